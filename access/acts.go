@@ -60,13 +60,25 @@ func (r *actTable) record(ctx context.Context, by, name string, what any) error 
 	}
 	r.mu.Lock()
 	count := r.acts[name].Count + 1
-	stale := slices.ContainsFunc(stored, func(a inspection.Act) bool { return a.Name == name && r.isNewer(a) })
+	stale := slices.ContainsFunc(stored, func(a inspection.Act) bool {
+		return a.Name == name && r.isNewer(a)
+	})
 	r.mu.Unlock()
 	if stale { // do not overwrite a change by another node that this one has not seen
 		r.load(stored)
 		return r.conflict(name)
 	}
-	kept, err := r.store.RecordActs(ctx, inspection.Act{Kind: r.kind, Name: name, Count: count, By: by, At: now(), Body: body})
+	kept, err := r.store.RecordActs(
+		ctx,
+		inspection.Act{
+			Kind:  r.kind,
+			Name:  name,
+			Count: count,
+			By:    by,
+			At:    now(),
+			Body:  body,
+		},
+	)
 	if err != nil {
 		return fmt.Errorf("record %s %s: %w", r.kind, name, err)
 	}
@@ -78,7 +90,12 @@ func (r *actTable) record(ctx context.Context, by, name string, what any) error 
 }
 
 func (r *actTable) conflict(name string) error {
-	return fmt.Errorf("%w: somebody else changed %s %s at the same time: check its current state", inspection.ErrRefused, r.kind, name)
+	return fmt.Errorf(
+		"%w: somebody else changed %s %s at the same time: check its current state",
+		inspection.ErrRefused,
+		r.kind,
+		name,
+	)
 }
 
 // merge applies acts that other nodes recorded.

@@ -11,8 +11,15 @@ const invitationTTL = time.Hour
 // Invite returns a single-use key with which a new node can join the cluster within an hour. It is kept in memory only,
 // so a restart invalidates it.
 func (b *Registry) Invite() (key string, expires time.Time) {
-	key, expires = newKey(), time.Now().Add(invitationTTL)
-	e := newEntry(Key{Principal: Principal{Name: "invitation " + rand.Text()[:8], Role: Invited}, Expires: expires, SHA256: digest(key)})
+	key = newKey()
+	expires = time.Now().Add(invitationTTL)
+	e := newEntry(
+		Key{
+			Principal: Principal{Name: "invitation " + rand.Text()[:8], Role: Invited},
+			Expires:   expires,
+			SHA256:    digest(key),
+		},
+	)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.byDigest[e.SHA256] = e

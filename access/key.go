@@ -25,7 +25,9 @@ type Key struct {
 	At time.Time `json:"-"`
 }
 
-func (k Key) expired() bool { return !k.Expires.IsZero() && !time.Now().Before(k.Expires) }
+func (k Key) expired() bool {
+	return !k.Expires.IsZero() && !time.Now().Before(k.Expires)
+}
 
 // keyKind is the kind of acts on keys; their body is a Key as JSON.
 const keyKind = "key"
@@ -67,6 +69,8 @@ func keyOf(a inspection.Act) (Key, error) {
 	if err := json.Unmarshal(a.Body, &k); err != nil {
 		return k, fmt.Errorf("the record of key %s cannot be read: %w", a.Name, err)
 	}
-	k.Name, k.By, k.At = a.Name, a.By, a.At
+	k.Name = a.Name
+	k.By = a.By
+	k.At = a.At
 	return k, nil
 }

@@ -54,7 +54,13 @@ func (b *Registry) replaceFileKey(old *keyEntry, key string) *keyEntry {
 			return old
 		}
 		delete(b.byDigest, old.SHA256)
-		old.cancel(fmt.Errorf("%w: the key is no longer in the file that %s names", inspection.ErrUnauthenticated, keyFilePrincipal))
+		old.cancel(
+			fmt.Errorf(
+				"%w: the key is no longer in the file that %s names",
+				inspection.ErrUnauthenticated,
+				keyFilePrincipal,
+			),
+		)
 	}
 	if key == "" || b.byDigest[digest(key)] != nil {
 		return nil

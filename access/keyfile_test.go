@@ -8,7 +8,8 @@ import (
 )
 
 func TestKeyFileFromWindows(t *testing.T) {
-	path, want := filepath.Join(t.TempDir(), "admin.key"), strings.Repeat("k", minFileKey)
+	path := filepath.Join(t.TempDir(), "admin.key")
+	want := strings.Repeat("k", minFileKey)
 	if err := os.WriteFile(path, []byte("\ufeff"+want+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,9 @@ type Principal struct {
 }
 
 // Sees reports whether p may access a line.
-func (p Principal) Sees(line string) bool { return len(p.Lines) == 0 || slices.Contains(p.Lines, line) }
+func (p Principal) Sees(line string) bool {
+	return len(p.Lines) == 0 || slices.Contains(p.Lines, line)
+}
 
 // Check returns ErrForbidden if p lacks a right, or ErrUnauthenticated if p is also anonymous.
 func (p Principal) Check(right Right) error {
@@ -29,26 +31,64 @@ func (p Principal) Check(right Right) error {
 		return nil
 	}
 	if p.Role == "" {
-		return fmt.Errorf("%w: this node requires authentication: give a credential that an admin made with 'assay keys create' (assay --as FILE, or the header authorization: Bearer KEY)", inspection.ErrUnauthenticated)
+		return fmt.Errorf(
+			"%w: this node requires authentication: give a credential that an admin made with 'assay keys create' "+
+				"(assay --as FILE, or the header authorization: Bearer KEY)",
+			inspection.ErrUnauthenticated,
+		)
 	}
 	if right.nodesOnly() {
-		return fmt.Errorf("%w: this call is for the nodes of a cluster: connect over TLS with a certificate for assay://node/NAME", inspection.ErrForbidden)
+		return fmt.Errorf(
+			"%w: this call is for the nodes of a cluster: connect over TLS with a certificate for assay://node/NAME",
+			inspection.ErrForbidden,
+		)
 	}
 	if p.Role == Local {
-		return fmt.Errorf("%w: this is for an admin: ask through control.sock in the node's data directory as the user that the node runs as, or give an admin's credential with --as", inspection.ErrForbidden)
+		return fmt.Errorf(
+			"%w: this is for an admin: ask through control.sock in the node's data directory as the user that the "+
+				"node runs as, or give an admin's credential with --as",
+			inspection.ErrForbidden,
+		)
 	}
-	return fmt.Errorf("%w: the role of %s is %s: this needs %s", inspection.ErrForbidden, p.Name, p.Role, join(RolesWith(right)))
+	return fmt.Errorf(
+		"%w: the role of %s is %s: this needs %s",
+		inspection.ErrForbidden,
+		p.Name,
+		p.Role,
+		join(RolesWith(right)),
+	)
 }
 
 // CheckCamera returns ErrForbidden if p may not send frames for the line, station and camera of k.
 func (p Principal) CheckCamera(k inspection.FrameKey) error {
 	switch {
 	case !p.Sees(k.Line):
-		return fmt.Errorf("%w: the credential of %s is for line %s and not for %q: give the one that it names, or ask an admin for another credential", inspection.ErrForbidden, p.Name, strings.Join(p.Lines, ", "), k.Line)
+		return fmt.Errorf(
+			"%w: the credential of %s is for line %s and not for %q: "+
+				"give the one that it names, or ask an admin for another credential",
+			inspection.ErrForbidden,
+			p.Name,
+			strings.Join(p.Lines, ", "),
+			k.Line,
+		)
 	case p.Station != "" && p.Station != k.Station:
-		return fmt.Errorf("%w: the credential of %s is for station %s and not for %q: give the one that it names, or ask an admin for another credential", inspection.ErrForbidden, p.Name, p.Station, k.Station)
+		return fmt.Errorf(
+			"%w: the credential of %s is for station %s and not for %q: "+
+				"give the one that it names, or ask an admin for another credential",
+			inspection.ErrForbidden,
+			p.Name,
+			p.Station,
+			k.Station,
+		)
 	case p.Camera != "" && p.Camera != k.Camera:
-		return fmt.Errorf("%w: the credential of %s is for camera %s and not for %q: give the one that it names, or ask an admin for another credential", inspection.ErrForbidden, p.Name, p.Camera, k.Camera)
+		return fmt.Errorf(
+			"%w: the credential of %s is for camera %s and not for %q: "+
+				"give the one that it names, or ask an admin for another credential",
+			inspection.ErrForbidden,
+			p.Name,
+			p.Camera,
+			k.Camera,
+		)
 	}
 	return nil
 }

@@ -41,8 +41,18 @@ type keyEntry struct {
 
 // Open loads the keys and accounts. Close must be called.
 func Open(ctx context.Context, store Store, log *slog.Logger) (*Registry, error) {
-	b := &Registry{log: log, keys: map[string]*keyEntry{}, byDigest: map[string]*keyEntry{}, users: newUserTable(store, log)}
-	b.actTable = actTable{kind: keyKind, store: store, apply: b.applyKey, acts: map[string]inspection.Act{}}
+	b := &Registry{
+		log:      log,
+		keys:     map[string]*keyEntry{},
+		byDigest: map[string]*keyEntry{},
+		users:    newUserTable(store, log),
+	}
+	b.actTable = actTable{
+		kind:  keyKind,
+		store: store,
+		apply: b.applyKey,
+		acts:  map[string]inspection.Act{},
+	}
 	acts, err := store.Acts(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read keys and accounts: %w", err)
@@ -83,7 +93,8 @@ func (b *Registry) applyKey(a inspection.Act) {
 		b.log.Error("a key is refused, because its record cannot be read", "key", a.Name, "err", err)
 	} else {
 		e := newEntry(k)
-		b.keys[a.Name], b.byDigest[k.SHA256] = e, e
+		b.keys[a.Name] = e
+		b.byDigest[k.SHA256] = e
 	}
 	if old != nil {
 		if old.SHA256 != k.SHA256 {
@@ -99,14 +110,23 @@ func newEntry(k Key) *keyEntry {
 		return &keyEntry{Key: k, valid: valid, cancel: end}
 	}
 	valid, stop := context.WithDeadlineCause(valid, k.Expires, expired(k))
-	return &keyEntry{Key: k, valid: valid, cancel: func(cause error) {
-		end(cause)
-		stop()
-	}}
+	return &keyEntry{
+		Key:   k,
+		valid: valid,
+		cancel: func(cause error) {
+			end(cause)
+			stop()
+		},
+	}
 }
 
 func expired(k Key) error {
-	return fmt.Errorf("%w: the key of %s expired at %s: an admin makes a new one with 'assay keys create'", inspection.ErrUnauthenticated, k.Name, k.Expires.UTC().Format(time.RFC3339))
+	return fmt.Errorf(
+		"%w: the key of %s expired at %s: an admin makes a new one with 'assay keys create'",
+		inspection.ErrUnauthenticated,
+		k.Name,
+		k.Expires.UTC().Format(time.RFC3339),
+	)
 }
 
 // Identify returns a key's principal, and a context that is cancelled with a cause when the key becomes invalid.
@@ -133,18 +153,40 @@ func (b *Registry) Create(ctx context.Context, by string, p Principal, expires t
 		return "", err
 	}
 	if p.Role == Node {
-		return "", fmt.Errorf("%w: a node has no key, but a certificate: make it with 'assay certs issue'", inspection.ErrInvalid)
+		return "", fmt.Errorf(
+			"%w: a node has no key, but a certificate: make it with 'assay certs issue'",
+			inspection.ErrInvalid,
+		)
 	}
 	if !expires.IsZero() && !time.Now().Before(expires) {
-		return "", fmt.Errorf("%w: the key would expire at %s, which is past", inspection.ErrInvalid, expires.UTC().Format(time.RFC3339))
+		return "", fmt.Errorf(
+			"%w: the key would expire at %s, which is past",
+			inspection.ErrInvalid,
+			expires.UTC().Format(time.RFC3339),
+		)
 	}
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()
 	if k, ok := b.find(p.Name); ok && !k.Revoked && !k.expired() {
-		return "", fmt.Errorf("%w: %s has a key: choose another name, or revoke that one first with 'assay keys revoke %s'", inspection.ErrExists, p.Name, p.Name)
+		return "", fmt.Errorf(
+			"%w: %s has a key: choose another name, or revoke that one first with 'assay keys revoke %s'",
+			inspection.ErrExists,
+			p.Name,
+			p.Name,
+		)
 	}
 	key := newKey()
-	if err := b.record(ctx, by, p.Name, Key{Principal: p, Created: now(), Expires: expires.UTC(), SHA256: digest(key)}); err != nil {
+	if err := b.record(
+		ctx,
+		by,
+		p.Name,
+		Key{
+			Principal: p,
+			Created:   now(),
+			Expires:   expires.UTC(),
+			SHA256:    digest(key),
+		},
+	); err != nil {
 		return "", err
 	}
 	return key, nil
@@ -185,8 +227,16 @@ const warnBefore = 60 * 24 * time.Hour
 func (b *Registry) Warnings() (warnings []string) {
 	for _, k := range b.Keys() {
 		if !k.Revoked && !k.Expires.IsZero() && time.Until(k.Expires) < warnBefore {
-			warnings = append(warnings, fmt.Sprintf("the key of %s (%s) expires at %s: make a new one, or revoke it with 'assay keys revoke %s'",
-				k.Name, strings.TrimSpace(string(k.Role)+" "+strings.Join(k.Lines, ", ")), k.Expires.Format(time.RFC3339), k.Name))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"the key of %s (%s) expires at %s: make a new one, or revoke it with 'assay keys revoke %s'",
+					k.Name,
+					strings.TrimSpace(string(k.Role)+" "+strings.Join(k.Lines, ", ")),
+					k.Expires.Format(time.RFC3339),
+					k.Name,
+				),
+			)
 		}
 	}
 	return warnings

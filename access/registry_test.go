@@ -74,13 +74,19 @@ func TestKeyOutlivesARestartAndEndsWhenRevoked(t *testing.T) {
 	if err := b.Revoke(t.Context(), "ben", "top"); err != nil {
 		t.Fatal(err)
 	}
-	if cause := context.Cause(valid); !errors.Is(cause, inspection.ErrUnauthenticated) || !strings.Contains(cause.Error(), "revoked") {
+	if cause := context.Cause(
+		valid,
+	); !errors.Is(cause, inspection.ErrUnauthenticated) ||
+		!strings.Contains(cause.Error(), "revoked") {
 		t.Errorf("calls by a revoked key end with %v, want ErrUnauthenticated that says why", cause)
 	}
 	done()
 
 	b, _ = open(t, dir)
-	if _, _, err := b.Identify(key); !errors.Is(err, inspection.ErrUnauthenticated) || !strings.Contains(err.Error(), "revoked") {
+	if _, _, err := b.Identify(
+		key,
+	); !errors.Is(err, inspection.ErrUnauthenticated) ||
+		!strings.Contains(err.Error(), "revoked") {
 		t.Errorf("a revoked key: got %v, want ErrUnauthenticated that says so", err)
 	}
 	again := create(t, b, top, time.Time{})
@@ -113,14 +119,20 @@ func TestKeyExpires(t *testing.T) {
 	}
 	if _, valid, err := b.Identify(key); err == nil { // else the machine was slow
 		<-valid.Done()
-		if cause := context.Cause(valid); !errors.Is(cause, inspection.ErrUnauthenticated) || !strings.Contains(cause.Error(), "expired") {
+		if cause := context.Cause(
+			valid,
+		); !errors.Is(cause, inspection.ErrUnauthenticated) ||
+			!strings.Contains(cause.Error(), "expired") {
 			t.Errorf("calls end with %v, want ErrUnauthenticated that says that the key expired", cause)
 		}
 	}
 	for time.Now().Before(b.Keys()[0].Expires) { // timers and clocks may differ by a little
 		time.Sleep(time.Millisecond)
 	}
-	if _, _, err := b.Identify(key); !errors.Is(err, inspection.ErrUnauthenticated) || !strings.Contains(err.Error(), "expired") {
+	if _, _, err := b.Identify(
+		key,
+	); !errors.Is(err, inspection.ErrUnauthenticated) ||
+		!strings.Contains(err.Error(), "expired") {
 		t.Errorf("got %v, want ErrUnauthenticated that says that the key expired", err)
 	}
 	create(t, b, top, time.Now().Add(365*24*time.Hour))

@@ -68,11 +68,14 @@ var rights = map[Role][]Right{
 }
 
 // Roles returns the roles that a key may have, the least powerful first.
-func Roles() []Role { return []Role{Infer, Camera, Monitor, Viewer, MES, Reviewer, Engineer, Admin} }
+func Roles() []Role {
+	return []Role{Infer, Camera, Monitor, Viewer, MES, Reviewer, Engineer, Admin}
+}
 
 // May reports whether a role has a right. The zero Role has none but Anybody.
 func (r Role) May(right Right) bool {
-	return right == Anybody || right == Known && r != "" || r == Admin && !right.nodesOnly() || slices.Contains(rights[r], right)
+	return right == Anybody || right == Known && r != "" || r == Admin && !right.nodesOnly() ||
+		slices.Contains(rights[r], right)
 }
 
 // nodesOnly reports whether only a node's certificate grants a right: verdicts are taken from nobody else.

@@ -10,7 +10,21 @@ import (
 )
 
 func TestRights(t *testing.T) {
-	all := []access.Right{access.Administer, access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Repair, access.Assign, access.Manage, access.RunModels, access.Peer, access.Join, access.Known}
+	all := []access.Right{
+		access.Administer,
+		access.Maintain,
+		access.Inspect,
+		access.Observe,
+		access.Read,
+		access.Decide,
+		access.Repair,
+		access.Assign,
+		access.Manage,
+		access.RunModels,
+		access.Peer,
+		access.Join,
+		access.Known,
+	}
 	for role, may := range map[access.Role][]access.Right{
 		"":              nil,
 		"unknown":       {access.Known},
@@ -34,7 +48,10 @@ func TestRights(t *testing.T) {
 			if role.May(right) != want {
 				t.Errorf("role %q, right %d: got %v, want %v", role, right, !want, want)
 			}
-			if err := (access.Principal{Name: "x", Role: role}).Check(right); want != (err == nil) || !want && !errors.Is(err, refused) {
+			if err := (access.Principal{Name: "x", Role: role}).Check(
+				right,
+			); want != (err == nil) ||
+				!want && !errors.Is(err, refused) {
 				t.Errorf("role %q, right %d: Check says %v, want %v", role, right, err, refused)
 			}
 		}

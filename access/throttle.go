@@ -64,7 +64,12 @@ func (t *throttle) join(key string) *attempts {
 	defer t.mu.Unlock()
 	if time.Since(t.swept) > time.Minute {
 		t.swept = time.Now()
-		maps.DeleteFunc(t.queues, func(_ string, q *attempts) bool { return q.users == 0 && time.Since(q.next) > forgetFailures })
+		maps.DeleteFunc(
+			t.queues,
+			func(_ string, q *attempts) bool {
+				return q.users == 0 && time.Since(q.next) > forgetFailures
+			},
+		)
 	}
 	q := t.queues[key]
 	if q == nil {

@@ -72,9 +72,20 @@ type session struct {
 }
 
 func newUserTable(store Store, log *slog.Logger) *userTable {
-	p := &userTable{log: log, hashing: make(chan struct{}, 1), accounts: map[string]Account{}, sessions: map[string]*session{}}
-	p.byName, p.byAddress = newThrottle(maxNameDelay), newThrottle(maxAddressDelay)
-	p.actTable = actTable{kind: accountKind, store: store, apply: p.applyAccount, acts: map[string]inspection.Act{}}
+	p := &userTable{
+		log:      log,
+		hashing:  make(chan struct{}, 1),
+		accounts: map[string]Account{},
+		sessions: map[string]*session{},
+	}
+	p.byName = newThrottle(maxNameDelay)
+	p.byAddress = newThrottle(maxAddressDelay)
+	p.actTable = actTable{
+		kind:  accountKind,
+		store: store,
+		apply: p.applyAccount,
+		acts:  map[string]inspection.Act{},
+	}
 	return p
 }
 
@@ -93,14 +104,25 @@ func (p *userTable) applyAccount(act inspection.Act) {
 	delete(p.accounts, act.Name)
 	a := Account{}
 	if err := json.Unmarshal(act.Body, &a); err != nil {
-		p.log.Error("nobody can log in to an account, because its record cannot be read", "account", act.Name, "err", err)
+		p.log.Error(
+			"nobody can log in to an account, because its record cannot be read",
+			"account",
+			act.Name,
+			"err",
+			err,
+		)
 	} else {
-		a.Name, a.By, a.At = act.Name, act.By, act.At
+		a.Name = act.Name
+		a.By = act.By
+		a.At = act.At
 		p.accounts[act.Name] = a
 	}
 	for token, s := range p.sessions {
 		if s.principal.Name == act.Name {
-			p.endSession(token, fmt.Errorf("%w: the account of %s was changed: log in again", inspection.ErrUnauthenticated, act.Name))
+			p.endSession(
+				token,
+				fmt.Errorf("%w: the account of %s was changed: log in again", inspection.ErrUnauthenticated, act.Name),
+			)
 		}
 	}
 }
@@ -133,15 +155,29 @@ func (b *Registry) AddAccount(ctx context.Context, by string, who Principal, pas
 		return err
 	}
 	if who.Role == Camera || who.Role == MES || who.Role == Infer || who.Role == Node {
-		return fmt.Errorf("%w: the role %s is for programs, which have a key: make one with 'assay keys create'", inspection.ErrInvalid, who.Role)
+		return fmt.Errorf(
+			"%w: the role %s is for programs, which have a key: make one with 'assay keys create'",
+			inspection.ErrInvalid,
+			who.Role,
+		)
 	}
 	if utf8.RuneCountInString(password) < minPassword || len(password) > maxPassword {
-		return fmt.Errorf("%w: the password has %d characters: choose one of %d or more", inspection.ErrInvalid, utf8.RuneCountInString(password), minPassword)
+		return fmt.Errorf(
+			"%w: the password has %d characters: choose one of %d or more",
+			inspection.ErrInvalid,
+			utf8.RuneCountInString(password),
+			minPassword,
+		)
 	}
 	p.writeMu.Lock()
 	defer p.writeMu.Unlock()
 	if a, ok := p.find(who.Name); ok && !a.Removed {
-		return fmt.Errorf("%w: %s has an account: remove it first with 'assay users remove %s'", inspection.ErrExists, who.Name, who.Name)
+		return fmt.Errorf(
+			"%w: %s has an account: remove it first with 'assay users remove %s'",
+			inspection.ErrExists,
+			who.Name,
+			who.Name,
+		)
 	}
 	a := Account{Principal: who, Created: now(), Salt: make([]byte, 16)}
 	_, _ = rand.Read(a.Salt) // never fails
@@ -161,7 +197,9 @@ func (b *Registry) RemoveAccount(ctx context.Context, by, name string) error {
 	if !ok || a.Removed {
 		return fmt.Errorf("account %q: %w: 'assay users list' shows the existing ones", name, inspection.ErrNotFound)
 	}
-	a.Removed, a.Salt, a.Hash = true, nil, nil
+	a.Removed = true
+	a.Salt = nil
+	a.Hash = nil
 	return p.record(ctx, by, name, a)
 }
 
@@ -173,7 +211,8 @@ func (b *Registry) Accounts() []Account {
 	var all []Account
 	for _, a := range p.accounts {
 		if !a.Removed {
-			a.Salt, a.Hash = nil, nil
+			a.Salt = nil
+			a.Hash = nil
 			all = append(all, a)
 		}
 	}
@@ -219,7 +258,9 @@ func (p *userTable) checkPassword(ctx context.Context, name, password string) (A
 	a, ok := p.find(name)
 	salt := a.Salt
 	if !ok || a.Removed || len(password) > maxPassword {
-		password, salt = "", make([]byte, 16) // hash anyway, so that timing does not reveal which accounts exist
+		// hash anyway, so that timing does not reveal which accounts exist
+		password = ""
+		salt = make([]byte, 16)
 	}
 	hash, err := p.hashPassword(ctx, password, salt)
 	if err != nil {
@@ -245,7 +286,15 @@ func (p *userTable) startSession(a Account) (string, Principal, error) {
 	s.idle = time.AfterFunc(idleLimit, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.endSession(digest(token), fmt.Errorf("%w: the session of %s was idle for %v: log in again", inspection.ErrUnauthenticated, a.Name, idleLimit))
+		p.endSession(
+			digest(token),
+			fmt.Errorf(
+				"%w: the session of %s was idle for %v: log in again",
+				inspection.ErrUnauthenticated,
+				a.Name,
+				idleLimit,
+			),
+		)
 	})
 	p.sessions[digest(token)] = s
 	return token, a.Principal, nil
@@ -259,7 +308,10 @@ func (b *Registry) Session(token string) (Principal, context.Context, error) {
 	defer p.mu.Unlock()
 	s := p.sessions[digest(token)]
 	if s == nil {
-		return Principal{}, nil, fmt.Errorf("%w: you are not logged in any more: log in again", inspection.ErrUnauthenticated)
+		return Principal{}, nil, fmt.Errorf(
+			"%w: you are not logged in any more: log in again",
+			inspection.ErrUnauthenticated,
+		)
 	}
 	s.idle.Reset(idleLimit)
 	return s.principal, s.valid, nil

@@ -40,7 +40,8 @@ func TestAccountOutlivesARestartAndItsSessionDoesNot(t *testing.T) {
 	if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("after a restart: got %v", err)
 	}
-	if all := b.Accounts(); len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil || all[0].Salt != nil {
+	if all := b.Accounts(); len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil ||
+		all[0].Salt != nil {
 		t.Errorf("got %+v, want anna without her secrets", all)
 	}
 }
@@ -80,7 +81,13 @@ func TestAccountsAreForPeople(t *testing.T) {
 		"who has no key":     {access.Principal{Name: "x", Role: access.Local}, password, "reviewer"},
 		"Chinese, too short": {anna, "正确的马", "4 characters"},
 	} {
-		if err := b.AddAccount(t.Context(), "root", tc.who, tc.password); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), tc.says) {
+		if err := b.AddAccount(
+			t.Context(),
+			"root",
+			tc.who,
+			tc.password,
+		); !errors.Is(err, inspection.ErrInvalid) ||
+			!strings.Contains(err.Error(), tc.says) {
 			t.Errorf("%s: got %v, want ErrInvalid that says %q", what, err, tc.says)
 		}
 	}
@@ -106,7 +113,10 @@ func TestSessionsEnd(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	for how, end := range map[string]func(b *access.Registry, token string) error{
-		"log out":             func(b *access.Registry, token string) error { b.LogOut(token); return nil },
+		"log out": func(b *access.Registry, token string) error {
+			b.LogOut(token)
+			return nil
+		},
 		"the account removed": func(b *access.Registry, _ string) error { return b.RemoveAccount(t.Context(), "root", "anna") },
 	} {
 		b, _ := open(t, t.TempDir())
@@ -163,7 +173,11 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 		}
 		token, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password)
 		if took := time.Since(began); err != nil || took < 20*time.Second || took > time.Minute {
-			t.Errorf("after 12 wrong passwords: got %v after %v, want the right one taken after 20 s to a minute", err, took)
+			t.Errorf(
+				"after 12 wrong passwords: got %v after %v, want the right one taken after 20 s to a minute",
+				err,
+				took,
+			)
 		}
 		began = time.Now()
 		if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil || time.Since(began) > 0 {
@@ -181,7 +195,11 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 		}
 		time.Sleep(31 * time.Minute)
 		synctest.Wait()
-		if why := ended(valid, t); !errors.Is(why, inspection.ErrUnauthenticated) || !strings.Contains(why.Error(), "30m") {
+		if why := ended(
+			valid,
+			t,
+		); !errors.Is(why, inspection.ErrUnauthenticated) ||
+			!strings.Contains(why.Error(), "30m") {
 			t.Errorf("after half an hour without a call: got %v, want that it says so", why)
 		}
 	})
@@ -230,7 +248,8 @@ func TestInvitationIsUsedOnce(t *testing.T) {
 }
 
 func TestADecisionDoesNotReplaceOneThatItsNodeHasNotSeen(t *testing.T) {
-	shared, anna := &acts{}, access.Principal{Name: "anna", Role: access.Viewer}
+	shared := &acts{}
+	anna := access.Principal{Name: "anna", Role: access.Viewer}
 	var books [2]*access.Registry
 	for i := range books {
 		b, err := access.Open(t.Context(), shared, slog.New(slog.DiscardHandler))

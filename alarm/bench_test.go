@@ -14,7 +14,12 @@ import (
 
 // BenchmarkEvaluate reads results from SQLite and evaluates them under all rules. One in ten has a defect.
 func BenchmarkEvaluate(b *testing.B) {
-	st, err := store.Open(b.Context(), store.Config{Dir: b.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	st, err := store.Open(
+		b.Context(),
+		store.Config{Dir: b.TempDir()},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	must(b, err)
 	defer st.Close()
 	var entries []inspection.Entry
@@ -22,7 +27,8 @@ func BenchmarkEvaluate(b *testing.B) {
 		entries = append(entries, frame(code))
 	}
 	must(b, st.Commit(b.Context(), entries))
-	m, e := &Monitor{store: st}, &evaluator{ledger: ledger{wall: time.Now}}
+	m := &Monitor{store: st}
+	e := &evaluator{ledger: ledger{wall: time.Now}}
 	for _, kind := range inspection.AlarmKinds() {
 		e.rules = append(e.rules, Rule{Kind: kind}.withDefaults())
 	}

@@ -28,7 +28,8 @@ type spot struct {
 func (p part) hasDefectAt(s spot, radius float64) bool {
 	return slices.ContainsFunc(p.Spots, func(o spot) bool {
 		dx, dy := o.X-s.X, o.Y-s.Y
-		o.X, o.Y = s.X, s.Y
+		o.X = s.X
+		o.Y = s.Y
 		return dx*dx+dy*dy <= radius*radius && o == s
 	})
 }
@@ -61,9 +62,12 @@ func summarize(of store.PartResults) (part, bool) {
 
 // centre returns where a defect is, on the template if the image was aligned. A classifier's defect has no place.
 func centre(b inspection.Box, image *inspection.ImageFacts) (x, y float64, ok bool) {
-	x, y, ok = b.X1+b.W()/2, b.Y1+b.H()/2, b.W() > 0 && b.H() > 0
+	x = b.X1 + b.W()/2
+	y = b.Y1 + b.H()/2
+	ok = b.W() > 0 && b.H() > 0
 	if image != nil {
-		x, y = x-image.ShiftX, y-image.ShiftY
+		x = x - image.ShiftX
+		y = y - image.ShiftY
 		ok = ok && (b.W() < float64(image.Width) || b.H() < float64(image.Height))
 	}
 	return math.Round(x), math.Round(y), ok
@@ -79,12 +83,16 @@ func (s *station) observePart(l *ledger, of store.PartResults) {
 	if !watchPlace {
 		p.Spots = nil
 	}
-	switch i := slices.IndexFunc(s.Parts, func(o part) bool { return o.Number == p.Number }); {
+	switch i := slices.IndexFunc(s.Parts, func(o part) bool {
+		return o.Number == p.Number
+	}); {
 	case i >= 0:
 		s.Parts[i] = p
 	case s.SeenParts.add(p.Number, maxWindow):
 		// A part that is measured again is still one part.
-		s.Parts = slices.DeleteFunc(s.Parts, func(o part) bool { return p.Serial != "" && o.Serial == p.Serial })
+		s.Parts = slices.DeleteFunc(s.Parts, func(o part) bool {
+			return p.Serial != "" && o.Serial == p.Serial
+		})
 		s.Parts = tail(append(s.Parts, p), max(series.Count, place.Of))
 	default:
 		return
@@ -99,11 +107,18 @@ func (s *station) observePart(l *ledger, of store.PartResults) {
 
 func (s *station) checkSeries(l *ledger, r Rule, p part) {
 	with := func(class string) int {
-		return count(tail(s.Parts, r.Count), func(o part) bool { return slices.Contains(o.Classes, class) })
+		return count(tail(s.Parts, r.Count), func(o part) bool {
+			return slices.Contains(o.Classes, class)
+		})
 	}
 	for _, class := range p.Classes {
 		if with(class) == r.Count {
-			l.trigger(s.key(r.Kind, class), "%d parts in a row have defect %q: check the process before this station", r.Count, class)
+			l.trigger(
+				s.key(r.Kind, class),
+				"%d parts in a row have defect %q: check the process before this station",
+				r.Count,
+				class,
+			)
 		}
 	}
 	l.resolveIf(s.key(r.Kind, ""), func(class string) bool { return with(class) == 0 })
@@ -111,9 +126,13 @@ func (s *station) checkSeries(l *ledger, r Rule, p part) {
 
 func (s *station) checkPlaces(l *ledger, r Rule, p part) {
 	with := func(at spot) int {
-		return count(tail(s.Parts, r.Of), func(o part) bool { return o.hasDefectAt(at, r.Radius) })
+		return count(tail(s.Parts, r.Of), func(o part) bool {
+			return o.hasDefectAt(at, r.Radius)
+		})
 	}
-	s.Repeated = slices.DeleteFunc(s.Repeated, func(at spot) bool { return with(at) == 0 })
+	s.Repeated = slices.DeleteFunc(s.Repeated, func(at spot) bool {
+		return with(at) == 0
+	})
 	for _, at := range p.Spots {
 		n := with(at)
 		if n < r.Count {
@@ -126,7 +145,9 @@ func (s *station) checkPlaces(l *ledger, r Rule, p part) {
 			"check the tooling at that place, and the lens for dirt", n, min(r.Of, len(s.Parts)), at.Class, at.X, at.Y, at.View)
 	}
 	l.resolveIf(s.key(r.Kind, ""), func(class string) bool {
-		return !slices.ContainsFunc(s.Repeated, func(at spot) bool { return at.Class == class })
+		return !slices.ContainsFunc(s.Repeated, func(at spot) bool {
+			return at.Class == class
+		})
 	})
 }
 

@@ -46,13 +46,21 @@ func (m *Monitor) checkDisk(ctx context.Context, e *evaluator, _ time.Duration) 
 	}
 	// A restart forgets the rates, and a pause lowers them. Neither makes room.
 	if e.index(key) >= 0 && !o.FullDay {
-		o.ImagesPerDay, o.DatabasePerDay = max(o.ImagesPerDay, e.state.ImagesPerDay), max(o.DatabasePerDay, e.state.DatabasePerDay)
+		o.ImagesPerDay = max(o.ImagesPerDay, e.state.ImagesPerDay)
+		o.DatabasePerDay = max(o.DatabasePerDay, e.state.DatabasePerDay)
 	}
 	switch days := daysLeft(o, diskMargin); {
 	case days < r.Days:
-		e.state.ImagesPerDay, e.state.DatabasePerDay = o.ImagesPerDay, o.DatabasePerDay
-		e.trigger(key, "the data disk of node %s has space for %.1f more days (%d MiB above images.min_free): free some space, or lower images.budget",
-			m.cfg.Node, days, max(o.Space, 0)>>20)
+		e.state.ImagesPerDay = o.ImagesPerDay
+		e.state.DatabasePerDay = o.DatabasePerDay
+		e.trigger(
+			key,
+			"the data disk of node %s has space for %.1f more days (%d MiB above images.min_free): "+
+				"free some space, or lower images.budget",
+			m.cfg.Node,
+			days,
+			max(o.Space, 0)>>20,
+		)
 	case !o.Partial && daysLeft(o, 2*diskMargin) >= diskHysteresis*r.Days:
 		e.resolve(key)
 	}

@@ -32,7 +32,11 @@ type state struct {
 }
 
 func newState() state {
-	return state{Stations: map[string]*station{}, Failing: map[string]time.Duration{}, Resolved: map[string]time.Duration{}}
+	return state{
+		Stations: map[string]*station{},
+		Failing:  map[string]time.Duration{},
+		Resolved: map[string]time.Duration{},
+	}
 }
 
 func (s *state) station(line, name string) *station {
@@ -103,14 +107,24 @@ func (e *evaluator) sync(ctx context.Context) error {
 		return err
 	}
 	if c.Token != e.saved.Token {
-		e.saved, e.age, e.pending, e.state = c, 0, nil, newState()
+		e.saved = c
+		e.age = 0
+		e.pending = nil
+		e.state = newState()
 		if err := json.Unmarshal([]byte(c.State), &e.state); err != nil && c.State != "" {
-			e.m.log.Error("the saved state of the alarms cannot be read: active alarms stay, and counting starts anew", "error", err)
+			e.m.log.Error(
+				"the saved state of the alarms cannot be read: active alarms stay, and counting starts anew",
+				"error",
+				err,
+			)
 			e.state = newState()
 		}
 	}
 	e.m.recorded, e.resolved = active, e.state.Resolved
-	e.active = slices.DeleteFunc(applyEvents(active, e.pending), func(a inspection.Alarm) bool { return a.Node != e.node })
+	e.active = slices.DeleteFunc(
+		applyEvents(active, e.pending),
+		func(a inspection.Alarm) bool { return a.Node != e.node },
+	)
 	return nil
 }
 
@@ -120,7 +134,9 @@ func (e *evaluator) save(ctx context.Context) error {
 		return err
 	}
 	c := e.saved
-	c.Holder, c.Settings, c.State = e.m.cfg.Node, e.settings, string(text)
+	c.Holder = e.m.cfg.Node
+	c.Settings = e.settings
+	c.State = string(text)
 	if c == e.saved && len(e.pending) == 0 && !e.contested {
 		e.age = 0
 		return nil
@@ -132,6 +148,8 @@ func (e *evaluator) save(ctx context.Context) error {
 		return err
 	}
 	e.m.noteRecorded(e.pending)
-	e.saved, e.age, e.pending = c, 0, nil
+	e.saved = c
+	e.age = 0
+	e.pending = nil
 	return e.sync(ctx)
 }

@@ -51,7 +51,12 @@ func open(t *testing.T, rules ...Rule) *testNode { return openOn(t, postgres.Con
 
 func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testNode {
 	t.Helper()
-	st, err := store.Open(t.Context(), store.Config{Dir: t.TempDir(), Node: name, Shared: db}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	st, err := store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir(), Node: name, Shared: db},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	must(t, err)
 	t.Cleanup(func() { _ = st.Close() })
 	n := &testNode{Store: st, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
@@ -75,7 +80,11 @@ func (n *testNode) restart() {
 
 func (n *testNode) Wall() time.Time { return time.Now().Round(0).Add(n.clockStep) }
 
-func (n *testNode) SaveAlarmState(ctx context.Context, c store.AlarmCheckpoint, events []inspection.Alarm) (string, error) {
+func (n *testNode) SaveAlarmState(
+	ctx context.Context,
+	c store.AlarmCheckpoint,
+	events []inspection.Alarm,
+) (string, error) {
 	if n.diskFull {
 		return "", inspection.ErrDiskFull
 	}
@@ -104,7 +113,8 @@ func frame(code rune) inspection.Entry {
 		verdict = inspection.Fail
 	}
 	e := storetest.Entry(seq, verdict)
-	e.Received, e.Frame.RunID = time.Now(), fmt.Sprint(seq)
+	e.Received = time.Now()
+	e.Frame.RunID = fmt.Sprint(seq)
 	if code != '=' {
 		e.Image.XXH128 = fmt.Sprintf("%032x", seq)
 	}

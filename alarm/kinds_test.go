@@ -24,21 +24,33 @@ func TestCountingAlarms(t *testing.T) {
 		subject        string
 		frames, events string
 	}{
-		"series": {series, "short",
+		"series": {
+			series, "short",
 			"ss.ssoslSsss..s...sss",
-			"         +       -  +"},
-		"place": {place, "short",
+			"         +       -  +",
+		},
+		"place": {
+			place, "short",
 			"wwwss...sSo.sss....sS....",
-			"              +         -"},
-		"two places": {place, "short",
+			"              +         -",
+		},
+		"two places": {
+			place, "short",
 			"sssSSS.s...s.....",
-			"  +             -"},
-		"late": {Rule{Kind: inspection.AlarmLateAnswers, Count: 2, Of: 4}, "",
+			"  +             -",
+		},
+		"late": {
+			Rule{Kind: inspection.AlarmLateAnswers, Count: 2, Of: 4},
+			"",
 			"l...l..ll...l....",
-			"       +        -"},
-		"frozen": {Rule{Kind: inspection.AlarmFrozenCamera}, "C1",
+			"       +        -",
+		},
+		"frozen": {
+			Rule{Kind: inspection.AlarmFrozenCamera},
+			"C1",
 			"===.=====.==...",
-			"       +      -"},
+			"       +      -",
+		},
 	} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, " restarts=", restarts), func(t *testing.T) {
@@ -47,7 +59,10 @@ func TestCountingAlarms(t *testing.T) {
 					if n.record(string(code)); restarts {
 						n.restart()
 					}
-					n.expect(map[byte]string{'+': "+" + c.subject, '-': "-" + c.subject}[c.events[i]], "after "+c.frames[:i+1])
+					n.expect(
+						map[byte]string{'+': "+" + c.subject, '-': "-" + c.subject}[c.events[i]],
+						"after "+c.frames[:i+1],
+					)
 				}
 			})
 		}
@@ -59,7 +74,11 @@ func TestOnlyNewProductionPartsCount(t *testing.T) {
 		n := openOn(t, db, "a")
 		review := func(entries []inspection.Entry) {
 			for _, e := range entries {
-				_, err := n.Dispose(t.Context(), e.Key.ID(), inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "Li"})
+				_, err := n.Dispose(
+					t.Context(),
+					e.Key.ID(),
+					inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "Li"},
+				)
 				must(t, err)
 			}
 		}
@@ -82,7 +101,13 @@ func TestOnlyNewProductionPartsCount(t *testing.T) {
 			n.expect("", "fewer than three parts with two views")
 			n.record(string(code), func(e *inspection.Entry) {
 				e.Part = inspection.PartSpec{Views: []string{"top", "bottom"}, Timeout: time.Hour}
-				e.Frame.Serial, e.Frame.RunID, e.Frame.View = fmt.Sprint("panel", i/2), fmt.Sprint("run", i/2), e.Part.Views[i%2]
+				e.Frame.Serial, e.Frame.RunID, e.Frame.View = fmt.Sprint(
+					"panel",
+					i/2,
+				), fmt.Sprint(
+					"run",
+					i/2,
+				), e.Part.Views[i%2]
 			})
 		}
 		n.expect("+short", "three parts with the defect in either view")
@@ -102,7 +127,11 @@ func TestACamerasFallbackIsALateAnswer(t *testing.T) {
 	n := open(t, Rule{Kind: inspection.AlarmLateAnswers, Count: 2})
 	for _, e := range n.record("..") {
 		n.expect("", "before the second report")
-		late := inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, Reason: inspection.ReasonDeadline}
+		late := inspection.Announcement{
+			Verdict: inspection.Review,
+			Source:  inspection.SourceCamera,
+			Reason:  inspection.ReasonDeadline,
+		}
 		must(t, n.Commit(t.Context(), []inspection.Entry{{Key: e.Key, Announcement: &late}}))
 	}
 	n.expect("+", "the camera reported two fallbacks")
@@ -146,7 +175,8 @@ func TestNoFrames(t *testing.T) {
 		}
 		n.run(25)
 		n.expect("", "the lot is complete")
-		n.orders[0].Count, n.orders[0].Lot = 2, "lot-2"
+		n.orders[0].Count = 2
+		n.orders[0].Lot = "lot-2"
 		n.run(25)
 		n.expect("+", "the next lot does not begin")
 		n.orders[0] = inspection.JobOrder{Line: "L1", Station: "S1", Count: 3}
@@ -177,7 +207,12 @@ func TestConsumerFailing(t *testing.T) {
 func TestDiskSpace(t *testing.T) {
 	n := open(t, disk)
 	set := func(space, budgetLeft, images, database int64) {
-		n.disk = store.DiskOutlook{Space: space << 30, BudgetLeft: budgetLeft << 30, ImagesPerDay: images << 30, DatabasePerDay: database << 30}
+		n.disk = store.DiskOutlook{
+			Space:          space << 30,
+			BudgetLeft:     budgetLeft << 30,
+			ImagesPerDay:   images << 30,
+			DatabasePerDay: database << 30,
+		}
 	}
 	set(60, 0, 50, 1)
 	n.expect("", "the budget is used up")
@@ -194,7 +229,8 @@ func TestDiskSpace(t *testing.T) {
 	n.expect("-", "10 days")
 	set(0, 500, 0, 0)
 	n.expect("+", "another program fills the disk")
-	n.cfg.Node, n.cfg.Rules = "renamed", nil
+	n.cfg.Node = "renamed"
+	n.cfg.Rules = nil
 	n.restart()
 	n.expect("-", "the node is gone")
 }

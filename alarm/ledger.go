@@ -22,7 +22,9 @@ type ledger struct {
 }
 
 func (l *ledger) index(k inspection.AlarmKey) int {
-	return slices.IndexFunc(l.active, func(a inspection.Alarm) bool { return a.AlarmKey == k })
+	return slices.IndexFunc(l.active, func(a inspection.Alarm) bool {
+		return a.AlarmKey == k
+	})
 }
 
 // trigger raises an alarm, or keeps the active one from clearing.
@@ -31,8 +33,14 @@ func (l *ledger) trigger(k inspection.AlarmKey, format string, args ...any) {
 		delete(l.resolved, l.active[i].ID)
 		return
 	}
-	a := inspection.Alarm{ID: uuid.NewString(), AlarmKey: k, Message: fmt.Sprintf(format, args...), RaisedAt: l.wall()}
-	l.active, l.pending = append(l.active, a), append(l.pending, a)
+	a := inspection.Alarm{
+		ID:       uuid.NewString(),
+		AlarmKey: k,
+		Message:  fmt.Sprintf(format, args...),
+		RaisedAt: l.wall(),
+	}
+	l.active = append(l.active, a)
+	l.pending = append(l.pending, a)
 }
 
 // resolve starts the off-delay of the condition's alarm, if there is one.
@@ -81,8 +89,12 @@ func applyEvents(active, events []inspection.Alarm) []inspection.Alarm {
 	active = slices.Clone(active)
 	for _, e := range events {
 		if !e.Active() {
-			active = slices.DeleteFunc(active, func(a inspection.Alarm) bool { return a.ID == e.ID })
-		} else if !slices.ContainsFunc(active, func(a inspection.Alarm) bool { return a.AlarmKey == e.AlarmKey }) {
+			active = slices.DeleteFunc(active, func(a inspection.Alarm) bool {
+				return a.ID == e.ID
+			})
+		} else if !slices.ContainsFunc(active, func(a inspection.Alarm) bool {
+			return a.AlarmKey == e.AlarmKey
+		}) {
 			active = append(active, e)
 		}
 	}

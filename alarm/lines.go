@@ -33,7 +33,8 @@ func (m *Monitor) readActivity(ctx context.Context, e *evaluator) (caughtUp bool
 		if s.Cursor, err = m.store.LastRevision(ctx); err != nil {
 			return false, err
 		}
-		s.Started, s.Start = true, int64(s.Cursor)
+		s.Started = true
+		s.Start = int64(s.Cursor)
 	}
 	for began := time.Now(); !caughtUp && time.Since(began) < time.Second; {
 		a, err := m.store.ActivityAfter(ctx, s.Cursor)
@@ -50,7 +51,8 @@ func (m *Monitor) readActivity(ctx context.Context, e *evaluator) (caughtUp bool
 				s.station(p.Line, p.Station).observePart(&e.ledger, p)
 			}
 		}
-		s.Cursor, caughtUp = a.Next, !a.More
+		s.Cursor = a.Next
+		caughtUp = !a.More
 	}
 	return caughtUp, nil
 }
@@ -60,10 +62,17 @@ func (m *Monitor) checkSilence(ctx context.Context, e *evaluator, elapsed time.D
 		s := e.state.station(o.Line, o.Station)
 		r, ok := e.rules.find(s.key(inspection.AlarmNoFrames, ""))
 		if !ok {
-			s.Silent, s.Checked = 0, false
+			s.Silent = 0
+			s.Checked = false
 			continue
 		}
-		if err := s.checkSilence(&e.ledger, r, o, elapsed, func() (bool, error) { return m.store.LotIsComplete(ctx, o) }); err != nil {
+		if err := s.checkSilence(
+			&e.ledger,
+			r,
+			o,
+			elapsed,
+			func() (bool, error) { return m.store.LotIsComplete(ctx, o) },
+		); err != nil {
 			return err
 		}
 	}
@@ -82,12 +91,19 @@ func (m *Monitor) checkConsumers(ctx context.Context, e *evaluator, elapsed time
 		return err
 	}
 	healthy := func(name string) bool { return !slices.Contains(names, name) }
-	maps.DeleteFunc(e.state.Failing, func(name string, _ time.Duration) bool { return healthy(name) })
+	maps.DeleteFunc(e.state.Failing, func(name string, _ time.Duration) bool {
+		return healthy(name)
+	})
 	e.resolveIf(key, healthy)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		// A failure during the off-delay continues the alarm.
 		if key.Subject = name; e.state.Failing[name] >= r.For || e.index(key) >= 0 {
-			e.trigger(key, "consumer %s has been failing for %v; its messages wait: see 'assay deliveries' for the error", name, r.For)
+			e.trigger(
+				key,
+				"consumer %s has been failing for %v; its messages wait: see 'assay deliveries' for the error",
+				name,
+				r.For,
+			)
 		} else {
 			e.state.Failing[name] += elapsed
 		}

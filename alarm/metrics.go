@@ -7,8 +7,18 @@ import (
 )
 
 var (
-	activeDesc  = prometheus.NewDesc("assay_alarms_active", "Active alarms of all nodes.", []string{"kind", "line", "station"}, nil)
-	delayedDesc = prometheus.NewDesc("assay_alarms_delayed", "1 while alarms cannot be evaluated or recorded.", nil, nil)
+	activeDesc = prometheus.NewDesc(
+		"assay_alarms_active",
+		"Active alarms of all nodes.",
+		[]string{"kind", "line", "station"},
+		nil,
+	)
+	delayedDesc = prometheus.NewDesc(
+		"assay_alarms_delayed",
+		"1 while alarms cannot be evaluated or recorded.",
+		nil,
+		nil,
+	)
 )
 
 type collector struct{ m *Monitor }
@@ -19,7 +29,8 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	v, counts := c.m.view.Load(), map[[3]string]float64{}
+	v := c.m.view.Load()
+	counts := map[[3]string]float64{}
 	for _, kind := range inspection.AlarmKinds() { // so that a sum by kind is 0, not absent
 		counts[[3]string{string(kind)}] = 0
 	}

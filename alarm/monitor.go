@@ -72,15 +72,35 @@ type view struct {
 }
 
 // New returns a monitor that knows the active alarms. A new rule counts the results recorded after this call.
-func New(ctx context.Context, cfg Config, st Store, src Sources, log *slog.Logger, reg prometheus.Registerer) (*Monitor, error) {
+func New(
+	ctx context.Context,
+	cfg Config,
+	st Store,
+	src Sources,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Monitor, error) {
 	if err := cfg.Rules.Validate(); err != nil {
 		return nil, err
 	}
 	m := &Monitor{cfg: cfg, store: st, src: src, log: log}
-	m.lines = &evaluator{contested: cfg.Shared, check: m.checkLines, saved: store.AlarmCheckpoint{Scope: "lines"}}
-	m.disk = &evaluator{node: cfg.Node, check: m.checkDisk, saved: store.AlarmCheckpoint{Scope: "disk/" + cfg.Node}}
+	m.lines = &evaluator{
+		contested: cfg.Shared,
+		check:     m.checkLines,
+		saved:     store.AlarmCheckpoint{Scope: "lines"},
+	}
+	m.disk = &evaluator{
+		node:  cfg.Node,
+		check: m.checkDisk,
+		saved: store.AlarmCheckpoint{Scope: "disk/" + cfg.Node},
+	}
 	for _, e := range [...]*evaluator{m.lines, m.disk} {
-		e.rules = slices.DeleteFunc(cfg.Rules.withDefaults(), func(r Rule) bool { return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk) })
+		e.rules = slices.DeleteFunc(
+			cfg.Rules.withDefaults(),
+			func(r Rule) bool {
+				return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
+			},
+		)
 		e.m, e.wall, e.settings, e.state = m, st.Wall, e.rules.digest(), newState()
 		if err := e.sync(ctx); err != nil {
 			return nil, err
@@ -126,15 +146,21 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 		}
 	}
 	if e := m.lines; e.standsBy() && e.saved.Settings != e.settings {
-		v.warnings = append(v.warnings, fmt.Sprintf("node %s evaluates the alarms now, and has other alarms.rules than this node: "+
-			"configure them alike on all nodes", e.saved.Holder))
+		v.warnings = append(
+			v.warnings,
+			fmt.Sprintf("node %s evaluates the alarms now, and has other alarms.rules than this node: "+
+				"configure them alike on all nodes", e.saved.Holder),
+		)
 	}
 	m.view.Store(v)
 }
 
 // clearFormerNodes clears the disk alarms of nodes that were renamed or forgotten, which nobody else would.
 func (m *Monitor) clearFormerNodes(ctx context.Context) error {
-	others := slices.DeleteFunc(slices.Clone(m.recorded), func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node })
+	others := slices.DeleteFunc(
+		slices.Clone(m.recorded),
+		func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node },
+	)
 	if len(others) == 0 {
 		return nil
 	}
@@ -171,7 +197,9 @@ func (m *Monitor) noteRecorded(events []inspection.Alarm) {
 }
 
 // Active returns the active alarms of all nodes, the oldest first, including those that this node could not record yet.
-func (m *Monitor) Active() []inspection.Alarm { return slices.Clone(m.view.Load().active) }
+func (m *Monitor) Active() []inspection.Alarm {
+	return slices.Clone(m.view.Load().active)
+}
 
 // Bits returns the active alarms that concern a station, for a PLC's alarm register.
 func (m *Monitor) Bits(line, station string) (bits uint16) {

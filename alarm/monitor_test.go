@@ -54,13 +54,15 @@ func TestAFullDiskDelaysOnlyTheRecord(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, db postgres.Config) {
 		n := openOn(t, db, "a", series, disk)
 		n.record("sss")
-		n.diskFull, n.disk.Space = true, 0
+		n.diskFull = true
+		n.disk.Space = 0
 		n.restart()
 		n.expect("", "nothing can be written")
 		if n.expectBits(1 | 1<<5); len(n.m.Warnings()) != 1 {
 			t.Errorf("got warnings %q, want one", n.m.Warnings())
 		}
-		n.diskFull, n.disk.Space = false, 100<<30
+		n.diskFull = false
+		n.disk.Space = 100 << 30
 		events := n.expect("+ - +short", "space was freed")
 		n.expectBits(1)
 
@@ -93,7 +95,9 @@ func TestAnAbsentDatabase(t *testing.T) {
 
 func TestAnotherNodeTakesOver(t *testing.T) {
 	db := pgtest.Database(t)
-	a, b, bare := openOn(t, db, "a", series), openOn(t, db, "b", series), openOn(t, db, "c")
+	a := openOn(t, db, "a", series)
+	b := openOn(t, db, "b", series)
+	bare := openOn(t, db, "c")
 	a.record("ss")
 	b.record("s")
 	for range 20 {
@@ -141,7 +145,8 @@ func TestCompetingNodesRecordEachEventOnce(t *testing.T) {
 
 func TestAlarmsAboutAnotherNode(t *testing.T) {
 	db := pgtest.Database(t)
-	a, b := openOn(t, db, "a", disk), openOn(t, db, "b", disk)
+	a := openOn(t, db, "a", disk)
+	b := openOn(t, db, "b", disk)
 	cfg := store.JournalConfig{Lease: time.Minute, Size: 64 << 20, Cameras: cameras.NewRegistry(nil, time.Now)}
 	journal, err := store.OpenJournal(t.Context(), cfg, b.Store, prometheus.NewRegistry())
 	must(t, err)

@@ -40,9 +40,13 @@ var defaults = map[inspection.AlarmKind]Rule{
 
 func (r Rule) withDefaults() Rule {
 	d := defaults[r.Kind]
-	r.Line, r.Station = inspection.CleanName(r.Line), inspection.CleanName(r.Station)
-	r.Count, r.Of, r.Radius = cmp.Or(r.Count, d.Count), cmp.Or(r.Of, d.Of), cmp.Or(r.Radius, d.Radius)
-	r.For, r.Days = cmp.Or(r.For, d.For), cmp.Or(r.Days, d.Days)
+	r.Line = inspection.CleanName(r.Line)
+	r.Station = inspection.CleanName(r.Station)
+	r.Count = cmp.Or(r.Count, d.Count)
+	r.Of = cmp.Or(r.Of, d.Of)
+	r.Radius = cmp.Or(r.Radius, d.Radius)
+	r.For = cmp.Or(r.For, d.For)
+	r.Days = cmp.Or(r.Days, d.Days)
 	return r
 }
 
@@ -60,8 +64,11 @@ func (r Rule) validate() error {
 		name         string
 		value, usual float64
 	}{
-		{"count", float64(r.Count), float64(d.Count)}, {"of", float64(r.Of), float64(d.Of)},
-		{"radius_px", r.Radius, d.Radius}, {"for", r.For.Seconds(), d.For.Seconds()}, {"days", r.Days, d.Days},
+		{"count", float64(r.Count), float64(d.Count)},
+		{"of", float64(r.Of), float64(d.Of)},
+		{"radius_px", r.Radius, d.Radius},
+		{"for", r.For.Seconds(), d.For.Seconds()},
+		{"days", r.Days, d.Days},
 	} {
 		switch positive := limit.value > 0; { // NaN is not
 		case limit.usual == 0 && limit.value != 0:
@@ -90,7 +97,12 @@ type Rules []Rule
 func (rs Rules) Validate() error {
 	seen := map[inspection.AlarmKey]bool{}
 	for i, r := range rs.withDefaults() {
-		key, err := inspection.AlarmKey{Kind: r.Kind, Line: r.Line, Station: r.Station}, r.validate()
+		key := inspection.AlarmKey{
+			Kind:    r.Kind,
+			Line:    r.Line,
+			Station: r.Station,
+		}
+		err := r.validate()
 		if err == nil && seen[key] {
 			err = errors.New("an earlier rule has the same kind, line and station: remove one")
 		}

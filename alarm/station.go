@@ -55,11 +55,17 @@ func (r *recent) add(n int64, size int) bool {
 }
 
 func (s *station) key(kind inspection.AlarmKind, subject string) inspection.AlarmKey {
-	return inspection.AlarmKey{Kind: kind, Line: s.Line, Station: s.Name, Subject: subject}
+	return inspection.AlarmKey{
+		Kind:    kind,
+		Line:    s.Line,
+		Station: s.Name,
+		Subject: subject,
+	}
 }
 
 func (s *station) observeResult(l *ledger, r inspection.Result) {
-	arrived, late := r.Image.Size > 0, wasLate(r)
+	arrived := r.Image.Size > 0
+	late := wasLate(r)
 	if rule, ok := l.rules.find(s.key(inspection.AlarmLateAnswers, "")); ok && (arrived || late) {
 		s.checkLate(l, rule, r.Number, late)
 	}
@@ -67,15 +73,26 @@ func (s *station) observeResult(l *ledger, r inspection.Result) {
 	if c := s.Cameras[name]; !arrived || r.Number <= s.Gone || c != nil && r.Number <= c.Number {
 		return
 	}
-	s.Silent, s.Checked = 0, false
+	s.Silent = 0
+	s.Checked = false
 	l.resolve(s.key(inspection.AlarmNoFrames, ""))
 	c := s.track(r)
 	if rule, ok := l.rules.find(s.key(inspection.AlarmFrozenCamera, "")); ok {
 		if c.Repeats >= rule.Count {
-			l.trigger(s.key(rule.Kind, name), "camera %s has repeated its image %d times: restart the camera or its driver, "+
-				"and inspect those parts again", name, c.Repeats)
+			l.trigger(
+				s.key(rule.Kind, name),
+				"camera %s has repeated its image %d times: restart the camera or its driver, "+
+					"and inspect those parts again",
+				name,
+				c.Repeats,
+			)
 		}
-		l.resolveIf(s.key(rule.Kind, ""), func(name string) bool { return s.Cameras[name] == nil || s.Cameras[name].Fresh >= rule.Count })
+		l.resolveIf(
+			s.key(rule.Kind, ""),
+			func(name string) bool {
+				return s.Cameras[name] == nil || s.Cameras[name].Fresh >= rule.Count
+			},
+		)
 	}
 }
 
@@ -88,11 +105,15 @@ func (s *station) track(r inspection.Result) *camera {
 	}
 	// Facts compare pixels, where the recipe asks for it. That also finds the same image under another file header.
 	if facts := r.Primary().Facts; r.Image.XXH128 == c.Image || facts != nil && facts.Repeated {
-		c.Repeats, c.Fresh = c.Repeats+1, 0
+		c.Repeats = c.Repeats + 1
+		c.Fresh = 0
 	} else {
-		c.Repeats, c.Fresh = 0, c.Fresh+1
+		c.Repeats = 0
+		c.Fresh = c.Fresh + 1
 	}
-	c.Number, c.Image, c.Missed = r.Number, r.Image.XXH128, -1
+	c.Number = r.Number
+	c.Image = r.Image.XXH128
+	c.Missed = -1
 	for name, other := range s.Cameras {
 		if other.Missed++; other.Missed >= cameraGone {
 			delete(s.Cameras, name)
@@ -105,11 +126,16 @@ func (s *station) track(r inspection.Result) *camera {
 // wasLate reports whether the line got a fallback verdict because the budget ran out, at the node or at the camera.
 func wasLate(r inspection.Result) bool {
 	outOfTime := []inspection.Reason{
-		inspection.ReasonDeadline, inspection.ReasonOverloaded, inspection.ReasonNotRecorded, inspection.ReasonModelNotReady,
+		inspection.ReasonDeadline,
+		inspection.ReasonOverloaded,
+		inspection.ReasonNotRecorded,
+		inspection.ReasonModelNotReady,
 	}
 	return slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
 		return j.Role == inspection.RolePrimary && slices.Contains(outOfTime, j.Reason)
-	}) || slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool { return slices.Contains(outOfTime, a.Reason) })
+	}) || slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool {
+		return slices.Contains(outOfTime, a.Reason)
+	})
 }
 
 func (s *station) checkLate(l *ledger, r Rule, number int64, late bool) {
@@ -117,21 +143,36 @@ func (s *station) checkLate(l *ledger, r Rule, number int64, late bool) {
 	if late && !slices.Contains(s.Late, number) { // a camera reports its fallback after the frame
 		s.Late = append(s.Late, number)
 	}
-	s.Late = slices.DeleteFunc(s.Late, func(n int64) bool { return !slices.Contains(s.Answers.Numbers, n) })
+	s.Late = slices.DeleteFunc(s.Late, func(n int64) bool {
+		return !slices.Contains(s.Answers.Numbers, n)
+	})
 	switch n := len(s.Late); {
 	case n >= r.Count:
-		l.trigger(s.key(r.Kind, ""), "%d of the last %d frames were not answered within their budget and got the fallback verdict: "+
-			"check the node's load and the network, or raise the recipe's budget", n, len(s.Answers.Numbers))
+		l.trigger(
+			s.key(r.Kind, ""),
+			"%d of the last %d frames were not answered within their budget and got the fallback verdict: "+
+				"check the node's load and the network, or raise the recipe's budget",
+			n,
+			len(s.Answers.Numbers),
+		)
 	case n == 0:
 		l.resolve(s.key(r.Kind, ""))
 	}
 }
 
 // checkSilence lets time pass at a station under a job order. It calls lotIsComplete once for a silence.
-func (s *station) checkSilence(l *ledger, r Rule, o inspection.JobOrder, elapsed time.Duration, lotIsComplete func() (bool, error)) error {
+func (s *station) checkSilence(
+	l *ledger,
+	r Rule,
+	o inspection.JobOrder,
+	elapsed time.Duration,
+	lotIsComplete func() (bool, error),
+) error {
 	key := s.key(r.Kind, "")
 	if o.Count != s.Order { // a changeover gets the full time
-		s.Order, s.Silent, s.Checked = o.Count, 0, false
+		s.Order = o.Count
+		s.Silent = 0
+		s.Checked = false
 	}
 	switch {
 	case o.Lot+o.WorkOrder+o.Product+o.Recipe == "":
@@ -146,7 +187,12 @@ func (s *station) checkSilence(l *ledger, r Rule, o inspection.JobOrder, elapsed
 		if s.Checked = true; complete {
 			l.resolve(key)
 		} else {
-			l.trigger(key, "no frame was recorded for %v, although the station has a job order: check the camera and its trigger, or end the job", r.For)
+			l.trigger(
+				key,
+				"no frame was recorded for %v, although the station has a job order: "+
+					"check the camera and its trigger, or end the job",
+				r.For,
+			)
 		}
 	}
 	return nil

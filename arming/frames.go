@@ -50,15 +50,19 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 				return
 			}
 			a = &assignment{image: imageOf(job)}
-			s.recipe, s.views = f.Recipe, a.image.asked
+			s.recipe = f.Recipe
+			s.views = a.image.asked
 			a.request = s.seq.assign(a.image, now)
 			s.remember(f.Key, a)
 		}
 		if r := a.request; r != nil {
-			f.Serial, f.RunID, job.ArmDoubt = r.serial, r.runID, r.fault
+			f.Serial = r.serial
+			f.RunID = r.runID
+			job.ArmDoubt = r.fault
 			s.inFlight[r]++
 		} else {
-			s.warning, s.warnedAt = noRequest, now
+			s.warning = noRequest
+			s.warnedAt = now
 		}
 		d = Delivery{station: s, frame: a, doubt: job.ArmDoubt != ""}
 	})
@@ -77,7 +81,11 @@ func imageOf(job *inspection.Job) image {
 	if !f.CapturedAt.IsZero() && f.CapturedAt.Nanosecond() == 0 { // an upload with whole seconds
 		tick += time.Second
 	}
-	im := image{view: f.View, asked: job.Recipe.PartSpec().Views, latest: f.Capture.Received.Add(-f.Capture.Age)}
+	im := image{
+		view:   f.View,
+		asked:  job.Recipe.PartSpec().Views,
+		latest: f.Capture.Received.Add(-f.Capture.Age),
+	}
 	im.earliest = im.latest.Add(-max(0, f.Capture.Doubt-tick))
 	if f.Exposure > 0 {
 		im.exposed = im.earliest.Add(-f.Exposure)
@@ -110,7 +118,8 @@ func (s *Station) Lose(ctx context.Context, d inspection.Drop) Delivery {
 		}
 		s.remember(key, &assignment{image: image{earliest: now, latest: now}})
 		if d.Part != nil {
-			s.recipe, s.views = d.Recipe, d.Part.Views
+			s.recipe = d.Recipe
+			s.views = d.Part.Views
 		}
 		s.seq.lose(int(d.Last-d.First+1), s.views, now)
 	})
@@ -135,7 +144,11 @@ func (d Delivery) Prepare(ctx context.Context) error {
 func (s *Station) failStoredPart(ctx context.Context, im image) error {
 	since := s.seq.earliest(im).Add(-s.seq.reach())
 	page, err := s.store.ListParts(ctx, inspection.PartQuery{
-		Line: s.name.Line, Station: s.name.Station, From: since.Add(-s.seq.timeout), To: im.latest, Limit: 16,
+		Line:    s.name.Line,
+		Station: s.name.Station,
+		From:    since.Add(-s.seq.timeout),
+		To:      im.latest,
+		Limit:   16,
 	})
 	if err != nil {
 		return fmt.Errorf("find the part before an image without a request: %w", err)
@@ -148,8 +161,12 @@ func (s *Station) failStoredPart(ctx context.Context, im image) error {
 			known := s.find(func(r *request) bool { return r.runID == p.RunID }) != nil
 			if p.Last.After(since) && !known && p.RunID != s.voided {
 				s.voided = p.RunID
-				s.seq.fail(&request{runID: p.RunID, serial: p.Serial},
-					"an image without a request followed, across a restart or at another node, and may show this part: inspect it again", now)
+				s.seq.fail(
+					&request{runID: p.RunID, serial: p.Serial},
+					"an image without a request followed, across a restart or at another node, "+
+						"and may show this part: inspect it again",
+					now,
+				)
 			}
 		})
 		break

@@ -28,7 +28,11 @@ func (r *Request) Armed() bool {
 // Cancel disarms the station and makes the part UNDETERMINED, unless all its views have arrived.
 func (r *Request) Cancel() {
 	r.station.step(func(now time.Time) {
-		r.station.seq.cancel(r.request, "the request was cancelled before all images had arrived: inspect the part again", now)
+		r.station.seq.cancel(
+			r.request,
+			"the request was cancelled before all images had arrived: inspect the part again",
+			now,
+		)
 	})
 }
 
@@ -42,14 +46,16 @@ func (r *Request) Withdraw() {
 // UNDETERMINED.
 func (r *Request) States(ctx context.Context) iter.Seq[inspection.ArmState] {
 	return func(yield func(inspection.ArmState) bool) {
-		s, changed := r.station, make(chan struct{}, 1)
+		s := r.station
+		changed := make(chan struct{}, 1)
 		s.step(func(time.Time) { s.watchers[changed] = r.request })
 		defer s.step(func(time.Time) { delete(s.watchers, changed) })
 		recheck := time.NewTicker(recheckEvery)
 		defer recheck.Stop()
 		for last := (inspection.ArmState{}); ; {
 			state := r.state(ctx, last)
-			state.RunID, state.Phase = r.request.runID, max(state.Phase, last.Phase)
+			state.RunID = r.request.runID
+			state.Phase = max(state.Phase, last.Phase)
 			if ctx.Err() != nil || state != last && !yield(state) {
 				return
 			}
@@ -89,7 +95,11 @@ func (r *Request) progress() progress {
 }
 
 func faulty(why string) inspection.ArmState {
-	return inspection.ArmState{Phase: inspection.ArmDecided, Fault: true, Why: why}
+	return inspection.ArmState{
+		Phase: inspection.ArmDecided,
+		Fault: true,
+		Why:   why,
+	}
 }
 
 func (r *Request) state(ctx context.Context, last inspection.ArmState) inspection.ArmState {
@@ -128,14 +138,29 @@ func (r *Request) incomplete(p progress) inspection.ArmState {
 }
 
 // decide asks the interlock.
-func (s *Station) decide(ctx context.Context, p progress, part *inspection.Part, last inspection.ArmState) inspection.ArmState {
+func (s *Station) decide(
+	ctx context.Context,
+	p progress,
+	part *inspection.Part,
+	last inspection.ArmState,
+) inspection.ArmState {
 	if part.Serial == "" && p.serial != "" {
-		part.InDoubt = fmt.Sprintf("%q stands for a code that was not read: bind the part's serial, or inspect it again", p.serial)
+		part.InDoubt = fmt.Sprintf(
+			"%q stands for a code that was not read: bind the part's serial, or inspect it again",
+			p.serial,
+		)
 	}
 	answer := inspection.MayPass(part, inspection.InterlockTerms{})
-	state := inspection.ArmState{Phase: inspection.ArmDecided, OK: answer.Yes, Verdict: part.Verdict, Part: part}
+	state := inspection.ArmState{
+		Phase:   inspection.ArmDecided,
+		OK:      answer.Yes,
+		Verdict: part.Verdict,
+		Part:    part,
+	}
 	if last.Part != nil && last.Part.Revision == part.Revision {
-		state.Part, state.Defects, state.Fault = last.Part, last.Defects, last.Fault
+		state.Part = last.Part
+		state.Defects = last.Defects
+		state.Fault = last.Fault
 	} else if err := s.readEvidence(ctx, &state); err != nil {
 		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}

@@ -109,7 +109,9 @@ func (s *sequencer) submit(r *request, now time.Time) {
 func (s *sequencer) cancel(r *request, why string, now time.Time) {
 	switch {
 	case slices.Contains(s.waiting, r):
-		s.waiting = slices.DeleteFunc(s.waiting, func(w *request) bool { return w == r })
+		s.waiting = slices.DeleteFunc(s.waiting, func(w *request) bool {
+			return w == r
+		})
 		r.closed = now
 		s.fail(r, why, now)
 	case r == s.open && !r.complete():
@@ -250,7 +252,8 @@ func (s *sequencer) fail(r *request, why string, now time.Time) {
 	if r.fault == "" {
 		r.fault = why
 		r.faultAt = now
-		s.changed, s.faulted = append(s.changed, r), append(s.faulted, r)
+		s.changed = append(s.changed, r)
+		s.faulted = append(s.faulted, r)
 	}
 }
 
@@ -259,7 +262,12 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 	s.advance(now)
 	r := s.open
 	if r == nil || im.earliest.Before(r.armed) {
-		s.stray(im, "an image was taken without a request, and may show this part or its neighbour: trigger once per part, after armed", now)
+		s.stray(
+			im,
+			"an image was taken without a request, and may show this part or its neighbour: "+
+				"trigger once per part, after armed",
+			now,
+		)
 		return nil
 	}
 	if !r.next.IsZero() && im.exposed.After(r.next.Add(triggerDelay)) {
@@ -271,7 +279,11 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 	case r.complete() || slices.Contains(r.views, im.view):
 		why = "an extra image arrived, and may show this part or its neighbour: trigger once per part, after armed"
 	case im.serial != "" && im.serial != r.serial:
-		why = fmt.Sprintf("the camera states serial %q and the request %q: let the camera send none, or the same", im.serial, r.serial)
+		why = fmt.Sprintf(
+			"the camera states serial %q and the request %q: let the camera send none, or the same",
+			im.serial,
+			r.serial,
+		)
 	default:
 		r.views = append(r.views, im.view)
 	}
@@ -318,7 +330,8 @@ func (s *sequencer) stray(im image, why string, now time.Time) {
 	if im.latest.Before(s.started) { // spooled during a restart
 		return
 	}
-	from, until := s.earliest(im), im.latest.Add(s.reach())
+	from := s.earliest(im)
+	until := im.latest.Add(s.reach())
 	for i, r := range s.history {
 		if r.armed.After(im.latest) {
 			if r.armed.Before(until) {

@@ -90,7 +90,13 @@ func play(views []string, script string) string {
 			view, ago, _ := strings.Cut(rest, "@")
 			age, _ := time.ParseDuration(ago)
 			view, exposed := strings.CutPrefix(view, "!")
-			im := image{view: view, serial: serial, asked: views, earliest: now.Add(-age), latest: now.Add(-age)}
+			im := image{
+				view:     view,
+				serial:   serial,
+				asked:    views,
+				earliest: now.Add(-age),
+				latest:   now.Add(-age),
+			}
 			if exposed {
 				im.exposed = im.earliest
 			}
@@ -165,7 +171,11 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 	}
 	take := func(view string, shows *request) shot {
 		l.pass(upTo(100))
-		return shot{image: image{view: view, asked: views, earliest: l.now, latest: l.now}, shows: shows, arrives: l.now.Add(upTo(300))}
+		return shot{
+			image:   image{view: view, asked: views, earliest: l.now, latest: l.now},
+			shows:   shows,
+			arrives: l.now.Add(upTo(300)),
+		}
 	}
 	for i, view := range rapid.Permutation(views).Draw(t, "order") {
 		s := take(view, r)
@@ -183,7 +193,8 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 			s = take(view, r)
 		case mishap == "late without age":
 			s.arrives = r.armed.Add(l.timeout + upTo(900))
-			s.earliest, s.latest = s.arrives, s.arrives
+			s.earliest = s.arrives
+			s.latest = s.arrives
 		}
 		l.transit = append(l.transit, s)
 	}
@@ -197,7 +208,10 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
 	// An overdue image without an age looks like a false trigger, and one of those in place of a missed trigger cannot
 	// be detected (ADR 0048). So such a camera has no other mishap that could hide its timeout.
-	cameras := [][]string{{"", "", "missed", "lost", "spooled", "false trigger", "cancelled"}, {"", "missed", "late without age"}}
+	cameras := [][]string{
+		{"", "", "missed", "lost", "spooled", "false trigger", "cancelled"},
+		{"", "missed", "late without age"},
+	}
 	rapid.Check(t, func(t *rapid.T) {
 		l := &simulation{sequencer: newSequencer(), now: epoch, wrong: map[*request]bool{}}
 		views := []string{"top", "bottom", "side"}[:rapid.IntRange(1, 3).Draw(t, "views")]

@@ -100,9 +100,13 @@ func (s *Station) clean(ask inspection.ArmRequest) inspection.ArmRequest {
 // recordOf is called under mu.
 func (s *Station) recordOf(r *request) inspection.OpenRequest {
 	return inspection.OpenRequest{
-		ArmRequest: inspection.ArmRequest{Line: s.name.Line, Station: s.name.Station, Serial: r.serial},
-		RunID:      r.runID,
-		Recipe:     s.recipe,
+		ArmRequest: inspection.ArmRequest{
+			Line:    s.name.Line,
+			Station: s.name.Station,
+			Serial:  r.serial,
+		},
+		RunID:  r.runID,
+		Recipe: s.recipe,
 		// It may wait, be armed, and then have its images judged.
 		Lifetime: s.seq.maxWait(r) + r.timeout + inspection.DefaultPartTimeout,
 	}
@@ -174,7 +178,10 @@ func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part
 		return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == p.RunID)
 	})
 	if faulted || newest != nil && !s.covers(&p, newest) {
-		p.InDoubt = cmp.Or(p.InDoubt, "the outcome of a request for this part is not recorded yet: ask again, or inspect the part again")
+		p.InDoubt = cmp.Or(
+			p.InDoubt,
+			"the outcome of a request for this part is not recorded yet: ask again, or inspect the part again",
+		)
 	}
 	return p, err
 }
@@ -196,7 +203,8 @@ func (s *Station) step(transition func(now time.Time)) {
 	transition(time.Now())
 	for _, r := range s.seq.faulted {
 		s.pending = append(s.pending, s.gap(r))
-		s.warning, s.warnedAt = fmt.Sprintf("part %q: %s", r.serial, r.fault), r.faultAt
+		s.warning = fmt.Sprintf("part %q: %s", r.serial, r.fault)
+		s.warnedAt = r.faultAt
 		s.faults.Inc()
 		signal(s.record)
 	}
@@ -204,7 +212,8 @@ func (s *Station) step(transition func(now time.Time)) {
 		s.wake(r.runID)
 		signal(s.retime)
 	}
-	s.seq.changed, s.seq.faulted = nil, nil
+	s.seq.changed = nil
+	s.seq.faulted = nil
 }
 
 // gap returns the record of a request's fault.
@@ -214,7 +223,9 @@ func (s *Station) gap(r *request) inspection.Entry {
 		gap.Drop.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
 	}
 	// Dated by the fault and not by the commit, or it could outrank the part's next inspection.
-	gap.At = s.store.CaptureTime(inspection.Capture{Received: r.faultAt, Age: r.faultAt.Sub(cmp.Or(r.armed, r.faultAt))})
+	gap.At = s.store.CaptureTime(
+		inspection.Capture{Received: r.faultAt, Age: r.faultAt.Sub(cmp.Or(r.armed, r.faultAt))},
+	)
 	return gap
 }
 
@@ -248,7 +259,9 @@ func (s *Station) recordPending(ctx context.Context) error {
 	for batch := range slices.Chunk(pending, recordBatch) {
 		if err := s.recorder.Commit(ctx, batch); err != nil {
 			s.step(func(time.Time) {
-				if slices.ContainsFunc(s.seq.waiting, func(r *request) bool { return !r.recorded }) {
+				if slices.ContainsFunc(s.seq.waiting, func(r *request) bool {
+					return !r.recorded
+				}) {
 					s.seq.delayWaiting("the node cannot record: " + err.Error())
 				}
 			})
@@ -264,7 +277,15 @@ func (s *Station) recordPending(ctx context.Context) error {
 		})
 		for _, e := range batch {
 			if d := e.Drop; d != nil {
-				s.log.Warn("arming fault: the part may not pass", "serial", d.Serial, "run_id", d.RunID, "why", d.Detail)
+				s.log.Warn(
+					"arming fault: the part may not pass",
+					"serial",
+					d.Serial,
+					"run_id",
+					d.RunID,
+					"why",
+					d.Detail,
+				)
 			}
 		}
 	}

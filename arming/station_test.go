@@ -37,7 +37,10 @@ func (l line) watch(r *arming.Request) func() inspection.ArmState {
 			last.Store(&s)
 		}
 	}()
-	return func() inspection.ArmState { synctest.Wait(); return *last.Load() }
+	return func() inspection.ArmState {
+		synctest.Wait()
+		return *last.Load()
+	}
 }
 
 func (l line) arm(serial string) func() inspection.ArmState {
@@ -128,7 +131,11 @@ func TestAnExtraImageStopsThePartEvenWhileTheDiskIsFull(t *testing.T) {
 		l.want(a(), pass)
 		l.DiskFull.Store(true)
 		extra := l.Capture()
-		if err := l.Station.Assign(l.t.Context(), &extra).Prepare(l.t.Context()); !errors.Is(err, inspection.ErrDiskFull) {
+		if err := l.Station.Assign(l.t.Context(), &extra).
+			Prepare(l.t.Context()); !errors.Is(
+			err,
+			inspection.ErrDiskFull,
+		) {
 			l.t.Fatalf("got %v, want the image refused until the fault is recorded", err)
 		}
 		l.want(a(), undetermined)
@@ -165,7 +172,8 @@ func TestAnExtraImageAcrossARestart(t *testing.T) {
 		a := l.arm("A")
 		l.Trigger(pass)
 		time.Sleep(time.Second)
-		extra, lost := l.Capture(), l.arm("B")
+		extra := l.Capture()
+		lost := l.arm("B")
 		l.Restart(time.Hour)
 		a = l.watch(l.Station.Follow(a().RunID))
 		l.want(a(), pass)
@@ -180,7 +188,9 @@ func TestAnExtraImageAcrossARestart(t *testing.T) {
 
 func TestAPartWaitsForEveryAssignedFrame(t *testing.T) {
 	onLine(t, func(l line) {
-		a, side, top := l.arm("A"), l.Capture(), l.Capture()
+		a := l.arm("A")
+		side := l.Capture()
+		top := l.Capture()
 		recipe := &inspection.Recipe{Views: []string{"top"}}
 		side.Recipe, side.Frame.View, top.Recipe, top.Frame.View = recipe, "side", recipe, "top"
 		d := l.Station.Assign(l.t.Context(), &side)
@@ -197,7 +207,8 @@ func TestAPartWaitsForEveryAssignedFrame(t *testing.T) {
 
 func TestACameraGapCountsOnce(t *testing.T) {
 	onLine(t, func(l line) {
-		a, drop := l.arm("A"), inspection.Drop{Key: l.Capture().Frame.Key, First: 1, Last: 1}
+		a := l.arm("A")
+		drop := inspection.Drop{Key: l.Capture().Frame.Key, First: 1, Last: 1}
 		l.Station.Lose(context.Background(), drop)
 		l.want(a(), undetermined)
 		b := l.arm("B")
@@ -227,12 +238,18 @@ func TestWhichFramesARequestTakes(t *testing.T) {
 			change func(f *inspection.Frame)
 			taken  bool
 		}{
-			"simulated":         {func(f *inspection.Frame) { f.Simulated = true }, false},
-			"own run id":        {func(f *inspection.Frame) { f.RunID = "r" }, false},
-			"line-scan segment": {func(f *inspection.Frame) { f.RunID, f.Segments = "r", 2 }, true},
-			"old":               {func(f *inspection.Frame) { f.Capture.Age = time.Second }, false},
-			"held up":           {func(f *inspection.Frame) { f.Capture.Doubt = time.Second }, false},
-			"whole seconds":     {func(f *inspection.Frame) { f.Capture.Doubt, f.CapturedAt = time.Second, time.Unix(1, 0) }, true},
+			"simulated":  {func(f *inspection.Frame) { f.Simulated = true }, false},
+			"own run id": {func(f *inspection.Frame) { f.RunID = "r" }, false},
+			"line-scan segment": {func(f *inspection.Frame) {
+				f.RunID = "r"
+				f.Segments = 2
+			}, true},
+			"old":     {func(f *inspection.Frame) { f.Capture.Age = time.Second }, false},
+			"held up": {func(f *inspection.Frame) { f.Capture.Doubt = time.Second }, false},
+			"whole seconds": {func(f *inspection.Frame) {
+				f.Capture.Doubt = time.Second
+				f.CapturedAt = time.Unix(1, 0)
+			}, true},
 		} {
 			l.Restart(time.Hour)
 			a, job := l.arm(name), l.Capture()
@@ -264,14 +281,17 @@ func TestTheInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
 		l.wantStopped("A")
 
 		byHand := l.Capture()
-		byHand.Frame.Serial, byHand.Frame.RunID = "A", "own"
+		byHand.Frame.Serial = "A"
+		byHand.Frame.RunID = "own"
 		l.must(l.Deliver(byHand, pass))
 		if p, err := l.Station.LatestRun(l.t.Context(), "A"); err != nil || p.InDoubt != "" {
 			l.t.Fatalf("a later run is in doubt: %q, %v", p.InDoubt, err)
 		}
 
 		arm("B")
-		side, top, recipe := l.Capture(), l.Capture(), &inspection.Recipe{Views: []string{"top"}}
+		side := l.Capture()
+		top := l.Capture()
+		recipe := &inspection.Recipe{Views: []string{"top"}}
 		side.Recipe, side.Frame.View, top.Recipe, top.Frame.View = recipe, "side", recipe, "top"
 		l.Station.Assign(l.t.Context(), &side)
 		l.must(l.Deliver(top, pass))
@@ -295,14 +315,26 @@ func TestAnOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 		ctx, a := l.t.Context(), l.arm("A")
 		id := l.Trigger(pass) // a false trigger
 		l.Trigger(fail)       // the part itself
-		gap, err := l.Get(ctx, inspection.FrameKey{Line: "l", Station: "s", Camera: "arming", Session: a().RunID, Seq: 1}.ID())
+		gap, err := l.Get(ctx, inspection.FrameKey{
+			Line:    "l",
+			Station: "s",
+			Camera:  "arming",
+			Session: a().RunID,
+			Seq:     1,
+		}.ID())
 		l.must(err)
 		good := inspection.Disposition{ID: "1", Kind: inspection.JudgedGood, Operator: "Li"}
 		if _, err := l.DisposePart(ctx, id, good); !errors.Is(err, inspection.ErrRefused) {
 			l.t.Errorf("got %v, want a refusal", err)
 		}
 		good.Bulk = "b"
-		if out, err := l.DisposeBulk(ctx, good, []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}}, true); err != nil || len(out.Skipped) != 1 {
+		if out, err := l.DisposeBulk(
+			ctx,
+			good,
+			[]inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}},
+			true,
+		); err != nil ||
+			len(out.Skipped) != 1 {
 			l.t.Errorf("got %+v, %v, want the fault skipped", out, err)
 		}
 		l.want(a(), undetermined)

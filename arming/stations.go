@@ -57,16 +57,27 @@ type Stations struct {
 // New returns the stations, none of them armed yet. reg may be nil. Call Run, then Close.
 func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prometheus.Registerer) *Stations {
 	faults := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-		Name: "assay_arming_faults_total", Help: "Requests whose images were missing or may show another part.",
+		Name: "assay_arming_faults_total",
+		Help: "Requests whose images were missing or may show another part.",
 	}, []string{"line", "station"})
 	s := &Stations{store: store, all: map[Name]*Station{}}
 	for _, name := range cfg.Stations {
 		s.all[name] = &Station{
-			name: name, store: store, recorder: recorder, log: log.With("line", name.Line, "station", name.Station),
-			faults: faults.WithLabelValues(name.Line, name.Station),
-			retime: make(chan struct{}, 1), record: make(chan struct{}, 1), recording: make(chan struct{}, 1),
-			seq:  sequencer{timeout: cfg.Timeout, settle: cfg.Settle, started: time.Now()},
-			seen: map[inspection.FrameKey]*assignment{}, watchers: map[chan struct{}]*request{},
+			name:      name,
+			store:     store,
+			recorder:  recorder,
+			log:       log.With("line", name.Line, "station", name.Station),
+			faults:    faults.WithLabelValues(name.Line, name.Station),
+			retime:    make(chan struct{}, 1),
+			record:    make(chan struct{}, 1),
+			recording: make(chan struct{}, 1),
+			seq: sequencer{
+				timeout: cfg.Timeout,
+				settle:  cfg.Settle,
+				started: time.Now(),
+			},
+			seen:     map[inspection.FrameKey]*assignment{},
+			watchers: map[chan struct{}]*request{},
 			inFlight: map[*request]int{},
 		}
 	}
@@ -120,7 +131,10 @@ func (s *Stations) Warnings() (warnings []string) {
 	for _, st := range s.all {
 		st.mu.Lock()
 		if ago := time.Since(st.warnedAt); ago < 10*time.Minute {
-			warnings = append(warnings, fmt.Sprintf("armed station %s, %v ago: %s", st.name, ago.Round(time.Second), st.warning))
+			warnings = append(
+				warnings,
+				fmt.Sprintf("armed station %s, %v ago: %s", st.name, ago.Round(time.Second), st.warning),
+			)
 		}
 		st.mu.Unlock()
 	}

@@ -60,8 +60,15 @@ func (c childConfig) socket() string { return filepath.Join(c.dir, "cameras.sock
 // settings are what a benchmark's node has beside its defaults.
 func (c childConfig) settings() []string {
 	list := []string{
-		"node.name=benchmark", "node.data_dir=" + filepath.Join(c.dir, "data"), "recipes.dir=" + c.recipes, "models.dir=" + c.models,
-		"listen.grpc=127.0.0.1:0", "listen.http=127.0.0.1:0", "listen.socket=" + c.socket(), "images.budget=1GiB", "log.format=json",
+		"node.name=benchmark",
+		"node.data_dir=" + filepath.Join(c.dir, "data"),
+		"recipes.dir=" + c.recipes,
+		"models.dir=" + c.models,
+		"listen.grpc=127.0.0.1:0",
+		"listen.http=127.0.0.1:0",
+		"listen.socket=" + c.socket(),
+		"images.budget=1GiB",
+		"log.format=json",
 	}
 	if c.secure {
 		list = append(list, "listen.grpc=0.0.0.0:0")
@@ -78,7 +85,12 @@ func start(ctx context.Context, c childConfig) (*child, error) {
 	for _, s := range c.settings() {
 		args = append(args, "--set", s)
 	}
-	n := &child{config: c, cmd: exec.Command(c.program, args...), done: make(chan struct{}), profiled: map[string]int{}}
+	n := &child{
+		config:   c,
+		cmd:      exec.Command(c.program, args...),
+		done:     make(chan struct{}),
+		profiled: map[string]int{},
+	}
 	n.cmd.Env = append(os.Environ(), c.env...)
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the benchmark, which then stops the node
 	stderr, err := n.cmd.StderrPipe()
@@ -116,7 +128,8 @@ func (n *child) follow(r io.Reader, up chan struct{}) {
 			continue
 		}
 		if entry := entryOf(line); entry.Msg == "node is up" && n.grpc == "" {
-			n.grpc, n.http = entry.GRPC, entry.HTTP
+			n.grpc = entry.GRPC
+			n.http = entry.HTTP
 			close(up)
 		}
 		n.mu.Lock()
@@ -242,7 +255,10 @@ func gcTime(line string) (time.Duration, bool) {
 	if !ok {
 		return 0, false
 	}
-	fields := strings.FieldsFunc(head[strings.LastIndexByte(head, ' ')+1:], func(r rune) bool { return r == '+' || r == '/' })
+	fields := strings.FieldsFunc(
+		head[strings.LastIndexByte(head, ' ')+1:],
+		func(r rune) bool { return r == '+' || r == '/' },
+	)
 	if len(fields) != 5 {
 		return 0, false
 	}
@@ -310,7 +326,8 @@ func (n *child) dialTLS(ctx context.Context, recipe string, streams int) (*load.
 		return nil, err
 	}
 	defer conn.Close()
-	key, err := assayv1.NewAccessServiceClient(conn).CreateKey(ctx, &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "load", Role: "camera"}})
+	key, err := assayv1.NewAccessServiceClient(conn).
+		CreateKey(ctx, &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "load", Role: "camera"}})
 	if err != nil {
 		return nil, fmt.Errorf("make a key: %w", err)
 	}
@@ -325,8 +342,22 @@ func (n *child) dialTLS(ctx context.Context, recipe string, streams int) (*load.
 	return n.dialTo(ctx, "127.0.0.1:"+port, recipe, streams, options...)
 }
 
-func (n *child) dialTo(ctx context.Context, addr, recipe string, streams int, options ...grpc.DialOption) (*load.Client, error) {
-	return load.Dial(ctx, load.Config{DialOptions: options, Addr: addr, Recipe: recipe, Line: "benchmark", Station: "load", Camera: "camera", Streams: streams, Apart: true})
+func (n *child) dialTo(
+	ctx context.Context,
+	addr, recipe string,
+	streams int,
+	options ...grpc.DialOption,
+) (*load.Client, error) {
+	return load.Dial(ctx, load.Config{
+		DialOptions: options,
+		Addr:        addr,
+		Recipe:      recipe,
+		Line:        "benchmark",
+		Station:     "load",
+		Camera:      "camera",
+		Streams:     streams,
+		Apart:       true,
+	})
 }
 
 // stop ends the node and waits for it.

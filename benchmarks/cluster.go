@@ -45,10 +45,18 @@ func late(r load.Report) string {
 
 func clusterNotes() map[string]string {
 	return map[string]string{
-		"nodes":     fmt.Sprintf("each has %d threads, runs a small network and then sleeps %v a frame; the slower ones sleep longer", nodeThreads, nap),
+		"nodes": fmt.Sprintf(
+			"each has %d threads, runs a small network and then sleeps %v a frame; the slower ones sleep longer",
+			nodeThreads,
+			nap,
+		),
 		"client":    "camera/load in the benchmark's process, on the same cores, over loopback TCP",
 		"generator": generator(),
-		"void":      fmt.Sprintf("a pair is void when the comparison before and after it differs by more than 10 %% of the smaller, or the generator's p99 lag is above %v", napLag),
+		"void": fmt.Sprintf(
+			"a pair is void when the comparison before and after it differs by more than 10 %% of the smaller, "+
+				"or the generator's p99 lag is above %v",
+			napLag,
+		),
 	}
 }
 
@@ -85,7 +93,11 @@ func writeClusterRecipes(dir string, node int) error {
 	return err
 }
 
-func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps []time.Duration) (nodes []*child, err error) {
+func (s *suite) startNodes(
+	ctx context.Context,
+	database *pgserver.Server,
+	naps []time.Duration,
+) (nodes []*child, err error) {
 	dir := filepath.Join(s.Dir, s.id)
 	join := ""
 	for i, nap := range naps {
@@ -103,8 +115,18 @@ func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps 
 			join = gossip
 		}
 		c := childConfig{
-			program: s.Unrecorded, dir: filepath.Join(dir, fmt.Sprint(i)), recipes: recipes, models: s.Models, env: []string{"ASSAY_FAILPOINT=sleep:" + nap.String()},
-			more: []string{fmt.Sprintf("node.name=node-%d", i+1), "listen.cluster=" + gossip, "cluster.join=" + join, fmt.Sprint("inference.threads=", nodeThreads), "inference.measure=0"},
+			program: s.Unrecorded,
+			dir:     filepath.Join(dir, fmt.Sprint(i)),
+			recipes: recipes,
+			models:  s.Models,
+			env:     []string{"ASSAY_FAILPOINT=sleep:" + nap.String()},
+			more: []string{
+				fmt.Sprintf("node.name=node-%d", i+1),
+				"listen.cluster=" + gossip,
+				"cluster.join=" + join,
+				fmt.Sprint("inference.threads=", nodeThreads),
+				"inference.measure=0",
+			},
 		}
 		c.more = append(c.more, "cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
 			"record.url="+database.URL("postgres"), "record.password_file="+database.PasswordFile())
@@ -152,7 +174,9 @@ func oneDoor(ctx context.Context, s *suite) error {
 		defer c.Close()
 		o := napOptions()
 		o.Window = 3 * nodeThreads * nodesBusy
-		return measure(ctx, nodes[0], s.Unit, func() ([]load.Outcome, error) { return c.Closed(ctx, s.Unit, o) })
+		return measure(ctx, nodes[0], s.Unit, func() ([]load.Outcome, error) {
+			return c.Closed(ctx, s.Unit, o)
+		})
 	}
 	rate := func(r served) float64 { return r.rate }
 	var pairs []pair
@@ -172,7 +196,9 @@ func oneDoor(ctx context.Context, s *suite) error {
 		pairs = append(pairs, all.against(before, after, rate))
 		before = after
 	}
-	j := judge(pairs, func(figure, raw float64) float64 { return figure / (float64(len(nodes)) * raw) })
+	j := judge(pairs, func(figure, raw float64) float64 {
+		return figure / (float64(len(nodes)) * raw)
+	})
 	row := newRow("C1", "4 nodes, all frames enter at one / 4 x one node, all busy", Bar{Limit: 0.96}, "", j)
 	row.Raw = fmt.Sprintf("%.1f frames/s", j.raw.Median)
 	s.add(row)
@@ -210,16 +236,32 @@ func theWay(ctx context.Context, s *suite) error {
 		var hereErr error
 		var work sync.WaitGroup
 		work.Go(func() {
-			here, hereErr = measure(ctx, nodes[1], length, func() ([]load.Outcome, error) { return cameras[1].Open(ctx, tables[1], napOptions()) })
+			here, hereErr = measure(
+				ctx,
+				nodes[1],
+				length,
+				func() ([]load.Outcome, error) {
+					return cameras[1].Open(ctx, tables[1], napOptions())
+				},
+			)
 		})
-		there, err = measure(ctx, nodes[0], length, func() ([]load.Outcome, error) { return cameras[0].Open(ctx, tables[0], napOptions()) })
+		there, err = measure(
+			ctx,
+			nodes[0],
+			length,
+			func() ([]load.Outcome, error) {
+				return cameras[0].Open(ctx, tables[0], napOptions())
+			},
+		)
 		work.Wait()
 		return there, here, errors.Join(err, hereErr)
 	}
 	if _, _, err := p50(); err != nil { // the first frames are judged at home: nobody knows the other one yet
 		return err
 	}
-	return s.forwardingRow(ctx, nodes[1], p50, func() (time.Duration, error) { return bare(s.Unit, perSecond) })
+	return s.forwardingRow(ctx, nodes[1], p50, func() (time.Duration, error) {
+		return bare(s.Unit, perSecond)
+	})
 }
 
 // closeClients closes those that were opened.
@@ -232,7 +274,12 @@ func closeClients(clients []*load.Client) {
 }
 
 // forwardingRow measures what forwarding to peer adds, each time between two runs of bare calls.
-func (s *suite) forwardingRow(ctx context.Context, peer *child, p50 func() (there, here served, err error), bare func() (time.Duration, error)) error {
+func (s *suite) forwardingRow(
+	ctx context.Context,
+	peer *child,
+	p50 func() (there, here served, err error),
+	bare func() (time.Duration, error),
+) error {
 	var pairs []pair
 	var added []float64
 	before, err := bare()
@@ -256,15 +303,27 @@ func (s *suite) forwardingRow(ctx context.Context, peer *child, p50 func() (ther
 		if err != nil {
 			return err
 		}
-		p := pair{figure: ms(there.report.P50 - here.report.P50), before: ms(before), after: ms(after)}
+		p := pair{
+			figure: ms(there.report.P50 - here.report.P50),
+			before: ms(before),
+			after:  ms(after),
+		}
 		p.fault = cmp.Or(there.flaws(), here.flaws(), late(there.report), late(here.report))
 		if sent := int(now - judged); p.fault == "" && sent < there.report.Frames*9/10 {
 			p.fault = fmt.Sprintf("the other node judged %d of %d frames", sent, there.report.Frames)
 		}
-		pairs, added, before = append(pairs, p), append(added, p.figure), after
+		pairs = append(pairs, p)
+		added = append(added, p.figure)
+		before = after
 	}
 	j := judge(pairs, ratio)
-	row := newRow("C2", "p50 more when another node judges / a bare gRPC call with the same 49 kB", Bar{Limit: 2.5, AtMost: true}, "", j)
+	row := newRow(
+		"C2",
+		"p50 more when another node judges / a bare gRPC call with the same 49 kB",
+		Bar{Limit: 2.5, AtMost: true},
+		"",
+		j,
+	)
 	row.Raw = fmt.Sprintf("%.2f ms", j.raw.Median)
 	row.note("p50 more: %.2f ms", spreadOf(added).Median)
 	s.add(row)
@@ -273,7 +332,9 @@ func (s *suite) forwardingRow(ctx context.Context, peer *child, p50 func() (ther
 
 // bareCalls starts a process that takes frames and drops them. The function that it returns calls it so often a second
 // for a while, and gives the median time of a call.
-func (s *suite) bareCalls(ctx context.Context) (bare func(length time.Duration, perSecond int) (time.Duration, error), end func(), err error) {
+func (s *suite) bareCalls(
+	ctx context.Context,
+) (bare func(length time.Duration, perSecond int) (time.Duration, error), end func(), err error) {
 	if s.Receiver == "" {
 		return nil, nil, errors.New("there is no program that receives")
 	}
@@ -303,11 +364,21 @@ func (s *suite) bareCalls(ctx context.Context) (bare func(length time.Duration, 
 	}
 	image := inspection.NewBuffer(nil, make([]byte, 3*128*128))
 	once := func() error {
-		stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/benchmark/Receive", grpc.WaitForReady(true))
+		stream, err := conn.NewStream(
+			ctx,
+			&grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
+			"/benchmark/Receive",
+			grpc.WaitForReady(true),
+		)
 		if err != nil {
 			return err
 		}
-		err = stream.SendMsg(&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}}, Image: image})
+		err = stream.SendMsg(
+			&proto.Upstream{
+				Msg:   &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
+				Image: image,
+			},
+		)
 		if err == nil {
 			err = stream.CloseSend()
 		}
@@ -367,10 +438,24 @@ func unequal(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		pairs = append(pairs, pair{figure: good, before: before, after: after, fault: cmp.Or(fault, why, later)})
-		routed, turns, before, fault = append(routed, good), append(turns, after), after, later
+		pairs = append(pairs, pair{
+			figure: good,
+			before: before,
+			after:  after,
+			fault:  cmp.Or(fault, why, later),
+		})
+		routed = append(routed, good)
+		turns = append(turns, after)
+		before = after
+		fault = later
 	}
-	row := newRow("C3", "speeds 1:2:4, load 0.9: judged in time / the same by round robin", Bar{Limit: 1.1}, "", judge(pairs, ratio))
+	row := newRow(
+		"C3",
+		"speeds 1:2:4, load 0.9: judged in time / the same by round robin",
+		Bar{Limit: 1.1},
+		"",
+		judge(pairs, ratio),
+	)
 	row.Raw = fmt.Sprintf("%.3f in time", spreadOf(turns).Median)
 	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*nap)
 	s.add(row)
@@ -378,7 +463,12 @@ func unequal(ctx context.Context, s *suite) error {
 }
 
 // sendInTurn deals a timetable to the nodes round robin, and returns the share that was judged in time.
-func sendInTurn(ctx context.Context, nodes []*child, table load.Schedule, recipe string) (good float64, fault string, err error) {
+func sendInTurn(
+	ctx context.Context,
+	nodes []*child,
+	table load.Schedule,
+	recipe string,
+) (good float64, fault string, err error) {
 	var mu sync.Mutex
 	var all []load.Outcome
 	var work sync.WaitGroup
@@ -398,7 +488,8 @@ func sendInTurn(ctx context.Context, nodes []*child, table load.Schedule, recipe
 			out, runErr := c.Open(ctx, turn, o)
 			mu.Lock()
 			defer mu.Unlock()
-			all, err = append(all, out...), errors.Join(err, runErr)
+			all = append(all, out...)
+			err = errors.Join(err, runErr)
 		})
 	}
 	work.Wait()
@@ -437,7 +528,13 @@ func slower(ctx context.Context, s *suite) error {
 		p.fault = cmp.Or(p.fault, late(load.NewReport(out)))
 		pairs = append(pairs, p)
 	}
-	row := newRow("C4", "one of 4 nodes 4x slower in mid-run, load 0.6: frames that it gets from 500 ms on / what it can do", Bar{Limit: 1.2, AtMost: true}, "", judge(pairs, ratio))
+	row := newRow(
+		"C4",
+		"one of 4 nodes 4x slower in mid-run, load 0.6: frames that it gets from 500 ms on / what it can do",
+		Bar{Limit: 1.2, AtMost: true},
+		"",
+		judge(pairs, ratio),
+	)
 	row.Raw = fmt.Sprintf("%.1f frames/s", can)
 	s.add(row)
 	return nil
@@ -460,7 +557,8 @@ func (n *child) slowDown(ctx context.Context, after, settled, length time.Durati
 	}
 	time.Sleep(after)
 	_ = n.cmd.Process.Signal(syscall.SIGUSR1)
-	first, begin := count(settled), time.Now()
+	first := count(settled)
+	begin := time.Now()
 	last := count(length)
 	p.figure = (last - first) / time.Since(begin).Seconds()
 	_ = n.cmd.Process.Signal(syscall.SIGUSR2)

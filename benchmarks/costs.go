@@ -53,12 +53,15 @@ func manyStreams(ctx context.Context, s *suite) error {
 			return err
 		}
 		frames += r.report.Answered
-		pairs = append(pairs, r.against(before, after, func(r served) float64 { return float64(r.cpu) }))
+		pairs = append(pairs, r.against(before, after, func(r served) float64 {
+			return float64(r.cpu)
+		}))
 		before = after
 	}
 	j := judge(pairs, ratio)
 	row := newRow("P8a", fmt.Sprintf("%d streams", many), Bar{1.15, true}, "", j)
-	row.Raw, row.Frames = fmt.Sprintf("one stream: CPU %.3f ms a frame", j.raw.Median/1e6), frames
+	row.Raw = fmt.Sprintf("one stream: CPU %.3f ms a frame", j.raw.Median/1e6)
+	row.Frames = frames
 	row.note("%s at %.0f frames/s, a connection for each stream", w.network, rate)
 	s.add(row)
 	return nil
@@ -78,7 +81,9 @@ func sizes(ctx context.Context, s *suite) error {
 		return err
 	}
 	var megabytes, costs []float64
-	notes, fault, frames := "", "", 0
+	notes := ""
+	fault := ""
+	frames := 0
 	for _, size := range rawSizes {
 		o, err := w.other(largeFrames(size[0], size[1], 4))
 		if err != nil {
@@ -92,7 +97,8 @@ func sizes(ctx context.Context, s *suite) error {
 			var r served
 			if r, err = o.saturate(ctx, n, c, s.Unit, 4); err == nil {
 				mb := float64(size[0]*size[1]) / 1e6
-				megabytes, costs = append(megabytes, mb), append(costs, ms(r.cpu))
+				megabytes = append(megabytes, mb)
+				costs = append(costs, ms(r.cpu))
 				notes += fmt.Sprintf("%.1f MB: %.3f ms (%d) ", mb, ms(r.cpu), r.report.Answered)
 				frames += r.report.Answered
 				if why := r.void(); fault == "" && why != "" {
@@ -107,7 +113,8 @@ func sizes(ctx context.Context, s *suite) error {
 	}
 	_, b := slope(megabytes, costs)
 	row := newRow("P8b", "raw frames to 20 MP", Bar{0.4, true}, "ms/MB", single(worstOf(megabytes, costs), fault))
-	row.Raw, row.Frames = fmt.Sprintf("line through all sizes %.3f ms/MB", b), frames
+	row.Raw = fmt.Sprintf("line through all sizes %.3f ms/MB", b)
+	row.Frames = frames
 	row.note("node CPU a frame, (frames): %s", notes)
 	if s.Receiver != "" {
 		alone, err := received(ctx, s.Receiver, s.Dir, rawSizes, s.Unit)
@@ -166,7 +173,9 @@ func jpegs(ctx context.Context, s *suite) error {
 	if _, err := o.saturate(ctx, n, c, s.Unit/4, 0); err != nil { // warm
 		return err
 	}
-	whole := func() (float64, error) { return w.model.Whole(ctx, frames, cores(), s.Unit) }
+	whole := func() (float64, error) {
+		return w.model.Whole(ctx, frames, cores(), s.Unit)
+	}
 	before, err := whole()
 	if err != nil {
 		return err
@@ -188,7 +197,8 @@ func jpegs(ctx context.Context, s *suite) error {
 	}
 	j := judge(pairs, ratio)
 	row := newRow("P9", "5 MP JPEG", Bar{Limit: 0.90}, "", j)
-	row.Raw, row.Frames = fmt.Sprintf("decode, resize, infer: %.1f frames/s", j.raw.Median), count
+	row.Raw = fmt.Sprintf("decode, resize, infer: %.1f frames/s", j.raw.Median)
+	row.Frames = count
 	row.note("%s, %d kB a JPEG", w.network, frames[0].Image.Data.Len()/1000)
 	s.add(row)
 	return nil
@@ -226,7 +236,9 @@ func (s *suite) recordingOf(ctx context.Context, w *workload) error {
 			return err
 		}
 		clients = append(clients, c)
-		run[recorded] = func() (served, error) { return w.saturate(ctx, n, c, s.Unit, 0) }
+		run[recorded] = func() (served, error) {
+			return w.saturate(ctx, n, c, s.Unit, 0)
+		}
 		if _, err := w.saturate(ctx, n, c, s.Unit/4, 0); err != nil { // warm
 			return err
 		}
@@ -247,12 +259,15 @@ func (s *suite) recordingOf(ctx context.Context, w *workload) error {
 			return err
 		}
 		frames += r.report.Answered
-		pairs = append(pairs, r.against(before, after, func(r served) float64 { return r.rate }))
+		pairs = append(pairs, r.against(before, after, func(r served) float64 {
+			return r.rate
+		}))
 		before = after
 	}
 	j := judge(pairs, ratio)
 	row := newRow("P10", w.name, Bar{Limit: 0.95}, "", j)
-	row.Raw, row.Frames = fmt.Sprintf("unrecorded %.1f frames/s", j.raw.Median), frames
+	row.Raw = fmt.Sprintf("unrecorded %.1f frames/s", j.raw.Median)
+	row.Frames = frames
 	s.add(row)
 	return nil
 }
@@ -296,7 +311,9 @@ func (s *suite) garbageOf(ctx context.Context, n *child, w *workload, name strin
 	if _, err := w.saturate(ctx, n, c, s.Unit/4, 0); err != nil { // warm: pools are filled
 		return err
 	}
-	heap := func() (float64, error) { return n.metric(ctx, "go_memstats_alloc_bytes_total") }
+	heap := func() (float64, error) {
+		return n.metric(ctx, "go_memstats_alloc_bytes_total")
+	}
 	allocated, err := heap()
 	if err != nil {
 		return err
@@ -312,7 +329,8 @@ func (s *suite) garbageOf(ctx context.Context, n *child, w *workload, name strin
 		}
 		g.add(r, time.Since(start))
 		gc, all := n.gcCPU()
-		g.gc, g.cycles = gc-spent, all-cycles
+		g.gc = gc - spent
+		g.cycles = all - cycles
 		if g.cycles > 0 {
 			break
 		}
@@ -347,7 +365,9 @@ func (g *collected) add(r served, took time.Duration) {
 // heapRow is what a frame allocates on Go's heap.
 func (g *collected) heapRow(name string) Row {
 	row := newRow("P11", name+" heap", Bar{16 << 10, true}, "B", single(g.bytes/float64(g.frames), g.fault))
-	row.Frames, row.CPU, row.Raw = g.frames, ms(g.cpu)/float64(max(g.frames, 1)), "-"
+	row.Frames = g.frames
+	row.CPU = ms(g.cpu) / float64(max(g.frames, 1))
+	row.Raw = "-"
 	return row
 }
 
@@ -358,7 +378,8 @@ func (g *collected) gcRow(name string) Row {
 		fault = cmp.Or(fault, "not measured: there was no collection")
 	}
 	row := newRow("P11", name+" GC", Bar{1.5, true}, "% of CPU", single(100*g.gc.Seconds()/g.cpu.Seconds(), fault))
-	row.Frames, row.Raw = g.frames, fmt.Sprintf("node CPU %.2f s of %.1f s", g.cpu.Seconds(), g.took.Seconds())
+	row.Frames = g.frames
+	row.Raw = fmt.Sprintf("node CPU %.2f s of %.1f s", g.cpu.Seconds(), g.took.Seconds())
 	row.note("%d collections", g.cycles)
 	return row
 }

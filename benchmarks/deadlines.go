@@ -64,7 +64,8 @@ type mixed struct {
 // rows adds the case's lines to the table.
 func (m *mixed) rows(s *suite, name string, load float64) {
 	row := newRow("P4", name, Bar{Limit: 0.95}, "", judge(m.all, plain))
-	row.Raw, row.Frames = "best of six: "+m.best, m.frames
+	row.Raw = "best of six: " + m.best
+	row.Frames = m.frames
 	row.note("%d frames; last run: %s", m.frames, summary(m.last))
 	s.add(row)
 	bar := Bar{}
@@ -72,14 +73,23 @@ func (m *mixed) rows(s *suite, name string, load float64) {
 		bar.Limit = 0.93
 	}
 	row = newRow("P4", name+" tight class", bar, "", judge(m.strict, plain))
-	row.Raw, row.Frames = "1", m.frames
+	row.Raw = "1"
+	row.Frames = m.frames
 	s.add(row)
 	s.add(m.beside.row("P4q", name))
 	s.add(m.strictly.row("P4q", name+" tight class"))
 }
 
 // mixedPair runs a timetable by the node and then by the queue, and returns the raw loop after both.
-func (s *suite) mixedPair(ctx context.Context, w *workload, n *child, c *load.Client, before raw.Figures, table func(float64) (load.Schedule, error), m *mixed) (last raw.Figures, err error) {
+func (s *suite) mixedPair(
+	ctx context.Context,
+	w *workload,
+	n *child,
+	c *load.Client,
+	before raw.Figures,
+	table func(float64) (load.Schedule, error),
+	m *mixed,
+) (last raw.Figures, err error) {
 	t, err := table(before.Rate)
 	if err != nil {
 		return last, err
@@ -106,7 +116,8 @@ func (s *suite) mixedPair(ctx context.Context, w *workload, n *child, c *load.Cl
 	if err != nil {
 		return last, err
 	}
-	m.best, m.last = fmt.Sprintf("%s, simulated %.3f", best.name, share), r
+	m.best = fmt.Sprintf("%s, simulated %.3f", best.name, share)
+	m.last = r
 	m.frames += r.report.Frames
 	m.all = append(m.all, r.pair(r.report.Goodput()/share, before.Rate, after.Rate))
 	m.beside.add(r.pair(r.report.Goodput(), before.Rate, after.Rate), shareOf(good), last.Rate)
@@ -159,13 +170,19 @@ func cameras(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		name, wall := "random phase", before.Rate/10
+		name := "random phase"
+		wall := before.Rate / 10
 		if together {
-			name, wall = "all together", min(before.Rate/10, before.Rate*deadline.Seconds())
+			name = "all together"
+			wall = min(before.Rate/10, before.Rate*deadline.Seconds())
 		}
-		most, notes, fault, err := s.mostCameras(together, wall, func(count int, t load.Schedule) (float64, string, string, error) {
-			return s.serveCameras(ctx, w, n, count, t)
-		})
+		most, notes, fault, err := s.mostCameras(
+			together,
+			wall,
+			func(count int, t load.Schedule) (float64, string, string, error) {
+				return s.serveCameras(ctx, w, n, count, t)
+			},
+		)
 		if err != nil {
 			return err
 		}
@@ -173,15 +190,24 @@ func cameras(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		queued, all, _, err := s.mostCameras(together, wall, func(_ int, t load.Schedule) (float64, string, string, error) {
-			good, err := w.queued(ctx, edfDrop(), t, deadline, after.Rate)
-			return shareOf(good), "", "", err
-		})
+		queued, all, _, err := s.mostCameras(
+			together,
+			wall,
+			func(_ int, t load.Schedule) (float64, string, string, error) {
+				good, err := w.queued(ctx, edfDrop(), t, deadline, after.Rate)
+				return shareOf(good), "", "", err
+			},
+		)
 		if err != nil {
 			return err
 		}
 		// Cameras are whole: the wall is too.
-		p := pair{figure: float64(most) / max(1, math.Floor(wall)), before: before.Rate, after: after.Rate, fault: fault}
+		p := pair{
+			figure: float64(most) / max(1, math.Floor(wall)),
+			before: before.Rate,
+			after:  after.Rate,
+			fault:  fault,
+		}
 		row := newRow("P6", name, Bar{Limit: 0.85}, "", judge([]pair{p}, plain))
 		row.Raw = fmt.Sprintf("wall %.1f cameras, served %d", wall, most)
 		row.note("%s", notes)
@@ -190,7 +216,12 @@ func cameras(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		q := pair{figure: float64(most) / float64(max(1, queued)), before: after.Rate, after: last.Rate, fault: p.void()}
+		q := pair{
+			figure: float64(most) / float64(max(1, queued)),
+			before: after.Rate,
+			after:  last.Rate,
+			fault:  p.void(),
+		}
 		if queued == 0 {
 			q.fault = cmp.Or(q.fault, "the queue served none")
 		}
@@ -204,8 +235,14 @@ func cameras(ctx context.Context, s *suite) error {
 
 // mostCameras looks by halving for the largest number of cameras of which try serves enough in time; try returns that
 // share, what else there is to say, and why the run says nothing.
-func (s *suite) mostCameras(together bool, wall float64, try func(count int, t load.Schedule) (share float64, note, fault string, err error)) (most int, notes, fault string, err error) {
-	low, high := 0, int(math.Ceil(1.05*wall))+1 // low is served, high is not
+func (s *suite) mostCameras(
+	together bool,
+	wall float64,
+	try func(count int, t load.Schedule) (share float64, note, fault string, err error),
+) (most int, notes, fault string, err error) {
+	// low is served, high is not
+	low := 0
+	high := int(math.Ceil(1.05*wall)) + 1
 	for count := max(1, int(0.85*wall)); high-low > 1; count = (low + high) / 2 {
 		t, err := load.Cameras(count, 10, together, 2*s.Unit, uint64(600+count))
 		if err != nil {
@@ -229,7 +266,13 @@ func (s *suite) mostCameras(together bool, wall float64, try func(count int, t l
 }
 
 // serveCameras is the node's part of mostCameras.
-func (s *suite) serveCameras(ctx context.Context, w *workload, n *child, count int, t load.Schedule) (share float64, note, fault string, err error) {
+func (s *suite) serveCameras(
+	ctx context.Context,
+	w *workload,
+	n *child,
+	count int,
+	t load.Schedule,
+) (share float64, note, fault string, err error) {
 	c, err := n.dial(ctx, w.network, count)
 	if err != nil {
 		return 0, "", "", err
@@ -239,6 +282,11 @@ func (s *suite) serveCameras(ctx context.Context, w *workload, n *child, count i
 	if err != nil {
 		return 0, "", "", err
 	}
-	note = fmt.Sprintf(" (%s; p99 %.1f max %.1f ms)", cmp.Or(r.others, "all judged"), ms(r.report.P99), ms(r.report.Max))
+	note = fmt.Sprintf(
+		" (%s; p99 %.1f max %.1f ms)",
+		cmp.Or(r.others, "all judged"),
+		ms(r.report.P99),
+		ms(r.report.Max),
+	)
 	return r.report.Goodput(), note, r.void(), nil
 }

@@ -50,7 +50,8 @@ func floorOf(ctx context.Context, dir string, size int, table load.Schedule) (f 
 
 // pace exchanges and syncs once at each of the timetable's times.
 func pace(ctx context.Context, out net.Conn, file *os.File, size int, table load.Schedule) (floor, error) {
-	frame, reply := make([]byte, size), make([]byte, 100)
+	frame := make([]byte, size)
+	reply := make([]byte, 100)
 	var exchanges, syncs []time.Duration
 	begin := time.Now()
 	for _, a := range table {

@@ -11,7 +11,8 @@ import (
 // The floor is measured at the timetable's times, and leaves nothing behind.
 func TestFloor(t *testing.T) {
 	table := load.Schedule{{At: 0}, {At: 5 * time.Millisecond}, {At: 10 * time.Millisecond}}
-	begin, dir := time.Now(), t.TempDir()
+	begin := time.Now()
+	dir := t.TempDir()
 	f, err := floorOf(t.Context(), dir, 150_000, table)
 	if err != nil || f.exchange <= 0 || f.sync <= 0 {
 		t.Fatalf("got %+v, %v", f, err)

@@ -35,9 +35,11 @@ var lineParts = flag.Int("parts", 1000, "the parts that BenchmarkLine measures a
 const (
 	lineCycle  = 50 * time.Millisecond // 20 parts/s
 	lineWarmUp = 20                    // parts that are not measured
-	lineRecipe = "name: tiny\nmodel: tiny\nviews: [top, bottom]\nreport_at: 0.1\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n" +
+	lineRecipe = "name: tiny\nmodel: tiny\nviews: [top, bottom]\nreport_at: 0.1\nbudget: 60s\nfallback: REVIEW\n" +
+		"keep: {pass: none}\n" +
 		"classes:\n  \"*\": {ignore: true}\n"
-	lineAlarms = "alarms.rules=[{kind: consecutive_defects}, {kind: repeated_location}, {kind: late_answers}, {kind: no_frames}, " +
+	lineAlarms = "alarms.rules=[{kind: consecutive_defects}, {kind: repeated_location}, {kind: " +
+		"late_answers}, {kind: no_frames}, " +
 		"{kind: frozen_camera}, {kind: disk_space}, {kind: consumer_failing}]"
 )
 
@@ -118,14 +120,21 @@ func measureLine(b *testing.B, settings ...string) {
 	}{{"warm-", lineWarmUp}, {"", *lineParts}} {
 		stations, ctx := errgroup.WithContext(b.Context())
 		began := time.Now()
-		stations.Go(func() error { return feed(ctx, conveyor.Inspect, round.prefix+"hermes-", round.parts, &equipment) })
+		stations.Go(
+			func() error { return feed(ctx, conveyor.Inspect, round.prefix+"hermes-", round.parts, &equipment) },
+		)
 		stations.Go(func() error { return feed(ctx, plc.Inspect, round.prefix+"plc-", round.parts, &equipment) })
 		orStop(b, stations.Wait())
 		rate = float64(round.parts) / time.Since(began).Seconds()
 	}
 
 	commits := commitTimes(b, conn)
-	fmt.Printf("\n%s, %.1f parts/s at each of two stations\n| ms after the commit began | parts | median | p99 | max |\n|---|---|---|---|---|\n", b.Name(), rate)
+	fmt.Printf(
+		"\n%s, %.1f parts/s at each of two stations\n| ms after the commit began | parts | median | p99 | max |\n"+
+			"|---|---|---|---|---|\n",
+		b.Name(),
+		rate,
+	)
 	for _, row := range []struct {
 		name, prefix string
 		of           *arrivals
@@ -154,15 +163,33 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*child
 		webhook.addJSON("", body)
 	}))
 	b.Cleanup(receiver.Close)
-	recipes, secret := b.TempDir(), filepath.Join(b.TempDir(), "secret")
+	recipes := b.TempDir()
+	secret := filepath.Join(b.TempDir(), "secret")
 	orStop(b, os.WriteFile(filepath.Join(recipes, "tiny.yaml"), []byte(lineRecipe), 0o600))
 	orStop(b, os.WriteFile(secret, []byte(strings.Repeat("abcd", 8)), 0o600))
 	modbus, err := childnode.FreeAddrs(1)
 	orStop(b, err)
-	n, err := start(b.Context(), childConfig{program: *recordProgram, dir: b.TempDir(), recipes: recipes, models: "models", more: append(settings,
-		"arming.stations=line/hermes", "plc.allow=127.0.0.1", "plc.modbus.listen="+modbus[0], "plc.modbus.stations=[{unit: 1, line: line, station: plc}]",
-		fmt.Sprintf("delivery.mqtt=[{name: broker, url: %q}]", broker.URL()),
-		fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", receiver.URL, secret), lineAlarms, "inference.measure=0")})
+	n, err := start(b.Context(), childConfig{
+		program: *recordProgram,
+		dir:     b.TempDir(),
+		recipes: recipes,
+		models:  "models",
+		more: append(
+			settings,
+			"arming.stations=line/hermes",
+			"plc.allow=127.0.0.1",
+			"plc.modbus.listen="+modbus[0],
+			"plc.modbus.stations=[{unit: 1, line: line, station: plc}]",
+			fmt.Sprintf("delivery.mqtt=[{name: broker, url: %q}]", broker.URL()),
+			fmt.Sprintf(
+				"delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]",
+				receiver.URL,
+				secret,
+			),
+			lineAlarms,
+			"inference.measure=0",
+		),
+	})
 	orStop(b, err)
 	b.Cleanup(n.stop)
 	return n, modbus[0]
@@ -171,11 +198,18 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*child
 // lineCamera returns a trigger that sends two views, and notes when both are answered.
 func lineCamera(b *testing.B, n *child, station string, answers *arrivals) linesim.Trigger {
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{n.grpc}, "line", station, "camera", "tiny"
+	cfg.Addrs = []string{n.grpc}
+	cfg.Line = "line"
+	cfg.Station = station
+	cfg.Camera = "camera"
+	cfg.Recipe = "tiny"
 	s, err := camera.NewStream(cfg, nil)
 	orStop(b, err)
 	var waiting sync.WaitGroup
-	b.Cleanup(func() { waiting.Wait(); _ = s.Close(context.Background()) })
+	b.Cleanup(func() {
+		waiting.Wait()
+		_ = s.Close(context.Background())
+	})
 	frames := paintedFrames(64, 1)
 	return func(ctx context.Context, serial string) (err error) {
 		var tickets [2]*camera.Ticket
@@ -199,7 +233,13 @@ func lineCamera(b *testing.B, n *child, station string, answers *arrivals) lines
 }
 
 // feed inspects parts on a timetable. The jitter keeps the stations from running in step.
-func feed(ctx context.Context, inspect func(context.Context, string) (linesim.Outcome, error), prefix string, parts int, got *arrivals) error {
+func feed(
+	ctx context.Context,
+	inspect func(context.Context, string) (linesim.Outcome, error),
+	prefix string,
+	parts int,
+	got *arrivals,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+10*time.Duration(parts)*lineCycle)
 	defer cancel()
 	began := time.Now()
@@ -225,7 +265,10 @@ func commitTimes(b *testing.B, conn *grpc.ClientConn) map[string]time.Time {
 		page, err := assayv1.NewResultServiceClient(conn).ListResults(b.Context(), req)
 		orStop(b, err)
 		for _, m := range page.GetResults() {
-			if r := proto.ToResult(m); !strings.HasPrefix(r.Frame.Serial, "warm-") && r.Recorded.After(commits[r.Frame.Serial]) {
+			if r := proto.ToResult(
+				m,
+			); !strings.HasPrefix(r.Frame.Serial, "warm-") &&
+				r.Recorded.After(commits[r.Frame.Serial]) {
 				commits[r.Frame.Serial] = r.Recorded
 			}
 		}

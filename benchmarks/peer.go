@@ -33,19 +33,36 @@ type peer struct {
 func peers() []peer {
 	return []peer{
 		{
-			name: "mosec", version: "0.9.8", packaged: "mosec", command: []string{"python", "mosec_server.py"}, path: "/inference",
+			name:     "mosec",
+			version:  "0.9.8",
+			packaged: "mosec",
+			command:  []string{"python", "mosec_server.py"},
+			path:     "/inference",
 			settings: []string{"WORKERS=2", "WORKERS=3", "WORKERS=2 BATCH=8 WAIT_MS=1"},
 		},
 		{
-			name: "pytriton", version: "0.7.0", packaged: "nvidia-pytriton", command: []string{"python", "pytriton_server.py"}, path: "/v2/models/steel/infer", triton: true,
+			name:     "pytriton",
+			version:  "0.7.0",
+			packaged: "nvidia-pytriton",
+			command:  []string{"python", "pytriton_server.py"},
+			path:     "/v2/models/steel/infer",
+			triton:   true,
 			settings: []string{"WORKERS=2", "WORKERS=2 BATCH=8"},
 		},
 		{
-			name: "LitServe", version: "0.2.19", packaged: "litserve", command: []string{"python", "litserve_server.py"}, path: "/predict",
+			name:     "LitServe",
+			version:  "0.2.19",
+			packaged: "litserve",
+			command:  []string{"python", "litserve_server.py"},
+			path:     "/predict",
 			settings: []string{"WORKERS=2", "WORKERS=2 BATCH=8"},
 		},
 		{
-			name: "BentoML", version: "1.4.40", packaged: "bentoml", command: []string{"bentoml", "serve", "bentoml_server:Steel"}, path: "/classify",
+			name:     "BentoML",
+			version:  "1.4.40",
+			packaged: "bentoml",
+			command:  []string{"bentoml", "serve", "bentoml_server:Steel"},
+			path:     "/classify",
 			settings: []string{"WORKERS=2", "WORKERS=3"},
 		},
 	}
@@ -93,12 +110,17 @@ func (p peer) body(jpeg []byte) []byte {
 		return jpeg
 	}
 	head := p.head(len(jpeg))
-	return append(binary.LittleEndian.AppendUint32([]byte(head), uint32(len(jpeg))), jpeg...) //nolint:gosec // an image of some kB
+	return append(
+		binary.LittleEndian.AppendUint32([]byte(head), uint32(len(jpeg))),
+		jpeg...) //nolint:gosec // an image of some kB
 }
 
 // head is what KServe's protocol puts before the bytes of an image: a batch of one.
 func (p peer) head(size int) string {
-	return fmt.Sprintf(`{"inputs":[{"name":"image","datatype":"BYTES","shape":[1,1],"parameters":{"binary_data_size":%8d}}]}`, 4+size)
+	return fmt.Sprintf(
+		`{"inputs":[{"name":"image","datatype":"BYTES","shape":[1,1],"parameters":{"binary_data_size":%8d}}]}`,
+		4+size,
+	)
 }
 
 // header are a request's headers.
@@ -135,7 +157,13 @@ type server struct {
 const starts = 3
 
 // serve starts a peer with a setting and waits until it answers an image.
-func (p peer) serve(ctx context.Context, c PeersConfig, setting string, scaled bool, picture []byte) (s *server, err error) {
+func (p peer) serve(
+	ctx context.Context,
+	c PeersConfig,
+	setting string,
+	scaled bool,
+	picture []byte,
+) (s *server, err error) {
 	for range starts {
 		if s, err = p.try(ctx, c, setting, scaled, picture); err == nil || ctx.Err() != nil {
 			return s, err
@@ -149,16 +177,38 @@ func (p peer) try(ctx context.Context, c PeersConfig, setting string, scaled boo
 	if err != nil {
 		return nil, err
 	}
-	s := &server{peer: p, setting: setting, port: port, log: filepath.Join(c.Dir, fmt.Sprintf("%s-%d.log", p.name, port)), done: make(chan struct{})}
+	s := &server{
+		peer:    p,
+		setting: setting,
+		port:    port,
+		log:     filepath.Join(c.Dir, fmt.Sprintf("%s-%d.log", p.name, port)),
+		done:    make(chan struct{}),
+	}
 	bin, err := filepath.Abs(filepath.Join(p.environment(c.Installed), "bin"))
 	if err != nil {
 		return nil, err
 	}
 	s.cmd = exec.Command(filepath.Join(bin, p.command[0]), p.command[1:]...) //nolint:gosec // a peer of the list above
 	s.cmd.Dir = c.Servers
-	s.cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "PYTHONDONTWRITEBYTECODE=1", "MODEL="+c.graph(), "PORT="+strconv.Itoa(port),
-		"MOSEC_PORT="+strconv.Itoa(port), "MOSEC_ADDRESS=127.0.0.1", "BENTOML_PORT="+strconv.Itoa(port), "BENTOML_HOST=127.0.0.1",
-		"BENTOML_HOME="+filepath.Join(c.Dir, "bentoml"), "BENTOML_DO_NOT_TRACK=True", "PYTRITON_HOME="+filepath.Join(c.Dir, "pytriton"))
+	s.cmd.Env = append(
+		os.Environ(),
+		"PATH="+bin+":"+os.Getenv("PATH"),
+		"PYTHONDONTWRITEBYTECODE=1",
+		"MODEL="+c.graph(),
+		"PORT="+strconv.Itoa(port),
+		"MOSEC_PORT="+strconv.Itoa(
+			port,
+		),
+		"MOSEC_ADDRESS=127.0.0.1",
+		"BENTOML_PORT="+strconv.Itoa(port),
+		"BENTOML_HOST=127.0.0.1",
+		"BENTOML_HOME="+filepath.Join(
+			c.Dir,
+			"bentoml",
+		),
+		"BENTOML_DO_NOT_TRACK=True",
+		"PYTRITON_HOME="+filepath.Join(c.Dir, "pytriton"),
+	)
 	s.cmd.Env = append(s.cmd.Env, strings.Fields(setting)...)
 	if scaled {
 		s.cmd.Env = append(s.cmd.Env, "SCALED=1")
@@ -168,7 +218,8 @@ func (p peer) try(ctx context.Context, c PeersConfig, setting string, scaled boo
 		return nil, err
 	}
 	defer out.Close()
-	s.cmd.Stdout, s.cmd.Stderr = out, out
+	s.cmd.Stdout = out
+	s.cmd.Stderr = out
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // what it starts is told by its session
 	if err := s.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", p.name, err)
@@ -211,7 +262,11 @@ func (s *server) await(ctx context.Context, picture []byte) error {
 func (s *server) poster(pictures [][]byte, right []int, window int) *poster {
 	p := &poster{
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: window, DisableCompression: true}},
-		url:    fmt.Sprintf("http://127.0.0.1:%d%s", s.port, s.path), header: s.header(), right: right, read: classOf, window: window,
+		url:    fmt.Sprintf("http://127.0.0.1:%d%s", s.port, s.path),
+		header: s.header(),
+		right:  right,
+		read:   classOf,
+		window: window,
 	}
 	for _, jpeg := range pictures {
 		p.bodies = append(p.bodies, s.body(jpeg))

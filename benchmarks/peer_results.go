@@ -46,8 +46,14 @@ type PeerResults struct {
 
 func newPeerResults(c PeersConfig, w *steelWork) *PeerResults {
 	r := &PeerResults{
-		began: time.Now(), Date: time.Now().UTC().Format(time.RFC3339), CPU: hostCPU(), Cores: cores(), Kernel: firstLine("/proc/sys/kernel/osrelease"),
-		Runtime: raw.Version(), Rounds: c.Rounds, Unit: c.Unit.String(),
+		began:   time.Now(),
+		Date:    time.Now().UTC().Format(time.RFC3339),
+		CPU:     hostCPU(),
+		Cores:   cores(),
+		Kernel:  firstLine("/proc/sys/kernel/osrelease"),
+		Runtime: raw.Version(),
+		Rounds:  c.Rounds,
+		Unit:    c.Unit.String(),
 	}
 	r.LoadBy[0] = firstLine("/proc/loadavg")
 	for _, jpeg := range w.jpegs {
@@ -77,8 +83,12 @@ func (r *PeerResults) Table(w io.Writer) {
 	}{
 		{"", func(c PeerColumn) string { return c.Name }},
 		{"---", func(PeerColumn) string { return "---" }},
-		{fmt.Sprintf("frames/s, %d in flight", inFlight), func(c PeerColumn) string { return median("%.0f", c.Rates) }},
-		{"ours / it, same round", func(c PeerColumn) string { return median("%.2f", over(ours.Rates, c.Rates)) }},
+		{fmt.Sprintf("frames/s, %d in flight", inFlight), func(c PeerColumn) string {
+			return median("%.0f", c.Rates)
+		}},
+		{"ours / it, same round", func(c PeerColumn) string {
+			return median("%.2f", over(ours.Rates, c.Rates))
+		}},
 		{"its 90 % confidence interval", func(c PeerColumn) string {
 			low, high, ok := medianInterval(over(ours.Rates, c.Rates))
 			if !ok || c.Name == ours.Name {
@@ -86,9 +96,19 @@ func (r *PeerResults) Table(w io.Writer) {
 			}
 			return fmt.Sprintf("%.2f to %.2f", low, high)
 		}},
-		{"ours / it, it with scaled decoding too", func(c PeerColumn) string { return median("%.2f", over(ours.Rates, c.Scaled)) }},
-		{"server CPU, ms a frame", func(c PeerColumn) string { return median("%.1f", c.CPU) }},
-		{fmt.Sprintf("right within %v, Poisson at %v of ours", peerBudget, peerLoad), func(c PeerColumn) string { return median("%.2f", c.InTime) }},
+		{
+			"ours / it, it with scaled decoding too",
+			func(c PeerColumn) string {
+				return median("%.2f", over(ours.Rates, c.Scaled))
+			},
+		},
+		{"server CPU, ms a frame", func(c PeerColumn) string {
+			return median("%.1f", c.CPU)
+		}},
+		{
+			fmt.Sprintf("right within %v, Poisson at %v of ours", peerBudget, peerLoad),
+			func(c PeerColumn) string { return median("%.2f", c.InTime) },
+		},
 		{"memory under load, MB (PSS)", func(c PeerColumn) string {
 			if c.Memory == 0 {
 				return "-"
@@ -123,26 +143,65 @@ func (r *PeerResults) Notes() (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s ran with %s, the best of those that were tried", c.Name, c.Setting))
 		}
 		if c.Wrong > 0 {
-			notes = append(notes, fmt.Sprintf("%s: %d images were answered wrong or never; they do not count", c.Name, c.Wrong))
+			notes = append(
+				notes,
+				fmt.Sprintf("%s: %d images were answered wrong or never; they do not count", c.Name, c.Wrong),
+			)
 		}
 		if c.Late > 0 {
-			notes = append(notes, fmt.Sprintf("%s: in %d of %d timetables the generator itself was late (p99 above 1 ms)", c.Name, c.Late, r.Rounds))
+			notes = append(
+				notes,
+				fmt.Sprintf(
+					"%s: in %d of %d timetables the generator itself was late (p99 above 1 ms)",
+					c.Name,
+					c.Late,
+					r.Rounds,
+				),
+			)
 		}
 	}
-	return append(notes,
-		fmt.Sprintf("the same for all: the graph, which is the faster one of the model's two, ONNX Runtime %s on one thread a run, grey JPEGs of 640x640 px and %d kB, loopback TCP, the client on the same %d cores", r.Runtime, r.Picture/1000, r.Cores),
-		"against ours: it writes each verdict to disk before it answers, and the peers write nothing (ours, not recording, shows what that costs)",
-		"for ours: it speaks gRPC to a client of this project, the peers HTTP to Go's; each peer's CPU includes its HTTP server, and so does ours",
-		"for ours: it decodes at a quarter of the size; the line with scaled decoding lets the peers do the same (cv2.IMREAD_REDUCED_GRAYSCALE_4)",
-		"for the peers: an image whose deadline is over before one of 16 connections is free is not sent, so no queue grows without end in them",
+	return append(
+		notes,
+		fmt.Sprintf(
+			"the same for all: the graph, which is the faster one of the model's two, "+
+				"ONNX Runtime %s on one thread a run, grey JPEGs of 640x640 px and %d kB, loopback TCP, "+
+				"the client on the same %d cores",
+			r.Runtime,
+			r.Picture/1000,
+			r.Cores,
+		),
+		"against ours: it writes each verdict to disk before it answers, and the peers write nothing (ours, "+
+			"not recording, shows what that costs)",
+		"for ours: it speaks gRPC to a client of this project, the peers HTTP to Go's; "+
+			"each peer's CPU includes its HTTP server, and so does ours",
+		"for ours: it decodes at a quarter of the size; the line with scaled decoding lets the peers do the same "+
+			"(cv2.IMREAD_REDUCED_GRAYSCALE_4)",
+		"for the peers: an image whose deadline is over before one of 16 connections is free is not sent, "+
+			"so no queue grows without end in them",
 	)
 }
 
 // Text writes what is kept in the repository: the machine, the table, the notes, and each round's values for benchstat.
 func (r *PeerResults) Text(w io.Writer) {
 	fmt.Fprintf(w, "pkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n", r.CPU)
-	fmt.Fprintf(w, "# %s, commit %s, ONNX Runtime %s, %d cores, kernel %s\n", r.Date, r.Commit, r.Runtime, r.Cores, r.Kernel)
-	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n# medians of %d rounds, each run %s; took %s\n", r.LoadBy[0], r.LoadBy[1], r.Rounds, r.Unit, r.Took)
+	fmt.Fprintf(
+		w,
+		"# %s, commit %s, ONNX Runtime %s, %d cores, kernel %s\n",
+		r.Date,
+		r.Commit,
+		r.Runtime,
+		r.Cores,
+		r.Kernel,
+	)
+	fmt.Fprintf(
+		w,
+		"# load average of the machine before %s, after %s\n# medians of %d rounds, each run %s; took %s\n",
+		r.LoadBy[0],
+		r.LoadBy[1],
+		r.Rounds,
+		r.Unit,
+		r.Took,
+	)
 	var table bytes.Buffer
 	r.Table(&table)
 	for line := range strings.Lines(table.String()) {

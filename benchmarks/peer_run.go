@@ -63,7 +63,12 @@ type comparison struct {
 // does not start, is named in the results.
 func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	if c.Rounds < 1 || c.Unit <= 0 {
-		return nil, fmt.Errorf("%w: %d rounds of %v: give at least one, and a length above 0", inspection.ErrInvalid, c.Rounds, c.Unit)
+		return nil, fmt.Errorf(
+			"%w: %d rounds of %v: give at least one, and a length above 0",
+			inspection.ErrInvalid,
+			c.Rounds,
+			c.Unit,
+		)
 	}
 	if err := os.MkdirAll(c.models(), 0o750); err != nil {
 		return nil, err
@@ -116,7 +121,12 @@ func (s *contender) end() {
 func (r *comparison) nodes() (out []node) {
 	for _, n := range []node{
 		{name: "ours", program: r.Program, dir: "ours"},
-		{name: "ours, not recording", program: r.Unrecorded, dir: "unrecorded", env: []string{"ASSAY_FAILPOINT=no-record"}},
+		{
+			name:    "ours, not recording",
+			program: r.Unrecorded,
+			dir:     "unrecorded",
+			env:     []string{"ASSAY_FAILPOINT=no-record"},
+		},
 		{name: "ours before", program: r.Before, dir: "before"},
 	} {
 		if n.program != "" {
@@ -154,7 +164,10 @@ func (r *comparison) begin(ctx context.Context) error {
 		r.all = append(r.all, &contender{PeerColumn: PeerColumn{Name: n.name, Memory: memory[n.name]}, subject: o})
 	}
 	for _, p := range peers() {
-		if len(r.Only) > 0 && !slices.ContainsFunc(r.Only, func(name string) bool { return strings.EqualFold(name, p.name) }) {
+		if len(r.Only) > 0 &&
+			!slices.ContainsFunc(r.Only, func(name string) bool {
+				return strings.EqualFold(name, p.name)
+			}) {
 			continue
 		}
 		s := &contender{PeerColumn: PeerColumn{Name: p.name + " " + p.version, Missing: p.missing(r.Installed)}}
@@ -176,7 +189,13 @@ func (r *comparison) begin(ctx context.Context) error {
 
 // startNode starts a node, runs it until it is at its speed, and looks at it once.
 func (r *comparison) startNode(ctx context.Context, n node) (*ours, look, error) {
-	child, err := start(ctx, childConfig{program: n.program, dir: filepath.Join(r.Dir, n.dir), recipes: filepath.Join(r.Dir, "recipes"), models: r.models(), env: n.env})
+	child, err := start(ctx, childConfig{
+		program: n.program,
+		dir:     filepath.Join(r.Dir, n.dir),
+		recipes: filepath.Join(r.Dir, "recipes"),
+		models:  r.models(),
+		env:     n.env,
+	})
 	if err != nil {
 		return nil, look{}, err
 	}
@@ -187,7 +206,9 @@ func (r *comparison) startNode(ctx context.Context, n node) (*ours, look, error)
 	}
 	if _, err = o.closed(ctx, warmUp); err == nil {
 		var l look
-		if l, err = observe(o, r.Unit, func() ([]load.Outcome, error) { return o.closed(ctx, r.Unit) }); err == nil {
+		if l, err = observe(o, r.Unit, func() ([]load.Outcome, error) {
+			return o.closed(ctx, r.Unit)
+		}); err == nil {
 			return o, l, nil
 		}
 	}
@@ -224,7 +245,9 @@ func (r *comparison) introduce(ctx context.Context, p peer, s *contender) (err e
 			tried[i] = nil
 		}
 	}
-	l, err := r.turn(tried[best], func() ([]load.Outcome, error) { return tried[best].closed(ctx, r.Unit) })
+	l, err := r.turn(tried[best], func() ([]load.Outcome, error) {
+		return tried[best].closed(ctx, r.Unit)
+	})
 	if err != nil {
 		return err
 	}
@@ -232,7 +255,10 @@ func (r *comparison) introduce(ctx context.Context, p peer, s *contender) (err e
 	if err != nil {
 		return err
 	}
-	s.Setting, s.Memory, s.subject, s.scaled = settings[best], l.memory, tried[best], scaled
+	s.Setting = settings[best]
+	s.Memory = l.memory
+	s.subject = tried[best]
+	s.scaled = scaled
 	return nil
 }
 
@@ -250,7 +276,9 @@ func (r *comparison) sweep(ctx context.Context, name string, settings []string, 
 	rates := make([][]float64, len(tried))
 	for range sweepRounds {
 		for i, one := range tried {
-			l, err := r.turn(one, func() ([]load.Outcome, error) { return one.closed(ctx, r.Unit) })
+			l, err := r.turn(one, func() ([]load.Outcome, error) {
+				return one.closed(ctx, r.Unit)
+			})
 			if err != nil {
 				return 0, fmt.Errorf("%s: %w", settings[i], err)
 			}
@@ -262,7 +290,9 @@ func (r *comparison) sweep(ctx context.Context, name string, settings []string, 
 		r.say("%s with %s: %.0f frames/s", name, setting, spreadOf(rates[i]).Median)
 		most = max(most, spreadOf(rates[i]).Median)
 	}
-	return slices.IndexFunc(rates, func(of []float64) bool { return spreadOf(of).Median >= simpler*most }), nil
+	return slices.IndexFunc(rates, func(of []float64) bool {
+		return spreadOf(of).Median >= simpler*most
+	}), nil
 }
 
 // start starts a peer, lets it come to its speed, and puts it to rest.
@@ -298,15 +328,21 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.Missing != "" {
 			continue
 		}
-		l, err := r.turn(s.subject, func() ([]load.Outcome, error) { return s.closed(ctx, r.Unit) })
+		l, err := r.turn(s.subject, func() ([]load.Outcome, error) {
+			return s.closed(ctx, r.Unit)
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
-		s.Rates, s.CPU, s.Wrong = append(s.Rates, l.rate), append(s.CPU, ms(l.cpu)), s.Wrong+l.report.Wrong+l.report.Missing
+		s.Rates = append(s.Rates, l.rate)
+		s.CPU = append(s.CPU, ms(l.cpu))
+		s.Wrong = s.Wrong + l.report.Wrong + l.report.Missing
 		if s.scaled == nil {
 			continue
 		}
-		l, err = r.turn(s.scaled, func() ([]load.Outcome, error) { return s.scaled.closed(ctx, r.Unit) })
+		l, err = r.turn(s.scaled, func() ([]load.Outcome, error) {
+			return s.scaled.closed(ctx, r.Unit)
+		})
 		if err != nil {
 			return fmt.Errorf("%s, scaled: %w", s.Name, err)
 		}
@@ -321,7 +357,9 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.Missing != "" {
 			continue
 		}
-		l, err := r.turn(s.subject, func() ([]load.Outcome, error) { return s.open(ctx, table, peerBudget) })
+		l, err := r.turn(s.subject, func() ([]load.Outcome, error) {
+			return s.open(ctx, table, peerBudget)
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}

@@ -21,7 +21,9 @@ import (
 
 func TestClassOfReadsWhatEachPeerAnswers(t *testing.T) {
 	for answer, want := range map[string]int{
-		"{\n  \"class\": 4\n}": 4, `{"class":0}`: 0, "6": 6,
+		"{\n  \"class\": 4\n}": 4,
+		`{"class":0}`:          0,
+		"6":                    6,
 		`{"model_name":"steel","outputs":[{"name":"class","datatype":"INT32","shape":[1,1],"data":[5]}]}`: 5,
 	} {
 		if got, err := classOf([]byte(answer)); got != want || err != nil {
@@ -36,14 +38,18 @@ func TestClassOfReadsWhatEachPeerAnswers(t *testing.T) {
 // KServe's protocol wants the exact length of the JSON that stands before the bytes, and of these with their own
 // length.
 func TestTritonsRequestSaysHowLongItsPartsAre(t *testing.T) {
-	p, jpeg := peer{triton: true}, bytes.Repeat([]byte{7}, 57_000)
+	p := peer{triton: true}
+	jpeg := bytes.Repeat([]byte{7}, 57_000)
 	body := p.body(jpeg)
 	length, err := strconv.Atoi(p.header().Get("Inference-Header-Content-Length"))
 	if err != nil || body[length-1] != '}' {
 		t.Fatalf("got a header of %d bytes, %v, that ends with %q", length, err, body[:length])
 	}
 	rest := body[length:]
-	if n := binary.LittleEndian.Uint32(rest); int(n) != len(jpeg) || !bytes.Equal(rest[4:], jpeg) || !strings.Contains(string(body[:length]), fmt.Sprint(len(rest))) {
+	if n := binary.LittleEndian.Uint32(
+		rest,
+	); int(n) != len(jpeg) || !bytes.Equal(rest[4:], jpeg) ||
+		!strings.Contains(string(body[:length]), fmt.Sprint(len(rest))) {
 		t.Errorf("got %d bytes behind a length of %d, and the header %s", len(rest), n, body[:length])
 	}
 }
@@ -56,7 +62,14 @@ func answering(t *testing.T, wait func(), window int) *poster {
 		wait()
 		fmt.Fprintf(w, `{"class":%d}`, body[0])
 	}))
-	p := &poster{client: s.Client(), url: s.URL, bodies: [][]byte{{3}, {4}}, right: []int{3, 5}, read: classOf, window: window}
+	p := &poster{
+		client: s.Client(),
+		url:    s.URL,
+		bodies: [][]byte{{3}, {4}},
+		right:  []int{3, 5},
+		read:   classOf,
+		window: window,
+	}
 	t.Cleanup(s.Close)
 	return p
 }
@@ -174,11 +187,26 @@ func TestDrawnStripsHaveSeveralClasses(t *testing.T) {
 
 // A peer that is not there is named, and the others are compared.
 func TestResultsNameWhatIsMissing(t *testing.T) {
-	r := PeerResults{Date: "2026-01-02T00:00:00Z", CPU: "Some CPU", Columns: []PeerColumn{
-		{Name: "ours", Rates: []float64{200, 300, 310, 250, 320}, CPU: []float64{5, 5, 5}, InTime: []float64{1, 1, 1}, Memory: 150e6},
-		{Name: "other 1.0", Rates: []float64{100, 100, 100, 100, 100}, Scaled: []float64{200, 200, 200}, Setting: "WORKERS=2"},
-		{Name: "gone 2.0", Missing: "no such package"},
-	}}
+	r := PeerResults{
+		Date: "2026-01-02T00:00:00Z",
+		CPU:  "Some CPU",
+		Columns: []PeerColumn{
+			{
+				Name:   "ours",
+				Rates:  []float64{200, 300, 310, 250, 320},
+				CPU:    []float64{5, 5, 5},
+				InTime: []float64{1, 1, 1},
+				Memory: 150e6,
+			},
+			{
+				Name:    "other 1.0",
+				Rates:   []float64{100, 100, 100, 100, 100},
+				Scaled:  []float64{200, 200, 200},
+				Setting: "WORKERS=2",
+			},
+			{Name: "gone 2.0", Missing: "no such package"},
+		},
+	}
 	path, err := r.Write(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -73,9 +73,17 @@ func rawFrame(pix []byte, w, h, components int) inspection.Frame {
 	if components == 3 {
 		format = inspection.RGB8
 	}
-	return inspection.Frame{View: "top", Image: inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: format, Width: w, Height: h, Stride: w * components, Data: inspection.NewBuffer(nil, pix),
-	}}
+	return inspection.Frame{
+		View: "top",
+		Image: inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: format,
+			Width:       w,
+			Height:      h,
+			Stride:      w * components,
+			Data:        inspection.NewBuffer(nil, pix),
+		},
+	}
 }
 
 // paintedFrames are raw images of a network's own size.
@@ -122,7 +130,10 @@ func jpegFrames(w, h, n, quality int) ([]inspection.Frame, error) {
 		if err := jpeg.Encode(&b, picture, &jpeg.Options{Quality: quality}); err != nil {
 			return nil, fmt.Errorf("draw a JPEG: %w", err)
 		}
-		frames[i] = inspection.Frame{View: "top", Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())}}
+		frames[i] = inspection.Frame{
+			View:  "top",
+			Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())},
+		}
 	}
 	return frames, nil
 }
@@ -137,7 +148,8 @@ func boardFrames(series *synthetic.Series) ([]inspection.Frame, []inspection.Tem
 		}
 		size := b.Test.Bounds()
 		frames[i] = rawFrame(b.Test.Pix, size.Dx(), size.Dy(), 1)
-		frames[i].View, frames[i].Reference = b.View, b.Reference
+		frames[i].View = b.View
+		frames[i].Reference = b.Reference
 	}
 	var templates []inspection.Template
 	for p := range series.Products() {
@@ -149,7 +161,11 @@ func boardFrames(series *synthetic.Series) ([]inspection.Frame, []inspection.Tem
 		if err != nil {
 			return nil, nil, err
 		}
-		templates = append(templates, inspection.Template{Key: key, Format: inspection.FormatPNG, Data: data})
+		templates = append(templates, inspection.Template{
+			Key:    key,
+			Format: inspection.FormatPNG,
+			Data:   data,
+		})
 	}
 	return frames, templates, nil
 }

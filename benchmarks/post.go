@@ -53,7 +53,8 @@ func (p *poster) post(ctx context.Context, picture int) (answered, correct bool,
 func (p *poster) outcome(ctx context.Context, start time.Time, o load.Outcome) (load.Outcome, error) {
 	var err error
 	o.Answered, o.Correct, err = p.post(ctx, o.Picture)
-	o.At, o.Judged = time.Since(start), o.Answered && err == nil
+	o.At = time.Since(start)
+	o.Judged = o.Answered && err == nil
 	return o, err
 }
 
@@ -71,17 +72,24 @@ func (p *poster) closed(ctx context.Context, length time.Duration) ([]load.Outco
 // open sends by a timetable, as load.Client.Open does: what finds the window full waits, and is not sent when its
 // budget is over.
 func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Duration) ([]load.Outcome, error) {
-	start, due := time.Now(), make(chan load.Outcome, len(table))
+	start := time.Now()
+	due := make(chan load.Outcome, len(table))
 	go func() {
 		defer close(due)
 		table.Follow(ctx, start, func(a load.Arrival, lag time.Duration) {
-			due <- load.Outcome{Picture: a.Picture % len(p.bodies), Due: a.At, Lag: lag, Budget: budget}
+			due <- load.Outcome{
+				Picture: a.Picture % len(p.bodies),
+				Due:     a.At,
+				Lag:     lag,
+				Budget:  budget,
+			}
 		})
 	}()
 	return p.together(func(add func(load.Outcome, error)) {
 		for o := range due {
 			if time.Since(start) > o.Due+budget {
-				o.Unsent, o.At = true, time.Since(start)
+				o.Unsent = true
+				o.At = time.Since(start)
 				add(o, nil)
 				continue
 			}
@@ -102,7 +110,8 @@ func (p *poster) together(work func(add func(load.Outcome, error))) (all []load.
 			work(func(o load.Outcome, err error) {
 				mu.Lock()
 				defer mu.Unlock()
-				all, answered = append(all, o), answered || o.Answered
+				all = append(all, o)
+				answered = answered || o.Answered
 				if err != nil {
 					last = err
 				}

@@ -75,7 +75,13 @@ func (q *queue) done(frame int) {
 
 // queued serves a timetable by the raw loop in its fastest setting, a frame a call, and returns which frames were in
 // time. rate is what the loop does in frames a second.
-func (w *workload) queued(ctx context.Context, p policy, table load.Schedule, deadline time.Duration, rate float64) (good []bool, err error) {
+func (w *workload) queued(
+	ctx context.Context,
+	p policy,
+	table load.Schedule,
+	deadline time.Duration,
+	rate float64,
+) (good []bool, err error) {
 	setting := raw.Fastest(w.sweep)
 	setting.Batch = 1
 	l, err := w.model.Loop(setting, w.samples)
@@ -87,8 +93,12 @@ func (w *workload) queued(ctx context.Context, p policy, table load.Schedule, de
 		return nil, err
 	}
 	q := &queue{
-		policy: p, table: table, deadline: deadline, service: time.Duration(float64(setting.Callers) / rate * float64(time.Second)),
-		good: make([]bool, len(table)), begin: time.Now(),
+		policy:   p,
+		table:    table,
+		deadline: deadline,
+		service:  time.Duration(float64(setting.Callers) / rate * float64(time.Second)),
+		good:     make([]bool, len(table)),
+		begin:    time.Now(),
 	}
 	err = l.Drive(ctx, q.take, q.done)
 	return q.good, err
@@ -107,7 +117,13 @@ func shareOf(good []bool) float64 {
 
 // queueAfter runs the queue on the timetable of a served run, right after it, and then the raw loop again. between is
 // the raw loop before it.
-func (s *suite) queueAfter(ctx context.Context, w *workload, p policy, table load.Schedule, between raw.Figures) (good []bool, after raw.Figures, err error) {
+func (s *suite) queueAfter(
+	ctx context.Context,
+	w *workload,
+	p policy,
+	table load.Schedule,
+	between raw.Figures,
+) (good []bool, after raw.Figures, err error) {
 	if good, err = w.queued(ctx, p, table, deadline, between.Rate); err != nil {
 		return nil, after, err
 	}
@@ -125,9 +141,15 @@ type besides struct {
 // and the rate of the raw loop after that.
 func (b *besides) add(served pair, queued, after float64) {
 	b.shares = append(b.shares, queued)
-	p := pair{figure: served.figure / queued, before: served.after, after: after, fault: served.void()}
+	p := pair{
+		figure: served.figure / queued,
+		before: served.after,
+		after:  after,
+		fault:  served.void(),
+	}
 	if queued == 0 {
-		p.figure, p.fault = 0, cmp.Or(p.fault, "the queue had none in time")
+		p.figure = 0
+		p.fault = cmp.Or(p.fault, "the queue had none in time")
 	}
 	b.ratios = append(b.ratios, p)
 }

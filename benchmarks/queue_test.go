@@ -15,7 +15,8 @@ import (
 
 // drive is raw.Loop.Drive with servers that sleep.
 func (q *queue) drive(servers int, service time.Duration) []bool {
-	q.begin, q.good = time.Now(), make([]bool, len(q.table))
+	q.begin = time.Now()
+	q.good = make([]bool, len(q.table))
 	var work sync.WaitGroup
 	for range servers {
 		work.Go(func() {
@@ -89,7 +90,8 @@ func TestBesidesDividesByTheQueue(t *testing.T) {
 	b.add(pair{figure: 0.5, before: 100, after: 100, fault: "late"}, 1, 100) // the node's run was void
 	b.add(pair{figure: 0.5, before: 100, after: 100}, 0, 100)                // nothing to divide by
 	r := b.row("P3q", "load 0.8")
-	if r.Figure != 0.9 || r.N != 1 || r.State != Info || r.Raw != "raw in a queue here, in time 1.0000 (0.0000-1.0000)" {
+	if r.Figure != 0.9 || r.N != 1 || r.State != Info ||
+		r.Raw != "raw in a queue here, in time 1.0000 (0.0000-1.0000)" {
 		t.Errorf("%+v, want the pair that is not void, and the queue's own share", r)
 	}
 	if !strings.Contains(r.Note, "pair 5 of 5 void (it said 0): the queue had none in time") {
@@ -116,7 +118,13 @@ func TestDriveRunsEachFrameOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := &queue{policy: edfDrop(), table: table, deadline: time.Hour, begin: time.Now(), good: make([]bool, len(table))}
+	q := &queue{
+		policy:   edfDrop(),
+		table:    table,
+		deadline: time.Hour,
+		begin:    time.Now(),
+		good:     make([]bool, len(table)),
+	}
 	if err := l.Drive(t.Context(), q.take, q.done); err != nil {
 		t.Fatal(err)
 	}

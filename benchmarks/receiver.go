@@ -33,7 +33,9 @@ func Receive(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	options := append(proto.ServerOptions(64<<20, 1<<20), grpc.ForceServerCodecV2(dropping{encoding.GetCodecV2(standard.Name)}),
+	options := append(
+		proto.ServerOptions(64<<20, 1<<20),
+		grpc.ForceServerCodecV2(dropping{encoding.GetCodecV2(standard.Name)}),
 		grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 			for {
 				err := stream.RecvMsg(nil)
@@ -44,7 +46,8 @@ func Receive(ctx context.Context, address string) error {
 					return err
 				}
 			}
-		}))
+		}),
+	)
 	server := grpc.NewServer(options...)
 	stop := context.AfterFunc(ctx, server.Stop)
 	defer stop()
@@ -58,7 +61,12 @@ func (dropping) Unmarshal(mem.BufferSlice, any) error { return nil }
 
 // received measures the CPU that a receiver in a process of its own takes for raw frames of some sizes, one at a time,
 // for so long each. program is one that calls Receive when it is given -receive and a socket.
-func received(ctx context.Context, program, dir string, sizes [][2]int, long time.Duration) (costs []time.Duration, err error) {
+func received(
+	ctx context.Context,
+	program, dir string,
+	sizes [][2]int,
+	long time.Duration,
+) (costs []time.Duration, err error) {
 	socket := filepath.Join(dir, "receiver.sock")
 	receiver := exec.CommandContext(ctx, program, "-receive", socket)
 	receiver.Stderr = os.Stderr
@@ -71,14 +79,21 @@ func received(ctx context.Context, program, dir string, sizes [][2]int, long tim
 		_ = receiver.Wait()
 		_ = os.Remove(socket)
 	}()
-	conn, err := grpc.NewClient("unix://"+socket, append(proto.DialOptions(), grpc.WithTransportCredentials(insecure.NewCredentials()))...)
+	conn, err := grpc.NewClient(
+		"unix://"+socket,
+		append(proto.DialOptions(), grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+2*time.Duration(len(sizes))*long)
 	defer cancel()
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/benchmark/Receive", grpc.WaitForReady(true))
+	stream, err := conn.NewStream(
+		ctx,
+		&grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
+		"/benchmark/Receive",
+		grpc.WaitForReady(true),
+	)
 	if err != nil {
 		return nil, err
 	}

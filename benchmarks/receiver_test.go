@@ -14,7 +14,8 @@ func TestReceivedIsMeasuredInAProcessOfItsOwn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the benchmark")
 	}
-	program, dir := programtest.Program(t, "benchmarks/cmd/bench"), t.TempDir()
+	program := programtest.Program(t, "benchmarks/cmd/bench")
+	dir := t.TempDir()
 	costs, err := received(t.Context(), program, dir, [][2]int{{32, 32}, {4096, 4096}}, 50*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +35,13 @@ func TestAReceiverThatDoesNotReceive(t *testing.T) {
 	if costs, err := received(ctx, "/bin/true", t.TempDir(), rawSizes, time.Millisecond); err == nil {
 		t.Errorf("got %v", costs)
 	}
-	if costs, err := received(t.Context(), "/nonexistent/receiver", t.TempDir(), rawSizes, time.Millisecond); err == nil {
+	if costs, err := received(
+		t.Context(),
+		"/nonexistent/receiver",
+		t.TempDir(),
+		rawSizes,
+		time.Millisecond,
+	); err == nil {
 		t.Errorf("got %v", costs)
 	}
 }

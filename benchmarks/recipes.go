@@ -30,12 +30,20 @@ func writeRecipes(dir string, series *synthetic.Series) error {
 		}
 	}
 	// What boards and strip show is reported and not called, so that all of them pass and no image is kept.
-	text := fmt.Sprintf("name: steel\nmodel: steel\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\nclasses:\n  \"*\": {ignore: true}\n", reportAt)
+	text := fmt.Sprintf(
+		"name: steel\nmodel: steel\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\nclasses:\n"+
+			"  \"*\": {ignore: true}\n",
+		reportAt,
+	)
 	if err := os.WriteFile(filepath.Join(dir, "steel.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	text = fmt.Sprintf("name: pcb-pair\nmodel: pcb-pair\nreference: {folder: templates, align: none}\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\n"+
-		"keep: {pass: none}\nclasses:\n  \"*\": {ignore: true}\n", reportAt)
+	text = fmt.Sprintf(
+		"name: pcb-pair\nmodel: pcb-pair\nreference: {folder: templates, align: none}\nreport_at: %v\nbudget: 60s\n"+
+			"fallback: REVIEW\n"+
+			"keep: {pass: none}\nclasses:\n  \"*\": {ignore: true}\n",
+		reportAt,
+	)
 	if err := os.WriteFile(filepath.Join(dir, "pcb-pair.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}

@@ -53,14 +53,23 @@ func BenchmarkRecord(b *testing.B) {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "median\tSQLite\tshared\tbar\t")
 	row := func(name string, alone, shared float64, bar string, met bool) {
-		fmt.Fprintf(table, "%s\t%.2f\t%.2f\t%s\t%s\n", name, alone, shared, bar, map[bool]string{true: "met", false: "MISSED"}[met])
+		fmt.Fprintf(
+			table,
+			"%s\t%.2f\t%.2f\t%s\t%s\n",
+			name,
+			alone,
+			shared,
+			bar,
+			map[bool]string{true: "met", false: "MISSED"}[met],
+		)
 	}
 	b.Run("answers", func(b *testing.B) {
 		alone, shared := answerTimes(b, database("answers"))
 		row("answer at 200 frames/s, ms", alone, shared, "<= SQLite + 3", shared <= alone+3)
 	})
 	b.Run("store", func(b *testing.B) {
-		alone, shared := measureStores(b, postgres.Config{}), measureStores(b, slices.Repeat([]postgres.Config{database("store")}, recordWriters)...)
+		alone := measureStores(b, postgres.Config{})
+		shared := measureStores(b, slices.Repeat([]postgres.Config{database("store")}, recordWriters)...)
 		unlocked := writeRate(b, openStores(b, database("a"), database("b"), database("c"), database("d")))
 		row("four writers, groups of 32, results/s", alone.rate, shared.rate, ">= 5000", shared.rate >= 5000)
 		fmt.Fprintf(table, "the same with a database each, so no shared lock\t\t%.2f\t\t\n", unlocked)
@@ -73,7 +82,8 @@ func BenchmarkRecord(b *testing.B) {
 
 // answerTimes sends the same timetables to two nodes in turn, and returns their median answer times in ms.
 func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
-	ctx, recipes := b.Context(), b.TempDir()
+	ctx := b.Context()
+	recipes := b.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetTest))
 	orStop(b, err)
 	orStop(b, writeRecipes(recipes, series))
@@ -81,7 +91,13 @@ func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
 	orStop(b, os.Rename(filepath.Join(recipes, "tiny.yaml"), filepath.Join(only, "tiny.yaml")))
 	var cameras [2]*load.Client
 	for i, settings := range [...][]string{nil, {"record.url=" + db.URL, "record.password_file=" + db.PasswordFile}} {
-		n, err := start(ctx, childConfig{program: *recordProgram, dir: b.TempDir(), recipes: only, models: "models", more: settings})
+		n, err := start(ctx, childConfig{
+			program: *recordProgram,
+			dir:     b.TempDir(),
+			recipes: only,
+			models:  "models",
+			more:    settings,
+		})
 		orStop(b, err)
 		b.Cleanup(n.stop)
 		cameras[i], err = n.dialTCP(ctx, "tiny", camerasAtOnce)
@@ -114,13 +130,17 @@ type storeFigures struct{ rate, interlock, page, linePage float64 }
 func recordEntries(writer int, last *atomic.Uint64) []inspection.Entry {
 	entries := make([]inspection.Entry, recordGroup)
 	for i := range entries {
-		seq, verdict := last.Add(1), inspection.Pass
+		seq := last.Add(1)
+		verdict := inspection.Pass
 		if seq%20 == 0 {
 			verdict = inspection.Fail
 		}
 		e := storetest.Entry(seq, verdict)
-		e.Key.Camera, e.Received = fmt.Sprint("camera-", writer), time.Now()
-		e.Frame.Key, e.Frame.RunID, e.Image.State = e.Key, "", inspection.ImageShed
+		e.Key.Camera = fmt.Sprint("camera-", writer)
+		e.Received = time.Now()
+		e.Frame.Key = e.Key
+		e.Frame.RunID = ""
+		e.Image.State = inspection.ImageShed
 		entries[i] = e
 	}
 	return entries
@@ -128,8 +148,12 @@ func recordEntries(writer int, last *atomic.Uint64) []inspection.Entry {
 
 func openStores(b *testing.B, dbs ...postgres.Config) (stores []*store.Store) {
 	for _, db := range dbs {
-		s, err := store.Open(b.Context(), store.Config{Dir: b.TempDir(), Node: fmt.Sprint("n", len(stores)), Shared: db},
-			slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		s, err := store.Open(
+			b.Context(),
+			store.Config{Dir: b.TempDir(), Node: fmt.Sprint("n", len(stores)), Shared: db},
+			slog.New(slog.DiscardHandler),
+			prometheus.NewRegistry(),
+		)
 		orStop(b, err)
 		b.Cleanup(func() { orStop(b, s.Close()) })
 		stores = append(stores, s)
@@ -156,7 +180,8 @@ func writeRate(b *testing.B, stores []*store.Store) float64 {
 
 // measureStores fills a database and reads it.
 func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
-	ctx, stores := b.Context(), openStores(b, dbs...)
+	ctx := b.Context()
+	stores := openStores(b, dbs...)
 	f.rate = writeRate(b, stores)
 	f.interlock = medianTime(b, 300, func(i int) error {
 		p, err := stores[0].LatestRun(ctx, "L1", "S1", fmt.Sprintf("SN%04d", 100*i+1))

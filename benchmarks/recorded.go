@@ -22,12 +22,19 @@ const (
 func lightFrames() ([]inspection.Frame, error) {
 	frames := make([]inspection.Frame, picturesOfEach)
 	for i := range frames {
-		picture := &image.Gray{Pix: paint(lightSide, 1, i).pix, Stride: lightSide, Rect: image.Rect(0, 0, lightSide, lightSide)}
+		picture := &image.Gray{
+			Pix:    paint(lightSide, 1, i).pix,
+			Stride: lightSide,
+			Rect:   image.Rect(0, 0, lightSide, lightSide),
+		}
 		var b bytes.Buffer
 		if err := jpeg.Encode(&b, picture, &jpeg.Options{Quality: lightQuality}); err != nil {
 			return nil, fmt.Errorf("draw a JPEG: %w", err)
 		}
-		frames[i] = inspection.Frame{View: "top", Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())}}
+		frames[i] = inspection.Frame{
+			View:  "top",
+			Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())},
+		}
 	}
 	return frames, nil
 }
@@ -39,7 +46,8 @@ func recordingInTime(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	nodes, cameras := map[bool]*child{}, map[bool]*load.Client{}
+	nodes := map[bool]*child{}
+	cameras := map[bool]*load.Client{}
 	defer func() { closeClients([]*load.Client{cameras[true], cameras[false]}) }()
 	for _, recorded := range []bool{true, false} {
 		n, err := s.node(ctx, recorded)
@@ -76,11 +84,17 @@ func recordingInTime(ctx context.Context, s *suite) error {
 		}
 		last = both[true]
 		frames += last.report.Frames
-		pairs = append(pairs, last.against(both[false], both[false], func(r served) float64 { return r.report.Goodput() }))
+		pairs = append(
+			pairs,
+			last.against(both[false], both[false], func(r served) float64 {
+				return r.report.Goodput()
+			}),
+		)
 	}
 	j := judge(pairs, ratio)
 	row := newRow("P10d", "steel", Bar{Limit: 0.95}, "", j)
-	row.Raw, row.Frames = fmt.Sprintf("unrecorded %.3f in time", j.raw.Median), frames
+	row.Raw = fmt.Sprintf("unrecorded %.3f in time", j.raw.Median)
+	row.Frames = frames
 	row.note("JPEGs of %d kB; last run: %s", w.frames[0].Image.Data.Len()/1000, summary(last))
 	s.add(row)
 	return nil

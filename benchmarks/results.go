@@ -68,12 +68,26 @@ type Row struct {
 // newRow judges a spread by a bar.
 func newRow(id, what string, bar Bar, unit string, j judged) Row {
 	r := Row{
-		ID: id, Case: what, Bar: bar.String(), Unit: unit, Figure: j.figure.Median, Min: j.figure.Min, Max: j.figure.Max,
-		N: len(j.valid), Values: j.valid, Note: strings.Join(j.voids, "; "), State: Info,
+		ID:     id,
+		Case:   what,
+		Bar:    bar.String(),
+		Unit:   unit,
+		Figure: j.figure.Median,
+		Min:    j.figure.Min,
+		Max:    j.figure.Max,
+		N:      len(j.valid),
+		Values: j.valid,
+		Note:   strings.Join(j.voids, "; "),
+		State:  Info,
 	}
 	switch {
 	case len(j.valid) == 0 || math.IsNaN(r.Figure):
-		r.State, r.Figure, r.Min, r.Max, r.Values = Void, 0, 0, 0, nil // JSON has no NaN
+		// JSON has no NaN
+		r.State = Void
+		r.Figure = 0
+		r.Min = 0
+		r.Max = 0
+		r.Values = nil
 	case bar == Bar{}:
 	case bar.AtMost && r.Figure <= bar.Limit, !bar.AtMost && r.Figure >= bar.Limit:
 		r.State = Pass
@@ -134,15 +148,26 @@ type Results struct {
 
 func newResults(cfg Config) *Results {
 	return &Results{
-		Date: time.Now().UTC().Format(time.RFC3339), CPU: hostCPU(), Cores: cores(), Kernel: firstLine("/proc/sys/kernel/osrelease"), Go: runtime.Version(),
-		LoadBy: [2]string{firstLine("/proc/loadavg")}, Pairs: cfg.Pairs, Unit: cfg.Unit.String(),
+		Date:   time.Now().UTC().Format(time.RFC3339),
+		CPU:    hostCPU(),
+		Cores:  cores(),
+		Kernel: firstLine("/proc/sys/kernel/osrelease"),
+		Go:     runtime.Version(),
+		LoadBy: [2]string{firstLine("/proc/loadavg")},
+		Pairs:  cfg.Pairs,
+		Unit:   cfg.Unit.String(),
 		Notes: map[string]string{
-			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: {pass: none}); one of 16 conv images fails, and its image is kept",
-			"client":    "camera/load in the benchmark's process, on the same cores, over the node's Unix socket (P8a: loopback TCP)",
+			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: " +
+				"{pass: none}); one of 16 conv images fails, and its image is kept",
+			"client": "camera/load in the benchmark's process, on the same cores, " +
+				"over the node's Unix socket (P8a: loopback TCP)",
 			"generator": generator(),
 			"latency":   "from when a frame was due; the frame carries what is left of its budget, less 1 ms",
-			"void":      "a pair is void when the comparison before and after it differs by more than 10 % of the smaller, a run when the generator's p99 lag is above 1 ms or, but for P3, P4 and P6, an answer was not the model's right one",
-			"answers":   "each is compared with what the raw loop found in the same image; a wrong or missing one is a miss in P3, P4 and P6",
+			"void": "a pair is void when the comparison before and after it differs by more than 10 % of the " +
+				"smaller, a run when the generator's p99 lag is above 1 ms or, but for P3, P4 and P6, " +
+				"an answer was not the model's right one",
+			"answers": "each is compared with what the raw loop found in the same image; " +
+				"a wrong or missing one is a miss in P3, P4 and P6",
 		},
 	}
 }
@@ -152,12 +177,16 @@ func generator() string {
 	if load.Promoted() {
 		return "its thread has real-time priority, as a trigger from outside has"
 	}
-	return "its thread has no priority over the node (that takes root or CAP_SYS_NICE), so its lag is larger and more runs are void"
+	return "its thread has no priority over the node (that takes root or CAP_SYS_NICE), " +
+		"so its lag is larger and more runs are void"
 }
 
 // ofCluster reports whether these are results of several nodes alone.
 func (r *Results) ofCluster() bool {
-	return len(r.Rows) > 0 && !slices.ContainsFunc(r.Rows, func(row Row) bool { return !strings.HasPrefix(row.ID, "C") })
+	return len(r.Rows) > 0 &&
+		!slices.ContainsFunc(r.Rows, func(row Row) bool {
+			return !strings.HasPrefix(row.ID, "C")
+		})
 }
 
 // finish adds what is known at the end.
@@ -167,7 +196,11 @@ func (r *Results) finish(ctx context.Context, s *suite) {
 	if r.ofCluster() {
 		r.Notes = clusterNotes()
 	}
-	c := childConfig{dir: "DIR", recipes: "RECIPES", models: "benchmarks/models"}
+	c := childConfig{
+		dir:     "DIR",
+		recipes: "RECIPES",
+		models:  "benchmarks/models",
+	}
 	r.Settings = c.settings()
 	if text, err := effective(ctx, s.Program, r.Settings); err == nil {
 		r.Config = text
@@ -192,7 +225,18 @@ func (r *Results) Table(w io.Writer) error {
 		if row.CPU > 0 {
 			cpu = fmt.Sprintf("%.2f ms", row.CPU)
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\n", row.ID, row.Case, row.Bar, row.figure(), row.N, row.Raw, cpu, row.State)
+		fmt.Fprintf(
+			t,
+			"%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\n",
+			row.ID,
+			row.Case,
+			row.Bar,
+			row.figure(),
+			row.N,
+			row.Raw,
+			cpu,
+			row.State,
+		)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -207,8 +251,23 @@ func (r *Results) Table(w io.Writer) error {
 
 // Text writes what is kept in the repository: the machine and configuration, the table, and lines that benchstat reads.
 func (r *Results) Text(w io.Writer) error {
-	fmt.Fprintf(w, "goos: %s\ngoarch: %s\npkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n", runtime.GOOS, runtime.GOARCH, r.CPU)
-	fmt.Fprintf(w, "# %s, commit %s, %s, ONNX Runtime %s, %d cores, kernel %s\n", r.Date, r.Commit, r.Go, r.Runtime, r.Cores, r.Kernel)
+	fmt.Fprintf(
+		w,
+		"goos: %s\ngoarch: %s\npkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n",
+		runtime.GOOS,
+		runtime.GOARCH,
+		r.CPU,
+	)
+	fmt.Fprintf(
+		w,
+		"# %s, commit %s, %s, ONNX Runtime %s, %d cores, kernel %s\n",
+		r.Date,
+		r.Commit,
+		r.Go,
+		r.Runtime,
+		r.Cores,
+		r.Kernel,
+	)
 	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n", r.LoadBy[0], r.LoadBy[1])
 	fmt.Fprintf(w, "# at most %d pairs of %s a figure; took %s\n", r.Pairs, r.Unit, r.Took)
 	var table strings.Builder
@@ -220,7 +279,16 @@ func (r *Results) Text(w io.Writer) error {
 	}
 	for _, s := range r.Sweeps {
 		for _, f := range s.Figures {
-			fmt.Fprintf(w, "# raw %s %s: %.1f frames/s, p50 %.3f ms, p99 %.3f ms, CPU %.3f ms a frame\n", s.Model, f.Setting, f.Rate, ms(f.P50), ms(f.P99), ms(f.CPU))
+			fmt.Fprintf(
+				w,
+				"# raw %s %s: %.1f frames/s, p50 %.3f ms, p99 %.3f ms, CPU %.3f ms a frame\n",
+				s.Model,
+				f.Setting,
+				f.Rate,
+				ms(f.P50),
+				ms(f.P99),
+				ms(f.CPU),
+			)
 		}
 	}
 	for _, key := range []string{"recording", "client", "generator", "latency", "void", "answers"} {
@@ -228,7 +296,15 @@ func (r *Results) Text(w io.Writer) error {
 	}
 	for _, row := range r.Rows {
 		for _, v := range row.Values {
-			fmt.Fprintf(w, "Benchmark%s/%s %d %.6g %s\n", row.ID, strings.ReplaceAll(row.Case, " ", "_"), max(row.Frames, 1), v, unitName(row.Unit))
+			fmt.Fprintf(
+				w,
+				"Benchmark%s/%s %d %.6g %s\n",
+				row.ID,
+				strings.ReplaceAll(row.Case, " ", "_"),
+				max(row.Frames, 1),
+				v,
+				unitName(row.Unit),
+			)
 		}
 	}
 	fmt.Fprintln(w, "# the node's effective configuration:")
@@ -289,7 +365,11 @@ func (r *Results) Write(dir string) (string, error) {
 		if err := f.write(&b); err != nil {
 			return "", err
 		}
-		if err := os.WriteFile(path+f.ending, b.Bytes(), 0o644); err != nil { //nolint:gosec // results are for everyone to read
+		if err := os.WriteFile(
+			path+f.ending,
+			b.Bytes(),
+			0o644,
+		); err != nil { //nolint:gosec // results are for everyone to read
 			return "", err
 		}
 	}
@@ -298,6 +378,9 @@ func (r *Results) Write(dir string) (string, error) {
 
 // fileName is a name in small letters, digits and dashes.
 func fileName(s string) string {
-	words := strings.FieldsFunc(strings.ToLower(s), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+	words := strings.FieldsFunc(
+		strings.ToLower(s),
+		func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') },
+	)
 	return strings.Join(words, "-")
 }

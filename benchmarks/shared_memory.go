@@ -41,24 +41,47 @@ func sharedMemory(ctx context.Context, s *suite) error {
 	var pairs []pair
 	frames, notes := 0, ""
 	for i := 1; i < len(costs); i += 2 {
-		before, c, after := costs[i-1], costs[i], costs[i+1]
-		pairs = append(pairs, pair{figure: c.node, before: before.node, after: after.node, fault: before.fault + c.fault + after.fault})
+		before := costs[i-1]
+		c := costs[i]
+		after := costs[i+1]
+		pairs = append(
+			pairs,
+			pair{
+				figure: c.node,
+				before: before.node,
+				after:  after.node,
+				fault:  before.fault + c.fault + after.fault,
+			},
+		)
 		frames += c.frames
 		notes += fmt.Sprintf(" %.3f + %.3f (%.3f + %.3f)", c.node, c.client, before.node, before.client)
 	}
 	j := judge(pairs, ratio)
 	row := newRow("P8c", "20 MP in shared memory", Bar{0.25, true}, "", j)
-	row.Raw, row.Frames = fmt.Sprintf("by gRPC %.3f ms/MB", j.raw.Median), frames
+	row.Raw = fmt.Sprintf("by gRPC %.3f ms/MB", j.raw.Median)
+	row.Frames = frames
 	row.note("ms/MB of node + client, shared (by gRPC):%s", notes)
 	s.add(row)
 	return nil
 }
 
 // measureTransport runs the workloads of the smallest and of the largest frames.
-func measureTransport(ctx context.Context, n *child, loads [2]*workload, shared bool, length time.Duration) (cost transportCost, err error) {
+func measureTransport(
+	ctx context.Context,
+	n *child,
+	loads [2]*workload,
+	shared bool,
+	length time.Duration,
+) (cost transportCost, err error) {
 	c, err := load.Dial(ctx, load.Config{
-		Addr: "unix://" + n.config.socket(), Recipe: loads[0].network, Line: "benchmark", Station: "load", Camera: "camera",
-		Streams: 2, Apart: true, SharedMemory: shared,
+		Addr:         "unix://" + n.config.socket(),
+		Recipe:       loads[0].network,
+		Line:         "benchmark",
+		Station:      "load",
+		Camera:       "camera",
+		Streams:      2,
+		Apart:        true,
+		SharedMemory: shared,
 	})
 	if err != nil {
 		return cost, err
@@ -75,10 +98,13 @@ func measureTransport(ctx context.Context, n *child, loads [2]*workload, shared 
 		if err != nil {
 			return cost, err
 		}
-		node, client = append(node, ms(r.cpu)), append(client, ms(cpuOf(self)-before)/float64(max(r.report.Answered, 1)))
+		node = append(node, ms(r.cpu))
+		client = append(client, ms(cpuOf(self)-before)/float64(max(r.report.Answered, 1)))
 		megabytes = append(megabytes, float64(w.frames[0].Image.Data.Len())/1e6)
-		cost.frames, cost.fault = r.report.Answered, cost.fault+r.void()
+		cost.frames = r.report.Answered
+		cost.fault = cost.fault + r.void()
 	}
-	cost.node, cost.client = worstOf(megabytes, node), worstOf(megabytes, client)
+	cost.node = worstOf(megabytes, node)
+	cost.client = worstOf(megabytes, client)
 	return cost, nil
 }

@@ -46,12 +46,22 @@ func (p policy) pop(queue *[]waiting) waiting {
 // policies are what a node is compared with under mixed deadlines, each as it is written in textbooks and with the
 // hopeless dropped.
 func policies() []policy {
-	fifo := func(a, b waiting) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.index, b.index)) }
-	first := func(a, b waiting) int { return cmp.Or(cmp.Compare(a.budget, b.budget), fifo(a, b)) }
-	edf := func(a, b waiting) int { return cmp.Or(cmp.Compare(a.deadline, b.deadline), fifo(a, b)) }
+	fifo := func(a, b waiting) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.index, b.index))
+	}
+	first := func(a, b waiting) int {
+		return cmp.Or(cmp.Compare(a.budget, b.budget), fifo(a, b))
+	}
+	edf := func(a, b waiting) int {
+		return cmp.Or(cmp.Compare(a.deadline, b.deadline), fifo(a, b))
+	}
 	return []policy{
-		{"FIFO", fifo, false}, {"FIFO+drop", fifo, true}, {"priorities", first, false}, {"priorities+drop", first, true},
-		{"EDF", edf, false}, {"EDF+drop", edf, true},
+		{"FIFO", fifo, false},
+		{"FIFO+drop", fifo, true},
+		{"priorities", first, false},
+		{"priorities+drop", first, true},
+		{"EDF", edf, false},
+		{"EDF+drop", edf, true},
 	}
 }
 

@@ -27,7 +27,13 @@ func TestThroughputRunsEndToEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	results, err := Run(t.Context(), Config{
-		Program: program, Models: models, Dir: dir, Only: []string{"P1"}, Pairs: 1, Unit: 300 * time.Millisecond, Progress: testWriter{t},
+		Program:  program,
+		Models:   models,
+		Dir:      dir,
+		Only:     []string{"P1"},
+		Pairs:    1,
+		Unit:     300 * time.Millisecond,
+		Progress: testWriter{t},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +77,14 @@ func TestNodesOfAClusterRunEndToEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	results, err := Run(t.Context(), Config{
-		Program: program, Unrecorded: program, Models: models, Dir: dir, Only: []string{"C1", "C4"}, Pairs: 1, Unit: time.Second, Progress: testWriter{t},
+		Program:    program,
+		Unrecorded: program,
+		Models:     models,
+		Dir:        dir,
+		Only:       []string{"C1", "C4"},
+		Pairs:      1,
+		Unit:       time.Second,
+		Progress:   testWriter{t},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -104,8 +117,14 @@ func TestNetworksFindWhatWasPainted(t *testing.T) {
 		name             string
 		size, components int
 	}{
-		{"conv9", 224, 3}, {"conv9-large", 224, 3}, {"conv9-xlarge", 224, 3}, {"conv9-xxlarge", 224, 3},
-		{"conv1", 128, 3}, {"conv1-large", 128, 3}, {"conv1-xlarge", 128, 3}, {"tiny", 64, 1},
+		{"conv9", 224, 3},
+		{"conv9-large", 224, 3},
+		{"conv9-xlarge", 224, 3},
+		{"conv9-xxlarge", 224, 3},
+		{"conv1", 128, 3},
+		{"conv1-large", 128, 3},
+		{"conv1-xlarge", 128, 3},
+		{"tiny", 64, 1},
 	} {
 		m, err := raw.Open(models, tc.name)
 		if err != nil {
@@ -130,11 +149,23 @@ func TestNetworksFindWhatWasPainted(t *testing.T) {
 				}
 			}
 			if want["hot"] != 0 || want["warm"] != 0 {
-				t.Errorf("%s image %d: %d hot and %d warm cells were painted, the network found %+v", tc.name, i, len(p.hot), len(p.warm), found[i])
+				t.Errorf(
+					"%s image %d: %d hot and %d warm cells were painted, the network found %+v",
+					tc.name,
+					i,
+					len(p.hot),
+					len(p.warm),
+					found[i],
+				)
 			}
 		}
 		if len(boxes) < len(frames) {
-			t.Errorf("%s: %d different boxes in %d images: the convolutions do not show in the answers", tc.name, len(boxes), len(frames))
+			t.Errorf(
+				"%s: %d different boxes in %d images: the convolutions do not show in the answers",
+				tc.name,
+				len(boxes),
+				len(frames),
+			)
 		}
 	}
 }
@@ -166,12 +197,23 @@ func TestLargePicturesShowTheSameCells(t *testing.T) {
 		for i := range tc.frames {
 			p := paint(tc.size, tc.components, tc.first+i)
 			if len(found[i]) != len(p.hot)+len(p.warm) {
-				t.Errorf("%s image %d: %d cells were painted, the network found %+v", tc.name, i, len(p.hot)+len(p.warm), found[i])
+				t.Errorf(
+					"%s image %d: %d cells were painted, the network found %+v",
+					tc.name,
+					i,
+					len(p.hot)+len(p.warm),
+					found[i],
+				)
 			}
-			wide, high := tc.w*cell/float64(tc.size), tc.h*cell/float64(tc.size)
+			wide := tc.w * cell / float64(tc.size)
+			high := tc.h * cell / float64(tc.size)
 			for _, at := range append(p.hot, p.warm...) {
-				x, y := (float64(at.X)+0.5)*wide, (float64(at.Y)+0.5)*high
-				if !slices.ContainsFunc(found[i], func(c inspection.Candidate) bool { return c.Box.X1 < x && x < c.Box.X2 && c.Box.Y1 < y && y < c.Box.Y2 }) {
+				x := (float64(at.X) + 0.5) * wide
+				y := (float64(at.Y) + 0.5) * high
+				if !slices.ContainsFunc(
+					found[i],
+					func(c inspection.Candidate) bool { return c.Box.X1 < x && x < c.Box.X2 && c.Box.Y1 < y && y < c.Box.Y2 },
+				) {
 					t.Errorf("%s image %d: nothing was found at %v, %v: %+v", tc.name, i, x, y, found[i])
 				}
 			}

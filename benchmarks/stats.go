@@ -57,11 +57,14 @@ func spreadOf(values []float64) spread {
 // medianInterval returns a confidence interval of at least 90 % for the median of independent values. It is the sign
 // test's, so it assumes no distribution. ok is false for fewer than five values, which give none.
 func medianInterval(values []float64) (low, high float64, ok bool) {
-	v, n := slices.Sorted(slices.Values(values)), len(values)
+	v := slices.Sorted(slices.Values(values))
+	n := len(values)
 	// exactly is the chance that just k values lie below the median, atMost that no more do.
 	exactly := math.Pow(0.5, float64(n))
 	for k, atMost := 0, exactly; atMost <= 0.05 && k < n/2; k++ {
-		low, high, ok = v[k], v[n-1-k], true
+		low = v[k]
+		high = v[n-1-k]
+		ok = true
 		exactly *= float64(n-k) / float64(k+1)
 		atMost += exactly
 	}
@@ -83,12 +86,16 @@ func judge(pairs []pair, of func(figure, raw float64) float64) judged {
 	for i, p := range pairs {
 		raws = append(raws, p.raw())
 		if why := p.void(); why != "" {
-			j.voids = append(j.voids, fmt.Sprintf("pair %d of %d void (it said %.4g): %s", i+1, len(pairs), of(p.figure, p.raw()), why))
+			j.voids = append(
+				j.voids,
+				fmt.Sprintf("pair %d of %d void (it said %.4g): %s", i+1, len(pairs), of(p.figure, p.raw()), why),
+			)
 			continue
 		}
 		j.valid = append(j.valid, of(p.figure, p.raw()))
 	}
-	j.figure, j.raw = spreadOf(j.valid), spreadOf(raws)
+	j.figure = spreadOf(j.valid)
+	j.raw = spreadOf(raws)
 	return j
 }
 
@@ -111,9 +118,16 @@ func plain(figure, _ float64) float64 { return figure }
 
 // slope returns the line a + b*x through points by least squares.
 func slope(x, y []float64) (a, b float64) {
-	n, sx, sy, sxx, sxy := float64(len(x)), 0.0, 0.0, 0.0, 0.0
+	n := float64(len(x))
+	sx := 0.0
+	sy := 0.0
+	sxx := 0.0
+	sxy := 0.0
 	for i := range x {
-		sx, sy, sxx, sxy = sx+x[i], sy+y[i], sxx+x[i]*x[i], sxy+x[i]*y[i]
+		sx = sx + x[i]
+		sy = sy + y[i]
+		sxx = sxx + x[i]*x[i]
+		sxy = sxy + x[i]*y[i]
 	}
 	b = (n*sxy - sx*sy) / (n*sxx - sx*sx)
 	return (sy - b*sx) / n, b

@@ -36,7 +36,14 @@ func TestAPairIsVoidWhenTheComparisonMoved(t *testing.T) {
 
 func TestOnlyPairsThatCountMakeTheFigure(t *testing.T) {
 	j := judge([]pair{
-		{figure: 90, before: 100, after: 100}, {figure: 10, before: 100, after: 50}, {figure: 80, before: 100, after: 100}, {figure: 95, before: 98, after: 102},
+		{
+			figure: 90,
+			before: 100,
+			after:  100,
+		},
+		{figure: 10, before: 100, after: 50},
+		{figure: 80, before: 100, after: 100},
+		{figure: 95, before: 98, after: 102},
 	}, ratio)
 	if want := (spread{0.9, 0.8, 0.95}); j.figure != want {
 		t.Errorf("figure %+v, want %+v", j.figure, want)
@@ -71,8 +78,14 @@ func TestRowsAreJudgedByTheirBar(t *testing.T) {
 		j    judged
 		want string
 	}{
-		{Bar{Limit: 0.93}, of(0.93), Pass}, {Bar{Limit: 0.93}, of(0.92), Miss}, {Bar{0.8, true}, of(0.8), Pass}, {Bar{0.8, true}, of(0.9), Miss},
-		{Bar{}, of(0.1), Info}, {Bar{Limit: 0.93}, of(), Void}, {Bar{0.8, true}, of(), Void}, {Bar{0.8, true}, of(math.NaN()), Void},
+		{Bar{Limit: 0.93}, of(0.93), Pass},
+		{Bar{Limit: 0.93}, of(0.92), Miss},
+		{Bar{0.8, true}, of(0.8), Pass},
+		{Bar{0.8, true}, of(0.9), Miss},
+		{Bar{}, of(0.1), Info},
+		{Bar{Limit: 0.93}, of(), Void},
+		{Bar{0.8, true}, of(), Void},
+		{Bar{0.8, true}, of(math.NaN()), Void},
 	} {
 		if got := newRow("P1", "x", tc.bar, "", tc.j).State; got != tc.want {
 			t.Errorf("%+v against %v: %s, want %s", tc.j.figure, tc.bar, got, tc.want)
@@ -87,29 +100,54 @@ func TestThroughputOverTCPHasTheBarOfTheSocket(t *testing.T) {
 			cases[c.tcp] = c
 		}
 	}
-	if tcp, socket := cases[true], cases[false]; socket.bar != (Bar{Limit: 0.93}) || tcp.bar != socket.bar || tcp.most != socket.most {
+	if tcp, socket := cases[true], cases[false]; socket.bar != (Bar{Limit: 0.93}) || tcp.bar != socket.bar ||
+		tcp.most != socket.most {
 		t.Errorf("over TCP %+v, over the socket %+v: want the bar of 0.93 and as many pairs for both", tcp, socket)
 	}
 }
 
 // P2 is p50 served less raw p50 as performance.md has it; pairs count on both sides of nothing added.
 func TestAddedLatencyIsAboveRawThatIsCalledWithoutAPause(t *testing.T) {
-	pairs := []pair{{figure: 10, before: 9.5, after: 9.5}, {figure: 9, before: 9.4, after: 9.6}, {figure: 9.7, before: 9.5, after: 9.5}}
-	row := addedRow("150 kB", Bar{0.3, true}, pairs, []float64{9.9, 9.6, 9.8}, raw.Setting{Callers: 1, Threads: 2, Batch: 1})
-	if math.Abs(row.Figure-0.2) > 1e-9 || math.Abs(row.Min+0.5) > 1e-9 || row.N != 3 || row.State != Pass || !strings.Contains(row.Raw, "9.500 ms") {
+	pairs := []pair{
+		{figure: 10, before: 9.5, after: 9.5},
+		{figure: 9, before: 9.4, after: 9.6},
+		{figure: 9.7, before: 9.5, after: 9.5},
+	}
+	row := addedRow(
+		"150 kB",
+		Bar{0.3, true},
+		pairs,
+		[]float64{9.9, 9.6, 9.8},
+		raw.Setting{Callers: 1, Threads: 2, Batch: 1},
+	)
+	if math.Abs(row.Figure-0.2) > 1e-9 || math.Abs(row.Min+0.5) > 1e-9 || row.N != 3 || row.State != Pass ||
+		!strings.Contains(row.Raw, "9.500 ms") {
 		t.Errorf("%+v: want 0.2 (-0.5 to 0.5) above 9.5 ms, of three pairs", row)
 	}
-	if want := "called as often as frames come, raw has p50 9.800 ms at 1x2 b1, and served is -0.100 ms above that"; !strings.Contains(row.Note, want) {
+	if want := "called as often as frames come, raw has p50 9.800 ms at 1x2 b1, and served is -0.100 ms above that"; !strings.Contains(
+		row.Note,
+		want,
+	) {
 		t.Errorf("note %q, want %q", row.Note, want)
 	}
 }
 
 func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
-	r := &Results{CPU: "a CPU", Rows: []Row{
-		newRow("P1", "conv9", Bar{Limit: 0.93}, "", judge([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio)),
-		newRow("P2", "150 kB", Bar{0.8, true}, "ms", judge([]pair{{figure: 1, before: 9, after: 5}}, excess)),
-	}}
-	r.Rows[0].Raw, r.Rows[0].Frames = "raw 100 frames/s", 1234
+	r := &Results{
+		CPU: "a CPU",
+		Rows: []Row{
+			newRow(
+				"P1",
+				"conv9",
+				Bar{Limit: 0.93},
+				"",
+				judge([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio),
+			),
+			newRow("P2", "150 kB", Bar{0.8, true}, "ms", judge([]pair{{figure: 1, before: 9, after: 5}}, excess)),
+		},
+	}
+	r.Rows[0].Raw = "raw 100 frames/s"
+	r.Rows[0].Frames = 1234
 	var text strings.Builder
 	if err := r.Text(&text); err != nil {
 		t.Fatal(err)
@@ -148,7 +186,10 @@ func TestAMachineGetsANetworkOfTheRange(t *testing.T) {
 		}
 	}
 	for one, want := range map[time.Duration]string{
-		7640 * time.Microsecond: "8ms to 11ms here: a frame takes 7.64 ms", 8 * time.Millisecond: "", 11 * time.Millisecond: "", 12 * time.Millisecond: "12.00 ms",
+		7640 * time.Microsecond: "8ms to 11ms here: a frame takes 7.64 ms",
+		8 * time.Millisecond:    "",
+		11 * time.Millisecond:   "",
+		12 * time.Millisecond:   "12.00 ms",
 	} {
 		if got := of.outside(one); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%v: %q, want %q", one, got, want)
@@ -163,11 +204,19 @@ func TestSimulatedPolicies(t *testing.T) {
 	const ms = time.Millisecond
 	// One server of 10 ms. A loose frame runs; a loose and a tight one wait; one more loose.
 	s := load.Schedule{
-		{At: 0, Budget: 100 * ms}, {At: 1 * ms, Budget: 35 * ms}, {At: 2 * ms, Budget: 18 * ms}, {At: 3 * ms, Budget: 100 * ms},
+		{
+			At:     0,
+			Budget: 100 * ms,
+		},
+		{At: 1 * ms, Budget: 35 * ms},
+		{At: 2 * ms, Budget: 18 * ms},
+		{At: 3 * ms, Budget: 100 * ms},
 	}
 	want := map[string][]bool{
-		"FIFO": {true, true, false, true}, "FIFO+drop": {true, true, false, true},
-		"priorities": {true, true, true, true}, "EDF": {true, true, true, true},
+		"FIFO":       {true, true, false, true},
+		"FIFO+drop":  {true, true, false, true},
+		"priorities": {true, true, true, true},
+		"EDF":        {true, true, true, true},
 	}
 	for _, p := range policies() {
 		if w := want[p.name]; w != nil {
@@ -193,7 +242,11 @@ func TestSimulatedPolicies(t *testing.T) {
 		}
 	}
 	if good["FIFO"] > 10 || good["FIFO+drop"] < 95 || good["EDF+drop"] < 95 {
-		t.Errorf("in time of 200 frames at twice the capacity: %v, want next to none by FIFO and 100 where the hopeless are dropped", good)
+		t.Errorf(
+			"in time of 200 frames at twice the capacity: %v, want next to none by FIFO and 100 where the hopeless "+
+				"are dropped",
+			good,
+		)
 	}
 }
 
@@ -237,7 +290,11 @@ func TestAnswersAreCompared(t *testing.T) {
 		{"called and passed", inspection.Pass, []inspection.Defect{with(func(d *inspection.Defect) { d.Called = true })}, false},
 		{"called and failed", inspection.Fail, []inspection.Defect{with(func(d *inspection.Defect) { d.Called = true })}, true},
 	} {
-		a := &assayv1.Answer{Judgement: proto.FromJudgement(inspection.Judgement{Verdict: tc.verdict, Source: inspection.SourceModel, Defects: tc.defects})}
+		a := &assayv1.Answer{
+			Judgement: proto.FromJudgement(
+				inspection.Judgement{Verdict: tc.verdict, Source: inspection.SourceModel, Defects: tc.defects},
+			),
+		}
 		if got := c.right(0, a); got != tc.want {
 			t.Errorf("%s: right is %v, want %v", tc.name, got, tc.want)
 		}
@@ -245,7 +302,10 @@ func TestAnswersAreCompared(t *testing.T) {
 }
 
 func TestWhatANodeWritesIsRead(t *testing.T) {
-	got, ok := gcTime("gc 7 @1.234s 2%: 0.026+0.39+0.10 ms clock, 0.5+1.0/2.0/16+0.25 ms cpu, 4->5->1 MB, 5 MB goal, 0 MB stacks, 0 MB globals, 2 P")
+	got, ok := gcTime(
+		"gc 7 @1.234s 2%: 0.026+0.39+0.10 ms clock, 0.5+1.0/2.0/16+0.25 ms cpu, 4->5->1 MB, 5 MB goal, 0 MB stacks, " +
+			"0 MB globals, 2 P",
+	)
 	if !ok || got != 3750*time.Microsecond {
 		t.Errorf("the collector's time is %v (%v), want 3.75ms: idle time does not count", got, ok)
 	}
@@ -262,7 +322,14 @@ func TestWhatANodeWritesIsRead(t *testing.T) {
 }
 
 func TestConfigurationIsChecked(t *testing.T) {
-	good := Config{Program: "a", Models: "b", Dir: "c", Pairs: 1, Unit: time.Second, Only: []string{"p1", "P8a"}}
+	good := Config{
+		Program: "a",
+		Models:  "b",
+		Dir:     "c",
+		Pairs:   1,
+		Unit:    time.Second,
+		Only:    []string{"p1", "P8a"},
+	}
 	if err := good.Validate(); err != nil {
 		t.Error(err)
 	}
@@ -280,7 +347,8 @@ func TestConfigurationIsChecked(t *testing.T) {
 func TestAnEntryBehindAPieceOfTheCollectorsLineIsRead(t *testing.T) {
 	const up = `{"time":"2026-01-01T00:00:00Z","level":"INFO","msg":"node is up","grpc":"127.0.0.1:7070","http":"127.0.0.1:7071"}`
 	want := entry{"node is up", "127.0.0.1:7070", "127.0.0.1:7071"}
-	for line, want := range map[string]entry{up: want, "gc 12 @0.61" + up: want, "gc 12 @0.610s 2%: 0.01+0.5+0.01 ms clock": {}, "{": {}} {
+	for line, want := range map[string]entry{up: want, "gc 12 @0.61" + up: want, "gc 12 @0.610s 2%: 0.01+0.5+0.01 " +
+		"ms clock": {}, "{": {}} {
 		if got := entryOf(line); got != want {
 			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}

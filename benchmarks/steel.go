@@ -52,7 +52,10 @@ func newSteelWork(ctx context.Context, dir string) (*steelWork, error) {
 		if err := jpeg.Encode(&b, picture, &jpeg.Options{Quality: steelQuality}); err != nil {
 			return nil, fmt.Errorf("draw a JPEG: %w", err)
 		}
-		frame := inspection.Frame{View: "top", Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())}}
+		frame := inspection.Frame{
+			View:  "top",
+			Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())},
+		}
 		var all [][]inspection.Candidate
 		for g := range m.Graphs() {
 			m.Use(g)
@@ -63,7 +66,9 @@ func newSteelWork(ctx context.Context, dir string) (*steelWork, error) {
 			all = append(all, both...)
 		}
 		if class := w.agreed(all); class >= 0 {
-			w.frames, w.jpegs, w.right = append(w.frames, frame), append(w.jpegs, b.Bytes()), append(w.right, class)
+			w.frames = append(w.frames, frame)
+			w.jpegs = append(w.jpegs, b.Bytes())
+			w.right = append(w.right, class)
 		}
 	}
 	alone := workload{model: m, frames: w.frames}
@@ -94,7 +99,13 @@ func (w *steelWork) write(graph, recipes string) error {
 	if err := os.MkdirAll(recipes, 0o750); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("name: %s\nmodel: %s\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\nclasses:\n  \"*\": {ignore: true}\n", steelModel, steelModel, reportAt)
+	text := fmt.Sprintf(
+		"name: %s\nmodel: %s\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\nclasses:\n"+
+			"  \"*\": {ignore: true}\n",
+		steelModel,
+		steelModel,
+		reportAt,
+	)
 	return os.WriteFile(filepath.Join(recipes, steelModel+".yaml"), []byte(text), 0o600)
 }
 
@@ -102,7 +113,8 @@ func (w *steelWork) write(graph, recipes string) error {
 func strip(seed uint64) *image.Gray {
 	r := rand.New(rand.NewPCG(seed, steelSide))
 	picture := image.NewGray(image.Rect(0, 0, steelSide, steelSide))
-	level, grain := 70+100*r.Float64(), 3+2*r.Float64()
+	level := 70 + 100*r.Float64()
+	grain := 3 + 2*r.Float64()
 	blotches := lattice(r, 1<<(2+r.IntN(4)), 1<<(2+r.IntN(4)))
 	depth := 10 + 40*r.Float64()
 	for y := range steelSide {
@@ -125,7 +137,9 @@ func lattice(r *rand.Rand, across, along int) func(x, y float64) float64 {
 		i, u := math.Modf(x * float64(across))
 		j, v := math.Modf(y * float64(along))
 		u, v = ease(u), ease(v)
-		at := func(di, dj int) float64 { return values[(int(j)+dj)*(across+1)+int(i)+di] }
+		at := func(di, dj int) float64 {
+			return values[(int(j)+dj)*(across+1)+int(i)+di]
+		}
 		return (at(0, 0)*(1-u)+at(1, 0)*u)*(1-v) + (at(0, 1)*(1-u)+at(1, 1)*u)*v
 	}
 }

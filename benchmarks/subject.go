@@ -38,10 +38,15 @@ func newOurs(ctx context.Context, n *child, w *steelWork) (*ours, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ours{n, cameras, load.Options{Pictures: w.frames, Margin: time.Millisecond, Window: inFlight, Check: func(picture int, a *assayv1.Answer) bool {
-		defects := a.GetJudgement().GetDefects()
-		return len(defects) > 0 && defects[0].GetClass() == w.classes[w.right[picture]]
-	}}}, nil
+	return &ours{n, cameras, load.Options{
+		Pictures: w.frames,
+		Margin:   time.Millisecond,
+		Window:   inFlight,
+		Check: func(picture int, a *assayv1.Answer) bool {
+			defects := a.GetJudgement().GetDefects()
+			return len(defects) > 0 && defects[0].GetClass() == w.classes[w.right[picture]]
+		},
+	}}, nil
 }
 
 func (o *ours) closed(ctx context.Context, length time.Duration) ([]load.Outcome, error) {
@@ -99,7 +104,11 @@ func observe(s subject, length time.Duration, f func() ([]load.Outcome, error)) 
 	pids := s.pids()
 	before := cpuOf(pids)
 	out, err := f()
-	l := look{cpu: cpuOf(pids) - before, memory: memoryOf(pids), report: load.NewReport(out)}
+	l := look{
+		cpu:    cpuOf(pids) - before,
+		memory: memoryOf(pids),
+		report: load.NewReport(out),
+	}
 	l.rate = load.Throughput(out, length/10, length)
 	l.cpu /= time.Duration(max(l.report.Answered, 1))
 	return l, err

@@ -42,10 +42,17 @@ func (c Config) Validate() error {
 	case c.Program == "" || c.Models == "" || c.Dir == "":
 		return fmt.Errorf("%w: benchmarks need a program, a folder of models and one for data", inspection.ErrInvalid)
 	case c.Pairs < 1 || c.Unit <= 0:
-		return fmt.Errorf("%w: %d pairs of %v: give at least one, and a length above 0", inspection.ErrInvalid, c.Pairs, c.Unit)
+		return fmt.Errorf(
+			"%w: %d pairs of %v: give at least one, and a length above 0",
+			inspection.ErrInvalid,
+			c.Pairs,
+			c.Unit,
+		)
 	}
 	for _, id := range c.Only {
-		if !slices.ContainsFunc(benchmarks(), func(b benchmark) bool { return strings.EqualFold(b.id, id) }) {
+		if !slices.ContainsFunc(benchmarks(), func(b benchmark) bool {
+			return strings.EqualFold(b.id, id)
+		}) {
 			return fmt.Errorf("%w: there is no benchmark %q", inspection.ErrInvalid, id)
 		}
 	}
@@ -61,10 +68,23 @@ type benchmark struct {
 
 func benchmarks() []benchmark {
 	return []benchmark{
-		{id: "P1", run: throughput}, {id: "P2", run: addedLatency}, {id: "P3", run: goodput}, {id: "P3d", run: refused}, {id: "P4", run: mixedDeadlines},
-		{id: "P6", run: cameras}, {id: "P8a", run: manyStreams}, {id: "P8b", run: sizes},
-		{id: "P8c", run: sharedMemory}, {id: "P9", run: jpegs}, {id: "P10", run: recording}, {id: "P10d", run: recordingInTime}, {id: "P11", run: garbage},
-		{id: "C1", run: oneDoor, cluster: true}, {id: "C2", run: theWay, cluster: true}, {id: "C3", run: unequal, cluster: true}, {id: "C4", run: slower, cluster: true},
+		{id: "P1", run: throughput},
+		{id: "P2", run: addedLatency},
+		{id: "P3", run: goodput},
+		{id: "P3d", run: refused},
+		{id: "P4", run: mixedDeadlines},
+		{id: "P6", run: cameras},
+		{id: "P8a", run: manyStreams},
+		{id: "P8b", run: sizes},
+		{id: "P8c", run: sharedMemory},
+		{id: "P9", run: jpegs},
+		{id: "P10", run: recording},
+		{id: "P10d", run: recordingInTime},
+		{id: "P11", run: garbage},
+		{id: "C1", run: oneDoor, cluster: true},
+		{id: "C2", run: theWay, cluster: true},
+		{id: "C3", run: unequal, cluster: true},
+		{id: "C4", run: slower, cluster: true},
 	}
 }
 
@@ -100,7 +120,12 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &suite{Config: cfg, series: series, nodes: map[bool]*child{}, loads: map[string]*workload{}}
+	s := &suite{
+		Config: cfg,
+		series: series,
+		nodes:  map[bool]*child{},
+		loads:  map[string]*workload{},
+	}
 	defer s.close()
 	if err := writeRecipes(filepath.Join(cfg.Dir, "recipes"), series); err != nil {
 		return nil, err
@@ -108,7 +133,11 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 	began := time.Now()
 	results := newResults(cfg)
 	for _, b := range benchmarks() {
-		if b.cluster && len(cfg.Only) == 0 || len(cfg.Only) > 0 && !slices.ContainsFunc(cfg.Only, func(id string) bool { return strings.EqualFold(b.id, id) }) {
+		if b.cluster && len(cfg.Only) == 0 ||
+			len(cfg.Only) > 0 &&
+				!slices.ContainsFunc(cfg.Only, func(id string) bool {
+					return strings.EqualFold(b.id, id)
+				}) {
 			continue
 		}
 		s.say("%s ...", b.id)
@@ -123,11 +152,14 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 		}
 		s.say("%s took %v", b.id, time.Since(from).Round(time.Second))
 	}
-	results.Rows, results.Took = s.rows, time.Since(began).Round(time.Second).String()
+	results.Rows = s.rows
+	results.Took = time.Since(began).Round(time.Second).String()
 	for _, w := range s.loads {
 		results.Sweeps = append(results.Sweeps, Sweep{w.network, w.sweep})
 	}
-	slices.SortFunc(results.Sweeps, func(a, b Sweep) int { return strings.Compare(a.Model, b.Model) })
+	slices.SortFunc(results.Sweeps, func(a, b Sweep) int {
+		return strings.Compare(a.Model, b.Model)
+	})
 	results.finish(ctx, s)
 	return results, nil
 }
@@ -158,14 +190,21 @@ func (s *suite) node(ctx context.Context, recorded bool) (*child, error) {
 		return n, nil
 	}
 	c := childConfig{
-		program: s.Program, dir: filepath.Join(s.Dir, "recorded"), recipes: filepath.Join(s.Dir, "recipes"), models: s.Models, env: []string{"GODEBUG=gctrace=1"},
-		profiles: s.Profiles, subject: func() string { return s.id },
+		program:  s.Program,
+		dir:      filepath.Join(s.Dir, "recorded"),
+		recipes:  filepath.Join(s.Dir, "recipes"),
+		models:   s.Models,
+		env:      []string{"GODEBUG=gctrace=1"},
+		profiles: s.Profiles,
+		subject:  func() string { return s.id },
 	}
 	if !recorded {
 		if s.Unrecorded == "" {
 			return nil, errUnrecorded
 		}
-		c.program, c.dir, c.env = s.Unrecorded, filepath.Join(s.Dir, "unrecorded"), append(c.env, "ASSAY_FAILPOINT=no-record")
+		c.program = s.Unrecorded
+		c.dir = filepath.Join(s.Dir, "unrecorded")
+		c.env = append(c.env, "ASSAY_FAILPOINT=no-record")
 		c.subject = func() string { return s.id + "-unrecorded" }
 	}
 	if err := os.MkdirAll(c.dir, 0o750); err != nil {
@@ -186,7 +225,9 @@ type kind struct {
 }
 
 // off is how far a time lies from the middle of the range.
-func (k kind) off(one time.Duration) time.Duration { return (one - (k.least+k.most)/2).Abs() }
+func (k kind) off(one time.Duration) time.Duration {
+	return (one - (k.least+k.most)/2).Abs()
+}
 
 // outside says how a time lies outside of the range, or "".
 func (k kind) outside(one time.Duration) string {
@@ -200,7 +241,11 @@ func (k kind) outside(one time.Duration) string {
 // about 1 ms, a frame on one core of the machine at hand.
 func kinds() map[string]kind {
 	return map[string]kind{
-		"conv9": {[]string{"conv9", "conv9-large", "conv9-xlarge", "conv9-xxlarge"}, 8 * time.Millisecond, 11 * time.Millisecond},
+		"conv9": {
+			[]string{"conv9", "conv9-large", "conv9-xlarge", "conv9-xxlarge"},
+			8 * time.Millisecond,
+			11 * time.Millisecond,
+		},
 		"conv1": {[]string{"conv1", "conv1-large", "conv1-xlarge"}, 850 * time.Microsecond, 1200 * time.Microsecond},
 		"tiny":  {networks: []string{"tiny"}},
 	}
@@ -238,13 +283,25 @@ func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	if w.sweep, err = w.model.Sweep(ctx, w.samples, min(s.Unit/4, time.Second)); err != nil {
 		return nil, err
 	}
-	s.say("  %s is network %s (%.2f ms): best %s, one at a time %s", name, w.network, ms(w.one), raw.Fastest(w.sweep), raw.Quickest(w.sweep))
+	s.say(
+		"  %s is network %s (%.2f ms): best %s, one at a time %s",
+		name,
+		w.network,
+		ms(w.one),
+		raw.Fastest(w.sweep),
+		raw.Quickest(w.sweep),
+	)
 	s.loads[name] = w
 	return w, nil
 }
 
 // nearest gives a workload the network of a kind that comes nearest to what one should take.
-func (s *suite) nearest(ctx context.Context, w workload, of kind, templates []inspection.Template) (best *workload, err error) {
+func (s *suite) nearest(
+	ctx context.Context,
+	w workload,
+	of kind,
+	templates []inspection.Template,
+) (best *workload, err error) {
 	for _, network := range of.networks {
 		c := w
 		c.network = network
@@ -266,7 +323,11 @@ func (s *suite) nearest(ctx context.Context, w workload, of kind, templates []in
 }
 
 // choose takes the fastest of the model's graphs, and what each finds, and returns the time of one frame by one thread.
-func (w *workload) choose(ctx context.Context, templates []inspection.Template, length time.Duration) (least time.Duration, err error) {
+func (w *workload) choose(
+	ctx context.Context,
+	templates []inspection.Template,
+	length time.Duration,
+) (least time.Duration, err error) {
 	w.check = nil
 	best := 0
 	for g := range w.model.Graphs() {
@@ -290,7 +351,11 @@ func (w *workload) choose(ctx context.Context, templates []inspection.Template, 
 
 // options are what a run of the workload sends.
 func (w *workload) options() load.Options {
-	return load.Options{Pictures: w.frames, Check: w.check.right, Margin: time.Millisecond}
+	return load.Options{
+		Pictures: w.frames,
+		Check:    w.check.right,
+		Margin:   time.Millisecond,
+	}
 }
 
 // other is the workload's model on other images.
@@ -298,7 +363,8 @@ func (w *workload) other(frames []inspection.Frame) (*workload, error) {
 	o := *w
 	o.frames = frames
 	samples, found, err := w.model.Expected(frames, nil)
-	o.samples, o.check = samples, checker{found}
+	o.samples = samples
+	o.check = checker{found}
 	return &o, err
 }
 
@@ -355,7 +421,9 @@ func (r served) flaws() string {
 		n    int
 		what string
 	}{
-		{r.report.Wrong, "answered wrong"}, {r.report.Missing, "not answered"}, {r.report.Unsent, "not sent"},
+		{r.report.Wrong, "answered wrong"},
+		{r.report.Missing, "not answered"},
+		{r.report.Unsent, "not sent"},
 		{r.report.Answered - r.report.Judged, "answered by a fallback (" + r.others + ")"},
 	} {
 		if c.n > 0 {
@@ -379,7 +447,12 @@ func (r served) notTaken() string {
 
 // pair sets a figure of the run beside what was measured for comparison.
 func (r served) pair(figure, before, after float64) pair {
-	return pair{figure: figure, before: before, after: after, fault: r.void()}
+	return pair{
+		figure: figure,
+		before: before,
+		after:  after,
+		fault:  r.void(),
+	}
 }
 
 // against compares a run with two others that were served too, whose faults are the pair's as well.
@@ -439,17 +512,33 @@ func reasons(out []load.Outcome) string {
 }
 
 // saturate keeps a node's credits in use.
-func (w *workload) saturate(ctx context.Context, n *child, c *load.Client, length time.Duration, window int) (served, error) {
+func (w *workload) saturate(
+	ctx context.Context,
+	n *child,
+	c *load.Client,
+	length time.Duration,
+	window int,
+) (served, error) {
 	o := w.options()
 	o.Window = window
-	return measure(ctx, n, length, func() ([]load.Outcome, error) { return c.Closed(ctx, length, o) })
+	return measure(ctx, n, length, func() ([]load.Outcome, error) {
+		return c.Closed(ctx, length, o)
+	})
 }
 
 // follow sends by a timetable. A budget of 0 is the recipe's, which is so long that nothing may be refused for it.
-func (w *workload) follow(ctx context.Context, n *child, c *load.Client, s load.Schedule, budget time.Duration) (served, error) {
+func (w *workload) follow(
+	ctx context.Context,
+	n *child,
+	c *load.Client,
+	s load.Schedule,
+	budget time.Duration,
+) (served, error) {
 	o := w.options()
 	o.Budget = budget
-	r, err := measure(ctx, n, s.Length(), func() ([]load.Outcome, error) { return c.Open(ctx, s, o) })
+	r, err := measure(ctx, n, s.Length(), func() ([]load.Outcome, error) {
+		return c.Open(ctx, s, o)
+	})
 	r.drops = budget > 0
 	return r, err
 }

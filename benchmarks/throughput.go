@@ -27,8 +27,10 @@ type throughputCase struct {
 // throughputCases are P1's rows. Its definition speaks of loopback gRPC, so the bar is that of both ways to a node.
 func throughputCases(pairs int) []throughputCase {
 	return []throughputCase{
-		{"conv9", "conv9", Bar{Limit: 0.93}, pairs, false}, {"conv1", "conv1", Bar{Limit: 0.80}, pairs, false},
-		{"pcb-pair", "pcb-pair", Bar{}, max(1, pairs/2), false}, {"conv9", "conv9 over TCP", Bar{Limit: 0.93}, pairs, true},
+		{"conv9", "conv9", Bar{Limit: 0.93}, pairs, false},
+		{"conv1", "conv1", Bar{Limit: 0.80}, pairs, false},
+		{"pcb-pair", "pcb-pair", Bar{}, max(1, pairs/2), false},
+		{"conv9", "conv9 over TCP", Bar{Limit: 0.93}, pairs, true},
 	}
 }
 
@@ -60,7 +62,15 @@ func throughput(ctx context.Context, s *suite) error {
 	return nil
 }
 
-func (s *suite) throughputOf(ctx context.Context, w *workload, n *child, c *load.Client, name string, bar Bar, most int) error {
+func (s *suite) throughputOf(
+	ctx context.Context,
+	w *workload,
+	n *child,
+	c *load.Client,
+	name string,
+	bar Bar,
+	most int,
+) error {
 	if _, err := w.saturate(ctx, n, c, s.Unit/2, 0); err != nil { // warm
 		return err
 	}
@@ -95,7 +105,8 @@ func (s *suite) throughputOf(ctx context.Context, w *workload, n *child, c *load
 func (s *suite) addThroughput(w *workload, name string, bar Bar, pairs []pair, frames int) {
 	j := judge(pairs, ratio)
 	row := newRow("P1", name, bar, "", j)
-	row.Raw, row.Frames = fmt.Sprintf("raw %.1f frames/s at %s", j.raw.Median, raw.Fastest(w.sweep)), frames
+	row.Raw = fmt.Sprintf("raw %.1f frames/s at %s", j.raw.Median, raw.Fastest(w.sweep))
+	row.Frames = frames
 	row.note("network %s, served %.1f frames/s", w.network, figures(pairs).Median)
 	if w.outside != "" {
 		row.note("%s", w.outside)
@@ -110,7 +121,9 @@ func (s *suite) addThroughput(w *workload, name string, bar Bar, pairs []pair, f
 func (s *suite) addCost(name string, costs []pair, wakeUps []float64, frames int) {
 	j := judge(costs, func(figure, raw float64) float64 { return raw / figure })
 	row := newRow("P1c", name, Bar{}, "", j)
-	row.Raw, row.Frames, row.CPU = fmt.Sprintf("raw CPU %.3f ms a frame", j.raw.Median/1e6), frames, figures(costs).Median/1e6
+	row.Raw = fmt.Sprintf("raw CPU %.3f ms a frame", j.raw.Median/1e6)
+	row.Frames = frames
+	row.CPU = figures(costs).Median / 1e6
 	row.note("%.1f wake-ups of the node's threads a frame", spreadOf(wakeUps).Median)
 	s.add(row)
 }
@@ -187,7 +200,9 @@ func (s *suite) addedByTLS(ctx context.Context, w *workload) error {
 		if err != nil {
 			return err
 		}
-		pairs = append(pairs, over.against(before, after, func(r served) float64 { return ms(r.report.P50) }))
+		pairs = append(pairs, over.against(before, after, func(r served) float64 {
+			return ms(r.report.P50)
+		}))
 		before = after
 	}
 	j := judge(pairs, excess)
@@ -200,7 +215,8 @@ func (s *suite) addedByTLS(ctx context.Context, w *workload) error {
 // secureTwin starts a node like n that speaks TLS.
 func (s *suite) secureTwin(ctx context.Context, n *child) (*child, error) {
 	config := n.config
-	config.secure, config.dir = true, filepath.Join(s.Dir, "secure")
+	config.secure = true
+	config.dir = filepath.Join(s.Dir, "secure")
 	if err := os.MkdirAll(config.dir, 0o750); err != nil {
 		return nil, err
 	}
@@ -256,7 +272,8 @@ func (s *suite) addedLatencyOf(ctx context.Context, w *workload, recorded bool, 
 		before = after
 	}
 	row := addedRow(name, bar, pairs, paced, rested)
-	row.Raw, row.Frames = fmt.Sprintf("%s at %s", row.Raw, setting), frames
+	row.Raw = fmt.Sprintf("%s at %s", row.Raw, setting)
+	row.Frames = frames
 	if err := s.noteFloor(ctx, &row, w, rate); err != nil {
 		return err
 	}
@@ -274,7 +291,12 @@ func addedRow(name string, bar Bar, pairs []pair, paced []float64, rested raw.Se
 	for i, p := range pairs {
 		above = append(above, p.figure-paced[i])
 	}
-	row.note("called as often as frames come, raw has p50 %.3f ms at %s, and served is %.3f ms above that", spreadOf(paced).Median, rested, spreadOf(above).Median)
+	row.note(
+		"called as often as frames come, raw has p50 %.3f ms at %s, and served is %.3f ms above that",
+		spreadOf(paced).Median,
+		rested,
+		spreadOf(above).Median,
+	)
 	return row
 }
 
@@ -288,7 +310,12 @@ func (s *suite) noteFloor(ctx context.Context, row *Row, w *workload, rate float
 	if err != nil {
 		return err
 	}
-	row.note("without any server: %.3f ms to send as many bytes as often through a Unix socket and have 100 back, %.3f ms to write and sync 8 KiB", ms(least.exchange), ms(least.sync))
+	row.note(
+		"without any server: %.3f ms to send as many bytes as often through a Unix socket and have 100 back, "+
+			"%.3f ms to write and sync 8 KiB",
+		ms(least.exchange),
+		ms(least.sync),
+	)
 	return nil
 }
 
@@ -300,7 +327,13 @@ func (s *suite) timetable(rate float64, length time.Duration, seed uint64) (load
 }
 
 // alone is the raw loop, paced by a timetable.
-func (s *suite) alone(ctx context.Context, w *workload, setting raw.Setting, rate float64, seed uint64) (raw.Figures, error) {
+func (s *suite) alone(
+	ctx context.Context,
+	w *workload,
+	setting raw.Setting,
+	rate float64,
+	seed uint64,
+) (raw.Figures, error) {
 	table, err := s.timetable(rate, s.Unit, seed)
 	if err != nil {
 		return raw.Figures{}, err
@@ -340,7 +373,15 @@ func (w *workload) capacity() float64 {
 const deadline = 50 * time.Millisecond
 
 // openPair runs a timetable between two looks at the raw loop. table is made for the rate that the first look found.
-func (s *suite) openPair(ctx context.Context, w *workload, n *child, c *load.Client, before raw.Figures, table func(capacity float64) (load.Schedule, error), budget time.Duration) (r served, timetable load.Schedule, after raw.Figures, err error) {
+func (s *suite) openPair(
+	ctx context.Context,
+	w *workload,
+	n *child,
+	c *load.Client,
+	before raw.Figures,
+	table func(capacity float64) (load.Schedule, error),
+	budget time.Duration,
+) (r served, timetable load.Schedule, after raw.Figures, err error) {
 	if timetable, err = table(before.Rate); err != nil {
 		return
 	}
@@ -404,7 +445,8 @@ func goodput(ctx context.Context, s *suite) error {
 		}
 		j := judge(pairs, plain)
 		row := newRow("P3", fmt.Sprintf("load %g", c3.load), Bar{Limit: c3.bar}, "", j)
-		row.Raw, row.Frames = fmt.Sprintf("ideal %.2f, raw %.1f frames/s", min(1, 1/c3.load), j.raw.Median), frames
+		row.Raw = fmt.Sprintf("ideal %.2f, raw %.1f frames/s", min(1, 1/c3.load), j.raw.Median)
+		row.Frames = frames
 		row.note("%d frames; last run: %s", frames, summary(last))
 		s.add(row)
 		s.add(beside.row("P3q", fmt.Sprintf("load %g", c3.load)))
@@ -439,7 +481,12 @@ func refused(ctx context.Context, s *suite) error {
 			return err
 		}
 		if r.report.Judged > 0 {
-			return fmt.Errorf("P3d: %d frames of %d were judged within %v: they are not too late here", r.report.Judged, r.report.Frames, tooLate)
+			return fmt.Errorf(
+				"P3d: %d frames of %d were judged within %v: they are not too late here",
+				r.report.Judged,
+				r.report.Frames,
+				tooLate,
+			)
 		}
 		frames += r.report.Answered
 		p := r.pair(ms(r.cpu), ms(before.CPU), ms(after.CPU))
@@ -449,7 +496,9 @@ func refused(ctx context.Context, s *suite) error {
 	}
 	j := judge(costs, ratio)
 	row := newRow("P3d", "a frame that is too late", Bar{}, "", j)
-	row.Raw, row.Frames, row.CPU = fmt.Sprintf("raw CPU %.3f ms a judged frame", j.raw.Median), frames, figures(costs).Median
+	row.Raw = fmt.Sprintf("raw CPU %.3f ms a judged frame", j.raw.Median)
+	row.Frames = frames
+	row.CPU = figures(costs).Median
 	s.add(row)
 	return nil
 }
@@ -461,6 +510,19 @@ func summary(s served) string {
 	if others == "" {
 		others = "none otherwise"
 	}
-	return fmt.Sprintf("%d due, p50 %.1f p99 %.1f p99.9 %.1f max %.1f ms, judged %d (%s), wrong %d, missing %d, unsent %d, lag p99 %.2f ms",
-		r.Frames, ms(r.P50), ms(r.P99), ms(r.P999), ms(r.Max), r.Judged, others, r.Wrong, r.Missing, r.Unsent, ms(r.LagP99))
+	return fmt.Sprintf(
+		"%d due, p50 %.1f p99 %.1f p99.9 %.1f max %.1f ms, judged %d (%s), wrong %d, missing %d, unsent %d, "+
+			"lag p99 %.2f ms",
+		r.Frames,
+		ms(r.P50),
+		ms(r.P99),
+		ms(r.P999),
+		ms(r.Max),
+		r.Judged,
+		others,
+		r.Wrong,
+		r.Missing,
+		r.Unsent,
+		ms(r.LagP99),
+	)
 }

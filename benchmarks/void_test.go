@@ -29,8 +29,15 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 	}{
 		{"all right", with(func(*served) {}), "", ""},
 		{"wrong", with(func(r *served) { r.report.Wrong = 2 }), "of 100 frames 2 answered wrong", ""},
-		{"missing", with(func(r *served) { r.report.Answered, r.report.Judged, r.report.Missing = 99, 99, 1 }), "1 not answered", ""},
-		{"by a fallback", with(func(r *served) { r.report.Judged, r.others = 97, "DEADLINE 3" }), "3 answered by a fallback (DEADLINE 3)", ""},
+		{"missing", with(func(r *served) {
+			r.report.Answered = 99
+			r.report.Judged = 99
+			r.report.Missing = 1
+		}), "1 not answered", ""},
+		{"by a fallback", with(func(r *served) {
+			r.report.Judged = 97
+			r.others = "DEADLINE 3"
+		}), "3 answered by a fallback (DEADLINE 3)", ""},
 		{"late generator", with(late), "late", "late"},
 		{"nothing sent", served{}, "no frame", "no frame"},
 	} {
@@ -42,7 +49,8 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 		}
 	}
 	rate := func(r served) float64 { return float64(r.report.Answered) }
-	right, lagging := served{report: good}, with(late)
+	right := served{report: good}
+	lagging := with(late)
 	for _, p := range []pair{lagging.against(right, right, rate), right.against(lagging, right, rate), right.against(right, lagging, rate)} {
 		if !strings.Contains(p.void(), "late") {
 			t.Errorf("%+v counts although one of its three runs was late", p)
@@ -60,7 +68,11 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 	if r := (served{report: load.Report{Frames: 100, Answered: 99, Missing: 1}, others: "DEADLINE 99", drops: true}); r.notTaken() == "" {
 		t.Error("a frame that was never answered does not void what a refused one costs")
 	}
-	if j := single(3, "late"); len(j.valid) != 0 || newRow("P8b", "x", Bar{4, true}, "", j).State != Void || !strings.Contains(j.voids[0], "3") {
+	if j := single(
+		3,
+		"late",
+	); len(j.valid) != 0 || newRow("P8b", "x", Bar{4, true}, "", j).State != Void ||
+		!strings.Contains(j.voids[0], "3") {
 		t.Errorf("%+v: want a void figure that says what it was", j)
 	}
 }
@@ -68,7 +80,8 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 func TestTheCollectorsShareIsVoidWhereItDidNotRun(t *testing.T) {
 	run := served{report: load.Report{Frames: 100, Answered: 100, Judged: 100}, cpu: 10 * time.Millisecond}
 	fallback := run
-	fallback.report.Judged, fallback.others = 99, "DEADLINE 1"
+	fallback.report.Judged = 99
+	fallback.others = "DEADLINE 1"
 	for _, tc := range []struct {
 		name   string
 		runs   []served
@@ -92,7 +105,10 @@ func TestTheCollectorsShareIsVoidWhereItDidNotRun(t *testing.T) {
 		if row := g.gcRow("x"); row.State != tc.state || row.Figure != tc.want || !strings.Contains(row.Note, tc.note) {
 			t.Errorf("%s: %s, note %q: want %s, %v and %q", tc.name, row, row.Note, tc.state, tc.want, tc.note)
 		}
-		if row := g.heapRow("x"); tc.note != "by a fallback" && row.Figure != 1000/float64(100*len(tc.runs)) || (row.State == Void) != (tc.note == "by a fallback") {
+		if row := g.heapRow(
+			"x",
+		); tc.note != "by a fallback" && row.Figure != 1000/float64(100*len(tc.runs)) ||
+			(row.State == Void) != (tc.note == "by a fallback") {
 			t.Errorf("%s: %s", tc.name, row)
 		}
 	}
@@ -116,8 +132,18 @@ func TestNoFigureIsDividedByAnswersOfAFallback(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &suite{
-		Config: Config{Program: program, Unrecorded: program, Models: models, Dir: dir, Pairs: 1, Unit: 500 * time.Millisecond, Progress: testWriter{t}},
-		series: series, nodes: map[bool]*child{}, loads: map[string]*workload{},
+		Config: Config{
+			Program:    program,
+			Unrecorded: program,
+			Models:     models,
+			Dir:        dir,
+			Pairs:      1,
+			Unit:       500 * time.Millisecond,
+			Progress:   testWriter{t},
+		},
+		series: series,
+		nodes:  map[bool]*child{},
+		loads:  map[string]*workload{},
 	}
 	defer s.close()
 	recipes := filepath.Join(dir, "recipes")
@@ -133,7 +159,11 @@ func TestNoFigureIsDividedByAnswersOfAFallback(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(path, []byte(strings.Replace(string(text), "budget: 60s", "budget: 1ms", 1)), 0o600); err != nil {
+		if err := os.WriteFile(
+			path,
+			[]byte(strings.Replace(string(text), "budget: 60s", "budget: 1ms", 1)),
+			0o600,
+		); err != nil {
 			t.Fatal(err)
 		}
 	}

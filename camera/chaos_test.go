@@ -45,13 +45,15 @@ func (l *ledger) record(seq uint64, image string) inspection.Verdict {
 		}
 		return l.verdicts[seq]
 	}
-	l.images[seq], l.verdicts[seq] = image, v
+	l.images[seq] = image
+	l.verdicts[seq] = v
 	return v
 }
 
 // moody answers late, twice, not at all, without a record, or breaks the stream, before or after it has recorded.
 func (l *ledger) moody(n *fakeNode) {
-	n.credits, n.budget = uint32(1+l.n(4)), 20*time.Millisecond
+	n.credits = uint32(1 + l.n(4))
+	n.budget = 20 * time.Millisecond
 	n.hello = func(*assayv1.Hello) error {
 		if l.n(8) == 0 {
 			return status.Error(codes.Unavailable, "not now")
@@ -106,11 +108,19 @@ func TestEveryFrameHasOneOutcome(t *testing.T) {
 
 func chaos(t *testing.T, seed uint64) Stats {
 	const frames = 60
-	l := &ledger{c: rand.New(rand.NewPCG(seed, 2)), images: map[uint64]string{}, verdicts: map[uint64]inspection.Verdict{}}
-	home, other := newNode(t, l.moody), newNode(t, l.moody)
+	l := &ledger{
+		c:        rand.New(rand.NewPCG(seed, 2)),
+		images:   map[uint64]string{},
+		verdicts: map[uint64]inspection.Verdict{},
+	}
+	home := newNode(t, l.moody)
+	other := newNode(t, l.moody)
 	s := testStream(t, func(c *StreamConfig) {
-		c.Policy, c.MaxFrames, c.MaxBytes = Policy(l.n(3)), 1+l.n(20), int64(20+l.n(200))
-		c.Stall, c.HomeRetry = 10*time.Millisecond, time.Duration(5+l.n(20))*time.Millisecond
+		c.Policy = Policy(l.n(3))
+		c.MaxFrames = 1 + l.n(20)
+		c.MaxBytes = int64(20 + l.n(200))
+		c.Stall = 10 * time.Millisecond
+		c.HomeRetry = time.Duration(5+l.n(20)) * time.Millisecond
 	}, home.addr, other.addr)
 
 	var freed atomic.Int64
@@ -151,7 +161,8 @@ func chaos(t *testing.T, seed uint64) Stats {
 		}
 	}
 	for i, ticket := range tickets {
-		o, seq := settled(t, ticket), uint64(i+1)
+		o := settled(t, ticket)
+		seq := uint64(i + 1)
 		image, recorded := l.images[seq]
 		switch {
 		case o.Frame.Key.Seq != seq:
@@ -159,7 +170,13 @@ func chaos(t *testing.T, seed uint64) Stats {
 		case o.Verdict != early[i].Verdict || o.FellBack != early[i].FellBack || o.Latency != early[i].Latency:
 			t.Errorf("frame %d: the verdict changed from %+v to %+v", seq, early[i], o)
 		case o.Recorded == o.Dropped || o.Dropped != gone[seq]:
-			t.Errorf("frame %d: recorded %v, dropped %v, reported as dropped %v: want one of them", seq, o.Recorded, o.Dropped, gone[seq])
+			t.Errorf(
+				"frame %d: recorded %v, dropped %v, reported as dropped %v: want one of them",
+				seq,
+				o.Recorded,
+				o.Dropped,
+				gone[seq],
+			)
 		case o.Recorded && (!recorded || image != fmt.Sprint("image ", seq)):
 			t.Errorf("frame %d is recorded with %q, %v", seq, image, recorded)
 		case o.Verdict == inspection.Pass && l.verdicts[seq] != inspection.Pass:

@@ -83,7 +83,13 @@ func (s *Stream) connect() *link {
 	defer s.mu.Unlock()
 	s.lastErr = errors.Join(errs...)
 	s.refused = lasting == len(addrs)
-	s.log.Warn("no node can be reached; frames are kept and answered by the camera's own fallback", "error", s.lastErr, "kept", len(s.frames))
+	s.log.Warn(
+		"no node can be reached; frames are kept and answered by the camera's own fallback",
+		"error",
+		s.lastErr,
+		"kept",
+		len(s.frames),
+	)
 	s.ring()
 	return nil
 }
@@ -138,7 +144,11 @@ func lastingRefusal(err error) bool {
 		return false
 	}
 	switch s.GRPCStatus().Code() {
-	case codes.InvalidArgument, codes.FailedPrecondition, codes.Unimplemented, codes.PermissionDenied, codes.Unauthenticated:
+	case codes.InvalidArgument,
+		codes.FailedPrecondition,
+		codes.Unimplemented,
+		codes.PermissionDenied,
+		codes.Unauthenticated:
 		return true
 	default:
 		return false
@@ -195,7 +205,11 @@ func (s *Stream) tend(l *link, found <-chan *link) (home *link) {
 func (s *Stream) begin(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.link, s.refused, s.lastErr, s.unready, s.hangs = l, false, nil, time.Time{}, ""
+	s.link = l
+	s.refused = false
+	s.lastErr = nil
+	s.unready = time.Time{}
+	s.hangs = ""
 	s.stats.Connects++
 	s.learn(l.welcome)
 	s.log.Info("connected", "node", l.welcome.GetNode(), "addr", l.addr, "credits", l.credits)
@@ -222,7 +236,17 @@ func (s *Stream) end(l *link, err error) {
 	}
 	if !(s.closed && s.drained()) && !errors.Is(err, errGoingHome) {
 		s.lastErr = fmt.Errorf("connection to %s: %w", l.addr, err)
-		s.log.Warn("connection lost", "node", l.welcome.GetNode(), "addr", l.addr, "error", err, "frames_without_answer", n)
+		s.log.Warn(
+			"connection lost",
+			"node",
+			l.welcome.GetNode(),
+			"addr",
+			l.addr,
+			"error",
+			err,
+			"frames_without_answer",
+			n,
+		)
 	}
 	s.ring()
 }
@@ -247,7 +271,10 @@ func (s *Stream) lookAfter(l *link, every time.Duration) {
 	}
 	// Looks are counted, and no time is measured: a camera that stood still itself heard nothing for that reason.
 	l.quiet++
-	if promised := proto.ToDuration(l.welcome.GetAliveEvery()); promised > 0 && time.Duration(l.quiet)*every > maxQuiet*promised {
+	if promised := proto.ToDuration(
+		l.welcome.GetAliveEvery(),
+	); promised > 0 &&
+		time.Duration(l.quiet)*every > maxQuiet*promised {
 		l.cancel(errSilent)
 		return
 	}
@@ -311,8 +338,11 @@ func (s *Stream) homeward(l *link) homeward {
 				next, home = s.firstHealthy(ctx, s.cfg.Addrs[:1]), homeDue()
 			case <-check:
 				if check = time.After(recordingCheck); l.cannotRecord.Load() {
-					others := slices.DeleteFunc(s.addresses(), func(addr string) bool { return addr == l.addr })
-					next, check = s.firstHealthy(ctx, others), time.After(leaveRetry)
+					others := slices.DeleteFunc(s.addresses(), func(addr string) bool {
+						return addr == l.addr
+					})
+					next = s.firstHealthy(ctx, others)
+					check = time.After(leaveRetry)
 				}
 			}
 		}

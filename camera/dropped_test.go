@@ -24,7 +24,8 @@ func TestABadPictureIsUndeterminedAndSaysWhy(t *testing.T) {
 	if len(announced) != 1 || announced[0].Verdict != assayv1.Verdict_VERDICT_UNDETERMINED {
 		t.Errorf("announced %v, want UNDETERMINED", announced)
 	}
-	if len(dropped) != 1 || dropped[0].Serial != "S-1" || dropped[0].Recipe != "board" || dropped[0].Detail != why.Error() {
+	if len(dropped) != 1 || dropped[0].Serial != "S-1" || dropped[0].Recipe != "board" ||
+		dropped[0].Detail != why.Error() {
 		t.Errorf("dropped %v, want serial S-1, recipe board and why", dropped)
 	}
 }

@@ -138,11 +138,22 @@ func (n *fakeNode) take(c *call, msg *assayv1.InspectRequest, image string) erro
 				return err
 			}
 		}
-		terms := &assayv1.RecipeTerms{Name: "board", Fallback: assayv1.Verdict_VERDICT_REVIEW, Budget: durationpb.New(n.budget), Ready: n.cold == nil || !n.cold()}
-		w := &assayv1.Welcome{
-			Node: n.addr, MaxMessageBytes: n.limit, Credits: n.credits, Peers: n.peers, AliveEvery: proto.FromDuration(n.alive), Recipes: []*assayv1.RecipeTerms{terms},
+		terms := &assayv1.RecipeTerms{
+			Name:     "board",
+			Fallback: assayv1.Verdict_VERDICT_REVIEW,
+			Budget:   durationpb.New(n.budget),
+			Ready:    n.cold == nil || !n.cold(),
 		}
-		w.CannotRecord, w.DatabaseAway = n.full.Load(), n.away.Load()
+		w := &assayv1.Welcome{
+			Node:            n.addr,
+			MaxMessageBytes: n.limit,
+			Credits:         n.credits,
+			Peers:           n.peers,
+			AliveEvery:      proto.FromDuration(n.alive),
+			Recipes:         []*assayv1.RecipeTerms{terms},
+		}
+		w.CannotRecord = n.full.Load()
+		w.DatabaseAway = n.away.Load()
 		if m.Hello.GetRecipe() == "" {
 			w.Assigned = &assayv1.Assigned{Recipe: terms}
 		}
@@ -193,13 +204,17 @@ func (c *call) acknowledge(r *assayv1.Recorded) error {
 }
 
 func (c *call) answer(seq uint64, v inspection.Verdict, recorded bool) error {
-	src, reason := inspection.SourceModel, inspection.ReasonNone
+	src := inspection.SourceModel
+	reason := inspection.ReasonNone
 	if !recorded {
-		src, reason = inspection.SourceFallback, inspection.ReasonNotRecorded
+		src = inspection.SourceFallback
+		reason = inspection.ReasonNotRecorded
 	}
 	return c.answerWith(inspection.Answer{
-		Key: inspection.FrameKey{Seq: seq}, Verdict: v, Recorded: recorded,
-		Effect: inspection.Effect{Verdict: v, Source: src, Reason: reason},
+		Key:      inspection.FrameKey{Seq: seq},
+		Verdict:  v,
+		Recorded: recorded,
+		Effect:   inspection.Effect{Verdict: v, Source: src, Reason: reason},
 	})
 }
 
@@ -226,9 +241,15 @@ func (n *fakeNode) notes() (announced []*assayv1.Announced, dropped []*assayv1.D
 func testStream(t *testing.T, change func(*StreamConfig), nodes ...string) *Stream {
 	t.Helper()
 	cfg := DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = nodes, "line", "station", "camera", "board"
-	cfg.BackoffMin, cfg.BackoffMax = time.Millisecond, 20*time.Millisecond
-	cfg.ResendMin, cfg.ResendMax = time.Millisecond, 20*time.Millisecond
+	cfg.Addrs = nodes
+	cfg.Line = "line"
+	cfg.Station = "station"
+	cfg.Camera = "camera"
+	cfg.Recipe = "board"
+	cfg.BackoffMin = time.Millisecond
+	cfg.BackoffMax = 20 * time.Millisecond
+	cfg.ResendMin = time.Millisecond
+	cfg.ResendMax = 20 * time.Millisecond
 	cfg.Budget = testBudget
 	if change != nil {
 		change(&cfg)
@@ -261,7 +282,9 @@ func patient(t *testing.T) context.Context {
 }
 
 func picture(bytes string) inspection.Frame {
-	return inspection.Frame{Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(bytes))}}
+	return inspection.Frame{
+		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(bytes))},
+	}
 }
 
 func send(t *testing.T, s *Stream, f inspection.Frame) *Ticket {

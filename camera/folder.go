@@ -101,7 +101,11 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 		f.items = append(f.items, folderItem{file: file, nameSerial: !cfg.NoSerial})
 	}
 	if len(f.items) == 0 {
-		return nil, fmt.Errorf("%w: no images in %s: check the path, or look into its sub-folders too (--recursive)", inspection.ErrNotFound, f.dir)
+		return nil, fmt.Errorf(
+			"%w: no images in %s: check the path, or look into its sub-folders too (--recursive)",
+			inspection.ErrNotFound,
+			f.dir,
+		)
 	}
 	return f, nil
 }
@@ -109,7 +113,10 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 // take makes single files the folder's images.
 func (f *Folder) take(cfg FolderConfig) error {
 	if cfg.Dir != "" || cfg.CSV != "" {
-		return fmt.Errorf("%w: a table of frames does not apply to single files: name a folder to use a table of frames", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: a table of frames does not apply to single files: name a folder to use a table of frames",
+			inspection.ErrInvalid,
+		)
 	}
 	for _, file := range cfg.Files {
 		switch info, err := os.Stat(file); {
@@ -170,7 +177,9 @@ func (f *Folder) LeftOut() []LeftOut { return f.leftOut }
 
 // Unnamed says whether an image has no recipe of its own.
 func (f *Folder) Unnamed() bool {
-	return slices.ContainsFunc(f.items, func(i folderItem) bool { return i.frame.Recipe == "" })
+	return slices.ContainsFunc(f.items, func(i folderItem) bool {
+		return i.frame.Recipe == ""
+	})
 }
 
 // readTable makes the rows of a table the shots. found are the folder's images.
@@ -185,7 +194,12 @@ func (f *Folder) readTable(table string, noSerial bool, pictures []string) error
 		return fmt.Errorf("table of frames %s: %w", table, err)
 	}
 	if len(rows) == 0 {
-		return fmt.Errorf("%w: table of frames %s has a header and no rows: add a row for each image, or remove the table to take the whole folder", inspection.ErrNotFound, table)
+		return fmt.Errorf(
+			"%w: table of frames %s has a header and no rows: add a row for each image, "+
+				"or remove the table to take the whole folder",
+			inspection.ErrNotFound,
+			table,
+		)
 	}
 	fromName := !noSerial && !slices.Contains(columns, "serial")
 	var found faults
@@ -194,7 +208,15 @@ func (f *Folder) readTable(table string, noSerial bool, pictures []string) error
 		if err := f.checkRow(row); err != nil {
 			found.add(fmt.Errorf("line %d: %w", row.Line, err))
 		}
-		f.items = append(f.items, folderItem{file: row.File, frame: row.Frame, nameSerial: fromName, levels: row.Levels})
+		f.items = append(
+			f.items,
+			folderItem{
+				file:       row.File,
+				frame:      row.Frame,
+				nameSerial: fromName,
+				levels:     row.Levels,
+			},
+		)
 		listed[filepath.ToSlash(filepath.Clean(row.File))] = true
 	}
 	if err := found.err(); err != nil {
@@ -211,12 +233,22 @@ func (f *Folder) readTable(table string, noSerial bool, pictures []string) error
 // checkRow holds a row to the folder: its path may not lead out. Links that the folder's owner put there are followed.
 func (f *Folder) checkRow(row FrameRow) error {
 	if !filepath.IsLocal(row.File) {
-		return fmt.Errorf("%w: file %q leads out of %s: write paths that start in that folder and stay there", inspection.ErrInvalid, row.File, f.dir)
+		return fmt.Errorf(
+			"%w: file %q leads out of %s: write paths that start in that folder and stay there",
+			inspection.ErrInvalid,
+			row.File,
+			f.dir,
+		)
 	}
 	info, err := os.Stat(f.path(row.File))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: file %q is not in %s: correct the name (large and small letters count) or delete the row", inspection.ErrNotFound, row.File, f.dir)
+		return fmt.Errorf(
+			"%w: file %q is not in %s: correct the name (large and small letters count) or delete the row",
+			inspection.ErrNotFound,
+			row.File,
+			f.dir,
+		)
 	case err != nil:
 		return fmt.Errorf("file %q: %w", row.File, err)
 	case !info.Mode().IsRegular():
@@ -225,7 +257,9 @@ func (f *Folder) checkRow(row FrameRow) error {
 	return nil
 }
 
-func (f *Folder) path(file string) string { return filepath.Join(f.dir, filepath.FromSlash(file)) }
+func (f *Folder) path(file string) string {
+	return filepath.Join(f.dir, filepath.FromSlash(file))
+}
 
 // Len is the number of images, bad ones included.
 func (f *Folder) Len() int { return len(f.items) }
@@ -257,7 +291,10 @@ func (f *Folder) Next(ctx context.Context) (Shot, error) {
 	}
 	// an old file must not pass for a new measurement
 	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
-	shot.Frame.Image, err = formats.Read(data, formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes})
+	shot.Frame.Image, err = formats.Read(
+		data,
+		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes},
+	)
 	if err != nil {
 		shot.Frame.Image = inspection.Image{}
 		return shot, f.bad(item, err)

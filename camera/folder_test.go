@@ -86,7 +86,11 @@ func drain(t testing.TB, s Source) (shots []Shot, bad []error) {
 		switch {
 		case errors.Is(err, ErrShot):
 			if shot.Frame.Image.Data != nil || shot.Name == "" {
-				t.Errorf("a bad shot came with name %q and %d bytes, want a name and no image", shot.Name, shot.Frame.Image.Data.Len())
+				t.Errorf(
+					"a bad shot came with name %q and %d bytes, want a name and no image",
+					shot.Name,
+					shot.Frame.Image.Data.Len(),
+				)
 			}
 			bad = append(bad, err)
 		case errors.Is(err, io.EOF):
@@ -129,8 +133,13 @@ func wantError(t testing.TB, err, kind error, words ...string) {
 
 func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 	files := map[string][]byte{
-		"board10.jpg": aJPEG(t, 1), "board2.PNG": aPNG(t, 2), "board1.jpeg": aJPEG(t, 3), "Board3.JPG": aJPEG(t, 4),
-		"notes.txt": []byte("not an image"), ".hidden.jpg": aJPEG(t, 5), "sub/board0.jpg": aJPEG(t, 6),
+		"board10.jpg":    aJPEG(t, 1),
+		"board2.PNG":     aPNG(t, 2),
+		"board1.jpeg":    aJPEG(t, 3),
+		"Board3.JPG":     aJPEG(t, 4),
+		"notes.txt":      []byte("not an image"),
+		".hidden.jpg":    aJPEG(t, 5),
+		"sub/board0.jpg": aJPEG(t, 6),
 	}
 	f := openFolder(t, FolderConfig{Dir: writeFiles(t, files)})
 	if got := f.Len(); got != 4 {
@@ -147,7 +156,14 @@ func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 	}{{"Board3", inspection.FormatJPEG}, {"board1", inspection.FormatJPEG}, {"board2", inspection.FormatPNG}, {"board10", inspection.FormatJPEG}} {
 		s := shots[i]
 		if s.Frame.Serial != want.serial || s.Frame.Image.Format != want.format {
-			t.Errorf("%s: serial %q, format %s; want %q, %s", s.Name, s.Frame.Serial, s.Frame.Image.Format, want.serial, want.format)
+			t.Errorf(
+				"%s: serial %q, format %s; want %q, %s",
+				s.Name,
+				s.Frame.Serial,
+				s.Frame.Image.Format,
+				want.serial,
+				want.format,
+			)
 		}
 		if got := s.Frame.Image.Data.Bytes(); !bytes.Equal(got, files[s.Name]) {
 			t.Errorf("%s: %d bytes that are not the file's %d", s.Name, len(got), len(files[s.Name]))
@@ -178,8 +194,12 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 	whole := aJPEG(t, 1)
 	broken := "xxx\u2028x"
 	dir := writeFiles(t, map[string][]byte{
-		"1.jpg": []byte("GIF89a..."), "2.jpg": {}, "3.jpg": append(whole, make([]byte, 4000)...), "5.jpg": whole,
-		"6.png": whole, broken + ".jpg": whole,
+		"1.jpg":         []byte("GIF89a..."),
+		"2.jpg":         {},
+		"3.jpg":         append(whole, make([]byte, 4000)...),
+		"5.jpg":         whole,
+		"6.png":         whole,
+		broken + ".jpg": whole,
 	})
 	if err := os.Symlink("nowhere", filepath.Join(dir, "4.jpg")); err != nil {
 		t.Fatal(err)
@@ -240,7 +260,15 @@ func TestFolderFollowsItsTable(t *testing.T) {
 		"b.jpg,S-1,top,t1,r1,L7,WO9,P,pcb,-12,2026-03-01T08:15:00.25+01:00,150ms\r\n" +
 		"sub/a.png,\"S,2\",,,,,,,,,,\r\n" +
 		"b.jpg,,,,,,,,,,,\r\n"
-	dir := writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": aJPEG(t, 2), "sub/a.png": aPNG(t, 3), FramesCSV: []byte(table)})
+	dir := writeFiles(
+		t,
+		map[string][]byte{
+			"a.jpg":     aJPEG(t, 1),
+			"b.jpg":     aJPEG(t, 2),
+			"sub/a.png": aPNG(t, 3),
+			FramesCSV:   []byte(table),
+		},
+	)
 	f := openFolder(t, FolderConfig{Dir: dir})
 	shots, bad := drain(t, f)
 	wantNames(t, shots, "b.jpg", "sub/a.png", "b.jpg")
@@ -254,18 +282,50 @@ func TestFolderFollowsItsTable(t *testing.T) {
 	if want := time.Date(2026, 3, 1, 7, 15, 0, 250e6, time.UTC); !got.CapturedAt.Equal(want) {
 		t.Errorf("captured at %v, want %v", got.CapturedAt, want)
 	}
-	got.Encoder, got.CapturedAt, got.Image = nil, time.Time{}, inspection.Image{}
-	want := inspection.Frame{Serial: "S-1", View: "top", Reference: "t1", RunID: "r1", Lot: "L7", WorkOrder: "WO9", Product: "P", Recipe: "pcb", Budget: 150 * time.Millisecond}
+	got.Encoder = nil
+	got.CapturedAt = time.Time{}
+	got.Image = inspection.Image{}
+	want := inspection.Frame{
+		Serial:    "S-1",
+		View:      "top",
+		Reference: "t1",
+		RunID:     "r1",
+		Lot:       "L7",
+		WorkOrder: "WO9",
+		Product:   "P",
+		Recipe:    "pcb",
+		Budget:    150 * time.Millisecond,
+	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("frame is %+v\nwant %+v", got, want)
 	}
 	if got, again := shots[1].Frame.Serial, shots[2].Frame.Serial; got != "S,2" || again != "" {
-		t.Errorf("serials are %q and %q, want S,2 and none: with a column serial an empty cell is no serial", got, again)
+		t.Errorf(
+			"serials are %q and %q, want S,2 and none: with a column serial an empty cell is no serial",
+			got,
+			again,
+		)
 	}
-	shots, _ = drain(t, openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(writeFiles(t, map[string][]byte{"x.csv": []byte("view,file\ntop,a.jpg\n")}), "x.csv")}))
+	shots, _ = drain(
+		t,
+		openFolder(
+			t,
+			FolderConfig{
+				Dir: dir,
+				CSV: filepath.Join(
+					writeFiles(t, map[string][]byte{"x.csv": []byte("view,file\ntop,a.jpg\n")}),
+					"x.csv",
+				),
+			},
+		),
+	)
 	wantNames(t, shots, "a.jpg")
 	if got := shots[0].Frame; got.Serial != "a" || got.View != "top" {
-		t.Errorf("serial %q, view %q; want a (from the name, for there is no column serial) and top", got.Serial, got.View)
+		t.Errorf(
+			"serial %q, view %q; want a (from the name, for there is no column serial) and top",
+			got.Serial,
+			got.View,
+		)
 	}
 }
 
@@ -281,7 +341,20 @@ func TestFolderChecksAllRowsAtOnce(t *testing.T) {
 		return err
 	}
 	err := table("a.jpg\nmissing.jpg\n../out.jpg\n/etc/passwd\nsub\nsub/../../x.jpg\nsub/b.jpg\n")
-	wantError(t, err, inspection.ErrInvalid, FramesCSV, `line 3: not found: file "missing.jpg"`, "line 4", "../out.jpg", "line 5", "/etc/passwd", "line 6", "line 7", "leads out")
+	wantError(
+		t,
+		err,
+		inspection.ErrInvalid,
+		FramesCSV,
+		`line 3: not found: file "missing.jpg"`,
+		"line 4",
+		"../out.jpg",
+		"line 5",
+		"/etc/passwd",
+		"line 6",
+		"line 7",
+		"leads out",
+	)
 	for _, fine := range []string{"line 2", "line 8"} {
 		if strings.Contains(err.Error(), fine) {
 			t.Errorf("error names %s, which is fine: %v", fine, err)
@@ -299,8 +372,16 @@ func TestFolderChecksAllRowsAtOnce(t *testing.T) {
 func TestFolderLosesNoPicture(t *testing.T) {
 	pgm := []byte("P5 2 1 255\n\x01\x02")
 	files := map[string][]byte{
-		"1.jpg": aJPEG(t, 1), "2.jfif": aJPEG(t, 2), "3.pgm": pgm, "4.jpg": pgm, "5": pgm, "6.webp": []byte("RIFF....WEBPVP8 "),
-		"7.pgm": []byte("P5 2 1 4095\n\x0F\xFF\x00\x00"), "notes.txt": []byte("P"), "sub/8.jpg": aJPEG(t, 1), ".9.jpg": pgm,
+		"1.jpg":     aJPEG(t, 1),
+		"2.jfif":    aJPEG(t, 2),
+		"3.pgm":     pgm,
+		"4.jpg":     pgm,
+		"5":         pgm,
+		"6.webp":    []byte("RIFF....WEBPVP8 "),
+		"7.pgm":     []byte("P5 2 1 4095\n\x0F\xFF\x00\x00"),
+		"notes.txt": []byte("P"),
+		"sub/8.jpg": aJPEG(t, 1),
+		".9.jpg":    pgm,
 	}
 	dir := writeFiles(t, files)
 	f := openFolder(t, FolderConfig{Dir: dir})
@@ -314,7 +395,9 @@ func TestFolderLosesNoPicture(t *testing.T) {
 	if i, place := strings.Index(bad[0].Error(), "WebP"), strings.Index(bad[0].Error(), dir); i > place {
 		t.Errorf("%q: the place comes before the reason", bad[0])
 	}
-	if got, want := fmt.Sprint(f.LeftOut()), "[{notes.txt not an image} {sub/ a sub-folder, which --recursive takes}]"; got != want {
+	if got, want := fmt.Sprint(
+		f.LeftOut(),
+	), "[{notes.txt not an image} {sub/ a sub-folder, which --recursive takes}]"; got != want {
 		t.Errorf("left out: %s\nwant %s", got, want)
 	}
 	levels := formats.Levels{White: 4095}
@@ -323,7 +406,11 @@ func TestFolderLosesNoPicture(t *testing.T) {
 	}
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
-	if shots, bad = drain(t, f); bad != nil || !bytes.Equal(shots[0].Frame.Image.Data.Bytes(), []byte{255, 0}) || f.Unnamed() {
+	if shots, bad = drain(
+		t,
+		f,
+	); bad != nil || !bytes.Equal(shots[0].Frame.Image.Data.Bytes(), []byte{255, 0}) ||
+		f.Unnamed() {
 		t.Errorf("with levels in the table: %v, %v, an image without recipe: %t", shots, bad, f.Unnamed())
 	}
 	if got := len(f.LeftOut()); got != 8 {
@@ -333,7 +420,8 @@ func TestFolderLosesNoPicture(t *testing.T) {
 
 func TestFolderOfSingleFiles(t *testing.T) {
 	dir := writeFiles(t, map[string][]byte{"b.jpg": aJPEG(t, 1), "a/c.png": aPNG(t, 1)})
-	b, c := filepath.Join(dir, "b.jpg"), filepath.Join(dir, "a", "c.png")
+	b := filepath.Join(dir, "b.jpg")
+	c := filepath.Join(dir, "a", "c.png")
 	shots, bad := drain(t, openFolder(t, FolderConfig{Files: []string{b, c}}))
 	wantNames(t, shots, b, c)
 	if bad != nil || shots[1].Frame.Serial != "c" {
@@ -367,7 +455,10 @@ func TestFolderStopsWhenToldTo(t *testing.T) {
 
 func TestNamesOfFilesBecomeSerials(t *testing.T) {
 	whole := aJPEG(t, 1)
-	dir := writeFiles(t, map[string][]byte{"批次\u300012.jpg": whole, "shot 4.42.48\u202fPM.jpg": whole, "\xc5\xfa\xb4\xce 12.jpg": whole})
+	dir := writeFiles(
+		t,
+		map[string][]byte{"批次\u300012.jpg": whole, "shot 4.42.48\u202fPM.jpg": whole, "\xc5\xfa\xb4\xce 12.jpg": whole},
+	)
 	shots, bad := drain(t, openFolder(t, FolderConfig{Dir: dir}))
 	if len(bad) > 0 {
 		t.Fatal(bad)

@@ -30,19 +30,31 @@ var frameColumns = []struct {
 	name string
 	set  func(row *FrameRow, cell string) error
 }{
-	{"file", func(r *FrameRow, s string) error { r.File = s; return nil }},
+	{"file", func(r *FrameRow, s string) error {
+		r.File = s
+		return nil
+	}},
 	{"serial", text("serial", func(f *inspection.Frame) *string { return &f.Serial })},
 	{"view", text("view", func(f *inspection.Frame) *string { return &f.View })},
-	{"reference", text("reference", func(f *inspection.Frame) *string { return &f.Reference })},
+	{"reference", text("reference", func(f *inspection.Frame) *string {
+		return &f.Reference
+	})},
 	{"run_id", text("run_id", func(f *inspection.Frame) *string { return &f.RunID })},
 	{"lot", text("lot", func(f *inspection.Frame) *string { return &f.Lot })},
-	{"work_order", text("work_order", func(f *inspection.Frame) *string { return &f.WorkOrder })},
-	{"product", text("product", func(f *inspection.Frame) *string { return &f.Product })},
+	{"work_order", text("work_order", func(f *inspection.Frame) *string {
+		return &f.WorkOrder
+	})},
+	{"product", text("product", func(f *inspection.Frame) *string {
+		return &f.Product
+	})},
 	{"recipe", text("recipe", func(f *inspection.Frame) *string { return &f.Recipe })},
 	{"encoder", setEncoder},
 	{"captured_at", setCapturedAt},
 	{"budget", setBudget},
-	{"levels", func(r *FrameRow, s string) (err error) { r.Levels, err = formats.ParseLevels(s); return err }},
+	{"levels", func(r *FrameRow, s string) (err error) {
+		r.Levels, err = formats.ParseLevels(s)
+		return err
+	}},
 }
 
 func text(name string, field func(*inspection.Frame) *string) func(*FrameRow, string) error {
@@ -56,7 +68,11 @@ func text(name string, field func(*inspection.Frame) *string) func(*FrameRow, st
 func setEncoder(r *FrameRow, cell string) error {
 	n, err := strconv.ParseInt(cell, 10, 64)
 	if err != nil {
-		return fmt.Errorf("%w: encoder %q: write a whole number of 64 bits, such as 120345", inspection.ErrInvalid, cell)
+		return fmt.Errorf(
+			"%w: encoder %q: write a whole number of 64 bits, such as 120345",
+			inspection.ErrInvalid,
+			cell,
+		)
 	}
 	r.Frame.Encoder = &n
 	return nil
@@ -65,7 +81,11 @@ func setEncoder(r *FrameRow, cell string) error {
 func setCapturedAt(r *FrameRow, cell string) error {
 	t, err := time.Parse(time.RFC3339, cell)
 	if err != nil {
-		return fmt.Errorf("%w: captured_at %q: write RFC 3339, such as 2026-03-01T08:15:00.250+01:00", inspection.ErrInvalid, cell)
+		return fmt.Errorf(
+			"%w: captured_at %q: write RFC 3339, such as 2026-03-01T08:15:00.250+01:00",
+			inspection.ErrInvalid,
+			cell,
+		)
 	}
 	r.Frame.CapturedAt = t
 	return nil
@@ -74,7 +94,11 @@ func setCapturedAt(r *FrameRow, cell string) error {
 func setBudget(r *FrameRow, cell string) error {
 	d, err := time.ParseDuration(cell)
 	if err != nil || d <= 0 {
-		return fmt.Errorf("%w: budget %q: write a time above 0 with its unit, such as 150ms, or leave it empty for the recipe's", inspection.ErrInvalid, cell)
+		return fmt.Errorf(
+			"%w: budget %q: write a time above 0 with its unit, such as 150ms, or leave it empty for the recipe's",
+			inspection.ErrInvalid,
+			cell,
+		)
 	}
 	r.Frame.Budget = d
 	return nil
@@ -102,7 +126,11 @@ func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
 	table.ReuseRecord = true
 	header, err := table.Read()
 	if errors.Is(err, io.EOF) {
-		return nil, nil, fmt.Errorf("%w: the file is empty: write a header row with columns out of %s", inspection.ErrInvalid, strings.Join(FrameColumns(), ", "))
+		return nil, nil, fmt.Errorf(
+			"%w: the file is empty: write a header row with columns out of %s",
+			inspection.ErrInvalid,
+			strings.Join(FrameColumns(), ", "),
+		)
 	} else if err != nil {
 		return nil, nil, csvError(err)
 	}
@@ -150,16 +178,35 @@ func readHeader(cells []string) ([]int, error) {
 		k := slices.Index(FrameColumns(), name)
 		switch {
 		case k < 0 && len(cells) == 1 && strings.Contains(name, ";"):
-			return nil, fmt.Errorf("%w: line 1: the header %q has semicolons: separate columns by commas", inspection.ErrInvalid, name)
+			return nil, fmt.Errorf(
+				"%w: line 1: the header %q has semicolons: separate columns by commas",
+				inspection.ErrInvalid,
+				name,
+			)
 		case k < 0:
-			return nil, fmt.Errorf("%w: line 1: column %d is %q: the columns are %s", inspection.ErrInvalid, i+1, name, allowed)
+			return nil, fmt.Errorf(
+				"%w: line 1: column %d is %q: the columns are %s",
+				inspection.ErrInvalid,
+				i+1,
+				name,
+				allowed,
+			)
 		case slices.Contains(indices, k):
-			return nil, fmt.Errorf("%w: line 1: column %d is %q for the second time: leave one of them out", inspection.ErrInvalid, i+1, name)
+			return nil, fmt.Errorf(
+				"%w: line 1: column %d is %q for the second time: leave one of them out",
+				inspection.ErrInvalid,
+				i+1,
+				name,
+			)
 		}
 		indices = append(indices, k)
 	}
 	if !slices.Contains(indices, 0) {
-		return nil, fmt.Errorf("%w: line 1: the column file is missing: add it, with each image's path from the folder; the columns are %s", inspection.ErrInvalid, allowed)
+		return nil, fmt.Errorf(
+			"%w: line 1: the column file is missing: add it, with each image's path from the folder; the columns are %s",
+			inspection.ErrInvalid,
+			allowed,
+		)
 	}
 	return indices, nil
 }
@@ -186,9 +233,19 @@ func csvError(err error) error {
 	if errors.As(err, &p) {
 		switch {
 		case errors.Is(p.Err, csv.ErrFieldCount):
-			return fmt.Errorf("%w: line %d: another number of columns than the header: put cells with a comma in double quotes", inspection.ErrInvalid, p.StartLine)
+			return fmt.Errorf(
+				"%w: line %d: another number of columns than the header: put cells with a comma in double quotes",
+				inspection.ErrInvalid,
+				p.StartLine,
+			)
 		default:
-			return fmt.Errorf("%w: line %d, byte %d: %w: put cells with a quote or a comma in double quotes and double the quotes inside", inspection.ErrInvalid, p.Line, p.Column, p.Err)
+			return fmt.Errorf(
+				"%w: line %d, byte %d: %w: put cells with a quote or a comma in double quotes and double the quotes inside",
+				inspection.ErrInvalid,
+				p.Line,
+				p.Column,
+				p.Err,
+			)
 		}
 	}
 	return fmt.Errorf("read: %w", err)

@@ -52,7 +52,8 @@ func TestReadFramesCSVCountsLinesAsAnEditorDoes(t *testing.T) {
 	if want := []string{"serial", "file"}; !slices.Equal(columns, want) {
 		t.Errorf("columns are %q, want %q", columns, want)
 	}
-	if len(rows) != 2 || rows[0].Line != 3 || rows[1].Line != 5 || rows[1].File != "2.jpg" || rows[1].Frame.Serial != "b" {
+	if len(rows) != 2 || rows[0].Line != 3 || rows[1].Line != 5 || rows[1].File != "2.jpg" ||
+		rows[1].Frame.Serial != "b" {
 		t.Errorf("rows are %+v, want 1.jpg of line 3 and 2.jpg, serial b, of line 5", rows)
 	}
 }
@@ -83,7 +84,12 @@ func FuzzFramesCSV(f *testing.F) {
 				}
 			}
 			if row.Frame.Budget < 0 || row.Frame.Image.Data != nil {
-				t.Fatalf("row of line %d has budget %v and an image of %d bytes", row.Line, row.Frame.Budget, row.Frame.Image.Data.Len())
+				t.Fatalf(
+					"row of line %d has budget %v and an image of %d bytes",
+					row.Line,
+					row.Frame.Budget,
+					row.Frame.Image.Data.Len(),
+				)
 			}
 		}
 		wantSameAgain(t, rows, columns)

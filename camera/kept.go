@@ -19,7 +19,10 @@ const (
 	reasonNoImage  = "NO_IMAGE"
 )
 
-var errFull = fmt.Errorf("%w: the stream keeps as many frames as it may and no node records them fast enough", inspection.ErrOverloaded)
+var errFull = fmt.Errorf(
+	"%w: the stream keeps as many frames as it may and no node records them fast enough",
+	inspection.ErrOverloaded,
+)
 
 // What follows is called with mu held, but for expire.
 
@@ -46,7 +49,11 @@ func (s *Stream) fallBack(t *Ticket, reason inspection.Reason) {
 // announce has a node record what the gate was told.
 func (s *Stream) announce(t *Ticket) {
 	o := &t.outcome
-	s.forget(s.notes.announce(t, inspection.Announcement{Verdict: o.Verdict, Reason: o.Reason, At: time.Now()}))
+	s.forget(s.notes.announce(t, inspection.Announcement{
+		Verdict: o.Verdict,
+		Reason:  o.Reason,
+		At:      time.Now(),
+	}))
 }
 
 // answered takes a node's answer to a frame.
@@ -105,12 +112,21 @@ func (s *Stream) giveUp(k *kept, reason string, err error) {
 // fallback.
 func (s *Stream) dropped(t *Ticket, reason string, err error) {
 	o := &t.outcome
-	o.Dropped, o.Err = true, err
+	o.Dropped = true
+	o.Err = err
 	s.stats.Dropped++
 	seq := o.Frame.Key.Seq
 	s.forget(s.notes.drop(inspection.Drop{
-		Key: s.key, First: seq, Last: seq, Reason: reason, Simulated: o.Frame.Simulated, At: time.Now(),
-		Serial: o.Frame.Serial, RunID: o.Frame.RunID, Recipe: o.Frame.Recipe, Detail: inspection.TruncateDetail(err.Error()),
+		Key:       s.key,
+		First:     seq,
+		Last:      seq,
+		Reason:    reason,
+		Simulated: o.Frame.Simulated,
+		At:        time.Now(),
+		Serial:    o.Frame.Serial,
+		RunID:     o.Frame.RunID,
+		Recipe:    o.Frame.Recipe,
+		Detail:    inspection.TruncateDetail(err.Error()),
 	}))
 	v := s.termsOf(o.Frame.Recipe).fallback
 	if ownFault(err) && !isLostFrame(err) {
@@ -131,7 +147,9 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 // ownFault reports whether a frame was dropped for what it is: an image that cannot be had, is too large or breaks a
 // rule.
 func ownFault(err error) bool {
-	return errors.Is(err, ErrShot) || errors.Is(err, inspection.ErrImageTooLarge) || errors.Is(err, inspection.ErrImage) || errors.Is(err, inspection.ErrInvalid)
+	return errors.Is(err, ErrShot) || errors.Is(err, inspection.ErrImageTooLarge) ||
+		errors.Is(err, inspection.ErrImage) ||
+		errors.Is(err, inspection.ErrInvalid)
 }
 
 // dropReason is the reason beside the verdict of a dropped frame.

@@ -33,8 +33,13 @@ type labelField struct {
 
 func (l Labels) fields(f *inspection.Frame) []labelField {
 	return []labelField{
-		{"view", l.View, &f.View}, {"reference", l.Reference, &f.Reference}, {"run_id", l.RunID, &f.RunID}, {"lot", l.Lot, &f.Lot},
-		{"work_order", l.WorkOrder, &f.WorkOrder}, {"product", l.Product, &f.Product}, {"recipe", l.Recipe, &f.Recipe},
+		{"view", l.View, &f.View},
+		{"reference", l.Reference, &f.Reference},
+		{"run_id", l.RunID, &f.RunID},
+		{"lot", l.Lot, &f.Lot},
+		{"work_order", l.WorkOrder, &f.WorkOrder},
+		{"product", l.Product, &f.Product},
+		{"recipe", l.Recipe, &f.Recipe},
 	}
 }
 

@@ -20,7 +20,10 @@ func TestACameraLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			n.full.Store(true)
 			full := &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{CannotRecord: true}}
-			return errors.Join(c.send(&assayv1.InspectResponse{Message: full}), c.answer(h.GetSeq(), inspection.Review, false))
+			return errors.Join(
+				c.send(&assayv1.InspectResponse{Message: full}),
+				c.answer(h.GetSeq(), inspection.Review, false),
+			)
 		}
 	})
 	other := newNode(t, func(n *fakeNode) { n.away.Store(true) })
@@ -32,7 +35,11 @@ func TestACameraLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 	stays := func(asked *fakeNode, connects uint64) {
 		t.Helper()
 		before := asked.greetings()
-		eventually(t, "the other node is asked twice", func() bool { return asked.greetings() >= before+2 || s.Stats().Connects > connects })
+		eventually(
+			t,
+			"the other node is asked twice",
+			func() bool { return asked.greetings() >= before+2 || s.Stats().Connects > connects },
+		)
 		if got := s.Stats().Connects; got != connects {
 			t.Fatalf("the camera connected %d times, want %d", got, connects)
 		}
@@ -71,7 +78,10 @@ func TestRefusedFramesStopWaitingWhenOneOfThemIsRecorded(t *testing.T) {
 			return c.answer(h.GetSeq(), inspection.Review, len(n.deliveries()) > 2)
 		}
 	})
-	s := connected(t, testStream(t, func(c *StreamConfig) { c.ResendMin, c.ResendMax = time.Hour, time.Hour }, home.addr))
+	s := connected(t, testStream(t, func(c *StreamConfig) {
+		c.ResendMin = time.Hour
+		c.ResendMax = time.Hour
+	}, home.addr))
 	old := send(t, s, picture("a"))
 	verdict(t, old)
 	s.mu.Lock()

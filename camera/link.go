@@ -54,18 +54,32 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &link{addr: addr, conn: conn, shared: shm.NewPool(addr), flying: map[uint64]time.Time{}}
+	l := &link{
+		addr:   addr,
+		conn:   conn,
+		shared: shm.NewPool(addr),
+		flying: map[uint64]time.Time{},
+	}
 	l.ctx, l.cancel = context.WithCancelCause(s.ctx)
 	welcomed := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
 	err = l.greet(s.began, &assayv1.Hello{
-		Line: s.cfg.Line, Station: s.cfg.Station, Camera: s.cfg.Camera, Session: s.key.Session,
-		Recipe: s.cfg.Recipe, Client: s.cfg.Client, State: s.cameraState(), View: s.cfg.View, Simulated: s.cfg.Simulated,
+		Line:      s.cfg.Line,
+		Station:   s.cfg.Station,
+		Camera:    s.cfg.Camera,
+		Session:   s.key.Session,
+		Recipe:    s.cfg.Recipe,
+		Client:    s.cfg.Client,
+		State:     s.cameraState(),
+		View:      s.cfg.View,
+		Simulated: s.cfg.Simulated,
 	})
 	if !welcomed() && err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		if cause := context.Cause(l.ctx); cause != nil { //nolint:contextcheck // the link's own, which outlives the dial
+		if cause := context.Cause(
+			l.ctx,
+		); cause != nil { //nolint:contextcheck // the link's own, which outlives the dial
 			err = cause
 		}
 		l.close(err)
@@ -80,8 +94,13 @@ func (l *link) greet(began time.Time, hello *assayv1.Hello) error {
 	if err != nil {
 		return err
 	}
-	l.rpc, hello.Sent = rpc, sendTime(began, time.Now())
-	if err := l.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}, nil); err != nil && !errors.Is(err, io.EOF) {
+	l.rpc = rpc
+	hello.Sent = sendTime(began, time.Now())
+	if err := l.send(
+		&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}},
+		nil,
+	); err != nil &&
+		!errors.Is(err, io.EOF) {
 		return err // at EOF Recv knows better
 	}
 	resp, err := rpc.Recv()
@@ -190,9 +209,12 @@ func (s *Stream) pick() (k *kept, pause time.Duration) {
 // request makes the message of a frame that goes out now, stamped with what is left of its budget. It returns nil where
 // the node would not take the message; the frame is given up then.
 func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
-	header, now := proto.FromFrame(k.frame), time.Now()
-	header.Age, header.Sent = durationpb.New(max(now.Sub(k.taken), time.Nanosecond)), sendTime(s.began, now)
-	budget, left := s.termsOf(k.frame.Recipe).budget, time.Until(k.deadline)
+	header := proto.FromFrame(k.frame)
+	now := time.Now()
+	header.Age = durationpb.New(max(now.Sub(k.taken), time.Nanosecond))
+	header.Sent = sendTime(s.began, now)
+	budget := s.termsOf(k.frame.Recipe).budget
+	left := time.Until(k.deadline)
 	switch {
 	case k.deadline.IsZero():
 	case k.hasVerdict() || left <= 0:
@@ -205,9 +227,23 @@ func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
 	}
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{Header: header}}}
 	const tags = 32 // the image's own tag and length, and what the frame's length grows by
-	if size := uint64(pb.Size(msg)) + uint64(k.size) + tags; l.welcome.GetMaxMessageBytes() > 0 && size > l.welcome.GetMaxMessageBytes() {
-		s.giveUp(k, reasonTooLarge, fmt.Errorf("%w: a message of %d bytes, node %s takes %d: raise limits.frame_bytes there or compress the image",
-			inspection.ErrImageTooLarge, size, l.addr, l.welcome.GetMaxMessageBytes()))
+	if size := uint64(
+		pb.Size(msg),
+	) + uint64(
+		k.size,
+	) + tags; l.welcome.GetMaxMessageBytes() > 0 &&
+		size > l.welcome.GetMaxMessageBytes() {
+		s.giveUp(
+			k,
+			reasonTooLarge,
+			fmt.Errorf(
+				"%w: a message of %d bytes, node %s takes %d: raise limits.frame_bytes there or compress the image",
+				inspection.ErrImageTooLarge,
+				size,
+				l.addr,
+				l.welcome.GetMaxMessageBytes(),
+			),
+		)
 		return nil
 	}
 	k.link = l

@@ -99,7 +99,9 @@ func (m *Monitor) Up() {
 	if back && m.streamed {
 		m.stats.Reconnects++
 	}
-	m.stats.State, m.stats.Detail, m.streamed = Streaming, "", true
+	m.stats.State = Streaming
+	m.stats.Detail = ""
+	m.streamed = true
 	m.mu.Unlock()
 	if back {
 		m.log.Warn("camera is back") // at the outage's level: whoever saw it begin sees it end
@@ -110,7 +112,8 @@ func (m *Monitor) Up() {
 func (m *Monitor) Down(reason error) {
 	m.mu.Lock()
 	known := m.stats.State == Away
-	m.stats.State, m.stats.Detail = Away, reason.Error()
+	m.stats.State = Away
+	m.stats.Detail = reason.Error()
 	m.mu.Unlock()
 	if !known {
 		m.log.Warn("camera is away: parts that pass it now are not inspected", "error", reason)

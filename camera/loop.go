@@ -35,7 +35,13 @@ func NewLoop(rounds int, open func() (Source, error)) (*Loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Loop{open: open, rounds: rounds, round: 1, source: source, length: lenOf(source)}, nil
+	return &Loop{
+		open:   open,
+		rounds: rounds,
+		round:  1,
+		source: source,
+		length: lenOf(source),
+	}, nil
 }
 
 // Len is the number of shots of all rounds, -1 for ever or where the source cannot tell.

@@ -26,7 +26,13 @@ func TestLoopRepeatsAFolder(t *testing.T) {
 	}
 	for i, want := range []string{"", "", "round-2", "round-2", "round-3", "round-3"} {
 		if got := shots[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(shots[i].Name, ".jpg") {
-			t.Errorf("shot %d: run %q of serial %q, want run %q: a part that comes again is a new run", i, got.RunID, got.Serial, want)
+			t.Errorf(
+				"shot %d: run %q of serial %q, want run %q: a part that comes again is a new run",
+				i,
+				got.RunID,
+				got.Serial,
+				want,
+			)
 		}
 	}
 }
@@ -112,7 +118,10 @@ func TestLoopEnds(t *testing.T) {
 func TestLoopRefusesARunIDThatGrowsTooLong(t *testing.T) {
 	var opened []*script
 	l, err := NewLoop(2, func() (Source, error) {
-		opened = append(opened, &script{names: []string{"a"}, frame: inspection.Frame{RunID: strings.Repeat("r", inspection.MaxName)}})
+		opened = append(
+			opened,
+			&script{names: []string{"a"}, frame: inspection.Frame{RunID: strings.Repeat("r", inspection.MaxName)}},
+		)
 		return opened[len(opened)-1], nil
 	})
 	if err != nil {

@@ -18,7 +18,8 @@ func naturalCompare(a, b string) int {
 			x, y = x[1:], y[1:]
 			continue
 		}
-		nx, ny := strings.TrimLeft(dx, "0"), strings.TrimLeft(dy, "0")
+		nx := strings.TrimLeft(dx, "0")
+		ny := strings.TrimLeft(dy, "0")
 		if c := cmp.Or(cmp.Compare(len(nx), len(ny)), cmp.Compare(nx, ny)); c != 0 {
 			return c
 		}

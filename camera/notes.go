@@ -45,10 +45,16 @@ type notes struct {
 }
 
 func newNotes() notes {
-	return notes{announced: map[uint64]*note{}, drops: map[uint64]*note{}, open: map[uint64]*note{}}
+	return notes{
+		announced: map[uint64]*note{},
+		drops:     map[uint64]*note{},
+		open:      map[uint64]*note{},
+	}
 }
 
-func (ns *notes) len() int { return len(ns.waiting) + len(ns.announced) + len(ns.drops) }
+func (ns *notes) len() int {
+	return len(ns.waiting) + len(ns.announced) + len(ns.drops)
+}
 
 // announce adds what the camera told the gate, and drop frames that it gave up. Both return the note that had to be
 // discarded for it, or nil.
@@ -73,8 +79,12 @@ func (ns *notes) drop(d inspection.Drop) *note {
 
 // follows reports whether one drop can say what two say.
 func follows(next, last inspection.Drop) bool {
-	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxDrop && next.Reason == last.Reason && next.Detail == last.Detail &&
-		next.Simulated == last.Simulated && next.Serial == last.Serial && next.RunID == last.RunID && next.Recipe == last.Recipe
+	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxDrop && next.Reason == last.Reason &&
+		next.Detail == last.Detail &&
+		next.Simulated == last.Simulated &&
+		next.Serial == last.Serial &&
+		next.RunID == last.RunID &&
+		next.Recipe == last.Recipe
 }
 
 func (ns *notes) discard() *note {

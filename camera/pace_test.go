@@ -45,7 +45,10 @@ func (s *script) Settle(shot Shot, recorded bool) error {
 	return nil
 }
 
-func (s *script) Close() error { s.closed++; return nil }
+func (s *script) Close() error {
+	s.closed++
+	return nil
+}
 
 func TestPacedNeverDrifts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -72,7 +75,14 @@ func TestPacedNeverDrifts(t *testing.T) {
 				at = start.Add(15 * time.Second)
 			}
 			if !shot.Due.Equal(due) || !time.Now().Equal(at) {
-				t.Fatalf("shot %d is due at %v and came at %v, want %v and %v", i, shot.Due.Sub(start), time.Since(start), due.Sub(start), at.Sub(start))
+				t.Fatalf(
+					"shot %d is due at %v and came at %v, want %v and %v",
+					i,
+					shot.Due.Sub(start),
+					time.Since(start),
+					due.Sub(start),
+					at.Sub(start),
+				)
 			}
 			if i == 299 {
 				time.Sleep(time.Until(start.Add(15 * time.Second)))
@@ -103,7 +113,10 @@ func TestPacedLosesNoShotWhenItsContextEnds(t *testing.T) {
 			err  error
 			at   time.Duration
 		}{
-			{"a", nil, 0}, {"", context.DeadlineExceeded, 100 * time.Millisecond}, {"b", nil, time.Second}, {"bad", ErrShot, 2 * time.Second},
+			{"a", nil, 0},
+			{"", context.DeadlineExceeded, 100 * time.Millisecond},
+			{"b", nil, time.Second},
+			{"bad", ErrShot, 2 * time.Second},
 			{"", context.DeadlineExceeded, 2100 * time.Millisecond},
 		} {
 			patience := 10 * time.Second
@@ -112,7 +125,15 @@ func TestPacedLosesNoShotWhenItsContextEnds(t *testing.T) {
 			}
 			name, err := next(patience)
 			if name != want.name || !errors.Is(err, want.err) || time.Since(start) != want.at {
-				t.Fatalf("got %q, %v at %v; want %q, %v at %v", name, err, time.Since(start), want.name, want.err, want.at)
+				t.Fatalf(
+					"got %q, %v at %v; want %q, %v at %v",
+					name,
+					err,
+					time.Since(start),
+					want.name,
+					want.err,
+					want.at,
+				)
 			}
 		}
 		for range 2 {
@@ -121,7 +142,13 @@ func TestPacedLosesNoShotWhenItsContextEnds(t *testing.T) {
 			}
 		}
 		if fmt.Sprint(inner.settled) != "[c false]" || inner.freed != 1 || inner.closed != 2 {
-			t.Errorf("settled %v, freed %d, closed %d; want the shot that nobody came for settled as not recorded and freed, closes passed on", inner.settled, inner.freed, inner.closed)
+			t.Errorf(
+				"settled %v, freed %d, closed %d; want the shot that nobody came for settled as not recorded and "+
+					"freed, closes passed on",
+				inner.settled,
+				inner.freed,
+				inner.closed,
+			)
 		}
 	})
 }
@@ -134,7 +161,10 @@ func TestPacedChecksItsRate(t *testing.T) {
 }
 
 func TestWrappersPassOn(t *testing.T) {
-	folder := openFolder(t, FolderConfig{Dir: writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": aJPEG(t, 2)})})
+	folder := openFolder(
+		t,
+		FolderConfig{Dir: writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": aJPEG(t, 2)})},
+	)
 	inner := &script{}
 	for _, wrap := range []func(Source) (Source, error){
 		func(s Source) (Source, error) { return NewPaced(s, 1) },
@@ -166,11 +196,28 @@ func TestWrappersPassOn(t *testing.T) {
 
 func TestLabelledFillsInWhatIsEmpty(t *testing.T) {
 	inner := &script{names: []string{"a", "bad"}, frame: inspection.Frame{View: "bottom", Serial: "S1"}}
-	l, err := NewLabelled(inner, Labels{View: "top", Reference: "t", RunID: "r", Lot: "l", WorkOrder: "w", Product: "p", Recipe: "x"})
+	l, err := NewLabelled(inner, Labels{
+		View:      "top",
+		Reference: "t",
+		RunID:     "r",
+		Lot:       "l",
+		WorkOrder: "w",
+		Product:   "p",
+		Recipe:    "x",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := inspection.Frame{View: "bottom", Serial: "S1", Reference: "t", RunID: "r", Lot: "l", WorkOrder: "w", Product: "p", Recipe: "x"}
+	want := inspection.Frame{
+		View:      "bottom",
+		Serial:    "S1",
+		Reference: "t",
+		RunID:     "r",
+		Lot:       "l",
+		WorkOrder: "w",
+		Product:   "p",
+		Recipe:    "x",
+	}
 	for _, kind := range []error{nil, ErrShot} {
 		shot, err := l.Next(t.Context())
 		if !errors.Is(err, kind) {

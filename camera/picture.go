@@ -45,7 +45,10 @@ func FileStem(name string) string {
 func serialFromName(name string) (string, error) {
 	serial := FileStem(name)
 	if err := inspection.ValidName("serial", serial); err != nil {
-		return "", fmt.Errorf("%w from the file's name: rename the file, give serials in frames.csv, or leave the serial out (--no-serial)", err)
+		return "", fmt.Errorf(
+			"%w from the file's name: rename the file, give serials in frames.csv, or leave the serial out (--no-serial)",
+			err,
+		)
 	}
 	return serial, nil
 }
@@ -86,7 +89,12 @@ func readPicture(file string, limit int64) ([]byte, fs.FileInfo, error) {
 var errChanged = errors.New("the file changed while it was read")
 
 func tooLarge(size, limit int64) error {
-	return fmt.Errorf("%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the image", inspection.ErrImageTooLarge, size, limit)
+	return fmt.Errorf(
+		"%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the image",
+		inspection.ErrImageTooLarge,
+		size,
+		limit,
+	)
 }
 
 // sameFile says whether nothing was written between two looks, as far as a file system tells.
@@ -105,7 +113,12 @@ func withoutPath(err error) error {
 
 func checkMaxBytes(n int64) (int64, error) {
 	if n < 0 {
-		return 0, fmt.Errorf("%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d", inspection.ErrInvalid, n, int64(DefaultMaxBytes))
+		return 0, fmt.Errorf(
+			"%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d",
+			inspection.ErrInvalid,
+			n,
+			int64(DefaultMaxBytes),
+		)
 	}
 	if n == 0 {
 		return DefaultMaxBytes, nil
@@ -121,7 +134,11 @@ func checkFolder(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no folder %s: check the path (a relative one starts where the program was started): %w", dir, fs.ErrNotExist)
+		return fmt.Errorf(
+			"there is no folder %s: check the path (a relative one starts where the program was started): %w",
+			dir,
+			fs.ErrNotExist,
+		)
 	case err != nil:
 		return fmt.Errorf("look at folder %s: %w", dir, err)
 	case !info.IsDir():

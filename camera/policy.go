@@ -17,7 +17,11 @@ const (
 	DropNewest               // the new frame is given up
 )
 
-var policyNames = [...]string{Block: "block", DropOldest: "drop-oldest", DropNewest: "drop-newest"}
+var policyNames = [...]string{
+	Block:      "block",
+	DropOldest: "drop-oldest",
+	DropNewest: "drop-newest",
+}
 
 // String returns the name as the command line writes it.
 func (p Policy) String() string {

@@ -42,7 +42,12 @@ type queued struct {
 
 // NewQueue returns a queue for that many images, at least one. name is the camera's, for errors; log is NewMonitor's.
 func NewQueue(name string, images int, log *slog.Logger) *Queue {
-	return &Queue{Monitor: NewMonitor(log), name: name, limit: max(images, 1), wake: make(chan struct{}, 1)}
+	return &Queue{
+		Monitor: NewMonitor(log),
+		name:    name,
+		limit:   max(images, 1),
+		wake:    make(chan struct{}, 1),
+	}
 }
 
 // Put adds a whole frame and takes over the reference to its image. A zero Shot.Due means now.
@@ -162,7 +167,8 @@ func (q *Queue) Close() error {
 		for _, e := range q.entries {
 			e.shot.Frame.Image.Data.Release()
 		}
-		q.entries, q.closed = nil, true
+		q.entries = nil
+		q.closed = true
 		close(q.wake)
 	}
 	return nil

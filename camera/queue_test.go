@@ -16,17 +16,25 @@ import (
 )
 
 func liveShot(i int, free func()) camera.Shot {
-	return camera.Shot{Name: strconv.Itoa(i), Frame: inspection.Frame{Image: inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 1, Height: 1, Stride: 1,
-		Data: inspection.NewBuffer(free, []byte{1}),
-	}}}
+	return camera.Shot{
+		Name: strconv.Itoa(i),
+		Frame: inspection.Frame{Image: inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       1,
+			Height:      1,
+			Stride:      1,
+			Data:        inspection.NewBuffer(free, []byte{1}),
+		}},
+	}
 }
 
 func TestQueueYieldsOneShotForEveryFrame(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	for _, frames := range []int{2, 5, 5000} { // the last is more than the queue keeps names of
-		q, freed := camera.NewQueue("top", 2, nil), 0
+		q := camera.NewQueue("top", 2, nil)
+		freed := 0
 		q.PutMissing(camera.Shot{}, 3, errors.New("missing"))
 		q.PutIncomplete(liveShot(-1, func() { freed++ }), errors.New("cut"))
 		for i := range frames {
@@ -73,8 +81,14 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 	var verdicts sync.WaitGroup
 	verdicts.Add(frames)
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera = []string{"127.0.0.1:1"}, "line", "station", "top"
-	cfg.MaxFrames, cfg.Budget, cfg.Fallback, cfg.CloseWait = 2, time.Millisecond, inspection.Fail, 0
+	cfg.Addrs = []string{"127.0.0.1:1"}
+	cfg.Line = "line"
+	cfg.Station = "station"
+	cfg.Camera = "top"
+	cfg.MaxFrames = 2
+	cfg.Budget = time.Millisecond
+	cfg.Fallback = inspection.Fail
+	cfg.CloseWait = 0
 	cfg.OnVerdict = func(shot camera.Shot, o camera.Outcome) {
 		if o.Verdict != inspection.Fail {
 			t.Errorf("shot %q: got %v, want the fallback", shot.Name, o.Verdict)
@@ -87,7 +101,10 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	go func() { verdicts.Wait(); stop() }()
+	go func() {
+		verdicts.Wait()
+		stop()
+	}()
 	if err := s.Run(ctx, q, func(camera.Shot, camera.Outcome) error { return nil }); !errors.Is(err, context.Canceled) {
 		t.Errorf("not every frame had a verdict: %v", err)
 	}

@@ -32,7 +32,11 @@ type Reconnecting struct {
 // ended, never nil. The next one starts half a second later, or as a RetryLater says.
 func NewReconnecting(queue *Queue, session func(context.Context) error) *Reconnecting {
 	ctx, stop := context.WithCancel(context.Background())
-	r := &Reconnecting{queue: queue, stop: stop, done: make(chan struct{})}
+	r := &Reconnecting{
+		queue: queue,
+		stop:  stop,
+		done:  make(chan struct{}),
+	}
 	go r.run(ctx, session)
 	return r
 }
@@ -59,7 +63,9 @@ func (r *Reconnecting) run(ctx context.Context, session func(context.Context) er
 }
 
 // Next implements Source.
-func (r *Reconnecting) Next(ctx context.Context) (Shot, error) { return r.queue.Next(ctx) }
+func (r *Reconnecting) Next(ctx context.Context) (Shot, error) {
+	return r.queue.Next(ctx)
+}
 
 // LiveStats implements Live.
 func (r *Reconnecting) LiveStats() LiveStats { return r.queue.LiveStats() }

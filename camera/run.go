@@ -89,7 +89,12 @@ func settle(src Source, shot Shot, recorded bool) error {
 
 // feed gives the shots of src to the stream until its end or ctx's: sent gets each that was taken, skipped each that
 // was not, and whether the source waits to hear of it.
-func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket), skipped func(Shot, Outcome, bool)) error {
+func (s *Stream) feed(
+	ctx context.Context,
+	src Source,
+	sent func(Shot, *Ticket),
+	skipped func(Shot, Outcome, bool),
+) error {
 	// A live source hands out what it has queued even after ctx has ended. The limit is for one that never runs empty.
 	for late := 0; late < maxQueued; {
 		if ctx.Err() != nil {

@@ -97,9 +97,19 @@ func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
 		log = slog.New(slog.DiscardHandler)
 	}
 	s := &Stream{
-		cfg: cfg, began: time.Now(), log: log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
-		key:     inspection.FrameKey{Line: cfg.Line, Station: cfg.Station, Camera: cfg.Camera, Session: cfg.Session},
-		changed: make(chan struct{}), gone: make(chan struct{}), notes: newNotes(), terms: map[string]terms{},
+		cfg:   cfg,
+		began: time.Now(),
+		log:   log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
+		key: inspection.FrameKey{
+			Line:    cfg.Line,
+			Station: cfg.Station,
+			Camera:  cfg.Camera,
+			Session: cfg.Session,
+		},
+		changed: make(chan struct{}),
+		gone:    make(chan struct{}),
+		notes:   newNotes(),
+		terms:   map[string]terms{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	go s.run()
@@ -114,7 +124,9 @@ func (s *Stream) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.stats
-	st.Kept, st.KeptBytes, st.Unrecorded = len(s.frames), s.bytes, s.notes.len()
+	st.Kept = len(s.frames)
+	st.KeptBytes = s.bytes
+	st.Unrecorded = s.notes.len()
 	return st
 }
 
@@ -122,7 +134,9 @@ func (s *Stream) Stats() Stats {
 func (s *Stream) Recipes() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.terms)), func(name string) bool { return name == "" })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.terms)), func(name string) bool {
+		return name == ""
+	})
 }
 
 // Connect waits for the first Welcome. It fails with the last connection's error when ctx ends before, and at once when
@@ -155,7 +169,12 @@ func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, err
 }
 
 // send counts latency and deadline from since; zero means from when the stream accepts the frame.
-func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since time.Time, policy Policy) (*Ticket, error) {
+func (s *Stream) send(
+	ctx context.Context,
+	frame inspection.Frame,
+	taken, since time.Time,
+	policy Policy,
+) (*Ticket, error) {
 	frame, err := s.named(frame)
 	if err != nil {
 		return nil, err
@@ -169,7 +188,17 @@ func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since 
 		case s.closed:
 			return nil, fmt.Errorf("send frame: %w", inspection.ErrClosed)
 		case size > s.cfg.MaxBytes:
-			return s.never(frame, since, reasonTooLarge, fmt.Errorf("%w: %d bytes, the stream keeps at most %d: raise MaxBytes", inspection.ErrImageTooLarge, size, s.cfg.MaxBytes)), nil
+			return s.never(
+				frame,
+				since,
+				reasonTooLarge,
+				fmt.Errorf(
+					"%w: %d bytes, the stream keeps at most %d: raise MaxBytes",
+					inspection.ErrImageTooLarge,
+					size,
+					s.cfg.MaxBytes,
+				),
+			), nil
 		case !full:
 			return s.keep(frame, size, taken, since), nil
 		case policy == DropNewest:
@@ -199,7 +228,8 @@ func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome 
 
 // named fills in what is the stream's to say of a frame and checks the rest.
 func (s *Stream) named(frame inspection.Frame) (inspection.Frame, error) {
-	frame.Key, frame.Attempt = s.key, 1
+	frame.Key = s.key
+	frame.Attempt = 1
 	frame.Key.Seq = 1 // for the check; its own comes when it is taken
 	frame.CleanNames()
 	if frame.Recipe == "" {
@@ -223,7 +253,12 @@ func (s *Stream) ticket(frame *inspection.Frame, since time.Time) *Ticket {
 	s.seq++
 	s.stats.Frames++
 	frame.Key.Seq = s.seq
-	t := &Ticket{s: s, since: since, acted: make(chan struct{}), settled: make(chan struct{})}
+	t := &Ticket{
+		s:       s,
+		since:   since,
+		acted:   make(chan struct{}),
+		settled: make(chan struct{}),
+	}
 	t.outcome.Frame = *frame
 	t.outcome.Frame.Image.Data = nil
 	return t
@@ -231,7 +266,12 @@ func (s *Stream) ticket(frame *inspection.Frame, since time.Time) *Ticket {
 
 // keep takes a frame into care and starts its clock.
 func (s *Stream) keep(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
-	k := &kept{Ticket: s.ticket(&frame, since), frame: frame, taken: taken, size: size}
+	k := &kept{
+		Ticket: s.ticket(&frame, since),
+		frame:  frame,
+		taken:  taken,
+		size:   size,
+	}
 	k.frame.Image.Data.Ref()
 	budget := frame.Budget
 	if budget == 0 {
@@ -299,7 +339,8 @@ func (s *Stream) Close(ctx context.Context) error {
 	for err == nil && !s.drained() {
 		err = s.wait(ctx, 0)
 	}
-	frames, notes := len(s.frames), s.notes.len()
+	frames := len(s.frames)
+	notes := s.notes.len()
 	for len(s.frames) > 0 {
 		s.giveUp(s.frames[0], reasonClosed, inspection.ErrClosed)
 	}
@@ -318,7 +359,12 @@ func (s *Stream) Close(ctx context.Context) error {
 	s.cancel()
 	<-s.gone
 	if err != nil {
-		return fmt.Errorf("close camera stream: %d frames and %d announcements or drops are not recorded: %w", frames, notes, err)
+		return fmt.Errorf(
+			"close camera stream: %d frames and %d announcements or drops are not recorded: %w",
+			frames,
+			notes,
+			err,
+		)
 	}
 	return nil
 }

@@ -41,7 +41,9 @@ type liveAlarms struct{ offline, dropping bool }
 // outcomes of the frames show either only when they are settled.
 func (s *Stream) alarm(size int) {
 	s.mu.Lock()
-	was, kept, why := s.alarms, len(s.frames), s.lastErr
+	was := s.alarms
+	kept := len(s.frames)
+	why := s.lastErr
 	full := kept >= s.cfg.MaxFrames || s.bytes+int64(size) > s.cfg.MaxBytes
 	now := liveAlarms{offline: s.link == nil && why != nil, dropping: full || was.dropping && kept > 0}
 	s.alarms = now

@@ -24,22 +24,41 @@ func TestFrameIsAnsweredAndRecorded(t *testing.T) {
 	s := connected(t, testStream(t, nil, node.addr))
 	encoder := int64(7)
 	f := picture("bytes")
-	f.View, f.Reference, f.Serial, f.Lot, f.Encoder, f.Simulated = "top", "ref", "SN1", "L1", &encoder, true
+	f.View = "top"
+	f.Reference = "ref"
+	f.Serial = "SN1"
+	f.Lot = "L1"
+	f.Encoder = &encoder
+	f.Simulated = true
 	o := settled(t, send(t, s, f))
-	if o.Verdict != inspection.Pass || o.Source != inspection.SourceModel || !o.Recorded || o.FellBack || o.Dropped || o.Err != nil || o.Sends != 1 {
+	if o.Verdict != inspection.Pass || o.Source != inspection.SourceModel || !o.Recorded || o.FellBack || o.Dropped ||
+		o.Err != nil ||
+		o.Sends != 1 {
 		t.Errorf("outcome %+v, want a recorded PASS of the model, sent once", o)
 	}
-	if o.Frame.Key != (inspection.FrameKey{Line: "line", Station: "station", Camera: "camera", Session: s.Session(), Seq: 1}) || o.Frame.Image.Data != nil {
+	if o.Frame.Key != (inspection.FrameKey{
+		Line:    "line",
+		Station: "station",
+		Camera:  "camera",
+		Session: s.Session(),
+		Seq:     1,
+	}) || o.Frame.Image.Data != nil {
 		t.Errorf("outcome of frame %+v, want the stream's key and no image", o.Frame)
 	}
 	closeDrained(t, s)
-	hello, got := node.hellos[0], node.deliveries()[0]
-	if hello.Line != "line" || hello.Station != "station" || hello.Camera != "camera" || hello.Session != s.Session() || hello.Recipe != "board" {
+	hello := node.hellos[0]
+	got := node.deliveries()[0]
+	if hello.Line != "line" || hello.Station != "station" || hello.Camera != "camera" || hello.Session != s.Session() ||
+		hello.Recipe != "board" {
 		t.Errorf("hello %v", hello)
 	}
 	h := got.header
-	if got.image != "bytes" || h.Seq != 1 || h.Attempt != 1 || h.View != "top" || h.Reference != "ref" || h.Serial != "SN1" || h.Lot != "L1" ||
-		h.GetEncoder() != 7 || !h.Simulated || h.Format != assayv1.ImageFormat_IMAGE_FORMAT_PNG {
+	if got.image != "bytes" || h.Seq != 1 || h.Attempt != 1 || h.View != "top" || h.Reference != "ref" ||
+		h.Serial != "SN1" ||
+		h.Lot != "L1" ||
+		h.GetEncoder() != 7 ||
+		!h.Simulated ||
+		h.Format != assayv1.ImageFormat_IMAGE_FORMAT_PNG {
 		t.Errorf("delivered %v with %q", h, got.image)
 	}
 	if b := h.Budget.AsDuration(); b <= 0 || b >= testBudget {
@@ -109,7 +128,8 @@ func TestNotRecordedIsSentAgain(t *testing.T) {
 			})
 			s := connected(t, testStream(t, nil, node.addr))
 			o := settled(t, send(t, s, picture("a")))
-			if o.Verdict != c.first || o.FellBack || !o.Recorded || o.Sends != 4 || o.Answer.Verdict != c.then || o.Announced != c.announced {
+			if o.Verdict != c.first || o.FellBack || !o.Recorded || o.Sends != 4 || o.Answer.Verdict != c.then ||
+				o.Announced != c.announced {
 				t.Errorf("outcome %+v with answer %+v", o, o.Answer)
 			}
 			closeDrained(t, s)
@@ -137,7 +157,11 @@ func TestUnrecordedPassIsNotBelieved(t *testing.T) {
 		node.frame = func(c *call, h *assayv1.FrameHeader) error { return c.answer(h.Seq, inspection.Pass, n.Add(1) > 1) }
 	})
 	s := connected(t, testStream(t, nil, node.addr))
-	if o := settled(t, send(t, s, picture("a"))); o.Verdict != inspection.Review || !o.FellBack || !o.Recorded || !o.Announced {
+	if o := settled(
+		t,
+		send(t, s, picture("a")),
+	); o.Verdict != inspection.Review || !o.FellBack || !o.Recorded ||
+		!o.Announced {
 		t.Errorf("outcome %+v, want the camera's REVIEW, announced", o)
 	}
 }
@@ -152,10 +176,13 @@ func TestOwnFallbackByTheDeadline(t *testing.T) {
 	})
 	s := connected(t, testStream(t, nil, node.addr))
 	f := picture("a")
-	f.Budget, f.Simulated = 30*time.Millisecond, true
+	f.Budget = 30 * time.Millisecond
+	f.Simulated = true
 	ticket := send(t, s, f)
 	o := verdict(t, ticket)
-	if o.Verdict != inspection.Review || o.Source != inspection.SourceCamera || o.Reason != inspection.ReasonDeadline || !o.FellBack || o.Answer != nil {
+	if o.Verdict != inspection.Review || o.Source != inspection.SourceCamera || o.Reason != inspection.ReasonDeadline ||
+		!o.FellBack ||
+		o.Answer != nil {
 		t.Errorf("outcome %+v, want the recipe's REVIEW by the camera", o)
 	}
 	if o.Latency < f.Budget {
@@ -163,11 +190,14 @@ func TestOwnFallbackByTheDeadline(t *testing.T) {
 	}
 	close(answer)
 	o = settled(t, ticket)
-	if o.Verdict != inspection.Review || !o.FellBack || !o.Recorded || !o.Announced || o.Answer.Verdict != inspection.Pass {
+	if o.Verdict != inspection.Review || !o.FellBack || !o.Recorded || !o.Announced ||
+		o.Answer.Verdict != inspection.Pass {
 		t.Errorf("outcome %+v, want REVIEW still, recorded and announced, with the late PASS beside it", o)
 	}
 	announced, _ := node.notes()
-	if len(announced) != 1 || announced[0].Seq != 1 || announced[0].Verdict != assayv1.Verdict_VERDICT_REVIEW || announced[0].Reason != "DEADLINE" || !announced[0].Simulated {
+	if len(announced) != 1 || announced[0].Seq != 1 || announced[0].Verdict != assayv1.Verdict_VERDICT_REVIEW ||
+		announced[0].Reason != "DEADLINE" ||
+		!announced[0].Simulated {
 		t.Errorf("announced %v, want REVIEW of the simulated frame 1", announced)
 	}
 	if st := s.Stats(); st.FellBack != 1 || st.Recorded != 1 || st.Kept != 0 || st.KeptBytes != 0 {
@@ -178,7 +208,10 @@ func TestOwnFallbackByTheDeadline(t *testing.T) {
 func TestNoNodeThenOne(t *testing.T) {
 	node := newNode(t, nil)
 	node.srv.Stop()
-	s := testStream(t, func(c *StreamConfig) { c.Budget, c.Fallback = 20*time.Millisecond, inspection.Fail }, node.addr)
+	s := testStream(t, func(c *StreamConfig) {
+		c.Budget = 20 * time.Millisecond
+		c.Fallback = inspection.Fail
+	}, node.addr)
 	ticket := send(t, s, picture("a"))
 	if o := verdict(t, ticket); o.Verdict != inspection.Fail || !o.FellBack {
 		t.Errorf("outcome %+v, want the configured FAIL", o)
@@ -202,13 +235,20 @@ func TestCreditsAreNeverExceeded(t *testing.T) {
 		n.credits = 2
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			go func() { // in any order
-				time.AfterFunc(time.Duration(h.Seq%3)*time.Millisecond, func() { _ = c.answer(h.Seq, inspection.Pass, true) })
+				time.AfterFunc(
+					time.Duration(h.Seq%3)*time.Millisecond,
+					func() { _ = c.answer(h.Seq, inspection.Pass, true) },
+				)
 			}()
 			if h.Seq == 20 {
 				c.mu.Lock()
 				c.may++
 				c.mu.Unlock()
-				return c.send(&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Credit{Credit: &assayv1.Credit{Frames: 1}}})
+				return c.send(
+					&assayv1.InspectResponse{
+						Message: &assayv1.InspectResponse_Credit{Credit: &assayv1.Credit{Frames: 1}},
+					},
+				)
 			}
 			return nil
 		}
@@ -240,7 +280,11 @@ func full(t *testing.T, policy Policy, bytes int64) (s *Stream, node *fakeNode, 
 			return c.answer(h.Seq, inspection.Pass, true)
 		}
 	})
-	s = connected(t, testStream(t, func(c *StreamConfig) { c.Policy, c.MaxFrames, c.MaxBytes = policy, 2, bytes }, node.addr))
+	s = connected(t, testStream(t, func(c *StreamConfig) {
+		c.Policy = policy
+		c.MaxFrames = 2
+		c.MaxBytes = bytes
+	}, node.addr))
 	letGo = sync.OnceFunc(func() { close(gate) })
 	t.Cleanup(letGo)
 	return s, node, letGo
@@ -268,7 +312,8 @@ func TestDropNewest(t *testing.T) {
 	tickets := []*Ticket{send(t, s, picture("a")), send(t, s, picture("b"))}
 	for range 3 {
 		o := settled(t, send(t, s, picture("c")))
-		if !o.Dropped || !errors.Is(o.Err, inspection.ErrOverloaded) || o.Verdict != inspection.Review || !o.FellBack || o.Reason != inspection.ReasonOverloaded {
+		if !o.Dropped || !errors.Is(o.Err, inspection.ErrOverloaded) || o.Verdict != inspection.Review || !o.FellBack ||
+			o.Reason != inspection.ReasonOverloaded {
 			t.Errorf("outcome %+v, want dropped with the fallback REVIEW", o)
 		}
 	}
@@ -311,7 +356,8 @@ func TestDropOldest(t *testing.T) {
 		}
 	}
 	closeDrained(t, s)
-	if _, dropped := node.notes(); len(dropped) != 1 || dropped[0].FirstSeq != 2 || dropped[0].LastSeq != 2 || dropped[0].Reason != reasonOldest {
+	if _, dropped := node.notes(); len(dropped) != 1 || dropped[0].FirstSeq != 2 || dropped[0].LastSeq != 2 ||
+		dropped[0].Reason != reasonOldest {
 		t.Errorf("dropped %v, want frame 2", dropped)
 	}
 }
@@ -339,7 +385,8 @@ func TestTooLarge(t *testing.T) {
 	s := connected(t, testStream(t, func(c *StreamConfig) { c.MaxBytes = 5000 }, node.addr))
 	for name, size := range map[string]int{"for the node": 1000, "for the stream": 5001} {
 		o := settled(t, send(t, s, picture(strings.Repeat("x", size))))
-		if !o.Dropped || !errors.Is(o.Err, inspection.ErrImageTooLarge) || o.Reason != inspection.ReasonImageTooLarge || o.Verdict != inspection.Undetermined {
+		if !o.Dropped || !errors.Is(o.Err, inspection.ErrImageTooLarge) || o.Reason != inspection.ReasonImageTooLarge ||
+			o.Verdict != inspection.Undetermined {
 			t.Errorf("%s: outcome %+v, want dropped as too large, UNDETERMINED whatever the fallback", name, o)
 		}
 	}
@@ -356,19 +403,27 @@ func TestInvalid(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			return c.answerWith(inspection.Answer{
-				Key: inspection.FrameKey{Seq: h.Seq}, Effect: inspection.Effect{Source: inspection.SourceRule, Reason: inspection.ReasonInvalid},
+				Key:       inspection.FrameKey{Seq: h.Seq},
+				Effect:    inspection.Effect{Source: inspection.SourceRule, Reason: inspection.ReasonInvalid},
 				Judgement: inspection.Judgement{Reason: inspection.ReasonInvalid, Detail: "lot is too lucky"},
 			})
 		}
 	})
 	s := connected(t, testStream(t, nil, node.addr))
 	o := settled(t, send(t, s, picture("a")))
-	if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrInvalid) || !strings.Contains(o.Err.Error(), "lot is too lucky") || o.Verdict != inspection.Undetermined || o.Sends != 1 {
+	if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrInvalid) ||
+		!strings.Contains(o.Err.Error(), "lot is too lucky") ||
+		o.Verdict != inspection.Undetermined ||
+		o.Sends != 1 {
 		t.Errorf("outcome %+v, want given up with the node's words", o)
 	}
 	f := picture("b")
 	f.Lot = "a\u2028b"
-	if _, err := s.Send(t.Context(), f); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "lot") {
+	if _, err := s.Send(
+		t.Context(),
+		f,
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "lot") {
 		t.Errorf("Send: %v, want ErrInvalid that names lot", err)
 	}
 	closeDrained(t, s)
@@ -378,10 +433,14 @@ func TestInvalid(t *testing.T) {
 }
 
 func TestFailoverAndHome(t *testing.T) {
-	home, peer := newNode(t, nil), newNode(t, nil)
+	home := newNode(t, nil)
+	peer := newNode(t, nil)
 	other := newNode(t, func(n *fakeNode) { n.peers = []string{peer.addr} })
 	home.srv.Stop()
-	s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr))
+	s := connected(
+		t,
+		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr),
+	)
 	settled(t, send(t, s, picture("a")))
 	if len(other.deliveries()) != 1 {
 		t.Fatalf("the second address got %d frames, want 1", len(other.deliveries()))
@@ -415,7 +474,10 @@ func TestGoingHomeWaitsForNobody(t *testing.T) {
 		}
 	})
 	home.srv.Stop()
-	s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr))
+	s := connected(
+		t,
+		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr),
+	)
 	owed := send(t, s, picture("a"))
 	eventually(t, "a frame at the other node", func() bool { return len(other.deliveries()) == 1 })
 	home.start(t, home.addr)
@@ -433,10 +495,15 @@ func TestGoingHomeWaitsForNobody(t *testing.T) {
 
 // A way home that is being looked for, and hangs, is not waited for when the other node goes.
 func TestFailoverWaitsForNoWayHome(t *testing.T) {
-	home, other := newNode(t, nil), newNode(t, nil)
+	home := newNode(t, nil)
+	other := newNode(t, nil)
 	home.srv.Stop()
-	s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry, c.ConnectTimeout = 4*time.Millisecond, time.Hour }, home.addr, other.addr))
-	asked, silent := make(chan struct{}), make(chan struct{})
+	s := connected(t, testStream(t, func(c *StreamConfig) {
+		c.HomeRetry = 4 * time.Millisecond
+		c.ConnectTimeout = time.Hour
+	}, home.addr, other.addr))
+	asked := make(chan struct{})
+	silent := make(chan struct{})
 	t.Cleanup(func() { close(silent) })
 	var hellos atomic.Int64
 	home.hello = func(*assayv1.Hello) error {
@@ -488,8 +555,17 @@ func TestAssignedRecipe(t *testing.T) {
 				<-silent
 				return nil
 			}
-			next := &assayv1.Assigned{Recipe: &assayv1.RecipeTerms{Name: "pump", Fallback: assayv1.Verdict_VERDICT_FAIL, Budget: durationpb.New(20 * time.Millisecond), Ready: true}}
-			if err := c.send(&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Assigned{Assigned: next}}); err != nil {
+			next := &assayv1.Assigned{
+				Recipe: &assayv1.RecipeTerms{
+					Name:     "pump",
+					Fallback: assayv1.Verdict_VERDICT_FAIL,
+					Budget:   durationpb.New(20 * time.Millisecond),
+					Ready:    true,
+				},
+			}
+			if err := c.send(
+				&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Assigned{Assigned: next}},
+			); err != nil {
 				return err
 			}
 			return c.answer(h.Seq, inspection.Pass, true)
@@ -513,19 +589,31 @@ func TestAssignedRecipe(t *testing.T) {
 func TestColdNode(t *testing.T) {
 	cold := func(n *fakeNode) { n.cold = func() bool { return true } }
 	t.Run("another is warm", func(t *testing.T) {
-		home, other := newNode(t, cold), newNode(t, nil)
-		s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry = 2 * time.Millisecond }, home.addr, other.addr))
+		home := newNode(t, cold)
+		other := newNode(t, nil)
+		s := connected(
+			t,
+			testStream(t, func(c *StreamConfig) { c.HomeRetry = 2 * time.Millisecond }, home.addr, other.addr),
+		)
 		for range 20 {
 			settled(t, send(t, s, picture("a")))
 		}
-		eventually(t, "a look at home", func() bool { home.mu.Lock(); defer home.mu.Unlock(); return len(home.hellos) > 2 })
+		eventually(t, "a look at home", func() bool {
+			home.mu.Lock()
+			defer home.mu.Unlock()
+			return len(home.hellos) > 2
+		})
 		if len(home.deliveries()) != 0 {
 			t.Errorf("%d frames for the cold node, want none", len(home.deliveries()))
 		}
 	})
 	t.Run("home stays cold while another is warm", func(t *testing.T) {
-		home, other := newNode(t, cold), newNode(t, nil)
-		s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry, c.ReadyWait = 2*time.Millisecond, time.Millisecond }, home.addr, other.addr))
+		home := newNode(t, cold)
+		other := newNode(t, nil)
+		s := connected(t, testStream(t, func(c *StreamConfig) {
+			c.HomeRetry = 2 * time.Millisecond
+			c.ReadyWait = time.Millisecond
+		}, home.addr, other.addr))
 		eventually(t, "many looks at home", func() bool {
 			settled(t, send(t, s, picture("a")))
 			home.mu.Lock()
@@ -540,7 +628,11 @@ func TestColdNode(t *testing.T) {
 		var hellos atomic.Int32
 		node := newNode(t, func(n *fakeNode) { n.cold = func() bool { return hellos.Add(1) <= 3 } })
 		s := testStream(t, nil, node.addr)
-		if o := settled(t, send(t, s, picture("a"))); o.Verdict != inspection.Pass || o.Sends != 1 || hellos.Load() != 4 {
+		if o := settled(
+			t,
+			send(t, s, picture("a")),
+		); o.Verdict != inspection.Pass || o.Sends != 1 ||
+			hellos.Load() != 4 {
 			t.Errorf("outcome %+v after %d hellos, want PASS, sent once, at the fourth", o, hellos.Load())
 		}
 	})
@@ -584,7 +676,11 @@ func TestHangingNodeIsLeft(t *testing.T) {
 	s := connected(t, testStream(t, nil, home.addr, other.addr))
 	f := picture("a")
 	f.Budget = time.Hour
-	if o := settled(t, send(t, s, f)); o.FellBack || o.Verdict != inspection.Pass || !o.Recorded || len(other.deliveries()) != 1 {
+	if o := settled(
+		t,
+		send(t, s, f),
+	); o.FellBack || o.Verdict != inspection.Pass || !o.Recorded ||
+		len(other.deliveries()) != 1 {
 		t.Errorf("outcome %+v after %d frames at the second node, want its PASS", o, len(other.deliveries()))
 	}
 	home.mu.Lock()
@@ -622,7 +718,10 @@ func TestRefusedCamera(t *testing.T) {
 		n.hello = func(*assayv1.Hello) error { return status.Error(codes.InvalidArgument, "hello: no such line") }
 	})
 	s := testStream(t, nil, node.addr)
-	if err := s.Connect(patient(t)); err == nil || !strings.Contains(err.Error(), "no such line") || errors.Is(err, context.DeadlineExceeded) {
+	if err := s.Connect(
+		patient(t),
+	); err == nil || !strings.Contains(err.Error(), "no such line") ||
+		errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Connect: %v, want the node's refusal at once", err)
 	}
 }
@@ -633,10 +732,17 @@ func TestClose(t *testing.T) {
 		ticket := send(t, s, picture("a"))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "1 frames") {
+		if err := s.Close(
+			ctx,
+		); !errors.Is(err, context.DeadlineExceeded) ||
+			!strings.Contains(err.Error(), "1 frames") {
 			t.Errorf("Close: %v, want a time-out that counts 1 frame", err)
 		}
-		if o := settled(t, ticket); !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrClosed) || o.Verdict != inspection.Review {
+		if o := settled(
+			t,
+			ticket,
+		); !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrClosed) ||
+			o.Verdict != inspection.Review {
 			t.Errorf("outcome %+v, want given up with the fallback", o)
 		}
 		if _, err := s.Send(t.Context(), picture("b")); !errors.Is(err, inspection.ErrClosed) {
@@ -670,7 +776,9 @@ func TestClose(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	cfg := DefaultStream()
-	cfg.Session, cfg.Fallback, cfg.MaxFrames = "no ulid", inspection.Pass, 0
+	cfg.Session = "no ulid"
+	cfg.Fallback = inspection.Pass
+	cfg.MaxFrames = 0
 	_, err := NewStream(cfg, nil)
 	for _, field := range []string{"Addrs", "Line", "Station", "Camera", "Session", "Fallback", "MaxFrames"} {
 		if err == nil || !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), field) {
@@ -756,7 +864,9 @@ func TestRun(t *testing.T) {
 		recorded, told := src.settled[name]
 		switch i {
 		case 3:
-			if !o.Dropped || !errors.Is(o.Err, ErrShot) || o.Reason != inspection.ReasonSourceGap || o.Frame.Key.Seq != 4 || told {
+			if !o.Dropped || !errors.Is(o.Err, ErrShot) || o.Reason != inspection.ReasonSourceGap ||
+				o.Frame.Key.Seq != 4 ||
+				told {
 				t.Errorf("%s: outcome %+v, settled %v: want dropped as frame 4 and not settled again", name, o, told)
 			}
 		case 5:
@@ -803,7 +913,11 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 		t.Errorf("Run: %v after %d outcomes, want ctx's error and one outcome, for the shot that was sent", err, n)
 	}
 	if st := s.Stats(); st.Frames != 1 || st.Forgotten == 0 {
-		t.Errorf("stats %+v, want 1 frame taken, as the node has one credit and no clock runs while images queue, and its drop forgotten", st)
+		t.Errorf(
+			"stats %+v, want 1 frame taken, as the node has one credit and no clock runs while images queue, "+
+				"and its drop forgotten",
+			st,
+		)
 	}
 	if got := fmt.Sprint(src.settled); got != "map[0:false 1:false]" {
 		t.Errorf("settled %v, want the shot that was sent and that in hand, neither as recorded", got)

@@ -25,8 +25,8 @@ type StreamConfig struct {
 	// Client is the program's name and version, for the node's log.
 	Client string
 
-	// Fault, if set, returns why the camera cannot take images now, or "". The node's ready flag for the station follows
-	// it. It is called four times a second, from any goroutine, and must not block.
+	// Fault, if set, returns why the camera cannot take images now, or "". The node's ready flag for the station
+	// follows it. It is called four times a second, from any goroutine, and must not block.
 	Fault func() string
 	// View is set if all frames show this view. It labels no frame: it lets the node notice a view that has no camera.
 	View string
@@ -77,12 +77,20 @@ type StreamConfig struct {
 // DefaultStream returns the configuration that we would deploy, without addresses and names.
 func DefaultStream() StreamConfig {
 	return StreamConfig{
-		Client:    "assay-go",
-		MaxFrames: 256, MaxBytes: 512 << 20,
-		Budget: 2 * time.Second, Margin: 5 * time.Millisecond,
-		ConnectTimeout: 3 * time.Second, BackoffMin: 100 * time.Millisecond, BackoffMax: 5 * time.Second,
-		ReadyWait: 10 * time.Second, Stall: 15 * time.Second, HomeRetry: 15 * time.Second,
-		ResendMin: 200 * time.Millisecond, ResendMax: 10 * time.Second, CloseWait: 10 * time.Second,
+		Client:         "assay-go",
+		MaxFrames:      256,
+		MaxBytes:       512 << 20,
+		Budget:         2 * time.Second,
+		Margin:         5 * time.Millisecond,
+		ConnectTimeout: 3 * time.Second,
+		BackoffMin:     100 * time.Millisecond,
+		BackoffMax:     5 * time.Second,
+		ReadyWait:      10 * time.Second,
+		Stall:          15 * time.Second,
+		HomeRetry:      15 * time.Second,
+		ResendMin:      200 * time.Millisecond,
+		ResendMax:      10 * time.Second,
+		CloseWait:      10 * time.Second,
 	}
 }
 
@@ -111,12 +119,33 @@ func (c StreamConfig) Validate() error {
 	require(c.MaxFrames > 0, "MaxFrames is %d: give at least 1", c.MaxFrames)
 	require(c.MaxBytes > 0, "MaxBytes is %d: give at least the bytes of one image", c.MaxBytes)
 	require(int(c.Policy) < len(policyNames), "Policy is %s: use Block, DropOldest or DropNewest", c.Policy)
-	require(c.Fallback.FallbackVerdict(), "Fallback is %s: use FAIL, REVIEW or UNDETERMINED, nobody judged such a part", c.Fallback)
+	require(
+		c.Fallback.FallbackVerdict(),
+		"Fallback is %s: use FAIL, REVIEW or UNDETERMINED, nobody judged such a part",
+		c.Fallback,
+	)
 	require(c.ConnectTimeout > 0, "ConnectTimeout is %v: give a time above 0", c.ConnectTimeout)
 	require(c.Stall > 0, "Stall is %v: give a time above 0", c.Stall)
-	require(c.BackoffMin > 0 && c.BackoffMax >= c.BackoffMin, "BackoffMin %v and BackoffMax %v: give times above 0 in this order", c.BackoffMin, c.BackoffMax)
-	require(c.ResendMin > 0 && c.ResendMax >= c.ResendMin, "ResendMin %v and ResendMax %v: give times above 0 in this order", c.ResendMin, c.ResendMax)
-	require(c.Budget >= 0 && c.Margin >= 0 && c.HomeRetry >= 0 && c.ReadyWait >= 0 && c.CloseWait >= 0,
-		"Budget %v, Margin %v, HomeRetry %v, ReadyWait %v and CloseWait %v: none may be negative", c.Budget, c.Margin, c.HomeRetry, c.ReadyWait, c.CloseWait)
+	require(
+		c.BackoffMin > 0 && c.BackoffMax >= c.BackoffMin,
+		"BackoffMin %v and BackoffMax %v: give times above 0 in this order",
+		c.BackoffMin,
+		c.BackoffMax,
+	)
+	require(
+		c.ResendMin > 0 && c.ResendMax >= c.ResendMin,
+		"ResendMin %v and ResendMax %v: give times above 0 in this order",
+		c.ResendMin,
+		c.ResendMax,
+	)
+	require(
+		c.Budget >= 0 && c.Margin >= 0 && c.HomeRetry >= 0 && c.ReadyWait >= 0 && c.CloseWait >= 0,
+		"Budget %v, Margin %v, HomeRetry %v, ReadyWait %v and CloseWait %v: none may be negative",
+		c.Budget,
+		c.Margin,
+		c.HomeRetry,
+		c.ReadyWait,
+		c.CloseWait,
+	)
 	return errors.Join(errs...)
 }

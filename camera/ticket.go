@@ -44,10 +44,14 @@ type Ticket struct {
 
 // Verdict waits until there is something to act on: the node's answer, or the camera's own fallback at the deadline.
 // The error is ctx's.
-func (t *Ticket) Verdict(ctx context.Context) (Outcome, error) { return t.wait(ctx, t.acted) }
+func (t *Ticket) Verdict(ctx context.Context) (Outcome, error) {
+	return t.wait(ctx, t.acted)
+}
 
 // Settled waits until the frame is recorded or given up. The error is ctx's; the stream goes on with the frame.
-func (t *Ticket) Settled(ctx context.Context) (Outcome, error) { return t.wait(ctx, t.settled) }
+func (t *Ticket) Settled(ctx context.Context) (Outcome, error) {
+	return t.wait(ctx, t.settled)
+}
 
 func (t *Ticket) wait(ctx context.Context, c <-chan struct{}) (Outcome, error) {
 	var err error
@@ -68,7 +72,9 @@ func (t *Ticket) act(v inspection.Verdict, src inspection.Source, r inspection.R
 		return false
 	default:
 	}
-	t.outcome.Verdict, t.outcome.Source, t.outcome.Reason = v, src, r
+	t.outcome.Verdict = v
+	t.outcome.Source = src
+	t.outcome.Reason = r
 	t.outcome.FellBack = src == inspection.SourceCamera
 	t.outcome.Latency = time.Since(t.since)
 	close(t.acted)

@@ -144,7 +144,12 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 		return nil, fmt.Errorf("%w: a watch needs a logger", inspection.ErrInvalid)
 	}
 	if cfg.Poll < 0 || cfg.GiveUp < 0 {
-		return nil, fmt.Errorf("%w: Poll is %v and GiveUp %v: use times above 0, or 0 for 200ms and 30s", inspection.ErrInvalid, cfg.Poll, cfg.GiveUp)
+		return nil, fmt.Errorf(
+			"%w: Poll is %v and GiveUp %v: use times above 0, or 0 for 200ms and 30s",
+			inspection.ErrInvalid,
+			cfg.Poll,
+			cfg.GiveUp,
+		)
 	}
 	if cfg.Poll == 0 {
 		cfg.Poll = 200 * time.Millisecond
@@ -159,7 +164,13 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 	if err := checkFolder(cfg.Dir); err != nil {
 		return nil, err
 	}
-	w := &Watch{cfg: cfg, log: log, files: map[string]*watched{}, flights: map[uint64]*flight{}, last: map[string]*flight{}}
+	w := &Watch{
+		cfg:     cfg,
+		log:     log,
+		files:   map[string]*watched{},
+		flights: map[uint64]*flight{},
+		last:    map[string]*flight{},
+	}
 	if err := w.makeFolders(); err != nil {
 		return nil, err
 	}
@@ -172,7 +183,11 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 func (w *Watch) makeFolders() error {
 	for _, sub := range []string{ProcessedDir, FailedDir} {
 		if err := makeWritable(filepath.Join(w.cfg.Dir, sub)); err != nil {
-			return fmt.Errorf("%w: watched images are moved there: give this user the right to write in %s", err, w.cfg.Dir)
+			return fmt.Errorf(
+				"%w: watched images are moved there: give this user the right to write in %s",
+				err,
+				w.cfg.Dir,
+			)
 		}
 	}
 	return nil
@@ -236,9 +251,16 @@ func (w *Watch) look(now time.Time) {
 	w.listErr.Store(&err)
 	if err != nil {
 		if !w.blind {
-			w.log.Warn("the watched folder cannot be read: images wait until it can; check the share or the rights", "dir", w.cfg.Dir, "error", err)
+			w.log.Warn(
+				"the watched folder cannot be read: images wait until it can; check the share or the rights",
+				"dir",
+				w.cfg.Dir,
+				"error",
+				err,
+			)
 		}
-		w.blind, w.ready = true, nil
+		w.blind = true
+		w.ready = nil
 		return
 	}
 	if w.blind {
@@ -255,7 +277,8 @@ func (w *Watch) look(now time.Time) {
 			continue
 		}
 		w.tidy(s.name, f, now)
-		if f.state == fileStable || f.state == fileNew && f.anew >= restlessLooks || f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp {
+		if f.state == fileStable || f.state == fileNew && f.anew >= restlessLooks ||
+			f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp {
 			w.ready = append(w.ready, s.name)
 		}
 	}
@@ -314,7 +337,13 @@ func (f *watched) next(info fs.FileInfo, now time.Time) *watched {
 		f.anew = 0
 		return f
 	}
-	n := &watched{info: info, since: now, anew: f.anew, restless: f.restless, named: f.named}
+	n := &watched{
+		info:     info,
+		since:    now,
+		anew:     f.anew,
+		restless: f.restless,
+		named:    f.named,
+	}
 	if !os.SameFile(f.info, info) || info.Size() <= f.info.Size() { // else it may be one image that grows
 		n.anew++
 	}

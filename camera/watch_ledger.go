@@ -63,7 +63,9 @@ func openLedger(path string) (*rowLedger, error) {
 // forget bounds the states of names that are absent from a table of so many names.
 func (l *rowLedger) forget(absent func(name string) bool, names int) {
 	if len(l.states) > names+ledgerSlack {
-		maps.DeleteFunc(l.states, func(name string, _ *rowState) bool { return absent(name) })
+		maps.DeleteFunc(l.states, func(name string, _ *rowState) bool {
+			return absent(name)
+		})
 	}
 }
 

@@ -66,7 +66,11 @@ func (w *Watch) list() ([]sighting, error) {
 		if pictures == 0 {
 			return nil, fmt.Errorf("it is empty, without its %s: is the share mounted?", ProcessedDir)
 		}
-		w.log.Warn("the watched folder was replaced: its subfolders for processed files are created again", "dir", w.cfg.Dir)
+		w.log.Warn(
+			"the watched folder was replaced: its subfolders for processed files are created again",
+			"dir",
+			w.cfg.Dir,
+		)
 		return seen, w.makeFolders()
 	}
 	return seen, nil
@@ -102,6 +106,12 @@ func (w *Watch) nameForeign(seen []sighting, now time.Time) {
 		why[s.foreign] = append(why[s.foreign], s.name)
 	}
 	for reason, names := range why {
-		w.log.Warn("left alone in the watched folder: "+reason, "files", len(names), "names", strings.Join(names[:min(len(names), 5)], ", "))
+		w.log.Warn(
+			"left alone in the watched folder: "+reason,
+			"files",
+			len(names),
+			"names",
+			strings.Join(names[:min(len(names), 5)], ", "),
+		)
 	}
 }

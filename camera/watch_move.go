@@ -42,7 +42,11 @@ func (w *Watch) Settle(shot Shot, recorded bool) error {
 	}
 	w.mu.Unlock()
 	if !ok {
-		return fmt.Errorf("%w: shot %q is no shot of this watch, or is settled already", inspection.ErrInvalid, shot.Name)
+		return fmt.Errorf(
+			"%w: shot %q is no shot of this watch, or is settled already",
+			inspection.ErrInvalid,
+			shot.Name,
+		)
 	}
 	if recorded && !f.restless {
 		w.put(f)
@@ -55,7 +59,8 @@ func (w *Watch) Settle(shot Shot, recorded bool) error {
 func (w *Watch) tidy(name string, f *watched, now time.Time) {
 	w.mu.Lock()
 	last := w.last[name]
-	due := last != nil && last.recorded && sameFile(last.info, f.info) && (!last.restless || now.Sub(f.since) >= w.cfg.GiveUp)
+	due := last != nil && last.recorded && sameFile(last.info, f.info) &&
+		(!last.restless || now.Sub(f.since) >= w.cfg.GiveUp)
 	w.mu.Unlock()
 	if due {
 		w.put(last)
@@ -78,8 +83,14 @@ func (w *Watch) put(f *flight) {
 		}
 	case !f.stuck:
 		f.stuck = true
-		w.log.Warn("a recorded image cannot be moved: it is tried again at every scan, and sent again if this program restarts first; check the share, its space and the rights",
-			"file", filepath.Join(w.cfg.Dir, f.name), "error", err)
+		w.log.Warn(
+			"a recorded image cannot be moved: it is tried again at every scan, "+
+				"and sent again if this program restarts first; check the share, its space and the rights",
+			"file",
+			filepath.Join(w.cfg.Dir, f.name),
+			"error",
+			err,
+		)
 	}
 }
 
@@ -102,7 +113,11 @@ func (w *Watch) move(sub string, f *flight) (string, error) {
 	case err != nil:
 		return "", err
 	case !sameFile(f.info, info):
-		w.log.Info("a watched file was written over before it was settled: what is there now is taken as a new image", "file", from)
+		w.log.Info(
+			"a watched file was written over before it was settled: what is there now is taken as a new image",
+			"file",
+			from,
+		)
 		return "", errReplaced
 	}
 	folder := filepath.Join(w.cfg.Dir, sub, filepath.Dir(filepath.FromSlash(f.name)))

@@ -34,7 +34,9 @@ func (w *Watch) Peek() (Shot, error) {
 	for _, sub := range []string{"", ProcessedDir, FailedDir} {
 		dir := filepath.Join(w.cfg.Dir, sub)
 		if found, at := w.newestIn(dir); at.After(newest) {
-			name, file, newest = found, filepath.Join(dir, found), at
+			name = found
+			file = filepath.Join(dir, found)
+			newest = at
 		}
 	}
 	if name == "" {

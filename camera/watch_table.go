@@ -61,7 +61,9 @@ type tableRow struct {
 }
 
 // identifies reports whether a row belongs to one part. Others, such as a name's view, hold for every image.
-func (r tableRow) identifies() bool { return r.Frame.Serial != "" || r.Frame.RunID != "" }
+func (r tableRow) identifies() bool {
+	return r.Frame.Serial != "" || r.Frame.RunID != ""
+}
 
 // content is equal for rows that say the same.
 func (r tableRow) content() string {
@@ -164,7 +166,12 @@ func (t *table) noteRows(arrived, now time.Time) {
 		if !row.identifies() {
 			continue
 		}
-		next := &rowState{Name: name, Row: row.content(), Copies: row.copies, seen: now}
+		next := &rowState{
+			Name:   name,
+			Row:    row.content(),
+			Copies: row.copies,
+			seen:   now,
+		}
 		next.Earliest = t.checked
 		next.Latest = arrived
 		if row.last { // the file's time is that of its last row
@@ -182,7 +189,9 @@ func (t *table) noteRows(arrived, now time.Time) {
 		}
 		fresh = append(fresh, next)
 	}
-	t.ledger.forget(func(name string) bool { return t.rows[name].copies == 0 }, len(t.rows))
+	t.ledger.forget(func(name string) bool {
+		return t.rows[name].copies == 0
+	}, len(t.rows))
 	_ = t.save(fresh...) // a row is saved again before it is used
 }
 

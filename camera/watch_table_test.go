@@ -149,7 +149,9 @@ func TestWatchGivesARowToOneImage(t *testing.T) {
 		{name: "no first row", script: "i1 r2 i2", want: "gap 2=2", config: WatchConfig{RowOrder: RowBefore}},
 		{name: "an expired row", script: "r1 minute i2 r2", want: "2=2"},
 		{
-			name: "a planned lot", script: "A1+A2 I1 minute I2", want: "1=1 2=2",
+			name:   "a planned lot",
+			script: "A1+A2 I1 minute I2",
+			want:   "1=1 2=2",
 			config: WatchConfig{RowTimeout: time.Hour},
 		},
 
@@ -160,7 +162,9 @@ func TestWatchGivesARowToOneImage(t *testing.T) {
 		{name: "a start between row and image", script: "r1 i1 stop r2 i2 r3 start i3", want: "1=1 gap 3=3"},
 		{name: "a row expires during a stop", script: "r1 stop minute touch start i2 r2", want: "2=2"},
 		{
-			name: "a backlog", script: "stop A1 I1 minute A2 I2 minute start", want: "1=1 2=2",
+			name:   "a backlog",
+			script: "stop A1 I1 minute A2 I2 minute start",
+			want:   "1=1 2=2",
 			config: WatchConfig{RowOrder: RowBefore},
 		},
 	} {

@@ -24,7 +24,8 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	}
 	f.awaitsRow = false
 	data, info, readErr := w.read(name, f)
-	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) || readErr == nil && w.again(name, f, data) {
+	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) ||
+		readErr == nil && w.again(name, f, data) {
 		return Shot{}, false, nil
 	}
 	row, rowErr := w.table.rowFor(name, f, data)
@@ -50,7 +51,8 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 		return shot, false, w.awaitRow(name, f, data, err, late)
 	}
 	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
-	shot.Frame.Image, shot.Frame.Age = image, time.Since(f.since)
+	shot.Frame.Image = image
+	shot.Frame.Age = time.Since(f.since)
 	shot.mark = w.out(name, f, data)
 	return shot, true, nil
 }
@@ -87,7 +89,12 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 	case errors.Is(err, errZeros):
 		if f.anew >= restlessLooks && !f.named {
 			f.named = true
-			w.log.Warn("an image that is rewritten between all scans is not judged: it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place", "file", name)
+			w.log.Warn(
+				"an image that is rewritten between all scans is not judged: "+
+					"it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place",
+				"file",
+				name,
+			)
 		}
 		return nil
 	case !late:
@@ -96,7 +103,15 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 		}
 		return nil
 	default:
-		return w.giveUp(name, f, fmt.Errorf("%w; the file has not changed for %v: let the program that writes it finish, or write it again", err, w.cfg.GiveUp))
+		return w.giveUp(
+			name,
+			f,
+			fmt.Errorf(
+				"%w; the file has not changed for %v: let the program that writes it finish, or write it again",
+				err,
+				w.cfg.GiveUp,
+			),
+		)
 	}
 }
 
@@ -108,11 +123,23 @@ func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
 	w.marks++
 	if f.anew >= restlessLooks && !f.restless {
 		f.restless = true
-		w.log.Warn("an image is rewritten between all scans: what is there at a scan is judged, what comes and goes in between is not; have each image written under a name of its own",
-			"file", filepath.Join(w.cfg.Dir, name), "look_every", w.cfg.Poll)
+		w.log.Warn(
+			"an image is rewritten between all scans: what is there at a scan is judged, "+
+				"what comes and goes in between is not; have each image written under a name of its own",
+			"file",
+			filepath.Join(w.cfg.Dir, name),
+			"look_every",
+			w.cfg.Poll,
+		)
 	}
-	out := &flight{name: name, info: f.info, sum: sumOf(data), restless: f.restless}
-	w.flights[w.marks], w.last[name] = out, out
+	out := &flight{
+		name:     name,
+		info:     f.info,
+		sum:      sumOf(data),
+		restless: f.restless,
+	}
+	w.flights[w.marks] = out
+	w.last[name] = out
 	return w.marks
 }
 
@@ -125,7 +152,9 @@ func (w *Watch) again(name string, f *watched, data []byte) bool {
 	if last == nil || last.sum != sumOf(data) {
 		return false
 	}
-	last.info, f.state = f.info, fileDone // the next look moves it, if it is recorded
+	// the next look moves it, if it is recorded
+	last.info = f.info
+	f.state = fileDone
 	return true
 }
 
@@ -145,8 +174,11 @@ func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
 		if info != nil && !sameFile(f.info, info) {
 			err = errChanged
 			if f.mismatches++; f.mismatches == 3 { // a file that really changes starts at 0 again
-				w.log.Warn("a file is not sent, because it differs from its listing at every read: watch a local folder",
-					"file", path)
+				w.log.Warn(
+					"a file is not sent, because it differs from its listing at every read: watch a local folder",
+					"file",
+					path,
+				)
 			}
 		}
 		return data, info, err
@@ -183,7 +215,10 @@ func (w *Watch) image(data []byte, row FrameRow) (inspection.Image, error) {
 	if why := formats.Incomplete(data); why != "" {
 		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)
 	}
-	image, err := formats.Read(data, formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes})
+	image, err := formats.Read(
+		data,
+		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes},
+	)
 	if err != nil && !errors.Is(err, formats.ErrDamaged) && formats.KindOf(data) != formats.Unknown {
 		err = &finalError{err}
 	}

@@ -132,7 +132,9 @@ func TestWatchTakesAWholeFileAtTheSecondLook(t *testing.T) {
 	if got := shot.Frame.Image.Data.Bytes(); !bytes.Equal(got, data) {
 		t.Errorf("%d bytes that are not the file's %d", len(got), len(data))
 	}
-	if want := time.Unix(2_000_000, 0).Add(-time.Hour); shot.Frame.Serial != "P-17" || !shot.Frame.CapturedAt.Equal(want) {
+	if want := time.Unix(2_000_000, 0).
+		Add(-time.Hour); shot.Frame.Serial != "P-17" ||
+		!shot.Frame.CapturedAt.Equal(want) {
 		t.Errorf("serial %q, captured at %v; want P-17, %v", shot.Frame.Serial, shot.Frame.CapturedAt, want)
 	}
 	b.want() // a shot that is out is not offered again
@@ -298,7 +300,8 @@ func TestWatchNamesOnceWhatItLeavesAlone(t *testing.T) {
 	}
 	b.want()
 	b.want()
-	if log := b.log.String(); !strings.Contains(log, "notes.txt") || !strings.Contains(log, "today") || strings.Contains(log, ".tmp") {
+	if log := b.log.String(); !strings.Contains(log, "notes.txt") || !strings.Contains(log, "today") ||
+		strings.Contains(log, ".tmp") {
 		t.Errorf("the log must name notes.txt and today, and a.jpg.tmp not yet:\n%s", log)
 	}
 	for i := range 5 {
@@ -391,9 +394,16 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 		b.want()
 		b.settle(b.want("latest.jpg")[0], true)
 	}
-	b.wantThere(ProcessedDir, "latest.19700124T013320.000000Z-2.jpg latest.19700124T013320.000000Z.jpg latest.19700124T023320.000000Z.jpg latest.jpg")
+	b.wantThere(
+		ProcessedDir,
+		"latest.19700124T013320.000000Z-2.jpg latest.19700124T013320.000000Z.jpg latest.19700124T023320.000000Z.jpg "+
+			"latest.jpg",
+	)
 	for i, name := range []string{"latest.jpg", "latest.19700124T023320.000000Z.jpg", "latest.19700124T013320.000000Z.jpg", "latest.19700124T013320.000000Z-2.jpg"} {
-		if got, err := os.ReadFile(filepath.Join(b.dir, ProcessedDir, name)); err != nil || !bytes.Equal(got, aJPEG(t, uint64(i))) {
+		if got, err := os.ReadFile(
+			filepath.Join(b.dir, ProcessedDir, name),
+		); err != nil ||
+			!bytes.Equal(got, aJPEG(t, uint64(i))) {
 			t.Errorf("%s does not hold image %d (error %v)", name, i, err)
 		}
 	}

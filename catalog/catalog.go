@@ -90,9 +90,17 @@ type candidate struct {
 // be opened.
 func New(engine Engine, repo *models.Repository, st *store.Store, dir string, log *slog.Logger) (*Catalog, error) {
 	c := &Catalog{
-		engine: engine, models: repo, store: st, linger: linger, log: log, firstScan: make(chan struct{}), changed: make(chan struct{}),
-		switching: make(chan struct{}, 1), ending: make(chan struct{}),
-		active: map[string]*binding{}, restoreErrors: map[string]error{},
+		engine:        engine,
+		models:        repo,
+		store:         st,
+		linger:        linger,
+		log:           log,
+		firstScan:     make(chan struct{}),
+		changed:       make(chan struct{}),
+		switching:     make(chan struct{}, 1),
+		ending:        make(chan struct{}),
+		active:        map[string]*binding{},
+		restoreErrors: map[string]error{},
 	}
 	c.publish = func(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
 		return c.models.Activate(a)
@@ -111,7 +119,12 @@ func New(engine Engine, repo *models.Repository, st *store.Store, dir string, lo
 // revisions lets the store number recipe revisions.
 type revisions struct{ *store.Store }
 
-func (r revisions) Import(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (int, error) {
+func (r revisions) Import(
+	ctx context.Context,
+	name, digest string,
+	yaml []byte,
+	templates []inspection.Template,
+) (int, error) {
 	return r.ImportRecipe(ctx, name, digest, yaml, templates)
 }
 
@@ -165,7 +178,14 @@ func (c *Catalog) scan(ctx context.Context, first bool, known func()) []candidat
 	c.withdraw()
 	var next []candidate
 	for _, change := range changes {
-		next = append(next, candidate{recipe: change.Recipe, file: change.File, imported: c.importedAt(ctx, change.Recipe)})
+		next = append(
+			next,
+			candidate{
+				recipe:   change.Recipe,
+				file:     change.File,
+				imported: c.importedAt(ctx, change.Recipe),
+			},
+		)
 	}
 	var lost map[string]error
 	if first {
@@ -191,7 +211,13 @@ func (c *Catalog) withdraw() {
 			c.folder.Withdraw(s.Name)
 			delete(c.active, s.Name)
 			c.notifyChanged()
-			c.log.Info("recipe is withdrawn: it never judged, and its file was removed", "recipe", s.Name, "file", s.File)
+			c.log.Info(
+				"recipe is withdrawn: it never judged, and its file was removed",
+				"recipe",
+				s.Name,
+				"file",
+				s.File,
+			)
 		}
 	}
 }
@@ -218,7 +244,8 @@ func (c *Catalog) register(next []candidate, lost map[string]error, unreadable e
 	if unreadable != nil && (c.unreadable == nil || c.unreadable.Error() != unreadable.Error()) {
 		c.log.Error("recipes.dir cannot be read; recipes stay in force as they are", "error", unreadable)
 	}
-	c.scanned, c.unreadable = true, unreadable
+	c.scanned = true
+	c.unreadable = unreadable
 	maps.Copy(c.restoreErrors, lost)
 	for _, n := range next {
 		delete(c.restoreErrors, n.recipe.Name)
@@ -247,7 +274,19 @@ func (c *Catalog) prepare(ctx context.Context, n candidate) {
 	if err != nil {
 		c.log.Error("recipe cannot judge", "recipe", r.Name, "revision", r.Revision, "file", n.file, "error", err)
 	} else {
-		c.log.Info("recipe is in force", "recipe", r.Name, "revision", r.Revision, "model", model.Name, "version", model.Version, "took", time.Since(start).Round(time.Millisecond))
+		c.log.Info(
+			"recipe is in force",
+			"recipe",
+			r.Name,
+			"revision",
+			r.Revision,
+			"model",
+			model.Name,
+			"version",
+			model.Version,
+			"took",
+			time.Since(start).Round(time.Millisecond),
+		)
 		if advice := c.sizes.advice(r); advice != "" {
 			c.log.Warn("recipe lacks image.size", "recipe", r.Name, "file", n.file, "advice", advice)
 		}

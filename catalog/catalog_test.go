@@ -155,14 +155,18 @@ func (s *fixture) start() (stop func()) {
 		s.Run(ctx, 2*time.Millisecond)
 		close(done)
 	}()
-	stop = func() { cancel(); <-done }
+	stop = func() {
+		cancel()
+		<-done
+	}
 	s.t.Cleanup(stop)
 	return stop
 }
 
 func (s *fixture) until(what string, is func() bool) {
 	s.t.Helper()
-	deadline, tick := time.After(10*time.Minute), time.NewTicker(time.Millisecond)
+	deadline := time.After(10 * time.Minute)
+	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for !is() {
 		select {
@@ -175,7 +179,8 @@ func (s *fixture) until(what string, is func() bool) {
 
 func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
 	s := newFixture(t, time.Hour)
-	loading, loaded := make(chan int), make(chan error)
+	loading := make(chan int)
+	loaded := make(chan error)
 	s.engine.prepare = func(ctx context.Context, r *inspection.Recipe) error {
 		select {
 		case loading <- r.Revision:
@@ -209,7 +214,12 @@ func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
 	})
 	s.write("300s")
 	if got := <-loading; got != 3 || s.revision() != 1 || s.engine.pinned(1) != 1 {
-		t.Errorf("loading revision %d, in force %d with %d pins; want 3, and 1 with 1", got, s.revision(), s.engine.pinned(1))
+		t.Errorf(
+			"loading revision %d, in force %d with %d pins; want 3, and 1 with 1",
+			got,
+			s.revision(),
+			s.engine.pinned(1),
+		)
 	}
 	loaded <- nil
 	s.until("revision 3 is in force", func() bool { return s.revision() == 3 })
@@ -244,7 +254,8 @@ func TestAReplacedRevisionIsLetGoAfterTheNextIsInForce(t *testing.T) {
 
 func TestARevisionThatIsReadyTooLateIsLetGo(t *testing.T) {
 	s := newFixture(t, time.Hour)
-	loading, loaded := make(chan bool), make(chan bool)
+	loading := make(chan bool)
+	loaded := make(chan bool)
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
 		loading <- true
 		<-loaded
@@ -272,7 +283,10 @@ func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop := s.start()
-	s.until("it is a reason", func() bool { return strings.Contains(strings.Join(s.unready(), ";"), "recipes.dir cannot be read") })
+	s.until(
+		"it is a reason",
+		func() bool { return strings.Contains(strings.Join(s.unready(), ";"), "recipes.dir cannot be read") },
+	)
 	if err := os.Mkdir(s.dir, 0o750); err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +308,11 @@ func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
 	}
 	away.start()
 	away.until("revision 1 is restored", func() bool { return away.revision() == 1 })
-	if w := strings.Join(away.warnings(), ";"); !strings.Contains(w, "restored from the store") || !strings.Contains(w, "recipes.dir could not be read") {
+	if w := strings.Join(
+		away.warnings(),
+		";",
+	); !strings.Contains(w, "restored from the store") ||
+		!strings.Contains(w, "recipes.dir could not be read") {
 		t.Errorf("warns of %q, want that it was restored and why", w)
 	}
 }

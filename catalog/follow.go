@@ -23,7 +23,11 @@ func (c *Catalog) SetPublisher(p Publisher) { c.publish = p }
 // Follower returns a function that applies the activations of all nodes. One goroutine calls it periodically; its error
 // names the versions that cannot judge here. read returns each model's history, the oldest activation first.
 func (c *Catalog) Follower(read func() map[string][]inspection.Activation) func(context.Context) error {
-	return activationFollower{catalog: c, read: read, attempts: map[string]activationAttempt{}}.follow
+	return activationFollower{
+		catalog:  c,
+		read:     read,
+		attempts: map[string]activationAttempt{},
+	}.follow
 }
 
 // activationFollower brings versions into force that were activated at any node.
@@ -50,10 +54,16 @@ func (f activationFollower) follow(ctx context.Context) error {
 	defer done()
 	var errs []error
 	for model, history := range f.read() { // read after begin, so that it has this node's own last activation
-		a, last := history[len(history)-1], f.attempts[model]
+		a := history[len(history)-1]
+		last := f.attempts[model]
 		local, _ := c.models.Get(model, a.To) // applyActivation reports why there is none
 		if !last.of.Same(a) || last.local != local || last.err != nil && time.Since(last.at) > activationRetry {
-			last = activationAttempt{of: a, local: local, err: c.applyActivation(ctx, history), at: time.Now()}
+			last = activationAttempt{
+				of:    a,
+				local: local,
+				err:   c.applyActivation(ctx, history),
+				at:    time.Now(),
+			}
 			f.attempts[model] = last
 		}
 		errs = append(errs, last.err)
@@ -67,8 +77,14 @@ func (f activationFollower) follow(ctx context.Context) error {
 func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Activation) error {
 	a := history[len(history)-1]
 	err := c.models.Adopt(history)
-	behind := slices.DeleteFunc(c.bindingsBehind(inspection.ModelRef{Name: a.Model, Version: a.To, Digest: a.Digest}),
-		func(r *binding) bool { return errors.Is(r.err, errLoading) }) // those will load the active version
+	behind := slices.DeleteFunc(c.bindingsBehind(inspection.ModelRef{
+		Name:    a.Model,
+		Version: a.To,
+		Digest:  a.Digest,
+	}),
+		func(r *binding) bool {
+			return errors.Is(r.err, errLoading)
+		}) // those will load the active version
 	if len(behind) == 0 {
 		return err
 	}
@@ -78,8 +94,14 @@ func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Acti
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	err = fmt.Errorf("%w: %s@%s was activated for all nodes by %s and cannot judge on this one: push it here, or roll back (%s)",
-		inspection.ErrNotReady, a.Model, a.To, a.By, err.Error())
+	err = fmt.Errorf(
+		"%w: %s@%s was activated for all nodes by %s and cannot judge on this one: push it here, or roll back (%s)",
+		inspection.ErrNotReady,
+		a.Model,
+		a.To,
+		a.By,
+		err.Error(),
+	)
 	for i, r := range behind {
 		behind[i] = &binding{candidate: r.candidate, err: err}
 	}
@@ -99,6 +121,14 @@ func (c *Catalog) loadActive(ctx context.Context, model string) error {
 		return err
 	}
 	c.adoptAll(next)
-	c.log.Info("model version is active, as on the other nodes", "model", model, "to", ref.Version, "digest", ref.Digest)
+	c.log.Info(
+		"model version is active, as on the other nodes",
+		"model",
+		model,
+		"to",
+		ref.Version,
+		"digest",
+		ref.Digest,
+	)
 	return nil
 }

@@ -12,7 +12,11 @@ import (
 // taken keeps the revision before it in force, across restarts too. Where every file is in order nothing is missed: a
 // recipe whose file was taken away is gone. next are the recipes that files state; lost says what could not be
 // restored.
-func (c *Catalog) restore(ctx context.Context, next []candidate, unreadable error) (restored []candidate, lost map[string]error) {
+func (c *Catalog) restore(
+	ctx context.Context,
+	next []candidate,
+	unreadable error,
+) (restored []candidate, lost map[string]error) {
 	var suspects []string
 	for _, s := range c.folder.Status() {
 		if s.Error != "" {
@@ -39,11 +43,20 @@ func (c *Catalog) restore(ctx context.Context, next []candidate, unreadable erro
 		stated[latest.Name] = true
 		n, err := c.stored(ctx, latest)
 		if err != nil {
-			c.log.Error("recipe cannot be restored from the store", "recipe", latest.Name, "revision", latest.Revision, "error", err)
+			c.log.Error(
+				"recipe cannot be restored from the store",
+				"recipe",
+				latest.Name,
+				"revision",
+				latest.Revision,
+				"error",
+				err,
+			)
 			lost[latest.Name] = fmt.Errorf("revision %d cannot be restored from the store: %w", latest.Revision, err)
 			continue
 		}
-		n.restored, n.suspects = true, suspects
+		n.restored = true
+		n.suspects = suspects
 		c.log.Warn("recipe is restored from the store: no file states it, and not every file can be taken",
 			"recipe", latest.Name, "revision", latest.Revision, "not_taken", suspects)
 		restored = append(restored, n)
@@ -62,7 +75,12 @@ func (c *Catalog) stored(ctx context.Context, which store.RecipeRevision) (candi
 		return candidate{}, err
 	}
 	if r.Digest != kept.Digest || r.Name != kept.Name {
-		return candidate{}, fmt.Errorf("its text and templates are those of recipe %s with digest %s, not %s: the database was changed by hand", r.Name, r.Digest, kept.Digest)
+		return candidate{}, fmt.Errorf(
+			"its text and templates are those of recipe %s with digest %s, not %s: the database was changed by hand",
+			r.Name,
+			r.Digest,
+			kept.Digest,
+		)
 	}
 	r.Revision = kept.Revision
 	return candidate{recipe: r, imported: kept.ImportedAt}, nil

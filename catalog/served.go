@@ -112,8 +112,11 @@ func (s *Served) acquire(name, version string) (*servedVersion, error) {
 	}
 	selector := strings.TrimSuffix(name+"@"+version, "@")
 	if found == nil {
-		return nil, fmt.Errorf("%w: %.100q is not served: add it to models.serve in the node's configuration, and restart",
-			inspection.ErrUnknownModel, selector)
+		return nil, fmt.Errorf(
+			"%w: %.100q is not served: add it to models.serve in the node's configuration, and restart",
+			inspection.ErrUnknownModel,
+			selector,
+		)
 	}
 	if found.err != nil {
 		return nil, fmt.Errorf("%w: model %s: see 'assay status' for the reason", inspection.ErrNotReady, selector)
@@ -134,7 +137,11 @@ func (s *Served) Signature(name, version string) (inspection.Signature, error) {
 }
 
 // Infer is inference.Engine.Infer on the model that Signature names. It also returns the version that ran.
-func (s *Served) Infer(ctx context.Context, name, version string, in []inspection.Tensor) (string, []inspection.Tensor, error) {
+func (s *Served) Infer(
+	ctx context.Context,
+	name, version string,
+	in []inspection.Tensor,
+) (string, []inspection.Tensor, error) {
 	v, err := s.acquire(name, version)
 	if err != nil {
 		return "", nil, err

@@ -34,7 +34,12 @@ func (r *binding) status(files files, steps steps) inspection.RecipeStatus {
 	}
 	messages = append(messages, r.notes(files)...)
 	return inspection.RecipeStatus{
-		Recipe: r.recipe, Model: r.model, Ready: r.err == nil, Loading: errors.Is(r.err, errLoading), Message: strings.Join(messages, "\n"), Imported: r.imported,
+		Recipe:   r.recipe,
+		Model:    r.model,
+		Ready:    r.err == nil,
+		Loading:  errors.Is(r.err, errLoading),
+		Message:  strings.Join(messages, "\n"),
+		Imported: r.imported,
 	}
 }
 
@@ -136,7 +141,8 @@ func (fs files) unnamedErrors() []string {
 func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
 	files, steps := c.files(), c.steps()
 	c.mu.RLock()
-	current, unknown := c.active[name], c.unknown(name)
+	current := c.active[name]
+	unknown := c.unknown(name)
 	c.mu.RUnlock()
 	if revision == 0 {
 		if current == nil {
@@ -159,14 +165,21 @@ func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspec
 		return inspection.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
 	}
 	r.Revision = revision
-	return inspection.RecipeStatus{Recipe: r, Message: "not in force", Imported: stored.ImportedAt}, string(stored.YAML), nil
+	return inspection.RecipeStatus{
+		Recipe:   r,
+		Message:  "not in force",
+		Imported: stored.ImportedAt,
+	}, string(
+		stored.YAML,
+	), nil
 }
 
 // Template implements server.Catalog. The text of an old revision is not read: its images outlast what this program
 // takes.
 func (c *Catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	c.mu.RLock()
-	current, unknown := c.active[name], c.unknown(name)
+	current := c.active[name]
+	unknown := c.unknown(name)
 	c.mu.RUnlock()
 	switch {
 	case current != nil && (revision == 0 || revision == current.recipe.Revision):
@@ -222,7 +235,10 @@ func (c *Catalog) Problems() []string {
 	defer c.mu.RUnlock()
 	var list []string
 	if c.unreadable != nil {
-		list = append(list, fmt.Sprintf("recipes.dir cannot be read, recipes stay in force as they are: %v", c.unreadable))
+		list = append(
+			list,
+			fmt.Sprintf("recipes.dir cannot be read, recipes stay in force as they are: %v", c.unreadable),
+		)
 	}
 	for _, fault := range files.unnamedErrors() {
 		list = append(list, "recipe file not taken: "+fault)
@@ -252,21 +268,41 @@ func (c *Catalog) Models() []inspection.ModelStatus {
 }
 
 func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status) inspection.ModelStatus {
-	s := inspection.ModelStatus{Ref: inspection.ModelRef{Name: e.Name, Version: e.Version}, Active: e.Active, State: inspection.ModelUnloaded}
+	s := inspection.ModelStatus{
+		Ref:    inspection.ModelRef{Name: e.Name, Version: e.Version},
+		Active: e.Active,
+		State:  inspection.ModelUnloaded,
+	}
 	if e.Err != nil {
-		s.State, s.Message = inspection.ModelFailed, e.Err.Error()
+		s.State = inspection.ModelFailed
+		s.Message = e.Err.Error()
 		return s
 	}
 	m := e.Model.Manifest
 	s.Message = e.Note
-	s.Ref, s.Task, s.Description, s.Labels, s.Decoder, s.BatchSizes = e.Model.Ref, string(m.Task), m.Description, m.Labels, m.Output.Decoder, m.BatchSizes
+	s.Ref = e.Model.Ref
+	s.Task = string(m.Task)
+	s.Description = m.Description
+	s.Labels = m.Labels
+	s.Decoder = m.Output.Decoder
+	s.BatchSizes = m.BatchSizes
 	for _, in := range m.Inputs {
-		s.Inputs = append(s.Inputs, inspection.ModelInput{Name: in.Name, Layout: string(in.Layout), Type: string(in.Type), Width: in.Width, Height: in.Height, Channels: in.Channels()})
+		s.Inputs = append(s.Inputs, inspection.ModelInput{
+			Name:     in.Name,
+			Layout:   string(in.Layout),
+			Type:     string(in.Type),
+			Width:    in.Width,
+			Height:   in.Height,
+			Channels: in.Channels(),
+		})
 	}
 	if l, ok := loaded[s.Ref]; ok {
-		s.State, s.Provider = modelStates[l.State], l.Device
+		s.State = modelStates[l.State]
+		s.Provider = l.Device
 		messages := slices.Concat([]string{l.Message}, l.Refused, l.Fallbacks, []string{l.Skips, m.UnseenRim(), e.Note})
-		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool { return text == "" }), "; ")
+		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool {
+			return text == ""
+		}), "; ")
 		if len(l.BatchSizes) > 0 {
 			s.BatchSizes = l.BatchSizes
 		}
@@ -282,7 +318,9 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 }
 
 var modelStates = map[inference.State]inspection.ModelState{
-	inference.StateLoading: inspection.ModelLoading, inference.StateReady: inspection.ModelReady, inference.StateFailed: inspection.ModelFailed,
+	inference.StateLoading: inspection.ModelLoading,
+	inference.StateReady:   inspection.ModelReady,
+	inference.StateFailed:  inspection.ModelFailed,
 }
 
 // Model implements server.Catalog.
@@ -306,15 +344,32 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 		return inspection.ModelProfile{}, err
 	}
 	out := inspection.ModelProfile{
-		Model: p.Model, Device: p.Plan.Key.Device, Throughput: profilePoint(p.Plan.Choice.Throughput), Measured: p.Plan.Measured, Took: p.Plan.Took,
-		Cached: p.Plan.Cached, Complete: p.Plan.Complete, Loaded: p.Loaded, Waits: p.Waits, DriftRatio: p.Reality.Ratio, Drifted: p.Reality.Drifted,
-		Narrow: inspection.RunEstimate(p.Reality.Narrow), Wide: inspection.RunEstimate(p.Reality.Wide),
+		Model:      p.Model,
+		Device:     p.Plan.Key.Device,
+		Throughput: profilePoint(p.Plan.Choice.Throughput),
+		Measured:   p.Plan.Measured,
+		Took:       p.Plan.Took,
+		Cached:     p.Plan.Cached,
+		Complete:   p.Plan.Complete,
+		Loaded:     p.Loaded,
+		Waits:      p.Waits,
+		DriftRatio: p.Reality.Ratio,
+		Drifted:    p.Reality.Drifted,
+		Narrow:     inspection.RunEstimate(p.Reality.Narrow),
+		Wide:       inspection.RunEstimate(p.Reality.Wide),
 	}
 	for _, q := range p.Plan.Surface {
 		out.Surface = append(out.Surface, profilePoint(q))
 	}
 	for _, r := range p.Plan.Refused {
-		out.Refused = append(out.Refused, fmt.Sprintf("graph %s was not measured, because %s: correct it, or take it out of the manifest", r.Variant, r.Reason))
+		out.Refused = append(
+			out.Refused,
+			fmt.Sprintf(
+				"graph %s was not measured, because %s: correct it, or take it out of the manifest",
+				r.Variant,
+				r.Reason,
+			),
+		)
 	}
 	if p.Plan.Choice.Idle != nil {
 		idle := profilePoint(*p.Plan.Choice.Idle)
@@ -325,7 +380,14 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 
 func profilePoint(p plan.Point) inspection.ProfilePoint {
 	return inspection.ProfilePoint{
-		Variant: p.Variant, Threads: p.Threads, Callers: p.Callers, Batch: p.Batch, Median: p.Median, P99: p.P99, Rate: p.Rate(), Runs: p.Runs,
+		Variant: p.Variant,
+		Threads: p.Threads,
+		Callers: p.Callers,
+		Batch:   p.Batch,
+		Median:  p.Median,
+		P99:     p.P99,
+		Rate:    p.Rate(),
+		Runs:    p.Runs,
 	}
 }
 

@@ -26,7 +26,9 @@ func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
 			calls[b.model] = true
 		}
 	}
-	return slices.DeleteFunc(refs, func(ref inspection.ModelRef) bool { return calls[ref] })
+	return slices.DeleteFunc(refs, func(ref inspection.ModelRef) bool {
+		return calls[ref]
+	})
 }
 
 // callsAny reports whether an expected candidate of a golden set reaches a threshold of a recipe.

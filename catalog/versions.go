@@ -42,7 +42,10 @@ func (c *Catalog) untilEnd(ctx context.Context) (context.Context, context.Cancel
 		case <-stop:
 		}
 	})
-	return ctx, func() { cancel(); close(stop) }
+	return ctx, func() {
+		cancel()
+		close(stop)
+	}
 }
 
 // BeginUpload implements server.Versions.
@@ -61,7 +64,14 @@ func (c *Catalog) Activate(ctx context.Context, by inspection.Activation) (inspe
 		return inspection.Activation{}, false, err
 	}
 	defer done()
-	return c.switchTo(ctx, inspection.Activation{Model: by.Model, Act: inspection.ActivationSet, To: by.To, By: by.By, Peer: by.Peer, Reason: by.Reason})
+	return c.switchTo(ctx, inspection.Activation{
+		Model:  by.Model,
+		Act:    inspection.ActivationSet,
+		To:     by.To,
+		By:     by.By,
+		Peer:   by.Peer,
+		Reason: by.Reason,
+	})
 }
 
 // Rollback implements server.Versions.
@@ -75,7 +85,14 @@ func (c *Catalog) Rollback(ctx context.Context, by inspection.Activation) (inspe
 	if err != nil {
 		return inspection.Activation{}, err
 	}
-	a, _, err := c.switchTo(ctx, inspection.Activation{Model: by.Model, Act: inspection.ActivationRollback, To: before, By: by.By, Peer: by.Peer, Reason: by.Reason})
+	a, _, err := c.switchTo(ctx, inspection.Activation{
+		Model:  by.Model,
+		Act:    inspection.ActivationRollback,
+		To:     before,
+		By:     by.By,
+		Peer:   by.Peer,
+		Reason: by.Reason,
+	})
 	return a, err
 }
 
@@ -102,8 +119,31 @@ func (c *Catalog) switchTo(ctx context.Context, a inspection.Activation) (inspec
 		return a, false, c.refused(a, err)
 	}
 	c.adoptAll(next)
-	c.log.Info("model version is active", "model", done.Model, "act", done.Act, "from", done.From, "to", done.To, "digest", done.Digest, "changed", changed,
-		"by", done.By, "peer", done.Peer, "reason", done.Reason, "recipes", len(next), "took", time.Since(start).Round(time.Millisecond))
+	c.log.Info(
+		"model version is active",
+		"model",
+		done.Model,
+		"act",
+		done.Act,
+		"from",
+		done.From,
+		"to",
+		done.To,
+		"digest",
+		done.Digest,
+		"changed",
+		changed,
+		"by",
+		done.By,
+		"peer",
+		done.Peer,
+		"reason",
+		done.Reason,
+		"recipes",
+		len(next),
+		"took",
+		time.Since(start).Round(time.Millisecond),
+	)
 	return done, changed, nil
 }
 
@@ -113,7 +153,19 @@ func (c *Catalog) refused(a inspection.Activation, err error) error {
 	if m, gerr := c.models.Get(a.Model, ""); gerr == nil {
 		stays = fmt.Sprintf("version %s stays active", m.Ref.Version)
 	}
-	c.log.Warn("model version is not activated", "model", a.Model, "version", a.To, "by", a.By, "peer", a.Peer, "error", err)
+	c.log.Warn(
+		"model version is not activated",
+		"model",
+		a.Model,
+		"version",
+		a.To,
+		"by",
+		a.By,
+		"peer",
+		a.Peer,
+		"error",
+		err,
+	)
 	return fmt.Errorf("%w; %s", err, stays)
 }
 
@@ -209,14 +261,34 @@ func (c *Catalog) checkUnused(name, version string) error {
 		switch {
 		case m.Name != name:
 		case m.Version == version:
-			return fmt.Errorf("%w: recipe %q names %s@%s: change it first", inspection.ErrRefused, r.recipe.Name, name, version)
+			return fmt.Errorf(
+				"%w: recipe %q names %s@%s: change it first",
+				inspection.ErrRefused,
+				r.recipe.Name,
+				name,
+				version,
+			)
 		case m.Version == "" && isActive:
-			return fmt.Errorf("%w: %s@%s is the active version, and recipe %q names %s: activate another one first, or change the recipe", inspection.ErrRefused, name, version, r.recipe.Name, name)
+			return fmt.Errorf(
+				"%w: %s@%s is the active version, and recipe %q names %s: activate another one first, or change the recipe",
+				inspection.ErrRefused,
+				name,
+				version,
+				r.recipe.Name,
+				name,
+			)
 		}
 	}
 	for _, s := range c.engine.Models() {
-		if s.Model.Name == name && s.Model.Version == version && s.State != inference.StateFailed && len(s.Recipes) > 0 {
-			return fmt.Errorf("%w: %s@%s is judging, or was until a moment ago: frames may be under way: try again in %v", inspection.ErrRefused, name, version, c.linger)
+		if s.Model.Name == name && s.Model.Version == version && s.State != inference.StateFailed &&
+			len(s.Recipes) > 0 {
+			return fmt.Errorf(
+				"%w: %s@%s is judging, or was until a moment ago: frames may be under way: try again in %v",
+				inspection.ErrRefused,
+				name,
+				version,
+				c.linger,
+			)
 		}
 	}
 	return nil

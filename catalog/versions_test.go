@@ -14,17 +14,26 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-const spots = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\noutput: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
+const spots = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\n" +
+	"output: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
 
 // withVersions is a shop whose repository holds two versions of the model m, of which the first is active.
 func withVersions(t *testing.T) *fixture {
 	t.Helper()
 	fsys := fstest.MapFS{"m/active": {Data: []byte("1")}}
 	for _, v := range []string{"1", "2"} {
-		fsys["m/"+v+"/model.onnx"], fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte("g" + v)}, &fstest.MapFile{Data: []byte(spots)}
+		fsys["m/"+v+"/model.onnx"] = &fstest.MapFile{Data: []byte("g" + v)}
+		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(spots)}
 	}
 	dir := t.TempDir()
-	repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "models"), Record: filepath.Join(dir, "activations.jsonl"), MaxBytes: 1 << 20}, models.Root{Name: "here", FS: fsys})
+	repo, err := models.OpenWritable(
+		models.Writable{
+			Dir:      filepath.Join(dir, "models"),
+			Record:   filepath.Join(dir, "activations.jsonl"),
+			MaxBytes: 1 << 20,
+		},
+		models.Root{Name: "here", FS: fsys},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +67,11 @@ func TestAnActivationSwitchesEveryRecipeThatFollows(t *testing.T) {
 	s.recipe("b")
 	s.start()
 	s.until("both judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" })
-	if _, changed, err := s.Activate(t.Context(), toTwo); err != nil || !changed || s.version("a") != "2" || s.version("b") != "2" {
+	if _, changed, err := s.Activate(
+		t.Context(),
+		toTwo,
+	); err != nil || !changed || s.version("a") != "2" ||
+		s.version("b") != "2" {
 		t.Errorf("got %v, %v; a on %s, b on %s", changed, err, s.version("a"), s.version("b"))
 	}
 	if got := s.engine.pinned(1); got != 4 { // both versions of both: the one before lingers
@@ -85,8 +98,19 @@ func TestAnActivationThatFailsForOneRecipeIsUndoneForAll(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "it does not fit; version 1 stays active") {
 		t.Errorf("got %v, want why and what stays", err)
 	}
-	if got := s.engine.pinned(1); got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m")) != 0 || s.engine.held != 0 {
-		t.Errorf("%d pins, %d held, versions %s %s %s, record %v; want as before", got, s.engine.held, s.version("a"), s.version("b"), s.version("c"), s.Activations("m"))
+	if got := s.engine.pinned(
+		1,
+	); got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m")) != 0 ||
+		s.engine.held != 0 {
+		t.Errorf(
+			"%d pins, %d held, versions %s %s %s, record %v; want as before",
+			got,
+			s.engine.held,
+			s.version("a"),
+			s.version("b"),
+			s.version("c"),
+			s.Activations("m"),
+		)
 	}
 }
 
@@ -117,7 +141,12 @@ func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.version("a") != "2" || s.version("bad") != "" || s.version("mended") != "2" {
-		t.Errorf("a on %q, bad on %q, mended on %q; want 2, none, 2", s.version("a"), s.version("bad"), s.version("mended"))
+		t.Errorf(
+			"a on %q, bad on %q, mended on %q; want 2, none, 2",
+			s.version("a"),
+			s.version("bad"),
+			s.version("mended"),
+		)
 	}
 }
 
@@ -126,7 +155,8 @@ func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
 // loaded.
 func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
 	s := withVersions(t)
-	loading, loaded := make(chan string), make(chan error)
+	loading := make(chan string)
+	loaded := make(chan error)
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
 		loading <- r.Name
 		return <-loaded
@@ -138,7 +168,13 @@ func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
 		if got := <-loading; got != name {
 			t.Fatalf("recipe %s is loaded, want %s", got, name)
 		}
-		if got := strings.Join(s.unready(), "; "); !strings.Contains(got, `"draft": not ready: its model is being loaded`) {
+		if got := strings.Join(
+			s.unready(),
+			"; ",
+		); !strings.Contains(
+			got,
+			`"draft": not ready: its model is being loaded`,
+		) {
 			t.Errorf("while %s is loaded the node is not ready for %q, want that draft is being loaded", name, got)
 		}
 		if name == "a" {
@@ -153,11 +189,19 @@ func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
 
 	s.recipe("later")
 	<-loading
-	if got := s.warnings(); len(s.unready()) != 0 || len(got) != 2 || !strings.Contains(got[1], `"later": not ready: its model is being loaded`) {
-		t.Errorf("a recipe that comes later: not ready for %q, warns of %q; want ready, and a warning", s.unready(), got)
+	if got := s.warnings(); len(s.unready()) != 0 || len(got) != 2 ||
+		!strings.Contains(got[1], `"later": not ready: its model is being loaded`) {
+		t.Errorf(
+			"a recipe that comes later: not ready for %q, warns of %q; want ready, and a warning",
+			s.unready(),
+			got,
+		)
 	}
 	loaded <- errors.New("unknown model")
-	s.until("it was tried", func() bool { return strings.Contains(strings.Join(s.warnings(), "; "), `"later": unknown model`) })
+	s.until(
+		"it was tried",
+		func() bool { return strings.Contains(strings.Join(s.warnings(), "; "), `"later": unknown model`) },
+	)
 }
 
 // A node that is told to stop gives up an activation that is under way, and begins none.
@@ -191,7 +235,8 @@ func TestAnActivationEndsWithTheNode(t *testing.T) {
 // switch.
 func TestARevisionUnderWayFollowsTheSwitch(t *testing.T) {
 	s := withVersions(t)
-	loading, loaded := make(chan struct{}), make(chan struct{})
+	loading := make(chan struct{})
+	loaded := make(chan struct{})
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
 		hasty, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -232,7 +277,13 @@ func TestTheOnlyVersionIsRemovedWhereNoRecipeNamesTheModel(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "models"), Record: filepath.Join(dir, "activations.jsonl"), MaxBytes: 1 << 20})
+		repo, err := models.OpenWritable(
+			models.Writable{
+				Dir:      filepath.Join(dir, "models"),
+				Record:   filepath.Join(dir, "activations.jsonl"),
+				MaxBytes: 1 << 20,
+			},
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -247,7 +298,8 @@ func TestTheOnlyVersionIsRemovedWhereNoRecipeNamesTheModel(t *testing.T) {
 		}
 		err = s.RemoveModel(t.Context(), "m", "1")
 		_, gone := repo.Get("m", "1")
-		if named && (!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), `recipe "a" names m: activate another one first`) || gone != nil) {
+		if named &&
+			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), `recipe "a" names m: activate another one first`) || gone != nil) {
 			t.Errorf("named: got %v, %v; want ErrRefused that names the recipe", err, gone)
 		}
 		if !named && (err != nil || !errors.Is(gone, inspection.ErrUnknownModel)) {

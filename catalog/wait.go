@@ -32,9 +32,14 @@ func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspecti
 	if job.Recipe != nil && job.Model == (inspection.ModelRef{}) {
 		r, model, err := p.catalog.await(ctx, job.Recipe.Name, job.Deadline)
 		if err != nil { // of whatever kind it is for the model, for the frame it is that
-			return inspection.Judgement{}, fmt.Errorf("%w: %v", inspection.ErrNotReady, err) //nolint:errorlint // wrapped, the kind of err would become the frame's
+			return inspection.Judgement{}, fmt.Errorf(
+				"%w: %v",
+				inspection.ErrNotReady,
+				err,
+			) //nolint:errorlint // wrapped, the kind of err would become the frame's
 		}
-		job.Recipe, job.Model = r, model
+		job.Recipe = r
+		job.Model = model
 	}
 	j, err := p.Inspector.Inspect(ctx, job)
 	if err == nil && job.Recipe != nil && len(job.Recipe.UnsizedViews()) > 0 {
@@ -45,7 +50,11 @@ func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspecti
 
 // await resolves a recipe once its model is no longer being loaded. At the deadline (zero: none) it is still
 // ErrNotReady.
-func (c *Catalog) await(ctx context.Context, name string, deadline time.Time) (*inspection.Recipe, inspection.ModelRef, error) {
+func (c *Catalog) await(
+	ctx context.Context,
+	name string,
+	deadline time.Time,
+) (*inspection.Recipe, inspection.ModelRef, error) {
 	if !deadline.IsZero() {
 		var stop context.CancelFunc
 		ctx, stop = context.WithDeadline(ctx, deadline)

@@ -34,7 +34,13 @@ func (s *fixture) inspect(deadline time.Time) <-chan judged {
 	}
 	out := make(chan judged, 1)
 	go func() {
-		j, err := waitForModel{seen{}, s.Catalog}.Inspect(context.Background(), inspection.Job{Recipe: r, Model: model, Deadline: deadline})
+		j, err := waitForModel{
+			seen{},
+			s.Catalog,
+		}.Inspect(
+			context.Background(),
+			inspection.Job{Recipe: r, Model: model, Deadline: deadline},
+		)
 		out <- judged{j, err}
 	}()
 	return out
@@ -42,7 +48,8 @@ func (s *fixture) inspect(deadline time.Time) <-chan judged {
 
 func TestAFrameWaitsForTheModelThatIsLoaded(t *testing.T) {
 	s := newFixture(t, time.Hour)
-	loading, loaded := make(chan bool), make(chan error)
+	loading := make(chan bool)
+	loaded := make(chan error)
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
 		loading <- true
 		return <-loaded
@@ -62,7 +69,8 @@ func TestAFrameWaitsForTheModelThatIsLoaded(t *testing.T) {
 
 func TestNoFrameWaitsForAModelThatCannotBeLoaded(t *testing.T) {
 	s := newFixture(t, time.Hour)
-	loading, loaded := make(chan bool), make(chan error)
+	loading := make(chan bool)
+	loaded := make(chan error)
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
 		loading <- true
 		return <-loaded
@@ -72,10 +80,14 @@ func TestNoFrameWaitsForAModelThatCannotBeLoaded(t *testing.T) {
 	<-loading
 	waits := s.inspect(time.Time{})
 	loaded <- fmt.Errorf("%w: no memory", inspection.ErrInvalid)
-	if got := <-waits; !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) || !strings.Contains(got.err.Error(), "no memory") {
+	if got := <-waits; !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) ||
+		!strings.Contains(got.err.Error(), "no memory") {
 		t.Errorf("a frame that waited: %+v, want NOT_READY with the load's words", got)
 	}
-	if got := <-s.inspect(time.Now().Add(time.Hour)); !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) || !strings.Contains(got.err.Error(), "no memory") {
+	if got := <-s.inspect(
+		time.Now().Add(time.Hour),
+	); !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) ||
+		!strings.Contains(got.err.Error(), "no memory") {
 		t.Errorf("a frame afterwards: %+v, want the load's error at once", got)
 	}
 }
@@ -103,7 +115,10 @@ func TestARecipeThatNeverJudgedGoesWithItsFile(t *testing.T) {
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error { return errors.New("no memory") }
 	s.write("1s")
 	s.start()
-	s.until("it is a reason", func() bool { return len(s.unready()) == 1 && len(s.Recipes()) == 1 && s.Recipes()[0].Message != "" })
+	s.until(
+		"it is a reason",
+		func() bool { return len(s.unready()) == 1 && len(s.Recipes()) == 1 && s.Recipes()[0].Message != "" },
+	)
 	if err := os.Remove(filepath.Join(s.dir, "x.yaml")); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +136,10 @@ func TestAFileThatIsRefusedIsAProblem(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.start()
-	s.until("it is listed", func() bool { p := s.Problems(); return len(p) == 1 && strings.Contains(p[0], "y.yaml") })
+	s.until("it is listed", func() bool {
+		p := s.Problems()
+		return len(p) == 1 && strings.Contains(p[0], "y.yaml")
+	})
 	if w := s.warnings(); len(w) != 1 || w[0] != s.Problems()[0] {
 		t.Errorf("warns of %q, want the same as the problems", w)
 	}

@@ -41,7 +41,10 @@ func (p *Peers) Judged(ctx context.Context) map[string][]Judged {
 				}
 				var has []Judged
 				for _, m := range resp.GetRecipes() {
-					has = append(has, Judged{proto.ToRecipeRef(m.GetRef()), proto.ToModelRef(m.GetModel()), m.GetReady()})
+					has = append(
+						has,
+						Judged{proto.ToRecipeRef(m.GetRef()), proto.ToModelRef(m.GetModel()), m.GetReady()},
+					)
 				}
 				mu.Lock()
 				defer mu.Unlock()
@@ -60,7 +63,10 @@ func Compare(all map[string][]Judged) (ready map[string][]string, differences []
 	for node, has := range all {
 		for _, j := range has {
 			if j.Ready {
-				ready[node] = append(ready[node], fmt.Sprintf("%s by %s@%s", j.Recipe.Name, j.Model.Name, j.Model.Version))
+				ready[node] = append(
+					ready[node],
+					fmt.Sprintf("%s by %s@%s", j.Recipe.Name, j.Model.Name, j.Model.Version),
+				)
 			}
 		}
 		slices.Sort(ready[node])
@@ -74,7 +80,9 @@ func Compare(all map[string][]Judged) (ready map[string][]string, differences []
 // differ says which recipes are not the same, or not judged by the same model, on all nodes. Frames of these are not
 // shared by all.
 func differ(all map[string][]Judged) (differences []string) {
-	recipes, models, waits := map[string]map[string][]string{}, map[string]map[string][]string{}, map[string][]string{}
+	recipes := map[string]map[string][]string{}
+	models := map[string]map[string][]string{}
+	waits := map[string][]string{}
 	add := func(to map[string]map[string][]string, recipe, what, node string) {
 		if to[recipe] == nil {
 			to[recipe] = map[string][]string{}
@@ -85,7 +93,12 @@ func differ(all map[string][]Judged) (differences []string) {
 		for _, j := range all[node] {
 			add(recipes, j.Recipe.Name, fmt.Sprintf("%.12s", j.Recipe.Digest), node)
 			if j.Model.Name != "" { // else it is still being loaded
-				add(models, j.Recipe.Name, fmt.Sprintf("%s@%s %.12s", j.Model.Name, cmp.Or(j.Model.Version, "?"), j.Model.Digest), node)
+				add(
+					models,
+					j.Recipe.Name,
+					fmt.Sprintf("%s@%s %.12s", j.Model.Name, cmp.Or(j.Model.Version, "?"), j.Model.Digest),
+					node,
+				)
 			}
 			if !j.Ready {
 				waits[j.Recipe.Name] = append(waits[j.Recipe.Name], node)
@@ -95,21 +108,47 @@ func differ(all map[string][]Judged) (differences []string) {
 	for _, name := range slices.Sorted(maps.Keys(recipes)) {
 		var without []string
 		for _, node := range slices.Sorted(maps.Keys(all)) {
-			if !slices.ContainsFunc(all[node], func(j Judged) bool { return j.Recipe.Name == name }) {
+			if !slices.ContainsFunc(all[node], func(j Judged) bool {
+				return j.Recipe.Name == name
+			}) {
 				without = append(without, node)
 			}
 		}
 		if len(without) > 0 {
-			differences = append(differences, fmt.Sprintf("recipe %s is not on %s: bring its files there", name, strings.Join(without, ", ")))
+			differences = append(
+				differences,
+				fmt.Sprintf("recipe %s is not on %s: bring its files there", name, strings.Join(without, ", ")),
+			)
 		}
 		if len(recipes[name]) > 1 {
-			differences = append(differences, fmt.Sprintf("recipe %s is not the same everywhere: %s: bring the same files to every node", name, groups(recipes[name])))
+			differences = append(
+				differences,
+				fmt.Sprintf(
+					"recipe %s is not the same everywhere: %s: bring the same files to every node",
+					name,
+					groups(recipes[name]),
+				),
+			)
 		}
 		if len(models[name]) > 1 {
-			differences = append(differences, fmt.Sprintf("recipe %s is not judged by the same model everywhere: %s: activate the same version", name, groups(models[name])))
+			differences = append(
+				differences,
+				fmt.Sprintf(
+					"recipe %s is not judged by the same model everywhere: %s: activate the same version",
+					name,
+					groups(models[name]),
+				),
+			)
 		}
 		if len(waits[name]) > 0 {
-			differences = append(differences, fmt.Sprintf("recipe %s is not ready on %s: see 'assay recipes' there", name, strings.Join(waits[name], ", ")))
+			differences = append(
+				differences,
+				fmt.Sprintf(
+					"recipe %s is not ready on %s: see 'assay recipes' there",
+					name,
+					strings.Join(waits[name], ", "),
+				),
+			)
 		}
 	}
 	return differences
@@ -132,11 +171,19 @@ func (p *Peers) Lacking(ctx context.Context, ref inspection.ModelRef) (nodes []s
 	defer end()
 	for _, o := range p.alive() {
 		conn, err := p.conns.to(o)
-		if err != nil || !slices.ContainsFunc(judged[o.Name], func(j Judged) bool { return j.Model.Name == ref.Name }) {
+		if err != nil || !slices.ContainsFunc(judged[o.Name], func(j Judged) bool {
+			return j.Model.Name == ref.Name
+		}) {
 			continue
 		}
 		resp, err := assayv1.NewModelServiceClient(conn).ListModels(ctx, &assayv1.ListModelsRequest{})
-		if err == nil && !slices.ContainsFunc(resp.GetModels(), func(m *assayv1.Model) bool { return proto.ToModelRef(m.GetRef()) == ref }) {
+		if err == nil &&
+			!slices.ContainsFunc(
+				resp.GetModels(),
+				func(m *assayv1.Model) bool {
+					return proto.ToModelRef(m.GetRef()) == ref
+				},
+			) {
 			nodes = append(nodes, o.Name)
 		}
 	}

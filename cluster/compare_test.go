@@ -9,7 +9,11 @@ import (
 
 func TestDifferencesAreNamed(t *testing.T) {
 	has := func(recipe, digest, version string, ready bool) Judged {
-		return Judged{inspection.RecipeRef{Name: recipe, Digest: digest}, inspection.ModelRef{Name: "m", Version: version, Digest: "d" + version}, ready}
+		return Judged{
+			inspection.RecipeRef{Name: recipe, Digest: digest},
+			inspection.ModelRef{Name: "m", Version: version, Digest: "d" + version},
+			ready,
+		}
 	}
 	same := has("same", "1", "1", true)
 	for name, c := range map[string]struct {

@@ -31,7 +31,12 @@ const ballast = 1 << 16
 
 func newGossip(r *roster) *gossip {
 	g := &gossip{roster: r}
-	g.loads = memberlist.TransmitLimitedQueue{NumNodes: func() int { return r.size() + 1 }, RetransmitMult: 4}
+	g.loads = memberlist.TransmitLimitedQueue{
+		NumNodes: func() int {
+			return r.size() + 1
+		},
+		RetransmitMult: 4,
+	}
 	g.loads.QueueBroadcast(&broadcast{msg: make([]byte, ballast)})
 	return g
 }
@@ -54,7 +59,9 @@ func (g *gossip) broadcastOwn(id string, msg []byte) {
 }
 
 // enqueue hands a load message to the next packets, in place of an earlier one of the same node.
-func (g *gossip) enqueue(id string, msg []byte) { g.loads.QueueBroadcast(&broadcast{id: id, msg: msg}) }
+func (g *gossip) enqueue(id string, msg []byte) {
+	g.loads.QueueBroadcast(&broadcast{id: id, msg: msg})
+}
 
 // GetBroadcasts implements memberlist.Delegate.
 func (g *gossip) GetBroadcasts(overhead, limit int) [][]byte {
@@ -105,7 +112,9 @@ type broadcast struct {
 
 var _ memberlist.NamedBroadcast = (*broadcast)(nil)
 
-func (b *broadcast) Name() string                            { return b.id }
-func (b *broadcast) Message() []byte                         { return b.msg }
-func (b *broadcast) Finished()                               {}
-func (b *broadcast) Invalidates(o memberlist.Broadcast) bool { return false } // Name does it
+func (b *broadcast) Name() string    { return b.id }
+func (b *broadcast) Message() []byte { return b.msg }
+func (b *broadcast) Finished()       {}
+func (b *broadcast) Invalidates(o memberlist.Broadcast) bool {
+	return false
+} // Name does it

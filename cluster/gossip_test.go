@@ -12,11 +12,15 @@ import (
 // A node whose packets do not arrive is known by what a full exchange brings.
 func TestAFullExchangeCarriesTheLoad(t *testing.T) {
 	id := strings.Repeat("A", idBytes)
-	here, there := newGossip(newRoster(Member{Name: "a", ID: id})), newGossip(newRoster(Member{Name: "b", ID: strings.Repeat("B", idBytes)}))
+	here := newGossip(newRoster(Member{Name: "a", ID: id}))
+	there := newGossip(newRoster(Member{Name: "b", ID: strings.Repeat("B", idBytes)}))
 	if state := here.LocalState(true); len(state) != 0 {
 		t.Errorf("before anything was told: got %d bytes, want none", len(state))
 	}
-	here.broadcastOwn(id, loadMessage{ID: id, Seq: 1, Load: inspection.Load{Threads: 3, Wait: time.Millisecond}}.encode())
+	here.broadcastOwn(
+		id,
+		loadMessage{ID: id, Seq: 1, Load: inspection.Load{Threads: 3, Wait: time.Millisecond}}.encode(),
+	)
 	there.roster.upsert(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
 	there.MergeRemoteState(here.LocalState(false), false)
 	if m := (*there.roster.list.Load())[0]; m.Load.Threads != 3 || m.Heard.IsZero() {
@@ -27,7 +31,8 @@ func TestAFullExchangeCarriesTheLoad(t *testing.T) {
 // A node was alone, and told its load to nobody. Then another one comes, whose load is heard each second after it has
 // told its own and before the next packet.
 func TestNoLoadTakesAnothersPlace(t *testing.T) {
-	id, other := strings.Repeat("A", idBytes), strings.Repeat("B", idBytes)
+	id := strings.Repeat("A", idBytes)
+	other := strings.Repeat("B", idBytes)
 	g := newGossip(newRoster(Member{Name: "a", ID: id}))
 	g.broadcastOwn(id, loadMessage{ID: id, Seq: 1}.encode())
 	g.broadcastOwn(id, loadMessage{ID: id, Seq: 2}.encode())

@@ -31,7 +31,10 @@ const (
 // returns when somebody was found or every address was tried once. Where another node has this one's name, it fails and
 // says what to set. It is called once.
 func (m *Membership) Join(ctx context.Context, grpc, http string) error {
-	err := m.describe(func(self *Member) { self.GRPC, self.HTTP = m.advertisedAddress(grpc), m.advertisedAddress(http) })
+	err := m.describe(func(self *Member) {
+		self.GRPC = m.advertisedAddress(grpc)
+		self.HTTP = m.advertisedAddress(http)
+	})
 	if err != nil {
 		return err
 	}
@@ -46,7 +49,9 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 	addresses := slices.Compact(slices.Sorted(slices.Values(m.cfg.Join)))
 	tried := make(chan struct{}, len(addresses))
 	for _, address := range addresses {
-		m.working.Go(func() { m.keepJoining(work, address, sync.OnceFunc(func() { tried <- struct{}{} })) })
+		m.working.Go(func() {
+			m.keepJoining(work, address, sync.OnceFunc(func() { tried <- struct{}{} }))
+		})
 	}
 	for range addresses {
 		select {
@@ -82,7 +87,13 @@ func (m *Membership) checkUniqueName(ctx context.Context) error {
 		}
 		for _, o := range others {
 			if m.ping(o) {
-				return fmt.Errorf("%w: another node of this cluster is called %q, and runs at %s: give each node its own node.name, and a node.data_dir that is no copy", inspection.ErrInvalid, o.Name, o.GRPC)
+				return fmt.Errorf(
+					"%w: another node of this cluster is called %q, and runs at %s: "+
+						"give each node its own node.name, and a node.data_dir that is no copy",
+					inspection.ErrInvalid,
+					o.Name,
+					o.GRPC,
+				)
 			}
 		}
 		select {
@@ -145,7 +156,13 @@ func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) 
 	case err != nil:
 		m.joinFailures[address] = joinFailure{oneLine(err), at}
 		if !before {
-			m.log.Warn("a node of cluster.join cannot be joined yet; it is tried again", "address", address, "error", oneLine(err))
+			m.log.Warn(
+				"a node of cluster.join cannot be joined yet; it is tried again",
+				"address",
+				address,
+				"error",
+				oneLine(err),
+			)
 		}
 	case before:
 		delete(m.joinFailures, address)
@@ -170,7 +187,9 @@ func (m *Membership) unjoined() map[string]joinFailure {
 	defer m.mu.Unlock()
 	left := maps.Clone(m.joinFailures)
 	maps.DeleteFunc(left, func(_ string, a joinFailure) bool {
-		return slices.ContainsFunc(a.at, func(at netip.AddrPort) bool { return slices.Contains(here, at) })
+		return slices.ContainsFunc(a.at, func(at netip.AddrPort) bool {
+			return slices.Contains(here, at)
+		})
 	})
 	return left
 }
@@ -180,10 +199,26 @@ func (m *Membership) Warnings() []string {
 	all := m.Rejected()
 	unjoined := m.unjoined()
 	for _, address := range slices.Sorted(maps.Keys(unjoined)) {
-		all = append(all, fmt.Sprintf("cluster.join: no node can be joined at %s: %s: start it, or correct the address; cluster.name and the keys must be the same on all nodes", address, unjoined[address].why))
+		all = append(
+			all,
+			fmt.Sprintf(
+				"cluster.join: no node can be joined at %s: %s: start it, or correct the address; "+
+					"cluster.name and the keys must be the same on all nodes",
+				address,
+				unjoined[address].why,
+			),
+		)
 	}
 	for _, o := range m.roster.nameConflicts(m.at.Addr()) {
-		all = append(all, fmt.Sprintf("another node, at %s, has this one's name %q: give each node its own node.name, and a node.data_dir that is no copy", o.GRPC, o.Name))
+		all = append(
+			all,
+			fmt.Sprintf(
+				"another node, at %s, has this one's name %q: give each node its own node.name, "+
+					"and a node.data_dir that is no copy",
+				o.GRPC,
+				o.Name,
+			),
+		)
 	}
 	return all
 }
@@ -204,7 +239,8 @@ func (m *Membership) gossipLoad(ctx context.Context) {
 
 // logChanges logs who comes and goes, and who has this node's name.
 func (m *Membership) logChanges(ctx context.Context) {
-	known, rivals := map[string]Member{}, map[string]bool{}
+	known := map[string]Member{}
+	rivals := map[string]bool{}
 	for {
 		changed := m.Changed()
 		now := map[string]Member{}
@@ -222,7 +258,14 @@ func (m *Membership) logChanges(ctx context.Context) {
 		for _, o := range m.roster.nameConflicts(m.at.Addr()) {
 			if !rivals[o.ID] && m.ping(o) { // else it died a moment ago
 				rivals[o.ID] = true
-				m.log.Error("another node has this one's name: give each node its own node.name, and a node.data_dir that is no copy", "name", o.Name, "grpc", o.GRPC)
+				m.log.Error(
+					"another node has this one's name: give each node its own node.name, "+
+						"and a node.data_dir that is no copy",
+					"name",
+					o.Name,
+					"grpc",
+					o.GRPC,
+				)
 			}
 		}
 		select {

@@ -50,7 +50,13 @@ func decodeLoad(b []byte) (loadMessage, error) {
 	number := func(i int) uint32 { return binary.BigEndian.Uint32(b[1+idBytes+4*i:]) }
 	count := func(i int) int { return int(min(number(i), math.MaxInt32)) }
 	return loadMessage{
-		ID: string(b[1 : 1+idBytes]), Seq: number(0),
-		Load: inspection.Load{Waiting: count(1), InFlight: count(2), Threads: count(3), Wait: time.Duration(count(4)) * time.Microsecond},
+		ID:  string(b[1 : 1+idBytes]),
+		Seq: number(0),
+		Load: inspection.Load{
+			Waiting:  count(1),
+			InFlight: count(2),
+			Threads:  count(3),
+			Wait:     time.Duration(count(4)) * time.Microsecond,
+		},
 	}, nil
 }

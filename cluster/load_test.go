@@ -30,7 +30,9 @@ func TestALoadComesBackAsItWas(t *testing.T) {
 }
 
 func TestALoadBeyondTheMessageIsTheMost(t *testing.T) {
-	got, err := decodeLoad(loadMessage{ID: someID, Load: inspection.Load{Waiting: -1, Wait: 30 * 24 * time.Hour}}.encode())
+	got, err := decodeLoad(
+		loadMessage{ID: someID, Load: inspection.Load{Waiting: -1, Wait: 30 * 24 * time.Hour}}.encode(),
+	)
 	if want := (inspection.Load{Wait: math.MaxInt32 * time.Microsecond}); err != nil || got.Load != want {
 		t.Errorf("got %+v, %v, want %+v", got.Load, err, want)
 	}
@@ -42,8 +44,10 @@ func TestALoadOfAnotherVersionIsRefused(t *testing.T) {
 		t.Errorf("with more at its end, as a later program may send it: %v", err)
 	}
 	for name, b := range map[string][]byte{
-		"nothing": nil, "version": append([]byte{loadVersion + 1}, good[1:]...), "short": good[:len(good)-1],
-		"long": append(bytes.Clone(good), strings.Repeat("x", loadLimit)...),
+		"nothing": nil,
+		"version": append([]byte{loadVersion + 1}, good[1:]...),
+		"short":   good[:len(good)-1],
+		"long":    append(bytes.Clone(good), strings.Repeat("x", loadLimit)...),
 	} {
 		if m, err := decodeLoad(b); err == nil {
 			t.Errorf("%s: got %+v, want an error", name, m)

@@ -26,7 +26,8 @@ const (
 
 // Write implements io.Writer.
 func (l *logWriter) Write(line []byte) (int, error) {
-	level, text := slog.LevelDebug, strings.TrimSpace(string(line))
+	level := slog.LevelDebug
+	text := strings.TrimSpace(string(line))
 	if mark, rest, ok := strings.Cut(text, " memberlist: "); ok {
 		text = rest
 		switch mark {

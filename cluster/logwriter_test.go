@@ -8,12 +8,16 @@ import (
 
 func TestAComplaintOfGossipIsLoggedOnce(t *testing.T) {
 	var log bytes.Buffer
-	l := &logWriter{log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		if a.Key == slog.TimeKey {
-			return slog.Attr{}
-		}
-		return a
-	}}))}
+	l := &logWriter{
+		log: slog.New(
+			slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+				if a.Key == slog.TimeKey {
+					return slog.Attr{}
+				}
+				return a
+			}}),
+		),
+	}
 	write := func(s string) {
 		if n, err := l.Write([]byte(s)); n != len(s) || err != nil {
 			t.Errorf("got %d, %v", n, err)
@@ -26,7 +30,8 @@ func TestAComplaintOfGossipIsLoggedOnce(t *testing.T) {
 	write("odd")
 	l.end()
 	write("[ERR] memberlist: Failed to send gossip to a: use of closed network connection\n")
-	want := "level=WARN msg=gossip says=\"failed to receive: no installed keys could decrypt the message from=10.0.0.1:1\"\n" +
+	want := "level=WARN msg=gossip says=\"failed to receive: no installed keys could decrypt the message " +
+		"from=10.0.0.1:1\"\n" +
 		"level=INFO msg=gossip says=\"Refuting a suspect message (from: a)\"\n"
 	if got := log.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -34,10 +34,19 @@ func (m Member) endpoint() endpoint { return endpoint{m.Name, m.GRPC} }
 func (m Member) mismatch(o Member) string {
 	switch {
 	case o.Protocol != m.Protocol:
-		return fmt.Sprintf("node %q (version %q) has protocol %d and this one %d, so they do not work together: upgrade the older one",
-			o.Name, o.Version, o.Protocol, m.Protocol)
+		return fmt.Sprintf(
+			"node %q (version %q) has protocol %d and this one %d, so they do not work together: upgrade the older one",
+			o.Name,
+			o.Version,
+			o.Protocol,
+			m.Protocol,
+		)
 	case o.Database != m.Database && o.Database != "" && m.Database != "":
-		return fmt.Sprintf("node %q records in another database than this one, so they do not work together: give all nodes the same record.url", o.Name)
+		return fmt.Sprintf(
+			"node %q records in another database than this one, so they do not work together: "+
+				"give all nodes the same record.url",
+			o.Name,
+		)
 	}
 	return ""
 }

@@ -50,9 +50,22 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 	if cfg.Pace == 0 {
 		cfg.Pace = time.Second
 	}
-	self := Member{Name: cfg.Name, ID: cfg.ID, Store: cfg.Store, Version: cfg.Version, Protocol: inspection.Protocol, Database: cfg.Database}
+	self := Member{
+		Name:     cfg.Name,
+		ID:       cfg.ID,
+		Store:    cfg.Store,
+		Version:  cfg.Version,
+		Protocol: inspection.Protocol,
+		Database: cfg.Database,
+	}
 	m := &Membership{
-		cfg: cfg, log: log, roster: newRoster(self), logWriter: &logWriter{log: log}, stop: func() {}, self: self, joinFailures: map[string]joinFailure{},
+		cfg:          cfg,
+		log:          log,
+		roster:       newRoster(self),
+		logWriter:    &logWriter{log: log},
+		stop:         func() {},
+		self:         self,
+		joinFailures: map[string]joinFailure{},
 	}
 	m.gossip = newGossip(m.roster)
 	m.SetLoad(func() inspection.Load { return inspection.Load{} })
@@ -64,7 +77,12 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 		return nil, err
 	}
 	if m.list, err = memberlist.Create(mc); err != nil {
-		return nil, fmt.Errorf("listen for the cluster on %s: %w: is the port in use? Give another one in listen.cluster; where this machine's address cannot be detected, name it in cluster.advertise", cfg.Listen, err)
+		return nil, fmt.Errorf(
+			"listen for the cluster on %s: %w: is the port in use? Give another one in listen.cluster; "+
+				"where this machine's address cannot be detected, name it in cluster.advertise",
+			cfg.Listen,
+			err,
+		)
 	}
 	m.at = gossipAddress(m.list.LocalNode())
 	if m.host == "" {
@@ -82,19 +100,25 @@ func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
 		return nil, fmt.Errorf("listen.cluster: %w", err)
 	}
 	c := memberlist.DefaultLANConfig()
-	c.Name, c.Label = gossipName(m.cfg.Name, m.cfg.ID), m.cfg.Label
-	c.BindAddr, c.BindPort, c.AdvertisePort = bind.Addr().String(), int(bind.Port()), int(bind.Port())
+	c.Name = gossipName(m.cfg.Name, m.cfg.ID)
+	c.Label = m.cfg.Label
+	c.BindAddr = bind.Addr().String()
+	c.BindPort = int(bind.Port())
+	c.AdvertisePort = int(bind.Port())
 	if m.cfg.Advertise != "" {
 		host, _, err := net.SplitHostPort(m.cfg.Advertise)
 		address := m.cfg.Advertise
 		if err != nil {
-			host, address = address, net.JoinHostPort(address, strconv.Itoa(int(bind.Port())))
+			host = address
+			address = net.JoinHostPort(address, strconv.Itoa(int(bind.Port())))
 		}
 		to, err := resolve(ctx, address)
 		if err != nil {
 			return nil, fmt.Errorf("cluster.advertise: %w", err)
 		}
-		m.host, c.AdvertiseAddr, c.AdvertisePort = host, to.Addr().String(), int(to.Port())
+		m.host = host
+		c.AdvertiseAddr = to.Addr().String()
+		c.AdvertisePort = int(to.Port())
 	}
 	if len(m.cfg.Keys) > 0 {
 		if c.Keyring, err = memberlist.NewKeyring(m.cfg.Keys[1:], m.cfg.Keys[0]); err != nil {
@@ -102,10 +126,13 @@ func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
 		}
 	}
 	pace := m.cfg.Pace
-	c.ProbeInterval, c.ProbeTimeout, c.GossipInterval = pace, pace/2, pace/5
+	c.ProbeInterval = pace
+	c.ProbeTimeout = pace / 2
+	c.GossipInterval = pace / 5
 	c.TCPTimeout = dialTime
 	c.EnableCompression = false
-	c.Delegate, c.Events = m.gossip, m.gossip
+	c.Delegate = m.gossip
+	c.Events = m.gossip
 	c.Logger = log.New(m.logWriter, "", 0)
 	return c, nil
 }
@@ -157,7 +184,8 @@ func (m *Membership) Self() Member {
 	m.mu.Lock()
 	self := m.self
 	m.mu.Unlock()
-	self.Load, self.Heard = (*m.load.Load())(), time.Now()
+	self.Load = (*m.load.Load())()
+	self.Heard = time.Now()
 	return self
 }
 
@@ -165,10 +193,14 @@ func (m *Membership) Self() Member {
 func (m *Membership) SetLoad(load func() inspection.Load) { m.load.Store(&load) }
 
 // SetReady tells the others what this node can judge.
-func (m *Membership) SetReady(ready Ready) { m.updateSelf(func(self *Member) { self.Ready = ready }) }
+func (m *Membership) SetReady(ready Ready) {
+	m.updateSelf(func(self *Member) { self.Ready = ready })
+}
 
 // SetDraining tells the others that this node is about to stop.
-func (m *Membership) SetDraining() { m.updateSelf(func(self *Member) { self.Draining = true }) }
+func (m *Membership) SetDraining() {
+	m.updateSelf(func(self *Member) { self.Draining = true })
+}
 
 // updateSelf changes what this node says of itself, and leaves it to gossip to spread that.
 func (m *Membership) updateSelf(change func(self *Member)) {

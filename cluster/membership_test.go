@@ -26,15 +26,26 @@ var starts atomic.Int64
 // config is a node's on loopback. Each call is a later start.
 func config(name, store string, join ...string) Config {
 	return Config{
-		Name: name, ID: fmt.Sprintf("01JF%022d", starts.Add(1)), Store: store, Version: "1.2.3", Label: "test",
-		Listen: "127.0.0.1:0", Join: join, Pace: pace,
+		Name:    name,
+		ID:      fmt.Sprintf("01JF%022d", starts.Add(1)),
+		Store:   store,
+		Version: "1.2.3",
+		Label:   "test",
+		Listen:  "127.0.0.1:0",
+		Join:    join,
+		Pace:    pace,
 	}
 }
 
 // open starts a node's membership without joining.
 func open(t *testing.T, cfg Config) *Membership {
 	t.Helper()
-	m, err := New(t.Context(), cfg, slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{Level: slog.LevelInfo})), prometheus.NewRegistry())
+	m, err := New(
+		t.Context(),
+		cfg,
+		slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{Level: slog.LevelInfo})),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +157,8 @@ func TestASecondNodeOfANameDoesNotStart(t *testing.T) {
 	until(t, a, "b is there", names("b"))
 	other := open(t, config("b", "3", a.Addr()))
 	err := other.Join(t.Context(), "127.0.0.1:1", "127.0.0.1:2")
-	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "node.name") || !strings.Contains(err.Error(), b.Self().GRPC) {
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "node.name") ||
+		!strings.Contains(err.Error(), b.Self().GRPC) {
 		t.Errorf("got %v, want it to name node.name and where the other runs", err)
 	}
 	_ = other.Close(t.Context())
@@ -154,7 +166,12 @@ func TestASecondNodeOfANameDoesNotStart(t *testing.T) {
 	copied := config("b", "2", a.Addr()) // a PC made from the disk image of another one
 	copied.Listen = "127.0.0.2:0"
 	other = open(t, copied)
-	if err := other.Join(t.Context(), "127.0.0.2:1", "127.0.0.2:2"); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "node.data_dir") {
+	if err := other.Join(
+		t.Context(),
+		"127.0.0.2:1",
+		"127.0.0.2:2",
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "node.data_dir") {
 		t.Errorf("on a copy of its data: got %v, want it to name node.data_dir", err)
 	}
 	_ = other.Close(t.Context())
@@ -225,7 +242,8 @@ func TestANodeThatCameIsNotAbsent(t *testing.T) {
 }
 
 func TestOtherClustersAndKeysAreNotMet(t *testing.T) {
-	key, next := bytes.Repeat([]byte{7}, 32), bytes.Repeat([]byte{9}, 32)
+	key := bytes.Repeat([]byte{7}, 32)
+	next := bytes.Repeat([]byte{9}, 32)
 	first := config("a", "1")
 	first.Keys = [][]byte{key, next}
 	a := joined(t, first)
@@ -257,7 +275,15 @@ func TestWhatANodeSaysIsNeverTooLong(t *testing.T) {
 	}
 	cfg := config("a", "1")
 	cfg.Version = strings.Repeat("v", 600)
-	if _, err := New(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry()); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := New(
+		t.Context(),
+		cfg,
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("got %v, want an error", err)
 	}
 }
@@ -279,7 +305,11 @@ func FuzzDecodeMember(f *testing.F) {
 
 func TestParseKeys(t *testing.T) {
 	for file, want := range map[string]int{
-		"MDEyMzQ1Njc4OWFiY2RlZg==\n": 1, "\nMDEyMzQ1Njc4OWFiY2RlZg==\r\n\nMDEyMzQ1Njc4OWFiY2RlZg==": 2, "": 0, "secret": 0, "c2hvcnQ=": 0,
+		"MDEyMzQ1Njc4OWFiY2RlZg==\n":                               1,
+		"\nMDEyMzQ1Njc4OWFiY2RlZg==\r\n\nMDEyMzQ1Njc4OWFiY2RlZg==": 2,
+		"":         0,
+		"secret":   0,
+		"c2hvcnQ=": 0,
 	} {
 		keys, err := ParseKeys([]byte(file))
 		if len(keys) != want || (err == nil) != (want > 0) {
@@ -295,7 +325,8 @@ func TestVersionsMixButProtocolsAndDatabasesDoNot(t *testing.T) {
 	first := config("a", "1")
 	first.Database = "plant"
 	a := joined(t, first)
-	newer, elsewhere := config("b", "2", a.Addr()), config("c", "3", a.Addr())
+	newer := config("b", "2", a.Addr())
+	elsewhere := config("c", "3", a.Addr())
 	newer.Version, newer.Database, elsewhere.Database = "9.0.0", "plant", "trial"
 	joined(t, newer)
 	joined(t, elsewhere)

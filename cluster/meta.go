@@ -20,15 +20,29 @@ func gossipName(name, id string) string { return name + "/" + id }
 // fit.
 func encodeMeta(m Member) ([]byte, error) {
 	b, err := pb.Marshal(&assayv1.MemberMeta{
-		Store: m.Store, Grpc: m.GRPC, Http: m.HTTP, Version: m.Version, Protocol: uint32(m.Protocol), Draining: m.Draining, Ready: m.Ready[:],
+		Store:    m.Store,
+		Grpc:     m.GRPC,
+		Http:     m.HTTP,
+		Version:  m.Version,
+		Protocol: uint32(m.Protocol),
+		Draining: m.Draining,
+		Ready:    m.Ready[:],
 		Database: m.Database,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("write what gossip says of this node: %w", err)
 	}
 	if over := len(b) - memberlist.MetaMaxSize; over > 0 {
-		return nil, fmt.Errorf("%w: gossip takes %d bytes of what a node says of itself, and the addresses %s and %s with version %s are %d too long: give a shorter one in cluster.advertise",
-			inspection.ErrInvalid, memberlist.MetaMaxSize, m.GRPC, m.HTTP, m.Version, over)
+		return nil, fmt.Errorf(
+			"%w: gossip takes %d bytes of what a node says of itself, "+
+				"and the addresses %s and %s with version %s are %d too long: give a shorter one in cluster.advertise",
+			inspection.ErrInvalid,
+			memberlist.MetaMaxSize,
+			m.GRPC,
+			m.HTTP,
+			m.Version,
+			over,
+		)
 	}
 	return b, nil
 }
@@ -37,12 +51,20 @@ func encodeMeta(m Member) ([]byte, error) {
 func decodeMember(name string, meta []byte) (Member, bool) {
 	cut := strings.LastIndexByte(name, '/')
 	var m assayv1.MemberMeta
-	if cut < 1 || len(name)-cut-1 != idBytes || !utf8.ValidString(name) || pb.Unmarshal(meta, &m) != nil || m.GetStore() == "" {
+	if cut < 1 || len(name)-cut-1 != idBytes || !utf8.ValidString(name) || pb.Unmarshal(meta, &m) != nil ||
+		m.GetStore() == "" {
 		return Member{}, false
 	}
 	got := Member{
-		Name: name[:cut], ID: name[cut+1:], Store: m.GetStore(), GRPC: m.GetGrpc(), HTTP: m.GetHttp(),
-		Version: m.GetVersion(), Protocol: int(m.GetProtocol()), Draining: m.GetDraining(), Database: m.GetDatabase(),
+		Name:     name[:cut],
+		ID:       name[cut+1:],
+		Store:    m.GetStore(),
+		GRPC:     m.GetGrpc(),
+		HTTP:     m.GetHttp(),
+		Version:  m.GetVersion(),
+		Protocol: int(m.GetProtocol()),
+		Draining: m.GetDraining(),
+		Database: m.GetDatabase(),
 	}
 	if len(m.GetReady()) == readyBytes { // a filter of another size cannot be read: it has nothing that we know of
 		got.Ready = Ready(m.GetReady())

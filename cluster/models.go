@@ -73,10 +73,17 @@ func (p *Peers) copyModel(ctx context.Context, node string, ref inspection.Model
 	header := &assayv1.PushHeader{Name: ref.Name, Version: ref.Version}
 	messages := []*assayv1.PushModelRequest{{Message: &assayv1.PushModelRequest_Header{Header: header}}}
 	for name, data := range files {
-		file := &assayv1.PushFile{Name: name, Size: int64(len(data)), Sha256: fmt.Sprintf("%x", sha256.Sum256(data))}
+		file := &assayv1.PushFile{
+			Name:   name,
+			Size:   int64(len(data)),
+			Sha256: fmt.Sprintf("%x", sha256.Sum256(data)),
+		}
 		messages = append(messages, &assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: file}})
 		for chunk := range slices.Chunk(data, copyChunk) {
-			messages = append(messages, &assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk}})
+			messages = append(
+				messages,
+				&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk}},
+			)
 		}
 	}
 	for _, m := range messages {

@@ -39,7 +39,12 @@ type Peers struct {
 
 // NewPeers returns the peers of the node called name. Close must be called.
 func NewPeers(name string, images Images, members func() []Member, to Transport) *Peers {
-	return &Peers{name: name, images: images, members: members, conns: conns{transport: to}}
+	return &Peers{
+		name:    name,
+		images:  images,
+		members: members,
+		conns:   conns{transport: to},
+	}
 }
 
 // Close ends the connections to other nodes.
@@ -62,12 +67,21 @@ func (p *Peers) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCl
 	}
 	resp, err := p.fetch(ctx, info.Node, id)
 	if err != nil {
-		return nil, info, fmt.Errorf("%w: the image is on node %s, which does not answer (%s): start that node, and ask again",
-			inspection.ErrNotReady, info.Node, status.Convert(err).Message())
+		return nil, info, fmt.Errorf(
+			"%w: the image is on node %s, which does not answer (%s): start that node, and ask again",
+			inspection.ErrNotReady,
+			info.Node,
+			status.Convert(err).Message(),
+		)
 	}
 	info = proto.ToImageInfo(resp.GetResult().GetImage())
 	if len(resp.GetImage()) == 0 {
-		return nil, info, fmt.Errorf("node %s no longer has the image of result %s: %w", info.Node, id, inspection.ErrNotFound)
+		return nil, info, fmt.Errorf(
+			"node %s no longer has the image of result %s: %w",
+			info.Node,
+			id,
+			inspection.ErrNotFound,
+		)
 	}
 	return fetchedImage{bytes.NewReader(resp.GetImage())}, info, nil
 }

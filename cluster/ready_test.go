@@ -8,7 +8,10 @@ import (
 )
 
 func pair(i int) inspection.Job {
-	return inspection.Job{Recipe: &inspection.Recipe{Digest: fmt.Sprint("recipe", i)}, Model: inspection.ModelRef{Digest: fmt.Sprint("model", i%7)}}
+	return inspection.Job{
+		Recipe: &inspection.Recipe{Digest: fmt.Sprint("recipe", i)},
+		Model:  inspection.ModelRef{Digest: fmt.Sprint("model", i%7)},
+	}
 }
 
 func TestReadyNeverDeniesWhatItHas(t *testing.T) {

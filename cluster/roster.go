@@ -31,7 +31,12 @@ type rosterEntry struct {
 }
 
 func newRoster(self Member) *roster {
-	r := &roster{self: self, alive: map[string]*rosterEntry{}, seqs: map[string]uint32{}, changed: make(chan struct{})}
+	r := &roster{
+		self:    self,
+		alive:   map[string]*rosterEntry{},
+		seqs:    map[string]uint32{},
+		changed: make(chan struct{}),
+	}
 	r.list.Store(&[]Member{})
 	return r
 }
@@ -44,7 +49,8 @@ func (r *roster) upsert(m Member, at netip.AddrPort) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if old := r.alive[m.ID]; old != nil {
-		m.Load, m.Heard = old.Load, old.Heard
+		m.Load = old.Load
+		m.Heard = old.Heard
 		m.Verified = old.Verified && old.endpoint() == m.endpoint()
 	}
 	r.alive[m.ID] = &rosterEntry{Member: m, at: at}
@@ -69,7 +75,8 @@ func (r *roster) updateLoad(msg loadMessage, now time.Time) bool {
 		return false
 	}
 	r.seqs[msg.ID] = msg.Seq
-	m.Load, m.Heard = msg.Load, now
+	m.Load = msg.Load
+	m.Heard = now
 	r.publish(false)
 	return true
 }
@@ -87,7 +94,9 @@ func (r *roster) publish(notify bool) {
 			list = append(list, m.Member)
 		}
 	}
-	slices.SortFunc(list, func(a, b Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
 	r.list.Store(&list)
 	if notify {
 		close(r.changed)

@@ -20,10 +20,14 @@ const applyTimeout = 30 * time.Second
 
 // WithRecipe says of each other member whether it may have a recipe. One that does not answer may.
 func (p *Peers) WithRecipe(ctx context.Context, recipe string) map[string]bool {
-	judged, members := p.Judged(ctx), map[string]bool{}
+	judged := p.Judged(ctx)
+	members := map[string]bool{}
 	for _, m := range p.alive() {
 		recipes, answered := judged[m.Name]
-		members[m.Name] = !answered || slices.ContainsFunc(recipes, func(j Judged) bool { return j.Recipe.Name == recipe })
+		members[m.Name] = !answered ||
+			slices.ContainsFunc(recipes, func(j Judged) bool {
+				return j.Recipe.Name == recipe
+			})
 	}
 	return members
 }

@@ -21,9 +21,20 @@ func (t Transport) Connect(to Member) (*grpc.ClientConn, error) {
 	if t != nil {
 		secure = append(secure, grpc.WithTransportCredentials(t(to)))
 	}
-	return proto.Connect(to.GRPC, append(append(proto.DialOptions(), secure...),
+	return proto.Connect(to.GRPC, append(
+		append(proto.DialOptions(), secure...),
 		// ends calls to a node that hangs
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second}, MinConnectTimeout: 2 * time.Second}),
+		grpc.WithConnectParams(
+			grpc.ConnectParams{
+				Backoff: backoff.Config{
+					BaseDelay:  100 * time.Millisecond,
+					Multiplier: 1.6,
+					Jitter:     0.2,
+					MaxDelay:   2 * time.Second,
+				},
+				MinConnectTimeout: 2 * time.Second,
+			},
+		),
 	)...)
 }

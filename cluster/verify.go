@@ -51,7 +51,15 @@ func (m *Membership) verify(ctx context.Context, o Member) {
 		return // it is busy, starting or stopping, which says nothing about who it is
 	}
 	if m.roster.setVerified(o, err) {
-		m.log.Warn("a member does not prove that it is a node: nothing is exchanged with it", "member", o.Name, "grpc", o.GRPC, "err", err)
+		m.log.Warn(
+			"a member does not prove that it is a node: nothing is exchanged with it",
+			"member",
+			o.Name,
+			"grpc",
+			o.GRPC,
+			"err",
+			err,
+		)
 	}
 }
 
@@ -63,7 +71,8 @@ func (r *roster) setVerified(o Member, rejected error) (first bool) {
 	if m == nil || m.endpoint() != o.endpoint() {
 		return false
 	}
-	first, m.rejected = rejected != nil && m.rejected == nil, rejected
+	first = rejected != nil && m.rejected == nil
+	m.rejected = rejected
 	if verified := rejected == nil; verified != m.Verified {
 		m.Verified = verified
 		r.publish(true)
@@ -82,7 +91,8 @@ func (m *Membership) Rejected() (warnings []string) {
 		}
 		if o.rejected != nil {
 			warnings = append(warnings, fmt.Sprintf("member %q at %q does not prove that it is a node: %v: "+
-				"if it is yours, give it a certificate for its node.name (docs/security.md, Nodes); if not, stop it and set a new cluster.key_file",
+				"if it is yours, give it a certificate for its node.name (docs/security.md, Nodes); "+
+				"if not, stop it and set a new cluster.key_file",
 				o.Name, o.GRPC, o.rejected))
 		}
 	}

@@ -23,7 +23,11 @@ type cachedAnnouncement struct {
 }
 
 func newAnnouncementCache(limit int) *announcementCache {
-	return &announcementCache{limit: limit, order: list.New(), byKey: map[inspection.FrameKey]*list.Element{}}
+	return &announcementCache{
+		limit: limit,
+		order: list.New(),
+		byKey: map[inspection.FrameKey]*list.Element{},
+	}
 }
 
 // add keeps the strictest announcement of a key, and returns the number of evicted keys.

@@ -37,7 +37,12 @@ func BenchmarkDesk(b *testing.B) {
 	for _, spacing := range []time.Duration{0, custody.Default().CommitSpacing} {
 		for _, flying := range []int{1, 4, 32} {
 			b.Run(fmt.Sprintf("spacing=%v/in_flight=%d", spacing, flying), func(b *testing.B) {
-				st, err := store.Open(b.Context(), store.Config{Dir: b.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+				st, err := store.Open(
+					b.Context(),
+					store.Config{Dir: b.TempDir()},
+					slog.New(slog.DiscardHandler),
+					prometheus.NewRegistry(),
+				)
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -58,7 +63,11 @@ func BenchmarkDesk(b *testing.B) {
 					cameras.Go(func() {
 						for n := seq.Add(1); n <= uint64(b.N); n = seq.Add(1) {
 							began := time.Now()
-							if a, err := d.Inspect(b.Context(), job(n, "a", 500*time.Millisecond)); err != nil || !a.Recorded {
+							if a, err := d.Inspect(
+								b.Context(),
+								job(n, "a", 500*time.Millisecond),
+							); err != nil ||
+								!a.Recorded {
 								b.Errorf("frame %d: recorded %v, %v", n, a.Recorded, err)
 							}
 							mu.Lock()

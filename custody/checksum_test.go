@@ -50,7 +50,12 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 	onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
 		data := pattern(100_000)
 		b.inspect(t, withImage(1, data))
-		check(t, "the same bytes", b.inspect(t, withImage(1, bytes.Clone(data))), answer{inspection.Pass, inspection.SourceModel, "", true, true})
+		check(
+			t,
+			"the same bytes",
+			b.inspect(t, withImage(1, bytes.Clone(data))),
+			answer{inspection.Pass, inspection.SourceModel, "", true, true},
+		)
 		for i, at := range []int{0, 16<<10 - 1, 16 << 10, 50_000, len(data) - 1} {
 			seq := uint64(10 + i)
 			b.inspect(t, withImage(seq, data))
@@ -59,7 +64,11 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 			check(t, fmt.Sprintf("byte %d differs", at), b.inspect(t, withImage(seq, other)), conflicting)
 			job := withImage(seq, other)
 			js := b.store.result(t, job.Frame.Key).Judgements
-			want := fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", xxh128Of(job.Frame.Image.Data), xxh128Of(withImage(seq, data).Frame.Image.Data))
+			want := fmt.Sprintf(
+				"delivered again with another image: XXH128 %s, recorded is %s",
+				xxh128Of(job.Frame.Image.Data),
+				xxh128Of(withImage(seq, data).Frame.Image.Data),
+			)
 			if got := js[len(js)-1].Detail; got != want {
 				t.Errorf("byte %d differs: detail %q, want %q", at, got, want)
 			}
@@ -84,11 +93,20 @@ func TestRecordWithoutAChecksum(t *testing.T) {
 			4: {xxh128Of(nil), pattern(1), conflicting},
 		} {
 			job := newJob(seq, "")
-			r := inspection.Result{ID: job.Frame.Key.ID(), Frame: job.Frame, Judgements: []inspection.Judgement{modelSays(job, inspection.Pass)}}
+			r := inspection.Result{
+				ID:         job.Frame.Key.ID(),
+				Frame:      job.Frame,
+				Judgements: []inspection.Judgement{modelSays(job, inspection.Pass)},
+			}
 			r.Frame.Image.Data = nil
 			r.Image = inspection.ImageInfo{XXH128: c.known, State: inspection.ImageShed}
 			b.store.results[job.Frame.Key] = &r
-			check(t, fmt.Sprintf("%d bytes on a record with checksum %q", len(c.came), c.known), b.inspect(t, withImage(seq, c.came)), c.want)
+			check(
+				t,
+				fmt.Sprintf("%d bytes on a record with checksum %q", len(c.came), c.known),
+				b.inspect(t, withImage(seq, c.came)),
+				c.want,
+			)
 			if n := b.engine.count(job.Frame.Key); n != 0 {
 				t.Errorf("frame %d was judged %d times, want the record's answer", seq, n)
 			}

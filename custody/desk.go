@@ -78,7 +78,14 @@ type Desk struct {
 
 // New returns a desk that judges with engine and records in store. The engine's Inspect must return when its ctx ends.
 // A nil log or reg is replaced by one that discards.
-func New(cfg Config, engine inspection.Inspector, store Store, images Images, log *slog.Logger, reg prometheus.Registerer) (*Desk, error) {
+func New(
+	cfg Config,
+	engine inspection.Inspector,
+	store Store,
+	images Images,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Desk, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -92,11 +99,18 @@ func New(cfg Config, engine inspection.Inspector, store Store, images Images, lo
 		cfg.Now = time.Now
 	}
 	d := &Desk{
-		cfg: cfg, engine: engine, store: store, images: images, log: log, m: newMetrics(reg),
-		latency: newCommitLatency(cfg.CommitReserve), announced: newAnnouncementCache(cfg.Unrecorded), retention: newRetention(cfg.KeepSimulated),
-		baseline: frozen.NewBaseline(store),
-		pending:  pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
-		frames:   map[inspection.FrameKey]*inFlight{},
+		cfg:       cfg,
+		engine:    engine,
+		store:     store,
+		images:    images,
+		log:       log,
+		m:         newMetrics(reg),
+		latency:   newCommitLatency(cfg.CommitReserve),
+		announced: newAnnouncementCache(cfg.Unrecorded),
+		retention: newRetention(cfg.KeepSimulated),
+		baseline:  frozen.NewBaseline(store),
+		pending:   pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
+		frames:    map[inspection.FrameKey]*inFlight{},
 	}
 	d.judging, d.abort[0] = context.WithCancel(context.Background())
 	d.storing, d.abort[1] = context.WithCancel(context.Background())
@@ -145,7 +159,10 @@ func (d *Desk) answer(ctx context.Context, job inspection.Job) (inspection.Answe
 		select {
 		case <-f.done:
 		case <-due.c:
-			return d.answerUnrecorded(job, d.rule(job, inspection.ReasonConflict, "another image is in flight under the same key")), nil
+			return d.answerUnrecorded(
+				job,
+				d.rule(job, inspection.ReasonConflict, "another image is in flight under the same key"),
+			), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, context.Cause(ctx)
 		}
@@ -177,7 +194,13 @@ func (d *Desk) admit(job inspection.Job, sum string) (f *inFlight, joined bool, 
 
 // await waits for an in-flight frame until the reply deadline. If that passes, it returns a fallback and attaches it to
 // the frame, to be recorded with the judgement.
-func (d *Desk) await(ctx context.Context, f *inFlight, job inspection.Job, joined bool, due alarm) (inspection.Answer, error) {
+func (d *Desk) await(
+	ctx context.Context,
+	f *inFlight,
+	job inspection.Job,
+	joined bool,
+	due alarm,
+) (inspection.Answer, error) {
 	select {
 	case <-f.done:
 	case <-due.c:
@@ -191,7 +214,10 @@ func (d *Desk) await(ctx context.Context, f *inFlight, job inspection.Job, joine
 		return inspection.Answer{}, context.Cause(ctx)
 	}
 	if f.err != nil {
-		return d.answerUnrecorded(job, d.fallback(job, inspection.ReasonNotRecorded, f.err.Error()), f.pendingVerdict()...), nil
+		return d.answerUnrecorded(
+			job,
+			d.fallback(job, inspection.ReasonNotRecorded, f.err.Error()),
+			f.pendingVerdict()...), nil
 	}
 	answer := f.answer
 	if joined {
@@ -203,7 +229,11 @@ func (d *Desk) await(ctx context.Context, f *inFlight, job inspection.Job, joine
 
 // answerUnrecorded answers a frame that is not in flight. The answer is cached, and recorded when the camera resends
 // the frame.
-func (d *Desk) answerUnrecorded(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
+func (d *Desk) answerUnrecorded(
+	job inspection.Job,
+	j inspection.Judgement,
+	known ...inspection.Verdict,
+) inspection.Answer {
 	answer := unrecordedAnswer(job, j, known...)
 	d.remember(job.Frame.Key, announcement(answer))
 	d.observeAnswer(job, answer)
@@ -236,9 +266,18 @@ func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspecti
 		return fmt.Errorf("record announcement of %s: %w", key, err)
 	}
 	if !a.Verdict.FallbackVerdict() {
-		return fmt.Errorf("%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED", inspection.ErrInvalid, key, a.Verdict)
+		return fmt.Errorf(
+			"%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED",
+			inspection.ErrInvalid,
+			key,
+			a.Verdict,
+		)
 	}
-	return d.commitEntry(ctx, "announcement", inspection.Entry{Key: key, Announcement: &a, Simulated: simulated})
+	return d.commitEntry(ctx, "announcement", inspection.Entry{
+		Key:          key,
+		Announcement: &a,
+		Simulated:    simulated,
+	})
 }
 
 // Drop durably records frames that the camera discarded or never sent.
@@ -247,7 +286,11 @@ func (d *Desk) Drop(ctx context.Context, drop inspection.Drop) error {
 	if err := drop.Validate(); err != nil {
 		return fmt.Errorf("record drop of %s: %w", key, err)
 	}
-	return d.commitEntry(ctx, "drop", inspection.Entry{Key: key, Drop: &drop, Simulated: drop.Simulated})
+	return d.commitEntry(ctx, "drop", inspection.Entry{
+		Key:       key,
+		Drop:      &drop,
+		Simulated: drop.Simulated,
+	})
 }
 
 // commitEntry commits an announcement or a drop.

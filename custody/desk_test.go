@@ -43,30 +43,43 @@ func slowCommit(d time.Duration) func(*Config, *memStore) {
 }
 
 func TestModelAnswerIsRecordedThenSent(t *testing.T) {
-	onBench(t, after(10*time.Millisecond, inspection.Pass), slowCommit(5*time.Millisecond), func(t *testing.T, b *bench) {
-		job := newJob(1, "a")
-		a := b.inspect(t, job)
-		check(t, "answer", a, answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
-		if got, want := time.Since(job.Received), 15*time.Millisecond; got != want {
-			t.Errorf("answered after %v, want %v: the engine's time and the commit's", got, want)
-		}
-		if a.Judgement.Timings.Commit != 5*time.Millisecond {
-			t.Errorf("Timings.Commit %v, want 5ms", a.Judgement.Timings.Commit)
-		}
-		r := b.store.result(t, job.Frame.Key)
-		if r.Frame.Image.Data != nil || r.Image.XXH128 != xxh128Of(job.Frame.Image.Data) || r.Image.Size != 1 {
-			t.Errorf("recorded image %+v with data %v, want checksum and size of the bytes and no data", r.Image, r.Frame.Image.Data)
-		}
-		if r.Image.SHA256 != "" {
-			t.Errorf("recorded SHA-256 %q, want none: only an image that is kept gets it", r.Image.SHA256)
-		}
-		if r.Image.State != inspection.ImageShed || len(b.album.pictures()) != 0 {
-			t.Errorf("PASS image is %s and %d were kept, want shed and none: the recipe keeps none", r.Image.State, len(b.album.pictures()))
-		}
-		if !r.Received.Equal(job.Received) {
-			t.Errorf("Received %v, want %v", r.Received, job.Received)
-		}
-	})
+	onBench(
+		t,
+		after(10*time.Millisecond, inspection.Pass),
+		slowCommit(5*time.Millisecond),
+		func(t *testing.T, b *bench) {
+			job := newJob(1, "a")
+			a := b.inspect(t, job)
+			check(t, "answer", a, answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
+			if got, want := time.Since(job.Received), 15*time.Millisecond; got != want {
+				t.Errorf("answered after %v, want %v: the engine's time and the commit's", got, want)
+			}
+			if a.Judgement.Timings.Commit != 5*time.Millisecond {
+				t.Errorf("Timings.Commit %v, want 5ms", a.Judgement.Timings.Commit)
+			}
+			r := b.store.result(t, job.Frame.Key)
+			if r.Frame.Image.Data != nil || r.Image.XXH128 != xxh128Of(job.Frame.Image.Data) || r.Image.Size != 1 {
+				t.Errorf(
+					"recorded image %+v with data %v, want checksum and size of the bytes and no data",
+					r.Image,
+					r.Frame.Image.Data,
+				)
+			}
+			if r.Image.SHA256 != "" {
+				t.Errorf("recorded SHA-256 %q, want none: only an image that is kept gets it", r.Image.SHA256)
+			}
+			if r.Image.State != inspection.ImageShed || len(b.album.pictures()) != 0 {
+				t.Errorf(
+					"PASS image is %s and %d were kept, want shed and none: the recipe keeps none",
+					r.Image.State,
+					len(b.album.pictures()),
+				)
+			}
+			if !r.Received.Equal(job.Received) {
+				t.Errorf("Received %v, want %v", r.Received, job.Received)
+			}
+		},
+	)
 }
 
 func TestEngineErrors(t *testing.T) {
@@ -98,9 +111,16 @@ func TestNoPassButFromAModel(t *testing.T) {
 		"no verdict":      {Verdict: 77, Source: inspection.SourceModel},
 	} {
 		t.Run(name, func(t *testing.T) {
-			engine := &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { return 0, j, nil }}
+			engine := &scripted{
+				judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { return 0, j, nil },
+			}
 			onBench(t, engine, nil, func(t *testing.T, b *bench) {
-				check(t, "answer", b.inspect(t, newJob(1, "a")), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false})
+				check(
+					t,
+					"answer",
+					b.inspect(t, newJob(1, "a")),
+					answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false},
+				)
 			})
 		})
 	}
@@ -109,7 +129,12 @@ func TestNoPassButFromAModel(t *testing.T) {
 func TestPanickingEngine(t *testing.T) {
 	engine := &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { panic("boom") }}
 	onBench(t, engine, nil, func(t *testing.T, b *bench) {
-		check(t, "answer", b.inspect(t, newJob(1, "a")), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false})
+		check(
+			t,
+			"answer",
+			b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false},
+		)
 	})
 }
 
@@ -123,8 +148,14 @@ func TestRefusedWithoutJudging(t *testing.T) {
 	}{
 		"unknown recipe": {func(j *inspection.Job) { j.Recipe = nil }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonUnknownRecipe, true, false}, true},
 		"poison":         {func(j *inspection.Job) { j.Frame.Attempt = 3 }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonPoison, true, false}, true},
-		"simulated poison": {func(j *inspection.Job) { j.Frame.Attempt = 4; j.Frame.Simulated = true },
-			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonPoison, true, false}, true},
+		"simulated poison": {
+			func(j *inspection.Job) {
+				j.Frame.Attempt = 4
+				j.Frame.Simulated = true
+			},
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonPoison, true, false},
+			true,
+		},
 		"empty image":    {func(j *inspection.Job) { j.Frame.Image.Data = nil }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false}, false},
 		"unknown format": {func(j *inspection.Job) { j.Frame.Image.Format = inspection.FormatUnknown }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false}, true},
 	} {
@@ -146,14 +177,24 @@ func TestRefusedWithoutJudging(t *testing.T) {
 		onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
 			job := newJob(1, "a")
 			job.Frame.Attempt = 2
-			check(t, "answer", b.inspect(t, job), answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
+			check(
+				t,
+				"answer",
+				b.inspect(t, job),
+				answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
+			)
 		})
 	})
 	t.Run("a recipe that falls back to PASS", func(t *testing.T) {
 		onBench(t, failing(0, inspection.ErrOverloaded), nil, func(t *testing.T, b *bench) {
 			job := newJob(1, "a")
 			job.Recipe = &passFallback
-			check(t, "answer", b.inspect(t, job), answer{inspection.Undetermined, inspection.SourceFallback, inspection.ReasonOverloaded, true, false})
+			check(
+				t,
+				"answer",
+				b.inspect(t, job),
+				answer{inspection.Undetermined, inspection.SourceFallback, inspection.ReasonOverloaded, true, false},
+			)
 		})
 	})
 }
@@ -161,7 +202,11 @@ func TestRefusedWithoutJudging(t *testing.T) {
 func TestInvalidIdentityIsAnError(t *testing.T) {
 	onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
 		job := newJob(0, "a")
-		if a, err := b.Inspect(t.Context(), job); !errors.Is(err, inspection.ErrInvalid) || a.Verdict != inspection.Undetermined {
+		if a, err := b.Inspect(
+			t.Context(),
+			job,
+		); !errors.Is(err, inspection.ErrInvalid) ||
+			a.Verdict != inspection.Undetermined {
 			t.Errorf("got %s, %v; want UNDETERMINED and ErrInvalid", a.Verdict, err)
 		}
 	})
@@ -170,20 +215,33 @@ func TestInvalidIdentityIsAnError(t *testing.T) {
 func TestLateEngine(t *testing.T) {
 	onBench(t, after(3*budget, inspection.Fail), slowCommit(time.Millisecond), func(t *testing.T, b *bench) {
 		job := newJob(1, "a")
-		check(t, "answer", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false})
+		check(
+			t,
+			"answer",
+			b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false},
+		)
 		// decide_by is the deadline less the reply margin and the configured reserve; the commit takes 1 ms.
 		cfg := Default()
-		if got, want := time.Since(job.Received), budget-cfg.ReplyMargin-cfg.CommitReserve+time.Millisecond; got != want {
+		if got, want := time.Since(
+			job.Received,
+		), budget-cfg.ReplyMargin-cfg.CommitReserve+time.Millisecond; got != want {
 			t.Errorf("answered after %v, want %v", got, want)
 		}
 		time.Sleep(3 * budget)
 		synctest.Wait()
 		r := b.store.result(t, job.Frame.Key)
-		if len(r.Judgements) != 2 || r.Judgements[1].Role != inspection.RoleLate || r.Judgements[1].Verdict != inspection.Fail {
+		if len(r.Judgements) != 2 || r.Judgements[1].Role != inspection.RoleLate ||
+			r.Judgements[1].Verdict != inspection.Fail {
 			t.Fatalf("judgements %+v, want the fallback and a late FAIL", r.Judgements)
 		}
 		again := newJob(1, "a")
-		check(t, "repeat", b.inspect(t, again), answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true})
+		check(
+			t,
+			"repeat",
+			b.inspect(t, again),
+			answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true},
+		)
 		if n := b.engine.count(job.Frame.Key); n != 1 {
 			t.Errorf("engine was asked %d times, want once", n)
 		}
@@ -212,7 +270,12 @@ func TestLateModel(t *testing.T) {
 	onBench(t, after(3*budget, inspection.Fail), nil, func(t *testing.T, b *bench) {
 		job := newJob(1, "a")
 		job.Model = inspection.ModelRef{}
-		check(t, "answer", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonModelNotReady, true, false})
+		check(
+			t,
+			"answer",
+			b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonModelNotReady, true, false},
+		)
 		time.Sleep(3 * budget)
 		synctest.Wait()
 	})
@@ -223,12 +286,18 @@ func TestStuckCommit(t *testing.T) {
 		model inspection.Verdict
 		told  inspection.Verdict // the fallback is REVIEW; what is known hardens it
 	}{
-		"pass": {inspection.Pass, inspection.Review}, "fail": {inspection.Fail, inspection.Fail},
+		"pass": {inspection.Pass, inspection.Review},
+		"fail": {inspection.Fail, inspection.Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onBench(t, after(time.Millisecond, c.model), slowCommit(2*budget), func(t *testing.T, b *bench) {
 				job := newJob(1, "a")
-				check(t, "answer", b.inspect(t, job), answer{c.told, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
+				check(
+					t,
+					"answer",
+					b.inspect(t, job),
+					answer{c.told, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+				)
 				if got, want := time.Since(job.Received), budget-Default().ReplyMargin; got != want {
 					t.Errorf("answered after %v, want %v", got, want)
 				}
@@ -238,7 +307,8 @@ func TestStuckCommit(t *testing.T) {
 				if len(r.Judgements) != 1 || r.Judgements[0].Verdict != c.model {
 					t.Errorf("judgements %+v, want the model's %s", r.Judgements, c.model)
 				}
-				if len(r.Announced) != 1 || r.Announced[0].Verdict != c.told || r.Announced[0].Source != inspection.SourceFallback {
+				if len(r.Announced) != 1 || r.Announced[0].Verdict != c.told ||
+					r.Announced[0].Source != inspection.SourceFallback {
 					t.Errorf("announced %+v, want the fallback's %s", r.Announced, c.told)
 				}
 				if v := b.inspect(t, newJob(1, "a")).Verdict; v != c.told {
@@ -266,17 +336,32 @@ func TestAnnouncementThatCannotBeRecorded(t *testing.T) {
 	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			check(t, "patient", b.inspect(t, newJob(1, "a")), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
+			check(
+				t,
+				"patient",
+				b.inspect(t, newJob(1, "a")),
+				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+			)
 		})
 		synctest.Wait()
 		hasty := newJob(1, "a")
 		hasty.Deadline = hasty.Received.Add(20 * time.Millisecond)
-		check(t, "hasty", b.inspect(t, hasty), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
+		check(
+			t,
+			"hasty",
+			b.inspect(t, hasty),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+		)
 		wg.Wait()
 		mu.Lock()
 		full = false
 		mu.Unlock()
-		check(t, "again", b.inspect(t, newJob(1, "a")), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, true})
+		check(
+			t,
+			"again",
+			b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, true},
+		)
 	})
 }
 
@@ -285,7 +370,12 @@ func TestStuckLookup(t *testing.T) {
 		s.lookup = func(inspection.FrameKey) (time.Duration, error) { return 2 * budget, nil }
 	}
 	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
-		check(t, "answer", b.inspect(t, newJob(1, "a")), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false})
+		check(
+			t,
+			"answer",
+			b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false},
+		)
 	})
 }
 
@@ -296,7 +386,12 @@ func TestUnreadableRecord(t *testing.T) {
 	}
 	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
 		job := newJob(1, "a")
-		check(t, "answer", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
+		check(
+			t,
+			"answer",
+			b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+		)
 		if n := b.engine.count(job.Frame.Key); n != 0 {
 			t.Errorf("engine was asked %d times, want never", n)
 		}
@@ -319,11 +414,24 @@ func TestDiskFullAndBack(t *testing.T) {
 	onBench(t, after(time.Millisecond, inspection.Pass), change, func(t *testing.T, b *bench) {
 		job := newJob(1, "a")
 		job.Frame.Serial = "SN1"
-		check(t, "full", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
+		check(
+			t,
+			"full",
+			b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+		)
 		if got, want := time.Since(job.Received), 2*time.Millisecond; got != want {
 			t.Errorf("answered after %v, want %v: a failed commit is no reason to wait", got, want)
 		}
-		if err := b.Announce(t.Context(), job.Frame.Key, inspection.Announcement{Verdict: inspection.Fail}, false); !errors.Is(err, inspection.ErrDiskFull) {
+		if err := b.Announce(
+			t.Context(),
+			job.Frame.Key,
+			inspection.Announcement{Verdict: inspection.Fail},
+			false,
+		); !errors.Is(
+			err,
+			inspection.ErrDiskFull,
+		) {
 			t.Errorf("Announce: %v, want ErrDiskFull", err)
 		}
 		unrecorded := func() bool {
@@ -346,15 +454,30 @@ func TestDiskFullAndBack(t *testing.T) {
 		full = false
 		mu.Unlock()
 		// The line was told REVIEW. The model says PASS now, and PASS must not be the effective verdict any more.
-		check(t, "again", b.inspect(t, newJob(1, "a")), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, false})
+		check(
+			t,
+			"again",
+			b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, false},
+		)
 		r := b.store.result(t, job.Frame.Key)
-		if len(r.Announced) != 1 || r.Announced[0].Verdict != inspection.Review || r.Judgements[0].Verdict != inspection.Pass {
-			t.Errorf("recorded %+v announced %+v, want the model's PASS and the announced REVIEW", r.Judgements, r.Announced)
+		if len(r.Announced) != 1 || r.Announced[0].Verdict != inspection.Review ||
+			r.Judgements[0].Verdict != inspection.Pass {
+			t.Errorf(
+				"recorded %+v announced %+v, want the model's PASS and the announced REVIEW",
+				r.Judgements,
+				r.Announced,
+			)
 		}
 		if n := len(b.album.pictures()); n != 1 {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
-		check(t, "next frame", b.inspect(t, newJob(2, "b")), answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
+		check(
+			t,
+			"next frame",
+			b.inspect(t, newJob(2, "b")),
+			answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
+		)
 	})
 }
 
@@ -392,12 +515,22 @@ func TestJoinedRepeatKeepsItsDeadline(t *testing.T) {
 		first := newJob(1, "a")
 		wg.Go(func() {
 			// By then the line has been told REVIEW under this key: the first delivery is answered no milder.
-			check(t, "first", b.inspect(t, first), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false})
+			check(
+				t,
+				"first",
+				b.inspect(t, first),
+				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false},
+			)
 		})
 		synctest.Wait()
 		second := newJob(1, "a")
 		second.Deadline = second.Received.Add(10 * time.Millisecond)
-		check(t, "second", b.inspect(t, second), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false})
+		check(
+			t,
+			"second",
+			b.inspect(t, second),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false},
+		)
 		wg.Wait()
 	})
 }
@@ -429,17 +562,32 @@ func TestConflictInFlight(t *testing.T) {
 	onBench(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *bench) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			check(t, "first", b.inspect(t, newJob(1, "a")), answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
+			check(
+				t,
+				"first",
+				b.inspect(t, newJob(1, "a")),
+				answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
+			)
 		})
 		synctest.Wait()
-		check(t, "other image", b.inspect(t, newJob(1, "other")), answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, true, false})
+		check(
+			t,
+			"other image",
+			b.inspect(t, newJob(1, "other")),
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, true, false},
+		)
 		wg.Wait()
 		hasty := newJob(2, "a")
 		wg.Go(func() { b.inspect(t, hasty) })
 		synctest.Wait()
 		other := newJob(2, "other")
 		other.Deadline = other.Received.Add(8 * time.Millisecond)
-		check(t, "other image in a hurry", b.inspect(t, other), answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, false, false})
+		check(
+			t,
+			"other image in a hurry",
+			b.inspect(t, other),
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, false, false},
+		)
 		wg.Wait()
 	})
 }
@@ -463,7 +611,8 @@ func TestCallerGoesAway(t *testing.T) {
 
 func TestOverload(t *testing.T) {
 	change := func(c *Config, s *memStore) {
-		c.InFlight, c.CommitQueue = 1, 1
+		c.InFlight = 1
+		c.CommitQueue = 1
 		s.lookup = func(inspection.FrameKey) (time.Duration, error) { return 2 * time.Millisecond, nil }
 	}
 	onBench(t, after(50*time.Millisecond, inspection.Pass), change, func(t *testing.T, b *bench) {
@@ -525,12 +674,22 @@ func TestAnnounceAndDrop(t *testing.T) {
 		if err := b.Announce(t.Context(), job.Frame.Key, a, false); err != nil {
 			t.Fatal(err)
 		}
-		check(t, "repeat", b.inspect(t, newJob(1, "a")), answer{inspection.Fail, inspection.SourceCamera, "", true, true})
+		check(
+			t,
+			"repeat",
+			b.inspect(t, newJob(1, "a")),
+			answer{inspection.Fail, inspection.SourceCamera, "", true, true},
+		)
 		early := newJob(6, "a") // announced before its frame came
 		if err := b.Announce(t.Context(), early.Frame.Key, a, false); err != nil {
 			t.Fatal(err)
 		}
-		check(t, "after its announcement", b.inspect(t, early), answer{inspection.Fail, inspection.SourceCamera, "", true, false})
+		check(
+			t,
+			"after its announcement",
+			b.inspect(t, early),
+			answer{inspection.Fail, inspection.SourceCamera, "", true, false},
+		)
 		if n := len(b.album.pictures()); n != 1 {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
@@ -554,31 +713,54 @@ func TestDispositionDoesNotLetAPartThrough(t *testing.T) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
 		b.store.mu.Lock()
-		b.store.results[job.Frame.Key].Dispositions = []inspection.Disposition{{Kind: inspection.JudgedGood, Operator: "o"}}
+		b.store.results[job.Frame.Key].Dispositions = []inspection.Disposition{
+			{Kind: inspection.JudgedGood, Operator: "o"},
+		}
 		b.store.mu.Unlock()
-		check(t, "repeat", b.inspect(t, newJob(1, "a")), answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true})
+		check(
+			t,
+			"repeat",
+			b.inspect(t, newJob(1, "a")),
+			answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true},
+		)
 	})
 }
 
 func TestClose(t *testing.T) {
 	t.Run("drains", func(t *testing.T) {
-		onBench(t, after(20*time.Millisecond, inspection.Pass), slowCommit(time.Millisecond), func(t *testing.T, b *bench) {
-			var wg sync.WaitGroup
-			wg.Go(func() {
-				check(t, "answer", b.inspect(t, newJob(1, "a")), answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
-			})
-			synctest.Wait()
-			if err := b.Close(t.Context()); err != nil {
-				t.Errorf("Close: %v", err)
-			}
-			wg.Wait()
-			if _, err := b.Inspect(t.Context(), newJob(2, "a")); !errors.Is(err, inspection.ErrClosed) {
-				t.Errorf("Inspect after Close: %v, want ErrClosed", err)
-			}
-			if err := b.Drop(t.Context(), inspection.Drop{Key: newJob(1, "").Frame.Key, First: 1, Last: 1}); !errors.Is(err, inspection.ErrClosed) {
-				t.Errorf("Drop after Close: %v, want ErrClosed", err)
-			}
-		})
+		onBench(
+			t,
+			after(20*time.Millisecond, inspection.Pass),
+			slowCommit(time.Millisecond),
+			func(t *testing.T, b *bench) {
+				var wg sync.WaitGroup
+				wg.Go(func() {
+					check(
+						t,
+						"answer",
+						b.inspect(t, newJob(1, "a")),
+						answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
+					)
+				})
+				synctest.Wait()
+				if err := b.Close(t.Context()); err != nil {
+					t.Errorf("Close: %v", err)
+				}
+				wg.Wait()
+				if _, err := b.Inspect(t.Context(), newJob(2, "a")); !errors.Is(err, inspection.ErrClosed) {
+					t.Errorf("Inspect after Close: %v, want ErrClosed", err)
+				}
+				if err := b.Drop(
+					t.Context(),
+					inspection.Drop{Key: newJob(1, "").Frame.Key, First: 1, Last: 1},
+				); !errors.Is(
+					err,
+					inspection.ErrClosed,
+				) {
+					t.Errorf("Drop after Close: %v, want ErrClosed", err)
+				}
+			},
+		)
 	})
 	t.Run("records what it aborts", func(t *testing.T) {
 		onBench(t, after(time.Hour, inspection.Pass), slowCommit(time.Millisecond), func(t *testing.T, b *bench) {
@@ -586,7 +768,12 @@ func TestClose(t *testing.T) {
 			job.Deadline = time.Time{} // never: only the shutdown ends it
 			var wg sync.WaitGroup
 			wg.Go(func() {
-				check(t, "answer", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonShutdown, true, false})
+				check(
+					t,
+					"answer",
+					b.inspect(t, job),
+					answer{inspection.Review, inspection.SourceFallback, inspection.ReasonShutdown, true, false},
+				)
 			})
 			synctest.Wait()
 			ctx, cancel := context.WithTimeout(t.Context(), budget)
@@ -602,7 +789,15 @@ func TestClose(t *testing.T) {
 func TestNewRefuses(t *testing.T) {
 	cfg := Default()
 	cfg.PoisonAttempts = 1
-	if _, err := New(cfg, after(0, inspection.Pass), newMemStore(), &album{}, nil, nil); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "PoisonAttempts") {
+	if _, err := New(
+		cfg,
+		after(0, inspection.Pass),
+		newMemStore(),
+		&album{},
+		nil,
+		nil,
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "PoisonAttempts") {
 		t.Errorf("got %v, want ErrInvalid that names PoisonAttempts", err)
 	}
 	if _, err := New(Default(), nil, newMemStore(), &album{}, nil, nil); !errors.Is(err, inspection.ErrInvalid) {

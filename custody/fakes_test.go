@@ -36,7 +36,10 @@ type memStore struct {
 }
 
 func newMemStore() *memStore {
-	return &memStore{results: map[inspection.FrameKey]*inspection.Result{}, early: map[inspection.FrameKey][]inspection.Announcement{}}
+	return &memStore{
+		results: map[inspection.FrameKey]*inspection.Result{},
+		early:   map[inspection.FrameKey][]inspection.Announcement{},
+	}
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
@@ -74,8 +77,12 @@ func (s *memStore) land(e inspection.Entry) {
 		s.doubles++
 	case e.Frame != nil:
 		s.results[e.Key] = &inspection.Result{
-			ID: e.Key.ID(), Frame: *e.Frame, Image: e.Image, Received: e.Received,
-			Judgements: []inspection.Judgement{*e.Judgement}, Announced: s.early[e.Key],
+			ID:         e.Key.ID(),
+			Frame:      *e.Frame,
+			Image:      e.Image,
+			Received:   e.Received,
+			Judgements: []inspection.Judgement{*e.Judgement},
+			Announced:  s.early[e.Key],
 		}
 	case e.Drop != nil:
 		s.drops = append(s.drops, *e.Drop)
@@ -196,7 +203,14 @@ func failing(d time.Duration, err error) *scripted {
 }
 
 func modelSays(job inspection.Job, v inspection.Verdict) inspection.Judgement {
-	j := inspection.Judgement{Verdict: v, Source: inspection.SourceModel, Model: job.Model, Recipe: job.Recipe.Ref(), Node: "n", At: time.Now()}
+	j := inspection.Judgement{
+		Verdict: v,
+		Source:  inspection.SourceModel,
+		Model:   job.Model,
+		Recipe:  job.Recipe.Ref(),
+		Node:    "n",
+		At:      time.Now(),
+	}
 	if v != inspection.Pass {
 		j.Reason = inspection.ReasonDefect
 		j.Defects = []inspection.Defect{{ID: 1, Class: "open", Score: 0.9, Called: true, Verdict: v}}
@@ -233,11 +247,15 @@ func newJob(seq uint64, image string) inspection.Job {
 	now := time.Now()
 	return inspection.Job{
 		Frame: inspection.Frame{
-			Key: inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq}, Attempt: 1, Recipe: "board",
-			Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(image))},
+			Key:     inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq},
+			Attempt: 1,
+			Recipe:  "board",
+			Image:   inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(image))},
 		},
-		Recipe: &board, Model: inspection.ModelRef{Name: "m", Version: "1", Digest: "d"},
-		Received: now, Deadline: now.Add(budget),
+		Recipe:   &board,
+		Model:    inspection.ModelRef{Name: "m", Version: "1", Digest: "d"},
+		Received: now,
+		Deadline: now.Add(budget),
 	}
 }
 
@@ -253,7 +271,8 @@ type bench struct {
 func onBench(t *testing.T, engine *scripted, change func(*Config, *memStore), test func(t *testing.T, b *bench)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		cfg, store := Default(), newMemStore()
+		cfg := Default()
+		store := newMemStore()
 		cfg.Node = "desk"
 		if change != nil {
 			change(&cfg, store)
@@ -270,7 +289,11 @@ func onBench(t *testing.T, engine *scripted, change func(*Config, *memStore), te
 			t.Errorf("Close: %v", err)
 		}
 		if store.doubles > 0 || store.orphans > 0 {
-			t.Errorf("store got %d second results and %d pieces of evidence without a result, want none", store.doubles, store.orphans)
+			t.Errorf(
+				"store got %d second results and %d pieces of evidence without a result, want none",
+				store.doubles,
+				store.orphans,
+			)
 		}
 		if engine.gone > 0 {
 			t.Errorf("the bytes of %d frames were given back while the engine had them", engine.gone)

@@ -19,23 +19,28 @@ func TestCameraFrozenBeforeTheStartIsDetected(t *testing.T) {
 	}}
 	before := xxh128Of(inspection.NewBuffer(nil, []byte("a")))
 	last := func() (string, error) { return "", errors.New("the disk is gone") }
-	onBench(t, engine, func(_ *Config, s *memStore) { s.last = func() (string, error) { return last() } }, func(t *testing.T, b *bench) {
-		send := func(seq uint64, image string) inspection.Answer {
-			job := newJob(seq, image)
-			job.Recipe = &refusing
-			return b.inspect(t, job)
-		}
-		if a := send(1, "a"); a.Verdict == inspection.Pass || len(repeated) != 0 {
-			t.Errorf("nobody knows whether the camera is frozen: got %v", a.Verdict)
-		}
-		last = func() (string, error) { return before, nil }
-		for i, image := range []string{"a", "a", "b", "a"} {
-			send(uint64(i+2), image)
-		}
-		if !repeated[2] || !repeated[3] || repeated[4] || repeated[5] {
-			t.Errorf("got %v, want frames 2 and 3 to be repeated", repeated)
-		}
-	})
+	onBench(
+		t,
+		engine,
+		func(_ *Config, s *memStore) { s.last = func() (string, error) { return last() } },
+		func(t *testing.T, b *bench) {
+			send := func(seq uint64, image string) inspection.Answer {
+				job := newJob(seq, image)
+				job.Recipe = &refusing
+				return b.inspect(t, job)
+			}
+			if a := send(1, "a"); a.Verdict == inspection.Pass || len(repeated) != 0 {
+				t.Errorf("nobody knows whether the camera is frozen: got %v", a.Verdict)
+			}
+			last = func() (string, error) { return before, nil }
+			for i, image := range []string{"a", "a", "b", "a"} {
+				send(uint64(i+2), image)
+			}
+			if !repeated[2] || !repeated[3] || repeated[4] || repeated[5] {
+				t.Errorf("got %v, want frames 2 and 3 to be repeated", repeated)
+			}
+		},
+	)
 }
 
 func TestAFallbackSaysThatItsImageIsRepeated(t *testing.T) {
@@ -48,7 +53,11 @@ func TestAFallbackSaysThatItsImageIsRepeated(t *testing.T) {
 		job := newJob(1, "a")
 		job.Recipe = &reviewing
 		job.Repeated = true
-		if a := b.inspect(t, job); a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonRepeatedImage {
+		if a := b.inspect(
+			t,
+			job,
+		); a.Verdict != inspection.Undetermined ||
+			a.Effect.Reason != inspection.ReasonRepeatedImage {
 			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effect.Reason, inspection.ReasonRepeatedImage)
 		}
 	})

@@ -34,7 +34,14 @@ type inFlight struct {
 
 func newInFlight(job inspection.Job, xxh128 string, hasSlot bool) *inFlight {
 	im := job.Frame.Image
-	f := &inFlight{job: job, xxh128: xxh128, size: im.Data.Len(), invalid: im.Validate(), hasSlot: hasSlot, done: make(chan struct{})}
+	f := &inFlight{
+		job:     job,
+		xxh128:  xxh128,
+		size:    im.Data.Len(),
+		invalid: im.Validate(),
+		hasSlot: hasSlot,
+		done:    make(chan struct{}),
+	}
 	f.job.Frame.Image.Data = nil
 	if hasSlot {
 		f.image = im.Data.Ref()
@@ -58,7 +65,8 @@ func (f *inFlight) announce(a inspection.Announcement) bool {
 func (f *inFlight) end() (announced []inspection.Announcement, ended bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	announced, f.announced = f.announced, nil
+	announced = f.announced
+	f.announced = nil
 	f.ended = len(announced) == 0
 	return announced, f.ended
 }
@@ -92,7 +100,10 @@ func (f *inFlight) reason() inspection.Reason {
 // run takes an in-flight frame from its start to its end.
 func (d *Desk) run(f *inFlight) {
 	defer d.release(f)
-	err := inspection.Guard(func() error { d.process(f); return nil })
+	err := inspection.Guard(func() error {
+		d.process(f)
+		return nil
+	})
 	if err == nil {
 		return
 	}
@@ -155,10 +166,18 @@ func (d *Desk) judgeAndRecord(f *inFlight, rec inspection.Result) {
 	info := d.retention.image(f, effect, j.Reason)
 	received := d.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
-		Key: frame.Key, Frame: frame, Received: received, Image: info, Judgement: &j, Simulated: frame.Simulated,
-		Part: f.job.Recipe.PartSpec(),
+		Key:       frame.Key,
+		Frame:     frame,
+		Received:  received,
+		Image:     info,
+		Judgement: &j,
+		Simulated: frame.Simulated,
+		Part:      f.job.Recipe.PartSpec(),
 	}}
-	took, err := d.writer.commit(append(entries, announcements(frame.Key, announced, frame.Simulated)...), d.commitBy(f.job))
+	took, err := d.writer.commit(
+		append(entries, announcements(frame.Key, announced, frame.Simulated)...),
+		d.commitBy(f.job),
+	)
 	if err != nil {
 		d.remember(frame.Key, announced...)
 		d.giveUp(f, err)
@@ -169,8 +188,13 @@ func (d *Desk) judgeAndRecord(f *inFlight, rec inspection.Result) {
 	d.m.count(j, frame.Simulated)
 	if info.State == inspection.ImagePending {
 		d.images.Keep(PendingImage{
-			ID: frame.Key.ID(), Key: frame.Key, Received: received, Verdict: effect.Verdict,
-			Simulated: frame.Simulated, Info: info, Data: f.image,
+			ID:        frame.Key.ID(),
+			Key:       frame.Key,
+			Received:  received,
+			Verdict:   effect.Verdict,
+			Simulated: frame.Simulated,
+			Info:      info,
+			Data:      f.image,
 		})
 	}
 	d.conclude(f, rec, false)
@@ -185,8 +209,13 @@ func (d *Desk) answerFromRecord(f *inFlight, rec inspection.Result) {
 		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && known != "" && f.image != nil {
 			// In a shared database: the node that recorded it may have died before it wrote the file.
 			d.images.Keep(PendingImage{
-				ID: rec.ID, Key: rec.Frame.Key, Received: rec.Received, Verdict: rec.Effective.Verdict,
-				Simulated: rec.Frame.Simulated, Info: rec.Image, Data: f.image,
+				ID:        rec.ID,
+				Key:       rec.Frame.Key,
+				Received:  rec.Received,
+				Verdict:   rec.Effective.Verdict,
+				Simulated: rec.Frame.Simulated,
+				Info:      rec.Image,
+				Data:      f.image,
 			})
 		}
 		d.conclude(f, rec, true)
@@ -205,7 +234,14 @@ func (d *Desk) conflict(f *inFlight, rec inspection.Result, detail string) {
 		return r.Reason == j.Reason && r.Detail == j.Detail
 	})
 	if !known {
-		took, err := d.writer.commit([]inspection.Entry{{Key: f.job.Frame.Key, Judgement: &j, Simulated: f.job.Frame.Simulated}}, d.commitBy(f.job))
+		took, err := d.writer.commit(
+			[]inspection.Entry{{
+				Key:       f.job.Frame.Key,
+				Judgement: &j,
+				Simulated: f.job.Frame.Simulated,
+			}},
+			d.commitBy(f.job),
+		)
 		if err != nil {
 			d.giveUp(f, err)
 			return
@@ -223,11 +259,15 @@ func (d *Desk) conflict(f *inFlight, rec inspection.Result, detail string) {
 func (d *Desk) conclude(f *inFlight, rec inspection.Result, repeated bool) {
 	key := f.job.Frame.Key
 	recorded := true
-	announced, ended := d.announced.take(key), false
+	announced := d.announced.take(key)
+	ended := false
 	for !ended {
 		if announced = notYetRecorded(announced, rec.Announced); len(announced) > 0 {
 			rec.Announced = append(slices.Clone(rec.Announced), announced...)
-			if _, err := d.writer.commit(announcements(key, announced, f.job.Frame.Simulated), d.commitBy(f.job)); err != nil {
+			if _, err := d.writer.commit(
+				announcements(key, announced, f.job.Frame.Simulated),
+				d.commitBy(f.job),
+			); err != nil {
 				d.remember(key, announced...)
 				recorded = false
 			}
@@ -236,8 +276,13 @@ func (d *Desk) conclude(f *inFlight, rec inspection.Result, repeated bool) {
 	}
 	effect := effectForLine(rec)
 	f.answer = inspection.Answer{
-		ID: key.ID(), Key: key, Verdict: effect.Verdict, Effect: effect, Judgement: decidingJudgement(rec.Judgements, effect),
-		Recorded: recorded, Repeated: repeated,
+		ID:        key.ID(),
+		Key:       key,
+		Verdict:   effect.Verdict,
+		Effect:    effect,
+		Judgement: decidingJudgement(rec.Judgements, effect),
+		Recorded:  recorded,
+		Repeated:  repeated,
 	}
 	d.close(f)
 }
@@ -287,7 +332,14 @@ func (d *Desk) lateAnswer(f *inFlight, late <-chan struct{}, recorded bool) {
 		return
 	}
 	r.judgement.Role = inspection.RoleLate
-	if _, err := d.writer.commit([]inspection.Entry{{Key: f.job.Frame.Key, Judgement: &r.judgement, Simulated: f.job.Frame.Simulated}}, time.Time{}); err != nil {
+	if _, err := d.writer.commit(
+		[]inspection.Entry{{
+			Key:       f.job.Frame.Key,
+			Judgement: &r.judgement,
+			Simulated: f.job.Frame.Simulated,
+		}},
+		time.Time{},
+	); err != nil {
 		d.m.late.WithLabelValues("not_recorded").Inc()
 		return
 	}

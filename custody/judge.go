@@ -59,7 +59,11 @@ func (d *Desk) refuse(f *inFlight) (inspection.Judgement, bool) {
 	frame := f.job.Frame
 	if frame.Attempt >= d.cfg.PoisonAttempts {
 		d.m.poison.Inc()
-		return d.rule(f.job, inspection.ReasonPoison, fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt)), true
+		return d.rule(
+			f.job,
+			inspection.ReasonPoison,
+			fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt),
+		), true
 	}
 	if f.job.ArmDoubt != "" {
 		return d.rule(f.job, inspection.ReasonArming, f.job.ArmDoubt), true
@@ -68,13 +72,21 @@ func (d *Desk) refuse(f *inFlight) (inspection.Judgement, bool) {
 		return d.rule(f.job, inspection.ReasonChangeover, f.job.OrderDoubt), true
 	}
 	if f.job.Recipe == nil {
-		return d.rule(f.job, inspection.ReasonUnknownRecipe, fmt.Sprintf("this node has no recipe %q", frame.Recipe)), true
+		return d.rule(
+			f.job,
+			inspection.ReasonUnknownRecipe,
+			fmt.Sprintf("this node has no recipe %q", frame.Recipe),
+		), true
 	}
 	if f.invalid != nil {
 		return inspection.ErrorJudgement(f.job, f.invalid, d.cfg.Node, time.Now()), true
 	}
 	if !f.hasSlot {
-		return d.fallback(f.job, inspection.ReasonOverloaded, fmt.Sprintf("%d frames are in flight", d.cfg.InFlight)), true
+		return d.fallback(
+			f.job,
+			inspection.ReasonOverloaded,
+			fmt.Sprintf("%d frames are in flight", d.cfg.InFlight),
+		), true
 	}
 	return inspection.Judgement{}, false
 }
@@ -87,7 +99,8 @@ func (d *Desk) startInspect(f *inFlight, deadline time.Time) <-chan struct{} {
 		defer close(answered)
 		f.engineReply.err = inspection.Guard(func() error {
 			job := f.job
-			job.Deadline, job.Frame.Image.Data = deadline, f.image
+			job.Deadline = deadline
+			job.Frame.Image.Data = f.image
 			if job.RefusesRepeats() {
 				repeated, err := d.baseline.Observe(d.judging, job.Frame.Key, f.xxh128)
 				if err != nil {
@@ -123,7 +136,15 @@ func (d *Desk) inspectRepeat(job inspection.Job, xxh128 string) reply {
 // logPanic logs err with its stack if it is a recovered panic.
 func (d *Desk) logPanic(f *inFlight, err error) {
 	if stack := inspection.PanicStack(err); stack != "" {
-		d.log.Error("a frame caused a panic; please report it", "frame", f.job.Frame.Key.String(), "err", err, "stack", stack)
+		d.log.Error(
+			"a frame caused a panic; please report it",
+			"frame",
+			f.job.Frame.Key.String(),
+			"err",
+			err,
+			"stack",
+			stack,
+		)
 	}
 }
 
@@ -157,20 +178,36 @@ func unrecordedAnswer(job inspection.Job, j inspection.Judgement, known ...inspe
 	key := job.Frame.Key
 	j.Verdict = inspection.Strictest(append(known, j.Verdict)...)
 	return inspection.Answer{
-		ID: key.ID(), Key: key, Verdict: j.Verdict, Judgement: j,
-		Effect: inspection.Effect{Verdict: j.Verdict, Source: j.Source, Reason: j.Reason},
+		ID:        key.ID(),
+		Key:       key,
+		Verdict:   j.Verdict,
+		Judgement: j,
+		Effect: inspection.Effect{
+			Verdict: j.Verdict,
+			Source:  j.Source,
+			Reason:  j.Reason,
+		},
 	}
 }
 
 // announcement converts an answer into the record of what was sent to the line.
 func announcement(a inspection.Answer) inspection.Announcement {
-	return inspection.Announcement{Verdict: a.Verdict, Source: a.Effect.Source, Reason: a.Effect.Reason, At: time.Now()}
+	return inspection.Announcement{
+		Verdict: a.Verdict,
+		Source:  a.Effect.Source,
+		Reason:  a.Effect.Reason,
+		At:      time.Now(),
+	}
 }
 
 func announcements(key inspection.FrameKey, as []inspection.Announcement, simulated bool) []inspection.Entry {
 	entries := make([]inspection.Entry, len(as))
 	for i := range as {
-		entries[i] = inspection.Entry{Key: key, Announcement: &as[i], Simulated: simulated}
+		entries[i] = inspection.Entry{
+			Key:          key,
+			Announcement: &as[i],
+			Simulated:    simulated,
+		}
 	}
 	return entries
 }
@@ -179,7 +216,13 @@ func announcements(key inspection.FrameKey, as []inspection.Announcement, simula
 // clearing an image later must not open the gate.
 func effectForLine(rec inspection.Result) inspection.Effect {
 	effect := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
-	if evidence := inspection.Effective(rec.Judgements, rec.Announced, nil); evidence.Verdict.StricterThan(effect.Verdict) {
+	if evidence := inspection.Effective(
+		rec.Judgements,
+		rec.Announced,
+		nil,
+	); evidence.Verdict.StricterThan(
+		effect.Verdict,
+	) {
 		return evidence
 	}
 	return effect

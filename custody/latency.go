@@ -36,7 +36,8 @@ func (r *commitLatency) add(d time.Duration) {
 	}
 	s := r.sorted[:copy(r.sorted[:], r.samples[:min(r.n, len(r.samples))])]
 	slices.Sort(s)
-	r.q70, r.q99 = s[(len(s)*70-1)/100], s[(len(s)*99-1)/100]
+	r.q70 = s[(len(s)*70-1)/100]
+	r.q99 = s[(len(s)*99-1)/100]
 }
 
 // p70 is the reserve for the commit that follows the engine's answer. See decideBy.

@@ -39,7 +39,9 @@ func (p *pendingFrames) update(job *inspection.Job, pending bool) {
 	at := stationSerial{f.Key.Line, f.Key.Station, f.Serial}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	frames := slices.DeleteFunc(p.bySerial[at], func(known pendingFrame) bool { return known.key == f.Key })
+	frames := slices.DeleteFunc(p.bySerial[at], func(known pendingFrame) bool {
+		return known.key == f.Key
+	})
 	if pending {
 		frames = append(frames[max(0, len(frames)-maxPendingFrames+1):], pendingFrame{f.Key, job.Received})
 	}

@@ -34,7 +34,11 @@ func (c *chance) within(d time.Duration) time.Duration {
 }
 
 var faults = []error{
-	inspection.ErrImage, inspection.ErrModelOutput, inspection.ErrOverloaded, inspection.ErrDeadline, inspection.ErrNotReady,
+	inspection.ErrImage,
+	inspection.ErrModelOutput,
+	inspection.ErrOverloaded,
+	inspection.ErrDeadline,
+	inspection.ErrNotReady,
 	errors.New("boom"),
 }
 
@@ -67,7 +71,9 @@ func (s *storm) engine() *scripted {
 }
 
 func (s *storm) trouble(cfg *Config, store *memStore) {
-	cfg.InFlight, cfg.CommitQueue, cfg.CommitGroup = 1+s.c.n(40), 1+s.c.n(40), 1+s.c.n(10)
+	cfg.InFlight = 1 + s.c.n(40)
+	cfg.CommitQueue = 1 + s.c.n(40)
+	cfg.CommitGroup = 1 + s.c.n(10)
 	store.commit = func([]inspection.Entry) (time.Duration, error) {
 		switch {
 		case s.calm.Load():
@@ -141,8 +147,9 @@ func TestAnswersUnderRandomFaults(t *testing.T) {
 func runWithFaults(t *testing.T, seed uint64) {
 	const frames = 25
 	s := &storm{
-		c:    &chance{r: rand.New(rand.NewPCG(seed, 1))},
-		told: map[inspection.FrameKey][]inspection.Verdict{}, passed: map[inspection.FrameKey]bool{},
+		c:      &chance{r: rand.New(rand.NewPCG(seed, 1))},
+		told:   map[inspection.FrameKey][]inspection.Verdict{},
+		passed: map[inspection.FrameKey]bool{},
 	}
 	var store *memStore
 	onBench(t, s.engine(), s.trouble, func(t *testing.T, b *bench) {

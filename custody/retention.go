@@ -25,8 +25,14 @@ func newRetention(simulated bool) *retention {
 func (k *retention) image(f *inFlight, effect inspection.Effect, reason inspection.Reason) inspection.ImageInfo {
 	im := f.job.Frame.Image
 	info := inspection.ImageInfo{
-		Format: im.Format, PixelFormat: im.PixelFormat, Width: im.Width, Height: im.Height, Stride: im.Stride,
-		Size: int64(f.size), XXH128: f.xxh128, State: inspection.ImageShed,
+		Format:      im.Format,
+		PixelFormat: im.PixelFormat,
+		Width:       im.Width,
+		Height:      im.Height,
+		Stride:      im.Stride,
+		Size:        int64(f.size),
+		XXH128:      f.xxh128,
+		State:       inspection.ImageShed,
 	}
 	if f.image.Len() > 0 && k.keep(f.job, effect.Verdict, reason) {
 		info.State = inspection.ImagePending

@@ -57,7 +57,9 @@ func spaced(t *testing.T, ms map[uint64]int, budget map[uint64]time.Duration, ch
 	t.Helper()
 	var seen func() []landed
 	onBench(t, takes(ms), func(c *Config, s *memStore) {
-		c.CommitSpacing, c.CommitReserve, c.Busy = 5*time.Millisecond, 3*time.Millisecond, 0
+		c.CommitSpacing = 5 * time.Millisecond
+		c.CommitReserve = 3 * time.Millisecond
+		c.Busy = 0
 		if change != nil {
 			change(c)
 		}
@@ -83,7 +85,22 @@ func spaced(t *testing.T, ms map[uint64]int, budget map[uint64]time.Duration, ch
 
 func TestCommitsAreSpacedWhileFramesAreJudged(t *testing.T) {
 	const ms = time.Millisecond
-	many := map[uint64]int{1: 10, 2: 12, 3: 13, 4: 14, 5: 17, 11: 40, 12: 41, 13: 42, 14: 43, 15: 44, 16: 45, 17: 46, 18: 47, 19: 48}
+	many := map[uint64]int{
+		1:  10,
+		2:  12,
+		3:  13,
+		4:  14,
+		5:  17,
+		11: 40,
+		12: 41,
+		13: 42,
+		14: 43,
+		15: 44,
+		16: 45,
+		17: 46,
+		18: 47,
+		19: 48,
+	}
 	few := map[uint64]int{1: 10, 2: 11, 3: 12, 4: 13, 11: 40, 12: 41, 13: 42, 14: 43}
 	for name, c := range map[string]struct {
 		takes  map[uint64]int
@@ -92,24 +109,44 @@ func TestCommitsAreSpacedWhileFramesAreJudged(t *testing.T) {
 		want   []landed // the first of them
 	}{
 		// 2 to 4 come within 5 ms of the first commit and wait for its end; 5 comes later than that and goes at once.
-		"what comes soon after a commit waits for company": {many, nil, nil,
-			[]landed{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}, {10 * ms, []uint64{5}}}},
-		"not when there is no spacing": {many, nil, func(c *Config) { c.CommitSpacing = 0 },
-			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {3 * ms, []uint64{3}}, {4 * ms, []uint64{4}}, {7 * ms, []uint64{5}}}},
-		"a full group goes at once": {many, nil, func(c *Config) { c.CommitGroup = 2 },
-			[]landed{{0, []uint64{1}}, {3 * ms, []uint64{2, 3}}, {7 * ms, []uint64{4, 5}}}},
-		"a lone frame never waits": {map[uint64]int{1: 10, 2: 12}, nil, nil,
-			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}}},
-		"one does not wait for one": {map[uint64]int{1: 10, 2: 12, 3: 40}, nil, nil,
-			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {30 * ms, []uint64{3}}}},
+		"what comes soon after a commit waits for company": {
+			many, nil, nil,
+			[]landed{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}, {10 * ms, []uint64{5}}},
+		},
+		"not when there is no spacing": {
+			many, nil, func(c *Config) { c.CommitSpacing = 0 },
+			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {3 * ms, []uint64{3}}, {4 * ms, []uint64{4}}, {7 * ms, []uint64{5}}},
+		},
+		"a full group goes at once": {
+			many, nil, func(c *Config) { c.CommitGroup = 2 },
+			[]landed{{0, []uint64{1}}, {3 * ms, []uint64{2, 3}}, {7 * ms, []uint64{4, 5}}},
+		},
+		"a lone frame never waits": {
+			map[uint64]int{1: 10, 2: 12},
+			nil, nil,
+			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}},
+		},
+		"one does not wait for one": {
+			map[uint64]int{1: 10, 2: 12, 3: 40},
+			nil, nil,
+			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {30 * ms, []uint64{3}}},
+		},
 		// When 4 comes, three wait for four.
-		"three do not wait for four": {few, nil, nil,
-			[]landed{{0, []uint64{1}}, {3 * ms, []uint64{2, 3, 4}}}},
-		"but where four are enough to do": {few, nil, func(c *Config) { c.Busy = 4 },
-			[]landed{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}}},
+		"three do not wait for four": {
+			few, nil, nil,
+			[]landed{{0, []uint64{1}}, {3 * ms, []uint64{2, 3, 4}}},
+		},
+		"but where four are enough to do": {
+			few, nil, func(c *Config) { c.Busy = 4 },
+			[]landed{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}},
+		},
 		// Frame 3 is judged 5.5 ms before its deadline: 1 ms of that is its margin, and 3 ms are the reserve.
-		"no longer than a deadline allows": {many, map[uint64]time.Duration{3: 18500 * time.Microsecond}, nil,
-			[]landed{{0, []uint64{1}}, {4500 * time.Microsecond, []uint64{2, 3, 4}}}},
+		"no longer than a deadline allows": {
+			many,
+			map[uint64]time.Duration{3: 18500 * time.Microsecond},
+			nil,
+			[]landed{{0, []uint64{1}}, {4500 * time.Microsecond, []uint64{2, 3, 4}}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := spaced(t, c.takes, c.budget, c.change)
@@ -144,7 +181,11 @@ func TestCloseEndsTheCommitDelay(t *testing.T) {
 		}
 		w.close()
 		if got := seen(); time.Since(began) > 0 || len(got) != 2 || len(got[1].Seqs) != 2 {
-			t.Errorf("closed after %v with commits %v, want at once with the first alone and the others in one", time.Since(began), got)
+			t.Errorf(
+				"closed after %v with commits %v, want at once with the first alone and the others in one",
+				time.Since(began),
+				got,
+			)
 		}
 	})
 }

@@ -28,9 +28,16 @@ func (e engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Jud
 			return inspection.Judgement{}, ctx.Err()
 		}
 	}
-	j := inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel, Model: job.Model, Recipe: job.Recipe.Ref(), At: time.Now()}
+	j := inspection.Judgement{
+		Verdict: inspection.Pass,
+		Source:  inspection.SourceModel,
+		Model:   job.Model,
+		Recipe:  job.Recipe.Ref(),
+		At:      time.Now(),
+	}
 	if job.Frame.Key.Seq%2 == 1 {
-		j.Verdict, j.Reason = inspection.Fail, inspection.ReasonDefect
+		j.Verdict = inspection.Fail
+		j.Reason = inspection.ReasonDefect
 		j.Defects = []inspection.Defect{{ID: 1, Class: "open", Score: 0.9, Called: true, Verdict: inspection.Fail}}
 	}
 	return j, nil
@@ -42,7 +49,12 @@ func (noImages) Keep(custody.PendingImage) {}
 
 func onStore(t *testing.T, e engine) (*custody.Desk, *store.Store) {
 	t.Helper()
-	st, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	st, err := store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir()},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,12 +71,15 @@ func job(seq uint64, image string, budget time.Duration) inspection.Job {
 	now := time.Now()
 	return inspection.Job{
 		Frame: inspection.Frame{
-			Key: inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq}, Attempt: 1, Recipe: "board",
-			Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(image))},
+			Key:     inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq},
+			Attempt: 1,
+			Recipe:  "board",
+			Image:   inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(image))},
 		},
 		Recipe:   &inspection.Recipe{Name: "board", Revision: 1, Fallback: inspection.Review},
 		Model:    inspection.ModelRef{Name: "m", Version: "1", Digest: "d"},
-		Received: now, Deadline: now.Add(budget),
+		Received: now,
+		Deadline: now.Add(budget),
 	}
 }
 
@@ -77,20 +92,37 @@ func TestDeskOnTheStore(t *testing.T) {
 		for range 3 {
 			work.Go(func() {
 				a, err := d.Inspect(t.Context(), job(seq, "a", time.Minute))
-				if want := []inspection.Verdict{inspection.Pass, inspection.Fail}[seq%2]; err != nil || a.Verdict != want || !a.Recorded {
+				if want := []inspection.Verdict{inspection.Pass, inspection.Fail}[seq%2]; err != nil ||
+					a.Verdict != want ||
+					!a.Recorded {
 					t.Errorf("frame %d: %s, recorded %v, %v; want a recorded %s", seq, a.Verdict, a.Recorded, err, want)
 				}
 			})
 		}
 	}
 	work.Wait()
-	if a, err := d.Inspect(t.Context(), job(2, "other", time.Minute)); err != nil || a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict || !a.Recorded {
+	if a, err := d.Inspect(
+		t.Context(),
+		job(2, "other", time.Minute),
+	); err != nil || a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict ||
+		!a.Recorded {
 		t.Errorf("another image under key 2: %+v, %v; want a recorded conflict", a.Effect, err)
 	}
-	if err := d.Announce(t.Context(), job(4, "", 0).Frame.Key, inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false); err != nil {
+	if err := d.Announce(
+		t.Context(),
+		job(4, "", 0).Frame.Key,
+		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()},
+		false,
+	); err != nil {
 		t.Error(err)
 	}
-	if err := d.Drop(t.Context(), inspection.Drop{Key: job(1, "", 0).Frame.Key, First: 99, Last: 103, Reason: "DROP_OLDEST", At: time.Now()}); err != nil {
+	if err := d.Drop(t.Context(), inspection.Drop{
+		Key:    job(1, "", 0).Frame.Key,
+		First:  99,
+		Last:   103,
+		Reason: "DROP_OLDEST",
+		At:     time.Now(),
+	}); err != nil {
 		t.Error(err)
 	}
 	page, err := st.List(t.Context(), inspection.Query{Limit: 1000, Ascending: true})
@@ -101,17 +133,26 @@ func TestDeskOnTheStore(t *testing.T) {
 		t.Errorf("%d results, want %d frames and one gap", len(page.Results), frames)
 	}
 	for _, r := range page.Results {
-		want, judgements := []inspection.Verdict{inspection.Pass, inspection.Fail}[r.Frame.Key.Seq%2], 1
+		want := []inspection.Verdict{inspection.Pass, inspection.Fail}[r.Frame.Key.Seq%2]
+		judgements := 1
 		switch seq := r.Frame.Key.Seq; {
 		case seq == 2:
-			want, judgements = inspection.Undetermined, 2
+			want = inspection.Undetermined
+			judgements = 2
 		case seq == 4:
 			want = inspection.Review
 		case seq > frames:
 			want = inspection.Undetermined
 		}
 		if r.Effective.Verdict != want || len(r.Judgements) != judgements {
-			t.Errorf("frame %d: %s by %d judgements, want %s by %d", r.Frame.Key.Seq, r.Effective.Verdict, len(r.Judgements), want, judgements)
+			t.Errorf(
+				"frame %d: %s by %d judgements, want %s by %d",
+				r.Frame.Key.Seq,
+				r.Effective.Verdict,
+				len(r.Judgements),
+				want,
+				judgements,
+			)
 		}
 	}
 }
@@ -124,17 +165,33 @@ func TestEvidenceOnTheStore(t *testing.T) {
 	late.Frame.Lot = "slow"
 	a, err := d.Inspect(t.Context(), late)
 	// On a busy machine the disk may be late as well; then that is the reason.
-	reason := a.Effect.Reason == inspection.ReasonDeadline || a.Effect.Reason == inspection.ReasonNotRecorded && !a.Recorded
+	reason := a.Effect.Reason == inspection.ReasonDeadline ||
+		a.Effect.Reason == inspection.ReasonNotRecorded && !a.Recorded
 	if err != nil || a.Verdict != inspection.Review || !reason {
 		t.Errorf("slow frame: %+v, recorded %v, %v; want the fallback", a.Effect, a.Recorded, err)
 	}
 	close(e.gate)
 	early := job(2, "a", time.Minute)
-	if err := d.Announce(t.Context(), early.Frame.Key, inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false); err != nil {
+	if err := d.Announce(
+		t.Context(),
+		early.Frame.Key,
+		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()},
+		false,
+	); err != nil {
 		t.Fatal(err)
 	}
-	if a, err := d.Inspect(t.Context(), early); err != nil || a.Verdict != inspection.Review || !a.Recorded || a.Repeated {
-		t.Errorf("announced frame: %s, recorded %v, repeated %v, %v; want it judged, and REVIEW", a.Verdict, a.Recorded, a.Repeated, err)
+	if a, err := d.Inspect(
+		t.Context(),
+		early,
+	); err != nil || a.Verdict != inspection.Review || !a.Recorded ||
+		a.Repeated {
+		t.Errorf(
+			"announced frame: %s, recorded %v, repeated %v, %v; want it judged, and REVIEW",
+			a.Verdict,
+			a.Recorded,
+			a.Repeated,
+			err,
+		)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

@@ -54,8 +54,15 @@ type writer struct {
 
 func newWriter(ctx context.Context, cfg Config, store Store, r *commitLatency, log *slog.Logger, m *metrics) *writer {
 	w := &writer{
-		store: store, group: cfg.CommitGroup, spacing: cfg.CommitSpacing, busy: cmp.Or(int64(cfg.Busy), math.MaxInt64), latency: r, log: log, m: m,
-		queue: make(chan *write, cfg.CommitQueue), stopped: make(chan struct{}),
+		store:   store,
+		group:   cfg.CommitGroup,
+		spacing: cfg.CommitSpacing,
+		busy:    cmp.Or(int64(cfg.Busy), math.MaxInt64),
+		latency: r,
+		log:     log,
+		m:       m,
+		queue:   make(chan *write, cfg.CommitQueue),
+		stopped: make(chan struct{}),
 	}
 	go w.loop(ctx)
 	return w
@@ -64,7 +71,12 @@ func newWriter(ctx context.Context, cfg Config, store Store, r *commitLatency, l
 // submit hands entries over and does not wait; their commit may be delayed until by. ErrOverloaded: the queue is full;
 // ErrClosed: the writer was closed.
 func (w *writer) submit(entries []inspection.Entry, by time.Time) (*write, error) {
-	wr := &write{entries: entries, submitted: time.Now(), deadline: by, done: make(chan struct{})}
+	wr := &write{
+		entries:   entries,
+		submitted: time.Now(),
+		deadline:  by,
+		done:      make(chan struct{}),
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.closed {
@@ -149,7 +161,8 @@ func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
 	if wait <= 0 || w.judging.Load() < min(2*int64(len(batch)), w.busy) {
 		return nil
 	}
-	timer, from := time.NewTimer(wait), time.Now()
+	timer := time.NewTimer(wait)
+	from := time.Now()
 	defer func() {
 		timer.Stop()
 		for _, wr := range batch {
@@ -189,7 +202,9 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 	defer clear(entries) // let the garbage collector free the frames
 	began := time.Now()
 	w.began = began
-	err := inspection.Guard(func() error { return w.store.Commit(ctx, entries) }) // the store rolls back
+	err := inspection.Guard(func() error {
+		return w.store.Commit(ctx, entries)
+	}) // the store rolls back
 	if err != nil {
 		if errors.Is(err, inspection.ErrDiskFull) {
 			w.diskRefused.Store(new(time.Now()))
@@ -216,10 +231,13 @@ func (w *writer) finish(wr *write) {
 		if time.Since(w.reported) >= time.Second { // also where only some cameras fail, between others that do not
 			w.log.Error("not recorded: cameras get the fallback and will send these frames again; see 'assay status'",
 				"entries", w.failed, "error", wr.err)
-			w.failing, w.failed, w.reported = true, 0, time.Now()
+			w.failing = true
+			w.failed = 0
+			w.reported = time.Now()
 		}
 	case w.failing:
 		w.log.Info("recording again", "entries_failed_since_last_report", w.failed)
-		w.failing, w.failed = false, 0
+		w.failing = false
+		w.failed = 0
 	}
 }

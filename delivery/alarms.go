@@ -19,9 +19,14 @@ type alarmFeed struct {
 
 func (f *alarmFeed) step(ctx context.Context, wait time.Duration) error {
 	cursor := f.state().Cursor
-	alarms, next, err := untilReplay(ctx, f.consumer, cursor, func(ctx context.Context) ([]inspection.Alarm, uint64, error) {
-		return f.store.AlarmEvents(ctx, cursor, wait, pageSize)
-	})
+	alarms, next, err := untilReplay(
+		ctx,
+		f.consumer,
+		cursor,
+		func(ctx context.Context) ([]inspection.Alarm, uint64, error) {
+			return f.store.AlarmEvents(ctx, cursor, wait, pageSize)
+		},
+	)
 	if err != nil {
 		return err
 	}
@@ -61,7 +66,9 @@ func (c *consumer) cursorAt(ctx context.Context, from time.Time) (cursor uint64,
 	}
 	for {
 		alarms, next, err := c.store.AlarmEvents(ctx, cursor, 0, pageSize)
-		if i := slices.IndexFunc(alarms, func(a inspection.Alarm) bool { return !a.At().Before(from) }); i >= 0 {
+		if i := slices.IndexFunc(alarms, func(a inspection.Alarm) bool {
+			return !a.At().Before(from)
+		}); i >= 0 {
 			return alarms[i].Event - 1, nil
 		}
 		if cursor = next; err != nil || len(alarms) < pageSize {

@@ -36,7 +36,13 @@ type batches struct {
 
 func (s *fileSink) newFeed(c *consumer) feed {
 	at := c.state()
-	f := &batches{consumer: c, files: s, read: at.Cursor, open: map[string]*batch{}, written: map[string]uint64{}}
+	f := &batches{
+		consumer: c,
+		files:    s,
+		read:     at.Cursor,
+		open:     map[string]*batch{},
+		written:  map[string]uint64{},
+	}
 	_ = json.Unmarshal([]byte(at.Checkpoint), &f.written) // without one, parts are repeated and none is skipped
 	return f
 }
@@ -63,7 +69,8 @@ func (f *batches) step(ctx context.Context, wait time.Duration) error {
 		b.due = time.Now() // other batches go first, in case the fault is in this name
 		return f.waitToRetry(ctx, f.failures, err)
 	}
-	f.failures, f.written[stem] = 0, b.events[len(b.events)-1]
+	f.failures = 0
+	f.written[stem] = b.events[len(b.events)-1]
 	delete(f.open, stem)
 	f.checkpoint()
 	return f.save(ctx)
@@ -71,7 +78,8 @@ func (f *batches) step(ctx context.Context, wait time.Duration) error {
 
 func (f *batches) add(p inspection.Part) {
 	hour := p.First.UTC().Truncate(time.Hour)
-	stem, byLot := hour.Format("2006-01-02T15Z"), f.files.Per == perLot && p.Lot != ""
+	stem := hour.Format("2006-01-02T15Z")
+	byLot := f.files.Per == perLot && p.Lot != ""
 	if byLot {
 		stem = fileStem(p.Lot)
 	} else if f.files.Per == perLot {
@@ -106,7 +114,9 @@ func (f *batches) checkpoint() {
 	for _, b := range f.open {
 		cursor = min(cursor, b.events[0]-1)
 	}
-	maps.DeleteFunc(f.written, func(_ string, event uint64) bool { return event <= cursor })
+	maps.DeleteFunc(f.written, func(_ string, event uint64) bool {
+		return event <= cursor
+	})
 	text, _ := json.Marshal(f.written) // strings and numbers cannot fail
 	f.advance(cursor, string(text))
 }

@@ -30,7 +30,8 @@ type endpoint struct {
 // endpoint validates b for a protocol whose scheme has an "s" appended for TLS.
 func (b Broker) endpoint(scheme, port, tlsPort string) (e endpoint, err error) {
 	u, err := url.Parse(b.URL)
-	if err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme || len(u.Path) > 1 || u.RawQuery+u.Fragment != "" {
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme || len(u.Path) > 1 ||
+		u.RawQuery+u.Fragment != "" {
 		return e, fmt.Errorf("its url is not valid: write %[1]ss://HOST:PORT, or %[1]s://HOST:PORT without TLS", scheme)
 	}
 	switch {
@@ -39,11 +40,15 @@ func (b Broker) endpoint(scheme, port, tlsPort string) (e endpoint, err error) {
 	case b.Password != "" && b.User == "":
 		return e, errors.New("it has a password but no user: set user")
 	case u.Scheme != scheme:
-		port, e.tls = tlsPort, &tls.Config{RootCAs: b.RootCAs, ServerName: u.Hostname()}
+		port = tlsPort
+		e.tls = &tls.Config{RootCAs: b.RootCAs, ServerName: u.Hostname()}
 	case b.RootCAs != nil:
 		return e, fmt.Errorf("it has a ca_file, but its url is not encrypted: write %ss://", scheme)
 	case b.Password != "" && !b.AllowPlaintextPassword && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
-		return e, fmt.Errorf("its password would cross the network unencrypted: write %ss://, or set allow_plaintext_password", scheme)
+		return e, fmt.Errorf(
+			"its password would cross the network unencrypted: write %ss://, or set allow_plaintext_password",
+			scheme,
+		)
 	}
 	e.url = &url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))}
 	return e, nil

@@ -39,8 +39,12 @@ func (c CFX) open(_ Node, st Store) (receiver, error) {
 	}
 	s := &cfxSink{CFX: c, at: at, store: st}
 	return receiver{
-		Subscription: c.Subscription, kind: "CFX broker", address: at.url.String(),
-		target: fmt.Sprintln(at.url, c.VirtualHost, c.Address, c.Handle), sink: s, sender: s,
+		Subscription: c.Subscription,
+		kind:         "CFX broker",
+		address:      at.url.String(),
+		target:       fmt.Sprintln(at.url, c.VirtualHost, c.Address, c.Handle),
+		sink:         s,
+		sender:       s,
 	}, nil
 }
 
@@ -95,8 +99,14 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l link) error
 func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 	// These holds end without an event, so the part is set aside until then.
 	refusal := inspection.MayPass(&p, inspection.InterlockTerms{}).Refusal
-	if p.Verdict == inspection.Pass && !p.Replaced && (refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt) {
-		return refusalError{fmt.Errorf("the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy", refusal)}
+	if p.Verdict == inspection.Pass && !p.Replaced &&
+		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt) {
+		return refusalError{
+			fmt.Errorf(
+				"the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",
+				refusal,
+			),
+		}
 	}
 	var results []inspection.Result
 	for _, view := range p.Views {
@@ -186,14 +196,21 @@ func (s *cfxSink) connect(ctx context.Context) (err error) {
 		options.HostName = "vhost:" + s.VirtualHost
 	}
 	if s.conn, err = amqp.NewConn(ctx, s.socket, options); err != nil {
-		return fmt.Errorf("cannot log in: %w: check user, password_file and virtual_host, and that the broker speaks AMQP 1.0", err)
+		return fmt.Errorf(
+			"cannot log in: %w: check user, password_file and virtual_host, and that the broker speaks AMQP 1.0",
+			err,
+		)
 	}
 	session, err := s.conn.NewSession(ctx, nil)
 	if err == nil {
 		s.sender, err = session.NewSender(ctx, s.Address, nil)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot send to %s: %w: check that it exists, and that the user may write to it", s.Address, err)
+		return fmt.Errorf(
+			"cannot send to %s: %w: check that it exists, and that the user may write to it",
+			s.Address,
+			err,
+		)
 	}
 	return nil
 }
@@ -208,7 +225,9 @@ func (s *cfxSink) disconnect() {
 	if socket != nil {
 		_ = socket.Close()
 	}
-	s.socket, s.conn, s.sender = nil, nil, nil
+	s.socket = nil
+	s.conn = nil
+	s.sender = nil
 }
 
 // amqpMessage sets the headers that the CFX SDK sets: brokers route by them.
@@ -221,9 +240,16 @@ func amqpMessage(e cfx.Envelope) (*amqp.Message, error) {
 		Data:   [][]byte{body},
 		Header: &amqp.MessageHeader{Durable: true, Priority: 4}, // the protocol's default priority
 		Properties: &amqp.MessageProperties{
-			MessageID: e.UniqueID, ReplyTo: &e.Source, Subject: new(e.Source + "." + e.MessageName),
-			ContentType: new(`application/json; charset="utf-8"`), CreationTime: &e.TimeStamp,
+			MessageID:    e.UniqueID,
+			ReplyTo:      &e.Source,
+			Subject:      new(e.Source + "." + e.MessageName),
+			ContentType:  new(`application/json; charset="utf-8"`),
+			CreationTime: &e.TimeStamp,
 		},
-		ApplicationProperties: map[string]any{"cfx-topic": e.Topic(), "cfx-message": e.MessageName, "cfx-handle": e.Source},
+		ApplicationProperties: map[string]any{
+			"cfx-topic":   e.Topic(),
+			"cfx-message": e.MessageName,
+			"cfx-handle":  e.Source,
+		},
 	}, nil
 }

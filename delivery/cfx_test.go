@@ -49,11 +49,15 @@ func startRabbitMQ(t *testing.T) (delivery.CFX, *amqp.Receiver) {
 	must(t, err)
 	t.Cleanup(broker.Stop)
 	d := delivery.CFX{
-		Subscription: delivery.Subscription{Name: "mes", Alarms: true, Pause: 20 * time.Millisecond}, Address: "/exchanges/cfx", VirtualHost: "plant",
-		Broker: delivery.Broker{URL: "amqps://" + addr, User: "assay", Password: "right", RootCAs: ca},
+		Subscription: delivery.Subscription{Name: "mes", Alarms: true, Pause: 20 * time.Millisecond},
+		Address:      "/exchanges/cfx",
+		VirtualHost:  "plant",
+		Broker:       delivery.Broker{URL: "amqps://" + addr, User: "assay", Password: "right", RootCAs: ca},
 	}
 	conn, err := broker.Dial(t.Context(), d.URL, &amqp.ConnOptions{
-		HostName: "vhost:plant", SASLType: amqp.SASLTypePlain(d.User, d.Password), TLSConfig: &tls.Config{RootCAs: ca, ServerName: "127.0.0.1"},
+		HostName:  "vhost:plant",
+		SASLType:  amqp.SASLTypePlain(d.User, d.Password),
+		TLSConfig: &tls.Config{RootCAs: ca, ServerName: "127.0.0.1"},
 	})
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })
@@ -100,8 +104,15 @@ func withDefects(serial string, n int) inspection.Entry {
 	e.Judgement.Recipe = inspection.RecipeRef{Name: "board", Revision: 3}
 	for i := range n {
 		e.Judgement.Defects = append(e.Judgement.Defects, inspection.Defect{
-			ID: i + 1, Class: "short", Code: "D-7", Score: 0.6, Region: "U1", Called: true, Verdict: inspection.Review,
-			Box: inspection.Box{X1: 10, Y1: 20, X2: 30, Y2: 40}, BoxMM: &inspection.Box{X1: 1, Y1: 2, X2: 3, Y2: 4},
+			ID:      i + 1,
+			Class:   "short",
+			Code:    "D-7",
+			Score:   0.6,
+			Region:  "U1",
+			Called:  true,
+			Verdict: inspection.Review,
+			Box:     inspection.Box{X1: 10, Y1: 20, X2: 30, Y2: 40},
+			BoxMM:   &inspection.Box{X1: 1, Y1: 2, X2: 3, Y2: 4},
 		})
 	}
 	return e
@@ -124,7 +135,11 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 		wrong := d
 		change(&wrong)
 		o, stop := run(t, s, wrong)
-		if got := until(t, o, func(d inspection.DeliveryStatus) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 }); got.Behind != 1 {
+		if got := until(
+			t,
+			o,
+			func(d inspection.DeliveryStatus) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 },
+		); got.Behind != 1 {
 			t.Fatalf("%s: got %+v, want the part to wait", want, got)
 		}
 		stop()
@@ -142,7 +157,10 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	}
 	const topic = "CFX.Production.TestAndInspection"
 	if !m.Header.Durable || *m.Properties.Subject != "Assay.l.s."+topic+".UnitsInspected" ||
-		!maps.Equal(m.ApplicationProperties, map[string]any{"cfx-topic": topic, "cfx-message": topic + ".UnitsInspected", "cfx-handle": "Assay.l.s"}) {
+		!maps.Equal(
+			m.ApplicationProperties,
+			map[string]any{"cfx-topic": topic, "cfx-message": topic + ".UnitsInspected", "cfx-handle": "Assay.l.s"},
+		) {
 		t.Errorf("got the headers %+v, %+v, %v", m.Header, m.Properties, m.ApplicationProperties)
 	}
 	a := raiseAndClear(t, s, "s")
@@ -150,7 +168,13 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	readCFX(t, queue, "FaultCleared", a.ID)
 
 	commit(t, s, withDefects("too large", 50))
-	_, err = s.Dispose(t.Context(), r.ID, inspection.Disposition{ID: "1", Kind: inspection.FalseCall, DefectID: 1, Operator: "Li", At: time.Now()})
+	_, err = s.Dispose(t.Context(), r.ID, inspection.Disposition{
+		ID:       "1",
+		Kind:     inspection.FalseCall,
+		DefectID: 1,
+		Operator: "Li",
+		At:       time.Now(),
+	})
 	must(t, err)
 	readCFX(t, queue, `"SN-1","OverallResult":"Passed","Verification":"DefectRejected"`)
 	warns(t, o, "too large")

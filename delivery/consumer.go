@@ -68,7 +68,9 @@ func (c *consumer) applyRewind() bool {
 	if c.rewindTo == nil {
 		return false
 	}
-	c.progress.Cursor, c.progress.Checkpoint, c.rewindTo = *c.rewindTo, "", nil
+	c.progress.Cursor = *c.rewindTo
+	c.progress.Checkpoint = ""
+	c.rewindTo = nil
 	return true
 }
 
@@ -78,7 +80,8 @@ func (c *consumer) state() store.Consumer {
 	defer c.mu.Unlock()
 	state := c.progress
 	if c.rewindTo != nil {
-		state.Cursor, state.Checkpoint = *c.rewindTo, ""
+		state.Cursor = *c.rewindTo
+		state.Checkpoint = ""
 	}
 	return state
 }
@@ -124,7 +127,8 @@ func (c *consumer) deliver(ctx context.Context) error {
 		if c.applyRewind() {
 			f, unsaved = c.newFeed(), true
 		}
-		before, wait := c.state(), maxIdleWait
+		before := c.state()
+		wait := maxIdleWait
 		if unsaved {
 			wait = max(0, saveEvery-time.Since(saved))
 		}
@@ -143,14 +147,23 @@ func (c *consumer) deliver(ctx context.Context) error {
 }
 
 // nextParts waits for parts after a cursor, or for a replay.
-func (c *consumer) nextParts(ctx context.Context, cursor uint64, wait time.Duration) ([]inspection.Part, uint64, error) {
+func (c *consumer) nextParts(
+	ctx context.Context,
+	cursor uint64,
+	wait time.Duration,
+) ([]inspection.Part, uint64, error) {
 	return untilReplay(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
 		return c.store.Events(ctx, cursor, wait, c.pageQuery())
 	})
 }
 
 // untilReplay returns what read returns. A replay interrupts it: then there are no events, and cursor stays.
-func untilReplay[E any](ctx context.Context, c *consumer, cursor uint64, read func(context.Context) ([]E, uint64, error)) ([]E, uint64, error) {
+func untilReplay[E any](
+	ctx context.Context,
+	c *consumer,
+	cursor uint64,
+	read func(context.Context) ([]E, uint64, error),
+) ([]E, uint64, error) {
 	waiting, stop := context.WithCancel(ctx)
 	var waker sync.WaitGroup
 	defer waker.Wait()
@@ -173,7 +186,8 @@ func untilReplay[E any](ctx context.Context, c *consumer, cursor uint64, read fu
 func (c *consumer) advance(cursor uint64, checkpoint string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.progress.Cursor, c.progress.Checkpoint = cursor, checkpoint
+	c.progress.Cursor = cursor
+	c.progress.Checkpoint = checkpoint
 }
 
 // recordFailure stores the receiver's last error. It logs and saves only the first failure of an outage.
@@ -204,7 +218,8 @@ func (c *consumer) recordSuccess(events int) {
 	c.failedAt = time.Time{}
 	if !c.progress.FailingSince.IsZero() {
 		c.log.Info("a consumer accepts parts again", "after", time.Since(c.progress.FailingSince).Round(time.Second))
-		c.progress.FailingSince, c.progress.LastError = time.Time{}, ""
+		c.progress.FailingSince = time.Time{}
+		c.progress.LastError = ""
 	}
 }
 
@@ -224,7 +239,10 @@ func (c *consumer) runSink(ctx context.Context) {
 		defer c.mu.Unlock()
 		c.fault = err
 	}
-	if err := inspection.Guard(func() error { c.sink.run(ctx, report); return nil }); err != nil {
+	if err := inspection.Guard(func() error {
+		c.sink.run(ctx, report)
+		return nil
+	}); err != nil {
 		c.log.Error("a consumer's connection has ended", "error", err, "stack", inspection.PanicStack(err))
 		report(err)
 	}

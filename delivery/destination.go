@@ -29,7 +29,9 @@ type Subscription struct {
 	Pause  time.Duration        // before the second try, and the unit of all later pauses; 0 means 1 s
 }
 
-func (s Subscription) retryPause() time.Duration { return cmp.Or(s.Pause, defaultRetryPause) }
+func (s Subscription) retryPause() time.Duration {
+	return cmp.Or(s.Pause, defaultRetryPause)
+}
 
 // backoff returns the pause after the given number of failures, with jitter.
 func (s Subscription) backoff(failures int) time.Duration {

@@ -35,8 +35,19 @@ func run(t *testing.T, s delivery.Store, d delivery.Destination) (o *delivery.Ou
 
 func runAs(t *testing.T, name string, s delivery.Store, d delivery.Destination) (o *delivery.Outbox, stop func()) {
 	t.Helper()
-	node := delivery.Node{Name: name, Version: "1.2", Readiness: func(context.Context) delivery.Readiness { return delivery.Readiness{Ready: true} }}
-	o, err := delivery.New(t.Context(), node, []delivery.Destination{d}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	node := delivery.Node{
+		Name:      name,
+		Version:   "1.2",
+		Readiness: func(context.Context) delivery.Readiness { return delivery.Readiness{Ready: true} },
+	}
+	o, err := delivery.New(
+		t.Context(),
+		node,
+		[]delivery.Destination{d},
+		s,
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -77,7 +88,13 @@ func judgement(v inspection.Verdict) inspection.Judgement {
 // entry completes a frame's key, and judges it.
 func entry(f inspection.Frame, v inspection.Verdict) inspection.Entry {
 	seq++
-	f.Key = inspection.FrameKey{Line: "l", Station: cmp.Or(f.Key.Station, "s"), Camera: "c", Session: "01JD0000000000000000000000", Seq: seq}
+	f.Key = inspection.FrameKey{
+		Line:    "l",
+		Station: cmp.Or(f.Key.Station, "s"),
+		Camera:  "c",
+		Session: "01JD0000000000000000000000",
+		Seq:     seq,
+	}
 	return inspection.Entry{Key: f.Key, Frame: &f, Received: time.Now(), Judgement: new(judgement(v))}
 }
 
@@ -97,8 +114,15 @@ func failLater(t *testing.T, s *store.Store, key inspection.FrameKey) {
 func raiseAndClear(t *testing.T, s *store.Store, station string) inspection.Alarm {
 	t.Helper()
 	a := inspection.Alarm{
-		ID: uuid.NewString(), Message: "5 parts in a row", RaisedAt: time.Now(),
-		AlarmKey: inspection.AlarmKey{Kind: inspection.AlarmConsecutiveDefects, Line: "l", Station: station, Subject: "short"},
+		ID:       uuid.NewString(),
+		Message:  "5 parts in a row",
+		RaisedAt: time.Now(),
+		AlarmKey: inspection.AlarmKey{
+			Kind:    inspection.AlarmConsecutiveDefects,
+			Line:    "l",
+			Station: station,
+			Subject: "short",
+		},
 	}
 	must(t, s.RecordAlarms(t.Context(), a))
 	a.ClearedAt = a.RaisedAt.Add(time.Second)
@@ -117,7 +141,8 @@ func next[T any](t *testing.T, from <-chan T) (v T) {
 }
 
 func TestDestinationsAreRefusedWithTheReason(t *testing.T) {
-	s, sub := open(t, t.TempDir()), subscription()
+	s := open(t, t.TempDir())
+	sub := subscription()
 	const hook, mqtt = "http://127.0.0.1:1/", "mqtt://broker"
 	for want, all := range map[string][]delivery.Destination{
 		"no name":       {delivery.Webhook{URL: hook, Secrets: secrets}},
@@ -136,7 +161,14 @@ func TestDestinationsAreRefusedWithTheReason(t *testing.T) {
 		"csv or ndjson": {delivery.Files{Folder: "f", Format: "xls"}},
 		"lot or hour":   {delivery.Files{Folder: "f", Per: "day"}},
 	} {
-		_, err := delivery.New(t.Context(), delivery.Node{}, all, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		_, err := delivery.New(
+			t.Context(),
+			delivery.Node{},
+			all,
+			s,
+			slog.New(slog.DiscardHandler),
+			prometheus.NewRegistry(),
+		)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("got %v, want an error with %q and no password", err, want)
 		}
@@ -144,10 +176,14 @@ func TestDestinationsAreRefusedWithTheReason(t *testing.T) {
 }
 
 func TestAWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
-	s, got := open(t, t.TempDir()), make(chan string, 100)
+	s := open(t, t.TempDir())
+	got := make(chan string, 100)
 	var up atomic.Bool
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body, _ := io.ReadAll(r.Body); !up.Load() || proto.VerifyWebhook(secrets, r.Header, time.Now(), body) != nil {
+		if body, _ := io.ReadAll(
+			r.Body,
+		); !up.Load() ||
+			proto.VerifyWebhook(secrets, r.Header, time.Now(), body) != nil {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}
@@ -155,7 +191,8 @@ func TestAWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
 	}))
 	t.Cleanup(srv.Close)
 	hook := delivery.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}
-	hook.Alarms, hook.Filter.Station = true, "s"
+	hook.Alarms = true
+	hook.Filter.Station = "s"
 	o, _ := run(t, s, hook)
 	raiseAndClear(t, s, "other")
 	a := raiseAndClear(t, s, "s")

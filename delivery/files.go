@@ -33,7 +33,8 @@ type Files struct {
 }
 
 func (f Files) open(Node, Store) (receiver, error) {
-	f.Format, f.Per = cmp.Or(f.Format, formatCSV), cmp.Or(f.Per, perLot)
+	f.Format = cmp.Or(f.Format, formatCSV)
+	f.Per = cmp.Or(f.Per, perLot)
 	if f.Per == perHour {
 		f.Quiet = cmp.Or(f.Quiet, time.Minute)
 	}
@@ -53,8 +54,11 @@ func (f Files) open(Node, Store) (receiver, error) {
 		return receiver{}, fmt.Errorf("%w: folder %s: %w", inspection.ErrInvalid, f.Name, err)
 	}
 	return receiver{
-		Subscription: f.Subscription, kind: "folder", address: "file:" + path,
-		target: fmt.Sprintln(path, f.Format, f.Per), sink: &fileSink{Files: f, dir: newFolder(path)},
+		Subscription: f.Subscription,
+		kind:         "folder",
+		address:      "file:" + path,
+		target:       fmt.Sprintln(path, f.Format, f.Per),
+		sink:         &fileSink{Files: f, dir: newFolder(path)},
 	}, nil
 }
 
@@ -86,6 +90,11 @@ func (s *fileSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
 		return s.dir.write(
 			func(w io.Writer) error { return writeAlarm(w, s.Format, a) },
 			func(_ string, atLeast int) (int, error) { return atLeast, nil },
-			filepath.Join("alarms", a.At().UTC().Format("20060102T150405.000Z-")+fileStem(a.ID)+"."+a.State()), s.Format)
+			filepath.Join(
+				"alarms",
+				a.At().UTC().Format("20060102T150405.000Z-")+fileStem(a.ID)+"."+a.State(),
+			),
+			s.Format,
+		)
 	})
 }

@@ -72,7 +72,8 @@ func TestAFileForEachLotAndAnotherForChanges(t *testing.T) {
 			var entries []inspection.Entry
 			var want []string
 			for i := range 150 {
-				entries, want = append(entries, ofLot(fmt.Sprint(i), "LOT")), append(want, fmt.Sprint(i, " PASS"))
+				entries = append(entries, ofLot(fmt.Sprint(i), "LOT"))
+				want = append(want, fmt.Sprint(i, " PASS"))
 			}
 			key := commit(t, s, slices.Insert(entries, 70, ofLot(`=1+1,"x"`, "../LOT.2"))...)
 			takeCSV(t, d, "LOT.csv", want...)
@@ -95,7 +96,8 @@ func running(serial string) inspection.Entry {
 }
 
 func TestAnOpenBatchOutlivesARestartAndRepeatsNoOtherLot(t *testing.T) {
-	s, d := open(t, t.TempDir()), drop(t)
+	s := open(t, t.TempDir())
+	d := drop(t)
 	_, stop := run(t, s, d)
 	commit(t, s, running("open"), ofLot("A", "LOT"))
 	takeCSV(t, d, "LOT.csv", "A PASS")
@@ -109,7 +111,8 @@ func TestAnOpenBatchOutlivesARestartAndRepeatsNoOtherLot(t *testing.T) {
 		t.Errorf("got %+v, want the cursor before the open batch", got)
 	}
 	late := running("open")
-	late.Frame.Lot, late.Frame.View = "LOT", "bottom"
+	late.Frame.Lot = "LOT"
+	late.Frame.View = "bottom"
 	commit(t, s, late)
 	takeCSV(t, d, "LOT.2.csv", "open PASS")
 	isEmpty(t, d.Folder)
@@ -121,7 +124,8 @@ type crashing struct{ *store.Store }
 func (crashing) SaveConsumer(context.Context, store.Consumer) error { return nil }
 
 func TestACrashAfterTheRenameGivesNoNameTwoContents(t *testing.T) {
-	s, d := open(t, t.TempDir()), drop(t)
+	s := open(t, t.TempDir())
+	d := drop(t)
 	crash := func() {
 		o, stop := run(t, crashing{s}, d)
 		heard(t, o)
@@ -144,8 +148,12 @@ func TestACrashAfterTheRenameGivesNoNameTwoContents(t *testing.T) {
 }
 
 func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
-	s, d := open(t, t.TempDir()), drop(t)
-	d.Folder, d.Per, d.Format, d.Alarms = filepath.Join(d.Folder, "share"), "hour", "ndjson", true
+	s := open(t, t.TempDir())
+	d := drop(t)
+	d.Folder = filepath.Join(d.Folder, "share")
+	d.Per = "hour"
+	d.Format = "ndjson"
+	d.Alarms = true
 	o, _ := run(t, s, d)
 	warns(t, o, "no such file")
 	old := ofLot("A", "LOT")
@@ -156,14 +164,18 @@ func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
 	must(t, os.Mkdir(d.Folder, 0o700))
 	var got published
 	must(t, json.Unmarshal(take(t, d, "2020-03-04T05Z.ndjson"), &got))
-	must(t, json.Unmarshal(take(t, d, "alarms/"+a.At().UTC().Format("20060102T150405.000Z-")+a.EventID()+".ndjson"), &got))
+	must(
+		t,
+		json.Unmarshal(take(t, d, "alarms/"+a.At().UTC().Format("20060102T150405.000Z-")+a.EventID()+".ndjson"), &got),
+	)
 	if got.Serial != "A" || got.State != "cleared" {
 		t.Errorf("got %+v, want part A and the alarm", got)
 	}
 }
 
 func TestAFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
-	s, d := open(t, t.TempDir()), drop(t)
+	s := open(t, t.TempDir())
+	d := drop(t)
 	mount := func() error { return exec.Command("mount", "-t", "tmpfs", "-o", "size=8k", "tmpfs", d.Folder).Run() }
 	unmount := func() error { return exec.Command("umount", "-l", d.Folder).Run() }
 	if mount() != nil {

@@ -41,7 +41,12 @@ type folder struct {
 }
 
 func newFolder(path string) *folder {
-	return &folder{path: path, fstab: "/etc/fstab", mounts: "/proc/self/mounts", busy: make(chan struct{}, 1)}
+	return &folder{
+		path:   path,
+		fstab:  "/etc/fstab",
+		mounts: "/proc/self/mounts",
+		busy:   make(chan struct{}, 1),
+	}
 }
 
 // use checks the folder and calls work. System calls on a hung share cannot be interrupted, so work may outlive a call
@@ -86,7 +91,11 @@ func (f *folder) use(ctx context.Context, work func(context.Context) error) erro
 // explain drops file names from an error: the right to read the status does not include lots.
 func (f *folder) explain(err error) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok && !errors.Is(err, inspection.ErrNotReady) {
-		return fmt.Errorf("cannot write to %s: %w: check that it exists, is mounted and writable, and has free space", f.path, errno)
+		return fmt.Errorf(
+			"cannot write to %s: %w: check that it exists, is mounted and writable, and has free space",
+			f.path,
+			errno,
+		)
 	}
 	return err
 }
@@ -116,7 +125,10 @@ func mountPointOf(path, table string) (deepest string) {
 	text, _ := os.ReadFile(table) // a system without the table has nothing to check
 	for line := range strings.Lines(string(text)) {
 		if columns := strings.Fields(line); len(columns) > 1 && !strings.HasPrefix(columns[0], "#") {
-			if dir := filepath.Clean(strings.ReplaceAll(columns[1], `\040`, " ")); within(path, dir) && len(dir) > len(deepest) {
+			if dir := filepath.Clean(
+				strings.ReplaceAll(columns[1], `\040`, " "),
+			); within(path, dir) &&
+				len(dir) > len(deepest) {
 				deepest = dir
 			}
 		}
@@ -138,7 +150,11 @@ func (f *folder) sweep() {
 
 // write makes STEM.EXT, or STEM.N.EXT for a number above 1, from a synced temporary file. It replaces no file: one with
 // the same content counts as written, and for any other it asks reserve for a higher number.
-func (f *folder) write(content func(io.Writer) error, reserve func(digest string, atLeast int) (int, error), stem, ext string) error {
+func (f *folder) write(
+	content func(io.Writer) error,
+	reserve func(digest string, atLeast int) (int, error),
+	stem, ext string,
+) error {
 	temp := filepath.Join(f.path, fmt.Sprintf("%s%016x%s", tempPrefix, rand.Uint64(), tempSuffix))
 	defer func() { _ = os.Remove(temp) }()
 	digest, err := f.writeTemp(temp, content)

@@ -27,8 +27,10 @@ func FuzzNames(f *testing.F) {
 		}
 		stem := fileStem(name)
 		back, _ := url.PathUnescape(stem)
-		if len(stem) > maxStem || !utf8.ValidString(stem) || strings.ContainsAny(stem, `./\:*?"<>| @`) || windowsDevice.MatchString(stem) ||
-			back != name && !strings.Contains(stem, "~") || stem == fileStem(name+"x") {
+		if len(stem) > maxStem || !utf8.ValidString(stem) || strings.ContainsAny(stem, `./\:*?"<>| @`) ||
+			windowsDevice.MatchString(stem) ||
+			back != name && !strings.Contains(stem, "~") ||
+			stem == fileStem(name+"x") {
 			t.Errorf("lot %q has the file name %q", name, stem)
 		}
 		level := stationFields("", name).expand("{station}", topicReserved)
@@ -55,11 +57,16 @@ func TestAShareThatWasNeverMountedIsRefused(t *testing.T) {
 
 func TestAHungFolderIsReportedAndEnteredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, release := newFolder(t.TempDir()), make(chan struct{})
+		f := newFolder(t.TempDir())
+		release := make(chan struct{})
 		defer close(release)
 		var entered atomic.Int32
 		for range 2 {
-			err := f.use(t.Context(), func(context.Context) error { entered.Add(1); <-release; return nil })
+			err := f.use(t.Context(), func(context.Context) error {
+				entered.Add(1)
+				<-release
+				return nil
+			})
 			if !errors.Is(err, errFolderHung) || entered.Load() != 1 {
 				t.Errorf("got %v after %d calls", err, entered.Load())
 			}

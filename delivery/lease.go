@@ -22,7 +22,11 @@ const (
 // settingsDigest is a digest of what must be the same on all nodes, because they share the cursor.
 func (r receiver) settingsDigest() string {
 	f := r.Filter
-	text := fmt.Sprintf("%q %v", []string{r.target, f.Line, f.Station, f.Lot, f.WorkOrder, f.Product, f.Recipe}, f.Verdicts)
+	text := fmt.Sprintf(
+		"%q %v",
+		[]string{r.target, f.Line, f.Station, f.Lot, f.WorkOrder, f.Product, f.Recipe},
+		f.Verdicts,
+	)
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
 }
 
@@ -48,7 +52,9 @@ func (c *consumer) competeForLease(ctx context.Context) {
 			continue
 		}
 		c.mu.Lock()
-		c.progress, c.failedAt, c.mismatchedHolder = state, time.Time{}, ""
+		c.progress = state
+		c.failedAt = time.Time{}
+		c.mismatchedHolder = ""
 		if lease.Settings != c.settingsDigest() {
 			c.mismatchedHolder = lease.Holder
 		}
@@ -89,7 +95,11 @@ func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, as
 		err = c.store.RenewConsumer(release, c.state(), lease, 0)
 	}
 	if err != nil {
-		c.log.Info("a consumer's lease has ended: delivery resumes from the saved cursor, so some parts may be sent twice", "error", err)
+		c.log.Info(
+			"a consumer's lease has ended: delivery resumes from the saved cursor, so some parts may be sent twice",
+			"error",
+			err,
+		)
 	}
 }
 
@@ -106,6 +116,13 @@ func (c *consumer) settingsWarnings() []string {
 	if c.mismatchedHolder == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s %s has another destination or filter on node %s, which notifies it now, so this node's are not used: "+
-		"configure it alike on all nodes, or give each its own name", c.kind, c.Name, c.mismatchedHolder)}
+	return []string{
+		fmt.Sprintf(
+			"%s %s has another destination or filter on node %s, which notifies it now, so this node's are not used: "+
+				"configure it alike on all nodes, or give each its own name",
+			c.kind,
+			c.Name,
+			c.mismatchedHolder,
+		),
+	}
 }

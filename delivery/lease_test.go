@@ -27,7 +27,12 @@ func must(t *testing.T, err error) {
 
 func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
 	t.Helper()
-	s, err := store.Open(t.Context(), store.Config{Dir: t.TempDir(), Node: node, Shared: db}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s, err := store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir(), Node: node, Shared: db},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	must(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
@@ -49,7 +54,10 @@ func (m *mes) receives(serial string, times int) {
 
 func TestOneNodeNotifiesAndAnotherTakesOver(t *testing.T) {
 	db := pgtest.Database(t)
-	a, b, viaA, viaB := openShared(t, db, "a"), openShared(t, db, "b"), newMES(t), newMES(t)
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	viaA := newMES(t)
+	viaB := newMES(t)
 	outbox(t, a, viaA, inspection.PartQuery{})
 	record(t, b, "1", inspection.Pass)
 	viaA.receives("1", 1)
@@ -70,7 +78,9 @@ func TestOneNodeNotifiesAndAnotherTakesOver(t *testing.T) {
 
 func TestAHungHolderIsReplacedAndCannotMoveTheCursor(t *testing.T) {
 	db := pgtest.Database(t)
-	a, b, m := openShared(t, db, "a"), openShared(t, db, "b"), newMES(t)
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	m := newMES(t)
 	at, lease, err := a.AcquireConsumer(t.Context(), "mes", "", time.Second)
 	if err != nil || !lease.Held {
 		t.Fatalf("got %+v, %v; want the lease", lease, err)
@@ -86,7 +96,8 @@ func TestAHungHolderIsReplacedAndCannotMoveTheCursor(t *testing.T) {
 // The restored database gives the revisions of the lost parts out again.
 func TestNoPartIsSkippedAfterTheDatabaseWentBack(t *testing.T) {
 	server, db := pgtest.Server(t)
-	a, m := openShared(t, db, "a"), newMES(t)
+	a := openShared(t, db, "a")
+	m := newMES(t)
 	outbox(t, a, m, inspection.PartQuery{})
 	record(t, a, "kept", inspection.Pass)
 	m.receives("kept", 1)
@@ -96,7 +107,15 @@ func TestNoPartIsSkippedAfterTheDatabaseWentBack(t *testing.T) {
 		record(t, a, fmt.Sprint("lost-", i), inspection.Pass)
 	}
 	m.receives("lost-4", 1)
-	must(t, errors.Join(server.Kill(), os.RemoveAll(server.DataDir()), os.Rename(backup, server.DataDir()), server.Restart(t.Context())))
+	must(
+		t,
+		errors.Join(
+			server.Kill(),
+			os.RemoveAll(server.DataDir()),
+			os.Rename(backup, server.DataDir()),
+			server.Restart(t.Context()),
+		),
+	)
 	record(t, openShared(t, db, "b"), "new", inspection.Fail)
 	m.receives("new", 1)
 }

@@ -70,10 +70,18 @@ func (m MQTT) open(node Node, _ Store) (receiver, error) {
 		return receiver{}, fmt.Errorf("%w: MQTT broker %s: %w", inspection.ErrInvalid, m.Name, err)
 	}
 	m.StatusTopic = nodeFields.expand(m.StatusTopic, topicReserved)
-	s := &mqttSink{MQTT: m, node: node, client: &mqttClient{endpoint: at, down: errConnecting}}
+	s := &mqttSink{
+		MQTT:   m,
+		node:   node,
+		client: &mqttClient{endpoint: at, down: errConnecting},
+	}
 	return receiver{
-		Subscription: m.Subscription, kind: "MQTT broker", address: at.url.String(),
-		target: fmt.Sprintln(at.url, m.Topic, m.AlarmTopic), sink: s, sender: s,
+		Subscription: m.Subscription,
+		kind:         "MQTT broker",
+		address:      at.url.String(),
+		target:       fmt.Sprintln(at.url, m.Topic, m.AlarmTopic),
+		sink:         s,
+		sender:       s,
 	}, nil
 }
 
@@ -122,9 +130,16 @@ func (s *mqttSink) run(ctx context.Context, report func(error)) {
 	cfg := autopaho.ClientConfig{ConnectUsername: s.User, ConnectPassword: []byte(s.Password)}
 	// A restarted node takes over its old connection, whose will would otherwise overwrite the new status later.
 	cfg.ClientID = "assay-" + fileStem(s.node.Name) + "." + fileStem(s.Name)
-	cfg.ReconnectBackoff = func(attempt int) time.Duration { return s.backoff(min(attempt, maxBackoffSteps)+1) / 4 }
+	cfg.ReconnectBackoff = func(attempt int) time.Duration {
+		return s.backoff(min(attempt, maxBackoffSteps)+1) / 4
+	}
 	if s.StatusTopic != noStatus {
-		cfg.WillMessage = &paho.WillMessage{Topic: s.StatusTopic, Payload: s.status(false, Readiness{}), QoS: 1, Retain: true}
+		cfg.WillMessage = &paho.WillMessage{
+			Topic:   s.StatusTopic,
+			Payload: s.status(false, Readiness{}),
+			QoS:     1,
+			Retain:  true,
+		}
 		cfg.WillProperties = &paho.WillProperties{WillDelayInterval: new(uint32(0))}
 	}
 	wait, err := s.client.start(ctx, cfg)
@@ -148,9 +163,12 @@ func (s *mqttSink) run(ctx context.Context, report func(error)) {
 		if conn == sentOn && bytes.Equal(status, sent) && time.Since(sentAt) < statusRefresh {
 			continue
 		}
-		sent, sentOn, sentAt = status, conn, time.Now()
+		sent = status
+		sentOn = conn
+		sentAt = time.Now()
 		if err = s.client.publish(ctx, s.StatusTopic, status, true); err != nil {
-			sent, err = nil, fmt.Errorf("the node's status is not published to %s: %w", s.StatusTopic, err)
+			sent = nil
+			err = fmt.Errorf("the node's status is not published to %s: %w", s.StatusTopic, err)
 		}
 		report(err)
 	}

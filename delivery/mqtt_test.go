@@ -77,11 +77,17 @@ func writeFile(t *testing.T, path, text string) string {
 
 func TestMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 	b, d := startMosquitto(t)
-	d.Alarms, d.Filter.Verdicts = true, []inspection.Verdict{inspection.Pass, inspection.Fail}
+	d.Alarms = true
+	d.Filter.Verdicts = []inspection.Verdict{inspection.Pass, inspection.Fail}
 	dir := t.TempDir()
-	s, got := open(t, dir), subscribe(t, b, "assay/+/+/+")
+	s := open(t, dir)
+	got := subscribe(t, b, "assay/+/+/+")
 	o, stop := run(t, s, d)
-	commit(t, s, entry(inspection.Frame{Serial: "A", Key: inspection.FrameKey{Station: "a/+#\uffff 站"}}, inspection.Pass))
+	commit(
+		t,
+		s,
+		entry(inspection.Frame{Serial: "A", Key: inspection.FrameKey{Station: "a/+#\uffff 站"}}, inspection.Pass),
+	)
 	first := follows(t, got, published{}, "A")
 	if want := "assay/l/a%2F%2B%23%EF%BF%BF 站/part"; first.Topic != want {
 		t.Errorf("got topic %s, want %s", first.Topic, want)
@@ -117,7 +123,9 @@ func TestMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 func TestMQTTChainSpansALeaseHandover(t *testing.T) {
 	broker, d := startMosquitto(t)
 	db := pgtest.Database(t)
-	a, b, got := openShared(t, db, "a"), openShared(t, db, "b"), subscribe(t, broker, "assay/+/+/part")
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	got := subscribe(t, broker, "assay/+/+/part")
 	_, stop := run(t, a, d)
 	record(t, b, "A", inspection.Pass)
 	first := follows(t, got, published{}, "A")
@@ -133,8 +141,10 @@ func TestMQTTChainSpansALeaseHandover(t *testing.T) {
 
 func TestMQTTChainBreaksAtARestore(t *testing.T) {
 	b, d := startMosquitto(t)
-	dir, backup := t.TempDir(), t.TempDir()
-	s, got := open(t, dir), subscribe(t, b, "assay/+/+/part")
+	dir := t.TempDir()
+	backup := t.TempDir()
+	s := open(t, dir)
+	got := subscribe(t, b, "assay/+/+/part")
 	o, stop := run(t, s, d)
 	record(t, s, "kept", inspection.Pass)
 	kept := follows(t, got, published{}, "kept")
@@ -150,7 +160,14 @@ func TestMQTTChainBreaksAtARestore(t *testing.T) {
 	run(t, s, d)
 	record(t, s, "new", inspection.Pass)
 	follows(t, got, kept, "new")
-	if _, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: lost.Cursor}, d.Filter); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := s.PartsAfter(
+		t.Context(),
+		inspection.PartChanges{After: lost.Cursor},
+		d.Filter,
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("closing the gap: got %v, want the restore named", err)
 	}
 }
@@ -180,11 +197,23 @@ func TestMQTTStatusIsRetainedAndEndsWithTheNode(t *testing.T) {
 func TestMQTTRefusalIsAGapAndStopsNoOtherPart(t *testing.T) {
 	for want, conf := range map[string]string{"ACL": "acl_file %s", "packet size": "max_packet_size 1200\n# %s", "0x95": "message_size_limit 1200\n# %s"} {
 		t.Run(want, func(t *testing.T) {
-			acl := writeFile(t, filepath.Join(t.TempDir(), "acl"), "topic read #\ntopic write assay/l/s/part\ntopic write assay/nodes/+\n")
+			acl := writeFile(
+				t,
+				filepath.Join(t.TempDir(), "acl"),
+				"topic read #\ntopic write assay/l/s/part\ntopic write assay/nodes/+\n",
+			)
 			b, d := startMosquitto(t, fmt.Sprintf(conf, acl))
-			s, got, long := open(t, t.TempDir()), subscribe(t, b, "assay/+/+/part"), strings.Repeat("x", 256)
+			s := open(t, t.TempDir())
+			got := subscribe(t, b, "assay/+/+/part")
+			long := strings.Repeat("x", 256)
 			o, _ := run(t, s, d)
-			commit(t, s, entry(inspection.Frame{Serial: "A", Lot: long, Product: long, WorkOrder: long, Key: inspection.FrameKey{Station: "denied"}}, inspection.Fail))
+			commit(t, s, entry(inspection.Frame{
+				Serial:    "A",
+				Lot:       long,
+				Product:   long,
+				WorkOrder: long,
+				Key:       inspection.FrameKey{Station: "denied"},
+			}, inspection.Fail))
 			record(t, s, "B", inspection.Pass)
 			if m := next(t, got); m.Serial != "B" || m.Previous == "" {
 				t.Errorf("got %+v, want B after a gap", m)
@@ -212,7 +241,9 @@ func serverCertificate(t *testing.T) (string, *x509.CertPool) {
 	must(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(srv.Certificate())
-	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: srv.Certificate().Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
+	text := append(
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: srv.Certificate().Raw}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	return writeFile(t, filepath.Join(t.TempDir(), "pem"), string(text)), pool
 }
 
@@ -220,10 +251,16 @@ func TestMQTTLoginOverTLS(t *testing.T) {
 	t.Setenv("all_proxy", "socks5://127.0.0.1:1")
 	cert, ca := serverCertificate(t)
 	// "right"
-	users := writeFile(t, cert+".users", "assay:$6$dHdlbHZlIGJ5dGVz$V4ne9NMwdiaZdUiCQZSHtgxKWZQFFoXq55zmkMc3oVQZGucALHQ4N1/O6IevpcmtDVG++VzbVvN2zRD9rFPbGQ==\n")
+	users := writeFile(
+		t,
+		cert+".users",
+		"assay:$6$dHdlbHZlIGJ5dGVz$V4ne9NMwdiaZdUiCQZSHtgxKWZQFFoXq55zmkMc3oVQZGucALHQ4N1/O6IevpcmtDVG++VzbVvN2zRD9rFPbGQ==\n",
+	)
 	_, d := startMosquitto(t, "certfile "+cert, "keyfile "+cert, "password_file "+users)
 	s := open(t, t.TempDir())
-	d.URL, d.User, d.Password = strings.Replace(d.URL, "mqtt", "mqtts", 1), "assay", "wrong"
+	d.URL = strings.Replace(d.URL, "mqtt", "mqtts", 1)
+	d.User = "assay"
+	d.Password = "wrong"
 	for _, want := range []string{"ca_file", "password_file"} {
 		o, stop := run(t, s, d)
 		warns(t, o, want)

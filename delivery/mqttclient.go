@@ -24,7 +24,9 @@ const (
 
 var (
 	errConnecting     = errors.New("not connected yet")
-	errConnectionLost = errors.New("the connection was lost: check the broker's log, and that no other node has this node's name")
+	errConnectionLost = errors.New(
+		"the connection was lost: check the broker's log, and that no other node has this node's name",
+	)
 )
 
 // mqttClient publishes over a connection that autopaho keeps up. It has no session and uses no queue: what the broker
@@ -54,14 +56,17 @@ func (c *mqttClient) current() (*mqttConn, error) {
 func (c *mqttClient) set(conn *mqttConn, down error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.conn, c.down = conn, down
+	c.conn = conn
+	c.down = down
 }
 
 // start connects and reconnects until ctx ends. wait returns when the connection is closed.
 func (c *mqttClient) start(ctx context.Context, cfg autopaho.ClientConfig) (wait func(), err error) {
 	var socket net.Conn // autopaho calls these functions from one goroutine
 	var lost context.CancelFunc
-	cfg.ServerUrls, cfg.KeepAlive, cfg.CleanStartOnInitialConnection = []*url.URL{c.url}, keepAliveSeconds, true
+	cfg.ServerUrls = []*url.URL{c.url}
+	cfg.KeepAlive = keepAliveSeconds
+	cfg.CleanStartOnInitialConnection = true
 	cfg.PacketTimeout = requestTimeout
 	cfg.AttemptConnection = func(ctx context.Context, _ autopaho.ClientConfig, _ *url.URL) (_ net.Conn, err error) {
 		if socket, err = c.dial(ctx); err != nil {
@@ -116,7 +121,13 @@ func (c *mqttClient) publish(ctx context.Context, topic string, body []byte, ret
 		return err
 	}
 	if size := len(topic) + len(body) + publishOverhead; conn.maxPacket > 0 && size > int(conn.maxPacket) {
-		return refusalError{fmt.Errorf("the message has %d bytes, and the broker takes %d: raise its maximum packet size", size, conn.maxPacket)}
+		return refusalError{
+			fmt.Errorf(
+				"the message has %d bytes, and the broker takes %d: raise its maximum packet size",
+				size,
+				conn.maxPacket,
+			),
+		}
 	}
 	// Publish neither returns when the connection is lost, nor interrupts a blocked write.
 	ctx, cancel := context.WithCancel(ctx)
@@ -126,7 +137,10 @@ func (c *mqttClient) publish(ctx context.Context, topic string, body []byte, ret
 	hung := time.AfterFunc(requestTimeout, func() { _ = conn.socket.Close() })
 	defer hung.Stop()
 	ack, err := conn.manager.Publish(ctx, &paho.Publish{
-		Topic: topic, Payload: body, QoS: 1, Retain: retain,
+		Topic:      topic,
+		Payload:    body,
+		QoS:        1,
+		Retain:     retain,
 		Properties: &paho.PublishProperties{ContentType: "application/json", PayloadFormat: new(byte(1))},
 	})
 	switch {
@@ -143,9 +157,13 @@ func (c *mqttClient) publish(ctx context.Context, topic string, body []byte, ret
 func pubackError(code byte) error {
 	switch code {
 	case packets.PubackNotAuthorized:
-		return refusalError{errors.New("the broker says not authorized: let this user write to the topic in the broker's ACL")}
+		return refusalError{
+			errors.New("the broker says not authorized: let this user write to the topic in the broker's ACL"),
+		}
 	case packets.PubackTopicNameInvalid, packets.PubackPayloadFormatInvalid, packetTooLarge:
-		return refusalError{fmt.Errorf("the broker refuses topic, content or size (reason code %#x): check its limits", code)}
+		return refusalError{
+			fmt.Errorf("the broker refuses topic, content or size (reason code %#x): check its limits", code),
+		}
 	default:
 		return fmt.Errorf("the broker accepts no message now (reason code %#x): check its quotas and its log", code)
 	}

@@ -24,14 +24,26 @@ var (
 // fields are the values of a template's placeholders.
 type fields map[string]string
 
-func stationFields(line, station string) fields { return fields{"{line}": line, "{station}": station} }
+func stationFields(line, station string) fields {
+	return fields{"{line}": line, "{station}": station}
+}
 
 func partFields(p inspection.Part) fields {
-	return fields{"{line}": p.Line, "{station}": p.Station, "{product}": p.Product, "{recipe}": p.Recipe, "{lot}": p.Lot}
+	return fields{
+		"{line}":    p.Line,
+		"{station}": p.Station,
+		"{product}": p.Product,
+		"{recipe}":  p.Recipe,
+		"{lot}":     p.Lot,
+	}
 }
 
 func alarmFields(a inspection.Alarm) fields {
-	return fields{"{line}": a.Line, "{station}": a.Station, "{kind}": string(a.Kind)}
+	return fields{
+		"{line}":    a.Line,
+		"{station}": a.Station,
+		"{kind}":    string(a.Kind),
+	}
 }
 
 // expand fills in a template. Each value stays one level: reserved and unprintable characters are percent-encoded, and
@@ -75,7 +87,12 @@ func percentEncode(s string, keep func(rune) bool) string {
 // fileStem makes a file name of a lot, valid on Linux and Windows. The dot is encoded too: lot "A.2" is not the second
 // file of lot "A".
 func fileStem(lot string) string {
-	stem := percentEncode(lot, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' })
+	stem := percentEncode(
+		lot,
+		func(r rune) bool {
+			return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_'
+		},
+	)
 	if windowsDevice.MatchString(stem) || strings.HasPrefix(stem, "-") { // a script would take that for an option
 		stem = fmt.Sprintf("%%%02X%s", stem[0], stem[1:])
 	}

@@ -17,17 +17,31 @@ import (
 
 // Store provides part events and persists the consumers' cursors.
 type Store interface {
-	Events(ctx context.Context, cursor uint64, wait time.Duration, q inspection.PartQuery) ([]inspection.Part, uint64, error)
+	Events(
+		ctx context.Context,
+		cursor uint64,
+		wait time.Duration,
+		q inspection.PartQuery,
+	) ([]inspection.Part, uint64, error)
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	Consumer(ctx context.Context, name string) (store.Consumer, error)
 	SaveConsumer(ctx context.Context, c store.Consumer) error
 	LeasesConsumers() bool
-	AcquireConsumer(ctx context.Context, name, settings string, ttl time.Duration) (store.Consumer, store.ConsumerLease, error)
+	AcquireConsumer(
+		ctx context.Context,
+		name, settings string,
+		ttl time.Duration,
+	) (store.Consumer, store.ConsumerLease, error)
 	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
 	RewindConsumer(ctx context.Context, name string, cursor uint64) error
 	SetAside(ctx context.Context, a inspection.RefusedPart) error
-	SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) ([]inspection.RefusedPart, error)
+	SetAsideAfter(
+		ctx context.Context,
+		consumer string,
+		after inspection.ResultID,
+		limit int,
+	) ([]inspection.RefusedPart, error)
 	ClearSetAside(ctx context.Context, a inspection.RefusedPart) error
 	Refused(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
 	EventsAfter(ctx context.Context, cursor uint64) (int, error)
@@ -47,7 +61,14 @@ type Outbox struct {
 
 // New validates the destinations and returns an outbox that is ready to Run. It contacts none of them. A new
 // destination receives only the events recorded after this call.
-func New(ctx context.Context, node Node, destinations []Destination, st Store, log *slog.Logger, reg prometheus.Registerer) (*Outbox, error) {
+func New(
+	ctx context.Context,
+	node Node,
+	destinations []Destination,
+	st Store,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Outbox, error) {
 	o := &Outbox{store: st}
 	for _, d := range destinations {
 		r, err := d.open(node, st)
@@ -75,13 +96,24 @@ func New(ctx context.Context, node Node, destinations []Destination, st Store, l
 
 func (o *Outbox) add(r receiver, ofAlarms bool, log *slog.Logger) error {
 	if r.Name == "" {
-		return fmt.Errorf("%w: %s %s has no name: set one, it identifies the saved cursor", inspection.ErrInvalid, r.kind, r.address)
+		return fmt.Errorf(
+			"%w: %s %s has no name: set one, it identifies the saved cursor",
+			inspection.ErrInvalid,
+			r.kind,
+			r.address,
+		)
 	}
-	if slices.ContainsFunc(o.consumers, func(c *consumer) bool { return c.Name == r.Name }) {
+	if slices.ContainsFunc(o.consumers, func(c *consumer) bool {
+		return c.Name == r.Name
+	}) {
 		return fmt.Errorf("%w: two consumers are called %q: give each its own name", inspection.ErrInvalid, r.Name)
 	}
 	o.consumers = append(o.consumers, &consumer{
-		receiver: r, ofAlarms: ofAlarms, store: o.store, log: log.With("consumer", r.Name), wake: make(chan struct{}, 1),
+		receiver: r,
+		ofAlarms: ofAlarms,
+		store:    o.store,
+		log:      log.With("consumer", r.Name),
+		wake:     make(chan struct{}, 1),
 	})
 	return inspection.ValidName("name", r.Name)
 }
@@ -114,8 +146,16 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 	for _, c := range o.consumers {
 		warnings = append(warnings, c.settingsWarnings()...)
 		if state := c.state(); !state.FailingSince.IsZero() {
-			warnings = append(warnings, fmt.Sprintf("%s %s has been failing since %s: %s: events wait and nothing is lost, see 'assay deliveries'",
-				c.kind, c.Name, state.FailingSince.Format(time.RFC3339), state.LastError))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s %s has been failing since %s: %s: events wait and nothing is lost, see 'assay deliveries'",
+					c.kind,
+					c.Name,
+					state.FailingSince.Format(time.RFC3339),
+					state.LastError,
+				),
+			)
 		} else if err := c.sinkFault(); err != nil {
 			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
 		}
@@ -127,8 +167,17 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 			for _, a := range latest[:min(len(latest), maxPartsInWarning)] {
 				ids = append(ids, string(a.Part))
 			}
-			warnings = append(warnings, fmt.Sprintf("%s %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
-				c.kind, c.Name, n, strings.Join(ids, ", "), latest[0].Error))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
+					c.kind,
+					c.Name,
+					n,
+					strings.Join(ids, ", "),
+					latest[0].Error,
+				),
+			)
 		}
 	}
 	return warnings
@@ -139,7 +188,10 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatu
 	for _, c := range o.consumers {
 		state := c.state()
 		d := inspection.DeliveryStatus{
-			Name: state.Name, URL: c.address, FailingSince: state.FailingSince, LastError: state.LastError,
+			Name:         state.Name,
+			URL:          c.address,
+			FailingSince: state.FailingSince,
+			LastError:    state.LastError,
 		}
 		if d.Behind, err = c.behind(ctx, state.Cursor); err != nil {
 			return nil, err
@@ -175,7 +227,14 @@ func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error 
 func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
 	for _, c := range o.consumers {
 		if state := c.state(); !state.FailingSince.IsZero() {
-			failing = append(failing, inspection.DeliveryStatus{Name: c.Name, FailingSince: state.FailingSince, LastError: state.LastError})
+			failing = append(
+				failing,
+				inspection.DeliveryStatus{
+					Name:         c.Name,
+					FailingSince: state.FailingSince,
+					LastError:    state.LastError,
+				},
+			)
 		}
 	}
 	return failing

@@ -149,28 +149,53 @@ var seq uint64
 func record(t *testing.T, s *store.Store, serial string, v inspection.Verdict) inspection.FrameKey {
 	t.Helper()
 	seq++
-	key := inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01JD0000000000000000000000", Seq: seq}
-	if err := s.Commit(t.Context(), []inspection.Entry{{
-		Key: key, Frame: &inspection.Frame{Key: key, Serial: serial}, Received: time.Now(),
-		Judgement: &inspection.Judgement{Verdict: v, Source: inspection.SourceModel, Model: inspection.ModelRef{Digest: "d"}},
-	}}); err != nil {
+	key := inspection.FrameKey{
+		Line:    "l",
+		Station: "s",
+		Camera:  "c",
+		Session: "01JD0000000000000000000000",
+		Seq:     seq,
+	}
+	if err := s.Commit(t.Context(), []inspection.Entry{
+		{
+			Key:      key,
+			Frame:    &inspection.Frame{Key: key, Serial: serial},
+			Received: time.Now(),
+			Judgement: &inspection.Judgement{
+				Verdict: v,
+				Source:  inspection.SourceModel,
+				Model:   inspection.ModelRef{Digest: "d"},
+			},
+		},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	return key
 }
 
 func TestPartsArriveOnceTheReceiverIsBack(t *testing.T) {
-	s, m := open(t, t.TempDir()), newMES(t)
+	s := open(t, t.TempDir())
+	m := newMES(t)
 	m.set(func(string) int { return http.StatusServiceUnavailable })
 	o, _ := outbox(t, s, m, inspection.PartQuery{})
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
-	if d := until(t, o, func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() }); d.Behind != 2 || !strings.Contains(d.LastError, "503") {
+	if d := until(
+		t,
+		o,
+		func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() },
+	); d.Behind != 2 ||
+		!strings.Contains(d.LastError, "503") {
 		t.Errorf("got %+v, want it 2 behind because of 503", d)
 	}
 	m.set(func(string) int { return http.StatusOK })
 	m.has("A PASS", "B FAIL")
-	late := inspection.Judgement{Role: inspection.RoleLate, Verdict: inspection.Fail, Source: inspection.SourceModel, Model: inspection.ModelRef{Digest: "d"}}
+	late := inspection.Judgement{
+		Role:    inspection.RoleLate,
+		Verdict: inspection.Fail,
+		Source:  inspection.SourceModel,
+		Model:   inspection.ModelRef{Digest: "d"},
+	}
 	if err := s.Append(t.Context(), a, late); err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +211,8 @@ func TestPartsArriveOnceTheReceiverIsBack(t *testing.T) {
 
 // TestAReplaySkipsNothingAndOutlivesTheNode: the receiver is away, and the node stops before it is back.
 func TestAReplaySkipsNothingAndOutlivesTheNode(t *testing.T) {
-	s, m := open(t, t.TempDir()), newMES(t)
+	s := open(t, t.TempDir())
+	m := newMES(t)
 	o, stop := outbox(t, s, m, inspection.PartQuery{})
 	record(t, s, "A", inspection.Pass)
 	m.has("A PASS")
@@ -220,20 +246,35 @@ func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		at.FailingSince, at.LastError = time.Now().Add(-since), "the receiver says 503"
+		at.FailingSince = time.Now().Add(-since)
+		at.LastError = "the receiver says 503"
 		if err := s.SaveConsumer(t.Context(), at); err != nil {
 			t.Fatal(err)
 		}
 	}
 	reg := prometheus.NewRegistry()
 	hook := func(name string) delivery.Webhook {
-		return delivery.Webhook{Subscription: delivery.Subscription{Name: name}, URL: "http://127.0.0.1:1/", Secrets: secrets}
+		return delivery.Webhook{
+			Subscription: delivery.Subscription{Name: name},
+			URL:          "http://127.0.0.1:1/",
+			Secrets:      secrets,
+		}
 	}
-	o, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{hook("long"), hook("short"), hook("new")}, s, slog.New(slog.DiscardHandler), reg)
+	o, err := delivery.New(
+		t.Context(),
+		delivery.Node{},
+		[]delivery.Destination{hook("long"), hook("short"), hook("new")},
+		s,
+		slog.New(slog.DiscardHandler),
+		reg,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w := o.Warnings(t.Context()); len(w) != 2 || !strings.Contains(w[0], "webhook long") || !strings.Contains(w[0], "503") {
+	if w := o.Warnings(
+		t.Context(),
+	); len(w) != 2 || !strings.Contains(w[0], "webhook long") ||
+		!strings.Contains(w[0], "503") {
 		t.Errorf("got warnings %q, want one of each webhook that fails", w)
 	}
 	families, err := reg.Gather()
@@ -245,7 +286,9 @@ func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
 			continue
 		}
 		for _, metric := range f.GetMetric() {
-			if name, got := metric.GetLabel()[0].GetValue(), metric.GetGauge().GetValue(); (name == "long") != (got >= 3600) || (name == "new") != (got == 0) {
+			if name, got := metric.GetLabel()[0].GetValue(), metric.GetGauge().
+				GetValue(); (name == "long") != (got >= 3600) ||
+				(name == "new") != (got == 0) {
 				t.Errorf("webhook %s fails for %v s", name, got)
 			}
 		}

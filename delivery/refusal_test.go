@@ -34,7 +34,8 @@ func refuseBad(status int) func(string) int {
 }
 
 func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
-	s, m := open(t, t.TempDir()), newMES(t)
+	s := open(t, t.TempDir())
+	m := newMES(t)
 	o, _ := outbox(t, s, m, inspection.PartQuery{})
 	record(t, s, "EARLIER", inspection.Pass)
 	heard(t, o)
@@ -46,7 +47,10 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 		defer m.mu.Unlock()
 		return d.Refused > 0 || m.tries["B"] > 6
 	})
-	if w := o.Warnings(t.Context()); d.Refused != 0 || d.Behind != 2 || len(w) != 1 || !strings.Contains(w[0], "secret") {
+	if w := o.Warnings(
+		t.Context(),
+	); d.Refused != 0 || d.Behind != 2 || len(w) != 1 ||
+		!strings.Contains(w[0], "secret") {
 		t.Fatalf("got %+v and warnings %q, want two parts that wait and a hint at the secret", d, w)
 	}
 	m.set(takeAll)
@@ -59,7 +63,8 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 
 func TestAPartThatAloneFailsIsSetAsideAndTriedAgain(t *testing.T) {
 	for _, status := range []int{http.StatusFound, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusInternalServerError} {
-		s, m := open(t, t.TempDir()), newMES(t)
+		s := open(t, t.TempDir())
+		m := newMES(t)
 		m.set(refuseBad(status))
 		o, stop := outbox(t, s, m, inspection.PartQuery{})
 		bad := record(t, s, "BAD", inspection.Pass)
@@ -67,7 +72,10 @@ func TestAPartThatAloneFailsIsSetAsideAndTriedAgain(t *testing.T) {
 		record(t, s, "C", inspection.Pass)
 		m.has("C PASS")
 		heard(t, o)
-		if w := o.Warnings(t.Context()); len(w) != 1 || !strings.Contains(w[0], string(bad.ID())) || !strings.Contains(w[0], fmt.Sprint(status)) {
+		if w := o.Warnings(
+			t.Context(),
+		); len(w) != 1 || !strings.Contains(w[0], string(bad.ID())) ||
+			!strings.Contains(w[0], fmt.Sprint(status)) {
 			t.Errorf("got warnings %q, want one that names the part and %d", w, status)
 		}
 		stop()
@@ -80,7 +88,8 @@ func TestAPartThatAloneFailsIsSetAsideAndTriedAgain(t *testing.T) {
 
 func TestARefusedLotDoesNotHoldTheNext(t *testing.T) {
 	const lot = 250 // more than are read ahead
-	s, m := open(t, t.TempDir()), newMES(t)
+	s := open(t, t.TempDir())
+	m := newMES(t)
 	m.set(refuseBad(http.StatusNotFound))
 	o, _ := outbox(t, s, m, inspection.PartQuery{})
 	for i := range lot {
@@ -110,15 +119,27 @@ func TestARefusedLotDoesNotHoldTheNext(t *testing.T) {
 func sendOne(t *testing.T, w delivery.Webhook, reg prometheus.Registerer) *delivery.Outbox {
 	t.Helper()
 	s := open(t, t.TempDir())
-	w.Name, w.Secrets, w.Pause = "mes", secrets, time.Millisecond
-	o, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{w}, s, slog.New(slog.DiscardHandler), reg)
+	w.Name = "mes"
+	w.Secrets = secrets
+	w.Pause = time.Millisecond
+	o, err := delivery.New(
+		t.Context(),
+		delivery.Node{},
+		[]delivery.Destination{w},
+		s,
+		slog.New(slog.DiscardHandler),
+		reg,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { o.Run(ctx) })
-	t.Cleanup(func() { cancel(); running.Wait() })
+	t.Cleanup(func() {
+		cancel()
+		running.Wait()
+	})
 	record(t, s, "A", inspection.Pass)
 	return o
 }
@@ -127,7 +148,14 @@ func TestAReceiverWithThePlantsCA(t *testing.T) {
 	m := newMES(t)
 	srv := httptest.NewTLSServer(m)
 	t.Cleanup(srv.Close)
-	if d := until(t, sendOne(t, delivery.Webhook{URL: srv.URL}, prometheus.NewRegistry()), failing); !strings.Contains(d.LastError, "ca_file") {
+	if d := until(
+		t,
+		sendOne(t, delivery.Webhook{URL: srv.URL}, prometheus.NewRegistry()),
+		failing,
+	); !strings.Contains(
+		d.LastError,
+		"ca_file",
+	) {
 		t.Errorf("without the CA: got %q, want the remedy", d.LastError)
 	}
 	plant := x509.NewCertPool()
@@ -141,7 +169,11 @@ func TestAWebhookIgnoresTheProxy(t *testing.T) {
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
 	// TestMain names a proxy. Go would not use it for 127.0.0.1; 0.0.0.0 reaches this machine too.
-	o := sendOne(t, delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)}, prometheus.NewRegistry())
+	o := sendOne(
+		t,
+		delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
+		prometheus.NewRegistry(),
+	)
 	if d := until(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 }); failing(d) {
 		t.Error(d.LastError)
 	}
@@ -161,7 +193,13 @@ func TestNothingShowsAWebhooksPath(t *testing.T) {
 		o := sendOne(t, delivery.Webhook{URL: srv.URL + "/hooks/t0ken?key=t0ken#t0ken"}, reg)
 		d := until(t, o, failing)
 		metrics, err := reg.Gather()
-		if shown := fmt.Sprint(d, o.Warnings(t.Context()), metrics, err); strings.Contains(shown, "t0ken") || d.URL != srv.URL {
+		if shown := fmt.Sprint(
+			d,
+			o.Warnings(t.Context()),
+			metrics,
+			err,
+		); strings.Contains(shown, "t0ken") ||
+			d.URL != srv.URL {
 			t.Errorf("a viewer sees %s, want the host alone", shown)
 		}
 	}

@@ -29,15 +29,38 @@ func writePart(w io.Writer, format string, p inspection.Part, header bool) error
 		return writeJSONLine(w, proto.PartJSON, p)
 	}
 	return writeCSV(w, header, []cell{
-		{"id", p.ID}, {"revision", p.Revision}, {"line", p.Line}, {"station", p.Station}, {"serial", p.Serial},
-		{"verdict", p.Verdict}, {"run", p.Run}, {"replaced", p.Replaced}, {"serial_in_doubt", p.SerialInDoubt},
-		{"complete", p.Complete}, {"missing", strings.Join(p.Missing(), "|")}, {"frames", p.Frames()},
-		{"lot", p.Lot}, {"work_order", p.WorkOrder}, {"product", p.Product}, {"recipe", p.Recipe},
-		{"recipe_revision", p.RecipeRevision}, {"run_id", p.RunID}, {"first", timeCell(p.First)}, {"last", timeCell(p.Last)},
-		{"repaired_at", repairsCell(p, func(r inspection.Repair) string { return timeCell(r.At) })},
-		{"repaired_by", repairsCell(p, func(r inspection.Repair) string { return r.By })},
-		{"repair_code", repairsCell(p, func(r inspection.Repair) string { return r.Code })},
-		{"repair_note", repairsCell(p, func(r inspection.Repair) string { return r.Note })},
+		{"id", p.ID},
+		{"revision", p.Revision},
+		{"line", p.Line},
+		{"station", p.Station},
+		{"serial", p.Serial},
+		{"verdict", p.Verdict},
+		{"run", p.Run},
+		{"replaced", p.Replaced},
+		{"serial_in_doubt", p.SerialInDoubt},
+		{"complete", p.Complete},
+		{"missing", strings.Join(p.Missing(), "|")},
+		{"frames", p.Frames()},
+		{"lot", p.Lot},
+		{"work_order", p.WorkOrder},
+		{"product", p.Product},
+		{"recipe", p.Recipe},
+		{"recipe_revision", p.RecipeRevision},
+		{"run_id", p.RunID},
+		{"first", timeCell(p.First)},
+		{"last", timeCell(p.Last)},
+		{"repaired_at", repairsCell(p, func(r inspection.Repair) string {
+			return timeCell(r.At)
+		})},
+		{"repaired_by", repairsCell(p, func(r inspection.Repair) string {
+			return r.By
+		})},
+		{"repair_code", repairsCell(p, func(r inspection.Repair) string {
+			return r.Code
+		})},
+		{"repair_note", repairsCell(p, func(r inspection.Repair) string {
+			return r.Note
+		})},
 	})
 }
 
@@ -55,8 +78,16 @@ func writeAlarm(w io.Writer, format string, a inspection.Alarm) error {
 		return writeJSONLine(w, proto.AlarmJSON, a)
 	}
 	return writeCSV(w, true, []cell{
-		{"id", a.ID}, {"event", a.Event}, {"kind", a.Kind}, {"state", a.State()}, {"at", timeCell(a.At())},
-		{"line", a.Line}, {"station", a.Station}, {"node", a.Node}, {"subject", a.Subject}, {"message", a.Message},
+		{"id", a.ID},
+		{"event", a.Event},
+		{"kind", a.Kind},
+		{"state", a.State()},
+		{"at", timeCell(a.At())},
+		{"line", a.Line},
+		{"station", a.Station},
+		{"node", a.Node},
+		{"subject", a.Subject},
+		{"message", a.Message},
 	})
 }
 

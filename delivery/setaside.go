@@ -14,10 +14,22 @@ const retryEvery = 30
 
 func (c *consumer) setAside(ctx context.Context, p inspection.Part, why error) error {
 	if c.state().FailingSince.IsZero() { // an outage is logged once
-		c.log.Warn("a part was not delivered: it is set aside and tried again", "part", p.ID, "serial", p.Serial, "error", why)
+		c.log.Warn(
+			"a part was not delivered: it is set aside and tried again",
+			"part",
+			p.ID,
+			"serial",
+			p.Serial,
+			"error",
+			why,
+		)
 	}
 	return c.store.SetAside(ctx, inspection.RefusedPart{
-		Consumer: c.Name, Part: p.ID, Revision: p.Revision, Error: inspection.TruncateDetail(why.Error()), At: time.Now(),
+		Consumer: c.Name,
+		Part:     p.ID,
+		Revision: p.Revision,
+		Error:    inspection.TruncateDetail(why.Error()),
+		At:       time.Now(),
 	})
 }
 
@@ -34,7 +46,10 @@ func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done 
 
 // reloadPart returns a part as it is now: a late retry must not say PASS of a part that has failed or was replaced
 // since. A part is obsolete when it has joined another one, or when its verdict no longer passes the filter.
-func (c *consumer) reloadPart(ctx context.Context, id inspection.ResultID) (p inspection.Part, obsolete bool, err error) {
+func (c *consumer) reloadPart(
+	ctx context.Context,
+	id inspection.ResultID,
+) (p inspection.Part, obsolete bool, err error) {
 	p, err = c.store.Part(ctx, id)
 	if errors.Is(err, inspection.ErrNotFound) {
 		return p, true, nil
@@ -62,7 +77,10 @@ func (c *consumer) retrySetAside(ctx context.Context) {
 }
 
 // retryPage tries the next set-aside parts once. next is empty after the last of them.
-func (c *consumer) retryPage(ctx context.Context, after inspection.ResultID) (next inspection.ResultID, progress bool, err error) {
+func (c *consumer) retryPage(
+	ctx context.Context,
+	after inspection.ResultID,
+) (next inspection.ResultID, progress bool, err error) {
 	asides, err := c.store.SetAsideAfter(ctx, c.Name, after, pageSize)
 	if err != nil {
 		return after, false, err

@@ -29,16 +29,32 @@ type Webhook struct {
 func (w Webhook) validate() error {
 	u, err := url.Parse(w.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return fmt.Errorf("%w: webhook %s: its url is not an http:// or https:// address", inspection.ErrInvalid, w.Name)
+		return fmt.Errorf(
+			"%w: webhook %s: its url is not an http:// or https:// address",
+			inspection.ErrInvalid,
+			w.Name,
+		)
 	}
 	if u.User != nil {
-		return fmt.Errorf("%w: webhook %s: its url contains a user name or password: remove it, the signature authenticates the sender", inspection.ErrInvalid, w.Name)
+		return fmt.Errorf(
+			"%w: webhook %s: its url contains a user name or password: remove it, the signature authenticates the sender",
+			inspection.ErrInvalid,
+			w.Name,
+		)
 	}
 	if w.RootCAs != nil && u.Scheme != "https" {
-		return fmt.Errorf("%w: webhook %s has a ca_file, but its url is not encrypted: write https://", inspection.ErrInvalid, w.Name)
+		return fmt.Errorf(
+			"%w: webhook %s has a ca_file, but its url is not encrypted: write https://",
+			inspection.ErrInvalid,
+			w.Name,
+		)
 	}
 	if len(w.Secrets) == 0 {
-		return fmt.Errorf("%w: webhook %s has no secret: set one, so that the receiver can verify the sender", inspection.ErrInvalid, w.Name)
+		return fmt.Errorf(
+			"%w: webhook %s has no secret: set one, so that the receiver can verify the sender",
+			inspection.ErrInvalid,
+			w.Name,
+		)
 	}
 	return nil
 }
@@ -54,15 +70,26 @@ func (w Webhook) redactedURL() string {
 
 func (w Webhook) open(Node, Store) (receiver, error) {
 	s := &webhookSink{Webhook: w, transport: w.newTransport()}
-	return receiver{Subscription: w.Subscription, kind: "webhook", address: w.redactedURL(), target: w.URL, sink: s, sender: s}, w.validate()
+	return receiver{
+		Subscription: w.Subscription,
+		kind:         "webhook",
+		address:      w.redactedURL(),
+		target:       w.URL,
+		sink:         s,
+		sender:       s,
+	}, w.validate()
 }
 
 // newTransport connects directly: a proxy of the environment leads out of the plant. A bare transport follows no
 // redirect.
 func (w Webhook) newTransport() *http.Transport {
 	return &http.Transport{
-		DialContext: (&net.Dialer{Timeout: requestTimeout}).DialContext, TLSHandshakeTimeout: requestTimeout,
-		TLSClientConfig: &tls.Config{RootCAs: w.RootCAs}, MaxIdleConnsPerHost: maxParallel, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: true,
+		DialContext:         (&net.Dialer{Timeout: requestTimeout}).DialContext,
+		TLSHandshakeTimeout: requestTimeout,
+		TLSClientConfig:     &tls.Config{RootCAs: w.RootCAs},
+		MaxIdleConnsPerHost: maxParallel,
+		IdleConnTimeout:     time.Minute,
+		ForceAttemptHTTP2:   true,
 	}
 }
 
@@ -119,7 +146,11 @@ func (s *webhookSink) post(ctx context.Context, event, id string, body []byte) e
 	case code >= 200 && code < 300:
 		return nil
 	case code == http.StatusBadRequest, code == http.StatusUnauthorized, code == http.StatusForbidden:
-		return fmt.Errorf("the receiver says %d %s (if to all parts, compare both secrets and both clocks)", code, http.StatusText(code))
+		return fmt.Errorf(
+			"the receiver says %d %s (if to all parts, compare both secrets and both clocks)",
+			code,
+			http.StatusText(code),
+		)
 	default:
 		return fmt.Errorf("the receiver says %d %s", code, http.StatusText(code))
 	}

@@ -41,7 +41,9 @@ type window struct {
 	probes   int       // consecutive failed probes
 }
 
-func newWindow(c *consumer) *window { return &window{consumer: c, read: c.state().Cursor} }
+func newWindow(c *consumer) *window {
+	return &window{consumer: c, read: c.state().Cursor}
+}
 
 // step sends one round. A round contains a part at most once, so the states of a part arrive in order.
 func (w *window) step(ctx context.Context, wait time.Duration) error {
@@ -83,8 +85,11 @@ func (w *window) fill(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	for _, p := range parts {
-		if i := slices.IndexFunc(w.messages, func(m *message) bool { return m.part.ID == p.ID }); i >= 0 {
-			w.messages[i].part, w.messages[i].due = p, time.Time{}
+		if i := slices.IndexFunc(w.messages, func(m *message) bool {
+			return m.part.ID == p.ID
+		}); i >= 0 {
+			w.messages[i].part = p
+			w.messages[i].due = time.Time{}
 		} else {
 			w.messages = append(w.messages, &message{part: p, event: p.Event})
 		}
@@ -103,7 +108,9 @@ func (w *window) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(newest.Parts, func(p inspection.Part) bool { return p.Event > w.read })
+	i := slices.IndexFunc(newest.Parts, func(p inspection.Part) bool {
+		return p.Event > w.read
+	})
 	if i >= 0 && w.send(ctx, newest.Parts[i], link{}) == nil {
 		w.markReceiverHealthy()
 		return nil
@@ -115,7 +122,8 @@ func (w *window) probe(ctx context.Context) error {
 
 // markReceiverHealthy records that the receiver accepted a part. Messages on their last attempt become due immediately.
 func (w *window) markReceiverHealthy() {
-	w.probes, w.probeAt = 0, time.Time{}
+	w.probes = 0
+	w.probeAt = time.Time{}
 	for _, m := range w.messages {
 		if m.othersAccepted = true; m.failures >= minFailures-1 {
 			m.due = time.Time{}
@@ -133,7 +141,8 @@ func (w *window) round(ctx context.Context) error {
 	var fault error // of the receiver
 	for _, m := range due {
 		if m.err == nil {
-			m.done, accepted = true, true
+			m.done = true
+			accepted = true
 			continue
 		}
 		switch m.failures++; {
@@ -145,7 +154,8 @@ func (w *window) round(ctx context.Context) error {
 		case m.failures >= minFailures:
 			fault = m.err
 		}
-		m.othersAccepted, m.due = false, time.Now().Add(w.backoff(m.failures))
+		m.othersAccepted = false
+		m.due = time.Now().Add(w.backoff(m.failures))
 	}
 	w.messages = slices.DeleteFunc(w.messages, func(m *message) bool { return m.done })
 	if accepted {

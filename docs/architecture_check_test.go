@@ -57,7 +57,9 @@ func checkImports(fsys fs.FS, rules []importRule) ([]string, error) {
 		case !unlisted[s.dir]:
 			unlisted[s.dir] = true
 			complaints = append(complaints, fmt.Sprintf(
-				"%s: the folder has no import rule; put the code into the package whose job it is, or give it a row", s.dir))
+				"%s: the folder has no import rule; put the code into the package whose job it is, or give it a row",
+				s.dir,
+			))
 		}
 	}
 	return append(complaints, checkNative(sources)...), nil
@@ -87,7 +89,10 @@ func unusedPermissions(fsys fs.FS, rules []importRule) ([]string, error) {
 				return matches([]string{allowed}, imported)
 			})
 			if !used {
-				complaints = append(complaints, fmt.Sprintf("%s does not import %s: remove the permission", rule.path, allowed))
+				complaints = append(
+					complaints,
+					fmt.Sprintf("%s does not import %s: remove the permission", rule.path, allowed),
+				)
 			}
 		}
 	}

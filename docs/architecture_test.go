@@ -130,7 +130,11 @@ var importRules = []importRule{
 		path:     "delivery",
 		internal: []string{"inspection", "store", "proto"}, // proto signs, see ADR 0023
 		external: []string{ // see ADR 0049; x/sys renames without replacing
-			"net/http", "github.com/eclipse/paho.golang", "github.com/Azure/go-amqp", "github.com/google/uuid", "golang.org/x/sys",
+			"net/http",
+			"github.com/eclipse/paho.golang",
+			"github.com/Azure/go-amqp",
+			"github.com/google/uuid",
+			"golang.org/x/sys",
 		},
 	},
 	{
@@ -222,8 +226,15 @@ var importRules = []importRule{
 	},
 	{
 		// Training from good images, and golden sets. It needs no running node.
-		path:     "teach",
-		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/imaging", "inference/ort"},
+		path: "teach",
+		internal: []string{
+			"inspection",
+			"inspection/recipe",
+			"models",
+			"inference",
+			"inference/imaging",
+			"inference/ort",
+		},
 	},
 	{
 		// Teaching on a running node, and learning from operator decisions (ADR 0046). learn/worker computes.
@@ -266,8 +277,27 @@ var importRules = []importRule{
 	},
 	{
 		path: "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "learn", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "hermes", "hermes/bridge", "hermes/sim", "store/pgserver",
-			"linesim", "delivery/mosquitto", "delivery/rabbitmq"},
+		internal: []string{
+			"inspection",
+			"proto",
+			"models",
+			"node",
+			"teach",
+			"learn",
+			"camera",
+			"camera/agent",
+			"camera/genicam",
+			"camera/synthetic",
+			"camera/rtsp",
+			"camera/video",
+			"hermes",
+			"hermes/bridge",
+			"hermes/sim",
+			"store/pgserver",
+			"linesim",
+			"delivery/mosquitto",
+			"delivery/rabbitmq",
+		},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term", "github.com/Azure/go-amqp",

@@ -112,7 +112,14 @@ func TestExamplesAreRead(t *testing.T) {
 			}
 		}
 	}
-	for kind, least := range map[string]int{"yaml recipe": 3, "yaml manifest": 3, "yaml config": 1, "yaml providers": 1, "yaml variants": 1, "yaml golden": 1} {
+	for kind, least := range map[string]int{
+		"yaml recipe":    3,
+		"yaml manifest":  3,
+		"yaml config":    1,
+		"yaml providers": 1,
+		"yaml variants":  1,
+		"yaml golden":    1,
+	} {
 		if seen[kind] < least {
 			t.Errorf("got %d blocks of kind %q, want %d or more", seen[kind], kind, least)
 		}
@@ -154,7 +161,11 @@ func readExample(t *testing.T, b block) error {
 		_, err := node.Load(file, nil, nil)
 		return err
 	}
-	return fmt.Errorf("the block says %q, want yaml recipe, yaml manifest, yaml providers, yaml variants, yaml golden, yaml cameras or yaml config, so that it can be read", strings.Join(b.info, " "))
+	return fmt.Errorf(
+		"the block says %q, want yaml recipe, yaml manifest, yaml providers, yaml variants, yaml golden, "+
+			"yaml cameras or yaml config, so that it can be read",
+		strings.Join(b.info, " "),
+	)
 }
 
 // readRecipe parses a recipe and holds it against the file that it shows, and against its model where that one ships.

@@ -54,7 +54,12 @@ func compare(t *testing.T, file string, listed, exist []string) {
 }
 
 func TestEveryRecipeKeyIsDescribed(t *testing.T) {
-	compare(t, "docs/recipes.md", rows(t, "docs/recipes.md", "Recipe reference"), recipeKeys(t, "", func(inner string) string { return inner }))
+	compare(
+		t,
+		"docs/recipes.md",
+		rows(t, "docs/recipes.md", "Recipe reference"),
+		recipeKeys(t, "", func(inner string) string { return inner }),
+	)
 }
 
 // probe is a key that no mapping of a recipe has, and far from all that they have.
@@ -83,7 +88,11 @@ func allowed(yaml string) []string {
 	var faults recipe.Errors
 	errors.As(err, &faults)
 	for _, f := range faults {
-		if keys, ok := strings.CutPrefix(f.Remedy, "use one of "); ok && f.Problem == "unknown key" && strings.HasSuffix(f.Field, probe) {
+		if keys, ok := strings.CutPrefix(
+			f.Remedy,
+			"use one of ",
+		); ok && f.Problem == "unknown key" &&
+			strings.HasSuffix(f.Field, probe) {
 			return strings.Split(keys, ", ")
 		}
 	}
@@ -91,7 +100,12 @@ func allowed(yaml string) []string {
 }
 
 func TestEveryManifestKeyIsDescribed(t *testing.T) {
-	compare(t, "docs/models.md", rows(t, "docs/models.md", "Manifest reference"), tagged(reflect.TypeFor[models.Manifest](), "yaml", ""))
+	compare(
+		t,
+		"docs/models.md",
+		rows(t, "docs/models.md", "Manifest reference"),
+		tagged(reflect.TypeFor[models.Manifest](), "yaml", ""),
+	)
 }
 
 // tagged returns the keys of a struct's fields, those of structs and lists of structs below included.
@@ -149,8 +163,14 @@ budget: 150
 max_defect: 5
 fallback: PASS
 `), nil)
-	_, keyErr := models.ParseManifest("model.yaml", []byte(brokenManifest("widht", "NCHW", "[0]", "32", "scratch, dent")))
-	_, valueErr := models.ParseManifest("model.yaml", []byte(brokenManifest("width", "nchw", "[0.5, 0.5]", "30", "dent, dent")))
+	_, keyErr := models.ParseManifest(
+		"model.yaml",
+		[]byte(brokenManifest("widht", "NCHW", "[0]", "32", "scratch, dent")),
+	)
+	_, valueErr := models.ParseManifest(
+		"model.yaml",
+		[]byte(brokenManifest("width", "nchw", "[0.5, 0.5]", "30", "dent, dent")),
+	)
 	m, err := models.ParseManifest("model.yaml", []byte(`task: detect
 inputs: [{name: image, layout: NCHW, width: 416, height: 416, color: bgr, resize: letterbox}]
 output: {decoder: yolox, tensors: {output: output}, strides: [8, 16, 32]}
@@ -198,7 +218,11 @@ budget: 150ms
 			real[b.kind()] = errs[1:]
 			all := "\n" + fmt.Sprint(errs[0]) + "\n"
 			for line := range strings.Lines(b.text) {
-				if line = strings.TrimSuffix(line, "\n"); !strings.Contains(all, "\n"+line+"\n") && !strings.Contains(all, ": "+line+"\n") {
+				if line = strings.TrimSuffix(
+					line,
+					"\n",
+				); !strings.Contains(all, "\n"+line+"\n") &&
+					!strings.Contains(all, ": "+line+"\n") {
 					t.Errorf("%s: quotes\n%s\nthe code says\n%s", b.where(), line, all)
 				}
 			}

@@ -70,22 +70,50 @@ type cocoAnnotation struct {
 
 // writeCOCO numbers from 1: see findings/coco-id-zero.sh.
 func (s *dataset) writeCOCO() error {
-	classes, images, annotations, categories := s.classes(), []cocoImage{}, []cocoAnnotation{}, []map[string]any{}
+	classes := s.classes()
+	images := []cocoImage{}
+	annotations := []cocoAnnotation{}
+	categories := []map[string]any{}
 	for i, name := range classes {
-		categories = append(categories, map[string]any{"id": i + 1, "name": name, "supercategory": "defect"})
+		categories = append(categories, map[string]any{
+			"id":            i + 1,
+			"name":          name,
+			"supercategory": "defect",
+		})
 	}
 	for i, ex := range s.examples {
-		images = append(images, cocoImage{i + 1, ex.file(), ex.width, ex.height, ex.serial, ex.recipe.Name, ex.recipe.Revision, ex.reference})
+		images = append(
+			images,
+			cocoImage{
+				i + 1,
+				ex.file(),
+				ex.width,
+				ex.height,
+				ex.serial,
+				ex.recipe.Name,
+				ex.recipe.Revision,
+				ex.reference,
+			},
+		)
 		for _, l := range ex.labels {
 			annotations = append(annotations, cocoAnnotation{
-				ID: len(annotations) + 1, Image: i + 1, Category: slices.Index(classes, l.class) + 1,
-				Box: [4]float64{l.box.X1, l.box.Y1, l.box.W(), l.box.H()}, Area: l.box.W() * l.box.H(),
+				ID:       len(annotations) + 1,
+				Image:    i + 1,
+				Category: slices.Index(classes, l.class) + 1,
+				Box:      [4]float64{l.box.X1, l.box.Y1, l.box.W(), l.box.H()},
+				Area:     l.box.W() * l.box.H(),
 			})
 		}
 	}
 	return s.addJSON("annotations.json", map[string]any{
-		"info":     map[string]any{"description": "Operator decisions, exported by Assay", "date_created": s.at.UTC().Format(time.RFC3339)},
-		"licenses": []any{}, "images": images, "annotations": annotations, "categories": categories,
+		"info": map[string]any{
+			"description":  "Operator decisions, exported by Assay",
+			"date_created": s.at.UTC().Format(time.RFC3339),
+		},
+		"licenses":    []any{},
+		"images":      images,
+		"annotations": annotations,
+		"categories":  categories,
 	})
 }
 
@@ -94,14 +122,26 @@ func (s *dataset) writeYOLO() error {
 	for _, ex := range s.examples {
 		var text []byte
 		for _, l := range ex.labels {
-			b, w, h := l.box, float64(ex.width), float64(ex.height)
-			text = fmt.Appendf(text, "%d %.7f %.7f %.7f %.7f\n", slices.Index(classes, l.class), (b.X1+b.X2)/2/w, (b.Y1+b.Y2)/2/h, b.W()/w, b.H()/h)
+			b := l.box
+			w := float64(ex.width)
+			h := float64(ex.height)
+			text = fmt.Appendf(
+				text,
+				"%d %.7f %.7f %.7f %.7f\n",
+				slices.Index(classes, l.class),
+				(b.X1+b.X2)/2/w,
+				(b.Y1+b.Y2)/2/h,
+				b.W()/w,
+				b.H()/h,
+			)
 		}
 		if err := s.add("labels/"+string(ex.id)+".txt", text); err != nil {
 			return err
 		}
 	}
-	text := []byte("train: images\nval: images # not split: name other images here before you trust a validation figure\nnames:\n")
+	text := []byte(
+		"train: images\nval: images # not split: name other images here before you trust a validation figure\nnames:\n",
+	)
 	for i, name := range classes {
 		text = fmt.Appendf(text, "  %d: %q\n", i, name)
 	}

@@ -39,31 +39,59 @@ type Exporter struct {
 
 // New returns an exporter. It starts nothing.
 func New(records Records, images Images) *Exporter {
-	return &Exporter{records: records, images: images, running: make(chan struct{}, maxRunning)}
+	return &Exporter{
+		records: records,
+		images:  images,
+		running: make(chan struct{}, maxRunning),
+	}
 }
 
 // Export writes one file, the newest record first. After an error the file is incomplete, and a Parquet file or ZIP
 // archive lacks its footer. inspection.ErrInvalid and ErrOverloaded come before the first byte.
-func (e *Exporter) Export(ctx context.Context, req inspection.ExportRequest, w io.Writer) (sum inspection.ExportSummary, err error) {
+func (e *Exporter) Export(
+	ctx context.Context,
+	req inspection.ExportRequest,
+	w io.Writer,
+) (sum inspection.ExportSummary, err error) {
 	select {
 	case e.running <- struct{}{}:
 		defer func() { <-e.running }()
 	default:
-		return sum, fmt.Errorf("%w: %d exports are running: try again when one has ended", inspection.ErrOverloaded, maxRunning)
+		return sum, fmt.Errorf(
+			"%w: %d exports are running: try again when one has ended",
+			inspection.ErrOverloaded,
+			maxRunning,
+		)
 	}
-	q, out := req.Query, bufio.NewWriterSize(w, bufferSize)
-	q.Cursor, q.Ascending, q.Limit = "", false, pageSize // ascending, an export would chase a running line
+	q := req.Query
+	out := bufio.NewWriterSize(w, bufferSize)
+	// ascending, an export would chase a running line
+	q.Cursor = ""
+	q.Ascending = false
+	q.Limit = pageSize
 	switch req.Table {
 	case "parts":
-		sum.Rows, err = writeTable(out, req.Format, func(write func(partRow) error) error { return e.eachPart(ctx, q, write) })
+		sum.Rows, err = writeTable(
+			out,
+			req.Format,
+			func(write func(partRow) error) error { return e.eachPart(ctx, q, write) },
+		)
 	case "results":
 		sum.Rows, err = writeTable(out, req.Format, func(write func(resultRow) error) error {
-			return e.eachResult(ctx, q, func(r inspection.Result) error { return write(newResultRow(r)) })
+			return e.eachResult(ctx, q, func(r inspection.Result) error {
+				return write(newResultRow(r))
+			})
 		})
 	case "defects":
 		q.DefectClass = "" // the store finds only called defects by class, and would leave out the escapes
 		sum.Rows, err = writeTable(out, req.Format, func(write func(defectRow) error) error {
-			return e.eachResult(ctx, q, func(r inspection.Result) error { return eachDefect(r, req.Query.DefectClass, write) })
+			return e.eachResult(
+				ctx,
+				q,
+				func(r inspection.Result) error {
+					return eachDefect(r, req.Query.DefectClass, write)
+				},
+			)
 		})
 	case "labels":
 		sum, err = e.writeLabels(ctx, q, req.Format, out)
@@ -112,7 +140,11 @@ func partQuery(q inspection.Query) (parts inspection.PartQuery, _ error) {
 		if to := reflect.ValueOf(&parts).Elem().FieldByName(field.Name); to.IsValid() {
 			to.Set(value)
 		} else if !value.IsZero() {
-			return parts, fmt.Errorf("%w: parts have no filter %s: leave it out, or export results", inspection.ErrInvalid, field.Name)
+			return parts, fmt.Errorf(
+				"%w: parts have no filter %s: leave it out, or export results",
+				inspection.ErrInvalid,
+				field.Name,
+			)
 		}
 	}
 	return parts, nil

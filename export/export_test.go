@@ -53,15 +53,26 @@ func fullPage(n int) []inspection.Result {
 
 func TestCSVHasNoFormulas(t *testing.T) {
 	for serial, want := range map[string]string{
-		"=1+1": "'=1+1", "+49": "'+49", "-5": "'-5", "@A1": "'@A1", " =1": "' =1", "\t=1": "\t'=1", "a;=1": "a;'=1", `SN-1,"板"`: `SN-1,"板"`,
+		"=1+1":     "'=1+1",
+		"+49":      "'+49",
+		"-5":       "'-5",
+		"@A1":      "'@A1",
+		" =1":      "' =1",
+		"\t=1":     "\t'=1",
+		"a;=1":     "a;'=1",
+		`SN-1,"板"`: `SN-1,"板"`,
 	} {
 		var out bytes.Buffer
-		r := inspection.Result{Frame: inspection.Frame{Serial: serial}, Judgements: []inspection.Judgement{{
-			Defects: []inspection.Defect{{Called: true, Box: inspection.Box{X1: -2}}},
-		}}}
+		r := inspection.Result{
+			Frame: inspection.Frame{Serial: serial},
+			Judgements: []inspection.Judgement{{
+				Defects: []inspection.Defect{{Called: true, Box: inspection.Box{X1: -2}}},
+			}},
+		}
 		must(New(onePage(r), nil).Export(t.Context(), inspection.ExportRequest{Table: "defects", Format: "csv"}, &out))
 		rows := must(csv.NewReader(&out).ReadAll())
-		if got, x := rows[1][slices.Index(rows[0], "serial")], rows[1][slices.Index(rows[0], "x1")]; got != want || x != "-2" {
+		if got, x := rows[1][slices.Index(rows[0], "serial")], rows[1][slices.Index(rows[0], "x1")]; got != want ||
+			x != "-2" {
 			t.Errorf("got %q and the number %s, want %q and -2", got, x, want)
 		}
 	}
@@ -72,7 +83,8 @@ func TestMemoryIsBoundedAndAFailureLeavesNoFooter(t *testing.T) {
 		t.Skip("writes 160,000 rows")
 	}
 	const group = rowGroupRows / pageSize
-	heap, file := map[int]int64{}, must(os.Create(t.TempDir()+"/out"))
+	heap := map[int]int64{}
+	file := must(os.Create(t.TempDir() + "/out"))
 	defer file.Close()
 	_, err := New(pages(func(n int) ([]inspection.Result, error) {
 		if n%group == 0 {
@@ -90,7 +102,10 @@ func TestMemoryIsBoundedAndAFailureLeavesNoFooter(t *testing.T) {
 	if t.Log("live bytes by row groups:", heap); heap[8]-heap[2] > 2<<20 {
 		t.Error("memory grows with the rows")
 	}
-	if data := must(os.ReadFile(file.Name())); !errors.Is(err, inspection.ErrNotReady) || len(data) == 0 || bytes.HasSuffix(data, []byte("PAR1")) {
+	if data := must(
+		os.ReadFile(file.Name()),
+	); !errors.Is(err, inspection.ErrNotReady) || len(data) == 0 ||
+		bytes.HasSuffix(data, []byte("PAR1")) {
 		t.Errorf("got %v and %d bytes, want the error and no footer", err, len(data))
 	}
 }
@@ -98,7 +113,9 @@ func TestMemoryIsBoundedAndAFailureLeavesNoFooter(t *testing.T) {
 func TestRefusalsComeBeforeTheFirstByte(t *testing.T) {
 	e := New(onePage(), nil)
 	for _, req := range []inspection.ExportRequest{
-		{Table: "lots", Format: "csv"}, {Table: "parts", Format: "coco"}, {Table: "labels", Format: "csv"},
+		{Table: "lots", Format: "csv"},
+		{Table: "parts", Format: "coco"},
+		{Table: "labels", Format: "csv"},
 		{Table: "parts", Format: "csv", Query: inspection.Query{Camera: "c"}},
 	} {
 		var out bytes.Buffer
@@ -112,7 +129,14 @@ func TestRefusalsComeBeforeTheFirstByte(t *testing.T) {
 	for range maxRunning {
 		e.running <- struct{}{}
 	}
-	if _, err := e.Export(t.Context(), inspection.ExportRequest{}, io.Discard); !errors.Is(err, inspection.ErrOverloaded) {
+	if _, err := e.Export(
+		t.Context(),
+		inspection.ExportRequest{},
+		io.Discard,
+	); !errors.Is(
+		err,
+		inspection.ErrOverloaded,
+	) {
 		t.Errorf("a third export: got %v", err)
 	}
 }
@@ -132,17 +156,29 @@ type byCalledClass struct{ pages }
 func (b byCalledClass) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
 	page, err := b.pages.List(ctx, q)
 	page.Results = slices.DeleteFunc(slices.Clone(page.Results), func(r inspection.Result) bool {
-		return q.DefectClass != "" && !slices.ContainsFunc(r.Primary().Called(), func(d inspection.Defect) bool { return d.Class == q.DefectClass })
+		return q.DefectClass != "" &&
+			!slices.ContainsFunc(
+				r.Primary().Called(),
+				func(d inspection.Defect) bool { return d.Class == q.DefectClass },
+			)
 	})
 	return page, err
 }
 
 func TestDefectsOfAClassIncludeItsEscapes(t *testing.T) {
-	r := decided("r", said{ID: "a", Kind: inspection.Escape, Class: "spur"}, said{ID: "b", Kind: inspection.Escape, Class: "short"})
+	r := decided(
+		"r",
+		said{ID: "a", Kind: inspection.Escape, Class: "spur"},
+		said{ID: "b", Kind: inspection.Escape, Class: "short"},
+	)
 	r.Judgements = r.Judgements[:1]
 	for class, want := range map[string]int{"spur": 1, "short": 2, "open": 1, "other": 0} {
 		req := inspection.ExportRequest{Table: "defects", Format: "csv", Query: inspection.Query{DefectClass: class}}
-		if sum := must(New(byCalledClass{onePage(r)}, nil).Export(t.Context(), req, io.Discard)); int(sum.Rows) != want {
+		if sum := must(
+			New(byCalledClass{onePage(r)}, nil).Export(t.Context(), req, io.Discard),
+		); int(
+			sum.Rows,
+		) != want {
 			t.Errorf("%s: got %d rows, want %d", class, sum.Rows, want)
 		}
 	}

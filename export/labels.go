@@ -69,13 +69,19 @@ func labelsOf(r inspection.Result) (labels []label, leftOut string) {
 	return labels, ""
 }
 
-func (e *Exporter) writeLabels(ctx context.Context, q inspection.Query, format string, w io.Writer) (sum inspection.ExportSummary, _ error) {
+func (e *Exporter) writeLabels(
+	ctx context.Context,
+	q inspection.Query,
+	format string,
+	w io.Writer,
+) (sum inspection.ExportSummary, _ error) {
 	set := &dataset{zip: zip.NewWriter(w), at: time.Now()}
 	annotate, ok := map[string]func() error{"coco": set.writeCOCO, "yolo": set.writeYOLO}[format]
 	if !ok {
 		return sum, fmt.Errorf("%w: format %.40q: use coco or yolo for labels", inspection.ErrInvalid, format)
 	}
-	sum.LeftOut, q.Decided = map[string]int64{}, true
+	sum.LeftOut = map[string]int64{}
+	q.Decided = true
 	if err := e.eachResult(ctx, q, func(r inspection.Result) error {
 		leftOut, err := e.addExample(ctx, set, r)
 		if err != nil {
@@ -89,7 +95,10 @@ func (e *Exporter) writeLabels(ctx context.Context, q inspection.Query, format s
 		return sum, err
 	}
 	sum.Rows = int64(len(set.examples))
-	if err := cmp.Or(annotate(), set.addJSON("summary.json", map[string]any{"images": sum.Rows, "left_out": sum.LeftOut})); err != nil {
+	if err := cmp.Or(
+		annotate(),
+		set.addJSON("summary.json", map[string]any{"images": sum.Rows, "left_out": sum.LeftOut}),
+	); err != nil {
 		return sum, err
 	}
 	return sum, set.zip.Close()
@@ -112,17 +121,32 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 		return "", err
 	}
 	for i, l := range labels {
-		b := inspection.Box{X1: max(l.box.X1, 0), Y1: max(l.box.Y1, 0), X2: min(l.box.X2, float64(h.Width)), Y2: min(l.box.Y2, float64(h.Height))}
+		b := inspection.Box{
+			X1: max(l.box.X1, 0),
+			Y1: max(l.box.Y1, 0),
+			X2: min(l.box.X2, float64(h.Width)),
+			Y2: min(l.box.Y2, float64(h.Height)),
+		}
 		if labels[i].box = b; b.W() <= 0 || b.H() <= 0 {
 			return leftNoBox, nil
 		}
 	}
 	if set.entries += 1 + len(labels); set.entries > maxEntries {
-		return "", fmt.Errorf("%w: there are more than %d images and boxes: export a shorter period", inspection.ErrRefused, maxEntries)
+		return "", fmt.Errorf(
+			"%w: there are more than %d images and boxes: export a shorter period",
+			inspection.ErrRefused,
+			maxEntries,
+		)
 	}
 	ex := example{
-		id: r.ID, extension: ".png", serial: r.Frame.Serial, reference: r.Frame.ReferenceKey(), recipe: judgementOf(r).Recipe,
-		width: h.Width, height: h.Height, labels: labels,
+		id:        r.ID,
+		extension: ".png",
+		serial:    r.Frame.Serial,
+		reference: r.Frame.ReferenceKey(),
+		recipe:    judgementOf(r).Recipe,
+		width:     h.Width,
+		height:    h.Height,
+		labels:    labels,
 	}
 	// Boxes refer to the upright image, and not every loader applies the EXIF orientation.
 	convert := im.Format == inspection.FormatRaw || h.Orientation.Turned()
@@ -150,8 +174,12 @@ func (e *Exporter) readImage(ctx context.Context, id inspection.ResultID) (inspe
 	defer func() { _ = content.Close() }()
 	data, err := io.ReadAll(content)
 	return inspection.Image{
-		Format: info.Format, PixelFormat: info.PixelFormat, Width: info.Width, Height: info.Height, Stride: info.Stride,
-		Data: inspection.NewBuffer(nil, data),
+		Format:      info.Format,
+		PixelFormat: info.PixelFormat,
+		Width:       info.Width,
+		Height:      info.Height,
+		Stride:      info.Stride,
+		Data:        inspection.NewBuffer(nil, data),
 	}, err
 }
 
@@ -167,7 +195,9 @@ func writePNG(w io.Writer, im inspection.Image) error {
 	if err := worker.Show(im, p); err != nil {
 		return err
 	}
-	enc, bounds, pix := png.Encoder{CompressionLevel: png.BestSpeed}, image.Rect(0, 0, p.Width(), p.Height()), p.Bytes()
+	enc := png.Encoder{CompressionLevel: png.BestSpeed}
+	bounds := image.Rect(0, 0, p.Width(), p.Height())
+	pix := p.Bytes()
 	if p.Channels() == 1 {
 		return enc.Encode(w, &image.Gray{Pix: pix, Stride: p.Width(), Rect: bounds})
 	}

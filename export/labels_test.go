@@ -23,7 +23,13 @@ type rawImages struct{ *bytes.Reader }
 func (rawImages) Close() error { return nil }
 
 func (rawImages) Open(_ context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
-	info := inspection.ImageInfo{Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: 100, Height: 50, Stride: 300}
+	info := inspection.ImageInfo{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.RGB8,
+		Width:       100,
+		Height:      50,
+		Stride:      300,
+	}
 	err := map[inspection.ResultID]error{"evicted": inspection.ErrNotFound, "away": inspection.ErrNotReady}[id]
 	return rawImages{bytes.NewReader(bytes.Repeat([]byte{200, 100, 10}, 100*50))}, info, err
 }
@@ -31,40 +37,86 @@ func (rawImages) Open(_ context.Context, id inspection.ResultID) (io.ReadSeekClo
 type said = inspection.Disposition
 
 func decided(id inspection.ResultID, ds ...said) inspection.Result {
-	js := []inspection.Judgement{{Source: inspection.SourceModel, Verdict: inspection.Review, Defects: []inspection.Defect{
-		{ID: 1, Class: "short", Called: true, Verdict: inspection.Review, Box: inspection.Box{X1: 10, Y1: 10, X2: 30, Y2: 40}},
-		{ID: 2, Class: "open", Called: true, Verdict: inspection.Review, Box: inspection.Box{X2: 5, Y2: 5}},
-	}}}
+	js := []inspection.Judgement{{
+		Source:  inspection.SourceModel,
+		Verdict: inspection.Review,
+		Defects: []inspection.Defect{
+			{
+				ID:      1,
+				Class:   "short",
+				Called:  true,
+				Verdict: inspection.Review,
+				Box:     inspection.Box{X1: 10, Y1: 10, X2: 30, Y2: 40},
+			},
+			{
+				ID:      2,
+				Class:   "open",
+				Called:  true,
+				Verdict: inspection.Review,
+				Box:     inspection.Box{X2: 5, Y2: 5},
+			},
+		},
+	}}
 	js = append(js, js[0]) // a second node judged it too
 	return inspection.Result{ID: id, Judgements: js, Dispositions: ds, Effective: inspection.Effective(js, nil, ds)}
 }
 
 func TestLabels(t *testing.T) {
-	good, spur := said{Kind: inspection.JudgedGood}, said{Kind: inspection.RealDefect, DefectID: 1, Class: "spur"}
+	good := said{Kind: inspection.JudgedGood}
+	spur := said{Kind: inspection.RealDefect, DefectID: 1, Class: "spur"}
 	records := onePage(
-		decided("bad", spur, said{Kind: inspection.FalseCall, DefectID: 2}, said{Kind: inspection.Escape, Class: "no", Box: inspection.Box{X1: 80, X2: 120, Y2: 10}}),
-		decided("good", good), decided("evicted", good), decided("half", spur), decided("bulk", said{Kind: inspection.JudgedGood, Bulk: "b"}),
-		decided("somewhere", said{Kind: inspection.JudgedBad}), decided("no box", good, said{Kind: inspection.Escape, Class: "no"}),
+		decided(
+			"bad",
+			spur,
+			said{Kind: inspection.FalseCall, DefectID: 2},
+			said{Kind: inspection.Escape, Class: "no", Box: inspection.Box{X1: 80, X2: 120, Y2: 10}},
+		),
+		decided(
+			"good",
+			good,
+		),
+		decided("evicted", good),
+		decided("half", spur),
+		decided("bulk", said{Kind: inspection.JudgedGood, Bulk: "b"}),
+		decided(
+			"somewhere",
+			said{Kind: inspection.JudgedBad},
+		),
+		decided("no box", good, said{Kind: inspection.Escape, Class: "no"}),
 	)
 	for _, c := range [][3]string{
-		{"yolo", "labels/bad.txt", "1 0.2000000 0.5000000 0.2000000 0.6000000\n0 0.9000000 0.1000000 0.2000000 0.2000000\n"},
+		{"yolo", "labels/bad.txt", "1 0.2000000 0.5000000 0.2000000 0.6000000\n" +
+			"0 0.9000000 0.1000000 0.2000000 0.2000000\n"},
 		{"yolo", "labels/good.txt", ""},
 		{"yolo", "data.yaml", "names:\n  0: \"no\"\n  1: \"spur\"\n"},
 		{"coco", "annotations.json", `[{"id":1,"image_id":1,"category_id":2,"bbox":[10,10,20,30],"area":600,"iscrowd":0},`},
 		{"coco", "summary.json", `{"images":2,"left_out":{"defect_not_located":2,"no_image":1,"undecided":2}}`},
 	} {
 		var out bytes.Buffer
-		must(New(records, rawImages{}).Export(t.Context(), inspection.ExportRequest{Table: "labels", Format: c[0]}, &out))
+		must(
+			New(
+				records,
+				rawImages{},
+			).Export(t.Context(), inspection.ExportRequest{Table: "labels", Format: c[0]}, &out),
+		)
 		archive := must(zip.NewReader(bytes.NewReader(out.Bytes()), int64(out.Len())))
 		if got := string(must(fs.ReadFile(archive, c[1]))); !strings.Contains(got, c[2]) || c[2] == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", c[1], got, c[2])
 		}
-		if got := fmt.Sprint(must(png.Decode(must(archive.Open("images/good.png")))).At(99, 49)); got != "{200 100 10 255}" {
+		if got := fmt.Sprint(
+			must(png.Decode(must(archive.Open("images/good.png")))).At(99, 49),
+		); got != "{200 100 10 255}" {
 			t.Errorf("the last pixel is %s", got)
 		}
 	}
 	req := inspection.ExportRequest{Table: "labels", Format: "coco"}
-	if _, err := New(onePage(decided("away", good)), rawImages{}).Export(t.Context(), req, io.Discard); !errors.Is(err, inspection.ErrNotReady) {
+	if _, err := New(
+		onePage(decided("away", good)),
+		rawImages{},
+	).Export(t.Context(), req, io.Discard); !errors.Is(
+		err,
+		inspection.ErrNotReady,
+	) {
 		t.Errorf("an image on a node that is off: got %v, want the export to fail", err)
 	}
 }

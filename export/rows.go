@@ -40,16 +40,33 @@ type partRow struct {
 
 func newPartRow(p inspection.Part, frames []inspection.Result) partRow {
 	row := partRow{
-		ID: string(p.ID), Run: p.Run, Verdict: p.Verdict.String(), Decision: string(truth.OfPart(p, frames)),
-		Frames: p.Frames(), Complete: p.Complete, Replaced: p.Replaced,
-		origin: origin{p.First, p.Line, p.Station, p.Serial, p.RunID, p.Lot, p.WorkOrder, p.Product, p.Recipe, nonZero(p.RecipeRevision)},
+		ID:       string(p.ID),
+		Run:      p.Run,
+		Verdict:  p.Verdict.String(),
+		Decision: string(truth.OfPart(p, frames)),
+		Frames:   p.Frames(),
+		Complete: p.Complete,
+		Replaced: p.Replaced,
+		origin: origin{
+			p.First,
+			p.Line,
+			p.Station,
+			p.Serial,
+			p.RunID,
+			p.Lot,
+			p.WorkOrder,
+			p.Product,
+			p.Recipe,
+			nonZero(p.RecipeRevision),
+		},
 	}
 	var verdicts []inspection.Verdict
 	if !p.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
 	for _, r := range frames {
-		verdicts, row.Score = append(verdicts, automatic(r)), highest(row.Score, judgementOf(r))
+		verdicts = append(verdicts, automatic(r))
+		row.Score = highest(row.Score, judgementOf(r))
 		if at := lastDisposition(r).At; at.After(row.DecidedAt) {
 			row.DecidedAt = at
 		}
@@ -74,8 +91,24 @@ type frameOrigin struct {
 func originOf(r inspection.Result, j inspection.Judgement) frameOrigin {
 	f := r.Frame
 	return frameOrigin{
-		ID: string(r.ID), Camera: f.Key.Camera, View: f.View, Model: j.Model.Name, Version: j.Model.Version, Simulated: f.Simulated,
-		origin: origin{r.Received, f.Key.Line, f.Key.Station, f.Serial, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe, nonZero(j.Recipe.Revision)},
+		ID:        string(r.ID),
+		Camera:    f.Key.Camera,
+		View:      f.View,
+		Model:     j.Model.Name,
+		Version:   j.Model.Version,
+		Simulated: f.Simulated,
+		origin: origin{
+			r.Received,
+			f.Key.Line,
+			f.Key.Station,
+			f.Serial,
+			f.RunID,
+			f.Lot,
+			f.WorkOrder,
+			f.Product,
+			f.Recipe,
+			nonZero(j.Recipe.Revision),
+		},
 	}
 }
 
@@ -100,11 +133,18 @@ type author struct {
 }
 
 func newResultRow(r inspection.Result) resultRow {
-	j, last := judgementOf(r), lastDisposition(r)
+	j := judgementOf(r)
+	last := lastDisposition(r)
 	row := resultRow{
-		frameOrigin: originOf(r, j), Captured: r.Frame.CapturedAt, Verdict: r.Effective.Verdict.String(),
-		Reason: string(r.Effective.Reason), Automatic: automatic(r).String(), Decision: string(truth.Of(r).Truth),
-		Score: highest(nil, j), Bulk: last.Bulk, author: author{last.Operator, last.At, last.Comment},
+		frameOrigin: originOf(r, j),
+		Captured:    r.Frame.CapturedAt,
+		Verdict:     r.Effective.Verdict.String(),
+		Reason:      string(r.Effective.Reason),
+		Automatic:   automatic(r).String(),
+		Decision:    string(truth.Of(r).Truth),
+		Score:       highest(nil, j),
+		Bulk:        last.Bulk,
+		author:      author{last.Operator, last.At, last.Comment},
 	}
 	if j.Source == inspection.SourceModel || len(j.Called()) > 0 {
 		row.Called = new(len(j.Called()))
@@ -143,18 +183,32 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			continue
 		}
 		row := defectRow{
-			frameOrigin: originOf(r, judgementOf(r)), Class: d.Class, Code: d.Code, Severity: nonZero(d.Severity),
-			Called: d.Called, Region: d.Region, Unit: d.Unit, Decision: string(d.Decision),
-			DecidedClass: d.By.Class, DecidedCode: d.By.Code, author: author{d.By.Operator, d.By.At, d.By.Comment},
+			frameOrigin:  originOf(r, judgementOf(r)),
+			Class:        d.Class,
+			Code:         d.Code,
+			Severity:     nonZero(d.Severity),
+			Called:       d.Called,
+			Region:       d.Region,
+			Unit:         d.Unit,
+			Decision:     string(d.Decision),
+			DecidedClass: d.By.Class,
+			DecidedCode:  d.By.Code,
+			author:       author{d.By.Operator, d.By.At, d.By.Comment},
 		}
 		if d.Decision == "" {
 			row.Decision = string(inspection.TruthUndecided)
 		}
 		if d.Decision != inspection.Escape {
-			row.frameOrigin, row.Judgement, row.DefectID, row.Score = originOf(r, r.Judgements[d.Judgement]), &d.Judgement, &d.ID, &d.Score
+			row.frameOrigin = originOf(r, r.Judgements[d.Judgement])
+			row.Judgement = &d.Judgement
+			row.DefectID = &d.ID
+			row.Score = &d.Score
 		}
 		if b := d.Box; b != (inspection.Box{}) {
-			row.X1, row.Y1, row.X2, row.Y2 = &b.X1, &b.Y1, &b.X2, &b.Y2
+			row.X1 = &b.X1
+			row.Y1 = &b.Y1
+			row.X2 = &b.X2
+			row.Y2 = &b.Y2
 		}
 		if err := write(row); err != nil {
 			return err

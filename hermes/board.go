@@ -77,7 +77,12 @@ func (l *Lane) Inspection() Inspection {
 	if !l.at(InPlace) {
 		return Inspection{}
 	}
-	return Inspection{ID: l.board.inspection, Serial: l.board.Available.Serial(l.cfg.NoRead...), RunID: l.board.RunID, Confirm: l.out.confirm}
+	return Inspection{
+		ID:      l.board.inspection,
+		Serial:  l.board.Available.Serial(l.cfg.NoRead...),
+		RunID:   l.board.RunID,
+		Confirm: l.out.confirm,
+	}
 }
 
 // Answer reports the state of an inspection. Answers of earlier inspections are ignored.
@@ -89,7 +94,8 @@ func (l *Lane) Answer(a Answer) {
 	if a.Reason != WaitNoAnswer || !v.node.whollyFailed() {
 		v.node = a.Ruling
 	}
-	v.RunID, l.out.confirmed = a.RunID, a.Confirm
+	v.RunID = a.RunID
+	l.out.confirmed = a.Confirm
 }
 
 // Waiting returns the board that blocks the lane, if any.
@@ -101,20 +107,24 @@ func (l *Lane) Waiting() Waiting {
 	w := Waiting{Serial: v.Available.Serial(l.cfg.NoRead...), Since: v.arrived}
 	switch {
 	case v.Place == Entering && !l.in.active:
-		w.Reason, w.Detail = WaitTransport, "its transport broke off: repeat it from the upstream machine, or "+l.removal()
+		w.Reason = WaitTransport
+		w.Detail = "its transport broke off: repeat it from the upstream machine, or " + l.removal()
 	case v.Place != InPlace:
 		return Waiting{}
 	case v.ruling.Quality == Unknown:
-		w.Reason, w.Detail = v.ruling.Reason, v.ruling.Detail
+		w.Reason = v.ruling.Reason
+		w.Detail = v.ruling.Detail
 		if w.Reason == WaitWrongSide {
 			w.Detail += ": " + l.removal()
 		}
 	case l.offer() != nil:
 		return Waiting{}
 	case l.out.takes == Good:
-		w.Reason, w.Detail = WaitGoodOnly, "it failed, and the next machine takes good boards only: review it, or "+l.removal()
+		w.Reason = WaitGoodOnly
+		w.Detail = "it failed, and the next machine takes good boards only: review it, or " + l.removal()
 	default:
-		w.Reason, w.Detail = WaitFailedOnly, "it is good, and the next machine takes failed boards only: check that machine"
+		w.Reason = WaitFailedOnly
+		w.Detail = "it is good, and the next machine takes failed boards only: check that machine"
 	}
 	return w
 }
@@ -143,7 +153,11 @@ func (l *Lane) arrive() {
 	if away := l.now.Sub(v.Seen); away < 0 || away >= l.cfg.Resume {
 		v.RunID = ""
 	}
-	v.Place, v.Seen, v.arrived, v.undecided, v.inspection = InPlace, l.now, l.now, l.now, l.next()
+	v.Place = InPlace
+	v.Seen = l.now
+	v.arrived = l.now
+	v.undecided = l.now
+	v.inspection = l.next()
 	v.node = Ruling{Reason: WaitNoImage, Detail: "the station is being armed"}
 	v.ruling = v.node
 }

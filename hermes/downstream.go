@@ -49,24 +49,29 @@ func (l *Lane) offer() *Message {
 // noteReady tracks which boards downstream takes.
 func (l *Lane) noteReady() {
 	if ready, out := l.links[Downstream].Ready, &l.out; ready != nil {
-		out.takes, out.takesAt, out.graceUntil = ready.Quality(), l.now, time.Time{}
+		out.takes = ready.Quality()
+		out.takesAt = l.now
+		out.graceUntil = time.Time{}
 	} else if l.now.Sub(out.takesAt) >= takesMemory {
 		out.takes = Any
 	}
 }
 
 func (l *Lane) updateOffer() {
-	down, out := &l.links[Downstream], &l.out
+	down := &l.links[Downstream]
+	out := &l.out
 	if !down.AtRest() {
 		return
 	}
 	want := l.offer()
 	if down.Board != nil && (want == nil || !want.Equal(*down.Board)) {
 		out.revoked = append(out.revoked[max(0, len(out.revoked)-maxRevoked):], down.Board.BoardID())
-		out.barrier, out.pauseUntil = "", l.now.Add(revokePause)
+		out.barrier = ""
+		out.pauseUntil = l.now.Add(revokePause)
 		l.send(Downstream, New(RevokeBoardAvailable))
 	}
-	if down.Board != nil || want == nil || l.now.Before(out.pauseUntil) || want.Quality() == Failed && l.now.Before(out.graceUntil) {
+	if down.Board != nil || want == nil || l.now.Before(out.pauseUntil) ||
+		want.Quality() == Failed && l.now.Before(out.graceUntil) {
 		return
 	}
 	if len(out.revoked) > 0 {
@@ -77,7 +82,8 @@ func (l *Lane) updateOffer() {
 
 // startRequested handles StartTransport. No board moves before confirmStart.
 func (l *Lane) startRequested(start Message) {
-	id, offered := start.BoardID(), l.links[Downstream].Board
+	id := start.BoardID()
+	offered := l.links[Downstream].Board
 	switch {
 	case offered != nil && offered.BoardID() == id && !slices.Contains(l.out.revoked, id):
 		l.out.pending, l.out.confirm = true, l.next()
@@ -101,7 +107,9 @@ func (l *Lane) confirmStart() {
 		l.out.pending = false
 		l.send(Downstream, EndTransport(TransportFinished, *down.Start, NotStarted))
 	case l.out.confirmed == l.out.confirm || l.board.ruling.whollyFailed():
-		l.out.pending, l.out.stopped, l.out.finished = false, 0, 0
+		l.out.pending = false
+		l.out.stopped = 0
+		l.out.finished = 0
 		l.board.Place = Leaving
 		if !l.cfg.Machine {
 			l.send(Upstream, *down.Start)
@@ -137,7 +145,8 @@ func (l *Lane) endHandover() {
 	switch out := &l.out; {
 	case out.stopped == 0 || out.finished == 0:
 	case out.stopped == Complete || out.finished == Complete && !l.cfg.Machine:
-		l.delivered, l.board = l.board.Available.BoardID(), nil
+		l.delivered = l.board.Available.BoardID()
+		l.board = nil
 	case l.cfg.Machine: // its own Complete may come from a timer, and does not free the place
 		out.pauseUntil = l.now.Add(retryPause)
 		l.arrive()
@@ -147,7 +156,8 @@ func (l *Lane) endHandover() {
 }
 
 func (l *Lane) downstreamLost() {
-	l.out.pending, l.out.revoked = false, nil
+	l.out.pending = false
+	l.out.revoked = nil
 	if l.at(Leaving) {
 		l.restore(l.board.Board)
 	}

@@ -60,13 +60,16 @@ func (h Handshake) Next(from Side, m Message) (Handshake, error) {
 func (h *Handshake) fromUpstream(m Message) (legal bool) {
 	switch {
 	case m.Name == TransportFinished:
-		legal, h.Finished = h.Finished == nil && h.transports(m), &m
+		legal = h.Finished == nil && h.transports(m)
+		h.Finished = &m
 	case h.Start != nil: // it crossed StartTransport on the wire, and is ignored
 		legal = h.Finished == nil
 	case m.Name == BoardAvailable:
-		legal, h.Board = h.Board == nil, &m
+		legal = h.Board == nil
+		h.Board = &m
 	case m.Name == RevokeBoardAvailable:
-		legal, h.Board = h.Board != nil, nil
+		legal = h.Board != nil
+		h.Board = nil
 	default:
 		legal = h.Board == nil
 	}
@@ -76,14 +79,18 @@ func (h *Handshake) fromUpstream(m Message) (legal bool) {
 func (h *Handshake) fromDownstream(m Message) (legal bool) {
 	switch {
 	case m.Name == StopTransport:
-		legal, h.Stop = h.Stop == nil && h.transports(m), &m
+		legal = h.Stop == nil && h.transports(m)
+		h.Stop = &m
 	case h.Start != nil:
 	case m.Name == MachineReady:
-		legal, h.Ready = h.Ready == nil, &m
+		legal = h.Ready == nil
+		h.Ready = &m
 	case m.Name == RevokeMachineReady:
-		legal, h.Ready = h.Ready != nil, nil
+		legal = h.Ready != nil
+		h.Ready = nil
 	default: // StartTransport needs no board: it may have crossed a revocation
-		legal, h.Start = h.Ready != nil, &m
+		legal = h.Ready != nil
+		h.Start = &m
 	}
 	return legal
 }

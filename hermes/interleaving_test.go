@@ -36,13 +36,20 @@ func (w *world) check(ok bool, format string, args ...any) {
 
 func (w *world) speak(side Side) {
 	n := w.peers[side]
-	options := []Message{New(ServiceDescription), ready(Quality(w.IntN(6) / 4 * w.IntN(3))), board(strconv.Itoa(w.IntN(3))).WithQuality(Quality(w.IntN(3)))}
+	options := []Message{
+		New(ServiceDescription),
+		ready(Quality(w.IntN(6) / 4 * w.IntN(3))),
+		board(strconv.Itoa(w.IntN(3))).WithQuality(Quality(w.IntN(3))),
+	}
 	if w.IntN(8) == 0 {
 		options = append(options, New(RevokeBoardAvailable), New(RevokeMachineReady), New(BoardForecast))
 	}
 	if n.Start != nil {
 		outcome := min(Complete, Transfer(1+w.IntN(12)))
-		options = []Message{EndTransport(StopTransport, *n.Start, outcome), EndTransport(TransportFinished, *n.Start, outcome)}
+		options = []Message{
+			EndTransport(StopTransport, *n.Start, outcome),
+			EndTransport(TransportFinished, *n.Start, outcome),
+		}
 	} else if n.Board != nil {
 		options = append(options, New(StartTransport, "BoardId", n.Board.BoardID()))
 	}
@@ -51,7 +58,8 @@ func (w *world) speak(side Side) {
 		if m.Name == StartTransport {
 			n.startedOn = [2]*Message{n.Board, n.Ready}
 		}
-		n.Handshake, n.outbox = next, append(n.outbox, m)
+		n.Handshake = next
+		n.outbox = append(n.outbox, m)
 	}
 }
 
@@ -64,7 +72,9 @@ func (w *world) event() {
 			l.Connected(side)
 		}
 	case roll < 1:
-		w.lane, w.peers, w.answers = NewLane(l.cfg, l.now, l.Board()), [2]*neighbour{}, nil
+		w.lane = NewLane(l.cfg, l.now, l.Board())
+		w.peers = [2]*neighbour{}
+		w.answers = nil
 	case roll < 3:
 		l.Disconnect(side, io.EOF)
 	case roll < 8 && l.cfg.Machine:
@@ -95,7 +105,8 @@ func (w *world) event() {
 		if pong, ok := Pong(n.inbox[0]); ok && w.seed%3 > 0 {
 			n.outbox = append(n.outbox, pong)
 		}
-		n.Handshake, n.inbox = next, n.inbox[1:]
+		n.Handshake = next
+		n.inbox = n.inbox[1:]
 	}
 }
 
@@ -116,8 +127,10 @@ func (w *world) step() {
 	if moving || !l.at(Leaving) {
 		return
 	}
-	on, real := w.peers[Downstream].startedOn, l.board.Available
-	believed, takes := on[0].Quality(), on[1].Quality()
+	on := w.peers[Downstream].startedOn
+	real := l.board.Available
+	believed := on[0].Quality()
+	takes := on[1].Quality()
 	w.moves[believed]++
 	w.check(on[0].BoardID() == real.BoardID() && believed == l.board.ruling.Quality, "%s moves as %s", real, on[0])
 	w.check(takes == Any || takes == believed, "%s moves into %s", on[0], on[1])
@@ -130,8 +143,12 @@ func TestRandomInterleavings(t *testing.T) {
 		w := &world{t: t, cleared: map[string]bool{}}
 		for w.seed = range uint64(30) {
 			cfg := testConfig(machine)
-			cfg.Hold, cfg.Reject = 10*time.Second, w.seed%2 == 0
-			w.Rand, w.lane, w.peers, w.answers = rand.New(rand.NewPCG(w.seed, 0)), NewLane(cfg, epoch, nil), [2]*neighbour{}, nil
+			cfg.Hold = 10 * time.Second
+			cfg.Reject = w.seed%2 == 0
+			w.Rand = rand.New(rand.NewPCG(w.seed, 0))
+			w.lane = NewLane(cfg, epoch, nil)
+			w.peers = [2]*neighbour{}
+			w.answers = nil
 			for range 10_000 {
 				w.step()
 			}

@@ -118,7 +118,8 @@ func (l *Lane) Receive(from Side, m Message) {
 		l.Disconnect(from, err)
 		return
 	}
-	k.Handshake, k.unanswered = next, 0
+	k.Handshake = next
+	k.unanswered = 0
 	switch m.Name {
 	case CheckAlive:
 		l.checkAlive(from, m)
@@ -199,7 +200,8 @@ func (l *Lane) checkAlive(from Side, m Message) {
 			l.send(from.Other(), m)
 		}
 	case from == Downstream && l.out.barrier != "" && m.Get("Id") == l.out.barrier:
-		l.out.revoked, l.out.barrier = nil, ""
+		l.out.revoked = nil
+		l.out.barrier = ""
 	}
 }
 

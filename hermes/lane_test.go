@@ -49,8 +49,17 @@ func (s *script) expect(want string) {
 	}
 }
 
-func (s *script) up(m Message, want string)   { s.t.Helper(); s.Receive(Upstream, m); s.expect(want) }
-func (s *script) down(m Message, want string) { s.t.Helper(); s.Receive(Downstream, m); s.expect(want) }
+func (s *script) up(m Message, want string) {
+	s.t.Helper()
+	s.Receive(Upstream, m)
+	s.expect(want)
+}
+
+func (s *script) down(m Message, want string) {
+	s.t.Helper()
+	s.Receive(Downstream, m)
+	s.expect(want)
+}
 
 func (s *script) after(d time.Duration, want string) {
 	s.t.Helper()
@@ -153,7 +162,10 @@ func TestAFailedBoardWaitsBrieflyForTheFirstMachineReady(t *testing.T) {
 
 func TestWhichBoardKeepsItsInspection(t *testing.T) {
 	revoke := func(s *script) { s.up(New(RevokeBoardAvailable), ">RevokeBoardAvailable") }
-	leave := func(s *script) { s.down(start, ""); s.node(pass, "<StartTransport") }
+	leave := func(s *script) {
+		s.down(start, "")
+		s.node(pass, "<StartTransport")
+	}
 	restart := func(d time.Duration) func(*script) {
 		return func(s *script) { *s = *open(s.t, s.cfg, s.now.Add(d), s.Board()) }
 	}
@@ -162,14 +174,20 @@ func TestWhichBoardKeepsItsInspection(t *testing.T) {
 		again   Message
 		runID   string
 	}{
-		"revoked briefly":     {revoke, board("A"), "run"},
-		"restarted":           {restart(time.Second), board("a"), "run"},
-		"restarted next day":  {restart(24 * time.Hour), board("a"), ""},
-		"clock set back":      {restart(-time.Hour), board("a"), ""},
-		"flipped":             {revoke, board("a").With("FlippedBoard", "2"), ""},
-		"same serial":         {revoke, board("b").With("TopBarcode", "a"), ""},
-		"taken out":           {func(s *script) { revoke(s); s.after(time.Hour, "") }, board("a"), ""},
-		"restarted in motion": {func(s *script) { leave(s); restart(0)(s) }, board("a"), ""},
+		"revoked briefly":    {revoke, board("A"), "run"},
+		"restarted":          {restart(time.Second), board("a"), "run"},
+		"restarted next day": {restart(24 * time.Hour), board("a"), ""},
+		"clock set back":     {restart(-time.Hour), board("a"), ""},
+		"flipped":            {revoke, board("a").With("FlippedBoard", "2"), ""},
+		"same serial":        {revoke, board("b").With("TopBarcode", "a"), ""},
+		"taken out": {func(s *script) {
+			revoke(s)
+			s.after(time.Hour, "")
+		}, board("a"), ""},
+		"restarted in motion": {func(s *script) {
+			leave(s)
+			restart(0)(s)
+		}, board("a"), ""},
 		"second pass": {func(s *script) {
 			leave(s)
 			s.down(stop(Complete), "<StopTransport3")

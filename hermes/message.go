@@ -100,7 +100,9 @@ func (m Message) With(name, value string) Message {
 }
 
 // WithQuality returns a copy with FailedBoard set.
-func (m Message) WithQuality(q Quality) Message { return m.With("FailedBoard", strconv.Itoa(int(q))) }
+func (m Message) WithQuality(q Quality) Message {
+	return m.With("FailedBoard", strconv.Itoa(int(q)))
+}
 
 // WithLength returns a copy with a length in mm, written with three decimals.
 func (m Message) WithLength(name string, mm float64) Message {
@@ -109,7 +111,9 @@ func (m Message) WithLength(name string, mm float64) Message {
 
 // Child returns the first child element of a name, or the zero Message.
 func (m Message) Child(name string) Message {
-	if i := slices.IndexFunc(m.Children, func(c Message) bool { return c.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(m.Children, func(c Message) bool {
+		return c.Name == name
+	}); i >= 0 {
 		return m.Children[i]
 	}
 	return Message{}
@@ -173,5 +177,13 @@ func Shutdown() Message { return notify("5", "4", "Assay is shutting down") }
 func notify(code, severity, text string) Message {
 	const most = 254 // characters, by the standard
 	runes := []rune(text)
-	return New(Notification, "NotificationCode", code, "Severity", severity, "Description", string(runes[:min(len(runes), most)]))
+	return New(
+		Notification,
+		"NotificationCode",
+		code,
+		"Severity",
+		severity,
+		"Description",
+		string(runes[:min(len(runes), most)]),
+	)
 }

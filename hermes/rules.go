@@ -35,7 +35,9 @@ type Ruling struct {
 
 // whollyFailed reports whether nothing of the board is called good. Such a ruling needs no node to uphold it.
 func (r Ruling) whollyFailed() bool {
-	return r.Quality == Failed && !slices.ContainsFunc(r.Units, func(u inspection.UnitResult) bool { return u.Good })
+	return r.Quality == Failed && !slices.ContainsFunc(r.Units, func(u inspection.UnitResult) bool {
+		return u.Good
+	})
 }
 
 // Rules turn the node's ruling into an offer.
@@ -57,9 +59,17 @@ func (r Rules) Decide(board Message, node Ruling, undecided time.Duration) Rulin
 	switch {
 	case board.Quality() == Failed && (node.Reason != WaitNoImage || expired):
 		// It waits for its image all the same: a late image would be taken for the next board's.
-		return Ruling{Quality: Failed, Detail: "the upstream machine marked it as failed", Units: withoutUpgrades(board, node.Units)}
+		return Ruling{
+			Quality: Failed,
+			Detail:  "the upstream machine marked it as failed",
+			Units:   withoutUpgrades(board, node.Units),
+		}
 	case node.Quality == Unknown && expired && r.Reject:
-		return Ruling{Quality: Failed, Detail: fmt.Sprintf("undecided for %v: %s", r.Hold, node.Detail), Units: node.Units}
+		return Ruling{
+			Quality: Failed,
+			Detail:  fmt.Sprintf("undecided for %v: %s", r.Hold, node.Detail),
+			Units:   node.Units,
+		}
 	}
 	return node
 }
@@ -107,7 +117,9 @@ func (r Rules) Offer(board Message, ruling Ruling) Message {
 			continue
 		}
 		states[pos] = max(states[pos], r.state(u))
-		if !slices.ContainsFunc(subs, func(sb Message) bool { return sb.Int("Pos") == pos }) {
+		if !slices.ContainsFunc(subs, func(sb Message) bool {
+			return sb.Int("Pos") == pos
+		}) {
 			subs = append(subs, New("SB", "Pos", strconv.Itoa(pos)))
 		}
 	}
@@ -147,7 +159,9 @@ func isSubBoardList(m Message) bool {
 
 // isSubBoard reports whether a child of SubBoards stands for a board. Its name does not matter: the standard calls it
 // SB, but the next machine may read Pos and St of any child.
-func isSubBoard(m Message) bool { return m.Name == "SB" || m.index("Pos") >= 0 || m.index("St") >= 0 }
+func isSubBoard(m Message) bool {
+	return m.Name == "SB" || m.index("Pos") >= 0 || m.index("St") >= 0
+}
 
 // subBoards returns a copy of the children of all SubBoards elements.
 func subBoards(m Message) (subs []Message) {

@@ -37,8 +37,11 @@ func TestSerial(t *testing.T) {
 }
 
 func TestDecide(t *testing.T) {
-	wait, reject, top := Rules{Hold: 10}, Rules{Hold: 10, Reject: true}, Rules{Hold: 10, SideUp: 1}
-	good, failed := board("a").WithQuality(Good), board("a").WithQuality(Failed)
+	wait := Rules{Hold: 10}
+	reject := Rules{Hold: 10, Reject: true}
+	top := Rules{Hold: 10, SideUp: 1}
+	good := board("a").WithQuality(Good)
+	failed := board("a").WithQuality(Failed)
 	for name, c := range map[string]struct {
 		rules  Rules
 		board  Message
@@ -88,10 +91,14 @@ func TestSubBoards(t *testing.T) {
 		}
 		node := Ruling{Quality: c.node}
 		for i, u := range c.units {
-			node.Units = append(node.Units, inspection.UnitResult{Unit: strconv.Itoa(i + 1), Good: u == 'g', Classes: []string{string(u)}})
+			node.Units = append(
+				node.Units,
+				inspection.UnitResult{Unit: strconv.Itoa(i + 1), Good: u == 'g', Classes: []string{string(u)}},
+			)
 		}
 		panel := withSubBoards(board("a").WithQuality(c.upstream), subs)
-		offer, got := rules.Offer(panel, rules.Decide(panel, node, 0)), ""
+		offer := rules.Offer(panel, rules.Decide(panel, node, 0))
+		got := ""
 		for _, sb := range offer.Child("SubBoards").Children {
 			got += sb.Get("St")
 		}

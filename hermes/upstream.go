@@ -69,7 +69,8 @@ func sameBoard(a, b Message) bool {
 
 // mirrorReady passes MachineReady and its revocation through a hop.
 func (l *Lane) mirrorReady() {
-	up, down := l.links[Upstream], l.links[Downstream]
+	up := l.links[Upstream]
+	down := l.links[Downstream]
 	switch {
 	case !up.AtRest():
 	case up.Ready == nil && down.Ready != nil:

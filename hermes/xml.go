@@ -136,7 +136,8 @@ const shielded = 0x10FE00
 // and text in a legacy code page.
 func shield(data []byte) []byte {
 	data = controlRef.ReplaceAllFunc(data, func(ref []byte) []byte {
-		digits, base := string(ref[2:len(ref)-1]), 10
+		digits := string(ref[2 : len(ref)-1])
+		base := 10
 		if digits[0] == 'x' {
 			digits, base = digits[1:], 16
 		}
@@ -149,7 +150,8 @@ func shield(data []byte) []byte {
 		if r == utf8.RuneError && size == 1 || r < ' ' && !strings.ContainsRune("\t\r\n", r) {
 			r = shielded + rune(data[0])
 		}
-		out, data = utf8.AppendRune(out, r), data[size:]
+		out = utf8.AppendRune(out, r)
+		data = data[size:]
 	}
 	return out
 }
@@ -168,12 +170,18 @@ func unshield(s string) string {
 
 // Encode returns a message in its envelope, with now as its Timestamp.
 func (m Message) Encode(now time.Time) []byte {
-	root := Message{Name: "Hermes", Attrs: m.Envelope, Children: []Message{m}}
+	root := Message{
+		Name:     "Hermes",
+		Attrs:    m.Envelope,
+		Children: []Message{m},
+	}
 	return root.With("Timestamp", now.Format("2006-01-02T15:04:05.000")).appendXML(nil)
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (m Message) MarshalText() ([]byte, error) { return shield(m.Encode(time.Time{})), nil }
+func (m Message) MarshalText() ([]byte, error) {
+	return shield(m.Encode(time.Time{})), nil
+}
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (m *Message) UnmarshalText(text []byte) (err error) {
@@ -199,7 +207,12 @@ func (m Message) appendXML(b []byte) []byte {
 	return append(b, "</"+m.Name+">"...)
 }
 
-var entities = [256]string{'<': "&lt;", '>': "&gt;", '&': "&amp;", '"': "&quot;"}
+var entities = [256]string{
+	'<': "&lt;",
+	'>': "&gt;",
+	'&': "&amp;",
+	'"': "&quot;",
+}
 
 // appendEscaped keeps the bytes that xml.EscapeText would replace with U+FFFD, see shield.
 func appendEscaped(b []byte, s string) []byte {

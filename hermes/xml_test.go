@@ -80,7 +80,9 @@ func TestUnknownContentSurvivesTheWireAndTheStateFile(t *testing.T) {
 
 func FuzzReader(f *testing.F) {
 	f.Add(exotic)
-	f.Add(`<Hermes><BoardAvailable FailedBoard="1"><SubBoards><SB Pos="1" St="1"/></SubBoards></BoardAvailable></Hermes>`)
+	f.Add(
+		`<Hermes><BoardAvailable FailedBoard="1"><SubBoards><SB Pos="1" St="1"/></SubBoards></BoardAvailable></Hermes>`,
+	)
 	f.Fuzz(func(t *testing.T, stream string) {
 		m, err := NewReader(strings.NewReader(stream)).Read()
 		if err != nil {

@@ -88,11 +88,26 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 	if config.Workers < 1 {
 		return nil, fmt.Errorf("%w: %d workers: give at least 1", inspection.ErrInvalid, config.Workers)
 	}
-	queue, err := schedule.New[Session, *item](schedule.Config{Executors: config.Workers, Depth: config.Queue, MaxDelay: config.MaxDelay}, time.Now())
+	queue, err := schedule.New[Session, *item](
+		schedule.Config{
+			Executors: config.Workers,
+			Depth:     config.Queue,
+			MaxDelay:  config.MaxDelay,
+		},
+		time.Now(),
+	)
 	if err != nil {
 		return nil, err
 	}
-	b := &Batcher{config: config, log: log, metrics: m, queue: queue, wake: make(chan struct{}, config.Workers), quit: make(chan struct{}), threads: newThreads(config.Workers)}
+	b := &Batcher{
+		config:  config,
+		log:     log,
+		metrics: m,
+		queue:   queue,
+		wake:    make(chan struct{}, config.Workers),
+		quit:    make(chan struct{}),
+		threads: newThreads(config.Workers),
+	}
 	for i := range config.Workers {
 		w := &worker{batcher: b, number: i}
 		b.workers.Go(w.run)
@@ -105,7 +120,14 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 // inspection.ErrClosed, or what Fill, the run or Read said. Only after a nil error may the caller look at the task:
 // after any other a worker may still be at it.
 func (b *Batcher) Do(ctx context.Context, session Session, order Order, task Task) error {
-	it := &item{ctx: ctx, session: session, task: task, order: order, since: time.Now(), reply: make(chan error, 1)}
+	it := &item{
+		ctx:     ctx,
+		session: session,
+		task:    task,
+		order:   order,
+		since:   time.Now(),
+		reply:   make(chan error, 1),
+	}
 	it.waits = order.sample(session, it.since)
 	it.waits.Value = it
 	last, err := b.push(it)
@@ -151,7 +173,13 @@ func (b *Batcher) Do(ctx context.Context, session Session, order Order, task Tas
 // sample is what the queue knows of a sample of a session that came at a time.
 func (o Order) sample(session Session, came time.Time) schedule.Sample[Session, *item] {
 	return schedule.Sample[Session, *item]{
-		Session: session, Class: o.Class, Deadline: o.Deadline, Arrival: came, Source: o.Source, Bytes: o.Bytes, Follow: o.Follow,
+		Session:  session,
+		Class:    o.Class,
+		Deadline: o.Deadline,
+		Arrival:  came,
+		Source:   o.Source,
+		Bytes:    o.Bytes,
+		Follow:   o.Follow,
 	}
 }
 

@@ -49,18 +49,24 @@ func drawHistory(t *rapid.T) history {
 		return time.Duration(rapid.IntRange(from, to).Draw(t, name)) * time.Millisecond
 	}
 	p := history{
-		config: BatcherConfig{Workers: rapid.IntRange(1, 4).Draw(t, "workers"), Queue: rapid.IntRange(1, 40).Draw(t, "queue"), MaxDelay: rapid.SampledFrom([]time.Duration{0, 3 * time.Millisecond}).Draw(t, "delay")},
-		sizes:  rapid.SampledFrom([][]int{{1}, {1, 2, 4, 8}, {4}, {2, 3}}).Draw(t, "sizes"),
-		takes:  ms("takes", 0, 20),
+		config: BatcherConfig{
+			Workers:  rapid.IntRange(1, 4).Draw(t, "workers"),
+			Queue:    rapid.IntRange(1, 40).Draw(t, "queue"),
+			MaxDelay: rapid.SampledFrom([]time.Duration{0, 3 * time.Millisecond}).Draw(t, "delay"),
+		},
+		sizes: rapid.SampledFrom([][]int{{1}, {1, 2, 4, 8}, {4}, {2, 3}}).Draw(t, "sizes"),
+		takes: ms("takes", 0, 20),
 	}
 	if rapid.IntRange(0, 3).Draw(t, "closes") == 0 {
 		p.closeAt = ms("closeAt", 1, 60)
 	}
 	for range rapid.IntRange(1, 40).Draw(t, "callers") {
 		c := caller{
-			at: ms("at", 0, 60), class: inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")),
-			session: rapid.IntRange(0, 1).Draw(t, "session"), fill: ms("fill", 0, 3),
-			fate: rapid.SampledFrom(fates).Draw(t, "fate"),
+			at:      ms("at", 0, 60),
+			class:   inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")),
+			session: rapid.IntRange(0, 1).Draw(t, "session"),
+			fill:    ms("fill", 0, 3),
+			fate:    rapid.SampledFrom(fates).Draw(t, "fate"),
 		}
 		if rapid.Bool().Draw(t, "hurries") {
 			c.deadline = ms("deadline", -1, 80)
@@ -97,7 +103,8 @@ func (p history) play() error {
 	for i := range sessions {
 		sessions[i] = &fakeSession{sizes: p.sizes, takes: p.takes, bad: fate("bad"), explodes: fate("exploding")}
 	}
-	tasks, errs := make([]*fakeTask, len(p.callers)), make([]error, len(p.callers))
+	tasks := make([]*fakeTask, len(p.callers))
+	errs := make([]error, len(p.callers))
 	var wg sync.WaitGroup
 	for i, c := range p.callers {
 		wg.Go(func() {
@@ -111,7 +118,12 @@ func (p history) play() error {
 			if c.deadline != 0 {
 				o.Deadline = time.Now().Add(c.deadline)
 			}
-			tasks[i] = &fakeTask{number: uint32(i + 1), deadline: o.Deadline, takes: c.fill, panics: c.fate == "panicking"}
+			tasks[i] = &fakeTask{
+				number:   uint32(i + 1),
+				deadline: o.Deadline,
+				takes:    c.fill,
+				panics:   c.fate == "panicking",
+			}
 			if c.fate == "refused" {
 				tasks[i].refuse = inspection.ErrImage
 			}
@@ -135,7 +147,13 @@ func (p history) play() error {
 
 // expected says whether an answer is one that the caller's own fate explains.
 func (p history) expected(c caller, err error) error {
-	own := map[string]bool{"good": err == nil, "refused": errors.Is(err, inspection.ErrImage), "bad": errors.Is(err, errBad), "exploding": isPanic(err), "panicking": isPanic(err)}[c.fate]
+	own := map[string]bool{
+		"good":      err == nil,
+		"refused":   errors.Is(err, inspection.ErrImage),
+		"bad":       errors.Is(err, errBad),
+		"exploding": isPanic(err),
+		"panicking": isPanic(err),
+	}[c.fate]
 	switch {
 	case own,
 		errors.Is(err, inspection.ErrOverloaded) && len(p.callers) > p.config.Queue,
@@ -267,13 +285,24 @@ func TestExpiredAndCancelledNeverBegin(t *testing.T) {
 		hold(b, s, &wg)
 		start := time.Now()
 		past := &fakeTask{number: 1}
-		if err := b.Do(context.Background(), s, Order{Deadline: start}, past); !errors.Is(err, inspection.ErrDeadline) || past.fills > 0 {
+		if err := b.Do(
+			context.Background(),
+			s,
+			Order{Deadline: start},
+			past,
+		); !errors.Is(err, inspection.ErrDeadline) ||
+			past.fills > 0 {
 			t.Errorf("a deadline that is now: got %v after %d fills, want ErrDeadline", err, past.fills)
 		}
 		soon := &fakeTask{number: 2}
 		err = b.Do(context.Background(), s, Order{Deadline: start.Add(time.Second)}, soon)
 		if took := time.Since(start); !errors.Is(err, inspection.ErrDeadline) || took != time.Second || soon.fills > 0 {
-			t.Errorf("a deadline in the queue: got %v after %v and %d fills, want ErrDeadline after 1 s", err, took, soon.fills)
+			t.Errorf(
+				"a deadline in the queue: got %v after %v and %d fills, want ErrDeadline after 1 s",
+				err,
+				took,
+				soon.fills,
+			)
 		}
 		// Both have left the queue of one: there is room again.
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

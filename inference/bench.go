@@ -24,7 +24,8 @@ var _ plan.Bench = bench{}
 
 // Run implements plan.Bench.
 func (x bench) Run(ctx context.Context, s plan.Setting) ([]time.Duration, error) {
-	took, errs := make([]time.Duration, s.Callers), make([]error, s.Callers)
+	took := make([]time.Duration, s.Callers)
+	errs := make([]error, s.Callers)
 	var callers sync.WaitGroup
 	for i := range s.Callers {
 		callers.Go(func() {
@@ -48,11 +49,17 @@ func (x bench) once(ctx context.Context, s plan.Setting) (took time.Duration, er
 	if len(x.picture) > 0 {
 		fillGolden(batch, s.Batch, x.picture, 0)
 	}
-	run, wide := batch.Run, s.Threads > 1
+	run := batch.Run
+	wide := s.Threads > 1
 	if wide {
 		w, ok := batch.(WideBatch)
 		if !ok {
-			return 0, fmt.Errorf("%w: the session of graph %s has no run by %d threads", inspection.ErrInvalid, s.Variant, s.Threads)
+			return 0, fmt.Errorf(
+				"%w: the session of graph %s has no run by %d threads",
+				inspection.ErrInvalid,
+				s.Variant,
+				s.Threads,
+			)
 		}
 		run = w.RunWide
 	}

@@ -37,7 +37,8 @@ func realPairs(b *testing.B, n int) (frames [][]byte, templates map[string]inspe
 			b.Fatal(err)
 		}
 		key := fmt.Sprint("t", i)
-		frames, keys = append(frames, frame), append(keys, key)
+		frames = append(frames, frame)
+		keys = append(keys, key)
 		templates[key] = inspection.Template{Key: key, Format: inspection.FormatPNG, Data: temp}
 	}
 	return frames, templates, keys

@@ -15,7 +15,9 @@ import (
 // disagreement, one per line, with its remedy.
 func Check(r *inspection.Recipe, m *models.Model) error {
 	var errs []error
-	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	fail := func(format string, args ...any) {
+		errs = append(errs, fmt.Errorf(format, args...))
+	}
 	labels := m.Manifest.Labels
 	var unruled []string
 	for _, label := range labels {
@@ -24,7 +26,10 @@ func Check(r *inspection.Recipe, m *models.Model) error {
 		}
 	}
 	if len(unruled) > 0 {
-		fail("classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others", strings.Join(unruled, ", "))
+		fail(
+			"classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others",
+			strings.Join(unruled, ", "),
+		)
 	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		if class != "*" && !slices.Contains(labels, class) {
@@ -32,26 +37,51 @@ func Check(r *inspection.Recipe, m *models.Model) error {
 		}
 	}
 	if floor := m.Manifest.Output.ScoreFloor; r.ReportAt < floor {
-		fail("report_at: %g is below the model's score_floor %g, under which nothing is decoded: raise it, or lower score_floor in a new version of the model", r.ReportAt, floor)
+		fail(
+			"report_at: %g is below the model's score_floor %g, under which nothing is decoded: "+
+				"raise it, or lower score_floor in a new version of the model",
+			r.ReportAt,
+			floor,
+		)
 	}
 	errs = append(errs, checkTiling(r.Tiling, m.Manifest)...)
 	for _, b := range models.Boxes(m.Manifest.Training.Ignore) {
 		if frame := m.Manifest.Training.Frame(); !r.Excludes(frame, b) {
-			fail("regions: the model was taught to ignore [%g, %g] to [%g, %g] in frames of %s, and finds nothing there: "+
-				"keep that image.size and an exclude region over it (with alignment, larger by max_shift_px on each side), "+
-				"or teach a new product", b.X1, b.Y1, b.X2, b.Y2, frame)
+			fail(
+				"regions: the model was taught to ignore [%g, %g] to [%g, %g] in frames of %s, and finds nothing there: "+
+					"keep that image.size and an exclude region over it (with alignment, "+
+					"larger by max_shift_px on each side), "+
+					"or teach a new product",
+				b.X1,
+				b.Y1,
+				b.X2,
+				b.Y2,
+				frame,
+			)
 		}
 	}
 	needs := slices.ContainsFunc(m.Manifest.Inputs, models.Input.NeedsReference)
 	switch {
 	case len(r.Reference.Templates) > 0:
 	case needs:
-		fail("reference: the model compares a frame with its template, and the recipe has none: name a folder of templates")
+		fail(
+			"reference: the model compares a frame with its template, and the recipe has none: name a folder of templates",
+		)
 	case r.Reference.Align != inspection.AlignNone:
-		fail("reference.align: %s needs templates, and the recipe has none: name a folder of them, or set align to none", r.Reference.Align)
+		fail(
+			"reference.align: %s needs templates, and the recipe has none: name a folder of them, or set align to none",
+			r.Reference.Align,
+		)
 	}
 	if len(errs) > 0 {
-		return fmt.Errorf("%w: recipe %s does not fit model %s@%s: %w", inspection.ErrInvalid, r.Name, m.Ref.Name, m.Ref.Version, errors.Join(errs...))
+		return fmt.Errorf(
+			"%w: recipe %s does not fit model %s@%s: %w",
+			inspection.ErrInvalid,
+			r.Name,
+			m.Ref.Name,
+			m.Ref.Version,
+			errors.Join(errs...),
+		)
 	}
 	return nil
 }
@@ -78,9 +108,22 @@ func checkTiling(t inspection.Tiling, m models.Manifest) (errs []error) {
 func tileProblem(t inspection.Tiling, in models.Input) string {
 	switch {
 	case in.Resize == models.ResizeNone && (t.Width != in.Width || t.Height != in.Height):
-		return fmt.Sprintf("tiles of %d x %d px are of another size than the model takes without resizing: write [%d, %d]", t.Width, t.Height, in.Width, in.Height)
+		return fmt.Sprintf(
+			"tiles of %d x %d px are of another size than the model takes without resizing: write [%d, %d]",
+			t.Width,
+			t.Height,
+			in.Width,
+			in.Height,
+		)
 	case t.Width*in.Height != t.Height*in.Width:
-		return fmt.Sprintf("tiles of %d x %d px are of another shape than the input: give width and height the same ratio as the model's, as in [%d, %d]", t.Width, t.Height, in.Width, in.Height)
+		return fmt.Sprintf(
+			"tiles of %d x %d px are of another shape than the input: "+
+				"give width and height the same ratio as the model's, as in [%d, %d]",
+			t.Width,
+			t.Height,
+			in.Width,
+			in.Height,
+		)
 	default:
 		return ""
 	}

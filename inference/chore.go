@@ -14,7 +14,12 @@ import (
 // frame that comes meanwhile waits for this one f at most. It returns what f said when f has ended, plan.ErrBusy where
 // wide is asked for and others work or wait, or what Do says where f was never begun.
 func (b *Batcher) Background(ctx context.Context, wide bool, f func() error) error {
-	c := &chore{batcher: b, wide: wide, work: f, done: make(chan struct{})}
+	c := &chore{
+		batcher: b,
+		wide:    wide,
+		work:    f,
+		done:    make(chan struct{}),
+	}
 	err := b.Do(ctx, chores{}, Order{Class: inspection.ClassBackground}, c)
 	<-c.done // until then a worker may be at it
 	if c.begun && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
@@ -40,7 +45,9 @@ var errUnfinished = errors.New("it did not return")
 
 // Fill implements Task.
 func (c *chore) Fill(int, [][]byte) error {
-	c.begun, c.err = true, errUnfinished // which a panic leaves
+	// which a panic leaves
+	c.begun = true
+	c.err = errUnfinished
 	if c.wide {
 		if !c.batcher.widen() {
 			c.err = plan.ErrBusy

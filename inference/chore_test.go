@@ -107,7 +107,12 @@ func TestAFrameBesideOneThatWaitsGetsOneThread(t *testing.T) {
 		var waits sync.WaitGroup
 		waits.Go(func() {
 			ripening := &fakeSession{sizes: []int{1, 8}, takes: ms, device: "cuda:0"}
-			if err := b.Do(context.Background(), ripening, Order{Class: inspection.ClassBulk}, &fakeTask{number: 1}); err != nil {
+			if err := b.Do(
+				context.Background(),
+				ripening,
+				Order{Class: inspection.ClassBulk},
+				&fakeTask{number: 1},
+			); err != nil {
 				t.Error(err)
 			}
 		})
@@ -137,7 +142,12 @@ func TestUnderLoadEveryThreadHasItsOwnFrame(t *testing.T) {
 		}
 		frames.Wait()
 		if got := time.Since(start); got > 518*ms || s.wideRuns > 1 {
-			t.Errorf("50 frames of 20 ms on two threads took %v with %d runs by all, want 518 ms and one at most: the first, if it came alone", got, s.wideRuns)
+			t.Errorf(
+				"50 frames of 20 ms on two threads took %v with %d runs by all, want 518 ms and one at most: "+
+					"the first, if it came alone",
+				got,
+				s.wideRuns,
+			)
 		}
 	})
 }
@@ -148,7 +158,10 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 		quiet(t, err)
 		for _, wide := range []bool{false, true} {
 			ran := 0
-			if err := b.Background(t.Context(), wide, func() error { ran++; return errBad }); !errors.Is(err, errBad) || ran != 1 {
+			if err := b.Background(t.Context(), wide, func() error {
+				ran++
+				return errBad
+			}); !errors.Is(err, errBad) || ran != 1 {
 				t.Errorf("wide %v: ran %d times and got %v, want once and its error", wide, ran, err)
 			}
 			if err := b.Background(t.Context(), wide, func() error { panic("oh") }); err == nil {
@@ -156,12 +169,24 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*ms)
 			ended := false
-			err := b.Background(ctx, wide, func() error { time.Sleep(20 * ms); ended = true; return nil })
+			err := b.Background(ctx, wide, func() error {
+				time.Sleep(20 * ms)
+				ended = true
+				return nil
+			})
 			if err != nil || !ended {
-				t.Errorf("wide %v: given up while it ran: got %v, ended %v; want its own end and no error", wide, err, ended)
+				t.Errorf(
+					"wide %v: given up while it ran: got %v, ended %v; want its own end and no error",
+					wide,
+					err,
+					ended,
+				)
 			}
 			cancel()
-			if err := b.Background(ctx, wide, func() error { t.Error("ran"); return nil }); !errors.Is(err, context.DeadlineExceeded) {
+			if err := b.Background(ctx, wide, func() error {
+				t.Error("ran")
+				return nil
+			}); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("wide %v: given up before: got %v, want the context's error", wide, err)
 			}
 		}
@@ -170,9 +195,17 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 			t.Errorf("%d threads were not given back", b.threads.taken)
 		}
 		held := make(chan struct{})
-		go func() { _ = b.Background(context.Background(), false, func() error { <-held; return nil }) }()
+		go func() {
+			_ = b.Background(context.Background(), false, func() error {
+				<-held
+				return nil
+			})
+		}()
 		synctest.Wait()
-		if err := b.Background(t.Context(), true, func() error { t.Error("ran beside another"); return nil }); !errors.Is(err, plan.ErrBusy) {
+		if err := b.Background(t.Context(), true, func() error {
+			t.Error("ran beside another")
+			return nil
+		}); !errors.Is(err, plan.ErrBusy) {
 			t.Errorf("beside another: got %v, want ErrBusy", err)
 		}
 		close(held)
@@ -206,7 +239,10 @@ func TestAChoreWaitsForEveryFrame(t *testing.T) {
 		frame := func() error { return b.Do(context.Background(), s, Order{}, &fakeTask{number: 1}) }
 		at(0, "frame", frame)
 		at(ms, "chore", func() error {
-			return b.Background(context.Background(), false, func() error { time.Sleep(ms); return nil })
+			return b.Background(context.Background(), false, func() error {
+				time.Sleep(ms)
+				return nil
+			})
 		})
 		at(2*ms, "second frame", frame)
 		all.Wait()
@@ -236,7 +272,12 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 				var took time.Duration
 				frames.Go(func() {
 					start := time.Now()
-					if err := b.Do(context.Background(), s, Order{Class: inspection.Class(i % 2)}, &fakeTask{number: 1}); err != nil {
+					if err := b.Do(
+						context.Background(),
+						s,
+						Order{Class: inspection.Class(i % 2)},
+						&fakeTask{number: 1},
+					); err != nil {
 						t.Error(err)
 					}
 					took = time.Since(start)
@@ -246,7 +287,12 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 				delays = append(delays, took-10*ms)
 			}
 		})
-		p, err := planner.Measure(ctx, plan.Key{}, plan.Space{Variants: []string{"default"}, Cores: 2, Batches: measured.sizes, CPU: true}, bench{batcher: b, graphs: map[string]Session{"default": measured}})
+		p, err := planner.Measure(
+			ctx,
+			plan.Key{},
+			plan.Space{Variants: []string{"default"}, Cores: 2, Batches: measured.sizes, CPU: true},
+			bench{batcher: b, graphs: map[string]Session{"default": measured}},
+		)
 		cancel()
 		line.Wait()
 		quiet(t, err)
@@ -255,7 +301,13 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 			longest = max(longest, q.Median)
 		}
 		if worst := slices.Max(delays); len(delays) < 20 || worst > longest || worst == 0 {
-			t.Errorf("%d frames of the line waited up to %v, the longest measured run took %v: want one run at most, and some wait", len(delays), worst, longest)
+			t.Errorf(
+				"%d frames of the line waited up to %v, the longest measured run took %v: "+
+					"want one run at most, and some wait",
+				len(delays),
+				worst,
+				longest,
+			)
 		}
 		if p.Choice.Throughput.Median != 30*ms || p.Choice.Throughput.Callers != 2 {
 			t.Errorf("beside a line, one thread a run was measured as %+v, want 30 ms", p.Choice.Throughput)
@@ -271,9 +323,16 @@ func TestAGraphIsMeasuredOnItsGoldenPicture(t *testing.T) {
 		quiet(t, err)
 		defer b.Close()
 		s := newWide(8*ms, 5*ms)
-		x := bench{batcher: b, graphs: map[string]Session{"a": s}, picture: []goldenTensor{{inputs: [][]byte{{7, 0, 0, 0}}}}}
+		x := bench{
+			batcher: b,
+			graphs:  map[string]Session{"a": s},
+			picture: []goldenTensor{{inputs: [][]byte{{7, 0, 0, 0}}}},
+		}
 		for _, threads := range []int{1, 2} {
-			if _, err := x.Run(t.Context(), plan.Setting{Variant: "a", Callers: 1, Threads: threads, Batch: 4}); err != nil {
+			if _, err := x.Run(
+				t.Context(),
+				plan.Setting{Variant: "a", Callers: 1, Threads: threads, Batch: 4},
+			); err != nil {
 				t.Fatal(err)
 			}
 			if got := s.ran[len(s.ran)-1]; !slices.Equal(got, []uint32{7, 7, 7, 7}) {
@@ -290,7 +349,10 @@ func TestTheQueueLearnsHowLongChoresTake(t *testing.T) {
 		quiet(t, err)
 		defer b.Close()
 		for range 20 {
-			quiet(t, b.Background(t.Context(), false, func() error { time.Sleep(80 * ms); return nil }))
+			quiet(t, b.Background(t.Context(), false, func() error {
+				time.Sleep(80 * ms)
+				return nil
+			}))
 		}
 		if c, ok := b.Curve(chores{}); !ok || c[0].Expected != 80*ms {
 			t.Errorf("got %v, %v; want that a chore takes 80 ms", c, ok)

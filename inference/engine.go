@@ -74,15 +74,37 @@ type thread struct {
 
 // New returns an engine without any recipe; see Prepare. node names this node in judgements. The error wraps
 // inspection.ErrUnavailable where the program was built without OpenCV, or inspection.ErrInvalid for config.
-func New(config Config, rt Runtime, repo *models.Repository, node string, log *slog.Logger, reg prometheus.Registerer) (*Engine, error) {
+func New(
+	config Config,
+	rt Runtime,
+	repo *models.Repository,
+	node string,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Engine, error) {
 	config = config.orDefault()
 	e := &Engine{
-		node: node, runtime: rt, models: repo, log: log, metrics: newMetrics(reg), limits: config.Image, planning: config.Planning,
+		node:      node,
+		runtime:   rt,
+		models:    repo,
+		log:       log,
+		metrics:   newMetrics(reg),
+		limits:    config.Image,
+		planning:  config.Planning,
 		gate:      newGate(config.Threads, config.Queue),
-		instances: map[pair]*instance{}, loaded: map[string]*loaded{}, states: map[string]*Status{},
+		instances: map[pair]*instance{},
+		loaded:    map[string]*loaded{},
+		states:    map[string]*Status{},
 	}
 	var err error
-	if e.planner, err = plan.New(plan.Config{Dir: config.Planning.Dir, Budget: config.Planning.Measure, Processor: plan.ProcessorTime}, log); err != nil {
+	if e.planner, err = plan.New(
+		plan.Config{
+			Dir:       config.Planning.Dir,
+			Budget:    config.Planning.Measure,
+			Processor: plan.ProcessorTime,
+		},
+		log,
+	); err != nil {
 		return nil, err
 	}
 	for range config.Threads {
@@ -93,7 +115,16 @@ func New(config Config, rt Runtime, repo *models.Repository, node string, log *s
 		}
 		e.threads = append(e.threads, &thread{imaging: w, picture: imaging.NewPicture()})
 	}
-	e.batcher, err = newBatcher(BatcherConfig{Workers: config.Threads, Queue: config.Queue, MaxDelay: config.MaxBatchDelay, Yield: true}, log, e.metrics)
+	e.batcher, err = newBatcher(
+		BatcherConfig{
+			Workers:  config.Threads,
+			Queue:    config.Queue,
+			MaxDelay: config.MaxBatchDelay,
+			Yield:    true,
+		},
+		log,
+		e.metrics,
+	)
 	if err != nil {
 		e.closeThreads()
 		return nil, err
@@ -148,8 +179,17 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	facts := s.facts // a copy: a judgement lives longer than the sample, which holds the frame
 	facts.Repeated = job.Repeated
 	ruling := job.Recipe.Judge(inspection.Observation{
-		Completed: true, View: job.Frame.View, Facts: &facts, Compared: in.compares, Unlike: s.unlike, Candidates: s.answer.Candidates, OnePerPlace: in.model.onePer, Unlisted: s.answer.Unlisted, Heatmap: heatmap,
-		Lighting: s.lighting, Distributions: s.distributions,
+		Completed:     true,
+		View:          job.Frame.View,
+		Facts:         &facts,
+		Compared:      in.compares,
+		Unlike:        s.unlike,
+		Candidates:    s.answer.Candidates,
+		OnePerPlace:   in.model.onePer,
+		Unlisted:      s.answer.Unlisted,
+		Heatmap:       heatmap,
+		Lighting:      s.lighting,
+		Distributions: s.distributions,
 	})
 	if in.model.lighting.Stated() {
 		in.model.lamps.observe(&job.Frame, s.lighting, start)
@@ -161,8 +201,17 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 
 // orderOf is a frame's place in the queue.
 func orderOf(job *inspection.Job) Order {
-	source := schedule.Source{Recipe: job.Recipe.Name, View: job.Frame.View, Format: job.Frame.Image.Format}
-	return Order{Class: job.Class, Deadline: job.Deadline, Source: source, Bytes: job.Frame.Image.Data.Len()}
+	source := schedule.Source{
+		Recipe: job.Recipe.Name,
+		View:   job.Frame.View,
+		Format: job.Frame.Image.Format,
+	}
+	return Order{
+		Class:    job.Class,
+		Deadline: job.Deadline,
+		Source:   source,
+		Bytes:    job.Frame.Image.Data.Len(),
+	}
 }
 
 // heatmapOf makes evidence of a map, and nothing of none.
@@ -174,7 +223,12 @@ func heatmapOf(m *decode.Map) (*inspection.Heatmap, error) {
 }
 
 func missingTemplate(job inspection.Job) string {
-	return fmt.Sprintf("recipe %s has no template for reference %q: add its image to the recipe's reference folder, or correct the frame's reference or view", job.Recipe.Name, job.Frame.ReferenceKey())
+	return fmt.Sprintf(
+		"recipe %s has no template for reference %q: add its image to the recipe's reference folder, "+
+			"or correct the frame's reference or view",
+		job.Recipe.Name,
+		job.Frame.ReferenceKey(),
+	)
 }
 
 func (e *Engine) observe(t inspection.Timings) {

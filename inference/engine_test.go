@@ -61,7 +61,14 @@ func quickModels(t testing.TB) *models.Repository {
 
 func newEngine(t testing.TB, rt inference.Runtime, repo *models.Repository) *inference.Engine {
 	t.Helper()
-	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, rt, repo, "node-a", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	e, err := inference.New(
+		inference.Config{Threads: 2, Queue: 64},
+		rt,
+		repo,
+		"node-a",
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,9 +83,14 @@ func newEngine(t testing.TB, rt inference.Runtime, repo *models.Repository) *inf
 // openRecipe keeps everything that the model sees above floor.
 func openRecipe(model string, floor float64) *inspection.Recipe {
 	return &inspection.Recipe{
-		Name: "open", Revision: 1, Digest: "recipe of " + model, Model: inspection.ModelSelector{Name: model},
-		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
-		ReportAt: floor, MaxCandidates: 10_000, Fallback: inspection.Fail,
+		Name:          "open",
+		Revision:      1,
+		Digest:        "recipe of " + model,
+		Model:         inspection.ModelSelector{Name: model},
+		Classes:       map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
+		ReportAt:      floor,
+		MaxCandidates: 10_000,
+		Fallback:      inspection.Fail,
 	}
 }
 
@@ -121,7 +133,9 @@ func template(t testing.TB, key string) map[string]inspection.Template {
 	if err := png.Encode(&b, board(false)); err != nil {
 		t.Fatal(err)
 	}
-	return map[string]inspection.Template{key: {Key: key, Path: key + ".png", Format: inspection.FormatPNG, Data: b.Bytes()}}
+	return map[string]inspection.Template{
+		key: {Key: key, Path: key + ".png", Format: inspection.FormatPNG, Data: b.Bytes()},
+	}
 }
 
 func pairRecipe(t testing.TB) *inspection.Recipe {
@@ -133,9 +147,11 @@ func pairRecipe(t testing.TB) *inspection.Recipe {
 func jobOf(seq uint64, jpegBytes []byte) inspection.Job {
 	return inspection.Job{
 		Frame: inspection.Frame{
-			Key:  inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq},
-			View: "top", Attempt: 1, Recipe: "open",
-			Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, jpegBytes)},
+			Key:     inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq},
+			View:    "top",
+			Attempt: 1,
+			Recipe:  "open",
+			Image:   inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, jpegBytes)},
 		},
 		Received: time.Now(),
 	}
@@ -149,7 +165,8 @@ func ready(t testing.TB, e *inference.Engine, r *inspection.Recipe) func(inspect
 		t.Fatal(err)
 	}
 	return func(j inspection.Job) inspection.Job {
-		j.Recipe, j.Model = r, ref
+		j.Recipe = r
+		j.Model = ref
 		return j
 	}
 }
@@ -159,7 +176,13 @@ func TestEngineFindsTheOpenTrace(t *testing.T) {
 	job := ready(t, e, pairRecipe(t))
 	good, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, board(false)))))
 	if err != nil || good.Verdict != inspection.Pass || good.Source != inspection.SourceModel {
-		t.Fatalf("a good board: got %s by %s (%s), %v; want PASS by the model", good.Verdict, good.Source, good.Detail, err)
+		t.Fatalf(
+			"a good board: got %s by %s (%s), %v; want PASS by the model",
+			good.Verdict,
+			good.Source,
+			good.Detail,
+			err,
+		)
 	}
 	bad, err := e.Inspect(context.Background(), job(jobOf(2, asJPEG(t, board(true)))))
 	if err != nil || bad.Verdict != inspection.Fail || len(bad.Called()) == 0 {
@@ -172,7 +195,9 @@ func TestEngineFindsTheOpenTrace(t *testing.T) {
 		t.Errorf("got node %q, model %+v, recipe %+v", bad.Node, bad.Model, bad.Recipe)
 	}
 	f, tm := bad.Facts, bad.Timings
-	if f == nil || f.Width != 640 || f.Height != 640 || f.Mean < 50 || f.Contrast < 50 || f.Sharpness < 50 || f.Aligned || f.Repeated {
+	if f == nil || f.Width != 640 || f.Height != 640 || f.Mean < 50 || f.Contrast < 50 || f.Sharpness < 50 ||
+		f.Aligned ||
+		f.Repeated {
 		t.Errorf("got facts %+v", f)
 	}
 	if tm.Decode <= 0 || tm.ComputeInput <= 0 || tm.ComputeInfer <= 0 || tm.ComputeOutput <= 0 || tm.Queue < 0 {
@@ -186,7 +211,8 @@ func TestEngineAlignsTheTemplate(t *testing.T) {
 	}
 	e := newEngine(t, newORT(t), quickModels(t))
 	r := pairRecipe(t)
-	r.Reference.Align, r.Reference.MaxShiftPx = inspection.AlignTranslation, 8
+	r.Reference.Align = inspection.AlignTranslation
+	r.Reference.MaxShiftPx = 8
 	job := ready(t, e, r)
 	near, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, moved(board(false), 5, -4)))))
 	if err != nil || near.Verdict != inspection.Pass || !near.Facts.Aligned {
@@ -204,7 +230,13 @@ func TestEngineAlignsTheTemplate(t *testing.T) {
 	}
 	far, err := e.Inspect(context.Background(), job(jobOf(3, asJPEG(t, moved(board(false), 0, 20)))))
 	if err != nil || far.Verdict == inspection.Pass || far.Source != inspection.SourceRule {
-		t.Errorf("moved beyond the limit: got %s by %s (%s), %v; want no PASS", far.Verdict, far.Source, far.Detail, err)
+		t.Errorf(
+			"moved beyond the limit: got %s by %s (%s), %v; want no PASS",
+			far.Verdict,
+			far.Source,
+			far.Detail,
+			err,
+		)
 	}
 }
 
@@ -218,8 +250,15 @@ func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 	another := job(jobOf(1, good))
 	another.Frame.Reference = "bottom"
 	j, err := e.Inspect(context.Background(), another)
-	if err != nil || j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference || !strings.Contains(j.Detail, `"bottom"`) {
-		t.Errorf("no template: got %s %s %q, %v; want UNDETERMINED by reference that names it", j.Verdict, j.Reason, j.Detail, err)
+	if err != nil || j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference ||
+		!strings.Contains(j.Detail, `"bottom"`) {
+		t.Errorf(
+			"no template: got %s %s %q, %v; want UNDETERMINED by reference that names it",
+			j.Verdict,
+			j.Reason,
+			j.Detail,
+			err,
+		)
 	}
 	small := asJPEG(t, board(false).SubImage(image.Rect(0, 0, 600, 640)))
 	stated := job(jobOf(1, good))
@@ -284,12 +323,17 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	e := newEngine(t, newORT(t), quickModels(t))
-	first, second := pairRecipe(t), pairRecipe(t)
-	second.Digest, second.Name = "another", "second"
-	job, jobTwo := ready(t, e, first), ready(t, e, second)
+	first := pairRecipe(t)
+	second := pairRecipe(t)
+	second.Digest = "another"
+	second.Name = "second"
+	job := ready(t, e, first)
+	jobTwo := ready(t, e, second)
 	ready(t, e, first) // once more
 	states := e.Models()
-	if len(states) != 1 || states[0].State != inference.StateReady || states[0].Device != "cpu" || len(states[0].Recipes) != 2 || len(states[0].BatchSizes) == 0 {
+	if len(states) != 1 || states[0].State != inference.StateReady || states[0].Device != "cpu" ||
+		len(states[0].Recipes) != 2 ||
+		len(states[0].BatchSizes) == 0 {
 		t.Fatalf("got models %+v, want one, ready on the cpu for two recipes", states)
 	}
 	picture := asJPEG(t, board(false))
@@ -337,7 +381,8 @@ func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
 	e := newEngine(t, newORT(t), shippedModels(t))
 	r := pairRecipe(t)
 	job := ready(t, e, r)
-	good, bad := asJPEG(t, board(false)), asJPEG(t, board(true))
+	good := asJPEG(t, board(false))
+	bad := asJPEG(t, board(true))
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	freed := 0
@@ -357,7 +402,11 @@ func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
 				cancel()
 			}
 			j := jobOf(uint64(i+1), data)
-			j.Frame.Image.Data = inspection.NewBuffer(func() { mu.Lock(); freed++; mu.Unlock() }, data)
+			j.Frame.Image.Data = inspection.NewBuffer(func() {
+				mu.Lock()
+				freed++
+				mu.Unlock()
+			}, data)
 			got, err := e.Inspect(ctx, job(j))
 			j.Frame.Image.Data.Release()
 			ok := [...]bool{err == nil && got.Verdict == inspection.Pass, err == nil && got.Verdict == inspection.Fail, errors.Is(err, inspection.ErrImage), errors.Is(err, context.Canceled)}[i%4]

@@ -27,7 +27,8 @@ func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
 			return inspection.Forecast{}
 		}
 	}
-	order, rest := orderOf(&job), schedule.Pledge[Session]{}
+	order := orderOf(&job)
+	rest := schedule.Pledge[Session]{}
 	if n := len(grid.Tiles); n > 1 {
 		rest = *pledgeOf(order, in, grid, n-1)
 	}

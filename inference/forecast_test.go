@@ -60,15 +60,28 @@ func TestForecastsComeTrue(t *testing.T) {
 				rng := rand.New(rand.NewPCG(7, uint64(load*100)))
 				errs := foretell(t, d, st.Poisson(rng, load*d.Capacity(), 100*time.Second, burst, deadline))
 				frame := d.Takes(1)
-				median, p90 := errs[len(errs)/2], errs[len(errs)*9/10]
+				median := errs[len(errs)/2]
+				p90 := errs[len(errs)*9/10]
 				name := fmt.Sprintf("%s load %.1f bursts of %d", d.Name, load, burst)
-				t.Logf("%-26s wrong by %.2f of a frame's time in the median, %.2f at p90 | n %d", name, median.Seconds()/frame.Seconds(), p90.Seconds()/frame.Seconds(), len(errs))
+				t.Logf(
+					"%-26s wrong by %.2f of a frame's time in the median, %.2f at p90 | n %d",
+					name,
+					median.Seconds()/frame.Seconds(),
+					p90.Seconds()/frame.Seconds(),
+					len(errs),
+				)
 				most := 0.3
 				if burst > 1 {
 					most = 0.5 // those that come at the same moment are not known to each other
 				}
 				if load <= 0.9 && median.Seconds() > most*frame.Seconds() {
-					t.Errorf("%s: wrong by %v in the median, want at most %.1f of a frame's %v", name, median, most, frame)
+					t.Errorf(
+						"%s: wrong by %v in the median, want at most %.1f of a frame's %v",
+						name,
+						median,
+						most,
+						frame,
+					)
 				}
 			}
 		}
@@ -103,7 +116,8 @@ func TestForecastsCountAllTiles(t *testing.T) {
 				{"a small one behind the first", small(3500 * ms)},
 				{"a small one before all", small(500 * ms)},
 			} {
-				f, start := e.Forecast(c.job), time.Now()
+				f := e.Forecast(c.job)
+				start := time.Now()
 				all.Go(func() {
 					_, err := e.Inspect(context.Background(), c.job)
 					took := time.Since(start)
@@ -135,7 +149,16 @@ func BenchmarkForecast(b *testing.B) {
 	quiet(b, err)
 	quiet(b, q.SetCurve(0, curveOf(st.CPU()), now))
 	for i := range 1000 {
-		quiet(b, q.Add(&schedule.Sample[int, int]{Arrival: now, Deadline: now.Add(time.Duration(i) * time.Second / 10).Add(time.Second)}, now))
+		quiet(
+			b,
+			q.Add(
+				&schedule.Sample[int, int]{
+					Arrival:  now,
+					Deadline: now.Add(time.Duration(i) * time.Second / 10).Add(time.Second),
+				},
+				now,
+			),
+		)
 	}
 	s := &schedule.Sample[int, int]{Arrival: now, Deadline: now.Add(time.Minute)}
 	for b.Loop() {

@@ -54,13 +54,17 @@ func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loaded, fu
 		}
 	})
 	if errors.Is(err, inspection.ErrModelOutput) { // no number, or none that can be one
-		off, err = append(off, err.Error()), nil
+		off = append(off, err.Error())
+		err = nil
 	}
 	if err != nil {
 		return fmt.Errorf("model %s@%s: golden set: %w", m.Ref.Name, m.Ref.Version, err)
 	}
 	if len(off) > 0 {
-		return &wrongAnswers{graph: fmt.Sprintf("model %s@%s, graph %s on %s", m.Ref.Name, m.Ref.Version, l.graph, l.session.Device()), off: off}
+		return &wrongAnswers{
+			graph: fmt.Sprintf("model %s@%s, graph %s on %s", m.Ref.Name, m.Ref.Version, l.graph, l.session.Device()),
+			off:   off,
+		}
 	}
 	return nil
 }
@@ -72,7 +76,12 @@ type wrongAnswers struct {
 }
 
 func (w *wrongAnswers) Error() string {
-	return fmt.Sprintf("%v: %s: %s: correct the graph, the library or the driver, or the golden set in a version of its own", inspection.ErrGolden, w.graph, strings.Join(w.off, "; "))
+	return fmt.Sprintf(
+		"%v: %s: %s: correct the graph, the library or the driver, or the golden set in a version of its own",
+		inspection.ErrGolden,
+		w.graph,
+		strings.Join(w.off, "; "),
+	)
 }
 
 func (w *wrongAnswers) Unwrap() error { return inspection.ErrGolden }
@@ -86,9 +95,16 @@ func (w *wrongAnswers) first() string {
 }
 
 // goldenRuns runs each image in the smallest batch, then, if full, the largest batch full of them.
-func (e *Engine) goldenRuns(ctx context.Context, l *loaded, pictures []goldenTensor, full bool, see func(picture int, a decode.Answer)) error {
+func (e *Engine) goldenRuns(
+	ctx context.Context,
+	l *loaded,
+	pictures []goldenTensor,
+	full bool,
+	see func(picture int, a decode.Answer),
+) error {
 	sizes := l.session.BatchSizes()
-	smallest, largest := sizes[0], sizes[len(sizes)-1]
+	smallest := sizes[0]
+	largest := sizes[len(sizes)-1]
 	for at := 0; at < len(pictures); at += smallest {
 		if err := e.goldenRun(ctx, l, pictures, smallest, at, see); err != nil {
 			return err
@@ -134,7 +150,13 @@ func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []G
 }
 
 // goldenFill fills an image into slots, as a sample does, and keeps what they hold.
-func goldenFill(w *imaging.Worker, picture *imaging.Picture, specs []imaging.Spec, in GoldenInput, slots [][]byte) (goldenTensor, error) {
+func goldenFill(
+	w *imaging.Worker,
+	picture *imaging.Picture,
+	specs []imaging.Spec,
+	in GoldenInput,
+	slots [][]byte,
+) (goldenTensor, error) {
 	defer picture.Forget() // it may have borrowed the bytes
 	var out goldenTensor
 	im := inspection.Image{Format: goldenFormat(in.Image), Data: inspection.NewBuffer(nil, in.Image)}
@@ -154,14 +176,32 @@ func goldenFill(w *imaging.Worker, picture *imaging.Picture, specs []imaging.Spe
 	return out, nil
 }
 
-func goldenSlot(w *imaging.Worker, picture *imaging.Picture, spec imaging.Spec, in GoldenInput, slot []byte) (inspection.Placement, error) {
+func goldenSlot(
+	w *imaging.Worker,
+	picture *imaging.Picture,
+	spec imaging.Spec,
+	in GoldenInput,
+	slot []byte,
+) (inspection.Placement, error) {
 	var template *imaging.Template
 	if spec.NeedsReference() {
 		if in.Reference == nil {
-			return inspection.Placement{}, fmt.Errorf("%w: the model compares an image with its template: name one", inspection.ErrInvalid)
+			return inspection.Placement{}, fmt.Errorf(
+				"%w: the model compares an image with its template: name one",
+				inspection.ErrInvalid,
+			)
 		}
 		var err error
-		if template, err = w.NewTemplate(inspection.Template{Key: in.Name, Path: "golden set", Format: goldenFormat(in.Reference), Data: in.Reference}, spec, false); err != nil {
+		if template, err = w.NewTemplate(
+			inspection.Template{
+				Key:    in.Name,
+				Path:   "golden set",
+				Format: goldenFormat(in.Reference),
+				Data:   in.Reference,
+			},
+			spec,
+			false,
+		); err != nil {
 			return inspection.Placement{}, err
 		}
 		defer template.Close()
@@ -187,7 +227,13 @@ func fillGolden(batch Batch, size int, pictures []goldenTensor, from int) {
 
 // goldenRun runs one batch full of the images from the one numbered from on, over again where there are fewer, by one
 // thread and, where the session has such runs, by all. see gets each answer.
-func (e *Engine) goldenRun(ctx context.Context, l *loaded, pictures []goldenTensor, size, from int, see func(picture int, a decode.Answer)) error {
+func (e *Engine) goldenRun(
+	ctx context.Context,
+	l *loaded,
+	pictures []goldenTensor,
+	size, from int,
+	see func(picture int, a decode.Answer),
+) error {
 	batch, err := l.session.Lease(size)
 	if err != nil {
 		return err
@@ -204,7 +250,10 @@ func (e *Engine) goldenRun(ctx context.Context, l *loaded, pictures []goldenTens
 		if i > 0 {
 			threads = len(e.threads)
 		}
-		if err := e.warmInTurn(ctx, threads, func() error { outs, err = run(); return err }); err != nil {
+		if err := e.warmInTurn(ctx, threads, func() error {
+			outs, err = run()
+			return err
+		}); err != nil {
 			return err
 		}
 		for at := range size {
@@ -213,7 +262,8 @@ func (e *Engine) goldenRun(ctx context.Context, l *loaded, pictures []goldenTens
 			if err != nil {
 				return err
 			}
-			a.Candidates, a.Second = a.Best(), nil
+			a.Candidates = a.Best()
+			a.Second = nil
 			see(picture, a)
 		}
 	}
@@ -233,7 +283,8 @@ func goldenSet(m *models.Model) ([]expectation, []GoldenInput, error) {
 		inputs []GoldenInput
 	)
 	for _, p := range m.Manifest.Golden.Pictures {
-		in, x := GoldenInput{Name: p.Image}, expectation{GoldenPicture: p}
+		in := GoldenInput{Name: p.Image}
+		x := expectation{GoldenPicture: p}
 		var err error
 		if in.Image, err = m.File(p.Image); err != nil {
 			return nil, nil, err
@@ -249,10 +300,17 @@ func goldenSet(m *models.Model) ([]expectation, []GoldenInput, error) {
 				return nil, nil, err
 			}
 			if x.heatmap, err = readHeatmap(data); err != nil {
-				return nil, nil, fmt.Errorf("model %s@%s: golden set: %s: %w", m.Ref.Name, m.Ref.Version, p.Heatmap.File, err)
+				return nil, nil, fmt.Errorf(
+					"model %s@%s: golden set: %s: %w",
+					m.Ref.Name,
+					m.Ref.Version,
+					p.Heatmap.File,
+					err,
+				)
 			}
 		}
-		all, inputs = append(all, x), append(inputs, in)
+		all = append(all, x)
+		inputs = append(inputs, in)
 	}
 	return all, inputs, nil
 }
@@ -263,7 +321,11 @@ const maxHeatmap = 8192
 func readHeatmap(data []byte) (*image.Gray, error) {
 	header, err := png.DecodeConfig(bytes.NewReader(data))
 	if err != nil || header.ColorModel != color.GrayModel || header.Width > maxHeatmap || header.Height > maxHeatmap {
-		return nil, fmt.Errorf("%w: want an 8-bit grey PNG of at most %d px a side: record the golden set again", inspection.ErrInvalid, maxHeatmap)
+		return nil, fmt.Errorf(
+			"%w: want an 8-bit grey PNG of at most %d px a side: record the golden set again",
+			inspection.ErrInvalid,
+			maxHeatmap,
+		)
 	}
 	decoded, err := png.Decode(bytes.NewReader(data))
 	if err != nil {
@@ -293,16 +355,36 @@ func (x expectation) compare(set models.Golden, a decode.Answer) []string {
 		taken[at] = true
 		got := a.Candidates[at]
 		if d := math.Abs(got.Score - want.Score); !(d <= set.Tolerance.Score) {
-			say("%s at %s score %.3f, want %.3f +- %g", want.Class, boxText(want.Box), got.Score, want.Score, set.Tolerance.Score)
+			say(
+				"%s at %s score %.3f, want %.3f +- %g",
+				want.Class,
+				boxText(want.Box),
+				got.Score,
+				want.Score,
+				set.Tolerance.Score,
+			)
 		}
 		if far > set.Tolerance.BoxPx {
-			say("%s at %s, want %s +- %g px: off by %.1f", want.Class, boxText(sides(got.Box)), boxText(want.Box), set.Tolerance.BoxPx, far)
+			say(
+				"%s at %s, want %s +- %g px: off by %.1f",
+				want.Class,
+				boxText(sides(got.Box)),
+				boxText(want.Box),
+				set.Tolerance.BoxPx,
+				far,
+			)
 		}
 		if want.Mask != "" {
 			if iou, err := maskIoU(want.Mask, got.Mask); err != nil {
 				say("mask of %s at %s: %v", want.Class, boxText(want.Box), err)
 			} else if iou < set.Tolerance.MaskIoU {
-				say("mask of %s at %s overlaps the expected one by %.3f, want %g or more", want.Class, boxText(want.Box), iou, set.Tolerance.MaskIoU)
+				say(
+					"mask of %s at %s overlaps the expected one by %.3f, want %g or more",
+					want.Class,
+					boxText(want.Box),
+					iou,
+					set.Tolerance.MaskIoU,
+				)
 			}
 		}
 	}
@@ -359,7 +441,9 @@ func nearestCandidate(want models.GoldenCandidate, all []inspection.Candidate, t
 
 func sides(b inspection.Box) []float64 { return []float64{b.X1, b.Y1, b.X2, b.Y2} }
 
-func boxText(b []float64) string { return fmt.Sprintf("[%.1f %.1f %.1f %.1f]", b[0], b[1], b[2], b[3]) }
+func boxText(b []float64) string {
+	return fmt.Sprintf("[%.1f %.1f %.1f %.1f]", b[0], b[1], b[2], b[3])
+}
 
 // maskIoU is the overlap of two masks over their union.
 func maskIoU(want string, got *inspection.Mask) (float64, error) {
@@ -370,7 +454,11 @@ func maskIoU(want string, got *inspection.Mask) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	w, err := (&inspection.Mask{Width: got.Width, Height: got.Height, Counts: want}).Decode()
+	w, err := (&inspection.Mask{
+		Width:  got.Width,
+		Height: got.Height,
+		Counts: want,
+	}).Decode()
 	if err != nil {
 		return 0, fmt.Errorf("the expected one is none for an image of %dx%d: %w", got.Width, got.Height, err)
 	}
@@ -396,7 +484,14 @@ func compareHeatmap(x expectation, tolerance float64, got *decode.Map) string {
 	case got == nil:
 		return "there is no heatmap"
 	case got.Width != size.X || got.Height != size.Y:
-		return fmt.Sprintf("the heatmap is of %dx%d, want %dx%d as in %s", got.Width, got.Height, size.X, size.Y, x.Heatmap.File)
+		return fmt.Sprintf(
+			"the heatmap is of %dx%d, want %dx%d as in %s",
+			got.Width,
+			got.Height,
+			size.X,
+			size.Y,
+			x.Heatmap.File,
+		)
 	}
 	sum := 0.0
 	for i, v := range got.Values {
@@ -420,7 +515,12 @@ type GoldenPicture struct {
 // RecordGolden returns what a model says of images on this device now, as its first graph runs by one thread:
 // candidates from reportAt on (0: as a golden set without one). It loads the model beside others and checks no golden
 // set. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable or ErrClosed.
-func (e *Engine) RecordGolden(ctx context.Context, name, version string, reportAt float64, inputs []GoldenInput) ([]GoldenPicture, error) {
+func (e *Engine) RecordGolden(
+	ctx context.Context,
+	name, version string,
+	reportAt float64,
+	inputs []GoldenInput,
+) ([]GoldenPicture, error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {
 		return nil, err
@@ -467,9 +567,11 @@ func recorded(a decode.Answer, reportAt float64) GoldenPicture {
 }
 
 func drawHeatmap(h *decode.Map) (data []byte, low, high float64) {
-	low, high = math.Inf(1), math.Inf(-1)
+	low = math.Inf(1)
+	high = math.Inf(-1)
 	for _, v := range h.Values {
-		low, high = min(low, float64(v)), max(high, float64(v))
+		low = min(low, float64(v))
+		high = max(high, float64(v))
 	}
 	if !(high > low) {
 		high = low + 1

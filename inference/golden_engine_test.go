@@ -125,7 +125,8 @@ golden:
 `
 	files := fstest.MapFS{
 		"oracle/1/model.onnx":   {Data: []byte("g")},
-		"oracle/1/golden/a.png": {Data: picture.Bytes()}, "oracle/1/golden/b.png": {Data: picture.Bytes()},
+		"oracle/1/golden/a.png": {Data: picture.Bytes()},
+		"oracle/1/golden/b.png": {Data: picture.Bytes()},
 	}
 	for i, name := range variants {
 		if i == 0 {
@@ -146,8 +147,12 @@ golden:
 // much.
 func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 	r := &inspection.Recipe{
-		Name: "r", Digest: "d", Model: inspection.ModelSelector{Name: "oracle"}, ReportAt: 0.1, Fallback: inspection.Fail,
-		Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
+		Name:     "r",
+		Digest:   "d",
+		Model:    inspection.ModelSelector{Name: "oracle"},
+		ReportAt: 0.1,
+		Fallback: inspection.Fail,
+		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
 	}
 	for _, c := range []struct {
 		name string
@@ -162,7 +167,14 @@ func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := &oracle{off: c.off, ran: map[string]int{}}
-			e, err := New(Config{Threads: 2}, o, oracleModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+			e, err := New(
+				Config{Threads: 2},
+				o,
+				oracleModels(t),
+				"n",
+				slog.New(slog.DiscardHandler),
+				prometheus.NewRegistry(),
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -178,7 +190,8 @@ func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 				if c.want = o.off(4, false) || o.off(4, true); c.want { // whose last sample is image b's
 					says = strings.Replace(says, "a.png", "b.png", 1)
 				}
-				if !errors.Is(err, inspection.ErrGolden) || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), "graph default on cpu") {
+				if !errors.Is(err, inspection.ErrGolden) || !strings.Contains(err.Error(), says) ||
+					!strings.Contains(err.Error(), "graph default on cpu") {
 					t.Errorf("got %v, want ErrGolden that says %s", err, says)
 				}
 				if state.State != StateFailed || !strings.Contains(state.Message, says) {
@@ -188,7 +201,13 @@ func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 			if o.open != 0 || o.leased != 0 {
 				t.Errorf("%d sessions are open, %d batches leased; want none", o.open, o.leased)
 			}
-			if want := map[string]int{"1": 2, "1 wide": 2, "4": 1, "4 wide": 1}; len(o.ran) != len(want) || o.ran["1"] != 2 || o.ran["1 wide"] != 2 || o.ran["4"] != 1 || o.ran["4 wide"] != 1 {
+			if want := map[string]int{
+				"1":      2,
+				"1 wide": 2,
+				"4":      1,
+				"4 wide": 1,
+			}; len(o.ran) != len(want) || o.ran["1"] != 2 || o.ran["1 wide"] != 2 || o.ran["4"] != 1 ||
+				o.ran["4 wide"] != 1 {
 				t.Errorf("ran %v, want %v", o.ran, want)
 			}
 			if err := e.Close(); err != nil {
@@ -209,7 +228,13 @@ func TestAHeldVersionIsCheckedAndShared(t *testing.T) {
 	if err != nil || ref.Version != "1" || o.ran["1"] != 2 {
 		t.Fatalf("got %v, %v after %v", ref, err, o.ran)
 	}
-	r := &inspection.Recipe{Name: "r", Digest: "d", Model: inspection.ModelSelector{Name: "oracle", Version: "9"}, ReportAt: 0.1, Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}}}
+	r := &inspection.Recipe{
+		Name:     "r",
+		Digest:   "d",
+		Model:    inspection.ModelSelector{Name: "oracle", Version: "9"},
+		ReportAt: 0.1,
+		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
+	}
 	if got, err := e.PrepareOn(t.Context(), r, "1"); err != nil || got != ref || o.open != 1 {
 		t.Errorf("prepared on it: got %v, %v with %d sessions; want the one that is open", got, err, o.open)
 	}

@@ -62,7 +62,14 @@ func serve(t *testing.T, d st.Device, curve schedule.Curve, trace []st.Arrival) 
 }
 
 // play is serve in a bubble, with any session; note is told of each arrival whether it was in time, one after another.
-func play(t *testing.T, s Session, workers int, curve schedule.Curve, trace []st.Arrival, note func(a st.Arrival, inTime bool)) {
+func play(
+	t *testing.T,
+	s Session,
+	workers int,
+	curve schedule.Curve,
+	trace []st.Arrival,
+	note func(a st.Arrival, inTime bool),
+) {
 	t.Helper()
 	b, err := startBatcher(BatcherConfig{Workers: workers, Queue: 1024})
 	quiet(t, err)
@@ -108,7 +115,8 @@ type scenario struct {
 }
 
 func scenarios() (all []scenario) {
-	cpu, gpu := st.CPU().Slowed(slower), st.GPU().Slowed(slower)
+	cpu := st.CPU().Slowed(slower)
+	gpu := st.GPU().Slowed(slower)
 	const long, short = 850 * time.Second, 260 * time.Second
 	for _, p := range []struct{ load, cpu, gpu float64 }{
 		{0.8, 0.99, 0.99}, {0.9, 0.95, 0.99}, {1.0, 0.95, 0.93}, {1.25, 0.97, 0.97}, {1.5, 0.98, 0.97}, {2.0, 0.98, 0.98},
@@ -119,10 +127,26 @@ func scenarios() (all []scenario) {
 	}
 	for _, burst := range []int{1, 6} {
 		all = append(all,
-			scenario{device: cpu, load: 0.9, burst: burst, mixed: true, lasts: long, floor: 0.98, tight: 0.95},
+			scenario{
+				device: cpu,
+				load:   0.9,
+				burst:  burst,
+				mixed:  true,
+				lasts:  long,
+				floor:  0.98,
+				tight:  0.95,
+			},
 			scenario{device: cpu, load: 1.1, burst: burst, mixed: true, lasts: long, floor: 0.98},
 			// On the accelerator a batch that is worth its overhead lasts nearly as long as the tight ones have.
-			scenario{device: gpu, load: 0.9, burst: burst, mixed: true, lasts: short, floor: 0.98, tight: 0.7},
+			scenario{
+				device: gpu,
+				load:   0.9,
+				burst:  burst,
+				mixed:  true,
+				lasts:  short,
+				floor:  0.98,
+				tight:  0.7,
+			},
 			scenario{device: gpu, load: 1.1, burst: burst, mixed: true, lasts: short, floor: 0.98})
 	}
 	return all
@@ -173,18 +197,38 @@ func (s scenario) checkUniform(t *testing.T, name string, ours st.Result, trace 
 	timeout, _ := st.Best(s.device, st.Timeout, trace)
 	edf, _ := st.Best(s.device, st.EDF, trace)
 	drop, _ := st.Best(s.device, st.EarlyDrop, trace)
-	t.Logf("%-28s of ideal: ours %.3f | FIFO %.3f, reject %.3f, tuned timeout %.3f, naive EDF %.3f, EDF+drop %.3f | n %d",
-		name, share(ours), share(fifo), share(reject), share(timeout), share(edf), share(drop), ours.All)
+	t.Logf(
+		"%-28s of ideal: ours %.3f | FIFO %.3f, reject %.3f, tuned timeout %.3f, naive EDF %.3f, EDF+drop %.3f | n %d",
+		name,
+		share(ours),
+		share(fifo),
+		share(reject),
+		share(timeout),
+		share(edf),
+		share(drop),
+		ours.All,
+	)
 	if share(ours) < s.floor {
 		t.Errorf("%s: got %.3f of the ideal goodput, want %.3f", name, share(ours), s.floor)
 	}
-	for what, r := range map[string]st.Result{"FIFO": fifo, "FIFO that rejects": reject, "a tuned timeout": timeout, "EDF": edf, "EDF that drops": drop} {
+	for what, r := range map[string]st.Result{
+		"FIFO":              fifo,
+		"FIFO that rejects": reject,
+		"a tuned timeout":   timeout,
+		"EDF":               edf,
+		"EDF that drops":    drop,
+	} {
 		if ours.Goodput() < 0.97*r.Goodput() {
 			t.Errorf("%s: got goodput %.3f, %s has %.3f", name, ours.Goodput(), what, r.Goodput())
 		}
 	}
 	if s.device.Executors == 1 && s.load == 0.9 && (share(edf) > 0.5 || share(ours) < 0.95) {
-		t.Errorf("%s: naive EDF has %.3f, ours %.3f: want the trap to be one, and us outside of it", name, share(edf), share(ours))
+		t.Errorf(
+			"%s: naive EDF has %.3f, ours %.3f: want the trap to be one, and us outside of it",
+			name,
+			share(edf),
+			share(ours),
+		)
 	}
 }
 
@@ -234,18 +278,43 @@ func (v vary) Run() ([]decode.Output, error) {
 // Where it cannot be foretold what a run takes, who has little time must still be tried while others can wait, and must
 // not be the first to be given up when somebody must be.
 func TestGoodputWhereRunsVary(t *testing.T) {
-	d := st.Device{Name: "varying", Executors: 2, Sizes: []int{1}, Takes: func(size int) time.Duration { return slower * 118 * ms / 10 * time.Duration(size) }}
+	d := st.Device{
+		Name:      "varying",
+		Executors: 2,
+		Sizes:     []int{1},
+		Takes:     func(size int) time.Duration { return slower * 118 * ms / 10 * time.Duration(size) },
+	}
 	curve := schedule.Curve{{Size: 1, Expected: d.Takes(1), P99: d.Takes(1) * 3 / 2}}
 	for _, c := range []struct{ load, all, tight float64 }{{0.7, 0.96, 0.88}, {0.9, 0.935, 0.79}, {1.1, 0.85, 0.68}, {1.5, 0.64, 0.57}} {
 		rng := rand.New(rand.NewPCG(7, uint64(c.load*100)))
-		trace := st.Mix(rng, st.Poisson(rng, c.load*d.Capacity(), 400*time.Second, 1, 0), 0.3, slower*21*ms, slower*146*ms)
+		trace := st.Mix(
+			rng,
+			st.Poisson(rng, c.load*d.Capacity(), 400*time.Second, 1, 0),
+			0.3,
+			slower*21*ms,
+			slower*146*ms,
+		)
 		var r st.Result
 		synctest.Test(t, func(t *testing.T) {
-			play(t, &varying{sleeper: &sleeper{device: d, kind: d.Name}, rng: rand.New(rand.NewPCG(1, 2))}, d.Executors, curve, trace, r.Add)
+			play(
+				t,
+				&varying{sleeper: &sleeper{device: d, kind: d.Name}, rng: rand.New(rand.NewPCG(1, 2))},
+				d.Executors,
+				curve,
+				trace,
+				r.Add,
+			)
 		})
 		t.Logf("load %.1f, all (tight): %.3f (%.3f) | n %d", c.load, r.Goodput(), r.Tight(), r.All)
 		if r.Goodput() < c.all || r.Tight() < c.tight {
-			t.Errorf("load %.1f: got %.3f of all and %.3f of the tight ones in time, want %.3f and %.3f", c.load, r.Goodput(), r.Tight(), c.all, c.tight)
+			t.Errorf(
+				"load %.1f: got %.3f of all and %.3f of the tight ones in time, want %.3f and %.3f",
+				c.load,
+				r.Goodput(),
+				r.Tight(),
+				c.all,
+				c.tight,
+			)
 		}
 	}
 }

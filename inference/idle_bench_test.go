@@ -19,11 +19,19 @@ import (
 // BenchmarkIdleMode compares a model that runs as planned with one that was not measured, in one run: p50 of frames
 // that come one by one is what the idle mode is for, and frames/s of many callers is what it must not cost.
 func BenchmarkIdleMode(b *testing.B) {
-	rt, repo := newORT(b), shippedModels(b)
+	rt := newORT(b)
+	repo := shippedModels(b)
 	frame := asJPEG(b, board(true))
 	for _, callers := range []int{1, 2, 8} {
 		for _, measure := range []time.Duration{0, 3 * time.Second} {
-			e, err := inference.New(inference.Config{Threads: 2, Queue: 64, Planning: inference.Planning{Measure: measure}}, rt, repo, "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+			e, err := inference.New(
+				inference.Config{Threads: 2, Queue: 64, Planning: inference.Planning{Measure: measure}},
+				rt,
+				repo,
+				"n",
+				slog.New(slog.DiscardHandler),
+				prometheus.NewRegistry(),
+			)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -49,7 +57,12 @@ func BenchmarkIdleMode(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				b.Logf("all threads on one frame: %v; runs by one thread %+v, by all %+v", p.Plan.Choice.Idle != nil, p.Reality.Narrow, p.Reality.Wide)
+				b.Logf(
+					"all threads on one frame: %v; runs by one thread %+v, by all %+v",
+					p.Plan.Choice.Idle != nil,
+					p.Reality.Narrow,
+					p.Reality.Wide,
+				)
 			}
 			if err := e.Close(); err != nil {
 				b.Fatal(err)

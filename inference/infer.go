@@ -53,19 +53,27 @@ func (e *Engine) Serve(ctx context.Context, m *models.Model) (*Served, error) {
 
 // describe runs a sample of zeros, because the shapes that a graph declares need not be the real ones.
 func (s *Served) describe(ctx context.Context, m *models.Model) error {
-	s.Model, s.MaxBatch = m.Ref, slices.Max(m.Manifest.BatchSizes)
+	s.Model = m.Ref
+	s.MaxBatch = slices.Max(m.Manifest.BatchSizes)
 	s.describeClasses(m.Manifest)
 	trial := &tensorTask{}
 	for _, in := range m.Manifest.Inputs {
-		c, h, w := int64(in.Channels()), int64(in.Height), int64(in.Width)
-		t := inspection.Tensor{Name: in.Name, Type: inspection.TensorFP32, Shape: []int64{1, c, h, w}}
+		c := int64(in.Channels())
+		h := int64(in.Height)
+		w := int64(in.Width)
+		t := inspection.Tensor{
+			Name:  in.Name,
+			Type:  inspection.TensorFP32,
+			Shape: []int64{1, c, h, w},
+		}
 		if in.Layout == models.NHWC {
 			t.Shape = []int64{1, h, w, c}
 		}
 		if in.Type == models.Uint8 {
 			t.Type = inspection.TensorUint8
 		}
-		s.Inputs, trial.inputs = append(s.Inputs, t), append(trial.inputs, make([]byte, t.Size()))
+		s.Inputs = append(s.Inputs, t)
+		trial.inputs = append(trial.inputs, make([]byte, t.Size()))
 	}
 	if err := s.run(ctx, trial); err != nil {
 		return err
@@ -77,7 +85,11 @@ func (s *Served) describe(ctx context.Context, m *models.Model) error {
 		if len(out.Shape) == 0 || out.Shape[0] != 1 {
 			s.MaxBatch = 0
 		}
-		s.Outputs = append(s.Outputs, inspection.Tensor{Name: out.Name, Type: inspection.TensorFP32, Shape: out.Shape})
+		s.Outputs = append(s.Outputs, inspection.Tensor{
+			Name:  out.Name,
+			Type:  inspection.TensorFP32,
+			Shape: out.Shape,
+		})
 	}
 	if s.MaxBatch > 0 {
 		for _, t := range slices.Concat(s.Inputs, s.Outputs) {
@@ -142,7 +154,9 @@ func (*Engine) Infer(ctx context.Context, s *Served, inputs []inspection.Tensor)
 	}
 	all, ctx := errgroup.WithContext(ctx)
 	for i := range tasks {
-		all.Go(func() error { return inspection.Guard(func() error { return s.run(ctx, &tasks[i]) }) })
+		all.Go(func() error {
+			return inspection.Guard(func() error { return s.run(ctx, &tasks[i]) })
+		})
 	}
 	if err := all.Wait(); err != nil {
 		return nil, err
@@ -161,7 +175,11 @@ func (s *Served) stack(tasks []tensorTask) ([]inspection.Tensor, error) {
 		out.Data = make([]byte, 0, out.Size())
 		for _, task := range tasks {
 			if !slices.Equal(task.outputs[k].Shape, tasks[0].outputs[k].Shape) {
-				return nil, fmt.Errorf("%w: output %q differs in size between samples: send them one by one", inspection.ErrInvalid, out.Name)
+				return nil, fmt.Errorf(
+					"%w: output %q differs in size between samples: send them one by one",
+					inspection.ErrInvalid,
+					out.Name,
+				)
 			}
 			out.Data, _ = binary.Append(out.Data, binary.LittleEndian, task.outputs[k].Data) // floats cannot fail
 		}

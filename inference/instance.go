@@ -44,7 +44,15 @@ type loaded struct {
 
 // on is the model on a graph's session.
 func (l *loaded) on(graph string, s Session) *loaded {
-	return &loaded{ref: l.ref, session: s, graph: graph, decoder: l.decoder, specs: l.specs, onePer: l.onePer, skips: l.skips}
+	return &loaded{
+		ref:     l.ref,
+		session: s,
+		graph:   graph,
+		decoder: l.decoder,
+		specs:   l.specs,
+		onePer:  l.onePer,
+		skips:   l.skips,
+	}
 }
 
 // enter finds the instance for a job and counts the job in.
@@ -56,7 +64,15 @@ func (e *Engine) enter(r *inspection.Recipe, m inspection.ModelRef) (*instance, 
 	}
 	in := e.instances[pair{r.Digest, m.Digest}]
 	if in == nil || in.pins == 0 {
-		return nil, fmt.Errorf("%w: recipe %s (%.12s…) with model %s@%s (%.12s…) was not prepared on this node", inspection.ErrNotReady, r.Name, r.Digest, m.Name, m.Version, m.Digest)
+		return nil, fmt.Errorf(
+			"%w: recipe %s (%.12s…) with model %s@%s (%.12s…) was not prepared on this node",
+			inspection.ErrNotReady,
+			r.Name,
+			r.Digest,
+			m.Name,
+			m.Version,
+			m.Digest,
+		)
 	}
 	in.jobs++
 	return in, nil
@@ -69,7 +85,12 @@ func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 	defer e.mu.Unlock()
 	in := e.instances[pair{recipe, model}]
 	if in == nil || in.pins == 0 {
-		return nil, inspection.ModelRef{}, fmt.Errorf("%w: the recipe %.12s… with the model %.12s… was not prepared on this node", inspection.ErrNotReady, recipe, model)
+		return nil, inspection.ModelRef{}, fmt.Errorf(
+			"%w: the recipe %.12s… with the model %.12s… was not prepared on this node",
+			inspection.ErrNotReady,
+			recipe,
+			model,
+		)
 	}
 	return in.recipe, in.model.ref, nil
 }

@@ -64,7 +64,9 @@ func (m *lightingMonitor) observe(f *inspection.Frame, deviation string, now tim
 func (m *lightingMonitor) warnings(now time.Time) (out []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.sources, func(_ lightingSource, h lightingHistory) bool { return now.Sub(h.at) > lightingExpiry })
+	maps.DeleteFunc(m.sources, func(_ lightingSource, h lightingHistory) bool {
+		return now.Sub(h.at) > lightingExpiry
+	})
 	for s, h := range m.sources {
 		if bits.OnesCount16(h.deviated) < lightingQuorum {
 			continue

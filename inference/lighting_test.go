@@ -26,7 +26,10 @@ func TestLightingWarningsComeAndGo(t *testing.T) {
 		{"weak again", "a", "darker", false, 8, 0, true},
 		{"a changeover", "a", "", false, 0, 2 * lightingExpiry, false},
 	} {
-		f := inspection.Frame{Key: inspection.FrameKey{Line: "l", Station: "s", Camera: step.camera}, Simulated: step.simulated}
+		f := inspection.Frame{
+			Key:       inspection.FrameKey{Line: "l", Station: "s", Camera: step.camera},
+			Simulated: step.simulated,
+		}
 		for range step.frames {
 			m.observe(&f, step.deviation, now)
 		}

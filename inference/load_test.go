@@ -30,7 +30,8 @@ func TestLoadSaysWhatWaits(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		if got := e.Load(); got.InFlight != 12 || got.Waiting < 8 || got.Waiting > 11 || got.Wait < 20*ms || got.Wait > 120*ms {
+		if got := e.Load(); got.InFlight != 12 || got.Waiting < 8 || got.Waiting > 11 || got.Wait < 20*ms ||
+			got.Wait > 120*ms {
 			t.Errorf("with 12 frames of %v on two threads: got %+v", 10*ms, got)
 		}
 		all.Wait()

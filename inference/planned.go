@@ -22,7 +22,11 @@ type planned struct {
 func (p *planned) teach(b *Batcher) error {
 	var c schedule.Curve
 	for _, q := range p.plan.Curve() {
-		c = append(c, schedule.Point{Size: q.Batch, Expected: q.Median, P99: max(q.P99, q.Median)})
+		c = append(c, schedule.Point{
+			Size:     q.Batch,
+			Expected: q.Median,
+			P99:      max(q.P99, q.Median),
+		})
 	}
 	slices.SortFunc(c, func(a, b schedule.Point) int { return a.Size - b.Size })
 	if smallest := p.BatchSizes()[0]; len(c) == 0 || c[0].Size != smallest {
@@ -58,7 +62,9 @@ type timedBatch struct {
 }
 
 // Run implements Batch.
-func (b *timedBatch) Run() ([]decode.Output, error) { return b.timed(false, b.Batch.Run) }
+func (b *timedBatch) Run() ([]decode.Output, error) {
+	return b.timed(false, b.Batch.Run)
+}
 
 func (b *timedBatch) timed(wide bool, run func() ([]decode.Output, error)) ([]decode.Output, error) {
 	start := time.Now()
@@ -78,4 +84,6 @@ type timedWideBatch struct {
 var _ WideBatch = (*timedWideBatch)(nil)
 
 // RunWide implements WideBatch.
-func (b *timedWideBatch) RunWide() ([]decode.Output, error) { return b.timed(true, b.wide.RunWide) }
+func (b *timedWideBatch) RunWide() ([]decode.Output, error) {
+	return b.timed(true, b.wide.RunWide)
+}

@@ -47,7 +47,11 @@ func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loaded) er
 		if !errors.Is(err, inspection.ErrGolden) {
 			return err
 		}
-		log.Warn("the graph of the cached plan no longer gives the golden answers; the model is profiled again", "error", err)
+		log.Warn(
+			"the graph of the cached plan no longer gives the golden answers; the model is profiled again",
+			"error",
+			err,
+		)
 	}
 	p, err := e.measure(ctx, m, l, device)
 	switch {
@@ -83,7 +87,9 @@ func (e *Engine) openBy(ctx context.Context, m *models.Model, l *loaded, p plan.
 	if err != nil {
 		return err
 	}
-	l.session, l.graph, l.refused = e.watched(m, p, s), p.Choice.Throughput.Variant, p.Refused
+	l.session = e.watched(m, p, s)
+	l.graph = p.Choice.Throughput.Variant
+	l.refused = p.Refused
 	return nil
 }
 
@@ -93,7 +99,9 @@ func (e *Engine) openFirst(ctx context.Context, m *models.Model, l *loaded) erro
 	for _, variant := range m.Manifest.VariantNames() {
 		s, err := e.openGood(ctx, m, l, variant, false, true)
 		if err == nil {
-			l.session, l.graph, l.refused = s, variant, refused.list
+			l.session = s
+			l.graph = variant
+			l.refused = refused.list
 			return nil
 		}
 		if !refused.add(variant, err) {
@@ -105,7 +113,13 @@ func (e *Engine) openFirst(ctx context.Context, m *models.Model, l *loaded) erro
 
 // openGood opens a graph and holds it against the golden set, in the largest batch too if full. Nothing stays open
 // where that fails.
-func (e *Engine) openGood(ctx context.Context, m *models.Model, l *loaded, variant string, wide, full bool) (Session, error) {
+func (e *Engine) openGood(
+	ctx context.Context,
+	m *models.Model,
+	l *loaded,
+	variant string,
+	wide, full bool,
+) (Session, error) {
 	s, err := e.openGraph(ctx, m, variant, wide)
 	if err != nil {
 		return nil, err
@@ -143,9 +157,28 @@ func (r *refusals) add(variant string, err error) bool {
 func (e *Engine) watched(m *models.Model, p plan.Plan, s Session) Session {
 	log := e.log.With("model", m.Ref.Name, "version", m.Ref.Version)
 	c := p.Choice
-	log.Info("model runs as it was measured", "graph", c.Throughput.Variant, "threads_a_frame", 1, "batch", c.Throughput.Batch,
-		"per_second", c.Throughput.Rate(), "all_threads_on_one_frame", c.Idle != nil, "cached", p.Cached, "measured", p.Measured)
-	out := &planned{Session: s, plan: p, watch: plan.NewWatch(p, log, e.metrics.drift.WithLabelValues(m.Ref.Name, m.Ref.Version))}
+	log.Info(
+		"model runs as it was measured",
+		"graph",
+		c.Throughput.Variant,
+		"threads_a_frame",
+		1,
+		"batch",
+		c.Throughput.Batch,
+		"per_second",
+		c.Throughput.Rate(),
+		"all_threads_on_one_frame",
+		c.Idle != nil,
+		"cached",
+		p.Cached,
+		"measured",
+		p.Measured,
+	)
+	out := &planned{
+		Session: s,
+		plan:    p,
+		watch:   plan.NewWatch(p, log, e.metrics.drift.WithLabelValues(m.Ref.Name, m.Ref.Version)),
+	}
 	if err := out.teach(e.batcher); err != nil {
 		log.Warn("the scheduler learns run times by itself; what was measured is of no use to it", "error", err)
 	}
@@ -154,7 +187,11 @@ func (e *Engine) watched(m *models.Model, p plan.Plan, s Session) Session {
 
 // openGraph opens a graph, wide for runs by all threads too.
 func (e *Engine) openGraph(ctx context.Context, m *models.Model, variant string, wide bool) (Session, error) {
-	o := Opening{Variant: variant, Leases: len(e.threads), Warm: e.warmInTurn}
+	o := Opening{
+		Variant: variant,
+		Leases:  len(e.threads),
+		Warm:    e.warmInTurn,
+	}
 	if wide {
 		o.Wide = len(e.threads)
 	}
@@ -180,12 +217,24 @@ func (e *Engine) warmInTurn(ctx context.Context, threads int, run func() error) 
 // error wraps inspection.ErrGolden where there is no such graph.
 func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device string) (plan.Plan, error) {
 	cpu := device == CPU
-	space := plan.Space{Cores: len(e.threads), Batches: m.Manifest.BatchSizes, CPU: cpu}
+	space := plan.Space{
+		Cores:   len(e.threads),
+		Batches: m.Manifest.BatchSizes,
+		CPU:     cpu,
+	}
 	x := bench{batcher: e.batcher, graphs: map[string]Session{}}
 	defer func() {
 		for _, s := range x.graphs {
 			if err := s.Close(); err != nil {
-				e.log.Error("close a session that was measured", "model", m.Ref.Name, "version", m.Ref.Version, "error", err)
+				e.log.Error(
+					"close a session that was measured",
+					"model",
+					m.Ref.Name,
+					"version",
+					m.Ref.Version,
+					"error",
+					err,
+				)
 			}
 		}
 	}()
@@ -198,9 +247,16 @@ func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device
 		if err != nil {
 			return plan.Plan{}, err
 		}
-		x.graphs[variant], space.Variants = s, append(space.Variants, variant)
+		x.graphs[variant] = s
+		space.Variants = append(space.Variants, variant)
 		if s.Device() != device {
-			return plan.Plan{}, fmt.Errorf("%w: graph %s runs on %s and the first one on %s: make it run there, or take it out of variants", inspection.ErrUnavailable, variant, s.Device(), device)
+			return plan.Plan{}, fmt.Errorf(
+				"%w: graph %s runs on %s and the first one on %s: make it run there, or take it out of variants",
+				inspection.ErrUnavailable,
+				variant,
+				s.Device(),
+				device,
+			)
 		}
 		space.Batches = common(space.Batches, s.BatchSizes())
 	}
@@ -209,7 +265,10 @@ func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device
 		return plan.Plan{}, refused.err
 	}
 	if len(space.Batches) == 0 {
-		return plan.Plan{}, fmt.Errorf("%w: the graphs have no batch size in common: export them alike, or take one out of variants", inspection.ErrInvalid)
+		return plan.Plan{}, fmt.Errorf(
+			"%w: the graphs have no batch size in common: export them alike, or take one out of variants",
+			inspection.ErrInvalid,
+		)
 	}
 	var err error
 	if x.picture, err = e.measuredOn(m, l, x.graphs[space.Variants[0]]); err != nil {
@@ -246,7 +305,12 @@ func common(a, b []int) []int {
 
 func (e *Engine) planKey(m *models.Model, device string) plan.Key {
 	return plan.Key{
-		Model: m.Ref.Digest, Device: device, CPU: plan.CPUName(), Cores: runtime.NumCPU(), Threads: len(e.threads), Library: e.planning.Library,
+		Model:   m.Ref.Digest,
+		Device:  device,
+		CPU:     plan.CPUName(),
+		Cores:   runtime.NumCPU(),
+		Threads: len(e.threads),
+		Library: e.planning.Library,
 	}
 }
 

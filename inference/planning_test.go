@@ -36,7 +36,9 @@ func (c *counting) Open(ctx context.Context, m *models.Model, o inference.Openin
 func planningEngine(t *testing.T, rt inference.Runtime, repo *models.Repository, dir string) *inference.Engine {
 	t.Helper()
 	e, err := inference.New(inference.Config{
-		Threads: 2, Queue: 64, Planning: inference.Planning{Measure: 5 * time.Minute, Dir: dir, Library: "test 1"},
+		Threads:  2,
+		Queue:    64,
+		Planning: inference.Planning{Measure: 5 * time.Minute, Dir: dir, Library: "test 1"},
 	}, rt, repo, "node-a", slog.New(slog.NewTextHandler(t.Output(), nil)), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +66,10 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(p.Plan.Surface) == 0 || p.Plan.Key.Device != inference.CPU || p.Plan.Key.Library != "test 1" || p.Plan.Cached || !p.Loaded || p.Waits {
+	if len(p.Plan.Surface) == 0 || p.Plan.Key.Device != inference.CPU || p.Plan.Key.Library != "test 1" ||
+		p.Plan.Cached ||
+		!p.Loaded ||
+		p.Waits {
 		t.Errorf("got %+v, want a plan that was measured now, on the CPU, and runs", p)
 	}
 	if n := p.Reality.Narrow.Runs + p.Reality.Wide.Runs; n != 4 {
@@ -100,7 +105,12 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !q.Plan.Cached || !q.Plan.Measured.Equal(p.Plan.Measured) {
-		t.Errorf("the second start has a plan of %v, cached %v; want that of %v", q.Plan.Measured, q.Plan.Cached, p.Plan.Measured)
+		t.Errorf(
+			"the second start has a plan of %v, cached %v; want that of %v",
+			q.Plan.Measured,
+			q.Plan.Cached,
+			p.Plan.Measured,
+		)
 	}
 	if len(rt.opened) != 1 || (rt.opened[0].Wide == 2) != (p.Plan.Choice.Idle != nil) {
 		t.Errorf("the second start opened %+v, want the model once, as chosen: %+v", rt.opened, p.Plan.Choice)
@@ -148,9 +158,15 @@ func (b lookingBatch) see() {
 	b.look.drawn.Add(1)
 }
 
-func (b lookingBatch) Run() ([]decode.Output, error) { b.see(); return b.WideBatch.Run() }
+func (b lookingBatch) Run() ([]decode.Output, error) {
+	b.see()
+	return b.WideBatch.Run()
+}
 
-func (b lookingBatch) RunWide() ([]decode.Output, error) { b.see(); return b.WideBatch.RunWide() }
+func (b lookingBatch) RunWide() ([]decode.Output, error) {
+	b.see()
+	return b.WideBatch.RunWide()
+}
 
 func TestAModelIsMeasuredOnItsGoldenSet(t *testing.T) {
 	if testing.Short() {
@@ -209,8 +225,9 @@ func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, data := range map[string]string{
-		"model.onnx": string(graph), "model.int8.onnx": "noise",
-		"model.yaml": string(models.Without(good.Text(), "golden", "variants")) + "\nvariants: [{name: int8, file: model.int8.onnx}]\n",
+		"model.onnx":      string(graph),
+		"model.int8.onnx": "noise",
+		"model.yaml":      string(models.Without(good.Text(), "golden", "variants")) + "\nvariants: [{name: int8, file: model.int8.onnx}]\n",
 	} {
 		if err := os.WriteFile(filepath.Join(version, name), []byte(data), 0o600); err != nil {
 			t.Fatal(err)
@@ -221,7 +238,14 @@ func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log strings.Builder
-	e, err := inference.New(inference.Config{Threads: 1, Planning: inference.Planning{Measure: time.Second}}, newORT(t), repo, "n", slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
+	e, err := inference.New(
+		inference.Config{Threads: 1, Planning: inference.Planning{Measure: time.Second}},
+		newORT(t),
+		repo,
+		"n",
+		slog.New(slog.NewTextHandler(&log, nil)),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -81,7 +81,13 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	in := &instance{key: key, recipe: r, model: model, pins: 1, compares: needsReference(model.specs) || r.Reference.Align != inspection.AlignNone}
+	in := &instance{
+		key:      key,
+		recipe:   r,
+		model:    model,
+		pins:     1,
+		compares: needsReference(model.specs) || r.Reference.Align != inspection.AlignNone,
+	}
 	if in.compares {
 		in.templates, err = e.templates(r, model.specs)
 		if err == nil {
@@ -138,7 +144,11 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
 		e.mu.Unlock()
 		return l, nil
 	}
-	e.states[m.Ref.Digest] = &Status{Model: m.Ref, State: StateLoading, BatchSizes: m.Manifest.BatchSizes}
+	e.states[m.Ref.Digest] = &Status{
+		Model:      m.Ref,
+		State:      StateLoading,
+		BatchSizes: m.Manifest.BatchSizes,
+	}
 	e.mu.Unlock()
 
 	start := time.Now()
@@ -147,17 +157,55 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
 	defer e.mu.Unlock()
 	state := e.states[m.Ref.Digest]
 	if err != nil {
-		state.State, state.Message = StateFailed, err.Error()
+		state.State = StateFailed
+		state.Message = err.Error()
 		return nil, err
 	}
 	state.Message = ""
-	state.State, state.Device, state.Fallbacks, state.BatchSizes = StateReady, l.session.Device(), l.session.Fallbacks(), l.session.BatchSizes()
+	state.State = StateReady
+	state.Device = l.session.Device()
+	state.Fallbacks = l.session.Fallbacks()
+	state.BatchSizes = l.session.BatchSizes()
 	for _, r := range l.refused {
-		state.Refused = append(state.Refused, fmt.Sprintf("graph %s is not used, because %s; %s runs instead: correct %[1]s, or take it out of the manifest", r.Variant, r.Reason, l.graph))
-		e.log.Warn("graph is not used", "model", m.Ref.Name, "version", m.Ref.Version, "graph", r.Variant, "reason", r.Reason, "instead", l.graph)
+		state.Refused = append(
+			state.Refused,
+			fmt.Sprintf(
+				"graph %s is not used, because %s; %s runs instead: correct %[1]s, or take it out of the manifest",
+				r.Variant,
+				r.Reason,
+				l.graph,
+			),
+		)
+		e.log.Warn(
+			"graph is not used",
+			"model",
+			m.Ref.Name,
+			"version",
+			m.Ref.Version,
+			"graph",
+			r.Variant,
+			"reason",
+			r.Reason,
+			"instead",
+			l.graph,
+		)
 	}
 	e.loaded[m.Ref.Digest] = l
-	e.log.Info("model is loaded and warm", "model", m.Ref.Name, "version", m.Ref.Version, "device", state.Device, "batch_sizes", state.BatchSizes, "golden_pictures", len(m.Manifest.Golden.Pictures), "took", time.Since(start))
+	e.log.Info(
+		"model is loaded and warm",
+		"model",
+		m.Ref.Name,
+		"version",
+		m.Ref.Version,
+		"device",
+		state.Device,
+		"batch_sizes",
+		state.BatchSizes,
+		"golden_pictures",
+		len(m.Manifest.Golden.Pictures),
+		"took",
+		time.Since(start),
+	)
 	return l, nil
 }
 
@@ -183,7 +231,13 @@ func (e *Engine) step(m *models.Model, what string) {
 
 // unopened makes ready what a model needs beside its session.
 func unopened(m *models.Model) (*loaded, error) {
-	l := &loaded{ref: m.Ref, users: 1, skips: new(skips), madeFor: m.Manifest.MadeFor, lighting: m.Manifest.Lighting}
+	l := &loaded{
+		ref:      m.Ref,
+		users:    1,
+		skips:    new(skips),
+		madeFor:  m.Manifest.MadeFor,
+		lighting: m.Manifest.Lighting,
+	}
 	var err error
 	if l.specs, err = specsOf(m.Manifest); err != nil {
 		return nil, fmt.Errorf("model %s@%s: %w", m.Ref.Name, m.Ref.Version, err)
@@ -224,8 +278,18 @@ func (e *Engine) templates(r *inspection.Recipe, specs []imaging.Spec) (map[stri
 func unlike(templates map[string][]*imaging.Template, m *models.Model) error {
 	for _, key := range slices.Sorted(maps.Keys(templates)) {
 		if has, want := templates[key][0].Contrast(), m.Manifest.MadeFor.MinContrast; has < want {
-			return fmt.Errorf("%w: template %q is not like the images that model %s is made for (%s): its dark and bright parts are %.0f grey values apart, at least %.0f are wanted: "+
-				"name a model that is made for this product; or, if it is, give the camera more light or contrast, and capture a new template", inspection.ErrInvalid, key, m.Ref.Name, m.Manifest.Description, has, want)
+			return fmt.Errorf(
+				"%w: template %q is not like the images that model %s is made for (%s): "+
+					"its dark and bright parts are %.0f grey values apart, at least %.0f are wanted: "+
+					"name a model that is made for this product; or, if it is, "+
+					"give the camera more light or contrast, and capture a new template",
+				inspection.ErrInvalid,
+				key,
+				m.Ref.Name,
+				m.Manifest.Description,
+				has,
+				want,
+			)
 		}
 	}
 	return nil

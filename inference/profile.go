@@ -44,8 +44,10 @@ func (e *Engine) Profile(ctx context.Context, name, version string, again bool) 
 		}
 	}
 	if running != nil {
-		was, is := running.plan.Choice, out.Plan.Choice
-		out.Loaded, out.Waits = true, was.Throughput.Variant != is.Throughput.Variant || (was.Idle == nil) != (is.Idle == nil)
+		was := running.plan.Choice
+		is := out.Plan.Choice
+		out.Loaded = true
+		out.Waits = was.Throughput.Variant != is.Throughput.Variant || (was.Idle == nil) != (is.Idle == nil)
 		if again && !out.Waits {
 			running.plan = out.Plan
 			running.watch.Replan(out.Plan)

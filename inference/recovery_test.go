@@ -44,8 +44,11 @@ func TestAStallIsForgottenWhenItIsOver(t *testing.T) {
 		sizes       []int
 		slow, lasts time.Duration
 	}{
-		{[]int{1, 2, 4, 8}, 60 * ms, 2 * time.Second}, {[]int{1, 2, 4, 8}, 100 * ms, 10 * time.Second},
-		{[]int{1, 2, 4, 8}, 300 * ms, 10 * time.Second}, {[]int{1, 2, 4, 8}, 300 * ms, time.Minute}, {[]int{1}, 100 * ms, 10 * time.Second},
+		{[]int{1, 2, 4, 8}, 60 * ms, 2 * time.Second},
+		{[]int{1, 2, 4, 8}, 100 * ms, 10 * time.Second},
+		{[]int{1, 2, 4, 8}, 300 * ms, 10 * time.Second},
+		{[]int{1, 2, 4, 8}, 300 * ms, time.Minute},
+		{[]int{1}, 100 * ms, 10 * time.Second},
 	} {
 		device := st.CPU()
 		device.Sizes = c.sizes
@@ -54,7 +57,12 @@ func TestAStallIsForgottenWhenItIsOver(t *testing.T) {
 		late, total := 0, 0
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			s := &stalling{sleeper: &sleeper{device: device, kind: CPU}, from: start.Add(begins), until: start.Add(over), slow: c.slow}
+			s := &stalling{
+				sleeper: &sleeper{device: device, kind: CPU},
+				from:    start.Add(begins),
+				until:   start.Add(over),
+				slow:    c.slow,
+			}
 			play(t, s, device.Executors, curveOf(device), trace, func(a st.Arrival, inTime bool) {
 				if a.At > over+time.Second {
 					total++
@@ -65,7 +73,14 @@ func TestAStallIsForgottenWhenItIsOver(t *testing.T) {
 			})
 		})
 		if total < 1000 || late > total/100 {
-			t.Errorf("sizes %v, runs of %v for %v: %d of %d late from a second after it, want at most one of a hundred", c.sizes, c.slow, c.lasts, late, total)
+			t.Errorf(
+				"sizes %v, runs of %v for %v: %d of %d late from a second after it, want at most one of a hundred",
+				c.sizes,
+				c.slow,
+				c.lasts,
+				late,
+				total,
+			)
 		}
 	}
 }

@@ -89,7 +89,9 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 				held.Reference.Templates = template(t, "top")
 			}
 			ready(t, e, held)
-			worstScore, worstBox, compared := 0.0, 0.0, 0
+			worstScore := 0.0
+			worstBox := 0.0
+			compared := 0
 			for i, p := range ref.Pictures {
 				root := here
 				if p.Root == "data" {
@@ -98,7 +100,9 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 				r := openRecipe(ref.Model, max(ref.Floor, 0.01))
 				r.Digest += p.Path
 				if p.Reference != nil {
-					r.Reference.Templates = map[string]inspection.Template{"top": {Key: "top", Format: inspection.FormatPNG, Data: p.Reference.read(t, root)}}
+					r.Reference.Templates = map[string]inspection.Template{
+						"top": {Key: "top", Format: inspection.FormatPNG, Data: p.Reference.read(t, root)},
+					}
 				}
 				j := judge(t, e, r, jobOf(uint64(i+1), p.read(t, root)))
 				for _, want := range p.Candidates {
@@ -107,9 +111,19 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 					}
 					box := inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]}
 					got, far := nearest(j.Defects, want.Class, box)
-					worstScore, worstBox, compared = max(worstScore, math.Abs(got.Score-want.Score)), max(worstBox, far), compared+1
+					worstScore = max(worstScore, math.Abs(got.Score-want.Score))
+					worstBox = max(worstBox, far)
+					compared = compared + 1
 					if math.Abs(got.Score-want.Score) > c.score || far > c.box {
-						t.Errorf("%s: want %s %.4f at %v, the nearest is %.4f at %v", p.Path, want.Class, want.Score, want.Box, got.Score, got.Box)
+						t.Errorf(
+							"%s: want %s %.4f at %v, the nearest is %.4f at %v",
+							p.Path,
+							want.Class,
+							want.Score,
+							want.Box,
+							got.Score,
+							got.Box,
+						)
 					}
 				}
 				for _, d := range j.Defects {
@@ -119,18 +133,36 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 					best := math.Inf(1)
 					for _, want := range p.Candidates {
 						if want.Class == d.Class {
-							best = min(best, distance(d.Box, inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]}))
+							best = min(
+								best,
+								distance(
+									d.Box,
+									inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]},
+								),
+							)
 						}
 					}
 					if best > c.box {
-						t.Errorf("%s: got %s %.4f at %v, which the reference does not have", p.Path, d.Class, d.Score, d.Box)
+						t.Errorf(
+							"%s: got %s %.4f at %v, which the reference does not have",
+							p.Path,
+							d.Class,
+							d.Score,
+							d.Box,
+						)
 					}
 				}
 			}
 			if compared == 0 {
 				t.Fatal("nothing was compared")
 			}
-			t.Logf("%d candidates on %d images: scores differ by at most %.5f, boxes by %.3f px", compared, len(ref.Pictures), worstScore, worstBox)
+			t.Logf(
+				"%d candidates on %d images: scores differ by at most %.5f, boxes by %.3f px",
+				compared,
+				len(ref.Pictures),
+				worstScore,
+				worstBox,
+			)
 		})
 	}
 }
@@ -145,10 +177,13 @@ func referenceModels(t *testing.T, ref reference) *models.Repository {
 		if err != nil {
 			t.Fatal(err)
 		}
-		root = models.Root{Name: "test", FS: fstest.MapFS{
-			ref.Model + "/1/model.onnx": {Data: ref.Graph.read(t, dataRoot())},
-			ref.Model + "/1/model.yaml": {Data: manifest},
-		}}
+		root = models.Root{
+			Name: "test",
+			FS: fstest.MapFS{
+				ref.Model + "/1/model.onnx": {Data: ref.Graph.read(t, dataRoot())},
+				ref.Model + "/1/model.yaml": {Data: manifest},
+			},
+		}
 	}
 	repo, err := models.Open(root)
 	if err != nil {
@@ -176,14 +211,16 @@ func judge(t testing.TB, e interface {
 	Prepare(context.Context, *inspection.Recipe) (inspection.ModelRef, error)
 	Inspect(context.Context, inspection.Job) (inspection.Judgement, error)
 	Release(*inspection.Recipe, inspection.ModelRef)
-}, r *inspection.Recipe, job inspection.Job) inspection.Judgement {
+}, r *inspection.Recipe, job inspection.Job,
+) inspection.Judgement {
 	t.Helper()
 	ref, err := e.Prepare(context.Background(), r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer e.Release(r, ref)
-	job.Recipe, job.Model = r, ref
+	job.Recipe = r
+	job.Model = ref
 	j, err := e.Inspect(context.Background(), job)
 	if err != nil {
 		t.Fatal(err)

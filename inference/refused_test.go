@@ -22,7 +22,14 @@ import (
 func heldOracle(t *testing.T, o *oracle, p Planning, variants ...string) (*Engine, *strings.Builder, error) {
 	t.Helper()
 	log := &strings.Builder{}
-	e, err := New(Config{Threads: 1, Planning: p}, o, oracleModels(t, variants...), "n", slog.New(slog.NewTextHandler(log, nil)), prometheus.NewRegistry())
+	e, err := New(
+		Config{Threads: 1, Planning: p},
+		o,
+		oracleModels(t, variants...),
+		"n",
+		slog.New(slog.NewTextHandler(log, nil)),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,10 +81,15 @@ func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
 					}
 					return
 				}
-				if len(s.Refused) != 1 || !strings.Contains(s.Refused[0], "graph "+c.wrong[0]+" is not used") || !strings.Contains(s.Refused[0], "score 0.700, want 0.900 +- 0.02 (and 1 more); "+runs+" runs instead") {
+				if len(s.Refused) != 1 || !strings.Contains(s.Refused[0], "graph "+c.wrong[0]+" is not used") ||
+					!strings.Contains(
+						s.Refused[0],
+						"score 0.700, want 0.900 +- 0.02 (and 1 more); "+runs+" runs instead",
+					) {
 					t.Errorf("refused are %q, want %s with the reason", s.Refused, c.wrong)
 				}
-				if !strings.Contains(log.String(), "level=WARN msg=\"graph is not used") || !strings.Contains(log.String(), "graph="+c.wrong[0]) {
+				if !strings.Contains(log.String(), "level=WARN msg=\"graph is not used") ||
+					!strings.Contains(log.String(), "graph="+c.wrong[0]) {
 					t.Errorf("the log does not warn of it:\n%s", log)
 				}
 			})
@@ -88,7 +100,13 @@ func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
 // What is wrong in the largest batch alone is found out after measuring.
 func TestAGraphWithWrongBatchesIsPassedOver(t *testing.T) {
 	o := &oracle{wrong: []string{"default 4"}, ran: map[string]int{}}
-	if _, _, err := heldOracle(t, o, Planning{Measure: time.Minute}, "int8"); err != nil || o.opened[len(o.opened)-1] != "int8" {
+	if _, _, err := heldOracle(
+		t,
+		o,
+		Planning{Measure: time.Minute},
+		"int8",
+	); err != nil ||
+		o.opened[len(o.opened)-1] != "int8" {
 		t.Errorf("got %v after %v, want int8 to run", err, o.opened)
 	}
 }
@@ -131,12 +149,30 @@ func TestAPlanRemembersTheGraphsThatAreWrong(t *testing.T) {
 	if s := e.Models()[0]; len(s.Refused) != 1 || !strings.Contains(s.Refused[0], "graph int8 is not used") {
 		t.Errorf("the second start says %q of its graphs, want that int8 is not used", s.Refused)
 	}
-	if p, err := e.Profile(t.Context(), "oracle", "", true); err != nil || len(p.Plan.Refused) != 1 || p.Plan.Choice.Throughput.Variant == "int8" {
+	if p, err := e.Profile(
+		t.Context(),
+		"oracle",
+		"",
+		true,
+	); err != nil || len(p.Plan.Refused) != 1 ||
+		p.Plan.Choice.Throughput.Variant == "int8" {
 		t.Errorf("measured again: got %+v, %v; want int8 left out", p.Plan, err)
 	}
 
 	other := &oracle{wrong: []string{"default", "half"}, ran: map[string]int{}}
-	if _, log, err := heldOracle(t, other, kept, "int8", "half"); err != nil || other.opened[len(other.opened)-1] != "int8" || !strings.Contains(log.String(), "profiled again") {
-		t.Errorf("the kept graph became wrong: got %v after %v; want int8, and the log to say so:\n%s", err, other.opened, log)
+	if _, log, err := heldOracle(
+		t,
+		other,
+		kept,
+		"int8",
+		"half",
+	); err != nil || other.opened[len(other.opened)-1] != "int8" ||
+		!strings.Contains(log.String(), "profiled again") {
+		t.Errorf(
+			"the kept graph became wrong: got %v after %v; want int8, and the log to say so:\n%s",
+			err,
+			other.opened,
+			log,
+		)
 	}
 }

@@ -67,7 +67,8 @@ func (b cachingBatch) Run() ([]decode.Output, error) {
 	return outputs, err
 }
 
-// pads draws the same irregular pads for every shift. They leave the centre free: a window function fades the rim first.
+// pads draws the same irregular pads for every shift. They leave the centre free: a window function fades the rim
+// first.
 func pads(width, height int, shift image.Point) *image.Gray {
 	im := image.NewGray(image.Rect(0, 0, width, height))
 	for i := range im.Pix {
@@ -87,15 +88,18 @@ func pads(width, height int, shift image.Point) *image.Gray {
 	return im
 }
 
-// optionJobs returns a job for each way of a frame through the engine: whole, aligned, and aligned in tiles. The aligned
-// ones also have every option that measures or filters. The sizes are those that OpenCV transforms without padding.
+// optionJobs returns a job for each way of a frame through the engine: whole, aligned, and aligned in tiles. The
+// aligned ones also have every option that measures or filters. The sizes are those that OpenCV transforms without
+// padding.
 func optionJobs(t *testing.T, e *inference.Engine, model string) map[string]inspection.Job {
 	jobs := map[string]inspection.Job{}
 	for name, width := range map[string]int{"whole": 200, "aligned": 256, "tiled": 320} {
 		r := openRecipe(model, 0.05)
 		r.Digest += name
 		reference := asPNG(t, pads(width, 256, image.Point{}))
-		r.Reference.Templates = map[string]inspection.Template{"top": {Key: "top", Format: inspection.FormatPNG, Data: reference}}
+		r.Reference.Templates = map[string]inspection.Template{
+			"top": {Key: "top", Format: inspection.FormatPNG, Data: reference},
+		}
 		if name != "whole" {
 			low, high := 1.0, 254.0
 			r.Reference.Align = inspection.AlignTranslation

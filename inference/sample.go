@@ -34,7 +34,13 @@ var _ Task = (*sample)(nil)
 
 // newSample makes the sample of a frame, with references to its bytes and to in that Release gives back.
 func newSample(e *Engine, in *instance, f *inspection.Frame, templates []*imaging.Template) *sample {
-	s := &sample{engine: e, in: in, image: f.Image, templates: templates, since: time.Now()}
+	s := &sample{
+		engine:    e,
+		in:        in,
+		image:     f.Image,
+		templates: templates,
+		since:     time.Now(),
+	}
 	s.image.Data.Ref()
 	return s
 }
@@ -50,7 +56,11 @@ func (s *sample) Fill(worker int, slots [][]byte) error {
 	}
 	decoded := time.Now()
 	s.timings.Decode = decoded.Sub(start)
-	s.engine.watchPixels(s.in.model, image.Pt(s.facts.Width, s.facts.Height), image.Pt(t.picture.Width(), t.picture.Height()))
+	s.engine.watchPixels(
+		s.in.model,
+		image.Pt(s.facts.Width, s.facts.Height),
+		image.Pt(t.picture.Width(), t.picture.Height()),
+	)
 	shift, err := s.align(t)
 	if err != nil {
 		return err
@@ -108,12 +118,14 @@ func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 	if s.templates == nil {
 		return shift, nil
 	}
-	template, p := s.templates[0], s.picture(t)
+	template := s.templates[0]
+	p := s.picture(t)
 	if s.in.recipe.Reference.Align == inspection.AlignTranslation {
 		if shift, s.facts.Aligned, err = t.imaging.Align(template, p); err != nil {
 			return imaging.Shift{}, err
 		}
-		s.facts.ShiftX, s.facts.ShiftY = shift.X, shift.Y
+		s.facts.ShiftX = shift.X
+		s.facts.ShiftY = shift.Y
 	}
 	limits := s.in.model.madeFor
 	if limits.MaxDifference == 0 { // the model takes no template
@@ -127,8 +139,13 @@ func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 		s.unlike = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
 			100*match.Difference, template.Key(), 100*limits.MaxDifference, s.in.model.ref.Name)
 	case match.Similarity < limits.MinSimilarity:
-		s.unlike = fmt.Sprintf("the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
-			template.Key(), match.Similarity, limits.MinSimilarity, s.in.model.ref.Name)
+		s.unlike = fmt.Sprintf(
+			"the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
+			template.Key(),
+			match.Similarity,
+			limits.MinSimilarity,
+			s.in.model.ref.Name,
+		)
 	}
 	return shift, err
 }

@@ -25,7 +25,16 @@ func TestARecipeThatAlignsDecodesInFull(t *testing.T) {
 	defer w.Close()
 	th := &thread{imaging: w, picture: imaging.NewPicture()}
 	defer th.picture.Close()
-	spec := imaging.Spec{Width: 64, Height: 64, Colour: imaging.Gray, Sources: []imaging.Source{imaging.FromFrame}, Scaled: true, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
+	spec := imaging.Spec{
+		Width:   64,
+		Height:  64,
+		Colour:  imaging.Gray,
+		Sources: []imaging.Source{imaging.FromFrame},
+		Scaled:  true,
+		Scale:   1,
+		Mean:    []float64{0},
+		Std:     []float64{1},
+	}
 	for align, want := range map[inspection.Align]int{inspection.AlignNone: 80, inspection.AlignTranslation: 640} {
 		s := &sample{
 			in: &instance{
@@ -38,7 +47,13 @@ func TestARecipeThatAlignsDecodesInFull(t *testing.T) {
 			t.Fatal(err)
 		}
 		if th.picture.Width() != want || s.facts.Width != 640 || s.facts.Height != 480 {
-			t.Errorf("align %v: decoded %d px wide, facts %+v; want %d px, and the frame's 640 x 480", align, th.picture.Width(), s.facts, want)
+			t.Errorf(
+				"align %v: decoded %d px wide, facts %+v; want %d px, and the frame's 640 x 480",
+				align,
+				th.picture.Width(),
+				s.facts,
+				want,
+			)
 		}
 	}
 }

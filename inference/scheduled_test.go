@@ -37,9 +37,29 @@ func TestTooLateIsSaidAtOnce(t *testing.T) {
 			task := &fakeTask{number: 1}
 			start := time.Now()
 			wg.Go(func() {
-				err := b.Do(context.Background(), s, Order{Class: inspection.ClassBulk, Deadline: start.Add(c.left), Source: schedule.Source{Format: inspection.FormatJPEG}, Bytes: c.bytes}, task)
-				if took := time.Since(start); !errors.Is(err, inspection.ErrDeadline) || took != c.told || task.fills > 0 {
-					t.Errorf("%s: got %v after %v and %d fills, want ErrDeadline after %v", c.name, err, took, task.fills, c.told)
+				err := b.Do(
+					context.Background(),
+					s,
+					Order{
+						Class:    inspection.ClassBulk,
+						Deadline: start.Add(c.left),
+						Source:   schedule.Source{Format: inspection.FormatJPEG},
+						Bytes:    c.bytes,
+					},
+					task,
+				)
+				if took := time.Since(
+					start,
+				); !errors.Is(err, inspection.ErrDeadline) || took != c.told ||
+					task.fills > 0 {
+					t.Errorf(
+						"%s: got %v after %v and %d fills, want ErrDeadline after %v",
+						c.name,
+						err,
+						took,
+						task.fills,
+						c.told,
+					)
 				}
 			})
 		}
@@ -93,15 +113,24 @@ func TestAPlanTeachesTheQueue(t *testing.T) {
 	quiet(t, err)
 	defer b.Close()
 	point := func(threads, callers, batch int, median time.Duration) plan.Point {
-		return plan.Point{Setting: plan.Setting{Variant: "a", Threads: threads, Callers: callers, Batch: batch}, Median: median, P99: median + ms}
+		return plan.Point{
+			Setting: plan.Setting{Variant: "a", Threads: threads, Callers: callers, Batch: batch},
+			Median:  median,
+			P99:     median + ms,
+		}
 	}
 	idle := point(2, 1, 1, 3*ms)
-	p := &planned{Session: &fakeSession{sizes: []int{1, 2}}, plan: plan.Plan{
-		Surface: plan.Surface{point(1, 2, 2, 9*ms), point(1, 2, 1, 5*ms), idle}, Choice: plan.Choice{Throughput: point(1, 2, 2, 9*ms), Idle: &idle},
-	}}
+	p := &planned{
+		Session: &fakeSession{sizes: []int{1, 2}},
+		plan: plan.Plan{
+			Surface: plan.Surface{point(1, 2, 2, 9*ms), point(1, 2, 1, 5*ms), idle},
+			Choice:  plan.Choice{Throughput: point(1, 2, 2, 9*ms), Idle: &idle},
+		},
+	}
 	quiet(t, p.teach(b))
 	c, ok := b.Curve(p)
-	if !ok || len(c) != 2 || c[0].Size != 1 || c[0].Expected != 5*ms || c[0].P99 < 6*ms || c[1].Size != 2 || c[1].Expected != 9*ms {
+	if !ok || len(c) != 2 || c[0].Size != 1 || c[0].Expected != 5*ms || c[0].P99 < 6*ms || c[1].Size != 2 ||
+		c[1].Expected != 9*ms {
 		t.Errorf("got curve %v, %t; want what the plan measured with every thread at work", c, ok)
 	}
 	p.plan.Surface = p.plan.Surface[:1]

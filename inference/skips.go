@@ -39,10 +39,19 @@ func (s *skips) see(specs []imaging.Spec, size, decoded image.Point) (text strin
 		s.sizes = map[image.Point]bool{}
 	}
 	s.sizes[size] = true
-	text = fmt.Sprintf("images of %d x %d px are shrunk %.3g times by interpolation: linear, which reads 2 of every %.3g px: a thin defect between them is not seen: "+
-		"write interpolation: antialias in a new version of the model and measure that, or cut the images into tiles by the recipe", size.X, size.Y, most, most)
+	text = fmt.Sprintf(
+		"images of %d x %d px are shrunk %.3g times by interpolation: linear, which reads 2 of every %.3g px: "+
+			"a thin defect between them is not seen: "+
+			"write interpolation: antialias in a new version of the model and measure that, "+
+			"or cut the images into tiles by the recipe",
+		size.X,
+		size.Y,
+		most,
+		most,
+	)
 	if most > s.most {
-		s.worst, s.most = text, most
+		s.worst = text
+		s.most = most
 	}
 	return text, true
 }

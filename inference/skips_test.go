@@ -19,21 +19,48 @@ import (
 func skipping(t *testing.T, filter string, tiling inspection.Tiling) (*Engine, *bytes.Buffer, func(w, h int)) {
 	t.Helper()
 	manifest := strings.Replace(spotsManifest, "resize: none", "resize: stretch"+filter, 1)
-	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{"spots/1/model.yaml": {Data: []byte(manifest)}, "spots/1/model.onnx": {Data: []byte("g")}}})
+	repo, err := models.Open(
+		models.Root{
+			Name: "test",
+			FS: fstest.MapFS{
+				"spots/1/model.yaml": {Data: []byte(manifest)},
+				"spots/1/model.onnx": {Data: []byte("g")},
+			},
+		},
+	)
 	quiet(t, err)
 	var said bytes.Buffer
-	e, err := New(Config{Threads: 1}, &spots{}, repo, "n", slog.New(slog.NewTextHandler(&said, &slog.HandlerOptions{Level: slog.LevelWarn})), prometheus.NewRegistry())
+	e, err := New(
+		Config{Threads: 1},
+		&spots{},
+		repo,
+		"n",
+		slog.New(slog.NewTextHandler(&said, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		prometheus.NewRegistry(),
+	)
 	quiet(t, err)
 	t.Cleanup(func() { quiet(t, e.Close()) })
 	r := &inspection.Recipe{
-		Name: "r", Digest: "r", Model: inspection.ModelSelector{Name: "spots"}, Tiling: tiling,
-		Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}}, ReportAt: 0.05, MaxCandidates: 100,
+		Name:          "r",
+		Digest:        "r",
+		Model:         inspection.ModelSelector{Name: "spots"},
+		Tiling:        tiling,
+		Classes:       map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
+		ReportAt:      0.05,
+		MaxCandidates: 100,
 	}
 	ref, err := e.Prepare(context.Background(), r)
 	quiet(t, err)
 	return e, &said, func(w, h int) {
 		t.Helper()
-		_, err := e.Inspect(context.Background(), inspection.Job{Frame: inspection.Frame{Recipe: "r", Image: grey(w, h, image.Rectangle{}, 0, nil)}, Recipe: r, Model: ref})
+		_, err := e.Inspect(
+			context.Background(),
+			inspection.Job{
+				Frame:  inspection.Frame{Recipe: "r", Image: grey(w, h, image.Rectangle{}, 0, nil)},
+				Recipe: r,
+				Model:  ref,
+			},
+		)
 		quiet(t, err)
 	}
 }

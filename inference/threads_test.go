@@ -32,7 +32,8 @@ func TestThreadsAreNeverMoreThanThereAre(t *testing.T) {
 			change := func(n, wide int) {
 				mu.Lock()
 				defer mu.Unlock()
-				running, wides = running+n, wides+wide
+				running = running + n
+				wides = wides + wide
 				if running > total || wides > 0 && running != total {
 					err = fmt.Errorf("%d threads run of %d, with %d runs by all", running, total, wides)
 				}

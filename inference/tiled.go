@@ -42,9 +42,19 @@ func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
 	if err != nil || tiling.Fits(t, h.Width, h.Height) {
 		return tiling.Grid{}, err
 	}
-	letterboxed := !slices.ContainsFunc(in.model.specs, func(s imaging.Spec) bool { return s.Resize != imaging.Letterbox })
+	letterboxed := !slices.ContainsFunc(
+		in.model.specs,
+		func(s imaging.Spec) bool { return s.Resize != imaging.Letterbox },
+	)
 	if (h.Width < t.Width || h.Height < t.Height) && !letterboxed {
-		return tiling.Grid{}, fmt.Errorf("%w: an image of %d x %d px has no whole tile of %d x %d, and the model takes no other shape", inspection.ErrImage, h.Width, h.Height, t.Width, t.Height)
+		return tiling.Grid{}, fmt.Errorf(
+			"%w: an image of %d x %d px has no whole tile of %d x %d, and the model takes no other shape",
+			inspection.ErrImage,
+			h.Width,
+			h.Height,
+			t.Width,
+			t.Height,
+		)
 	}
 	return tiling.Cut(t, h.Width, h.Height)
 }
@@ -56,7 +66,11 @@ func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.G
 	order.Follow, order.Pledge = len(g.Tiles)-1, pledgeOf(order, s.in, g, len(g.Tiles))
 	withdraw := e.batcher.Pledge(order.Pledge)
 	defer withdraw()
-	err := e.gate.enter(ctx, order.Class, func() (time.Time, bool) { return e.batcher.Latest(s.in.model.session, order) })
+	err := e.gate.enter(
+		ctx,
+		order.Class,
+		func() (time.Time, bool) { return e.batcher.Latest(s.in.model.session, order) },
+	)
 	if err != nil {
 		e.gateRefused(order, err)
 		s.Release()
@@ -76,11 +90,17 @@ func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.G
 // pledgeOf stands for left tiles of a frame with an order. A tile is filled from pixels, as a raw image of its size
 // is.
 func pledgeOf(order Order, in *instance, g tiling.Grid, left int) *schedule.Pledge[Session] {
-	r, source := g.Tiles[len(g.Tiles)-1], order.Source
-	source.Format, source.Tile = inspection.FormatRaw, true
+	r := g.Tiles[len(g.Tiles)-1]
+	source := order.Source
+	source.Format = inspection.FormatRaw
+	source.Tile = true
 	return &schedule.Pledge[Session]{
-		Session: in.model.session, Class: order.Class, Deadline: order.Deadline, Source: source,
-		Bytes: r.Dx() * r.Dy() * in.model.specs[0].Colour.Components(), Left: left,
+		Session:  in.model.session,
+		Class:    order.Class,
+		Deadline: order.Deadline,
+		Source:   source,
+		Bytes:    r.Dx() * r.Dy() * in.model.specs[0].Colour.Components(),
+		Left:     left,
 	}
 }
 
@@ -88,7 +108,16 @@ func pledgeOf(order Order, in *instance, g tiling.Grid, left int) *schedule.Pled
 func newTiled(s *sample, order Order, g tiling.Grid) *tiled {
 	n := len(g.Tiles)
 	s.shared = imaging.NewPicture()
-	f := &tiled{sample: s, grid: g, order: order, heat: tiling.NewHeat(g), said: make([][]inspection.Candidate, n), parts: make([][]decode.Part, n), unlisted: make([]float64, n), spent: make([]inspection.Timings, n)}
+	f := &tiled{
+		sample:   s,
+		grid:     g,
+		order:    order,
+		heat:     tiling.NewHeat(g),
+		said:     make([][]inspection.Candidate, n),
+		parts:    make([][]decode.Part, n),
+		unlisted: make([]float64, n),
+		spent:    make([]inspection.Timings, n),
+	}
 	s.distributions = make([][]inspection.Candidate, n)
 	f.refs.Store(1)
 	return f
@@ -121,7 +150,9 @@ func (f *tiled) rest(ctx context.Context) error {
 				if at >= len(f.grid.Tiles) {
 					return
 				}
-				if err := inspection.Guard(func() error { return f.do(ctx, at) }); err != nil {
+				if err := inspection.Guard(func() error {
+					return f.do(ctx, at)
+				}); err != nil {
 					once.Do(func() { failed = err })
 					cancel()
 				}
@@ -140,7 +171,8 @@ func (f *tiled) do(ctx context.Context, at int) error {
 	order := f.order
 	order.Follow = len(f.grid.Tiles) - 1 - at
 	if at > 0 {
-		order.Source, order.Bytes = order.Pledge.Source, order.Pledge.Bytes
+		order.Source = order.Pledge.Source
+		order.Bytes = order.Pledge.Bytes
 	}
 	f.refs.Add(1)
 	if err := f.engine.batcher.Do(ctx, f.in.model.session, order, &tile{of: f, at: at, since: time.Now()}); err != nil {
@@ -195,7 +227,8 @@ var _ Task = (*tile)(nil)
 // Fill implements Task. The first tile decodes, measures and aligns the frame.
 func (t *tile) Fill(worker int, slots [][]byte) error {
 	f, start := t.of, time.Now()
-	spent, th := &f.spent[t.at], f.engine.threads[worker]
+	spent := &f.spent[t.at]
+	th := f.engine.threads[worker]
 	spent.Queue = start.Sub(t.since)
 	if t.at == 0 {
 		spent.Queue = start.Sub(f.since)
@@ -205,7 +238,8 @@ func (t *tile) Fill(worker int, slots [][]byte) error {
 		size := f.grid.Tiles[0].Size()
 		f.engine.watchPixels(f.in.model, size, size)
 		now := time.Now()
-		spent.Decode, start = now.Sub(start), now
+		spent.Decode = now.Sub(start)
+		start = now
 		var err error
 		if f.shift, err = f.align(th); err != nil {
 			return err
@@ -248,13 +282,21 @@ func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
 	tile := f.grid.Tiles[t.at]
 	for i := range answer.Distribution {
 		answer.Distribution[i].Box = inspection.Box{
-			X1: float64(tile.Min.X), Y1: float64(tile.Min.Y), X2: float64(tile.Max.X), Y2: float64(tile.Max.Y),
+			X1: float64(tile.Min.X),
+			Y1: float64(tile.Min.Y),
+			X2: float64(tile.Max.X),
+			Y2: float64(tile.Max.Y),
 		}
 	}
 	f.distributions[t.at] = answer.Distribution
 	f.unlisted[t.at] = answer.Unlisted
-	f.said[t.at] = slices.DeleteFunc(answer.Candidates, func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt })
-	f.parts[t.at] = slices.DeleteFunc(answer.Parts, func(p decode.Part) bool { return p.Score < f.in.recipe.ReportAt })
+	f.said[t.at] = slices.DeleteFunc(
+		answer.Candidates,
+		func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt },
+	)
+	f.parts[t.at] = slices.DeleteFunc(answer.Parts, func(p decode.Part) bool {
+		return p.Score < f.in.recipe.ReportAt
+	})
 	spent.ComputeOutput = time.Since(from)
 	return nil
 }

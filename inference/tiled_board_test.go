@@ -31,7 +31,11 @@ const sure = 0.3
 func bigBoard(t testing.TB, w, h, defects int) synthetic.Pair {
 	t.Helper()
 	spec := synthetic.Default()
-	spec.Product, spec.Seed, spec.Width, spec.Height, spec.Defects = 31, 7, w, h, defects
+	spec.Product = 31
+	spec.Seed = 7
+	spec.Width = w
+	spec.Height = h
+	spec.Defects = defects
 	pair, err := synthetic.Render(spec)
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +61,11 @@ func templateOf(t testing.TB, key string, im image.Image) inspection.Template {
 func boardRecipe(templates ...inspection.Template) *inspection.Recipe {
 	r := openRecipe("pcb-pair", 0.05)
 	r.Tiling = tiles
-	r.Reference = inspection.ReferenceSpec{Templates: map[string]inspection.Template{}, Align: inspection.AlignTranslation, MaxShiftPx: 6}
+	r.Reference = inspection.ReferenceSpec{
+		Templates:  map[string]inspection.Template{},
+		Align:      inspection.AlignTranslation,
+		MaxShiftPx: 6,
+	}
 	for _, tpl := range templates {
 		r.Digest += tpl.Key
 		r.Reference.Templates[tpl.Key] = tpl
@@ -69,8 +77,12 @@ func boardRecipe(templates ...inspection.Template) *inspection.Recipe {
 func rawJob(seq uint64, im *image.Gray) inspection.Job {
 	j := jobOf(seq, nil)
 	j.Frame.Image = inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: im.Rect.Dx(), Height: im.Rect.Dy(), Stride: im.Stride,
-		Data: inspection.NewBuffer(nil, im.Pix[:im.Stride*(im.Rect.Dy()-1)+im.Rect.Dx()]),
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       im.Rect.Dx(),
+		Height:      im.Rect.Dy(),
+		Stride:      im.Stride,
+		Data:        inspection.NewBuffer(nil, im.Pix[:im.Stride*(im.Rect.Dy()-1)+im.Rect.Dx()]),
 	}
 	return j
 }
@@ -103,8 +115,14 @@ func around(b image.Rectangle, of image.Rectangle) image.Rectangle {
 func hits(ds []inspection.Defect, planted synthetic.Defect, at image.Point) int {
 	n := 0
 	for _, d := range ds {
-		b := inspection.Box{X1: float64(planted.Box.Min.X - at.X), Y1: float64(planted.Box.Min.Y - at.Y), X2: float64(planted.Box.Max.X - at.X), Y2: float64(planted.Box.Max.Y - at.Y)}
-		w, h := min(d.Box.X2, b.X2)-max(d.Box.X1, b.X1), min(d.Box.Y2, b.Y2)-max(d.Box.Y1, b.Y1)
+		b := inspection.Box{
+			X1: float64(planted.Box.Min.X - at.X),
+			Y1: float64(planted.Box.Min.Y - at.Y),
+			X2: float64(planted.Box.Max.X - at.X),
+			Y2: float64(planted.Box.Max.Y - at.Y),
+		}
+		w := min(d.Box.X2, b.X2) - max(d.Box.X1, b.X1)
+		h := min(d.Box.Y2, b.Y2) - max(d.Box.Y1, b.Y1)
 		if d.Class != planted.Class || d.Score < sure || w <= 0 || h <= 0 {
 			continue
 		}
@@ -130,8 +148,19 @@ type boardFigures struct {
 }
 
 func (f boardFigures) String() string {
-	return fmt.Sprintf("%d defects, %d across a seam; found in tiles %d (%d across), of them twice %d, in single crops at most %d (%d across, %d judged); %d false calls",
-		f.planted, f.across, f.found, f.acrossFound, f.twice, f.inCrops, f.acrossInCrops, f.crops, f.falseCalls)
+	return fmt.Sprintf(
+		"%d defects, %d across a seam; found in tiles %d (%d across), of them twice %d, "+
+			"in single crops at most %d (%d across, %d judged); %d false calls",
+		f.planted,
+		f.across,
+		f.found,
+		f.acrossFound,
+		f.twice,
+		f.inCrops,
+		f.acrossInCrops,
+		f.crops,
+		f.falseCalls,
+	)
 }
 
 // lookAtBoard compares the judgement of a board with the truth. Crops can find more than tiles only if the tiles missed
@@ -142,10 +171,14 @@ func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole i
 	if err != nil {
 		t.Fatal(err)
 	}
-	missed := slices.ContainsFunc(pair.Defects, func(d synthetic.Defect) bool { return hits(whole.Defects, d, image.Point{}) == 0 })
+	missed := slices.ContainsFunc(
+		pair.Defects,
+		func(d synthetic.Defect) bool { return hits(whole.Defects, d, image.Point{}) == 0 },
+	)
 	f := boardFigures{planted: len(pair.Defects)}
 	for i, d := range pair.Defects {
-		n, one := hits(whole.Defects, d, image.Point{}), 1
+		n := hits(whole.Defects, d, image.Point{})
+		one := 1
 		if missed || i < 5 {
 			at := around(d.Box, pair.Test.Rect)
 			r := boardRecipe(templateOf(t, "top", crop(pair.Template, at)))
@@ -153,20 +186,27 @@ func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole i
 			one = min(hits(judge(t, e, r, rawJob(uint64(i+1), crop(pair.Test, at))).Defects, d, at.Min), 1)
 			f.crops++
 		}
-		f.found, f.inCrops = f.found+min(n, 1), f.inCrops+one
+		f.found = f.found + min(n, 1)
+		f.inCrops = f.inCrops + one
 		if n > 1 {
 			f.twice++
 			t.Logf("%s at %v is found %d times", d.Class, d.Box, n)
 		}
 		if acrossSeam(g, d.Box) {
-			f.across, f.acrossFound, f.acrossInCrops = f.across+1, f.acrossFound+min(n, 1), f.acrossInCrops+one
+			f.across = f.across + 1
+			f.acrossFound = f.acrossFound + min(n, 1)
+			f.acrossInCrops = f.acrossInCrops + one
 		}
 		if n != one {
 			t.Logf("%s at %v: in tiles %d, in a crop %d", d.Class, d.Box, n, one)
 		}
 	}
 	for _, d := range whole.Defects {
-		if d.Score >= sure && !slices.ContainsFunc(pair.Defects, func(p synthetic.Defect) bool { return hits([]inspection.Defect{d}, p, image.Point{}) > 0 }) {
+		if d.Score >= sure &&
+			!slices.ContainsFunc(
+				pair.Defects,
+				func(p synthetic.Defect) bool { return hits([]inspection.Defect{d}, p, image.Point{}) > 0 },
+			) {
 			f.falseCalls++
 			t.Logf("false call: %s %.2f at %v", d.Class, d.Score, d.Box)
 		}
@@ -182,10 +222,19 @@ func (f boardFigures) check(t testing.TB) {
 		t.Errorf("%d defects are found twice", f.twice)
 	}
 	if lost := f.inCrops - f.found; float64(lost) > 0.005*float64(f.planted) {
-		t.Errorf("%d of %d defects are found in crops and not in tiles, want half a point of recall at most", lost, f.planted)
+		t.Errorf(
+			"%d of %d defects are found in crops and not in tiles, want half a point of recall at most",
+			lost,
+			f.planted,
+		)
 	}
 	if f.across < f.planted/10 || f.acrossFound < f.acrossInCrops {
-		t.Errorf("of %d defects across a seam %d are found, %d in crops: want as many, and a tenth of all across a seam", f.across, f.acrossFound, f.acrossInCrops)
+		t.Errorf(
+			"of %d defects across a seam %d are found, %d in crops: want as many, and a tenth of all across a seam",
+			f.across,
+			f.acrossFound,
+			f.acrossInCrops,
+		)
 	}
 }
 
@@ -202,16 +251,23 @@ func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := whole.Facts; f == nil || f.Width != 3200 || f.Height != 1600 || !f.Aligned || math.Hypot(f.ShiftX-pair.ShiftX, f.ShiftY-pair.ShiftY) > 1 {
+	if f := whole.Facts; f == nil || f.Width != 3200 || f.Height != 1600 || !f.Aligned ||
+		math.Hypot(f.ShiftX-pair.ShiftX, f.ShiftY-pair.ShiftY) > 1 {
 		t.Errorf("got facts %+v of a board that is shifted by (%.2f, %.2f)", f, pair.ShiftX, pair.ShiftY)
 	}
-	if tm := whole.Timings; tm.Queue <= 0 || tm.Decode <= 0 || tm.ComputeInput <= 0 || tm.ComputeInfer <= 0 || tm.ComputeOutput <= 0 {
+	if tm := whole.Timings; tm.Queue <= 0 || tm.Decode <= 0 || tm.ComputeInput <= 0 || tm.ComputeInfer <= 0 ||
+		tm.ComputeOutput <= 0 {
 		t.Errorf("got timings %+v, want every step measured", tm)
 	}
 	lookAtBoard(t, e, pair, whole).check(t)
 	again, err := e.Inspect(context.Background(), job(rawJob(2, pair.Test)))
 	if err != nil || !reflect.DeepEqual(again.Defects, whole.Defects) {
-		t.Errorf("the same pixels as raw bytes, in another order of tiles: got %d defects, %v; want the same %d", len(again.Defects), err, len(whole.Defects))
+		t.Errorf(
+			"the same pixels as raw bytes, in another order of tiles: got %d defects, %v; want the same %d",
+			len(again.Defects),
+			err,
+			len(whole.Defects),
+		)
 	}
 }
 
@@ -231,7 +287,9 @@ func TestABoardOf128Megapixels(t *testing.T) {
 	job := ready(t, e, boardRecipe(template))
 	// The PNG is about one long decode beside small frames. Fewer, larger tiles spare a second 500 runs.
 	coarse := boardRecipe(template)
-	coarse.Digest, coarse.Tiling.Width, coarse.Tiling.Height = "coarse", 2560, 2560
+	coarse.Digest = "coarse"
+	coarse.Tiling.Width = 2560
+	coarse.Tiling.Height = 2560
 	small := ready(t, e, pairRecipe(t))
 	picture := asJPEG(t, board(true))
 	frames := func(done <-chan struct{}) (took []time.Duration, late int) {
@@ -275,9 +333,24 @@ func TestABoardOf128Megapixels(t *testing.T) {
 		a, b := p99(alone), p99(beside)
 		t.Logf("%s: the board took %v, %+v", c.name, time.Since(start), whole.Timings)
 		ratio := float64(b) / float64(a)
-		t.Logf("%s: p99 of small frames %v alone (%d), %v beside it (%d, %d late): a ratio of %.2f", c.name, a, len(alone), b, len(beside), late, ratio)
+		t.Logf(
+			"%s: p99 of small frames %v alone (%d), %v beside it (%d, %d late): a ratio of %.2f",
+			c.name,
+			a,
+			len(alone),
+			b,
+			len(beside),
+			late,
+			ratio,
+		)
 		if ratio > besideBoard || len(beside) == 0 {
-			t.Errorf("%s: small frames take %.1f times as long beside the board (%d of them), want at most %d times", c.name, ratio, len(beside), besideBoard)
+			t.Errorf(
+				"%s: small frames take %.1f times as long beside the board (%d of them), want at most %d times",
+				c.name,
+				ratio,
+				len(beside),
+				besideBoard,
+			)
 		}
 		if c.name == "raw" {
 			lookAtBoard(t, e, pair, whole).check(t)

@@ -107,7 +107,8 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 			scores.Data[at*16+1] = 0.04 // of a second one, which the recipe does not report
 		}
 		for k, v := range []int{around.Min.X, around.Min.Y, around.Max.X, around.Max.Y} {
-			boxes.Data[at*64+k*16], boxes.Data[at*64+k*16+1] = float32(v), float32(v)
+			boxes.Data[at*64+k*16] = float32(v)
+			boxes.Data[at*64+k*16+1] = float32(v)
 		}
 	}
 	return []decode.Output{scores, boxes}, nil
@@ -117,22 +118,54 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 // jobs.
 func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspection.Image) inspection.Job) {
 	t.Helper()
-	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{"spots/1/model.yaml": {Data: []byte(spotsManifest)}, "spots/1/model.onnx": {Data: []byte("g")}}})
+	repo, err := models.Open(
+		models.Root{
+			Name: "test",
+			FS: fstest.MapFS{
+				"spots/1/model.yaml": {Data: []byte(spotsManifest)},
+				"spots/1/model.onnx": {Data: []byte("g")},
+			},
+		},
+	)
 	quiet(t, err)
-	e, err := New(Config{Threads: threads, Queue: 20}, s, repo, "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	e, err := New(
+		Config{Threads: threads, Queue: 20},
+		s,
+		repo,
+		"n",
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	quiet(t, err)
 	r := &inspection.Recipe{
-		Name: "r", Digest: "r", Model: inspection.ModelSelector{Name: "spots"}, Tiling: inspection.Tiling{Width: 32, Height: 32, Overlap: 8},
-		Image:   inspection.ImageLimits{Size: map[string]inspection.Size{"*": {}}},
-		Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}}, ReportAt: 0.05, MaxCandidates: 100,
+		Name:          "r",
+		Digest:        "r",
+		Model:         inspection.ModelSelector{Name: "spots"},
+		Tiling:        inspection.Tiling{Width: 32, Height: 32, Overlap: 8},
+		Image:         inspection.ImageLimits{Size: map[string]inspection.Size{"*": {}}},
+		Classes:       map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
+		ReportAt:      0.05,
+		MaxCandidates: 100,
 	}
 	ref, err := e.Prepare(context.Background(), r)
 	quiet(t, err)
 	var seq atomic.Uint64
 	return e, func(im inspection.Image) inspection.Job {
 		return inspection.Job{
-			Frame:  inspection.Frame{Key: inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq.Add(1)}, Attempt: 1, Recipe: "r", Image: im},
-			Recipe: r, Model: ref,
+			Frame: inspection.Frame{
+				Key: inspection.FrameKey{
+					Line:    "l",
+					Station: "s",
+					Camera:  "c",
+					Session: "01J",
+					Seq:     seq.Add(1),
+				},
+				Attempt: 1,
+				Recipe:  "r",
+				Image:   im,
+			},
+			Recipe: r,
+			Model:  ref,
 		}
 	}
 }
@@ -151,13 +184,26 @@ func grey(w, h int, mark image.Rectangle, v byte, freed *int) inspection.Image {
 			*freed++
 		}
 	}
-	return inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: w, Height: h, Stride: w, Data: inspection.NewBuffer(free, pix)}
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       w,
+		Height:      h,
+		Stride:      w,
+		Data:        inspection.NewBuffer(free, pix),
+	}
 }
 
 func asPNG(t *testing.T, im inspection.Image) inspection.Image {
 	t.Helper()
 	var b bytes.Buffer
-	quiet(t, png.Encode(&b, &image.Gray{Pix: im.Data.Bytes(), Stride: im.Width, Rect: image.Rect(0, 0, im.Width, im.Height)}))
+	quiet(
+		t,
+		png.Encode(
+			&b,
+			&image.Gray{Pix: im.Data.Bytes(), Stride: im.Width, Rect: image.Rect(0, 0, im.Width, im.Height)},
+		),
+	)
 	return inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, b.Bytes())}
 }
 
@@ -188,7 +234,8 @@ func TestAFrameInTilesGetsOneAnswer(t *testing.T) {
 	j, err := e.Inspect(context.Background(), job(im))
 	im.Data.Release()
 	want := inspection.Box{X1: 20, Y1: 10, X2: 75, Y2: 60}
-	if err != nil || j.Verdict != inspection.Fail || len(j.Defects) != 1 || j.Defects[0].Box != want || j.Defects[0].Score != 0.9 {
+	if err != nil || j.Verdict != inspection.Fail || len(j.Defects) != 1 || j.Defects[0].Box != want ||
+		j.Defects[0].Score != 0.9 {
 		t.Fatalf("got %s, %+v, %v; want one at %v", j.Verdict, j.Defects, err, want)
 	}
 	if s.ran != 12 {
@@ -279,7 +326,12 @@ func TestHeatmapsOfTilesBecomeOne(t *testing.T) {
 	quiet(t, e.doTiles(context.Background(), Order{}, smp, g))
 	want := &decode.Map{Width: 50, Height: 40, Values: bytesOf(1, 2000), Area: inspection.Box{X2: 100, Y2: 80}}
 	if !reflect.DeepEqual(smp.answer.Heatmap, want) {
-		t.Errorf("got a map of %d x %d over %v, want 50 x 40 of ones over the frame", smp.answer.Heatmap.Width, smp.answer.Heatmap.Height, smp.answer.Heatmap.Area)
+		t.Errorf(
+			"got a map of %d x %d over %v, want 50 x 40 of ones over the frame",
+			smp.answer.Heatmap.Width,
+			smp.answer.Heatmap.Height,
+			smp.answer.Heatmap.Area,
+		)
 	}
 	e.idle(t)
 }
@@ -351,7 +403,15 @@ func TestATileThatFailsFailsItsFrameOnce(t *testing.T) {
 			ran := s.ran
 			s.mu.Unlock()
 			if !errors.Is(err, c.want) || j.Verdict == inspection.Pass || ran > c.most {
-				t.Errorf("%s: got %s, %v after %d samples; want %v after %d at most", c.name, j.Verdict, err, ran, c.want, c.most)
+				t.Errorf(
+					"%s: got %s, %v after %d samples; want %v after %d at most",
+					c.name,
+					j.Verdict,
+					err,
+					ran,
+					c.want,
+					c.most,
+				)
 			}
 			if err != nil && errors.Is(err, context.Canceled) {
 				t.Errorf("%s: got %v, want the fault itself and not what it ended", c.name, err)
@@ -392,7 +452,16 @@ func TestAFrameThatCannotBeInTimeIsNotDecoded(t *testing.T) {
 		s := &spots{takes: 10 * ms}
 		e, job := tiledEngine(t, s, 2)
 		learn := func() {
-			quiet(t, e.batcher.SetCurve(s, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 2, Expected: 20 * ms, P99: 20 * ms}}))
+			quiet(
+				t,
+				e.batcher.SetCurve(
+					s,
+					schedule.Curve{
+						{Size: 1, Expected: 10 * ms, P99: 10 * ms},
+						{Size: 2, Expected: 20 * ms, P99: 20 * ms},
+					},
+				),
+			)
 		}
 		inspect := func(left time.Duration) error {
 			j := job(grey(400, 80, image.Rectangle{}, 0, nil)) // 17 x 3 tiles: 255 ms on two workers
@@ -403,19 +472,32 @@ func TestAFrameThatCannotBeInTimeIsNotDecoded(t *testing.T) {
 		learn()
 		start := time.Now()
 		if err := inspect(250 * ms); !errors.Is(err, inspection.ErrDeadline) || s.ran != 0 || time.Since(start) != 0 {
-			t.Errorf("250 ms for 51 tiles: got %v after %v and %d samples, want ErrDeadline at once", err, time.Since(start), s.ran)
+			t.Errorf(
+				"250 ms for 51 tiles: got %v after %v and %d samples, want ErrDeadline at once",
+				err,
+				time.Since(start),
+				s.ran,
+			)
 		}
 		if err := inspect(280 * ms); err != nil || s.ran != 51 {
 			t.Errorf("280 ms for 51 tiles: got %v after %d samples", err, s.ran)
 		}
-		s.ran, s.takes = 0, 20*ms // twice as slow as was measured
+		// twice as slow as was measured
+		s.ran = 0
+		s.takes = 20 * ms
 		start = time.Now()
 		err := inspect(350 * ms)
 		took := time.Since(start)
 		time.Sleep(50 * ms) // what has begun is finished
 		synctest.Wait()
 		if !errors.Is(err, inspection.ErrDeadline) || s.ran >= 35 || took >= 350*ms {
-			t.Errorf("a device that became slow: got %v after %v and %d samples; want ErrDeadline, and nothing run that is worth nothing", err, took, s.ran)
+			t.Errorf(
+				"a device that became slow: got %v after %v and %d samples; "+
+					"want ErrDeadline, and nothing run that is worth nothing",
+				err,
+				took,
+				s.ran,
+			)
 		}
 		quiet(t, e.Close())
 		e.idle(t)
@@ -451,7 +533,13 @@ func TestSmallFramesDoNotStarveBesideALargeOne(t *testing.T) {
 				from := time.Now()
 				_, err := e.Inspect(context.Background(), due(job(grey(32, 32, image.Rectangle{}, 0, nil)), c.small))
 				if took := time.Since(from); err != nil || took > c.within {
-					t.Errorf("a small one (due in %v): got %v after %v, want it within %v", c.small, err, took, c.within)
+					t.Errorf(
+						"a small one (due in %v): got %v after %v, want it within %v",
+						c.small,
+						err,
+						took,
+						c.within,
+					)
 				}
 				time.Sleep(33 * ms)
 			}
@@ -481,7 +569,13 @@ func TestACallerThatLeavesTakesItsTilesAlong(t *testing.T) {
 			time.Sleep(50 * ms) // what has begun is finished
 			synctest.Wait()
 			if most := 4 + 2*int(after/(10*ms)); s.ran > most || freed != 1 {
-				t.Errorf("left after %v: %d samples were run, want %d at most; the bytes were given back %d times", after, s.ran, most, freed)
+				t.Errorf(
+					"left after %v: %d samples were run, want %d at most; the bytes were given back %d times",
+					after,
+					s.ran,
+					most,
+					freed,
+				)
 			}
 			e.idle(t)
 		}

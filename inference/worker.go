@@ -21,7 +21,11 @@ func (w *worker) run() {
 	b := w.batcher
 	if b.config.Yield {
 		if err := imaging.Yield(); err != nil {
-			b.log.Warn("threads that compute have the priority of those that answer, which may be late under load", "error", err)
+			b.log.Warn(
+				"threads that compute have the priority of those that answer, which may be late under load",
+				"error",
+				err,
+			)
 		}
 	}
 	quit := b.quit
@@ -30,7 +34,10 @@ func (w *worker) run() {
 		now := time.Now()
 		batch, dropped, wait := b.pick(w.number, now)
 		for _, it := range dropped {
-			_ = w.guard(func() error { it.finish(b.tooLate(it, now)); return nil })
+			_ = w.guard(func() error {
+				it.finish(b.tooLate(it, now))
+				return nil
+			})
 		}
 		if batch != nil {
 			w.serve(batch)
@@ -116,7 +123,9 @@ func (w *worker) serveBatch(items []*item) {
 	switch {
 	case err == nil:
 		for at, it := range filled {
-			it.finish(w.guard(func() error { return it.task.Read(outs, at, start, end) }))
+			it.finish(w.guard(func() error {
+				return it.task.Read(outs, at, start, end)
+			}))
 		}
 	case len(filled) == 1:
 		filled[0].finish(err)
@@ -137,7 +146,9 @@ func (w *worker) fill(batch Batch, size int, items []*item) []*item {
 		}
 		slots := slotsOf(batch, size, len(filled))
 		start := time.Now()
-		if err := w.guard(func() error { return it.task.Fill(w.number, slots) }); err != nil {
+		if err := w.guard(func() error {
+			return it.task.Fill(w.number, slots)
+		}); err != nil {
 			it.finish(err)
 			continue
 		}
@@ -154,7 +165,9 @@ func (w *worker) retry(batch Batch, size int, items []*item) {
 		if w.drop(it, time.Now()) {
 			continue
 		}
-		it.finish(w.guard(func() error { return w.alone(it, slotsOf(batch, size, at)) }))
+		it.finish(w.guard(func() error {
+			return w.alone(it, slotsOf(batch, size, at))
+		}))
 	}
 }
 

@@ -18,7 +18,8 @@ func TestAThreadThatComputesGivesWay(t *testing.T) {
 		}
 		return 20 - value
 	}
-	before, after := make(chan int), make(chan int)
+	before := make(chan int)
+	after := make(chan int)
 	go func() {
 		before <- nice()
 		if err := imaging.Yield(); err != nil {

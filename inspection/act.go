@@ -20,7 +20,12 @@ type Act struct {
 // Supersedes reports whether a is a later version than b of the same record. Concurrent versions are ordered
 // identically on all nodes.
 func (a Act) Supersedes(b Act) bool {
-	return cmp.Or(cmp.Compare(a.Count, b.Count), a.At.Compare(b.At), cmp.Compare(a.By, b.By), bytes.Compare(a.Body, b.Body)) > 0
+	return cmp.Or(
+		cmp.Compare(a.Count, b.Count),
+		a.At.Compare(b.At),
+		cmp.Compare(a.By, b.By),
+		bytes.Compare(a.Body, b.Body),
+	) > 0
 }
 
 // NewerActs returns those of acts that known lacks, or has only in a superseded state.

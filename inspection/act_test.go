@@ -8,9 +8,19 @@ import (
 )
 
 func TestActSupersedes(t *testing.T) {
-	first := inspection.Act{Kind: "key", Name: "top", Count: 1, By: "anna", At: time.Unix(10, 0), Body: []byte("a")}
+	first := inspection.Act{
+		Kind:  "key",
+		Name:  "top",
+		Count: 1,
+		By:    "anna",
+		At:    time.Unix(10, 0),
+		Body:  []byte("a"),
+	}
 	later := map[string]func(*inspection.Act){
-		"a higher count, whatever the clock says": func(a *inspection.Act) { a.Count, a.At = 2, time.Unix(1, 0) },
+		"a higher count, whatever the clock says": func(a *inspection.Act) {
+			a.Count = 2
+			a.At = time.Unix(1, 0)
+		},
 		"a later time":     func(a *inspection.Act) { a.At = time.Unix(11, 0) },
 		"another person":   func(a *inspection.Act) { a.By = "ben" },
 		"another decision": func(a *inspection.Act) { a.Body = []byte("b") },

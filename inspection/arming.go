@@ -31,7 +31,13 @@ type OpenRequest struct {
 
 // Key returns the key of the request's entry, and of its gap.
 func (r OpenRequest) Key() FrameKey {
-	return FrameKey{Line: r.Line, Station: r.Station, Camera: ArmingCamera, Session: r.RunID, Seq: 1}
+	return FrameKey{
+		Line:    r.Line,
+		Station: r.Station,
+		Camera:  ArmingCamera,
+		Session: r.RunID,
+		Seq:     1,
+	}
 }
 
 // Validate returns an error that wraps ErrInvalid, or nil.
@@ -42,17 +48,20 @@ func (r OpenRequest) Validate() error {
 // Gap returns the record of a fault, which makes the request's run UNDETERMINED. It joins the run before or after its
 // frames, and counts once however often it is committed.
 func (r OpenRequest) Gap(why string, at time.Time) Entry {
-	return Entry{Key: r.Key(), Drop: &Drop{
-		Key:    r.Key(),
-		First:  1,
-		Last:   1,
-		At:     at,
-		Serial: r.Serial,
-		RunID:  r.RunID,
-		Recipe: r.Recipe,
-		Reason: string(ReasonArming),
-		Detail: TruncateDetail(why),
-	}}
+	return Entry{
+		Key: r.Key(),
+		Drop: &Drop{
+			Key:    r.Key(),
+			First:  1,
+			Last:   1,
+			At:     at,
+			Serial: r.Serial,
+			RunID:  r.RunID,
+			Recipe: r.Recipe,
+			Reason: string(ReasonArming),
+			Detail: TruncateDetail(why),
+		},
+	}
 }
 
 // ArmPhase is the progress of an ArmRequest.

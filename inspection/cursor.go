@@ -30,7 +30,8 @@ func (q Query) Position() (Position, error) { return parseCursor(q.Cursor, q.dig
 
 // digest identifies the filter and sort direction. The page size may change between pages.
 func (q Query) digest() string {
-	q.Limit, q.Cursor = 0, ""
+	q.Limit = 0
+	q.Cursor = ""
 	q.From, q.To = q.From.UTC().Round(0), q.To.UTC().Round(0)
 	return digestOf(q)
 }
@@ -39,16 +40,23 @@ func (q Query) digest() string {
 func (q PartQuery) After(p Position) string { return p.cursor(q.digest()) }
 
 // Position parses the query's cursor, like Query.Position.
-func (q PartQuery) Position() (Position, error) { return parseCursor(q.Cursor, q.digest()) }
+func (q PartQuery) Position() (Position, error) {
+	return parseCursor(q.Cursor, q.digest())
+}
 
 func (q PartQuery) digest() string {
-	q.Limit, q.Cursor = 0, ""
+	q.Limit = 0
+	q.Cursor = ""
 	q.From, q.To = q.From.UTC().Round(0), q.To.UTC().Round(0)
 	return digestOf(q)
 }
 
 func (p Position) cursor(filter string) string {
-	b, err := json.Marshal(cursorPayload{Filter: filter, Received: p.Received.UnixMicro(), Number: p.Number})
+	b, err := json.Marshal(cursorPayload{
+		Filter:   filter,
+		Received: p.Received.UnixMicro(),
+		Number:   p.Number,
+	})
 	if err != nil {
 		panic(fmt.Sprintf("inspection: a position of strings and numbers is not JSON: %v", err)) // unreachable
 	}
@@ -62,10 +70,17 @@ func parseCursor(cursor, filter string) (Position, error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil || p.Number == 0 {
-		return Position{}, fmt.Errorf("%w: cursor %.40q is malformed: pass the previous page's cursor unchanged", ErrInvalid, cursor)
+		return Position{}, fmt.Errorf(
+			"%w: cursor %.40q is malformed: pass the previous page's cursor unchanged",
+			ErrInvalid,
+			cursor,
+		)
 	}
 	if p.Filter != filter {
-		return Position{}, fmt.Errorf("%w: the cursor belongs to another filter: keep the filter for all pages, or begin without a cursor", ErrInvalid)
+		return Position{}, fmt.Errorf(
+			"%w: the cursor belongs to another filter: keep the filter for all pages, or begin without a cursor",
+			ErrInvalid,
+		)
 	}
 	return Position{Received: time.UnixMicro(p.Received).UTC(), Number: p.Number}, nil
 }

@@ -62,15 +62,27 @@ func (d Disposition) Validate() error {
 	case d.Operator == "":
 		return fmt.Errorf("%w: operator is empty: name the author of the disposition", ErrInvalid)
 	case d.ID == "":
-		return fmt.Errorf("%w: a disposition has no id: give each its own, such as a random UUID, so that a retry counts once", ErrInvalid)
+		return fmt.Errorf(
+			"%w: a disposition has no id: give each its own, such as a random UUID, so that a retry counts once",
+			ErrInvalid,
+		)
 	case !slices.Contains([]DispositionKind{RealDefect, FalseCall, Escape, Withdrawn, Inconclusive, JudgedGood, JudgedBad}, d.Kind):
-		return fmt.Errorf("%w: kind %q: use real, false_call, escape, inconclusive, judged_good, judged_bad or withdrawn", ErrInvalid, d.Kind)
+		return fmt.Errorf(
+			"%w: kind %q: use real, false_call, escape, inconclusive, judged_good, judged_bad or withdrawn",
+			ErrInvalid,
+			d.Kind,
+		)
 	case len(d.Comment) > MaxComment:
 		return fmt.Errorf("%w: comment has %d bytes: write at most %d", ErrInvalid, len(d.Comment), MaxComment)
 	case !ofDefect && (d.Judgement != 0 || d.DefectID != 0):
 		return fmt.Errorf("%w: %s refers to no defect: leave judgement and defect_id out", ErrInvalid, d.Kind)
 	case (d.Kind == Withdrawn) != (d.Of != ""):
-		return fmt.Errorf("%w: kind %s with of %q: set of, the id of the disposition to cancel, for withdrawn and for no other kind", ErrInvalid, d.Kind, d.Of)
+		return fmt.Errorf(
+			"%w: kind %s with of %q: set of, the id of the disposition to cancel, for withdrawn and for no other kind",
+			ErrInvalid,
+			d.Kind,
+			d.Of,
+		)
 	case d.Box == Box{}:
 		return nil
 	case d.Kind != Escape:

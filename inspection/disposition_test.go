@@ -18,7 +18,8 @@ func genSaid() *rapid.Generator[known] {
 		for i := range k.ds {
 			k.ds[i].ID = strconv.Itoa(i)
 			if i > 0 && rapid.IntRange(0, 2).Draw(t, "takes back") == 0 {
-				k.ds[i].Kind, k.ds[i].Of = Withdrawn, strconv.Itoa(rapid.IntRange(0, i-1).Draw(t, "of"))
+				k.ds[i].Kind = Withdrawn
+				k.ds[i].Of = strconv.Itoa(rapid.IntRange(0, i-1).Draw(t, "of"))
 			}
 		}
 		return k
@@ -32,13 +33,26 @@ func TestAWithdrawnDispositionHasNoEffect(t *testing.T) {
 			return
 		}
 		i := rapid.IntRange(0, len(k.ds)-1).Draw(t, "word")
-		undo := Disposition{ID: "undo", Kind: Withdrawn, Of: k.ds[i].ID, At: k.ds[rapid.IntRange(0, len(k.ds)-1).Draw(t, "when")].At}
+		undo := Disposition{
+			ID:   "undo",
+			Kind: Withdrawn,
+			Of:   k.ds[i].ID,
+			At:   k.ds[rapid.IntRange(0, len(k.ds)-1).Draw(t, "when")].At,
+		}
 		undone := known{k.js, k.as, append(slices.Clone(k.ds), undo)}
 		never := known{k.js, k.as, slices.Delete(slices.Clone(k.ds), i, i+1)}
 		if got, want := undone.effect(), never.effect(); got != want {
 			t.Fatalf("got %v with the disposition taken back, %v had it never been said", got, want)
 		}
-		if got, want := NeedsReview(undone.js, undone.as, undone.ds), NeedsReview(never.js, never.as, never.ds); got != want {
+		if got, want := NeedsReview(
+			undone.js,
+			undone.as,
+			undone.ds,
+		), NeedsReview(
+			never.js,
+			never.as,
+			never.ds,
+		); got != want {
 			t.Fatalf("open: got %v with the disposition taken back, %v had it never been said", got, want)
 		}
 		if got, want := ActiveDispositions(undone.ds), ActiveDispositions(never.ds); !slices.Equal(got, want) {
@@ -52,7 +66,8 @@ func TestAWithdrawnDispositionHasNoEffect(t *testing.T) {
 }
 
 func TestNeedsReview(t *testing.T) {
-	one, two := []Judgement{model(Fail, Fail)}, []Judgement{model(Fail, Fail, Review)}
+	one := []Judgement{model(Fail, Fail)}
+	two := []Judgement{model(Fail, Fail, Review)}
 	twice := []Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleLate)}
 	for _, tt := range []struct {
 		name string

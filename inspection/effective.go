@@ -33,7 +33,11 @@ import (
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
 	w := applyDispositions(ds)
 	if w.bad {
-		return Effect{Verdict: Fail, Source: SourceOperator, Reason: ReasonDefect}
+		return Effect{
+			Verdict: Fail,
+			Source:  SourceOperator,
+			Reason:  ReasonDefect,
+		}
 	}
 	if w.frame == JudgedGood {
 		return Effect{Verdict: Pass, Source: SourceOperator}
@@ -64,7 +68,8 @@ func applyDispositions(ds []Disposition) reviewState {
 		t := defectRef{d.Judgement, d.DefectID}
 		switch d.Kind {
 		case JudgedGood, JudgedBad, Inconclusive:
-			w.frame, frameAt = d.Kind, at
+			w.frame = d.Kind
+			frameAt = at
 		case Escape:
 			escapeAt = at
 		case RealDefect:
@@ -176,13 +181,20 @@ func effectWithoutFalseCalls(index int, j Judgement, falseCalls map[defectRef]st
 	}
 	e.Verdict = rest
 	if rest == Pass {
-		e.Source, e.Reason = SourceOperator, ReasonNone
+		e.Source = SourceOperator
+		e.Reason = ReasonNone
 	}
 	return e
 }
 
 // sourcePreference selects the reported source when several give the same verdict.
-var sourcePreference = [...]int{SourceOperator: 4, SourceModel: 3, SourceRule: 2, SourceCamera: 1, SourceFallback: 0}
+var sourcePreference = [...]int{
+	SourceOperator: 4,
+	SourceModel:    3,
+	SourceRule:     2,
+	SourceCamera:   1,
+	SourceFallback: 0,
+}
 
 // compareEffects orders by strictness. The other keys only make the result deterministic.
 func compareEffects(a, b Effect) int {

@@ -17,7 +17,10 @@ func (k known) effect() Effect { return Effective(k.js, k.as, k.ds) }
 
 func genKnown() *rapid.Generator[known] {
 	return rapid.Custom(func(t *rapid.T) known {
-		k := known{js: rapid.SliceOfN(genJudgement(), 0, 4).Draw(t, "judgements"), as: rapid.SliceOfN(genAnnouncement(), 0, 2).Draw(t, "announced")}
+		k := known{
+			js: rapid.SliceOfN(genJudgement(), 0, 4).Draw(t, "judgements"),
+			as: rapid.SliceOfN(genAnnouncement(), 0, 2).Draw(t, "announced"),
+		}
 		if len(k.js) > 0 {
 			k.ds = rapid.SliceOfN(genDisposition(len(k.js)), 0, 4).Draw(t, "dispositions")
 		}
@@ -145,11 +148,15 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 			if j.Role == RoleShadow {
 				continue
 			}
-			if (j.Verdict == Undetermined || !j.Verdict.Valid() || j.Source != SourceModel && j.Source != SourceRule && j.Verdict != Pass) && milder(after, Strictest(j.Verdict)) {
+			if (j.Verdict == Undetermined || !j.Verdict.Valid() || j.Source != SourceModel && j.Source != SourceRule && j.Verdict != Pass) &&
+				milder(after, Strictest(j.Verdict)) {
 				t.Fatalf("got %v over %v of %v", after, j.Verdict, j.Source)
 			}
 			for _, d := range j.Defects {
-				isFalse := slices.ContainsFunc(k.ds, func(w Disposition) bool { return w.Judgement == i && w.DefectID == d.ID })
+				isFalse := slices.ContainsFunc(
+					k.ds,
+					func(w Disposition) bool { return w.Judgement == i && w.DefectID == d.ID },
+				)
 				if d.Called && !isFalse && milder(after, d.Verdict) {
 					t.Fatalf("got %v, a remaining defect asks for %v", after, d.Verdict)
 				}

@@ -17,9 +17,20 @@ func model(v Verdict, called ...Verdict) Judgement {
 	return j
 }
 
-func (j Judgement) as(r Role) Judgement        { j.Role = r; return j }
-func (j Judgement) because(r Reason) Judgement { j.Reason = r; return j }
-func (j Judgement) from(s Source) Judgement    { j.Source = s; return j }
+func (j Judgement) as(r Role) Judgement {
+	j.Role = r
+	return j
+}
+
+func (j Judgement) because(r Reason) Judgement {
+	j.Reason = r
+	return j
+}
+
+func (j Judgement) from(s Source) Judgement {
+	j.Source = s
+	return j
+}
 
 func fallback(v Verdict) Judgement {
 	return Judgement{Verdict: v, Source: SourceFallback, Reason: ReasonDeadline}
@@ -37,20 +48,70 @@ func TestEffectiveEvidence(t *testing.T) {
 		{"nothing", nil, nil, Effect{}},
 		{"only a shadow", []Judgement{model(Pass).as(RoleShadow)}, nil, Effect{}},
 		{"a model's PASS", []Judgement{model(Pass)}, nil, Effect{Verdict: Pass, Source: SourceModel}},
-		{"a model's PASS, announced", []Judgement{model(Pass)}, []Announcement{announcement(Pass, SourceModel)}, Effect{Verdict: Pass, Source: SourceModel}},
+		{
+			"a model's PASS, announced",
+			[]Judgement{model(Pass)},
+			[]Announcement{announcement(Pass, SourceModel)},
+			Effect{Verdict: Pass, Source: SourceModel},
+		},
 		{"a fallback's PASS", []Judgement{fallback(Pass)}, nil, Effect{Undetermined, SourceFallback, ReasonDeadline}},
 		{"a rule's PASS", []Judgement{model(Pass).from(SourceRule)}, nil, Effect{Undetermined, SourceRule, ReasonNone}},
-		{"a camera's PASS beside a model's REVIEW", []Judgement{model(Review, Review)}, []Announcement{announcement(Pass, SourceCamera)}, Effect{Verdict: Undetermined, Source: SourceCamera}},
-		{"a PASS announced before the model said it", []Judgement{fallback(Review), model(Pass).as(RoleLate)}, []Announcement{announcement(Pass, SourceModel)}, Effect{Verdict: Undetermined, Source: SourceModel}},
-		{"a PASS that only a shadow said", []Judgement{model(Pass).as(RoleShadow)}, []Announcement{announcement(Pass, SourceModel)}, Effect{Verdict: Undetermined, Source: SourceModel}},
-		{"a late FAIL hardens", []Judgement{model(Pass), model(Fail, Fail).as(RoleLate)}, []Announcement{announcement(Pass, SourceModel)}, Effect{Fail, SourceModel, ReasonDefect}},
-		{"a late PASS does not soften", []Judgement{fallback(Review), model(Pass).as(RoleLate)}, []Announcement{announcement(Review, SourceFallback)}, Effect{Review, SourceFallback, ReasonDeadline}},
-		{"a shadow's FAIL does not count", []Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)}, nil, Effect{Verdict: Pass, Source: SourceModel}},
-		{"a duplicate and a rejudgement count", []Judgement{model(Pass), model(Review, Review).as(RoleDuplicate), fallback(Undetermined).as(RoleRejudge)}, nil, Effect{Undetermined, SourceFallback, ReasonDeadline}},
-		{"the camera announced FAIL", []Judgement{model(Pass).as(RoleLate)}, []Announcement{announcement(Fail, SourceCamera)}, Effect{Verdict: Fail, Source: SourceCamera}},
+		{
+			"a camera's PASS beside a model's REVIEW",
+			[]Judgement{model(Review, Review)},
+			[]Announcement{announcement(Pass, SourceCamera)},
+			Effect{Verdict: Undetermined, Source: SourceCamera},
+		},
+		{
+			"a PASS announced before the model said it",
+			[]Judgement{fallback(Review), model(Pass).as(RoleLate)},
+			[]Announcement{announcement(Pass, SourceModel)},
+			Effect{Verdict: Undetermined, Source: SourceModel},
+		},
+		{
+			"a PASS that only a shadow said",
+			[]Judgement{model(Pass).as(RoleShadow)},
+			[]Announcement{announcement(Pass, SourceModel)},
+			Effect{Verdict: Undetermined, Source: SourceModel},
+		},
+		{
+			"a late FAIL hardens",
+			[]Judgement{model(Pass), model(Fail, Fail).as(RoleLate)},
+			[]Announcement{announcement(Pass, SourceModel)},
+			Effect{Fail, SourceModel, ReasonDefect},
+		},
+		{
+			"a late PASS does not soften",
+			[]Judgement{fallback(Review), model(Pass).as(RoleLate)},
+			[]Announcement{announcement(Review, SourceFallback)},
+			Effect{Review, SourceFallback, ReasonDeadline},
+		},
+		{
+			"a shadow's FAIL does not count",
+			[]Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)},
+			nil,
+			Effect{Verdict: Pass, Source: SourceModel},
+		},
+		{
+			"a duplicate and a rejudgement count",
+			[]Judgement{model(Pass), model(Review, Review).as(RoleDuplicate), fallback(Undetermined).as(RoleRejudge)},
+			nil,
+			Effect{Undetermined, SourceFallback, ReasonDeadline},
+		},
+		{
+			"the camera announced FAIL",
+			[]Judgement{model(Pass).as(RoleLate)},
+			[]Announcement{announcement(Fail, SourceCamera)},
+			Effect{Verdict: Fail, Source: SourceCamera},
+		},
 		{"PASS with a called defect", []Judgement{model(Pass, Fail)}, nil, Effect{Fail, SourceModel, ReasonNone}},
 		{"no verdict at all", []Judgement{model(Verdict(7))}, nil, Effect{Undetermined, SourceModel, ReasonDefect}},
-		{"an announcement of no verdict", []Judgement{model(Pass)}, []Announcement{announcement(Verdict(7), SourceModel)}, Effect{Undetermined, SourceModel, ReasonNone}},
+		{
+			"an announcement of no verdict",
+			[]Judgement{model(Pass)},
+			[]Announcement{announcement(Verdict(7), SourceModel)},
+			Effect{Undetermined, SourceModel, ReasonNone},
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -65,7 +126,8 @@ func TestEffectiveEvidence(t *testing.T) {
 func disposition(s int, k DispositionKind, jd ...int) Disposition {
 	w := Disposition{Kind: k, At: epoch.Add(time.Duration(s) * time.Second)}
 	if len(jd) == 2 {
-		w.Judgement, w.DefectID = jd[0], jd[1]
+		w.Judgement = jd[0]
+		w.DefectID = jd[1]
 	}
 	return w
 }
@@ -86,56 +148,347 @@ func TestEffectiveDispositions(t *testing.T) {
 		source    Source
 	}{
 		{"judged good", one, told1, []Disposition{disposition(1, JudgedGood)}, Pass, SourceOperator},
-		{"judged good without any judgement", nil, nil, []Disposition{disposition(1, JudgedGood)}, Pass, SourceOperator},
-		{"judged good outlasts the late judgement", []Judgement{model(Pass), model(Fail, Fail).as(RoleLate)}, nil, []Disposition{disposition(1, JudgedGood)}, Pass, SourceOperator},
+		{
+			"judged good without any judgement",
+			nil,
+			nil,
+			[]Disposition{disposition(1, JudgedGood)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"judged good outlasts the late judgement",
+			[]Judgement{model(Pass), model(Fail, Fail).as(RoleLate)},
+			nil,
+			[]Disposition{disposition(1, JudgedGood)},
+			Pass,
+			SourceOperator,
+		},
 		{"judged bad", pass, nil, []Disposition{disposition(1, JudgedBad)}, Fail, SourceOperator},
 		{"escape", pass, nil, []Disposition{disposition(1, Escape)}, Fail, SourceOperator},
-		{"a real defect of a review", []Judgement{model(Review, Review)}, nil, []Disposition{disposition(1, RealDefect, 0, 1)}, Fail, SourceOperator},
+		{
+			"a real defect of a review",
+			[]Judgement{model(Review, Review)},
+			nil,
+			[]Disposition{disposition(1, RealDefect, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
 		{"inconclusive lifts PASS", pass, nil, []Disposition{disposition(1, Inconclusive)}, Review, SourceOperator},
 		{"inconclusive leaves FAIL", one, nil, []Disposition{disposition(1, Inconclusive)}, Fail, SourceModel},
 		{"a kind that nobody knows", one, nil, []Disposition{disposition(1, "fine")}, Fail, SourceModel},
 
-		{"a count outlasts a false call on its worst defect", hard, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceModel},
-		{"a count of false calls alone falls", hard, nil, []Disposition{disposition(1, FalseCall, 0, 1), disposition(2, FalseCall, 0, 2), disposition(3, FalseCall, 0, 3)}, Pass, SourceOperator},
-		{"the only defect is a false call", one, told1, []Disposition{disposition(1, FalseCall, 0, 1)}, Pass, SourceOperator},
+		{
+			"a count outlasts a false call on its worst defect",
+			hard,
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"a count of false calls alone falls",
+			hard,
+			nil,
+			[]Disposition{
+				disposition(1, FalseCall, 0, 1),
+				disposition(2, FalseCall, 0, 2),
+				disposition(3, FalseCall, 0, 3),
+			},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"the only defect is a false call",
+			one,
+			told1,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Pass,
+			SourceOperator,
+		},
 		{"one of two is a false call", two, told1, []Disposition{disposition(1, FalseCall, 0, 1)}, Review, SourceModel},
-		{"the other of two is a false call", two, told1, []Disposition{disposition(1, FalseCall, 0, 2)}, Fail, SourceModel},
-		{"both are false calls", two, told1, []Disposition{disposition(1, FalseCall, 0, 1), disposition(2, FalseCall, 0, 2)}, Pass, SourceOperator},
-		{"failed by count, one false call", count, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceModel},
-		{"failed by count, all false calls", count, nil, []Disposition{disposition(1, FalseCall, 0, 1), disposition(1, FalseCall, 0, 2)}, Pass, SourceOperator},
-		{"a false call on a defect that is not there", one, nil, []Disposition{disposition(1, FalseCall, 0, 2), disposition(1, FalseCall, 5, 1)}, Fail, SourceModel},
-		{"a false call in one of two judgements", []Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleDuplicate)}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceModel},
-		{"a false call in both", []Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleDuplicate)}, nil, []Disposition{disposition(1, FalseCall, 0, 1), disposition(1, FalseCall, 1, 1)}, Pass, SourceOperator},
-		{"a shadow's defects need no disposition", []Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleShadow)}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Pass, SourceOperator},
-		{"false calls in a shadow only", []Judgement{model(Fail, Fail).as(RoleShadow)}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Undetermined, SourceFallback},
+		{
+			"the other of two is a false call",
+			two,
+			told1,
+			[]Disposition{disposition(1, FalseCall, 0, 2)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"both are false calls",
+			two,
+			told1,
+			[]Disposition{disposition(1, FalseCall, 0, 1), disposition(2, FalseCall, 0, 2)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"failed by count, one false call",
+			count,
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"failed by count, all false calls",
+			count,
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1), disposition(1, FalseCall, 0, 2)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"a false call on a defect that is not there",
+			one,
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 2), disposition(1, FalseCall, 5, 1)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"a false call in one of two judgements",
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleDuplicate)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"a false call in both",
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleDuplicate)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1), disposition(1, FalseCall, 1, 1)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"a shadow's defects need no disposition",
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleShadow)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"false calls in a shadow only",
+			[]Judgement{model(Fail, Fail).as(RoleShadow)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Undetermined,
+			SourceFallback,
+		},
 
-		{"UNDETERMINED and one false call", []Judgement{model(Undetermined, Review)}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Undetermined, SourceModel},
-		{"a refused image that failed by a defect", []Judgement{model(Fail, Fail).from(SourceRule)}, []Announcement{announcement(Fail, SourceModel)}, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceModel},
-		{"the same, announced by nobody", []Judgement{model(Fail, Fail).from(SourceRule)}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Undetermined, SourceRule},
-		{"a fallback beside a false call", []Judgement{fallback(Review), model(Fail, Fail).as(RoleLate)}, nil, []Disposition{disposition(1, FalseCall, 1, 1)}, Review, SourceFallback},
-		{"a fallback announced beside a false call", []Judgement{model(Fail, Fail).as(RoleLate)}, []Announcement{announcement(Review, SourceFallback)}, []Disposition{disposition(1, FalseCall, 0, 1)}, Review, SourceFallback},
-		{"a camera's FAIL beside a false call", one, []Announcement{announcement(Fail, SourceCamera)}, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceCamera},
-		{"announced harder than any judgement", []Judgement{model(Review, Review)}, told1, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceModel},
-		{"a camera's PASS beside a false call", one, []Announcement{announcement(Pass, SourceCamera)}, []Disposition{disposition(1, FalseCall, 0, 1)}, Undetermined, SourceCamera},
-		{"a FAIL without defects", []Judgement{model(Fail)}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}, Fail, SourceModel},
+		{
+			"UNDETERMINED and one false call",
+			[]Judgement{model(Undetermined, Review)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Undetermined,
+			SourceModel,
+		},
+		{
+			"a refused image that failed by a defect",
+			[]Judgement{model(Fail, Fail).from(SourceRule)},
+			[]Announcement{announcement(Fail, SourceModel)},
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"the same, announced by nobody",
+			[]Judgement{model(Fail, Fail).from(SourceRule)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Undetermined,
+			SourceRule,
+		},
+		{
+			"a fallback beside a false call",
+			[]Judgement{fallback(Review), model(Fail, Fail).as(RoleLate)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 1, 1)},
+			Review,
+			SourceFallback,
+		},
+		{
+			"a fallback announced beside a false call",
+			[]Judgement{model(Fail, Fail).as(RoleLate)},
+			[]Announcement{announcement(Review, SourceFallback)},
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Review,
+			SourceFallback,
+		},
+		{
+			"a camera's FAIL beside a false call",
+			one,
+			[]Announcement{announcement(Fail, SourceCamera)},
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceCamera,
+		},
+		{
+			"announced harder than any judgement",
+			[]Judgement{model(Review, Review)},
+			told1,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"a camera's PASS beside a false call",
+			one,
+			[]Announcement{announcement(Pass, SourceCamera)},
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Undetermined,
+			SourceCamera,
+		},
+		{
+			"a FAIL without defects",
+			[]Judgement{model(Fail)},
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1)},
+			Fail,
+			SourceModel,
+		},
 
-		{"false call, then real", one, nil, []Disposition{disposition(1, FalseCall, 0, 1), disposition(2, RealDefect, 0, 1)}, Fail, SourceOperator},
-		{"real, then false call", one, nil, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, FalseCall, 0, 1)}, Pass, SourceOperator},
-		{"a clock that was set back orders nothing", one, nil, []Disposition{disposition(2, FalseCall, 0, 1), disposition(1, RealDefect, 0, 1)}, Fail, SourceOperator},
-		{"at the same time the later index wins", one, nil, []Disposition{disposition(1, FalseCall, 0, 1), disposition(1, RealDefect, 0, 1)}, Fail, SourceOperator},
-		{"judged good, then real", one, nil, []Disposition{disposition(1, JudgedGood), disposition(2, RealDefect, 0, 1)}, Fail, SourceOperator},
-		{"real, then judged good", one, nil, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, JudgedGood)}, Pass, SourceOperator},
-		{"judged good, then escape", pass, nil, []Disposition{disposition(1, JudgedGood), disposition(2, Escape)}, Fail, SourceOperator},
-		{"escape, then judged good", pass, nil, []Disposition{disposition(1, Escape), disposition(2, JudgedGood)}, Pass, SourceOperator},
-		{"judged good, then judged bad", pass, nil, []Disposition{disposition(1, JudgedGood), disposition(2, JudgedBad)}, Fail, SourceOperator},
-		{"judged bad, then judged good", one, nil, []Disposition{disposition(1, JudgedBad), disposition(2, JudgedGood)}, Pass, SourceOperator},
-		{"judged bad, then inconclusive", pass, nil, []Disposition{disposition(1, JudgedBad), disposition(2, Inconclusive)}, Review, SourceOperator},
-		{"judged good, then inconclusive", one, nil, []Disposition{disposition(1, JudgedGood), disposition(2, Inconclusive)}, Fail, SourceModel},
-		{"judged bad, then false call", one, nil, []Disposition{disposition(1, JudgedBad), disposition(2, FalseCall, 0, 1)}, Fail, SourceOperator},
-		{"escape, then false call", one, nil, []Disposition{disposition(1, Escape), disposition(2, FalseCall, 0, 1)}, Fail, SourceOperator},
-		{"inconclusive, then false call", one, nil, []Disposition{disposition(1, Inconclusive), disposition(2, FalseCall, 0, 1)}, Review, SourceOperator},
-		{"real, then inconclusive", one, nil, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, Inconclusive)}, Fail, SourceOperator},
-		{"escape, judged good, inconclusive", pass, nil, []Disposition{disposition(1, Escape), disposition(2, JudgedGood), disposition(3, Inconclusive)}, Fail, SourceOperator},
+		{
+			"false call, then real",
+			one,
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1), disposition(2, RealDefect, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"real, then false call",
+			one,
+			nil,
+			[]Disposition{disposition(1, RealDefect, 0, 1), disposition(2, FalseCall, 0, 1)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"a clock that was set back orders nothing",
+			one,
+			nil,
+			[]Disposition{disposition(2, FalseCall, 0, 1), disposition(1, RealDefect, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"at the same time the later index wins",
+			one,
+			nil,
+			[]Disposition{disposition(1, FalseCall, 0, 1), disposition(1, RealDefect, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"judged good, then real",
+			one,
+			nil,
+			[]Disposition{disposition(1, JudgedGood), disposition(2, RealDefect, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"real, then judged good",
+			one,
+			nil,
+			[]Disposition{disposition(1, RealDefect, 0, 1), disposition(2, JudgedGood)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"judged good, then escape",
+			pass,
+			nil,
+			[]Disposition{disposition(1, JudgedGood), disposition(2, Escape)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"escape, then judged good",
+			pass,
+			nil,
+			[]Disposition{disposition(1, Escape), disposition(2, JudgedGood)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"judged good, then judged bad",
+			pass,
+			nil,
+			[]Disposition{disposition(1, JudgedGood), disposition(2, JudgedBad)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"judged bad, then judged good",
+			one,
+			nil,
+			[]Disposition{disposition(1, JudgedBad), disposition(2, JudgedGood)},
+			Pass,
+			SourceOperator,
+		},
+		{
+			"judged bad, then inconclusive",
+			pass,
+			nil,
+			[]Disposition{disposition(1, JudgedBad), disposition(2, Inconclusive)},
+			Review,
+			SourceOperator,
+		},
+		{
+			"judged good, then inconclusive",
+			one,
+			nil,
+			[]Disposition{disposition(1, JudgedGood), disposition(2, Inconclusive)},
+			Fail,
+			SourceModel,
+		},
+		{
+			"judged bad, then false call",
+			one,
+			nil,
+			[]Disposition{disposition(1, JudgedBad), disposition(2, FalseCall, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"escape, then false call",
+			one,
+			nil,
+			[]Disposition{disposition(1, Escape), disposition(2, FalseCall, 0, 1)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"inconclusive, then false call",
+			one,
+			nil,
+			[]Disposition{disposition(1, Inconclusive), disposition(2, FalseCall, 0, 1)},
+			Review,
+			SourceOperator,
+		},
+		{
+			"real, then inconclusive",
+			one,
+			nil,
+			[]Disposition{disposition(1, RealDefect, 0, 1), disposition(2, Inconclusive)},
+			Fail,
+			SourceOperator,
+		},
+		{
+			"escape, judged good, inconclusive",
+			pass,
+			nil,
+			[]Disposition{disposition(1, Escape), disposition(2, JudgedGood), disposition(3, Inconclusive)},
+			Fail,
+			SourceOperator,
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -153,7 +506,11 @@ func TestEffectiveOfARefusedImage(t *testing.T) {
 	if got := Effective([]Judgement{j}, nil, nil); got.Verdict != Fail {
 		t.Fatalf("a dark image with a short: got %v, want FAIL", got)
 	}
-	if got := Effective([]Judgement{j}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}); got.Verdict != Undetermined {
+	if got := Effective(
+		[]Judgement{j},
+		nil,
+		[]Disposition{disposition(1, FalseCall, 0, 1)},
+	); got.Verdict != Undetermined {
 		t.Errorf("the short is a false call, the image stays dark: got %v, want UNDETERMINED", got)
 	}
 }

@@ -18,7 +18,8 @@ const (
 // FrameState is what a frame counts as in its part. It is comparable.
 type FrameState struct {
 	Verdict Verdict
-	// Findings counts the frame's findings by kind. Each rejection counts, because a further one needs a further repair.
+	// Findings counts the frame's findings by kind. Each rejection counts, because a further one needs a further
+	// repair.
 	Findings [FindingHeld + 1]int
 }
 
@@ -58,7 +59,9 @@ func callsDefect(js []Judgement, review reviewState) bool {
 }
 
 // CallsDefect reports whether the judgement is a model's FAIL or REVIEW on an image of the frame's own part.
-func (j Judgement) CallsDefect() bool { return callsDefect([]Judgement{j}, reviewState{}) }
+func (j Judgement) CallsDefect() bool {
+	return callsDefect([]Judgement{j}, reviewState{})
+}
 
 // judgesItsPart is false for a fallback, and for the image of a frozen camera. A model has run under SourceRule too
 // if the verdict is FAIL or REVIEW.
@@ -72,7 +75,9 @@ func (j Judgement) Frozen() bool {
 }
 
 // Frozen reports whether any judgement of the frame says so.
-func (r *Result) Frozen() bool { return slices.ContainsFunc(r.Judgements, Judgement.Frozen) }
+func (r *Result) Frozen() bool {
+	return slices.ContainsFunc(r.Judgements, Judgement.Frozen)
+}
 
 // Resend says whether the record has a frame's image already, as a true image of the same part and view.
 type Resend uint8
@@ -114,14 +119,22 @@ type Retest struct {
 	Taken Instant `json:"taken"` // at the latest
 }
 
-func (f ViewFinding) sameSide(o ViewFinding) bool { return f.View == o.View && f.Recipe == o.Recipe }
+func (f ViewFinding) sameSide(o ViewFinding) bool {
+	return f.View == o.View && f.Recipe == o.Recipe
+}
 
 // CountFindings recounts a frame whose state changed, as the node learned at the given instant. was is the zero value
 // for a frame that joins the part.
 func (p *Part) CountFindings(f *Frame, was, is FrameState, at Instant) {
 	for kind := FindingCalled; kind <= FindingHeld; kind++ {
 		n := is.Findings[kind] - was.Findings[kind]
-		p.addFindings(ViewFinding{View: f.View, Recipe: f.Recipe, Kind: kind, Count: n, Since: at})
+		p.addFindings(ViewFinding{
+			View:   f.View,
+			Recipe: f.Recipe,
+			Kind:   kind,
+			Count:  n,
+			Since:  at,
+		})
 	}
 }
 
@@ -132,26 +145,42 @@ func (p *Part) addFindings(more ViewFinding) {
 		return
 	}
 	index := func() int {
-		return slices.IndexFunc(p.Findings, func(f ViewFinding) bool { return f.sameSide(more) && f.Kind == more.Kind })
+		return slices.IndexFunc(p.Findings, func(f ViewFinding) bool {
+			return f.sameSide(more) && f.Kind == more.Kind
+		})
 	}
 	if index() < 0 && len(p.Findings) >= maxPartViews {
 		more.View = ""
 		more.Recipe = ""
 	}
 	if index() < 0 {
-		p.Findings = append(slices.Clip(p.Findings), ViewFinding{View: more.View, Recipe: more.Recipe, Kind: more.Kind})
+		p.Findings = append(slices.Clip(p.Findings), ViewFinding{
+			View:   more.View,
+			Recipe: more.Recipe,
+			Kind:   more.Kind,
+		})
 	}
 	f := &p.Findings[index()]
 	f.Count += more.Count
 	if more.Count > 0 { // what was repaired or cleared before says nothing about a new finding
-		*f = ViewFinding{View: f.View, Recipe: f.Recipe, Kind: f.Kind, Count: f.Count, Since: max(f.Since, more.Since)}
+		*f = ViewFinding{
+			View:   f.View,
+			Recipe: f.Recipe,
+			Kind:   f.Kind,
+			Count:  f.Count,
+			Since:  max(f.Since, more.Since),
+		}
 	}
-	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool { return f.Count <= 0 })
+	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool {
+		return f.Count <= 0
+	})
 }
 
 // Stands reports whether the run has a finding that nothing has ended.
 func (p *Part) Stands() bool {
-	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool { return f.ClearedBy == 0 })
+	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
+		return f.ClearedBy == 0
+	})
 }
 
 // StandingFinding is a finding that keeps a serial from passing at a station.
@@ -175,7 +204,9 @@ func (p *Part) ownStanding() (standing []StandingFinding) {
 			continue
 		}
 		verdict := Review
-		if slices.ContainsFunc(p.Views, func(v ViewTally) bool { return v.View == f.View && v.Frames[Fail] > 0 }) {
+		if slices.ContainsFunc(p.Views, func(v ViewTally) bool {
+			return v.View == f.View && v.Frames[Fail] > 0
+		}) {
 			verdict = Fail
 		}
 		standing = append(standing, StandingFinding{
@@ -192,4 +223,6 @@ func (p *Part) ownStanding() (standing []StandingFinding) {
 }
 
 // Standing returns the findings that keep the run from passing: its own, then those of the serial's other runs.
-func (p *Part) Standing() []StandingFinding { return append(p.ownStanding(), p.Inherited...) }
+func (p *Part) Standing() []StandingFinding {
+	return append(p.ownStanding(), p.Inherited...)
+}

@@ -16,10 +16,17 @@ const (
 	FormatRaw
 )
 
-var formatNames = [...]string{FormatUnknown: "unknown", FormatJPEG: "jpeg", FormatPNG: "png", FormatRaw: "raw"}
+var formatNames = [...]string{
+	FormatUnknown: "unknown",
+	FormatJPEG:    "jpeg",
+	FormatPNG:     "png",
+	FormatRaw:     "raw",
+}
 
 // String returns the format's name in lower case.
-func (f ImageFormat) String() string { return enumName(formatNames[:], uint8(f), "ImageFormat") }
+func (f ImageFormat) String() string {
+	return enumName(formatNames[:], uint8(f), "ImageFormat")
+}
 
 // ParseImageFormat reads a name as String writes it.
 func ParseImageFormat(s string) (ImageFormat, error) {
@@ -94,7 +101,13 @@ func (im Image) Validate() error {
 		return fmt.Errorf("%w: image data is empty", ErrImage)
 	}
 	if im.Width < 0 || im.Height < 0 || im.Stride < 0 {
-		return fmt.Errorf("%w: image width %d, height %d, stride %d: none may be negative", ErrImage, im.Width, im.Height, im.Stride)
+		return fmt.Errorf(
+			"%w: image width %d, height %d, stride %d: none may be negative",
+			ErrImage,
+			im.Width,
+			im.Height,
+			im.Stride,
+		)
 	}
 	switch im.Format {
 	case FormatJPEG, FormatPNG:
@@ -110,14 +123,33 @@ func (im Image) validateRaw() error {
 	bpp := im.PixelFormat.BytesPerPixel()
 	switch {
 	case bpp == 0:
-		return fmt.Errorf("%w: pixel format %#08x is not supported: send Mono8, RGB8, BGR8 or an 8-bit Bayer pattern (PFNC codes)", ErrImage, uint32(im.PixelFormat))
+		return fmt.Errorf(
+			"%w: pixel format %#08x is not supported: send Mono8, RGB8, BGR8 or an 8-bit Bayer pattern (PFNC codes)",
+			ErrImage,
+			uint32(im.PixelFormat),
+		)
 	case im.Width == 0 || im.Height == 0:
 		return fmt.Errorf("%w: a raw image needs width and height", ErrImage)
 	case im.Stride < im.Width*bpp:
-		return fmt.Errorf("%w: stride %d is less than a row of %d pixels of %d bytes", ErrImage, im.Stride, im.Width, bpp)
+		return fmt.Errorf(
+			"%w: stride %d is less than a row of %d pixels of %d bytes",
+			ErrImage,
+			im.Stride,
+			im.Width,
+			bpp,
+		)
 	}
 	if want := im.Stride*(im.Height-1) + im.Width*bpp; im.Data.Len() < want || im.Data.Len() > im.Stride*im.Height {
-		return fmt.Errorf("%w: raw image has %d bytes: %d x %d at stride %d needs %d to %d", ErrImage, im.Data.Len(), im.Width, im.Height, im.Stride, want, im.Stride*im.Height)
+		return fmt.Errorf(
+			"%w: raw image has %d bytes: %d x %d at stride %d needs %d to %d",
+			ErrImage,
+			im.Data.Len(),
+			im.Width,
+			im.Height,
+			im.Stride,
+			want,
+			im.Stride*im.Height,
+		)
 	}
 	return nil
 }
@@ -165,15 +197,24 @@ func (f Frame) Validate() error {
 		return err
 	}
 	for _, n := range [...]struct{ name, value string }{
-		{"view", f.View}, {"reference", f.Reference}, {"serial", f.Serial}, {"run_id", f.RunID}, {"lot", f.Lot},
-		{"work_order", f.WorkOrder}, {"product", f.Product}, {"recipe", f.Recipe},
+		{"view", f.View},
+		{"reference", f.Reference},
+		{"serial", f.Serial},
+		{"run_id", f.RunID},
+		{"lot", f.Lot},
+		{"work_order", f.WorkOrder},
+		{"product", f.Product},
+		{"recipe", f.Recipe},
 	} {
 		if err := ValidName(n.name, n.value); err != nil {
 			return err
 		}
 	}
 	if f.Recipe == "" {
-		return fmt.Errorf("%w: recipe is empty: name the recipe in the frame, in the stream's Hello or in the job order of the station", ErrInvalid)
+		return fmt.Errorf(
+			"%w: recipe is empty: name the recipe in the frame, in the stream's Hello or in the job order of the station",
+			ErrInvalid,
+		)
 	}
 	if f.Budget < 0 {
 		return fmt.Errorf("%w: budget %v is negative", ErrInvalid, f.Budget)

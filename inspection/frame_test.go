@@ -9,8 +9,12 @@ import (
 
 func goodFrame() Frame {
 	return Frame{
-		Key: FrameKey{"line", "station", "camera", "session", 1}, Attempt: 1, View: "top", Recipe: "board", Budget: time.Second,
-		Image: Image{Format: FormatJPEG, Data: NewBuffer(nil, []byte("x"))},
+		Key:     FrameKey{"line", "station", "camera", "session", 1},
+		Attempt: 1,
+		View:    "top",
+		Recipe:  "board",
+		Budget:  time.Second,
+		Image:   Image{Format: FormatJPEG, Data: NewBuffer(nil, []byte("x"))},
 	}
 }
 
@@ -72,15 +76,75 @@ func TestImageValidate(t *testing.T) {
 		{"no format", Image{Data: bytesOf(1)}, "send jpeg, png or raw"},
 		{"a format that is none", Image{Format: 9, Data: bytesOf(1)}, "send jpeg, png or raw"},
 		{"negative width", Image{Format: FormatJPEG, Width: -1, Data: bytesOf(1)}, "negative"},
-		{"raw grey", Image{Format: FormatRaw, PixelFormat: Mono8, Width: 3, Height: 2, Stride: 3, Data: bytesOf(6)}, ""},
-		{"raw colour", Image{Format: FormatRaw, PixelFormat: RGB8, Width: 3, Height: 2, Stride: 9, Data: bytesOf(18)}, ""},
-		{"raw Bayer, padded", Image{Format: FormatRaw, PixelFormat: BayerRG8, Width: 3, Height: 2, Stride: 4, Data: bytesOf(8)}, ""},
-		{"padded but for the last row", Image{Format: FormatRaw, PixelFormat: Mono8, Width: 3, Height: 2, Stride: 4, Data: bytesOf(7)}, ""},
-		{"one byte short", Image{Format: FormatRaw, PixelFormat: Mono8, Width: 3, Height: 2, Stride: 4, Data: bytesOf(6)}, "needs 7 to 8"},
-		{"one byte over", Image{Format: FormatRaw, PixelFormat: Mono8, Width: 3, Height: 2, Stride: 4, Data: bytesOf(9)}, "needs 7 to 8"},
-		{"stride below a row", Image{Format: FormatRaw, PixelFormat: BGR8, Width: 3, Height: 2, Stride: 8, Data: bytesOf(18)}, "stride 8 is less"},
-		{"unknown pixel format", Image{Format: FormatRaw, PixelFormat: 0x01100003, Width: 3, Height: 2, Stride: 3, Data: bytesOf(6)}, "0x01100003 is not supported"},
-		{"raw without size", Image{Format: FormatRaw, PixelFormat: Mono8, Stride: 3, Data: bytesOf(6)}, "needs width and height"},
+		{"raw grey", Image{
+			Format:      FormatRaw,
+			PixelFormat: Mono8,
+			Width:       3,
+			Height:      2,
+			Stride:      3,
+			Data:        bytesOf(6),
+		}, ""},
+		{"raw colour", Image{
+			Format:      FormatRaw,
+			PixelFormat: RGB8,
+			Width:       3,
+			Height:      2,
+			Stride:      9,
+			Data:        bytesOf(18),
+		}, ""},
+		{"raw Bayer, padded", Image{
+			Format:      FormatRaw,
+			PixelFormat: BayerRG8,
+			Width:       3,
+			Height:      2,
+			Stride:      4,
+			Data:        bytesOf(8),
+		}, ""},
+		{"padded but for the last row", Image{
+			Format:      FormatRaw,
+			PixelFormat: Mono8,
+			Width:       3,
+			Height:      2,
+			Stride:      4,
+			Data:        bytesOf(7),
+		}, ""},
+		{"one byte short", Image{
+			Format:      FormatRaw,
+			PixelFormat: Mono8,
+			Width:       3,
+			Height:      2,
+			Stride:      4,
+			Data:        bytesOf(6),
+		}, "needs 7 to 8"},
+		{"one byte over", Image{
+			Format:      FormatRaw,
+			PixelFormat: Mono8,
+			Width:       3,
+			Height:      2,
+			Stride:      4,
+			Data:        bytesOf(9),
+		}, "needs 7 to 8"},
+		{"stride below a row", Image{
+			Format:      FormatRaw,
+			PixelFormat: BGR8,
+			Width:       3,
+			Height:      2,
+			Stride:      8,
+			Data:        bytesOf(18),
+		}, "stride 8 is less"},
+		{"unknown pixel format", Image{
+			Format:      FormatRaw,
+			PixelFormat: 0x01100003,
+			Width:       3,
+			Height:      2,
+			Stride:      3,
+			Data:        bytesOf(6),
+		}, "0x01100003 is not supported"},
+		{
+			"raw without size",
+			Image{Format: FormatRaw, PixelFormat: Mono8, Stride: 3, Data: bytesOf(6)},
+			"needs width and height",
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -21,15 +21,21 @@ func genClass() *rapid.Generator[string] {
 
 func genBox() *rapid.Generator[Box] {
 	return rapid.Custom(func(t *rapid.T) Box {
-		x, y := rapid.IntRange(0, 60).Draw(t, "x"), rapid.IntRange(0, 60).Draw(t, "y")
-		w, h := rapid.IntRange(0, 30).Draw(t, "w"), rapid.IntRange(0, 30).Draw(t, "h")
+		x := rapid.IntRange(0, 60).Draw(t, "x")
+		y := rapid.IntRange(0, 60).Draw(t, "y")
+		w := rapid.IntRange(0, 30).Draw(t, "w")
+		h := rapid.IntRange(0, 30).Draw(t, "h")
 		return Box{float64(x), float64(y), float64(x + w), float64(y + h)}
 	})
 }
 
 func genCandidate() *rapid.Generator[Candidate] {
 	return rapid.Custom(func(t *rapid.T) Candidate {
-		return Candidate{Class: genClass().Draw(t, "class"), Score: genScore().Draw(t, "score"), Box: genBox().Draw(t, "box")}
+		return Candidate{
+			Class: genClass().Draw(t, "class"),
+			Score: genScore().Draw(t, "score"),
+			Box:   genBox().Draw(t, "box"),
+		}
 	})
 }
 
@@ -61,29 +67,49 @@ func genBroken() *rapid.Generator[Candidate] {
 func genRecipe() *rapid.Generator[*Recipe] {
 	return rapid.Custom(func(t *rapid.T) *Recipe {
 		r := &Recipe{
-			Name: "board", ReportAt: rapid.SampledFrom([]float64{0, 0.05, 0.3}).Draw(t, "report_at"),
-			MaxCandidates: rapid.IntRange(0, 3).Draw(t, "max_candidates"), MaxDefects: rapid.IntRange(0, 3).Draw(t, "max_defects"),
-			Fallback: rapid.SampledFrom([]Verdict{Undetermined, Review, Fail}).Draw(t, "fallback"),
-			Classes:  map[string]ClassRule{},
+			Name:          "board",
+			ReportAt:      rapid.SampledFrom([]float64{0, 0.05, 0.3}).Draw(t, "report_at"),
+			MaxCandidates: rapid.IntRange(0, 3).Draw(t, "max_candidates"),
+			MaxDefects:    rapid.IntRange(0, 3).Draw(t, "max_defects"),
+			Fallback:      rapid.SampledFrom([]Verdict{Undetermined, Review, Fail}).Draw(t, "fallback"),
+			Classes:       map[string]ClassRule{},
 		}
 		if rapid.Bool().Draw(t, "scale") {
 			r.PxPerMM = map[string]float64{"*": 4}
 		}
 		for _, class := range []string{"short", "scratch", "dust"} {
-			a, b := genScore().Draw(t, "a"), genScore().Draw(t, "b")
+			a := genScore().Draw(t, "a")
+			b := genScore().Draw(t, "b")
 			r.Classes[class] = ClassRule{
-				ReviewAt: min(a, b), RejectAt: max(a, b), Ignore: rapid.IntRange(0, 4).Draw(t, "ignore") == 0,
-				MinSizePx: rapid.SampledFrom([]float64{0, 0, 10}).Draw(t, "px"), MinSizeMM: rapid.SampledFrom([]float64{0, 0, 3}).Draw(t, "mm"),
-				MaxCount: rapid.IntRange(0, 2).Draw(t, "max_count"),
+				ReviewAt:  min(a, b),
+				RejectAt:  max(a, b),
+				Ignore:    rapid.IntRange(0, 4).Draw(t, "ignore") == 0,
+				MinSizePx: rapid.SampledFrom([]float64{0, 0, 10}).Draw(t, "px"),
+				MinSizeMM: rapid.SampledFrom([]float64{0, 0, 3}).Draw(t, "mm"),
+				MaxCount:  rapid.IntRange(0, 2).Draw(t, "max_count"),
 			}
 		}
-		size := rapid.SampledFrom([]map[string]Size{{"*": {100, 100}}, {"*": {100, 100}}, {"*": {}}, {"top": {100, 50}}, nil}).Draw(t, "size")
+		size := rapid.SampledFrom([]map[string]Size{{"*": {100, 100}}, {"*": {100, 100}}, {"*": {}}, {"top": {100, 50}}, nil}).
+			Draw(t, "size")
 		for range rapid.IntRange(0, 2).Draw(t, "regions") {
 			b := genBox().Draw(t, "region")
-			r.Regions = append(r.Regions, Region{Name: "r", Exclude: rapid.Bool().Draw(t, "exclude"), Polygon: square(b.X1, b.Y1, b.X2+9, b.Y2+9)})
+			r.Regions = append(
+				r.Regions,
+				Region{
+					Name:    "r",
+					Exclude: rapid.Bool().Draw(t, "exclude"),
+					Polygon: square(b.X1, b.Y1, b.X2+9, b.Y2+9),
+				},
+			)
 		}
 		if rapid.Bool().Draw(t, "limits") {
-			r.Image = ImageLimits{MinMean: ptr(50), MaxMean: ptr(200), MinContrast: ptr(10), MinSharpness: ptr(10), RefuseRepeated: true}
+			r.Image = ImageLimits{
+				MinMean:        ptr(50),
+				MaxMean:        ptr(200),
+				MinContrast:    ptr(10),
+				MinSharpness:   ptr(10),
+				RefuseRepeated: true,
+			}
 		}
 		r.Image.Size = size
 		if rapid.IntRange(0, 3).Draw(t, "align") == 0 {
@@ -97,9 +123,14 @@ func genFacts() *rapid.Generator[*ImageFacts] {
 	return rapid.Custom(func(t *rapid.T) *ImageFacts {
 		pick := func(name string) float64 { return rapid.SampledFrom([]float64{100, 100, 100, 5, 250}).Draw(t, name) }
 		return &ImageFacts{
-			Width: 100, Height: 100, Mean: pick("mean"), Contrast: pick("contrast"), Sharpness: pick("sharpness"),
-			Aligned: rapid.IntRange(0, 4).Draw(t, "aligned") > 0, ShiftX: rapid.SampledFrom([]float64{0, 3, 9}).Draw(t, "shift"),
-			Repeated: rapid.IntRange(0, 4).Draw(t, "repeated") == 0,
+			Width:     100,
+			Height:    100,
+			Mean:      pick("mean"),
+			Contrast:  pick("contrast"),
+			Sharpness: pick("sharpness"),
+			Aligned:   rapid.IntRange(0, 4).Draw(t, "aligned") > 0,
+			ShiftX:    rapid.SampledFrom([]float64{0, 3, 9}).Draw(t, "shift"),
+			Repeated:  rapid.IntRange(0, 4).Draw(t, "repeated") == 0,
 		}
 	})
 }
@@ -107,7 +138,9 @@ func genFacts() *rapid.Generator[*ImageFacts] {
 func genObservation() *rapid.Generator[Observation] {
 	return rapid.Custom(func(t *rapid.T) Observation {
 		return Observation{
-			Completed: true, View: "top", Facts: genFacts().Draw(t, "facts"),
+			Completed:  true,
+			View:       "top",
+			Facts:      genFacts().Draw(t, "facts"),
 			Candidates: rapid.SliceOfN(genCandidate(), 0, 6).Draw(t, "candidates"),
 		}
 	})
@@ -118,7 +151,9 @@ func genVerdict() *rapid.Generator[Verdict] {
 }
 
 func genSource() *rapid.Generator[Source] {
-	return rapid.SampledFrom([]Source{SourceModel, SourceModel, SourceModel, SourceFallback, SourceRule, SourceCamera, SourceOperator})
+	return rapid.SampledFrom(
+		[]Source{SourceModel, SourceModel, SourceModel, SourceFallback, SourceRule, SourceCamera, SourceOperator},
+	)
 }
 
 // genJudgement makes what packages make, and also what none should: a PASS of a fallback, a PASS with called defects, a
@@ -126,10 +161,12 @@ func genSource() *rapid.Generator[Source] {
 func genJudgement() *rapid.Generator[Judgement] {
 	return rapid.Custom(func(t *rapid.T) Judgement {
 		j := Judgement{
-			Role:    rapid.SampledFrom([]Role{RolePrimary, RoleLate, RoleDuplicate, RoleRejudge, RoleShadow}).Draw(t, "role"),
+			Role: rapid.SampledFrom([]Role{RolePrimary, RoleLate, RoleDuplicate, RoleRejudge, RoleShadow}).
+				Draw(t, "role"),
 			Verdict: rapid.OneOf(genVerdict(), rapid.Just(Verdict(9))).Draw(t, "verdict"),
 			Source:  genSource().Draw(t, "source"),
-			Reason:  rapid.SampledFrom([]Reason{ReasonNone, ReasonDefect, ReasonCount, ReasonDeadline}).Draw(t, "reason"),
+			Reason: rapid.SampledFrom([]Reason{ReasonNone, ReasonDefect, ReasonCount, ReasonDeadline}).
+				Draw(t, "reason"),
 		}
 		for i := range rapid.IntRange(0, 3).Draw(t, "defects") {
 			d := Defect{ID: i + 1, Called: rapid.Bool().Draw(t, "called"), Verdict: Pass}
@@ -161,7 +198,17 @@ func genDisposition(n int) *rapid.Generator[Disposition] {
 	return rapid.Custom(func(t *rapid.T) Disposition {
 		return Disposition{
 			Kind: rapid.SampledFrom([]DispositionKind{
-				RealDefect, FalseCall, FalseCall, FalseCall, FalseCall, FalseCall, Escape, Inconclusive, JudgedGood, JudgedBad, "shrug",
+				RealDefect,
+				FalseCall,
+				FalseCall,
+				FalseCall,
+				FalseCall,
+				FalseCall,
+				Escape,
+				Inconclusive,
+				JudgedGood,
+				JudgedBad,
+				"shrug",
 			}).Draw(t, "kind"),
 			Judgement: rapid.IntRange(0, max(n-1, 0)).Draw(t, "judgement"),
 			DefectID:  rapid.IntRange(1, 3).Draw(t, "defect"),

@@ -15,17 +15,32 @@ const maxHeatmapSide = 256
 // are the range of the scores. A map with a side above 256 is downscaled by area averaging, but its first maximum is
 // preserved. values is not retained, and encode writes the PNG. The error wraps ErrInvalid for a size below 1, a wrong
 // number of values, or a non-finite value or area.
-func NewHeatmap(width, height int, values []float32, area Box, encode func(*image.Gray) ([]byte, error)) (*Heatmap, error) {
+func NewHeatmap(
+	width, height int,
+	values []float32,
+	area Box,
+	encode func(*image.Gray) ([]byte, error),
+) (*Heatmap, error) {
 	switch {
 	case width < 1 || height < 1 || width > math.MaxInt/height || len(values) != width*height:
-		return nil, fmt.Errorf("%w: heatmap: %d values for a map of %dx%d: give one for each of its pixels", ErrInvalid, len(values), width, height)
+		return nil, fmt.Errorf(
+			"%w: heatmap: %d values for a map of %dx%d: give one for each of its pixels",
+			ErrInvalid,
+			len(values),
+			width,
+			height,
+		)
 	case !finite(area.X1, area.Y1, area.X2, area.Y2):
 		return nil, fmt.Errorf("%w: heatmap: area %v is not finite", ErrInvalid, area)
 	}
 	if i := slices.IndexFunc(values, func(v float32) bool { return v-v != 0 }); i >= 0 {
 		return nil, fmt.Errorf("%w: heatmap: value %d is %v: want finite ones", ErrInvalid, i, values[i])
 	}
-	h := &Heatmap{Area: area, Low: float64(slices.Min(values)), High: float64(slices.Max(values))}
+	h := &Heatmap{
+		Area: area,
+		Low:  float64(slices.Min(values)),
+		High: float64(slices.Max(values)),
+	}
 	w, rows := shrunkSides(width, height)
 	grey := image.NewGray(image.Rect(0, 0, w, rows))
 	h.paint(grey.Pix, values, span{width, w}, span{height, rows})

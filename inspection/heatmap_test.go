@@ -44,7 +44,14 @@ func TestNewHeatmap(t *testing.T) {
 	if want := []uint8{0, 51, 102, 204, 128, 255}; g.Rect.Dx() != 3 || !slices.Equal(g.Pix, want) {
 		t.Errorf("got %v, want %v", g.Pix, want)
 	}
-	if flat, err := NewHeatmap(2, 1, []float32{7, 7}, area, encodePNG); err != nil || flat.Low != 7 || flat.High != 7 || !slices.Equal(grey(t, flat).Pix, []uint8{0, 0}) {
+	if flat, err := NewHeatmap(
+		2,
+		1,
+		[]float32{7, 7},
+		area,
+		encodePNG,
+	); err != nil || flat.Low != 7 || flat.High != 7 ||
+		!slices.Equal(grey(t, flat).Pix, []uint8{0, 0}) {
 		t.Errorf("a flat map: got %+v, %v, want grey 0 that stands for 7", flat, err)
 	}
 }
@@ -74,7 +81,8 @@ func TestALargeHeatmapIsAveragedOverAreas(t *testing.T) {
 }
 
 func TestNewHeatmapRefuses(t *testing.T) {
-	nan, inf := float32(math.NaN()), float32(math.Inf(-1))
+	nan := float32(math.NaN())
+	inf := float32(math.Inf(-1))
 	for name, f := range map[string]func() (*Heatmap, error){
 		"NaN":           func() (*Heatmap, error) { return NewHeatmap(2, 1, []float32{0, nan}, Box{}, encodePNG) },
 		"infinity":      func() (*Heatmap, error) { return NewHeatmap(2, 1, []float32{inf, 0}, Box{}, encodePNG) },
@@ -95,7 +103,8 @@ func TestNewHeatmapRefuses(t *testing.T) {
 // is anything outside the range; without shrinking, every value comes back to half a grey value.
 func TestAHeatmapKeepsItsRange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w, h := rapid.IntRange(1, 700).Draw(t, "w"), rapid.IntRange(1, 40).Draw(t, "h")
+		w := rapid.IntRange(1, 700).Draw(t, "w")
+		h := rapid.IntRange(1, 40).Draw(t, "h")
 		if rapid.Bool().Draw(t, "turned") {
 			w, h = h, w
 		}
@@ -114,14 +123,32 @@ func TestAHeatmapKeepsItsRange(t *testing.T) {
 		if max(gw, gh) != min(max(w, h), maxHeatmapSide) || m.High != float64(values[top]) {
 			t.Fatalf("a map of %dx%d up to %v became %dx%d up to %v", w, h, values[top], gw, gh, m.High)
 		}
-		if x, y := int((float64(top%w)+0.5)*float64(gw)/float64(w)), int((float64(top/w)+0.5)*float64(gh)/float64(h)); m.Low < m.High && g.GrayAt(x, y).Y != 255 {
-			t.Fatalf("the highest value is at %d, %d of %dx%d: got grey %d at %d, %d, want 255", top%w, top/w, w, h, g.GrayAt(x, y).Y, x, y)
+		if x, y := int(
+			(float64(top%w)+0.5)*float64(gw)/float64(w),
+		), int(
+			(float64(top/w)+0.5)*float64(gh)/float64(h),
+		); m.Low < m.High &&
+			g.GrayAt(x, y).Y != 255 {
+			t.Fatalf(
+				"the highest value is at %d, %d of %dx%d: got grey %d at %d, %d, want 255",
+				top%w,
+				top/w,
+				w,
+				h,
+				g.GrayAt(x, y).Y,
+				x,
+				y,
+			)
 		}
 		if gw != w || gh != h {
 			return
 		}
 		for i, p := range g.Pix {
-			if back := m.Low + float64(p)/255*(m.High-m.Low); math.Abs(back-float64(values[i])) > (m.High-m.Low)/255*0.501 {
+			if back := m.Low + float64(
+				p,
+			)/255*(m.High-m.Low); math.Abs(
+				back-float64(values[i]),
+			) > (m.High-m.Low)/255*0.501 {
 				t.Fatalf("value %d: %v came back as %v", i, values[i], back)
 			}
 		}

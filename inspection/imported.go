@@ -26,12 +26,16 @@ func (s RunSource) sameSession(o RunSource) bool {
 // Merge adds another import of the run, and reports whether anything changed. Held is taken from the later import.
 func (im *Imported) Merge(other Imported) (changed bool) {
 	changed = im.Held != other.Held || other.Decided && !im.Decided
-	im.Held, im.Decided, im.Captured = other.Held, im.Decided || other.Decided, cmp.Or(im.Captured, other.Captured)
+	im.Held = other.Held
+	im.Decided = im.Decided || other.Decided
+	im.Captured = cmp.Or(im.Captured, other.Captured)
 	for _, s := range other.Replaces {
 		if i := slices.IndexFunc(im.Replaces, s.sameSession); i < 0 {
-			im.Replaces, changed = append(im.Replaces, s), true
+			im.Replaces = append(im.Replaces, s)
+			changed = true
 		} else if im.Replaces[i].Seq < s.Seq {
-			im.Replaces[i].Seq, changed = s.Seq, true
+			im.Replaces[i].Seq = s.Seq
+			changed = true
 		}
 	}
 	return changed
@@ -46,7 +50,8 @@ func (o *RunOrder) held() bool {
 // importedAfter reports whether each frame of old was superseded in p's database, or was numbered before p by its
 // camera.
 func (p *Part) importedAfter(old *Part) bool {
-	mine, theirs := p.Order.Imported, old.Order.Imported
+	mine := p.Order.Imported
+	theirs := old.Order.Imported
 	if mine == nil || theirs == nil || len(old.Order.Sources) >= maxRunSources || p.Order.NumberedBefore(&old.Order) {
 		return false
 	}
@@ -57,7 +62,9 @@ func (p *Part) importedAfter(old *Part) bool {
 		later = slices.Concat(later, p.Order.Sources)
 	}
 	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool {
-		return !slices.ContainsFunc(later, func(k RunSource) bool { return k.sameSession(s) && k.Seq >= s.Seq })
+		return !slices.ContainsFunc(later, func(k RunSource) bool {
+			return k.sameSession(s) && k.Seq >= s.Seq
+		})
 	})
 }
 
@@ -68,7 +75,9 @@ const clearedBeforeImport = -1
 // instants and numbers mean nothing here, so each repair counts as recorded now. It reports whether anything changed.
 func (p *Part) ImportRework(theirs Rework, now Instant) (changed bool) {
 	for _, r := range theirs.Repairs {
-		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool { return known.ID == r.ID }) {
+		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool {
+			return known.ID == r.ID
+		}) {
 			r.Instant = 0
 			r.After = 0
 			p.Repairs = append(p.Repairs, r)

@@ -42,10 +42,16 @@ type InterlockTerms struct {
 func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
 	switch {
 	case latest == nil:
-		return refuse(RefusalNotInspected, "the part was not inspected at this station: inspect it, or check that the serial was read correctly")
+		return refuse(
+			RefusalNotInspected,
+			"the part was not inspected at this station: inspect it, or check that the serial was read correctly",
+		)
 	case latest.Restored:
-		return refuse(RefusalRestored, "the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
-			"measure it again in a new run, or ask an admin for 'assay release'")
+		return refuse(
+			RefusalRestored,
+			"the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
+				"measure it again in a new run, or ask an admin for 'assay release'",
+		)
 	case latest.Order.held():
 		return refuse(RefusalRestored, "%s", latest.Order.Imported.Held)
 	case latest.SerialInDoubt:
@@ -53,15 +59,42 @@ func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
 	case latest.Replaced:
 		return refuse(RefusalOld, "run %d of the part was replaced by a later one: ask by its serial", latest.Run)
 	case !terms.Since.IsZero() && !latest.First.After(terms.Since):
-		return refuse(RefusalOld, "the part was last inspected at %s, not after %s: measure it again", latest.First.Format(time.RFC3339), terms.Since.Format(time.RFC3339))
+		return refuse(
+			RefusalOld,
+			"the part was last inspected at %s, not after %s: measure it again",
+			latest.First.Format(time.RFC3339),
+			terms.Since.Format(time.RFC3339),
+		)
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(terms.Since):
-		return refuse(RefusalOld, "the part was last inspected at %s, by a clock that was set by %v since: measure it again", latest.First.Format(time.RFC3339), latest.ClockSet.Round(time.Second))
+		return refuse(
+			RefusalOld,
+			"the part was last inspected at %s, by a clock that was set by %v since: measure it again",
+			latest.First.Format(time.RFC3339),
+			latest.ClockSet.Round(time.Second),
+		)
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(terms.Since):
-		return refuse(RefusalOld, "an image of the part came up to %v late, and may be from before %s: measure it again", latest.Order.delay().Round(time.Millisecond), terms.Since.Format(time.RFC3339))
+		return refuse(
+			RefusalOld,
+			"an image of the part came up to %v late, and may be from before %s: measure it again",
+			latest.Order.delay().Round(time.Millisecond),
+			terms.Since.Format(time.RFC3339),
+		)
 	case terms.Recipe != "" && latest.Recipe != terms.Recipe:
-		return refuse(RefusalRecipe, "the part was judged by recipe %q, not by %q: %s", latest.Recipe, terms.Recipe, recipeRemedy)
+		return refuse(
+			RefusalRecipe,
+			"the part was judged by recipe %q, not by %q: %s",
+			latest.Recipe,
+			terms.Recipe,
+			recipeRemedy,
+		)
 	case terms.Recipe != "" && latest.OtherRecipe != "":
-		return refuse(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q: %s", latest.OtherRecipe, terms.Recipe, recipeRemedy)
+		return refuse(
+			RefusalRecipe,
+			"a frame of the part was judged by recipe %q, not by %q: %s",
+			latest.OtherRecipe,
+			terms.Recipe,
+			recipeRemedy,
+		)
 	}
 	return resultByVerdict(latest)
 }
@@ -87,7 +120,9 @@ func resultByVerdict(latest *Part) InterlockResult {
 	switch standing := latest.Standing(); {
 	case len(standing) > 0:
 		// The finding that takes the most to end names the next step.
-		next := slices.MaxFunc(standing, func(a, b StandingFinding) int { return cmp.Compare(a.effort(), b.effort()) })
+		next := slices.MaxFunc(standing, func(a, b StandingFinding) int {
+			return cmp.Compare(a.effort(), b.effort())
+		})
 		if next.Part != latest.ID || next.Kind != FindingCalled {
 			bad = append(bad, next.describe())
 		}
@@ -95,7 +130,11 @@ func resultByVerdict(latest *Part) InterlockResult {
 	case len(bad) > 0:
 		return refuse(RefusalVerdict, "the part is %s: %s: measure it again", latest.Verdict, strings.Join(bad, ", "))
 	case !latest.Complete && len(latest.Missing()) > 0:
-		return refuse(RefusalIncomplete, "the part is not complete: view %s is missing: send it, or measure the part again", strings.Join(latest.Missing(), ", "))
+		return refuse(
+			RefusalIncomplete,
+			"the part is not complete: view %s is missing: send it, or measure the part again",
+			strings.Join(latest.Missing(), ", "),
+		)
 	case !latest.Complete:
 		return refuse(RefusalIncomplete, "the part is not complete: wait for its images, or measure it again")
 	case latest.Verdict != Pass:

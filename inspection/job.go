@@ -15,7 +15,11 @@ const (
 	ClassBackground              // warm-up, measuring, re-judging
 )
 
-var classNames = [...]string{ClassLine: "line", ClassBulk: "bulk", ClassBackground: "background"}
+var classNames = [...]string{
+	ClassLine:       "line",
+	ClassBulk:       "bulk",
+	ClassBackground: "background",
+}
 
 // String returns the class's name.
 func (c Class) String() string { return enumName(classNames[:], uint8(c), "Class") }

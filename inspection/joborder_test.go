@@ -17,7 +17,8 @@ func TestJobOrderFillsWhatIsEmpty(t *testing.T) {
 	} {
 		got := c.frame
 		o.Fill(&got)
-		if got.Lot != c.want.Lot || got.WorkOrder != c.want.WorkOrder || got.Product != c.want.Product || got.Recipe != c.want.Recipe {
+		if got.Lot != c.want.Lot || got.WorkOrder != c.want.WorkOrder || got.Product != c.want.Product ||
+			got.Recipe != c.want.Recipe {
 			t.Errorf("%+v became %+v, want %+v", c.frame, got, c.want)
 		}
 	}
@@ -29,8 +30,9 @@ func TestJobOrderIsChecked(t *testing.T) {
 		t.Errorf("got %v, want it taken", err)
 	}
 	for want, change := range map[string]func(*inspection.JobOrder){
-		"station": func(o *inspection.JobOrder) { o.Station = "" }, "expected is -1": func(o *inspection.JobOrder) { o.Expected = -1 },
-		"lot": func(o *inspection.JobOrder) { o.Lot = "a\nb" },
+		"station":        func(o *inspection.JobOrder) { o.Station = "" },
+		"expected is -1": func(o *inspection.JobOrder) { o.Expected = -1 },
+		"lot":            func(o *inspection.JobOrder) { o.Lot = "a\nb" },
 	} {
 		o := good
 		change(&o)

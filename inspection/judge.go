@@ -48,11 +48,25 @@ import (
 func (r *Recipe) Judge(o Observation) Ruling {
 	switch {
 	case r == nil:
-		return Ruling{Source: SourceRule, Reason: ReasonUnknownRecipe, Detail: "there is no recipe to apply"}
+		return Ruling{
+			Source: SourceRule,
+			Reason: ReasonUnknownRecipe,
+			Detail: "there is no recipe to apply",
+		}
 	case !o.Completed:
-		return Ruling{Source: SourceRule, Reason: ReasonModelOutput, Detail: "the model did not finish or an output is missing"}
+		return Ruling{
+			Source: SourceRule,
+			Reason: ReasonModelOutput,
+			Detail: "the model did not finish or an output is missing",
+		}
 	}
-	c := &evaluation{recipe: r, view: o.View, facts: o.Facts, scale: r.Scale(o.View), lighting: o.Lighting}
+	c := &evaluation{
+		recipe:   r,
+		view:     o.View,
+		facts:    o.Facts,
+		scale:    r.Scale(o.View),
+		lighting: o.Lighting,
+	}
 	c.checkImageFacts(o.Facts)
 	if o.Unlike != "" {
 		c.refuse(ReasonReference, "%s", o.Unlike)
@@ -115,21 +129,38 @@ func (c *evaluation) checkImageFacts(f *ImageFacts) {
 		return
 	}
 	if !finite(f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY) {
-		c.refuse(ReasonModelOutput, "a measurement of the image is not finite: mean %v, contrast %v, sharpness %v, shift %v %v", f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY)
+		c.refuse(
+			ReasonModelOutput,
+			"a measurement of the image is not finite: mean %v, contrast %v, sharpness %v, shift %v %v",
+			f.Mean,
+			f.Contrast,
+			f.Sharpness,
+			f.ShiftX,
+			f.ShiftY,
+		)
 		return
 	}
 	if c.recipe.Reference.Align == AlignTranslation {
-		shift, limit := math.Hypot(f.ShiftX, f.ShiftY), c.recipe.Reference.MaxShiftPx
+		shift := math.Hypot(f.ShiftX, f.ShiftY)
+		limit := c.recipe.Reference.MaxShiftPx
 		switch {
 		case !f.Aligned:
 			c.refuse(ReasonAlignment, "the shift against the reference could not be measured")
 		case !(shift <= limit):
-			c.refuse(ReasonAlignment, "the image is shifted by %.2f px against the reference, max_shift_px is %g", shift, limit)
+			c.refuse(
+				ReasonAlignment,
+				"the image is shifted by %.2f px against the reference, max_shift_px is %g",
+				shift,
+				limit,
+			)
 		}
 	}
 	l := c.recipe.Image
 	if l.RefuseRepeated && f.Repeated {
-		c.refuse(ReasonRepeatedImage, "the image equals the camera's previous frame: check whether the camera is frozen")
+		c.refuse(
+			ReasonRepeatedImage,
+			"the image equals the camera's previous frame: check whether the camera is frozen",
+		)
 	}
 	c.atLeast("mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {
@@ -162,7 +193,8 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	report := reaches(k.Score, c.recipe.ReportAt)
 	rule, known := c.recipe.Rule(k.Class)
 	if known {
-		d.Code, d.Severity = rule.Code, rule.Severity
+		d.Code = rule.Code
+		d.Severity = rule.Severity
 		d.Verdict = c.classVerdict(rule, d, inPlace)
 		d.Called = d.Verdict != Pass
 	} else if report {
@@ -179,10 +211,22 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 
 // locate makes an uncalled defect of a candidate, and reports whether it may be called where it lies.
 func (c *evaluation) locate(k Candidate) (d Defect, inPlace bool) {
-	d = Defect{Class: k.Class, Score: k.Score, Box: k.Box, Mask: k.Mask, Verdict: Pass, Unit: c.recipe.ViewUnits[c.view]}
+	d = Defect{
+		Class:   k.Class,
+		Score:   k.Score,
+		Box:     k.Box,
+		Mask:    k.Mask,
+		Verdict: Pass,
+		Unit:    c.recipe.ViewUnits[c.view],
+	}
 	if c.scale > 0 && finite(c.scale) {
 		s := c.scale
-		d.BoxMM = &Box{X1: k.Box.X1 / s, Y1: k.Box.Y1 / s, X2: k.Box.X2 / s, Y2: k.Box.Y2 / s}
+		d.BoxMM = &Box{
+			X1: k.Box.X1 / s,
+			Y1: k.Box.Y1 / s,
+			X2: k.Box.X2 / s,
+			Y2: k.Box.Y2 / s,
+		}
 	}
 	inPlace = c.geometryValid && c.assignRegion(&d)
 	return d, inPlace
@@ -205,7 +249,9 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 		return
 	}
 	d, inPlace := c.locate(*likeliest)
-	if !inPlace || slices.ContainsFunc(c.called, func(other Defect) bool { return other.Box.encloses(d.Box) }) {
+	if !inPlace || slices.ContainsFunc(c.called, func(other Defect) bool {
+		return other.Box.encloses(d.Box)
+	}) {
 		return
 	}
 	rule, _ := c.recipe.Rule(d.Class)
@@ -215,7 +261,9 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	d.Verdict = Review
 	at, _ := slices.BinarySearchFunc(c.called, d, compareDefects)
 	c.called = slices.Insert(c.called, at, d)
-	c.kept = slices.DeleteFunc(c.kept, func(other Defect) bool { return other.Class == d.Class && other.Box == d.Box })
+	c.kept = slices.DeleteFunc(c.kept, func(other Defect) bool {
+		return other.Class == d.Class && other.Box == d.Box
+	})
 	c.doubt = fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
 		ignored, c.recipe.MinIgnoredScore)
 }
@@ -240,7 +288,9 @@ func (c *evaluation) classVerdict(rule ClassRule, d Defect, inPlace bool) Verdic
 const sizeEpsilon = 1e-3
 
 // reaches reports whether score >= threshold. It compares in float32, as models compute: float32(0.9) is below 0.9.
-func reaches(score, threshold float64) bool { return !(float32(score) < float32(threshold)) }
+func reaches(score, threshold float64) bool {
+	return !(float32(score) < float32(threshold))
+}
 
 // assignRegion writes the region and unit in which a defect lies and reports whether it may be called there. An exclude
 // region that covers it comes first; of several include regions that it touches, the one with its centre, else the
@@ -250,7 +300,8 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 	centred, includes := false, false
 	box := c.facts.inTemplate(d.Box)
 	centre := Box{X1: (box.X1 + box.X2) / 2, Y1: (box.Y1 + box.Y2) / 2}
-	centre.X2, centre.Y2 = centre.X1, centre.Y1
+	centre.X2 = centre.X1
+	centre.Y2 = centre.Y1
 	for i := range c.recipe.Regions {
 		g := &c.recipe.Regions[i]
 		if !g.applies(c.view) {
@@ -258,7 +309,8 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 		}
 		if g.Exclude {
 			if g.covers(box) {
-				d.Region, d.Unit = g.Name, cmp.Or(g.Unit, d.Unit)
+				d.Region = g.Name
+				d.Unit = cmp.Or(g.Unit, d.Unit)
 				return false
 			}
 			continue
@@ -272,7 +324,8 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 		}
 	}
 	if region != nil {
-		d.Region, d.Unit = region.Name, cmp.Or(region.Unit, d.Unit)
+		d.Region = region.Name
+		d.Unit = cmp.Or(region.Unit, d.Unit)
 	}
 	return !includes || region != nil
 }
@@ -280,12 +333,21 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 // checkTruncation refuses a full detection list that may have omitted a callable defect, unless the frame fails anyway.
 // On a panel it always does: the omitted defect may lie in a unit that would otherwise be good.
 func (c *evaluation) checkTruncation(unlisted float64) {
-	if unlisted <= 0 || len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool { return d.Verdict == Fail }) {
+	if unlisted <= 0 ||
+		len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool {
+			return d.Verdict == Fail
+		}) {
 		return
 	}
 	for _, class := range slices.Sorted(maps.Keys(c.recipe.Classes)) {
 		if rule := c.recipe.Classes[class]; !rule.Ignore && reaches(unlisted, rule.ReviewAt) {
-			c.refuse(ReasonModelOutput, "the model's list is full, down to score %.3f: a weaker %s may be missing, which is called from %g", unlisted, class, rule.ReviewAt)
+			c.refuse(
+				ReasonModelOutput,
+				"the model's list is full, down to score %.3f: a weaker %s may be missing, which is called from %g",
+				unlisted,
+				class,
+				rule.ReviewAt,
+			)
 			return
 		}
 	}
@@ -298,12 +360,15 @@ func (c *evaluation) suppressOverlaps(limit float64) {
 	if limit <= 0 {
 		return
 	}
-	all := OnePerPlace(slices.Concat(c.called, c.kept), limit, func(d Defect) (string, Box) { return d.Class, d.Box })
+	all := OnePerPlace(slices.Concat(c.called, c.kept), limit, func(d Defect) (string, Box) {
+		return d.Class, d.Box
+	})
 	n := 0
 	for n < len(all) && all[n].Called {
 		n++
 	}
-	c.called, c.kept = all[:n:n], all[n:]
+	c.called = all[:n:n]
+	c.kept = all[n:]
 }
 
 // checkMaxDefects checks the number of called defects against max_defects.
@@ -322,7 +387,10 @@ func (c *evaluation) checkMaxCounts() {
 	}
 	for class, n := range byClass {
 		if rule, _ := c.recipe.Rule(class); rule.MaxCount > 0 && n > rule.MaxCount {
-			c.exceeded = append(c.exceeded, fmt.Sprintf("%d of class %s were called, its max_count is %d", n, class, rule.MaxCount))
+			c.exceeded = append(
+				c.exceeded,
+				fmt.Sprintf("%d of class %s were called, its max_count is %d", n, class, rule.MaxCount),
+			)
 		}
 	}
 }
@@ -335,7 +403,16 @@ func (c *evaluation) ruling() Ruling {
 	if len(c.called) > 0 {
 		worst := c.called[0]
 		verdicts = append(verdicts, worst.Verdict)
-		details = append(details, fmt.Sprintf("%d called, first %s at score %.3f asks for %s", len(c.called), worst.Class, worst.Score, worst.Verdict))
+		details = append(
+			details,
+			fmt.Sprintf(
+				"%d called, first %s at score %.3f asks for %s",
+				len(c.called),
+				worst.Class,
+				worst.Score,
+				worst.Verdict,
+			),
+		)
 	}
 	if c.doubt != "" {
 		details = append(details, c.doubt)
@@ -379,7 +456,14 @@ func (c *evaluation) reason(v Verdict) Reason {
 }
 
 // refusalOrder ranks refusals for the reason code: malfunctions come before measurements.
-var refusalOrder = []Reason{ReasonModelOutput, ReasonRepeatedImage, ReasonImageLimits, ReasonAlignment, ReasonReference, ReasonUnknownClass}
+var refusalOrder = []Reason{
+	ReasonModelOutput,
+	ReasonRepeatedImage,
+	ReasonImageLimits,
+	ReasonAlignment,
+	ReasonReference,
+	ReasonUnknownClass,
+}
 
 func firstRefusal(rs []refusal) refusal {
 	return slices.MinFunc(rs, func(a, b refusal) int {

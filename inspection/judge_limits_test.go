@@ -13,12 +13,17 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 		r.Classes["scratch"] = ClassRule{ReviewAt: 0.9, RejectAt: 0.9, MinSizeMM: c.mm, MinSizePx: float64(c.px)}
 		missed, small := 0, 0
 		for x := range 1000 {
-			k := Candidate{Class: "scratch", Score: float64(float32(0.9)), Box: Box{X1: float64(x), Y1: 3, X2: float64(x + c.px), Y2: 3.5}}
+			k := Candidate{
+				Class: "scratch",
+				Score: float64(float32(0.9)),
+				Box:   Box{X1: float64(x), Y1: 3, X2: float64(x + c.px), Y2: 3.5},
+			}
 			if got := r.Judge(seen(k)); got.Verdict != Fail {
 				missed++
 			}
 			// As it comes back from a network that saw the image at 0.64 of its size, in float32.
-			k.Box.X1, k.Box.X2 = float64(float32(0.64*float64(x)))/0.64, float64(float32(0.64*float64(x+c.px)))/0.64
+			k.Box.X1 = float64(float32(0.64*float64(x))) / 0.64
+			k.Box.X2 = float64(float32(0.64*float64(x+c.px))) / 0.64
 			if got := r.Judge(seen(k)); got.Verdict != Fail {
 				missed++
 			}
@@ -28,7 +33,15 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 			}
 		}
 		if missed > 0 || small > 0 {
-			t.Errorf("%v px/mm, limits %v mm and %d px: %d of 2000 defects of just that length are missed, %d of 1000 that are a hundredth of a px less are called", c.scale, c.mm, c.px, missed, small)
+			t.Errorf(
+				"%v px/mm, limits %v mm and %d px: %d of 2000 defects of just that length are missed, "+
+					"%d of 1000 that are a hundredth of a px less are called",
+				c.scale,
+				c.mm,
+				c.px,
+				missed,
+				small,
+			)
 		}
 	}
 	r := boardRecipe()
@@ -39,7 +52,8 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 }
 
 func TestNothingIsCalledAgainstAWrongTemplate(t *testing.T) {
-	r, o := boardRecipe(), seen(at("short", 0.9, 10, 10, 30, 30), at("short", 0.9, 50, 50, 70, 70))
+	r := boardRecipe()
+	o := seen(at("short", 0.9, 10, 10, 30, 30), at("short", 0.9, 50, 50, 70, 70))
 	r.MaxDefects = 1
 	if got := r.Judge(o); got.Verdict != Fail {
 		t.Errorf("the right template: got %+v, want FAIL", got)

@@ -12,7 +12,8 @@ func milder(a, b Verdict) bool { return b.StricterThan(a) }
 
 func TestJudgeNeverPassesWhatIsBroken(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, o := genRecipe().Draw(t, "recipe"), genObservation().Draw(t, "observation")
+		r := genRecipe().Draw(t, "recipe")
+		o := genObservation().Draw(t, "observation")
 		switch rapid.IntRange(0, 4).Draw(t, "fault") {
 		case 0:
 			r = nil
@@ -25,28 +26,38 @@ func TestJudgeNeverPassesWhatIsBroken(t *testing.T) {
 			o.Candidates = slices.Insert(o.Candidates, rapid.IntRange(0, len(o.Candidates)).Draw(t, "place"), bad)
 		default:
 			class := rapid.StringMatching(`[a-z]{1,3}x`).Draw(t, "class") // none of the recipe's
-			o.Candidates = append(o.Candidates, Candidate{Class: class, Score: rapid.Float64Range(r.ReportAt, 1).Draw(t, "score")})
+			o.Candidates = append(
+				o.Candidates,
+				Candidate{Class: class, Score: rapid.Float64Range(r.ReportAt, 1).Draw(t, "score")},
+			)
 		}
 		got := r.Judge(o)
 		if got.Verdict != Undetermined && got.Verdict != Fail {
 			t.Fatalf("got %v, want UNDETERMINED or FAIL", got.Verdict)
 		}
 		if got.Source != SourceRule || got.Reason == ReasonNone || got.Detail == "" {
-			t.Fatalf("got source %v, reason %q, detail %q, want a rule with reason and detail", got.Source, got.Reason, got.Detail)
+			t.Fatalf(
+				"got source %v, reason %q, detail %q, want a rule with reason and detail",
+				got.Source,
+				got.Reason,
+				got.Detail,
+			)
 		}
 	})
 }
 
 func TestJudgePassMeansNothingCalled(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, o := genRecipe().Draw(t, "recipe"), genObservation().Draw(t, "observation")
+		r := genRecipe().Draw(t, "recipe")
+		o := genObservation().Draw(t, "observation")
 		got := r.Judge(o)
 		called := len(Judgement{Defects: got.Defects}.Called())
 		if got.Verdict == Pass && (called > 0 || got.Source != SourceModel || got.Reason != ReasonNone) {
 			t.Fatalf("got PASS with %d called, source %v, reason %q", called, got.Source, got.Reason)
 		}
 		f, l := o.Facts, r.Image
-		if got.Verdict == Pass && l.MinMean != nil && (f.Mean < 50 || f.Mean > 200 || f.Contrast < 10 || f.Sharpness < 10 || f.Repeated) {
+		if got.Verdict == Pass && l.MinMean != nil &&
+			(f.Mean < 50 || f.Mean > 200 || f.Contrast < 10 || f.Sharpness < 10 || f.Repeated) {
 			t.Fatalf("got PASS for %+v", *f)
 		}
 		for _, d := range got.Defects {
@@ -59,7 +70,8 @@ func TestJudgePassMeansNothingCalled(t *testing.T) {
 
 func TestJudgeHardensWithScoreAndCandidates(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, o := genRecipe().Draw(t, "recipe"), genObservation().Draw(t, "observation")
+		r := genRecipe().Draw(t, "recipe")
+		o := genObservation().Draw(t, "observation")
 		before := r.Judge(o).Verdict
 		harder := o
 		harder.Candidates = slices.Clone(o.Candidates)
@@ -78,19 +90,28 @@ func TestJudgeHardensWithScoreAndCandidates(t *testing.T) {
 
 func TestJudgeDoesNotDependOnOrderOrCut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, o := genRecipe().Draw(t, "recipe"), genObservation().Draw(t, "observation")
+		r := genRecipe().Draw(t, "recipe")
+		o := genObservation().Draw(t, "observation")
 		first := r.Judge(o)
 		shuffled := o
 		shuffled.Candidates = rapid.Permutation(o.Candidates).Draw(t, "candidates")
 		second := r.Judge(shuffled)
-		if first.Verdict != second.Verdict || first.Reason != second.Reason || !reflect.DeepEqual(first.Defects, second.Defects) {
+		if first.Verdict != second.Verdict || first.Reason != second.Reason ||
+			!reflect.DeepEqual(first.Defects, second.Defects) {
 			t.Fatalf("got %v, and in another order %v", first, second)
 		}
 		wide := *r
 		wide.MaxCandidates = 100
 		all := wide.Judge(o)
 		if all.Verdict != first.Verdict || all.Reason != first.Reason {
-			t.Fatalf("max_candidates %d: got %v %q, without a cut %v %q", r.MaxCandidates, first.Verdict, first.Reason, all.Verdict, all.Reason)
+			t.Fatalf(
+				"max_candidates %d: got %v %q, without a cut %v %q",
+				r.MaxCandidates,
+				first.Verdict,
+				first.Reason,
+				all.Verdict,
+				all.Reason,
+			)
 		}
 		called := Judgement{Defects: first.Defects}.Called()
 		if kept := len(first.Defects) - len(called); kept > r.MaxCandidates {
@@ -109,7 +130,8 @@ func TestRegionAgainstSampling(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := Region{Polygon: genStaircase().Draw(t, "polygon")}
 		b := genBox().Draw(t, "box")
-		b.X2, b.Y2 = b.X2+1, b.Y2+1
+		b.X2 = b.X2 + 1
+		b.Y2 = b.Y2 + 1
 		all, some := true, false
 		for x := b.X1; x < b.X2; x++ {
 			for y := b.Y1; y < b.Y2; y++ {

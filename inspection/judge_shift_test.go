@@ -73,7 +73,8 @@ func TestTheUnitsOfAPanelMoveWithIt(t *testing.T) {
 }
 
 func TestAMovingRegionMustCoverABlindSpotAtEveryShift(t *testing.T) {
-	frame, blind := Size{640, 640}, Box{0, 100, 200, 200}
+	frame := Size{640, 640}
+	blind := Box{0, 100, 200, 200}
 	if aligningRecipe(Region{Exclude: true, Polygon: square(0, 100, 200, 200)}).Excludes(frame, blind) {
 		t.Error("a region of the blind spot's own size is said to cover it")
 	}

@@ -16,9 +16,12 @@ func square(x1, y1, x2, y2 float64) []Point {
 // boardRecipe rules "short" (review 0.3, reject 0.6), "scratch" (reviewed only), and ignores "dust".
 func boardRecipe() *Recipe {
 	return &Recipe{
-		Name: "board", Revision: 3, Digest: "d3",
-		ReportAt: 0.1, MaxCandidates: 100,
-		Image: ImageLimits{Size: map[string]Size{"*": {640, 640}}},
+		Name:          "board",
+		Revision:      3,
+		Digest:        "d3",
+		ReportAt:      0.1,
+		MaxCandidates: 100,
+		Image:         ImageLimits{Size: map[string]Size{"*": {640, 640}}},
 		Classes: map[string]ClassRule{
 			"short":   {ReviewAt: 0.3, RejectAt: 0.6, Severity: 4, Code: "S1"},
 			"scratch": {ReviewAt: 0.3, RejectAt: 1, Severity: 1},
@@ -29,7 +32,12 @@ func boardRecipe() *Recipe {
 }
 
 func seen(cs ...Candidate) Observation {
-	return Observation{Completed: true, View: "top", Facts: &ImageFacts{Width: 640, Height: 640, Mean: 120, Contrast: 50, Sharpness: 300}, Candidates: cs}
+	return Observation{
+		Completed:  true,
+		View:       "top",
+		Facts:      &ImageFacts{Width: 640, Height: 640, Mean: 120, Contrast: 50, Sharpness: 300},
+		Candidates: cs,
+	}
 }
 
 func at(class string, score float64, b ...float64) Candidate {
@@ -45,7 +53,12 @@ func TestJudgeVerdict(t *testing.T) {
 		change(o.Facts)
 		return o
 	}
-	limits := func(l ImageLimits) *Recipe { r := boardRecipe(); l.Size = r.Image.Size; r.Image = l; return r }
+	limits := func(l ImageLimits) *Recipe {
+		r := boardRecipe()
+		l.Size = r.Image.Size
+		r.Image = l
+		return r
+	}
 	aligned := boardRecipe()
 	aligned.Reference = ReferenceSpec{Align: AlignTranslation, MaxShiftPx: 5}
 	nan, inf := math.NaN(), math.Inf(1)
@@ -59,18 +72,114 @@ func TestJudgeVerdict(t *testing.T) {
 		detail  string // part of it
 	}{
 		{"nothing seen", nil, Observation{Completed: true}, Undetermined, SourceRule, ReasonUnknownRecipe, "no recipe"},
-		{"the zero observation", boardRecipe(), Observation{}, Undetermined, SourceRule, ReasonModelOutput, "did not finish"},
-		{"not completed, whatever was seen", boardRecipe(), Observation{Facts: seen().Facts, Candidates: []Candidate{at("short", 0.9)}}, Undetermined, SourceRule, ReasonModelOutput, "did not finish"},
-		{"no facts", boardRecipe(), Observation{Completed: true}, Undetermined, SourceRule, ReasonModelOutput, "not measured"},
-		{"mean is NaN", boardRecipe(), facts(func(f *ImageFacts) { f.Mean = nan }), Undetermined, SourceRule, ReasonModelOutput, "not finite"},
-		{"sharpness is infinite", boardRecipe(), facts(func(f *ImageFacts) { f.Sharpness = inf }), Undetermined, SourceRule, ReasonModelOutput, "not finite"},
-		{"score is NaN", boardRecipe(), seen(at("short", nan)), Undetermined, SourceRule, ReasonModelOutput, "candidate 0 (short)"},
-		{"score is infinite", boardRecipe(), seen(at("dust", inf)), Undetermined, SourceRule, ReasonModelOutput, "not finite"},
-		{"score above 1", boardRecipe(), seen(at("short", 1.01)), Undetermined, SourceRule, ReasonModelOutput, "outside 0..1"},
-		{"score below 0", boardRecipe(), seen(at("short", -0.01)), Undetermined, SourceRule, ReasonModelOutput, "outside 0..1"},
-		{"box is NaN", boardRecipe(), seen(at("short", 0.2, 0, nan, 5, 5)), Undetermined, SourceRule, ReasonModelOutput, "not finite"},
-		{"box is inverted", boardRecipe(), seen(at("short", 0.2, 5, 0, 4, 9)), Undetermined, SourceRule, ReasonModelOutput, "inverted"},
-		{"a bad candidate beside a rejectable one", boardRecipe(), seen(at("short", nan), at("short", 0.9)), Fail, SourceRule, ReasonDefect, "not finite"},
+		{
+			"the zero observation",
+			boardRecipe(),
+			Observation{},
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"did not finish",
+		},
+		{
+			"not completed, whatever was seen",
+			boardRecipe(),
+			Observation{Facts: seen().Facts, Candidates: []Candidate{at("short", 0.9)}},
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"did not finish",
+		},
+		{
+			"no facts",
+			boardRecipe(),
+			Observation{Completed: true},
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"not measured",
+		},
+		{
+			"mean is NaN",
+			boardRecipe(),
+			facts(func(f *ImageFacts) { f.Mean = nan }),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"not finite",
+		},
+		{
+			"sharpness is infinite",
+			boardRecipe(),
+			facts(func(f *ImageFacts) { f.Sharpness = inf }),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"not finite",
+		},
+		{
+			"score is NaN",
+			boardRecipe(),
+			seen(at("short", nan)),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"candidate 0 (short)",
+		},
+		{
+			"score is infinite",
+			boardRecipe(),
+			seen(at("dust", inf)),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"not finite",
+		},
+		{
+			"score above 1",
+			boardRecipe(),
+			seen(at("short", 1.01)),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"outside 0..1",
+		},
+		{
+			"score below 0",
+			boardRecipe(),
+			seen(at("short", -0.01)),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"outside 0..1",
+		},
+		{
+			"box is NaN",
+			boardRecipe(),
+			seen(at("short", 0.2, 0, nan, 5, 5)),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"not finite",
+		},
+		{
+			"box is inverted",
+			boardRecipe(),
+			seen(at("short", 0.2, 5, 0, 4, 9)),
+			Undetermined,
+			SourceRule,
+			ReasonModelOutput,
+			"inverted",
+		},
+		{
+			"a bad candidate beside a rejectable one",
+			boardRecipe(),
+			seen(at("short", nan), at("short", 0.9)),
+			Fail,
+			SourceRule,
+			ReasonDefect,
+			"not finite",
+		},
 
 		{"clean", boardRecipe(), seen(), Pass, SourceModel, ReasonNone, ""},
 		{"below review_at", boardRecipe(), seen(at("short", 0.29)), Pass, SourceModel, ReasonNone, ""},
@@ -78,33 +187,161 @@ func TestJudgeVerdict(t *testing.T) {
 		{"below reject_at", boardRecipe(), seen(at("short", 0.59)), Review, SourceModel, ReasonDefect, "short"},
 		{"at reject_at", boardRecipe(), seen(at("short", 0.6)), Fail, SourceModel, ReasonDefect, "asks for FAIL"},
 		{"ignored class", boardRecipe(), seen(at("dust", 1)), Pass, SourceModel, ReasonNone, ""},
-		{"unknown class", boardRecipe(), seen(at("alien", 0.1)), Undetermined, SourceRule, ReasonUnknownClass, `"alien"`},
+		{
+			"unknown class",
+			boardRecipe(),
+			seen(at("alien", 0.1)),
+			Undetermined,
+			SourceRule,
+			ReasonUnknownClass,
+			`"alien"`,
+		},
 		{"unknown class below report_at", boardRecipe(), seen(at("alien", 0.09)), Pass, SourceModel, ReasonNone, ""},
-		{"unknown class beside a review", boardRecipe(), seen(at("alien", 0.5), at("short", 0.4)), Undetermined, SourceRule, ReasonUnknownClass, `"alien"`},
-		{"unknown class beside a reject", boardRecipe(), seen(at("alien", 0.5), at("short", 0.9)), Fail, SourceRule, ReasonDefect, `"alien"`},
-		{"threshold is NaN", &Recipe{Classes: map[string]ClassRule{"*": {ReviewAt: nan, RejectAt: nan}}}, seen(at("short", 0.01)), Fail, SourceModel, ReasonDefect, ""},
+		{
+			"unknown class beside a review",
+			boardRecipe(),
+			seen(at("alien", 0.5), at("short", 0.4)),
+			Undetermined,
+			SourceRule,
+			ReasonUnknownClass,
+			`"alien"`,
+		},
+		{
+			"unknown class beside a reject",
+			boardRecipe(),
+			seen(at("alien", 0.5), at("short", 0.9)),
+			Fail,
+			SourceRule,
+			ReasonDefect,
+			`"alien"`,
+		},
+		{
+			"threshold is NaN",
+			&Recipe{Classes: map[string]ClassRule{"*": {ReviewAt: nan, RejectAt: nan}}},
+			seen(at("short", 0.01)),
+			Fail,
+			SourceModel,
+			ReasonDefect,
+			"",
+		},
 
-		{"too dark", limits(ImageLimits{MinMean: ptr(130)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "mean 120.00 is below min_mean 130"},
+		{
+			"too dark",
+			limits(ImageLimits{MinMean: ptr(130)}),
+			seen(),
+			Undetermined,
+			SourceRule,
+			ReasonImageLimits,
+			"mean 120.00 is below min_mean 130",
+		},
 		{"just bright enough", limits(ImageLimits{MinMean: ptr(120)}), seen(), Pass, SourceModel, ReasonNone, ""},
-		{"too bright", limits(ImageLimits{MaxMean: ptr(119)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "max_mean 119"},
-		{"flat", limits(ImageLimits{MinContrast: ptr(51)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "min_contrast 51"},
-		{"blurred", limits(ImageLimits{MinSharpness: ptr(301)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "min_sharpness 301"},
-		{"limit is NaN", limits(ImageLimits{MinSharpness: ptr(nan)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "sharpness"},
-		{"repeated, refused", limits(ImageLimits{RefuseRepeated: true}), facts(func(f *ImageFacts) { f.Repeated = true }), Undetermined, SourceRule, ReasonRepeatedImage, "previous frame"},
-		{"repeated, allowed", boardRecipe(), facts(func(f *ImageFacts) { f.Repeated = true }), Pass, SourceModel, ReasonNone, ""},
-		{"too dark with a rejectable defect", limits(ImageLimits{MinMean: ptr(130)}), seen(at("short", 0.9)), Fail, SourceRule, ReasonDefect, "min_mean 130"},
-		{"too dark with a defect to review", limits(ImageLimits{MinMean: ptr(130)}), seen(at("short", 0.4)), Undetermined, SourceRule, ReasonImageLimits, "min_mean 130"},
+		{
+			"too bright",
+			limits(ImageLimits{MaxMean: ptr(119)}),
+			seen(),
+			Undetermined,
+			SourceRule,
+			ReasonImageLimits,
+			"max_mean 119",
+		},
+		{
+			"flat",
+			limits(ImageLimits{MinContrast: ptr(51)}),
+			seen(),
+			Undetermined,
+			SourceRule,
+			ReasonImageLimits,
+			"min_contrast 51",
+		},
+		{
+			"blurred",
+			limits(ImageLimits{MinSharpness: ptr(301)}),
+			seen(),
+			Undetermined,
+			SourceRule,
+			ReasonImageLimits,
+			"min_sharpness 301",
+		},
+		{
+			"limit is NaN",
+			limits(ImageLimits{MinSharpness: ptr(nan)}),
+			seen(),
+			Undetermined,
+			SourceRule,
+			ReasonImageLimits,
+			"sharpness",
+		},
+		{
+			"repeated, refused",
+			limits(ImageLimits{RefuseRepeated: true}),
+			facts(func(f *ImageFacts) { f.Repeated = true }),
+			Undetermined,
+			SourceRule,
+			ReasonRepeatedImage,
+			"previous frame",
+		},
+		{
+			"repeated, allowed",
+			boardRecipe(),
+			facts(func(f *ImageFacts) { f.Repeated = true }),
+			Pass,
+			SourceModel,
+			ReasonNone,
+			"",
+		},
+		{
+			"too dark with a rejectable defect",
+			limits(ImageLimits{MinMean: ptr(130)}),
+			seen(at("short", 0.9)),
+			Fail,
+			SourceRule,
+			ReasonDefect,
+			"min_mean 130",
+		},
+		{
+			"too dark with a defect to review",
+			limits(ImageLimits{MinMean: ptr(130)}),
+			seen(at("short", 0.4)),
+			Undetermined,
+			SourceRule,
+			ReasonImageLimits,
+			"min_mean 130",
+		},
 
-		{"shift within", aligned, facts(func(f *ImageFacts) { f.Aligned, f.ShiftX, f.ShiftY = true, 3, -4 }), Pass, SourceModel, ReasonNone, ""},
-		{"shift beyond on the diagonal", aligned, facts(func(f *ImageFacts) { f.Aligned, f.ShiftX, f.ShiftY = true, 4, -4 }), Undetermined, SourceRule, ReasonAlignment, "max_shift_px is 5"},
+		{"shift within", aligned, facts(func(f *ImageFacts) {
+			f.Aligned = true
+			f.ShiftX = 3
+			f.ShiftY = -4
+		}), Pass, SourceModel, ReasonNone, ""},
+		{"shift beyond on the diagonal", aligned, facts(func(f *ImageFacts) {
+			f.Aligned = true
+			f.ShiftX = 4
+			f.ShiftY = -4
+		}), Undetermined, SourceRule, ReasonAlignment, "max_shift_px is 5"},
 		{"not aligned", aligned, seen(), Undetermined, SourceRule, ReasonAlignment, "could not be measured"},
-		{"shift is of no interest", boardRecipe(), facts(func(f *ImageFacts) { f.ShiftX = 99 }), Pass, SourceModel, ReasonNone, ""},
+		{
+			"shift is of no interest",
+			boardRecipe(),
+			facts(func(f *ImageFacts) { f.ShiftX = 99 }),
+			Pass,
+			SourceModel,
+			ReasonNone,
+			"",
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got := tt.recipe.Judge(tt.seen)
 			if got.Verdict != tt.verdict || got.Source != tt.source || got.Reason != tt.reason {
-				t.Errorf("got %v %v %q, want %v %v %q", got.Verdict, got.Source, got.Reason, tt.verdict, tt.source, tt.reason)
+				t.Errorf(
+					"got %v %v %q, want %v %v %q",
+					got.Verdict,
+					got.Source,
+					got.Reason,
+					tt.verdict,
+					tt.source,
+					tt.reason,
+				)
 			}
 			if !strings.Contains(got.Detail, tt.detail) || (got.Verdict == Pass) != (got.Detail == "") {
 				t.Errorf("got detail %q, want one that holds %q and is empty only for PASS", got.Detail, tt.detail)
@@ -124,18 +361,62 @@ func TestJudgeCounts(t *testing.T) {
 		reason  Reason
 		detail  string
 	}{
-		{"as many of the class as allowed", []Candidate{at("scratch", 0.5), at("scratch", 0.5)}, Review, ReasonDefect, ""},
-		{"one more of the class", []Candidate{at("scratch", 0.5), at("scratch", 0.5), at("scratch", 0.4)}, Fail, ReasonCount, "3 of class scratch were called, its max_count is 2"},
-		{"one more that is not called", []Candidate{at("scratch", 0.5), at("scratch", 0.5), at("scratch", 0.2)}, Review, ReasonDefect, ""},
-		{"as many as allowed", []Candidate{at("short", 0.4), at("short", 0.4), at("scratch", 0.4)}, Review, ReasonDefect, ""},
-		{"one more", []Candidate{at("short", 0.4), at("short", 0.4), at("short", 0.4), at("scratch", 0.4)}, Fail, ReasonCount, "4 defects were called, max_defects is 3"},
-		{"one more, and one rejects", []Candidate{at("short", 0.4), at("short", 0.4), at("short", 0.9), at("scratch", 0.4)}, Fail, ReasonCount, "max_defects is 3"},
+		{
+			"as many of the class as allowed",
+			[]Candidate{at("scratch", 0.5), at("scratch", 0.5)},
+			Review,
+			ReasonDefect,
+			"",
+		},
+		{
+			"one more of the class",
+			[]Candidate{at("scratch", 0.5), at("scratch", 0.5), at("scratch", 0.4)},
+			Fail,
+			ReasonCount,
+			"3 of class scratch were called, its max_count is 2",
+		},
+		{
+			"one more that is not called",
+			[]Candidate{at("scratch", 0.5), at("scratch", 0.5), at("scratch", 0.2)},
+			Review,
+			ReasonDefect,
+			"",
+		},
+		{
+			"as many as allowed",
+			[]Candidate{at("short", 0.4), at("short", 0.4), at("scratch", 0.4)},
+			Review,
+			ReasonDefect,
+			"",
+		},
+		{
+			"one more",
+			[]Candidate{at("short", 0.4), at("short", 0.4), at("short", 0.4), at("scratch", 0.4)},
+			Fail,
+			ReasonCount,
+			"4 defects were called, max_defects is 3",
+		},
+		{
+			"one more, and one rejects",
+			[]Candidate{at("short", 0.4), at("short", 0.4), at("short", 0.9), at("scratch", 0.4)},
+			Fail,
+			ReasonCount,
+			"max_defects is 3",
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got := r.Judge(seen(tt.seen...))
 			if got.Verdict != tt.verdict || got.Reason != tt.reason || !strings.Contains(got.Detail, tt.detail) {
-				t.Errorf("got %v %q %q, want %v %q and a detail with %q", got.Verdict, got.Reason, got.Detail, tt.verdict, tt.reason, tt.detail)
+				t.Errorf(
+					"got %v %q %q, want %v %q and a detail with %q",
+					got.Verdict,
+					got.Reason,
+					got.Detail,
+					tt.verdict,
+					tt.reason,
+					tt.detail,
+				)
 			}
 		})
 	}
@@ -272,7 +553,17 @@ func TestJudgeRegions(t *testing.T) {
 			}
 			d := got.Defects[0]
 			if got.Verdict != want || d.Called != tt.called || d.Region != tt.region || d.Unit != tt.unit {
-				t.Errorf("got %v called %v in %q of unit %q, want %v %v %q %q", got.Verdict, d.Called, d.Region, d.Unit, want, tt.called, tt.region, tt.unit)
+				t.Errorf(
+					"got %v called %v in %q of unit %q, want %v %v %q %q",
+					got.Verdict,
+					d.Called,
+					d.Region,
+					d.Unit,
+					want,
+					tt.called,
+					tt.region,
+					tt.unit,
+				)
 			}
 		})
 	}
@@ -310,7 +601,8 @@ func TestJudgeLongListOfRefusals(t *testing.T) {
 		cs[i] = at("short", math.NaN())
 	}
 	got := boardRecipe().Judge(seen(cs...))
-	if got.Verdict != Undetermined || !strings.Contains(got.Detail, "and 4995 more refusals") || len(got.Detail) > 1000 {
+	if got.Verdict != Undetermined || !strings.Contains(got.Detail, "and 4995 more refusals") ||
+		len(got.Detail) > 1000 {
 		t.Errorf("got %v with a detail of %d bytes: %q", got.Verdict, len(got.Detail), got.Detail)
 	}
 }

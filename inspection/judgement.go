@@ -14,7 +14,13 @@ const (
 	RoleRejudge               // made again later, from the kept image
 )
 
-var roleNames = [...]string{RolePrimary: "primary", RoleLate: "late", RoleShadow: "shadow", RoleDuplicate: "duplicate", RoleRejudge: "rejudge"}
+var roleNames = [...]string{
+	RolePrimary:   "primary",
+	RoleLate:      "late",
+	RoleShadow:    "shadow",
+	RoleDuplicate: "duplicate",
+	RoleRejudge:   "rejudge",
+}
 
 // String returns the role's name.
 func (r Role) String() string { return enumName(roleNames[:], uint8(r), "Role") }
@@ -46,7 +52,13 @@ const (
 	SourceOperator               // a person
 )
 
-var sourceNames = [...]string{SourceFallback: "fallback", SourceModel: "model", SourceRule: "rule", SourceCamera: "camera", SourceOperator: "operator"}
+var sourceNames = [...]string{
+	SourceFallback: "fallback",
+	SourceModel:    "model",
+	SourceRule:     "rule",
+	SourceCamera:   "camera",
+	SourceOperator: "operator",
+}
 
 // String returns the source's name.
 func (s Source) String() string { return enumName(sourceNames[:], uint8(s), "Source") }

@@ -6,8 +6,14 @@ import "time"
 // wall time.
 func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at time.Time) Judgement {
 	j := newJudgement(job, node, at)
-	j.Verdict, j.Source, j.Reason, j.Detail, j.Defects = r.Verdict, r.Source, r.Reason, r.Detail, r.Defects
-	j.Heatmap, j.Facts, j.Timings = r.Heatmap, facts, t
+	j.Verdict = r.Verdict
+	j.Source = r.Source
+	j.Reason = r.Reason
+	j.Detail = r.Detail
+	j.Defects = r.Defects
+	j.Heatmap = r.Heatmap
+	j.Facts = facts
+	j.Timings = t
 	return j
 }
 
@@ -15,7 +21,9 @@ func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at
 // verdict, or UNDETERMINED if there is no valid one. It is never PASS.
 func FallbackJudgement(job Job, reason Reason, detail, node string, at time.Time) Judgement {
 	j := newJudgement(job, node, at)
-	j.Source, j.Reason, j.Detail = SourceFallback, reason, detail
+	j.Source = SourceFallback
+	j.Reason = reason
+	j.Detail = detail
 	if job.Recipe != nil && job.Recipe.Fallback.FallbackVerdict() {
 		j.Verdict = job.Recipe.Fallback
 	}
@@ -26,7 +34,9 @@ func FallbackJudgement(job Job, reason Reason, detail, node string, at time.Time
 // whatever the recipe's fallback.
 func RuleJudgement(job Job, reason Reason, detail, node string, at time.Time) Judgement {
 	j := newJudgement(job, node, at)
-	j.Source, j.Reason, j.Detail = SourceRule, reason, detail
+	j.Source = SourceRule
+	j.Reason = reason
+	j.Detail = detail
 	return j
 }
 
@@ -48,14 +58,28 @@ func (r Reason) DecidedByRule() bool {
 		ReasonModelOutput, ReasonUnknownClass, ReasonUnknownRecipe, ReasonPoison, ReasonConflict, ReasonSourceGap, ReasonInvalid,
 		ReasonChangeover, ReasonArming, ReasonExpired:
 		return true
-	case ReasonNone, ReasonDefect, ReasonCount, ReasonModelNotReady, ReasonDeadline, ReasonOverloaded, ReasonNotRecorded, ReasonShutdown,
+	case ReasonNone,
+		ReasonDefect,
+		ReasonCount,
+		ReasonModelNotReady,
+		ReasonDeadline,
+		ReasonOverloaded,
+		ReasonNotRecorded,
+		ReasonShutdown,
 		ReasonInternal:
 	}
 	return false
 }
 
 func newJudgement(job Job, node string, at time.Time) Judgement {
-	j := Judgement{Role: RolePrimary, Verdict: Undetermined, Model: job.Model, Recipe: job.Recipe.Ref(), Node: node, At: at}
+	j := Judgement{
+		Role:    RolePrimary,
+		Verdict: Undetermined,
+		Model:   job.Model,
+		Recipe:  job.Recipe.Ref(),
+		Node:    node,
+		At:      at,
+	}
 	if job.Recipe == nil {
 		j.Recipe.Name = job.Frame.Recipe
 	}

@@ -14,7 +14,8 @@ func jobOf(r *Recipe) Job {
 }
 
 func TestRulingJudgement(t *testing.T) {
-	r, o := boardRecipe(), seen(at("short", 0.9))
+	r := boardRecipe()
+	o := seen(at("short", 0.9))
 	o.Heatmap = &Heatmap{PNG: []byte("picture"), High: 0.9}
 	o.Candidates[0].Mask = &Mask{Width: 640, Height: 480, Counts: "counts"}
 	ruling := r.Judge(o)
@@ -23,8 +24,19 @@ func TestRulingJudgement(t *testing.T) {
 	}
 	got := ruling.Judgement(jobOf(r), "node-a", o.Facts, Timings{Queue: time.Millisecond}, epoch)
 	want := Judgement{
-		Role: RolePrimary, Verdict: Fail, Source: SourceModel, Reason: ReasonDefect, Detail: ruling.Detail, Defects: ruling.Defects, Facts: o.Facts, Heatmap: o.Heatmap,
-		Model: ModelRef{"pcb", "1", "m1"}, Recipe: RecipeRef{"board", 3, "d3"}, Node: "node-a", Timings: Timings{Queue: time.Millisecond}, At: epoch,
+		Role:    RolePrimary,
+		Verdict: Fail,
+		Source:  SourceModel,
+		Reason:  ReasonDefect,
+		Detail:  ruling.Detail,
+		Defects: ruling.Defects,
+		Facts:   o.Facts,
+		Heatmap: o.Heatmap,
+		Model:   ModelRef{"pcb", "1", "m1"},
+		Recipe:  RecipeRef{"board", 3, "d3"},
+		Node:    "node-a",
+		Timings: Timings{Queue: time.Millisecond},
+		At:      epoch,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
@@ -32,7 +44,11 @@ func TestRulingJudgement(t *testing.T) {
 }
 
 func TestFallbackJudgement(t *testing.T) {
-	with := func(v Verdict) *Recipe { r := boardRecipe(); r.Fallback = v; return r }
+	with := func(v Verdict) *Recipe {
+		r := boardRecipe()
+		r.Fallback = v
+		return r
+	}
 	tests := []struct {
 		name   string
 		recipe *Recipe
@@ -48,7 +64,16 @@ func TestFallbackJudgement(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got := FallbackJudgement(jobOf(tt.recipe), ReasonDeadline, "late", "node-a", epoch)
-			want := Judgement{Verdict: tt.want, Source: SourceFallback, Reason: ReasonDeadline, Detail: "late", Model: ModelRef{"pcb", "1", "m1"}, Recipe: tt.ref, Node: "node-a", At: epoch}
+			want := Judgement{
+				Verdict: tt.want,
+				Source:  SourceFallback,
+				Reason:  ReasonDeadline,
+				Detail:  "late",
+				Model:   ModelRef{"pcb", "1", "m1"},
+				Recipe:  tt.ref,
+				Node:    "node-a",
+				At:      epoch,
+			}
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("\n got %+v\nwant %+v", got, want)
 			}
@@ -84,8 +109,18 @@ func TestErrorJudgement(t *testing.T) {
 		t.Run(tt.err.Error(), func(t *testing.T) {
 			err := fmt.Errorf("judge frame 7: %w", tt.err)
 			got := ErrorJudgement(jobOf(boardRecipe()), err, "node-a", epoch)
-			if got.Verdict != tt.want || got.Source != tt.source || got.Reason != tt.reason || got.Detail != err.Error() {
-				t.Errorf("got %v %v %q %q, want %v %v %q", got.Verdict, got.Source, got.Reason, got.Detail, tt.want, tt.source, tt.reason)
+			if got.Verdict != tt.want || got.Source != tt.source || got.Reason != tt.reason ||
+				got.Detail != err.Error() {
+				t.Errorf(
+					"got %v %v %q %q, want %v %v %q",
+					got.Verdict,
+					got.Source,
+					got.Reason,
+					got.Detail,
+					tt.want,
+					tt.source,
+					tt.reason,
+				)
 			}
 		})
 	}
@@ -97,7 +132,14 @@ func TestRuleReasonsAreUndetermined(t *testing.T) {
 			t.Errorf("%s: got a fallback's reason, want a rule's", reason)
 		}
 		r := boardRecipe()
-		if got := RuleJudgement(jobOf(r), reason, "x", "n", epoch); got.Verdict != Undetermined || got.Source != SourceRule {
+		if got := RuleJudgement(
+			jobOf(r),
+			reason,
+			"x",
+			"n",
+			epoch,
+		); got.Verdict != Undetermined ||
+			got.Source != SourceRule {
 			t.Errorf("%s: got %v of %v, want UNDETERMINED of rule", reason, got.Verdict, got.Source)
 		}
 	}

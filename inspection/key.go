@@ -26,7 +26,9 @@ type CameraName struct{ Line, Station, Camera string }
 func (c CameraName) String() string { return c.Line + "/" + c.Station + "/" + c.Camera }
 
 // CameraName returns the camera that took the frame.
-func (k FrameKey) CameraName() CameraName { return CameraName{k.Line, k.Station, k.Camera} }
+func (k FrameKey) CameraName() CameraName {
+	return CameraName{k.Line, k.Station, k.Camera}
+}
 
 // ResultID is a frame's result id: 32 hexadecimal digits, the same on every node.
 type ResultID string

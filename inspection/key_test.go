@@ -27,8 +27,16 @@ func TestKeyID(t *testing.T) {
 func TestKeyIDDiffersWithEveryField(t *testing.T) {
 	ids := map[ResultID]FrameKey{}
 	for _, k := range []FrameKey{
-		{"a", "b", "c", "d", 1}, {"ab", "", "c", "d", 1}, {"", "ab", "c", "d", 1}, {"a", "bc", "", "d", 1}, {"a", "b", "cd", "", 1},
-		{"a", "b", "c", "d", 2}, {"a/b", "", "c", "d", 1}, {"a", "b", "d", "c", 1}, {"b", "a", "c", "d", 1}, {"a", "b", "c", "d1", 1},
+		{"a", "b", "c", "d", 1},
+		{"ab", "", "c", "d", 1},
+		{"", "ab", "c", "d", 1},
+		{"a", "bc", "", "d", 1},
+		{"a", "b", "cd", "", 1},
+		{"a", "b", "c", "d", 2},
+		{"a/b", "", "c", "d", 1},
+		{"a", "b", "d", "c", 1},
+		{"b", "a", "c", "d", 1},
+		{"a", "b", "c", "d1", 1},
 	} {
 		if other, ok := ids[k.ID()]; ok {
 			t.Errorf("%v and %v have the same id", k, other)
@@ -38,9 +46,16 @@ func TestKeyIDDiffersWithEveryField(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		gen := rapid.Custom(func(t *rapid.T) FrameKey {
 			s := rapid.StringMatching(`[ab\x00/]{0,3}`)
-			return FrameKey{s.Draw(t, "line"), s.Draw(t, "station"), s.Draw(t, "camera"), s.Draw(t, "session"), rapid.Uint64Range(1, 3).Draw(t, "seq")}
+			return FrameKey{
+				s.Draw(t, "line"),
+				s.Draw(t, "station"),
+				s.Draw(t, "camera"),
+				s.Draw(t, "session"),
+				rapid.Uint64Range(1, 3).Draw(t, "seq"),
+			}
 		})
-		a, b := gen.Draw(t, "a"), gen.Draw(t, "b")
+		a := gen.Draw(t, "a")
+		b := gen.Draw(t, "b")
 		if (a.ID() == b.ID()) != (a == b) {
 			t.Fatalf("%q and %q: ids %s and %s", a, b, a.ID(), b.ID())
 		}

@@ -47,7 +47,9 @@ func LimitsFor(good []ImageFacts) ImageLimits {
 // YAML returns the limits as the section image of a recipe, with a comment on each line.
 func (l ImageLimits) YAML() string {
 	var text strings.Builder
-	line := func(setting, comment string) { fmt.Fprintf(&text, "%-30s # %s\n", setting, comment) }
+	line := func(setting, comment string) {
+		fmt.Fprintf(&text, "%-30s # %s\n", setting, comment)
+	}
 	bound := func(key string, value *float64, comment string) {
 		if value != nil {
 			line("  "+key+": "+strconv.FormatFloat(*value, 'f', -1, 64), comment)

@@ -19,7 +19,10 @@ const maxMaskPixels = 1 << 28
 // proportional to the window.
 func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 	var e rleEncoder
-	left, right, top, bottom := max(x, 0), min(x+w, width), max(y, 0), min(y+h, height)
+	left := max(x, 0)
+	right := min(x+w, width)
+	top := max(y, 0)
+	bottom := min(y+h, height)
 	rows := max(bottom-top, 0)
 	// Transpose a block of columns at a time: reading single columns of bits is slow.
 	transposed := make([]bool, maskBlock*rows)
@@ -34,7 +37,11 @@ func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 			e.addColumn(transposed[c*rows:(c+1)*rows], (block+c)*height+top)
 		}
 	}
-	return &Mask{Width: width, Height: height, Counts: e.counts(width * height)}
+	return &Mask{
+		Width:  width,
+		Height: height,
+		Counts: e.counts(width * height),
+	}
 }
 
 // maskBlock is how many columns of a window are looked at together.
@@ -100,7 +107,8 @@ func (e *rleEncoder) write(length int) {
 	if e.n > 2 {
 		v -= e.before[1]
 	}
-	e.before, e.n = [2]int{length, e.before[0]}, e.n+1
+	e.before = [2]int{length, e.before[0]}
+	e.n = e.n + 1
 	for more := true; more; {
 		group := byte(v & 0x1f)
 		v >>= 5
@@ -116,7 +124,13 @@ func (e *rleEncoder) write(length int) {
 // ErrInvalid if Counts is malformed or does not cover the frame exactly, or if the size is out of range.
 func (m *Mask) Decode() ([]bool, error) {
 	if m.Width < 1 || m.Height < 1 || m.Height > maxMaskPixels/m.Width {
-		return nil, fmt.Errorf("%w: mask: size %dx%d: want 1 to %d pixels", ErrInvalid, m.Width, m.Height, maxMaskPixels)
+		return nil, fmt.Errorf(
+			"%w: mask: size %dx%d: want 1 to %d pixels",
+			ErrInvalid,
+			m.Width,
+			m.Height,
+			maxMaskPixels,
+		)
 	}
 	lengths, err := m.lengths()
 	if err != nil {
@@ -150,13 +164,25 @@ func (m *Mask) lengths() ([]int, error) {
 			v += lengths[n-2]
 		}
 		if v < 0 || v > size-covered {
-			return nil, fmt.Errorf("%w: mask: counts: run %d is %d long after %d of %d pixels", ErrInvalid, len(lengths), v, covered, size)
+			return nil, fmt.Errorf(
+				"%w: mask: counts: run %d is %d long after %d of %d pixels",
+				ErrInvalid,
+				len(lengths),
+				v,
+				covered,
+				size,
+			)
 		}
 		covered += v
 		lengths = append(lengths, v)
 	}
 	if covered != size {
-		return nil, fmt.Errorf("%w: mask: counts: %d of %d pixels are covered: send all runs", ErrInvalid, covered, size)
+		return nil, fmt.Errorf(
+			"%w: mask: counts: %d of %d pixels are covered: send all runs",
+			ErrInvalid,
+			covered,
+			size,
+		)
 	}
 	return lengths, nil
 }

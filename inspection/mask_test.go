@@ -47,11 +47,15 @@ func TestMaskAsPycocotools(t *testing.T) {
 // TestMaskRoundTrip lays a window anywhere about a frame, partly outside too, and wants its pixels back.
 func TestMaskRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		width, height := rapid.IntRange(1, 60).Draw(t, "width"), rapid.IntRange(1, 60).Draw(t, "height")
-		x, y := rapid.IntRange(-20, 70).Draw(t, "x"), rapid.IntRange(-20, 70).Draw(t, "y")
-		w, h := rapid.IntRange(0, 40).Draw(t, "w"), rapid.IntRange(0, 40).Draw(t, "h")
+		width := rapid.IntRange(1, 60).Draw(t, "width")
+		height := rapid.IntRange(1, 60).Draw(t, "height")
+		x := rapid.IntRange(-20, 70).Draw(t, "x")
+		y := rapid.IntRange(-20, 70).Draw(t, "y")
+		w := rapid.IntRange(0, 40).Draw(t, "w")
+		h := rapid.IntRange(0, 40).Draw(t, "h")
 		percent := rapid.IntRange(0, 100).Draw(t, "percent")
-		bits, want := make([]bool, w*h), make([]bool, width*height)
+		bits := make([]bool, w*h)
+		want := make([]bool, width*height)
 		for i := range bits {
 			bits[i] = rapid.IntRange(0, 99).Draw(t, "bit") < percent
 			column, row := x+i%w, y+i/w

@@ -20,7 +20,9 @@ func CleanName(s string) string {
 	if !utf8.ValidString(s) {
 		return s // ValidName refuses it; repairing it could merge two names
 	}
-	s = strings.TrimRightFunc(s, func(r rune) bool { return r == 0 || unicode.IsSpace(r) })
+	s = strings.TrimRightFunc(s, func(r rune) bool {
+		return r == 0 || unicode.IsSpace(r)
+	})
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r < ' ':
@@ -52,7 +54,8 @@ func ValidName(field, s string) error {
 // breaksText reports whether a character would break the line or change the text direction. Characters newer than this
 // program's Unicode tables are allowed.
 func breaksText(r rune) bool {
-	return unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp) || '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
+	return unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp) || '\u202a' <= r && r <= '\u202e' ||
+		'\u2066' <= r && r <= '\u2069'
 }
 
 // CleanNames passes all identifying strings of f through CleanName.

@@ -18,7 +18,9 @@ var noReadWords = []string{
 func IsNoRead(serial string, extra []string) bool {
 	word := lettersAndDigits(serial)
 	return word == "" || slices.Contains(noReadWords, word) ||
-		slices.ContainsFunc(extra, func(e string) bool { return lettersAndDigits(e) == word })
+		slices.ContainsFunc(extra, func(e string) bool {
+			return lettersAndDigits(e) == word
+		})
 }
 
 func lettersAndDigits(s string) string {
@@ -32,6 +34,10 @@ func lettersAndDigits(s string) string {
 
 // SerialDoubt explains to a person why a serial is in doubt.
 func SerialDoubt(serial string) string {
-	return fmt.Sprintf("many parts had the serial %q within %.0f minutes, and none passes under it: if the reader sends it for "+
-		"an unread code, list it in parts.no_read; if one part is measured so often, raise parts.max_runs", serial, RepeatWindow.Minutes())
+	return fmt.Sprintf(
+		"many parts had the serial %q within %.0f minutes, and none passes under it: if the reader sends it for "+
+			"an unread code, list it in parts.no_read; if one part is measured so often, raise parts.max_runs",
+		serial,
+		RepeatWindow.Minutes(),
+	)
 }

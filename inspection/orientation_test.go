@@ -35,7 +35,8 @@ func chunk(kind, body string) string {
 
 func TestOrientationOf(t *testing.T) {
 	const png = "\x89PNG\r\n\x1a\n"
-	little, big := string(exif(binary.LittleEndian, 3, 6)), string(exif(binary.BigEndian, 3, 8))
+	little := string(exif(binary.LittleEndian, 3, 6))
+	big := string(exif(binary.BigEndian, 3, 8))
 	app1 := segment(0xE1, "Exif\x00\x00"+little)
 	far := []byte(little)
 	binary.LittleEndian.PutUint32(far[4:], 1<<31)
@@ -69,8 +70,18 @@ func TestOrientationOf(t *testing.T) {
 
 // What Pillow 9.4's exif_transpose makes of the pixels 1 2 3 / 4 5 6.
 func TestOrientationStandsUpAsInPillow(t *testing.T) {
-	for o, want := range [][]int{{1, 2, 3, 4, 5, 6}, {1, 2, 3, 4, 5, 6}, {3, 2, 1, 6, 5, 4}, {6, 5, 4, 3, 2, 1}, {4, 5, 6, 1, 2, 3},
-		{1, 4, 2, 5, 3, 6}, {4, 1, 5, 2, 6, 3}, {6, 3, 5, 2, 4, 1}, {3, 6, 2, 5, 1, 4}, {1, 2, 3, 4, 5, 6}} {
+	for o, want := range [][]int{
+		{1, 2, 3, 4, 5, 6},
+		{1, 2, 3, 4, 5, 6},
+		{3, 2, 1, 6, 5, 4},
+		{6, 5, 4, 3, 2, 1},
+		{4, 5, 6, 1, 2, 3},
+		{1, 4, 2, 5, 3, 6},
+		{4, 1, 5, 2, 6, 3},
+		{6, 3, 5, 2, 4, 1},
+		{3, 6, 2, 5, 1, 4},
+		{1, 2, 3, 4, 5, 6},
+	} {
 		o := Orientation(o)
 		var got []int
 		w, h := o.Size(3, 2)

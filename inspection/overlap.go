@@ -23,7 +23,8 @@ func OnePerPlace[T any](all []T, limit float64, look func(T) (class string, box 
 
 // Overlap returns the intersection over union (IoU) of two boxes.
 func (b Box) Overlap(o Box) float64 {
-	w, h := min(b.X2, o.X2)-max(b.X1, o.X1), min(b.Y2, o.Y2)-max(b.Y1, o.Y1)
+	w := min(b.X2, o.X2) - max(b.X1, o.X1)
+	h := min(b.Y2, o.Y2) - max(b.Y1, o.Y1)
 	if !(w > 0 && h > 0) {
 		return 0
 	}

@@ -20,8 +20,14 @@ func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 		if n := len(recorded); n > 0 {
 			latest = fmt.Sprintf(" (latest disposition: %s by %s)", recorded[n-1].Kind, recorded[n-1].Operator)
 		}
-		return fmt.Errorf("%w: %s was decided on revision %d, the current one is %d%s: read it again, and ask the person again",
-			ErrStale, d.Kind, d.Revision, revision, latest)
+		return fmt.Errorf(
+			"%w: %s was decided on revision %d, the current one is %d%s: read it again, and ask the person again",
+			ErrStale,
+			d.Kind,
+			d.Revision,
+			revision,
+			latest,
+		)
 	}
 	if !slices.ContainsFunc(recorded, func(other Disposition) bool {
 		return other.Operator != d.Operator && (d.Kind == Withdrawn || d.Softens(other))
@@ -29,7 +35,8 @@ func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 		return nil
 	}
 	// Before and after are compared because a withdrawal can remove a disposition, or bring a withdrawn one back.
-	before, after := ActiveDispositions(recorded), ActiveDispositions(append(slices.Clip(recorded), d))
+	before := ActiveDispositions(recorded)
+	after := ActiveDispositions(append(slices.Clip(recorded), d))
 	stays := make(map[string]bool, len(before))
 	for _, b := range before {
 		stays[b.ID] = false
@@ -45,9 +52,17 @@ func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 		if other.Operator == d.Operator {
 			continue
 		}
-		if !stays[other.ID] || slices.ContainsFunc(added, func(a Disposition) bool { return a.Softens(other) }) {
-			return fmt.Errorf("%w: %s states no revision and would overrule %s by %s: show that to the person, and send the revision that was shown",
-				ErrStale, d.Kind, other.Kind, other.Operator)
+		if !stays[other.ID] || slices.ContainsFunc(added, func(a Disposition) bool {
+			return a.Softens(other)
+		}) {
+			return fmt.Errorf(
+				"%w: %s states no revision and would overrule %s by %s: "+
+					"show that to the person, and send the revision that was shown",
+				ErrStale,
+				d.Kind,
+				other.Kind,
+				other.Operator,
+			)
 		}
 	}
 	return nil

@@ -124,7 +124,11 @@ func (v Verdict) orUndetermined() Verdict {
 
 // tally returns the counters of a view, and creates them if needed.
 func (p *Part) tally(view string) *ViewTally {
-	at := func() int { return slices.IndexFunc(p.Views, func(t ViewTally) bool { return t.View == view }) }
+	at := func() int {
+		return slices.IndexFunc(p.Views, func(t ViewTally) bool {
+			return t.View == view
+		})
+	}
 	i := at()
 	if i < 0 && len(p.Views) >= maxPartViews {
 		view = ""
@@ -139,7 +143,9 @@ func (p *Part) tally(view string) *ViewTally {
 
 // recompute derives Complete, Closed and Verdict from the view counters.
 func (p *Part) recompute() {
-	p.Views = slices.DeleteFunc(p.Views, func(t ViewTally) bool { return t.Frames == [4]int{} })
+	p.Views = slices.DeleteFunc(p.Views, func(t ViewTally) bool {
+		return t.Frames == [4]int{}
+	})
 	p.Complete = len(p.Views) > 0 && len(p.Missing()) == 0
 	p.Closed = p.Closed && !p.Complete
 	p.Verdict = p.OwnVerdict()
@@ -171,7 +177,9 @@ func (p *Part) Missing() (missing []string) {
 }
 
 func (p *Part) hasView(view string) bool {
-	return slices.ContainsFunc(p.Views, func(t ViewTally) bool { return t.View == view })
+	return slices.ContainsFunc(p.Views, func(t ViewTally) bool {
+		return t.View == view
+	})
 }
 
 // Frames returns how many frames the part has.
@@ -201,7 +209,8 @@ func (p *Part) Merge(r Part) {
 	p.Restored = p.Restored || r.Restored
 	p.Order.merge(r.Order)
 	p.SerialInDoubt = p.SerialInDoubt || r.SerialInDoubt
-	p.Last, p.ClockSet = later(p.Last, r.Last), max(p.ClockSet, r.ClockSet)
+	p.Last = later(p.Last, r.Last)
+	p.ClockSet = max(p.ClockSet, r.ClockSet)
 	for _, other := range [...]string{r.Recipe, r.OtherRecipe} {
 		if p.OtherRecipe == "" && other != p.Recipe {
 			p.OtherRecipe = other

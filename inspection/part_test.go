@@ -50,7 +50,11 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		if len(frames) > 0 && !slices.Equal(p.Missing(), missing) && len(p.Missing())+len(missing) > 0 {
 			t.Fatalf("missing %v, want %v", p.Missing(), missing)
 		}
-		if other := joined(spec, rapid.Permutation(frames).Draw(t, "order")); other.Verdict != p.Verdict || other.Complete != p.Complete {
+		if other := joined(
+			spec,
+			rapid.Permutation(frames).Draw(t, "order"),
+		); other.Verdict != p.Verdict ||
+			other.Complete != p.Complete {
 			t.Fatalf("got %v, in another order %v", p.Verdict, other.Verdict)
 		}
 		if len(frames) == 0 {
@@ -63,7 +67,11 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		frames[i] = ViewTally{View: was.View}
 		frames[i].Frames[to] = 1
 		p.Change(was.View, was.Verdict(), was.View, to)
-		if want := joined(spec, frames); p.Verdict != want.Verdict || p.Complete != want.Complete || p.Frames() != want.Frames() {
+		if want := joined(
+			spec,
+			frames,
+		); p.Verdict != want.Verdict || p.Complete != want.Complete ||
+			p.Frames() != want.Frames() {
 			t.Fatalf("judged again: got %v, want %v", p.Verdict, want.Verdict)
 		}
 	})
@@ -76,7 +84,12 @@ func TestMoreViewsThanTheLimit(t *testing.T) {
 	}
 	p.Add(PartSpec{}, "one more", Fail)
 	if len(p.Views) > maxPartViews+1 || p.Frames() != 2*maxPartViews+1 || p.Verdict != Fail {
-		t.Errorf("got %d views, %d frames, %v; want every frame counted under few views", len(p.Views), p.Frames(), p.Verdict)
+		t.Errorf(
+			"got %d views, %d frames, %v; want every frame counted under few views",
+			len(p.Views),
+			p.Frames(),
+			p.Verdict,
+		)
 	}
 }
 
@@ -138,7 +151,8 @@ func TestWhyAPartMayNotPass(t *testing.T) {
 		terms InterlockTerms
 		want  InterlockResult
 	}{
-		{nil, InterlockTerms{}, InterlockResult{Refusal: RefusalNotInspected, Why: "the part was not inspected at this station: inspect it, or check that the serial was read correctly"}},
+		{nil, InterlockTerms{}, InterlockResult{Refusal: RefusalNotInspected, Why: "the part was not inspected at " +
+			"this station: inspect it, or check that the serial was read correctly"}},
 		{part(same, Pass), InterlockTerms{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing: send it, or measure the part again"}},
 		{part(same, Fail), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL: measure it again"}},
 		{part(same, Pass, Review), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW: measure it again"}},

@@ -21,7 +21,10 @@ func TestPlacement(t *testing.T) {
 }
 
 func TestRecipeLookups(t *testing.T) {
-	r := &Recipe{Classes: map[string]ClassRule{"short": {Code: "S"}, "*": {Code: "any"}}, PxPerMM: map[string]float64{"top": 10, "*": 4}}
+	r := &Recipe{
+		Classes: map[string]ClassRule{"short": {Code: "S"}, "*": {Code: "any"}},
+		PxPerMM: map[string]float64{"top": 10, "*": 4},
+	}
 	for class, want := range map[string]string{"short": "S", "alien": "any"} {
 		if got, ok := r.Rule(class); !ok || got.Code != want {
 			t.Errorf("rule %s: got %q %v, want %q", class, got.Code, ok, want)

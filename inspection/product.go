@@ -29,7 +29,9 @@ const (
 )
 
 // Proposed reports whether the candidate may be activated.
-func (o LearningOutcome) Proposed() bool { return o == OutcomeBetter || o == OutcomeCorrected }
+func (o LearningOutcome) Proposed() bool {
+	return o == OutcomeBetter || o == OutcomeCorrected
+}
 
 // LearningReport describes one attempt to learn from operator decisions.
 type LearningReport struct {
@@ -132,10 +134,14 @@ func (r *Recipe) Excludes(frame Size, b Box) bool {
 	if r.Reference.Align == AlignTranslation {
 		shift := math.Round(r.Reference.MaxShiftPx)
 		b = Box{
-			X1: max(b.X1-shift, 0), X2: min(b.X2+shift, float64(frame.Width)),
-			Y1: max(b.Y1-shift, 0), Y2: min(b.Y2+shift, float64(frame.Height)),
+			X1: max(b.X1-shift, 0),
+			X2: min(b.X2+shift, float64(frame.Width)),
+			Y1: max(b.Y1-shift, 0),
+			Y2: min(b.Y2+shift, float64(frame.Height)),
 		}
 	}
 	return len(r.Image.Size) > 0 &&
-		slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Exclude && g.View == "" && g.covers(b) })
+		slices.ContainsFunc(r.Regions, func(g Region) bool {
+			return g.Exclude && g.View == "" && g.covers(b)
+		})
 }

@@ -25,8 +25,8 @@ type Recipe struct {
 	ReportAt      float64 // floor of kept candidates, in [0, 1]
 	MaxCandidates int     // kept candidates that were not called, at most
 	MaxDefects    int     // more called defects than this in one frame is FAIL; 0 means no limit
-	// MinIgnoredScore, in [0, 1], is what the ignored classes of a softmax classifier must score together for a frame to
-	// pass; 0 means no limit.
+	// MinIgnoredScore, in [0, 1], is what the ignored classes of a softmax classifier must score together for a frame
+	// to pass; 0 means no limit.
 	MinIgnoredScore float64
 
 	Views       []string      // the views that make a part complete; empty: any one frame does

@@ -85,14 +85,24 @@ func (r *Rework) Retested() bool {
 // AddRepair lists a repair with the run that decides. It returns false for one that is there already, ErrExists if its
 // id names a different repair, and ErrRefused where the list is full.
 func (p *Part) AddRepair(r Repair) (added bool, err error) {
-	if i := slices.IndexFunc(p.Repairs, func(known Repair) bool { return known.ID == r.ID }); i >= 0 {
+	if i := slices.IndexFunc(p.Repairs, func(known Repair) bool {
+		return known.ID == r.ID
+	}); i >= 0 {
 		if known := p.Repairs[i]; known.By != r.By || known.Code != r.Code || known.Note != r.Note {
-			return false, fmt.Errorf("%w: repair %q has different content: give every repair its own id", ErrExists, r.ID)
+			return false, fmt.Errorf(
+				"%w: repair %q has different content: give every repair its own id",
+				ErrExists,
+				r.ID,
+			)
 		}
 		return false, nil
 	}
 	if len(p.Repairs) >= maxRepairs {
-		return false, fmt.Errorf("%w: the part has %d repairs: measure it before you record more", ErrRefused, maxRepairs)
+		return false, fmt.Errorf(
+			"%w: the part has %d repairs: measure it before you record more",
+			ErrRefused,
+			maxRepairs,
+		)
 	}
 	r.After = p.Number
 	p.Repairs = append(slices.Clip(p.Repairs), r)
@@ -102,7 +112,9 @@ func (p *Part) AddRepair(r Repair) (added bool, err error) {
 // InheritRepairs takes over the last repairs from the run that decided before p.
 func (p *Part) InheritRepairs(previous *Part) {
 	for _, r := range previous.Repairs[max(0, len(previous.Repairs)-maxRepairs/2):] {
-		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool { return known.ID == r.ID }) {
+		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool {
+			return known.ID == r.ID
+		}) {
 			p.Repairs = append(slices.Clip(p.Repairs), r)
 		}
 	}
@@ -126,13 +138,17 @@ func (p *Part) MarkRepaired(r Repair) {
 
 // RepairedBefore reports whether a finding of the run was repaired before an image was taken.
 func (p *Part) RepairedBefore(taken Instant) bool {
-	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool { return f.Repaired != 0 && f.Repaired < taken })
+	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
+		return f.Repaired != 0 && f.Repaired < taken
+	})
 }
 
 // RepairedSince reports whether the run was taken after a repair that was recorded after the given instant.
 func (p *Part) RepairedSince(at Instant) bool {
 	taken, _ := p.Order.Began()
-	return slices.ContainsFunc(p.Repairs, func(r Repair) bool { return at < r.Instant && r.Instant < taken })
+	return slices.ContainsFunc(p.Repairs, func(r Repair) bool {
+		return at < r.Instant && r.Instant < taken
+	})
 }
 
 // RetestPolicy decides which later runs end a finding. The zero value demands a repair.
@@ -149,8 +165,8 @@ type RetestPolicy struct {
 //	FindingBad     a repair, then a passing run
 //	FindingHeld    no run
 //
-// The passing run must show the finding's view, under the same recipe. If it stops passing, the finding stands again. An operator ends any
-// finding by a disposition on its own frame; see Result.State.
+// The passing run must show the finding's view, under the same recipe. If it stops passing, the finding stands again.
+// An operator ends any finding by a disposition on its own frame; see Result.State.
 func (policy RetestPolicy) Apply(runs []*Part) {
 	for _, old := range runs {
 		for i := range old.Findings {
@@ -173,12 +189,16 @@ func (policy RetestPolicy) Apply(runs []*Part) {
 }
 
 func (p *Part) clearedBy(run *Part) bool {
-	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool { return f.ClearedBy == run.Number })
+	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
+		return f.ClearedBy == run.Number
+	})
 }
 
 // try counts run as a retest of a standing finding of old, and clears the finding if it may.
 func (policy RetestPolicy) try(run, old *Part, f *ViewFinding) {
-	counted := slices.ContainsFunc(f.Retests, func(r Retest) bool { return r.Run == run.Number })
+	counted := slices.ContainsFunc(f.Retests, func(r Retest) bool {
+		return r.Run == run.Number
+	})
 	if !counted && len(f.Retests) < policy.MaxRetests && run.Order.Latest > old.Order.Latest && run.shows(old, f) {
 		f.Retests = append(f.Retests, Retest{Run: run.Number, Taken: run.Order.Latest})
 	}
@@ -202,7 +222,9 @@ func (policy RetestPolicy) clears(run, old *Part, f *ViewFinding) bool {
 	if f.repairedBefore(run) {
 		return true
 	}
-	retest := slices.IndexFunc(f.Retests, func(r Retest) bool { return r.Run == run.Number })
+	retest := slices.IndexFunc(f.Retests, func(r Retest) bool {
+		return r.Run == run.Number
+	})
 	if f.Kind != FindingCalled || retest < 0 {
 		return false
 	}
@@ -236,7 +258,11 @@ func (p *Part) Inherit(runs []*Part) {
 		}
 	}
 	slices.SortStableFunc(standing, func(a, b StandingFinding) int {
-		return cmp.Or(cmp.Compare(b.Verdict.rank(), a.Verdict.rank()), cmp.Compare(b.Kind, a.Kind), cmp.Compare(b.Run, a.Run))
+		return cmp.Or(
+			cmp.Compare(b.Verdict.rank(), a.Verdict.rank()),
+			cmp.Compare(b.Kind, a.Kind),
+			cmp.Compare(b.Run, a.Run),
+		)
 	})
 	p.Inherited = standing[:min(len(standing), MaxStanding)]
 	p.recompute()

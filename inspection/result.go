@@ -18,10 +18,17 @@ const (
 	ImageLost                      // missing unexpectedly
 )
 
-var imageStateNames = [...]string{ImagePending: "pending", ImageKept: "kept", ImageShed: "shed", ImageLost: "lost"}
+var imageStateNames = [...]string{
+	ImagePending: "pending",
+	ImageKept:    "kept",
+	ImageShed:    "shed",
+	ImageLost:    "lost",
+}
 
 // String returns the state's name.
-func (s ImageState) String() string { return enumName(imageStateNames[:], uint8(s), "ImageState") }
+func (s ImageState) String() string {
+	return enumName(imageStateNames[:], uint8(s), "ImageState")
+}
 
 // ParseImageState reads a name as String writes it.
 func ParseImageState(s string) (ImageState, error) {

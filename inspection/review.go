@@ -29,13 +29,19 @@ type BulkOutcome struct {
 }
 
 // IsHeld reports whether a frame waits for an engineer: its last active whole-frame disposition is Inconclusive.
-func IsHeld(ds []Disposition) bool { return applyDispositions(ds).frame == Inconclusive }
+func IsHeld(ds []Disposition) bool {
+	return applyDispositions(ds).frame == Inconclusive
+}
 
 // IsJudgedBad reports whether a frame's last active whole-frame disposition is JudgedBad.
-func IsJudgedBad(ds []Disposition) bool { return applyDispositions(ds).frame == JudgedBad }
+func IsJudgedBad(ds []Disposition) bool {
+	return applyDispositions(ds).frame == JudgedBad
+}
 
 // IndividualDispositions returns the active dispositions that are not part of a bulk decision. Only these are ground
 // truth for learning, exported labels, and counts of real and false calls.
 func IndividualDispositions(ds []Disposition) []Disposition {
-	return slices.DeleteFunc(ActiveDispositions(ds), func(d Disposition) bool { return d.Bulk != "" })
+	return slices.DeleteFunc(ActiveDispositions(ds), func(d Disposition) bool {
+		return d.Bulk != ""
+	})
 }

@@ -35,14 +35,21 @@ type RunSource struct {
 }
 
 // sameSide reports whether two images show the same side of a part. One camera may see both, each under its own recipe.
-func (s RunSource) sameSide(o RunSource) bool { return s.View == o.View && s.Recipe == o.Recipe }
+func (s RunSource) sameSide(o RunSource) bool {
+	return s.View == o.View && s.Recipe == o.Recipe
+}
 
 // SourceOf describes a frame for RunOrder.AddSource.
 func SourceOf(f *Frame, at CaptureTime) RunSource {
 	return RunSource{
-		View: f.View, Recipe: f.Recipe,
-		Camera: f.Key.Camera + "@" + f.Capture.Host, Session: f.Key.Session, Seq: f.Key.Seq,
-		Earliest: at.Earliest, Received: at.Received, Conflict: f.Capture.Conflict,
+		View:     f.View,
+		Recipe:   f.Recipe,
+		Camera:   f.Key.Camera + "@" + f.Capture.Host,
+		Session:  f.Key.Session,
+		Seq:      f.Key.Seq,
+		Earliest: at.Earliest,
+		Received: at.Received,
+		Conflict: f.Capture.Conflict,
 	}
 }
 
@@ -52,8 +59,8 @@ func (o *RunOrder) Includes(taken Instant) bool {
 	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
 }
 
-// Continues reports whether a frame with the run's id and without a serial belongs to the run. Cameras use ids again, so
-// an id expires: the frame must be taken within timeout of the run's other frames.
+// Continues reports whether a frame with the run's id and without a serial belongs to the run. Cameras use ids again,
+// so an id expires: the frame must be taken within timeout of the run's other frames.
 func (o *RunOrder) Continues(taken Instant, timeout time.Duration) bool {
 	return len(o.Sources) == 0 || taken > o.Start.Add(-timeout) && taken < o.Latest.Add(timeout)
 }
@@ -74,25 +81,31 @@ func (o *RunOrder) AddSource(s RunSource) {
 	switch {
 	case i >= 0:
 		k := &o.Sources[i]
-		k.Seq, k.Conflict = max(k.Seq, s.Seq), max(k.Conflict, s.Conflict)
+		k.Seq = max(k.Seq, s.Seq)
+		k.Conflict = max(k.Conflict, s.Conflict)
 		if s.Earliest > k.Earliest {
-			k.Earliest, k.Received = s.Earliest, s.Received
+			k.Earliest = s.Earliest
+			k.Received = s.Received
 		}
 	case len(o.Sources) < maxRunSources:
 		o.Sources = append(o.Sources, s)
 	default: // the last entry stands for all further ones, and is as old as the oldest
 		k := &o.Sources[len(o.Sources)-1]
-		k.Earliest, k.Conflict = min(k.Earliest, s.Earliest), max(k.Conflict, s.Conflict)
+		k.Earliest = min(k.Earliest, s.Earliest)
+		k.Conflict = max(k.Conflict, s.Conflict)
 	}
 }
 
 // HasView reports whether an image of a view came.
 func (o *RunOrder) HasView(view string) bool {
-	return slices.ContainsFunc(o.Sources, func(s RunSource) bool { return s.View == view })
+	return slices.ContainsFunc(o.Sources, func(s RunSource) bool {
+		return s.View == view
+	})
 }
 
 func (o *RunOrder) merge(other RunOrder) {
-	o.Latest, o.LastBad = max(o.Latest, other.Latest), max(o.LastBad, other.LastBad)
+	o.Latest = max(o.Latest, other.Latest)
+	o.LastBad = max(o.LastBad, other.LastBad)
 	for _, s := range other.Sources {
 		o.AddSource(s)
 	}
@@ -104,10 +117,14 @@ func (o *RunOrder) Began() (taken, received Instant) {
 	if len(o.Sources) == 0 {
 		return 0, 0
 	}
-	taken, received = math.MaxInt64, math.MaxInt64
+	taken = math.MaxInt64
+	received = math.MaxInt64
 	for _, s := range o.Sources {
-		if !slices.ContainsFunc(o.Sources, func(n RunSource) bool { return n.sameSide(s) && n.Earliest > s.Earliest }) {
-			taken, received = min(taken, s.Earliest), min(received, s.Received)
+		if !slices.ContainsFunc(o.Sources, func(n RunSource) bool {
+			return n.sameSide(s) && n.Earliest > s.Earliest
+		}) {
+			taken = min(taken, s.Earliest)
+			received = min(received, s.Received)
 		}
 	}
 	return taken, received
@@ -133,7 +150,9 @@ func (p *Part) Supersedes(old *Part) bool {
 	case p.RunID == "" && taken < old.Order.Until: // it may be a double trigger that was delivered late
 		return false
 	}
-	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool { return !p.Order.mayReplace(s) })
+	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool {
+		return !p.Order.mayReplace(s)
+	})
 }
 
 // NumberedBefore reports whether a camera gave a frame of the run a lower number than one of the other run. A camera
@@ -150,12 +169,14 @@ func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 func (o *RunOrder) mayReplace(old RunSource) bool {
 	// Only a conflict that still lasts counts: when it is resolved, a new measurement must be able to pass.
 	conflict := NoConflict
-	sameCamera, sameSession := false, false
+	sameCamera := false
+	sameSession := false
 	lacksView := !o.HasView(old.View) // then its other views say whose run it is
 	for _, s := range o.Sources {
 		if s.View == old.View || lacksView {
 			conflict = max(conflict, s.Conflict)
-			sameCamera, sameSession = sameCamera || s.Camera == old.Camera, sameSession || s.Session == old.Session
+			sameCamera = sameCamera || s.Camera == old.Camera
+			sameSession = sameSession || s.Session == old.Session
 		}
 	}
 	return conflict == NoConflict || sameSession || conflict == ConflictCamera && sameCamera

@@ -33,9 +33,17 @@ func (r *Recipe) PixelSettings(view string) []string {
 			said = append(said, key)
 		}
 	}
-	add(slices.ContainsFunc(r.Regions, func(g Region) bool { return g.applies(view) }), "regions")
+	add(slices.ContainsFunc(r.Regions, func(g Region) bool {
+		return g.applies(view)
+	}), "regions")
 	add(r.Scale(view) > 0, "px_per_mm")
-	add(slices.ContainsFunc(slices.Collect(maps.Values(r.Classes)), func(c ClassRule) bool { return c.MinSizePx > 0 && !c.Ignore }), "min_size_px")
+	add(
+		slices.ContainsFunc(
+			slices.Collect(maps.Values(r.Classes)),
+			func(c ClassRule) bool { return c.MinSizePx > 0 && !c.Ignore },
+		),
+		"min_size_px",
+	)
 	add(r.Tiling != Tiling{}, "tiling")
 	add(r.Image.MinSharpness != nil, "min_sharpness") // binning makes a blurred image sharp
 	return said
@@ -66,7 +74,8 @@ var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 // SizeHint returns the instruction for adding these sizes, by view, to the recipe's YAML.
 func (r *Recipe) SizeHint(sizes map[string]Size) string {
 	l := r.Image
-	if l.Size == nil && l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil && !l.RefuseRepeated {
+	if l.Size == nil && l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil &&
+		!l.RefuseRepeated {
 		return "write image: {" + sizeLine(sizes) + "}"
 	}
 	return "write " + sizeLine(sizes) + " into its image"
@@ -116,11 +125,22 @@ func (c *evaluation) checkSize(o Observation) bool {
 	}
 	line[o.View] = has
 	if stated {
-		c.refuse(ReasonImageLimits, "the image is %v, the recipe is for %v: set the camera back to that size (binning, region); or update the recipe's pixel values, and %s",
-			has, want, c.recipe.SizeHint(line))
+		c.refuse(
+			ReasonImageLimits,
+			"the image is %v, the recipe is for %v: set the camera back to that size (binning, region); "+
+				"or update the recipe's pixel values, and %s",
+			has,
+			want,
+			c.recipe.SizeHint(line),
+		)
 		return false
 	}
-	c.refuse(ReasonImageLimits, "the image is %v, and the recipe does not say for which size its %s hold: if they were measured on such images, %s",
-		has, strings.Join(said, ", "), c.recipe.SizeHint(line))
+	c.refuse(
+		ReasonImageLimits,
+		"the image is %v, and the recipe does not say for which size its %s hold: if they were measured on such images, %s",
+		has,
+		strings.Join(said, ", "),
+		c.recipe.SizeHint(line),
+	)
 	return true
 }

@@ -42,7 +42,10 @@ func TestJudgeAnotherSize(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o := seen(at("short", 0.9, tt.x, 100, tt.x+20, 110))
-			o.View, o.Compared, o.Facts.Width, o.Facts.Height = tt.view, tt.compared, tt.has.Width, tt.has.Height
+			o.View = tt.view
+			o.Compared = tt.compared
+			o.Facts.Width = tt.has.Width
+			o.Facts.Height = tt.has.Height
 			got := recipe(tt.sizes).Judge(o)
 			if got.Verdict != tt.want {
 				t.Fatalf("got %v, %q; want %v", got.Verdict, got.Detail, tt.want)
@@ -56,7 +59,8 @@ func TestJudgeAnotherSize(t *testing.T) {
 				t.Errorf("got %q, want IMAGE_LIMITS", got.Reason)
 			}
 			_, known := recipe(tt.sizes).SizeOf(tt.view)
-			if d := got.Defects[0]; tt.want == Undetermined && (d.Called || known && (d.BoxMM != nil || d.Region != "")) {
+			if d := got.Defects[0]; tt.want == Undetermined &&
+				(d.Called || known && (d.BoxMM != nil || d.Region != "")) {
 				t.Errorf("got %+v, want a candidate that is not called, nor placed in an image of another size", d)
 			}
 		})

@@ -75,7 +75,9 @@ func (s Station) checkCameras() (StopCause, string) {
 	cameras := s.Cameras.All()
 	for _, c := range cameras {
 		// A camera that has connected again leaves its old connection behind for a while.
-		works := func(other CameraConn) bool { return other.Key.Camera == c.Key.Camera && other.Fault == "" }
+		works := func(other CameraConn) bool {
+			return other.Key.Camera == c.Key.Camera && other.Fault == ""
+		}
 		switch {
 		case c.Fault != "" && !slices.ContainsFunc(cameras, works):
 			return CauseCamera, fmt.Sprintf("camera %s: %s", c.Key.Camera, c.Fault)
@@ -87,7 +89,9 @@ func (s Station) checkCameras() (StopCause, string) {
 	for _, c := range cameras {
 		recipe := s.recipe(cmp.Or(c.Recipe, s.Order.Recipe)).Recipe
 		for _, view := range recipe.PartSpec().Views {
-			if !slices.ContainsFunc(cameras, func(c CameraConn) bool { return c.View == "" || c.View == view }) {
+			if !slices.ContainsFunc(cameras, func(c CameraConn) bool {
+				return c.View == "" || c.View == view
+			}) {
 				return CauseCamera, fmt.Sprintf("recipe %q requires view %q, and no camera of that view is connected: "+
 					"start its client, and check its settings", recipe.Name, view)
 			}
@@ -103,7 +107,9 @@ func (s Station) checkRecipes() (StopCause, string) {
 		switch {
 		case name != "" && !s.recipe(name).Ready:
 			return CauseRecipe, fmt.Sprintf("recipe %q is missing or not ready: see 'assay recipes'", name)
-		case !slices.ContainsFunc(s.Recipes, func(r RecipeStatus) bool { return r.Ready }): // its frames may name any
+		case !slices.ContainsFunc(s.Recipes, func(r RecipeStatus) bool {
+			return r.Ready
+		}): // its frames may name any
 			return CauseRecipe, "no recipe is ready: see 'assay recipes'"
 		}
 	}

@@ -69,7 +69,9 @@ func (s Signature) Check(inputs []Tensor) error {
 
 // FindTensor returns the first tensor of a name.
 func FindTensor(tensors []Tensor, name string) (Tensor, bool) {
-	if i := slices.IndexFunc(tensors, func(t Tensor) bool { return t.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(tensors, func(t Tensor) bool {
+		return t.Name == name
+	}); i >= 0 {
 		return tensors[i], true
 	}
 	return Tensor{}, false

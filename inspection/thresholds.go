@@ -48,7 +48,8 @@ func (p ScoredPart) Verdict(t Thresholds) Verdict {
 // Missed reports whether the part is defective and none of its defects would be called. A false call elsewhere on the
 // part does not help: an operator would clear it.
 func (p ScoredPart) Missed(t Thresholds) bool {
-	return (p.Truth == TruthDefective || p.Truth == TruthOtherDefect) && !p.FoundByOthers && !reaches(p.DefectScore, t.ReviewAt)
+	return (p.Truth == TruthDefective || p.Truth == TruthOtherDefect) && !p.FoundByOthers &&
+		!reaches(p.DefectScore, t.ReviewAt)
 }
 
 // ThresholdOutcome counts parts by what would have happened to them.
@@ -80,7 +81,9 @@ type ConfirmedDefect struct {
 }
 
 // CalledBy reports whether thresholds would call the defect.
-func (d ConfirmedDefect) CalledBy(t Thresholds) bool { return reaches(d.Score, t.ReviewAt) }
+func (d ConfirmedDefect) CalledBy(t Thresholds) bool {
+	return reaches(d.Score, t.ReviewAt)
+}
 
 // ScoreReport shows how the last parts of a recipe scored.
 type ScoreReport struct {

@@ -36,7 +36,9 @@ func (r *Recipe) UnitsMayPass(p *Part, terms InterlockTerms, frames []Result) []
 	var all []UnitResult
 	for _, unit := range r.Units() {
 		u := UnitResult{Unit: unit}
-		clean := !slices.ContainsFunc(p.Missing(), func(view string) bool { return r.concerns(view, unit) })
+		clean := !slices.ContainsFunc(p.Missing(), func(view string) bool {
+			return r.concerns(view, unit)
+		})
 		seen := false
 		for _, f := range frames {
 			if r.concerns(f.Frame.View, unit) {
@@ -46,7 +48,8 @@ func (r *Recipe) UnitsMayPass(p *Part, terms InterlockTerms, frames []Result) []
 			}
 		}
 		slices.Sort(u.Classes)
-		u.Good, u.Classes = whole.Yes || separable && seen && clean, slices.Compact(u.Classes)
+		u.Good = whole.Yes || separable && seen && clean
+		u.Classes = slices.Compact(u.Classes)
 		all = append(all, u)
 	}
 	return all
@@ -66,7 +69,9 @@ func (r *Recipe) concerns(view, unit string) bool {
 
 func (r *Recipe) shows(view, unit string) bool {
 	return r.ViewUnits[view] == unit ||
-		slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Unit == unit && !g.Exclude && g.applies(view) })
+		slices.ContainsFunc(r.Regions, func(g Region) bool {
+			return g.Unit == unit && !g.Exclude && g.applies(view)
+		})
 }
 
 // elsewhere reports whether a box of the template touches regions of other units only.

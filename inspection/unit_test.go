@@ -4,7 +4,8 @@ import "testing"
 
 func TestUnitsMayPass(t *testing.T) {
 	r := boardRecipe()
-	r.Views, r.ViewUnits = []string{"top", "third"}, map[string]string{"third": "3"}
+	r.Views = []string{"top", "third"}
+	r.ViewUnits = map[string]string{"third": "3"}
 	r.Regions = []Region{
 		{View: "top", Unit: "1", Polygon: square(0, 0, 200, 200)},
 		{View: "top", Unit: "2", Polygon: square(200, 0, 400, 200)},
@@ -43,7 +44,10 @@ func TestUnitsMayPass(t *testing.T) {
 			ruling := r.Judge(o)
 			f := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{{Role: RolePrimary, Recipe: r.Ref()}}}
 			j := &f.Judgements[0]
-			j.Verdict, j.Source, j.Reason, j.Defects = ruling.Verdict, ruling.Source, ruling.Reason, ruling.Defects
+			j.Verdict = ruling.Verdict
+			j.Source = ruling.Source
+			j.Reason = ruling.Reason
+			j.Defects = ruling.Defects
 			if i == 0 {
 				f.Dispositions = c.ds
 			}

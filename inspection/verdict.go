@@ -14,13 +14,20 @@ const (
 	Fail
 )
 
-var verdictNames = [...]string{Undetermined: "UNDETERMINED", Pass: "PASS", Review: "REVIEW", Fail: "FAIL"}
+var verdictNames = [...]string{
+	Undetermined: "UNDETERMINED",
+	Pass:         "PASS",
+	Review:       "REVIEW",
+	Fail:         "FAIL",
+}
 
 // strictness orders the verdicts from the mildest to the strictest: PASS < REVIEW < UNDETERMINED < FAIL.
 var strictness = [...]uint8{Pass: 0, Review: 1, Undetermined: 2, Fail: 3}
 
 // String returns the verdict's name in capitals.
-func (v Verdict) String() string { return enumName(verdictNames[:], uint8(v), "Verdict") }
+func (v Verdict) String() string {
+	return enumName(verdictNames[:], uint8(v), "Verdict")
+}
 
 // ParseVerdict reads a verdict's name as String writes it.
 func ParseVerdict(s string) (Verdict, error) {
@@ -69,7 +76,9 @@ func Strictest(vs ...Verdict) Verdict {
 }
 
 // FallbackVerdict reports whether v is allowed as a fallback. PASS never is.
-func (v Verdict) FallbackVerdict() bool { return v == Fail || v == Review || v == Undetermined }
+func (v Verdict) FallbackVerdict() bool {
+	return v == Fail || v == Review || v == Undetermined
+}
 
 // enumName and parseEnum keep the textual enums of this package alike.
 func enumName(names []string, i uint8, kind string) string {

@@ -31,7 +31,10 @@ func TestStrictnessOrder(t *testing.T) {
 			}
 		}
 	}
-	if bad := Verdict(4); bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) || !bad.StricterThan(Review) {
+	if bad := Verdict(
+		4,
+	); bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) ||
+		!bad.StricterThan(Review) {
 		t.Error("a value that is no verdict does not count as UNDETERMINED")
 	}
 }
@@ -41,7 +44,8 @@ func TestStrictest(t *testing.T) {
 		t.Errorf("of nothing: got %v, want UNDETERMINED", got)
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		vs := rapid.SliceOfN(rapid.Map(rapid.Uint8Range(0, 5), func(x uint8) Verdict { return Verdict(x) }), 1, 6).Draw(t, "verdicts")
+		vs := rapid.SliceOfN(rapid.Map(rapid.Uint8Range(0, 5), func(x uint8) Verdict { return Verdict(x) }), 1, 6).
+			Draw(t, "verdicts")
 		got := Strictest(vs...)
 		if !got.Valid() {
 			t.Fatalf("got %v", got)
@@ -51,14 +55,21 @@ func TestStrictest(t *testing.T) {
 				t.Fatalf("of %v: got %v", vs, got)
 			}
 		}
-		if !slices.Contains(vs, got) && !(got == Undetermined && slices.ContainsFunc(vs, func(v Verdict) bool { return !v.Valid() })) {
+		if !slices.Contains(vs, got) &&
+			!(got == Undetermined && slices.ContainsFunc(vs, func(v Verdict) bool { return !v.Valid() })) {
 			t.Fatalf("of %v: got %v, which none of them is", vs, got)
 		}
 	})
 }
 
 func TestFallbackVerdict(t *testing.T) {
-	for v, want := range map[Verdict]bool{Undetermined: true, Pass: false, Review: true, Fail: true, Verdict(4): false} {
+	for v, want := range map[Verdict]bool{
+		Undetermined: true,
+		Pass:         false,
+		Review:       true,
+		Fail:         true,
+		Verdict(4):   false,
+	} {
 		if got := v.FallbackVerdict(); got != want {
 			t.Errorf("%v: got %v, want %v", v, got, want)
 		}
@@ -84,11 +95,26 @@ func TestEnumsRoundTrip(t *testing.T) {
 			}
 		}
 	}
-	words([]string{"UNDETERMINED", "PASS", "REVIEW", "FAIL"}, func(s string) (fmt.Stringer, error) { return ParseVerdict(s) })
-	words([]string{"fallback", "model", "rule", "camera", "operator"}, func(s string) (fmt.Stringer, error) { return ParseSource(s) })
-	words([]string{"primary", "late", "shadow", "duplicate", "rejudge"}, func(s string) (fmt.Stringer, error) { return ParseRole(s) })
-	words([]string{"pending", "kept", "shed", "lost"}, func(s string) (fmt.Stringer, error) { return ParseImageState(s) })
-	words([]string{"unknown", "jpeg", "png", "raw"}, func(s string) (fmt.Stringer, error) { return ParseImageFormat(s) })
+	words(
+		[]string{"UNDETERMINED", "PASS", "REVIEW", "FAIL"},
+		func(s string) (fmt.Stringer, error) { return ParseVerdict(s) },
+	)
+	words(
+		[]string{"fallback", "model", "rule", "camera", "operator"},
+		func(s string) (fmt.Stringer, error) { return ParseSource(s) },
+	)
+	words(
+		[]string{"primary", "late", "shadow", "duplicate", "rejudge"},
+		func(s string) (fmt.Stringer, error) { return ParseRole(s) },
+	)
+	words(
+		[]string{"pending", "kept", "shed", "lost"},
+		func(s string) (fmt.Stringer, error) { return ParseImageState(s) },
+	)
+	words(
+		[]string{"unknown", "jpeg", "png", "raw"},
+		func(s string) (fmt.Stringer, error) { return ParseImageFormat(s) },
+	)
 	if got := fmt.Sprint(AlignNone, AlignTranslation); got != "none translation" {
 		t.Errorf("got alignments %q, want the names that a recipe writes", got)
 	}
@@ -103,8 +129,11 @@ func TestEnumsAsText(t *testing.T) {
 		}
 		want string
 	}{
-		{Review, new(Verdict), "REVIEW"}, {SourceRule, new(Source), "rule"}, {RoleLate, new(Role), "late"},
-		{ImageShed, new(ImageState), "shed"}, {FormatRaw, new(ImageFormat), "raw"},
+		{Review, new(Verdict), "REVIEW"},
+		{SourceRule, new(Source), "rule"},
+		{RoleLate, new(Role), "late"},
+		{ImageShed, new(ImageState), "shed"},
+		{FormatRaw, new(ImageFormat), "raw"},
 	}
 	for _, tt := range tests {
 		text, err := tt.in.MarshalText()

@@ -16,7 +16,8 @@ import (
 )
 
 func TestAClusterSharesALearnedVersion(t *testing.T) {
-	db, lis := pgtest.Database(t), must(net.Listen("tcp", "127.0.0.1:0"))
+	db := pgtest.Database(t)
+	lis := must(net.Listen("tcp", "127.0.0.1:0"))
 	seed := lis.Addr().String()
 	check(lis.Close())
 	member := func(name, listen string) line {
@@ -41,7 +42,11 @@ func TestAClusterSharesALearnedVersion(t *testing.T) {
 	number := 200
 	nodetest.Until(t, "b judges by version 2", func() error {
 		number++
-		if got := b.inspect(number, parts.Stamped); got.Judgement.Model.Version != "2" || got.Judgement.Source != inspection.SourceModel {
+		if got := b.inspect(
+			number,
+			parts.Stamped,
+		); got.Judgement.Model.Version != "2" ||
+			got.Judgement.Source != inspection.SourceModel {
 			return fmt.Errorf("%+v", got.Judgement)
 		}
 		return nil

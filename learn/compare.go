@@ -22,20 +22,25 @@ func compare(r *inspection.LearningReport, p *plan, c control, active, candidate
 	// tally counts the frames that both versions judged, and how many of them each one called.
 	tally := func(frames []frame, l label) (n, byActive, byCandidate int) {
 		for _, f := range frames {
-			a, b := active[f.id], candidate[f.id]
+			a := active[f.id]
+			b := candidate[f.id]
 			switch {
 			case f.label != l:
 			case a == worker.NotJudged || b == worker.NotJudged:
 				unusable[f.id] = true
 			default:
-				n, byActive, byCandidate = n+1, byActive+oneIfCalled(a), byCandidate+oneIfCalled(b)
+				n = n + 1
+				byActive = byActive + oneIfCalled(a)
+				byCandidate = byCandidate + oneIfCalled(b)
 			}
 		}
 		return n, byActive, byCandidate
 	}
 	r.HeldOut.Good, r.Active.FalseCalls, r.Candidate.FalseCalls = tally(p.heldOut, good)
 	n, a, b := tally(p.heldOut, defective)
-	r.HeldOut.Defective, r.Active.Missed, r.Candidate.Missed = n, n-a, n-b
+	r.HeldOut.Defective = n
+	r.Active.Missed = n - a
+	r.Candidate.Missed = n - b
 	r.Confirmed, r.Active.Found, r.Candidate.Found = tally(p.confirmed, defective)
 	r.Unusable += len(unusable)
 	r.Passed, r.Active.PassedCalled, r.Candidate.PassedCalled = tally(c.passed, undecided)

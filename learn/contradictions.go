@@ -136,7 +136,10 @@ func (s *Service) passedParts(
 	ctx context.Context, ref inspection.ModelRef,
 ) (serials []string, complete bool, err error) {
 	page, err := s.deps.Results.List(ctx, inspection.Query{
-		Model: ref.Name, ModelVersion: ref.Version, Verdicts: []inspection.Verdict{inspection.Pass}, Limit: maxPassed,
+		Model:        ref.Name,
+		ModelVersion: ref.Version,
+		Verdicts:     []inspection.Verdict{inspection.Pass},
+		Limit:        maxPassed,
 	})
 	for _, r := range page.Results {
 		serial := cmp.Or(r.Frame.Serial, "result "+string(r.ID))

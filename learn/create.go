@@ -55,7 +55,8 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	if err != nil {
 		return out, err
 	}
-	out.Images, out.Recipe = trained.Screened, teach.RecipeText(req.Name, trained.Limits, req.Ignore)
+	out.Images = trained.Screened
+	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore)
 	if trained.Hidden > maxHidden {
 		out.Hidden = trained.Hidden
 	}
@@ -63,8 +64,11 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 		return out, err
 	}
 	if out.Hidden > 0 && !req.AcceptHidden {
-		return out, refusal("the regions to ignore hide %.0f %% of what the images show, and no defect is found there: "+
-			"mark only what differs from part to part, or set accept_hidden", 100*out.Hidden)
+		return out, refusal(
+			"the regions to ignore hide %.0f %% of what the images show, and no defect is found there: "+
+				"mark only what differs from part to part, or set accept_hidden",
+			100*out.Hidden,
+		)
 	}
 	if found := warnings(out.Images); found != "" && !req.AcceptWarnings {
 		return out, refusal("%s: leave these images out, or set accept_warnings", found)
@@ -88,7 +92,12 @@ func validate(req inspection.NewProduct) error {
 		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",
 			inspection.ErrInvalid, req.Name, maxNameLength)
 	case n < 3 || n > maxNewImages:
-		return fmt.Errorf("%w: %d images: give 3 to %d, and 20 or more if you can", inspection.ErrInvalid, n, maxNewImages)
+		return fmt.Errorf(
+			"%w: %d images: give 3 to %d, and 20 or more if you can",
+			inspection.ErrInvalid,
+			n,
+			maxNewImages,
+		)
 	case len(req.Ignore) > maxRegions:
 		return fmt.Errorf("%w: %d regions: give at most %d", inspection.ErrInvalid, len(req.Ignore), maxRegions)
 	}
@@ -121,7 +130,11 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 	if err != nil {
 		return none, err
 	}
-	task := worker.TrainTask{Backbone: backbone, Side: req.Size, ScreenOnly: req.DryRun}
+	task := worker.TrainTask{
+		Backbone:   backbone,
+		Side:       req.Size,
+		ScreenOnly: req.DryRun,
+	}
 	task.Base.Ignore = models.CornersOf(req.Ignore)
 	files := map[string]inspection.ImageFile{}
 	for _, f := range req.Files {
@@ -134,7 +147,10 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 			key = fmt.Sprintf("%s (%d)", f.Name, n)
 		}
 		files[key] = f
-		task.New = append(task.New, worker.Example{Key: key, Origin: models.TrainingImage{Part: []string{partKey(data)}}})
+		task.New = append(
+			task.New,
+			worker.Example{Key: key, Origin: models.TrainingImage{Part: []string{partKey(data)}}},
+		)
 	}
 	for _, id := range req.Results {
 		r, err := s.deps.Results.Get(ctx, id)
@@ -143,9 +159,16 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 		}
 		f := newFrame(r, s.deps.NoRead)
 		if f.label == defective || f.label == disputed || f.rejected {
-			return none, refusal("an operator found a defect in result %s (serial %q): leave it out", id, r.Frame.Serial)
+			return none, refusal(
+				"an operator found a defect in result %s (serial %q): leave it out",
+				id,
+				r.Frame.Serial,
+			)
 		}
-		task.New = append(task.New, worker.Example{Key: string(id), Origin: models.TrainingImage{Result: id, Part: f.part}})
+		task.New = append(
+			task.New,
+			worker.Example{Key: string(id), Origin: models.TrainingImage{Result: id, Part: f.part}},
+		)
 	}
 	return s.deps.Worker.Train(ctx, task, func(ctx context.Context, key string) (inspection.Image, error) {
 		f, uploaded := files[key]
@@ -171,7 +194,9 @@ func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
 	}
 	file, err := teach.FindBackbone(s.deps.ModelsDir)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, refusal("grade fine is not installed: copy the file that 'make fine' writes into models.dir, or use standard")
+		return nil, refusal(
+			"grade fine is not installed: copy the file that 'make fine' writes into models.dir, or use standard",
+		)
 	}
 	return file, err
 }
@@ -187,7 +212,12 @@ func warnings(images []inspection.ScreenedImage) string {
 }
 
 // publish gives the recipe its name last, so that no crash leaves a recipe without a model.
-func (s *Service) publish(ctx context.Context, req inspection.NewProduct, t worker.Trained, text string) (ref inspection.ModelRef, _ error) {
+func (s *Service) publish(
+	ctx context.Context,
+	req inspection.NewProduct,
+	t worker.Trained,
+	text string,
+) (ref inspection.ModelRef, _ error) {
 	if err := s.checkFree(ctx, req.Name); err != nil { // training took a while
 		return ref, err
 	}
@@ -206,7 +236,11 @@ func (s *Service) publish(ctx context.Context, req inspection.NewProduct, t work
 		reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*t.Hidden)
 	}
 	if _, _, err := s.deps.Catalog.Activate(context.WithoutCancel(ctx), inspection.Activation{
-		Model: ref.Name, To: ref.Version, By: req.By, Peer: req.Peer, Reason: reason,
+		Model:  ref.Name,
+		To:     ref.Version,
+		By:     req.By,
+		Peer:   req.Peer,
+		Reason: reason,
 	}); err != nil {
 		return ref, err
 	}

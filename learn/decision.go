@@ -34,7 +34,12 @@ type frame struct {
 
 // newFrame labels a result. noRead lists further serials that identify nothing.
 func newFrame(r inspection.Result, noRead []string) frame {
-	f := frame{id: r.ID, recipe: r.Frame.Recipe, view: r.Frame.View, called: r.Primary().Verdict != inspection.Pass}
+	f := frame{
+		id:     r.ID,
+		recipe: r.Frame.Recipe,
+		view:   r.Frame.View,
+		called: r.Primary().Verdict != inspection.Pass,
+	}
 	f.part = partKeys(r, noRead)
 	bad := false
 	individual := inspection.IndividualDispositions(r.Dispositions)
@@ -46,9 +51,12 @@ func newFrame(r inspection.Result, noRead []string) frame {
 	f.usable = r.Image.State == inspection.ImageKept || r.Image.State == inspection.ImagePending
 	switch e := r.Effective; {
 	case !bad && inspection.Effective(r.Judgements, r.Announced, individual) != e:
-		f.usable, f.rejected = false, e.Verdict == inspection.Fail // a bulk decision made the verdict
+		// a bulk decision made the verdict
+		f.usable = false
+		f.rejected = e.Verdict == inspection.Fail
 	case bad && e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
-		f.label, f.boxes = defective, defectBoxes(r)
+		f.label = defective
+		f.boxes = defectBoxes(r)
 	case bad:
 		f.label = disputed
 	case len(f.operators) > 0 && e.Verdict == inspection.Pass:
@@ -104,10 +112,17 @@ func partKey(b []byte) string {
 }
 
 func (f frame) origin() models.TrainingImage {
-	return models.TrainingImage{Result: f.id, Operators: f.operators, Part: f.part, Defects: models.CornersOf(f.boxes)}
+	return models.TrainingImage{
+		Result:    f.id,
+		Operators: f.operators,
+		Part:      f.part,
+		Defects:   models.CornersOf(f.boxes),
+	}
 }
 
-func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+func distinct(names []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
 
 // parts groups result ids and part keys that belong to one physical part (union-find).
 type parts map[string]string

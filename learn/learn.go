@@ -48,8 +48,24 @@ func (s *Service) Learn(ctx context.Context, name, by string) (inspection.Learni
 	if err != nil {
 		return inspection.LearningReport{}, err
 	}
-	s.deps.Log.InfoContext(ctx, "learning from decisions has ended", "model", name, "outcome", c.report.Outcome,
-		"base", c.report.Base, "version", c.report.Version, "by", by, "operators", c.report.Operators, "outliers", c.Outliers)
+	s.deps.Log.InfoContext(
+		ctx,
+		"learning from decisions has ended",
+		"model",
+		name,
+		"outcome",
+		c.report.Outcome,
+		"base",
+		c.report.Base,
+		"version",
+		c.report.Version,
+		"by",
+		by,
+		"operators",
+		c.report.Operators,
+		"outliers",
+		c.Outliers,
+	)
 	return c.report, nil
 }
 
@@ -90,14 +106,18 @@ type candidate struct {
 func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candidate, err error) {
 	p := newPlan(r.base, r.frames, learnDefects)
 	c.report = inspection.LearningReport{
-		Outcome: inspection.OutcomeTooFew, Base: r.model.Ref.Version,
-		Retracted: p.retracted, Disputed: p.disputed, Unusable: p.unusable,
+		Outcome:   inspection.OutcomeTooFew,
+		Base:      r.model.Ref.Version,
+		Retracted: p.retracted,
+		Disputed:  p.disputed,
+		Unusable:  p.unusable,
 	}
 	if !p.testable() {
 		return c, nil
 	}
 	if r.retractOnly {
-		p.kept, p.add = p.standing, nil
+		p.kept = p.standing
+		p.add = nil
 	}
 	task := worker.TrainTask{BaseFiles: r.files, Base: r.base}
 	task.Base.Images = p.kept
@@ -134,14 +154,20 @@ func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candid
 }
 
 func (c *candidate) learned(f frame) bool {
-	return slices.ContainsFunc(c.Training.Images, func(im models.TrainingImage) bool { return im.Result == f.id })
+	return slices.ContainsFunc(c.Training.Images, func(im models.TrainingImage) bool {
+		return im.Result == f.id
+	})
 }
 
 func (s *Service) judge(ctx context.Context, p product, files map[string][]byte, frames []frame) (worker.Calls, error) {
 	if len(frames) == 0 {
 		return worker.Calls{}, nil
 	}
-	task := worker.JudgeTask{Model: p.model.Ref.Name, Files: files, Recipes: p.recipes}
+	task := worker.JudgeTask{
+		Model:   p.model.Ref.Name,
+		Files:   files,
+		Recipes: p.recipes,
+	}
 	for _, f := range frames {
 		task.Frames = append(task.Frames, worker.Frame{ID: f.id, Recipe: f.recipe, View: f.view})
 	}
@@ -150,7 +176,8 @@ func (s *Service) judge(ctx context.Context, p product, files map[string][]byte,
 
 // propose stores a candidate with its report.
 func (s *Service) propose(ctx context.Context, r round, c *candidate, by string) error {
-	name, earlier := r.model.Ref.Name, s.proposal(r.product)
+	name := r.model.Ref.Name
+	earlier := s.proposal(r.product)
 	c.report.Version = s.nextVersion(ctx, name)
 	c.Training.BaseDigest, c.Training.Comparison = r.model.Ref.Digest, &c.report
 	for _, f := range r.frames[max(len(r.frames)-maxConsidered, 0):] {
@@ -163,7 +190,16 @@ func (s *Service) propose(ctx context.Context, r round, c *candidate, by string)
 	}
 	if earlier != nil {
 		if err := s.deps.Catalog.RemoveModel(ctx, name, earlier.Ref.Version); err != nil {
-			s.deps.Log.WarnContext(ctx, "an earlier proposal stays", "model", name, "version", earlier.Ref.Version, "error", err)
+			s.deps.Log.WarnContext(
+				ctx,
+				"an earlier proposal stays",
+				"model",
+				name,
+				"version",
+				earlier.Ref.Version,
+				"error",
+				err,
+			)
 		}
 	}
 	return nil

@@ -88,7 +88,9 @@ func (l line) create(files [][]byte, fields ...string) (*assayv1.CreateProductRe
 		must(must(form.CreateFormFile("image", fmt.Sprintf("%d.jpg", i))).Write(data))
 	}
 	check(form.Close())
-	req := must(http.NewRequestWithContext(l.t.Context(), http.MethodPost, "http://"+l.HTTPAddr()+"/v1/products", &body))
+	req := must(
+		http.NewRequestWithContext(l.t.Context(), http.MethodPost, "http://"+l.HTTPAddr()+"/v1/products", &body),
+	)
 	req.Header.Set("Content-Type", form.FormDataContentType())
 	req.Close = true
 	resp, err := http.DefaultClient.Do(req)
@@ -96,7 +98,8 @@ func (l line) create(files [][]byte, fields ...string) (*assayv1.CreateProductRe
 		return nil, err
 	}
 	defer resp.Body.Close()
-	text, made := must(io.ReadAll(resp.Body)), &assayv1.CreateProductResponse{}
+	text := must(io.ReadAll(resp.Body))
+	made := &assayv1.CreateProductResponse{}
 	if resp.StatusCode >= 300 {
 		return nil, errors.New(string(text))
 	}
@@ -108,8 +111,13 @@ func (l line) inspect(number int, kind parts.Defect) *inspection.Answer {
 }
 
 func (l line) send(serial string, jpegFile []byte) *inspection.Answer {
-	cfg, ctx := camera.DefaultStream(), l.t.Context()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{l.GRPCAddr()}, "l", "s", l.Config.Node.Name, "cover"
+	cfg := camera.DefaultStream()
+	ctx := l.t.Context()
+	cfg.Addrs = []string{l.GRPCAddr()}
+	cfg.Line = "l"
+	cfg.Station = "s"
+	cfg.Camera = l.Config.Node.Name
+	cfg.Recipe = "cover"
 	stream := must(camera.NewStream(cfg, nil))
 	defer func() { check(stream.Close(ctx)) }()
 	f := inspection.Frame{Serial: serial, Budget: 10 * time.Minute}
@@ -157,6 +165,7 @@ func (l line) learn(outcome string) *assayv1.LearningReport {
 }
 
 func (l line) activate(version string) error {
-	_, err := l.client().ActivateProposal(l.t.Context(), &assayv1.ActivateProposalRequest{Name: "cover", Version: version, By: "eve"})
+	_, err := l.client().
+		ActivateProposal(l.t.Context(), &assayv1.ActivateProposalRequest{Name: "cover", Version: version, By: "eve"})
 	return err
 }

@@ -81,7 +81,10 @@ func TestAProposalFollowsTheDecisions(t *testing.T) {
 	l.withdraw(learned, "not not first")
 	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
 	l.learn("corrected")
-	if slices.ContainsFunc(l.training("3").Images, func(im models.TrainingImage) bool { return string(im.Result) == learned }) {
+	if slices.ContainsFunc(
+		l.training("3").Images,
+		func(im models.TrainingImage) bool { return string(im.Result) == learned },
+	) {
 		t.Error("version 3 still has the image whose decision was withdrawn")
 	}
 	check(l.activate("3"))
@@ -125,8 +128,19 @@ func TestATaughtRecipeRefusesASickCamera(t *testing.T) {
 		{"out of focus", blurred.Bytes(), inspection.ReasonImageLimits},
 		{"the next good cover", must(parts.JPEG(102, parts.Good)), inspection.ReasonNone},
 	} {
-		if a := l.send(c.name, c.image); a.Judgement.Reason != c.want || (a.Verdict == inspection.Pass) != (c.want == "") {
-			t.Errorf("%s: got %s %s (%s), want the reason %q", c.name, a.Verdict, a.Judgement.Reason, a.Judgement.Detail, c.want)
+		if a := l.send(
+			c.name,
+			c.image,
+		); a.Judgement.Reason != c.want ||
+			(a.Verdict == inspection.Pass) != (c.want == "") {
+			t.Errorf(
+				"%s: got %s %s (%s), want the reason %q",
+				c.name,
+				a.Verdict,
+				a.Judgement.Reason,
+				a.Judgement.Detail,
+				c.want,
+			)
 		}
 	}
 }
@@ -139,7 +153,9 @@ func TestRegionsThatHideThePartNeedAnOverride(t *testing.T) {
 	const aroundThePart = "ignore=75,75,405,405" // less than half of the area
 	_, err = l.create(covers, aroundThePart, "accept_warnings=true")
 	wantError(t, err, "set accept_hidden")
-	if made := must(l.create(covers, aroundThePart, "accept_warnings=true", "accept_hidden=true")); made.GetHidden() <= 0.5 {
+	if made := must(
+		l.create(covers, aroundThePart, "accept_warnings=true", "accept_hidden=true"),
+	); made.GetHidden() <= 0.5 {
 		t.Errorf("the answer says that %g is hidden, want more than half", made.GetHidden())
 	}
 }
@@ -163,13 +179,25 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		wantError(t, err, want)
 	}
 	for field, want := range map[string]string{
-		"name=pcb-pair": "another name", "name=../x": "a-z", "dryrun=true": "dry_run", "ignore=5,5,1,9": "whole px",
-		"ignore=0,0,481,9": "outside", "line=l": "name both", "grade=fine": "make fine", "size=64": "128 to 640",
+		"name=pcb-pair":    "another name",
+		"name=../x":        "a-z",
+		"dryrun=true":      "dry_run",
+		"ignore=5,5,1,9":   "whole px",
+		"ignore=0,0,481,9": "outside",
+		"line=l":           "name both",
+		"grade=fine":       "make fine",
+		"size=64":          "128 to 640",
 	} {
 		_, err := l.create(files[:3], field)
 		wantError(t, err, want)
 	}
-	if left := must(filepath.Glob(l.Config.Node.DataDir + "/models/*")); len(left)+len(must(os.ReadDir(l.Config.Recipes.Dir))) > 0 {
+	if left := must(
+		filepath.Glob(l.Config.Node.DataDir + "/models/*"),
+	); len(
+		left,
+	)+len(
+		must(os.ReadDir(l.Config.Recipes.Dir)),
+	) > 0 {
 		t.Errorf("refused requests left %v, or a recipe", left)
 	}
 }
@@ -213,7 +241,10 @@ func TestGradeFineLearnsDrawnDefects(t *testing.T) {
 	must(l.create(goodCovers(4), "grade=fine", "ignore=0,0,40,40"))
 	for i := range 3 {
 		plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
-		l.dispose(string(l.inspect(100+i, parts.MissingPlate).ID), &assayv1.Word{Id: "drawn", Kind: "escape", Box: plate})
+		l.dispose(
+			string(l.inspect(100+i, parts.MissingPlate).ID),
+			&assayv1.Word{Id: "drawn", Kind: "escape", Box: plate},
+		)
 	}
 	r := l.learn("not_better") // version 1 finds these too
 	if r.GetAdded().GetDefective() != 2 || r.GetHeldOut().GetDefective() != 1 || r.GetCandidate().GetFound() != 3 {

@@ -42,7 +42,8 @@ func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 	for _, f := range frames {
 		p.partOf(f)
 	}
-	suspect, byID := map[string]bool{}, map[inspection.ResultID]frame{}
+	suspect := map[string]bool{}
+	byID := map[inspection.ResultID]frame{}
 	for _, f := range frames {
 		byID[f.id] = f
 		if f.label == defective || f.label == disputed {
@@ -60,7 +61,8 @@ func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 			}
 			continue
 		}
-		p.standing, learned[im.Result] = append(p.standing, im), true
+		p.standing = append(p.standing, im)
+		learned[im.Result] = true
 	}
 	p.split(p.admit(frames, suspect, learned), base.Considered, learnDefects)
 	p.bound(frames, base.Considered)
@@ -107,13 +109,15 @@ func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefe
 		label  label
 		called bool
 	}
-	seen, held := map[stratum]int{}, map[string]bool{}
+	seen := map[stratum]int{}
+	held := map[string]bool{}
 	for _, f := range frames {
 		fresh := !slices.Contains(considered, f.id)
 		if fresh {
 			count(&p.fresh, f)
 		}
-		part, learnable := p.partOf(f), f.label == good || learnDefects && len(f.boxes) > 0
+		part := p.partOf(f)
+		learnable := f.label == good || learnDefects && len(f.boxes) > 0
 		if !p.trained[part] && !held[part] {
 			s := stratum{f.label, f.called}
 			held[part] = !learnable || fresh && seen[s]%holdOutEvery == 1
@@ -133,7 +137,9 @@ func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefe
 // bound limits the work. One round replaces at most half of what was learned from decisions. Training images and
 // additions compete by age: the decision on an evicted image still stands, and must not displace a newer one.
 func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
-	p.heldOut = latest(p.heldOut, maxHeldOutGood, func(f frame) bool { return f.label == good })
+	p.heldOut = latest(p.heldOut, maxHeldOutGood, func(f frame) bool {
+		return f.label == good
+	})
 	rank := map[inspection.ResultID]int{} // higher is newer; 0 for a frame that has left the database
 	for i, f := range frames {
 		rank[f.id] = i + 1
@@ -152,14 +158,18 @@ func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 		}
 	}
 	newest := func(ids []inspection.ResultID, n int) []inspection.ResultID {
-		slices.SortStableFunc(ids, func(a, b inspection.ResultID) int { return rank[a] - rank[b] })
+		slices.SortStableFunc(ids, func(a, b inspection.ResultID) int {
+			return rank[a] - rank[b]
+		})
 		return ids[max(len(ids)-n, 0):]
 	}
 	var stay []inspection.ResultID
 	for kind, limit := range []int{maxLearnedGood, maxLearnedBad} {
 		stay = append(stay, newest(slices.Concat(old[kind], newest(added[kind], limit/2)), limit)...)
 	}
-	p.add = slices.DeleteFunc(p.add, func(f frame) bool { return !slices.Contains(stay, f.id) })
+	p.add = slices.DeleteFunc(p.add, func(f frame) bool {
+		return !slices.Contains(stay, f.id)
+	})
 	p.kept = slices.DeleteFunc(slices.Clone(p.standing), func(im models.TrainingImage) bool {
 		return len(im.Operators) > 0 && !slices.Contains(stay, im.Result)
 	})
@@ -190,6 +200,8 @@ func count(c *inspection.FrameCounts, f frame) {
 // testable reports whether there is something to learn, and a held-out frame on which that could show.
 func (p *plan) testable() bool {
 	return p.retracted > 0 || p.fresh != (inspection.FrameCounts{}) && slices.ContainsFunc(p.add, func(a frame) bool {
-		return slices.ContainsFunc(p.heldOut, func(h frame) bool { return h.label == a.label })
+		return slices.ContainsFunc(p.heldOut, func(h frame) bool {
+			return h.label == a.label
+		})
 	})
 }

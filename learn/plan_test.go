@@ -17,14 +17,24 @@ var calledBox, drawnBox = inspection.Box{X2: 9, Y2: 9}, inspection.Box{X1: 20, Y
 
 // decided is a frame with one called defect. A withdrawal takes back the disposition before it.
 func decided(id, serial string, kinds ...inspection.DispositionKind) inspection.Result {
-	r := inspection.Result{ID: inspection.ResultID(id), Judgements: []inspection.Judgement{{
-		Verdict: inspection.Review, Source: inspection.SourceModel,
-		Defects: []inspection.Defect{{ID: 1, Called: true, Verdict: inspection.Review, Box: calledBox}},
-	}}}
-	r.Frame.Serial, r.Image.State = serial, inspection.ImageKept
+	r := inspection.Result{
+		ID: inspection.ResultID(id),
+		Judgements: []inspection.Judgement{{
+			Verdict: inspection.Review,
+			Source:  inspection.SourceModel,
+			Defects: []inspection.Defect{{ID: 1, Called: true, Verdict: inspection.Review, Box: calledBox}},
+		}},
+	}
+	r.Frame.Serial = serial
+	r.Image.State = inspection.ImageKept
 	for i, kind := range kinds {
 		r.Dispositions = append(r.Dispositions, inspection.Disposition{
-			ID: fmt.Sprint(i), Of: fmt.Sprint(i - 1), Kind: kind, DefectID: 1, Box: drawnBox, Operator: "anna",
+			ID:       fmt.Sprint(i),
+			Of:       fmt.Sprint(i - 1),
+			Kind:     kind,
+			DefectID: 1,
+			Box:      drawnBox,
+			Operator: "anna",
 		})
 	}
 	r.Effective = inspection.Effective(r.Judgements, nil, r.Dispositions)
@@ -92,8 +102,10 @@ func TestPlan(t *testing.T) {
 		"fine":              {frames: []frame{bad("x", ""), bad("y", ""), bad("z", "")}, fine: true, add: "xz", heldOut: "y"},
 		"two runs disagree": {frames: []frame{ok("a", "1"), bad("x", "1")}, heldOut: "x", disputed: 1, tooFew: true},
 		"held out before": {
-			base:   models.Training{Considered: []inspection.ResultID{"a", "b"}},
-			frames: []frame{ok("a", ""), ok("b", ""), ok("c", ""), ok("d", "")}, add: "abc", heldOut: "d",
+			base:    models.Training{Considered: []inspection.ResultID{"a", "b"}},
+			frames:  []frame{ok("a", ""), ok("b", ""), ok("c", ""), ok("d", "")},
+			add:     "abc",
+			heldOut: "d",
 		},
 		"learned part returns": {base: learnedA, frames: []frame{ok("b", "2"), ok("c", "1")}, add: "bc", tooFew: true},
 		"withdrawn":            {base: learnedA, frames: []frame{frameOf("a", "1", "false_call", "withdrawn")}, retracted: 1},
@@ -102,7 +114,15 @@ func TestPlan(t *testing.T) {
 	} {
 		p := newPlan(tc.base, tc.frames, tc.fine)
 		got := fmt.Sprintln(ids(p.add), "|", ids(p.heldOut), p.retracted, p.disputed, !p.testable(), len(p.kept))
-		want := fmt.Sprintln(tc.add, "|", tc.heldOut, tc.retracted, tc.disputed, tc.tooFew, len(tc.base.Images)-tc.retracted)
+		want := fmt.Sprintln(
+			tc.add,
+			"|",
+			tc.heldOut,
+			tc.retracted,
+			tc.disputed,
+			tc.tooFew,
+			len(tc.base.Images)-tc.retracted,
+		)
 		if got != want {
 			t.Errorf("%s: got %swant %s", name, got, want)
 		}
@@ -114,7 +134,8 @@ func TestNoPartIsBothLearnedAndHeldOut(t *testing.T) {
 		var base models.Training
 		var frames []frame
 		for i := range rapid.IntRange(10, 40).Draw(t, "frames") {
-			kind := rapid.SampledFrom([]inspection.DispositionKind{"false_call", "judged_good", "real", "judged_bad"}).Draw(t, "kind")
+			kind := rapid.SampledFrom([]inspection.DispositionKind{"false_call", "judged_good", "real", "judged_bad"}).
+				Draw(t, "kind")
 			r := decided(fmt.Sprint("r", i), fmt.Sprint(rapid.IntRange(0, 60).Draw(t, "serial")), kind)
 			r.Image.SHA256 = fmt.Sprintf("%016d", rapid.IntRange(0, 200).Draw(t, "image"))
 			frames = append(frames, newFrame(r, nil))

@@ -23,7 +23,8 @@ func workerPID() int {
 	for _, dir := range must(filepath.Glob("/proc/[0-9]*")) {
 		args, _ := os.ReadFile(dir + "/cmdline")
 		status, _ := os.ReadFile(dir + "/status")
-		if strings.Contains(string(args), worker.Argument) && strings.Contains(string(status), fmt.Sprintf("PPid:\t%d\n", os.Getpid())) {
+		if strings.Contains(string(args), worker.Argument) &&
+			strings.Contains(string(status), fmt.Sprintf("PPid:\t%d\n", os.Getpid())) {
 			return must(strconv.Atoi(filepath.Base(dir)))
 		}
 	}
@@ -35,7 +36,9 @@ func TestTheWorkerHasTheLowestPriorityAndMayDie(t *testing.T) {
 	_, err := worker.Runner{}.Train(t.Context(), task, func(context.Context, string) (inspection.Image, error) {
 		pid := workerPID()
 		for _, thread := range must(os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))) {
-			if nice := 20 - must(syscall.Getpriority(syscall.PRIO_PROCESS, must(strconv.Atoi(thread.Name())))); nice != 19 {
+			if nice := 20 - must(
+				syscall.Getpriority(syscall.PRIO_PROCESS, must(strconv.Atoi(thread.Name()))),
+			); nice != 19 {
 				t.Errorf("a thread has nice %d, want 19", nice)
 			}
 		}
@@ -45,7 +48,8 @@ func TestTheWorkerHasTheLowestPriorityAndMayDie(t *testing.T) {
 }
 
 func TestAShutdownAbortsTraining(t *testing.T) {
-	l, ended := startLine(t, nil), make(chan error)
+	l := startLine(t, nil)
+	ended := make(chan error)
 	go func() {
 		_, err := l.create(goodCovers(8))
 		ended <- err

@@ -47,7 +47,9 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 		}
 	}
 	var frames []frame
-	byNumber := func(a, b inspection.Result) int { return cmp.Compare(a.Number, b.Number) }
+	byNumber := func(a, b inspection.Result) int {
+		return cmp.Compare(a.Number, b.Number)
+	}
 	for _, r := range slices.SortedFunc(maps.Values(byID), byNumber) {
 		frames = append(frames, newFrame(r, s.deps.NoRead))
 	}
@@ -64,12 +66,15 @@ func (s *Service) control(ctx context.Context, p product, pl *plan) (c control, 
 			return c, err
 		}
 		for _, r := range page.Results {
-			f, j := newFrame(r, s.deps.NoRead), r.Primary()
+			f := newFrame(r, s.deps.NoRead)
+			j := r.Primary()
 			if j.Source != inspection.SourceModel || j.Model != p.model.Ref || f.label == defective {
 				continue
 			}
 			all++
-			trained := slices.ContainsFunc(f.part, func(key string) bool { return pl.trained[pl.parts.find(key)] })
+			trained := slices.ContainsFunc(f.part, func(key string) bool {
+				return pl.trained[pl.parts.find(key)]
+			})
 			if f.called {
 				called++
 			} else if f.label == undecided && f.usable && !trained {
@@ -94,7 +99,10 @@ func (s *Service) image(ctx context.Context, id string) (inspection.Image, error
 			data, err := io.ReadAll(content)
 			im := inspection.Image{Format: info.Format, Data: inspection.NewBuffer(nil, data)}
 			if im.Format == inspection.FormatRaw {
-				im.PixelFormat, im.Width, im.Height, im.Stride = info.PixelFormat, info.Width, info.Height, info.Stride
+				im.PixelFormat = info.PixelFormat
+				im.Width = info.Width
+				im.Height = info.Height
+				im.Stride = info.Stride
 			}
 			return im, errors.Join(err, content.Close())
 		}
@@ -105,7 +113,11 @@ func (s *Service) image(ctx context.Context, id string) (inspection.Image, error
 			return inspection.Image{}, err
 		}
 	}
-	return inspection.Image{}, fmt.Errorf("%w: the image of result %s is not stored yet: try again", inspection.ErrNotReady, id)
+	return inspection.Image{}, fmt.Errorf(
+		"%w: the image of result %s is not stored yet: try again",
+		inspection.ErrNotReady,
+		id,
+	)
 }
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -137,8 +137,12 @@ func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
 		}
 		pl := newPlan(base, frames, false)
 		out := inspection.Product{
-			Model: p.model.Ref, Recipes: slices.Sorted(maps.Keys(p.recipes)), Images: len(base.Images),
-			NewGood: pl.fresh.Good, NewDefective: pl.fresh.Defective, Retracted: pl.retracted,
+			Model:        p.model.Ref,
+			Recipes:      slices.Sorted(maps.Keys(p.recipes)),
+			Images:       len(base.Images),
+			NewGood:      pl.fresh.Good,
+			NewDefective: pl.fresh.Defective,
+			Retracted:    pl.retracted,
 		}
 		if m := s.proposal(p); m != nil {
 			out.Proposal = m.Manifest.Training.Comparison

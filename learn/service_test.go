@@ -28,10 +28,20 @@ type plant struct {
 // newPlant has version 1 active, which learned the frame a1.
 func newPlant(t *testing.T) *plant {
 	t.Helper()
-	p, dir := &plant{t: t, onCopy: func() {}}, t.TempDir()
-	repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30})
+	p := &plant{t: t, onCopy: func() {}}
+	dir := t.TempDir()
+	repo, err := models.OpenWritable(
+		models.Writable{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30},
+	)
 	p.check(err)
-	p.Service = New(Deps{Results: p, Catalog: plantCatalog{repo}, Models: repo, Peers: p, Worker: p, Log: slog.New(slog.DiscardHandler)})
+	p.Service = New(Deps{
+		Results: p,
+		Catalog: plantCatalog{repo},
+		Models:  repo,
+		Peers:   p,
+		Worker:  p,
+		Log:     slog.New(slog.DiscardHandler),
+	})
 	p.decide("a1", inspection.FalseCall)
 	first, err := p.Train(t.Context(), worker.TrainTask{New: []worker.Example{
 		{Key: "first"}, {Key: "a1", Origin: newFrame(p.results[0], nil).origin()},
@@ -81,7 +91,10 @@ func (*plant) List(context.Context, inspection.Query) (inspection.Page, error) {
 }
 
 func (p *plant) Decided(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
-	return slices.DeleteFunc(slices.Clone(p.results), func(r inspection.Result) bool { return r.Effective.Verdict != v }), nil
+	return slices.DeleteFunc(
+		slices.Clone(p.results),
+		func(r inspection.Result) bool { return r.Effective.Verdict != v },
+	), nil
 }
 
 func (*plant) Versions(context.Context, string) map[string][]inspection.ModelRef {
@@ -97,7 +110,9 @@ func (p *plant) CopyModel(context.Context, string, inspection.ModelRef, map[stri
 
 func (*plant) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out worker.Trained, _ error) {
 	e := taught.Extractor{Size: taught.SizeFor(1, taught.MinSide)}
-	graph, err := e.Graph(taught.Scorer{Banks: []taught.Bank{{Patches: make([]float32, taught.Channels), Weight: 1}}, Threshold: 1})
+	graph, err := e.Graph(
+		taught.Scorer{Banks: []taught.Bank{{Patches: make([]float32, taught.Channels), Weight: 1}}, Threshold: 1},
+	)
 	out.Files = map[string][]byte{models.GraphFile: graph, models.ManifestFile: e.Manifest(1, 0)}
 	out.Training.Images = slices.Clone(t.Base.Images)
 	for _, example := range t.New {

@@ -29,23 +29,39 @@ type TypicalImages struct {
 // Of returns the good training image that differs least from the others (their medoid), at the size of the model's
 // input. ErrNotFound if this node lacks the version, or if the version has no readable good image.
 func (t *TypicalImages) Of(ref inspection.ModelRef) (inspection.Template, error) {
-	none := fmt.Errorf("%w: this node has no good training image of model %s@%s", inspection.ErrNotFound, ref.Name, ref.Version)
+	none := fmt.Errorf(
+		"%w: this node has no good training image of model %s@%s",
+		inspection.ErrNotFound,
+		ref.Name,
+		ref.Version,
+	)
 	m, err := t.Models.Get(ref.Name, ref.Version)
 	if err != nil || m.Ref != ref {
 		return inspection.Template{}, none
 	}
-	choose, _ := t.chosen.LoadOrStore(ref.Digest, sync.OnceValue(func() string { return medoid(m.TrainingImages(), m.TrainingFile) }))
+	choose, _ := t.chosen.LoadOrStore(
+		ref.Digest,
+		sync.OnceValue(func() string {
+			return medoid(m.TrainingImages(), m.TrainingFile)
+		}),
+	)
 	file := choose.(func() string)()
 	if file == "" {
 		return inspection.Template{}, none
 	}
 	data, err := m.TrainingFile(file)
-	return inspection.Template{Format: inspection.FormatPNG, Data: data, Digest: fmt.Sprintf("%x", sha256.Sum256(data))}, err
+	return inspection.Template{
+		Format: inspection.FormatPNG,
+		Data:   data,
+		Digest: fmt.Sprintf("%x", sha256.Sum256(data)),
+	}, err
 }
 
 // medoid returns the file of the most typical good image, or "".
 func medoid(images []models.TrainingImage, read func(file string) ([]byte, error)) (best string) {
-	images = slices.DeleteFunc(slices.Clone(images), func(im models.TrainingImage) bool { return len(im.Defects) > 0 })
+	images = slices.DeleteFunc(slices.Clone(images), func(im models.TrainingImage) bool {
+		return len(im.Defects) > 0
+	})
 	var files []string
 	var thumbnails [][]float64
 	n := min(len(images), typicalCandidates)
@@ -53,7 +69,8 @@ func medoid(images []models.TrainingImage, read func(file string) ([]byte, error
 		file := images[i*len(images)/n].File
 		if data, err := read(file); err == nil {
 			if grey := thumbnail(data); grey != nil {
-				files, thumbnails = append(files, file), append(thumbnails, grey)
+				files = append(files, file)
+				thumbnails = append(thumbnails, grey)
 			}
 		}
 	}

@@ -23,7 +23,9 @@ func (s *Service) proposal(p product) *models.Model {
 		}
 		t := e.Model.Manifest.Training
 		if t.BaseDigest == p.model.Ref.Digest && t.Comparison != nil && t.Comparison.Version == e.Version &&
-			!slices.ContainsFunc(history, func(a inspection.Activation) bool { return a.To == e.Version }) {
+			!slices.ContainsFunc(history, func(a inspection.Activation) bool {
+				return a.To == e.Version
+			}) {
 			return e.Model
 		}
 	}
@@ -46,7 +48,8 @@ func (s *Service) nextVersion(ctx context.Context, name string) string {
 
 // install stores a version as a push does: whole or not at all, and inactive, also after a restart.
 func (s *Service) install(name, version string, t worker.Trained, by string) (ref inspection.ModelRef, err error) {
-	t.Training.By, t.Training.At = by, time.Now().UTC().Format(time.RFC3339)
+	t.Training.By = by
+	t.Training.At = time.Now().UTC().Format(time.RFC3339)
 	if t.Files[models.ManifestFile], err = models.WithTraining(t.Files[models.ManifestFile], t.Training); err != nil {
 		return ref, err
 	}
@@ -93,8 +96,15 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 		return a, err
 	}
 	r := m.Manifest.Training.Comparison
-	a.Reason = fmt.Sprintf("learned from decisions: held-out false calls %d -> %d of %d, missed defects %d -> %d of %d",
-		r.Active.FalseCalls, r.Candidate.FalseCalls, r.HeldOut.Good, r.Active.Missed, r.Candidate.Missed, r.HeldOut.Defective)
+	a.Reason = fmt.Sprintf(
+		"learned from decisions: held-out false calls %d -> %d of %d, missed defects %d -> %d of %d",
+		r.Active.FalseCalls,
+		r.Candidate.FalseCalls,
+		r.HeldOut.Good,
+		r.Active.Missed,
+		r.Candidate.Missed,
+		r.HeldOut.Defective,
+	)
 	a, _, err = s.deps.Catalog.Activate(ctx, a)
 	return a, err
 }
@@ -106,7 +116,11 @@ func (s *Service) openProposal(a inspection.Activation) (product, *models.Model,
 	}
 	m := s.proposal(p)
 	if m == nil || m.Ref.Version != a.To {
-		return p, nil, refusal("version %s is not the proposal for the active version %s: learn again", a.To, p.model.Ref.Version)
+		return p, nil, refusal(
+			"version %s is not the proposal for the active version %s: learn again",
+			a.To,
+			p.model.Ref.Version,
+		)
 	}
 	return p, m, nil
 }
@@ -126,9 +140,14 @@ func (s *Service) recheck(ctx context.Context, p product, m *models.Model, check
 	}
 	now := newPlan(m.Manifest.Training, frames, false)
 	if now.retracted > 0 {
-		return refusal("the decisions on %d of its training images were withdrawn or contradicted: learn again", now.retracted)
+		return refusal(
+			"the decisions on %d of its training images were withdrawn or contradicted: learn again",
+			now.retracted,
+		)
 	}
-	now.confirmed = slices.DeleteFunc(now.confirmed, func(f frame) bool { return checked[f.id] })
+	now.confirmed = slices.DeleteFunc(now.confirmed, func(f frame) bool {
+		return checked[f.id]
+	})
 	for _, f := range now.confirmed {
 		checked[f.id] = true
 	}
@@ -143,14 +162,21 @@ func (s *Service) recheck(ctx context.Context, p product, m *models.Model, check
 	if files, err = p.model.Contents(); err != nil {
 		return err
 	}
-	passing := slices.DeleteFunc(now.confirmed, func(f frame) bool { return after[f.id] != worker.Passed })
+	passing := slices.DeleteFunc(now.confirmed, func(f frame) bool {
+		return after[f.id] != worker.Passed
+	})
 	before, err := s.judge(ctx, p, files, passing)
 	if err != nil {
 		return err
 	}
 	if ids := lost(passing, before, after); len(ids) > 0 {
-		return refusal("it passes %d confirmed defects that version %s finds, such as result %s: check those decisions, and learn again",
-			len(ids), p.model.Ref.Version, ids[0])
+		return refusal(
+			"it passes %d confirmed defects that version %s finds, such as result %s: "+
+				"check those decisions, and learn again",
+			len(ids),
+			p.model.Ref.Version,
+			ids[0],
+		)
 	}
 	return nil
 }

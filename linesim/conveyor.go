@@ -32,15 +32,25 @@ func NewConveyor(ctx context.Context, node *grpc.ClientConn, line, station strin
 		return nil, err
 	}
 	cfg := bridge.Default()
-	cfg.Line, cfg.Station, cfg.Trigger = line, station, trigger
-	cfg.Upstream, cfg.Listen, cfg.Allow = up.Addr(), "127.0.0.1:0", []string{"127.0.0.1"}
-	cfg.Hold, cfg.NodeTimeout = time.Hour, time.Hour // the caller's context sets the limit
+	cfg.Line = line
+	cfg.Station = station
+	cfg.Trigger = trigger
+	cfg.Upstream = up.Addr()
+	cfg.Listen = "127.0.0.1:0"
+	cfg.Allow = []string{"127.0.0.1"}
+	// the caller's context sets the limit
+	cfg.Hold = time.Hour
+	cfg.NodeTimeout = time.Hour
 	hop, err := bridge.New(cfg, node, slog.New(slog.DiscardHandler))
 	if err != nil {
 		up.Close()
 		return nil, err
 	}
-	c := &Conveyor{up: up, down: sim.NewDownstream(hop.Addr()), waiting: hop.Waiting}
+	c := &Conveyor{
+		up:      up,
+		down:    sim.NewDownstream(hop.Addr()),
+		waiting: hop.Waiting,
+	}
 	ctx, c.stop = context.WithCancel(ctx)
 	c.hop.Go(func() error { return hop.Run(ctx) })
 	return c, nil

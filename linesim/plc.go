@@ -55,7 +55,9 @@ func (p *PLC) Inspect(ctx context.Context, serial string) (Outcome, error) {
 	if err := p.trigger(ctx, serial); err != nil {
 		return Outcome{}, err
 	}
-	in, err := p.await(ctx, "the verdict on "+serial, func(in []uint16) bool { return in[p.slot()] == p.number })
+	in, err := p.await(ctx, "the verdict on "+serial, func(in []uint16) bool {
+		return in[p.slot()] == p.number
+	})
 	return Outcome{Good: err == nil && in[p.slot()+2] == flagOK, At: time.Now()}, err
 }
 

@@ -78,7 +78,13 @@ func CheckGraph(graph []byte) (*onnx.Model, error) {
 // inspection.ErrInvalid.
 func CheckGraphSize(size int64) error {
 	if size > MaxGraph {
-		return fmt.Errorf("%w: the graph has %d bytes, more than the %d that a node takes: export it in float16 or int8, or a smaller network", inspection.ErrInvalid, size, MaxGraph)
+		return fmt.Errorf(
+			"%w: the graph has %d bytes, more than the %d that a node takes: "+
+				"export it in float16 or int8, or a smaller network",
+			inspection.ErrInvalid,
+			size,
+			MaxGraph,
+		)
 	}
 	return nil
 }
@@ -86,11 +92,27 @@ func CheckGraphSize(size int64) error {
 func newerThanRuntime(m *onnx.Model) []error {
 	var errs []error
 	if m.IR > maxIR {
-		errs = append(errs, fmt.Errorf("ir_version %d: ONNX Runtime 1.31 reads up to %d: export with an older onnx package", m.IR, maxIR))
+		errs = append(
+			errs,
+			fmt.Errorf(
+				"ir_version %d: ONNX Runtime 1.31 reads up to %d: export with an older onnx package",
+				m.IR,
+				maxIR,
+			),
+		)
 	}
 	for _, domain := range slices.Sorted(maps.Keys(maxOpset)) {
 		if got, most := m.Opsets[domain], maxOpset[domain]; got > most {
-			errs = append(errs, fmt.Errorf("opset %d of %s: ONNX Runtime 1.31 knows up to %d: export with opset_version=%d or lower", got, domainName(domain), most, most))
+			errs = append(
+				errs,
+				fmt.Errorf(
+					"opset %d of %s: ONNX Runtime 1.31 knows up to %d: export with opset_version=%d or lower",
+					got,
+					domainName(domain),
+					most,
+					most,
+				),
+			)
 		}
 	}
 	return errs
@@ -106,7 +128,8 @@ func domainName(domain string) string {
 func unknownOperators(m *onnx.Model) error {
 	var names []string
 	for _, o := range m.Operators {
-		if slices.Contains(m.Functions, o) || standard[o.String()] || o.Domain == "com.microsoft" && slices.Contains(contrib, o.Name) {
+		if slices.Contains(m.Functions, o) || standard[o.String()] ||
+			o.Domain == "com.microsoft" && slices.Contains(contrib, o.Name) {
 			continue
 		}
 		names = append(names, fmt.Sprintf("%.60q", o.String()))
@@ -114,7 +137,11 @@ func unknownOperators(m *onnx.Model) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("operators that ONNX Runtime does not have: %s: export with standard operators alone, without plug-ins of another runtime", shorten(names))
+	return fmt.Errorf(
+		"operators that ONNX Runtime does not have: %s: export with standard operators alone, "+
+			"without plug-ins of another runtime",
+		shorten(names),
+	)
 }
 
 // ReadOneFile reads a graph and refuses one that keeps tensors in other files, whose paths the runtime would follow
@@ -139,7 +166,10 @@ func dataElsewhere(m *onnx.Model) error {
 	for _, n := range m.External {
 		names = append(names, fmt.Sprintf("%.60q", n))
 	}
-	return fmt.Errorf("tensors that lie in other files: %s: save the graph as one file (onnx.save_model without external data)", shorten(names))
+	return fmt.Errorf(
+		"tensors that lie in other files: %s: save the graph as one file (onnx.save_model without external data)",
+		shorten(names),
+	)
 }
 
 func noPictureInput(m *onnx.Model) error {
@@ -153,7 +183,11 @@ func noPictureInput(m *onnx.Model) error {
 	if len(names) == 0 {
 		names = []string{"none"}
 	}
-	return fmt.Errorf("no image input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32, float16 or uint8; the graph's inputs are %s: export the network with its image as input, in float32", shorten(names))
+	return fmt.Errorf(
+		"no image input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32, float16 or uint8; "+
+			"the graph's inputs are %s: export the network with its image as input, in float32",
+		shorten(names),
+	)
 }
 
 // TakesPicture reports whether an input can be filled with an image: it has four axes, or three without a

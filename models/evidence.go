@@ -50,8 +50,12 @@ type Normalization struct {
 
 // evidenceAxes is OutputAxes for the decoders here, with the roles that the manifest leaves out. It is nil for others.
 func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
-	open := func(role string) Axis { return Axis{Size: -1, Field: "output.tensors." + role} }
-	one := func(role string) Axis { return Axis{Size: 1, Field: "output.tensors." + role, Optional: true} }
+	open := func(role string) Axis {
+		return Axis{Size: -1, Field: "output.tensors." + role}
+	}
+	one := func(role string) Axis {
+		return Axis{Size: 1, Field: "output.tensors." + role, Optional: true}
+	}
 	planes := func(role string, channels Axis) []Axis {
 		if m.Output.Layout == NHWC {
 			return []Axis{batch, open(role), open(role), channels}
@@ -70,7 +74,10 @@ func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
 		return map[string][]Axis{RoleScores: planes(RoleScores, classes), RoleLabels: picture(RoleLabels)}
 	case DecoderAnomaly:
 		return map[string][]Axis{
-			RoleMap: picture(RoleMap), RoleMask: picture(RoleMask), RoleScore: number(RoleScore), RoleLabel: number(RoleLabel),
+			RoleMap:   picture(RoleMap),
+			RoleMask:  picture(RoleMask),
+			RoleScore: number(RoleScore),
+			RoleLabel: number(RoleLabel),
 		}
 	}
 	return nil
@@ -126,15 +133,26 @@ func evidenceDecoder(decoder string) bool {
 
 // validateTask checks that the decoder suits the task.
 func (d *document) validateTask(m *Manifest) {
-	if !oneOf(d, "task", m.Task, TaskDetect, TaskClassify, TaskAnomaly, TaskSegment) || !slices.Contains(decoders(), m.Output.Decoder) {
+	if !oneOf(d, "task", m.Task, TaskDetect, TaskClassify, TaskAnomaly, TaskSegment) ||
+		!slices.Contains(decoders(), m.Output.Decoder) {
 		return
 	}
 	suit := decodersOf(m.Task)
 	switch {
 	case !slices.Contains(suit, m.Output.Decoder):
-		d.errorf("output.decoder", "%s does not suit task: %s: use %s, or correct the task", m.Output.Decoder, m.Task, list(suit))
+		d.errorf(
+			"output.decoder",
+			"%s does not suit task: %s: use %s, or correct the task",
+			m.Output.Decoder,
+			m.Task,
+			list(suit),
+		)
 	case m.Task == TaskSegment && m.Output.Decoder != DecoderSegmentation && m.Output.Tensors[RolePrototypes] == "":
-		d.errorf("output.tensors."+RolePrototypes, "required by task: segment: without it %s gives boxes alone, which is task: detect", m.Output.Decoder)
+		d.errorf(
+			"output.tensors."+RolePrototypes,
+			"required by task: segment: without it %s gives boxes alone, which is task: detect",
+			m.Output.Decoder,
+		)
 	}
 }
 
@@ -201,7 +219,9 @@ func (d *document) validateMaps(m *Manifest) {
 		return
 	}
 	a, in := out.MapArea, m.Inputs[0]
-	within := func(from, to float64, px int) bool { return from >= 0 && from < to && to <= float64(px) }
+	within := func(from, to float64, px int) bool {
+		return from >= 0 && from < to && to <= float64(px)
+	}
 	if len(a) != 4 || !within(a[0], a[2], in.Width) || !within(a[1], a[3], in.Height) {
 		d.errorf(fieldMapArea, "%v: want x1, y1, x2, y2 within the input's %dx%d px", a, in.Width, in.Height)
 	}
@@ -229,7 +249,11 @@ func (d *document) validateRoles(m *Manifest) {
 			d.errorf("output.tensors", "anomaly needs a map, a score or both: name the graph's outputs")
 		}
 		if len(m.Labels) > 1 {
-			d.errorf("labels", "%d labels: an anomaly model has no defect classes: give one, such as [anomaly]", len(m.Labels))
+			d.errorf(
+				"labels",
+				"%d labels: an anomaly model has no defect classes: give one, such as [anomaly]",
+				len(m.Labels),
+			)
 		}
 	}
 }
@@ -240,8 +264,11 @@ func (d *document) validateRoles(m *Manifest) {
 func (d *document) validateRegionAt(out *Output, channels int) {
 	half := out.Decoder == DecoderAnomaly || out.Activation == ActivationSigmoid || channels == 1
 	if !half && out.Activation == ActivationNone && out.Background == nil && !d.given(fieldRegionAt) {
-		d.errorf(fieldRegionAt, "required by activation: none without a background: 0.5 where the graph decides each class alone (sigmoid), "+
-			"0 where the classes share one total (softmax), so that every pixel is of its strongest")
+		d.errorf(
+			fieldRegionAt,
+			"required by activation: none without a background: 0.5 where the graph decides each class alone (sigmoid), "+
+				"0 where the classes share one total (softmax), so that every pixel is of its strongest",
+		)
 	}
 	if !d.given(fieldRegionAt) && half {
 		out.RegionAt = 0.5
@@ -267,12 +294,26 @@ func (d *document) validateNormalization(n Normalization, hasMap bool) {
 			}
 		}
 		if high.value <= low.value {
-			d.errorf(join(fieldNormalization, high.name), "%v is not above %s %v: copy both from metadata.json", high.value, low.name, low.value)
+			d.errorf(
+				join(fieldNormalization, high.name),
+				"%v is not above %s %v: copy both from metadata.json",
+				high.value,
+				low.name,
+				low.value,
+			)
 		}
 	}
-	check(number{"image_threshold", n.ImageThreshold}, number{"pred_scores.min", n.PredScoresMin}, number{"pred_scores.max", n.PredScoresMax})
+	check(
+		number{"image_threshold", n.ImageThreshold},
+		number{"pred_scores.min", n.PredScoresMin},
+		number{"pred_scores.max", n.PredScoresMax},
+	)
 	if hasMap {
-		check(number{"pixel_threshold", n.PixelThreshold}, number{"anomaly_maps.min", n.MapsMin}, number{"anomaly_maps.max", n.MapsMax})
+		check(
+			number{"pixel_threshold", n.PixelThreshold},
+			number{"anomaly_maps.min", n.MapsMin},
+			number{"anomaly_maps.max", n.MapsMax},
+		)
 		return
 	}
 	for _, name := range []string{"pixel_threshold", "anomaly_maps.min", "anomaly_maps.max"} {

@@ -11,7 +11,8 @@ import (
 
 // evidenceManifest is a manifest of a task with the output fields and labels given.
 func evidenceManifest(task, output, labels string) string {
-	return "task: " + task + "\ninputs:\n  - {name: x, layout: NCHW, width: 64, height: 32, color: gray, resize: stretch}\noutput: " + output + "\nlabels: " + labels + "\n"
+	return "task: " + task + "\ninputs:\n  - {name: x, layout: NCHW, width: 64, height: 32, color: gray, resize: " +
+		"stretch}\noutput: " + output + "\nlabels: " + labels + "\n"
 }
 
 const anomalib1 = "image_threshold: 4, pred_scores.min: 1, pred_scores.max: 9"
@@ -43,7 +44,9 @@ func TestEvidenceManifestsFillInWhatIsLeftOut(t *testing.T) {
 			t.Errorf("%s: %v", c.output, err)
 			continue
 		}
-		c.want.Decoder, c.want.Tensors, c.want.ScoreFloor = m.Output.Decoder, m.Output.Tensors, 0.01
+		c.want.Decoder = m.Output.Decoder
+		c.want.Tensors = m.Output.Tensors
+		c.want.ScoreFloor = 0.01
 		if !reflect.DeepEqual(m.Output, c.want) {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", c.output, m.Output, c.want)
 		}
@@ -57,8 +60,10 @@ func TestEvidenceManifestsRefuse(t *testing.T) {
 	for _, c := range []struct{ task, output, labels, want string }{
 		{"detect", "{decoder: classifier, tensors: {scores: s}, activation: none}", "[a]", "output.decoder: classifier does not suit task: detect: use peak-grid"},
 		{"segment", "{decoder: anomaly, tensors: {score: s}}", "[a]", "use segmentation, yolov5, yolov8, yolo-end2end"},
-		{"segment", "{decoder: yolov8, tensors: {output: o}}", "[a]", "output.tensors.prototypes: required by task: segment"},
-		{"classify", "{decoder: classifier, tensors: {scores: s}}", "[a]", "output.activation: required: want one of none, softmax, sigmoid"},
+		{"segment", "{decoder: yolov8, tensors: {output: o}}", "[a]", "output.tensors.prototypes: required by task: " +
+			"segment"},
+		{"classify", "{decoder: classifier, tensors: {scores: s}}", "[a]", "output.activation: required: " +
+			"want one of none, softmax, sigmoid"},
 		{"classify", "{decoder: classifier, tensors: {scores: s}, activation: softmax}", "[a]", "output.activation: softmax over one class"},
 		{"classify", "{decoder: classifier, tensors: {scores: s}, activation: none, min_region: 1}", "[a]", "output.min_region: has no effect"},
 		{"classify", "{decoder: classifier, tensors: {scores: s}, activation: none, background: 0}", "[a]", "output.background: has no effect"},
@@ -80,8 +85,10 @@ func TestEvidenceManifestsRefuse(t *testing.T) {
 		{"anomaly", "{decoder: anomaly, tensors: {map: m, score: m}}", "[a]", "cannot be"},
 		{"anomaly", "{decoder: anomaly, tensors: {map: m}, activation: none}", "[a]", "output.activation: has no effect"},
 		{"anomaly", "{decoder: anomaly, tensors: {score: s}, normalization: {image_threshold: 1}}", "[a]", "m.yaml:4: output.normalization.pred_scores.min: required"},
-		{"anomaly", "{decoder: anomaly, tensors: {score: s}, normalization: {image_threshold: .nan, pred_scores.min: 1, pred_scores.max: 2}}", "[a]", "image_threshold: NaN: want a finite number"},
-		{"anomaly", "{decoder: anomaly, tensors: {score: s}, normalization: {image_threshold: 1, pred_scores.min: 2, pred_scores.max: 2}}", "[a]", "pred_scores.max: 2 is not above pred_scores.min 2"},
+		{"anomaly", "{decoder: anomaly, tensors: {score: s}, normalization: {image_threshold: " +
+			".nan, pred_scores.min: 1, pred_scores.max: 2}}", "[a]", "image_threshold: NaN: want a finite number"},
+		{"anomaly", "{decoder: anomaly, tensors: {score: s}, normalization: {image_threshold: 1, pred_scores.min: " +
+			"2, pred_scores.max: 2}}", "[a]", "pred_scores.max: 2 is not above pred_scores.min 2"},
 		{"anomaly", "{decoder: anomaly, tensors: {score: s}, normalization: {" + anomalib1 + ", pixel_threshold: 1}}", "[a]", "pixel_threshold: has no effect without the role map"},
 		{"anomaly", "{decoder: anomaly, tensors: {map: m}, normalization: {" + anomalib1 + "}}", "[a]", "output.normalization.pixel_threshold: required"},
 		{"detect", "{decoder: ssd, tensors: {scores: s, boxes: b}, region_at: 0.5}", "[a]", "output.region_at: has no effect"},
@@ -97,7 +104,12 @@ func TestEvidenceManifestsRefuse(t *testing.T) {
 func TestEvidenceFitsItsGraph(t *testing.T) {
 	input := []TensorInfo{{"x", "float32", []int64{-1, 1, 32, 64}}}
 	anomalib2 := func(score, places []int64) []TensorInfo {
-		return []TensorInfo{{"pred_score", "float32", score}, {"pred_label", "bool", score}, {"anomaly_map", "float32", places}, {"pred_mask", "bool", places}}
+		return []TensorInfo{
+			{"pred_score", "float32", score},
+			{"pred_label", "bool", score},
+			{"anomaly_map", "float32", places},
+			{"pred_mask", "bool", places},
+		}
 	}
 	all := "{decoder: anomaly, tensors: {map: anomaly_map, score: pred_score, label: pred_label, mask: pred_mask}}"
 	for _, c := range []struct {

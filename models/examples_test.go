@@ -12,8 +12,11 @@ import (
 // inputs, which only name its initialisers; the runtime leaves them out.
 var graphs = map[string]GraphInfo{
 	"pcb-pair": {
-		Inputs:  []TensorInfo{{"images", "uint8", []int64{-1, 2, 640, 640}}},
-		Outputs: []TensorInfo{{"scores", "float32", []int64{-1, 6, 80, 80}}, {"boxes", "float32", []int64{-1, 4, 80, 80}}},
+		Inputs: []TensorInfo{{"images", "uint8", []int64{-1, 2, 640, 640}}},
+		Outputs: []TensorInfo{
+			{"scores", "float32", []int64{-1, 6, 80, 80}},
+			{"boxes", "float32", []int64{-1, 4, 80, 80}},
+		},
 	},
 	"yolox-nano": {
 		Inputs:  []TensorInfo{{"images", "float32", []int64{1, 3, 416, 416}}},
@@ -27,7 +30,9 @@ var graphs = map[string]GraphInfo{
 
 func TestManifestsFitTheirGraphs(t *testing.T) {
 	for name, file := range map[string]string{
-		"pcb-pair": "pcb-pair/1/model.yaml", "yolox-nano": "examples/yolox-nano/1/model.yaml", "ultraface": "examples/ultraface/1/model.yaml",
+		"pcb-pair":   "pcb-pair/1/model.yaml",
+		"yolox-nano": "examples/yolox-nano/1/model.yaml",
+		"ultraface":  "examples/ultraface/1/model.yaml",
 	} {
 		m := parseFile(t, file)
 		if err := m.Check(graphs[name]); err != nil {
@@ -51,7 +56,14 @@ func TestExampleRecipesFitTheirManifests(t *testing.T) {
 		name := filepath.Base(filepath.Dir(file))
 		m := parseFile(t, filepath.Join("examples", name, "1", ManifestFile))
 		if r.Model.Name != name || r.ReportAt < m.Output.ScoreFloor {
-			t.Errorf("%s: got model %s, report_at %v; want %s, not below %v", file, r.Model.Name, r.ReportAt, name, m.Output.ScoreFloor)
+			t.Errorf(
+				"%s: got model %s, report_at %v; want %s, not below %v",
+				file,
+				r.Model.Name,
+				r.ReportAt,
+				name,
+				m.Output.ScoreFloor,
+			)
 		}
 		labels := map[string]bool{"*": true}
 		for _, l := range m.Labels {

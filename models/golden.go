@@ -88,7 +88,13 @@ func (d *document) validateGolden(m *Manifest) {
 	case !d.given("golden.report_at"):
 		g.ReportAt = least
 	case !(g.ReportAt >= least && g.ReportAt < 1):
-		d.errorf("golden.report_at", "%v: want at least %v (output.score_floor and the score's tolerance together), so that whatever must be found is decoded, and less than 1", g.ReportAt, least)
+		d.errorf(
+			"golden.report_at",
+			"%v: want at least %v (output.score_floor and the score's tolerance together), "+
+				"so that whatever must be found is decoded, and less than 1",
+			g.ReportAt,
+			least,
+		)
 	}
 	if n := len(g.Pictures); n < 1 || n > maxGoldenPictures {
 		d.errorf("golden.pictures", "%d images: list 1 to %d, or leave golden out", n, maxGoldenPictures)
@@ -106,10 +112,18 @@ func (d *document) validateTolerance(t *Tolerance) {
 		ok      func(float64) bool
 		want    string
 	}{
-		{"score", &t.Score, 0.02, func(v float64) bool { return v > 0 && v < 0.5 }, "above 0 and below 0.5"},
-		{"box_px", &t.BoxPx, 2, func(v float64) bool { return v > 0 && finite(v) }, "above 0"},
-		{"mask_iou", &t.MaskIoU, 0.9, func(v float64) bool { return v > 0 && v <= 1 }, "above 0, at most 1"},
-		{"heatmap", &t.Heatmap, 0.02, func(v float64) bool { return v > 0 && finite(v) }, "above 0"},
+		{"score", &t.Score, 0.02, func(v float64) bool {
+			return v > 0 && v < 0.5
+		}, "above 0 and below 0.5"},
+		{"box_px", &t.BoxPx, 2, func(v float64) bool {
+			return v > 0 && finite(v)
+		}, "above 0"},
+		{"mask_iou", &t.MaskIoU, 0.9, func(v float64) bool {
+			return v > 0 && v <= 1
+		}, "above 0, at most 1"},
+		{"heatmap", &t.Heatmap, 0.02, func(v float64) bool {
+			return v > 0 && finite(v)
+		}, "above 0"},
 	} {
 		field := "golden.tolerance." + v.field
 		if !d.given(field) {
@@ -150,7 +164,11 @@ func (d *document) validateGoldenCandidate(field string, m *Manifest, c GoldenCa
 	if !(c.Score >= m.Golden.ReportAt && c.Score <= 1) {
 		d.errorf(field+".score", "%v: want a score from golden.report_at, %v, to 1", c.Score, m.Golden.ReportAt)
 	}
-	if len(c.Box) != 4 || slices.ContainsFunc(c.Box, func(v float64) bool { return !finite(v) }) || c.Box[0] >= c.Box[2] || c.Box[1] >= c.Box[3] {
+	if len(c.Box) != 4 || slices.ContainsFunc(c.Box, func(v float64) bool {
+		return !finite(v)
+	}) ||
+		c.Box[0] >= c.Box[2] ||
+		c.Box[1] >= c.Box[3] {
 		d.errorf(field+".box", "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2, px of the image", c.Box)
 	}
 }
@@ -161,7 +179,12 @@ func (d *document) goldenFile(field, name string, endings ...string) {
 	case name == "":
 		d.errorf(field, "required: name an image beside %s, such as golden/a%s", GraphFile, endings[0])
 	case !ValidFile(name):
-		d.errorf(field, "%.80q: want a path within the version's folder, at most one folder deep, such as golden/a%s", name, endings[0])
+		d.errorf(
+			field,
+			"%.80q: want a path within the version's folder, at most one folder deep, such as golden/a%s",
+			name,
+			endings[0],
+		)
 	case !slices.Contains(endings, strings.ToLower(path.Ext(name))):
 		d.errorf(field, "%.80q: want a name that ends in %s", name, strings.Join(endings, ", "))
 	}
@@ -188,7 +211,15 @@ func ValidFile(name string) bool {
 func (g Golden) Text() string {
 	var b strings.Builder
 	t := g.Tolerance
-	fmt.Fprintf(&b, "golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  pictures:\n", g.ReportAt, t.Score, t.BoxPx, t.MaskIoU, t.Heatmap)
+	fmt.Fprintf(
+		&b,
+		"golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  pictures:\n",
+		g.ReportAt,
+		t.Score,
+		t.BoxPx,
+		t.MaskIoU,
+		t.Heatmap,
+	)
 	for _, p := range g.Pictures {
 		fmt.Fprintf(&b, "    - image: %s\n", p.Image)
 		if p.Reference != "" {
@@ -207,7 +238,17 @@ func (g Golden) Text() string {
 			if c.Mask != "" {
 				mask = fmt.Sprintf(", mask: %s", quoted(c.Mask))
 			}
-			fmt.Fprintf(&b, "        - {class: %s, score: %v, box: [%v, %v, %v, %v]%s}\n", quoted(c.Class), c.Score, c.Box[0], c.Box[1], c.Box[2], c.Box[3], mask)
+			fmt.Fprintf(
+				&b,
+				"        - {class: %s, score: %v, box: [%v, %v, %v, %v]%s}\n",
+				quoted(c.Class),
+				c.Score,
+				c.Box[0],
+				c.Box[1],
+				c.Box[2],
+				c.Box[3],
+				mask,
+			)
 		}
 	}
 	return b.String()

@@ -35,7 +35,9 @@ type GraphInfo struct {
 // openBatch reports whether an input takes batches of any size. One that takes a batch of 1 alone is run for each
 // image.
 func (g GraphInfo) openBatch() bool {
-	return slices.ContainsFunc(g.Inputs, func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] < 1 })
+	return slices.ContainsFunc(g.Inputs, func(t TensorInfo) bool {
+		return len(t.Shape) == 4 && t.Shape[0] < 1
+	})
 }
 
 // LargestBatch returns the most images that a graph answers for together, by its metadata; 0 where they say nothing
@@ -55,7 +57,8 @@ func LargestBatch(metadata map[string]string) int {
 // OneScale reports whether a graph makes the scale of its 8-bit numbers while it runs, as those of ONNX Runtime's
 // quantize_dynamic do. All images of a batch share it: beside a bright part, the scratch on a dark one is lost.
 func OneScale(m *onnx.Model) bool {
-	return m.Uses("DynamicQuantizeLinear") || slices.Contains(m.Operators, onnx.Operator{Domain: "com.microsoft", Name: "DynamicQuantizeMatMul"})
+	return m.Uses("DynamicQuantizeLinear") ||
+		slices.Contains(m.Operators, onnx.Operator{Domain: "com.microsoft", Name: "DynamicQuantizeMatMul"})
 }
 
 // Check compares the manifest with what the loaded graph says. The error wraps inspection.ErrInvalid and lists every
@@ -70,7 +73,12 @@ func (m Manifest) Check(g GraphInfo) error {
 	}
 	for _, t := range g.Inputs {
 		if !m.feeds(t.Name) {
-			c.differ("inputs", "the manifest has no entry for the graph's input %q %v: add one, or one of constants if it is no image", t.Name, t.Shape)
+			c.differ(
+				"inputs",
+				"the manifest has no entry for the graph's input %q %v: add one, or one of constants if it is no image",
+				t.Name,
+				t.Shape,
+			)
 		}
 	}
 	axes := m.OutputAxes()
@@ -81,11 +89,30 @@ func (m Manifest) Check(g GraphInfo) error {
 	c.operators(m, g.File)
 	for _, size := range m.BatchSizes {
 		if g.LargestBatch > 0 && size > g.LargestBatch && g.openBatch() {
-			c.differ("batch_sizes", "%d: the graph was exported with nms=True for a batch of %d and finds nothing in the images beyond: remove %d, or export with batch=%d", size, g.LargestBatch, size, size)
+			c.differ(
+				"batch_sizes",
+				"%d: the graph was exported with nms=True for a batch of %d and finds nothing in the images beyond: "+
+					"remove %d, or export with batch=%d",
+				size,
+				g.LargestBatch,
+				size,
+				size,
+			)
 		}
 	}
-	if i := slices.IndexFunc(g.Inputs, func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] > 1 }); i >= 0 && g.OneScale {
-		c.differ("batch_sizes", "the graph's input %q has a fixed batch of %d, and one scale is made for all images of a batch (DynamicQuantizeLinear): what one shows depends on the others: export with an open batch, or use quantize_static", g.Inputs[i].Name, g.Inputs[i].Shape[0])
+	if i := slices.IndexFunc(
+		g.Inputs,
+		func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] > 1 },
+	); i >= 0 &&
+		g.OneScale {
+		c.differ(
+			"batch_sizes",
+			"the graph's input %q has a fixed batch of %d, and one scale is made for all images of a batch "+
+				"(DynamicQuantizeLinear): what one shows depends on the others: "+
+				"export with an open batch, or use quantize_static",
+			g.Inputs[i].Name,
+			g.Inputs[i].Shape[0],
+		)
 	}
 	if len(c.errs) > 0 {
 		return fmt.Errorf("%w: manifest and graph disagree: %w", inspection.ErrInvalid, errors.Join(c.errs...))
@@ -102,8 +129,12 @@ func (c *comparison) differ(field, format string, args ...any) {
 
 // feeds reports whether the manifest has an entry for an input of the graph.
 func (m Manifest) feeds(input string) bool {
-	return slices.ContainsFunc(m.Inputs, func(in Input) bool { return in.Name == input }) ||
-		slices.ContainsFunc(m.Constants, func(k Constant) bool { return k.Name == input })
+	return slices.ContainsFunc(m.Inputs, func(in Input) bool {
+		return in.Name == input
+	}) ||
+		slices.ContainsFunc(m.Constants, func(k Constant) bool {
+			return k.Name == input
+		})
 }
 
 // tensor looks up a tensor.
@@ -139,7 +170,8 @@ func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
 		t.Shape = fed.Shape
 	}
 	c.inputType(field, in.Type, t)
-	axes, other := in.axes(), in.otherLayout()
+	axes := in.axes()
+	other := in.otherLayout()
 	fields := map[Layout][]string{NCHW: {"", ".color and sources", ".height", ".width"}, NHWC: {"", ".height", ".width", ".color and sources"}}[in.Layout]
 	switch len(t.Shape) {
 	case 4:
@@ -147,11 +179,24 @@ func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
 	case 3: // one image, and no batch
 		axes, fields = axes[1:], fields[1:]
 	default:
-		c.differ(field+".name", "the manifest asks for 4 axes, or 3 without a batch, the graph's input %q has %d: %v", t.Name, len(t.Shape), t.Shape)
+		c.differ(
+			field+".name",
+			"the manifest asks for 4 axes, or 3 without a batch, the graph's input %q has %d: %v",
+			t.Name,
+			len(t.Shape),
+			t.Shape,
+		)
 		return
 	}
 	if o := other.axes()[4-len(axes):]; !fits(axes, t.Shape) && fits(o, t.Shape) {
-		c.differ(field+".layout", "the manifest says %s, the graph's input %q %v is %s", in.Layout, t.Name, t.Shape, other.Layout)
+		c.differ(
+			field+".layout",
+			"the manifest says %s, the graph's input %q %v is %s",
+			in.Layout,
+			t.Name,
+			t.Shape,
+			other.Layout,
+		)
 		return
 	}
 	for i, want := range axes {
@@ -170,7 +215,13 @@ func (c *comparison) constant(m Manifest, field string, k Constant, all []Tensor
 		c.batch(m, t)
 	case 1:
 	default:
-		c.differ(field+".name", "a constant has 1 axis, or 2 with the batch, the graph's input %q has %d: %v: fix its value in the graph", t.Name, len(t.Shape), t.Shape)
+		c.differ(
+			field+".name",
+			"a constant has 1 axis, or 2 with the batch, the graph's input %q has %d: %v: fix its value in the graph",
+			t.Name,
+			len(t.Shape),
+			t.Shape,
+		)
 		return
 	}
 	c.axis(Axis{Size: int64(len(k.Values)), Field: field + ".values"}, "input", t, len(t.Shape)-1)
@@ -178,7 +229,9 @@ func (c *comparison) constant(m Manifest, field string, k Constant, all []Tensor
 
 // axes are the lengths of the input tensor's axes, the batch being open.
 func (in Input) axes() []int64 {
-	c, h, w := int64(in.Channels()), int64(in.Height), int64(in.Width)
+	c := int64(in.Channels())
+	h := int64(in.Height)
+	w := int64(in.Width)
 	if in.Layout == NHWC {
 		return []int64{-1, h, w, c}
 	}
@@ -213,14 +266,27 @@ func (c *comparison) output(m Manifest, role string, axes []Axis, all []TensorIn
 		return
 	}
 	if !slices.Contains(readable(), TensorType(t.Type)) {
-		c.differ(field, "the graph's output %q is %s: cast it to one of %s in the graph", t.Name, t.Type, list(readable()))
+		c.differ(
+			field,
+			"the graph's output %q is %s: cast it to one of %s in the graph",
+			t.Name,
+			t.Type,
+			list(readable()),
+		)
 	}
 	if t.Shape == nil {
 		return
 	}
 	of, ok := AxesOfRank(axes, len(t.Shape))
 	if !ok {
-		c.differ(field, "the manifest asks for %s axes, the graph's output %q has %d: %v", ranks(axes), t.Name, len(t.Shape), t.Shape)
+		c.differ(
+			field,
+			"the manifest asks for %s axes, the graph's output %q has %d: %v",
+			ranks(axes),
+			t.Name,
+			len(t.Shape),
+			t.Shape,
+		)
 		return
 	}
 	for i, a := range of {
@@ -230,7 +296,9 @@ func (c *comparison) output(m Manifest, role string, axes []Axis, all []TensorIn
 
 // ranks says how many axes an output may have, as in "1 or 2".
 func ranks(axes []Axis) string {
-	least := slices.DeleteFunc(slices.Clone(axes), func(a Axis) bool { return a.Optional })
+	least := slices.DeleteFunc(slices.Clone(axes), func(a Axis) bool {
+		return a.Optional
+	})
 	if len(least) == len(axes) {
 		return strconv.Itoa(len(axes))
 	}
@@ -242,8 +310,15 @@ func ranks(axes []Axis) string {
 func (m Manifest) NoAxes(output string) error {
 	for role, axes := range m.OutputAxes() {
 		if m.Output.Tensors[role] == output {
-			return fmt.Errorf("%w: output %q has 0 axes, the decoder %s asks for %s (output.tensors.%s): export the graph so that it keeps the axes, such as with Squeeze of named axes alone",
-				inspection.ErrModelOutput, output, m.Output.Decoder, ranks(axes), role)
+			return fmt.Errorf(
+				"%w: output %q has 0 axes, the decoder %s asks for %s (output.tensors.%s): "+
+					"export the graph so that it keeps the axes, such as with Squeeze of named axes alone",
+				inspection.ErrModelOutput,
+				output,
+				m.Output.Decoder,
+				ranks(axes),
+				role,
+			)
 		}
 	}
 	return fmt.Errorf("%w: output %q has 0 axes", inspection.ErrModelOutput, output)
@@ -261,26 +336,49 @@ func (c *comparison) masks(m Manifest, all []TensorInfo) {
 		return
 	}
 	find := func(role string, rank int) TensorInfo {
-		i := slices.IndexFunc(all, func(t TensorInfo) bool { return t.Name == m.Output.Tensors[role] && len(t.Shape) == rank })
+		i := slices.IndexFunc(
+			all,
+			func(t TensorInfo) bool {
+				return t.Name == m.Output.Tensors[role] && len(t.Shape) == rank
+			},
+		)
 		if i < 0 {
 			return TensorInfo{Shape: make([]int64, rank)}
 		}
 		return all[i]
 	}
-	out, protos := find(RoleOutput, 3), find(RolePrototypes, 4)
+	out := find(RoleOutput, 3)
+	protos := find(RolePrototypes, 4)
 	row := out.Shape[2]
 	if m.Output.Decoder == DecoderYOLOv8 {
 		row = out.Shape[1]
 	}
 	if n := protos.Shape[1]; row > 0 && n > 0 && row != int64(m.RowSize())+n {
-		c.differ("labels", "the manifest and %d prototypes make rows of %d numbers, the graph's output %q has %d: %v", n, int64(m.RowSize())+n, out.Name, row, out.Shape)
+		c.differ(
+			"labels",
+			"the manifest and %d prototypes make rows of %d numbers, the graph's output %q has %d: %v",
+			n,
+			int64(m.RowSize())+n,
+			out.Name,
+			row,
+			out.Shape,
+		)
 	}
 }
 
 // axis compares one axis where both sides fix it.
 func (c *comparison) axis(want Axis, kind string, t TensorInfo, i int) {
 	if got := t.Shape[i]; want.Size > 0 && got > 0 && want.Size != got {
-		c.differ(want.Field, "the manifest makes axis %d of the graph's %s %q %d long, the graph %d: %v", i, kind, t.Name, want.Size, got, t.Shape)
+		c.differ(
+			want.Field,
+			"the manifest makes axis %d of the graph's %s %q %d long, the graph %d: %v",
+			i,
+			kind,
+			t.Name,
+			want.Size,
+			got,
+			t.Shape,
+		)
 	}
 }
 
@@ -288,7 +386,16 @@ func (c *comparison) axis(want Axis, kind string, t TensorInfo, i int) {
 // disagreement: samples are then run one by one.
 func (c *comparison) batch(m Manifest, t TensorInfo) {
 	n := t.Shape[0]
-	if n > 1 && slices.ContainsFunc(m.BatchSizes, func(b int) bool { return int64(b) != n }) {
-		c.differ("batch_sizes", "the manifest says %v, the graph's input %q has a fixed batch of %d: write [%d]", m.BatchSizes, t.Name, n, n)
+	if n > 1 && slices.ContainsFunc(m.BatchSizes, func(b int) bool {
+		return int64(b) != n
+	}) {
+		c.differ(
+			"batch_sizes",
+			"the manifest says %v, the graph's input %q has a fixed batch of %d: write [%d]",
+			m.BatchSizes,
+			t.Name,
+			n,
+			n,
+		)
 	}
 }

@@ -29,8 +29,12 @@ batch_sizes: [1, 2]
 // graph is what fits peaks; each test changes one thing in it.
 func graph() GraphInfo {
 	return GraphInfo{
-		Inputs:  []TensorInfo{{"images", "float32", []int64{-1, 2, 160, 320}}},
-		Outputs: []TensorInfo{{"b", "float32", []int64{-1, 4, 40, 80}}, {"extra", "int64", []int64{7}}, {"s", "float32", []int64{-1, 3, 40, 80}}},
+		Inputs: []TensorInfo{{"images", "float32", []int64{-1, 2, 160, 320}}},
+		Outputs: []TensorInfo{
+			{"b", "float32", []int64{-1, 4, 40, 80}},
+			{"extra", "int64", []int64{7}},
+			{"s", "float32", []int64{-1, 3, 40, 80}},
+		},
 	}
 }
 
@@ -43,7 +47,9 @@ func TestCheckAcceptsWhatFits(t *testing.T) {
 		},
 		"same both fixed": func(g *GraphInfo) { g.Outputs[0].Shape[0] = -1 },
 		"batch of one": func(g *GraphInfo) { // its samples run one by one
-			g.Inputs[0].Shape[0], g.Outputs[0].Shape[0], g.Outputs[2].Shape[0] = 1, 1, 1
+			g.Inputs[0].Shape[0] = 1
+			g.Outputs[0].Shape[0] = 1
+			g.Outputs[2].Shape[0] = 1
 		},
 		"no batch":                  func(g *GraphInfo) { g.Inputs[0].Shape = []int64{2, 160, 320} },
 		"batch of outputs":          func(g *GraphInfo) { g.Outputs[0].Shape[0] = 7 }, // which no declaration decides
@@ -70,8 +76,10 @@ func TestCheckNamesFieldAndBothValues(t *testing.T) {
 	}{
 		{"input name", func(g *GraphInfo) { g.Inputs[0].Name = "x" }, []string{`inputs[0].name: the manifest says "images", the graph's inputs are x`, `inputs: the manifest has no entry for the graph's input "x"`}},
 		{"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.OneScale = 2, true }, []string{"one scale is made for all images of a batch", "use quantize_static"}},
-		{"batch beyond a loop", func(g *GraphInfo) { g.LargestBatch = 1 }, []string{"batch_sizes: 2: the graph was exported with nms=True for a batch of 1", "remove 2, or export with batch=2"}},
-		{"input type", func(g *GraphInfo) { g.Inputs[0].Type = "uint8" }, []string{"inputs[0].type: the manifest asks for float32", "is uint8"}},
+		{"batch beyond a loop", func(g *GraphInfo) { g.LargestBatch = 1 }, []string{"batch_sizes: 2: the graph was " +
+			"exported with nms=True for a batch of 1", "remove 2, or export with batch=2"}},
+		{"input type", func(g *GraphInfo) { g.Inputs[0].Type = "uint8" }, []string{"inputs[0].type: the manifest " +
+			"asks for float32", "is uint8"}},
 		{"input rank", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{160, 320} }, []string{"inputs[0].name", "4 axes", "has 2"}},
 		{"input without a batch", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{2, 320, 320} }, []string{"inputs[0].height", "160 long, the graph 320"}},
 		{"layout without a batch", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{160, 320, 2} }, []string{"inputs[0].layout: the manifest says NCHW", "is NHWC"}},
@@ -79,7 +87,8 @@ func TestCheckNamesFieldAndBothValues(t *testing.T) {
 		{"channels", func(g *GraphInfo) { g.Inputs[0].Shape[1] = 3 }, []string{"inputs[0].color and sources", "2 long, the graph 3"}},
 		{"height", func(g *GraphInfo) { g.Inputs[0].Shape[2] = 320 }, []string{"inputs[0].height", "160 long, the graph 320"}},
 		{"width", func(g *GraphInfo) { g.Inputs[0].Shape[3] = 160 }, []string{"inputs[0].width", "320 long, the graph 160"}},
-		{"fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0] = 4 }, []string{"batch_sizes: the manifest says [1 2]", "fixed batch of 4: write [4]"}},
+		{"fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0] = 4 }, []string{"batch_sizes: the manifest says " +
+			"[1 2]", "fixed batch of 4: write [4]"}},
 		{"another input", func(g *GraphInfo) { g.Inputs = append(g.Inputs, TensorInfo{"size", "int64", []int64{-1, 2}}) }, []string{`inputs: the manifest has no entry for the graph's input "size" [-1 2]: add one, or one of constants`}},
 		{"output rank", func(g *GraphInfo) { g.Outputs[2].Shape = []int64{3, 40, 80} }, []string{"output.tensors.scores", "asks for 4 axes", "has 3"}},
 		{"output without axes", func(g *GraphInfo) { g.Outputs[2].Shape = []int64{} }, []string{"output.tensors.scores", "asks for 4 axes", "has 0: []"}},
@@ -88,7 +97,10 @@ func TestCheckNamesFieldAndBothValues(t *testing.T) {
 		{"classes", func(g *GraphInfo) { g.Outputs[2].Shape[1] = 6 }, []string{"labels: the manifest makes axis 1", "3 long, the graph 6"}},
 		{"grid", func(g *GraphInfo) { g.Outputs[0].Shape[2] = 20 }, []string{"output.strides", "40 long, the graph 20"}},
 		{"box values", func(g *GraphInfo) { g.Outputs[0].Shape[1] = 5 }, []string{"output.tensors.boxes", "4 long, the graph 5"}},
-		{"two at once", func(g *GraphInfo) { g.Inputs[0].Shape[3] = 160; g.Outputs[2].Shape[1] = 6 }, []string{"inputs[0].width", "labels"}},
+		{"two at once", func(g *GraphInfo) {
+			g.Inputs[0].Shape[3] = 160
+			g.Outputs[2].Shape[1] = 6
+		}, []string{"inputs[0].width", "labels"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := graph()
@@ -173,8 +185,13 @@ func TestAxesOfRank(t *testing.T) {
 		want    int // axes left; 0: there is no such output
 		batched bool
 	}{
-		{count, 2, 2, true}, {count, 1, 1, true}, {count, 3, 0, true}, {count, 0, 0, true},
-		{boxes, 3, 3, true}, {boxes, 2, 2, false}, {boxes, 1, 0, false},
+		{count, 2, 2, true},
+		{count, 1, 1, true},
+		{count, 3, 0, true},
+		{count, 0, 0, true},
+		{boxes, 3, 3, true},
+		{boxes, 2, 2, false},
+		{boxes, 1, 0, false},
 	} {
 		got, ok := AxesOfRank(c.axes, c.rank)
 		if ok != (c.want > 0) || ok && len(got) != c.want {
@@ -197,16 +214,20 @@ func TestCheckComparesConstants(t *testing.T) {
 		{TensorInfo{"size", "int64", []int64{2}}, ""},
 		{TensorInfo{"size", "int64", []int64{-1}}, ""},
 		{TensorInfo{"other", "int64", []int64{-1, 2}}, `constants[0].name: the manifest says "size", the graph's inputs are images, other`},
-		{TensorInfo{"size", "float32", []int64{-1, 2}}, "constants[0].type: the manifest asks for int64, the graph's input \"size\" is float32"},
-		{TensorInfo{"size", "int64", []int64{-1, 4}}, "constants[0].values: the manifest makes axis 1 of the graph's input \"size\" 2 long, the graph 4"},
+		{TensorInfo{"size", "float32", []int64{-1, 2}}, "constants[0].type: the manifest asks for int64, " +
+			"the graph's input \"size\" is float32"},
+		{TensorInfo{"size", "int64", []int64{-1, 4}}, "constants[0].values: the manifest makes axis 1 of the " +
+			"graph's input \"size\" 2 long, the graph 4"},
 		{TensorInfo{"size", "int64", []int64{3, 2}}, "fixed batch of 3: write [3]"},
-		{TensorInfo{"size", "int64", nil}, "constants[0].name: a constant has 1 axis, or 2 with the batch, the graph's input \"size\" has 0"},
+		{TensorInfo{"size", "int64", nil}, "constants[0].name: a constant has 1 axis, or 2 with the batch, " +
+			"the graph's input \"size\" has 0"},
 		{TensorInfo{"size", "int64", []int64{1, 1, 2}}, "has 3: [1 1 2]: fix its value in the graph"},
 	} {
 		g := graph()
 		g.Inputs = append(g.Inputs, c.size)
 		err := m.Check(g)
-		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c.want)) {
+		if c.want == "" && err != nil ||
+			c.want != "" && (!errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%v: got %v, want %q", c.size, err, c.want)
 		}
 	}
@@ -229,7 +250,11 @@ func TestCheckCountsRows(t *testing.T) {
 		{DecoderYOLOv5, nil, ""},
 	} {
 		g := graph()
-		g.Outputs = append(g.Outputs, TensorInfo{"o", "float32", c.output}, TensorInfo{"p", "float32", []int64{1, 32, 40, 80}})
+		g.Outputs = append(
+			g.Outputs,
+			TensorInfo{"o", "float32", c.output},
+			TensorInfo{"p", "float32", []int64{1, 32, 40, 80}},
+		)
 		err := parse(t, withOutput("{decoder: "+c.decoder+", tensors: {output: o, prototypes: p}}")).Check(g)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s %v: got %v, want %q", c.decoder, c.output, err, c.want)

@@ -52,7 +52,9 @@ func (l Lighting) Deviation(rgb [3]float64) string {
 	return strings.Join(found, " and ") + " than the training images"
 }
 
-func brightness(rgb [3]float64) float64 { return 0.299*rgb[0] + 0.587*rgb[1] + 0.114*rgb[2] }
+func brightness(rgb [3]float64) float64 {
+	return 0.299*rgb[0] + 0.587*rgb[1] + 0.114*rgb[2]
+}
 
 // redToBlue counts a channel as 16 at least: under a red or blue lamp the other one holds only noise.
 func redToBlue(rgb [3]float64) float64 { return max(rgb[0], 16) / max(rgb[2], 16) }

@@ -35,14 +35,31 @@ func TestParseManifestFillsInWhatIsLeftOut(t *testing.T) {
 	want := Manifest{
 		Task: TaskDetect,
 		Inputs: []Input{{
-			Name: "images", Layout: NCHW, Type: Float32, Width: 320, Height: 240, Color: RGB, Sources: []Source{SourceFrame},
-			Decode: DecodeFull, Resize: Letterbox, Interpolation: Antialias, Anchor: Center, Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1},
+			Name:          "images",
+			Layout:        NCHW,
+			Type:          Float32,
+			Width:         320,
+			Height:        240,
+			Color:         RGB,
+			Sources:       []Source{SourceFrame},
+			Decode:        DecodeFull,
+			Resize:        Letterbox,
+			Interpolation: Antialias,
+			Anchor:        Center,
+			Scale:         1,
+			Mean:          []float64{0, 0, 0},
+			Std:           []float64{1, 1, 1},
 		}},
 		Output: Output{
-			Decoder: DecoderSSD, Tensors: map[string]string{"scores": "s", "boxes": "b"},
-			BoxFormat: BoxXYXY, BoxUnit: BoxNormalized, ScoreFloor: 0.01,
+			Decoder:    DecoderSSD,
+			Tensors:    map[string]string{"scores": "s", "boxes": "b"},
+			BoxFormat:  BoxXYXY,
+			BoxUnit:    BoxNormalized,
+			ScoreFloor: 0.01,
 		},
-		Labels: []string{"scratch", "dent"}, BatchSizes: []int{1}, Providers: []Provider{{Name: ProviderCPU}},
+		Labels:     []string{"scratch", "dent"},
+		BatchSizes: []int{1},
+		Providers:  []Provider{{Name: ProviderCPU}},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
@@ -73,19 +90,60 @@ variants: [{name: int8, file: model.int8.onnx}, {name: fp-16_b, file: half.onnx}
 	}
 	one := 1
 	want := Manifest{
-		Task: TaskDetect, Description: "d", License: "l",
+		Task:        TaskDetect,
+		Description: "d",
+		License:     "l",
 		Inputs: []Input{
-			{Name: "a", Layout: NHWC, Type: Float32, Width: 64, Height: 32, Color: Gray, Sources: []Source{SourceReference, SourceDifference}, Decode: DecodeFull, Resize: Letterbox,
-				Interpolation: Area, Anchor: TopLeft, Pad: 114, Scale: 0.5, Mean: []float64{1}, Std: []float64{2}},
-			{Name: "b", Layout: NCHW, Type: Uint8, Width: 8, Height: 8, Color: BGR, Sources: []Source{SourceFrame}, Decode: DecodeFull, Resize: ResizeNone,
-				Interpolation: Antialias, Anchor: Center, Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1}},
+			{
+				Name:          "a",
+				Layout:        NHWC,
+				Type:          Float32,
+				Width:         64,
+				Height:        32,
+				Color:         Gray,
+				Sources:       []Source{SourceReference, SourceDifference},
+				Decode:        DecodeFull,
+				Resize:        Letterbox,
+				Interpolation: Area,
+				Anchor:        TopLeft,
+				Pad:           114,
+				Scale:         0.5,
+				Mean:          []float64{1},
+				Std:           []float64{2},
+			},
+			{
+				Name:          "b",
+				Layout:        NCHW,
+				Type:          Uint8,
+				Width:         8,
+				Height:        8,
+				Color:         BGR,
+				Sources:       []Source{SourceFrame},
+				Decode:        DecodeFull,
+				Resize:        ResizeNone,
+				Interpolation: Antialias,
+				Anchor:        Center,
+				Scale:         1,
+				Mean:          []float64{0, 0, 0},
+				Std:           []float64{1, 1, 1},
+			},
 		},
 		Constants: []Constant{{"size", Int64, []float64{640, 480}}, {"all", Bool, []float64{1}}},
-		Output:    Output{Decoder: DecoderSSD, Tensors: map[string]string{"scores": "s", "boxes": "b"}, BoxFormat: BoxCXCYWH, BoxUnit: BoxPixel, Background: &one, ScoreFloor: 0.2},
-		Labels:    []string{"x"}, NMS: NMS{IoU: 0.5, ClassAgnostic: true}, MadeFor: MadeFor{MinContrast: 90, MaxDifference: 0.2, MinSimilarity: 0.4},
-		Lighting: Lighting{Brightness: []float64{90, 110}, RedToBlue: []float64{0.9, 1}}, BatchSizes: []int{1, 4},
-		Providers: []Provider{{ProviderTensorRT, "1"}, {ProviderOpenVINO, "GPU.0"}, {ProviderCPU, ""}},
-		Variants:  []Variant{{"int8", "model.int8.onnx"}, {"fp-16_b", "half.onnx"}},
+		Output: Output{
+			Decoder:    DecoderSSD,
+			Tensors:    map[string]string{"scores": "s", "boxes": "b"},
+			BoxFormat:  BoxCXCYWH,
+			BoxUnit:    BoxPixel,
+			Background: &one,
+			ScoreFloor: 0.2,
+		},
+		Labels:     []string{"x"},
+		NMS:        NMS{IoU: 0.5, ClassAgnostic: true},
+		MadeFor:    MadeFor{MinContrast: 90, MaxDifference: 0.2, MinSimilarity: 0.4},
+		Lighting:   Lighting{Brightness: []float64{90, 110}, RedToBlue: []float64{0.9, 1}},
+		BatchSizes: []int{1, 4},
+		Providers:  []Provider{{ProviderTensorRT, "1"}, {ProviderOpenVINO, "GPU.0"}, {ProviderCPU, ""}},
+		Variants:   []Variant{{"int8", "model.int8.onnx"}, {"fp-16_b", "half.onnx"}},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
@@ -106,12 +164,16 @@ func TestParseManifestReadsEveryDecoder(t *testing.T) {
 		{"{decoder: rtdetr, tensors: {output: o}}", Output{Decoder: DecoderRTDETR}},
 		{"{decoder: rfdetr, tensors: {scores: s, boxes: b}, activation: softmax}", Output{Decoder: DecoderRFDETR, Activation: ActivationSoftmax}},
 		{"{decoder: detections, tensors: {scores: s, boxes: b, labels: l}}", Output{Decoder: DecoderDetections, BoxFormat: BoxXYXY, BoxUnit: BoxNormalized}},
-		{"{decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, box_format: yxyx, box_unit: pixel, label_offset: 1}",
-			Output{Decoder: DecoderDetections, BoxFormat: BoxYXYX, BoxUnit: BoxPixel, LabelOffset: 1}},
+		{
+			"{decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, box_format: yxyx, box_unit: " +
+				"pixel, label_offset: 1}",
+			Output{Decoder: DecoderDetections, BoxFormat: BoxYXYX, BoxUnit: BoxPixel, LabelOffset: 1},
+		},
 		{"{decoder: mmdeploy, tensors: {dets: d, labels: l}}", Output{Decoder: DecoderMMDeploy}},
 	} {
 		got := parse(t, withOutput(c.output)).Output
-		c.want.Tensors, c.want.ScoreFloor = got.Tensors, 0.01
+		c.want.Tensors = got.Tensors
+		c.want.ScoreFloor = 0.01
 		if len(got.Tensors) == 0 || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", c.output, got, c.want)
 		}
@@ -141,7 +203,8 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"two documents", "labels: [scratch, dent]", "labels: [a]\n---\ntask: detect", "m.yaml:1: more than one document"},
 		{"syntax", "task: detect", "task: [", "not YAML"},
 		{"no task", "task: detect\n", "", "m.yaml:1: task: required: want one of detect"},
-		{"decoder of another task", "task: detect", "task: classify", "m.yaml:10: output.decoder: ssd does not suit task: classify: use classifier, or correct the task"},
+		{"decoder of another task", "task: detect", "task: classify", "m.yaml:10: output.decoder: " +
+			"ssd does not suit task: classify: use classifier, or correct the task"},
 		{"no inputs", minimal[strings.Index(minimal, "inputs"):strings.Index(minimal, "output")], "", "inputs: required"},
 		{"no input name", "name: images", "name:", "m.yaml:3: inputs[0].name: required"},
 		{"layout", "NCHW", "nchw", `m.yaml:4: inputs[0].layout: "nchw": want one of NCHW, NHWC`},
@@ -152,21 +215,27 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"source", "color: rgb", "color: rgb\n    sources: [frame, template]", "m.yaml:8: inputs[0].sources[1]"},
 		{"source twice", "color: rgb", "color: rgb\n    sources: [frame, frame]", `inputs[0].sources[1]: "frame" is listed twice`},
 		{"resize", "resize: letterbox", "resize: shrink", "m.yaml:8: inputs[0].resize"},
-		{"crop for a detector", "resize: letterbox", "resize: crop", "m.yaml:8: inputs[0].resize: crop is for task: classify"},
-		{"anchor of a crop", "resize: letterbox", "resize: crop\n    anchor: center", "m.yaml:9: inputs[0].anchor: has no effect"},
+		{"crop for a detector", "resize: letterbox", "resize: crop", "m.yaml:8: inputs[0].resize: crop is for task: " +
+			"classify"},
+		{"anchor of a crop", "resize: letterbox", "resize: crop\n    anchor: center", "m.yaml:9: inputs[0].anchor: " +
+			"has no effect"},
 		{"decode", "resize: letterbox", "resize: letterbox\n    decode: half", `m.yaml:9: inputs[0].decode: "half": want one of full, scaled`},
 		{"decode without effect", "resize: letterbox", "resize: none\n    decode: scaled", "m.yaml:9: inputs[0].decode: has no effect with resize: none"},
-		{"scaled beside a template", "resize: letterbox", "resize: letterbox\n    decode: scaled\n    sources: [frame, difference]", "m.yaml:9: inputs[0].decode: scaled: a frame is laid over its template"},
-		{"one input scaled", "    resize: letterbox\noutput:", "    resize: letterbox\n    decode: scaled\n  - {name: b, layout: NCHW, width: 8, height: 8, color: rgb, resize: stretch}\noutput:", "m.yaml:10: inputs[1].decode: full beside scaled"},
+		{"scaled beside a template", "resize: letterbox", "resize: letterbox\n    decode: scaled\n" +
+			"    sources: [frame, difference]", "m.yaml:9: inputs[0].decode: scaled: a frame is laid over its template"},
+		{"one input scaled", "    resize: letterbox\noutput:", "    resize: letterbox\n    decode: scaled\n" +
+			"  - {name: b, layout: NCHW, width: 8, height: 8, color: rgb, resize: stretch}\noutput:", "m.yaml:10: inputs[1].decode: full beside scaled"},
 		{"interpolation without effect", "resize: letterbox", "resize: none\n    interpolation: area", "m.yaml:9: inputs[0].interpolation: has no effect"},
 		{"anchor without effect", "resize: letterbox", "resize: stretch\n    anchor: center", "m.yaml:9: inputs[0].anchor: has no effect"},
-		{"pad without effect", "resize: letterbox", "resize: stretch\n    pad: 114", "m.yaml:9: inputs[0].pad: has no effect"},
+		{"pad without effect", "resize: letterbox", "resize: stretch\n    pad: 114", "m.yaml:9: inputs[0].pad: " +
+			"has no effect"},
 		{"pad", "resize: letterbox", "resize: letterbox\n    pad: 256", "m.yaml:9: inputs[0].pad: 256"},
 		{"pad not a number", "resize: letterbox", "resize: letterbox\n    pad: .nan", "inputs[0].pad: NaN"},
 		{"scale zero", "resize: letterbox", "resize: letterbox\n    scale: 0", "inputs[0].scale: 0"},
 		{"mean length", "resize: letterbox", "resize: letterbox\n    mean: [1, 2]", "inputs[0].mean: 2 values for 3"},
 		{"mean infinite", "resize: letterbox", "resize: letterbox\n    mean: [.inf]", "inputs[0].mean[0]: +Inf"},
-		{"std zero", "resize: letterbox", "resize: letterbox\n    std: [1, 0, 1]", "inputs[0].std[1]: 0: pixels are divided by it"},
+		{"std zero", "resize: letterbox", "resize: letterbox\n    std: [1, 0, 1]", "inputs[0].std[1]: 0: " +
+			"pixels are divided by it"},
 		{"uint8 scaled", "resize: letterbox", "resize: letterbox\n    type: uint8\n    scale: 2", "m.yaml:10: inputs[0].scale: type: uint8"},
 		{"uint8 difference", "resize: letterbox", "resize: letterbox\n    type: uint8\n    sources: [difference]", "m.yaml:10: inputs[0].sources: type: uint8"},
 		{"decoder", "decoder: ssd", "decoder: yolov3", "m.yaml:10: output.decoder"},
@@ -178,15 +247,21 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"box unit", "decoder: ssd", "decoder: ssd\n  box_unit: mm", "m.yaml:11: output.box_unit"},
 		{"background", "decoder: ssd", "decoder: ssd\n  background: 3", "m.yaml:11: output.background: 3"},
 		{"background for detections", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: detections\n  tensors: {scores: s, boxes: b, labels: l}\n  background: 0", "m.yaml:12: output.background: has no effect with detections"},
-		{"activation for ssd", "decoder: ssd", "decoder: ssd\n  activation: none", "m.yaml:11: output.activation: has no effect with ssd"},
-		{"activation missing", "decoder: ssd", "decoder: rfdetr", "output.activation: required: want one of none, softmax, sigmoid"},
+		{"activation for ssd", "decoder: ssd", "decoder: ssd\n  activation: none", "m.yaml:11: output.activation: " +
+			"has no effect with ssd"},
+		{"activation missing", "decoder: ssd", "decoder: rfdetr", "output.activation: required: " +
+			"want one of none, softmax, sigmoid"},
 		{"activation", "decoder: ssd", "decoder: rfdetr\n  activation: relu", `m.yaml:11: output.activation: "relu": want one of`},
 		{"label offset for ssd", "decoder: ssd", "decoder: ssd\n  label_offset: 1", "m.yaml:11: output.label_offset: has no effect with ssd"},
-		{"label offset", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: detections\n  tensors: {scores: s, boxes: b, labels: l}\n  label_offset: 2", "m.yaml:12: output.label_offset: 2: want 0, or 1"},
+		{"label offset", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: detections\n  tensors: " +
+			"{scores: s, boxes: b, labels: l}\n  label_offset: 2", "m.yaml:12: output.label_offset: 2: want 0, or 1"},
 		{"labels missing", "decoder: ssd", "decoder: detections", "output.tensors.labels: required by detections"},
-		{"optional role empty", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolov8\n  tensors: {output: o, prototypes: ~}", "output.tensors.prototypes: empty"},
-		{"prototypes for rtdetr", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: rtdetr\n  tensors: {output: o, prototypes: p}", "output.tensors.prototypes: rtdetr has no such role: use output"},
-		{"strides for yolov8", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolov8\n  tensors: {output: o}\n  strides: [8]", "output.strides: has no effect with yolov8"},
+		{"optional role empty", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolov8\n  tensors: " +
+			"{output: o, prototypes: ~}", "output.tensors.prototypes: empty"},
+		{"prototypes for rtdetr", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: rtdetr\n  tensors: " +
+			"{output: o, prototypes: p}", "output.tensors.prototypes: rtdetr has no such role: use output"},
+		{"strides for yolov8", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolov8\n  tensors: " +
+			"{output: o}\n  strides: [8]", "output.strides: has no effect with yolov8"},
 		{"constant without name", "output:", "constants: [{type: int64, values: [1]}]\noutput:", "m.yaml:9: constants[0].name: required"},
 		{"constant without type", "output:", "constants: [{name: a, values: [1]}]\noutput:", "m.yaml:9: constants[0].type: required"},
 		{"constant type", "output:", "constants: [{name: a, type: string, values: [1]}]\noutput:", `constants[0].type: "string": want one of float32, float64, int64`},
@@ -195,14 +270,18 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"constant too large", "output:", "constants: [{name: a, type: uint8, values: [256]}]\noutput:", "constants[0].values[0]: 256"},
 		{"constant not a number", "output:", "constants: [{name: a, type: float32, values: [.nan]}]\noutput:", "constants[0].values[0]: NaN"},
 		{"constant bool", "output:", "constants: [{name: a, type: bool, values: [2]}]\noutput:", "constants[0].values[0]: 2"},
-		{"constant twice", "output:", "constants: [{name: a, type: bool, values: [1]}, {name: a, type: bool, values: [1]}]\noutput:", `constants[1].name: "a" is named twice`},
+		{"constant twice", "output:", "constants: [{name: a, type: bool, values: [1]}, {name: a, type: " +
+			"bool, values: [1]}]\noutput:", `constants[1].name: "a" is named twice`},
 		{"constant is an image", "output:", "constants: [{name: images, type: bool, values: [1]}]\noutput:", `constants[0].name: "images" is named twice`},
 		{"floor zero", "decoder: ssd", "decoder: ssd\n  score_floor: 0", "m.yaml:11: output.score_floor: 0"},
 		{"floor not a number", "decoder: ssd", "decoder: ssd\n  score_floor: .nan", "output.score_floor: NaN"},
-		{"background for yolox", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}\n  strides: [8, 16]\n  background: 0", "m.yaml:13: output.background: has no effect"},
+		{"background for yolox", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: " +
+			"{output: o}\n  strides: [8, 16]\n  background: 0", "m.yaml:13: output.background: has no effect"},
 		{"strides missing", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}", "output.strides: required by yolox"},
-		{"stride does not divide", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}\n  strides: [8, 32]", "output.strides[1]: 32 does not divide the input's 320x240"},
-		{"stride zero", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}\n  strides: [0]", "output.strides[0]: 0"},
+		{"stride does not divide", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: " +
+			"{output: o}\n  strides: [8, 32]", "output.strides[1]: 32 does not divide the input's 320x240"},
+		{"stride zero", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}\n" +
+			"  strides: [0]", "output.strides[0]: 0"},
 		{"two levels of peaks", "decoder: ssd", "decoder: peak-grid\n  strides: [4, 8]", "output.strides: 2 strides"},
 		{"no labels", "labels: [scratch, dent]", "labels: []", "m.yaml:12: labels: required"},
 		{"label empty", "[scratch, dent]", "[scratch, ~]", "labels[1]"},
@@ -217,7 +296,8 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"no batch", "labels:", "batch_sizes: []\nlabels:", "batch_sizes: empty"},
 		{"provider", "labels:", "providers: [{name: gpu}]\nlabels:", "m.yaml:12: providers[0].name"},
 		{"provider device", "labels:", "providers: [{name: cuda, device: first}]\nlabels:", "providers[0].device"},
-		{"cpu device", "labels:", "providers: [{name: cpu, device: 1}]\nlabels:", "providers[0].device: cpu has no devices"},
+		{"cpu device", "labels:", "providers: [{name: cpu, device: 1}]\nlabels:", "providers[0].device: " +
+			"cpu has no devices"},
 		{"no variant", "labels:", "variants: []\nlabels:", "m.yaml:12: variants: empty"},
 		{"variant without name", "labels:", "variants: [{file: a.onnx}]\nlabels:", `m.yaml:12: variants[0].name: "": use a-z`},
 		{"variant name", "labels:", "variants: [{name: Int 8, file: a.onnx}]\nlabels:", `variants[0].name: "Int 8"`},
@@ -228,7 +308,8 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"variant is the graph", "labels:", "variants: [{name: a, file: model.onnx}]\nlabels:", "variants[0].file: model.onnx is listed already"},
 		{"variants share a file", "labels:", "variants: [{name: a, file: a.onnx}, {name: b, file: a.onnx}]\nlabels:", "variants[1].file: a.onnx is listed already"},
 		{"provider twice", "labels:", "providers: [{name: cpu}, {name: cpu}]\nlabels:", "providers[1]: cpu is listed twice"},
-		{"input twice", "output:", "  - {name: images, layout: NCHW, width: 1, height: 1, color: gray, resize: none}\noutput:", `m.yaml:9: inputs[1].name: "images" is named twice`},
+		{"input twice", "output:", "  - {name: images, layout: NCHW, width: 1, height: 1, color: gray, resize: " +
+			"none}\noutput:", `m.yaml:9: inputs[1].name: "images" is named twice`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			text := strings.Replace(minimal, c.old, c.new, 1)
@@ -263,8 +344,13 @@ func TestParseManifestSaysEverythingAtOnce(t *testing.T) {
 
 func TestParseManifestRefusesWhatIsNone(t *testing.T) {
 	for name, data := range map[string]string{
-		"empty": "", "a comment": "# nothing\n", "null": "~", "a list": "[1]", "a word": "hello",
-		"huge": strings.Repeat("#", maxManifest+1), "bytes": "\x00\xff",
+		"empty":     "",
+		"a comment": "# nothing\n",
+		"null":      "~",
+		"a list":    "[1]",
+		"a word":    "hello",
+		"huge":      strings.Repeat("#", maxManifest+1),
+		"bytes":     "\x00\xff",
 	} {
 		if _, err := ParseManifest("m.yaml", []byte(data)); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: got %v, want ErrInvalid", name, err)
@@ -296,8 +382,27 @@ func TestChannels(t *testing.T) {
 // an engine can build on.
 func FuzzManifest(f *testing.F) {
 	f.Add([]byte(minimal))
-	f.Add([]byte(strings.Replace(minimal, "output:\n  decoder: ssd\n  tensors: {scores: s, boxes: b}", "constants: [{name: n, type: bool, values: [1]}]\noutput: {decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, label_offset: 1}", 1)))
-	f.Add([]byte(strings.Replace(minimal, "ssd\n  tensors: {scores: s, boxes: b}", "yolov8\n  tensors: {output: o, prototypes: p}", 1)))
+	f.Add(
+		[]byte(
+			strings.Replace(
+				minimal,
+				"output:\n  decoder: ssd\n  tensors: {scores: s, boxes: b}",
+				"constants: [{name: n, type: bool, values: [1]}]\noutput: {decoder: detections, tensors: {scores: "+
+					"s, boxes: b, labels: l, count: n}, label_offset: 1}",
+				1,
+			),
+		),
+	)
+	f.Add(
+		[]byte(
+			strings.Replace(
+				minimal,
+				"ssd\n  tensors: {scores: s, boxes: b}",
+				"yolov8\n  tensors: {output: o, prototypes: p}",
+				1,
+			),
+		),
+	)
 	f.Add([]byte("a: &a [*a]"))
 	f.Add([]byte("inputs: [{<<: {name: x}}]"))
 	f.Add([]byte("? {a: b}\n: c"))

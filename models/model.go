@@ -42,12 +42,24 @@ func load(root Root, name, version string) (*Model, error) {
 	for _, f := range files {
 		switch {
 		case f.name == ManifestFile && !bytes.Equal(f.data, m.text):
-			return nil, fmt.Errorf("%w: %s changed while it was read: start again", inspection.ErrInvalid, path.Join(root.Name, m.dir, f.name))
+			return nil, fmt.Errorf(
+				"%w: %s changed while it was read: start again",
+				inspection.ErrInvalid,
+				path.Join(root.Name, m.dir, f.name),
+			)
 		case len(f.data) == 0:
-			return nil, fmt.Errorf("%w: %s is empty: copy it again", inspection.ErrInvalid, path.Join(root.Name, m.dir, f.name))
+			return nil, fmt.Errorf(
+				"%w: %s is empty: copy it again",
+				inspection.ErrInvalid,
+				path.Join(root.Name, m.dir, f.name),
+			)
 		}
 	}
-	m.Ref = inspection.ModelRef{Name: name, Version: version, Digest: digest(files)}
+	m.Ref = inspection.ModelRef{
+		Name:    name,
+		Version: version,
+		Digest:  digest(files),
+	}
 	return m, nil
 }
 
@@ -66,9 +78,18 @@ func (m *Model) Graph() ([]byte, error) { return m.VariantGraph(DefaultVariant) 
 func (m *Model) VariantGraph(variant string) ([]byte, error) {
 	want := GraphFile
 	if variant != "" && variant != DefaultVariant {
-		i := slices.IndexFunc(m.Manifest.Variants, func(v Variant) bool { return v.Name == variant })
+		i := slices.IndexFunc(m.Manifest.Variants, func(v Variant) bool {
+			return v.Name == variant
+		})
 		if i < 0 {
-			return nil, fmt.Errorf("%w: model %s@%s has no variant %q; it has %s", inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, variant, strings.Join(m.Manifest.VariantNames(), ", "))
+			return nil, fmt.Errorf(
+				"%w: model %s@%s has no variant %q; it has %s",
+				inspection.ErrInvalid,
+				m.Ref.Name,
+				m.Ref.Version,
+				variant,
+				strings.Join(m.Manifest.VariantNames(), ", "),
+			)
 		}
 		want = m.Manifest.Variants[i].File
 	}
@@ -84,7 +105,13 @@ func (m *Model) File(name string) ([]byte, error) {
 	}
 	i := slices.IndexFunc(files, func(f file) bool { return f.name == name })
 	if i < 0 {
-		return nil, fmt.Errorf("%w: the manifest of model %s@%s lists no file %q", inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, name)
+		return nil, fmt.Errorf(
+			"%w: the manifest of model %s@%s lists no file %q",
+			inspection.ErrInvalid,
+			m.Ref.Name,
+			m.Ref.Version,
+			name,
+		)
 	}
 	return files[i].data, nil
 }
@@ -96,8 +123,16 @@ func (m *Model) checkedFiles() ([]file, error) {
 		return nil, err
 	}
 	if got := digest(files); got != m.Ref.Digest {
-		return nil, fmt.Errorf("%w: model %s@%s in %s changed on disk: SHA-256 %.12s…, was %.12s… when the repository was opened: restore its files, or give the change a version of its own",
-			inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, path.Join(m.root.Name, m.dir), got, m.Ref.Digest)
+		return nil, fmt.Errorf(
+			"%w: model %s@%s in %s changed on disk: SHA-256 %.12s…, was %.12s… when the repository was opened: "+
+				"restore its files, or give the change a version of its own",
+			inspection.ErrInvalid,
+			m.Ref.Name,
+			m.Ref.Version,
+			path.Join(m.root.Name, m.dir),
+			got,
+			m.Ref.Digest,
+		)
 	}
 	return files, nil
 }
@@ -127,7 +162,13 @@ func (m *Model) readFile(name string) ([]byte, error) {
 		return m.read(at)
 	}
 	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > MaxGoldenFile {
-		return nil, fmt.Errorf("%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image", inspection.ErrInvalid, path.Join(m.root.Name, at), info.Size(), MaxGoldenFile)
+		return nil, fmt.Errorf(
+			"%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image",
+			inspection.ErrInvalid,
+			path.Join(m.root.Name, at),
+			info.Size(),
+			MaxGoldenFile,
+		)
 	}
 	return m.read(at)
 }
@@ -135,7 +176,14 @@ func (m *Model) readFile(name string) ([]byte, error) {
 func (m *Model) read(at string) ([]byte, error) {
 	b, err := fs.ReadFile(m.root.FS, at)
 	if err != nil {
-		return nil, fmt.Errorf("%w: model folder %s: %w: it must hold %s, %s, and the variants and golden images that the manifest lists", inspection.ErrInvalid, path.Join(m.root.Name, m.dir), err, GraphFile, ManifestFile)
+		return nil, fmt.Errorf(
+			"%w: model folder %s: %w: it must hold %s, %s, and the variants and golden images that the manifest lists",
+			inspection.ErrInvalid,
+			path.Join(m.root.Name, m.dir),
+			err,
+			GraphFile,
+			ManifestFile,
+		)
 	}
 	return b, nil
 }

@@ -25,7 +25,10 @@ func TestReadOneFile(t *testing.T) {
 			"training":              field(20, field(1, field(5, tensor))),
 			"second graph to merge": append(field(7, nil), field(7, field(5, tensor))...),
 		} {
-			if _, err := ReadOneFile(append(graph, rest...)); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "lie in other files") {
+			if _, err := ReadOneFile(
+				append(graph, rest...),
+			); !errors.Is(err, inspection.ErrInvalid) ||
+				!strings.Contains(err.Error(), "lie in other files") {
 				t.Errorf("%s in %s: got %v, want ErrInvalid for tensors elsewhere", what, name, err)
 			}
 		}

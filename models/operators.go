@@ -77,7 +77,9 @@ func (c *comparison) operators(m Manifest, file *onnx.Model) {
 // CropArea returns what a graph's crop keeps, in px of an input of that size, rounded to hundredths. p.Crop must not
 // be empty.
 func CropArea(p onnx.Preprocessing, input image.Point) inspection.Box {
-	scaled := func(px, of, to int) float64 { return math.Round(100*float64(px)*float64(to)/float64(of)) / 100 }
+	scaled := func(px, of, to int) float64 {
+		return math.Round(100*float64(px)*float64(to)/float64(of)) / 100
+	}
 	return inspection.Box{
 		X1: scaled(p.Crop.Min.X, p.Full.X, input.X),
 		Y1: scaled(p.Crop.Min.Y, p.Full.Y, input.Y),
@@ -88,7 +90,8 @@ func CropArea(p onnx.Preprocessing, input image.Point) inspection.Box {
 
 // UnseenRim says which share of an image of that size lies outside an area, for people. It is "" where none does.
 func UnseenRim(area inspection.Box, size image.Point) string {
-	w, h := float64(size.X), float64(size.Y)
+	w := float64(size.X)
+	h := float64(size.Y)
 	if area == (inspection.Box{X2: w, Y2: h}) {
 		return ""
 	}
@@ -112,7 +115,9 @@ func (in Input) skippedResize(file *onnx.Model) (p onnx.Preprocessing, fed onnx.
 	if file == nil {
 		return p, fed, false
 	}
-	i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool { return t.Name == in.Name && len(t.Shape) == 4 })
+	i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool {
+		return t.Name == in.Name && len(t.Shape) == 4
+	})
 	if i < 0 || fits(in.axes(), file.Inputs[i].Shape) {
 		return p, fed, false
 	}
@@ -136,7 +141,9 @@ func (m Manifest) Adapt(graph []byte, file *onnx.Model) (adapted []byte, inputs 
 		p, fed, skips := in.skippedResize(file)
 		if skips {
 			graph, err = onnx.SkipResize(graph, p, fed)
-		} else if i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool { return t.Name == in.Name }); i >= 0 {
+		} else if i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool {
+			return t.Name == in.Name
+		}); i >= 0 {
 			fed = file.Inputs[i]
 		}
 		name := in.Name

@@ -82,8 +82,19 @@ const (
 // decoders returns the names of all decoders.
 func decoders() []string {
 	return []string{
-		DecoderPeakGrid, DecoderYOLOX, DecoderSSD, DecoderYOLOv5, DecoderYOLOv8, DecoderEnd2End, DecoderRTDETR, DecoderRFDETR, DecoderDetections, DecoderMMDeploy,
-		DecoderClassifier, DecoderSegmentation, DecoderAnomaly,
+		DecoderPeakGrid,
+		DecoderYOLOX,
+		DecoderSSD,
+		DecoderYOLOv5,
+		DecoderYOLOv8,
+		DecoderEnd2End,
+		DecoderRTDETR,
+		DecoderRFDETR,
+		DecoderDetections,
+		DecoderMMDeploy,
+		DecoderClassifier,
+		DecoderSegmentation,
+		DecoderAnomaly,
 	}
 }
 
@@ -95,17 +106,28 @@ func layoutOf(out Output) layout {
 	case DecoderYOLOX:
 		return layout{roles: []string{RoleOutput}, strides: strideForEachLevel}
 	case DecoderSSD:
-		return layout{roles: []string{RoleScores, RoleBoxes}, fields: []string{fieldBoxFormat, fieldBoxUnit, fieldBackground}}
+		return layout{
+			roles:  []string{RoleScores, RoleBoxes},
+			fields: []string{fieldBoxFormat, fieldBoxUnit, fieldBackground},
+		}
 	case DecoderYOLOv5, DecoderYOLOv8:
 		return layout{roles: []string{RoleOutput}, optional: []string{RolePrototypes}}
 	case DecoderEnd2End:
-		return layout{roles: []string{RoleOutput}, optional: []string{RolePrototypes}, fields: []string{fieldBoxFormat, fieldBoxUnit}}
+		return layout{
+			roles:    []string{RoleOutput},
+			optional: []string{RolePrototypes},
+			fields:   []string{fieldBoxFormat, fieldBoxUnit},
+		}
 	case DecoderRTDETR:
 		return layout{roles: []string{RoleOutput}}
 	case DecoderRFDETR:
 		return layout{roles: []string{RoleScores, RoleBoxes}, fields: []string{fieldActivation, fieldBackground}}
 	case DecoderDetections:
-		return layout{roles: []string{RoleScores, RoleBoxes, RoleLabels}, optional: []string{RoleCount}, fields: []string{fieldBoxFormat, fieldBoxUnit, fieldLabelOffset}}
+		return layout{
+			roles:    []string{RoleScores, RoleBoxes, RoleLabels},
+			optional: []string{RoleCount},
+			fields:   []string{fieldBoxFormat, fieldBoxUnit, fieldLabelOffset},
+		}
 	case DecoderMMDeploy:
 		return layout{roles: []string{RoleDets, RoleLabels}}
 	}
@@ -125,7 +147,9 @@ type Axis struct {
 // whether there is such an output.
 func AxesOfRank(axes []Axis, rank int) ([]Axis, bool) {
 	if rank != len(axes) {
-		axes = slices.DeleteFunc(slices.Clone(axes), func(a Axis) bool { return a.Optional })
+		axes = slices.DeleteFunc(slices.Clone(axes), func(a Axis) bool {
+			return a.Optional
+		})
 	}
 	return axes, rank == len(axes)
 }
@@ -140,20 +164,27 @@ func Batched(axes []Axis, rank int) bool {
 // for an unknown decoder. Strides must divide the input, as ParseManifest sees to.
 func (m Manifest) OutputAxes() map[string][]Axis {
 	axes := m.allAxes()
-	maps.DeleteFunc(axes, func(role string, _ []Axis) bool { return m.Output.Tensors[role] == "" })
+	maps.DeleteFunc(axes, func(role string, _ []Axis) bool {
+		return m.Output.Tensors[role] == ""
+	})
 	return axes
 }
 
 // allAxes is OutputAxes with the roles that the manifest leaves out.
 func (m Manifest) allAxes() map[string][]Axis {
 	const tensors = "output.tensors."
-	batch, classes := Axis{Size: -1, Field: "batch_sizes"}, Axis{Size: int64(len(m.Labels)), Field: "labels"}
+	batch := Axis{Size: -1, Field: "batch_sizes"}
+	classes := Axis{Size: int64(len(m.Labels)), Field: "labels"}
 	if m.Output.Background != nil {
 		classes.Size++
 	}
-	fixed := func(n int64, role string) Axis { return Axis{Size: n, Field: tensors + role} }
+	fixed := func(n int64, role string) Axis {
+		return Axis{Size: n, Field: tensors + role}
+	}
 	anchors := func(role string) Axis { return Axis{Size: -1, Field: tensors + role} }
-	found := func(role string) Axis { return Axis{Size: -1, Field: tensors + role, Empty: true} }
+	found := func(role string) Axis {
+		return Axis{Size: -1, Field: tensors + role, Empty: true}
+	}
 	switch m.Output.Decoder {
 	case DecoderPeakGrid:
 		h, w := m.cells(m.Output.Strides[0])
@@ -167,24 +198,41 @@ func (m Manifest) allAxes() map[string][]Axis {
 		open := anchors(RoleScores)
 		return map[string][]Axis{RoleScores: {batch, open, classes}, RoleBoxes: {batch, open, fixed(4, RoleBoxes)}}
 	case DecoderYOLOv5:
-		return map[string][]Axis{RoleOutput: {batch, anchors(RoleOutput), m.withMask(classes.after(5))}, RolePrototypes: prototypes(batch)}
+		return map[string][]Axis{
+			RoleOutput:     {batch, anchors(RoleOutput), m.withMask(classes.after(5))},
+			RolePrototypes: prototypes(batch),
+		}
 	case DecoderYOLOv8:
-		return map[string][]Axis{RoleOutput: {batch, m.withMask(classes.after(4)), anchors(RoleOutput)}, RolePrototypes: prototypes(batch)}
+		return map[string][]Axis{
+			RoleOutput:     {batch, m.withMask(classes.after(4)), anchors(RoleOutput)},
+			RolePrototypes: prototypes(batch),
+		}
 	case DecoderEnd2End:
-		return map[string][]Axis{RoleOutput: {batch, found(RoleOutput), m.withMask(fixed(6, RoleOutput))}, RolePrototypes: prototypes(batch)}
+		return map[string][]Axis{
+			RoleOutput:     {batch, found(RoleOutput), m.withMask(fixed(6, RoleOutput))},
+			RolePrototypes: prototypes(batch),
+		}
 	case DecoderRTDETR:
 		return map[string][]Axis{RoleOutput: {batch, found(RoleOutput), classes.after(4)}}
 	case DecoderRFDETR:
-		return map[string][]Axis{RoleScores: {batch, found(RoleScores), classes}, RoleBoxes: {batch, found(RoleBoxes), fixed(4, RoleBoxes)}}
+		return map[string][]Axis{
+			RoleScores: {batch, found(RoleScores), classes},
+			RoleBoxes:  {batch, found(RoleBoxes), fixed(4, RoleBoxes)},
+		}
 	case DecoderDetections:
 		single := batch
 		single.Optional = true
 		return map[string][]Axis{
-			RoleBoxes: {single, found(RoleBoxes), fixed(4, RoleBoxes)}, RoleScores: {single, found(RoleScores)}, RoleLabels: {single, found(RoleLabels)},
-			RoleCount: {batch, {Size: 1, Field: tensors + RoleCount, Optional: true}},
+			RoleBoxes:  {single, found(RoleBoxes), fixed(4, RoleBoxes)},
+			RoleScores: {single, found(RoleScores)},
+			RoleLabels: {single, found(RoleLabels)},
+			RoleCount:  {batch, {Size: 1, Field: tensors + RoleCount, Optional: true}},
 		}
 	case DecoderMMDeploy:
-		return map[string][]Axis{RoleDets: {batch, found(RoleDets), fixed(5, RoleDets)}, RoleLabels: {batch, found(RoleLabels)}}
+		return map[string][]Axis{
+			RoleDets:   {batch, found(RoleDets), fixed(5, RoleDets)},
+			RoleLabels: {batch, found(RoleLabels)},
+		}
 	}
 	return m.evidenceAxes(batch, classes)
 }
@@ -241,7 +289,11 @@ func (d *document) validateOutput(m *Manifest) {
 		out.ScoreFloor = 0.01
 	}
 	if !(out.ScoreFloor > 0 && out.ScoreFloor < 1) {
-		d.errorf("output.score_floor", "%v: want a score above 0 (which would keep every cell) and below 1", out.ScoreFloor)
+		d.errorf(
+			"output.score_floor",
+			"%v: want a score above 0 (which would keep every cell) and below 1",
+			out.ScoreFloor,
+		)
 	}
 	if !oneOf(d, "output.decoder", out.Decoder, decoders()...) {
 		return
@@ -286,11 +338,20 @@ func (d *document) validateStrides(m *Manifest, rule strideRule) {
 		return
 	case oneStride:
 		if len(strides) != 1 {
-			d.errorf(field, "%d strides: %s has one level: give its pixels per cell, as in [4]", len(strides), m.Output.Decoder)
+			d.errorf(
+				field,
+				"%d strides: %s has one level: give its pixels per cell, as in [4]",
+				len(strides),
+				m.Output.Decoder,
+			)
 		}
 	case strideForEachLevel:
 		if len(strides) == 0 {
-			d.errorf(field, "required by %s: give the pixels per cell of each level, as in [8, 16, 32]", m.Output.Decoder)
+			d.errorf(
+				field,
+				"required by %s: give the pixels per cell of each level, as in [8, 16, 32]",
+				m.Output.Decoder,
+			)
 		}
 	}
 	for i, s := range strides {
@@ -299,7 +360,13 @@ func (d *document) validateStrides(m *Manifest, rule strideRule) {
 		case s < 1:
 			d.errorf(f, "%d: want 1 px or more", s)
 		case len(m.Inputs) > 0 && (m.Inputs[0].Width%s != 0 || m.Inputs[0].Height%s != 0):
-			d.errorf(f, "%d does not divide the input's %dx%d: correct the stride or the size", s, m.Inputs[0].Width, m.Inputs[0].Height)
+			d.errorf(
+				f,
+				"%d does not divide the input's %dx%d: correct the stride or the size",
+				s,
+				m.Inputs[0].Width,
+				m.Inputs[0].Height,
+			)
 		case slices.Contains(strides[:i], s):
 			d.errorf(f, "%d is listed twice: remove one", s)
 		}
@@ -313,7 +380,9 @@ func (d *document) validateLayoutFields(m *Manifest, fields []string) {
 		name  string
 		check func(name string)
 	}{
-		{fieldBoxFormat, func(f string) { fill(d, f, &out.BoxFormat, BoxXYXY, BoxYXYX, BoxCXCYWH) }},
+		{fieldBoxFormat, func(f string) {
+			fill(d, f, &out.BoxFormat, BoxXYXY, BoxYXYX, BoxCXCYWH)
+		}},
 		{fieldBoxUnit, func(f string) {
 			if out.Decoder == DecoderEnd2End {
 				fill(d, f, &out.BoxUnit, BoxPixel, BoxNormalized)
@@ -326,7 +395,9 @@ func (d *document) validateLayoutFields(m *Manifest, fields []string) {
 				d.errorf(f, "%d: want an index of the graph's class axis, 0..%d (the labels and the background)", *b, len(m.Labels))
 			}
 		}},
-		{fieldActivation, func(f string) { oneOf(d, f, out.Activation, ActivationNone, ActivationSoftmax, ActivationSigmoid) }},
+		{fieldActivation, func(f string) {
+			oneOf(d, f, out.Activation, ActivationNone, ActivationSoftmax, ActivationSigmoid)
+		}},
 		{fieldLabelOffset, func(f string) {
 			if out.LabelOffset < 0 || out.LabelOffset > 1 {
 				d.errorf(f, "%d: want 0, or 1 where the graph's labels begin at 1", out.LabelOffset)

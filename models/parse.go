@@ -66,7 +66,10 @@ func (d *document) errorAt(line int, field, format string, args ...any) {
 	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s%s", d.file, line, field, fmt.Sprintf(format, args...)))
 }
 
-func (d *document) given(field string) bool { _, ok := d.lines[field]; return ok }
+func (d *document) given(field string) bool {
+	_, ok := d.lines[field]
+	return ok
+}
 
 // parse returns the document's top node, or notes why there is none.
 func (d *document) parse(data []byte) *yaml.Node {
@@ -101,7 +104,8 @@ func (d *document) read(n *yaml.Node, v reflect.Value, field string) {
 		return
 	}
 	d.lines[field] = n.Line
-	if n.Kind == yaml.ScalarNode && n.Value == Unstated && n.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) == 0 {
+	if n.Kind == yaml.ScalarNode && n.Value == Unstated &&
+		n.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) == 0 {
 		d.errorAt(n.Line, field, "%s: state it; the comment beside it says what it may be", Unstated)
 		return
 	}
@@ -146,7 +150,12 @@ func (d *document) readStruct(n *yaml.Node, v reflect.Value, field string) {
 	d.pairs(n, field, func(key string, value *yaml.Node) {
 		i, ok := fields[key]
 		if !ok {
-			d.errorAt(value.Line, join(field, key), "unknown field: remove it, or use one of %s", strings.Join(names, ", "))
+			d.errorAt(
+				value.Line,
+				join(field, key),
+				"unknown field: remove it, or use one of %s",
+				strings.Join(names, ", "),
+			)
 			return
 		}
 		d.read(value, v.Field(i), join(field, key))
@@ -161,7 +170,8 @@ func (d *document) pairs(n *yaml.Node, field string, f func(key string, value *y
 	}
 	var seen []string
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
+		key := n.Content[i]
+		value := n.Content[i+1]
 		switch {
 		case key.Kind != yaml.ScalarNode:
 			d.errorAt(key.Line, field, "a field's name must be plain text, got %s", describe(key))

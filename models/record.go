@@ -36,9 +36,16 @@ func openRecord(path string) (*record, error) {
 		}
 		var a inspection.Activation
 		if err := json.Unmarshal(line, &a); err != nil || a.Model == "" {
-			return nil, fmt.Errorf("%w: %s:%d: it is no activation: restore the file from a backup, or remove it and activate again", inspection.ErrInvalid, path, number)
+			return nil, fmt.Errorf(
+				"%w: %s:%d: it is no activation: restore the file from a backup, or remove it and activate again",
+				inspection.ErrInvalid,
+				path,
+				number,
+			)
 		}
-		r.list, r.size, data = append(r.list, a), r.size+int64(len(line))+1, rest
+		r.list = append(r.list, a)
+		r.size = r.size + int64(len(line)) + 1
+		data = rest
 	}
 }
 
@@ -61,7 +68,8 @@ func (r *record) add(a inspection.Activation) error {
 	if err != nil {
 		return unwritable("record the activation", err)
 	}
-	r.list, r.size = append(r.list, a), r.size+int64(len(line))
+	r.list = append(r.list, a)
+	r.size = r.size + int64(len(line))
 	return nil
 }
 

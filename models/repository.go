@@ -136,7 +136,12 @@ func (s *snapshot) sort() {
 func (s *snapshot) scan(root Root) error {
 	names, err := fs.ReadDir(root.FS, ".")
 	if err != nil {
-		return fmt.Errorf("%w: model repository %s: %w: name an existing folder of models, or leave it out to use the models that ship", inspection.ErrInvalid, root.Name, err)
+		return fmt.Errorf(
+			"%w: model repository %s: %w: name an existing folder of models, or leave it out to use the models that ship",
+			inspection.ErrInvalid,
+			root.Name,
+			err,
+		)
 	}
 	for _, n := range names {
 		if !isDir(root.FS, n.Name()) || strings.HasPrefix(n.Name(), ".") {
@@ -172,9 +177,22 @@ func found(root Root, name, version string) Entry {
 	e := Entry{Name: name, Version: version, Root: root.Name}
 	switch {
 	case !validName(name):
-		e.Err = fmt.Errorf("%w: model folder %s/%s: name %q: use a-z, 0-9, _ and -, and begin with a letter or digit", inspection.ErrInvalid, root.Name, name, name)
+		e.Err = fmt.Errorf(
+			"%w: model folder %s/%s: name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			inspection.ErrInvalid,
+			root.Name,
+			name,
+			name,
+		)
 	case number(version) < 1:
-		e.Err = fmt.Errorf("%w: model folder %s/%s/%s: version %q: use a whole number from 1 on, without leading zeros", inspection.ErrInvalid, root.Name, name, version, version)
+		e.Err = fmt.Errorf(
+			"%w: model folder %s/%s/%s: version %q: use a whole number from 1 on, without leading zeros",
+			inspection.ErrInvalid,
+			root.Name,
+			name,
+			version,
+			version,
+		)
 	default:
 		e.Model, e.Err = load(root, name, version)
 	}
@@ -191,16 +209,30 @@ func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	last, ok := acts.last(name)
 	if ok {
 		if from != "" && want != last.To {
-			note = fmt.Sprintf("%s says %q and is not looked at any more: version %s was activated on %s by %s", from, want, last.To, last.At.Format(time.RFC3339), last.By)
+			note = fmt.Sprintf(
+				"%s says %q and is not looked at any more: version %s was activated on %s by %s",
+				from,
+				want,
+				last.To,
+				last.At.Format(time.RFC3339),
+				last.By,
+			)
 		}
-		want, from, err, remedy = last.To, "the record of activations", nil, "activate"
+		want = last.To
+		from = "the record of activations"
+		err = nil
+		remedy = "activate"
 	}
 	switch {
 	case err != nil:
 		s.broken[name] = err
 		return
 	case from != "" && want == "":
-		s.broken[name] = fmt.Errorf("%w: no version is active: activate one of %s", inspection.ErrInvalid, strings.Join(s.versions(name), ", "))
+		s.broken[name] = fmt.Errorf(
+			"%w: no version is active: activate one of %s",
+			inspection.ErrInvalid,
+			strings.Join(s.versions(name), ", "),
+		)
 		return
 	}
 	best := -1
@@ -211,12 +243,24 @@ func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	}
 	switch {
 	case best >= 0 && last.Digest != "" && s.entries[best].Model != nil && s.entries[best].Model.Ref.Digest != last.Digest:
-		err := otherFiles(s.entries[best].Model.Ref, last.Digest, fmt.Sprintf("was activated on %s by %s", last.At.Format(time.RFC3339), last.By))
+		err := otherFiles(
+			s.entries[best].Model.Ref,
+			last.Digest,
+			fmt.Sprintf("was activated on %s by %s", last.At.Format(time.RFC3339), last.By),
+		)
 		s.entries[best].Note, s.broken[name] = err.Error(), fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	case best >= 0:
-		s.entries[best].Active, s.entries[best].Note = true, note
+		s.entries[best].Active = true
+		s.entries[best].Note = note
 	case from != "":
-		s.broken[name] = fmt.Errorf("%w: %s says %q, and there is no such version: %s one of %s", inspection.ErrInvalid, from, want, remedy, strings.Join(s.versions(name), ", "))
+		s.broken[name] = fmt.Errorf(
+			"%w: %s says %q, and there is no such version: %s one of %s",
+			inspection.ErrInvalid,
+			from,
+			want,
+			remedy,
+			strings.Join(s.versions(name), ", "),
+		)
 	}
 }
 
@@ -225,7 +269,8 @@ func (s *snapshot) resettle(name string, roots []Root, acts *record) {
 	delete(s.broken, name)
 	for i := range s.entries {
 		if s.entries[i].Name == name {
-			s.entries[i].Active, s.entries[i].Note = false, ""
+			s.entries[i].Active = false
+			s.entries[i].Note = ""
 		}
 	}
 	if len(s.versions(name)) > 0 {
@@ -262,7 +307,13 @@ func (s *snapshot) names() []string {
 // unknown is the error for a version that is not there.
 func (s *snapshot) unknown(name, version string, roots []Root) error {
 	if vs := s.versions(name); len(vs) > 0 {
-		return fmt.Errorf("%w: %s has no version %q; it has %s", inspection.ErrUnknownModel, name, version, strings.Join(vs, ", "))
+		return fmt.Errorf(
+			"%w: %s has no version %q; it has %s",
+			inspection.ErrUnknownModel,
+			name,
+			version,
+			strings.Join(vs, ", "),
+		)
 	}
 	names := strings.Join(s.names(), ", ")
 	if names == "" {
@@ -272,7 +323,13 @@ func (s *snapshot) unknown(name, version string, roots []Root) error {
 	for _, root := range roots {
 		in = append(in, root.Name)
 	}
-	return fmt.Errorf("%w: %q; the models in %s are: %s", inspection.ErrUnknownModel, name, strings.Join(in, ", "), names)
+	return fmt.Errorf(
+		"%w: %q; the models in %s are: %s",
+		inspection.ErrUnknownModel,
+		name,
+		strings.Join(in, ", "),
+		names,
+	)
 }
 
 // active returns the version of name that is active, "" where none is.
@@ -294,7 +351,9 @@ func (s *snapshot) digest(name, version string) string {
 }
 
 func (s *snapshot) find(name, version string) int {
-	return slices.IndexFunc(s.entries, func(e Entry) bool { return e.Name == name && e.Version == version })
+	return slices.IndexFunc(s.entries, func(e Entry) bool {
+		return e.Name == name && e.Version == version
+	})
 }
 
 func (s *snapshot) versions(name string) []string {

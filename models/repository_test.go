@@ -64,7 +64,8 @@ func TestRepositoryActiveFile(t *testing.T) {
 	fsys["pair/active"] = &fstest.MapFile{Data: []byte("3")}
 	r := open(t, Root{"here", fsys})
 	_, err := r.Get("pair", "")
-	if !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), `here/pair/active says "3"`) || !strings.Contains(err.Error(), "1, 2") {
+	if !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), `here/pair/active says "3"`) ||
+		!strings.Contains(err.Error(), "1, 2") {
 		t.Errorf("active file says 3: got %v, want an error that names the file, its word and what there is", err)
 	}
 	if _, err := r.Get("pair", "2"); err != nil {
@@ -91,7 +92,8 @@ func TestRepositoryBrokenVersionHidesNone(t *testing.T) {
 	r := open(t, Root{"here", fsys})
 
 	want := map[string]string{ // version: what its error says; "" for none
-		"pair@1": "", "good@7": "",
+		"pair@1":  "",
+		"good@7":  "",
 		"pair@2":  "here/pair/2/model.yaml:1: task",
 		"pair@v3": `version "v3"`,
 		"pair@04": `version "04"`,
@@ -115,7 +117,11 @@ func TestRepositoryBrokenVersionHidesNone(t *testing.T) {
 		t.Errorf("List lacks %s", v)
 	}
 	// The newest version is damaged: judging with an older one in its place would be a silent change of model.
-	if _, err := r.Get("pair", ""); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "pair@2 is broken") {
+	if _, err := r.Get(
+		"pair",
+		"",
+	); !errors.Is(err, inspection.ErrUnknownModel) ||
+		!strings.Contains(err.Error(), "pair@2 is broken") {
 		t.Errorf("Get(pair): got %v, want an error that says that version 2 is broken", err)
 	}
 	if m, err := r.Get("pair", "1"); err != nil || m.Ref.Version != "1" {
@@ -132,20 +138,28 @@ func TestRepositoryUnknown(t *testing.T) {
 		{"pear", "", `"pear"; the models in here are: coco, pair`},
 		{"pair", "9", `pair has no version "9"; it has 1`},
 	} {
-		if _, err := r.Get(c.name, c.version); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), c.want) {
+		if _, err := r.Get(
+			c.name,
+			c.version,
+		); !errors.Is(err, inspection.ErrUnknownModel) ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("Get(%s, %q): got %v, want ErrUnknownModel with %s", c.name, c.version, err, c.want)
 		}
 	}
 	if _, err := open(t).Get("pair", ""); !errors.Is(err, inspection.ErrUnknownModel) {
 		t.Errorf("no roots: got %v, want ErrUnknownModel", err)
 	}
-	if _, err := Open(Dir(filepath.Join(t.TempDir(), "nowhere"))); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "nowhere") {
+	if _, err := Open(
+		Dir(filepath.Join(t.TempDir(), "nowhere")),
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "nowhere") {
 		t.Errorf("missing folder: got %v, want ErrInvalid that names it", err)
 	}
 }
 
 func TestRepositoryFirstRootWins(t *testing.T) {
-	mine, theirs := fstest.MapFS{}, fstest.MapFS{"pair/active": {Data: []byte("1")}}
+	mine := fstest.MapFS{}
+	theirs := fstest.MapFS{"pair/active": {Data: []byte("1")}}
 	version(mine, "pair/1", "mine")
 	version(theirs, "pair/1", "theirs")
 	version(theirs, "pair/2", "theirs")
@@ -158,7 +172,12 @@ func TestRepositoryFirstRootWins(t *testing.T) {
 		t.Errorf("got %s@%s %q from %s, want version 1 of mine", m.Ref.Name, m.Ref.Version, g, m.GraphPath())
 	}
 	mine["pair/active"] = &fstest.MapFile{Data: []byte("2")}
-	if m, err := open(t, Root{"mine", mine}, Root{"theirs", theirs}).Get("pair", ""); err != nil || m.Ref.Version != "2" {
+	if m, err := open(
+		t,
+		Root{"mine", mine},
+		Root{"theirs", theirs},
+	).Get("pair", ""); err != nil ||
+		m.Ref.Version != "2" {
 		t.Errorf("my active file says 2: got %v, %v", m, err)
 	}
 }
@@ -185,7 +204,8 @@ func TestGraphNoticesAChange(t *testing.T) {
 			t.Fatalf("unchanged: got %v", err)
 		}
 		write(file, "Graph")
-		if _, err := m.Graph(); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "changed on disk") {
+		if _, err := m.Graph(); !errors.Is(err, inspection.ErrInvalid) ||
+			!strings.Contains(err.Error(), "changed on disk") {
 			t.Errorf("%s changed: got %v, want ErrInvalid that says so", file, err)
 		}
 		if err := os.Remove(filepath.Join(v, file)); err != nil {
@@ -256,7 +276,14 @@ func TestModelsServedByManifestAlone(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			m, err := open(t, Root{"here", fstest.MapFS{name + "/1/" + GraphFile: {Data: g}, name + "/1/" + ManifestFile: {Data: text}}}, Shipped()).Get(name, "")
+			m, err := open(
+				t,
+				Root{
+					"here",
+					fstest.MapFS{name + "/1/" + GraphFile: {Data: g}, name + "/1/" + ManifestFile: {Data: text}},
+				},
+				Shipped(),
+			).Get(name, "")
 			if err != nil {
 				t.Fatal(err)
 			}

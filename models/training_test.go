@@ -18,8 +18,11 @@ func TestTrainingSurvivesAnyOperatorName(t *testing.T) {
 	names := []string{"UNKNOWN", "null", "007", "*a", "a: [b", "李娜"}
 	for _, file := range []string{"good/0001.png", "../0001.png"} {
 		want := models.Training{
-			By: "eve\ngolden:", Comparison: &inspection.LearningReport{Operators: names, Base: "1"},
-			Images: []models.TrainingImage{{File: file, Operators: names, Defects: []models.Corners{{1, 2, 3, 4.5}}}},
+			By:         "eve\ngolden:",
+			Comparison: &inspection.LearningReport{Operators: names, Base: "1"},
+			Images: []models.TrainingImage{
+				{File: file, Operators: names, Defects: []models.Corners{{1, 2, 3, 4.5}}},
+			},
 		}
 		text, err := models.WithTraining(base, want)
 		if err != nil {

@@ -48,16 +48,33 @@ func (r *Repository) Begin(name, version string) (*Upload, error) {
 	case r.writable == nil:
 		return nil, errReadOnly
 	case !validName(name) || len(name) > inspection.MaxName:
-		return nil, fmt.Errorf("%w: name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit", inspection.ErrInvalid, name)
+		return nil, fmt.Errorf(
+			"%w: name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			inspection.ErrInvalid,
+			name,
+		)
 	case number(version) < 1:
-		return nil, fmt.Errorf("%w: version %.40q: use a whole number from 1 on, without leading zeros", inspection.ErrInvalid, version)
+		return nil, fmt.Errorf(
+			"%w: version %.40q: use a whole number from 1 on, without leading zeros",
+			inspection.ErrInvalid,
+			version,
+		)
 	}
 	select {
 	case r.writable.uploads <- struct{}{}:
 	default:
-		return nil, fmt.Errorf("%w: %d versions are being uploaded: wait for one to end", inspection.ErrOverloaded, maxUploads)
+		return nil, fmt.Errorf(
+			"%w: %d versions are being uploaded: wait for one to end",
+			inspection.ErrOverloaded,
+			maxUploads,
+		)
 	}
-	u := &Upload{repository: r, name: name, version: version, free: r.writable.MaxBytes}
+	u := &Upload{
+		repository: r,
+		name:       name,
+		version:    version,
+		free:       r.writable.MaxBytes,
+	}
 	var err error
 	if u.root, err = os.MkdirTemp(r.writable.Dir, uploadPrefix); err == nil {
 		err = os.MkdirAll(u.dir(), 0o750)
@@ -78,11 +95,23 @@ func (u *Upload) File(name string, size int64, sha string) error {
 	}
 	switch {
 	case !ValidFile(name):
-		return fmt.Errorf("%w: file %.80q: want a path within the version's folder, at most one folder deep, of letters, digits, dots, _ and -", inspection.ErrInvalid, name)
+		return fmt.Errorf(
+			"%w: file %.80q: want a path within the version's folder, at most one folder deep, of letters, digits, "+
+				"dots, _ and -",
+			inspection.ErrInvalid,
+			name,
+		)
 	case slices.Contains(u.files, name):
 		return fmt.Errorf("%w: file %s is sent twice", inspection.ErrInvalid, name)
 	case size < 1 || size > u.free:
-		return fmt.Errorf("%w: file %s has %d bytes: want 1 to %d, for a version may have %d (models.upload_bytes)", inspection.ErrInvalid, name, size, u.free, u.repository.writable.MaxBytes)
+		return fmt.Errorf(
+			"%w: file %s has %d bytes: want 1 to %d, for a version may have %d (models.upload_bytes)",
+			inspection.ErrInvalid,
+			name,
+			size,
+			u.free,
+			u.repository.writable.MaxBytes,
+		)
 	case len(u.files) >= maxFiles:
 		return fmt.Errorf("%w: file %s is one too many: no version has so many files", inspection.ErrInvalid, name)
 	}
@@ -99,8 +128,15 @@ func (u *Upload) File(name string, size int64, sha string) error {
 	if err != nil {
 		return unwritable("write "+name, err)
 	}
-	u.files, u.free = append(u.files, name), u.free-size
-	u.file = &incoming{name: name, out: out, sum: sha256.New(), want: strings.ToLower(sha), left: size}
+	u.files = append(u.files, name)
+	u.free = u.free - size
+	u.file = &incoming{
+		name: name,
+		out:  out,
+		sum:  sha256.New(),
+		want: strings.ToLower(sha),
+		left: size,
+	}
 	return nil
 }
 
@@ -140,7 +176,13 @@ func (u *Upload) finish() error {
 	case f.left > 0:
 		return fmt.Errorf("%w: file %s: %d bytes are missing: send it again", inspection.ErrInvalid, f.name, f.left)
 	case got != f.want:
-		return fmt.Errorf("%w: file %s: SHA-256 is %s, want %.64q: it was damaged on its way: send it again", inspection.ErrInvalid, f.name, got, f.want)
+		return fmt.Errorf(
+			"%w: file %s: SHA-256 is %s, want %.64q: it was damaged on its way: send it again",
+			inspection.ErrInvalid,
+			f.name,
+			got,
+			f.want,
+		)
 	}
 	return nil
 }
@@ -164,7 +206,13 @@ func (u *Upload) Commit() (ref inspection.ModelRef, existed bool, err error) {
 func (u *Upload) check() (*Model, error) {
 	for _, name := range []string{ManifestFile, GraphFile} {
 		if !slices.Contains(u.files, name) {
-			return nil, fmt.Errorf("%w: %s was not sent: a version needs %s and %s", inspection.ErrInvalid, name, GraphFile, ManifestFile)
+			return nil, fmt.Errorf(
+				"%w: %s was not sent: a version needs %s and %s",
+				inspection.ErrInvalid,
+				name,
+				GraphFile,
+				ManifestFile,
+			)
 		}
 	}
 	text, err := os.ReadFile(filepath.Join(u.dir(), ManifestFile))
@@ -243,14 +291,35 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 		case e.Model != nil && e.Model.Ref.Digest == m.Ref.Digest:
 			return true, nil
 		case e.Model != nil:
-			return false, fmt.Errorf("%w: %s@%s has other files (digest %.12s…, these have %.12s…): a version that is there is never changed, so give this one a number of its own", inspection.ErrExists, u.name, u.version, e.Model.Ref.Digest, m.Ref.Digest)
+			return false, fmt.Errorf(
+				"%w: %s@%s has other files (digest %.12s…, these have %.12s…): "+
+					"a version that is there is never changed, so give this one a number of its own",
+				inspection.ErrExists,
+				u.name,
+				u.version,
+				e.Model.Ref.Digest,
+				m.Ref.Digest,
+			)
 		}
-		return false, fmt.Errorf("%w: %s@%s is there and broken: remove it first", inspection.ErrExists, u.name, u.version)
+		return false, fmt.Errorf(
+			"%w: %s@%s is there and broken: remove it first",
+			inspection.ErrExists,
+			u.name,
+			u.version,
+		)
 	}
 	if _, recorded := w.record.last(u.name); !recorded {
-		keep := inspection.Activation{Model: u.name, Act: inspection.ActivationKeep, To: now.active(u.name), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is pushed, which activates nothing", u.version)}
+		keep := inspection.Activation{
+			Model:  u.name,
+			Act:    inspection.ActivationKeep,
+			To:     now.active(u.name),
+			At:     time.Now().UTC(),
+			By:     "the node",
+			Reason: fmt.Sprintf("version %s is pushed, which activates nothing", u.version),
+		}
 		keep.Digest = now.digest(u.name, keep.To)
-		keep.From, keep.FromDigest = keep.To, keep.Digest
+		keep.From = keep.To
+		keep.FromDigest = keep.Digest
 		if err := w.record.add(keep); err != nil {
 			return false, err
 		}
@@ -264,7 +333,12 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 	}
 	m.root = w.root
 	next := now.clone()
-	next.entries = append(next.entries, Entry{Name: u.name, Version: u.version, Root: w.root.Name, Model: m})
+	next.entries = append(next.entries, Entry{
+		Name:    u.name,
+		Version: u.version,
+		Root:    w.root.Name,
+		Model:   m,
+	})
 	next.sort()
 	next.resettle(u.name, r.roots, w.record)
 	r.now.Store(next)
@@ -277,9 +351,23 @@ func (w *writable) laidByHand(u *Upload, m *Model) error {
 	there, err := load(w.root, u.name, u.version)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: %s@%s is in the model repository and is broken: remove it first: %w", inspection.ErrExists, u.name, u.version, err)
+		return fmt.Errorf(
+			"%w: %s@%s is in the model repository and is broken: remove it first: %w",
+			inspection.ErrExists,
+			u.name,
+			u.version,
+			err,
+		)
 	case there.Ref.Digest != m.Ref.Digest:
-		return fmt.Errorf("%w: %s@%s is in the model repository with other files (digest %.12s…, these have %.12s…): give this one a number of its own", inspection.ErrExists, u.name, u.version, there.Ref.Digest, m.Ref.Digest)
+		return fmt.Errorf(
+			"%w: %s@%s is in the model repository with other files (digest %.12s…, these have %.12s…): "+
+				"give this one a number of its own",
+			inspection.ErrExists,
+			u.name,
+			u.version,
+			there.Ref.Digest,
+			m.Ref.Digest,
+		)
 	}
 	return nil
 }

@@ -27,11 +27,18 @@ func (d *document) validate(m *Manifest) {
 	for i := range m.Inputs {
 		field := fmt.Sprintf("inputs[%d]", i)
 		d.validateInput(field, m.Task, &m.Inputs[i])
-		if slices.ContainsFunc(m.Inputs[:i], func(in Input) bool { return in.Name == m.Inputs[i].Name }) {
+		if slices.ContainsFunc(m.Inputs[:i], func(in Input) bool {
+			return in.Name == m.Inputs[i].Name
+		}) {
 			d.errorf(field+".name", "%q is named twice: give each input of the graph one entry", m.Inputs[i].Name)
 		}
 		if in := m.Inputs[i]; in.Decode != m.Inputs[0].Decode {
-			d.errorf(field+".decode", "%s beside %s: a frame is decoded once: write the same for all inputs", in.Decode, m.Inputs[0].Decode)
+			d.errorf(
+				field+".decode",
+				"%s beside %s: a frame is decoded once: write the same for all inputs",
+				in.Decode,
+				m.Inputs[0].Decode,
+			)
 		}
 	}
 	for i := range m.Constants {
@@ -58,7 +65,11 @@ func (d *document) validateMadeFor(m *Manifest) {
 	f := &m.MadeFor
 	if !slices.ContainsFunc(m.Inputs, Input.NeedsReference) {
 		if d.given("made_for") {
-			d.errorf("made_for", "has no effect: no input of the model is filled from a reference: remove it, and limit images by the recipe's image")
+			d.errorf(
+				"made_for",
+				"has no effect: no input of the model is filled from a reference: "+
+					"remove it, and limit images by the recipe's image",
+			)
 		}
 		return
 	}
@@ -119,14 +130,21 @@ func (d *document) validateDecode(field string, in *Input) {
 	case in.Resize == ResizeNone:
 		d.errorf(field+".decode", "has no effect with resize: none: remove it")
 	case in.NeedsReference():
-		d.errorf(field+".decode", "scaled: a frame is laid over its template, which is decoded in full, and the two would differ everywhere: remove it, or remove reference and difference from sources")
+		d.errorf(
+			field+".decode",
+			"scaled: a frame is laid over its template, which is decoded in full, "+
+				"and the two would differ everywhere: remove it, or remove reference and difference from sources",
+		)
 	}
 }
 
 func (d *document) validateResize(field string, task Task, in *Input) {
 	oneOf(d, field+".resize", in.Resize, Letterbox, Stretch, Crop, ResizeNone)
 	if in.Resize == Crop && task != TaskClassify {
-		d.errorf(field+".resize", "crop is for task: classify: elsewhere what lies beyond the middle would be missed: use letterbox or stretch")
+		d.errorf(
+			field+".resize",
+			"crop is for task: classify: elsewhere what lies beyond the middle would be missed: use letterbox or stretch",
+		)
 	}
 	fill(d, field+".interpolation", &in.Interpolation, Antialias, Area, Linear)
 	fill(d, field+".anchor", &in.Anchor, Center, TopLeft)
@@ -172,11 +190,16 @@ func (d *document) validateValues(field string, in *Input) {
 }
 
 func (d *document) validateConstant(i int, m *Manifest) {
-	field, c := fmt.Sprintf("constants[%d]", i), m.Constants[i]
+	field := fmt.Sprintf("constants[%d]", i)
+	c := m.Constants[i]
 	switch {
 	case c.Name == "":
 		d.errorf(field+".name", "required: write the graph's input name")
-	case slices.ContainsFunc(m.Inputs, func(in Input) bool { return in.Name == c.Name }) || slices.ContainsFunc(m.Constants[:i], func(o Constant) bool { return o.Name == c.Name }):
+	case slices.ContainsFunc(m.Inputs, func(in Input) bool {
+		return in.Name == c.Name
+	}) || slices.ContainsFunc(m.Constants[:i], func(o Constant) bool {
+		return o.Name == c.Name
+	}):
 		d.errorf(field+".name", "%q is named twice: give each input of the graph one entry", c.Name)
 	}
 	if !oneOf(d, field+".type", c.Type, Float32, Float64, Int64, Int32, Uint8, Bool) {
@@ -251,7 +274,12 @@ func (d *document) validateLabels(labels []string) {
 		field := fmt.Sprintf("labels[%d]", i)
 		switch {
 		case l == "" || l != strings.TrimSpace(l) || inspection.ValidName(field, l) != nil:
-			d.errorf(field, "%.40q: want a name of at most %d printable bytes, without blanks around it", l, inspection.MaxName)
+			d.errorf(
+				field,
+				"%.40q: want a name of at most %d printable bytes, without blanks around it",
+				l,
+				inspection.MaxName,
+			)
 		case l == "*":
 			d.errorf(field, "\"*\" stands for every other class in recipes: choose another name")
 		case seen[l]:
@@ -271,7 +299,12 @@ func (d *document) validateBatches(m *Manifest) {
 	before := 0
 	for i, n := range m.BatchSizes {
 		if n <= before || n > maxBatch {
-			d.errorf(fmt.Sprintf("batch_sizes[%d]", i), "%d: want ascending sizes of 1..%d, such as [1, 2, 4, 8]", n, maxBatch)
+			d.errorf(
+				fmt.Sprintf("batch_sizes[%d]", i),
+				"%d: want ascending sizes of 1..%d, such as [1, 2, 4, 8]",
+				n,
+				maxBatch,
+			)
 		}
 		before = n
 	}
@@ -307,22 +340,35 @@ func (d *document) validateVariants(vs []Variant) {
 	if d.given("variants") && len(vs) == 0 {
 		d.errorf("variants", "empty: list the other graphs, or leave it out for none")
 	}
-	names, files := []string{DefaultVariant}, []string{GraphFile}
+	names := []string{DefaultVariant}
+	files := []string{GraphFile}
 	for i, v := range vs {
 		field := fmt.Sprintf("variants[%d]", i)
 		switch {
 		case !validName(v.Name):
 			d.errorf(field+".name", "%.40q: use a-z, 0-9, _ and -, and begin with a letter or digit", v.Name)
 		case slices.Contains(names, v.Name):
-			d.errorf(field+".name", "%q is taken: %s is %q, and each other graph needs a name of its own", v.Name, GraphFile, DefaultVariant)
+			d.errorf(
+				field+".name",
+				"%q is taken: %s is %q, and each other graph needs a name of its own",
+				v.Name,
+				GraphFile,
+				DefaultVariant,
+			)
 		}
 		switch {
 		case !strings.HasSuffix(v.File, ".onnx") || strings.ContainsAny(v.File, `/\`) || strings.HasPrefix(v.File, "."):
-			d.errorf(field+".file", "%.40q: want the name of a graph beside %s, such as model.int8.onnx", v.File, GraphFile)
+			d.errorf(
+				field+".file",
+				"%.40q: want the name of a graph beside %s, such as model.int8.onnx",
+				v.File,
+				GraphFile,
+			)
 		case slices.Contains(files, v.File):
 			d.errorf(field+".file", "%s is listed already: name another graph, or remove this", v.File)
 		}
-		names, files = append(names, v.Name), append(files, v.File)
+		names = append(names, v.Name)
+		files = append(files, v.File)
 	}
 }
 

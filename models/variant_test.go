@@ -13,7 +13,9 @@ import (
 func withInt8() fstest.MapFS {
 	fsys := fstest.MapFS{}
 	version(fsys, "pair/1", "floats")
-	fsys["pair/1/"+ManifestFile] = &fstest.MapFile{Data: []byte(minimal + "variants: [{name: int8, file: model.int8.onnx}]\n")}
+	fsys["pair/1/"+ManifestFile] = &fstest.MapFile{
+		Data: []byte(minimal + "variants: [{name: int8, file: model.int8.onnx}]\n"),
+	}
 	fsys["pair/1/model.int8.onnx"] = &fstest.MapFile{Data: []byte("bytes")}
 	return fsys
 }
@@ -29,7 +31,10 @@ func TestAVersionMayHaveSeveralGraphs(t *testing.T) {
 			t.Errorf("variant %q: got %q, %v; want %q", variant, got, err, want)
 		}
 	}
-	if _, err := m.VariantGraph("int4"); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "it has default, int8") {
+	if _, err := m.VariantGraph(
+		"int4",
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "it has default, int8") {
 		t.Errorf("a variant that is not listed: got %v, want ErrInvalid that names the others", err)
 	}
 	fsys["pair/1/model.int8.onnx"].Data = []byte("Bytes")
@@ -40,7 +45,8 @@ func TestAVersionMayHaveSeveralGraphs(t *testing.T) {
 	if other.Ref.Digest == m.Ref.Digest {
 		t.Error("the digest does not cover the variant's graph")
 	}
-	if _, err := m.Graph(); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "changed on disk") {
+	if _, err := m.Graph(); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "changed on disk") {
 		t.Errorf("the variant changed: got %v, want ErrInvalid that says so", err)
 	}
 }

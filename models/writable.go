@@ -48,7 +48,12 @@ func OpenWritable(w Writable, roots ...Root) (*Repository, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &writable{Writable: w, root: Dir(w.Dir), record: acts, uploads: make(chan struct{}, maxUploads)}
+	out := &writable{
+		Writable: w,
+		root:     Dir(w.Dir),
+		record:   acts,
+		uploads:  make(chan struct{}, maxUploads),
+	}
 	if err := out.tidy(); err != nil {
 		return nil, err
 	}
@@ -66,7 +71,10 @@ func (w *writable) tidy() error {
 		if !strings.HasPrefix(e.Name(), uploadPrefix) && !strings.HasPrefix(e.Name(), removedPrefix) {
 			continue
 		}
-		if err := os.RemoveAll(filepath.Join(w.Dir, e.Name())); err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS) {
+		if err := os.RemoveAll(
+			filepath.Join(w.Dir, e.Name()),
+		); err != nil && !errors.Is(err, fs.ErrPermission) &&
+			!errors.Is(err, syscall.EROFS) {
 			return fmt.Errorf("remove what an upload left: %w", err)
 		}
 	}
@@ -97,7 +105,9 @@ func (r *Repository) Activate(a inspection.Activation) (done inspection.Activati
 	if now.find(a.Model, a.To) < 0 { // removed in between
 		return a, false, now.unknown(a.Model, a.To, r.roots)
 	}
-	a.From, a.Digest, a.At = now.active(a.Model), m.Ref.Digest, time.Now().UTC()
+	a.From = now.active(a.Model)
+	a.Digest = m.Ref.Digest
+	a.At = time.Now().UTC()
 	a.FromDigest = now.digest(a.Model, a.From)
 	if err := r.writable.record.add(a); err != nil {
 		return a, false, err
@@ -143,22 +153,39 @@ func (r *Repository) Before(name string) (string, error) {
 	version, digest := r.acts().before(name)
 	r.mu.Unlock()
 	if version == "" {
-		return "", fmt.Errorf("%w: no version of %s was active before the present one: activate one by its number", inspection.ErrRefused, name)
+		return "", fmt.Errorf(
+			"%w: no version of %s was active before the present one: activate one by its number",
+			inspection.ErrRefused,
+			name,
+		)
 	}
 	m, err := r.Get(name, version)
 	if err != nil {
 		return "", err
 	}
 	if digest != "" && m.Ref.Digest != digest {
-		return "", fmt.Errorf("%w: %w", inspection.ErrRefused, otherFiles(m.Ref, digest, "was active before the present one"))
+		return "", fmt.Errorf(
+			"%w: %w",
+			inspection.ErrRefused,
+			otherFiles(m.Ref, digest, "was active before the present one"),
+		)
 	}
 	return version, nil
 }
 
 // otherFiles says that a version is not the one that the record means.
 func otherFiles(now inspection.ModelRef, recorded, what string) error {
-	return fmt.Errorf("%s@%s with the digest %.12s… %s, and what lies there now has %.12s…: activate %s@%s if that shall judge, or remove it and push the one that was recorded",
-		now.Name, now.Version, recorded, what, now.Digest, now.Name, now.Version)
+	return fmt.Errorf(
+		"%s@%s with the digest %.12s… %s, and what lies there now has %.12s…: "+
+			"activate %s@%s if that shall judge, or remove it and push the one that was recorded",
+		now.Name,
+		now.Version,
+		recorded,
+		what,
+		now.Digest,
+		now.Name,
+		now.Version,
+	)
 }
 
 // History returns the recorded activations of a model, or with "" of all, the latest first.
@@ -191,9 +218,19 @@ func (r *Repository) Remove(name, version string) error {
 	case i < 0:
 		return now.unknown(name, version, r.roots)
 	case now.entries[i].Active && len(now.versions(name)) > 1:
-		return fmt.Errorf("%w: %s@%s is the active version: activate another one first", inspection.ErrRefused, name, version)
+		return fmt.Errorf(
+			"%w: %s@%s is the active version: activate another one first",
+			inspection.ErrRefused,
+			name,
+			version,
+		)
 	case now.entries[i].Root != w.root.Name:
-		return fmt.Errorf("%w: %s@%s is part of the program or lies in another folder than what is pushed: it cannot be removed", inspection.ErrRefused, name, version)
+		return fmt.Errorf(
+			"%w: %s@%s is part of the program or lies in another folder than what is pushed: it cannot be removed",
+			inspection.ErrRefused,
+			name,
+			version,
+		)
 	}
 	if now.entries[i].Active {
 		var err error
@@ -212,7 +249,8 @@ func (r *Repository) Remove(name, version string) error {
 	next := now.clone()
 	next.entries = slices.Delete(next.entries, i, i+1)
 	for _, root := range r.roots[1:] { // one that it hid
-		if dir := name + "/" + version; next.find(name, version) < 0 && isDir(root.FS, dir) && holdsModel(root.FS, dir) {
+		if dir := name + "/" + version; next.find(name, version) < 0 && isDir(root.FS, dir) &&
+			holdsModel(root.FS, dir) {
 			next.entries = append(next.entries, found(root, name, version))
 		}
 	}
@@ -230,7 +268,15 @@ func (r *Repository) Remove(name, version string) error {
 // is held.
 func (r *Repository) deactivate(now *snapshot, name string) (*snapshot, error) {
 	from := now.active(name)
-	a := inspection.Activation{Model: name, Act: inspection.ActivationRemove, From: from, FromDigest: now.digest(name, from), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is removed, the only one", from)}
+	a := inspection.Activation{
+		Model:      name,
+		Act:        inspection.ActivationRemove,
+		From:       from,
+		FromDigest: now.digest(name, from),
+		At:         time.Now().UTC(),
+		By:         "the node",
+		Reason:     fmt.Sprintf("version %s is removed, the only one", from),
+	}
 	if err := r.writable.record.add(a); err != nil {
 		return nil, err
 	}
@@ -246,7 +292,12 @@ func unwritable(doing string, err error) error {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%s: %w: %w", doing, inspection.ErrDiskFull, err)
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%s: %w: the node may not write there: let its user write into the folder of models (models.dir) and into the data directory", doing, inspection.ErrRefused)
+		return fmt.Errorf(
+			"%s: %w: the node may not write there: let its user write into the folder of models (models.dir) and "+
+				"into the data directory",
+			doing,
+			inspection.ErrRefused,
+		)
 	}
 	return fmt.Errorf("%s: %w", doing, err)
 }

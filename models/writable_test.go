@@ -30,7 +30,12 @@ type shelf struct {
 func newShelf(t *testing.T) *shelf {
 	t.Helper()
 	dir := t.TempDir()
-	s := &shelf{t: t, dir: filepath.Join(dir, "models"), record: filepath.Join(dir, "activations.jsonl"), behind: fstest.MapFS{}}
+	s := &shelf{
+		t:      t,
+		dir:    filepath.Join(dir, "models"),
+		record: filepath.Join(dir, "activations.jsonl"),
+		behind: fstest.MapFS{},
+	}
 	version(s.behind, "pair/1", "graph 1")
 	s.reopen()
 	return s
@@ -40,7 +45,10 @@ func newShelf(t *testing.T) *shelf {
 func (s *shelf) reopen() {
 	s.t.Helper()
 	var err error
-	if s.Repository, err = OpenWritable(Writable{Dir: s.dir, Record: s.record, MaxBytes: 1 << 20}, Root{"(shipped)", s.behind}); err != nil {
+	if s.Repository, err = OpenWritable(
+		Writable{Dir: s.dir, Record: s.record, MaxBytes: 1 << 20},
+		Root{"(shipped)", s.behind},
+	); err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -63,7 +71,11 @@ func goodFiles(salt string) files {
 }
 
 // push uploads files; change may alter what is said of each.
-func (s *shelf) push(name, version string, all files, change func(name string, size *int64, sha *string, data *[]byte)) (inspection.ModelRef, bool, error) {
+func (s *shelf) push(
+	name, version string,
+	all files,
+	change func(name string, size *int64, sha *string, data *[]byte),
+) (inspection.ModelRef, bool, error) {
 	s.t.Helper()
 	u, err := s.Begin(name, version)
 	if err != nil {
@@ -82,7 +94,9 @@ func (s *shelf) push(name, version string, all files, change func(name string, s
 	}
 	slices.Sort(names)
 	for _, n := range names {
-		size, sha, data := int64(len(all[n])), shaOf(all[n]), all[n]
+		size := int64(len(all[n]))
+		sha := shaOf(all[n])
+		data := all[n]
 		if change != nil {
 			change(n, &size, &sha, &data)
 		}
@@ -111,7 +125,9 @@ func (s *shelf) mustPush(name, version, salt string) inspection.ModelRef {
 
 func (s *shelf) activate(name, version string) {
 	s.t.Helper()
-	if _, _, err := s.Activate(inspection.Activation{Model: name, Act: inspection.ActivationSet, To: version, By: "ann"}); err != nil {
+	if _, _, err := s.Activate(
+		inspection.Activation{Model: name, Act: inspection.ActivationSet, To: version, By: "ann"},
+	); err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -172,7 +188,11 @@ func TestAPushedVersionIsThereAndNotActive(t *testing.T) {
 	}
 	s.mustPush("fresh", "7", "seven")
 	for range 2 {
-		if _, err := s.Get("fresh", ""); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "no version is active: activate one of 7") {
+		if _, err := s.Get(
+			"fresh",
+			"",
+		); !errors.Is(err, inspection.ErrUnknownModel) ||
+			!strings.Contains(err.Error(), "no version is active: activate one of 7") {
 			t.Errorf("a new model: got %v, want that none is active", err)
 		}
 		s.reopen()
@@ -226,27 +246,133 @@ func TestABadUploadIsRefusedAndLeavesNothing(t *testing.T) {
 		change              func(name string, size *int64, sha *string, data *[]byte)
 		want                string
 	}{
-		{what: "no name", name: "../up", version: "1", files: goodFiles("x"), want: `name "../up"`},
-		{what: "no version", name: "pair", version: "01", files: goodFiles("x"), want: `version "01"`},
-		{what: "no graph", name: "pair", version: "3", files: without(GraphFile), want: "model.onnx was not sent"},
-		{what: "no manifest", name: "pair", version: "3", files: without(ManifestFile), want: "model.yaml was not sent"},
-		{what: "no golden image", name: "pair", version: "3", files: without("golden/a.png"), want: "golden/a.png was not sent"},
-		{what: "a file too many", name: "pair", version: "3", files: with("notes.txt", []byte("hi")), want: "does not list notes.txt"},
-		{what: "a way out", name: "pair", version: "3", files: with("../../evil", []byte("hi")), want: `file "../../evil"`},
-		{what: "an absolute path", name: "pair", version: "3", files: with("/tmp/evil", []byte("hi")), want: `file "/tmp/evil"`},
-		{what: "no manifest inside", name: "pair", version: "3", files: with(ManifestFile, []byte("task: guess")), want: "model.yaml:1: task"},
-		{what: "a damaged graph", name: "pair", version: "3", files: with(GraphFile, []byte("hello")), want: "no ONNX graph"},
-		{what: "data elsewhere", name: "pair", version: "3", files: with(GraphFile, append(imports("", 17), graphOf(1, 4, message(5, message(8, []byte("w")), varint(14, 1)))...)), want: "other files"},
-		{what: "a custom operator", name: "pair", version: "3", files: with(GraphFile, append(imports("", 17), graphOf(1, 4, operator("mmdeploy", "NMSRotated"))...)), want: "mmdeploy.NMSRotated"},
-		{what: "a flipped bit", name: "pair", version: "3", files: goodFiles("x"), want: "SHA-256", change: func(name string, _ *int64, _ *string, data *[]byte) {
-			if name == GraphFile {
-				*data = append([]byte{(*data)[0] ^ 1}, (*data)[1:]...)
-			}
-		}},
-		{what: "bytes missing", name: "pair", version: "3", files: goodFiles("x"), want: "1 bytes are missing", change: func(_ string, _ *int64, _ *string, data *[]byte) { *data = (*data)[:len(*data)-1] }},
-		{what: "bytes too many", name: "pair", version: "3", files: goodFiles("x"), want: "more bytes came", change: func(_ string, size *int64, _ *string, _ *[]byte) { *size-- }},
-		{what: "too large", name: "pair", version: "3", files: goodFiles("x"), want: "models.upload_bytes", change: func(_ string, size *int64, _ *string, _ *[]byte) { *size = 1<<20 + 1 }},
-		{what: "too large together", name: "pair", version: "3", files: with("golden/a.png", make([]byte, 1<<20-10)), want: "models.upload_bytes"},
+		{
+			what:    "no name",
+			name:    "../up",
+			version: "1",
+			files:   goodFiles("x"),
+			want:    `name "../up"`,
+		},
+		{
+			what:    "no version",
+			name:    "pair",
+			version: "01",
+			files:   goodFiles("x"),
+			want:    `version "01"`,
+		},
+		{
+			what:    "no graph",
+			name:    "pair",
+			version: "3",
+			files:   without(GraphFile),
+			want:    "model.onnx was not sent",
+		},
+		{
+			what:    "no manifest",
+			name:    "pair",
+			version: "3",
+			files:   without(ManifestFile),
+			want:    "model.yaml was not sent",
+		},
+		{
+			what:    "no golden image",
+			name:    "pair",
+			version: "3",
+			files:   without("golden/a.png"),
+			want:    "golden/a.png was not sent",
+		},
+		{
+			what:    "a file too many",
+			name:    "pair",
+			version: "3",
+			files:   with("notes.txt", []byte("hi")),
+			want:    "does not list notes.txt",
+		},
+		{
+			what:    "a way out",
+			name:    "pair",
+			version: "3",
+			files:   with("../../evil", []byte("hi")),
+			want:    `file "../../evil"`,
+		},
+		{
+			what:    "an absolute path",
+			name:    "pair",
+			version: "3",
+			files:   with("/tmp/evil", []byte("hi")),
+			want:    `file "/tmp/evil"`,
+		},
+		{
+			what:    "no manifest inside",
+			name:    "pair",
+			version: "3",
+			files:   with(ManifestFile, []byte("task: guess")),
+			want:    "model.yaml:1: task",
+		},
+		{
+			what:    "a damaged graph",
+			name:    "pair",
+			version: "3",
+			files:   with(GraphFile, []byte("hello")),
+			want:    "no ONNX graph",
+		},
+		{
+			what:    "data elsewhere",
+			name:    "pair",
+			version: "3",
+			files:   with(GraphFile, append(imports("", 17), graphOf(1, 4, message(5, message(8, []byte("w")), varint(14, 1)))...)),
+			want:    "other files",
+		},
+		{
+			what:    "a custom operator",
+			name:    "pair",
+			version: "3",
+			files:   with(GraphFile, append(imports("", 17), graphOf(1, 4, operator("mmdeploy", "NMSRotated"))...)),
+			want:    "mmdeploy.NMSRotated",
+		},
+		{
+			what:    "a flipped bit",
+			name:    "pair",
+			version: "3",
+			files:   goodFiles("x"),
+			want:    "SHA-256",
+			change: func(name string, _ *int64, _ *string, data *[]byte) {
+				if name == GraphFile {
+					*data = append([]byte{(*data)[0] ^ 1}, (*data)[1:]...)
+				}
+			},
+		},
+		{
+			what:    "bytes missing",
+			name:    "pair",
+			version: "3",
+			files:   goodFiles("x"),
+			want:    "1 bytes are missing",
+			change:  func(_ string, _ *int64, _ *string, data *[]byte) { *data = (*data)[:len(*data)-1] },
+		},
+		{
+			what:    "bytes too many",
+			name:    "pair",
+			version: "3",
+			files:   goodFiles("x"),
+			want:    "more bytes came",
+			change:  func(_ string, size *int64, _ *string, _ *[]byte) { *size-- },
+		},
+		{
+			what:    "too large",
+			name:    "pair",
+			version: "3",
+			files:   goodFiles("x"),
+			want:    "models.upload_bytes",
+			change:  func(_ string, size *int64, _ *string, _ *[]byte) { *size = 1<<20 + 1 },
+		},
+		{
+			what:    "too large together",
+			name:    "pair",
+			version: "3",
+			files:   with("golden/a.png", make([]byte, 1<<20-10)),
+			want:    "models.upload_bytes",
+		},
 	} {
 		before := s.tree()
 		_, _, err := s.push(c.name, c.version, c.files, c.change)
@@ -316,32 +442,50 @@ func TestUploadsAreBounded(t *testing.T) {
 func TestActivationIsRecordedAndOutlivesAStart(t *testing.T) {
 	s := newShelf(t)
 	two := s.mustPush("pair", "2", "two")
-	a, changed, err := s.Activate(inspection.Activation{Model: "pair", Act: inspection.ActivationSet, To: "2", By: "ann", Peer: "10.0.0.1:5", Reason: "new lot"})
+	a, changed, err := s.Activate(inspection.Activation{
+		Model:  "pair",
+		Act:    inspection.ActivationSet,
+		To:     "2",
+		By:     "ann",
+		Peer:   "10.0.0.1:5",
+		Reason: "new lot",
+	})
 	if err != nil || !changed || a.From != "1" || a.To != "2" || a.Digest != two.Digest || a.At.IsZero() {
 		t.Fatalf("got %+v, %v, %v", a, changed, err)
 	}
-	if again, changed, err := s.Activate(inspection.Activation{Model: "pair", Act: inspection.ActivationSet, To: "2", By: "bob"}); err != nil || changed || again != a {
+	if again, changed, err := s.Activate(
+		inspection.Activation{Model: "pair", Act: inspection.ActivationSet, To: "2", By: "bob"},
+	); err != nil || changed ||
+		again != a {
 		t.Errorf("again: got %+v, %v, %v; want what ann did, unchanged", again, changed, err)
 	}
 	for range 2 {
 		h := s.History("pair")
-		if s.active("pair") != "2" || len(h) != 2 || h[0] != a || h[1].Act != inspection.ActivationKeep || h[1].To != "1" {
+		if s.active("pair") != "2" || len(h) != 2 || h[0] != a || h[1].Act != inspection.ActivationKeep ||
+			h[1].To != "1" {
 			t.Errorf("active %q, record %+v; want 2, activated by ann after the push kept 1", s.active("pair"), h)
 		}
 		s.reopen()
 	}
-	if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: "9"}); !errors.Is(err, inspection.ErrUnknownModel) || s.active("pair") != "2" {
+	if _, _, err := s.Activate(
+		inspection.Activation{Model: "pair", To: "9"},
+	); !errors.Is(err, inspection.ErrUnknownModel) ||
+		s.active("pair") != "2" {
 		t.Errorf("a version that there is not: got %v, active %q", err, s.active("pair"))
 	}
 	s.behind["pair/5/"+GraphFile] = &fstest.MapFile{Data: []byte("g")}
 	s.behind["pair/5/"+ManifestFile] = &fstest.MapFile{Data: []byte("task: guess")}
 	s.behind["pair/active"] = &fstest.MapFile{Data: []byte("1")}
 	s.reopen()
-	if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: "5"}); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "broken") || s.active("pair") != "2" {
+	if _, _, err := s.Activate(
+		inspection.Activation{Model: "pair", To: "5"},
+	); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "broken") ||
+		s.active("pair") != "2" {
 		t.Errorf("a broken version: got %v, active %q", err, s.active("pair"))
 	}
 	i := slices.IndexFunc(s.List(), func(e Entry) bool { return e.Active })
-	if e := s.List()[i]; e.Version != "2" || !strings.Contains(e.Note, `(shipped)/pair/active says "1" and is not looked at`) {
+	if e := s.List()[i]; e.Version != "2" ||
+		!strings.Contains(e.Note, `(shipped)/pair/active says "1" and is not looked at`) {
 		t.Errorf("got %+v, want a note that the file is not looked at", e)
 	}
 }
@@ -387,7 +531,13 @@ func TestRollbackRefusesOtherFilesOfThatNumber(t *testing.T) {
 		other := s.mustPush("det", "1", "other")
 		for range 2 {
 			v, err := s.Before("det")
-			if !errors.Is(err, inspection.ErrRefused) || !holdsAll(err.Error(), one.Digest[:12], other.Digest[:12], "activate det@1 if that shall judge, or remove it and push") {
+			if !errors.Is(err, inspection.ErrRefused) ||
+				!holdsAll(
+					err.Error(),
+					one.Digest[:12],
+					other.Digest[:12],
+					"activate det@1 if that shall judge, or remove it and push",
+				) {
 				t.Errorf("other files: got %q, %v; want ErrRefused with both digests and what to do", v, err)
 			}
 			s.reopen()
@@ -409,7 +559,11 @@ func (s *shelf) forgetDigests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(s.record, regexp.MustCompile(`"from_digest":"[^"]*",`).ReplaceAll(text, nil), 0o600); err != nil {
+	if err := os.WriteFile(
+		s.record,
+		regexp.MustCompile(`"from_digest":"[^"]*",`).ReplaceAll(text, nil),
+		0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	s.reopen()
@@ -434,7 +588,11 @@ func TestAStartRefusesOtherFilesOfTheActivatedNumber(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m, err := s.Get("det", ""); !errors.Is(err, inspection.ErrUnknownModel) || !holdsAll(err.Error(), one.Digest[:12], other.Ref.Digest[:12], "by ann", "activate det@1 if that shall judge") {
+	if m, err := s.Get(
+		"det",
+		"",
+	); !errors.Is(err, inspection.ErrUnknownModel) ||
+		!holdsAll(err.Error(), one.Digest[:12], other.Ref.Digest[:12], "by ann", "activate det@1 if that shall judge") {
 		t.Errorf("got %v, %v; want ErrUnknownModel with both digests and what to do", m, err)
 	}
 	i := slices.IndexFunc(s.List(), func(e Entry) bool { return e.Name == "det" && e.Version == "1" })
@@ -477,7 +635,10 @@ func TestRemoveTakesOnlyWhatNobodyNeeds(t *testing.T) {
 		if _, err := s.Get("pair", "2"); !errors.Is(err, inspection.ErrUnknownModel) || s.active("pair") != "3" {
 			t.Errorf("got %v, active %q; want it gone and 3 active", err, s.active("pair"))
 		}
-		if left := s.tree(); slices.ContainsFunc(left, func(p string) bool { return strings.Contains(p, "2") || strings.HasPrefix(p, ".") }) {
+		if left := s.tree(); slices.ContainsFunc(
+			left,
+			func(p string) bool { return strings.Contains(p, "2") || strings.HasPrefix(p, ".") },
+		) {
 			t.Errorf("left %q", left)
 		}
 		s.reopen()
@@ -495,24 +656,37 @@ func TestRemoveTakesTheOnlyVersion(t *testing.T) {
 	one := s.mustPush("det", "1", "one")
 	s.activate("det", "1")
 	s.mustPush("det", "2", "two")
-	if err := s.Remove("det", "1"); !errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), "activate another one first") {
+	if err := s.Remove(
+		"det",
+		"1",
+	); !errors.Is(err, inspection.ErrRefused) ||
+		!strings.Contains(err.Error(), "activate another one first") {
 		t.Errorf("with another one: got %v, want ErrRefused", err)
 	}
 	if err := errors.Join(s.Remove("det", "2"), s.Remove("det", "1")); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if _, err := s.Get("det", ""); !errors.Is(err, inspection.ErrUnknownModel) || slices.Contains(s.Names(), "det") || len(s.tree()) != 0 {
+		if _, err := s.Get(
+			"det",
+			"",
+		); !errors.Is(err, inspection.ErrUnknownModel) || slices.Contains(s.Names(), "det") ||
+			len(s.tree()) != 0 {
 			t.Errorf("got %v, models %q, left %q; want det gone", err, s.Names(), s.tree())
 		}
-		if a := s.History("det")[0]; a.Act != inspection.ActivationRemove || a.From != "1" || a.To != "" || a.FromDigest != one.Digest {
+		if a := s.History("det")[0]; a.Act != inspection.ActivationRemove || a.From != "1" || a.To != "" ||
+			a.FromDigest != one.Digest {
 			t.Errorf("got %+v, want the removal of 1 on record", a)
 		}
 		s.reopen()
 	}
 	s.mustPush("det", "1", "one")
 	for range 2 {
-		if _, err := s.Get("det", ""); err == nil || !strings.Contains(err.Error(), "no version is active: activate one of 1") {
+		if _, err := s.Get(
+			"det",
+			"",
+		); err == nil ||
+			!strings.Contains(err.Error(), "no version is active: activate one of 1") {
 			t.Errorf("pushed again: got %v, want that none is active", err)
 		}
 		s.reopen()
@@ -541,7 +715,11 @@ func TestRemoveOfTheOnlyVersionUncoversWhatShips(t *testing.T) {
 	if err := s.Remove("det", "1"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Get("det", ""); err == nil || !strings.Contains(err.Error(), "no version is active: activate one of 1") {
+	if _, err := s.Get(
+		"det",
+		"",
+	); err == nil ||
+		!strings.Contains(err.Error(), "no version is active: activate one of 1") {
 		t.Errorf("got %v, want that none is active", err)
 	}
 }
@@ -584,7 +762,10 @@ func TestARecordThatWasCutOffIsReadToItsLastWholeLine(t *testing.T) {
 	if err := os.WriteFile(s.record, append([]byte("{\n"), whole...), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenWritable(Writable{Dir: s.dir, Record: s.record, MaxBytes: 1}); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "activations.jsonl:1") {
+	if _, err := OpenWritable(
+		Writable{Dir: s.dir, Record: s.record, MaxBytes: 1},
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "activations.jsonl:1") {
 		t.Errorf("a damaged line: got %v, want ErrInvalid that names it", err)
 	}
 }
@@ -599,7 +780,10 @@ func TestWhatCannotBeRecordedIsNotInForce(t *testing.T) {
 	if err := os.Mkdir(s.record, 0o750); err != nil { // for root may write where others may not
 		t.Fatal(err)
 	}
-	if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: "2"}); err == nil || s.active("pair") != "1" || len(s.History("pair")) != 1 {
+	if _, _, err := s.Activate(
+		inspection.Activation{Model: "pair", To: "2"},
+	); err == nil || s.active("pair") != "1" ||
+		len(s.History("pair")) != 1 {
 		t.Errorf("got %v, active %q, record %v; want an error and 1", err, s.active("pair"), s.History("pair"))
 	}
 }
@@ -637,7 +821,9 @@ func TestReadersAndWritersMeet(t *testing.T) {
 	for w := range 3 {
 		writers.Go(func() {
 			for i := range 10 {
-				if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: fmt.Sprint(1 + (i+w)%2), By: "w"}); err != nil {
+				if _, _, err := s.Activate(
+					inspection.Activation{Model: "pair", To: fmt.Sprint(1 + (i+w)%2), By: "w"},
+				); err != nil {
 					t.Error(err)
 				}
 			}

@@ -19,7 +19,9 @@ func (c AccessConfig) always() bool { return c.Require == "always" }
 
 // requiresAuth reports whether a listen address requires TLS and a credential. It must agree with
 // server.Config.RequiresAuth.
-func (c Config) requiresAuth(address string) bool { return c.Access.always() || !onLoopback(address) }
+func (c Config) requiresAuth(address string) bool {
+	return c.Access.always() || !onLoopback(address)
+}
 
 // openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
 func (n *Node) openAccess(ctx context.Context) error {
@@ -29,15 +31,22 @@ func (n *Node) openAccess(ctx context.Context) error {
 	}
 	n.onClose(func(context.Context) error { return n.access.Close() })
 	promauto.With(n.reg).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "assay_access_warnings", Help: "Keys and certificates that have expired or will within 60 days, and own certificate files that cannot be used.",
+		Name: "assay_access_warnings",
+		Help: "Keys and certificates that have expired or will within 60 days, " +
+			"and own certificate files that cannot be used.",
 	}, func() float64 { return float64(len(n.accessWarnings())) })
 	if !n.cfg.requiresAuth(n.cfg.Listen.GRPC) && !n.cfg.requiresAuth(n.cfg.Listen.HTTP) {
 		return nil
 	}
 	t := n.cfg.TLS
 	n.certs, err = certs.Open(certs.Config{
-		Dir: filepath.Join(n.cfg.Node.DataDir, "certs"), Node: n.cfg.Name(), Hosts: n.cfg.certificateHosts(),
-		Cert: t.Cert, Key: t.Key, ClientCA: t.ClientCA, AllowTLS12: t.MinVersion == "1.2",
+		Dir:        filepath.Join(n.cfg.Node.DataDir, "certs"),
+		Node:       n.cfg.Name(),
+		Hosts:      n.cfg.certificateHosts(),
+		Cert:       t.Cert,
+		Key:        t.Key,
+		ClientCA:   t.ClientCA,
+		AllowTLS12: t.MinVersion == "1.2",
 	}, n.log)
 	return err
 }
@@ -85,8 +94,16 @@ const maxSocketPath = 107
 func (n *Node) controlSocket() string {
 	path := filepath.Join(n.cfg.Node.DataDir, "control.sock")
 	if len(path) > maxSocketPath {
-		n.log.Warn("there is no control.sock, because its path is too long for a socket: nobody is an admin without access.admin_key_file; choose a shorter node.data_dir",
-			"path", path, "bytes", len(path), "most", maxSocketPath)
+		n.log.Warn(
+			"there is no control.sock, because its path is too long for a socket: "+
+				"nobody is an admin without access.admin_key_file; choose a shorter node.data_dir",
+			"path",
+			path,
+			"bytes",
+			len(path),
+			"most",
+			maxSocketPath,
+		)
 		return ""
 	}
 	return path

@@ -17,15 +17,25 @@ const activationKind = "activation"
 
 // activations returns the shared history of each model, the oldest activation first.
 func (n *Node) activations() map[string][]inspection.Activation {
-	acts := slices.DeleteFunc(slices.Clone(*n.acts.known.Load()), func(a inspection.Act) bool { return a.Kind != activationKind })
-	slices.SortFunc(acts, func(a, b inspection.Act) int { return cmp.Compare(a.Count, b.Count) })
+	acts := slices.DeleteFunc(
+		slices.Clone(*n.acts.known.Load()),
+		func(a inspection.Act) bool { return a.Kind != activationKind },
+	)
+	slices.SortFunc(acts, func(a, b inspection.Act) int {
+		return cmp.Compare(a.Count, b.Count)
+	})
 	all := map[string][]inspection.Activation{}
 	for _, act := range acts {
 		var a inspection.Activation
 		// an unreadable entry leaves no version active
 		if err := json.Unmarshal(act.Body, &a); err != nil || a.Model == "" {
 			model, _, _ := strings.Cut(act.Name, "/")
-			a = inspection.Activation{Model: model, At: act.At, By: act.By, Reason: "the database's record cannot be read"}
+			a = inspection.Activation{
+				Model:  model,
+				At:     act.At,
+				By:     act.By,
+				Reason: "the database's record cannot be read",
+			}
 		}
 		all[a.Model] = append(all[a.Model], a)
 	}
@@ -33,7 +43,10 @@ func (n *Node) activations() map[string][]inspection.Activation {
 }
 
 // publishActivation activates a version for all nodes: first in the database, then in this node's repository.
-func (n *Node) publishActivation(ctx context.Context, a inspection.Activation) (_ inspection.Activation, changed bool, _ error) {
+func (n *Node) publishActivation(
+	ctx context.Context,
+	a inspection.Activation,
+) (_ inspection.Activation, changed bool, _ error) {
 	repo := n.models
 	to, err := repo.Get(a.Model, a.To)
 	if err == nil {
@@ -42,21 +55,29 @@ func (n *Node) publishActivation(ctx context.Context, a inspection.Activation) (
 	if err != nil {
 		return a, false, err
 	}
-	a.Digest, a.At = to.Ref.Digest, time.Now().UTC().Truncate(time.Microsecond)
+	a.Digest = to.Ref.Digest
+	a.At = time.Now().UTC().Truncate(time.Microsecond)
 	history := n.activations()[a.Model]
 	if len(history) > 0 {
 		last := history[len(history)-1]
 		if last.To == a.To && last.Digest == a.Digest {
 			return last, false, repo.Adopt(history)
 		}
-		a.From, a.FromDigest = last.To, last.Digest
+		a.From = last.To
+		a.FromDigest = last.Digest
 	} else if from, err := repo.Get(a.Model, ""); err == nil {
-		a.From, a.FromDigest = from.Ref.Version, from.Ref.Digest
+		a.From = from.Ref.Version
+		a.FromDigest = from.Ref.Digest
 	}
 	if n.peers != nil && a.Act != inspection.ActivationRollback { // a rollback must not wait for other nodes
 		if lacking := n.peers.Lacking(ctx, to.Ref); len(lacking) > 0 {
-			return a, false, fmt.Errorf("%w: %s@%s with these files is not on node %s, whose lines would stop: push it there first",
-				inspection.ErrRefused, a.Model, a.To, strings.Join(lacking, ", "))
+			return a, false, fmt.Errorf(
+				"%w: %s@%s with these files is not on node %s, whose lines would stop: push it there first",
+				inspection.ErrRefused,
+				a.Model,
+				a.To,
+				strings.Join(lacking, ", "),
+			)
 		}
 	}
 	body, err := json.Marshal(a)
@@ -65,13 +86,21 @@ func (n *Node) publishActivation(ctx context.Context, a inspection.Activation) (
 	}
 	count := len(history) + 1
 	kept, err := n.store.RecordActs(ctx, inspection.Act{
-		Kind: activationKind, Name: fmt.Sprintf("%s/%d", a.Model, count), Count: count, By: a.By, At: a.At, Body: body,
+		Kind:  activationKind,
+		Name:  fmt.Sprintf("%s/%d", a.Model, count),
+		Count: count,
+		By:    a.By,
+		At:    a.At,
+		Body:  body,
 	})
 	if err != nil {
 		return a, false, err
 	}
 	if len(kept) == 0 {
-		return a, false, fmt.Errorf("%w: somebody else activated a version at the same time: see 'assay models'", inspection.ErrRefused)
+		return a, false, fmt.Errorf(
+			"%w: somebody else activated a version at the same time: see 'assay models'",
+			inspection.ErrRefused,
+		)
 	}
 	n.acts.syncing.Lock()
 	n.mergeActs(kept)

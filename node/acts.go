@@ -67,15 +67,21 @@ func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 		return
 	}
 	work.Go(func() {
-		n.everySecond(ctx, "keys, users and activations are not synchronized: the cached ones stay in effect", func(ctx context.Context) error {
-			return errors.Join(n.syncActs(ctx), n.saveActs())
-		})
+		n.everySecond(
+			ctx,
+			"keys, users and activations are not synchronized: the cached ones stay in effect",
+			func(ctx context.Context) error {
+				return errors.Join(n.syncActs(ctx), n.saveActs())
+			},
+		)
 		if err := n.saveActs(); err != nil {
 			n.log.Warn("the copy of keys, users and activations is not saved", "error", err)
 		}
 	})
 	follow := n.catalog.Follower(n.activations)
-	work.Go(func() { n.everySecond(ctx, "an activated model version cannot judge here", follow) })
+	work.Go(func() {
+		n.everySecond(ctx, "an activated model version cannot judge here", follow)
+	})
 }
 
 // mergeActs merges acts and this node's own changes into the cache, and returns its contents. syncing is held.

@@ -63,7 +63,10 @@ func TestAnActivationHoldsAtAllNodes(t *testing.T) {
 func TestARevocationOutlivesTheDatabase(t *testing.T) {
 	server, db := pgtest.Server(t)
 	start := func(name string) (*nodetest.Node, assayv1.AccessServiceClient) {
-		n := nodetest.Start(t, func(c *node.Config) { c.Node.Name, c.Record = name, recordIn(db) })
+		n := nodetest.Start(t, func(c *node.Config) {
+			c.Node.Name = name
+			c.Record = recordIn(db)
+		})
 		conn, err := proto.Connect("unix:" + filepath.Join(n.Config.Node.DataDir, "control.sock"))
 		noError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })

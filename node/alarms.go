@@ -33,12 +33,23 @@ type AlarmRule struct {
 func (c AlarmsConfig) rules() (rules alarm.Rules, err error) {
 	for i, r := range c.Rules {
 		rule := alarm.Rule{
-			Kind: inspection.AlarmKind(r.Kind), Line: r.Line, Station: r.Station, Disabled: r.Disabled,
-			Count: r.Count, Of: r.Of, Radius: r.Radius, Days: r.Days,
+			Kind:     inspection.AlarmKind(r.Kind),
+			Line:     r.Line,
+			Station:  r.Station,
+			Disabled: r.Disabled,
+			Count:    r.Count,
+			Of:       r.Of,
+			Radius:   r.Radius,
+			Days:     r.Days,
 		}
 		if r.For != "" {
 			if rule.For, err = time.ParseDuration(r.For); err != nil {
-				return nil, fmt.Errorf("rule %d (%s): for %q is not a duration: write it with its unit, such as 90s or 5m", i+1, r.Kind, r.For)
+				return nil, fmt.Errorf(
+					"rule %d (%s): for %q is not a duration: write it with its unit, such as 90s or 5m",
+					i+1,
+					r.Kind,
+					r.For,
+				)
 			}
 		}
 		rules = append(rules, rule)
@@ -57,9 +68,16 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cfg := alarm.Config{Node: n.cfg.Name(), Shared: n.journal != nil, Rules: rules, ClearAfter: n.cfg.Alarms.ClearAfter}
+	cfg := alarm.Config{
+		Node:       n.cfg.Name(),
+		Shared:     n.journal != nil,
+		Rules:      rules,
+		ClearAfter: n.cfg.Alarms.ClearAfter,
+	}
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
-		Orders: n.jobs.current, Failing: n.failingConsumers, Disk: n.images.Outlook,
+		Orders:    n.jobs.current,
+		Failing:   n.failingConsumers,
+		Disk:      n.images.Outlook,
 		Recording: func() bool { return n.recording() == inspection.RecordingStatus{} },
 	}, n.log, n.reg)
 	return err
@@ -78,7 +96,9 @@ func (n *Node) failingConsumers(ctx context.Context) ([]string, error) {
 }
 
 // alarmBits returns a station's active alarms for the PLC's alarm register.
-func (n *Node) alarmBits(line, station string) uint16 { return n.alarms.Bits(line, station) }
+func (n *Node) alarmBits(line, station string) uint16 {
+	return n.alarms.Bits(line, station)
+}
 
 // alarmView implements server.Alarms.
 type alarmView struct {

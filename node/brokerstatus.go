@@ -37,13 +37,27 @@ func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 // own.
 func (n *Node) stationWork(ctx context.Context, at station, connected time.Time) delivery.Station {
 	order := n.jobs.Order(at.line, at.name)
-	s := delivery.Station{Line: at.line, Station: at.name, Recipe: order.Recipe, Lot: order.Lot}
+	s := delivery.Station{
+		Line:    at.line,
+		Station: at.name,
+		Recipe:  order.Recipe,
+		Lot:     order.Lot,
+	}
 	if connected.IsZero() {
 		return s
 	}
-	page, err := n.store.ListParts(ctx, inspection.PartQuery{Line: at.line, Station: at.name, From: n.store.Wall().Add(-time.Since(connected) - time.Second), Limit: 1})
+	page, err := n.store.ListParts(
+		ctx,
+		inspection.PartQuery{
+			Line:    at.line,
+			Station: at.name,
+			From:    n.store.Wall().Add(-time.Since(connected) - time.Second),
+			Limit:   1,
+		},
+	)
 	if err == nil && len(page.Parts) > 0 && page.Parts[0].First.After(order.At) {
-		s.Recipe, s.Lot = cmp.Or(page.Parts[0].Recipe, s.Recipe), cmp.Or(page.Parts[0].Lot, s.Lot)
+		s.Recipe = cmp.Or(page.Parts[0].Recipe, s.Recipe)
+		s.Lot = cmp.Or(page.Parts[0].Lot, s.Lot)
 	}
 	return s
 }

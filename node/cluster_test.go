@@ -52,7 +52,9 @@ func inCluster(t *testing.T, name, join string) func(*node.Config) {
 	}
 	return func(c *node.Config) {
 		c.Record, _ = db.(node.RecordConfig)
-		c.Node.Name, c.Listen.Cluster, c.Cluster.Join = name, "127.0.0.1:0", []string{join}
+		c.Node.Name = name
+		c.Listen.Cluster = "127.0.0.1:0"
+		c.Cluster.Join = []string{join}
 	}
 }
 
@@ -92,17 +94,32 @@ func TestNodesKnowEachOther(t *testing.T) {
 		c.Listen.Cluster = seed
 	})
 	b := nodetest.Start(t, inCluster(t, "b", seed))
-	if got := waitMembers(t, a, "b"); got[0].GetGrpc() != a.GRPCAddr() || got[1].GetGrpc() != b.GRPCAddr() || got[1].GetHttp() != b.HTTPAddr() || got[1].GetVersion() != "test" {
+	if got := waitMembers(
+		t,
+		a,
+		"b",
+	); got[0].GetGrpc() != a.GRPCAddr() || got[1].GetGrpc() != b.GRPCAddr() || got[1].GetHttp() != b.HTTPAddr() ||
+		got[1].GetVersion() != "test" {
 		t.Errorf("got %v, want a and b with their addresses", got)
 	}
 	waitMembers(t, b, "a")
-	if _, _, metrics := a.Get("/metrics", nil); !strings.Contains(string(metrics), "assay_cluster_members 1") || !strings.Contains(string(metrics), `assay_cluster_member_info{member="b",version=`) {
+	if _, _, metrics := a.Get(
+		"/metrics",
+		nil,
+	); !strings.Contains(string(metrics), "assay_cluster_members 1") ||
+		!strings.Contains(string(metrics), `assay_cluster_member_info{member="b",version=`) {
 		t.Error("/metrics does not say that there is one other node")
 	}
 
 	// A third one of a name that runs already does not start. Its data directory says that it is another node.
 	taken := nodetest.Prepare(t, inCluster(t, "b", seed))
-	if n, err := node.New(t.Context(), taken.Config, "test", slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "node.name") {
+	if n, err := node.New(
+		t.Context(),
+		taken.Config,
+		"test",
+		slog.New(slog.DiscardHandler),
+	); err == nil ||
+		!strings.Contains(err.Error(), "node.name") {
 		t.Errorf("a second node called b: got %v, want an error that says what to set", err)
 		if n != nil {
 			_ = n.Close(context.Background())
@@ -130,14 +147,16 @@ func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 	waitMembers(t, b, "a")
 	set := func(at *nodetest.Node, lot string) {
 		t.Helper()
-		resp, err := assayv1.NewJobServiceClient(at.Conn()).SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: lot, By: "mes"})
+		resp, err := assayv1.NewJobServiceClient(at.Conn()).
+			SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: lot, By: "mes"})
 		if err != nil {
 			t.Fatalf("got %v, %v", resp, err)
 		}
 	}
 	hold := func(at *nodetest.Node, lot string) {
 		t.Helper()
-		resp, err := assayv1.NewJobServiceClient(at.Conn()).GetJob(t.Context(), &assayv1.GetJobRequest{Line: "l", Station: "s"})
+		resp, err := assayv1.NewJobServiceClient(at.Conn()).
+			GetJob(t.Context(), &assayv1.GetJobRequest{Line: "l", Station: "s"})
 		if err != nil || resp.GetJob().GetLot() != lot {
 			t.Errorf("got %v, %v; want lot %s", resp, err, lot)
 		}
@@ -216,10 +235,13 @@ func TestAnotherNodeJudgesAndHomeRecords(t *testing.T) {
 		}
 		return nil
 	})
-	if want := a.recipe(boards).GetRef(); forwarded.Recipe != proto.ToRecipeRef(want) || b.recipe(boards).GetRef().GetRevision() != want.GetRevision() {
+	if want := a.recipe(boards).
+		GetRef(); forwarded.Recipe != proto.ToRecipeRef(want) ||
+		b.recipe(boards).GetRef().GetRevision() != want.GetRevision() {
 		t.Errorf("judged by %+v, want a's %v", forwarded.Recipe, want)
 	}
-	if forwarded.Timings.Forward <= 0 || forwarded.Timings.ComputeInfer <= 0 || forwarded.Source != inspection.SourceModel {
+	if forwarded.Timings.Forward <= 0 || forwarded.Timings.ComputeInfer <= 0 ||
+		forwarded.Source != inspection.SourceModel {
 		t.Errorf("got %+v, want b's work and the way to it", forwarded)
 	}
 	for _, r := range b.list(inspection.Query{Simulated: inspection.SimulatedInclude}) {
@@ -250,8 +272,13 @@ func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
 // nothing changed.
 func TestImagesAreTheSameAtEveryNode(t *testing.T) {
 	seed := freeAddress(t)
-	a := evidenceNode(t, "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
-		inCluster(t, "a", seed), func(c *node.Config) { c.Listen.Cluster = seed })
+	a := evidenceNode(
+		t,
+		"anomaly",
+		"output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
+		inCluster(t, "a", seed),
+		func(c *node.Config) { c.Listen.Cluster = seed },
+	)
 	b := nodetest.Start(t, inCluster(t, "b", seed))
 	waitMembers(t, b, "a")
 	at := "/v1/results/" + string(a.judge(a.camera("cam-1", nil), dark(t, true)).Answer.ID)
@@ -279,11 +306,25 @@ func TestImagesAreTheSameAtEveryNode(t *testing.T) {
 		header.Del("Date")
 		own.Del("Date")
 		if status != ask.want || !bytes.Equal(body, same) || !reflect.DeepEqual(header, own) {
-			t.Errorf("%s with %v: got %d, %d bytes and %v; want %d, %d bytes and %v", ask.path, ask.header, status, len(body), header, ask.want, len(same), own)
+			t.Errorf(
+				"%s with %v: got %d, %d bytes and %v; want %d, %d bytes and %v",
+				ask.path,
+				ask.header,
+				status,
+				len(body),
+				header,
+				ask.want,
+				len(same),
+				own,
+			)
 		}
 	}
 	a.Stop()
-	if status, _, body := b.Get(at+"/image", nil); status != 503 || !strings.Contains(string(body), "the image is on node a") {
+	if status, _, body := b.Get(
+		at+"/image",
+		nil,
+	); status != 503 ||
+		!strings.Contains(string(body), "the image is on node a") {
 		t.Errorf("the image of a node that is away: got %d %s, want 503 and its name", status, body)
 	}
 	if status, _, body := b.Get(at, nil); status != 200 {
@@ -329,35 +370,50 @@ func TestClusterConfiguration(t *testing.T) {
 	}
 	cfg := nodetest.Prepare(t, inCluster(t, "a", freeAddress(t))).Config
 	cfg.Cluster.KeyFile = key
-	if _, err := node.New(t.Context(), cfg, "test", slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "cluster.key_file") {
+	if _, err := node.New(
+		t.Context(),
+		cfg,
+		"test",
+		slog.New(slog.DiscardHandler),
+	); err == nil ||
+		!strings.Contains(err.Error(), "cluster.key_file") {
 		t.Errorf("a file without a key: got %v", err)
 	}
 }
 
 // DHCP, or another network card. The old address stays in the other node's cluster.join.
 func TestANodeRejoinsUnderAnotherAddress(t *testing.T) {
-	seed, old := freeAddress(t), strings.Replace(freeAddress(t), "127.0.0.1", "127.0.0.2", 1)
+	seed := freeAddress(t)
+	old := strings.Replace(freeAddress(t), "127.0.0.1", "127.0.0.2", 1)
 	a := nodetest.Start(t, func(c *node.Config) {
 		inCluster(t, "a", old)(c)
 		c.Listen.Cluster = seed
 	})
 	b := open(t, func(c *node.Config) {
 		inCluster(t, "b", seed)(c)
-		c.Listen.Cluster, c.Listen.GRPC = old, "127.0.0.2:0"
+		c.Listen.Cluster = old
+		c.Listen.GRPC = "127.0.0.2:0"
 	})
 	waitMembers(t, a, "b")
-	good, cam := b.board(b.good(), inspection.FormatPNG), b.camera("cam-1", nil)
+	good := b.board(b.good(), inspection.FormatPNG)
+	cam := b.camera("cam-1", nil)
 	good.Serial = "SN-1"
 	b.judge(cam, good)
 	noError(t, cam.Close(b.ctx()))
-	b.Restart(func(c *node.Config) { c.Listen.Cluster, c.Listen.GRPC = "127.0.0.3:0", "127.0.0.3:0" })
+	b.Restart(func(c *node.Config) {
+		c.Listen.Cluster = "127.0.0.3:0"
+		c.Listen.GRPC = "127.0.0.3:0"
+	})
 	waitMembers(t, b.Node, "a")
 	nodetest.Until(t, "b is back, and its good part passes at both nodes", func() error {
 		if got := members(t, a); len(got) != 2 || got[1].GetGrpc() != b.GRPCAddr() {
 			return fmt.Errorf("the members are %v", got)
 		}
 		for _, n := range []*nodetest.Node{a, b.Node} {
-			if status, _, body := n.Get("/v1/interlock?line=line-1&station=aoi&serial=SN-1", nil); status != http.StatusOK {
+			if status, _, body := n.Get(
+				"/v1/interlock?line=line-1&station=aoi&serial=SN-1",
+				nil,
+			); status != http.StatusOK {
 				return fmt.Errorf("%d %s", status, body)
 			}
 		}

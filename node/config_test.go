@@ -20,15 +20,27 @@ func write(t *testing.T, text string) string {
 }
 
 func TestLoadLaysFileEnvironmentAndSetOverDefaults(t *testing.T) {
-	path := write(t, "listen:\n  grpc: 127.0.0.1:1111\n  http: 127.0.0.1:2222\nlimits:\n  frame_bytes: 8MiB\nrecipes:\n  scan_every: 150ms\nimages:\n  budget: 1048576\n")
-	cfg, err := Load(path, []string{"ASSAYD_LISTEN__HTTP=127.0.0.1:3333", "ASSAYD_INFERENCE__THREADS=7", "HOME=/x"}, []string{"inference.threads=1", "images.keep_simulated=true"})
+	path := write(
+		t,
+		"listen:\n  grpc: 127.0.0.1:1111\n  http: 127.0.0.1:2222\nlimits:\n  frame_bytes: 8MiB\nrecipes:\n"+
+			"  scan_every: 150ms\nimages:\n  budget: 1048576\n",
+	)
+	cfg, err := Load(
+		path,
+		[]string{"ASSAYD_LISTEN__HTTP=127.0.0.1:3333", "ASSAYD_INFERENCE__THREADS=7", "HOME=/x"},
+		[]string{"inference.threads=1", "images.keep_simulated=true"},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := Default()
-	want.Listen.GRPC, want.Listen.HTTP = "127.0.0.1:1111", "127.0.0.1:3333"
-	want.Limits.FrameBytes, want.Recipes.ScanEvery, want.Inference.Threads = 8<<20, 150*time.Millisecond, 1
-	want.Images.Budget, want.Images.KeepSimulated = 1<<20, true
+	want.Listen.GRPC = "127.0.0.1:1111"
+	want.Listen.HTTP = "127.0.0.1:3333"
+	want.Limits.FrameBytes = 8 << 20
+	want.Recipes.ScanEvery = 150 * time.Millisecond
+	want.Inference.Threads = 1
+	want.Images.Budget = 1 << 20
+	want.Images.KeepSimulated = true
 	if !reflect.DeepEqual(cfg, want) {
 		t.Errorf("Load = %+v\nwant   %+v", cfg, want)
 	}
@@ -38,9 +50,15 @@ func TestLoadLaysFileEnvironmentAndSetOverDefaults(t *testing.T) {
 func TestAServiceCalledAssaydIsNoSetting(t *testing.T) {
 	for _, service := range []string{"ASSAYD", "ASSAYD_NODE", "ASSAYD_LISTEN_GRPC"} {
 		environ := []string{
-			service + "_SERVICE_HOST=10.96.4.17", service + "_SERVICE_PORT=7070", service + "_SERVICE_PORT_GRPC=7070", service + "_PORT=tcp://10.96.4.17:7070",
-			service + "_PORT_7070_TCP=tcp://10.96.4.17:7070", service + "_PORT_7070_TCP_PROTO=tcp", service + "_PORT_7070_TCP_PORT=7070",
-			service + "_PORT_7070_TCP_ADDR=10.96.4.17", "ASSAYD_LOG__LEVEL=debug",
+			service + "_SERVICE_HOST=10.96.4.17",
+			service + "_SERVICE_PORT=7070",
+			service + "_SERVICE_PORT_GRPC=7070",
+			service + "_PORT=tcp://10.96.4.17:7070",
+			service + "_PORT_7070_TCP=tcp://10.96.4.17:7070",
+			service + "_PORT_7070_TCP_PROTO=tcp",
+			service + "_PORT_7070_TCP_PORT=7070",
+			service + "_PORT_7070_TCP_ADDR=10.96.4.17",
+			"ASSAYD_LOG__LEVEL=debug",
 		}
 		want := Default()
 		want.Log.Level = "debug"
@@ -90,7 +108,9 @@ func TestLoadErrorsNameFieldAndRemedy(t *testing.T) {
 
 func TestPrintedConfigurationLoadsBack(t *testing.T) {
 	cfg := Default()
-	cfg.Node.Name, cfg.Limits.FrameBytes, cfg.Images.Budget = "press 3: \"left\"", 12345, 3<<40
+	cfg.Node.Name = "press 3: \"left\""
+	cfg.Limits.FrameBytes = 12345
+	cfg.Images.Budget = 3 << 40
 	var b bytes.Buffer
 	if err := cfg.Print(&b); err != nil {
 		t.Fatal(err)

@@ -30,11 +30,16 @@ func damagedFrames(h *testNode) []damaged {
 	add := func(name string, f inspection.Frame, reason inspection.Reason) {
 		all = append(all, damaged{name, f, reason})
 	}
-	jpeg, png := h.board(h.good(), inspection.FormatJPEG), h.board(h.good(), inspection.FormatPNG)
+	jpeg := h.board(h.good(), inspection.FormatJPEG)
+	png := h.board(h.good(), inspection.FormatPNG)
 	for percent := range 100 {
 		for _, f := range []inspection.Frame{jpeg, png} {
 			data := bytesOf(f)
-			add(fmt.Sprintf("%s cut at %d %%", f.Image.Format, percent), withBytes(f, data[:len(data)*percent/100]), inspection.ReasonImage)
+			add(
+				fmt.Sprintf("%s cut at %d %%", f.Image.Format, percent),
+				withBytes(f, data[:len(data)*percent/100]),
+				inspection.ReasonImage,
+			)
 		}
 	}
 	clean := bytesOf(png)
@@ -89,8 +94,10 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 	all := damagedFrames(h)
 	var tickets, between []*camera.Ticket
 	for i, d := range all { // each is followed by a whole one, good and bad in turn
-		d.frame.Budget, whole[i%2].Budget = patience, patience // all wait at once: a busy machine needs more than the recipe's
-		tickets, between = append(tickets, h.send(s, d.frame)), append(between, h.send(s, whole[i%2]))
+		// all wait at once: a busy machine needs more than the recipe's
+		d.frame.Budget, whole[i%2].Budget = patience, patience
+		tickets = append(tickets, h.send(s, d.frame))
+		between = append(between, h.send(s, whole[i%2]))
 	}
 	for i, d := range all {
 		checkRefused(t, h, d, h.settled(tickets[i]))
@@ -115,7 +122,11 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 			}
 			return nil
 		})
-		if code, _, body := h.Get("/v1/results/"+string(id)+"/image", nil); code != http.StatusOK || !bytes.Equal(body, bytesOf(all[i].frame)) {
+		if code, _, body := h.Get(
+			"/v1/results/"+string(id)+"/image",
+			nil,
+		); code != http.StatusOK ||
+			!bytes.Equal(body, bytesOf(all[i].frame)) {
 			t.Errorf("%s: status %d with %d bytes, want those that were sent", all[i].name, code, len(body))
 		}
 	}
@@ -124,11 +135,23 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 func checkRefused(t *testing.T, h *testNode, d damaged, o camera.Outcome) {
 	t.Helper()
 	if o.Verdict != inspection.Undetermined || o.Reason != d.reason || o.Answer.Judgement.Detail == "" {
-		t.Errorf("%s: %v, reason %q, detail %q; want UNDETERMINED, %s and why", d.name, o.Verdict, o.Reason, o.Answer.Judgement.Detail, d.reason)
+		t.Errorf(
+			"%s: %v, reason %q, detail %q; want UNDETERMINED, %s and why",
+			d.name,
+			o.Verdict,
+			o.Reason,
+			o.Answer.Judgement.Detail,
+			d.reason,
+		)
 	}
 	r := h.get(o.Answer.ID)
 	if r.Effective.Verdict != inspection.Undetermined || len(r.Judgements) != 1 {
-		t.Errorf("%s: recorded %v with %d judgements, want UNDETERMINED with 1", d.name, r.Effective.Verdict, len(r.Judgements))
+		t.Errorf(
+			"%s: recorded %v with %d judgements, want UNDETERMINED with 1",
+			d.name,
+			r.Effective.Verdict,
+			len(r.Judgements),
+		)
 	}
 	empty := len(bytesOf(d.frame)) == 0
 	if state := r.Image.State; !empty && state != inspection.ImagePending && state != inspection.ImageKept {

@@ -101,9 +101,18 @@ func destinations[C consumerConfig](key string, l List[C]) (all []delivery.Desti
 }
 
 func (c ConsumerConfig) subscription() (delivery.Subscription, error) {
-	s := delivery.Subscription{Name: c.Name, Alarms: c.Alarms, Filter: inspection.PartQuery{
-		Line: c.Line, Station: c.Station, Lot: c.Lot, WorkOrder: c.WorkOrder, Product: c.Product, Recipe: c.Recipe,
-	}}
+	s := delivery.Subscription{
+		Name:   c.Name,
+		Alarms: c.Alarms,
+		Filter: inspection.PartQuery{
+			Line:      c.Line,
+			Station:   c.Station,
+			Lot:       c.Lot,
+			WorkOrder: c.WorkOrder,
+			Product:   c.Product,
+			Recipe:    c.Recipe,
+		},
+	}
 	for _, name := range c.Verdicts {
 		v, err := inspection.ParseVerdict(strings.ToUpper(name))
 		if err != nil {
@@ -129,12 +138,24 @@ func (c WebhookConfig) destination(s delivery.Subscription) (delivery.Destinatio
 
 func (c MQTTConfig) destination(s delivery.Subscription) (delivery.Destination, error) {
 	b, err := c.broker()
-	return delivery.MQTT{Subscription: s, Broker: b, Topic: c.Topic, AlarmTopic: c.AlarmTopic, StatusTopic: c.StatusTopic}, err
+	return delivery.MQTT{
+		Subscription: s,
+		Broker:       b,
+		Topic:        c.Topic,
+		AlarmTopic:   c.AlarmTopic,
+		StatusTopic:  c.StatusTopic,
+	}, err
 }
 
 func (c CFXConfig) destination(s delivery.Subscription) (delivery.Destination, error) {
 	b, err := c.broker()
-	return delivery.CFX{Subscription: s, Broker: b, Address: c.Address, VirtualHost: c.VirtualHost, Handle: c.Handle}, err
+	return delivery.CFX{
+		Subscription: s,
+		Broker:       b,
+		Address:      c.Address,
+		VirtualHost:  c.VirtualHost,
+		Handle:       c.Handle,
+	}, err
 }
 
 func (c FilesConfig) destination(s delivery.Subscription) (delivery.Destination, error) {
@@ -142,11 +163,21 @@ func (c FilesConfig) destination(s delivery.Subscription) (delivery.Destination,
 	if err != nil {
 		return nil, fmt.Errorf("quiet %q is not a duration: write it with its unit, such as 10m", c.Quiet)
 	}
-	return delivery.Files{Subscription: s, Folder: c.Folder, Format: c.Format, Per: c.Per, Quiet: quiet}, nil
+	return delivery.Files{
+		Subscription: s,
+		Folder:       c.Folder,
+		Format:       c.Format,
+		Per:          c.Per,
+		Quiet:        quiet,
+	}, nil
 }
 
 func (c BrokerConfig) broker() (b delivery.Broker, err error) {
-	b = delivery.Broker{URL: c.URL, User: c.User, AllowPlaintextPassword: c.AllowPlaintextPassword}
+	b = delivery.Broker{
+		URL:                    c.URL,
+		User:                   c.User,
+		AllowPlaintextPassword: c.AllowPlaintextPassword,
+	}
 	if c.PasswordFile != "" {
 		file, err := os.ReadFile(c.PasswordFile)
 		if err != nil {
@@ -185,8 +216,19 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 	if err := errors.Join(webhooksErr, mqttErr, cfxErr, filesErr); err != nil {
 		return err
 	}
-	self := delivery.Node{Name: n.cfg.Name(), Version: n.version, Readiness: n.brokerReadiness}
-	if n.outbox, err = delivery.New(ctx, self, slices.Concat(webhooks, mqtt, cfx, files), n.store, n.log, n.reg); err != nil {
+	self := delivery.Node{
+		Name:      n.cfg.Name(),
+		Version:   n.version,
+		Readiness: n.brokerReadiness,
+	}
+	if n.outbox, err = delivery.New(
+		ctx,
+		self,
+		slices.Concat(webhooks, mqtt, cfx, files),
+		n.store,
+		n.log,
+		n.reg,
+	); err != nil {
 		return fmt.Errorf("configuration: delivery: %w", err)
 	}
 	return nil

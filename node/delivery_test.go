@@ -32,7 +32,8 @@ func TestARepeatIsAnsweredFromTheRecord(t *testing.T) {
 	if first.Repeated || !first.Recorded || first.Verdict != inspection.Fail {
 		t.Errorf("the first delivery: %+v, want a recorded FAIL", first)
 	}
-	if !second.Repeated || !second.Recorded || second.Verdict != first.Verdict || second.ID != first.ID || len(second.Judgement.Defects) != len(first.Judgement.Defects) {
+	if !second.Repeated || !second.Recorded || second.Verdict != first.Verdict || second.ID != first.ID ||
+		len(second.Judgement.Defects) != len(first.Judgement.Defects) {
 		t.Errorf("the second delivery: %+v\nwant the first's answer, repeated: %+v", second, first)
 	}
 	if rs := h.list(inspection.Query{}); len(rs) != 1 || len(rs[0].Judgements) != 1 {
@@ -50,16 +51,26 @@ func TestAnotherImageUnderTheSameKeyIsAConflict(t *testing.T) {
 	for range 2 { // reported again, recorded once
 		a := c.deliver(withBytes(good, append(bytesOf(good), 0)), 1, 2)
 		if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict || !a.Recorded {
-			t.Errorf("another image: %v, %q, recorded %v; want a recorded UNDETERMINED, FRAME_CONFLICT", a.Verdict, a.Effect.Reason, a.Recorded)
+			t.Errorf(
+				"another image: %v, %q, recorded %v; want a recorded UNDETERMINED, FRAME_CONFLICT",
+				a.Verdict,
+				a.Effect.Reason,
+				a.Recorded,
+			)
 		}
 	}
 	a := c.deliver(good, 1, 3)
 	c.close()
 	if a.Verdict != inspection.Undetermined || !a.Repeated {
-		t.Errorf("the first image again: %v, repeated %v; want UNDETERMINED, for nobody knows which one the part has", a.Verdict, a.Repeated)
+		t.Errorf(
+			"the first image again: %v, repeated %v; want UNDETERMINED, for nobody knows which one the part has",
+			a.Verdict,
+			a.Repeated,
+		)
 	}
 	rs := h.list(inspection.Query{})
-	if len(rs) != 1 || len(rs[0].Judgements) != 2 || rs[0].Judgements[1].Role != inspection.RoleDuplicate || rs[0].Effective.Verdict != inspection.Undetermined {
+	if len(rs) != 1 || len(rs[0].Judgements) != 2 || rs[0].Judgements[1].Role != inspection.RoleDuplicate ||
+		rs[0].Effective.Verdict != inspection.Undetermined {
 		t.Errorf("recorded: %+v, want one UNDETERMINED result with the PASS and the duplicate", rs)
 	}
 }
@@ -74,7 +85,12 @@ func TestAPoisonFrameIsNotJudgedAndKept(t *testing.T) {
 	a := c.deliver(good, 2, 3)
 	c.close()
 	if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonPoison || !a.Recorded {
-		t.Errorf("the third delivery: %v, %q, recorded %v; want a recorded UNDETERMINED, POISON", a.Verdict, a.Effect.Reason, a.Recorded)
+		t.Errorf(
+			"the third delivery: %v, %q, recorded %v; want a recorded UNDETERMINED, POISON",
+			a.Verdict,
+			a.Effect.Reason,
+			a.Recorded,
+		)
 	}
 	nodetest.Until(t, "its image is kept", func() error {
 		if r := h.get(a.ID); r.Image.State != inspection.ImageKept {
@@ -82,7 +98,11 @@ func TestAPoisonFrameIsNotJudgedAndKept(t *testing.T) {
 		}
 		return nil
 	})
-	if code, _, body := h.Get("/v1/results/"+string(a.ID)+"/image", nil); code != http.StatusOK || !bytes.Equal(body, bytesOf(good)) {
+	if code, _, body := h.Get(
+		"/v1/results/"+string(a.ID)+"/image",
+		nil,
+	); code != http.StatusOK ||
+		!bytes.Equal(body, bytesOf(good)) {
 		t.Errorf("its image: status %d with %d bytes, want the %d that were sent", code, len(body), len(bytesOf(good)))
 	}
 }
@@ -95,13 +115,22 @@ func TestWhatTheCameraAnnouncedAndDroppedIsRecorded(t *testing.T) {
 	}
 	for _, seq := range []uint64{1, 2} { // of a frame that was judged, and of one that never comes
 		c.put(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: &assayv1.Announced{
-			Seq: seq, Verdict: assayv1.Verdict_VERDICT_FAIL, Reason: "DEADLINE", At: timestamppb.Now(),
+			Seq:     seq,
+			Verdict: assayv1.Verdict_VERDICT_FAIL,
+			Reason:  "DEADLINE",
+			At:      timestamppb.Now(),
 		}}})
 		if got := c.take().GetRecorded().GetAnnounced(); len(got) != 1 || got[0] != seq {
 			t.Errorf("recorded announcements: %v, want %d", got, seq)
 		}
 	}
-	c.put(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: &assayv1.Dropped{FirstSeq: 3, LastSeq: 5, Reason: "QUEUE_FULL", At: timestamppb.Now()}}})
+	c.put(
+		&assayv1.InspectRequest{
+			Message: &assayv1.InspectRequest_Dropped{
+				Dropped: &assayv1.Dropped{FirstSeq: 3, LastSeq: 5, Reason: "QUEUE_FULL", At: timestamppb.Now()},
+			},
+		},
+	)
 	if got := c.take().GetRecorded().GetDropped(); len(got) != 1 || got[0] != 3 {
 		t.Errorf("recorded drops: %v, want 3", got)
 	}
@@ -109,10 +138,16 @@ func TestWhatTheCameraAnnouncedAndDroppedIsRecorded(t *testing.T) {
 	rs := h.list(inspection.Query{Session: session})
 	got := map[uint64]string{}
 	for _, r := range rs {
-		got[r.Frame.Key.Seq] = fmt.Sprintf("%v %v, %d announced", r.Effective.Verdict, r.Effective.Reason, len(r.Announced))
+		got[r.Frame.Key.Seq] = fmt.Sprintf(
+			"%v %v, %d announced",
+			r.Effective.Verdict,
+			r.Effective.Reason,
+			len(r.Announced),
+		)
 	}
 	want := map[uint64]string{
-		1: "FAIL DEADLINE, 1 announced", 2: "FAIL DEADLINE, 1 announced",
+		1: "FAIL DEADLINE, 1 announced",
+		2: "FAIL DEADLINE, 1 announced",
 		5: "UNDETERMINED SOURCE_GAP, 0 announced", // for frames 3 to 5
 	}
 	for seq, w := range want {
@@ -139,7 +174,10 @@ func TestAnUnknownRecipeIsUndeterminedAndRecorded(t *testing.T) {
 	if o.Verdict != inspection.Undetermined || o.Reason != inspection.ReasonUnknownRecipe {
 		t.Errorf("got %v, %q, want UNDETERMINED, UNKNOWN_RECIPE", o.Verdict, o.Reason)
 	}
-	if rs := h.list(inspection.Query{Recipe: "borads"}); len(rs) != 1 || rs[0].Effective.Reason != inspection.ReasonUnknownRecipe {
+	if rs := h.list(
+		inspection.Query{Recipe: "borads"},
+	); len(rs) != 1 ||
+		rs[0].Effective.Reason != inspection.ReasonUnknownRecipe {
 		t.Errorf("recorded: %+v, want one UNKNOWN_RECIPE under the name that the frame gave", rs)
 	}
 }
@@ -147,9 +185,11 @@ func TestAnUnknownRecipeIsUndeterminedAndRecorded(t *testing.T) {
 func TestSimulatedFramesAreApart(t *testing.T) {
 	h := open(t, nil)
 	s := h.camera("cam-1", nil)
-	real, simulated := h.board(0, inspection.FormatPNG), h.board(1, inspection.FormatPNG)
+	real := h.board(0, inspection.FormatPNG)
+	simulated := h.board(1, inspection.FormatPNG)
 	simulated.Simulated = true
-	a, b := h.judge(s, real), h.judge(s, simulated)
+	a := h.judge(s, real)
+	b := h.judge(s, simulated)
 	for _, c := range []struct {
 		filter inspection.SimulatedFilter
 		want   []inspection.ResultID

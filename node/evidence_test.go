@@ -16,7 +16,8 @@ import (
 )
 
 // The area filter keeps the spot's edges sharp: each pixel of the input is the mean of 4x4 pixels of the image.
-const evidenceInput = "inputs: [{name: x, layout: NCHW, width: 32, height: 16, color: gray, resize: stretch, interpolation: area, scale: 0.00392156862745098}]\nbatch_sizes: [1, 2]\n"
+const evidenceInput = "inputs: [{name: x, layout: NCHW, width: 32, height: 16, color: gray, resize: " +
+	"stretch, interpolation: area, scale: 0.00392156862745098}]\nbatch_sizes: [1, 2]\n"
 
 // evidenceNode is a node whose recipe judges by the tiny graph of a task.
 func evidenceNode(t *testing.T, task, output string, changes ...func(*node.Config)) *testNode {
@@ -52,7 +53,10 @@ func dark(t *testing.T, withSpot bool) inspection.Frame {
 	if err := png.Encode(&b, img); err != nil {
 		t.Fatal(err)
 	}
-	return inspection.Frame{Recipe: "tiny", Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, b.Bytes())}}
+	return inspection.Frame{
+		Recipe: "tiny",
+		Image:  inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, b.Bytes())},
+	}
 }
 
 // covers checks that a mask holds the spot and nothing else.
@@ -80,13 +84,18 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 		box                       inspection.Box
 		mask                      bool
 	}{
-		{"classify", "classify", "output: {decoder: classifier, tensors: {scores: logits}, activation: softmax}\nlabels: [good, bad]", "bad", whole, false},
-		{"segment", "segment", "output: {decoder: segmentation, tensors: {scores: logits}, activation: softmax, background: 0}\nlabels: [stain]", "stain", spot, true},
-		{"segment by labels", "segment", "output: {decoder: segmentation, tensors: {labels: classes}, background: 0}\nlabels: [stain]", "stain", spot, true},
-		{"anomaly", "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]", "anomaly", spot, true},
+		{"classify", "classify", "output: {decoder: classifier, tensors: {scores: logits}, activation: softmax}\n" +
+			"labels: [good, bad]", "bad", whole, false},
+		{"segment", "segment", "output: {decoder: segmentation, tensors: {scores: logits}, activation: " +
+			"softmax, background: 0}\nlabels: [stain]", "stain", spot, true},
+		{"segment by labels", "segment", "output: {decoder: segmentation, tensors: {labels: classes}, background: " +
+			"0}\nlabels: [stain]", "stain", spot, true},
+		{"anomaly", "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\n" +
+			"labels: [anomaly]", "anomaly", spot, true},
 		{
 			"anomaly with all of anomalib's outputs", "anomaly",
-			"output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score, label: pred_label, mask: pred_mask}}\nlabels: [anomaly]", "anomaly", spot, true,
+			"output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score, label: pred_label, mask: " +
+				"pred_mask}}\nlabels: [anomaly]", "anomaly", spot, true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -95,8 +104,15 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 			o := h.judge(s, dark(t, true))
 			r := h.get(o.Answer.ID)
 			j := r.Judgements[0]
-			if o.Verdict != inspection.Fail || o.Source != inspection.SourceModel || r.Effective.Verdict != o.Verdict || len(j.Called()) != 1 {
-				t.Fatalf("got %v by %v, %q with %+v; want FAIL by the model with one called defect", o.Verdict, o.Source, o.Reason, j.Defects)
+			if o.Verdict != inspection.Fail || o.Source != inspection.SourceModel || r.Effective.Verdict != o.Verdict ||
+				len(j.Called()) != 1 {
+				t.Fatalf(
+					"got %v by %v, %q with %+v; want FAIL by the model with one called defect",
+					o.Verdict,
+					o.Source,
+					o.Reason,
+					j.Defects,
+				)
 			}
 			d := j.Defects[0]
 			if d.Class != c.class || d.Score < 0.99 || d.Box != c.box || (d.Mask != nil) != c.mask {
@@ -112,7 +128,8 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 			if good.Verdict != inspection.Pass || good.Source != inspection.SourceModel {
 				t.Errorf("an image without a spot: got %v by %v, %q; want PASS", good.Verdict, good.Source, good.Reason)
 			}
-			if g := h.get(good.Answer.ID).Judgements[0]; (g.Heatmap != nil) != (c.task == "anomaly") || len(g.Called()) != 0 {
+			if g := h.get(good.Answer.ID).Judgements[0]; (g.Heatmap != nil) != (c.task == "anomaly") ||
+				len(g.Called()) != 0 {
 				t.Errorf("an image without a spot: got heatmap %v and %d called", g.Heatmap, len(g.Called()))
 			}
 		})
@@ -147,8 +164,11 @@ func (h *testNode) checkHeatmap(want bool, answered inspection.Judgement, r insp
 		h.t.Fatalf("the heatmap is a %T of %v, want 8-bit grey of 16x8", img, img.Bounds())
 	}
 	for i, v := range g.Pix {
-		x, y := float64(i%16*8), float64(i/16*8)
-		if inside := x >= spot.X1 && x < spot.X2 && y >= spot.Y1 && y < spot.Y2; (v == 255) != inside || v != 0 && v != 255 {
+		x := float64(i % 16 * 8)
+		y := float64(i / 16 * 8)
+		if inside := x >= spot.X1 && x < spot.X2 && y >= spot.Y1 &&
+			y < spot.Y2; (v == 255) != inside ||
+			v != 0 && v != 255 {
 			h.t.Errorf("the heatmap is %d at %v, %v of the frame", v, x, y)
 		}
 	}

@@ -48,7 +48,9 @@ func (unrecorded) Lookup(_ context.Context, key inspection.FrameKey) (inspection
 	return inspection.Result{}, fmt.Errorf("look up %s: %w", key, inspection.ErrNotFound)
 }
 
-func (unrecorded) LastImage(context.Context, inspection.FrameKey) (string, error) { return "", nil }
+func (unrecorded) LastImage(context.Context, inspection.FrameKey) (string, error) {
+	return "", nil
+}
 
 func (unrecorded) Resend(context.Context, *inspection.Frame, string) inspection.Resend {
 	return inspection.NotResent

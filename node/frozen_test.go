@@ -53,8 +53,17 @@ func TestAFrozenCameraIsKnownAfterARestart(t *testing.T) {
 	h.Stop()
 	h.Start()
 	s := h.camera("cam-1", nil)
-	if o := h.judge(s, h.board(h.good(), inspection.FormatPNG)); o.Verdict != inspection.Undetermined || o.Reason != inspection.ReasonRepeatedImage {
-		t.Errorf("the same image after a restart: got %v %s, want UNDETERMINED %s", o.Verdict, o.Reason, inspection.ReasonRepeatedImage)
+	if o := h.judge(
+		s,
+		h.board(h.good(), inspection.FormatPNG),
+	); o.Verdict != inspection.Undetermined ||
+		o.Reason != inspection.ReasonRepeatedImage {
+		t.Errorf(
+			"the same image after a restart: got %v %s, want UNDETERMINED %s",
+			o.Verdict,
+			o.Reason,
+			inspection.ReasonRepeatedImage,
+		)
 	}
 	h.judge(s, h.board(h.bad(), inspection.FormatPNG))
 	if o := h.judge(s, h.board(h.good(), inspection.FormatPNG)); o.Verdict != inspection.Pass {

@@ -24,7 +24,11 @@ func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writ
 			return err
 		}
 	}
-	s, err := store.Open(ctx, store.Config{Dir: cfg.Node.DataDir, Shared: cfg.Record.database(), Node: cfg.Name()},
+	s, err := store.Open(ctx, store.Config{
+		Dir:    cfg.Node.DataDir,
+		Shared: cfg.Record.database(),
+		Node:   cfg.Name(),
+	},
 		slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		return err
@@ -36,8 +40,17 @@ func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writ
 		if err != nil {
 			return fmt.Errorf("%w: fix that, then run the command again", err)
 		}
-		fmt.Fprintf(out, "  %d new results (%d were there), %d images, %d recipe revisions, %d job orders, %d keys, accounts and certificates\n",
-			r.Results, r.Known, r.Images, r.Recipes, r.JobOrders, r.Acts)
+		fmt.Fprintf(
+			out,
+			"  %d new results (%d were there), %d images, %d recipe revisions, %d job orders, %d keys, "+
+				"accounts and certificates\n",
+			r.Results,
+			r.Known,
+			r.Images,
+			r.Recipes,
+			r.JobOrders,
+			r.Acts,
+		)
 		for _, w := range r.Warnings {
 			fmt.Fprintf(out, "  warning: %s\n", w)
 		}
@@ -49,7 +62,11 @@ func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writ
 	}
 	awaited, err := s.AwaitedImports(ctx)
 	if len(awaited) > 0 {
-		fmt.Fprintf(out, "Imported parts do not pass until these are imported too, or named by --without: %s\n", strings.Join(awaited, ", "))
+		fmt.Fprintf(
+			out,
+			"Imported parts do not pass until these are imported too, or named by --without: %s\n",
+			strings.Join(awaited, ", "),
+		)
 	}
 	return err
 }

@@ -16,9 +16,16 @@ import (
 )
 
 func TestANodeImportsItsOwnDirectory(t *testing.T) {
-	cfg, ctx, db := node.Default(), t.Context(), pgtest.Database(t)
+	cfg := node.Default()
+	ctx := t.Context()
+	db := pgtest.Database(t)
 	cfg.Node.DataDir = t.TempDir()
-	old, err := store.Open(ctx, store.Config{Dir: cfg.Node.DataDir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	old, err := store.Open(
+		ctx,
+		store.Config{Dir: cfg.Node.DataDir},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err == nil {
 		err = old.Commit(ctx, []inspection.Entry{storetest.Entry(1, inspection.Fail)})
 	}
@@ -34,7 +41,8 @@ func TestANodeImportsItsOwnDirectory(t *testing.T) {
 		}
 	}
 	says(cfg.Node.DataDir, "record.url is empty")
-	cfg.Record.URL, cfg.Record.PasswordFile = db.URL, db.PasswordFile
+	cfg.Record.URL = db.URL
+	cfg.Record.PasswordFile = db.PasswordFile
 	says(t.TempDir(), "is not a data directory")
 	says(cfg.Node.DataDir, "stop that node")
 	_ = old.Close()

@@ -52,7 +52,8 @@ func startSeed(t *testing.T, change func(*node.Config)) *nodetest.Node {
 	t.Helper()
 	return nodetest.Start(t, func(c *node.Config) {
 		inCluster(t, c.Node.Name, "")(c)
-		c.Listen.Cluster, c.Cluster.Join = freeAddress(t), nil
+		c.Listen.Cluster = freeAddress(t)
+		c.Cluster.Join = nil
 		change(c)
 	})
 }
@@ -76,8 +77,12 @@ func (p *pretender) join(t *testing.T, n *nodetest.Node, creds credentials.Trans
 	go func() { _ = srv.Serve(lis) }()
 	t.Cleanup(srv.Stop)
 	m, err := cluster.New(t.Context(), cluster.Config{
-		Name: "x", ID: ulid.Make().String(), Store: "x", Label: n.Config.Cluster.Name,
-		Listen: "127.0.0.1:0", Join: []string{n.Config.Listen.Cluster},
+		Name:   "x",
+		ID:     ulid.Make().String(),
+		Store:  "x",
+		Label:  n.Config.Cluster.Name,
+		Listen: "127.0.0.1:0",
+		Join:   []string{n.Config.Listen.Cluster},
 	}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	noError(t, err)
 	t.Cleanup(func() { _ = m.Close(context.Background()) })
@@ -98,7 +103,10 @@ func TestImpostor(t *testing.T) {
 	// The certificate of some other server of the plant: trusted, valid for every use, but without a node's name.
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	noError(t, err)
-	template := &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(24 * time.Hour)}
+	template := &x509.Certificate{
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		NotAfter:    time.Now().Add(24 * time.Hour),
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	noError(t, err)
 	plantCA := filepath.Join(t.TempDir(), "plant.crt")
@@ -110,7 +118,10 @@ func TestImpostor(t *testing.T) {
 		creds  credentials.TransportCredentials
 	}{
 		"plant CA": {
-			func(c *node.Config) { c.Access.Require, c.TLS.ClientCA = "always", plantCA },
+			func(c *node.Config) {
+				c.Access.Require = "always"
+				c.TLS.ClientCA = plantCA
+			},
 			credentials.NewServerTLSFromCert(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}),
 		},
 		"local plain":  {func(*node.Config) {}, insecure.NewCredentials()},
@@ -118,7 +129,8 @@ func TestImpostor(t *testing.T) {
 		"open gossip":  {func(c *node.Config) { c.Listen.GRPC = "0.0.0.0:0" }, insecure.NewCredentials()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, p := startSeed(t, tc.change), &pretender{}
+			n := startSeed(t, tc.change)
+			p := &pretender{}
 			p.connect(t, n)
 			p.join(t, n, tc.creds)
 			nodetest.Until(t, "status names the impostor", func() error {
@@ -138,11 +150,13 @@ func TestImpostor(t *testing.T) {
 
 // Revoking a node's certificate also closes the connections that are open to it.
 func TestRevokedNode(t *testing.T) {
-	n, p := startSeed(t, func(c *node.Config) { c.Access.Require = "always" }), &pretender{}
+	n := startSeed(t, func(c *node.Config) { c.Access.Require = "always" })
+	p := &pretender{}
 	p.connect(t, n)
 	issuer := assayv1.NewCertificateServiceClient(p.admin)
 	issued, err := issuer.IssueCertificate(t.Context(), &assayv1.IssueCertificateRequest{
-		Certificate: &assayv1.Certificate{Name: "x", Role: "node"}, Hosts: []string{"127.0.0.1"},
+		Certificate: &assayv1.Certificate{Name: "x", Role: "node"},
+		Hosts:       []string{"127.0.0.1"},
 	})
 	noError(t, err)
 	cert, err := tls.X509KeyPair([]byte(issued.GetCertificate()), []byte(issued.GetKey()))

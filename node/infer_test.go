@@ -29,7 +29,14 @@ func postThenRead(addr, path string, body []byte) (code int, _ error) {
 		return 0, err
 	}
 	defer conn.Close()
-	if _, err := fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", path, addr, len(body), body); err != nil {
+	if _, err := fmt.Fprintf(
+		conn,
+		"POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s",
+		path,
+		addr,
+		len(body),
+		body,
+	); err != nil {
 		return 0, err
 	}
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -43,17 +50,23 @@ func postThenRead(addr, path string, body []byte) (code int, _ error) {
 func TestServedModelsRunOnTensors(t *testing.T) {
 	h := prepare(t, func(c *node.Config) {
 		c.Models.Serve = []string{"pcb-pair"}
-		c.Limits.FrameBytes, c.Limits.InFlightBytes = 2<<20, 2<<20 // bytes that are not given back would soon show
+		// bytes that are not given back would soon show
+		c.Limits.FrameBytes = 2 << 20
+		c.Limits.InFlightBytes = 2 << 20
 	})
 	h.Start()
 	client := inferencepb.NewGRPCInferenceServiceClient(h.Conn())
 	infer := func(samples ...[]byte) (*inferencepb.ModelInferResponse, error) {
 		return client.ModelInfer(t.Context(), &inferencepb.ModelInferRequest{
-			ModelName: "pcb-pair", RawInputContents: [][]byte{slices.Concat(samples...)},
-			Inputs: []*inferencepb.InferInputTensor{{Name: "images", Datatype: "UINT8", Shape: []int64{int64(len(samples)), 2, 640, 640}}},
+			ModelName:        "pcb-pair",
+			RawInputContents: [][]byte{slices.Concat(samples...)},
+			Inputs: []*inferencepb.InferInputTensor{
+				{Name: "images", Datatype: "UINT8", Shape: []int64{int64(len(samples)), 2, 640, 640}},
+			},
 		})
 	}
-	black, white := make([]byte, 2*640*640), bytes.Repeat([]byte{255}, 2*640*640)
+	black := make([]byte, 2*640*640)
+	white := bytes.Repeat([]byte{255}, 2*640*640)
 	serves := func(version string) func() error {
 		return func() error {
 			if r, err := infer(black); r.GetModelVersion() != version {
@@ -70,7 +83,12 @@ func TestServedModelsRunOnTensors(t *testing.T) {
 		}
 		return r.GetRawOutputContents()[0]
 	}
-	if b, w := output(black), output(white); bytes.Equal(b, w) || !bytes.Equal(output(white, black), slices.Concat(w, b)) {
+	if b, w := output(
+		black,
+	), output(
+		white,
+	); bytes.Equal(b, w) ||
+		!bytes.Equal(output(white, black), slices.Concat(w, b)) {
 		t.Error("a batch does not give the outputs of its samples, in their order")
 	}
 	if code, _, body := h.Get("/v2/models/steel", nil); code != http.StatusNotFound ||
@@ -80,7 +98,8 @@ func TestServedModelsRunOnTensors(t *testing.T) {
 
 	var open []grpc.ClientStream
 	for range 70 { // calls whose message never comes
-		call, err := h.Conn().NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true}, inferencepb.GRPCInferenceService_ModelInfer_FullMethodName)
+		call, err := h.Conn().
+			NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true}, inferencepb.GRPCInferenceService_ModelInfer_FullMethodName)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +108,11 @@ func TestServedModelsRunOnTensors(t *testing.T) {
 	if _, err := infer(black); status.Code(err) != codes.ResourceExhausted {
 		t.Errorf("beyond the limit of calls: %v", err)
 	}
-	if code, err := postThenRead(h.HTTPAddr(), "/v2/models/pcb-pair/infer", make([]byte, 32<<20)); code != http.StatusServiceUnavailable {
+	if code, err := postThenRead(
+		h.HTTPAddr(),
+		"/v2/models/pcb-pair/infer",
+		make([]byte, 32<<20),
+	); code != http.StatusServiceUnavailable {
 		t.Errorf("beyond the limit of calls, by REST: %d, %v", code, err)
 	}
 	for _, call := range open {

@@ -37,7 +37,10 @@ func TestNoYesWhileAnImageOfThePartIsNotRecorded(t *testing.T) {
 	h.judge(s, frame(h.good(), "SN2", "1"))
 
 	// Another program holds the database's write lock.
-	db, err := sql.Open("sqlite", filepath.Join(h.Config.Node.DataDir, "assay.db")+"?_txlock=immediate&_busy_timeout=600000")
+	db, err := sql.Open(
+		"sqlite",
+		filepath.Join(h.Config.Node.DataDir, "assay.db")+"?_txlock=immediate&_busy_timeout=600000",
+	)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,9 @@ func streamBoards(t *testing.T, h *testNode, n int) []told {
 	var tickets []*camera.Ticket
 	for i := range n {
 		f := h.board(i, inspection.FormatJPEG)
-		f.Lot, f.WorkOrder, f.RunID = fmt.Sprintf("lot-%d", i%2), "order-7", fmt.Sprintf("run-%d", i)
+		f.Lot = fmt.Sprintf("lot-%d", i%2)
+		f.WorkOrder = "order-7"
+		f.RunID = fmt.Sprintf("run-%d", i)
 		f.CapturedAt = time.Now()
 		b, err := h.series.Board(i)
 		if err != nil {
@@ -51,7 +53,14 @@ func streamBoards(t *testing.T, h *testNode, n int) []told {
 	for i, ticket := range tickets {
 		o := h.settled(ticket)
 		if o.Source != inspection.SourceModel || o.FellBack || o.Sends != 1 || o.Answer.Repeated {
-			t.Errorf("%s: source %v, fell back %v, %d sends, repeated %v; want one delivery judged by the model", o.Frame.Serial, o.Source, o.FellBack, o.Sends, o.Answer.Repeated)
+			t.Errorf(
+				"%s: source %v, fell back %v, %d sends, repeated %v; want one delivery judged by the model",
+				o.Frame.Serial,
+				o.Source,
+				o.FellBack,
+				o.Sends,
+				o.Answer.Repeated,
+			)
 		}
 		all[i].outcome = o
 	}
@@ -76,14 +85,20 @@ func checkTruth(t *testing.T, all []told) {
 	for _, f := range all {
 		called := f.outcome.Answer.Judgement.Called()
 		if len(f.truth) == 0 && f.outcome.Verdict != inspection.Pass {
-			t.Errorf("%s is a good board: %v with %d called defects, want PASS", f.outcome.Frame.Serial, f.outcome.Verdict, len(called))
+			t.Errorf(
+				"%s is a good board: %v with %d called defects, want PASS",
+				f.outcome.Frame.Serial,
+				f.outcome.Verdict,
+				len(called),
+			)
 		}
 		if len(f.truth) > 0 && f.outcome.Verdict == inspection.Pass {
 			t.Errorf("%s has %d defects: PASS", f.outcome.Frame.Serial, len(f.truth))
 		}
 		for _, d := range f.truth {
 			planted++
-			x, y := float64(d.Box.Min.X+d.Box.Max.X)/2, float64(d.Box.Min.Y+d.Box.Max.Y)/2
+			x := float64(d.Box.Min.X+d.Box.Max.X) / 2
+			y := float64(d.Box.Min.Y+d.Box.Max.Y) / 2
 			if slices.ContainsFunc(called, func(c inspection.Defect) bool {
 				return c.Class == d.Class && c.Box.X1 <= x && x <= c.Box.X2 && c.Box.Y1 <= y && y <= c.Box.Y2
 			}) {
@@ -109,12 +124,27 @@ func checkRecorded(t *testing.T, h *testNode, all []told) {
 			t.Errorf("by key %s: got result %s of %s, want %s", o.Frame.Key, r.ID, r.Frame.Key, byID.ID)
 		}
 		if byID.Effective.Verdict != o.Verdict || len(byID.Judgements) != 1 {
-			t.Errorf("%s: recorded %v with %d judgements, the camera was told %v", o.Frame.Serial, byID.Effective, len(byID.Judgements), o.Verdict)
+			t.Errorf(
+				"%s: recorded %v with %d judgements, the camera was told %v",
+				o.Frame.Serial,
+				byID.Effective,
+				len(byID.Judgements),
+				o.Verdict,
+			)
 			continue
 		}
 		j := byID.Judgements[0]
-		if len(j.Called()) != len(o.Answer.Judgement.Called()) || j.Node != "node-under-test" || j.Model.Name != "pcb-pair" || len(j.Model.Digest) != 64 {
-			t.Errorf("%s: recorded %d defects by model %+v on %q, the camera was told %d", o.Frame.Serial, len(j.Called()), j.Model, j.Node, len(o.Answer.Judgement.Called()))
+		if len(j.Called()) != len(o.Answer.Judgement.Called()) || j.Node != "node-under-test" ||
+			j.Model.Name != "pcb-pair" ||
+			len(j.Model.Digest) != 64 {
+			t.Errorf(
+				"%s: recorded %d defects by model %+v on %q, the camera was told %d",
+				o.Frame.Serial,
+				len(j.Called()),
+				j.Model,
+				j.Node,
+				len(o.Answer.Judgement.Called()),
+			)
 		}
 		if j.Recipe != proto.ToRecipeRef(in.GetRef()) {
 			t.Errorf("%s: recipe %+v, want %v", o.Frame.Serial, j.Recipe, in.GetRef())
@@ -123,7 +153,11 @@ func checkRecorded(t *testing.T, h *testNode, all []told) {
 			t.Errorf("%s: timings %+v", o.Frame.Serial, j.Timings)
 		}
 		want := o.Frame
-		if g := byID.Frame; g.Serial != want.Serial || g.Lot != want.Lot || g.WorkOrder != want.WorkOrder || g.RunID != want.RunID || g.View != want.View || g.Reference != want.Reference || !g.CapturedAt.Equal(want.CapturedAt.Truncate(time.Microsecond)) {
+		if g := byID.Frame; g.Serial != want.Serial || g.Lot != want.Lot || g.WorkOrder != want.WorkOrder ||
+			g.RunID != want.RunID ||
+			g.View != want.View ||
+			g.Reference != want.Reference ||
+			!g.CapturedAt.Equal(want.CapturedAt.Truncate(time.Microsecond)) {
 			t.Errorf("recorded frame %+v\nsent           %+v", g, want)
 		}
 	}
@@ -149,7 +183,10 @@ func checkFilters(t *testing.T, h *testNode, all []told) {
 		return n
 	}
 	called := func(o camera.Outcome, class string) bool {
-		return slices.ContainsFunc(o.Answer.Judgement.Called(), func(d inspection.Defect) bool { return d.Class == class })
+		return slices.ContainsFunc(
+			o.Answer.Judgement.Called(),
+			func(d inspection.Defect) bool { return d.Class == class },
+		)
 	}
 	for _, c := range []struct {
 		name  string
@@ -198,7 +235,8 @@ func checkPages(t *testing.T, h *testNode, all []told) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = h.results().ListResults(h.ctx(), prototest.FromQuery(inspection.Query{Limit: 5, Lot: "lot-1", Cursor: page.GetNextCursor()}))
+	_, err = h.results().
+		ListResults(h.ctx(), prototest.FromQuery(inspection.Query{Limit: 5, Lot: "lot-1", Cursor: page.GetNextCursor()}))
 	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a cursor of another filter: %v, want INVALID_ARGUMENT", err)
 	}
@@ -211,12 +249,19 @@ func checkWatch(t *testing.T, h *testNode, all []told) {
 	resumed := watch(t, h, first[middle].GetCursor(), len(all)-middle-1)
 	for i, m := range resumed {
 		if want := first[middle+1+i]; m.GetResult().GetId() != want.GetResult().GetId() {
-			t.Fatalf("resumed after %d: change %d is of %s, want %s", middle, i, m.GetResult().GetId(), want.GetResult().GetId())
+			t.Fatalf(
+				"resumed after %d: change %d is of %s, want %s",
+				middle,
+				i,
+				m.GetResult().GetId(),
+				want.GetResult().GetId(),
+			)
 		}
 	}
 	ctx, cancel := context.WithCancel(h.ctx())
 	defer cancel()
-	live, err := h.results().WatchResults(ctx, &assayv1.WatchResultsRequest{Cursor: first[len(first)-1].GetCursor(), Filter: &assayv1.ResultFilter{Camera: "cam-late"}})
+	live, err := h.results().
+		WatchResults(ctx, &assayv1.WatchResultsRequest{Cursor: first[len(first)-1].GetCursor(), Filter: &assayv1.ResultFilter{Camera: "cam-late"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +277,8 @@ func checkWatch(t *testing.T, h *testNode, all []told) {
 
 func receive(stream interface {
 	Recv() (*assayv1.WatchResultsResponse, error)
-}, err error) (*assayv1.WatchResultsResponse, error) {
+}, err error,
+) (*assayv1.WatchResultsResponse, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -271,16 +317,31 @@ func checkImages(t *testing.T, h *testNode, all []told) {
 		})
 		code, header, body := h.Get(path, nil)
 		if code != http.StatusOK || !bytes.Equal(body, f.sent) || header.Get("Content-Type") != "image/jpeg" {
-			t.Errorf("%s: status %d, %s, %d bytes; want the %d bytes that were sent, as image/jpeg", path, code, header.Get("Content-Type"), len(body), len(f.sent))
+			t.Errorf(
+				"%s: status %d, %s, %d bytes; want the %d bytes that were sent, as image/jpeg",
+				path,
+				code,
+				header.Get("Content-Type"),
+				len(body),
+				len(f.sent),
+			)
 		}
 		etag := `"` + h.get(f.outcome.Answer.ID).Image.SHA256 + `"`
 		if header.Get("ETag") != etag {
 			t.Errorf("ETag %s, want %s", header.Get("ETag"), etag)
 		}
-		if code, _, body := h.Get(path, http.Header{"If-None-Match": {etag}}); code != http.StatusNotModified || len(body) != 0 {
+		if code, _, body := h.Get(
+			path,
+			http.Header{"If-None-Match": {etag}},
+		); code != http.StatusNotModified ||
+			len(body) != 0 {
 			t.Errorf("If-None-Match: status %d with %d bytes, want 304", code, len(body))
 		}
-		if code, _, body := h.Get(path, http.Header{"Range": {"bytes=100-299"}}); code != http.StatusPartialContent || !bytes.Equal(body, f.sent[100:300]) {
+		if code, _, body := h.Get(
+			path,
+			http.Header{"Range": {"bytes=100-299"}},
+		); code != http.StatusPartialContent ||
+			!bytes.Equal(body, f.sent[100:300]) {
 			t.Errorf("Range: status %d with %d bytes, want the 200 asked for", code, len(body))
 		}
 	}

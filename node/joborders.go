@@ -30,7 +30,11 @@ var _ server.JobOrders = (*jobOrders)(nil)
 
 // newJobOrders loads the recent job orders.
 func newJobOrders(ctx context.Context, st *store.Store) (*jobOrders, error) {
-	j := &jobOrders{store: st, history: map[station][]inspection.JobOrder{}, changed: make(chan struct{})}
+	j := &jobOrders{
+		store:   st,
+		history: map[station][]inspection.JobOrder{},
+		changed: make(chan struct{}),
+	}
 	orders, err := st.JobOrders(ctx, orderHistory)
 	if err != nil {
 		return nil, err
@@ -80,7 +84,11 @@ func (j *jobOrders) add(orders []inspection.JobOrder) {
 	for _, o := range orders {
 		at := station{o.Line, o.Station}
 		known := j.history[at]
-		i, found := slices.BinarySearchFunc(known, o, func(a, b inspection.JobOrder) int { return cmp.Compare(b.Since, a.Since) })
+		i, found := slices.BinarySearchFunc(
+			known,
+			o,
+			func(a, b inspection.JobOrder) int { return cmp.Compare(b.Since, a.Since) },
+		)
 		if !found {
 			j.history[at] = slices.Insert(known, i, o)[:min(len(known)+1, orderHistory)]
 		}

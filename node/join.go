@@ -24,10 +24,16 @@ type Joined struct {
 // the configuration. The node must not have its own CA yet.
 func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 	dir := cfg.Node.DataDir
-	ca, keys := filepath.Join(dir, "certs", "ca.pem"), filepath.Join(dir, "cluster.key")
+	ca := filepath.Join(dir, "certs", "ca.pem")
+	keys := filepath.Join(dir, "cluster.key")
 	// checked first, because an invitation can be used once
 	if _, err := os.Stat(ca); !errors.Is(err, fs.ErrNotExist) {
-		return Joined{}, fmt.Errorf("%w: %s exists: this node has joined already, or has issued credentials with its own CA: start it, or remove the folder certs to discard them, and join with a new invitation", inspection.ErrRefused, ca)
+		return Joined{}, fmt.Errorf(
+			"%w: %s exists: this node has joined already, or has issued credentials with its own CA: "+
+				"start it, or remove the folder certs to discard them, and join with a new invitation",
+			inspection.ErrRefused,
+			ca,
+		)
 	}
 	c, err := proto.ReadCredential(invitation)
 	if err != nil {

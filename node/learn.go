@@ -14,9 +14,15 @@ const distributeEvery = 3 * time.Second
 
 func (n *Node) newLearner(images learn.Images) *learn.Service {
 	deps := learn.Deps{
-		Node: n.cfg.Name(), ModelsDir: n.cfg.Models.Dir, NoRead: n.cfg.Parts.NoRead,
-		Results: n.store, Images: images, Catalog: n.catalog, Models: n.models,
-		Worker: worker.Runner{Config: n.cfg.Teach()}, Log: n.log,
+		Node:      n.cfg.Name(),
+		ModelsDir: n.cfg.Models.Dir,
+		NoRead:    n.cfg.Parts.NoRead,
+		Results:   n.store,
+		Images:    images,
+		Catalog:   n.catalog,
+		Models:    n.models,
+		Worker:    worker.Runner{Config: n.cfg.Teach()},
+		Log:       n.log,
 	}
 	if n.cfg.Recipes.ScanEvery > 0 {
 		deps.RecipesDir = n.cfg.Recipes.Dir
@@ -31,6 +37,10 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 func (n *Node) followProducts(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	if n.peers != nil {
-		work.Go(func() { n.every(ctx, distributeEvery, "a learned version is not on every node", n.learner.Distribute) })
+		work.Go(
+			func() {
+				n.every(ctx, distributeEvery, "a learned version is not on every node", n.learner.Distribute)
+			},
+		)
 	}
 }

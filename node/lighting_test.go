@@ -26,18 +26,29 @@ func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 	for i := range pix {
 		pix[i] = uint8(min(float64(p.Pix[i/3*4+i%3])*gain[i%3], 255))
 	}
-	return inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.RGB8,
-		Width: parts.Side, Height: parts.Side, Stride: 3 * parts.Side, Data: inspection.NewBuffer(nil, pix)}
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.RGB8,
+		Width:       parts.Side,
+		Height:      parts.Side,
+		Stride:      3 * parts.Side,
+		Data:        inspection.NewBuffer(nil, pix),
+	}
 }
 
 func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
-	l, err := teach.Train(t.Context(), node.Default().Teach(), teach.Request{Good: func(yield func(teach.GoodImage, error) bool) {
-		for i := range 5 {
-			if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
-				return
+	l, err := teach.Train(
+		t.Context(),
+		node.Default().Teach(),
+		teach.Request{Good: func(yield func(teach.GoodImage, error) bool) {
+			for i := range 5 {
+				if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
+					return
+				}
 			}
-		}
-	}}, slog.New(slog.DiscardHandler))
+		}},
+		slog.New(slog.DiscardHandler),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}

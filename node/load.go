@@ -40,7 +40,8 @@ func LoadToJoin(path string, environ []string, set []string) (Config, error) {
 	if err != nil {
 		return cfg, err
 	}
-	cfg.Cluster, cfg.Listen.Cluster = Default().Cluster, ""
+	cfg.Cluster = Default().Cluster
+	cfg.Listen.Cluster = ""
 	return cfg, cfg.Validate()
 }
 
@@ -50,7 +51,10 @@ func read(path string, environ []string, set []string) (Config, error) {
 	if path != "" {
 		if err := k.Load(file.Provider(path), yaml.Parser()); err != nil {
 			if errors.Is(err, fs.ErrNotExist) {
-				return cfg, fmt.Errorf("configuration file %s does not exist: name another with --config, or leave it out for the defaults", path)
+				return cfg, fmt.Errorf(
+					"configuration file %s does not exist: name another with --config, or leave it out for the defaults",
+					path,
+				)
 			}
 			return cfg, fmt.Errorf("read configuration %s: %w", path, err)
 		}
@@ -63,9 +67,11 @@ func read(path string, environ []string, set []string) (Config, error) {
 		return cfg, err
 	}
 	vars := env.Provider(".", env.Opt{
-		Prefix:        EnvPrefix,
-		EnvironFunc:   func() []string { return environ },
-		TransformFunc: func(key, value string) (string, any) { return envKey(key), value },
+		Prefix:      EnvPrefix,
+		EnvironFunc: func() []string { return environ },
+		TransformFunc: func(key, value string) (string, any) {
+			return envKey(key), value
+		},
 	})
 	if err := k.Load(vars, nil); err != nil {
 		return cfg, fmt.Errorf("read the environment's configuration: %w", err)
@@ -101,7 +107,9 @@ func checkUnderscores(environ []string) error {
 	for _, key := range fieldKeys(reflect.TypeFor[Config](), "") {
 		meant := envName(key)
 		typo := strings.ReplaceAll(meant, "__", "_")
-		if slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, typo+"=") }) {
+		if slices.ContainsFunc(environ, func(v string) bool {
+			return strings.HasPrefix(v, typo+"=")
+		}) {
 			return fmt.Errorf("%s in the environment is not a setting: write %s, with two underscores", typo, meant)
 		}
 	}
@@ -126,10 +134,18 @@ func decode(k *koanf.Koanf, cfg *Config) error {
 		Result:           cfg,
 		WeaklyTypedInput: true, // the environment and --set supply only strings
 		ErrorUnused:      true,
-		DecodeHook:       mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook, mapstructure.TextUnmarshallerHookFunc()),
+		DecodeHook: mapstructure.ComposeDecodeHookFunc(
+			durationHook,
+			numberToBytes,
+			listHook,
+			mapstructure.TextUnmarshallerHookFunc(),
+		),
 	}})
 	if err != nil {
-		return fmt.Errorf("configuration: %s; `assayd config` shows each key with its description and default", oneLine(err))
+		return fmt.Errorf(
+			"configuration: %s; `assayd config` shows each key with its description and default",
+			oneLine(err),
+		)
 	}
 	return nil
 }
@@ -189,7 +205,11 @@ func checkKeys(keys []string, where string) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	return fmt.Errorf("unknown configuration key %s in %s; `assayd config` lists all keys", strings.Join(bad, ", "), where)
+	return fmt.Errorf(
+		"unknown configuration key %s in %s; `assayd config` lists all keys",
+		strings.Join(bad, ", "),
+		where,
+	)
 }
 
 func fieldKeys(t reflect.Type, prefix string) []string {
@@ -250,8 +270,14 @@ func editDistance(a, b string) int {
 func (c Config) Print(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# The effective configuration of assayd. Every key may be left out.\n")
-	fmt.Fprintf(&b, "# The environment overrides it: %sLISTEN__GRPC is listen.grpc; --set listen.grpc=... overrides both.\n", EnvPrefix)
-	b.WriteString("# There a list is written as here, and its brackets may be left out: --set plc.allow=10.0.0.20,10.0.0.21.\n")
+	fmt.Fprintf(
+		&b,
+		"# The environment overrides it: %sLISTEN__GRPC is listen.grpc; --set listen.grpc=... overrides both.\n",
+		EnvPrefix,
+	)
+	b.WriteString(
+		"# There a list is written as here, and its brackets may be left out: --set plc.allow=10.0.0.20,10.0.0.21.\n",
+	)
 	printFields(&b, reflect.ValueOf(c), "")
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -271,7 +297,8 @@ func printFields(b *strings.Builder, v reflect.Value, indent string) {
 			printFields(b, value, indent+"  ")
 			continue
 		}
-		format, shown := "%s%s: %v\n", value.Interface()
+		format := "%s%s: %v\n"
+		shown := value.Interface()
 		switch list, ok := shown.([]string); {
 		case ok:
 			shown = formatNames(list)
@@ -298,7 +325,12 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-var logLevels = map[string]*slog.Level{"debug": ref(slog.LevelDebug), "info": ref(slog.LevelInfo), "warn": ref(slog.LevelWarn), "error": ref(slog.LevelError)}
+var logLevels = map[string]*slog.Level{
+	"debug": ref(slog.LevelDebug),
+	"info":  ref(slog.LevelInfo),
+	"warn":  ref(slog.LevelWarn),
+	"error": ref(slog.LevelError),
+}
 
 func ref[T any](v T) *T { return &v }
 

@@ -111,16 +111,32 @@ func TestAMissingExecutionProviderFallsBackAndSaysSo(t *testing.T) {
 		t.Errorf("status warns of %q, want %q", s.GetWarnings(), says)
 	}
 	_, _, metrics := h.Get("/metrics", nil)
-	if want := `assay_provider_fallback{model="pcb-gpu",provider="cuda:3",version="1"} 1`; !strings.Contains(string(metrics), want) {
+	if want := `assay_provider_fallback{model="pcb-gpu",provider="cuda:3",version="1"} 1`; !strings.Contains(
+		string(metrics),
+		want,
+	) {
 		t.Errorf("/metrics does not say %s", want)
 	}
-	if m := h.model("pcb-gpu"); m.GetState() != assayv1.ModelState_MODEL_STATE_READY || m.GetProvider() != "cpu" || fmt.Sprint(m.GetProvidersWanted()) != "[cuda:3]" || !holds(m.GetMessage(), "cuda:3") {
-		t.Errorf("the model is %v on %q, wanted %v, says %q", m.GetState(), m.GetProvider(), m.GetProvidersWanted(), m.GetMessage())
+	if m := h.model(
+		"pcb-gpu",
+	); m.GetState() != assayv1.ModelState_MODEL_STATE_READY || m.GetProvider() != "cpu" || fmt.Sprint(m.GetProvidersWanted()) != "[cuda:3]" ||
+		!holds(m.GetMessage(), "cuda:3") {
+		t.Errorf(
+			"the model is %v on %q, wanted %v, says %q",
+			m.GetState(),
+			m.GetProvider(),
+			m.GetProvidersWanted(),
+			m.GetMessage(),
+		)
 	}
 	if !holds(h.Log(), "level=WARN", "cuda") {
 		t.Error("the log does not warn of cuda")
 	}
-	if o := h.judge(h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG)); o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
+	if o := h.judge(
+		h.camera("cam-1", nil),
+		h.board(h.bad(), inspection.FormatPNG),
+	); o.Verdict != inspection.Fail ||
+		o.Source != inspection.SourceModel {
 		t.Errorf("a frame is %v by %v, want FAIL by the model", o.Verdict, o.Source)
 	}
 }
@@ -135,7 +151,10 @@ func TestAMissingExecutionProviderIsRefusedByConfig(t *testing.T) {
 	if r := h.recipe(boards); r.GetReady() || !holds(r.GetMessage(), "cuda:0") {
 		t.Errorf("the recipe is ready=%v and says %q, want not ready for want of cuda", r.GetReady(), r.GetMessage())
 	}
-	if m := h.model("pcb-gpu"); m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED || !holds(m.GetMessage(), "cuda:0") {
+	if m := h.model(
+		"pcb-gpu",
+	); m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED ||
+		!holds(m.GetMessage(), "cuda:0") {
 		t.Errorf("the model is %v and says %q, want failed for want of cuda", m.GetState(), m.GetMessage())
 	}
 }
@@ -185,10 +204,14 @@ func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
 			if r := h.settle(); !r.Ready || !mentions(r.Warnings, append(c.says, boards)...) {
 				t.Errorf("/readyz says %+v, want ready for the other recipe, and a warning with %q", r, c.says)
 			}
-			if m := h.model("pcb-own"); m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED || !holds(m.GetMessage(), c.says...) {
+			if m := h.model(
+				"pcb-own",
+			); m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED ||
+				!holds(m.GetMessage(), c.says...) {
 				t.Errorf("the model is %v and says %q, want failed and %q", m.GetState(), m.GetMessage(), c.says)
 			}
-			s, f := h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG)
+			s := h.camera("cam-1", nil)
+			f := h.board(h.bad(), inspection.FormatPNG)
 			if o := h.judge(s, f); o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady {
 				t.Errorf("a frame is %v, %q; want the fallback REVIEW, MODEL_NOT_READY", o.Verdict, o.Reason)
 			}
@@ -238,14 +261,24 @@ func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
 			compared := 0
 			for _, p := range ref.Pictures {
 				data := readFile(t, filepath.Join(here, p.Path))
-				f := inspection.Frame{Serial: p.Path, Recipe: c.recipe, Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}}
+				f := inspection.Frame{
+					Serial: p.Path,
+					Recipe: c.recipe,
+					Image:  inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
+				}
 				o := h.judge(s, f)
 				if o.Source != inspection.SourceModel {
 					t.Errorf("%s: %v by %v, %q; want the model's word", p.Path, o.Verdict, o.Source, o.Reason)
 				}
 				j := h.get(o.Answer.ID).Judgements[0]
 				if len(j.Defects) != len(o.Answer.Judgement.Defects) || j.Model.Name != c.model {
-					t.Errorf("%s: recorded %d candidates of %s, the camera was told %d", p.Path, len(j.Defects), j.Model.Name, len(o.Answer.Judgement.Defects))
+					t.Errorf(
+						"%s: recorded %d candidates of %s, the camera was told %d",
+						p.Path,
+						len(j.Defects),
+						j.Model.Name,
+						len(o.Answer.Judgement.Defects),
+					)
 				}
 				for _, want := range p.Candidates {
 					if want.Score < 0.1+0.05 { // the recipe's report_at, and what a score may differ
@@ -253,8 +286,21 @@ func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
 					}
 					compared++
 					box := inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]}
-					if got, far := nearest(j.Defects, want.Class, box); math.Abs(got.Score-want.Score) > 0.02 || far > 1.5 {
-						t.Errorf("%s: want %s %.4f at %v, the nearest is %.4f at %v", p.Path, want.Class, want.Score, want.Box, got.Score, got.Box)
+					if got, far := nearest(
+						j.Defects,
+						want.Class,
+						box,
+					); math.Abs(got.Score-want.Score) > 0.02 ||
+						far > 1.5 {
+						t.Errorf(
+							"%s: want %s %.4f at %v, the nearest is %.4f at %v",
+							p.Path,
+							want.Class,
+							want.Score,
+							want.Box,
+							got.Score,
+							got.Box,
+						)
 					}
 				}
 			}
@@ -284,7 +330,10 @@ func foreign(t *testing.T, model string, ref reference) *testNode {
 		c.Models.Dir = writeModel(t, model, graph, readFile(t, filepath.Join(example, "1", "model.yaml")))
 	})
 	// A minute instead of half a second: this is about what is found, not about how fast a shared machine is.
-	h.WriteRecipe(model+".yaml", strings.Replace(string(readFile(t, filepath.Join(example, "recipe.yaml"))), "budget: 500ms", "budget: 60s", 1))
+	h.WriteRecipe(
+		model+".yaml",
+		strings.Replace(string(readFile(t, filepath.Join(example, "recipe.yaml"))), "budget: 500ms", "budget: 60s", 1),
+	)
 	h.Start()
 	h.WaitReady()
 	return h

@@ -23,7 +23,10 @@ const (
 func openModels(cfg Config) (*models.Repository, error) {
 	own := filepath.Join(cfg.Node.DataDir, pushedModels)
 	w := models.Writable{
-		Dir: cfg.Models.Dir, Record: filepath.Join(cfg.Node.DataDir, activationsFile), MaxBytes: int64(cfg.Models.UploadBytes)}
+		Dir:      cfg.Models.Dir,
+		Record:   filepath.Join(cfg.Node.DataDir, activationsFile),
+		MaxBytes: int64(cfg.Models.UploadBytes),
+	}
 	var behind []models.Root
 	if w.Dir == "" {
 		w.Dir = own

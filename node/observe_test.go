@@ -28,19 +28,35 @@ func TestMetricsMatchTheResults(t *testing.T) {
 	h.judge(s, h.board(h.good(), inspection.FormatPNG))
 	h.judge(s, h.board(h.bad(), inspection.FormatPNG))
 	c := h.raw("cam-2", session)
-	if a := c.deliver(withBytes(h.board(0, inspection.FormatJPEG), []byte("text")), 1, 1); a.Verdict != inspection.Undetermined {
+	if a := c.deliver(
+		withBytes(h.board(0, inspection.FormatJPEG), []byte("text")),
+		1,
+		1,
+	); a.Verdict != inspection.Undetermined {
 		t.Errorf("text is %v", a.Verdict)
 	}
-	c.put(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: &assayv1.Dropped{FirstSeq: 2, LastSeq: 3, Reason: "QUEUE_FULL"}}})
+	c.put(
+		&assayv1.InspectRequest{
+			Message: &assayv1.InspectRequest_Dropped{
+				Dropped: &assayv1.Dropped{FirstSeq: 2, LastSeq: 3, Reason: "QUEUE_FULL"},
+			},
+		},
+	)
 	c.take()
 	c.close()
 	_, _, body := h.Get("/metrics", nil)
 	text := string(body)
 	for family, kind := range map[string]string{
-		"assay_custody_frames_total": "counter", "assay_custody_deadline_misses_total": "counter", "assay_server_notes_total": "counter",
-		"assay_queue_wait_seconds": "histogram", "assay_batch_size": "histogram", "assay_inference_step_seconds": "histogram",
-		"assay_custody_receive_seconds": "histogram", "assay_custody_answer_seconds": "histogram", "assay_custody_commit_seconds": "histogram",
-		"assay_images": "gauge",
+		"assay_custody_frames_total":          "counter",
+		"assay_custody_deadline_misses_total": "counter",
+		"assay_server_notes_total":            "counter",
+		"assay_queue_wait_seconds":            "histogram",
+		"assay_batch_size":                    "histogram",
+		"assay_inference_step_seconds":        "histogram",
+		"assay_custody_receive_seconds":       "histogram",
+		"assay_custody_answer_seconds":        "histogram",
+		"assay_custody_commit_seconds":        "histogram",
+		"assay_images":                        "gauge",
 	} {
 		if !strings.Contains(text, fmt.Sprintf("\n# TYPE %s %s\n", family, kind)) {
 			t.Errorf("/metrics has no %s %s", kind, family)
@@ -122,7 +138,9 @@ func TestReflectionListsTheServices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := rpc.Send(&reflectiongrpc.ServerReflectionRequest{MessageRequest: &reflectiongrpc.ServerReflectionRequest_ListServices{}}); err != nil {
+	if err := rpc.Send(
+		&reflectiongrpc.ServerReflectionRequest{MessageRequest: &reflectiongrpc.ServerReflectionRequest_ListServices{}},
+	); err != nil {
 		t.Fatal(err)
 	}
 	resp, err := rpc.Recv()
@@ -154,7 +172,10 @@ func TestADirectoryThatIsNotThereIsNamedBeforeAnythingIsOpened(t *testing.T) {
 		{"models.dir", func(c *node.Config) { c.Models.Dir = "/no/such/models" }, []string{"models.dir", "/no/such/models", "does not exist", "leave the key out"}},
 		{"recipes.dir", func(c *node.Config) { c.Recipes.Dir = "/no/such/recipes" }, []string{"recipes.dir", "/no/such/recipes", "does not exist", "make it"}},
 		{"a file", func(c *node.Config) { c.Recipes.Dir = "main_test.go" }, []string{"recipes.dir", "main_test.go", "not a directory"}},
-		{"both", func(c *node.Config) { c.Models.Dir, c.Recipes.Dir = "/no/a", "/no/b" }, []string{"models.dir", "recipes.dir"}},
+		{"both", func(c *node.Config) {
+			c.Models.Dir = "/no/a"
+			c.Recipes.Dir = "/no/b"
+		}, []string{"models.dir", "recipes.dir"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := prepare(t, nil)
@@ -222,7 +243,14 @@ func TestADeadlineIsKeptByTheFallbackAndTheLateAnswerIsEvidence(t *testing.T) {
 	for i, a := range answers {
 		late := a.Effect.Reason == inspection.ReasonDeadline || !a.Recorded
 		if i < 2 && !late || late && (a.Verdict != inspection.Review || a.Effect.Source != inspection.SourceFallback) {
-			t.Errorf("frame %d: %v, %q by %v, recorded %v; want the fallback REVIEW, DEADLINE", i+1, a.Verdict, a.Effect.Reason, a.Effect.Source, a.Recorded)
+			t.Errorf(
+				"frame %d: %v, %q by %v, recorded %v; want the fallback REVIEW, DEADLINE",
+				i+1,
+				a.Verdict,
+				a.Effect.Reason,
+				a.Effect.Source,
+				a.Recorded,
+			)
 		}
 	}
 	var r inspection.Result
@@ -234,12 +262,26 @@ func TestADeadlineIsKeptByTheFallbackAndTheLateAnswerIsEvidence(t *testing.T) {
 		}
 		return errors.New("every result has one judgement")
 	})
-	first, second := r.Judgements[0], r.Judgements[1]
-	if first.Source != inspection.SourceFallback || first.Reason != inspection.ReasonDeadline || first.Role != inspection.RolePrimary {
-		t.Errorf("the first judgement: %v by %v, %q as %v; want the primary fallback, DEADLINE", first.Verdict, first.Source, first.Reason, first.Role)
+	first := r.Judgements[0]
+	second := r.Judgements[1]
+	if first.Source != inspection.SourceFallback || first.Reason != inspection.ReasonDeadline ||
+		first.Role != inspection.RolePrimary {
+		t.Errorf(
+			"the first judgement: %v by %v, %q as %v; want the primary fallback, DEADLINE",
+			first.Verdict,
+			first.Source,
+			first.Reason,
+			first.Role,
+		)
 	}
-	if second.Source != inspection.SourceModel || second.Role != inspection.RoleLate || second.Verdict != inspection.Fail {
-		t.Errorf("the second judgement: %v by %v as %v; want the model's FAIL, late", second.Verdict, second.Source, second.Role)
+	if second.Source != inspection.SourceModel || second.Role != inspection.RoleLate ||
+		second.Verdict != inspection.Fail {
+		t.Errorf(
+			"the second judgement: %v by %v as %v; want the model's FAIL, late",
+			second.Verdict,
+			second.Source,
+			second.Role,
+		)
 	}
 	if r.Effective.Verdict != inspection.Fail || r.Effective.Source != inspection.SourceModel {
 		t.Errorf("effective is %+v, want the model's FAIL: late evidence hardens", r.Effective)

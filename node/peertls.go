@@ -24,12 +24,18 @@ func (n *Node) openLocalCerts() (err error) {
 	if ca == "" {
 		dir, err := os.UserConfigDir()
 		if err != nil {
-			return fmt.Errorf("find the CA of this user's nodes: %w: give them all the same path in cluster.local_ca_file", err)
+			return fmt.Errorf(
+				"find the CA of this user's nodes: %w: give them all the same path in cluster.local_ca_file",
+				err,
+			)
 		}
 		ca = filepath.Join(dir, "assay", "local-ca.pem")
 	}
 	n.localCerts, err = certs.Open(certs.Config{
-		Dir: filepath.Join(n.cfg.Node.DataDir, "local-certs"), Node: n.cfg.Name(), Hosts: n.cfg.certificateHosts(), SharedCA: ca,
+		Dir:      filepath.Join(n.cfg.Node.DataDir, "local-certs"),
+		Node:     n.cfg.Name(),
+		Hosts:    n.cfg.certificateHosts(),
+		SharedCA: ca,
 	}, n.log)
 	return err
 }
@@ -47,14 +53,20 @@ type peerCredentials struct {
 	manager *certs.Manager
 }
 
-func (p peerCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (p peerCredentials) ClientHandshake(
+	ctx context.Context,
+	authority string,
+	raw net.Conn,
+) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := p.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	if err != nil {
 		return nil, nil, err
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
 	//nolint:contextcheck // it outlives the handshake
-	stop := context.AfterFunc(p.manager.Valid(tlsInfo.State), func() { _ = raw.Close() })
+	stop := context.AfterFunc(p.manager.Valid(tlsInfo.State), func() {
+		_ = raw.Close()
+	})
 	return peerConn{conn, stop}, info, nil
 }
 

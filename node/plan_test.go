@@ -16,7 +16,8 @@ import (
 
 func (h *testNode) profile(measure bool) *assayv1.ProfileModelResponse {
 	h.t.Helper()
-	p, err := assayv1.NewModelServiceClient(h.Conn()).ProfileModel(h.ctx(), &assayv1.ProfileModelRequest{Name: "pcb-pair", Measure: measure})
+	p, err := assayv1.NewModelServiceClient(h.Conn()).
+		ProfileModel(h.ctx(), &assayv1.ProfileModelRequest{Name: "pcb-pair", Measure: measure})
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -29,10 +30,15 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	// Batches of one alone, so that the rounds are over before the time is on a busy machine too.
 	manifest = []byte(strings.Replace(string(manifest), "batch_sizes: [1, 2]", "batch_sizes: [1]", 1))
 	dir := writeModel(t, "pcb-pair", graph, manifest)
-	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) { c.Inference.Measure, c.Inference.Threads = patience, 2 })
+	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) {
+		c.Inference.Measure = patience
+		c.Inference.Threads = 2
+	})
 	h.WaitReady()
 	first := h.profile(false)
-	if first.GetCached() || !first.GetLoaded() || !first.GetComplete() || len(first.GetSurface()) != 3 || first.GetDevice() != "cpu" || !holds(first.GetModel().GetVersion(), "1") {
+	if first.GetCached() || !first.GetLoaded() || !first.GetComplete() || len(first.GetSurface()) != 3 ||
+		first.GetDevice() != "cpu" ||
+		!holds(first.GetModel().GetVersion(), "1") {
 		t.Fatalf("got the profile %v, want three points, measured at this start", first)
 	}
 	h.Stop()
@@ -45,9 +51,18 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	h.WaitReady()
 	second := h.profile(false)
 	if !second.GetCached() || !second.GetMeasured().AsTime().Equal(first.GetMeasured().AsTime()) {
-		t.Errorf("the second start has a plan of %v, cached %v; want that of %v", second.GetMeasured().AsTime(), second.GetCached(), first.GetMeasured().AsTime())
+		t.Errorf(
+			"the second start has a plan of %v, cached %v; want that of %v",
+			second.GetMeasured().AsTime(),
+			second.GetCached(),
+			first.GetMeasured().AsTime(),
+		)
 	}
-	if o := h.judge(h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG)); o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
+	if o := h.judge(
+		h.camera("cam-1", nil),
+		h.board(h.bad(), inspection.FormatPNG),
+	); o.Verdict != inspection.Fail ||
+		o.Source != inspection.SourceModel {
 		t.Errorf("a bad board: got %v from %v, want FAIL from the model", o.Verdict, o.Source)
 	}
 	after := h.profile(false)
@@ -58,7 +73,10 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	if want := `assay_plan_drift_ratio{model="pcb-pair",version="1"}`; !strings.Contains(string(metrics), want) {
 		t.Errorf("/metrics does not say %s", want)
 	}
-	if third := h.profile(true); third.GetCached() || !third.GetMeasured().AsTime().After(first.GetMeasured().AsTime()) {
+	if third := h.profile(
+		true,
+	); third.GetCached() ||
+		!third.GetMeasured().AsTime().After(first.GetMeasured().AsTime()) {
 		t.Errorf("measured again: got a plan of %v, want one of now", third.GetMeasured().AsTime())
 	}
 	h.Stop()
@@ -81,8 +99,18 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 	if !bytes.Contains(files["model.int8.onnx"], scale) {
 		t.Fatal("the graph does not say how it scales the bytes of an image")
 	}
-	files["model.int8.onnx"] = bytes.Replace(files["model.int8.onnx"], scale, []byte("byte_scale\x4a\x04\x81\x80\x00\x3c"), 1)
-	files["model.yaml"] = bytes.Replace(files["model.yaml"], []byte("batch_sizes: [1, 2]"), []byte("batch_sizes: [1]"), 1)
+	files["model.int8.onnx"] = bytes.Replace(
+		files["model.int8.onnx"],
+		scale,
+		[]byte("byte_scale\x4a\x04\x81\x80\x00\x3c"),
+		1,
+	)
+	files["model.yaml"] = bytes.Replace(
+		files["model.yaml"],
+		[]byte("batch_sizes: [1, 2]"),
+		[]byte("batch_sizes: [1]"),
+		1,
+	)
 	dir := t.TempDir()
 	for name, data := range files {
 		path := filepath.Join(dir, "pcb-pair", "1", filepath.FromSlash(name))
@@ -100,8 +128,16 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 		if code, _, body := h.Get("/readyz", nil); code != 200 || !mentions(h.Readiness().Warnings, says...) {
 			t.Errorf("%s start: /readyz is %d, %s; want 200 and a warning of int8", start, code, body)
 		}
-		if m := h.model("pcb-pair"); m.GetState() != assayv1.ModelState_MODEL_STATE_READY || !holds(m.GetMessage(), says[1:]...) {
-			t.Errorf("%s start: the model is %v and says %q, want it ready without int8", start, m.GetState(), m.GetMessage())
+		if m := h.model(
+			"pcb-pair",
+		); m.GetState() != assayv1.ModelState_MODEL_STATE_READY ||
+			!holds(m.GetMessage(), says[1:]...) {
+			t.Errorf(
+				"%s start: the model is %v and says %q, want it ready without int8",
+				start,
+				m.GetState(),
+				m.GetMessage(),
+			)
 		}
 		if p := h.profile(false); !mentions(p.GetRefused(), "graph int8 was not measured", "golden/board-") {
 			t.Errorf("%s start: the profile says %q of graphs that are left out, want int8", start, p.GetRefused())
@@ -109,7 +145,11 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 		if !holds(h.Log(), "level=WARN", "graph is not used", "graph=int8") {
 			t.Errorf("%s start: the log does not warn of int8", start)
 		}
-		if o := h.judge(h.camera("cam-"+start, nil), h.board(h.bad(), inspection.FormatPNG)); o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
+		if o := h.judge(
+			h.camera("cam-"+start, nil),
+			h.board(h.bad(), inspection.FormatPNG),
+		); o.Verdict != inspection.Fail ||
+			o.Source != inspection.SourceModel {
 			t.Errorf("%s start: a bad board: got %v from %v, want FAIL from the model", start, o.Verdict, o.Source)
 		}
 		if start == "first" {

@@ -68,13 +68,30 @@ type TextStation struct {
 
 func defaultPLC() PLCConfig {
 	t := plc.DefaultTemplates()
-	return PLCConfig{Allow: []string{}, Modbus: ModbusConfig{Stations: List[ModbusStation]{}}, Text: TextConfig{
-		Stations: List[TextStation]{}, Armed: t.Armed, Result: t.Result, OK: t.OK, NG: t.NG, Error: t.Error, LineEnd: t.LineEnd,
-	}}
+	return PLCConfig{
+		Allow:  []string{},
+		Modbus: ModbusConfig{Stations: List[ModbusStation]{}},
+		Text: TextConfig{
+			Stations: List[TextStation]{},
+			Armed:    t.Armed,
+			Result:   t.Result,
+			OK:       t.OK,
+			NG:       t.NG,
+			Error:    t.Error,
+			LineEnd:  t.LineEnd,
+		},
+	}
 }
 
 func (c TextConfig) templates() plc.Templates {
-	return plc.Templates{Armed: c.Armed, Result: c.Result, OK: c.OK, NG: c.NG, Error: c.Error, LineEnd: c.LineEnd}
+	return plc.Templates{
+		Armed:   c.Armed,
+		Result:  c.Result,
+		OK:      c.OK,
+		NG:      c.NG,
+		Error:   c.Error,
+		LineEnd: c.LineEnd,
+	}
 }
 
 func (c Config) armedStations() (names []arming.Name) {
@@ -93,13 +110,23 @@ func (c Config) armedStations() (names []arming.Name) {
 
 func (c Config) validateArming(p *problems) {
 	a := c.Arming
-	p.require(a.Timeout > 0 && a.Timeout <= arming.MaxTimeout, "arming.timeout", "is %v: give more than 0, and at most 24h", a.Timeout)
+	p.require(
+		a.Timeout > 0 && a.Timeout <= arming.MaxTimeout,
+		"arming.timeout",
+		"is %v: give more than 0, and at most 24h",
+		a.Timeout,
+	)
 	p.require(a.Settle > 0, "arming.settle", "is %v: give more than 0", a.Settle)
 	valid := func(s string) bool {
 		return s != "" && s == inspection.CleanName(s) && inspection.ValidName("name", s) == nil
 	}
 	for _, name := range c.armedStations() {
-		p.require(valid(name.Line) && valid(name.Station), "arming.stations", "or plc has the station %q: name its line and its station", name)
+		p.require(
+			valid(name.Line) && valid(name.Station),
+			"arming.stations",
+			"or plc has the station %q: name its line and its station",
+			name,
+		)
 	}
 }
 
@@ -107,10 +134,25 @@ func (c PLCConfig) validate(p *problems) {
 	m := c.Modbus
 	_, err := plc.ParseAllow(c.Allow)
 	p.require(err == nil, "plc.allow", "%v", err)
-	p.require(len(c.Allow) > 0 || len(m.Stations)+len(c.Text.Stations) == 0, "plc.allow", "is empty, and these protocols have no login: list the PLCs' addresses")
-	p.require((m.Listen == "") == (len(m.Stations) == 0), "plc.modbus.listen", "and plc.modbus.stations require each other: set both, or neither")
-	fixedPort := func(s string) bool { return isHostPort(s) && !strings.HasSuffix(s, ":0") }
-	p.require(m.Listen == "" || fixedPort(m.Listen), "plc.modbus.listen", "%q names no fixed port: write it like 10.0.0.5:502", m.Listen)
+	p.require(
+		len(c.Allow) > 0 || len(m.Stations)+len(c.Text.Stations) == 0,
+		"plc.allow",
+		"is empty, and these protocols have no login: list the PLCs' addresses",
+	)
+	p.require(
+		(m.Listen == "") == (len(m.Stations) == 0),
+		"plc.modbus.listen",
+		"and plc.modbus.stations require each other: set both, or neither",
+	)
+	fixedPort := func(s string) bool {
+		return isHostPort(s) && !strings.HasSuffix(s, ":0")
+	}
+	p.require(
+		m.Listen == "" || fixedPort(m.Listen),
+		"plc.modbus.listen",
+		"%q names no fixed port: write it like 10.0.0.5:502",
+		m.Listen,
+	)
 	for i, s := range m.Stations {
 		p.require(s.Unit >= 0 && s.Unit <= 255, "plc.modbus.stations", "has unit %d: give 0 to 255", s.Unit)
 		p.require(slices.Contains([]string{"", highByteFirst, lowByteFirst}, s.ByteOrder), "plc.modbus.stations",
@@ -118,18 +160,34 @@ func (c PLCConfig) validate(p *problems) {
 		twice := slices.ContainsFunc(m.Stations[:i], func(o ModbusStation) bool {
 			return o.Unit == s.Unit || o.Line == s.Line && o.Station == s.Station
 		})
-		p.require(!twice, "plc.modbus.stations", "has unit %d or its station twice: give each station one unit id", s.Unit)
+		p.require(
+			!twice,
+			"plc.modbus.stations",
+			"has unit %d or its station twice: give each station one unit id",
+			s.Unit,
+		)
 	}
 	for i, s := range c.Text.Stations {
-		twice := slices.ContainsFunc(c.Text.Stations[:i], func(o TextStation) bool { return o.Listen == s.Listen })
-		p.require(fixedPort(s.Listen) && !twice, "plc.text.stations", "has listen %q: give each station its own fixed host:port", s.Listen)
+		twice := slices.ContainsFunc(c.Text.Stations[:i], func(o TextStation) bool {
+			return o.Listen == s.Listen
+		})
+		p.require(
+			fixedPort(s.Listen) && !twice,
+			"plc.text.stations",
+			"has listen %q: give each station its own fixed host:port",
+			s.Listen,
+		)
 	}
 	err = c.Text.templates().Validate()
 	p.require(err == nil, "plc.text", "%v", err)
 }
 
 func (n *Node) openArming(context.Context) error {
-	c := arming.Config{Stations: n.cfg.armedStations(), Timeout: n.cfg.Arming.Timeout, Settle: n.cfg.Arming.Settle}
+	c := arming.Config{
+		Stations: n.cfg.armedStations(),
+		Timeout:  n.cfg.Arming.Timeout,
+		Settle:   n.cfg.Arming.Settle,
+	}
 	n.stations = arming.New(c, n.store, n.recorder(), n.log, n.reg)
 	n.onClose(n.stations.Close)
 	return nil
@@ -148,8 +206,12 @@ func (p armedParts) LatestRun(ctx context.Context, line, station, serial string)
 func (n *Node) openPLC(context.Context) (err error) {
 	c := n.cfg.PLC
 	cfg := plc.Config{
-		Modbus: c.Modbus.Listen, Units: map[uint8]plc.Unit{}, Ready: n.readyForPart, Alarms: n.alarmBits,
-		Text: map[string]*arming.Station{}, Templates: c.Text.templates(),
+		Modbus:    c.Modbus.Listen,
+		Units:     map[uint8]plc.Unit{},
+		Ready:     n.readyForPart,
+		Alarms:    n.alarmBits,
+		Text:      map[string]*arming.Station{},
+		Templates: c.Text.templates(),
 	}
 	if cfg.Allow, err = plc.ParseAllow(c.Allow); err != nil {
 		return err

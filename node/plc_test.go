@@ -8,7 +8,11 @@ import (
 )
 
 func TestPLCSettingsAreChecked(t *testing.T) {
-	valid := []string{"plc.allow=10.0.0.20", "plc.modbus.listen=:502", "plc.modbus.stations=[{unit: 1, line: l, station: s}]"}
+	valid := []string{
+		"plc.allow=10.0.0.20",
+		"plc.modbus.listen=:502",
+		"plc.modbus.stations=[{unit: 1, line: l, station: s}]",
+	}
 	if _, err := node.Load("", nil, valid); err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,12 @@ import (
 func withParts(t *testing.T, parts uint64) *nodetest.Node {
 	t.Helper()
 	n := nodetest.Prepare(t, nil)
-	s, err := store.Open(t.Context(), store.Config{Dir: n.Config.Node.DataDir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s, err := store.Open(
+		t.Context(),
+		store.Config{Dir: n.Config.Node.DataDir},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +56,8 @@ func TestAPollingMESGetsAllPartsWhileClientsHangUp(t *testing.T) {
 	n.Get(whole, nil)
 	step := time.Since(began) / parts
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	seen, cursor := map[string]bool{}, "0"
+	seen := map[string]bool{}
+	cursor := "0"
 	for range parts / pageSize {
 		ctx, hangUp := context.WithTimeout(t.Context(), step*time.Duration(len(seen)))
 		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTPAddr()+whole, nil)

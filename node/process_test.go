@@ -9,8 +9,12 @@ import (
 
 // Not parallel: it changes the process.
 func TestSlotsAreForThreadsThatInferAndHalfTheCores(t *testing.T) {
-	before, had := runtime.GOMAXPROCS(0), cores
-	defer func() { runtime.GOMAXPROCS(before); cores = had }()
+	before := runtime.GOMAXPROCS(0)
+	had := cores
+	defer func() {
+		runtime.GOMAXPROCS(before)
+		cores = had
+	}()
 	log := slog.New(slog.DiscardHandler)
 	t.Setenv("GOMAXPROCS", "")
 	for _, c := range []struct{ procs, threads, want int }{{1, 1, 2}, {2, 2, 3}, {3, 1, 3}, {16, 16, 24}, {4, 0, 6}} {

@@ -86,14 +86,24 @@ func TestARecipeIsSwitchedUnderARunningStream(t *testing.T) {
 			t.Errorf("frame %d: %v by %v, %q; want FAIL by the model", o.Frame.Key.Seq, o.Verdict, o.Source, o.Reason)
 		}
 		if j.Recipe.Digest == "" || j.Recipe.Digest != digests[j.Recipe.Revision] {
-			t.Errorf("frame %d: revision %d with digest %s, want %s", o.Frame.Key.Seq, j.Recipe.Revision, j.Recipe.Digest, digests[j.Recipe.Revision])
+			t.Errorf(
+				"frame %d: revision %d with digest %s, want %s",
+				o.Frame.Key.Seq,
+				j.Recipe.Revision,
+				j.Recipe.Digest,
+				digests[j.Recipe.Revision],
+			)
 		}
 	}
 	if r := last.Answer.Judgement.Recipe; r.Revision != 6 || r.Digest != digests[6] {
 		t.Errorf("a frame after the last edit was judged under revision %d, want 6", r.Revision)
 	}
 	if len(count) < 3 {
-		t.Errorf("%d frames were judged under the revisions %v: the stream did not see the switches", len(tickets), count)
+		t.Errorf(
+			"%d frames were judged under the revisions %v: the stream did not see the switches",
+			len(tickets),
+			count,
+		)
 	}
 	if got := len(h.list(inspection.Query{Camera: "cam-1", Limit: 1000})); got != len(tickets) {
 		t.Errorf("%d results of %d frames", got, len(tickets))
@@ -133,7 +143,11 @@ func TestABrokenEditKeepsTheRevisionBeforeAndSaysSo(t *testing.T) {
 			}
 			o := h.judge(h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG))
 			if o.Verdict != inspection.Fail || o.Answer.Judgement.Recipe.Revision != 1 {
-				t.Errorf("a frame is %v under revision %d, want FAIL under 1", o.Verdict, o.Answer.Judgement.Recipe.Revision)
+				t.Errorf(
+					"a frame is %v under revision %d, want FAIL under 1",
+					o.Verdict,
+					o.Answer.Judgement.Recipe.Revision,
+				)
 			}
 			h.WriteRecipe("boards.yaml", edited("0.48"))
 			next := int32(2)
@@ -163,8 +177,15 @@ func TestABrokenFileKeepsTheRevisionBeforeAcrossARestart(t *testing.T) {
 	})
 	h.WaitReady()
 	r := h.recipe(boards)
-	if r.GetRef().GetRevision() != 2 || r.GetRef().GetDigest() != before.GetRef().GetDigest() || !r.GetImported().AsTime().Equal(before.GetImported().AsTime()) {
-		t.Errorf("in force is %v of %v, want %v of %v", r.GetRef(), r.GetImported().AsTime(), before.GetRef(), before.GetImported().AsTime())
+	if r.GetRef().GetRevision() != 2 || r.GetRef().GetDigest() != before.GetRef().GetDigest() ||
+		!r.GetImported().AsTime().Equal(before.GetImported().AsTime()) {
+		t.Errorf(
+			"in force is %v of %v, want %v of %v",
+			r.GetRef(),
+			r.GetImported().AsTime(),
+			before.GetRef(),
+			before.GetImported().AsTime(),
+		)
 	}
 	says := []string{"restored from the store", "boards.yaml", "report_at", "out of range"}
 	if !holds(r.GetMessage(), says...) {
@@ -174,7 +195,8 @@ func TestABrokenFileKeepsTheRevisionBeforeAcrossARestart(t *testing.T) {
 		t.Errorf("/readyz warns of %q, want %q", w, says)
 	}
 	o := h.judge(h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG))
-	if got := h.get(o.Answer.ID).Judgements[0].Recipe; o.Verdict != inspection.Fail || got.Revision != 2 || got.Digest != before.GetRef().GetDigest() {
+	if got := h.get(o.Answer.ID).Judgements[0].Recipe; o.Verdict != inspection.Fail || got.Revision != 2 ||
+		got.Digest != before.GetRef().GetDigest() {
 		t.Errorf("a frame is %v under %+v, want FAIL under %v", o.Verdict, got, before.GetRef())
 	}
 	h.WriteTemplates(h.series)
@@ -193,7 +215,8 @@ func TestARemovedRecipeIsGoneAfterARestart(t *testing.T) {
 	h := open(t, nil)
 	h.WriteRecipe("other.yaml", strings.Replace(nodetest.BoardRecipe("other"), "0.49", "0.5", 1))
 	nodetest.Until(t, "other is in force", func() error {
-		if _, err := assayv1.NewRecipeServiceClient(h.Conn()).GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: "other"}); err != nil {
+		if _, err := assayv1.NewRecipeServiceClient(h.Conn()).
+			GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: "other"}); err != nil {
 			return err
 		}
 		return nil
@@ -258,8 +281,17 @@ func TestHealthIsPerRecipe(t *testing.T) {
 		return nil
 	})
 	f := h.board(h.bad(), inspection.FormatPNG)
-	if o := h.judge(h.camera("cam-1", nil), f); o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady || o.Source != inspection.SourceFallback {
-		t.Errorf("a frame of a recipe without its model: %v, %q by %v; want its fallback REVIEW, MODEL_NOT_READY", o.Verdict, o.Reason, o.Source)
+	if o := h.judge(
+		h.camera("cam-1", nil),
+		f,
+	); o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady ||
+		o.Source != inspection.SourceFallback {
+		t.Errorf(
+			"a frame of a recipe without its model: %v, %q by %v; want its fallback REVIEW, MODEL_NOT_READY",
+			o.Verdict,
+			o.Reason,
+			o.Source,
+		)
 	}
 	h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards))
 	h.wantHealth("recipe/boards", "SERVING")
@@ -276,7 +308,8 @@ func TestHealthIsPerRecipe(t *testing.T) {
 func (h *testNode) wantHealth(service, want string) {
 	h.t.Helper()
 	nodetest.Until(h.t, fmt.Sprintf("health of %q is %s", service, want), func() error {
-		resp, err := healthgrpc.NewHealthClient(h.Conn()).Check(h.ctx(), &healthgrpc.HealthCheckRequest{Service: service})
+		resp, err := healthgrpc.NewHealthClient(h.Conn()).
+			Check(h.ctx(), &healthgrpc.HealthCheckRequest{Service: service})
 		got := resp.GetStatus().String()
 		if err != nil {
 			got = status.Code(err).String()

@@ -29,7 +29,12 @@ func (h *testNode) ask(path string, into pb.Message) {
 func (h *testNode) say(id string, words ...string) *assayv1.Result {
 	h.t.Helper()
 	body := `{"operator": "Li Wei", "words": [` + strings.Join(words, ", ") + `]}`
-	req, err := http.NewRequestWithContext(h.ctx(), http.MethodPost, "http://"+h.HTTPAddr()+"/v1/results/"+id+"/dispositions", strings.NewReader(body))
+	req, err := http.NewRequestWithContext(
+		h.ctx(),
+		http.MethodPost,
+		"http://"+h.HTTPAddr()+"/v1/results/"+id+"/dispositions",
+		strings.NewReader(body),
+	)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -94,8 +99,16 @@ func TestABoardIsReviewedOverHTTP(t *testing.T) {
 		t.Errorf("one defect has no word: got %v, want FAIL", got.Effective)
 	}
 	for range 2 { // the second time as after a cut line
-		if got := h.say(r.Id, words...); got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS || len(got.Dispositions) != len(words) {
-			t.Errorf("all defects are false calls: got %v by %d words, want PASS by %d", got.Effective, len(got.Dispositions), len(words))
+		if got := h.say(
+			r.Id,
+			words...); got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS ||
+			len(got.Dispositions) != len(words) {
+			t.Errorf(
+				"all defects are false calls: got %v by %d words, want PASS by %d",
+				got.Effective,
+				len(got.Dispositions),
+				len(words),
+			)
 		}
 	}
 	if h.ask("/v1/results?open=true", &page); page.Left != 0 || len(page.Results) != 0 {
@@ -111,7 +124,11 @@ func TestABoardIsReviewedOverHTTP(t *testing.T) {
 	if got := h.say(r.Id, `{"id": "g", "kind": "judged_good"}`); got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS {
 		t.Errorf("the whole board is good: got %v, want PASS", got.Effective)
 	}
-	if status, _, body := h.Get("/", http.Header{"Accept": {"text/html"}}); !strings.Contains(string(body), "scripts/web.sh") && status != 200 {
+	if status, _, body := h.Get(
+		"/",
+		http.Header{"Accept": {"text/html"}},
+	); !strings.Contains(string(body), "scripts/web.sh") &&
+		status != 200 {
 		t.Errorf("/ gives %d %s, want the page or how to build it", status, body)
 	}
 }

@@ -167,7 +167,11 @@ func largestUploads() []routeCall {
 			`", "session": "s", "recipe": "boards"}}` + "\n"
 	}
 	gaps := repeated(6, "\n", func(i int) string {
-		return fmt.Sprintf(`{"dropped": {"firstSeq": %d, "lastSeq": %d}}`, (i-1)*inspection.MaxDrop+1, i*inspection.MaxDrop)
+		return fmt.Sprintf(
+			`{"dropped": {"firstSeq": %d, "lastSeq": %d}}`,
+			(i-1)*inspection.MaxDrop+1,
+			i*inspection.MaxDrop,
+		)
 	})
 	frame := `{"frame": {"header": {"seq": 1, "format": "IMAGE_FORMAT_PNG"}, "image": "` +
 		zerosBase64(largestMessage-100) + `"}}`

@@ -124,7 +124,12 @@ func newRouteWalker(t *testing.T, budget time.Duration) *routeWalker {
 // restoreRecords fills a data directory with seededRecords, as a restore does, so that parts can be released.
 func restoreRecords(t *testing.T, dir string) {
 	backup := t.TempDir()
-	s, err := store.Open(t.Context(), store.Config{Dir: backup}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s, err := store.Open(
+		t.Context(),
+		store.Config{Dir: backup},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +161,12 @@ func (w *routeWalker) besideLine(what string, calls func()) {
 		case <-time.After(50 * time.Millisecond): // the line's cycle
 		}
 	}
-	w.t.Logf("%-50s took %5d ms, the slowest frame %4d ms", what, time.Since(began).Milliseconds(), slowest.Milliseconds())
+	w.t.Logf(
+		"%-50s took %5d ms, the slowest frame %4d ms",
+		what,
+		time.Since(began).Milliseconds(),
+		slowest.Milliseconds(),
+	)
 	if now := w.longTransactions(); now != w.tooLong {
 		w.t.Errorf("%s ran more than %d statements in one transaction", what, maxStatements)
 		w.tooLong = now
@@ -166,7 +176,10 @@ func (w *routeWalker) besideLine(what string, calls func()) {
 func (w *routeWalker) longTransactions() int {
 	_, _, metrics := w.Get("/metrics", nil)
 	upTo := func(limit any) (count int) {
-		_, rest, _ := strings.Cut(string(metrics), fmt.Sprintf(`assay_store_transaction_statements_bucket{le="%v"}`, limit))
+		_, rest, _ := strings.Cut(
+			string(metrics),
+			fmt.Sprintf(`assay_store_transaction_statements_bucket{le="%v"}`, limit),
+		)
 		if _, err := fmt.Sscan(rest, &count); err != nil {
 			w.t.Fatalf("read the statements of transactions: %v", err)
 		}

@@ -24,7 +24,8 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	socket, series := filepath.Join(dir, "node"), nodetest.Series(t)
+	socket := filepath.Join(dir, "node")
+	series := nodetest.Series(t)
 	n := nodetest.Prepare(t, func(c *node.Config) { c.Listen.Socket = socket })
 	n.WriteTemplates(series)
 	n.WriteRecipe("board.yaml", nodetest.BoardRecipe("board"))
@@ -32,8 +33,14 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 	n.WaitReady()
 
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{"unix://" + socket}, "l", "s", "c", "board"
-	cfg.Budget, cfg.ReadyWait, cfg.BackoffMax = time.Minute, time.Minute, cfg.BackoffMin
+	cfg.Addrs = []string{"unix://" + socket}
+	cfg.Line = "l"
+	cfg.Station = "s"
+	cfg.Camera = "c"
+	cfg.Recipe = "board"
+	cfg.Budget = time.Minute
+	cfg.ReadyWait = time.Minute
+	cfg.BackoffMax = cfg.BackoffMin
 	stream, err := camera.NewStream(cfg, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -47,14 +54,23 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 	for _, v := range board.Test.Pix {
 		rgb = append(rgb, v, v, v)
 	}
-	size, digests := board.Test.Rect.Size(), map[*camera.Ticket]string{}
+	size := board.Test.Rect.Size()
+	digests := map[*camera.Ticket]string{}
 	for i := range byte(24) {
 		pixels := bytes.Clone(rgb)
 		pixels[0] = i
-		ticket, err := stream.Send(t.Context(), inspection.Frame{View: board.View, Reference: board.Reference, Image: inspection.Image{
-			Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: size.X, Height: size.Y, Stride: 3 * size.X,
-			Data: inspection.NewBuffer(nil, pixels),
-		}})
+		ticket, err := stream.Send(t.Context(), inspection.Frame{
+			View:      board.View,
+			Reference: board.Reference,
+			Image: inspection.Image{
+				Format:      inspection.FormatRaw,
+				PixelFormat: inspection.RGB8,
+				Width:       size.X,
+				Height:      size.Y,
+				Stride:      3 * size.X,
+				Data:        inspection.NewBuffer(nil, pixels),
+			},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,12 +87,22 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 		if err != nil || !o.Recorded {
 			t.Fatalf("got %+v, %v; want a recorded frame", o, err)
 		}
-		if _, _, body := n.Get(fmt.Sprintf("/v1/results/%s", o.Answer.ID), nil); !strings.Contains(string(body), digest) {
+		if _, _, body := n.Get(
+			fmt.Sprintf("/v1/results/%s", o.Answer.ID),
+			nil,
+		); !strings.Contains(
+			string(body),
+			digest,
+		) {
 			t.Errorf("frame %d: got %s, want the digest %s", o.Frame.Key.Seq, body, digest)
 		}
 	}
 	const metric = "\nassay_server_image_bytes_shared_total "
-	if _, _, body := n.Get("/metrics", nil); !bytes.Contains(body, []byte(metric)) || bytes.Contains(body, []byte(metric+"0\n")) {
+	if _, _, body := n.Get(
+		"/metrics",
+		nil,
+	); !bytes.Contains(body, []byte(metric)) ||
+		bytes.Contains(body, []byte(metric+"0\n")) {
 		t.Error("no image came through shared memory after the restart")
 	}
 }

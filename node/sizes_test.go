@@ -37,7 +37,8 @@ regions: [{name: label, kind: exclude, polygon: [[0, 0], [320, 0], [320, 240], [
 	send := func(want inspection.Verdict, detail string) {
 		t.Helper()
 		f := h.board(0, inspection.FormatPNG)
-		f.Recipe, f.Reference = "strip", ""
+		f.Recipe = "strip"
+		f.Reference = ""
 		j := h.judge(h.camera("cam", nil), f).Answer.Judgement
 		if j.Verdict != want || !strings.Contains(j.Detail, detail) {
 			t.Errorf("got %v, %q; want %v and %q", j.Verdict, j.Detail, want, detail)

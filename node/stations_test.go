@@ -95,7 +95,13 @@ func TestJobOrdersBindCameras(t *testing.T) {
 		"b": judge(following, "", false),
 	} {
 		if j.Verdict != inspection.Pass || j.Recipe.Name != recipe {
-			t.Errorf("under a lot alone: got %v by %q (%s), want PASS by %s", j.Verdict, j.Recipe.Name, j.Detail, recipe)
+			t.Errorf(
+				"under a lot alone: got %v by %q (%s), want PASS by %s",
+				j.Verdict,
+				j.Recipe.Name,
+				j.Detail,
+				recipe,
+			)
 		}
 	}
 	if warnings := h.status().GetWarnings(); !mentions(warnings, "aoi/fixed", `said "b"`) {

@@ -39,6 +39,10 @@ func (n *Node) openStats(context.Context) error {
 }
 
 func (n *Node) followStats(ctx context.Context, work *sync.WaitGroup) {
-	work.Go(func() { n.every(ctx, saveAnswersEvery, "answer times are not saved", n.store.SaveAnswers) })
-	work.Go(func() { n.every(ctx, time.Minute, "older results are not counted in the statistics", n.store.Backfill) })
+	work.Go(func() {
+		n.every(ctx, saveAnswersEvery, "answer times are not saved", n.store.SaveAnswers)
+	})
+	work.Go(func() {
+		n.every(ctx, time.Minute, "older results are not counted in the statistics", n.store.Backfill)
+	})
 }

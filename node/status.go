@@ -38,7 +38,10 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Skips))
 		}
 		for _, f := range m.Fallbacks {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s runs on %s: %s", m.Model.Name, m.Model.Version, m.Device, f))
+			s.Warnings = append(
+				s.Warnings,
+				fmt.Sprintf("model %s@%s runs on %s: %s", m.Model.Name, m.Model.Version, m.Device, f),
+			)
 		}
 	}
 	var err error
@@ -48,10 +51,21 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		s.Reasons = append(s.Reasons, err.Error())
 	}
 	if s.Storage.Full {
-		s.Reasons = append(s.Reasons, "the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space")
+		s.Reasons = append(
+			s.Reasons,
+			"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space",
+		)
 	}
 	if notKept != "" {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("no images are kept: %s free, images.min_free is %v: %s", humanize.IBytes(s.Storage.Free), n.cfg.Images.MinFree, notKept))
+		s.Warnings = append(
+			s.Warnings,
+			fmt.Sprintf(
+				"no images are kept: %s free, images.min_free is %v: %s",
+				humanize.IBytes(s.Storage.Free),
+				n.cfg.Images.MinFree,
+				notKept,
+			),
+		)
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings(), n.alarms.Warnings())
 	s.Warnings = append(s.Warnings, n.outbox.Warnings(ctx)...)
@@ -84,13 +98,23 @@ func (n *Node) recording() inspection.RecordingStatus {
 func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
 	st, err := n.images.Stats(ctx)
 	if err != nil {
-		return inspection.StorageStatus{Directory: n.cfg.Node.DataDir}, "", fmt.Errorf("read the data directory: %w", err)
+		return inspection.StorageStatus{
+			Directory: n.cfg.Node.DataDir,
+		}, "", fmt.Errorf(
+			"read the data directory: %w",
+			err,
+		)
 	}
 	kept := st.Images[inspection.ImageKept]
 	s := inspection.StorageStatus{
-		Directory: n.cfg.Node.DataDir, Free: uint64(max(st.FreeBytes, 0)), Used: uint64(max(kept.Bytes+st.DatabaseBytes, 0)),
-		ImageBudget: uint64(n.cfg.Images.Budget), ImageBytes: uint64(max(kept.Bytes, 0)),
-		Images: map[string]uint64{}, DaysLeft: st.DaysLeft, Full: st.FreeBytes < store.DiskReserve,
+		Directory:   n.cfg.Node.DataDir,
+		Free:        uint64(max(st.FreeBytes, 0)),
+		Used:        uint64(max(kept.Bytes+st.DatabaseBytes, 0)),
+		ImageBudget: uint64(n.cfg.Images.Budget),
+		ImageBytes:  uint64(max(kept.Bytes, 0)),
+		Images:      map[string]uint64{},
+		DaysLeft:    st.DaysLeft,
+		Full:        st.FreeBytes < store.DiskReserve,
 	}
 	for state, amount := range st.Images {
 		s.Images[state.String()] = uint64(amount.Count)
@@ -127,7 +151,9 @@ func (n *Node) frames() (byVerdict map[string]uint64, misses uint64) {
 }
 
 func label(m *dto.Metric, name string) string {
-	i := slices.IndexFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == name })
+	i := slices.IndexFunc(m.GetLabel(), func(l *dto.LabelPair) bool {
+		return l.GetName() == name
+	})
 	if i < 0 {
 		return ""
 	}

@@ -74,8 +74,14 @@ func (h *testNode) ctx() context.Context {
 func (h *testNode) camera(name string, change func(*camera.StreamConfig)) *camera.Stream {
 	h.t.Helper()
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{h.GRPCAddr()}, "line-1", "aoi", name, boards
-	cfg.Budget, cfg.BackoffMin, cfg.MaxFrames = patience, 10*time.Millisecond, 1024
+	cfg.Addrs = []string{h.GRPCAddr()}
+	cfg.Line = "line-1"
+	cfg.Station = "aoi"
+	cfg.Camera = name
+	cfg.Recipe = boards
+	cfg.Budget = patience
+	cfg.BackoffMin = 10 * time.Millisecond
+	cfg.MaxFrames = 1024
 	cfg.ReadyWait = 0 // some tests ask what a node says that is not ready
 	if change != nil {
 		change(&cfg)
@@ -230,8 +236,19 @@ func (h *testNode) raw(name, session string) *raw {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	c := &raw{t: h.t, rpc: rpc, key: inspection.FrameKey{Line: "line-1", Station: "aoi", Camera: name, Session: session}}
-	hello := &assayv1.Hello{Line: c.key.Line, Station: c.key.Station, Camera: name, Session: session, Recipe: boards, Client: "by hand"}
+	c := &raw{
+		t:   h.t,
+		rpc: rpc,
+		key: inspection.FrameKey{Line: "line-1", Station: "aoi", Camera: name, Session: session},
+	}
+	hello := &assayv1.Hello{
+		Line:    c.key.Line,
+		Station: c.key.Station,
+		Camera:  name,
+		Session: session,
+		Recipe:  boards,
+		Client:  "by hand",
+	}
 	c.put(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}})
 	if w := c.take().GetWelcome(); w.GetNode() != h.Config.Node.Name || w.GetCredits() == 0 {
 		h.t.Fatalf("the first message is %v, want a Welcome of this node with credits", w)
@@ -270,9 +287,15 @@ func (c *raw) deliver(f inspection.Frame, seq uint64, attempt int) inspection.An
 	return c.deliverWith(f, seq, attempt, func(*assayv1.FrameHeader) {})
 }
 
-func (c *raw) deliverWith(f inspection.Frame, seq uint64, attempt int, change func(*assayv1.FrameHeader)) inspection.Answer {
+func (c *raw) deliverWith(
+	f inspection.Frame,
+	seq uint64,
+	attempt int,
+	change func(*assayv1.FrameHeader),
+) inspection.Answer {
 	c.t.Helper()
-	f.Key, f.Attempt = c.key, attempt
+	f.Key = c.key
+	f.Attempt = attempt
 	f.Key.Seq = seq
 	frame := &assayv1.Frame{Header: proto.FromFrame(f), Image: bytesOf(f)}
 	change(frame.Header)
@@ -321,14 +344,21 @@ func slow(t *testing.T) *testNode {
 	t.Helper()
 	h := prepare(t, nil)
 	cfg := synthetic.DefaultSeries(synthetic.SetTest)
-	cfg.Products, cfg.GoodPercent, cfg.Spec.Width, cfg.Spec.Height, cfg.Spec.Defects = 1, 0, 4096, 4096, 40
+	cfg.Products = 1
+	cfg.GoodPercent = 0
+	cfg.Spec.Width = 4096
+	cfg.Spec.Height = 4096
+	cfg.Spec.Defects = 40
 	series, err := synthetic.NewSeries(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.series = series
 	h.WriteTemplates(series)
-	h.WriteRecipe("boards.yaml", strings.Replace(nodetest.BoardRecipe(boards), "review_at: 0.3, reject_at: 0.49", "reject_at: 0.05", 1))
+	h.WriteRecipe(
+		"boards.yaml",
+		strings.Replace(nodetest.BoardRecipe(boards), "review_at: 0.3, reject_at: 0.49", "reject_at: 0.05", 1),
+	)
 	h.Start()
 	h.WaitReady()
 	return h

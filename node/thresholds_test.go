@@ -26,17 +26,22 @@ func TestThresholdsAreSavedOnAllNodes(t *testing.T) {
 	join := func(name, listen string) *nodetest.Node {
 		n := nodetest.Start(t, func(c *node.Config) {
 			c.Record = node.RecordConfig{URL: db.URL, PasswordFile: db.PasswordFile}
-			c.Node.Name, c.Listen.Cluster, c.Cluster.Join, c.Models.Dir = name, listen, []string{seed}, modeltest.Dir(t)
+			c.Node.Name = name
+			c.Listen.Cluster = listen
+			c.Cluster.Join = []string{seed}
+			c.Models.Dir = modeltest.Dir(t)
 		})
 		n.WriteTemplates(nodetest.Series(t))
 		n.WriteRecipe(name+".yaml", nodetest.BoardRecipe("board"))
 		n.WaitReady()
 		return n
 	}
-	a, b := join("a", seed), join("b", "127.0.0.1:0")
+	a := join("a", seed)
+	b := join("b", "127.0.0.1:0")
 	digestOf := func(n *nodetest.Node, revision int32) (digest string) {
 		nodetest.Until(t, "the revision is in force", func() error {
-			r, err := assayv1.NewThresholdServiceClient(n.Conn()).GetScores(t.Context(), &assayv1.GetScoresRequest{Recipe: "board"})
+			r, err := assayv1.NewThresholdServiceClient(n.Conn()).
+				GetScores(t.Context(), &assayv1.GetScoresRequest{Recipe: "board"})
 			if digest = r.GetRecipe().GetDigest(); err == nil && r.GetRecipe().GetRevision() != revision {
 				err = fmt.Errorf("got %v", r)
 			}
@@ -46,8 +51,14 @@ func TestThresholdsAreSavedOnAllNodes(t *testing.T) {
 	}
 	// save waits by dry runs until node a knows whether b runs.
 	save := func(revision int32, reject float64, problem, written string) {
-		client, req := assayv1.NewThresholdServiceClient(a.Conn()), &assayv1.SaveThresholdsRequest{
-			Recipe: "board", Digest: digestOf(a, revision), Class: "*", By: "eve", Reason: "trial", DryRun: true,
+		client := assayv1.NewThresholdServiceClient(a.Conn())
+		req := &assayv1.SaveThresholdsRequest{
+			Recipe:     "board",
+			Digest:     digestOf(a, revision),
+			Class:      "*",
+			By:         "eve",
+			Reason:     "trial",
+			DryRun:     true,
 			Thresholds: &assayv1.Thresholds{ReviewAt: 0.3, RejectAt: reject},
 		}
 		nodetest.Until(t, "the dry run", func() error {

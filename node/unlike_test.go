@@ -58,12 +58,21 @@ func TestImagesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := h.judge(c, withBytes(h.board(0, inspection.FormatPNG), data)).Answer.Judgement
-	if j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference || !strings.Contains(j.Detail, "of the image differs from its template") {
+	if j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference ||
+		!strings.Contains(j.Detail, "of the image differs from its template") {
 		t.Errorf("a white frame: got %v %s, %q", j.Verdict, j.Reason, j.Detail)
 	}
-	h.WriteRecipe("dull.yaml", strings.NewReplacer("name: boards", "name: dull", "folder: templates", "folder: dull").Replace(text))
+	h.WriteRecipe(
+		"dull.yaml",
+		strings.NewReplacer("name: boards", "name: dull", "folder: templates", "folder: dull").Replace(text),
+	)
 	nodetest.Until(t, "the dull recipe is refused", func() error {
-		if said := fmt.Sprint(h.Readiness()); !strings.Contains(said, "is not like the images that model pcb-pair is made for") {
+		if said := fmt.Sprint(
+			h.Readiness(),
+		); !strings.Contains(
+			said,
+			"is not like the images that model pcb-pair is made for",
+		) {
 			return errors.New(said)
 		}
 		return nil
@@ -86,7 +95,10 @@ func TestABadBoardIsDistinguishedFromAnotherProduct(t *testing.T) {
 		return data
 	}
 	h := prepare(t, nil)
-	h.WriteRecipe("boards.yaml", strings.Replace(nodetest.BoardRecipe(boards), ", align: translation, max_shift_px: 6", "", 1))
+	h.WriteRecipe(
+		"boards.yaml",
+		strings.Replace(nodetest.BoardRecipe(boards), ", align: translation, max_shift_px: 6", "", 1),
+	)
 	h.WriteRecipe("templates/dense.png", string(traces(20, 10, 0)))
 	h.WriteRecipe("templates/sparse.png", string(traces(300, 12, 100)))
 	h.Start()

@@ -64,11 +64,21 @@ func (h *testNode) push(version string, files map[string][]byte) (*assayv1.PushM
 			err = stream.Send(m)
 		}
 	}
-	send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: "pcb-pair", Version: version}}})
+	send(
+		&assayv1.PushModelRequest{
+			Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: "pcb-pair", Version: version}},
+		},
+	)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		data := files[name]
 		sum := sha256.Sum256(data)
-		send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: &assayv1.PushFile{Name: name, Size: int64(len(data)), Sha256: hex.EncodeToString(sum[:])}}})
+		send(
+			&assayv1.PushModelRequest{
+				Message: &assayv1.PushModelRequest_File{
+					File: &assayv1.PushFile{Name: name, Size: int64(len(data)), Sha256: hex.EncodeToString(sum[:])},
+				},
+			},
+		)
 		for chunk := range slices.Chunk(data, 1<<20) {
 			send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk}})
 		}
@@ -89,7 +99,8 @@ func (h *testNode) mustPush(version, note string) *assayv1.ModelRef {
 }
 
 func (h *testNode) activate(version string) (*assayv1.ActivateModelResponse, error) {
-	return h.models().ActivateModel(h.ctx(), &assayv1.ActivateModelRequest{Name: "pcb-pair", Version: version, By: "ann", Reason: "a test"})
+	return h.models().
+		ActivateModel(h.ctx(), &assayv1.ActivateModelRequest{Name: "pcb-pair", Version: version, By: "ann", Reason: "a test"})
 }
 
 func (h *testNode) mustActivate(version string) {
@@ -129,7 +140,8 @@ func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 		t.Errorf("after the push version %s judges, want 1: a push activates nothing", got)
 	}
 	resp, err := h.activate("2")
-	if a := resp.GetActivation(); err != nil || !resp.GetChanged() || a.GetFrom() != "1" || a.GetTo() != "2" || a.GetDigest() != two.GetDigest() {
+	if a := resp.GetActivation(); err != nil || !resp.GetChanged() || a.GetFrom() != "1" || a.GetTo() != "2" ||
+		a.GetDigest() != two.GetDigest() {
 		t.Fatalf("activate: got %v, %v", resp, err)
 	}
 	if got := h.judging(s); got != "2" {
@@ -142,7 +154,8 @@ func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	if got := h.judging(s); got != "2" {
 		t.Errorf("after a restart version %s judges, want 2", got)
 	}
-	if _, err := h.models().RollbackModel(h.ctx(), &assayv1.RollbackModelRequest{Name: "pcb-pair", By: "bob", Reason: "worse"}); err != nil {
+	if _, err := h.models().
+		RollbackModel(h.ctx(), &assayv1.RollbackModelRequest{Name: "pcb-pair", By: "bob", Reason: "worse"}); err != nil {
 		t.Fatal(err)
 	}
 	if got := h.judging(s); got != "1" {
@@ -152,7 +165,11 @@ func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	for _, a := range h.history() {
 		acts = append(acts, fmt.Sprintf("%s %s>%s %s %s", a.GetAct(), a.GetFrom(), a.GetTo(), a.GetBy(), a.GetReason()))
 	}
-	want := []string{"rollback 2>1 bob worse", "activate 1>2 ann a test", "keep 1>1 the node version 2 is pushed, which activates nothing"}
+	want := []string{
+		"rollback 2>1 bob worse",
+		"activate 1>2 ann a test",
+		"keep 1>1 the node version 2 is pushed, which activates nothing",
+	}
 	if !slices.Equal(acts, want) {
 		t.Errorf("the record says %q, want %q", acts, want)
 	}
@@ -174,7 +191,12 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	narrow := shippedFiles(t, "narrow")
-	narrow["model.yaml"] = bytes.Replace(models.Without(narrow["model.yaml"], "golden"), []byte("height: 640"), []byte("height: 320"), 1)
+	narrow["model.yaml"] = bytes.Replace(
+		models.Without(narrow["model.yaml"], "golden"),
+		[]byte("height: 640"),
+		[]byte("height: 320"),
+		1,
+	)
 	for name := range narrow {
 		if strings.HasPrefix(name, "golden/") {
 			delete(narrow, name)
@@ -189,7 +211,12 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 			delete(fewer, name)
 		}
 	}
-	fewer["model.yaml"] = bytes.Replace(models.Without(fewer["model.yaml"], "golden"), []byte("pin-hole]"), []byte("pinhole]"), 1)
+	fewer["model.yaml"] = bytes.Replace(
+		models.Without(fewer["model.yaml"], "golden"),
+		[]byte("pin-hole]"),
+		[]byte("pinhole]"),
+		1,
+	)
 	if _, err := h.push("4", fewer); err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +225,10 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 	for _, class := range []string{"open", "short", "mousebite", "spur", "copper", "pin-hole"} {
 		rules = append(rules, "  "+class+": {review_at: 0.3, reject_at: 0.49}")
 	}
-	h.WriteRecipe("strict.yaml", strings.Replace(strict, "  \"*\": {review_at: 0.3, reject_at: 0.49}", strings.Join(rules, "\n"), 1))
+	h.WriteRecipe(
+		"strict.yaml",
+		strings.Replace(strict, "  \"*\": {review_at: 0.3, reject_at: 0.49}", strings.Join(rules, "\n"), 1),
+	)
 	nodetest.Until(t, "the strict recipe judges", func() error {
 		if r := h.recipeOrNil("strict"); !r.GetReady() {
 			return errors.New(r.GetMessage())
@@ -225,10 +255,16 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 		}
 	}
 	if r := h.Readiness(); !r.Ready || len(h.history()) != before {
-		t.Errorf("ready %v for %q, %d new lines in the record; want ready and none", r.Ready, r.Reasons, len(h.history())-before)
+		t.Errorf(
+			"ready %v for %q, %d new lines in the record; want ready and none",
+			r.Ready,
+			r.Reasons,
+			len(h.history())-before,
+		)
 	}
 	resp, err := h.models().GetModel(h.ctx(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"})
-	if m := resp.GetModel(); err != nil || m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED || !strings.Contains(m.GetMessage(), "golden/board-1.png") {
+	if m := resp.GetModel(); err != nil || m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED ||
+		!strings.Contains(m.GetMessage(), "golden/board-1.png") {
 		t.Errorf("version 2 is %v and says %q (%v), want failed, and by how much", m.GetState(), m.GetMessage(), err)
 	}
 }
@@ -253,7 +289,10 @@ func TestAGraphDamagedOnDiskIsNotActivated(t *testing.T) {
 	if err := os.WriteFile(at, graph, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := h.activate("2"); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "changed on disk") {
+	if _, err := h.activate(
+		"2",
+	); status.Code(err) != codes.InvalidArgument ||
+		!strings.Contains(err.Error(), "changed on disk") {
 		t.Errorf("got %v, want INVALID_ARGUMENT that says so", err)
 	}
 	if got := h.judging(s); got != "1" {
@@ -280,7 +319,10 @@ func TestRemoveRefusesWhatIsNeeded(t *testing.T) {
 		return err
 	}
 	for version, says := range map[string]string{"4": "is the active version", "3": `recipe "third" names`, "2": "frames may be under way"} {
-		if err := remove(version); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), says) {
+		if err := remove(
+			version,
+		); status.Code(err) != codes.FailedPrecondition ||
+			!strings.Contains(err.Error(), says) {
 			t.Errorf("remove version %s: got %v, want FAILED_PRECONDITION that says %q", version, err, says)
 		}
 	}
@@ -292,7 +334,10 @@ func TestRemoveRefusesWhatIsNeeded(t *testing.T) {
 	if err := remove("2"); err != nil {
 		t.Errorf("remove version 2, which nobody needs after a restart: %v", err)
 	}
-	if _, err := h.models().GetModel(h.ctx(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"}); status.Code(err) != codes.NotFound {
+	if _, err := h.models().
+		GetModel(h.ctx(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"}); status.Code(
+		err,
+	) != codes.NotFound {
 		t.Errorf("after its removal: got %v, want NOT_FOUND", err)
 	}
 }
@@ -307,7 +352,10 @@ func TestActivationsThatMeetAreDoneOneAfterAnother(t *testing.T) {
 	var work sync.WaitGroup
 	for i := range 5 {
 		work.Go(func() {
-			_, err := client.ActivateModel(ctx, &assayv1.ActivateModelRequest{Name: "pcb-pair", Version: fmt.Sprint(1 + i%3), By: fmt.Sprint(i)})
+			_, err := client.ActivateModel(
+				ctx,
+				&assayv1.ActivateModelRequest{Name: "pcb-pair", Version: fmt.Sprint(1 + i%3), By: fmt.Sprint(i)},
+			)
 			if err != nil {
 				t.Error(err)
 			}
@@ -327,7 +375,6 @@ func TestActivationsThatMeetAreDoneOneAfterAnother(t *testing.T) {
 
 // switched streams boards from two cameras while act, unless nil, is called again and again, and returns the outcomes.
 func (h *testNode) switched(frames int, budget time.Duration, act func(i int)) map[inspection.ResultID]camera.Outcome {
-
 	const cameras = 2
 	var (
 		work sync.WaitGroup
@@ -340,7 +387,8 @@ func (h *testNode) switched(frames int, budget time.Duration, act func(i int)) m
 		work.Go(func() {
 			for i := range frames {
 				f := picture
-				f.Serial, f.Image.Data = fmt.Sprintf("%d-%d", c, i), inspection.NewBuffer(nil, bytesOf(picture))
+				f.Serial = fmt.Sprintf("%d-%d", c, i)
+				f.Image.Data = inspection.NewBuffer(nil, bytesOf(picture))
 				ctx, cancel := context.WithTimeout(context.Background(), patience)
 				ticket, err := s.Send(ctx, f)
 				var o camera.Outcome
@@ -359,7 +407,10 @@ func (h *testNode) switched(frames int, budget time.Duration, act func(i int)) m
 		})
 	}
 	streamed := make(chan struct{})
-	go func() { work.Wait(); close(streamed) }()
+	go func() {
+		work.Wait()
+		close(streamed)
+	}()
 	for i := 0; act != nil; i++ {
 		select {
 		case <-streamed:

@@ -20,8 +20,10 @@ import (
 func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
 	dir := t.TempDir()
 	cfg := Default()
-	cfg.Node.DataDir, cfg.Recipes.Dir = filepath.Join(dir, "data"), filepath.Join(dir, "recipes")
-	cfg.Listen.GRPC, cfg.Listen.HTTP = "127.0.0.1:0", "127.0.0.1:0"
+	cfg.Node.DataDir = filepath.Join(dir, "data")
+	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
+	cfg.Listen.GRPC = "127.0.0.1:0"
+	cfg.Listen.HTTP = "127.0.0.1:0"
 	if err := os.Mkdir(cfg.Recipes.Dir, 0o750); err != nil {
 		t.Fatal(err)
 	}
@@ -30,14 +32,20 @@ func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The first scan is paused where it logs the recipe's file, before the catalog knows the recipe.
-	scanning, resume := make(chan struct{}), make(chan struct{})
-	pause := sync.OnceFunc(func() { close(scanning); <-resume })
-	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		if a.Key == "file" && filepath.Base(a.Value.String()) == "x.yaml" {
-			pause()
-		}
-		return a
-	}}))
+	scanning := make(chan struct{})
+	resume := make(chan struct{})
+	pause := sync.OnceFunc(func() {
+		close(scanning)
+		<-resume
+	})
+	log := slog.New(
+		slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+			if a.Key == "file" && filepath.Base(a.Value.String()) == "x.yaml" {
+				pause()
+			}
+			return a
+		}}),
+	)
 	n, err := New(t.Context(), cfg, "test", log)
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +71,13 @@ func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
 			greeted <- greeting{err: err}
 			return
 		}
-		hello := &assayv1.Hello{Line: "l", Station: "s", Camera: "c", Session: "01JNQ3E5Z9A0B1C2D3E4F5G6H7", Recipe: "x"}
+		hello := &assayv1.Hello{
+			Line:    "l",
+			Station: "s",
+			Camera:  "c",
+			Session: "01JNQ3E5Z9A0B1C2D3E4F5G6H7",
+			Recipe:  "x",
+		}
 		if err := rpc.Send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}); err != nil {
 			greeted <- greeting{err: err}
 			return

@@ -119,7 +119,11 @@ type unit struct {
 }
 
 func (s *Server) newUnit(cfg Unit) *unit {
-	u := &unit{server: s, station: cfg.Station, requests: map[*part]watchedRequest{}}
+	u := &unit{
+		server:   s,
+		station:  cfg.Station,
+		requests: map[*part]watchedRequest{},
+	}
 	u.registers.format = cfg.Format
 	return u
 }
@@ -149,12 +153,17 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	defer u.mu.Unlock()
 	if host != u.writer {
 		if time.Since(u.wrote) < silence {
-			problem = fmt.Sprintf("%s wrote while %s controls the station: give each PLC its own unit id", host, u.writer)
+			problem = fmt.Sprintf(
+				"%s wrote while %s controls the station: give each PLC its own unit id",
+				host,
+				u.writer,
+			)
 			return errServerDeviceBusy
 		}
 		u.registers.serialKnown = false
 	}
-	u.writer, u.wrote = host, time.Now()
+	u.writer = host
+	u.wrote = time.Now()
 	before := u.registers.holding
 	p := u.registers.write(address, values)
 	after := u.registers.holding

@@ -39,7 +39,9 @@ const (
 	errUnknownUnit         exception = 11 // "gateway target device failed to respond"
 )
 
-func (e exception) Error() string { return fmt.Sprintf("Modbus exception %d", uint8(e)) }
+func (e exception) Error() string {
+	return fmt.Sprintf("Modbus exception %d", uint8(e))
+}
 
 // header is the MBAP header, which precedes each protocol data unit (PDU).
 type header struct {

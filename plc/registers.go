@@ -80,13 +80,18 @@ func (r *registers) write(address int, values []uint16) *part {
 	}
 	raw := r.serialBytes()
 	serial, serialErr := r.format.decode(raw)
-	p := &part{number: r.holding[HoldingRequest], order: r.requests, serial: serial}
+	p := &part{
+		number: r.holding[HoldingRequest],
+		order:  r.requests,
+		serial: serial,
+	}
 	switch {
 	case p.number == 0:
 		for i := range r.slots {
 			r.replace(i, nil)
 		}
-		r.last, r.armed = nil, nil
+		r.last = nil
+		r.armed = nil
 		return nil
 	case r.last != nil && r.last.number == p.number && r.last.serial == p.serial: // a retry, or a cyclic write
 		return nil
@@ -161,13 +166,18 @@ func (r *registers) inputs() (in [InputCount]uint16) {
 	if r.armed != nil {
 		in[InputArmed] = r.armed.number
 	}
-	in[InputParts], in[InputParts+1] = uint16(r.parts>>16), uint16(r.parts)
-	in[InputNG], in[InputNG+1] = uint16(r.ng>>16), uint16(r.ng)
+	in[InputParts] = uint16(r.parts >> 16)
+	in[InputParts+1] = uint16(r.parts)
+	in[InputNG] = uint16(r.ng >> 16)
+	in[InputNG+1] = uint16(r.ng)
 	in[InputEcho] = r.holding[HoldingHeartbeat]
 	for i, p := range r.slots {
 		if p != nil && p.state.Phase == inspection.ArmDecided {
 			s := p.state
-			copy(in[InputSlots+i*SlotSize:], []uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Defects, math.MaxUint16))})
+			copy(
+				in[InputSlots+i*SlotSize:],
+				[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Defects, math.MaxUint16))},
+			)
 		}
 	}
 	return in

@@ -38,23 +38,29 @@ func TestASlotSaysOKOnlyForTheOnePartWithItsNumber(t *testing.T) {
 				case n == 0:
 					sinceReset = nil
 				case p != nil:
-					all, sinceReset = append(all, p), slices.Insert(sinceReset, 0, p)
+					all = append(all, p)
+					sinceReset = slices.Insert(sinceReset, 0, p)
 				case sinceReset[0].number != n || sinceReset[0].serial != serial:
 					t.Fatalf("request %d for %q was ignored", n, serial)
 				}
 			},
 			"update": func(t *rapid.T) {
 				if len(all) > 0 {
-					p, state := all[len(all)-1-rapid.IntRange(0, len(all)-1).Draw(t, "back")], passed
+					p := all[len(all)-1-rapid.IntRange(0, len(all)-1).Draw(t, "back")]
+					state := passed
 					if good[p] = rapid.Bool().Draw(t, "good"); !good[p] {
-						state.OK, state.Verdict = false, inspection.Review
+						state.OK = false
+						state.Verdict = inspection.Review
 					}
 					r.update(p, state, true)
 				}
 			},
 			"": func(t *rapid.T) {
 				for i := range uint16(Slots) {
-					own := slices.DeleteFunc(slices.Clone(sinceReset), func(p *part) bool { return p.number%Slots != i })
+					own := slices.DeleteFunc(
+						slices.Clone(sinceReset),
+						func(p *part) bool { return p.number%Slots != i },
+					)
 					want := len(own) > 0 && good[own[0]] && (len(own) == 1 || own[1].number != own[0].number)
 					got := r.slot(i)
 					if (got[2] == FlagOK) != want || (got[1] == 1) != want || got[0] != 0 && got[0] != own[0].number {

@@ -40,7 +40,8 @@ func (f StringFormat) unpack(registers []uint16) []byte {
 func (f StringFormat) decode(raw []byte) (string, error) {
 	text, _, _ := bytes.Cut(raw, []byte{0})
 	if f.S7Header {
-		capacity, length := int(raw[0]), int(raw[1])
+		capacity := int(raw[0])
+		length := int(raw[1])
 		text = raw[s7HeaderSize:]
 		if length > capacity || length > len(text) {
 			return "", fmt.Errorf("the S7 header states %d of %d characters, and the registers hold %d: "+

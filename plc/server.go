@@ -74,7 +74,13 @@ type warning struct {
 
 // Listen opens the configured ports and serves them until Close.
 func Listen(cfg Config, log *slog.Logger) (*Server, error) {
-	s := &Server{cfg: cfg, log: log, started: time.Now(), units: map[uint8]*unit{}, warnings: map[string]warning{}}
+	s := &Server{
+		cfg:      cfg,
+		log:      log,
+		started:  time.Now(),
+		units:    map[uint8]*unit{},
+		warnings: map[string]warning{},
+	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	err := s.listenModbus()
 	for address, station := range cfg.Text {
@@ -146,7 +152,12 @@ func (s *Server) spawn(f func()) bool {
 	if s.ctx.Err() != nil {
 		return false
 	}
-	s.work.Go(func() { _ = s.guard(func() error { f(); return nil }) })
+	s.work.Go(func() {
+		_ = s.guard(func() error {
+			f()
+			return nil
+		})
+	})
 	return true
 }
 
@@ -163,7 +174,9 @@ func (s *Server) guard(f func() error) error {
 func (s *Server) admit(client string) (netip.Addr, bool) {
 	from, _ := netip.ParseAddrPort(client) // no prefix contains the zero address
 	host := from.Addr().Unmap().WithZone("")
-	allowed := slices.ContainsFunc(s.cfg.Allow, func(p netip.Prefix) bool { return p.Contains(host) })
+	allowed := slices.ContainsFunc(s.cfg.Allow, func(p netip.Prefix) bool {
+		return p.Contains(host)
+	})
 	if !allowed {
 		s.warn("PLC port", fmt.Sprintf("%s was refused: add it to plc.allow if it is a PLC", host))
 	}

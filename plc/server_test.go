@@ -58,16 +58,25 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 	for try := 0; f.server == nil && try < 10; try++ { // another test may take a port first
 		f.text = free()
 		f.server, err = Listen(Config{
-			Allow: allowed, Modbus: free(), Units: map[uint8]Unit{1: {Station: f.Station}},
-			Ready: func(_, _ string) bool { return true }, Alarms: func(_, _ string) uint16 { return 5 },
-			Text: map[string]*arming.Station{f.text: f.Station}, Templates: templates,
+			Allow:     allowed,
+			Modbus:    free(),
+			Units:     map[uint8]Unit{1: {Station: f.Station}},
+			Ready:     func(_, _ string) bool { return true },
+			Alarms:    func(_, _ string) uint16 { return 5 },
+			Text:      map[string]*arming.Station{f.text: f.Station},
+			Templates: templates,
 		}, slog.New(slog.DiscardHandler))
 	}
 	must(t, err)
-	f.modbus, err = modbus.NewClient(&modbus.ClientConfiguration{URL: "tcp://" + f.server.cfg.Modbus, Timeout: patience})
+	f.modbus, err = modbus.NewClient(
+		&modbus.ClientConfiguration{URL: "tcp://" + f.server.cfg.Modbus, Timeout: patience},
+	)
 	must(t, err)
 	must(t, f.modbus.Open())
-	t.Cleanup(func() { must(t, f.server.Close()); _ = f.modbus.Close() })
+	t.Cleanup(func() {
+		must(t, f.server.Close())
+		_ = f.modbus.Close()
+	})
 	return f
 }
 
@@ -124,7 +133,12 @@ func TestRegisterMap(t *testing.T) {
 	holding := f.modbus.WriteRegister(35, 1)
 	must(t, f.modbus.SetUnitId(2))
 	got := []error{coil, input, holding, f.modbus.WriteRegister(0, 1)}
-	want := []error{modbus.ErrIllegalFunction, modbus.ErrIllegalDataAddress, modbus.ErrIllegalDataAddress, modbus.ErrGWTargetFailedToRespond}
+	want := []error{
+		modbus.ErrIllegalFunction,
+		modbus.ErrIllegalDataAddress,
+		modbus.ErrIllegalDataAddress,
+		modbus.ErrGWTargetFailedToRespond,
+	}
 	if !slices.EqualFunc(got, want, errors.Is) {
 		t.Errorf("exceptions are %v, want %v", got, want)
 	}
@@ -133,7 +147,8 @@ func TestRegisterMap(t *testing.T) {
 func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f := start(t, "127.0.0.0/8", DefaultTemplates())
 	u := f.server.units[1]
-	first, second := netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("127.0.0.3")
+	first := netip.MustParseAddr("127.0.0.2")
+	second := netip.MustParseAddr("127.0.0.3")
 	must(t, u.write(first, 0, append(block("A", 0), 1)))
 	u.wrote = u.wrote.Add(patience)
 	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, errServerDeviceBusy) {
@@ -144,7 +159,11 @@ func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f.await(InputArmed, 1)
 	f.Trigger(inspection.Pass)
 	f.await(20, 1, 0, FlagNG|FlagError) // the serial was the first one's
-	if got := strings.Join(f.server.Warnings(), "\n"); !strings.Contains(got, "heartbeat") || !strings.Contains(got, "no serial") {
+	if got := strings.Join(
+		f.server.Warnings(),
+		"\n",
+	); !strings.Contains(got, "heartbeat") ||
+		!strings.Contains(got, "no serial") {
 		t.Errorf("warnings are %q, want heartbeat and serial", got)
 	}
 }
@@ -181,7 +200,8 @@ func TestTextCommands(t *testing.T) {
 
 func TestResultsKeepTheirOrderAndTemplate(t *testing.T) {
 	templates := DefaultTemplates()
-	templates.Result, templates.LineEnd = "\x02{serial};{code};{ok};{defects}\x03", "\n"
+	templates.Result = "\x02{serial};{code};{ok};{defects}\x03"
+	templates.LineEnd = "\n"
 	f := start(t, "127.0.0.1", templates)
 	say, _ := f.dial()
 	say("TRIG {ok}\n", "ARMED {ok}\n")
@@ -214,7 +234,8 @@ func FuzzCommands(f *testing.F) {
 		lines := bufio.NewScanner(strings.NewReader(input))
 		for lines.Split(splitLines); lines.Scan(); {
 			verb, serial, err := parseCommand(lines.Text())
-			if inspection.ValidName("serial", serial) != nil || err != nil && (verb != "" || strings.ContainsAny(err.Error(), "\r\n")) {
+			if inspection.ValidName("serial", serial) != nil ||
+				err != nil && (verb != "" || strings.ContainsAny(err.Error(), "\r\n")) {
 				t.Errorf("%q gives %q, %q, %v", lines.Text(), verb, serial, err)
 			}
 		}

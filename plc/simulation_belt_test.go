@@ -294,12 +294,15 @@ func (b *belt) expose(v, shows *visit) {
 		key := inspection.FrameKey{Line: simulatedLine, Station: simulatedStation, Camera: "c", Session: "1"}
 		key.Seq = b.seq
 		s.seen = s.taken.Add(time.Duration(v.Latency) * b.CycleTime / ticksPerCycle)
-		s.job = inspection.Job{Recipe: recipe, Frame: inspection.Frame{
-			Key:     key,
-			Attempt: 1,
-			Recipe:  "r",
-			View:    sideNames[side],
-		}}
+		s.job = inspection.Job{
+			Recipe: recipe,
+			Frame: inspection.Frame{
+				Key:     key,
+				Attempt: 1,
+				Recipe:  "r",
+				View:    sideNames[side],
+			},
+		}
 		if shows != nil && !s.lost {
 			s.verdict = v.part.sides[side].look(v.Lucky)
 			v.part.sides[side].awaitsRetest = false

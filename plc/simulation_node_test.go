@@ -170,7 +170,13 @@ func (n *simulatedNode) receive(job inspection.Job, verdict inspection.Verdict) 
 func (n *simulatedNode) lose(job inspection.Job) error {
 	key := job.Frame.Key
 	spec := job.Recipe.PartSpec()
-	drop := inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Recipe: job.Frame.Recipe, Part: &spec}
+	drop := inspection.Drop{
+		Key:    key,
+		First:  key.Seq,
+		Last:   key.Seq,
+		Recipe: job.Frame.Recipe,
+		Part:   &spec,
+	}
 	if err := n.station.Lose(n.t.Context(), drop).Prepare(n.t.Context()); err != nil {
 		return err
 	}

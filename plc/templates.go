@@ -18,8 +18,12 @@ type Templates struct {
 // DefaultTemplates returns the answers that docs/mes.md describes.
 func DefaultTemplates() Templates {
 	return Templates{
-		Armed: "ARMED {serial}", Result: "RESULT {serial} {verdict}", OK: "OK {serial}", NG: "NG {serial} {reason}",
-		Error: "ERROR {reason}", LineEnd: "\r\n",
+		Armed:   "ARMED {serial}",
+		Result:  "RESULT {serial} {verdict}",
+		OK:      "OK {serial}",
+		NG:      "NG {serial} {reason}",
+		Error:   "ERROR {reason}",
+		LineEnd: "\r\n",
 	}
 }
 
@@ -28,8 +32,11 @@ var placeholder = regexp.MustCompile(`\{\w+\}`)
 // Validate refuses unknown placeholders, and answers that are the same for good and bad parts.
 func (t Templates) Validate() error {
 	for _, f := range [...]struct{ name, text, known string }{
-		{"armed", t.Armed, "{serial}"}, {"result", t.Result, "{serial} {verdict} {code} {ok} {defects}"},
-		{"ok", t.OK, "{serial}"}, {"ng", t.NG, "{serial} {reason}"}, {"error", t.Error, "{reason}"},
+		{"armed", t.Armed, "{serial}"},
+		{"result", t.Result, "{serial} {verdict} {code} {ok} {defects}"},
+		{"ok", t.OK, "{serial}"},
+		{"ng", t.NG, "{serial} {reason}"},
+		{"error", t.Error, "{reason}"},
 	} {
 		if f.text == "" {
 			return fmt.Errorf("%s is empty: leave it out for the default", f.name)

@@ -90,7 +90,8 @@ func splitLines(data []byte, _ bool) (advance int, line []byte, _ error) {
 // parseCommand returns an empty verb for an empty line, and with an error.
 func parseCommand(line string) (verb, serial string, _ error) {
 	verb, serial, _ = strings.Cut(strings.Trim(line, " \x00"), " ") // PLCs pad fixed-size buffers
-	verb, serial = strings.ToUpper(verb), inspection.CleanName(serial)
+	verb = strings.ToUpper(verb)
+	serial = inspection.CleanName(serial)
 	if verb != "" && verb != "TRIG" && verb != "WITHDRAW" && (verb != "ASK" || serial == "") {
 		return "", "", errors.New("unknown command: send TRIG <serial>, WITHDRAW <serial> or ASK <serial>")
 	}
@@ -117,7 +118,8 @@ func (c *session) trigger(ctx context.Context, serial string) error {
 		return err
 	}
 	templates := &c.server.cfg.Templates
-	previous, done := c.answered, make(chan struct{})
+	previous := c.answered
+	done := make(chan struct{})
 	c.answered = done
 	c.server.spawn(func() {
 		defer close(done)
@@ -125,7 +127,8 @@ func (c *session) trigger(ctx context.Context, serial string) error {
 			c.send(templates.Armed, "{serial}", serial)
 		}
 		<-previous
-		state, ok := await(ctx, request, inspection.ArmDecided), "NG"
+		state := await(ctx, request, inspection.ArmDecided)
+		ok := "NG"
 		if state.OK {
 			ok = "OK"
 		}

@@ -8,13 +8,24 @@ import (
 )
 
 // FromAlarms returns the messages for alarms.
-func FromAlarms(alarms []inspection.Alarm) []*assayv1.Alarm { return mapSlice(alarms, FromAlarm) }
+func FromAlarms(alarms []inspection.Alarm) []*assayv1.Alarm {
+	return mapSlice(alarms, FromAlarm)
+}
 
 // FromAlarm returns the message for an alarm.
 func FromAlarm(a inspection.Alarm) *assayv1.Alarm {
 	return &assayv1.Alarm{
-		Id: a.ID, Kind: string(a.Kind), State: a.State(), Line: a.Line, Station: a.Station, Node: a.Node, Subject: a.Subject,
-		Message: a.Message, RaisedAt: FromTime(a.RaisedAt), ClearedAt: FromTime(a.ClearedAt), Event: a.Event,
+		Id:        a.ID,
+		Kind:      string(a.Kind),
+		State:     a.State(),
+		Line:      a.Line,
+		Station:   a.Station,
+		Node:      a.Node,
+		Subject:   a.Subject,
+		Message:   a.Message,
+		RaisedAt:  FromTime(a.RaisedAt),
+		ClearedAt: FromTime(a.ClearedAt),
+		Event:     a.Event,
 	}
 }
 

@@ -67,7 +67,11 @@ func ignoreEOF(err error) error {
 }
 
 // start serves r on loopback and returns a stream to it. more options come last.
-func start(t *testing.T, r *receiver, more ...grpc.ServerOption) grpc.BidiStreamingClient[assayv1.InspectRequest, assayv1.InspectResponse] {
+func start(
+	t *testing.T,
+	r *receiver,
+	more ...grpc.ServerOption,
+) grpc.BidiStreamingClient[assayv1.InspectRequest, assayv1.InspectResponse] {
 	t.Helper()
 	options := proto.ServerOptions(64<<20, 4<<20)
 	srv := grpc.NewServer(append(options, more...)...)
@@ -79,12 +83,19 @@ func start(t *testing.T, r *receiver, more ...grpc.ServerOption) grpc.BidiStream
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(lis) }()
 	dial := proto.DialOptions()
-	conn, err := grpc.NewClient(lis.Addr().String(), append(dial, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
+	conn, err := grpc.NewClient(
+		lis.Addr().String(),
+		append(dial, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-	t.Cleanup(func() { cancel(); _ = conn.Close(); srv.Stop(); <-served })
+	t.Cleanup(func() {
+		cancel()
+		_ = conn.Close()
+		srv.Stop()
+		<-served
+	})
 	stream, err := assayv1.NewInspectionServiceClient(conn).Inspect(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +141,13 @@ func TestCodecOnTheWire(t *testing.T) {
 				t.Fatal(err)
 			}
 			if resp.GetAnswer().GetSeq() != seq || !bytes.Equal(got, image) {
-				t.Fatalf("server upstream %v, seq %d: got seq %d and %d bytes that are not the image", upstream, seq, resp.GetAnswer().GetSeq(), len(got))
+				t.Fatalf(
+					"server upstream %v, seq %d: got seq %d and %d bytes that are not the image",
+					upstream,
+					seq,
+					resp.GetAnswer().GetSeq(),
+					len(got),
+				)
 			}
 			if seq%2 == 1 {
 				poll(t, "the sent image is released", freed.Load)
@@ -191,7 +208,8 @@ func TestCodecLeavesLittleGarbage(t *testing.T) {
 // What receiving leaves without gRPC around it.
 func TestCodecAllocatesLittle(t *testing.T) {
 	const most = 4 << 10
-	codec, image := proto.NewCodec(0), inspection.NewBuffer(nil, randomImage(5<<20))
+	codec := proto.NewCodec(0)
+	image := inspection.NewBuffer(nil, randomImage(5<<20))
 	sent, err := codec.Marshal(&proto.Upstream{Msg: request(1, nil), Image: image})
 	if err != nil {
 		t.Fatal(err)
@@ -232,8 +250,15 @@ type trackedPool struct {
 	out atomic.Int64
 }
 
-func (p *trackedPool) Get(n int) *[]byte { p.out.Add(1); return p.BufferPool.Get(n) }
-func (p *trackedPool) Put(b *[]byte)     { p.out.Add(-1); p.BufferPool.Put(b) }
+func (p *trackedPool) Get(n int) *[]byte {
+	p.out.Add(1)
+	return p.BufferPool.Get(n)
+}
+
+func (p *trackedPool) Put(b *[]byte) {
+	p.out.Add(-1)
+	p.BufferPool.Put(b)
+}
 
 // poll waits until ok holds; a machine may be busy.
 func poll(t *testing.T, what string, ok func() bool) {

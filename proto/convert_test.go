@@ -35,7 +35,9 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 		return
 	case reflect.TypeFor[*inspection.Buffer]():
 		return
-	case reflect.TypeFor[inspection.Verdict](), reflect.TypeFor[inspection.ImageFormat](), reflect.TypeFor[inspection.ImageState]():
+	case reflect.TypeFor[inspection.Verdict](),
+		reflect.TypeFor[inspection.ImageFormat](),
+		reflect.TypeFor[inspection.ImageState]():
 		v.SetUint(rapid.Uint64Range(0, 3).Draw(t, path))
 		return
 	case reflect.TypeFor[inspection.Source](), reflect.TypeFor[inspection.Role]():
@@ -90,7 +92,12 @@ func roundTrip[W any](t *testing.T, trim func(*W), thereAndBack func(W) W) {
 		if trim != nil {
 			trim(&w)
 		}
-		if diff := cmp.Diff(w, thereAndBack(w), cmp.AllowUnexported(inspection.Buffer{}), cmpopts.EquateNaNs()); diff != "" {
+		if diff := cmp.Diff(
+			w,
+			thereAndBack(w),
+			cmp.AllowUnexported(inspection.Buffer{}),
+			cmpopts.EquateNaNs(),
+		); diff != "" {
 			t.Fatalf("sent (-) and received (+) differ:\n%s", diff)
 		}
 	})
@@ -113,8 +120,10 @@ func TestRoundTrips(t *testing.T) {
 	var key inspection.FrameKey
 	t.Run("Frame", func(t *testing.T) {
 		roundTrip(t, func(f *inspection.Frame) {
-			key, f.Capture = f.Key, inspection.Capture{}
-			f.Attempt, f.Budget = max(f.Attempt, 1), max(f.Budget, 0)
+			key = f.Key
+			f.Capture = inspection.Capture{}
+			f.Attempt = max(f.Attempt, 1)
+			f.Budget = max(f.Budget, 0)
 		}, func(f inspection.Frame) inspection.Frame { return proto.ToFrame(key, wire(proto.FromFrame(f)), nil) })
 	})
 	t.Run("Job", func(t *testing.T) { // the rest of a job is found by digests, or see TestAJobKeepsItsDeadline
@@ -126,7 +135,11 @@ func TestRoundTrips(t *testing.T) {
 			j.Frame.Capture = inspection.Capture{}
 			j.Frame.Attempt, j.Frame.Budget, j.Class = max(j.Frame.Attempt, 1), max(j.Frame.Budget, 0), j.Class%3
 		}, func(j job) job {
-			back := proto.ToJob(wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)), nil, time.Time{})
+			back := proto.ToJob(
+				wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)),
+				nil,
+				time.Time{},
+			)
 			return job{back.Frame, back.Class}
 		})
 	})
@@ -148,16 +161,29 @@ func TestRoundTrips(t *testing.T) {
 			})
 	})
 	t.Run("Drop", func(t *testing.T) {
-		roundTrip(t, func(d *inspection.Drop) { d.Key.Seq, d.Part = 0, nil; key = d.Key },
+		roundTrip(t, func(d *inspection.Drop) {
+			d.Key.Seq = 0
+			d.Part = nil
+			key = d.Key
+		},
 			func(d inspection.Drop) inspection.Drop { return proto.ToDrop(key, wire(proto.FromDrop(d))) })
 	})
 	t.Run("Result", func(t *testing.T) {
 		roundTrip(t, func(r *inspection.Result) {
 			i := &r.Image
-			r.Frame.Segments, r.Frame.Age, r.Frame.Capture = 0, 0, inspection.Capture{}
+			r.Frame.Segments = 0
+			r.Frame.Age = 0
+			r.Frame.Capture = inspection.Capture{}
 			r.Frame.Exposure = 0
-			i.Ref, i.Node = "", ""
-			r.Frame.Image = inspection.Image{Format: i.Format, PixelFormat: i.PixelFormat, Width: i.Width, Height: i.Height, Stride: i.Stride}
+			i.Ref = ""
+			i.Node = ""
+			r.Frame.Image = inspection.Image{
+				Format:      i.Format,
+				PixelFormat: i.PixelFormat,
+				Width:       i.Width,
+				Height:      i.Height,
+				Stride:      i.Stride,
+			}
 		}, func(r inspection.Result) inspection.Result { return proto.ToResult(wire(proto.FromResult(r))) })
 	})
 	t.Run("Query", func(t *testing.T) {
@@ -186,12 +212,42 @@ func TestEnumsAgree(t *testing.T) {
 			t.Errorf("the wire knows %s, which package inspection does not", got)
 		}
 	}
-	compare("verdict", 4, func(i int) string { return inspection.Verdict(i).String() }, func(i int) string { return assayv1.Verdict(i).String() })
-	compare("source", 5, func(i int) string { return inspection.Source(i).String() }, func(i int) string { return assayv1.Source(i).String() })
-	compare("job_class", 3, func(i int) string { return inspection.Class(i).String() }, func(i int) string { return assayv1.JobClass(i).String() })
-	compare("role", 5, func(i int) string { return inspection.Role(i).String() }, func(i int) string { return assayv1.Role(i).String() })
-	compare("image_format", 4, func(i int) string { return inspection.ImageFormat(i).String() }, func(i int) string { return assayv1.ImageFormat(i).String() })
-	compare("image_state", 4, func(i int) string { return inspection.ImageState(i).String() }, func(i int) string { return assayv1.ImageState(i).String() })
+	compare(
+		"verdict",
+		4,
+		func(i int) string { return inspection.Verdict(i).String() },
+		func(i int) string { return assayv1.Verdict(i).String() },
+	)
+	compare(
+		"source",
+		5,
+		func(i int) string { return inspection.Source(i).String() },
+		func(i int) string { return assayv1.Source(i).String() },
+	)
+	compare(
+		"job_class",
+		3,
+		func(i int) string { return inspection.Class(i).String() },
+		func(i int) string { return assayv1.JobClass(i).String() },
+	)
+	compare(
+		"role",
+		5,
+		func(i int) string { return inspection.Role(i).String() },
+		func(i int) string { return assayv1.Role(i).String() },
+	)
+	compare(
+		"image_format",
+		4,
+		func(i int) string { return inspection.ImageFormat(i).String() },
+		func(i int) string { return assayv1.ImageFormat(i).String() },
+	)
+	compare(
+		"image_state",
+		4,
+		func(i int) string { return inspection.ImageState(i).String() },
+		func(i int) string { return assayv1.ImageState(i).String() },
+	)
 }
 
 // A number that this side does not know is the safe one.
@@ -247,7 +303,11 @@ func TestBudgetOfZeroIsNoTimeLeft(t *testing.T) {
 		{&durationpb.Duration{Seconds: math.MaxInt64}, time.Nanosecond},
 		{durationpb.New(time.Second), time.Second},
 	} {
-		if got := proto.ToFrame(inspection.FrameKey{}, &assayv1.FrameHeader{Budget: tc.budget}, nil).Budget; got != tc.want {
+		if got := proto.ToFrame(
+			inspection.FrameKey{},
+			&assayv1.FrameHeader{Budget: tc.budget},
+			nil,
+		).Budget; got != tc.want {
 			t.Errorf("budget %v: got %v, want %v", tc.budget, got, tc.want)
 		}
 	}
@@ -261,7 +321,11 @@ func TestAJobKeepsItsDeadline(t *testing.T) {
 		{-time.Hour, 0, time.Nanosecond}, // none: zero would be for ever
 	} {
 		there := time.Now().Add(-1000 * time.Hour)
-		job := inspection.Job{Recipe: &inspection.Recipe{Digest: "r"}, Model: inspection.ModelRef{Digest: "m"}, Deadline: time.Now().Add(c.left)}
+		job := inspection.Job{
+			Recipe:   &inspection.Recipe{Digest: "r"},
+			Model:    inspection.ModelRef{Digest: "m"},
+			Deadline: time.Now().Add(c.left),
+		}
 		m := wire(proto.FromJob(job, c.reserve))
 		got := proto.ToJob(m, nil, there).Deadline.Sub(there)
 		if got > c.want || got < c.want-time.Minute/2 {

@@ -37,7 +37,11 @@ func ReadCredential(path string) (*Credential, error) {
 	}
 	c := &Credential{}
 	if err := json.Unmarshal(inspection.PlainText(text), c); err != nil || c.Key == "" || len(c.Addresses) == 0 {
-		return nil, fmt.Errorf("%w: %s is not a credential file: create one with 'assay keys create'", inspection.ErrInvalid, path)
+		return nil, fmt.Errorf(
+			"%w: %s is not a credential file: create one with 'assay keys create'",
+			inspection.ErrInvalid,
+			path,
+		)
 	}
 	return c, nil
 }
@@ -49,7 +53,11 @@ func (c *Credential) DialOptions() ([]grpc.DialOption, error) {
 	}
 	trusted := x509.NewCertPool()
 	if !trusted.AppendCertsFromPEM([]byte(c.CA)) {
-		return nil, fmt.Errorf("%w: the credential of %s holds no certificate to trust: make another one with 'assay keys create'", inspection.ErrInvalid, c.Name)
+		return nil, fmt.Errorf(
+			"%w: the credential of %s holds no certificate to trust: make another one with 'assay keys create'",
+			inspection.ErrInvalid,
+			c.Name,
+		)
 	}
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13})),

@@ -34,11 +34,14 @@ func (c *cursor) next(n int) []byte {
 	for c.piece < len(c.data) {
 		b := c.data[c.piece].ReadOnlyData()[c.off:]
 		if len(b) == 0 {
-			c.piece, c.off = c.piece+1, 0
+			c.piece = c.piece + 1
+			c.off = 0
 			continue
 		}
 		b = b[:min(n, len(b))]
-		c.off, c.at, c.left = c.off+len(b), c.at+len(b), c.left-len(b)
+		c.off = c.off + len(b)
+		c.at = c.at + len(b)
+		c.left = c.left - len(b)
 		return b
 	}
 	return nil

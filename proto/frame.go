@@ -7,19 +7,34 @@ import (
 
 // FromKey returns the wire's frame key.
 func FromKey(k inspection.FrameKey) *assayv1.FrameKey {
-	return &assayv1.FrameKey{Line: k.Line, Station: k.Station, Camera: k.Camera, Session: k.Session, Seq: k.Seq}
+	return &assayv1.FrameKey{
+		Line:    k.Line,
+		Station: k.Station,
+		Camera:  k.Camera,
+		Session: k.Session,
+		Seq:     k.Seq,
+	}
 }
 
 // ToKey returns the frame key of a message; of nil the zero key, which no Validate accepts.
 func ToKey(k *assayv1.FrameKey) inspection.FrameKey {
 	return inspection.FrameKey{
-		Line: k.GetLine(), Station: k.GetStation(), Camera: k.GetCamera(), Session: k.GetSession(), Seq: k.GetSeq(),
+		Line:    k.GetLine(),
+		Station: k.GetStation(),
+		Camera:  k.GetCamera(),
+		Session: k.GetSession(),
+		Seq:     k.GetSeq(),
 	}
 }
 
 // HelloKey returns the key of a stream's frames, without Seq.
 func HelloKey(h *assayv1.Hello) inspection.FrameKey {
-	return inspection.FrameKey{Line: h.GetLine(), Station: h.GetStation(), Camera: h.GetCamera(), Session: h.GetSession()}
+	return inspection.FrameKey{
+		Line:    h.GetLine(),
+		Station: h.GetStation(),
+		Camera:  h.GetCamera(),
+		Session: h.GetSession(),
+	}
 }
 
 // FromFrame returns the header under which a frame travels. Its line, station, camera and session travel in Hello, its
@@ -131,27 +146,53 @@ func ToAnswer(key inspection.FrameKey, a *assayv1.Answer) inspection.Answer {
 
 // FromAnnounced returns the message for what a camera announced of the frame seq.
 func FromAnnounced(seq uint64, a inspection.Announcement, simulated bool) *assayv1.Announced {
-	return &assayv1.Announced{Seq: seq, Verdict: FromVerdict(a.Verdict), Reason: string(a.Reason), At: FromTime(a.At), Simulated: simulated}
+	return &assayv1.Announced{
+		Seq:       seq,
+		Verdict:   FromVerdict(a.Verdict),
+		Reason:    string(a.Reason),
+		At:        FromTime(a.At),
+		Simulated: simulated,
+	}
 }
 
 // ToAnnounced returns what a camera announced. Its source is always the camera.
 func ToAnnounced(a *assayv1.Announced) inspection.Announcement {
 	return inspection.Announcement{
-		Verdict: ToVerdict(a.GetVerdict()), Source: inspection.SourceCamera, Reason: inspection.Reason(a.GetReason()), At: ToTime(a.GetAt()),
+		Verdict: ToVerdict(a.GetVerdict()),
+		Source:  inspection.SourceCamera,
+		Reason:  inspection.Reason(a.GetReason()),
+		At:      ToTime(a.GetAt()),
 	}
 }
 
 // FromDrop returns the message for a range of dropped frames.
 func FromDrop(d inspection.Drop) *assayv1.Dropped {
-	return &assayv1.Dropped{FirstSeq: d.First, LastSeq: d.Last, Reason: d.Reason, Simulated: d.Simulated, At: FromTime(d.At),
-		Serial: d.Serial, RunId: d.RunID, Recipe: d.Recipe, Detail: d.Detail}
+	return &assayv1.Dropped{
+		FirstSeq:  d.First,
+		LastSeq:   d.Last,
+		Reason:    d.Reason,
+		Simulated: d.Simulated,
+		At:        FromTime(d.At),
+		Serial:    d.Serial,
+		RunId:     d.RunID,
+		Recipe:    d.Recipe,
+		Detail:    d.Detail,
+	}
 }
 
 // ToDrop returns the range of dropped frames; key is the stream's.
 func ToDrop(key inspection.FrameKey, d *assayv1.Dropped) inspection.Drop {
 	key.Seq = 0
 	return inspection.Drop{
-		Key: key, First: d.GetFirstSeq(), Last: d.GetLastSeq(), Reason: d.GetReason(), Simulated: d.GetSimulated(), At: ToTime(d.GetAt()),
-		Serial: d.GetSerial(), RunID: d.GetRunId(), Recipe: d.GetRecipe(), Detail: d.GetDetail(),
+		Key:       key,
+		First:     d.GetFirstSeq(),
+		Last:      d.GetLastSeq(),
+		Reason:    d.GetReason(),
+		Simulated: d.GetSimulated(),
+		At:        ToTime(d.GetAt()),
+		Serial:    d.GetSerial(),
+		RunID:     d.GetRunId(),
+		Recipe:    d.GetRecipe(),
+		Detail:    d.GetDetail(),
 	}
 }

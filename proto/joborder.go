@@ -13,7 +13,17 @@ func FromJobOrders(orders []inspection.JobOrder) []*assayv1.JobOrder {
 // FromJobOrder returns the message for a job order.
 func FromJobOrder(o inspection.JobOrder) *assayv1.JobOrder {
 	return &assayv1.JobOrder{
-		Line: o.Line, Station: o.Station, Lot: o.Lot, WorkOrder: o.WorkOrder, Product: o.Product, Recipe: o.Recipe, Expected: fromInt(o.Expected),
-		Count: fromInt(o.Count), Time: FromTime(o.At), By: o.By, Peer: o.Peer, RecipeKept: o.RecipeKept,
+		Line:       o.Line,
+		Station:    o.Station,
+		Lot:        o.Lot,
+		WorkOrder:  o.WorkOrder,
+		Product:    o.Product,
+		Recipe:     o.Recipe,
+		Expected:   fromInt(o.Expected),
+		Count:      fromInt(o.Count),
+		Time:       FromTime(o.At),
+		By:         o.By,
+		Peer:       o.Peer,
+		RecipeKept: o.RecipeKept,
 	}
 }

@@ -103,7 +103,11 @@ func FromMask(m *inspection.Mask) *assayv1.Mask {
 	if m == nil {
 		return nil
 	}
-	return &assayv1.Mask{Width: fromInt(m.Width), Height: fromInt(m.Height), Counts: m.Counts}
+	return &assayv1.Mask{
+		Width:  fromInt(m.Width),
+		Height: fromInt(m.Height),
+		Counts: m.Counts,
+	}
 }
 
 // ToMask returns the mask in a message, and nil for none.
@@ -111,7 +115,11 @@ func ToMask(m *assayv1.Mask) *inspection.Mask {
 	if m == nil {
 		return nil
 	}
-	return &inspection.Mask{Width: int(m.GetWidth()), Height: int(m.GetHeight()), Counts: m.GetCounts()}
+	return &inspection.Mask{
+		Width:  int(m.GetWidth()),
+		Height: int(m.GetHeight()),
+		Counts: m.GetCounts(),
+	}
 }
 
 // FromHeatmap returns the message for a heatmap, and nil for none.
@@ -119,7 +127,12 @@ func FromHeatmap(h *inspection.Heatmap) *assayv1.Heatmap {
 	if h == nil {
 		return nil
 	}
-	return &assayv1.Heatmap{Png: h.PNG, Area: FromBox(h.Area), Low: h.Low, High: h.High}
+	return &assayv1.Heatmap{
+		Png:  h.PNG,
+		Area: FromBox(h.Area),
+		Low:  h.Low,
+		High: h.High,
+	}
 }
 
 // ToHeatmap returns the heatmap in a message, and nil for none.
@@ -127,7 +140,12 @@ func ToHeatmap(m *assayv1.Heatmap) *inspection.Heatmap {
 	if m == nil {
 		return nil
 	}
-	return &inspection.Heatmap{PNG: m.GetPng(), Area: ToBox(m.GetArea()), Low: m.GetLow(), High: m.GetHigh()}
+	return &inspection.Heatmap{
+		PNG:  m.GetPng(),
+		Area: ToBox(m.GetArea()),
+		Low:  m.GetLow(),
+		High: m.GetHigh(),
+	}
 }
 
 // FromBox returns the message for a box.
@@ -137,7 +155,12 @@ func FromBox(b inspection.Box) *assayv1.Box {
 
 // ToBox returns the box in a message.
 func ToBox(b *assayv1.Box) inspection.Box {
-	return inspection.Box{X1: b.GetX1(), Y1: b.GetY1(), X2: b.GetX2(), Y2: b.GetY2()}
+	return inspection.Box{
+		X1: b.GetX1(),
+		Y1: b.GetY1(),
+		X2: b.GetX2(),
+		Y2: b.GetY2(),
+	}
 }
 
 // FromFacts returns the message for image facts, and nil where nothing was measured.
@@ -146,8 +169,15 @@ func FromFacts(f *inspection.ImageFacts) *assayv1.ImageFacts {
 		return nil
 	}
 	return &assayv1.ImageFacts{
-		Width: fromInt(f.Width), Height: fromInt(f.Height), Mean: f.Mean, Contrast: f.Contrast, Sharpness: f.Sharpness,
-		Aligned: f.Aligned, ShiftX: f.ShiftX, ShiftY: f.ShiftY, Repeated: f.Repeated,
+		Width:     fromInt(f.Width),
+		Height:    fromInt(f.Height),
+		Mean:      f.Mean,
+		Contrast:  f.Contrast,
+		Sharpness: f.Sharpness,
+		Aligned:   f.Aligned,
+		ShiftX:    f.ShiftX,
+		ShiftY:    f.ShiftY,
+		Repeated:  f.Repeated,
 	}
 }
 
@@ -157,55 +187,96 @@ func ToFacts(f *assayv1.ImageFacts) *inspection.ImageFacts {
 		return nil
 	}
 	return &inspection.ImageFacts{
-		Width: int(f.Width), Height: int(f.Height), Mean: f.Mean, Contrast: f.Contrast, Sharpness: f.Sharpness,
-		Aligned: f.Aligned, ShiftX: f.ShiftX, ShiftY: f.ShiftY, Repeated: f.Repeated,
+		Width:     int(f.Width),
+		Height:    int(f.Height),
+		Mean:      f.Mean,
+		Contrast:  f.Contrast,
+		Sharpness: f.Sharpness,
+		Aligned:   f.Aligned,
+		ShiftX:    f.ShiftX,
+		ShiftY:    f.ShiftY,
+		Repeated:  f.Repeated,
 	}
 }
 
 // FromModelRef returns the message for a model reference.
 func FromModelRef(m inspection.ModelRef) *assayv1.ModelRef {
-	return &assayv1.ModelRef{Name: m.Name, Version: m.Version, Digest: m.Digest}
+	return &assayv1.ModelRef{
+		Name:    m.Name,
+		Version: m.Version,
+		Digest:  m.Digest,
+	}
 }
 
 // ToModelRef returns the model reference in a message.
 func ToModelRef(m *assayv1.ModelRef) inspection.ModelRef {
-	return inspection.ModelRef{Name: m.GetName(), Version: m.GetVersion(), Digest: m.GetDigest()}
+	return inspection.ModelRef{
+		Name:    m.GetName(),
+		Version: m.GetVersion(),
+		Digest:  m.GetDigest(),
+	}
 }
 
 // FromRecipeRef returns the message for a recipe reference.
 func FromRecipeRef(r inspection.RecipeRef) *assayv1.RecipeRef {
-	return &assayv1.RecipeRef{Name: r.Name, Revision: fromInt(r.Revision), Digest: r.Digest}
+	return &assayv1.RecipeRef{
+		Name:     r.Name,
+		Revision: fromInt(r.Revision),
+		Digest:   r.Digest,
+	}
 }
 
 // ToRecipeRef returns the recipe reference in a message.
 func ToRecipeRef(r *assayv1.RecipeRef) inspection.RecipeRef {
-	return inspection.RecipeRef{Name: r.GetName(), Revision: int(r.GetRevision()), Digest: r.GetDigest()}
+	return inspection.RecipeRef{
+		Name:     r.GetName(),
+		Revision: int(r.GetRevision()),
+		Digest:   r.GetDigest(),
+	}
 }
 
 // FromTimings returns the message for timings; a step that did not happen is absent.
 func FromTimings(t inspection.Timings) *assayv1.Timings {
 	return &assayv1.Timings{
-		Receive: FromDuration(t.Receive), Queue: FromDuration(t.Queue), Decode: FromDuration(t.Decode),
-		ComputeInput: FromDuration(t.ComputeInput), ComputeInfer: FromDuration(t.ComputeInfer),
-		ComputeOutput: FromDuration(t.ComputeOutput), Forward: FromDuration(t.Forward), Commit: FromDuration(t.Commit),
+		Receive:       FromDuration(t.Receive),
+		Queue:         FromDuration(t.Queue),
+		Decode:        FromDuration(t.Decode),
+		ComputeInput:  FromDuration(t.ComputeInput),
+		ComputeInfer:  FromDuration(t.ComputeInfer),
+		ComputeOutput: FromDuration(t.ComputeOutput),
+		Forward:       FromDuration(t.Forward),
+		Commit:        FromDuration(t.Commit),
 	}
 }
 
 // ToTimings returns the timings in a message.
 func ToTimings(t *assayv1.Timings) inspection.Timings {
 	return inspection.Timings{
-		Receive: ToDuration(t.GetReceive()), Queue: ToDuration(t.GetQueue()), Decode: ToDuration(t.GetDecode()),
-		ComputeInput: ToDuration(t.GetComputeInput()), ComputeInfer: ToDuration(t.GetComputeInfer()),
-		ComputeOutput: ToDuration(t.GetComputeOutput()), Forward: ToDuration(t.GetForward()), Commit: ToDuration(t.GetCommit()),
+		Receive:       ToDuration(t.GetReceive()),
+		Queue:         ToDuration(t.GetQueue()),
+		Decode:        ToDuration(t.GetDecode()),
+		ComputeInput:  ToDuration(t.GetComputeInput()),
+		ComputeInfer:  ToDuration(t.GetComputeInfer()),
+		ComputeOutput: ToDuration(t.GetComputeOutput()),
+		Forward:       ToDuration(t.GetForward()),
+		Commit:        ToDuration(t.GetCommit()),
 	}
 }
 
 // FromEffect returns the message for an effect.
 func FromEffect(e inspection.Effect) *assayv1.Effect {
-	return &assayv1.Effect{Verdict: FromVerdict(e.Verdict), Source: FromSource(e.Source), Reason: string(e.Reason)}
+	return &assayv1.Effect{
+		Verdict: FromVerdict(e.Verdict),
+		Source:  FromSource(e.Source),
+		Reason:  string(e.Reason),
+	}
 }
 
 // ToEffect returns the effect in a message.
 func ToEffect(e *assayv1.Effect) inspection.Effect {
-	return inspection.Effect{Verdict: ToVerdict(e.GetVerdict()), Source: ToSource(e.GetSource()), Reason: inspection.Reason(e.GetReason())}
+	return inspection.Effect{
+		Verdict: ToVerdict(e.GetVerdict()),
+		Source:  ToSource(e.GetSource()),
+		Reason:  inspection.Reason(e.GetReason()),
+	}
 }

@@ -12,15 +12,34 @@ import (
 // FromPart returns the message for a part.
 func FromPart(p inspection.Part) *assayv1.Part {
 	return &assayv1.Part{
-		Id: string(p.ID), Line: p.Line, Station: p.Station, Serial: p.Serial, RunId: p.RunID, Run: fromInt(p.Run),
-		Lot: p.Lot, WorkOrder: p.WorkOrder, Product: p.Product, Recipe: p.Recipe, RecipeRevision: fromInt(p.RecipeRevision), OtherRecipe: p.OtherRecipe,
-		Verdict: FromVerdict(p.Verdict), Complete: p.Complete, Closed: p.Closed, Replaced: p.Replaced, Missing: p.Missing(),
-		Views: mapSlice(p.Views, fromView), First: FromTime(p.First), Last: FromTime(p.Last), Revision: p.Revision, Until: FromTime(p.Until),
-		Number: p.Number, SerialInDoubt: p.SerialInDoubt,
-		Standing: mapSlice(p.Standing(), fromStanding),
-		Repairs:  mapSlice(p.Repairs, fromRepair),
-		Retested: p.Retested(),
-		Carrier:  p.Carrier,
+		Id:             string(p.ID),
+		Line:           p.Line,
+		Station:        p.Station,
+		Serial:         p.Serial,
+		RunId:          p.RunID,
+		Run:            fromInt(p.Run),
+		Lot:            p.Lot,
+		WorkOrder:      p.WorkOrder,
+		Product:        p.Product,
+		Recipe:         p.Recipe,
+		RecipeRevision: fromInt(p.RecipeRevision),
+		OtherRecipe:    p.OtherRecipe,
+		Verdict:        FromVerdict(p.Verdict),
+		Complete:       p.Complete,
+		Closed:         p.Closed,
+		Replaced:       p.Replaced,
+		Missing:        p.Missing(),
+		Views:          mapSlice(p.Views, fromView),
+		First:          FromTime(p.First),
+		Last:           FromTime(p.Last),
+		Revision:       p.Revision,
+		Until:          FromTime(p.Until),
+		Number:         p.Number,
+		SerialInDoubt:  p.SerialInDoubt,
+		Standing:       mapSlice(p.Standing(), fromStanding),
+		Repairs:        mapSlice(p.Repairs, fromRepair),
+		Retested:       p.Retested(),
+		Carrier:        p.Carrier,
 	}
 }
 
@@ -42,7 +61,14 @@ func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
 }
 
 func fromRepair(r inspection.Repair) *assayv1.Repair {
-	return &assayv1.Repair{Id: r.ID, By: r.By, RecordedBy: r.RecordedBy, Code: r.Code, Note: r.Note, At: FromTime(r.At)}
+	return &assayv1.Repair{
+		Id:         r.ID,
+		By:         r.By,
+		RecordedBy: r.RecordedBy,
+		Code:       r.Code,
+		Note:       r.Note,
+		At:         FromTime(r.At),
+	}
 }
 
 func fromView(v inspection.ViewTally) *assayv1.PartView {
@@ -51,8 +77,12 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 		frames += n
 	}
 	return &assayv1.PartView{
-		View: v.View, Verdict: FromVerdict(v.Verdict()), Frames: fromInt(frames),
-		ResultIds: mapSlice(v.Results, func(id inspection.ResultID) string { return string(id) }),
+		View:    v.View,
+		Verdict: FromVerdict(v.Verdict()),
+		Frames:  fromInt(frames),
+		ResultIds: mapSlice(v.Results, func(id inspection.ResultID) string {
+			return string(id)
+		}),
 	}
 }
 
@@ -60,9 +90,18 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 // naming the field, as in ToFilter.
 func ToPartQuery(f *assayv1.PartFilter) (inspection.PartQuery, error) {
 	q := inspection.PartQuery{
-		Serial: f.GetSerial(), Line: f.GetLine(), Station: f.GetStation(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(),
-		Product: f.GetProduct(), Recipe: f.GetRecipe(), RunID: f.GetRunId(), Verdicts: mapSlice(f.GetVerdicts(), ToVerdict),
-		From: ToTime(f.GetFrom()), To: ToTime(f.GetTo()), Lines: f.GetLines(),
+		Serial:    f.GetSerial(),
+		Line:      f.GetLine(),
+		Station:   f.GetStation(),
+		Lot:       f.GetLot(),
+		WorkOrder: f.GetWorkOrder(),
+		Product:   f.GetProduct(),
+		Recipe:    f.GetRecipe(),
+		RunID:     f.GetRunId(),
+		Verdicts:  mapSlice(f.GetVerdicts(), ToVerdict),
+		From:      ToTime(f.GetFrom()),
+		To:        ToTime(f.GetTo()),
+		Lines:     f.GetLines(),
 	}
 	for _, v := range f.GetVerdicts() {
 		if known(v, assayv1.Verdict_name) != v {

@@ -20,7 +20,11 @@ func ToClass(c assayv1.JobClass) inspection.Class {
 // FromJob returns the message that forwards a job to a peer, without the image. reserve is the return latency, which is
 // deducted from the peer's time budget.
 func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
-	m := &assayv1.Job{Key: FromKey(job.Frame.Key), ModelDigest: job.Model.Digest, Class: FromClass(job.Class)}
+	m := &assayv1.Job{
+		Key:         FromKey(job.Frame.Key),
+		ModelDigest: job.Model.Digest,
+		Class:       FromClass(job.Class),
+	}
 	if job.Recipe != nil {
 		m.RecipeDigest = job.Recipe.Digest
 	}
@@ -34,7 +38,11 @@ func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 // digests.
 func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspection.Job {
 	m := f.GetJob()
-	job := inspection.Job{Frame: ToFrame(ToKey(m.GetKey()), f.GetHeader(), image), Class: ToClass(m.GetClass()), Received: received}
+	job := inspection.Job{
+		Frame:    ToFrame(ToKey(m.GetKey()), f.GetHeader(), image),
+		Class:    ToClass(m.GetClass()),
+		Received: received,
+	}
 	job.Frame.Key.Seq = m.GetKey().GetSeq()
 	if left := toBudget(m.GetTimeLeft()); left > 0 {
 		job.Deadline = received.Add(left)
@@ -47,12 +55,20 @@ func FromForecast(f inspection.Forecast) *assayv1.Forecast {
 	if !f.Known() {
 		return nil
 	}
-	return &assayv1.Forecast{Wait: FromDuration(f.Wait), Takes: FromDuration(f.Takes), Each: FromDuration(f.Each)}
+	return &assayv1.Forecast{
+		Wait:  FromDuration(f.Wait),
+		Takes: FromDuration(f.Takes),
+		Each:  FromDuration(f.Each),
+	}
 }
 
 // ToForecast returns the forecast in a message. One with a negative time, which no node sends, is read as unknown.
 func ToForecast(m *assayv1.Forecast) inspection.Forecast {
-	f := inspection.Forecast{Wait: ToDuration(m.GetWait()), Takes: ToDuration(m.GetTakes()), Each: ToDuration(m.GetEach())}
+	f := inspection.Forecast{
+		Wait:  ToDuration(m.GetWait()),
+		Takes: ToDuration(m.GetTakes()),
+		Each:  ToDuration(m.GetEach()),
+	}
 	if min(f.Wait, f.Takes, f.Each) < 0 {
 		return inspection.Forecast{}
 	}

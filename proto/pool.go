@@ -23,7 +23,9 @@ type bufferPool struct {
 }
 
 // tier returns the number of the smallest tier whose buffers hold n bytes; beyond the largest one there is none.
-func tier(n int) int { return max(bits.Len(uint(max(n, 1)-1)), smallestBuffer) - smallestBuffer }
+func tier(n int) int {
+	return max(bits.Len(uint(max(n, 1)-1)), smallestBuffer) - smallestBuffer
+}
 
 // Get implements mem.BufferPool.
 func (p *bufferPool) Get(n int) *[]byte {

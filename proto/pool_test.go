@@ -19,7 +19,13 @@ func TestPooledBuffersAreAsLongAsAskedFor(t *testing.T) {
 		*b = (*b)[:n/2] // gRPC gives back a prefix
 		p.Put(b)
 		if again := p.Get(n); len(*again) != n || cap(*again) < whole && n <= 1<<largestBuffer {
-			t.Errorf("asked again for %d bytes, got %d with room for %d, want room for %d", n, len(*again), cap(*again), whole)
+			t.Errorf(
+				"asked again for %d bytes, got %d with room for %d, want room for %d",
+				n,
+				len(*again),
+				cap(*again),
+				whole,
+			)
 		}
 	}
 }

@@ -8,7 +8,9 @@ import (
 // FromProduct converts a product to its message.
 func FromProduct(p inspection.Product) *assayv1.Product {
 	m := &assayv1.Product{
-		Model: FromModelRef(p.Model), Recipes: p.Recipes, Images: int32(p.Images),
+		Model:        FromModelRef(p.Model),
+		Recipes:      p.Recipes,
+		Images:       int32(p.Images),
 		NewDecisions: fromFrameCounts(inspection.FrameCounts{Good: p.NewGood, Defective: p.NewDefective}),
 		Retracted:    int32(p.Retracted),
 	}
@@ -21,25 +23,43 @@ func FromProduct(p inspection.Product) *assayv1.Product {
 // FromLearningReport converts a report to its message.
 func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 	return &assayv1.LearningReport{
-		Outcome: string(r.Outcome), Base: r.Base, Version: r.Version, Operators: r.Operators,
-		Added: fromFrameCounts(r.Added), HeldOut: fromFrameCounts(r.HeldOut),
-		Retracted: int32(r.Retracted), Disputed: int32(r.Disputed), Unusable: int32(r.Unusable),
-		Confirmed: int32(r.Confirmed), Passed: int32(r.Passed), Lost: plainStrings(r.LostFrames),
-		Outliers: plainStrings(r.Outliers),
-		Active:   fromVersionScore(r.Active), Candidate: fromVersionScore(r.Candidate),
+		Outcome:   string(r.Outcome),
+		Base:      r.Base,
+		Version:   r.Version,
+		Operators: r.Operators,
+		Added:     fromFrameCounts(r.Added),
+		HeldOut:   fromFrameCounts(r.HeldOut),
+		Retracted: int32(r.Retracted),
+		Disputed:  int32(r.Disputed),
+		Unusable:  int32(r.Unusable),
+		Confirmed: int32(r.Confirmed),
+		Passed:    int32(r.Passed),
+		Lost:      plainStrings(r.LostFrames),
+		Outliers:  plainStrings(r.Outliers),
+		Active:    fromVersionScore(r.Active),
+		Candidate: fromVersionScore(r.Candidate),
 	}
 }
 
 // FromTaughtProduct converts the answer to a request for a new product.
 func FromTaughtProduct(p inspection.TaughtProduct) *assayv1.CreateProductResponse {
-	m := &assayv1.CreateProductResponse{Recipe: p.Recipe, Notes: p.Notes, Hidden: p.Hidden}
+	m := &assayv1.CreateProductResponse{
+		Recipe: p.Recipe,
+		Notes:  p.Notes,
+		Hidden: p.Hidden,
+	}
 	if p.Model.Name != "" {
 		m.Model = FromModelRef(p.Model)
 	}
 	for _, im := range p.Images {
 		m.Images = append(m.Images, &assayv1.ScreenedImage{
-			Name: im.Name, Learned: im.Learned, Score: im.Score, Warnings: plainStrings(im.Warnings), Detail: im.Detail,
-			Heat: im.Heat, HeatWidth: int32(im.HeatWidth),
+			Name:      im.Name,
+			Learned:   im.Learned,
+			Score:     im.Score,
+			Warnings:  plainStrings(im.Warnings),
+			Detail:    im.Detail,
+			Heat:      im.Heat,
+			HeatWidth: int32(im.HeatWidth),
 		})
 	}
 	return m
@@ -51,8 +71,11 @@ func fromFrameCounts(c inspection.FrameCounts) *assayv1.FrameCounts {
 
 func fromVersionScore(s inspection.VersionScore) *assayv1.VersionScore {
 	return &assayv1.VersionScore{
-		FalseCalls: int32(s.FalseCalls), Missed: int32(s.Missed), Found: int32(s.Found),
-		PassedCalled: int32(s.PassedCalled), CallRate: s.CallRate,
+		FalseCalls:   int32(s.FalseCalls),
+		Missed:       int32(s.Missed),
+		Found:        int32(s.Found),
+		PassedCalled: int32(s.PassedCalled),
+		CallRate:     s.CallRate,
 	}
 }
 

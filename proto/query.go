@@ -10,7 +10,9 @@ import (
 // ToQuery returns the query in a request, or ErrInvalid naming the field. It does not check the page size or the names.
 func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	q, err := ToFilter(r.GetFilter())
-	q.Limit, q.Cursor, q.Ascending = int(r.GetPageSize()), r.GetCursor(), r.GetAscending()
+	q.Limit = int(r.GetPageSize())
+	q.Cursor = r.GetCursor()
+	q.Ascending = r.GetAscending()
 	return q, err
 }
 
@@ -18,13 +20,28 @@ func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 // zero in its place would quietly answer another question.
 func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 	q := inspection.Query{
-		Serial: f.GetSerial(), RunID: f.GetRunId(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(),
-		Line: f.GetLine(), Station: f.GetStation(), Camera: f.GetCamera(), Session: f.GetSession(),
-		Product: f.GetProduct(), Recipe: f.GetRecipe(), Model: f.GetModel(), ModelVersion: f.GetModelVersion(),
-		Verdicts: mapSlice(f.GetVerdicts(), ToVerdict), DefectClass: f.GetDefectClass(),
-		From: ToTime(f.GetFrom()), To: ToTime(f.GetTo()),
-		Simulated: inspection.SimulatedFilter(known(f.GetSimulated(), assayv1.Simulated_name)), Open: f.GetOpen(), Lines: f.GetLines(),
-		Held: f.GetHeld(), Decided: f.GetDecided(), Flagged: f.GetFlagged(),
+		Serial:       f.GetSerial(),
+		RunID:        f.GetRunId(),
+		Lot:          f.GetLot(),
+		WorkOrder:    f.GetWorkOrder(),
+		Line:         f.GetLine(),
+		Station:      f.GetStation(),
+		Camera:       f.GetCamera(),
+		Session:      f.GetSession(),
+		Product:      f.GetProduct(),
+		Recipe:       f.GetRecipe(),
+		Model:        f.GetModel(),
+		ModelVersion: f.GetModelVersion(),
+		Verdicts:     mapSlice(f.GetVerdicts(), ToVerdict),
+		DefectClass:  f.GetDefectClass(),
+		From:         ToTime(f.GetFrom()),
+		To:           ToTime(f.GetTo()),
+		Simulated:    inspection.SimulatedFilter(known(f.GetSimulated(), assayv1.Simulated_name)),
+		Open:         f.GetOpen(),
+		Lines:        f.GetLines(),
+		Held:         f.GetHeld(),
+		Decided:      f.GetDecided(),
+		Flagged:      f.GetFlagged(),
 	}
 	for _, v := range f.GetVerdicts() {
 		if known(v, assayv1.Verdict_name) != v {

@@ -13,9 +13,18 @@ func FromResult(r inspection.Result) *assayv1.Result {
 		Key:       FromKey(f.Key),
 		Effective: FromEffect(r.Effective),
 		Frame: &assayv1.FrameInfo{
-			View: f.View, Reference: f.Reference, Serial: f.Serial, RunId: f.RunID, Lot: f.Lot, WorkOrder: f.WorkOrder,
-			Product: f.Product, Recipe: f.Recipe, CapturedAt: FromTime(f.CapturedAt), Encoder: f.Encoder,
-			Attempt: fromSize(f.Attempt), Budget: FromDuration(f.Budget),
+			View:       f.View,
+			Reference:  f.Reference,
+			Serial:     f.Serial,
+			RunId:      f.RunID,
+			Lot:        f.Lot,
+			WorkOrder:  f.WorkOrder,
+			Product:    f.Product,
+			Recipe:     f.Recipe,
+			CapturedAt: FromTime(f.CapturedAt),
+			Encoder:    f.Encoder,
+			Attempt:    fromSize(f.Attempt),
+			Budget:     FromDuration(f.Budget),
 		},
 		Image:        FromImageInfo(r.Image),
 		Judgements:   mapSlice(r.Judgements, FromJudgement),
@@ -33,14 +42,31 @@ func FromResult(r inspection.Result) *assayv1.Result {
 
 // ToResult returns the result in a message. Frame.Image is filled from the image info.
 func ToResult(m *assayv1.Result) inspection.Result {
-	f, image := m.GetFrame(), ToImageInfo(m.GetImage())
+	f := m.GetFrame()
+	image := ToImageInfo(m.GetImage())
 	r := inspection.Result{
 		ID: inspection.ResultID(m.GetId()),
 		Frame: inspection.Frame{
-			Key: ToKey(m.GetKey()), Attempt: int(f.GetAttempt()), View: f.GetView(), Reference: f.GetReference(), Serial: f.GetSerial(),
-			RunID: f.GetRunId(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(), Product: f.GetProduct(), Recipe: f.GetRecipe(),
-			CapturedAt: ToTime(f.GetCapturedAt()), Budget: ToDuration(f.GetBudget()), Simulated: m.GetIsSimulated(),
-			Image: inspection.Image{Format: image.Format, PixelFormat: image.PixelFormat, Width: image.Width, Height: image.Height, Stride: image.Stride},
+			Key:        ToKey(m.GetKey()),
+			Attempt:    int(f.GetAttempt()),
+			View:       f.GetView(),
+			Reference:  f.GetReference(),
+			Serial:     f.GetSerial(),
+			RunID:      f.GetRunId(),
+			Lot:        f.GetLot(),
+			WorkOrder:  f.GetWorkOrder(),
+			Product:    f.GetProduct(),
+			Recipe:     f.GetRecipe(),
+			CapturedAt: ToTime(f.GetCapturedAt()),
+			Budget:     ToDuration(f.GetBudget()),
+			Simulated:  m.GetIsSimulated(),
+			Image: inspection.Image{
+				Format:      image.Format,
+				PixelFormat: image.PixelFormat,
+				Width:       image.Width,
+				Height:      image.Height,
+				Stride:      image.Stride,
+			},
 		},
 		Image:        image,
 		Judgements:   mapSlice(m.GetJudgements(), ToJudgement),
@@ -64,36 +90,69 @@ func ToResult(m *assayv1.Result) inspection.Result {
 // FromImageInfo returns the message for what is known of an image, without the place where the store keeps it.
 func FromImageInfo(i inspection.ImageInfo) *assayv1.ImageInfo {
 	return &assayv1.ImageInfo{
-		Format: FromImageFormat(i.Format), PixelFormat: uint32(i.PixelFormat), Width: fromSize(i.Width), Height: fromSize(i.Height),
-		Stride: fromSize(i.Stride), Size: i.Size, Xxh128: i.XXH128, Sha256: i.SHA256, State: FromImageState(i.State),
-		Node: i.Node,
+		Format:      FromImageFormat(i.Format),
+		PixelFormat: uint32(i.PixelFormat),
+		Width:       fromSize(i.Width),
+		Height:      fromSize(i.Height),
+		Stride:      fromSize(i.Stride),
+		Size:        i.Size,
+		Xxh128:      i.XXH128,
+		Sha256:      i.SHA256,
+		State:       FromImageState(i.State),
+		Node:        i.Node,
 	}
 }
 
 // ToImageInfo returns what a message says of an image.
 func ToImageInfo(i *assayv1.ImageInfo) inspection.ImageInfo {
 	return inspection.ImageInfo{
-		Format: ToImageFormat(i.GetFormat()), PixelFormat: inspection.PixelFormat(i.GetPixelFormat()), Width: int(i.GetWidth()),
-		Height: int(i.GetHeight()), Stride: int(i.GetStride()), Size: i.GetSize(), XXH128: i.GetXxh128(), SHA256: i.GetSha256(), State: ToImageState(i.GetState()),
-		Node: i.GetNode(),
+		Format:      ToImageFormat(i.GetFormat()),
+		PixelFormat: inspection.PixelFormat(i.GetPixelFormat()),
+		Width:       int(i.GetWidth()),
+		Height:      int(i.GetHeight()),
+		Stride:      int(i.GetStride()),
+		Size:        i.GetSize(),
+		XXH128:      i.GetXxh128(),
+		SHA256:      i.GetSha256(),
+		State:       ToImageState(i.GetState()),
+		Node:        i.GetNode(),
 	}
 }
 
 func fromAnnouncement(a inspection.Announcement) *assayv1.Announcement {
-	return &assayv1.Announcement{Verdict: FromVerdict(a.Verdict), Source: FromSource(a.Source), Reason: string(a.Reason), At: FromTime(a.At)}
+	return &assayv1.Announcement{
+		Verdict: FromVerdict(a.Verdict),
+		Source:  FromSource(a.Source),
+		Reason:  string(a.Reason),
+		At:      FromTime(a.At),
+	}
 }
 
 func toAnnouncement(a *assayv1.Announcement) inspection.Announcement {
 	return inspection.Announcement{
-		Verdict: ToVerdict(a.GetVerdict()), Source: ToSource(a.GetSource()), Reason: inspection.Reason(a.GetReason()), At: ToTime(a.GetAt()),
+		Verdict: ToVerdict(a.GetVerdict()),
+		Source:  ToSource(a.GetSource()),
+		Reason:  inspection.Reason(a.GetReason()),
+		At:      ToTime(a.GetAt()),
 	}
 }
 
 func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 	return &assayv1.Disposition{
-		Id: d.ID, Kind: string(d.Kind), Judgement: fromInt(d.Judgement), DefectId: fromInt(d.DefectID), Of: d.Of, Class: d.Class, Code: d.Code,
-		Box: fromOptionalBox(d.Box), Blind: d.Blind, Operator: d.Operator, Comment: d.Comment, At: FromTime(d.At), Revision: d.Revision,
-		Bulk: d.Bulk,
+		Id:        d.ID,
+		Kind:      string(d.Kind),
+		Judgement: fromInt(d.Judgement),
+		DefectId:  fromInt(d.DefectID),
+		Of:        d.Of,
+		Class:     d.Class,
+		Code:      d.Code,
+		Box:       fromOptionalBox(d.Box),
+		Blind:     d.Blind,
+		Operator:  d.Operator,
+		Comment:   d.Comment,
+		At:        FromTime(d.At),
+		Revision:  d.Revision,
+		Bulk:      d.Bulk,
 	}
 }
 
@@ -107,9 +166,20 @@ func fromOptionalBox(b inspection.Box) *assayv1.Box {
 
 func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 	return inspection.Disposition{
-		ID: d.GetId(), Kind: inspection.DispositionKind(d.GetKind()), Judgement: int(d.GetJudgement()), DefectID: int(d.GetDefectId()),
-		Of: d.GetOf(), Class: d.GetClass(), Code: d.GetCode(), Box: ToBox(d.GetBox()), Blind: d.GetBlind(),
-		Operator: d.GetOperator(), Comment: d.GetComment(), At: ToTime(d.GetAt()), Revision: d.GetRevision(), Bulk: d.GetBulk(),
+		ID:        d.GetId(),
+		Kind:      inspection.DispositionKind(d.GetKind()),
+		Judgement: int(d.GetJudgement()),
+		DefectID:  int(d.GetDefectId()),
+		Of:        d.GetOf(),
+		Class:     d.GetClass(),
+		Code:      d.GetCode(),
+		Box:       ToBox(d.GetBox()),
+		Blind:     d.GetBlind(),
+		Operator:  d.GetOperator(),
+		Comment:   d.GetComment(),
+		At:        ToTime(d.GetAt()),
+		Revision:  d.GetRevision(),
+		Bulk:      d.GetBulk(),
 	}
 }
 
@@ -117,9 +187,18 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 func ToDispositions(operator string, words []*assayv1.Word) []inspection.Disposition {
 	return mapSlice(words, func(w *assayv1.Word) inspection.Disposition {
 		return inspection.Disposition{
-			ID: w.GetId(), Kind: inspection.DispositionKind(w.GetKind()), Judgement: int(w.GetJudgement()), DefectID: int(w.GetDefectId()),
-			Of: w.GetOf(), Class: w.GetClass(), Code: w.GetCode(), Box: ToBox(w.GetBox()), Blind: w.GetBlind(),
-			Operator: operator, Comment: w.GetComment(), Revision: w.GetRevision(),
+			ID:        w.GetId(),
+			Kind:      inspection.DispositionKind(w.GetKind()),
+			Judgement: int(w.GetJudgement()),
+			DefectID:  int(w.GetDefectId()),
+			Of:        w.GetOf(),
+			Class:     w.GetClass(),
+			Code:      w.GetCode(),
+			Box:       ToBox(w.GetBox()),
+			Blind:     w.GetBlind(),
+			Operator:  operator,
+			Comment:   w.GetComment(),
+			Revision:  w.GetRevision(),
 		}
 	})
 }

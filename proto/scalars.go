@@ -35,10 +35,14 @@ func ToSource(s assayv1.Source) inspection.Source {
 }
 
 // FromRole returns the wire's role.
-func FromRole(r inspection.Role) assayv1.Role { return known(assayv1.Role(r), assayv1.Role_name) }
+func FromRole(r inspection.Role) assayv1.Role {
+	return known(assayv1.Role(r), assayv1.Role_name)
+}
 
 // ToRole returns RolePrimary, a role that counts, for an unknown number.
-func ToRole(r assayv1.Role) inspection.Role { return inspection.Role(known(r, assayv1.Role_name)) }
+func ToRole(r assayv1.Role) inspection.Role {
+	return inspection.Role(known(r, assayv1.Role_name))
+}
 
 // FromImageFormat returns the wire's image format.
 func FromImageFormat(f inspection.ImageFormat) assayv1.ImageFormat {

@@ -8,18 +8,34 @@ import (
 // FromScoreReport returns the message for a report.
 func FromScoreReport(r inspection.ScoreReport) *assayv1.GetScoresResponse {
 	m := &assayv1.GetScoresResponse{
-		Recipe: FromRecipeRef(r.Recipe), Model: FromModelRef(r.Model), History: r.History, Parts: int32(r.Parts),
-		NotJudged: int32(r.NotJudged), OtherModel: int32(r.OtherModel), OtherSettings: int32(r.OtherSettings),
+		Recipe:        FromRecipeRef(r.Recipe),
+		Model:         FromModelRef(r.Model),
+		History:       r.History,
+		Parts:         int32(r.Parts),
+		NotJudged:     int32(r.NotJudged),
+		OtherModel:    int32(r.OtherModel),
+		OtherSettings: int32(r.OtherSettings),
 	}
 	for _, c := range r.Classes {
-		class := &assayv1.ClassScores{Class: c.Class, Current: fromThresholdOutcome(&c.Current), Proposal: fromThresholdOutcome(c.Proposal)}
+		class := &assayv1.ClassScores{
+			Class:    c.Class,
+			Current:  fromThresholdOutcome(&c.Current),
+			Proposal: fromThresholdOutcome(c.Proposal),
+		}
 		if d := c.WeakestConfirmed; d != nil {
 			class.WeakestConfirmed = &assayv1.ConfirmedDefect{Result: string(d.Result), Score: d.Score}
 		}
 		for _, p := range c.Parts {
 			class.Parts = append(class.Parts, &assayv1.ScoredPart{
-				Id: string(p.ID), Serial: p.Serial, Truth: string(p.Truth), Score: p.Score, DefectScore: p.DefectScore,
-				CountScore: p.CountScore, Floor: p.Floor, Others: assayv1.Verdict(p.Others), FoundByOthers: p.FoundByOthers,
+				Id:            string(p.ID),
+				Serial:        p.Serial,
+				Truth:         string(p.Truth),
+				Score:         p.Score,
+				DefectScore:   p.DefectScore,
+				CountScore:    p.CountScore,
+				Floor:         p.Floor,
+				Others:        assayv1.Verdict(p.Others),
+				FoundByOthers: p.FoundByOthers,
 			})
 		}
 		m.Classes = append(m.Classes, class)
@@ -32,18 +48,30 @@ func fromThresholdOutcome(o *inspection.ThresholdOutcome) *assayv1.ThresholdOutc
 		return nil
 	}
 	return &assayv1.ThresholdOutcome{
-		Thresholds: &assayv1.Thresholds{ReviewAt: o.ReviewAt, RejectAt: o.RejectAt},
-		Pass:       int32(o.Pass), Review: int32(o.Review), Fail: int32(o.Fail), Unknown: int32(o.Unknown),
-		Missed: int32(o.Missed), FalseCalls: int32(o.FalseCalls), FalseRejects: int32(o.FalseRejects),
-		Saved: int32(o.Saved), UndecidedReleased: int32(o.UndecidedReleased),
+		Thresholds:        &assayv1.Thresholds{ReviewAt: o.ReviewAt, RejectAt: o.RejectAt},
+		Pass:              int32(o.Pass),
+		Review:            int32(o.Review),
+		Fail:              int32(o.Fail),
+		Unknown:           int32(o.Unknown),
+		Missed:            int32(o.Missed),
+		FalseCalls:        int32(o.FalseCalls),
+		FalseRejects:      int32(o.FalseRejects),
+		Saved:             int32(o.Saved),
+		UndecidedReleased: int32(o.UndecidedReleased),
 	}
 }
 
 // FromThresholdChange returns the message for a change, without its time.
 func FromThresholdChange(c inspection.ThresholdChange) *assayv1.SaveThresholdsRequest {
 	return &assayv1.SaveThresholdsRequest{
-		Recipe: c.Recipe, Digest: c.Digest, ModelDigest: c.ModelDigest, Class: c.Class, By: c.By, Reason: c.Reason,
-		DryRun: c.DryRun, Thresholds: &assayv1.Thresholds{ReviewAt: c.To.ReviewAt, RejectAt: c.To.RejectAt},
+		Recipe:       c.Recipe,
+		Digest:       c.Digest,
+		ModelDigest:  c.ModelDigest,
+		Class:        c.Class,
+		By:           c.By,
+		Reason:       c.Reason,
+		DryRun:       c.DryRun,
+		Thresholds:   &assayv1.Thresholds{ReviewAt: c.To.ReviewAt, RejectAt: c.To.RejectAt},
 		AcceptMissed: c.AcceptMissed,
 	}
 }
@@ -51,8 +79,17 @@ func FromThresholdChange(c inspection.ThresholdChange) *assayv1.SaveThresholdsRe
 // ToThresholdChange is the inverse of FromThresholdChange.
 func ToThresholdChange(m *assayv1.SaveThresholdsRequest) inspection.ThresholdChange {
 	return inspection.ThresholdChange{
-		Recipe: m.GetRecipe(), Digest: m.GetDigest(), ModelDigest: m.GetModelDigest(), Class: m.GetClass(),
-		By: m.GetBy(), Reason: m.GetReason(), DryRun: m.GetDryRun(), AcceptMissed: m.GetAcceptMissed(),
-		To: inspection.Thresholds{ReviewAt: m.GetThresholds().GetReviewAt(), RejectAt: m.GetThresholds().GetRejectAt()},
+		Recipe:       m.GetRecipe(),
+		Digest:       m.GetDigest(),
+		ModelDigest:  m.GetModelDigest(),
+		Class:        m.GetClass(),
+		By:           m.GetBy(),
+		Reason:       m.GetReason(),
+		DryRun:       m.GetDryRun(),
+		AcceptMissed: m.GetAcceptMissed(),
+		To: inspection.Thresholds{
+			ReviewAt: m.GetThresholds().GetReviewAt(),
+			RejectAt: m.GetThresholds().GetRejectAt(),
+		},
 	}
 }

@@ -38,7 +38,11 @@ const (
 )
 
 // errHeader reports a message that exceeds MaxHeaderBytes.
-var errHeader = fmt.Errorf("%w: an InspectRequest without its image has more than %d bytes", inspection.ErrInvalid, MaxHeaderBytes)
+var errHeader = fmt.Errorf(
+	"%w: an InspectRequest without its image has more than %d bytes",
+	inspection.ErrInvalid,
+	MaxHeaderBytes,
+)
 
 // marshal encodes the message without copying the image.
 func (u *Upstream) marshal() (mem.BufferSlice, error) {
@@ -56,7 +60,10 @@ func (u *Upstream) marshal() (mem.BufferSlice, error) {
 	size := u.Image.Len()
 	head := make([]byte, 0, len(header)+4*10)
 	head = protowire.AppendTag(head, requestFrameField, protowire.BytesType)
-	head = protowire.AppendVarint(head, uint64(len(header)+protowire.SizeTag(frameImageField)+protowire.SizeBytes(size)))
+	head = protowire.AppendVarint(
+		head,
+		uint64(len(header)+protowire.SizeTag(frameImageField)+protowire.SizeBytes(size)),
+	)
 	head = append(head, header...)
 	head = protowire.AppendTag(head, frameImageField, protowire.BytesType)
 	head = protowire.AppendVarint(head, uint64(size))
@@ -82,8 +89,11 @@ func zeroCopyBuffer(image *inspection.Buffer) mem.Buffer {
 // releaser is a mem.BufferPool whose Put releases an image reference.
 type releaser struct{ image *inspection.Buffer }
 
-func (r releaser) Get(n int) *[]byte { b := make([]byte, n); return &b }
-func (r releaser) Put(*[]byte)       { r.image.Release() }
+func (r releaser) Get(n int) *[]byte {
+	b := make([]byte, n)
+	return &b
+}
+func (r releaser) Put(*[]byte) { r.image.Release() }
 
 // unmarshal reads the message out of the pieces in which it arrived. The image is what generated code would make of it:
 // the last one of a frame sent in several fields, none when another member of the oneof came after the frame.
@@ -120,7 +130,8 @@ func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 	if err := proto.Unmarshal(rest, msg); err != nil {
 		return err
 	}
-	u.Msg, u.Image = msg, nil
+	u.Msg = msg
+	u.Image = nil
 	if image.size > 0 {
 		u.Image = pool.join(data, image)
 	}

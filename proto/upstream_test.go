@@ -19,8 +19,12 @@ import (
 // countingPool counts the buffers that are out.
 type countingPool struct{ out atomic.Int64 }
 
-func (p *countingPool) Get(n int) *[]byte { p.out.Add(1); b := make([]byte, n); return &b }
-func (p *countingPool) Put(*[]byte)       { p.out.Add(-1) }
+func (p *countingPool) Get(n int) *[]byte {
+	p.out.Add(1)
+	b := make([]byte, n)
+	return &b
+}
+func (p *countingPool) Put(*[]byte) { p.out.Add(-1) }
 
 // split cuts b into random pieces, some of them empty, each in a buffer large enough for gRPC to count references on
 // it.
@@ -56,9 +60,12 @@ func seeds(t testing.TB) map[string][]byte {
 		return marshal(&assayv1.Frame{Header: &assayv1.FrameHeader{Seq: seq, Serial: "SN-1"}, Image: []byte(image)})
 	}
 	hello := marshal(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: &assayv1.Hello{Line: "l"}}})
-	image, header := field(15, []byte("first")), field(1, marshal(&assayv1.FrameHeader{Seq: 7}))
+	image := field(15, []byte("first"))
+	header := field(1, marshal(&assayv1.FrameHeader{Seq: 7}))
 	join := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
-	group := append(protowire.AppendTag(nil, 40, protowire.StartGroupType), protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 300)...)
+	group := append(
+		protowire.AppendTag(nil, 40, protowire.StartGroupType),
+		protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 300)...)
 	group = protowire.AppendTag(group, 40, protowire.EndGroupType)
 	return map[string][]byte{
 		"empty":               {},
@@ -72,18 +79,22 @@ func seeds(t testing.TB) map[string][]byte {
 		"merged frames":       join(field(2, frame(1, "one")), field(2, header)),
 		"frame, then hello":   join(field(2, frame(1, "one")), hello),
 		"frame, hello, frame": join(field(2, frame(1, "one")), hello, field(2, header)),
-		"unknown fields":      join(field(99, []byte("x")), field(2, join(field(98, []byte("y")), image, group)), group),
-		"long numbers":        join([]byte{0x92, 0x00, 0x87, 0x80, 0x00}, image),
-		"image as number":     field(2, protowire.AppendVarint(protowire.AppendTag(nil, 15, protowire.VarintType), 5)),
-		"hello as number":     join(field(2, frame(1, "one")), []byte{0x08, 0x01}),
-		"cut":                 field(2, frame(1, "an image"))[:12],
-		"over the end":        {0x12, 0x03, 0x7a, 0x05, 'a', 'b', 'c', 'd', 'e'},
-		"huge length":         {0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01},
-		"huge image":          {0x12, 0x04, 0x7a, 0xff, 0xff, 0x7f},
-		"open group":          {0x0b},
-		"end of no group":     {0x12, 0x01, 0x0c},
-		"field zero":          {0x12, 0x02, 0x00, 0x00},
-		"bad UTF-8":           field(2, field(1, field(5, []byte{0xff}))),
+		"unknown fields": join(
+			field(99, []byte("x")),
+			field(2, join(field(98, []byte("y")), image, group)),
+			group,
+		),
+		"long numbers":    join([]byte{0x92, 0x00, 0x87, 0x80, 0x00}, image),
+		"image as number": field(2, protowire.AppendVarint(protowire.AppendTag(nil, 15, protowire.VarintType), 5)),
+		"hello as number": join(field(2, frame(1, "one")), []byte{0x08, 0x01}),
+		"cut":             field(2, frame(1, "an image"))[:12],
+		"over the end":    {0x12, 0x03, 0x7a, 0x05, 'a', 'b', 'c', 'd', 'e'},
+		"huge length":     {0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01},
+		"huge image":      {0x12, 0x04, 0x7a, 0xff, 0xff, 0x7f},
+		"open group":      {0x0b},
+		"end of no group": {0x12, 0x01, 0x0c},
+		"field zero":      {0x12, 0x02, 0x00, 0x00},
+		"bad UTF-8":       field(2, field(1, field(5, []byte{0xff}))),
 	}
 }
 
@@ -169,7 +180,11 @@ func TestUpstreamKnowsItsFields(t *testing.T) {
 	}
 	members := request.Oneofs().ByName("message").Fields()
 	if members.Len() != 5 || members.Len() != request.Fields().Len() {
-		t.Errorf("InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 5", request.Fields().Len(), members.Len())
+		t.Errorf(
+			"InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 5",
+			request.Fields().Len(),
+			members.Len(),
+		)
 	}
 }
 
@@ -177,7 +192,9 @@ func TestUpstreamRefusesMisuse(t *testing.T) {
 	image := inspection.NewBuffer(nil, []byte("x"))
 	full := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{Image: []byte("y")}}}
 	for name, u := range map[string]*proto.Upstream{
-		"no Msg": {Image: image}, "no Frame": {Msg: &assayv1.InspectRequest{}, Image: image}, "two images": {Msg: full, Image: image},
+		"no Msg":     {Image: image},
+		"no Frame":   {Msg: &assayv1.InspectRequest{}, Image: image},
+		"two images": {Msg: full, Image: image},
 	} {
 		if _, err := proto.NewCodec(0).Marshal(u); err == nil {
 			t.Errorf("%s: got no error", name)
@@ -191,15 +208,28 @@ func TestCodecLimits(t *testing.T) {
 	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("a header of %d bytes: got %v, want ErrInvalid", len(header), err)
 	}
-	numbers := bytes.Repeat(protowire.AppendVarint(protowire.AppendTag(nil, 50, protowire.VarintType), 1), proto.MaxHeaderBytes)
+	numbers := bytes.Repeat(
+		protowire.AppendVarint(protowire.AppendTag(nil, 50, protowire.VarintType), 1),
+		proto.MaxHeaderBytes,
+	)
 	for name, b := range map[string][]byte{"message": numbers, "frame": field(2, numbers)} {
-		if err := proto.NewCodec(0).Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, &proto.Upstream{}); !errors.Is(err, inspection.ErrInvalid) {
+		if err := proto.NewCodec(0).
+			Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, &proto.Upstream{}); !errors.Is(
+			err,
+			inspection.ErrInvalid,
+		) {
 			t.Errorf("a %s of %d bytes of numbers: got %v, want ErrInvalid", name, len(b), err)
 		}
 	}
 	small := proto.NewCodec(100)
 	name := field(1, make([]byte, 101))
-	if err := small.Unmarshal(mem.BufferSlice{mem.SliceBuffer(name)}, &assayv1.GetModelRequest{}); !errors.Is(err, inspection.ErrInvalid) {
+	if err := small.Unmarshal(
+		mem.BufferSlice{mem.SliceBuffer(name)},
+		&assayv1.GetModelRequest{},
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("a message over the limit: got %v, want ErrInvalid", err)
 	}
 	image := field(2, field(15, make([]byte, 1000)))

@@ -41,12 +41,19 @@ func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 		}
 		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(line, "whsec_"))
 		if err != nil || len(secret) < 24 || len(secret) > 64 {
-			return nil, fmt.Errorf("%w: line %d is not a valid secret: write one with `openssl rand -base64 32`", inspection.ErrInvalid, number)
+			return nil, fmt.Errorf(
+				"%w: line %d is not a valid secret: write one with `openssl rand -base64 32`",
+				inspection.ErrInvalid,
+				number,
+			)
 		}
 		secrets = append(secrets, secret)
 	}
 	if len(secrets) == 0 {
-		return nil, fmt.Errorf("%w: the file holds no secret: write one with `openssl rand -base64 32`", inspection.ErrInvalid)
+		return nil, fmt.Errorf(
+			"%w: the file holds no secret: write one with `openssl rand -base64 32`",
+			inspection.ErrInvalid,
+		)
 	}
 	return secrets, nil
 }
@@ -58,7 +65,11 @@ func SignWebhook(secrets [][]byte, id string, at time.Time, body []byte) map[str
 	for i, secret := range secrets {
 		signatures[i] = "v1," + base64.StdEncoding.EncodeToString(signature(secret, id, stamp, body))
 	}
-	return map[string]string{WebhookID: id, WebhookTimestamp: stamp, WebhookSignature: strings.Join(signatures, " ")}
+	return map[string]string{
+		WebhookID:        id,
+		WebhookTimestamp: stamp,
+		WebhookSignature: strings.Join(signatures, " "),
+	}
 }
 
 func signature(secret []byte, id, stamp string, body []byte) []byte {
@@ -71,13 +82,18 @@ func signature(secret []byte, id, stamp string, body []byte) []byte {
 // VerifyWebhook checks a message's timestamp and signature.
 func VerifyWebhook(secrets [][]byte, header map[string][]string, now time.Time, body []byte) error {
 	get := textproto.MIMEHeader(header).Get
-	id, stamp := get(WebhookID), get(WebhookTimestamp)
+	id := get(WebhookID)
+	stamp := get(WebhookTimestamp)
 	seconds, err := strconv.ParseInt(stamp, 10, 64)
 	switch age := now.Sub(time.Unix(seconds, 0)); {
 	case err != nil || id == "":
 		return fmt.Errorf("%w: %s or %s is missing", inspection.ErrInvalid, WebhookID, WebhookTimestamp)
 	case age > maxWebhookAge || age < -maxWebhookAge:
-		return fmt.Errorf("%w: the message was signed at %s: set the clocks of both machines", inspection.ErrInvalid, time.Unix(seconds, 0).UTC().Format(time.RFC3339))
+		return fmt.Errorf(
+			"%w: the message was signed at %s: set the clocks of both machines",
+			inspection.ErrInvalid,
+			time.Unix(seconds, 0).UTC().Format(time.RFC3339),
+		)
 	}
 	for _, signed := range strings.Fields(get(WebhookSignature)) {
 		version, text, _ := strings.Cut(signed, ",")

@@ -93,7 +93,11 @@ func sendPage(w http.ResponseWriter, r *http.Request, index file) {
 	}
 	switch {
 	case err != nil || len(query) > 0:
-		http.Error(w, "this is the review page, whose only parameters are "+strings.Join(pageParameters, ", ")+remedy, http.StatusBadRequest)
+		http.Error(
+			w,
+			"this is the review page, whose only parameters are "+strings.Join(pageParameters, ", ")+remedy,
+			http.StatusBadRequest,
+		)
 	case !strings.Contains(r.Header.Get("Accept"), "text/html"):
 		http.Error(w, "this is the review page, which needs Accept: text/html"+remedy, http.StatusNotAcceptable)
 	default:
@@ -102,7 +106,11 @@ func sendPage(w http.ResponseWriter, r *http.Request, index file) {
 }
 
 func newFile(name string, data []byte) (file, error) {
-	f := file{plain: data, contentType: cmp.Or(mime.TypeByExtension(path.Ext(name)), "application/octet-stream"), cache: "no-cache"}
+	f := file{
+		plain:       data,
+		contentType: cmp.Or(mime.TypeByExtension(path.Ext(name)), "application/octet-stream"),
+		cache:       "no-cache",
+	}
 	if strings.HasPrefix(name, "assets/") { // the build puts a hash of the content into these names
 		f.cache = "public, max-age=31536000, immutable"
 	}
@@ -122,7 +130,9 @@ func newFile(name string, data []byte) (file, error) {
 }
 
 func (f file) send(w http.ResponseWriter, r *http.Request) {
-	h, body, tag := w.Header(), f.plain, f.tag
+	h := w.Header()
+	body := f.plain
+	tag := f.tag
 	h.Set("Content-Type", f.contentType)
 	h.Set("Cache-Control", f.cache)
 	if f.zipped != nil {

@@ -62,7 +62,8 @@ func TestTheFilesOfAPage(t *testing.T) {
 		{"/assets/_rest-a1.js", "*/*", 200, "text/javascript", "public, max-age=31536000, immutable"},
 	} {
 		resp := ask(h, c.path, "Accept", c.accept)
-		if got := resp.Header(); resp.Code != c.status || !strings.HasPrefix(got.Get("Content-Type"), c.kind) || got.Get("Cache-Control") != c.cache {
+		if got := resp.Header(); resp.Code != c.status || !strings.HasPrefix(got.Get("Content-Type"), c.kind) ||
+			got.Get("Cache-Control") != c.cache {
 			t.Errorf("%s: got %d %v, want %d %s, cached %q", c.path, resp.Code, got, c.status, c.kind, c.cache)
 		}
 		if c.status != 200 {
@@ -72,12 +73,14 @@ func TestTheFilesOfAPage(t *testing.T) {
 			t.Errorf("%s again: got %d, want 304", c.path, again.Code)
 		}
 	}
-	plain, zipped := ask(h, "/assets/main-a1b.js"), ask(h, "/assets/main-a1b.js", "Accept-Encoding", "gzip, br")
+	plain := ask(h, "/assets/main-a1b.js")
+	zipped := ask(h, "/assets/main-a1b.js", "Accept-Encoding", "gzip, br")
 	if got := bodyOf(t, plain); got != script || plain.Header().Get("Content-Encoding") != "" {
 		t.Errorf("got %d bytes %v, want the script as it is", len(got), plain.Header())
 	}
 	z, err := gzip.NewReader(zipped.Body)
-	if err != nil || zipped.Header().Get("Content-Encoding") != "gzip" || zipped.Header().Get("ETag") == plain.Header().Get("ETag") {
+	if err != nil || zipped.Header().Get("Content-Encoding") != "gzip" ||
+		zipped.Header().Get("ETag") == plain.Header().Get("ETag") {
 		t.Fatalf("got %v, %v; want gzip under a tag of its own", zipped.Header(), err)
 	}
 	if got, err := io.ReadAll(z); err != nil || string(got) != script {

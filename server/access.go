@@ -18,20 +18,31 @@ type accessService struct {
 	srv *Server
 }
 
-func (g *accessService) CreateKey(ctx context.Context, r *assayv1.CreateKeyRequest) (*assayv1.CreateKeyResponse, error) {
+func (g *accessService) CreateKey(
+	ctx context.Context,
+	r *assayv1.CreateKeyRequest,
+) (*assayv1.CreateKeyResponse, error) {
 	k := r.GetKey()
 	err := proto.ValidTime("expires", k.GetExpires())
 	var key string
 	if err == nil {
 		key, err = g.srv.deps.Access.Create(ctx, access.Caller(ctx).Name, access.Principal{
-			Name: k.GetName(), Role: access.Role(k.GetRole()), Lines: k.GetLines(), Station: k.GetStation(), Camera: k.GetCamera(),
+			Name:    k.GetName(),
+			Role:    access.Role(k.GetRole()),
+			Lines:   k.GetLines(),
+			Station: k.GetStation(),
+			Camera:  k.GetCamera(),
 		}, proto.ToTime(k.GetExpires()))
 	}
 	if err != nil {
 		return nil, g.srv.fail(ctx, "CreateKey", err)
 	}
 	return &assayv1.CreateKeyResponse{
-		Key: key, Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()), Http: g.srv.advertisedAddresses(g.srv.HTTPAddr()), Ca: g.srv.trustedCAs(), Plain: !g.srv.cfg.RequiresAuth(g.srv.cfg.GRPCAddress),
+		Key:       key,
+		Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()),
+		Http:      g.srv.advertisedAddresses(g.srv.HTTPAddr()),
+		Ca:        g.srv.trustedCAs(),
+		Plain:     !g.srv.cfg.RequiresAuth(g.srv.cfg.GRPCAddress),
 	}, nil
 }
 
@@ -47,14 +58,25 @@ func (g *accessService) ListKeys(context.Context, *assayv1.ListKeysRequest) (*as
 	resp := &assayv1.ListKeysResponse{}
 	for _, k := range g.srv.deps.Access.Keys() {
 		resp.Keys = append(resp.Keys, &assayv1.Key{
-			Name: k.Name, Role: string(k.Role), Lines: k.Lines, Station: k.Station, Camera: k.Camera,
-			Created: proto.FromTime(k.Created), Expires: proto.FromTime(k.Expires), Revoked: k.Revoked, By: k.By, At: proto.FromTime(k.At),
+			Name:    k.Name,
+			Role:    string(k.Role),
+			Lines:   k.Lines,
+			Station: k.Station,
+			Camera:  k.Camera,
+			Created: proto.FromTime(k.Created),
+			Expires: proto.FromTime(k.Expires),
+			Revoked: k.Revoked,
+			By:      k.By,
+			At:      proto.FromTime(k.At),
 		})
 	}
 	return resp, nil
 }
 
-func (g *accessService) RevokeKey(ctx context.Context, r *assayv1.RevokeKeyRequest) (*assayv1.RevokeKeyResponse, error) {
+func (g *accessService) RevokeKey(
+	ctx context.Context,
+	r *assayv1.RevokeKeyRequest,
+) (*assayv1.RevokeKeyResponse, error) {
 	if err := g.srv.deps.Access.Revoke(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
 		return nil, g.srv.fail(ctx, "RevokeKey", err)
 	}
@@ -103,24 +125,43 @@ func author(ctx context.Context, stated string) string {
 	}
 }
 
-func (g *accessService) CreateAccount(ctx context.Context, r *assayv1.CreateAccountRequest) (*assayv1.CreateAccountResponse, error) {
+func (g *accessService) CreateAccount(
+	ctx context.Context,
+	r *assayv1.CreateAccountRequest,
+) (*assayv1.CreateAccountResponse, error) {
 	a := r.GetAccount()
-	who := access.Principal{Name: a.GetName(), Role: access.Role(a.GetRole()), Lines: a.GetLines()}
+	who := access.Principal{
+		Name:  a.GetName(),
+		Role:  access.Role(a.GetRole()),
+		Lines: a.GetLines(),
+	}
 	if err := g.srv.deps.Access.AddAccount(ctx, access.Caller(ctx).Name, who, r.GetPassword()); err != nil {
 		return nil, g.srv.fail(ctx, "CreateAccount", err)
 	}
 	return &assayv1.CreateAccountResponse{}, nil
 }
 
-func (g *accessService) ListAccounts(context.Context, *assayv1.ListAccountsRequest) (*assayv1.ListAccountsResponse, error) {
+func (g *accessService) ListAccounts(
+	context.Context,
+	*assayv1.ListAccountsRequest,
+) (*assayv1.ListAccountsResponse, error) {
 	resp := &assayv1.ListAccountsResponse{}
 	for _, a := range g.srv.deps.Access.Accounts() {
-		resp.Accounts = append(resp.Accounts, &assayv1.Account{Name: a.Name, Role: string(a.Role), Lines: a.Lines, Created: proto.FromTime(a.Created), By: a.By})
+		resp.Accounts = append(resp.Accounts, &assayv1.Account{
+			Name:    a.Name,
+			Role:    string(a.Role),
+			Lines:   a.Lines,
+			Created: proto.FromTime(a.Created),
+			By:      a.By,
+		})
 	}
 	return resp, nil
 }
 
-func (g *accessService) RemoveAccount(ctx context.Context, r *assayv1.RemoveAccountRequest) (*assayv1.RemoveAccountResponse, error) {
+func (g *accessService) RemoveAccount(
+	ctx context.Context,
+	r *assayv1.RemoveAccountRequest,
+) (*assayv1.RemoveAccountResponse, error) {
 	if err := g.srv.deps.Access.RemoveAccount(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
 		return nil, g.srv.fail(ctx, "RemoveAccount", err)
 	}
@@ -132,10 +173,18 @@ func (g *accessService) Invite(ctx context.Context, _ *assayv1.InviteRequest) (*
 		return nil, g.srv.fail(ctx, "Invite", err)
 	}
 	key, expires := g.srv.deps.Access.Invite()
-	return &assayv1.InviteResponse{Key: key, Expires: proto.FromTime(expires), Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()), Ca: g.srv.trustedCAs()}, nil
+	return &assayv1.InviteResponse{
+		Key:       key,
+		Expires:   proto.FromTime(expires),
+		Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()),
+		Ca:        g.srv.trustedCAs(),
+	}, nil
 }
 
-func (g *accessService) JoinCluster(ctx context.Context, _ *assayv1.JoinClusterRequest) (*assayv1.JoinClusterResponse, error) {
+func (g *accessService) JoinCluster(
+	ctx context.Context,
+	_ *assayv1.JoinClusterRequest,
+) (*assayv1.JoinClusterResponse, error) {
 	a, err := g.srv.deps.Cluster.Admission()
 	if who := access.Caller(ctx); err == nil && who.Role == access.Invited && !g.srv.deps.Access.Redeem(who.Name) {
 		err = fmt.Errorf("%w: the invitation was used: ask for another one", inspection.ErrUnauthenticated)
@@ -144,5 +193,12 @@ func (g *accessService) JoinCluster(ctx context.Context, _ *assayv1.JoinClusterR
 		return nil, g.srv.fail(ctx, "JoinCluster", err)
 	}
 	g.srv.log.InfoContext(ctx, "an invited node received the cluster's secrets", "peer", peerOf(ctx))
-	return &assayv1.JoinClusterResponse{Ca: a.CA, Keys: a.Keys, Cluster: a.Cluster, Join: a.Join, RecordUrl: a.RecordURL, RecordPassword: a.RecordPassword}, nil
+	return &assayv1.JoinClusterResponse{
+		Ca:             a.CA,
+		Keys:           a.Keys,
+		Cluster:        a.Cluster,
+		Join:           a.Join,
+		RecordUrl:      a.RecordURL,
+		RecordPassword: a.RecordPassword,
+	}, nil
 }

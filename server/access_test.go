@@ -86,11 +86,14 @@ func openGuardedWith(t *testing.T, tweak func(*server.Config), replace ...func(*
 		tweak(c)
 	}
 	g.testServer = openWith(t, configure, func(d *server.Deps) {
-		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
+		d.Access = g.book
+		d.Certificates = g.keeper
+		d.Page = http.NotFoundHandler()
 		d.Served = realcatalog.NewServed(nil, nil, nil, log)
 		d.Products = noProducts{}
 		d.Statistics = echoedSums{}
-		d.Exporter, d.Thresholds = echoLines{}, echoLines{}
+		d.Exporter = echoLines{}
+		d.Thresholds = echoLines{}
 		for _, f := range replace {
 			f(d)
 		}
@@ -100,7 +103,9 @@ func openGuardedWith(t *testing.T, tweak func(*server.Config), replace ...func(*
 	config := &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13}
 	g.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
 	t.Cleanup(g.client.CloseIdleConnections)
-	if g.secure, err = proto.Connect(g.GRPCAddr(), append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...); err != nil {
+	if g.secure, err = proto.Connect(
+		g.GRPCAddr(),
+		append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = g.secure.Close() })
@@ -127,7 +132,11 @@ func withKey(ctx context.Context, key string) context.Context {
 func (g *guarded) try(t *testing.T, call, key string) codes.Code {
 	t.Helper()
 	if strings.HasPrefix(call, "/") {
-		stream, err := g.secure.NewStream(withKey(testContext(t), key), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, call)
+		stream, err := g.secure.NewStream(
+			withKey(testContext(t), key),
+			&grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
+			call,
+		)
 		if err == nil {
 			_ = stream.CloseSend()
 			err = stream.RecvMsg(&assayv1.GetStatusResponse{})
@@ -138,7 +147,8 @@ func (g *guarded) try(t *testing.T, call, key string) codes.Code {
 		return codes.OK
 	}
 	method, path, _ := strings.Cut(call, " ")
-	path = strings.NewReplacer("{id}", strings.Repeat("a", 32), "{level}", "0", "{place}", "0_0", "{revision}", "1").Replace(path)
+	path = strings.NewReplacer("{id}", strings.Repeat("a", 32), "{level}", "0", "{place}", "0_0", "{revision}", "1").
+		Replace(path)
 	req, err := http.NewRequestWithContext(testContext(t), method, "https://"+g.HTTPAddr()+path, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -172,7 +182,12 @@ func TestAccess(t *testing.T) {
 	if err := g.book.Revoke(t.Context(), "test", "gone"); err != nil {
 		t.Fatal(err)
 	}
-	expired, err := g.book.Create(t.Context(), "test", access.Principal{Name: "late", Role: access.Admin}, time.Now().Add(200*time.Millisecond))
+	expired, err := g.book.Create(
+		t.Context(),
+		"test",
+		access.Principal{Name: "late", Role: access.Admin},
+		time.Now().Add(200*time.Millisecond),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +228,8 @@ func TestOtherLinesAreHidden(t *testing.T) {
 	g := openGuarded(t)
 	viewer := g.key(t, access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string{"L3"}})
 	ctx := withKey(testContext(t), viewer)
-	results, parts := assayv1.NewResultServiceClient(g.secure), assayv1.NewPartServiceClient(g.secure)
+	results := assayv1.NewResultServiceClient(g.secure)
+	parts := assayv1.NewPartServiceClient(g.secure)
 	for line, want := range map[string]codes.Code{"L3": codes.OK, "L4": codes.NotFound} {
 		r := inspection.Result{ID: inspection.ResultID(strings.Repeat("a", 32))}
 		r.Frame.Key.Line = line
@@ -222,11 +238,21 @@ func TestOtherLinesAreHidden(t *testing.T) {
 			t.Errorf("a result of %s: got %v, want %v", line, err, want)
 		}
 		word := &assayv1.Word{Id: "w", Kind: "judged_good"}
-		if _, err := results.Dispose(ctx, &assayv1.DisposeRequest{Id: string(r.ID), Words: []*assayv1.Word{word}}); status.Code(err) != want {
+		if _, err := results.Dispose(
+			ctx,
+			&assayv1.DisposeRequest{Id: string(r.ID), Words: []*assayv1.Word{word}},
+		); status.Code(
+			err,
+		) != want {
 			t.Errorf("a word on a result of %s: got %v, want %v", line, err, want)
 		}
 		for _, what := range []string{"image", "heatmap", "view"} {
-			req, err := http.NewRequestWithContext(testContext(t), http.MethodGet, "https://"+g.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what, nil)
+			req, err := http.NewRequestWithContext(
+				testContext(t),
+				http.MethodGet,
+				"https://"+g.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what,
+				nil,
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -252,7 +278,12 @@ func TestOtherLinesAreHidden(t *testing.T) {
 	if got := g.results.last.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
-	if _, err := results.ListResults(ctx, &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Lines: []string{"L4"}}}); status.Code(err) != codes.PermissionDenied {
+	if _, err := results.ListResults(
+		ctx,
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Lines: []string{"L4"}}},
+	); status.Code(
+		err,
+	) != codes.PermissionDenied {
 		t.Errorf("results of L4: got %v, want PermissionDenied", err)
 	}
 }
@@ -270,7 +301,9 @@ func TestCameraMustMatchItsKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		hello := &assayv1.Hello{Line: tc.line, Station: "s", Camera: tc.camera, Session: "1"}
-		if err := stream.SendMsg(&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}}); err != nil {
+		if err := stream.SendMsg(
+			&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}},
+		); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := stream.Recv(); status.Code(err) != tc.want {
@@ -284,8 +317,11 @@ func TestCameraMustMatchItsKey(t *testing.T) {
 func TestPythonClientAuthenticates(t *testing.T) {
 	g := openGuarded(t)
 	text, err := json.Marshal(proto.Credential{
-		Name: "top", Role: "camera", Addresses: []string{g.GRPCAddr()}, CA: string(g.keeper.Trust()),
-		Key: g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"l"}}),
+		Name:      "top",
+		Role:      "camera",
+		Addresses: []string{g.GRPCAddr()},
+		CA:        string(g.keeper.Trust()),
+		Key:       g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"l"}}),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -299,7 +335,9 @@ import sys, assay_camera
 with assay_camera.connect(credential=sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
     print(camera.inspect(b"\xff\xd8\xff", budget=300))
 `
-	if out, err := pythontest.Command(t.Context(), t, "-c", script, file).CombinedOutput(); err != nil || string(out) != "PASS\n" {
+	if out, err := pythontest.Command(t.Context(), t, "-c", script, file).
+		CombinedOutput(); err != nil ||
+		string(out) != "PASS\n" {
 		t.Errorf("got %v and %s, want PASS", err, out)
 	}
 }
@@ -313,7 +351,9 @@ func TestRevokingEndsAStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	hello := &assayv1.Hello{Line: "L3", Station: "s", Camera: "top", Session: "1"}
-	if err := stream.SendMsg(&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}}); err != nil {
+	if err := stream.SendMsg(
+		&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}},
+	); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := stream.Recv(); err != nil {
@@ -334,7 +374,8 @@ func TestRevokingEndsAStream(t *testing.T) {
 func TestTheAuthorIsTheKeyHolder(t *testing.T) {
 	g := openGuarded(t)
 	key := g.key(t, access.Principal{Name: "anna", Role: access.Engineer})
-	_, err := assayv1.NewModelServiceClient(g.secure).ActivateModel(withKey(testContext(t), key), &assayv1.ActivateModelRequest{Name: "m", Version: "1", By: "bert"})
+	_, err := assayv1.NewModelServiceClient(g.secure).
+		ActivateModel(withKey(testContext(t), key), &assayv1.ActivateModelRequest{Name: "m", Version: "1", By: "bert"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -363,8 +404,14 @@ func TestPlainTextIsRefusedWhereTLSIsSpoken(t *testing.T) {
 
 func TestNetworkNeedsCertificates(t *testing.T) {
 	cfg := server.Default()
-	cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress = "n", "0.0.0.0:0", "127.0.0.1:0"
-	if _, err := server.New(cfg, idle()); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "Certificates") {
+	cfg.Node = "n"
+	cfg.GRPCAddress = "0.0.0.0:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
+	if _, err := server.New(
+		cfg,
+		idle(),
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "Certificates") {
 		t.Errorf("got %v, want ErrInvalid that names the certificates", err)
 	}
 }

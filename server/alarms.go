@@ -26,11 +26,17 @@ type alarmService struct {
 	srv *Server
 }
 
-func (g *alarmService) ListAlarms(ctx context.Context, r *assayv1.ListAlarmsRequest) (*assayv1.ListAlarmsResponse, error) {
+func (g *alarmService) ListAlarms(
+	ctx context.Context,
+	r *assayv1.ListAlarmsRequest,
+) (*assayv1.ListAlarmsResponse, error) {
 	return &assayv1.ListAlarmsResponse{Alarms: g.srv.activeAlarms(ctx, r.GetLine(), r.GetStation())}, nil
 }
 
-func (g *alarmService) ListAlarmEvents(ctx context.Context, r *assayv1.ListAlarmEventsRequest) (*assayv1.ListAlarmEventsResponse, error) {
+func (g *alarmService) ListAlarmEvents(
+	ctx context.Context,
+	r *assayv1.ListAlarmEventsRequest,
+) (*assayv1.ListAlarmEventsResponse, error) {
 	resp, err := g.srv.alarmEvents(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ListAlarmEvents", err)
@@ -40,17 +46,29 @@ func (g *alarmService) ListAlarmEvents(ctx context.Context, r *assayv1.ListAlarm
 
 // alarmQuery confines a request to the caller's lines.
 func alarmQuery(ctx context.Context, line, station string) inspection.AlarmQuery {
-	return inspection.AlarmQuery{Line: inspection.CleanName(line), Station: inspection.CleanName(station), Lines: access.Caller(ctx).Lines}
+	return inspection.AlarmQuery{
+		Line:    inspection.CleanName(line),
+		Station: inspection.CleanName(station),
+		Lines:   access.Caller(ctx).Lines,
+	}
 }
 
 func (s *Server) activeAlarms(ctx context.Context, line, station string) []*assayv1.Alarm {
 	q := alarmQuery(ctx, line, station)
-	return proto.FromAlarms(slices.DeleteFunc(s.deps.Alarms.Active(), func(a inspection.Alarm) bool { return !q.Matches(a.AlarmKey) }))
+	return proto.FromAlarms(
+		slices.DeleteFunc(s.deps.Alarms.Active(), func(a inspection.Alarm) bool {
+			return !q.Matches(a.AlarmKey)
+		}),
+	)
 }
 
-func (s *Server) alarmEvents(ctx context.Context, r *assayv1.ListAlarmEventsRequest) (*assayv1.ListAlarmEventsResponse, error) {
+func (s *Server) alarmEvents(
+	ctx context.Context,
+	r *assayv1.ListAlarmEventsRequest,
+) (*assayv1.ListAlarmEventsResponse, error) {
 	q := alarmQuery(ctx, r.GetLine(), r.GetStation())
-	q.Before, q.Limit = r.GetBefore(), int(r.GetLimit())
+	q.Before = r.GetBefore()
+	q.Limit = int(r.GetLimit())
 	events, err := s.deps.Alarms.AlarmHistory(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("list alarm events: %w", err)
@@ -62,7 +80,10 @@ func (s *Server) alarmEvents(ctx context.Context, r *assayv1.ListAlarmEventsRequ
 func (s *Server) routeAlarms(mux *router) {
 	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
 		var line, station string
-		if err := readQuery(r.URL.RawQuery, map[string]func(string) error{"line": textField(&line), "station": textField(&station)}); err != nil {
+		if err := readQuery(
+			r.URL.RawQuery,
+			map[string]func(string) error{"line": textField(&line), "station": textField(&station)},
+		); err != nil {
 			s.failHTTP(w, r, err)
 			return
 		}
@@ -71,7 +92,9 @@ func (s *Server) routeAlarms(mux *router) {
 	mux.HandleFunc("GET /v1/alarms/events", func(w http.ResponseWriter, r *http.Request) {
 		req := &assayv1.ListAlarmEventsRequest{}
 		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"line": textField(&req.Line), "station": textField(&req.Station), "limit": numberField(&req.Limit),
+			"line":    textField(&req.Line),
+			"station": textField(&req.Station),
+			"limit":   numberField(&req.Limit),
 			"before": func(v string) (err error) {
 				if req.Before, err = strconv.ParseUint(v, 10, 64); err != nil {
 					return fmt.Errorf("%w: %q is not the number of an event", inspection.ErrInvalid, v)

@@ -29,7 +29,8 @@ func TestLineCredentialsSeeOnlyTheirAlarms(t *testing.T) {
 	key := g.key(t, access.Principal{Name: "mes", Role: access.MES, Lines: []string{"L9"}})
 	for path, own := range map[string]bool{"": true, "/events": true, "?line=L3": false, "/events?line=L3&before=7&limit=5": false} {
 		_, body := g.request(t, "GET", "https://"+g.HTTPAddr()+"/v1/alarms"+path, key, "")
-		if strings.Contains(body, "L3") || strings.Contains(body, "L9") != own || !strings.Contains(body, "disk_space") {
+		if strings.Contains(body, "L3") || strings.Contains(body, "L9") != own ||
+			!strings.Contains(body, "disk_space") {
 			t.Errorf("/v1/alarms%s: got %s, want the disk alarm and none of L3", path, body)
 		}
 	}

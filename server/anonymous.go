@@ -48,7 +48,12 @@ func (l meteredListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &meteredConn{Conn: conn, budget: l.budget, host: hostOf(conn.RemoteAddr().String()), wake: make(chan struct{}, 1)}
+	c := &meteredConn{
+		Conn:   conn,
+		budget: l.budget,
+		host:   hostOf(conn.RemoteAddr().String()),
+		wake:   make(chan struct{}, 1),
+	}
 	c.demote()
 	return c, nil
 }
@@ -83,12 +88,16 @@ func (b *anonymousBudget) victim() *meteredConn {
 		return nil
 	}
 	// the first of equals
-	return slices.MaxFunc(b.conns, func(x, y *meteredConn) int { return byHost[x.host] - byHost[y.host] })
+	return slices.MaxFunc(b.conns, func(x, y *meteredConn) int {
+		return byHost[x.host] - byHost[y.host]
+	})
 }
 
 // remove frees the slots of a connection. mu is held.
 func (b *anonymousBudget) remove(c *meteredConn) {
-	b.conns = slices.DeleteFunc(b.conns, func(other *meteredConn) bool { return other == c })
+	b.conns = slices.DeleteFunc(b.conns, func(other *meteredConn) bool {
+		return other == c
+	})
 }
 
 // meteredConn is a network connection below TLS.
@@ -223,6 +232,7 @@ func (l *sampledLog) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	l.log.Warn("an HTTP connection failed", "err", strings.TrimSpace(string(line)), "skipped_before", l.skipped)
-	l.last, l.skipped = time.Now(), 0
+	l.last = time.Now()
+	l.skipped = 0
 	return len(line), nil
 }

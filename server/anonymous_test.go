@@ -80,10 +80,14 @@ func TestAnonymousBytesAreBounded(t *testing.T) {
 	}
 	t.Parallel() // it waits for the grace period
 	g := openGuarded(t)
-	health, ctx := healthgrpc.NewHealthClient(g.secure), testContext(t)
+	health := healthgrpc.NewHealthClient(g.secure)
+	ctx := testContext(t)
 	padding := strings.Repeat("x", server.AnonymousBytes/8)
 	for range 32 { // a probe may send any amount over time
-		if _, err := health.Check(metadata.AppendToOutgoingContext(ctx, "padding", padding), &healthgrpc.HealthCheckRequest{}); err != nil {
+		if _, err := health.Check(
+			metadata.AppendToOutgoingContext(ctx, "padding", padding),
+			&healthgrpc.HealthCheckRequest{},
+		); err != nil {
 			t.Fatal(err)
 		}
 		g.request(t, "GET", "https://"+g.HTTPAddr()+"/healthz?"+padding, "", "")
@@ -94,7 +98,12 @@ func TestAnonymousBytesAreBounded(t *testing.T) {
 	if n := metric(t, g.testServer, evictions); n != 0 {
 		t.Fatalf("%v connections of probes and key holders were closed", n)
 	}
-	if _, err := health.Check(ctx, &healthgrpc.HealthCheckRequest{Service: large}); status.Code(err) != codes.Unavailable {
+	if _, err := health.Check(
+		ctx,
+		&healthgrpc.HealthCheckRequest{Service: large},
+	); status.Code(
+		err,
+	) != codes.Unavailable {
 		t.Errorf("a large message without a key: got %v, want the connection closed", err)
 	}
 }

@@ -142,7 +142,10 @@ func userOf(conn net.Conn) (access.Principal, error) {
 		return access.Principal{}, fmt.Errorf("control.sock: cannot identify the caller: %w", err)
 	}
 	if uid != 0 && int(uid) != os.Geteuid() { // somebody changed the socket's mode
-		return access.Principal{}, fmt.Errorf("control.sock: user %d is refused: the socket is for the node's own user and root", uid)
+		return access.Principal{}, fmt.Errorf(
+			"control.sock: user %d is refused: the socket is for the node's own user and root",
+			uid,
+		)
 	}
 	name := strconv.FormatUint(uint64(uid), 10)
 	if u, err := user.LookupId(name); err == nil {
@@ -159,7 +162,10 @@ func (s *Server) identify(by connIdentity, authorization string) (access.Princip
 	}
 	key, ok := access.ParseAuthorization(authorization)
 	if !ok {
-		return access.Principal{}, nil, fmt.Errorf("%w: the header authorization is neither \"Bearer KEY\" nor Basic with the key as the password", inspection.ErrUnauthenticated)
+		return access.Principal{}, nil, fmt.Errorf(
+			"%w: the header authorization is neither \"Bearer KEY\" nor Basic with the key as the password",
+			inspection.ErrUnauthenticated,
+		)
 	}
 	return s.deps.Access.Identify(key)
 }

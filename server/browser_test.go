@@ -15,7 +15,8 @@ func TestBrowser(t *testing.T) {
 		t.Skip("run it by name: go test ./server -run TestBrowser")
 	}
 	cmd := exec.CommandContext(t.Context(), "../scripts/web.sh", "e2e", "access")
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
 		t.Error(err)
 	}

@@ -34,12 +34,19 @@ type certificateService struct {
 // certificates returns ErrRefused where the node has none.
 func (g *certificateService) certificates() (Certificates, error) {
 	if g.srv.deps.Certificates == nil {
-		return nil, fmt.Errorf("%w: this node listens on loopback only and uses no certificates: set listen.grpc to an address that others reach", inspection.ErrRefused)
+		return nil, fmt.Errorf(
+			"%w: this node listens on loopback only and uses no certificates: "+
+				"set listen.grpc to an address that others reach",
+			inspection.ErrRefused,
+		)
 	}
 	return g.srv.deps.Certificates, nil
 }
 
-func (g *certificateService) ListCertificates(ctx context.Context, _ *assayv1.ListCertificatesRequest) (*assayv1.ListCertificatesResponse, error) {
+func (g *certificateService) ListCertificates(
+	ctx context.Context,
+	_ *assayv1.ListCertificatesRequest,
+) (*assayv1.ListCertificatesResponse, error) {
 	c, err := g.certificates()
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ListCertificates", err)
@@ -47,14 +54,24 @@ func (g *certificateService) ListCertificates(ctx context.Context, _ *assayv1.Li
 	resp := &assayv1.ListCertificatesResponse{Ca: string(c.Trust()), Node: string(c.Shown())}
 	for _, i := range c.Issued() {
 		resp.Issued = append(resp.Issued, &assayv1.Certificate{
-			Name: i.Name, Role: string(i.Role), Lines: i.Lines, Station: i.Station, Camera: i.Camera,
-			Serial: i.Serial, Created: proto.FromTime(i.Created), Expires: proto.FromTime(i.Expires), Revoked: proto.FromTime(i.Revoked),
+			Name:    i.Name,
+			Role:    string(i.Role),
+			Lines:   i.Lines,
+			Station: i.Station,
+			Camera:  i.Camera,
+			Serial:  i.Serial,
+			Created: proto.FromTime(i.Created),
+			Expires: proto.FromTime(i.Expires),
+			Revoked: proto.FromTime(i.Revoked),
 		})
 	}
 	return resp, nil
 }
 
-func (g *certificateService) IssueCertificate(ctx context.Context, r *assayv1.IssueCertificateRequest) (*assayv1.IssueCertificateResponse, error) {
+func (g *certificateService) IssueCertificate(
+	ctx context.Context,
+	r *assayv1.IssueCertificateRequest,
+) (*assayv1.IssueCertificateResponse, error) {
 	resp, err := g.issue(ctx, r.GetCertificate(), r.GetHosts())
 	if err != nil {
 		return nil, g.srv.fail(ctx, "IssueCertificate", err)
@@ -62,7 +79,11 @@ func (g *certificateService) IssueCertificate(ctx context.Context, r *assayv1.Is
 	return resp, nil
 }
 
-func (g *certificateService) issue(ctx context.Context, c *assayv1.Certificate, hosts []string) (*assayv1.IssueCertificateResponse, error) {
+func (g *certificateService) issue(
+	ctx context.Context,
+	c *assayv1.Certificate,
+	hosts []string,
+) (*assayv1.IssueCertificateResponse, error) {
 	by, err := g.certificates()
 	if err != nil {
 		return nil, err
@@ -73,19 +94,36 @@ func (g *certificateService) issue(ctx context.Context, c *assayv1.Certificate, 
 	var life time.Duration
 	if expires := proto.ToTime(c.GetExpires()); !expires.IsZero() {
 		if life = time.Until(expires); life <= 0 {
-			return nil, fmt.Errorf("%w: the certificate would expire at %s, which is past", inspection.ErrInvalid, expires.UTC().Format(time.RFC3339))
+			return nil, fmt.Errorf(
+				"%w: the certificate would expire at %s, which is past",
+				inspection.ErrInvalid,
+				expires.UTC().Format(time.RFC3339),
+			)
 		}
 	}
-	who := access.Principal{Name: c.GetName(), Role: access.Role(c.GetRole()), Lines: c.GetLines(), Station: c.GetStation(), Camera: c.GetCamera()}
+	who := access.Principal{
+		Name:    c.GetName(),
+		Role:    access.Role(c.GetRole()),
+		Lines:   c.GetLines(),
+		Station: c.GetStation(),
+		Camera:  c.GetCamera(),
+	}
 	certPEM, keyPEM, err := by.Issue(who, life, hosts...)
 	if err != nil {
 		return nil, err
 	}
 	g.srv.log.Info("a certificate was issued", "for", who.Name, "role", who.Role, "by", access.Caller(ctx).Name)
-	return &assayv1.IssueCertificateResponse{Certificate: string(certPEM), Key: string(keyPEM), Ca: string(by.Trust())}, nil
+	return &assayv1.IssueCertificateResponse{
+		Certificate: string(certPEM),
+		Key:         string(keyPEM),
+		Ca:          string(by.Trust()),
+	}, nil
 }
 
-func (g *certificateService) RevokeCertificate(ctx context.Context, r *assayv1.RevokeCertificateRequest) (*assayv1.RevokeCertificateResponse, error) {
+func (g *certificateService) RevokeCertificate(
+	ctx context.Context,
+	r *assayv1.RevokeCertificateRequest,
+) (*assayv1.RevokeCertificateResponse, error) {
 	c, err := g.certificates()
 	if err == nil {
 		err = c.Revoke(r.GetCertificate())
@@ -97,7 +135,10 @@ func (g *certificateService) RevokeCertificate(ctx context.Context, r *assayv1.R
 	return &assayv1.RevokeCertificateResponse{}, nil
 }
 
-func (g *certificateService) ReplaceCA(ctx context.Context, r *assayv1.ReplaceCARequest) (*assayv1.ReplaceCAResponse, error) {
+func (g *certificateService) ReplaceCA(
+	ctx context.Context,
+	r *assayv1.ReplaceCARequest,
+) (*assayv1.ReplaceCAResponse, error) {
 	c, err := g.certificates()
 	switch {
 	case err != nil:

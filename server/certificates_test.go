@@ -25,7 +25,10 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	admin := assayv1.NewCertificateServiceClient(g.secure)
 	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Admin}))
 	made, err := admin.IssueCertificate(ctx, &assayv1.IssueCertificateRequest{Certificate: &assayv1.Certificate{
-		Name: "ben", Role: "viewer", Lines: []string{"L3"}, Expires: proto.FromTime(time.Now().Add(time.Hour)),
+		Name:    "ben",
+		Role:    "viewer",
+		Lines:   []string{"L3"},
+		Expires: proto.FromTime(time.Now().Add(time.Hour)),
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +41,9 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	trusted.AppendCertsFromPEM([]byte(made.GetCa()))
 	connect := func() *grpc.ClientConn {
 		config := &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}}
-		conn, err := proto.Connect(g.GRPCAddr(), append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...)
+		conn, err := proto.Connect(
+			g.GRPCAddr(),
+			append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,13 +51,17 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 		return conn
 	}
 	ben := connect()
-	if _, err := assayv1.NewResultServiceClient(ben).ListResults(testContext(t), &assayv1.ListResultsRequest{}); err != nil {
+	if _, err := assayv1.NewResultServiceClient(ben).
+		ListResults(testContext(t), &assayv1.ListResultsRequest{}); err != nil {
 		t.Errorf("a viewer lists results: %v", err)
 	}
 	if got := g.results.last.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
-	if _, err := assayv1.NewCertificateServiceClient(ben).ListCertificates(testContext(t), &assayv1.ListCertificatesRequest{}); status.Code(err) != codes.PermissionDenied {
+	if _, err := assayv1.NewCertificateServiceClient(ben).
+		ListCertificates(testContext(t), &assayv1.ListCertificatesRequest{}); status.Code(
+		err,
+	) != codes.PermissionDenied {
 		t.Errorf("a viewer lists certificates: got %v, want PermissionDenied", err)
 	}
 	watch, err := assayv1.NewResultServiceClient(ben).WatchResults(testContext(t), &assayv1.WatchResultsRequest{})
@@ -69,14 +78,17 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	if status.Code(err) != codes.Unauthenticated {
 		t.Errorf("a stream of a revoked certificate ends with %v, want Unauthenticated", err)
 	}
-	if _, err := assayv1.NewResultServiceClient(connect()).ListResults(testContext(t), &assayv1.ListResultsRequest{}); err == nil {
+	if _, err := assayv1.NewResultServiceClient(connect()).
+		ListResults(testContext(t), &assayv1.ListResultsRequest{}); err == nil {
 		t.Error("a revoked certificate is let in")
 	}
 	listed, err := admin.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if all := listed.GetIssued(); len(all) != 1 || all[0].GetName() != "ben" || all[0].GetRevoked() == nil || listed.GetCa() != made.GetCa() || listed.GetNode() == "" {
+	if all := listed.GetIssued(); len(all) != 1 || all[0].GetName() != "ben" || all[0].GetRevoked() == nil ||
+		listed.GetCa() != made.GetCa() ||
+		listed.GetNode() == "" {
 		t.Errorf("got %v, want the revoked certificate of ben, the CA and the node's own", listed)
 	}
 }
@@ -86,7 +98,16 @@ func TestCertificatesRefuse(t *testing.T) {
 	c := assayv1.NewCertificateServiceClient(g.secure)
 	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Admin}))
 	before := string(g.keeper.Trust())
-	_, past := c.IssueCertificate(ctx, &assayv1.IssueCertificateRequest{Certificate: &assayv1.Certificate{Name: "x", Role: "viewer", Expires: proto.FromTime(time.Now().Add(-time.Hour))}})
+	_, past := c.IssueCertificate(
+		ctx,
+		&assayv1.IssueCertificateRequest{
+			Certificate: &assayv1.Certificate{
+				Name:    "x",
+				Role:    "viewer",
+				Expires: proto.FromTime(time.Now().Add(-time.Hour)),
+			},
+		},
+	)
 	_, nobody := c.IssueCertificate(ctx, &assayv1.IssueCertificateRequest{})
 	_, unknown := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: "x"})
 	_, empty := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{})
@@ -109,7 +130,11 @@ func TestCertificatesRefuse(t *testing.T) {
 	if string(g.keeper.Trust()) != before {
 		t.Error("the CA was replaced")
 	}
-	if _, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)}); err != nil || string(g.keeper.Trust()) == before {
+	if _, err := c.ReplaceCA(
+		ctx,
+		&assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)},
+	); err != nil ||
+		string(g.keeper.Trust()) == before {
 		t.Errorf("replace the CA: got %v, want a new one", err)
 	}
 }

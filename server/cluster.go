@@ -16,7 +16,10 @@ type clusterService struct {
 	srv *Server
 }
 
-func (g *clusterService) ListMembers(ctx context.Context, _ *assayv1.ListMembersRequest) (*assayv1.ListMembersResponse, error) {
+func (g *clusterService) ListMembers(
+	ctx context.Context,
+	_ *assayv1.ListMembersRequest,
+) (*assayv1.ListMembersResponse, error) {
 	return g.srv.members(ctx), nil
 }
 
@@ -27,11 +30,21 @@ func (s *Server) members(ctx context.Context) *assayv1.ListMembersResponse {
 		resp.Warnings = append(resp.Warnings, s.deps.Leases.Warnings(ctx)...)
 	}
 	for _, m := range s.deps.Cluster.Members() {
-		out := &assayv1.Member{Name: m.Name, Grpc: m.GRPC, Http: m.HTTP, Version: m.Version, Draining: m.Draining, Ready: ready[m.Name]}
+		out := &assayv1.Member{
+			Name:     m.Name,
+			Grpc:     m.GRPC,
+			Http:     m.HTTP,
+			Version:  m.Version,
+			Draining: m.Draining,
+			Ready:    ready[m.Name],
+		}
 		if !m.Heard.IsZero() {
 			out.LoadAge = durationpb.New(time.Since(m.Heard))
 			out.Load = &assayv1.Load{
-				Waiting: uint32(m.Load.Waiting), InFlight: uint32(m.Load.InFlight), Threads: uint32(m.Load.Threads), Wait: durationpb.New(m.Load.Wait),
+				Waiting:  uint32(m.Load.Waiting),
+				InFlight: uint32(m.Load.InFlight),
+				Threads:  uint32(m.Load.Threads),
+				Wait:     durationpb.New(m.Load.Wait),
 			}
 		}
 		resp.Members = append(resp.Members, out)

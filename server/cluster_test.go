@@ -19,7 +19,9 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 	if got := c.welcome.GetPeers(); len(got) != 0 {
 		t.Fatalf("got peers %q of a node alone", got)
 	}
-	self, b, e := inspection.MemberStatus{Name: "node-1", GRPC: "a:1"}, inspection.MemberStatus{Name: "b", GRPC: "b:1", Verified: true}, inspection.MemberStatus{Name: "c", GRPC: "c:1", Verified: true}
+	self := inspection.MemberStatus{Name: "node-1", GRPC: "a:1"}
+	b := inspection.MemberStatus{Name: "b", GRPC: "b:1", Verified: true}
+	e := inspection.MemberStatus{Name: "c", GRPC: "c:1", Verified: true}
 	draining := b
 	draining.Draining = true
 	for _, step := range []struct {
@@ -43,14 +45,27 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 
 func TestListMembers(t *testing.T) {
 	d := open(t, nil)
-	d.members.set(inspection.MemberStatus{Name: "node-1", GRPC: "a:1", HTTP: "a:2", Version: "v", Heard: time.Now(), Load: inspection.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4 * time.Second}},
+	d.members.set(inspection.MemberStatus{
+		Name:    "node-1",
+		GRPC:    "a:1",
+		HTTP:    "a:2",
+		Version: "v",
+		Heard:   time.Now(),
+		Load:    inspection.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4 * time.Second},
+	},
 		inspection.MemberStatus{Name: "b", Draining: true})
 	resp, err := assayv1.NewClusterServiceClient(d.conn).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
-	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 || len(resp.Differences) != 1 || len(resp.Members[0].GetReady()) != 1 {
+	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 || len(resp.Differences) != 1 ||
+		len(resp.Members[0].GetReady()) != 1 {
 		t.Fatalf("got %v, %v, want two members and a warning", resp, err)
 	}
-	a, b := resp.Members[0], resp.Members[1]
-	if l := a.Load; a.Name != "node-1" || a.Grpc != "a:1" || a.Http != "a:2" || a.Version != "v" || l.Waiting != 1 || l.InFlight != 2 || l.Threads != 3 || l.Wait.AsDuration() != 4*time.Second || a.LoadAge == nil {
+	a := resp.Members[0]
+	b := resp.Members[1]
+	if l := a.Load; a.Name != "node-1" || a.Grpc != "a:1" || a.Http != "a:2" || a.Version != "v" || l.Waiting != 1 ||
+		l.InFlight != 2 ||
+		l.Threads != 3 ||
+		l.Wait.AsDuration() != 4*time.Second ||
+		a.LoadAge == nil {
 		t.Errorf("got %v", a)
 	}
 	if !b.Draining || b.Load != nil || b.LoadAge != nil {

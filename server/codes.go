@@ -47,12 +47,39 @@ var clientErrors = [...]struct {
 	{inspection.ErrNotReady, clientError{codes.Unavailable, http.StatusServiceUnavailable, ""}},
 	{inspection.ErrOverloaded, clientError{codes.ResourceExhausted, http.StatusServiceUnavailable, ""}},
 	{inspection.ErrDeadline, clientError{codes.DeadlineExceeded, http.StatusGatewayTimeout, ""}},
-	{inspection.ErrModelOutput, clientError{codes.Internal, http.StatusInternalServerError, "the model's output cannot be used: see the node's log"}},
-	{inspection.ErrDiskFull, clientError{codes.ResourceExhausted, http.StatusInsufficientStorage, "the node's disk is full: nothing is recorded until space is back"}},
-	{inspection.ErrUnavailable, clientError{codes.Unimplemented, http.StatusNotImplemented, "this node was built or installed without what that needs: see its log"}},
-	{inspection.ErrClosed, clientError{codes.Unavailable, http.StatusServiceUnavailable, "the node is shutting down: use another one"}},
+	{
+		inspection.ErrModelOutput,
+		clientError{
+			codes.Internal,
+			http.StatusInternalServerError,
+			"the model's output cannot be used: see the node's log",
+		},
+	},
+	{
+		inspection.ErrDiskFull,
+		clientError{
+			codes.ResourceExhausted,
+			http.StatusInsufficientStorage,
+			"the node's disk is full: nothing is recorded until space is back",
+		},
+	},
+	{
+		inspection.ErrUnavailable,
+		clientError{
+			codes.Unimplemented,
+			http.StatusNotImplemented,
+			"this node was built or installed without what that needs: see its log",
+		},
+	},
+	{
+		inspection.ErrClosed,
+		clientError{codes.Unavailable, http.StatusServiceUnavailable, "the node is shutting down: use another one"},
+	},
 	{context.Canceled, clientError{codes.Canceled, 499, "the request was cancelled"}},
-	{context.DeadlineExceeded, clientError{codes.DeadlineExceeded, http.StatusGatewayTimeout, "the request ran out of time"}},
+	{
+		context.DeadlineExceeded,
+		clientError{codes.DeadlineExceeded, http.StatusGatewayTimeout, "the request ran out of time"},
+	},
 }
 
 // toClientError is the one place that maps sentinel errors to gRPC and HTTP codes. It hides paths, addresses and the

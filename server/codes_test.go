@@ -53,7 +53,10 @@ func TestCode(t *testing.T) {
 func TestCodeNamesNoPath(t *testing.T) {
 	system := &fs.PathError{Op: "open", Path: "/var/lib/assay/images/1.jpg", Err: fs.ErrNotExist}
 	for _, o := range clientErrors {
-		if got := toClientError(fmt.Errorf("%w: %w", o.err, system)); strings.Contains(got.text, "/") || got.text == "" {
+		if got := toClientError(
+			fmt.Errorf("%w: %w", o.err, system),
+		); strings.Contains(got.text, "/") ||
+			got.text == "" {
 			t.Errorf("%v: the client is told %q", o.err, got.text)
 		}
 	}

@@ -44,10 +44,17 @@ const MaxMessageBytes = 4 << 20
 // Default returns the settings for a single machine. The caller must set Node.
 func Default() Config {
 	return Config{
-		GRPCAddress: "127.0.0.1:7070", HTTPAddress: "127.0.0.1:7071",
-		MaxFrameBytes: 64 << 20, MaxPixels: 128 << 20, Credits: 8, InFlightBytes: 256 << 20, MaxStreams: 1024,
-		CredentialStreams: 1024, CredentialBytes: 256 << 20,
-		HelloTimeout: 10 * time.Second, PollInterval: time.Second,
+		GRPCAddress:       "127.0.0.1:7070",
+		HTTPAddress:       "127.0.0.1:7071",
+		MaxFrameBytes:     64 << 20,
+		MaxPixels:         128 << 20,
+		Credits:           8,
+		InFlightBytes:     256 << 20,
+		MaxStreams:        1024,
+		CredentialStreams: 1024,
+		CredentialBytes:   256 << 20,
+		HelloTimeout:      10 * time.Second,
+		PollInterval:      time.Second,
 	}
 }
 
@@ -66,7 +73,11 @@ func (c Config) Validate() error {
 	case c.Credits < 1 || c.Credits > 1<<16:
 		return invalid("Credits is %d: give 1 to 65536", c.Credits)
 	case c.InFlightBytes < int64(c.MaxFrameBytes):
-		return invalid("InFlightBytes is %d, less than MaxFrameBytes %d: one frame must fit", c.InFlightBytes, c.MaxFrameBytes)
+		return invalid(
+			"InFlightBytes is %d, less than MaxFrameBytes %d: one frame must fit",
+			c.InFlightBytes,
+			c.MaxFrameBytes,
+		)
 	case c.MaxStreams < 1:
 		return invalid("MaxStreams is %d: give at least 1", c.MaxStreams)
 	case c.CredentialStreams < 1 || c.CredentialBytes < 1:
@@ -77,7 +88,10 @@ func (c Config) Validate() error {
 	}
 	for _, name := range c.Hosts {
 		if name == "" || strings.ContainsAny(name, ":/* ") {
-			return invalid("Hosts: %q is not a host name: write it in listen.hosts without scheme, port or *, such as node1.plant", name)
+			return invalid(
+				"Hosts: %q is not a host name: write it in listen.hosts without scheme, port or *, such as node1.plant",
+				name,
+			)
 		}
 	}
 	for _, a := range [...]struct{ name, address string }{{"GRPCAddress", c.GRPCAddress}, {"HTTPAddress", c.HTTPAddress}} {
@@ -102,11 +116,19 @@ func listenSocket(field, path string, mode os.FileMode) (net.Listener, error) {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		if conn, dialErr := net.Dial("unix", path); dialErr == nil {
 			_ = conn.Close()
-			return nil, fmt.Errorf("listen on socket %s: it is in use: is another node running? Stop it, or give another path in %s", path, field)
+			return nil, fmt.Errorf(
+				"listen on socket %s: it is in use: is another node running? Stop it, or give another path in %s",
+				path,
+				field,
+			)
 		}
 		info, statErr := os.Lstat(path)
 		if statErr != nil || info.Mode().Type() != os.ModeSocket {
-			return nil, fmt.Errorf("listen on socket %s: the file is not a socket: remove it, or give another path in %s", path, field)
+			return nil, fmt.Errorf(
+				"listen on socket %s: the file is not a socket: remove it, or give another path in %s",
+				path,
+				field,
+			)
 		}
 		if err := os.Remove(path); err != nil {
 			return nil, fmt.Errorf("remove the stale socket: %w", err)

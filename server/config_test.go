@@ -28,7 +28,8 @@ func TestConfigValidate(t *testing.T) {
 		"bytes in flight": {func(c *server.Config) { c.InFlightBytes = 1 << 20 }, "one frame must fit"},
 		"streams":         {func(c *server.Config) { c.MaxStreams = 0 }, "MaxStreams is 0"},
 		"hello":           {func(c *server.Config) { c.HelloTimeout = 0 }, "HelloTimeout is 0s"},
-		"no port":         {func(c *server.Config) { c.GRPCAddress = "localhost" }, "GRPCAddress \"localhost\" is not host:port"},
+		"no port": {func(c *server.Config) { c.GRPCAddress = "localhost" }, "GRPCAddress \"localhost\" is " +
+			"not host:port"},
 	} {
 		c := good
 		tc.change(&c)
@@ -37,8 +38,14 @@ func TestConfigValidate(t *testing.T) {
 		}
 	}
 	for address, want := range map[string]bool{
-		"127.0.0.1:0": false, "127.8.8.8:1": false, "[::1]:0": false, "localhost:0": false,
-		":7070": true, "0.0.0.0:0": true, "192.168.1.5:7071": true, "node.plant:7070": true,
+		"127.0.0.1:0":      false,
+		"127.8.8.8:1":      false,
+		"[::1]:0":          false,
+		"localhost:0":      false,
+		":7070":            true,
+		"0.0.0.0:0":        true,
+		"192.168.1.5:7071": true,
+		"node.plant:7070":  true,
 	} {
 		if got := good.RequiresAuth(address); got != want {
 			t.Errorf("%s asks who calls: got %v, want %v", address, got, want)
@@ -52,8 +59,14 @@ func TestConfigValidate(t *testing.T) {
 
 func TestNewNeedsDeps(t *testing.T) {
 	cfg := server.Default()
-	cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress = "n", "127.0.0.1:0", "127.0.0.1:0"
-	if _, err := server.New(cfg, server.Deps{}); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "Deps.Desk") {
+	cfg.Node = "n"
+	cfg.GRPCAddress = "127.0.0.1:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
+	if _, err := server.New(
+		cfg,
+		server.Deps{},
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "Deps.Desk") {
 		t.Errorf("got %v, want ErrInvalid that names what is missing", err)
 	}
 }
@@ -67,14 +80,17 @@ func TestPortInUse(t *testing.T) {
 	deps := idle()
 	for _, what := range []string{"grpc", "http"} {
 		cfg := server.Default()
-		cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress = "n", "127.0.0.1:0", "127.0.0.1:0"
+		cfg.Node = "n"
+		cfg.GRPCAddress = "127.0.0.1:0"
+		cfg.HTTPAddress = "127.0.0.1:0"
 		if what == "grpc" {
 			cfg.GRPCAddress = taken.Addr().String()
 		} else {
 			cfg.HTTPAddress = taken.Addr().String()
 		}
 		_, err := server.New(cfg, deps)
-		if err == nil || !strings.Contains(err.Error(), taken.Addr().String()) || !strings.Contains(err.Error(), "listen."+what) {
+		if err == nil || !strings.Contains(err.Error(), taken.Addr().String()) ||
+			!strings.Contains(err.Error(), "listen."+what) {
 			t.Errorf("%s: got %v, want an error that names the address and the setting", what, err)
 		}
 	}
@@ -83,7 +99,9 @@ func TestPortInUse(t *testing.T) {
 // A server that never served gives its ports back, and Close may be called twice.
 func TestCloseWithoutServe(t *testing.T) {
 	cfg := server.Default()
-	cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress = "n", "127.0.0.1:0", "127.0.0.1:0"
+	cfg.Node = "n"
+	cfg.GRPCAddress = "127.0.0.1:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
 	srv, err := server.New(cfg, idle())
 	if err != nil {
 		t.Fatal(err)

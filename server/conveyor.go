@@ -35,7 +35,12 @@ func (w *waitingBoards) set(b *assayv1.WaitingBoard) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	key := [2]string{b.GetLine(), b.GetStation()}
-	maps.DeleteFunc(w.reports, func(k [2]string, r waitingReport) bool { return k == key || time.Since(r.at) >= waitingTTL })
+	maps.DeleteFunc(
+		w.reports,
+		func(k [2]string, r waitingReport) bool {
+			return k == key || time.Since(r.at) >= waitingTTL
+		},
+	)
 	switch {
 	case b.GetReason() == "":
 		return nil
@@ -68,15 +73,27 @@ type conveyorService struct {
 	srv *Server
 }
 
-func (g *conveyorService) ReportWaiting(ctx context.Context, r *assayv1.ReportWaitingRequest) (*assayv1.ReportWaitingResponse, error) {
+func (g *conveyorService) ReportWaiting(
+	ctx context.Context,
+	r *assayv1.ReportWaitingRequest,
+) (*assayv1.ReportWaitingResponse, error) {
 	in := r.GetBoard()
 	b := &assayv1.WaitingBoard{
-		Line: inspection.CleanName(in.GetLine()), Station: inspection.CleanName(in.GetStation()), Serial: inspection.CleanName(in.GetSerial()),
-		Reason: in.GetReason(), Detail: inspection.TruncateDetail(in.GetDetail()), Waited: in.GetWaited(),
+		Line:    inspection.CleanName(in.GetLine()),
+		Station: inspection.CleanName(in.GetStation()),
+		Serial:  inspection.CleanName(in.GetSerial()),
+		Reason:  in.GetReason(),
+		Detail:  inspection.TruncateDetail(in.GetDetail()),
+		Waited:  in.GetWaited(),
 	}
 	at := inspection.JobOrder{Line: b.GetLine(), Station: b.GetStation()}
 	_, forbidden := allowedLines(ctx, []string{at.Line})
-	err := cmp.Or(at.Validate(), forbidden, inspection.ValidName("serial", b.GetSerial()), inspection.ValidName("reason", b.GetReason()))
+	err := cmp.Or(
+		at.Validate(),
+		forbidden,
+		inspection.ValidName("serial", b.GetSerial()),
+		inspection.ValidName("reason", b.GetReason()),
+	)
 	if err == nil {
 		err = g.srv.waiting.set(b)
 	}
@@ -87,7 +104,11 @@ func (g *conveyorService) ReportWaiting(ctx context.Context, r *assayv1.ReportWa
 }
 
 // units answers the interlock for each unit that the part's recipe names.
-func (s *Server) units(ctx context.Context, p *inspection.Part, terms inspection.InterlockTerms) ([]*assayv1.UnitResult, error) {
+func (s *Server) units(
+	ctx context.Context,
+	p *inspection.Part,
+	terms inspection.InterlockTerms,
+) ([]*assayv1.UnitResult, error) {
 	if p.RecipeRevision == 0 { // no recipe judged it
 		return nil, nil
 	}
@@ -113,7 +134,11 @@ func (s *Server) units(ctx context.Context, p *inspection.Part, terms inspection
 	}
 	var units []*assayv1.UnitResult
 	for _, u := range recipe.UnitsMayPass(p, terms, frames) {
-		units = append(units, &assayv1.UnitResult{Unit: u.Unit, Good: u.Good, Classes: u.Classes})
+		units = append(units, &assayv1.UnitResult{
+			Unit:    u.Unit,
+			Good:    u.Good,
+			Classes: u.Classes,
+		})
 	}
 	return units, nil
 }

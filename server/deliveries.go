@@ -9,7 +9,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func (g *partService) ListDeliveries(ctx context.Context, _ *assayv1.ListDeliveriesRequest) (*assayv1.ListDeliveriesResponse, error) {
+func (g *partService) ListDeliveries(
+	ctx context.Context,
+	_ *assayv1.ListDeliveriesRequest,
+) (*assayv1.ListDeliveriesResponse, error) {
 	all, err := g.srv.deps.Deliveries.Deliveries(ctx)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ListDeliveries", fmt.Errorf("list deliveries: %w", err))
@@ -17,11 +20,23 @@ func (g *partService) ListDeliveries(ctx context.Context, _ *assayv1.ListDeliver
 	resp := &assayv1.ListDeliveriesResponse{}
 	for _, d := range all {
 		m := &assayv1.Delivery{
-			Name: d.Name, Url: d.URL, Behind: int32(min(d.Behind, 1<<30)), FailingSince: proto.FromTime(d.FailingSince), LastError: d.LastError,
-			Refused: int32(min(d.Refused, 1<<30)),
+			Name:         d.Name,
+			Url:          d.URL,
+			Behind:       int32(min(d.Behind, 1<<30)),
+			FailingSince: proto.FromTime(d.FailingSince),
+			LastError:    d.LastError,
+			Refused:      int32(min(d.Refused, 1<<30)),
 		}
 		for _, r := range d.Latest {
-			m.LatestRefused = append(m.LatestRefused, &assayv1.RefusedPart{Id: string(r.Part), Revision: r.Revision, Error: r.Error, At: proto.FromTime(r.At)})
+			m.LatestRefused = append(
+				m.LatestRefused,
+				&assayv1.RefusedPart{
+					Id:       string(r.Part),
+					Revision: r.Revision,
+					Error:    r.Error,
+					At:       proto.FromTime(r.At),
+				},
+			)
 		}
 		resp.Deliveries = append(resp.Deliveries, m)
 	}

@@ -89,11 +89,20 @@ type Results interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
 	// Dispose timestamps and records dispositions, atomically and idempotently, and returns the updated result.
 	// ErrNotFound, ErrInvalid, or ErrExists if an id belongs to a different disposition.
-	Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error)
+	Dispose(
+		ctx context.Context,
+		id inspection.ResultID,
+		dispositions ...inspection.Disposition,
+	) (inspection.Result, error)
 	// Watch calls send for every change after a cursor ("": from now on, "0": from the beginning) until ctx ends or
 	// send fails. A watcher that lags too far ends with ErrOverloaded, a cursor that cannot be read with ErrInvalid.
 	// The query's page and order do not matter.
-	Watch(ctx context.Context, after string, q inspection.Query, send func(r inspection.Result, cursor string) error) error
+	Watch(
+		ctx context.Context,
+		after string,
+		q inspection.Query,
+		send func(r inspection.Result, cursor string) error,
+	) error
 }
 
 // Parts queries parts, and records late serials and dispositions.
@@ -112,9 +121,14 @@ type Parts interface {
 	// one.
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
 	// DisposePart applies Results.Dispose to each frame of a part.
-	DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error)
-	// Repair records a repair on the given lines, or on all, and returns the runs that decide at the stations concerned.
-	// ErrInvalid, ErrNotFound for a serial without a run, or ErrExists if its id belongs to a different repair.
+	DisposePart(
+		ctx context.Context,
+		id inspection.ResultID,
+		dispositions ...inspection.Disposition,
+	) (inspection.Part, error)
+	// Repair records a repair on the given lines, or on all, and returns the runs that decide at the stations
+	// concerned. ErrInvalid, ErrNotFound for a serial without a run, or ErrExists if its id belongs to a different
+	// repair.
 	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
 }
 
@@ -253,10 +267,17 @@ func (d *Deps) complete() error {
 		name    string
 		missing bool
 	}{
-		{"Desk", d.Desk == nil}, {"Catalog", d.Catalog == nil}, {"Versions", d.Versions == nil},
-		{"Results", d.Results == nil}, {"Parts", d.Parts == nil}, {"Deliveries", d.Deliveries == nil},
-		{"JobOrders", d.JobOrders == nil}, {"Images", d.Images == nil}, {"Status", d.Status == nil},
-		{"Cluster", d.Cluster == nil}, {"Alarms", d.Alarms == nil},
+		{"Desk", d.Desk == nil},
+		{"Catalog", d.Catalog == nil},
+		{"Versions", d.Versions == nil},
+		{"Results", d.Results == nil},
+		{"Parts", d.Parts == nil},
+		{"Deliveries", d.Deliveries == nil},
+		{"JobOrders", d.JobOrders == nil},
+		{"Images", d.Images == nil},
+		{"Status", d.Status == nil},
+		{"Cluster", d.Cluster == nil},
+		{"Alarms", d.Alarms == nil},
 		{"Access", d.Access == nil},
 	} {
 		if dep.missing {
@@ -264,9 +285,13 @@ func (d *Deps) complete() error {
 		}
 	}
 	all := scopedResults{d.Results}
-	d.Results, d.Images, d.Parts = all, scopedImages{d.Images, all}, scopedParts{d.Parts}
+	d.Results = all
+	d.Images = scopedImages{d.Images, all}
+	d.Parts = scopedParts{d.Parts}
 	if d.Recording == nil {
-		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{} }
+		d.Recording = func() inspection.RecordingStatus {
+			return inspection.RecordingStatus{}
+		}
 	}
 	if d.ReadyFlags == nil {
 		d.ReadyFlags = func() []inspection.StationStatus { return nil }

@@ -36,7 +36,11 @@ func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assay
 }
 
 // parseDispositions converts a request's dispositions and checks their author.
-func parseDispositions(ctx context.Context, operator string, dispositions []*assayv1.Word) ([]inspection.Disposition, error) {
+func parseDispositions(
+	ctx context.Context,
+	operator string,
+	dispositions []*assayv1.Word,
+) ([]inspection.Disposition, error) {
 	if n := len(dispositions); n == 0 || n > inspection.MaxDispositions {
 		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, inspection.MaxDispositions)
 	}
@@ -53,8 +57,13 @@ func operatorOf(ctx context.Context, operator string) (string, error) {
 	by := inspection.CleanName(author(ctx, stated))
 	if stated != "" && stated != by {
 		// A browser may hold one person's unsent dispositions when the next one logs in.
-		return "", fmt.Errorf("%w: operator is %q, but the credential is that of %q: let the author send it, or leave operator out to decide as %[3]q",
-			inspection.ErrForbidden, stated, by)
+		return "", fmt.Errorf(
+			"%w: operator is %q, but the credential is that of %q: "+
+				"let the author send it, or leave operator out to decide as %[3]q",
+			inspection.ErrForbidden,
+			stated,
+			by,
+		)
 	}
 	return by, nil
 }

@@ -21,11 +21,21 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"id": "b", "kind": "escape", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
 		{"id": "c", "kind": "withdrawn", "of": "a"}]}`)
 	var got assayv1.DisposeResponse
-	if err := protojson.Unmarshal([]byte(text), &got); err != nil || code != 200 || len(got.GetResult().GetDispositions()) != 3 {
+	if err := protojson.Unmarshal(
+		[]byte(text),
+		&got,
+	); err != nil || code != 200 ||
+		len(got.GetResult().GetDispositions()) != 3 {
 		t.Fatalf("got %d %s, %v; want the result with three words", code, text, err)
 	}
-	first, second, third := got.Result.Dispositions[0], got.Result.Dispositions[1], got.Result.Dispositions[2]
-	if first.Id != "a" || first.Kind != "false_call" || first.Judgement != 1 || first.DefectId != 2 || first.Comment != "dust" || first.Operator != "Li Wei" || first.At != nil || first.Revision != 7 {
+	first := got.Result.Dispositions[0]
+	second := got.Result.Dispositions[1]
+	third := got.Result.Dispositions[2]
+	if first.Id != "a" || first.Kind != "false_call" || first.Judgement != 1 || first.DefectId != 2 ||
+		first.Comment != "dust" ||
+		first.Operator != "Li Wei" ||
+		first.At != nil ||
+		first.Revision != 7 {
 		t.Errorf("got %v, want what was sent, by Li Wei, with no time of the client's", first)
 	}
 	if second.Class != "open" || second.Code != "E7" || second.Box.GetY2() != 4.5 || !second.Blind || third.Of != "a" {
@@ -48,11 +58,18 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"too much said", path, `{"operator":"Li","words":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "words holds 257"},
 		{"another word under an id", path, strings.Replace(one, "judged_good", "known", 1), nil, 409, "exists"},
 	} {
-		if code, text := d.do(t, "POST", c.path, c.body, c.headers...); code != c.want || !strings.Contains(text, c.says) {
+		if code, text := d.do(
+			t,
+			"POST",
+			c.path,
+			c.body,
+			c.headers...); code != c.want ||
+			!strings.Contains(text, c.says) {
 			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
 		}
 	}
-	_, err := assayv1.NewResultServiceClient(d.conn).Dispose(testContext(t), &assayv1.DisposeRequest{Id: nobody, Operator: "Li", Words: []*assayv1.Word{{Id: "a"}}})
+	_, err := assayv1.NewResultServiceClient(d.conn).
+		Dispose(testContext(t), &assayv1.DisposeRequest{Id: nobody, Operator: "Li", Words: []*assayv1.Word{{Id: "a"}}})
 	if status.Code(err) != codes.NotFound {
 		t.Errorf("over gRPC, an unknown result: got %v, want NOT_FOUND", err)
 	}
@@ -63,10 +80,18 @@ func TestWhatIsOpenOverHTTP(t *testing.T) {
 	d.results.rows = rows(3)
 	_, text := d.get(t, "/v1/results?open=true&page_size=1")
 	var page assayv1.ListResultsResponse
-	if err := protojson.Unmarshal([]byte(text), &page); err != nil || page.Left != 3 || len(page.Results) != 1 || !d.results.last.Open {
+	if err := protojson.Unmarshal(
+		[]byte(text),
+		&page,
+	); err != nil || page.Left != 3 || len(page.Results) != 1 ||
+		!d.results.last.Open {
 		t.Errorf("got %s, %v; want one result and 3 left", text, err)
 	}
-	if resp, text := d.get(t, "/v1/results?open=maybe"); resp.StatusCode != 400 || !strings.Contains(text, "true or false") {
+	if resp, text := d.get(
+		t,
+		"/v1/results?open=maybe",
+	); resp.StatusCode != 400 ||
+		!strings.Contains(text, "true or false") {
 		t.Errorf("got %d %s, want 400", resp.StatusCode, text)
 	}
 }
@@ -77,7 +102,9 @@ func TestADispositionOfAnotherAuthorIsRefused(t *testing.T) {
 	for operator, want := range map[string]codes.Code{"": codes.OK, "anna": codes.OK, "li": codes.PermissionDenied} {
 		g.results.rows = rows(1)
 		got, err := assayv1.NewResultServiceClient(g.secure).Dispose(ctx, &assayv1.DisposeRequest{
-			Id: string(g.results.rows[0].ID), Operator: operator, Words: []*assayv1.Word{{Id: "w", Kind: "judged_good"}},
+			Id:       string(g.results.rows[0].ID),
+			Operator: operator,
+			Words:    []*assayv1.Word{{Id: "w", Kind: "judged_good"}},
 		})
 		if status.Code(err) != want || err == nil && got.GetResult().GetDispositions()[0].GetOperator() != "anna" {
 			t.Errorf("anna sends a disposition by %q: got %v, %v; want %s", operator, got, err, want)

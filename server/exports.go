@@ -41,7 +41,11 @@ func (send chunkWriter) Write(p []byte) (n int, _ error) {
 }
 
 // export serves gRPC and HTTP.
-func (s *Server) export(ctx context.Context, r *assayv1.ExportRequest, w chunkWriter) (none inspection.ExportSummary, _ error) {
+func (s *Server) export(
+	ctx context.Context,
+	r *assayv1.ExportRequest,
+	w chunkWriter,
+) (none inspection.ExportSummary, _ error) {
 	q, err := proto.ToFilter(r.GetFilter())
 	q.CleanNames()
 	if err := cmp.Or(err, validQuery(q)); err != nil {
@@ -51,7 +55,15 @@ func (s *Server) export(ctx context.Context, r *assayv1.ExportRequest, w chunkWr
 		return none, err
 	}
 	return abortOnDrain(ctx, s, func(ctx context.Context) (inspection.ExportSummary, error) {
-		return s.deps.Exporter.Export(ctx, inspection.ExportRequest{Table: r.GetTable(), Format: r.GetFormat(), Query: q}, w)
+		return s.deps.Exporter.Export(
+			ctx,
+			inspection.ExportRequest{
+				Table:  r.GetTable(),
+				Format: r.GetFormat(),
+				Query:  q,
+			},
+			w,
+		)
 	})
 }
 
@@ -60,19 +72,29 @@ type exportService struct {
 	srv *Server
 }
 
-func (g *exportService) Export(r *assayv1.ExportRequest, stream grpc.ServerStreamingServer[assayv1.ExportResponse]) error {
+func (g *exportService) Export(
+	r *assayv1.ExportRequest,
+	stream grpc.ServerStreamingServer[assayv1.ExportResponse],
+) error {
 	s, ctx := g.srv, stream.Context()
 	sum, err := s.export(ctx, r, func(chunk []byte) error {
 		// Send has no deadline. It returns when this handler has.
-		m, sent := &assayv1.ExportResponse{Message: &assayv1.ExportResponse_Chunk{Chunk: slices.Clone(chunk)}}, make(chan error, 1)
-		s.tasks.Go(func() { sent <- inspection.Guard(func() error { return stream.Send(m) }) })
+		m := &assayv1.ExportResponse{Message: &assayv1.ExportResponse_Chunk{Chunk: slices.Clone(chunk)}}
+		sent := make(chan error, 1)
+		s.tasks.Go(func() {
+			sent <- inspection.Guard(func() error { return stream.Send(m) })
+		})
 		select {
 		case err := <-sent:
 			return cmp.Or(ctx.Err(), err)
 		case <-s.draining:
 			return inspection.ErrClosed
 		case <-time.After(exportStall):
-			return fmt.Errorf("%w: the client read nothing for %v: export to a file", inspection.ErrDeadline, exportStall)
+			return fmt.Errorf(
+				"%w: the client read nothing for %v: export to a file",
+				inspection.ErrDeadline,
+				exportStall,
+			)
 		}
 	})
 	if err != nil {
@@ -89,7 +111,8 @@ func (s *Server) handleExport(w http.ResponseWriter, r *http.Request) {
 		s.failHTTP(w, r, err)
 		return
 	}
-	c, begun := http.NewResponseController(w), false
+	c := http.NewResponseController(w)
+	begun := false
 	_ = c.SetReadDeadline(time.Time{})
 	_ = c.SetWriteDeadline(time.Time{})
 	send := func(chunk []byte) error {
@@ -98,7 +121,9 @@ func (s *Server) handleExport(w http.ResponseWriter, r *http.Request) {
 			begun = true
 		}
 		_ = c.SetWriteDeadline(time.Now().Add(exportStall))
-		defer func() { _ = c.SetWriteDeadline(time.Time{}) }() // in HTTP/2 it would also run between writes
+		defer func() {
+			_ = c.SetWriteDeadline(time.Time{})
+		}() // in HTTP/2 it would also run between writes
 		if _, err := w.Write(chunk); err != nil || r.Method == http.MethodHead || c.Flush() != nil {
 			return context.Canceled
 		}
@@ -117,10 +142,16 @@ func (s *Server) handleExport(w http.ResponseWriter, r *http.Request) {
 
 func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 	if !r.ProtoAtLeast(1, 1) {
-		return nil, fmt.Errorf("%w: in HTTP/1.0 an export that broke off would look complete: use HTTP/1.1 (nginx: proxy_http_version 1.1)",
-			inspection.ErrInvalid)
+		return nil, fmt.Errorf(
+			"%w: in HTTP/1.0 an export that broke off would look complete: use HTTP/1.1 (nginx: proxy_http_version 1.1)",
+			inspection.ErrInvalid,
+		)
 	}
-	req := &assayv1.ExportRequest{Table: r.PathValue("table"), Format: "csv", Filter: &assayv1.ResultFilter{}}
+	req := &assayv1.ExportRequest{
+		Table:  r.PathValue("table"),
+		Format: "csv",
+		Filter: &assayv1.ResultFilter{},
+	}
 	fields := queryFields(&assayv1.ListResultsRequest{Filter: req.Filter})
 	for _, paging := range []string{"cursor", "page_size", "ascending"} {
 		delete(fields, paging)
@@ -132,10 +163,13 @@ func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 func downloadHeader(h http.Header, req *assayv1.ExportRequest) {
 	name := fmt.Sprintf("assay-%s-%s.%s", req.GetTable(), time.Now().UTC().Format("20060102T150405Z"), req.GetFormat())
 	contentType, ok := map[string]string{
-		"csv": "text/csv; charset=utf-8", "ndjson": "application/x-ndjson", "parquet": "application/vnd.apache.parquet",
+		"csv":     "text/csv; charset=utf-8",
+		"ndjson":  "application/x-ndjson",
+		"parquet": "application/vnd.apache.parquet",
 	}[req.GetFormat()]
 	if !ok {
-		name, contentType = name+".zip", "application/zip"
+		name = name + ".zip"
+		contentType = "application/zip"
 	}
 	h.Set("Content-Type", contentType)
 	h.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))

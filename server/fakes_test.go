@@ -57,9 +57,23 @@ func answer(job inspection.Job, v inspection.Verdict, reason inspection.Reason) 
 	if v != inspection.Pass && reason != inspection.ReasonDefect {
 		source = inspection.SourceRule
 	}
-	j := inspection.Judgement{Verdict: v, Source: source, Reason: reason, Recipe: job.Recipe.Ref(), Model: job.Model, Node: "fake"}
+	j := inspection.Judgement{
+		Verdict: v,
+		Source:  source,
+		Reason:  reason,
+		Recipe:  job.Recipe.Ref(),
+		Model:   job.Model,
+		Node:    "fake",
+	}
 	e := inspection.Effect{Verdict: v, Source: source, Reason: reason}
-	return inspection.Answer{ID: job.Frame.Key.ID(), Key: job.Frame.Key, Verdict: v, Effect: e, Judgement: j, Recorded: true}
+	return inspection.Answer{
+		ID:        job.Frame.Key.ID(),
+		Key:       job.Frame.Key,
+		Verdict:   v,
+		Effect:    e,
+		Judgement: j,
+		Recorded:  true,
+	}
 }
 
 func (d *desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
@@ -68,7 +82,8 @@ func (d *desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answ
 	kept := job
 	kept.Frame.Image.Data = nil
 	d.mu.Lock()
-	d.jobs, d.images = append(d.jobs, kept), append(d.images, image)
+	d.jobs = append(d.jobs, kept)
+	d.images = append(d.images, image)
 	d.mu.Unlock()
 	switch {
 	case d.hook != nil:
@@ -129,11 +144,23 @@ func (c *catalog) recipes() []inspection.RecipeStatus {
 	defer c.mu.Unlock()
 	recipe := func(name string) *inspection.Recipe {
 		return &inspection.Recipe{
-			Name: name, Revision: 3, Digest: "d-" + name, Model: inspection.ModelSelector{Name: "pcb-pair"},
-			Budget: 2 * time.Second, Fallback: inspection.Review, Views: []string{"top"},
+			Name:      name,
+			Revision:  3,
+			Digest:    "d-" + name,
+			Model:     inspection.ModelSelector{Name: "pcb-pair"},
+			Budget:    2 * time.Second,
+			Fallback:  inspection.Review,
+			Views:     []string{"top"},
 			Reference: inspection.ReferenceSpec{Templates: map[string]inspection.Template{"b": {}, "a": {}}},
-			PxPerMM:   map[string]float64{"*": 20}, Regions: []inspection.Region{{Name: "edge", Exclude: true, Polygon: []inspection.Point{{X: 1, Y: 2}}}},
-			Classes: map[string]inspection.ClassRule{"open": {ReviewAt: 0.3, RejectAt: 0.6, Severity: 4, Code: "E7", Labels: map[string]string{"zh-CN": "开路"}}},
+			PxPerMM:   map[string]float64{"*": 20},
+			Regions:   []inspection.Region{{Name: "edge", Exclude: true, Polygon: []inspection.Point{{X: 1, Y: 2}}}},
+			Classes: map[string]inspection.ClassRule{"open": {
+				ReviewAt: 0.3,
+				RejectAt: 0.6,
+				Severity: 4,
+				Code:     "E7",
+				Labels:   map[string]string{"zh-CN": "开路"},
+			}},
 		}
 	}
 	ref := inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}
@@ -178,15 +205,30 @@ func (c *catalog) Template(_ context.Context, name string, revision int, key str
 	if name != "pcb" || revision == 7 || key != "a/b" {
 		return inspection.Template{}, inspection.ErrNotFound
 	}
-	return inspection.Template{Key: key, Format: inspection.FormatPNG, Data: append([]byte{}, cmp.Or(string(c.template), "picture")...), Digest: "abc"}, nil
+	return inspection.Template{
+		Key:    key,
+		Format: inspection.FormatPNG,
+		Data:   append([]byte{}, cmp.Or(string(c.template), "picture")...),
+		Digest: "abc",
+	}, nil
 }
 
 func (c *catalog) Models() []inspection.ModelStatus {
-	return []inspection.ModelStatus{{
-		Ref: inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}, Task: "detect", Labels: []string{"open", "short"},
-		Inputs:     []inspection.ModelInput{{Name: "pair", Layout: "NCHW", Type: "float32", Width: 640, Height: 640, Channels: 3}},
-		BatchSizes: []int{1, 4}, Active: true, State: inspection.ModelReady, Provider: "cpu", ProvidersWanted: []string{"cuda", "cpu"},
-	}}
+	return []inspection.ModelStatus{
+		{
+			Ref:    inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"},
+			Task:   "detect",
+			Labels: []string{"open", "short"},
+			Inputs: []inspection.ModelInput{
+				{Name: "pair", Layout: "NCHW", Type: "float32", Width: 640, Height: 640, Channels: 3},
+			},
+			BatchSizes:      []int{1, 4},
+			Active:          true,
+			State:           inspection.ModelReady,
+			Provider:        "cpu",
+			ProvidersWanted: []string{"cuda", "cpu"},
+		},
+	}
 }
 
 func (c *catalog) Model(name, version string) (inspection.ModelStatus, string, error) {
@@ -201,15 +243,43 @@ func (c *catalog) ProfileModel(_ context.Context, name, version string, again bo
 	if err != nil {
 		return inspection.ModelProfile{}, err
 	}
-	one := inspection.ProfilePoint{Variant: "default", Threads: 1, Callers: 2, Batch: 1, Median: 20 * time.Millisecond, P99: 30 * time.Millisecond, Rate: 100, Runs: 7}
-	all := inspection.ProfilePoint{Variant: "default", Threads: 2, Callers: 1, Batch: 1, Median: 11 * time.Millisecond, P99: 12 * time.Millisecond, Rate: 91, Runs: 8}
+	one := inspection.ProfilePoint{
+		Variant: "default",
+		Threads: 1,
+		Callers: 2,
+		Batch:   1,
+		Median:  20 * time.Millisecond,
+		P99:     30 * time.Millisecond,
+		Rate:    100,
+		Runs:    7,
+	}
+	all := inspection.ProfilePoint{
+		Variant: "default",
+		Threads: 2,
+		Callers: 1,
+		Batch:   1,
+		Median:  11 * time.Millisecond,
+		P99:     12 * time.Millisecond,
+		Rate:    91,
+		Runs:    8,
+	}
 	p := inspection.ModelProfile{
-		Model: m.Ref, Device: "cpu", Surface: []inspection.ProfilePoint{one, all}, Throughput: one, Measured: time.Unix(1000, 0), Took: 2 * time.Second,
-		Cached: !again, Complete: true, Loaded: true, DriftRatio: 1.3, Drifted: true,
-		Narrow: inspection.RunEstimate{Runs: 9, Mean: 26 * time.Millisecond, P99: 40 * time.Millisecond},
+		Model:      m.Ref,
+		Device:     "cpu",
+		Surface:    []inspection.ProfilePoint{one, all},
+		Throughput: one,
+		Measured:   time.Unix(1000, 0),
+		Took:       2 * time.Second,
+		Cached:     !again,
+		Complete:   true,
+		Loaded:     true,
+		DriftRatio: 1.3,
+		Drifted:    true,
+		Narrow:     inspection.RunEstimate{Runs: 9, Mean: 26 * time.Millisecond, P99: 40 * time.Millisecond},
 	}
 	if again {
-		p.Idle, p.Waits = &all, true
+		p.Idle = &all
+		p.Waits = true
 	}
 	return p, nil
 }
@@ -253,7 +323,11 @@ func (r *results) List(_ context.Context, q inspection.Query) (inspection.Page, 
 	return page, nil
 }
 
-func (r *results) Dispose(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Result, error) {
+func (r *results) Dispose(
+	ctx context.Context,
+	id inspection.ResultID,
+	words ...inspection.Disposition,
+) (inspection.Result, error) {
 	res, err := r.Get(ctx, id)
 	for _, w := range words {
 		if w.Kind == "known" {
@@ -264,7 +338,12 @@ func (r *results) Dispose(ctx context.Context, id inspection.ResultID, words ...
 	return res, err
 }
 
-func (r *results) Watch(ctx context.Context, after string, _ inspection.Query, send func(inspection.Result, string) error) error {
+func (r *results) Watch(
+	ctx context.Context,
+	after string,
+	_ inspection.Query,
+	send func(inspection.Result, string) error,
+) error {
 	if r.err != nil {
 		return r.err
 	}
@@ -384,7 +463,10 @@ func (l *logged) Write(p []byte) (int, error) {
 func (l *logged) lines(what string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(strings.Split(l.text.String(), "\n"), func(line string) bool { return !strings.Contains(line, what) })
+	return slices.DeleteFunc(
+		strings.Split(l.text.String(), "\n"),
+		func(line string) bool { return !strings.Contains(line, what) },
+	)
 }
 
 // open starts a server on loopback; tweak may change its config. It is closed with the test.
@@ -395,25 +477,62 @@ func open(t *testing.T, tweak func(*server.Config)) *testServer {
 
 // idle is what a server needs to start, with nothing to do.
 func idle() server.Deps {
-	return server.Deps{Desk: &desk{}, Catalog: &catalog{}, Versions: &versions{}, Results: &results{}, Parts: &parts{}, Deliveries: deliveries{}, Alarms: alarms{}, JobOrders: &orders{}, Images: pictures{}, Status: &nodeStatus{}, Cluster: &members{}, Access: keyless{}}
+	return server.Deps{
+		Desk:       &desk{},
+		Catalog:    &catalog{},
+		Versions:   &versions{},
+		Results:    &results{},
+		Parts:      &parts{},
+		Deliveries: deliveries{},
+		Alarms:     alarms{},
+		JobOrders:  &orders{},
+		Images:     pictures{},
+		Status:     &nodeStatus{},
+		Cluster:    &members{},
+		Access:     keyless{},
+	}
 }
 
 // openWith is open with other dependencies than the fakes, if replace is not nil.
 func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Deps)) *testServer {
 	t.Helper()
 	d := &testServer{
-		desk: &desk{}, catalog: &catalog{ready: true}, versions: &versions{}, results: &results{}, images: pictures{}, reg: prometheus.NewRegistry(),
-		log: &logged{}, status: &nodeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
-		members: &members{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})}, orders: &orders{changed: make(chan struct{})},
+		desk:     &desk{},
+		catalog:  &catalog{ready: true},
+		versions: &versions{},
+		results:  &results{},
+		images:   pictures{},
+		reg:      prometheus.NewRegistry(),
+		log:      &logged{},
+		status:   &nodeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
+		members:  &members{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})},
+		orders:   &orders{changed: make(chan struct{})},
 	}
 	cfg := server.Default()
-	cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress, cfg.PollInterval = "node-1", "127.0.0.1:0", "127.0.0.1:0", time.Millisecond
+	cfg.Node = "node-1"
+	cfg.GRPCAddress = "127.0.0.1:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
+	cfg.PollInterval = time.Millisecond
 	if tweak != nil {
 		tweak(&cfg)
 	}
 	deps := server.Deps{
-		Desk: d.desk, Catalog: d.catalog, Versions: d.versions, Results: d.results, Parts: &d.parts, Deliveries: deliveries{}, Alarms: alarms{}, JobOrders: d.orders, Images: d.images, Status: d.status, Peer: &d.peer, Cluster: d.members, Access: keyless{}, Registerer: d.reg, Gatherer: d.reg,
-		Log: slog.New(slog.NewTextHandler(d.log, nil)),
+		Desk:       d.desk,
+		Catalog:    d.catalog,
+		Versions:   d.versions,
+		Results:    d.results,
+		Parts:      &d.parts,
+		Deliveries: deliveries{},
+		Alarms:     alarms{},
+		JobOrders:  d.orders,
+		Images:     d.images,
+		Status:     d.status,
+		Peer:       &d.peer,
+		Cluster:    d.members,
+		Access:     keyless{},
+		Registerer: d.reg,
+		Gatherer:   d.reg,
+		Log:        slog.New(slog.NewTextHandler(d.log, nil)),
 	}
 	peers, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -431,7 +550,9 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve() }()
 	options := proto.DialOptions()
-	d.conn, err = grpc.NewClient(srv.GRPCAddr(), append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
+	d.conn, err = grpc.NewClient(
+		srv.GRPCAddr(),
+		append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -499,7 +620,14 @@ func (d *testServer) dialSilent(t *testing.T) *camera {
 }
 
 func hello(camera string) *assayv1.Hello {
-	return &assayv1.Hello{Line: "l1", Station: "s1", Camera: camera, Session: "01J0000000000000000000000A", Recipe: "pcb", Client: "test/1"}
+	return &assayv1.Hello{
+		Line:    "l1",
+		Station: "s1",
+		Camera:  camera,
+		Session: "01J0000000000000000000000A",
+		Recipe:  "pcb",
+		Client:  "test/1",
+	}
 }
 
 func (c *camera) send(m *assayv1.InspectRequest) {
@@ -512,7 +640,13 @@ func (c *camera) send(m *assayv1.InspectRequest) {
 // frame sends a JPEG-like frame whose header change may alter.
 func (c *camera) frame(seq uint64, image []byte, change ...func(*assayv1.FrameHeader)) {
 	c.t.Helper()
-	h := &assayv1.FrameHeader{Seq: seq, Attempt: 1, View: "top", Serial: fmt.Sprintf("SN-%d", seq), Format: assayv1.ImageFormat_IMAGE_FORMAT_JPEG}
+	h := &assayv1.FrameHeader{
+		Seq:     seq,
+		Attempt: 1,
+		View:    "top",
+		Serial:  fmt.Sprintf("SN-%d", seq),
+		Format:  assayv1.ImageFormat_IMAGE_FORMAT_JPEG,
+	}
 	for _, f := range change {
 		f(h)
 	}

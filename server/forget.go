@@ -18,7 +18,8 @@ type Leases interface {
 }
 
 func (g *clusterService) Forget(ctx context.Context, r *assayv1.ForgetRequest) (*assayv1.ForgetResponse, error) {
-	by, err := access.Caller(ctx).Name, fmt.Errorf("%w: this node waits for no other", inspection.ErrRefused)
+	by := access.Caller(ctx).Name
+	err := fmt.Errorf("%w: this node waits for no other", inspection.ErrRefused)
 	if g.srv.deps.Leases != nil {
 		err = g.srv.deps.Leases.Forget(ctx, r.GetName(), by)
 	}

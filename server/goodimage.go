@@ -57,7 +57,10 @@ func (s *Server) typicalSource(r *http.Request) (imageSource, error) {
 }
 
 func templateSource(t inspection.Template) imageSource {
-	return imageSource{key: t.Digest, open: func(context.Context) (inspection.Image, error) {
-		return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, nil
-	}}
+	return imageSource{
+		key: t.Digest,
+		open: func(context.Context) (inspection.Image, error) {
+			return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, nil
+		},
+	}
 }

@@ -24,18 +24,28 @@ type healthService struct {
 	srv *Server
 }
 
-func (g *healthService) Check(ctx context.Context, r *healthgrpc.HealthCheckRequest) (*healthgrpc.HealthCheckResponse, error) {
+func (g *healthService) Check(
+	ctx context.Context,
+	r *healthgrpc.HealthCheckRequest,
+) (*healthgrpc.HealthCheckResponse, error) {
 	if err := authorizeHealth(ctx, r.GetService()); err != nil {
 		return nil, g.srv.fail(ctx, "Check", err)
 	}
 	st := g.srv.health(ctx, r.GetService())
 	if st == healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN {
-		return nil, status.Errorf(codes.NotFound, `unknown service: ask for "" or for %q and a recipe's name`, healthRecipe)
+		return nil, status.Errorf(
+			codes.NotFound,
+			`unknown service: ask for "" or for %q and a recipe's name`,
+			healthRecipe,
+		)
 	}
 	return &healthgrpc.HealthCheckResponse{Status: st}, nil
 }
 
-func (g *healthService) List(ctx context.Context, _ *healthgrpc.HealthListRequest) (*healthgrpc.HealthListResponse, error) {
+func (g *healthService) List(
+	ctx context.Context,
+	_ *healthgrpc.HealthListRequest,
+) (*healthgrpc.HealthListResponse, error) {
 	all := map[string]*healthgrpc.HealthCheckResponse{"": {Status: g.srv.health(ctx, "")}}
 	for _, r := range g.srv.deps.Catalog.Recipes() {
 		name := healthRecipe + r.Recipe.Name
@@ -45,7 +55,10 @@ func (g *healthService) List(ctx context.Context, _ *healthgrpc.HealthListReques
 }
 
 // Watch sends the state now and each time that it changes.
-func (g *healthService) Watch(r *healthgrpc.HealthCheckRequest, stream grpc.ServerStreamingServer[healthgrpc.HealthCheckResponse]) error {
+func (g *healthService) Watch(
+	r *healthgrpc.HealthCheckRequest,
+	stream grpc.ServerStreamingServer[healthgrpc.HealthCheckResponse],
+) error {
 	if err := authorizeHealth(stream.Context(), r.GetService()); err != nil {
 		return g.srv.fail(stream.Context(), "Watch", err)
 	}
@@ -82,7 +95,8 @@ func authorizeHealth(ctx context.Context, service string) error {
 
 func (s *Server) health(ctx context.Context, service string) healthgrpc.HealthCheckResponse_ServingStatus {
 	serving := map[bool]healthgrpc.HealthCheckResponse_ServingStatus{
-		true: healthgrpc.HealthCheckResponse_SERVING, false: healthgrpc.HealthCheckResponse_NOT_SERVING,
+		true:  healthgrpc.HealthCheckResponse_SERVING,
+		false: healthgrpc.HealthCheckResponse_NOT_SERVING,
 	}
 	if service == "" {
 		return serving[s.ready(ctx)]

@@ -13,7 +13,12 @@ import (
 )
 
 func heatmap() *inspection.Heatmap {
-	return &inspection.Heatmap{PNG: []byte("\x89PNG image"), Area: inspection.Box{X1: -0.5, Y1: 2, X2: 640, Y2: 480}, Low: -3.25, High: 17}
+	return &inspection.Heatmap{
+		PNG:  []byte("\x89PNG image"),
+		Area: inspection.Box{X1: -0.5, Y1: 2, X2: 640, Y2: 480},
+		Low:  -3.25,
+		High: 17,
+	}
 }
 
 // A heatmap is fetched as an image, and comes with its masks in the result itself.
@@ -24,7 +29,11 @@ func TestHTTPHeatmap(t *testing.T) {
 	mask := inspection.EncodeMask(4, 3, 1, 1, 1, 2, []bool{true, true})
 	one.Judgements = []inspection.Judgement{
 		{Verdict: inspection.Review},
-		{Verdict: inspection.Fail, Heatmap: heatmap(), Defects: []inspection.Defect{{ID: 1, Class: "stain", Called: true, Mask: mask}}},
+		{
+			Verdict: inspection.Fail,
+			Heatmap: heatmap(),
+			Defects: []inspection.Defect{{ID: 1, Class: "stain", Called: true, Mask: mask}},
+		},
 		{Verdict: inspection.Fail, Heatmap: &inspection.Heatmap{PNG: []byte("a later one")}},
 	}
 	path := "/v1/results/" + string(one.ID)
@@ -33,7 +42,8 @@ func TestHTTPHeatmap(t *testing.T) {
 	if resp.StatusCode != 200 || body != "\x89PNG image" || h.Get("Content-Type") != "image/png" {
 		t.Errorf("got %d, %q, %v; want the first heatmap's image", resp.StatusCode, body, h)
 	}
-	if h.Get("X-Heatmap-Area") != "-0.5 2 640 480" || h.Get("X-Heatmap-Low") != "-3.25" || h.Get("X-Heatmap-High") != "17" {
+	if h.Get("X-Heatmap-Area") != "-0.5 2 640 480" || h.Get("X-Heatmap-Low") != "-3.25" ||
+		h.Get("X-Heatmap-High") != "17" {
 		t.Errorf("got %v, want area and range in the headers", h)
 	}
 	_, body = d.get(t, path)
@@ -42,7 +52,8 @@ func TestHTTPHeatmap(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := got.Result.Judgements[1]
-	if m := j.Defects[0].Mask; m.GetWidth() != 4 || m.GetHeight() != 3 || m.GetCounts() != mask.Counts || !bytes.Equal(j.Heatmap.GetPng(), heatmap().PNG) {
+	if m := j.Defects[0].Mask; m.GetWidth() != 4 || m.GetHeight() != 3 || m.GetCounts() != mask.Counts ||
+		!bytes.Equal(j.Heatmap.GetPng(), heatmap().PNG) {
 		t.Errorf("got %s, want mask and heatmap in the result's JSON", body)
 	}
 	for path, want := range map[string]struct {
@@ -70,7 +81,8 @@ func TestAnswersCarryNoImages(t *testing.T) {
 	}
 	c := d.dial(t, "cam")
 	c.frame(1, []byte("x"), nil2)
-	if got := c.answer().Judgement.Heatmap; got.GetHigh() != 17 || got.GetArea().GetX2() != 640 || len(got.GetPng()) != 0 {
+	if got := c.answer().Judgement.Heatmap; got.GetHigh() != 17 || got.GetArea().GetX2() != 640 ||
+		len(got.GetPng()) != 0 {
 		t.Errorf("got %v, want area and range without an image", got)
 	}
 	if len(kept.PNG) == 0 {

@@ -16,8 +16,13 @@ import (
 func onlyKnownHosts(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !knownHost(hosts, r.Host) {
-			writeError(w, r, http.StatusMisdirectedRequest, clientError{code: codes.PermissionDenied, text: fmt.Sprintf(
-				"unknown host name %q: use the node's address or localhost, or add the name to listen.hosts", r.Host)})
+			writeError(w, r, http.StatusMisdirectedRequest, clientError{
+				code: codes.PermissionDenied,
+				text: fmt.Sprintf(
+					"unknown host name %q: use the node's address or localhost, or add the name to listen.hosts",
+					r.Host,
+				),
+			})
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -34,5 +39,8 @@ func knownHost(hosts []string, header string) bool {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return true
 	}
-	return strings.EqualFold(host, "localhost") || slices.ContainsFunc(hosts, func(name string) bool { return strings.EqualFold(host, name) })
+	return strings.EqualFold(host, "localhost") ||
+		slices.ContainsFunc(hosts, func(name string) bool {
+			return strings.EqualFold(host, name)
+		})
 }

@@ -36,7 +36,12 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
 	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s, "operator and words", s.handleDispose))
-	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) { s.writeMessage(w, r, s.members(r.Context())) })
+	mux.HandleFunc(
+		"GET /v1/members",
+		func(w http.ResponseWriter, r *http.Request) {
+			s.writeMessage(w, r, s.members(r.Context()))
+		},
+	)
 	mux.HandleFunc("GET /v1/stats", s.handleStats)
 	s.routeSessions(mux)
 	s.routeQueue(mux)
@@ -75,7 +80,8 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 
 // pagePolicy allows only same-origin resources and no inline code, so text from cameras and operators is never
 // executed.
-const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 func withPagePolicy(page http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -93,7 +99,8 @@ func (s *Server) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 // handleReadyz is the readiness probe: 200 while frames are judged and recorded, else 503. Callers with the Observe
 // right also get reasons and warnings.
 func (s *Server) handleReadyz(w http.ResponseWriter, r *http.Request) {
-	st, httpStatus := s.readyz(r.Context()), http.StatusOK
+	st := s.readyz(r.Context())
+	httpStatus := http.StatusOK
 	if !st.Ready {
 		httpStatus = http.StatusServiceUnavailable
 	}
@@ -193,7 +200,10 @@ func (s *Server) checkForBrowser(r *http.Request, content io.Reader, info inspec
 	return imaging.CheckEncoded(data, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)})
 }
 
-func (s *Server) openImage(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+func (s *Server) openImage(
+	ctx context.Context,
+	id inspection.ResultID,
+) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	if err := validID(id); err != nil {
 		return nil, inspection.ImageInfo{}, err
 	}
@@ -208,12 +218,15 @@ func (s *Server) openImage(ctx context.Context, id inspection.ResultID) (io.Read
 }
 
 func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
-	contentType, extension := "application/octet-stream", "raw"
+	contentType := "application/octet-stream"
+	extension := "raw"
 	switch info.Format {
 	case inspection.FormatJPEG:
-		contentType, extension = "image/jpeg", "jpg"
+		contentType = "image/jpeg"
+		extension = "jpg"
 	case inspection.FormatPNG:
-		contentType, extension = "image/png", "png"
+		contentType = "image/png"
+		extension = "png"
 	case inspection.FormatUnknown: // an image that could not be read, kept all the same
 	case inspection.FormatRaw:
 		h.Set("X-Image-Width", strconv.Itoa(info.Width))
@@ -241,12 +254,15 @@ func (s *Server) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 		s.failHTTP(w, r, fmt.Errorf("heatmap of result %s: %w", id, err))
 		return
 	}
-	i := slices.IndexFunc(res.Judgements, func(j inspection.Judgement) bool { return j.Heatmap != nil })
+	i := slices.IndexFunc(res.Judgements, func(j inspection.Judgement) bool {
+		return j.Heatmap != nil
+	})
 	if i < 0 {
 		s.failHTTP(w, r, fmt.Errorf("heatmap of result %s: %w: its model gave none", id, inspection.ErrNotFound))
 		return
 	}
-	m, h := res.Judgements[i].Heatmap, w.Header()
+	m := res.Judgements[i].Heatmap
+	h := w.Header()
 	h.Set("X-Heatmap-Area", fmt.Sprintf("%g %g %g %g", m.Area.X1, m.Area.Y1, m.Area.X2, m.Area.Y2))
 	h.Set("X-Heatmap-Low", strconv.FormatFloat(m.Low, 'g', -1, 64))
 	h.Set("X-Heatmap-High", strconv.FormatFloat(m.High, 'g', -1, 64))

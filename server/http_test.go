@@ -56,16 +56,22 @@ func TestProbes(t *testing.T) {
 	}
 	d.status.Warnings = []string{"model pcb-pair: cuda is missing, it runs on cpu"}
 	resp, body := d.get(t, "/readyz")
-	if want := `{"ready":true,"reasons":[],"warnings":["model pcb-pair: cuda is missing, it runs on cpu"]}` + "\n"; resp.StatusCode != 200 || body != want {
+	if want := `{"ready":true,"reasons":[],"warnings":["model pcb-pair: cuda is missing, it runs on cpu"]}` + "\n"; resp.StatusCode != 200 ||
+		body != want {
 		t.Errorf("readyz: got %d %s, want 200 %s", resp.StatusCode, body, want)
 	}
 	d.status.NodeStatus = inspection.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
 	resp, body = d.get(t, "/readyz")
-	if want := `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"; resp.StatusCode != 503 || body != want {
+	if want := `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"; resp.StatusCode != 503 ||
+		body != want {
 		t.Errorf("readyz: got %d %s, want 503 %s", resp.StatusCode, body, want)
 	}
 	d.dial(t, "cam")
-	if resp, body := d.get(t, "/metrics"); resp.StatusCode != 200 || !strings.Contains(body, "assay_server_streams 1\n") {
+	if resp, body := d.get(
+		t,
+		"/metrics",
+	); resp.StatusCode != 200 ||
+		!strings.Contains(body, "assay_server_streams 1\n") {
 		t.Errorf("metrics: got %d and %d bytes, want 200 and one stream", resp.StatusCode, len(body))
 	}
 	if resp, _ := d.get(t, "/nothing"); resp.StatusCode != 404 {
@@ -79,7 +85,11 @@ func TestHTTPResults(t *testing.T) {
 	d.results.rows[1].Effective = inspection.Effect{}
 	resp, body := d.get(t, "/v1/results/"+string(d.results.rows[1].ID))
 	var one assayv1.GetResultResponse
-	if err := protojson.Unmarshal([]byte(body), &one); err != nil || resp.StatusCode != 200 || one.Result.Frame.Serial != "SN-2" {
+	if err := protojson.Unmarshal(
+		[]byte(body),
+		&one,
+	); err != nil || resp.StatusCode != 200 ||
+		one.Result.Frame.Serial != "SN-2" {
 		t.Errorf("got %d %s (%v), want the result of SN-2", resp.StatusCode, body, err)
 	}
 	if !strings.Contains(strings.ReplaceAll(body, " ", ""), `"verdict":"VERDICT_UNDETERMINED"`) {
@@ -89,15 +99,27 @@ func TestHTTPResults(t *testing.T) {
 		t.Errorf("got content type %q, want application/json", got)
 	}
 	query := url.Values{
-		"serial": {"SN 1"}, "verdict": {"FAIL", "verdict_review"}, "from": {"2026-01-31T08:00:00+01:00"}, "page_size": {"2"}, "ascending": {"true"}, "simulated": {"include"},
+		"serial":    {"SN 1"},
+		"verdict":   {"FAIL", "verdict_review"},
+		"from":      {"2026-01-31T08:00:00+01:00"},
+		"page_size": {"2"},
+		"ascending": {"true"},
+		"simulated": {"include"},
 	}
 	resp, body = d.get(t, "/v1/results?"+query.Encode())
 	var page assayv1.ListResultsResponse
-	if err := protojson.Unmarshal([]byte(body), &page); err != nil || resp.StatusCode != 200 || len(page.Results) != 2 || page.NextCursor != "2" {
+	if err := protojson.Unmarshal(
+		[]byte(body),
+		&page,
+	); err != nil || resp.StatusCode != 200 || len(page.Results) != 2 ||
+		page.NextCursor != "2" {
 		t.Errorf("got %d %s (%v), want a page of 2", resp.StatusCode, body, err)
 	}
 	q := d.results.last
-	if q.Serial != "SN 1" || len(q.Verdicts) != 2 || q.Verdicts[1] != inspection.Review || q.From.UTC().Hour() != 7 || q.Limit != 2 || !q.Ascending || q.Simulated != inspection.SimulatedInclude {
+	if q.Serial != "SN 1" || len(q.Verdicts) != 2 || q.Verdicts[1] != inspection.Review || q.From.UTC().Hour() != 7 ||
+		q.Limit != 2 ||
+		!q.Ascending ||
+		q.Simulated != inspection.SimulatedInclude {
 		t.Errorf("the store was asked %+v, want what the query said", q)
 	}
 	for path, want := range map[string]struct {
@@ -154,15 +176,28 @@ func TestHTTPImage(t *testing.T) {
 	}
 	put(1, inspection.ImageInfo{Format: inspection.FormatJPEG}, nil)
 	put(2, inspection.ImageInfo{Format: inspection.FormatPNG}, nil)
-	put(3, inspection.ImageInfo{Format: inspection.FormatRaw, Width: 100, Height: 50, Stride: 200, PixelFormat: inspection.Mono8}, nil)
+	put(3, inspection.ImageInfo{
+		Format:      inspection.FormatRaw,
+		Width:       100,
+		Height:      50,
+		Stride:      200,
+		PixelFormat: inspection.Mono8,
+	}, nil)
 	put(4, inspection.ImageInfo{State: inspection.ImageShed}, inspection.ErrNotFound)
 	put(5, inspection.ImageInfo{}, errors.New("open /var/images/5: input/output error"))
 
 	resp, body := d.get(t, "/v1/results/"+id(1)+"/image")
-	if resp.StatusCode != 200 || body != string(data) || resp.Header.Get("Content-Type") != "image/jpeg" || resp.Header.Get("ETag") != etag {
-		t.Errorf("got %d, %d bytes, %v; want the bytes as a JPEG under their digest", resp.StatusCode, len(body), resp.Header)
+	if resp.StatusCode != 200 || body != string(data) || resp.Header.Get("Content-Type") != "image/jpeg" ||
+		resp.Header.Get("ETag") != etag {
+		t.Errorf(
+			"got %d, %d bytes, %v; want the bytes as a JPEG under their digest",
+			resp.StatusCode,
+			len(body),
+			resp.Header,
+		)
 	}
-	if resp.Header.Get("X-Content-Type-Options") != "nosniff" || !strings.Contains(resp.Header.Get("Content-Security-Policy"), "sandbox") {
+	if resp.Header.Get("X-Content-Type-Options") != "nosniff" ||
+		!strings.Contains(resp.Header.Get("Content-Security-Policy"), "sandbox") {
 		t.Errorf("got headers %v, want that nothing in the bytes is run", resp.Header)
 	}
 	resp, body = d.get(t, "/v1/results/"+id(1)+"/image", "Range", "bytes=10-19", "If-Range", etag)
@@ -177,7 +212,10 @@ func TestHTTPImage(t *testing.T) {
 	}
 	resp, _ = d.get(t, "/v1/results/"+id(3)+"/image")
 	h := resp.Header
-	if h.Get("Content-Type") != "application/octet-stream" || h.Get("X-Image-Width") != "100" || h.Get("X-Image-Height") != "50" || h.Get("X-Image-Stride") != "200" || h.Get("X-Image-Pixel-Format") != "0x01080001" {
+	if h.Get("Content-Type") != "application/octet-stream" || h.Get("X-Image-Width") != "100" ||
+		h.Get("X-Image-Height") != "50" ||
+		h.Get("X-Image-Stride") != "200" ||
+		h.Get("X-Image-Pixel-Format") != "0x01080001" {
 		t.Errorf("raw: got %v, want the image's dimensions", h)
 	}
 	if resp, body = d.get(t, "/v1/results/"+id(4)+"/image"); resp.StatusCode != 410 {

@@ -15,7 +15,11 @@ import (
 // Served runs the models of models.serve on tensors; see catalog.Served.
 type Served interface {
 	Signature(name, version string) (inspection.Signature, error)
-	Infer(ctx context.Context, name, version string, in []inspection.Tensor) (ran string, out []inspection.Tensor, _ error)
+	Infer(
+		ctx context.Context,
+		name, version string,
+		in []inspection.Tensor,
+	) (ran string, out []inspection.Tensor, _ error)
 	Unready() []string
 }
 
@@ -26,7 +30,11 @@ const maxInferCalls = 64
 func (s *Server) admitInfer(ctx context.Context) error {
 	if s.inferCalls.Add(1) > maxInferCalls {
 		s.inferCalls.Add(-1)
-		return fmt.Errorf("%w: %d inference requests are under way: lower the concurrency", inspection.ErrOverloaded, maxInferCalls)
+		return fmt.Errorf(
+			"%w: %d inference requests are under way: lower the concurrency",
+			inspection.ErrOverloaded,
+			maxInferCalls,
+		)
 	}
 	context.AfterFunc(ctx, func() { s.inferCalls.Add(-1) })
 	return nil
@@ -41,7 +49,11 @@ func (s *Server) chargeInfer(size int64) (release func(), _ error) {
 	return func() { s.inferBytes.Add(-size) }, nil
 }
 
-func (s *Server) infer(ctx context.Context, name, version string, r oip.Request) (*inferencepb.ModelInferResponse, error) {
+func (s *Server) infer(
+	ctx context.Context,
+	name, version string,
+	r oip.Request,
+) (*inferencepb.ModelInferResponse, error) {
 	ran, outputs, err := s.deps.Served.Infer(ctx, name, version, r.Inputs)
 	if err != nil {
 		return nil, err
@@ -49,11 +61,15 @@ func (s *Server) infer(ctx context.Context, name, version string, r oip.Request)
 	return r.Response(name, ran, outputs)
 }
 
-func (s *Server) servesAll() bool { return !s.isDraining() && len(s.deps.Served.Unready()) == 0 }
+func (s *Server) servesAll() bool {
+	return !s.isDraining() && len(s.deps.Served.Unready()) == 0
+}
 
 func (s *Server) serverMetadata(ctx context.Context) *inferencepb.ServerMetadataResponse {
 	return &inferencepb.ServerMetadataResponse{
-		Name: "assay", Version: s.status(ctx).Version, Extensions: []string{"binary_tensor_data", "model_configuration"},
+		Name:       "assay",
+		Version:    s.status(ctx).Version,
+		Extensions: []string{"binary_tensor_data", "model_configuration"},
 	}
 }
 
@@ -63,19 +79,31 @@ type inferenceService struct {
 	srv *Server
 }
 
-func (*inferenceService) ServerLive(context.Context, *inferencepb.ServerLiveRequest) (*inferencepb.ServerLiveResponse, error) {
+func (*inferenceService) ServerLive(
+	context.Context,
+	*inferencepb.ServerLiveRequest,
+) (*inferencepb.ServerLiveResponse, error) {
 	return &inferencepb.ServerLiveResponse{Live: true}, nil
 }
 
-func (g *inferenceService) ServerReady(context.Context, *inferencepb.ServerReadyRequest) (*inferencepb.ServerReadyResponse, error) {
+func (g *inferenceService) ServerReady(
+	context.Context,
+	*inferencepb.ServerReadyRequest,
+) (*inferencepb.ServerReadyResponse, error) {
 	return &inferencepb.ServerReadyResponse{Ready: g.srv.servesAll()}, nil
 }
 
-func (g *inferenceService) ServerMetadata(ctx context.Context, _ *inferencepb.ServerMetadataRequest) (*inferencepb.ServerMetadataResponse, error) {
+func (g *inferenceService) ServerMetadata(
+	ctx context.Context,
+	_ *inferencepb.ServerMetadataRequest,
+) (*inferencepb.ServerMetadataResponse, error) {
 	return g.srv.serverMetadata(ctx), nil
 }
 
-func (g *inferenceService) ModelReady(ctx context.Context, m *inferencepb.ModelReadyRequest) (*inferencepb.ModelReadyResponse, error) {
+func (g *inferenceService) ModelReady(
+	ctx context.Context,
+	m *inferencepb.ModelReadyRequest,
+) (*inferencepb.ModelReadyResponse, error) {
 	_, err := g.srv.deps.Served.Signature(m.GetName(), m.GetVersion())
 	if errors.Is(err, inspection.ErrUnknownModel) { // a client that polls would wait for ever
 		return nil, g.srv.fail(ctx, "ModelReady", err)
@@ -83,7 +111,10 @@ func (g *inferenceService) ModelReady(ctx context.Context, m *inferencepb.ModelR
 	return &inferencepb.ModelReadyResponse{Ready: err == nil}, nil
 }
 
-func (g *inferenceService) ModelMetadata(ctx context.Context, m *inferencepb.ModelMetadataRequest) (*inferencepb.ModelMetadataResponse, error) {
+func (g *inferenceService) ModelMetadata(
+	ctx context.Context,
+	m *inferencepb.ModelMetadataRequest,
+) (*inferencepb.ModelMetadataResponse, error) {
 	signature, err := g.srv.deps.Served.Signature(m.GetName(), m.GetVersion())
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ModelMetadata", err)
@@ -91,7 +122,10 @@ func (g *inferenceService) ModelMetadata(ctx context.Context, m *inferencepb.Mod
 	return oip.Metadata(signature), nil
 }
 
-func (g *inferenceService) ModelConfig(ctx context.Context, m *inferencepb.ModelConfigRequest) (*inferencepb.ModelConfigResponse, error) {
+func (g *inferenceService) ModelConfig(
+	ctx context.Context,
+	m *inferencepb.ModelConfigRequest,
+) (*inferencepb.ModelConfigResponse, error) {
 	signature, err := g.srv.deps.Served.Signature(m.GetName(), m.GetVersion())
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ModelConfig", err)
@@ -99,7 +133,10 @@ func (g *inferenceService) ModelConfig(ctx context.Context, m *inferencepb.Model
 	return &inferencepb.ModelConfigResponse{Config: oip.Config(signature)}, nil
 }
 
-func (g *inferenceService) ModelInfer(ctx context.Context, m *inferencepb.ModelInferRequest) (*inferencepb.ModelInferResponse, error) {
+func (g *inferenceService) ModelInfer(
+	ctx context.Context,
+	m *inferencepb.ModelInferRequest,
+) (*inferencepb.ModelInferResponse, error) {
 	signature, err := g.srv.deps.Served.Signature(m.GetModelName(), m.GetModelVersion())
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ModelInfer", err)

@@ -11,7 +11,9 @@ import (
 	"github.com/assay-vision/assay/server/oip"
 )
 
-var errBodyTooLarge = errors.New("the request is larger than limits.frame_bytes: send a smaller batch, or binary tensors")
+var errBodyTooLarge = errors.New(
+	"the request is larger than limits.frame_bytes: send a smaller batch, or binary tensors",
+)
 
 // routeInference serves the Open Inference Protocol over REST.
 func (s *Server) routeInference(mux *router) {
@@ -25,7 +27,8 @@ func (s *Server) routeInference(mux *router) {
 		writeJSON(w, http.StatusOK, map[string]bool{"live": true})
 	})
 	mux.HandleFunc("GET /v2/health/ready", func(w http.ResponseWriter, _ *http.Request) {
-		code, ready := http.StatusServiceUnavailable, s.servesAll()
+		code := http.StatusServiceUnavailable
+		ready := s.servesAll()
 		if ready {
 			code = http.StatusOK
 		}
@@ -33,12 +36,26 @@ func (s *Server) routeInference(mux *router) {
 	})
 	for _, pattern := range []string{"GET /v2/", "POST /v2/"} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			s.failHTTP(w, r, fmt.Errorf("%w: this call is not supported: use health, metadata, config or infer", inspection.ErrNotFound))
+			s.failHTTP(
+				w,
+				r,
+				fmt.Errorf(
+					"%w: this call is not supported: use health, metadata, config or infer",
+					inspection.ErrNotFound,
+				),
+			)
 		})
 	}
 	for _, model := range []string{"/v2/models/{name}", "/v2/models/{name}/versions/{version}"} {
-		mux.Handle("GET "+model, s.describeModel(func(m inspection.Signature) any { return oip.Metadata(m) }))
-		mux.Handle("GET "+model+"/config", s.describeModel(func(m inspection.Signature) any { return oip.ConfigJSON(m) }))
+		mux.Handle("GET "+model, s.describeModel(func(m inspection.Signature) any {
+			return oip.Metadata(m)
+		}))
+		mux.Handle(
+			"GET "+model+"/config",
+			s.describeModel(func(m inspection.Signature) any {
+				return oip.ConfigJSON(m)
+			}),
+		)
 		mux.Handle("GET "+model+"/ready", s.describeModel(func(m inspection.Signature) any {
 			return map[string]any{"name": m.Model.Name, "ready": true}
 		}))
@@ -94,7 +111,8 @@ func (s *Server) handleInfer(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	name, version := r.PathValue("name"), r.PathValue("version")
+	name := r.PathValue("name")
+	version := r.PathValue("version")
 	signature, err := s.deps.Served.Signature(name, version)
 	if err != nil {
 		return err

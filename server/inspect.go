@@ -29,10 +29,14 @@ type inspectionService struct {
 }
 
 // Inspect serves one camera. The handler's goroutine sends; another one receives and starts one for each frame.
-func (g *inspectionService) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]) error {
+func (g *inspectionService) Inspect(
+	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse],
+) error {
 	s := g.srv
 	st := &stream{
-		srv: s, rpc: rpc, ctx: rpc.Context(),
+		srv:      s,
+		rpc:      rpc,
+		ctx:      rpc.Context(),
 		out:      make(chan outgoing, s.cfg.Credits),
 		notes:    make(chan struct{}, maxNotes),
 		panicked: make(chan error, 1),
@@ -47,9 +51,29 @@ func (g *inspectionService) Inspect(rpc grpc.BidiStreamingServer[assayv1.Inspect
 	switch c := status.Code(err); c {
 	case codes.InvalidArgument, codes.FailedPrecondition, codes.ResourceExhausted, codes.Internal:
 		s.metrics.protocols.WithLabelValues(c.String()).Inc()
-		s.log.Warn("camera stream ended with a protocol error", "line", who.Line, "station", who.Station, "camera", who.Camera, "err", err)
+		s.log.Warn(
+			"camera stream ended with a protocol error",
+			"line",
+			who.Line,
+			"station",
+			who.Station,
+			"camera",
+			who.Camera,
+			"err",
+			err,
+		)
 	default:
-		s.log.Info("camera stream closed", "line", who.Line, "station", who.Station, "camera", who.Camera, "code", c.String())
+		s.log.Info(
+			"camera stream closed",
+			"line",
+			who.Line,
+			"station",
+			who.Station,
+			"camera",
+			who.Camera,
+			"code",
+			c.String(),
+		)
 	}
 	return err
 }
@@ -83,7 +107,10 @@ func (st *stream) receive() error {
 			st.camera.SetFault(sanitizeText(m.State.GetFault()))
 			continue // it holds no bytes, and an idle camera must be heard while others use up the budget
 		case *assayv1.InspectRequest_Hello:
-			err = status.Error(codes.InvalidArgument, "hello was sent a second time: open a new stream for another camera or session")
+			err = status.Error(
+				codes.InvalidArgument,
+				"hello was sent a second time: open a new stream for another camera or session",
+			)
 		default:
 			err = status.Error(codes.InvalidArgument,
 				"an InspectRequest holds no message that this node knows: send frame, announced, dropped or state")
@@ -118,7 +145,8 @@ func (st *stream) hello() error {
 	if h == nil {
 		return status.Error(codes.InvalidArgument, "the first message is not hello: send it before any frame")
 	}
-	st.key, st.recipe = proto.HelloKey(h), inspection.CleanName(h.GetRecipe())
+	st.key = proto.HelloKey(h)
+	st.recipe = inspection.CleanName(h.GetRecipe())
 	st.key.CleanNames()
 	first := st.key
 	first.Seq = 1
@@ -128,8 +156,12 @@ func (st *stream) hello() error {
 		Fault:     sanitizeText(h.GetState().GetFault()),
 		Simulated: h.GetSimulated(),
 	}
-	err := cmp.Or(first.Validate(), inspection.ValidName("recipe", st.recipe), inspection.ValidName("view", report.View),
-		inspection.ValidName("client", h.GetClient()))
+	err := cmp.Or(
+		first.Validate(),
+		inspection.ValidName("recipe", st.recipe),
+		inspection.ValidName("view", report.View),
+		inspection.ValidName("client", h.GetClient()),
+	)
 	if err != nil {
 		return status.Error(codes.InvalidArgument, "hello: "+err.Error())
 	}
@@ -137,18 +169,50 @@ func (st *stream) hello() error {
 		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
 	}
 	st.gotHello.Store(true)
-	st.srv.log.Info("camera stream opened", "line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "client", h.Client)
+	st.srv.log.Info(
+		"camera stream opened",
+		"line",
+		h.Line,
+		"station",
+		h.Station,
+		"camera",
+		h.Camera,
+		"session",
+		h.Session,
+		"client",
+		h.Client,
+	)
 	host, _, _ := net.SplitHostPort(peerOf(st.ctx)) // a Unix socket has none
 	st.camera = st.srv.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
 	st.camera.Declare(report, h.GetState() != nil)
 	if session, host := st.camera.Duplicate(); session != "" {
-		st.srv.log.Warn("two clients are connected under one camera's name: give each camera its own, and stop a client that was left behind",
-			"line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "peer", peerOf(st.ctx),
-			"other_session", session, "other_peer", host)
+		st.srv.log.Warn(
+			"two clients are connected under one camera's name: give each camera its own, "+
+				"and stop a client that was left behind",
+			"line",
+			h.Line,
+			"station",
+			h.Station,
+			"camera",
+			h.Camera,
+			"session",
+			h.Session,
+			"peer",
+			peerOf(st.ctx),
+			"other_session",
+			session,
+			"other_peer",
+			host,
+		)
 	}
-	lastSent := sentState{peersChanged: st.srv.deps.Cluster.Changed(), peers: st.peers(), recording: st.srv.deps.Recording()}
+	lastSent := sentState{
+		peersChanged: st.srv.deps.Cluster.Changed(),
+		peers:        st.peers(),
+		recording:    st.srv.deps.Recording(),
+	}
 	if st.recipe == "" {
-		lastSent.orderChanged, lastSent.recipe = st.srv.deps.JobOrders.Changed(), st.order().Recipe
+		lastSent.orderChanged = st.srv.deps.JobOrders.Changed()
+		lastSent.recipe = st.order().Recipe
 	}
 	st.put(st.welcome(lastSent))
 	st.srv.tasks.Go(func() { st.guard(func() { st.sendUpdates(lastSent) }) })
@@ -159,9 +223,14 @@ func (st *stream) hello() error {
 func (st *stream) welcome(lastSent sentState) outgoing {
 	s := st.srv
 	w := &assayv1.Welcome{
-		Node: s.cfg.Node, MaxMessageBytes: uint64(s.cfg.MaxFrameBytes), MaxPixels: uint64(s.cfg.MaxPixels),
-		Credits: uint32(s.cfg.Credits), Peers: lastSent.peers, AliveEvery: durationpb.New(heartbeatInterval),
-		CannotRecord: lastSent.recording.DiskFailing, DatabaseAway: lastSent.recording.DatabaseAway,
+		Node:            s.cfg.Node,
+		MaxMessageBytes: uint64(s.cfg.MaxFrameBytes),
+		MaxPixels:       uint64(s.cfg.MaxPixels),
+		Credits:         uint32(s.cfg.Credits),
+		Peers:           lastSent.peers,
+		AliveEvery:      durationpb.New(heartbeatInterval),
+		CannotRecord:    lastSent.recording.DiskFailing,
+		DatabaseAway:    lastSent.recording.DatabaseAway,
 	}
 	for _, r := range s.deps.Catalog.Recipes() {
 		w.Recipes = append(w.Recipes, termsOf(r))
@@ -169,20 +238,29 @@ func (st *stream) welcome(lastSent sentState) outgoing {
 	if lastSent.orderChanged != nil {
 		w.Assigned = st.assigned(lastSent.recipe)
 	}
-	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeTerms) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeTerms) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
 	return outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}}}
 }
 
 func termsOf(r inspection.RecipeStatus) *assayv1.RecipeTerms {
 	return &assayv1.RecipeTerms{
-		Name: r.Recipe.Name, Recipe: proto.FromRecipeRef(r.Recipe.Ref()), Fallback: proto.FromVerdict(r.Recipe.Fallback),
-		Budget: proto.FromDuration(r.Recipe.Budget), Ready: r.Ready,
+		Name:     r.Recipe.Name,
+		Recipe:   proto.FromRecipeRef(r.Recipe.Ref()),
+		Fallback: proto.FromVerdict(r.Recipe.Fallback),
+		Budget:   proto.FromDuration(r.Recipe.Budget),
+		Ready:    r.Ready,
 	}
 }
 
 // resolve makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,
 // so that a camera's frames are seen in their order. An error refuses the frame.
-func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) (job inspection.Job, err error) {
+func (st *stream) resolve(
+	h *assayv1.FrameHeader,
+	image *inspection.Buffer,
+	received time.Time,
+) (job inspection.Job, err error) {
 	job = inspection.Job{Frame: proto.ToFrame(st.key, h, image), Received: received}
 	f := &job.Frame
 	f.CleanNames()
@@ -259,15 +337,29 @@ func (s *Server) refusal(key inspection.FrameKey, recipe *inspection.Recipe, err
 		s.logFault(context.Background(), o, "frame "+key.String(), err)
 	}
 	j := inspection.Judgement{
-		Reason: inspection.ReasonFor(err), Detail: o.text, Recipe: recipe.Ref(), Node: s.cfg.Node, At: time.Now().UTC(),
+		Reason: inspection.ReasonFor(err),
+		Detail: o.text,
+		Recipe: recipe.Ref(),
+		Node:   s.cfg.Node,
+		At:     time.Now().UTC(),
 	}
 	if j.Reason == inspection.ReasonInvalid {
 		j.Source = inspection.SourceRule
 	} else if recipe != nil && recipe.Fallback.FallbackVerdict() {
 		j.Verdict = recipe.Fallback
 	}
-	effect := inspection.Effect{Verdict: j.Verdict, Source: j.Source, Reason: j.Reason}
-	return inspection.Answer{ID: key.ID(), Key: key, Verdict: j.Verdict, Effect: effect, Judgement: j}
+	effect := inspection.Effect{
+		Verdict: j.Verdict,
+		Source:  j.Source,
+		Reason:  j.Reason,
+	}
+	return inspection.Answer{
+		ID:        key.ID(),
+		Key:       key,
+		Verdict:   j.Verdict,
+		Effect:    effect,
+		Judgement: j,
+	}
 }
 
 // checkSegments refuses a segment of a cut image unless the recipe requires all segments. Otherwise the first good

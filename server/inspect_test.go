@@ -24,14 +24,16 @@ import (
 func TestInspectWelcome(t *testing.T) {
 	d := open(t, func(c *server.Config) { c.Credits = 5 })
 	w := d.dial(t, "cam").welcome
-	if w.Node != "node-1" || w.MaxMessageBytes != 64<<20 || w.MaxPixels != 128<<20 || w.Credits != 5 || len(w.Peers) != 0 {
+	if w.Node != "node-1" || w.MaxMessageBytes != 64<<20 || w.MaxPixels != 128<<20 || w.Credits != 5 ||
+		len(w.Peers) != 0 {
 		t.Errorf("got terms %v, want those of the config", w)
 	}
 	if len(w.Recipes) != 2 || w.Recipes[0].Name != "cold" || w.Recipes[1].Name != "pcb" {
 		t.Fatalf("got recipes %v, want cold and pcb", w.Recipes)
 	}
 	pcb := w.Recipes[1]
-	if pcb.Fallback != assayv1.Verdict_VERDICT_REVIEW || pcb.Budget.AsDuration() != 2*time.Second || !pcb.Ready || pcb.Recipe.Revision != 3 {
+	if pcb.Fallback != assayv1.Verdict_VERDICT_REVIEW || pcb.Budget.AsDuration() != 2*time.Second || !pcb.Ready ||
+		pcb.Recipe.Revision != 3 {
 		t.Errorf("got terms %v, want REVIEW within 2 s, revision 3, ready", pcb)
 	}
 }
@@ -84,11 +86,20 @@ func TestInspectFrames(t *testing.T) {
 	before := time.Now()
 	c.frame(1, image)
 	a := c.answer()
-	key := inspection.FrameKey{Line: "l1", Station: "s1", Camera: "cam", Session: "01J0000000000000000000000A", Seq: 1}
+	key := inspection.FrameKey{
+		Line:    "l1",
+		Station: "s1",
+		Camera:  "cam",
+		Session: "01J0000000000000000000000A",
+		Seq:     1,
+	}
 	if a.Seq != 1 || a.Verdict != assayv1.Verdict_VERDICT_PASS || !a.Recorded || a.ResultId != string(key.ID()) {
 		t.Errorf("got %v, want PASS of frame 1, recorded, under its id", a)
 	}
-	c.frame(2, image, func(h *assayv1.FrameHeader) { h.Budget = durationpb.New(100 * time.Millisecond); h.Simulated = true })
+	c.frame(2, image, func(h *assayv1.FrameHeader) {
+		h.Budget = durationpb.New(100 * time.Millisecond)
+		h.Simulated = true
+	})
 	c.answer()
 	c.frame(3, image, func(h *assayv1.FrameHeader) { h.Budget = durationpb.New(0) })
 	c.answer()
@@ -96,7 +107,8 @@ func TestInspectFrames(t *testing.T) {
 	if len(jobs) != 3 {
 		t.Fatalf("the desk saw %d jobs, want 3", len(jobs))
 	}
-	if f := jobs[0].Frame; f.Key != key || f.Recipe != "pcb" || f.Serial != "SN-1" || f.View != "top" || f.Attempt != 1 {
+	if f := jobs[0].Frame; f.Key != key || f.Recipe != "pcb" || f.Serial != "SN-1" || f.View != "top" ||
+		f.Attempt != 1 {
 		t.Errorf("got frame %+v, want what was sent, with the recipe of Hello", f)
 	}
 	if !bytes.Equal(d.desk.images[0], image) {
@@ -108,10 +120,23 @@ func TestInspectFrames(t *testing.T) {
 	}{{2 * time.Second, inspection.ClassLine}, {100 * time.Millisecond, inspection.ClassBulk}, {time.Nanosecond, inspection.ClassLine}} {
 		j := jobs[i]
 		if got := j.Deadline.Sub(j.Received); got != want.budget || j.Class != want.class {
-			t.Errorf("job %d: got %v until the deadline and class %v, want %v and %v", i+1, got, j.Class, want.budget, want.class)
+			t.Errorf(
+				"job %d: got %v until the deadline and class %v, want %v and %v",
+				i+1,
+				got,
+				j.Class,
+				want.budget,
+				want.class,
+			)
 		}
 		if j.Received.Before(before) || j.Recipe == nil || j.Recipe.Revision != 3 || j.Model.Version != "1" {
-			t.Errorf("job %d: received %v, recipe %+v, model %v: want it resolved by the server", i+1, j.Received, j.Recipe.Ref(), j.Model)
+			t.Errorf(
+				"job %d: received %v, recipe %+v, model %v: want it resolved by the server",
+				i+1,
+				j.Received,
+				j.Recipe.Ref(),
+				j.Model,
+			)
 		}
 	}
 	if got := metric(t, d, "assay_server_answers_total", "recorded=true", "reason=", "verdict=PASS"); got != 3 {
@@ -120,7 +145,11 @@ func TestInspectFrames(t *testing.T) {
 	if got, want := metric(t, d, "assay_server_image_bytes_received_total"), float64(3*len(image)); got != want {
 		t.Errorf("%v image bytes are counted, want %v", got, want)
 	}
-	poll(t, "all image bytes are given back", func() bool { return metric(t, d, "assay_server_image_bytes_in_flight") == 0 })
+	poll(
+		t,
+		"all image bytes are given back",
+		func() bool { return metric(t, d, "assay_server_image_bytes_in_flight") == 0 },
+	)
 }
 
 // What is wrong with one frame is said in its answer, and the stream goes on.
@@ -169,7 +198,8 @@ func TestInspectFrameErrors(t *testing.T) {
 		seq := uint64(i + 1)
 		c.frame(seq, []byte(tc.image), tc.change)
 		a := c.answer()
-		if a.Seq != seq && tc.name != "no seq" || a.Verdict != tc.verdict || a.Judgement.Reason != string(tc.reason) || a.Recorded != tc.recorded {
+		if a.Seq != seq && tc.name != "no seq" || a.Verdict != tc.verdict || a.Judgement.Reason != string(tc.reason) ||
+			a.Recorded != tc.recorded {
 			t.Errorf("%s: got %v, want %v with reason %q, recorded %v", tc.name, a, tc.verdict, tc.reason, tc.recorded)
 		}
 		if !strings.Contains(a.Judgement.Detail, tc.detail) || strings.Contains(a.Judgement.Detail, "/") {
@@ -198,7 +228,8 @@ func TestInspectProtocolErrors(t *testing.T) {
 		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: a}}
 	}
 	big := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{
-		Header: &assayv1.FrameHeader{Seq: 1}, Image: make([]byte, 1<<20),
+		Header: &assayv1.FrameHeader{Seq: 1},
+		Image:  make([]byte, 1<<20),
 	}}}
 	bad := hello("cam") // field 1 again, as the start of a group that does not end
 	bad.ProtoReflect().SetUnknown([]byte{0x0b})
@@ -246,7 +277,9 @@ func TestInspectProtocolErrors(t *testing.T) {
 
 func TestInspectHelloTimeout(t *testing.T) {
 	d := open(t, func(c *server.Config) { c.HelloTimeout = 20 * time.Millisecond })
-	if err := d.dialSilent(t).end(); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "no hello within 20ms") {
+	if err := d.dialSilent(t).
+		end(); status.Code(err) != codes.InvalidArgument ||
+		!strings.Contains(err.Error(), "no hello within 20ms") {
 		t.Errorf("got %v, want INVALID_ARGUMENT for a stream without Hello", err)
 	}
 }
@@ -296,7 +329,8 @@ func TestInspectCredits(t *testing.T) {
 	for seq := uint64(1); seq <= 3; seq++ {
 		c.frame(seq, []byte("x"))
 	}
-	if err := c.end(); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "frame 3 was sent without a credit") {
+	if err := c.end(); status.Code(err) != codes.FailedPrecondition ||
+		!strings.Contains(err.Error(), "frame 3 was sent without a credit") {
 		t.Errorf("got %v, want FAILED_PRECONDITION for frame 3", err)
 	}
 }
@@ -315,9 +349,15 @@ func TestInspectNotes(t *testing.T) {
 	}
 	c := d.dial(t, "cam")
 	announce := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: &assayv1.Announced{
-		Seq: 7, Verdict: assayv1.Verdict_VERDICT_FAIL, Reason: "no\nanswer " + strings.Repeat("é", 100),
+		Seq:     7,
+		Verdict: assayv1.Verdict_VERDICT_FAIL,
+		Reason:  "no\nanswer " + strings.Repeat("é", 100),
 	}}}
-	drop := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: &assayv1.Dropped{FirstSeq: 8, LastSeq: 9, Reason: "queue full", Simulated: true}}}
+	drop := &assayv1.InspectRequest{
+		Message: &assayv1.InspectRequest_Dropped{
+			Dropped: &assayv1.Dropped{FirstSeq: 8, LastSeq: 9, Reason: "queue full", Simulated: true},
+		},
+	}
 	c.send(announce)
 	c.send(drop)
 	poll(t, "both are refused", func() bool { return metric(t, d, "assay_server_notes_total", "recorded=false") == 2 })
@@ -332,16 +372,29 @@ func TestInspectNotes(t *testing.T) {
 	if got := c.recv().GetRecorded(); len(got.GetDropped()) != 1 || got.GetDropped()[0] != 8 {
 		t.Errorf("got %v, want that dropped 8 is recorded", got)
 	}
-	key := inspection.FrameKey{Line: "l1", Station: "s1", Camera: "cam", Session: "01J0000000000000000000000A", Seq: 7}
+	key := inspection.FrameKey{
+		Line:    "l1",
+		Station: "s1",
+		Camera:  "cam",
+		Session: "01J0000000000000000000000A",
+		Seq:     7,
+	}
 	as := d.desk.announced[key]
 	if len(as) != 1 || as[0].Verdict != inspection.Fail || as[0].Source != inspection.SourceCamera {
 		t.Fatalf("got announcements %+v, want one FAIL of the camera", as)
 	}
-	if err := inspection.ValidName("reason", string(as[0].Reason)); err != nil || !strings.HasPrefix(string(as[0].Reason), "no answer") {
+	if err := inspection.ValidName(
+		"reason",
+		string(as[0].Reason),
+	); err != nil ||
+		!strings.HasPrefix(string(as[0].Reason), "no answer") {
 		t.Errorf("got reason %q (%v), want it cut and on one line", as[0].Reason, err)
 	}
 	key.Seq = 0
-	if want := (inspection.Drop{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true}); len(d.desk.drops) != 1 || !reflect.DeepEqual(d.desk.drops[0], want) {
+	if want := (inspection.Drop{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true}); len(
+		d.desk.drops,
+	) != 1 ||
+		!reflect.DeepEqual(d.desk.drops[0], want) {
 		t.Errorf("got drops %+v, want %+v", d.desk.drops, want)
 	}
 }
@@ -349,7 +402,11 @@ func TestInspectNotes(t *testing.T) {
 // Image bytes over the limit stop the reading of the stream that brought them, and only until some are given back.
 func TestInspectBytesInFlight(t *testing.T) {
 	const size = 1 << 20
-	d := open(t, func(c *server.Config) { c.MaxFrameBytes, c.InFlightBytes, c.Credits = 2*size, 2*size, 100 })
+	d := open(t, func(c *server.Config) {
+		c.MaxFrameBytes = 2 * size
+		c.InFlightBytes = 2 * size
+		c.Credits = 100
+	})
 	gate := make(chan struct{})
 	d.desk.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		select {
@@ -366,7 +423,11 @@ func TestInspectBytesInFlight(t *testing.T) {
 			c.frame(seq, image)
 		}
 	}()
-	poll(t, "the limit is passed by one frame", func() bool { return metric(t, d, "assay_server_image_bytes_in_flight") == 3*size })
+	poll(
+		t,
+		"the limit is passed by one frame",
+		func() bool { return metric(t, d, "assay_server_image_bytes_in_flight") == 3*size },
+	)
 	for range 40 {
 		if got := metric(t, d, "assay_server_image_bytes_in_flight"); got > 3*size {
 			t.Fatalf("%v bytes in flight, want at most the limit and one frame", got)
@@ -389,7 +450,8 @@ func pass(t *testing.T, gate chan<- struct{}) {
 // What an abandoned stream left behind counts until it is released.
 func TestInspectBytesOfAbandonedStream(t *testing.T) {
 	d := open(t, nil)
-	taken, kept := make(chan struct{}), make(chan *inspection.Buffer, 1)
+	taken := make(chan struct{})
+	kept := make(chan *inspection.Buffer, 1)
 	d.desk.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		kept <- job.Frame.Image.Data.Ref() // as the desk does with an accepted job
 		close(taken)
@@ -469,7 +531,8 @@ func TestInspectShutdown(t *testing.T) {
 		<-gate
 		return answer(job, inspection.Pass, ""), nil
 	}
-	c, idle := d.dial(t, "cam"), d.dial(t, "idle")
+	c := d.dial(t, "cam")
+	idle := d.dial(t, "idle")
 	c.frame(1, []byte("x"))
 	c.frame(2, []byte("x"))
 	poll(t, "both frames are at the desk", func() bool { return len(d.desk.seen()) == 2 })

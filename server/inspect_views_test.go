@@ -49,7 +49,9 @@ func TestASegmentIsRefusedUnlessItsRecipeRequiresAll(t *testing.T) {
 	c := d.dial(t, "line-scan")
 	for segments, want := range map[uint32]bool{0: true, 2: true, 3: false} {
 		c.frame(uint64(segments+1), []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
-			h.Recipe, h.View, h.Segments = "pcb", "top-1", segments
+			h.Recipe = "pcb"
+			h.View = "top-1"
+			h.Segments = segments
 		})
 		if a := c.answer(); a.GetRecorded() != want || !want && a.GetVerdict() == assayv1.Verdict_VERDICT_PASS {
 			t.Errorf("%d segments: got %v, want it accepted: %v", segments, a, want)

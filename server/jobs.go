@@ -49,15 +49,23 @@ func (s *Server) job(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.Ge
 	}
 	resp := &assayv1.GetJobResponse{}
 	if len(all) > 0 {
-		resp.Job, resp.Earlier = proto.FromJobOrder(all[0]), proto.FromJobOrders(all[1:])
+		resp.Job = proto.FromJobOrder(all[0])
+		resp.Earlier = proto.FromJobOrders(all[1:])
 	}
 	return resp, nil
 }
 
 func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from string) (*assayv1.SetJobResponse, error) {
 	o := inspection.JobOrder{
-		Line: r.GetLine(), Station: r.GetStation(), Lot: r.GetLot(), WorkOrder: r.GetWorkOrder(), Product: r.GetProduct(), Recipe: r.GetRecipe(),
-		Expected: int(r.GetExpected()), By: author(ctx, r.GetBy()), Peer: from,
+		Line:      r.GetLine(),
+		Station:   r.GetStation(),
+		Lot:       r.GetLot(),
+		WorkOrder: r.GetWorkOrder(),
+		Product:   r.GetProduct(),
+		Recipe:    r.GetRecipe(),
+		Expected:  int(r.GetExpected()),
+		By:        author(ctx, r.GetBy()),
+		Peer:      from,
 	}
 	o.CleanNames()
 	err := o.Validate()
@@ -82,8 +90,26 @@ func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from stri
 	if err != nil {
 		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
 	}
-	s.log.InfoContext(ctx, "a station has a new job order", "line", o.Line, "station", o.Station, "lot", o.Lot, "work_order", o.WorkOrder, "product", o.Product,
-		"recipe", o.Recipe, "by", o.By, "peer", o.Peer)
+	s.log.InfoContext(
+		ctx,
+		"a station has a new job order",
+		"line",
+		o.Line,
+		"station",
+		o.Station,
+		"lot",
+		o.Lot,
+		"work_order",
+		o.WorkOrder,
+		"product",
+		o.Product,
+		"recipe",
+		o.Recipe,
+		"by",
+		o.By,
+		"peer",
+		o.Peer,
+	)
 	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
 }
 
@@ -104,7 +130,10 @@ func (s *Server) checkCameras(o inspection.JobOrder) error {
 func (s *Server) routeJobs(mux *router) {
 	mux.HandleFunc("GET /v1/job", func(w http.ResponseWriter, r *http.Request) {
 		req := &assayv1.GetJobRequest{}
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{"line": textField(&req.Line), "station": textField(&req.Station)})
+		err := readQuery(
+			r.URL.RawQuery,
+			map[string]func(string) error{"line": textField(&req.Line), "station": textField(&req.Station)},
+		)
 		var resp *assayv1.GetJobResponse
 		if err == nil {
 			resp, err = s.job(r.Context(), req)
@@ -115,15 +144,28 @@ func (s *Server) routeJobs(mux *router) {
 		}
 		s.writeMessage(w, r, resp)
 	})
-	mux.Handle("PUT /v1/job", withBody(s, "lot, work_order, product, recipe, expected and by", func(r *http.Request, body *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
-		if body.GetLine() != "" || body.GetStation() != "" {
-			return nil, fmt.Errorf("%w: line and station are query parameters: leave them out of the body", inspection.ErrInvalid)
-		}
-		if err := readQuery(r.URL.RawQuery, map[string]func(string) error{"line": textField(&body.Line), "station": textField(&body.Station)}); err != nil {
-			return nil, err
-		}
-		return s.setJob(r.Context(), body, r.RemoteAddr)
-	}))
+	mux.Handle(
+		"PUT /v1/job",
+		withBody(
+			s,
+			"lot, work_order, product, recipe, expected and by",
+			func(r *http.Request, body *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
+				if body.GetLine() != "" || body.GetStation() != "" {
+					return nil, fmt.Errorf(
+						"%w: line and station are query parameters: leave them out of the body",
+						inspection.ErrInvalid,
+					)
+				}
+				if err := readQuery(
+					r.URL.RawQuery,
+					map[string]func(string) error{"line": textField(&body.Line), "station": textField(&body.Station)},
+				); err != nil {
+					return nil, err
+				}
+				return s.setJob(r.Context(), body, r.RemoteAddr)
+			},
+		),
+	)
 }
 
 // assigned returns the message that announces the recipe of the station's job order.

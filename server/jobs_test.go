@@ -76,22 +76,38 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		{"fewer than none", path, `{"expected":-1,"by":"mes"}`, nil, 400, "expected is -1"},
 		{"a page of somebody else", path, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
-		if code, text := d.do(t, "PUT", c.path, c.body, c.headers...); code != c.want || !strings.Contains(strings.ReplaceAll(text, `": `, `":`), c.says) {
+		if code, text := d.do(
+			t,
+			"PUT",
+			c.path,
+			c.body,
+			c.headers...); code != c.want ||
+			!strings.Contains(strings.ReplaceAll(text, `": `, `":`), c.says) {
 			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
 		}
 	}
-	if len(d.orders.all) != 1 || d.orders.all[0].Lot != "L8" || d.orders.all[0].Expected != 500 || d.orders.all[0].Peer == "" {
+	if len(d.orders.all) != 1 || d.orders.all[0].Lot != "L8" || d.orders.all[0].Expected != 500 ||
+		d.orders.all[0].Peer == "" {
 		t.Fatalf("the record has %+v, want the one good order with its peer", d.orders.all)
 	}
 	client := assayv1.NewJobServiceClient(d.conn)
-	if _, err := client.SetJob(testContext(t), &assayv1.SetJobRequest{Line: "l1", Station: "s1", Lot: "L9", By: "mes"}); err != nil {
+	if _, err := client.SetJob(
+		testContext(t),
+		&assayv1.SetJobRequest{Line: "l1", Station: "s1", Lot: "L9", By: "mes"},
+	); err != nil {
 		t.Fatal(err)
 	}
 	resp, err := client.GetJob(testContext(t), &assayv1.GetJobRequest{Line: "l1", Station: "s1"})
-	if err != nil || resp.GetJob().GetLot() != "L9" || len(resp.GetEarlier()) != 1 || resp.GetEarlier()[0].GetLot() != "L8" {
+	if err != nil || resp.GetJob().GetLot() != "L9" || len(resp.GetEarlier()) != 1 ||
+		resp.GetEarlier()[0].GetLot() != "L8" {
 		t.Errorf("got %v, %v; want L9, and L8 before it", resp, err)
 	}
-	if _, err := client.GetJob(testContext(t), &assayv1.GetJobRequest{Line: "l1"}); status.Code(err) != codes.InvalidArgument {
+	if _, err := client.GetJob(
+		testContext(t),
+		&assayv1.GetJobRequest{Line: "l1"},
+	); status.Code(
+		err,
+	) != codes.InvalidArgument {
 		t.Errorf("no station: got %v, want INVALID_ARGUMENT", err)
 	}
 }
@@ -102,7 +118,8 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	d := open(t, nil)
 	set := func(o inspection.JobOrder) {
 		t.Helper()
-		o.Line, o.Station = "l1", "s1"
+		o.Line = "l1"
+		o.Station = "s1"
 		if _, err := d.orders.SetOrder(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
@@ -111,7 +128,8 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	h := hello("cam")
 	h.Recipe = ""
 	c := d.greet(t, h)
-	if a := c.welcome.GetAssigned(); a.GetRecipe().GetName() != "pcb" || a.GetRecipe().GetBudget().GetSeconds() != 2 || a.GetRecipe().GetFallback() != assayv1.Verdict_VERDICT_REVIEW {
+	if a := c.welcome.GetAssigned(); a.GetRecipe().GetName() != "pcb" || a.GetRecipe().GetBudget().GetSeconds() != 2 ||
+		a.GetRecipe().GetFallback() != assayv1.Verdict_VERDICT_REVIEW {
 		t.Fatalf("got %v, want the terms of pcb", a)
 	}
 	c.frame(1, []byte("x"))
@@ -124,14 +142,18 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	}
 	c.frame(2, []byte("x"), func(h *assayv1.FrameHeader) { h.Recipe = "pcb" })
 	c.answer()
-	c.frame(3, []byte("x"), func(h *assayv1.FrameHeader) { h.Lot, h.Recipe = "own", "pcb" })
+	c.frame(3, []byte("x"), func(h *assayv1.FrameHeader) {
+		h.Lot = "own"
+		h.Recipe = "pcb"
+	})
 	c.answer()
 	set(inspection.JobOrder{})
 	if a := c.recv().GetAssigned(); a == nil || a.GetRecipe() != nil {
 		t.Errorf("got %v, want that there is none", a)
 	}
 	c.frame(4, []byte("x"))
-	if a := c.answer(); a.GetRecorded() || a.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED || !strings.Contains(a.GetJudgement().GetDetail(), "job order") {
+	if a := c.answer(); a.GetRecorded() || a.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED ||
+		!strings.Contains(a.GetJudgement().GetDetail(), "job order") {
 		t.Errorf("got %v, want a frame without any recipe refused", a)
 	}
 	var got []string

@@ -20,7 +20,13 @@ func TestSerialsOfScannersAreOneEverywhere(t *testing.T) {
 	if got := d.desk.seen()[0].Frame.Serial; got != kept {
 		t.Errorf("the frame's serial is %q, want %q", got, kept)
 	}
-	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: &assayv1.Dropped{FirstSeq: 2, LastSeq: 2, Serial: scanned}}})
+	c.send(
+		&assayv1.InspectRequest{
+			Message: &assayv1.InspectRequest_Dropped{
+				Dropped: &assayv1.Dropped{FirstSeq: 2, LastSeq: 2, Serial: scanned},
+			},
+		},
+	)
 	if got := c.recv().GetRecorded(); len(got.GetDropped()) != 1 {
 		t.Fatalf("got %v, want frame 2 recorded as dropped", got)
 	}
@@ -28,7 +34,10 @@ func TestSerialsOfScannersAreOneEverywhere(t *testing.T) {
 		t.Errorf("the drop's serial is %q, want %q", got, kept)
 	}
 	client := assayv1.NewResultServiceClient(d.conn)
-	if _, err := client.ListResults(testContext(t), &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: scanned}}); err != nil {
+	if _, err := client.ListResults(
+		testContext(t),
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: scanned}},
+	); err != nil {
 		t.Fatal(err)
 	}
 	if got := d.results.last.Serial; got != kept {

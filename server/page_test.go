@@ -12,7 +12,9 @@ import (
 // TestThePageHasAPolicyOfItsOwn: the page may load and ask for what the node serves. What cameras and people sent stays
 // in the sandbox, and the page takes no path from the API.
 func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
-	page := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "page of "+r.URL.Path) })
+	page := http.HandlerFunc(
+		func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "page of "+r.URL.Path) },
+	)
 	d := openWith(t, nil, func(d *server.Deps) { d.Page = page })
 	for _, path := range []string{"/", "/assets/a.js"} {
 		resp, text := d.get(t, path)
@@ -28,8 +30,18 @@ func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
 	}
 	for path, want := range map[string]int{"/v1/results": 200, "/v1/nothing": 404, "/healthz": 200, "/v1/results/" + nobody + "/image": 404} {
 		resp, text := d.get(t, path)
-		if policy := resp.Header.Get("Content-Security-Policy"); resp.StatusCode != want || !strings.Contains(policy, "sandbox") || strings.Contains(text, "page of") {
-			t.Errorf("%s: got %d %q under %q, want %d of the API, in the sandbox", path, resp.StatusCode, text, policy, want)
+		if policy := resp.Header.Get(
+			"Content-Security-Policy",
+		); resp.StatusCode != want || !strings.Contains(policy, "sandbox") ||
+			strings.Contains(text, "page of") {
+			t.Errorf(
+				"%s: got %d %q under %q, want %d of the API, in the sandbox",
+				path,
+				resp.StatusCode,
+				text,
+				policy,
+				want,
+			)
 		}
 	}
 	if code, _ := d.do(t, "POST", "/", ""); code != http.StatusMethodNotAllowed {

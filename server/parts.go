@@ -40,7 +40,10 @@ func (g *partService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest
 }
 
 // WatchParts sends changes until the watcher disconnects or the node shuts down.
-func (g *partService) WatchParts(r *assayv1.WatchPartsRequest, stream grpc.ServerStreamingServer[assayv1.WatchPartsResponse]) error {
+func (g *partService) WatchParts(
+	r *assayv1.WatchPartsRequest,
+	stream grpc.ServerStreamingServer[assayv1.WatchPartsResponse],
+) error {
 	ctx, cancel := g.srv.untilDrained(stream.Context())
 	defer cancel()
 	for after := r.GetAfter(); ; {
@@ -97,7 +100,12 @@ func (s *Server) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*a
 }
 
 // partsAfter returns the next page of a watch.
-func (s *Server) partsAfter(ctx context.Context, r *assayv1.WatchPartsRequest, after string, wait time.Duration) (*assayv1.WatchPartsResponse, error) {
+func (s *Server) partsAfter(
+	ctx context.Context,
+	r *assayv1.WatchPartsRequest,
+	after string,
+	wait time.Duration,
+) (*assayv1.WatchPartsResponse, error) {
 	q, err := partQuery(r.GetFilter(), r.GetPageSize(), after)
 	if err != nil {
 		return nil, err
@@ -117,23 +125,48 @@ func (s *Server) partsAfter(ctx context.Context, r *assayv1.WatchPartsRequest, a
 // partQuery parses and validates a filter.
 func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
 	if pageSize < 0 || pageSize > maxPage {
-		return inspection.PartQuery{}, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, pageSize, maxPage)
+		return inspection.PartQuery{}, fmt.Errorf(
+			"%w: page_size is %d: give 1 to %d, or 0 for 100",
+			inspection.ErrInvalid,
+			pageSize,
+			maxPage,
+		)
 	}
 	q, err := proto.ToPartQuery(f)
 	if err != nil {
 		return q, err
 	}
 	q.CleanNames()
-	q.Limit, q.Cursor = int(pageSize), cursor
+	q.Limit = int(pageSize)
+	q.Cursor = cursor
 	return q, validQuery(inspection.Query{
-		Serial: q.Serial, Line: q.Line, Station: q.Station, Lot: q.Lot, WorkOrder: q.WorkOrder, Product: q.Product, Recipe: q.Recipe, RunID: q.RunID,
-		Verdicts: q.Verdicts, From: q.From, To: q.To, Cursor: q.Cursor,
+		Serial:    q.Serial,
+		Line:      q.Line,
+		Station:   q.Station,
+		Lot:       q.Lot,
+		WorkOrder: q.WorkOrder,
+		Product:   q.Product,
+		Recipe:    q.Recipe,
+		RunID:     q.RunID,
+		Verdicts:  q.Verdicts,
+		From:      q.From,
+		To:        q.To,
+		Cursor:    q.Cursor,
 	})
 }
 
 // mayPass is the interlock. An error never lets a part pass.
 func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assayv1.MayPassResponse, error) {
-	q, err := partQuery(&assayv1.PartFilter{Serial: r.GetSerial(), Line: r.GetLine(), Station: r.GetStation(), Recipe: r.GetRecipe()}, 0, "")
+	q, err := partQuery(
+		&assayv1.PartFilter{
+			Serial:  r.GetSerial(),
+			Line:    r.GetLine(),
+			Station: r.GetStation(),
+			Recipe:  r.GetRecipe(),
+		},
+		0,
+		"",
+	)
 	if err == nil {
 		err = proto.ValidTime("since", r.GetSince())
 	}
@@ -142,7 +175,11 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 	}
 	for _, f := range [...]struct{ name, value string }{{"serial", q.Serial}, {"line", q.Line}, {"station", q.Station}} {
 		if f.value == "" {
-			return nil, fmt.Errorf("%w: %s is empty: name the part and the station that it leaves", inspection.ErrInvalid, f.name)
+			return nil, fmt.Errorf(
+				"%w: %s is empty: name the part and the station that it leaves",
+				inspection.ErrInvalid,
+				f.name,
+			)
 		}
 	}
 	terms := inspection.InterlockTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
@@ -164,21 +201,47 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 }
 
 func fromPassage(p inspection.InterlockResult) *assayv1.MayPassResponse {
-	return &assayv1.MayPassResponse{Yes: p.Yes, Refusal: string(p.Refusal), Why: p.Why, Answered: timestamppb.Now()}
+	return &assayv1.MayPassResponse{
+		Yes:      p.Yes,
+		Refusal:  string(p.Refusal),
+		Why:      p.Why,
+		Answered: timestamppb.Now(),
+	}
 }
 
 // routeParts adds the REST endpoints of PartService.
 func (s *Server) routeParts(mux *router) {
-	mux.Handle("POST /v1/parts/{id}/serial", withBody(s, "serial", func(r *http.Request, body *assayv1.SetSerialRequest) (*assayv1.SetSerialResponse, error) {
-		return s.setSerial(r.Context(), body, r.RemoteAddr)
-	}))
-	mux.Handle("POST /v1/parts/{id}/dispositions", withBody(s, "operator and words", func(r *http.Request, body *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
-		return s.disposePart(r.Context(), body)
-	}))
+	mux.Handle(
+		"POST /v1/parts/{id}/serial",
+		withBody(
+			s,
+			"serial",
+			func(r *http.Request, body *assayv1.SetSerialRequest) (*assayv1.SetSerialResponse, error) {
+				return s.setSerial(r.Context(), body, r.RemoteAddr)
+			},
+		),
+	)
+	mux.Handle(
+		"POST /v1/parts/{id}/dispositions",
+		withBody(
+			s,
+			"operator and words",
+			func(r *http.Request, body *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
+				return s.disposePart(r.Context(), body)
+			},
+		),
+	)
 	mux.Handle("POST /v1/repairs", withBody(s, "serial, by, code and note", s.handleRepair))
-	mux.Handle("POST /v1/releases", withBody(s, "reason, and serials or all", func(r *http.Request, body *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
-		return s.releaseParts(r.Context(), body)
-	}))
+	mux.Handle(
+		"POST /v1/releases",
+		withBody(
+			s,
+			"reason, and serials or all",
+			func(r *http.Request, body *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
+				return s.releaseParts(r.Context(), body)
+			},
+		),
+	)
 	mux.HandleFunc("GET /v1/parts", s.handleParts)
 	mux.HandleFunc("GET /v1/parts/{id}", func(w http.ResponseWriter, r *http.Request) {
 		resp, err := s.part(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})
@@ -193,13 +256,19 @@ func (s *Server) routeParts(mux *router) {
 
 // handleParts lists parts, or with after the changes from there on.
 func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
-	f, list := &assayv1.PartFilter{}, &assayv1.ListPartsRequest{}
+	f := &assayv1.PartFilter{}
+	list := &assayv1.ListPartsRequest{}
 	list.Filter = f
 	var after string
 	var wait time.Duration
 	fields := map[string]func(string) error{
-		"verdict": verdictField(&f.Verdicts), "from": timeField(&f.From), "to": timeField(&f.To), "cursor": textField(&list.Cursor),
-		"page_size": numberField(&list.PageSize), "after": textField(&after), "wait": func(v string) (err error) {
+		"verdict":   verdictField(&f.Verdicts),
+		"from":      timeField(&f.From),
+		"to":        timeField(&f.To),
+		"cursor":    textField(&list.Cursor),
+		"page_size": numberField(&list.PageSize),
+		"after":     textField(&after),
+		"wait": func(v string) (err error) {
 			if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxWait {
 				return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxWait)
 			}
@@ -207,8 +276,14 @@ func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
 		},
 	}
 	for name, field := range map[string]*string{
-		"serial": &f.Serial, "line": &f.Line, "station": &f.Station, "lot": &f.Lot, "work_order": &f.WorkOrder, "product": &f.Product,
-		"recipe": &f.Recipe, "run_id": &f.RunId,
+		"serial":     &f.Serial,
+		"line":       &f.Line,
+		"station":    &f.Station,
+		"lot":        &f.Lot,
+		"work_order": &f.WorkOrder,
+		"product":    &f.Product,
+		"recipe":     &f.Recipe,
+		"run_id":     &f.RunId,
 	} {
 		fields[name] = textField(field)
 	}
@@ -217,9 +292,16 @@ func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil:
 	case !changes && wait > 0:
-		err = fmt.Errorf("%w: wait needs after: give the cursor of the answer before, 0 for the first change, or after= for what comes from now on", inspection.ErrInvalid)
+		err = fmt.Errorf(
+			"%w: wait needs after: give the cursor of the answer before, 0 for the first change, "+
+				"or after= for what comes from now on",
+			inspection.ErrInvalid,
+		)
 	case changes && list.GetCursor() != "":
-		err = fmt.Errorf("%w: after and cursor exclude each other: one is for changes, one for pages", inspection.ErrInvalid)
+		err = fmt.Errorf(
+			"%w: after and cursor exclude each other: one is for changes, one for pages",
+			inspection.ErrInvalid,
+		)
 	}
 	if err != nil {
 		s.failHTTP(w, r, err)
@@ -256,8 +338,11 @@ func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
 func (s *Server) handleInterlock(w http.ResponseWriter, r *http.Request) {
 	req := &assayv1.MayPassRequest{}
 	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"serial": textField(&req.Serial), "line": textField(&req.Line), "station": textField(&req.Station), "recipe": textField(&req.Recipe),
-		"since": timeField(&req.Since),
+		"serial":  textField(&req.Serial),
+		"line":    textField(&req.Line),
+		"station": textField(&req.Station),
+		"recipe":  textField(&req.Recipe),
+		"since":   timeField(&req.Since),
 	})
 	var resp *assayv1.MayPassResponse
 	if err == nil {

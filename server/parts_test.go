@@ -53,8 +53,13 @@ func (p *parts) ListParts(_ context.Context, q inspection.PartQuery) (inspection
 	return inspection.PartPage{Parts: p.rows, Next: "more"}, p.err
 }
 
-func (p *parts) PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error) {
-	p.query, p.asked = q, c
+func (p *parts) PartsAfter(
+	ctx context.Context,
+	c inspection.PartChanges,
+	q inspection.PartQuery,
+) (inspection.PartPage, error) {
+	p.query = q
+	p.asked = c
 	if c.After == "1" {
 		select {
 		case <-ctx.Done():
@@ -75,7 +80,11 @@ func (p *parts) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 	return row, err
 }
 
-func (p *parts) DisposePart(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Part, error) {
+func (p *parts) DisposePart(
+	ctx context.Context,
+	id inspection.ResultID,
+	words ...inspection.Disposition,
+) (inspection.Part, error) {
 	row, err := p.Part(ctx, id)
 	if err == nil {
 		p.words = append(p.words, words...)
@@ -88,8 +97,13 @@ type deliveries struct{}
 
 func (deliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, error) {
 	return []inspection.DeliveryStatus{{
-		Name: "mes", URL: "http://mes/", Behind: 7, FailingSince: time.Unix(5, 0), LastError: "503", Refused: 1,
-		Latest: []inspection.RefusedPart{{Part: partID, Revision: 3, Error: "422", At: time.Unix(6, 0)}},
+		Name:         "mes",
+		URL:          "http://mes/",
+		Behind:       7,
+		FailingSince: time.Unix(5, 0),
+		LastError:    "503",
+		Refused:      1,
+		Latest:       []inspection.RefusedPart{{Part: partID, Revision: 3, Error: "422", At: time.Unix(6, 0)}},
 	}}, nil
 }
 
@@ -107,7 +121,8 @@ func TestDeliveries(t *testing.T) {
 	if err != nil || len(resp.GetDeliveries()) != 1 {
 		t.Fatalf("got %v, %v", resp, err)
 	}
-	if m := resp.GetDeliveries()[0]; m.GetBehind() != 7 || m.GetFailingSince().GetSeconds() != 5 || m.GetLatestRefused()[0].GetId() != partID {
+	if m := resp.GetDeliveries()[0]; m.GetBehind() != 7 || m.GetFailingSince().GetSeconds() != 5 ||
+		m.GetLatestRefused()[0].GetId() != partID {
 		t.Errorf("got %v", m)
 	}
 	for want, req := range map[codes.Code]*assayv1.ReplayRequest{
@@ -124,7 +139,15 @@ func TestDeliveries(t *testing.T) {
 const partID = "208f21b5ff2d93c47320dc96cf64a647"
 
 func partOf(serial string, v inspection.Verdict, asked ...string) inspection.Part {
-	p := inspection.Part{ID: partID, Line: "l", Station: "s", Serial: serial, Run: 2, Recipe: "pcb", First: time.Unix(100, 0)}
+	p := inspection.Part{
+		ID:      partID,
+		Line:    "l",
+		Station: "s",
+		Serial:  serial,
+		Run:     2,
+		Recipe:  "pcb",
+		First:   time.Unix(100, 0),
+	}
 	p.Add(inspection.PartSpec{Views: asked}, "top", v)
 	p.Views[0].Results = []inspection.ResultID{partID}
 	return p
@@ -134,7 +157,12 @@ func partOf(serial string, v inspection.Verdict, asked ...string) inspection.Par
 func TestInterlock(t *testing.T) {
 	d := open(t, nil)
 	d.parts.rows = []inspection.Part{
-		partOf("GOOD/1", inspection.Pass), partOf("BAD", inspection.Fail), partOf("HALF", inspection.Pass, "top", "bottom"),
+		partOf(
+			"GOOD/1",
+			inspection.Pass,
+		),
+		partOf("BAD", inspection.Fail),
+		partOf("HALF", inspection.Pass, "top", "bottom"),
 	}
 	for query, want := range map[string]struct {
 		status int
@@ -172,10 +200,18 @@ func TestInterlock(t *testing.T) {
 		t.Errorf("by gRPC: got %v, %v; want a no that names run 2", resp, err)
 	}
 	d.parts.err = inspection.ErrNotReady
-	if resp, body := d.get(t, "/v1/interlock?serial=GOOD%2F1&line=l&station=s"); resp.StatusCode != http.StatusServiceUnavailable {
+	if resp, body := d.get(
+		t,
+		"/v1/interlock?serial=GOOD%2F1&line=l&station=s",
+	); resp.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("without the record: got %d %s, want 503", resp.StatusCode, body)
 	}
-	if _, err := client.MayPass(testContext(t), &assayv1.MayPassRequest{Serial: "GOOD/1", Line: "l", Station: "s"}); status.Code(err) != codes.Unavailable {
+	if _, err := client.MayPass(
+		testContext(t),
+		&assayv1.MayPassRequest{Serial: "GOOD/1", Line: "l", Station: "s"},
+	); status.Code(
+		err,
+	) != codes.Unavailable {
 		t.Errorf("without the record, by gRPC: got %v, want UNAVAILABLE", err)
 	}
 }
@@ -183,7 +219,12 @@ func TestInterlock(t *testing.T) {
 func TestPartsAreListed(t *testing.T) {
 	d := open(t, nil)
 	d.parts.rows = []inspection.Part{partOf("A", inspection.Pass, "top", "bottom")}
-	resp, body := d.get(t, "/v1/parts?serial="+url.QueryEscape("A \n")+"&lot=L7&verdict=PASS&verdict=fail&page_size=5&from=2026-01-01T00:00:00Z")
+	resp, body := d.get(
+		t,
+		"/v1/parts?serial="+url.QueryEscape(
+			"A \n",
+		)+"&lot=L7&verdict=PASS&verdict=fail&page_size=5&from=2026-01-01T00:00:00Z",
+	)
 	if resp.StatusCode != http.StatusOK {
 		t.Fatalf("got %d %s", resp.StatusCode, body)
 	}
@@ -195,7 +236,11 @@ func TestPartsAreListed(t *testing.T) {
 	if q := d.parts.query; q.Serial != "A" || q.Lot != "L7" || q.Limit != 5 || len(q.Verdicts) != 2 || q.From.IsZero() {
 		t.Errorf("the store was asked for %+v", q)
 	}
-	if resp, body := d.get(t, "/v1/parts/"+partID); resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) {
+	if resp, body := d.get(
+		t,
+		"/v1/parts/"+partID,
+	); resp.StatusCode != http.StatusOK ||
+		!strings.Contains(body, partID) {
 		t.Errorf("by id: got %d %s", resp.StatusCode, body)
 	}
 	for path, want := range map[string]int{
@@ -218,16 +263,26 @@ func TestPartsAreListed(t *testing.T) {
 func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	d := open(t, nil)
 	d.parts.rows = []inspection.Part{partOf("A", inspection.Pass)}
-	if resp, body := d.get(t, "/v1/parts?after=0&wait=30s&station=s"); resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) || !strings.Contains(body, `"cursor"`) {
+	if resp, body := d.get(
+		t,
+		"/v1/parts?after=0&wait=30s&station=s",
+	); resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) ||
+		!strings.Contains(body, `"cursor"`) {
 		t.Errorf("got %d %s, want the part and a cursor", resp.StatusCode, body)
 	}
-	if d.parts.asked != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) || d.parts.query.Station != "s" || d.parts.query.Cursor != "" {
+	if d.parts.asked != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) || d.parts.query.Station != "s" ||
+		d.parts.query.Cursor != "" {
 		t.Errorf("the store was asked for %+v, %+v", d.parts.asked, d.parts.query)
 	}
-	if resp, body := d.get(t, "/v1/parts?after=1&wait=1ms"); resp.StatusCode != http.StatusOK || strings.Contains(body, partID) {
+	if resp, body := d.get(
+		t,
+		"/v1/parts?after=1&wait=1ms",
+	); resp.StatusCode != http.StatusOK ||
+		strings.Contains(body, partID) {
 		t.Errorf("got %d %s, want no part", resp.StatusCode, body)
 	}
-	stream, err := assayv1.NewPartServiceClient(d.conn).WatchParts(testContext(t), &assayv1.WatchPartsRequest{After: "0"})
+	stream, err := assayv1.NewPartServiceClient(d.conn).
+		WatchParts(testContext(t), &assayv1.WatchPartsRequest{After: "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +297,8 @@ func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 func TestPartsAreWritten(t *testing.T) {
 	d := open(t, nil)
 	d.parts.rows = []inspection.Part{partOf("", inspection.Pass)}
-	serial, words := "/v1/parts/"+partID+"/serial", "/v1/parts/"+partID+"/dispositions"
+	serial := "/v1/parts/" + partID + "/serial"
+	words := "/v1/parts/" + partID + "/dispositions"
 	good := `{"operator":"Li","words":[{"id":"a","kind":"judged_good","code":"FC-7"}]}`
 	for _, c := range []struct {
 		what, path, body string
@@ -262,7 +318,13 @@ func TestPartsAreWritten(t *testing.T) {
 		{"another site's page gives a serial", serial, `{"serial":"A"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 		{"another site's page judges", words, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
-		if code, text := d.do(t, "POST", c.path, c.body, c.headers...); code != c.want || !strings.Contains(strings.ReplaceAll(text, `": "`, `":"`), c.says) {
+		if code, text := d.do(
+			t,
+			"POST",
+			c.path,
+			c.body,
+			c.headers...); code != c.want ||
+			!strings.Contains(strings.ReplaceAll(text, `": "`, `":"`), c.says) {
 			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
 		}
 	}
@@ -271,10 +333,20 @@ func TestPartsAreWritten(t *testing.T) {
 	}
 	d.parts.rows[0].Serial = "B"
 	client := assayv1.NewPartServiceClient(d.conn)
-	if _, err := client.SetSerial(testContext(t), &assayv1.SetSerialRequest{Id: partID, Serial: "A"}); status.Code(err) != codes.AlreadyExists {
+	if _, err := client.SetSerial(
+		testContext(t),
+		&assayv1.SetSerialRequest{Id: partID, Serial: "A"},
+	); status.Code(
+		err,
+	) != codes.AlreadyExists {
 		t.Errorf("a part with another serial: got %v, want ALREADY_EXISTS", err)
 	}
-	if _, err := client.DisposePart(testContext(t), &assayv1.DisposePartRequest{Id: partID}); status.Code(err) != codes.InvalidArgument {
+	if _, err := client.DisposePart(
+		testContext(t),
+		&assayv1.DisposePartRequest{Id: partID},
+	); status.Code(
+		err,
+	) != codes.InvalidArgument {
 		t.Errorf("no words: got %v, want INVALID_ARGUMENT", err)
 	}
 }

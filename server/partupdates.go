@@ -17,7 +17,10 @@ func (g *partService) SetSerial(ctx context.Context, r *assayv1.SetSerialRequest
 	return resp, nil
 }
 
-func (g *partService) DisposePart(ctx context.Context, r *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
+func (g *partService) DisposePart(
+	ctx context.Context,
+	r *assayv1.DisposePartRequest,
+) (*assayv1.DisposePartResponse, error) {
 	resp, err := g.srv.disposePart(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "DisposePart", err)
@@ -25,8 +28,13 @@ func (g *partService) DisposePart(ctx context.Context, r *assayv1.DisposePartReq
 	return resp, nil
 }
 
-func (s *Server) setSerial(ctx context.Context, r *assayv1.SetSerialRequest, from string) (*assayv1.SetSerialResponse, error) {
-	id, serial := inspection.ResultID(r.GetId()), inspection.CleanName(r.GetSerial())
+func (s *Server) setSerial(
+	ctx context.Context,
+	r *assayv1.SetSerialRequest,
+	from string,
+) (*assayv1.SetSerialResponse, error) {
+	id := inspection.ResultID(r.GetId())
+	serial := inspection.CleanName(r.GetSerial())
 	if err := validID(id); err != nil {
 		return nil, err
 	}

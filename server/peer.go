@@ -23,8 +23,13 @@ type peerService struct {
 // Judge reports problems with the frame or this node in the answer. Only protocol errors return a status.
 func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.PeerAnswer]) error {
 	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
-		return status.Errorf(codes.FailedPrecondition, "the caller has protocol %d and node %s has %d: upgrade the older one",
-			theirs, p.srv.cfg.Node, inspection.Protocol)
+		return status.Errorf(
+			codes.FailedPrecondition,
+			"the caller has protocol %d and node %s has %d: upgrade the older one",
+			theirs,
+			p.srv.cfg.Node,
+			inspection.Protocol,
+		)
 	}
 	var up proto.Upstream
 	if err := rpc.RecvMsg(&up); err != nil {
@@ -35,21 +40,31 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 	defer image.Release()
 	frame := up.Msg.GetFrame()
 	if frame.GetJob() == nil {
-		return status.Error(codes.InvalidArgument, "the message is not a frame with a job: cameras call InspectionService.Inspect")
+		return status.Error(
+			codes.InvalidArgument,
+			"the message is not a frame with a job: cameras call InspectionService.Inspect",
+		)
 	}
 	job := proto.ToJob(frame, image, received)
 	answer := &assayv1.PeerAnswer{}
 	var err error
-	if job.Recipe, job.Model, err = p.srv.deps.Peer.Prepared(frame.GetJob().GetRecipeDigest(), frame.GetJob().GetModelDigest()); err == nil && image != nil {
+	if job.Recipe, job.Model, err = p.srv.deps.Peer.Prepared(
+		frame.GetJob().GetRecipeDigest(),
+		frame.GetJob().GetModelDigest(),
+	); err == nil &&
+		image != nil {
 		err = p.judge(rpc.Context(), job, answer)
 	}
 	if err != nil {
-		answer.Outcome = &assayv1.PeerAnswer_Refusal{Refusal: &assayv1.Refusal{Reason: string(inspection.ReasonFor(err)), Detail: toClientError(err).text}}
+		answer.Outcome = &assayv1.PeerAnswer_Refusal{
+			Refusal: &assayv1.Refusal{Reason: string(inspection.ReasonFor(err)), Detail: toClientError(err).text},
+		}
 	}
 	if image != nil {
 		p.srv.metrics.forPeer(err)
 	}
-	answer.Forecast, answer.Took = proto.FromForecast(p.forecast(job)), proto.FromDuration(time.Since(received))
+	answer.Forecast = proto.FromForecast(p.forecast(job))
+	answer.Took = proto.FromDuration(time.Since(received))
 	return rpc.SendAndClose(answer)
 }
 
@@ -88,6 +103,8 @@ func (p *peerService) forecast(job inspection.Job) inspection.Forecast {
 }
 
 // CopyModel takes a version that another node has learned.
-func (p *peerService) CopyModel(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) error {
+func (p *peerService) CopyModel(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+) error {
 	return (&modelService{srv: p.srv}).PushModel(stream)
 }

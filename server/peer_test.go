@@ -63,7 +63,13 @@ func TestANodeJudgesForAnother(t *testing.T) {
 			return inspection.Judgement{Verdict: v, Model: job.Model}, err
 		}
 	}
-	key := inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J0000000000000000000000A", Seq: 7}
+	key := inspection.FrameKey{
+		Line:    "l",
+		Station: "s",
+		Camera:  "c",
+		Session: "01J0000000000000000000000A",
+		Seq:     7,
+	}
 	for _, c := range []struct {
 		name    string
 		recipe  string
@@ -81,30 +87,64 @@ func TestANodeJudgesForAnother(t *testing.T) {
 	} {
 		d.peer.inspect = c.inspect
 		job := inspection.Job{
-			Frame:  inspection.Frame{Key: key, Attempt: 1, Recipe: "there", View: "top", Image: inspection.Image{Format: inspection.FormatJPEG}},
-			Recipe: &inspection.Recipe{Digest: c.recipe}, Model: inspection.ModelRef{Digest: "m"}, Deadline: time.Now().Add(5 * time.Hour),
+			Frame: inspection.Frame{
+				Key:     key,
+				Attempt: 1,
+				Recipe:  "there",
+				View:    "top",
+				Image:   inspection.Image{Format: inspection.FormatJPEG},
+			},
+			Recipe:   &inspection.Recipe{Digest: c.recipe},
+			Model:    inspection.ModelRef{Digest: "m"},
+			Deadline: time.Now().Add(5 * time.Hour),
 		}
-		answer, err := d.judge(t, &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, 0)}}, c.image)
+		answer, err := d.judge(
+			t,
+			&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, 0)}},
+			c.image,
+		)
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		if v, reason := proto.ToJudgement(answer.GetJudgement()).Verdict, answer.GetRefusal().GetReason(); v != c.verdict || reason != string(c.reason) {
+		if v, reason := proto.ToJudgement(
+			answer.GetJudgement(),
+		).Verdict, answer.GetRefusal().
+			GetReason(); v != c.verdict ||
+			reason != string(c.reason) {
 			t.Errorf("%s: got %v and refusal %v, want %v and %q", c.name, v, answer.GetRefusal(), c.verdict, c.reason)
 		}
 		if f := proto.ToForecast(answer.GetForecast()); c.recipe == "r" && f.Wait != 5*time.Hour {
 			t.Errorf("%s: got forecast %+v, want that of the next frame with as much time", c.name, f)
 		}
 	}
-	if got.Frame.Key != key || got.Frame.View != "top" || string(got.Frame.Image.Data.Bytes()) != "jpeg" || got.Recipe.Name != "here" {
+	if got.Frame.Key != key || got.Frame.View != "top" || string(got.Frame.Image.Data.Bytes()) != "jpeg" ||
+		got.Recipe.Name != "here" {
 		t.Errorf("the engine got %+v, want the frame with the recipe that is ready here", got)
 	}
-	if judged, refused := metric(t, d, "assay_server_peer_frames_total", "outcome=judged"), metric(t, d, "assay_server_peer_frames_total", "outcome=refused"); judged != 1 || refused != 4 {
+	if judged, refused := metric(
+		t,
+		d,
+		"assay_server_peer_frames_total",
+		"outcome=judged",
+	), metric(
+		t,
+		d,
+		"assay_server_peer_frames_total",
+		"outcome=refused",
+	); judged != 1 ||
+		refused != 4 {
 		t.Errorf("got %v judged and %v refused counted, want 1 and 4", judged, refused)
 	}
 	if n := len(d.desk.seen()); n > 0 {
 		t.Errorf("the desk got %d frames of another node, want none: they are recorded there", n)
 	}
-	if _, err := d.judge(t, &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}}, "jpeg"); status.Code(err) != codes.InvalidArgument {
+	if _, err := d.judge(
+		t,
+		&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
+		"jpeg",
+	); status.Code(
+		err,
+	) != codes.InvalidArgument {
 		t.Errorf("a frame without a job: got %v, want INVALID_ARGUMENT", err)
 	}
 }

@@ -26,7 +26,10 @@ type productService struct {
 	srv *Server
 }
 
-func (g *productService) ListProducts(ctx context.Context, _ *assayv1.ListProductsRequest) (*assayv1.ListProductsResponse, error) {
+func (g *productService) ListProducts(
+	ctx context.Context,
+	_ *assayv1.ListProductsRequest,
+) (*assayv1.ListProductsResponse, error) {
 	resp, err := g.srv.listProducts(ctx)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ListProducts", err)
@@ -42,7 +45,10 @@ func (g *productService) Learn(ctx context.Context, r *assayv1.LearnRequest) (*a
 	return resp, nil
 }
 
-func (g *productService) ActivateProposal(ctx context.Context, r *assayv1.ActivateProposalRequest) (*assayv1.ActivateProposalResponse, error) {
+func (g *productService) ActivateProposal(
+	ctx context.Context,
+	r *assayv1.ActivateProposalRequest,
+) (*assayv1.ActivateProposalResponse, error) {
 	resp, err := g.srv.activateProposal(ctx, r, peerOf(ctx))
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ActivateProposal", err)
@@ -90,13 +96,25 @@ func (s *Server) learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.L
 	return &assayv1.LearnResponse{Report: proto.FromLearningReport(report)}, nil
 }
 
-func (s *Server) activateProposal(ctx context.Context, r *assayv1.ActivateProposalRequest, from string) (*assayv1.ActivateProposalResponse, error) {
+func (s *Server) activateProposal(
+	ctx context.Context,
+	r *assayv1.ActivateProposalRequest,
+	from string,
+) (*assayv1.ActivateProposalResponse, error) {
 	by := author(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, "")); err != nil {
 		return nil, err
 	}
 	a, err := abortOnDrain(ctx, s, func(ctx context.Context) (inspection.Activation, error) {
-		return s.deps.Products.Activate(ctx, inspection.Activation{Model: r.GetName(), To: r.GetVersion(), By: by, Peer: from})
+		return s.deps.Products.Activate(
+			ctx,
+			inspection.Activation{
+				Model: r.GetName(),
+				To:    r.GetVersion(),
+				By:    by,
+				Peer:  from,
+			},
+		)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("activate %s@%s: %w", r.GetName(), r.GetVersion(), err)
@@ -132,7 +150,8 @@ func (s *Server) routeProducts(mux *router) {
 // longRunning gives a request an hour in place of the server's timeouts.
 func (s *Server) longRunning(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c, end := http.NewResponseController(w), time.Now().Add(time.Hour)
+		c := http.NewResponseController(w)
+		end := time.Now().Add(time.Hour)
 		if err := errors.Join(c.SetReadDeadline(end), c.SetWriteDeadline(end)); err != nil {
 			s.failHTTP(w, r, err)
 			return

@@ -28,12 +28,17 @@ type productForm struct {
 func (s *Server) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxProductForm)
 	if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
-		s.failHTTP(w, r, fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err))
+		s.failHTTP(
+			w,
+			r,
+			fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err),
+		)
 		return
 	}
 	defer func() { _ = r.MultipartForm.RemoveAll() }()
 	form, err := readProductForm(r.MultipartForm, int64(s.cfg.MaxFrameBytes))
-	form.By, form.Peer = author(r.Context(), form.By), r.RemoteAddr
+	form.By = author(r.Context(), form.By)
+	form.Peer = r.RemoteAddr
 	if err == nil {
 		err = validateAuthor(form.By, "")
 	}
@@ -71,8 +76,14 @@ func (s *Server) assignStation(ctx context.Context, f productForm) error {
 			inspection.ErrRefused, o.Recipe)
 	}
 	_, err := s.setJob(ctx, &assayv1.SetJobRequest{
-		Line: f.station.Line, Station: f.station.Station, Recipe: f.Name, By: f.By,
-		Lot: o.Lot, WorkOrder: o.WorkOrder, Product: o.Product, Expected: int32(o.Expected),
+		Line:      f.station.Line,
+		Station:   f.station.Station,
+		Recipe:    f.Name,
+		By:        f.By,
+		Lot:       o.Lot,
+		WorkOrder: o.WorkOrder,
+		Product:   o.Product,
+		Expected:  int32(o.Expected),
 	}, f.Peer)
 	return err
 }
@@ -91,14 +102,17 @@ func readProductForm(m *multipart.Form, maxImage int64) (f productForm, err erro
 				return f, fmt.Errorf("%w: file %.80q: send it in the field image, with at most %d bytes",
 					inspection.ErrInvalid, h.Filename, maxImage)
 			}
-			f.Files = append(f.Files, inspection.ImageFile{Name: inspection.TruncateDetail(h.Filename), Read: func() ([]byte, error) {
-				file, err := h.Open()
-				if err != nil {
-					return nil, err
-				}
-				data, err := io.ReadAll(file)
-				return data, errors.Join(err, file.Close())
-			}})
+			f.Files = append(f.Files, inspection.ImageFile{
+				Name: inspection.TruncateDetail(h.Filename),
+				Read: func() ([]byte, error) {
+					file, err := h.Open()
+					if err != nil {
+						return nil, err
+					}
+					data, err := io.ReadAll(file)
+					return data, errors.Join(err, file.Close())
+				},
+			})
 		}
 	}
 	if f.station.CleanNames(); f.station.Line+f.station.Station != "" {
@@ -116,7 +130,8 @@ func (f *productForm) set(key, value string) (err error) {
 	case "size":
 		f.Size, err = strconv.Atoi(value)
 	case "by":
-		f.By, err = value, inspection.ValidName("by", value)
+		f.By = value
+		err = inspection.ValidName("by", value)
 	case "line":
 		f.station.Line = value
 	case "station":
@@ -128,13 +143,19 @@ func (f *productForm) set(key, value string) (err error) {
 	case "accept_hidden":
 		f.AcceptHidden, err = strconv.ParseBool(value)
 	case "result":
-		f.Results, err = append(f.Results, inspection.ResultID(value)), validID(inspection.ResultID(value))
+		f.Results = append(f.Results, inspection.ResultID(value))
+		err = validID(inspection.ResultID(value))
 	case "ignore":
 		var x1, y1, x2, y2 uint32
 		if _, err := fmt.Sscanf(value+"\n", "%d,%d,%d,%d\n", &x1, &y1, &x2, &y2); err != nil || x1 >= x2 || y1 >= y2 {
 			return errors.New("want left,top,right,bottom in whole px, with left < right and top < bottom")
 		}
-		f.Ignore = append(f.Ignore, inspection.Box{X1: float64(x1), Y1: float64(y1), X2: float64(x2), Y2: float64(y2)})
+		f.Ignore = append(f.Ignore, inspection.Box{
+			X1: float64(x1),
+			Y1: float64(y1),
+			X2: float64(x2),
+			Y2: float64(y2),
+		})
 	default:
 		err = errors.New("use name, grade, size, by, line, station, result, ignore, dry_run, accept_warnings, " +
 			"accept_hidden, or image for files")

@@ -20,7 +20,13 @@ import (
 func TestForwardedCallsAreNotLocal(t *testing.T) {
 	d := open(t, nil)
 	for _, header := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP", "Via"} {
-		if resp, body := d.get(t, "/v1/results", header, "x"); resp.StatusCode != 403 || !strings.Contains(body, "access.require") {
+		if resp, body := d.get(
+			t,
+			"/v1/results",
+			header,
+			"x",
+		); resp.StatusCode != 403 ||
+			!strings.Contains(body, "access.require") {
 			t.Errorf("%s: got %d %s, want 403 with the remedy", header, resp.StatusCode, body)
 		}
 		ctx := metadata.AppendToOutgoingContext(testContext(t), header, "x")
@@ -43,7 +49,8 @@ func startNginx(t *testing.T, block string, files map[string][]byte) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, address := t.TempDir(), lis.Addr().String()
+	dir := t.TempDir()
+	address := lis.Addr().String()
 	conf := "daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off;\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		conf += kind + "_temp_path temp;\n"
@@ -73,8 +80,19 @@ func startNginx(t *testing.T, block string, files map[string][]byte) string {
 func TestBareNginxIsNotLocal(t *testing.T) {
 	g := openGuarded(t) // for its keys and its client
 	d := openWith(t, nil, func(d *server.Deps) { d.Access = g.book })
-	at := "http://" + startNginx(t, "server { listen LISTEN; location / { proxy_pass http://"+d.HTTPAddr()+"; } }", map[string][]byte{})
-	if resp, body := g.request(t, "GET", at+"/v1/results", "", ""); resp.StatusCode != 403 || !strings.Contains(body, "access.require") {
+	at := "http://" + startNginx(
+		t,
+		"server { listen LISTEN; location / { proxy_pass http://"+d.HTTPAddr()+"; } }",
+		map[string][]byte{},
+	)
+	if resp, body := g.request(
+		t,
+		"GET",
+		at+"/v1/results",
+		"",
+		"",
+	); resp.StatusCode != 403 ||
+		!strings.Contains(body, "access.require") {
 		t.Errorf("got %d %s, want 403 with the remedy", resp.StatusCode, body)
 	}
 	for key, want := range map[string]int{"unknown": 401, g.key(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
@@ -95,8 +113,11 @@ func TestTheNginxExampleOfTheDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := "https://" + startNginx(t, strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", g.HTTPAddr()).Replace(block),
-		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": g.keeper.Trust()})
+	at := "https://" + startNginx(
+		t,
+		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", g.HTTPAddr()).Replace(block),
+		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": g.keeper.Trust()},
+	)
 	for key, want := range map[string]int{"": 401, g.key(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
 		if resp, body := g.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
 			t.Errorf("got %d %s, want %d", resp.StatusCode, body, want)

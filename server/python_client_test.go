@@ -30,8 +30,12 @@ import (
 // time, every frame and every fallback verdict of the camera ends up recorded once under its key, also when a node
 // dies.
 func TestPythonClient(t *testing.T) {
-	limit := func(c *server.Config) { c.MaxFrameBytes, c.Credits = 64<<10, 3 }
-	first, second := open(t, limit), open(t, func(c *server.Config) {
+	limit := func(c *server.Config) {
+		c.MaxFrameBytes = 64 << 10
+		c.Credits = 3
+	}
+	first := open(t, limit)
+	second := open(t, func(c *server.Config) {
 		limit(c)
 		c.Node = "node-2"
 	})
@@ -53,7 +57,10 @@ func TestPythonClient(t *testing.T) {
 		}
 		switch n := arrived.Add(1); {
 		case n == 3: // the client hears of the second node while all its credits are in use
-			first.members.set(inspection.MemberStatus{Name: "node-1"}, inspection.MemberStatus{GRPC: second.GRPCAddr(), Verified: true})
+			first.members.set(
+				inspection.MemberStatus{Name: "node-1"},
+				inspection.MemberStatus{GRPC: second.GRPCAddr(), Verified: true},
+			)
 			fallthrough
 		case n < 3:
 			full.Done()
@@ -63,7 +70,18 @@ func TestPythonClient(t *testing.T) {
 		return scene.judge(ctx, job)
 	})
 
-	args := []string{"--address", first.GRPCAddr(), "--recipe", "pcb", "--view", "top", "--budget", "5", "--at-once", "8"}
+	args := []string{
+		"--address",
+		first.GRPCAddr(),
+		"--recipe",
+		"pcb",
+		"--view",
+		"top",
+		"--budget",
+		"5",
+		"--at-once",
+		"8",
+	}
 	var serials []string
 	for i := range 20 {
 		serials = append(serials, fmt.Sprintf("good-%02d", i))
@@ -122,7 +140,9 @@ func TestPythonClientDeadline(t *testing.T) {
 			return inspection.Answer{}, ctx.Err()
 		}
 	})
-	args := append([]string{"--address", d.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"}, pictureFiles(t, []string{"slow"}, 0)...)
+	args := append(
+		[]string{"--address", d.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
+		pictureFiles(t, []string{"slow"}, 0)...)
 	got := run(t, 3, args...)["slow.jpg"]
 	if got.Verdict != "REVIEW" || got.By != "camera" || got.MS < 450 {
 		t.Errorf("got %+v, want the recipe's fallback REVIEW by the camera at the deadline of 500 ms", got)
@@ -153,13 +173,18 @@ type scene struct {
 }
 
 func newScene() *scene {
-	return &scene{recorded: map[inspection.FrameKey]string{}, serials: map[string]inspection.FrameKey{}, attempts: map[string][]int{}}
+	return &scene{
+		recorded: map[inspection.FrameKey]string{},
+		serials:  map[string]inspection.FrameKey{},
+		attempts: map[string][]int{},
+	}
 }
 
 func (s *scene) judge(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key, serial := job.Frame.Key, job.Frame.Serial
+	key := job.Frame.Key
+	serial := job.Frame.Serial
 	s.attempts[serial] = append(s.attempts[serial], job.Frame.Attempt)
 	if known, ok := s.serials[serial]; ok && known != key {
 		return inspection.Answer{}, fmt.Errorf("serial %s came under %v and %v", serial, known, key)
@@ -201,7 +226,8 @@ func (s *scene) check(t *testing.T, desks ...*desk) {
 		t.Errorf("got drops %v, want the invalid and the too large frame", reasons)
 	}
 	invalid := s.serials["invalid"].Seq
-	if r := reasons[fmt.Sprint(invalid, "-", invalid)]; !strings.HasPrefix(r, "INVALID: ") || !strings.Contains(r, "breaks a rule") {
+	if r := reasons[fmt.Sprint(invalid, "-", invalid)]; !strings.HasPrefix(r, "INVALID: ") ||
+		!strings.Contains(r, "breaks a rule") {
 		t.Errorf("got reason %q for the invalid frame, want what its answer said", r)
 	}
 }
@@ -257,9 +283,11 @@ func pictureFiles(t *testing.T, serials []string, size int) []string {
 // What the Python client takes for the wire is what the .proto files say.
 func TestPythonClientSpeaksTheProtocol(t *testing.T) {
 	for module, want := range map[string]protoreflect.FileDescriptor{
-		"types_pb2": assayv1.File_assay_v1_types_proto, "inspection_pb2": assayv1.File_assay_v1_inspection_proto,
+		"types_pb2":      assayv1.File_assay_v1_types_proto,
+		"inspection_pb2": assayv1.File_assay_v1_inspection_proto,
 	} {
-		out, err := pythontest.Command(t.Context(), t, "-c", "import sys; from assay_camera._proto import "+module+" as m; sys.stdout.buffer.write(m.DESCRIPTOR.serialized_pb)").Output()
+		out, err := pythontest.Command(t.Context(), t, "-c", "import sys; from assay_camera._proto import "+module+" as m; sys.stdout.buffer.write(m.DESCRIPTOR.serialized_pb)").
+			Output()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -268,7 +296,11 @@ func TestPythonClientSpeaksTheProtocol(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !proto.Equal(&got, withoutJSONNames(protodesc.ToFileDescriptorProto(want))) {
-			t.Errorf("%s is not what %s generates: run scripts/python-proto.sh and commit the result", module, want.Path())
+			t.Errorf(
+				"%s is not what %s generates: run scripts/python-proto.sh and commit the result",
+				module,
+				want.Path(),
+			)
 		}
 	}
 }
@@ -289,7 +321,9 @@ func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	d := open(t, nil)
-	args := append([]string{"-m", "assay_camera", "--address", d.GRPCAddr(), "--recipe", "pbc"}, pictureFiles(t, []string{"a"}, 0)...)
+	args := append(
+		[]string{"-m", "assay_camera", "--address", d.GRPCAddr(), "--recipe", "pbc"},
+		pictureFiles(t, []string{"a"}, 0)...)
 	cmd := pythontest.Command(t.Context(), t, args...)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "no recipe 'pbc'; it has: cold, pcb") {
@@ -320,9 +354,17 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 `
 	cmd := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr())
 	// Frames go to the node and to no proxy; 127.0.0.1 is no exception for this gRPC.
-	cmd.Env = append(cmd.Env, "http_proxy=http://127.0.0.1:1", "https_proxy=http://127.0.0.1:1", "grpc_proxy=http://127.0.0.1:1", "no_proxy=", "no_grpc_proxy=")
+	cmd.Env = append(
+		cmd.Env,
+		"http_proxy=http://127.0.0.1:1",
+		"https_proxy=http://127.0.0.1:1",
+		"grpc_proxy=http://127.0.0.1:1",
+		"no_proxy=",
+		"no_grpc_proxy=",
+	)
 	out, err := cmd.CombinedOutput()
-	if want := "PASS True PASS\nan array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"; err != nil || string(out) != want {
+	if want := "PASS True PASS\nan array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"; err != nil ||
+		string(out) != want {
 		t.Fatalf("got %v and\n%s\nwant\n%s", err, out, want)
 	}
 	var got []inspection.Image
@@ -334,8 +376,20 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 	want := []inspection.Image{
 		{Format: inspection.FormatPNG},
 		{Format: inspection.FormatJPEG},
-		{Format: inspection.FormatRaw, PixelFormat: inspection.BGR8, Width: 4, Height: 2, Stride: 12},
-		{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 4, Height: 2, Stride: 4},
+		{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.BGR8,
+			Width:       4,
+			Height:      2,
+			Stride:      12,
+		},
+		{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       4,
+			Height:      2,
+			Stride:      4,
+		},
 		{},
 	}
 	if !slices.Equal(got, want) {

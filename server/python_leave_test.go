@@ -36,9 +36,16 @@ camera = assay_camera.connect(*sys.argv[1:], line="l", station="s", camera="c", 
 print(camera.inspect(b"\xff\xd8\xff...", budget=300))
 camera.close(120)
 `
-	out, err := pythontest.Command(t.Context(), t, "-c", script, full.GRPCAddr(), away.GRPCAddr(), healthy.GRPCAddr()).CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.desk.seen()) != 0 || len(healthy.desk.seen()) != 1 {
-		t.Errorf("got %v, %d frames at the node without a database and %d at the healthy one; want the fallback, 0 and 1:\n%s",
-			err, len(away.desk.seen()), len(healthy.desk.seen()), out)
+	out, err := pythontest.Command(t.Context(), t, "-c", script, full.GRPCAddr(), away.GRPCAddr(), healthy.GRPCAddr()).
+		CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.desk.seen()) != 0 ||
+		len(healthy.desk.seen()) != 1 {
+		t.Errorf(
+			"got %v, %d frames at the node without a database and %d at the healthy one; want the fallback, 0 and 1:\n%s",
+			err,
+			len(away.desk.seen()),
+			len(healthy.desk.seen()),
+			out,
+		)
 	}
 }

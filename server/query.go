@@ -31,7 +31,12 @@ func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
 // readQuery parses a query string with one setter per parameter. The error is ErrInvalid and names the parameter.
 func readQuery(raw string, fields map[string]func(string) error) error {
 	if len(raw) > maxQuery {
-		return fmt.Errorf("%w: the query has %d bytes: at most %d are allowed", inspection.ErrInvalid, len(raw), maxQuery)
+		return fmt.Errorf(
+			"%w: the query has %d bytes: at most %d are allowed",
+			inspection.ErrInvalid,
+			len(raw),
+			maxQuery,
+		)
 	}
 	values, err := url.ParseQuery(raw)
 	if err != nil {
@@ -40,7 +45,12 @@ func readQuery(raw string, fields map[string]func(string) error) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) { // sorted, so that the error is deterministic
 		set, ok := fields[name]
 		if !ok {
-			return fmt.Errorf("%w: unknown parameter %q: use %s", inspection.ErrInvalid, name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+			return fmt.Errorf(
+				"%w: unknown parameter %q: use %s",
+				inspection.ErrInvalid,
+				name,
+				strings.Join(slices.Sorted(maps.Keys(fields)), ", "),
+			)
 		}
 		if len(values[name]) > 1 && name != "verdict" {
 			return fmt.Errorf("%w: parameter %s is given %d times", inspection.ErrInvalid, name, len(values[name]))
@@ -58,10 +68,13 @@ func readQuery(raw string, fields map[string]func(string) error) error {
 func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error {
 	f := req.Filter
 	fields := map[string]func(string) error{
-		"verdict":   verdictField(&f.Verdicts),
-		"from":      timeField(&f.From),
-		"to":        timeField(&f.To),
-		"simulated": func(v string) (err error) { f.Simulated, err = parseSimulated(v); return err },
+		"verdict": verdictField(&f.Verdicts),
+		"from":    timeField(&f.From),
+		"to":      timeField(&f.To),
+		"simulated": func(v string) (err error) {
+			f.Simulated, err = parseSimulated(v)
+			return err
+		},
 		"cursor":    textField(&req.Cursor),
 		"page_size": numberField(&req.PageSize),
 		"ascending": boolField(&req.Ascending),
@@ -71,9 +84,19 @@ func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error 
 		"flagged":   boolField(&f.Flagged),
 	}
 	for name, field := range map[string]*string{
-		"serial": &f.Serial, "run_id": &f.RunId, "lot": &f.Lot, "work_order": &f.WorkOrder, "line": &f.Line, "station": &f.Station,
-		"camera": &f.Camera, "session": &f.Session, "product": &f.Product, "recipe": &f.Recipe, "model": &f.Model,
-		"model_version": &f.ModelVersion, "defect_class": &f.DefectClass,
+		"serial":        &f.Serial,
+		"run_id":        &f.RunId,
+		"lot":           &f.Lot,
+		"work_order":    &f.WorkOrder,
+		"line":          &f.Line,
+		"station":       &f.Station,
+		"camera":        &f.Camera,
+		"session":       &f.Session,
+		"product":       &f.Product,
+		"recipe":        &f.Recipe,
+		"model":         &f.Model,
+		"model_version": &f.ModelVersion,
+		"defect_class":  &f.DefectClass,
 	} {
 		fields[name] = textField(field)
 	}
@@ -81,7 +104,10 @@ func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error 
 }
 
 func textField(field *string) func(string) error {
-	return func(v string) error { *field = v; return nil }
+	return func(v string) error {
+		*field = v
+		return nil
+	}
 }
 
 func numberField(field *int32) func(string) error {

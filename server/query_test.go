@@ -18,10 +18,24 @@ import (
 func format(req *assayv1.ListResultsRequest) string {
 	v, f := url.Values{}, req.Filter
 	for name, value := range map[string]string{
-		"serial": f.Serial, "run_id": f.RunId, "lot": f.Lot, "work_order": f.WorkOrder, "line": f.Line, "station": f.Station, "camera": f.Camera,
-		"session": f.Session, "product": f.Product, "recipe": f.Recipe, "model": f.Model, "model_version": f.ModelVersion,
-		"defect_class": f.DefectClass, "cursor": req.Cursor, "page_size": strconv.Itoa(int(req.PageSize)), "ascending": strconv.FormatBool(req.Ascending), "open": strconv.FormatBool(f.Open),
-		"simulated": []string{"exclude", "only", "include"}[f.Simulated],
+		"serial":        f.Serial,
+		"run_id":        f.RunId,
+		"lot":           f.Lot,
+		"work_order":    f.WorkOrder,
+		"line":          f.Line,
+		"station":       f.Station,
+		"camera":        f.Camera,
+		"session":       f.Session,
+		"product":       f.Product,
+		"recipe":        f.Recipe,
+		"model":         f.Model,
+		"model_version": f.ModelVersion,
+		"defect_class":  f.DefectClass,
+		"cursor":        req.Cursor,
+		"page_size":     strconv.Itoa(int(req.PageSize)),
+		"ascending":     strconv.FormatBool(req.Ascending),
+		"open":          strconv.FormatBool(f.Open),
+		"simulated":     []string{"exclude", "only", "include"}[f.Simulated],
 	} {
 		v.Set(name, value)
 	}

@@ -22,11 +22,21 @@ type Queue interface {
 	Claim(ctx context.Context, c inspection.Claim) (inspection.Claim, inspection.Result, error)
 	ReleaseClaim(ctx context.Context, c inspection.Claim) error
 	Claims(ctx context.Context, lines []string) ([]inspection.Claim, error)
-	DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, overruleHolds bool) (inspection.BulkOutcome, error)
+	DisposeBulk(
+		ctx context.Context,
+		d inspection.Disposition,
+		targets []inspection.BulkTarget,
+		overruleHolds bool,
+	) (inspection.BulkOutcome, error)
 	WithdrawBulk(ctx context.Context, bulk, operator string, lines []string) (inspection.BulkOutcome, error)
 	LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error)
 	Changed() <-chan struct{}
-	Changes(ctx context.Context, cursor string, q inspection.Query, send func(r inspection.Result, cursor string) error) (next string, more bool, err error)
+	Changes(
+		ctx context.Context,
+		cursor string,
+		q inspection.Query,
+		send func(r inspection.Result, cursor string) error,
+	) (next string, more bool, err error)
 }
 
 // routeQueue adds the calls of docs/review-api.md.
@@ -85,7 +95,11 @@ func (s *Server) handleClaim(r *http.Request) (*assayv1.ClaimResponse, error) {
 		return nil, err
 	}
 	granted := holder.Operator == c.Operator && holder.Client == c.Client
-	return &assayv1.ClaimResponse{Granted: granted, Claim: fromClaim(holder), Result: s.result(res)}, nil
+	return &assayv1.ClaimResponse{
+		Granted: granted,
+		Claim:   fromClaim(holder),
+		Result:  s.result(res),
+	}, nil
 }
 
 func (s *Server) handleReleaseClaim(r *http.Request) (*assayv1.ClaimResponse, error) {
@@ -97,7 +111,12 @@ func (s *Server) handleReleaseClaim(r *http.Request) (*assayv1.ClaimResponse, er
 }
 
 func fromClaim(c inspection.Claim) *assayv1.Claim {
-	return &assayv1.Claim{ResultId: string(c.Result), Operator: c.Operator, Client: c.Client, ExpiresIn: proto.FromDuration(c.Left)}
+	return &assayv1.Claim{
+		ResultId:  string(c.Result),
+		Operator:  c.Operator,
+		Client:    c.Client,
+		ExpiresIn: proto.FromDuration(c.Left),
+	}
 }
 
 func (s *Server) handleBulk(r *http.Request, body *assayv1.BulkDecisionRequest) (*assayv1.BulkDecisionResponse, error) {
@@ -122,7 +141,12 @@ func (s *Server) handleBulk(r *http.Request, body *assayv1.BulkDecisionRequest) 
 			targets = append(targets, inspection.BulkTarget{ID: id, Revision: t.GetRevision()})
 		}
 	}
-	d := inspection.Disposition{Bulk: body.GetId(), Kind: inspection.DispositionKind(body.GetKind()), Operator: by, Comment: body.GetComment()}
+	d := inspection.Disposition{
+		Bulk:     body.GetId(),
+		Kind:     inspection.DispositionKind(body.GetKind()),
+		Operator: by,
+		Comment:  body.GetComment(),
+	}
 	overruleHolds := access.Caller(ctx).Role.May(access.Manage) && strings.TrimSpace(d.Comment) != ""
 	out, err := s.deps.Queue.DisposeBulk(ctx, d, targets, overruleHolds)
 	out.Skipped = append(out.Skipped, hidden...)
@@ -141,7 +165,11 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 			return err
 		}
 		if t.GetRevision() == 0 {
-			return fmt.Errorf("%w: result %s has no revision: give the one that was listed", inspection.ErrInvalid, t.GetId())
+			return fmt.Errorf(
+				"%w: result %s has no revision: give the one that was listed",
+				inspection.ErrInvalid,
+				t.GetId(),
+			)
 		}
 		if !t.GetShown() {
 			unseen++
@@ -151,9 +179,17 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	case unseen == 0 || body.GetKind() != string(inspection.JudgedGood):
 		return nil
 	case !who.Role.May(access.Manage):
-		return fmt.Errorf("%w: %d of these images were not shown: look at them first, or ask an engineer", inspection.ErrForbidden, unseen)
+		return fmt.Errorf(
+			"%w: %d of these images were not shown: look at them first, or ask an engineer",
+			inspection.ErrForbidden,
+			unseen,
+		)
 	case strings.TrimSpace(body.GetComment()) == "":
-		return fmt.Errorf("%w: %d of these images were not shown: give the reason for passing them as comment", inspection.ErrInvalid, unseen)
+		return fmt.Errorf(
+			"%w: %d of these images were not shown: give the reason for passing them as comment",
+			inspection.ErrInvalid,
+			unseen,
+		)
 	}
 	return nil
 }

@@ -28,12 +28,20 @@ type reviewServer struct {
 }
 
 func openReviewServer(t *testing.T) reviewServer {
-	s, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s, err := store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir()},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	g := openGuarded(t, func(d *server.Deps) { d.Results, d.Queue = s, s })
+	g := openGuarded(t, func(d *server.Deps) {
+		d.Results = s
+		d.Queue = s
+	})
 	keys := map[string]string{"eva": g.key(t, access.Principal{Name: "eva", Role: access.Engineer})}
 	for name, line := range map[string]string{"li": "L1", "anna": "L1", "otto": "L2"} {
 		keys[name] = g.key(t, access.Principal{Name: name, Role: access.Reviewer, Lines: []string{line}})
@@ -54,7 +62,12 @@ func (r reviewServer) record(t *testing.T, seq uint64, v inspection.Verdict) ins
 
 func (r reviewServer) request(t *testing.T, who, call, body, lastEvent string) (int, io.Reader) {
 	method, path, _ := strings.Cut(call, " ")
-	req, err := http.NewRequestWithContext(testContext(t), method, "https://"+r.HTTPAddr()+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(
+		testContext(t),
+		method,
+		"https://"+r.HTTPAddr()+path,
+		strings.NewReader(body),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,10 +83,19 @@ func (r reviewServer) request(t *testing.T, who, call, body, lastEvent string) (
 
 func TestQueueCalls(t *testing.T) {
 	r := openReviewServer(t)
-	first, second := r.record(t, 1, inspection.Review), r.record(t, 2, inspection.Review)
-	claim, bulk := " /v1/results/"+string(first.ID)+"/claim", " /v1/bulk-decisions/b"
+	first := r.record(t, 1, inspection.Review)
+	second := r.record(t, 2, inspection.Review)
+	claim := " /v1/results/" + string(first.ID) + "/claim"
+	bulk := " /v1/bulk-decisions/b"
 	body := func(res inspection.Result, kind, comment string, shown bool) string {
-		return fmt.Sprintf(`{"kind":%q,"comment":%q,"results":[{"id":%q,"revision":%d,"shown":%t}]}`, kind, comment, res.ID, res.Revision, shown)
+		return fmt.Sprintf(
+			`{"kind":%q,"comment":%q,"results":[{"id":%q,"revision":%d,"shown":%t}]}`,
+			kind,
+			comment,
+			res.ID,
+			res.Revision,
+			shown,
+		)
 	}
 	for _, c := range []struct {
 		who, call, body string
@@ -101,8 +123,21 @@ func TestQueueCalls(t *testing.T) {
 		{"li", "GET /v1/results/watch?page_size=1", "", 400, "unknown parameter"},
 	} {
 		status, answer := r.request(t, c.who, c.call, c.body, "")
-		if text, err := io.ReadAll(answer); err != nil || status != c.status || !strings.Contains(string(text), c.says) {
-			t.Errorf("%s by %s %s: got %d %.200s, %v; want %d with %s", c.call, c.who, c.body, status, text, err, c.status, c.says)
+		if text, err := io.ReadAll(
+			answer,
+		); err != nil || status != c.status ||
+			!strings.Contains(string(text), c.says) {
+			t.Errorf(
+				"%s by %s %s: got %d %.200s, %v; want %d with %s",
+				c.call,
+				c.who,
+				c.body,
+				status,
+				text,
+				err,
+				c.status,
+				c.says,
+			)
 		}
 	}
 }
@@ -164,13 +199,30 @@ func TestQueueBulkGoodRespectsHolds(t *testing.T) {
 		res := r.record(t, uint64(i+1), inspection.Review)
 		for by := range strings.FieldsSeq(c.holders) {
 			var err error
-			if res, err = r.store.Dispose(t.Context(), res.ID, inspection.Disposition{ID: by, Kind: inspection.Inconclusive, Operator: by, Revision: res.Revision}); err != nil {
+			if res, err = r.store.Dispose(
+				t.Context(),
+				res.ID,
+				inspection.Disposition{ID: by, Kind: inspection.Inconclusive, Operator: by, Revision: res.Revision},
+			); err != nil {
 				t.Fatal(err)
 			}
 		}
-		_, answer := r.request(t, c.who, fmt.Sprint("POST /v1/bulk-decisions/b", i),
-			fmt.Sprintf(`{"kind":"judged_good","comment":%q,"results":[{"id":%q,"revision":%d,"shown":true}]}`, c.comment, res.ID, res.Revision), "")
-		if text, err := io.ReadAll(answer); err != nil || !strings.Contains(string(text), fmt.Sprint(`"recorded":`, c.recorded)) {
+		_, answer := r.request(
+			t,
+			c.who,
+			fmt.Sprint("POST /v1/bulk-decisions/b", i),
+			fmt.Sprintf(
+				`{"kind":"judged_good","comment":%q,"results":[{"id":%q,"revision":%d,"shown":true}]}`,
+				c.comment,
+				res.ID,
+				res.Revision,
+			),
+			"",
+		)
+		if text, err := io.ReadAll(
+			answer,
+		); err != nil ||
+			!strings.Contains(string(text), fmt.Sprint(`"recorded":`, c.recorded)) {
 			t.Errorf("%+v: got %s, %v", c, text, err)
 		}
 	}

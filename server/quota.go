@@ -40,7 +40,9 @@ type quotaKey struct {
 	forLine bool
 }
 
-func (k quotaKey) String() string { return cmp.Or(k.name, "local callers without a credential") }
+func (k quotaKey) String() string {
+	return cmp.Or(k.name, "local callers without a credential")
+}
 
 // quota is what one credential holds of the node. It exists while the credential has an open call.
 type quota struct {

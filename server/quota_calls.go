@@ -81,7 +81,9 @@ func (s *Server) chargeUnary(call string, handle grpc.MethodHandler) grpc.Method
 		defer end()
 		request := &chargedRequest{srv: s, call: call}
 		defer request.release()
-		return handle(impl, ctx, func(m any) error { return request.receive(ctx, m, receive) }, next)
+		return handle(impl, ctx, func(m any) error {
+			return request.receive(ctx, m, receive)
+		}, next)
 	}
 }
 

@@ -47,7 +47,11 @@ func TestFewRequestsOfUnknownSizeAreReadAtOnce(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := reading.Load(); got != maxReceiving+1 {
-			t.Errorf("%d requests are being read, want %d of one credential and the one of the other", got, maxReceiving)
+			t.Errorf(
+				"%d requests are being read, want %d of one credential and the one of the other",
+				got,
+				maxReceiving,
+			)
 		}
 		close(arrived)
 		all.Wait()
@@ -97,8 +101,12 @@ func TestCredentialHasOnePlaceAtTheWriter(t *testing.T) {
 		_, other := await("other")
 		done()
 		if _, next := await("greedy"); second == nil || other != nil || next != nil {
-			t.Errorf("got %v for a second write, %v for another credential, %v after the first; want only the second to wait",
-				second, other, next)
+			t.Errorf(
+				"got %v for a second write, %v for another credential, %v after the first; want only the second to wait",
+				second,
+				other,
+				next,
+			)
 		}
 	})
 }

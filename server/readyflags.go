@@ -47,7 +47,11 @@ func (s *Server) readyFlags(ctx context.Context) (stations []*assayv1.StationSta
 	for _, st := range s.deps.ReadyFlags() {
 		if who.Sees(st.Line) {
 			stations = append(stations, &assayv1.StationStatus{
-				Line: st.Line, Station: st.Station, Ready: st.Ready(), Cause: string(st.Cause), Reason: st.Reason,
+				Line:    st.Line,
+				Station: st.Station,
+				Ready:   st.Ready(),
+				Cause:   string(st.Cause),
+				Reason:  st.Reason,
 			})
 		}
 	}

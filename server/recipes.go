@@ -20,7 +20,10 @@ type recipeService struct {
 	srv *Server
 }
 
-func (g *recipeService) ListRecipes(context.Context, *assayv1.ListRecipesRequest) (*assayv1.ListRecipesResponse, error) {
+func (g *recipeService) ListRecipes(
+	context.Context,
+	*assayv1.ListRecipesRequest,
+) (*assayv1.ListRecipesResponse, error) {
 	resp := &assayv1.ListRecipesResponse{Problems: g.srv.deps.Catalog.Problems()}
 	for _, r := range g.srv.deps.Catalog.Recipes() {
 		resp.Recipes = append(resp.Recipes, fromRecipe(r))
@@ -28,7 +31,10 @@ func (g *recipeService) ListRecipes(context.Context, *assayv1.ListRecipesRequest
 	return resp, nil
 }
 
-func (g *recipeService) GetRecipe(ctx context.Context, r *assayv1.GetRecipeRequest) (*assayv1.GetRecipeResponse, error) {
+func (g *recipeService) GetRecipe(
+	ctx context.Context,
+	r *assayv1.GetRecipeRequest,
+) (*assayv1.GetRecipeResponse, error) {
 	resp, err := g.srv.recipe(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "GetRecipe", err)
@@ -51,7 +57,11 @@ func (s *Server) recipe(ctx context.Context, r *assayv1.GetRecipeRequest) (*assa
 // validateRevision checks the name of a recipe and its revision.
 func validateRevision(name string, revision int) error {
 	if revision < 0 {
-		return fmt.Errorf("%w: revision is %d: count from 1, or give 0 for the current one", inspection.ErrInvalid, revision)
+		return fmt.Errorf(
+			"%w: revision is %d: count from 1, or give 0 for the current one",
+			inspection.ErrInvalid,
+			revision,
+		)
 	}
 	return validateName(name, "")
 }
@@ -59,19 +69,42 @@ func validateRevision(name string, revision int) error {
 func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	r := st.Recipe
 	out := &assayv1.Recipe{
-		Ref: proto.FromRecipeRef(r.Ref()), ModelSelector: r.Model.String(), Model: proto.FromModelRef(st.Model),
-		Fallback: proto.FromVerdict(r.Fallback), Budget: proto.FromDuration(r.Budget), Views: r.Views, ReportAt: r.ReportAt,
-		References: slices.Sorted(maps.Keys(r.Reference.Templates)), Ready: st.Ready, Loading: st.Loading, Message: st.Message, Imported: proto.FromTime(st.Imported),
-		PxPerMm: r.PxPerMM, Noun: r.Noun, Classes: map[string]*assayv1.ClassRule{},
+		Ref:           proto.FromRecipeRef(r.Ref()),
+		ModelSelector: r.Model.String(),
+		Model:         proto.FromModelRef(st.Model),
+		Fallback:      proto.FromVerdict(r.Fallback),
+		Budget:        proto.FromDuration(r.Budget),
+		Views:         r.Views,
+		ReportAt:      r.ReportAt,
+		References:    slices.Sorted(maps.Keys(r.Reference.Templates)),
+		Ready:         st.Ready,
+		Loading:       st.Loading,
+		Message:       st.Message,
+		Imported:      proto.FromTime(st.Imported),
+		PxPerMm:       r.PxPerMM,
+		Noun:          r.Noun,
+		Classes:       map[string]*assayv1.ClassRule{},
 	}
 	for class, c := range r.Classes {
 		out.Classes[class] = &assayv1.ClassRule{
-			Ignore: c.Ignore, ReviewAt: c.ReviewAt, RejectAt: c.RejectAt, MinSizePx: c.MinSizePx, MinSizeMm: c.MinSizeMM,
-			MaxCount: int32(c.MaxCount), Severity: int32(c.Severity), Code: c.Code, Labels: c.Labels,
+			Ignore:    c.Ignore,
+			ReviewAt:  c.ReviewAt,
+			RejectAt:  c.RejectAt,
+			MinSizePx: c.MinSizePx,
+			MinSizeMm: c.MinSizeMM,
+			MaxCount:  int32(c.MaxCount),
+			Severity:  int32(c.Severity),
+			Code:      c.Code,
+			Labels:    c.Labels,
 		}
 	}
 	for _, g := range r.Regions {
-		region := &assayv1.Region{Name: g.Name, View: g.View, Exclude: g.Exclude, Unit: g.Unit}
+		region := &assayv1.Region{
+			Name:    g.Name,
+			View:    g.View,
+			Exclude: g.Exclude,
+			Unit:    g.Unit,
+		}
 		for _, p := range g.Polygon {
 			region.Polygon = append(region.Polygon, &assayv1.Point{X: p.X, Y: p.Y})
 		}
@@ -106,7 +139,11 @@ func revisionOf(r *http.Request) (int32, error) {
 	text := r.PathValue("revision")
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("%w: revision %q is not a number: count from 1, or give 0 for the current one", inspection.ErrInvalid, text)
+		return 0, fmt.Errorf(
+			"%w: revision %q is not a number: count from 1, or give 0 for the current one",
+			inspection.ErrInvalid,
+			text,
+		)
 	}
 	return int32(n), nil
 }
@@ -127,7 +164,8 @@ func (s *Server) handleReference(w http.ResponseWriter, r *http.Request) {
 
 // template returns the image that a request's path names, and the revision of the recipe: 0 is the current one.
 func (s *Server) template(r *http.Request) (inspection.Template, int32, error) {
-	name, key := r.PathValue("name"), r.PathValue("key")
+	name := r.PathValue("name")
+	key := r.PathValue("key")
 	revision, err := revisionOf(r)
 	if err == nil {
 		err = validateRevision(name, int(revision))

@@ -11,7 +11,11 @@ import (
 func TestRecipesOverHTTP(t *testing.T) {
 	d := open(t, nil)
 	var list assayv1.ListRecipesResponse
-	if _, text := d.get(t, "/v1/recipes"); protojson.Unmarshal([]byte(text), &list) != nil || len(list.Recipes) != 2 || len(list.Problems) != 1 {
+	if _, text := d.get(
+		t,
+		"/v1/recipes",
+	); protojson.Unmarshal([]byte(text), &list) != nil || len(list.Recipes) != 2 ||
+		len(list.Problems) != 1 {
 		t.Errorf("got %s, want two recipes and a problem", text)
 	}
 	for _, revision := range []string{"3", "0"} {
@@ -22,7 +26,10 @@ func TestRecipesOverHTTP(t *testing.T) {
 		}
 		r := one.Recipe
 		class := r.Classes["open"]
-		if r.Ref.Revision != 3 || class.GetRejectAt() != 0.6 || class.GetReviewAt() != 0.3 || class.GetSeverity() != 4 || class.GetCode() != "E7" || class.GetLabels()["zh-CN"] != "开路" {
+		if r.Ref.Revision != 3 || class.GetRejectAt() != 0.6 || class.GetReviewAt() != 0.3 ||
+			class.GetSeverity() != 4 ||
+			class.GetCode() != "E7" ||
+			class.GetLabels()["zh-CN"] != "开路" {
 			t.Errorf("got class %v, want the recipe's", class)
 		}
 		if r.PxPerMm["*"] != 20 || len(r.Regions) != 1 || !r.Regions[0].Exclude || r.Regions[0].Polygon[0].Y != 2 {
@@ -50,8 +57,16 @@ func TestReferencesOverHTTP(t *testing.T) {
 	for revision, cached := range map[string]string{"3": "private, max-age=31536000, immutable", "0": "private, no-cache"} {
 		path := "/v1/recipes/pcb/revisions/" + revision + "/references/a%2Fb"
 		resp, text := d.get(t, path)
-		if h := resp.Header; resp.StatusCode != 200 || text != "picture" || h.Get("Content-Type") != "image/png" || h.Get("Cache-Control") != cached {
-			t.Errorf("revision %s: got %d %q %v, want the image as PNG, cached %q", revision, resp.StatusCode, text, h, cached)
+		if h := resp.Header; resp.StatusCode != 200 || text != "picture" || h.Get("Content-Type") != "image/png" ||
+			h.Get("Cache-Control") != cached {
+			t.Errorf(
+				"revision %s: got %d %q %v, want the image as PNG, cached %q",
+				revision,
+				resp.StatusCode,
+				text,
+				h,
+				cached,
+			)
 		}
 		if resp, _ := d.get(t, path, "If-None-Match", resp.Header.Get("ETag")); resp.StatusCode != 304 {
 			t.Errorf("revision %s again: got %d, want 304", revision, resp.StatusCode)

@@ -20,7 +20,12 @@ func (s *Server) guard(ctx context.Context, call string, f func() error) error {
 	return err
 }
 
-func (s *Server) guardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
+func (s *Server) guardUnary(
+	ctx context.Context,
+	req any,
+	info *grpc.UnaryServerInfo,
+	handle grpc.UnaryHandler,
+) (resp any, err error) {
 	err = s.guard(ctx, info.FullMethod, func() (err error) {
 		resp, err = handle(ctx, req)
 		return err
@@ -28,8 +33,15 @@ func (s *Server) guardUnary(ctx context.Context, req any, info *grpc.UnaryServer
 	return resp, err
 }
 
-func (s *Server) guardStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	return s.guard(stream.Context(), info.FullMethod, func() error { return handle(srv, stream) })
+func (s *Server) guardStream(
+	srv any,
+	stream grpc.ServerStream,
+	info *grpc.StreamServerInfo,
+	handle grpc.StreamHandler,
+) error {
+	return s.guard(stream.Context(), info.FullMethod, func() error {
+		return handle(srv, stream)
+	})
 }
 
 // guardAdmit covers admit, which runs in the connection's goroutine, before any interceptor.
@@ -46,7 +58,10 @@ func (s *Server) guardAdmit(ctx context.Context, call *tap.Info) (context.Contex
 func (s *Server) guardHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		tracked := &trackedResponse{ResponseWriter: w}
-		err := inspection.Guard(func() error { next.ServeHTTP(tracked, r); return nil })
+		err := inspection.Guard(func() error {
+			next.ServeHTTP(tracked, r)
+			return nil
+		})
 		switch p, panicked := errors.AsType[*inspection.PanicError](err); {
 		case !panicked:
 		case p.Value == http.ErrAbortHandler: //nolint:errorlint // a handler's way to abort; it is never wrapped
@@ -81,7 +96,10 @@ func (w *trackedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter
 
 // guard runs f for a camera's stream. A panic ends the stream, and the camera sends its unanswered frames again.
 func (st *stream) guard(f func()) {
-	if err := st.srv.guard(st.ctx, "Inspect", func() error { f(); return nil }); err != nil {
+	if err := st.srv.guard(st.ctx, "Inspect", func() error {
+		f()
+		return nil
+	}); err != nil {
 		select {
 		case st.panicked <- err:
 		default: // an earlier panic ends it

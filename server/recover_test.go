@@ -13,7 +13,9 @@ import (
 
 func TestAPanicEndsOneCall(t *testing.T) {
 	d := openWith(t, nil, func(d *server.Deps) { // every method of these panics
-		d.Results, d.Images, d.Access = struct{ server.Results }{}, struct{ server.Images }{}, struct{ server.Access }{}
+		d.Results = struct{ server.Results }{}
+		d.Images = struct{ server.Images }{}
+		d.Access = struct{ server.Access }{}
 	})
 	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Key.Camera == "faulty" {
@@ -21,8 +23,10 @@ func TestAPanicEndsOneCall(t *testing.T) {
 		}
 		return answer(job, inspection.Pass, inspection.ReasonNone), nil
 	}
-	healthy, faulty := d.dial(t, "healthy"), d.dial(t, "faulty")
-	results, ctx := assayv1.NewResultServiceClient(d.conn), testContext(t)
+	healthy := d.dial(t, "healthy")
+	faulty := d.dial(t, "faulty")
+	results := assayv1.NewResultServiceClient(d.conn)
+	ctx := testContext(t)
 
 	_, err := results.ListResults(ctx, &assayv1.ListResultsRequest{})
 	wantCode(t, "a unary call", err, codes.Internal, "see its log")
@@ -39,7 +43,14 @@ func TestAPanicEndsOneCall(t *testing.T) {
 	if resp, body := d.get(t, "/v1/results"); resp.StatusCode != 500 {
 		t.Errorf("HTTP: got %d %s, want 500", resp.StatusCode, body)
 	}
-	if counted, logged := metric(t, d, "assay_server_panics_total"), len(d.log.lines("stack=")); counted != 5 || logged != 5 {
+	if counted, logged := metric(
+		t,
+		d,
+		"assay_server_panics_total",
+	), len(
+		d.log.lines("stack="),
+	); counted != 5 ||
+		logged != 5 {
 		t.Errorf("%v panics are counted and %d logged, want 5", counted, logged)
 	}
 	for range 2 { // the viewer's one thread survives

@@ -14,7 +14,10 @@ type Releases interface {
 	ReleaseParts(ctx context.Context, r inspection.Release) error
 }
 
-func (g *partService) ReleaseParts(ctx context.Context, r *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
+func (g *partService) ReleaseParts(
+	ctx context.Context,
+	r *assayv1.ReleasePartsRequest,
+) (*assayv1.ReleasePartsResponse, error) {
 	resp, err := g.srv.releaseParts(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ReleaseParts", err)
@@ -22,8 +25,15 @@ func (g *partService) ReleaseParts(ctx context.Context, r *assayv1.ReleasePartsR
 	return resp, nil
 }
 
-func (s *Server) releaseParts(ctx context.Context, r *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
-	release := inspection.Release{All: r.GetAll(), By: access.Caller(ctx).Name, Reason: r.GetReason()}
+func (s *Server) releaseParts(
+	ctx context.Context,
+	r *assayv1.ReleasePartsRequest,
+) (*assayv1.ReleasePartsResponse, error) {
+	release := inspection.Release{
+		All:    r.GetAll(),
+		By:     access.Caller(ctx).Name,
+		Reason: r.GetReason(),
+	}
 	for _, serial := range r.GetSerials() {
 		release.Serials = append(release.Serials, inspection.CleanName(serial))
 	}

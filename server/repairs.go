@@ -10,7 +10,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func (g *partService) RecordRepair(ctx context.Context, r *assayv1.RecordRepairRequest) (*assayv1.RecordRepairResponse, error) {
+func (g *partService) RecordRepair(
+	ctx context.Context,
+	r *assayv1.RecordRepairRequest,
+) (*assayv1.RecordRepairResponse, error) {
 	resp, err := g.srv.recordRepair(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "RecordRepair", err)
@@ -18,12 +21,18 @@ func (g *partService) RecordRepair(ctx context.Context, r *assayv1.RecordRepairR
 	return resp, nil
 }
 
-func (s *Server) handleRepair(r *http.Request, body *assayv1.RecordRepairRequest) (*assayv1.RecordRepairResponse, error) {
+func (s *Server) handleRepair(
+	r *http.Request,
+	body *assayv1.RecordRepairRequest,
+) (*assayv1.RecordRepairResponse, error) {
 	return s.recordRepair(r.Context(), body)
 }
 
 // recordRepair keeps both names: an MES reports, under its own key, the repairs that many people make.
-func (s *Server) recordRepair(ctx context.Context, r *assayv1.RecordRepairRequest) (*assayv1.RecordRepairResponse, error) {
+func (s *Server) recordRepair(
+	ctx context.Context,
+	r *assayv1.RecordRepairRequest,
+) (*assayv1.RecordRepairResponse, error) {
 	caller := author(ctx, "")
 	parts, err := s.deps.Parts.Repair(ctx, inspection.Repair{
 		Serial:     inspection.CleanName(r.GetSerial()),

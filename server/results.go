@@ -28,7 +28,10 @@ const (
 	maxCursor = 1 << 10
 )
 
-func (g *resultService) GetResult(ctx context.Context, r *assayv1.GetResultRequest) (*assayv1.GetResultResponse, error) {
+func (g *resultService) GetResult(
+	ctx context.Context,
+	r *assayv1.GetResultRequest,
+) (*assayv1.GetResultResponse, error) {
 	resp, err := g.srv.getResult(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "GetResult", err)
@@ -36,7 +39,10 @@ func (g *resultService) GetResult(ctx context.Context, r *assayv1.GetResultReque
 	return resp, nil
 }
 
-func (g *resultService) ListResults(ctx context.Context, r *assayv1.ListResultsRequest) (*assayv1.ListResultsResponse, error) {
+func (g *resultService) ListResults(
+	ctx context.Context,
+	r *assayv1.ListResultsRequest,
+) (*assayv1.ListResultsResponse, error) {
 	resp, err := g.srv.listResults(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ListResults", err)
@@ -119,7 +125,10 @@ func (s *Server) listResults(ctx context.Context, r *assayv1.ListResultsRequest)
 }
 
 // WatchResults sends changes until the watcher disconnects, lags too far (ABORTED), or the node shuts down.
-func (g *resultService) WatchResults(r *assayv1.WatchResultsRequest, stream grpc.ServerStreamingServer[assayv1.WatchResultsResponse]) error {
+func (g *resultService) WatchResults(
+	r *assayv1.WatchResultsRequest,
+	stream grpc.ServerStreamingServer[assayv1.WatchResultsResponse],
+) error {
 	s := g.srv
 	q, err := proto.ToFilter(r.GetFilter())
 	q.CleanNames()
@@ -140,7 +149,10 @@ func (g *resultService) WatchResults(r *assayv1.WatchResultsRequest, stream grpc
 	case errors.Is(context.Cause(ctx), errDraining):
 		return errDraining
 	case errors.Is(err, inspection.ErrOverloaded):
-		return status.Error(codes.Aborted, "the watch lagged too far behind: resume with the last cursor that you have seen")
+		return status.Error(
+			codes.Aborted,
+			"the watch lagged too far behind: resume with the last cursor that you have seen",
+		)
 	case err != nil:
 		return s.fail(stream.Context(), "WatchResults", fmt.Errorf("watch results: %w", err))
 	}
@@ -150,7 +162,10 @@ func (g *resultService) WatchResults(r *assayv1.WatchResultsRequest, stream grpc
 // validID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
 func validID(id inspection.ResultID) error {
 	if len(id) != 32 || strings.Trim(string(id), "0123456789abcdef") != "" {
-		return fmt.Errorf("%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
+			inspection.ErrInvalid,
+		)
 	}
 	return nil
 }
@@ -158,9 +173,19 @@ func validID(id inspection.ResultID) error {
 // validQuery bounds what a filter may hold.
 func validQuery(q inspection.Query) error {
 	for _, f := range [...]struct{ name, value string }{
-		{"serial", q.Serial}, {"run_id", q.RunID}, {"lot", q.Lot}, {"work_order", q.WorkOrder}, {"line", q.Line}, {"station", q.Station},
-		{"camera", q.Camera}, {"session", q.Session}, {"product", q.Product}, {"recipe", q.Recipe}, {"model", q.Model},
-		{"model_version", q.ModelVersion}, {"defect_class", q.DefectClass},
+		{"serial", q.Serial},
+		{"run_id", q.RunID},
+		{"lot", q.Lot},
+		{"work_order", q.WorkOrder},
+		{"line", q.Line},
+		{"station", q.Station},
+		{"camera", q.Camera},
+		{"session", q.Session},
+		{"product", q.Product},
+		{"recipe", q.Recipe},
+		{"model", q.Model},
+		{"model_version", q.ModelVersion},
+		{"defect_class", q.DefectClass},
 	} {
 		if err := inspection.ValidName(f.name, f.value); err != nil {
 			return err
@@ -168,11 +193,24 @@ func validQuery(q inspection.Query) error {
 	}
 	switch {
 	case len(q.Cursor) > maxCursor:
-		return fmt.Errorf("%w: cursor has %d bytes: give next_cursor of the page before as it came", inspection.ErrInvalid, len(q.Cursor))
+		return fmt.Errorf(
+			"%w: cursor has %d bytes: give next_cursor of the page before as it came",
+			inspection.ErrInvalid,
+			len(q.Cursor),
+		)
 	case len(q.Verdicts) > 16:
-		return fmt.Errorf("%w: verdicts holds %d entries: there are four verdicts", inspection.ErrInvalid, len(q.Verdicts))
+		return fmt.Errorf(
+			"%w: verdicts holds %d entries: there are four verdicts",
+			inspection.ErrInvalid,
+			len(q.Verdicts),
+		)
 	case !q.From.IsZero() && !q.To.IsZero() && !q.From.Before(q.To):
-		return fmt.Errorf("%w: from %s is not before to %s", inspection.ErrInvalid, q.From.Format(timeFormat), q.To.Format(timeFormat))
+		return fmt.Errorf(
+			"%w: from %s is not before to %s",
+			inspection.ErrInvalid,
+			q.From.Format(timeFormat),
+			q.To.Format(timeFormat),
+		)
 	}
 	return nil
 }

@@ -32,7 +32,10 @@ var rules = ruleTable{
 	},
 	{access.Inspect, ofLine}: {"/assay.v1.InspectionService/Inspect"},
 	{access.Observe, ofLine}: {
-		"/assay.v1.AlarmService/ListAlarms", "/assay.v1.AlarmService/ListAlarmEvents", "GET /v1/alarms", "GET /v1/alarms/events",
+		"/assay.v1.AlarmService/ListAlarms",
+		"/assay.v1.AlarmService/ListAlarmEvents",
+		"GET /v1/alarms",
+		"GET /v1/alarms/events",
 	},
 	{access.Observe, shared}: {
 		"/grpc.health.v1.Health/List",
@@ -43,21 +46,42 @@ var rules = ruleTable{
 	{access.Known, shared}:   {"GET /v1/me"},
 	{access.Known, ofLine}:   {"GET /v1/job", "/assay.v1.JobService/GetJob"},
 	{access.Read, ofLine}: {
-		"/assay.v1.ExportService/Export", "GET /v1/export/{table}",
-		"/assay.v1.ThresholdService/GetScores", "GET /v1/recipes/{name}/scores",
-		"/assay.v1.ResultService/GetResult", "/assay.v1.ResultService/ListResults", "/assay.v1.ResultService/WatchResults",
-		"/assay.v1.PartService/GetPart", "/assay.v1.PartService/ListParts", "/assay.v1.PartService/WatchParts",
+		"/assay.v1.ExportService/Export",
+		"GET /v1/export/{table}",
+		"/assay.v1.ThresholdService/GetScores",
+		"GET /v1/recipes/{name}/scores",
+		"/assay.v1.ResultService/GetResult",
+		"/assay.v1.ResultService/ListResults",
+		"/assay.v1.ResultService/WatchResults",
+		"/assay.v1.PartService/GetPart",
+		"/assay.v1.PartService/ListParts",
+		"/assay.v1.PartService/WatchParts",
 		"/assay.v1.PartService/MayPass",
-		"GET /v1/results", "GET /v1/results/{id}", "GET /v1/results/{id}/image", "GET /v1/results/{id}/heatmap",
-		"GET /v1/results/watch", "GET /v1/results/{id}/good", "GET /v1/results/{id}/typical/view",
-		"GET /v1/results/{id}/view", "GET /v1/results/{id}/tiles/{level}/{place}",
-		"GET /v1/parts", "GET /v1/parts/{id}", "GET /v1/interlock", "GET /v1/stats",
+		"GET /v1/results",
+		"GET /v1/results/{id}",
+		"GET /v1/results/{id}/image",
+		"GET /v1/results/{id}/heatmap",
+		"GET /v1/results/watch",
+		"GET /v1/results/{id}/good",
+		"GET /v1/results/{id}/typical/view",
+		"GET /v1/results/{id}/view",
+		"GET /v1/results/{id}/tiles/{level}/{place}",
+		"GET /v1/parts",
+		"GET /v1/parts/{id}",
+		"GET /v1/interlock",
+		"GET /v1/stats",
 	},
 	{access.Read, ofNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
 	{access.Read, shared}: {
-		"/assay.v1.RecipeService/ListRecipes", "/assay.v1.RecipeService/GetRecipe",
-		"/assay.v1.ModelService/ListModels", "/assay.v1.ModelService/GetModel", "/assay.v1.ModelService/ListActivations",
-		"GET /v1/models", "GET /v1/activations", "GET /v1/recipes", "GET /v1/recipes/{name}/revisions/{revision}",
+		"/assay.v1.RecipeService/ListRecipes",
+		"/assay.v1.RecipeService/GetRecipe",
+		"/assay.v1.ModelService/ListModels",
+		"/assay.v1.ModelService/GetModel",
+		"/assay.v1.ModelService/ListActivations",
+		"GET /v1/models",
+		"GET /v1/activations",
+		"GET /v1/recipes",
+		"GET /v1/recipes/{name}/revisions/{revision}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/view",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/tiles/{level}/{place}",
@@ -77,33 +101,69 @@ var rules = ruleTable{
 	},
 	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
 	{access.Manage, ofNode}: {
-		"/assay.v1.ThresholdService/SaveThresholds", "POST /v1/recipes/{name}/thresholds",
-		"/assay.v1.ProductService/ListProducts", "/assay.v1.ProductService/Learn", "/assay.v1.ProductService/ActivateProposal",
-		"GET /v1/products", "POST /v1/products", "POST /v1/products/{name}/learn", "POST /v1/products/{name}/activate",
-		"/assay.v1.ModelService/ProfileModel", "/assay.v1.ModelService/PushModel", "/assay.v1.ModelService/ActivateModel",
-		"/assay.v1.ModelService/RollbackModel", "/assay.v1.ModelService/RemoveModel",
-		"POST /v1/models/{name}/activate", "POST /v1/models/{name}/rollback", "DELETE /v1/models/{name}/versions/{version}",
+		"/assay.v1.ThresholdService/SaveThresholds",
+		"POST /v1/recipes/{name}/thresholds",
+		"/assay.v1.ProductService/ListProducts",
+		"/assay.v1.ProductService/Learn",
+		"/assay.v1.ProductService/ActivateProposal",
+		"GET /v1/products",
+		"POST /v1/products",
+		"POST /v1/products/{name}/learn",
+		"POST /v1/products/{name}/activate",
+		"/assay.v1.ModelService/ProfileModel",
+		"/assay.v1.ModelService/PushModel",
+		"/assay.v1.ModelService/ActivateModel",
+		"/assay.v1.ModelService/RollbackModel",
+		"/assay.v1.ModelService/RemoveModel",
+		"POST /v1/models/{name}/activate",
+		"POST /v1/models/{name}/rollback",
+		"DELETE /v1/models/{name}/versions/{version}",
 	},
-	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel", "/assay.v1.ThresholdService/ApplyThresholds"},
+	{access.Peer, ofNode}: {
+		"/assay.v1.PeerService/Judge",
+		"/assay.v1.PeerService/CopyModel",
+		"/assay.v1.ThresholdService/ApplyThresholds",
+	},
 	{access.RunModels, ofNode}: {
-		"/inference.GRPCInferenceService/ServerMetadata", "/inference.GRPCInferenceService/ModelReady",
-		"/inference.GRPCInferenceService/ModelMetadata", "/inference.GRPCInferenceService/ModelConfig",
-		"/inference.GRPCInferenceService/ModelInfer", "GET /v2", "GET /v2/", "POST /v2/",
-		"GET /v2/models/{name}", "GET /v2/models/{name}/config", "GET /v2/models/{name}/ready", "POST /v2/models/{name}/infer",
-		"GET /v2/models/{name}/versions/{version}", "GET /v2/models/{name}/versions/{version}/config",
-		"GET /v2/models/{name}/versions/{version}/ready", "POST /v2/models/{name}/versions/{version}/infer",
+		"/inference.GRPCInferenceService/ServerMetadata",
+		"/inference.GRPCInferenceService/ModelReady",
+		"/inference.GRPCInferenceService/ModelMetadata",
+		"/inference.GRPCInferenceService/ModelConfig",
+		"/inference.GRPCInferenceService/ModelInfer",
+		"GET /v2",
+		"GET /v2/",
+		"POST /v2/",
+		"GET /v2/models/{name}",
+		"GET /v2/models/{name}/config",
+		"GET /v2/models/{name}/ready",
+		"POST /v2/models/{name}/infer",
+		"GET /v2/models/{name}/versions/{version}",
+		"GET /v2/models/{name}/versions/{version}/config",
+		"GET /v2/models/{name}/versions/{version}/ready",
+		"POST /v2/models/{name}/versions/{version}/infer",
 	},
 	{access.Maintain, ofNode}: {
-		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
-		"GET /debug/pprof/", "GET /debug/pprof/profile", "GET /debug/pprof/trace",
+		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+		"GET /debug/pprof/",
+		"GET /debug/pprof/profile",
+		"GET /debug/pprof/trace",
 	},
 	{access.Administer, ofNode}: {
-		"/assay.v1.AccessService/CreateKey", "/assay.v1.AccessService/ListKeys", "/assay.v1.AccessService/RevokeKey",
-		"/assay.v1.AccessService/CreateAccount", "/assay.v1.AccessService/ListAccounts", "/assay.v1.AccessService/RemoveAccount",
-		"/assay.v1.AccessService/Invite", "/assay.v1.ClusterService/Forget",
-		"/assay.v1.PartService/ReleaseParts", "POST /v1/releases",
-		"/assay.v1.CertificateService/ListCertificates", "/assay.v1.CertificateService/IssueCertificate",
-		"/assay.v1.CertificateService/RevokeCertificate", "/assay.v1.CertificateService/ReplaceCA",
+		"/assay.v1.AccessService/CreateKey",
+		"/assay.v1.AccessService/ListKeys",
+		"/assay.v1.AccessService/RevokeKey",
+		"/assay.v1.AccessService/CreateAccount",
+		"/assay.v1.AccessService/ListAccounts",
+		"/assay.v1.AccessService/RemoveAccount",
+		"/assay.v1.AccessService/Invite",
+		"/assay.v1.ClusterService/Forget",
+		"/assay.v1.PartService/ReleaseParts",
+		"POST /v1/releases",
+		"/assay.v1.CertificateService/ListCertificates",
+		"/assay.v1.CertificateService/IssueCertificate",
+		"/assay.v1.CertificateService/RevokeCertificate",
+		"/assay.v1.CertificateService/ReplaceCA",
 	},
 	{access.Join, ofNode}: {"/assay.v1.AccessService/JoinCluster"},
 }
@@ -128,8 +188,13 @@ func (r rule) check(who access.Principal) error {
 		return err
 	}
 	if r.scope == ofNode && len(who.Lines) > 0 {
-		return fmt.Errorf("%w: this call concerns all lines of the node, and the credential of %s is limited to %s: use one made without --line",
-			inspection.ErrForbidden, who.Name, strings.Join(who.Lines, ", "))
+		return fmt.Errorf(
+			"%w: this call concerns all lines of the node, and the credential of %s is limited to %s: "+
+				"use one made without --line",
+			inspection.ErrForbidden,
+			who.Name,
+			strings.Join(who.Lines, ", "),
+		)
 	}
 	return nil
 }
@@ -164,7 +229,11 @@ func (s *Server) checkRules(patterns []string) error {
 		return nil
 	}
 	slices.Sort(calls)
-	return fmt.Errorf("%w: there is no access rule for %s: add a rule in server/rules.go", inspection.ErrInvalid, strings.Join(calls, ", "))
+	return fmt.Errorf(
+		"%w: there is no access rule for %s: add a rule in server/rules.go",
+		inspection.ErrInvalid,
+		strings.Join(calls, ", "),
+	)
 }
 
 // methods returns the full name of every gRPC method.
@@ -252,7 +321,9 @@ type router struct {
 	patterns []string
 }
 
-func (r *router) HandleFunc(pattern string, handle http.HandlerFunc) { r.Handle(pattern, handle) }
+func (r *router) HandleFunc(pattern string, handle http.HandlerFunc) {
+	r.Handle(pattern, handle)
+}
 
 func (r *router) Handle(pattern string, next http.Handler) {
 	r.patterns = append(r.patterns, pattern)

@@ -32,14 +32,23 @@ func (l scopedResults) List(ctx context.Context, q inspection.Query) (inspection
 	return l.Results.List(ctx, q)
 }
 
-func (l scopedResults) Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error) {
+func (l scopedResults) Dispose(
+	ctx context.Context,
+	id inspection.ResultID,
+	dispositions ...inspection.Disposition,
+) (inspection.Result, error) {
 	if err := l.visible(ctx, id); err != nil {
 		return inspection.Result{}, err
 	}
 	return l.Results.Dispose(ctx, id, dispositions...)
 }
 
-func (l scopedResults) Watch(ctx context.Context, after string, q inspection.Query, send func(r inspection.Result, cursor string) error) error {
+func (l scopedResults) Watch(
+	ctx context.Context,
+	after string,
+	q inspection.Query,
+	send func(r inspection.Result, cursor string) error,
+) error {
 	var err error
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return err
@@ -66,7 +75,10 @@ type scopedImages struct {
 	results scopedResults
 }
 
-func (l scopedImages) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+func (l scopedImages) Open(
+	ctx context.Context,
+	id inspection.ResultID,
+) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	if err := l.results.visible(ctx, id); err != nil {
 		return nil, inspection.ImageInfo{}, err
 	}
@@ -99,7 +111,11 @@ func (l scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (ins
 	return l.Parts.ListParts(ctx, q)
 }
 
-func (l scopedParts) PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error) {
+func (l scopedParts) PartsAfter(
+	ctx context.Context,
+	c inspection.PartChanges,
+	q inspection.PartQuery,
+) (inspection.PartPage, error) {
 	var err error
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return inspection.PartPage{}, err
@@ -114,7 +130,11 @@ func (l scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, seri
 	return l.Parts.SetSerial(ctx, id, serial)
 }
 
-func (l scopedParts) DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error) {
+func (l scopedParts) DisposePart(
+	ctx context.Context,
+	id inspection.ResultID,
+	dispositions ...inspection.Disposition,
+) (inspection.Part, error) {
 	if err := l.visible(ctx, id); err != nil {
 		return inspection.Part{}, err
 	}
@@ -150,9 +170,17 @@ func allowedLines(ctx context.Context, asked []string) ([]string, error) {
 	case len(asked) == 0:
 		return who.Lines, nil
 	}
-	own := slices.DeleteFunc(slices.Clone(asked), func(line string) bool { return !who.Sees(line) })
+	own := slices.DeleteFunc(slices.Clone(asked), func(line string) bool {
+		return !who.Sees(line)
+	})
 	if len(own) == 0 {
-		return nil, fmt.Errorf("%w: the credential of %s is for line %s and not for %q", inspection.ErrForbidden, who.Name, strings.Join(who.Lines, ", "), strings.Join(asked, ", "))
+		return nil, fmt.Errorf(
+			"%w: the credential of %s is for line %s and not for %q",
+			inspection.ErrForbidden,
+			who.Name,
+			strings.Join(who.Lines, ", "),
+			strings.Join(asked, ", "),
+		)
 	}
 	return own, nil
 }

@@ -18,7 +18,10 @@ func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
 		for call, right := range g.Calls() {
 			want := codes.OK
 			if !role.May(right) || right == access.Manage ||
-				slices.Contains([]string{"/assay.v1.PartService/Replay", "/assay.v1.PartService/ListDeliveries", "GET /metrics"}, call) {
+				slices.Contains(
+					[]string{"/assay.v1.PartService/Replay", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
+					call,
+				) {
 				want = codes.PermissionDenied
 			}
 			if got := g.try(t, call, key); got != want {
@@ -34,10 +37,21 @@ func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
 // The cache may hold images of another user's lines.
 func TestLoginClearsCachedImages(t *testing.T) {
 	g := openGuarded(t)
-	if err := g.book.AddAccount(t.Context(), "test", access.Principal{Name: "anna", Role: access.Viewer}, "correct horse"); err != nil {
+	if err := g.book.AddAccount(
+		t.Context(),
+		"test",
+		access.Principal{Name: "anna", Role: access.Viewer},
+		"correct horse",
+	); err != nil {
 		t.Fatal(err)
 	}
-	resp, _ := g.request(t, "POST", "https://"+g.HTTPAddr()+"/v1/login", "", `{"name":"anna","password":"correct horse"}`)
+	resp, _ := g.request(
+		t,
+		"POST",
+		"https://"+g.HTTPAddr()+"/v1/login",
+		"",
+		`{"name":"anna","password":"correct horse"}`,
+	)
 	if got := resp.Header.Get("Clear-Site-Data"); resp.StatusCode != 200 || got != `"cache"` {
 		t.Errorf("got %d and Clear-Site-Data %s, want the cache cleared and nothing else", resp.StatusCode, got)
 	}

@@ -83,14 +83,22 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: cfg, deps: deps, log: deps.Log, budget: newByteBudget(cfg.InFlightBytes), started: time.Now(), draining: make(chan struct{}),
-		rights: rules.rights(), repeats: frozen.NewHistory(),
+		cfg:      cfg,
+		deps:     deps,
+		log:      deps.Log,
+		budget:   newByteBudget(cfg.InFlightBytes),
+		started:  time.Now(),
+		draining: make(chan struct{}),
+		rights:   rules.rights(),
+		repeats:  frozen.NewHistory(),
 	}
 	if err := s.listen(); err != nil {
 		return nil, errors.Join(err, s.closeListeners())
 	}
 	s.viewer = newViewer(cfg.MaxPixels, s.log, s.draining)
-	s.metrics = newMetrics(deps.Registerer, func() float64 { return float64(s.budget.inUse()) })
+	s.metrics = newMetrics(deps.Registerer, func() float64 {
+		return float64(s.budget.inUse())
+	})
 	s.anonymous.evicted = s.metrics.evicted
 	s.nodeStatus = newCached[inspection.NodeStatus](cfg.PollInterval)
 	s.noteSlots = make(chan struct{}, maxNodeNotes)
@@ -122,7 +130,11 @@ func New(cfg Config, deps Deps) (*Server, error) {
 func (s *Server) listen() (err error) {
 	for _, address := range []string{s.cfg.GRPCAddress, s.cfg.HTTPAddress} {
 		if s.cfg.RequiresAuth(address) && s.deps.Certificates == nil {
-			return fmt.Errorf("%w: server.Deps.Certificates is nil, and %s wants TLS: fill it in", inspection.ErrInvalid, address)
+			return fmt.Errorf(
+				"%w: server.Deps.Certificates is nil, and %s wants TLS: fill it in",
+				inspection.ErrInvalid,
+				address,
+			)
 		}
 	}
 	if s.grpcListener, err = listen("grpc", s.cfg.GRPCAddress); err != nil {
@@ -167,7 +179,9 @@ func (s *Server) transport() []grpc.ServerOption {
 		grpc.ConnectionTimeout(10 * time.Second),
 		grpc.WaitForHandlers(true), // Close waits for all handlers
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 20 * time.Second, Timeout: 10 * time.Second}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
+		grpc.KeepaliveEnforcementPolicy(
+			keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true},
+		),
 	}
 }
 
@@ -213,7 +227,8 @@ func (s *Server) HTTPAddr() string { return s.httpListener.Addr().String() }
 func (s *Server) grpcListeners() []net.Listener {
 	lis, by := s.grpcListener, local
 	if s.cfg.RequiresAuth(s.cfg.GRPCAddress) {
-		lis, by = meteredListener{lis, &s.anonymous}, network
+		lis = meteredListener{lis, &s.anonymous}
+		by = network
 	} else if s.deps.LocalPeers != nil {
 		by = localOrPeer
 	}

@@ -59,7 +59,15 @@ func (s *Server) handleLogin(w http.ResponseWriter, r *http.Request) {
 
 // setSession sets the session cookie. A negative maxAge deletes it.
 func setSession(w http.ResponseWriter, token string, maxAge int) {
-	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Value: token, Path: "/", MaxAge: maxAge, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{
+		Name:     sessionCookie,
+		Value:    token,
+		Path:     "/",
+		MaxAge:   maxAge,
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+	})
 }
 
 // identityResponse is the body of GET /v1/me. A local caller has the role local and no name.

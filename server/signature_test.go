@@ -17,7 +17,8 @@ import (
 
 // Neither OpenCV nor a browser gets to decode a format or a size that the node does not take.
 func TestImagesAreCheckedBeforeTheyAreDecoded(t *testing.T) {
-	small, large := image.Rect(0, 0, 8, 8), image.Rect(0, 0, 64, 64)
+	small := image.Rect(0, 0, 8, 8)
+	large := image.Rect(0, 0, 64, 64)
 	for name, tc := range map[string]struct {
 		encode func(io.Writer, image.Image) error
 		pixels image.Image

@@ -16,7 +16,10 @@ import (
 
 func socketServer(path string) (*server.Server, error) {
 	cfg := server.Default()
-	cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress, cfg.Socket = "n", "127.0.0.1:0", "127.0.0.1:0", path
+	cfg.Node = "n"
+	cfg.GRPCAddress = "127.0.0.1:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
+	cfg.Socket = path
 	return server.New(cfg, idle())
 }
 
@@ -45,7 +48,8 @@ func TestSocketServesBesideTheAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := healthgrpc.NewHealthClient(conn).Check(t.Context(), &healthgrpc.HealthCheckRequest{}, grpc.WaitForReady(true)); err != nil {
+		if _, err := healthgrpc.NewHealthClient(conn).
+			Check(t.Context(), &healthgrpc.HealthCheckRequest{}, grpc.WaitForReady(true)); err != nil {
 			t.Errorf("%s: %v", target, err)
 		}
 		_ = conn.Close()

@@ -23,8 +23,10 @@ func (g *stationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 	ctx, cancel := g.srv.untilDrained(stream.Context())
 	defer cancel()
 	request, err := g.srv.arm(ctx, inspection.ArmRequest{
-		Line: inspection.CleanName(r.GetLine()), Station: inspection.CleanName(r.GetStation()),
-		Serial: r.GetSerial(), Timeout: proto.ToDuration(r.GetTimeout()),
+		Line:    inspection.CleanName(r.GetLine()),
+		Station: inspection.CleanName(r.GetStation()),
+		Serial:  r.GetSerial(),
+		Timeout: proto.ToDuration(r.GetTimeout()),
 	}, r.GetRunId(), r.GetWithdraw())
 	if err != nil {
 		return g.srv.fail(ctx, "Arm", err)
@@ -34,8 +36,13 @@ func (g *stationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 	}
 	for s := range request.States(ctx) {
 		resp := &assayv1.ArmResponse{
-			RunId: s.RunID, Phase: assayv1.ArmPhase(s.Phase), Ok: s.OK, Verdict: proto.FromVerdict(s.Verdict),
-			Why: s.Why, Defects: uint32(s.Defects), Fault: s.Fault,
+			RunId:   s.RunID,
+			Phase:   assayv1.ArmPhase(s.Phase),
+			Ok:      s.OK,
+			Verdict: proto.FromVerdict(s.Verdict),
+			Why:     s.Why,
+			Defects: uint32(s.Defects),
+			Fault:   s.Fault,
 		}
 		if s.Part != nil {
 			resp.Part = proto.FromPart(*s.Part)
@@ -50,14 +57,23 @@ func (g *stationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 	return g.srv.fail(ctx, "Arm", ctx.Err())
 }
 
-func (s *Server) arm(ctx context.Context, r inspection.ArmRequest, runID string, withdraw bool) (*arming.Request, error) {
+func (s *Server) arm(
+	ctx context.Context,
+	r inspection.ArmRequest,
+	runID string,
+	withdraw bool,
+) (*arming.Request, error) {
 	if _, err := allowedLines(ctx, []string{r.Line}); err != nil {
 		return nil, err
 	}
 	station := s.deps.Stations.Station(r.Line, r.Station)
 	switch {
 	case station == nil:
-		return nil, fmt.Errorf("%w: %q is not an armed station: add it to the node's arming.stations", inspection.ErrRefused, r.Line+"/"+r.Station)
+		return nil, fmt.Errorf(
+			"%w: %q is not an armed station: add it to the node's arming.stations",
+			inspection.ErrRefused,
+			r.Line+"/"+r.Station,
+		)
 	case withdraw && runID == "":
 		return nil, fmt.Errorf("%w: withdraw needs a run_id: give that of the request", inspection.ErrInvalid)
 	case withdraw:

@@ -59,20 +59,35 @@ func parseStatsQuery(raw string, calendar stats.Calendar, now time.Time) (q stat
 	var period string
 	var at, from, to *timestamppb.Timestamp
 	fields := map[string]func(string) error{
-		"by": textField((*string)(&q.By)), "period": textField(&period),
-		"at": timeField(&at), "from": timeField(&from), "to": timeField(&to),
+		"by":     textField((*string)(&q.By)),
+		"period": textField(&period),
+		"at":     timeField(&at),
+		"from":   timeField(&from),
+		"to":     timeField(&to),
 	}
-	for name, field := range map[string]*string{"line": &q.Line, "station": &q.Station, "recipe": &q.Recipe, "lot": &q.Lot} {
-		fields[name] = func(v string) error { *field = inspection.CleanName(v); return nil }
+	for name, field := range map[string]*string{
+		"line":    &q.Line,
+		"station": &q.Station,
+		"recipe":  &q.Recipe,
+		"lot":     &q.Lot,
+	} {
+		fields[name] = func(v string) error {
+			*field = inspection.CleanName(v)
+			return nil
+		}
 	}
 	switch err = readQuery(raw, fields); {
 	case err != nil:
 	case from == nil && to == nil:
 		q.From, q.To, err = calendar.Period(cmp.Or(period, "shift"), cmp.Or(at, timestamppb.New(now)).AsTime())
 	case from == nil || period != "" || at != nil:
-		err = fmt.Errorf("%w: the time range is ambiguous: give either period and at, or from with or without to", inspection.ErrInvalid)
+		err = fmt.Errorf(
+			"%w: the time range is ambiguous: give either period and at, or from with or without to",
+			inspection.ErrInvalid,
+		)
 	default:
-		q.From, q.To = from.AsTime(), cmp.Or(to, timestamppb.New(now)).AsTime()
+		q.From = from.AsTime()
+		q.To = cmp.Or(to, timestamppb.New(now)).AsTime()
 	}
 	return q, cmp.Or(err, q.Validate())
 }

@@ -16,6 +16,7 @@ type echoedSums struct{}
 
 func (echoedSums) Answered(inspection.Job, inspection.Answer) {}
 func (echoedSums) Wall() time.Time                            { return time.Date(2026, 12, 25, 10, 20, 0, 0, time.UTC) }
+
 func (echoedSums) Sums(_ context.Context, q stats.Query) (stats.Sums, error) {
 	return stats.Sums{Rows: []stats.Sum{{Key: stats.Key{Line: strings.Join(q.Lines, "+")}}}}, nil
 }

@@ -84,7 +84,11 @@ func (st *stream) send(ended <-chan error) error {
 			return cmp.Or(<-ended, st.ctx.Err())
 		case <-hello.C:
 			if !st.gotHello.Load() {
-				return status.Errorf(codes.InvalidArgument, "no hello within %v: send it as the first message", st.srv.cfg.HelloTimeout)
+				return status.Errorf(
+					codes.InvalidArgument,
+					"no hello within %v: send it as the first message",
+					st.srv.cfg.HelloTimeout,
+				)
 			}
 		}
 	}
@@ -147,7 +151,11 @@ func (st *stream) sendUpdates(lastSent sentState) {
 	for {
 		select {
 		case <-tick.C:
-			st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Alive{Alive: &assayv1.Alive{}}}})
+			st.put(
+				outgoing{
+					msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Alive{Alive: &assayv1.Alive{}}},
+				},
+			)
 			if now := st.srv.deps.Recording(); now != lastSent.recording {
 				lastSent.recording = now
 				st.put(st.welcome(lastSent))
@@ -162,7 +170,13 @@ func (st *stream) sendUpdates(lastSent sentState) {
 			lastSent.orderChanged = st.srv.deps.JobOrders.Changed()
 			if recipe := st.order().Recipe; recipe != lastSent.recipe {
 				lastSent.recipe = recipe
-				st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Assigned{Assigned: st.assigned(recipe)}}})
+				st.put(
+					outgoing{
+						msg: &assayv1.InspectResponse{
+							Message: &assayv1.InspectResponse_Assigned{Assigned: st.assigned(recipe)},
+						},
+					},
+				)
 			}
 		case <-st.ctx.Done():
 			return
@@ -198,9 +212,15 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 	s := st.srv
 	if n := st.open.Add(1); n > int64(s.cfg.Credits) {
 		image.Release()
-		return status.Errorf(codes.FailedPrecondition, "frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
+		return status.Errorf(
+			codes.FailedPrecondition,
+			"frame %d was sent without a credit: at most %d frames may be without an answer",
+			h.GetSeq(),
+			s.cfg.Credits,
+		)
 	}
-	size, held := image.Len(), s.trackInFlight(ownerOf(st.ctx), image)
+	size := image.Len()
+	held := s.trackInFlight(ownerOf(st.ctx), image)
 	job, refused := st.resolve(h, held, received)
 	var armed arming.Delivery
 	if refused == nil {
@@ -217,9 +237,12 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 			s.metrics.answered(answer)
 			// Keep the answer small: the line waits for it, and reviewers fetch the heatmap later.
 			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG()
-			st.put(outgoing{answer: true, msg: &assayv1.InspectResponse{
-				Message: &assayv1.InspectResponse_Answer{Answer: proto.FromAnswer(answer)},
-			}})
+			st.put(outgoing{
+				answer: true,
+				msg: &assayv1.InspectResponse{
+					Message: &assayv1.InspectResponse_Answer{Answer: proto.FromAnswer(answer)},
+				},
+			})
 		}
 	})
 	if !taken { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
@@ -235,7 +258,8 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 func (s *Server) withHeaderSize(im inspection.Image) inspection.Image {
 	if im.Width == 0 && im.Height == 0 {
 		if h, err := imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)}); err == nil {
-			im.Width, im.Height = h.Width, h.Height
+			im.Width = h.Width
+			im.Height = h.Height
 		}
 	}
 	return im
@@ -265,7 +289,12 @@ func (st *stream) announced(m *assayv1.Announced) error {
 	case key.Seq == 0:
 		return status.Error(codes.InvalidArgument, "announced.seq is 0: name the frame")
 	case !a.Verdict.FallbackVerdict():
-		return status.Errorf(codes.InvalidArgument, "announced.verdict of frame %d is %v: a camera's own verdict is FAIL, REVIEW or UNDETERMINED", key.Seq, a.Verdict)
+		return status.Errorf(
+			codes.InvalidArgument,
+			"announced.verdict of frame %d is %v: a camera's own verdict is FAIL, REVIEW or UNDETERMINED",
+			key.Seq,
+			a.Verdict,
+		)
 	}
 	return st.note("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
 		return st.inSlot(st.srv.noteSlots, func(ctx context.Context) error {
@@ -277,8 +306,11 @@ func (st *stream) announced(m *assayv1.Announced) error {
 // dropped records frames that the camera dropped.
 func (st *stream) dropped(m *assayv1.Dropped) error {
 	d := proto.ToDrop(st.key, m)
-	d.Serial, d.RunID, d.Recipe = inspection.CleanName(d.Serial), inspection.CleanName(d.RunID), inspection.CleanName(d.Recipe)
-	d.Reason, d.Detail = sanitizeText(d.Reason), inspection.TruncateDetail(d.Detail)
+	d.Serial = inspection.CleanName(d.Serial)
+	d.RunID = inspection.CleanName(d.RunID)
+	d.Recipe = inspection.CleanName(d.Recipe)
+	d.Reason = sanitizeText(d.Reason)
+	d.Detail = inspection.TruncateDetail(d.Detail)
 	if d.Recipe == "" && st.recipe == "" {
 		d.Recipe = st.order().Recipe
 	}
@@ -299,7 +331,9 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 		if err := armed.Prepare(st.ctx); err != nil {
 			return err
 		}
-		return st.inSlot(slots, func(ctx context.Context) error { return st.srv.deps.Desk.Drop(ctx, d) })
+		return st.inSlot(slots, func(ctx context.Context) error {
+			return st.srv.deps.Desk.Drop(ctx, d)
+		})
 	})
 }
 

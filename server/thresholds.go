@@ -25,7 +25,10 @@ type thresholdService struct {
 	srv *Server
 }
 
-func (g *thresholdService) GetScores(ctx context.Context, r *assayv1.GetScoresRequest) (*assayv1.GetScoresResponse, error) {
+func (g *thresholdService) GetScores(
+	ctx context.Context,
+	r *assayv1.GetScoresRequest,
+) (*assayv1.GetScoresResponse, error) {
 	resp, err := g.srv.scores(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "GetScores", err)
@@ -33,7 +36,10 @@ func (g *thresholdService) GetScores(ctx context.Context, r *assayv1.GetScoresRe
 	return resp, nil
 }
 
-func (g *thresholdService) SaveThresholds(ctx context.Context, r *assayv1.SaveThresholdsRequest) (*assayv1.SaveThresholdsResponse, error) {
+func (g *thresholdService) SaveThresholds(
+	ctx context.Context,
+	r *assayv1.SaveThresholdsRequest,
+) (*assayv1.SaveThresholdsResponse, error) {
 	resp, err := g.srv.saveThresholds(ctx, r)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "SaveThresholds", err)
@@ -41,7 +47,10 @@ func (g *thresholdService) SaveThresholds(ctx context.Context, r *assayv1.SaveTh
 	return resp, nil
 }
 
-func (g *thresholdService) ApplyThresholds(ctx context.Context, r *assayv1.ApplyThresholdsRequest) (*assayv1.ApplyThresholdsResponse, error) {
+func (g *thresholdService) ApplyThresholds(
+	ctx context.Context,
+	r *assayv1.ApplyThresholdsRequest,
+) (*assayv1.ApplyThresholdsResponse, error) {
 	c := proto.ToThresholdChange(r.GetChange())
 	c.At = r.GetAt().AsTime()
 	if err := g.srv.deps.Thresholds.Apply(ctx, c); err != nil {
@@ -54,7 +63,11 @@ func (s *Server) scores(ctx context.Context, r *assayv1.GetScoresRequest) (*assa
 	if err := inspection.ValidName("recipe", r.GetRecipe()); err != nil {
 		return nil, err
 	}
-	q := inspection.PartQuery{Recipe: r.GetRecipe(), Limit: int(r.GetLast()), Lines: access.Caller(ctx).Lines}
+	q := inspection.PartQuery{
+		Recipe: r.GetRecipe(),
+		Limit:  int(r.GetLast()),
+		Lines:  access.Caller(ctx).Lines,
+	}
 	report, err := s.deps.Thresholds.Scores(ctx, q, r.GetClass())
 	if err != nil {
 		return nil, err
@@ -62,21 +75,35 @@ func (s *Server) scores(ctx context.Context, r *assayv1.GetScoresRequest) (*assa
 	return proto.FromScoreReport(report), nil
 }
 
-func (s *Server) saveThresholds(ctx context.Context, r *assayv1.SaveThresholdsRequest) (*assayv1.SaveThresholdsResponse, error) {
+func (s *Server) saveThresholds(
+	ctx context.Context,
+	r *assayv1.SaveThresholdsRequest,
+) (*assayv1.SaveThresholdsResponse, error) {
 	c := proto.ToThresholdChange(r)
-	c.By, c.At = author(ctx, c.By), time.Now()
+	c.By = author(ctx, c.By)
+	c.At = time.Now()
 	if err := errors.Join(inspection.ValidName("recipe", c.Recipe), validateAuthor(c.By, c.Reason)); err != nil {
 		return nil, err
 	}
 	if r.GetThresholds() == nil { // zeros would fail every part
 		return nil, fmt.Errorf("%w: thresholds is missing: give review_at and reject_at", inspection.ErrInvalid)
 	}
-	saved, err := abortOnDrain(ctx, s, func(ctx context.Context) (inspection.ThresholdsSaved, error) { return s.deps.Thresholds.Save(ctx, c) })
+	saved, err := abortOnDrain(
+		ctx,
+		s,
+		func(ctx context.Context) (inspection.ThresholdsSaved, error) {
+			return s.deps.Thresholds.Save(ctx, c)
+		},
+	)
 	if err != nil {
 		return nil, err
 	}
 	return &assayv1.SaveThresholdsResponse{
-		File: saved.File, Lines: saved.Lines, Written: saved.Written, Problems: saved.Problems, Revision: int32(saved.Revision),
+		File:     saved.File,
+		Lines:    saved.Lines,
+		Written:  saved.Written,
+		Problems: saved.Problems,
+		Revision: int32(saved.Revision),
 	}, nil
 }
 
@@ -85,16 +112,22 @@ func (s *Server) routeThresholds(mux *router) {
 		return
 	}
 	mux.HandleFunc("GET /v1/recipes/{name}/scores", s.handleScores)
-	mux.Handle("POST /v1/recipes/{name}/thresholds", s.longRunning(withBody(s, "digest, class, thresholds, by and reason",
-		func(r *http.Request, body *assayv1.SaveThresholdsRequest) (*assayv1.SaveThresholdsResponse, error) {
-			body.Recipe = r.PathValue("name")
-			return s.saveThresholds(r.Context(), body)
-		})))
+	mux.Handle(
+		"POST /v1/recipes/{name}/thresholds",
+		s.longRunning(withBody(s, "digest, class, thresholds, by and reason",
+			func(r *http.Request, body *assayv1.SaveThresholdsRequest) (*assayv1.SaveThresholdsResponse, error) {
+				body.Recipe = r.PathValue("name")
+				return s.saveThresholds(r.Context(), body)
+			})),
+	)
 }
 
 func (s *Server) handleScores(w http.ResponseWriter, r *http.Request) {
 	req := &assayv1.GetScoresRequest{Recipe: r.PathValue("name")}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{"class": textField(&req.Class), "last": numberField(&req.Last)})
+	err := readQuery(
+		r.URL.RawQuery,
+		map[string]func(string) error{"class": textField(&req.Class), "last": numberField(&req.Last)},
+	)
 	var resp *assayv1.GetScoresResponse
 	if err == nil {
 		resp, err = s.scores(r.Context(), req)

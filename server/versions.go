@@ -24,7 +24,9 @@ const maxNote = 1000
 // maxHistory limits how many activations are returned.
 const maxHistory = 1000
 
-func (g *modelService) PushModel(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) error {
+func (g *modelService) PushModel(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+) error {
 	resp, err := g.push(stream)
 	switch _, ended := status.FromError(err); {
 	case err != nil && ended: // already a gRPC status from the stream
@@ -35,14 +37,19 @@ func (g *modelService) PushModel(stream grpc.ClientStreamingServer[assayv1.PushM
 	return stream.SendAndClose(resp)
 }
 
-func (g *modelService) push(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) (resp *assayv1.PushModelResponse, err error) {
+func (g *modelService) push(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+) (resp *assayv1.PushModelResponse, err error) {
 	first, err := stream.Recv()
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	header := first.GetHeader()
 	if header == nil {
-		return nil, fmt.Errorf("%w: the first message must be the header, which names the version", inspection.ErrInvalid)
+		return nil, fmt.Errorf(
+			"%w: the first message must be the header, which names the version",
+			inspection.ErrInvalid,
+		)
 	}
 	if err := validateVersion(header.GetName(), header.GetVersion()); err != nil {
 		return nil, err
@@ -54,7 +61,12 @@ func (g *modelService) push(stream grpc.ClientStreamingServer[assayv1.PushModelR
 	}
 	defer func() {
 		if cerr := up.Close(); cerr != nil {
-			g.srv.log.WarnContext(stream.Context(), "cannot clean up an upload; the next start removes it", "error", cerr)
+			g.srv.log.WarnContext(
+				stream.Context(),
+				"cannot clean up an upload; the next start removes it",
+				"error",
+				cerr,
+			)
 		}
 	}()
 	if err := receive(stream, up); err != nil {
@@ -64,12 +76,28 @@ func (g *modelService) push(stream grpc.ClientStreamingServer[assayv1.PushModelR
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
-	g.srv.log.InfoContext(stream.Context(), "model version is pushed", "model", ref.Name, "version", ref.Version, "digest", ref.Digest, "existed", existed, "peer", peerOf(stream.Context()))
+	g.srv.log.InfoContext(
+		stream.Context(),
+		"model version is pushed",
+		"model",
+		ref.Name,
+		"version",
+		ref.Version,
+		"digest",
+		ref.Digest,
+		"existed",
+		existed,
+		"peer",
+		peerOf(stream.Context()),
+	)
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
 }
 
 // receive reads the files of an upload until the stream ends.
-func receive(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse], up inspection.ModelUpload) error {
+func receive(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+	up inspection.ModelUpload,
+) error {
 	for {
 		m, err := stream.Recv()
 		switch {
@@ -92,7 +120,10 @@ func receive(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1
 	}
 }
 
-func (g *modelService) ActivateModel(ctx context.Context, r *assayv1.ActivateModelRequest) (*assayv1.ActivateModelResponse, error) {
+func (g *modelService) ActivateModel(
+	ctx context.Context,
+	r *assayv1.ActivateModelRequest,
+) (*assayv1.ActivateModelResponse, error) {
 	resp, err := g.srv.activate(ctx, r, peerOf(ctx))
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ActivateModel", err)
@@ -100,19 +131,32 @@ func (g *modelService) ActivateModel(ctx context.Context, r *assayv1.ActivateMod
 	return resp, nil
 }
 
-func (s *Server) activate(ctx context.Context, r *assayv1.ActivateModelRequest, from string) (*assayv1.ActivateModelResponse, error) {
+func (s *Server) activate(
+	ctx context.Context,
+	r *assayv1.ActivateModelRequest,
+	from string,
+) (*assayv1.ActivateModelResponse, error) {
 	by := author(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
-	a, changed, err := s.deps.Versions.Activate(ctx, inspection.Activation{Model: r.GetName(), To: r.GetVersion(), By: by, Peer: from, Reason: r.GetReason()})
+	a, changed, err := s.deps.Versions.Activate(ctx, inspection.Activation{
+		Model:  r.GetName(),
+		To:     r.GetVersion(),
+		By:     by,
+		Peer:   from,
+		Reason: r.GetReason(),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
 	}
 	return &assayv1.ActivateModelResponse{Activation: fromActivation(a), Changed: changed}, nil
 }
 
-func (g *modelService) RollbackModel(ctx context.Context, r *assayv1.RollbackModelRequest) (*assayv1.RollbackModelResponse, error) {
+func (g *modelService) RollbackModel(
+	ctx context.Context,
+	r *assayv1.RollbackModelRequest,
+) (*assayv1.RollbackModelResponse, error) {
 	resp, err := g.srv.rollback(ctx, r, peerOf(ctx))
 	if err != nil {
 		return nil, g.srv.fail(ctx, "RollbackModel", err)
@@ -120,19 +164,34 @@ func (g *modelService) RollbackModel(ctx context.Context, r *assayv1.RollbackMod
 	return resp, nil
 }
 
-func (s *Server) rollback(ctx context.Context, r *assayv1.RollbackModelRequest, from string) (*assayv1.RollbackModelResponse, error) {
+func (s *Server) rollback(
+	ctx context.Context,
+	r *assayv1.RollbackModelRequest,
+	from string,
+) (*assayv1.RollbackModelResponse, error) {
 	by := author(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
-	a, err := s.deps.Versions.Rollback(ctx, inspection.Activation{Model: r.GetName(), By: by, Peer: from, Reason: r.GetReason()})
+	a, err := s.deps.Versions.Rollback(
+		ctx,
+		inspection.Activation{
+			Model:  r.GetName(),
+			By:     by,
+			Peer:   from,
+			Reason: r.GetReason(),
+		},
+	)
 	if err != nil {
 		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
 	}
 	return &assayv1.RollbackModelResponse{Activation: fromActivation(a)}, nil
 }
 
-func (g *modelService) RemoveModel(ctx context.Context, r *assayv1.RemoveModelRequest) (*assayv1.RemoveModelResponse, error) {
+func (g *modelService) RemoveModel(
+	ctx context.Context,
+	r *assayv1.RemoveModelRequest,
+) (*assayv1.RemoveModelResponse, error) {
 	if err := g.srv.remove(ctx, r.GetName(), r.GetVersion()); err != nil {
 		return nil, g.srv.fail(ctx, "RemoveModel", err)
 	}
@@ -149,7 +208,10 @@ func (s *Server) remove(ctx context.Context, name, version string) error {
 	return nil
 }
 
-func (g *modelService) ListActivations(_ context.Context, r *assayv1.ListActivationsRequest) (*assayv1.ListActivationsResponse, error) {
+func (g *modelService) ListActivations(
+	_ context.Context,
+	r *assayv1.ListActivationsRequest,
+) (*assayv1.ListActivationsResponse, error) {
 	return g.srv.activations(r.GetName()), nil
 }
 
@@ -164,7 +226,15 @@ func (s *Server) activations(name string) *assayv1.ListActivationsResponse {
 
 func fromActivation(a inspection.Activation) *assayv1.Activation {
 	return &assayv1.Activation{
-		Name: a.Model, Act: string(a.Act), From: a.From, To: a.To, Digest: a.Digest, Time: proto.FromTime(a.At), By: a.By, Peer: a.Peer, Reason: a.Reason,
+		Name:   a.Model,
+		Act:    string(a.Act),
+		From:   a.From,
+		To:     a.To,
+		Digest: a.Digest,
+		Time:   proto.FromTime(a.At),
+		By:     a.By,
+		Peer:   a.Peer,
+		Reason: a.Reason,
 	}
 }
 
@@ -180,7 +250,13 @@ func validateVersion(name, version string) error {
 func validateAuthor(by, reason string) error {
 	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
 		if len(f.text) > maxNote {
-			return fmt.Errorf("%w: %s has %d bytes: write at most %d", inspection.ErrInvalid, f.field, len(f.text), maxNote)
+			return fmt.Errorf(
+				"%w: %s has %d bytes: write at most %d",
+				inspection.ErrInvalid,
+				f.field,
+				len(f.text),
+				maxNote,
+			)
 		}
 	}
 	if by == "" {
@@ -232,7 +308,11 @@ func readActivationBody(w http.ResponseWriter, r *http.Request) (activationBody,
 	d.DisallowUnknownFields()
 	if err := d.Decode(&a); err != nil {
 		//nolint:errorlint // only the message is wanted
-		return a, fmt.Errorf("%w: the body is not a JSON object with version, by and reason: %v", inspection.ErrInvalid, err)
+		return a, fmt.Errorf(
+			"%w: the body is not a JSON object with version, by and reason: %v",
+			inspection.ErrInvalid,
+			err,
+		)
 	}
 	// The read timeout would also cancel the request's context.
 	c := http.NewResponseController(w)
@@ -248,7 +328,16 @@ func (s *Server) handleActivate(w http.ResponseWriter, r *http.Request) {
 		s.failHTTP(w, r, err)
 		return
 	}
-	resp, err := s.activate(r.Context(), &assayv1.ActivateModelRequest{Name: r.PathValue("name"), Version: a.Version, By: a.By, Reason: a.Reason}, r.RemoteAddr)
+	resp, err := s.activate(
+		r.Context(),
+		&assayv1.ActivateModelRequest{
+			Name:    r.PathValue("name"),
+			Version: a.Version,
+			By:      a.By,
+			Reason:  a.Reason,
+		},
+		r.RemoteAddr,
+	)
 	if err != nil {
 		s.failHTTP(w, r, err)
 		return
@@ -259,13 +348,24 @@ func (s *Server) handleActivate(w http.ResponseWriter, r *http.Request) {
 func (s *Server) handleRollback(w http.ResponseWriter, r *http.Request) {
 	a, err := readActivationBody(w, r)
 	if err == nil && a.Version != "" {
-		err = fmt.Errorf("%w: version has no effect: a rollback goes to the version before: remove it, or activate that version", inspection.ErrInvalid)
+		err = fmt.Errorf(
+			"%w: version has no effect: a rollback goes to the version before: remove it, or activate that version",
+			inspection.ErrInvalid,
+		)
 	}
 	if err != nil {
 		s.failHTTP(w, r, err)
 		return
 	}
-	resp, err := s.rollback(r.Context(), &assayv1.RollbackModelRequest{Name: r.PathValue("name"), By: a.By, Reason: a.Reason}, r.RemoteAddr)
+	resp, err := s.rollback(
+		r.Context(),
+		&assayv1.RollbackModelRequest{
+			Name:   r.PathValue("name"),
+			By:     a.By,
+			Reason: a.Reason,
+		},
+		r.RemoteAddr,
+	)
 	if err != nil {
 		s.failHTTP(w, r, err)
 		return

@@ -63,13 +63,15 @@ func (v *versions) BeginUpload(name, version string) (inspection.ModelUpload, er
 func (v *versions) Activate(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	by.Act, by.From = "activate", "1"
+	by.Act = "activate"
+	by.From = "1"
 	v.acts = append(v.acts, by)
 	return by, true, v.err
 }
 
 func (v *versions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, error) {
-	by.Act, by.To = "rollback", "1"
+	by.Act = "rollback"
+	by.To = "1"
 	v.acts = append(v.acts, by)
 	return by, v.err
 }
@@ -90,11 +92,15 @@ func (v *versions) Activations(name string) []inspection.Activation {
 }
 
 func header(name, version string) *assayv1.PushModelRequest {
-	return &assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}}}
+	return &assayv1.PushModelRequest{
+		Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}},
+	}
 }
 
 func fileOf(name string, size int64) *assayv1.PushModelRequest {
-	return &assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: &assayv1.PushFile{Name: name, Size: size, Sha256: "aa"}}}
+	return &assayv1.PushModelRequest{
+		Message: &assayv1.PushModelRequest_File{File: &assayv1.PushFile{Name: name, Size: size, Sha256: "aa"}},
+	}
 }
 
 func chunk(text string) *assayv1.PushModelRequest {
@@ -134,14 +140,22 @@ func TestAPushHandsOnWhatComes(t *testing.T) {
 			}
 			for _, u := range d.versions.uploads {
 				if u.closed != 1 || u.committed != (c.want == codes.OK) {
-					t.Errorf("closed %d times, committed %v; want once, and committed only a whole one", u.closed, u.committed)
+					t.Errorf(
+						"closed %d times, committed %v; want once, and committed only a whole one",
+						u.closed,
+						u.committed,
+					)
 				}
 			}
 			if c.want != codes.OK {
 				return
 			}
 			u := d.versions.uploads[0]
-			if got := strings.Join(u.files, "|"); got != "model.yaml 2 aa|model.onnx 1 aa" || u.String() != "abc" || u.name != "pair" || u.version != "2" {
+			if got := strings.Join(
+				u.files,
+				"|",
+			); got != "model.yaml 2 aa|model.onnx 1 aa" || u.String() != "abc" || u.name != "pair" ||
+				u.version != "2" {
 				t.Errorf("got %s@%s with files %s and bytes %q", u.name, u.version, got, u.String())
 			}
 			if resp.GetModel().GetDigest() != "abc" || !resp.GetExisted() {
@@ -182,15 +196,23 @@ func TestAnUploadThatIsCutOffIsClosed(t *testing.T) {
 func TestActivationsCarryAuthorAndReason(t *testing.T) {
 	d := open(t, nil)
 	client := assayv1.NewModelServiceClient(d.conn)
-	if resp, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{Name: "pair", Version: "2", By: "ann", Reason: "new lot"}); err != nil || !resp.GetChanged() || resp.GetActivation().GetFrom() != "1" {
+	if resp, err := client.ActivateModel(
+		testContext(t),
+		&assayv1.ActivateModelRequest{Name: "pair", Version: "2", By: "ann", Reason: "new lot"},
+	); err != nil || !resp.GetChanged() ||
+		resp.GetActivation().GetFrom() != "1" {
 		t.Fatalf("got %v, %v", resp, err)
 	}
-	if _, err := client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{Name: "pair", By: "bob", Reason: "worse"}); err != nil {
+	if _, err := client.RollbackModel(
+		testContext(t),
+		&assayv1.RollbackModelRequest{Name: "pair", By: "bob", Reason: "worse"},
+	); err != nil {
 		t.Fatal(err)
 	}
 	for i, want := range []inspection.Activation{{Model: "pair", To: "2", By: "ann", Reason: "new lot"}, {Model: "pair", To: "1", By: "bob", Reason: "worse"}} {
 		got := d.versions.acts[i]
-		if got.Model != want.Model || got.To != want.To || got.By != want.By || got.Reason != want.Reason || !strings.HasPrefix(got.Peer, "127.0.0.1:") {
+		if got.Model != want.Model || got.To != want.To || got.By != want.By || got.Reason != want.Reason ||
+			!strings.HasPrefix(got.Peer, "127.0.0.1:") {
 			t.Errorf("act %d: got %+v, want %+v from this machine", i, got, want)
 		}
 	}
@@ -199,7 +221,11 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 		t.Errorf("got %v, %v", resp, err)
 	}
 	d.versions.acts = append(d.versions.acts, make([]inspection.Activation, 1000)...)
-	if resp, err := client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{}); err != nil || len(resp.GetActivations()) != 1000 || resp.GetActivations()[0].GetBy() != "ann" {
+	if resp, err := client.ListActivations(
+		testContext(t),
+		&assayv1.ListActivationsRequest{},
+	); err != nil || len(resp.GetActivations()) != 1000 ||
+		resp.GetActivations()[0].GetBy() != "ann" {
 		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)
 	}
 	d.versions.acts = d.versions.acts[:2]
@@ -259,16 +285,38 @@ func TestVersionsOverHTTP(t *testing.T) {
 		Changed    bool
 		Activation struct{ From, To, By, Reason string }
 	}
-	if err := json.Unmarshal([]byte(text), &got); err != nil || code != 200 || !got.Changed || got.Activation.To != "2" || got.Activation.By != "ann" || got.Activation.Reason != "new lot" {
+	if err := json.Unmarshal(
+		[]byte(text),
+		&got,
+	); err != nil || code != 200 || !got.Changed || got.Activation.To != "2" || got.Activation.By != "ann" ||
+		got.Activation.Reason != "new lot" {
 		t.Errorf("activate: got %d %s", code, text)
 	}
-	if code, text := d.do(t, "POST", "/v1/models/pair/rollback", `{"by":"ann"}`); code != 200 || !strings.Contains(text, `"act":"rollback"`) {
+	if code, text := d.do(
+		t,
+		"POST",
+		"/v1/models/pair/rollback",
+		`{"by":"ann"}`,
+	); code != 200 ||
+		!strings.Contains(text, `"act":"rollback"`) {
 		t.Errorf("rollback: got %d %s", code, text)
 	}
-	if code, text := d.do(t, "DELETE", "/v1/models/pair/versions/1", ""); code != 200 || d.versions.removed[0] != "pair@1" {
+	if code, text := d.do(
+		t,
+		"DELETE",
+		"/v1/models/pair/versions/1",
+		"",
+	); code != 200 ||
+		d.versions.removed[0] != "pair@1" {
 		t.Errorf("remove: got %d %s", code, text)
 	}
-	if code, text := d.do(t, "GET", "/v1/activations?name=pair", ""); code != 200 || strings.Count(text, `"name":"pair"`) != 2 {
+	if code, text := d.do(
+		t,
+		"GET",
+		"/v1/activations?name=pair",
+		"",
+	); code != 200 ||
+		strings.Count(text, `"name":"pair"`) != 2 {
 		t.Errorf("history: got %d %s", code, text)
 	}
 	if code, text := d.do(t, "GET", "/v1/models", ""); code != 200 || !strings.Contains(text, `"models":[`) {
@@ -289,7 +337,13 @@ func TestVersionsOverHTTP(t *testing.T) {
 		}
 	}
 	d.versions.err = fmt.Errorf("%w: golden/a.png: open score 0.9, want 0.97 +- 0.02", inspection.ErrGolden)
-	if code, text := d.do(t, "POST", "/v1/models/pair/activate", `{"version":"3","by":"ann"}`); code != 409 || !strings.Contains(text, "want 0.97 +- 0.02") {
+	if code, text := d.do(
+		t,
+		"POST",
+		"/v1/models/pair/activate",
+		`{"version":"3","by":"ann"}`,
+	); code != 409 ||
+		!strings.Contains(text, "want 0.97 +- 0.02") {
 		t.Errorf("a failing golden set: got %d %s, want 409 that says by how much", code, text)
 	}
 }

@@ -48,7 +48,10 @@ func (s *Server) routeViews(mux *router) {
 	}
 }
 
-func (s *Server) handleView(find func(*http.Request) (imageSource, error), read func(*http.Request) (cropFunc, error)) http.HandlerFunc {
+func (s *Server) handleView(
+	find func(*http.Request) (imageSource, error),
+	read func(*http.Request) (cropFunc, error),
+) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		wanted, err := read(r)
 		var from imageSource
@@ -78,20 +81,28 @@ func (s *Server) resultSource(r *http.Request) (imageSource, error) {
 	if err == nil { // another caller may have put the image in the cache
 		err = s.visible(r.Context(), id)
 	}
-	return imageSource{key: string(id), open: func(ctx context.Context) (inspection.Image, error) {
-		content, info, err := s.openImage(ctx, id)
-		if err != nil {
-			return inspection.Image{}, err
-		}
-		defer func() { _ = content.Close() }()
-		data, err := io.ReadAll(content)
-		if err != nil {
-			return inspection.Image{}, fmt.Errorf("read image of result %s: %w", id, err)
-		}
-		return inspection.Image{
-			Format: info.Format, PixelFormat: info.PixelFormat, Width: info.Width, Height: info.Height, Stride: info.Stride, Data: inspection.NewBuffer(nil, data),
-		}, nil
-	}}, err
+	return imageSource{
+		key: string(id),
+		open: func(ctx context.Context) (inspection.Image, error) {
+			content, info, err := s.openImage(ctx, id)
+			if err != nil {
+				return inspection.Image{}, err
+			}
+			defer func() { _ = content.Close() }()
+			data, err := io.ReadAll(content)
+			if err != nil {
+				return inspection.Image{}, fmt.Errorf("read image of result %s: %w", id, err)
+			}
+			return inspection.Image{
+				Format:      info.Format,
+				PixelFormat: info.PixelFormat,
+				Width:       info.Width,
+				Height:      info.Height,
+				Stride:      info.Stride,
+				Data:        inspection.NewBuffer(nil, data),
+			}, nil
+		},
+	}, err
 }
 
 func (s *Server) referenceSource(r *http.Request) (imageSource, error) {
@@ -129,12 +140,19 @@ func boxOf(r *http.Request) (cropFunc, error) {
 		return nil, fmt.Errorf("%w: box %q: give x1,y1,x2,y2 in pixels of the image", inspection.ErrInvalid, text)
 	}
 	box := image.Rectangle{
-		Min: image.Pt(int(math.Floor(at[0])), int(math.Floor(at[1]))), Max: image.Pt(int(math.Ceil(at[2])), int(math.Ceil(at[3]))),
+		Min: image.Pt(int(math.Floor(at[0])), int(math.Floor(at[1]))),
+		Max: image.Pt(int(math.Ceil(at[2])), int(math.Ceil(at[3]))),
 	}
 	return func(full image.Point) (image.Rectangle, image.Point, error) {
 		inside := box.Intersect(image.Rectangle{Max: full})
 		if inside.Empty() {
-			return inside, image.Point{}, fmt.Errorf("%w: box %q is outside an image of %d x %d px", inspection.ErrInvalid, text, full.X, full.Y)
+			return inside, image.Point{}, fmt.Errorf(
+				"%w: box %q is outside an image of %d x %d px",
+				inspection.ErrInvalid,
+				text,
+				full.X,
+				full.Y,
+			)
 		}
 		return inside, fitWithin(inside.Size(), width), nil
 	}, nil
@@ -155,19 +173,33 @@ func tileOf(r *http.Request) (cropFunc, error) {
 	column, errX := strconv.Atoi(x)
 	row, errY := strconv.Atoi(y)
 	if errors.Join(err, errX, errY) != nil || min(level, column, row) < 0 || max(level, column, row) > 1<<16 {
-		return nil, fmt.Errorf("%w: tile %s/%s: ask for tiles/LEVEL/COLUMN_ROW, counted from 0", inspection.ErrInvalid, r.PathValue("level"), r.PathValue("place"))
+		return nil, fmt.Errorf(
+			"%w: tile %s/%s: ask for tiles/LEVEL/COLUMN_ROW, counted from 0",
+			inspection.ErrInvalid,
+			r.PathValue("level"),
+			r.PathValue("place"),
+		)
 	}
 	return func(full image.Point) (image.Rectangle, image.Point, error) {
 		down := bits.Len(uint(max(full.X, full.Y)-1)) - level // halvings
 		if down >= 0 {
 			side := tileSize << down
-			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).Intersect(image.Rectangle{Max: full})
+			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).
+				Intersect(image.Rectangle{Max: full})
 			if !box.Empty() {
 				up := 1<<down - 1
 				return box, image.Pt((box.Dx()+up)>>down, (box.Dy()+up)>>down), nil
 			}
 		}
-		return image.Rectangle{}, image.Point{}, fmt.Errorf("%w: an image of %d x %d px has no tile %d/%d_%d", inspection.ErrNotFound, full.X, full.Y, level, column, row)
+		return image.Rectangle{}, image.Point{}, fmt.Errorf(
+			"%w: an image of %d x %d px has no tile %d/%d_%d",
+			inspection.ErrNotFound,
+			full.X,
+			full.Y,
+			level,
+			column,
+			row,
+		)
 	}, nil
 }
 
@@ -195,12 +227,19 @@ type viewResult struct {
 }
 
 func newViewer(maxPixels int64, log *slog.Logger, closing <-chan struct{}) *viewer {
-	return &viewer{limits: imaging.Limits{MaxPixels: int(maxPixels)}, log: log, jobs: make(chan viewJob, maxQueuedViews), closing: closing}
+	return &viewer{
+		limits:  imaging.Limits{MaxPixels: int(maxPixels)},
+		log:     log,
+		jobs:    make(chan viewJob, maxQueuedViews),
+		closing: closing,
+	}
 }
 
 // view returns a part of an image as JPEG. ErrOverloaded where too many wait.
 func (v *viewer) view(ctx context.Context, from imageSource, wanted cropFunc) ([]byte, error) {
-	v.start.Do(func() { v.running.Go(v.run) }) // most nodes of a line never show anything
+	v.start.Do(func() {
+		v.running.Go(v.run)
+	}) // most nodes of a line never show anything
 	reply := make(chan viewResult, 1)
 	select {
 	case v.jobs <- viewJob{ctx, from, wanted, reply}:
@@ -247,7 +286,10 @@ func (v *viewer) run() {
 				got.err = missing
 			}
 			if got.err == nil {
-				got.err = inspection.Guard(func() error { got = held.crop(worker, j); return got.err })
+				got.err = inspection.Guard(func() error {
+					got = held.crop(worker, j)
+					return got.err
+				})
 			}
 			j.reply <- got
 			idle.Reset(cacheTTL)

@@ -18,7 +18,14 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 	fill := func() (s imageCache) {
 		for _, key := range []string{"a", "b", "c", "d"} { // 100 bytes each
 			p := imaging.NewPicture()
-			im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 10, Height: 10, Stride: 10, Data: inspection.NewBuffer(nil, make([]byte, 100))}
+			im := inspection.Image{
+				Format:      inspection.FormatRaw,
+				PixelFormat: inspection.Mono8,
+				Width:       10,
+				Height:      10,
+				Stride:      10,
+				Data:        inspection.NewBuffer(nil, make([]byte, 100)),
+			}
 			if err := worker.Show(im, p); err != nil {
 				t.Fatal(err)
 			}

@@ -51,15 +51,24 @@ func (d *testServer) seen(t *testing.T, path string) image.Image {
 // near reports whether a pixel has about this red and green.
 func near(im image.Image, x, y, red, green int) bool {
 	r, g, _, _ := im.At(x, y).RGBA()
-	off := func(got uint32, want int) bool { d := int(got>>8) - want; return d < -12 || d > 12 }
+	off := func(got uint32, want int) bool {
+		d := int(got>>8) - want
+		return d < -12 || d > 12
+	}
 	return !off(r, red) && !off(g, green)
 }
 
 func TestImageCrop(t *testing.T) {
 	d := open(t, nil)
 	id := fmt.Sprintf("%032x", 1)
-	d.images[inspection.ResultID(id)] = picture{data: asPNG(t, field(1000, 500)), info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 1000, Height: 500}}
-	d.images["00000000000000000000000000000002"] = picture{info: inspection.ImageInfo{State: inspection.ImageShed}, err: inspection.ErrNotFound}
+	d.images[inspection.ResultID(id)] = picture{
+		data: asPNG(t, field(1000, 500)),
+		info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 1000, Height: 500},
+	}
+	d.images["00000000000000000000000000000002"] = picture{
+		info: inspection.ImageInfo{State: inspection.ImageShed},
+		err:  inspection.ErrNotFound,
+	}
 	for query, want := range map[string]struct{ w, h, red, green int }{
 		"":                               {1000, 500, 0, 0},
 		"?width=100":                     {100, 50, 0, 0},
@@ -74,8 +83,15 @@ func TestImageCrop(t *testing.T) {
 		}
 	}
 	for path, want := range map[string]int{
-		id + "/view?box=1,2,3": 400, id + "/view?box=1,2,3,x": 400, id + "/view?box=1,2,3,NaN": 400, id + "/view?box=1000,0,1100,9": 400, id + "/view?width=0": 400,
-		id + "/view?width=5000": 400, nobody + "/view": 404, "00000000000000000000000000000002/view": 410, "x/view": 400,
+		id + "/view?box=1,2,3":                  400,
+		id + "/view?box=1,2,3,x":                400,
+		id + "/view?box=1,2,3,NaN":              400,
+		id + "/view?box=1000,0,1100,9":          400,
+		id + "/view?width=0":                    400,
+		id + "/view?width=5000":                 400,
+		nobody + "/view":                        404,
+		"00000000000000000000000000000002/view": 410,
+		"x/view":                                400,
 	} {
 		if resp, body := d.get(t, "/v1/results/"+path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, body, want)
@@ -88,20 +104,40 @@ func TestTilesMakeTheImage(t *testing.T) {
 	const w, h, tileSize = 1300, 600, 512
 	d.images[nobody] = picture{data: asPNG(t, field(w, h)), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
 	for level, down := 11, 0; level >= 0; level, down = level-1, down+1 {
-		width, height := (w+1<<down-1)>>down, (h+1<<down-1)>>down
+		width := (w + 1<<down - 1) >> down
+		height := (h + 1<<down - 1) >> down
 		for row := range (height + tileSize - 1) / tileSize {
 			for column := range (width + tileSize - 1) / tileSize {
 				im := d.seen(t, fmt.Sprintf("/v1/results/%s/tiles/%d/%d_%d", nobody, level, column, row))
 				want := image.Pt(min(tileSize, width-column*tileSize), min(tileSize, height-row*tileSize))
 				// the middle of the first pixel
-				x, y := (column*tileSize)<<down+1<<down/2, (row*tileSize)<<down+1<<down/2
+				x := (column*tileSize)<<down + 1<<down/2
+				y := (row*tileSize)<<down + 1<<down/2
 				if im.Bounds().Size() != want || level > 4 && !near(im, 0, 0, 255*x/w, 255*y/h) {
-					t.Errorf("level %d, %d_%d: got %v, first colour %v; want %v, %d %d", level, column, row, im.Bounds().Size(), im.At(0, 0), want, 255*x/w, 255*y/h)
+					t.Errorf(
+						"level %d, %d_%d: got %v, first colour %v; want %v, %d %d",
+						level,
+						column,
+						row,
+						im.Bounds().Size(),
+						im.At(0, 0),
+						want,
+						255*x/w,
+						255*y/h,
+					)
 				}
 			}
 		}
 	}
-	for path, want := range map[string]int{"12/0_0": 404, "11/3_0": 404, "11/0_2": 404, "11/0": 400, "x/0_0": 400, "11/-1_0": 400, "11/99999999999_0": 400} {
+	for path, want := range map[string]int{
+		"12/0_0":           404,
+		"11/3_0":           404,
+		"11/0_2":           404,
+		"11/0":             400,
+		"x/0_0":            400,
+		"11/-1_0":          400,
+		"11/99999999999_0": 400,
+	} {
 		if resp, body := d.get(t, "/v1/results/"+nobody+"/tiles/"+path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, body, want)
 		}
@@ -125,7 +161,13 @@ func TestEveryImageCanBeSeen(t *testing.T) {
 	if err := jpeg.Encode(&whole, field(64, 64), nil); err != nil {
 		t.Fatal(err)
 	}
-	raw := inspection.ImageInfo{Format: inspection.FormatRaw, Width: 64, Height: 64, Stride: 64, PixelFormat: inspection.BayerRG8}
+	raw := inspection.ImageInfo{
+		Format:      inspection.FormatRaw,
+		Width:       64,
+		Height:      64,
+		Stride:      64,
+		PixelFormat: inspection.BayerRG8,
+	}
 	for name, c := range map[string]struct {
 		picture
 		red, green int // at 60, 4
@@ -137,8 +179,19 @@ func TestEveryImageCanBeSeen(t *testing.T) {
 	} {
 		id := fmt.Sprintf("%032x", len(d.images)+1)
 		d.images[inspection.ResultID(id)] = c.picture
-		if im := d.seen(t, "/v1/results/"+id+"/view"); im.Bounds().Size() != image.Pt(64, 64) || !near(im, 60, 4, c.red, c.green) {
-			t.Errorf("%s: got %v, colour %v; want 64 x 64 px, %d %d", name, im.Bounds().Size(), im.At(60, 4), c.red, c.green)
+		if im := d.seen(
+			t,
+			"/v1/results/"+id+"/view",
+		); im.Bounds().Size() != image.Pt(64, 64) ||
+			!near(im, 60, 4, c.red, c.green) {
+			t.Errorf(
+				"%s: got %v, colour %v; want 64 x 64 px, %d %d",
+				name,
+				im.Bounds().Size(),
+				im.At(60, 4),
+				c.red,
+				c.green,
+			)
 		}
 	}
 	d.images[nobody] = picture{data: []byte("no image"), info: inspection.ImageInfo{Format: inspection.FormatJPEG}}
@@ -171,7 +224,11 @@ func TestAnImageIsDecodedOnceForItsTiles(t *testing.T) {
 func TestTheSizeOfAnImageIsReadFromIt(t *testing.T) {
 	d := open(t, nil)
 	c := d.dial(t, "cam")
-	c.frame(1, asPNG(t, field(30, 20)), func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG })
+	c.frame(
+		1,
+		asPNG(t, field(30, 20)),
+		func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG },
+	)
 	c.answer()
 	c.frame(2, []byte("no image"))
 	c.answer()

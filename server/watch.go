@@ -86,10 +86,16 @@ func (e *resultStream) run(ctx context.Context) error {
 		changed := e.srv.deps.Queue.Changed() // before reading, so that no commit falls in between
 		// A result that no longer has the verdict asked for is in no event.
 		e.mayHaveLeft = len(e.query.Verdicts) > 0
-		next, more, err := e.srv.deps.Queue.Changes(ctx, e.cursor, e.query, func(r inspection.Result, cursor string) error {
-			e.cursor, e.counted = cursor, false
-			return e.sendMessage("result", e.srv.result(r))
-		})
+		next, more, err := e.srv.deps.Queue.Changes(
+			ctx,
+			e.cursor,
+			e.query,
+			func(r inspection.Result, cursor string) error {
+				e.cursor = cursor
+				e.counted = false
+				return e.sendMessage("result", e.srv.result(r))
+			},
+		)
 		if err != nil {
 			return err
 		}
@@ -162,14 +168,20 @@ func (e *resultStream) sendDue(ctx context.Context) error {
 // sendStatus sends the counts and claims if they may have changed.
 func (e *resultStream) sendStatus(ctx context.Context) error {
 	claims, err := e.readClaims(ctx)
-	same := slices.EqualFunc(claims, e.claims, func(a, b inspection.Claim) bool { a.Left = b.Left; return a == b })
+	same := slices.EqualFunc(claims, e.claims, func(a, b inspection.Claim) bool {
+		a.Left = b.Left
+		return a == b
+	})
 	if err != nil || same && e.counted {
 		return err
 	}
 	if !e.counted {
 		for count, held := range map[*int]bool{&e.open: false, &e.held: true} {
 			q := e.query
-			q.Open, q.Held, q.Flagged, q.Limit = !held, held, false, 1
+			q.Open = !held
+			q.Held = held
+			q.Flagged = false
+			q.Limit = 1
 			page, err := e.srv.deps.Results.List(ctx, q)
 			if err != nil {
 				return err
@@ -177,7 +189,8 @@ func (e *resultStream) sendStatus(ctx context.Context) error {
 			*count = page.Left
 		}
 	}
-	e.claims, e.counted = claims, true
+	e.claims = claims
+	e.counted = true
 	status := &assayv1.QueueStatus{Open: int32(e.open), Held: int32(e.held)}
 	for _, c := range claims {
 		status.Claims = append(status.Claims, fromClaim(c))

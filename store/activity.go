@@ -64,7 +64,8 @@ func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, e
 func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*row) error {
 	slices.SortFunc(rs, func(a, b *row) int { return cmp.Compare(a.n, b.n) })
 	var numbers []int64
-	changed, imported := map[int64][]*row{}, map[int64]bool{}
+	changed := map[int64][]*row{}
+	imported := map[int64]bool{}
 	for _, r := range rs {
 		if numbers = append(numbers, r.part); !r.duplicate {
 			changed[r.part] = append(changed[r.part], r)
@@ -74,7 +75,12 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 	if err != nil {
 		return err
 	}
-	parts, err := readParts(ctx, q, "SELECT "+partColumns+" FROM parts p WHERE p.n IN (SELECT value FROM json_each(?1)) ORDER BY p.n", string(list))
+	parts, err := readParts(
+		ctx,
+		q,
+		"SELECT "+partColumns+" FROM parts p WHERE p.n IN (SELECT value FROM json_each(?1)) ORDER BY p.n",
+		string(list),
+	)
 	if err != nil {
 		return err
 	}
@@ -100,7 +106,11 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 func (p *partRow) allResults(ctx context.Context, q querier, rs []*row) (results []inspection.Result, err error) {
 	if len(rs) < p.Frames() {
 		from, args := p.frames()
-		if rs, err = readResults(ctx, q, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", resultColumns, from, maxPartResults), args...); err != nil {
+		if rs, err = readResults(
+			ctx,
+			q,
+			fmt.Sprintf("SELECT %s FROM %s LIMIT %d", resultColumns, from, maxPartResults),
+			args...); err != nil {
 			return nil, err
 		}
 		if err := loadEvidence(ctx, q, rs, withoutHeatmapPNG); err != nil {

@@ -15,7 +15,14 @@ func TestActsKeepTheLatestVersion(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	act := func(name string, count int) inspection.Act {
-		return inspection.Act{Kind: "key", Name: name, Count: count, By: "anna", At: time.UnixMicro(int64(count)).UTC(), Body: []byte{0, byte(count)}}
+		return inspection.Act{
+			Kind:  "key",
+			Name:  name,
+			Count: count,
+			By:    "anna",
+			At:    time.UnixMicro(int64(count)).UTC(),
+			Body:  []byte{0, byte(count)},
+		}
 	}
 	for _, step := range []struct{ give, kept []inspection.Act }{
 		{[]inspection.Act{act("top", 1), act("side", 1)}, []inspection.Act{act("top", 1), act("side", 1)}},

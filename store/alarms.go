@@ -44,7 +44,9 @@ func (s *Store) alarms(ctx context.Context, query string, args ...any) (alarms [
 // RecordAlarms records events in order, all or none. It is idempotent: it raises no alarm whose ID is known or whose
 // key has an active one, and clears only an active one.
 func (s *Store) RecordAlarms(ctx context.Context, events ...inspection.Alarm) error {
-	if err := s.w.transact(ctx, func(t *tx) error { return t.recordAlarms(events) }); err != nil {
+	if err := s.w.transact(ctx, func(t *tx) error {
+		return t.recordAlarms(events)
+	}); err != nil {
 		return fmt.Errorf("store: record alarms: %w", err)
 	}
 	s.changes.notify()
@@ -58,10 +60,26 @@ func (t *tx) recordAlarms(events []inspection.Alarm) error {
 			return err
 		}
 		if a.Active() {
-			_, err = t.exec(insertInto("alarms", alarmColumns+", raised, cleared")+" ON CONFLICT DO NOTHING",
-				a.ID, string(a.Kind), a.Line, a.Station, a.Node, a.Subject, a.Message, micros(a.RaisedAt), int64(event), int64(0))
+			_, err = t.exec(
+				insertInto("alarms", alarmColumns+", raised, cleared")+" ON CONFLICT DO NOTHING",
+				a.ID,
+				string(a.Kind),
+				a.Line,
+				a.Station,
+				a.Node,
+				a.Subject,
+				a.Message,
+				micros(a.RaisedAt),
+				int64(event),
+				int64(0),
+			)
 		} else {
-			_, err = t.exec("UPDATE alarms SET cleared = ?2, cleared_at = ?3 WHERE id = ?1 AND cleared = 0", a.ID, int64(event), micros(a.ClearedAt))
+			_, err = t.exec(
+				"UPDATE alarms SET cleared = ?2, cleared_at = ?3 WHERE id = ?1 AND cleared = 0",
+				a.ID,
+				int64(event),
+				micros(a.ClearedAt),
+			)
 		}
 		if err != nil {
 			return err
@@ -72,7 +90,12 @@ func (t *tx) recordAlarms(events []inspection.Alarm) error {
 
 // AlarmEvents returns at most limit events after a Consumer's cursor, in order, and the cursor to continue with. If
 // there is none it waits up to wait.
-func (s *Store) AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]inspection.Alarm, uint64, error) {
+func (s *Store) AlarmEvents(
+	ctx context.Context,
+	cursor uint64,
+	wait time.Duration,
+	limit int,
+) ([]inspection.Alarm, uint64, error) {
 	limit, err := pageSize(limit)
 	if err != nil {
 		return nil, cursor, err
@@ -80,8 +103,12 @@ func (s *Store) AlarmEvents(ctx context.Context, cursor uint64, wait time.Durati
 	over := time.After(wait)
 	for {
 		more := s.changes.wait() // before reading, so that no commit falls in between
-		events, err := s.alarms(ctx, raisedAlarms+" WHERE raised > ?1 UNION ALL "+clearedAlarms+" WHERE cleared > ?1 ORDER BY event LIMIT ?2",
-			int64(cursor), limit)
+		events, err := s.alarms(
+			ctx,
+			raisedAlarms+" WHERE raised > ?1 UNION ALL "+clearedAlarms+" WHERE cleared > ?1 ORDER BY event LIMIT ?2",
+			int64(cursor),
+			limit,
+		)
 		if len(events) > 0 {
 			return events, events[len(events)-1].Event, nil
 		}

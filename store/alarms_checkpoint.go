@@ -22,7 +22,10 @@ type AlarmCheckpoint struct {
 
 // AlarmState returns a scope's checkpoint and all active alarms, the oldest first, as of one moment. State is left out
 // if the checkpoint has the known token.
-func (s *Store) AlarmState(ctx context.Context, scope, known string) (c AlarmCheckpoint, active []inspection.Alarm, err error) {
+func (s *Store) AlarmState(
+	ctx context.Context,
+	scope, known string,
+) (c AlarmCheckpoint, active []inspection.Alarm, err error) {
 	c.Scope = scope
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT token, holder, settings, CASE WHEN token = ?2 THEN '' ELSE state END
@@ -30,7 +33,12 @@ func (s *Store) AlarmState(ctx context.Context, scope, known string) (c AlarmChe
 		if err != nil {
 			return err
 		}
-		if err := each(rows, func() error { return rows.Scan(&c.Token, &c.Holder, &c.Settings, &c.State) }); err != nil {
+		if err := each(
+			rows,
+			func() error {
+				return rows.Scan(&c.Token, &c.Holder, &c.Settings, &c.State)
+			},
+		); err != nil {
 			return err
 		}
 		active, err = readAlarms(ctx, q, raisedAlarms+" INDEXED BY alarms_cleared WHERE cleared = 0 ORDER BY event")
@@ -47,11 +55,22 @@ func (s *Store) AlarmState(ctx context.Context, scope, known string) (c AlarmChe
 func (s *Store) SaveAlarmState(ctx context.Context, c AlarmCheckpoint, events []inspection.Alarm) (string, error) {
 	token := rand.Text() // a counter would repeat after a restore
 	err := s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec("INSERT INTO alarm_checkpoints VALUES (?1, '', '', '', '') ON CONFLICT DO NOTHING", c.Scope); err != nil {
+		if _, err := t.exec(
+			"INSERT INTO alarm_checkpoints VALUES (?1, '', '', '', '') ON CONFLICT DO NOTHING",
+			c.Scope,
+		); err != nil {
 			return err
 		}
-		n, err := t.changed("UPDATE alarm_checkpoints SET token = ?3, holder = ?4, settings = ?5, state = ?6 WHERE scope = ?1 AND token = ?2",
-			c.Scope, c.Token, token, c.Holder, c.Settings, c.State)
+		n, err := t.changed(
+			"UPDATE alarm_checkpoints SET token = ?3, holder = ?4, settings = ?5, "+
+				"state = ?6 WHERE scope = ?1 AND token = ?2",
+			c.Scope,
+			c.Token,
+			token,
+			c.Holder,
+			c.Settings,
+			c.State,
+		)
 		if err != nil || n == 0 {
 			return cmp.Or(err, inspection.ErrStale)
 		}

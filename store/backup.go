@@ -22,7 +22,11 @@ const lostAndFound = "lost+found"
 // it was restored. Both Copy and Open refuse an interrupted copy.
 func Copy(ctx context.Context, from, to string) error {
 	if refuseShared(from) != nil {
-		return fmt.Errorf("the results of %s are in a shared database: back that up with PostgreSQL's tools, and copy the directory as files", from)
+		return fmt.Errorf(
+			"the results of %s are in a shared database: back that up with PostgreSQL's tools, "+
+				"and copy the directory as files",
+			from,
+		)
 	}
 	for _, name := range [...]string{formatFile, databaseFile} {
 		if _, err := os.Stat(filepath.Join(from, name)); err != nil {
@@ -45,7 +49,9 @@ func Copy(ctx context.Context, from, to string) error {
 		func() error { return treeCopy{from, to, target}.copy(ctx, ".") },
 		func() error { return syncFileSystem(to) },
 		func() error { return writeSynced(filepath.Join(to, restoredFile), nil) },
-		func() error { return writeSynced(filepath.Join(to, formatFile), []byte(formatWanted+"\n")) },
+		func() error {
+			return writeSynced(filepath.Join(to, formatFile), []byte(formatWanted+"\n"))
+		},
 	} {
 		if err := step(); err != nil {
 			return fmt.Errorf("%w: the copy in %s is incomplete, empty it before the next attempt", err, to)
@@ -62,8 +68,14 @@ func emptyDir(dir string) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != lostAndFound }) {
-		return nil, fmt.Errorf("%s is not empty, and nothing is overwritten: name a new directory, or move this one away while no node runs on it", dir)
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() != lostAndFound
+	}) {
+		return nil, fmt.Errorf(
+			"%s is not empty, and nothing is overwritten: name a new directory, "+
+				"or move this one away while no node runs on it",
+			dir,
+		)
 	}
 	return os.Stat(dir)
 }
@@ -96,14 +108,18 @@ type treeCopy struct {
 
 func notCopied(name string) bool {
 	return strings.HasPrefix(name, databaseFile) || strings.HasPrefix(name, startPrefix) ||
-		slices.Contains([]string{formatFile, lockFile, ballastFile, lostAndFound, filepath.Join(imagesDir, tmpDir)}, name)
+		slices.Contains(
+			[]string{formatFile, lockFile, ballastFile, lostAndFound, filepath.Join(imagesDir, tmpDir)},
+			name,
+		)
 }
 
 func (c treeCopy) copy(ctx context.Context, name string) error {
 	if err := ctx.Err(); err != nil || notCopied(name) {
 		return err
 	}
-	from, to := filepath.Join(c.from, name), filepath.Join(c.to, name)
+	from := filepath.Join(c.from, name)
+	to := filepath.Join(c.to, name)
 	info, err := os.Stat(from) // follows links: images may lie on another disk
 	switch {
 	case err != nil:

@@ -59,7 +59,11 @@ func (b *ballast) release() bool {
 func (im *Images) mark(ctx context.Context, marks []mark) error {
 	err := im.store.mark(ctx, marks)
 	if errors.Is(err, inspection.ErrDiskFull) && im.ballast.release() {
-		im.log.Warn("the data disk is full: the ballast file was removed so that images can be evicted; free disk space", "bytes", im.ballast.size)
+		im.log.Warn(
+			"the data disk is full: the ballast file was removed so that images can be evicted; free disk space",
+			"bytes",
+			im.ballast.size,
+		)
 		im.triggerRetention()
 		err = im.store.mark(ctx, marks)
 	}
@@ -71,7 +75,9 @@ func (im *Images) mark(ctx context.Context, marks []mark) error {
 func (s *Store) makeSpaceToOpen() {
 	const needed = 1 << 20
 	if free, err := diskFree(s.cfg.Dir); err == nil && free < needed && newBallast(s.cfg.Dir, 0).release() {
-		s.log.Warn("the data disk is full: the ballast file was removed so that the database can be opened; free disk space")
+		s.log.Warn(
+			"the data disk is full: the ballast file was removed so that the database can be opened; free disk space",
+		)
 	}
 }
 

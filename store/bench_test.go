@@ -92,8 +92,11 @@ func BenchmarkList(b *testing.B) {
 	}
 	key := storetest.Key(1)
 	for name, q := range map[string]inspection.Query{
-		"all": {}, "time": {From: first.Add(time.Hour), Ascending: true}, "lot": {Lot: "lot-1"},
-		"camera": {Line: key.Line, Station: key.Station, Camera: key.Camera}, "failures": {Verdicts: []inspection.Verdict{inspection.Fail}},
+		"all":      {},
+		"time":     {From: first.Add(time.Hour), Ascending: true},
+		"lot":      {Lot: "lot-1"},
+		"camera":   {Line: key.Line, Station: key.Station, Camera: key.Camera},
+		"failures": {Verdicts: []inspection.Verdict{inspection.Fail}},
 	} {
 		for _, limit := range []int{1, 100} {
 			q.Limit = limit

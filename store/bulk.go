@@ -20,37 +20,62 @@ const bulkBatch = 8
 //
 // It is idempotent, not atomic: after an error, repeat it or call WithdrawBulk. ErrInvalid, or ErrExists if the id
 // belongs to a different decision.
-func (s *Store) DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, overruleHolds bool) (inspection.BulkOutcome, error) {
+func (s *Store) DisposeBulk(
+	ctx context.Context,
+	d inspection.Disposition,
+	targets []inspection.BulkTarget,
+	overruleHolds bool,
+) (inspection.BulkOutcome, error) {
 	if d.Bulk == "" || !d.AppliesToWholeFrame() || d.Kind == inspection.Withdrawn {
-		return inspection.BulkOutcome{}, fmt.Errorf("%w: bulk decision %q of kind %q: give an id, and judged_good, judged_bad or inconclusive",
-			inspection.ErrInvalid, d.Bulk, d.Kind)
+		return inspection.BulkOutcome{}, fmt.Errorf(
+			"%w: bulk decision %q of kind %q: give an id, and judged_good, judged_bad or inconclusive",
+			inspection.ErrInvalid,
+			d.Bulk,
+			d.Kind,
+		)
 	}
 	d.ID = "bulk-" + d.Bulk
 	return s.inBatches(ctx, d, targets, func(r *row, target inspection.BulkTarget) bool {
-		if slices.ContainsFunc(r.Dispositions, func(known inspection.Disposition) bool { return known.ID == d.ID }) {
+		if slices.ContainsFunc(r.Dispositions, func(known inspection.Disposition) bool {
+			return known.ID == d.ID
+		}) {
 			return true // a repeat
 		}
 		if d.Kind == inspection.JudgedGood && (r.Image.Size == 0 || !overruleHolds && heldByAnother(r, d.Operator)) {
 			return false
 		}
-		overrules := slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(earlier inspection.Disposition) bool {
-			return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
-		})
+		overrules := slices.ContainsFunc(
+			inspection.ActiveDispositions(r.Dispositions),
+			func(earlier inspection.Disposition) bool {
+				return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
+			},
+		)
 		return r.Revision == target.Revision && !overrules && checkShowsItsPart(r, d) == nil
 	})
 }
 
 // heldByAnother looks at every active hold, so that a hold of one's own on top does not unlock the frame.
 func heldByAnother(r *row, operator string) bool {
-	return inspection.IsHeld(r.Dispositions) && slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
-		return d.Kind == inspection.Inconclusive && d.Operator != operator
-	})
+	return inspection.IsHeld(r.Dispositions) &&
+		slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
+			return d.Kind == inspection.Inconclusive && d.Operator != operator
+		})
 }
 
 // WithdrawBulk withdraws an operator's bulk decision from all its results on the given lines, or on all lines. Other
 // dispositions stay. It is idempotent. ErrNotFound if that operator made no such decision.
-func (s *Store) WithdrawBulk(ctx context.Context, bulk, operator string, lines []string) (inspection.BulkOutcome, error) {
-	d := inspection.Disposition{ID: "undo-" + bulk, Kind: inspection.Withdrawn, Of: "bulk-" + bulk, Operator: operator, Bulk: bulk}
+func (s *Store) WithdrawBulk(
+	ctx context.Context,
+	bulk, operator string,
+	lines []string,
+) (inspection.BulkOutcome, error) {
+	d := inspection.Disposition{
+		ID:       "undo-" + bulk,
+		Kind:     inspection.Withdrawn,
+		Of:       "bulk-" + bulk,
+		Operator: operator,
+		Bulk:     bulk,
+	}
 	sel := selection{terms: []string{"d.operator = ?2", "d.id = ?3"}, args: []any{bulk, operator, d.Of}}
 	sel.ofLines("r.line", lines)
 	var targets []inspection.BulkTarget
@@ -68,11 +93,18 @@ func (s *Store) WithdrawBulk(ctx context.Context, bulk, operator string, lines [
 	if err != nil {
 		return inspection.BulkOutcome{}, fmt.Errorf("store: bulk decision %q by %s: %w", bulk, operator, err)
 	}
-	return s.inBatches(ctx, d, targets, func(*row, inspection.BulkTarget) bool { return true })
+	return s.inBatches(ctx, d, targets, func(*row, inspection.BulkTarget) bool {
+		return true
+	})
 }
 
 // inBatches records d on the targets that admit accepts.
-func (s *Store) inBatches(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, admit func(*row, inspection.BulkTarget) bool) (out inspection.BulkOutcome, err error) {
+func (s *Store) inBatches(
+	ctx context.Context,
+	d inspection.Disposition,
+	targets []inspection.BulkTarget,
+	admit func(*row, inspection.BulkTarget) bool,
+) (out inspection.BulkOutcome, err error) {
 	for batch := range slices.Chunk(targets, bulkBatch) {
 		var skipped []inspection.ResultID
 		if err := s.w.transact(ctx, func(t *tx) error {
@@ -113,8 +145,13 @@ func (t *tx) withdrawBulkGood(r *row, j inspection.Judgement) error {
 			continue
 		}
 		if err := t.insertDisposition(r, inspection.Disposition{
-			ID: fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Bulk: d.Bulk,
-			Operator: systemOperator, At: cmp.Or(j.At, d.At), Comment: "a judgement came that its author had not seen",
+			ID:       fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)),
+			Kind:     inspection.Withdrawn,
+			Of:       d.ID,
+			Bulk:     d.Bulk,
+			Operator: systemOperator,
+			At:       cmp.Or(j.At, d.At),
+			Comment:  "a judgement came that its author had not seen",
 		}); err != nil {
 			return err
 		}

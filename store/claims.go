@@ -19,18 +19,31 @@ func claimWindow(now inspection.Instant) []any {
 // Claim takes or renews a claim for inspection.ClaimDuration, unless somebody else has one on the same part. It returns
 // the claim that holds afterwards, and the result as it is then, without heatmap PNGs. ErrNotFound for an unknown
 // result.
-func (s *Store) Claim(ctx context.Context, c inspection.Claim) (holder inspection.Claim, result inspection.Result, err error) {
+func (s *Store) Claim(
+	ctx context.Context,
+	c inspection.Claim,
+) (holder inspection.Claim, result inspection.Result, err error) {
 	err = s.w.transact(ctx, func(t *tx) error {
 		r, err := t.find(c.Result)
 		if err != nil {
 			return err
 		}
 		result = r.Result
-		now, part := s.Now(), cmp.Or(r.part, r.n)
+		now := s.Now()
+		part := cmp.Or(r.part, r.n)
 		if _, err := t.exec("DELETE FROM review_claims WHERE NOT ("+claimLasts+")", claimWindow(now)...); err != nil {
 			return err
 		}
-		others, err := readClaims(t.ctx, t, now, "(id = ?1 OR part = ?2) AND (operator <> ?3 OR client <> ?4)", c.Result, part, c.Operator, c.Client)
+		others, err := readClaims(
+			t.ctx,
+			t,
+			now,
+			"(id = ?1 OR part = ?2) AND (operator <> ?3 OR client <> ?4)",
+			c.Result,
+			part,
+			c.Operator,
+			c.Client,
+		)
 		if err != nil {
 			return err
 		}
@@ -39,8 +52,16 @@ func (s *Store) Claim(ctx context.Context, c inspection.Claim) (holder inspectio
 			return nil
 		}
 		holder, holder.Left = c, inspection.ClaimDuration
-		_, err = t.exec(`INSERT INTO review_claims (id, part, line, operator, client, expires) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-			ON CONFLICT (id) DO UPDATE SET part = ?2, expires = ?6`, c.Result, part, r.Frame.Key.Line, c.Operator, c.Client, int64(now.Add(holder.Left)))
+		_, err = t.exec(
+			`INSERT INTO review_claims (id, part, line, operator, client, expires) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+			ON CONFLICT (id) DO UPDATE SET part = ?2, expires = ?6`,
+			c.Result,
+			part,
+			r.Frame.Key.Line,
+			c.Operator,
+			c.Client,
+			int64(now.Add(holder.Left)),
+		)
 		return err
 	})
 	if err != nil {
@@ -52,7 +73,12 @@ func (s *Store) Claim(ctx context.Context, c inspection.Claim) (holder inspectio
 // ReleaseClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
 func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
 	if err := s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec("DELETE FROM review_claims WHERE id = ?1 AND operator = ?2 AND client = ?3", c.Result, c.Operator, c.Client)
+		_, err := t.exec(
+			"DELETE FROM review_claims WHERE id = ?1 AND operator = ?2 AND client = ?3",
+			c.Result,
+			c.Operator,
+			c.Client,
+		)
 		return err
 	}); err != nil {
 		return fmt.Errorf("store: release the claim on result %s: %w", c.Result, err)
@@ -74,7 +100,13 @@ func (s *Store) Claims(ctx context.Context, lines []string) (claims []inspection
 	return claims, nil
 }
 
-func readClaims(ctx context.Context, q querier, now inspection.Instant, where string, args ...any) ([]inspection.Claim, error) {
+func readClaims(
+	ctx context.Context,
+	q querier,
+	now inspection.Instant,
+	where string,
+	args ...any,
+) ([]inspection.Claim, error) {
 	return readAll(ctx, q, func(rows *sql.Rows) (c inspection.Claim, err error) {
 		var expires inspection.Instant
 		err = rows.Scan(&c.Result, &c.Operator, &c.Client, &expires)

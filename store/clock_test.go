@@ -16,7 +16,12 @@ func TestAClockThatWasSetBackWhileTheNodeWasOff(t *testing.T) {
 	dir := t.TempDir()
 	start := func(ahead time.Duration) *Store {
 		t.Helper()
-		s, err := Open(t.Context(), Config{Dir: dir, Now: func() time.Time { return time.Now().Add(ahead) }}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		s, err := Open(
+			t.Context(),
+			Config{Dir: dir, Now: func() time.Time { return time.Now().Add(ahead) }},
+			slog.New(slog.DiscardHandler),
+			prometheus.NewRegistry(),
+		)
 		if err == nil {
 			err = s.WatchClock(t.Context())
 		}
@@ -53,6 +58,10 @@ func TestAClockThatWasSetBackWhileTheNodeWasOff(t *testing.T) {
 	s = start(0)
 	measure(s, 2, "SN2")
 	if before, after := set(s, "SN1"), set(s, "SN2"); before < 12*time.Hour || after != 0 {
-		t.Errorf("the clock was set back by a day: got %v for a part before and %v for one after, want about a day and 0", before, after)
+		t.Errorf(
+			"the clock was set back by a day: got %v for a part before and %v for one after, want about a day and 0",
+			before,
+			after,
+		)
 	}
 }

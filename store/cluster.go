@@ -46,19 +46,29 @@ func (p *clusterState) reads(ctx context.Context, clock *timeline, terms string,
 func (s *Store) readClusterState(ctx context.Context) (p clusterState, err error) {
 	server, err := s.syncClock(ctx)
 	if err == nil {
-		err = sharedSnapshot(ctx, s.leases, func(q querier) error { return readPipelined(q, p.reads(ctx, s.w.timeline, "")...) })
+		err = sharedSnapshot(
+			ctx,
+			s.leases,
+			func(q querier) error {
+				return readPipelined(q, p.reads(ctx, s.w.timeline, "")...)
+			},
+		)
 	}
 	if errors.Is(err, inspection.ErrNotReady) {
 		s.w.unreachable.Store(true)
 		return p, err
 	}
 	s.w.unreachable.Store(false)
-	p.server.clock, p.server.offset = server.clock, server.offset // that reading was checked for a step
+	// that reading was checked for a step
+	p.server.clock = server.clock
+	p.server.offset = server.offset
 	return p, err
 }
 
 func (p *clusterState) journal(id string) journalRow {
-	if i := slices.IndexFunc(p.journals, func(r journalRow) bool { return r.id == id }); i >= 0 {
+	if i := slices.IndexFunc(p.journals, func(r journalRow) bool {
+		return r.id == id
+	}); i >= 0 {
 		return p.journals[i]
 	}
 	return journalRow{}
@@ -75,12 +85,19 @@ func (p *clusterState) leased(j journalRow) bool {
 
 // replaced reports whether the journal's node has gone on with another journal.
 func (p *clusterState) replaced(j journalRow) bool {
-	return slices.ContainsFunc(p.journals, func(n journalRow) bool { return n.node == j.node && n.id != j.id && n.renewed > j.renewed })
+	return slices.ContainsFunc(
+		p.journals,
+		func(n journalRow) bool {
+			return n.node == j.node && n.id != j.id && n.renewed > j.renewed
+		},
+	)
 }
 
 // registers reports whether a journal's registrations are just these connections.
 func (p *clusterState) registers(journal string, conns []inspection.CameraConn) bool {
-	own := slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool { return r.journal != journal })
+	own := slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool {
+		return r.journal != journal
+	})
 	return len(own) == len(conns) && !slices.ContainsFunc(own, func(r registration) bool {
 		return r.moved != 0 || !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool {
 			return c.ID == r.conn.ID && c.Key == r.conn.Key && slices.Equal(c.Views, r.conn.Views) &&
@@ -107,11 +124,23 @@ func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
 		switch {
 		case p.inCurrentGeneration(j):
 		case j.recalled != 0 && !p.replaced(j):
-			doubt(j, "the database lost commits, and no part passes until node %s has shipped its journal again", j.node)
+			doubt(
+				j,
+				"the database lost commits, and no part passes until node %s has shipped its journal again",
+				j.node,
+			)
 		case j.recalled != 0 && began <= j.recalled:
-			doubt(j, "the database may have lost images of node %s, so parts from before %s must be measured again", j.node, p.date(j.recalled))
+			doubt(
+				j,
+				"the database may have lost images of node %s, so parts from before %s must be measured again",
+				j.node,
+				p.date(j.recalled),
+			)
 		case starting && !p.replaced(j):
-			doubts = append(doubts, fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node))
+			doubts = append(
+				doubts,
+				fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node),
+			)
 		}
 	}
 	// The database may even have lost a node's row.
@@ -122,9 +151,21 @@ func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
 		switch j, camera := p.journal(r.journal), r.conn.Key.CameraName(); {
 		case p.leased(j):
 		case r.moved == 0:
-			doubt(j, "node %s, which has camera %s, has not reached the database since %s", j.node, camera, p.date(j.renewed))
+			doubt(
+				j,
+				"node %s, which has camera %s, has not reached the database since %s",
+				j.node,
+				camera,
+				p.date(j.renewed),
+			)
 		case began <= r.moved && !omitted("marks"):
-			doubt(j, "node %s may have later images of camera %s, so parts from before %s must be measured again", j.node, camera, p.date(r.moved))
+			doubt(
+				j,
+				"node %s may have later images of camera %s, so parts from before %s must be measured again",
+				j.node,
+				camera,
+				p.date(r.moved),
+			)
 		}
 	}
 	return slices.Compact(doubts)
@@ -147,7 +188,10 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	defer j.mu.Unlock()
 	if failure := cmp.Or(j.failure, err); failure != nil {
 		failure := strings.Join(strings.Fields(failure.Error()), " ") // the driver writes a line for each host
-		warnings = append(warnings, fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped))
+		warnings = append(
+			warnings,
+			fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped),
+		)
 	}
 	if err != nil {
 		return warnings
@@ -175,7 +219,11 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		refusal := error(nil)
 		forget := func(j journalRow, query string, args ...any) {
 			if p.leased(j) {
-				refusal = fmt.Errorf("%w: node %s is running, and nothing waits for it: stop it first", inspection.ErrRefused, j.node)
+				refusal = fmt.Errorf(
+					"%w: node %s is running, and nothing waits for it: stop it first",
+					inspection.ErrRefused,
+					j.node,
+				)
 				return
 			}
 			_, err := t.exec(query, args...)
@@ -183,7 +231,12 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		}
 		for _, j := range p.journals {
 			if nodes = append(nodes, j.node); j.node == name {
-				forget(j, "UPDATE journals SET forgotten = ?2, expires = 0 WHERE id = ?1", j.id, fmt.Sprintf("by %s at %s", by, p.date(p.now)))
+				forget(
+					j,
+					"UPDATE journals SET forgotten = ?2, expires = 0 WHERE id = ?1",
+					j.id,
+					fmt.Sprintf("by %s at %s", by, p.date(p.now)),
+				)
 			}
 		}
 		for _, r := range p.registrations {
@@ -205,7 +258,12 @@ func (s *Store) Nodes(ctx context.Context) (names []string, err error) {
 		return nil, nil
 	}
 	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-		names, err = readAll(ctx, q, scanValue[string], "SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node")
+		names, err = readAll(
+			ctx,
+			q,
+			scanValue[string],
+			"SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node",
+		)
 		return err
 	})
 	return names, err

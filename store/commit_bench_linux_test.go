@@ -92,21 +92,40 @@ func benchEntry(seq uint64, line bool) inspection.Entry {
 	e := storetest.Entry(seq, inspection.Pass)
 	j := e.Judgement
 	j.Timings = inspection.Timings{
-		Receive: 180 * time.Microsecond, Queue: 21*time.Millisecond + time.Duration(seq), Decode: 400 * time.Microsecond,
-		ComputeInput: 90 * time.Microsecond, ComputeInfer: 700 * time.Microsecond, ComputeOutput: 30 * time.Microsecond,
+		Receive:       180 * time.Microsecond,
+		Queue:         21*time.Millisecond + time.Duration(seq),
+		Decode:        400 * time.Microsecond,
+		ComputeInput:  90 * time.Microsecond,
+		ComputeInfer:  700 * time.Microsecond,
+		ComputeOutput: 30 * time.Microsecond,
 	}
-	j.Facts = &inspection.ImageFacts{Width: 640, Height: 640, Mean: 117.4375 + float64(seq%7), Contrast: 48.21875, Sharpness: 512.59375}
+	j.Facts = &inspection.ImageFacts{
+		Width:     640,
+		Height:    640,
+		Mean:      117.4375 + float64(seq%7),
+		Contrast:  48.21875,
+		Sharpness: 512.59375,
+	}
 	for i := range int(seq % 4) {
 		j.Defects = append(j.Defects, inspection.Defect{
-			ID: i + 1, Class: "mousebite", Score: 0.1171875, Verdict: inspection.Pass,
-			Box: inspection.Box{X1: 101.5, Y1: 202.25, X2: 131.5, Y2: 240.75},
+			ID:      i + 1,
+			Class:   "mousebite",
+			Score:   0.1171875,
+			Verdict: inspection.Pass,
+			Box:     inspection.Box{X1: 101.5, Y1: 202.25, X2: 131.5, Y2: 240.75},
 		})
 	}
 	e.Frame.Serial = "01JD0000000000000000000000-" + strconv.FormatUint(seq, 10)
 	if !line {
 		f := e.Frame
-		f.RunID, f.Lot, f.WorkOrder, f.Product, f.Encoder, f.Simulated = "", "", "", "", nil, true
-		e.Image.State, e.Simulated = inspection.ImageShed, true
+		f.RunID = ""
+		f.Lot = ""
+		f.WorkOrder = ""
+		f.Product = ""
+		f.Encoder = nil
+		f.Simulated = true
+		e.Image.State = inspection.ImageShed
+		e.Simulated = true
 	}
 	return e
 }

@@ -32,19 +32,42 @@ func (s *Store) LeasesConsumers() bool { return s.cfg.shared() }
 
 // AcquireConsumer takes a consumer's lease for ttl, unless another node holds it. It returns the saved state either
 // way.
-func (s *Store) AcquireConsumer(ctx context.Context, name, settings string, ttl time.Duration) (c Consumer, l ConsumerLease, err error) {
+func (s *Store) AcquireConsumer(
+	ctx context.Context,
+	name, settings string,
+	ttl time.Duration,
+) (c Consumer, l ConsumerLease, err error) {
 	var taken bool
 	read := func(ctx context.Context, q querier) error {
 		// A lease that ends further ahead than any may was written before the server's clock was set back.
-		rows, err := q.QueryContext(ctx, `SELECT c.name, c.cursor, c.checkpoint, c.failing_since, c.last_error, l.holder, l.settings, l.renewals,
+		rows, err := q.QueryContext(
+			ctx,
+			`SELECT c.name, c.cursor, c.checkpoint, c.failing_since, c.last_error, l.holder, l.settings, l.renewals,
 			l.holder <> ?2 AND l.expires_at - `+serverMicros+` BETWEEN 1 AND ?3
-			FROM consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = ?1`, name, s.cfg.Node, 2*ttl.Microseconds())
+			FROM consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = ?1`,
+			name,
+			s.cfg.Node,
+			2*ttl.Microseconds(),
+		)
 		if err != nil {
 			return err
 		}
-		return one(rows, &c.Name, &c.Cursor, &c.Checkpoint, timeColumn{&c.FailingSince}, &c.LastError, &l.Holder, &l.Settings, &l.renewals, &taken)
+		return one(
+			rows,
+			&c.Name,
+			&c.Cursor,
+			&c.Checkpoint,
+			timeColumn{&c.FailingSince},
+			&c.LastError,
+			&l.Holder,
+			&l.Settings,
+			&l.renewals,
+			&taken,
+		)
 	}
-	if s.snapshot(ctx, s.nodePool, func(q querier) error { return read(ctx, q) }) == nil && taken {
+	if s.snapshot(ctx, s.nodePool, func(q querier) error {
+		return read(ctx, q)
+	}) == nil && taken {
 		return c, l, nil // a node that stands by takes no write lock
 	}
 	err = s.w.transact(ctx, func(t *tx) error {
@@ -60,9 +83,21 @@ func (s *Store) AcquireConsumer(ctx context.Context, name, settings string, ttl 
 		if err := read(t.ctx, t); err != nil || taken {
 			return err
 		}
-		l = ConsumerLease{Holder: s.cfg.Node, Settings: settings, Held: true, renewals: l.renewals + 1}
-		_, err := t.exec("UPDATE consumer_leases SET holder = ?2, settings = ?3, renewals = ?4, backend = "+serverBackend+
-			", expires_at = "+serverMicros+" + ?5 WHERE name = ?1", name, l.Holder, settings, l.renewals, ttl.Microseconds())
+		l = ConsumerLease{
+			Holder:   s.cfg.Node,
+			Settings: settings,
+			Held:     true,
+			renewals: l.renewals + 1,
+		}
+		_, err := t.exec(
+			"UPDATE consumer_leases SET holder = ?2, settings = ?3, renewals = ?4, backend = "+serverBackend+
+				", expires_at = "+serverMicros+" + ?5 WHERE name = ?1",
+			name,
+			l.Holder,
+			settings,
+			l.renewals,
+			ttl.Microseconds(),
+		)
 		return err
 	})
 	if err != nil {
@@ -92,8 +127,11 @@ func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease,
 // RewindConsumer moves a consumer's cursor back, never forward, and makes the holder of its lease begin there.
 func (s *Store) RewindConsumer(ctx context.Context, name string, cursor uint64) error {
 	err := s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec("UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > ?2 THEN ?2 ELSE cursor END WHERE name = ?1",
-			name, int64(cursor)); err != nil {
+		if _, err := t.exec(
+			"UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > ?2 THEN ?2 ELSE cursor END WHERE name = ?1",
+			name,
+			int64(cursor),
+		); err != nil {
 			return err
 		}
 		_, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = ?1", name)

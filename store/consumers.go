@@ -31,10 +31,18 @@ func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 		if err != nil {
 			return err
 		}
-		if _, err := t.exec("INSERT INTO consumers (name, cursor, last_error) VALUES (?1, ?2, '') ON CONFLICT DO NOTHING", name, int64(last)); err != nil {
+		if _, err := t.exec(
+			"INSERT INTO consumers (name, cursor, last_error) VALUES (?1, ?2, '') ON CONFLICT DO NOTHING",
+			name,
+			int64(last),
+		); err != nil {
 			return err
 		}
-		rows, err := t.QueryContext(t.ctx, "SELECT cursor, checkpoint, failing_since, last_error FROM consumers WHERE name = ?1", name)
+		rows, err := t.QueryContext(
+			t.ctx,
+			"SELECT cursor, checkpoint, failing_since, last_error FROM consumers WHERE name = ?1",
+			name,
+		)
 		if err != nil {
 			return err
 		}
@@ -58,8 +66,14 @@ func (s *Store) SaveConsumer(ctx context.Context, c Consumer) error {
 }
 
 func (t *tx) saveConsumer(c Consumer) error {
-	_, err := t.exec("UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4, checkpoint = ?5 WHERE name = ?1",
-		c.Name, int64(c.Cursor), micros(c.FailingSince), c.LastError, c.Checkpoint)
+	_, err := t.exec(
+		"UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4, checkpoint = ?5 WHERE name = ?1",
+		c.Name,
+		int64(c.Cursor),
+		micros(c.FailingSince),
+		c.LastError,
+		c.Checkpoint,
+	)
 	return err
 }
 
@@ -69,8 +83,15 @@ func (s *Store) SetAside(ctx context.Context, a inspection.RefusedPart) error {
 		if err := t.clearSetAside(a); err != nil {
 			return err
 		}
-		_, err := t.exec("INSERT INTO set_aside (consumer, part, revision, error, at) VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO NOTHING",
-			a.Consumer, string(a.Part), int64(a.Revision), a.Error, a.At.UnixMicro())
+		_, err := t.exec(
+			"INSERT INTO set_aside (consumer, part, revision, error, at) VALUES (?1, ?2, ?3, ?4, "+
+				"?5) ON CONFLICT DO NOTHING",
+			a.Consumer,
+			string(a.Part),
+			int64(a.Revision),
+			a.Error,
+			a.At.UnixMicro(),
+		)
 		return err
 	})
 	if err != nil {
@@ -81,19 +102,31 @@ func (s *Store) SetAside(ctx context.Context, a inspection.RefusedPart) error {
 
 // ClearSetAside forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
 func (s *Store) ClearSetAside(ctx context.Context, a inspection.RefusedPart) error {
-	if err := s.w.transact(ctx, func(t *tx) error { return t.clearSetAside(a) }); err != nil {
+	if err := s.w.transact(ctx, func(t *tx) error {
+		return t.clearSetAside(a)
+	}); err != nil {
 		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
 	}
 	return nil
 }
 
 func (t *tx) clearSetAside(a inspection.RefusedPart) error {
-	_, err := t.exec("DELETE FROM set_aside WHERE consumer = ?1 AND part = ?2 AND revision <= ?3", a.Consumer, string(a.Part), int64(a.Revision))
+	_, err := t.exec(
+		"DELETE FROM set_aside WHERE consumer = ?1 AND part = ?2 AND revision <= ?3",
+		a.Consumer,
+		string(a.Part),
+		int64(a.Revision),
+	)
 	return err
 }
 
 // SetAsideAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
-func (s *Store) SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) (page []inspection.RefusedPart, err error) {
+func (s *Store) SetAsideAfter(
+	ctx context.Context,
+	consumer string,
+	after inspection.ResultID,
+	limit int,
+) (page []inspection.RefusedPart, err error) {
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		page, err = readSetAside(ctx, q, "AND part > ?2 ORDER BY part LIMIT ?3", consumer, string(after), limit)
 		return err
@@ -149,7 +182,11 @@ func (s *Store) EventsAfter(ctx context.Context, cursor uint64) (n int, err erro
 // CursorAt returns a cursor that precedes all parts with a frame at or after from.
 func (s *Store) CursorAt(ctx context.Context, from time.Time) (cursor uint64, err error) {
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT event - 1 FROM parts NOT INDEXED WHERE event > 0 AND last >= ?1 ORDER BY event LIMIT 1", from.UnixMicro())
+		rows, err := q.QueryContext(
+			ctx,
+			"SELECT event - 1 FROM parts NOT INDEXED WHERE event > 0 AND last >= ?1 ORDER BY event LIMIT 1",
+			from.UnixMicro(),
+		)
 		if err != nil {
 			return err
 		}

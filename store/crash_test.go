@@ -37,7 +37,13 @@ func crashChild(dir string) int {
 	if err != nil {
 		return fail(err)
 	}
-	im, err := store.NewImages(ctx, store.ImagesConfig{SyncEvery: 2 * time.Millisecond}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	im, err := store.NewImages(
+		ctx,
+		store.ImagesConfig{SyncEvery: 2 * time.Millisecond},
+		s,
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		return fail(err)
 	}
@@ -50,8 +56,20 @@ func crashChild(dir string) int {
 		var group []inspection.Entry
 		for i := range n {
 			e := storetest.Entry(seq+i, inspection.Fail)
-			e.Image.Size, e.Image.XXH128 = 3000, xxh128(picture(seq+i, 3000))
-			group = append(group, e, inspection.Entry{Key: e.Key, Announcement: &inspection.Announcement{Verdict: inspection.Fail, Source: inspection.SourceModel, At: e.Received}})
+			e.Image.Size = 3000
+			e.Image.XXH128 = xxh128(picture(seq+i, 3000))
+			group = append(
+				group,
+				e,
+				inspection.Entry{
+					Key: e.Key,
+					Announcement: &inspection.Announcement{
+						Verdict: inspection.Fail,
+						Source:  inspection.SourceModel,
+						At:      e.Received,
+					},
+				},
+			)
 		}
 		if err := s.Commit(ctx, group); err != nil {
 			return fail(err)
@@ -61,8 +79,14 @@ func crashChild(dir string) int {
 		}
 		for _, e := range group {
 			if e.Frame != nil && os.Getenv("ASSAY_STORE_CRASH_IMAGES") != "off" {
-				im.Keep(store.PendingImage{ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: inspection.Fail, Info: e.Image,
-					Data: inspection.NewBuffer(nil, picture(e.Key.Seq, 3000))})
+				im.Keep(store.PendingImage{
+					ID:       e.Key.ID(),
+					Key:      e.Key,
+					Received: e.Received,
+					Verdict:  inspection.Fail,
+					Info:     e.Image,
+					Data:     inspection.NewBuffer(nil, picture(e.Key.Seq, 3000)),
+				})
 			}
 		}
 		seq += n
@@ -140,7 +164,13 @@ func checkAfterCrash(t *testing.T, dir string, acked [][2]uint64) {
 				continue
 			}
 			if len(r.Judgements) != 1 || len(r.Announced) != 1 || r.Effective.Verdict != inspection.Fail {
-				t.Errorf("frame %d: got %d judgements, %d announcements, %s; want one of each and FAIL", seq, len(r.Judgements), len(r.Announced), r.Effective.Verdict)
+				t.Errorf(
+					"frame %d: got %d judgements, %d announcements, %s; want one of each and FAIL",
+					seq,
+					len(r.Judgements),
+					len(r.Announced),
+					r.Effective.Verdict,
+				)
 			}
 			if r.Image.State == inspection.ImagePending {
 				t.Errorf("frame %d: its image is still pending after a restart", seq)
@@ -166,11 +196,16 @@ func sound(t *testing.T, dir string) {
 			t.Errorf("integrity check: got %q, %v; want ok", verdict, err)
 		}
 		var half int
-		if err := db.QueryRow("SELECT count(*) FROM results r WHERE NOT EXISTS (SELECT 1 FROM judgements j WHERE j.result = r.n)").Scan(&half); err != nil || half != 0 {
+		if err := db.QueryRow("SELECT count(*) FROM results r WHERE NOT EXISTS (SELECT 1 FROM judgements j WHERE " +
+			"j.result = r.n)").
+			Scan(&half); err != nil ||
+			half != 0 {
 			t.Errorf("%d results without a judgement, %v: groups must be whole", half, err)
 		}
 		var broken int
-		if err := db.QueryRow("SELECT count(*) FROM pragma_foreign_key_check").Scan(&broken); err != nil || broken != 0 {
+		if err := db.QueryRow("SELECT count(*) FROM pragma_foreign_key_check").
+			Scan(&broken); err != nil ||
+			broken != 0 {
 			t.Errorf("%d broken references, %v", broken, err)
 		}
 	})

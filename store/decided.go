@@ -9,14 +9,24 @@ import (
 
 // Decided returns the latest results of a recipe that have a disposition and an effective verdict, the newest first and
 // at most limit (1 to 1000). Bulk decisions, simulated results and the images of heatmaps are left out.
-func (s *Store) Decided(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error) {
+func (s *Store) Decided(
+	ctx context.Context,
+	recipe string,
+	v inspection.Verdict,
+	limit int,
+) ([]inspection.Result, error) {
 	limit, err := pageSize(limit)
 	if err != nil {
 		return nil, err
 	}
 	// Dispositions lead: they are few beside the results of a recipe.
-	query := "SELECT " + resultColumns + " FROM results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk = '') AND " +
-		rowByRow("r.recipe = ?1", "r.effective_verdict = ?2", "r.simulated = 0") + " ORDER BY r.n DESC LIMIT ?3"
+	query := "SELECT " + resultColumns + " FROM results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk " +
+		"= '') AND " +
+		rowByRow(
+			"r.recipe = ?1",
+			"r.effective_verdict = ?2",
+			"r.simulated = 0",
+		) + " ORDER BY r.n DESC LIMIT ?3"
 	var rows []*row
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 		return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {

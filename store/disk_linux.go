@@ -8,7 +8,9 @@ import (
 )
 
 // lockExclusive locks the file without waiting. The kernel releases the lock when the process exits.
-func lockExclusive(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
+func lockExclusive(f *os.File) error {
+	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+}
 
 // diskFree returns the bytes that an ordinary user may still write on path's file system.
 func diskFree(path string) (int64, error) {
@@ -47,7 +49,8 @@ func fileID(path string) string {
 	var fs unix.Statfs_t
 	var st unix.Statx_t
 	const wanted, zfsMagic = unix.STATX_INO | unix.STATX_BTIME, 0x2fc12fc1
-	if unix.Statfs(path, &fs) != nil || unix.Statx(unix.AT_FDCWD, path, 0, wanted, &st) != nil || st.Mask&wanted != wanted {
+	if unix.Statfs(path, &fs) != nil || unix.Statx(unix.AT_FDCWD, path, 0, wanted, &st) != nil ||
+		st.Mask&wanted != wanted {
 		return ""
 	}
 	switch uint32(fs.Type) {

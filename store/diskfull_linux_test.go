@@ -58,14 +58,19 @@ func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 	disk := smallDisk(t, "8m")
 	dir := filepath.Join(disk, "data")
 	s := open(t, dir)
-	seq, recorded, refused := uint64(1), []uint64{}, []uint64{}
+	seq := uint64(1)
+	recorded := []uint64{}
+	refused := []uint64{}
 	for round := range 3 {
 		filler := fill(t, disk)
 		for n := 0; ; n++ {
 			if n == 5000 {
 				t.Fatalf("round %d: 5000 commits on a full disk and none was refused", round)
 			}
-			err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(seq, inspection.Fail), storetest.Entry(seq+1, inspection.Pass)})
+			err := s.Commit(
+				t.Context(),
+				[]inspection.Entry{storetest.Entry(seq, inspection.Fail), storetest.Entry(seq+1, inspection.Pass)},
+			)
 			if err == nil {
 				recorded = append(recorded, seq, seq+1)
 				seq += 2
@@ -165,7 +170,10 @@ func TestImagesOnAFullDisk(t *testing.T) {
 		im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
 		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
 	}
-	pending := []store.PendingImage{withImage(t, s, many+1, inspection.Fail, size, nil), withImage(t, s, many+2, inspection.Fail, size, nil)}
+	pending := []store.PendingImage{
+		withImage(t, s, many+1, inspection.Fail, size, nil),
+		withImage(t, s, many+2, inspection.Fail, size, nil),
+	}
 	filler := fill(t, disk)
 	for _, p := range pending {
 		im.Keep(p)
@@ -178,7 +186,11 @@ func TestImagesOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	im = openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20, MinFree: 2 * size})
+	im = openImages(
+		t,
+		s,
+		store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20, MinFree: 2 * size},
+	)
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatalf("make room on a full disk: %v", err)
 	}
@@ -188,7 +200,12 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	}
 	// twice the ballast and the reserve are 9 images
 	if st.FreeBytes < 2*size || st.Images[inspection.ImageKept].Count < many/2 {
-		t.Errorf("got %d bytes free and %d images kept: want %d free, and no more given up than that takes", st.FreeBytes, st.Images[inspection.ImageKept].Count, 2*size)
+		t.Errorf(
+			"got %d bytes free and %d images kept: want %d free, and no more given up than that takes",
+			st.FreeBytes,
+			st.Images[inspection.ImageKept].Count,
+			2*size,
+		)
 	}
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
@@ -198,7 +215,11 @@ func TestImagesOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	im.Keep(withImage(t, s, many+3, inspection.Fail, size, nil))
-	until(t, "image to be kept when there is space again", func() bool { return state(t, s, many+3) == inspection.ImageKept })
+	until(
+		t,
+		"image to be kept when there is space again",
+		func() bool { return state(t, s, many+3) == inspection.ImageKept },
+	)
 	noKeptWithoutBytes(t, s, im)
 	for _, err := range []error{im.Close(), s.Close()} {
 		if err != nil {
@@ -215,7 +236,11 @@ func leave(t *testing.T, disk string, bytes int64) {
 	if err := syscall.Statfs(disk, &st); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(disk, "filler"), make([]byte, int64(st.Bavail)*st.Bsize-bytes), 0o600); err != nil {
+	if err := os.WriteFile(
+		filepath.Join(disk, "filler"),
+		make([]byte, int64(st.Bavail)*st.Bsize-bytes),
+		0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -235,7 +260,12 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			disk := smallDisk(t, "24m")
 			dir := filepath.Join(disk, "data")
 			s := open(t, dir)
-			cfg := store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: ballast, MinFree: minFree}
+			cfg := store.ImagesConfig{
+				SyncEvery:   time.Millisecond,
+				RetainEvery: time.Hour,
+				Ballast:     ballast,
+				MinFree:     minFree,
+			}
 			im := openImages(t, s, cfg)
 			for seq := uint64(1); seq <= many; seq++ {
 				im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
@@ -275,7 +305,11 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			}
 			t.Logf("%d bytes free, %d images kept", st.FreeBytes, st.Images[inspection.ImageKept].Count)
 			if st.Images[inspection.ImageKept].Count < many/4 {
-				t.Errorf("%d images are kept of %d: more were given up than that takes", st.Images[inspection.ImageKept].Count, many)
+				t.Errorf(
+					"%d images are kept of %d: more were given up than that takes",
+					st.Images[inspection.ImageKept].Count,
+					many,
+				)
 			}
 		})
 	}
@@ -289,7 +323,11 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	dir := filepath.Join(disk, "data")
 	s := open(t, dir)
 	leave(t, disk, minFree+ballast/2)
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: ballast, MinFree: minFree})
+	im := openImages(
+		t,
+		s,
+		store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: ballast, MinFree: minFree},
+	)
 	im.Keep(withImage(t, s, 1, inspection.Fail, size, nil))
 	until(t, "image to be shed", func() bool { return state(t, s, 1) == inspection.ImageShed })
 	st, err := im.Stats(t.Context())

@@ -21,7 +21,11 @@ const systemOperator = "assay"
 // A repeated disposition is ignored. Errors: ErrExists if a different disposition has the same id, ErrNotFound for an
 // unknown result, ErrInvalid for an invalid disposition or reference, ErrStale from inspection.Disposition.Admit, and
 // ErrRefused for "good" on an image that may show another part.
-func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error) {
+func (s *Store) Dispose(
+	ctx context.Context,
+	id inspection.ResultID,
+	dispositions ...inspection.Disposition,
+) (inspection.Result, error) {
 	if err := checkCallSize(len(dispositions), 1); err != nil {
 		return inspection.Result{}, err
 	}
@@ -50,7 +54,11 @@ func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, disposition
 // A disposition's Revision is that of the part. A repeated disposition does not apply to frames that arrived since,
 // because its author never saw them. A withdrawal skips frames that lack its target. Errors are those of Dispose, and
 // ErrRefused for a part without any image.
-func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error) {
+func (s *Store) DisposePart(
+	ctx context.Context,
+	id inspection.ResultID,
+	dispositions ...inspection.Disposition,
+) (inspection.Part, error) {
 	err := s.w.transact(ctx, func(t *tx) error {
 		p, err := t.partOf(id)
 		if err != nil {
@@ -79,7 +87,12 @@ func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, disposi
 	return s.Part(ctx, id)
 }
 
-func (t *tx) addPartDispositions(rs []*row, revision uint64, dispositions []inspection.Disposition, now time.Time) error {
+func (t *tx) addPartDispositions(
+	rs []*row,
+	revision uint64,
+	dispositions []inspection.Disposition,
+	now time.Time,
+) error {
 	repeated := map[string]bool{}
 	for _, r := range rs {
 		for _, d := range r.Dispositions {
@@ -96,7 +109,12 @@ func (t *tx) addPartDispositions(rs []*row, revision uint64, dispositions []insp
 		for _, d := range dispositions {
 			switch {
 			case !d.AppliesToWholeFrame():
-				return fmt.Errorf("%w: %s refers to one defect in one image: send it for that frame; for a part use judged_good, judged_bad, inconclusive or withdrawn", inspection.ErrInvalid, d.Kind)
+				return fmt.Errorf(
+					"%w: %s refers to one defect in one image: send it for that frame; "+
+						"for a part use judged_good, judged_bad, inconclusive or withdrawn",
+					inspection.ErrInvalid,
+					d.Kind,
+				)
 			case repeated[d.ID] && !recorded[d.ID]:
 				continue
 			case d.Kind == inspection.Withdrawn:
@@ -114,7 +132,11 @@ func (t *tx) addPartDispositions(rs []*row, revision uint64, dispositions []insp
 	}
 	for of, known := range withdrawn {
 		if !known {
-			return fmt.Errorf("%w: disposition %q cannot be withdrawn: it does not exist on this part", inspection.ErrInvalid, of)
+			return fmt.Errorf(
+				"%w: disposition %q cannot be withdrawn: it does not exist on this part",
+				inspection.ErrInvalid,
+				of,
+			)
 		}
 	}
 	return nil
@@ -164,7 +186,8 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 // checkShowsItsPart refuses "good" for a frame whose image may show another part, which the operator cannot tell.
 func checkShowsItsPart(r *row, d inspection.Disposition) error {
 	armingFault := func(j inspection.Judgement) bool {
-		return j.Reason == inspection.ReasonSourceGap && strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
+		return j.Reason == inspection.ReasonSourceGap &&
+			strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
 	}
 	switch {
 	case d.Kind != inspection.JudgedGood:
@@ -183,11 +206,18 @@ func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 	if err := checkDisposition(r.Result, d); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(r.Dispositions, func(w inspection.Disposition) bool { return w.ID == d.ID }); i >= 0 {
+	if i := slices.IndexFunc(r.Dispositions, func(w inspection.Disposition) bool {
+		return w.ID == d.ID
+	}); i >= 0 {
 		same := d
-		same.At, same.Revision = r.Dispositions[i].At, r.Dispositions[i].Revision
+		same.At = r.Dispositions[i].At
+		same.Revision = r.Dispositions[i].Revision
 		if same != r.Dispositions[i] {
-			return fmt.Errorf("%w: disposition %q of this result has different content: give every disposition its own id", inspection.ErrExists, d.ID)
+			return fmt.Errorf(
+				"%w: disposition %q of this result has different content: give every disposition its own id",
+				inspection.ErrExists,
+				d.ID,
+			)
 		}
 		return nil
 	}
@@ -195,9 +225,25 @@ func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 	if err != nil {
 		return fmt.Errorf("%w: box: %w", inspection.ErrInvalid, err)
 	}
-	if _, err := t.exec(`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk)
+	if _, err := t.exec(
+		`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk)
 		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15)`,
-		r.n, d.ID, d.Kind, d.Judgement, d.DefectID, d.Of, d.Class, d.Code, string(box), d.Blind, d.Operator, d.Comment, micros(d.At), int64(d.Revision), d.Bulk); err != nil {
+		r.n,
+		d.ID,
+		d.Kind,
+		d.Judgement,
+		d.DefectID,
+		d.Of,
+		d.Class,
+		d.Code,
+		string(box),
+		d.Blind,
+		d.Operator,
+		d.Comment,
+		micros(d.At),
+		int64(d.Revision),
+		d.Bulk,
+	); err != nil {
 		return fmt.Errorf("write disposition: %w", err)
 	}
 	r.Dispositions = append(r.Dispositions, d)
@@ -208,12 +254,17 @@ func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 // the same key. Unless it is PASS, any earlier judged_good is withdrawn.
 func (t *tx) appendUnseen(r *row, j *judgementRow) error {
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
-		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass || slices.ContainsFunc(r.Judgements, j.same) {
+		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass ||
+			slices.ContainsFunc(r.Judgements, j.same) {
 			continue
 		}
 		if err := t.insertDisposition(r, inspection.Disposition{
-			ID: fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID,
-			Operator: systemOperator, At: cmp.Or(j.At, d.At), Comment: "an image came that its author had not seen",
+			ID:       fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)),
+			Kind:     inspection.Withdrawn,
+			Of:       d.ID,
+			Operator: systemOperator,
+			At:       cmp.Or(j.At, d.At),
+			Comment:  "an image came that its author had not seen",
 		}); err != nil {
 			return err
 		}
@@ -229,14 +280,29 @@ func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 	switch d.Kind {
 	case inspection.RealDefect, inspection.FalseCall:
 		if d.Judgement < 0 || d.Judgement >= len(r.Judgements) {
-			return fmt.Errorf("%w: judgement %d: the result has %d, counted from 0", inspection.ErrInvalid, d.Judgement, len(r.Judgements))
+			return fmt.Errorf(
+				"%w: judgement %d: the result has %d, counted from 0",
+				inspection.ErrInvalid,
+				d.Judgement,
+				len(r.Judgements),
+			)
 		}
-		if !slices.ContainsFunc(r.Judgements[d.Judgement].Defects, func(c inspection.Defect) bool { return c.ID == d.DefectID }) {
+		if !slices.ContainsFunc(
+			r.Judgements[d.Judgement].Defects,
+			func(c inspection.Defect) bool { return c.ID == d.DefectID },
+		) {
 			return fmt.Errorf("%w: judgement %d has no defect %d", inspection.ErrInvalid, d.Judgement, d.DefectID)
 		}
 	case inspection.Withdrawn:
-		if !slices.ContainsFunc(r.Dispositions, func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID }) {
-			return fmt.Errorf("%w: disposition %q cannot be withdrawn: it does not exist on this result", inspection.ErrInvalid, d.Of)
+		if !slices.ContainsFunc(
+			r.Dispositions,
+			func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID },
+		) {
+			return fmt.Errorf(
+				"%w: disposition %q cannot be withdrawn: it does not exist on this result",
+				inspection.ErrInvalid,
+				d.Of,
+			)
 		}
 	// they refer to nothing
 	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:

@@ -38,7 +38,12 @@ func prepareOne(e *inspection.Entry) (item, error) {
 	}
 	switch {
 	case set != 1:
-		return it, fmt.Errorf("%w: an entry carries a frame with its judgement, or a judgement, an announcement, a drop or a request alone; this one has %d of them", inspection.ErrInvalid, set)
+		return it, fmt.Errorf(
+			"%w: an entry carries a frame with its judgement, or a judgement, an announcement, "+
+				"a drop or a request alone; this one has %d of them",
+			inspection.ErrInvalid,
+			set,
+		)
 	case e.Frame != nil && e.Judgement == nil:
 		return it, fmt.Errorf("%w: a frame without a judgement: a result begins with one", inspection.ErrInvalid)
 	case e.Drop != nil:
@@ -77,11 +82,18 @@ func checkFrame(e *inspection.Entry) error {
 	case im.Size < 0:
 		return fmt.Errorf("%w: image size %d is negative", inspection.ErrInvalid, im.Size)
 	case im.State == inspection.ImageKept:
-		return fmt.Errorf("%w: image state kept: commit it as pending, the store says kept when the bytes are on disk", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: image state kept: commit it as pending, the store says kept when the bytes are on disk",
+			inspection.ErrInvalid,
+		)
 	case im.State > inspection.ImageLost:
 		return fmt.Errorf("%w: image state %s", inspection.ErrInvalid, im.State)
 	case im.Size > 0 && im.State == inspection.ImagePending && len(im.XXH128) != 32:
-		return fmt.Errorf("%w: a pending image needs its XXH128 in 32 hexadecimal digits, not %q", inspection.ErrInvalid, im.XXH128)
+		return fmt.Errorf(
+			"%w: a pending image needs its XXH128 in 32 hexadecimal digits, not %q",
+			inspection.ErrInvalid,
+			im.XXH128,
+		)
 	}
 	return nil
 }

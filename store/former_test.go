@@ -29,7 +29,8 @@ func TestPartsOfAFormerClusterNodeAreHeld(t *testing.T) {
 			s, err := openHere(t, dir)
 			succeed(t, err)
 			e := seenEntry(seenKey(1, seq))
-			e.Frame.Serial, e.Frame.Capture.Received = serial, time.Now()
+			e.Frame.Serial = serial
+			e.Frame.Capture.Received = time.Now()
 			succeed(t, s.Commit(t.Context(), []inspection.Entry{e}))
 			return s
 		}
@@ -41,14 +42,18 @@ func TestPartsOfAFormerClusterNodeAreHeld(t *testing.T) {
 			script := fmt.Sprintf("ATTACH '%s' AS source; DELETE FROM changes;", filepath.Join(source, databaseFile))
 			for _, table := range []string{"changes", "results", "parts", "tallies"} {
 				var columns string
-				succeed(t, db.QueryRowContext(t.Context(),
-					"SELECT group_concat(name) FROM pragma_table_info(?) WHERE name NOT IN ('keeper', 'tried')", table).Scan(&columns))
+				succeed(t, db.QueryRowContext(
+					t.Context(),
+					"SELECT group_concat(name) FROM pragma_table_info(?) WHERE name NOT IN ('keeper', 'tried')",
+					table,
+				).Scan(&columns))
 				script += fmt.Sprintf("INSERT INTO %[1]s (%[2]s) SELECT %[2]s FROM source.%[1]s;", table, columns)
 			}
 			_, err := db.ExecContext(t.Context(), script+trace)
 			succeed(t, err)
 		})
-		s, key := measure(dir, "after", 2), seenKey(1, 1)
+		s := measure(dir, "after", 2)
+		key := seenKey(1, 1)
 		for serial, want := range map[string]bool{"before": held, "after": false} {
 			if p, err := s.LatestRun(t.Context(), key.Line, key.Station, serial); err != nil || p.Restored != want {
 				t.Errorf("%s: part %s: held %v, %v; want %v", trace, serial, p.Restored, err, want)

@@ -22,7 +22,11 @@ const maxGapResults = 16
 
 // gapHolds is the condition that a row of gaps holds a result id. A session's ids share a prefix and sort by seq.
 func gapHolds(id string) string {
-	return fmt.Sprintf("last_id >= %[1]s AND last_id < substr(%[1]s, 1, %[2]d) || 'g' AND first_id <= %[1]s", id, idPrefix)
+	return fmt.Sprintf(
+		"last_id >= %[1]s AND last_id < substr(%[1]s, 1, %[2]d) || 'g' AND first_id <= %[1]s",
+		id,
+		idPrefix,
+	)
 }
 
 // selectGap selects the gap that holds a result id. Of overlapping gaps it takes the one that begins first.
@@ -33,7 +37,9 @@ func selectGap(id string) string {
 // The gaps of a JSON list of result ids, in both dialects. Every commit of frames runs one of them.
 var (
 	gapsOfFrames       = "SELECT DISTINCT (" + selectGap("l.value") + ") FROM json_each(?1) l"
-	sharedGapsOfFrames = "SELECT DISTINCT (" + selectGap("l.value") + ") FROM json_array_elements_text(?1::text::json) l"
+	sharedGapsOfFrames = "SELECT DISTINCT (" + selectGap(
+		"l.value",
+	) + ") FROM json_array_elements_text(?1::text::json) l"
 )
 
 // scanGap returns nil for NULL.
@@ -57,7 +63,9 @@ func (t *tx) readGaps(q querier, items []item) error {
 	if err != nil {
 		return fmt.Errorf("read gaps: %w", err)
 	}
-	t.gaps = slices.DeleteFunc(gaps, func(gap *inspection.Entry) bool { return gap == nil })
+	t.gaps = slices.DeleteFunc(gaps, func(gap *inspection.Entry) bool {
+		return gap == nil
+	})
 	return nil
 }
 
@@ -169,8 +177,11 @@ func gapJudgement(d *inspection.Drop) inspection.Judgement {
 		detail += fmt.Sprintf(" (%d frames are lost: %d to %d)", d.Last-d.First+1, d.First, d.Last)
 	}
 	return inspection.Judgement{
-		Verdict: inspection.Undetermined, Source: inspection.SourceRule, Reason: inspection.ReasonSourceGap,
-		Detail: detail, At: d.At,
+		Verdict: inspection.Undetermined,
+		Source:  inspection.SourceRule,
+		Reason:  inspection.ReasonSourceGap,
+		Detail:  detail,
+		At:      d.At,
 	}
 }
 
@@ -201,14 +212,21 @@ func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*row, er
 	}
 	d := gaps[0].Drop
 	judgements := []inspection.Judgement{gapJudgement(d)}
-	return &row{stub: true, Result: inspection.Result{
-		ID: id,
-		Frame: inspection.Frame{
-			Key: d.KeyOf(seq), Simulated: d.Simulated, Serial: d.Serial, RunID: d.RunID, Recipe: d.Recipe,
+	return &row{
+		stub: true,
+		Result: inspection.Result{
+			ID: id,
+			Frame: inspection.Frame{
+				Key:       d.KeyOf(seq),
+				Simulated: d.Simulated,
+				Serial:    d.Serial,
+				RunID:     d.RunID,
+				Recipe:    d.Recipe,
+			},
+			Image:      inspection.ImageInfo{State: inspection.ImageShed},
+			Judgements: judgements,
+			Effective:  inspection.Effective(judgements, nil, nil),
+			Received:   gaps[0].Received.UTC(),
 		},
-		Image:      inspection.ImageInfo{State: inspection.ImageShed},
-		Judgements: judgements,
-		Effective:  inspection.Effective(judgements, nil, nil),
-		Received:   gaps[0].Received.UTC(),
-	}}, nil
+	}, nil
 }

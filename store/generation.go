@@ -29,18 +29,36 @@ func (r serverRow) now() inspection.Instant {
 
 // readServer fails with ErrRefused where the database is for nodes of another protocol.
 func readServer(ctx context.Context, q querier) (r serverRow, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT protocol, generation, incarnation = "+incarnation+`, since, recalled, orders,
-		(extract(epoch FROM clock_timestamp()) * 1000000)::bigint, clock_offset FROM server WHERE one = 1`)
+	rows, err := q.QueryContext(
+		ctx,
+		"SELECT protocol, generation, incarnation = "+incarnation+`, since, recalled, orders,
+		(extract(epoch FROM clock_timestamp()) * 1000000)::bigint, clock_offset FROM server WHERE one = 1`,
+	)
 	if err != nil {
 		return r, err
 	}
 	var protocol int
-	if err := one(rows, &protocol, &r.generation, &r.current, &r.since, &r.recalled, &r.orders, timeColumn{&r.clock}, &r.offset); err != nil {
+	if err := one(
+		rows,
+		&protocol,
+		&r.generation,
+		&r.current,
+		&r.since,
+		&r.recalled,
+		&r.orders,
+		timeColumn{&r.clock},
+		&r.offset,
+	); err != nil {
 		return r, err
 	}
 	if protocol != inspection.Protocol {
-		return r, fmt.Errorf("%w: the shared database is for nodes of protocol %d, and this one has %d: install the version of the other nodes",
-			inspection.ErrRefused, protocol, inspection.Protocol)
+		return r, fmt.Errorf(
+			"%w: the shared database is for nodes of protocol %d, and this one has %d: "+
+				"install the version of the other nodes",
+			inspection.ErrRefused,
+			protocol,
+			inspection.Protocol,
+		)
 	}
 	return r, nil
 }
@@ -56,12 +74,17 @@ func (t *tx) checkServer() (err error) {
 // beginGeneration ends all leases, and begins a history for cursors.
 func (t *tx) beginGeneration() error {
 	first := t.server.generation == ""
-	t.server.generation, t.server.current = rand.Text(), true
+	t.server.generation = rand.Text()
+	t.server.current = true
 	t.server.since = t.w.timeline.now()
 	if first { // there is no node to wait for
 		t.server.since = 0
 	}
-	if _, err := t.exec("UPDATE server SET generation = ?1, since = ?2, incarnation = "+incarnation, t.server.generation, int64(t.server.since)); err != nil {
+	if _, err := t.exec(
+		"UPDATE server SET generation = ?1, since = ?2, incarnation = "+incarnation,
+		t.server.generation,
+		int64(t.server.since),
+	); err != nil {
 		return err
 	}
 	return t.beginHistory()
@@ -76,7 +99,11 @@ func (t *tx) recallJournals() error {
 		t.revision += restoreGap
 	}
 	now := int64(t.w.timeline.now())
-	if _, err := t.exec("UPDATE journals SET recalled = ?2 WHERE generation <> ?1", t.server.generation, now); err != nil {
+	if _, err := t.exec(
+		"UPDATE journals SET recalled = ?2 WHERE generation <> ?1",
+		t.server.generation,
+		now,
+	); err != nil {
 		return err
 	}
 	_, err := t.exec("UPDATE server SET recalled = ?1", now)

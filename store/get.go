@@ -42,8 +42,14 @@ func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection
 // if there is none.
 func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error) {
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT image_xxh128 FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera = ?3 AND image_xxh128 <> '' ORDER BY received DESC, n DESC LIMIT 1",
-			key.Line, key.Station, key.Camera)
+		rows, err := q.QueryContext(
+			ctx,
+			"SELECT image_xxh128 FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera "+
+				"= ?3 AND image_xxh128 <> '' ORDER BY received DESC, n DESC LIMIT 1",
+			key.Line,
+			key.Station,
+			key.Camera,
+		)
 		if err != nil {
 			return err
 		}

@@ -82,8 +82,13 @@ func lineageAfter(ctx context.Context, q querier, c changeCursor) (lineage, erro
 			fork = l.cursor(min(c.revision, l.histories[i+1].first-1))
 		}
 	}
-	return lineage{}, fmt.Errorf("%w: cursor %.40q is of another history: the store was restored from a backup or replaced, "+
-		"and may have lost changes that you have: keep those, and continue with cursor %q", inspection.ErrInvalid, c, fork)
+	return lineage{}, fmt.Errorf(
+		"%w: cursor %.40q is of another history: the store was restored from a backup or replaced, "+
+			"and may have lost changes that you have: keep those, and continue with cursor %q",
+		inspection.ErrInvalid,
+		c,
+		fork,
+	)
 }
 
 // cursorOf returns the cursor of a revision of this database; for one that is still to come, that of the last.

@@ -14,7 +14,8 @@ import (
 
 // A shared database begins a history while its nodes run, as after a failover.
 func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
-	s, ctx := openOn(t, pgtest.Database(t)), t.Context()
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -26,14 +27,32 @@ func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	check(s.Commit(ctx, []inspection.Entry{e}))
 	before, err := s.watchStart(ctx, "")
 	check(err)
-	check(s.w.transact(ctx, func(t *tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) }))
+	check(
+		s.w.transact(
+			ctx,
+			func(t *tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) },
+		),
+	)
 	for c, want := range map[changeCursor]error{before: nil, {before.revision + 1, before.history}: inspection.ErrInvalid} {
-		if _, err := s.PartsAfter(ctx, inspection.PartChanges{After: c.String()}, inspection.PartQuery{}); !errors.Is(err, want) {
+		if _, err := s.PartsAfter(
+			ctx,
+			inspection.PartChanges{After: c.String()},
+			inspection.PartQuery{},
+		); !errors.Is(
+			err,
+			want,
+		) {
 			t.Errorf("cursor %s: got %v, want %v", c, err, want)
 		}
 	}
 	for _, held := range []bool{true, false} {
-		if p, err := s.LatestRun(ctx, "l", "s", "SN1"); err != nil || p.Restored != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
+		if p, err := s.LatestRun(
+			ctx,
+			"l",
+			"s",
+			"SN1",
+		); err != nil || p.Restored != held ||
+			(len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}
 		check(s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "r"}))

@@ -29,7 +29,13 @@ func refusedEntry(e inspection.Entry, err error) hold {
 
 func (t *tx) insertHolds(holds ...hold) error {
 	for _, h := range holds {
-		if _, err := t.exec(insertInto("holds", "serial, since, reason, entry"), h.serial, int64(t.w.timeline.now()), h.reason, h.entry); err != nil {
+		if _, err := t.exec(
+			insertInto("holds", "serial, since, reason, entry"),
+			h.serial,
+			int64(t.w.timeline.now()),
+			h.reason,
+			h.entry,
+		); err != nil {
 			return err
 		}
 	}
@@ -38,7 +44,9 @@ func (t *tx) insertHolds(holds ...hold) error {
 
 // readHold returns the last hold of a serial. since is 0 if there is none.
 func readHold(ctx context.Context, q querier, serial string) (since inspection.Instant, reason string, err error) {
-	_, err = readAll(ctx, q, func(rows *sql.Rows) (struct{}, error) { return struct{}{}, rows.Scan(&since, &reason) },
+	_, err = readAll(ctx, q, func(rows *sql.Rows) (struct{}, error) {
+		return struct{}{}, rows.Scan(&since, &reason)
+	},
 		"SELECT since, reason FROM holds WHERE serial = ?1 ORDER BY since DESC LIMIT 1", serial)
 	return since, reason, err
 }
@@ -48,7 +56,12 @@ func holdWarnings(ctx context.Context, q querier, now inspection.Instant) ([]str
 		var h hold
 		var all int
 		err := rows.Scan(&h.serial, &h.reason, &all)
-		return fmt.Sprintf("part %q needs a repair and a new measurement: %s; the table holds lists %d such parts of the last week", h.serial, h.reason, all), err
+		return fmt.Sprintf(
+			"part %q needs a repair and a new measurement: %s; the table holds lists %d such parts of the last week",
+			h.serial,
+			h.reason,
+			all,
+		), err
 	}, "SELECT serial, reason, count(*) OVER () FROM holds WHERE since > ?1 ORDER BY since DESC LIMIT 3", int64(now.Add(-restoreWarningFor)))
 }
 
@@ -62,7 +75,8 @@ type receipt struct {
 
 // noteStopped remembers that a write keeps a part from passing.
 func (t *tx) noteStopped(p, before *inspection.Part) {
-	if t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed && !slices.Contains(t.stopped, p.Serial) {
+	if t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed &&
+		!slices.Contains(t.stopped, p.Serial) {
 		t.stopped = append(t.stopped, p.Serial)
 	}
 }
@@ -84,7 +98,13 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 		return err
 	}
 	if _, err := j.append(t.ctx, r); err != nil { // the write itself has happened
-		j.store.log.Error("a change is in the database and not in the journal: a restore of the database would lose it", "serials", t.stopped, "error", err)
+		j.store.log.Error(
+			"a change is in the database and not in the journal: a restore of the database would lose it",
+			"serials",
+			t.stopped,
+			"error",
+			err,
+		)
 	}
 	return nil
 }
@@ -98,7 +118,9 @@ func (t *tx) checkReceipt(r *receipt) error {
 		return err
 	}
 	for _, serial := range r.Serials {
-		if err := t.insertHolds(hold{serial: serial, reason: "the database lost a disposition or a serial binding that stopped it"}); err != nil {
+		if err := t.insertHolds(
+			hold{serial: serial, reason: "the database lost a disposition or a serial binding that stopped it"},
+		); err != nil {
 			return err
 		}
 	}

@@ -62,12 +62,23 @@ func (c ImagesConfig) withDefaults() ImagesConfig {
 // Validate names the field that is wrong.
 func (c ImagesConfig) Validate() error {
 	for name, v := range map[string]int64{
-		"queue bytes": c.QueueBytes, "sync interval": int64(c.SyncEvery), "pass days": int64(c.PassDays), "days": int64(c.Days),
-		"budget": c.Budget, "ballast": c.Ballast, "min free": c.MinFree, "retention interval": int64(c.RetainEvery),
-		"result days": int64(c.ResultDays),
+		"queue bytes":        c.QueueBytes,
+		"sync interval":      int64(c.SyncEvery),
+		"pass days":          int64(c.PassDays),
+		"days":               int64(c.Days),
+		"budget":             c.Budget,
+		"ballast":            c.Ballast,
+		"min free":           c.MinFree,
+		"retention interval": int64(c.RetainEvery),
+		"result days":        int64(c.ResultDays),
 	} {
 		if v < 0 {
-			return fmt.Errorf("%w: images: %s is %d: use 0 for the default or a positive number", inspection.ErrInvalid, name, v)
+			return fmt.Errorf(
+				"%w: images: %s is %d: use 0 for the default or a positive number",
+				inspection.ErrInvalid,
+				name,
+				v,
+			)
 		}
 	}
 	return nil
@@ -85,7 +96,9 @@ type PendingImage struct {
 }
 
 // highPriority reports whether the image displaces PASS and simulated ones when the queue is full.
-func (p PendingImage) highPriority() bool { return p.Verdict != inspection.Pass && !p.Simulated }
+func (p PendingImage) highPriority() bool {
+	return p.Verdict != inspection.Pass && !p.Simulated
+}
 
 // Images stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
 // kept in their result rows, with their SHA-256. It is safe for concurrent use.
@@ -133,14 +146,25 @@ const tmpDir = "tmp"
 
 // NewImages opens the image files in the data directory of s. It resolves images that were pending at the last stop to
 // kept or lost, and checks the other files in the background. Close it before s.
-func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger, reg prometheus.Registerer) (*Images, error) {
+func NewImages(
+	ctx context.Context,
+	cfg ImagesConfig,
+	s *Store,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Images, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	im := &Images{
-		cfg: cfg.withDefaults(), store: s, log: log, dir: filepath.Join(s.cfg.Dir, imagesDir),
-		work: make(chan struct{}, 1), retainNow: make(chan struct{}, 1),
-		retaining: make(chan struct{}, 1), done: make(chan struct{}),
+		cfg:       cfg.withDefaults(),
+		store:     s,
+		log:       log,
+		dir:       filepath.Join(s.cfg.Dir, imagesDir),
+		work:      make(chan struct{}, 1),
+		retainNow: make(chan struct{}, 1),
+		retaining: make(chan struct{}, 1),
+		done:      make(chan struct{}),
 	}
 	im.budgetEnd.Store(math.MaxInt64) // until the first retention run
 	var err error
@@ -240,13 +264,23 @@ func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.
 
 // openKept opens the file of a kept image. If the file is missing it rereads the row, because retention may have
 // evicted it.
-func (im *Images) openKept(ctx context.Context, id inspection.ResultID, info inspection.ImageInfo) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+func (im *Images) openKept(
+	ctx context.Context,
+	id inspection.ResultID,
+	info inspection.ImageInfo,
+) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	f, err := im.root.Open(info.Ref)
 	if errors.Is(err, fs.ErrNotExist) {
 		if info, err = im.kept(ctx, id); err != nil {
 			return nil, info, err
 		}
-		im.log.Error("an image that was kept is gone: somebody removed it from the data directory", "result", id, "file", info.Ref)
+		im.log.Error(
+			"an image that was kept is gone: somebody removed it from the data directory",
+			"result",
+			id,
+			"file",
+			info.Ref,
+		)
 		if err := im.mark(ctx, []mark{{id: id, from: inspection.ImageKept, to: inspection.ImageLost}}); err != nil {
 			im.log.Warn("an image could not be marked lost", "result", id, "error", err)
 		}
@@ -306,10 +340,12 @@ func (q *queue) drop(p PendingImage) {
 // take returns the next image and those shed since the last call. The caller subtracts the image from bytes after
 // writing it.
 func (q *queue) take() (p PendingImage, ok bool, shed []PendingImage) {
-	shed, q.shed = q.shed, nil
+	shed = q.shed
+	q.shed = nil
 	for _, from := range []*[]PendingImage{&q.high, &q.low} {
 		if len(*from) > 0 {
-			p, *from = (*from)[0], (*from)[1:]
+			p = (*from)[0]
+			*from = (*from)[1:]
 			return p, true, shed
 		}
 	}

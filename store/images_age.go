@@ -39,9 +39,11 @@ func (c *ageClock) resume(wall time.Time, monotonic time.Duration) {
 		c.wall = wall
 	}
 	if stop := wall.Sub(c.wall); stop >= 0 && stop <= longestStop {
-		c.elapsed, c.wall = c.elapsed+stop, wall
+		c.elapsed = c.elapsed + stop
+		c.wall = wall
 	}
-	c.loaded, c.offset = true, c.elapsed-monotonic
+	c.loaded = true
+	c.offset = c.elapsed - monotonic
 }
 
 // tick advances the clock, and reports whether the wall clock is in doubt.
@@ -50,17 +52,24 @@ func (c *ageClock) tick(wall time.Time, monotonic time.Duration) (doubt bool) {
 	if wall.Sub(c.wall.Add(elapsed-c.elapsed)).Abs() > doubtfulStep {
 		c.doubtUntil = elapsed + doubtFor
 	}
-	c.elapsed, c.wall = elapsed, wall
+	c.elapsed = elapsed
+	c.wall = wall
 	return elapsed < c.doubtUntil || wall.Year() < firstYear
 }
 
 // advanceClock ticks the store's time and records it when that is due.
 func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
-	c, monotonic, node := &im.clock, im.cfg.Monotonic(), im.store.cfg.holder()
+	c := &im.clock
+	monotonic := im.cfg.Monotonic()
+	node := im.store.cfg.holder()
 	if !c.loaded {
 		var elapsed int64
 		err := im.store.snapshot(ctx, im.store.nodePool, func(q querier) error {
-			rows, err := q.QueryContext(ctx, "SELECT elapsed, wall FROM age_checkpoints WHERE node = ?1 ORDER BY elapsed DESC LIMIT 1", node)
+			rows, err := q.QueryContext(
+				ctx,
+				"SELECT elapsed, wall FROM age_checkpoints WHERE node = ?1 ORDER BY elapsed DESC LIMIT 1",
+				node,
+			)
 			if err != nil {
 				return err
 			}
@@ -79,8 +88,13 @@ func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
 		return nil
 	}
 	err := im.store.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(`INSERT INTO age_checkpoints (node, elapsed, wall, revision) VALUES (?1, ?2, ?3, (SELECT revision FROM changes))
-			ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`, node, c.elapsed.Microseconds(), now.UnixMicro())
+		_, err := t.exec(
+			`INSERT INTO age_checkpoints (node, elapsed, wall, revision) VALUES (?1, ?2, ?3, (SELECT revision FROM changes))
+			ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`,
+			node,
+			c.elapsed.Microseconds(),
+			now.UnixMicro(),
+		)
 		return err
 	})
 	if err == nil {
@@ -122,8 +136,12 @@ func (im *Images) cutoff(ctx context.Context, now time.Time, days int) (c cutoff
 	}
 	age := time.Duration(days) * oneDay
 	c.wall = now.Add(-age).UnixMicro()
-	c.revision, err = im.store.queryInt(ctx, "SELECT revision FROM age_checkpoints WHERE node = ?1 AND elapsed <= ?2 ORDER BY elapsed DESC LIMIT 1",
-		im.store.cfg.holder(), (im.clock.elapsed - age).Microseconds())
+	c.revision, err = im.store.queryInt(
+		ctx,
+		"SELECT revision FROM age_checkpoints WHERE node = ?1 AND elapsed <= ?2 ORDER BY elapsed DESC LIMIT 1",
+		im.store.cfg.holder(),
+		(im.clock.elapsed - age).Microseconds(),
+	)
 	return c, err
 }
 
@@ -161,13 +179,25 @@ func (im *Images) expire(ctx context.Context, now time.Time) error {
 	if err := im.publishCutoffs(ctx, now); err != nil {
 		return fmt.Errorf("read what is old: %w", err)
 	}
-	for rank, days := range [...]int{rankPass: im.cfg.PassDays, rankBulk: im.cfg.Days, rankReviewed: im.cfg.Days, rankUnreviewed: im.cfg.Days} {
+	for rank, days := range [...]int{
+		rankPass:       im.cfg.PassDays,
+		rankBulk:       im.cfg.Days,
+		rankReviewed:   im.cfg.Days,
+		rankUnreviewed: im.cfg.Days,
+	} {
 		if days == 0 || days > int(im.clock.elapsed/oneDay) {
 			continue
 		}
 		age := time.Duration(days) * oneDay
 		for {
-			rows, err := im.store.readImages(ctx, expired, rank, now.Add(-age).UnixMicro(), (im.clock.elapsed - age).Microseconds(), shedBatch)
+			rows, err := im.store.readImages(
+				ctx,
+				expired,
+				rank,
+				now.Add(-age).UnixMicro(),
+				(im.clock.elapsed - age).Microseconds(),
+				shedBatch,
+			)
 			if err != nil {
 				return fmt.Errorf("find images older than %d days: %w", days, err)
 			}

@@ -27,12 +27,20 @@ type agingPC struct {
 func newAgingPC(t *testing.T, wall time.Time) *agingPC {
 	pc := &agingPC{t: t}
 	var err error
-	pc.s, err = store.Open(t.Context(), store.Config{Dir: t.TempDir(), Now: pc.now}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	pc.s, err = store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir(), Now: pc.now},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	noError(t, err)
 	t.Cleanup(func() { _ = pc.s.Close() })
 	pc.boot(wall)
 	for seq, v := range map[uint64]inspection.Verdict{1: inspection.Fail, 2: inspection.Pass, 3: inspection.Fail} {
-		pc.im.Keep(withImage(t, pc.s, seq, v, 100, func(e *inspection.Entry) { e.Received, e.Frame.Simulated = wall, seq == 3 }))
+		pc.im.Keep(withImage(t, pc.s, seq, v, 100, func(e *inspection.Entry) {
+			e.Received = wall
+			e.Frame.Simulated = seq == 3
+		}))
 		until(t, "the image is kept", func() bool { return state(t, pc.s, seq) == inspection.ImageKept })
 	}
 	pc.run(time.Hour)
@@ -48,8 +56,11 @@ func (pc *agingPC) boot(wall time.Time) {
 	pc.wall.Store(wall.UnixNano())
 	pc.monotonic.Store(0)
 	pc.im = openImages(pc.t, pc.s, store.ImagesConfig{
-		SyncEvery: time.Millisecond, PassDays: 7, Days: 90, RetainEvery: time.Hour,
-		Monotonic: func() time.Duration { return time.Duration(pc.monotonic.Load()) },
+		SyncEvery:   time.Millisecond,
+		PassDays:    7,
+		Days:        90,
+		RetainEvery: time.Hour,
+		Monotonic:   func() time.Duration { return time.Duration(pc.monotonic.Load()) },
 	})
 	pc.run(0)
 }

@@ -70,7 +70,8 @@ func (im *Images) syncBucket(ctx context.Context) error {
 		for more := true; more; {
 			var err error
 			if more, err = step(ctx); err != nil {
-				failed, more = errors.Join(failed, err), false
+				failed = errors.Join(failed, err)
+				more = false
 			}
 		}
 	}
@@ -78,7 +79,10 @@ func (im *Images) syncBucket(ctx context.Context) error {
 		im.bucketFault.Store(nil)
 		return failed
 	}
-	warning := fmt.Sprintf("images.bucket is behind, and is tried again: %v: check the bucket and its credentials", failed)
+	warning := fmt.Sprintf(
+		"images.bucket is behind, and is tried again: %v: check the bucket and its credentials",
+		failed,
+	)
 	if im.bucketFault.Swap(&warning) == nil {
 		im.log.Warn("images.bucket is behind, and is tried again", "error", failed)
 	}
@@ -87,7 +91,10 @@ func (im *Images) syncBucket(ctx context.Context) error {
 
 // needsEvidence reports whether a part is called or undecided. One that only waits for its next view is neither.
 func needsEvidence(p inspection.Part) bool {
-	return p.Closed || slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool { return v.Verdict() != inspection.Pass })
+	return p.Closed ||
+		slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool {
+			return v.Verdict() != inspection.Pass
+		})
 }
 
 // queueUploads queues the images of the next parts that changed, for all nodes.
@@ -115,7 +122,11 @@ func (im *Images) queueUploads(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	return len(parts) == bucketBatch, s.w.transact(ctx, func(t *tx) error {
-		n, err := t.changed("UPDATE bucket_cursor SET revision = ?2 WHERE one = 1 AND revision = ?1", after, parts[len(parts)-1].Revision)
+		n, err := t.changed(
+			"UPDATE bucket_cursor SET revision = ?2 WHERE one = 1 AND revision = ?1",
+			after,
+			parts[len(parts)-1].Revision,
+		)
 		if err != nil || n == 0 { // another node was first
 			return err
 		}
@@ -124,8 +135,10 @@ func (im *Images) queueUploads(ctx context.Context) (more bool, err error) {
 				continue
 			}
 			from, args := p.frames()
-			if _, err := t.exec(`INSERT INTO bucket_images (id, result, received, object) SELECT r.id, r.n, r.received, r.image_ref
-				FROM `+from+" AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING", args...); err != nil {
+			if _, err := t.exec(
+				`INSERT INTO bucket_images (id, result, received, object) SELECT r.id, r.n, r.received, r.image_ref
+				FROM `+from+" AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING",
+				args...); err != nil {
 				return err
 			}
 		}
@@ -138,8 +151,12 @@ const queuedObjects = "INDEXED BY bucket_images_queued CROSS JOIN results r ON r
 // upload uploads the next of this node's queued images. One that fails does not hold up the others.
 func (im *Images) upload(ctx context.Context) (more bool, err error) {
 	s := im.store
-	objects, err := s.objects(ctx, queuedObjects+"r.image_state = 'kept' AND r.image_node = ?1 ORDER BY b.result DESC LIMIT ?2",
-		s.cfg.holder(), bucketBatch)
+	objects, err := s.objects(
+		ctx,
+		queuedObjects+"r.image_state = 'kept' AND r.image_node = ?1 ORDER BY b.result DESC LIMIT ?2",
+		s.cfg.holder(),
+		bucketBatch,
+	)
 	for _, o := range objects {
 		if failed := im.uploadOne(ctx, o); failed != nil {
 			err = fmt.Errorf("upload %s: %w", o.name, failed)
@@ -162,7 +179,11 @@ func (im *Images) uploadOne(ctx context.Context, o object) error {
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bucket.ErrChecksum) {
 		im.log.Error("an image file is gone or damaged, and is not uploaded", "result", o.id, "error", err)
-		return im.mark(ctx, []mark{{id: o.id, from: inspection.ImageKept, to: inspection.ImageLost}})
+		return im.mark(ctx, []mark{{
+			id:   o.id,
+			from: inspection.ImageKept,
+			to:   inspection.ImageLost,
+		}})
 	}
 	if err != nil {
 		return err
@@ -181,7 +202,13 @@ func (im *Images) deleteObjects(ctx context.Context) (more bool, err error) {
 	if c := im.bucketCutoff.Load(); c != nil && !im.clockInDoubt.Load() {
 		before = *c
 	}
-	old, err1 := s.objects(ctx, "WHERE b.result <= ?1 AND b.received <= ?2 ORDER BY b.result LIMIT ?3", before.revision, before.wall, bucketBatch)
+	old, err1 := s.objects(
+		ctx,
+		"WHERE b.result <= ?1 AND b.received <= ?2 ORDER BY b.result LIMIT ?3",
+		before.revision,
+		before.wall,
+		bucketBatch,
+	)
 	// The file went before its upload was confirmed.
 	gone, err2 := s.objects(ctx, queuedObjects+"r.image_state IN ('shed', 'lost') LIMIT ?1", bucketBatch)
 	objects := slices.Concat(old, gone)
@@ -223,9 +250,18 @@ func (memoryFile) Close() error { return nil }
 
 // openObject reads a kept image that is not on this node's disk from the bucket. Where the bucket has no good copy, the
 // error wraps elsewhere, so that the caller can still ask the holder.
-func (im *Images) openObject(ctx context.Context, id inspection.ResultID, info inspection.ImageInfo, elsewhere error) (io.ReadSeekCloser, error) {
+func (im *Images) openObject(
+	ctx context.Context,
+	id inspection.ResultID,
+	info inspection.ImageInfo,
+	elsewhere error,
+) (io.ReadSeekCloser, error) {
 	if info.Node == bucketHolder {
-		elsewhere = fmt.Errorf("%w: the image of result %s is only in the bucket: check images.bucket", inspection.ErrNotReady, id)
+		elsewhere = fmt.Errorf(
+			"%w: the image of result %s is only in the bucket: check images.bucket",
+			inspection.ErrNotReady,
+			id,
+		)
 	}
 	if im.bucket == nil {
 		return nil, elsewhere

@@ -72,7 +72,8 @@ func newAgingNode(t *testing.T, db postgres.Config, name string, cfg store.Image
 		slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	noError(t, err)
 	t.Cleanup(func() { _ = n.s.Close() })
-	n.cfg.SyncEvery, n.cfg.RetainEvery = time.Millisecond, time.Hour
+	n.cfg.SyncEvery = time.Millisecond
+	n.cfg.RetainEvery = time.Hour
 	n.cfg.Monotonic = func() time.Duration { return time.Duration(n.monotonic.Load()) }
 	n.im = openImages(t, n.s, n.cfg)
 	n.run(0)
@@ -81,7 +82,10 @@ func newAgingNode(t *testing.T, db postgres.Config, name string, cfg store.Image
 
 // keep records a frame with its image.
 func (n *agingNode) keep(seq uint64, serial string, v inspection.Verdict, views ...string) {
-	n.im.Keep(withImage(n.t, n.s, seq, v, 1000, func(e *inspection.Entry) { e.Frame.Serial, e.Part.Views = serial, views }))
+	n.im.Keep(withImage(n.t, n.s, seq, v, 1000, func(e *inspection.Entry) {
+		e.Frame.Serial = serial
+		e.Part.Views = views
+	}))
 	until(n.t, "the image is kept", func() bool { return state(n.t, n.s, seq) == inspection.ImageKept })
 }
 
@@ -111,10 +115,13 @@ func (n *agingNode) syncBucket() {
 }
 
 func TestBucketOutlivesTheNode(t *testing.T) {
-	s3, db, ctx := newS3Server(t), pgtest.Database(t), t.Context()
+	s3 := newS3Server(t)
+	db := pgtest.Database(t)
+	ctx := t.Context()
 	cfg := store.ImagesConfig{Bucket: s3.cfg, Days: 90}
 	s3.down.Store(true)
-	a, b := newAgingNode(t, db, "a", cfg), newAgingNode(t, db, "b", cfg)
+	a := newAgingNode(t, db, "a", cfg)
+	b := newAgingNode(t, db, "b", cfg)
 	a.keep(1, "BAD", inspection.Pass)
 	a.keep(2, "BAD", inspection.Fail)
 	a.keep(3, "UNDECIDED", inspection.Undetermined)
@@ -125,7 +132,11 @@ func TestBucketOutlivesTheNode(t *testing.T) {
 	noError(t, a.im.Close())
 	s3.down.Store(false)
 	a.im = openImages(t, a.s, a.cfg)
-	_, err := b.s.Dispose(ctx, storetest.Key(4).ID(), inspection.Disposition{ID: "d", Kind: inspection.JudgedBad, Operator: "ann"})
+	_, err := b.s.Dispose(
+		ctx,
+		storetest.Key(4).ID(),
+		inspection.Disposition{ID: "d", Kind: inspection.JudgedBad, Operator: "ann"},
+	)
 	noError(t, err)
 	until(t, "all is uploaded", func() bool {
 		n, _ := a.s.NumberForTest(ctx, "SELECT count(*) FROM bucket_images WHERE uploaded = 1")

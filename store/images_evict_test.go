@@ -20,7 +20,13 @@ import (
 func twoKept(t *testing.T, log *bytes.Buffer) (*Images, []imageRow) {
 	t.Helper()
 	s := openReaders(t, Config{})
-	im, err := NewImages(t.Context(), ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour}, s, slog.New(slog.NewTextHandler(log, nil)), prometheus.NewRegistry())
+	im, err := NewImages(
+		t.Context(),
+		ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour},
+		s,
+		slog.New(slog.NewTextHandler(log, nil)),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,11 +37,22 @@ func twoKept(t *testing.T, log *bytes.Buffer) (*Images, []imageRow) {
 	for seq := range uint64(2) {
 		e := seenEntry(seenKey(1, seq+1))
 		e.Received = time.Now()
-		e.Image = inspection.ImageInfo{State: inspection.ImagePending, Size: int64(len(data)), XXH128: sums.xxh128(), Format: inspection.FormatPNG}
+		e.Image = inspection.ImageInfo{
+			State:  inspection.ImagePending,
+			Size:   int64(len(data)),
+			XXH128: sums.xxh128(),
+			Format: inspection.FormatPNG,
+		}
 		if err := s.Commit(t.Context(), []inspection.Entry{e}); err != nil {
 			t.Fatal(err)
 		}
-		im.Keep(PendingImage{ID: e.Key.ID(), Key: e.Key, Received: e.Received, Info: e.Image, Data: inspection.NewBuffer(nil, data)})
+		im.Keep(PendingImage{
+			ID:       e.Key.ID(),
+			Key:      e.Key,
+			Received: e.Received,
+			Info:     e.Image,
+			Data:     inspection.NewBuffer(nil, data),
+		})
 	}
 	deadline := time.Now().Add(30 * time.Second)
 	for {

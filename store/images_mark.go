@@ -68,7 +68,9 @@ func (t *tx) mark(m mark) error {
 	return t.moveImage(r, m, t.w.holder)
 }
 
-func (m mark) leavesDisk() bool { return m.from == inspection.ImageKept && m.to != m.from }
+func (m mark) leavesDisk() bool {
+	return m.from == inspection.ImageKept && m.to != m.from
+}
 
 // moveImage gives an image the state of a mark, and a holder.
 func (t *tx) moveImage(r *row, m mark, holder string) error {
@@ -97,7 +99,10 @@ type imageRow struct {
 
 // readImages runs a query for this node's images; the terms follow WHERE.
 func (s *Store) readImages(ctx context.Context, terms string, args ...any) ([]imageRow, error) {
-	return s.queryImages(ctx, fmt.Sprintf("image_node = ?%d AND %s", len(args)+1, terms), append(args, s.cfg.holder())...)
+	return s.queryImages(
+		ctx,
+		fmt.Sprintf("image_node = ?%d AND %s", len(args)+1, terms),
+		append(args, s.cfg.holder())...)
 }
 
 // queryImages runs a query for the images of all nodes.
@@ -107,7 +112,8 @@ func (s *Store) queryImages(ctx context.Context, terms string, args ...any) ([]i
 		out, err = readAll(ctx, q, func(rows *sql.Rows) (r imageRow, err error) {
 			err = rows.Scan(&r.n, &r.id, &r.ref, &r.size, &r.xxh128, &r.state, &r.node, &r.open)
 			return r, err
-		}, "SELECT n, id, image_ref, image_size, image_xxh128, image_state, image_node, open = 1 AND simulated = 0 FROM results WHERE "+terms, args...)
+		}, "SELECT n, id, image_ref, image_size, image_xxh128, image_state, image_node, "+
+			"open = 1 AND simulated = 0 FROM results WHERE "+terms, args...)
 		return err
 	})
 	return out, err

@@ -24,11 +24,16 @@ func (im *Images) Outlook(ctx context.Context) (DiskOutlook, error) {
 	if err != nil {
 		return DiskOutlook{}, fmt.Errorf("images: read free disk space: %w", err)
 	}
-	o := DiskOutlook{Space: free - im.reserve(), BudgetLeft: math.MaxInt64, FullDay: im.rates.images.coversDay()}
+	o := DiskOutlook{
+		Space:      free - im.reserve(),
+		BudgetLeft: math.MaxInt64,
+		FullDay:    im.rates.images.coversDay(),
+	}
 	if im.cfg.Budget > 0 {
 		st, err := im.store.sums(ctx)
 		if o.BudgetLeft = max(im.cfg.Budget-st.Images[inspection.ImageKept].Bytes, 0); err != nil {
-			o.BudgetLeft, o.Partial = 0, true
+			o.BudgetLeft = 0
+			o.Partial = true
 		}
 	}
 	o.ImagesPerDay, _ = im.rates.images.perDay()

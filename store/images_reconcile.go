@@ -28,7 +28,10 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 	}
 	kept, lost := 0, 0
 	for {
-		rows, err := im.store.readImages(ctx, fmt.Sprintf("image_state = 'pending' ORDER BY n LIMIT %d", reconcileBatch))
+		rows, err := im.store.readImages(
+			ctx,
+			fmt.Sprintf("image_state = 'pending' ORDER BY n LIMIT %d", reconcileBatch),
+		)
 		if err != nil {
 			return err
 		}
@@ -37,12 +40,18 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 		}
 		marks := make([]mark, len(rows))
 		for i, r := range rows {
-			marks[i] = mark{id: r.id, from: inspection.ImagePending, to: inspection.ImageLost}
+			marks[i] = mark{
+				id:   r.id,
+				from: inspection.ImagePending,
+				to:   inspection.ImageLost,
+			}
 			switch sha256, err := im.verifyFile(r); {
 			case err != nil:
 				return fmt.Errorf("read image of result %s: %w", r.id, err)
 			case sha256 != "":
-				marks[i].to, marks[i].ref, marks[i].sha256 = inspection.ImageKept, r.ref, sha256
+				marks[i].to = inspection.ImageKept
+				marks[i].ref = r.ref
+				marks[i].sha256 = sha256
 				kept++
 			default:
 				lost++
@@ -102,7 +111,13 @@ func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
 	for rank := range rankReviewed + 1 {
 		var n int64
 		for {
-			rows, err := im.store.readImages(ctx, "image_state = 'kept' AND "+evictionRank+" = ?1 AND n > ?2 ORDER BY n LIMIT ?3", rank, n, reconcileBatch)
+			rows, err := im.store.readImages(
+				ctx,
+				"image_state = 'kept' AND "+evictionRank+" = ?1 AND n > ?2 ORDER BY n LIMIT ?3",
+				rank,
+				n,
+				reconcileBatch,
+			)
 			if err != nil {
 				return lost, err
 			}
@@ -114,7 +129,11 @@ func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
 				if info, err := im.root.Lstat(r.ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return lost, err
 				} else if err != nil || info.Size() != r.size {
-					marks = append(marks, mark{id: r.id, from: inspection.ImageKept, to: inspection.ImageLost})
+					marks = append(marks, mark{
+						id:   r.id,
+						from: inspection.ImageKept,
+						to:   inspection.ImageLost,
+					})
 				}
 			}
 			if len(marks) > 0 {
@@ -134,7 +153,8 @@ func (im *Images) checkOrphans(ctx context.Context, started time.Time) (removed 
 	var batch []string
 	flush := func() error {
 		n, err := im.removeOrphans(ctx, batch)
-		removed, batch = removed+n, batch[:0]
+		removed = removed + n
+		batch = batch[:0]
 		return err
 	}
 	err = fs.WalkDir(im.root.FS(), ".", func(name string, d fs.DirEntry, err error) error {

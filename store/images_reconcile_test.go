@@ -43,7 +43,8 @@ func TestImagesReconcileAtStart(t *testing.T) {
 	}
 	damaged := picture(5, 1000)
 	damaged[500] ^= 1
-	stray, orphan := filepath.Join(dir, "images/tmp/half"), filepath.Join(dir, "images/2026/11/22", strings.Repeat("0", 32)+".jpeg")
+	stray := filepath.Join(dir, "images/tmp/half")
+	orphan := filepath.Join(dir, "images/2026/11/22", strings.Repeat("0", 32)+".jpeg")
 	for _, err := range []error{
 		os.Remove(name(2)), os.Truncate(name(3), 999), os.WriteFile(name(4), picture(4, 1000), 0o600), os.WriteFile(name(5), damaged, 0o600),
 		os.WriteFile(stray, []byte("half"), 0o600), os.WriteFile(orphan, []byte("nobody's"), 0o600),
@@ -111,13 +112,25 @@ func TestImagesOfAFrameAnnouncedTheDayBefore(t *testing.T) {
 	midnight := time.Date(2026, 11, 23, 0, 0, 0, 0, time.UTC)
 	announced := func(seq uint64) store.PendingImage {
 		early := inspection.Entry{
-			Key: storetest.Key(seq), Received: midnight.Add(-time.Second),
-			Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, Reason: inspection.ReasonDeadline},
+			Key:      storetest.Key(seq),
+			Received: midnight.Add(-time.Second),
+			Announcement: &inspection.Announcement{
+				Verdict: inspection.Review,
+				Source:  inspection.SourceCamera,
+				Reason:  inspection.ReasonDeadline,
+			},
 		}
 		if err := s.Commit(t.Context(), []inspection.Entry{early}); err != nil {
 			t.Fatal(err)
 		}
-		return withImage(t, s, seq, inspection.Fail, 1000, func(e *inspection.Entry) { e.Received = midnight.Add(time.Second) })
+		return withImage(
+			t,
+			s,
+			seq,
+			inspection.Fail,
+			1000,
+			func(e *inspection.Entry) { e.Received = midnight.Add(time.Second) },
+		)
 	}
 	im.Keep(announced(1))
 	until(t, "image to be kept", func() bool { return state(t, s, 1) == inspection.ImageKept })
@@ -126,7 +139,8 @@ func TestImagesOfAFrameAnnouncedTheDayBefore(t *testing.T) {
 	}
 	p := announced(2) // written, and the node stopped before it was marked
 	name := filepath.Join(dir, "images/2026/11/23", string(p.ID)+".jpeg")
-	past, stray := time.Now().Add(-time.Hour), filepath.Join(dir, "images/2026/11/23", strings.Repeat("0", 32)+".jpeg")
+	past := time.Now().Add(-time.Hour)
+	stray := filepath.Join(dir, "images/2026/11/23", strings.Repeat("0", 32)+".jpeg")
 	for _, err := range []error{os.WriteFile(name, picture(2, 1000), 0o600), os.WriteFile(stray, nil, 0o600), os.Chtimes(stray, past, past)} {
 		if err != nil {
 			t.Fatal(err)

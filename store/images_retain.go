@@ -27,7 +27,8 @@ const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE shed_rank END)"
 
 // evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
 func (r *row) evictedLast() bool {
-	return !r.Frame.Simulated && (len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
+	return !r.Frame.Simulated &&
+		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
 }
 
 // retain is the goroutine that evicts images by age and for space.
@@ -80,7 +81,10 @@ func (im *Images) freeSpace(ctx context.Context) error {
 		if err != nil || over <= 0 {
 			return err
 		}
-		rows, err := im.store.readImages(ctx, fmt.Sprintf("image_state = 'kept' ORDER BY %s, n LIMIT %d", evictionRank, shedBatch))
+		rows, err := im.store.readImages(
+			ctx,
+			fmt.Sprintf("image_state = 'kept' ORDER BY %s, n LIMIT %d", evictionRank, shedBatch),
+		)
 		if err != nil {
 			return fmt.Errorf("find images to evict: %w", err)
 		}
@@ -132,7 +136,11 @@ func (im *Images) bytesToFree(ctx context.Context, wanted int64) (int64, string,
 func (im *Images) evict(ctx context.Context, rows []imageRow, cause string) error {
 	marks := make([]mark, len(rows))
 	for i, r := range rows {
-		marks[i] = mark{id: r.id, from: inspection.ImageKept, to: inspection.ImageShed}
+		marks[i] = mark{
+			id:   r.id,
+			from: inspection.ImageKept,
+			to:   inspection.ImageShed,
+		}
 	}
 	if err := im.mark(ctx, marks); err != nil {
 		return fmt.Errorf("evict images for %s: %w", cause, err)
@@ -148,7 +156,12 @@ func (im *Images) evict(ctx context.Context, rows []imageRow, cause string) erro
 		}
 	}
 	if left > 0 {
-		return fmt.Errorf("%d files of images that were evicted for %s are left until the next start, check the images folder: %w", left, cause, first)
+		return fmt.Errorf(
+			"%d files of images that were evicted for %s are left until the next start, check the images folder: %w",
+			left,
+			cause,
+			first,
+		)
 	}
 	return nil
 }

@@ -24,14 +24,18 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 			v = inspection.Pass
 		}
 		im.Keep(withImage(t, s, seq, v, 1000, func(e *inspection.Entry) {
-			e.Received, e.Frame.Simulated = e.Received.Add(time.Duration(seq)*time.Hour), seq == 7
+			e.Received = e.Received.Add(time.Duration(seq) * time.Hour)
+			e.Frame.Simulated = seq == 7
 		}))
 		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
 	}
 	for seq, d := range map[uint64]inspection.Disposition{
-		2: {Kind: inspection.JudgedBad, Bulk: "b"}, 3: {Kind: inspection.RealDefect, DefectID: 1}, 4: {Kind: inspection.FalseCall, DefectID: 1},
+		2: {Kind: inspection.JudgedBad, Bulk: "b"},
+		3: {Kind: inspection.RealDefect, DefectID: 1},
+		4: {Kind: inspection.FalseCall, DefectID: 1},
 	} {
-		d.ID, d.Operator = "w", "op"
+		d.ID = "w"
+		d.Operator = "op"
 		if _, err := s.Dispose(t.Context(), storetest.Key(seq).ID(), d); err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +45,13 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 	}
 	for step, order := range []uint64{5, 6, 7, 2, 1, 3, 4} {
 		reg := prometheus.NewRegistry()
-		im, err := store.NewImages(t.Context(), store.ImagesConfig{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour}, s, slog.New(slog.DiscardHandler), reg)
+		im, err := store.NewImages(
+			t.Context(),
+			store.ImagesConfig{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour},
+			s,
+			slog.New(slog.DiscardHandler),
+			reg,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,8 +137,14 @@ func TestStats(t *testing.T) {
 	}
 	withImage(t, s, 4, inspection.Pass, 50, nil) // never handed over
 	// A simulated frame's image that nobody meant to keep is not among the line's.
-	withImage(t, s, 5, inspection.Pass, 70, func(e *inspection.Entry) { e.Frame.Simulated, e.Image.State = true, inspection.ImageShed })
-	if err := s.Commit(t.Context(), []inspection.Entry{{Drop: &inspection.Drop{Key: storetest.Key(0), First: 10, Last: 14}}}); err != nil {
+	withImage(t, s, 5, inspection.Pass, 70, func(e *inspection.Entry) {
+		e.Frame.Simulated = true
+		e.Image.State = inspection.ImageShed
+	})
+	if err := s.Commit(
+		t.Context(),
+		[]inspection.Entry{{Drop: &inspection.Drop{Key: storetest.Key(0), First: 10, Last: 14}}},
+	); err != nil {
 		t.Fatal(err)
 	}
 	st, err := im.Stats(t.Context())
@@ -141,7 +157,10 @@ func TestStats(t *testing.T) {
 		}
 	}
 	for is, want := range map[inspection.ImageState]store.Amount{
-		inspection.ImageKept: {Count: 3, Bytes: 300}, inspection.ImagePending: {Count: 1, Bytes: 50}, inspection.ImageShed: {}, inspection.ImageLost: {},
+		inspection.ImageKept:    {Count: 3, Bytes: 300},
+		inspection.ImagePending: {Count: 1, Bytes: 50},
+		inspection.ImageShed:    {},
+		inspection.ImageLost:    {},
 	} {
 		if st.Images[is] != want {
 			t.Errorf("%s: got %+v, want %+v", is, st.Images[is], want)

@@ -18,7 +18,8 @@ func (im *Images) wantedFiles(ctx context.Context, files []string, ids string) (
 	}
 	wanted := map[string]bool{}
 	for _, r := range rows {
-		wanted[r.ref] = r.state == inspection.ImageKept.String() && r.node != bucketHolder || r.state == inspection.ImagePending.String()
+		wanted[r.ref] = r.state == inspection.ImageKept.String() && r.node != bucketHolder ||
+			r.state == inspection.ImagePending.String()
 	}
 	return wanted, nil
 }
@@ -30,7 +31,8 @@ func (im *Images) wantedShared(ctx context.Context, files []string, rows []image
 	for _, r := range rows {
 		byID[r.id] = r
 	}
-	wanted, unknown := map[string]bool{}, 0
+	wanted := map[string]bool{}
+	unknown := 0
 	var renamed []mark
 	for _, file := range files {
 		switch r := byID[idOfFile(file)]; r.state {
@@ -41,7 +43,13 @@ func (im *Images) wantedShared(ctx context.Context, files []string, rows []image
 			wanted[file] = r.ref == file && slices.Contains(im.store.names, r.node)
 			if wanted[file] && r.node != im.store.cfg.Node {
 				kept := inspection.ImageKept
-				renamed = append(renamed, mark{id: r.id, from: kept, to: kept, ref: r.ref, xxh128: r.xxh128})
+				renamed = append(renamed, mark{
+					id:     r.id,
+					from:   kept,
+					to:     kept,
+					ref:    r.ref,
+					xxh128: r.xxh128,
+				})
 			}
 		default:
 			wanted[file] = true

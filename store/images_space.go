@@ -21,7 +21,8 @@ func (r *spaceState) refuse(size int64, refusing bool) (first bool) {
 	defer r.mu.Unlock()
 	first = r.size == 0
 	r.refused += size
-	r.size, r.refusing = max(size, 1), refusing
+	r.size = max(size, 1)
+	r.refusing = refusing
 	return first
 }
 
@@ -30,7 +31,8 @@ func (r *spaceState) keep() (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first = r.size > 0
-	r.size, r.refusing = 0, false
+	r.size = 0
+	r.refusing = false
 	return first
 }
 
@@ -65,7 +67,8 @@ func (im *Images) reserve() int64 {
 // notKept says what to do so that images are kept again, empty while they are.
 func (im *Images) notKept(free int64) (remedy string) {
 	im.space.mu.Lock()
-	size, refusing := im.space.size, im.space.refusing
+	size := im.space.size
+	refusing := im.space.refusing
 	im.space.mu.Unlock()
 	if !refusing && im.noSpaceCause(free, size) == "" {
 		return ""
@@ -94,7 +97,17 @@ func (g *writeGroup) refuse(p PendingImage, cause string, refusing bool) {
 	g.discard(p, inspection.ImageShed, cause)
 	if im.space.refuse(p.Info.Size, refusing) {
 		free, _ := diskFree(im.dir)
-		im.log.Warn("no images are kept", "cause", cause, "remedy", im.remedy(free, p.Info.Size), "free", free, "min_free", im.cfg.MinFree)
+		im.log.Warn(
+			"no images are kept",
+			"cause",
+			cause,
+			"remedy",
+			im.remedy(free, p.Info.Size),
+			"free",
+			free,
+			"min_free",
+			im.cfg.MinFree,
+		)
 	}
 	im.triggerRetention()
 }

@@ -48,11 +48,19 @@ func picture(seq uint64, size int) []byte {
 
 // withImage commits a frame with a pending image and returns the image to keep. The buffer's bytes come in two
 // pieces.
-func withImage(t *testing.T, s *store.Store, seq uint64, v inspection.Verdict, size int, change func(e *inspection.Entry)) store.PendingImage {
+func withImage(
+	t *testing.T,
+	s *store.Store,
+	seq uint64,
+	v inspection.Verdict,
+	size int,
+	change func(e *inspection.Entry),
+) store.PendingImage {
 	t.Helper()
 	data := picture(seq, size)
 	e := storetest.Entry(seq, v)
-	e.Image.Size, e.Image.XXH128 = int64(size), xxh128(data)
+	e.Image.Size = int64(size)
+	e.Image.XXH128 = xxh128(data)
 	if change != nil {
 		change(&e)
 	}
@@ -60,8 +68,13 @@ func withImage(t *testing.T, s *store.Store, seq uint64, v inspection.Verdict, s
 		t.Fatalf("commit: %v", err)
 	}
 	return store.PendingImage{
-		ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: v, Simulated: e.Frame.Simulated, Info: e.Image,
-		Data: inspection.NewBuffer(nil, data),
+		ID:        e.Key.ID(),
+		Key:       e.Key,
+		Received:  e.Received,
+		Verdict:   v,
+		Simulated: e.Frame.Simulated,
+		Info:      e.Image,
+		Data:      inspection.NewBuffer(nil, data),
 	}
 }
 
@@ -165,7 +178,11 @@ func TestImagesWrongBytesAreLost(t *testing.T) {
 	}
 	for seq := uint64(1); seq <= 2; seq++ {
 		until(t, "image to be lost", func() bool { return state(t, s, seq) == inspection.ImageLost })
-		if _, info, err := im.Open(t.Context(), storetest.Key(seq).ID()); !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImageLost {
+		if _, info, err := im.Open(
+			t.Context(),
+			storetest.Key(seq).ID(),
+		); !errors.Is(err, inspection.ErrNotFound) ||
+			info.State != inspection.ImageLost {
 			t.Errorf("open a lost image: got %v, state %s; want ErrNotFound, lost", err, info.State)
 		}
 	}
@@ -246,7 +263,14 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	kept := withImage(t, s, 1, inspection.Fail, 1000, nil)
 	im.Keep(kept)
 	until(t, "image to be kept", func() bool { return state(t, s, 1) == inspection.ImageKept })
-	shed := withImage(t, s, 2, inspection.Pass, 1000, func(e *inspection.Entry) { e.Image.State = inspection.ImageShed })
+	shed := withImage(
+		t,
+		s,
+		2,
+		inspection.Pass,
+		1000,
+		func(e *inspection.Entry) { e.Image.State = inspection.ImageShed },
+	)
 	pending := withImage(t, s, 3, inspection.Fail, 1000, nil) // never handed over
 	for _, name := range files(t, dir) {
 		if err := os.Remove(filepath.Join(dir, "images", name)); err != nil {
@@ -254,7 +278,9 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 		}
 	}
 	for id, want := range map[inspection.ResultID]inspection.ImageState{
-		kept.ID: inspection.ImageLost, shed.ID: inspection.ImageShed, pending.ID: inspection.ImagePending,
+		kept.ID:    inspection.ImageLost,
+		shed.ID:    inspection.ImageShed,
+		pending.ID: inspection.ImagePending,
 	} {
 		for range 2 {
 			_, info, err := im.Open(t.Context(), id)
@@ -262,7 +288,11 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 				t.Errorf("open: got %s, %v; want ErrNotFound and %s", info.State, err, want)
 			}
 			if was := id == kept.ID; was != (info.SHA256 != "") {
-				t.Errorf("the %s image has SHA-256 %q: want what it was where it was kept, else none", info.State, info.SHA256)
+				t.Errorf(
+					"the %s image has SHA-256 %q: want what it was where it was kept, else none",
+					info.State,
+					info.SHA256,
+				)
 			}
 		}
 	}

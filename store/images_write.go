@@ -132,7 +132,15 @@ func (g *writeGroup) put(p PendingImage) {
 	w, err := im.writeFile(p)
 	switch {
 	case errors.Is(err, errDigest):
-		im.log.Error("an image does not match its recorded size or checksum", "result", p.ID, "frame", p.Key.String(), "error", err)
+		im.log.Error(
+			"an image does not match its recorded size or checksum",
+			"result",
+			p.ID,
+			"frame",
+			p.Key.String(),
+			"error",
+			err,
+		)
 		g.discard(p, inspection.ImageLost, causeDigest)
 	case err != nil:
 		g.failed(p, err)
@@ -177,7 +185,14 @@ func (im *Images) writeFile(p PendingImage) (_ unsyncedFile, err error) {
 		}
 	}
 	if got := sums.xxh128(); w.size != p.Info.Size || got != p.Info.XXH128 {
-		return w, fmt.Errorf("%w: %d bytes with %s, the result says %d with %s", errDigest, w.size, got, p.Info.Size, p.Info.XXH128)
+		return w, fmt.Errorf(
+			"%w: %d bytes with %s, the result says %d with %s",
+			errDigest,
+			w.size,
+			got,
+			p.Info.Size,
+			p.Info.XXH128,
+		)
 	}
 	w.sha256 = sums.sha256()
 	return w, nil
@@ -197,7 +212,15 @@ func (g *writeGroup) finish() {
 			g.im.log.Info("images are kept again")
 		}
 		dir := path.Dir(ref)
-		dirs[dir] = append(dirs[dir], mark{id: w.image.ID, from: inspection.ImagePending, to: inspection.ImageKept, ref: ref, size: w.size, sha256: w.sha256, xxh128: w.image.Info.XXH128})
+		dirs[dir] = append(dirs[dir], mark{
+			id:     w.image.ID,
+			from:   inspection.ImagePending,
+			to:     inspection.ImageKept,
+			ref:    ref,
+			size:   w.size,
+			sha256: w.sha256,
+			xxh128: w.image.Info.XXH128,
+		})
 	}
 	for dir, marks := range dirs {
 		if err := syncDir(filepath.Join(g.im.dir, dir)); err != nil {
@@ -209,10 +232,15 @@ func (g *writeGroup) finish() {
 	}
 	g.files = g.files[:0]
 	if space := maxPendingMarks - len(g.marks); len(g.fresh) > space {
-		g.im.log.Error("image state changes are dropped: the rows stay pending until the next start", "images", len(g.fresh)-space)
+		g.im.log.Error(
+			"image state changes are dropped: the rows stay pending until the next start",
+			"images",
+			len(g.fresh)-space,
+		)
 		g.fresh = g.fresh[:space]
 	}
-	g.marks, g.fresh = append(g.marks, g.fresh...), g.fresh[:0]
+	g.marks = append(g.marks, g.fresh...)
+	g.fresh = g.fresh[:0]
 	if len(g.marks) == 0 {
 		return
 	}

@@ -44,7 +44,11 @@ func (s *Store) Import(ctx context.Context, dir string) (ImportReport, error) {
 	if err != nil {
 		return ImportReport{}, err
 	}
-	im := importer{s: s, src: &source{dir: dir, scratch: filepath.Join(s.cfg.Dir, importDir)}, revisions: map[inspection.RecipeRef]int{}}
+	im := importer{
+		s:         s,
+		src:       &source{dir: dir, scratch: filepath.Join(s.cfg.Dir, importDir)},
+		revisions: map[inspection.RecipeRef]int{},
+	}
 	err = im.src.open(ctx, s.cfg)
 	for _, step := range [...]func(context.Context) error{im.begin, im.recipes, im.results, im.jobOrders, im.acts, im.finish} {
 		if err == nil {
@@ -64,18 +68,29 @@ func (im *importer) warn(format string, args ...any) {
 func (im *importer) begin(ctx context.Context) error {
 	return im.s.w.transact(ctx, func(t *tx) error {
 		for _, p := range im.src.peers {
-			if _, err := t.exec("INSERT INTO imports (id, name, done) VALUES (?1, ?2, 0) ON CONFLICT DO NOTHING", p.id, p.name); err != nil {
+			if _, err := t.exec(
+				"INSERT INTO imports (id, name, done) VALUES (?1, ?2, 0) ON CONFLICT DO NOTHING",
+				p.id,
+				p.name,
+			); err != nil {
 				return err
 			}
 		}
-		_, err := t.exec("INSERT INTO imports (id, name, done) VALUES (?1, ?2, 0) ON CONFLICT (id) DO UPDATE SET done = 0", im.src.id, im.src.dir)
+		_, err := t.exec(
+			"INSERT INTO imports (id, name, done) VALUES (?1, ?2, 0) ON CONFLICT (id) DO UPDATE SET done = 0",
+			im.src.id,
+			im.src.dir,
+		)
 		return err
 	})
 }
 
 func (im *importer) finish(ctx context.Context) error {
 	if im.badImages > 0 {
-		im.warn("%d image files are missing or damaged, and count as lost: restore them, and import again", im.badImages)
+		im.warn(
+			"%d image files are missing or damaged, and count as lost: restore them, and import again",
+			im.badImages,
+		)
 	}
 	return im.s.w.transact(ctx, func(t *tx) error {
 		_, err := t.exec("UPDATE imports SET done = 1 WHERE id = ?1", im.src.id)
@@ -128,7 +143,9 @@ func (im *importer) recipes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := im.s.w.transact(ctx, func(t *tx) error { return im.recipe(t, &r) }); err != nil {
+		if err := im.s.w.transact(ctx, func(t *tx) error {
+			return im.recipe(t, &r)
+		}); err != nil {
 			return fmt.Errorf("recipe %s: %w", r.Name, err)
 		}
 		im.revisions[inspection.RecipeRef{Name: r.Name, Revision: listed.Revision}] = r.Revision
@@ -137,7 +154,13 @@ func (im *importer) recipes(ctx context.Context) error {
 }
 
 func (im *importer) recipe(t *tx, r *RecipeRevision) error {
-	digests, err := readAll(t.ctx, t, scanValue[string], "SELECT digest FROM recipe_revisions WHERE name = ?1 ORDER BY revision", r.Name)
+	digests, err := readAll(
+		t.ctx,
+		t,
+		scanValue[string],
+		"SELECT digest FROM recipe_revisions WHERE name = ?1 ORDER BY revision",
+		r.Name,
+	)
 	if err != nil {
 		return err
 	}
@@ -164,7 +187,9 @@ func (im *importer) jobOrders(ctx context.Context) error {
 		stations[[2]string{o.Line, o.Station}] = append(stations[[2]string{o.Line, o.Station}], o)
 	}
 	like := func(a inspection.JobOrder) func(inspection.JobOrder) bool {
-		return func(b inspection.JobOrder) bool { return a.At.Equal(b.At) && a.By == b.By && a.Peer == b.Peer }
+		return func(b inspection.JobOrder) bool {
+			return a.At.Equal(b.At) && a.By == b.By && a.Peer == b.Peer
+		}
 	}
 	for station, theirs := range stations {
 		ours, err := im.s.JobOrdersOf(ctx, station[0], station[1], math.MaxInt32)
@@ -172,12 +197,22 @@ func (im *importer) jobOrders(ctx context.Context) error {
 			return err
 		}
 		continues := len(ours) == 0 || slices.ContainsFunc(theirs, like(ours[0]))
-		theirs = slices.DeleteFunc(theirs, func(o inspection.JobOrder) bool { return slices.ContainsFunc(ours, like(o)) })
+		theirs = slices.DeleteFunc(
+			theirs,
+			func(o inspection.JobOrder) bool {
+				return slices.ContainsFunc(ours, like(o))
+			},
+		)
 		if len(theirs) == 0 {
 			continue
 		}
 		if !continues {
-			im.warn("%s/%s has another job order here, which stays in force: %d of its orders are left out", station[0], station[1], len(theirs))
+			im.warn(
+				"%s/%s has another job order here, which stays in force: %d of its orders are left out",
+				station[0],
+				station[1],
+				len(theirs),
+			)
 			continue
 		}
 		now := im.s.Now()
@@ -201,7 +236,9 @@ func (im *importer) acts(ctx context.Context) error {
 		return err
 	}
 	theirs = slices.DeleteFunc(theirs, func(a inspection.Act) bool {
-		i := slices.IndexFunc(ours, func(o inspection.Act) bool { return o.Kind == a.Kind && o.Name == a.Name })
+		i := slices.IndexFunc(ours, func(o inspection.Act) bool {
+			return o.Kind == a.Kind && o.Name == a.Name
+		})
 		if i < 0 || a.Count > ours[i].Count && a.At.After(ours[i].At) {
 			return false
 		}
@@ -239,7 +276,8 @@ func (im *importer) commit(ctx context.Context, batch []sourceRun) error {
 			if err != nil {
 				return fmt.Errorf("the part of frame %s: %w", run.frames[0].Frame.Key, err)
 			}
-			theirs, ours = append(theirs, run.frames...), append(ours, rs...)
+			theirs = append(theirs, run.frames...)
+			ours = append(ours, rs...)
 		}
 		return nil
 	}); err != nil {
@@ -247,7 +285,8 @@ func (im *importer) commit(ctx context.Context, batch []sourceRun) error {
 	}
 	var marks []mark
 	for i, r := range ours {
-		if !hasFile(theirs[i].Image) || r.Image.State == inspection.ImageKept || r.Image.XXH128 != theirs[i].Image.XXH128 {
+		if !hasFile(theirs[i].Image) || r.Image.State == inspection.ImageKept ||
+			r.Image.XXH128 != theirs[i].Image.XXH128 {
 			continue
 		}
 		m, err := im.copyImage(theirs[i])
@@ -294,5 +333,11 @@ func (im *importer) copyImage(r *row) (mark, error) {
 		}
 	}
 	im.Images++
-	return mark{id: r.ID, to: inspection.ImageKept, ref: ref, sha256: sums.sha256(), xxh128: r.Image.XXH128}, nil
+	return mark{
+		id:     r.ID,
+		to:     inspection.ImageKept,
+		ref:    ref,
+		sha256: sums.sha256(),
+		xxh128: r.Image.XXH128,
+	}, nil
 }

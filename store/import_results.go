@@ -10,8 +10,16 @@ import (
 
 // frame records a result of the source, in no part yet, or merges it into the one that is here.
 func (im *importer) frame(t *tx, theirs *row) (*row, error) {
-	it := &item{Entry: &inspection.Entry{Key: theirs.Frame.Key, Frame: &theirs.Frame, Received: theirs.Received, Image: theirs.Image},
-		id: theirs.ID, imported: true}
+	it := &item{
+		Entry: &inspection.Entry{
+			Key:      theirs.Frame.Key,
+			Frame:    &theirs.Frame,
+			Received: theirs.Received,
+			Image:    theirs.Image,
+		},
+		id:       theirs.ID,
+		imported: true,
+	}
 	if hasFile(it.Image) {
 		it.Image.State = inspection.ImagePending
 	}
@@ -19,9 +27,18 @@ func (im *importer) frame(t *tx, theirs *row) (*row, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &row{n: n, stub: theirs.stub, imageState: imageState(it.Image), Result: inspection.Result{
-		ID: theirs.ID, Frame: theirs.Frame, Image: it.Image, Effective: theirs.Effective, Received: theirs.Received,
-	}}
+	r := &row{
+		n:          n,
+		stub:       theirs.stub,
+		imageState: imageState(it.Image),
+		Result: inspection.Result{
+			ID:        theirs.ID,
+			Frame:     theirs.Frame,
+			Image:     it.Image,
+			Effective: theirs.Effective,
+			Received:  theirs.Received,
+		},
+	}
 	r.Image.Node = t.w.holder
 	if n != 0 {
 		im.Results++
@@ -37,7 +54,8 @@ func (im *importer) frame(t *tx, theirs *row) (*row, error) {
 		if err := t.fillFrame(r, it, theirs.Recorded); err != nil {
 			return nil, err
 		}
-		r.Image.State, r.Image.XXH128 = it.Image.State, it.Image.XXH128
+		r.Image.State = it.Image.State
+		r.Image.XXH128 = it.Image.XXH128
 	}
 	if incoming, known := theirs.Image.XXH128, r.Image.XXH128; incoming != "" && known != "" && incoming != known {
 		if err := t.conflict(r, incoming, inspection.Judgement{At: theirs.Received}); err != nil {
@@ -49,7 +67,8 @@ func (im *importer) frame(t *tx, theirs *row) (*row, error) {
 
 // evidence adds what a result lacks of the source's. first: it has no judgement of the frame's image yet.
 func (im *importer) evidence(t *tx, r, theirs *row, first bool) (err error) {
-	judgements, dispositions := len(r.Judgements), len(r.Dispositions)
+	judgements := len(r.Judgements)
+	dispositions := len(r.Dispositions)
 	places := make([]int, len(theirs.Judgements)) // of their judgements among those here
 	for i, j := range theirs.Judgements {
 		if j.Reason == inspection.ReasonSourceGap && theirs.stub && !r.stub {
@@ -115,10 +134,13 @@ func (im *importer) judgement(t *tx, r *row, j inspection.Judgement) (int, error
 // mergeDispositions appends those of another database. No order is known between decisions in two databases, so one
 // that would soften what its author never saw is withdrawn.
 func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places []int) error {
-	own, seen := len(r.Dispositions), map[string]string{} // from their ids to those here
+	// from their ids to those here
+	own := len(r.Dispositions)
+	seen := map[string]string{}
 	unseen := inspection.ActiveDispositions(r.Dispositions)
 	for _, d := range theirs {
-		if (d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall) && d.Judgement >= 0 && d.Judgement < len(places) {
+		if (d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall) && d.Judgement >= 0 &&
+			d.Judgement < len(places) {
 			d.Judgement = places[d.Judgement]
 		}
 		id := d.ID
@@ -132,7 +154,9 @@ func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places [
 			return err
 		}
 		seen[id] = d.ID
-		unseen = slices.DeleteFunc(unseen, func(o inspection.Disposition) bool { return o.ID == d.ID })
+		unseen = slices.DeleteFunc(unseen, func(o inspection.Disposition) bool {
+			return o.ID == d.ID
+		})
 	}
 	for _, d := range inspection.ActiveDispositions(r.Dispositions[own:]) {
 		i := slices.IndexFunc(unseen, d.Softens)
@@ -163,7 +187,11 @@ func (t *tx) withdrawBlind(r *row, blind []inspection.Disposition) error {
 
 func (t *tx) withdrawImported(r *row, d inspection.Disposition, unseen string) error {
 	return t.insertDisposition(r, inspection.Disposition{
-		ID: fmt.Sprint("import-", len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: systemOperator, At: d.At,
-		Comment: "decided in another database without knowledge of " + unseen,
+		ID:       fmt.Sprint("import-", len(r.Dispositions)),
+		Kind:     inspection.Withdrawn,
+		Of:       d.ID,
+		Operator: systemOperator,
+		At:       d.At,
+		Comment:  "decided in another database without knowledge of " + unseen,
 	})
 }

@@ -25,10 +25,12 @@ func (im *importer) run(t *tx, run sourceRun) (ours []*row, err error) {
 		return ours, nil
 	}
 	if serial := [3]string{run.part.Serial, run.part.Line, run.part.Station}; serial != im.serial || serial[0] == "" {
-		im.serial, im.siblings = serial, map[int64]bool{}
+		im.serial = serial
+		im.siblings = map[int64]bool{}
 	}
 	if t.bounds.horizon != 0 && inspection.Instant(run.part.First.UnixMicro()) < t.bounds.horizon {
-		run.order.Held = "the part was imported after retention deleted results of its time, maybe a later FAIL: measure it again in a new run"
+		run.order.Held = "the part was imported after retention deleted results of its time, maybe a later FAIL: " +
+			"measure it again in a new run"
 	}
 	p, err := im.knownRun(t, &run, ours)
 	if err == nil && p == nil {
@@ -59,8 +61,16 @@ func (im *importer) knownRun(t *tx, run *sourceRun, ours []*row) (*partRow, erro
 		case p.Serial == "":
 			err = t.bindSerial(p, serial)
 		default:
-			run.order.Held = fmt.Sprintf("a frame of the part is also recorded under serial %q: measure it again in a new run", p.Serial)
-			im.warn("frame %s has serial %q there and keeps %q here: measure both parts again", r.Frame.Key, serial, p.Serial)
+			run.order.Held = fmt.Sprintf(
+				"a frame of the part is also recorded under serial %q: measure it again in a new run",
+				p.Serial,
+			)
+			im.warn(
+				"frame %s has serial %q there and keeps %q here: measure both parts again",
+				r.Frame.Key,
+				serial,
+				p.Serial,
+			)
 			continue
 		}
 		if err != nil {
@@ -81,10 +91,20 @@ func (im *importer) splitRun(t *tx, theirs *partRow) (p *partRow, err error) {
 	const during = " AND p.line = ?3 AND p.station = ?4 AND p.began BETWEEN ?5 AND ?6"
 	terms := "INDEXED BY parts_serial WHERE p.serial <> '' AND p.run_id = ?1 AND p.serial = ?2"
 	if theirs.RunID != "" {
-		terms, within = "INDEXED BY parts_run WHERE p.run_id <> '' AND p.run_id = ?1 AND p.serial = ?2", within+importSkew
+		terms = "INDEXED BY parts_run WHERE p.run_id <> '' AND p.run_id = ?1 AND p.serial = ?2"
+		within = within + importSkew
 	}
-	if runs, err = readParts(t.ctx, t, "SELECT "+partColumns+" FROM parts p "+terms+during, theirs.RunID, theirs.Serial,
-		theirs.Line, theirs.Station, theirs.First.Add(-within).UnixMicro(), theirs.First.Add(within).UnixMicro()); err != nil {
+	if runs, err = readParts(
+		t.ctx,
+		t,
+		"SELECT "+partColumns+" FROM parts p "+terms+during,
+		theirs.RunID,
+		theirs.Serial,
+		theirs.Line,
+		theirs.Station,
+		theirs.First.Add(-within).UnixMicro(),
+		theirs.First.Add(within).UnixMicro(),
+	); err != nil {
 		return nil, err
 	}
 	for _, r := range runs {
@@ -101,15 +121,22 @@ func (im *importer) newRun(t *tx, theirs *partRow) *partRow {
 	p := &partRow{earliest: theirs.earliest, Part: theirs.Part}
 	p.Clear()
 	p.Revision = 0
-	p.Event, p.RecipeRevision = 0, im.revision(p.Recipe, p.RecipeRevision)
+	p.Event = 0
+	p.RecipeRevision = im.revision(p.Recipe, p.RecipeRevision)
 	start := min(inspection.Instant(p.First.UnixMicro()), t.w.timeline.now())
-	p.Order = inspection.RunOrder{Start: start, Until: start, Imported: &inspection.Imported{}}
+	p.Order = inspection.RunOrder{
+		Start:    start,
+		Until:    start,
+		Imported: &inspection.Imported{},
+	}
 	return p
 }
 
 // mergeRun adds a source's run to one here. It writes nothing where that has all of it.
 func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
-	before, isNew, changed := p.Part, p.n == 0, false
+	before := p.Part
+	isNew := p.n == 0
+	changed := false
 	for i, r := range ours {
 		if r.part != 0 {
 			continue
@@ -121,8 +148,13 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 		}
 		changed = true
 		duplicate := run.frames[i].duplicate
-		if _, err := t.exec(`UPDATE results SET part = ?2, duplicate = ?3, open = open * (1 - CAST(?3 AS BIGINT)), serial = ?4 WHERE n = ?1`,
-			r.n, p.n, duplicate, cmp.Or(p.Serial, r.Frame.Serial)); err != nil {
+		if _, err := t.exec(
+			`UPDATE results SET part = ?2, duplicate = ?3, open = open * (1 - CAST(?3 AS BIGINT)), serial = ?4 WHERE n = ?1`,
+			r.n,
+			p.n,
+			duplicate,
+			cmp.Or(p.Serial, r.Frame.Serial),
+		); err != nil {
 			return err
 		}
 		if !duplicate {
@@ -144,7 +176,10 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 		return nil
 	}
 	p.SerialInDoubt = p.SerialInDoubt || run.part.SerialInDoubt
-	recipes := slices.DeleteFunc([]string{p.OtherRecipe, run.part.Recipe, run.part.OtherRecipe}, func(r string) bool { return r == p.Recipe })
+	recipes := slices.DeleteFunc(
+		[]string{p.OtherRecipe, run.part.Recipe, run.part.OtherRecipe},
+		func(r string) bool { return r == p.Recipe },
+	)
 	p.OtherRecipe = cmp.Or(recipes...)
 	others, err := t.runsOf(&p.Part, 0)
 	if err != nil {
@@ -154,5 +189,14 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 	if err != nil {
 		return err
 	}
-	return t.saveRun(p, others, runChange{before: before, revision: revision, insert: isNew, joins: isNew && len(others) == 0})
+	return t.saveRun(
+		p,
+		others,
+		runChange{
+			before:   before,
+			revision: revision,
+			insert:   isNew,
+			joins:    isNew && len(others) == 0,
+		},
+	)
 }

@@ -39,7 +39,11 @@ type peer struct {
 func CheckSource(dir string) error {
 	for _, name := range [...]string{formatFile, databaseFile} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			return fmt.Errorf("%s is not a data directory with a SQLite database: %w: name the old node.data_dir", dir, err)
+			return fmt.Errorf(
+				"%s is not a data directory with a SQLite database: %w: name the old node.data_dir",
+				dir,
+				err,
+			)
 		}
 	}
 	return checkFormat(dir)
@@ -144,7 +148,12 @@ func (src *source) runs(ctx context.Context, fn func(sourceRun) error) error {
 		if run.part, err = scanPart(rows); err != nil {
 			return err
 		}
-		if run.frames, err = src.frames(ctx, "r.part = ?1 ORDER BY r.n", run.part.n); err != nil || len(run.frames) == 0 {
+		if run.frames, err = src.frames(
+			ctx,
+			"r.part = ?1 ORDER BY r.n",
+			run.part.n,
+		); err != nil ||
+			len(run.frames) == 0 {
 			return err
 		}
 		if err := src.order(ctx, &run); err != nil {
@@ -169,7 +178,8 @@ func (src *source) runs(ctx context.Context, fn func(sourceRun) error) error {
 // order reads what the source knew of a run's place among those of its serial.
 func (src *source) order(ctx context.Context, run *sourceRun) error {
 	p := run.part
-	run.order.Captured, run.order.Decided = run.frames[0].Frame.CapturedAt, !p.Replaced
+	run.order.Captured = run.frames[0].Frame.CapturedAt
+	run.order.Decided = !p.Replaced
 	if p.Replaced || p.Serial == "" {
 		return nil
 	}
@@ -181,7 +191,8 @@ func (src *source) order(ctx context.Context, run *sourceRun) error {
 		held = held || peer.lost >= p.n
 	}
 	if held || src.isBackup || slices.Contains(src.unfinished, p.Serial) {
-		run.order.Held = "the part was imported from a backup, or after a loss of data, and a later FAIL may be lost: measure it again in a new run"
+		run.order.Held = "the part was imported from a backup, or after a loss of data, " +
+			"and a later FAIL may be lost: measure it again in a new run"
 	}
 	run.order.Replaces, err = readAll(ctx, src.nodePool.db, func(rows *sql.Rows) (inspection.RunSource, error) {
 		var f inspection.Frame
@@ -197,6 +208,10 @@ func (src *source) order(ctx context.Context, run *sourceRun) error {
 // importedSource describes a frame that may have been taken at any time. No frame that is recorded here has its host.
 func importedSource(f *inspection.Frame) inspection.RunSource {
 	return inspection.RunSource{
-		View: f.View, Recipe: f.Recipe, Camera: f.Key.Camera + "@(import)", Session: f.Key.Session, Seq: f.Key.Seq,
+		View:    f.View,
+		Recipe:  f.Recipe,
+		Camera:  f.Key.Camera + "@(import)",
+		Session: f.Key.Session,
+		Seq:     f.Key.Seq,
 	}
 }

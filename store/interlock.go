@@ -13,7 +13,11 @@ import (
 // away or the node cannot record.
 func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	if inspection.IsNoRead(serial, s.cfg.NoRead) { // also where parts were recorded under it before it was listed
-		return inspection.Part{}, fmt.Errorf("store: %q stands for a code that was not read: %w", serial, inspection.ErrNotFound)
+		return inspection.Part{}, fmt.Errorf(
+			"store: %q stands for a code that was not read: %w",
+			serial,
+			inspection.ErrNotFound,
+		)
 	}
 	return s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q querier) (*partRow, error) {
 		return s.readRun(ctx, q, line, station, serial, latestRun, serial, line, station)
@@ -34,11 +38,16 @@ func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (insp
 }
 
 // interlockRun calls read in one transaction. name identifies the run in errors.
-func (s *Store) interlockRun(ctx context.Context, line, station, name string, read func(context.Context, querier) (*partRow, error)) (inspection.Part, error) {
+func (s *Store) interlockRun(
+	ctx context.Context,
+	line, station, name string,
+	read func(context.Context, querier) (*partRow, error),
+) (inspection.Part, error) {
 	if err := s.checkRecording(ctx); err != nil {
 		return inspection.Part{}, err
 	}
-	limited, cancel := ctx, context.CancelFunc(func() {})
+	limited := ctx
+	cancel := context.CancelFunc(func() {})
 	if s.cfg.shared() {
 		limited, cancel = context.WithTimeout(ctx, shortTimeout)
 	}
@@ -49,7 +58,11 @@ func (s *Store) interlockRun(ctx context.Context, line, station, name string, re
 		return err
 	})
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("%w: the shared database gave no answer within %v: check the server that record.url names", inspection.ErrNotReady, shortTimeout)
+		err = fmt.Errorf(
+			"%w: the shared database gave no answer within %v: check the server that record.url names",
+			inspection.ErrNotReady,
+			shortTimeout,
+		)
 	}
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)
@@ -87,7 +100,12 @@ func (s *Store) tryWrite(ctx context.Context) error {
 }
 
 // readRun reads the run of a serial that terms select, with its holds.
-func (s *Store) readRun(ctx context.Context, q querier, line, station, serial, terms string, args ...any) (p *partRow, err error) {
+func (s *Store) readRun(
+	ctx context.Context,
+	q querier,
+	line, station, serial, terms string,
+	args ...any,
+) (p *partRow, err error) {
 	var (
 		nodes     clusterState
 		heldSince inspection.Instant
@@ -130,5 +148,9 @@ func (s *Store) readRun(ctx context.Context, q querier, line, station, serial, t
 			return nil
 		}
 		return doubtRequested(ctx, q, &p.Part)
-	}, func(q querier) error { return holdImported(ctx, q, &p.Part) }, func(q querier) error { return p.readResults(ctx, q) })
+	}, func(q querier) error {
+		return holdImported(ctx, q, &p.Part)
+	}, func(q querier) error {
+		return p.readResults(ctx, q)
+	})
 }

@@ -33,12 +33,15 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 		if refused = o.KeepRecipe(last); refused != nil {
 			return nil
 		}
-		o.Count, o.At, o.Since = 1, s.cfg.Now().UTC().Truncate(time.Microsecond), s.Now()
+		o.Count = 1
+		o.At = s.cfg.Now().UTC().Truncate(time.Microsecond)
+		o.Since = s.Now()
 		if t.w.shared {
 			o.Since = o.Since.Add(OrderLead)
 		}
 		if len(last) > 0 {
-			o.Count, o.Since = last[0].Count+1, max(o.Since, last[0].Since+1)
+			o.Count = last[0].Count + 1
+			o.Since = max(o.Since, last[0].Since+1)
 		}
 		if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
 			return err
@@ -85,7 +88,12 @@ func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
 
 // JobOrders returns the last n job orders of each station.
 func (s *Store) JobOrders(ctx context.Context, n int) ([]inspection.JobOrder, error) {
-	return s.jobOrders(ctx, "WHERE count > (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station) - ?1 ORDER BY count", n)
+	return s.jobOrders(
+		ctx,
+		"WHERE count > (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station) - ?1 "+
+			"ORDER BY count",
+		n,
+	)
 }
 
 const ordersOfStation = "WHERE line = ?1 AND station = ?2 ORDER BY since DESC, count DESC LIMIT ?3"
@@ -148,10 +156,20 @@ func (t *tx) checkOrders(items []item) (err error) {
 		if i < 0 {
 			continue
 		}
-		rule, err := prepareOne(&inspection.Entry{Key: it.Key, Judgement: &inspection.Judgement{
-			Role: inspection.RoleLate, Source: inspection.SourceRule, Reason: inspection.ReasonChangeover, Node: it.Judgement.Node, At: it.Judgement.At,
-			Detail: fmt.Sprintf("the node missed the changeover to recipe %q: measure the part again", later[key][i].Recipe),
-		}})
+		rule, err := prepareOne(&inspection.Entry{
+			Key: it.Key,
+			Judgement: &inspection.Judgement{
+				Role:   inspection.RoleLate,
+				Source: inspection.SourceRule,
+				Reason: inspection.ReasonChangeover,
+				Node:   it.Judgement.Node,
+				At:     it.Judgement.At,
+				Detail: fmt.Sprintf(
+					"the node missed the changeover to recipe %q: measure the part again",
+					later[key][i].Recipe,
+				),
+			},
+		})
 		if err == nil {
 			err = t.apply(&rule, it.Received)
 		}

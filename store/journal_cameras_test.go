@@ -31,7 +31,8 @@ func (c *namesake) measure(v inspection.Verdict) {
 	c.node.t.Helper()
 	e := entryAt("A", "SN", v)
 	e.Key.Session, e.Frame.Key.Session, e.Frame.View = c.key.Session, c.key.Session, "top"
-	e.Frame.Capture.Host, e.Frame.Capture.Conflict = c.host, c.conn.Claim("top")
+	e.Frame.Capture.Host = c.host
+	e.Frame.Capture.Conflict = c.conn.Claim("top")
 	c.node.commit(e)
 }
 
@@ -60,8 +61,10 @@ func (n *journalNode) awaitHeartbeat() {
 func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
-	a, b := startNode(t, db, "a"), startNode(t, db, "b")
-	first, second := a.connectNamesake("pc1", "one"), b.connectNamesake("pc2", "two")
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	first := a.connectNamesake("pc1", "one")
+	second := b.connectNamesake("pc2", "two")
 	second.measure(bad)
 	b.awaitHeartbeat()
 	until(t, "both nodes warn", func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 })
@@ -83,8 +86,10 @@ func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 func TestJournalsTellANamesakeFromARestartedCamera(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
-	a, b := startNode(t, db, "a"), startNode(t, db, "b")
-	leaves, stays := b.connectNamesake("pc1", "one"), b.connectNamesake("pc2", "two")
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	leaves := b.connectNamesake("pc1", "one")
+	stays := b.connectNamesake("pc2", "two")
 	b.link.Cut(true)
 	stays.measure(good)
 	leaves.conn.Close()

@@ -38,10 +38,12 @@ func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shi
 	var recordedID string
 	if _, err = f.db.ExecContext(ctx, journalSchema); err == nil {
 		err = f.db.QueryRowContext(ctx, `INSERT INTO identity VALUES (1, ?1, ?2, 1) ON CONFLICT DO UPDATE SET starts = starts + 1
-			RETURNING id, file_id, starts`, rand.Text(), f.fileID).Scan(&f.id, &recordedID, &f.starts)
+			RETURNING id, file_id, starts`, rand.Text(), f.fileID).
+			Scan(&f.id, &recordedID, &f.starts)
 	}
 	if err == nil {
-		err = f.db.QueryRowContext(ctx, "SELECT position, shipped FROM records ORDER BY position DESC LIMIT 1").Scan(&last, &shipped)
+		err = f.db.QueryRowContext(ctx, "SELECT position, shipped FROM records ORDER BY position DESC LIMIT 1").
+			Scan(&last, &shipped)
 	}
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		_ = f.db.Close()
@@ -60,7 +62,13 @@ func (f *journalFile) rename(ctx context.Context) error {
 
 // append is durable on return. It replaces a record whose write was reported as failed.
 func (f *journalFile) append(ctx context.Context, position, shipped int64, body []byte) error {
-	_, err := f.db.ExecContext(context.WithoutCancel(ctx), "INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)", position, shipped, body)
+	_, err := f.db.ExecContext(
+		context.WithoutCancel(ctx),
+		"INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)",
+		position,
+		shipped,
+		body,
+	)
 	return classify(err)
 }
 
@@ -72,7 +80,12 @@ type storedRecord struct {
 
 // read returns the next records of the positions (after, upTo], until they have maxBytes.
 func (f *journalFile) read(ctx context.Context, after, upTo int64, maxBytes int) (records []storedRecord, err error) {
-	rows, err := f.db.QueryContext(context.WithoutCancel(ctx), "SELECT position, body FROM records WHERE position > ?1 AND position <= ?2 ORDER BY position", after, upTo)
+	rows, err := f.db.QueryContext(
+		context.WithoutCancel(ctx),
+		"SELECT position, body FROM records WHERE position > ?1 AND position <= ?2 ORDER BY position",
+		after,
+		upTo,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +95,8 @@ func (f *journalFile) read(ctx context.Context, after, upTo int64, maxBytes int)
 		if err := rows.Scan(&r.position, &r.body); err != nil {
 			return nil, err
 		}
-		records, maxBytes = append(records, r), maxBytes-len(r.body)
+		records = append(records, r)
+		maxBytes = maxBytes - len(r.body)
 	}
 	return records, rows.Err()
 }
@@ -90,8 +104,13 @@ func (f *journalFile) read(ctx context.Context, after, upTo int64, maxBytes int)
 // trim deletes the oldest records before the position shipped until the rest has at most maxBytes.
 func (f *journalFile) trim(ctx context.Context, shipped, maxBytes int64) error {
 	for { // in small steps: frames wait for each
-		r, err := f.db.ExecContext(ctx, `DELETE FROM records WHERE position < min(?1, (SELECT min(position) + 64 FROM records))
-			AND (SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size) > ?2`, shipped, maxBytes)
+		r, err := f.db.ExecContext(
+			ctx,
+			`DELETE FROM records WHERE position < min(?1, (SELECT min(position) + 64 FROM records))
+			AND (SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size) > ?2`,
+			shipped,
+			maxBytes,
+		)
 		if err != nil {
 			return classify(err)
 		}

@@ -49,10 +49,20 @@ func (n *journalNode) start() {
 	n.t.Helper()
 	n.link.Cut(false)
 	var err error
-	n.store, err = store.Open(background, store.Config{Dir: n.dir, Node: n.name, Shared: n.link.Database}, slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("node", n.name), prometheus.NewRegistry())
+	n.store, err = store.Open(
+		background,
+		store.Config{Dir: n.dir, Node: n.name, Shared: n.link.Database},
+		slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("node", n.name),
+		prometheus.NewRegistry(),
+	)
 	noError(n.t, err)
 	n.cameras = cameras.NewRegistry(nil, time.Now)
-	n.journal, err = store.OpenJournal(n.t.Context(), store.JournalConfig{Cameras: n.cameras}, n.store, prometheus.NewRegistry())
+	n.journal, err = store.OpenJournal(
+		n.t.Context(),
+		store.JournalConfig{Cameras: n.cameras},
+		n.store,
+		prometheus.NewRegistry(),
+	)
 	noError(n.t, err)
 }
 
@@ -83,8 +93,12 @@ func entryAt(station, serial string, v inspection.Verdict) inspection.Entry {
 	e := storetest.Entry(seq, v)
 	e.Key = cameraOf(station)
 	e.Key.Seq = seq
-	e.Frame.Key, e.Frame.Serial, e.Frame.RunID, e.Image.XXH128 = e.Key, serial, fmt.Sprint(seq), fmt.Sprintf("%032x", seq)
-	e.Received, e.Frame.Capture.Received = time.Now(), time.Now()
+	e.Frame.Key = e.Key
+	e.Frame.Serial = serial
+	e.Frame.RunID = fmt.Sprint(seq)
+	e.Image.XXH128 = fmt.Sprintf("%032x", seq)
+	e.Received = time.Now()
+	e.Frame.Capture.Received = time.Now()
 	return e
 }
 
@@ -162,6 +176,9 @@ func backUp(t *testing.T, server *pgserver.Server) (restore func()) {
 	noError(t, exec.CommandContext(t.Context(), "cp", "-a", data, data+".old").Run())
 	noError(t, server.Restart(t.Context()))
 	return func() {
-		noError(t, errors.Join(server.Kill(), os.RemoveAll(data), os.Rename(data+".old", data), server.Restart(t.Context())))
+		noError(
+			t,
+			errors.Join(server.Kill(), os.RemoveAll(data), os.Rename(data+".old", data), server.Restart(t.Context())),
+		)
 	}
 }

@@ -31,7 +31,17 @@ type journalRow struct {
 
 func readJournals(ctx context.Context, q querier, terms string, args ...any) ([]journalRow, error) {
 	return readAll(ctx, q, func(rows *sql.Rows) (r journalRow, err error) {
-		err = rows.Scan(&r.id, &r.node, &r.process, &r.generation, &r.starts, &r.position, &r.renewed, &r.expires, &r.recalled)
+		err = rows.Scan(
+			&r.id,
+			&r.node,
+			&r.process,
+			&r.generation,
+			&r.starts,
+			&r.position,
+			&r.renewed,
+			&r.expires,
+			&r.recalled,
+		)
 		return r, err
 	}, "SELECT id, node, process, generation, starts, position, renewed, expires, recalled FROM journals WHERE "+terms, args...)
 }
@@ -52,11 +62,20 @@ func (j *Journal) renameIfCopy(ctx context.Context) error {
 	if err != nil || !j.file.copied && row.position <= j.last && row.starts < j.file.starts {
 		return err
 	}
-	j.store.log.Warn("the journal is a copy or from a backup, and goes on as a new one: 'assay cluster' says whether parts wait for the original")
+	j.store.log.Warn(
+		"the journal is a copy or from a backup, and goes on as a new one: " +
+			"'assay cluster' says whether parts wait for the original",
+	)
 	if err := j.file.rename(ctx); err != nil {
 		return err
 	}
-	_, err = j.store.leases.ExecContext(ctx, "INSERT INTO journals (id, node, position) VALUES (?1, ?2, ?3)", j.file.id, j.store.cfg.Node, min(row.position, j.last))
+	_, err = j.store.leases.ExecContext(
+		ctx,
+		"INSERT INTO journals (id, node, position) VALUES (?1, ?2, ?3)",
+		j.file.id,
+		j.store.cfg.Node,
+		min(row.position, j.last),
+	)
 	return err
 }
 
@@ -75,7 +94,8 @@ func (j *Journal) shipLoop(ctx context.Context) {
 		err := j.shipSome(ctx)
 		j.mu.Lock()
 		first := err != nil && j.failure == nil
-		j.failure, j.attached = err, j.attached && err == nil
+		j.failure = err
+		j.attached = j.attached && err == nil
 		j.notify()
 		j.mu.Unlock()
 		if first && ctx.Err() == nil {
@@ -93,19 +113,31 @@ func (j *Journal) shipLoop(ctx context.Context) {
 // shipSome ships the next records. An entry that the database will always refuse is set aside there.
 func (j *Journal) shipSome(ctx context.Context) error {
 	j.mu.Lock()
-	from, last, began := j.shipped, j.last, time.Now()
+	from := j.shipped
+	last := j.last
+	began := time.Now()
 	j.mu.Unlock()
 	stored, err := j.file.read(ctx, from, last, j.batch.bytes())
 	if err != nil {
 		return fmt.Errorf("read the journal: %w", err)
 	}
-	b := batch{from: from, to: from, trimmed: len(stored) > 0 && stored[0].position != from+1}
+	b := batch{
+		from:    from,
+		to:      from,
+		trimmed: len(stored) > 0 && stored[0].position != from+1,
+	}
 	for _, s := range stored {
 		var r journalRecord
 		if err := json.Unmarshal(s.body, &r); err != nil {
-			return fmt.Errorf("record %d of the journal cannot be read: %w: start the version that wrote it, or move %s away", s.position, err, journalFileName)
+			return fmt.Errorf(
+				"record %d of the journal cannot be read: %w: start the version that wrote it, or move %s away",
+				s.position,
+				err,
+				journalFileName,
+			)
 		}
-		b.records, b.to = append(b.records, r), s.position
+		b.records = append(b.records, r)
+		b.to = s.position
 	}
 	if err = j.shipBatch(ctx, b); isPermanent(err) {
 		err = j.shipOneByOne(ctx, b)
@@ -135,7 +167,8 @@ func (b *batchSize) adapt(took time.Duration) {
 }
 
 func isPermanent(err error) bool {
-	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrNotFound) || errors.Is(err, inspection.ErrFrameConflict)
+	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrNotFound) ||
+		errors.Is(err, inspection.ErrFrameConflict)
 }
 
 // batch moves the database from one position of the journal to another.
@@ -154,9 +187,22 @@ func (j *Journal) shipOneByOne(ctx context.Context, b batch) error {
 	j.mu.Unlock()
 	for i, r := range b.records {
 		for _, e := range r.Entries {
-			err := j.shipBatch(ctx, batch{from: b.from, to: b.from, records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}}})
+			err := j.shipBatch(
+				ctx,
+				batch{
+					from:    b.from,
+					to:      b.from,
+					records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}},
+				},
+			)
 			if isPermanent(err) {
-				j.store.log.Error("the shared database refuses an entry: it is set aside in the table holds", "frame", e.Key.String(), "error", err)
+				j.store.log.Error(
+					"the shared database refuses an entry: it is set aside in the table holds",
+					"frame",
+					e.Key.String(),
+					"error",
+					err,
+				)
 				b.refused = append(b.refused, refusedEntry(e, err))
 			} else if err != nil {
 				return err
@@ -175,7 +221,11 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 		return err
 	}
 	j.mu.Lock()
-	known := journalRow{generation: j.generation, position: j.shipped, renewed: j.renewed}
+	known := journalRow{
+		generation: j.generation,
+		position:   j.shipped,
+		renewed:    j.renewed,
+	}
 	j.mu.Unlock()
 	var row journalRow
 	err = j.writer.transactAfter(ctx, func(t *tx) {
@@ -193,8 +243,14 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 		}
 		row.generation = t.server.generation
 		// A node that was forgotten is known again from here on: its heartbeat must find the row.
-		_, err = t.exec("UPDATE journals SET position = ?2, node = ?3, starts = ?4, process = ?5, forgotten = '' WHERE id = ?1",
-			j.file.id, row.position, j.store.cfg.Node, j.file.starts, j.process)
+		_, err = t.exec(
+			"UPDATE journals SET position = ?2, node = ?3, starts = ?4, process = ?5, forgotten = '' WHERE id = ?1",
+			j.file.id,
+			row.position,
+			j.store.cfg.Node,
+			j.file.starts,
+			j.process,
+		)
 		return err
 	})
 	if err != nil {
@@ -209,7 +265,9 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 	if row.renewed < known.renewed {
 		j.renewed = row.renewed
 	}
-	j.shipped, j.generation, j.attached = row.position, row.generation, true
+	j.shipped = row.position
+	j.generation = row.generation
+	j.attached = true
 	return nil
 }
 
@@ -243,14 +301,22 @@ func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
 	case row.starts >= j.file.starts && row.process != j.process:
 		return row, fmt.Errorf("node %s runs with a copy of this node's journal: restart this node", row.node)
 	case row.id == "":
-		if _, err := t.exec("INSERT INTO journals (id, node) VALUES (?1, ?2)", j.file.id, j.store.cfg.Node); err != nil {
+		if _, err := t.exec(
+			"INSERT INTO journals (id, node) VALUES (?1, ?2)",
+			j.file.id,
+			j.store.cfg.Node,
+		); err != nil {
 			return row, err
 		}
 	}
 	if row.position >= known.position && row.renewed >= known.renewed {
 		return row, nil
 	}
-	j.store.log.Warn("the shared database was failed over or restored, and lost commits: they are shipped again", "records", max(known.position-row.position, 0))
+	j.store.log.Warn(
+		"the shared database was failed over or restored, and lost commits: they are shipped again",
+		"records",
+		max(known.position-row.position, 0),
+	)
 	// it went back without a restart
 	if known.generation == t.server.generation || row.generation == t.server.generation {
 		if err := t.beginGeneration(); err != nil {
@@ -280,7 +346,10 @@ func (t *tx) prefetchBatch(b batch, items []item) {
 func (t *tx) applyBatch(b batch, items []item) error {
 	now := t.w.wall()
 	if b.trimmed {
-		if err := t.recordRestore("the database is older than the journal of node "+t.w.holder+" reaches", now); err != nil {
+		if err := t.recordRestore(
+			"the database is older than the journal of node "+t.w.holder+" reaches",
+			now,
+		); err != nil {
 			return err
 		}
 	}
@@ -303,7 +372,14 @@ func (t *tx) applyBatch(b batch, items []item) error {
 	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			errs = append(errs, t.mark(mark{id: m.ID, from: inspection.ImagePending, to: m.To, ref: m.Ref, sha256: m.SHA256, xxh128: m.XXH128}))
+			errs = append(errs, t.mark(mark{
+				id:     m.ID,
+				from:   inspection.ImagePending,
+				to:     m.To,
+				ref:    m.Ref,
+				sha256: m.SHA256,
+				xxh128: m.XXH128,
+			}))
 		}
 		errs = append(errs, t.insertJobOrders(r.Orders...), t.checkReceipt(r.Receipt))
 	}

@@ -19,7 +19,8 @@ import (
 // twoNodes returns node a with station A, and node b with station B. Each station has a good part SN.
 func twoNodes(t *testing.T, db postgres.Config) (a, b *journalNode) {
 	t.Helper()
-	a, b = startNode(t, db, "a"), startNode(t, db, "b")
+	a = startNode(t, db, "a")
+	b = startNode(t, db, "b")
 	for station, n := range map[string]*journalNode{"A": a, "B": b} {
 		n.connect(station)
 		n.measure(station, "SN", good)
@@ -45,7 +46,13 @@ func TestJournalOfANodeThatIsCutOff(t *testing.T) {
 	a.answers("A", "SN", yes)
 	b.answers("A", "SN", "not ready")
 	b.cameras.Connect(cameraOf("A"), "", nil)
-	if err := b.journal.Commit(t.Context(), []inspection.Entry{entryAt("A", "SN", bad)}); !errors.Is(err, inspection.ErrNotReady) {
+	if err := b.journal.Commit(
+		t.Context(),
+		[]inspection.Entry{entryAt("A", "SN", bad)},
+	); !errors.Is(
+		err,
+		inspection.ErrNotReady,
+	) {
 		t.Errorf("a camera that is registered elsewhere: got %v, want ErrNotReady", err)
 	}
 
@@ -126,11 +133,18 @@ func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 	a.connect("A")
 	images := openImages(t, a.store, store.ImagesConfig{})
 	a.link.Cut(true)
-	e, data := entryAt("A", "SN", bad), picture(1, 1000)
-	e.Image.Size, e.Image.XXH128 = int64(len(data)), xxh128(data)
+	e := entryAt("A", "SN", bad)
+	data := picture(1, 1000)
+	e.Image.Size = int64(len(data))
+	e.Image.XXH128 = xxh128(data)
 	a.commit(e)
 	images.Keep(store.PendingImage{
-		ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: bad, Info: e.Image, Data: inspection.NewBuffer(nil, data),
+		ID:       e.Key.ID(),
+		Key:      e.Key,
+		Received: e.Received,
+		Verdict:  bad,
+		Info:     e.Image,
+		Data:     inspection.NewBuffer(nil, data),
 	})
 	noError(t, images.Close())
 	a.kill()
@@ -154,7 +168,11 @@ func TestJournalsHealARestoredDatabase(t *testing.T) {
 	b.measure("B", "SN", bad)
 	a.measure("A", "LATER", good)
 	a.answers("A", "LATER", yes)
-	_, err := a.store.Dispose(t.Context(), escape, inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "op"})
+	_, err := a.store.Dispose(
+		t.Context(),
+		escape,
+		inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "op"},
+	)
 	noError(t, err)
 	_, err = a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "A", Lot: "LOT-2"})
 	noError(t, err)
@@ -245,7 +263,8 @@ func TestJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 		execShared(t, db, fmt.Sprintf("UPDATE server SET clock_offset = clock_offset + %d", hours*3600e6))
 		b.measure("B", "SN", bad)
 		a.answers("B", "SN", "has not reached")
-		old.Key.Session, old.Frame.Key.Session = "two", "two"
+		old.Key.Session = "two"
+		old.Frame.Key.Session = "two"
 		a.commit(old)
 		a.answers("A", "SN", "FAIL")
 		b.link.Cut(false)
@@ -258,9 +277,11 @@ func TestJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 func TestJournalShipsALateVerdictOnASecondCopy(t *testing.T) {
 	t.Parallel()
 	a := startNode(t, pgtest.Database(t), "a")
-	first, second := entryAt("A", "SN", good), entryAt("A", "SN", bad)
+	first := entryAt("A", "SN", good)
+	second := entryAt("A", "SN", bad)
 	late := inspection.Entry{Key: second.Key, Judgement: second.Judgement}
-	late.Judgement.Role, second.Image.XXH128 = inspection.RoleLate, first.Image.XXH128
+	late.Judgement.Role = inspection.RoleLate
+	second.Image.XXH128 = first.Image.XXH128
 	second.Judgement = &inspection.Judgement{Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
 	a.commit(first, second, late)
 	a.answers("A", "SN", "FAIL")

@@ -27,7 +27,11 @@ const (
 // layout creates or checks the data directory and locks it. Closing the returned file releases the lock.
 func layout(dir string) (lock *os.File, err error) {
 	if err := os.MkdirAll(filepath.Join(dir, imagesDir), 0o750); err != nil {
-		return nil, fmt.Errorf("make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir", dir, err)
+		return nil, fmt.Errorf(
+			"make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir",
+			dir,
+			err,
+		)
 	}
 	lock, err = os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
@@ -35,7 +39,11 @@ func layout(dir string) (lock *os.File, err error) {
 	}
 	if err := lockExclusive(lock); err != nil {
 		_ = lock.Close()
-		return nil, fmt.Errorf("data directory %s is in use by another node (%w): stop that node, or give this one its own node.data_dir", dir, err)
+		return nil, fmt.Errorf(
+			"data directory %s is in use by another node (%w): stop that node, or give this one its own node.data_dir",
+			dir,
+			err,
+		)
 	}
 	if err := checkFormat(dir); err != nil {
 		_ = lock.Close()
@@ -51,14 +59,25 @@ func checkFormat(dir string) error {
 	switch {
 	case err == nil:
 		if got := strings.TrimSpace(string(b)); got != formatWanted {
-			return fmt.Errorf("data directory %s has format %q and this program reads %q: start the version of assayd that wrote it, or name an empty directory in node.data_dir", dir, got, formatWanted)
+			return fmt.Errorf(
+				"data directory %s has format %q and this program reads %q: "+
+					"start the version of assayd that wrote it, or name an empty directory in node.data_dir",
+				dir,
+				got,
+				formatWanted,
+			)
 		}
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("read %s: %w", path, err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, databaseFile)); err == nil {
-		return fmt.Errorf("data directory %s has a database and no %s file: restore the file from the backup that the directory came from, or name an empty directory in node.data_dir", dir, formatFile)
+		return fmt.Errorf(
+			"data directory %s has a database and no %s file: restore the file from the backup that the directory "+
+				"came from, or name an empty directory in node.data_dir",
+			dir,
+			formatFile,
+		)
 	}
 	if err := writeSynced(path, []byte(formatWanted+"\n")); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)

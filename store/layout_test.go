@@ -7,7 +7,8 @@ import (
 )
 
 func TestAStoreKeepsItsID(t *testing.T) {
-	dir, seen := t.TempDir(), map[string]bool{}
+	dir := t.TempDir()
+	seen := map[string]bool{}
 	for range 2 {
 		s, err := openHere(t, dir)
 		if err != nil {

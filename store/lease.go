@@ -83,7 +83,8 @@ var errDetached = errors.New("the database is not as this node left it")
 // renew extends the lease if the database has all that this node confirmed, and registers its cameras.
 func (j *Journal) renew(ctx context.Context) error {
 	j.mu.Lock()
-	shipped, renewed := j.shipped, j.renewed
+	shipped := j.shipped
+	renewed := j.renewed
 	j.mu.Unlock()
 	p, err := j.store.readClusterState(ctx)
 	if err != nil {
@@ -94,13 +95,20 @@ func (j *Journal) renew(ctx context.Context) error {
 	}
 	j.mu.Lock()
 	own := p.journal(j.file.id)
-	current := j.attached && p.server.current && p.server.generation == j.generation && own.position >= shipped && own.renewed >= renewed
+	current := j.attached && p.server.current && p.server.generation == j.generation && own.position >= shipped &&
+		own.renewed >= renewed
 	keepsUp := j.shipped == j.last || time.Since(j.caughtUp) < j.cfg.Lease/2
 	if current && keepsUp { // before the write, whose outcome may stay unknown
 		j.leaseEnd = time.Now().Add(j.cfg.Lease + leaseMargin)
 	}
-	attached, conns := j.attached, j.connections()
-	l := lease{generation: j.generation, position: j.confirmed, renewed: max(p.server.now(), renewed), expires: p.server.now().Add(j.cfg.Lease)}
+	attached := j.attached
+	conns := j.connections()
+	l := lease{
+		generation: j.generation,
+		position:   j.confirmed,
+		renewed:    max(p.server.now(), renewed),
+		expires:    p.server.now().Add(j.cfg.Lease),
+	}
 	j.mu.Unlock()
 	if attached && !current {
 		return errDetached
@@ -111,14 +119,17 @@ func (j *Journal) renew(ctx context.Context) error {
 	l.register = renewed == 0 || !p.registers(j.file.id, l.conns)
 	leased, cancel := j.whileLeased(ctx)
 	defer cancel()
-	if err := j.await(leased, func() bool { return j.shipped >= l.position }); err != nil {
+	if err := j.await(leased, func() bool {
+		return j.shipped >= l.position
+	}); err != nil {
 		return err
 	}
 	if err := j.writeLease(ctx, l); err != nil {
 		return err
 	}
 	j.mu.Lock()
-	j.renewed, j.registered = l.renewed, map[uint64]bool{}
+	j.renewed = l.renewed
+	j.registered = map[uint64]bool{}
 	for _, c := range l.conns {
 		j.registered[c.ID] = true
 	}
@@ -148,9 +159,17 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 			return err
 		}
 	}
-	r, err := p.ExecContext(ctx, `UPDATE journals SET generation = ?2, renewed = ?3, expires = ?4, recalled = 0, forgotten = ''
+	r, err := p.ExecContext(
+		ctx,
+		`UPDATE journals SET generation = ?2, renewed = ?3, expires = ?4, recalled = 0, forgotten = ''
 		WHERE id = ?1 AND process = ?5 AND position >= ?6 AND EXISTS (SELECT 1 FROM server WHERE generation = ?2 AND incarnation = `+incarnation+")",
-		j.file.id, l.generation, int64(l.renewed), int64(l.expires), j.process, l.position)
+		j.file.id,
+		l.generation,
+		int64(l.renewed),
+		int64(l.expires),
+		j.process,
+		l.position,
+	)
 	if err != nil {
 		return err
 	}
@@ -164,7 +183,10 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 }
 
 func (j *Journal) queueRegistrations(p pipeline, conns []inspection.CameraConn) error {
-	errs := []error{p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"), p.queue("DELETE FROM registrations WHERE journal = ?1", j.file.id)}
+	errs := []error{
+		p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"),
+		p.queue("DELETE FROM registrations WHERE journal = ?1", j.file.id),
+	}
 	for _, c := range conns {
 		views, err := json.Marshal(c.Views)
 		errs = append(errs, err)
@@ -199,20 +221,38 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 			remote = append(remote, r.conn)
 			continue
 		}
-		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool { return j.movedHere(c, r, holder) && !p.isDistinctCamera(c, r) })
+		i := slices.IndexFunc(
+			conns,
+			func(c inspection.CameraConn) bool {
+				return j.movedHere(c, r, holder) && !p.isDistinctCamera(c, r)
+			},
+		)
 		if i < 0 {
-			if slices.ContainsFunc(conns, func(c inspection.CameraConn) bool { return j.conflictsWith(c, r, holder) || p.isDistinctCamera(c, r) }) {
+			if slices.ContainsFunc(
+				conns,
+				func(c inspection.CameraConn) bool {
+					return j.conflictsWith(c, r, holder) || p.isDistinctCamera(c, r)
+				},
+			) {
 				remote = append(remote, r.conn)
 			}
 			continue
 		}
-		if _, err := j.store.leases.ExecContext(ctx, "UPDATE registrations SET moved = ?4 WHERE journal = ?1 AND conn = ?2 AND since = ?3 AND moved = 0",
-			r.journal, int64(r.conn.ID), int64(r.since), int64(j.connectedAt(conns[i]))); err != nil {
+		if _, err := j.store.leases.ExecContext(
+			ctx,
+			"UPDATE registrations SET moved = ?4 WHERE journal = ?1 AND conn = ?2 AND since = ?3 AND moved = 0",
+			r.journal,
+			int64(r.conn.ID),
+			int64(r.since),
+			int64(j.connectedAt(conns[i])),
+		); err != nil {
 			return fmt.Errorf("mark a camera as moved: %w", err)
 		}
 	}
 	maps.DeleteFunc(j.connected, func(id uint64, _ inspection.Instant) bool {
-		return !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool { return c.ID == id })
+		return !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool {
+			return c.ID == id
+		})
 	})
 	if j.cfg.Cameras != nil {
 		j.cfg.Cameras.SetRemote(remote)
@@ -234,7 +274,9 @@ func (j *Journal) movedHere(c inspection.CameraConn, r registration, holder jour
 // lease. Their conflict outlasts the lease.
 func (j *Journal) conflictsWith(c inspection.CameraConn, r registration, holder journalRow) bool {
 	return !c.Closed && c.Key.Line == r.conn.Key.Line && c.Key.Station == r.conn.Key.Station &&
-		slices.ContainsFunc(c.Views, func(view string) bool { return slices.Contains(r.conn.Views, view) }) &&
+		slices.ContainsFunc(c.Views, func(view string) bool {
+			return slices.Contains(r.conn.Views, view)
+		}) &&
 		j.connectedAt(c) <= holder.renewed
 }
 

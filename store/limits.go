@@ -82,7 +82,8 @@ func redundantJudgement(r *row, j inspection.Judgement) bool {
 
 // redundantAnnouncement is redundantJudgement for an announcement. Its reason is a camera's free text, and is ignored.
 func redundantAnnouncement(r *row, a inspection.Announcement) bool {
-	return len(r.Announced) >= maxEvidence && slices.ContainsFunc(r.Announced, func(known inspection.Announcement) bool {
-		return known.Verdict == a.Verdict && known.Source == a.Source
-	})
+	return len(r.Announced) >= maxEvidence &&
+		slices.ContainsFunc(r.Announced, func(known inspection.Announcement) bool {
+			return known.Verdict == a.Verdict && known.Source == a.Source
+		})
 }

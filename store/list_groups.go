@@ -40,11 +40,17 @@ func resultGroups(q inspection.Query) *groupIndex {
 	switch lines := filterValues(q.Line, q.Lines...); {
 	case excludesPass(q.Verdicts) || q.Simulated == inspection.SimulatedOnly:
 	case q.Recipe != "" || q.Product != "":
-		return &groupIndex{"results r INDEXED BY results_recipe", "TRUE", []string{"r.recipe", "r.product"},
-			[][]string{filterValues(q.Recipe), filterValues(q.Product)}}
+		return &groupIndex{
+			"results r INDEXED BY results_recipe", "TRUE",
+			[]string{"r.recipe", "r.product"},
+			[][]string{filterValues(q.Recipe), filterValues(q.Product)},
+		}
 	case len(lines) > 0 || q.Station != "" || q.Camera != "":
-		return &groupIndex{"results r INDEXED BY results_camera", "TRUE", []string{"r.line", "r.station", "r.camera"},
-			[][]string{lines, filterValues(q.Station), filterValues(q.Camera)}}
+		return &groupIndex{
+			"results r INDEXED BY results_camera", "TRUE",
+			[]string{"r.line", "r.station", "r.camera"},
+			[][]string{lines, filterValues(q.Station), filterValues(q.Camera)},
+		}
 	}
 	return nil
 }
@@ -53,11 +59,17 @@ func partGroups(q inspection.PartQuery) *groupIndex {
 	switch lines := filterValues(q.Line, q.Lines...); {
 	case excludesPass(q.Verdicts):
 	case q.Recipe != "" || q.Product != "":
-		return &groupIndex{"parts p INDEXED BY parts_recipe", "p.run > 0", []string{"p.recipe", "p.product"},
-			[][]string{filterValues(q.Recipe), filterValues(q.Product)}}
+		return &groupIndex{
+			"parts p INDEXED BY parts_recipe", "p.run > 0",
+			[]string{"p.recipe", "p.product"},
+			[][]string{filterValues(q.Recipe), filterValues(q.Product)},
+		}
 	case len(lines) > 0 || q.Station != "":
-		return &groupIndex{"parts p INDEXED BY parts_station", "p.run > 0", []string{"p.line", "p.station"},
-			[][]string{lines, filterValues(q.Station)}}
+		return &groupIndex{
+			"parts p INDEXED BY parts_station", "p.run > 0",
+			[]string{"p.line", "p.station"},
+			[][]string{lines, filterValues(q.Station)},
+		}
 	}
 	return nil
 }
@@ -76,10 +88,17 @@ func (g *groupIndex) match(s *selection, prefix []string) string {
 func (g *groupIndex) distinct(prefix []string) (string, []any) {
 	var s selection
 	i := len(prefix)
-	column, from := g.columns[i], " FROM "+g.from+" WHERE "+g.match(&s, prefix)
+	column := g.columns[i]
+	from := " FROM " + g.from + " WHERE " + g.match(&s, prefix)
 	keep := "d.v IS NOT NULL"
 	if i+1 < len(g.columns) && len(g.values[i+1]) == 1 {
-		keep = fmt.Sprintf("(SELECT 1%s AND %s = d.v AND %s = %s LIMIT 1) = 1", from, column, g.columns[i+1], s.arg(g.values[i+1][0]))
+		keep = fmt.Sprintf(
+			"(SELECT 1%s AND %s = d.v AND %s = %s LIMIT 1) = 1",
+			from,
+			column,
+			g.columns[i+1],
+			s.arg(g.values[i+1][0]),
+		)
 	}
 	query := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
 		UNION ALL SELECT (SELECT %[1]s%[2]s AND %[1]s > d.v ORDER BY %[1]s LIMIT 1) FROM d WHERE d.v IS NOT NULL)
@@ -119,7 +138,8 @@ func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err 
 		return s, nil
 	}
 	s.terms = []string{rowByRow(append(s.terms, "("+strings.Join(s.arms, " OR ")+")")...)}
-	s.from, s.arms = g.from, nil
+	s.from = g.from
+	s.arms = nil
 	for _, group := range groups {
 		s.arms = append(s.arms, g.match(s, group))
 	}

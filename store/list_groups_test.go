@@ -12,7 +12,14 @@ import (
 )
 
 func partQuery(q inspection.Query) inspection.PartQuery {
-	return inspection.PartQuery{Line: q.Line, Lines: q.Lines, Station: q.Station, Product: q.Product, Recipe: q.Recipe, Limit: q.Limit}
+	return inspection.PartQuery{
+		Line:    q.Line,
+		Lines:   q.Lines,
+		Station: q.Station,
+		Product: q.Product,
+		Recipe:  q.Recipe,
+		Limit:   q.Limit,
+	}
 }
 
 // groupQueries calls check with each query of the lists by line, station, product and recipe, and its index.
@@ -42,7 +49,13 @@ func TestGroupListsWalkAnIndex(t *testing.T) {
 	s := openOn(t, postgres.Config{})
 	succeed(t, s.Commit(t.Context(), newParts(1, 12)))
 	groupQueries(t, s, func(query string, args []any, index string) {
-		if plan := explain(t, s, query, args); !strings.Contains(plan, index+" (") || strings.Contains(plan, "TEMP B-TREE") {
+		if plan := explain(
+			t,
+			s,
+			query,
+			args,
+		); !strings.Contains(plan, index+" (") ||
+			strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("want a search of %s and no sort, got\n%s", index, plan)
 		}
 	})
@@ -50,23 +63,39 @@ func TestGroupListsWalkAnIndex(t *testing.T) {
 
 func TestGroupListsAreComplete(t *testing.T) {
 	for _, db := range []postgres.Config{{}, pgtest.Database(t)} {
-		s, entries := openOn(t, db), newParts(1, 12+maxGroups+1)
+		s := openOn(t, db)
+		entries := newParts(1, 12+maxGroups+1)
 		for i, e := range entries[12:] {
-			e.Frame.Recipe, e.Frame.Product = "many", fmt.Sprint(i)
+			e.Frame.Recipe = "many"
+			e.Frame.Product = fmt.Sprint(i)
 		}
 		succeed(t, s.Commit(t.Context(), entries))
 		for want, q := range map[int]inspection.Query{
-			0: {Station: "none"}, 2: {Product: "p1", Recipe: "r1"}, 4: {Product: "p1"}, 6: {Recipe: "r1", Line: "l"},
-			maxGroups + 1: {Recipe: "many"}, len(entries): {Lines: []string{"l", "l", "m"}},
+			0:             {Station: "none"},
+			2:             {Product: "p1", Recipe: "r1"},
+			4:             {Product: "p1"},
+			6:             {Recipe: "r1", Line: "l"},
+			maxGroups + 1: {Recipe: "many"},
+			len(entries):  {Lines: []string{"l", "l", "m"}},
 		} {
 			q.Limit = maxLimit
 			results, err := s.List(t.Context(), q)
 			succeed(t, err)
 			parts, err := s.ListParts(t.Context(), partQuery(q))
 			succeed(t, err)
-			newestFirst := slices.IsSortedFunc(results.Results, func(a, b inspection.Result) int { return b.Received.Compare(a.Received) })
+			newestFirst := slices.IsSortedFunc(
+				results.Results,
+				func(a, b inspection.Result) int { return b.Received.Compare(a.Received) },
+			)
 			if len(results.Results) != want || len(parts.Parts) != want || !newestFirst {
-				t.Errorf("%+v: got %d results and %d parts, in order: %v; want %d", q, len(results.Results), len(parts.Parts), newestFirst, want)
+				t.Errorf(
+					"%+v: got %d results and %d parts, in order: %v; want %d",
+					q,
+					len(results.Results),
+					len(parts.Parts),
+					newestFirst,
+					want,
+				)
 			}
 		}
 	}

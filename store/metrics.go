@@ -22,15 +22,18 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	f := promauto.With(reg)
 	return &metrics{
 		commitSeconds: f.NewHistogram(prometheus.HistogramOpts{
-			Name: "assay_store_commit_seconds", Help: "Time from the call until a group of entries was on disk.",
+			Name:    "assay_store_commit_seconds",
+			Help:    "Time from the call until a group of entries was on disk.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
 		}),
 		commitEntries: f.NewHistogram(prometheus.HistogramOpts{
-			Name: "assay_store_commit_entries", Help: "Entries of a committed group.",
+			Name:    "assay_store_commit_entries",
+			Help:    "Entries of a committed group.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 10),
 		}),
 		commitErrors: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "assay_store_commit_errors_total", Help: "Groups of which nothing was recorded, by cause: disk, refused, other.",
+			Name: "assay_store_commit_errors_total",
+			Help: "Groups of which nothing was recorded, by cause: disk, refused, other.",
 		}, []string{"cause"}),
 	}
 }
@@ -45,23 +48,42 @@ type imageMetrics struct {
 func newImageMetrics(reg prometheus.Registerer, im *Images) *imageMetrics {
 	f := promauto.With(reg)
 	if reg != nil {
-		reg.MustRegister(&imageCollector{im: im,
+		reg.MustRegister(&imageCollector{
+			im:     im,
 			images: prometheus.NewDesc("assay_images", "Images by state.", []string{"state"}, nil),
-			bytes:  prometheus.NewDesc("assay_images_bytes", "Bytes of images by state; only kept ones are on disk.", []string{"state"}, nil),
-			queue:  prometheus.NewDesc("assay_images_queue_bytes", "Bytes of images that wait to be written.", nil, nil),
-			free:   prometheus.NewDesc("assay_disk_free_bytes", "Free bytes of the data disk.", nil, nil),
-			left:   prometheus.NewDesc("assay_disk_days_left", "Days until the image budget is used or the disk is down to its reserve; absent while unknown.", nil, nil),
+			bytes: prometheus.NewDesc(
+				"assay_images_bytes",
+				"Bytes of images by state; only kept ones are on disk.",
+				[]string{"state"},
+				nil,
+			),
+			queue: prometheus.NewDesc(
+				"assay_images_queue_bytes",
+				"Bytes of images that wait to be written.",
+				nil,
+				nil,
+			),
+			free: prometheus.NewDesc("assay_disk_free_bytes", "Free bytes of the data disk.", nil, nil),
+			left: prometheus.NewDesc(
+				"assay_disk_days_left",
+				"Days until the image budget is used or the disk is down to its reserve; absent while unknown.",
+				nil,
+				nil,
+			),
 		})
 	}
 	return &imageMetrics{
 		kept: f.NewCounter(prometheus.CounterOpts{
-			Name: "assay_images_kept_total", Help: "Images that were written, synced and marked kept.",
+			Name: "assay_images_kept_total",
+			Help: "Images that were written, synced and marked kept.",
 		}),
 		discarded: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "assay_images_given_up_total", Help: "Images that were not kept or kept no longer, by state and cause.",
+			Name: "assay_images_given_up_total",
+			Help: "Images that were not kept or kept no longer, by state and cause.",
 		}, []string{"state", "cause"}),
 		lostAtCheck: f.NewCounter(prometheus.CounterOpts{
-			Name: "assay_images_found_lost_total", Help: "Images marked as kept that had no file when files were checked.",
+			Name: "assay_images_found_lost_total",
+			Help: "Images marked as kept that had no file when files were checked.",
 		}),
 	}
 }

@@ -42,7 +42,9 @@ func nextSchemas(t *testing.T, more ...string) (dir fs.FS, newest int) {
 	for _, statements := range more {
 		newest++
 		name := fmt.Sprintf("%05d_made_up.sql", newest)
-		all[name] = &fstest.MapFile{Data: []byte("-- +goose Up\n" + statements + "\n-- +goose Down\nSELECT 'no way back';\n")}
+		all[name] = &fstest.MapFile{
+			Data: []byte("-- +goose Up\n" + statements + "\n-- +goose Down\nSELECT 'no way back';\n"),
+		}
 	}
 	return all, newest
 }
@@ -107,7 +109,9 @@ func TestMigrateBringsTheSchemaForward(t *testing.T) {
 			}
 		}
 		var id, later string
-		if err := db.QueryRow("SELECT id, later1 FROM results").Scan(&id, &later); err != nil || id != string(seenKey(1, 1).ID()) || later != "later" {
+		if err := db.QueryRow("SELECT id, later1 FROM results").
+			Scan(&id, &later); err != nil || id != string(seenKey(1, 1).ID()) ||
+			later != "later" {
 			t.Errorf("got result %q with %q, %v; want the one that was recorded, with the new column", id, later, err)
 		}
 	})
@@ -125,7 +129,9 @@ func TestMigrateFailsWhole(t *testing.T) {
 			}
 		}
 		var columns int
-		if err := db.QueryRow("SELECT count(*) FROM pragma_table_info('results') WHERE name = 'later1'").Scan(&columns); err != nil || columns != 0 {
+		if err := db.QueryRow("SELECT count(*) FROM pragma_table_info('results') WHERE name = 'later1'").
+			Scan(&columns); err != nil ||
+			columns != 0 {
 			t.Errorf("%d columns of the failed migration are there, %v; want none", columns, err)
 		}
 	})

@@ -32,7 +32,9 @@ func tryOpen(t *testing.T, cfg store.Config) string {
 func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 	busy := t.TempDir()
 	open(t, busy)
-	other, noFormat, damaged := t.TempDir(), t.TempDir(), t.TempDir()
+	other := t.TempDir()
+	noFormat := t.TempDir()
+	damaged := t.TempDir()
 	if err := os.WriteFile(filepath.Join(other, "FORMAT"), []byte("assay-data 2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +44,11 @@ func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 	if err := open(t, damaged).Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(damaged, "assay.db"), []byte(strings.Repeat("no database", 1000)), 0o600); err != nil {
+	if err := os.WriteFile(
+		filepath.Join(damaged, "assay.db"),
+		[]byte(strings.Repeat("no database", 1000)),
+		0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
@@ -79,7 +85,13 @@ func TestOpenAgainFindsEverything(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Errorf("close again: %v", err)
 	}
-	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(2, inspection.Fail)}); !errors.Is(err, inspection.ErrClosed) {
+	if err := s.Commit(
+		t.Context(),
+		[]inspection.Entry{storetest.Entry(2, inspection.Fail)},
+	); !errors.Is(
+		err,
+		inspection.ErrClosed,
+	) {
 		t.Errorf("commit after close: got %v, want ErrClosed", err)
 	}
 	if _, err := s.List(t.Context(), inspection.Query{}); !errors.Is(err, inspection.ErrClosed) {
@@ -109,9 +121,13 @@ func TestCloseEndsWatchers(t *testing.T) {
 	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Pass)}); err != nil {
 		t.Fatal(err)
 	}
-	done, seen := make(chan error, 1), make(chan struct{})
+	done := make(chan error, 1)
+	seen := make(chan struct{})
 	go func() {
-		done <- s.Watch(context.Background(), "0", inspection.Query{}, func(inspection.Result, string) error { close(seen); return nil })
+		done <- s.Watch(context.Background(), "0", inspection.Query{}, func(inspection.Result, string) error {
+			close(seen)
+			return nil
+		})
 	}()
 	<-seen
 	if err := s.Close(); err != nil {
@@ -154,26 +170,38 @@ func TestDatabaseHoldsTheRulesItself(t *testing.T) {
 		insert := `INSERT INTO judgements (n, result, role, verdict, source, reason, detail, model_name, model_version, model_digest,
 			recipe_name, recipe_revision, recipe_digest, node) VALUES ((1 << 20) + 1, 1, 'primary', %s, '', '', 'm', '1', %s, 'r', 1, 'd', 'n')`
 		for name, q := range map[string]string{
-			"PASS without a digest":          strings.Replace(strings.Replace(insert, "%s", "'PASS', 'model'", 1), "%s", "''", 1),
-			"PASS by fallback":               strings.Replace(strings.Replace(insert, "%s", "'PASS', 'fallback'", 1), "%s", "'abc'", 1),
-			"no verdict":                     strings.Replace(strings.Replace(insert, "%s", "'GOOD', 'model'", 1), "%s", "'abc'", 1),
-			"a second row of the key":        "INSERT INTO results (id, line, station, camera, session, seq, effective_verdict, effective_source, received, recorded, revision) SELECT id, line, station, camera, session, seq, 'FAIL', 'model', 0, 0, 99 FROM results",
-			"a changed judgement":            "UPDATE judgements SET verdict = 'REVIEW'",
-			"kept without an address":        "UPDATE results SET image_state = 'kept', image_ref = ''",
-			"kept without a SHA-256":         "UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = ''",
-			"an unknown image state":         "UPDATE results SET image_state = 'somewhere'",
-			"a revision used twice":          "INSERT INTO results (id, line, station, camera, session, seq, effective_verdict, effective_source, received, recorded, revision) VALUES ('y', 'a', 'b', 'c', 'd', 1, 'FAIL', 'model', 0, 0, 1)",
-			"a revision of the past":         "INSERT INTO results (n, id, line, station, camera, session, seq, effective_verdict, effective_source, received, recorded, revision) VALUES (9, 'y', 'a', 'b', 'c', 'd', 1, 'FAIL', 'model', 0, 0, 8)",
-			"another's judgement":            "INSERT INTO judgements SELECT 2 << 20, result, role, verdict, source, reason, detail, defects, facts, timings, model_name, model_version, model_digest, recipe_name, recipe_revision, recipe_digest, node, at, heatmap, heatmap_png FROM judgements WHERE result = 1",
-			"an unknown kind of disposition": "INSERT INTO dispositions (result, kind, judgement, defect_id, operator, comment) VALUES (1, 'fine', 0, 0, 'o', '')",
-			"an effective non-verdict":       "UPDATE results SET effective_verdict = 'OK'",
+			"PASS without a digest": strings.Replace(strings.Replace(insert, "%s", "'PASS', 'model'", 1), "%s", "''", 1),
+			"PASS by fallback":      strings.Replace(strings.Replace(insert, "%s", "'PASS', 'fallback'", 1), "%s", "'abc'", 1),
+			"no verdict":            strings.Replace(strings.Replace(insert, "%s", "'GOOD', 'model'", 1), "%s", "'abc'", 1),
+			"a second row of the key": "INSERT INTO results (id, line, station, camera, session, seq, " +
+				"effective_verdict, effective_source, received, recorded, revision) SELECT id, line, station, " +
+				"camera, session, seq, 'FAIL', 'model', 0, 0, 99 FROM results",
+			"a changed judgement":     "UPDATE judgements SET verdict = 'REVIEW'",
+			"kept without an address": "UPDATE results SET image_state = 'kept', image_ref = ''",
+			"kept without a SHA-256":  "UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = ''",
+			"an unknown image state":  "UPDATE results SET image_state = 'somewhere'",
+			"a revision used twice": "INSERT INTO results (id, line, station, camera, session, seq, " +
+				"effective_verdict, effective_source, received, recorded, revision) VALUES ('y', 'a', 'b', 'c', " +
+				"'d', 1, 'FAIL', 'model', 0, 0, 1)",
+			"a revision of the past": "INSERT INTO results (n, id, line, station, camera, session, seq, " +
+				"effective_verdict, effective_source, received, recorded, revision) VALUES (9, 'y', 'a', 'b', 'c', " +
+				"'d', 1, 'FAIL', 'model', 0, 0, 8)",
+			"another's judgement": "INSERT INTO judgements SELECT 2 << 20, result, role, verdict, " +
+				"source, reason, detail, defects, facts, timings, model_name, model_version, model_digest, " +
+				"recipe_name, recipe_revision, recipe_digest, node, at, heatmap, " +
+				"heatmap_png FROM judgements WHERE result = 1",
+			"an unknown kind of disposition": "INSERT INTO dispositions (result, kind, judgement, defect_id, " +
+				"operator, comment) VALUES (1, 'fine', 0, 0, 'o', '')",
+			"an effective non-verdict": "UPDATE results SET effective_verdict = 'OK'",
 		} {
 			if _, err := db.Exec(q); err == nil || !strings.Contains(err.Error(), "constraint") {
 				t.Errorf("%s: got %v, want a constraint's refusal", name, err)
 			}
 		}
 		var mode, vacuum string
-		if err := db.QueryRow("SELECT j.journal_mode, v.auto_vacuum FROM pragma_journal_mode j, pragma_auto_vacuum v").Scan(&mode, &vacuum); err != nil || mode != "wal" || vacuum != "2" {
+		if err := db.QueryRow("SELECT j.journal_mode, v.auto_vacuum FROM pragma_journal_mode j, pragma_auto_vacuum v").
+			Scan(&mode, &vacuum); err != nil || mode != "wal" ||
+			vacuum != "2" {
 			t.Errorf("got journal mode %q, auto vacuum %q, %v; want wal and 2 (incremental)", mode, vacuum, err)
 		}
 	})

@@ -45,7 +45,12 @@ func (t *tx) ensurePartition() error {
 	if !t.w.shared || t.revision < t.bounds.next {
 		return nil
 	}
-	if _, err := t.exec("SELECT add_partition(?1, ?2, ?3)", t.revision, t.w.wall().UnixMicro(), int64(t.w.timeline.now())); err != nil {
+	if _, err := t.exec(
+		"SELECT add_partition(?1, ?2, ?3)",
+		t.revision,
+		t.w.wall().UnixMicro(),
+		int64(t.w.timeline.now()),
+	); err != nil {
 		return err
 	}
 	return t.readBounds()
@@ -57,9 +62,15 @@ func (t *tx) flagExpired(it *item, now time.Time) error {
 		return nil
 	}
 	j, err := encodeJudgement(inspection.Judgement{
-		Role: inspection.RoleDuplicate, Verdict: inspection.Undetermined, Source: inspection.SourceRule, Reason: inspection.ReasonExpired,
-		Detail: "the image is older than retention.days, so a later result of the part may be deleted: measure the part again",
-		Recipe: it.Judgement.Recipe, Node: it.Judgement.Node, At: it.Judgement.At,
+		Role:    inspection.RoleDuplicate,
+		Verdict: inspection.Undetermined,
+		Source:  inspection.SourceRule,
+		Reason:  inspection.ReasonExpired,
+		Detail: "the image is older than retention.days, so a later result of the part may be deleted: " +
+			"measure the part again",
+		Recipe: it.Judgement.Recipe,
+		Node:   it.Judgement.Node,
+		At:     it.Judgement.At,
 	})
 	if err != nil {
 		return err
@@ -85,7 +96,11 @@ func (s *Store) queryInt(ctx context.Context, query string, args ...any) (n int6
 
 // rotate begins a new partition if the newest one had a result by a revision.
 func (s *Store) rotate(ctx context.Context, revision int64) error {
-	next, err := s.queryInt(ctx, "SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= ?1)", revision)
+	next, err := s.queryInt(
+		ctx,
+		"SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= ?1)",
+		revision,
+	)
 	if err != nil || next == 0 {
 		return err
 	}
@@ -107,7 +122,13 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 	held, upTo = []int64{}, bound
 	for last := false; !last; {
 		from := upTo
-		if upTo, err = s.queryInt(ctx, "SELECT n FROM results WHERE n >= ?1 ORDER BY n LIMIT 1 OFFSET ?2", from, heldBatch); err == nil && upTo == 0 {
+		if upTo, err = s.queryInt(
+			ctx,
+			"SELECT n FROM results WHERE n >= ?1 ORDER BY n LIMIT 1 OFFSET ?2",
+			from,
+			heldBatch,
+		); err == nil &&
+			upTo == 0 {
 			last = true
 			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM changes WHERE one = 1")
 		}
@@ -136,8 +157,13 @@ func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int
 		if _, err := t.exec(shortLockTimeout); err != nil {
 			return err
 		}
-		_, err := t.exec("SELECT detach_partitions(?1, ARRAY(SELECT value FROM json_each(?2) l UNION SELECT held_results(?1, ?3, ?4)))",
-			bound, string(list), since, int64(math.MaxInt64))
+		_, err := t.exec(
+			"SELECT detach_partitions(?1, ARRAY(SELECT value FROM json_each(?2) l UNION SELECT held_results(?1, ?3, ?4)))",
+			bound,
+			string(list),
+			since,
+			int64(math.MaxInt64),
+		)
 		return err
 	})
 }
@@ -145,7 +171,11 @@ func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int
 // dropDetached finishes what detach began, on any node and after any interruption.
 func (s *Store) dropDetached(ctx context.Context) error {
 	for {
-		if id, err := s.queryInt(ctx, "SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1"); err != nil || id == 0 {
+		if id, err := s.queryInt(
+			ctx,
+			"SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1",
+		); err != nil ||
+			id == 0 {
 			return err
 		}
 		select {
@@ -167,7 +197,8 @@ func (s *Store) dropDetached(ctx context.Context) error {
 
 // expireResults begins a partition when a period is over, and drops those that are older than ResultDays.
 func (im *Images) expireResults(ctx context.Context) error {
-	s, ages := im.store, im.partitionAges.Load()
+	s := im.store
+	ages := im.partitionAges.Load()
 	if ages == nil || im.clockInDoubt.Load() {
 		return nil
 	}
@@ -219,7 +250,14 @@ func (im *Images) retainResults(ctx context.Context) {
 
 func (im *Images) removeExpiredFiles(ctx context.Context, node string) error {
 	for s := im.store; ; {
-		refs, err := readAll(ctx, s.nodePool.db, scanValue[string], "SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2", node, shedBatch)
+		refs, err := readAll(
+			ctx,
+			s.nodePool.db,
+			scanValue[string],
+			"SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2",
+			node,
+			shedBatch,
+		)
 		if err != nil || len(refs) == 0 {
 			return err
 		}
@@ -232,8 +270,12 @@ func (im *Images) removeExpiredFiles(ctx context.Context, node string) error {
 		if err != nil {
 			return err
 		}
-		if _, err := s.nodePool.db.ExecContext(ctx, "DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))",
-			node, string(list)); err != nil {
+		if _, err := s.nodePool.db.ExecContext(
+			ctx,
+			"DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))",
+			node,
+			string(list),
+		); err != nil {
 			return err
 		}
 	}

@@ -10,8 +10,10 @@ import (
 )
 
 func TestPartitionsBesideOtherWork(t *testing.T) {
-	db, ctx := pgtest.Database(t), t.Context()
-	s, other := openOn(t, db), openOn(t, db)
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	s := openOn(t, db)
+	other := openOn(t, db)
 	succeed(t, other.Commit(ctx, newParts(1, 8)))
 	bound, err := s.queryInt(ctx, "SELECT next FROM partitions")
 	succeed(t, err)
@@ -27,9 +29,13 @@ func TestPartitionsBesideOtherWork(t *testing.T) {
 	held, upTo, err := s.heldResults(ctx, bound)
 	succeed(t, err)
 	view := newParts(11, 1) // comes between the search and the drop
-	view[0].Frame.Serial, view[0].Frame.RunID = "p8", "p8"
+	view[0].Frame.Serial = "p8"
+	view[0].Frame.RunID = "p8"
 	succeed(t, other.Commit(ctx, view))
-	succeed(t, errors.Join(s.detach(ctx, bound, held, upTo), other.detach(ctx, bound, held, upTo), other.dropDetached(ctx)))
+	succeed(
+		t,
+		errors.Join(s.detach(ctx, bound, held, upTo), other.detach(ctx, bound, held, upTo), other.dropDetached(ctx)),
+	)
 	if got := fmt.Sprint(column(t, s.queryPool.db, "SELECT seq FROM results ORDER BY seq")); got != "[8 10 11]" {
 		t.Errorf("got frames %s, want [8 10 11]", got)
 	}

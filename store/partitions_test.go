@@ -18,7 +18,9 @@ import (
 // shot is a frame of a run that is taken now.
 func shot(seq uint64, serial, run string, v inspection.Verdict) inspection.Entry {
 	e := storetest.Entry(seq, v)
-	e.Frame.Serial, e.Frame.RunID, e.Frame.Capture.Received = serial, run, time.Now()
+	e.Frame.Serial = serial
+	e.Frame.RunID = run
+	e.Frame.Capture.Received = time.Now()
 	e.Image.XXH128 = fmt.Sprintf("%032x", seq)
 	return e
 }
@@ -62,12 +64,21 @@ func (n *agingNode) age(days time.Duration, results int64) {
 func (n *agingNode) left(results int64) {
 	n.t.Helper()
 	noError(n.t, n.im.ExpireResultsForTest(n.t.Context()))
-	wantNumber(n.t, n.s, results, "count(*) FROM results", "count(*) FROM frame_keys", "count(DISTINCT result) FROM judgements",
-		"CAST(sum(results) AS BIGINT) FROM tallies")
+	wantNumber(
+		n.t,
+		n.s,
+		results,
+		"count(*) FROM results",
+		"count(*) FROM frame_keys",
+		"count(DISTINCT result) FROM judgements",
+		"CAST(sum(results) AS BIGINT) FROM tallies",
+	)
 }
 
 func TestRetentionDropsWholeParts(t *testing.T) {
-	s3, db, ctx := newS3Server(t), pgtest.Database(t), t.Context()
+	s3 := newS3Server(t)
+	db := pgtest.Database(t)
+	ctx := t.Context()
 	a := newAgingNode(t, db, "a", store.ImagesConfig{ResultDays: 80})
 	b := newAgingNode(t, db, "b", store.ImagesConfig{Bucket: s3.cfg})
 	const pass, fail = inspection.Pass, inspection.Fail
@@ -76,24 +87,54 @@ func TestRetentionDropsWholeParts(t *testing.T) {
 	b.keep(3, "OLD", fail)
 	b.syncBucket()
 	file := filepath.Join(b.dir, "images", b.ref(3))
-	record(t, a.s, shot(4, "OLD-GOOD", "1", pass), shot(5, "SPLIT", "1", pass), shot(6, "SPLIT", "1", fail),
-		shot(7, "", "unread", pass), shot(8, "", "unread", fail), shot(9, "LATE", "1", fail), shot(10, "REPAIRED", "1", fail))
+	record(
+		t,
+		a.s,
+		shot(4, "OLD-GOOD", "1", pass),
+		shot(5, "SPLIT", "1", pass),
+		shot(6, "SPLIT", "1", fail),
+		shot(
+			7,
+			"",
+			"unread",
+			pass,
+		),
+		shot(8, "", "unread", fail),
+		shot(9, "LATE", "1", fail),
+		shot(10, "REPAIRED", "1", fail),
+	)
 	record(t, a.s, shot(17, "UNREPAIRED", "1", fail))
 	record(t, a.s, storetest.TakenNow(shot(18, "UNREPAIRED", "2", pass), a.s))
 	repair(t, a.s, "REPAIRED")
 	a.age(10, 10)
 	late := shot(20, "LATE", "0", pass)
 	late.Part.Views = []string{"top", "bottom"} // incomplete, so that the old FAIL is not written again
-	late.Frame.View, late.Frame.Capture.Doubt = "bottom", aDay
-	record(t, a.s, late, shot(11, "SPLIT", "1", pass), shot(12, "", "unread", pass), storetest.TakenNow(shot(13, "REPAIRED", "2", pass), a.s),
-		shot(14, "NEW", "1", pass), storetest.TakenNow(shot(19, "UNREPAIRED", "3", pass), a.s))
+	late.Frame.View = "bottom"
+	late.Frame.Capture.Doubt = aDay
+	record(
+		t,
+		a.s,
+		late,
+		shot(11, "SPLIT", "1", pass),
+		shot(12, "", "unread", pass),
+		storetest.TakenNow(shot(13, "REPAIRED", "2", pass), a.s),
+		shot(14, "NEW", "1", pass),
+		storetest.TakenNow(shot(19, "UNREPAIRED", "3", pass), a.s),
+	)
 	a.age(79, 16)
 	a.advance(400*aDay, 2*aDay) // the clock is in doubt
 	a.left(16)
 	a.age(0, 14)
 	wantNumber(t, a.s, 5, "count(*) FROM called_defects")
 	wantNumber(t, a.s, 0, "count(*) FROM parts WHERE serial LIKE 'OLD%'", "count(to_regclass('results_1'))")
-	record(t, a.s, shot(15, "LATE", "0", pass), tooLate, shot(16, "OLD-GOOD", "1", pass), shot(21, "UNREPAIRED", "4", pass))
+	record(
+		t,
+		a.s,
+		shot(15, "LATE", "0", pass),
+		tooLate,
+		shot(16, "OLD-GOOD", "1", pass),
+		shot(21, "UNREPAIRED", "4", pass),
+	)
 	wantPassage(t, a.s, false, "SPLIT", "LATE", "OLD", "UNREPAIRED")
 	wantPassage(t, a.s, true, "REPAIRED", "NEW", "OLD-GOOD")
 

@@ -14,7 +14,11 @@ const framesBatch = 200
 
 // EachPart visits the parts of a query with their frames, the newest first, until visit returns false. q.Limit does
 // not matter. No transaction is open during a visit. A part has at most 1000 frames here, without heatmap images.
-func (s *Store) EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error {
+func (s *Store) EachPart(
+	ctx context.Context,
+	q inspection.PartQuery,
+	visit func(inspection.Part, []inspection.Result) bool,
+) error {
 	for q.Limit = framesBatch; ; {
 		page, err := s.ListParts(ctx, q)
 		if err != nil {
@@ -45,7 +49,8 @@ func (s *Store) framesOfFirst(ctx context.Context, parts []inspection.Part) (fra
 	for i := 0; i < len(parts) && len(ids) < framesBatch; i++ {
 		for _, view := range parts[i].Views {
 			for _, id := range view.Results {
-				ids, owner[id] = append(ids, id), i
+				ids = append(ids, id)
+				owner[id] = i
 			}
 		}
 		frames = append(frames, nil)

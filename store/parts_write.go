@@ -35,10 +35,42 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 	var p partRow
 	var views []viewTally
 	var rework sql.NullString
-	if err := rows.Scan(&p.n, &p.ID, &p.Line, &p.Station, &p.Serial, &p.RunID, &p.Run, &p.Lot, &p.WorkOrder, &p.Product, &p.Recipe,
-		&p.RecipeRevision, &p.OtherRecipe, textColumn{&p.Verdict}, &p.Complete, &p.Closed, &p.Replaced, jsonColumn{&p.Asked}, jsonColumn{&views},
-		timeColumn{&p.First}, timeColumn{&p.earliest}, timeColumn{&p.Last}, timeColumn{&p.Until}, &p.Revision, &p.Event,
-		jsonColumn{&p.Order}, &p.deadline, &p.supersededBy, &p.SerialInDoubt, &p.overruled, &p.Carrier, &rework); err != nil {
+	if err := rows.Scan(
+		&p.n,
+		&p.ID,
+		&p.Line,
+		&p.Station,
+		&p.Serial,
+		&p.RunID,
+		&p.Run,
+		&p.Lot,
+		&p.WorkOrder,
+		&p.Product,
+		&p.Recipe,
+		&p.RecipeRevision,
+		&p.OtherRecipe,
+		textColumn{&p.Verdict},
+		&p.Complete,
+		&p.Closed,
+		&p.Replaced,
+		jsonColumn{&p.Asked},
+		jsonColumn{&views},
+		timeColumn{&p.First},
+		timeColumn{&p.earliest},
+		timeColumn{&p.Last},
+		timeColumn{&p.Until},
+		&p.Revision,
+		&p.Event,
+		jsonColumn{
+			&p.Order,
+		},
+		&p.deadline,
+		&p.supersededBy,
+		&p.SerialInDoubt,
+		&p.overruled,
+		&p.Carrier,
+		&rework,
+	); err != nil {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
 	if rework.Valid {
@@ -90,12 +122,15 @@ const (
 	ofSerial    = "INDEXED BY parts_current WHERE p.serial = ?1 AND p.line = ?2 AND p.station = ?3 AND p.serial <> ''"
 	latestRun   = ofSerial + " AND p.superseded_by = 0 AND p.replaced = 0"
 	currentRuns = "SELECT " + partColumns + " FROM parts p " + ofSerial + " AND p.superseded_by = ?4 ORDER BY p.n DESC"
-	namedRun    = "INDEXED BY parts_run WHERE p.run_id = ?1 AND p.serial = ?2 AND p.line = ?3 AND p.station = ?4 AND p.run_id <> '' ORDER BY p.n DESC"
+	namedRun    = "INDEXED BY parts_run WHERE p.run_id = ?1 AND p.serial = ?2 AND p.line = ?3 AND p.station = ?4 " +
+		"AND p.run_id <> '' ORDER BY p.n DESC"
 )
 
 // addToPart counts a frame in its part. n is that of its result, revision that of the change.
 func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state inspection.FrameState) error {
-	p, f, at := to.part, m.frame, time.UnixMicro(m.received).UTC()
+	p := to.part
+	f := m.frame
+	at := time.UnixMicro(m.received).UTC()
 	var recipe inspection.RecipeRef
 	if m.judged != nil {
 		recipe = m.judged.Recipe
@@ -138,7 +173,12 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state i
 	if to.replaces == nil { // an image that was sent again is as old as it was
 		p.observe(m, state.Verdict)
 	}
-	return t.saveRun(p, to.others, runChange{before: before, revision: revision, insert: isNew, joins: isNew})
+	return t.saveRun(p, to.others, runChange{
+		before:   before,
+		revision: revision,
+		insert:   isNew,
+		joins:    isNew,
+	})
 }
 
 // changePart applies change to an existing part, under a revision.
@@ -221,7 +261,8 @@ func (t *tx) assignPart(r *row, m member) error {
 	if err != nil {
 		return err
 	}
-	r.part, r.duplicate = to.copyOf, to.copyOf != 0
+	r.part = to.copyOf
+	r.duplicate = to.copyOf != 0
 	if to.part != nil {
 		if err := t.addToPart(to, m, r.n, revision, state); err != nil {
 			return err
@@ -232,9 +273,12 @@ func (t *tx) assignPart(r *row, m member) error {
 	return err
 }
 
-var insertPart = insertInto("parts", "n, line, station, serial, run_id, run, lot, work_order, product, recipe, recipe_revision",
+var insertPart = insertInto(
+	"parts",
+	"n, line, station, serial, run_id, run, lot, work_order, product, recipe, recipe_revision",
 	"other_recipe, verdict, complete, closed, replaced, asked, views, began, first, last, until, revision, event",
-	"run_order, deadline, superseded_by, serial_in_doubt, rework, standing, carrier")
+	"run_order, deadline, superseded_by, serial_in_doubt, rework, standing, carrier",
+)
 
 // writePart writes a part under a revision. before is its previous state.
 func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
@@ -271,18 +315,71 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 		rework = p.storedRework
 	}
 	if isNew {
-		_, err = t.exec(insertPart, p.n, p.Line, p.Station, p.Serial, p.RunID, p.Run, p.Lot, p.WorkOrder, p.Product, p.Recipe, p.RecipeRevision,
-			p.OtherRecipe, p.Verdict.String(), p.Complete, p.Closed, p.Replaced, asked, string(views), p.First.UnixMicro(), p.earliest.UnixMicro(),
-			p.Last.UnixMicro(), p.Until.UnixMicro(), int64(p.Revision), int64(p.Event),
-			string(order), int64(p.deadline), p.supersededBy, p.SerialInDoubt, rework, p.Stands(), p.Carrier)
+		_, err = t.exec(
+			insertPart,
+			p.n,
+			p.Line,
+			p.Station,
+			p.Serial,
+			p.RunID,
+			p.Run,
+			p.Lot,
+			p.WorkOrder,
+			p.Product,
+			p.Recipe,
+			p.RecipeRevision,
+			p.OtherRecipe,
+			p.Verdict.String(),
+			p.Complete,
+			p.Closed,
+			p.Replaced,
+			asked,
+			string(views),
+			p.First.UnixMicro(),
+			p.earliest.UnixMicro(),
+			p.Last.UnixMicro(),
+			p.Until.UnixMicro(),
+			int64(p.Revision),
+			int64(p.Event),
+			string(order),
+			int64(p.deadline),
+			p.supersededBy,
+			p.SerialInDoubt,
+			rework,
+			p.Stands(),
+			p.Carrier,
+		)
 	} else {
-		_, err = t.exec(`UPDATE parts SET run = ?2, lot = ?3, work_order = ?4, product = ?5, other_recipe = ?6, verdict = ?7, complete = ?8,
+		_, err = t.exec(
+			`UPDATE parts SET run = ?2, lot = ?3, work_order = ?4, product = ?5, other_recipe = ?6, verdict = ?7, complete = ?8,
 				closed = ?9, replaced = ?10, asked = ?11, views = ?12, first = ?13, last = ?14, revision = ?15, event = ?16,
 				run_order = ?17, superseded_by = ?18, serial_in_doubt = ?19, rework = ?20, standing = ?21, until = ?22,
 				recipe = ?23, recipe_revision = ?24 WHERE n = ?1`+postgres.OfExistingRow,
-			p.n, p.Run, p.Lot, p.WorkOrder, p.Product, p.OtherRecipe, p.Verdict.String(), p.Complete, p.Closed, p.Replaced, asked, string(views),
-			p.earliest.UnixMicro(), p.Last.UnixMicro(), int64(p.Revision), int64(p.Event), string(order), p.supersededBy, p.SerialInDoubt,
-			rework, p.Stands(), p.Until.UnixMicro(), p.Recipe, p.RecipeRevision)
+			p.n,
+			p.Run,
+			p.Lot,
+			p.WorkOrder,
+			p.Product,
+			p.OtherRecipe,
+			p.Verdict.String(),
+			p.Complete,
+			p.Closed,
+			p.Replaced,
+			asked,
+			string(views),
+			p.earliest.UnixMicro(),
+			p.Last.UnixMicro(),
+			int64(p.Revision),
+			int64(p.Event),
+			string(order),
+			p.supersededBy,
+			p.SerialInDoubt,
+			rework,
+			p.Stands(),
+			p.Until.UnixMicro(),
+			p.Recipe,
+			p.RecipeRevision,
+		)
 	}
 	if err != nil {
 		return fmt.Errorf("write a part: %w", err)
@@ -327,7 +424,13 @@ func (s *Store) closeSome(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 	if err := s.w.transact(ctx, func(t *tx) error {
-		ps, err := readParts(t.ctx, t, "SELECT "+partColumns+" FROM parts p "+due+" ORDER BY p.deadline LIMIT ?2", now, closeBatch)
+		ps, err := readParts(
+			t.ctx,
+			t,
+			"SELECT "+partColumns+" FROM parts p "+due+" ORDER BY p.deadline LIMIT ?2",
+			now,
+			closeBatch,
+		)
 		if err != nil {
 			return err
 		}
@@ -336,7 +439,9 @@ func (s *Store) closeSome(ctx context.Context) (n int, err error) {
 			if err != nil {
 				return err
 			}
-			if err := t.changePart(p.n, revision, func(p *partRow) { p.Closed = true }); err != nil {
+			if err := t.changePart(p.n, revision, func(p *partRow) {
+				p.Closed = true
+			}); err != nil {
 				return err
 			}
 		}

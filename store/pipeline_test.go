@@ -16,15 +16,37 @@ import (
 // newParts returns n frames, each of a part of its own.
 func newParts(first, n uint64) (entries []inspection.Entry) {
 	for seq := first; seq < first+n; seq++ {
-		key := inspection.FrameKey{Line: "l", Station: "s", Camera: fmt.Sprint("c", seq%4), Session: fmt.Sprint("s", seq/50), Seq: seq}
-		part, lot := fmt.Sprint("p", seq), fmt.Sprint("lot", seq/100)
-		j := inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel, Model: inspection.ModelRef{Digest: "d"}}
+		key := inspection.FrameKey{
+			Line:    "l",
+			Station: "s",
+			Camera:  fmt.Sprint("c", seq%4),
+			Session: fmt.Sprint("s", seq/50),
+			Seq:     seq,
+		}
+		part := fmt.Sprint("p", seq)
+		lot := fmt.Sprint("lot", seq/100)
+		j := inspection.Judgement{
+			Verdict: inspection.Pass,
+			Source:  inspection.SourceModel,
+			Model:   inspection.ModelRef{Digest: "d"},
+		}
 		if seq%8 == 0 {
-			j.Verdict, j.Defects = inspection.Fail, []inspection.Defect{{ID: 1, Class: "short", Called: true}}
+			j.Verdict = inspection.Fail
+			j.Defects = []inspection.Defect{{ID: 1, Class: "short", Called: true}}
 		}
 		entries = append(entries, inspection.Entry{
-			Key: key, Judgement: &j, Received: time.Unix(1_800_000_000+int64(seq), 0),
-			Frame: &inspection.Frame{Key: key, Serial: part, RunID: part, Lot: lot, WorkOrder: lot, Recipe: fmt.Sprint("r", seq%2), Product: fmt.Sprint("p", seq%3)},
+			Key:       key,
+			Judgement: &j,
+			Received:  time.Unix(1_800_000_000+int64(seq), 0),
+			Frame: &inspection.Frame{
+				Key:       key,
+				Serial:    part,
+				RunID:     part,
+				Lot:       lot,
+				WorkOrder: lot,
+				Recipe:    fmt.Sprint("r", seq%2),
+				Product:   fmt.Sprint("p", seq%3),
+			},
 			Image: inspection.ImageInfo{Size: 1, XXH128: fmt.Sprintf("%032x", seq), State: inspection.ImagePending},
 		})
 	}
@@ -39,19 +61,27 @@ func succeed(t *testing.T, err error) {
 }
 
 func roundTrips(p pipeline) (n int) {
-	_ = p.do(func(c *postgres.Conn) error { n = c.RoundTrips(); return nil })
+	_ = p.do(func(c *postgres.Conn) error {
+		n = c.RoundTrips()
+		return nil
+	})
 	return n
 }
 
 // All nodes wait while one holds the write lock, so its round trips must not grow with the group.
 func TestSharedRoundTrips(t *testing.T) {
-	s, ctx := openOn(t, pgtest.Database(t)), t.Context()
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
 	succeed(t, s.Commit(ctx, newParts(1, 8)))
 	takesTwo := func(what string, write func() error) {
 		before := roundTrips(pipeline{s.w.conn})
 		succeed(t, write())
 		if got := roundTrips(pipeline{s.w.conn}) - before; got != 2 {
-			t.Errorf("%s: got %d round trips, want 2: prefetch what is read for each, as prefetchFrames does", what, got)
+			t.Errorf(
+				"%s: got %d round trips, want 2: prefetch what is read for each, as prefetchFrames does",
+				what,
+				got,
+			)
 		}
 	}
 	group := newParts(9, 39)
@@ -62,30 +92,44 @@ func TestSharedRoundTrips(t *testing.T) {
 	}
 	takesTwo("39 images", func() error { return s.mark(ctx, marks) })
 	gap := inspection.Drop{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
-	takesTwo("a gap of 100 frames", func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) })
+	takesTwo(
+		"a gap of 100 frames",
+		func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) },
+	)
 }
 
 func TestSharedRoundTripsOfABacklog(t *testing.T) {
-	s, ctx := openOn(t, pgtest.Database(t)), t.Context()
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
 	succeed(t, s.Commit(ctx, newParts(1, 40)))
 	r := journalRecord{Entries: newParts(41, 40)}
 	for i, e := range r.Entries { // new runs and second views, in turn
 		if e.Frame.Serial = fmt.Sprint("p", i+1); i%2 == 0 {
-			e.Frame.RunID, e.Frame.View = e.Frame.Serial, "bottom"
+			e.Frame.RunID = e.Frame.Serial
+			e.Frame.View = "bottom"
 		}
 		r.Marks = append(r.Marks, journalMark{ID: e.Key.ID(), To: inspection.ImageShed})
 	}
 	items, err := prepare(r.Entries)
 	succeed(t, err)
-	b, before := batch{records: []journalRecord{r}}, roundTrips(pipeline{s.w.conn})
-	succeed(t, s.w.transactAfter(ctx, func(t *tx) { t.prefetchBatch(b, items) }, func(t *tx) error { return t.applyBatch(b, items) }))
+	b := batch{records: []journalRecord{r}}
+	before := roundTrips(pipeline{s.w.conn})
+	succeed(
+		t,
+		s.w.transactAfter(
+			ctx,
+			func(t *tx) { t.prefetchBatch(b, items) },
+			func(t *tx) error { return t.applyBatch(b, items) },
+		),
+	)
 	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
 		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchFollowers does", got)
 	}
 }
 
 func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
-	db, ctx := pgtest.Database(t), t.Context()
+	db := pgtest.Database(t)
+	ctx := t.Context()
 	other := openOn(t, db)
 	db.URL = strings.Replace(db.URL, "&idle_in_transaction_session_timeout=0", "", 1) // as deployed
 	w := newWriter(postgres.Open(db, 1, time.Minute), other.cfg)
@@ -95,13 +139,19 @@ func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
 		_, err := frozen.exec("DELETE FROM parts")
 		return err
 	})
-	if got := column(t, other.queryPool.db, "SELECT n FROM parts"); !errors.Is(err, inspection.ErrNotReady) || len(got) != 1 {
+	if got := column(
+		t,
+		other.queryPool.db,
+		"SELECT n FROM parts",
+	); !errors.Is(err, inspection.ErrNotReady) ||
+		len(got) != 1 {
 		t.Errorf("got %v and parts %v, want ErrNotReady and nothing written", err, got)
 	}
 }
 
 func TestSharedLockTimeout(t *testing.T) {
-	db, ctx := pgtest.Database(t), t.Context()
+	db := pgtest.Database(t)
+	ctx := t.Context()
 	holder := openOn(t, db)
 	db.URL += "&lock_timeout=50"
 	s := openOn(t, db)
@@ -116,14 +166,26 @@ func TestSharedLockTimeout(t *testing.T) {
 
 // The tables that grow can be partitioned as they are, and the database still refuses repeats.
 func TestSharedKeysAllowPartitions(t *testing.T) {
-	s, ctx := openOn(t, pgtest.Database(t)), t.Context()
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
 	run := func(query string) error {
-		return s.w.transact(ctx, func(t *tx) error { _, err := t.exec(query); return err })
+		return s.w.transact(ctx, func(t *tx) error {
+			_, err := t.exec(query)
+			return err
+		})
 	}
 	for table, key := range map[string]string{
-		"results": "n", "parts": "n", "judgements": "n", "announced": "result", "dispositions": "result", "called_defects": "result",
+		"results":        "n",
+		"parts":          "n",
+		"judgements":     "n",
+		"announced":      "result",
+		"dispositions":   "result",
+		"called_defects": "result",
 	} {
-		succeed(t, run(fmt.Sprintf("CREATE TABLE split_%s (LIKE %[1]s INCLUDING ALL) PARTITION BY RANGE (%s)", table, key)))
+		succeed(
+			t,
+			run(fmt.Sprintf("CREATE TABLE split_%s (LIKE %[1]s INCLUDING ALL) PARTITION BY RANGE (%s)", table, key)),
+		)
 	}
 	succeed(t, s.Commit(ctx, newParts(1, 2)))
 	for key, repeat := range map[string]string{
@@ -147,7 +209,11 @@ func TestSharedPlans(t *testing.T) {
 			succeed(t, s.rotate(t.Context(), 1))
 		}
 	}
-	column(t, s.queryPool.db, "UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990")
+	column(
+		t,
+		s.queryPool.db,
+		"UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990",
+	)
 	t.Run("filled", func(t *testing.T) { checkPlans(t, s) })
 	column(t, s.queryPool.db, "ANALYZE results, parts, judgements, called_defects")
 	t.Run("analyzed", func(t *testing.T) { checkPlans(t, s) })
@@ -157,14 +223,18 @@ func TestSharedPlans(t *testing.T) {
 var sortsAll = regexp.MustCompile(`Sort\n *Sort Key: .*\n(.*Presorted.*\n)? *->  (Append\n *->  )?(Index|Nested)`)
 
 func checkPlans(t *testing.T, s *Store) {
-	parents := strings.NewReplacer(column(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
+	parents := strings.NewReplacer(
+		column(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
 		FROM pg_inherits`)...) // the index of a partition goes by the name of its parent
 	check := func(query string, args []any, indexes ...string) {
 		t.Helper()
 		var plan string
 		succeed(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
 			column(t, q, "PREPARE probe AS "+postgres.Translate(query))
-			plan = strings.Join(column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(args)-1)+")"), "\n")
+			plan = strings.Join(
+				column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(args)-1)+")"),
+				"\n",
+			)
 			plan = parents.Replace(plan)
 			column(t, q, "DEALLOCATE probe")
 			return nil
@@ -204,7 +274,10 @@ func checkPlans(t *testing.T, s *Store) {
 		check(query, args, "results_pkey", "results_changed")
 	}
 	for index, q := range map[string]inspection.PartQuery{
-		"parts_verdict": {}, "parts_serial": {Serial: "x", Line: "l", Station: "s"}, "parts_lot": {Lot: "x"}, "parts_work_order": {WorkOrder: "x"},
+		"parts_verdict":    {},
+		"parts_serial":     {Serial: "x", Line: "l", Station: "s"},
+		"parts_lot":        {Lot: "x"},
+		"parts_work_order": {WorkOrder: "x"},
 	} {
 		sel, err := newPartSelection(q)
 		succeed(t, err)
@@ -235,7 +308,9 @@ func checkPlans(t *testing.T, s *Store) {
 
 // The statements that storetest does not reach run on PostgreSQL too.
 func TestSharedBookkeeping(t *testing.T) {
-	s, ctx, now := openOn(t, pgtest.Database(t)), t.Context(), time.Now()
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	now := time.Now()
 	c, err := s.Consumer(ctx, "mes")
 	succeed(t, err)
 	entries := newParts(1, 3)

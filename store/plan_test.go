@@ -27,16 +27,19 @@ func TestListsWalkAnIndex(t *testing.T) {
 		q     inspection.Query
 		index string
 	}{
-		"all":            {inspection.Query{}, "results_verdict (simulated=? AND effective_verdict=? AND received"},
-		"time":           {inspection.Query{From: from, To: from.Add(time.Hour)}, "results_verdict (simulated=? AND effective_verdict=? AND "},
-		"both sides":     {inspection.Query{Simulated: inspection.SimulatedInclude}, "results_verdict (simulated=? AND effective_verdict=? AND received"},
-		"serial":         {inspection.Query{Serial: "x"}, "results_serial (serial=? AND received"},
-		"serial, class":  {inspection.Query{Serial: "x", DefectClass: "c"}, "results_serial (serial=? AND received"},
-		"run":            {inspection.Query{RunID: "x"}, "results_run (run_id=? AND received"},
-		"lot":            {inspection.Query{Lot: "x", Verdicts: []inspection.Verdict{inspection.Fail}}, "results_lot (lot=? AND received"},
-		"work order":     {inspection.Query{WorkOrder: "x"}, "results_work_order (work_order=? AND received"},
-		"session":        {inspection.Query{Line: "l", Station: "s", Camera: "c", Session: "x"}, "results_session (session=? AND received"},
-		"camera":         {inspection.Query{Line: "l", Station: "s", Camera: "c"}, "results_camera (line=? AND station=? AND camera=? AND received"},
+		"all": {inspection.Query{}, "results_verdict (simulated=? AND effective_verdict=? AND received"},
+		"time": {inspection.Query{From: from, To: from.Add(time.Hour)}, "results_verdict (simulated=? AND " +
+			"effective_verdict=? AND "},
+		"both sides": {inspection.Query{Simulated: inspection.SimulatedInclude}, "results_verdict (simulated=? " +
+			"AND effective_verdict=? AND received"},
+		"serial":        {inspection.Query{Serial: "x"}, "results_serial (serial=? AND received"},
+		"serial, class": {inspection.Query{Serial: "x", DefectClass: "c"}, "results_serial (serial=? AND received"},
+		"run":           {inspection.Query{RunID: "x"}, "results_run (run_id=? AND received"},
+		"lot":           {inspection.Query{Lot: "x", Verdicts: []inspection.Verdict{inspection.Fail}}, "results_lot (lot=? AND received"},
+		"work order":    {inspection.Query{WorkOrder: "x"}, "results_work_order (work_order=? AND received"},
+		"session":       {inspection.Query{Line: "l", Station: "s", Camera: "c", Session: "x"}, "results_session (session=? AND received"},
+		"camera": {inspection.Query{Line: "l", Station: "s", Camera: "c"}, "results_camera (line=? AND " +
+			"station=? AND camera=? AND received"},
 		"verdict":        {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}, To: from}, "results_verdict (simulated=? AND effective_verdict=? AND "},
 		"verdicts, both": {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail, inspection.Review}, Simulated: inspection.SimulatedInclude}, "results_verdict (simulated=? AND effective_verdict=? AND received"},
 		"class":          {inspection.Query{DefectClass: "c", From: from}, "PRIMARY KEY (class=? AND "},
@@ -69,7 +72,10 @@ func TestListsWalkAnIndex(t *testing.T) {
 		}
 	}
 	for name, q := range map[string]inspection.Query{
-		"all": {}, "lot": {Lot: "x"}, "class": {DefectClass: "c"}, "verdict": {Verdicts: []inspection.Verdict{inspection.Fail}, From: from},
+		"all":     {},
+		"lot":     {Lot: "x"},
+		"class":   {DefectClass: "c"},
+		"verdict": {Verdicts: []inspection.Verdict{inspection.Fail}, From: from},
 	} {
 		sel, err := newSelection(q)
 		if err != nil {
@@ -77,8 +83,10 @@ func TestListsWalkAnIndex(t *testing.T) {
 		}
 		query, args := sel.changes(5)
 		plan := explain(t, s, query, args)
-		if !strings.Contains(plan, "r USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, "r USING INDEX results_changed (revision>?)") ||
-			strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN r") {
+		if !strings.Contains(plan, "r USING INTEGER PRIMARY KEY (rowid>?)") ||
+			!strings.Contains(plan, "r USING INDEX results_changed (revision>?)") ||
+			strings.Contains(plan, "TEMP B-TREE") ||
+			strings.Contains(plan, "SCAN r") {
 			t.Errorf("watch %s: got plan\n%swant the table and results_changed walked and merged", name, plan)
 		}
 	}
@@ -86,9 +94,10 @@ func TestListsWalkAnIndex(t *testing.T) {
 		q     inspection.PartQuery
 		index string
 	}{
-		"all":        {inspection.PartQuery{}, "parts_verdict (verdict=? AND began"},
-		"verdict":    {inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}, Line: "l"}, "parts_verdict (verdict=? AND began"},
-		"station":    {inspection.PartQuery{Serial: "x", Line: "l", Station: "s"}, "parts_serial (serial=? AND line=? AND station=? AND began"},
+		"all":     {inspection.PartQuery{}, "parts_verdict (verdict=? AND began"},
+		"verdict": {inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}, Line: "l"}, "parts_verdict (verdict=? AND began"},
+		"station": {inspection.PartQuery{Serial: "x", Line: "l", Station: "s"}, "parts_serial (serial=? AND " +
+			"line=? AND station=? AND began"},
 		"lot":        {inspection.PartQuery{Lot: "x"}, "parts_lot (lot=? AND began"},
 		"work order": {inspection.PartQuery{WorkOrder: "x", Recipe: "r"}, "parts_work_order (work_order=? AND began"},
 	} {
@@ -97,24 +106,44 @@ func TestListsWalkAnIndex(t *testing.T) {
 			t.Fatal(err)
 		}
 		query, args := sel.page(&position{Received: 5, N: 7}, false, 100)
-		if plan := explain(t, s, query, args); !strings.Contains(plan, c.index) || strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN p") {
+		if plan := explain(
+			t,
+			s,
+			query,
+			args,
+		); !strings.Contains(plan, c.index) || strings.Contains(plan, "TEMP B-TREE") ||
+			strings.Contains(plan, "SCAN p") {
 			t.Errorf("parts, %s: got plan\n%swant one walk of %s", name, plan, c.index)
 		}
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_told (event>?)"} {
 			query, args := sel.partChanges(column, 5, 100)
-			if plan := explain(t, s, query, args); !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) || strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN p") {
+			if plan := explain(
+				t,
+				s,
+				query,
+				args,
+			); !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) || strings.Contains(plan, "TEMP B-TREE") ||
+				strings.Contains(plan, "SCAN p") {
 				t.Errorf("changes of parts, %s: got plan\n%swant the table and %s walked and merged", name, plan, index)
 			}
 		}
 	}
-	for name, terms := range map[string]string{latestRun: "parts_current (serial=? AND line=? AND station=? AND superseded_by=?)", namedRun: "parts_run (run_id=? AND serial=? AND line=? AND station=?)"} {
-		if plan := explain(t, s, "SELECT p.n FROM parts p "+name+" LIMIT 1", []any{"a", "b", "c", "d"}[:strings.Count(name, "?")]); !strings.Contains(plan, terms) || strings.Contains(plan, "TEMP B-TREE") {
+	for name, terms := range map[string]string{latestRun: "parts_current (serial=? AND line=? AND station=? AND " +
+		"superseded_by=?)", namedRun: "parts_run (run_id=? AND serial=? AND line=? AND station=?)"} {
+		if plan := explain(
+			t,
+			s,
+			"SELECT p.n FROM parts p "+name+" LIMIT 1",
+			[]any{"a", "b", "c", "d"}[:strings.Count(name, "?")],
+		); !strings.Contains(plan, terms) ||
+			strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("the run of a frame: got plan\n%swant %s", plan, terms)
 		}
 	}
 	for name, terms := range map[string]string{
-		"pending": "image_state = 'pending' ORDER BY n LIMIT 5", "room": "image_state = 'kept' ORDER BY " + evictionRank + ", n LIMIT 5",
-		"age": strings.ReplaceAll(expired, "?", ""),
+		"pending": "image_state = 'pending' ORDER BY n LIMIT 5",
+		"room":    "image_state = 'kept' ORDER BY " + evictionRank + ", n LIMIT 5",
+		"age":     strings.ReplaceAll(expired, "?", ""),
 	} {
 		plan := explain(t, s, "SELECT id, image_size FROM results WHERE "+terms, nil)
 		if !strings.Contains(plan, "INDEX results_") || strings.Contains(plan, "TEMP B-TREE") {
@@ -125,7 +154,10 @@ func TestListsWalkAnIndex(t *testing.T) {
 
 func explain(t *testing.T, s *Store, query string, args []any) string {
 	t.Helper()
-	rows, err := s.queryPool.db.QueryContext(t.Context(), "EXPLAIN QUERY PLAN "+query, args...) //nolint:sqlclosecheck // each closes it
+	rows, err := s.queryPool.db.QueryContext(
+		t.Context(),
+		"EXPLAIN QUERY PLAN "+query,
+		args...) //nolint:sqlclosecheck // each closes it
 	if err != nil {
 		t.Fatalf("explain %s: %v", query, err)
 	}
@@ -209,7 +241,11 @@ func TestDSNReachesEveryConnection(t *testing.T) {
 			}
 			defer func() { _ = conn.Close() }() //nolint:revive // three of them, all open at once on purpose
 			for pragma, want := range map[string]int64{
-				"synchronous": 2, "busy_timeout": 5000, "foreign_keys": 1, "journal_size_limit": journalLimit, "auto_vacuum": 2,
+				"synchronous":        2,
+				"busy_timeout":       5000,
+				"foreign_keys":       1,
+				"journal_size_limit": journalLimit,
+				"auto_vacuum":        2,
 			} {
 				var got int64
 				if err := conn.QueryRowContext(t.Context(), "PRAGMA "+pragma).Scan(&got); err != nil || got != want {
@@ -231,7 +267,10 @@ func TestInsertsAreCheap(t *testing.T) {
 	}
 	defer func() { _ = s.Close() }()
 	for query, trees := range map[string]int{insertResult: 16, insertJudgement: 1} {
-		rows, err := s.queryPool.db.QueryContext(t.Context(), "EXPLAIN "+query, make([]any, strings.Count(query, "?"))...)
+		rows, err := s.queryPool.db.QueryContext(
+			t.Context(),
+			"EXPLAIN "+query,
+			make([]any, strings.Count(query, "?"))...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,7 +53,9 @@ const (
 func (t *tx) prefetchFrames(items []item) {
 	ids := &listRead[inspection.ResultID]{query: knownFrames, scan: scanValue[inspection.ResultID]}
 	t.group.frames = make(map[inspection.ResultID]*listRead[inspection.ResultID], len(items))
-	add := func(id inspection.ResultID) { ids.keys, t.group.frames[id] = append(ids.keys, string(id)), ids }
+	add := func(id inspection.ResultID) {
+		ids.keys, t.group.frames[id] = append(ids.keys, string(id)), ids
+	}
 	_ = t.readGaps(t.prefetcher(ids), items)
 	sessions := map[inspection.FrameKey]bool{}
 	for i := range items {
@@ -93,10 +95,16 @@ func (t *tx) prefetchRuns(items []item) {
 				_, _ = readPart(t.ctx, t.prefetcher(partScope(f.RunID)), namedRun, f.RunID, "", k.line, k.station)
 			}
 		// may be stored escaped
-		case strings.ContainsFunc(f.Serial, func(r rune) bool { return r == 0 || r >= 0xfdd0 }):
+		case strings.ContainsFunc(f.Serial, func(r rune) bool {
+			return r == 0 || r >= 0xfdd0
+		}):
 		case t.group.runs[k] == nil:
 			if stations[at] == nil {
-				stations[at] = &listRead[*partRow]{query: runsOfSerials, scan: scanPart, args: []any{k.line, k.station}}
+				stations[at] = &listRead[*partRow]{
+					query: runsOfSerials,
+					scan:  scanPart,
+					args:  []any{k.line, k.station},
+				}
 			}
 			stations[at].keys, t.group.runs[k] = append(stations[at].keys, f.Serial), stations[at]
 		}
@@ -125,15 +133,24 @@ func (t *tx) prefetchFollowers(items []item) error {
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(runs, func(r *partRow) bool { return r.Serial == f.Serial }) {
+		if !slices.ContainsFunc(runs, func(r *partRow) bool {
+			return r.Serial == f.Serial
+		}) {
 			continue
 		}
 		q := t.prefetcher(partScope(f.Serial))
-		p := &partRow{Part: inspection.Part{Line: f.Key.Line, Station: f.Key.Station, Serial: f.Serial}}
+		p := &partRow{Part: inspection.Part{
+			Line:    f.Key.Line,
+			Station: f.Key.Station,
+			Serial:  f.Serial,
+		}}
 		if f.RunID != "" {
 			_, _ = readPart(t.ctx, q, namedRun, f.RunID, p.Serial, p.Line, p.Station)
 		}
-		if i := slices.IndexFunc(runs, func(r *partRow) bool { return r.Serial == f.Serial && r.RunID == f.RunID }); i >= 0 {
+		if i := slices.IndexFunc(
+			runs,
+			func(r *partRow) bool { return r.Serial == f.Serial && r.RunID == f.RunID },
+		); i >= 0 {
 			p.n = runs[i].n
 			_, _ = readParts(t.ctx, q, currentRuns, p.Serial, p.Line, p.Station, p.n)
 		}
@@ -147,7 +164,11 @@ func (t *tx) hasFrame(id inspection.ResultID) (bool, error) {
 	l := t.group.frames[id]
 	delete(t.group.frames, id)
 	if l == nil {
-		l = &listRead[inspection.ResultID]{query: "SELECT id FROM frame_keys WHERE id = ?1", scan: scanValue[inspection.ResultID], args: []any{id}}
+		l = &listRead[inspection.ResultID]{
+			query: "SELECT id FROM frame_keys WHERE id = ?1",
+			scan:  scanValue[inspection.ResultID],
+			args:  []any{id},
+		}
 	}
 	known, err := l.read(t)
 	return slices.Contains(known, id), err

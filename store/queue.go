@@ -21,7 +21,8 @@ const partLeftQueue = `(SELECT count(*) FROM parts p WHERE p.n = results.part AN
 // syncQueue takes the open frames of a superseded run out of the review queue, and puts them back when late evidence
 // makes the run count again. Each gets a new revision, so that watchers see it.
 func (t *tx) syncQueue(p *partRow) error {
-	left, was := p.leftQueue(), p.hadLeftQueue
+	left := p.leftQueue()
+	was := p.hadLeftQueue
 	p.hadLeftQueue = left
 	if p.OwnVerdict() == inspection.Pass || !left && !was {
 		return nil
@@ -49,7 +50,9 @@ func (t *tx) syncQueue(p *partRow) error {
 	}
 	t.revision += uint64(most - 1)
 	sel := selection{args: args}
-	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + sel.arg(int64(first-1)) +
+	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + sel.arg(
+		int64(first-1),
+	) +
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
 	if _, err := t.exec(update, sel.args...); err != nil {
 		return fmt.Errorf("write the frames of a superseded run: %w", err)
@@ -82,7 +85,8 @@ func (s *selection) leadByFlags(flags, simulated []string) {
 }
 
 // flaggedResult is inspection.Query.Flagged. A result that never changed has no disposition.
-const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.revision <> r.n AND (SELECT count(*) FROM dispositions d WHERE d.result = r.n) > 0)"
+const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.revision <> r.n AND (SELECT count(*) FROM dispositions d " +
+	"WHERE d.result = r.n) > 0)"
 
 // lastGood looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
 // An image that the recipe refused may show anything, and nobody vouches for one that passed in bulk.
@@ -92,7 +96,9 @@ var lastGood = `SELECT r.id FROM (SELECT n, id, received, effective_verdict, ima
 	WHERE r.effective_verdict = 'PASS' AND r.image_state = 'kept' AND r.recipe = ?5 AND r.view = ?6 AND r.width = ?7 AND r.height = ?8
 		AND r.simulated = 0 AND r.id <> ?9
 		AND (SELECT count(*) FROM dispositions d WHERE d.result = r.n AND d.bulk <> '') = 0
-		AND (SELECT count(*) FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.source <> 'model') = 0
+		AND (SELECT count(*) FROM judgements j WHERE j.n ` + judgementsOf(
+	"r.n",
+) + ` AND j.source <> 'model') = 0
 	ORDER BY r.received DESC LIMIT 1`
 
 // LastGood returns the last PASS result before r that has an image of the same camera, recipe, view and size. If there

@@ -44,17 +44,32 @@ func (f *reviewFixture) must(err error) {
 }
 
 func (f *reviewFixture) exec(statement string) {
-	f.must(f.w.transact(f.t.Context(), func(t *tx) error { _, err := t.exec(statement); return err }))
+	f.must(f.w.transact(f.t.Context(), func(t *tx) error {
+		_, err := t.exec(statement)
+		return err
+	}))
 }
 
-func (f *reviewFixture) add(serial string, v inspection.Verdict, kinds ...inspection.DispositionKind) inspection.Result {
+func (f *reviewFixture) add(
+	serial string,
+	v inspection.Verdict,
+	kinds ...inspection.DispositionKind,
+) inspection.Result {
 	f.seq++
 	key := inspection.FrameKey{Line: "L", Station: "S", Camera: "C", Session: "s", Seq: f.seq}
-	f.must(f.Commit(f.t.Context(), []inspection.Entry{{
-		Key: key, Frame: &inspection.Frame{Key: key, Serial: serial, Recipe: "r"}, Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
-		Image:     inspection.ImageInfo{Size: 1, State: inspection.ImageShed},
-		Judgement: &inspection.Judgement{Verdict: v, Source: inspection.SourceModel, Model: inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}},
-	}}))
+	f.must(f.Commit(f.t.Context(), []inspection.Entry{
+		{
+			Key:      key,
+			Frame:    &inspection.Frame{Key: key, Serial: serial, Recipe: "r"},
+			Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
+			Image:    inspection.ImageInfo{Size: 1, State: inspection.ImageShed},
+			Judgement: &inspection.Judgement{
+				Verdict: v,
+				Source:  inspection.SourceModel,
+				Model:   inspection.ModelRef{Name: "m", Version: "1", Digest: "d"},
+			},
+		},
+	}))
 	var ds []inspection.Disposition
 	for i, kind := range kinds {
 		ds = append(ds, inspection.Disposition{ID: fmt.Sprint(i), Kind: kind, Operator: "Li"})
@@ -85,7 +100,14 @@ func TestQueueMigrationFindsHeldAndSuperseded(t *testing.T) {
 			f.exec(update)
 		}
 		for flag, want := range map[string][]string{"held": {"a", "c", "e"}, "open": {"b"}, "superseded": {"f"}} {
-			if got := column(f.t, f.queryPool.db, "SELECT serial FROM results WHERE "+flag+" = 1 ORDER BY n"); !slices.Equal(got, want) {
+			if got := column(
+				f.t,
+				f.queryPool.db,
+				"SELECT serial FROM results WHERE "+flag+" = 1 ORDER BY n",
+			); !slices.Equal(
+				got,
+				want,
+			) {
 				f.t.Errorf("%s: got %v, want %v", flag, got, want)
 			}
 		}
@@ -98,15 +120,22 @@ func TestQueueLastGood(t *testing.T) {
 		for _, serial := range []string{"older", "wanted", "no image", "other view", "other recipe"} {
 			f.add(serial, inspection.Pass)
 		}
-		bulk, part := f.add("bulk", inspection.Review), f.add("part", inspection.Review)
+		bulk := f.add("bulk", inspection.Review)
+		part := f.add("part", inspection.Review)
 		f.add("newest", inspection.Pass)
-		_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-			[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}}, false)
+		_, err := f.DisposeBulk(
+			f.t.Context(),
+			inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+			[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}},
+			false,
+		)
 		f.must(err)
 		if _, err := f.LastGood(f.t.Context(), part); !errors.Is(err, inspection.ErrNotFound) {
 			f.t.Errorf("without images: got %v, want ErrNotFound", err)
 		}
-		f.exec("UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = 'x' WHERE serial <> 'no image'")
+		f.exec(
+			"UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = 'x' WHERE serial <> 'no image'",
+		)
 		f.exec("UPDATE results SET view = 'x' WHERE serial = 'other view'")
 		f.exec("UPDATE results SET recipe = 'x' WHERE serial = 'other recipe'")
 		for want, of := range map[string]inspection.Result{"wanted": part, "newest": first} {
@@ -131,7 +160,8 @@ func TestQueueKeepsAllPartsOfAReadersErrorText(t *testing.T) {
 
 func TestQueueBulkGoodYieldsToALateFail(t *testing.T) {
 	withReviewFixture(t, func(f *reviewFixture) {
-		ctx, r := f.t.Context(), f.add("a", inspection.Review)
+		ctx := f.t.Context()
+		r := f.add("a", inspection.Review)
 		passInBulk := func() {
 			_, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
 				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}}, false)
@@ -140,12 +170,18 @@ func TestQueueBulkGoodYieldsToALateFail(t *testing.T) {
 		passInBulk()
 		for waiting, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
 			late := r.Primary()
-			late.Role, late.Verdict, late.Node = inspection.RoleLate, v, v.String()
+			late.Role = inspection.RoleLate
+			late.Verdict = v
+			late.Node = v.String()
 			f.must(f.Append(ctx, r.Frame.Key, late))
 			passInBulk() // a retry changes nothing
 			p, err := f.Part(ctx, r.ID)
 			f.must(err)
-			if page, err := f.List(ctx, inspection.Query{Open: true}); err != nil || p.Verdict != v || page.Left != waiting {
+			if page, err := f.List(
+				ctx,
+				inspection.Query{Open: true},
+			); err != nil || p.Verdict != v ||
+				page.Left != waiting {
 				f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, p.Verdict, page.Left, err)
 			}
 		}
@@ -158,8 +194,12 @@ func TestQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
 	withReviewFixture(t, func(f *reviewFixture) {
 		for _, kind := range []inspection.DispositionKind{inspection.Inconclusive, inspection.JudgedBad} {
 			r := f.add(string(kind), inspection.Review)
-			_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
-				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}}, false)
+			_, err := f.DisposeBulk(
+				f.t.Context(),
+				inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
+				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}},
+				false,
+			)
 			f.must(err)
 		}
 		f.add("waiting", inspection.Review)
@@ -172,18 +212,40 @@ func TestQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
 
 func TestQueueBulkGoodSkipsFramesWithoutAnImage(t *testing.T) {
 	withReviewFixture(t, func(f *reviewFixture) {
-		ctx, shed := f.t.Context(), f.add("shed", inspection.Review)
+		ctx := f.t.Context()
+		shed := f.add("shed", inspection.Review)
 		key := shed.Frame.Key
 		key.Seq++
-		f.must(f.Commit(ctx, []inspection.Entry{{Key: key, Received: time.Now(), Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"}}}))
+		f.must(
+			f.Commit(
+				ctx,
+				[]inspection.Entry{
+					{
+						Key:      key,
+						Received: time.Now(),
+						Drop:     &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"},
+					},
+				},
+			),
+		)
 		gap, err := f.Get(ctx, key.ID())
 		f.must(err)
 		targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: shed.ID, Revision: shed.Revision}}
-		out, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"}, targets, true)
+		out, err := f.DisposeBulk(
+			ctx,
+			inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+			targets,
+			true,
+		)
 		if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {
 			f.t.Errorf("Good: got %+v, %v; want only the gap skipped", out, err)
 		}
-		out, err = f.DisposeBulk(ctx, inspection.Disposition{Bulk: "y", Kind: inspection.JudgedBad, Operator: "Li"}, targets[:1], false)
+		out, err = f.DisposeBulk(
+			ctx,
+			inspection.Disposition{Bulk: "y", Kind: inspection.JudgedBad, Operator: "Li"},
+			targets[:1],
+			false,
+		)
 		if err != nil || out.Recorded != 1 {
 			f.t.Errorf("Bad: got %+v, %v; want it recorded", out, err)
 		}

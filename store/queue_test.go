@@ -18,7 +18,10 @@ import (
 
 // onTwoNodes runs a test on one SQLite store, and on two stores that share a database.
 func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *store.Store)) {
-	t.Run("sqlite", func(t *testing.T) { s := open(t, t.TempDir()); test(t, s, s) })
+	t.Run("sqlite", func(t *testing.T) {
+		s := open(t, t.TempDir())
+		test(t, s, s)
+	})
 	t.Run("postgres", func(t *testing.T) {
 		db := pgtest.Database(t)
 		test(t, openShared(t, db, "a"), openShared(t, db, "b"))
@@ -28,7 +31,9 @@ func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *store.Store)) {
 // frameOfRun is a frame with an image of its own.
 func frameOfRun(seq uint64, serial, run string, v inspection.Verdict) inspection.Entry {
 	e := storetest.Entry(seq, v)
-	e.Frame.Serial, e.Frame.RunID, e.Image.XXH128 = serial, run, fmt.Sprintf("%032x", seq)
+	e.Frame.Serial = serial
+	e.Frame.RunID = run
+	e.Image.XXH128 = fmt.Sprintf("%032x", seq)
 	return e
 }
 
@@ -48,9 +53,19 @@ func wantListed(t *testing.T, s *store.Store, q inspection.Query, want ...uint64
 }
 
 // decideFrame records a disposition whose id is its kind.
-func decideFrame(t *testing.T, s *store.Store, seq uint64, kind inspection.DispositionKind, of string) inspection.Result {
+func decideFrame(
+	t *testing.T,
+	s *store.Store,
+	seq uint64,
+	kind inspection.DispositionKind,
+	of string,
+) inspection.Result {
 	t.Helper()
-	r, err := s.Dispose(t.Context(), storetest.Key(seq).ID(), inspection.Disposition{ID: string(kind), Kind: kind, Of: of, Operator: "Wang"})
+	r, err := s.Dispose(
+		t.Context(),
+		storetest.Key(seq).ID(),
+		inspection.Disposition{ID: string(kind), Kind: kind, Of: of, Operator: "Wang"},
+	)
 	noError(t, err)
 	return r
 }
@@ -62,7 +77,11 @@ func TestQueueGivesAPartToOnePerson(t *testing.T) {
 		var g errgroup.Group
 		for i := range holders { // on both nodes, for both frames of the part, from screens of one account
 			g.Go(func() (err error) {
-				c := inspection.Claim{Result: storetest.Key(uint64(1 + i/4)).ID(), Operator: "shift", Client: fmt.Sprint(i)}
+				c := inspection.Claim{
+					Result:   storetest.Key(uint64(1 + i/4)).ID(),
+					Operator: "shift",
+					Client:   fmt.Sprint(i),
+				}
 				holders[i], _, err = []*store.Store{a, b}[i%2].Claim(t.Context(), c)
 				return err
 			})
@@ -78,7 +97,10 @@ func TestQueueGivesAPartToOnePerson(t *testing.T) {
 				t.Fatalf("lines %v: got %v, %v; want %d claims", lines, got, err, want)
 			}
 		}
-		noError(t, a.ReleaseClaim(t.Context(), inspection.Claim{Result: winner.Result, Operator: "Li", Client: winner.Client}))
+		noError(
+			t,
+			a.ReleaseClaim(t.Context(), inspection.Claim{Result: winner.Result, Operator: "Li", Client: winner.Client}),
+		)
 		count(1, "L1")
 		count(0, "L2")
 		decideFrame(t, b, 1, inspection.JudgedBad, "") // a claim refuses nobody
@@ -106,7 +128,13 @@ func TestQueueClaimsExpire(t *testing.T) {
 
 func TestQueueHeldResults(t *testing.T) {
 	onTwoNodes(t, func(t *testing.T, a, b *store.Store) {
-		record(t, a, storetest.Entry(1, inspection.Fail), storetest.Entry(2, inspection.Review), storetest.Entry(3, inspection.Pass))
+		record(
+			t,
+			a,
+			storetest.Entry(1, inspection.Fail),
+			storetest.Entry(2, inspection.Review),
+			storetest.Entry(3, inspection.Pass),
+		)
 		decideFrame(t, a, 1, inspection.Inconclusive, "")
 		wantListed(t, b, inspection.Query{Held: true}, 1)
 		wantListed(t, b, inspection.Query{Held: true, Open: true})
@@ -131,11 +159,17 @@ func TestQueueDropsClearedRuns(t *testing.T) {
 		record(t, a, storetest.TakenNow(frameOfRun(100, "A", "2", inspection.Pass), a, b))
 		wantListed(t, b, queue)
 		var changed []inspection.Result
-		_, _, err = b.Changes(t.Context(), cursor, inspection.Query{Flagged: true}, func(r inspection.Result, _ string) error {
-			changed = append(changed, r)
-			return nil
-		})
-		if err != nil || len(changed) != 2 || changed[0].Revision == changed[1].Revision || !changed[0].Superseded || changed[0].Effective.Verdict != inspection.Fail {
+		_, _, err = b.Changes(
+			t.Context(),
+			cursor,
+			inspection.Query{Flagged: true},
+			func(r inspection.Result, _ string) error {
+				changed = append(changed, r)
+				return nil
+			},
+		)
+		if err != nil || len(changed) != 2 || changed[0].Revision == changed[1].Revision || !changed[0].Superseded ||
+			changed[0].Effective.Verdict != inspection.Fail {
 			t.Fatalf("got %+v, %v; want the first run, superseded and still FAIL", changed, err)
 		}
 		decideFrame(t, a, 1, inspection.JudgedBad, "")
@@ -165,7 +199,12 @@ func TestQueueBulkDecisions(t *testing.T) {
 		}
 		decideFrame(t, b, 2, inspection.Inconclusive, "") // after it was selected
 		for range 2 {
-			out, err := a.DisposeBulk(t.Context(), inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"}, targets, false)
+			out, err := a.DisposeBulk(
+				t.Context(),
+				inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+				targets,
+				false,
+			)
 			if err != nil || out.Recorded != 18 || len(out.Skipped) != 3 {
 				t.Fatalf("got %+v, %v; want the unknown, the defective and the changed one skipped", out, err)
 			}
@@ -179,7 +218,15 @@ func TestQueueBulkDecisions(t *testing.T) {
 		}
 		decideFrame(t, b, 3, inspection.JudgedBad, "")
 		for who, line := range map[string]string{"Wang": "L1", "Li": "L2"} {
-			if _, err := b.WithdrawBulk(t.Context(), "x", who, []string{line}); !errors.Is(err, inspection.ErrNotFound) {
+			if _, err := b.WithdrawBulk(
+				t.Context(),
+				"x",
+				who,
+				[]string{line},
+			); !errors.Is(
+				err,
+				inspection.ErrNotFound,
+			) {
 				t.Errorf("undo by %s of %s: got %v, want ErrNotFound", who, line, err)
 			}
 		}

@@ -3,12 +3,11 @@ package store
 import (
 	"context"
 	"crypto/sha256"
+	"database/sql"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
-
-	"database/sql"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -25,7 +24,12 @@ type RecipeRevision struct {
 
 // ImportRecipe stores a recipe and returns its revision: the latest one if the digest matches, otherwise a new one.
 // Reverting to older content also creates a new revision.
-func (s *Store) ImportRecipe(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (revision int, err error) {
+func (s *Store) ImportRecipe(
+	ctx context.Context,
+	name, digest string,
+	yaml []byte,
+	templates []inspection.Template,
+) (revision int, err error) {
 	if name == "" || digest == "" || len(yaml) == 0 {
 		return 0, fmt.Errorf("%w: a recipe revision needs name, digest and YAML", inspection.ErrInvalid)
 	}
@@ -34,12 +38,23 @@ func (s *Store) ImportRecipe(ctx context.Context, name, digest string, yaml []by
 	}
 	for _, p := range templates {
 		if sum := sha256.Sum256(p.Data); hex.EncodeToString(sum[:]) != p.Digest {
-			return 0, fmt.Errorf("%w: recipe %s: template %s: the image's SHA-256 is %x, not %s", inspection.ErrInvalid, name, p.Key, sum, p.Digest)
+			return 0, fmt.Errorf(
+				"%w: recipe %s: template %s: the image's SHA-256 is %x, not %s",
+				inspection.ErrInvalid,
+				name,
+				p.Key,
+				sum,
+				p.Digest,
+			)
 		}
 	}
 	now := s.cfg.Now()
 	err = s.w.transact(ctx, func(t *tx) error {
-		rows, err := t.QueryContext(t.ctx, "SELECT revision, digest FROM recipe_revisions WHERE name = ?1 ORDER BY revision DESC LIMIT 1", name)
+		rows, err := t.QueryContext(
+			t.ctx,
+			"SELECT revision, digest FROM recipe_revisions WHERE name = ?1 ORDER BY revision DESC LIMIT 1",
+			name,
+		)
 		if err != nil {
 			return err
 		}
@@ -51,7 +66,14 @@ func (s *Store) ImportRecipe(ctx context.Context, name, digest string, yaml []by
 			return nil
 		}
 		revision++
-		return t.insertRecipe(RecipeRevision{Name: name, Revision: revision, Digest: digest, YAML: yaml, Templates: templates, ImportedAt: now})
+		return t.insertRecipe(RecipeRevision{
+			Name:       name,
+			Revision:   revision,
+			Digest:     digest,
+			YAML:       yaml,
+			Templates:  templates,
+			ImportedAt: now,
+		})
 	})
 	if err != nil {
 		return 0, fmt.Errorf("store: import recipe %s: %w", name, err)
@@ -60,16 +82,33 @@ func (s *Store) ImportRecipe(ctx context.Context, name, digest string, yaml []by
 }
 
 func (t *tx) insertRecipe(r RecipeRevision) error {
-	if _, err := t.exec("INSERT INTO recipe_revisions (name, revision, digest, yaml, imported_at) VALUES (?1, ?2, ?3, ?4, ?5)",
-		r.Name, r.Revision, r.Digest, r.YAML, r.ImportedAt.UnixMicro()); err != nil {
+	if _, err := t.exec(
+		"INSERT INTO recipe_revisions (name, revision, digest, yaml, imported_at) VALUES (?1, ?2, ?3, ?4, ?5)",
+		r.Name,
+		r.Revision,
+		r.Digest,
+		r.YAML,
+		r.ImportedAt.UnixMicro(),
+	); err != nil {
 		return err
 	}
 	for _, p := range r.Templates {
-		if _, err := t.exec("INSERT INTO template_pictures (digest, data) VALUES (?1, ?2) ON CONFLICT DO NOTHING", p.Digest, p.Data); err != nil {
+		if _, err := t.exec(
+			"INSERT INTO template_pictures (digest, data) VALUES (?1, ?2) ON CONFLICT DO NOTHING",
+			p.Digest,
+			p.Data,
+		); err != nil {
 			return fmt.Errorf("template %s: %w", p.Key, err)
 		}
-		if _, err := t.exec("INSERT INTO recipe_templates (name, revision, key, path, format, digest) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-			r.Name, r.Revision, p.Key, p.Path, p.Format.String(), p.Digest); err != nil {
+		if _, err := t.exec(
+			"INSERT INTO recipe_templates (name, revision, key, path, format, digest) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+			r.Name,
+			r.Revision,
+			p.Key,
+			p.Path,
+			p.Format.String(),
+			p.Digest,
+		); err != nil {
 			return fmt.Errorf("template %s: %w", p.Key, err)
 		}
 	}
@@ -113,7 +152,12 @@ func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (
 }
 
 // RecipeTemplate returns one image of a revision, or ErrNotFound.
-func (s *Store) RecipeTemplate(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
+func (s *Store) RecipeTemplate(
+	ctx context.Context,
+	name string,
+	revision int,
+	key string,
+) (inspection.Template, error) {
 	p := inspection.Template{Key: key}
 	err := s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT t.path, t.format, t.digest, p.data FROM recipe_templates t
@@ -128,7 +172,13 @@ func (s *Store) RecipeTemplate(ctx context.Context, name string, revision int, k
 		return err
 	})
 	if err != nil {
-		return inspection.Template{}, fmt.Errorf("store: template %q of recipe %s revision %d: %w", key, name, revision, err)
+		return inspection.Template{}, fmt.Errorf(
+			"store: template %q of recipe %s revision %d: %w",
+			key,
+			name,
+			revision,
+			err,
+		)
 	}
 	return p, nil
 }

@@ -64,19 +64,26 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 			len(lines) > 0 && !slices.Contains(lines, p.Line)
 	})
 	hasRepair := func(p *partRow) bool {
-		return slices.ContainsFunc(p.Repairs, func(known inspection.Repair) bool { return known.ID == r.ID })
+		return slices.ContainsFunc(p.Repairs, func(known inspection.Repair) bool {
+			return known.ID == r.ID
+		})
 	}
 	hasFinding := func(p *partRow) bool { return len(p.Standing()) > 0 }
 	// A retry must not reach a station at which the part has failed since.
 	for _, concerned := range [...]func(*partRow) bool{hasRepair, hasFinding} {
 		if slices.ContainsFunc(runs, concerned) {
-			runs = slices.DeleteFunc(runs, func(p *partRow) bool { return !concerned(p) })
+			runs = slices.DeleteFunc(runs, func(p *partRow) bool {
+				return !concerned(p)
+			})
 			break
 		}
 	}
 	switch {
 	case len(runs) == 0:
-		return nil, fmt.Errorf("%w: it has no run: check serial, line and station with 'assay parts'", inspection.ErrNotFound)
+		return nil, fmt.Errorf(
+			"%w: it has no run: check serial, line and station with 'assay parts'",
+			inspection.ErrNotFound,
+		)
 	case len(runs) > maxRepairStations:
 		return nil, fmt.Errorf("%w: %d stations have seen it: name line and station", inspection.ErrInvalid, len(runs))
 	}
@@ -108,9 +115,13 @@ func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, u
 	}
 	known := append(slices.Clip(others), p)
 	isKnown := func(n int64) bool {
-		return slices.ContainsFunc(slices.Concat(known, runs), func(r *partRow) bool { return r.n == n })
+		return slices.ContainsFunc(slices.Concat(known, runs), func(r *partRow) bool {
+			return r.n == n
+		})
 	}
-	if slices.ContainsFunc(known, func(r *partRow) bool { return len(r.Inherited) > 0 }) {
+	if slices.ContainsFunc(known, func(r *partRow) bool {
+		return len(r.Inherited) > 0
+	}) {
 		standing, err := readParts(t.ctx, t, "SELECT "+partColumns+` FROM parts p INDEXED BY parts_standing
 			WHERE p.serial = ?1 AND p.line = ?2 AND p.station = ?3 AND p.standing = 1 AND p.serial <> ''
 			ORDER BY p.n DESC LIMIT ?4`, p.Serial, p.Line, p.Station, inspection.MaxStanding+1)
@@ -121,7 +132,9 @@ func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, u
 			unread = standing[inspection.MaxStanding]
 			standing = standing[:inspection.MaxStanding]
 		}
-		runs = slices.DeleteFunc(standing, func(r *partRow) bool { return isKnown(r.n) })
+		runs = slices.DeleteFunc(standing, func(r *partRow) bool {
+			return isKnown(r.n)
+		})
 	}
 	for _, cleared := range p.Cleared {
 		if isKnown(cleared.Run) {

@@ -82,7 +82,12 @@ func readOverdueRequests(ctx context.Context, q querier, now inspection.Instant)
 		gap := r.Gap(why, received)
 		gap.Received = received
 		// Dated by the request, or it would outrank an inspection that was made since.
-		gap.At = inspection.CaptureTime{Earliest: made, Latest: made, Taken: made, Received: made}
+		gap.At = inspection.CaptureTime{
+			Earliest: made,
+			Latest:   made,
+			Taken:    made,
+			Received: made,
+		}
 		return gap, err
 	}, "SELECT run_id, line, station, serial, recipe, received, made FROM open_requests WHERE deadline <= ?1 LIMIT ?2",
 		int64(now), closeBatch)

@@ -39,7 +39,15 @@ const unreleased = `FROM restores r WHERE r.revision = (SELECT max(revision) FRO
 // since.
 func heldAfterRestore(ctx context.Context, q querier, p *inspection.Part) (bool, error) {
 	taken, _ := p.Order.Began()
-	found, err := readAll(ctx, q, scanValue[int], "SELECT 1 "+unreleased+" AND (r.revision >= ?2 OR r.instant > ?3)", p.Serial, p.Number, int64(taken))
+	found, err := readAll(
+		ctx,
+		q,
+		scanValue[int],
+		"SELECT 1 "+unreleased+" AND (r.revision >= ?2 OR r.instant > ?3)",
+		p.Serial,
+		p.Number,
+		int64(taken),
+	)
 	return len(found) > 0, err
 }
 
@@ -60,18 +68,38 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 			return err
 		}
 		if len(last) == 0 {
-			return fmt.Errorf("%w: the store was not restored, so no part is held: 'assay interlock' says why one may not pass", inspection.ErrRefused)
+			return fmt.Errorf(
+				"%w: the store was not restored, so no part is held: 'assay interlock' says why one may not pass",
+				inspection.ErrRefused,
+			)
 		}
 		for _, serial := range serials {
-			runs, err := readAll(t.ctx, t, scanValue[int], "SELECT 1 FROM parts WHERE serial = ?1 AND serial <> '' LIMIT 1", serial)
+			runs, err := readAll(
+				t.ctx,
+				t,
+				scanValue[int],
+				"SELECT 1 FROM parts WHERE serial = ?1 AND serial <> '' LIMIT 1",
+				serial,
+			)
 			if err != nil {
 				return err
 			}
 			if len(runs) == 0 && !r.All {
-				return fmt.Errorf("serial %q: %w: check its spelling, or measure the part again", serial, inspection.ErrNotFound)
+				return fmt.Errorf(
+					"serial %q: %w: check its spelling, or measure the part again",
+					serial,
+					inspection.ErrNotFound,
+				)
 			}
-			if _, err := t.exec(`INSERT INTO releases (restore_revision, serial, author, reason, at) VALUES (?1, ?2, ?3, ?4, ?5)
-				ON CONFLICT DO NOTHING`, last[0], serial, r.By, r.Reason, s.cfg.Now().UnixMicro()); err != nil {
+			if _, err := t.exec(
+				`INSERT INTO releases (restore_revision, serial, author, reason, at) VALUES (?1, ?2, ?3, ?4, ?5)
+				ON CONFLICT DO NOTHING`,
+				last[0],
+				serial,
+				r.By,
+				r.Reason,
+				s.cfg.Now().UnixMicro(),
+			); err != nil {
 				return err
 			}
 		}
@@ -95,7 +123,9 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 		return one(rows, timeColumn{&at}, &evidence)
 	})
 	switch {
-	case errors.Is(err, sql.ErrNoRows), errors.Is(err, inspection.ErrNotReady), err == nil && s.cfg.Now().Sub(at) > restoreWarningFor:
+	case errors.Is(err, sql.ErrNoRows),
+		errors.Is(err, inspection.ErrNotReady),
+		err == nil && s.cfg.Now().Sub(at) > restoreWarningFor:
 		return nil
 	case err != nil:
 		return []string{fmt.Sprintf("cannot read whether the store was restored: %v", err)}

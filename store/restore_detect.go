@@ -108,13 +108,19 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	evidence, starts := found.evidence(recorded), max(found.starts, recorded.starts)+1
+	evidence := found.evidence(recorded)
+	starts := max(found.starts, recorded.starts) + 1
 	restored := evidence != "" && revision > 0
 	err = s.w.transact(ctx, func(t *tx) error {
 		if err := t.beginHistory(); err != nil {
 			return err
 		}
-		if _, err := t.exec("UPDATE database_file SET file_id = ?1, starts = ?2", found.id, starts); err != nil || !restored {
+		if _, err := t.exec(
+			"UPDATE database_file SET file_id = ?1, starts = ?2",
+			found.id,
+			starts,
+		); err != nil ||
+			!restored {
 			return err
 		}
 		return t.recordRestore(evidence, s.cfg.Now())
@@ -124,7 +130,11 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}
 	switch {
 	case err == nil && restored:
-		s.log.Warn("the store was restored: earlier parts need a new measurement or 'assay release'", "evidence", evidence)
+		s.log.Warn(
+			"the store was restored: earlier parts need a new measurement or 'assay release'",
+			"evidence",
+			evidence,
+		)
 	case errors.Is(err, inspection.ErrDiskFull) && !restored: // the node must start to make space
 		s.log.Warn("this start is not recorded", "error", err)
 		return nil

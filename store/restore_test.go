@@ -21,7 +21,9 @@ import (
 func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspection.Verdict) {
 	t.Helper()
 	e := storetest.Entry(60*run, v)
-	e.Frame.Serial, e.Frame.RunID, e.Image.XXH128 = serial, fmt.Sprint(run), fmt.Sprintf("%032x", run)
+	e.Frame.Serial = serial
+	e.Frame.RunID = fmt.Sprint(run)
+	e.Image.XXH128 = fmt.Sprintf("%032x", run)
 	e.Frame.Capture.Received = time.Now()
 	noError(t, s.Commit(t.Context(), []inspection.Entry{e}))
 }
@@ -63,7 +65,8 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 		"a folder with its journal": {backup: copyByHand, restore: store.Copy},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, backup := t.TempDir(), t.TempDir()
+			dir := t.TempDir()
+			backup := t.TempDir()
 			s := open(t, dir)
 			measureRun(t, s, 1, "A", inspection.Pass)
 			if c.stopped {
@@ -117,7 +120,9 @@ func TestARestartARenameAndAChmodAreNoRestore(t *testing.T) {
 }
 
 func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
-	first, second, third := t.TempDir(), t.TempDir(), t.TempDir()
+	first := t.TempDir()
+	second := t.TempDir()
+	third := t.TempDir()
 	s := open(t, first)
 	measureRun(t, s, 1, "A", inspection.Pass)
 	measureRun(t, s, 2, "B", inspection.Pass)
@@ -125,8 +130,11 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	noError(t, store.Copy(t.Context(), first, second))
 	s = open(t, second)
 	for _, r := range []inspection.Release{
-		{All: true, By: "root", Reason: " "}, {All: true, Reason: "r"}, {By: "root", Reason: "r"},
-		{Serials: []string{""}, By: "root", Reason: "r"}, {Serials: []string{"B", "typo"}, By: "root", Reason: "r"},
+		{All: true, By: "root", Reason: " "},
+		{All: true, Reason: "r"},
+		{By: "root", Reason: "r"},
+		{Serials: []string{""}, By: "root", Reason: "r"},
+		{Serials: []string{"B", "typo"}, By: "root", Reason: "r"},
 	} {
 		if err := s.ReleaseParts(t.Context(), r); err == nil {
 			t.Errorf("%+v is accepted", r)
@@ -147,7 +155,8 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 }
 
 func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
-	dir, backup := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	backup := t.TempDir()
 	s := open(t, dir)
 	poll := func(after, want string) string {
 		t.Helper()
@@ -176,9 +185,15 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	}
 	for cursor, remedy := range map[string]string{lost: fork, unknown: "0", "2": "0"} {
 		_, parts := s.PartsAfter(t.Context(), inspection.PartChanges{After: cursor}, inspection.PartQuery{})
-		results := s.Watch(t.Context(), cursor, inspection.Query{}, func(inspection.Result, string) error { return errors.New("a result") })
+		results := s.Watch(
+			t.Context(),
+			cursor,
+			inspection.Query{},
+			func(inspection.Result, string) error { return errors.New("a result") },
+		)
 		for _, err := range []error{parts, results} {
-			if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), fmt.Sprintf("continue with cursor %q", remedy)) {
+			if !errors.Is(err, inspection.ErrInvalid) ||
+				!strings.Contains(err.Error(), fmt.Sprintf("continue with cursor %q", remedy)) {
 				t.Errorf("cursor %s: got %v, want to be sent to %s", cursor, err, remedy)
 			}
 		}
@@ -187,12 +202,20 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 }
 
 func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
-	dir, backup := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	backup := t.TempDir()
 	s := open(t, dir)
-	openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond}).Keep(withImage(t, s, 1, inspection.Fail, 100, nil))
+	openImages(
+		t,
+		s,
+		store.ImagesConfig{SyncEvery: time.Millisecond},
+	).Keep(withImage(t, s, 1, inspection.Fail, 100, nil))
 	until(t, "the image is kept", func() bool { return state(t, s, 1) == inspection.ImageKept })
 	noError(t, store.Copy(t.Context(), dir, backup))
-	if info, err := os.Stat(filepath.Join(backup, "assay.db")); err != nil || info.Mode().Perm() != 0o600 || len(files(t, backup)) != 1 {
+	if info, err := os.Stat(
+		filepath.Join(backup, "assay.db"),
+	); err != nil || info.Mode().Perm() != 0o600 ||
+		len(files(t, backup)) != 1 {
 		t.Errorf("got database %v, %v and images %v; want mode 0600 and one image", info, err, files(t, backup))
 	}
 	noError(t, os.Truncate(filepath.Join(backup, "assay.db"), 0))

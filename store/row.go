@@ -28,7 +28,14 @@ const judgementBits = 20
 
 // judgementsOf is the range of n of a result's judgements.
 func judgementsOf(result string) string {
-	return fmt.Sprintf("BETWEEN (%s << %d) AND (%s << %d) + %d", result, judgementBits, result, judgementBits, 1<<judgementBits-1)
+	return fmt.Sprintf(
+		"BETWEEN (%s << %d) AND (%s << %d) + %d",
+		result,
+		judgementBits,
+		result,
+		judgementBits,
+		1<<judgementBits-1,
+	)
 }
 
 // resultColumns are read by scanResult, in this order.
@@ -95,16 +102,58 @@ func scanResult(rows *sql.Rows) (*row, error) {
 	var r row
 	var seq, budget int64
 	var encoder sql.NullInt64
-	f, im, e := &r.Frame, &r.Image, &r.Effective
-	err := rows.Scan(&r.n, &im.Node, &r.ID, &f.Key.Line, &f.Key.Station, &f.Key.Camera, &f.Key.Session, &seq, &r.stub, &f.Attempt,
-		&f.View, &f.Reference, &f.Serial, &f.RunID, &f.Lot, &f.WorkOrder, &f.Product, &f.Recipe, timeColumn{&f.CapturedAt},
-		&encoder, &budget, &f.Simulated, textColumn{&im.Format}, &im.PixelFormat, &im.Width, &im.Height, &im.Stride, &im.Size,
-		&im.SHA256, &im.Ref, &r.imageState, textColumn{&e.Verdict}, textColumn{&e.Source}, &e.Reason,
-		timeColumn{&r.Received}, timeColumn{&r.Recorded}, &r.Revision, &im.XXH128, &r.part, &r.duplicate, &r.Superseded)
+	f := &r.Frame
+	im := &r.Image
+	e := &r.Effective
+	err := rows.Scan(
+		&r.n,
+		&im.Node,
+		&r.ID,
+		&f.Key.Line,
+		&f.Key.Station,
+		&f.Key.Camera,
+		&f.Key.Session,
+		&seq,
+		&r.stub,
+		&f.Attempt,
+		&f.View,
+		&f.Reference,
+		&f.Serial,
+		&f.RunID,
+		&f.Lot,
+		&f.WorkOrder,
+		&f.Product,
+		&f.Recipe,
+		timeColumn{&f.CapturedAt},
+		&encoder,
+		&budget,
+		&f.Simulated,
+		textColumn{&im.Format},
+		&im.PixelFormat,
+		&im.Width,
+		&im.Height,
+		&im.Stride,
+		&im.Size,
+		&im.SHA256,
+		&im.Ref,
+		&r.imageState,
+		textColumn{&e.Verdict},
+		textColumn{&e.Source},
+		&e.Reason,
+		timeColumn{&r.Received},
+		timeColumn{&r.Recorded},
+		&r.Revision,
+		&im.XXH128,
+		&r.part,
+		&r.duplicate,
+		&r.Superseded,
+	)
 	if err != nil {
 		return nil, fmt.Errorf("read a result: %w", err)
 	}
-	f.Key.Seq, f.Budget, r.Number = uint64(seq), time.Duration(budget), r.n
+	f.Key.Seq = uint64(seq)
+	f.Budget = time.Duration(budget)
+	r.Number = r.n
 	if encoder.Valid {
 		f.Encoder = &encoder.Int64
 	}
@@ -116,7 +165,13 @@ func scanResult(rows *sql.Rows) (*row, error) {
 	if im.State == inspection.ImagePending {
 		im.Ref = "" // the file does not exist yet
 	}
-	f.Image = inspection.Image{Format: im.Format, PixelFormat: im.PixelFormat, Width: im.Width, Height: im.Height, Stride: im.Stride}
+	f.Image = inspection.Image{
+		Format:      im.Format,
+		PixelFormat: im.PixelFormat,
+		Width:       im.Width,
+		Height:      im.Height,
+		Stride:      im.Stride,
+	}
 	return &r, nil
 }
 
@@ -137,7 +192,13 @@ func each(rows *sql.Rows, fn func() error) (err error) {
 
 // readAll runs a query and scans each of its rows. It returns all rows or, with an error, none: a scan fails whenever
 // the caller's context ends, and half a list must not reach anybody.
-func readAll[T any](ctx context.Context, q querier, scan func(*sql.Rows) (T, error), query string, args ...any) ([]T, error) {
+func readAll[T any](
+	ctx context.Context,
+	q querier,
+	scan func(*sql.Rows) (T, error),
+	query string,
+	args ...any,
+) ([]T, error) {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
 		return nil, err
@@ -185,7 +246,8 @@ func loadEvidence(ctx context.Context, q querier, rs []*row, d depth) error {
 	byN := make(map[int64]*row, len(rs))
 	ns := make([]int64, len(rs))
 	for i, r := range rs {
-		byN[r.n], ns[i] = r, r.n
+		byN[r.n] = r
+		ns[i] = r.n
 	}
 	list, err := json.Marshal(ns)
 	if err != nil {
@@ -206,9 +268,13 @@ func readJudgements(ctx context.Context, q querier, list string, byN map[int64]*
 	if d == withHeatmapPNG {
 		pngColumn = "j.heatmap_png"
 	}
-	rows, err := q.QueryContext(ctx, `SELECT j.result, j.role, j.verdict, j.source, j.reason, j.detail, j.defects, j.facts, j.timings, j.model_name,
+	rows, err := q.QueryContext(
+		ctx,
+		`SELECT j.result, j.role, j.verdict, j.source, j.reason, j.detail, j.defects, j.facts, j.timings, j.model_name,
 			j.model_version, j.model_digest, j.recipe_name, j.recipe_revision, j.recipe_digest, j.node, j.at, j.heatmap, `+pngColumn+`
-		FROM json_each(?1) l CROSS JOIN judgements j ON j.n `+judgementsOf("l.value")+` ORDER BY j.n`, list)
+		FROM json_each(?1) l CROSS JOIN judgements j ON j.n `+judgementsOf("l.value")+` ORDER BY j.n`,
+		list,
+	)
 	if err != nil {
 		return fmt.Errorf("read judgements: %w", err)
 	}
@@ -216,9 +282,29 @@ func readJudgements(ctx context.Context, q querier, list string, byN map[int64]*
 		var n int64
 		var j inspection.Judgement
 		var png []byte
-		if err := rows.Scan(&n, textColumn{&j.Role}, textColumn{&j.Verdict}, textColumn{&j.Source}, &j.Reason, &j.Detail,
-			jsonColumn{&j.Defects}, jsonColumn{&j.Facts}, jsonColumn{&j.Timings}, &j.Model.Name, &j.Model.Version, &j.Model.Digest,
-			&j.Recipe.Name, &j.Recipe.Revision, &j.Recipe.Digest, &j.Node, timeColumn{&j.At}, jsonColumn{&j.Heatmap}, &png); err != nil {
+		if err := rows.Scan(
+			&n,
+			textColumn{&j.Role},
+			textColumn{&j.Verdict},
+			textColumn{&j.Source},
+			&j.Reason,
+			&j.Detail,
+			jsonColumn{
+				&j.Defects,
+			},
+			jsonColumn{&j.Facts},
+			jsonColumn{&j.Timings},
+			&j.Model.Name,
+			&j.Model.Version,
+			&j.Model.Digest,
+			&j.Recipe.Name,
+			&j.Recipe.Revision,
+			&j.Recipe.Digest,
+			&j.Node,
+			timeColumn{&j.At},
+			jsonColumn{&j.Heatmap},
+			&png,
+		); err != nil {
 			return fmt.Errorf("read a judgement: %w", err)
 		}
 		if j.Heatmap != nil {
@@ -250,16 +336,35 @@ func readAnnounced(ctx context.Context, q querier, list string, byN map[int64]*r
 }
 
 func readDispositions(ctx context.Context, q querier, list string, byN map[int64]*row) error {
-	rows, err := q.QueryContext(ctx, `SELECT result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk FROM dispositions
-		WHERE result IN (SELECT value FROM json_each(?1)) ORDER BY result, n`, list)
+	rows, err := q.QueryContext(
+		ctx,
+		`SELECT result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk FROM dispositions
+		WHERE result IN (SELECT value FROM json_each(?1)) ORDER BY result, n`,
+		list,
+	)
 	if err != nil {
 		return fmt.Errorf("read dispositions: %w", err)
 	}
 	return each(rows, func() error {
 		var n int64
 		var d inspection.Disposition
-		if err := rows.Scan(&n, &d.ID, &d.Kind, &d.Judgement, &d.DefectID, &d.Of, &d.Class, &d.Code, jsonColumn{&d.Box}, &d.Blind,
-			&d.Operator, &d.Comment, timeColumn{&d.At}, &d.Revision, &d.Bulk); err != nil {
+		if err := rows.Scan(
+			&n,
+			&d.ID,
+			&d.Kind,
+			&d.Judgement,
+			&d.DefectID,
+			&d.Of,
+			&d.Class,
+			&d.Code,
+			jsonColumn{&d.Box},
+			&d.Blind,
+			&d.Operator,
+			&d.Comment,
+			timeColumn{&d.At},
+			&d.Revision,
+			&d.Bulk,
+		); err != nil {
 			return fmt.Errorf("read a disposition: %w", err)
 		}
 		byN[n].Dispositions = append(byN[n].Dispositions, d)
@@ -327,7 +432,13 @@ func (r *judgementRow) same(other inspection.Judgement) bool {
 		return false
 	}
 	a, b := r.Judgement, other
-	return a.Verdict == b.Verdict && a.Source == b.Source && a.Reason == b.Reason && a.Detail == b.Detail && a.Model == b.Model &&
-		a.Recipe == b.Recipe && a.Node == b.Node && micros(a.At) == micros(b.At) &&
-		r.defects == o.defects && r.facts == o.facts && r.timings == o.timings && r.heatmap == o.heatmap
+	return a.Verdict == b.Verdict && a.Source == b.Source && a.Reason == b.Reason && a.Detail == b.Detail &&
+		a.Model == b.Model &&
+		a.Recipe == b.Recipe &&
+		a.Node == b.Node &&
+		micros(a.At) == micros(b.At) &&
+		r.defects == o.defects &&
+		r.facts == o.facts &&
+		r.timings == o.timings &&
+		r.heatmap == o.heatmap
 }

@@ -27,11 +27,21 @@ type member struct {
 // member describes an entry's frame.
 func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
 	if it.imported {
-		return member{frame: f, received: receivedAt(it.Received, now), imported: true, at: inspection.CaptureTime{Latest: t.w.timeline.now()}}
+		return member{
+			frame:    f,
+			received: receivedAt(it.Received, now),
+			imported: true,
+			at:       inspection.CaptureTime{Latest: t.w.timeline.now()},
+		}
 	}
 	return member{
-		frame: f, spec: it.Part, judged: it.Judgement, xxh128: it.Image.XXH128, received: receivedAt(it.Received, now),
-		at: t.w.timeline.Load().placeEntry(it.Entry), inferred: it.inferred,
+		frame:    f,
+		spec:     it.Part,
+		judged:   it.Judgement,
+		xxh128:   it.Image.XXH128,
+		received: receivedAt(it.Received, now),
+		at:       t.w.timeline.Load().placeEntry(it.Entry),
+		inferred: it.inferred,
 	}
 }
 
@@ -76,7 +86,9 @@ func (t *tx) runOf(m member) (to placement, err error) {
 		if to.part != nil && !m.inferred && !to.part.accepts(m) {
 			to.part = nil
 		}
-	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool { return r.Order.Includes(m.at.Taken) }); i >= 0 {
+	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool {
+		return r.Order.Includes(m.at.Taken)
+	}); i >= 0 {
 		to.part = to.others[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
@@ -109,16 +121,28 @@ func (w *writer) hasCarriers(k inspection.FrameKey) bool {
 }
 
 func (t *tx) newRun(m member) *partRow {
-	f, at := m.frame, time.UnixMicro(m.received).UTC()
-	serial, wait := f.Serial, m.timeout()
+	f := m.frame
+	at := time.UnixMicro(m.received).UTC()
+	serial := f.Serial
+	wait := m.timeout()
 	if inspection.IsNoRead(serial, t.w.noRead) {
 		serial = "" // or all parts that could not be read would be one
 	}
-	return &partRow{earliest: at, deadline: m.at.Received.Add(wait), Part: inspection.Part{
-		Line: f.Key.Line, Station: f.Key.Station, Serial: serial, RunID: f.RunID, Run: 1, First: at, Until: at.Add(wait),
-		Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
-		Carrier: t.w.hasCarriers(f.Key),
-	}}
+	return &partRow{
+		earliest: at,
+		deadline: m.at.Received.Add(wait),
+		Part: inspection.Part{
+			Line:    f.Key.Line,
+			Station: f.Key.Station,
+			Serial:  serial,
+			RunID:   f.RunID,
+			Run:     1,
+			First:   at,
+			Until:   at.Add(wait),
+			Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
+			Carrier: t.w.hasCarriers(f.Key),
+		},
+	}
 }
 
 // observe notes when a frame of a run was taken.
@@ -211,7 +235,9 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 	all := append(slices.Clip(others), p)
 	supersede := func(r *partRow, by []*partRow) {
 		r.supersededBy = 0
-		if i := slices.IndexFunc(by, func(b *partRow) bool { return b != r && b.Supersedes(&r.Part) }); i >= 0 {
+		if i := slices.IndexFunc(by, func(b *partRow) bool {
+			return b != r && b.Supersedes(&r.Part)
+		}); i >= 0 {
 			r.supersededBy = by[i].n
 		}
 	}
@@ -233,7 +259,9 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 
 // numberRun gives a new run the next number, or that of a run that was taken after it, which moves up.
 func numberRun(p *partRow, others []*partRow) {
-	p.Run = 1 + slices.MaxFunc(others, func(a, b *partRow) int { return cmp.Compare(a.Run, b.Run) }).Run
+	p.Run = 1 + slices.MaxFunc(others, func(a, b *partRow) int {
+		return cmp.Compare(a.Run, b.Run)
+	}).Run
 	for _, r := range others {
 		if r.Order.Start > p.Order.Start || p.Order.NumberedBefore(&r.Order) {
 			p.Run = min(p.Run, r.Run)

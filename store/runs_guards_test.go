@@ -55,7 +55,8 @@ var singleGuards = map[string]func(s *station){
 	"an image comes again as another view": func(s *station) {
 		old := s.measure("1", good)
 		s.measure("2", notJudged)
-		old.run, old.view = "3", "bottom"
+		old.run = "3"
+		old.view = "bottom"
 		s.upload(old, undated)
 		s.want(false, "nothing was measured since the fallback")
 	},
@@ -68,7 +69,9 @@ var singleGuards = map[string]func(s *station){
 	},
 	"one of two cameras in conflict is restarted": func(s *station) {
 		other := s.take("", good)
-		other.serial, other.session, other.host = "B", "two", "10.0.0.10"
+		other.serial = "B"
+		other.session = "two"
+		other.host = "10.0.0.10"
 		s.send(other, byAge)
 		s.measure("1", notJudged)
 		s.conns["one"].Close()
@@ -93,7 +96,9 @@ var singleGuards = map[string]func(s *station){
 		s.must(err)
 		s.nodeSkew = to1970
 		s.restart(time.Hour)
-		if at := s.store.CaptureTime(inspection.Capture{Received: time.Now(), Age: time.Minute}); at.Latest < order.Since {
+		if at := s.store.CaptureTime(
+			inspection.Capture{Received: time.Now(), Age: time.Minute},
+		); at.Latest < order.Since {
 			s.t.Errorf("an image of the downtime counts as surely taken before the changeover")
 		}
 	},
@@ -113,7 +118,8 @@ func TestTheDatabasesClockIsSetWhileNoNodeRuns(t *testing.T) {
 	for _, hours := range []int{-1, 1} {
 		serial := fmt.Sprint("SN", hours)
 		old := entryAt("A", serial, good)
-		old.Key.Session, old.Frame.Key.Session = "two", "two"
+		old.Key.Session = "two"
+		old.Frame.Key.Session = "two"
 		a.measure("A", serial, bad)
 		a.stop()
 		execShared(t, db, fmt.Sprintf("UPDATE server SET clock_offset = clock_offset + %d", hours*3600e6))

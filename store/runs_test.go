@@ -153,10 +153,18 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 					s.cameraSkew = skew
 					play(s)
 					s.want(false, "the part is bad")
-					events, err := s.store.PartsAfter(background, inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{Serial: "A"})
+					events, err := s.store.PartsAfter(
+						background,
+						inspection.PartChanges{After: "0", Events: true},
+						inspection.PartQuery{Serial: "A"},
+					)
 					s.must(err)
 					if last := events.Parts[len(events.Parts)-1]; last.Verdict != bad || last.Replaced {
-						s.t.Errorf("the last that an MES receives is %s, replaced %v; want the FAIL", last.Verdict, last.Replaced)
+						s.t.Errorf(
+							"the last that an MES receives is %s, replaced %v; want the FAIL",
+							last.Verdict,
+							last.Replaced,
+						)
 					}
 					for range 2 { // a camera's offset is known from its second image on
 						s.wait(time.Minute)
@@ -259,8 +267,17 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 func TestAnUnreadCodeOpensNoGate(t *testing.T) {
 	atStation(t, emptyStore(t), func(s *station) {
 		for serial, yes := range map[string]bool{
-			"NoRead": false, "no read": false, "<NO_READ>": false, "ERROR": false, "?": false, "????": false, "BR": false,
-			"BR-1": true, "ERROR7": true, "0": true, "序列": true,
+			"NoRead":    false,
+			"no read":   false,
+			"<NO_READ>": false,
+			"ERROR":     false,
+			"?":         false,
+			"????":      false,
+			"BR":        false,
+			"BR-1":      true,
+			"ERROR7":    true,
+			"0":         true,
+			"序列":        true,
 		} {
 			im := s.take("", good)
 			im.serial = serial
@@ -317,7 +334,11 @@ func drawSteps(rt *rapid.T, views int) []string {
 	step := rapid.SampledFrom([]string{"deliver", "measure", "pause", "repeat", "decide", "repair", "clock", "restart"})
 	steps := []string{"measure", "measure", "measure"}
 	for range 3 {
-		steps = slices.Concat(steps, slices.Repeat([]string{"deliver"}, views), rapid.SliceOfN(step, 0, 4).Draw(rt, "steps"))
+		steps = slices.Concat(
+			steps,
+			slices.Repeat([]string{"deliver"}, views),
+			rapid.SliceOfN(step, 0, 4).Draw(rt, "steps"),
+		)
 	}
 	return append(steps, "pause", "repeat", "repeat")
 }
@@ -325,7 +346,8 @@ func drawSteps(rt *rapid.T, views int) []string {
 func playAnyOrder(rt *rapid.T, s *station) {
 	skews := rapid.SampledFrom([]time.Duration{0, time.Hour, -time.Hour, to1970})
 	pauses := rapid.SampledFrom([]time.Duration{3 * time.Second, 31 * time.Second, 7 * time.Minute})
-	s.views, s.cameraSkew = []string{"top", "bottom"}[:rapid.IntRange(1, 2).Draw(rt, "views")], skews.Draw(rt, "camera clock")
+	s.views = []string{"top", "bottom"}[:rapid.IntRange(1, 2).Draw(rt, "views")]
+	s.cameraSkew = skews.Draw(rt, "camera clock")
 	// Other parts keep the line running: a camera's usual offset is that of its usual images.
 	pause := func(d time.Duration) {
 		s.wait(d)
@@ -362,13 +384,18 @@ func playAnyOrder(rt *rapid.T, s *station) {
 			}
 		case step == "deliver":
 			i := len(waiting) - 1 - rapid.IntRange(0, len(waiting)-1).Draw(rt, "which")
-			ids, arrived = append(ids, s.upload(waiting[i], dated(rapid.IntRange(0, 1).Draw(rt, "dated")))), append(arrived, waiting[i])
+			ids = append(ids, s.upload(waiting[i], dated(rapid.IntRange(0, 1).Draw(rt, "dated"))))
+			arrived = append(arrived, waiting[i])
 			waiting = slices.Delete(waiting, i, i+1)
 		case step == "repeat" && len(arrived) > 0:
 			s.upload(rapid.SampledFrom(arrived).Draw(rt, "which"), undated)
 		case step == "decide" && len(arrived) > 0:
-			i, v := rapid.IntRange(0, len(ids)-1).Draw(rt, "which"), rapid.SampledFrom([]inspection.Verdict{good, bad}).Draw(rt, "as")
-			s.decide(ids[i], map[inspection.Verdict]inspection.DispositionKind{good: inspection.JudgedGood, bad: inspection.JudgedBad}[v])
+			i := rapid.IntRange(0, len(ids)-1).Draw(rt, "which")
+			v := rapid.SampledFrom([]inspection.Verdict{good, bad}).Draw(rt, "as")
+			s.decide(
+				ids[i],
+				map[inspection.Verdict]inspection.DispositionKind{good: inspection.JudgedGood, bad: inspection.JudgedBad}[v],
+			)
 			judged[arrived[i].pixels] = v
 		case step == "repair" && len(arrived) > 0:
 			s.repair()

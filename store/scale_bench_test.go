@@ -47,11 +47,19 @@ func scaleEntry(day, i int, received time.Time) inspection.Entry {
 	if i%50 == 0 {
 		e = storetest.Entry(uint64(i+1), inspection.Fail)
 	}
-	e.Key.Line, e.Key.Session, e.Received = scaleLine(day, i/2), fmt.Sprintf("%03d", day), received
-	e.Part.Views, e.Image.State, e.Image.XXH128 = []string{"top", "bottom"}, inspection.ImageShed, fmt.Sprintf("%032d", i)
+	e.Key.Line = scaleLine(day, i/2)
+	e.Key.Session = fmt.Sprintf("%03d", day)
+	e.Received = received
+	e.Part.Views = []string{"top", "bottom"}
+	e.Image.State = inspection.ImageShed
+	e.Image.XXH128 = fmt.Sprintf("%032d", i)
 	f := e.Frame
-	f.Key, f.View, f.RunID, f.WorkOrder = e.Key, e.Part.Views[i%2], "", ""
-	f.Serial, f.Lot = fmt.Sprintf("%03d-%04d", day, i/2), fmt.Sprintf("%03d-%02d", day, i/lotResults)
+	f.Key = e.Key
+	f.View = e.Part.Views[i%2]
+	f.RunID = ""
+	f.WorkOrder = ""
+	f.Serial = fmt.Sprintf("%03d-%04d", day, i/2)
+	f.Lot = fmt.Sprintf("%03d-%02d", day, i/lotResults)
 	return e
 }
 
@@ -82,7 +90,8 @@ func openScale(b *testing.B, cfg store.Config, days int) scaleStore {
 }
 
 func copyFirstDay(b *testing.B, s *store.Store, day int) {
-	n, later := day*dayResults, scaleDay(day).Sub(scaleDay(0))
+	n := day * dayResults
+	later := scaleDay(day).Sub(scaleDay(0))
 	changed := map[string]string{"line": "replace(line, 'L0', 'L4')", "judgements.n": fmt.Sprint("n + ", n<<20)}
 	for columns, expression := range map[string]string{
 		"n result part revision event":    fmt.Sprint("# + ", n),
@@ -96,10 +105,16 @@ func copyFirstDay(b *testing.B, s *store.Store, day int) {
 		}
 	}
 	statements := []string{fmt.Sprintf("UPDATE changes SET revision = %[1]d, counted = %[1]d", n+dayResults)}
-	rows, steps := fmt.Sprint("n <= ", dayResults), fmt.Sprint("step < ", scaleDay(1).Unix())
+	rows := fmt.Sprint("n <= ", dayResults)
+	steps := fmt.Sprint("step < ", scaleDay(1).Unix())
 	for _, t := range [][2]string{
-		{"results", rows}, {"parts", rows}, {"judgements", fmt.Sprint("n <= ", dayResults<<20)},
-		{"called_defects", fmt.Sprint("result <= ", dayResults)}, {"stats_parts", steps}, {"stats_defects", steps}, {"stats_locations", steps},
+		{"results", rows},
+		{"parts", rows},
+		{"judgements", fmt.Sprint("n <= ", dayResults<<20)},
+		{"called_defects", fmt.Sprint("result <= ", dayResults)},
+		{"stats_parts", steps},
+		{"stats_defects", steps},
+		{"stats_locations", steps},
 	} {
 		columns, err := s.ColumnsForTest(b.Context(), t[0])
 		check(b, err)
@@ -155,7 +170,12 @@ func (s scaleStore) recordLive(ctx context.Context, b *testing.B, before int64) 
 			return
 		}
 	}
-	fmt.Printf("the store with %d results recorded %d more, at %.1f frames/s\n", before, sent, float64(sent)/time.Since(began).Seconds())
+	fmt.Printf(
+		"the store with %d results recorded %d more, at %.1f frames/s\n",
+		before,
+		sent,
+		float64(sent)/time.Since(began).Seconds(),
+	)
 }
 
 // BenchmarkScale is "make bench-scale". SCALE_DIR keeps the large SQLite store for the next run.
@@ -187,22 +207,42 @@ func compareScale(b *testing.B, small, large store.Config) {
 
 // compareQueries asks about the last days. The stores take turns, so that other work on the machine hits them alike.
 func compareQueries(b *testing.B, stores []scaleStore, title string, days, samples int, bar float64) {
-	fmt.Printf("\n%-20s %10s %10s %10s %10s %10s\n", title, "p50 small", "p50 large", "p99 small", "p99 large", "p99 ratio")
+	fmt.Printf(
+		"\n%-20s %10s %10s %10s %10s %10s\n",
+		title,
+		"p50 small",
+		"p50 large",
+		"p99 small",
+		"p99 large",
+		"p99 ratio",
+	)
 	for _, q := range scaleQueries {
 		var ms [2][]float64
 		for start := time.Now(); len(ms[0]) < samples || time.Since(start) < 3*time.Second; {
 			part := rand.IntN(dayResults / 2)
 			for _, i := range rand.Perm(2) {
-				day, began := stores[i].days-1-rand.IntN(min(days, stores[i].days)), time.Now()
+				day := stores[i].days - 1 - rand.IntN(min(days, stores[i].days))
+				began := time.Now()
 				if right, err := q.ask(b.Context(), stores[i], day, part); err != nil || !right {
 					b.Fatalf("%s, part %d of day %d: wrong answer, error %v", q.name, part, day, err)
 				}
 				ms[i] = append(ms[i], time.Since(began).Seconds()*1000)
 			}
 		}
-		at := func(i, percent int) float64 { slices.Sort(ms[i]); return ms[i][len(ms[i])*percent/100] }
+		at := func(i, percent int) float64 {
+			slices.Sort(ms[i])
+			return ms[i][len(ms[i])*percent/100]
+		}
 		ratio := at(1, 99) / at(0, 99)
-		fmt.Printf("%-20s %10.2f %10.2f %10.2f %10.2f %10.2f\n", q.name, at(0, 50), at(1, 50), at(0, 99), at(1, 99), ratio)
+		fmt.Printf(
+			"%-20s %10.2f %10.2f %10.2f %10.2f %10.2f\n",
+			q.name,
+			at(0, 50),
+			at(1, 50),
+			at(0, 99),
+			at(1, 99),
+			ratio,
+		)
 		if ratio > bar {
 			b.Errorf("%s: p99 is %.2f times as long in the large store, want at most %v", q.name, ratio, bar)
 		}

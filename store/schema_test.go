@@ -36,7 +36,8 @@ func column(t *testing.T, q querier, query string) (values []string) {
 
 func TestSchemasMatch(t *testing.T) {
 	// tables that SQLite does not need
-	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', 'expired_images'"
+	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
+		"'expired_images'"
 	// results.changed only carries a CHECK.
 	lite := column(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')

@@ -81,7 +81,8 @@ func (s *seqCache) writing(items []item) (done func()) {
 	defer s.mu.Unlock()
 	touched := make([]*sessionSeq, 0, 4)
 	for i := range items {
-		key, last := items[i].Key, items[i].Key.Seq
+		key := items[i].Key
+		last := items[i].Key.Seq
 		if d := items[i].Drop; d != nil {
 			key, last = d.Key, d.Last
 		}
@@ -152,7 +153,9 @@ const idPrefix = 16
 func (s *Store) lastSeq(ctx context.Context, key inspection.FrameKey) (last uint64, err error) {
 	prefix := string(key.ID()[:idPrefix])
 	var id string
-	err = s.nodePool.db.QueryRowContext(ctx, "SELECT id FROM results WHERE id > ?1 AND id < ?1 || 'g' ORDER BY id DESC LIMIT 1", prefix).Scan(&id)
+	err = s.nodePool.db.QueryRowContext(ctx, "SELECT id FROM results WHERE id > ?1 AND id < ?1 || 'g' ORDER BY id "+
+		"DESC LIMIT 1", prefix).
+		Scan(&id)
 	if errors.Is(err, sql.ErrNoRows) {
 		return 0, nil
 	}

@@ -16,13 +16,25 @@ import (
 )
 
 func seenKey(session int, seq uint64) inspection.FrameKey {
-	return inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: fmt.Sprint(session), Seq: seq}
+	return inspection.FrameKey{
+		Line:    "l",
+		Station: "s",
+		Camera:  "c",
+		Session: fmt.Sprint(session),
+		Seq:     seq,
+	}
 }
 
 func seenEntry(key inspection.FrameKey) inspection.Entry {
-	return inspection.Entry{Key: key, Frame: &inspection.Frame{Key: key}, Judgement: &inspection.Judgement{
-		Verdict: inspection.Pass, Source: inspection.SourceModel, Model: inspection.ModelRef{Digest: "d"},
-	}}
+	return inspection.Entry{
+		Key:   key,
+		Frame: &inspection.Frame{Key: key},
+		Judgement: &inspection.Judgement{
+			Verdict: inspection.Pass,
+			Source:  inspection.SourceModel,
+			Model:   inspection.ModelRef{Digest: "d"},
+		},
+	}
 }
 
 // TestSeqCacheAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a
@@ -59,11 +71,28 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 			case 0, 1:
 				err = s.Commit(t.Context(), []inspection.Entry{seenEntry(key), seenEntry(seenKey(1, 3))})
 			case 2:
-				err = s.Commit(t.Context(), []inspection.Entry{{Key: key, Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera}}})
+				err = s.Commit(
+					t.Context(),
+					[]inspection.Entry{
+						{
+							Key: key,
+							Announcement: &inspection.Announcement{
+								Verdict: inspection.Review,
+								Source:  inspection.SourceCamera,
+							},
+						},
+					},
+				)
 			case 3:
-				err = s.Commit(t.Context(), []inspection.Entry{{Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq + 2}}})
+				err = s.Commit(
+					t.Context(),
+					[]inspection.Entry{{Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq + 2}}},
+				)
 			case 4: // nothing of it is recorded: the second entry has no result
-				err = s.Commit(t.Context(), []inspection.Entry{seenEntry(key), {Key: seenKey(9, 1), Judgement: seenEntry(key).Judgement}})
+				err = s.Commit(
+					t.Context(),
+					[]inspection.Entry{seenEntry(key), {Key: seenKey(9, 1), Judgement: seenEntry(key).Judgement}},
+				)
 				if errors.Is(err, inspection.ErrNotFound) {
 					err = nil
 				}
@@ -95,7 +124,11 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 						continue
 					}
 					found := want == nil && !r.stub
-					if _, err := s.Lookup(t.Context(), key); (err == nil) != found || err != nil && !errors.Is(err, inspection.ErrNotFound) {
+					if _, err := s.Lookup(
+						t.Context(),
+						key,
+					); (err == nil) != found ||
+						err != nil && !errors.Is(err, inspection.ErrNotFound) {
 						rt.Fatalf("look %s up: %v, the database has it: %v", key, err, found)
 					}
 				}
@@ -171,7 +204,9 @@ func TestSeqCacheLoadsBetweenTransactions(t *testing.T) {
 	if above, learn := s.above(seenKey(1, 9)); above || !learn {
 		t.Errorf("after it: above %v, learn %v; want it to be learnt", above, learn)
 	}
-	written := s.writing([]item{{Entry: &inspection.Entry{Drop: &inspection.Drop{Key: seenKey(1, 0), First: 6, Last: 8}}}})
+	written := s.writing(
+		[]item{{Entry: &inspection.Entry{Drop: &inspection.Drop{Key: seenKey(1, 0), First: 6, Last: 8}}}},
+	)
 	defer written()
 	if above, learn := s.above(seenKey(1, 9)); above || learn {
 		t.Errorf("while it is learnt: above %v, learn %v; want neither", above, learn)
@@ -179,7 +214,13 @@ func TestSeqCacheLoadsBetweenTransactions(t *testing.T) {
 	s.finishLoad(seenKey(1, 9), 5, seqKnown)
 	for seq, want := range map[uint64]bool{5: false, 8: false, 9: true} {
 		if above, learn := s.above(seenKey(1, seq)); above != want || learn {
-			t.Errorf("frame %d of a session that is written up to 8: above %v, learn %v; want %v", seq, above, learn, want)
+			t.Errorf(
+				"frame %d of a session that is written up to 8: above %v, learn %v; want %v",
+				seq,
+				above,
+				learn,
+				want,
+			)
 		}
 	}
 }

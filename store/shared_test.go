@@ -55,7 +55,8 @@ func record(t *testing.T, s *store.Store, entries ...inspection.Entry) {
 // Four nodes start at once on an empty database. All record views of one part, the same frames and the same recipe.
 func TestSharedWriters(t *testing.T) {
 	const nodes, rounds = 4, 10
-	db, ctx := pgtest.Database(t), t.Context()
+	db := pgtest.Database(t)
+	ctx := t.Context()
 	var stores [nodes]*store.Store
 	var g errgroup.Group
 	for i := range stores {
@@ -83,7 +84,11 @@ func TestSharedWriters(t *testing.T) {
 		return fmt.Errorf("the watch saw %d of %d results: %w", len(seen), frames, err)
 	})
 	g.Go(func() error {
-		page, err := watcher.PartsAfter(ctx, inspection.PartChanges{After: "0", Wait: 2 * time.Minute}, inspection.PartQuery{})
+		page, err := watcher.PartsAfter(
+			ctx,
+			inspection.PartChanges{After: "0", Wait: 2 * time.Minute},
+			inspection.PartQuery{},
+		)
 		if len(page.Parts) != 1 {
 			t.Errorf("long poll: got %d parts, want 1", len(page.Parts))
 		}
@@ -91,7 +96,14 @@ func TestSharedWriters(t *testing.T) {
 	})
 	for i, s := range stores {
 		g.Go(func() error {
-			if revision, err := s.ImportRecipe(ctx, "board", "digest", []byte("a: 1"), nil); err != nil || revision != 1 {
+			if revision, err := s.ImportRecipe(
+				ctx,
+				"board",
+				"digest",
+				[]byte("a: 1"),
+				nil,
+			); err != nil ||
+				revision != 1 {
 				t.Errorf("one recipe from all nodes: got revision %d, %v; want 1", revision, err)
 			}
 			for seq := uint64(1); seq <= rounds; seq++ {
@@ -99,7 +111,8 @@ func TestSharedWriters(t *testing.T) {
 				if i == 2 && seq == 3 {
 					verdict = inspection.Fail
 				}
-				own, same := storetest.Entry(uint64(i+1)*rounds+seq, verdict), storetest.Entry(seq, inspection.Pass)
+				own := storetest.Entry(uint64(i+1)*rounds+seq, verdict)
+				same := storetest.Entry(seq, inspection.Pass)
 				own.Frame.Serial, same.Frame.Serial, same.Judgement.Node = "ONE", "ONE", fmt.Sprint("n", i)
 				own.Image.XXH128, same.Image.XXH128 = fmt.Sprintf("%032x", own.Key.Seq), fmt.Sprintf("%032x", seq)
 				own.Received = same.Received // pages must order equal times too
@@ -111,7 +124,13 @@ func TestSharedWriters(t *testing.T) {
 		})
 	}
 	noError(t, g.Wait())
-	if p, err := watcher.LatestRun(ctx, "L1", "S1", "ONE"); err != nil || p.Frames() != frames || p.Verdict != inspection.Fail {
+	if p, err := watcher.LatestRun(
+		ctx,
+		"L1",
+		"S1",
+		"ONE",
+	); err != nil || p.Frames() != frames ||
+		p.Verdict != inspection.Fail {
 		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", p.Frames(), p.Verdict, err, frames)
 	}
 	if r, err := watcher.Get(ctx, storetest.Key(1).ID()); err != nil || len(r.Judgements) != nodes {
@@ -121,11 +140,13 @@ func TestSharedWriters(t *testing.T) {
 	if err != nil || st.Results[inspection.Pass] != frames-1 || st.Results[inspection.Fail] != 1 {
 		t.Errorf("got tallies %v, %v; want %d PASS and 1 FAIL", st.Results, err, frames-1)
 	}
-	listed, q := 0, inspection.Query{Limit: 3}
+	listed := 0
+	q := inspection.Query{Limit: 3}
 	for i := 0; i == 0 || q.Cursor != "" && i < frames; i++ {
 		page, err := stores[i%nodes].List(ctx, q)
 		noError(t, err)
-		listed, q.Cursor = listed+len(page.Results), page.Next
+		listed = listed + len(page.Results)
+		q.Cursor = page.Next
 	}
 	if listed != frames {
 		t.Errorf("each page from another node: got %d results, want %d", listed, frames)
@@ -134,7 +155,8 @@ func TestSharedWriters(t *testing.T) {
 
 func TestSharedLookupSeesOtherNodes(t *testing.T) {
 	db := pgtest.Database(t)
-	a, b := openShared(t, db, "a"), openShared(t, db, "b")
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
 	if _, err := a.Lookup(t.Context(), storetest.Key(1)); !errors.Is(err, inspection.ErrNotFound) {
 		t.Fatalf("got %v, want ErrNotFound", err)
 	}
@@ -145,7 +167,8 @@ func TestSharedLookupSeesOtherNodes(t *testing.T) {
 
 func TestSharedDatabaseRestarts(t *testing.T) {
 	server, db := pgtest.Server(t)
-	s, ctx := openShared(t, db, "a"), t.Context()
+	s := openShared(t, db, "a")
+	ctx := t.Context()
 	use := func(seq uint64) (write, read error) {
 		write = s.Commit(ctx, []inspection.Entry{storetest.Entry(seq, inspection.Pass)})
 		_, read = s.LatestRun(ctx, "L1", "S1", "SN0001")
@@ -165,7 +188,10 @@ func TestSharedDatabaseRestarts(t *testing.T) {
 	noError(t, server.Restart(ctx))
 	noError(t, errors.Join(use(3)))
 
-	noError(t, server.Exec(ctx, "postgres", "INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)"))
+	noError(
+		t,
+		server.Exec(ctx, "postgres", "INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)"),
+	)
 	if _, err := tryShared(t, db, "b", t.TempDir()); !strings.Contains(fmt.Sprint(err), "upgrade this node") {
 		t.Errorf("a newer schema: got %v, want it refused", err)
 	}
@@ -182,7 +208,9 @@ func TestSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
 }
 
 func TestSharedImagesBelongToTheirNode(t *testing.T) {
-	db, dir, ctx := pgtest.Database(t), t.TempDir(), t.Context()
+	db := pgtest.Database(t)
+	dir := t.TempDir()
+	ctx := t.Context()
 	start := func(db postgres.Config, node, dir string, cfg store.ImagesConfig) (*store.Store, *store.Images) {
 		s, err := tryShared(t, db, node, dir)
 		noError(t, err)
@@ -207,12 +235,20 @@ func TestSharedImagesBelongToTheirNode(t *testing.T) {
 	withImage(t, a, 3, inspection.Fail, 100, nil)
 
 	b, imagesB := start(db, "b", t.TempDir(), store.ImagesConfig{Budget: 1000})
-	if _, info, err := imagesB.Open(ctx, storetest.Key(1).ID()); !errors.Is(err, inspection.ErrNotFound) || info.Node != "a" {
+	if _, info, err := imagesB.Open(
+		ctx,
+		storetest.Key(1).ID(),
+	); !errors.Is(err, inspection.ErrNotFound) ||
+		info.Node != "a" {
 		t.Errorf("a's image at b: got node %q, %v; want a and ErrNotFound", info.Node, err)
 	}
 	imagesB.Keep(withImage(t, b, 2, inspection.Fail, 101, nil)) // other bytes under the same key
 	imagesB.Keep(withImage(t, b, 3, inspection.Fail, 100, nil))
-	until(t, "b takes over the frame that was sent again", func() bool { return state(t, b, 3) != inspection.ImagePending })
+	until(
+		t,
+		"b takes over the frame that was sent again",
+		func() bool { return state(t, b, 3) != inspection.ImagePending },
+	)
 	if got := state(t, b, 2); got != inspection.ImagePending {
 		t.Errorf("a's pending image: got %v, want it untouched", got)
 	}
@@ -231,7 +267,8 @@ func TestSharedPrefetchDoesNotHideAFail(t *testing.T) {
 	s := openShared(t, pgtest.Database(t), "a")
 	frame := func(seq uint64, run string, v inspection.Verdict) inspection.Entry {
 		e := storetest.Entry(seq, v)
-		e.Frame.Serial, e.Frame.RunID = "ONE", run
+		e.Frame.Serial = "ONE"
+		e.Frame.RunID = run
 		return e
 	}
 	record(t, s, frame(1, "r", inspection.Pass))

@@ -80,7 +80,8 @@ func (s *station) start() {
 	s.must(err)
 	offsets, err := s.store.ClockOffsets(background)
 	s.must(err)
-	s.registry, s.conns = cameras.NewRegistry(s.shared, wall), map[string]*cameras.Conn{}
+	s.registry = cameras.NewRegistry(s.shared, wall)
+	s.conns = map[string]*cameras.Conn{}
 	s.registry.LoadOffsets(offsets)
 }
 
@@ -97,7 +98,16 @@ func (s *station) restart(downtime time.Duration) {
 func (s *station) take(run string, v inspection.Verdict) image {
 	s.wait(10 * time.Millisecond)
 	s.seq++
-	return image{serial: "A", run: run, session: "one", verdict: v, seq: s.seq, pixels: s.seq, taken: time.Now(), capturedAt: time.Now().Add(s.cameraSkew)}
+	return image{
+		serial:     "A",
+		run:        run,
+		session:    "one",
+		verdict:    v,
+		seq:        s.seq,
+		pixels:     s.seq,
+		taken:      time.Now(),
+		capturedAt: time.Now().Add(s.cameraSkew),
+	}
 }
 
 // How an image says when it was taken.
@@ -116,10 +126,18 @@ func (s *station) send(im image, how dated) inspection.ResultID {
 	e := storetest.Entry(im.seq, im.verdict)
 	e.Key.Session = im.session
 	if im.verdict == inspection.Review {
-		e.Judgement = &inspection.Judgement{Verdict: im.verdict, Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
+		e.Judgement = &inspection.Judgement{
+			Verdict: im.verdict,
+			Source:  inspection.SourceFallback,
+			Reason:  inspection.ReasonDeadline,
+		}
 	}
 	f := e.Frame
-	f.Key, f.Serial, f.RunID, f.View, f.CapturedAt = e.Key, im.serial, im.run, im.view, time.Time{}
+	f.Key = e.Key
+	f.Serial = im.serial
+	f.RunID = im.run
+	f.View = im.view
+	f.CapturedAt = time.Time{}
 	f.Recipe = cmp.Or(im.recipe, f.Recipe)
 	if im.frozen {
 		e.Judgement.Source = inspection.SourceRule
@@ -137,7 +155,9 @@ func (s *station) send(im image, how dated) inspection.ResultID {
 	sent := &inspection.SendTime{Monotonic: time.Duration(time.Now().UnixNano()), Wall: time.Now()}
 	f.Capture = s.conns[im.session].Capture(f, sent, time.Now())
 	f.Capture.Conflict = s.conns[im.session].Claim(f.View)
-	e.Received, e.Image.XXH128, e.Part = time.Now().Add(s.nodeSkew), fmt.Sprintf("%032x", im.pixels), inspection.PartSpec{Views: s.views}
+	e.Received = time.Now().Add(s.nodeSkew)
+	e.Image.XXH128 = fmt.Sprintf("%032x", im.pixels)
+	e.Part = inspection.PartSpec{Views: s.views}
 	s.must(s.store.Commit(background, []inspection.Entry{e}))
 	return e.Key.ID()
 }
@@ -154,7 +174,9 @@ func (s *station) upload(im image, how dated) inspection.ResultID {
 func (s *station) uploadJudgedLate(im image) {
 	s.t.Helper()
 	e := storetest.Entry(s.seq+1, im.verdict)
-	e.Key.Session, e.Judgement.Role, im.verdict = im.session, inspection.RoleLate, inspection.Review
+	e.Key.Session = im.session
+	e.Judgement.Role = inspection.RoleLate
+	im.verdict = inspection.Review
 	s.upload(im, undated)
 	s.must(s.store.Commit(background, []inspection.Entry{{Key: e.Key, Judgement: e.Judgement}}))
 }
@@ -170,7 +192,11 @@ func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind
 	s.t.Helper()
 	r, err := s.store.Get(background, id)
 	s.must(err)
-	_, err = s.store.Dispose(background, id, inspection.Disposition{ID: fmt.Sprint(r.Revision), Kind: kind, Operator: "op", Revision: r.Revision})
+	_, err = s.store.Dispose(
+		background,
+		id,
+		inspection.Disposition{ID: fmt.Sprint(r.Revision), Kind: kind, Operator: "op", Revision: r.Revision},
+	)
 	s.must(err)
 }
 

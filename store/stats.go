@@ -36,7 +36,10 @@ type Stats struct {
 func (s *Store) sums(ctx context.Context) (Stats, error) {
 	st := Stats{Results: map[inspection.Verdict]int64{}, Images: map[inspection.ImageState]Amount{}}
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT image_node, simulated, verdict, image_state, results, bytes FROM tallies")
+		rows, err := q.QueryContext(
+			ctx,
+			"SELECT image_node, simulated, verdict, image_state, results, bytes FROM tallies",
+		)
 		if err != nil {
 			return err
 		}
@@ -164,7 +167,8 @@ func (g *growth) perDay() (int64, bool) {
 	if len(g.samples) == 0 {
 		return 0, false
 	}
-	first, last := g.samples[0], g.samples[len(g.samples)-1]
+	first := g.samples[0]
+	last := g.samples[len(g.samples)-1]
 	span := last.at.Sub(first.at)
 	if span < growthLeast {
 		return 0, false

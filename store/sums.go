@@ -35,8 +35,19 @@ func newSumTable(name string, keys []string, counters ...string) *sumTable {
 	for i, c := range counters {
 		set[i] = fmt.Sprintf("%[1]s = %[2]s.%[1]s + excluded.%[1]s", c, name)
 	}
-	return &sumTable{name, keys, counters,
-		insertInto(name, key, strings.Join(counters, ", ")) + " ON CONFLICT (" + key + ") DO UPDATE SET " + strings.Join(set, ", ")}
+	return &sumTable{
+		name,
+		keys,
+		counters,
+		insertInto(
+			name,
+			key,
+			strings.Join(counters, ", "),
+		) + " ON CONFLICT (" + key + ") DO UPDATE SET " + strings.Join(
+			set,
+			", ",
+		),
+	}
 }
 
 // sumScope is the part of the key that all tables share.
@@ -89,10 +100,15 @@ func (ds *sumDeltas) addDefects(r *row) {
 	for _, d := range stats.Defects(&r.Result) {
 		var delta sumDelta
 		delta[d.Outcome] = 1
-		scope, class := frameScope(&r.Frame, r.Received), keyText(d.Class)
+		scope := frameScope(&r.Frame, r.Received)
+		class := keyText(d.Class)
 		ds.add(sumKey{defectSums, scope, [4]any{class, keyText(d.Code)}}, 1, delta)
 		if cell, ok := d.Cell(r.Image); ok {
-			ds.add(sumKey{locationSums, scope, [4]any{class, keyText(r.Frame.View), keyText(r.Frame.Reference), cell}}, 1, delta)
+			ds.add(
+				sumKey{locationSums, scope, [4]any{class, keyText(r.Frame.View), keyText(r.Frame.Reference), cell}},
+				1,
+				delta,
+			)
 		}
 	}
 }
@@ -115,7 +131,15 @@ func (t *tx) writeSums(ds sumDeltas) error {
 		if d == (sumDelta{}) {
 			continue
 		}
-		args := append(make([]any, 0, 15), k.step, keyText(k.line), keyText(k.station), keyText(k.recipe), keyText(k.lot), t.w.holder)
+		args := append(
+			make([]any, 0, 15),
+			k.step,
+			keyText(k.line),
+			keyText(k.station),
+			keyText(k.recipe),
+			keyText(k.lot),
+			t.w.holder,
+		)
 		args = append(args, k.keys[:len(k.table.keys)]...)
 		for _, n := range d[:len(k.table.counters)] {
 			args = append(args, n)

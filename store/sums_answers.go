@@ -19,7 +19,11 @@ const (
 )
 
 // lateReasons are those of a fallback that is sent in time because the verdict would not be.
-var lateReasons = []inspection.Reason{inspection.ReasonDeadline, inspection.ReasonOverloaded, inspection.ReasonNotRecorded}
+var lateReasons = []inspection.Reason{
+	inspection.ReasonDeadline,
+	inspection.ReasonOverloaded,
+	inspection.ReasonNotRecorded,
+}
 
 // answerTimes are measured after a frame's commit, so they cannot be part of it.
 type answerTimes struct {
@@ -33,14 +37,20 @@ func (s *Store) Answered(job inspection.Job, a inspection.Answer) {
 	if job.Frame.Simulated || a.Repeated {
 		return
 	}
-	took, budget, late := time.Since(job.Received), time.Duration(0), int64(0)
+	took := time.Since(job.Received)
+	budget := time.Duration(0)
+	late := int64(0)
 	if !job.Deadline.IsZero() {
 		budget = job.Deadline.Sub(job.Received)
 		if took > budget || slices.Contains(lateReasons, a.Effect.Reason) {
 			late = 1
 		}
 	}
-	k := sumKey{answerSums, frameScope(&job.Frame, s.Wall().Add(-took)), [4]any{stats.TimeBin(took), stats.TimeBin(budget)}}
+	k := sumKey{
+		answerSums,
+		frameScope(&job.Frame, s.Wall().Add(-took)),
+		[4]any{stats.TimeBin(took), stats.TimeBin(budget)},
+	}
 	s.answers.mu.Lock()
 	defer s.answers.mu.Unlock()
 	if len(s.answers.unsaved) >= maxUnsavedAnswers {
@@ -55,12 +65,18 @@ func (s *Store) SaveAnswers(ctx context.Context) error {
 	for more := true; more; {
 		batch, dropped := s.answers.take()
 		if dropped > 0 {
-			s.log.Warn("answer times are missing from the statistics: too many waited for the database", "answers", dropped)
+			s.log.Warn(
+				"answer times are missing from the statistics: too many waited for the database",
+				"answers",
+				dropped,
+			)
 		}
 		if len(batch) == 0 {
 			break
 		}
-		if err := s.w.transact(ctx, func(t *tx) error { return t.writeSums(batch) }); err != nil {
+		if err := s.w.transact(ctx, func(t *tx) error {
+			return t.writeSums(batch)
+		}); err != nil {
 			s.answers.putBack(batch)
 			return fmt.Errorf("store: save answer times: %w", err)
 		}
@@ -78,7 +94,8 @@ func (a *answerTimes) take() (batch sumDeltas, dropped int) {
 			break
 		}
 	}
-	dropped, a.dropped = a.dropped, 0
+	dropped = a.dropped
+	a.dropped = 0
 	return batch, dropped
 }
 

@@ -24,7 +24,9 @@ func (s *Store) Backfill(ctx context.Context) error {
 			return err
 		}
 		began := time.Now()
-		if err := s.w.transact(ctx, func(t *tx) error { return t.backfill(backfillBatch) }); err != nil {
+		if err := s.w.transact(ctx, func(t *tx) error {
+			return t.backfill(backfillBatch)
+		}); err != nil {
 			return fmt.Errorf("store: count older results: %w", err)
 		}
 		select {
@@ -42,24 +44,46 @@ func (t *tx) backfill(limit int) error {
 	}
 	s := &t.sums
 	last := s.uncounted
-	batch, err := readAll(t.ctx, t, scanValue[int64], "SELECT n FROM results WHERE n <= ?1 ORDER BY n DESC LIMIT ?2", last, limit)
+	batch, err := readAll(
+		t.ctx,
+		t,
+		scanValue[int64],
+		"SELECT n FROM results WHERE n <= ?1 ORDER BY n DESC LIMIT ?2",
+		last,
+		limit,
+	)
 	if err != nil {
 		return err
 	}
-	s.backfill, s.uncounted = true, 0
+	s.backfill = true
+	s.uncounted = 0
 	if len(batch) == limit {
 		s.uncounted = batch[limit-1] - 1
 	}
 	// A PASS that never changed has no defect and no disposition.
-	flagged, err := readAll(t.ctx, t, scanValue[int64],
-		"SELECT n FROM results WHERE n > ?1 AND n <= ?2 AND "+rowByRow("effective_verdict <> 'PASS' OR revision <> n"), s.uncounted, last)
+	flagged, err := readAll(
+		t.ctx,
+		t,
+		scanValue[int64],
+		"SELECT n FROM results WHERE n > ?1 AND n <= ?2 AND "+rowByRow(
+			"effective_verdict <> 'PASS' OR revision <> n",
+		),
+		s.uncounted,
+		last,
+	)
 	if err != nil {
 		return err
 	}
 	for _, n := range flagged {
 		s.trackResult(&row{n: n})
 	}
-	parts, err := readParts(t.ctx, t, "SELECT "+partColumns+" FROM parts p WHERE p.n > ?1 AND p.n <= ?2", s.uncounted, last)
+	parts, err := readParts(
+		t.ctx,
+		t,
+		"SELECT "+partColumns+" FROM parts p WHERE p.n > ?1 AND p.n <= ?2",
+		s.uncounted,
+		last,
+	)
 	if err != nil {
 		return err
 	}

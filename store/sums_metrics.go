@@ -46,20 +46,28 @@ func newLineMetrics(reg prometheus.Registerer) *lineMetrics {
 		return promauto.With(reg).NewCounterVec(opts, append([]string{"line", "station", "recipe"}, labels...))
 	}
 	return &lineMetrics{
-		ofParts: boundedCounters{}, ofDefects: boundedCounters{},
+		ofParts:   boundedCounters{},
+		ofDefects: boundedCounters{},
 		statements: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{
 			Name:    "assay_store_transaction_statements",
 			Help:    "SQL statements of one write transaction. Frames wait while it runs.",
 			Buckets: prometheus.ExponentialBuckets(4, 4, 7),
 		}),
 		parts: vec(prometheus.CounterOpts{
-			Name: "assay_line_parts_total", Help: "Runs, by their verdict when they were complete or timed out.",
+			Name: "assay_line_parts_total",
+			Help: "Runs, by their verdict when they were complete or timed out.",
 		}, "verdict"),
 		firstRuns: vec(prometheus.CounterOpts{Name: "assay_line_first_runs_total", Help: "Runs that were no retest."}),
-		firstPass: vec(prometheus.CounterOpts{Name: "assay_line_first_pass_total", Help: "First runs that passed without review."}),
-		called:    vec(prometheus.CounterOpts{Name: "assay_line_defects_called_total", Help: "Called defects."}, "class"),
+		firstPass: vec(
+			prometheus.CounterOpts{Name: "assay_line_first_pass_total", Help: "First runs that passed without review."},
+		),
+		called: vec(
+			prometheus.CounterOpts{Name: "assay_line_defects_called_total", Help: "Called defects."},
+			"class",
+		),
 		decided: vec(prometheus.CounterOpts{
-			Name: "assay_line_defects_decided_total", Help: "Operator decisions on defects: real, false_call, missed.",
+			Name: "assay_line_defects_decided_total",
+			Help: "Operator decisions on defects: real, false_call, missed.",
 		}, "class", "decision"),
 	}
 }

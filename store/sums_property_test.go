@@ -32,7 +32,8 @@ func check(t failer, err error, allowed ...error) {
 
 // report answers a query over all time.
 func report(ctx context.Context, t failer, s *store.Store, q stats.Query) stats.Report {
-	q.From, q.To = time.Unix(0, 0), time.Unix(1<<33, 0)
+	q.From = time.Unix(0, 0)
+	q.To = time.Unix(1<<33, 0)
 	sums, err := s.Sums(ctx, q)
 	check(t, err)
 	return stats.Calendar{}.Report(q, sums, time.Time{})
@@ -43,8 +44,13 @@ type figures map[string]int64
 
 func (f figures) add(by stats.Dimension, k stats.Key, at time.Time, counter string, n int64) {
 	group := map[stats.Dimension]any{
-		stats.ByHour: at.Unix() / 3600, stats.ByLot: k.Lot, stats.ByLine: k.Line, stats.ByStation: k.Station, stats.ByRecipe: k.Recipe,
-		stats.ByClass: k.Class + k.Code, stats.ByLocation: fmt.Sprint(k.Station, k.Class, k.View, k.Cell),
+		stats.ByHour:     at.Unix() / 3600,
+		stats.ByLot:      k.Lot,
+		stats.ByLine:     k.Line,
+		stats.ByStation:  k.Station,
+		stats.ByRecipe:   k.Recipe,
+		stats.ByClass:    k.Class + k.Code,
+		stats.ByLocation: fmt.Sprint(k.Station, k.Class, k.View, k.Cell),
 	}[by]
 	if n != 0 {
 		f[fmt.Sprintln(by, group, counter)] += n
@@ -52,7 +58,15 @@ func (f figures) add(by stats.Dimension, k stats.Key, at time.Time, counter stri
 }
 
 // dimensions has those that count parts first.
-var dimensions = []stats.Dimension{stats.ByHour, stats.ByLot, stats.ByLine, stats.ByStation, stats.ByRecipe, stats.ByClass, stats.ByLocation}
+var dimensions = []stats.Dimension{
+	stats.ByHour,
+	stats.ByLot,
+	stats.ByLine,
+	stats.ByStation,
+	stats.ByRecipe,
+	stats.ByClass,
+	stats.ByLocation,
+}
 
 // wantRecount compares the sums of a line (empty: all) with a count of what the lists return.
 func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
@@ -60,8 +74,16 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 	for _, by := range dimensions {
 		for _, g := range report(ctx, t, s, stats.Query{By: by, Line: line}).Groups {
 			p := g.Parts
-			for name, n := range map[string]int64{"PASS": p.Pass, "REVIEW": p.Review, "FAIL": p.Fail, "UNDETERMINED": p.Undetermined,
-				"first": p.FirstRuns, "first pass": p.FirstPass, "first good": p.FirstGood, "escaped": p.Escaped} {
+			for name, n := range map[string]int64{
+				"PASS":         p.Pass,
+				"REVIEW":       p.Review,
+				"FAIL":         p.Fail,
+				"UNDETERMINED": p.Undetermined,
+				"first":        p.FirstRuns,
+				"first pass":   p.FirstPass,
+				"first good":   p.FirstGood,
+				"escaped":      p.Escaped,
+			} {
 				got.add(by, g.Key, g.From, name, n)
 			}
 			for outcome, n := range g.Defects.Counters() {
@@ -76,7 +98,8 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 		for _, r := range page.Results {
 			results[r.ID] = r
 		}
-		q.Cursor, more = page.Next, page.Next != ""
+		q.Cursor = page.Next
+		more = page.Next != ""
 	}
 	for q, more := (inspection.PartQuery{Line: line}), true; more; {
 		page, err := s.ListParts(ctx, q)
@@ -84,7 +107,8 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 		for _, p := range page.Parts {
 			want.addPart(p, results)
 		}
-		q.Cursor, more = page.Next, page.Next != ""
+		q.Cursor = page.Next
+		more = page.Next != ""
 	}
 	for _, r := range results {
 		duplicate, err := s.NumberForTest(ctx, fmt.Sprint("SELECT duplicate FROM results WHERE n = ", r.Number))
@@ -98,14 +122,21 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 }
 
 func (f figures) addPart(p inspection.Part, results map[inspection.ResultID]inspection.Result) {
-	byModel, good := p.Complete, p.Run == 1 && p.OwnVerdict() == inspection.Pass
+	byModel := p.Complete
+	good := p.Run == 1 && p.OwnVerdict() == inspection.Pass
 	for _, v := range p.Views {
 		for _, id := range v.Results {
-			byModel = byModel && inspection.Effective(results[id].Judgements, results[id].Announced, nil).Verdict == inspection.Pass
+			byModel = byModel &&
+				inspection.Effective(results[id].Judgements, results[id].Announced, nil).Verdict == inspection.Pass
 		}
 	}
-	for name, is := range map[string]bool{p.OwnVerdict().String(): true, "first": p.Run == 1, "first good": good,
-		"first pass": good && byModel, "escaped": byModel && p.OwnVerdict() == inspection.Fail} {
+	for name, is := range map[string]bool{
+		p.OwnVerdict().String(): true,
+		"first":                 p.Run == 1,
+		"first good":            good,
+		"first pass":            good && byModel,
+		"escaped":               byModel && p.OwnVerdict() == inspection.Fail,
+	} {
 		for _, by := range dimensions[:5] {
 			if is && (p.Complete || p.Closed) {
 				f.add(by, stats.Key{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Lot: p.Lot}, p.First, name, 1)
@@ -117,8 +148,16 @@ func (f figures) addPart(p inspection.Part, results map[inspection.ResultID]insp
 func (f figures) addDefects(r inspection.Result) {
 	for _, d := range stats.Defects(&r) {
 		cell, located := d.Cell(r.Image)
-		k := stats.Key{Line: r.Frame.Key.Line, Station: r.Frame.Key.Station, Recipe: r.Frame.Recipe, Lot: r.Frame.Lot,
-			Class: d.Class, Code: d.Code, View: r.Frame.View, Cell: cell}
+		k := stats.Key{
+			Line:    r.Frame.Key.Line,
+			Station: r.Frame.Key.Station,
+			Recipe:  r.Frame.Recipe,
+			Lot:     r.Frame.Lot,
+			Class:   d.Class,
+			Code:    d.Code,
+			View:    r.Frame.View,
+			Cell:    cell,
+		}
 		for _, by := range dimensions {
 			if located || by != stats.ByLocation {
 				f.add(by, k, r.Received, fmt.Sprint("outcome ", d.Outcome), 1)
@@ -133,15 +172,23 @@ func oneOf[T any](rt *rapid.T, label string, values ...T) T {
 
 // randomFrame is received around a full hour.
 func randomFrame(rt *rapid.T, line string, seq uint64) inspection.Entry {
-	e := storetest.Entry(seq, oneOf(rt, "verdict", inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined))
-	e.Key.Line, e.Key.Station = line, oneOf(rt, "station", "S1", "S1", "S1", "S2")
+	e := storetest.Entry(
+		seq,
+		oneOf(rt, "verdict", inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined),
+	)
+	e.Key.Line = line
+	e.Key.Station = oneOf(rt, "station", "S1", "S1", "S1", "S2")
 	e.Received = e.Received.Add(oneOf[time.Duration](rt, "second", -10, 0, 70, 1000) * time.Second)
 	e.Image.XXH128 = fmt.Sprintf("%032d", oneOf(rt, "image", seq, seq, 0))
 	e.Part.Views = oneOf(rt, "views", nil, nil, []string{"top", "bottom"})
 	e.Simulated = oneOf(rt, "simulated", false, false, false, false, false, true)
 	f := e.Frame
-	f.Key, f.Simulated, f.View, f.Lot = e.Key, e.Simulated, oneOf(rt, "view", "top", "bottom"), oneOf(rt, "lot", "", "a", "b")
-	f.Serial, f.RunID = oneOf(rt, "serial", line, ""), oneOf(rt, "run", "", "", line+"1", line+"2")
+	f.Key = e.Key
+	f.Simulated = e.Simulated
+	f.View = oneOf(rt, "view", "top", "bottom")
+	f.Lot = oneOf(rt, "lot", "", "a", "b")
+	f.Serial = oneOf(rt, "serial", line, "")
+	f.RunID = oneOf(rt, "run", "", "", line+"1", line+"2")
 	return e
 }
 
@@ -149,7 +196,8 @@ func randomFrame(rt *rapid.T, line string, seq uint64) inspection.Entry {
 func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection.Entry, step int) (err error) {
 	d := inspection.Disposition{ID: fmt.Sprint(step), Operator: "ann"}
 	late := storetest.Judgement(inspection.Fail)
-	late.Role, late.Defects[0].Class = inspection.RoleLate, []string{"short", "open"}[step%2]
+	late.Role = inspection.RoleLate
+	late.Defects[0].Class = []string{"short", "open"}[step%2]
 	switch what := oneOf(rt, "what", "judged_good", "serial", "frame", "false_call", "judged_bad", "late", "part", "withdrawn",
 		"escape", "real", "inconclusive", "announce", "drop", "close", "backfill"); what {
 	case "frame":
@@ -160,7 +208,13 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 		a := inspection.Announcement{Verdict: inspection.Fail, Source: inspection.SourceCamera}
 		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Announcement: &a}})
 	case "drop":
-		drop := inspection.Drop{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Serial: e.Frame.Serial, Simulated: e.Simulated}
+		drop := inspection.Drop{
+			Key:       e.Key,
+			First:     e.Key.Seq,
+			Last:      e.Key.Seq,
+			Serial:    e.Frame.Serial,
+			Simulated: e.Simulated,
+		}
 		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Drop: &drop}})
 	case "backfill":
 		return s.BackfillSomeForTest(ctx, 1)
@@ -172,7 +226,8 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 		d.Kind = oneOf(rt, "kind", inspection.JudgedGood, inspection.JudgedBad)
 		_, err = s.DisposePart(ctx, e.Key.ID(), d)
 	default:
-		d.Kind, d.DefectID = inspection.DispositionKind(what), map[string]int{"real": 1, "false_call": 1}[what]
+		d.Kind = inspection.DispositionKind(what)
+		d.DefectID = map[string]int{"real": 1, "false_call": 1}[what]
 		if r, _ := s.Get(ctx, e.Key.ID()); what == "withdrawn" && len(r.Dispositions) > 0 {
 			d.Of = r.Dispositions[len(r.Dispositions)-1].ID
 		}
@@ -182,12 +237,16 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 }
 
 // asAfterUpgrade leaves the sums as their migration does.
-var asAfterUpgrade = []string{"DELETE FROM stats_parts", "DELETE FROM stats_defects", "DELETE FROM stats_locations",
-	"UPDATE parts SET overruled = 0", "UPDATE changes SET uncounted = revision"}
+var asAfterUpgrade = []string{
+	"DELETE FROM stats_parts", "DELETE FROM stats_defects", "DELETE FROM stats_locations",
+	"UPDATE parts SET overruled = 0", "UPDATE changes SET uncounted = revision",
+}
 
 // sumsMatchRecount gives each round a line. In some rounds the program is upgraded halfway.
 func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
-	ctx, round, s := t.Context(), 0, nodes[0]
+	ctx := t.Context()
+	round := 0
+	s := nodes[0]
 	rapid.Check(t, func(rt *rapid.T) {
 		round++
 		line := fmt.Sprint("L", round)

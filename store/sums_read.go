@@ -60,7 +60,9 @@ func (s *Store) Sums(ctx context.Context, q stats.Query) (sums stats.Sums, err e
 			sums.Counting = slices.Contains(left, 1)
 			return err
 		})
-		return s.snapshot(ctx, s.queryPool, func(qr querier) error { return readPipelined(qr, reads...) })
+		return s.snapshot(ctx, s.queryPool, func(qr querier) error {
+			return readPipelined(qr, reads...)
+		})
 	})
 	if err != nil {
 		return stats.Sums{}, fmt.Errorf("store: read statistics: %w", err)
@@ -81,11 +83,16 @@ func (table *sumTable) read(ctx context.Context, qr querier, q stats.Query) ([]s
 	all, err := readAll(ctx, qr, func(rows *sql.Rows) (stats.Sum, error) {
 		sum = blank
 		err := rows.Scan(into...)
-		sum.First, sum.Last = time.Unix(first, 0), time.Unix(last, 0)
+		sum.First = time.Unix(first, 0)
+		sum.Last = time.Unix(last, 0)
 		return sum, err
 	}, materialized(query), args...)
 	if len(all) > maxSums {
-		return nil, fmt.Errorf("%w: there are too many groups by %s: ask for a shorter time, or add a filter", inspection.ErrInvalid, q.By)
+		return nil, fmt.Errorf(
+			"%w: there are too many groups by %s: ask for a shorter time, or add a filter",
+			inspection.ErrInvalid,
+			q.By,
+		)
 	}
 	return all, err
 }
@@ -93,9 +100,18 @@ func (table *sumTable) read(ctx context.Context, qr querier, q stats.Query) ([]s
 // fields returns where the group columns and the counters go.
 func (table *sumTable) fields(s *stats.Sum, groups []string) (into []any) {
 	byName := map[string]any{
-		"step": new(int64), "line": &s.Line, "station": &s.Station, "recipe": &s.Recipe, "lot": &s.Lot,
-		"class": &s.Class, "code": &s.Code, "view": &s.View, "reference": &s.Reference, "cell": &s.Cell,
-		"time_bin": &s.Answers.Time, "budget_bin": &s.Answers.Budget,
+		"step":       new(int64),
+		"line":       &s.Line,
+		"station":    &s.Station,
+		"recipe":     &s.Recipe,
+		"lot":        &s.Lot,
+		"class":      &s.Class,
+		"code":       &s.Code,
+		"view":       &s.View,
+		"reference":  &s.Reference,
+		"cell":       &s.Cell,
+		"time_bin":   &s.Answers.Time,
+		"budget_bin": &s.Answers.Budget,
 	}
 	for _, column := range groups {
 		into = append(into, byName[column])
@@ -128,14 +144,22 @@ func (table *sumTable) query(q stats.Query, groups []string) (string, []any) {
 	for _, c := range table.counters {
 		columns = append(columns, "CAST(sum("+c+") AS BIGINT)")
 	}
-	query := "SELECT " + strings.Join(columns, ", ") + ", min(step), max(step) FROM " + table.name + " WHERE " + strings.Join(s.terms, " AND ")
+	query := "SELECT " + strings.Join(
+		columns,
+		", ",
+	) + ", min(step), max(step) FROM " + table.name + " WHERE " + strings.Join(
+		s.terms,
+		" AND ",
+	)
 	if len(groups) > 0 {
 		query += " GROUP BY " + strings.Join(groups, ", ")
 	}
-	all, limit := "sum("+strings.Join(table.counters, " + ")+")", maxSums+1
+	all := "sum(" + strings.Join(table.counters, " + ") + ")"
+	limit := maxSums + 1
 	query += " HAVING " + all + " <> 0" // what a group had may have moved to another
 	if table == locationSums {
-		query, limit = query+" ORDER BY "+all+" DESC, "+strings.Join(groups, ", "), maxLocations
+		query = query + " ORDER BY " + all + " DESC, " + strings.Join(groups, ", ")
+		limit = maxLocations
 	}
 	return fmt.Sprint(query, " LIMIT ", limit), s.args
 }

@@ -29,16 +29,25 @@ func recordShift(t *testing.T, s *store.Store) {
 		decide(t, s, seq, kind)
 	}
 	retest := storetest.Entry(100, inspection.Pass)
-	retest.Frame.Serial, retest.Frame.RunID, retest.Image.XXH128 = "SN0006", "run-2", strings.Repeat("1", 32)
+	retest.Frame.Serial = "SN0006"
+	retest.Frame.RunID = "run-2"
+	retest.Image.XXH128 = strings.Repeat("1", 32)
 	record(t, s, retest)
 }
 
 func wantShift(t *testing.T, s *store.Store) {
 	t.Helper()
 	r := report(t.Context(), t, s, stats.Query{})
-	parts := stats.Parts{Verdicts: stats.Verdicts{Pass: 4, Review: 1, Fail: 2}, FirstRuns: 6, FirstPass: 2, FirstGood: 3, Escaped: 1}
+	parts := stats.Parts{
+		Verdicts:  stats.Verdicts{Pass: 4, Review: 1, Fail: 2},
+		FirstRuns: 6,
+		FirstPass: 2,
+		FirstGood: 3,
+		Escaped:   1,
+	}
 	defects := stats.Outcomes{Undecided: 1, FalseCalls: 1, Real: 1, Missed: 1}
-	if f := r.Total; r.Counting || f.Parts != parts || f.Defects != defects || *f.FirstPassYield != 2./6 || *f.YieldAfterReview != 0.5 {
+	if f := r.Total; r.Counting || f.Parts != parts || f.Defects != defects || *f.FirstPassYield != 2./6 ||
+		*f.YieldAfterReview != 0.5 {
 		t.Fatalf("got %+v, want %+v and %+v", r, parts, defects)
 	}
 }
@@ -64,9 +73,12 @@ func TestSumsIncludeResultsFromBeforeTheirMigration(t *testing.T) {
 	noError(t, err)
 	db, err := sql.Open("sqlite", filepath.Join(dir, "assay.db"))
 	noError(t, err)
-	_, err = db.ExecContext(t.Context(), `DROP TABLE stats_parts; DROP TABLE stats_defects; DROP TABLE stats_locations; DROP TABLE stats_answers;
+	_, err = db.ExecContext(
+		t.Context(),
+		`DROP TABLE stats_parts; DROP TABLE stats_defects; DROP TABLE stats_locations; DROP TABLE stats_answers;
 		ALTER TABLE parts DROP overruled; ALTER TABLE changes DROP counted; ALTER TABLE changes DROP uncounted;`+string(migration)+
-		"ALTER TABLE stats_parts ADD COLUMN retested INTEGER NOT NULL DEFAULT 0")
+			"ALTER TABLE stats_parts ADD COLUMN retested INTEGER NOT NULL DEFAULT 0",
+	)
 	noError(t, err)
 	noError(t, db.Close())
 	wantBackfill(t, open(t, dir))
@@ -75,14 +87,18 @@ func TestSumsIncludeResultsFromBeforeTheirMigration(t *testing.T) {
 func TestSumsRecoverFromAnOlderNode(t *testing.T) {
 	s := openShared(t, pgtest.Database(t), "a")
 	recordShift(t, s)
-	noError(t, s.ExecForTest(t.Context(), "UPDATE stats_parts SET pass = 1", "UPDATE changes SET revision = revision + 1"))
+	noError(
+		t,
+		s.ExecForTest(t.Context(), "UPDATE stats_parts SET pass = 1", "UPDATE changes SET revision = revision + 1"),
+	)
 	wantBackfill(t, s)
 }
 
 func TestReviewedFrameThatJoinsARunIsNoFirstPass(t *testing.T) {
 	s := open(t, t.TempDir())
 	unread := storetest.Entry(2, inspection.Fail)
-	unread.Frame.Serial, unread.Frame.View = "", "bottom"
+	unread.Frame.Serial = ""
+	unread.Frame.View = "bottom"
 	record(t, s, storetest.Entry(1, inspection.Pass), unread)
 	decide(t, s, 2, inspection.JudgedGood)
 	_, err := s.SetSerial(t.Context(), unread.Key.ID(), "SN0001")
@@ -121,7 +137,8 @@ func TestSumsTakeLongNames(t *testing.T) {
 	e := storetest.Entry(1, inspection.Fail)
 	d := &e.Judgement.Defects[0]
 	for range 80 {
-		d.Class, d.Code = d.Class+rand.Text(), d.Code+rand.Text()
+		d.Class = d.Class + rand.Text()
+		d.Code = d.Code + rand.Text()
 	}
 	record(t, s, e)
 }
@@ -165,7 +182,10 @@ func TestLineMetricsAreBounded(t *testing.T) {
 		e.Frame.Key = e.Key
 		entries = append(entries, e)
 	}
-	if s.Commit(t.Context(), []inspection.Entry{entries[0], {Key: storetest.Key(999), Judgement: entries[0].Judgement}}) == nil {
+	if s.Commit(
+		t.Context(),
+		[]inspection.Entry{entries[0], {Key: storetest.Key(999), Judgement: entries[0].Judgement}},
+	) == nil {
 		t.Fatal("a commit that must be rolled back succeeds")
 	}
 	record(t, s, entries...)
@@ -178,7 +198,11 @@ func TestLineMetricsAreBounded(t *testing.T) {
 		}
 	}
 	for name, want := range map[string][2]int{
-		"parts": {4 * 251, 1107}, "first_runs": {251, 1106}, "first_pass": {251, 3}, "defects_called": {1001, 1103}, "defects_decided": {3 * 1001, 3},
+		"parts":           {4 * 251, 1107},
+		"first_runs":      {251, 1106},
+		"first_pass":      {251, 3},
+		"defects_called":  {1001, 1103},
+		"defects_decided": {3 * 1001, 3},
 	} {
 		if name = "assay_line_" + name + "_total"; got[name] != want {
 			t.Errorf("%s: got series and sum %v, want %v", name, got[name], want)

@@ -32,7 +32,10 @@ type partCount struct {
 type partChange struct{ before, after partCount }
 
 func (p *partRow) count() partCount {
-	return partCount{sumScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot}, stats.CountPart(&p.Part, p.overruled)}
+	return partCount{
+		sumScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot},
+		stats.CountPart(&p.Part, p.overruled),
+	}
 }
 
 func (ds *sumDeltas) addPart(c partCount, sign int64) {
@@ -49,9 +52,15 @@ func (ds *sumDeltas) addPart(c partCount, sign int64) {
 // newFrame counts a result that is inserted with one judgement. Unlike a tracked one, it is not read again.
 func (s *sumTracker) newFrame(it *item, received int64, duplicate bool) {
 	if it.Judgement != nil {
-		s.deltas.addDefects(&row{duplicate: duplicate, Result: inspection.Result{
-			Frame: *it.Frame, Image: it.Image, Received: time.UnixMicro(received), Judgements: []inspection.Judgement{*it.Judgement},
-		}})
+		s.deltas.addDefects(&row{
+			duplicate: duplicate,
+			Result: inspection.Result{
+				Frame:      *it.Frame,
+				Image:      it.Image,
+				Received:   time.UnixMicro(received),
+				Judgements: []inspection.Judgement{*it.Judgement},
+			},
+		})
 	}
 }
 

@@ -20,8 +20,20 @@ func TestEveryCommitIsSynced(t *testing.T) {
 	if err != nil {
 		t.Skip("strace is not installed: apt-get install strace to see the system calls of a commit")
 	}
-	dir, trace := t.TempDir(), filepath.Join(t.TempDir(), "trace")
-	cmd := exec.Command(strace, "-f", "-qq", "-y", "-e", "trace=write,pwrite64,pwritev,fsync,fdatasync", "-o", trace, os.Args[0], "-test.run=^$")
+	dir := t.TempDir()
+	trace := filepath.Join(t.TempDir(), "trace")
+	cmd := exec.Command(
+		strace,
+		"-f",
+		"-qq",
+		"-y",
+		"-e",
+		"trace=write,pwrite64,pwritev,fsync,fdatasync",
+		"-o",
+		trace,
+		os.Args[0],
+		"-test.run=^$",
+	)
 	cmd.Env = append(os.Environ(), crashDirEnv+"="+dir, "ASSAY_STORE_CRASH_FIRST=1", "ASSAY_STORE_CRASH_IMAGES=off")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -45,7 +57,13 @@ func TestEveryCommitIsSynced(t *testing.T) {
 	}
 	seen, syncs, problems := readTrace(string(b))
 	if seen < 100 || len(problems) > 0 {
-		t.Errorf("%d acknowledgements, %d syncs of the log, %d wrong: %s", seen, syncs, len(problems), strings.Join(problems, "; "))
+		t.Errorf(
+			"%d acknowledgements, %d syncs of the log, %d wrong: %s",
+			seen,
+			syncs,
+			len(problems),
+			strings.Join(problems, "; "),
+		)
 	}
 	t.Logf("%d acknowledgements, each after its own sync of the log (%d in all)", seen, syncs)
 }
@@ -61,7 +79,9 @@ var (
 // readTrace counts acknowledgements and syncs of the write-ahead log, and names every acknowledgement that came while a
 // write to it was not synced, or without any sync since the one before.
 func readTrace(trace string) (acks, syncs int, problems []string) {
-	dirty, synced, waiting := false, false, map[string]bool{}
+	dirty := false
+	synced := false
+	waiting := map[string]bool{}
 	for line := range strings.Lines(trace) {
 		line = strings.TrimSpace(line)
 		done := false

@@ -39,7 +39,9 @@ type epoch struct {
 	bridged bool
 }
 
-func (c *clockSync) instant(t time.Time) inspection.Instant { return c.at.Add(t.Sub(c.local)) }
+func (c *clockSync) instant(t time.Time) inspection.Instant {
+	return c.at.Add(t.Sub(c.local))
+}
 
 func (l *timeline) now() inspection.Instant { return l.Load().instant(time.Now()) }
 
@@ -54,11 +56,17 @@ func (s *Store) CaptureTime(c inspection.Capture) inspection.CaptureTime {
 func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
 	received := c.instant(of.Received)
 	taken := received.Add(-of.Age)
-	at := inspection.CaptureTime{Earliest: taken.Add(-of.Doubt), Taken: taken, Latest: taken, Received: received}
+	at := inspection.CaptureTime{
+		Earliest: taken.Add(-of.Doubt),
+		Taken:    taken,
+		Latest:   taken,
+		Received: received,
+	}
 	slack := c.slackAt(of.Received)
 	at.Earliest, at.Latest = at.Earliest.Add(-slack), at.Latest.Add(slack)
 	if len(c.epochs) > 0 { // the interruption may have been much longer than its gap
-		at.Latest, at.Received = max(at.Latest, c.epochs[0].start), max(at.Received, c.epochs[0].start)
+		at.Latest = max(at.Latest, c.epochs[0].start)
+		at.Received = max(at.Received, c.epochs[0].start)
 	}
 	for i, e := range c.epochs { // or it may have taken no time at all
 		if at.Earliest >= e.start {

@@ -17,12 +17,22 @@ func TestAnEpochWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T
 		"the clock was set":      {step: time.Hour, widened: true},
 		"this node started late": {startedAfter: outage / 2, widened: true},
 	} {
-		known := &clockSync{local: time.Now().Add(c.startedAfter - outage), at: firstInstant.Add(c.startedAfter), slack: time.Millisecond}
+		known := &clockSync{
+			local: time.Now().Add(c.startedAfter - outage),
+			at:    firstInstant.Add(c.startedAfter),
+			slack: time.Millisecond,
+		}
 		known.bridge(nil)
-		back, local := firstInstant.Add(outage+c.step), known.local.Add(outage-c.startedAfter)
+		back := firstInstant.Add(outage + c.step)
+		local := known.local.Add(outage - c.startedAfter)
 		at := known.place(inspection.Capture{Received: local.Add(-time.Second)})
 		for look := range 2 {
-			next := &clockSync{local: local, at: back, slack: time.Millisecond, epochs: []epoch{{start: back, gap: outage + c.step}}}
+			next := &clockSync{
+				local:  local,
+				at:     back,
+				slack:  time.Millisecond,
+				epochs: []epoch{{start: back, gap: outage + c.step}},
+			}
 			next.bridge(known)
 			if known = next; (next.carry(at, 0) != at) != c.widened {
 				t.Errorf("%s, look %d: %+v became %+v, want widened %v", name, look, at, next.carry(at, 0), c.widened)

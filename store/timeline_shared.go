@@ -44,7 +44,11 @@ func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
 			c.epochs, err = readEpochs(ctx, q)
 			return err
 		}, func(q querier) error {
-			rows, err := q.QueryContext(ctx, "SELECT greatest(instant, (SELECT max(renewed) FROM journals), (SELECT max(start) FROM epochs)) FROM changes")
+			rows, err := q.QueryContext(
+				ctx,
+				"SELECT greatest(instant, (SELECT max(renewed) FROM journals), "+
+					"(SELECT max(start) FROM epochs)) FROM changes",
+			)
 			if err != nil {
 				return err
 			}
@@ -73,7 +77,12 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 	}
 	c.bridge(known)
 	if known != nil { // an earlier sample with a shorter round trip may be more precise
-		if at, slack := known.instant(c.local), known.slackAt(c.local); slack < c.slack && at.Sub(c.at).Abs() <= slack+c.slack {
+		if at, slack := known.instant(
+			c.local,
+		), known.slackAt(
+			c.local,
+		); slack < c.slack &&
+			at.Sub(c.at).Abs() <= slack+c.slack {
 			c.at, c.slack, c.wall = at, slack, c.wall.Add(at.Sub(c.at))
 		}
 	}
@@ -92,11 +101,13 @@ func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *
 		}
 		return 0, nil
 	}
-	step, slack := c.at.Sub(known.instant(c.local)), known.slackAt(c.local)+c.slack
+	step := c.at.Sub(known.instant(c.local))
+	slack := known.slackAt(c.local) + c.slack
 	latest := c.at.Add(c.slack) // an epoch must begin after every frame that was taken before the sample
 	switch {
 	case step < -slack-stepTolerance:
-		// The step is known only to within slack. Raised by its upper bound, the timeline jumps ahead by up to twice that.
+		// The step is known only to within slack. Raised by its upper bound, the timeline jumps ahead by up to twice
+		// that.
 		raise = slack - step
 		return raise, &epoch{start: latest.Add(raise), gap: 2 * slack}
 	case step > slack+stepTolerance && c.epoch() <= known.epoch(): // else another node has noticed it
@@ -115,19 +126,34 @@ func (c *clockSync) bridge(known *clockSync) {
 	steady := c.at.Sub(known.instant(c.local)).Abs() <= known.slackAt(c.local)+c.slack+stepTolerance
 	for i, e := range c.epochs {
 		e.bridged = true
-		c.epochs[i].bridged = slices.Contains(known.epochs, e) || steady && e.start > known.epoch() && e.start.Add(-e.gap) >= known.first
+		c.epochs[i].bridged = slices.Contains(known.epochs, e) ||
+			steady && e.start > known.epoch() && e.start.Add(-e.gap) >= known.first
 	}
 }
 
-func (s *Store) correctClock(ctx context.Context, c clockSample, raise time.Duration, begin *epoch) (clockSample, error) {
+func (s *Store) correctClock(
+	ctx context.Context,
+	c clockSample,
+	raise time.Duration,
+	begin *epoch,
+) (clockSample, error) {
 	if begin != nil {
 		if _, err := s.leases.ExecContext(ctx, insertEpoch, int64(begin.start), int64(begin.gap)); err != nil {
 			return c, err
 		}
 	}
 	if raise > 0 {
-		s.log.Warn("the database's clock was set back: let its machine follow an NTP server", "by", raise.Round(time.Millisecond))
-		if _, err := s.leases.ExecContext(ctx, "UPDATE server SET clock_offset = ?2 WHERE clock_offset = ?1", c.server.offset, c.server.offset+raise.Microseconds()); err != nil {
+		s.log.Warn(
+			"the database's clock was set back: let its machine follow an NTP server",
+			"by",
+			raise.Round(time.Millisecond),
+		)
+		if _, err := s.leases.ExecContext(
+			ctx,
+			"UPDATE server SET clock_offset = ?2 WHERE clock_offset = ?1",
+			c.server.offset,
+			c.server.offset+raise.Microseconds(),
+		); err != nil {
 			return c, err
 		}
 	}
@@ -155,9 +181,21 @@ func (c *clockSync) carry(at inspection.CaptureTime, known inspection.Instant) i
 	for _, e := range slices.Backward(c.epochs) {
 		// An epoch begins when the step is noticed, which is within a lease of it.
 		if e.start > known && !e.bridged && at.Received > e.start.Add(-e.gap-DefaultLease) {
-			at.Earliest, at.Latest, at.Received = min(at.Earliest, e.start), at.Latest.Add(e.gap), at.Received.Add(e.gap)
+			at.Earliest, at.Latest, at.Received = min(
+				at.Earliest,
+				e.start,
+			), at.Latest.Add(
+				e.gap,
+			), at.Received.Add(
+				e.gap,
+			)
 		}
 	}
 	now := c.instant(time.Now()).Add(c.slackAt(time.Now()))
-	return inspection.CaptureTime{Earliest: min(at.Earliest, now), Taken: min(at.Taken, now), Latest: min(at.Latest, now), Received: min(at.Received, now)}
+	return inspection.CaptureTime{
+		Earliest: min(at.Earliest, now),
+		Taken:    min(at.Taken, now),
+		Latest:   min(at.Latest, now),
+		Received: min(at.Received, now),
+	}
 }

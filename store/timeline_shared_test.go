@@ -14,7 +14,8 @@ func TestACorrectedStepOfTheClockReordersNoFrames(t *testing.T) {
 	began := time.Now()
 	known := clockSync{local: began, at: inspection.Instant(0).Add(100 * time.Hour), slack: time.Microsecond}
 	noticed := began.Add(time.Second)
-	first, second := inspection.Capture{Received: noticed.Add(-2 * time.Millisecond)}, inspection.Capture{Received: noticed.Add(-time.Millisecond)}
+	first := inspection.Capture{Received: noticed.Add(-2 * time.Millisecond)}
+	second := inspection.Capture{Received: noticed.Add(-time.Millisecond)}
 	for _, step := range []time.Duration{-time.Hour, time.Hour} {
 		for _, misread := range []time.Duration{-slack, 0, slack} {
 			server := known.instant(noticed).Add(step)
@@ -25,7 +26,11 @@ func TestACorrectedStepOfTheClockReordersNoFrames(t *testing.T) {
 				corrected.epochs = []epoch{*begin}
 			}
 			if corrected.place(first).Earliest > known.place(second).Latest {
-				t.Errorf("step of %v, misread by %v: a frame that is recorded late counts as taken after a newer one", step, misread)
+				t.Errorf(
+					"step of %v, misread by %v: a frame that is recorded late counts as taken after a newer one",
+					step,
+					misread,
+				)
 			}
 			if corrected.at < known.instant(noticed) {
 				t.Errorf("step of %v, misread by %v: the timeline runs backwards", step, misread)

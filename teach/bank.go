@@ -84,7 +84,9 @@ func (b *bank) grow(ctx context.Context, images []int, count int) (err error) {
 	}
 	candidates := b.sample(images, math.MaxInt)
 	for round := 0; round < coresetRounds && err == nil; round++ {
-		slices.SortFunc(candidates, func(i, j int) int { return cmp.Or(cmp.Compare(b.gap[j], b.gap[i]), i-j) })
+		slices.SortFunc(candidates, func(i, j int) int {
+			return cmp.Or(cmp.Compare(b.gap[j], b.gap[i]), i-j)
+		})
 		err = b.add(ctx, candidates[:step])
 	}
 	return err
@@ -108,7 +110,9 @@ func (b *bank) add(ctx context.Context, indices []int) error {
 	})
 }
 
-func distanceTo(cosines []float32) float64 { return max(1-float64(highest(cosines)), 0) }
+func distanceTo(cosines []float32) float64 {
+	return max(1-float64(highest(cosines)), 0)
+}
 
 // highest is -1 for no cosines. It avoids the built-in max, whose handling of NaN is slow in this hot loop.
 func highest(cosines []float32) float32 {

@@ -54,10 +54,17 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 		return LearnedDefect{}, errors.New("only grade fine learns from defects")
 	}
 	out := LearnedDefect{Name: d.Name, Seen: im.seen}
-	w, h := float64(m.Size.Width), float64(m.Size.Height)
-	x, y := w/float64(im.facts.Width), h/float64(im.facts.Height)
+	w := float64(m.Size.Width)
+	h := float64(m.Size.Height)
+	x := w / float64(im.facts.Width)
+	y := h / float64(im.facts.Height)
 	for _, b := range d.Boxes {
-		b = inspection.Box{X1: max(b.X1*x, 0), Y1: max(b.Y1*y, 0), X2: min(b.X2*x, w), Y2: min(b.Y2*y, h)}
+		b = inspection.Box{
+			X1: max(b.X1*x, 0),
+			Y1: max(b.Y1*y, 0),
+			X2: min(b.X2*x, w),
+			Y2: min(b.Y2*y, h),
+		}
 		if len(m.Size.PatchesIn(b)) == 0 {
 			return out, errors.New("a box is empty or outside the image: give boxes in px of the image")
 		}

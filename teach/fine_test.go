@@ -47,7 +47,10 @@ func trainSmall(ctx context.Context, req Request) (*Model, error) {
 func engineScore(t *testing.T, m *Model, im GoodImage) float64 {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "cover", "1")
-	if err := os.CopyFS(dir, fstest.MapFS{"model.onnx": {Data: m.Graph}, "model.yaml": {Data: m.Manifest}}); err != nil {
+	if err := os.CopyFS(
+		dir,
+		fstest.MapFS{"model.onnx": {Data: m.Graph}, "model.yaml": {Data: m.Manifest}},
+	); err != nil {
 		t.Fatal(err)
 	}
 	v := must(openFolder(dir))
@@ -71,7 +74,8 @@ var middle = inspection.Box{X1: parts.Side / 4, Y1: parts.Side / 4, X2: parts.Si
 // Training computes the threshold in Go, and the graph applies it. An image that was left out is scored by both.
 func TestANodeScoresAsTrainingDid(t *testing.T) {
 	images := append(covers(t, 9), cover(t, 50, parts.MissingPlate))
-	backbone, scores := taughttest.Backbone(t), map[string]float64{}
+	backbone := taughttest.Backbone(t)
+	scores := map[string]float64{}
 	for name, req := range map[string]Request{
 		"standard": {},
 		"fine":     {Grade: taught.Fine, Backbone: backbone},
@@ -92,7 +96,9 @@ func TestANodeScoresAsTrainingDid(t *testing.T) {
 func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
 	var progress []int
 	first := must(trainSmall(t.Context(), Request{
-		Grade: taught.Fine, Backbone: taughttest.Backbone(t), Good: readable(covers(t, 3)),
+		Grade:    taught.Fine,
+		Backbone: taughttest.Backbone(t),
+		Good:     readable(covers(t, 3)),
 		Defects:  []DefectImage{withoutPlate(t, 51, middle)},
 		Progress: func(done, total int) { progress = append(progress, total-done) },
 	}))
@@ -108,8 +114,10 @@ func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
 		t.Errorf("box %v, want %v", d.Boxes[0], want)
 	}
 	second := must(Train(t.Context(), Config{}, Request{ // without Side: a version keeps its input size
-		Grade: taught.GradeOf(first.Graph), Backbone: first.Graph, Good: readable(kept),
-		Defects: []DefectImage{{d.Name, asPNG(t, "", d.Seen).Image, d.Boxes}},
+		Grade:    taught.GradeOf(first.Graph),
+		Backbone: first.Graph,
+		Good:     readable(kept),
+		Defects:  []DefectImage{{d.Name, asPNG(t, "", d.Seen).Image, d.Boxes}},
 	}, slog.New(slog.DiscardHandler)))
 	if !bytes.Equal(first.Graph, second.Graph) {
 		t.Error("the kept images and backbone give another graph")
@@ -118,9 +126,15 @@ func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
 
 func TestUnusableDefectsAreNamed(t *testing.T) {
 	req := Request{
-		Backbone: taughttest.Backbone(t), Good: readable(append(covers(t, 3), cover(t, 53, parts.MissingPlate))),
+		Backbone: taughttest.Backbone(t),
+		Good:     readable(append(covers(t, 3), cover(t, 53, parts.MissingPlate))),
 		Defects: []DefectImage{
-			withoutPlate(t, 51), withoutPlate(t, 52, inspection.Box{X1: 5000, X2: 5100, Y2: 100}), withoutPlate(t, 53, middle),
+			withoutPlate(
+				t,
+				51,
+			),
+			withoutPlate(t, 52, inspection.Box{X1: 5000, X2: 5100, Y2: 100}),
+			withoutPlate(t, 53, middle),
 		},
 	}
 	for grade, want := range map[taught.Grade][]string{
@@ -151,14 +165,21 @@ func TestADamagedBackboneIsRefused(t *testing.T) {
 func TestTrainingStopsAtTheNextImage(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	steps := 0
-	_, err := trainSmall(ctx, Request{Good: readable(covers(t, 3)), Progress: func(_, _ int) { steps++; cancel() }})
+	_, err := trainSmall(ctx, Request{
+		Good: readable(covers(t, 3)),
+		Progress: func(_, _ int) {
+			steps++
+			cancel()
+		},
+	})
 	if !errors.Is(err, context.Canceled) || steps != 1 {
 		t.Errorf("%v after %d steps, want Canceled after 1", err, steps)
 	}
 }
 
 func TestTheBankKeepsOneRarePatchAmongManyImages(t *testing.T) {
-	f, random := features{rt: newRuntime(t), patches: 50, width: 2}, rand.New(rand.NewPCG(1, 2))
+	f := features{rt: newRuntime(t), patches: 50, width: 2}
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		var image []float32
 		for range f.patches {
@@ -171,6 +192,11 @@ func TestTheBankKeepsOneRarePatchAmongManyImages(t *testing.T) {
 	copy(f.patch(rare), []float32{-1, 0})
 	b := must(f.coreset(t.Context(), unmarked(make([]bool, 200)), 400, 200))
 	if !slices.Contains(b.members, rare) || len(b.members) != 400 || b.heldOut[rare] < 1 {
-		t.Errorf("%d members, the rare one: %v, at %v from other images", len(b.members), slices.Contains(b.members, rare), b.heldOut[rare])
+		t.Errorf(
+			"%d members, the rare one: %v, at %v from other images",
+			len(b.members),
+			slices.Contains(b.members, rare),
+			b.heldOut[rare],
+		)
 	}
 }

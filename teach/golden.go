@@ -39,7 +39,14 @@ type GoldenSet struct {
 // version need be in no repository, and its own golden set is not looked at but for the tolerance, which is kept.
 // Nothing is written. cfg says which library runs the model and what happens without its execution provider. Errors
 // wrap inspection.ErrInvalid or ErrUnavailable.
-func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64, pictures []GoldenImage, log *slog.Logger) (*GoldenSet, error) {
+func RecordGolden(
+	ctx context.Context,
+	cfg Config,
+	dir string,
+	reportAt float64,
+	pictures []GoldenImage,
+	log *slog.Logger,
+) (*GoldenSet, error) {
 	v, err := openFolder(dir)
 	if err != nil {
 		return nil, err
@@ -47,9 +54,15 @@ func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64,
 	defer func() { _ = os.RemoveAll(v.copy) }()
 	set := v.manifest.Golden
 	if len(set.Pictures) == 0 {
-		set.Tolerance = models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.9, Heatmap: 0.02}
+		set.Tolerance = models.Tolerance{
+			Score:   0.02,
+			BoxPx:   2,
+			MaskIoU: 0.9,
+			Heatmap: 0.02,
+		}
 	}
-	set.ReportAt, set.Pictures = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score), nil
+	set.ReportAt = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score)
+	set.Pictures = nil
 	answers, err := v.infer(ctx, cfg, set.ReportAt, pictures, log)
 	if err != nil {
 		return nil, err
@@ -64,7 +77,11 @@ func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64,
 			out.Files[p.Reference] = r
 		}
 		if a.Heatmap != nil {
-			p.Heatmap = models.GoldenHeatmap{File: inference.GoldenFile(pictures[i].Name+"-heatmap", a.Heatmap), Low: a.Low, High: a.High}
+			p.Heatmap = models.GoldenHeatmap{
+				File: inference.GoldenFile(pictures[i].Name+"-heatmap", a.Heatmap),
+				Low:  a.Low,
+				High: a.High,
+			}
 			out.Files[p.Heatmap.File] = a.Heatmap
 		}
 		set.Pictures = append(set.Pictures, p)
@@ -83,7 +100,10 @@ func (s *GoldenSet) Write(dir string) error {
 		if ext := filepath.Ext(name); ext == ".onnx" || name == models.ManifestFile {
 			continue
 		}
-		if err := os.Remove(filepath.Join(dir, filepath.FromSlash(name))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(
+			filepath.Join(dir, filepath.FromSlash(name)),
+		); err != nil &&
+			!errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove the golden set before: %w", err)
 		}
 	}
@@ -92,11 +112,19 @@ func (s *GoldenSet) Write(dir string) error {
 		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
 			return fmt.Errorf("write the golden set: %w", err)
 		}
-		if err := os.WriteFile(at, data, 0o644); err != nil { //nolint:gosec // an image for everybody, as the graph beside it
+		if err := os.WriteFile(
+			at,
+			data,
+			0o644,
+		); err != nil { //nolint:gosec // an image for everybody, as the graph beside it
 			return fmt.Errorf("write the golden set: %w", err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, models.ManifestFile), s.Manifest, 0o644); err != nil { //nolint:gosec // as above
+	if err := os.WriteFile(
+		filepath.Join(dir, models.ManifestFile),
+		s.Manifest,
+		0o644,
+	); err != nil { //nolint:gosec // as above
 		return fmt.Errorf("write the golden set: %w", err)
 	}
 	return nil
@@ -145,7 +173,13 @@ func openFolder(dir string) (versionFolder, error) {
 }
 
 // infer runs the images through an engine of its own.
-func (v versionFolder) infer(ctx context.Context, cfg Config, reportAt float64, pictures []GoldenImage, log *slog.Logger) (answers []inference.GoldenPicture, err error) {
+func (v versionFolder) infer(
+	ctx context.Context,
+	cfg Config,
+	reportAt float64,
+	pictures []GoldenImage,
+	log *slog.Logger,
+) (answers []inference.GoldenPicture, err error) {
 	repo, err := models.Open(models.Dir(v.copy))
 	if err != nil {
 		return nil, err
@@ -156,7 +190,8 @@ func (v versionFolder) infer(ctx context.Context, cfg Config, reportAt float64, 
 	}
 	defer func() { err = errors.Join(err, rt.Close()) }()
 	e, err := inference.New(inference.Config{
-		Threads: 1, Image: cfg.Limits,
+		Threads: 1,
+		Image:   cfg.Limits,
 	}, rt, repo, "golden", log, prometheus.NewRegistry())
 	if err != nil {
 		return nil, err
@@ -164,7 +199,11 @@ func (v versionFolder) infer(ctx context.Context, cfg Config, reportAt float64, 
 	defer func() { err = errors.Join(err, e.Close()) }()
 	inputs := make([]inference.GoldenInput, len(pictures))
 	for i, p := range pictures {
-		inputs[i] = inference.GoldenInput{Name: p.Name, Image: p.Image, Reference: p.Reference}
+		inputs[i] = inference.GoldenInput{
+			Name:      p.Name,
+			Image:     p.Image,
+			Reference: p.Reference,
+		}
 	}
 	return e.RecordGolden(ctx, v.name, v.version, reportAt, inputs)
 }

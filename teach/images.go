@@ -23,7 +23,11 @@ const minContrast = 2
 
 // chooseInputSize finds the input for the images' middle proportions, and the sizes that they have. Those of the
 // version before keep its input.
-func chooseInputSize(ctx context.Context, images iter.Seq2[GoodImage, error], side int) (taught.Size, []inspection.Size, error) {
+func chooseInputSize(
+	ctx context.Context,
+	images iter.Seq2[GoodImage, error],
+	side int,
+) (taught.Size, []inspection.Size, error) {
 	var ratios []float64
 	var before taught.Size
 	count := map[inspection.Size]int{}
@@ -107,7 +111,12 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 		return trainingSet{}, err
 	}
 	defer w.Close()
-	l := &loader{worker: w, whole: imaging.NewPicture(), size: m.Size, names: map[[sha256.Size]byte]string{}}
+	l := &loader{
+		worker: w,
+		whole:  imaging.NewPicture(),
+		size:   m.Size,
+		names:  map[[sha256.Size]byte]string{},
+	}
 	defer l.whole.Close()
 	if err := m.loadDefects(ctx, l, req.Defects); err != nil {
 		return trainingSet{}, err
@@ -132,9 +141,17 @@ type loadedImage struct {
 func (l *loader) load(im inspection.Image) (loadedImage, error) {
 	defer l.whole.Forget() // it may have borrowed the bytes
 	spec := imaging.Spec{
-		Width: l.size.Width, Height: l.size.Height, Colour: imaging.RGB, Sources: []imaging.Source{imaging.FromFrame},
-		ChannelsLast: true, Uint8: true, Resize: imaging.Stretch, Filter: imaging.Area,
-		Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1},
+		Width:        l.size.Width,
+		Height:       l.size.Height,
+		Colour:       imaging.RGB,
+		Sources:      []imaging.Source{imaging.FromFrame},
+		ChannelsLast: true,
+		Uint8:        true,
+		Resize:       imaging.Stretch,
+		Filter:       imaging.Area,
+		Scale:        1,
+		Mean:         []float64{0, 0, 0},
+		Std:          []float64{1, 1, 1},
 	}
 	if err := l.worker.DecodeFor(im, []imaging.Spec{spec}, false, l.whole); err != nil {
 		return loadedImage{}, err
@@ -147,7 +164,8 @@ func (l *loader) load(im inspection.Image) (loadedImage, error) {
 		return loadedImage{}, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?",
 			inspection.ErrInvalid, facts.Mean)
 	}
-	rgb, seen := make([]byte, spec.SampleBytes()), image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
+	rgb := make([]byte, spec.SampleBytes())
+	seen := image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
 	if _, err := l.worker.Fill(rgb, spec, l.whole, nil, imaging.Shift{}); err != nil {
 		return loadedImage{}, err
 	}

@@ -22,10 +22,13 @@ type tensorGraph struct {
 func (g tensorGraph) run(
 	ctx context.Context, rt inference.Runtime, count int, input func(i int) []float32, see func(i int, out []float32),
 ) (err error) {
-	repo, err := models.Open(models.Root{Name: "training", FS: fstest.MapFS{
-		"taught/1/" + models.GraphFile:    {Data: g.file},
-		"taught/1/" + models.ManifestFile: {Data: taught.TensorManifest(g.channels, g.height, g.width)},
-	}})
+	repo, err := models.Open(models.Root{
+		Name: "training",
+		FS: fstest.MapFS{
+			"taught/1/" + models.GraphFile:    {Data: g.file},
+			"taught/1/" + models.ManifestFile: {Data: taught.TensorManifest(g.channels, g.height, g.width)},
+		},
+	})
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,13 @@ type Request struct {
 func (r Request) validate() (dino *taught.DINO, err error) {
 	switch {
 	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
-		err = fmt.Errorf("%w: an input size of %d px: want %d to %d", inspection.ErrInvalid, r.Side, taught.MinSide, taught.MaxSide)
+		err = fmt.Errorf(
+			"%w: an input size of %d px: want %d to %d",
+			inspection.ErrInvalid,
+			r.Side,
+			taught.MinSide,
+			taught.MaxSide,
+		)
 	case r.Grade == taught.Fine:
 		if dino, err = taught.ReadDINO(r.Backbone); err != nil {
 			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
@@ -146,7 +152,12 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return nil, err
 	}
 	defer func() { _ = rt.Close() }()
-	t := &trainer{extractor: taught.Extractor{Size: m.Size, DINO: dino}, set: set, defects: m.Defects, randomBank: req.RandomBank}
+	t := &trainer{
+		extractor:  taught.Extractor{Size: m.Size, DINO: dino},
+		set:        set,
+		defects:    m.Defects,
+		randomBank: req.RandomBank,
+	}
 	if t.extractor.Mask, err = m.mask(req); err != nil {
 		return nil, err
 	}
@@ -182,7 +193,12 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	m.Hidden = t.extractor.Mask.Hidden(pick(t.set.images, good))
 	var lighting models.Lighting
 	for i, seen := range t.set.images {
-		p := ScoredImage{Name: t.set.names[i], Score: taught.ScoreOf(taught.Distance(maps[i]), m.Threshold), Odd: odd[i], Seen: seen}
+		p := ScoredImage{
+			Name:  t.set.names[i],
+			Score: taught.ScoreOf(taught.Distance(maps[i]), m.Threshold),
+			Odd:   odd[i],
+			Seen:  seen,
+		}
 		for _, d := range maps[i] {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
 		}
@@ -200,7 +216,11 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		m.Defects[k].Score = taught.ScoreOf(taught.Distance(distances), m.Threshold)
 	}
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
-	m.Manifest = taught.WithLighting(t.extractor.Manifest(len(good), len(m.Defects)), lighting.Brightness, lighting.RedToBlue)
+	m.Manifest = taught.WithLighting(
+		t.extractor.Manifest(len(good), len(m.Defects)),
+		lighting.Brightness,
+		lighting.RedToBlue,
+	)
 	m.Graph, err = t.extractor.Graph(scorer)
 	return err
 }
@@ -225,17 +245,32 @@ func (m *Model) CheckRecipe(file, model string) error {
 		return fmt.Errorf("%w: it names the model %s: write model: %s", inspection.ErrInvalid, r.Model, model)
 	}
 	if r.Model.Version != "" {
-		return fmt.Errorf("%w: it names version %s of the model: write model: %s to follow the active one", inspection.ErrInvalid, r.Model.Version, model)
+		return fmt.Errorf(
+			"%w: it names version %s of the model: write model: %s to follow the active one",
+			inspection.ErrInvalid,
+			r.Model.Version,
+			model,
+		)
 	}
 	want, limited := r.SizeOf("")
 	for _, frame := range m.Frames {
 		if limited && want != (inspection.Size{}) && frame != want {
-			return fmt.Errorf("%w: it takes frames of %s alone, and a good image has %s: correct image.size", inspection.ErrInvalid, want, frame)
+			return fmt.Errorf(
+				"%w: it takes frames of %s alone, and a good image has %s: correct image.size",
+				inspection.ErrInvalid,
+				want,
+				frame,
+			)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.facts)) {
 		if violation := r.Image.Violation(m.facts[name]); violation != "" {
-			return fmt.Errorf("%w: it refuses the good image %s: %s: widen that limit", inspection.ErrInvalid, name, violation)
+			return fmt.Errorf(
+				"%w: it refuses the good image %s: %s: widen that limit",
+				inspection.ErrInvalid,
+				name,
+				violation,
+			)
 		}
 	}
 	return nil

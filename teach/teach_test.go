@@ -35,7 +35,10 @@ func asPNG(t *testing.T, name string, picture image.Image) GoodImage {
 	if err := png.Encode(&data, picture); err != nil {
 		t.Fatal(err)
 	}
-	return GoodImage{Name: name, Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data.Bytes())}}
+	return GoodImage{
+		Name:  name,
+		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data.Bytes())},
+	}
 }
 
 func covers(t *testing.T, n int) []GoodImage {
@@ -92,7 +95,10 @@ func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
 }
 
 func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
-	broken := GoodImage{Name: "torn", Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("\x89PNG"))}}
+	broken := GoodImage{
+		Name:  "torn",
+		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("\x89PNG"))},
+	}
 	black := image.NewGray(image.Rect(0, 0, 640, 480))
 	draw.Draw(black, black.Rect, image.NewUniform(color.Gray{Y: 3}), image.Point{}, draw.Src)
 	good := covers(t, 3)
@@ -108,7 +114,10 @@ func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
 		}
 	}
 	for name, pictures := range map[string][]GoodImage{
-		"none": nil, "too few": good[:2], "all torn": {broken, broken, broken}, "all alike": {good[0], good[0], good[0]},
+		"none":      nil,
+		"too few":   good[:2],
+		"all torn":  {broken, broken, broken},
+		"all alike": {good[0], good[0], good[0]},
 	} {
 		_, err := Train(t.Context(), Config{}, Request{Good: readable(pictures)}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
@@ -129,10 +138,18 @@ func TestCheckRecipe(t *testing.T) {
 		"model: a\nmodels: 3":                 "models",
 	} {
 		file := filepath.Join(t.TempDir(), "a.yaml")
-		if err := os.WriteFile(file, []byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"), 0o600); err != nil {
+		if err := os.WriteFile(
+			file,
+			[]byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"),
+			0o600,
+		); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.CheckRecipe(file, "a"); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if err := m.CheckRecipe(
+			file,
+			"a",
+		); want == "" && err != nil ||
+			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}

@@ -21,13 +21,20 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 		hard := cover(t, 50+i, kind)
 		m = must(trainSmall(t.Context(), Request{Good: readable(append(kept, hard))}))
 		if score := engineScore(t, m, hard); m.Threshold > first || score >= 0.5 {
-			t.Errorf("version %d: threshold %v after %v, and the added image scores %.2f", i+2, m.Threshold, first, score)
+			t.Errorf(
+				"version %d: threshold %v after %v, and the added image scores %.2f",
+				i+2,
+				m.Threshold,
+				first,
+				score,
+			)
 		}
 	}
 }
 
 func TestKnownDefectsBoundTheThreshold(t *testing.T) {
-	tr, good := trainer{set: trainingSet{images: make([]*image.NRGBA, 4)}}, []int{0, 1, 2, 3}
+	tr := trainer{set: trainingSet{images: make([]*image.NRGBA, 4)}}
+	good := []int{0, 1, 2, 3}
 	for name, tc := range map[string]struct{ original, now, want float64 }{
 		"still found":                {9, 8, 5.2},
 		"hidden by the added image":  {9, 4, 4 * defectMargin},

@@ -38,18 +38,22 @@ func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
 	if err != nil {
 		return err
 	}
-	size, images := t.extractor.Size, slices.Clone(t.set.images)
+	size := t.extractor.Size
+	images := slices.Clone(t.set.images)
 	for _, d := range t.defects {
 		images = append(images, d.Seen)
 	}
 	for _, width := range t.extractor.Widths() {
 		t.backbones = append(t.backbones, features{rt: rt, patches: size.Patches(), width: width})
 	}
-	input := func(i int) []float32 { return t.extractor.Mask.Apply(taught.Tensor(images[i])) }
+	input := func(i int) []float32 {
+		return t.extractor.Mask.Apply(taught.Tensor(images[i]))
+	}
 	return tensorGraph{file, 3, size.Height, size.Width}.run(ctx, rt, len(images), input, func(_ int, out []float32) {
 		for k, f := range t.backbones {
 			n := f.patches * f.width
-			t.backbones[k].images, out = append(f.images, slices.Clone(out[:n])), out[n:]
+			t.backbones[k].images = append(f.images, slices.Clone(out[:n]))
+			out = out[n:]
 		}
 		t.step()
 	})
@@ -58,16 +62,21 @@ func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
 // screen finds the good images to leave out, by the small backbone. Where a person adds to a version, none is left
 // out, and outliers are only reported.
 func (t *trainer) screen(ctx context.Context) (odd, outliers []bool, err error) {
-	f, n := t.backbones[0], len(t.set.images)
-	f.images, odd = f.images[:n], make([]bool, n)
-	distances, robust, embeddings := make([]float64, n), make([]float64, n), make([]taught.Embedding, n)
+	f := t.backbones[0]
+	n := len(t.set.images)
+	f.images = f.images[:n]
+	odd = make([]bool, n)
+	distances := make([]float64, n)
+	robust := make([]float64, n)
+	embeddings := make([]taught.Embedding, n)
 	sample := f.sample(unmarked(odd), screeningPatches)
 	err = f.compare(ctx, sample, func(i int, cosines []float32) {
 		nearest := make([]float32, 0, f.patches*n)
 		for ofOneImage := range slices.Chunk(cosines, len(sample)/n) {
 			nearest = append(nearest, highest(ofOneImage))
 		}
-		distances[i], robust[i] = taught.Distance(taught.Distances(nearest, n, i)), taught.RobustDistance(nearest, n)
+		distances[i] = taught.Distance(taught.Distances(nearest, n, i))
+		robust[i] = taught.RobustDistance(nearest, n)
 		embeddings[i] = taught.Embed(f.images[i])
 	})
 	if err != nil {
@@ -92,12 +101,16 @@ func (t *trainer) screen(ctx context.Context) (odd, outliers []bool, err error) 
 // that image's own patches in the banks.
 func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps [][]float64, err error) {
 	patches := t.extractor.Size.Patches()
-	size, random := bankImages*patches, bankImages*patches/2
+	size := bankImages * patches
+	random := bankImages * patches / 2
 	if t.randomBank > 0 {
-		size, random = t.randomBank, t.randomBank
+		size = t.randomBank
+		random = t.randomBank
 	}
 	first, added := t.firstAndAdded(good)
-	byImage := func(all []float64) [][]float64 { return slices.Collect(slices.Chunk(all, patches)) }
+	byImage := func(all []float64) [][]float64 {
+		return slices.Collect(slices.Chunk(all, patches))
+	}
 	total := make([]float64, len(t.backbones[0].images)*patches)
 	original := slices.Clone(total) // without the added images in the banks
 	maps = byImage(total)
@@ -119,7 +132,8 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps []
 		s.Head = t.fitHead(f, good, maps)
 		for i := range total {
 			term := s.Head.Term(f.patch(i))
-			total[i], original[i] = total[i]+term, original[i]+term
+			total[i] = total[i] + term
+			original[i] = original[i] + term
 		}
 	}
 	s.Threshold = t.threshold(first, good, imageDistances(byImage(original)), imageDistances(maps))

@@ -18,7 +18,12 @@ import (
 
 // Version returns the files of a model version by path: graph, manifest, training images and a golden set. It also
 // returns the manifest's training section, which is t with the images. origins says where images came from, by name.
-func (m *Model) Version(ctx context.Context, cfg Config, t models.Training, origins map[string]models.TrainingImage) (map[string][]byte, models.Training, error) {
+func (m *Model) Version(
+	ctx context.Context,
+	cfg Config,
+	t models.Training,
+	origins map[string]models.TrainingImage,
+) (map[string][]byte, models.Training, error) {
 	files := map[string][]byte{models.GraphFile: m.Graph}
 	var err error
 	t.Images = nil
@@ -27,8 +32,11 @@ func (m *Model) Version(ctx context.Context, cfg Config, t models.Training, orig
 		quick := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
 		err = errors.Join(err, quick.Encode(&data, im))
 		entry := origins[name]
-		entry.File, entry.Defects, entry.Added = file, models.CornersOf(boxes), added
-		files[file], t.Images = data.Bytes(), append(t.Images, entry)
+		entry.File = file
+		entry.Defects = models.CornersOf(boxes)
+		entry.Added = added
+		files[file] = data.Bytes()
+		t.Images = append(t.Images, entry)
 	}
 	for i, p := range m.Pictures {
 		if !p.Odd {
@@ -59,7 +67,10 @@ func (m *Model) goldenSet(ctx context.Context, cfg Config, images []GoldenImage)
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
 	dir := filepath.Join(temp, "taught", "1")
-	if err := WriteFiles(dir, map[string][]byte{models.GraphFile: m.Graph, models.ManifestFile: m.Manifest}); err != nil {
+	if err := WriteFiles(
+		dir,
+		map[string][]byte{models.GraphFile: m.Graph, models.ManifestFile: m.Manifest},
+	); err != nil {
 		return nil, err
 	}
 	return RecordGolden(ctx, cfg, dir, 0.1, images, slog.New(slog.DiscardHandler))
@@ -67,15 +78,27 @@ func (m *Model) goldenSet(ctx context.Context, cfg Config, images []GoldenImage)
 
 // Kept returns a version's training images as Train takes them for the next one, named by their paths. files are the
 // version's, by path.
-func Kept(images []models.TrainingImage, files map[string][]byte) (good []GoodImage, defects []DefectImage, origins map[string]models.TrainingImage) {
+func Kept(
+	images []models.TrainingImage,
+	files map[string][]byte,
+) (good []GoodImage, defects []DefectImage, origins map[string]models.TrainingImage) {
 	origins = map[string]models.TrainingImage{}
 	for _, t := range images {
 		origins[t.File] = t
 		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[t.File])}
 		if len(t.Defects) == 0 {
-			good = append(good, GoodImage{Name: t.File, Image: im, Before: true, Added: t.Added})
+			good = append(good, GoodImage{
+				Name:   t.File,
+				Image:  im,
+				Before: true,
+				Added:  t.Added,
+			})
 		} else {
-			defects = append(defects, DefectImage{Name: t.File, Image: im, Boxes: models.Boxes(t.Defects)})
+			defects = append(defects, DefectImage{
+				Name:  t.File,
+				Image: im,
+				Boxes: models.Boxes(t.Defects),
+			})
 		}
 	}
 	return good, defects, origins

@@ -30,7 +30,8 @@ func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*
 		for _, c := range f.candidates {
 			defect := inspection.ConfirmedDefect{Result: result.ID, Score: c.Score}
 			known := weakest[c.key]
-			if c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key)) && (known == nil || c.Score < known.Score) {
+			if c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key)) &&
+				(known == nil || c.Score < known.Score) {
 				weakest[c.key] = &defect
 			}
 		}
@@ -49,9 +50,14 @@ func (s *Service) checkConfirmed(ctx context.Context, c inspection.ThresholdChan
 		return err
 	}
 	if defect := weakest[c.Class]; defect != nil && !defect.CalledBy(c.To) {
-		return fmt.Errorf("%w: review_at %g is above a confirmed defect, which scored %.3f in result %s, so such parts "+
-			"would pass: choose a lower value; or reload the page and accept that (API: accept_missed)",
-			inspection.ErrRefused, c.To.ReviewAt, defect.Score, defect.Result)
+		return fmt.Errorf(
+			"%w: review_at %g is above a confirmed defect, which scored %.3f in result %s, so such parts "+
+				"would pass: choose a lower value; or reload the page and accept that (API: accept_missed)",
+			inspection.ErrRefused,
+			c.To.ReviewAt,
+			defect.Score,
+			defect.Result,
+		)
 	}
 	return nil
 }

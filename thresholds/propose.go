@@ -18,7 +18,8 @@ const (
 )
 
 func summarize(r *inspection.Recipe, class string, samples []sample) inspection.ClassScores {
-	out, now := inspection.ClassScores{Class: class}, thresholdsOf(r, class)
+	out := inspection.ClassScores{Class: class}
+	now := thresholdsOf(r, class)
 	for _, s := range samples {
 		out.Parts = append(out.Parts, s.ScoredPart)
 	}
@@ -39,7 +40,8 @@ func outcome(parts []inspection.ScoredPart, now, to inspection.Thresholds) inspe
 		}
 	}
 	for _, p := range parts {
-		v, good := p.Verdict(to), p.Truth == inspection.TruthGood
+		v := p.Verdict(to)
+		good := p.Truth == inspection.TruthGood
 		passes := v == inspection.Pass && to.ReviewAt >= p.Floor
 		released := passes && p.Verdict(now) != inspection.Pass
 		count(&o.Pass, passes)
@@ -64,7 +66,8 @@ func propose(samples []sample, now inspection.Thresholds, lowest float64) (to in
 		case s.Truth == inspection.TruthGood:
 			good = append(good, s.Score)
 		case s.DefectScore != inspection.NoScore:
-			defects, weakest = append(defects, s.DefectScore), min(weakest, s.weakest)
+			defects = append(defects, s.DefectScore)
+			weakest = min(weakest, s.weakest)
 		case s.Truth == inspection.TruthUndecided && float32(s.Score) >= float32(now.ReviewAt):
 			waiting = min(waiting, s.Score)
 		}

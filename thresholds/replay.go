@@ -20,7 +20,8 @@ func newReplay(recipe *inspection.Recipe) *replay {
 	r.open.Classes = map[string]inspection.ClassRule{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Classes)) {
 		rule := recipe.Classes[name]
-		rule.ReviewAt, rule.RejectAt = 0, 0
+		rule.ReviewAt = 0
+		rule.RejectAt = 0
 		if r.open.Classes[name] = rule; !rule.Ignore {
 			r.classes = append(r.classes, name)
 		}
@@ -60,9 +61,18 @@ func (c candidate) isDefect() bool {
 // frame reports false if the recipe in force would refuse the result's image. then is the revision that judged it.
 func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame, bool) {
 	j := result.Judgements[truth.Scored(result)]
-	o := inspection.Observation{Completed: true, View: result.Frame.View, Facts: j.Facts, Compared: len(r.recipe.Reference.Templates) > 0}
+	o := inspection.Observation{
+		Completed: true,
+		View:      result.Frame.View,
+		Facts:     j.Facts,
+		Compared:  len(r.recipe.Reference.Templates) > 0,
+	}
 	for _, d := range j.Defects {
-		o.Candidates = append(o.Candidates, inspection.Candidate{Class: d.Class, Score: d.Score, Box: d.Box})
+		o.Candidates = append(o.Candidates, inspection.Candidate{
+			Class: d.Class,
+			Score: d.Score,
+			Box:   d.Box,
+		})
 	}
 	ruling := r.open.Judge(o)
 	f := frame{Frame: truth.Of(result), floor: floorOf(j, then)}
@@ -80,7 +90,8 @@ func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame
 
 // floorOf returns the score below which a judgement may lack candidates, because of report_at or max_candidates.
 func floorOf(j inspection.Judgement, then *inspection.Recipe) float64 {
-	floor, uncalled := then.ReportAt, j.Defects[len(j.Called()):]
+	floor := then.ReportAt
+	uncalled := j.Defects[len(j.Called()):]
 	if len(uncalled) < then.MaxCandidates {
 		return floor
 	}
@@ -100,7 +111,8 @@ func (r *replay) locate(frames []frame) {
 		f := &frames[i]
 		for _, d := range f.Defects {
 			if d.Decision == inspection.RealDefect {
-				f.defective, located = append(f.defective, r.key(d.Class)), true
+				f.defective = append(f.defective, r.key(d.Class))
+				located = true
 			}
 			if d.Decision == inspection.Escape {
 				f.markEscape(r.key(d.By.Class), d.Box)
@@ -141,11 +153,22 @@ type sample struct {
 }
 
 func (r *replay) sample(class string, p inspection.Part, found inspection.Truth, frames []frame) sample {
-	s := sample{weakest: 1, ScoredPart: inspection.ScoredPart{
-		ID: p.ID, Serial: p.Serial, Truth: found, Others: inspection.Pass,
-		Score: inspection.NoScore, DefectScore: inspection.NoScore, CountScore: inspection.NoScore,
-	}}
-	if found == inspection.TruthDefective && !slices.ContainsFunc(frames, func(f frame) bool { return slices.Contains(f.defective, class) }) {
+	s := sample{
+		weakest: 1,
+		ScoredPart: inspection.ScoredPart{
+			ID:          p.ID,
+			Serial:      p.Serial,
+			Truth:       found,
+			Others:      inspection.Pass,
+			Score:       inspection.NoScore,
+			DefectScore: inspection.NoScore,
+			CountScore:  inspection.NoScore,
+		},
+	}
+	if found == inspection.TruthDefective &&
+		!slices.ContainsFunc(frames, func(f frame) bool {
+			return slices.Contains(f.defective, class)
+		}) {
 		s.Truth = inspection.TruthOtherDefect
 	}
 	for _, f := range frames {
@@ -160,7 +183,11 @@ func (r *replay) sample(class string, p inspection.Part, found inspection.Truth,
 
 func (s *sample) addOthers(class string, f frame, n *counter) {
 	for _, c := range f.candidates {
-		alone := inspection.ScoredPart{Score: c.Score, CountScore: inspection.NoScore, Others: inspection.Pass}
+		alone := inspection.ScoredPart{
+			Score:      c.Score,
+			CountScore: inspection.NoScore,
+			Others:     inspection.Pass,
+		}
 		v := alone.Verdict(thresholdsOf(n.recipe, c.key))
 		if c.key == class || v == inspection.Pass {
 			continue
@@ -168,7 +195,8 @@ func (s *sample) addOthers(class string, f frame, n *counter) {
 		if n.exceeds(c) {
 			v = inspection.Fail
 		}
-		s.Others, s.FoundByOthers = inspection.Strictest(s.Others, v), s.FoundByOthers || c.isDefect()
+		s.Others = inspection.Strictest(s.Others, v)
+		s.FoundByOthers = s.FoundByOthers || c.isDefect()
 	}
 }
 
@@ -201,7 +229,8 @@ type counter struct {
 func (n *counter) exceeds(c candidate) bool {
 	n.byLabel[c.Class]++
 	n.all++
-	ofLabel, ofAll := n.recipe.Classes[c.key].MaxCount, n.recipe.MaxDefects
+	ofLabel := n.recipe.Classes[c.key].MaxCount
+	ofAll := n.recipe.MaxDefects
 	return ofLabel > 0 && n.byLabel[c.Class] > ofLabel || ofAll > 0 && n.all > ofAll
 }
 

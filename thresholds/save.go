@@ -33,9 +33,11 @@ func (obstacle) Unwrap() error   { return inspection.ErrRefused }
 // without c.AcceptMissed.
 func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out inspection.ThresholdsSaved, err error) {
 	before, after, err := s.edit(ctx, c)
-	out.File, out.Lines = s.deps.Catalog.File(c.Recipe), newLines(before, after)
+	out.File = s.deps.Catalog.File(c.Recipe)
+	out.Lines = newLines(before, after)
 	if o, ok := errors.AsType[obstacle](err); ok {
-		out.Lines, out.Problems = describe(c.To)+"\n", []string{o.Error()}
+		out.Lines = describe(c.To) + "\n"
+		out.Problems = []string{o.Error()}
 		return out, nil
 	}
 	if err != nil {
@@ -72,7 +74,11 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 }
 
 // check tries a change on all nodes without writing it.
-func (s *Service) check(ctx context.Context, nodes []string, c inspection.ThresholdChange) (problems []string, _ error) {
+func (s *Service) check(
+	ctx context.Context,
+	nodes []string,
+	c inspection.ThresholdChange,
+) (problems []string, _ error) {
 	c.DryRun = true
 	for _, node := range nodes {
 		err := s.applyOn(ctx, node, c)
@@ -103,7 +109,13 @@ func (s *Service) nodes(ctx context.Context, name string) (nodes, off []string, 
 	all, err := s.deps.AllNodes(ctx)
 	for _, node := range all {
 		if _, running := members[node]; !running && node != s.deps.Node {
-			off = append(off, fmt.Sprintf("node %s is not in the cluster now and keeps its old thresholds: copy the file there", node))
+			off = append(
+				off,
+				fmt.Sprintf(
+					"node %s is not in the cluster now and keeps its old thresholds: copy the file there",
+					node,
+				),
+			)
 		}
 	}
 	return nodes, off, err
@@ -143,7 +155,11 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 	defer staged.Discard()
 	// Editors take no lock, so the comparison comes as late as it can.
 	if text, err := os.ReadFile(path); err != nil || string(text) != before {
-		return fmt.Errorf("%w: %s was edited and is not in force yet: reload, and see 'assay recipes' if this lasts", inspection.ErrRefused, file)
+		return fmt.Errorf(
+			"%w: %s was edited and is not in force yet: reload, and see 'assay recipes' if this lasts",
+			inspection.ErrRefused,
+			file,
+		)
 	}
 	if c.DryRun {
 		return nil
@@ -158,22 +174,33 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 // unwritable gives the system's reason without its paths, which are not for clients.
 func unwritable(file string, err error) error {
 	text := err.Error()
-	return obstacle(fmt.Sprintf("%s cannot be written (%s): edit it at its source, or let the node's user write to it and its directory",
-		file, strings.TrimSpace(text[strings.LastIndexByte(text, ':')+1:])))
+	return obstacle(
+		fmt.Sprintf(
+			"%s cannot be written (%s): edit it at its source, or let the node's user write to it and its directory",
+			file,
+			strings.TrimSpace(text[strings.LastIndexByte(text, ':')+1:]),
+		),
+	)
 }
 
 // edit returns the text of the revision in force, and that text with the change.
 func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (before, after string, _ error) {
 	if oneLine(c.By) == "" || oneLine(c.Reason) == "" || c.Digest == "" {
-		return "", "", fmt.Errorf("%w: by, reason or digest is empty: say who changes which revision, and why", inspection.ErrInvalid)
+		return "", "", fmt.Errorf(
+			"%w: by, reason or digest is empty: say who changes which revision, and why",
+			inspection.ErrInvalid,
+		)
 	}
 	now, before, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
 	switch {
 	case err != nil:
 		return "", "", err
 	case now.Recipe.Digest != c.Digest:
-		return "", "", fmt.Errorf("%w: revision %d is in force, which is not the one that you saw: reload, and in a cluster see 'assay cluster'",
-			inspection.ErrRefused, now.Recipe.Revision)
+		return "", "", fmt.Errorf(
+			"%w: revision %d is in force, which is not the one that you saw: reload, and in a cluster see 'assay cluster'",
+			inspection.ErrRefused,
+			now.Recipe.Revision,
+		)
 	case c.ModelDigest != "" && now.Model.Digest != c.ModelDigest:
 		return "", "", fmt.Errorf("%w: the scores that you saw are not those of %s@%s, which judges now: reload",
 			inspection.ErrRefused, now.Model.Name, now.Model.Version)
@@ -224,7 +251,12 @@ func describe(t inspection.Thresholds) string {
 
 // oneLine removes all that could end a YAML comment.
 func oneLine(s string) string {
-	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, " "), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
+	return strings.Join(
+		strings.FieldsFunc(strings.ToValidUTF8(s, " "), func(r rune) bool {
+			return r == ' ' || !unicode.IsPrint(r)
+		}),
+		" ",
+	)
 }
 
 // history returns the changes that a recipe's text records, the newest first.
@@ -243,13 +275,15 @@ func newLines(before, after string) string {
 	split := func(text string) []string {
 		return strings.Split(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n")
 	}
-	old, lines := split(before), split(after)
+	old := split(before)
+	lines := split(after)
 	lines, comment := lines[:len(lines)-1], lines[len(lines)-1]
 	for len(old) > 0 && len(lines) > 0 && old[0] == lines[0] {
 		old, lines = old[1:], lines[1:]
 	}
 	for len(old) > 0 && len(lines) > 0 && old[len(old)-1] == lines[len(lines)-1] {
-		old, lines = old[:len(old)-1], lines[:len(lines)-1]
+		old = old[:len(old)-1]
+		lines = lines[:len(lines)-1]
 	}
 	if len(lines) < len(old) {
 		lines = append(lines, "# remove reject_at")

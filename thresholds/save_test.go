@@ -41,13 +41,23 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 		l := new(line).revise("classes:\n  a: {review_at: 0.5} # mine")
 		r, _, _ := l.Resolve("")
 		start := func(name string) *Service {
-			s := New(Deps{Node: name, RecipesDir: t.TempDir(), Catalog: l, Log: slog.New(slog.DiscardHandler),
-				AllNodes: func(context.Context) ([]string, error) { return nil, nil }})
+			s := New(Deps{
+				Node:       name,
+				RecipesDir: t.TempDir(),
+				Catalog:    l,
+				Log:        slog.New(slog.DiscardHandler),
+				AllNodes:   func(context.Context) ([]string, error) { return nil, nil },
+			})
 			return must(s, os.WriteFile(s.path(), []byte(l.texts[0]), 0o600))
 		}
 		p := pair{start("a"), start("b"), l.texts[0], inspection.ThresholdChange{
-			Recipe: "r", Digest: r.Digest, Class: "a", To: inspection.Thresholds{ReviewAt: 0.5, RejectAt: 0.6},
-			By: "李娜", Reason: "seen\u2028max_defects: 1\n", At: time.Now(),
+			Recipe: "r",
+			Digest: r.Digest,
+			Class:  "a",
+			To:     inspection.Thresholds{ReviewAt: 0.5, RejectAt: 0.6},
+			By:     "李娜",
+			Reason: "seen\u2028max_defects: 1\n",
+			At:     time.Now(),
 		}}
 		p.a.deps.Peers, p.b.deps.Peers = peer{p.b}, peer{p.a}
 		test(t, p)
@@ -55,7 +65,8 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 }
 
 const changedLines = "  a: {review_at: 0.5, reject_at: 0.6} # mine\n" +
-	"# thresholds: 2000-01-01T00:00:00Z 李娜 set a to {review_at: 0.5, reject_at: 0.6}: seen max_defects: 1 (was {review_at: 0.5})\n"
+	"# thresholds: 2000-01-01T00:00:00Z 李娜 set a to {review_at: 0.5, reject_at: 0.6}: seen max_defects: " +
+	"1 (was {review_at: 0.5})\n"
 
 func TestNodesMayShareADirectory(t *testing.T) {
 	withPair(t, func(t *testing.T, p pair) {
@@ -104,7 +115,8 @@ func TestSaveWritesNothing(t *testing.T) {
 		withPair(t, func(t *testing.T, p pair) {
 			c.prepare(&p)
 			got, err := p.a.Save(t.Context(), p.change)
-			if !errors.Is(err, c.err) || !strings.HasPrefix(strings.Join(got.Problems, ""), c.problem) || err == nil && got.Lines != changedLines {
+			if !errors.Is(err, c.err) || !strings.HasPrefix(strings.Join(got.Problems, ""), c.problem) ||
+				err == nil && got.Lines != changedLines {
 				t.Errorf("%s: got %+v, %v", what, got, err)
 			}
 			for _, s := range []*Service{p.a, p.b} {
@@ -141,17 +153,30 @@ func TestReviewAtStaysBelowAConfirmedDefect(t *testing.T) {
 		must(s, os.WriteFile(s.path(), []byte(l.texts[0]), 0o600))
 		report := must(s.Scores(t.Context(), inspection.PartQuery{}, "a"))
 		change := inspection.ThresholdChange{
-			Recipe: "r", Digest: report.Recipe.Digest, Class: "a", By: "eve", Reason: "fewer calls", DryRun: true,
-			To: inspection.Thresholds{ReviewAt: c.reviewAt, RejectAt: inspection.NeverReject},
+			Recipe: "r",
+			Digest: report.Recipe.Digest,
+			Class:  "a",
+			By:     "eve",
+			Reason: "fewer calls",
+			DryRun: true,
+			To:     inspection.Thresholds{ReviewAt: c.reviewAt, RejectAt: inspection.NeverReject},
 		}
-		if _, err := s.Save(t.Context(), change); c.refused != errors.Is(err, inspection.ErrRefused) || !c.refused && err != nil {
+		if _, err := s.Save(
+			t.Context(),
+			change,
+		); c.refused != errors.Is(err, inspection.ErrRefused) ||
+			!c.refused && err != nil {
 			t.Errorf("%s: got %v, want refused: %v", name, err, c.refused)
 		}
 		if d := report.Classes[0].WeakestConfirmed; c.refused && (d == nil || d.Score != c.score) {
 			t.Errorf("%s: the report names %+v, want the score %g", name, d, c.score)
 		}
 		change.AcceptMissed = true
-		if got, err := s.Save(t.Context(), change); err != nil || !strings.Contains(got.Lines, "accepting missed defects") {
+		if got, err := s.Save(
+			t.Context(),
+			change,
+		); err != nil ||
+			!strings.Contains(got.Lines, "accepting missed defects") {
 			t.Errorf("%s, accepted: got %+v, %v; want the override on record", name, got, err)
 		}
 	}

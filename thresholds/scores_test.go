@@ -29,7 +29,10 @@ type line struct {
 }
 
 func (l *line) revise(format string, args ...any) *line {
-	l.texts = append(l.texts, "name: r\nmodel: m\nbudget: 1s\nimage: {size: [100, 100]}\n"+fmt.Sprintf(format, args...)+"\n")
+	l.texts = append(
+		l.texts,
+		"name: r\nmodel: m\nbudget: 1s\nimage: {size: [100, 100]}\n"+fmt.Sprintf(format, args...)+"\n",
+	)
 	return l
 }
 
@@ -49,7 +52,11 @@ func (l *line) Resolve(string) (*inspection.Recipe, inspection.ModelRef, error) 
 
 func (*line) File(string) string { return "r.yaml" }
 
-func (l *line) EachPart(_ context.Context, _ inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error {
+func (l *line) EachPart(
+	_ context.Context,
+	_ inspection.PartQuery,
+	visit func(inspection.Part, []inspection.Result) bool,
+) error {
 	for _, frames := range slices.Backward(l.parts) {
 		if !visit(inspection.Part{Complete: true}, frames) {
 			break
@@ -74,7 +81,14 @@ func (l *line) judge(found candidates, said ...inspection.Disposition) inspectio
 	r, _, _ := l.Resolve("")
 	facts := &inspection.ImageFacts{Width: 100, Height: 100}
 	ruling := r.Judge(inspection.Observation{Completed: true, Facts: facts, Candidates: found})
-	js := []inspection.Judgement{{Verdict: ruling.Verdict, Source: ruling.Source, Defects: ruling.Defects, Facts: facts, Model: l.model, Recipe: refOf(r)}}
+	js := []inspection.Judgement{{
+		Verdict: ruling.Verdict,
+		Source:  ruling.Source,
+		Defects: ruling.Defects,
+		Facts:   facts,
+		Model:   l.model,
+		Recipe:  refOf(r),
+	}}
 	return inspection.Result{Judgements: js, Dispositions: said, Effective: inspection.Effective(js, nil, said)}
 }
 
@@ -98,16 +112,22 @@ max_defects: %d
 regions: [{name: x, kind: exclude, polygon: [[0, 0], [20, 0], [20, 20], [0, 20]]}]
 classes: {a: {review_at: 0.4, reject_at: 0.9, max_count: 2}, dust: {ignore: true}, "*": {review_at: %%g, reject_at: %%g, max_count: %d}}`,
 			n(0, 8), n(1, 4), n(1, 3))
-		l, review := new(line).revise(text, 0.5, 0.8), n(1, 10)
+		l := new(line).revise(text, 0.5, 0.8)
+		review := n(1, 10)
 		to := inspection.Thresholds{ReviewAt: float64(review) / 10, RejectAt: float64(n(review, 10)) / 10}
-		next, want := new(line).revise(text, to.ReviewAt, to.RejectAt), inspection.Pass
+		next := new(line).revise(text, to.ReviewAt, to.RejectAt)
+		want := inspection.Pass
 		var frames []inspection.Result
 		for range n(1, 2) {
 			var found candidates
 			for range n(0, 8) {
-				found = append(found, at([]string{"b", "a", "c", "dust"}[n(0, 3)], float64(n(0, 10))/10, float64(10*n(1, 9))))
+				found = append(
+					found,
+					at([]string{"b", "a", "c", "dust"}[n(0, 3)], float64(n(0, 10))/10, float64(10*n(1, 9))),
+				)
 			}
-			frames, want = append(frames, l.judge(found)), inspection.Strictest(want, next.judge(found).Effective.Verdict)
+			frames = append(frames, l.judge(found))
+			want = inspection.Strictest(want, next.judge(found).Effective.Verdict)
 		}
 		l.add(frames...)
 		p := l.report("*", 0).Classes[0].Parts[0]
@@ -119,7 +139,8 @@ classes: {a: {review_at: 0.4, reject_at: 0.9, max_count: 2}, dust: {ignore: true
 
 func TestTruthAndDefectScore(t *testing.T) {
 	l := new(line).revise("classes: {a: {review_at: 0.5}, b: {review_at: 0.5}}")
-	two, low := candidates{at("a", 0.9, 0), at("a", 0.6, 50)}, candidates{at("a", 0.4, 0), at("a", 0.3, 50)}
+	two := candidates{at("a", 0.9, 0), at("a", 0.6, 50)}
+	low := candidates{at("a", 0.4, 0), at("a", 0.3, 50)}
 	on := func(id int, kind inspection.DispositionKind) inspection.Disposition {
 		return inspection.Disposition{Kind: kind, DefectID: id}
 	}
@@ -143,7 +164,11 @@ func TestTruthAndDefectScore(t *testing.T) {
 	check("good", "good -1 false", l.judge(two, good), l.judge(low))
 	check("corrected", "good -1 false", l.judge(two, on(1, inspection.RealDefect), good))
 	check("bad", "defective 0.9 false", l.judge(two, bad))
-	check("beside a false call", "defective 0.6 true", l.judge(two, on(1, inspection.FalseCall), on(2, inspection.RealDefect)))
+	check(
+		"beside a false call",
+		"defective 0.6 true",
+		l.judge(two, on(1, inspection.FalseCall), on(2, inspection.RealDefect)),
+	)
 	check("escape", "defective 0.3 true", l.judge(low, escape(52)))
 	check("escape without a candidate", "defective -1 true", l.judge(low, escape(80)))
 	check("unknown class", "other_defect -1 true", l.judge(low, bad))
@@ -158,13 +183,16 @@ func TestWhatIsLeftOut(t *testing.T) {
 	l.add(l.revise("report_at: 0.4\nclasses: {a: {review_at: 0.5}}").judge(candidates{at("a", 0.35, 0)}))
 	l.add(l.judge(nil), inspection.Result{})
 	r := l.revise("classes: {a: {review_at: 0.3}}").report("", 0)
-	if o := r.Classes[0].Current; r.Parts != 4 || r.OtherModel != 1 || r.OtherSettings != 1 || r.NotJudged != 1 || o.Unknown != 1 || o.Pass != 0 {
+	if o := r.Classes[0].Current; r.Parts != 4 || r.OtherModel != 1 || r.OtherSettings != 1 || r.NotJudged != 1 ||
+		o.Unknown != 1 ||
+		o.Pass != 0 {
 		t.Errorf("got %+v, want one part for each reason, and one unknown", r)
 	}
 }
 
 func TestProposal(t *testing.T) {
-	few, many := []float64{0.53, 0.58, 0.61, 0.7, 0.75}, slices.Repeat([]float64{0.7}, 30)
+	few := []float64{0.53, 0.58, 0.61, 0.7, 0.75}
+	many := slices.Repeat([]float64{0.7}, 30)
 	for _, c := range []struct {
 		what, want           string
 		good, bad, undecided []float64
@@ -186,7 +214,8 @@ func TestProposal(t *testing.T) {
 		add(c.good, good)
 		add(c.bad, bad)
 		add(c.undecided)
-		got, p := "", l.report("a", 0).Classes[0].Proposal
+		got := ""
+		p := l.report("a", 0).Classes[0].Proposal
 		if p != nil {
 			got = fmt.Sprint(p.Thresholds)
 		}

@@ -68,7 +68,11 @@ func New(deps Deps) *Service { return &Service{deps: deps} }
 
 // Scores reports on the last q.Limit parts of q.Recipe (1 to 10,000; 0 means 1000), for one key of its classes or, if
 // class is empty, for all. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrNotFound or ErrNotReady.
-func (s *Service) Scores(ctx context.Context, q inspection.PartQuery, class string) (out inspection.ScoreReport, err error) {
+func (s *Service) Scores(
+	ctx context.Context,
+	q inspection.PartQuery,
+	class string,
+) (out inspection.ScoreReport, err error) {
 	last := cmp.Or(q.Limit, defaultParts)
 	if last < 1 || last > maxParts {
 		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
@@ -78,18 +82,36 @@ func (s *Service) Scores(ctx context.Context, q inspection.PartQuery, class stri
 		return out, err
 	}
 	if !now.Ready {
-		return out, fmt.Errorf("%w: recipe %s has no model version whose scores would count: see 'assay recipes'", inspection.ErrNotReady, q.Recipe)
+		return out, fmt.Errorf(
+			"%w: recipe %s has no model version whose scores would count: see 'assay recipes'",
+			inspection.ErrNotReady,
+			q.Recipe,
+		)
 	}
 	r := newReplay(now.Recipe)
 	names := r.classes
 	if class != "" {
 		if !slices.Contains(names, class) {
-			return out, fmt.Errorf("%w: class %.80q has no thresholds: name one of %q", inspection.ErrNotFound, class, names)
+			return out, fmt.Errorf(
+				"%w: class %.80q has no thresholds: name one of %q",
+				inspection.ErrNotFound,
+				class,
+				names,
+			)
 		}
 		names = []string{class}
 	}
-	out = inspection.ScoreReport{Recipe: refOf(now.Recipe), Model: now.Model, History: history(text)}
-	c := collector{catalog: s.deps.Catalog, replay: r, report: &out, revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: now.Recipe}}
+	out = inspection.ScoreReport{
+		Recipe:  refOf(now.Recipe),
+		Model:   now.Model,
+		History: history(text),
+	}
+	c := collector{
+		catalog:   s.deps.Catalog,
+		replay:    r,
+		report:    &out,
+		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: now.Recipe},
+	}
 	samples := make([][]sample, len(names))
 	err = s.deps.Parts.EachPart(ctx, q, func(p inspection.Part, results []inspection.Result) bool {
 		if frames := c.frames(ctx, p, results); frames != nil {
@@ -114,7 +136,11 @@ func (s *Service) Scores(ctx context.Context, q inspection.PartQuery, class stri
 }
 
 func refOf(r *inspection.Recipe) inspection.RecipeRef {
-	return inspection.RecipeRef{Name: r.Name, Revision: r.Revision, Digest: r.Digest}
+	return inspection.RecipeRef{
+		Name:     r.Name,
+		Revision: r.Revision,
+		Digest:   r.Digest,
+	}
 }
 
 // collector selects the parts whose scores the recipe in force would give too, and counts the others.
@@ -128,7 +154,10 @@ type collector struct {
 
 // frames returns nil for a part that is left out.
 func (c *collector) frames(ctx context.Context, p inspection.Part, results []inspection.Result) (frames []frame) {
-	if !p.Complete || len(results) < p.Frames() || slices.ContainsFunc(results, func(r inspection.Result) bool { return truth.Scored(r) < 0 }) {
+	if !p.Complete || len(results) < p.Frames() ||
+		slices.ContainsFunc(results, func(r inspection.Result) bool {
+			return truth.Scored(r) < 0
+		}) {
 		c.report.NotJudged++
 		return nil
 	}
@@ -166,7 +195,9 @@ func (c *collector) revision(ctx context.Context, ref inspection.RecipeRef) *ins
 	}
 	c.revisions[ref] = nil
 	switch st, _, err := c.catalog.Recipe(ctx, ref.Name, ref.Revision); {
-	case errors.Is(err, inspection.ErrNotFound), errors.Is(err, inspection.ErrUnknownRecipe), errors.Is(err, inspection.ErrInvalid):
+	case errors.Is(err, inspection.ErrNotFound),
+		errors.Is(err, inspection.ErrUnknownRecipe),
+		errors.Is(err, inspection.ErrInvalid):
 	case err != nil:
 		c.err = err
 	case st.Recipe.Digest == ref.Digest: // after a restore, a number may name another revision

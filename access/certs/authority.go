@@ -60,8 +60,14 @@ func (c Config) openAuthority() (*authority, error) {
 		// A new CA would lock out every camera and MES that trusts the lost one.
 		for _, issued := range []string{c.issuedFile(), c.nodeFile()} {
 			if _, err := os.Stat(issued); err == nil {
-				return nil, fmt.Errorf("%w: the CA %s is missing, but it has issued certificates (%s): restore it from a backup; "+
-					"or remove the folder %s and create every credential again", inspection.ErrRefused, path, filepath.Base(issued), c.Dir)
+				return nil, fmt.Errorf(
+					"%w: the CA %s is missing, but it has issued certificates (%s): restore it from a backup; "+
+						"or remove the folder %s and create every credential again",
+					inspection.ErrRefused,
+					path,
+					filepath.Base(issued),
+					c.Dir,
+				)
 			}
 		}
 		a, err := newAuthority(c.Node)
@@ -70,7 +76,12 @@ func (c Config) openAuthority() (*authority, error) {
 		}
 		return a, a.save(path)
 	case err != nil:
-		return nil, fmt.Errorf("read the CA %s: %w: restore it from a backup, or remove its folder; then a new CA is made, and every credential file must be created again", path, err)
+		return nil, fmt.Errorf(
+			"read the CA %s: %w: restore it from a backup, or remove its folder; "+
+				"then a new CA is made, and every credential file must be created again",
+			path,
+			err,
+		)
 	}
 	return &authority{key: key, cert: certs[0], crossCerts: certs[1:]}, nil
 }
@@ -123,7 +134,8 @@ func (a *authority) validCrossCerts() (crossCerts []*x509.Certificate) {
 // chain returns the intermediates to present to clients that trust an earlier CA: this CA signed by its predecessor,
 // and so on.
 func (a *authority) chain() (chain []*x509.Certificate) {
-	crossCerts, id := a.validCrossCerts(), a.cert.SubjectKeyId
+	crossCerts := a.validCrossCerts()
+	id := a.cert.SubjectKeyId
 	seen := map[string]bool{string(id): true}
 	for {
 		i := slices.IndexFunc(crossCerts, func(c *x509.Certificate) bool {
@@ -132,13 +144,18 @@ func (a *authority) chain() (chain []*x509.Certificate) {
 		if i < 0 {
 			return chain
 		}
-		chain, id = append(chain, crossCerts[i]), crossCerts[i].AuthorityKeyId
+		chain = append(chain, crossCerts[i])
+		id = crossCerts[i].AuthorityKeyId
 		seen[string(id)] = true
 	}
 }
 
 // issue makes a key and its certificate. With hosts, the certificate is a server's as well.
-func (a *authority) issue(p access.Principal, hosts []string, notAfter time.Time) (*ecdsa.PrivateKey, *x509.Certificate, error) {
+func (a *authority) issue(
+	p access.Principal,
+	hosts []string,
+	notAfter time.Time,
+) (*ecdsa.PrivateKey, *x509.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a key for %s: %w", p.Name, err)
@@ -178,14 +195,28 @@ func caTemplate(name pkix.Name, notAfter time.Time) *x509.Certificate {
 	}
 }
 
-func sign(template, parent *x509.Certificate, public *ecdsa.PublicKey, by *ecdsa.PrivateKey) (*x509.Certificate, error) {
+func sign(
+	template, parent *x509.Certificate,
+	public *ecdsa.PublicKey,
+	by *ecdsa.PrivateKey,
+) (*x509.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, by)
 	if err != nil {
-		return nil, fmt.Errorf("%w: sign the certificate of %s: %w", inspection.ErrInvalid, template.Subject.CommonName, err)
+		return nil, fmt.Errorf(
+			"%w: sign the certificate of %s: %w",
+			inspection.ErrInvalid,
+			template.Subject.CommonName,
+			err,
+		)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the certificate of %s cannot be read back: %w", inspection.ErrInvalid, template.Subject.CommonName, err)
+		return nil, fmt.Errorf(
+			"%w: the certificate of %s cannot be read back: %w",
+			inspection.ErrInvalid,
+			template.Subject.CommonName,
+			err,
+		)
 	}
 	return cert, nil
 }
@@ -210,7 +241,10 @@ func (k *Manager) Authority() ([]byte, error) {
 // mkdir creates Dir with access for its owner only.
 func (c Config) mkdir() error {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
-		return fmt.Errorf("make the folder for certificates: %w: let the node's user write there, or set another data_dir", err)
+		return fmt.Errorf(
+			"make the folder for certificates: %w: let the node's user write there, or set another data_dir",
+			err,
+		)
 	}
 	return nil
 }

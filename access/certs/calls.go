@@ -12,12 +12,17 @@ import (
 )
 
 // serial formats a serial number as openssl does, but in lower case.
-func serial(cert *x509.Certificate) string { return fmt.Sprintf("%x", cert.SerialNumber.Bytes()) }
+func serial(cert *x509.Certificate) string {
+	return fmt.Sprintf("%x", cert.SerialNumber.Bytes())
+}
 
 // verifyClient returns ErrUnauthenticated unless a client's certificate chain is currently valid.
 func (k *Manager) verifyClient(chain []*x509.Certificate) error {
 	f := k.state.Load()
-	if err := f.verify(chain, x509.VerifyOptions{Roots: f.clientCAs, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
+	if err := f.verify(
+		chain,
+		x509.VerifyOptions{Roots: f.clientCAs, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}},
+	); err != nil {
 		return err
 	}
 	for _, c := range k.Issued() {

@@ -37,11 +37,19 @@ func (c Config) read() (t pemFiles, err error) {
 // pair returns the node's certificate with its key. It fails if they do not match, as between two writes.
 func (t pemFiles) pair() (*tls.Certificate, error) {
 	if strings.Contains(t.key, "ENCRYPTED") {
-		return nil, fmt.Errorf("%w: tls.key has a password, which nobody could give when the node starts: write it without one, with 'openssl pkey -in KEY -out NEW'", inspection.ErrInvalid)
+		return nil, fmt.Errorf(
+			"%w: tls.key has a password, which nobody could give when the node starts: "+
+				"write it without one, with 'openssl pkey -in KEY -out NEW'",
+			inspection.ErrInvalid,
+		)
 	}
 	pair, err := tls.X509KeyPair([]byte(t.cert), []byte(t.key))
 	if err != nil {
-		return nil, fmt.Errorf("%w: tls.cert and tls.key: %w: the first certificate must be the node's, and the key that certificate's", inspection.ErrInvalid, err)
+		return nil, fmt.Errorf(
+			"%w: tls.cert and tls.key: %w: the first certificate must be the node's, and the key that certificate's",
+			inspection.ErrInvalid,
+			err,
+		)
 	}
 	return &pair, nil
 }
@@ -64,7 +72,11 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 		err = errors.New("there is no certificate in it")
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: tls.client_ca: %w: put the CA certificates in it as PEM", inspection.ErrInvalid, err)
+		return nil, nil, fmt.Errorf(
+			"%w: tls.client_ca: %w: put the CA certificates in it as PEM",
+			inspection.ErrInvalid,
+			err,
+		)
 	}
 	revoked = map[string]bool{}
 	for rest := []byte(t.clientCA); ; {
@@ -76,7 +88,10 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 			continue
 		}
 		list, err := x509.ParseRevocationList(block.Bytes)
-		if err == nil && !slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return list.CheckSignatureFrom(ca) == nil }) {
+		if err == nil &&
+			!slices.ContainsFunc(cas, func(ca *x509.Certificate) bool {
+				return list.CheckSignatureFrom(ca) == nil
+			}) {
 			err = fmt.Errorf("none of its CAs signed the revocation list of %s", list.Issuer)
 		}
 		if err != nil {
@@ -91,7 +106,8 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 // roots returns the trust anchors of a chain, from the chain itself, more, or the system pool. If there are none, it
 // returns the chain's last certificate and false.
 func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete bool) {
-	anchors, between := x509.NewCertPool(), x509.NewCertPool()
+	anchors := x509.NewCertPool()
+	between := x509.NewCertPool()
 	for _, c := range slices.Concat(chain, more) {
 		if selfSigned(c) {
 			anchors.AddCert(c)
@@ -100,7 +116,13 @@ func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete
 		}
 	}
 	for _, pool := range []*x509.CertPool{anchors, nil} { // nil: the system pool
-		paths, err := chain[0].Verify(x509.VerifyOptions{Roots: pool, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		paths, err := chain[0].Verify(
+			x509.VerifyOptions{
+				Roots:         pool,
+				Intermediates: between,
+				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+			},
+		)
 		if err != nil {
 			continue
 		}
@@ -115,5 +137,6 @@ func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete
 }
 
 func selfSigned(c *x509.Certificate) bool {
-	return string(c.RawIssuer) == string(c.RawSubject) && c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
+	return string(c.RawIssuer) == string(c.RawSubject) &&
+		c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }

@@ -25,8 +25,11 @@ type files struct {
 func ownFiles(t *testing.T) files {
 	dir := t.TempDir()
 	return files{t, dir, certs.Config{
-		Dir: t.TempDir(), Node: "n1",
-		Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), ClientCA: filepath.Join(dir, "ca.crt"),
+		Dir:      t.TempDir(),
+		Node:     "n1",
+		Cert:     filepath.Join(dir, "tls.crt"),
+		Key:      filepath.Join(dir, "tls.key"),
+		ClientCA: filepath.Join(dir, "ca.crt"),
 	}}
 }
 
@@ -48,7 +51,8 @@ func pair(t *testing.T, ca *certs.Manager) (certPEM, keyPEM []byte) {
 }
 
 func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
-	plant, f := open(t, certs.Config{Dir: t.TempDir()}), ownFiles(t)
+	plant := open(t, certs.Config{Dir: t.TempDir()})
+	f := ownFiles(t)
 	oldCert, oldKey := pair(t, plant)
 	f.write("tls.crt", oldCert)
 	f.write("tls.key", oldKey)
@@ -67,7 +71,12 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 		if w := strings.Join(k.Warnings(), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
 			t.Errorf("%s: got warnings %q, want %q", when, w, warned)
 		}
-		if _, serverErr, clientErr := shake(t, k.Server(), knowing(t, plant.Trust(), issue(t, plant, access.Principal{Name: "top", Role: access.Camera}))); serverErr != nil || clientErr != nil {
+		if _, serverErr, clientErr := shake(
+			t,
+			k.Server(),
+			knowing(t, plant.Trust(), issue(t, plant, access.Principal{Name: "top", Role: access.Camera})),
+		); serverErr != nil ||
+			clientErr != nil {
 			t.Errorf("%s: %v, %v", when, serverErr, clientErr)
 		}
 	}
@@ -96,7 +105,8 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 
 // Kubernetes points a link, ..data, to another folder.
 func TestFolderIsSwappedWhileRunIsRunning(t *testing.T) {
-	plant, f := open(t, certs.Config{Dir: t.TempDir()}), ownFiles(t)
+	plant := open(t, certs.Config{Dir: t.TempDir()})
+	f := ownFiles(t)
 	put := func(folder string) (certPEM []byte) {
 		if err := os.Mkdir(filepath.Join(f.dir, folder), 0o700); err != nil {
 			t.Fatal(err)
@@ -144,16 +154,21 @@ func TestInvalidExternalFiles(t *testing.T) {
 	_, otherKey := pair(t, plant)
 	for name, tc := range map[string]struct{ cert, key, ca, want string }{
 		"a key of another certificate": {string(cert), string(otherKey), string(plant.Trust()), "does not match"},
-		"a key with a password":        {string(cert), "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAA==\n-----END ENCRYPTED PRIVATE KEY-----\n", string(plant.Trust()), "openssl pkey"},
-		"the CA's certificate first":   {string(plant.Trust()) + string(cert), string(key), string(plant.Trust()), "the first certificate must be the node's"},
-		"no CA":                        {string(cert), string(key), " ", "no certificate"},
-		"CAs in one line":              {string(cert), string(key), strings.TrimSpace(string(plant.Trust())) + string(plant.Trust()), "line of its own"},
+		"a key with a password": {string(cert), "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAA==\n" +
+			"-----END ENCRYPTED PRIVATE KEY-----\n", string(plant.Trust()), "openssl pkey"},
+		"the CA's certificate first": {string(plant.Trust()) + string(cert), string(key), string(plant.Trust()), "the first certificate must be the node's"},
+		"no CA":                      {string(cert), string(key), " ", "no certificate"},
+		"CAs in one line":            {string(cert), string(key), strings.TrimSpace(string(plant.Trust())) + string(plant.Trust()), "line of its own"},
 	} {
 		f := ownFiles(t)
 		f.write("tls.crt", []byte(tc.cert))
 		f.write("tls.key", []byte(tc.key))
 		f.write("ca.crt", []byte(tc.ca))
-		if _, err := certs.Open(f.want, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if _, err := certs.Open(
+			f.want,
+			slog.New(slog.DiscardHandler),
+		); err == nil ||
+			!strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want an error with %q", name, err, tc.want)
 		}
 	}
@@ -162,7 +177,8 @@ func TestInvalidExternalFiles(t *testing.T) {
 // A plant's CA seldom signs by its root: what a caller must trust is the root, and tls.crt has what lies between. Its
 // revocation lists count.
 func TestChainAndRevocationListOfThePlant(t *testing.T) {
-	f, root := ownFiles(t), newCA(t, "root", nil)
+	f := ownFiles(t)
+	root := newCA(t, "root", nil)
 	between := newCA(t, "between", root)
 	cert, key := between.sign(t, 7, "assay://node/n1")
 	f.write("tls.crt", append(cert, between.pem()...))
@@ -196,7 +212,12 @@ func TestChainAndRevocationListOfThePlant(t *testing.T) {
 	f.write("ca.crt", append(append(root.pem(), between.pem()...), between.revoke(t, 8)...))
 	k.Look()
 	k.Look()
-	if _, serverErr, _ := shake(t, k.Server(), knowing(t, root.pem(), &camera)); serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") || valid.Err() == nil {
+	if _, serverErr, _ := shake(
+		t,
+		k.Server(),
+		knowing(t, root.pem(), &camera),
+	); serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") ||
+		valid.Err() == nil {
 		t.Errorf("a camera that the plant's CA revoked: got %v, its calls end with %v", serverErr, valid.Err())
 	}
 
@@ -210,14 +231,19 @@ func TestChainAndRevocationListOfThePlant(t *testing.T) {
 	f.write("ca.crt", between.pem())
 	k.Look()
 	k.Look()
-	if w := strings.Join(k.Warnings(), "\n"); !strings.Contains(w, "does not lead") || string(k.Trust()) != string(between.pem()) {
+	if w := strings.Join(
+		k.Warnings(),
+		"\n",
+	); !strings.Contains(w, "does not lead") ||
+		string(k.Trust()) != string(between.pem()) {
 		t.Errorf("without the root: got warnings %q, want one; and callers must trust the CA below it", w)
 	}
 }
 
 func TestPEMFilesFromWindows(t *testing.T) {
 	windows := func(text []byte) []byte { return []byte("\ufeff" + strings.ReplaceAll(string(text), "\n", "\r\n")) }
-	plant, f := open(t, certs.Config{Dir: t.TempDir()}), ownFiles(t)
+	plant := open(t, certs.Config{Dir: t.TempDir()})
+	f := ownFiles(t)
 	cert, key := pair(t, plant)
 	ca, err := plant.Authority()
 	if err != nil {

@@ -48,7 +48,12 @@ func parseHosts(hosts []string) ([]string, error) {
 		if addr, err := netip.ParseAddr(strings.Trim(name, "[]")); err == nil && addr.Zone() == "" {
 			name = addr.Unmap().String()
 		} else if !hostName.MatchString(name) {
-			return nil, fmt.Errorf("%w: a certificate cannot name the host %q: write a name such as node1.plant, or an address, without scheme and port", inspection.ErrInvalid, host)
+			return nil, fmt.Errorf(
+				"%w: a certificate cannot name the host %q: write a name such as node1.plant, or an address, "+
+					"without scheme and port",
+				inspection.ErrInvalid,
+				host,
+			)
 		}
 		parsed = append(parsed, name)
 	}

@@ -26,7 +26,12 @@ func uris(p access.Principal) []*url.URL {
 			limits.Set(field, value)
 		}
 	}
-	return []*url.URL{{Scheme: scheme, Host: string(p.Role), Path: "/" + p.Name, RawQuery: limits.Encode()}}
+	return []*url.URL{{
+		Scheme:   scheme,
+		Host:     string(p.Role),
+		Path:     "/" + p.Name,
+		RawQuery: limits.Encode(),
+	}}
 }
 
 // principal is the inverse of uris. An unknown parameter is an error, because it may be a restriction.
@@ -45,7 +50,11 @@ func principal(u *url.URL) (access.Principal, error) {
 		case field == "camera" && len(values) == 1:
 			p.Camera = values[0]
 		default:
-			return access.Principal{}, fmt.Errorf("%w: %q: it may have several line=, one station= and one camera=", inspection.ErrInvalid, field)
+			return access.Principal{}, fmt.Errorf(
+				"%w: %q: it may have several line=, one station= and one camera=",
+				inspection.ErrInvalid,
+				field,
+			)
 		}
 	}
 	if u.User != nil || u.Opaque != "" || u.Fragment != "" {
@@ -69,10 +78,18 @@ func identify(cert *x509.Certificate) (who access.Principal, found bool, err err
 			continue
 		}
 		if found {
-			return access.Principal{}, false, fmt.Errorf("%w: the certificate has two names assay://: have one made for each", inspection.ErrUnauthenticated)
+			return access.Principal{}, false, fmt.Errorf(
+				"%w: the certificate has two names assay://: have one made for each",
+				inspection.ErrUnauthenticated,
+			)
 		}
 		if who, err = principal(u); err != nil {
-			return access.Principal{}, false, fmt.Errorf("%w: the certificate's name %s: %w", inspection.ErrUnauthenticated, u, err)
+			return access.Principal{}, false, fmt.Errorf(
+				"%w: the certificate's name %s: %w",
+				inspection.ErrUnauthenticated,
+				u,
+				err,
+			)
 		}
 		found = true
 	}

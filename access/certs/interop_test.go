@@ -35,26 +35,36 @@ func TestGRPCAndHTTPTakeTheConfiguration(t *testing.T) {
 	go func() { _ = rpc.Serve(l) }()
 	defer rpc.Stop()
 	// The name is gRPC's to find, from the address.
-	conn, err := grpc.NewClient("dns:///localhost:"+port(l), grpc.WithTransportCredentials(credentials.NewTLS(k.Client("n1", ""))))
+	conn, err := grpc.NewClient(
+		"dns:///localhost:"+port(l),
+		grpc.WithTransportCredentials(credentials.NewTLS(k.Client("n1", ""))),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{}); err != nil {
+	if _, err := grpc_health_v1.NewHealthClient(conn).
+		Check(t.Context(), &grpc_health_v1.HealthCheckRequest{}); err != nil {
 		t.Errorf("gRPC: %v", err)
 	}
 
 	if l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
-	page := &http.Server{TLSConfig: k.Server(), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		who, _, _ := certs.Identity(*r.TLS)
-		_, _ = io.WriteString(w, r.Proto+" "+who.Name)
-	})}
+	page := &http.Server{
+		TLSConfig: k.Server(),
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			who, _, _ := certs.Identity(*r.TLS)
+			_, _ = io.WriteString(w, r.Proto+" "+who.Name)
+		}),
+	}
 	go func() { _ = page.ServeTLS(l, "", "") }()
 	defer page.Close()
 	for proto, http2 := range map[string]bool{"HTTP/2.0": true, "HTTP/1.1": false} {
-		transport := &http.Transport{TLSClientConfig: knowing(t, k.Trust(), issue(t, k, access.Principal{Name: "mes", Role: access.MES})), ForceAttemptHTTP2: http2}
+		transport := &http.Transport{
+			TLSClientConfig:   knowing(t, k.Trust(), issue(t, k, access.Principal{Name: "mes", Role: access.MES})),
+			ForceAttemptHTTP2: http2,
+		}
 		answer, err := (&http.Client{Transport: transport}).Get("https://127.0.0.1:" + port(l))
 		if err != nil {
 			t.Fatal(err)
@@ -145,14 +155,44 @@ func TestOpenSSLInterop(t *testing.T) {
 	}
 	at, last := serve(t, k), save(t, k)
 	for name, c := range map[string]credential{"the first CA": first, "the last CA": last} {
-		out := run(t, "openssl", "s_client", "-connect", at, "-verify_ip", "127.0.0.1", "-verify_return_error", "-x509_strict", "-CAfile", c.ca, "-cert", c.cert, "-key", c.key, "-quiet", "-ign_eof")
+		out := run(
+			t,
+			"openssl",
+			"s_client",
+			"-connect",
+			at,
+			"-verify_ip",
+			"127.0.0.1",
+			"-verify_return_error",
+			"-x509_strict",
+			"-CAfile",
+			c.ca,
+			"-cert",
+			c.cert,
+			"-key",
+			c.key,
+			"-quiet",
+			"-ign_eof",
+		)
 		if !strings.Contains(out, "hello top") {
 			t.Errorf("a client of %s: got %s", name, out)
 		}
 	}
 	// Whoever checks a certificate by itself: its purpose, and clocks that stand in 1980 or far ahead.
 	for _, when := range []time.Time{time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2070, 1, 1, 0, 0, 0, 0, time.UTC)} {
-		run(t, "openssl", "verify", "-x509_strict", "-purpose", "sslclient", "-attime", strconv.FormatInt(when.Unix(), 10), "-CAfile", last.ca, last.cert)
+		run(
+			t,
+			"openssl",
+			"verify",
+			"-x509_strict",
+			"-purpose",
+			"sslclient",
+			"-attime",
+			strconv.FormatInt(when.Unix(), 10),
+			"-CAfile",
+			last.ca,
+			last.cert,
+		)
 	}
 }
 
@@ -160,7 +200,9 @@ func TestJavaInterop(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a Java compiler")
 	}
-	if out, err := exec.CommandContext(t.Context(), "java", "--list-modules").Output(); err != nil || !bytes.Contains(out, []byte("jdk.compiler")) {
+	if out, err := exec.CommandContext(t.Context(), "java", "--list-modules").
+		Output(); err != nil ||
+		!bytes.Contains(out, []byte("jdk.compiler")) {
 		t.Skip("no JDK is installed")
 	}
 	k := open(t, certs.Config{Dir: t.TempDir()})
@@ -172,7 +214,19 @@ func TestJavaInterop(t *testing.T) {
 	}
 	host, port, _ := net.SplitHostPort(serve(t, k))
 	last := save(t, k)
-	out := run(t, "java", "testdata/Client.java", host, port, first.ca, first.cert, first.key, last.ca, last.cert, last.key)
+	out := run(
+		t,
+		"java",
+		"testdata/Client.java",
+		host,
+		port,
+		first.ca,
+		first.cert,
+		first.key,
+		last.ca,
+		last.cert,
+		last.key,
+	)
 	if strings.Count(out, "hello top") != 2 {
 		t.Errorf("got %s, want both clients greeted", out)
 	}

@@ -49,7 +49,12 @@ func newEntry(a inspection.Act) (entry, error) {
 	if err == nil {
 		name, err = url.Parse(r.Name)
 	}
-	e := entry{Issued{Serial: a.Name, Created: r.Created, Expires: r.Expires, Revoked: r.Revoked}, a}
+	e := entry{Issued{
+		Serial:  a.Name,
+		Created: r.Created,
+		Expires: r.Expires,
+		Revoked: r.Revoked,
+	}, a}
 	if err == nil {
 		e.Principal, err = principal(name)
 	}
@@ -61,28 +66,53 @@ func newEntry(a inspection.Act) (entry, error) {
 
 // nextEntry returns the next version of a certificate's entry.
 func (k *Manager) nextEntry(before entry, now Issued) (entry, error) {
-	body, err := json.Marshal(record{Name: uris(now.Principal)[0].String(), Created: now.Created, Expires: now.Expires, Revoked: now.Revoked})
+	body, err := json.Marshal(
+		record{
+			Name:    uris(now.Principal)[0].String(),
+			Created: now.Created,
+			Expires: now.Expires,
+			Revoked: now.Revoked,
+		},
+	)
 	if err != nil {
 		return entry{}, fmt.Errorf("record certificate %s: %w", now.Serial, err)
 	}
-	return entry{now, inspection.Act{Kind: kind, Name: now.Serial, Count: before.act.Count + 1, By: k.cfg.Node, At: time.Now().UTC().Truncate(time.Microsecond), Body: body}}, nil
+	return entry{now, inspection.Act{
+		Kind:  kind,
+		Name:  now.Serial,
+		Count: before.act.Count + 1,
+		By:    k.cfg.Node,
+		At:    time.Now().UTC().Truncate(time.Microsecond),
+		Body:  body,
+	}}, nil
 }
 
 // Issue creates a certificate for a principal and its private key, both as PEM. The key cannot be retrieved later. A
 // lifetime of 0 means 50 years. hosts are server names and addresses, allowed only for a node. A principal may have
 // several certificates, so that it can rotate them.
-func (k *Manager) Issue(name access.Principal, lifetime time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error) {
+func (k *Manager) Issue(
+	name access.Principal,
+	lifetime time.Duration,
+	hosts ...string,
+) (certPEM, keyPEM []byte, err error) {
 	if err := name.Validate(); err != nil {
 		return nil, nil, err
 	}
 	if lifetime < 0 {
-		return nil, nil, fmt.Errorf("%w: the certificate would already be expired: give a lifetime of more than 0, or 0 for 50 years", inspection.ErrInvalid)
+		return nil, nil, fmt.Errorf(
+			"%w: the certificate would already be expired: give a lifetime of more than 0, or 0 for 50 years",
+			inspection.ErrInvalid,
+		)
 	}
 	if hosts, err = parseHosts(hosts); err != nil {
 		return nil, nil, err
 	}
 	if len(hosts) > 0 && name.Role != access.Node {
-		return nil, nil, fmt.Errorf("%w: hosts are for the role node: a %s is not a server", inspection.ErrInvalid, name.Role)
+		return nil, nil, fmt.Errorf(
+			"%w: hosts are for the role node: a %s is not a server",
+			inspection.ErrInvalid,
+			name.Role,
+		)
 	}
 	if lifetime == 0 {
 		lifetime = defaultLifetime
@@ -97,7 +127,15 @@ func (k *Manager) Issue(name access.Principal, lifetime time.Duration, hosts ...
 	if certPEM, keyPEM, err = encodePair(key, cert); err != nil {
 		return nil, nil, err
 	}
-	fresh, err := k.nextEntry(entry{}, Issued{Principal: name, Serial: serial(cert), Created: created, Expires: cert.NotAfter})
+	fresh, err := k.nextEntry(
+		entry{},
+		Issued{
+			Principal: name,
+			Serial:    serial(cert),
+			Created:   created,
+			Expires:   cert.NotAfter,
+		},
+	)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -137,7 +175,12 @@ func (k *Manager) Revoke(which string) error {
 		}
 	})
 	if err == nil && !found {
-		return fmt.Errorf("certificate %q: %w: 'assay certs show' lists those that this node made; those of another CA are revoked there, by a list in tls.client_ca", which, inspection.ErrNotFound)
+		return fmt.Errorf(
+			"certificate %q: %w: 'assay certs show' lists those that this node made; "+
+				"those of another CA are revoked there, by a list in tls.client_ca",
+			which,
+			inspection.ErrNotFound,
+		)
 	}
 	k.sweep()
 	return err
@@ -154,7 +197,8 @@ func (k *Manager) capExpiry(at time.Time) error {
 
 // change applies do to each certificate and saves the changes. The caller holds changing.
 func (k *Manager) change(do func(*Issued)) error {
-	entries, changed := k.entries(), false
+	entries := k.entries()
+	changed := false
 	for i, before := range entries {
 		now := before.Issued
 		do(&now)
@@ -165,7 +209,8 @@ func (k *Manager) change(do func(*Issued)) error {
 		if err != nil {
 			return err
 		}
-		entries[i], changed = after, true
+		entries[i] = after
+		changed = true
 	}
 	if !changed {
 		return nil
@@ -187,9 +232,12 @@ func (k *Manager) Acts() []inspection.Act {
 func (k *Manager) Merge(_ context.Context, acts []inspection.Act) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
-	entries, changed := k.entries(), false
+	entries := k.entries()
+	changed := false
 	for _, a := range acts {
-		i := slices.IndexFunc(entries, func(e entry) bool { return e.act.Name == a.Name })
+		i := slices.IndexFunc(entries, func(e entry) bool {
+			return e.act.Name == a.Name
+		})
 		if a.Kind != kind || i >= 0 && !a.Supersedes(entries[i].act) {
 			continue
 		}

@@ -37,12 +37,24 @@ func readIssued(path string) ([]entry, error) {
 		if err = json.Compact(&body, l.Body); err != nil {
 			break
 		}
-		if entries[i], err = newEntry(inspection.Act{Kind: kind, Name: l.Serial, Count: l.Count, By: l.By, At: l.At, Body: body.Bytes()}); err != nil {
+		if entries[i], err = newEntry(inspection.Act{
+			Kind:  kind,
+			Name:  l.Serial,
+			Count: l.Count,
+			By:    l.By,
+			At:    l.At,
+			Body:  body.Bytes(),
+		}); err != nil {
 			break
 		}
 	}
 	if err != nil { // without it, revoked certificates would count again
-		return nil, fmt.Errorf("read the issued certificates in %s: %w: restore it from a backup; or remove its whole folder, and create all credentials again", path, err)
+		return nil, fmt.Errorf(
+			"read the issued certificates in %s: %w: restore it from a backup; "+
+				"or remove its whole folder, and create all credentials again",
+			path,
+			err,
+		)
 	}
 	return entries, nil
 }

@@ -47,14 +47,21 @@ func TestCertificateIdentifiesTheCaller(t *testing.T) {
 }
 
 func TestUntrustedCertificatesAreRefused(t *testing.T) {
-	k, other := open(t, certs.Config{Dir: t.TempDir()}), open(t, certs.Config{Dir: t.TempDir()})
+	k := open(t, certs.Config{Dir: t.TempDir()})
+	other := open(t, certs.Config{Dir: t.TempDir()})
 	admin := access.Principal{Name: "anna", Role: access.Admin}
-	if _, serverErr, clientErr := shake(t, k.Server(), knowing(t, k.Trust(), issue(t, other, admin))); serverErr == nil || clientErr == nil {
+	if _, serverErr, clientErr := shake(
+		t,
+		k.Server(),
+		knowing(t, k.Trust(), issue(t, other, admin)),
+	); serverErr == nil ||
+		clientErr == nil {
 		t.Errorf("a certificate of another CA: got %v, %v; want both sides to fail", serverErr, clientErr)
 	}
 	// Who only showed a certificate that nobody verified is nobody.
 	lax := k.Server()
-	lax.GetConfigForClient, lax.ClientAuth = nil, tls.RequireAnyClientCert
+	lax.GetConfigForClient = nil
+	lax.ClientAuth = tls.RequireAnyClientCert
 	state, _, err := shake(t, lax, knowing(t, k.Trust(), issue(t, other, admin)))
 	if err != nil {
 		t.Fatal(err)
@@ -66,12 +73,23 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 
 func TestNodesKnowEachOther(t *testing.T) {
 	k := open(t, certs.Config{Dir: t.TempDir()})
-	if _, serverErr, clientErr := shake(t, k.Server(), k.Client("n1", "127.0.0.1")); serverErr != nil || clientErr != nil {
+	if _, serverErr, clientErr := shake(
+		t,
+		k.Server(),
+		k.Client("n1", "127.0.0.1"),
+	); serverErr != nil ||
+		clientErr != nil {
 		t.Errorf("a node calls itself: %v, %v", serverErr, clientErr)
 	}
 	serve := func(own *tls.Certificate) *tls.Config { return &tls.Config{Certificates: []tls.Certificate{*own}} }
 	n2 := issue(t, k, access.Principal{Name: "n2", Role: access.Node}, "127.0.0.1", "n2.plant")
-	for name, want := range map[string]string{"127.0.0.1": "", "n2.plant": "", "n3.plant": "n3.plant", "127.0.0.2": "127.0.0.2", "": "name or address"} {
+	for name, want := range map[string]string{
+		"127.0.0.1": "",
+		"n2.plant":  "",
+		"n3.plant":  "n3.plant",
+		"127.0.0.2": "127.0.0.2",
+		"":          "name or address",
+	} {
 		_, _, err := shake(t, serve(n2), k.Client("n2", name))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("node 2 called as %q: got %v, want an error with %q", name, err, want)
@@ -85,7 +103,10 @@ func TestNodesKnowEachOther(t *testing.T) {
 	k3 := open(t, f.want) // has the first one's certificate, and not the key of its CA
 	for _, call := range [][2]*certs.Manager{{k, k3}, {k3, k}} {
 		state, serverErr, clientErr := shake(t, call[0].Server(), call[1].Client("n1", "127.0.0.1"))
-		if who, found, err := certs.Identity(state); serverErr != nil || clientErr != nil || err != nil || !found || who.Role != access.Node {
+		if who, found, err := certs.Identity(
+			state,
+		); serverErr != nil || clientErr != nil || err != nil || !found ||
+			who.Role != access.Node {
 			t.Errorf("got %+v, %v, %v, %v; want a node that knows a node", who, serverErr, clientErr, err)
 		}
 	}
@@ -117,14 +138,22 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 	if err := k.Revoke(strings.ToUpper(k.Issued()[0].Serial)); err != nil {
 		t.Fatal(err)
 	}
-	if cause := context.Cause(valid); !errors.Is(cause, inspection.ErrUnauthenticated) || !strings.Contains(cause.Error(), "revoked") {
+	if cause := context.Cause(
+		valid,
+	); !errors.Is(cause, inspection.ErrUnauthenticated) ||
+		!strings.Contains(cause.Error(), "revoked") {
 		t.Errorf("the calls of a revoked certificate end with %v, want ErrUnauthenticated that says why", cause)
 	}
 	if k.Valid(state).Err() == nil {
 		t.Error("a call that begins on an old connection is let in after its certificate was revoked")
 	}
 	for when, k := range map[string]*certs.Manager{"at once": k, "after a restart": open(t, certs.Config{Dir: dir})} {
-		if _, serverErr, _ := shake(t, k.Server(), client); serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") {
+		if _, serverErr, _ := shake(
+			t,
+			k.Server(),
+			client,
+		); serverErr == nil ||
+			!strings.Contains(serverErr.Error(), "revoked") {
 			t.Errorf("%s: got %v, want an error that says that it was revoked", when, serverErr)
 		}
 		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k.Trust(), second)); serverErr != nil {
@@ -144,7 +173,8 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 
 // Nodes that share a CA tell each other who has certificates, and which were revoked.
 func TestNodesLearnOfRevocations(t *testing.T) {
-	first, dir := t.TempDir(), t.TempDir()
+	first := t.TempDir()
+	dir := t.TempDir()
 	k1 := open(t, certs.Config{Dir: first})
 	top := issue(t, k1, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3", "L4"}})
 	side := issue(t, k1, access.Principal{Name: "side", Role: access.Camera})
@@ -160,7 +190,8 @@ func TestNodesLearnOfRevocations(t *testing.T) {
 	if serverErr != nil {
 		t.Fatal(serverErr)
 	}
-	valid, old := k2.Valid(state), k1.Acts()
+	valid := k2.Valid(state)
+	old := k1.Acts()
 	if err := k1.Revoke("top"); err != nil {
 		t.Fatal(err)
 	}

@@ -136,7 +136,8 @@ func (k *Manager) refresh() error {
 	}
 	changed := found != k.active
 	if current := k.ca.validCrossCerts(); len(current) < len(k.ca.crossCerts) {
-		k.ca.crossCerts, changed = current, true
+		k.ca.crossCerts = current
+		changed = true
 	}
 	if k.cert != nil && k.needsRenewal() {
 		if err := k.renewNode(); err != nil {
@@ -158,7 +159,15 @@ func (k *Manager) activate(own pemFiles) error {
 	}
 	k.state.Store(f)
 	k.active = own
-	k.log.Info("certificate loaded", "names", names(f.cert.Leaf), "ends", f.cert.Leaf.NotAfter, "issuer", f.cert.Leaf.Issuer.CommonName)
+	k.log.Info(
+		"certificate loaded",
+		"names",
+		names(f.cert.Leaf),
+		"ends",
+		f.cert.Leaf.NotAfter,
+		"issuer",
+		f.cert.Leaf.Issuer.CommonName,
+	)
 	return nil
 }
 
@@ -183,14 +192,18 @@ func (k *Manager) renewNode() error {
 	if err := writePair(k.cfg.nodeFile(), key, []*x509.Certificate{cert}); err != nil {
 		return err
 	}
-	k.key, k.cert = key, cert
+	k.key = key
+	k.cert = cert
 	return nil
 }
 
 // needsRenewal reports whether the node needs another certificate.
 func (k *Manager) needsRenewal() bool {
 	return now().After(k.cert.NotAfter.Add(-nodeLifetime/2)) || k.cert.CheckSignatureFrom(k.ca.cert) != nil ||
-		!slices.Equal(names(k.cert), k.hosts) || len(k.cert.URIs) != 1 || k.cert.URIs[0].String() != uris(k.principal())[0].String()
+		!slices.Equal(
+			names(k.cert),
+			k.hosts,
+		) || len(k.cert.URIs) != 1 || k.cert.URIs[0].String() != uris(k.principal())[0].String()
 }
 
 func (k *Manager) principal() access.Principal {
@@ -237,9 +250,11 @@ func (k *Manager) ReplaceCA(overlap time.Duration) error {
 // but an invalid or revoked one fails the handshake.
 func (k *Manager) Server() *tls.Config {
 	return &tls.Config{
-		MinVersion:     k.cfg.minVersion(),
-		NextProtos:     protocols,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.state.Load().cert, nil },
+		MinVersion: k.cfg.minVersion(),
+		NextProtos: protocols,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return k.state.Load().cert, nil
+		},
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			k.explainOldTLS(hello)
 			return k.state.Load().server, nil

@@ -36,8 +36,14 @@ func TestCallersKnowTheNodeByItsHosts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, known := range map[string]bool{
-		"127.0.0.1": true, "::1": true, "localhost": true, own: true, "node1.plant": true, "10.1.2.3": true,
-		"node2.plant": false, "10.1.2.4": false,
+		"127.0.0.1":   true,
+		"::1":         true,
+		"localhost":   true,
+		own:           true,
+		"node1.plant": true,
+		"10.1.2.3":    true,
+		"node2.plant": false,
+		"10.1.2.4":    false,
 	} {
 		client := knowing(t, k.Trust(), nil)
 		client.ServerName = name
@@ -98,7 +104,11 @@ func TestCertificatesOutliveARestart(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, file), kept[:len(kept)/2], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := certs.Open(certs.Config{Dir: dir, Node: "n1"}, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "backup") {
+		if _, err := certs.Open(
+			certs.Config{Dir: dir, Node: "n1"},
+			slog.New(slog.DiscardHandler),
+		); err == nil ||
+			!strings.Contains(err.Error(), "backup") {
 			t.Errorf("with half of %s: got %v, want an error with the way out", file, err)
 		}
 		if err := os.WriteFile(filepath.Join(dir, file), kept, 0o600); err != nil {
@@ -146,7 +156,14 @@ func TestReplacedCAIsTrustedForAWhile(t *testing.T) {
 		t.Helper()
 		for i, c := range all {
 			if _, serverErr, clientErr := shake(t, k.Server(), knowing(t, c.trust, nil)); (clientErr == nil) != in[i] {
-				t.Errorf("%s, credential %d without a certificate: got %v, %v; want in: %v", when, i, serverErr, clientErr, in[i])
+				t.Errorf(
+					"%s, credential %d without a certificate: got %v, %v; want in: %v",
+					when,
+					i,
+					serverErr,
+					clientErr,
+					in[i],
+				)
 			}
 			anyone := knowing(t, c.trust, c.own)
 			anyone.InsecureSkipVerify = true // so that the server's check alone counts
@@ -190,7 +207,11 @@ func TestOverlapOfCAsEnds(t *testing.T) {
 			return len(pair.Certificate)
 		}
 		if w := k.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") || chain() != 2 {
-			t.Errorf("got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA", w, chain())
+			t.Errorf(
+				"got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA",
+				w,
+				chain(),
+			)
 		}
 		time.Sleep(31 * 24 * time.Hour)
 		if k.Look(); chain() != 1 {
@@ -204,7 +225,8 @@ func TestOpenRefuses(t *testing.T) {
 		"a certificate without its key": {Cert: "x"},
 		"a host with a port":            {Hosts: []string{"node1:7070"}},
 	} {
-		cfg.Dir, cfg.Node = t.TempDir(), "n1"
+		cfg.Dir = t.TempDir()
+		cfg.Node = "n1"
 		if _, err := certs.Open(cfg, slog.New(slog.DiscardHandler)); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: got %v, want ErrInvalid", name, err)
 		}

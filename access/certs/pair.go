@@ -89,7 +89,11 @@ func decode(text []byte) (certs []*x509.Certificate, err error) {
 	}
 	// Vault prints certificates without a final newline. pem.Decode silently skips some of them once concatenated.
 	if n := bytes.Count(text, []byte("-----BEGIN CERTIFICATE-----")); n > len(certs) {
-		return nil, fmt.Errorf("only %d of %d certificates can be read: put each -----BEGIN and -----END on a line of its own", len(certs), n)
+		return nil, fmt.Errorf(
+			"only %d of %d certificates can be read: put each -----BEGIN and -----END on a line of its own",
+			len(certs),
+			n,
+		)
 	}
 	return certs, nil
 }

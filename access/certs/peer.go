@@ -43,7 +43,12 @@ func (k *Manager) verifyNode(chain []*x509.Certificate, node, host string) error
 		return err
 	}
 	if who.Role != access.Node || who.Name != node {
-		return fmt.Errorf("%w: its certificate has the URI names %v, not assay://node/%s", inspection.ErrUnauthenticated, chain[0].URIs, node)
+		return fmt.Errorf(
+			"%w: its certificate has the URI names %v, not assay://node/%s",
+			inspection.ErrUnauthenticated,
+			chain[0].URIs,
+			node,
+		)
 	}
 	return k.verifyClient(chain)
 }

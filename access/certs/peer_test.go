@@ -17,7 +17,8 @@ import (
 )
 
 func TestCalledNodeProvesItsName(t *testing.T) {
-	plant, f := newCA(t, "plant", nil), ownFiles(t)
+	plant := newCA(t, "plant", nil)
+	f := ownFiles(t)
 	certPEM, keyPEM := plant.sign(t, 1, "assay://node/n1")
 	f.write("tls.crt", certPEM)
 	f.write("tls.key", keyPEM)
@@ -33,7 +34,14 @@ func TestCalledNodeProvesItsName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := shake(t, &tls.Config{Certificates: []tls.Certificate{cert}}, k.Client("n2", "127.0.0.1")); !errors.Is(err, want) {
+		if _, _, err := shake(
+			t,
+			&tls.Config{Certificates: []tls.Certificate{cert}},
+			k.Client("n2", "127.0.0.1"),
+		); !errors.Is(
+			err,
+			want,
+		) {
 			t.Errorf("%s called as n2: got %v, want %v", uri, err, want)
 		}
 	}
@@ -44,7 +52,8 @@ func TestSharedCA(t *testing.T) {
 	start := func() (*certs.Manager, error) {
 		return certs.Open(certs.Config{Dir: t.TempDir(), Node: "n", SharedCA: ca}, slog.New(slog.DiscardHandler))
 	}
-	nodes, errs := make([]*certs.Manager, 4), make([]error, 4)
+	nodes := make([]*certs.Manager, 4)
+	errs := make([]error, 4)
 	var starts sync.WaitGroup
 	for i := range nodes {
 		starts.Go(func() { nodes[i], errs[i] = start() })
@@ -54,7 +63,12 @@ func TestSharedCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range nodes {
-		if _, serverErr, clientErr := shake(t, k.Server(), nodes[0].Client("n", "127.0.0.1")); serverErr != nil || clientErr != nil {
+		if _, serverErr, clientErr := shake(
+			t,
+			k.Server(),
+			nodes[0].Client("n", "127.0.0.1"),
+		); serverErr != nil ||
+			clientErr != nil {
 			t.Errorf("nodes that started together: got %v and %v", serverErr, clientErr)
 		}
 	}
@@ -88,10 +102,12 @@ func TestTLS12IsOptIn(t *testing.T) {
 	for _, allow := range []bool{false, true} {
 		k := open(t, certs.Config{Dir: t.TempDir(), AllowTLS12: allow})
 		for suite, good := range map[uint16]bool{
-			tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: true, tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA: false,
+			tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: true,
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA:    false,
 		} {
 			client := knowing(t, k.Trust(), nil)
-			client.MaxVersion, client.CipherSuites = tls.VersionTLS12, []uint16{suite}
+			client.MaxVersion = tls.VersionTLS12
+			client.CipherSuites = []uint16{suite}
 			if _, _, err := shake(t, k.Server(), client); (err == nil) != (allow && good) {
 				t.Errorf("AllowTLS12 %v, %s: got %v", allow, tls.CipherSuiteName(suite), err)
 			}

@@ -24,7 +24,10 @@ type plantCA struct {
 func newCA(t *testing.T, name string, by *plantCA) *plantCA {
 	t.Helper()
 	return certify(t, by, &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		Subject:               pkix.Name{CommonName: name},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	})
 }
 
@@ -35,7 +38,15 @@ func (ca *plantCA) sign(t *testing.T, serial int64, name string) (certPEM, keyPE
 	if err != nil {
 		t.Fatal(err)
 	}
-	made := certify(t, ca, &x509.Certificate{SerialNumber: big.NewInt(serial), URIs: []*url.URL{u}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
+	made := certify(
+		t,
+		ca,
+		&x509.Certificate{
+			SerialNumber: big.NewInt(serial),
+			URIs:         []*url.URL{u},
+			IPAddresses:  []net.IP{net.IPv4(127, 0, 0, 1)},
+		},
+	)
 	der, err := x509.MarshalECPrivateKey(made.key)
 	if err != nil {
 		t.Fatal(err)
@@ -47,8 +58,12 @@ func (ca *plantCA) sign(t *testing.T, serial int64, name string) (certPEM, keyPE
 func (ca *plantCA) revoke(t *testing.T, serial int64) []byte {
 	t.Helper()
 	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
-		Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour),
-		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: big.NewInt(serial), RevocationTime: time.Now()}},
+		Number:     big.NewInt(1),
+		ThisUpdate: time.Now(),
+		NextUpdate: time.Now().Add(time.Hour),
+		RevokedCertificateEntries: []x509.RevocationListEntry{
+			{SerialNumber: big.NewInt(serial), RevocationTime: time.Now()},
+		},
 	}, ca.cert, ca.key)
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +84,8 @@ func certify(t *testing.T, by *plantCA, template *x509.Certificate) *plantCA {
 	if by == nil {
 		by = &plantCA{key, template}
 	}
-	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(365*24*time.Hour)
+	template.NotBefore = time.Now().Add(-time.Hour)
+	template.NotAfter = time.Now().Add(365 * 24 * time.Hour)
 	der, err := x509.CreateCertificate(rand.Reader, template, by.cert, &key.PublicKey, by.key)
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,10 @@ import (
 func openSharedAuthority(path string) (*authority, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if err := createSharedAuthority(path); err != nil {
-			return nil, fmt.Errorf("create the CA of this user's nodes: %w: name a writable path in cluster.local_ca_file", err)
+			return nil, fmt.Errorf(
+				"create the CA of this user's nodes: %w: name a writable path in cluster.local_ca_file",
+				err,
+			)
 		}
 	}
 	if info, err := os.Stat(path); err == nil && !private(info) {

@@ -28,7 +28,11 @@ func (k *Manager) newTLSState(own pemFiles) (*tlsState, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &tlsState{clientCAs: x509.NewCertPool(), revoked: revoked, expiring: map[string]*x509.Certificate{}}
+	f := &tlsState{
+		clientCAs: x509.NewCertPool(),
+		revoked:   revoked,
+		expiring:  map[string]*x509.Certificate{},
+	}
 	for _, ca := range cas {
 		f.expiring["the CA "+ca.Subject.String()+" in tls.client_ca"] = ca
 	}
@@ -37,7 +41,11 @@ func (k *Manager) newTLSState(own pemFiles) (*tlsState, error) {
 	}
 	if own.cert == "" {
 		f.trust = encode(k.ca.cert)
-		f.cert = &tls.Certificate{Certificate: [][]byte{k.cert.Raw}, PrivateKey: k.key, Leaf: k.cert}
+		f.cert = &tls.Certificate{
+			Certificate: [][]byte{k.cert.Raw},
+			PrivateKey:  k.key,
+			Leaf:        k.cert,
+		}
 		for _, c := range k.ca.chain() {
 			f.cert.Certificate = append(f.cert.Certificate, c.Raw)
 		}
@@ -75,10 +83,18 @@ func (f *tlsState) useExternalCert(own pemFiles, cas []*x509.Certificate) error 
 	}
 	anchors, complete := roots(chain, cas)
 	if !complete {
-		f.warnings = append(f.warnings, "tls.cert does not lead to the certificate of a CA: callers must be given a new credential whenever it is renewed: append the CA's certificate to it, or name it in tls.client_ca")
+		f.warnings = append(
+			f.warnings,
+			"tls.cert does not lead to the certificate of a CA: callers must be given a new credential whenever it "+
+				"is renewed: append the CA's certificate to it, or name it in tls.client_ca",
+		)
 	}
 	if len(names(chain[0])) == 0 {
-		f.warnings = append(f.warnings, "tls.cert names no host (subjectAltName): callers refuse it: have one made for the names and addresses of this node")
+		f.warnings = append(
+			f.warnings,
+			"tls.cert names no host (subjectAltName): callers refuse it: "+
+				"have one made for the names and addresses of this node",
+		)
 	}
 	f.trust = encode(anchors...)
 	f.expiring["tls.cert"] = chain[0]
@@ -103,7 +119,11 @@ func (f *tlsState) verify(chain []*x509.Certificate, o x509.VerifyOptions) error
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: the certificate of %s was revoked by its CA", inspection.ErrUnauthenticated, chain[0].Subject.CommonName)
+	return fmt.Errorf(
+		"%w: the certificate of %s was revoked by its CA",
+		inspection.ErrUnauthenticated,
+		chain[0].Subject.CommonName,
+	)
 }
 
 func (f *tlsState) anyRevoked(path []*x509.Certificate) bool {

@@ -16,7 +16,8 @@ const warnBefore = 60 * 24 * time.Hour
 // renew automatically: step-ca and cert-manager do so at 2/3 of the lifetime, Vault at 9/10. It is reported only after
 // that.
 func expiresSoon(c *x509.Certificate) bool {
-	before, lifetime := warnBefore, c.NotAfter.Sub(c.NotBefore)
+	before := warnBefore
+	lifetime := c.NotAfter.Sub(c.NotBefore)
 	if lifetime < 3*warnBefore {
 		before = lifetime / 20
 	}
@@ -30,7 +31,14 @@ func (k *Manager) Warnings() (warnings []string) {
 	k.mu.Unlock()
 	f := k.state.Load()
 	if reloadErr != nil {
-		warnings = append(warnings, fmt.Sprintf("%v. The certificate that expires at %s stays active", reloadErr, f.cert.Leaf.NotAfter.Format(time.RFC3339)))
+		warnings = append(
+			warnings,
+			fmt.Sprintf(
+				"%v. The certificate that expires at %s stays active",
+				reloadErr,
+				f.cert.Leaf.NotAfter.Format(time.RFC3339),
+			),
+		)
 	}
 	warnings = append(warnings, f.warnings...)
 	if k.cfg.AllowTLS12 {
@@ -39,13 +47,29 @@ func (k *Manager) Warnings() (warnings []string) {
 	}
 	for _, what := range slices.Sorted(maps.Keys(f.expiring)) {
 		if c := f.expiring[what]; expiresSoon(c) {
-			warnings = append(warnings, fmt.Sprintf("%s expires at %s: renew it, or check the automatic renewal", what, c.NotAfter.Format(time.RFC3339)))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s expires at %s: renew it, or check the automatic renewal",
+					what,
+					c.NotAfter.Format(time.RFC3339),
+				),
+			)
 		}
 	}
 	for _, c := range latestPerPrincipal(k.Issued()) {
 		if time.Until(c.Expires) < warnBefore {
-			warnings = append(warnings, fmt.Sprintf("the certificate of %s (%s) expires at %s: make a new one with 'assay certs issue', or revoke it with 'assay certs revoke %s'",
-				c.Name, c.Role, c.Expires.Format(time.RFC3339), c.Serial))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"the certificate of %s (%s) expires at %s: make a new one with 'assay certs issue', "+
+						"or revoke it with 'assay certs revoke %s'",
+					c.Name,
+					c.Role,
+					c.Expires.Format(time.RFC3339),
+					c.Serial,
+				),
+			)
 		}
 	}
 	return append(warnings, k.keyModeWarnings()...)
@@ -57,7 +81,9 @@ func latestPerPrincipal(issued []Issued) (last []Issued) {
 		if !c.Revoked.IsZero() {
 			continue
 		}
-		i := slices.IndexFunc(last, func(l Issued) bool { return l.Role == c.Role && l.Name == c.Name })
+		i := slices.IndexFunc(last, func(l Issued) bool {
+			return l.Role == c.Role && l.Name == c.Name
+		})
 		switch {
 		case i < 0:
 			last = append(last, c)
@@ -73,7 +99,14 @@ func latestPerPrincipal(issued []Issued) (last []Issued) {
 func (k *Manager) keyModeWarnings() (warnings []string) {
 	for _, path := range []string{k.cfg.Key, k.cfg.nodeFile(), k.cfg.caFile()} {
 		if at, err := os.Stat(path); err == nil && at.Mode().Perm()&0o007 != 0 {
-			warnings = append(warnings, fmt.Sprintf("every user of this machine may read the private key in %s: run chmod 600 on it (in Kubernetes: defaultMode 0440 and fsGroup)", path))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"every user of this machine may read the private key in %s: run chmod 600 on it (in Kubernetes: "+
+						"defaultMode 0440 and fsGroup)",
+					path,
+				),
+			)
 		}
 	}
 	return warnings

@@ -36,19 +36,32 @@ func New(t testing.TB) *Line {
 	}
 	l := &Line{Store: st, t: t, stop: func() {}}
 	l.Restart(time.Hour)
-	t.Cleanup(func() { l.stop(); _ = st.Close() })
+	t.Cleanup(func() {
+		l.stop()
+		_ = st.Close()
+	})
 	return l
 }
 
 // Restart forgets all that is not in the store, as a killed node does.
 func (l *Line) Restart(timeout time.Duration) {
 	l.stop()
-	cfg := arming.Config{Stations: []arming.Name{{Line: "l", Station: "s"}}, Timeout: timeout, Settle: time.Millisecond}
+	cfg := arming.Config{
+		Stations: []arming.Name{{Line: "l", Station: "s"}},
+		Timeout:  timeout,
+		Settle:   time.Millisecond,
+	}
 	stations := arming.New(cfg, l, l, slog.New(slog.DiscardHandler), nil)
 	ctx, cancel := context.WithCancel(l.t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); stations.Run(ctx) }()
-	l.Station, l.stop = stations.Station("l", "s"), func() { cancel(); <-done }
+	go func() {
+		defer close(done)
+		stations.Run(ctx)
+	}()
+	l.Station, l.stop = stations.Station("l", "s"), func() {
+		cancel()
+		<-done
+	}
 }
 
 // Commit implements arming.Recorder.
@@ -71,8 +84,16 @@ func (l *Line) NamedRun(ctx context.Context, line, station, runID string) (inspe
 func (l *Line) Capture() inspection.Job {
 	l.seq++
 	return inspection.Job{Frame: inspection.Frame{
-		Key:     inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "1", Seq: l.seq},
-		Attempt: 1, Recipe: "r", Capture: inspection.Capture{Received: time.Now()},
+		Key: inspection.FrameKey{
+			Line:    "l",
+			Station: "s",
+			Camera:  "c",
+			Session: "1",
+			Seq:     l.seq,
+		},
+		Attempt: 1,
+		Recipe:  "r",
+		Capture: inspection.Capture{Received: time.Now()},
 	}}
 }
 
@@ -87,15 +108,22 @@ func (l *Line) Deliver(job inspection.Job, v inspection.Verdict) error {
 	if _, err := l.Lookup(ctx, job.Frame.Key); err == nil {
 		return nil
 	}
-	j := inspection.Judgement{Verdict: v, Source: inspection.SourceModel, Model: inspection.ModelRef{Digest: "d"}}
+	j := inspection.Judgement{
+		Verdict: v,
+		Source:  inspection.SourceModel,
+		Model:   inspection.ModelRef{Digest: "d"},
+	}
 	if job.ArmDoubt != "" {
 		j = inspection.RuleJudgement(job, inspection.ReasonArming, job.ArmDoubt, "", time.Now())
 	} else if v == inspection.Fail {
 		j.Defects = []inspection.Defect{{ID: 1, Class: "short", Called: true, Verdict: v}}
 	}
 	return l.Commit(ctx, []inspection.Entry{{
-		Key: job.Frame.Key, Frame: &job.Frame, Judgement: &j, Part: job.Recipe.PartSpec(),
-		Image: inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageShed},
+		Key:       job.Frame.Key,
+		Frame:     &job.Frame,
+		Judgement: &j,
+		Part:      job.Recipe.PartSpec(),
+		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageShed},
 	}})
 }
 
@@ -112,7 +140,15 @@ func (l *Line) Trigger(v inspection.Verdict) inspection.ResultID {
 // Decide records an operator's decision on a frame's part.
 func (l *Line) Decide(id inspection.ResultID, kind inspection.DispositionKind) {
 	l.t.Helper()
-	if _, err := l.DisposePart(l.t.Context(), id, inspection.Disposition{ID: rand.Text(), Kind: kind, Operator: "Li"}); err != nil {
+	if _, err := l.DisposePart(
+		l.t.Context(),
+		id,
+		inspection.Disposition{
+			ID:       rand.Text(),
+			Kind:     kind,
+			Operator: "Li",
+		},
+	); err != nil {
 		l.t.Fatal(err)
 	}
 }

@@ -43,7 +43,9 @@ func (p *part) last() *run { return p.runs[len(p.runs)-1] }
 
 // needsRepair reports whether the part has a defect that no confirmed repair covers.
 func (p *part) needsRepair() bool {
-	return slices.ContainsFunc(p.runs[p.repaired:], func(r *run) bool { return !r.good })
+	return slices.ContainsFunc(p.runs[p.repaired:], func(r *run) bool {
+		return !r.good
+	})
 }
 
 type run struct {
@@ -78,7 +80,9 @@ type ledger struct {
 	row      Row
 }
 
-func newLedger() *ledger { return &ledger{parts: map[*station][]*part{}, timed: noStation} }
+func newLedger() *ledger {
+	return &ledger{parts: map[*station][]*part{}, timed: noStation}
+}
 
 func (l *ledger) newPart(s *station) *part {
 	p := &part{station: s, serial: fmt.Sprintf("%s-%04d", s.name, len(l.parts[s]))}
@@ -89,13 +93,17 @@ func (l *ledger) newPart(s *station) *part {
 func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
 	r := &run{part: p, id: len(p.runs) + 1, good: good, taken: taken}
 	for _, earlier := range p.runs {
-		r.spoiled = r.spoiled || slices.ContainsFunc(earlier.frames, func(f *frame) bool { return f.settled.IsZero() })
+		r.spoiled = r.spoiled || slices.ContainsFunc(earlier.frames, func(f *frame) bool {
+			return f.settled.IsZero()
+		})
 	}
 	defect := rand.N(len(p.station.homes))
 	for i := range p.station.homes {
 		r.frames = append(r.frames, &frame{run: r, camera: i, defective: !good && i == defect})
 	}
-	p.runs, p.again, l.frames = append(p.runs, r), false, append(l.frames, r.frames...)
+	p.runs = append(p.runs, r)
+	p.again = false
+	l.frames = append(l.frames, r.frames...)
 	return r
 }
 
@@ -110,7 +118,9 @@ func (l *ledger) next(s *station, now time.Time) *run {
 			return l.newRun(p, true, now)
 		}
 	}
-	if i := slices.IndexFunc(l.returned, func(p *part) bool { return p.station == s }); i >= 0 {
+	if i := slices.IndexFunc(l.returned, func(p *part) bool {
+		return p.station == s
+	}); i >= 0 {
 		p := l.returned[i]
 		l.returned = slices.Delete(l.returned, i, i+1)
 		return l.afterRepair(p, now)
@@ -185,8 +195,11 @@ func (l *ledger) nextRepair(now time.Time) *repair {
 	defer l.mu.Unlock()
 	var next *part
 	for _, p := range l.bench {
-		underWay := slices.ContainsFunc(p.last().frames, func(f *frame) bool { return f.settled.IsZero() })
-		if !underWay && now.Sub(p.repairTried) >= time.Second && (next == nil || next.since.IsZero() && !p.since.IsZero()) {
+		underWay := slices.ContainsFunc(p.last().frames, func(f *frame) bool {
+			return f.settled.IsZero()
+		})
+		if !underWay && now.Sub(p.repairTried) >= time.Second &&
+			(next == nil || next.since.IsZero() && !p.since.IsZero()) {
 			next = p
 		}
 	}
@@ -257,7 +270,9 @@ type question struct {
 	last    *run
 }
 
-func (p *part) question() *question { return &question{p, p.lastBad, p.shown, p.last()} }
+func (p *part) question() *question {
+	return &question{p, p.lastBad, p.shown, p.last()}
+}
 
 // suspect picks a part that once was good and then bad, mostly a recent one. It is nil where there is none.
 func (l *ledger) suspect() *question {
@@ -278,7 +293,9 @@ func (l *ledger) due() *question {
 	if len(l.waiting) == 0 {
 		return nil
 	}
-	p := slices.MinFunc(l.waiting, func(a, b *part) int { return a.asked.Compare(b.asked) })
+	p := slices.MinFunc(l.waiting, func(a, b *part) int {
+		return a.asked.Compare(b.asked)
+	})
 	if time.Since(p.asked) < askAgainAfter {
 		return nil
 	}
@@ -299,10 +316,22 @@ func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time
 		l.refused(q, a, id)
 	case q.shown > p.repairSent:
 		l.row.FalseYes++
-		l.row.notef("%s: false yes to %s on run %d; nobody repaired run %d", now.Format(clockFormat), p.serial, id, q.shown)
+		l.row.notef(
+			"%s: false yes to %s on run %d; nobody repaired run %d",
+			now.Format(clockFormat),
+			p.serial,
+			id,
+			q.shown,
+		)
 	case id <= q.lastBad || id > len(p.runs) || !p.runs[id-1].good:
 		l.row.FalseYes++
-		l.row.notef("%s: false yes to %s on run %d; run %d was confirmed as defective", now.Format(clockFormat), p.serial, id, q.lastBad)
+		l.row.notef(
+			"%s: false yes to %s on run %d; run %d was confirmed as defective",
+			now.Format(clockFormat),
+			p.serial,
+			id,
+			q.lastBad,
+		)
 	case !p.since.IsZero() && !p.runs[id-1].taken.Before(p.since):
 		l.row.Timed++
 		l.endWait(p, now)
@@ -314,7 +343,9 @@ func (l *ledger) refused(q *question, a *assayv1.MayPassResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetWhy()
 	// The verdict does not say so: it may be inherited, while the run's own defect still waits in a journal.
-	own := func(f *assayv1.StandingFinding) bool { return f.GetPartId() == a.GetPart().GetId() }
+	own := func(f *assayv1.StandingFinding) bool {
+		return f.GetPartId() == a.GetPart().GetId()
+	}
 	if slices.ContainsFunc(a.GetPart().GetStanding(), own) {
 		p.shown = max(p.shown, id)
 	}
@@ -338,7 +369,9 @@ func (l *ledger) endWait(p *part, now time.Time) {
 	if waited > yesWithin {
 		l.row.notef("%s waited %.1f s from %s: %s", p.serial, waited.Seconds(), p.since.Format(clockFormat), p.refusal)
 	}
-	p.since, l.waiting = time.Time{}, slices.DeleteFunc(l.waiting, func(w *part) bool { return w == p })
+	p.since, l.waiting = time.Time{}, slices.DeleteFunc(l.waiting, func(w *part) bool {
+		return w == p
+	})
 }
 
 // time says at which stations good parts are timed from now on.
@@ -363,7 +396,8 @@ func (l *ledger) diskLost(node int, since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, f := range l.frames {
-		f.onLost = f.recorded && f.run.part.station.homes[f.camera] == node && (f.settled.IsZero() || f.settled.After(since))
+		f.onLost = f.recorded && f.run.part.station.homes[f.camera] == node &&
+			(f.settled.IsZero() || f.settled.After(since))
 	}
 }
 
@@ -385,7 +419,8 @@ func (l *ledger) counts() Row {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	row := l.row
-	row.Frames, row.Notes = len(l.frames), slices.Clone(row.Notes)
+	row.Frames = len(l.frames)
+	row.Notes = slices.Clone(row.Notes)
 	return row
 }
 
@@ -397,7 +432,9 @@ func (f *frame) name() string {
 // they show, not by their key: the database keeps that unique by itself.
 func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followed map[string]*assayv1.Part) Row {
 	row := l.counts()
-	listed, inParts, runs := map[string]int{}, map[string]int{}, map[string]int{}
+	listed := map[string]int{}
+	inParts := map[string]int{}
+	runs := map[string]int{}
 	for _, r := range results {
 		f := r.GetFrame()
 		listed[f.GetSerial()+"/"+f.GetRunId()+"/"+f.GetView()]++
@@ -411,9 +448,17 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 		for _, v := range p.GetViews() {
 			inParts[name+"/"+v.GetView()] += int(v.GetFrames())
 		}
-		if got := followed[p.GetId()]; (p.GetComplete() || p.GetClosed()) && (got == nil || got.GetVerdict() != p.GetVerdict() || got.GetReplaced() != p.GetReplaced()) {
+		if got := followed[p.GetId()]; (p.GetComplete() || p.GetClosed()) &&
+			(got == nil || got.GetVerdict() != p.GetVerdict() || got.GetReplaced() != p.GetReplaced()) {
 			row.Missed++
-			row.notef("%s is %v in revision %d; the MES has %v in revision %d", name, p.GetVerdict(), p.GetRevision(), got.GetVerdict(), got.GetRevision())
+			row.notef(
+				"%s is %v in revision %d; the MES has %v in revision %d",
+				name,
+				p.GetVerdict(),
+				p.GetRevision(),
+				got.GetVerdict(),
+				got.GetRevision(),
+			)
 		}
 	}
 	l.mu.Lock()
@@ -428,7 +473,14 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 			row.LostWithDisk++
 		default:
 			row.Lost++
-			row.notef("%s of %s is lost (confirmed %v, results %d, in parts %d)", f.name(), f.run.taken.Format(clockFormat), f.recorded, a, b)
+			row.notef(
+				"%s of %s is lost (confirmed %v, results %d, in parts %d)",
+				f.name(),
+				f.run.taken.Format(clockFormat),
+				f.recorded,
+				a,
+				b,
+			)
 		}
 	}
 	return row

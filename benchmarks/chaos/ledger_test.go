@@ -77,16 +77,31 @@ func TestLedgerAuditsTheDatabase(t *testing.T) {
 		}
 		var results []*assayv1.Result
 		for range c.copies {
-			results = append(results, &assayv1.Result{Frame: &assayv1.FrameInfo{Serial: serial, RunId: "1", View: "top"}})
+			results = append(
+				results,
+				&assayv1.Result{Frame: &assayv1.FrameInfo{Serial: serial, RunId: "1", View: "top"}},
+			)
 		}
-		p := &assayv1.Part{Id: "1", Serial: serial, RunId: "1", Complete: true, Views: []*assayv1.PartView{{View: "top", Frames: 1}}}
+		p := &assayv1.Part{
+			Id:       "1",
+			Serial:   serial,
+			RunId:    "1",
+			Complete: true,
+			Views:    []*assayv1.PartView{{View: "top", Frames: 1}},
+		}
 		followed := map[string]*assayv1.Part{}
 		if c.told {
 			followed["1"] = p
 		}
 		r := l.audit(results, []*assayv1.Part{p}, followed)
 		r.Timed = 1
-		if got := [4]int{r.Lost, r.LostWithDisk, r.Twice, r.Missed}; got != c.want || (r.Failure() == "") != (name == "healthy" || c.diskLost) {
+		if got := [4]int{
+			r.Lost,
+			r.LostWithDisk,
+			r.Twice,
+			r.Missed,
+		}; got != c.want ||
+			(r.Failure() == "") != (name == "healthy" || c.diskLost) {
 			t.Errorf("%s: got %v and failure %q, want %v", name, got, r.Failure(), c.want)
 		}
 	}

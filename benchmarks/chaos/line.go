@@ -28,7 +28,14 @@ type station struct {
 }
 
 // Stations with one camera are the harder case: no second view tells the database that a new run has begun.
-var stations = []*station{{"a", []int{0}}, {"b1", []int{1}}, {"b2", []int{1}}, {"c", []int{2}}, {"ab", []int{0, 1}}, {"ca", []int{2, 0}}}
+var stations = []*station{
+	{"a", []int{0}},
+	{"b1", []int{1}},
+	{"b2", []int{1}},
+	{"c", []int{2}},
+	{"ab", []int{0, 1}},
+	{"ca", []int{2, 0}},
+}
 
 func (s *station) uses(node int) bool { return slices.Contains(s.homes, node) }
 
@@ -52,7 +59,10 @@ func (p *plant) startLine() {
 		var streams []*camera.Stream
 		for i, home := range s.homes {
 			cfg := camera.DefaultStream()
-			cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = lineName, s.name, views[i], fmt.Sprint("views-", len(s.homes))
+			cfg.Line = lineName
+			cfg.Station = s.name
+			cfg.Camera = views[i]
+			cfg.Recipe = fmt.Sprint("views-", len(s.homes))
 			cfg.MaxFrames = 4096 // the line never waits
 			for k := range p.nodes {
 				cfg.Addrs = append(cfg.Addrs, p.nodes[(home+k)%len(p.nodes)].addr(grpcPort))
@@ -77,8 +87,12 @@ func (p *plant) startLine() {
 func (p *plant) send(l *line, stream *camera.Stream, f *frame) {
 	r := f.run
 	ticket, err := stream.Send(p.ctx, inspection.Frame{
-		Serial: r.part.serial, RunID: strconv.Itoa(r.id), View: views[f.camera],
-		CapturedAt: r.taken, Age: time.Since(r.taken), Image: paint(f.defective),
+		Serial:     r.part.serial,
+		RunID:      strconv.Itoa(r.id),
+		View:       views[f.camera],
+		CapturedAt: r.taken,
+		Age:        time.Since(r.taken),
+		Image:      paint(f.defective),
 	})
 	p.must(err)
 	l.tickets.Go(func() {
@@ -101,8 +115,12 @@ func paint(defective bool) inspection.Image {
 		}
 	}
 	return inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: size, Height: size, Stride: size,
-		Data: inspection.NewBuffer(nil, pixels),
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       size,
+		Height:      size,
+		Stride:      size,
+		Data:        inspection.NewBuffer(nil, pixels),
 	}
 }
 

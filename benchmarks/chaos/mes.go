@@ -137,12 +137,14 @@ func (p *plant) audit() Row {
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page assayv1.ListResultsResponse
 		p.must(p.a.get("/v1/results?page_size=1000&cursor="+url.QueryEscape(cursor), patience).decode(&page))
-		results, cursor = append(results, page.GetResults()...), page.GetNextCursor()
+		results = append(results, page.GetResults()...)
+		cursor = page.GetNextCursor()
 	}
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page assayv1.ListPartsResponse
 		p.must(p.a.get("/v1/parts?page_size=1000&cursor="+url.QueryEscape(cursor), patience).decode(&page))
-		parts, cursor = append(parts, page.GetParts()...), page.GetNextCursor()
+		parts = append(parts, page.GetParts()...)
+		cursor = page.GetNextCursor()
 	}
 	p.mes.mu.Lock()
 	followed := maps.Clone(p.mes.parts)

@@ -33,7 +33,9 @@ type node struct {
 
 func (n *node) addr(port int) string { return fmt.Sprint("127.0.0.1:", n.mark+port) }
 
-func (n *node) path(suffix string) string { return filepath.Join(n.plant.Dir, n.name+suffix) }
+func (n *node) path(suffix string) string {
+	return filepath.Join(n.plant.Dir, n.name+suffix)
+}
 
 func (n *node) dataDir() string { return n.path("-data") }
 
@@ -56,10 +58,12 @@ func (n *node) launch() {
 	log, err := os.OpenFile(n.path(".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	p.must(err)
 	defer log.Close()
-	cmd.Stderr, cmd.Env = log, append(os.Environ(), "ASSAY_OMIT_RULE="+p.scenario.omit, "ASSAY_CLOCK_FILE="+n.path(".clock"))
+	cmd.Stderr = log
+	cmd.Env = append(os.Environ(), "ASSAY_OMIT_RULE="+p.scenario.omit, "ASSAY_CLOCK_FILE="+n.path(".clock"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: uint32(n.mark)}}
 	p.must(cmd.Start())
-	n.process, n.ended = cmd.Process, make(chan struct{})
+	n.process = cmd.Process
+	n.ended = make(chan struct{})
 	n.ending.Store(false)
 	go func() {
 		defer close(n.ended)

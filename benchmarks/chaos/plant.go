@@ -56,11 +56,18 @@ func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	if i < 0 || os.Getpid() != 1 {
 		return Row{Scenario: name, Error: "this is no scenario, or it has no namespaces of its own: run `make chaos`"}
 	}
-	p := &plant{Config: cfg, scenario: scenarios[i], log: log, ledger: newLedger(), mes: mes{parts: map[string]*assayv1.Part{}}}
+	p := &plant{
+		Config:   cfg,
+		scenario: scenarios[i],
+		log:      log,
+		ledger:   newLedger(),
+		mes:      mes{parts: map[string]*assayv1.Part{}},
+	}
 	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	p.ctx, p.end = ctx, end
+	p.ctx = ctx
+	p.end = end
 	audited := make(chan Row, 1)
 	go func() { //nolint:contextcheck // the plant carries it
 		p.start()
@@ -80,7 +87,8 @@ func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	} else if !control {
 		row = <-audited
 	}
-	row.Scenario, row.Control = name, control
+	row.Scenario = name
+	row.Control = control
 	return row
 }
 
@@ -89,7 +97,9 @@ func (p *plant) start() {
 		port := 7100 + 10*i
 		p.nodes = append(p.nodes, &node{plant: p, host: host{name, port, fmt.Sprint(port, "-", port+gossipPort)}})
 	}
-	p.a, p.b, p.c = p.nodes[0], p.nodes[1], p.nodes[2]
+	p.a = p.nodes[0]
+	p.b = p.nodes[1]
+	p.c = p.nodes[2]
 	p.startNetwork()
 	p.command("mount", "-t", "tmpfs", "shm", "/dev/shm") // a killed PostgreSQL leaves files there
 	p.writeRecipes()
@@ -121,7 +131,13 @@ func (p *plant) writeRecipes() {
 	p.must(os.Mkdir(p.recipes(), 0o750))
 	for i := range views {
 		name := fmt.Sprint("views-", i+1)
-		p.must(os.WriteFile(filepath.Join(p.recipes(), name+".yaml"), fmt.Appendf(nil, recipe, name, strings.Join(views[:i+1], ", ")), 0o600))
+		p.must(
+			os.WriteFile(
+				filepath.Join(p.recipes(), name+".yaml"),
+				fmt.Appendf(nil, recipe, name, strings.Join(views[:i+1], ", ")),
+				0o600,
+			),
+		)
 	}
 }
 

@@ -30,14 +30,27 @@ var scenarios = []scenario{
 	{name: "db-kill", play: databaseKilled},
 	{name: "db-away", play: databaseAway},
 	{name: "db-failover", prepare: addReplica, play: failover},
-	{name: "db-failover-cut", prepare: addReplica, play: failoverCut},
+	{
+		name:    "db-failover-cut",
+		prepare: addReplica,
+		play:    failoverCut,
+	},
 	{name: "db-restore", play: databaseRestored},
 	{name: "power", play: powerCut},
 
 	{name: "without-lease", omit: "lease", play: cutDatabase},
-	{name: "without-registration", omit: "registration", play: cutCameras},
+	{
+		name: "without-registration",
+		omit: "registration",
+		play: cutCameras,
+	},
 	{name: "without-marks", omit: "marks", play: killUnshipped},
-	{name: "without-generation", omit: "generation", prepare: addReplica, play: failoverCut},
+	{
+		name:    "without-generation",
+		omit:    "generation",
+		prepare: addReplica,
+		play:    failoverCut,
+	},
 	{name: "without-age", omit: "age", play: kill},
 	{name: "without-bounds", omit: "bounds", play: killUnshipped},
 }
@@ -119,7 +132,9 @@ func cutCameras(p *plant) {
 func (p *plant) moveCameras() {
 	before := p.line.connects()
 	p.cut(p.a.host, clients)
-	p.await("cameras to leave node a", func() bool { return p.line.connects() > before })
+	p.await("cameras to leave node a", func() bool {
+		return p.line.connects() > before
+	})
 	p.wait(4)
 }
 
@@ -235,7 +250,9 @@ func (p *plant) promote() {
 }
 
 func (p *plant) awaitLostCommits() {
-	p.await("a node to notice lost commits", func() bool { return p.logged("lost commits") })
+	p.await("a node to notice lost commits", func() bool {
+		return p.logged("lost commits")
+	})
 }
 
 // failover promotes a replica that lacks the last second. The primary's machine stays silent.

@@ -83,8 +83,15 @@ def backbone(g, x, rng, channels, layers):
     for i, (wide, step) in enumerate(layers):
         w = rng.standard_normal((wide, channels, 3, 3)) * np.sqrt(2 / (9 * channels))
         b = rng.standard_normal(wide) * 0.1
-        y = g.add("Conv", x, g.const(f"w{i}", w.astype(np.float32)), g.const(f"b{i}", b.astype(np.float32)),
-                  kernel_shape=[3, 3], strides=[step, step], pads=[1, 1, 1, 1])
+        y = g.add(
+            "Conv",
+            x,
+            g.const(f"w{i}", w.astype(np.float32)),
+            g.const(f"b{i}", b.astype(np.float32)),
+            kernel_shape=[3, 3],
+            strides=[step, step],
+            pads=[1, 1, 1, 1],
+        )
         x, channels, stride = g.add("Relu", y), wide, stride * step
     return x, channels, stride
 
@@ -94,21 +101,41 @@ def net(name, size, channels, layers):
     g, n = Graph(), size // CELL
     pixels = g.add("Cast", "image", to=TensorProto.FLOAT)
     x = g.add("Mul", g.add("Transpose", pixels, perm=[0, 3, 1, 2]), g.const("scale", np.float32(1 / 255)))
-    deep, wide, stride = backbone(g, g.add("Sub", g.add("Mul", x, g.const("four", np.float32(4))), g.const("one", np.float32(1))), rng, channels, layers)
+    deep, wide, stride = backbone(
+        g,
+        g.add("Sub", g.add("Mul", x, g.const("four", np.float32(4))), g.const("one", np.float32(1))),
+        rng,
+        channels,
+        layers,
+    )
     cells = CELL // stride
     deep = g.add("AveragePool", deep, kernel_shape=[cells, cells], strides=[cells, cells])
     w = rng.standard_normal((6, wide, 1, 1)) * np.sqrt(4 / wide)
     w -= w.mean(axis=1, keepdims=True)
     moved = g.add("Tanh", g.add("Conv", deep, g.const("w_head", w.astype(np.float32)), kernel_shape=[1, 1]))
-    move_scores, move_boxes = g.add("Slice", moved, g.const("zero", np.array([0])), g.const("two", np.array([2])), g.const("axis", np.array([1]))), \
-        g.add("Slice", moved, "two", g.const("six", np.array([6])), "axis")
+    move_scores, move_boxes = (
+        g.add(
+            "Slice",
+            moved,
+            g.const("zero", np.array([0])),
+            g.const("two", np.array([2])),
+            g.const("axis", np.array([1])),
+        ),
+        g.add("Slice", moved, "two", g.const("six", np.array([6])), "axis"),
+    )
 
     means = g.add("AveragePool", x, kernel_shape=[CELL, CELL], strides=[CELL, CELL])
     if channels == 3:  # red over the others, green over the others; about 0 where the picture is grey
         pick, bias = [[30, -15, -15], [-15, 30, -15]], [-9, -9]
     else:
         pick, bias = [[0], [30]], [-9, -16.5]
-    logits = g.add("Conv", means, g.const("w_pick", np.array(pick, np.float32).reshape(2, channels, 1, 1)), g.const("b_pick", np.array(bias, np.float32)), kernel_shape=[1, 1])
+    logits = g.add(
+        "Conv",
+        means,
+        g.const("w_pick", np.array(pick, np.float32).reshape(2, channels, 1, 1)),
+        g.const("b_pick", np.array(bias, np.float32)),
+        kernel_shape=[1, 1],
+    )
     scores = g.add("Sigmoid", g.add("Add", logits, move_scores))
 
     middle = (np.arange(n) + 0.5) / n
@@ -121,11 +148,15 @@ def net(name, size, channels, layers):
         g.add("Transpose", flat, perm=[0, 2, 1], out=role)
 
     graph = helper.make_graph(
-        g.nodes, name,
+        g.nodes,
+        name,
         [helper.make_tensor_value_info("image", TensorProto.UINT8, ["N", size, size, channels])],
-        [helper.make_tensor_value_info("scores", TensorProto.FLOAT, ["N", n * n, 2]),
-         helper.make_tensor_value_info("boxes", TensorProto.FLOAT, ["N", n * n, 4])],
-        g.weights)
+        [
+            helper.make_tensor_value_info("scores", TensorProto.FLOAT, ["N", n * n, 2]),
+            helper.make_tensor_value_info("boxes", TensorProto.FLOAT, ["N", n * n, 4]),
+        ],
+        g.weights,
+    )
     model = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 17)], producer_name="assay-benchmarks")
     model.ir_version = 8
     checker.check_model(model, full_check=True)
@@ -139,7 +170,9 @@ def main():
         folder.mkdir(parents=True, exist_ok=True)
         save(net(name, size, channels, layers), folder / "model.onnx")
         text = f"{len(layers)} plain convolutions over {size}x{size} px, for benchmarks"
-        (folder / "model.yaml").write_text(MANIFEST.format(text=text, size=size, color="rgb" if channels == 3 else "gray"))
+        (folder / "model.yaml").write_text(
+            MANIFEST.format(text=text, size=size, color="rgb" if channels == 3 else "gray")
+        )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 """BentoML, as its guide has it: a service class, a worker process for each core, adaptive batches where BATCH is above 1."""
+
 from pathlib import Path
 from typing import Annotated
 
@@ -16,10 +17,12 @@ class Steel:
         self.network = steel.session()
 
     if steel.BATCH > 1:
+
         @bentoml.api(batchable=True, max_batch_size=steel.BATCH, max_latency_ms=1000)
         def classify(self, pictures: list[Jpeg], /) -> list[int]:
             return steel.classify(self.network, [steel.decode(p.read_bytes()) for p in pictures])
     else:
+
         @bentoml.api
         def classify(self, picture: Jpeg, /) -> int:
             return steel.classify(self.network, [steel.decode(picture.read_bytes())])[0]

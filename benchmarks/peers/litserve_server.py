@@ -1,4 +1,5 @@
 """LitServe, as its guide has it: a LitAPI, a worker process for each core, batches where max_batch_size is above 1."""
+
 from typing import Annotated
 
 import litserve

@@ -1,4 +1,5 @@
 """mosec, as its guide has it: a worker class, with dynamic batches where max_batch_size is above 1."""
+
 from mosec import Server, Worker
 
 import steel

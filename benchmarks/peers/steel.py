@@ -3,6 +3,7 @@
 The settings come from the environment, so that a sweep can try some: WORKERS processes, batches of up to BATCH pictures that wait for
 WAIT_MS. SCALED=1 decodes JPEGs at a quarter of their size, as ours does.
 """
+
 import os
 
 import cv2
@@ -10,7 +11,9 @@ import numpy as np
 import onnxruntime
 
 PORT = int(os.environ["PORT"])
-WORKERS, BATCH, WAIT_MS = (int(os.environ.get(name, default)) for name, default in (("WORKERS", 2), ("BATCH", 1), ("WAIT_MS", 1)))
+WORKERS, BATCH, WAIT_MS = (
+    int(os.environ.get(name, default)) for name, default in (("WORKERS", 2), ("BATCH", 1), ("WAIT_MS", 1))
+)
 SIDE = 128
 HOW = cv2.IMREAD_REDUCED_GRAYSCALE_4 if os.environ.get("SCALED") else cv2.IMREAD_GRAYSCALE
 

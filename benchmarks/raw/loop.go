@@ -58,7 +58,12 @@ type Loop struct {
 // Loop makes a loop ready. samples, each of SampleBytes, fill the inputs; they are taken round and round.
 func (m *Model) Loop(s Setting, samples [][]byte) (*Loop, error) {
 	if s.Callers < 1 || s.Threads < 1 || s.Batch < 1 || len(samples) == 0 {
-		return nil, fmt.Errorf("%w: raw loop %+v on %d samples: give at least 1 of each", inspection.ErrInvalid, s, len(samples))
+		return nil, fmt.Errorf(
+			"%w: raw loop %+v on %d samples: give at least 1 of each",
+			inspection.ErrInvalid,
+			s,
+			len(samples),
+		)
 	}
 	session, err := m.session(s.Threads, s.Spin)
 	if err != nil {
@@ -98,7 +103,8 @@ func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
 		})
 	}
 	work.Wait()
-	took, spent := time.Since(start), ownCPU()-cpu
+	took := time.Since(start)
+	spent := ownCPU() - cpu
 	all := slices.Concat(times...)
 	if err := errors.Join(append(errs, ctx.Err())...); err != nil {
 		return Figures{}, err
@@ -106,8 +112,12 @@ func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
 	n := len(all) * l.setting.Batch
 	slices.Sort(all)
 	return Figures{
-		Setting: l.setting, Rate: float64(n) / took.Seconds(), Frames: n,
-		P50: quantile(all, 0.5), P99: quantile(all, 0.99), CPU: spent / time.Duration(n),
+		Setting: l.setting,
+		Rate:    float64(n) / took.Seconds(),
+		Frames:  n,
+		P50:     quantile(all, 0.5),
+		P99:     quantile(all, 0.99),
+		CPU:     spent / time.Duration(n),
 	}, nil
 }
 
@@ -115,7 +125,12 @@ func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
 // rest: what a frame takes that comes alone. The loop must have one caller.
 func (l *Loop) Paced(ctx context.Context, at []time.Duration) (Figures, error) {
 	if len(l.lanes) != 1 || len(at) == 0 {
-		return Figures{}, fmt.Errorf("%w: a paced loop of %d callers and %d frames: give one, and at least one", inspection.ErrInvalid, len(l.lanes), len(at))
+		return Figures{}, fmt.Errorf(
+			"%w: a paced loop of %d callers and %d frames: give one, and at least one",
+			inspection.ErrInvalid,
+			len(l.lanes),
+			len(at),
+		)
 	}
 	var times []time.Duration
 	cpu, start := ownCPU(), time.Now()
@@ -127,11 +142,16 @@ func (l *Loop) Paced(ctx context.Context, at []time.Duration) (Figures, error) {
 		}
 		times = append(times, time.Since(from))
 	}
-	took, spent := time.Since(start), ownCPU()-cpu
+	took := time.Since(start)
+	spent := ownCPU() - cpu
 	slices.Sort(times)
 	return Figures{
-		Setting: l.setting, Rate: float64(len(at)) / took.Seconds(), Frames: len(at),
-		P50: quantile(times, 0.5), P99: quantile(times, 0.99), CPU: spent / time.Duration(len(at)),
+		Setting: l.setting,
+		Rate:    float64(len(at)) / took.Seconds(),
+		Frames:  len(at),
+		P50:     quantile(times, 0.5),
+		P99:     quantile(times, 0.99),
+		CPU:     spent / time.Duration(len(at)),
 	}, nil
 }
 
@@ -232,7 +252,9 @@ func (m *Model) try(ctx context.Context, s Setting, samples [][]byte, length tim
 
 // Fastest returns the setting with most frames a second.
 func Fastest(all []Figures) Setting {
-	return slices.MaxFunc(all, func(a, b Figures) int { return compare(a.Rate, b.Rate) }).Setting
+	return slices.MaxFunc(all, func(a, b Figures) int {
+		return compare(a.Rate, b.Rate)
+	}).Setting
 }
 
 // Quickest returns the setting with one caller and one frame a call that is done first.

@@ -37,7 +37,12 @@ func Open(dir, name string) (*Model, error) {
 	}
 	m := &Model{Name: name, manifest: found.Manifest}
 	if len(m.manifest.Inputs) != 1 {
-		return nil, fmt.Errorf("%w: %s has %d inputs: the raw loop feeds one", inspection.ErrInvalid, name, len(m.manifest.Inputs))
+		return nil, fmt.Errorf(
+			"%w: %s has %d inputs: the raw loop feeds one",
+			inspection.ErrInvalid,
+			name,
+			len(m.manifest.Inputs),
+		)
 	}
 	for _, v := range found.Manifest.VariantNames() {
 		graph, err := found.VariantGraph(v)
@@ -146,7 +151,11 @@ func (m *Model) read(l *lane) ([]decode.Output, error) {
 		if !ok {
 			return nil, fmt.Errorf("%w: output %q is no float32 tensor", inspection.ErrModelOutput, m.outputs[i])
 		}
-		outs[i] = decode.Output{Name: m.outputs[i], Shape: t.GetShape(), Data: t.GetData()}
+		outs[i] = decode.Output{
+			Name:  m.outputs[i],
+			Shape: t.GetShape(),
+			Data:  t.GetData(),
+		}
 	}
 	return outs, nil
 }

@@ -16,15 +16,38 @@ import (
 func (m *Model) spec() imaging.Spec {
 	in := m.manifest.Inputs[0]
 	s := imaging.Spec{
-		Width: in.Width, Height: in.Height, ChannelsLast: in.Layout == models.NHWC, Uint8: in.Type == models.Uint8,
-		Scaled: in.Decode == models.DecodeScaled, Center: in.Anchor != models.TopLeft, Pad: in.Pad, Scale: in.Scale, Mean: in.Mean, Std: in.Std,
-		Colour: map[models.Color]imaging.Colour{models.Gray: imaging.Gray, models.RGB: imaging.RGB, models.BGR: imaging.BGR}[in.Color],
-		Filter: map[models.Interpolation]imaging.Filter{models.Antialias: imaging.Antialias, models.Linear: imaging.Linear, models.Area: imaging.Area}[in.Interpolation],
-		Resize: map[models.Resize]imaging.Resize{models.Letterbox: imaging.Letterbox, models.Stretch: imaging.Stretch, models.Crop: imaging.Crop, models.ResizeNone: imaging.ResizeNone}[in.Resize],
+		Width:        in.Width,
+		Height:       in.Height,
+		ChannelsLast: in.Layout == models.NHWC,
+		Uint8:        in.Type == models.Uint8,
+		Scaled:       in.Decode == models.DecodeScaled,
+		Center:       in.Anchor != models.TopLeft,
+		Pad:          in.Pad,
+		Scale:        in.Scale,
+		Mean:         in.Mean,
+		Std:          in.Std,
+		Colour: map[models.Color]imaging.Colour{
+			models.Gray: imaging.Gray,
+			models.RGB:  imaging.RGB,
+			models.BGR:  imaging.BGR,
+		}[in.Color],
+		Filter: map[models.Interpolation]imaging.Filter{
+			models.Antialias: imaging.Antialias,
+			models.Linear:    imaging.Linear,
+			models.Area:      imaging.Area,
+		}[in.Interpolation],
+		Resize: map[models.Resize]imaging.Resize{
+			models.Letterbox:  imaging.Letterbox,
+			models.Stretch:    imaging.Stretch,
+			models.Crop:       imaging.Crop,
+			models.ResizeNone: imaging.ResizeNone,
+		}[in.Resize],
 	}
 	for _, source := range in.Sources {
 		s.Sources = append(s.Sources, map[models.Source]imaging.Source{
-			models.SourceFrame: imaging.FromFrame, models.SourceReference: imaging.FromReference, models.SourceDifference: imaging.FromDifference,
+			models.SourceFrame:      imaging.FromFrame,
+			models.SourceReference:  imaging.FromReference,
+			models.SourceDifference: imaging.FromDifference,
 		}[source])
 	}
 	return s
@@ -43,7 +66,12 @@ func (m *Model) hand(templates []inspection.Template) (*hand, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &hand{worker: w, picture: imaging.NewPicture(), spec: m.spec(), templates: map[string]*imaging.Template{}}
+	h := &hand{
+		worker:    w,
+		picture:   imaging.NewPicture(),
+		spec:      m.spec(),
+		templates: map[string]*imaging.Template{},
+	}
 	for _, t := range templates {
 		if h.templates[t.Key], err = w.NewTemplate(t, h.spec, false); err != nil {
 			h.close()
@@ -73,7 +101,10 @@ func (h *hand) fill(dst []byte, f inspection.Frame) (inspection.Placement, error
 }
 
 // Expected returns the samples of frames, for Loop, and what the model finds in each.
-func (m *Model) Expected(frames []inspection.Frame, templates []inspection.Template) (samples [][]byte, found [][]inspection.Candidate, err error) {
+func (m *Model) Expected(
+	frames []inspection.Frame,
+	templates []inspection.Template,
+) (samples [][]byte, found [][]inspection.Candidate, err error) {
 	h, err := m.hand(templates)
 	if err != nil {
 		return nil, nil, err
@@ -105,25 +136,34 @@ func (m *Model) Expected(frames []inspection.Frame, templates []inspection.Templ
 		if err != nil {
 			return nil, nil, fmt.Errorf("image %d: %w", i, err)
 		}
-		samples, found = append(samples, append([]byte(nil), l.slab...)), append(found, answer.Best())
+		samples = append(samples, append([]byte(nil), l.slab...))
+		found = append(found, answer.Best())
 	}
 	return samples, found, nil
 }
 
 // Whole runs a frame's whole way (decode, resize, fill, infer) for length on so many callers with a thread each, and
 // returns frames a second: what two cores can do when nothing is served.
-func (m *Model) Whole(ctx context.Context, frames []inspection.Frame, callers int, length time.Duration) (rate float64, err error) {
+func (m *Model) Whole(
+	ctx context.Context,
+	frames []inspection.Frame,
+	callers int,
+	length time.Duration,
+) (rate float64, err error) {
 	session, err := m.session(1, false)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, session.Destroy()) }()
-	counts, errs := make([]int, callers), make([]error, callers)
+	counts := make([]int, callers)
+	errs := make([]error, callers)
 	var ready, work sync.WaitGroup
 	begin := make(chan struct{})
 	for c := range callers {
 		ready.Add(1)
-		work.Go(func() { counts[c], errs[c] = m.whole(ctx, session, frames[c%len(frames):], &ready, begin, length) })
+		work.Go(func() {
+			counts[c], errs[c] = m.whole(ctx, session, frames[c%len(frames):], &ready, begin, length)
+		})
 	}
 	ready.Wait()
 	start := time.Now()

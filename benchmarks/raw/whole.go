@@ -11,7 +11,14 @@ import (
 )
 
 // whole is one caller of Whole: it makes itself ready, waits for begin, and counts frames.
-func (m *Model) whole(ctx context.Context, session *onnx.DynamicAdvancedSession, frames []inspection.Frame, ready *sync.WaitGroup, begin <-chan struct{}, length time.Duration) (n int, err error) {
+func (m *Model) whole(
+	ctx context.Context,
+	session *onnx.DynamicAdvancedSession,
+	frames []inspection.Frame,
+	ready *sync.WaitGroup,
+	begin <-chan struct{},
+	length time.Duration,
+) (n int, err error) {
 	isReady := sync.OnceFunc(ready.Done)
 	defer isReady()
 	h, err := m.hand(nil)

@@ -40,7 +40,13 @@ type Agent struct {
 
 // New returns an agent that does nothing until Run.
 func New(cfg *Config, client Client, log *slog.Logger) *Agent {
-	return &Agent{client: client, log: log, first: cfg, cfg: cfg, reload: make(chan struct{}, 1)}
+	return &Agent{
+		client: client,
+		log:    log,
+		first:  cfg,
+		cfg:    cfg,
+		reload: make(chan struct{}, 1),
+	}
 }
 
 // Run streams all cameras and follows the file until ctx ends. It then waits up to 10 s for frames to be recorded. The
@@ -49,7 +55,8 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.apply(ctx, a.first)
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
-	applied, previous := a.first.text, a.first.text
+	applied := a.first.text
+	previous := a.first.text
 	for {
 		forced := false
 		select {
@@ -113,7 +120,9 @@ func (a *Agent) apply(ctx context.Context, cfg *Config) {
 	}
 	a.mu.Lock()
 	old := a.runners
-	a.cfg, a.runners, a.problem = cfg, next, errors.Join(problems...)
+	a.cfg = cfg
+	a.runners = next
+	a.problem = errors.Join(problems...)
 	a.mu.Unlock()
 	for _, r := range old {
 		if !slices.Contains(next, r) {
@@ -155,7 +164,11 @@ func (a *Agent) Trigger(ctx context.Context, name string) error {
 	if in := r.input.Load(); in != nil && in.trigger != nil {
 		return in.trigger(ctx)
 	}
-	return fmt.Errorf("%w: camera %s is not waiting for a trigger: set trigger: software, without a rate", inspection.ErrInvalid, name)
+	return fmt.Errorf(
+		"%w: camera %s is not waiting for a trigger: set trigger: software, without a rate",
+		inspection.ErrInvalid,
+		name,
+	)
 }
 
 // claims keeps a camera from opening a source that another still reads, such as its predecessor before a reload.

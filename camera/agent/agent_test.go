@@ -31,7 +31,10 @@ func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 	session := s.camera("a").Session
 
 	s.configure("\n\n" + a + "b: {recipe: new, watch: {dir: b}}") // noticed without a signal
-	s.await("the new recipe", func() bool { return s.camera("b").Recipe == "new" && s.camera("b").State == camera.Streaming })
+	s.await(
+		"the new recipe",
+		func() bool { return s.camera("b").Recipe == "new" && s.camera("b").State == camera.Streaming },
+	)
 	s.writeImage("b/2.png")
 	s.await("its image", func() bool { return s.recorded("new") == 1 })
 
@@ -43,12 +46,14 @@ func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 	s.configure("a: {wach: {dir: c}}, thief: {recipe: thief, watch: {dir: a}}")
 	s.Reload()
 	s.await("both refusals", func() bool {
-		return strings.Contains(s.Status().Problem, "camera a keeps") && strings.Contains(s.camera("thief").Problem, "still reads")
+		return strings.Contains(s.Status().Problem, "camera a keeps") &&
+			strings.Contains(s.camera("thief").Problem, "still reads")
 	})
 	s.writeImage("a/2.png")
 	s.writeImage("b/3.png")
 	s.await("a's image", func() bool { return s.recorded("a") == 2 })
-	if err := s.stop(); err != nil || s.camera("a").Session != session || fmt.Sprint(s.records) != "map[a:2 new:1 old:1]" {
+	if err := s.stop(); err != nil || s.camera("a").Session != session ||
+		fmt.Sprint(s.records) != "map[a:2 new:1 old:1]" {
 		t.Errorf("got %v, records %v, session %s after %s", err, s.records, s.camera("a").Session, session)
 	}
 }
@@ -59,7 +64,10 @@ func TestAFolderThatComesAndGoesShowsInTheState(t *testing.T) {
 	s.start("a: {recipe: a, watch: {dir: a}}")
 	s.await("away", func() bool { return s.camera("a").State == camera.Away })
 	s.writeImage("a/1.png")
-	s.await("the image", func() bool { return s.camera("a").Verdicts["PASS"] == 1 && s.camera("a").State == camera.Streaming })
+	s.await(
+		"the image",
+		func() bool { return s.camera("a").Verdicts["PASS"] == 1 && s.camera("a").State == camera.Streaming },
+	)
 	os.Rename(filepath.Join(s.dir, "a"), filepath.Join(s.dir, "gone"))
 	s.await("away again", func() bool { return s.camera("a").State == camera.Away })
 }
@@ -87,12 +95,18 @@ func TestReloadDuringAnOutageLosesNoRecord(t *testing.T) {
 	old, _ := s.runner("top")
 	s.configure(strings.Replace(entry, "old", "new", 1))
 	s.Reload()
-	s.await("the successor", func() bool { return s.camera("top").Recipe == "new" && s.camera("top").State == camera.Streaming })
+	s.await(
+		"the successor",
+		func() bool { return s.camera("top").Recipe == "new" && s.camera("top").State == camera.Streaming },
+	)
 	s.nodeAway.Store(false)
 	if err := old.stream.Load().Connect(t.Context()); err != nil {
 		t.Errorf("the old stream no longer waits for a node: %v", err)
 	}
-	s.await("the old frames and gaps", func() bool { return s.recorded("old") >= int(old.stream.Load().Stats().Frames) })
+	s.await(
+		"the old frames and gaps",
+		func() bool { return s.recorded("old") >= int(old.stream.Load().Stats().Frames) },
+	)
 	if err := s.stop(); err != nil {
 		t.Error(err)
 	}
@@ -110,9 +124,12 @@ func TestStopDuringAnOutageIsAnError(t *testing.T) {
 
 func TestLineScanYieldsLabelledParts(t *testing.T) {
 	slow(t)
-	cam := gvtest.Start(t, gvtest.Config{LineScan: true, Frames: func(n int) (gvtest.Frame, bool) {
-		return gvtest.Frame{Encoder: []int64{int64(48 * n)}}, true
-	}})
+	cam := gvtest.Start(t, gvtest.Config{
+		LineScan: true,
+		Frames: func(n int) (gvtest.Frame, bool) {
+			return gvtest.Frame{Encoder: []int64{int64(48 * n)}}, true
+		},
+	})
 	s := newStation(t)
 	s.start("web: {recipe: web, view: top, genicam: {device: " + cam.Address() +
 		", encoder: ChunkEncoderValue, line_scan: {counts_per_line: 1, pitch: 120, length: 100}}}")

@@ -54,7 +54,11 @@ type checker struct {
 // Check takes one image of a camera and has a node inspect it as a simulated frame without a serial, so that it counts
 // for no part.
 func Check(ctx context.Context, cam Camera, options CheckOptions) []Finding {
-	c := &checker{CheckOptions: options, cam: cam, log: slog.New(slog.DiscardHandler)}
+	c := &checker{
+		CheckOptions: options,
+		cam:          cam,
+		log:          slog.New(slog.DiscardHandler),
+	}
 	if cam.Err != nil {
 		c.add(Error, "%v", cam.Err)
 		return c.findings
@@ -130,11 +134,17 @@ func (c *checker) take(ctx context.Context, k kind) (camera.Shot, error) {
 	}
 	switch {
 	case in.stats != nil && in.stats().State != camera.Streaming:
-		return camera.Shot{}, errors.New(cmp.Or(in.stats().Detail, "the camera did not answer in time: check its address"))
+		return camera.Shot{}, errors.New(
+			cmp.Or(in.stats().Detail, "the camera did not answer in time: check its address"),
+		)
 	case lastGap != nil:
 		return camera.Shot{}, fmt.Errorf("no frame arrived whole: %w", lastGap)
 	}
-	return camera.Shot{}, fmt.Errorf("%w within %v: check the trigger and the firewall, or raise --wait", errSilent, c.Wait)
+	return camera.Shot{}, fmt.Errorf(
+		"%w within %v: check the trigger and the firewall, or raise --wait",
+		errSilent,
+		c.Wait,
+	)
 }
 
 func (in *input) grab(ctx context.Context) (camera.Shot, error) {
@@ -172,8 +182,13 @@ func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
 		return nil
 	}
 	return c.inspect(ctx, s, inspection.Frame{
-		Image: frame.Image, Simulated: true, Budget: c.Wait, Recipe: frame.Recipe, Segments: frame.Segments,
-		View: cmp.Or(frame.View, c.cam.View), Reference: cmp.Or(frame.Reference, c.cam.Reference),
+		Image:     frame.Image,
+		Simulated: true,
+		Budget:    c.Wait,
+		Recipe:    frame.Recipe,
+		Segments:  frame.Segments,
+		View:      cmp.Or(frame.View, c.cam.View),
+		Reference: cmp.Or(frame.Reference, c.cam.Reference),
 	})
 }
 
@@ -191,9 +206,19 @@ func (c *checker) inspect(ctx context.Context, s *camera.Stream, frame inspectio
 	case !o.Answer.Recorded:
 		return errors.New("the node cannot record results: see 'assay status'")
 	}
-	c.add(OK, "node: %s by recipe %s in %v", o.Verdict, o.Answer.Judgement.Recipe.Name, o.Latency.Round(time.Millisecond))
+	c.add(
+		OK,
+		"node: %s by recipe %s in %v",
+		o.Verdict,
+		o.Answer.Judgement.Recipe.Name,
+		o.Latency.Round(time.Millisecond),
+	)
 	if budget := cmp.Or(c.cam.Budget, s.Budget(o.Frame.Recipe)); o.Latency > budget {
-		c.add(Warning, "that exceeds the budget of %v, so a part would get the fallback: raise it, or see 'assay bench'", budget)
+		c.add(
+			Warning,
+			"that exceeds the budget of %v, so a part would get the fallback: raise it, or see 'assay bench'",
+			budget,
+		)
 	}
 	if c.Defocus == nil {
 		return nil

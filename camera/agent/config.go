@@ -104,7 +104,12 @@ func Parse(file string, text []byte) (*Config, error) {
 	top := struct {
 		Config  `yaml:",inline"`
 		Entries yaml.Node `yaml:"cameras"`
-	}{Config: Config{File: file, Listen: DefaultListen, TeachDir: "good-images", text: text}}
+	}{Config: Config{
+		File:     file,
+		Listen:   DefaultListen,
+		TeachDir: "good-images",
+		text:     text,
+	}}
 	if err := doc.decode(root, &top); err != nil {
 		return nil, err
 	}
@@ -137,7 +142,8 @@ func (cfg *Config) addCameras(doc document, nodes []*yaml.Node) error {
 		if c.Err = doc.decode(pair[1], &c); c.Err == nil {
 			c.Err = doc.at(&yaml.Node{Line: pair[0].Line, Content: pair[1:]}, c.complete(cfg))
 		}
-		cfg.Cameras, claims = append(cfg.Cameras, c), append(claims, c.claim())
+		cfg.Cameras = append(cfg.Cameras, c)
+		claims = append(claims, c.claim())
 	}
 	// Both are refused: the wrong one would inspect the other's parts by its own recipe.
 	for i, mine := range claims {
@@ -153,7 +159,9 @@ func (cfg *Config) addCameras(doc document, nodes []*yaml.Node) error {
 
 // Camera returns the camera of that name.
 func (cfg *Config) Camera(name string) (Camera, bool) {
-	if i := slices.IndexFunc(cfg.Cameras, func(c Camera) bool { return c.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(cfg.Cameras, func(c Camera) bool {
+		return c.Name == name
+	}); i >= 0 {
 		return cfg.Cameras[i], true
 	}
 	return Camera{}, false
@@ -185,14 +193,21 @@ var safeName = regexp.MustCompile(`^[\pL\pN][\pL\pN._-]{0,63}$`)
 // CheckName reports whether a name is fit for a folder and a URL. what names it in the error.
 func CheckName(what, name string) error {
 	if !safeName.MatchString(name) {
-		return fmt.Errorf("%s %q: use up to 64 letters, digits, '.', '_' and '-', and start with a letter or digit", what, name)
+		return fmt.Errorf(
+			"%s %q: use up to 64 letters, digits, '.', '_' and '-', and start with a letter or digit",
+			what,
+			name,
+		)
 	}
 	return nil
 }
 
 func checkNodes(nodes []string) error {
 	for _, addr := range nodes {
-		if _, port, err := net.SplitHostPort(addr); !strings.HasPrefix(addr, "unix:") && (err != nil || port == "" || port[0] == '/') {
+		if _, port, err := net.SplitHostPort(
+			addr,
+		); !strings.HasPrefix(addr, "unix:") &&
+			(err != nil || port == "" || port[0] == '/') {
 			return fmt.Errorf("nodes has %q: write host:port, such as 10.0.0.5:7070", addr)
 		}
 	}
@@ -201,14 +216,20 @@ func checkNodes(nodes []string) error {
 
 // complete fills in the shared keys and validates the entry.
 func (c *Camera) complete(cfg *Config) error {
-	c.Line, c.Station = cmp.Or(c.Line, cfg.Line), cmp.Or(c.Station, cfg.Station)
+	c.Line = cmp.Or(c.Line, cfg.Line)
+	c.Station = cmp.Or(c.Station, cfg.Station)
 	if len(c.Nodes) == 0 {
 		c.Nodes = cfg.Nodes
 	}
-	errs := []error{CheckName("camera name", c.Name), checkNodes(c.Nodes), c.labels().Validate(), c.prepare(cfg),
-		inspection.ValidName("line", c.Line), inspection.ValidName("station", c.Station)}
+	errs := []error{
+		CheckName("camera name", c.Name), checkNodes(c.Nodes), c.labels().Validate(), c.prepare(cfg),
+		inspection.ValidName("line", c.Line), inspection.ValidName("station", c.Station),
+	}
 	if c.Line == "" || c.Station == "" {
-		errs = append(errs, errors.New("the camera needs a line and a station: name them here or at the top of the file"))
+		errs = append(
+			errs,
+			errors.New("the camera needs a line and a station: name them here or at the top of the file"),
+		)
 	}
 	if c.Budget < 0 || c.KeepFrames < 0 || c.KeepBytes < 0 {
 		errs = append(errs, errors.New("budget, keep_frames and keep_bytes may not be negative"))
@@ -229,7 +250,12 @@ func (c Camera) policy() (camera.Policy, error) {
 }
 
 func (c Camera) labels() camera.Labels {
-	return camera.Labels{View: c.View, Reference: c.Reference, Recipe: c.Recipe, Budget: c.Budget}
+	return camera.Labels{
+		View:      c.View,
+		Reference: c.Reference,
+		Recipe:    c.Recipe,
+		Budget:    c.Budget,
+	}
 }
 
 // traits are zero for a faulty entry.
@@ -252,7 +278,9 @@ func (c Camera) simulated() bool {
 
 func (c Camera) streamConfig(client Client) (s camera.StreamConfig, err error) {
 	s = camera.DefaultStream()
-	s.Addrs, s.DialOptions, s.Client = client.Nodes, client.DialOptions, cmp.Or(client.Name, s.Client)
+	s.Addrs = client.Nodes
+	s.DialOptions = client.DialOptions
+	s.Client = cmp.Or(client.Name, s.Client)
 	if c.credential != nil {
 		s.Addrs = c.credential.Addresses
 		if s.DialOptions, err = c.credential.DialOptions(); err != nil {
@@ -262,8 +290,12 @@ func (c Camera) streamConfig(client Client) (s camera.StreamConfig, err error) {
 	if len(c.Nodes) > 0 {
 		s.Addrs = c.Nodes
 	}
-	s.Line, s.Station, s.Camera, s.Recipe = c.Line, c.Station, c.Name, c.Recipe
-	s.MaxFrames, s.MaxBytes = cmp.Or(c.KeepFrames, s.MaxFrames), cmp.Or(c.KeepBytes, s.MaxBytes)
+	s.Line = c.Line
+	s.Station = c.Station
+	s.Camera = c.Name
+	s.Recipe = c.Recipe
+	s.MaxFrames = cmp.Or(c.KeepFrames, s.MaxFrames)
+	s.MaxBytes = cmp.Or(c.KeepBytes, s.MaxBytes)
 	s.Policy, err = c.policy()
 	return s, err
 }

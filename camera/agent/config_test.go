@@ -56,7 +56,10 @@ func TestAFaultyEntryNamesItsLineAndSparesTheOthers(t *testing.T) {
 		"video: {path: a, loop: true}":                  ":6: rate 0",
 		"rtsp: {url: 'http://user:secret@host/stream'}": ":8: url is not",
 	} {
-		cfg, err := Parse("c.yaml", []byte(example+"  new:\n    station: s\n    "+strings.ReplaceAll(entry, "\n", "\n    ")))
+		cfg, err := Parse(
+			"c.yaml",
+			[]byte(example+"  new:\n    station: s\n    "+strings.ReplaceAll(entry, "\n", "\n    ")),
+		)
 		if err != nil {
 			t.Fatalf("%s: %v", entry, err)
 		}
@@ -99,7 +102,9 @@ func TestTheGuideNamesEveryKey(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add(example)
-	f.Add(example + "  a: {<<: [*top], genicam: {device: a, encoder: e, line_scan: {pitch: 5, counts_per_line: 1}}}\n  b:")
+	f.Add(
+		example + "  a: {<<: [*top], genicam: {device: a, encoder: e, line_scan: {pitch: 5, counts_per_line: 1}}}\n  b:",
+	)
 	file := filepath.Join(f.TempDir(), "c.yaml")
 	f.Fuzz(func(t *testing.T, text string) {
 		if strings.Contains(text, "credential") {

@@ -131,7 +131,9 @@ func keysOf(t reflect.Type) map[string]reflect.Type {
 	return keys
 }
 
-func listKeys(t reflect.Type) string { return strings.Join(slices.Sorted(maps.Keys(keysOf(t))), ", ") }
+func listKeys(t reflect.Type) string {
+	return strings.Join(slices.Sorted(maps.Keys(keysOf(t))), ", ")
+}
 
 // at gives each line of err a line number. Validation errors begin with their key, which is looked up below n; where
 // there is none, n's own line stands in.

@@ -51,7 +51,8 @@ func (s Sources) kind() (string, kind) {
 func (s Sources) chosen() (keys []string, kinds []kind) {
 	for field, value := range reflect.ValueOf(s).Fields() {
 		if !value.IsNil() {
-			keys, kinds = append(keys, field.Tag.Get("yaml")), append(kinds, value.Interface().(kind))
+			keys = append(keys, field.Tag.Get("yaml"))
+			kinds = append(kinds, value.Interface().(kind))
 		}
 	}
 	return keys, kinds

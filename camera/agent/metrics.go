@@ -18,7 +18,9 @@ func (a *Agent) Collect(out chan<- prometheus.Metric) {
 	emit := func(name, help string, kind prometheus.ValueType, value float64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("assay_camera_"+name, help, nil, labels), kind, value)
 	}
-	counter := func(name, help string, n uint64) { emit(name, help, prometheus.CounterValue, float64(n)) }
+	counter := func(name, help string, n uint64) {
+		emit(name, help, prometheus.CounterValue, float64(n))
+	}
 	flag := func(name, help string, on bool) {
 		emit(name, help, prometheus.GaugeValue, map[bool]float64{true: 1}[on])
 	}

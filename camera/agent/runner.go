@@ -52,8 +52,13 @@ type runner struct {
 
 func newRunner(c Camera, claims *claims, log *slog.Logger) *runner {
 	r := &runner{
-		cam: c, traits: c.traits(), simulated: c.simulated(), claims: claims, state: camera.Connecting,
-		base: log, log: log.With("camera", c.Name),
+		cam:       c,
+		traits:    c.traits(),
+		simulated: c.simulated(),
+		claims:    claims,
+		state:     camera.Connecting,
+		base:      log,
+		log:       log.With("camera", c.Name),
 	}
 	r.retired, r.retire = context.WithCancel(context.Background())
 	return r
@@ -213,7 +218,9 @@ func (r *runner) openSource() error {
 	if old := r.input.Swap(in); old != nil && old.stats != nil {
 		r.earlier = r.earlier.Plus(old.stats()).Plus(camera.LiveStats{Reconnects: 1})
 	}
-	r.open, r.state, r.problem = true, "", nil
+	r.open = true
+	r.state = ""
+	r.problem = nil
 	r.mu.Unlock()
 	r.log.Info("source opened", "kind", key, "address", r.traits.address)
 	return nil
@@ -222,7 +229,9 @@ func (r *runner) openSource() error {
 // Settle implements camera.Settler.
 func (r *runner) Settle(shot camera.Shot, recorded bool) error {
 	if s, ok := r.input.Load().Source.(camera.Settler); ok {
-		if err := inspection.Guard(func() error { return s.Settle(shot, recorded) }); err != nil {
+		if err := inspection.Guard(func() error {
+			return s.Settle(shot, recorded)
+		}); err != nil {
 			r.log.Warn("an image could not be marked as sent", "name", shot.Name, "error", err)
 		}
 	}
@@ -244,7 +253,8 @@ func (r *runner) Close() error {
 func (r *runner) setState(state camera.State, problem error) {
 	r.mu.Lock()
 	changed := state != r.state
-	r.state, r.problem = state, problem
+	r.state = state
+	r.problem = problem
 	r.mu.Unlock()
 	switch stack := inspection.PanicStack(problem); {
 	case !changed:

@@ -31,7 +31,8 @@ type Sources struct {
 
 // permanent reports whether a source needs a person before it can be opened.
 func permanent(err error) bool {
-	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) || errors.Is(err, genicam.ErrNoAravis)
+	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) ||
+		errors.Is(err, genicam.ErrNoAravis)
 }
 
 // Found is a connected camera.
@@ -51,8 +52,12 @@ func Discover() ([]Found, error) {
 	devices, err := genicam.Devices()
 	for _, d := range devices {
 		found = append(found, Found{
-			Device: genicamDevice(d), Name: d.Name, Busy: d.Busy,
-			Is: func(c Camera) bool { return c.GenICam != nil && d.Matches(c.GenICam.Device) },
+			Device: genicamDevice(d),
+			Name:   d.Name,
+			Busy:   d.Busy,
+			Is: func(c Camera) bool {
+				return c.GenICam != nil && d.Matches(c.GenICam.Device)
+			},
 			Entry: []string{
 				fmt.Sprintf("device: %q", d.Serial),
 				"rate: 2 # frames/s while you set it up; in production replace it with trigger: Line1",
@@ -63,8 +68,10 @@ func Discover() ([]Found, error) {
 	for _, d := range video.UVCDevices() {
 		found = append(found, Found{
 			Device: Device{Kind: "uvc", Model: d.Name, Address: d.Path},
-			Is:     func(c Camera) bool { return c.UVC != nil && realPath(c.UVC.Device) == realPath(d.Path) },
-			Entry:  []string{fmt.Sprintf("device: %q", d.Path)},
+			Is: func(c Camera) bool {
+				return c.UVC != nil && realPath(c.UVC.Device) == realPath(d.Path)
+			},
+			Entry: []string{fmt.Sprintf("device: %q", d.Path)},
 		})
 	}
 	return found, err
@@ -78,7 +85,12 @@ type GenICam struct {
 }
 
 func genicamDevice(d genicam.Device) Device {
-	return Device{Kind: "genicam", Model: d.Vendor + " " + d.Model, Serial: d.Serial, Address: d.Address}
+	return Device{
+		Kind:    "genicam",
+		Model:   d.Vendor + " " + d.Model,
+		Serial:  d.Serial,
+		Address: d.Address,
+	}
 }
 
 func (g *GenICam) prepare(*Config) error {
@@ -93,7 +105,12 @@ func (g *GenICam) prepare(*Config) error {
 }
 
 func (g *GenICam) traits() traits {
-	return traits{address: g.Device, claim: claim{name: "device " + g.Device}, live: true, ownViews: g.LineScan != nil}
+	return traits{
+		address:  g.Device,
+		claim:    claim{name: "device " + g.Device},
+		live:     true,
+		ownViews: g.LineScan != nil,
+	}
 }
 
 func (g *GenICam) open(c Camera, log *slog.Logger) (*input, error) {
@@ -121,7 +138,12 @@ func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Shot, error) {
 	if !errors.Is(err, errSilent) || g.LineScan != nil || !strings.HasPrefix(g.Trigger, "Line") {
 		return shot, err
 	}
-	c.add(Warning, "no trigger came on %s within %v, so its wiring is untested: using a software trigger", g.Trigger, c.Wait)
+	c.add(
+		Warning,
+		"no trigger came on %s within %v, so its wiring is untested: using a software trigger",
+		g.Trigger,
+		c.Wait,
+	)
 	software := *g
 	software.Trigger = genicam.TriggerSoftware
 	return c.take(ctx, &software)
@@ -133,7 +155,8 @@ type RTSP struct {
 }
 
 func (r *RTSP) prepare(cfg *Config) error {
-	r.PasswordFile, r.CAFile = cfg.path(r.PasswordFile), cfg.path(r.CAFile)
+	r.PasswordFile = cfg.path(r.PasswordFile)
+	r.CAFile = cfg.path(r.CAFile)
 	return r.Validate()
 }
 
@@ -153,7 +176,11 @@ type UVC struct {
 func (u *UVC) prepare(*Config) error { return u.Validate() }
 
 func (u *UVC) traits() traits {
-	return traits{address: u.Device, claim: claim{name: u.Device}, live: true}
+	return traits{
+		address: u.Device,
+		claim:   claim{name: u.Device},
+		live:    true,
+	}
 }
 
 func (u *UVC) open(c Camera, log *slog.Logger) (*input, error) {
@@ -192,7 +219,9 @@ func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
 	if v.Loop {
 		rounds = 0
 	}
-	src, err := camera.NewLoop(rounds, func() (camera.Source, error) { return video.Open(v.Config) })
+	src, err := camera.NewLoop(rounds, func() (camera.Source, error) {
+		return video.Open(v.Config)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +253,8 @@ type Watch struct {
 }
 
 func (w *Watch) prepare(cfg *Config) (err error) {
-	w.Dir, w.CSV = cfg.path(w.Dir), cfg.path(w.CSV)
+	w.Dir = cfg.path(w.Dir)
+	w.CSV = cfg.path(w.CSV)
 	w.claim = claim{realPath(w.Dir), w.Recursive}
 	switch {
 	case w.Dir == "":
@@ -241,12 +271,22 @@ func (w *Watch) prepare(cfg *Config) (err error) {
 	return err
 }
 
-func (w *Watch) traits() traits { return traits{address: w.Dir, claim: w.claim, ownViews: w.CSV != ""} }
+func (w *Watch) traits() traits {
+	return traits{address: w.Dir, claim: w.claim, ownViews: w.CSV != ""}
+}
 
 func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
 	src, err := camera.NewWatch(camera.WatchConfig{
-		Dir: w.Dir, Recursive: w.Recursive, CSV: w.CSV, NoSerial: w.NoSerial, Levels: w.levels,
-		Poll: w.Poll, GiveUp: w.GiveUp, MaxBytes: w.MaxBytes, RowTimeout: w.RowTimeout, RowOrder: w.RowOrder,
+		Dir:        w.Dir,
+		Recursive:  w.Recursive,
+		CSV:        w.CSV,
+		NoSerial:   w.NoSerial,
+		Levels:     w.levels,
+		Poll:       w.Poll,
+		GiveUp:     w.GiveUp,
+		MaxBytes:   w.MaxBytes,
+		RowTimeout: w.RowTimeout,
+		RowOrder:   w.RowOrder,
 	}, log)
 	if err != nil {
 		return nil, err

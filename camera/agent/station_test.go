@@ -70,11 +70,15 @@ func (s *station) answer(request *assayv1.InspectRequest) *assayv1.InspectRespon
 	switch m := request.Message.(type) {
 	case *assayv1.InspectRequest_Hello:
 		terms := &assayv1.RecipeTerms{Name: m.Hello.Recipe, Ready: true, Budget: durationpb.New(time.Hour)}
-		response.Message = &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{Credits: 4, Recipes: []*assayv1.RecipeTerms{terms}}}
+		response.Message = &assayv1.InspectResponse_Welcome{
+			Welcome: &assayv1.Welcome{Credits: 4, Recipes: []*assayv1.RecipeTerms{terms}},
+		}
 	case *assayv1.InspectRequest_Frame:
 		s.records[m.Frame.Header.Recipe]++
 		response.Message = &assayv1.InspectResponse_Answer{Answer: &assayv1.Answer{
-			Seq: m.Frame.Header.Seq, Verdict: assayv1.Verdict_VERDICT_PASS, Recorded: true,
+			Seq:      m.Frame.Header.Seq,
+			Verdict:  assayv1.Verdict_VERDICT_PASS,
+			Recorded: true,
 		}}
 	case *assayv1.InspectRequest_Dropped:
 		s.records[m.Dropped.Recipe] += int(m.Dropped.LastSeq-m.Dropped.FirstSeq) + 1
@@ -124,7 +128,10 @@ func (s *station) start(cameras string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- s.Run(ctx) }()
-	s.stop = sync.OnceValue(func() error { cancel(); return <-done })
+	s.stop = sync.OnceValue(func() error {
+		cancel()
+		return <-done
+	})
 	s.t.Cleanup(func() { s.stop() })
 }
 

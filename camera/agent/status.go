@@ -94,7 +94,12 @@ type history struct {
 // Status returns the current state.
 func (a *Agent) Status() Status {
 	a.mu.Lock()
-	s, runners := Status{File: a.cfg.File, TeachDir: a.cfg.TeachDir, Problem: errorText(a.problem)}, a.runners
+	s := Status{
+		File:     a.cfg.File,
+		TeachDir: a.cfg.TeachDir,
+		Problem:  errorText(a.problem),
+	}
+	runners := a.runners
 	a.mu.Unlock()
 	s.Cameras = make([]CameraStatus, len(runners))
 	for i, r := range runners {
@@ -105,11 +110,20 @@ func (a *Agent) Status() Status {
 
 // Status returns the state of a camera that no agent runs.
 func (c Camera) Status() CameraStatus {
-	s := CameraStatus{Name: c.Name, Line: c.Line, Station: c.Station, Recipe: c.Recipe, View: c.View, State: Stopped}
+	s := CameraStatus{
+		Name:    c.Name,
+		Line:    c.Line,
+		Station: c.Station,
+		Recipe:  c.Recipe,
+		View:    c.View,
+		State:   Stopped,
+	}
 	s.Kind, _ = c.kind()
-	s.Address, s.Simulated = c.traits().address, c.simulated()
+	s.Address = c.traits().address
+	s.Simulated = c.simulated()
 	if c.Err != nil {
-		s.State, s.Problem = Failed, c.Err.Error()
+		s.State = Failed
+		s.Problem = c.Err.Error()
 	}
 	return s
 }
@@ -117,9 +131,12 @@ func (c Camera) Status() CameraStatus {
 func (r *runner) status() CameraStatus {
 	s := r.cam.Status()
 	r.mu.Lock()
-	in, earlier := r.input.Load(), r.earlier
-	s.State, s.Problem = r.state, errorText(r.problem)
-	s.Verdicts, s.Recent = maps.Clone(r.history.verdicts), slices.Clone(r.history.recent)
+	in := r.input.Load()
+	earlier := r.earlier
+	s.State = r.state
+	s.Problem = errorText(r.problem)
+	s.Verdicts = maps.Clone(r.history.verdicts)
+	s.Recent = slices.Clone(r.history.recent)
 	r.mu.Unlock()
 	live := camera.LiveStats{State: camera.Streaming}
 	if in != nil {
@@ -131,19 +148,26 @@ func (r *runner) status() CameraStatus {
 		}
 	}
 	if s.State == "" {
-		s.State, s.Problem = live.State, live.Detail
+		s.State = live.State
+		s.Problem = live.Detail
 	}
 	if s.Whole, s.Rate = r.tap.rate(); s.State != camera.Streaming {
 		s.Rate = 0
 	}
 	if r.traits.live {
-		s.Whole, s.Incomplete, s.Missing = live.Whole, live.Incomplete, live.Missing
-		s.Resent, s.Reconnects = live.Resent, live.Reconnects
+		s.Whole = live.Whole
+		s.Incomplete = live.Incomplete
+		s.Missing = live.Missing
+		s.Resent = live.Resent
+		s.Reconnects = live.Reconnects
 	}
 	if stream := r.stream.Load(); stream != nil {
 		stats := stream.Stats()
-		s.Session, s.Recorded, s.Lost = stream.Session(), stats.Recorded, stats.Dropped
-		s.Waiting, s.Forgotten = stats.Kept, stats.Forgotten
+		s.Session = stream.Session()
+		s.Recorded = stats.Recorded
+		s.Lost = stats.Dropped
+		s.Waiting = stats.Kept
+		s.Forgotten = stats.Forgotten
 		err := stream.Connected()
 		if s.Connected = err == nil; s.Connected {
 			s.NodeProblem = errorText(checkRecipe(stream, s.Recipe))
@@ -183,7 +207,9 @@ func (r *runner) verdict(_ camera.Shot, o camera.Outcome) {
 	}
 	h.verdicts[o.Verdict.String()]++
 	h.recent = append(h.recent, v)
-	slices.SortFunc(h.recent, func(a, b Verdict) int { return cmp.Compare(b.Seq, a.Seq) })
+	slices.SortFunc(h.recent, func(a, b Verdict) int {
+		return cmp.Compare(b.Seq, a.Seq)
+	})
 	h.recent = h.recent[:min(len(h.recent), recentVerdicts)]
 }
 
@@ -203,7 +229,8 @@ func (r *runner) logLosses() {
 	h := r.history
 	due := h.lost > 0 && time.Since(h.logged) >= lossLogEvery
 	if due {
-		r.history.lost, r.history.logged = 0, time.Now()
+		r.history.lost = 0
+		r.history.logged = time.Now()
 	}
 	r.mu.Unlock()
 	if due {
@@ -230,7 +257,11 @@ func explain(o camera.Outcome) string {
 
 func checkRecipe(s *camera.Stream, recipe string) error {
 	if known := s.Recipes(); recipe != "" && !slices.Contains(known, inspection.CleanName(recipe)) {
-		return fmt.Errorf("the node has no recipe %q: teach or add it, or use one of: %s", recipe, cmp.Or(strings.Join(known, ", "), "(none)"))
+		return fmt.Errorf(
+			"the node has no recipe %q: teach or add it, or use one of: %s",
+			recipe,
+			cmp.Or(strings.Join(known, ", "), "(none)"),
+		)
 	}
 	return nil
 }

@@ -24,7 +24,11 @@ func checkJPEG(data []byte) error {
 		case marker == 0xDA || marker == 0xD9 || len(body) < 6:
 			return nil
 		case marker > 0xC2 && marker <= 0xCF && marker != 0xC4 && marker != 0xC8 && marker != 0xCC:
-			return fmt.Errorf("%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive", inspection.ErrImage, marker-0xC0)
+			return fmt.Errorf(
+				"%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive",
+				inspection.ErrImage,
+				marker-0xC0,
+			)
 		case marker >= 0xC0 && marker <= 0xC2:
 			if body[0] != 8 {
 				return fmt.Errorf("%w: JPEG has %d bits a sample: send 8", inspection.ErrImage, body[0])
@@ -59,7 +63,8 @@ func readPNGHeader(data []byte) (pngHeader, error) {
 		body := data[at+8 : at+8+int(size)]
 		switch kind := string(data[at+4 : at+8]); {
 		case kind == "IHDR" && size == 13:
-			h.deep, h.alpha = body[8] == 16, body[9] >= 4
+			h.deep = body[8] == 16
+			h.alpha = body[9] >= 4
 		case kind == "tRNS":
 			h.alpha = true
 		case kind == "IDAT" || kind == "IEND":

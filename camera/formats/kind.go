@@ -60,7 +60,8 @@ func KindOf(data []byte) Kind {
 			return s.kind
 		}
 	}
-	if len(data) > 2 && data[0] == 'P' && data[1] >= '1' && data[1] <= '7' && bytes.IndexByte([]byte(" \t\r\n#"), data[2]) >= 0 {
+	if len(data) > 2 && data[0] == 'P' && data[1] >= '1' && data[1] <= '7' &&
+		bytes.IndexByte([]byte(" \t\r\n#"), data[2]) >= 0 {
 		return PNM
 	}
 	return Unknown
@@ -68,9 +69,38 @@ func KindOf(data []byte) Kind {
 
 // endings are those of image files, read or not: a file that is called so is meant to be seen.
 var endings = []string{
-	".jpg", ".jpeg", ".jpe", ".jfif", ".png", ".bmp", ".dib", ".tif", ".tiff", ".pgm", ".ppm", ".pnm", ".pbm",
-	".webp", ".gif", ".jp2", ".j2k", ".jpx", ".jls", ".jxl", ".heic", ".heif", ".avif", ".exr", ".psd", ".dng", ".raw", ".hobj", ".ima",
+	".jpg",
+	".jpeg",
+	".jpe",
+	".jfif",
+	".png",
+	".bmp",
+	".dib",
+	".tif",
+	".tiff",
+	".pgm",
+	".ppm",
+	".pnm",
+	".pbm",
+	".webp",
+	".gif",
+	".jp2",
+	".j2k",
+	".jpx",
+	".jls",
+	".jxl",
+	".heic",
+	".heif",
+	".avif",
+	".exr",
+	".psd",
+	".dng",
+	".raw",
+	".hobj",
+	".ima",
 }
 
 // HasName says whether a file's name is that of an image.
-func HasName(name string) bool { return slices.Contains(endings, strings.ToLower(path.Ext(name))) }
+func HasName(name string) bool {
+	return slices.Contains(endings, strings.ToLower(path.Ext(name)))
+}

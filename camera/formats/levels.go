@@ -20,7 +20,12 @@ func ParseLevels(s string) (Levels, error) {
 	w, err2 := strconv.Atoi(white)
 	l := Levels{b, w}
 	if !ok || errors.Join(err, err2) != nil || b < 0 || w <= b || w > 65535 {
-		return Levels{}, fmt.Errorf("%w: levels %q: write the sample values of black and white, 0:65535 at most, such as 0:4095 for a camera of 12 bits", inspection.ErrInvalid, s)
+		return Levels{}, fmt.Errorf(
+			"%w: levels %q: write the sample values of black and white, 0:65535 at most, "+
+				"such as 0:4095 for a camera of 12 bits",
+			inspection.ErrInvalid,
+			s,
+		)
 	}
 	return l, nil
 }
@@ -28,7 +33,12 @@ func ParseLevels(s string) (Levels, error) {
 // table is Table, or an error if no levels are stated.
 func (l Levels) table(bits string) (*[65536]byte, error) {
 	if l == (Levels{}) {
-		return nil, fmt.Errorf("%w: more than 8 bits a sample (%s) and no levels: state which values are black and white, such as 0:4095 for a camera of 12 bits", inspection.ErrImage, bits)
+		return nil, fmt.Errorf(
+			"%w: more than 8 bits a sample (%s) and no levels: state which values are black and white, "+
+				"such as 0:4095 for a camera of 12 bits",
+			inspection.ErrImage,
+			bits,
+		)
 	}
 	return l.Table(), nil
 }

@@ -24,8 +24,12 @@ func (p pixels) image() inspection.Image {
 		format = inspection.RGB8
 	}
 	return inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: format, Width: p.width, Height: p.height, Stride: p.width * p.bytes,
-		Data: inspection.NewBuffer(nil, p.data),
+		Format:      inspection.FormatRaw,
+		PixelFormat: format,
+		Width:       p.width,
+		Height:      p.height,
+		Stride:      p.width * p.bytes,
+		Data:        inspection.NewBuffer(nil, p.data),
 	}
 }
 
@@ -58,7 +62,8 @@ var errAlpha = fmt.Errorf("%w: the alpha channel hides part of the image: write 
 
 // fromPalette gives grey where all colours that the palette has are grey.
 func fromPalette(m *image.Paletted) (pixels, error) {
-	colours, bytes := make([]color.NRGBA, 256), 1
+	colours := make([]color.NRGBA, 256)
+	bytes := 1
 	for i, c := range m.Palette {
 		colours[i] = color.NRGBAModel.Convert(c).(color.NRGBA) //nolint:forcetypeassert // what the model gives
 		if c := colours[i]; c.R != c.G || c.G != c.B {
@@ -82,12 +87,15 @@ func fromPalette(m *image.Paletted) (pixels, error) {
 func fromRGBA(pix []byte, stride int, size image.Point) (pixels, error) {
 	p := newPixels(size, 3)
 	for y := range p.height {
-		out, in := p.data[3*y*p.width:], pix[y*stride:]
+		out := p.data[3*y*p.width:]
+		in := pix[y*stride:]
 		for x := range p.width {
 			if in[4*x+3] != 255 {
 				return pixels{}, errAlpha
 			}
-			out[3*x], out[3*x+1], out[3*x+2] = in[4*x], in[4*x+1], in[4*x+2]
+			out[3*x] = in[4*x]
+			out[3*x+1] = in[4*x+1]
+			out[3*x+2] = in[4*x+2]
 		}
 	}
 	return p, nil

@@ -44,7 +44,11 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 	case '6':
 		samples = 3
 	default:
-		return inspection.Image{}, fmt.Errorf("%w: a bitmap or PAM file (P%c) is not read: write PGM or PPM", inspection.ErrImage, data[1])
+		return inspection.Image{}, fmt.Errorf(
+			"%w: a bitmap or PAM file (P%c) is not read: write PGM or PPM",
+			inspection.ErrImage,
+			data[1],
+		)
 	}
 	r := pnmReader{data[2:]}
 	var head [3]int // width, height, the largest value
@@ -60,7 +64,11 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 	var table *[65536]byte
 	if most := head[2]; most != 255 {
 		if most < 1 || most > 65535 {
-			return inspection.Image{}, fmt.Errorf("%w: the largest value is %d: 1 to 65535 are possible", inspection.ErrImage, most)
+			return inspection.Image{}, fmt.Errorf(
+				"%w: the largest value is %d: 1 to 65535 are possible",
+				inspection.ErrImage,
+				most,
+			)
 		}
 		var err error // some writers state the largest value of each image: it says nothing of white
 		if table, err = o.Levels.table(fmt.Sprintf("the largest value is %d, not 255", most)); err != nil {

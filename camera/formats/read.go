@@ -49,7 +49,12 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 		if len(data) == 0 {
 			return inspection.Image{}, fmt.Errorf("%w: the file is empty", ErrDamaged)
 		}
-		return inspection.Image{}, fmt.Errorf("%w: the bytes are no image that can be read (they begin with % X): %s", inspection.ErrImage, data[:min(len(data), 8)], remedy)
+		return inspection.Image{}, fmt.Errorf(
+			"%w: the bytes are no image that can be read (they begin with % X): %s",
+			inspection.ErrImage,
+			data[:min(len(data), 8)],
+			remedy,
+		)
 	default:
 		return inspection.Image{}, fmt.Errorf("%w: %s is not read: %s", inspection.ErrImage, kind, remedy)
 	}
@@ -74,7 +79,13 @@ func readPNG(data []byte, o Options) (inspection.Image, error) {
 }
 
 // decode makes raw pixels of a file, turned as its orientation tag says.
-func decode(data []byte, o Options, header func(io.Reader) (image.Config, error), pixels func(io.Reader) (image.Image, error), turned inspection.Orientation) (inspection.Image, error) {
+func decode(
+	data []byte,
+	o Options,
+	header func(io.Reader) (image.Config, error),
+	pixels func(io.Reader) (image.Image, error),
+	turned inspection.Orientation,
+) (inspection.Image, error) {
 	c, err := header(bytes.NewReader(data))
 	if err != nil {
 		return inspection.Image{}, undecodable(err)
@@ -97,7 +108,11 @@ func decode(data []byte, o Options, header func(io.Reader) (image.Config, error)
 func undecodable(err error) error {
 	var unsupported tiff.UnsupportedError
 	if errors.As(err, &unsupported) || errors.Is(err, bmp.ErrUnsupported) {
-		return fmt.Errorf("%w: a form of the format that is not read (%w): write it without compression, with 8 bits a sample", inspection.ErrImage, err)
+		return fmt.Errorf(
+			"%w: a form of the format that is not read (%w): write it without compression, with 8 bits a sample",
+			inspection.ErrImage,
+			err,
+		)
 	}
 	return fmt.Errorf("%w: %w", ErrDamaged, err)
 }
@@ -108,7 +123,14 @@ func (o Options) check(width, height int) error {
 		return fmt.Errorf("%w: the header declares %d x %d px", inspection.ErrImage, width, height)
 	}
 	if o.MaxBytes > 0 && int64(width) > o.MaxBytes/int64(height) {
-		return fmt.Errorf("%w: %d x %d px are more than %d bytes of raw pixels: raise MaxBytes here and the node's limit, or write JPEG or PNG of 8 bits", inspection.ErrImageTooLarge, width, height, o.MaxBytes)
+		return fmt.Errorf(
+			"%w: %d x %d px are more than %d bytes of raw pixels: raise MaxBytes here and the node's limit, "+
+				"or write JPEG or PNG of 8 bits",
+			inspection.ErrImageTooLarge,
+			width,
+			height,
+			o.MaxBytes,
+		)
 	}
 	return nil
 }

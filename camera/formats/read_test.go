@@ -98,8 +98,16 @@ func TestWhatVisionPCsWriteBecomesItsOwnPixels(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if err := im.Validate(); err != nil || im.Format != inspection.FormatRaw || im.PixelFormat.BytesPerPixel() != c.bytes {
-			t.Errorf("%s: format %s, %d bytes a pixel, error %v; want raw pixels of %d", name, im.Format, im.PixelFormat.BytesPerPixel(), err, c.bytes)
+		if err := im.Validate(); err != nil || im.Format != inspection.FormatRaw ||
+			im.PixelFormat.BytesPerPixel() != c.bytes {
+			t.Errorf(
+				"%s: format %s, %d bytes a pixel, error %v; want raw pixels of %d",
+				name,
+				im.Format,
+				im.PixelFormat.BytesPerPixel(),
+				err,
+				c.bytes,
+			)
 			continue
 		}
 		want := rgbOf(c.want)
@@ -129,7 +137,14 @@ func TestPicturesThatANodeTakesAreSentAsTheyAre(t *testing.T) {
 	} {
 		im, err := Read(data, Options{})
 		if err != nil || im.Format != format || !bytes.Equal(im.Data.Bytes(), data) {
-			t.Errorf("%s became %s of %d bytes, error %v; want the file's %d", format, im.Format, im.Data.Len(), err, len(data))
+			t.Errorf(
+				"%s became %s of %d bytes, error %v; want the file's %d",
+				format,
+				im.Format,
+				im.Data.Len(),
+				err,
+				len(data),
+			)
 		}
 	}
 }
@@ -147,7 +162,11 @@ func TestAlphaCountsOnlyWhereItHides(t *testing.T) {
 		t.Errorf("opaque: format %s, error %v; want its pixels", im.Format, err)
 	}
 	m.SetNRGBA(4, 2, color.NRGBA{1, 2, 3, 254})
-	if _, err := Read(encode(t, m, asPNG), Options{}); !errors.Is(err, inspection.ErrImage) || !strings.Contains(err.Error(), "alpha") {
+	if _, err := Read(
+		encode(t, m, asPNG),
+		Options{},
+	); !errors.Is(err, inspection.ErrImage) ||
+		!strings.Contains(err.Error(), "alpha") {
 		t.Errorf("one pixel shines through: %v, want an error that names alpha", err)
 	}
 }
@@ -185,7 +204,13 @@ func TestWhatCannotBeReadSaysWhyAndWhatToDo(t *testing.T) {
 	} {
 		_, err := Read(c.data, Options{MaxBytes: 1 << 20})
 		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) != c.damaged {
-			t.Errorf("%s: %v, damaged %t; want an ErrImage, damaged %t", name, err, errors.Is(err, ErrDamaged), c.damaged)
+			t.Errorf(
+				"%s: %v, damaged %t; want an ErrImage, damaged %t",
+				name,
+				err,
+				errors.Is(err, ErrDamaged),
+				c.damaged,
+			)
 			continue
 		}
 		for _, w := range c.words {
@@ -199,8 +224,11 @@ func TestWhatCannotBeReadSaysWhyAndWhatToDo(t *testing.T) {
 // No file that was cut short is read, unless its pixels are all there: a TIFF may end with its resolution.
 func TestNoCutFileIsRead(t *testing.T) {
 	for name, data := range map[string][]byte{
-		"BMP": encode(t, colours(), asBMP), "TIFF": encode(t, gray(), asTIFF), "deflated TIFF": encode(t, colours(), asDeflated),
-		"deep PNG": encode(t, deep(), asPNG), "PGM": append([]byte("P5 5 3 255\n"), gray().Pix...),
+		"BMP":           encode(t, colours(), asBMP),
+		"TIFF":          encode(t, gray(), asTIFF),
+		"deflated TIFF": encode(t, colours(), asDeflated),
+		"deep PNG":      encode(t, deep(), asPNG),
+		"PGM":           append([]byte("P5 5 3 255\n"), gray().Pix...),
 	} {
 		levels := Options{Levels: Levels{0, 4095}}
 		whole, err := Read(data, levels)
@@ -225,7 +253,11 @@ func TestHeaderCheckAgreesWithTheNode(t *testing.T) {
 		return data
 	}
 	for name, data := range map[string][]byte{
-		"baseline": whole, "12 bits": change(4, 12), "CMYK": change(9, 4), "lossless": change(1, 0xC3), "arithmetic": change(1, 0xC9),
+		"baseline":   whole,
+		"12 bits":    change(4, 12),
+		"CMYK":       change(9, 4),
+		"lossless":   change(1, 0xC3),
+		"arithmetic": change(1, 0xC9),
 	} {
 		im, err := Read(data, Options{})
 		if err == nil {
@@ -235,12 +267,19 @@ func TestHeaderCheckAgreesWithTheNode(t *testing.T) {
 			}
 			continue
 		}
-		_, want := imaging.ReadHeader(inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}, imaging.Limits{})
+		_, want := imaging.ReadHeader(
+			inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
+			imaging.Limits{},
+		)
 		if want == nil || err.Error() != want.Error() {
 			t.Errorf("%s: %v\nthe node says %v", name, err, want)
 		}
 	}
-	if _, err := Read([]byte("\xFF\xD8\xFF\xF7\x00\x0B\x08\x00\x01\x00\x01\x01\x01\x11\x00"), Options{}); err == nil || !strings.Contains(err.Error(), "JPEG-LS") {
+	if _, err := Read(
+		[]byte("\xFF\xD8\xFF\xF7\x00\x0B\x08\x00\x01\x00\x01\x01\x01\x11\x00"),
+		Options{},
+	); err == nil ||
+		!strings.Contains(err.Error(), "JPEG-LS") {
 		t.Errorf("JPEG-LS: %v, want an error that names it", err)
 	}
 }
@@ -297,7 +336,14 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("P5 1 1 255\n\x01"))
 	f.Add([]byte("P3 1 1 255 1 2 3"))
 	f.Add([]byte("II*\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00\x06\x00\x00\x00\x00\x00\x00\x00"))
-	f.Add([]byte("BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x01\x00\x18\x00" + strings.Repeat("\x00", 28)))
+	f.Add(
+		[]byte(
+			"BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x01\x00\x18\x00" + strings.Repeat(
+				"\x00",
+				28,
+			),
+		),
+	)
 	f.Add([]byte("\xFF\xD8\xFF\xC0\x00\x0B\x08\x00\x01\x00\x01\x01"))
 	f.Add([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\x0DIHDR"))
 	f.Fuzz(func(t *testing.T, data []byte) {

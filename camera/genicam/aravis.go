@@ -128,7 +128,8 @@ func try(call func(**gError)) error {
 		return nil
 	}
 	defer arv.FreeError(e)
-	if e.domain == arv.DeviceErrors() && (e.code == errorTimeout || e.code == errorNotConnected || e.code == errorTransfer) {
+	if e.domain == arv.DeviceErrors() &&
+		(e.code == errorTimeout || e.code == errorNotConnected || e.code == errorTransfer) {
 		return away(goString(e.message))
 	}
 	return errors.New(goString(e.message))

@@ -26,7 +26,12 @@ func (s *setup) chunks() {
 		if kind := s.nodes.node(encoder).kind; kind == "" {
 			s.fail(fmt.Errorf("encoder: %w", s.nodes.unknown(encoder)))
 		} else if kind != kindInteger || !strings.Contains(encoder, "Chunk") {
-			s.fail(invalid("encoder %s is no integer that comes with the frame: name a chunk, such as ChunkEncoderValue", encoder))
+			s.fail(
+				invalid(
+					"encoder %s is no integer that comes with the frame: name a chunk, such as ChunkEncoderValue",
+					encoder,
+				),
+			)
 		}
 	}
 	s.set("ChunkModeActive", true)
@@ -53,12 +58,18 @@ func newChunkReader(device object, cfg Config) *chunkReader {
 	opening.Unlock()
 	for _, f := range cfg.Features { // such as ChunkEncoderSelector, which lives in the node map
 		if n := m.node(f.Name); strings.HasPrefix(f.Name, "Chunk") && strings.HasSuffix(f.Name, "Selector") {
-			_ = try(func(e **gError) { arv.SetText(n.handle, f.Value, e) }) // fails for those that live in the camera
+			_ = try(func(e **gError) {
+				arv.SetText(n.handle, f.Value, e)
+			}) // fails for those that live in the camera
 		}
 	}
 	return &chunkReader{
-		nodes: object(m), timestamp: m.node("ChunkTimestamp"), exposure: m.node("ChunkExposureTime"),
-		inputs: m.node("ChunkLineStatusAll"), encoder: m.node(cfg.Encoder), scanLine: m.node("ChunkScanLineSelector"),
+		nodes:     object(m),
+		timestamp: m.node("ChunkTimestamp"),
+		exposure:  m.node("ChunkExposureTime"),
+		inputs:    m.node("ChunkLineStatusAll"),
+		encoder:   m.node(cfg.Encoder),
+		scanLine:  m.node("ChunkScanLineSelector"),
 	}
 }
 
@@ -101,7 +112,9 @@ func (r *chunkReader) perLine(n node, lines int) ([]int64, error) {
 	for line := lines - 1; line >= 0; line-- {
 		var selectErr, readErr error
 		if lines > 1 {
-			selectErr = try(func(e **gError) { arv.SetInt(r.scanLine.handle, int64(max(first, 0))+int64(line), e) })
+			selectErr = try(func(e **gError) {
+				arv.SetInt(r.scanLine.handle, int64(max(first, 0))+int64(line), e)
+			})
 		}
 		values[line], readErr = n.int()
 		if err := cmp.Or(selectErr, readErr); err != nil {

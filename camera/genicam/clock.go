@@ -25,7 +25,8 @@ func (c *clock) observe(before, after time.Time, camera int64) {
 	case at.Before(before):
 		at = before
 	}
-	c.host, c.camera = at, camera
+	c.host = at
+	c.camera = camera
 }
 
 // exposureEnd returns when a frame's exposure ended: at the latest when its first packet arrived.

@@ -74,7 +74,11 @@ func (c Config) Validate() error {
 	require(c.Device != "", "device is empty: give the camera's name, serial number or address")
 	require(c.Rate == 0 || c.Rate >= 0.001 && c.Rate <= 1e6, "rate %v: give 0.001 to 1000000 frames/s", c.Rate)
 	require(c.Rate == 0 || c.freeRunning() || c.software(), "trigger %s sets the pace: remove the rate", c.Trigger)
-	require(slices.Contains([]string{"", "full", "limited"}, c.YUVRange), "yuv_range %q: use full or limited", c.YUVRange)
+	require(
+		slices.Contains([]string{"", "full", "limited"}, c.YUVRange),
+		"yuv_range %q: use full or limited",
+		c.YUVRange,
+	)
 	require(slices.Contains([]string{"", socketUDP, socketPacket}, c.Socket), "socket %q: use udp or packet", c.Socket)
 	require(c.Buffers == 0 || c.Buffers >= 2 && c.Buffers <= 4096, "buffers %d: use 2 to 4096", c.Buffers)
 	require(c.FrameTimeout == 0 || c.FrameTimeout >= time.Millisecond && c.FrameTimeout <= time.Hour,
@@ -103,7 +107,9 @@ func invalid(format string, args ...any) error {
 // region is a rectangle of the sensor in pixels. The zero value stands for the whole sensor.
 type region struct{ width, height, x, y int }
 
-func (r region) String() string { return fmt.Sprintf("%dx%d+%d+%d", r.width, r.height, r.x, r.y) }
+func (r region) String() string {
+	return fmt.Sprintf("%dx%d+%d+%d", r.width, r.height, r.x, r.y)
+}
 
 func parseRegion(text string) (r region, err error) {
 	if text == "" {
@@ -135,7 +141,9 @@ func (s *Settings) UnmarshalYAML(node *yaml.Node) error {
 	}
 	*s = nil
 	for _, group := range groups {
-		nested := slices.ContainsFunc(group.Content, func(n *yaml.Node) bool { return n.Kind != yaml.ScalarNode })
+		nested := slices.ContainsFunc(group.Content, func(n *yaml.Node) bool {
+			return n.Kind != yaml.ScalarNode
+		})
 		if group.Kind != yaml.MappingNode || nested {
 			return fmt.Errorf("line %d: write features as NAME: VALUE, such as {ExposureTime: 800}", group.Line)
 		}

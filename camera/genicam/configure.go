@@ -98,9 +98,12 @@ func (s *setup) configure() (layout, error) {
 	s.rate() // last: its range depends on region and exposure time
 	got := region{s.int("Width"), s.int("Height"), s.int("OffsetX"), s.int("OffsetY")}
 	if wanted != (region{}) && got != wanted {
-		s.fail(invalid("the features changed the region from %v to %v: state it as features too, after them", wanted, got))
+		s.fail(
+			invalid("the features changed the region from %v to %v: state it as features too, after them", wanted, got),
+		)
 	}
-	code, name := uint32(s.int("PixelFormat")), s.text("PixelFormat")
+	code := uint32(s.int("PixelFormat"))
+	name := s.text("PixelFormat")
 	if s.err != nil {
 		return layout{}, s.err
 	}

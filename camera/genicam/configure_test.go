@@ -65,7 +65,11 @@ func TestWrongSettingsFailAtTheStart(t *testing.T) {
 }
 
 func TestRoundedValueIsSaid(t *testing.T) {
-	src := open(t, gvtest.Start(t, gvtest.Config{}), genicam.Config{UserSet: "Default", Features: set("ExposureTime=805 Height=010")})
+	src := open(
+		t,
+		gvtest.Start(t, gvtest.Config{}),
+		genicam.Config{UserSet: "Default", Features: set("ExposureTime=805 Height=010")},
+	)
 	says(t, src.Notes(), "rounded ExposureTime from 805 to 800 us")
 	says(t, src, "64x10+0+0", "socket")
 }
@@ -73,11 +77,18 @@ func TestRoundedValueIsSaid(t *testing.T) {
 func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{})
 	open(t, cam, genicam.Config{
-		Region: "16x8+2+3", PixelFormat: "Mono12p", Trigger: "Line1", Chunks: true,
-		Features: set("TriggerSelector=AcquisitionStart TriggerMode=On TestPattern=White ReverseX=true"),
+		Region:      "16x8+2+3",
+		PixelFormat: "Mono12p",
+		Trigger:     "Line1",
+		Chunks:      true,
+		Features:    set("TriggerSelector=AcquisitionStart TriggerMode=On TestPattern=White ReverseX=true"),
 	}).Close()
 	cam.Set("AcquisitionStart", 1) // as after a crash
-	if im := image(t, open(t, cam, genicam.Config{})).Frame.Image; im.Width != 64 || im.Height != 48 || cam.Get("PixelFormat") != uint32(inspection.Mono8) {
+	if im := image(
+		t,
+		open(t, cam, genicam.Config{}),
+	).Frame.Image; im.Width != 64 || im.Height != 48 ||
+		cam.Get("PixelFormat") != uint32(inspection.Mono8) {
 		t.Errorf("got %+v", im)
 	}
 	for _, name := range []string{"OffsetX", "OffsetY", "TestPattern", "ReverseX", "ChunkModeActive"} {
@@ -89,11 +100,21 @@ func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 
 func TestFormatAndOffsetReachTheImage(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{Colour: true})
-	if im := image(t, open(t, cam, genicam.Config{PixelFormat: "BayerRG8", Region: "8x8+1+0"})).Frame.Image; im.PixelFormat != inspection.BayerGR8 {
+	if im := image(
+		t,
+		open(t, cam, genicam.Config{PixelFormat: "BayerRG8", Region: "8x8+1+0"}),
+	).Frame.Image; im.PixelFormat != inspection.BayerGR8 {
 		t.Errorf("got %#x, want BayerGR8", im.PixelFormat)
 	}
-	cam = gvtest.Start(t, gvtest.Config{Width: 2, Height: 1, Frames: play(gvtest.Frame{Pixels: []byte{0x23, 0x41, 0x15}})})
-	says(t, image(t, open(t, cam, genicam.Config{PixelFormat: "Mono12p", Levels: "256:511"})).Frame.Image.Data.Bytes(), "[35 84]")
+	cam = gvtest.Start(
+		t,
+		gvtest.Config{Width: 2, Height: 1, Frames: play(gvtest.Frame{Pixels: []byte{0x23, 0x41, 0x15}})},
+	)
+	says(
+		t,
+		image(t, open(t, cam, genicam.Config{PixelFormat: "Mono12p", Levels: "256:511"})).Frame.Image.Data.Bytes(),
+		"[35 84]",
+	)
 }
 
 func TestAFormatIsFoundByEitherOfItsNames(t *testing.T) {
@@ -111,7 +132,15 @@ func TestCameraInUseIsNamedAndCanBeRead(t *testing.T) {
 		t.Errorf("got %v, want ErrBusy", err)
 	}
 	features, err := genicam.Features(cam.Address())
-	want := genicam.Feature{Category: "Root", Name: "ExposureTime", Type: "Float", Value: "800", Unit: "us", Range: "20 to 1000000", Access: "RW"}
+	want := genicam.Feature{
+		Category: "Root",
+		Name:     "ExposureTime",
+		Type:     "Float",
+		Value:    "800",
+		Unit:     "us",
+		Range:    "20 to 1000000",
+		Access:   "RW",
+	}
 	if !slices.Contains(features, want) {
 		t.Errorf("got %v, %v; want %v among them", features, err, want)
 	}

@@ -40,7 +40,8 @@ const (
 
 // Matches reports whether name, as in Config.Device, selects d.
 func (d Device) Matches(name string) bool {
-	return name != "" && (slices.Contains([]string{d.ID, d.Name, d.Serial, d.Address}, name) || strings.EqualFold(d.MAC, name))
+	return name != "" &&
+		(slices.Contains([]string{d.ID, d.Name, d.Serial, d.Address}, name) || strings.EqualFold(d.MAC, name))
 }
 
 // discovery guards Aravis' device list, of which a process has one.
@@ -56,9 +57,13 @@ func Devices() ([]Device, error) {
 	devices := make([]Device, arv.DeviceCount())
 	for i := range uint32(len(devices)) {
 		devices[i] = Device{
-			ID: printable(arv.DeviceID(i)), Vendor: printable(arv.DeviceVendor(i)), Model: printable(arv.DeviceModel(i)),
-			Serial:  printable(arv.DeviceSerial(i)),
-			Address: arv.DeviceAddress(i), MAC: arv.DeviceMAC(i), Protocol: arv.DeviceProtocol(i),
+			ID:       printable(arv.DeviceID(i)),
+			Vendor:   printable(arv.DeviceVendor(i)),
+			Model:    printable(arv.DeviceModel(i)),
+			Serial:   printable(arv.DeviceSerial(i)),
+			Address:  arv.DeviceAddress(i),
+			MAC:      arv.DeviceMAC(i),
+			Protocol: arv.DeviceProtocol(i),
 		}
 	}
 	discovery.Unlock()
@@ -67,7 +72,8 @@ func Devices() ([]Device, error) {
 		if d.Protocol == gigEVision {
 			probes.Go(func() {
 				more, _ := probe(d.Address) // a camera in another subnet answers only the broadcast
-				devices[i].Name, devices[i].Busy = more.Name, more.Busy
+				devices[i].Name = more.Name
+				devices[i].Busy = more.Busy
 			})
 		}
 	}
@@ -94,7 +100,9 @@ func find(name string) (Device, error) {
 		seen = append(seen, d.ID+" at "+d.Address)
 	}
 	found := "discovery found " + cmp.Or(strings.Join(seen, ", "), "no camera")
-	switch devices = slices.DeleteFunc(devices, func(d Device) bool { return !d.Matches(name) }); len(devices) {
+	switch devices = slices.DeleteFunc(devices, func(d Device) bool {
+		return !d.Matches(name)
+	}); len(devices) {
 	case 0:
 		return Device{}, away(found)
 	case 1:
@@ -112,8 +120,14 @@ func (d Device) open() (handle object, err error) {
 	opening.Lock()
 	defer opening.Unlock()
 	if d.Protocol != gigEVision {
-		if err := try(func(e **gError) { handle = arv.OpenDevice(d.ID, e) }); err != nil {
-			return 0, fmt.Errorf("%w, or access is denied (%w): close that program, and check the udev rules", ErrBusy, err)
+		if err := try(func(e **gError) {
+			handle = arv.OpenDevice(d.ID, e)
+		}); err != nil {
+			return 0, fmt.Errorf(
+				"%w, or access is denied (%w): close that program, and check the udev rules",
+				ErrBusy,
+				err,
+			)
 		}
 		return handle, nil
 	}
@@ -123,7 +137,8 @@ func (d Device) open() (handle object, err error) {
 	}
 	defer route.Close()
 	host, _, _ := net.SplitHostPort(route.LocalAddr().String())
-	local, remote := arv.NewAddress(host), arv.NewAddress(d.Address)
+	local := arv.NewAddress(host)
+	remote := arv.NewAddress(d.Address)
 	defer arv.Unref(local)
 	defer arv.Unref(remote)
 	err = try(func(e **gError) { handle = arv.OpenGigE(local, remote, e) })
@@ -156,7 +171,8 @@ func probe(address string) (Device, error) {
 		return Device{}, away("no GigE Vision camera at " + address)
 	}
 	privilege, denied := exchange(conn, readRegister, binary.BigEndian.AppendUint32(nil, registerPrivilege))
-	d.Address, d.Busy = address, denied || len(privilege) == 4 && privilege[3]&3 != 0
+	d.Address = address
+	d.Busy = denied || len(privilege) == 4 && privilege[3]&3 != 0
 	return d, nil
 }
 
@@ -187,8 +203,12 @@ func parseIdentity(data []byte) (Device, bool) {
 	}
 	mac := net.HardwareAddr(data[0x0a:0x10]).String()
 	d := Device{
-		Vendor: text(0x48, 32), Model: text(0x68, 32), Serial: cmp.Or(text(0xd8, 16), mac), Name: text(0xe8, 16),
-		MAC: mac, Protocol: gigEVision,
+		Vendor:   text(0x48, 32),
+		Model:    text(0x68, 32),
+		Serial:   cmp.Or(text(0xd8, 16), mac),
+		Name:     text(0xe8, 16),
+		MAC:      mac,
+		Protocol: gigEVision,
 	}
 	d.ID = d.Vendor + "-" + d.Model + "-" + d.Serial
 	return d, true

@@ -36,7 +36,14 @@ func Features(device string) ([]Feature, error) {
 		if !n.available() {
 			continue
 		}
-		f := Feature{Category: n.category, Name: n.name, Type: n.kind, Unit: n.unit(), Range: n.allowed(), Access: n.access()}
+		f := Feature{
+			Category: n.category,
+			Name:     n.name,
+			Type:     n.kind,
+			Unit:     n.unit(),
+			Range:    n.allowed(),
+			Access:   n.access(),
+		}
 		if f.Access != "WO" {
 			if f.Value, err = n.text(); isAway(err) {
 				return nil, named(device, err)
@@ -47,7 +54,9 @@ func Features(device string) ([]Feature, error) {
 	return list, nil
 }
 
-func named(device string, err error) error { return fmt.Errorf("camera %s: %w", device, err) }
+func named(device string, err error) error {
+	return fmt.Errorf("camera %s: %w", device, err)
+}
 
 // The kinds of node. With the prefix ArvGc they are Aravis' type names.
 const (
@@ -100,7 +109,8 @@ func (m nodeMap) all() (nodes []node) {
 		if seen[name] || n.kind == "" {
 			return
 		}
-		seen[name], n.category = true, category
+		seen[name] = true
+		n.category = category
 		if n.kind != kindCategory {
 			nodes = append(nodes, n)
 			return
@@ -145,8 +155,12 @@ func similar(name string, names []string) []string {
 		}
 		return n
 	}
-	names = slices.DeleteFunc(names, func(other string) bool { return 2*shared(other) < max(len(name)-2, 1) })
-	slices.SortStableFunc(names, func(a, b string) int { return cmp.Or(shared(b)-shared(a), len(a)-len(b)) })
+	names = slices.DeleteFunc(names, func(other string) bool {
+		return 2*shared(other) < max(len(name)-2, 1)
+	})
+	slices.SortStableFunc(names, func(a, b string) int {
+		return cmp.Or(shared(b)-shared(a), len(a)-len(b))
+	})
 	return names[:min(len(names), 5)]
 }
 
@@ -224,7 +238,9 @@ func (n node) entries() (names []string, err error) {
 	}
 	var count uint32
 	var list **byte
-	if err = try(func(e **gError) { list = arv.Entries(n.handle, &count, e) }); list == nil {
+	if err = try(func(e **gError) {
+		list = arv.Entries(n.handle, &count, e)
+	}); list == nil {
 		return nil, err
 	}
 	defer arv.Free(unsafe.Pointer(list))

@@ -32,7 +32,12 @@ type pixelFormat struct {
 }
 
 // bayer is ordered so that a shift by one column flips bit 0 of the index, and one by a row bit 1.
-var bayer = [4]inspection.PixelFormat{inspection.BayerRG8, inspection.BayerGR8, inspection.BayerGB8, inspection.BayerBG8}
+var bayer = [4]inspection.PixelFormat{
+	inspection.BayerRG8,
+	inspection.BayerGR8,
+	inspection.BayerGB8,
+	inspection.BayerBG8,
+}
 
 // pixelFormats is keyed by PFNC code. Bits 16 to 23 of a code are the bits that a pixel occupies.
 var pixelFormats = func() map[uint32]pixelFormat {
@@ -78,7 +83,12 @@ func newLayout(code uint32, r region, sensorPattern bool, cfg Config) (l layout,
 	if !ok {
 		return l, errFormat
 	}
-	l = layout{pixelFormat: format, region: r, code: code, limited: cfg.YUVRange == "limited"}
+	l = layout{
+		pixelFormat: format,
+		region:      r,
+		code:        code,
+		limited:     cfg.YUVRange == "limited",
+	}
 	for i, pattern := range bayer {
 		if sensorPattern && pattern == format.output {
 			l.output = bayer[i^(r.x&1)^(r.y&1<<1)]
@@ -139,8 +149,12 @@ func (l layout) convert(data []byte, padding int) (inspection.Image, error) {
 		}
 	}
 	return inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: l.output, Width: l.width, Height: l.height, Stride: stride,
-		Data: inspection.NewBuffer(nil, out),
+		Format:      inspection.FormatRaw,
+		PixelFormat: l.output,
+		Width:       l.width,
+		Height:      l.height,
+		Stride:      stride,
+		Data:        inspection.NewBuffer(nil, out),
 	}, nil
 }
 
@@ -174,14 +188,25 @@ func (l layout) unpack(out, in []byte) {
 
 // unpackYUV converts by BT.601 in 16.16 fixed point. luma and chroma are the offsets of the first Y and of U.
 func (l layout) unpackYUV(out, in []byte, luma, chroma int) {
-	black, gain, rv, gu, gv, bu := 0, 65536, 91881, 22553, 46802, 116130
+	black := 0
+	gain := 65536
+	rv := 91881
+	gu := 22553
+	gv := 46802
+	bu := 116130
 	if l.limited {
-		black, gain, rv, gu, gv, bu = 16, 76309, 104597, 25675, 53279, 132201
+		black = 16
+		gain = 76309
+		rv = 104597
+		gu = 25675
+		gv = 53279
+		bu = 132201
 	}
 	clip := func(v int) byte { return byte(min(max((v+32768)>>16, 0), 255)) }
 	for i := range len(out) / 3 {
 		y := (int(in[2*i+luma]) - black) * gain
-		u, v := int(in[i/2*4+chroma])-128, int(in[i/2*4+chroma+2])-128
+		u := int(in[i/2*4+chroma]) - 128
+		v := int(in[i/2*4+chroma+2]) - 128
 		out[3*i], out[3*i+1], out[3*i+2] = clip(y+rv*v), clip(y-gu*u-gv*v), clip(y+bu*u)
 	}
 }

@@ -18,13 +18,19 @@ import (
 var (
 	errIncomplete = errors.New("frame is incomplete, packets were lost: check cable, MTU and socket buffer")
 	errMissing    = errors.New("frame never arrived: check the cable, and lower the frame rate or this computer's load")
-	errOutOfOrder = errors.New("frame ID is out of order, the image may be an old one: check the camera and the network")
-	errStale      = errors.New("frame is older than the connection: if all frames are, set ignore_timestamps")
-	errChanged    = errors.New("the camera changed its region or pixel format: check for another program that writes to it")
-	errNoImage    = errors.New("frame is no plain image: turn off the camera's compression, multi-part or chunk mode")
-	errDiscarded  = errors.New("frames arrive with old IDs and are discarded: check whether the camera resets its frame ID")
-	errNoAnswer   = errors.New("no frame followed the software trigger: check the cable, or trigger less often")
-	errTooFast    = errors.New("software trigger skipped, the previous frame took too long: lower the rate")
+	errOutOfOrder = errors.New(
+		"frame ID is out of order, the image may be an old one: check the camera and the network",
+	)
+	errStale   = errors.New("frame is older than the connection: if all frames are, set ignore_timestamps")
+	errChanged = errors.New(
+		"the camera changed its region or pixel format: check for another program that writes to it",
+	)
+	errNoImage   = errors.New("frame is no plain image: turn off the camera's compression, multi-part or chunk mode")
+	errDiscarded = errors.New(
+		"frames arrive with old IDs and are discarded: check whether the camera resets its frame ID",
+	)
+	errNoAnswer = errors.New("no frame followed the software trigger: check the cable, or trigger less often")
+	errTooFast  = errors.New("software trigger skipped, the previous frame took too long: lower the rate")
 )
 
 const (
@@ -65,7 +71,9 @@ func (r *receiver) receive(ctx context.Context) error {
 			return errDiscarded
 		}
 		if idle == silence && r.cfg.freeRunning() && !r.lineScan && (r.cfg.Rate == 0 || r.cfg.Rate > 0.2) {
-			r.source.log.Warn("the free-running camera sends no frames: check the firewall, and its packet size against the MTU")
+			r.source.log.Warn(
+				"the free-running camera sends no frames: check the firewall, and its packet size against the MTU",
+			)
 		}
 	}
 	return nil
@@ -91,7 +99,8 @@ func (r *receiver) counter(name string) uint64 {
 
 // take queues a buffer's frame behind gaps for the frames lost before it, and returns why it yields no image.
 func (r *receiver) take(buffer object) error {
-	id, queue := arv.FrameID(buffer), r.source.queue
+	id := arv.FrameID(buffer)
+	queue := r.source.queue
 	shot, err := r.read(buffer)
 	r.recycle(buffer)
 	shot.Name = frameName(id)
@@ -142,7 +151,8 @@ func (r *receiver) read(buffer object) (shot camera.Shot, err error) {
 	var rowPadding, endPadding int32
 	start := arv.Data(buffer, &received)
 	arv.Padding(buffer, &rowPadding, &endPadding)
-	data, padding := unsafe.Slice(start, min(received, uintptr(r.payload))), int(rowPadding&math.MaxUint16)
+	data := unsafe.Slice(start, min(received, uintptr(r.payload)))
+	padding := int(rowPadding & math.MaxUint16)
 	if arv.HasChunks(buffer) != 0 || kind == payloadExtendedChunk {
 		var order binary.ByteOrder = binary.LittleEndian
 		if r.gigE() {
@@ -177,7 +187,8 @@ func (r *receiver) unchanged(buffer object) bool {
 	arv.Region(buffer, &x, &y, &width, &height)
 	got := region{int(width), int(height), int(x), int(y)}
 	r.first = cmp.Or(r.first, got)
-	return got == region{r.layout.width, r.layout.height, r.first.x, r.first.y} && arv.PixelFormat(buffer) == r.layout.code
+	return got == region{r.layout.width, r.layout.height, r.first.x, r.first.y} &&
+		arv.PixelFormat(buffer) == r.layout.code
 }
 
 // due returns when a frame was complete. stamped says that this is the end of its exposure, by the camera's timestamp.

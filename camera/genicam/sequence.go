@@ -26,7 +26,9 @@ func step(from, to uint64) uint64 {
 	return to - from
 }
 
-func follows(from, to uint64) bool { return step(from, to) >= 1 && step(from, to) <= maxStep }
+func follows(from, to uint64) bool {
+	return step(from, to) >= 1 && step(from, to) <= maxStep
+}
 
 // next takes the ID of a frame, whole or not, and returns how many frames before it are lost and not yet reported. A
 // frame that is not in order may be an old one. If the next one follows it, the camera has restarted its count.
@@ -41,7 +43,8 @@ func (s *sequence) next(id uint64) (lost uint64, inOrder bool) {
 	case s.strayed && follows(s.stray, id):
 		lost = step(s.stray, id) - 1
 	default:
-		s.strayed, s.stray = true, id
+		s.strayed = true
+		s.stray = id
 		return 0, false
 	}
 	lost -= min(lost, s.reported)

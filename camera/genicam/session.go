@@ -43,7 +43,12 @@ func connect(cfg Config) (*session, error) {
 	if err != nil && !device.Busy {
 		return nil, err
 	}
-	s := &session{setup: setup{cfg: cfg}, device: device, handle: handle, tickRate: 1e9}
+	s := &session{
+		setup:    setup{cfg: cfg},
+		device:   device,
+		handle:   handle,
+		tickRate: 1e9,
+	}
 	if err != nil || s.gigE() && arv.IsController(handle) == 0 {
 		err = fmt.Errorf("%w: close the viewer or the other agent; after a crash, wait a few seconds", ErrBusy)
 	} else {
@@ -64,8 +69,15 @@ func (s *session) start() (err error) {
 		return err
 	}
 	s.payload, s.lineScan = s.int("PayloadSize"), s.text("DeviceScanType") == "Linescan" || s.cfg.Strips
-	if l := s.layout; min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24 || s.payload < l.size(0) || s.payload > maxPayload {
-		s.fail(invalid("PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region", s.payload, l.region))
+	if l := s.layout; min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24 || s.payload < l.size(0) ||
+		s.payload > maxPayload {
+		s.fail(
+			invalid(
+				"PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region",
+				s.payload,
+				l.region,
+			),
+		)
 	}
 	if s.err != nil {
 		return s.err
@@ -95,7 +107,9 @@ func (s *session) start() (err error) {
 
 // openStream creates the stream, with buffers for the region and format that were just written.
 func (s *session) openStream() error {
-	if err := try(func(e **gError) { s.stream = arv.NewStream(s.handle, 0, 0, e) }); err != nil {
+	if err := try(func(e **gError) {
+		s.stream = arv.NewStream(s.handle, 0, 0, e)
+	}); err != nil {
 		return fmt.Errorf("open the stream: %w", err)
 	}
 	if s.buffers = s.cfg.Buffers; s.buffers == 0 {
@@ -175,7 +189,9 @@ func (s *session) ticks() (int64, error) {
 		return s.nodes.node("TimestampLatchValue").int()
 	}
 	const latch = 2
-	if err := try(func(e **gError) { arv.WriteRegister(s.handle, registerClockControl, latch, e) }); err != nil {
+	if err := try(func(e **gError) {
+		arv.WriteRegister(s.handle, registerClockControl, latch, e)
+	}); err != nil {
 		return 0, err
 	}
 	high, err := s.register(registerClock)

@@ -64,7 +64,8 @@ func (s *session) openGigEStream() error {
 		s.note(bufferAdvice(s.payload, granted))
 	}
 
-	resend, timeout := !s.lineScan, 200*time.Millisecond
+	resend := !s.lineScan
+	timeout := 200 * time.Millisecond
 	if s.cfg.Resend != nil {
 		resend = *s.cfg.Resend
 	}

@@ -58,13 +58,20 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	log = log.With("device", cfg.Device)
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Source{
-		cfg: cfg, log: log, queue: camera.NewQueue(cfg.Device, first.buffers, log),
-		triggers: make(chan struct{}), stop: stop, done: make(chan struct{}),
+		cfg:      cfg,
+		log:      log,
+		queue:    camera.NewQueue(cfg.Device, first.buffers, log),
+		triggers: make(chan struct{}),
+		stop:     stop,
+		done:     make(chan struct{}),
 	}
 	s.announce(first)
 	go func() {
 		defer close(s.done)
-		if err := inspection.Guard(func() error { s.run(ctx, first); return nil }); err != nil {
+		if err := inspection.Guard(func() error {
+			s.run(ctx, first)
+			return nil
+		}); err != nil {
 			s.queue.Down(err)
 			_ = s.queue.Close() // Next fails, and does not wait for ever
 		}
@@ -73,7 +80,9 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 }
 
 // Next implements camera.Source. A shot is named by its frame ID.
-func (s *Source) Next(ctx context.Context) (camera.Shot, error) { return s.queue.Next(ctx) }
+func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+	return s.queue.Next(ctx)
+}
 
 // LiveStats implements camera.Live. Each outage counts as one missing frame.
 func (s *Source) LiveStats() camera.LiveStats {
@@ -124,7 +133,12 @@ func (s *Source) Close() error {
 
 func (s *Source) run(ctx context.Context, current *session) {
 	for connection := 1; current != nil; connection++ {
-		s.acquire(ctx, &receiver{session: current, source: s, connection: connection, answered: make(chan struct{}, 1)})
+		s.acquire(ctx, &receiver{
+			session:    current,
+			source:     s,
+			connection: connection,
+			answered:   make(chan struct{}, 1),
+		})
 		current = s.reconnect(ctx)
 	}
 }
@@ -134,7 +148,9 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 	group, ctx := errgroup.WithContext(ctx)
 	watch := func(ctx context.Context) error { return r.watch(ctx, &s.asked) }
 	for _, task := range []func(context.Context) error{r.receive, watch, r.serveTriggers} {
-		group.Go(func() error { return inspection.Guard(func() error { return task(ctx) }) })
+		group.Go(func() error {
+			return inspection.Guard(func() error { return task(ctx) })
+		})
 	}
 	err := group.Wait()
 	if err != nil {
@@ -169,7 +185,8 @@ func (s *Source) reconnect(ctx context.Context) *session {
 // announce publishes a new connection and logs what is new about it.
 func (s *Source) announce(c *session) {
 	now := &description{
-		device: c.device, notes: slices.Clone(c.notes),
+		device:  c.device,
+		notes:   slices.Clone(c.notes),
 		summary: fmt.Sprintf("%s at %s, region %v, %s", c.device.ID, c.device.Address, c.layout.region, c.transport),
 	}
 	before := s.latest.Swap(now)

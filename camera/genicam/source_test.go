@@ -43,7 +43,8 @@ func next(t *testing.T, src camera.Source) (camera.Shot, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	shot, err := src.Next(ctx)
-	if err != nil && (!errors.Is(err, camera.ErrShot) || shot.Frame.Image.Data != nil) || !shot.Live || shot.Due.IsZero() {
+	if err != nil && (!errors.Is(err, camera.ErrShot) || shot.Frame.Image.Data != nil) || !shot.Live ||
+		shot.Due.IsZero() {
 		t.Fatalf("got %+v, %v; want a live image or gap", shot, err)
 	}
 	return shot, err
@@ -99,8 +100,13 @@ var (
 func TestEachFrameIDHasOneOutcome(t *testing.T) {
 	for _, extended := range []bool{false, true} {
 		for _, first := range []uint64{1, 32765, 65528, 65531, 65534} {
-			cam := gvtest.Start(t, gvtest.Config{Rate: 500, FirstID: first, ExtendedIDs: extended, Frames: play(
-				whole, vanished, vanished, whole, noLeader, vanished, holed, whole, noTrailer, noLeader, whole)})
+			cam := gvtest.Start(t, gvtest.Config{
+				Rate:        500,
+				FirstID:     first,
+				ExtendedIDs: extended,
+				Frames: play(
+					whole, vanished, vanished, whole, noLeader, vanished, holed, whole, noTrailer, noLeader, whole),
+			})
 			src := open(t, cam, genicam.Config{})
 			expect(t, src, "0 - - 3 - - - 7 - - 10")
 			want := camera.LiveStats{State: camera.Streaming, Whole: 4, Incomplete: 4, Missing: 3}
@@ -131,7 +137,10 @@ func TestIncompleteFrameIsReportedWithoutAnother(t *testing.T) {
 }
 
 func TestOldFrameIsNoImage(t *testing.T) {
-	cam := gvtest.Start(t, gvtest.Config{Rate: 500, FirstID: 1000, Frames: play(whole, gvtest.Frame{ID: 500}, gvtest.Frame{ID: 1001})})
+	cam := gvtest.Start(
+		t,
+		gvtest.Config{Rate: 500, FirstID: 1000, Frames: play(whole, gvtest.Frame{ID: 500}, gvtest.Frame{ID: 1001})},
+	)
 	expect(t, open(t, cam, genicam.Config{}), "0 - 2")
 }
 
@@ -151,7 +160,13 @@ func TestResendRepairsFrames(t *testing.T) {
 			defer func() { lost = lost || p == 3 }()
 			return p == 3 && !lost
 		}}
-		cam := gvtest.Start(t, gvtest.Config{Width: 256, Height: 128, Resend: true, ExtendedIDs: extended, Frames: play(once)})
+		cam := gvtest.Start(t, gvtest.Config{
+			Width:       256,
+			Height:      128,
+			Resend:      true,
+			ExtendedIDs: extended,
+			Frames:      play(once),
+		})
 		src := open(t, cam, genicam.Config{})
 		if expect(t, src, "0"); src.LiveStats().Resent == 0 {
 			t.Error("no resent packet was counted")
@@ -164,7 +179,10 @@ func TestOverflowIsOneGapForEachFrame(t *testing.T) {
 	src := open(t, cam, genicam.Config{Trigger: "Line1", Buffers: 2})
 	for n := range uint64(5) {
 		cam.Pulse()
-		eventually(t, "frame received", func() bool { s := src.LiveStats(); return s.Whole > n && s.Overflowed+2 > n })
+		eventually(t, "frame received", func() bool {
+			s := src.LiveStats()
+			return s.Whole > n && s.Overflowed+2 > n
+		})
 	}
 	expect(t, src, "- - - 3 4")
 }
@@ -223,7 +241,11 @@ func TestOutageIsSaidOnceAndEndsNothing(t *testing.T) {
 
 func TestSimultaneousSoftwareTriggersGiveAFrameEach(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{})
-	src := open(t, cam, genicam.Config{Trigger: "software", FrameTimeout: patience, Features: set("ExposureTime=20000")})
+	src := open(
+		t,
+		cam,
+		genicam.Config{Trigger: "software", FrameTimeout: patience, Features: set("ExposureTime=20000")},
+	)
 	var callers sync.WaitGroup
 	for range 5 {
 		callers.Go(func() { src.Trigger(t.Context()) })
@@ -237,7 +259,11 @@ func TestUnansweredSoftwareTriggerIsAGap(t *testing.T) {
 		t.Skip("waits for the trigger's timeout")
 	}
 	t.Parallel()
-	src := open(t, gvtest.Start(t, gvtest.Config{Frames: play(vanished)}), genicam.Config{Trigger: "software", Rate: 0.01})
+	src := open(
+		t,
+		gvtest.Start(t, gvtest.Config{Frames: play(vanished)}),
+		genicam.Config{Trigger: "software", Rate: 0.01},
+	)
 	_, err := next(t, src)
 	says(t, err, "no frame followed the software trigger")
 }
@@ -246,19 +272,29 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{Frames: func(n int) (gvtest.Frame, bool) {
 		return gvtest.Frame{Encoder: []int64{int64(n) - 1}, Inputs: []int64{int64(n) + 4}}, true
 	}})
-	src := open(t, cam, genicam.Config{Trigger: "Line1", Encoder: "ChunkEncoderValue", Features: set("ExposureTime=800")})
+	src := open(
+		t,
+		cam,
+		genicam.Config{Trigger: "Line1", Encoder: "ChunkEncoderValue", Features: set("ExposureTime=800")},
+	)
 	var stamp int64
 	for n := range int64(3) {
 		cam.Pulse()
 		shot := image(t, src)
 		c := shot.Chunks
-		if *shot.Frame.Encoder != n-1 || !slices.Equal(c.Inputs, []int64{n + 4}) || c.Exposure != 800*time.Microsecond || c.Timestamp <= stamp {
+		if *shot.Frame.Encoder != n-1 || !slices.Equal(c.Inputs, []int64{n + 4}) ||
+			c.Exposure != 800*time.Microsecond ||
+			c.Timestamp <= stamp {
 			t.Errorf("frame %d: encoder %d, %+v", n, *shot.Frame.Encoder, c)
 		}
 		stamp = c.Timestamp
 	}
 	src.Close()
-	src = open(t, cam, genicam.Config{Encoder: "ChunkEncoderValue", Features: set("ChunkSelector=EncoderValue ChunkEnable=false")})
+	src = open(
+		t,
+		cam,
+		genicam.Config{Encoder: "ChunkEncoderValue", Features: set("ChunkSelector=EncoderValue ChunkEnable=false")},
+	)
 	_, err := next(t, src)
 	says(t, err, "without encoder value")
 }
@@ -266,14 +302,18 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 // A busy machine blurs single clock readings, so one frame of many has to show it.
 func TestImageThatWaitedInTheCameraIsOld(t *testing.T) {
 	t.Parallel()
-	cam := gvtest.Start(t, gvtest.Config{Frames: func(int) (gvtest.Frame, bool) { return gvtest.Frame{Delay: time.Second / 2}, true }})
+	cam := gvtest.Start(
+		t,
+		gvtest.Config{Frames: func(int) (gvtest.Frame, bool) { return gvtest.Frame{Delay: time.Second / 2}, true }},
+	)
 	src := open(t, cam, genicam.Config{Trigger: "Line1", Features: set("ExposureTime=100000")})
 	eventually(t, "Due at the end of the exposure", func() bool {
 		triggered := time.Now()
 		cam.Pulse()
 		shot := image(t, src)
 		after := shot.Due.Sub(triggered)
-		return after >= 100*time.Millisecond && after < 590*time.Millisecond && shot.Frame.Exposure == 100*time.Millisecond
+		return after >= 100*time.Millisecond && after < 590*time.Millisecond &&
+			shot.Frame.Exposure == 100*time.Millisecond
 	})
 }
 

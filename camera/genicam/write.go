@@ -54,7 +54,9 @@ func (n node) readBack(value string, writeErr error) (note string, err error) {
 	case value == "Once" && got == "Off": // an automatic adjustment that has finished
 		return "", nil
 	case n.rounded(value, got):
-		return strings.TrimSpace(fmt.Sprintf("the camera rounded %s from %s to %s %s", n.name, value, got, n.unit())), nil
+		return strings.TrimSpace(
+			fmt.Sprintf("the camera rounded %s from %s to %s %s", n.name, value, got, n.unit()),
+		), nil
 	}
 	return "", n.refused(value, "was not taken, the camera has "+got)
 }

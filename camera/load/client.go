@@ -72,7 +72,10 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, cancel: cancel}
 	for i := range cfg.Streams {
 		if err := c.open(ctx, i); err != nil {
-			return nil, errors.Join(fmt.Errorf("open stream %d of %d to %s: %w", i+1, cfg.Streams, cfg.Addr, err), c.Close())
+			return nil, errors.Join(
+				fmt.Errorf("open stream %d of %d to %s: %w", i+1, cfg.Streams, cfg.Addr, err),
+				c.Close(),
+			)
 		}
 	}
 	for _, s := range c.streams {
@@ -96,8 +99,12 @@ func (c *Client) open(ctx context.Context, i int) error {
 	}
 	session := ulid.Make().String()
 	hello := &assayv1.Hello{
-		Line: c.cfg.Line, Station: c.cfg.Station, Camera: fmt.Sprintf("%s-%d", c.cfg.Camera, i+1), Session: session,
-		Recipe: c.cfg.Recipe, Client: "assay-load",
+		Line:    c.cfg.Line,
+		Station: c.cfg.Station,
+		Camera:  fmt.Sprintf("%s-%d", c.cfg.Camera, i+1),
+		Session: session,
+		Recipe:  c.cfg.Recipe,
+		Client:  "assay-load",
 	}
 	// Recv has the status
 	_ = rpc.SendMsg(&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}})
@@ -109,7 +116,12 @@ func (c *Client) open(ctx context.Context, i int) error {
 		return fmt.Errorf("the node's first message is %T and not a welcome", resp.GetMessage())
 	}
 	c.streams = append(c.streams, &stream{
-		client: c, session: session, rpc: rpc, wake: make(chan struct{}, 1), credits: int(resp.GetWelcome().GetCredits()), sent: map[uint64]*shot{},
+		client:  c,
+		session: session,
+		rpc:     rpc,
+		wake:    make(chan struct{}, 1),
+		credits: int(resp.GetWelcome().GetCredits()),
+		sent:    map[uint64]*shot{},
 	})
 	return nil
 }
@@ -219,14 +231,17 @@ func (s *stream) send() {
 		}
 		picture := sh.run.options.Pictures[sh.outcome.Picture]
 		header := proto.FromFrame(picture)
-		header.Seq, header.Attempt, header.Simulated = seq, 1, sh.run.options.Simulated
+		header.Seq = seq
+		header.Attempt = 1
+		header.Simulated = sh.run.options.Simulated
 		if picture.Serial == "" { // every frame is of a part of its own, as on a line
 			header.Serial = s.session + "-" + strconv.FormatUint(seq, 10)
 		}
 		if sh.outcome.Budget > 0 {
 			header.Budget = durationpb.New(sh.left())
 		}
-		frame.Header, frame.Shared = header, nil
+		frame.Header = header
+		frame.Shared = nil
 		inline := picture.Image.Data
 		if s.client.cfg.SharedMemory {
 			var err error
@@ -304,7 +319,11 @@ func (s *stream) answered(a *assayv1.Answer, now time.Time) {
 	if sh == nil {
 		return
 	}
-	o := Outcome{Answered: true, Recorded: a.GetRecorded(), Reason: a.GetJudgement().GetReason()}
+	o := Outcome{
+		Answered: true,
+		Recorded: a.GetRecorded(),
+		Reason:   a.GetJudgement().GetReason(),
+	}
 	o.Judged = proto.ToSource(a.GetJudgement().GetSource()) == inspection.SourceModel
 	o.Correct = o.Judged && (sh.run.options.Check == nil || sh.run.options.Check(sh.outcome.Picture, a))
 	c.mu.Lock()

@@ -17,6 +17,11 @@ func nap(d time.Duration) {
 func promote() bool {
 	const roundRobin, resetOnFork = 2, 0x40000000
 	priority := struct{ value int32 }{2} // above nodes that were started with 1
-	_, _, errno := syscall.RawSyscall(syscall.SYS_SCHED_SETSCHEDULER, 0, roundRobin|resetOnFork, uintptr(unsafe.Pointer(&priority)))
+	_, _, errno := syscall.RawSyscall(
+		syscall.SYS_SCHED_SETSCHEDULER,
+		0,
+		roundRobin|resetOnFork,
+		uintptr(unsafe.Pointer(&priority)),
+	)
 	return errno == 0
 }

@@ -51,8 +51,12 @@ func NewReport(outcomes []Outcome) Report {
 			r.Good++
 		}
 	}
-	r.P50, r.P99, r.P999, r.Max = Quantile(latencies, 0.5), Quantile(latencies, 0.99), Quantile(latencies, 0.999), Quantile(latencies, 1)
-	r.LagP99, r.LagMax = Quantile(lags, 0.99), Quantile(lags, 1)
+	r.P50 = Quantile(latencies, 0.5)
+	r.P99 = Quantile(latencies, 0.99)
+	r.P999 = Quantile(latencies, 0.999)
+	r.Max = Quantile(latencies, 1)
+	r.LagP99 = Quantile(lags, 0.99)
+	r.LagMax = Quantile(lags, 1)
 	return r
 }
 
@@ -70,7 +74,11 @@ func (r Report) Void() string {
 	case r.Frames == 0:
 		return "no frame was due"
 	case r.LagP99 > LagLimit:
-		return fmt.Sprintf("the generator was late: p99 %.2f ms, at most %.2f", Milliseconds(r.LagP99), Milliseconds(LagLimit))
+		return fmt.Sprintf(
+			"the generator was late: p99 %.2f ms, at most %.2f",
+			Milliseconds(r.LagP99),
+			Milliseconds(LagLimit),
+		)
 	}
 	return ""
 }
@@ -98,4 +106,6 @@ func Quantile(values []time.Duration, q float64) time.Duration {
 }
 
 // Milliseconds is a duration for people.
-func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+func Milliseconds(d time.Duration) float64 {
+	return float64(d) / float64(time.Millisecond)
+}

@@ -75,7 +75,11 @@ func (s *shot) answered(o Outcome, now time.Time) {
 		return
 	}
 	p := s.outcome
-	p.Answered, p.Judged, p.Correct, p.Recorded, p.Reason = o.Answered, o.Judged, o.Correct, o.Recorded, o.Reason
+	p.Answered = o.Answered
+	p.Judged = o.Judged
+	p.Correct = o.Correct
+	p.Recorded = o.Recorded
+	p.Reason = o.Reason
 	s.settle(now)
 }
 
@@ -108,7 +112,11 @@ func (r *run) one() {
 	switch {
 	case r.ended:
 	case !r.until.IsZero() && time.Now().Before(r.until):
-		r.more(Arrival{At: time.Since(r.start), Stream: -1, Picture: len(r.shots)}, 0)
+		r.more(Arrival{
+			At:      time.Since(r.start),
+			Stream:  -1,
+			Picture: len(r.shots),
+		}, 0)
 	case r.open == 0 && (r.last || !r.until.IsZero()):
 		r.end()
 	}
@@ -127,9 +135,17 @@ func (r *run) more(a Arrival, lag time.Duration) {
 	if budget == 0 {
 		budget = r.options.Budget
 	}
-	s := &shot{run: r, arrival: a, due: r.start.Add(a.At), outcome: &Outcome{
-		Picture: a.Picture % len(r.options.Pictures), Budget: budget, Due: a.At, Lag: lag,
-	}}
+	s := &shot{
+		run:     r,
+		arrival: a,
+		due:     r.start.Add(a.At),
+		outcome: &Outcome{
+			Picture: a.Picture % len(r.options.Pictures),
+			Budget:  budget,
+			Due:     a.At,
+			Lag:     lag,
+		},
+	}
 	r.shots = append(r.shots, s)
 	r.open++
 	r.client.place(s)
@@ -184,7 +200,11 @@ func (c *Client) Closed(ctx context.Context, length time.Duration, o Options) ([
 	}
 	c.mu.Lock()
 	for range n {
-		r.more(Arrival{At: time.Since(r.start), Stream: -1, Picture: len(r.shots)}, 0)
+		r.more(Arrival{
+			At:      time.Since(r.start),
+			Stream:  -1,
+			Picture: len(r.shots),
+		}, 0)
 	}
 	c.mu.Unlock()
 	return c.finish(ctx, r, length)
@@ -205,7 +225,13 @@ func (c *Client) begin(o Options, until time.Time) (*run, error) {
 	case c.run != nil && !c.run.ended:
 		return nil, errors.New("a run is under way on these streams")
 	}
-	c.run = &run{client: c, options: o, start: time.Now(), until: until, done: make(chan struct{})}
+	c.run = &run{
+		client:  c,
+		options: o,
+		start:   time.Now(),
+		until:   until,
+		done:    make(chan struct{}),
+	}
 	return c.run, nil
 }
 

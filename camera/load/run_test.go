@@ -14,7 +14,10 @@ import (
 func bare(streams, credits int) *Client {
 	c := &Client{}
 	for range streams {
-		c.streams = append(c.streams, &stream{client: c, credits: credits, wake: make(chan struct{}, 1), sent: map[uint64]*shot{}})
+		c.streams = append(
+			c.streams,
+			&stream{client: c, credits: credits, wake: make(chan struct{}, 1), sent: map[uint64]*shot{}},
+		)
 	}
 	return c
 }
@@ -50,7 +53,12 @@ func TestLagIsTheGeneratorsOwnAndLatencyCountsFromWhenAFrameWasDue(t *testing.T)
 				t.Errorf("frame %d: due at %v with a lag of %v, want %v and 3ms", i, o.Due, o.Lag, s[i].At)
 			}
 			if want := 50*time.Millisecond - s[i].At; o.Latency() != want {
-				t.Errorf("frame %d: latency %v, want %v: from when it was due to its answer at 50ms", i, o.Latency(), want)
+				t.Errorf(
+					"frame %d: latency %v, want %v: from when it was due to its answer at 50ms",
+					i,
+					o.Latency(),
+					want,
+				)
 			}
 		}
 		if out[1].Picture != 1 {
@@ -86,7 +94,10 @@ func TestAFrameWaitsForACreditAndIsHeldBackWhenItsTimeIsOver(t *testing.T) {
 		st.give(1)
 		sh, seq := st.next()
 		if sh != r.shots[2] || seq != 2 {
-			t.Fatalf("the frame that has time left is not sent next, or its seq is %d: the numbers must have no gap", seq)
+			t.Fatalf(
+				"the frame that has time left is not sent next, or its seq is %d: the numbers must have no gap",
+				seq,
+			)
 		}
 		if left := sh.left(); left != 15*time.Millisecond {
 			t.Errorf("it is sent with %v left, want 15ms", left)
@@ -215,13 +226,34 @@ func TestReports(t *testing.T) {
 	var out []Outcome
 	for i := range 1000 {
 		at := time.Duration(i+1) * time.Millisecond
-		out = append(out, Outcome{At: at, Budget: 900 * time.Millisecond, Answered: true, Judged: true, Correct: i != 0})
+		out = append(out, Outcome{
+			At:       at,
+			Budget:   900 * time.Millisecond,
+			Answered: true,
+			Judged:   true,
+			Correct:  i != 0,
+		})
 	}
-	out = append(out, Outcome{Unsent: true, At: time.Second}, Outcome{At: time.Second}, Outcome{Answered: true, At: time.Second})
+	out = append(
+		out,
+		Outcome{Unsent: true, At: time.Second},
+		Outcome{At: time.Second},
+		Outcome{Answered: true, At: time.Second},
+	)
 	r := NewReport(out)
 	want := Report{
-		Frames: 1003, Answered: 1001, Judged: 1000, Wrong: 1, Missing: 1, Unsent: 1, Good: 899,
-		P50: 501 * time.Millisecond, P99: 991 * time.Millisecond, P999: time.Second, Max: time.Second, Length: time.Second,
+		Frames:   1003,
+		Answered: 1001,
+		Judged:   1000,
+		Wrong:    1,
+		Missing:  1,
+		Unsent:   1,
+		Good:     899,
+		P50:      501 * time.Millisecond,
+		P99:      991 * time.Millisecond,
+		P999:     time.Second,
+		Max:      time.Second,
+		Length:   time.Second,
 	}
 	if r != want {
 		t.Errorf("got  %+v\nwant %+v", r, want)

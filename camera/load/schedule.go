@@ -37,13 +37,21 @@ func (s Schedule) Follow(ctx context.Context, start time.Time, send func(a Arriv
 	sent := make(chan struct{})
 	go func() { // the thread's priority ends with it
 		defer close(sent)
-		s.follow(ctx, start, newPrecise(), func(a Arrival, lag time.Duration) bool { send(a, lag); return true })
+		s.follow(ctx, start, newPrecise(), func(a Arrival, lag time.Duration) bool {
+			send(a, lag)
+			return true
+		})
 	}()
 	<-sent
 }
 
 // follow hands out arrivals when they are due, until hand returns false or ctx has ended: then it returns false.
-func (s Schedule) follow(ctx context.Context, start time.Time, sleep sleeper, hand func(a Arrival, lag time.Duration) bool) bool {
+func (s Schedule) follow(
+	ctx context.Context,
+	start time.Time,
+	sleep sleeper,
+	hand func(a Arrival, lag time.Duration) bool,
+) bool {
 	for _, a := range s {
 		due := start.Add(a.At)
 		sleep.until(ctx, due)
@@ -65,7 +73,13 @@ func Poisson(rate float64, length time.Duration, seed uint64) (Schedule, error) 
 // Bursts returns the frames of length at rate frames a second that come size at once; the bursts are Poisson.
 func Bursts(rate float64, size int, length time.Duration, seed uint64) (Schedule, error) {
 	if !(rate > 0) || math.IsInf(rate, 0) || size < 1 || length <= 0 {
-		return nil, fmt.Errorf("%w: a rate of %v frames/s in bursts of %d for %v: give a rate and a length above 0 and bursts of 1 or more", inspection.ErrInvalid, rate, size, length)
+		return nil, fmt.Errorf(
+			"%w: a rate of %v frames/s in bursts of %d for %v: give a rate and a length above 0 and bursts of 1 or more",
+			inspection.ErrInvalid,
+			rate,
+			size,
+			length,
+		)
 	}
 	r := random(seed)
 	mean := float64(size) / rate * float64(time.Second)
@@ -82,7 +96,13 @@ func Bursts(rate float64, size int, length time.Duration, seed uint64) (Schedule
 // stream of its own. Together: all are triggered at the same time; else each has a phase of its own, drawn from seed.
 func Cameras(cameras int, perSecond float64, together bool, length time.Duration, seed uint64) (Schedule, error) {
 	if cameras < 1 || !(perSecond > 0) || math.IsInf(perSecond, 0) || length <= 0 {
-		return nil, fmt.Errorf("%w: %d cameras at %v frames/s for %v: give one camera or more, and a rate and a length above 0", inspection.ErrInvalid, cameras, perSecond, length)
+		return nil, fmt.Errorf(
+			"%w: %d cameras at %v frames/s for %v: give one camera or more, and a rate and a length above 0",
+			inspection.ErrInvalid,
+			cameras,
+			perSecond,
+			length,
+		)
 	}
 	r := random(seed)
 	period := float64(time.Second) / perSecond

@@ -38,7 +38,8 @@ func TestPoissonHasItsRateAndItsSpread(t *testing.T) {
 		if gap < 0 {
 			t.Fatalf("frame %d is due before frame %d", i, i-1)
 		}
-		sum, squares = sum+gap, squares+gap*gap
+		sum = sum + gap
+		squares = squares + gap*gap
 	}
 	mean := sum / float64(len(s)-1)
 	deviation := math.Sqrt(squares/float64(len(s)-1) - mean*mean)
@@ -68,7 +69,8 @@ func TestCamerasKeepTheirPeriod(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		last, phases := map[int]time.Duration{}, map[time.Duration]bool{}
+		last := map[int]time.Duration{}
+		phases := map[time.Duration]bool{}
 		for i, a := range s {
 			if i > 0 && a.At < s[i-1].At {
 				t.Fatalf("frame %d is due before the one before", i)

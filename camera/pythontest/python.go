@@ -30,7 +30,13 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 	if _, err := os.Stat(home); err != nil {
 		fresh := fmt.Sprint(home, ".", os.Getpid())
 		defer func() { _ = os.RemoveAll(fresh) }()
-		said, err := run(ctx, t, program, append([]string{"-m", "pip", "install", "--no-compile", "--target", fresh}, strings.Fields(requirement)...)...)
+		said, err := run(
+			ctx,
+			t,
+			program,
+			append(
+				[]string{"-m", "pip", "install", "--no-compile", "--target", fresh},
+				strings.Fields(requirement)...)...)
 		if err != nil && strings.Contains(said, "connection broken by") {
 			skip(t, "PyPI cannot be reached: "+requirement+" is missing\n"+said)
 		}

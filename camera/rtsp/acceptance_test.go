@@ -53,7 +53,11 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 	run(t, "nft", "add table ip loss; add chain ip loss in { type filter hook input priority 0; }")
 	for _, c := range [][2]string{{"H.264", asH264}, {"H.265", structures["H.265"]}, {"MJPEG", asMJPEG}} {
 		t.Run(c[0], func(t *testing.T) {
-			cam := &server{clip: encode(t, 200, c[1]+" -vf scale=640:512:flags=neighbor"), address: "127.0.0.1:8554", udp: true}
+			cam := &server{
+				clip:    encode(t, 200, c[1]+" -vf scale=640:512:flags=neighbor"),
+				address: "127.0.0.1:8554",
+				udp:     true,
+			}
 			cam.start(t)
 			s := must(Open(Config{URL: "rtsp://" + cam.address + "/live", Transport: "udp"}, nil))
 			defer s.Close()
@@ -66,14 +70,16 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 				for row := 0; shots > 0 || row < imagesInARow; shots-- {
 					shot, err := s.Next(ctx)
 					if outcomes++; err == nil {
-						images, row = append(images, shot), row+1
+						images = append(images, shot)
+						row = row + 1
 					} else if row = 0; !errors.Is(err, camera.ErrShot) || errors.Is(err, camera.ErrInterrupted) {
 						t.Fatal(err, s.LiveStats())
 					}
 				}
 			}
 			read(0, 10)
-			images, outcomes = images[len(images)-1:], 1
+			images = images[len(images)-1:]
+			outcomes = 1
 			drop := "add rule ip loss in udp sport 8000 counter numgen random mod 100 < 3 counter drop"
 			run(t, "nft", drop)
 			read(500, 0)
@@ -97,13 +103,18 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 			last, _ := identify(images[0].Frame.Image)
 			for _, shot := range images {
 				n, difference := identify(shot.Frame.Image)
-				sent, last, worst = sent+(n-last+len(cam.frames))%len(cam.frames), n, max(worst, difference)
+				sent = sent + (n-last+len(cam.frames))%len(cam.frames)
+				last = n
+				worst = max(worst, difference)
 			}
 			t.Logf("%s of %s packets dropped; %d of 500 frames whole meanwhile; %d frames sent, %d outcomes; "+
 				"largest difference of a sample %d; first image %.1f s after the restart",
 				counters[1][1], counters[0][1], duringLoss, sent, outcomes, worst, back.Seconds())
 			if worst > codecError || outcomes != sent || duringLoss < 20 || duringLoss == 500 || back > 5*time.Second {
-				t.Errorf("want a difference of %d at most, an outcome for each frame, and an image within 5 s", codecError)
+				t.Errorf(
+					"want a difference of %d at most, an outcome for each frame, and an image within 5 s",
+					codecError,
+				)
 			}
 		})
 	}

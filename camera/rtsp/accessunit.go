@@ -19,13 +19,17 @@ type accessUnit struct {
 
 // unpack returns the access unit of packets that have no hole.
 func unpack(packets []*rtp.Packet, h265 bool) (unit accessUnit, err error) {
-	decode, more := (&rtph264.Decoder{PacketizationMode: 1}).Decode, rtph264.ErrMorePacketsNeeded
+	decode := (&rtph264.Decoder{PacketizationMode: 1}).Decode
+	more := rtph264.ErrMorePacketsNeeded
 	if h265 {
-		decode, more = (&rtph265.Decoder{}).Decode, rtph265.ErrMorePacketsNeeded
+		decode = (&rtph265.Decoder{}).Decode
+		more = rtph265.ErrMorePacketsNeeded
 	}
 	for i, p := range packets {
 		// With the marker gortsplib hands out each NAL unit at once: the assembler has found the frame's end.
-		nalus, err := decode(&rtp.Packet{Header: rtp.Header{Marker: true, SequenceNumber: uint16(i)}, Payload: p.Payload})
+		nalus, err := decode(
+			&rtp.Packet{Header: rtp.Header{Marker: true, SequenceNumber: uint16(i)}, Payload: p.Payload},
+		)
 		if err != nil && (!errors.Is(err, more) || i == len(packets)-1) {
 			return unit, fmt.Errorf("invalid video packet (%w): lower the bit rate, or try another codec", err)
 		}

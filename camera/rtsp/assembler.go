@@ -44,16 +44,22 @@ func (a *assembler) add(p *rtp.Packet, at stamp) (ended []*frame) {
 	if a.started {
 		lost = int(p.SequenceNumber - a.next)
 	}
-	a.started, a.next = true, p.SequenceNumber+1
+	a.started = true
+	a.next = p.SequenceNumber + 1
 	if len(p.Payload) == 0 && lost == 0 { // padding
 		return nil
 	}
 	if f := a.open; f != nil && f.pts != at.pts {
 		f.cut = f.cut || lost > 0
-		ended, a.open = append(ended, f), nil
+		ended = append(ended, f)
+		a.open = nil
 	}
 	if a.open == nil {
-		a.open = &frame{stamp: at, lostBefore: lost, afterCut: len(ended) > 0 && lost > 0}
+		a.open = &frame{
+			stamp:      at,
+			lostBefore: lost,
+			afterCut:   len(ended) > 0 && lost > 0,
+		}
 	} else if lost > 0 {
 		a.open.cut = true
 	}
@@ -64,7 +70,8 @@ func (a *assembler) add(p *rtp.Packet, at stamp) (ended []*frame) {
 		f.packets = append(f.packets, p)
 	}
 	if p.Marker && !a.ignoreMarker {
-		ended, a.open = append(ended, f), nil
+		ended = append(ended, f)
+		a.open = nil
 	}
 	return ended
 }

@@ -59,14 +59,20 @@ type clip struct {
 
 func encode(t testing.TB, frames int, options string) clip {
 	t.Helper()
-	avc, hevc := &rtph264.Encoder{PayloadType: 96, PacketizationMode: 1}, &rtph265.Encoder{PayloadType: 96}
+	avc := &rtph264.Encoder{PayloadType: 96, PacketizationMode: 1}
+	hevc := &rtph265.Encoder{PayloadType: 96}
 	jpg := &rtpmjpeg.Encoder{}
 	must(0, errors.Join(avc.Init(), hevc.Init(), jpg.Init()))
-	c, name, pack := clip{codec: &format.H264{PayloadTyp: 96, PacketizationMode: 1}}, "clip.ts", avc.Encode
+	c := clip{codec: &format.H264{PayloadTyp: 96, PacketizationMode: 1}}
+	name := "clip.ts"
+	pack := avc.Encode
 	if strings.Contains(options, "x265") {
-		c.codec, pack = &format.H265{PayloadTyp: 96}, hevc.Encode
+		c.codec = &format.H265{PayloadTyp: 96}
+		pack = hevc.Encode
 	} else if strings.Contains(options, "mjpeg") {
-		c.codec, name, pack = &format.MJPEG{}, "clip.avi", nil
+		c.codec = &format.MJPEG{}
+		name = "clip.avi"
+		pack = nil
 	}
 	for _, f := range videotest.Packets(t, videotest.Encode(t, name, frames, options)) {
 		var packets []*rtp.Packet
@@ -123,8 +129,14 @@ type bench struct {
 }
 
 func newBench(t testing.TB, config Config, codec format.Format, sdp string) *bench {
-	config.MaxBytes, config.Timeout = camera.DefaultMaxBytes, 3*time.Second
-	b := &bench{receiver: newReceiver(config, camera.NewQueue("top", 4000, nil)), t: t, now: time.Now(), sequence: 65500}
+	config.MaxBytes = camera.DefaultMaxBytes
+	config.Timeout = 3 * time.Second
+	b := &bench{
+		receiver: newReceiver(config, camera.NewQueue("top", 4000, nil)),
+		t:        t,
+		now:      time.Now(),
+		sequence: 65500,
+	}
 	b.payload = must(newPayload(t.Context(), b.receiver, codec, []byte(sdp)))
 	b.close = sync.OnceFunc(b.payload.close)
 	t.Cleanup(b.close)
@@ -135,7 +147,8 @@ func newBench(t testing.TB, config Config, codec format.Format, sdp string) *ben
 func (b *bench) send(packets []*rtp.Packet, lose func(packet int) bool) {
 	for i, p := range packets {
 		p = p.Clone()
-		p.SequenceNumber, p.SSRC = b.sequence, 1
+		p.SequenceNumber = b.sequence
+		p.SSRC = 1
 		if b.sequence++; lose == nil || !lose(i) {
 			b.packet(p, b.now)
 		}
@@ -184,7 +197,8 @@ type server struct {
 func (s *server) start(t *testing.T) {
 	rtsp := &gortsplib.Server{Handler: s, RTSPAddress: s.address, TLSConfig: s.tls, WriteQueueSize: 4096}
 	if s.udp {
-		rtsp.UDPRTPAddress, rtsp.UDPRTCPAddress = "127.0.0.1:8000", "127.0.0.1:8001"
+		rtsp.UDPRTPAddress = "127.0.0.1:8000"
+		rtsp.UDPRTCPAddress = "127.0.0.1:8001"
 	}
 	s.stream.Store(nil)
 	must(0, rtsp.Start())
@@ -202,13 +216,19 @@ func (s *server) start(t *testing.T) {
 			i := n % len(s.frames)
 			for _, p := range s.frames[i] {
 				p = p.Clone()
-				p.SequenceNumber, p.Timestamp = sequence, p.Timestamp+uint32(n-i)*ticks
+				p.SequenceNumber = sequence
+				p.Timestamp = p.Timestamp + uint32(n-i)*ticks
 				sequence++
 				must(0, stream.WritePacketRTP(media, p))
 			}
 		}
 	})
-	s.stop = sync.OnceFunc(func() { cancel(); playing.Wait(); stream.Close(); rtsp.Close() })
+	s.stop = sync.OnceFunc(func() {
+		cancel()
+		playing.Wait()
+		stream.Close()
+		rtsp.Close()
+	})
 	t.Cleanup(s.stop)
 }
 

@@ -24,7 +24,9 @@ type clock struct {
 
 func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
 	if c.arrived.IsZero() {
-		c.timestamp, c.newest.due, c.arrived = timestamp, now, now
+		c.timestamp = timestamp
+		c.newest.due = now
+		c.arrived = now
 	}
 	s := stamp{pts: c.last.pts + int64(int32(timestamp-c.timestamp)), settled: c.newest.settled}
 	step := time.Duration(float64(s.pts-c.newest.pts) / ticksPerSecond * float64(time.Second))
@@ -35,12 +37,14 @@ func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
 		}
 		// Many servers begin with a burst of old frames from the last key frame on. It ends when time keeps pace.
 		s.settled = s.settled || now.Sub(c.arrived) >= step*3/4
-		c.newest, c.arrived = s, now
+		c.newest = s
+		c.arrived = now
 	}
 	if now.Sub(s.due) < maxLag {
 		c.punctual = now
 	}
-	c.timestamp, c.last = timestamp, s
+	c.timestamp = timestamp
+	c.last = s
 	return s
 }
 
@@ -70,7 +74,8 @@ func (c *cadence) add(pts int64, lost int) (missing int) {
 		c.lost = 0
 	}
 	if lost > 0 {
-		c.lost, c.expires = c.lost+lost, 2*c.depth
+		c.lost = c.lost + lost
+		c.expires = 2 * c.depth
 	}
 	if known || at == 0 && len(c.window) > 0 {
 		return 0
@@ -81,9 +86,11 @@ func (c *cadence) add(pts int64, lost int) (missing int) {
 	step := c.window[1] - c.window[0]
 	c.window = c.window[1:]
 	c.steps = append(c.steps[max(0, len(c.steps)-30):], step)
-	usual, limit := float64(slices.Sorted(slices.Values(c.steps))[(len(c.steps)-1)/2]), c.lost
+	usual := float64(slices.Sorted(slices.Values(c.steps))[(len(c.steps)-1)/2])
+	limit := c.lost
 	if c.fps > 0 {
-		usual, limit = ticksPerSecond/c.fps, maxSkipped
+		usual = ticksPerSecond / c.fps
+		limit = maxSkipped
 	}
 	missing = max(0, min(int(math.Round(float64(step)/usual))-1, limit))
 	c.lost = max(0, c.lost-missing)

@@ -44,17 +44,29 @@ type h26x struct {
 }
 
 func startH26x(ctx context.Context, r *receiver, codec format.Format) (*h26x, error) {
-	h := &h26x{receiver: r, backlog: make(chan child.Message, decoderBacklog), pending: map[int64]stamp{}, lastPTS: -1}
-	request := child.Request{MaxBytes: r.config.MaxBytes, Matrix: r.config.Matrix, Range: r.config.Range}
+	h := &h26x{
+		receiver: r,
+		backlog:  make(chan child.Message, decoderBacklog),
+		pending:  map[int64]stamp{},
+		lastPTS:  -1,
+	}
+	request := child.Request{
+		MaxBytes: r.config.MaxBytes,
+		Matrix:   r.config.Matrix,
+		Range:    r.config.Range,
+	}
 	var sets [][]byte
 	switch c := codec.(type) {
 	case *format.H264:
-		request.Task, sets = child.DecodeH264, [][]byte{c.SPS, c.PPS}
+		request.Task = child.DecodeH264
+		sets = [][]byte{c.SPS, c.PPS}
 	case *format.H265:
 		if c.MaxDONDiff != 0 {
 			return nil, errors.New("interleaved H.265 is not supported: set the camera to H.264")
 		}
-		request.Task, sets, h.h265 = child.DecodeH265, [][]byte{c.VPS, c.SPS, c.PPS}, true
+		request.Task = child.DecodeH265
+		sets = [][]byte{c.VPS, c.SPS, c.PPS}
+		h.h265 = true
 	}
 	var described accessUnit
 	for _, nalu := range sets {
@@ -113,9 +125,15 @@ func (h *h26x) take(f *frame) {
 	h.id++
 	h.pending[h.id] = f.stamp
 	h.backlog <- child.Message{
-		Kind: child.Packet, ID: h.id, PTS: f.pts, Key: unit.key, Hole: h.hole, Data: slices.Concat(h.prefix, unit.data),
+		Kind: child.Packet,
+		ID:   h.id,
+		PTS:  f.pts,
+		Key:  unit.key,
+		Hole: h.hole,
+		Data: slices.Concat(h.prefix, unit.data),
 	}
-	h.hole, h.prefix = false, nil
+	h.hole = false
+	h.prefix = nil
 }
 
 func (h *h26x) keep(nalus []byte) {

@@ -53,7 +53,9 @@ func strongestChallenge(headers []string) *digest.Challenge {
 		for i, qop := range challenge.QOP {
 			challenge.QOP[i] = strings.TrimSpace(qop)
 		}
-		challenge.QOP = slices.DeleteFunc(challenge.QOP, func(qop string) bool { return qop == "" })
+		challenge.QOP = slices.DeleteFunc(challenge.QOP, func(qop string) bool {
+			return qop == ""
+		})
 		isSHA2 := strings.HasPrefix(strings.ToUpper(challenge.Algorithm), "SHA")
 		if digest.CanDigest(challenge) && (best == nil || isSHA2) {
 			best = challenge

@@ -36,7 +36,8 @@ func cjpeg(t testing.TB, n, width, height int, options ...string) []byte {
 
 // rfc2435 packs a 4:2:0 JPEG as a camera does. The size is taken modulo 2048.
 func rfc2435(file []byte, q byte, withTables bool) (packets []*rtp.Packet) {
-	header, tables := []byte{0, 0, 0, 0, 1, q, 0, 0}, []byte{0, 0, 0, 0}
+	header := []byte{0, 0, 0, 0, 1, q, 0, 0}
+	tables := []byte{0, 0, 0, 0}
 	file = file[2:]
 	for marker := byte(0); marker != 0xDA; {
 		body := file[4 : 2+binary.BigEndian.Uint16(file[2:])]
@@ -45,7 +46,8 @@ func rfc2435(file []byte, q byte, withTables bool) (packets []*rtp.Packet) {
 			tables = append(tables, body[1:]...)
 			tables[3] += 64
 		case marker == 0xC0:
-			header[7], header[6] = byte(binary.BigEndian.Uint16(body[1:])/8), byte(binary.BigEndian.Uint16(body[3:])/8)
+			header[7] = byte(binary.BigEndian.Uint16(body[1:]) / 8)
+			header[6] = byte(binary.BigEndian.Uint16(body[3:]) / 8)
 		case marker == 0xDD:
 			header = append(header, body[0], body[1], 0xFF, 0xFF)
 			header[4] += 64
@@ -53,7 +55,8 @@ func rfc2435(file []byte, q byte, withTables bool) (packets []*rtp.Packet) {
 	}
 	for piece := range slices.Chunk(file, 300) {
 		binary.BigEndian.PutUint32(header, uint32(300*len(packets)))
-		packets, tables = append(packets, &rtp.Packet{Payload: slices.Concat(header, tables, piece)}), nil
+		packets = append(packets, &rtp.Packet{Payload: slices.Concat(header, tables, piece)})
+		tables = nil
 	}
 	packets[len(packets)-1].Marker = true
 	return packets
@@ -87,8 +90,10 @@ func (b *bench) want(gaps int, files ...[]byte) {
 }
 
 func TestMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
-	one, other := cjpeg(t, 1, 160, 128), cjpeg(t, 2, 160, 128)
-	top, bottom := rfc2435(one, 255, true), rfc2435(other, 255, true)
+	one := cjpeg(t, 1, 160, 128)
+	other := cjpeg(t, 2, 160, 128)
+	top := rfc2435(one, 255, true)
+	bottom := rfc2435(other, 255, true)
 	for cut := 1; cut < min(len(top), len(bottom)); cut++ {
 		for step := range 2 { // with 0, the camera's timestamps stand still
 			b := mjpegBench(t, Config{}, "")
@@ -102,13 +107,15 @@ func TestMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
 }
 
 func TestMJPEGRestartMarkers(t *testing.T) {
-	file, b := cjpeg(t, 1, 160, 128, "-restart", "3B"), mjpegBench(t, Config{}, "")
+	file := cjpeg(t, 1, 160, 128, "-restart", "3B")
+	b := mjpegBench(t, Config{}, "")
 	b.send(rfc2435(file, 255, true), nil)
 	b.want(0, file)
 }
 
 func TestMJPEGTablesSentOnce(t *testing.T) {
-	fine, coarse := cjpeg(t, 1, 160, 128, "-quality", "90"), cjpeg(t, 2, 160, 128, "-quality", "50")
+	fine := cjpeg(t, 1, 160, 128, "-quality", "90")
+	coarse := cjpeg(t, 2, 160, 128, "-quality", "50")
 	b := mjpegBench(t, Config{}, "")
 	b.send(at(0, rfc2435(fine, 128, true)), nil)
 	b.send(at(1, rfc2435(coarse, 129, true)), nil)
@@ -127,9 +134,11 @@ func TestMJPEGTablesSentOnce(t *testing.T) {
 
 func TestMJPEGBeyond2040Pixels(t *testing.T) {
 	file := cjpeg(t, 1, 2592, 24)
-	modulo, zero := rfc2435(file, 255, true), rfc2435(file, 255, true)
+	modulo := rfc2435(file, 255, true)
+	zero := rfc2435(file, 255, true)
 	for _, p := range zero {
-		p.Payload[jpegWidth], p.Payload[jpegHeight] = 0, 0
+		p.Payload[jpegWidth] = 0
+		p.Payload[jpegHeight] = 0
 	}
 	for _, b := range []*bench{
 		mjpegBench(t, Config{Width: 2592, Height: 24}, ""),

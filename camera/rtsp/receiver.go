@@ -20,8 +20,10 @@ const lossRemedy = "use transport tcp, check the network, or lower the bit rate"
 var (
 	errPacketLoss = errors.New("packets of the frame were lost: " + lossRemedy)
 	errFrameLoss  = errors.New("the frame did not arrive: " + lossRemedy + "; check fps if it is set")
-	errUnsettled  = errors.New("the frame's age is unknown at the start of a stream: if this lasts, set ignore_timestamps")
-	errLag        = errors.New("the stream lags behind its timestamps: lower the bit rate; " +
+	errUnsettled  = errors.New(
+		"the frame's age is unknown at the start of a stream: if this lasts, set ignore_timestamps",
+	)
+	errLag = errors.New("the stream lags behind its timestamps: lower the bit rate; " +
 		"if the camera's timestamps are wrong, set ignore_timestamps")
 )
 
@@ -39,7 +41,11 @@ func newPayload(ctx context.Context, r *receiver, codec format.Format, sdp []byt
 	if _, ok := codec.(*format.MJPEG); !ok {
 		return startH26x(ctx, r, codec)
 	}
-	return &mjpeg{receiver: r, configured: image.Pt(r.config.Width, r.config.Height), described: describedSize(sdp)}, nil
+	return &mjpeg{
+		receiver:   r,
+		configured: image.Pt(r.config.Width, r.config.Height),
+		described:  describedSize(sdp),
+	}, nil
 }
 
 // receiver turns the packets of one session into shots.
@@ -60,7 +66,12 @@ type receiver struct {
 }
 
 func newReceiver(config Config, queue *camera.Queue) *receiver {
-	return &receiver{config: config, queue: queue, cadence: cadence{fps: config.FPS}, lastGap: errPacketLoss}
+	return &receiver{
+		config:  config,
+		queue:   queue,
+		cadence: cadence{fps: config.FPS},
+		lastGap: errPacketLoss,
+	}
 }
 
 func (r *receiver) packet(p *rtp.Packet, now time.Time) {
@@ -73,11 +84,13 @@ func (r *receiver) packet(p *rtp.Packet, now time.Time) {
 		r.failed = errors.New("the camera began a new stream: check whether it restarted or was reconfigured")
 		return
 	}
-	r.ssrc, r.lastPacket = p.SSRC, now
+	r.ssrc = p.SSRC
+	r.lastPacket = now
 	r.failed = inspection.Guard(func() error {
 		at := r.clock.stamp(p.Timestamp, now)
 		if r.config.IgnoreTimestamps {
-			at.due, at.settled = now, true
+			at.due = now
+			at.settled = true
 		}
 		for _, f := range r.assembler.add(p, at) {
 			r.payload.take(f)
@@ -109,7 +122,8 @@ func (r *receiver) deliver(at stamp, im inspection.Image) {
 		return
 	}
 	shot := at.shot()
-	shot.Frame.Image, r.lastImage = im, time.Now()
+	shot.Frame.Image = im
+	r.lastImage = time.Now()
 	r.queue.Up()
 	r.queue.Put(shot)
 }
@@ -140,7 +154,8 @@ func (r *receiver) watch(ctx context.Context) error {
 func (r *receiver) check(began, now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	timeout, patience := r.config.Timeout, r.config.patience()
+	timeout := r.config.Timeout
+	patience := r.config.patience()
 	switch {
 	case r.failed != nil:
 		return r.failed

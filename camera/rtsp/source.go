@@ -82,19 +82,25 @@ func (s *Source) session(ctx context.Context) error {
 	}
 	defer r.payload.close()
 	defer client.Close() // no packet may reach a closed payload
-	setup := func() (*base.Response, error) { return client.Setup(offer.BaseURL, media, 0, 0) }
+	setup := func() (*base.Response, error) {
+		return client.Setup(offer.BaseURL, media, 0, 0)
+	}
 	if err := login.retryIfStale(setup); err != nil {
 		return s.explain(err)
 	}
 	client.OnPacketRTP(media, codec, func(p *rtp.Packet) { r.packet(p, time.Now()) })
-	if err := login.retryIfStale(func() (*base.Response, error) { return client.Play(nil) }); err != nil {
+	if err := login.retryIfStale(func() (*base.Response, error) {
+		return client.Play(nil)
+	}); err != nil {
 		return s.explain(err)
 	}
 	s.refused = 0
 	group, running := errgroup.WithContext(ctx)
 	context.AfterFunc(running, client.Close) // Wait ends running at the latest
 	group.Go(func() error { return s.explain(client.Wait()) })
-	group.Go(func() error { return inspection.Guard(func() error { return r.watch(running) }) })
+	group.Go(func() error {
+		return inspection.Guard(func() error { return r.watch(running) })
+	})
 	return group.Wait()
 }
 
@@ -105,12 +111,18 @@ func (s *Source) newClient(target *base.URL, trust *tls.Config, login *digestLog
 	}
 	var request *base.Request // the last one; both callbacks run in the client's goroutine
 	return &gortsplib.Client{
-		Scheme: target.Scheme, Host: target.Host, Protocol: &protocol, TLSConfig: trust, UserAgent: "assay",
-		ReadTimeout: s.config.patience(), InitialUDPReadTimeout: s.config.patience(),
-		DialContext:  (&net.Dialer{Timeout: s.config.Timeout}).DialContext,
-		ListenPacket: listenUDP,
+		Scheme:                target.Scheme,
+		Host:                  target.Host,
+		Protocol:              &protocol,
+		TLSConfig:             trust,
+		UserAgent:             "assay",
+		ReadTimeout:           s.config.patience(),
+		InitialUDPReadTimeout: s.config.patience(),
+		DialContext:           (&net.Dialer{Timeout: s.config.Timeout}).DialContext,
+		ListenPacket:          listenUDP,
 		// The defaults log. Both events leave a hole in the sequence numbers, which the assembler finds in its place.
-		OnPacketsLost: func(uint64) {}, OnDecodeError: func(error) {},
+		OnPacketsLost: func(uint64) {},
+		OnDecodeError: func(error) {},
 		OnRequest: func(r *base.Request) {
 			request = r
 			login.authorize(r)

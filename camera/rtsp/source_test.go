@@ -57,7 +57,9 @@ func TestTheSourceOutlivesCameraAndDecoder(t *testing.T) {
 	cam.start(t)
 	var log bytes.Buffer
 	s := must(Open(Config{
-		URL: "rtsp://admin@" + cam.address + "/live", PasswordFile: write(t, []byte("\ufeffp@ss/#1\r\n")), Timeout: patience,
+		URL:          "rtsp://admin@" + cam.address + "/live",
+		PasswordFile: write(t, []byte("\ufeffp@ss/#1\r\n")),
+		Timeout:      patience,
 	}, slog.New(slog.NewTextHandler(&log, nil))))
 	defer s.Close()
 	until(t, s, nil)

@@ -125,7 +125,9 @@ func (b *belt) forget(before int64) {
 }
 
 func (b *belt) alike(x, y []byte) bool {
-	return slices.EqualFunc(x, y, func(p, q byte) bool { return int(max(p, q)-min(p, q)) <= b.tolerance })
+	return slices.EqualFunc(x, y, func(p, q byte) bool {
+		return int(max(p, q)-min(p, q)) <= b.tolerance
+	})
 }
 
 // plain reports whether the lines [from, to) all look the same.

@@ -55,11 +55,14 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.EncoderBits, c.Overlap, c.Tolerance = cmp.Or(c.EncoderBits, 32), cmp.Or(c.Overlap, 64), cmp.Or(c.Tolerance, 16)
+	c.EncoderBits = cmp.Or(c.EncoderBits, 32)
+	c.Overlap = cmp.Or(c.Overlap, 64)
+	c.Tolerance = cmp.Or(c.Tolerance, 16)
 	if c.Length == 0 && c.Pitch > 0 {
 		c.Length = int(math.Ceil(c.Pitch)) + c.Overlap
 	}
-	c.MaxBytes, c.MaxReverse = cmp.Or(c.MaxBytes, 63<<20), cmp.Or(c.MaxReverse, 4*c.Length)
+	c.MaxBytes = cmp.Or(c.MaxBytes, 63<<20)
+	c.MaxReverse = cmp.Or(c.MaxReverse, 4*c.Length)
 	return c
 }
 
@@ -76,7 +79,11 @@ func (c Config) Validate() error {
 		require(value >= low && value <= high, "%s is %d: use %d to %d", name, value, low, high)
 	}
 	counts := math.Abs(c.CountsPerLine)
-	require(counts >= 1 && counts <= 1e6, "counts_per_line is %v: give the encoder's step for one line, 1 or more", c.CountsPerLine)
+	require(
+		counts >= 1 && counts <= 1e6,
+		"counts_per_line is %v: give the encoder's step for one line, 1 or more",
+		c.CountsPerLine,
+	)
 	require((c.Input != nil) != (c.Pitch != 0), "say where a part begins: set either input or pitch")
 	if c.Input != nil {
 		within("input", *c.Input, 0, 63)

@@ -65,7 +65,8 @@ func newLine(s scenario, seed uint64, parts [][]byte, width, height int) *line {
 	l := &line{scenario: s, random: rand.New(rand.NewPCG(seed, 0)), parts: parts, lost: map[int]bool{}}
 	lay := func(pixels []byte, level int64) {
 		for row := range slices.Chunk(pixels, width) {
-			l.rows, l.inputs = append(l.rows, row), append(l.inputs, level<<2|1)
+			l.rows = append(l.rows, row)
+			l.inputs = append(l.inputs, level<<2|1)
 		}
 	}
 	for _, part := range parts {
@@ -81,7 +82,8 @@ func newLine(s scenario, seed uint64, parts [][]byte, width, height int) *line {
 	if s.input {
 		l.cfg.Input = new(2)
 	} else {
-		l.cfg.Pitch, l.cfg.Origin = float64(l.cfg.Length+space), origin+space*counts
+		l.cfg.Pitch = float64(l.cfg.Length + space)
+		l.cfg.Origin = origin + space*counts
 	}
 	l.scan(l.random.IntN(space), height)
 	return l
@@ -124,7 +126,8 @@ func (l *line) frame(n int) (f gvtest.Frame, ok bool) {
 	}
 	for _, y := range l.strips[n] {
 		f.Pixels = append(f.Pixels, l.rows[y]...)
-		f.Encoder, f.Inputs = append(f.Encoder, int64(origin+y*counts)&0xffff), append(f.Inputs, l.inputs[y])
+		f.Encoder = append(f.Encoder, int64(origin+y*counts)&0xffff)
+		f.Inputs = append(f.Inputs, l.inputs[y])
 	}
 	if l.lost[n] { // in turn: the leader, a data packet, everything
 		f.Lose = func(packet, _ int) bool { return n%3 == 2 || packet == n%3 }
@@ -155,12 +158,22 @@ func (l *line) record() *recording {
 			continue
 		}
 		width := len(l.rows[0])
-		shots[n] = camera.Shot{Live: true, Chunks: &camera.Chunks{Inputs: f.Inputs[:1]}, Frame: inspection.Frame{
-			View: "top", Encoder: &f.Encoder[0], Image: inspection.Image{
-				Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: width, Stride: width,
-				Height: len(f.Encoder), Data: inspection.NewBuffer(nil, f.Pixels),
+		shots[n] = camera.Shot{
+			Live:   true,
+			Chunks: &camera.Chunks{Inputs: f.Inputs[:1]},
+			Frame: inspection.Frame{
+				View:    "top",
+				Encoder: &f.Encoder[0],
+				Image: inspection.Image{
+					Format:      inspection.FormatRaw,
+					PixelFormat: inspection.Mono8,
+					Width:       width,
+					Stride:      width,
+					Height:      len(f.Encoder),
+					Data:        inspection.NewBuffer(nil, f.Pixels),
+				},
 			},
-		}}
+		}
 		if l.perLine {
 			shots[n].Chunks = &camera.Chunks{Inputs: f.Inputs, Positions: f.Encoder}
 		}
@@ -181,7 +194,12 @@ func (p paced) Next(ctx context.Context) (camera.Shot, error) {
 
 func (l *line) overGigE(t *testing.T) camera.Source {
 	cam := gvtest.Start(t, gvtest.Config{
-		Width: len(l.rows[0]), Height: len(l.strips[0]), LineScan: true, LineChunks: l.perLine, Frames: l.frame, FirstID: 65500,
+		Width:      len(l.rows[0]),
+		Height:     len(l.strips[0]),
+		LineScan:   true,
+		LineChunks: l.perLine,
+		Frames:     l.frame,
+		FirstID:    65500,
 	})
 	src, err := genicam.Open(genicam.Config{Device: cam.Address(), Trigger: "Line1", Encoder: "ChunkEncoderValue"}, nil)
 	if err != nil {
@@ -206,11 +224,13 @@ func (l *line) open(t *testing.T, from camera.Source) *strips.Source {
 // verify wants a gap for each part whose lines a lost strip took, and the exact pixels of every other part.
 func (l *line) verify(t *testing.T, from camera.Source) (gaps int) {
 	t.Helper()
-	arrived, furthest := make([]bool, len(l.rows)), -1
+	arrived := make([]bool, len(l.rows))
+	furthest := -1
 	for n, strip := range l.strips {
 		for _, y := range strip {
 			if !l.lost[n] && y > furthest {
-				arrived[y], furthest = true, y
+				arrived[y] = true
+				furthest = y
 			}
 		}
 	}

@@ -33,7 +33,12 @@ type finder struct {
 
 // newFinder starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
 func newFinder(cfg Config, encoder, unseen int64) *finder {
-	f := &finder{cfg: cfg, sampled: -unseen - 1, edge: math.MinInt32, armed: math.MinInt32}
+	f := &finder{
+		cfg:     cfg,
+		sampled: -unseen - 1,
+		edge:    math.MinInt32,
+		armed:   math.MinInt32,
+	}
 	if cfg.Input == nil {
 		f.origin = float64(cfg.counts(encoder, cfg.Origin)) / cfg.CountsPerLine
 		f.index = math.Ceil((float64(1-unseen-int64(cfg.Length)) - f.origin) / cfg.Pitch)
@@ -63,14 +68,16 @@ func (f *finder) sample(line, inputs, every int64) {
 	case line-f.sampled > every || f.sampled < 0:
 		f.bridge(line, high)
 	case high && !f.high && line >= f.armed:
-		f.rose, f.armed = f.begin(line, nil), line+int64(f.cfg.Holdoff)
+		f.rose = f.begin(line, nil)
+		f.armed = line + int64(f.cfg.Holdoff)
 		if every > 1 {
 			f.rose.from -= every
 			f.rose.to += ceilDiv(reach, every)*every - reach // up to the sample that shows the part's end
 		}
 	case !high && f.rose != nil:
 		width := f.sampled + 1 - f.edge
-		f.shortest, f.rose = min(cmp.Or(f.shortest, width), width), nil
+		f.shortest = min(cmp.Or(f.shortest, width), width)
+		f.rose = nil
 	}
 	if high && line >= f.edge+reach {
 		// What follows is a gap too, for each length: an input that is stuck must not hide parts.
@@ -79,7 +86,8 @@ func (f *finder) sample(line, inputs, every int64) {
 		}
 		f.begin(line, errTooLong)
 	}
-	f.sampled, f.high = line, high
+	f.sampled = line
+	f.high = high
 }
 
 // bridge reports a part if one can have begun between the last sample and line.
@@ -97,15 +105,19 @@ func (f *finder) bridge(line int64, high bool) {
 		f.armed = min(earliest, line) + int64(f.cfg.Holdoff)
 		f.begin(line, fmt.Errorf("the part began in %d lines that are missing: check the camera's lost frames", unseen))
 	case !high && line-earliest >= max(f.shortest, 1):
-		f.pending = append(f.pending, &part{line, line,
-			fmt.Errorf("parts may have begun in %d lines that are missing: check the camera's lost frames", unseen)})
+		f.pending = append(f.pending, &part{
+			line, line,
+			fmt.Errorf("parts may have begun in %d lines that are missing: check the camera's lost frames", unseen),
+		})
 	}
 }
 
 func (f *finder) begin(edge int64, fault error) *part {
 	from := edge + int64(f.cfg.Offset)
 	p := &part{from, from + int64(f.cfg.Length), fault}
-	f.pending, f.edge, f.rose = append(f.pending, p), edge, nil
+	f.pending = append(f.pending, p)
+	f.edge = edge
+	f.rose = nil
 	return p
 }
 

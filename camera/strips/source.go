@@ -15,11 +15,15 @@ import (
 )
 
 var (
-	errReconnected = errors.New("the camera was reconnected or changed its format: inspect the parts that passed meanwhile")
-	errJump        = errors.New("the encoder jumped or the belt ran back too far: check encoder_bits, max_reverse " +
+	errReconnected = errors.New(
+		"the camera was reconnected or changed its format: inspect the parts that passed meanwhile",
+	)
+	errJump = errors.New("the encoder jumped or the belt ran back too far: check encoder_bits, max_reverse " +
 		"and the sign of counts_per_line")
-	errOverrun = errors.New("they passed before the scan began, or faster than the camera's line rate: check belt speed " +
-		"and counts_per_line")
+	errOverrun = errors.New(
+		"they passed before the scan began, or faster than the camera's line rate: check belt speed " +
+			"and counts_per_line",
+	)
 	errEnded = errors.New("the scan ended: inspect the part again")
 )
 
@@ -64,7 +68,11 @@ func New(strips camera.Source, cfg Config, log *slog.Logger) (*Source, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("line scan: %w", err)
 	}
-	return &Source{strips: strips, cfg: cfg.withDefaults(), log: cmp.Or(log, slog.New(slog.DiscardHandler))}, nil
+	return &Source{
+		strips: strips,
+		cfg:    cfg.withDefaults(),
+		log:    cmp.Or(log, slog.New(slog.DiscardHandler)),
+	}, nil
 }
 
 // Next implements camera.Source. Frame.Encoder is the position of the image's first line, continued past overflows.
@@ -108,7 +116,8 @@ func (s *Source) Close() error {
 	if s.flush(errEnded); len(s.ready) > 0 {
 		s.log.Warn("the line scan stops with unfinished parts: inspect them again", "images", len(s.ready))
 	}
-	s.ready, s.end = nil, fmt.Errorf("line scan: %w", inspection.ErrClosed)
+	s.ready = nil
+	s.end = fmt.Errorf("line scan: %w", inspection.ErrClosed)
 	return s.strips.Close()
 }
 
@@ -122,7 +131,8 @@ func (s *Source) finish(err error) {
 
 // lose notes a lost strip. The next position tells which parts it touched; if none comes, that must not be silent.
 func (s *Source) lose(strip camera.Shot, err error) {
-	s.last, s.cause = strip, err
+	s.last = strip
+	s.cause = err
 	s.lost++
 	every := int64(16)
 	if s.height > 0 {
@@ -154,7 +164,8 @@ func (s *Source) check(strip camera.Shot, chunks *camera.Chunks) error {
 }
 
 func (s *Source) add(strip camera.Shot) error {
-	im, chunks := strip.Frame.Image, cmp.Or(strip.Chunks, &camera.Chunks{})
+	im := strip.Frame.Image
+	chunks := cmp.Or(strip.Chunks, &camera.Chunks{})
 	if err := s.check(strip, chunks); err != nil {
 		return err
 	}
@@ -163,7 +174,8 @@ func (s *Source) add(strip camera.Shot) error {
 		s.lose(strip, err)
 		return nil
 	}
-	s.last, s.height = strip, int64(im.Height)
+	s.last = strip
+	s.height = int64(im.Height)
 	now := geometry{im.PixelFormat, im.Width, chunks.Connection, len(chunks.Positions) == im.Height}
 	if s.belt != nil && now != s.geometry {
 		s.restart(errReconnected)
@@ -186,7 +198,8 @@ func (s *Source) add(strip camera.Shot) error {
 
 // locate returns the line at an encoder value, and the number of lines in the strips lost before it.
 func (s *Source) locate(encoder int64) (line, lost int64) {
-	lost, s.lost = s.lost*s.height, 0
+	lost = s.lost * s.height
+	s.lost = 0
 	if s.belt != nil {
 		line = s.odometer.line(encoder, s.belt.next+lost)
 		leeway := int64(s.cfg.MaxReverse) + s.height
@@ -201,7 +214,9 @@ func (s *Source) locate(encoder int64) (line, lost int64) {
 		s.odometer = odometer{cfg: s.cfg, value: encoder}
 		s.belt = &belt{tolerance: s.cfg.Tolerance, rows: map[int64]row{}}
 		s.finder = newFinder(s.cfg, encoder, lost)
-		s.anchor, s.causeEnd, line = encoder, math.MinInt64, 0
+		s.anchor = encoder
+		s.causeEnd = math.MinInt64
+		line = 0
 	}
 	if lost > 0 {
 		s.causeEnd = line
@@ -248,5 +263,6 @@ func (s *Source) flush(why error) {
 	for _, p := range s.finder.pending {
 		s.emit(p, why)
 	}
-	s.belt, s.finder = nil, nil
+	s.belt = nil
+	s.finder = nil
 }

@@ -43,7 +43,8 @@ func (l *line) outcomes(t *testing.T, from camera.Source) (words, reasons string
 		case errors.Is(err, io.EOF):
 			return strings.TrimSpace(words), reasons
 		case errors.Is(err, camera.ErrShot):
-			words, reasons = words+" -", reasons+err.Error()+"\n"
+			words = words + " -"
+			reasons = reasons + err.Error() + "\n"
 		case err != nil:
 			return "error", err.Error()
 		case i < 0:
@@ -124,7 +125,8 @@ func TestPositionsAreGivenUpAfterAResetOrReconnect(t *testing.T) {
 
 func TestEncoderThatCountsDownWithJitter(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 3).drive(0, 384)
-	l.cfg.CountsPerLine, l.cfg.Origin = -2.5, -58
+	l.cfg.CountsPerLine = -2.5
+	l.cfg.Origin = -58
 	shots := l.record()
 	for n, shot := range *shots {
 		*shot.Frame.Encoder = int64(n%2-40*n) & 0xffff
@@ -135,7 +137,9 @@ func TestEncoderThatCountsDownWithJitter(t *testing.T) {
 func TestInput(t *testing.T) {
 	l := noiseLine(scenario{input: true}, 1, 3)
 	l.expect(t, l.record(), "0 1 2", "") // sampled once a strip
-	l.perLine, l.cfg.Offset, l.cfg.Length = true, -1, length+1
+	l.perLine = true
+	l.cfg.Offset = -1
+	l.cfg.Length = length + 1
 	l.expect(t, l.record(), "0 1 2", "")
 	l.inputs[l.starts[1]+40], l.cfg.Holdoff = 0, 90 // a hole in the part
 	l.expect(t, l.record(), "0 1 2", "")
@@ -155,8 +159,10 @@ func TestLossThatCanHideAPulse(t *testing.T) {
 func TestLargePartBecomesOverlappingViews(t *testing.T) {
 	for limit := 20; limit < length; limit++ {
 		l := noiseLine(scenario{}, 1, 2)
-		l.cfg.MaxBytes, l.cfg.Overlap = limit*width, 10
-		src, runs := l.open(t, l.record()), map[string]bool{"": true}
+		l.cfg.MaxBytes = limit * width
+		l.cfg.Overlap = 10
+		src := l.open(t, l.record())
+		runs := map[string]bool{"": true}
 		for i, part := range l.parts {
 			for view, end := 1, 10; end < length; view++ {
 				shot, err := src.Next(t.Context())
@@ -164,7 +170,9 @@ func TestLargePartBecomesOverlappingViews(t *testing.T) {
 				from := bytes.Index(part, f.Image.Data.Bytes())
 				runs[f.RunID] = true
 				if err != nil || from < 0 || from/width > end-10 || f.Image.Height > limit || len(runs) != i+2 ||
-					f.Segments < uint32(view) || f.View != fmt.Sprint("top-", view) || *f.Encoder != int64(origin+(l.starts[i]+from/width)*counts) {
+					f.Segments < uint32(
+						view,
+					) || f.View != fmt.Sprint("top-", view) || *f.Encoder != int64(origin+(l.starts[i]+from/width)*counts) {
 					t.Fatalf("limit %d, part %d: %+v from byte %d, %v", limit, i, f, from, err)
 				}
 				end = from/width + f.Image.Height
@@ -176,7 +184,8 @@ func TestLargePartBecomesOverlappingViews(t *testing.T) {
 func TestWhatCannotWorkIsRefused(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 2)
 	shots := l.record()
-	(*shots)[0].Frame.Encoder, (*shots)[1].Frame.Image.PixelFormat = nil, inspection.BayerRG8
+	(*shots)[0].Frame.Encoder = nil
+	(*shots)[1].Frame.Image.PixelFormat = inspection.BayerRG8
 	l.expect(t, shots, "error", "no encoder value")
 	l.expect(t, shots, "error", "Bayer")
 	for want, cfg := range map[string]strips.Config{

@@ -13,7 +13,12 @@ import (
 // newShot begins the shot of the next part.
 func (s *Source) newShot() camera.Shot {
 	s.parts++
-	shot := camera.Shot{Name: fmt.Sprintf("part %d", s.parts), Due: s.last.Due, Live: s.last.Live, Frame: s.last.Frame}
+	shot := camera.Shot{
+		Name:  fmt.Sprintf("part %d", s.parts),
+		Due:   s.last.Due,
+		Live:  s.last.Live,
+		Frame: s.last.Frame,
+	}
 	shot.Frame.Encoder = nil
 	shot.Frame.Exposure = 0 // the last strip was exposed long after the part's trigger
 	return shot
@@ -53,7 +58,8 @@ func (s *Source) emit(p *part, why error) {
 		s.gap(shot, err)
 		return
 	}
-	length, overlap := p.to-p.from, int64(s.cfg.Overlap)
+	length := p.to - p.from
+	overlap := int64(s.cfg.Overlap)
 	limit := int64(s.cfg.MaxBytes / len(s.belt.rows[p.from].pixels))
 	if length <= limit {
 		shot.Frame.Image = s.image(p.from, length)
@@ -65,13 +71,16 @@ func (s *Source) emit(p *part, why error) {
 	shot.Frame.RunID = cmp.Or(shot.Frame.RunID, rand.Text()) // the node joins the views by it
 	shot.Frame.Segments = uint32(views)
 	for i := range views {
-		view, from, suffix := shot, p.from+i*(length-height)/(views-1), fmt.Sprintf("-%d", i+1)
+		view := shot
+		from := p.from + i*(length-height)/(views-1)
+		suffix := fmt.Sprintf("-%d", i+1)
 		view.Name += suffix
 		view.Frame.View = cmp.Or(shot.Frame.View, "view") + suffix
 		if view.Frame.Reference != "" {
 			view.Frame.Reference += suffix
 		}
-		view.Frame.Encoder, view.Frame.Image = s.position(from), s.image(from, height)
+		view.Frame.Encoder = s.position(from)
+		view.Frame.Image = s.image(from, height)
 		s.ready = append(s.ready, result{shot: view})
 	}
 }
@@ -85,7 +94,11 @@ func (s *Source) image(from, height int64) inspection.Image {
 		pixels = append(pixels, s.belt.rows[from+y].pixels...)
 	}
 	return inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: s.geometry.format, Width: s.geometry.width, Height: int(height),
-		Stride: stride, Data: inspection.NewBuffer(nil, pixels),
+		Format:      inspection.FormatRaw,
+		PixelFormat: s.geometry.format,
+		Width:       s.geometry.width,
+		Height:      int(height),
+		Stride:      stride,
+		Data:        inspection.NewBuffer(nil, pixels),
 	}
 }

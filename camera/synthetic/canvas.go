@@ -11,8 +11,14 @@ type canvas struct {
 }
 
 func newCanvas(width, height, border int) *canvas {
-	w, h := width+2*border, height+2*border
-	return &canvas{width: w, height: h, border: border, pix: make([]byte, w*h)}
+	w := width + 2*border
+	h := height + 2*border
+	return &canvas{
+		width:  w,
+		height: h,
+		border: border,
+		pix:    make([]byte, w*h),
+	}
 }
 
 func (c *canvas) origin() point { return point{-c.border * unit, -c.border * unit} }
@@ -54,7 +60,8 @@ func (c *canvas) replaceShortRuns(v byte, limit int) {
 	// Columns are followed row by row, in the order of memory.
 	starts := make([]int, c.width) // the row in which each column's run began
 	for y := 1; y < c.height; y++ {
-		above, row := c.pix[(y-1)*c.width:][:c.width], c.pix[y*c.width:][:c.width]
+		above := c.pix[(y-1)*c.width:][:c.width]
+		row := c.pix[y*c.width:][:c.width]
 		for x, p := range row {
 			switch {
 			case p == above[x]:

@@ -13,7 +13,9 @@ const (
 )
 
 // Classes lists all classes in label order.
-func Classes() []string { return []string{Open, Short, Mousebite, Spur, Copper, PinHole} }
+func Classes() []string {
+	return []string{Open, Short, Mousebite, Spur, Copper, PinHole}
+}
 
 // Defect is one planted defect.
 type Defect struct {
@@ -69,7 +71,9 @@ func (b *board) accept(class string, value byte, stroke []shape) (image.Rectangl
 	var reach image.Rectangle
 	for _, s := range stroke {
 		lo, hi := s.bounds()
-		reach = reach.Union(image.Rect(floorDiv(lo.x, unit), floorDiv(lo.y, unit), floorDiv(hi.x, unit)+1, floorDiv(hi.y, unit)+1))
+		reach = reach.Union(
+			image.Rect(floorDiv(lo.x, unit), floorDiv(lo.y, unit), floorDiv(hi.x, unit)+1, floorDiv(hi.y, unit)+1),
+		)
 	}
 	area := reach.Inset(-12).Intersect(b.picture)
 	if area.Empty() || b.overlaps(reach) {

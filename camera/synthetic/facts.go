@@ -41,7 +41,10 @@ func measure(im *image.Gray) inspection.ImageFacts {
 	n := float64(inner.Dx() * inner.Dy())
 	mean := sum / n
 	return inspection.ImageFacts{
-		Width: im.Rect.Dx(), Height: im.Rect.Dy(),
-		Mean: mean, Contrast: math.Sqrt(max(squares/n-mean*mean, 0)), Sharpness: laplacianSquares / n,
+		Width:     im.Rect.Dx(),
+		Height:    im.Rect.Dy(),
+		Mean:      mean,
+		Contrast:  math.Sqrt(max(squares/n-mean*mean, 0)),
+		Sharpness: laplacianSquares / n,
 	}
 }

@@ -26,12 +26,15 @@ func (l *layout) compose() {
 	switch l.pour {
 	case 1:
 		for range times(l.between(1, 3)) {
-			a, w, h := l.place(), l.px(100, 240), l.px(100, 240)
+			a := l.place()
+			w := l.px(100, 240)
+			h := l.px(100, 240)
 			l.pours = append(l.pours, chamfered(a, w, h, l.px(0, 60)))
 		}
 	case 2:
 		edge := l.px(-20, 60) // negative: the pour runs out of the image
-		w, h := l.width*unit/2, l.height*unit/2
+		w := l.width * unit / 2
+		h := l.height * unit / 2
 		l.pours = append(l.pours, chamfered(point{w, h}, w-edge, h-edge, l.px(0, 100)))
 	}
 }
@@ -50,8 +53,14 @@ func chamfered(c point, w, h, cut int) shape {
 		return rectangle(c, w, h, 0)
 	}
 	return shape{pts: []point{
-		{c.x - w + cut, c.y - h}, {c.x + w - cut, c.y - h}, {c.x + w, c.y - h + cut}, {c.x + w, c.y + h - cut},
-		{c.x + w - cut, c.y + h}, {c.x - w + cut, c.y + h}, {c.x - w, c.y + h - cut}, {c.x - w, c.y - h + cut},
+		{c.x - w + cut, c.y - h},
+		{c.x + w - cut, c.y - h},
+		{c.x + w, c.y - h + cut},
+		{c.x + w, c.y + h - cut},
+		{c.x + w - cut, c.y + h},
+		{c.x - w + cut, c.y + h},
+		{c.x - w, c.y + h - cut},
+		{c.x - w, c.y - h + cut},
 	}}
 }
 
@@ -121,7 +130,8 @@ func (l *layout) largePad() {
 		high = r * l.between(40, 160) / 100
 		s = rectangle(c, wide, high, l.px(0, 12))
 	default:
-		wide, high = r*l.between(60, 200)/100, r/2
+		wide = r * l.between(60, 200) / 100
+		high = r / 2
 		s = rectangle(c, wide, high, r/2)
 	}
 	if !l.claim(0, withNet(l.newNet(0), s)...) {
@@ -143,7 +153,8 @@ func (l *layout) padRow() {
 	half := min(l.traceWidth()*l.between(50, 90)/100, 14*unit)
 	length := half * l.between(200, 450) / 100
 	pitch := 2*half + l.gap + l.px(0, 8)
-	n, dir := l.between(4, 11), 4*l.below(4)
+	n := l.between(4, 11)
+	dir := 4 * l.below(4)
 	start := l.place()
 	rounding := half * l.below(3) / 2
 	sides := l.between(1, 2)
@@ -169,7 +180,8 @@ func (l *layout) padRow() {
 
 // bus is a bundle of parallel traces that turns together; its ends leave the image or stop in pads.
 func (l *layout) bus() {
-	n, w := l.between(2, 8), l.traceWidth()
+	n := l.between(2, 8)
+	w := l.traceWidth()
 	radius := w / 2
 	padded := l.chance(60)
 	pad := radius + l.px(2, 6)
@@ -177,7 +189,8 @@ func (l *layout) bus() {
 	if padded {
 		pitch = radius + l.gap + pad + unit
 	}
-	start, dir := l.place(), 2*l.below(8)
+	start := l.place()
+	dir := 2 * l.below(8)
 	if l.chance(65) {
 		start, dir = l.fromEdge(n * pitch)
 	}
@@ -230,7 +243,9 @@ func (l *layout) fromEdge(out int) (point, int) {
 // link is a pad, a trace and a pad.
 func (l *layout) link() {
 	w := l.traceWidth()
-	c, r, net := l.place(), max(l.padRadius(), w/2+2*unit), l.newNet(0)
+	c := l.place()
+	r := max(l.padRadius(), w/2+2*unit)
+	net := l.newNet(0)
 	if !l.claim(0, withNet(net, l.pad(c, r))...) {
 		return
 	}

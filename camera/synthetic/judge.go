@@ -67,7 +67,8 @@ func (b *board) joins(before, after window, copper int, stroke []shape) bool {
 		return false
 	}
 	// The ends of the stroke lie in the two conductors.
-	from, to := stroke[0].pts[0], stroke[len(stroke)-1].pts[1]
+	from := stroke[0].pts[0]
+	to := stroke[len(stroke)-1].pts[1]
 	return b.conductor(from) != b.conductor(to)
 }
 

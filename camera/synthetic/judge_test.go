@@ -9,10 +9,13 @@ import (
 func handMade(t *testing.T) *board {
 	t.Helper()
 	l := &layout{style: style{gap: 8 * unit}, width: 200, height: 200, roots: []int32{0}}
-	l.across, l.down = 100+2*margin, 100+2*margin
+	l.across = 100 + 2*margin
+	l.down = 100 + 2*margin
 	l.owner = make([]int32, l.across*l.down)
 	at := func(x, y int) point { return point{x * unit, y * unit} }
-	u, line, pad := l.newNet(0), l.newNet(0), l.newNet(0)
+	u := l.newNet(0)
+	line := l.newNet(0)
+	pad := l.newNet(0)
 	for _, s := range [][]shape{
 		withNet(u, capsule(at(30, 30), at(120, 30), 5*unit), capsule(at(120, 30), at(120, 60), 5*unit), capsule(at(120, 60), at(30, 60), 5*unit)),
 		withNet(line, capsule(at(20, 90), at(180, 90), 5*unit)),

@@ -32,8 +32,14 @@ type layout struct {
 
 // newLayout draws a product's layout from its seed.
 func newLayout(seed uint64, width, height int) *layout {
-	l := &layout{random: newRandom(seed, streamLayout), width: width, height: height, roots: []int32{0}}
-	l.across, l.down = width/2+2*margin, height/2+2*margin
+	l := &layout{
+		random: newRandom(seed, streamLayout),
+		width:  width,
+		height: height,
+		roots:  []int32{0},
+	}
+	l.across = width/2 + 2*margin
+	l.down = height/2 + 2*margin
 	l.owner = make([]int32, l.across*l.down)
 	l.style = drawStyle(l.random)
 	l.compose()
@@ -53,21 +59,54 @@ func drawStyle(r random) style {
 	switch {
 	case kind < 35: // fine
 		w := r.between(5, 8)
-		s = style{traceMin: w, traceMax: w + r.between(0, 4), gap: r.between(8, 11), padMin: 6, padMax: 16,
-			large: r.between(1, 4), rows: r.between(3, 8), buses: r.between(6, 16), links: r.between(40, 80), small: r.between(30, 60)}
+		s = style{
+			traceMin: w,
+			traceMax: w + r.between(0, 4),
+			gap:      r.between(8, 11),
+			padMin:   6,
+			padMax:   16,
+			large:    r.between(1, 4),
+			rows:     r.between(3, 8),
+			buses:    r.between(6, 16),
+			links:    r.between(40, 80),
+			small:    r.between(30, 60),
+		}
 	case kind < 75: // medium
 		w := r.between(9, 16)
-		s = style{traceMin: w, traceMax: w + r.between(2, 14), gap: r.between(9, 14), padMin: 10, padMax: 28,
-			large: r.between(2, 7), rows: r.between(2, 6), buses: r.between(5, 12), links: r.between(25, 60), small: r.between(20, 40)}
+		s = style{
+			traceMin: w,
+			traceMax: w + r.between(2, 14),
+			gap:      r.between(9, 14),
+			padMin:   10,
+			padMax:   28,
+			large:    r.between(2, 7),
+			rows:     r.between(2, 6),
+			buses:    r.between(5, 12),
+			links:    r.between(25, 60),
+			small:    r.between(20, 40),
+		}
 	default: // coarse
 		w := r.between(16, 28)
-		s = style{traceMin: w, traceMax: w + r.between(8, 30), gap: r.between(11, 20), padMin: 18, padMax: 44,
-			large: r.between(4, 10), rows: r.between(1, 4), buses: r.between(4, 9), links: r.between(20, 40), small: r.between(12, 25)}
+		s = style{
+			traceMin: w,
+			traceMax: w + r.between(8, 30),
+			gap:      r.between(11, 20),
+			padMin:   18,
+			padMax:   44,
+			large:    r.between(4, 10),
+			rows:     r.between(1, 4),
+			buses:    r.between(4, 9),
+			links:    r.between(20, 40),
+			small:    r.between(12, 25),
+		}
 	}
 	s.holes = []int{0, 25, 60, 90}[r.below(4)]
 	s.pour = []int{0, 0, 1, 1, 2}[r.below(5)]
-	s.traceMin, s.traceMax = s.traceMin*unit, s.traceMax*unit
-	s.gap, s.padMin, s.padMax = s.gap*unit, s.padMin*unit, s.padMax*unit
+	s.traceMin = s.traceMin * unit
+	s.traceMax = s.traceMax * unit
+	s.gap = s.gap * unit
+	s.padMin = s.padMin * unit
+	s.padMax = s.padMax * unit
 	return s
 }
 
@@ -90,7 +129,9 @@ func (l *layout) padRadius() int { return l.between(l.padMin, l.padMax) }
 func (l *layout) place() point { return l.placeBy(l.random) }
 
 // placeBy draws the point from another generator: a board's choices must not touch those of its layout.
-func (l *layout) placeBy(r random) point { return point{r.px(0, l.width), r.px(0, l.height)} }
+func (l *layout) placeBy(r random) point {
+	return point{r.px(0, l.width), r.px(0, l.height)}
+}
 
 // inside says whether a point is in the image, with room to spare.
 func (l *layout) inside(p point, room int) bool {

@@ -56,7 +56,8 @@ func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
 		}
 		m.draw(picture, stroke, s.Seed)
 		m.Box = box
-		marks, taken = append(marks, m), append(taken, box)
+		marks = append(marks, m)
+		taken = append(taken, box)
 	}
 	return marks
 }
@@ -66,7 +67,9 @@ func (m Mark) fits(picture *image.Gray, stroke []shape, taken []image.Rectangle)
 	var reach image.Rectangle
 	for _, s := range stroke {
 		lo, hi := s.bounds()
-		reach = reach.Union(image.Rect(floorDiv(lo.x, unit), floorDiv(lo.y, unit), floorDiv(hi.x, unit)+1, floorDiv(hi.y, unit)+1))
+		reach = reach.Union(
+			image.Rect(floorDiv(lo.x, unit), floorDiv(lo.y, unit), floorDiv(hi.x, unit)+1, floorDiv(hi.y, unit)+1),
+		)
 	}
 	if !reach.In(picture.Rect.Inset(edgeRoom)) {
 		return reach, false
@@ -77,7 +80,9 @@ func (m Mark) fits(picture *image.Gray, stroke []shape, taken []image.Rectangle)
 			return box, false
 		}
 	}
-	copper, ground, grow := 0, 0, 0
+	copper := 0
+	ground := 0
+	grow := 0
 	if m.Kind == Dust {
 		grow = 4 * unit // it touches no conductor
 	}

@@ -16,7 +16,8 @@ func TestMarksAreHarmless(t *testing.T) {
 	kinds, clean := map[string]int{}, 0
 	for seed := range uint64(60) {
 		s := Default()
-		s.Product, s.Seed = seed%4, seed
+		s.Product = seed % 4
+		s.Seed = seed
 		without := render(t, s)
 		s.Marks = 3
 		with := render(t, s)
@@ -24,7 +25,13 @@ func TestMarksAreHarmless(t *testing.T) {
 			clean++
 		}
 		if len(with.Marks) > 3 || len(with.Defects) != len(without.Defects) {
-			t.Fatalf("seed %d: got %d marks and %d defects, want at most 3 and %d", seed, len(with.Marks), len(with.Defects), len(without.Defects))
+			t.Fatalf(
+				"seed %d: got %d marks and %d defects, want at most 3 and %d",
+				seed,
+				len(with.Marks),
+				len(with.Defects),
+				len(without.Defects),
+			)
 		}
 		var boxes []image.Rectangle
 		for _, d := range with.Defects {
@@ -37,7 +44,12 @@ func TestMarksAreHarmless(t *testing.T) {
 				for x := m.Box.Min.X; x < m.Box.Max.X; x++ {
 					if v := with.Test.GrayAt(x, y).Y; v != without.Test.GrayAt(x, y).Y {
 						if v < 64 || v > 224 {
-							t.Fatalf("seed %d: %s has a pixel of %d, want grey that a person tells from copper and ground", seed, m.Kind, v)
+							t.Fatalf(
+								"seed %d: %s has a pixel of %d, want grey that a person tells from copper and ground",
+								seed,
+								m.Kind,
+								v,
+							)
 						}
 						grey++
 						without.Test.SetGray(x, y, with.Test.GrayAt(x, y))

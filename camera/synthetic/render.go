@@ -31,7 +31,13 @@ type Spec struct {
 
 // Default is a 640x640 board, 3 to 12 defects, shifted by up to 2 px, with edges as ragged as those of real boards.
 func Default() Spec {
-	return Spec{Width: 640, Height: 640, Defects: -1, AlignPx: 2, EdgeNoise: 0.6}
+	return Spec{
+		Width:     640,
+		Height:    640,
+		Defects:   -1,
+		AlignPx:   2,
+		EdgeNoise: 0.6,
+	}
 }
 
 const (
@@ -52,7 +58,12 @@ func (s Spec) Validate() error {
 	case s.Height < minSide || s.Height > maxSide:
 		return fmt.Errorf("synthetic: Height is %d px; use %d to %d", s.Height, minSide, maxSide)
 	case s.Defects < anyDefects || s.Defects > maxDefects:
-		return fmt.Errorf("synthetic: Defects is %d; use 0 (a good board) to %d, or %d to let the seed choose", s.Defects, maxDefects, anyDefects)
+		return fmt.Errorf(
+			"synthetic: Defects is %d; use 0 (a good board) to %d, or %d to let the seed choose",
+			s.Defects,
+			maxDefects,
+			anyDefects,
+		)
 	case !(s.AlignPx >= 0 && s.AlignPx <= maxAlign): // also refuses NaN
 		return fmt.Errorf("synthetic: AlignPx is %v; use 0 to %d px", s.AlignPx, maxAlign)
 	case !(s.EdgeNoise >= 0 && s.EdgeNoise <= maxNoise):
@@ -78,24 +89,34 @@ func Render(s Spec) (Pair, error) {
 	if err := s.Validate(); err != nil {
 		return Pair{}, err
 	}
-	align, noise := int(math.Round(s.AlignPx*unit)), int(math.Round(s.EdgeNoise*perPx))
+	align := int(math.Round(s.AlignPx * unit))
+	noise := int(math.Round(s.EdgeNoise * perPx))
 	layout := newLayout(s.Product, s.Width, s.Height)
 	master := layout.draw(floorDiv(align+unit-1, unit) + boxSide)
-	scan := scanner{width: s.Width, height: s.Height, noise: noise, seed: mix(s.Product, 0, int(streamTemplateNoise))}
+	scan := scanner{
+		width:  s.Width,
+		height: s.Height,
+		noise:  noise,
+		seed:   mix(s.Product, 0, int(streamTemplateNoise)),
+	}
 	pair := Pair{Template: scan.scan(master)}
 
 	b := &board{
-		random: newRandom(s.Seed, streamBoard), layout: layout, master: master,
+		random:  newRandom(s.Seed, streamBoard),
+		layout:  layout,
+		master:  master,
 		picture: image.Rect(0, 0, s.Width, s.Height),
 	}
-	scan.shiftX, scan.shiftY = b.between(-align, align), b.between(-align, align)
+	scan.shiftX = b.between(-align, align)
+	scan.shiftY = b.between(-align, align)
 	classes, err := b.populate(s.Defects)
 	if err != nil {
 		return Pair{}, err
 	}
 	scan.seed = mix(s.Seed, 1, int(streamBoardNoise))
 	pair.Test = scan.scan(master)
-	pair.ShiftX, pair.ShiftY = float64(scan.shiftX)/unit, float64(scan.shiftY)/unit
+	pair.ShiftX = float64(scan.shiftX) / unit
+	pair.ShiftY = float64(scan.shiftY) / unit
 	shift := image.Pt(floorDiv(scan.shiftX+unit/2, unit), floorDiv(scan.shiftY+unit/2, unit))
 	for i, class := range classes {
 		pair.Defects = append(pair.Defects, Defect{Class: class, Box: b.taken[i].Add(shift).Intersect(b.picture)})
@@ -106,11 +127,17 @@ func Render(s Spec) (Pair, error) {
 
 // Template draws only the product's template: the same pixels as the Template of each of its boards.
 func Template(s Spec) (*image.Gray, error) {
-	s.Defects, s.AlignPx = 0, 0
+	s.Defects = 0
+	s.AlignPx = 0
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	scan := scanner{width: s.Width, height: s.Height, noise: int(math.Round(s.EdgeNoise * perPx)), seed: mix(s.Product, 0, int(streamTemplateNoise))}
+	scan := scanner{
+		width:  s.Width,
+		height: s.Height,
+		noise:  int(math.Round(s.EdgeNoise * perPx)),
+		seed:   mix(s.Product, 0, int(streamTemplateNoise)),
+	}
 	return scan.scan(newLayout(s.Product, s.Width, s.Height).draw(boxSide)), nil
 }
 
@@ -124,7 +151,8 @@ func (b *board) populate(want int) ([]string, error) {
 	var classes []string
 	full := [6]bool{} // classes for which no place was found
 	for len(classes) < want {
-		class, planted := b.below(len(full)), false
+		class := b.below(len(full))
+		planted := false
 		for k := range full {
 			c := (class + k) % len(full)
 			if full[c] {
@@ -141,7 +169,12 @@ func (b *board) populate(want int) ([]string, error) {
 		}
 	}
 	if len(classes) < want && !(chosen && len(classes) >= 3) {
-		return nil, fmt.Errorf("synthetic: Defects is %d, but this layout has room for %d; ask for fewer, use a larger image or another Product", want, len(classes))
+		return nil, fmt.Errorf(
+			"synthetic: Defects is %d, but this layout has room for %d; "+
+				"ask for fewer, use a larger image or another Product",
+			want,
+			len(classes),
+		)
 	}
 	return classes, nil
 }

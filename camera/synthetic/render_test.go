@@ -34,13 +34,22 @@ func digest(p Pair) string {
 // images change too.
 func TestSameSpecGivesSameBytes(t *testing.T) {
 	wide := Default()
-	wide.Width, wide.Height, wide.Product, wide.Seed, wide.Defects = 1001, 333, 9, 9, 7
+	wide.Width = 1001
+	wide.Height = 333
+	wide.Product = 9
+	wide.Seed = 9
+	wide.Defects = 7
 	clean := Default()
-	clean.Product, clean.Defects, clean.AlignPx, clean.EdgeNoise = 3, 0, 0, 0
+	clean.Product = 3
+	clean.Defects = 0
+	clean.AlignPx = 0
+	clean.EdgeNoise = 0
 	plain := Default()
-	plain.Product, plain.Seed = 1, 1
+	plain.Product = 1
+	plain.Seed = 1
 	demo := Default()
-	demo.Product, demo.Seed = SetDemo.productSeed(0), SetDemo.boardSeed(17)
+	demo.Product = SetDemo.productSeed(0)
+	demo.Seed = SetDemo.boardSeed(17)
 	for name, c := range map[string]struct {
 		spec Spec
 		want string
@@ -61,11 +70,13 @@ func TestSameSpecGivesSameBytes(t *testing.T) {
 
 func TestBoardsOfOneProductShareTheirTemplate(t *testing.T) {
 	s := Default()
-	s.Product, s.Seed = 5, 1
+	s.Product = 5
+	s.Seed = 1
 	one := render(t, s)
 	s.Seed = 2
 	two := render(t, s)
-	s.AlignPx, s.Defects = 0.5, 0
+	s.AlignPx = 0.5
+	s.Defects = 0
 	three := render(t, s)
 	alone, err := Template(s)
 	if err != nil {
@@ -89,16 +100,20 @@ func TestBoardsOfOneProductShareTheirTemplate(t *testing.T) {
 func TestDifferencesLieInBoxes(t *testing.T) {
 	for seed := range uint64(16) {
 		s := Default()
-		s.Product, s.Seed = 100+seed, 200+seed
+		s.Product = 100 + seed
+		s.Seed = 200 + seed
 		switch seed % 4 {
 		case 0:
-			s.EdgeNoise, s.AlignPx = 0, 0
+			s.EdgeNoise = 0
+			s.AlignPx = 0
 		case 1:
 			s.AlignPx = 16
 		}
 		p := render(t, s)
-		dx, dy := int(math.Round(p.ShiftX)), int(math.Round(p.ShiftY))
-		inBoxes, outside := make([]int, len(p.Defects)), 0
+		dx := int(math.Round(p.ShiftX))
+		dy := int(math.Round(p.ShiftY))
+		inBoxes := make([]int, len(p.Defects))
+		outside := 0
 		inner := p.Test.Rect.Inset(17)
 		for y := inner.Min.Y; y < inner.Max.Y; y++ {
 			for x := inner.Min.X; x < inner.Max.X; x++ {
@@ -148,7 +163,8 @@ func TestBoxes(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(30) {
 		s := Default()
-		s.Product, s.Seed = 300+seed, seed
+		s.Product = 300 + seed
+		s.Seed = seed
 		p := render(t, s)
 		if n := len(p.Defects); n < 3 || n > 12 {
 			t.Errorf("seed %d: %d defects, want 3 to 12", seed, n)
@@ -178,13 +194,17 @@ func TestBoxes(t *testing.T) {
 func TestAskedNumberOfDefects(t *testing.T) {
 	for _, want := range []int{0, 1, 6, 20} {
 		s := Default()
-		s.Product, s.Seed, s.Defects = 2, 2, want
+		s.Product = 2
+		s.Seed = 2
+		s.Defects = want
 		if got := len(render(t, s).Defects); got != want {
 			t.Errorf("Defects %d: got %d defects", want, got)
 		}
 	}
 	crowded := Default()
-	crowded.Width, crowded.Height, crowded.Defects = 128, 128, 500
+	crowded.Width = 128
+	crowded.Height = 128
+	crowded.Defects = 500
 	if _, err := Render(crowded); err == nil || !strings.Contains(err.Error(), "Defects") {
 		t.Errorf("500 defects on 128x128: got error %v, want one that names Defects", err)
 	}
@@ -192,7 +212,9 @@ func TestAskedNumberOfDefects(t *testing.T) {
 
 func TestLargePicture(t *testing.T) {
 	s := Default()
-	s.Width, s.Height, s.Defects = 2600, 1500, 40
+	s.Width = 2600
+	s.Height = 1500
+	s.Defects = 40
 	p := render(t, s)
 	if got, want := p.Test.Rect, image.Rect(0, 0, 2600, 1500); got != want {
 		t.Fatalf("size: got %v, want %v", got, want)

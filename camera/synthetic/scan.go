@@ -25,8 +25,10 @@ type scanner struct {
 // scan is linear in the area and keeps only one row of sums beside the image.
 func (s scanner) scan(c *canvas) *image.Gray {
 	out := image.NewGray(image.Rect(0, 0, s.width, s.height))
-	ix, fx := floorDiv(s.shiftX, unit), s.shiftX-floorDiv(s.shiftX, unit)*unit
-	iy, fy := floorDiv(s.shiftY, unit), s.shiftY-floorDiv(s.shiftY, unit)*unit
+	ix := floorDiv(s.shiftX, unit)
+	fx := s.shiftX - floorDiv(s.shiftX, unit)*unit
+	iy := floorDiv(s.shiftY, unit)
+	fy := s.shiftY - floorDiv(s.shiftY, unit)*unit
 	// One column of sums per master column that the box reaches: the box and, for the fraction, one more at the low
 	// end.
 	left := c.border - ix - boxSide/2 - 1
@@ -44,7 +46,9 @@ func (s scanner) scan(c *canvas) *image.Gray {
 func sumColumns(sums, pix []byte, stride int, fy uint64) {
 	for next := 0; next < len(sums); next += 8 {
 		x := min(next, len(sums)-8)
-		row := func(k int) uint64 { return binary.LittleEndian.Uint64(pix[k*stride+x:]) }
+		row := func(k int) uint64 {
+			return binary.LittleEndian.Uint64(pix[k*stride+x:])
+		}
 		binary.LittleEndian.PutUint64(sums[x:], fy*row(0)+unit*(row(1)+row(2)+row(3)+row(4))+(unit-fy)*row(5))
 	}
 }
@@ -56,7 +60,8 @@ func (s scanner) threshold(sums []byte, fx int32, y int, row []byte) {
 	for next := 0; next < len(row); next += 8 {
 		from := min(next, len(row)-8)
 		// Most runs of eight pixels are far from any edge.
-		a, b := binary.LittleEndian.Uint64(sums[from:]), binary.LittleEndian.Uint64(sums[from+boxSide:])
+		a := binary.LittleEndian.Uint64(sums[from:])
+		b := binary.LittleEndian.Uint64(sums[from+boxSide:])
 		if a == allCopper && b == allCopper {
 			continue
 		}
@@ -85,7 +90,10 @@ const wanderShift = 5
 // which makes the comb-like edges wherever the wander brings an edge near a pixel's middle.
 func (s scanner) disturbance(x, y int) int {
 	const side = 1 << wanderShift
-	lx, ly, tx, ty := x>>wanderShift, y>>wanderShift, x&(side-1), y&(side-1)
+	lx := x >> wanderShift
+	ly := y >> wanderShift
+	tx := x & (side - 1)
+	ty := y & (side - 1)
 	node := func(i, j int) int { return int(mix(s.seed, i, j)>>48) - 1<<15 }
 	top := node(lx, ly)*(side-tx) + node(lx+1, ly)*tx
 	bottom := node(lx, ly+1)*(side-tx) + node(lx+1, ly+1)*tx

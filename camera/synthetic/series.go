@@ -40,8 +40,11 @@ func (s Set) String() string {
 func (s Set) valid() bool { return s >= SetDemo && s <= SetTraining }
 
 // boardSeed and productSeed are the set's seeds; the product bit keeps the two kinds apart.
-func (s Set) boardSeed(i int) uint64   { return uint64(s)<<setShift | uint64(i) }
-func (s Set) productSeed(p int) uint64 { return uint64(s)<<setShift | productBit | uint64(p) }
+func (s Set) boardSeed(i int) uint64 { return uint64(s)<<setShift | uint64(i) }
+
+func (s Set) productSeed(p int) uint64 {
+	return uint64(s)<<setShift | productBit | uint64(p)
+}
 
 // SeriesConfig says which boards a line makes.
 type SeriesConfig struct {
@@ -63,7 +66,12 @@ type Flaws struct{ Defects, Marks int }
 
 // DefaultSeries is four products of a set, a quarter of the boards good, drawn as Default says.
 func DefaultSeries(set Set) SeriesConfig {
-	return SeriesConfig{Set: set, Products: 4, GoodPercent: 25, Spec: Default()}
+	return SeriesConfig{
+		Set:         set,
+		Products:    4,
+		GoodPercent: 25,
+		Spec:        Default(),
+	}
 }
 
 // Validate names the first field that is out of range, and what it may be.
@@ -107,22 +115,31 @@ func (s *Series) Board(i int) (Board, error) {
 	if i < 0 || int64(i) >= maxBoards {
 		return Board{}, fmt.Errorf("synthetic: board index is %d; use 0 to %d", i, int64(maxBoards)-1)
 	}
-	c, product := s.config, i%s.config.Products
+	c := s.config
+	product := i % s.config.Products
 	spec := c.Spec
-	spec.Product, spec.Seed = c.Set.productSeed(product), c.Set.boardSeed(i)
+	spec.Product = c.Set.productSeed(product)
+	spec.Seed = c.Set.boardSeed(i)
 	if newRandom(spec.Seed, streamSet).chance(c.GoodPercent) {
 		spec.Defects = 0
 	}
 	if len(c.Schedule) > 0 {
 		flaws := c.Schedule[i%len(c.Schedule)]
-		spec.Defects, spec.Marks, spec.exactMarks = flaws.Defects, flaws.Marks, true
+		spec.Defects = flaws.Defects
+		spec.Marks = flaws.Marks
+		spec.exactMarks = true
 	}
 	pair, err := Render(spec)
 	if err != nil {
 		return Board{}, fmt.Errorf("draw board %d of set %s: %w", i, c.Set, err)
 	}
 	serial := fmt.Sprintf("%s-%06d", strings.ToUpper(c.Set.String()), i)
-	return Board{Pair: pair, Serial: serial, View: "top", Reference: s.key(product)}, nil
+	return Board{
+		Pair:      pair,
+		Serial:    serial,
+		View:      "top",
+		Reference: s.key(product),
+	}, nil
 }
 
 // Products is the number of templates.
@@ -140,4 +157,6 @@ func (s *Series) Template(p int) (key string, picture *image.Gray, err error) {
 	return s.key(p), picture, err
 }
 
-func (s *Series) key(product int) string { return fmt.Sprintf("%s-p%02d", s.config.Set, product) }
+func (s *Series) key(product int) string {
+	return fmt.Sprintf("%s-p%02d", s.config.Set, product)
+}

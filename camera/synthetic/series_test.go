@@ -37,7 +37,8 @@ func TestSeedsOfSetsAreDisjoint(t *testing.T) {
 
 func TestSeries(t *testing.T) {
 	config := DefaultSeries(SetTest)
-	config.Products, config.GoodPercent = 3, 40
+	config.Products = 3
+	config.GoodPercent = 40
 	series, err := NewSeries(config)
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +54,8 @@ func TestSeries(t *testing.T) {
 	if len(templates) != 3 {
 		t.Fatalf("template keys: got %d different ones, want 3", len(templates))
 	}
-	serials, good := map[string]bool{}, 0
+	serials := map[string]bool{}
+	good := 0
 	for i := range 20 {
 		b, err := series.Board(i)
 		if err != nil {
@@ -118,7 +120,8 @@ func TestBadSeries(t *testing.T) {
 
 func TestEncodings(t *testing.T) {
 	s := Default()
-	s.Width, s.Height = 320, 200
+	s.Width = 320
+	s.Height = 200
 	p := render(t, s)
 	data, err := PNG(p.Test)
 	if err != nil {

@@ -35,7 +35,10 @@ func (s shape) bounds() (lo, hi point) {
 // span is the stretch of a horizontal line that is inside a convex figure; empty while lo > hi.
 type span struct{ lo, hi int }
 
-func (s *span) cover(lo, hi int) { s.lo, s.hi = min(s.lo, lo), max(s.hi, hi) }
+func (s *span) cover(lo, hi int) {
+	s.lo = min(s.lo, lo)
+	s.hi = max(s.hi, hi)
+}
 
 // edge widens the span by the place where the line y crosses from a to b.
 func (s *span) edge(a, b point, y int) {

@@ -29,7 +29,16 @@ func TestShapeRows(t *testing.T) {
 			for x := range 64 {
 				d := distance(s, float64(x*unit+unit/2), float64(y*unit+unit/2)) - float64(s.r+grow)
 				if math.Abs(d) > 3 && got[y][x] != (d < 0) { // the last three sixteenths are rounding
-					t.Fatalf("shape %d %+v grown %d: pixel (%d,%d) at %.1f from the outline: got inside=%v", n, s, grow, x, y, d, got[y][x])
+					t.Fatalf(
+						"shape %d %+v grown %d: pixel (%d,%d) at %.1f from the outline: got inside=%v",
+						n,
+						s,
+						grow,
+						x,
+						y,
+						d,
+						got[y][x],
+					)
 				}
 			}
 		}
@@ -38,10 +47,14 @@ func TestShapeRows(t *testing.T) {
 
 // distance of a place from the shape's polygon, 0 inside.
 func distance(s shape, x, y float64) float64 {
-	best, inside := math.Inf(1), len(s.pts) > 2
+	best := math.Inf(1)
+	inside := len(s.pts) > 2
 	for i, p := range s.pts {
 		q := s.pts[(i+1)%len(s.pts)]
-		px, py, dx, dy := float64(p.x), float64(p.y), float64(q.x-p.x), float64(q.y-p.y)
+		px := float64(p.x)
+		py := float64(p.y)
+		dx := float64(q.x - p.x)
+		dy := float64(q.y - p.y)
 		along := 0.0
 		if l := dx*dx + dy*dy; l > 0 {
 			along = min(1, max(0, ((x-px)*dx+(y-py)*dy)/l))
@@ -73,7 +86,8 @@ func TestOffsetKeepsDistance(t *testing.T) {
 		o := p.offset(d)
 		for i := range p.dirs {
 			a, b := p.pts[i], p.pts[i+1]
-			dx, dy := float64(b.x-a.x), float64(b.y-a.y)
+			dx := float64(b.x - a.x)
+			dy := float64(b.y - a.y)
 			for _, v := range []point{o.pts[i], o.pts[i+1]} {
 				got := (dx*float64(v.y-a.y) - dy*float64(v.x-a.x)) / math.Hypot(dx, dy)
 				if math.Abs(got-float64(d)) > 3 {
@@ -94,7 +108,8 @@ func TestScanShifts(t *testing.T) {
 		for i, v := range p.Pix {
 			if v == 0 {
 				n++
-				left, top = min(left, i%64), min(top, i/64)
+				left = min(left, i%64)
+				top = min(top, i/64)
 			}
 		}
 		return n, left, top
@@ -103,7 +118,17 @@ func TestScanShifts(t *testing.T) {
 	for _, px := range []int{-5, -1, 1, 4} {
 		n, left, top := count(px*unit, -px*unit)
 		if n != n0 || left-left0 != px || top-top0 != -px {
-			t.Errorf("shift by (%d,%d): got %d px from (%d,%d), want %d from (%d,%d)", px, -px, n, left, top, n0, left0+px, top0-px)
+			t.Errorf(
+				"shift by (%d,%d): got %d px from (%d,%d), want %d from (%d,%d)",
+				px,
+				-px,
+				n,
+				left,
+				top,
+				n0,
+				left0+px,
+				top0-px,
+			)
 		}
 	}
 	if left0 != 22 || top0 != 24 {

@@ -27,7 +27,12 @@ type SourceConfig struct {
 
 // DefaultSource is n boards of a set from the first on, as JPEG of quality 95.
 func DefaultSource(set Set, n int) SourceConfig {
-	return SourceConfig{Series: DefaultSeries(set), Boards: n, Format: inspection.FormatJPEG, Quality: 95}
+	return SourceConfig{
+		Series:  DefaultSeries(set),
+		Boards:  n,
+		Format:  inspection.FormatJPEG,
+		Quality: 95,
+	}
 }
 
 // Validate names the first field that is out of range, and what it may be.
@@ -36,7 +41,12 @@ func (c SourceConfig) Validate() error {
 	case c.First < 0 || int64(c.First) >= maxBoards:
 		return fmt.Errorf("synthetic: First is %d; use 0 to %d", c.First, int64(maxBoards)-1)
 	case c.Boards < 1 || int64(c.Boards) > maxBoards-int64(c.First):
-		return fmt.Errorf("synthetic: Boards is %d; use 1 to %d from board %d on", c.Boards, maxBoards-int64(c.First), c.First)
+		return fmt.Errorf(
+			"synthetic: Boards is %d; use 1 to %d from board %d on",
+			c.Boards,
+			maxBoards-int64(c.First),
+			c.First,
+		)
 	case c.Format != inspection.FormatJPEG && c.Format != inspection.FormatPNG:
 		return fmt.Errorf("synthetic: Format is %s; use jpeg or png", c.Format)
 	case c.Format == inspection.FormatJPEG && (c.Quality < 1 || c.Quality > 100):
@@ -66,7 +76,11 @@ func NewSource(config SourceConfig) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Source{config: config, series: series, truth: map[string]Pair{}}, nil
+	return &Source{
+		config: config,
+		series: series,
+		truth:  map[string]Pair{},
+	}, nil
 }
 
 // Series is the series of the boards, whose templates a recipe needs.
@@ -102,8 +116,15 @@ func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
 	return camera.Shot{
 		Name: board.Serial + "." + s.config.Format.String(),
 		Frame: inspection.Frame{
-			Serial: board.Serial, View: board.View, Reference: board.Reference,
-			Image: inspection.Image{Format: s.config.Format, Width: size.X, Height: size.Y, Data: inspection.NewBuffer(nil, data)},
+			Serial:    board.Serial,
+			View:      board.View,
+			Reference: board.Reference,
+			Image: inspection.Image{
+				Format: s.config.Format,
+				Width:  size.X,
+				Height: size.Y,
+				Data:   inspection.NewBuffer(nil, data),
+			},
 		},
 	}, nil
 }

@@ -18,8 +18,10 @@ import (
 func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 	for _, format := range []inspection.ImageFormat{inspection.FormatJPEG, inspection.FormatPNG} {
 		config := DefaultSource(SetTest, 5)
-		config.Format, config.First = format, 7
-		config.Series.Spec.Width, config.Series.Spec.Height = 320, 256
+		config.Format = format
+		config.First = 7
+		config.Series.Spec.Width = 320
+		config.Series.Spec.Height = 256
 		source, err := NewSource(config)
 		if err != nil {
 			t.Fatal(err)
@@ -40,8 +42,20 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := shot.Frame
-			if f.Serial != board.Serial || f.View != board.View || f.Reference != board.Reference || f.Image.Format != format {
-				t.Errorf("frame %d has serial %q, view %q, reference %q, format %s; want %q, %q, %q, %s", i, f.Serial, f.View, f.Reference, f.Image.Format, board.Serial, board.View, board.Reference, format)
+			if f.Serial != board.Serial || f.View != board.View || f.Reference != board.Reference ||
+				f.Image.Format != format {
+				t.Errorf(
+					"frame %d has serial %q, view %q, reference %q, format %s; want %q, %q, %q, %s",
+					i,
+					f.Serial,
+					f.View,
+					f.Reference,
+					f.Image.Format,
+					board.Serial,
+					board.View,
+					board.Reference,
+					format,
+				)
 			}
 			if err := f.Image.Validate(); err != nil {
 				t.Errorf("frame %d: %v", i, err)
@@ -76,7 +90,13 @@ func farthest(t *testing.T, im inspection.Image, want *image.Gray) int {
 		t.Fatal(err)
 	}
 	if got.Bounds() != want.Bounds() || im.Width != want.Rect.Dx() || im.Height != want.Rect.Dy() {
-		t.Fatalf("the image is %v, the frame says %d x %d, the board is %v", got.Bounds(), im.Width, im.Height, want.Bounds())
+		t.Fatalf(
+			"the image is %v, the frame says %d x %d, the board is %v",
+			got.Bounds(),
+			im.Width,
+			im.Height,
+			want.Bounds(),
+		)
 	}
 	worst := 0
 	for y := range want.Rect.Dy() {

@@ -30,7 +30,8 @@ func (r random) line(a, b point, radius int) []shape {
 // edge walks from a random place in a random direction to where copper ends (or, with inward, begins) and gives the
 // place and the direction (of 16) in which the walk crosses the edge.
 func (b *board) edge(inward bool) (at point, dir int, ok bool) {
-	at, dir = b.layout.placeBy(b.random), b.below(16)
+	at = b.layout.placeBy(b.random)
+	dir = b.below(16)
 	want := byte(1)
 	if inward {
 		want = 0
@@ -40,7 +41,8 @@ func (b *board) edge(inward bool) (at point, dir int, ok bool) {
 	}
 	seen := false
 	for range 120 {
-		x, y := floorDiv(at.x, unit), floorDiv(at.y, unit)
+		x := floorDiv(at.x, unit)
+		y := floorDiv(at.y, unit)
 		v := b.master.at(x, y)
 		if v == want {
 			seen = true
@@ -72,7 +74,8 @@ func (b *board) proposeOpen() []shape {
 	n := point{-dy * half / length, dx * half / length}
 	lean := b.between(-half, half) / 2
 	s := point{dx * lean / length, dy * lean / length}
-	a, z := point{c.x + n.x + s.x, c.y + n.y + s.y}, point{c.x - n.x - s.x, c.y - n.y - s.y}
+	a := point{c.x + n.x + s.x, c.y + n.y + s.y}
+	z := point{c.x - n.x - s.x, c.y - n.y - s.y}
 	radius := b.px(3, 5)
 	out := b.line(a, z, radius)
 	if b.chance(35) { // a wide gap: the same stroke once more, further along

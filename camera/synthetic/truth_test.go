@@ -21,7 +21,9 @@ func mapAreas(p *image.Gray) areaMap {
 		if m.labels[start] != 0 {
 			continue
 		}
-		label, size, extent := len(m.sizes), 0, image.Rectangle{}
+		label := len(m.sizes)
+		size := 0
+		extent := image.Rectangle{}
 		m.labels[start] = label
 		for todo := []int{start}; len(todo) > 0; {
 			i := todo[len(todo)-1]
@@ -36,7 +38,8 @@ func mapAreas(p *image.Gray) areaMap {
 				}
 			}
 		}
-		m.sizes, m.extents = append(m.sizes, size), append(m.extents, extent)
+		m.sizes = append(m.sizes, size)
+		m.extents = append(m.extents, extent)
 		if p.Pix[start] == 0 {
 			m.copper++
 		} else {
@@ -55,7 +58,8 @@ func torn(whole, pieces areaMap, box image.Rectangle) bool {
 	for y := box.Min.Y; y < box.Max.Y; y++ {
 		for x := box.Min.X; x < box.Max.X; x++ {
 			i := y*whole.picture.Stride + x
-			a, b := whole.labels[i], pieces.labels[i]
+			a := whole.labels[i]
+			b := pieces.labels[i]
 			if whole.picture.Pix[i] != 0 || pieces.picture.Pix[i] != 0 || pieces.sizes[b] < fringe {
 				continue
 			}
@@ -92,24 +96,42 @@ func TestDefectsDoWhatTheirClassSays(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(90) {
 		s := Default()
-		s.Product, s.Seed, s.Defects, s.AlignPx = 500+seed/3, 700+seed, 1, 0
+		s.Product = 500 + seed/3
+		s.Seed = 700 + seed
+		s.Defects = 1
+		s.AlignPx = 0
 		if seed%2 == 0 {
 			s.EdgeNoise = 0
 		}
 		p := render(t, s)
 		d := p.Defects[0]
 		seen[d.Class]++
-		before, after := mapAreas(p.Template), mapAreas(p.Test)
+		before := mapAreas(p.Template)
+		after := mapAreas(p.Test)
 		if s.EdgeNoise == 0 {
 			if got, want := after.copper-before.copper, copperChange[d.Class]; got != want {
-				t.Errorf("seed %d: %s at %v changes the number of copper areas by %d, want %d", seed, d.Class, d.Box, got, want)
+				t.Errorf(
+					"seed %d: %s at %v changes the number of copper areas by %d, want %d",
+					seed,
+					d.Class,
+					d.Box,
+					got,
+					want,
+				)
 			}
 			want := 0
 			if d.Class == PinHole {
 				want = 1
 			}
 			if got := after.ground - before.ground; got != want && d.Class != Open && d.Class != Short {
-				t.Errorf("seed %d: %s at %v changes the number of ground areas by %d, want %d", seed, d.Class, d.Box, got, want)
+				t.Errorf(
+					"seed %d: %s at %v changes the number of ground areas by %d, want %d",
+					seed,
+					d.Class,
+					d.Box,
+					got,
+					want,
+				)
 			}
 		}
 		for what, c := range map[string]struct{ got, want bool }{
@@ -139,7 +161,8 @@ func checkPolarity(t *testing.T, p Pair, d Defect) {
 	added, removed := 0, 0
 	for y := d.Box.Min.Y; y < d.Box.Max.Y; y++ {
 		for x := d.Box.Min.X; x < d.Box.Max.X; x++ {
-			was, is := p.Template.GrayAt(x, y).Y, p.Test.GrayAt(x, y).Y
+			was := p.Template.GrayAt(x, y).Y
+			is := p.Test.GrayAt(x, y).Y
 			if was > is {
 				added++
 			} else if was < is {

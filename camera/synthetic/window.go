@@ -83,8 +83,10 @@ func (w window) pieces(v byte) (labels []int32, sizes []int) {
 
 // runAt returns the run of equal pixels around pixel i, within its row.
 func (w window) runAt(i int) (from, to int) {
-	first, other := i-i%w.area.Dx(), 1-w.copper[i]
-	from, to = first+bytes.LastIndexByte(w.copper[first:i], other)+1, first+w.area.Dx()
+	first := i - i%w.area.Dx()
+	other := 1 - w.copper[i]
+	from = first + bytes.LastIndexByte(w.copper[first:i], other) + 1
+	to = first + w.area.Dx()
 	if n := bytes.IndexByte(w.copper[i:to], other); n >= 0 {
 		to = i + n
 	}

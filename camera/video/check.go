@@ -23,7 +23,11 @@ func CheckImage(ctx context.Context, im inspection.Image) error {
 	stop := context.AfterFunc(ctx, decoder.Close)
 	defer stop()
 	decoder.Send(child.Message{
-		Kind: child.Image, Format: im.Format, Width: im.Width, Height: im.Height, Data: im.Data.Bytes(),
+		Kind:   child.Image,
+		Format: im.Format,
+		Width:  im.Width,
+		Height: im.Height,
+		Data:   im.Data.Bytes(),
 	})
 	m, err := decoder.Receive(ctx)
 	if m.Kind == child.Failed && im.Format == inspection.FormatJPEG {

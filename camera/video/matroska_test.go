@@ -42,16 +42,38 @@ func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 		t.Fatal(err)
 	}
 	length := float64((times[len(times)-1] + 40*time.Millisecond) / time.Millisecond)
-	head := element(0x1A45DFA3, element(0x4282, []byte("matroska")), element(0x4287, number(4)), element(0x4285, number(2)))
+	head := element(
+		0x1A45DFA3,
+		element(0x4282, []byte("matroska")),
+		element(0x4287, number(4)),
+		element(0x4285, number(2)),
+	)
 	segment := bytes.Join([][]byte{
-		element(0x1549A966, element(0x2AD7B1, number(1e6)), element(0x4489, number(math.Float64bits(length))), element(0x4D80, []byte("t")), element(0x5741, []byte("t"))),
-		element(0x1654AE6B, element(0xAE, element(0xD7, number(1)), element(0x73C5, number(1)), element(0x83, number(1)), element(0x86, []byte("V_MJPEG")),
-			element(0x23E383, number(40e6)), // the rate that the recorder was set to
-			element(0xE0, element(0xB0, number(videotest.Width)), element(0xBA, number(videotest.Height))))),
+		element(
+			0x1549A966,
+			element(0x2AD7B1, number(1e6)),
+			element(0x4489, number(math.Float64bits(length))),
+			element(0x4D80, []byte("t")),
+			element(0x5741, []byte("t")),
+		),
+		element(
+			0x1654AE6B,
+			element(
+				0xAE,
+				element(0xD7, number(1)),
+				element(0x73C5, number(1)),
+				element(0x83, number(1)),
+				element(0x86, []byte("V_MJPEG")),
+				element(0x23E383, number(40e6)), // the rate that the recorder was set to
+				element(0xE0, element(0xB0, number(videotest.Width)), element(0xBA, number(videotest.Height))),
+			),
+		),
 	}, nil)
 	for _, at := range times {
 		block := append([]byte{0x81, 0, 0, 0x80}, frame.Bytes()...)
-		segment = append(segment, element(0x1F43B675, element(0xE7, number(uint64(at/time.Millisecond))), element(0xA3, block))...)
+		segment = append(
+			segment,
+			element(0x1F43B675, element(0xE7, number(uint64(at/time.Millisecond))), element(0xA3, block))...)
 		ends = append(ends, len(head)+12+len(segment))
 	}
 	return append(head, element(0x18538067, segment)...), ends
@@ -81,7 +103,14 @@ func TestAVideoOfATriggeredCameraIsWhole(t *testing.T) {
 			}
 			good, bad := count(t, open(t, Config{Path: path}))
 			if want := frames != shots; good != frames || (len(bad) == 1) != want {
-				t.Errorf("%s, %d of %d frames: %d came with errors %v; want one error only where some are missing", name, frames, shots, good, bad)
+				t.Errorf(
+					"%s, %d of %d frames: %d came with errors %v; want one error only where some are missing",
+					name,
+					frames,
+					shots,
+					good,
+					bad,
+				)
 			}
 		}
 	}

@@ -45,8 +45,11 @@ func (s *Source) start(ctx context.Context) (err error) {
 	c := s.config
 	s.skip = s.read
 	s.decoder, err = child.Start(ctx, child.Request{
-		Task: child.ReadFile, Path: []byte(c.Path), MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
-		Matrix: c.Matrix, Range: c.Range,
+		Task:     child.ReadFile,
+		Path:     []byte(c.Path),
+		MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
+		Matrix:   c.Matrix,
+		Range:    c.Range,
 	})
 	return err
 }
@@ -70,7 +73,10 @@ func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
 		if ctx.Err() != nil {
 			return camera.Shot{}, ctx.Err()
 		}
-		m = child.Message{Kind: child.End, Text: fmt.Sprintf("the rest of the file cannot be read: %v; convert it", err)}
+		m = child.Message{
+			Kind: child.End,
+			Text: fmt.Sprintf("the rest of the file cannot be read: %v; convert it", err),
+		}
 	}
 	if s.ended = m.Kind == child.End; s.ended && m.Text == "" {
 		return camera.Shot{}, io.EOF
@@ -97,7 +103,8 @@ func (s *Source) receive(ctx context.Context) (child.Message, error) {
 		}
 		switch m, err := s.decoder.Receive(ctx); {
 		case errors.Is(err, child.ErrStopped) && s.crashedAt != s.read+1:
-			s.decoder, s.crashedAt = nil, s.read+1
+			s.decoder = nil
+			s.crashedAt = s.read + 1
 		case err == nil && s.skip > 0:
 			s.skip--
 		default:

@@ -125,11 +125,13 @@ func TestColoursFollowTheMatrixAndRange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		luma, gain := (y-16)*255/219.0, 255/224.0
+		luma := (y - 16) * 255 / 219.0
+		gain := 255 / 224.0
 		if c.full {
 			luma, gain = y, 1
 		}
-		r, b := luma+2*(1-c.kr)*(v-128)*gain, luma+2*(1-c.kb)*(u-128)*gain
+		r := luma + 2*(1-c.kr)*(v-128)*gain
+		b := luma + 2*(1-c.kb)*(u-128)*gain
 		want := [3]float64{b, (luma - c.kr*r - c.kb*b) / (1 - c.kr - c.kb), r}
 		for i, got := range shot.Frame.Image.Data.Bytes() {
 			if math.Abs(float64(got)-want[i%3]) > 1 {
@@ -175,7 +177,12 @@ func TestADecoderThatAlwaysCrashesEndsTheFileWithAGap(t *testing.T) {
 	child.Write(&ready, child.Message{Kind: child.Ready})
 	path := write(t, "ready", ready.Bytes())
 	t.Setenv(child.PathVariable, write(t, "crash", []byte("#!/bin/sh\ncat '"+path+"'; echo boom >&2; exit 3")))
-	if _, gaps := readAll(t, open(t, Config{Path: path}), true); len(gaps) != 1 || !strings.Contains(gaps[0].Error(), "boom") {
+	if _, gaps := readAll(
+		t,
+		open(t, Config{Path: path}),
+		true,
+	); len(gaps) != 1 ||
+		!strings.Contains(gaps[0].Error(), "boom") {
 		t.Errorf("gaps %v, want one with the cause", gaps)
 	}
 }
@@ -188,7 +195,8 @@ func TestFilesThatCannotBeRead(t *testing.T) {
 		}
 	}
 	refused(Config{Path: write(t, "x.avi", bytes.Repeat([]byte("text "), 1000))}, inspection.ErrImage, "ffmpeg -i")
-	path, size := videotest.Encode(t, "GBK \xb0\xe5.avi", 1, mjpeg), int64(3*videotest.Width*videotest.Height)
+	path := videotest.Encode(t, "GBK \xb0\xe5.avi", 1, mjpeg)
+	size := int64(3 * videotest.Width * videotest.Height)
 	refused(Config{Path: path, MaxBytes: size - 1}, inspection.ErrImageTooLarge, "160 x 128")
 	shot, err := open(t, Config{Path: path, MaxBytes: size, NoSerial: true}).Next(t.Context())
 	if err != nil || shot.Frame.Serial != "" {

@@ -47,7 +47,12 @@ func (c UVCConfig) Validate() error {
 	case !slices.Contains([]string{"", "mjpeg", "yuyv"}, c.Format):
 		return fmt.Errorf("%w: format is %q: use mjpeg or yuyv", inspection.ErrInvalid, c.Format)
 	case min(c.Width, c.Height) < 0 || (c.Width == 0) != (c.Height == 0):
-		return fmt.Errorf("%w: width is %d and height %d: set both, or neither", inspection.ErrInvalid, c.Width, c.Height)
+		return fmt.Errorf(
+			"%w: width is %d and height %d: set both, or neither",
+			inspection.ErrInvalid,
+			c.Width,
+			c.Height,
+		)
 	case !(c.FPS >= 0 && c.FPS <= 10000):
 		return fmt.Errorf("%w: fps is %v: use 0 to 10000", inspection.ErrInvalid, c.FPS)
 	case c.Timeout < 0 || c.MaxBytes < 0:
@@ -74,7 +79,8 @@ func OpenUVC(config UVCConfig, log *slog.Logger) (*UVC, error) {
 		return nil, fmt.Errorf("%w: USB cameras need Linux: let the camera's software write to a watched folder",
 			inspection.ErrUnavailable)
 	}
-	config.Name, config.Timeout = cmp.Or(config.Name, config.Device), cmp.Or(config.Timeout, 5*time.Second)
+	config.Name = cmp.Or(config.Name, config.Device)
+	config.Timeout = cmp.Or(config.Timeout, 5*time.Second)
 	u := &UVC{config: config, queue: camera.NewQueue(config.Name, 16, log)}
 	u.Reconnecting = camera.NewReconnecting(u.queue, u.session)
 	return u, nil
@@ -86,8 +92,15 @@ func (u *UVC) session(ctx context.Context) error {
 		return fmt.Errorf("%s is not connected: plug it in; `assay cameras` lists the devices", c.Device)
 	}
 	capture, err := child.Start(ctx, child.Request{
-		Task: child.Capture, Path: []byte(c.Device), MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
-		Matrix: c.Matrix, Range: c.Range, Format: c.Format, Width: c.Width, Height: c.Height, FPS: c.FPS,
+		Task:     child.Capture,
+		Path:     []byte(c.Device),
+		MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
+		Matrix:   c.Matrix,
+		Range:    c.Range,
+		Format:   c.Format,
+		Width:    c.Width,
+		Height:   c.Height,
+		FPS:      c.FPS,
 	})
 	if err != nil {
 		return camera.RetryLater{Err: err, After: 3 * time.Second}
@@ -98,7 +111,10 @@ func (u *UVC) session(ctx context.Context) error {
 		m, err := capture.Receive(waiting)
 		cancel()
 		if errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("no frame for %v: plug the camera in again, or raise timeout if it is triggered", c.Timeout)
+			return fmt.Errorf(
+				"no frame for %v: plug the camera in again, or raise timeout if it is triggered",
+				c.Timeout,
+			)
 		} else if err != nil {
 			return err
 		}
@@ -150,7 +166,10 @@ func devicesUnder(root string) []UVCDevice {
 	dirs, _ := filepath.Glob(filepath.Join(root, "sys/class/video4linux/video*"))
 	for _, dir := range dirs {
 		if node := filepath.Base(dir); read(dir, "index") == "0" { // a camera's second node carries metadata
-			devices = append(devices, UVCDevice{cmp.Or(ports[node], filepath.Join(root, "dev", node)), read(dir, "name")})
+			devices = append(
+				devices,
+				UVCDevice{cmp.Or(ports[node], filepath.Join(root, "dev", node)), read(dir, "name")},
+			)
 		}
 	}
 	return devices

@@ -19,7 +19,8 @@ import (
 
 func openUVC(t *testing.T, config UVCConfig) *UVC {
 	t.Helper()
-	config.Name, config.Timeout = "top", time.Minute
+	config.Name = "top"
+	config.Timeout = time.Minute
 	u, err := OpenUVC(config, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +51,8 @@ func TestUVCReportsEveryFrameAndComesBack(t *testing.T) {
 		t.Skip("compiles a fake driver")
 	}
 	driver := filepath.Join(t.TempDir(), "fake.so")
-	if out, err := exec.Command("gcc", "-shared", "-fPIC", "-o", driver, "testdata/fake_v4l2.c").CombinedOutput(); err != nil {
+	if out, err := exec.Command("gcc", "-shared", "-fPIC", "-o", driver, "testdata/fake_v4l2.c").
+		CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Setenv("LD_PRELOAD", driver)
@@ -73,7 +75,15 @@ func TestUVCReportsEveryFrameAndComesBack(t *testing.T) {
 					t.Fatalf("%s, shot %d: %v, want a gap: %s", format, i, err, gap)
 				}
 			case err != nil || !bytes.Equal(got, c.want) || time.Since(shot.Due) < 4*time.Second:
-				t.Fatalf("%s, shot %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago", format, i, err, got, shot.Due, c.want)
+				t.Fatalf(
+					"%s, shot %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago",
+					format,
+					i,
+					err,
+					got,
+					shot.Due,
+					c.want,
+				)
 			}
 		}
 		u.Close()
@@ -91,7 +101,15 @@ func TestUVCDevicesAreNamedByPort(t *testing.T) {
 	port := root + "/dev/v4l/by-path/usb-0:1:1.0-video-index0"
 	os.MkdirAll(filepath.Dir(port), 0o755)
 	os.Symlink("../../video0", port)
-	if got, want := devicesUnder(root), []UVCDevice{{port, "C920"}, {root + "/dev/video2", "C920"}}; !slices.Equal(got, want) {
+	if got, want := devicesUnder(
+		root,
+	), []UVCDevice{
+		{port, "C920"},
+		{root + "/dev/video2", "C920"},
+	}; !slices.Equal(
+		got,
+		want,
+	) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

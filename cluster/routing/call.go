@@ -43,14 +43,21 @@ func dial(t cluster.Transport, to cluster.Member) (peer, error) {
 	return connection{conn}, nil
 }
 
-func (c connection) judge(ctx context.Context, job inspection.Job, reserve time.Duration, ask bool) (r reply, err error) {
+func (c connection) judge(
+	ctx context.Context,
+	job inspection.Job,
+	reserve time.Duration,
+	ask bool,
+) (r reply, err error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	call, err := assayv1.NewPeerServiceClient(c).Judge(proto.WithProtocol(ctx, inspection.Protocol))
 	if err != nil {
 		return r, err
 	}
-	up := &proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, reserve)}}}
+	up := &proto.Upstream{
+		Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, reserve)}},
+	}
 	if !ask {
 		up.Image = job.Frame.Image.Data
 	}
@@ -62,8 +69,10 @@ func (c connection) judge(ctx context.Context, job inspection.Job, reserve time.
 		return r, err
 	}
 	r = reply{
-		refusal: inspection.Reason(answer.GetRefusal().GetReason()), detail: answer.GetRefusal().GetDetail(),
-		next: proto.ToForecast(answer.GetForecast()), took: proto.ToDuration(answer.GetTook()),
+		refusal: inspection.Reason(answer.GetRefusal().GetReason()),
+		detail:  answer.GetRefusal().GetDetail(),
+		next:    proto.ToForecast(answer.GetForecast()),
+		took:    proto.ToDuration(answer.GetTook()),
 	}
 	switch {
 	case ask || r.refusal != "":
@@ -78,8 +87,17 @@ func (c connection) judge(ctx context.Context, job inspection.Job, reserve time.
 // withLocalRefs gives a judgement this node's references: one digest may have several revisions.
 func withLocalRefs(j inspection.Judgement, job inspection.Job) (inspection.Judgement, error) {
 	if j.Recipe.Digest != job.Recipe.Digest || j.Model.Digest != job.Model.Digest {
-		return inspection.Judgement{}, fmt.Errorf("judged by recipe %.12s… and model %.12s…, asked for %.12s… and %.12s…", j.Recipe.Digest, j.Model.Digest, job.Recipe.Digest, job.Model.Digest)
+		return inspection.Judgement{}, fmt.Errorf(
+			"judged by recipe %.12s… and model %.12s…, asked for %.12s… and %.12s…",
+			j.Recipe.Digest,
+			j.Model.Digest,
+			job.Recipe.Digest,
+			job.Model.Digest,
+		)
 	}
-	j.Recipe, j.Model, j.At = job.Recipe.Ref(), job.Model, time.Now() // clocks differ too
+	// clocks differ too
+	j.Recipe = job.Recipe.Ref()
+	j.Model = job.Model
+	j.At = time.Now()
 	return j, nil
 }

@@ -87,7 +87,8 @@ func (p *peerState) quoteFor(k kind) *quote {
 // accepts reports whether the node would judge such a frame, by its metadata and its last refusal.
 func (p *peerState) accepts(job inspection.Job, q *quote) bool {
 	m := &p.member
-	return m.Protocol == inspection.Protocol && m.GRPC != "" && !m.Draining && m.Ready.Has(job) && !(q.refused && q.readyAtRefusal == m.Ready)
+	return m.Protocol == inspection.Protocol && m.GRPC != "" && !m.Draining && m.Ready.Has(job) &&
+		!(q.refused && q.readyAtRefusal == m.Ready)
 }
 
 // expectedLatency returns how much longer a frame takes there, because it is sent there and back.
@@ -116,9 +117,12 @@ func (p *peerState) forecast(q *quote, local inspection.Forecast, now time.Time)
 
 // recordForecast notes a forecast that came with an answer.
 func (p *peerState) recordForecast(q *quote, f inspection.Forecast, now time.Time) {
-	p.lastReply, p.silent = now, false
+	p.lastReply = now
+	p.silent = false
 	if f.Known() {
-		q.forecast, q.at, q.sent = f, now, p.sent
+		q.forecast = f
+		q.at = now
+		q.sent = p.sent
 	}
 }
 
@@ -126,6 +130,7 @@ func (p *peerState) recordForecast(q *quote, f inspection.Forecast, now time.Tim
 // before its metadata change; ready is what they were when the frame was sent.
 func (q *quote) recordRefusal(reason inspection.Reason, ready cluster.Ready) {
 	if reason == inspection.ReasonModelNotReady {
-		q.readyAtRefusal, q.refused = ready, true
+		q.readyAtRefusal = ready
+		q.refused = true
 	}
 }

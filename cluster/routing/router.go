@@ -65,13 +65,33 @@ const (
 
 // NewRouter returns a router over this node's engine. members returns the other nodes, see cluster.Membership.Members.
 // Close must be called when no frame is under way any more.
-func NewRouter(local Engine, members func() []cluster.Member, to cluster.Transport, log *slog.Logger, reg prometheus.Registerer) *Router {
+func NewRouter(
+	local Engine,
+	members func() []cluster.Member,
+	to cluster.Transport,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) *Router {
 	f := promauto.With(reg)
 	r := &Router{
-		local: local, members: members, log: log, peers: map[string]*peerState{},
-		dial:   func(m cluster.Member) (peer, error) { return dial(to, m) },
-		frames: f.NewCounterVec(prometheus.CounterOpts{Name: "assay_cluster_forwarded_total", Help: "Frames that were sent to another node, by what came of it."}, []string{"outcome"}),
-		silent: f.NewCounter(prometheus.CounterOpts{Name: "assay_cluster_silent_total", Help: "Frames that were begun here too because the node that had them fell silent."}),
+		local:   local,
+		members: members,
+		log:     log,
+		peers:   map[string]*peerState{},
+		dial:    func(m cluster.Member) (peer, error) { return dial(to, m) },
+		frames: f.NewCounterVec(
+			prometheus.CounterOpts{
+				Name: "assay_cluster_forwarded_total",
+				Help: "Frames that were sent to another node, by what came of it.",
+			},
+			[]string{"outcome"},
+		),
+		silent: f.NewCounter(
+			prometheus.CounterOpts{
+				Name: "assay_cluster_silent_total",
+				Help: "Frames that were begun here too because the node that had them fell silent.",
+			},
+		),
 	}
 	for _, outcome := range []string{judged, refused, broken, abandoned} {
 		r.frames.WithLabelValues(outcome)
@@ -105,7 +125,10 @@ func (r *Router) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	if !local.Known() {
 		return r.local.Inspect(ctx, job)
 	}
-	if t := r.choose(job, local); t != nil { //nolint:contextcheck // its probes outlive the frame and end with the router
+	if t := r.choose(
+		job,
+		local,
+	); t != nil { //nolint:contextcheck // its probes outlive the frame and end with the router
 		return r.send(ctx, job, t)
 	}
 	defer func() {
@@ -134,7 +157,9 @@ type route struct {
 
 // choose returns the route to a node that is done with a frame sooner than this one, or nil.
 func (r *Router) choose(job inspection.Job, local inspection.Forecast) (best *route) {
-	members, now, k := r.members(), time.Now(), kind{job.Recipe.Digest, job.Model.Digest}
+	members := r.members()
+	now := time.Now()
+	k := kind{job.Recipe.Digest, job.Model.Digest}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	least := r.backlog.done(local, now) - time.Duration(minGain*float64(local.Takes))
@@ -162,9 +187,18 @@ func (r *Router) choose(job inspection.Job, local inspection.Forecast) (best *ro
 			continue
 		}
 		drawn++
-		f, latency := p.forecast(q, local, now), q.expectedLatency(job, now)
+		f := p.forecast(q, local, now)
+		latency := q.expectedLatency(job, now)
 		if done := p.backlog.done(f, now) + latency; done < least {
-			least, best = done, &route{to: p, quote: q, ready: p.member.Ready, each: f.Each, expectedLatency: latency, done: done}
+			least = done
+			best = &route{
+				to:              p,
+				quote:           q,
+				ready:           p.member.Ready,
+				each:            f.Each,
+				expectedLatency: latency,
+				done:            done,
+			}
 		}
 	}
 	if best == nil {
@@ -181,7 +215,9 @@ func (r *Router) stateOf(m *cluster.Member, all []cluster.Member) *peerState {
 	p := r.peers[m.ID]
 	if p == nil {
 		for id := range r.peers {
-			if !slices.ContainsFunc(all, func(m cluster.Member) bool { return m.ID == id }) {
+			if !slices.ContainsFunc(all, func(m cluster.Member) bool {
+				return m.ID == id
+			}) {
 				_ = r.forget(id) // it is gone
 			}
 		}
@@ -219,8 +255,10 @@ func (r *Router) probe(p *peerState, q *quote, job inspection.Job, now time.Time
 	if r.closed || p.probing {
 		return
 	}
-	p.probing, p.lastProbe = true, now
-	conn, ready := p.conn, p.member.Ready
+	p.probing = true
+	p.lastProbe = now
+	conn := p.conn
+	ready := p.member.Ready
 	whole := r.local.Forecast(job)
 	job.Frame.Image.Data = nil
 	bare := r.local.Forecast(job)

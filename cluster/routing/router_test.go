@@ -55,13 +55,20 @@ func (n *fakeNode) counts() (frames, questions int) {
 }
 
 func (n *fakeNode) first() int {
-	return slices.IndexFunc(n.free, func(t time.Time) bool { return t.Equal(slices.MinFunc(n.free, time.Time.Compare)) })
+	return slices.IndexFunc(
+		n.free,
+		func(t time.Time) bool { return t.Equal(slices.MinFunc(n.free, time.Time.Compare)) },
+	)
 }
 
 func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return inspection.Forecast{Wait: max(time.Until(n.free[n.first()]), 0), Takes: n.takes, Each: n.takes / time.Duration(len(n.free))}
+	return inspection.Forecast{
+		Wait:  max(time.Until(n.free[n.first()]), 0),
+		Takes: n.takes,
+		Each:  n.takes / time.Duration(len(n.free)),
+	}
 }
 
 func (n *fakeNode) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
@@ -94,7 +101,9 @@ func (n *fakeNode) judge(ctx context.Context, job inspection.Job, _ time.Duratio
 		time.Sleep(n.way)
 	}
 	n.mu.Lock()
-	hangs, breaks, refuses := n.hangs, n.breaks, n.refuses
+	hangs := n.hangs
+	breaks := n.breaks
+	refuses := n.refuses
 	if ask {
 		n.questions++
 	} else if n.stuck > 0 {
@@ -142,7 +151,13 @@ func newFakes(local *fakeNode, nodes ...*fakeNode) *fakes {
 	var ready cluster.Ready
 	ready.Add(recipe.Digest, model.Digest)
 	for _, n := range nodes {
-		f.members = append(f.members, cluster.Member{Name: n.name, ID: n.name, GRPC: n.name, Protocol: inspection.Protocol, Ready: ready})
+		f.members = append(f.members, cluster.Member{
+			Name:     n.name,
+			ID:       n.name,
+			GRPC:     n.name,
+			Protocol: inspection.Protocol,
+			Ready:    ready,
+		})
 	}
 	f.Router = NewRouter(local, func() []cluster.Member { return f.members }, nil, slog.New(slog.DiscardHandler), f.reg)
 	f.dial = func(to cluster.Member) (peer, error) {
@@ -153,7 +168,11 @@ func newFakes(local *fakeNode, nodes ...*fakeNode) *fakes {
 }
 
 func job(budget time.Duration) inspection.Job {
-	j := inspection.Job{Recipe: recipe, Model: model, Frame: inspection.Frame{Attempt: 1, Image: inspection.Image{Data: inspection.NewBuffer(nil, []byte("image"))}}}
+	j := inspection.Job{
+		Recipe: recipe,
+		Model:  model,
+		Frame:  inspection.Frame{Attempt: 1, Image: inspection.Image{Data: inspection.NewBuffer(nil, []byte("image"))}},
+	}
 	if budget > 0 {
 		j.Deadline = time.Now().Add(budget)
 	}
@@ -361,7 +380,10 @@ func TestAFrameComesHomeWhereItIsNotJudged(t *testing.T) {
 			if after, _ := a.counts(); after-before != c.again {
 				t.Errorf("%s: got %d of three more frames, want %d", c.name, after-before, c.again)
 			}
-			a.set(func() { a.refuses, a.breaks = "", false })
+			a.set(func() {
+				a.refuses = ""
+				a.breaks = false
+			})
 			f.members[0].Ready.Add("another", "one")
 			f.busy(time.Hour)
 			go f.by(t, job(time.Minute))

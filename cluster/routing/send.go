@@ -23,7 +23,9 @@ type outcome struct {
 func (r *Router) send(ctx context.Context, job inspection.Job, t *route) (inspection.Judgement, error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	outcomes, open, here := make(chan outcome, 2), 0, false
+	outcomes := make(chan outcome, 2)
+	open := 0
+	here := false
 	begin := func(judge func() outcome) {
 		open++
 		image := job.Frame.Image.Data.Ref() // who is slower may need it after the answer
@@ -36,7 +38,10 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *route) (inspec
 		here = true
 		begin(func() outcome {
 			var j inspection.Judgement
-			err := inspection.Guard(func() (err error) { j, err = r.local.Inspect(ctx, job); return err })
+			err := inspection.Guard(func() (err error) {
+				j, err = r.local.Inspect(ctx, job)
+				return err
+			})
 			return outcome{j, err, true}
 		})
 	}
@@ -125,7 +130,8 @@ func (r *Router) call(ctx context.Context, job inspection.Job, t *route) outcome
 		return outcome{err: err}
 	}
 	t.to.recordForecast(t.quote, answer.next, now)
-	t.quote.latency, t.quote.latencyAt = max(now.Sub(start)-answer.took, 0), now
+	t.quote.latency = max(now.Sub(start)-answer.took, 0)
+	t.quote.latencyAt = now
 	if answer.refusal != "" {
 		r.frames.WithLabelValues(refused).Inc()
 		t.quote.recordRefusal(answer.refusal, t.ready)
@@ -137,8 +143,17 @@ func (r *Router) call(ctx context.Context, job inspection.Job, t *route) outcome
 }
 
 // judgeAt is peer.judge, with a panic treated like a broken connection.
-func (r *Router) judgeAt(ctx context.Context, p peer, job inspection.Job, reserve time.Duration, ask bool) (answer reply, err error) {
-	err = inspection.Guard(func() (err error) { answer, err = p.judge(ctx, job, reserve, ask); return err })
+func (r *Router) judgeAt(
+	ctx context.Context,
+	p peer,
+	job inspection.Job,
+	reserve time.Duration,
+	ask bool,
+) (answer reply, err error) {
+	err = inspection.Guard(func() (err error) {
+		answer, err = p.judge(ctx, job, reserve, ask)
+		return err
+	})
 	if stack := inspection.PanicStack(err); stack != "" {
 		r.log.Error("a call to another node panicked; please report it", "err", err, "stack", stack)
 	}

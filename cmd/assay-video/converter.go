@@ -80,7 +80,8 @@ func (c *converter) prepare(l layout) {
 	// Without these flags the result depends on the processor.
 	const exact = C.SWS_BILINEAR | C.SWS_ACCURATE_RND | C.SWS_FULL_CHR_H_INT | C.SWS_BITEXACT
 	from := C.enum_AVPixelFormat(l.format)
-	c.input, c.scaler = l, C.sws_getContext(l.width, l.height, from, l.width, l.height, to, exact, nil, nil, nil)
+	c.input = l
+	c.scaler = C.sws_getContext(l.width, l.height, from, l.width, l.height, to, exact, nil, nil, nil)
 	if c.scaler != nil {
 		table := C.sws_getCoefficients(l.matrix)
 		C.sws_setColorspaceDetails(c.scaler, table, l.fullRange, table, 1, 0, 1<<16, 1<<16)
@@ -102,8 +103,12 @@ func (c *converter) convert(f *C.AVFrame) child.Message {
 		return child.Message{Kind: child.Lost, Text: "the pixel format is not supported: encode as yuv420p"}
 	}
 	m := child.Message{
-		Kind: child.Image, Format: inspection.FormatRaw, PixelFormat: inspection.BGR8,
-		Width: int(f.width), Height: int(f.height), Data: c.pixels,
+		Kind:        child.Image,
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.BGR8,
+		Width:       int(f.width),
+		Height:      int(f.height),
+		Data:        c.pixels,
 	}
 	if c.rgb {
 		m.PixelFormat = inspection.RGB8

@@ -47,7 +47,9 @@ func newDecoder(r child.Request, id C.enum_AVCodecID, parameters *C.AVCodecParam
 		return nil, fmt.Errorf("this machine's libavcodec cannot decode %s", C.GoString(C.avcodec_get_name(id)))
 	}
 	d := &decoder{
-		codec: C.avcodec_alloc_context3(codec), frame: C.av_frame_alloc(), live: parameters == nil,
+		codec:     C.avcodec_alloc_context3(codec),
+		frame:     C.av_frame_alloc(),
+		live:      parameters == nil,
 		converter: converter{request: r},
 	}
 	if parameters != nil {
@@ -120,7 +122,9 @@ func (d *decoder) decode(id int64, packet *C.AVPacket) {
 }
 
 func (d *decoder) feed(id int64, packet *C.AVPacket) {
-	packet.pts, packet.dts = C.int64_t(id), noPTS // the codec hands pts on to the frame
+	// the codec hands pts on to the frame
+	packet.pts = C.int64_t(id)
+	packet.dts = noPTS
 	takeSymptoms()
 	err := avError(C.avcodec_send_packet(d.codec, packet))
 	switch seen := takeSymptoms(); {
@@ -158,7 +162,9 @@ func (d *decoder) collect() {
 
 func (d *decoder) emit() {
 	this := entry{int64(d.frame.pts), noPTS}
-	if i := slices.IndexFunc(d.pending, func(e entry) bool { return e.id == this.id }); i >= 0 {
+	if i := slices.IndexFunc(d.pending, func(e entry) bool {
+		return e.id == this.id
+	}); i >= 0 {
 		this = d.pending[i]
 		d.pending = slices.Delete(d.pending, i, i+1)
 	}
@@ -201,6 +207,7 @@ func (d *decoder) drain() {
 // reset forgets all reference frames, so that nothing is predicted from a damaged or outdated one.
 func (d *decoder) reset(why error) {
 	C.avcodec_flush_buffers(d.codec)
-	d.fed, d.recovered = false, false
+	d.fed = false
+	d.recovered = false
 	d.lose(why, func(entry) bool { return true })
 }

@@ -108,7 +108,9 @@ func ratio(r C.AVRational) float64 {
 }
 
 // rate is the nominal number of frames a second, 0 if unknown.
-func (f *file) rate() float64 { return ratio(C.av_guess_frame_rate(f.format, f.video, nil)) }
+func (f *file) rate() float64 {
+	return ratio(C.av_guess_frame_rate(f.format, f.video, nil))
+}
 
 // duration is what the header declares, in seconds; 0 if unknown.
 func (f *file) duration() float64 {

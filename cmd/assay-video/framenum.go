@@ -54,7 +54,8 @@ func (f *frameNumbers) skips(data []byte) bool {
 		case h264.NALUTypeIDR, h264.NALUTypeNonIDR:
 			number, ok := f.number(nalu)
 			skips := ok && f.mustRepeat && number != f.last && kind != h264.NALUTypeIDR
-			f.last, f.mustRepeat = number, ok && nalu[0]>>5 == 0
+			f.last = number
+			f.mustRepeat = ok && nalu[0]>>5 == 0
 			return skips
 		default:
 		}
@@ -64,7 +65,8 @@ func (f *frameNumbers) skips(data []byte) bool {
 
 // number reads frame_num, which follows first_mb_in_slice, slice_type and pic_parameter_set_id.
 func (f *frameNumbers) number(slice []byte) (uint64, bool) {
-	header, at := h264.EmulationPreventionRemove(slice[1:min(len(slice), 24)]), 0
+	header := h264.EmulationPreventionRemove(slice[1:min(len(slice), 24)])
+	at := 0
 	for range 3 {
 		if _, err := bits.ReadGolombUnsigned(header, &at); err != nil || f.width == 0 {
 			return 0, false

@@ -62,7 +62,11 @@ func exitOn(err error) {
 }
 
 func failure(kind child.Kind, err error) child.Message {
-	return child.Message{Kind: kind, Text: err.Error(), TooLarge: errors.Is(err, inspection.ErrImageTooLarge)}
+	return child.Message{
+		Kind:     kind,
+		Text:     err.Error(),
+		TooLarge: errors.Is(err, inspection.ErrImageTooLarge),
+	}
 }
 
 // check decodes one image with the node's own decoder.

@@ -77,7 +77,11 @@ func capture(r child.Request) error {
 		}
 		if skipped := b.sequence - next; !first && skipped < maxSkipped {
 			for range skipped {
-				send(child.Message{Kind: child.Lost, Missing: true, Text: "the driver dropped the frame: " + usbRemedy})
+				send(child.Message{
+					Kind:    child.Lost,
+					Missing: true,
+					Text:    "the driver dropped the frame: " + usbRemedy,
+				})
 			}
 		}
 		next = b.sequence + 1
@@ -112,7 +116,11 @@ func explain(err error) error {
 }
 
 func newBuffer(index C.__u32) C.struct_v4l2_buffer {
-	return C.struct_v4l2_buffer{index: index, _type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE, memory: C.V4L2_MEMORY_MMAP}
+	return C.struct_v4l2_buffer{
+		index:  index,
+		_type:  C.V4L2_BUF_TYPE_VIDEO_CAPTURE,
+		memory: C.V4L2_MEMORY_MMAP,
+	}
 }
 
 func openDevice(r child.Request) (*device, error) {
@@ -135,17 +143,23 @@ func openDevice(r child.Request) (*device, error) {
 // nearest one that it has, so the result is compared.
 func (d *device) setFormat(r child.Request) error {
 	codes := map[string][]C.__u32{
-		"": {C.V4L2_PIX_FMT_MJPEG, C.V4L2_PIX_FMT_YUYV}, "mjpeg": {C.V4L2_PIX_FMT_MJPEG}, "yuyv": {C.V4L2_PIX_FMT_YUYV},
+		"":      {C.V4L2_PIX_FMT_MJPEG, C.V4L2_PIX_FMT_YUYV},
+		"mjpeg": {C.V4L2_PIX_FMT_MJPEG},
+		"yuyv":  {C.V4L2_PIX_FMT_YUYV},
 	}
-	width, height := C.__u32(r.Width), C.__u32(r.Height)
+	width := C.__u32(r.Width)
+	height := C.__u32(r.Height)
 	if width == 0 {
 		width, height = 16384, 16384 // the nearest size is the largest
 	}
 	for _, code := range codes[r.Format] {
 		f := C.struct_v4l2_format{_type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE}
 		p := (*C.struct_v4l2_pix_format)(unsafe.Pointer(&f.fmt))
-		p.width, p.height, p.pixelformat = width, height, code
-		p.field, p.priv = C.V4L2_FIELD_NONE, C.V4L2_PIX_FMT_PRIV_MAGIC
+		p.width = width
+		p.height = height
+		p.pixelformat = code
+		p.field = C.V4L2_FIELD_NONE
+		p.priv = C.V4L2_PIX_FMT_PRIV_MAGIC
 		if err := ioctl(d.fd, C.VIDIOC_S_FMT, &f); err != nil {
 			return err
 		}
@@ -164,7 +178,8 @@ func (d *device) setRate(fps float64) error {
 	}
 	parameters := C.struct_v4l2_streamparm{_type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE}
 	period := &(*C.struct_v4l2_captureparm)(unsafe.Pointer(&parameters.parm)).timeperframe
-	period.numerator, period.denominator = 1000, C.__u32(math.Round(1000*fps))
+	period.numerator = 1000
+	period.denominator = C.__u32(math.Round(1000 * fps))
 	if ioctl(d.fd, C.VIDIOC_S_PARM, &parameters) != nil || period.numerator == 0 {
 		return errors.New("the camera's frame rate cannot be set: leave out fps")
 	}
@@ -196,7 +211,9 @@ func (d *device) describeFrame() {
 
 func (d *device) start() error {
 	request := C.struct_v4l2_requestbuffers{
-		count: captureBuffers, _type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE, memory: C.V4L2_MEMORY_MMAP,
+		count:  captureBuffers,
+		_type:  C.V4L2_BUF_TYPE_VIDEO_CAPTURE,
+		memory: C.V4L2_MEMORY_MMAP,
 	}
 	if err := ioctl(d.fd, C.VIDIOC_REQBUFS, &request); err != nil {
 		return err
@@ -222,7 +239,8 @@ func (d *device) start() error {
 // message returns the buffer's Image, or Lost: what the camera did not fill still shows an earlier part.
 func (d *device) message(b C.struct_v4l2_buffer) child.Message {
 	data := d.buffers[b.index][:b.bytesused]
-	yuyv, size := d.format.pixelformat == C.V4L2_PIX_FMT_YUYV, int(d.frame.linesize[0])*int(d.frame.height)
+	yuyv := d.format.pixelformat == C.V4L2_PIX_FMT_YUYV
+	size := int(d.frame.linesize[0]) * int(d.frame.height)
 	switch {
 	case b.flags&C.V4L2_BUF_FLAG_ERROR != 0, yuyv && len(data) < size, !yuyv && !jpegEnds(data):
 		return child.Message{Kind: child.Lost, Text: "the frame arrived incomplete: " + usbRemedy}
@@ -230,7 +248,11 @@ func (d *device) message(b C.struct_v4l2_buffer) child.Message {
 		copy(unsafe.Slice((*byte)(d.frame.data[0]), size), data)
 		return d.converter.convert(d.frame)
 	}
-	return child.Message{Kind: child.Image, Format: inspection.FormatJPEG, Data: data}
+	return child.Message{
+		Kind:   child.Image,
+		Format: inspection.FormatJPEG,
+		Data:   data,
+	}
 }
 
 // jpegEnds says whether data begins as a JPEG and has an end marker. Cameras pad behind it; the node checks the rest.

@@ -36,7 +36,10 @@ func (a *app) alarmsCommand() *cobra.Command {
 				}
 				return a.listAlarms(resp.GetEvents(), "No alarm was recorded.")
 			}
-			resp, err := client.ListAlarms(ctx, &assayv1.ListAlarmsRequest{Line: req.GetLine(), Station: req.GetStation()})
+			resp, err := client.ListAlarms(
+				ctx,
+				&assayv1.ListAlarmsRequest{Line: req.GetLine(), Station: req.GetStation()},
+			)
 			if err != nil {
 				return a.Explain("list alarms", err)
 			}
@@ -56,7 +59,13 @@ func (a *app) listAlarms(alarms []*assayv1.Alarm, none string) error {
 	}
 	for _, alarm := range alarms {
 		if !a.JSON {
-			fmt.Fprintf(a.Out, "%s  %-7s  %s\n", timeOf(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())), alarm.GetState(), describeAlarm(alarm))
+			fmt.Fprintf(
+				a.Out,
+				"%s  %-7s  %s\n",
+				timeOf(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())),
+				alarm.GetState(),
+				describeAlarm(alarm),
+			)
 		} else if err := a.PrintProto(alarm); err != nil {
 			return err
 		}

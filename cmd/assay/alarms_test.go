@@ -30,5 +30,14 @@ func TestDemoMESReachesEverySystem(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
-	contains(t, out, "IPC-CFX is left out", "FailedBoard=2", "0x0001", "MQTT (mosquitto)", "CSV files", "12 passed, 3 failed, 1 repair, alarm raised and cleared")
+	contains(
+		t,
+		out,
+		"IPC-CFX is left out",
+		"FailedBoard=2",
+		"0x0001",
+		"MQTT (mosquitto)",
+		"CSV files",
+		"12 passed, 3 failed, 1 repair, alarm raised and cleared",
+	)
 }

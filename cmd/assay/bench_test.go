@@ -18,7 +18,24 @@ func sweepIsShown(t *testing.T, n *childnode.Node) {
 	t.Helper()
 	plot := filepath.Join(t.TempDir(), "plot.html")
 	sweep := func(seconds float64) (out, errs string, status int) {
-		return assay(t, nil, "--addr", n.GRPC, "--json", "bench", "--boards", "4", "--seconds", fmt.Sprint(seconds), "-r", "demo-board", "--sweep", "0.2,0.5", "--plot", plot)
+		return assay(
+			t,
+			nil,
+			"--addr",
+			n.GRPC,
+			"--json",
+			"bench",
+			"--boards",
+			"4",
+			"--seconds",
+			fmt.Sprint(seconds),
+			"-r",
+			"demo-board",
+			"--sweep",
+			"0.2,0.5",
+			"--plot",
+			plot,
+		)
 	}
 	seconds := 0.5
 	out, errs, status := sweep(seconds)
@@ -49,7 +66,23 @@ func sweepIsShown(t *testing.T, n *childnode.Node) {
 // patternIsSent runs one rate by a pattern against a node.
 func patternIsSent(t *testing.T, n *childnode.Node) {
 	t.Helper()
-	args := []string{"--addr", n.GRPC, "bench", "--boards", "4", "--seconds", "1", "-r", "demo-board", "--streams", "3", "--rate", "12", "--pattern", "together"}
+	args := []string{
+		"--addr",
+		n.GRPC,
+		"bench",
+		"--boards",
+		"4",
+		"--seconds",
+		"1",
+		"-r",
+		"demo-board",
+		"--streams",
+		"3",
+		"--rate",
+		"12",
+		"--pattern",
+		"together",
+	}
 	out, errs, status := assay(t, nil, append([]string{"--json"}, args...)...)
 	if status != 0 && status != 3 {
 		t.Fatalf("pattern: exit status %d\n%s%s", status, out, errs)
@@ -58,7 +91,8 @@ func patternIsSent(t *testing.T, n *childnode.Node) {
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
-	if r.Pattern != "together" || r.Capacity != 0 || len(r.Points) != 1 || r.Points[0].Frames != 12 || r.Points[0].Offered != 12 {
+	if r.Pattern != "together" || r.Capacity != 0 || len(r.Points) != 1 || r.Points[0].Frames != 12 ||
+		r.Points[0].Offered != 12 {
 		t.Errorf("got %+v, want one point of 12 frames: 4 of each of 3 cameras", r)
 	}
 	out, errs, status = assay(t, nil, args...)

@@ -33,7 +33,10 @@ func newCameraAgent(t *testing.T, config string) *cameraAgent {
 		t.Fatal(err)
 	}
 	a := &cameraAgent{t: t, dir: t.TempDir(), page: addrs[0], metrics: addrs[1]}
-	a.file = a.write("cameras.yaml", fmt.Appendf(nil, "%s\nlisten: %s\nmetrics_listen: %s\n", config, a.page, a.metrics))
+	a.file = a.write(
+		"cameras.yaml",
+		fmt.Appendf(nil, "%s\nlisten: %s\nmetrics_listen: %s\n", config, a.page, a.metrics),
+	)
 	return a
 }
 
@@ -124,10 +127,25 @@ cameras:
 		a.write(name+"/SN-"+name+".png", data)
 	}
 	out, errs, status := assay(t, nil, "cameras", "check", "-c", a.file, "--wait", "5m")
-	contains(t, out, "by recipe demo-board", "did not inspect the image (REFERENCE)", `no recipe "bord"`, "cameras.yaml:7")
+	contains(
+		t,
+		out,
+		"by recipe demo-board",
+		"did not inspect the image (REFERENCE)",
+		`no recipe "bord"`,
+		"cameras.yaml:7",
+	)
 	contains(t, out, "a blurred copy of the image is PASS") // this recipe has no image.min_sharpness
 	contains(t, errs, "would fail: template, recipe, keyed")
-	if results, _, _ := assay(t, nil, "--addr", n.GRPC, "--json", "results"); status != 3 || strings.Contains(results, "line-3") {
+	if results, _, _ := assay(
+		t,
+		nil,
+		"--addr",
+		n.GRPC,
+		"--json",
+		"results",
+	); status != 3 ||
+		strings.Contains(results, "line-3") {
 		t.Errorf("got exit status %d and these results of production: %s", status, results)
 	}
 
@@ -137,7 +155,12 @@ cameras:
 	contains(t, errs, "whether an agent runs already")
 	out, _, _ = assay(t, nil, "cameras", "-c", a.file, "--no-discovery")
 	contains(t, out, "streaming", "failed", "keyed: cameras.yaml:7")
-	contains(t, a.scrape("/metrics"), `assay_camera_frames_recorded_total{camera="good"} 1`, `assay_camera_up{camera="keyed"} 0`)
+	contains(
+		t,
+		a.scrape("/metrics"),
+		`assay_camera_frames_recorded_total{camera="good"} 1`,
+		`assay_camera_up{camera="keyed"} 0`,
+	)
 	contains(t, a.scrape("/api/status"), "404")
 
 	// The configuration file is unchanged, so only the signal has the credential read. The node refuses its key.

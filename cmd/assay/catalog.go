@@ -58,7 +58,15 @@ func (a *app) modelsCommand() *cobra.Command {
 			return a.modelTable(resp.GetModels())
 		},
 	}
-	cmd.AddCommand(a.profileCommand(), a.importCommand(), a.pushCommand(), a.activateCommand(), a.rollbackCommand(), a.removeCommand(), a.historyCommand())
+	cmd.AddCommand(
+		a.profileCommand(),
+		a.importCommand(),
+		a.pushCommand(),
+		a.activateCommand(),
+		a.rollbackCommand(),
+		a.removeCommand(),
+		a.historyCommand(),
+	)
 	return cmd
 }
 
@@ -68,22 +76,44 @@ func (a *app) modelTable(models []*assayv1.Model) error {
 	for _, m := range models {
 		var inputs []string
 		for _, in := range m.GetInputs() {
-			inputs = append(inputs, fmt.Sprintf("%dx%dx%d %s", in.GetWidth(), in.GetHeight(), in.GetChannels(), in.GetType()))
+			inputs = append(
+				inputs,
+				fmt.Sprintf("%dx%dx%d %s", in.GetWidth(), in.GetHeight(), in.GetChannels(), in.GetType()),
+			)
 		}
 		active := "-"
 		if m.GetActive() {
 			active = "yes"
 		}
 		name := m.GetRef().GetName() + "@" + m.GetRef().GetVersion()
-		rows = append(rows, []string{name, active, strings.ToLower(trimEnum(m.GetState().String(), "MODEL_STATE_")), m.GetTask(), cli.Dash(m.GetProvider()),
-			fmt.Sprintf("%.12s", m.GetRef().GetDigest()), strings.Trim(fmt.Sprint(m.GetBatchSizes()), "[]"), strings.Join(inputs, ", ")})
+		rows = append(rows, []string{
+			name,
+			active,
+			strings.ToLower(trimEnum(m.GetState().String(), "MODEL_STATE_")),
+			m.GetTask(),
+			cli.Dash(m.GetProvider()),
+			fmt.Sprintf(
+				"%.12s",
+				m.GetRef().GetDigest(),
+			),
+			strings.Trim(fmt.Sprint(m.GetBatchSizes()), "[]"),
+			strings.Join(inputs, ", "),
+		})
 		if text := m.GetDescription(); text != "" {
 			notes.add(name, "made for: "+text)
 		}
 		notes.add(name, m.GetMessage())
 	}
-	err := a.PrintGrid([]cli.Column{{Name: "MODEL", Width: 32}, {Name: "ACTIVE"}, {Name: "STATE"}, {Name: "TASK", Drop: 1}, {Name: "RUNS ON"},
-		{Name: "DIGEST", Drop: 2}, {Name: "BATCHES", Drop: 3}, {Name: "INPUT"}}, rows)
+	err := a.PrintGrid([]cli.Column{
+		{Name: "MODEL", Width: 32},
+		{Name: "ACTIVE"},
+		{Name: "STATE"},
+		{Name: "TASK", Drop: 1},
+		{Name: "RUNS ON"},
+		{Name: "DIGEST", Drop: 2},
+		{Name: "BATCHES", Drop: 3},
+		{Name: "INPUT"},
+	}, rows)
 	return errors.Join(err, a.printMessages(notes))
 }
 
@@ -189,11 +219,29 @@ func (a *app) recipeTable(recipes []*assayv1.Recipe) error {
 			ready = "yes"
 		}
 		name := r.GetRef().GetName()
-		rows = append(rows, []string{name, fmt.Sprint(r.GetRef().GetRevision()), ready, r.GetBudget().AsDuration().String(), verdictName(r.GetFallback()),
-			fmt.Sprint(len(r.GetReferences())), fmt.Sprintf("%.12s", r.GetRef().GetDigest()), r.GetModelSelector() + " -> " + cli.Dash(r.GetModel().GetVersion())})
+		rows = append(rows, []string{
+			name,
+			fmt.Sprint(r.GetRef().GetRevision()),
+			ready,
+			r.GetBudget().AsDuration().String(),
+			verdictName(r.GetFallback()),
+			fmt.Sprint(
+				len(r.GetReferences()),
+			),
+			fmt.Sprintf("%.12s", r.GetRef().GetDigest()),
+			r.GetModelSelector() + " -> " + cli.Dash(r.GetModel().GetVersion()),
+		})
 		notes.add(name, r.GetMessage())
 	}
-	err := a.PrintGrid([]cli.Column{{Name: "RECIPE", Width: 32}, {Name: "REVISION", Drop: 1}, {Name: "READY"}, {Name: "BUDGET"}, {Name: "FALLBACK"},
-		{Name: "REFERENCES", Drop: 2}, {Name: "DIGEST", Drop: 3}, {Name: "MODEL"}}, rows)
+	err := a.PrintGrid([]cli.Column{
+		{Name: "RECIPE", Width: 32},
+		{Name: "REVISION", Drop: 1},
+		{Name: "READY"},
+		{Name: "BUDGET"},
+		{Name: "FALLBACK"},
+		{Name: "REFERENCES", Drop: 2},
+		{Name: "DIGEST", Drop: 3},
+		{Name: "MODEL"},
+	}, rows)
 	return errors.Join(err, a.printMessages(notes))
 }

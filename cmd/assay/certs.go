@@ -30,12 +30,22 @@ func (a *app) certsCommand() *cobra.Command {
 		Args: cli.Args(0, 0, "show, issue, revoke, export or replace-ca"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.showCertsCommand(), a.issueCertCommand(), a.revokeCertCommand(), a.exportCACommand(), a.replaceCACommand())
+	cmd.AddCommand(
+		a.showCertsCommand(),
+		a.issueCertCommand(),
+		a.revokeCertCommand(),
+		a.exportCACommand(),
+		a.replaceCACommand(),
+	)
 	return cmd
 }
 
 // withCertificates calls CertificateService.
-func (a *app) withCertificates(cmd *cobra.Command, doing string, call func(context.Context, assayv1.CertificateServiceClient) error) error {
+func (a *app) withCertificates(
+	cmd *cobra.Command,
+	doing string,
+	call func(context.Context, assayv1.CertificateServiceClient) error,
+) error {
 	return with(a, cmd, doing, assayv1.NewCertificateServiceClient, call)
 }
 
@@ -45,16 +55,20 @@ func (a *app) showCertsCommand() *cobra.Command {
 		Short: "Show the CA, the node's certificate and the issued certificates",
 		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withCertificates(cmd, "show certificates", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-				resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
-				if err != nil {
-					return err
-				}
-				if a.JSON {
-					return a.PrintProto(resp)
-				}
-				return a.showCerts(resp)
-			})
+			return a.withCertificates(
+				cmd,
+				"show certificates",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
+					if err != nil {
+						return err
+					}
+					if a.JSON {
+						return a.PrintProto(resp)
+					}
+					return a.showCerts(resp)
+				},
+			)
 		},
 	}
 }
@@ -63,7 +77,14 @@ func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
 	err := a.Table("WHAT\tNAME\tEXPIRES\tSHA-256", func(w io.Writer) {
 		for _, part := range []struct{ what, text string }{{"trust", r.GetCa()}, {"node", r.GetNode()}} {
 			for _, c := range certificates(part.text) {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%x\n", part.what, c.Subject.CommonName, formatExpiry(c.NotAfter), sha256.Sum256(c.Raw))
+				fmt.Fprintf(
+					w,
+					"%s\t%s\t%s\t%x\n",
+					part.what,
+					c.Subject.CommonName,
+					formatExpiry(c.NotAfter),
+					sha256.Sum256(c.Raw),
+				)
 			}
 		}
 	})
@@ -88,8 +109,18 @@ func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
 			if c.GetRevoked() != nil {
 				end = "revoked"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", c.GetName(), c.GetRole(), cli.Dash(strings.Join(c.GetLines(), ", ")), cli.Dash(c.GetStation()), cli.Dash(c.GetCamera()),
-				cli.Time(c.GetCreated().AsTime()), end, c.GetSerial())
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+				c.GetName(),
+				c.GetRole(),
+				cli.Dash(strings.Join(c.GetLines(), ", ")),
+				cli.Dash(c.GetStation()),
+				cli.Dash(c.GetCamera()),
+				cli.Time(c.GetCreated().AsTime()),
+				end,
+				c.GetSerial(),
+			)
 		}
 	})
 }
@@ -140,31 +171,60 @@ func (a *app) issueCertCommand() *cobra.Command {
 			files := []string{out + ".crt", out + ".key", out + ".ca.crt"}
 			for _, name := range files { // check first: the key is returned only once
 				if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
-					return fmt.Errorf("%s already exists, or cannot be written: remove it, or name other files with --out", name)
+					return fmt.Errorf(
+						"%s already exists, or cannot be written: remove it, or name other files with --out",
+						name,
+					)
 				}
 			}
-			return a.withCertificates(cmd, "make a certificate", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-				resp, err := c.IssueCertificate(ctx, &assayv1.IssueCertificateRequest{Certificate: want, Hosts: hosts})
-				if err != nil {
-					return err
-				}
-				for i, text := range []string{resp.GetCertificate(), resp.GetKey(), resp.GetCa()} {
-					if err := os.WriteFile(files[i], []byte(text), 0o600); err != nil {
-						return fmt.Errorf("%w: revoke the certificate with 'assay certs revoke %s', and make another", err, want.GetName())
+			return a.withCertificates(
+				cmd,
+				"make a certificate",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					resp, err := c.IssueCertificate(
+						ctx,
+						&assayv1.IssueCertificateRequest{Certificate: want, Hosts: hosts},
+					)
+					if err != nil {
+						return err
 					}
-				}
-				fmt.Fprintf(a.Out, "Wrote %s. The key is a secret: move it to its holder, and keep no copy.\n", strings.Join(files, ", "))
-				return nil
-			})
+					for i, text := range []string{resp.GetCertificate(), resp.GetKey(), resp.GetCa()} {
+						if err := os.WriteFile(files[i], []byte(text), 0o600); err != nil {
+							return fmt.Errorf(
+								"%w: revoke the certificate with 'assay certs revoke %s', and make another",
+								err,
+								want.GetName(),
+							)
+						}
+					}
+					fmt.Fprintf(
+						a.Out,
+						"Wrote %s. The key is a secret: move it to its holder, and keep no copy.\n",
+						strings.Join(files, ", "),
+					)
+					return nil
+				},
+			)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&want.Role, "role", "", "role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)")
+	f.StringVar(
+		&want.Role,
+		"role",
+		"",
+		"role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)",
+	)
 	f.StringSliceVar(&want.Lines, "line", nil, "limit access to these lines (default: all)")
 	f.StringVar(&want.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&want.Camera, "camera", "", "for a camera: its name (default: any)")
 	f.StringSliceVar(&hosts, "host", nil, "for a node: its host names and addresses")
-	f.StringVar(&expires, "expires", "", "expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: in 50 years; an expired camera certificate stops its line)")
+	f.StringVar(
+		&expires,
+		"expires",
+		"",
+		"expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: "+
+			"in 50 years; an expired camera certificate stops its line)",
+	)
 	f.StringVar(&out, "out", "", "prefix of the file names (default: NAME)")
 	return cmd
 }
@@ -175,13 +235,17 @@ func (a *app) revokeCertCommand() *cobra.Command {
 		Short: "Revoke certificates by name or serial number, and cancel their calls",
 		Args:  cli.Args(1, 1, "the holder's name or a serial number"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withCertificates(cmd, "revoke a certificate", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-				_, err := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: args[0]})
-				if err == nil {
-					fmt.Fprintf(a.Out, "Revoked: %s.\n", args[0])
-				}
-				return err
-			})
+			return a.withCertificates(
+				cmd,
+				"revoke a certificate",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					_, err := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: args[0]})
+					if err == nil {
+						fmt.Fprintf(a.Out, "Revoked: %s.\n", args[0])
+					}
+					return err
+				},
+			)
 		},
 	}
 }
@@ -193,13 +257,17 @@ func (a *app) exportCACommand() *cobra.Command {
 		Example: "  assay certs export > ca.crt",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withCertificates(cmd, "export the CA", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-				resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
-				if err == nil {
-					fmt.Fprint(a.Out, resp.GetCa())
-				}
-				return err
-			})
+			return a.withCertificates(
+				cmd,
+				"export the CA",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
+					if err == nil {
+						fmt.Fprint(a.Out, resp.GetCa())
+					}
+					return err
+				},
+			)
 		},
 	}
 }
@@ -213,15 +281,25 @@ func (a *app) replaceCACommand() *cobra.Command {
 			"give every caller a new credential in that time.\n\n" + exitStatusHelp,
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withCertificates(cmd, "replace the CA", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-				_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
-				if err == nil {
-					fmt.Fprintf(a.Out, "The CA was replaced. The old one stays valid until %s.\n", cli.Time(time.Now().Add(overlap)))
-				}
-				return err
-			})
+			return a.withCertificates(
+				cmd,
+				"replace the CA",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
+					if err == nil {
+						fmt.Fprintf(
+							a.Out,
+							"The CA was replaced. The old one stays valid until %s.\n",
+							cli.Time(time.Now().Add(overlap)),
+						)
+					}
+					return err
+				},
+			)
 		},
 	}
-	cmd.Flags().DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA stays valid (0: refuse all callers until they have new credentials)")
+	cmd.Flags().
+		DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA stays valid (0: "+
+			"refuse all callers until they have new credentials)")
 	return cmd
 }

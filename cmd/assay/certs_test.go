@@ -8,11 +8,15 @@ import (
 )
 
 func TestCertsAreMadeShownAndRevoked(t *testing.T) {
-	data, dir := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	data := filepath.Join(t.TempDir(), "data")
+	dir := t.TempDir()
 	n := node(t, "node.data_dir="+data, "listen.http=0.0.0.0:0")
 	certs := func(want int, args ...string) (out, errs string) {
 		t.Helper()
-		out, errs, status := assay(t, nil, append([]string{"--addr", "unix:" + filepath.Join(data, "control.sock"), "certs"}, args...)...)
+		out, errs, status := assay(
+			t,
+			nil,
+			append([]string{"--addr", "unix:" + filepath.Join(data, "control.sock"), "certs"}, args...)...)
 		if status != want {
 			t.Errorf("assay certs %q: exit status %d, want %d\n%s%s", args, status, want, out, errs)
 		}

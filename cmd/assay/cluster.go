@@ -64,7 +64,13 @@ func (a *app) clusterCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.printCredential(wire.Credential{Name: "a new node", Role: "invited", Addresses: resp.GetAddresses(), Key: resp.GetKey(), CA: resp.GetCa()})
+				return a.printCredential(wire.Credential{
+					Name:      "a new node",
+					Role:      "invited",
+					Addresses: resp.GetAddresses(),
+					Key:       resp.GetKey(),
+					CA:        resp.GetCa(),
+				})
 			})
 		},
 	}))
@@ -76,29 +82,46 @@ func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "forget {NODE | LINE/STATION/CAMERA}",
 		Short: "Stop waiting for a node or a camera that is permanently gone",
-		Long: "A node that died may have results that the shared database lacks, so earlier parts of its stations are IN_DOUBT.\n" +
-			"Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL was only on that node passes\n" +
+		Long: "A node that died may have results that the shared database lacks, " +
+			"so earlier parts of its stations are IN_DOUBT.\n" +
+			"Starting it again is the safe remedy. This command accepts the loss: " +
+			"a part whose FAIL was only on that node passes\n" +
 			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + exitStatusHelp,
 		Example: "  assay cluster forget node-b\n  assay cluster forget line-1/aoi/top",
 		Args:    cli.Args(1, 1, "a node or a camera"),
 		RunE: func(cmd *cobra.Command, names []string) error {
-			return with(a, cmd, "forget "+names[0], assayv1.NewClusterServiceClient, func(ctx context.Context, c assayv1.ClusterServiceClient) error {
-				resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0]})
-				switch {
-				case err != nil:
-					return err
-				case a.JSON:
-					return a.PrintProto(resp)
-				}
-				fmt.Fprintf(a.Out, "Forgot %s: no part waits for it any more.\n", names[0])
-				return nil
-			})
+			return with(
+				a,
+				cmd,
+				"forget "+names[0],
+				assayv1.NewClusterServiceClient,
+				func(ctx context.Context, c assayv1.ClusterServiceClient) error {
+					resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0]})
+					switch {
+					case err != nil:
+						return err
+					case a.JSON:
+						return a.PrintProto(resp)
+					}
+					fmt.Fprintf(a.Out, "Forgot %s: no part waits for it any more.\n", names[0])
+					return nil
+				},
+			)
 		},
 	}
 }
 
 func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {
-	cols := []cli.Column{{Name: "NODE", Width: 30}, {Name: "ADDRESS"}, {Name: "VERSION", Drop: 2}, {Name: "STATE"}, {Name: "WAITING"}, {Name: "IN FLIGHT", Drop: 1}, {Name: "THREADS", Drop: 3}, {Name: "WAIT"}}
+	cols := []cli.Column{
+		{Name: "NODE", Width: 30},
+		{Name: "ADDRESS"},
+		{Name: "VERSION", Drop: 2},
+		{Name: "STATE"},
+		{Name: "WAITING"},
+		{Name: "IN FLIGHT", Drop: 1},
+		{Name: "THREADS", Drop: 3},
+		{Name: "WAIT"},
+	}
 	var rows [][]string
 	for _, m := range resp.GetMembers() {
 		state := "up"
@@ -107,7 +130,13 @@ func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {
 		}
 		row := []string{m.GetName(), m.GetGrpc(), m.GetVersion(), state, "-", "-", "-", "-"}
 		if l := m.GetLoad(); l != nil {
-			row = append(row[:4], fmt.Sprint(l.GetWaiting()), fmt.Sprint(l.GetInFlight()), fmt.Sprint(l.GetThreads()), l.GetWait().AsDuration().Round(time.Millisecond).String())
+			row = append(
+				row[:4],
+				fmt.Sprint(l.GetWaiting()),
+				fmt.Sprint(l.GetInFlight()),
+				fmt.Sprint(l.GetThreads()),
+				l.GetWait().AsDuration().Round(time.Millisecond).String(),
+			)
 		}
 		rows = append(rows, row)
 	}
@@ -123,7 +152,10 @@ func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {
 		return err
 	}
 	if len(rows) == 1 && len(resp.GetWarnings()) == 0 {
-		_, err := fmt.Fprintln(a.Out, "\nThe node is standalone. To form a cluster, list the nodes in cluster.join on each of them.")
+		_, err := fmt.Fprintln(
+			a.Out,
+			"\nThe node is standalone. To form a cluster, list the nodes in cluster.join on each of them.",
+		)
 		return err
 	}
 	return nil

@@ -40,17 +40,26 @@ func modelNames(forms ...func(*assayv1.ModelRef) string) nameSource {
 
 // completeNames lets the shell complete recipes, models and versions in cmd and the commands below it.
 func (a *app) completeNames(cmd *cobra.Command) {
-	name, version := (*assayv1.ModelRef).GetName, (*assayv1.ModelRef).GetVersion
+	name := (*assayv1.ModelRef).GetName
+	version := (*assayv1.ModelRef).GetVersion
 	both := func(m *assayv1.ModelRef) string { return name(m) + "@" + version(m) }
-	flags := map[string]nameSource{"recipe": recipeNames, "model": modelNames(name), "model-version": modelNames(version)}
+	flags := map[string]nameSource{
+		"recipe":        recipeNames,
+		"model":         modelNames(name),
+		"model-version": modelNames(version),
+	}
 	for flag, source := range flags {
 		_ = cmd.RegisterFlagCompletionFunc(flag, a.completion(source)) // fails if cmd has no such flag
 	}
 	arguments := map[string]nameSource{
-		"assay recipes": recipeNames, "assay thresholds": recipeNames,
-		"assay models": modelNames(name, both), "assay models profile": modelNames(name, both),
-		"assay models activate": modelNames(both), "assay models rm": modelNames(both),
-		"assay models rollback": modelNames(name), "assay models history": modelNames(name),
+		"assay recipes":         recipeNames,
+		"assay thresholds":      recipeNames,
+		"assay models":          modelNames(name, both),
+		"assay models profile":  modelNames(name, both),
+		"assay models activate": modelNames(both),
+		"assay models rm":       modelNames(both),
+		"assay models rollback": modelNames(name),
+		"assay models history":  modelNames(name),
 	}
 	if source, ok := arguments[cmd.CommandPath()]; ok {
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
@@ -71,7 +80,9 @@ func (a *app) completion(source nameSource) cobra.CompletionFunc {
 		if err != nil {
 			cobra.CompDebugln(err.Error(), false)
 		}
-		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, typed) })
+		names = slices.DeleteFunc(names, func(name string) bool {
+			return !strings.HasPrefix(name, typed)
+		})
 		slices.Sort(names)
 		return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 	}

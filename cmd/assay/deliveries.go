@@ -72,7 +72,10 @@ func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
 		return nil
 	}
 	if len(resp.GetDeliveries()) == 0 {
-		fmt.Fprintln(a.Out, "No consumer is configured: name one in delivery.webhooks, mqtt, cfx or files of the node's configuration.")
+		fmt.Fprintln(
+			a.Out,
+			"No consumer is configured: name one in delivery.webhooks, mqtt, cfx or files of the node's configuration.",
+		)
 		return nil
 	}
 	var cells [][]string
@@ -81,14 +84,34 @@ func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
 		if d.GetFailingSince() != nil {
 			state = fmt.Sprintf("failing since %s: %s", timeOf(d.GetFailingSince()), d.GetLastError())
 		}
-		cells = append(cells, []string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state})
+		cells = append(
+			cells,
+			[]string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state},
+		)
 	}
-	if err := a.PrintGrid([]cli.Column{{Name: "CONSUMER"}, {Name: "BEHIND"}, {Name: "REFUSED"}, {Name: "URL"}, {Name: "STATE", Width: cli.LastColumn}}, cells); err != nil {
+	if err := a.PrintGrid(
+		[]cli.Column{
+			{Name: "CONSUMER"},
+			{Name: "BEHIND"},
+			{Name: "REFUSED"},
+			{Name: "URL"},
+			{Name: "STATE", Width: cli.LastColumn},
+		},
+		cells,
+	); err != nil {
 		return err
 	}
 	for _, d := range resp.GetDeliveries() {
 		for _, r := range d.GetLatestRefused() {
-			fmt.Fprintf(a.Out, "%s refused part %s, revision %d, at %s: %s\n", d.GetName(), r.GetId(), r.GetRevision(), timeOf(r.GetAt()), cli.Plain(r.GetError()))
+			fmt.Fprintf(
+				a.Out,
+				"%s refused part %s, revision %d, at %s: %s\n",
+				d.GetName(),
+				r.GetId(),
+				r.GetRevision(),
+				timeOf(r.GetAt()),
+				cli.Plain(r.GetError()),
+			)
 		}
 	}
 	return nil
@@ -138,7 +161,17 @@ func (a *app) received(id string, p *assayv1.Part) error {
 	if a.JSON {
 		return a.PrintProto(p)
 	}
-	_, err := fmt.Fprintf(a.Out, "%s  %s %s  %s/%s run %d: %s\n", id, cli.Dash(cli.Plain(p.GetSerial())), verdictName(p.GetVerdict()), p.GetLine(), p.GetStation(), p.GetRun(), viewsOf(p))
+	_, err := fmt.Fprintf(
+		a.Out,
+		"%s  %s %s  %s/%s run %d: %s\n",
+		id,
+		cli.Dash(cli.Plain(p.GetSerial())),
+		verdictName(p.GetVerdict()),
+		p.GetLine(),
+		p.GetStation(),
+		p.GetRun(),
+		viewsOf(p),
+	)
 	return err
 }
 
@@ -147,36 +180,58 @@ func (a *app) receivedAlarm(m *assayv1.Alarm) error {
 	if a.JSON {
 		return a.PrintProto(m)
 	}
-	_, err := fmt.Fprintf(a.Out, "%s  alarm %s %s  %s/%s: %s\n", m.GetId(), m.GetKind(), m.GetState(), cli.Dash(m.GetLine()), cli.Dash(m.GetStation()), cli.Plain(m.GetMessage()))
+	_, err := fmt.Fprintf(
+		a.Out,
+		"%s  alarm %s %s  %s/%s: %s\n",
+		m.GetId(),
+		m.GetKind(),
+		m.GetState(),
+		cli.Dash(m.GetLine()),
+		cli.Dash(m.GetStation()),
+		cli.Plain(m.GetMessage()),
+	)
 	return err
 }
 
 // receive serves signed webhooks until ctx ends. If take or alarm fails, the node resends the message.
-func receive(ctx context.Context, lis net.Listener, secrets [][]byte, take func(id string, p *assayv1.Part) error, alarm func(*assayv1.Alarm) error) error {
-	srv := &http.Server{ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxEvent))
-		if err == nil {
-			err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)
-		}
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "assay: rejected a message:", err)
-			// the node retries, so the secret can still be corrected
-			http.Error(w, err.Error(), http.StatusUnauthorized)
-			return
-		}
-		read, p, m := protojson.UnmarshalOptions{DiscardUnknown: true}, &assayv1.Part{}, &assayv1.Alarm{}
-		handle := func() error { return take(r.Header.Get(proto.WebhookID), p) }
-		if r.Header.Get("Assay-Event") == "alarm" {
-			handle, err = func() error { return alarm(m) }, read.Unmarshal(body, m)
-		} else {
-			err = read.Unmarshal(body, p)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-		} else if err := handle(); err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-		}
-	})}
+func receive(
+	ctx context.Context,
+	lis net.Listener,
+	secrets [][]byte,
+	take func(id string, p *assayv1.Part) error,
+	alarm func(*assayv1.Alarm) error,
+) error {
+	srv := &http.Server{
+		ReadHeaderTimeout: 10 * time.Second,
+		ReadTimeout:       time.Minute,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxEvent))
+			if err == nil {
+				err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)
+			}
+			if err != nil {
+				fmt.Fprintln(os.Stderr, "assay: rejected a message:", err)
+				// the node retries, so the secret can still be corrected
+				http.Error(w, err.Error(), http.StatusUnauthorized)
+				return
+			}
+			read := protojson.UnmarshalOptions{DiscardUnknown: true}
+			p := &assayv1.Part{}
+			m := &assayv1.Alarm{}
+			handle := func() error { return take(r.Header.Get(proto.WebhookID), p) }
+			if r.Header.Get("Assay-Event") == "alarm" {
+				handle = func() error { return alarm(m) }
+				err = read.Unmarshal(body, m)
+			} else {
+				err = read.Unmarshal(body, p)
+			}
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusBadRequest)
+			} else if err := handle(); err != nil {
+				http.Error(w, err.Error(), http.StatusInternalServerError)
+			}
+		}),
+	}
 	stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
 	defer stop()
 	if err := srv.Serve(lis); !errors.Is(err, http.ErrServerClosed) {

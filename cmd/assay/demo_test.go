@@ -122,7 +122,8 @@ func until(t *testing.T, what string, is func() bool) {
 
 // Every command that calls an unready node reports the same reason.
 func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
-	dir, damaged := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	damaged := t.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +169,8 @@ func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
 		told[page] = string(body)
 	}
 	for who, text := range told {
-		if !strings.Contains(text, "pcb-pair@2") || !strings.Contains(text, "damaged") || strings.Count(text, "not ready") > 1 {
+		if !strings.Contains(text, "pcb-pair@2") || !strings.Contains(text, "damaged") ||
+			strings.Count(text, "not ready") > 1 {
 			t.Errorf("%s says %q, want that pcb-pair@2 is damaged, and not twice that it is not ready", who, text)
 		}
 	}

@@ -30,7 +30,15 @@ func (a *app) dispositionTable(result *assayv1.Result) error {
 			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
 				kind += " (withdrawn)"
 			}
-			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", cli.Time(d.At), cli.Plain(d.Operator), cli.Plain(kind), cli.Plain(targetOf(r, d)), cli.OneLine(cli.Dash(d.Comment)))
+			fmt.Fprintf(
+				w,
+				"  %s\t%s\t%s\t%s\t%s\n",
+				cli.Time(d.At),
+				cli.Plain(d.Operator),
+				cli.Plain(kind),
+				cli.Plain(targetOf(r, d)),
+				cli.OneLine(cli.Dash(d.Comment)),
+			)
 		}
 	})
 }

@@ -14,11 +14,27 @@ import (
 func TestDispositionsAreShown(t *testing.T) {
 	at := time.Date(2026, 11, 22, 8, 0, 0, 0, time.Local)
 	r := inspection.Result{
-		Judgements: []inspection.Judgement{{Defects: []inspection.Defect{{ID: 1, Class: "open"}, {ID: 2, Class: "short"}}}},
+		Judgements: []inspection.Judgement{
+			{Defects: []inspection.Defect{{ID: 1, Class: "open"}, {ID: 2, Class: "short"}}},
+		},
 		Dispositions: []inspection.Disposition{
-			{ID: "a", Kind: inspection.FalseCall, DefectID: 2, Operator: "Li Wei", Comment: "dust\nagain", At: at},
+			{
+				ID:       "a",
+				Kind:     inspection.FalseCall,
+				DefectID: 2,
+				Operator: "Li Wei",
+				Comment:  "dust\nagain",
+				At:       at,
+			},
 			{ID: "b", Kind: inspection.Withdrawn, Of: "a", Operator: "Li Wei", At: at},
-			{ID: "c", Kind: inspection.Escape, Class: "spur", Box: inspection.Box{X1: 1, Y1: 2, X2: 3, Y2: 4}, Operator: "\x1b[31mAnn", At: at},
+			{
+				ID:       "c",
+				Kind:     inspection.Escape,
+				Class:    "spur",
+				Box:      inspection.Box{X1: 1, Y1: 2, X2: 3, Y2: 4},
+				Operator: "\x1b[31mAnn",
+				At:       at,
+			},
 			{ID: "d", Kind: inspection.JudgedBad, Operator: "Ann", At: at},
 		},
 	}
@@ -35,7 +51,12 @@ func TestDispositionsAreShown(t *testing.T) {
 		"AT BY DISPOSITION TARGET COMMENT",
 		cli.Time(at) + " Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
 		cli.Time(at) + " Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
-		cli.Time(at) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + boxOf(proto.FromBox(r.Dispositions[2].Box), 1) + " px -",
+		cli.Time(
+			at,
+		) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + boxOf(
+			proto.FromBox(r.Dispositions[2].Box),
+			1,
+		) + " px -",
 		cli.Time(at) + " Ann judged_bad the frame -",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {

@@ -26,7 +26,11 @@ func (a *app) drawResult(ctx context.Context, client assayv1.ResultServiceClient
 		return err
 	}
 	if len(im.Data.Bytes()) == 0 {
-		return fmt.Errorf("result %s has no image to draw on (%s): the recipe's keep.pass selects which PASS images are kept", id, imageColumn(r.GetImage()))
+		return fmt.Errorf(
+			"result %s has no image to draw on (%s): the recipe's keep.pass selects which PASS images are kept",
+			id,
+			imageColumn(r.GetImage()),
+		)
 	}
 	frame, err := imagefile.Frame(im)
 	if err != nil {
@@ -40,11 +44,17 @@ func (a *app) drawResult(ctx context.Context, client assayv1.ResultServiceClient
 			return err
 		}
 	}
-	return writeFile(file, func(w io.Writer) error { return chart.Frame(w, frame, foundBy(j), heat) })
+	return writeFile(file, func(w io.Writer) error {
+		return chart.Frame(w, frame, foundBy(j), heat)
+	})
 }
 
 // frameOf fetches a result and its original image, which is empty if it was not kept. It waits for a pending image.
-func (a *app) frameOf(ctx context.Context, client assayv1.ResultServiceClient, id string) (*assayv1.Result, inspection.Image, error) {
+func (a *app) frameOf(
+	ctx context.Context,
+	client assayv1.ResultServiceClient,
+	id string,
+) (*assayv1.Result, inspection.Image, error) {
 	var resp *assayv1.GetResultResponse
 	for end := time.Now().Add(time.Minute); ; {
 		var err error
@@ -55,19 +65,36 @@ func (a *app) frameOf(ctx context.Context, client assayv1.ResultServiceClient, i
 			break
 		}
 		if time.Now().After(end) {
-			return nil, inspection.Image{}, fmt.Errorf("the image of result %s is not written yet: the node's disk is busy; try again later", id)
+			return nil, inspection.Image{}, fmt.Errorf(
+				"the image of result %s is not written yet: the node's disk is busy; try again later",
+				id,
+			)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 	info := proto.ToImageInfo(resp.GetResult().GetImage())
-	return resp.GetResult(), inspection.Image{Format: info.Format, PixelFormat: info.PixelFormat, Width: info.Width, Height: info.Height, Stride: info.Stride,
-		Data: inspection.NewBuffer(nil, resp.GetImage())}, nil
+	return resp.GetResult(), inspection.Image{
+		Format:      info.Format,
+		PixelFormat: info.PixelFormat,
+		Width:       info.Width,
+		Height:      info.Height,
+		Stride:      info.Stride,
+		Data:        inspection.NewBuffer(nil, resp.GetImage()),
+	}, nil
 }
 
-func (a *app) withImage(ctx context.Context, client assayv1.ResultServiceClient, id string) (*assayv1.GetResultResponse, error) {
+func (a *app) withImage(
+	ctx context.Context,
+	client assayv1.ResultServiceClient,
+	id string,
+) (*assayv1.GetResultResponse, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
-	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: id, WithImage: true}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	resp, err := client.GetResult(
+		ctx,
+		&assayv1.GetResultRequest{Id: id, WithImage: true},
+		grpc.MaxCallRecvMsgSize(math.MaxInt32),
+	)
 	if err != nil {
 		return nil, a.Explain("get the image of result "+id, err)
 	}
@@ -86,10 +113,23 @@ func foundBy(j *assayv1.Judgement) []chart.Found {
 	var found []chart.Found
 	for _, d := range j.GetDefects() {
 		b := d.GetBox()
-		f := chart.Found{Box: inspection.Box{X1: b.GetX1(), Y1: b.GetY1(), X2: b.GetX2(), Y2: b.GetY2()}, Called: d.GetCalled(),
-			Fails: d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL, Text: fmt.Sprintf("%d %s %.2f", d.GetId(), d.GetClass(), d.GetScore())}
+		f := chart.Found{
+			Box: inspection.Box{
+				X1: b.GetX1(),
+				Y1: b.GetY1(),
+				X2: b.GetX2(),
+				Y2: b.GetY2(),
+			},
+			Called: d.GetCalled(),
+			Fails:  d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
+			Text:   fmt.Sprintf("%d %s %.2f", d.GetId(), d.GetClass(), d.GetScore()),
+		}
 		if m := d.GetMask(); m != nil {
-			f.Mask = &inspection.Mask{Width: int(m.GetWidth()), Height: int(m.GetHeight()), Counts: m.GetCounts()}
+			f.Mask = &inspection.Mask{
+				Width:  int(m.GetWidth()),
+				Height: int(m.GetHeight()),
+				Counts: m.GetCounts(),
+			}
 		}
 		found = append(found, f)
 	}
@@ -99,7 +139,19 @@ func foundBy(j *assayv1.Judgement) []chart.Found {
 // heatOver lays a heatmap over a frame, from 0 at its lowest score to 1 at its highest.
 func heatOver(h *assayv1.Heatmap, width, height int) ([]float64, error) {
 	b := h.GetArea()
-	m, err := eval.DecodeHeatmap(inspection.Heatmap{PNG: h.GetPng(), Low: 0, High: 1, Area: inspection.Box{X1: b.GetX1(), Y1: b.GetY1(), X2: b.GetX2(), Y2: b.GetY2()}})
+	m, err := eval.DecodeHeatmap(
+		inspection.Heatmap{
+			PNG:  h.GetPng(),
+			Low:  0,
+			High: 1,
+			Area: inspection.Box{
+				X1: b.GetX1(),
+				Y1: b.GetY1(),
+				X2: b.GetX2(),
+				Y2: b.GetY2(),
+			},
+		},
+	)
 	if err != nil {
 		return nil, errors.Join(errors.New("the result's heatmap cannot be read"), err)
 	}

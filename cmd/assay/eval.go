@@ -68,12 +68,32 @@ func (a *app) evalCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.camera.Register(f, "eval")
-	f.StringVar(&o.task, "task", "", "detect, classify or anomaly (default: from the set's layout and the model's task)")
-	f.StringVar(&o.normal, "normal", "", "anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")")
+	f.StringVar(
+		&o.task,
+		"task",
+		"",
+		"detect, classify or anomaly (default: from the set's layout and the model's task)",
+	)
+	f.StringVar(
+		&o.normal,
+		"normal",
+		"",
+		"anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")",
+	)
 	f.StringVar(&o.view, "view", "", "view of images that state none")
 	f.StringVar(&o.reference, "reference", "", "reference key of images that state none")
-	f.Float64SliceVar(&o.ious, "iou", []float64{0.5}, "detect: IoU thresholds, such as 0.33,0.5; precision and recall use the first")
-	f.Float64Var(&o.reportAt, "report-at", 0, "detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)")
+	f.Float64SliceVar(
+		&o.ious,
+		"iou",
+		[]float64{0.5},
+		"detect: IoU thresholds, such as 0.33,0.5; precision and recall use the first",
+	)
+	f.Float64Var(
+		&o.reportAt,
+		"report-at",
+		0,
+		"detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)",
+	)
 	f.DurationVar(&o.wait, "wait", time.Minute, "time limit per image; overrides the recipe's budget")
 	f.StringVar(&o.report, "report", "", "also write the report to this file as JSON")
 	f.StringVar(&o.plot, "plot", "", "file for a PNG: precision-recall curves, the confusion matrix, or ROC curves")
@@ -145,7 +165,9 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 	for _, note := range run.set.Notes {
 		fmt.Fprintln(os.Stderr, "assay:", cli.Plain(note))
 	}
-	s, err := a.OpenStream(ctx, o.camera, func(c *camera.StreamConfig) { c.Simulated = true })
+	s, err := a.OpenStream(ctx, o.camera, func(c *camera.StreamConfig) {
+		c.Simulated = true
+	})
 	if err != nil {
 		return err
 	}
@@ -154,7 +176,11 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 		return err
 	}
 	run.sum = sum
-	results := &recorded{client: assayv1.NewResultServiceClient(conn), session: s.Session(), sent: sent}
+	results := &recorded{
+		client:  assayv1.NewResultServiceClient(conn),
+		session: s.Session(),
+		sent:    sent,
+	}
 	var f figures
 	switch run.set.Task {
 	case eval.Classify:
@@ -180,10 +206,19 @@ func (a *app) prepareEval(ctx context.Context, conn *grpc.ClientConn, o evalOpti
 	if err != nil {
 		return err
 	}
-	if task := eval.Task(m.GetTask()); o.task == "" && task != run.set.Task && (task == eval.Classify || task == eval.Anomaly) {
+	if task := eval.Task(
+		m.GetTask(),
+	); o.task == "" && task != run.set.Task &&
+		(task == eval.Classify || task == eval.Anomaly) {
 		// A folder's layout is ambiguous: a classifier may have a class "good".
 		if run.set, err = eval.Read(run.path, task, o.normal); err != nil {
-			return fmt.Errorf("model %s@%s is for the task %s: %w", run.model.GetName(), run.model.GetVersion(), task, err)
+			return fmt.Errorf(
+				"model %s@%s is for the task %s: %w",
+				run.model.GetName(),
+				run.model.GetVersion(),
+				task,
+				err,
+			)
 		}
 	}
 	if !o.ownFloor {
@@ -210,14 +245,22 @@ func (a *app) checkRecipe(ctx context.Context, conn *grpc.ClientConn, o evalOpti
 	if !r.GetReady() {
 		return fmt.Errorf("recipe %s cannot judge: %s", recipe, r.GetMessage())
 	}
-	run.model, run.recipe, run.floor = r.GetModel(), r.GetRef(), r.GetReportAt()
+	run.model = r.GetModel()
+	run.recipe = r.GetRef()
+	run.floor = r.GetReportAt()
 	return nil
 }
 
 // checkFloor refuses a recipe that keeps fewer candidates than the figures need: they would be cut short.
 func (r *evalRun) checkFloor(reportAt float64) error {
 	if r.set.Task != eval.Classify && r.floor > reportAt+1e-9 {
-		return fmt.Errorf("recipe %s keeps candidates from %g on, and the figures are to count them from %g: lower the recipe's report_at, or raise --report-at", r.recipe.GetName(), r.floor, reportAt)
+		return fmt.Errorf(
+			"recipe %s keeps candidates from %g on, and the figures are to count them from %g: "+
+				"lower the recipe's report_at, or raise --report-at",
+			r.recipe.GetName(),
+			r.floor,
+			reportAt,
+		)
 	}
 	return nil
 }
@@ -226,7 +269,8 @@ func (r *evalRun) checkFloor(reportAt float64) error {
 func (a *app) modelOf(ctx context.Context, conn *grpc.ClientConn, run *evalRun) (*assayv1.Model, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
-	resp, err := assayv1.NewModelServiceClient(conn).GetModel(ctx, &assayv1.GetModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
+	resp, err := assayv1.NewModelServiceClient(conn).
+		GetModel(ctx, &assayv1.GetModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {
 		return nil, a.Explain("get model "+run.model.GetName(), err)
 	}
@@ -247,11 +291,16 @@ func (r *evalRun) checkClasses(labels []string) error {
 		switch {
 		case slices.Contains(labels, class):
 			classes = append(classes, class)
-		case r.set.Task == eval.Classify || slices.ContainsFunc(r.set.Truths, func(t eval.Truth) bool { return t.Class == class }):
+		case r.set.Task == eval.Classify || slices.ContainsFunc(r.set.Truths, func(t eval.Truth) bool {
+			return t.Class == class
+		}):
 			return fmt.Errorf("the set has class %q, which model %s@%s does not call (it calls: %s): %s",
 				class, r.model.GetName(), r.model.GetVersion(), strings.Join(labels, ", "), remedy)
 		default:
-			r.set.Notes = append(r.set.Notes, fmt.Sprintf("category %s, which no annotation has and the model does not call, is left out", class))
+			r.set.Notes = append(
+				r.set.Notes,
+				fmt.Sprintf("category %s, which no annotation has and the model does not call, is left out", class),
+			)
 		}
 	}
 	for _, label := range labels {
@@ -267,9 +316,14 @@ func (r *evalRun) checkClasses(labels []string) error {
 func (a *app) rawRate(ctx context.Context, conn *grpc.ClientConn, run *evalRun) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // where it is not known yet the node measures it now
 	defer cancel()
-	p, err := assayv1.NewModelServiceClient(conn).ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
+	p, err := assayv1.NewModelServiceClient(conn).
+		ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "assay: the rate of ONNX Runtime alone is not known:", a.Explain("profile model "+run.model.GetName(), err))
+		fmt.Fprintln(
+			os.Stderr,
+			"assay: the rate of ONNX Runtime alone is not known:",
+			a.Explain("profile model "+run.model.GetName(), err),
+		)
 		return
 	}
 	run.raw = p
@@ -286,11 +340,24 @@ func (a *app) reportEval(o evalOptions, run *evalRun, f figures) error {
 		fmt.Fprintln(a.Out, run.sum)
 	}
 	if o.report != "" {
-		errs = append(errs, writeFile(o.report, func(w io.Writer) error { return (&app{cli.App{Out: w}}).PrintJSON(run.json(f)) }))
+		errs = append(
+			errs,
+			writeFile(o.report, func(w io.Writer) error {
+				return (&app{cli.App{Out: w}}).PrintJSON(run.json(f))
+			}),
+		)
 	}
 	if o.plot != "" {
-		title := fmt.Sprintf("%s@%s, recipe %s revision %d: ", run.model.GetName(), run.model.GetVersion(), run.recipe.GetName(), run.recipe.GetRevision())
-		errs = append(errs, writeFile(o.plot, func(w io.Writer) error { return f.plot(w, title) }))
+		title := fmt.Sprintf(
+			"%s@%s, recipe %s revision %d: ",
+			run.model.GetName(),
+			run.model.GetVersion(),
+			run.recipe.GetName(),
+			run.recipe.GetRevision(),
+		)
+		errs = append(errs, writeFile(o.plot, func(w io.Writer) error {
+			return f.plot(w, title)
+		}))
 	}
 	return errors.Join(errs...)
 }
@@ -318,23 +385,54 @@ func (r *evalRun) rate() float64 {
 
 // String says what was measured, and how fast it was beside the graph alone.
 func (r *evalRun) String() string {
-	s := fmt.Sprintf("Model %s@%s (digest %.12s), recipe %s revision %d (digest %.12s).\nServed %.1f frames/s", r.model.GetName(), r.model.GetVersion(), r.model.GetDigest(),
-		r.recipe.GetName(), r.recipe.GetRevision(), r.recipe.GetDigest(), r.rate())
+	s := fmt.Sprintf(
+		"Model %s@%s (digest %.12s), recipe %s revision %d (digest %.12s).\nServed %.1f frames/s",
+		r.model.GetName(),
+		r.model.GetVersion(),
+		r.model.GetDigest(),
+		r.recipe.GetName(),
+		r.recipe.GetRevision(),
+		r.recipe.GetDigest(),
+		r.rate(),
+	)
 	if t := r.raw.GetThroughput(); t != nil {
-		s += fmt.Sprintf("; ONNX Runtime alone was measured at %.1f samples/s (%s, graph %s, callers %d, threads of each %d, batch %d)",
-			t.GetSamplesPerSecond(), r.raw.GetDevice(), t.GetVariant(), t.GetCallers(), t.GetThreads(), t.GetBatch())
+		s += fmt.Sprintf(
+			"; ONNX Runtime alone was measured at %.1f samples/s (%s, graph %s, callers %d, threads of each %d, batch %d)",
+			t.GetSamplesPerSecond(),
+			r.raw.GetDevice(),
+			t.GetVariant(),
+			t.GetCallers(),
+			t.GetThreads(),
+			t.GetBatch(),
+		)
 	}
 	return s + "."
 }
 
 func (r *evalRun) json(f figures) map[string]any {
 	out := f.json()
-	out["task"], out["summary"], out["frames_per_second"] = r.set.Task, r.sum, number(r.rate())
-	out["model"] = map[string]any{"name": r.model.GetName(), "version": r.model.GetVersion(), "digest": r.model.GetDigest()}
-	out["recipe"] = map[string]any{"name": r.recipe.GetName(), "revision": r.recipe.GetRevision(), "digest": r.recipe.GetDigest()}
+	out["task"] = r.set.Task
+	out["summary"] = r.sum
+	out["frames_per_second"] = number(r.rate())
+	out["model"] = map[string]any{
+		"name":    r.model.GetName(),
+		"version": r.model.GetVersion(),
+		"digest":  r.model.GetDigest(),
+	}
+	out["recipe"] = map[string]any{
+		"name":     r.recipe.GetName(),
+		"revision": r.recipe.GetRevision(),
+		"digest":   r.recipe.GetDigest(),
+	}
 	if t := r.raw.GetThroughput(); t != nil {
-		out["raw"] = map[string]any{"samples_per_second": t.GetSamplesPerSecond(), "device": r.raw.GetDevice(), "variant": t.GetVariant(),
-			"threads": t.GetThreads(), "callers": t.GetCallers(), "batch": t.GetBatch()}
+		out["raw"] = map[string]any{
+			"samples_per_second": t.GetSamplesPerSecond(),
+			"device":             r.raw.GetDevice(),
+			"variant":            t.GetVariant(),
+			"threads":            t.GetThreads(),
+			"callers":            t.GetCallers(),
+			"batch":              t.GetBatch(),
+		}
 	}
 	return out
 }

@@ -55,13 +55,39 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 		{"classify", "classify/images", []string{"--reference", "test-p00"}, []string{"macro F1", "of 24 images", "(none)", "pin-hole"}},
 		{"anomaly", "anomaly/images", []string{"--reference", "test-p00"}, []string{"IMAGE AUROC", "good (normal)", "no heatmap"}},
 	} {
-		report, plot := filepath.Join(dir, c.task+".json"), filepath.Join(dir, c.task+".png")
-		out, errs, status := assay(t, nil, append([]string{"--addr", n.GRPC, "eval", "-r", "rendered-" + c.task, "--report", report, "--plot", plot, filepath.Join(dir, c.set)}, c.args...)...)
+		report := filepath.Join(dir, c.task+".json")
+		plot := filepath.Join(dir, c.task+".png")
+		out, errs, status := assay(
+			t,
+			nil,
+			append(
+				[]string{
+					"--addr",
+					n.GRPC,
+					"eval",
+					"-r",
+					"rendered-" + c.task,
+					"--report",
+					report,
+					"--plot",
+					plot,
+					filepath.Join(dir, c.set),
+				},
+				c.args...)...)
 		if status != 0 {
 			t.Errorf("%s: exit status %d\n%s%s", c.task, status, out, errs)
 			continue
 		}
-		contains(t, out, append(c.wants, "pcb-pair@1", "recipe rendered-"+c.task+" revision 1", "frames/s", "24 judged by the model")...)
+		contains(
+			t,
+			out,
+			append(
+				c.wants,
+				"pcb-pair@1",
+				"recipe rendered-"+c.task+" revision 1",
+				"frames/s",
+				"24 judged by the model",
+			)...)
 		if !strings.Contains(errs, tooBusy) {
 			contains(t, out, "frames/s; ONNX Runtime alone was measured at")
 		}
@@ -90,7 +116,18 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 		{"rendered-classify", "classify/images", []string{`class "rust"`, "pcb-pair@1 does not call", "name the set's folders"}},
 		{"rendered-anomaly", "anomaly/images", []string{"keeps candidates from 0.05", "--report-at"}},
 	} {
-		_, errs, status := assay(t, nil, "--addr", n.GRPC, "eval", "-r", c.recipe, "--report-at", "0.01", filepath.Join(dir, c.set))
+		_, errs, status := assay(
+			t,
+			nil,
+			"--addr",
+			n.GRPC,
+			"eval",
+			"-r",
+			c.recipe,
+			"--report-at",
+			"0.01",
+			filepath.Join(dir, c.set),
+		)
 		if status != 1 {
 			t.Errorf("%s: exit status %d, want 1", c.recipe, status)
 		}
@@ -107,7 +144,8 @@ func TestEvalReadsAFolderAsTheModelDoes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, data := range map[string][]byte{
-		"recipes/strip.yaml":       []byte("name: strip\nmodel: steel\nfallback: REVIEW\nbudget: 10s\nclasses: {\"*\": {reject_at: 0.5}}\n"),
+		"recipes/strip.yaml": []byte("name: strip\nmodel: steel\nfallback: REVIEW\nbudget: 10s\n" +
+			"classes: {\"*\": {reject_at: 0.5}}\n"),
 		"set/good/1.png":           picture.Bytes(),
 		"set/iron sheet ash/1.png": picture.Bytes(),
 	} {
@@ -129,10 +167,22 @@ func TestEvalReadsAFolderAsTheModelDoes(t *testing.T) {
 }
 
 func TestEvalTakesClassesThatOnlyOneSideKnows(t *testing.T) {
-	set := eval.Set{Task: eval.Detect, Classes: []string{"my-project", "scratch"}, Truths: []eval.Truth{{Class: "scratch"}}}
+	set := eval.Set{
+		Task:    eval.Detect,
+		Classes: []string{"my-project", "scratch"},
+		Truths:  []eval.Truth{{Class: "scratch"}},
+	}
 	run := &evalRun{set: set}
-	if err := run.checkClasses([]string{"dent", "scratch"}); err != nil || !slices.Equal(run.set.Classes, []string{"scratch", "dent"}) || len(run.set.Notes) != 1 {
-		t.Errorf("got classes %q, notes %q, %v; want scratch and dent, and a word of my-project", run.set.Classes, run.set.Notes, err)
+	if err := run.checkClasses(
+		[]string{"dent", "scratch"},
+	); err != nil || !slices.Equal(run.set.Classes, []string{"scratch", "dent"}) ||
+		len(run.set.Notes) != 1 {
+		t.Errorf(
+			"got classes %q, notes %q, %v; want scratch and dent, and a word of my-project",
+			run.set.Classes,
+			run.set.Notes,
+			err,
+		)
 	}
 	run = &evalRun{set: set}
 	if err := run.checkClasses([]string{"dent"}); err == nil || !strings.Contains(err.Error(), `class "scratch"`) {
@@ -171,7 +221,10 @@ func checkEvalReport(t *testing.T, task, file string, measured bool) {
 		"classify": r.Accuracy > 0.8 && r.MacroF1 > 0.5,
 		"anomaly":  r.All.ImageAUROC > 0.8,
 	}
-	if r.Task != task || !good[task] || !(r.FramesPerSecond > 0) || r.Raw.Rate > 0 != measured || r.Model.Name != "pcb-pair" || len(r.Model.Digest) != 64 || r.Recipe.Revision != 1 {
+	if r.Task != task || !good[task] || !(r.FramesPerSecond > 0) || r.Raw.Rate > 0 != measured ||
+		r.Model.Name != "pcb-pair" ||
+		len(r.Model.Digest) != 64 ||
+		r.Recipe.Revision != 1 {
 		t.Errorf("%s: the report says %s", task, raw)
 	}
 }
@@ -182,17 +235,34 @@ type fakeResults struct {
 	results []*assayv1.Result
 }
 
-func (f fakeResults) ListResults(context.Context, *assayv1.ListResultsRequest, ...grpc.CallOption) (*assayv1.ListResultsResponse, error) {
+func (f fakeResults) ListResults(
+	context.Context,
+	*assayv1.ListResultsRequest,
+	...grpc.CallOption,
+) (*assayv1.ListResultsResponse, error) {
 	var resp assayv1.ListResultsResponse
 	for _, r := range f.results {
 		j := r.GetJudgements()[0]
-		resp.Results = append(resp.Results, &assayv1.Result{Id: r.GetId(), Key: r.GetKey(), Judgements: []*assayv1.Judgement{{
-			Source: j.GetSource(), Verdict: j.GetVerdict(), Defects: j.GetDefects(), Model: j.GetModel(), Recipe: j.GetRecipe()}}})
+		resp.Results = append(resp.Results, &assayv1.Result{
+			Id:  r.GetId(),
+			Key: r.GetKey(),
+			Judgements: []*assayv1.Judgement{{
+				Source:  j.GetSource(),
+				Verdict: j.GetVerdict(),
+				Defects: j.GetDefects(),
+				Model:   j.GetModel(),
+				Recipe:  j.GetRecipe(),
+			}},
+		})
 	}
 	return &resp, nil
 }
 
-func (f fakeResults) GetResult(_ context.Context, req *assayv1.GetResultRequest, _ ...grpc.CallOption) (*assayv1.GetResultResponse, error) {
+func (f fakeResults) GetResult(
+	_ context.Context,
+	req *assayv1.GetResultRequest,
+	_ ...grpc.CallOption,
+) (*assayv1.GetResultResponse, error) {
 	for _, r := range f.results {
 		if r.GetId() == req.GetId() {
 			return &assayv1.GetResultResponse{Result: r}, nil
@@ -239,13 +309,27 @@ func heatSet(t *testing.T) (eval.Set, *recorded) {
 	rec := &recorded{sent: map[uint64]int{}}
 	var results []*assayv1.Result
 	for i, im := range set.Images {
-		j := &assayv1.Judgement{Source: assayv1.Source_SOURCE_MODEL, Verdict: assayv1.Verdict_VERDICT_PASS, Model: &assayv1.ModelRef{Name: "m", Version: "2", Digest: "d"},
-			Recipe: &assayv1.RecipeRef{Name: "r", Revision: 3, Digest: "e"}, Heatmap: &assayv1.Heatmap{Png: greyPNG(t, 8, 8, black), Area: &assayv1.Box{X2: 8, Y2: 8}, High: 1}}
+		j := &assayv1.Judgement{
+			Source:  assayv1.Source_SOURCE_MODEL,
+			Verdict: assayv1.Verdict_VERDICT_PASS,
+			Model:   &assayv1.ModelRef{Name: "m", Version: "2", Digest: "d"},
+			Recipe:  &assayv1.RecipeRef{Name: "r", Revision: 3, Digest: "e"},
+			Heatmap: &assayv1.Heatmap{Png: greyPNG(t, 8, 8, black), Area: &assayv1.Box{X2: 8, Y2: 8}, High: 1},
+		}
 		if im.Class == "bad" {
-			j.Verdict, j.Defects, j.Heatmap.Png = assayv1.Verdict_VERDICT_FAIL, []*assayv1.Defect{{Score: 0.2}, {Score: 0.7}}, greyPNG(t, 8, 8, right)
+			j.Verdict = assayv1.Verdict_VERDICT_FAIL
+			j.Defects = []*assayv1.Defect{{Score: 0.2}, {Score: 0.7}}
+			j.Heatmap.Png = greyPNG(t, 8, 8, right)
 		}
 		rec.sent[uint64(i+1)] = i
-		results = append(results, &assayv1.Result{Id: im.File, Key: &assayv1.FrameKey{Seq: uint64(i + 1)}, Judgements: []*assayv1.Judgement{j}})
+		results = append(
+			results,
+			&assayv1.Result{
+				Id:         im.File,
+				Key:        &assayv1.FrameKey{Seq: uint64(i + 1)},
+				Judgements: []*assayv1.Judgement{j},
+			},
+		)
 	}
 	rec.client = fakeResults{results: results}
 	return set, rec
@@ -254,7 +338,8 @@ func heatSet(t *testing.T) (eval.Set, *recorded) {
 func TestEvalAnomalyReadsHeatmaps(t *testing.T) {
 	set, rec := heatSet(t)
 	var out bytes.Buffer
-	a, run := &app{cli.App{Out: &out}}, &evalRun{set: set}
+	a := &app{cli.App{Out: &out}}
+	run := &evalRun{set: set}
 	f, err := a.evalAnomaly(t.Context(), rec, run, 0.01)
 	if err != nil {
 		t.Fatal(err)
@@ -279,20 +364,32 @@ func TestEvalAnomalyReadsHeatmaps(t *testing.T) {
 
 func TestEvalRefusesTwoModelsInOneRun(t *testing.T) {
 	set, rec := heatSet(t)
-	rec.client.(fakeResults).results[1].Judgements[0].Model = &assayv1.ModelRef{Name: "m", Version: "3", Digest: "other"}
+	rec.client.(fakeResults).results[1].Judgements[0].Model = &assayv1.ModelRef{
+		Name:    "m",
+		Version: "3",
+		Digest:  "other",
+	}
 	_, err := (&app{}).evalAnomaly(t.Context(), rec, &evalRun{set: set}, 0)
 	if err == nil || !strings.Contains(err.Error(), "changed during the run") {
 		t.Errorf("got %v", err)
 	}
 	rec.sent[9] = 0
 	rec.client.(fakeResults).results[1].Judgements[0].Model = rec.client.(fakeResults).results[0].Judgements[0].GetModel()
-	if _, err = (&app{}).evalAnomaly(t.Context(), rec, &evalRun{set: set}, 0); err == nil || !strings.Contains(err.Error(), "3 frames were sent and 2") {
+	if _, err = (&app{}).evalAnomaly(
+		t.Context(),
+		rec,
+		&evalRun{set: set},
+		0,
+	); err == nil ||
+		!strings.Contains(err.Error(), "3 frames were sent and 2") {
 		t.Errorf("a result is missing: got %v", err)
 	}
 }
 
 func TestStrongestTakesTheFirstOfEqualScores(t *testing.T) {
-	j := &assayv1.Judgement{Defects: []*assayv1.Defect{{Class: "a", Score: 0.2}, {Class: "b", Score: 0.7}, {Class: "c", Score: 0.7}}}
+	j := &assayv1.Judgement{
+		Defects: []*assayv1.Defect{{Class: "a", Score: 0.2}, {Class: "b", Score: 0.7}, {Class: "c", Score: 0.7}},
+	}
 	if got := strongest(j).GetClass(); got != "b" {
 		t.Errorf("got %q, want b", got)
 	}

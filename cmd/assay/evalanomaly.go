@@ -44,7 +44,11 @@ func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floo
 }
 
 // heatmap reads one result in full, because a list may leave heatmaps out. It is nil where the model gave none.
-func (a *app) heatmap(ctx context.Context, client assayv1.ResultServiceClient, r *assayv1.Result) (*inspection.Heatmap, error) {
+func (a *app) heatmap(
+	ctx context.Context,
+	client assayv1.ResultServiceClient,
+	r *assayv1.Result,
+) (*inspection.Heatmap, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: r.GetId()})
@@ -56,8 +60,17 @@ func (a *app) heatmap(ctx context.Context, client assayv1.ResultServiceClient, r
 		return nil, nil
 	}
 	b := h.GetArea()
-	return &inspection.Heatmap{PNG: h.GetPng(), Low: h.GetLow(), High: h.GetHigh(),
-		Area: inspection.Box{X1: b.GetX1(), Y1: b.GetY1(), X2: b.GetX2(), Y2: b.GetY2()}}, nil
+	return &inspection.Heatmap{
+		PNG:  h.GetPng(),
+		Low:  h.GetLow(),
+		High: h.GetHigh(),
+		Area: inspection.Box{
+			X1: b.GetX1(),
+			Y1: b.GetY1(),
+			X2: b.GetX2(),
+			Y2: b.GetY2(),
+		},
+	}, nil
 }
 
 func (f anomalyFigures) print(a *app) error {
@@ -71,12 +84,28 @@ func (f anomalyFigures) print(a *app) error {
 			if f.NoPixels == "" {
 				defects = fmt.Sprint(k.Defects)
 			}
-			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, k.Images, cli.Percent(k.Image.Area), cli.Percent(k.Pixel.Area), cli.Percent(k.AUPRO), defects, k.Called)
+			fmt.Fprintf(
+				w,
+				"%s\t%d\t%s\t%s\t%s\t%s\t%d\n",
+				name,
+				k.Images,
+				cli.Percent(k.Image.Area),
+				cli.Percent(k.Pixel.Area),
+				cli.Percent(k.AUPRO),
+				defects,
+				k.Called,
+			)
 		}
 		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Plain(f.Normal.Kind), f.Normal.Images, f.Normal.Called)
 	})
-	fmt.Fprintf(a.Out, "Each kind is compared with the normal images. What the recipe did not let pass is called: precision %s, recall %s, F %s.\n",
-		cli.Percent(f.Precision()), cli.Percent(f.Recall()), cli.Percent(f.F()))
+	fmt.Fprintf(
+		a.Out,
+		"Each kind is compared with the normal images. What the recipe did not let pass is called: "+
+			"precision %s, recall %s, F %s.\n",
+		cli.Percent(f.Precision()),
+		cli.Percent(f.Recall()),
+		cli.Percent(f.F()),
+	)
 	if f.Unjudged > 0 {
 		fmt.Fprintf(a.Out, "%d images were not judged by the model and are in none of these figures.\n", f.Unjudged)
 	}
@@ -84,16 +113,33 @@ func (f anomalyFigures) print(a *app) error {
 		fmt.Fprintf(a.Out, "Pixels are not measured: %s.\n", f.NoPixels)
 		return err
 	}
-	fmt.Fprintf(a.Out, "Pixels: heatmaps of up to %dx%d px and 8 bits, laid over the frames, %d steps of score from %g to %g; AUROC is exact to %.1g. AUPRO is up to 30 %% false pixels.\n",
-		f.MapWidth, f.MapHeight, f.Levels, f.Low, f.High, f.All.PixelError)
+	fmt.Fprintf(
+		a.Out,
+		"Pixels: heatmaps of up to %dx%d px and 8 bits, laid over the frames, %d steps of score from %g to %g; "+
+			"AUROC is exact to %.1g. AUPRO is up to 30 %% false pixels.\n",
+		f.MapWidth,
+		f.MapHeight,
+		f.Levels,
+		f.Low,
+		f.High,
+		f.All.PixelError,
+	)
 	return err
 }
 
 func (f anomalyFigures) json() map[string]any {
 	of := func(k eval.KindReport) map[string]any {
-		m := map[string]any{"kind": k.Kind, "pictures": k.Images, "called": k.Called, "image_auroc": number(k.Image.Area)}
+		m := map[string]any{
+			"kind":        k.Kind,
+			"pictures":    k.Images,
+			"called":      k.Called,
+			"image_auroc": number(k.Image.Area),
+		}
 		if f.NoPixels == "" {
-			m["pixel_auroc"], m["aupro"], m["defects"], m["pixel_auroc_within"] = number(k.Pixel.Area), number(k.AUPRO), k.Defects, number(k.PixelError)
+			m["pixel_auroc"] = number(k.Pixel.Area)
+			m["aupro"] = number(k.AUPRO)
+			m["defects"] = k.Defects
+			m["pixel_auroc_within"] = number(k.PixelError)
 		}
 		return m
 	}
@@ -101,12 +147,29 @@ func (f anomalyFigures) json() map[string]any {
 	for _, k := range f.Kinds {
 		kinds = append(kinds, of(k))
 	}
-	out := map[string]any{"kinds": kinds, "all": of(f.All), "normal": map[string]any{"kind": f.Normal.Kind, "pictures": f.Normal.Images, "called": f.Normal.Called},
-		"unjudged": f.Unjudged, "precision": number(f.Precision()), "recall": number(f.Recall()), "f": number(f.F())}
+	out := map[string]any{
+		"kinds": kinds,
+		"all":   of(f.All),
+		"normal": map[string]any{
+			"kind":     f.Normal.Kind,
+			"pictures": f.Normal.Images,
+			"called":   f.Normal.Called,
+		},
+		"unjudged":  f.Unjudged,
+		"precision": number(f.Precision()),
+		"recall":    number(f.Recall()),
+		"f":         number(f.F()),
+	}
 	if f.NoPixels != "" {
 		out["no_pixels"] = f.NoPixels
 	} else {
-		out["resolution"] = map[string]any{"map_width": f.MapWidth, "map_height": f.MapHeight, "levels": f.Levels, "low": f.Low, "high": f.High}
+		out["resolution"] = map[string]any{
+			"map_width":  f.MapWidth,
+			"map_height": f.MapHeight,
+			"levels":     f.Levels,
+			"low":        f.Low,
+			"high":       f.High,
+		}
 	}
 	return out
 }
@@ -116,7 +179,8 @@ func (f anomalyFigures) plot(w io.Writer, title string) error {
 	add := func(name string, r eval.ROC) {
 		l := chart.Line{Name: fmt.Sprintf("%s, AUROC %s", name, cli.Percent(r.Area))}
 		for _, p := range thinned(r.Points) {
-			l.X, l.Y = append(l.X, p.FalseRate), append(l.Y, p.TrueRate)
+			l.X = append(l.X, p.FalseRate)
+			l.Y = append(l.Y, p.TrueRate)
 		}
 		lines = append(lines, l)
 	}
@@ -128,7 +192,13 @@ func (f anomalyFigures) plot(w io.Writer, title string) error {
 	for _, k := range f.Kinds {
 		add(k.Kind, k.Image)
 	}
-	return chart.Curves(w, title+"ROC of images; dot: the recipe's thresholds", "normal called", "anomalous called", lines)
+	return chart.Curves(
+		w,
+		title+"ROC of images; dot: the recipe's thresholds",
+		"normal called",
+		"anomalous called",
+		lines,
+	)
 }
 
 // thinned leaves out points that lie closer than a plot can show.
@@ -136,7 +206,8 @@ func thinned(points []eval.ROCPoint) []eval.ROCPoint {
 	const step = 1.0 / 2000
 	var out []eval.ROCPoint
 	for i, p := range points {
-		if i == 0 || i == len(points)-1 || p.FalseRate-out[len(out)-1].FalseRate >= step || p.TrueRate-out[len(out)-1].TrueRate >= step {
+		if i == 0 || i == len(points)-1 || p.FalseRate-out[len(out)-1].FalseRate >= step ||
+			p.TrueRate-out[len(out)-1].TrueRate >= step {
 			out = append(out, p)
 		}
 	}

@@ -18,7 +18,8 @@ type classFigures struct{ eval.Confusion }
 const noClass = "(none)"
 
 func (a *app) evalClasses(ctx context.Context, rec *recorded, run *evalRun) (figures, error) {
-	truths, guesses := make([]string, len(run.set.Images)), make([]string, len(run.set.Images))
+	truths := make([]string, len(run.set.Images))
+	guesses := make([]string, len(run.set.Images))
 	for i, im := range run.set.Images {
 		truths[i] = im.Class
 	}
@@ -46,14 +47,31 @@ const widestMatrix = 20
 func (f classFigures) print(a *app) error {
 	err := a.Table("CLASS\tIMAGES\tPRECISION\tRECALL\tF1\tRIGHT\tFALSE\tMISSED", func(w io.Writer) {
 		row := func(name string, images int, precision, recall, f1 float64, c eval.Counts) {
-			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", name, images, cli.Percent(precision), cli.Percent(recall), cli.Percent(f1), c.Right, c.Wrong, c.Missed)
+			fmt.Fprintf(
+				w,
+				"%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n",
+				name,
+				images,
+				cli.Percent(precision),
+				cli.Percent(recall),
+				cli.Percent(f1),
+				c.Right,
+				c.Wrong,
+				c.Missed,
+			)
 		}
 		for i, class := range f.Classes {
 			c := f.Of(i)
 			row(fmt.Sprintf("%d %s", i+1, cli.Plain(class)), f.Images(i), c.Precision(), c.Recall(), c.F(), c)
 		}
 	})
-	fmt.Fprintf(a.Out, "Accuracy %s %%, macro F1 %s %% of %d images.\n\n", cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1()), f.images())
+	fmt.Fprintf(
+		a.Out,
+		"Accuracy %s %%, macro F1 %s %% of %d images.\n\n",
+		cli.Percent(f.Accuracy()),
+		cli.Percent(f.MacroF1()),
+		f.images(),
+	)
 	if err != nil || len(f.Classes) > widestMatrix {
 		return err
 	}
@@ -84,14 +102,36 @@ func (f classFigures) json() map[string]any {
 	var classes []map[string]any
 	for i, class := range f.Classes {
 		c := f.Of(i)
-		classes = append(classes, map[string]any{"class": class, "pictures": f.Images(i), "precision": number(c.Precision()), "recall": number(c.Recall()),
-			"f1": number(c.F()), "right": c.Right, "false": c.Wrong, "missed": c.Missed})
+		classes = append(classes, map[string]any{
+			"class":     class,
+			"pictures":  f.Images(i),
+			"precision": number(c.Precision()),
+			"recall":    number(c.Recall()),
+			"f1":        number(c.F()),
+			"right":     c.Right,
+			"false":     c.Wrong,
+			"missed":    c.Missed,
+		})
 	}
-	return map[string]any{"classes": classes, "accuracy": number(f.Accuracy()), "macro_f1": number(f.MacroF1()), "pictures": f.images(),
-		"confusion": map[string]any{"true": f.Classes, "predicted": append(append([]string{}, f.Classes...), noClass), "counts": f.Counts}}
+	return map[string]any{
+		"classes":  classes,
+		"accuracy": number(f.Accuracy()),
+		"macro_f1": number(f.MacroF1()),
+		"pictures": f.images(),
+		"confusion": map[string]any{
+			"true":      f.Classes,
+			"predicted": append(append([]string{}, f.Classes...), noClass),
+			"counts":    f.Counts,
+		},
+	}
 }
 
 func (f classFigures) plot(w io.Writer, title string) error {
-	return chart.Matrix(w, fmt.Sprintf("%saccuracy %s %%, macro F1 %s %%", title, cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1())),
-		f.Classes, append(append([]string{}, f.Classes...), noClass), f.Counts)
+	return chart.Matrix(
+		w,
+		fmt.Sprintf("%saccuracy %s %%, macro F1 %s %%", title, cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1())),
+		f.Classes,
+		append(append([]string{}, f.Classes...), noClass),
+		f.Counts,
+	)
 }

@@ -44,8 +44,16 @@ func candidates(j *assayv1.Judgement, image int, floor float64) []eval.Detection
 		b := d.GetBox()
 		if d.GetScore() >= floor {
 			out = append(out, eval.Detection{
-				Image: image, Class: d.GetClass(), Score: d.GetScore(), Called: d.GetCalled() && d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
-				Box: inspection.Box{X1: b.GetX1(), Y1: b.GetY1(), X2: b.GetX2(), Y2: b.GetY2()},
+				Image:  image,
+				Class:  d.GetClass(),
+				Score:  d.GetScore(),
+				Called: d.GetCalled() && d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
+				Box: inspection.Box{
+					X1: b.GetX1(),
+					Y1: b.GetY1(),
+					X2: b.GetX2(),
+					Y2: b.GetY2(),
+				},
 			})
 		}
 	}
@@ -64,14 +72,34 @@ func (f boxFigures) print(a *app) error {
 			for _, r := range f.reports {
 				fmt.Fprint(w, "\t", cli.Percent(ap(r)))
 			}
-			fmt.Fprintf(w, "\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", truths, cli.Percent(c.Precision()), cli.Percent(c.Recall()), cli.Percent(c.F()), c.Right, c.Wrong, c.Missed)
+			fmt.Fprintf(
+				w,
+				"\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n",
+				truths,
+				cli.Percent(c.Precision()),
+				cli.Percent(c.Recall()),
+				cli.Percent(c.F()),
+				c.Right,
+				c.Wrong,
+				c.Missed,
+			)
 		}
 		for i, c := range first.Classes {
-			row(cli.Plain(c.Class), func(r eval.Report) float64 { return r.Classes[i].AP }, c.Truths, c.Counts)
+			row(cli.Plain(c.Class), func(r eval.Report) float64 {
+				return r.Classes[i].AP
+			}, c.Truths, c.Counts)
 		}
-		row("all (mean AP)", func(r eval.Report) float64 { return r.MeanAP }, first.Truths(), first.Total)
+		row("all (mean AP)", func(r eval.Report) float64 {
+			return r.MeanAP
+		}, first.Truths(), first.Total)
 	})
-	fmt.Fprintf(a.Out, "Precision, recall and F are at the recipe's reject_at, with an overlap above %g. AP counts candidates from a score of %g on.\n", first.IoU, f.from)
+	fmt.Fprintf(
+		a.Out,
+		"Precision, recall and F are at the recipe's reject_at, with an overlap above %g. "+
+			"AP counts candidates from a score of %g on.\n",
+		first.IoU,
+		f.from,
+	)
 	return err
 }
 
@@ -90,7 +118,17 @@ type figuresJSON struct {
 
 func (f boxFigures) json() map[string]any {
 	of := func(class string, ap float64, truths int, c eval.Counts) figuresJSON {
-		return figuresJSON{class, number(ap), truths, number(c.Precision()), number(c.Recall()), number(c.F()), c.Right, c.Wrong, c.Missed}
+		return figuresJSON{
+			class,
+			number(ap),
+			truths,
+			number(c.Precision()),
+			number(c.Recall()),
+			number(c.F()),
+			c.Right,
+			c.Wrong,
+			c.Missed,
+		}
 	}
 	var all []map[string]any
 	for _, r := range f.reports {
@@ -98,10 +136,22 @@ func (f boxFigures) json() map[string]any {
 		for _, c := range r.Classes {
 			classes = append(classes, of(c.Class, c.AP, c.Truths, c.Counts))
 		}
-		all = append(all, map[string]any{"iou": r.IoU, "classes": classes, "all": of("", r.MeanAP, r.Truths(), r.Total)})
+		all = append(
+			all,
+			map[string]any{
+				"iou":     r.IoU,
+				"classes": classes,
+				"all":     of("", r.MeanAP, r.Truths(), r.Total),
+			},
+		)
 	}
 	// The first report is repeated at the top level for backward compatibility.
-	return map[string]any{"iou": all[0]["iou"], "classes": all[0]["classes"], "all": all[0]["all"], "ious": all}
+	return map[string]any{
+		"iou":     all[0]["iou"],
+		"classes": all[0]["classes"],
+		"all":     all[0]["all"],
+		"ious":    all,
+	}
 }
 
 func (f boxFigures) plot(w io.Writer, title string) error {
@@ -113,12 +163,24 @@ func (f boxFigures) plot(w io.Writer, title string) error {
 		}
 		l := chart.Line{Name: fmt.Sprintf("%s, AP %s", c.Class, cli.Percent(c.AP))}
 		for _, p := range c.Curve {
-			l.X, l.Y = append(l.X, p.Recall), append(l.Y, p.Precision)
+			l.X = append(l.X, p.Recall)
+			l.Y = append(l.Y, p.Precision)
 		}
 		if c.Right+c.Wrong > 0 {
 			l.Mark = &chart.Mark{X: c.Recall(), Y: c.Precision()}
 		}
 		lines = append(lines, l)
 	}
-	return chart.Curves(w, fmt.Sprintf("%smean AP %s at IoU %g; dots: the recipe's reject_at", title, cli.Percent(first.MeanAP), first.IoU), "recall", "precision", lines)
+	return chart.Curves(
+		w,
+		fmt.Sprintf(
+			"%smean AP %s at IoU %g; dots: the recipe's reject_at",
+			title,
+			cli.Percent(first.MeanAP),
+			first.IoU,
+		),
+		"recall",
+		"precision",
+		lines,
+	)
 }

@@ -43,36 +43,69 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 	}
 	switch {
 	case image.Format != inspection.FormatRaw: // the node checks them against the image
-		image.Width, image.Height = im.Width, im.Height
+		image.Width = im.Width
+		image.Height = im.Height
 	case im.Width != 0 && im.Width != image.Width || im.Height != 0 && im.Height != image.Height:
-		return camera.Shot{}, fmt.Errorf("%w: the set says %d x %d px, the image has %d x %d (%s)", inspection.ErrImage, im.Width, im.Height, image.Width, image.Height, im.File)
+		return camera.Shot{}, fmt.Errorf(
+			"%w: the set says %d x %d px, the image has %d x %d (%s)",
+			inspection.ErrImage,
+			im.Width,
+			im.Height,
+			image.Width,
+			image.Height,
+			im.File,
+		)
 	}
 	frame := inspection.Frame{
-		Serial: fmt.Sprintf("eval-%d", s.next-1), View: cmp.Or(im.View, s.view), Reference: cmp.Or(im.Reference, s.reference), Budget: s.wait, Simulated: true,
-		Image: image,
+		Serial:    fmt.Sprintf("eval-%d", s.next-1),
+		View:      cmp.Or(im.View, s.view),
+		Reference: cmp.Or(im.Reference, s.reference),
+		Budget:    s.wait,
+		Simulated: true,
+		Image:     image,
 	}
 	return camera.Shot{Name: im.File, Frame: frame}, ctx.Err()
 }
 
 // sendSet streams the set and returns the image index of each sent seq.
-func (a *app) sendSet(ctx context.Context, s *camera.Stream, set eval.Set, o evalOptions) (map[uint64]int, *cli.Tally, error) {
+func (a *app) sendSet(
+	ctx context.Context,
+	s *camera.Stream,
+	set eval.Set,
+	o evalOptions,
+) (map[uint64]int, *cli.Tally, error) {
 	sent := map[uint64]int{}
 	sum := cli.NewTally()
 	bar := cli.Progress(len(set.Images), "eval")
-	err := s.Run(ctx, &setSource{set: set, view: o.view, reference: o.reference, wait: o.wait}, func(shot camera.Shot, o camera.Outcome) error {
-		_ = bar.Add(1)
-		sum.Add(o)
-		var image int
-		if _, err := fmt.Sscanf(o.Frame.Serial, "eval-%d", &image); err != nil {
-			return fmt.Errorf("image %s came back with serial %q", shot.Name, o.Frame.Serial)
-		}
-		sent[o.Frame.Key.Seq] = image
-		if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
-			_ = bar.Clear()
-			fmt.Fprintf(os.Stderr, "assay: %s was not judged by the model: %s %s\n", cli.Plain(shot.Name), o.Verdict, cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)))
-		}
-		return nil
-	})
+	err := s.Run(
+		ctx,
+		&setSource{
+			set:       set,
+			view:      o.view,
+			reference: o.reference,
+			wait:      o.wait,
+		},
+		func(shot camera.Shot, o camera.Outcome) error {
+			_ = bar.Add(1)
+			sum.Add(o)
+			var image int
+			if _, err := fmt.Sscanf(o.Frame.Serial, "eval-%d", &image); err != nil {
+				return fmt.Errorf("image %s came back with serial %q", shot.Name, o.Frame.Serial)
+			}
+			sent[o.Frame.Key.Seq] = image
+			if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
+				_ = bar.Clear()
+				fmt.Fprintf(
+					os.Stderr,
+					"assay: %s was not judged by the model: %s %s\n",
+					cli.Plain(shot.Name),
+					o.Verdict,
+					cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)),
+				)
+			}
+			return nil
+		},
+	)
 	_ = bar.Finish()
 	sum.Finish()
 	return sent, sum, err
@@ -87,9 +120,18 @@ type recorded struct {
 
 // eachResult reads the results page by page and hands over the first model judgement of each, nil where there is none.
 // The run gets the model and recipe that judged; a change during the run is an error.
-func (a *app) eachResult(ctx context.Context, rec *recorded, run *evalRun, each func(image int, r *assayv1.Result, j *assayv1.Judgement) error) error {
+func (a *app) eachResult(
+	ctx context.Context,
+	rec *recorded,
+	run *evalRun,
+	each func(image int, r *assayv1.Result, j *assayv1.Judgement) error,
+) error {
 	// Small pages: a result may bring masks.
-	req := &assayv1.ListResultsRequest{PageSize: 200, Ascending: true, Filter: &assayv1.ResultFilter{Session: rec.session, Simulated: assayv1.Simulated_SIMULATED_ONLY}}
+	req := &assayv1.ListResultsRequest{
+		PageSize:  200,
+		Ascending: true,
+		Filter:    &assayv1.ResultFilter{Session: rec.session, Simulated: assayv1.Simulated_SIMULATED_ONLY},
+	}
 	seen, first := 0, true
 	for {
 		page, cancel := cli.CallContext(ctx)
@@ -106,11 +148,22 @@ func (a *app) eachResult(ctx context.Context, rec *recorded, run *evalRun, each 
 			seen++
 			j := modelJudgement(r)
 			if j != nil && first {
-				run.model, run.recipe, first = j.GetModel(), j.GetRecipe(), false
+				run.model = j.GetModel()
+				run.recipe = j.GetRecipe()
+				first = false
 			}
-			if j != nil && (j.GetModel().GetDigest() != run.model.GetDigest() || j.GetRecipe().GetDigest() != run.recipe.GetDigest()) {
-				return fmt.Errorf("the model or the recipe changed during the run, from %s@%s and revision %d to %s@%s and revision %d: run eval again", run.model.GetName(), run.model.GetVersion(),
-					run.recipe.GetRevision(), j.GetModel().GetName(), j.GetModel().GetVersion(), j.GetRecipe().GetRevision())
+			if j != nil &&
+				(j.GetModel().GetDigest() != run.model.GetDigest() || j.GetRecipe().GetDigest() != run.recipe.GetDigest()) {
+				return fmt.Errorf(
+					"the model or the recipe changed during the run, from %s@%s and revision %d to %s@%s and "+
+						"revision %d: run eval again",
+					run.model.GetName(),
+					run.model.GetVersion(),
+					run.recipe.GetRevision(),
+					j.GetModel().GetName(),
+					j.GetModel().GetVersion(),
+					j.GetRecipe().GetRevision(),
+				)
 			}
 			if err := each(image, r, j); err != nil {
 				return err

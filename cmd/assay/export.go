@@ -46,21 +46,31 @@ func (a *app) exportCommand() *cobra.Command {
 				_, err := a.download(cmd.Context(), req, a.Out)
 				return err
 			}
-			name := fmt.Sprintf("assay-%s-%s.%s", req.GetTable(), time.Now().UTC().Format("20060102T150405Z"), extension)
+			name := fmt.Sprintf(
+				"assay-%s-%s.%s",
+				req.GetTable(),
+				time.Now().UTC().Format("20060102T150405Z"),
+				extension,
+			)
 			return a.exportFile(cmd.Context(), req, cmp.Or(out, name))
 		},
 	}
 	flags.register(cmd)
 	cmd.Flags().StringVar(&format, "format", "", "csv, ndjson or parquet (default: the extension of --out, else csv)")
 	cmd.Flags().StringVar(&labels, "labels", "", "write training data instead of a table: coco or yolo")
-	cmd.Flags().StringVarP(&out, "out", "o", "", "the file, or - for standard output (default: assay-TABLE-TIME.FORMAT)")
+	cmd.Flags().
+		StringVarP(&out, "out", "o", "", "the file, or - for standard output (default: assay-TABLE-TIME.FORMAT)")
 	return cmd
 }
 
 func exportRequest(args []string, format, labels, out string) (_ *assayv1.ExportRequest, extension string, _ error) {
 	if labels != "" {
 		if len(args) > 0 || format != "" || labels != "coco" && labels != "yolo" {
-			return nil, "", fmt.Errorf("%w: --labels %q: give coco or yolo, without a table and without --format", errUsage, labels)
+			return nil, "", fmt.Errorf(
+				"%w: --labels %q: give coco or yolo, without a table and without --format",
+				errUsage,
+				labels,
+			)
 		}
 		return &assayv1.ExportRequest{Table: "labels", Format: labels}, labels + ".zip", nil
 	}
@@ -91,9 +101,19 @@ func (a *app) exportFile(ctx context.Context, req *assayv1.ExportRequest, name s
 		return err
 	}
 	if a.JSON {
-		return a.PrintJSON(map[string]any{"file": name, "rows": sum.GetRows(), "left_out": sum.GetLeftOut()})
+		return a.PrintJSON(map[string]any{
+			"file":     name,
+			"rows":     sum.GetRows(),
+			"left_out": sum.GetLeftOut(),
+		})
 	}
-	fmt.Fprintf(a.Out, "Wrote %d %s to %s.\n", sum.GetRows(), strings.Replace(req.GetTable(), "labels", "labelled images", 1), name)
+	fmt.Fprintf(
+		a.Out,
+		"Wrote %d %s to %s.\n",
+		sum.GetRows(),
+		strings.Replace(req.GetTable(), "labels", "labelled images", 1),
+		name,
+	)
 	for _, reason := range slices.Sorted(maps.Keys(sum.GetLeftOut())) {
 		fmt.Fprintf(a.Out, "Left out (%s): %d\n", cli.Plain(reason), sum.GetLeftOut()[reason])
 	}

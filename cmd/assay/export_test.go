@@ -30,11 +30,17 @@ func recordForExport(t *testing.T) string {
 	}
 	for i, v := range []inspection.Verdict{inspection.Fail, inspection.Review, inspection.Pass, inspection.Undetermined} {
 		e := storetest.Entry(uint64(i+1), v)
-		e.Frame.Serial, e.Frame.RunID, e.Frame.WorkOrder = []string{"007", "=1+1", "板-3", ""}[i], fmt.Sprint("run-", i), ""
+		e.Frame.Serial = []string{"007", "=1+1", "板-3", ""}[i]
+		e.Frame.RunID = fmt.Sprint("run-", i)
+		e.Frame.WorkOrder = ""
 		e.Received = e.Received.Add(time.Duration(i) * time.Microsecond)
 		err = errors.Join(err, s.Commit(t.Context(), []inspection.Entry{e}))
 	}
-	_, refused := s.Dispose(t.Context(), storetest.Key(1).ID(), inspection.Disposition{ID: "d", Kind: inspection.FalseCall, DefectID: 1, Operator: "李娜"})
+	_, refused := s.Dispose(
+		t.Context(),
+		storetest.Key(1).ID(),
+		inspection.Disposition{ID: "d", Kind: inspection.FalseCall, DefectID: 1, Operator: "李娜"},
+	)
 	if err := errors.Join(err, refused, s.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -44,12 +50,20 @@ func recordForExport(t *testing.T) string {
 func TestExportIsReadByPandasAndDuckDB(t *testing.T) {
 	const readers = "pandas==3.1.2 pyarrow==27.0.0 duckdb==2.0.1"
 	t.Setenv("TZ", "Asia/Shanghai") // for the node and the readers
-	n, dir := node(t, "node.data_dir="+recordForExport(t)), t.TempDir()
+	n := node(t, "node.data_dir="+recordForExport(t))
+	dir := t.TempDir()
 	for file, args := range map[string][]string{
-		"parts.parquet": {"parts", "--format", "parquet"}, "parts.csv": {"parts"}, "parts.ndjson": {"parts"},
-		"results.parquet": {"results"}, "defects.parquet": {"defects"}, "none.parquet": {"parts", "--lot", "none"},
+		"parts.parquet":   {"parts", "--format", "parquet"},
+		"parts.csv":       {"parts"},
+		"parts.ndjson":    {"parts"},
+		"results.parquet": {"results"},
+		"defects.parquet": {"defects"},
+		"none.parquet":    {"parts", "--lot", "none"},
 	} {
-		if out, errs, status := assay(t, nil, append([]string{"--addr", n.GRPC, "export", "--out", filepath.Join(dir, file)}, args...)...); status != 0 {
+		if out, errs, status := assay(
+			t,
+			nil,
+			append([]string{"--addr", n.GRPC, "export", "--out", filepath.Join(dir, file)}, args...)...); status != 0 {
 			t.Fatalf("%s: exit status %d\n%s%s", file, status, out, errs)
 		}
 	}

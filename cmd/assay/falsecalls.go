@@ -17,16 +17,26 @@ import (
 
 // saveFalseCalls exports the frames that a model called and an operator passed. They are the most useful ones for
 // retraining.
-func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceClient, filter *assayv1.ResultFilter, dir string) error {
+func (a *app) saveFalseCalls(
+	ctx context.Context,
+	client assayv1.ResultServiceClient,
+	filter *assayv1.ResultFilter,
+	dir string,
+) error {
 	if len(filter.GetVerdicts()) > 0 {
-		return fmt.Errorf("%w: --false-calls with --verdict: false calls are always PASS: leave --verdict out", errUsage)
+		return fmt.Errorf(
+			"%w: --false-calls with --verdict: false calls are always PASS: leave --verdict out",
+			errUsage,
+		)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images for whoever may read the folder
 		return fmt.Errorf("save false calls: %w", err)
 	}
 	filter.Verdicts = []assayv1.Verdict{assayv1.Verdict_VERDICT_PASS}
 	req := &assayv1.ListResultsRequest{Filter: filter, PageSize: 1000}
-	saved, gone, recipes := 0, 0, map[string]bool{}
+	saved := 0
+	gone := 0
+	recipes := map[string]bool{}
 	for {
 		page, cancel := cli.CallContext(ctx)
 		resp, err := client.ListResults(page, req)
@@ -62,7 +72,10 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 		return nil
 	}
 	if saved+gone == 0 {
-		fmt.Fprintln(a.Out, "No false calls were found. Mark them on the review page, and check the filters, such as --recipe.")
+		fmt.Fprintln(
+			a.Out,
+			"No false calls were found. Mark them on the review page, and check the filters, such as --recipe.",
+		)
 		return nil
 	}
 	fmt.Fprintf(a.Out, "%d false calls were saved in %s.\n", saved, dir)
@@ -71,7 +84,11 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 	}
 	switch {
 	case len(recipes) > 1:
-		fmt.Fprintln(a.Out, "They belong to several recipes: export each with --recipe, into a folder of its own, before a model learns from them.")
+		fmt.Fprintln(
+			a.Out,
+			"They belong to several recipes: export each with --recipe, into a folder of its own, "+
+				"before a model learns from them.",
+		)
 	case saved > 0:
 		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with --add: docs/teach.md.")
 	}
@@ -104,7 +121,11 @@ func (a *app) saveFrame(ctx context.Context, client assayv1.ResultServiceClient,
 	if err != nil || len(im.Data.Bytes()) == 0 {
 		return "", err
 	}
-	file, write := filepath.Join(dir, id+".png"), func(w io.Writer) error { _, err := w.Write(im.Data.Bytes()); return err }
+	file := filepath.Join(dir, id+".png")
+	write := func(w io.Writer) error {
+		_, err := w.Write(im.Data.Bytes())
+		return err
+	}
 	switch im.Format {
 	case inspection.FormatPNG, inspection.FormatUnknown: // written as it came
 	case inspection.FormatJPEG:

@@ -19,7 +19,9 @@ func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, sent, frames := t.TempDir(), map[string][]byte{}, "file,serial,view,reference\n"
+	dir := t.TempDir()
+	sent := map[string][]byte{}
+	frames := "file,serial,view,reference\n"
 	for i := 0; len(sent) < 3; i++ {
 		board, err := demo.Board(i)
 		if err != nil {
@@ -49,12 +51,22 @@ func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 	}
 	defer conn.Close()
 	results := assayv1.NewResultServiceClient(conn)
-	list, err := results.ListResults(t.Context(), &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: "B"}})
+	list, err := results.ListResults(
+		t.Context(),
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: "B"}},
+	)
 	if err != nil || len(list.GetResults()) != 1 {
 		t.Fatalf("%d results, %v; want 1", len(list.GetResults()), err)
 	}
 	id := list.GetResults()[0].GetId()
-	if _, err := results.Dispose(t.Context(), &assayv1.DisposeRequest{Id: id, Operator: "Li", Words: []*assayv1.Word{{Id: "a", Kind: string(inspection.JudgedGood)}}}); err != nil {
+	if _, err := results.Dispose(
+		t.Context(),
+		&assayv1.DisposeRequest{
+			Id:       id,
+			Operator: "Li",
+			Words:    []*assayv1.Word{{Id: "a", Kind: string(inspection.JudgedGood)}},
+		},
+	); err != nil {
 		t.Fatal(err)
 	}
 	good := filepath.Join(t.TempDir(), "good")

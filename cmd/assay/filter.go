@@ -28,10 +28,18 @@ func (f *resultFlags) register(cmd *cobra.Command) {
 		field      *string
 		name, help string
 	}{
-		{&f.filter.Serial, "serial", "part serial"}, {&f.filter.RunId, "run", "run id"}, {&f.filter.Lot, "lot", "production batch"},
-		{&f.filter.WorkOrder, "work-order", "work order"}, {&f.filter.Line, "line", "line"}, {&f.filter.Station, "station", "station"},
-		{&f.filter.Camera, "camera", "camera"}, {&f.filter.Session, "session", "session of a camera client"}, {&f.filter.Product, "product", "product"},
-		{&f.filter.Recipe, "recipe", "recipe"}, {&f.filter.Model, "model", "model"}, {&f.filter.ModelVersion, "model-version", "model version"},
+		{&f.filter.Serial, "serial", "part serial"},
+		{&f.filter.RunId, "run", "run id"},
+		{&f.filter.Lot, "lot", "production batch"},
+		{&f.filter.WorkOrder, "work-order", "work order"},
+		{&f.filter.Line, "line", "line"},
+		{&f.filter.Station, "station", "station"},
+		{&f.filter.Camera, "camera", "camera"},
+		{&f.filter.Session, "session", "session of a camera client"},
+		{&f.filter.Product, "product", "product"},
+		{&f.filter.Recipe, "recipe", "recipe"},
+		{&f.filter.Model, "model", "model"},
+		{&f.filter.ModelVersion, "model-version", "model version"},
 		{&f.filter.DefectClass, "defect", "class of a called defect"},
 	} {
 		flags.StringVar(s.field, s.name, "", "only this "+s.help)
@@ -40,7 +48,12 @@ func (f *resultFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.filter.Open, "open", false, "only results that await review")
 	flags.BoolVar(&f.filter.Held, "held", false, "only results that an operator held for an engineer, with the note")
 	f.period.register(flags)
-	flags.StringVar(&f.simulated, "simulated", "exclude", "simulated frames (eval, replay, benchmarks): exclude, only or include")
+	flags.StringVar(
+		&f.simulated,
+		"simulated",
+		"exclude",
+		"simulated frames (eval, replay, benchmarks): exclude, only or include",
+	)
 }
 
 func (f *resultFlags) build() (*assayv1.ResultFilter, error) {
@@ -48,7 +61,11 @@ func (f *resultFlags) build() (*assayv1.ResultFilter, error) {
 	if f.filter.Verdicts, err = parseVerdicts(f.verdicts); err != nil {
 		return nil, err
 	}
-	side, ok := map[string]assayv1.Simulated{"exclude": 0, "only": assayv1.Simulated_SIMULATED_ONLY, "include": assayv1.Simulated_SIMULATED_INCLUDE}[f.simulated]
+	side, ok := map[string]assayv1.Simulated{
+		"exclude": 0,
+		"only":    assayv1.Simulated_SIMULATED_ONLY,
+		"include": assayv1.Simulated_SIMULATED_INCLUDE,
+	}[f.simulated]
 	if !ok {
 		return nil, fmt.Errorf("%w: --simulated %q: give exclude, only or include", errUsage, f.simulated)
 	}
@@ -76,7 +93,12 @@ type period struct {
 
 func (p *period) register(flags *pflag.FlagSet) {
 	flags.DurationVar(&p.since, "since", 0, "only those received within this duration, such as 2h")
-	flags.StringVar(&p.from, "from", "", "only those received at or after this time, RFC 3339 such as 2026-11-22T08:00:00Z")
+	flags.StringVar(
+		&p.from,
+		"from",
+		"",
+		"only those received at or after this time, RFC 3339 such as 2026-11-22T08:00:00Z",
+	)
 	flags.StringVar(&p.to, "to", "", "only those received before this time, RFC 3339")
 }
 

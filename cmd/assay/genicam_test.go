@@ -56,7 +56,10 @@ func streamGenICam(t *testing.T, addr, device string, args ...string) *genicamSt
 	if err = cmp.Or(err, s.cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { cancel(); s.cmd.Wait() })
+	t.Cleanup(func() {
+		cancel()
+		s.cmd.Wait()
+	})
 	s.out = json.NewDecoder(out)
 	return s
 }
@@ -94,7 +97,10 @@ func aravisFake(t *testing.T) (kill func()) {
 	if err := cmd.Start(); err != nil {
 		t.Fatalf("%v: run scripts/setup.sh cameras", err)
 	}
-	kill = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
+	kill = sync.OnceFunc(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+	})
 	t.Cleanup(kill)
 	for range 600 {
 		if sockets, _ := os.ReadFile("/proc/self/net/udp"); bytes.Contains(sockets, []byte("FFFFFFFF:0F74")) {
@@ -130,7 +136,14 @@ func TestAcceptanceGenICamFakeCamera(t *testing.T) {
 				}
 			}
 			ids := all[last].id() + 65535 - all[first].id() + 1
-			t.Logf("frames %d to %d: %d IDs, %d outcomes, %d images", all[first].id(), all[last].id(), ids, last-first+1, images)
+			t.Logf(
+				"frames %d to %d: %d IDs, %d outcomes, %d images",
+				all[first].id(),
+				all[last].id(),
+				ids,
+				last-first+1,
+				images,
+			)
 			if ids != last-first+1 || images == len(all) || images == 0 && args != nil {
 				t.Error("want an outcome for each ID, with images and gaps")
 			}
@@ -164,13 +177,20 @@ func TestAcceptanceGenICamBoardsWithPacketLoss(t *testing.T) {
 	for _, resend := range []bool{false, true} {
 		t.Run(fmt.Sprint("resend=", resend), func(t *testing.T) {
 			var answered atomic.Int64 // the line runs as fast as this machine inspects
-			cam := gvtest.Start(t, gvtest.Config{Width: 640, Height: 640, Loss: 0.001, Resend: resend,
+			cam := gvtest.Start(t, gvtest.Config{
+				Width:  640,
+				Height: 640,
+				Loss:   0.001,
+				Resend: resend,
 				Frames: func(n int) (gvtest.Frame, bool) {
 					return gvtest.Frame{Pixels: boards[n%len(boards)].Test.Pix}, n < min(frames, int(answered.Load())+3)
-				}})
+				},
+			})
 			s := streamGenICam(t, addr, cam.Address(), "--view", boards[0].View, "--reference", boards[0].Reference)
 			s.until(func(genicamOutcome) bool { return answered.Add(1) == frames })
-			all, damaged, passed := s.stop(), 0, 0
+			all := s.stop()
+			damaged := 0
+			passed := 0
 			for n, o := range all {
 				if cam.Damaged(n) {
 					damaged++
@@ -210,8 +230,11 @@ func goodBoardsOfOneProduct(t *testing.T) []synthetic.Board {
 // While the program is frozen, a frame waits in the socket buffer and its part passes the ejector.
 func TestAcceptanceGenICamLateImageIsNotPass(t *testing.T) {
 	boards := goodBoardsOfOneProduct(t) // the node refuses an image that repeats
-	cam := gvtest.Start(t, gvtest.Config{Width: 640, Height: 640,
-		Frames: func(n int) (gvtest.Frame, bool) { return gvtest.Frame{Pixels: boards[n].Test.Pix}, true }})
+	cam := gvtest.Start(t, gvtest.Config{
+		Width:  640,
+		Height: 640,
+		Frames: func(n int) (gvtest.Frame, bool) { return gvtest.Frame{Pixels: boards[n].Test.Pix}, true },
+	})
 	s := streamGenICam(t, node(t).GRPC, cam.Address(), "--trigger", "Line1", "--budget", "3s",
 		"--view", boards[0].View, "--reference", boards[0].Reference)
 	for i := 0; i < 600 && cam.Get("AcquisitionStart") == 0; i++ {

@@ -14,7 +14,9 @@ import (
 // A result with a heatmap says so, and its first image is written where --heatmap says.
 func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	with := func(png string) *assayv1.Judgement {
-		return &assayv1.Judgement{Heatmap: &assayv1.Heatmap{Png: []byte(png), Area: &assayv1.Box{X2: 640, Y2: 480}, Low: -3.25, High: 17}}
+		return &assayv1.Judgement{
+			Heatmap: &assayv1.Heatmap{Png: []byte(png), Area: &assayv1.Box{X2: 640, Y2: 480}, Low: -3.25, High: 17},
+		}
 	}
 	r := &assayv1.Result{Id: "r-1", Judgements: []*assayv1.Judgement{{}, with("the image"), with("another")}}
 	var out bytes.Buffer

@@ -21,8 +21,16 @@ func (a *app) heldTable(rows []*assayv1.Result) error {
 					hold = d
 				}
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, cli.Plain(cli.Dash(r.Frame.Serial)), cli.Plain(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
-				cli.Time(hold.At), cli.Plain(hold.Operator), cli.OneLine(cli.Dash(hold.Comment)))
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\t%s\n",
+				r.ID,
+				cli.Plain(cli.Dash(r.Frame.Serial)),
+				cli.Plain(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
+				cli.Time(hold.At),
+				cli.Plain(hold.Operator),
+				cli.OneLine(cli.Dash(hold.Comment)),
+			)
 		}
 	})
 }

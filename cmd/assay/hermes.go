@@ -128,7 +128,9 @@ func (l *laneFlags) complete(log *slog.Logger) error {
 		if u, err := url.Parse(text); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 			return fmt.Errorf("--trigger is %q: give a URL such as http://127.0.0.1:7075/api/cameras/top/trigger", text)
 		}
-		l.Trigger = func(ctx context.Context, _ string) error { return triggerCameras(ctx, l.triggers, log) }
+		l.Trigger = func(ctx context.Context, _ string) error {
+			return triggerCameras(ctx, l.triggers, log)
+		}
 	}
 	if l.conveyor != "" {
 		if _, err := exec.LookPath(l.conveyor); err != nil {
@@ -144,8 +146,11 @@ func (l *laneFlags) moveBoard(ctx context.Context, m hermes.Motion) error {
 		return waitOut(ctx, l.transport)
 	}
 	cmd := exec.CommandContext(ctx, l.conveyor, string(m))
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it can stop the motor
+	cmd.Stdout = os.Stderr
+	cmd.Stderr = os.Stderr
+	cmd.Cancel = func() error {
+		return cmd.Process.Signal(syscall.SIGTERM)
+	} // so that it can stop the motor
 	cmd.WaitDelay = 2 * time.Second
 	return cmd.Run()
 }

@@ -23,11 +23,22 @@ import (
 )
 
 func TestDemoLineDivertsTheBadBoards(t *testing.T) {
-	out, errs, status := assay(t, []string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + modeltest.Dir(t)}, "demo", "--hermes")
+	out, errs, status := assay(
+		t,
+		[]string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + modeltest.Dir(t)},
+		"demo",
+		"--hermes",
+	)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
-	contains(t, out, "WAITING: board SN-3", "Good magazine:   SN-1, SN-3, SN-5, SN-2\n", "Reject magazine: SN-4, SN-6\n")
+	contains(
+		t,
+		out,
+		"WAITING: board SN-3",
+		"Good magazine:   SN-1, SN-3, SN-5, SN-2\n",
+		"Reject magazine: SN-4, SN-6\n",
+	)
 }
 
 // A panel of two boards passes, comes again with a defect, blocks the line, and outlasts a kill of the machine.
@@ -46,21 +57,37 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 			ok(waitOut(ctx, 100*time.Millisecond))
 		}
 	}
-	dir, recipes, boards := t.TempDir(), t.TempDir(), synthetic.DefaultSeries(synthetic.SetDemo)
-	boards.Products, boards.Schedule = 1, []synthetic.Flaws{3: {Defects: 3}, 4: {Defects: 3}, 7: {}}
+	dir := t.TempDir()
+	recipes := t.TempDir()
+	boards := synthetic.DefaultSeries(synthetic.SetDemo)
+	boards.Products = 1
+	boards.Schedule = []synthetic.Flaws{3: {Defects: 3}, 4: {Defects: 3}, 7: {}}
 	series, err := synthetic.NewSeries(boards)
 	ok(err)
-	state, belt := filepath.Join(dir, "state"), filepath.Join(dir, "belt")
-	ok(series.WriteTemplates(filepath.Join(recipes, "templates")),
+	state := filepath.Join(dir, "state")
+	belt := filepath.Join(dir, "belt")
+	ok(
+		series.WriteTemplates(filepath.Join(recipes, "templates")),
 		os.WriteFile(belt, []byte("#!/bin/sh\necho $1 >>\"$0.log\"\n"), 0o700),
-		os.WriteFile(filepath.Join(recipes, "panel.yaml"), []byte(`{name: panel, model: pcb-pair, budget: 10m, fallback: REVIEW,
+		os.WriteFile(
+			filepath.Join(recipes, "panel.yaml"),
+			[]byte(`{name: panel, model: pcb-pair, budget: 10m, fallback: REVIEW,
   reference: {folder: templates, align: translation, max_shift_px: 6}, classes: {"*": {review_at: 0.49, reject_at: 0.49}},
-  report_at: 0.05, views: [left, right], view_units: {left: 1, right: 2}}`), 0o600))
+  report_at: 0.05, views: [left, right], view_units: {left: 1, right: 2}}`),
+			0o600,
+		),
+	)
 	n := node(t, "recipes.dir="+recipes, "arming.stations=l/s")
 
 	var client cli.App
 	client.UseLocalNode(n.GRPC)
-	stream, err := client.OpenStream(ctx, cli.CameraFlags{Line: "l", Station: "s", Camera: "c", Recipe: "panel", ConnectTimeout: patience}, nil)
+	stream, err := client.OpenStream(ctx, cli.CameraFlags{
+		Line:           "l",
+		Station:        "s",
+		Camera:         "c",
+		Recipe:         "panel",
+		ConnectTimeout: patience,
+	}, nil)
 	ok(err)
 	defer cli.CloseStream(ctx, stream, 0)
 	triggers := make(chan struct{}, 16)
@@ -90,14 +117,44 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	ok(err)
 	down := sim.NewDownstream(addr[0])
 	start := func() (kill func()) {
-		cmd := exec.Command(filepath.Join(bin, "assay"), "--addr", n.GRPC, "hermes", "machine", "--line", "l", "--station", "s",
-			"--upstream", up.Addr(), "--listen", addr[0], "--allow", "127.0.0.1", "--state", state, "--conveyor", belt,
-			"--trigger", agent.URL, "--resume", "1h")
-		cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+		cmd := exec.Command(
+			filepath.Join(bin, "assay"),
+			"--addr",
+			n.GRPC,
+			"hermes",
+			"machine",
+			"--line",
+			"l",
+			"--station",
+			"s",
+			"--upstream",
+			up.Addr(),
+			"--listen",
+			addr[0],
+			"--allow",
+			"127.0.0.1",
+			"--state",
+			state,
+			"--conveyor",
+			belt,
+			"--trigger",
+			agent.URL,
+			"--resume",
+			"1h",
+		)
+		cmd.Stdout = t.Output()
+		cmd.Stderr = t.Output()
 		ok(cmd.Start())
-		kill = func() { cmd.Process.Kill(); cmd.Wait(); down.Close() }
+		kill = func() {
+			cmd.Process.Kill()
+			cmd.Wait()
+			down.Close()
+		}
 		t.Cleanup(kill)
-		until(func() bool { down.Close(); return down.Ready(ctx, hermes.Good) == nil })
+		until(func() bool {
+			down.Close()
+			return down.Ready(ctx, hermes.Good) == nil
+		})
 		return kill
 	}
 	take := func(serial string, q hermes.Quality, left, right int) {
@@ -114,7 +171,8 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 		})
 	}
 
-	kill, panel := start(), sim.Board("P-1")
+	kill := start()
+	panel := sim.Board("P-1")
 	feed(panel)
 	take("P-1", hermes.Good, 1, 1)
 	feed(panel)

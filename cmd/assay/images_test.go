@@ -30,7 +30,12 @@ func hastyNode(t *testing.T) (n *childnode.Node, reference string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, err = childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }); err != nil {
+	if n, err = childnode.Start(
+		t.Context(),
+		filepath.Join(bin, "assayd"),
+		dir,
+		func(what string) { t.Log(what) },
+	); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.Stop)
@@ -72,7 +77,10 @@ func TestStreamOfAFolderLeavesNothingOut(t *testing.T) {
 	if strings.Contains(out, "DEADLINE") || strings.Contains(out, "fallback") {
 		t.Errorf("the recipe's budget of 1 ms decided, and nobody asked for a deadline:\n%s", out)
 	}
-	out, _, _ = assay(t, nil, append(flags, "--budget", "1ms", filepath.Join(dir, "C-0.bmp"), filepath.Join(dir, "B-1.jpg"))...)
+	out, _, _ = assay(
+		t,
+		nil,
+		append(flags, "--budget", "1ms", filepath.Join(dir, "C-0.bmp"), filepath.Join(dir, "B-1.jpg"))...)
 	contains(t, out, "2 frames", "fallback")
 
 	putFile(t, filepath.Join(dir, "D-0.webp"), []byte("RIFF....WEBPVP8 "))
@@ -90,7 +98,15 @@ func TestStreamOfAFolderLeavesNothingOut(t *testing.T) {
 	if status != 3 {
 		t.Errorf("with images that cannot be read: exit status %d, want 3", status)
 	}
-	contains(t, out, "7 frames", "Not judged by the model, 2: IMAGE: JPEG", "WebP is not read: ", "Not judged by the model, 2: SOURCE_GAP", "(D-0.webp, D-1.webp)")
+	contains(
+		t,
+		out,
+		"7 frames",
+		"Not judged by the model, 2: IMAGE: JPEG",
+		"WebP is not read: ",
+		"Not judged by the model, 2: SOURCE_GAP",
+		"(D-0.webp, D-1.webp)",
+	)
 	contains(t, errs, "not sent (not an image): notes.txt")
 	if row, _, _ := strings.Cut(out[strings.Index(out, "D-0"):], "\n"); !strings.Contains(row, "WebP is not read") {
 		t.Errorf("a row of 80 characters does not reach the reason: %q", row)

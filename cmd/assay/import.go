@@ -48,7 +48,9 @@ func (a *app) importCommand() *cobra.Command {
 			"  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
 			"  assay models import head.onnx --decoder yolov5 --labels scratch,dent --input-size 640x640",
 		Args: cli.Args(1, 1, "one ONNX file"),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.importModel(cmd.Context(), args[0], f) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.importModel(cmd.Context(), args[0], f)
+		},
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&f.name, "name", "", "the model's name (default: that of the file)")
@@ -164,7 +166,12 @@ func (a *app) retrySamples(
 		}
 	}
 	p := &proposal.Proposal{Family: "tried with " + file}
-	if err := a.printImport(imported{Dir: dir, Proposal: p, Complete: true, Samples: report}); err != nil {
+	if err := a.printImport(imported{
+		Dir:      dir,
+		Proposal: p,
+		Complete: true,
+		Samples:  report,
+	}); err != nil {
 		return err
 	}
 	return report.verdict(file)
@@ -227,7 +234,9 @@ func (f importFlags) options() (proposal.Options, error) {
 		if err != nil {
 			return o, fmt.Errorf("read labels: %w", err)
 		}
-		o.Labels = strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
+		o.Labels = strings.FieldsFunc(string(text), func(r rune) bool {
+			return r == '\n' || r == '\r'
+		})
 		if len(o.Labels) == 0 {
 			return o, fmt.Errorf("read labels: %s is empty: write one class name a line", f.labelsFile)
 		}
@@ -251,7 +260,11 @@ func (f importFlags) modelName(file string) (string, error) {
 		}, base), "-_")
 	}
 	if !models.ValidName(name) {
-		return "", fmt.Errorf("%w: model name %q: use a-z, 0-9, _ and -, and begin with a letter or digit (--name)", errUsage, name)
+		return "", fmt.Errorf(
+			"%w: model name %q: use a-z, 0-9, _ and -, and begin with a letter or digit (--name)",
+			errUsage,
+			name,
+		)
 	}
 	return name, nil
 }
@@ -261,7 +274,8 @@ func (a *app) printImport(result imported) error {
 	if a.JSON {
 		return a.PrintJSON(result)
 	}
-	p, dir := result.Proposal, result.Dir
+	p := result.Proposal
+	dir := result.Dir
 	name := filepath.Base(filepath.Dir(dir))
 	repository := filepath.Dir(filepath.Dir(dir))
 	family := p.Family
@@ -276,7 +290,8 @@ func (a *app) printImport(result imported) error {
 		standing proposal.Standing
 		title    string
 	}{
-		{proposal.Known, "Known from the file, or from you:"}, {proposal.Assumed, "Assumed, check them:"},
+		{proposal.Known, "Known from the file, or from you:"},
+		{proposal.Assumed, "Assumed, check them:"},
 		{proposal.Unknown, "Left to state:"},
 	} {
 		if err := a.printFields(s.title, p.With(s.standing), s.standing, p.Reasons); err != nil {
@@ -287,7 +302,12 @@ func (a *app) printImport(result imported) error {
 		fmt.Fprintf(a.Out, "\nWARNING: %s\n", cli.Plain(w))
 	}
 	if isBuiltIn(name) {
-		fmt.Fprintf(a.Out, "\nWARNING: a built-in model is called %s too. A node takes this one in its place, also for recipes that mean the other: give another name with --name\n", name)
+		fmt.Fprintf(
+			a.Out,
+			"\nWARNING: a built-in model is called %s too. A node takes this one in its place, "+
+				"also for recipes that mean the other: give another name with --name\n",
+			name,
+		)
 	}
 	manifest := filepath.Join(dir, models.ManifestFile)
 	if result.Samples != nil {
@@ -306,7 +326,12 @@ func (a *app) printImport(result imported) error {
 			"only images of known defects show a wrong colour order, scale or order of labels")
 	}
 	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
-	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n", siblingPath(a.Program, "assayd"), cli.Plain(repository))
+	fmt.Fprintf(
+		a.Out,
+		"  %s --set models.dir=%s --set recipes.dir=my-recipes\n",
+		siblingPath(a.Program, "assayd"),
+		cli.Plain(repository),
+	)
 	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Plain(dir))
 	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
 	return err
@@ -392,8 +417,15 @@ func writeVersion(home string, graph, manifest []byte, again bool) (string, erro
 		return "", fmt.Errorf("write the model: %w: name another folder with --out", err)
 	}
 	defer os.RemoveAll(tmp)
-	err = errors.Join(os.Chmod(tmp, 0o750), //nolint:gosec // a folder is entered
-		writeOnDisk(filepath.Join(tmp, models.GraphFile), graph), writeOnDisk(filepath.Join(tmp, models.ManifestFile), manifest), syncFolder(tmp))
+	err = errors.Join(
+		os.Chmod(tmp, 0o750), //nolint:gosec // a folder is entered
+		writeOnDisk(
+			filepath.Join(tmp, models.GraphFile),
+			graph,
+		),
+		writeOnDisk(filepath.Join(tmp, models.ManifestFile), manifest),
+		syncFolder(tmp),
+	)
 	if err != nil {
 		return "", fmt.Errorf("write the model: %w", err)
 	}

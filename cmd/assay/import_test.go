@@ -30,11 +30,31 @@ func fixture(t *testing.T, name string) string {
 func TestImportLaysOutAVersion(t *testing.T) {
 	dir := t.TempDir()
 	file := fixture(t, "peak-grid-gray")
-	out, errs, status := assay(t, nil, "models", "import", file, "--out", dir, "--name", "grid", "--labels", "open, short,spur")
+	out, errs, status := assay(
+		t,
+		nil,
+		"models",
+		"import",
+		file,
+		"--out",
+		dir,
+		"--name",
+		"grid",
+		"--labels",
+		"open, short,spur",
+	)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
-	contains(t, out, filepath.Join(dir, "grid", "1")+": Assay's own peak grid", "Assumed, check them:", " models push "+filepath.Join(dir, "grid", "1"), " models activate grid@1", "--set models.dir="+dir+" ")
+	contains(
+		t,
+		out,
+		filepath.Join(dir, "grid", "1")+": Assay's own peak grid",
+		"Assumed, check them:",
+		" models push "+filepath.Join(dir, "grid", "1"),
+		" models activate grid@1",
+		"--set models.dir="+dir+" ",
+	)
 	if strings.Contains(out, models.Unstated) {
 		t.Errorf("got\n%s\nwant nothing left to state", out)
 	}
@@ -58,7 +78,19 @@ func TestImportLaysOutAVersion(t *testing.T) {
 
 func TestImportWarnsOfTheNameOfAModelThatShips(t *testing.T) {
 	for name, warned := range map[string]bool{"steel": true, "steel-2": false} {
-		out, errs, status := assay(t, nil, "models", "import", fixture(t, "peak-grid-gray"), "--out", t.TempDir(), "--name", name, "--labels", "open,short,spur")
+		out, errs, status := assay(
+			t,
+			nil,
+			"models",
+			"import",
+			fixture(t, "peak-grid-gray"),
+			"--out",
+			t.TempDir(),
+			"--name",
+			name,
+			"--labels",
+			"open,short,spur",
+		)
 		if status != 0 || strings.Contains(out, "WARNING: a built-in model is called steel too") != warned {
 			t.Errorf("%s: exit status %d, %s%s\nwant a warning: %v", name, status, out, errs, warned)
 		}
@@ -85,7 +117,19 @@ func TestImportLeavesOpenWhatItCannotKnow(t *testing.T) {
 	if err := os.WriteFile(labels, []byte("open\r\nshort\n\nspur \n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, errs, status = assay(t, nil, "--json", "models", "import", fixture(t, "peak-grid"), "--out", dir, "--labels-file", labels, "--force")
+	out, errs, status = assay(
+		t,
+		nil,
+		"--json",
+		"models",
+		"import",
+		fixture(t, "peak-grid"),
+		"--out",
+		dir,
+		"--labels-file",
+		labels,
+		"--force",
+	)
 	var said struct {
 		Dir      string
 		Decoder  string
@@ -95,7 +139,8 @@ func TestImportLeavesOpenWhatItCannotKnow(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &said); err != nil || status != 3 {
 		t.Fatalf("exit status %d, %v in %s%s", status, err, out, errs)
 	}
-	if said.Dir != filepath.Join(dir, "peak-grid", "2") || said.Decoder != models.DecoderPeakGrid || said.Complete || len(said.Fields) < 10 {
+	if said.Dir != filepath.Join(dir, "peak-grid", "2") || said.Decoder != models.DecoderPeakGrid || said.Complete ||
+		len(said.Fields) < 10 {
 		t.Errorf("got %+v", said)
 	}
 	contains(t, out, `{"field":"labels","value":"[open, short, spur]","standing":"known","why":"from --labels"}`)
@@ -105,7 +150,12 @@ func TestImportLeavesOpenWhatItCannotKnow(t *testing.T) {
 func TestImportOverwritesNothing(t *testing.T) {
 	dir := t.TempDir()
 	importIt := func(name string, more ...string) (errs string, status int) {
-		_, errs, status = assay(t, nil, append([]string{"models", "import", fixture(t, name), "--out", dir, "--name", "m", "--labels", "a,b,c"}, more...)...)
+		_, errs, status = assay(
+			t,
+			nil,
+			append(
+				[]string{"models", "import", fixture(t, name), "--out", dir, "--name", "m", "--labels", "a,b,c"},
+				more...)...)
 		return errs, status
 	}
 	if errs, status := importIt("peak-grid-gray"); status != 0 {
@@ -146,7 +196,8 @@ func TestImportOverwritesNothing(t *testing.T) {
 func TestImportsAtOnceGetVersionsOfTheirOwn(t *testing.T) {
 	home := filepath.Join(t.TempDir(), "m")
 	const n = 16
-	dirs, errs := make([]string, n), make([]error, n)
+	dirs := make([]string, n)
+	errs := make([]error, n)
 	var wg sync.WaitGroup
 	for i := range n {
 		wg.Go(func() { dirs[i], errs[i] = writeVersion(home, []byte("graph"), []byte(strconv.Itoa(i)), true) })
@@ -171,8 +222,12 @@ func TestHoldsComparesEveryByte(t *testing.T) {
 		text []byte
 		want bool
 	}{
-		"same": {graph, true}, "shorter": {graph[:len(graph)-1], false}, "half": {graph[:1<<16], false}, "longer": {append(slices.Clone(graph), 'x'), false},
-		"last byte": {append(slices.Clone(graph[:len(graph)-1]), 'x'), false}, "empty": {nil, false},
+		"same":      {graph, true},
+		"shorter":   {graph[:len(graph)-1], false},
+		"half":      {graph[:1<<16], false},
+		"longer":    {append(slices.Clone(graph), 'x'), false},
+		"last byte": {append(slices.Clone(graph[:len(graph)-1]), 'x'), false},
+		"empty":     {nil, false},
 	} {
 		if err := os.WriteFile(file, c.text, 0o600); err != nil {
 			t.Fatal(err)
@@ -216,9 +271,18 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 		{[]string{fixture(t, "yolov8"), "--decoder", "guess"}, 1, []string{`--decoder "guess" does not fit`}},
 		{[]string{fixture(t, "yolov8"), "--out", damaged}, 1, []string{"--out"}},
 	} {
-		out, errs, status := assay(t, nil, append([]string{"models", "import", "--out", filepath.Join(dir, "out")}, c.args...)...)
+		out, errs, status := assay(
+			t,
+			nil,
+			append([]string{"models", "import", "--out", filepath.Join(dir, "out")}, c.args...)...)
 		if status != c.status || out != "" {
-			t.Errorf("assay models import %v: exit status %d and %q, want %d and nothing", c.args, status, out, c.status)
+			t.Errorf(
+				"assay models import %v: exit status %d and %q, want %d and nothing",
+				c.args,
+				status,
+				out,
+				c.status,
+			)
 		}
 		contains(t, errs, c.wants...)
 	}
@@ -229,7 +293,12 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 
 func TestImportNamesAModelAfterItsFile(t *testing.T) {
 	for file, want := range map[string]string{
-		"a/Best.onnx": "best", "YOLO_nano-2.onnx": "yolo_nano-2", "my model (1).onnx": "my-model--1", "_x": "x", "v1.2.onnx": "v1-2", "划痕.onnx": "",
+		"a/Best.onnx":       "best",
+		"YOLO_nano-2.onnx":  "yolo_nano-2",
+		"my model (1).onnx": "my-model--1",
+		"_x":                "x",
+		"v1.2.onnx":         "v1-2",
+		"划痕.onnx":           "",
 	} {
 		got, err := importFlags{}.modelName(file)
 		if got != want || (err != nil) != (want == "") {
@@ -289,7 +358,14 @@ func TestGuideShowsWhatImportPrints(t *testing.T) {
 	var out bytes.Buffer
 	var left *cli.CheckError
 	a := &app{cli.App{Out: &out, Program: "bin/assay"}}
-	if err := a.importModel(t.Context(), "yolox_nano.onnx", importFlags{name: "yolox-nano", out: "my-models"}); !errors.As(err, &left) {
+	if err := a.importModel(
+		t.Context(),
+		"yolox_nano.onnx",
+		importFlags{name: "yolox-nano", out: "my-models"},
+	); !errors.As(
+		err,
+		&left,
+	) {
 		t.Errorf("got %v, want labels left to state", err)
 	}
 	_, shown, ok := strings.Cut(string(guide), "```text import\n")

@@ -20,8 +20,11 @@ func inlineWeights(file string, graph []byte) ([]byte, error) {
 	name := file + ".data"
 	info, err := os.Lstat(name)
 	if err != nil {
-		return nil, fmt.Errorf("its tensors are in other files: %w: copy the export's data file to that name, or save the graph as "+
-			"one file", err)
+		return nil, fmt.Errorf(
+			"its tensors are in other files: %w: copy the export's data file to that name, or save the graph as "+
+				"one file",
+			err,
+		)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file, and links are not followed: copy the data file there", name)

@@ -26,7 +26,8 @@ func TestImportMergesPyTorchsDataFile(t *testing.T) {
 // The graph names t.onnx.data, which is there. Under another name only its own neighbour counts.
 func TestImportReadsOnlyTheNeighbour(t *testing.T) {
 	dir := t.TempDir()
-	file, named := filepath.Join(dir, "u.onnx"), filepath.Join(dir, "t.onnx.data")
+	file := filepath.Join(dir, "u.onnx")
+	named := filepath.Join(dir, "t.onnx.data")
 	try := func(prepared error) string {
 		if prepared != nil {
 			t.Fatal(prepared)
@@ -37,7 +38,12 @@ func TestImportReadsOnlyTheNeighbour(t *testing.T) {
 		return "accepted"
 	}
 	copied := os.CopyFS(dir, os.DirFS("testdata/pytorch"))
-	contains(t, try(errors.Join(copied, os.Rename(filepath.Join(dir, "t.onnx"), file))), "u.onnx.data", "copy the export's")
+	contains(
+		t,
+		try(errors.Join(copied, os.Rename(filepath.Join(dir, "t.onnx"), file))),
+		"u.onnx.data",
+		"copy the export's",
+	)
 	contains(t, try(os.Symlink(named, file+".data")), "links are not followed")
 	contains(t, try(os.Rename(named, file+".data")), "accepted")
 }

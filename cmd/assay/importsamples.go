@@ -50,8 +50,10 @@ func (f *sampleFlags) register(fs *pflag.FlagSet) {
 // check finds wrong flags and empty folders before anything is written.
 func (f sampleFlags) check() error {
 	if f.bad == "" && (f.good != "" || f.ignore != nil || f.threshold != 0) {
-		return fmt.Errorf("%w: --good, --ignore and --threshold need --bad: good images alone cannot show a blind model",
-			errUsage)
+		return fmt.Errorf(
+			"%w: --good, --ignore and --threshold need --bad: good images alone cannot show a blind model",
+			errUsage,
+		)
 	}
 	if !(f.threshold >= 0 && f.threshold <= 1) {
 		return fmt.Errorf("%w: --threshold %v: want a score from 0 to 1", errUsage, f.threshold)
@@ -129,7 +131,12 @@ func (a *app) trySamples(ctx context.Context, dir string, f sampleFlags) (*sampl
 	defer n.Stop()
 	local := cli.App{Version: a.Version}
 	local.Addr = n.GRPC
-	identity := cli.CameraFlags{Line: "import", Station: "import", Camera: "import", Recipe: "samples"}
+	identity := cli.CameraFlags{
+		Line:    "import",
+		Station: "import",
+		Camera:  "import",
+		Recipe:  "samples",
+	}
 	stream, err := local.OpenStream(ctx, identity, nil)
 	if err != nil {
 		return nil, err
@@ -261,7 +268,9 @@ func (r *sampleReport) count(t *sampleTally, file string, o camera.Outcome) {
 		return
 	}
 	j := o.Answer.Judgement
-	if slices.ContainsFunc(j.Defects, func(d inspection.Defect) bool { return d.Called }) {
+	if slices.ContainsFunc(j.Defects, func(d inspection.Defect) bool {
+		return d.Called
+	}) {
 		t.Called = append(t.Called, file)
 	} else {
 		t.Passed = append(t.Passed, file)

@@ -18,7 +18,9 @@ func (a *app) jobCommand() *cobra.Command {
 		field      *string
 		name, help string
 	}{
-		{&next.Lot, "lot", "production batch"}, {&next.WorkOrder, "work-order", "work order"}, {&next.Product, "product", "product"},
+		{&next.Lot, "lot", "production batch"},
+		{&next.WorkOrder, "work-order", "work order"},
+		{&next.Product, "product", "product"},
 		{&next.Recipe, "recipe", "recipe that judges the station's frames (default: the previous one)"},
 	}
 	cmd := &cobra.Command{
@@ -29,8 +31,9 @@ func (a *app) jobCommand() *cobra.Command {
 			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
 			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" +
 			exitStatusHelp,
-		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 --lot LOT-8 --recipe pump",
-		Args:    cli.Args(0, 0, "none"),
+		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 " +
+			"--lot LOT-8 --recipe pump",
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if next.GetLine() == "" || next.GetStation() == "" {
 				return fmt.Errorf("%w: --line and --station are required: give both", errUsage)
@@ -98,8 +101,17 @@ func (a *app) printOrders(resp *assayv1.GetJobResponse) error {
 			if o.GetRecipeKept() {
 				recipe += " (kept)"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.Time(o.GetTime().AsTime()), cli.Dash(o.GetLot()), cli.Dash(o.GetWorkOrder()),
-				cli.Dash(o.GetProduct()), recipe, o.GetExpected(), cli.Plain(o.GetBy()))
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\t%d\t%s\n",
+				cli.Time(o.GetTime().AsTime()),
+				cli.Dash(o.GetLot()),
+				cli.Dash(o.GetWorkOrder()),
+				cli.Dash(o.GetProduct()),
+				recipe,
+				o.GetExpected(),
+				cli.Plain(o.GetBy()),
+			)
 		}
 	})
 }

@@ -32,7 +32,11 @@ func (a *app) keysCommand() *cobra.Command {
 }
 
 // withAccess calls AccessService.
-func (a *app) withAccess(cmd *cobra.Command, doing string, call func(context.Context, assayv1.AccessServiceClient) error) error {
+func (a *app) withAccess(
+	cmd *cobra.Command,
+	doing string,
+	call func(context.Context, assayv1.AccessServiceClient) error,
+) error {
 	return with(a, cmd, doing, assayv1.NewAccessServiceClient, call)
 }
 
@@ -45,8 +49,9 @@ func (a *app) createKeyCommand() *cobra.Command {
 		Short: "Create a key and print its credential file",
 		Long: "Create a key and print its credential file: the node's addresses, the key and the CA certificate.\n" +
 			"The key is shown only once. Use the file with 'assay --as FILE' or $ASSAY_CREDENTIAL.\n\n" + exitStatusHelp,
-		Example: "  assay keys create top --role camera --line L3 --out top.assay\n  assay keys create mes --role mes --out mes.assay",
-		Args:    cli.Args(1, 1, "the holder's name"),
+		Example: "  assay keys create top --role camera --line L3 --out top.assay\n" +
+			"  assay keys create mes --role mes --out mes.assay",
+		Args: cli.Args(1, 1, "the holder's name"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			key.Name = args[0]
 			if expires != "" {
@@ -55,31 +60,62 @@ func (a *app) createKeyCommand() *cobra.Command {
 				}
 			}
 			var resp *assayv1.CreateKeyResponse
-			if err := a.withAccess(cmd, "create a key", func(ctx context.Context, c assayv1.AccessServiceClient) (err error) {
-				resp, err = c.CreateKey(ctx, &assayv1.CreateKeyRequest{Key: key})
-				return err
-			}); err != nil {
+			if err := a.withAccess(
+				cmd,
+				"create a key",
+				func(ctx context.Context, c assayv1.AccessServiceClient) (err error) {
+					resp, err = c.CreateKey(ctx, &assayv1.CreateKeyRequest{Key: key})
+					return err
+				},
+			); err != nil {
 				return err
 			}
 			if resp.GetPlain() {
-				fmt.Fprintln(os.Stderr, "assay: this node serves gRPC on loopback only, where no key is needed: for remote clients, set listen.grpc to an address that they reach, and create another key")
+				fmt.Fprintln(
+					os.Stderr,
+					"assay: this node serves gRPC on loopback only, where no key is needed: "+
+						"for remote clients, set listen.grpc to an address that they reach, and create another key",
+				)
 			}
 			if len(addresses) > 0 {
 				resp.Addresses = addresses
 			}
 			return a.printCredential(wire.Credential{
-				Name: key.GetName(), Role: key.GetRole(), Lines: key.GetLines(), Station: key.GetStation(), Camera: key.GetCamera(),
-				Addresses: resp.GetAddresses(), HTTP: resp.GetHttp(), Key: resp.GetKey(), CA: resp.GetCa(), Plain: resp.GetPlain(),
+				Name:      key.GetName(),
+				Role:      key.GetRole(),
+				Lines:     key.GetLines(),
+				Station:   key.GetStation(),
+				Camera:    key.GetCamera(),
+				Addresses: resp.GetAddresses(),
+				HTTP:      resp.GetHttp(),
+				Key:       resp.GetKey(),
+				CA:        resp.GetCa(),
+				Plain:     resp.GetPlain(),
 			})
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&key.Role, "role", "", "role: infer, camera, monitor, viewer, mes, reviewer, engineer or admin (required)")
+	f.StringVar(
+		&key.Role,
+		"role",
+		"",
+		"role: infer, camera, monitor, viewer, mes, reviewer, engineer or admin (required)",
+	)
 	f.StringSliceVar(&key.Lines, "line", nil, "limit access to these lines (default: all)")
 	f.StringVar(&key.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&key.Camera, "camera", "", "for a camera: its name (default: any)")
-	f.StringVar(&expires, "expires", "", "expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: never; an expired camera key stops its line)")
-	f.StringSliceVar(&addresses, "address", nil, "host:port to put in the file, for a node behind a proxy or in a container (default: the node's own addresses)")
+	f.StringVar(
+		&expires,
+		"expires",
+		"",
+		"expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: never; an expired camera key stops its line)",
+	)
+	f.StringSliceVar(
+		&addresses,
+		"address",
+		nil,
+		"host:port to put in the file, for a node behind a proxy or in a container (default: the node's own addresses)",
+	)
 	return cmd
 }
 
@@ -97,10 +133,14 @@ func (a *app) listKeysCommand() *cobra.Command {
 		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var resp *assayv1.ListKeysResponse
-			if err := a.withAccess(cmd, "list keys", func(ctx context.Context, c assayv1.AccessServiceClient) (err error) {
-				resp, err = c.ListKeys(ctx, &assayv1.ListKeysRequest{})
-				return err
-			}); err != nil {
+			if err := a.withAccess(
+				cmd,
+				"list keys",
+				func(ctx context.Context, c assayv1.AccessServiceClient) (err error) {
+					resp, err = c.ListKeys(ctx, &assayv1.ListKeysRequest{})
+					return err
+				},
+			); err != nil {
 				return err
 			}
 			if a.JSON {
@@ -124,8 +164,18 @@ func (a *app) listKeysCommand() *cobra.Command {
 					case k.GetExpires() != nil:
 						ends = cli.Time(k.GetExpires().AsTime())
 					}
-					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.GetName(), k.GetRole(), cli.Dash(strings.Join(k.GetLines(), ", ")), cli.Dash(k.GetStation()), cli.Dash(k.GetCamera()),
-						cli.Time(k.GetCreated().AsTime()), ends, k.GetBy())
+					fmt.Fprintf(
+						w,
+						"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+						k.GetName(),
+						k.GetRole(),
+						cli.Dash(strings.Join(k.GetLines(), ", ")),
+						cli.Dash(k.GetStation()),
+						cli.Dash(k.GetCamera()),
+						cli.Time(k.GetCreated().AsTime()),
+						ends,
+						k.GetBy(),
+					)
 				}
 			})
 		},

@@ -9,7 +9,8 @@ import (
 
 // An admin makes keys and accounts through control.sock, and a credential file is all that its holder needs.
 func TestKeysAndUsers(t *testing.T) {
-	data, dir := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	data := filepath.Join(t.TempDir(), "data")
+	dir := t.TempDir()
 	node(t, "node.data_dir="+data, "listen.http=0.0.0.0:0")
 	env := []string{"ASSAYD_NODE__DATA_DIR=" + data}
 	admin := func(want int, args ...string) (out, errs string) {

@@ -40,7 +40,8 @@ func assay(t *testing.T, env []string, args ...string) (stdout, stderr string, s
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, "assay"), args...)
 	cmd.Env = append(os.Environ(), env...)
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
@@ -61,7 +62,12 @@ func node(t *testing.T, settings ...string) *childnode.Node {
 		t.Fatal(err)
 	}
 	settings = append([]string{"models.dir=" + modeltest.Dir(t)}, settings...)
-	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }, settings...)
+	n, err := childnode.Start(
+		t.Context(),
+		filepath.Join(bin, "assayd"),
+		dir,
+		func(what string) { t.Log(what) },
+		settings...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +89,17 @@ func TestDemoShowsVerdictsAndTheirAgreementWithTheTruth(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
-	contains(t, out, "DEMO-000000", "DEMO-000011", "FAIL", "PASS", "12 judged by the model", "defects found", "Where to look next")
+	contains(
+		t,
+		out,
+		"DEMO-000000",
+		"DEMO-000011",
+		"FAIL",
+		"PASS",
+		"12 judged by the model",
+		"defects found",
+		"Where to look next",
+	)
 }
 
 func TestDemoFailsWithAModelThatNeverFindsAnything(t *testing.T) {
@@ -192,13 +208,26 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 		if err := errors.Join(png.Encode(f, board.Test), f.Close()); err != nil {
 			t.Fatal(err)
 		}
-		images = append(images, annotation{"id": i, "file_name": name, "width": 640, "height": 640, "reference": board.Reference, "view": "top"})
+		images = append(images, annotation{
+			"id":        i,
+			"file_name": name,
+			"width":     640,
+			"height":    640,
+			"reference": board.Reference,
+			"view":      "top",
+		})
 		for _, d := range board.Defects {
-			annotations = append(annotations, annotation{"id": len(annotations), "image_id": i, "category_id": ids[d.Class],
-				"bbox": []int{d.Box.Min.X, d.Box.Min.Y, d.Box.Dx(), d.Box.Dy()}})
+			annotations = append(annotations, annotation{
+				"id":          len(annotations),
+				"image_id":    i,
+				"category_id": ids[d.Class],
+				"bbox":        []int{d.Box.Min.X, d.Box.Min.Y, d.Box.Dx(), d.Box.Dy()},
+			})
 		}
 	}
-	set["images"], set["annotations"], set["categories"] = images, annotations, categories
+	set["images"] = images
+	set["annotations"] = annotations
+	set["categories"] = categories
 	text, _ := json.Marshal(set)
 	path := filepath.Join(dir, "set.json")
 	if err := os.WriteFile(path, text, 0o600); err != nil {
@@ -211,7 +240,21 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 	}
 	contains(t, errs, "report_at", "--report-at")
 
-	out, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "eval", "-r", "demo-board", "--report-at", "0.05", "--iou", "0.33", path)
+	out, errs, status := assay(
+		t,
+		nil,
+		"--addr",
+		n.GRPC,
+		"--json",
+		"eval",
+		"-r",
+		"demo-board",
+		"--report-at",
+		"0.05",
+		"--iou",
+		"0.33",
+		path,
+	)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
@@ -228,7 +271,13 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 		t.Fatalf("%v in %s", err, out)
 	}
 	if report.All.Truths != len(annotations) || report.Summary.Judged != len(images) {
-		t.Errorf("%d truths and %d judged, want %d and %d", report.All.Truths, report.Summary.Judged, len(annotations), len(images))
+		t.Errorf(
+			"%d truths and %d judged, want %d and %d",
+			report.All.Truths,
+			report.Summary.Judged,
+			len(annotations),
+			len(images),
+		)
 	}
 	if report.All.AP < 0.8 || report.All.AP > 1 {
 		t.Errorf("mean AP %v of boards that the model knows, want 0.8 to 1", report.All.AP)

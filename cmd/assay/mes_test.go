@@ -61,7 +61,8 @@ func (r *receiver) of(serial string) []string {
 // hearing starts a node that notifies a receiver of each part.
 func hearing(t *testing.T) (*childnode.Node, *receiver) {
 	t.Helper()
-	secret, file := bytes.Repeat([]byte{7}, 32), filepath.Join(t.TempDir(), "secret")
+	secret := bytes.Repeat([]byte{7}, 32)
+	file := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, []byte(base64.StdEncoding.EncodeToString(secret)), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +70,8 @@ func hearing(t *testing.T) (*childnode.Node, *receiver) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	heard, ended := &receiver{verdicts: map[string][]string{}}, make(chan struct{})
+	heard := &receiver{verdicts: map[string][]string{}}
+	ended := make(chan struct{})
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer close(ended)
@@ -80,8 +82,18 @@ func hearing(t *testing.T) (*childnode.Node, *receiver) {
 			return nil
 		}, func(*assayv1.Alarm) error { return nil })
 	}()
-	t.Cleanup(func() { stop(); <-ended })
-	return node(t, fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+lis.Addr().String()+"/", file)), heard
+	t.Cleanup(func() {
+		stop()
+		<-ended
+	})
+	return node(
+		t,
+		fmt.Sprintf(
+			"delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]",
+			"http://"+lis.Addr().String()+"/",
+			file,
+		),
+	), heard
 }
 
 // photograph sends one board, good or with defects, as a station does that names neither recipe nor lot.
@@ -104,10 +116,26 @@ func photograph(t *testing.T, n *childnode.Node, serial string, defects bool) {
 		if err := os.WriteFile(filepath.Join(dir, "x.jpg"), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, "frames.csv"), fmt.Appendf(nil, "file,serial\nx.jpg,%s\n", serial), 0o600); err != nil {
+		if err := os.WriteFile(
+			filepath.Join(dir, "frames.csv"),
+			fmt.Appendf(nil, "file,serial\nx.jpg,%s\n", serial),
+			0o600,
+		); err != nil {
 			t.Fatal(err)
 		}
-		if _, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "--reference", board.Reference, "--view", "top", "--no-serial", dir); status != 0 {
+		if _, errs, status := assay(
+			t,
+			nil,
+			"--addr",
+			n.GRPC,
+			"stream",
+			"--reference",
+			board.Reference,
+			"--view",
+			"top",
+			"--no-serial",
+			dir,
+		); status != 0 {
 			t.Fatalf("exit status %d\n%s", status, errs)
 		}
 		return
@@ -119,12 +147,24 @@ const station = "line=line-1&station=station-1"
 // A changeover reaches a camera that stays connected: the next image that it takes has the new lot.
 func TestAChangeoverWhileACameraSends(t *testing.T) {
 	n := node(t)
-	if _, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "--boards", "1"); status != 2 || !strings.Contains(errs, "--recipe") {
+	if _, errs, status := assay(
+		t,
+		nil,
+		"--addr",
+		n.GRPC,
+		"stream",
+		"--boards",
+		"1",
+	); status != 2 ||
+		!strings.Contains(errs, "--recipe") {
 		t.Errorf("without a job order: exit status %d, %s; want 2, and the recipe asked for", status, errs)
 	}
 	order := func(lot string) {
 		t.Helper()
-		body := fmt.Sprintf(`{"lot": %q, "work_order": "W-1", "recipe": "demo-board", "expected": 500, "by": "mes"}`, lot)
+		body := fmt.Sprintf(
+			`{"lot": %q, "work_order": "W-1", "recipe": "demo-board", "expected": 500, "by": "mes"}`,
+			lot,
+		)
 		if status := curl(t, n, "PUT", "/v1/job?"+station, body, nil); status != http.StatusOK {
 			t.Fatalf("got %d, want 200", status)
 		}
@@ -136,7 +176,17 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 	order("LOT-7")
 	// A watched folder lets the test say when an image is taken. One that merely arrives later may have the old lot.
 	dir := t.TempDir()
-	sending := exec.Command(filepath.Join(bin, "assay"), "--addr", n.GRPC, "stream", "--watch", dir, "--budget", "10m", "--quiet")
+	sending := exec.Command(
+		filepath.Join(bin, "assay"),
+		"--addr",
+		n.GRPC,
+		"stream",
+		"--watch",
+		dir,
+		"--budget",
+		"10m",
+		"--quiet",
+	)
 	if err := sending.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -153,19 +203,29 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 		if i > 0 {
 			order(lot)
 		}
-		serial, page := fmt.Sprintf("SN-%d", i), &assayv1.ListResultsResponse{}
+		serial := fmt.Sprintf("SN-%d", i)
+		page := &assayv1.ListResultsResponse{}
 		if err := os.WriteFile(filepath.Join(dir, serial+".jpg"), image, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		until(t, serial+" is recorded", func() bool {
-			return curl(t, n, "GET", "/v1/results?serial="+serial, "", page) == http.StatusOK && len(page.GetResults()) > 0
+			return curl(t, n, "GET", "/v1/results?serial="+serial, "", page) == http.StatusOK &&
+				len(page.GetResults()) > 0
 		})
 		if got := page.GetResults()[0].GetFrame().GetLot(); got != lot {
 			t.Errorf("%s has lot %q, want %q", serial, got, lot)
 		}
 	}
 	job := &assayv1.GetJobResponse{}
-	if curl(t, n, "GET", "/v1/job?"+station, "", job); job.GetJob().GetLot() != "LOT-8" || len(job.GetEarlier()) != 1 || job.GetEarlier()[0].GetBy() != "mes" {
+	if curl(
+		t,
+		n,
+		"GET",
+		"/v1/job?"+station,
+		"",
+		job,
+	); job.GetJob().GetLot() != "LOT-8" || len(job.GetEarlier()) != 1 ||
+		job.GetEarlier()[0].GetBy() != "mes" {
 		t.Errorf("got %v, want LOT-8, and who gave the order before it", job)
 	}
 	at := []string{"--addr", n.GRPC, "job", "--line", "line-1", "--station", "station-1"}
@@ -177,7 +237,14 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 	if contains(t, out, "LOT-9", "LOT-8", "W-1", "demo-board"); status != 0 {
 		t.Errorf("assay job: exit status %d\n%s", status, errs)
 	}
-	if _, errs, status := assay(t, nil, "job", "--line", "line-1"); status != 2 || !strings.Contains(errs, "give both") {
+	if _, errs, status := assay(
+		t,
+		nil,
+		"job",
+		"--line",
+		"line-1",
+	); status != 2 ||
+		!strings.Contains(errs, "give both") {
 		t.Errorf("without a station: exit status %d, %s", status, errs)
 	}
 }
@@ -185,7 +252,14 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 // What is known of a part later: its serial, and that its defects are none. The interlock and the webhook follow.
 func TestWhatIsKnownOfAPartLater(t *testing.T) {
 	n, heard := hearing(t)
-	if status := curl(t, n, "PUT", "/v1/job?"+station, `{"lot": "LOT-7", "recipe": "demo-board", "by": "mes"}`, nil); status != http.StatusOK {
+	if status := curl(
+		t,
+		n,
+		"PUT",
+		"/v1/job?"+station,
+		`{"lot": "LOT-7", "recipe": "demo-board", "by": "mes"}`,
+		nil,
+	); status != http.StatusOK {
 		t.Fatalf("got %d, want 200", status)
 	}
 	photograph(t, n, "", true)
@@ -205,11 +279,28 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 	if status := curl(t, n, "POST", "/v1/parts/"+id+"/serial", `{"serial": "SN9"}`, nil); status != http.StatusOK {
 		t.Errorf("the serial: got %d, want 200", status)
 	}
-	if status := curl(t, n, "POST", "/v1/parts/"+id+"/serial", `{"serial": "SN8"}`, nil); status != http.StatusConflict {
+	if status := curl(
+		t,
+		n,
+		"POST",
+		"/v1/parts/"+id+"/serial",
+		`{"serial": "SN8"}`,
+		nil,
+	); status != http.StatusConflict {
 		t.Errorf("another serial: got %d, want 409", status)
 	}
 	// said again
-	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "SN9", "--bind", id); status != 0 || !strings.Contains(out, "SN9") {
+	if out, errs, status := assay(
+		t,
+		nil,
+		"--addr",
+		n.GRPC,
+		"parts",
+		"SN9",
+		"--bind",
+		id,
+	); status != 0 ||
+		!strings.Contains(out, "SN9") {
 		t.Errorf("assay parts --bind: exit status %d\n%s%s", status, out, errs)
 	}
 	if found = parts("serial=SN9"); len(found) != 1 || found[0].GetId() != id {
@@ -240,7 +331,14 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 // A good image does not hide a defect. The MES, the command line, the interlock and a webhook agree on that.
 func TestADefectStandsUntilItsRepair(t *testing.T) {
 	n, heard := hearing(t)
-	if status := curl(t, n, "PUT", "/v1/job?"+station, `{"recipe": "demo-board", "by": "mes"}`, nil); status != http.StatusOK {
+	if status := curl(
+		t,
+		n,
+		"PUT",
+		"/v1/job?"+station,
+		`{"recipe": "demo-board", "by": "mes"}`,
+		nil,
+	); status != http.StatusOK {
 		t.Fatalf("got %d, want 200", status)
 	}
 	interlock := func(serial string, want int, step string) {
@@ -277,7 +375,14 @@ func TestADefectStandsUntilItsRepair(t *testing.T) {
 			t.Errorf("assay parts does not name the repair:\n%s", out)
 		}
 	}
-	if status := curl(t, n, "POST", "/v1/repairs", `{"serial": "SN3", "by": "Li"}`, nil); status != http.StatusNotFound {
+	if status := curl(
+		t,
+		n,
+		"POST",
+		"/v1/repairs",
+		`{"serial": "SN3", "by": "Li"}`,
+		nil,
+	); status != http.StatusNotFound {
 		t.Errorf("an unknown serial: got %d, want 404", status)
 	}
 }

@@ -18,7 +18,8 @@ func TestNoticeNamesTheModulesOfThePrograms(t *testing.T) {
 	}
 	_, section, _ := strings.Cut(string(notice), "Go modules compiled into the programs")
 	named := submatches(`\s([a-z.]+\.[a-z]+/[\w./-]*\w)`, section)
-	out, err := exec.CommandContext(t.Context(), "go", "version", "-m", filepath.Join(bin, "assay"), filepath.Join(bin, "assayd")).Output()
+	out, err := exec.CommandContext(t.Context(), "go", "version", "-m", filepath.Join(bin, "assay"), filepath.Join(bin, "assayd")).
+		Output()
 	linked := submatches(`\tdep\t(\S+)`, string(out))
 	if err != nil || len(linked) == 0 {
 		t.Fatalf("go version -m names no module: %v\n%s", err, out)

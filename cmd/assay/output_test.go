@@ -50,7 +50,11 @@ func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 
 	out, _, _ = assay(t, nil, append([]string{"--json"}, send...)...)
 	var row struct{ Reason, Detail string }
-	if err := json.Unmarshal([]byte(strings.SplitN(out, "\n", 2)[0]), &row); err != nil || row.Reason != "REFERENCE" || !strings.Contains(row.Detail, "nobody") {
+	if err := json.Unmarshal(
+		[]byte(strings.SplitN(out, "\n", 2)[0]),
+		&row,
+	); err != nil || row.Reason != "REFERENCE" ||
+		!strings.Contains(row.Detail, "nobody") {
 		t.Errorf("error %v, got %+v, want the reason and its sentence in\n%s", err, row, out)
 	}
 
@@ -70,7 +74,18 @@ func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 
 func TestResultsArePagedByScripts(t *testing.T) {
 	n := node(t)
-	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "-q", "-r", "demo-board", "--boards", "3"); status != 0 {
+	if out, errs, status := assay(
+		t,
+		nil,
+		"--addr",
+		n.GRPC,
+		"stream",
+		"-q",
+		"-r",
+		"demo-board",
+		"--boards",
+		"3",
+	); status != 0 {
 		t.Fatalf("stream: exit status %d\n%s%s", status, out, errs)
 	}
 	seen := map[string]bool{}

@@ -33,8 +33,9 @@ func (a *app) partsCommand() *cobra.Command {
 			"first change.\n\n" +
 			"--bind assigns a serial that was read after inspection. It takes the id of any result of the part.\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage.",
-		Example: "  assay parts SN1\n  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n  assay parts --watch --json --cursor 0",
-		Args:    cli.Args(0, 1, "at most one"),
+		Example: "  assay parts SN1\n  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n" +
+			"  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n  assay parts --watch --json --cursor 0",
+		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if limit < 1 {
 				return fmt.Errorf("%w: --limit %d: give at least 1, or --all", errUsage, limit)
@@ -55,12 +56,22 @@ func (a *app) partsCommand() *cobra.Command {
 			defer conn.Close()
 			client := assayv1.NewPartServiceClient(conn)
 			if bind != "" {
-				return a.bindSerial(cmd.Context(), client, &assayv1.SetSerialRequest{Id: bind, Serial: filter.GetSerial()})
+				return a.bindSerial(
+					cmd.Context(),
+					client,
+					&assayv1.SetSerialRequest{Id: bind, Serial: filter.GetSerial()},
+				)
 			}
 			if watch {
 				return a.watchParts(cmd.Context(), client, &assayv1.WatchPartsRequest{Filter: filter, After: cursor})
 			}
-			return a.listParts(cmd.Context(), client, &assayv1.ListPartsRequest{Filter: filter, Cursor: cursor}, limit, all)
+			return a.listParts(
+				cmd.Context(),
+				client,
+				&assayv1.ListPartsRequest{Filter: filter, Cursor: cursor},
+				limit,
+				all,
+			)
 		},
 	}
 	flags := cmd.Flags()
@@ -81,8 +92,13 @@ func registerPartFilter(flags *pflag.FlagSet, filter *assayv1.PartFilter) {
 		field      *string
 		name, help string
 	}{
-		{&filter.Line, "line", "line"}, {&filter.Station, "station", "station"}, {&filter.RunId, "run", "run id"}, {&filter.Lot, "lot", "production batch"},
-		{&filter.WorkOrder, "work-order", "work order"}, {&filter.Product, "product", "product"}, {&filter.Recipe, "recipe", "recipe"},
+		{&filter.Line, "line", "line"},
+		{&filter.Station, "station", "station"},
+		{&filter.RunId, "run", "run id"},
+		{&filter.Lot, "lot", "production batch"},
+		{&filter.WorkOrder, "work-order", "work order"},
+		{&filter.Product, "product", "product"},
+		{&filter.Recipe, "recipe", "recipe"},
 	} {
 		flags.StringVar(s.field, s.name, "", "only this "+s.help)
 	}
@@ -90,14 +106,30 @@ func registerPartFilter(flags *pflag.FlagSet, filter *assayv1.PartFilter) {
 
 // partColumns are what partRow fills.
 func partColumns() []cli.Column {
-	return []cli.Column{{Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "LINE/STATION", Width: 20}, {Name: "RUN", Width: 4, Drop: 3},
-		{Name: "FIRST FRAME", Width: cli.TimeWidth(), Drop: 2}, {Name: "LOT", Width: 12, Drop: 4}, {Name: "ID", Width: 32, Drop: 1}, {Name: "VIEWS", Width: cli.LastColumn}}
+	return []cli.Column{
+		{Name: "SERIAL", Width: 20},
+		{Name: "VERDICT", Width: 12},
+		{Name: "LINE/STATION", Width: 20},
+		{Name: "RUN", Width: 4, Drop: 3},
+		{Name: "FIRST FRAME", Width: cli.TimeWidth(), Drop: 2},
+		{Name: "LOT", Width: 12, Drop: 4},
+		{Name: "ID", Width: 32, Drop: 1},
+		{Name: "VIEWS", Width: cli.LastColumn},
+	}
 }
 
 func partRow(p *assayv1.Part) []string {
 	return []string{
-		cli.Dash(p.GetSerial()), verdictName(p.GetVerdict()), p.GetLine() + "/" + p.GetStation(), fmt.Sprint(p.GetRun()),
-		cli.Time(p.GetFirst().AsTime()), cli.Dash(p.GetLot()), p.GetId(), viewsOf(p),
+		cli.Dash(
+			p.GetSerial(),
+		),
+		verdictName(p.GetVerdict()),
+		p.GetLine() + "/" + p.GetStation(),
+		fmt.Sprint(p.GetRun()),
+		cli.Time(p.GetFirst().AsTime()),
+		cli.Dash(p.GetLot()),
+		p.GetId(),
+		viewsOf(p),
 	}
 }
 
@@ -121,7 +153,13 @@ func viewsOf(p *assayv1.Part) string {
 	return text
 }
 
-func (a *app) listParts(ctx context.Context, client assayv1.PartServiceClient, req *assayv1.ListPartsRequest, limit int, all bool) error {
+func (a *app) listParts(
+	ctx context.Context,
+	client assayv1.PartServiceClient,
+	req *assayv1.ListPartsRequest,
+	limit int,
+	all bool,
+) error {
 	var rows []*assayv1.Part
 	for all || len(rows) < limit {
 		req.PageSize = 1000
@@ -253,7 +291,9 @@ func (a *app) interlockCommand() *cobra.Command {
 				}
 			}
 			if !resp.GetYes() {
-				return &cli.CheckError{Reason: fmt.Sprintf("%s may not pass: %s: %s", req.GetSerial(), resp.GetRefusal(), resp.GetWhy())}
+				return &cli.CheckError{
+					Reason: fmt.Sprintf("%s may not pass: %s: %s", req.GetSerial(), resp.GetRefusal(), resp.GetWhy()),
+				}
 			}
 			if !a.JSON {
 				fmt.Fprintf(a.Out, "%s may pass: PASS in run %d\n", req.GetSerial(), resp.GetPart().GetRun())

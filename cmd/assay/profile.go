@@ -30,7 +30,12 @@ func (a *app) profileCommand() *cobra.Command {
 			ctx, cancel := context.WithTimeout(cmd.Context(), activationTime) // the node may load and measure the model
 			defer cancel()
 			name, ver, _ := strings.Cut(args[0], "@")
-			p, err := assayv1.NewModelServiceClient(conn).ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: name, Version: ver, Measure: measure})
+			p, err := assayv1.NewModelServiceClient(conn).
+				ProfileModel(ctx, &assayv1.ProfileModelRequest{
+					Name:    name,
+					Version: ver,
+					Measure: measure,
+				})
 			if err != nil {
 				return a.Explain("profile model "+args[0], err)
 			}
@@ -47,8 +52,19 @@ func (a *app) profileCommand() *cobra.Command {
 func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
 	err := a.Table("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
 		for _, q := range p.GetSurface() {
-			fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n", q.GetVariant(), q.GetThreads(), q.GetCallers(), q.GetBatch(),
-				millis(q.GetMedian()), millis(q.GetP99()), q.GetSamplesPerSecond(), q.GetRuns(), chosen(p, q))
+			fmt.Fprintf(
+				w,
+				"%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n",
+				q.GetVariant(),
+				q.GetThreads(),
+				q.GetCallers(),
+				q.GetBatch(),
+				millis(q.GetMedian()),
+				millis(q.GetP99()),
+				q.GetSamplesPerSecond(),
+				q.GetRuns(),
+				chosen(p, q),
+			)
 		}
 	})
 	if err != nil {
@@ -58,19 +74,34 @@ func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
 	if p.GetCached() {
 		how = "kept from an earlier start"
 	}
-	fmt.Fprintf(a.Out, "\n%s@%s on %s, measured %s in %s, %s\n", p.GetModel().GetName(), p.GetModel().GetVersion(), p.GetDevice(),
-		cli.Time(p.GetMeasured().AsTime()), p.GetTook().AsDuration().Round(time.Millisecond), how)
+	fmt.Fprintf(
+		a.Out,
+		"\n%s@%s on %s, measured %s in %s, %s\n",
+		p.GetModel().GetName(),
+		p.GetModel().GetVersion(),
+		p.GetDevice(),
+		cli.Time(p.GetMeasured().AsTime()),
+		p.GetTook().AsDuration().Round(time.Millisecond),
+		how,
+	)
 	switch {
 	case p.GetIdle() == nil && !p.GetComplete():
 		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism was not measured")
 	case p.GetIdle() == nil:
-		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent")
+		fmt.Fprintln(
+			a.Out,
+			"idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent",
+		)
 	}
 	for _, refused := range p.GetRefused() {
 		fmt.Fprintln(a.Out, "WARNING:", refused)
 	}
 	if !p.GetComplete() {
-		fmt.Fprintln(a.Out, "incomplete: too little time or too few threads, so this profile is not cached; measure again when the node is less busy")
+		fmt.Fprintln(
+			a.Out,
+			"incomplete: too little time or too few threads, so this profile is not cached; "+
+				"measure again when the node is less busy",
+		)
 	}
 	switch {
 	case !p.GetLoaded():
@@ -89,14 +120,23 @@ func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
 
 func (a *app) describeRuns(by string, e *assayv1.RunEstimate) {
 	if e.GetRuns() > 0 {
-		fmt.Fprintf(a.Out, "now by %s: %d runs, mean %s, p99 %s\n", by, e.GetRuns(), millis(e.GetMean()), millis(e.GetP99()))
+		fmt.Fprintf(
+			a.Out,
+			"now by %s: %d runs, mean %s, p99 %s\n",
+			by,
+			e.GetRuns(),
+			millis(e.GetMean()),
+			millis(e.GetP99()),
+		)
 	}
 }
 
 // chosen says what a point of the surface was chosen for.
 func chosen(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
 	same := func(o *assayv1.ProfilePoint) bool {
-		return o != nil && o.GetVariant() == q.GetVariant() && o.GetThreads() == q.GetThreads() && o.GetCallers() == q.GetCallers() && o.GetBatch() == q.GetBatch()
+		return o != nil && o.GetVariant() == q.GetVariant() && o.GetThreads() == q.GetThreads() &&
+			o.GetCallers() == q.GetCallers() &&
+			o.GetBatch() == q.GetBatch()
 	}
 	var as []string
 	if same(p.GetThroughput()) {

@@ -28,7 +28,14 @@ func TestNoCommandAsksTheProxyOfTheEnvironment(t *testing.T) {
 	}
 	addr := "0.0.0.0:" + port // this host, and unlike 127.0.0.1 no address that libraries spare the proxy by themselves
 	proxy := "http://127.0.0.1:1"
-	env := []string{"HTTPS_PROXY=" + proxy, "https_proxy=" + proxy, "HTTP_PROXY=" + proxy, "http_proxy=" + proxy, "NO_PROXY=", "no_proxy="}
+	env := []string{
+		"HTTPS_PROXY=" + proxy,
+		"https_proxy=" + proxy,
+		"HTTP_PROXY=" + proxy,
+		"http_proxy=" + proxy,
+		"NO_PROXY=",
+		"no_proxy=",
+	}
 	for _, args := range [][]string{
 		{"recipes"},
 		{"status"},
@@ -39,7 +46,11 @@ func TestNoCommandAsksTheProxyOfTheEnvironment(t *testing.T) {
 	} {
 		t.Run(args[0], func(t *testing.T) {
 			// 3: it ran to its end
-			if _, errs, status := assay(t, env, append([]string{"--addr", addr}, args...)...); status != 0 && status != 3 {
+			if _, errs, status := assay(
+				t,
+				env,
+				append([]string{"--addr", addr}, args...)...); status != 0 &&
+				status != 3 {
 				t.Errorf("exit status %d\n%s", status, errs)
 			}
 		})

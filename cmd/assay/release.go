@@ -26,21 +26,34 @@ func (a *app) releaseCommand() *cobra.Command {
 				return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or --all", errUsage)
 			}
 			if req.GetReason() == "" {
-				return fmt.Errorf("%w: --reason is missing: say how you know that the parts did not fail after the backup", errUsage)
+				return fmt.Errorf(
+					"%w: --reason is missing: say how you know that the parts did not fail after the backup",
+					errUsage,
+				)
 			}
-			return with(a, cmd, "release parts", assayv1.NewPartServiceClient, func(ctx context.Context, c assayv1.PartServiceClient) error {
-				resp, err := c.ReleaseParts(ctx, req)
-				switch {
-				case err != nil:
-					return err
-				case a.JSON:
-					return a.PrintProto(resp)
-				case req.GetAll():
-					serials = []string{"all parts"}
-				}
-				fmt.Fprintf(a.Out, "Released %s: measurements from before the restore count again.\n", strings.Join(serials, ", "))
-				return nil
-			})
+			return with(
+				a,
+				cmd,
+				"release parts",
+				assayv1.NewPartServiceClient,
+				func(ctx context.Context, c assayv1.PartServiceClient) error {
+					resp, err := c.ReleaseParts(ctx, req)
+					switch {
+					case err != nil:
+						return err
+					case a.JSON:
+						return a.PrintProto(resp)
+					case req.GetAll():
+						serials = []string{"all parts"}
+					}
+					fmt.Fprintf(
+						a.Out,
+						"Released %s: measurements from before the restore count again.\n",
+						strings.Join(serials, ", "),
+					)
+					return nil
+				},
+			)
 		},
 	}
 	cmd.Flags().BoolVar(&req.All, "all", false, "release every part that was measured before the restore")

@@ -14,7 +14,9 @@ import (
 )
 
 func TestBackupRestoreRelease(t *testing.T) {
-	old, backup, data := t.TempDir(), t.TempDir(), t.TempDir()
+	old := t.TempDir()
+	backup := t.TempDir()
+	data := t.TempDir()
 	s, err := store.Open(t.Context(), store.Config{Dir: old}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +26,8 @@ func TestBackupRestoreRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, step := range [][2]string{{"backup", old}, {"restore", data}} {
-		if out, err := exec.Command(filepath.Join(bin, "assayd"), step[0], backup, "--set", "node.data_dir="+step[1]).CombinedOutput(); err != nil {
+		if out, err := exec.Command(filepath.Join(bin, "assayd"), step[0], backup, "--set", "node.data_dir="+step[1]).
+			CombinedOutput(); err != nil {
 			t.Fatalf("assayd %s: %v\n%s", step[0], err, out)
 		}
 	}

@@ -39,9 +39,14 @@ func (a *app) renderCommand() *cobra.Command {
 		Args: cli.Args(1, 1, "the folder to write"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			r := renderer{dir: args[0], task: eval.Task(task), png: png}
-			kind, ok := map[string]synthetic.Set{"demo": synthetic.SetDemo, "test": synthetic.SetTest, "training": synthetic.SetTraining}[set]
+			kind, ok := map[string]synthetic.Set{
+				"demo":     synthetic.SetDemo,
+				"test":     synthetic.SetTest,
+				"training": synthetic.SetTraining,
+			}[set]
 			r.series = synthetic.DefaultSeries(kind)
-			r.series.Products, r.series.GoodPercent = products, good
+			r.series.Products = products
+			r.series.GoodPercent = good
 			if _, err := fmt.Sscanf(size, "%dx%d", &r.series.Spec.Width, &r.series.Spec.Height); err != nil {
 				return fmt.Errorf("%w: --size %q: give width and height in pixels, such as 640x640", errUsage, size)
 			}
@@ -125,7 +130,8 @@ func (r *renderer) recipe() string { return "rendered-" + string(r.task) }
 func (r *renderer) write(boards int) error {
 	config := r.series
 	if r.task != eval.Detect {
-		config.Products, config.Spec.Defects = 1, 1
+		config.Products = 1
+		config.Spec.Defects = 1
 	}
 	if r.task == eval.Classify {
 		config.GoodPercent = 0
@@ -164,7 +170,8 @@ func (r *renderer) write(boards int) error {
 
 // board writes one board, and its truth where that lies in files of its own.
 func (r *renderer) board(b synthetic.Board) error {
-	name, kind := b.Serial+".jpg", "good"
+	name := b.Serial + ".jpg"
+	kind := "good"
 	encoded, err := b.JPEG(95)
 	if r.png {
 		name = b.Serial + ".png"
@@ -200,7 +207,8 @@ func (r *renderer) board(b synthetic.Board) error {
 
 // annotate adds a board's boxes to the COCO file.
 func (r *renderer) annotate(b synthetic.Board, name string) {
-	size, id := b.Test.Rect.Size(), len(r.coco.Images)+1
+	size := b.Test.Rect.Size()
+	id := len(r.coco.Images) + 1
 	r.coco.Images = append(r.coco.Images, cocoImage{id, name, size.X, size.Y, b.Reference, b.View})
 	for _, d := range b.Defects {
 		category := 0
@@ -210,8 +218,13 @@ func (r *renderer) annotate(b synthetic.Board, name string) {
 			}
 		}
 		s := d.Box.Size()
-		r.coco.Annotations = append(r.coco.Annotations, cocoAnnotation{ID: len(r.coco.Annotations) + 1, Image: id, Category: category,
-			Box: [4]int{d.Box.Min.X, d.Box.Min.Y, s.X, s.Y}, Area: s.X * s.Y})
+		r.coco.Annotations = append(r.coco.Annotations, cocoAnnotation{
+			ID:       len(r.coco.Annotations) + 1,
+			Image:    id,
+			Category: category,
+			Box:      [4]int{d.Box.Min.X, d.Box.Min.Y, s.X, s.Y},
+			Area:     s.X * s.Y,
+		})
 	}
 }
 

@@ -25,11 +25,13 @@ func (a *app) resultsCommand() *cobra.Command {
 	var all, watch, ascending bool
 	var cursor, heatmap, drawn, falseCalls string
 	cmd := &cobra.Command{
-		Use:     "results [id]",
-		Short:   "List results, show one by id, or follow changes (--watch)",
-		Long:    resultsHelp,
-		Example: "  assay results --verdict FAIL,REVIEW --since 2h\n  assay results 208f21b5ff2d93c47320dc96cf64a647\n  assay results 208f21b5ff2d93c47320dc96cf64a647 --picture seen.png\n  assay results --lot LOT-7 --all --json\n  assay results --watch --json --cursor 0",
-		Args:    cli.Args(0, 1, "at most one"),
+		Use:   "results [id]",
+		Short: "List results, show one by id, or follow changes (--watch)",
+		Long:  resultsHelp,
+		Example: "  assay results --verdict FAIL,REVIEW --since 2h\n  assay results " +
+			"208f21b5ff2d93c47320dc96cf64a647\n  assay results 208f21b5ff2d93c47320dc96cf64a647 --picture seen.png\n" +
+			"  assay results --lot LOT-7 --all --json\n  assay results --watch --json --cursor 0",
+		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if limit < 1 {
 				return fmt.Errorf("%w: --limit %d: give at least 1, or --all", errUsage, limit)
@@ -40,8 +42,12 @@ func (a *app) resultsCommand() *cobra.Command {
 			}
 			defer conn.Close()
 			client := assayv1.NewResultServiceClient(conn)
-			if falseCalls != "" && (len(args) == 1 || watch || heatmap != "" || drawn != "" || cmd.Flags().Changed("limit")) {
-				return fmt.Errorf("%w: --false-calls writes all that match: give it filters alone, such as --recipe and --since", errUsage)
+			if falseCalls != "" &&
+				(len(args) == 1 || watch || heatmap != "" || drawn != "" || cmd.Flags().Changed("limit")) {
+				return fmt.Errorf(
+					"%w: --false-calls writes all that match: give it filters alone, such as --recipe and --since",
+					errUsage,
+				)
 			}
 			if len(args) == 1 {
 				if drawn != "" {
@@ -62,9 +68,23 @@ func (a *app) resultsCommand() *cobra.Command {
 				return a.saveFalseCalls(cmd.Context(), client, filter, falseCalls)
 			}
 			if watch {
-				return a.watchResults(cmd.Context(), client, &assayv1.WatchResultsRequest{Filter: filter, Cursor: cursor})
+				return a.watchResults(
+					cmd.Context(),
+					client,
+					&assayv1.WatchResultsRequest{Filter: filter, Cursor: cursor},
+				)
 			}
-			return a.listResults(cmd.Context(), client, &assayv1.ListResultsRequest{Filter: filter, Cursor: cursor, Ascending: ascending}, limit, all)
+			return a.listResults(
+				cmd.Context(),
+				client,
+				&assayv1.ListResultsRequest{
+					Filter:    filter,
+					Cursor:    cursor,
+					Ascending: ascending,
+				},
+				limit,
+				all,
+			)
 		},
 	}
 	flags.register(cmd)
@@ -94,12 +114,26 @@ const resultsHelp = "List the newest results, show one by id, or follow changes 
 
 // resultColumns are what resultRow fills.
 func resultColumns() []cli.Column {
-	return []cli.Column{{Name: "ID", Width: 32}, {Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "SCORE", Width: 5, Drop: 1},
+	return []cli.Column{
+		{Name: "ID", Width: 32},
+		{Name: "SERIAL", Width: 20},
+		{Name: "VERDICT", Width: 12},
+		{Name: "SCORE", Width: 5, Drop: 1},
 		{Name: "RECEIVED", Width: cli.TimeWidth(), Drop: 2},
-		{Name: "INFER MS", Width: 8, Drop: 4}, {Name: "LINE/STATION/CAMERA", Width: 24, Drop: 5}, {Name: "IMAGE", Width: 7, Drop: 3}, {Name: cli.WhyColumn, Width: cli.LastColumn}}
+		{Name: "INFER MS", Width: 8, Drop: 4},
+		{Name: "LINE/STATION/CAMERA", Width: 24, Drop: 5},
+		{Name: "IMAGE", Width: 7, Drop: 3},
+		{Name: cli.WhyColumn, Width: cli.LastColumn},
+	}
 }
 
-func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.ListResultsRequest, limit int, all bool) error {
+func (a *app) listResults(
+	ctx context.Context,
+	client assayv1.ResultServiceClient,
+	req *assayv1.ListResultsRequest,
+	limit int,
+	all bool,
+) error {
 	var rows []*assayv1.Result
 	for all || len(rows) < limit {
 		req.PageSize = 1000
@@ -158,7 +192,11 @@ func (a *app) resultTable(rows []*assayv1.Result) error {
 	return a.PrintGrid(resultColumns(), cells)
 }
 
-func (a *app) watchResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.WatchResultsRequest) error {
+func (a *app) watchResults(
+	ctx context.Context,
+	client assayv1.ResultServiceClient,
+	req *assayv1.WatchResultsRequest,
+) error {
 	stream, err := client.WatchResults(ctx, req)
 	if err != nil {
 		return a.Explain("watch results", err)
@@ -196,9 +234,20 @@ func resultRow(r *assayv1.Result) []string {
 		infer = cli.Milliseconds(t.AsDuration())
 	}
 	return []string{
-		r.GetId(), cli.Dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), scoreColumn(r),
-		cli.Time(r.GetReceived().AsTime()), infer,
-		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageColumn(r.GetImage()), cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
+		r.GetId(),
+		cli.Dash(r.GetFrame().GetSerial()),
+		verdictName(r.GetEffective().GetVerdict()),
+		scoreColumn(r),
+		cli.Time(r.GetReceived().AsTime()),
+		infer,
+		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(),
+		imageColumn(r.GetImage()),
+		cli.VerdictSummary(
+			j.GetSource() == assayv1.Source_SOURCE_MODEL,
+			calledClasses(j.GetDefects()),
+			r.GetEffective().GetReason(),
+			j.GetDetail(),
+		),
 	}
 }
 
@@ -254,16 +303,26 @@ func writeHeatmap(r *assayv1.Result, file string) error {
 }
 
 func (a *app) describeResult(r *assayv1.Result) error {
-	k, f, im := r.GetKey(), r.GetFrame(), r.GetImage()
+	k := r.GetKey()
+	f := r.GetFrame()
+	im := r.GetImage()
 	err := a.Table("RESULT\t"+r.GetId(), func(w io.Writer) {
 		for _, row := range [][2]string{
 			{"frame", fmt.Sprintf("%s/%s/%s, session %s, seq %d", k.GetLine(), k.GetStation(), k.GetCamera(), k.GetSession(), k.GetSeq())},
 			{"effective", strings.TrimSpace(verdictName(r.GetEffective().GetVerdict()) + " " + r.GetEffective().GetReason())},
-			{"serial", f.GetSerial()}, {"view", f.GetView()}, {"run", f.GetRunId()}, {"lot", f.GetLot()}, {"work order", f.GetWorkOrder()},
-			{"product", f.GetProduct()}, {"recipe", f.GetRecipe()},
-			{"captured", timeOf(f.GetCapturedAt())}, {"encoder", encoderOf(f)},
-			{"received", timeOf(r.GetReceived())}, {"recorded", timeOf(r.GetRecorded())},
-			{"image", imageOf(im)}, {"node", r.GetNode()},
+			{"serial", f.GetSerial()},
+			{"view", f.GetView()},
+			{"run", f.GetRunId()},
+			{"lot", f.GetLot()},
+			{"work order", f.GetWorkOrder()},
+			{"product", f.GetProduct()},
+			{"recipe", f.GetRecipe()},
+			{"captured", timeOf(f.GetCapturedAt())},
+			{"encoder", encoderOf(f)},
+			{"received", timeOf(r.GetReceived())},
+			{"recorded", timeOf(r.GetRecorded())},
+			{"image", imageOf(im)},
+			{"node", r.GetNode()},
 		} {
 			if row[1] != "" {
 				fmt.Fprintf(w, "%s\t%s\n", row[0], cli.Plain(row[1]))
@@ -280,33 +339,71 @@ func (a *app) describeResult(r *assayv1.Result) error {
 		return err
 	}
 	for i, j := range r.GetJudgements() {
-		fmt.Fprintf(a.Out, "\nJudgement %d: %s by %s (%s) %s\n", i, verdictName(j.GetVerdict()), strings.ToLower(trimEnum(j.GetSource().String(), "SOURCE_")), strings.ToLower(trimEnum(j.GetRole().String(), "ROLE_")), j.GetReason())
+		fmt.Fprintf(
+			a.Out,
+			"\nJudgement %d: %s by %s (%s) %s\n",
+			i,
+			verdictName(j.GetVerdict()),
+			strings.ToLower(trimEnum(j.GetSource().String(), "SOURCE_")),
+			strings.ToLower(trimEnum(j.GetRole().String(), "ROLE_")),
+			j.GetReason(),
+		)
 		if j.GetDetail() != "" {
 			for line := range strings.Lines(j.GetDetail()) {
 				fmt.Fprintf(a.Out, "  %s\n", cli.Plain(strings.TrimSpace(line)))
 			}
 		}
-		fmt.Fprintf(a.Out, "  model %s@%s %.12s, recipe %s revision %d %.12s, node %s\n", j.GetModel().GetName(), j.GetModel().GetVersion(), j.GetModel().GetDigest(),
-			j.GetRecipe().GetName(), j.GetRecipe().GetRevision(), j.GetRecipe().GetDigest(), j.GetNode())
+		fmt.Fprintf(
+			a.Out,
+			"  model %s@%s %.12s, recipe %s revision %d %.12s, node %s\n",
+			j.GetModel().GetName(),
+			j.GetModel().GetVersion(),
+			j.GetModel().GetDigest(),
+			j.GetRecipe().GetName(),
+			j.GetRecipe().GetRevision(),
+			j.GetRecipe().GetDigest(),
+			j.GetNode(),
+		)
 		if steps := timingsOf(j.GetTimings()); steps != "" {
 			fmt.Fprintf(a.Out, "  ms: %s\n", steps)
 		}
 		if f := j.GetFacts(); f != nil {
-			fmt.Fprintf(a.Out, "  image: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f", f.GetWidth(), f.GetHeight(), f.GetMean(), f.GetContrast(), f.GetSharpness())
+			fmt.Fprintf(
+				a.Out,
+				"  image: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f",
+				f.GetWidth(),
+				f.GetHeight(),
+				f.GetMean(),
+				f.GetContrast(),
+				f.GetSharpness(),
+			)
 			if f.GetAligned() {
 				fmt.Fprintf(a.Out, ", shifted by %.2f, %.2f px", f.GetShiftX(), f.GetShiftY())
 			}
 			fmt.Fprintln(a.Out)
 		}
 		if h := j.GetHeatmap(); h != nil {
-			fmt.Fprintf(a.Out, "  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its image\n", boxOf(h.GetArea(), 1), h.GetLow(), h.GetHigh())
+			fmt.Fprintf(
+				a.Out,
+				"  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its image\n",
+				boxOf(h.GetArea(), 1),
+				h.GetLow(),
+				h.GetHigh(),
+			)
 		}
 		if err := a.defectTable(j.GetDefects()); err != nil {
 			return err
 		}
 	}
 	for _, n := range r.GetAnnounced() {
-		fmt.Fprintf(a.Out, "\nAnnounced: %s by %s %s at %s\n", verdictName(n.GetVerdict()), strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")), n.GetReason(), cli.Time(n.GetAt().AsTime()))
+		fmt.Fprintf(
+			a.Out,
+			"\nAnnounced: %s by %s %s at %s\n",
+			verdictName(n.GetVerdict()),
+			strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")),
+			n.GetReason(),
+			cli.Time(n.GetAt().AsTime()),
+		)
 	}
 	return a.dispositionTable(r)
 }
@@ -315,7 +412,9 @@ func (a *app) defectTable(defects []*assayv1.Defect) error {
 	if len(defects) == 0 {
 		return nil
 	}
-	inMM := slices.ContainsFunc(defects, func(d *assayv1.Defect) bool { return d.GetBoxMm() != nil })
+	inMM := slices.ContainsFunc(defects, func(d *assayv1.Defect) bool {
+		return d.GetBoxMm() != nil
+	})
 	header := "  ID\tCLASS\tSCORE\tCALLED\tVERDICT\tCODE\tBOX (px)"
 	if inMM {
 		header += "\tBOX (mm)"
@@ -324,9 +423,20 @@ func (a *app) defectTable(defects []*assayv1.Defect) error {
 		for _, d := range defects {
 			called, verdict := "no", "-" // an uncalled candidate has no verdict
 			if d.GetCalled() {
-				called, verdict = "yes", verdictName(d.GetVerdict())
+				called = "yes"
+				verdict = verdictName(d.GetVerdict())
 			}
-			fmt.Fprintf(w, "  %d\t%s\t%.3f\t%s\t%s\t%s\t%s", d.GetId(), cli.Plain(d.GetClass()), d.GetScore(), called, verdict, cli.Plain(cli.Dash(d.GetCode())), boxOf(d.GetBox(), 1))
+			fmt.Fprintf(
+				w,
+				"  %d\t%s\t%.3f\t%s\t%s\t%s\t%s",
+				d.GetId(),
+				cli.Plain(d.GetClass()),
+				d.GetScore(),
+				called,
+				verdict,
+				cli.Plain(cli.Dash(d.GetCode())),
+				boxOf(d.GetBox(), 1),
+			)
 			if inMM {
 				fmt.Fprintf(w, "\t%s", boxOf(d.GetBoxMm(), 3))
 			}
@@ -339,7 +449,17 @@ func boxOf(b *assayv1.Box, digits int) string {
 	if b == nil {
 		return "-"
 	}
-	return fmt.Sprintf("%.*f, %.*f - %.*f, %.*f", digits, b.GetX1(), digits, b.GetY1(), digits, b.GetX2(), digits, b.GetY2())
+	return fmt.Sprintf(
+		"%.*f, %.*f - %.*f, %.*f",
+		digits,
+		b.GetX1(),
+		digits,
+		b.GetY1(),
+		digits,
+		b.GetX2(),
+		digits,
+		b.GetY2(),
+	)
 }
 
 func timeOf(t *timestamppb.Timestamp) string {
@@ -360,7 +480,10 @@ func imageOf(im *assayv1.ImageInfo) string {
 	if im.GetSize() == 0 {
 		return "none came"
 	}
-	fields := []string{strings.ToLower(trimEnum(im.GetFormat().String(), "IMAGE_FORMAT_")), fmt.Sprintf("%d bytes", im.GetSize())}
+	fields := []string{
+		strings.ToLower(trimEnum(im.GetFormat().String(), "IMAGE_FORMAT_")),
+		fmt.Sprintf("%d bytes", im.GetSize()),
+	}
 	for _, sum := range [][2]string{{"xxh128", im.GetXxh128()}, {"sha256", im.GetSha256()}} {
 		if sum[1] != "" {
 			fields = append(fields, sum[0]+" "+sum[1])
@@ -377,8 +500,14 @@ func timingsOf(t *assayv1.Timings) string {
 		name string
 		took *durationpb.Duration
 	}{
-		{"receive", t.GetReceive()}, {"queue", t.GetQueue()}, {"decode", t.GetDecode()}, {"input", t.GetComputeInput()},
-		{"infer", t.GetComputeInfer()}, {"output", t.GetComputeOutput()}, {"forward", t.GetForward()}, {"commit", t.GetCommit()},
+		{"receive", t.GetReceive()},
+		{"queue", t.GetQueue()},
+		{"decode", t.GetDecode()},
+		{"input", t.GetComputeInput()},
+		{"infer", t.GetComputeInfer()},
+		{"output", t.GetComputeOutput()},
+		{"forward", t.GetForward()},
+		{"commit", t.GetCommit()},
 	} {
 		if s.took.AsDuration() > 0 {
 			steps = append(steps, s.name+" "+cli.Milliseconds(s.took.AsDuration()))
@@ -399,6 +528,8 @@ func calledClasses(defects []*assayv1.Defect) []string {
 
 func verdictName(v assayv1.Verdict) string { return inspection.Verdict(v).String() }
 
-func imageState(s assayv1.ImageState) string { return inspection.ImageState(s).String() }
+func imageState(s assayv1.ImageState) string {
+	return inspection.ImageState(s).String()
+}
 
 func trimEnum(name, prefix string) string { return strings.TrimPrefix(name, prefix) }

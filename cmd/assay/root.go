@@ -21,7 +21,12 @@ var errUsage = usage.Err
 type app struct{ cli.App }
 
 func newRoot() *cobra.Command {
-	a := &app{cli.App{Out: os.Stdout, Width: cli.TerminalWidth(os.Stdout), Program: cli.Self(), Version: version}}
+	a := &app{cli.App{
+		Out:     os.Stdout,
+		Width:   cli.TerminalWidth(os.Stdout),
+		Program: cli.Self(),
+		Version: version,
+	}}
 	root := &cobra.Command{
 		Use:   "assay",
 		Short: "Send images to an Assay node, query its results and administer it",
@@ -29,7 +34,8 @@ func newRoot() *cobra.Command {
 			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 a check failed (a frame without a recorded\n" +
 			"model verdict, a part that may not pass, a node that is not ready, too few defects found in the\n" +
 			"demo).",
-		Example: "  assay demo --dir my-demo --stay 600                       # try it: a node, boards, verdicts, a recipe to copy\n\n" +
+		Example: "  assay demo --dir my-demo --stay 600                       # try it: " +
+			"a node, boards, verdicts, a recipe to copy\n\n" +
 			"  assayd --set recipes.dir=my-recipes &                     # 1. start a node\n" +
 			"  assay status && assay recipes                             # 2. see that it is ready\n" +
 			"  assay stream --recipe my-product my-pictures/             # 3. send images to it\n" +
@@ -43,8 +49,11 @@ func newRoot() *cobra.Command {
 	}
 	var credential string
 	root.PersistentFlags().StringVar(&a.Addr, "addr", cli.DefaultAddr, "the node's gRPC address")
-	root.PersistentFlags().StringVar(&credential, "as", "", "credential file from 'assay keys create' (default: $ASSAY_CREDENTIAL)")
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.ChooseNode(cmd, credential) }
+	root.PersistentFlags().
+		StringVar(&credential, "as", "", "credential file from 'assay keys create' (default: $ASSAY_CREDENTIAL)")
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		return a.ChooseNode(cmd, credential)
+	}
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object per line, for scripts")
 	usage.CheckFlags(root)
 	a.addCommands(root)
@@ -61,10 +70,24 @@ func (a *app) addCommands(root *cobra.Command) {
 			root.AddCommand(c)
 		}
 	}
-	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand(), a.exportCommand(), a.alarmsCommand())
+	group(
+		"See results",
+		a.resultsCommand(),
+		a.partsCommand(),
+		a.interlockCommand(),
+		a.exportCommand(),
+		a.alarmsCommand(),
+	)
 	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
 		a.deliveriesCommand(), cameras.Command(&a.App), a.hermesCommand())
-	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.thresholdsCommand(), a.templateCommand(), a.evalCommand())
+	group(
+		"Models and recipes",
+		a.modelsCommand(),
+		a.recipesCommand(),
+		a.thresholdsCommand(),
+		a.templateCommand(),
+		a.evalCommand(),
+	)
 	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
 	shown := demo.Commands{Receive: receive, DrawResult: a.drawResult}
 	group("Try it", demo.Command(&a.App, shown), a.renderCommand(), bench.Command(&a.App), a.receiveCommand())
@@ -87,7 +110,13 @@ func versionCommand() *cobra.Command {
 }
 
 // with calls one service of the node; doing prefixes its errors.
-func with[Client any](a *app, cmd *cobra.Command, doing string, client func(grpc.ClientConnInterface) Client, call func(context.Context, Client) error) error {
+func with[Client any](
+	a *app,
+	cmd *cobra.Command,
+	doing string,
+	client func(grpc.ClientConnInterface) Client,
+	call func(context.Context, Client) error,
+) error {
 	conn, err := a.Dial()
 	if err != nil {
 		return err

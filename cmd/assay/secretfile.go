@@ -10,7 +10,8 @@ import (
 
 // withSecretFile gives a command that prints a secret the flag --out. A shell's > would leave the file readable by all.
 func (a *app) withSecretFile(cmd *cobra.Command) *cobra.Command {
-	path := cmd.Flags().String("out", "", "write to this new `FILE`, which only you may read (default: standard output)")
+	path := cmd.Flags().
+		String("out", "", "write to this new `FILE`, which only you may read (default: standard output)")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *path == "" {

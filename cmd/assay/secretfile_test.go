@@ -12,7 +12,8 @@ import (
 )
 
 func TestSecretFilesAreTheirOwnersAlone(t *testing.T) {
-	data, dir := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	data := filepath.Join(t.TempDir(), "data")
+	dir := t.TempDir()
 	node(t, "node.data_dir="+data, "listen.http=0.0.0.0:0")
 	for _, c := range []struct {
 		command, file string
@@ -25,7 +26,11 @@ func TestSecretFilesAreTheirOwnersAlone(t *testing.T) {
 		{"keys create b --role mes", "b", 0},
 	} {
 		args := append(strings.Fields(c.command), "--out", filepath.Join(dir, c.file))
-		if out, errs, status := assay(t, []string{"ASSAYD_NODE__DATA_DIR=" + data}, args...); status != c.status || out != "" {
+		if out, errs, status := assay(
+			t,
+			[]string{"ASSAYD_NODE__DATA_DIR=" + data},
+			args...); status != c.status ||
+			out != "" {
 			t.Fatalf("%s: exit status %d, want %d and no output\n%s%s", c.command, status, c.status, out, errs)
 		}
 	}

@@ -44,10 +44,16 @@ func TestAcceptanceStation(t *testing.T) {
 		return out
 	}
 	gige := func() *gvtest.Camera {
-		return gvtest.Start(t, gvtest.Config{Width: size.X, Height: size.Y, Resend: true,
-			Frames: func(n int) (gvtest.Frame, bool) { return gvtest.Frame{Pixels: pixels(n)}, true }})
+		return gvtest.Start(t, gvtest.Config{
+			Width:  size.X,
+			Height: size.Y,
+			Resend: true,
+			Frames: func(n int) (gvtest.Frame, bool) { return gvtest.Frame{Pixels: pixels(n)}, true },
+		})
 	}
-	top, side, wrong := gige(), gige(), gige()
+	top := gige()
+	side := gige()
+	wrong := gige()
 	a := newCameraAgent(t, fmt.Sprintf(`nodes: [%q]
 line: line-3
 cameras:
@@ -61,8 +67,21 @@ cameras:
 	for i := range parts {
 		raw = append(raw, pixels(i)...)
 	}
-	videotest.FFmpeg(t, raw, "-f", "rawvideo", "-pix_fmt", "gray", "-s", fmt.Sprintf("%dx%d", size.X, size.Y), "-i", "-",
-		"-c:v", "rawvideo", filepath.Join(a.dir, "boards.avi"))
+	videotest.FFmpeg(
+		t,
+		raw,
+		"-f",
+		"rawvideo",
+		"-pix_fmt",
+		"gray",
+		"-s",
+		fmt.Sprintf("%dx%d", size.X, size.Y),
+		"-i",
+		"-",
+		"-c:v",
+		"rawvideo",
+		filepath.Join(a.dir, "boards.avi"),
+	)
 	os.Mkdir(filepath.Join(a.dir, "in"), 0o755)
 	a.start()
 	streams := func(c agent.CameraStatus) bool { return c.State == camera.Streaming && c.Connected }
@@ -86,7 +105,10 @@ cameras:
 		top.Pulse()
 		side.Pulse()
 		var file bytes.Buffer
-		(&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&file, &image.Gray{Pix: pixels(i), Stride: size.X, Rect: board.Rect})
+		(&png.Encoder{CompressionLevel: png.NoCompression}).Encode(
+			&file,
+			&image.Gray{Pix: pixels(i), Stride: size.X, Rect: board.Rect},
+		)
 		a.write(fmt.Sprintf("in/SN-%d.png", i), file.Bytes())
 		<-tick
 	}
@@ -99,7 +121,10 @@ cameras:
 		name       string
 		pass, gaps int // an outage is one gap
 	}{{"top", parts, 0}, {"side", parts - unplugged, 1}, {"wrong", 0, 0}, {"folder", parts, 0}, {"video", parts, 0}} {
-		c := a.await(want.name, func(c agent.CameraStatus) bool { return int(c.Recorded+c.Lost) >= want.pass+want.gaps })
+		c := a.await(
+			want.name,
+			func(c agent.CameraStatus) bool { return int(c.Recorded+c.Lost) >= want.pass+want.gaps },
+		)
 		count := func(verdicts string) int {
 			rows, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "results", "--station", want.name,
 				"--verdict", verdicts, "--limit", "1000")
@@ -108,8 +133,17 @@ cameras:
 			}
 			return strings.Count(rows, "\n")
 		}
-		pass, other := count("PASS"), count("FAIL,REVIEW,UNDETERMINED")
-		t.Logf("%-6s images %3d, on the node %3d PASS and %d other, lost %d, reconnects %d", want.name, want.pass, pass, other, c.Lost, c.Reconnects)
+		pass := count("PASS")
+		other := count("FAIL,REVIEW,UNDETERMINED")
+		t.Logf(
+			"%-6s images %3d, on the node %3d PASS and %d other, lost %d, reconnects %d",
+			want.name,
+			want.pass,
+			pass,
+			other,
+			c.Lost,
+			c.Reconnects,
+		)
 		if pass != want.pass || other != want.gaps || int(c.Lost) != want.gaps {
 			t.Errorf("want %+v; status %+v", want, c)
 		}

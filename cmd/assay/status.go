@@ -58,16 +58,33 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(1e9))
 		fmt.Fprintf(w, "ready\t%s\n", ready)
 		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
-		fmt.Fprintf(w, "frames\t%s; %d answered after their deadline\n", cli.Counts(s.GetFrames()), s.GetDeadlineMisses())
+		fmt.Fprintf(
+			w,
+			"frames\t%s; %d answered after their deadline\n",
+			cli.Counts(s.GetFrames()),
+			s.GetDeadlineMisses(),
+		)
 		fmt.Fprintf(w, "libraries\t%s\n", cli.Counts(s.GetLibraries()))
 		st := s.GetStorage()
 		if st.GetUsedBytes() == 0 && st.GetFreeBytes() == 0 { // the node could not read them
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
 			return
 		}
-		fmt.Fprintf(w, "data\t%s: %s used, %s free\n", st.GetDirectory(), humanize.IBytes(st.GetUsedBytes()), humanize.IBytes(st.GetFreeBytes()))
+		fmt.Fprintf(
+			w,
+			"data\t%s: %s used, %s free\n",
+			st.GetDirectory(),
+			humanize.IBytes(st.GetUsedBytes()),
+			humanize.IBytes(st.GetFreeBytes()),
+		)
 		fmt.Fprintf(w, "results\t%d\n", st.GetResults())
-		fmt.Fprintf(w, "images\t%s of %s; %s\n", humanize.IBytes(st.GetImageBytes()), humanize.IBytes(st.GetImageBudgetBytes()), cli.Counts(st.GetImages()))
+		fmt.Fprintf(
+			w,
+			"images\t%s of %s; %s\n",
+			humanize.IBytes(st.GetImageBytes()),
+			humanize.IBytes(st.GetImageBudgetBytes()),
+			cli.Counts(st.GetImages()),
+		)
 		days := "not known yet: too little was recorded to estimate the rate"
 		if st.DaysLeft != nil {
 			days = fmt.Sprintf("%.1f at the last day's rate", st.GetDaysLeft())

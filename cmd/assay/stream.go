@@ -24,10 +24,11 @@ func (a *app) streamCommand() *cobra.Command {
 	var simulated, quiet bool
 	limits := camera.DefaultStream()
 	cmd := &cobra.Command{
-		Use:     "stream [folder | image ...]",
-		Short:   "Send images to a node as a camera does, and show each verdict",
-		Long:    streamHelp,
-		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch /var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
+		Use:   "stream [folder | image ...]",
+		Short: "Send images to a node as a camera does, and show each verdict",
+		Long:  streamHelp,
+		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch " +
+			"/var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !src.Live() && src.Rate == 0 {
 				src.Labels.Budget = cli.NoBudget
@@ -45,14 +46,25 @@ func (a *app) streamCommand() *cobra.Command {
 				return a.NeedRecipe(cmd.Context(), cam)
 			}
 			s, err := a.OpenStream(cmd.Context(), cam, func(c *camera.StreamConfig) {
-				c.Policy, c.MaxFrames, c.MaxBytes = drop, limits.MaxFrames, limits.MaxBytes
+				c.Policy = drop
+				c.MaxFrames = limits.MaxFrames
+				c.MaxBytes = limits.MaxBytes
 				c.Simulated = simulated
 				src.Declare(c)
 			})
 			if err != nil {
 				return err
 			}
-			err = a.stream(cmd.Context(), s, cli.Stamped{Source: source, Budget: cam.Budget, Simulated: simulated}, quiet)
+			err = a.stream(
+				cmd.Context(),
+				s,
+				cli.Stamped{
+					Source:    source,
+					Budget:    cam.Budget,
+					Simulated: simulated,
+				},
+				quiet,
+			)
 			printCameraStats(src.Camera)
 			if src.Folder != nil {
 				a.printLeftOut(src.Folder.LeftOut())
@@ -65,12 +77,18 @@ func (a *app) streamCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	cam.Register(f, "station-1")
-	f.Lookup("budget").Usage = "time from sending to verdict (0: with a camera, --watch and --rate the recipe's, else as long as it takes)"
+	f.Lookup("budget").Usage = "time from sending to verdict (0: with a camera, --watch and --rate the recipe's, " +
+		"else as long as it takes)"
 	cli.RegisterSourceFlags(cmd, &src)
 	f.StringVar(&policy, "policy", "block", "what to do when the buffer is full: block, drop-oldest, drop-newest")
 	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "maximum frames buffered until they are recorded")
 	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "maximum image bytes buffered until they are recorded")
-	f.BoolVar(&cam.NewProduct, "new-product", false, "send although the node lacks the recipe, to teach it on the page from these frames")
+	f.BoolVar(
+		&cam.NewProduct,
+		"new-product",
+		false,
+		"send although the node lacks the recipe, to teach it on the page from these frames",
+	)
 	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded separately from production")
 	f.BoolVarP(&quiet, "quiet", "q", false, "print only the summary")
 	return cmd
@@ -134,7 +152,8 @@ func (a *app) stream(ctx context.Context, s *camera.Stream, src cli.Stamped, qui
 
 // stillWaiting prints a notice while no answers arrive, until stop is called.
 func stillWaiting(s *camera.Stream) (stop func()) {
-	tick, done := time.NewTicker(15*time.Second), make(chan struct{})
+	tick := time.NewTicker(15 * time.Second)
+	done := make(chan struct{})
 	go func() {
 		before := s.Stats()
 		for {
@@ -150,7 +169,10 @@ func stillWaiting(s *camera.Stream) (stop func()) {
 			before = now
 		}
 	}()
-	return func() { tick.Stop(); close(done) }
+	return func() {
+		tick.Stop()
+		close(done)
+	}
 }
 
 // outcomeGrid is the table of frames as they are judged.
@@ -159,7 +181,12 @@ func (a *app) outcomeGrid() *cli.Grid {
 	if a.Width > 0 && a.Width < 100 {
 		serial = 16
 	}
-	return a.NewGrid(cli.Column{Name: "SERIAL", Width: serial}, cli.Column{Name: "VERDICT", Width: 12}, cli.Column{Name: "MS", Width: 8}, cli.Column{Name: cli.WhyColumn, Width: cli.LastColumn})
+	return a.NewGrid(
+		cli.Column{Name: "SERIAL", Width: serial},
+		cli.Column{Name: "VERDICT", Width: 12},
+		cli.Column{Name: "MS", Width: 8},
+		cli.Column{Name: cli.WhyColumn, Width: cli.LastColumn},
+	)
 }
 
 func (a *app) printOutcome(rows *cli.Grid, shot camera.Shot, o camera.Outcome) error {
@@ -174,16 +201,33 @@ func (a *app) printOutcome(rows *cli.Grid, shot camera.Shot, o camera.Outcome) e
 	if serial == "" && o.Err != nil {
 		serial = shot.Name
 	}
-	return rows.Row(cli.Dash(serial), o.Verdict.String(), cli.Milliseconds(o.Latency), cli.VerdictSummary(cli.ByModel(o), called, string(o.Reason), cli.OutcomeDetail(o)))
+	return rows.Row(
+		cli.Dash(serial),
+		o.Verdict.String(),
+		cli.Milliseconds(o.Latency),
+		cli.VerdictSummary(cli.ByModel(o), called, string(o.Reason), cli.OutcomeDetail(o)),
+	)
 }
 
 func (a *app) printOutcomeJSON(shot camera.Shot, o camera.Outcome) error {
 	line := map[string]any{
-		"name": shot.Name, "seq": o.Frame.Key.Seq, "serial": o.Frame.Serial, "verdict": o.Verdict, "source": o.Source, "reason": o.Reason, "detail": cli.OutcomeDetail(o),
-		"latency_ms": float64(o.Latency) / 1e6, "recorded": o.Recorded, "fell_back": o.FellBack, "dropped": o.Dropped, "sends": o.Sends,
+		"name":       shot.Name,
+		"seq":        o.Frame.Key.Seq,
+		"serial":     o.Frame.Serial,
+		"verdict":    o.Verdict,
+		"source":     o.Source,
+		"reason":     o.Reason,
+		"detail":     cli.OutcomeDetail(o),
+		"latency_ms": float64(o.Latency) / 1e6,
+		"recorded":   o.Recorded,
+		"fell_back":  o.FellBack,
+		"dropped":    o.Dropped,
+		"sends":      o.Sends,
 	}
 	if o.Answer != nil {
-		line["result_id"], line["defects"], line["effective"] = o.Answer.ID, o.Answer.Judgement.Called(), o.Answer.Effect.Verdict
+		line["result_id"] = o.Answer.ID
+		line["defects"] = o.Answer.Judgement.Called()
+		line["effective"] = o.Answer.Effect.Verdict
 	}
 	if o.Err != nil {
 		line["error"] = o.Err.Error()
@@ -195,8 +239,15 @@ func (a *app) printOutcomeJSON(shot camera.Shot, o camera.Outcome) error {
 func printCameraStats(live camera.Live) {
 	if live != nil {
 		s := live.LiveStats()
-		fmt.Fprintf(os.Stderr, "assay: camera: %d frames whole, %d incomplete, %d missing; %d packets resent; %d reconnects\n",
-			s.Whole, s.Incomplete, s.Missing, s.Resent, s.Reconnects)
+		fmt.Fprintf(
+			os.Stderr,
+			"assay: camera: %d frames whole, %d incomplete, %d missing; %d packets resent; %d reconnects\n",
+			s.Whole,
+			s.Incomplete,
+			s.Missing,
+			s.Resent,
+			s.Reconnects,
+		)
 	}
 }
 

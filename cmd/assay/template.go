@@ -21,14 +21,18 @@ func (a *app) templateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "template layer.gbr",
 		Short: "Render a Gerber layer as the template of a circuit board",
-		Long: "Render a Gerber layer as the template that pcb-pair compares frames with. The image covers the board's outline.\n" +
+		Long: "Render a Gerber layer as the template that pcb-pair compares frames with. " +
+			"The image covers the board's outline.\n" +
 			"Copper is black on white. It needs gerbv, and no node. An existing file is never replaced.\n\n" +
 			"Exit status: 0 the template is written, 1 an error, 2 wrong usage.",
 		Example: "  assay template board-F_Cu.gbr --outline board-Edge_Cuts.gbr --scale 48",
 		Args:    cli.Args(1, 1, "the Gerber file of a copper layer"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.Outline == "" || o.Scale <= 0 {
-				return fmt.Errorf("%w: --outline or --scale is missing: give the board's edge layer, and pixels per mm", errUsage)
+				return fmt.Errorf(
+					"%w: --outline or --scale is missing: give the board's edge layer, and pixels per mm",
+					errUsage,
+				)
 			}
 			if _, err := fmt.Sscanf(size, "%dx%d", &o.Size.X, &o.Size.Y); size != "" && err != nil {
 				return fmt.Errorf("%w: --size %q: give width and height in pixels, such as 2448x2048", errUsage, size)
@@ -60,7 +64,12 @@ func (a *app) templateCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.Outline, "outline", "", "Gerber file of the board's edge (required)")
 	f.Float64Var(&o.Scale, "scale", 0, "pixels per mm in the camera's images (required)")
-	f.StringVar(&size, "size", "", "width and height of the camera's images, with the board in the centre (default: the outline's)")
+	f.StringVar(
+		&size,
+		"size",
+		"",
+		"width and height of the camera's images, with the board in the centre (default: the outline's)",
+	)
 	f.BoolVar(&o.Mirror, "mirror", false, "swap left and right, for a bottom layer")
 	f.StringVar(&out, "out", "", "PNG file to write (default: the layer's name)")
 	return cmd

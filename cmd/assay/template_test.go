@@ -24,13 +24,29 @@ func TestANodeJudgesAgainstAGerberTemplate(t *testing.T) {
 		const head = "%FSLAX42Y42*% %MOMM*% %ADD10C,0.4*% %ADD11C,1.1*% %ADD12C,0.2*% D10* "
 		return write(name, strings.ReplaceAll(head+body+" M02* ", " ", "\n"))
 	}
-	outline, tracks := gerber("edge.gbr", "X0Y0D02* X1333D01* Y1333D01* X0D01* Y0D01*"), ""
+	outline := gerber("edge.gbr", "X0Y0D02* X1333D01* Y1333D01* X0D01* Y0D01*")
+	tracks := ""
 	for y := 100; y < 1300; y += 160 {
-		tracks += fmt.Sprintf("D10* X150Y%[1]dD02* X1180D01* X300Y%[2]dD02* X1000D01* D11* X150Y%[1]dD03* X1180D03* ", y, y+80)
+		tracks += fmt.Sprintf(
+			"D10* X150Y%[1]dD02* X1180D01* X300Y%[2]dD02* X1000D01* D11* X150Y%[1]dD03* X1180D03* ",
+			y,
+			y+80,
+		)
 	}
 	render := func(name, body string) string {
 		out := filepath.Join(dir, name+".png")
-		stdout, stderr, _ := assay(t, nil, "template", gerber("layer.gbr", body), "--outline", outline, "--scale", "48", "--out", out)
+		stdout, stderr, _ := assay(
+			t,
+			nil,
+			"template",
+			gerber("layer.gbr", body),
+			"--outline",
+			outline,
+			"--scale",
+			"48",
+			"--out",
+			out,
+		)
 		contains(t, stdout+stderr, "640x640 px")
 		return out
 	}

@@ -13,12 +13,24 @@ import (
 
 func TestTablesFitTheTerminal(t *testing.T) {
 	cols := func() []cli.Column {
-		return []cli.Column{{Name: "ID"}, {Name: "SERIAL", Width: 12}, {Name: "CAMERA", Drop: 2}, {Name: "MS", Drop: 1}, {Name: "WHY"}}
+		return []cli.Column{
+			{Name: "ID"},
+			{Name: "SERIAL", Width: 12},
+			{Name: "CAMERA", Drop: 2},
+			{Name: "MS", Drop: 1},
+			{Name: "WHY"},
+		}
 	}
 	rows := func() [][]string {
 		return [][]string{
 			{strings.Repeat("a", 32), "S-1", "line/station/camera", "1.2", "-"},
-			{strings.Repeat("b", 32), strings.Repeat("long", 9), "line/station/camera", "10.2", strings.Repeat("a sentence ", 30)},
+			{
+				strings.Repeat("b", 32),
+				strings.Repeat("long", 9),
+				"line/station/camera",
+				"10.2",
+				strings.Repeat("a sentence ", 30),
+			},
 		}
 	}
 	for _, c := range []struct {
@@ -87,9 +99,22 @@ func TestARowSaysWhyAFrameWasNotJudged(t *testing.T) {
 func TestAResultShowsNoImageForAGapAndNoVerdictForWhatIsNotCalled(t *testing.T) {
 	var out bytes.Buffer
 	a := &app{cli.App{Out: &out}}
-	err := a.describeResult(&assayv1.Result{Id: "x", Judgements: []*assayv1.Judgement{{
-		Detail: "two\nlines\x1b", Defects: []*assayv1.Defect{{Class: "open", Verdict: assayv1.Verdict_VERDICT_PASS, Box: &assayv1.Box{}, BoxMm: &assayv1.Box{X2: 1.5}}},
-	}}})
+	err := a.describeResult(&assayv1.Result{
+		Id: "x",
+		Judgements: []*assayv1.Judgement{
+			{
+				Detail: "two\nlines\x1b",
+				Defects: []*assayv1.Defect{
+					{
+						Class:   "open",
+						Verdict: assayv1.Verdict_VERDICT_PASS,
+						Box:     &assayv1.Box{},
+						BoxMm:   &assayv1.Box{X2: 1.5},
+					},
+				},
+			},
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,9 +127,15 @@ func TestAResultShowsNoImageForAGapAndNoVerdictForWhatIsNotCalled(t *testing.T) 
 func TestAnImageShowsTheChecksumsThatItHas(t *testing.T) {
 	for want, im := range map[string]*assayv1.ImageInfo{
 		"none came": {},
-		"jpeg, 7 bytes, xxh128 aa, sha256 bb, kept": {Format: assayv1.ImageFormat_IMAGE_FORMAT_JPEG, Size: 7, Xxh128: "aa", Sha256: "bb", State: assayv1.ImageState_IMAGE_STATE_KEPT},
-		"png, 7 bytes, xxh128 aa, shed":             {Format: assayv1.ImageFormat_IMAGE_FORMAT_PNG, Size: 7, Xxh128: "aa", State: assayv1.ImageState_IMAGE_STATE_SHED},
-		"raw, 7 bytes, sha256 bb, shed":             {Format: assayv1.ImageFormat_IMAGE_FORMAT_RAW, Size: 7, Sha256: "bb", State: assayv1.ImageState_IMAGE_STATE_SHED},
+		"jpeg, 7 bytes, xxh128 aa, sha256 bb, kept": {
+			Format: assayv1.ImageFormat_IMAGE_FORMAT_JPEG,
+			Size:   7,
+			Xxh128: "aa",
+			Sha256: "bb",
+			State:  assayv1.ImageState_IMAGE_STATE_KEPT,
+		},
+		"png, 7 bytes, xxh128 aa, shed": {Format: assayv1.ImageFormat_IMAGE_FORMAT_PNG, Size: 7, Xxh128: "aa", State: assayv1.ImageState_IMAGE_STATE_SHED},
+		"raw, 7 bytes, sha256 bb, shed": {Format: assayv1.ImageFormat_IMAGE_FORMAT_RAW, Size: 7, Sha256: "bb", State: assayv1.ImageState_IMAGE_STATE_SHED},
 	} {
 		if got := imageOf(im); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -28,16 +28,22 @@ func (a *app) thresholdsCommand() *cobra.Command {
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Recipe = args[0]
-			return with(a, cmd, "read scores", assayv1.NewThresholdServiceClient, func(ctx context.Context, c assayv1.ThresholdServiceClient) error {
-				report, err := c.GetScores(ctx, req)
-				if err != nil {
-					return err
-				}
-				if a.JSON {
-					return a.PrintProto(report)
-				}
-				return a.printScores(report)
-			})
+			return with(
+				a,
+				cmd,
+				"read scores",
+				assayv1.NewThresholdServiceClient,
+				func(ctx context.Context, c assayv1.ThresholdServiceClient) error {
+					report, err := c.GetScores(ctx, req)
+					if err != nil {
+						return err
+					}
+					if a.JSON {
+						return a.PrintProto(report)
+					}
+					return a.printScores(report)
+				},
+			)
 		},
 	}
 	cmd.Flags().StringVar(&req.Class, "class", "", "only this key of the recipe's classes")
@@ -49,25 +55,43 @@ func (a *app) printScores(r *assayv1.GetScoresResponse) error {
 	fmt.Fprintf(a.Out, "Recipe %s revision %d, model %s@%s: the last %d parts.\n", cli.Plain(r.GetRecipe().GetName()),
 		r.GetRecipe().GetRevision(), r.GetModel().GetName(), r.GetModel().GetVersion(), r.GetParts())
 	if r.GetNotJudged()+r.GetOtherModel()+r.GetOtherSettings() > 0 {
-		fmt.Fprintf(a.Out, "Left out: %d not judged, %d of another model version, %d of another template, alignment or tiling.\n",
-			r.GetNotJudged(), r.GetOtherModel(), r.GetOtherSettings())
+		fmt.Fprintf(
+			a.Out,
+			"Left out: %d not judged, %d of another model version, %d of another template, alignment or tiling.\n",
+			r.GetNotJudged(),
+			r.GetOtherModel(),
+			r.GetOtherSettings(),
+		)
 	}
 	for _, c := range r.GetClasses() {
 		fmt.Fprintf(a.Out, "\nClass %s\n", cli.Plain(c.GetClass()))
-		if err := a.Table("SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED", func(w io.Writer) { scoreRows(w, c.GetParts()) }); err != nil {
+		if err := a.Table(
+			"SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED",
+			func(w io.Writer) { scoreRows(w, c.GetParts()) },
+		); err != nil {
 			return err
 		}
 		fmt.Fprintln(a.Out)
-		if err := a.Table("\tREVIEW_AT\tREJECT_AT\tPASS\tREVIEW\tFAIL\tUNKNOWN\tMISSED\tFALSE CALLS\tFALSE REJECTS\tSAVED", func(w io.Writer) {
-			outcomeRow(w, "current", c.GetCurrent())
-			outcomeRow(w, "proposed", c.GetProposal())
-		}); err != nil {
+		if err := a.Table(
+			"\tREVIEW_AT\tREJECT_AT\tPASS\tREVIEW\tFAIL\tUNKNOWN\tMISSED\tFALSE CALLS\tFALSE REJECTS\tSAVED",
+			func(w io.Writer) {
+				outcomeRow(w, "current", c.GetCurrent())
+				outcomeRow(w, "proposed", c.GetProposal())
+			},
+		); err != nil {
 			return err
 		}
 		if c.GetProposal() == nil {
-			fmt.Fprintln(a.Out, "No proposal: it needs 5 parts with a scored defect of this class. Decide more on the review page.")
+			fmt.Fprintln(
+				a.Out,
+				"No proposal: it needs 5 parts with a scored defect of this class. Decide more on the review page.",
+			)
 		} else if 2*c.GetProposal().GetPass() < c.GetCurrent().GetPass() {
-			fmt.Fprintln(a.Out, "The proposal stops most parts that pass now, because a known defect scores as low. Improve the model or the image.")
+			fmt.Fprintln(
+				a.Out,
+				"The proposal stops most parts that pass now, because a known defect scores as low. "+
+					"Improve the model or the image.",
+			)
 		}
 		if d := c.GetWeakestConfirmed(); d != nil {
 			fmt.Fprintf(a.Out, "A review_at above %.3f would pass the confirmed defect of result %s.\n",
@@ -84,10 +108,17 @@ func (a *app) printScores(r *assayv1.GetScoresResponse) error {
 // scoreRows writes a histogram without its empty bins.
 func scoreRows(w io.Writer, parts []*assayv1.ScoredPart) {
 	const bins = 20
-	truths := []inspection.Truth{inspection.TruthGood, inspection.TruthDefective, inspection.TruthOtherDefect, inspection.TruthUndecided}
+	truths := []inspection.Truth{
+		inspection.TruthGood,
+		inspection.TruthDefective,
+		inspection.TruthOtherDefect,
+		inspection.TruthUndecided,
+	}
 	var counts [bins + 1][4]int // the first row is for parts without a score
 	for _, p := range parts {
-		truth, score, row := inspection.Truth(p.GetTruth()), p.GetScore(), 0
+		truth := inspection.Truth(p.GetTruth())
+		score := p.GetScore()
+		row := 0
 		if truth == inspection.TruthDefective {
 			score = p.GetDefectScore()
 		}
@@ -117,8 +148,21 @@ func outcomeRow(w io.Writer, name string, o *assayv1.ThresholdOutcome) {
 	if at := o.GetThresholds().GetRejectAt(); at != inspection.NeverReject {
 		reject = strconv.FormatFloat(at, 'g', -1, 64)
 	}
-	fmt.Fprintf(w, "%s\t%g\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", name, o.GetThresholds().GetReviewAt(), reject, o.GetPass(),
-		o.GetReview(), o.GetFail(), o.GetUnknown(), o.GetMissed(), o.GetFalseCalls(), o.GetFalseRejects(), o.GetSaved())
+	fmt.Fprintf(
+		w,
+		"%s\t%g\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n",
+		name,
+		o.GetThresholds().GetReviewAt(),
+		reject,
+		o.GetPass(),
+		o.GetReview(),
+		o.GetFail(),
+		o.GetUnknown(),
+		o.GetMissed(),
+		o.GetFalseCalls(),
+		o.GetFalseRejects(),
+		o.GetSaved(),
+	)
 }
 
 // scoreColumn is the highest score that a result records, or "-".

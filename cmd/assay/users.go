@@ -46,13 +46,17 @@ func (a *app) usersCommand() *cobra.Command {
 		Short: "Remove an account, and end its sessions",
 		Args:  cli.Args(1, 1, "the name of the account"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withAccess(cmd, "remove an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
-				_, err := c.RemoveAccount(ctx, &assayv1.RemoveAccountRequest{Name: args[0]})
-				if err == nil {
-					fmt.Fprintf(a.Out, "%s may not log in any more.\n", args[0])
-				}
-				return err
-			})
+			return a.withAccess(
+				cmd,
+				"remove an account",
+				func(ctx context.Context, c assayv1.AccessServiceClient) error {
+					_, err := c.RemoveAccount(ctx, &assayv1.RemoveAccountRequest{Name: args[0]})
+					if err == nil {
+						fmt.Fprintf(a.Out, "%s may not log in any more.\n", args[0])
+					}
+					return err
+				},
+			)
 		},
 	}
 	cmd.AddCommand(a.addUserCommand(), list, remove)
@@ -101,7 +105,15 @@ func (a *app) listAccounts(accounts []*assayv1.Account) error {
 	}
 	return a.Table("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
 		for _, u := range accounts {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", u.GetName(), u.GetRole(), cli.Dash(strings.Join(u.GetLines(), ", ")), cli.Time(u.GetCreated().AsTime()), u.GetBy())
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\n",
+				u.GetName(),
+				u.GetRole(),
+				cli.Dash(strings.Join(u.GetLines(), ", ")),
+				cli.Time(u.GetCreated().AsTime()),
+				u.GetBy(),
+			)
 		}
 	})
 }

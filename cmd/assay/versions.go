@@ -41,7 +41,8 @@ func (a *app) pushCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			name, version := filepath.Base(filepath.Dir(dir)), filepath.Base(dir)
+			name := filepath.Base(filepath.Dir(dir))
+			version := filepath.Base(dir)
 			if named != "" {
 				if name, version, err = nameAndVersion(named); err != nil {
 					return err
@@ -77,7 +78,11 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 		return a.Explain(doing, err)
 	}
 	send := func(m *assayv1.PushModelRequest) error { return stream.Send(m) }
-	err = send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}}})
+	err = send(
+		&assayv1.PushModelRequest{
+			Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}},
+		},
+	)
 	for _, file := range manifest.Files() {
 		if err == nil {
 			err = sendFile(dir, file, send)
@@ -97,7 +102,16 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	if resp.GetExisted() {
 		how = "was there already"
 	}
-	_, err = fmt.Fprintf(a.Out, "%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n", name, version, how, resp.GetModel().GetDigest(), name, version)
+	_, err = fmt.Fprintf(
+		a.Out,
+		"%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n",
+		name,
+		version,
+		how,
+		resp.GetModel().GetDigest(),
+		name,
+		version,
+	)
 	return err
 }
 
@@ -117,7 +131,11 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return fmt.Errorf("read %s: %w", f.Name(), err)
 	}
-	file := &assayv1.PushFile{Name: name, Size: size, Sha256: hex.EncodeToString(sum.Sum(nil))}
+	file := &assayv1.PushFile{
+		Name:   name,
+		Size:   size,
+		Sha256: hex.EncodeToString(sum.Sum(nil)),
+	}
 	if err := send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: file}}); err != nil {
 		return err
 	}
@@ -125,7 +143,9 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 		chunk := make([]byte, pushChunk) // which the message keeps
 		n, err := f.Read(chunk)
 		if n > 0 {
-			if err := send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk[:n]}}); err != nil {
+			if err := send(
+				&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk[:n]}},
+			); err != nil {
 				return err
 			}
 		}
@@ -173,20 +193,32 @@ func (a *app) activateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.withModels(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
-				resp, err := c.ActivateModel(ctx, &assayv1.ActivateModelRequest{Name: name, Version: version, By: s.by, Reason: s.reason})
-				if err != nil {
-					return a.Explain("activate", err)
-				}
-				if a.JSON {
-					return a.PrintProto(resp)
-				}
-				if !resp.GetChanged() {
-					_, err = fmt.Fprintf(a.Out, "%s@%s is active already\n", name, version)
-					return err
-				}
-				return a.printSwitch(resp.GetActivation())
-			})
+			return a.withModels(
+				cmd.Context(),
+				activationTime,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					resp, err := c.ActivateModel(
+						ctx,
+						&assayv1.ActivateModelRequest{
+							Name:    name,
+							Version: version,
+							By:      s.by,
+							Reason:  s.reason,
+						},
+					)
+					if err != nil {
+						return a.Explain("activate", err)
+					}
+					if a.JSON {
+						return a.PrintProto(resp)
+					}
+					if !resp.GetChanged() {
+						_, err = fmt.Fprintf(a.Out, "%s@%s is active already\n", name, version)
+						return err
+					}
+					return a.printSwitch(resp.GetActivation())
+				},
+			)
 		},
 	}
 	s.flags(cmd)
@@ -202,16 +234,27 @@ func (a *app) rollbackCommand() *cobra.Command {
 			"activate a version by its number.\n\n" + exitStatusHelp,
 		Args: cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withModels(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
-				resp, err := c.RollbackModel(ctx, &assayv1.RollbackModelRequest{Name: args[0], By: s.by, Reason: s.reason})
-				if err != nil {
-					return a.Explain("roll back", err)
-				}
-				if a.JSON {
-					return a.PrintProto(resp)
-				}
-				return a.printSwitch(resp.GetActivation())
-			})
+			return a.withModels(
+				cmd.Context(),
+				activationTime,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					resp, err := c.RollbackModel(
+						ctx,
+						&assayv1.RollbackModelRequest{
+							Name:   args[0],
+							By:     s.by,
+							Reason: s.reason,
+						},
+					)
+					if err != nil {
+						return a.Explain("roll back", err)
+					}
+					if a.JSON {
+						return a.PrintProto(resp)
+					}
+					return a.printSwitch(resp.GetActivation())
+				},
+			)
 		},
 	}
 	s.flags(cmd)
@@ -229,12 +272,19 @@ func (a *app) removeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.withModels(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
-				if _, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{Name: name, Version: version}); err != nil {
-					return a.Explain("remove", err)
-				}
-				return nil
-			})
+			return a.withModels(
+				cmd.Context(),
+				time.Minute,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					if _, err := c.RemoveModel(
+						ctx,
+						&assayv1.RemoveModelRequest{Name: name, Version: version},
+					); err != nil {
+						return a.Explain("remove", err)
+					}
+					return nil
+				},
+			)
 		},
 	}
 }
@@ -246,13 +296,17 @@ func (a *app) historyCommand() *cobra.Command {
 		Long:  "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" + exitStatusHelp,
 		Args:  cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withModels(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
-				resp, err := c.ListActivations(ctx, &assayv1.ListActivationsRequest{Name: strings.Join(args, "")})
-				if err != nil {
-					return a.Explain("list activations", err)
-				}
-				return a.printHistory(resp.GetActivations())
-			})
+			return a.withModels(
+				cmd.Context(),
+				time.Minute,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					resp, err := c.ListActivations(ctx, &assayv1.ListActivationsRequest{Name: strings.Join(args, "")})
+					if err != nil {
+						return a.Explain("list activations", err)
+					}
+					return a.printHistory(resp.GetActivations())
+				},
+			)
 		},
 	}
 }
@@ -266,8 +320,19 @@ func (a *app) printHistory(all []*assayv1.Activation) error {
 			}
 			continue
 		}
-		rows = append(rows, []string{cli.Time(x.GetTime().AsTime()), cli.Plain(x.GetName()), x.GetAct(), cli.Dash(x.GetFrom()), cli.Dash(x.GetTo()),
-			fmt.Sprintf("%.12s", x.GetDigest()), cli.Plain(x.GetBy()), cli.Plain(x.GetPeer()), cli.Plain(x.GetReason())})
+		rows = append(rows, []string{
+			cli.Time(
+				x.GetTime().AsTime(),
+			),
+			cli.Plain(x.GetName()),
+			x.GetAct(),
+			cli.Dash(x.GetFrom()),
+			cli.Dash(x.GetTo()),
+			fmt.Sprintf("%.12s", x.GetDigest()),
+			cli.Plain(x.GetBy()),
+			cli.Plain(x.GetPeer()),
+			cli.Plain(x.GetReason()),
+		})
 	}
 	if a.JSON {
 		return nil
@@ -276,17 +341,36 @@ func (a *app) printHistory(all []*assayv1.Activation) error {
 		_, err := fmt.Fprintln(a.Out, "Nothing was activated yet.")
 		return err
 	}
-	return a.PrintGrid([]cli.Column{{Name: "TIME"}, {Name: "MODEL", Width: 32}, {Name: "ACT"}, {Name: "FROM"}, {Name: "TO"}, {Name: "DIGEST", Drop: 1},
-		{Name: "BY", Width: 32}, {Name: "PEER", Drop: 2}, {Name: "REASON"}}, rows)
+	return a.PrintGrid([]cli.Column{
+		{Name: "TIME"},
+		{Name: "MODEL", Width: 32},
+		{Name: "ACT"},
+		{Name: "FROM"},
+		{Name: "TO"},
+		{Name: "DIGEST", Drop: 1},
+		{Name: "BY", Width: 32},
+		{Name: "PEER", Drop: 2},
+		{Name: "REASON"},
+	}, rows)
 }
 
 func (a *app) printSwitch(x *assayv1.Activation) error {
-	_, err := fmt.Fprintf(a.Out, "%s: version %s is active, %s was before\n", x.GetName(), x.GetTo(), cli.Dash(x.GetFrom()))
+	_, err := fmt.Fprintf(
+		a.Out,
+		"%s: version %s is active, %s was before\n",
+		x.GetName(),
+		x.GetTo(),
+		cli.Dash(x.GetFrom()),
+	)
 	return err
 }
 
 // withModels makes one call, which may take some time.
-func (a *app) withModels(ctx context.Context, limit time.Duration, do func(context.Context, assayv1.ModelServiceClient) error) error {
+func (a *app) withModels(
+	ctx context.Context,
+	limit time.Duration,
+	do func(context.Context, assayv1.ModelServiceClient) error,
+) error {
 	conn, err := a.Dial()
 	if err != nil {
 		return err

@@ -21,7 +21,15 @@ func shippedVersion(t *testing.T) string {
 // A version's life by the programs: its golden set is recorded, it is pushed, judges, is rolled back and removed.
 func TestAVersionsLifeByCommands(t *testing.T) {
 	dir := shippedVersion(t)
-	record := exec.CommandContext(t.Context(), filepath.Join(bin, "assayd"), "golden", dir, "--rendered", "1", "--write")
+	record := exec.CommandContext(
+		t.Context(),
+		filepath.Join(bin, "assayd"),
+		"golden",
+		dir,
+		"--rendered",
+		"1",
+		"--write",
+	)
 	if out, err := record.CombinedOutput(); err != nil {
 		t.Fatalf("record the golden set: %v\n%s", err, out)
 	}
@@ -29,7 +37,10 @@ func TestAVersionsLifeByCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := string(manifest); strings.Count(text, "golden:") != 1 || strings.Count(text, "- image: golden/board-1.png") != 1 || strings.Contains(text, "board-2") || !strings.Contains(text, "{class:") {
+	if text := string(
+		manifest,
+	); strings.Count(text, "golden:") != 1 || strings.Count(text, "- image: golden/board-1.png") != 1 || strings.Contains(text, "board-2") ||
+		!strings.Contains(text, "{class:") {
 		t.Errorf("the manifest has this golden set:\n%s", text)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "golden", "*")); err != nil || len(left) != 2 {

@@ -54,7 +54,21 @@ func watch(t *testing.T, n *childnode.Node, dir string) *watching {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	w := &watching{T: t, ended: make(chan error, 1)}
-	w.cmd = exec.CommandContext(ctx, filepath.Join(bin, "assay"), "--addr", n.GRPC, "stream", "-r", "demo-board", "--reference", board.Reference, "--view", "top", "--watch", dir)
+	w.cmd = exec.CommandContext(
+		ctx,
+		filepath.Join(bin, "assay"),
+		"--addr",
+		n.GRPC,
+		"stream",
+		"-r",
+		"demo-board",
+		"--reference",
+		board.Reference,
+		"--view",
+		"top",
+		"--watch",
+		dir,
+	)
 	w.cmd.Stdout, w.cmd.Stderr = &w.out, &w.errs
 	if err := w.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -64,7 +78,10 @@ func watch(t *testing.T, n *childnode.Node, dir string) *watching {
 		defer close(waited)
 		w.ended <- w.cmd.Wait()
 	}()
-	t.Cleanup(func() { cancel(); <-waited })
+	t.Cleanup(func() {
+		cancel()
+		<-waited
+	})
 	return w
 }
 
@@ -141,7 +158,12 @@ func TestInterruptedWatchRecordsNoPartTwice(t *testing.T) {
 		w.until("images were recorded", func() bool { return waitingIn(t, dir) <= most })
 		// 3: most parts are of other products than the reference, and a rule may decide on them.
 		if status := w.interrupt(); status != 0 && status != 3 || strings.Contains(w.out.String(), "NOT RECORDED") {
-			t.Errorf("after an interrupt: exit status %d, want 0 or 3 and all recorded\n%s%s", status, w.out.String(), w.errs.String())
+			t.Errorf(
+				"after an interrupt: exit status %d, want 0 or 3 and all recorded\n%s%s",
+				status,
+				w.out.String(),
+				w.errs.String(),
+			)
 		}
 		left = waitingIn(t, dir)
 	}

@@ -39,7 +39,10 @@ func (s *site) credential(key *assayv1.Key) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return s.file(key.GetName()+".assay", proto.Credential{Name: key.GetName(), Addresses: resp.GetAddresses(), Key: resp.GetKey(), CA: resp.GetCa()})
+	return s.file(
+		key.GetName()+".assay",
+		proto.Credential{Name: key.GetName(), Addresses: resp.GetAddresses(), Key: resp.GetKey(), CA: resp.GetCa()},
+	)
 }
 
 // file writes a credential, and returns its path.
@@ -82,7 +85,8 @@ func TestANetworkNeedsACredential(t *testing.T) {
 	remote := *s
 	var options []grpc.DialOption
 	remote.grpc, options = s.as(s.credential(&assayv1.Key{Name: "top", Role: "camera", Lines: []string{"line-1"}}))
-	stream, src := remote.connectAs("cam-1", options), newParts(t, 2)
+	stream := remote.connectAs("cam-1", options)
+	src := newParts(t, 2)
 	for _, o := range remote.settled(remote.send(stream, src, 1)) {
 		if o.FellBack || !o.Recorded || o.Verdict == inspection.Undetermined {
 			t.Errorf("a frame with a credential: got %+v, want a recorded verdict of the model", o)
@@ -93,16 +97,24 @@ func TestANetworkNeedsACredential(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := assayv1.NewResultServiceClient(conn).ListResults(t.Context(), &assayv1.ListResultsRequest{}); status.Code(err) != codes.PermissionDenied {
+	if _, err := assayv1.NewResultServiceClient(conn).
+		ListResults(t.Context(), &assayv1.ListResultsRequest{}); status.Code(
+		err,
+	) != codes.PermissionDenied {
 		t.Errorf("a camera reads results: got %v, want PermissionDenied", err)
 	}
 
-	if _, err := assayv1.NewAccessServiceClient(s.dial()).RevokeKey(t.Context(), &assayv1.RevokeKeyRequest{Name: "top"}); err != nil {
+	if _, err := assayv1.NewAccessServiceClient(s.dial()).
+		RevokeKey(t.Context(), &assayv1.RevokeKeyRequest{Name: "top"}); err != nil {
 		t.Fatal(err)
 	}
 	late := remote.send(stream, src, 1)
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.DialOptions = []string{remote.grpc}, "line-1", "aoi", "cam-1", options
+	cfg.Addrs = []string{remote.grpc}
+	cfg.Line = "line-1"
+	cfg.Station = "aoi"
+	cfg.Camera = "cam-1"
+	cfg.DialOptions = options
 	again, err := camera.NewStream(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +139,8 @@ func TestAdminKeyFileCountsWhileItIsThere(t *testing.T) {
 	s.set = append(s.set, "access.admin_key_file="+file)
 	s.start().ready()
 	c := proto.Credential{Key: "q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83vASNFZ4k="}
-	resp, err := assayv1.NewAccessServiceClient(s.dial()).CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "x", Role: "viewer"}})
+	resp, err := assayv1.NewAccessServiceClient(s.dial()).
+		CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "x", Role: "viewer"}})
 	if err != nil {
 		t.Fatal(err)
 	}

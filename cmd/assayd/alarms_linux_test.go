@@ -68,7 +68,8 @@ func (s *site) alarmHistory() []alarmEvent {
 		s.t.Fatalf("got %s, want events", body)
 	}
 	slices.Reverse(history.Events)
-	states, kinds := map[string]string{}, map[string]bool{}
+	states := map[string]string{}
+	kinds := map[string]bool{}
 	for _, e := range history.Events {
 		states[e.Kind+" "+e.Subject] += e.State + " "
 		kinds[e.Kind] = true
@@ -91,21 +92,31 @@ func TestAllAlarmsOutlastAKillAndAFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	disk, secret, mes := smallDisk(t, "400m"), filepath.Join(t.TempDir(), "secret"), &alarmReceiver{}
+	disk := smallDisk(t, "400m")
+	secret := filepath.Join(t.TempDir(), "secret")
+	mes := &alarmReceiver{}
 	must(os.WriteFile(secret, []byte(strings.Repeat("abcd", 8)), 0o600))
 	receiver := httptest.NewServer(mes)
 	defer receiver.Close()
 	s := newSite(t, filepath.Join(disk, "data"), generous)
-	s.set = []string{"images.min_free=1MiB", "alarms.clear_after=0",
+	s.set = []string{
+		"images.min_free=1MiB",
+		"alarms.clear_after=0",
 		fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q, alarms: true}]", receiver.URL, secret),
-		"alarms.rules=[{kind: consecutive_defects, count: 1}, {kind: repeated_location, count: 1, of: 2}, {kind: late_answers, count: 1, of: 2}, " +
-			"{kind: no_frames, for: 500ms}, {kind: frozen_camera, count: 1}, {kind: disk_space, days: 0.001}, {kind: consumer_failing, for: 500ms}]"}
+		"alarms.rules=[{kind: consecutive_defects, count: 1}, {kind: repeated_location, count: 1, of: 2}, {kind: " +
+			"late_answers, count: 1, of: 2}, " +
+			"{kind: no_frames, for: 500ms}, {kind: frozen_camera, count: 1}, {kind: disk_space, days: " +
+			"0.001}, {kind: consumer_failing, for: 500ms}]",
+	}
 	node := s.start().ready()
 	setLot := func(lot string) {
-		_, err := assayv1.NewJobServiceClient(s.dial()).SetJob(t.Context(), &assayv1.SetJobRequest{Line: "line-1", Station: "aoi", Lot: lot, By: "mes"})
+		_, err := assayv1.NewJobServiceClient(s.dial()).
+			SetJob(t.Context(), &assayv1.SetJobRequest{Line: "line-1", Station: "aoi", Lot: lot, By: "mes"})
 		must(err)
 	}
-	stream, bad, good := s.connect(), &parts{n: 2}, &parts{next: 2, n: 4}
+	stream := s.connect()
+	bad := &parts{n: 2}
+	good := &parts{next: 2, n: 4}
 	for i, all := 0, newParts(t, 0); len(bad.shots) < 1 || len(good.shots) < 2; i++ {
 		board, err := series(t).Board(i)
 		if must(err); len(board.Defects) == 0 {
@@ -119,13 +130,22 @@ func TestAllAlarmsOutlastAKillAndAFullDisk(t *testing.T) {
 	bad.budget = time.Microsecond
 	s.settled(s.send(stream, bad, 1)) // the same image, and late
 	setLot("LOT-7")
-	s.waitForAlarms(slices.DeleteFunc(inspection.AlarmKinds(), func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace })...)
+	s.waitForAlarms(
+		slices.DeleteFunc(
+			inspection.AlarmKinds(),
+			func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace },
+		)...)
 	node.kill()
 	full := newFiller(t, disk)
 	full.fill()
 	s.start().ready()
 	s.waitForAlarms(inspection.AlarmKinds()...)
-	if _, metrics := s.get("/metrics"); !strings.Contains(metrics, `assay_alarms_active{kind="no_frames",line="line-1",station="aoi"} 1`) {
+	if _, metrics := s.get(
+		"/metrics",
+	); !strings.Contains(
+		metrics,
+		`assay_alarms_active{kind="no_frames",line="line-1",station="aoi"} 1`,
+	) {
 		t.Error("the metrics lack the alarm no_frames")
 	}
 

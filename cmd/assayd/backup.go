@@ -31,14 +31,19 @@ func backupCommand(load func() (node.Config, error)) *cobra.Command {
 			if err := node.Backup(cmd.Context(), cfg, args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Backed up %s to %s.\nBack up the configuration, recipes.dir and models.dir separately.\n",
-				cfg.Node.DataDir, args[0])
+			fmt.Fprintf(
+				cmd.OutOrStdout(),
+				"Backed up %s to %s.\nBack up the configuration, recipes.dir and models.dir separately.\n",
+				cfg.Node.DataDir,
+				args[0],
+			)
 			return nil
 		},
 	}
 }
 
-const afterRestore = "Parts that were measured before may have failed since the backup: they need a new measurement, or 'assay release'.\n" +
+const afterRestore = "Parts that were measured before may have failed since the backup: " +
+	"they need a new measurement, or 'assay release'.\n" +
 	"Job orders, model versions, keys and accounts are those of the backup: repeat later changes and revocations."
 
 func restoreCommand(load func() (node.Config, error)) *cobra.Command {
@@ -56,7 +61,13 @@ func restoreCommand(load func() (node.Config, error)) *cobra.Command {
 			if err := node.Restore(cmd.Context(), cfg, args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Restored %s to %s. Start the node.\n%s\n", args[0], cfg.Node.DataDir, afterRestore)
+			fmt.Fprintf(
+				cmd.OutOrStdout(),
+				"Restored %s to %s. Start the node.\n%s\n",
+				args[0],
+				cfg.Node.DataDir,
+				afterRestore,
+			)
 			return nil
 		},
 	}

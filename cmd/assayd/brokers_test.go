@@ -30,7 +30,10 @@ func (s *site) partsAfter(cursor string) (all []mqttPart) {
 			Parts  []mqttPart
 			Cursor string
 		}
-		if code, body := s.get("/v1/parts?page_size=1000&after=" + cursor); code != http.StatusOK || json.Unmarshal([]byte(body), &page) != nil {
+		if code, body := s.get(
+			"/v1/parts?page_size=1000&after=" + cursor,
+		); code != http.StatusOK ||
+			json.Unmarshal([]byte(body), &page) != nil {
 			s.t.Fatalf("got %d %s", code, body)
 		}
 		if all, cursor = append(all, page.Parts...), page.Cursor; len(page.Parts) < 1000 {
@@ -76,7 +79,10 @@ func restartUnderParts(t *testing.T, end func(*mosquitto.Broker)) (*site, []mqtt
 	s, broker, got := siteWithBroker[mqttPart](t, "assay/+/+/part")
 	broker.Stop() // saves the subscriber's session
 	s.start()
-	s.until("the node answers", func() bool { code, _ := s.get("/v1/parts"); return code == http.StatusOK })
+	s.until("the node answers", func() bool {
+		code, _ := s.get("/v1/parts")
+		return code == http.StatusOK
+	})
 	restart := func() {
 		if err := broker.Restart(t.Context()); err != nil {
 			t.Fatal(err)
@@ -90,7 +96,10 @@ func restartUnderParts(t *testing.T, end func(*mosquitto.Broker)) (*site, []mqtt
 			newest = p.Revision
 		}
 		s.makeParts(made, 190)
-		s.until("the batch begins to arrive", func() bool { return slices.ContainsFunc(got(), func(m mqttPart) bool { return m.Revision > newest }) })
+		s.until(
+			"the batch begins to arrive",
+			func() bool { return slices.ContainsFunc(got(), func(m mqttPart) bool { return m.Revision > newest }) },
+		)
 		end(broker)
 		s.makeParts(made+190, 10)
 		made += 200
@@ -100,7 +109,10 @@ func restartUnderParts(t *testing.T, end func(*mosquitto.Broker)) (*site, []mqtt
 	if len(all) != 2000 {
 		t.Fatalf("the node has %d parts, want 2000", len(all))
 	}
-	s.until("the last part has arrived", func() bool { m := got(); return m[len(m)-1].Revision == all[1999].Revision })
+	s.until("the last part has arrived", func() bool {
+		m := got()
+		return m[len(m)-1].Revision == all[1999].Revision
+	})
 	return s, got()
 }
 
@@ -108,7 +120,8 @@ func restartUnderParts(t *testing.T, end func(*mosquitto.Broker)) (*site, []mqtt
 func (s *site) lacking(got []mqttPart) (n int) {
 	have := map[mqttPart]bool{}
 	for _, m := range got {
-		m.Cursor, m.Previous = "", ""
+		m.Cursor = ""
+		m.Previous = ""
 		have[m] = true
 	}
 	for _, p := range s.partsAfter("0") {
@@ -131,29 +144,46 @@ func TestBrokersMosquittoIsTerminated(t *testing.T) {
 		if m.Revision <= last.Revision || m.Previous != "" && !seen[m.Previous] {
 			t.Fatalf("got %+v after %+v", m, last)
 		}
-		seen[m.Cursor], last = true, m
+		seen[m.Cursor] = true
+		last = m
 	}
 	if n := s.lacking(got); n > 0 {
 		t.Fatalf("the subscriber lacks the last version of %d parts", n)
 	}
 	_, metrics := s.get("/metrics")
 	t.Log(regexp.MustCompile(`assay_delivery_parts_total\{.*`).FindString(metrics))
-	t.Logf("10 x SIGTERM: all 2000 parts in their last version, in order; %d messages, %d of them repeats", len(got), len(got)-len(seen))
+	t.Logf(
+		"10 x SIGTERM: all 2000 parts in their last version, in order; %d messages, %d of them repeats",
+		len(got),
+		len(got)-len(seen),
+	)
 }
 
 func TestBrokersMosquittoIsKilled(t *testing.T) {
 	t.Parallel()
 	s, got := restartUnderParts(t, (*mosquitto.Broker).Kill)
-	lost, gaps, last := s.lacking(got), 0, ""
+	lost := s.lacking(got)
+	gaps := 0
+	last := ""
 	for _, m := range got {
 		if m.Previous != last {
 			gaps++
 			// Only up to this message, so that one request cannot hide a later gap that went unnoticed.
-			got = append(got, slices.DeleteFunc(s.partsAfter(cmp.Or(last, "0")), func(p mqttPart) bool { return p.Revision > m.Revision })...)
+			got = append(
+				got,
+				slices.DeleteFunc(
+					s.partsAfter(cmp.Or(last, "0")),
+					func(p mqttPart) bool { return p.Revision > m.Revision },
+				)...)
 		}
 		last = m.Cursor
 	}
-	t.Logf("10 x SIGKILL: the broker lost %d of 2000 parts; %d gaps found; %d lacking after GET /v1/parts?after=", lost, gaps, s.lacking(got))
+	t.Logf(
+		"10 x SIGKILL: the broker lost %d of 2000 parts; %d gaps found; %d lacking after GET /v1/parts?after=",
+		lost,
+		gaps,
+		s.lacking(got),
+	)
 	if lost == 0 || s.lacking(got) > 0 {
 		t.Error("want parts lost, and none lacking")
 	}
@@ -162,12 +192,20 @@ func TestBrokersMosquittoIsKilled(t *testing.T) {
 func TestBrokersStatusOfAKilledNode(t *testing.T) {
 	s, _, got := siteWithBroker[json.RawMessage](t, "assay/nodes/+")
 	shows := func(text string) {
-		s.until("the status has "+text, func() bool { m := got(); return len(m) > 0 && bytes.Contains(m[len(m)-1], []byte(text)) })
+		s.until("the status has "+text, func() bool {
+			m := got()
+			return len(m) > 0 && bytes.Contains(m[len(m)-1], []byte(text))
+		})
 	}
 	node := s.start()
 	shows(`"ready":true,"stations":[]`)
 	order := strings.NewReader(fmt.Sprintf(`{"lot": "LOT-7", "recipe": %q, "by": "mes"}`, recipeName))
-	req, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+s.http+"/v1/job?line=line-1&station=aoi", order)
+	req, _ := http.NewRequestWithContext(
+		t.Context(),
+		http.MethodPut,
+		"http://"+s.http+"/v1/job?line=line-1&station=aoi",
+		order,
+	)
 	req.Close = true
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil || resp.StatusCode != http.StatusOK {

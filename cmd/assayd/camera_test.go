@@ -68,7 +68,8 @@ func (p *parts) Next(ctx context.Context) (camera.Shot, error) {
 	}
 	shot := p.shots[p.next%len(p.shots)]
 	shot.Name = fmt.Sprintf("PART-%06d", p.next)
-	shot.Frame.Serial, shot.Frame.Budget = shot.Name, p.budget
+	shot.Frame.Serial = shot.Name
+	shot.Frame.Budget = p.budget
 	shot.Frame.Image.Data = inspection.NewBuffer(nil, p.picture(p.next))
 	p.next++
 	return shot, nil
@@ -88,10 +89,16 @@ func (s *site) connect() *camera.Stream {
 func (s *site) connectAs(name string, options []grpc.DialOption) *camera.Stream {
 	s.t.Helper()
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{s.grpc}, "line-1", "aoi", name, recipeName
+	cfg.Addrs = []string{s.grpc}
+	cfg.Line = "line-1"
+	cfg.Station = "aoi"
+	cfg.Camera = name
+	cfg.Recipe = recipeName
 	cfg.DialOptions = options
-	cfg.BackoffMin, cfg.BackoffMax = 20*time.Millisecond, 200*time.Millisecond
-	cfg.ResendMin, cfg.ResendMax = 50*time.Millisecond, 500*time.Millisecond
+	cfg.BackoffMin = 20 * time.Millisecond
+	cfg.BackoffMax = 200 * time.Millisecond
+	cfg.ResendMin = 50 * time.Millisecond
+	cfg.ResendMax = 500 * time.Millisecond
 	log := &syncBuffer{}
 	stream, err := camera.NewStream(cfg, slog.New(slog.NewTextHandler(log, nil)))
 	if err != nil {

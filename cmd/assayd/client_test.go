@@ -53,7 +53,8 @@ func TestLateFramesAreRecordedAndForgotten(t *testing.T) {
 		}
 	}
 	t.Run("Go", func(t *testing.T) {
-		stream, src := s.connect(), newParts(t, frames)
+		stream := s.connect()
+		src := newParts(t, frames)
 		var tickets []*camera.Ticket
 		for range frames {
 			shot, err := src.Next(t.Context())
@@ -69,7 +70,12 @@ func TestLateFramesAreRecordedAndForgotten(t *testing.T) {
 		}
 		for _, o := range s.settled(tickets) {
 			if !o.Recorded || o.Sends > 2 {
-				t.Errorf("frame %d: recorded %t after %d deliveries, want it after 2 at most", o.Frame.Key.Seq, o.Recorded, o.Sends)
+				t.Errorf(
+					"frame %d: recorded %t after %d deliveries, want it after 2 at most",
+					o.Frame.Key.Seq,
+					o.Recorded,
+					o.Sends,
+				)
 			}
 		}
 		s.closeStream(stream)
@@ -106,14 +112,19 @@ func (s *site) received() (n int) {
 
 // A node that hangs keeps its connections. Both clients leave it, and the next node judges what it took.
 func TestAHangingNodeIsLeft(t *testing.T) {
-	home, other := newSite(t, "", generous), newSite(t, "", generous)
+	home := newSite(t, "", generous)
+	other := newSite(t, "", generous)
 	home.set = []string{"inference.measure=0"} // how quick the model is does not matter here
 	other.set = home.set
 	hangs := home.start().ready()
 	other.start().ready()
 
 	cfg := camera.DefaultStream()
-	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{home.grpc, other.grpc}, "line-1", "aoi", "cam-go", recipeName
+	cfg.Addrs = []string{home.grpc, other.grpc}
+	cfg.Line = "line-1"
+	cfg.Station = "aoi"
+	cfg.Camera = "cam-go"
+	cfg.Recipe = recipeName
 	stream, err := camera.NewStream(cfg, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -146,7 +157,10 @@ print(camera.inspect(picture, budget=80).by)
 	if err := client.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { cancel(); _ = client.Wait() }()
+	defer func() {
+		cancel()
+		_ = client.Wait()
+	}()
 	said := bufio.NewScanner(out)
 	if !said.Scan() || said.Text() != "connected" {
 		t.Fatalf("the Python client says %q, want that it is connected", said.Text())

@@ -21,7 +21,8 @@ func TestTheCheckSeesEveryFault(t *testing.T) {
 	const frames = 16
 	s := newSite(t, "", generous)
 	node := s.start().ready()
-	stream, src := s.connect(), newParts(t, frames)
+	stream := s.connect()
+	src := newParts(t, frames)
 	outcomes := bySeq(s.settled(s.send(stream, src, frames)))
 	s.closeStream(stream)
 	node.terminate() // writes what images wait

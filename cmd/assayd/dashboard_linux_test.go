@@ -33,16 +33,29 @@ func watchedSite(s *site, set ...string) *site {
 // feed sends boards until the test ends, each a pause after the answer to the one before.
 func (s *site) feed(camera string, pause time.Duration, change func(*assayv1.FrameHeader)) {
 	stream := must(assayv1.NewInspectionServiceClient(s.dial()).Inspect(s.t.Context(), grpc.WaitForReady(true)))
-	hello := &assayv1.Hello{Line: "l1", Station: camera, Camera: camera, Recipe: recipeName, Session: ulid.Make().String()}
+	hello := &assayv1.Hello{
+		Line:    "l1",
+		Station: camera,
+		Camera:  camera,
+		Recipe:  recipeName,
+		Session: ulid.Make().String(),
+	}
 	boards := newParts(s.t, 0)
 	go func() {
 		err := stream.Send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}})
 		for i := 1; err == nil; i++ {
 			shot := boards.shots[i%distinct].Frame
-			frame := &assayv1.Frame{Image: boards.picture(i), Header: &assayv1.FrameHeader{
-				Seq: uint64(i), Attempt: 1, Serial: fmt.Sprint(camera, i), View: shot.View, Reference: shot.Reference,
-				Format: assayv1.ImageFormat_IMAGE_FORMAT_JPEG,
-			}}
+			frame := &assayv1.Frame{
+				Image: boards.picture(i),
+				Header: &assayv1.FrameHeader{
+					Seq:       uint64(i),
+					Attempt:   1,
+					Serial:    fmt.Sprint(camera, i),
+					View:      shot.View,
+					Reference: shot.Reference,
+					Format:    assayv1.ImageFormat_IMAGE_FORMAT_JPEG,
+				},
+			}
 			if change != nil {
 				change(frame.Header)
 			}
@@ -67,7 +80,10 @@ type promSample struct {
 // function that evaluates a query.
 func startPrometheus(t *testing.T, nodes ...*site) func(string) []promSample {
 	dir := t.TempDir()
-	config, job, _ := strings.Cut(string(must(os.ReadFile("../../deploy/prometheus/prometheus.yaml"))), "scrape_configs:\n")
+	config, job, _ := strings.Cut(
+		string(must(os.ReadFile("../../deploy/prometheus/prometheus.yaml"))),
+		"scrape_configs:\n",
+	)
 	config += "scrape_configs:\n"
 	for i, s := range nodes {
 		key := must(assayv1.NewAccessServiceClient(s.dial()).CreateKey(t.Context(),
@@ -87,11 +103,17 @@ func startPrometheus(t *testing.T, nodes ...*site) func(string) []promSample {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Wait() })
-	api.until("Prometheus is up", func() bool { code, _ := api.get("/-/ready"); return code == 200 })
+	api.until("Prometheus is up", func() bool {
+		code, _ := api.get("/-/ready")
+		return code == 200
+	})
 	return func(query string) []promSample {
 		time.Sleep(time.Second)
 		var answer struct{ Data struct{ Result []promSample } }
-		if code, body := api.get("/api/v1/query?query=" + url.QueryEscape(query)); code != 200 || json.Unmarshal([]byte(body), &answer) != nil {
+		if code, body := api.get(
+			"/api/v1/query?query=" + url.QueryEscape(query),
+		); code != 200 ||
+			json.Unmarshal([]byte(body), &answer) != nil {
 			t.Fatalf("%s: %d %s", query, code, body)
 		}
 		return answer.Data.Result
@@ -106,10 +128,16 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	full := watchedSite(tinySite(t, filepath.Join(disk, "data"), recipeName))
 	robbed := watchedSite(tinySite(t, "", recipeName))
 	manifest := filepath.Join(slow.models, "tiny/1/model.yaml")
-	writeText(t, manifest, strings.NewReplacer("stretch", "stretch\n    interpolation: linear", "[1, 2, 4, 8]", "[1]").Replace(string(must(os.ReadFile(manifest)))))
+	writeText(
+		t,
+		manifest,
+		strings.NewReplacer("stretch", "stretch\n    interpolation: linear", "[1, 2, 4, 8]", "[1]").
+			Replace(string(must(os.ReadFile(manifest)))),
+	)
 	healthy.start().ready().feed("top", 3*time.Second, nil)
 	full.start().ready()
-	throttled, victim := slow.start("ASSAY_FAILPOINT=sleep:200ms").ready(), robbed.start().ready()
+	throttled := slow.start("ASSAY_FAILPOINT=sleep:200ms").ready()
+	victim := robbed.start().ready()
 	query := startPrometheus(t, healthy, slow, full, robbed)
 	healthy.until("all are scraped", func() bool { return len(query("count_over_time(assay_ready[5m]) > 2")) == 4 })
 	if alerts := query("ALERTS"); len(alerts) > 0 {
@@ -119,7 +147,9 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	fires := func(s *site, alerts ...string) {
 		for _, alert := range alerts {
 			s.until(alert+" fires", func() bool {
-				return len(query(fmt.Sprintf(`ALERTS{alertstate="firing", alertname=%q, instance=%q}`, alert, s.http))) > 0
+				return len(
+					query(fmt.Sprintf(`ALERTS{alertstate="firing", alertname=%q, instance=%q}`, alert, s.http)),
+				) > 0
 			})
 			t.Log(alert, "fires")
 			fired = append(fired, alert)
@@ -130,7 +160,11 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	slow.feed("top", 0, nil)
 	slow.feed("hurried", 5*time.Second, func(h *assayv1.FrameHeader) { h.Budget = durationpb.New(time.Microsecond) })
 	slow.feed("retried", time.Hour, func(h *assayv1.FrameHeader) { h.Attempt = 3 })
-	writeText(t, filepath.Join(slow.recipes, "draft.yaml"), "name: draft\nmodel: mistyped\nbudget: 1s\nfallback: REVIEW\nclasses:\n  \"*\": {ignore: true}\n")
+	writeText(
+		t,
+		filepath.Join(slow.recipes, "draft.yaml"),
+		"name: draft\nmodel: mistyped\nbudget: 1s\nfallback: REVIEW\nclasses:\n  \"*\": {ignore: true}\n",
+	)
 	filler := newFiller(t, disk)
 	filler.fill()
 	full.feed("top", time.Second, func(*assayv1.FrameHeader) { _, _ = filler.f.Write(make([]byte, 1<<20)) })
@@ -144,7 +178,15 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	robbed.start()
 	fires(robbed, "AssayImagesLost")
 	fires(full, "AssayCommitErrors", "AssayNodeNotReady")
-	fires(slow, "AssayPoisonFrames", "AssayDeadlineMisses", "AssayPixelsSkipped", "AssayRecipeNotReady", "AssayFallbacks", "AssayModelSlow")
+	fires(
+		slow,
+		"AssayPoisonFrames",
+		"AssayDeadlineMisses",
+		"AssayPixelsSkipped",
+		"AssayRecipeNotReady",
+		"AssayFallbacks",
+		"AssayModelSlow",
+	)
 	fires(healthy, "AssayDiskFillingUp")
 	if alerts := query(`last_over_time(ALERTS{job="assay0", alertname!="AssayDiskFillingUp"}[1h])`); len(alerts) > 0 {
 		t.Errorf("alerts on the healthy node: %v", alerts)
@@ -164,13 +206,20 @@ func checkPanels(t *testing.T, query func(string) []promSample) {
 			Targets []struct{ Expr string }
 		}
 	}
-	if err := json.Unmarshal(must(os.ReadFile("../../deploy/grafana/assay.json")), &dashboard); err != nil || len(dashboard.Panels) == 0 {
+	if err := json.Unmarshal(
+		must(os.ReadFile("../../deploy/grafana/assay.json")),
+		&dashboard,
+	); err != nil ||
+		len(dashboard.Panels) == 0 {
 		t.Fatalf("no panels: %v", err)
 	}
 	variables := strings.NewReplacer("$instance", ".*", "$line", ".*", "$__rate_interval", "1m", "$__range", "1h")
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
-			series := slices.DeleteFunc(query(variables.Replace(target.Expr)), func(s promSample) bool { return s.Value[1] == "NaN" })
+			series := slices.DeleteFunc(
+				query(variables.Replace(target.Expr)),
+				func(s promSample) bool { return s.Value[1] == "NaN" },
+			)
 			if t.Logf("panel %q: %d series", panel.Title, len(series)); len(series) == 0 {
 				t.Errorf("no data: %s", target.Expr)
 			}

@@ -31,14 +31,21 @@ func TestKilledNodesAndReceiversMissNoPart(t *testing.T) {
 	const parts, batch, killEvery = 5000, 100, 5
 	dir := t.TempDir()
 	secret := filepath.Join(dir, "secret")
-	if err := os.WriteFile(secret, []byte(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("s", 32)))), 0o600); err != nil {
+	if err := os.WriteFile(
+		secret,
+		[]byte(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("s", 32)))),
+		0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	receiver := &receiverProcess{t: t, addr: freeAddr(t), log: filepath.Join(dir, "received"), secret: secret}
 	receiver.start()
 	t.Cleanup(receiver.kill)
 	s := newSite(t, "", generous)
-	s.set = append(s.set, fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+receiver.addr, secret))
+	s.set = append(
+		s.set,
+		fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+receiver.addr, secret),
+	)
 	node := s.start()
 	for first := 0; first < parts; first += batch {
 		if round := first / batch; round%killEvery == 2 {
@@ -78,7 +85,12 @@ func TestKilledNodesAndReceiversMissNoPart(t *testing.T) {
 	if got.changed == 0 {
 		t.Error("no part came in two states: their order was not looked at")
 	}
-	t.Logf("%d parts over 10 kills of the node and 10 of the receiver: %d messages, %d of them repeats", parts, got.messages, got.repeats)
+	t.Logf(
+		"%d parts over 10 kills of the node and 10 of the receiver: %d messages, %d of them repeats",
+		parts,
+		got.messages,
+		got.repeats,
+	)
 }
 
 // makeParts records drops, which become parts without a model, and what was announced of every third: its verdict
@@ -92,19 +104,37 @@ func (s *site) makeParts(first, n int) {
 		if err != nil {
 			return false
 		}
-		hello := &assayv1.Hello{Line: "l", Station: "s", Camera: "c", Session: "01JD0000000000000000000000", Recipe: recipeName, Client: "test"}
+		hello := &assayv1.Hello{
+			Line:    "l",
+			Station: "s",
+			Camera:  "c",
+			Session: "01JD0000000000000000000000",
+			Recipe:  recipeName,
+			Client:  "test",
+		}
 		messages := []*assayv1.InspectRequest{{Message: &assayv1.InspectRequest_Hello{Hello: hello}}}
 		waits := n
 		for i := first + 1; i <= first+n; i++ {
-			messages = append(messages, &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: &assayv1.Dropped{
-				FirstSeq: uint64(i), LastSeq: uint64(i), Serial: fmt.Sprintf("SN-%d", i), At: timestamppb.Now(),
-			}}})
+			messages = append(
+				messages,
+				&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: &assayv1.Dropped{
+					FirstSeq: uint64(i),
+					LastSeq:  uint64(i),
+					Serial:   fmt.Sprintf("SN-%d", i),
+					At:       timestamppb.Now(),
+				}}},
+			)
 		}
 		for i := first + 3; i <= first+n; i += 3 {
 			waits++
-			messages = append(messages, &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: &assayv1.Announced{
-				Seq: uint64(i), Verdict: assayv1.Verdict_VERDICT_FAIL, At: timestamppb.New(time.Unix(int64(i), 0)),
-			}}})
+			messages = append(
+				messages,
+				&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: &assayv1.Announced{
+					Seq:     uint64(i),
+					Verdict: assayv1.Verdict_VERDICT_FAIL,
+					At:      timestamppb.New(time.Unix(int64(i), 0)),
+				}}},
+			)
 		}
 		for _, m := range messages {
 			if stream.Send(m) != nil {
@@ -153,7 +183,12 @@ type receiverProcess struct {
 func (r *receiverProcess) start() {
 	r.t.Helper()
 	r.cmd = exec.Command(os.Args[0])
-	r.cmd.Env = append(os.Environ(), "ASSAY_TEST_RECEIVER="+r.addr, "ASSAY_TEST_LOG="+r.log, "ASSAY_TEST_SECRET="+r.secret)
+	r.cmd.Env = append(
+		os.Environ(),
+		"ASSAY_TEST_RECEIVER="+r.addr,
+		"ASSAY_TEST_LOG="+r.log,
+		"ASSAY_TEST_SECRET="+r.secret,
+	)
 	r.cmd.Stderr = os.Stderr
 	if err := r.cmd.Start(); err != nil {
 		r.t.Fatal(err)
@@ -189,17 +224,29 @@ func (r *receiverProcess) read() received {
 		before, known := got.last[id]
 		if body, again := bodies[fields[0]]; again {
 			if got.repeats++; body != fields[2] {
-				got.problems = append(got.problems, fmt.Sprintf("message %s says %s, then %s", fields[0], body, fields[2]))
+				got.problems = append(
+					got.problems,
+					fmt.Sprintf("message %s says %s, then %s", fields[0], body, fields[2]),
+				)
 			}
 			continue
 		}
 		if known && revision < before.revision {
-			got.problems = append(got.problems, fmt.Sprintf("part %s comes at revision %d, then for the first time at %d", id, before.revision, revision))
+			got.problems = append(
+				got.problems,
+				fmt.Sprintf(
+					"part %s comes at revision %d, then for the first time at %d",
+					id,
+					before.revision,
+					revision,
+				),
+			)
 		}
 		if known {
 			got.changed++
 		}
-		bodies[fields[0]], got.last[id] = fields[2], state{revision, fields[2]}
+		bodies[fields[0]] = fields[2]
+		got.last[id] = state{revision, fields[2]}
 	}
 	return got
 }
@@ -219,20 +266,25 @@ func receiveParts() {
 		panic(err)
 	}
 	//nolint:gosec // a test's
-	panic(http.ListenAndServe(os.Getenv("ASSAY_TEST_RECEIVER"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(r.Body)
-		if err == nil {
-			err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)
-		}
-		var part struct{ ID, Verdict string }
-		if err == nil {
-			err = json.Unmarshal(body, &part)
-		}
-		if err == nil {
-			_, err = fmt.Fprintf(f, "\n%s %s %s\n", r.Header.Get(proto.WebhookID), part.ID, part.Verdict)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-		}
-	})))
+	panic(
+		http.ListenAndServe(
+			os.Getenv("ASSAY_TEST_RECEIVER"),
+			http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, err := io.ReadAll(r.Body)
+				if err == nil {
+					err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)
+				}
+				var part struct{ ID, Verdict string }
+				if err == nil {
+					err = json.Unmarshal(body, &part)
+				}
+				if err == nil {
+					_, err = fmt.Fprintf(f, "\n%s %s %s\n", r.Header.Get(proto.WebhookID), part.ID, part.Verdict)
+				}
+				if err != nil {
+					http.Error(w, err.Error(), http.StatusInternalServerError)
+				}
+			}),
+		),
+	)
 }

@@ -72,7 +72,8 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 	s.set = []string{"images.min_free=1MiB"}
 	node := s.start().ready()
 	conn := s.dial()
-	stream, src := s.connect(), newParts(t, 1000)
+	stream := s.connect()
+	src := newParts(t, 1000)
 	tickets := s.send(stream, src, before)
 	for _, o := range s.settled(tickets) {
 		if !o.Recorded {
@@ -82,7 +83,9 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 
 	full := newFiller(t, disk)
 	src.budget = 2 * time.Second // each frame that is refused takes that long
-	refused, byNode, late := map[inspection.ResultID]bool{}, 0, 0
+	refused := map[inspection.ResultID]bool{}
+	byNode := 0
+	late := 0
 	for refusedInRow := 0; refusedInRow < refusals; {
 		full.fill() // again and again: the node has a reserve to give up
 		if len(tickets) > 200 {
@@ -110,7 +113,11 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 		case o.Answer == nil && !o.FellBack:
 			t.Errorf("frame %s has a verdict that neither the node nor the camera gave: %+v", o.Frame.Key, o)
 		case o.Answer != nil && !o.Answer.Verdict.FallbackVerdict():
-			t.Errorf("frame %s was answered %s without a record, want the fallback or more careful", o.Frame.Key, o.Answer.Verdict)
+			t.Errorf(
+				"frame %s was answered %s without a record, want the fallback or more careful",
+				o.Frame.Key,
+				o.Answer.Verdict,
+			)
 		}
 	}
 	if byNode == 0 {
@@ -118,8 +125,14 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 	}
 	s.recordIsWhatWasTold(tickets, refused)
 	status := s.status(conn)
-	if status.GetReady() || !strings.Contains(strings.Join(status.GetReasons(), "; "), "disk is full") || !status.GetStorage().GetFull() {
-		t.Errorf("on a full disk the node's status is ready=%t, full=%t, reasons %q; want not ready, for the disk is full", status.GetReady(), status.GetStorage().GetFull(), status.GetReasons())
+	if status.GetReady() || !strings.Contains(strings.Join(status.GetReasons(), "; "), "disk is full") ||
+		!status.GetStorage().GetFull() {
+		t.Errorf(
+			"on a full disk the node's status is ready=%t, full=%t, reasons %q; want not ready, for the disk is full",
+			status.GetReady(),
+			status.GetStorage().GetFull(),
+			status.GetReasons(),
+		)
 	}
 	if code, body := s.get("/readyz"); code != 503 || !strings.Contains(body, "disk is full") {
 		t.Errorf("on a full disk /readyz gives %d %s, want 503 and the reason", code, body)
@@ -142,10 +155,26 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 	node.terminate()
 	sum := s.prove(expected{session: stream.Session(), outcomes: bySeq(outcomes), picture: src.picture})
 	if sum.rows != len(tickets) || sum.judged < len(tickets)-late {
-		t.Errorf("%d results, %d judged by the model, want %d of each, but for %d that were late; not judged: %v", sum.rows, sum.judged, len(tickets), late, sum.unjudged)
+		t.Errorf(
+			"%d results, %d judged by the model, want %d of each, but for %d that were late; not judged: %v",
+			sum.rows,
+			sum.judged,
+			len(tickets),
+			late,
+			sum.unjudged,
+		)
 	}
-	t.Logf("%d frames, %d of them refused on the full disk, %d by the node in time; in the end %d recorded once and judged; images %d kept, %d shed, %d lost",
-		len(tickets), len(refused), byNode, sum.rows, sum.kept, sum.shed, sum.lost)
+	t.Logf(
+		"%d frames, %d of them refused on the full disk, %d by the node in time; "+
+			"in the end %d recorded once and judged; images %d kept, %d shed, %d lost",
+		len(tickets),
+		len(refused),
+		byNode,
+		sum.rows,
+		sum.kept,
+		sum.shed,
+		sum.lost,
+	)
 }
 
 // verdict waits for something to act on.

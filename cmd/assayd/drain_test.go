@@ -17,7 +17,8 @@ func TestSIGTERMAnswersWhatIsIn(t *testing.T) {
 	s := newSite(t, "", generous)
 	s.set = []string{fmt.Sprintf("limits.stream_credits=%d", frames), "inference.threads=1"}
 	node := s.start().ready()
-	stream, src := s.connect(), newParts(t, frames)
+	stream := s.connect()
+	src := newParts(t, frames)
 	tickets := s.send(stream, src, frames)
 	s.until("the node holds every frame", func() bool {
 		_, metrics := s.get("/metrics")
@@ -33,13 +34,25 @@ func TestSIGTERMAnswersWhatIsIn(t *testing.T) {
 	for _, o := range s.settled(tickets) {
 		outcomes[o.Frame.Key.Seq] = o
 		if o.Answer == nil || o.Sends != 1 || o.FellBack {
-			t.Errorf("frame %s: %d sends, fell back %t: want the node's answer to the first", o.Frame.Key, o.Sends, o.FellBack)
+			t.Errorf(
+				"frame %s: %d sends, fell back %t: want the node's answer to the first",
+				o.Frame.Key,
+				o.Sends,
+				o.FellBack,
+			)
 		}
 	}
 	s.closeStream(stream)
 	sum := s.prove(expected{session: stream.Session(), outcomes: outcomes, picture: src.picture})
 	if sum.rows != frames || sum.judged != frames || sum.kept != frames {
-		t.Errorf("%d results, %d judged by the model, %d images kept; want %d of each; not judged: %v", sum.rows, sum.judged, sum.kept, frames, sum.unjudged)
+		t.Errorf(
+			"%d results, %d judged by the model, %d images kept; want %d of each; not judged: %v",
+			sum.rows,
+			sum.judged,
+			sum.kept,
+			frames,
+			sum.unjudged,
+		)
 	}
 	if log := node.log.String(); strings.Contains(log, "level=ERROR") {
 		t.Error("the node's log has errors")

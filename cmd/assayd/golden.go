@@ -55,7 +55,12 @@ func goldenCommand(load func() (node.Config, error)) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&g.images, "picture", nil, "a PNG or JPEG; may be repeated")
-	f.StringArrayVar(&g.references, "reference", nil, "template for the corresponding --picture, if the model needs one; may be repeated")
+	f.StringArrayVar(
+		&g.references,
+		"reference",
+		nil,
+		"template for the corresponding --picture, if the model needs one; may be repeated",
+	)
 	f.IntVar(&g.rendered, "rendered", 0, "use this many rendered boards and their templates instead of image files")
 	f.Float64Var(&g.reportAt, "report-at", 0.3, "minimum score of an expected candidate")
 	f.BoolVar(&g.write, "write", false, "write into the folder")
@@ -92,12 +97,19 @@ func (g golden) read() ([]teach.GoldenImage, error) {
 	case len(g.images) == 0:
 		return nil, fmt.Errorf("%w: no image: give --picture FILE, once for each", errUsage)
 	case len(g.references) != 0 && len(g.references) != len(g.images):
-		return nil, fmt.Errorf("%w: %d --reference for %d --picture: give one for each, or none", errUsage, len(g.references), len(g.images))
+		return nil, fmt.Errorf(
+			"%w: %d --reference for %d --picture: give one for each, or none",
+			errUsage,
+			len(g.references),
+			len(g.images),
+		)
 	}
 	var out []teach.GoldenImage
 	for i, file := range g.images {
 		p := teach.GoldenImage{Name: imageName(file)}
-		if slices.ContainsFunc(out, func(o teach.GoldenImage) bool { return o.Name == p.Name }) {
+		if slices.ContainsFunc(out, func(o teach.GoldenImage) bool {
+			return o.Name == p.Name
+		}) {
 			return nil, fmt.Errorf("%w: two images are called %s: rename one", errUsage, p.Name)
 		}
 		var err error

@@ -10,7 +10,8 @@ import (
 
 // drawHeat draws a good image beside itself, with the places red that are unlike the other images.
 func drawHeat(p teach.ScoredImage) image.Image {
-	w, h := p.Seen.Rect.Dx(), p.Seen.Rect.Dy()
+	w := p.Seen.Rect.Dx()
+	h := p.Seen.Rect.Dy()
 	out := image.NewNRGBA(image.Rect(0, 0, 2*w+8, h))
 	draw.Draw(out, out.Rect, image.White, image.Point{}, draw.Src)
 	draw.Draw(out, p.Seen.Rect, p.Seen, image.Point{}, draw.Src)
@@ -19,7 +20,9 @@ func drawHeat(p teach.ScoredImage) image.Image {
 			c := p.Seen.NRGBAAt(x, y)
 			grey := (int(c.R) + int(c.G) + int(c.B)) / 3
 			red := min(max(p.HeatAt(x, y)-0.3, 0)/0.4, 1) // from a score of 0.3 on, full at 0.7
-			fade := func(to int) uint8 { return uint8(float64(grey)*(1-0.7*red) + float64(to)*0.7*red) }
+			fade := func(to int) uint8 {
+				return uint8(float64(grey)*(1-0.7*red) + float64(to)*0.7*red)
+			}
 			out.SetNRGBA(w+8+x, y, color.NRGBA{R: fade(255), G: fade(0), B: fade(0), A: 255})
 		}
 	}

@@ -13,7 +13,8 @@ func recordCommand(load func() (node.Config, error)) *cobra.Command {
 	imp := &cobra.Command{
 		Use:   "import DIRECTORY...",
 		Short: "Merge SQLite data directories into the database of record.url",
-		Long: "Merge SQLite data directories into the database of record.url: results, dispositions, recipe revisions, job orders\n" +
+		Long: "Merge SQLite data directories into the database of record.url: " +
+			"results, dispositions, recipe revisions, job orders\n" +
 			"and keys. Images are copied into node.data_dir, so stop this node first, and run the command as its user.\n" +
 			"The directories stay as they are. The command may be repeated.",
 		Example: "  assayd --config assay.yaml record import /var/lib/assay-old",
@@ -31,8 +32,11 @@ func recordCommand(load func() (node.Config, error)) *cobra.Command {
 	imp.Flags().StringArrayVar(&without, "without", nil,
 		"a former `NODE` whose directory is lost: imported parts may then pass, although it may have failed them")
 	record := &cobra.Command{
-		Use: "record", Short: "Work with the shared database",
-		RunE: func(*cobra.Command, []string) error { return fmt.Errorf("%w: use 'record import DIRECTORY'", errUsage) },
+		Use:   "record",
+		Short: "Work with the shared database",
+		RunE: func(*cobra.Command, []string) error {
+			return fmt.Errorf("%w: use 'record import DIRECTORY'", errUsage)
+		},
 	}
 	record.AddCommand(imp)
 	return record

@@ -20,7 +20,8 @@ import (
 // servingSite serves the shipped board model. scripts/test-clients.sh installs the clients.
 func servingSite(t *testing.T) *site {
 	s := newSite(t, "", generous)
-	s.models, s.set = t.TempDir(), []string{"models.serve=pcb-pair", "limits.frame_bytes=16MiB", "inference.measure=3s"}
+	s.models = t.TempDir()
+	s.set = []string{"models.serve=pcb-pair", "limits.frame_bytes=16MiB", "inference.measure=3s"}
 	s.start().ready()
 	s.until("the model is served", func() bool {
 		code, _ := s.get("/v2/health/ready")
@@ -32,12 +33,21 @@ func servingSite(t *testing.T) *site {
 func perfAnalyzer(args ...string) []string {
 	libraries := os.Getenv("ASSAY_PERF_LIBRARIES")
 	return append([]string{
-		filepath.Join(libraries, "ld-linux-x86-64.so.2"), "--library-path", libraries, os.Getenv("ASSAY_PERF_ANALYZER"), "-m", "pcb-pair",
+		filepath.Join(
+			libraries,
+			"ld-linux-x86-64.so.2",
+		),
+		"--library-path",
+		libraries,
+		os.Getenv("ASSAY_PERF_ANALYZER"),
+		"-m",
+		"pcb-pair",
 	}, args...)
 }
 
 func TestClientsGetTheScoresOfONNXRuntime(t *testing.T) {
-	s, reference := servingSite(t), filepath.Join(t.TempDir(), "reference.npz")
+	s := servingSite(t)
+	reference := filepath.Join(t.TempDir(), "reference.npz")
 	t.Log(succeed(t, os.Getenv("ASSAY_TRITON_PYTHON"), "testdata/ask_triton.py", s.grpc, s.http, reference))
 	t.Log(succeed(t, os.Getenv("ASSAY_KSERVE_PYTHON"), "testdata/ask_kserve.py", s.grpc, s.http, reference))
 	for protocol, address := range map[string]string{"grpc": s.grpc, "http": s.http} {
@@ -54,7 +64,14 @@ func TestClientsGetTheScoresOfONNXRuntime(t *testing.T) {
 func TestClientsLeaveALineItsTime(t *testing.T) {
 	const rounds, length, budgetInFrames = 5, 10 * time.Second, 5
 	s := servingSite(t)
-	line := must(load.Dial(t.Context(), load.Config{Addr: s.grpc, Recipe: recipeName, Line: "l1", Station: "s1", Camera: "c", Streams: 2}))
+	line := must(load.Dial(t.Context(), load.Config{
+		Addr:    s.grpc,
+		Recipe:  recipeName,
+		Line:    "l1",
+		Station: "s1",
+		Camera:  "c",
+		Streams: 2,
+	}))
 	defer line.Close()
 	options := load.Options{Margin: time.Millisecond}
 	for _, shot := range newParts(t, 0).shots {
@@ -71,8 +88,18 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 	for round := range uint64(rounds) {
 		arrivals := must(load.Poisson(0.6*capacity, length, round+1))
 		alone := load.NewReport(must(line.Open(t.Context(), arrivals, options)))
-		argv := perfAnalyzer("-i", "grpc", "-u", s.grpc, "--concurrency-range", "16", "--measurement-interval", "600000")
-		perf, before := exec.CommandContext(t.Context(), argv[0], argv[1:]...), samples()
+		argv := perfAnalyzer(
+			"-i",
+			"grpc",
+			"-u",
+			s.grpc,
+			"--concurrency-range",
+			"16",
+			"--measurement-interval",
+			"600000",
+		)
+		perf := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
+		before := samples()
 		if err := perf.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +109,13 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 		tensors := samples() - before - beside.Judged
 		_ = perf.Process.Kill()
 		_ = perf.Wait()
-		t.Logf("of %d frames in time: %d alone, %d beside %d tensor requests", alone.Frames, alone.Good, beside.Good, tensors)
+		t.Logf(
+			"of %d frames in time: %d alone, %d beside %d tensor requests",
+			alone.Frames,
+			alone.Good,
+			beside.Good,
+			tensors,
+		)
 		if tensors < 1 || alone.Good < alone.Frames/2 {
 			t.Fatal("the round shows nothing: run it on an idle machine")
 		}

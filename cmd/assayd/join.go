@@ -16,7 +16,8 @@ func joinCommand(load func() (node.Config, error)) *cobra.Command {
 		Long: "Redeem an invitation from 'assay cluster invite', and store the cluster's secrets in the data\n" +
 			"directory. An invitation is valid for one hour and one node. Add the printed settings to the node's\n" +
 			"configuration.",
-		Example: "  assay cluster invite --out node2.invite            # on a node of the cluster\n  assayd join node2.invite >> assay.yaml             # on the new one",
+		Example: "  assay cluster invite --out node2.invite            # on a node of the cluster\n" +
+			"  assayd join node2.invite >> assay.yaml             # on the new one",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("%w: give the file that 'assay cluster invite' printed", errUsage)
@@ -37,7 +38,8 @@ func joinCommand(load func() (node.Config, error)) *cobra.Command {
 				out += fmt.Sprintf("  key_file: %q\n", joined.KeyFile)
 			}
 			if joined.Record.URL != "" {
-				out += "record:\n  # As on the inviting node: check the host, and copy the files that it names (sslrootcert).\n"
+				out += "record:\n  # As on the inviting node: check the host, " +
+					"and copy the files that it names (sslrootcert).\n"
 				out += fmt.Sprintf("  url: %q\n  password_file: %q\n", joined.Record.URL, joined.Record.PasswordFile)
 			}
 			_, err = fmt.Fprint(cmd.OutOrStdout(), out)

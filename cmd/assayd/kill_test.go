@@ -38,7 +38,10 @@ func TestKilledNodesLoseNothingAndJudgeNothingTwice(t *testing.T) {
 	outcomes := map[uint64]camera.Outcome{}
 	streamed := make(chan error, 1)
 	running, stop := context.WithCancel(t.Context())
-	defer func() { stop(); <-streamed }()
+	defer func() {
+		stop()
+		<-streamed
+	}()
 	go func() {
 		err := stream.Run(running, src, func(_ camera.Shot, o camera.Outcome) error {
 			outcomes[o.Frame.Key.Seq] = o
@@ -55,7 +58,13 @@ func TestKilledNodesLoseNothingAndJudgeNothingTwice(t *testing.T) {
 	kills := map[string]int{}
 	for round := range 4 {
 		if round%2 == 0 {
-			s.killInFlight(node, stream, &answered, answered.Load()+40+random.Int64N(50), time.Duration(random.Int64N(int64(60*time.Millisecond))))
+			s.killInFlight(
+				node,
+				stream,
+				&answered,
+				answered.Load()+40+random.Int64N(50),
+				time.Duration(random.Int64N(int64(60*time.Millisecond))),
+			)
 			kills["in flight"]++
 			s.keptIsKept(src)
 			node = s.start(fmt.Sprintf("ASSAY_FAILPOINT=after-commit:%d", 40+random.IntN(50)))
@@ -88,7 +97,12 @@ func TestKilledNodesLoseNothingAndJudgeNothingTwice(t *testing.T) {
 	case len(outcomes) != frames || sum.rows != frames:
 		t.Errorf("%d outcomes and %d effective results, want %d of each", len(outcomes), sum.rows, frames)
 	case sum.judged*100 < frames*99:
-		t.Errorf("%d of %d frames were judged by the model, want at least 99 %%; the others: %v", sum.judged, frames, sum.unjudged)
+		t.Errorf(
+			"%d of %d frames were judged by the model, want at least 99 %%; the others: %v",
+			sum.judged,
+			frames,
+			sum.unjudged,
+		)
 	case repeats.Load() == 0:
 		t.Error("no frame was answered from the record although the node was killed between a commit and its reply")
 	case sum.kept < frames-4*64: // what a node had in memory when it was killed is lost, and is called so
@@ -97,14 +111,36 @@ func TestKilledNodesLoseNothingAndJudgeNothingTwice(t *testing.T) {
 	if t.Failed() {
 		return // the sum below says that all is well
 	}
-	t.Logf("%d frames over %d kills (%d in flight, %d between commit and reply): %d results, lost 0, double 0, PASS without inference 0; "+
-		"%.1f %% judged by the model, %d answered from the record, %d sent again; images %d kept, %d lost; %.1f s, seed %d",
-		frames, kills["in flight"]+kills["after commit"], kills["in flight"], kills["after commit"], sum.rows,
-		100*float64(sum.judged)/frames, repeats.Load(), int(stream.Stats().Sends)-frames, sum.kept, sum.lost, time.Since(began).Seconds(), seed)
+	t.Logf(
+		"%d frames over %d kills (%d in flight, %d between commit and reply): "+
+			"%d results, lost 0, double 0, PASS without inference 0; "+
+			"%.1f %% judged by the model, %d answered from the record, %d sent again; images %d kept, %d lost; "+
+			"%.1f s, seed %d",
+		frames,
+		kills["in flight"]+kills["after commit"],
+		kills["in flight"],
+		kills["after commit"],
+		sum.rows,
+		100*float64(
+			sum.judged,
+		)/frames,
+		repeats.Load(),
+		int(stream.Stats().Sends)-frames,
+		sum.kept,
+		sum.lost,
+		time.Since(began).Seconds(),
+		seed,
+	)
 }
 
 // killInFlight kills the node a moment after so many frames are settled, while others are on their way.
-func (s *site) killInFlight(node *process, stream *camera.Stream, answered *atomic.Int64, at int64, later time.Duration) {
+func (s *site) killInFlight(
+	node *process,
+	stream *camera.Stream,
+	answered *atomic.Int64,
+	at int64,
+	later time.Duration,
+) {
 	s.t.Helper()
 	s.until(fmt.Sprintf("%d frames are settled", at), func() bool { return answered.Load() >= at })
 	<-time.After(later) // not to wait for anything: the moment must not depend on an answer's coming
@@ -144,7 +180,10 @@ func (s *site) list(session string) []*assayv1.Result {
 	var all []*assayv1.Result
 	for cursor := ""; ; {
 		page, err := client.ListResults(s.t.Context(), &assayv1.ListResultsRequest{
-			Filter: &assayv1.ResultFilter{Session: session}, PageSize: 64, Cursor: cursor, Ascending: true,
+			Filter:    &assayv1.ResultFilter{Session: session},
+			PageSize:  64,
+			Cursor:    cursor,
+			Ascending: true,
 		})
 		if err != nil {
 			s.t.Fatal(err)
@@ -170,7 +209,13 @@ func (s *site) sameAsListed(listed []*assayv1.Result, want int) {
 	for _, r := range listed {
 		verdict, ok := recorded[r.GetId()]
 		if got := proto.ToVerdict(r.GetEffective().GetVerdict()); !ok || got != verdict {
-			s.t.Errorf("ResultService lists %s as %s; recorded is %s (%t), or it was listed before", r.GetId(), got, verdict, ok)
+			s.t.Errorf(
+				"ResultService lists %s as %s; recorded is %s (%t), or it was listed before",
+				r.GetId(),
+				got,
+				verdict,
+				ok,
+			)
 		}
 		delete(recorded, r.GetId())
 	}

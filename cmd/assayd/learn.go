@@ -46,20 +46,26 @@ func learnCommand(load func() (node.Config, error)) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&activate, "activate", false, "activate the new version if it is proposed")
-	cmd.Flags().BoolVar(&acceptOutliers, "accept-outliers", false, "with --activate: also if it learned outliers as good")
+	cmd.Flags().
+		BoolVar(&acceptOutliers, "accept-outliers", false, "with --activate: also if it learned outliers as good")
 	return cmd
 }
 
 // workerCommand is what a node starts for training.
 func workerCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: worker.Argument, Hidden: true, Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return worker.Serve(cmd.Context(), os.Stdin, os.Stdout) },
+		Use:    worker.Argument,
+		Hidden: true,
+		Args:   noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return worker.Serve(cmd.Context(), os.Stdin, os.Stdout)
+		},
 	}
 }
 
 func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, activate, acceptOutliers bool) error {
-	address, socket := cfg.Listen.GRPC, filepath.Join(cfg.Node.DataDir, "control.sock")
+	address := cfg.Listen.GRPC
+	socket := filepath.Join(cfg.Node.DataDir, "control.sock")
 	if _, err := os.Stat(socket); err == nil {
 		address = "unix:" + socket
 	}
@@ -72,7 +78,8 @@ func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, 
 		return fmt.Errorf("no node answers at %s (%s): start it, and run this as its user with its --config",
 			address, status.Convert(err).Message())
 	}
-	client, by := assayv1.NewProductServiceClient(conn), cmp.Or(os.Getenv("USER"), "assayd learn")
+	client := assayv1.NewProductServiceClient(conn)
+	by := cmp.Or(os.Getenv("USER"), "assayd learn")
 	fmt.Fprintf(out, "Learning from the decisions on %s ...\n", name)
 	resp, err := client.Learn(ctx, &assayv1.LearnRequest{Name: name, By: by})
 	if err != nil {
@@ -86,10 +93,17 @@ func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, 
 	case !activate:
 		fmt.Fprintln(out, "Activate it under Products on the node's page, or run this again with --activate.")
 	case len(r.GetOutliers()) > 0 && !acceptOutliers:
-		return fmt.Errorf("version %s learned outliers and was not activated: check them under Products on the node's page, "+
-			"then activate it there or add --accept-outliers", r.GetVersion())
+		return fmt.Errorf(
+			"version %s learned outliers and was not activated: check them under Products on the node's page, "+
+				"then activate it there or add --accept-outliers",
+			r.GetVersion(),
+		)
 	default:
-		req := &assayv1.ActivateProposalRequest{Name: name, Version: r.GetVersion(), By: by}
+		req := &assayv1.ActivateProposalRequest{
+			Name:    name,
+			Version: r.GetVersion(),
+			By:      by,
+		}
 		if _, err := client.ActivateProposal(ctx, req); err != nil {
 			return errors.New(status.Convert(err).Message())
 		}
@@ -117,8 +131,11 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 	case inspection.OutcomeNotBetter:
 		fmt.Fprintln(out, "Not proposed: it is not better.")
 	case inspection.OutcomeLosesDefects:
-		fmt.Fprintf(out, "Not proposed: these confirmed defects would pass. Was a part like them marked as good?\n  %s\n",
-			strings.Join(r.GetLost(), "\n  "))
+		fmt.Fprintf(
+			out,
+			"Not proposed: these confirmed defects would pass. Was a part like them marked as good?\n  %s\n",
+			strings.Join(r.GetLost(), "\n  "),
+		)
 	}
 	if len(r.GetOutliers()) > 0 {
 		fmt.Fprintf(out, "Warning: these results are unlike most training images, and frames like them would pass.\n"+
@@ -126,14 +143,19 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 			strings.Join(r.GetOutliers(), "\n  "))
 	}
 	if outcome.Proposed() && r.GetCandidate().GetFound() == 0 {
-		fmt.Fprintln(out, "Warning: no confirmed defect was found, so nothing shows that it finds defects. Try a known bad part.")
+		fmt.Fprintln(
+			out,
+			"Warning: no confirmed defect was found, so nothing shows that it finds defects. Try a known bad part.",
+		)
 	}
 }
 
 func printComparison(out io.Writer, r *assayv1.LearningReport) {
 	fmt.Fprintf(out, "Learned %d good and %d defective frames, decided by %s.\n\n",
 		r.GetAdded().GetGood(), r.GetAdded().GetDefective(), cmp.Or(strings.Join(r.GetOperators(), ", "), "nobody"))
-	w, a, c := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0), r.GetActive(), r.GetCandidate()
+	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	a := r.GetActive()
+	c := r.GetCandidate()
 	row := func(what string, active, candidate, of int32) {
 		fmt.Fprintf(w, "%s\t%d of %d\t%d of %d\n", what, active, of, candidate, of)
 	}

@@ -24,10 +24,15 @@ func (*outlierNode) GetStatus(context.Context, *assayv1.GetStatusRequest) (*assa
 }
 
 func (*outlierNode) Learn(context.Context, *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
-	return &assayv1.LearnResponse{Report: &assayv1.LearningReport{Outcome: "better", Version: "2", Outliers: []string{"belt-7"}}}, nil
+	return &assayv1.LearnResponse{
+		Report: &assayv1.LearningReport{Outcome: "better", Version: "2", Outliers: []string{"belt-7"}},
+	}, nil
 }
 
-func (n *outlierNode) ActivateProposal(context.Context, *assayv1.ActivateProposalRequest) (*assayv1.ActivateProposalResponse, error) {
+func (n *outlierNode) ActivateProposal(
+	context.Context,
+	*assayv1.ActivateProposalRequest,
+) (*assayv1.ActivateProposalResponse, error) {
 	n.activated.Store(true)
 	return &assayv1.ActivateProposalResponse{}, nil
 }
@@ -37,12 +42,21 @@ func TestLearnActivatesOutliersOnlyIfAccepted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, n := grpc.NewServer(), &outlierNode{}
+	server := grpc.NewServer()
+	n := &outlierNode{}
 	assayv1.RegisterNodeServiceServer(server, n)
 	assayv1.RegisterProductServiceServer(server, n)
 	go func() { _ = server.Serve(lis) }()
 	defer server.Stop()
-	args := []string{"learn", "cover", "--activate", "--set", "node.data_dir=" + t.TempDir(), "--set", "listen.grpc=" + lis.Addr().String()}
+	args := []string{
+		"learn",
+		"cover",
+		"--activate",
+		"--set",
+		"node.data_dir=" + t.TempDir(),
+		"--set",
+		"listen.grpc=" + lis.Addr().String(),
+	}
 	if out, err := runCommand(t, args...); err == nil || n.activated.Load() || !strings.Contains(out, "belt-7") {
 		t.Errorf("got %q, %v; want the outlier named and nothing activated", out, err)
 	}

@@ -76,7 +76,8 @@ func command() *cobra.Command {
 	}
 	usage.CheckFlags(root)
 	root.PersistentFlags().StringVarP(&path, "config", "c", "", "configuration file (YAML)")
-	root.PersistentFlags().StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")
+	root.PersistentFlags().
+		StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")
 	root.AddCommand(&cobra.Command{
 		Use:   "config",
 		Short: "Print the effective configuration with a description of each setting",

@@ -38,11 +38,17 @@ type armedLine struct {
 
 // newArmedLine sorts boards by their verdict, as simulated frames, which arming ignores.
 func newArmedLine(s *site) *armedLine {
-	l := &armedLine{site: s, camera: s.connect(), boards: map[inspection.Verdict][]inspection.Frame{}, mayBeOK: map[int]bool{}}
+	l := &armedLine{
+		site:    s,
+		camera:  s.connect(),
+		boards:  map[inspection.Verdict][]inspection.Frame{},
+		mayBeOK: map[int]bool{},
+	}
 	for src := newParts(s.t, distinct); len(l.boards[inspection.Pass]) < 2 || len(l.boards[inspection.Fail]) < 2; {
 		shot, err := src.Next(s.t.Context())
 		l.must(err)
-		shot.Frame.Serial, shot.Frame.Simulated = "", true
+		shot.Frame.Serial = ""
+		shot.Frame.Simulated = true
 		ticket, err := l.camera.Send(s.t.Context(), shot.Frame)
 		l.must(err)
 		v := s.settled([]*camera.Ticket{ticket})[0].Verdict
@@ -72,7 +78,9 @@ func (l *armedLine) startPLC(address string) {
 	l.must(err)
 	out, err := cmd.StdoutPipe()
 	l.must(err)
-	l.commands, l.inputs, cmd.Stderr = in, json.NewDecoder(out), os.Stderr
+	l.commands = in
+	l.inputs = json.NewDecoder(out)
+	cmd.Stderr = os.Stderr
 	l.must(cmd.Start())
 	l.t.Cleanup(func() { _ = cmd.Wait() })
 }
@@ -85,7 +93,9 @@ func (l *armedLine) plc(command ...any) (in []int) {
 	l.must(l.inputs.Decode(&in))
 	l.reads++
 	for at := 16; at < len(in); at += 4 {
-		n, verdict, ok := in[at], in[at+1], in[at+2]&1 != 0
+		n := in[at]
+		verdict := in[at+1]
+		ok := in[at+2]&1 != 0
 		if ok && !l.mayBeOK[n] || ok != (verdict == 1) || n != 0 && at != 16+n%8*4 {
 			l.t.Fatalf("register %d has the slot %v; good parts are %v", at, in[at:at+4], l.mayBeOK)
 		}
@@ -121,7 +131,8 @@ func (l *armedLine) expect(what string, n int, want inspection.Verdict) {
 	l.until("the slot is filled", func() bool { return l.slot(n)[0] == n })
 	slot := l.slot(n)
 	code, body := l.get(fmt.Sprint("/v1/interlock?line=line-1&station=aoi&serial=SN", n))
-	if slot[1] != int(want) || (code == http.StatusOK) != (want == inspection.Pass) || (slot[3] > 0) != (want == inspection.Fail) {
+	if slot[1] != int(want) || (code == http.StatusOK) != (want == inspection.Pass) ||
+		(slot[3] > 0) != (want == inspection.Fail) {
 		l.t.Fatalf("%s: slot %v and interlock %s, want %v", what, slot, body, want)
 	}
 	l.t.Logf("%-38s number %2d  %-12v flags %03b  defects %d  interlock %d", what, n, want, slot[2], slot[3], code)
@@ -137,9 +148,15 @@ func (l *armedLine) inspect(what string, n int, board, want inspection.Verdict) 
 
 func TestPLCWithPymodbus(t *testing.T) {
 	const pass, fail, undetermined = inspection.Pass, inspection.Fail, inspection.Undetermined
-	s, address := newSite(t, "", generous), freeAddr(t)
-	s.set = []string{"plc.allow=127.0.0.1", "plc.modbus.listen=" + address, "plc.modbus.stations=[{unit: 7, line: line-1, station: aoi}]",
-		"arming.timeout=1h", "arming.settle=50ms"}
+	s := newSite(t, "", generous)
+	address := freeAddr(t)
+	s.set = []string{
+		"plc.allow=127.0.0.1",
+		"plc.modbus.listen=" + address,
+		"plc.modbus.stations=[{unit: 7, line: line-1, station: aoi}]",
+		"arming.timeout=1h",
+		"arming.settle=50ms",
+	}
 	node := s.start().ready()
 	l := newArmedLine(s)
 	l.startPLC(address)
@@ -208,10 +225,15 @@ func TestPLCWithPymodbus(t *testing.T) {
 }
 
 // arm calls Arm, and returns a function that waits for a state.
-func (l *armedLine) arm(ctx context.Context, at *site, serial, runID string) func(assayv1.ArmPhase, bool) *assayv1.ArmResponse {
+func (l *armedLine) arm(
+	ctx context.Context,
+	at *site,
+	serial, runID string,
+) func(assayv1.ArmPhase, bool) *assayv1.ArmResponse {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	l.t.Cleanup(cancel)
-	stream, err := assayv1.NewStationServiceClient(at.dial()).Arm(ctx, &assayv1.ArmRequest{Line: "line-1", Station: "aoi", Serial: serial, RunId: runID})
+	stream, err := assayv1.NewStationServiceClient(at.dial()).
+		Arm(ctx, &assayv1.ArmRequest{Line: "line-1", Station: "aoi", Serial: serial, RunId: runID})
 	l.must(err)
 	return func(phase assayv1.ArmPhase, ok bool) *assayv1.ArmResponse {
 		for {
@@ -225,10 +247,14 @@ func (l *armedLine) arm(ctx context.Context, at *site, serial, runID string) fun
 
 func TestArmingWhenACameraSendsToAnotherNode(t *testing.T) {
 	const armed, decided = assayv1.ArmPhase_ARM_PHASE_ARMED, assayv1.ArmPhase_ARM_PHASE_DECIDED
-	db, home, other := pgtest.Database(t), newSite(t, "", generous), newSite(t, "", generous)
+	db := pgtest.Database(t)
+	home := newSite(t, "", generous)
+	other := newSite(t, "", generous)
 	for name, s := range map[string]*site{"home": home, "other": other} {
-		s.set = []string{"node.name=" + name, "record.url=" + db.URL, "record.password_file=" + db.PasswordFile, "record.lease=30s",
-			"arming.stations=line-1/aoi", "arming.timeout=1h", "arming.settle=50ms"}
+		s.set = []string{
+			"node.name=" + name, "record.url=" + db.URL, "record.password_file=" + db.PasswordFile, "record.lease=30s",
+			"arming.stations=line-1/aoi", "arming.timeout=1h", "arming.settle=50ms",
+		}
 		s.start().ready()
 	}
 	l := newArmedLine(home)
@@ -263,7 +289,8 @@ func TestArmingWhenACameraSendsToAnotherNode(t *testing.T) {
 	l.must(err)
 	again(decided, false)
 
-	stream, err := assayv1.NewStationServiceClient(home.dial()).Arm(t.Context(), &assayv1.ArmRequest{Line: "line-1", Station: "typo"})
+	stream, err := assayv1.NewStationServiceClient(home.dial()).
+		Arm(t.Context(), &assayv1.ArmRequest{Line: "line-1", Station: "typo"})
 	l.must(err)
 	if _, err := stream.Recv(); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("a station that is not listed: got %v, want FAILED_PRECONDITION", err)

@@ -47,7 +47,13 @@ func newSite(t *testing.T, data string, budget time.Duration) *site {
 	if data == "" {
 		data = filepath.Join(dir, "data")
 	}
-	s := &site{t: t, data: data, recipes: filepath.Join(dir, "recipes"), grpc: freeAddr(t), http: freeAddr(t)}
+	s := &site{
+		t:       t,
+		data:    data,
+		recipes: filepath.Join(dir, "recipes"),
+		grpc:    freeAddr(t),
+		http:    freeAddr(t),
+	}
 	s.models = modeltest.Dir(t)
 	if err := series(t).WriteRecipe(s.recipes, recipeName, budget); err != nil {
 		t.Fatal(err)
@@ -72,8 +78,10 @@ func freeAddr(t *testing.T) string {
 }
 
 func (s *site) args(more ...string) []string {
-	args := []string{"--set", "node.name=under-test", "--set", "node.data_dir=" + s.data, "--set", "recipes.dir=" + s.recipes,
-		"--set", "listen.grpc=" + s.grpc, "--set", "listen.http=" + s.http}
+	args := []string{
+		"--set", "node.name=under-test", "--set", "node.data_dir=" + s.data, "--set", "recipes.dir=" + s.recipes,
+		"--set", "listen.grpc=" + s.grpc, "--set", "listen.http=" + s.http,
+	}
 	for _, set := range append([]string{"images.min_free=0", "models.dir=" + s.models}, s.set...) {
 		args = append(args, "--set", set)
 	}
@@ -99,7 +107,10 @@ func (s *site) start(env ...string) *process {
 	if err := p.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	go func() { p.err = p.cmd.Wait(); close(p.done) }()
+	go func() {
+		p.err = p.cmd.Wait()
+		close(p.done)
+	}()
 	s.t.Cleanup(func() {
 		p.kill()
 		if s.t.Failed() {
@@ -158,7 +169,8 @@ func (s *site) dialAt(address string) *grpc.ClientConn {
 func (s *site) status(conn *grpc.ClientConn) *assayv1.GetStatusResponse {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
-	status, err := assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{}, grpc.WaitForReady(true))
+	status, err := assayv1.NewNodeServiceClient(conn).
+		GetStatus(ctx, &assayv1.GetStatusRequest{}, grpc.WaitForReady(true))
 	if err != nil {
 		return nil
 	}

@@ -50,50 +50,79 @@ func readRecord(data string) (rows []*row, err error) {
 	}
 	defer func() { _ = tx.Rollback() }()
 	byNumber := map[int64]*row{}
-	err = each(tx, `SELECT n, id, line, station, camera, session, seq, stub, effective_verdict, image_state, image_ref, image_size, image_sha256
-		FROM results ORDER BY n`, func(scan func(...any) error) error {
-		r, n, verdict := &row{}, int64(0), ""
-		k := &r.key
-		if err := scan(&n, &r.id, &k.Line, &k.Station, &k.Camera, &k.Session, &k.Seq, &r.stub, &verdict, &r.imageState, &r.imageRef, &r.imageSize, &r.imageSHA); err != nil {
-			return err
-		}
-		byNumber[n], rows = r, append(rows, r)
-		return r.effective.UnmarshalText([]byte(verdict))
-	})
+	err = each(
+		tx,
+		`SELECT n, id, line, station, camera, session, seq, stub, effective_verdict, image_state, image_ref, image_size, image_sha256
+		FROM results ORDER BY n`,
+		func(scan func(...any) error) error {
+			r := &row{}
+			n := int64(0)
+			verdict := ""
+			k := &r.key
+			if err := scan(
+				&n,
+				&r.id,
+				&k.Line,
+				&k.Station,
+				&k.Camera,
+				&k.Session,
+				&k.Seq,
+				&r.stub,
+				&verdict,
+				&r.imageState,
+				&r.imageRef,
+				&r.imageSize,
+				&r.imageSHA,
+			); err != nil {
+				return err
+			}
+			byNumber[n] = r
+			rows = append(rows, r)
+			return r.effective.UnmarshalText([]byte(verdict))
+		},
+	)
 	if err != nil {
 		return nil, err
 	}
-	err = each(tx, `SELECT result, role, verdict, source, reason, model_digest FROM judgements ORDER BY n`, func(scan func(...any) error) error {
-		var j inspection.Judgement
-		var n int64
-		var role, verdict, source string
-		if err := scan(&n, &role, &verdict, &source, &j.Reason, &j.Model.Digest); err != nil {
+	err = each(
+		tx,
+		`SELECT result, role, verdict, source, reason, model_digest FROM judgements ORDER BY n`,
+		func(scan func(...any) error) error {
+			var j inspection.Judgement
+			var n int64
+			var role, verdict, source string
+			if err := scan(&n, &role, &verdict, &source, &j.Reason, &j.Model.Digest); err != nil {
+				return err
+			}
+			if byNumber[n] == nil {
+				return fmt.Errorf("a judgement belongs to result %d, which is not there", n)
+			}
+			err := unmarshal(&j.Role, role, &j.Verdict, verdict, &j.Source, source)
+			byNumber[n].judgements = append(byNumber[n].judgements, j)
 			return err
-		}
-		if byNumber[n] == nil {
-			return fmt.Errorf("a judgement belongs to result %d, which is not there", n)
-		}
-		err := unmarshal(&j.Role, role, &j.Verdict, verdict, &j.Source, source)
-		byNumber[n].judgements = append(byNumber[n].judgements, j)
-		return err
-	})
+		},
+	)
 	if err != nil {
 		return nil, err
 	}
-	err = each(tx, `SELECT result, verdict, source, reason FROM announced ORDER BY n`, func(scan func(...any) error) error {
-		var a inspection.Announcement
-		var n int64
-		var verdict, source string
-		if err := scan(&n, &verdict, &source, &a.Reason); err != nil {
+	err = each(
+		tx,
+		`SELECT result, verdict, source, reason FROM announced ORDER BY n`,
+		func(scan func(...any) error) error {
+			var a inspection.Announcement
+			var n int64
+			var verdict, source string
+			if err := scan(&n, &verdict, &source, &a.Reason); err != nil {
+				return err
+			}
+			if byNumber[n] == nil {
+				return fmt.Errorf("an announcement belongs to result %d, which is not there", n)
+			}
+			err := unmarshal(&a.Verdict, verdict, &a.Source, source)
+			byNumber[n].announced = append(byNumber[n].announced, a)
 			return err
-		}
-		if byNumber[n] == nil {
-			return fmt.Errorf("an announcement belongs to result %d, which is not there", n)
-		}
-		err := unmarshal(&a.Verdict, verdict, &a.Source, source)
-		byNumber[n].announced = append(byNumber[n].announced, a)
-		return err
-	})
+		},
+	)
 	return rows, err
 }
 
@@ -114,7 +143,9 @@ func each(tx *sql.Tx, query string, read func(scan func(...any) error) error) er
 // unmarshal reads pairs of a word and its text.
 func unmarshal(pairs ...any) error {
 	for i := 0; i < len(pairs); i += 2 {
-		if err := pairs[i].(interface{ UnmarshalText([]byte) error }).UnmarshalText([]byte(pairs[i+1].(string))); err != nil {
+		if err := pairs[i].(interface{ UnmarshalText([]byte) error }).UnmarshalText(
+			[]byte(pairs[i+1].(string)),
+		); err != nil {
 			return err
 		}
 	}
@@ -201,7 +232,12 @@ func checkVerdict(r *row, o camera.Outcome) (problems []string) {
 		}
 		if j.Verdict == inspection.Pass {
 			if j.Source != inspection.SourceModel || j.Model.Digest == "" {
-				wrong("judgement %d is PASS from source %s with model digest %q: nothing was inferred", i, j.Source, j.Model.Digest)
+				wrong(
+					"judgement %d is PASS from source %s with model digest %q: nothing was inferred",
+					i,
+					j.Source,
+					j.Model.Digest,
+				)
 			} else if j.Role != inspection.RoleShadow {
 				spoken = true
 			}
@@ -231,7 +267,8 @@ func checkKept(data string, r *row, sent []byte) string {
 	if err != nil {
 		return err.Error()
 	}
-	was, is := sha256.Sum256(sent), sha256.Sum256(b)
+	was := sha256.Sum256(sent)
+	is := sha256.Sum256(b)
 	switch {
 	case int64(len(b)) != r.imageSize:
 		return fmt.Sprintf("the file has %d bytes and the row says %d", len(b), r.imageSize)

@@ -32,7 +32,8 @@ func TestRotation(t *testing.T) {
 		remote := *s
 		var options []grpc.DialOption
 		remote.grpc, options = s.as(s.credential(&assayv1.Key{Name: name, Role: "camera", Lines: []string{"line-1"}}))
-		stream, src := remote.connectAs(name, options), newParts(t, frames)
+		stream := remote.connectAs(name, options)
+		src := newParts(t, frames)
 		go func() {
 			ended <- stream.Run(t.Context(), src, func(_ camera.Shot, o camera.Outcome) error {
 				outcomes <- o
@@ -48,7 +49,8 @@ func TestRotation(t *testing.T) {
 	s.until("all cameras stream", func() bool { return answered.Load() >= cameras })
 
 	// The connections of these calls end with the node.
-	if _, err := assayv1.NewCertificateServiceClient(s.dial()).ReplaceCA(t.Context(), &assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)}); err != nil {
+	if _, err := assayv1.NewCertificateServiceClient(s.dial()).
+		ReplaceCA(t.Context(), &assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	stream("new-key", frames/2)

@@ -75,7 +75,8 @@ func TestItSaysWhyItCannotStart(t *testing.T) {
 		}, []string{"assay-data 99", "assay-data 1", "node.data_dir"}},
 		{"the data is another node's", func(_ *testing.T, s *site) (args, env []string) {
 			other := *s
-			other.grpc, other.http = freeAddr(s.t), freeAddr(s.t)
+			other.grpc = freeAddr(s.t)
+			other.http = freeAddr(s.t)
 			other.start().ready()
 			return nil, nil
 		}, []string{"in use by another node", "node.data_dir"}},
@@ -121,7 +122,8 @@ func taken(t *testing.T) string {
 func oldRuntime(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	source, library := filepath.Join(dir, "old.c"), filepath.Join(dir, "libonnxruntime.so.1")
+	source := filepath.Join(dir, "old.c")
+	library := filepath.Join(dir, "libonnxruntime.so.1")
 	const text = `
 #include <stdint.h>
 static const void *api(uint32_t version) { return 0; }
@@ -177,7 +179,10 @@ func TestRecipesThatCannotJudgeSayWhy(t *testing.T) {
 	s.set = []string{"models.dir=" + repository}
 	node := s.start()
 	conn := s.dial()
-	want := map[string][]string{"corrupt": {"cut-off@1", "damaged", "copy it again"}, "elsewhere": {"no-such-model", "pcb-pair"}}
+	want := map[string][]string{
+		"corrupt":   {"cut-off@1", "damaged", "copy it again"},
+		"elsewhere": {"no-such-model", "pcb-pair"},
+	}
 	recipes := map[string]*assayv1.Recipe{}
 	s.until("every recipe was tried", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -186,7 +191,11 @@ func TestRecipesThatCannotJudgeSayWhy(t *testing.T) {
 		for _, r := range list.GetRecipes() {
 			recipes[r.GetRef().GetName()] = r
 		}
-		return err == nil && len(recipes) == 3 && !strings.Contains(recipes["corrupt"].GetMessage()+recipes["elsewhere"].GetMessage()+recipes[recipeName].GetMessage(), "being loaded")
+		return err == nil && len(recipes) == 3 &&
+			!strings.Contains(
+				recipes["corrupt"].GetMessage()+recipes["elsewhere"].GetMessage()+recipes[recipeName].GetMessage(),
+				"being loaded",
+			)
 	})
 	status := s.status(conn)
 	warnings := strings.Join(status.GetWarnings(), "\n")

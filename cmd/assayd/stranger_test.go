@@ -23,7 +23,14 @@ import (
 // inSecureCluster makes the node of a site one of a cluster that gossips with a key and asks who calls, also on this
 // machine.
 func (s *site) inSecureCluster(name, keyFile, gossip string, join ...string) {
-	s.set = append(s.set, "node.name="+name, "access.require=always", "cluster.key_file="+keyFile, "listen.cluster="+gossip, "cluster.join="+strings.Join(join, ","))
+	s.set = append(
+		s.set,
+		"node.name="+name,
+		"access.require=always",
+		"cluster.key_file="+keyFile,
+		"listen.cluster="+gossip,
+		"cluster.join="+strings.Join(join, ","),
+	)
 	s.grpc, s.set = "unix:"+filepath.Join(s.data, "control.sock"), append(s.set, "listen.grpc="+s.grpc)
 }
 
@@ -53,8 +60,11 @@ func TestStranger(t *testing.T) {
 		t.Fatal(err)
 	}
 	seed := freeAddr(t)
-	a, b, stranger := newSite(t, "", generous), newSite(t, "", generous), newSite(t, "", generous)
-	db, other := pgtest.Database(t), pgtest.Database(t)
+	a := newSite(t, "", generous)
+	b := newSite(t, "", generous)
+	stranger := newSite(t, "", generous)
+	db := pgtest.Database(t)
+	other := pgtest.Database(t)
 	a.set = append(a.set, "record.url="+db.URL, "record.password_file="+db.PasswordFile)
 	stranger.set = append(stranger.set, "record.url="+other.URL, "record.password_file="+other.PasswordFile)
 	a.inSecureCluster("a", key, seed)
@@ -65,15 +75,23 @@ func TestStranger(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	invitation := a.file("b.invite", proto.Credential{Addresses: invited.GetAddresses(), Key: invited.GetKey(), CA: invited.GetCa()})
-	out, err := exec.CommandContext(t.Context(), built(t), "join", invitation, "--set", "node.data_dir="+b.data, "--set", "listen.cluster=10.0.0.6:7072").CombinedOutput()
+	invitation := a.file(
+		"b.invite",
+		proto.Credential{Addresses: invited.GetAddresses(), Key: invited.GetKey(), CA: invited.GetCa()},
+	)
+	out, err := exec.CommandContext(t.Context(), built(t), "join", invitation, "--set", "node.data_dir="+b.data, "--set", "listen.cluster=10.0.0.6:7072").
+		CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "join: ["+seed+"]") {
 		t.Fatalf("join: %v\n%s", err, out)
 	}
-	if again, err := exec.CommandContext(t.Context(), built(t), "join", invitation, "--set", "node.data_dir="+stranger.data).CombinedOutput(); err == nil {
+	if again, err := exec.CommandContext(t.Context(), built(t), "join", invitation, "--set", "node.data_dir="+stranger.data).
+		CombinedOutput(); err == nil {
 		t.Errorf("an invitation was used twice:\n%s", again)
 	}
-	if got, err := os.ReadFile(filepath.Join(b.data, "cluster.key")); err != nil || !bytes.Contains(got, []byte("q83vASNF")) {
+	if got, err := os.ReadFile(
+		filepath.Join(b.data, "cluster.key"),
+	); err != nil ||
+		!bytes.Contains(got, []byte("q83vASNF")) {
 		t.Fatalf("b has not got the key of the gossip: %v", err)
 	}
 	printed := filepath.Join(t.TempDir(), "assay.yaml")
@@ -91,7 +109,9 @@ func TestStranger(t *testing.T) {
 	// The stranger has the gossip's key, and a CA and a database of its own.
 	stranger.inSecureCluster("stranger", key, freeAddr(t), seed)
 	stranger.start().ready()
-	atA, atB, atStranger := a.dial(), b.dial(), stranger.dial()
+	atA := a.dial()
+	atB := b.dial()
+	atStranger := stranger.dial()
 	for _, s := range []struct {
 		*site
 		conn *grpc.ClientConn
@@ -101,17 +121,21 @@ func TestStranger(t *testing.T) {
 
 	// A key that is made on one node counts on the others, and no longer when it is revoked. The stranger learns of
 	// none.
-	made, err := assayv1.NewAccessServiceClient(atA).CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "anna", Role: "viewer"}})
+	made, err := assayv1.NewAccessServiceClient(atA).
+		CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "anna", Role: "viewer"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	toB := func() codes.Code { return b.listsFor(made.GetKey(), made.GetCa()) }
 	b.until("b knows a key that was made on a", func() bool { return toB() == codes.OK })
-	if _, err := assayv1.NewAccessServiceClient(atA).RevokeKey(t.Context(), &assayv1.RevokeKeyRequest{Name: "anna"}); err != nil {
+	if _, err := assayv1.NewAccessServiceClient(atA).
+		RevokeKey(t.Context(), &assayv1.RevokeKeyRequest{Name: "anna"}); err != nil {
 		t.Fatal(err)
 	}
 	b.until("b refuses a key that was revoked on a", func() bool { return toB() == codes.Unauthenticated })
-	if keys, err := assayv1.NewAccessServiceClient(atStranger).ListKeys(t.Context(), &assayv1.ListKeysRequest{}); err != nil || len(keys.GetKeys()) != 0 {
+	if keys, err := assayv1.NewAccessServiceClient(atStranger).
+		ListKeys(t.Context(), &assayv1.ListKeysRequest{}); err != nil ||
+		len(keys.GetKeys()) != 0 {
 		t.Errorf("the stranger knows %v, %v, want no key", keys.GetKeys(), err)
 	}
 
@@ -120,7 +144,8 @@ func TestStranger(t *testing.T) {
 		*site
 		conn *grpc.ClientConn
 	}{{a, atA}, {stranger, atStranger}} {
-		stream, src := s.connect(), newParts(t, 40)
+		stream := s.connect()
+		src := newParts(t, 40)
 		outcomes := s.settled(s.send(stream, src, 40))
 		s.closeStream(stream)
 		for _, o := range outcomes {

@@ -37,9 +37,24 @@ func TestEveryRecordedAnswerFollowsItsSync(t *testing.T) {
 	trace := filepath.Join(t.TempDir(), "trace")
 	s := newSite(t, "", generous)
 	// -D: the process that we start is assayd and not strace. A WAL page and an answer fit into -s.
-	s.under = []string{strace, "-D", "-f", "-q", "-y", "-s", "70000", "-e", "trace=" + tracedCalls, "-e", "signal=none", "-o", trace}
+	s.under = []string{
+		strace,
+		"-D",
+		"-f",
+		"-q",
+		"-y",
+		"-s",
+		"70000",
+		"-e",
+		"trace=" + tracedCalls,
+		"-e",
+		"signal=none",
+		"-o",
+		trace,
+	}
 	node := s.start().ready()
-	stream, src := s.connect(), newParts(t, frames)
+	stream := s.connect()
+	src := newParts(t, frames)
 	outcomes := s.settled(s.send(stream, src, frames))
 	s.closeStream(stream)
 	node.terminate()
@@ -54,7 +69,12 @@ func TestEveryRecordedAnswerFollowsItsSync(t *testing.T) {
 	var ids []string
 	for _, o := range outcomes {
 		if o.Answer == nil || !o.Recorded || o.Sends != 1 {
-			t.Fatalf("frame %s: recorded=%t after %d sends, want an answer from the record at the first", o.Frame.Key, o.Recorded, o.Sends)
+			t.Fatalf(
+				"frame %s: recorded=%t after %d sends, want an answer from the record at the first",
+				o.Frame.Key,
+				o.Recorded,
+				o.Sends,
+			)
 		}
 		ids = append(ids, string(o.Frame.Key.ID()))
 	}
@@ -64,7 +84,12 @@ func TestEveryRecordedAnswerFollowsItsSync(t *testing.T) {
 	if sum.rows != frames {
 		t.Errorf("%d results, want %d", sum.rows, frames)
 	}
-	t.Logf("%d recorded answers, each after the sync of its own commit (%d syncs of the log in %d calls)", frames, syncs, strings.Count(text, "\n"))
+	t.Logf(
+		"%d recorded answers, each after the sync of its own commit (%d syncs of the log in %d calls)",
+		frames,
+		syncs,
+		strings.Count(text, "\n"),
+	)
 }
 
 // tracedCalls are all by which bytes leave or become durable.
@@ -97,7 +122,8 @@ type call struct {
 // readTrace follows the ids through a trace, counts the syncs of the log, and names every id that left for a socket
 // before its sync, that left never, or that was never written.
 func readTrace(trace string, ids []string) (syncs int, problems []string) {
-	at, left := map[string]passage{}, map[string]bool{}
+	at := map[string]passage{}
+	left := map[string]bool{}
 	for _, id := range ids {
 		at[id] = unwritten
 	}
@@ -110,7 +136,8 @@ func readTrace(trace string, ids []string) (syncs int, problems []string) {
 		slices.Sort(list)
 		return list
 	}
-	pending, tails := map[string]call{}, map[string]string{}
+	pending := map[string]call{}
+	tails := map[string]string{}
 	begin := func(line string, m []string) call {
 		name, file := m[2], m[4]
 		c := call{name: name, log: strings.HasSuffix(file, "/assay.db-wal")}
@@ -171,7 +198,10 @@ func readTrace(trace string, ids []string) (syncs int, problems []string) {
 	}
 	for _, id := range ids {
 		if at[id] != synced || !left[id] {
-			problems = append(problems, fmt.Sprintf("%s: at the end it is %s, and it left for the camera: %t", id, at[id], left[id]))
+			problems = append(
+				problems,
+				fmt.Sprintf("%s: at the end it is %s, and it left for the camera: %t", id, at[id], left[id]),
+			)
 		}
 	}
 	return syncs, problems
@@ -185,7 +215,8 @@ func move(at map[string]passage, ids []string, to passage) {
 
 // bytesOf is the string among a call's arguments, as strace writes it.
 func bytesOf(line string) string {
-	first, last := strings.Index(line, `"`), strings.LastIndex(line, `"`)
+	first := strings.Index(line, `"`)
+	last := strings.LastIndex(line, `"`)
 	if first == last {
 		return ""
 	}
@@ -209,9 +240,12 @@ func TestTheTraceReaderSeesEveryFault(t *testing.T) {
 		{"in order", "", []string{write, sync, answer}},
 		{"interleaved", "", []string{
 			`7 pwrite64(9</d/assay.db-wal>, "` + id + `", 4096, 56 <unfinished ...>`, `8 write(2<pipe:[1]>, "x", 1) = 1`, `7 <... pwrite64 resumed>) = 4096`,
-			`7 fdatasync(9</d/assay.db-wal> <unfinished ...>`, `8 write(11<socket:[42]>, "x", 1) = 1`, `7 <... fdatasync resumed>) = 0`, answer}},
-		{"an id across two writes", "", []string{write, sync,
-			`8 write(11<socket:[42]>, "\22 ` + id[:10] + `", 90) = 90`, `8 write(11<socket:[42]>, "` + id[10:] + `", 90) = 90`}},
+			`7 fdatasync(9</d/assay.db-wal> <unfinished ...>`, `8 write(11<socket:[42]>, "x", 1) = 1`, `7 <... fdatasync resumed>) = 0`, answer,
+		}},
+		{"an id across two writes", "", []string{
+			write, sync,
+			`8 write(11<socket:[42]>, "\22 ` + id[:10] + `", 90) = 90`, `8 write(11<socket:[42]>, "` + id[10:] + `", 90) = 90`,
+		}},
 		{"an id after a quote", "", []string{write, sync, `8 write(11<socket:[42]>, "\"\22 ` + id + `\30\1", 90) = 90`}},
 		{"no sync", "not synced", []string{write, answer}},
 		{"answered before the sync", "not synced", []string{write, answer, sync}},

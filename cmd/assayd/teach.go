@@ -50,11 +50,15 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "teach folder-or-picture...",
 		Short: "Make a model and a recipe for a new product from images of good parts",
-		Long: "Make a model and a recipe for a new product from images of good parts alone: 20 or more, of one view, with the part in the\n" +
-			"same place. It takes seconds, and no node is needed. Whatever is unlike all of them is called, for a person to look at: missing and\n" +
-			"broken parts are found, fine cracks and small pits are not. Pictures that stand out are named: take them out if the part is not\n" +
+		Long: "Make a model and a recipe for a new product from images of good parts alone: " +
+			"20 or more, of one view, with the part in the\n" +
+			"same place. It takes seconds, and no node is needed. Whatever is unlike all of them is called, " +
+			"for a person to look at: missing and\n" +
+			"broken parts are found, fine cracks and small pits are not. " +
+			"Pictures that stand out are named: take them out if the part is not\n" +
 			"good, and teach again.\n\n" +
-			"With --add the model knows the images of its version before too, and takes every new one for good, however unlike the others.",
+			"With --add the model knows the images of its version before too, and takes every new one for good, " +
+			"however unlike the others.",
 		Example: "  assayd teach --name bottle good-bottles/\n" +
 			"  assayd teach --name bottle --add more-good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
@@ -75,14 +79,45 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; the model and the recipe are called so")
 	f.BoolVar(&t.add, "add", false, "add the images to those of the version before")
 	f.BoolVar(&t.recursive, "recursive", false, "take images of sub-folders too")
-	f.StringVar(&t.levels, "levels", "", "sample values of black and white for images of more than 8 bits, such as 0:4095 for a camera of 12 bits")
+	f.StringVar(
+		&t.levels,
+		"levels",
+		"",
+		"sample values of black and white for images of more than 8 bits, such as 0:4095 for a camera of 12 bits",
+	)
 	f.StringVar(&t.models, "models", "my-models", "folder for the model, made when missing")
-	f.StringVar(&t.recipes, "recipes", "my-recipes", "folder for the recipe, made when missing; a recipe that is there stays")
-	f.StringVar(&t.grade, "grade", "", "standard, or fine, which is slower and needs the file of 'make fine' (default: standard; --add keeps the grade)")
+	f.StringVar(
+		&t.recipes,
+		"recipes",
+		"my-recipes",
+		"folder for the recipe, made when missing; a recipe that is there stays",
+	)
+	f.StringVar(
+		&t.grade,
+		"grade",
+		"",
+		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard; --add keeps the grade)",
+	)
 	f.StringVar(&t.defects, "defects", "", "COCO file with boxes around real defects to learn from; needs grade fine")
-	f.IntVar(&t.size, "size", 0, fmt.Sprintf("side of the model's input in px, %d to %d; larger finds smaller defects and is slower (default %d, grade fine %d)",
-		taught.MinSide, taught.MaxSide, taught.Standard.DefaultSide(), taught.Fine.DefaultSide()))
-	f.IntVar(&t.randomBank, "random-bank", 0, "random patches in place of the coreset: the baseline of 'make eval-taught'")
+	f.IntVar(
+		&t.size,
+		"size",
+		0,
+		fmt.Sprintf(
+			"side of the model's input in px, %d to %d; larger finds smaller defects and is slower (default %d, "+
+				"grade fine %d)",
+			taught.MinSide,
+			taught.MaxSide,
+			taught.Standard.DefaultSide(),
+			taught.Fine.DefaultSide(),
+		),
+	)
+	f.IntVar(
+		&t.randomBank,
+		"random-bank",
+		0,
+		"random patches in place of the coreset: the baseline of 'make eval-taught'",
+	)
 	f.Lookup("random-bank").Hidden = true
 	return cmd
 }
@@ -110,15 +145,29 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	if t.add && t.grade == "" && len(lesson.Defects) <= len(t.base.defects) && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
+	if t.add && t.grade == "" && len(lesson.Defects) <= len(t.base.defects) &&
+		!slices.ContainsFunc(
+			lesson.Pictures,
+			func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before },
+		) {
 		good.explain(out, lesson)
-		return fmt.Errorf("%s knows all that these images show, and no version was made: add others", filepath.Dir(before))
+		return fmt.Errorf(
+			"%s knows all that these images show, and no version was made: add others",
+			filepath.Dir(before),
+		)
 	}
 	version := newest + 1
 	if err := t.write(ctx, cfg, version, lesson); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s is the model, after %.1f s. It sees images at %d x %d px.\n", filepath.Join(t.home(), strconv.Itoa(version)), time.Since(start).Seconds(), lesson.Size.Width, lesson.Size.Height)
+	fmt.Fprintf(
+		out,
+		"%s is the model, after %.1f s. It sees images at %d x %d px.\n",
+		filepath.Join(t.home(), strconv.Itoa(version)),
+		time.Since(start).Seconds(),
+		lesson.Size.Width,
+		lesson.Size.Height,
+	)
 	if err := t.recipe(out, lesson); err != nil {
 		return err
 	}
@@ -143,17 +192,31 @@ func warnOfLesson(out io.Writer, l *teach.Model) {
 		}
 	}
 	if passing > 0 {
-		fmt.Fprintf(out, "\nWarning: %d of the images that were left out score below 0.5, so frames like them will PASS.\n"+
-			"If they show no good part, check that the recipe's image limits refuse them: "+
-			"min_mean, max_mean, min_contrast.\n", passing)
+		fmt.Fprintf(
+			out,
+			"\nWarning: %d of the images that were left out score below 0.5, so frames like them will PASS.\n"+
+				"If they show no good part, check that the recipe's image limits refuse them: "+
+				"min_mean, max_mean, min_contrast.\n",
+			passing,
+		)
 	}
 	if 2*l.NearDuplicates > learned {
-		fmt.Fprintf(out, "\nThese images seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
-			"Take one image each of %d different parts, as the line delivers them, and teach again.\n",
-			l.NearDuplicates, learned, fewPictures)
+		fmt.Fprintf(
+			out,
+			"\nThese images seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
+				"Take one image each of %d different parts, as the line delivers them, and teach again.\n",
+			l.NearDuplicates,
+			learned,
+			fewPictures,
+		)
 	}
 	if learned < fewPictures {
-		fmt.Fprintf(out, "\nWarning: with %d good images, fewer than %d, many good parts may be called: add more with --add.\n", learned, fewPictures)
+		fmt.Fprintf(
+			out,
+			"\nWarning: with %d good images, fewer than %d, many good parts may be called: add more with --add.\n",
+			learned,
+			fewPictures,
+		)
 	}
 }
 
@@ -167,11 +230,16 @@ func (t teachFlags) warnOfMisses(out io.Writer, l *teach.Model) {
 	}
 	if missed != "" {
 		fmt.Fprintf(out, "\nWarning: these known defects score below 0.5 and will PASS:\n%s"+
-			"Check that no good image shows such a defect. Otherwise lower review_at, or teach again with a larger --size.\n", missed)
+			"Check that no good image shows such a defect. Otherwise lower review_at, "+
+			"or teach again with a larger --size.\n", missed)
 	}
 	if t.add {
-		fmt.Fprintln(out, "\nDefects that resemble an added image now score lower. Try known bad parts before you activate this version:\n"+
-			"only 'assayd learn' compares versions on confirmed defects.")
+		fmt.Fprintln(
+			out,
+			"\nDefects that resemble an added image now score lower. "+
+				"Try known bad parts before you activate this version:\n"+
+				"only 'assayd learn' compares versions on confirmed defects.",
+		)
 	}
 }
 
@@ -184,10 +252,19 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	case t.name == "":
 		return 0, "", fmt.Errorf("%w: the product has no name: give one, such as --name bottle", errUsage)
 	case !models.ValidName(t.name):
-		return 0, "", fmt.Errorf("%w: --name %q: use a-z, 0-9, _ and -, and begin with a letter or digit", errUsage, t.name)
+		return 0, "", fmt.Errorf(
+			"%w: --name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			errUsage,
+			t.name,
+		)
 	}
 	if _, err := fs.Stat(models.Shipped().FS, t.name); err == nil {
-		return 0, "", fmt.Errorf("%w: --name %q: a model of this name comes with every node, and this one would take its place: choose another name", errUsage, t.name)
+		return 0, "", fmt.Errorf(
+			"%w: --name %q: a model of this name comes with every node, and this one would take its place: "+
+				"choose another name",
+			errUsage,
+			t.name,
+		)
 	}
 	entries, err := os.ReadDir(t.home())
 	if err != nil && !os.IsNotExist(err) {
@@ -206,7 +283,11 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	}
 	good = filepath.Join(t.home(), strconv.Itoa(newest), goodFolder)
 	if _, err := os.Stat(good); err != nil {
-		return 0, "", fmt.Errorf("%w: %s was not made by teach, for it keeps no good images: choose another --name", errUsage, filepath.Dir(good))
+		return 0, "", fmt.Errorf(
+			"%w: %s was not made by teach, for it keeps no good images: choose another --name",
+			errUsage,
+			filepath.Dir(good),
+		)
 	}
 	if !t.add {
 		good = ""
@@ -237,7 +318,11 @@ func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 	if err != nil {
 		return fmt.Errorf("write the recipe: %w", err)
 	}
-	fmt.Fprintf(out, "%s is the recipe. What is unlike the good images gets REVIEW, and nothing FAIL until you set reject_at.\n", file)
+	fmt.Fprintf(
+		out,
+		"%s is the recipe. What is unlike the good images gets REVIEW, and nothing FAIL until you set reject_at.\n",
+		file,
+	)
 	return nil
 }
 
@@ -246,11 +331,27 @@ func (t teachFlags) next(out io.Writer, version int) {
 	self := os.Args[0]
 	assay := filepath.Join(filepath.Dir(self), "assay")
 	if version == 1 {
-		fmt.Fprintf(out, "\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\nand, when it says that the recipe is in force, show it new parts from another terminal:\n  %s stream --recipe %s new-pictures/\n",
-			self, shellWord(t.models), shellWord(t.recipes), assay, t.name)
+		fmt.Fprintf(
+			out,
+			"\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n"+
+				"and, when it says that the recipe is in force, show it new parts from another terminal:\n"+
+				"  %s stream --recipe %s new-pictures/\n",
+			self,
+			shellWord(t.models),
+			shellWord(t.recipes),
+			assay,
+			t.name,
+		)
 	}
-	fmt.Fprintf(out, "\nA node that runs already takes the model with:\n  %s models push %s\n  %s models activate %s@%d\n",
-		assay, shellWord(filepath.Join(t.home(), strconv.Itoa(version))), assay, t.name, version)
+	fmt.Fprintf(
+		out,
+		"\nA node that runs already takes the model with:\n  %s models push %s\n  %s models activate %s@%d\n",
+		assay,
+		shellWord(filepath.Join(t.home(), strconv.Itoa(version))),
+		assay,
+		t.name,
+		version,
+	)
 }
 
 // again is the command that adds images.
@@ -267,7 +368,13 @@ func (t teachFlags) again() string {
 
 // shellWord writes a path so that a shell reads it as one word.
 func shellWord(path string) string {
-	if path != "" && !strings.ContainsFunc(path, func(r rune) bool { return strings.ContainsRune(" \t\n'\"\\$`&|;<>()*?[]{}!#~", r) }) {
+	if path != "" &&
+		!strings.ContainsFunc(
+			path,
+			func(r rune) bool {
+				return strings.ContainsRune(" \t\n'\"\\$`&|;<>()*?[]{}!#~", r)
+			},
+		) {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"

@@ -47,9 +47,12 @@ func runCommand(t *testing.T, args ...string) (string, error) {
 // The second lesson knows the images of the first, and leaves alone what the user made of the recipe.
 func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	home := t.TempDir()
-	models, recipes := filepath.Join(home, "models"), filepath.Join(home, "recipes")
+	models := filepath.Join(home, "models")
+	recipes := filepath.Join(home, "recipes")
 	teach := func(args ...string) string {
-		out, err := runCommand(t, append([]string{"teach", "--name", "cover", "--models", models, "--recipes", recipes}, args...)...)
+		out, err := runCommand(
+			t,
+			append([]string{"teach", "--name", "cover", "--models", models, "--recipes", recipes}, args...)...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +69,19 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	teach("--add", covers(t, 3, 1))
-	if _, err := runCommand(t, "teach", "--name", "cover", "--models", models, "--recipes", recipes, "--add", covers(t, 3, 1)); err == nil || !strings.Contains(err.Error(), "add others") {
+	if _, err := runCommand(
+		t,
+		"teach",
+		"--name",
+		"cover",
+		"--models",
+		models,
+		"--recipes",
+		recipes,
+		"--add",
+		covers(t, 3, 1),
+	); err == nil ||
+		!strings.Contains(err.Error(), "add others") {
 		t.Errorf("the same image again: %v, want to be asked for others", err)
 	}
 	if _, err := os.Stat(filepath.Join(models, "cover", "3")); err == nil {
@@ -97,7 +112,18 @@ func TestTeachLeavesAnOddPictureOut(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(good, "stripes.png"), data.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := runCommand(t, "teach", "--name", "cover", "--models", t.TempDir(), "--recipes", t.TempDir(), "--size=256", good)
+	out, err := runCommand(
+		t,
+		"teach",
+		"--name",
+		"cover",
+		"--models",
+		t.TempDir(),
+		"--recipes",
+		t.TempDir(),
+		"--size=256",
+		good,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +150,18 @@ func TestTeachRefuses(t *testing.T) {
 			t.Errorf("%s: %v, want a usage error that says %q", name, err, c.want)
 		}
 	}
-	if _, err := runCommand(t, "teach", "--name", "x", "--models", t.TempDir(), "--recipes", t.TempDir(), good); err == nil || !strings.Contains(err.Error(), "at least 3") {
+	if _, err := runCommand(
+		t,
+		"teach",
+		"--name",
+		"x",
+		"--models",
+		t.TempDir(),
+		"--recipes",
+		t.TempDir(),
+		good,
+	); err == nil ||
+		!strings.Contains(err.Error(), "at least 3") {
 		t.Errorf("one image: %v, want to be told how many are needed", err)
 	}
 }

@@ -30,7 +30,8 @@ func readBase(good string) (b baseVersion, _ error) {
 	if err != nil {
 		return b, err
 	}
-	t, files := m.Training, map[string][]byte{}
+	t := m.Training
+	files := map[string][]byte{}
 	for i, im := range t.Images {
 		path := filepath.Join(dir, im.File) // the command names images by their paths
 		if t.Images[i].File = path; len(im.Defects) > 0 {
@@ -40,14 +41,19 @@ func readBase(good string) (b baseVersion, _ error) {
 		}
 	}
 	_, b.defects, b.origins = teach.Kept(t.Images, files)
-	b.training = models.Training{Ignore: t.Ignore, FrameSize: t.FrameSize, Considered: t.Considered}
+	b.training = models.Training{
+		Ignore:     t.Ignore,
+		FrameSize:  t.FrameSize,
+		Considered: t.Considered,
+	}
 	return b, nil
 }
 
 // extend adds the version's defects and regions to a request, and marks the images that were added to it.
 func (b baseVersion) extend(req teach.Request) teach.Request {
 	req.Defects = append(req.Defects, b.defects...)
-	req.Ignore, req.Frame = models.Boxes(b.training.Ignore), b.training.Frame()
+	req.Ignore = models.Boxes(b.training.Ignore)
+	req.Frame = b.training.Frame()
 	good := req.Good
 	req.Good = func(yield func(teach.GoodImage, error) bool) {
 		for im, err := range good {

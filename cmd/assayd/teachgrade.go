@@ -18,7 +18,11 @@ import (
 
 // request returns all of a training request but its good images. previous is the folder of the version that --add
 // builds on.
-func (t teachFlags) request(ctx context.Context, out io.Writer, modelsDir, previous string) (req teach.Request, err error) {
+func (t teachFlags) request(
+	ctx context.Context,
+	out io.Writer,
+	modelsDir, previous string,
+) (req teach.Request, err error) {
 	if t.add && t.size != 0 {
 		return req, fmt.Errorf("%w: --size with --add: a version keeps its images only at its own size: "+
 			"teach again from the original images", errUsage)
@@ -63,7 +67,12 @@ func (t teachFlags) readDefects(ctx context.Context, out io.Writer) (defects []t
 		return nil, fmt.Errorf("--defects: %w", err)
 	}
 	if len(set.Images) > mostPictures {
-		return nil, fmt.Errorf("%w: --defects lists %d images: give at most %d", errUsage, len(set.Images), mostPictures)
+		return nil, fmt.Errorf(
+			"%w: --defects lists %d images: give at most %d",
+			errUsage,
+			len(set.Images),
+			mostPictures,
+		)
 	}
 	for _, note := range set.Notes {
 		fmt.Fprintf(out, "Warning: %s: %s\n", t.defects, note)

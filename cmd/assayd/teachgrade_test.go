@@ -13,24 +13,46 @@ import (
 )
 
 func TestTeachGrades(t *testing.T) {
-	home, modelsDir := t.TempDir(), t.TempDir()
+	home := t.TempDir()
+	modelsDir := t.TempDir()
 	coco := filepath.Join(shots(t, 1, parts.MissingPlate, parts.Side), "defects.json")
 	err := errors.Join(
 		os.WriteFile(filepath.Join(modelsDir, teach.BackboneFile), taughttest.Backbone(t), 0o600),
-		os.WriteFile(coco, []byte(`{"images": [{"id": 1, "file_name": "shot-0.png"}], "categories": [{"id": 1, "name": "x"}],
-			"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [100, 100, 90, 90]}]}`), 0o600))
+		os.WriteFile(
+			coco,
+			[]byte(`{"images": [{"id": 1, "file_name": "shot-0.png"}], "categories": [{"id": 1, "name": "x"}],
+			"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [100, 100, 90, 90]}]}`),
+			0o600,
+		),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	step := func(version, want string, args ...string) string {
 		t.Helper()
 		out := teachIn(t, home, args...)
-		if manifest, _ := os.ReadFile(filepath.Join(home, "cover", version, "model.yaml")); !strings.Contains(string(manifest), want) {
+		if manifest, _ := os.ReadFile(
+			filepath.Join(home, "cover", version, "model.yaml"),
+		); !strings.Contains(
+			string(manifest),
+			want,
+		) {
 			t.Errorf("version %s does not say %q:\n%s", version, want, manifest)
 		}
 		return out
 	}
-	if out := step("1", `3 good images"`, "--grade", "fine", "--size", "128", covers(t, 0, 3)); !strings.Contains(out, teach.FineHint) {
+	if out := step(
+		"1",
+		`3 good images"`,
+		"--grade",
+		"fine",
+		"--size",
+		"128",
+		covers(t, 0, 3),
+	); !strings.Contains(
+		out,
+		teach.FineHint,
+	) {
 		t.Errorf("without the backbone, teach says %q", out)
 	}
 	for _, flag := range []string{"--defects=" + coco, "--size=320", "--grade=finest"} {
@@ -56,7 +78,10 @@ func TestTeachRemembersWhichImagesWereAdded(t *testing.T) {
 
 func TestTeachNamesKnownDefectsThatPass(t *testing.T) {
 	var out strings.Builder
-	teachFlags{}.warnOfMisses(&out, &teach.Model{Defects: []teach.LearnedDefect{{Name: "faint", Score: 0.49}, {Name: "deep", Score: 0.5}}})
+	teachFlags{}.warnOfMisses(
+		&out,
+		&teach.Model{Defects: []teach.LearnedDefect{{Name: "faint", Score: 0.49}, {Name: "deep", Score: 0.5}}},
+	)
 	if !strings.Contains(out.String(), "faint") || strings.Contains(out.String(), "deep") {
 		t.Errorf("got %q, want only the faint defect", out.String())
 	}

@@ -36,7 +36,11 @@ func (t teachFlags) open(before string, paths []string) (goodPictures, error) {
 		paths = append([]string{before}, paths...)
 	}
 	for _, path := range paths {
-		cfg := camera.FolderConfig{NoSerial: true, Recursive: t.recursive, Levels: levels}
+		cfg := camera.FolderConfig{
+			NoSerial:  true,
+			Recursive: t.recursive,
+			Levels:    levels,
+		}
 		if info, err := os.Stat(path); err == nil && !info.IsDir() {
 			cfg.Files = []string{path}
 		} else {
@@ -56,7 +60,12 @@ func (t teachFlags) open(before string, paths []string) (goodPictures, error) {
 		}
 	}
 	if g.count > mostPictures {
-		return g, fmt.Errorf("%w: %d images: give at most %d: some hundred that differ teach as much", errUsage, g.count, mostPictures)
+		return g, fmt.Errorf(
+			"%w: %d images: give at most %d: some hundred that differ teach as much",
+			errUsage,
+			g.count,
+			mostPictures,
+		)
 	}
 	return g, nil
 }
@@ -79,7 +88,11 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error]
 				if errors.As(err, &bad) {
 					err = bad.Err // the image is named beside it
 				}
-				p := teach.GoodImage{Name: filepath.Join(cfg.Dir, shot.Name), Image: shot.Frame.Image, Before: g.before && i == 0}
+				p := teach.GoodImage{
+					Name:   filepath.Join(cfg.Dir, shot.Name),
+					Image:  shot.Frame.Image,
+					Before: g.before && i == 0,
+				}
 				if !yield(p, err) || ctx.Err() != nil {
 					return
 				}
@@ -92,8 +105,15 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error]
 // explain names what nothing was learned from, and images of more than one size.
 func (g goodPictures) explain(out io.Writer, l *teach.Model) {
 	if n := len(l.Frames); n > 1 {
-		fmt.Fprintf(out, "\nThe images have %d sizes, such as %s and %s: each is stretched to what the model sees, and frames of every size are judged.\n"+
-			"Pictures of one camera, uncut, teach better.\n", n, l.Frames[0], l.Frames[1])
+		fmt.Fprintf(
+			out,
+			"\nThe images have %d sizes, such as %s and %s: each is stretched to what the model sees, "+
+				"and frames of every size are judged.\n"+
+				"Pictures of one camera, uncut, teach better.\n",
+			n,
+			l.Frames[0],
+			l.Frames[1],
+		)
 	}
 	if len(g.leftOut)+len(l.Skipped) == 0 {
 		return

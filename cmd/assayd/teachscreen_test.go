@@ -20,7 +20,8 @@ func shots(t *testing.T, n int, d parts.Defect, rows int) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, noise := t.TempDir(), rand.New(rand.NewPCG(1, 2))
+	dir := t.TempDir()
+	noise := rand.New(rand.NewPCG(1, 2))
 	for i := range n {
 		shot := image.NewNRGBA(cover.Rect)
 		for k := range shot.Pix {
@@ -37,7 +38,9 @@ func shots(t *testing.T, n int, d parts.Defect, rows int) string {
 
 func teachIn(t *testing.T, home string, args ...string) string {
 	t.Helper()
-	out, err := runCommand(t, append([]string{"teach", "--name", "cover", "--models", home, "--recipes", home}, args...)...)
+	out, err := runCommand(
+		t,
+		append([]string{"teach", "--name", "cover", "--models", home, "--recipes", home}, args...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +48,8 @@ func teachIn(t *testing.T, home string, args ...string) string {
 }
 
 func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
-	home, empty := t.TempDir(), shots(t, 3, parts.Good, 40)
+	home := t.TempDir()
+	empty := shots(t, 3, parts.Good, 40)
 	out := teachIn(t, home, "--size=256", covers(t, 0, 10), empty, shots(t, 2, parts.MissingBolt, parts.Side))
 	_, named, _ := strings.Cut(out, "were left out:")
 	named, _, _ = strings.Cut(named, "If the parts are good")
@@ -72,7 +76,10 @@ func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
 
 func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 	var out strings.Builder
-	warnOfLesson(&out, &teach.Model{Pictures: []teach.ScoredImage{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}})
+	warnOfLesson(
+		&out,
+		&teach.Model{Pictures: []teach.ScoredImage{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}},
+	)
 	if !strings.Contains(out.String(), "1 of the images that were left out score below 0.5") {
 		t.Errorf("got %q, want a warning", out.String())
 	}

@@ -62,11 +62,16 @@ func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error 
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
-	called := slices.DeleteFunc(slices.Clone(l.Pictures), func(p teach.ScoredImage) bool { return p.Score < 0.5 && !p.Odd && !p.Suspect })
+	called := slices.DeleteFunc(
+		slices.Clone(l.Pictures),
+		func(p teach.ScoredImage) bool { return p.Score < 0.5 && !p.Odd && !p.Suspect },
+	)
 	if len(called) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(called, func(a, b teach.ScoredImage) int { return cmp.Compare(b.Score, a.Score) })
+	slices.SortStableFunc(called, func(a, b teach.ScoredImage) int {
+		return cmp.Compare(b.Score, a.Score)
+	})
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images beside a model
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
@@ -79,21 +84,34 @@ func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error 
 		}
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)
 		if p.Odd {
-			odd, names = append(odd, line), append(names, shellWord(p.Name))
+			odd = append(odd, line)
+			names = append(names, shellWord(p.Name))
 		} else {
 			usual = append(usual, line)
 		}
 	}
 	if len(odd) > 0 {
-		fmt.Fprintf(out, "\nThese are unlike the rest (an empty fixture, a bad part, another product?) and were left out:\n%sIf the parts are good after all, add them:\n  %s %s\n",
-			strings.Join(odd, ""), t.again(), strings.Join(names, " "))
+		fmt.Fprintf(
+			out,
+			"\nThese are unlike the rest (an empty fixture, a bad part, another product?) and were left out:\n"+
+				"%sIf the parts are good after all, add them:\n  %s %s\n",
+			strings.Join(odd, ""),
+			t.again(),
+			strings.Join(names, " "),
+		)
 	}
 	if len(usual) > 0 {
 		undo := ""
 		if t.add { // the next version would learn from this one's images
 			undo = fmt.Sprintf(", delete %s", shellWord(filepath.Join(t.home(), strconv.Itoa(version))))
 		}
-		fmt.Fprintf(out, "\nThese differ most from the others. If a part is not good, take its image out%s and teach again, or parts like it will pass:\n%s", undo, strings.Join(usual, ""))
+		fmt.Fprintf(
+			out,
+			"\nThese differ most from the others. If a part is not good, take its image out%s and teach again, "+
+				"or parts like it will pass:\n%s",
+			undo,
+			strings.Join(usual, ""),
+		)
 	}
 	fmt.Fprintf(out, "%s shows where they differ.\n", dir)
 	return nil

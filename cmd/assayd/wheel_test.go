@@ -46,7 +46,8 @@ func tinySite(t *testing.T, data, recipe string) *site {
 		t.Fatal(err)
 	}
 	writeText(t, filepath.Join(s.recipes, recipe+".yaml"), "name: "+recipe+
-		"\nmodel: tiny\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: all}\nclasses:\n  \"*\": {review_at: 0.5, reject_at: 0.9}\n")
+		"\nmodel: tiny\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: all}\nclasses:\n"+
+		"  \"*\": {review_at: 0.5, reject_at: 0.9}\n")
 	return s
 }
 
@@ -63,12 +64,16 @@ func TestWheelLosesNoFrameWhenTheNodeIsKilled(t *testing.T) {
 			node := s.start().ready()
 			client := exec.CommandContext(t.Context(), wheelPython(name), "-u", "testdata/send_frames.py", s.grpc)
 			var out, log strings.Builder
-			client.Stdout, client.Stderr = &out, &log
+			client.Stdout = &out
+			client.Stderr = &log
 			if err := client.Start(); err != nil {
 				t.Fatal(err)
 			}
 			for range 2 {
-				s.until("this process has 200 frames", func() bool { time.Sleep(200 * time.Millisecond); return s.received() > 200 })
+				s.until("this process has 200 frames", func() bool {
+					time.Sleep(200 * time.Millisecond)
+					return s.received() > 200
+				})
 				node.kill()
 				node = s.start().ready()
 			}
@@ -113,8 +118,16 @@ func TestWheelExamplesRun(t *testing.T) {
 clip = cv2.VideoWriter(sys.argv[1], cv2.VideoWriter_fourcc(*"MJPG"), 5, (64, 64))
 for i in range(5): clip.write(numpy.full((64, 64, 3), 10 * i, "uint8"))
 clip.release()`, clip)
-	local := strings.NewReplacer("127.0.0.1:7070", s.grpc, "VideoCapture(0)", "VideoCapture('"+clip+"')", "StartGrabbing()", "StartGrabbingMax(5)",
-		"CreateFirstDevice()", "CreateTl('BaslerCamEmu').CreateFirstDevice()") // no discovery on the network
+	local := strings.NewReplacer(
+		"127.0.0.1:7070",
+		s.grpc,
+		"VideoCapture(0)",
+		"VideoCapture('"+clip+"')",
+		"StartGrabbing()",
+		"StartGrabbingMax(5)",
+		"CreateFirstDevice()",
+		"CreateTl('BaslerCamEmu').CreateFirstDevice()",
+	) // no discovery on the network
 	readme := string(must(os.ReadFile("../../clients/python/README.md")))
 	for _, example := range regexp.MustCompile("(?s)```python\n(.*?)```").FindAllStringSubmatch(readme, -1) {
 		succeed(t, wheelPython("newest"), "-c", local.Replace(example[1]))

@@ -10,13 +10,23 @@ import (
 
 func program() *cobra.Command {
 	run := func(*cobra.Command, []string) error { return nil }
-	root := &cobra.Command{Use: "line", RunE: run, Args: Mistyped, SilenceErrors: true, SilenceUsage: true}
-	parts := &cobra.Command{Use: "parts [SERIAL]", RunE: run, Args: func(cmd *cobra.Command, args []string) error {
-		if len(args) > 1 {
-			return Mistyped(cmd, args)
-		}
-		return nil
-	}}
+	root := &cobra.Command{
+		Use:           "line",
+		RunE:          run,
+		Args:          Mistyped,
+		SilenceErrors: true,
+		SilenceUsage:  true,
+	}
+	parts := &cobra.Command{
+		Use:  "parts [SERIAL]",
+		RunE: run,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return Mistyped(cmd, args)
+			}
+			return nil
+		},
+	}
 	count := &cobra.Command{Use: "count", RunE: run}
 	count.Flags().String("from", "", "")
 	parts.AddCommand(count)

@@ -29,10 +29,18 @@ func (e Envelope) Topic() string {
 }
 
 func envelope(name, source, id string, body any) Envelope {
-	return Envelope{MessageName: name, Version: version, UniqueID: guid("message/" + id), Source: source, MessageBody: body}
+	return Envelope{
+		MessageName: name,
+		Version:     version,
+		UniqueID:    guid("message/" + id),
+		Source:      source,
+		MessageBody: body,
+	}
 }
 
-func guid(name string) string { return uuid.NewSHA1(uuid.NameSpaceURL, []byte("assay:"+name)).String() }
+func guid(name string) string {
+	return uuid.NewSHA1(uuid.NameSpaceURL, []byte("assay:"+name)).String()
+}
 
 type fault struct {
 	Cause, Severity, FaultCode string
@@ -45,9 +53,21 @@ type fault struct {
 // an alarm does not stop the station.
 func Fault(source string, a inspection.Alarm) Envelope {
 	if !a.Active() {
-		return envelope("CFX.ResourcePerformance.FaultCleared", source, a.EventID(), map[string]string{"FaultOccurrenceId": a.ID})
+		return envelope(
+			"CFX.ResourcePerformance.FaultCleared",
+			source,
+			a.EventID(),
+			map[string]string{"FaultOccurrenceId": a.ID},
+		)
 	}
-	f := fault{Cause: "SoftwareFailure", Severity: "Warning", FaultCode: string(a.Kind), ID: a.ID, Description: a.Message, OccurredAt: a.RaisedAt.UTC()}
+	f := fault{
+		Cause:       "SoftwareFailure",
+		Severity:    "Warning",
+		FaultCode:   string(a.Kind),
+		ID:          a.ID,
+		Description: a.Message,
+		OccurredAt:  a.RaisedAt.UTC(),
+	}
 	if a.Kind == inspection.AlarmConsecutiveDefects || a.Kind == inspection.AlarmRepeatedLocation {
 		f.Cause = "QualityCheck"
 	}

@@ -76,7 +76,11 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 	}
 	addStep := func(name, result, why string) {
 		u.Inspections = append(u.Inspections, step{
-			UniqueIdentifier: string(p.ID) + "/" + name, InspectionName: name, Result: result, Verification: notVerified, Error: why,
+			UniqueIdentifier: string(p.ID) + "/" + name,
+			InspectionName:   name,
+			Result:           result,
+			Verification:     notVerified,
+			Error:            why,
 		})
 	}
 	for _, view := range p.Missing() {
@@ -94,10 +98,14 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 		addStep("interlock", u.OverallResult, may.Why)
 	}
 	body := unitsInspected{
-		TransactionID: guid("part/" + string(p.ID)), InspectionMethod: "AOI",
-		RecipeName: p.Recipe, RecipeRevision: strconv.Itoa(p.RecipeRevision), InspectedUnits: []unit{u},
+		TransactionID:    guid("part/" + string(p.ID)),
+		InspectionMethod: "AOI",
+		RecipeName:       p.Recipe,
+		RecipeRevision:   strconv.Itoa(p.RecipeRevision),
+		InspectedUnits:   []unit{u},
 	}
-	body.SamplingInformation.SamplingMethod, body.Inspector.ActorType = "NoSampling", "Robot"
+	body.SamplingInformation.SamplingMethod = "NoSampling"
+	body.Inspector.ActorType = "Robot"
 	// With the result: a database that went back in time may give a revision out again.
 	id := fmt.Sprintf("%s.%d.%s", p.ID, p.Revision, u.OverallResult)
 	return envelope("CFX.Production.TestAndInspection.UnitsInspected", source, id, body)
@@ -126,9 +134,13 @@ func verification(e inspection.Effect) string {
 
 func frameStep(r inspection.Result) step {
 	s := step{
-		UniqueIdentifier: string(r.ID), InspectionName: cmp.Or(r.Frame.View, "image"),
-		InspectionStartTime: r.Received.UTC(), InspectionEndTime: r.Recorded.UTC(),
-		Result: testResult(r.Effective.Verdict), Verification: verification(r.Effective), Comments: r.Effective.Verdict.String(),
+		UniqueIdentifier:    string(r.ID),
+		InspectionName:      cmp.Or(r.Frame.View, "image"),
+		InspectionStartTime: r.Received.UTC(),
+		InspectionEndTime:   r.Recorded.UTC(),
+		Result:              testResult(r.Effective.Verdict),
+		Verification:        verification(r.Effective),
+		Comments:            r.Effective.Verdict.String(),
 	}
 	if s.Result == errored {
 		s.Error = string(r.Effective.Reason)
@@ -137,8 +149,11 @@ func frameStep(r inspection.Result) step {
 		switch {
 		case d.Decision == inspection.Escape:
 			s.DefectsFound = append(s.DefectsFound, defect{
-				UniqueIdentifier: string(r.ID) + "/" + d.By.ID, DefectCode: cmp.Or(d.By.Code, d.By.Class, "escape"), DefectCategory: d.By.Class,
-				Description: "found by an operator", Verification: confirmed,
+				UniqueIdentifier: string(r.ID) + "/" + d.By.ID,
+				DefectCode:       cmp.Or(d.By.Code, d.By.Class, "escape"),
+				DefectCategory:   d.By.Class,
+				Description:      "found by an operator",
+				Verification:     confirmed,
 			})
 		case d.Called, d.Decision == inspection.RealDefect:
 			s.DefectsFound = append(s.DefectsFound, modelDefect(r.ID, d))
@@ -149,18 +164,32 @@ func frameStep(r inspection.Result) step {
 
 func modelDefect(id inspection.ResultID, d truth.Defect) defect {
 	found := defect{
-		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, d.Judgement, d.ID), DefectCode: cmp.Or(d.Code, d.Class), DefectCategory: d.Class,
-		Description:  fmt.Sprintf("score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)", d.Score, d.Box.X1, d.Box.Y1, d.Box.X2, d.Box.Y2),
+		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, d.Judgement, d.ID),
+		DefectCode:       cmp.Or(d.Code, d.Class),
+		DefectCategory:   d.Class,
+		Description: fmt.Sprintf(
+			"score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)",
+			d.Score,
+			d.Box.X1,
+			d.Box.Y1,
+			d.Box.X2,
+			d.Box.Y2,
+		),
 		Verification: notVerified,
 	}
 	if d.Region != "" {
 		found.Description += ", region " + d.Region
 	}
 	if b := d.BoxMM; b != nil {
-		found.RegionOfInterest = &region{b.X1, b.Y1, []struct{ X, Y float64 }{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}}}
+		found.RegionOfInterest = &region{
+			b.X1,
+			b.Y1,
+			[]struct{ X, Y float64 }{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}},
+		}
 	}
 	if d.Decision != "" {
-		found.Verification, found.VerificationDetail = confirmed, d.By.Code
+		found.Verification = confirmed
+		found.VerificationDetail = d.By.Code
 	}
 	if d.Decision == inspection.FalseCall {
 		found.Verification = rejected

@@ -28,7 +28,8 @@ func TestOnlyAPartThatMayPassIsPassed(t *testing.T) {
 			c.change(&p)
 		}
 		u := UnitsInspected("", p, []inspection.Result{{Effective: inspection.Effect{Verdict: c.frame}}}).MessageBody.(unitsInspected).InspectedUnits[0]
-		if u.OverallResult != c.want || u.Inspections[len(u.Inspections)-1].Result != c.want || u.Verification != "NotVerifiedYet" {
+		if u.OverallResult != c.want || u.Inspections[len(u.Inspections)-1].Result != c.want ||
+			u.Verification != "NotVerifiedYet" {
 			t.Errorf("%s: got %+v, want %s", name, u, c.want)
 		}
 	}
@@ -40,13 +41,24 @@ func TestDefectsCarryTheirDispositions(t *testing.T) {
 	for _, d := range frameStep(inspection.Result{
 		Judgements: []inspection.Judgement{{Defects: called}, {Role: inspection.RoleShadow, Defects: called}},
 		Dispositions: []inspection.Disposition{
-			{ID: "a", Kind: inspection.FalseCall, DefectID: 1}, {ID: "b", Kind: inspection.RealDefect, DefectID: 2},
-			{ID: "c", Kind: inspection.FalseCall, DefectID: 3}, {ID: "d", Kind: inspection.Withdrawn, Of: "c"}, {ID: "e", Kind: inspection.Escape},
+			{ID: "a", Kind: inspection.FalseCall, DefectID: 1},
+			{ID: "b", Kind: inspection.RealDefect, DefectID: 2},
+			{ID: "c", Kind: inspection.FalseCall, DefectID: 3},
+			{ID: "d", Kind: inspection.Withdrawn, Of: "c"},
+			{ID: "e", Kind: inspection.Escape},
 		},
 	}).DefectsFound {
 		got = append(got, d.Verification)
 	}
-	if want := []string{"DefectRejected", "DefectConfirmed", "NotVerifiedYet", "DefectConfirmed"}; !slices.Equal(got, want) {
+	if want := []string{
+		"DefectRejected",
+		"DefectConfirmed",
+		"NotVerifiedYet",
+		"DefectConfirmed",
+	}; !slices.Equal(
+		got,
+		want,
+	) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -74,7 +86,8 @@ func TestARepairIsSentWithTheRunThatItFollowed(t *testing.T) {
 	}
 	body := messages[0].MessageBody.(unitsRepaired)
 	unit := body.RepairedUnits[0]
-	if body.RepairOperator.OperatorIdentifier != "Li" || unit.UnitIdentifier != "SN1" || unit.Repairs[0].RepairName != "RESOLDER" {
+	if body.RepairOperator.OperatorIdentifier != "Li" || unit.UnitIdentifier != "SN1" ||
+		unit.Repairs[0].RepairName != "RESOLDER" {
 		t.Errorf("got %+v, want Li's RESOLDER of SN1", body)
 	}
 }

@@ -23,7 +23,9 @@ import (
 )
 
 // ErrNotInstalled says that the program was not found.
-var ErrNotInstalled = errors.New("mosquitto is not installed: run scripts/setup.sh mqtt, or name the program in ASSAY_MOSQUITTO")
+var ErrNotInstalled = errors.New(
+	"mosquitto is not installed: run scripts/setup.sh mqtt, or name the program in ASSAY_MOSQUITTO",
+)
 
 // Broker is a mosquitto process with persistence. It is not safe for concurrent use.
 type Broker struct {
@@ -56,7 +58,11 @@ func Start(ctx context.Context, dir string, conf ...string) (*Broker, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "mosquitto.conf"), []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(
+		filepath.Join(dir, "mosquitto.conf"),
+		[]byte(strings.Join(lines, "\n")+"\n"),
+		0o600,
+	); err != nil {
 		return nil, err
 	}
 	return b, b.Restart(ctx)
@@ -81,12 +87,14 @@ func (b *Broker) URL() string { return "mqtt://" + b.addr }
 func (b *Broker) Restart(ctx context.Context) error {
 	var output bytes.Buffer
 	cmd := exec.Command(b.program, "-c", "mosquitto.conf")
-	cmd.Dir, cmd.Stderr = b.dir, &output
+	cmd.Dir = b.dir
+	cmd.Stderr = &output
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	exited := make(chan struct{})
-	b.process, b.exited = cmd.Process, exited
+	b.process = cmd.Process
+	b.exited = exited
 	go func() {
 		_ = cmd.Wait() // its output says more
 		close(exited)
@@ -126,7 +134,11 @@ func (b *Broker) Kill() {
 
 // Subscribe passes the messages of a topic filter to take, one at a time, until stop is called or ctx ends. It returns
 // once it has subscribed. It uses QoS 1 and a persistent session, and reconnects.
-func Subscribe(ctx context.Context, broker, filter string, take func(topic string, payload []byte)) (stop func(), err error) {
+func Subscribe(
+	ctx context.Context,
+	broker, filter string,
+	take func(topic string, payload []byte),
+) (stop func(), err error) {
 	u, err := url.Parse(broker)
 	if err != nil {
 		return nil, err
@@ -135,7 +147,9 @@ func Subscribe(ctx context.Context, broker, filter string, take func(topic strin
 	subscribed := make(chan error, 1)
 	var subscribing sync.WaitGroup
 	cfg := autopaho.ClientConfig{
-		ServerUrls: []*url.URL{u}, SessionExpiryInterval: 3600, ReconnectBackoff: autopaho.NewConstantBackoff(50 * time.Millisecond),
+		ServerUrls:            []*url.URL{u},
+		SessionExpiryInterval: 3600,
+		ReconnectBackoff:      autopaho.NewConstantBackoff(50 * time.Millisecond),
 		AttemptConnection: func(ctx context.Context, _ autopaho.ClientConfig, u *url.URL) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", u.Host) // without the environment's proxy
 		},
@@ -145,7 +159,10 @@ func Subscribe(ctx context.Context, broker, filter string, take func(topic strin
 		},
 		OnConnectionUp: func(m *autopaho.ConnectionManager, _ *paho.Connack) {
 			subscribing.Go(func() {
-				_, err := m.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: filter, QoS: 1}}})
+				_, err := m.Subscribe(
+					ctx,
+					&paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: filter, QoS: 1}}},
+				)
 				select {
 				case subscribed <- err:
 				default:
@@ -153,7 +170,8 @@ func Subscribe(ctx context.Context, broker, filter string, take func(topic strin
 			})
 		},
 	}
-	cfg.ClientID, cfg.PacketTimeout = fmt.Sprint("subscriber-", rand.Uint32()), time.Minute
+	cfg.ClientID = fmt.Sprint("subscriber-", rand.Uint32())
+	cfg.PacketTimeout = time.Minute
 	cfg.OnPublishReceived = append(cfg.OnPublishReceived, func(r paho.PublishReceived) (bool, error) {
 		take(r.Packet.Topic, r.Packet.Payload)
 		return true, nil

@@ -18,7 +18,9 @@ import (
 )
 
 // ErrNotInstalled says that the program was not found.
-var ErrNotInstalled = errors.New("there is no RabbitMQ: run scripts/setup.sh brokers, and name its conda environment in ASSAY_RABBITMQ")
+var ErrNotInstalled = errors.New(
+	"there is no RabbitMQ: run scripts/setup.sh brokers, and name its conda environment in ASSAY_RABBITMQ",
+)
 
 // supervisor kills its process group when its standard input closes, so nothing outlives the caller, however that ends.
 // RabbitMQ's own epmd would stay behind as a daemon.
@@ -42,19 +44,44 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := strings.Join(conf, "\n") + "\ndistribution.listener.interface = 127.0.0.1\nload_definitions = " + dir + "/definitions.json\n"
+	text := strings.Join(
+		conf,
+		"\n",
+	) + "\ndistribution.listener.interface = 127.0.0.1\nload_definitions = " + dir + "/definitions.json\n"
 	epmd, err1 := freePort()
 	dist, err2 := freePort()
-	if err := errors.Join(err1, err2, os.MkdirAll(dir, 0o700),
-		os.WriteFile(dir+"/rabbitmq.conf", []byte(text), 0o600), os.WriteFile(dir+"/definitions.json", []byte(definitions), 0o600)); err != nil {
+	if err := errors.Join(
+		err1,
+		err2,
+		os.MkdirAll(dir, 0o700),
+		os.WriteFile(
+			dir+"/rabbitmq.conf",
+			[]byte(text),
+			0o600,
+		),
+		os.WriteFile(dir+"/definitions.json", []byte(definitions), 0o600),
+	); err != nil {
 		return nil, err
 	}
 	b := &Broker{exited: make(chan struct{})}
 	cmd := exec.Command("setsid", "--wait", "sh", "-c", supervisor)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = dir, &b.output, &b.output, 5*time.Second
-	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+epmd,
-		"RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf", "RABBITMQ_MNESIA_BASE="+dir, "RABBITMQ_LOG_BASE="+dir,
-		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_NODENAME=assay@localhost", "RABBITMQ_DIST_PORT="+dist)
+	cmd.Dir = dir
+	cmd.Stdout = &b.output
+	cmd.Stderr = &b.output
+	cmd.WaitDelay = 5 * time.Second
+	cmd.Env = append(
+		os.Environ(),
+		"PATH="+bin+":"+os.Getenv("PATH"),
+		"HOME="+dir,
+		"ERL_EPMD_ADDRESS=127.0.0.1",
+		"ERL_EPMD_PORT="+epmd,
+		"RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf",
+		"RABBITMQ_MNESIA_BASE="+dir,
+		"RABBITMQ_LOG_BASE="+dir,
+		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins",
+		"RABBITMQ_NODENAME=assay@localhost",
+		"RABBITMQ_DIST_PORT="+dist,
+	)
 	if b.input, err = cmd.StdinPipe(); err == nil {
 		err = cmd.Start()
 	}

@@ -52,7 +52,12 @@ func New(cfg Config, node *grpc.ClientConn, log *slog.Logger) (*Bridge, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	b := &Bridge{cfg: cfg, node: node, log: log, events: make(chan func())}
+	b := &Bridge{
+		cfg:    cfg,
+		node:   node,
+		log:    log,
+		events: make(chan func()),
+	}
 	b.allowed, _ = cfg.allowed() // validated
 	b.waiting.Store(&hermes.Waiting{})
 	var err error
@@ -103,7 +108,10 @@ func (b *Bridge) Run(ctx context.Context) error {
 
 func (b *Bridge) spawn(task func()) {
 	b.tasks.Go(func() {
-		if err := inspection.Guard(func() error { task(); return nil }); err != nil {
+		if err := inspection.Guard(func() error {
+			task()
+			return nil
+		}); err != nil {
 			b.abort(err)
 		}
 	})
@@ -155,7 +163,8 @@ func (b *Bridge) move(ctx context.Context) {
 		b.stopMove()
 	case b.stopMove == nil && want != hermes.Still:
 		moving, stop := context.WithCancel(ctx)
-		b.motion, b.stopMove = want, stop
+		b.motion = want
+		b.stopMove = stop
 		b.spawn(func() {
 			err := b.cfg.Move(moving, want)
 			b.post(ctx, func() {

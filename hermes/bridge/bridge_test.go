@@ -78,17 +78,32 @@ func must[T any](v T, err error) T {
 func newLine(t *testing.T) *line {
 	t.Parallel()
 	l := &line{t: t, cfg: Default()}
-	listener, server := must(net.Listen("tcp", "127.0.0.1:0")), grpc.NewServer()
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	server := grpc.NewServer()
 	assayv1.RegisterStationServiceServer(server, &l.fake)
 	assayv1.RegisterPartServiceServer(server, &l.fake)
 	go server.Serve(listener)
 	l.conn = must(proto.Connect(listener.Addr().String()))
 	up := must(sim.Listen(t.Context(), "127.0.0.1:0"))
-	go func() { up.Deliver(t.Context(), sim.Board("SN-1")); up.Deliver(t.Context(), sim.Board("SN-2")) }()
-	t.Cleanup(func() { up.Close(); l.conn.Close(); server.Stop() })
+	go func() {
+		up.Deliver(t.Context(), sim.Board("SN-1"))
+		up.Deliver(t.Context(), sim.Board("SN-2"))
+	}()
+	t.Cleanup(func() {
+		up.Close()
+		l.conn.Close()
+		server.Stop()
+	})
 	c := &l.cfg
-	c.Line, c.Station, c.Upstream, c.Listen, c.Allow = "l", "s", up.Addr(), "127.0.0.1:0", []string{"127.0.0.0/8"}
-	c.StateFile, c.Resume, c.Takeover, c.NodeTimeout = filepath.Join(t.TempDir(), "state"), time.Hour, time.Hour, time.Hour
+	c.Line = "l"
+	c.Station = "s"
+	c.Upstream = up.Addr()
+	c.Listen = "127.0.0.1:0"
+	c.Allow = []string{"127.0.0.0/8"}
+	c.StateFile = filepath.Join(t.TempDir(), "state")
+	c.Resume = time.Hour
+	c.Takeover = time.Hour
+	c.NodeTimeout = time.Hour
 	c.Move = func(context.Context, hermes.Motion) error { return nil }
 	return l
 }
@@ -96,7 +111,8 @@ func newLine(t *testing.T) *line {
 func (l *line) start() {
 	b := must(New(l.cfg, l.conn, slog.New(slog.NewTextHandler(l.t.Output(), nil))))
 	ctx, cancel := context.WithCancel(l.t.Context())
-	done, down := make(chan error), sim.NewDownstream(b.Addr())
+	done := make(chan error)
+	down := sim.NewDownstream(b.Addr())
 	go func() { done <- b.Run(ctx) }()
 	l.Bridge, l.down, l.stop = b, down, sync.OnceFunc(func() {
 		cancel()
@@ -168,7 +184,8 @@ func TestARestartNeedsNoNewImage(t *testing.T) {
 
 func TestRejectDivertsBoardsWithoutANode(t *testing.T) {
 	l := newLine(t)
-	l.cfg.Hold, l.cfg.Reject = time.Millisecond, true
+	l.cfg.Hold = time.Millisecond
+	l.cfg.Reject = true
 	l.conn.Close()
 	l.start()
 	l.expect(l.down.Take, "SN-1", hermes.Failed)
@@ -178,7 +195,10 @@ func TestRejectDivertsBoardsWithoutANode(t *testing.T) {
 func TestAFaultIsInspectedAgain(t *testing.T) {
 	l := newLine(t)
 	var triggers atomic.Int64
-	l.cfg.Trigger = func(context.Context, string) error { triggers.Add(1); return nil }
+	l.cfg.Trigger = func(context.Context, string) error {
+		triggers.Add(1)
+		return nil
+	}
 	l.fake.faults.Store(maxTriggers)
 	l.start()
 	l.expect(l.down.Offer, "SN-1", hermes.Good)
@@ -188,7 +208,11 @@ func TestAFaultIsInspectedAgain(t *testing.T) {
 }
 
 func TestOnlyTheBoardsOwnRunIsGood(t *testing.T) {
-	yes := &assayv1.MayPassResponse{Yes: true, Part: &assayv1.Part{RunId: "1"}, Units: []*assayv1.UnitResult{{Good: true}}}
+	yes := &assayv1.MayPassResponse{
+		Yes:   true,
+		Part:  &assayv1.Part{RunId: "1"},
+		Units: []*assayv1.UnitResult{{Good: true}},
+	}
 	for i, s := range []*assayv1.ArmResponse{{RunId: "1", Ok: true}, {RunId: "2", Ok: true}, {RunId: "1"}, {RunId: "1", Ok: true, Fault: true}} {
 		if r := rulingOf(s, yes); (r.Quality == hermes.Good) != (i == 0) || r.Units[0].Good != (i == 0) {
 			t.Errorf("%v: got %+v", s, r)
@@ -211,7 +235,10 @@ func TestANewConnectionWaitsForTheOldOne(t *testing.T) {
 	l := newLine(t)
 	l.start()
 	old, probes := l.connect()
-	go func() { probes.Read(); old.Close() }() // only after the new one has arrived
+	go func() {
+		probes.Read()
+		old.Close()
+	}() // only after the new one has arrived
 	l.expect(l.down.Take, "SN-1", hermes.Good)
 }
 

@@ -35,8 +35,15 @@ type Config struct {
 // Default returns the settings of a hop on lane 1. Line, Station, Upstream and Allow have no default.
 func Default() Config {
 	return Config{
-		Config: hermes.Config{Rules: hermes.Rules{Hold: time.Minute}, MachineID: "Assay", LaneID: 1, Resume: 2 * time.Minute},
-		Listen: ":50101", NodeTimeout: 5 * time.Second, Takeover: 10 * time.Second,
+		Config: hermes.Config{
+			Rules:     hermes.Rules{Hold: time.Minute},
+			MachineID: "Assay",
+			LaneID:    1,
+			Resume:    2 * time.Minute,
+		},
+		Listen:      ":50101",
+		NodeTimeout: 5 * time.Second,
+		Takeover:    10 * time.Second,
 	}
 }
 
@@ -72,7 +79,11 @@ func (c Config) allowed() ([]netip.Prefix, error) {
 			p, err = addr.Unmap().Prefix(addr.Unmap().BitLen())
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: allow has %q: give an IP address, or a range such as 10.0.0.0/24", inspection.ErrInvalid, text)
+			return nil, fmt.Errorf(
+				"%w: allow has %q: give an IP address, or a range such as 10.0.0.0/24",
+				inspection.ErrInvalid,
+				text,
+			)
 		}
 		all = append(all, p)
 	}

@@ -33,10 +33,16 @@ func (b *Bridge) accept(ctx context.Context) {
 		}
 		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // no prefix contains the zero value
 		addr := from.Addr().Unmap().WithZone("")
-		listed := slices.ContainsFunc(b.allowed, func(p netip.Prefix) bool { return p.Contains(addr) })
+		listed := slices.ContainsFunc(b.allowed, func(p netip.Prefix) bool {
+			return p.Contains(addr)
+		})
 		if !listed && time.Since(logged) > time.Second {
 			logged = time.Now()
-			b.log.Warn("refused an address that is not listed: if it is the downstream machine, add it to --allow", "address", addr)
+			b.log.Warn(
+				"refused an address that is not listed: if it is the downstream machine, add it to --allow",
+				"address",
+				addr,
+			)
 		}
 		if !listed || !b.post(ctx, func() { b.enqueue(c) }) {
 			_ = c.Close()
@@ -77,7 +83,8 @@ func (b *Bridge) dial(ctx context.Context) {
 	if b.dialing || !b.lane.WantsUpstream() || time.Since(b.dialed) < retryEvery {
 		return
 	}
-	b.dialing, b.dialed = true, time.Now()
+	b.dialing = true
+	b.dialed = time.Now()
 	b.spawn(func() {
 		c, err := (&net.Dialer{Timeout: netTimeout}).DialContext(ctx, "tcp", b.cfg.Upstream)
 		posted := b.post(ctx, func() {
@@ -121,7 +128,15 @@ func (b *Bridge) receive(side hermes.Side, c net.Conn, m hermes.Message, err err
 	default:
 		b.log.Debug("received", "from", side.String(), "message", m.String())
 		if m.Name == hermes.Notification {
-			b.log.Warn("notification", "from", side.String(), "code", m.Get("NotificationCode"), "text", m.Get("Description"))
+			b.log.Warn(
+				"notification",
+				"from",
+				side.String(),
+				"code",
+				m.Get("NotificationCode"),
+				"text",
+				m.Get("Description"),
+			)
 		}
 		b.lane.Receive(side, m)
 	}
@@ -143,7 +158,17 @@ func (b *Bridge) perform(a hermes.Action) {
 	b.log.Debug("sent", "to", a.To.String(), "message", m.String())
 	switch m.Name {
 	case hermes.BoardAvailable:
-		b.log.Info("board offered", "serial", m.Serial(), "board", m.BoardID(), "good", m.Quality() == hermes.Good, "why", b.lane.Ruling().Detail)
+		b.log.Info(
+			"board offered",
+			"serial",
+			m.Serial(),
+			"board",
+			m.BoardID(),
+			"good",
+			m.Quality() == hermes.Good,
+			"why",
+			b.lane.Ruling().Detail,
+		)
 	case hermes.RevokeBoardAvailable:
 		b.log.Info("offer revoked")
 	case hermes.TransportFinished:

@@ -49,7 +49,13 @@ func (b *Bridge) inspect(ctx context.Context) {
 	case want.ID == 0:
 	case in == nil:
 		ctx, stop := context.WithCancel(ctx)
-		in = &inspector{b: b, wanted: want, job: want, stop: stop, confirms: make(chan int, 1)}
+		in = &inspector{
+			b:        b,
+			wanted:   want,
+			job:      want,
+			stop:     stop,
+			confirms: make(chan int, 1),
+		}
 		b.inspector = in
 		b.spawn(func() { in.run(ctx) })
 	case in.wanted.Confirm != want.Confirm:
@@ -70,7 +76,13 @@ func (in *inspector) run(ctx context.Context) {
 		case errors.Is(err, errFault):
 			in.job.RunID = ""
 		default:
-			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoAnswer, Detail: "no answer from the node: " + status.Convert(err).Message()})
+			in.answer(
+				ctx,
+				hermes.Ruling{
+					Reason: hermes.WaitNoAnswer,
+					Detail: "no answer from the node: " + status.Convert(err).Message(),
+				},
+			)
 			in.b.node.ResetConnectBackoff() // gRPC would pause for up to two minutes
 		}
 		if !sleep(ctx, retryEvery) {
@@ -80,7 +92,12 @@ func (in *inspector) run(ctx context.Context) {
 }
 
 func (in *inspector) answer(ctx context.Context, r hermes.Ruling) {
-	a := hermes.Answer{Ruling: r, ID: in.job.ID, RunID: in.job.RunID, Confirm: in.job.Confirm}
+	a := hermes.Answer{
+		Ruling:  r,
+		ID:      in.job.ID,
+		RunID:   in.job.RunID,
+		Confirm: in.job.Confirm,
+	}
 	in.b.post(ctx, func() { in.b.lane.Answer(a) })
 }
 
@@ -90,16 +107,27 @@ func (in *inspector) follow(ctx context.Context) error {
 	defer cancel(nil)
 	states := make(chan *assayv1.ArmResponse)
 	request := &assayv1.ArmRequest{
-		Line: in.b.cfg.Line, Station: in.b.cfg.Station, Serial: in.job.Serial, RunId: in.job.RunID, Timeout: proto.FromDuration(armFor),
+		Line:    in.b.cfg.Line,
+		Station: in.b.cfg.Station,
+		Serial:  in.job.Serial,
+		RunId:   in.job.RunID,
+		Timeout: proto.FromDuration(armFor),
 	}
 	in.b.spawn(func() { cancel(in.b.arm(ctx, request, states)) })
 	var state *assayv1.ArmResponse
 	for silence := time.After(in.b.cfg.NodeTimeout); ; {
 		select {
 		case state = <-states:
-			in.job.RunID, silence = state.GetRunId(), nil
+			in.job.RunID = state.GetRunId()
+			silence = nil
 		case <-silence: // keep the request: withdrawing it would be a fault
-			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoAnswer, Detail: "the node does not answer: check it and the network"})
+			in.answer(
+				ctx,
+				hermes.Ruling{
+					Reason: hermes.WaitNoAnswer,
+					Detail: "the node does not answer: check it and the network",
+				},
+			)
 		case in.job.Confirm = <-in.confirms:
 		case <-time.After(askEvery):
 		case <-ctx.Done():
@@ -151,13 +179,16 @@ func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
 
 func isFail(v assayv1.Verdict) bool { return proto.ToVerdict(v) == inspection.Fail }
 
-func (in *inspector) mayTrigger() bool { return in.b.cfg.Trigger != nil && in.triggers < maxTriggers }
+func (in *inspector) mayTrigger() bool {
+	return in.b.cfg.Trigger != nil && in.triggers < maxTriggers
+}
 
 func (in *inspector) trigger(ctx context.Context) {
 	if !in.mayTrigger() || in.triggered == in.job.RunID {
 		return
 	}
-	in.triggers, in.triggered = in.triggers+1, in.job.RunID
+	in.triggers = in.triggers + 1
+	in.triggered = in.job.RunID
 	serial := in.job.Serial
 	in.b.spawn(func() {
 		if err := in.b.cfg.Trigger(ctx, serial); err != nil && ctx.Err() == nil {
@@ -171,16 +202,25 @@ func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.R
 	switch s.GetPhase() {
 	case assayv1.ArmPhase_ARM_PHASE_DECIDED:
 	case assayv1.ArmPhase_ARM_PHASE_WAITING:
-		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "the station is not armed yet: if this lasts, see assay status"}, nil
+		return hermes.Ruling{
+			Reason: hermes.WaitNoImage,
+			Detail: "the station is not armed yet: if this lasts, see assay status",
+		}, nil
 	case assayv1.ArmPhase_ARM_PHASE_ARMED:
-		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "an image is missing: check the cameras, and trigger them"}, nil
+		return hermes.Ruling{
+			Reason: hermes.WaitNoImage,
+			Detail: "an image is missing: check the cameras, and trigger them",
+		}, nil
 	default:
 		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "its images are being inspected"}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.b.cfg.NodeTimeout)
 	defer cancel()
 	lock, err := assayv1.NewPartServiceClient(in.b.node).MayPass(ctx, &assayv1.MayPassRequest{
-		Line: in.b.cfg.Line, Station: in.b.cfg.Station, Serial: in.job.Serial, Units: true,
+		Line:    in.b.cfg.Line,
+		Station: in.b.cfg.Station,
+		Serial:  in.job.Serial,
+		Units:   true,
 	})
 	if err != nil {
 		return hermes.Ruling{}, err
@@ -188,7 +228,11 @@ func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.R
 	for _, u := range lock.GetUnits() {
 		if hermes.Position(u.GetUnit()) == 0 && !in.warned {
 			in.warned = true
-			in.b.log.Warn("a unit is left out of SubBoards: name it in the recipe by its position, 1 to 65535", "unit", u.GetUnit())
+			in.b.log.Warn(
+				"a unit is left out of SubBoards: name it in the recipe by its position, 1 to 65535",
+				"unit",
+				u.GetUnit(),
+			)
 		}
 	}
 	return rulingOf(s, lock), nil
@@ -201,22 +245,28 @@ func rulingOf(s *assayv1.ArmResponse, lock *assayv1.MayPassResponse) hermes.Ruli
 	r := hermes.Ruling{Reason: hermes.WaitInterlock, Detail: lock.GetWhy()}
 	verdict := lock.GetPart().GetVerdict()
 	if !own || lock.GetYes() && !s.GetOk() {
-		own, verdict, r.Detail = false, s.GetVerdict(), s.GetWhy()
+		own = false
+		verdict = s.GetVerdict()
+		r.Detail = s.GetWhy()
 	}
 	switch {
 	case own && lock.GetYes():
-		r.Quality, r.Reason = hermes.Good, ""
+		r.Quality = hermes.Good
+		r.Reason = ""
 	case isFail(verdict):
-		r.Quality, r.Reason = hermes.Failed, ""
+		r.Quality = hermes.Failed
+		r.Reason = ""
 	case proto.ToVerdict(verdict) == inspection.Review:
-		r.Reason, r.Detail = hermes.WaitReview, r.Detail+": decide on the review page"
+		r.Reason = hermes.WaitReview
+		r.Detail = r.Detail + ": decide on the review page"
 	case r.Detail == "":
 		r.Detail = "another run of this serial decides: check for a duplicate barcode"
 	}
 	for _, u := range lock.GetUnits() {
 		unit := inspection.UnitResult{Unit: u.GetUnit()}
 		if own {
-			unit.Good, unit.Classes = u.GetGood(), u.GetClasses()
+			unit.Good = u.GetGood()
+			unit.Classes = u.GetClasses()
 		}
 		r.Units = append(r.Units, unit)
 	}

@@ -31,7 +31,9 @@ func (b *Bridge) report(ctx context.Context) {
 		w := b.Waiting()
 		board := &assayv1.WaitingBoard{Line: b.cfg.Line, Station: b.cfg.Station}
 		if w.Reason != "" {
-			board.Serial, board.Reason, board.Detail = w.Serial, string(w.Reason), inspection.TruncateDetail(w.Detail)
+			board.Serial = w.Serial
+			board.Reason = string(w.Reason)
+			board.Detail = inspection.TruncateDetail(w.Detail)
 			board.Waited = proto.FromDuration(time.Since(w.Since))
 		} else if !shown {
 			continue
@@ -42,6 +44,7 @@ func (b *Bridge) report(ctx context.Context) {
 		if err != nil && !failing && ctx.Err() == nil {
 			b.log.Warn("cannot report to the node; retrying", "error", err)
 		}
-		shown, failing = w.Reason != "" || err != nil, err != nil
+		shown = w.Reason != "" || err != nil
+		failing = err != nil
 	}
 }

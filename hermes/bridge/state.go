@@ -116,7 +116,11 @@ func Remove(ctx context.Context, stateFile string) (string, error) {
 		return "", err
 	}
 	if board == nil {
-		return "", fmt.Errorf("%w: %s lists no board: check that it is the machine's state file", inspection.ErrNotFound, stateFile)
+		return "", fmt.Errorf(
+			"%w: %s lists no board: check that it is the machine's state file",
+			inspection.ErrNotFound,
+			stateFile,
+		)
 	}
 	id := board.Available.BoardID()
 	if err := replaceFile(stateFile+removalSuffix, []byte(id)); err != nil {

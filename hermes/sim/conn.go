@@ -20,7 +20,11 @@ type conn struct {
 }
 
 func newConn(socket net.Conn, self hermes.Side) *conn {
-	return &conn{socket: socket, reader: hermes.NewReader(socket), self: self}
+	return &conn{
+		socket: socket,
+		reader: hermes.NewReader(socket),
+		self:   self,
+	}
 }
 
 func (c *conn) describe() error {

@@ -80,7 +80,16 @@ func (d *anomaly) read(outs []Output, sample int) (in answers, err error) {
 	if in.places != nil && in.mask != nil {
 		w, h := d.sides(*in.places)
 		if mw, mh := d.sides(*in.mask); mw != w || mh != h {
-			return answers{}, fmt.Errorf("%w: output %q is a map of %dx%d, output %q a mask of %dx%d", inspection.ErrModelOutput, in.places.name, w, h, in.mask.name, mw, mh)
+			return answers{}, fmt.Errorf(
+				"%w: output %q is a map of %dx%d, output %q a mask of %dx%d",
+				inspection.ErrModelOutput,
+				in.places.name,
+				w,
+				h,
+				in.mask.name,
+				mw,
+				mh,
+			)
 		}
 	}
 	return in, nil
@@ -162,7 +171,11 @@ func (d *anomaly) whole(picture float64, p inspection.Placement) []inspection.Ca
 	if picture < d.floor {
 		return nil
 	}
-	return []inspection.Candidate{{Class: d.labels[0], Score: decimal(picture), Box: wholeFrame(p)}}
+	return []inspection.Candidate{{
+		Class: d.labels[0],
+		Score: decimal(picture),
+		Box:   wholeFrame(p),
+	}}
 }
 
 // pictureScore is the graph's score of the whole image, or the highest of its map where that shows the frame.
@@ -193,8 +206,13 @@ func (m *minMax) score(v float32) (float64, bool) {
 
 // rawScore is badScore with the usual cause.
 func (t *tensor) rawScore(i int) error {
-	return fmt.Errorf("%w: an anomalib 2 model that was exported without a validation run has no minimum and maximum, and gives raw scores: "+
-		"run engine.test or engine.validate and export it again; for anomalib 1, copy metadata.json into output.normalization", t.badScore(i))
+	return fmt.Errorf(
+		"%w: an anomalib 2 model that was exported without a validation run has no minimum and maximum, "+
+			"and gives raw scores: "+
+			"run engine.test or engine.validate and export it again; "+
+			"for anomalib 1, copy metadata.json into output.normalization",
+		t.badScore(i),
+	)
 }
 
 // heatmap copies the part of a map that shows the frame.
@@ -207,9 +225,13 @@ func (s *scratch) heatmap(t *tensor, width, height float64) *Map {
 	for y := s.y1; y < s.y2; y++ {
 		m.Values = append(m.Values, t.data[y*s.w+s.x1:y*s.w+s.x2]...)
 	}
-	cellW, cellH := width/float64(s.w), height/float64(s.h)
+	cellW := width / float64(s.w)
+	cellH := height / float64(s.h)
 	m.Area = s.place.ToFrame(inspection.Box{
-		X1: float64(s.x1) * cellW, Y1: float64(s.y1) * cellH, X2: float64(s.x2) * cellW, Y2: float64(s.y2) * cellH,
+		X1: float64(s.x1) * cellW,
+		Y1: float64(s.y1) * cellH,
+		X2: float64(s.x2) * cellW,
+		Y2: float64(s.y2) * cellH,
 	})
 	return m
 }

@@ -36,7 +36,11 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 	var answer Answer
 	softmax := d.binary || d.isSoftmax(scores)
 	for class, s := range scores {
-		candidate := inspection.Candidate{Class: d.labels[class], Score: decimal(s), Box: wholeFrame(p)}
+		candidate := inspection.Candidate{
+			Class: d.labels[class],
+			Score: decimal(s),
+			Box:   wholeFrame(p),
+		}
 		if s >= d.floor {
 			answer.Candidates = append(answer.Candidates, candidate)
 		}
@@ -44,7 +48,10 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 			answer.Distribution = append(answer.Distribution, candidate)
 		}
 	}
-	slices.SortStableFunc(answer.Candidates, func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
+	slices.SortStableFunc(
+		answer.Candidates,
+		func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) },
+	)
 	return answer, nil
 }
 

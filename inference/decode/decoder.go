@@ -82,8 +82,15 @@ func New(m models.Manifest) (Decoder, error) {
 	}
 	in := m.Inputs[0]
 	b := base{
-		labels: m.Labels, floor: floor(m.Output.ScoreFloor), nms: m.NMS, activation: m.Output.Activation, names: m.Output.Tensors, axes: axes,
-		width: float64(in.Width), height: float64(in.Height), lists: new(sync.Pool),
+		labels:     m.Labels,
+		floor:      floor(m.Output.ScoreFloor),
+		nms:        m.NMS,
+		activation: m.Output.Activation,
+		names:      m.Output.Tensors,
+		axes:       axes,
+		width:      float64(in.Width),
+		height:     float64(in.Height),
+		lists:      new(sync.Pool),
 	}
 	switch m.Output.Decoder {
 	case models.DecoderPeakGrid:
@@ -146,20 +153,41 @@ func (b *base) tensor(outs []Output, role string, sample int) (tensor, error) {
 	o := outs[i]
 	axes, ok := models.AxesOfRank(b.axes[role], len(o.Shape))
 	if !ok || !o.fits(axes) {
-		return tensor{}, fmt.Errorf("%w: output %q has shape %v and %d values, want %s", inspection.ErrModelOutput, name, o.Shape, len(o.Data), shapeText(b.axes[role]))
+		return tensor{}, fmt.Errorf(
+			"%w: output %q has shape %v and %d values, want %s",
+			inspection.ErrModelOutput,
+			name,
+			o.Shape,
+			len(o.Data),
+			shapeText(b.axes[role]),
+		)
 	}
 	batch, shape := 1, o.Shape
 	if models.Batched(b.axes[role], len(o.Shape)) {
-		batch, shape = int(o.Shape[0]), o.Shape[1:]
+		batch = int(o.Shape[0])
+		shape = o.Shape[1:]
 	}
 	if sample < 0 || sample >= batch {
-		return tensor{}, fmt.Errorf("%w: output %q has a batch of %d, sample %d is asked for", inspection.ErrModelOutput, name, batch, sample)
+		return tensor{}, fmt.Errorf(
+			"%w: output %q has a batch of %d, sample %d is asked for",
+			inspection.ErrModelOutput,
+			name,
+			batch,
+			sample,
+		)
 	}
 	n := len(o.Data) / batch
 	data := o.Data[sample*n : (sample+1)*n]
 	for i, v := range data {
 		if v-v != 0 { // NaN and both infinities, and nothing else
-			return tensor{}, fmt.Errorf("%w: output %q: value %d of sample %d is %v", inspection.ErrModelOutput, name, i, sample, v)
+			return tensor{}, fmt.Errorf(
+				"%w: output %q: value %d of sample %d is %v",
+				inspection.ErrModelOutput,
+				name,
+				i,
+				sample,
+				v,
+			)
 		}
 	}
 	return tensor{name: name, shape: shape, data: data, open: o.Open}, nil
@@ -168,7 +196,8 @@ func (b *base) tensor(outs []Output, role string, sample int) (tensor, error) {
 // fits reports whether an output has the axes asked for, none of length 0 that may not be, and as many values as its
 // shape says.
 func (o Output) fits(axes []models.Axis) bool {
-	left, empty := int64(len(o.Data)), false
+	left := int64(len(o.Data))
+	empty := false
 	for i, n := range o.Shape {
 		switch {
 		case n == 0 && axes[i].Empty:
@@ -185,7 +214,15 @@ func (o Output) fits(axes []models.Axis) bool {
 // alike checks that two outputs have as many rows.
 func alike(a, b tensor, rows string) error {
 	if a.shape[0] != b.shape[0] {
-		return fmt.Errorf("%w: output %q speaks of %d %s, output %q of %d", inspection.ErrModelOutput, a.name, a.shape[0], rows, b.name, b.shape[0])
+		return fmt.Errorf(
+			"%w: output %q speaks of %d %s, output %q of %d",
+			inspection.ErrModelOutput,
+			a.name,
+			a.shape[0],
+			rows,
+			b.name,
+			b.shape[0],
+		)
 	}
 	return nil
 }
@@ -205,7 +242,16 @@ func (b *base) rows(outs []Output, sample int, what string) (scores, boxes tenso
 func (b *base) label(t tensor, i, first int) (int, error) {
 	v := float64(t.data[i]) - float64(first)
 	if v != math.Trunc(v) || v < 0 || v >= float64(len(b.labels)) {
-		return 0, fmt.Errorf("%w: output %q: value %d is %v, which is none of the %d labels, numbered from %d: correct labels or label_offset", inspection.ErrModelOutput, t.name, i, t.data[i], len(b.labels), first)
+		return 0, fmt.Errorf(
+			"%w: output %q: value %d is %v, which is none of the %d labels, numbered from %d: "+
+				"correct labels or label_offset",
+			inspection.ErrModelOutput,
+			t.name,
+			i,
+			t.data[i],
+			len(b.labels),
+			first,
+		)
 	}
 	return int(v), nil
 }
@@ -224,14 +270,22 @@ func score(v float32) (float64, bool) {
 
 // floor returns the threshold that a manifest states as float32 may hold it: graphs speak in float32, and the one
 // nearest to 0.9 is below it. Their 0.9 reaches a threshold of 0.9.
-func floor(threshold float64) float64 { return min(threshold, float64(float32(threshold))) }
+func floor(threshold float64) float64 {
+	return min(threshold, float64(float32(threshold)))
+}
 
 // decimal returns the score that a candidate gets: s, or the number of seven decimals that is nearest to it where that
 // is higher. So a graph's 0.9 reaches a recipe's 0.9 too, and no score is ever less than the graph's.
 func decimal(s float64) float64 { return max(s, math.Round(s*1e7)/1e7) }
 
 func (t tensor) badScore(i int) error {
-	return fmt.Errorf("%w: output %q: value %d is %v, want a score of 0..1", inspection.ErrModelOutput, t.name, i, t.data[i])
+	return fmt.Errorf(
+		"%w: output %q: value %d is %v, want a score of 0..1",
+		inspection.ErrModelOutput,
+		t.name,
+		i,
+		t.data[i],
+	)
 }
 
 func nameList(outs []Output) string {

@@ -52,15 +52,17 @@ const (
 	yoloxOutput = "{decoder: yolox, tensors: {output: o}, strides: [16, 32], score_floor: 0.25}"
 	ssdOutput   = "{decoder: ssd, tensors: {scores: s, boxes: b}, score_floor: 0.25, background: 0}"
 
-	yolov5Output     = "{decoder: yolov5, tensors: {output: o}, score_floor: 0.25}"
-	yolov5SegOutput  = "{decoder: yolov5, tensors: {output: o, prototypes: p}, score_floor: 0.25}"
-	yolov8Output     = "{decoder: yolov8, tensors: {output: o}, score_floor: 0.25}"
-	yolov8SegOutput  = "{decoder: yolov8, tensors: {output: o, prototypes: p}, score_floor: 0.25}"
-	end2endOutput    = "{decoder: yolo-end2end, tensors: {output: o}, score_floor: 0.25}"
-	rtdetrOutput     = "{decoder: rtdetr, tensors: {output: o}, score_floor: 0.25}"
-	rfdetrOutput     = "{decoder: rfdetr, tensors: {scores: s, boxes: b}, activation: sigmoid, background: 0, score_floor: 0.25}"
-	detectionsOutput = "{decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, box_format: yxyx, label_offset: 1, score_floor: 0.25}"
-	mmdeployOutput   = "{decoder: mmdeploy, tensors: {dets: d, labels: l}, score_floor: 0.25}"
+	yolov5Output    = "{decoder: yolov5, tensors: {output: o}, score_floor: 0.25}"
+	yolov5SegOutput = "{decoder: yolov5, tensors: {output: o, prototypes: p}, score_floor: 0.25}"
+	yolov8Output    = "{decoder: yolov8, tensors: {output: o}, score_floor: 0.25}"
+	yolov8SegOutput = "{decoder: yolov8, tensors: {output: o, prototypes: p}, score_floor: 0.25}"
+	end2endOutput   = "{decoder: yolo-end2end, tensors: {output: o}, score_floor: 0.25}"
+	rtdetrOutput    = "{decoder: rtdetr, tensors: {output: o}, score_floor: 0.25}"
+	rfdetrOutput    = "{decoder: rfdetr, tensors: {scores: s, boxes: b}, activation: sigmoid, background: " +
+		"0, score_floor: 0.25}"
+	detectionsOutput = "{decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, box_format: " +
+		"yxyx, label_offset: 1, score_floor: 0.25}"
+	mmdeployOutput = "{decoder: mmdeploy, tensors: {dets: d, labels: l}, score_floor: 0.25}"
 )
 
 // prototypesOfBlank is how many prototypes the outputs of blank have, of 4x8 values each.
@@ -135,7 +137,8 @@ func box(x1, y1, x2, y2 float64) inspection.Box {
 func near(a, b, tolerance float64) bool { return math.Abs(a-b) <= tolerance }
 
 func sameBox(a, b inspection.Box, tolerance float64) bool {
-	return near(a.X1, b.X1, tolerance) && near(a.Y1, b.Y1, tolerance) && near(a.X2, b.X2, tolerance) && near(a.Y2, b.Y2, tolerance)
+	return near(a.X1, b.X1, tolerance) && near(a.Y1, b.Y1, tolerance) && near(a.X2, b.X2, tolerance) &&
+		near(a.Y2, b.Y2, tolerance)
 }
 
 func compare(t *testing.T, got, want []inspection.Candidate, scoreTolerance, boxTolerance float64) {
@@ -144,7 +147,8 @@ func compare(t *testing.T, got, want []inspection.Candidate, scoreTolerance, box
 		t.Fatalf("got %d candidates, want %d:\ngot  %v\nwant %v", len(got), len(want), got, want)
 	}
 	for i, w := range want {
-		if g := got[i]; g.Class != w.Class || !near(g.Score, w.Score, scoreTolerance) || !sameBox(g.Box, w.Box, boxTolerance) {
+		if g := got[i]; g.Class != w.Class || !near(g.Score, w.Score, scoreTolerance) ||
+			!sameBox(g.Box, w.Box, boxTolerance) {
 			t.Errorf("candidate %d: got %+v, want %+v", i, g, w)
 		}
 	}
@@ -165,7 +169,16 @@ func TestPeakGrid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, got, []inspection.Candidate{{Class: "open", Score: 0.75, Box: box(4, 4, 12, 12)}, {Class: "spur", Score: 0.5, Box: box(20.5, 14, 64, 24)}}, 0, 0)
+	compare(
+		t,
+		got,
+		[]inspection.Candidate{
+			{Class: "open", Score: 0.75, Box: box(4, 4, 12, 12)},
+			{Class: "spur", Score: 0.5, Box: box(20.5, 14, 64, 24)},
+		},
+		0,
+		0,
+	)
 }
 
 func TestYOLOX(t *testing.T) {
@@ -224,100 +237,285 @@ func TestSSD(t *testing.T) {
 
 // TestDecodeRefuses damages blank outputs in one way and wants ErrModelOutput that says what is wrong.
 func TestDecodeRefuses(t *testing.T) {
-	nan, inf := float32(math.NaN()), float32(math.Inf(1))
+	nan := float32(math.NaN())
+	inf := float32(math.Inf(1))
 	for _, c := range []struct {
 		name, output string
 		damage       func(outs []Output) []Output
 		want         string
 	}{
 		{"no outputs", peakOutput, func([]Output) []Output { return nil }, `no output "s" among none`},
-		{"other outputs", peakOutput, func(o []Output) []Output { output(o, "b").Name = "x"; return o }, `no output "b" among "s", "x"`},
-		{"rank", peakOutput, func(o []Output) []Output { output(o, "s").Shape = []int64{2, 3, 32}; return o }, `output "s" has shape [2 3 32] and 192 values, want [any 3 4 8]`},
-		{"classes", peakOutput, func(o []Output) []Output { output(o, "s").Shape = []int64{3, 2, 4, 8}; return o }, "want [any 3 4 8]"},
-		{"grid", peakOutput, func(o []Output) []Output { output(o, "s").Shape = []int64{2, 3, 8, 4}; return o }, "has shape [2 3 8 4]"},
-		{"too few values", peakOutput, func(o []Output) []Output { s := output(o, "s"); s.Data = s.Data[:191]; return o }, "191 values"},
-		{"too many values", peakOutput, func(o []Output) []Output { s := output(o, "s"); s.Data = append(s.Data, s.Data...); return o }, "384 values"},
-		{"empty", peakOutput, func(o []Output) []Output { s := output(o, "s"); s.Data, s.Shape[0] = nil, 0; return o }, "has shape [0 3 4 8]"},
-		{"negative axis", peakOutput, func(o []Output) []Output { output(o, "s").Shape[0] = -2; return o }, "has shape [-2 3 4 8]"},
-		{"batch", peakOutput, func(o []Output) []Output { s := output(o, "b"); s.Data, s.Shape[0] = s.Data[:128], 1; return o }, `output "b" has a batch of 1, sample 1 is asked for`},
-		{"NaN score", peakOutput, func(o []Output) []Output { output(o, "s").Data[100] = nan; return o }, `output "s": value 4 of sample 1 is NaN`},
-		{"NaN box of no candidate", peakOutput, func(o []Output) []Output { output(o, "b").Data[200] = nan; return o }, `output "b": value 72 of sample 1 is NaN`},
-		{"infinite box", peakOutput, func(o []Output) []Output { output(o, "b").Data[255] = -inf; return o }, "-Inf"},
-		{"score above 1", peakOutput, func(o []Output) []Output { output(o, "s").Data[100] = 1.01; return o }, "value 4 is 1.01, want a score of 0..1"},
-		{"score below 0", peakOutput, func(o []Output) []Output { output(o, "s").Data[100] = -0.01; return o }, "want a score of 0..1"},
+		{"other outputs", peakOutput, func(o []Output) []Output {
+			output(o, "b").Name = "x"
+			return o
+		}, `no output "b" among "s", "x"`},
+		{"rank", peakOutput, func(o []Output) []Output {
+			output(o, "s").Shape = []int64{2, 3, 32}
+			return o
+		}, `output "s" has shape [2 3 32] and 192 values, want [any 3 4 8]`},
+		{"classes", peakOutput, func(o []Output) []Output {
+			output(o, "s").Shape = []int64{3, 2, 4, 8}
+			return o
+		}, "want [any 3 4 8]"},
+		{"grid", peakOutput, func(o []Output) []Output {
+			output(o, "s").Shape = []int64{2, 3, 8, 4}
+			return o
+		}, "has shape [2 3 8 4]"},
+		{"too few values", peakOutput, func(o []Output) []Output {
+			s := output(o, "s")
+			s.Data = s.Data[:191]
+			return o
+		}, "191 values"},
+		{"too many values", peakOutput, func(o []Output) []Output {
+			s := output(o, "s")
+			s.Data = append(s.Data, s.Data...)
+			return o
+		}, "384 values"},
+		{"empty", peakOutput, func(o []Output) []Output {
+			s := output(o, "s")
+			s.Data = nil
+			s.Shape[0] = 0
+			return o
+		}, "has shape [0 3 4 8]"},
+		{"negative axis", peakOutput, func(o []Output) []Output {
+			output(o, "s").Shape[0] = -2
+			return o
+		}, "has shape [-2 3 4 8]"},
+		{"batch", peakOutput, func(o []Output) []Output {
+			s := output(o, "b")
+			s.Data = s.Data[:128]
+			s.Shape[0] = 1
+			return o
+		}, `output "b" has a batch of 1, sample 1 is asked for`},
+		{"NaN score", peakOutput, func(o []Output) []Output {
+			output(o, "s").Data[100] = nan
+			return o
+		}, `output "s": value 4 of sample 1 is NaN`},
+		{"NaN box of no candidate", peakOutput, func(o []Output) []Output {
+			output(o, "b").Data[200] = nan
+			return o
+		}, `output "b": value 72 of sample 1 is NaN`},
+		{"infinite box", peakOutput, func(o []Output) []Output {
+			output(o, "b").Data[255] = -inf
+			return o
+		}, "-Inf"},
+		{"score above 1", peakOutput, func(o []Output) []Output {
+			output(o, "s").Data[100] = 1.01
+			return o
+		}, "value 4 is 1.01, want a score of 0..1"},
+		{"score below 0", peakOutput, func(o []Output) []Output {
+			output(o, "s").Data[100] = -0.01
+			return o
+		}, "want a score of 0..1"},
 		{"box turned over", peakOutput, func(o []Output) []Output {
 			output(o, "s").Data[96], output(o, "b").Data[128] = 0.9, 13
 			return o
 		}, "a with score 0.9000 has a box without area"},
 		{"yolox missing", yoloxOutput, func(o []Output) []Output { return o[:0] }, `no output "o"`},
-		{"yolox anchors", yoloxOutput, func(o []Output) []Output { output(o, "o").Shape = []int64{2, 8, 10}; return o }, "want [any 10 8]"},
-		{"yolox objectness", yoloxOutput, func(o []Output) []Output { output(o, "o").Data[80+4] = 2; return o }, "value 4 is 2"},
-		{"yolox class", yoloxOutput, func(o []Output) []Output { output(o, "o").Data[80+7] = -1; return o }, "value 7 is -1"},
-		{"yolox endless size", yoloxOutput, func(o []Output) []Output { copy(output(o, "o").Data[80:], []float32{0, 0, 1000, 0, 1, 1}); return o }, "without area or end"},
-		{"yolox no size", yoloxOutput, func(o []Output) []Output { copy(output(o, "o").Data[80:], []float32{0, 0, -1000, 0, 1, 1}); return o }, "without area"},
-		{"ssd anchors differ", ssdOutput, func(o []Output) []Output { s := output(o, "s"); s.Data, s.Shape[1] = s.Data[:32], 4; return o }, `output "s" speaks of 4 anchors, output "b" of 5`},
+		{"yolox anchors", yoloxOutput, func(o []Output) []Output {
+			output(o, "o").Shape = []int64{2, 8, 10}
+			return o
+		}, "want [any 10 8]"},
+		{"yolox objectness", yoloxOutput, func(o []Output) []Output {
+			output(o, "o").Data[80+4] = 2
+			return o
+		}, "value 4 is 2"},
+		{"yolox class", yoloxOutput, func(o []Output) []Output {
+			output(o, "o").Data[80+7] = -1
+			return o
+		}, "value 7 is -1"},
+		{"yolox endless size", yoloxOutput, func(o []Output) []Output {
+			copy(output(o, "o").Data[80:], []float32{0, 0, 1000, 0, 1, 1})
+			return o
+		}, "without area or end"},
+		{"yolox no size", yoloxOutput, func(o []Output) []Output {
+			copy(output(o, "o").Data[80:], []float32{0, 0, -1000, 0, 1, 1})
+			return o
+		}, "without area"},
+		{"ssd anchors differ", ssdOutput, func(o []Output) []Output {
+			s := output(o, "s")
+			s.Data = s.Data[:32]
+			s.Shape[1] = 4
+			return o
+		}, `output "s" speaks of 4 anchors, output "b" of 5`},
 		{"ssd no anchors", ssdOutput, func(o []Output) []Output {
 			for i := range o {
 				o[i].Data, o[i].Shape[1] = nil, 0
 			}
 			return o
 		}, "has shape [2 0 4]"},
-		{"yolov5 classes", yolov5Output, func(o []Output) []Output { output(o, "o").Shape = []int64{2, 4, 10}; return o }, `output "o" has shape [2 4 10] and 80 values, want [any any 8]`},
-		{"yolov5 objectness", yolov5Output, func(o []Output) []Output { output(o, "o").Data[40+4] = 2; return o }, "value 4 is 2, want a score"},
-		{"yolov5 class of nothing", yolov5Output, func(o []Output) []Output { output(o, "o").Data[40+8+7] = -1; return o }, "value 15 is -1, want a score"},
-		{"yolov5 box", yolov5Output, func(o []Output) []Output { copy(output(o, "o").Data[40:], []float32{8, 8, 0, 8, 1, 1}); return o }, "a with score 1.0000 has a box without area"},
-		{"yolov5 rows with masks", yolov5SegOutput, func(o []Output) []Output { s := output(o, "o"); s.Data, s.Shape[2] = s.Data[:80], 8; return o },
-			`output "o" has 8 numbers for each box, want 8 and one for each of 3 prototypes: correct labels`},
-		{"prototypes missing", yolov8SegOutput, func(o []Output) []Output { output(o, "p").Name = "q"; return o }, `no output "p"`},
-		{"prototypes NaN", yolov8SegOutput, func(o []Output) []Output { output(o, "p").Data[100] = nan; return o }, `output "p": value 4 of sample 1 is NaN`},
-		{"prototypes flat", yolov8SegOutput, func(o []Output) []Output { output(o, "p").Shape = []int64{2, 3, 32}; return o }, `output "p" has shape [2 3 32]`},
-		{"yolov8 rows with masks", yolov8SegOutput, func(o []Output) []Output { s := output(o, "o"); s.Data, s.Shape[1] = s.Data[:90], 9; return o }, "has 9 numbers for each box, want 7 and"},
-		{"yolov8 turned", yolov8Output, func(o []Output) []Output { output(o, "o").Shape = []int64{2, 5, 7}; return o }, "want [any 7 any]"},
-		{"yolov8 score", yolov8Output, func(o []Output) []Output { output(o, "o").Data[35+4*5+2] = 1.5; return o }, "value 22 is 1.5, want a score"},
-		{"yolov8 box", yolov8Output, func(o []Output) []Output { output(o, "o").Data[35+4*5] = 1; return o }, "box without area"},
-		{"end2end row", end2endOutput, func(o []Output) []Output { output(o, "o").Shape = []int64{2, 6, 5}; return o }, "want [any any 6]"},
-		{"end2end score", end2endOutput, func(o []Output) []Output { output(o, "o").Data[30+4] = -1; return o }, "value 4 is -1, want a score"},
-		{"end2end box", end2endOutput, func(o []Output) []Output { copy(output(o, "o").Data[30:], []float32{5, 5, 5, 9, 0.5, 0}); return o }, "box without area"},
-		{"end2end class", end2endOutput, func(o []Output) []Output { copy(output(o, "o").Data[30:], []float32{5, 5, 9, 9, 0.5, 3}); return o },
-			`output "o": value 5 is 3, which is none of the 3 labels, numbered from 0: correct labels or label_offset`},
-		{"end2end half a class", end2endOutput, func(o []Output) []Output { copy(output(o, "o").Data[30:], []float32{5, 5, 9, 9, 0.5, 0.5}); return o }, "value 5 is 0.5"},
-		{"rtdetr classes", rtdetrOutput, func(o []Output) []Output { output(o, "o").Shape = []int64{1, 7, 10}; return o }, "want [any any 7]"},
-		{"rtdetr score", rtdetrOutput, func(o []Output) []Output { output(o, "o").Data[35+7+5] = 7; return o }, "value 12 is 7, want a score"},
-		{"rfdetr boxes differ", rfdetrOutput, func(o []Output) []Output { s := output(o, "s"); s.Data, s.Shape[1] = s.Data[:32], 4; return o }, `output "s" speaks of 4 boxes, output "b" of 5`},
-		{"rfdetr infinite", rfdetrOutput, func(o []Output) []Output { output(o, "s").Data[20] = -inf; return o }, "-Inf"},
+		{"yolov5 classes", yolov5Output, func(o []Output) []Output {
+			output(o, "o").Shape = []int64{2, 4, 10}
+			return o
+		}, `output "o" has shape [2 4 10] and 80 values, want [any any 8]`},
+		{"yolov5 objectness", yolov5Output, func(o []Output) []Output {
+			output(o, "o").Data[40+4] = 2
+			return o
+		}, "value 4 is 2, want a score"},
+		{"yolov5 class of nothing", yolov5Output, func(o []Output) []Output {
+			output(o, "o").Data[40+8+7] = -1
+			return o
+		}, "value 15 is -1, want a score"},
+		{"yolov5 box", yolov5Output, func(o []Output) []Output {
+			copy(output(o, "o").Data[40:], []float32{8, 8, 0, 8, 1, 1})
+			return o
+		}, "a with score 1.0000 has a box without area"},
+		{
+			"yolov5 rows with masks", yolov5SegOutput, func(o []Output) []Output {
+				s := output(o, "o")
+				s.Data = s.Data[:80]
+				s.Shape[2] = 8
+				return o
+			},
+			`output "o" has 8 numbers for each box, want 8 and one for each of 3 prototypes: correct labels`,
+		},
+		{"prototypes missing", yolov8SegOutput, func(o []Output) []Output {
+			output(o, "p").Name = "q"
+			return o
+		}, `no output "p"`},
+		{"prototypes NaN", yolov8SegOutput, func(o []Output) []Output {
+			output(o, "p").Data[100] = nan
+			return o
+		}, `output "p": value 4 of sample 1 is NaN`},
+		{"prototypes flat", yolov8SegOutput, func(o []Output) []Output {
+			output(o, "p").Shape = []int64{2, 3, 32}
+			return o
+		}, `output "p" has shape [2 3 32]`},
+		{"yolov8 rows with masks", yolov8SegOutput, func(o []Output) []Output {
+			s := output(o, "o")
+			s.Data = s.Data[:90]
+			s.Shape[1] = 9
+			return o
+		}, "has 9 numbers for each box, want 7 and"},
+		{"yolov8 turned", yolov8Output, func(o []Output) []Output {
+			output(o, "o").Shape = []int64{2, 5, 7}
+			return o
+		}, "want [any 7 any]"},
+		{"yolov8 score", yolov8Output, func(o []Output) []Output {
+			output(o, "o").Data[35+4*5+2] = 1.5
+			return o
+		}, "value 22 is 1.5, want a score"},
+		{"yolov8 box", yolov8Output, func(o []Output) []Output {
+			output(o, "o").Data[35+4*5] = 1
+			return o
+		}, "box without area"},
+		{"end2end row", end2endOutput, func(o []Output) []Output {
+			output(o, "o").Shape = []int64{2, 6, 5}
+			return o
+		}, "want [any any 6]"},
+		{"end2end score", end2endOutput, func(o []Output) []Output {
+			output(o, "o").Data[30+4] = -1
+			return o
+		}, "value 4 is -1, want a score"},
+		{"end2end box", end2endOutput, func(o []Output) []Output {
+			copy(output(o, "o").Data[30:], []float32{5, 5, 5, 9, 0.5, 0})
+			return o
+		}, "box without area"},
+		{
+			"end2end class", end2endOutput, func(o []Output) []Output {
+				copy(output(o, "o").Data[30:], []float32{5, 5, 9, 9, 0.5, 3})
+				return o
+			},
+			`output "o": value 5 is 3, which is none of the 3 labels, numbered from 0: correct labels or label_offset`,
+		},
+		{"end2end half a class", end2endOutput, func(o []Output) []Output {
+			copy(output(o, "o").Data[30:], []float32{5, 5, 9, 9, 0.5, 0.5})
+			return o
+		}, "value 5 is 0.5"},
+		{"rtdetr classes", rtdetrOutput, func(o []Output) []Output {
+			output(o, "o").Shape = []int64{1, 7, 10}
+			return o
+		}, "want [any any 7]"},
+		{"rtdetr score", rtdetrOutput, func(o []Output) []Output {
+			output(o, "o").Data[35+7+5] = 7
+			return o
+		}, "value 12 is 7, want a score"},
+		{"rfdetr boxes differ", rfdetrOutput, func(o []Output) []Output {
+			s := output(o, "s")
+			s.Data = s.Data[:32]
+			s.Shape[1] = 4
+			return o
+		}, `output "s" speaks of 4 boxes, output "b" of 5`},
+		{"rfdetr infinite", rfdetrOutput, func(o []Output) []Output {
+			output(o, "s").Data[20] = -inf
+			return o
+		}, "-Inf"},
 		{"rfdetr unactivated", "{decoder: rfdetr, tensors: {scores: s, boxes: b}, activation: none}", func(o []Output) []Output {
 			output(o, "s").Data[15+4] = 3
 			return o
 		}, "value 4 is 3, want a score"},
-		{"detections differ", detectionsOutput, func(o []Output) []Output { s := output(o, "s"); s.Data, s.Shape[1] = s.Data[:8], 4; return o }, `output "s" speaks of 4 detections, output "b" of 5`},
-		{"detections labels", detectionsOutput, func(o []Output) []Output { s := output(o, "l"); s.Data, s.Shape[1] = s.Data[:8], 4; return o }, `output "s" speaks of 5 detections, output "l" of 4`},
-		{"detections class", detectionsOutput, func(o []Output) []Output { output(o, "s").Data[5], output(o, "n").Data[1] = 0.5, 5; return o }, "value 0 is 0, which is none of the 3 labels, numbered from 1"},
+		{"detections differ", detectionsOutput, func(o []Output) []Output {
+			s := output(o, "s")
+			s.Data = s.Data[:8]
+			s.Shape[1] = 4
+			return o
+		}, `output "s" speaks of 4 detections, output "b" of 5`},
+		{"detections labels", detectionsOutput, func(o []Output) []Output {
+			s := output(o, "l")
+			s.Data = s.Data[:8]
+			s.Shape[1] = 4
+			return o
+		}, `output "s" speaks of 5 detections, output "l" of 4`},
+		{"detections class", detectionsOutput, func(o []Output) []Output {
+			output(o, "s").Data[5], output(o, "n").Data[1] = 0.5, 5
+			return o
+		}, "value 0 is 0, which is none of the 3 labels, numbered from 1"},
 		{"detections class too high", detectionsOutput, func(o []Output) []Output {
 			output(o, "s").Data[5], output(o, "l").Data[5], output(o, "n").Data[1] = 0.5, 4, 5
 			return o
 		}, "value 0 is 4"},
-		{"detections score", detectionsOutput, func(o []Output) []Output { output(o, "s").Data[9], output(o, "n").Data[1] = 1.5, 5; return o }, "value 4 is 1.5, want a score"},
+		{"detections score", detectionsOutput, func(o []Output) []Output {
+			output(o, "s").Data[9], output(o, "n").Data[1] = 1.5, 5
+			return o
+		}, "value 4 is 1.5, want a score"},
 		{"detections box", detectionsOutput, func(o []Output) []Output {
 			output(o, "s").Data[5], output(o, "l").Data[5], output(o, "n").Data[1], output(o, "b").Data[20] = 0.5, 1, 5, 0.5
 			return o
 		}, "box without area"},
-		{"detections count too high", detectionsOutput, func(o []Output) []Output { output(o, "n").Data[1] = 6; return o }, `output "n" counts 6 detections, of 5`},
-		{"detections count below 0", detectionsOutput, func(o []Output) []Output { output(o, "n").Data[1] = -1; return o }, "counts -1"},
-		{"detections count of parts", detectionsOutput, func(o []Output) []Output { output(o, "n").Data[1] = 0.5; return o }, "counts 0.5"},
-		{"mmdeploy row", mmdeployOutput, func(o []Output) []Output { output(o, "d").Shape = []int64{2, 25, 1}; return o }, "want [any any 5]"},
-		{"mmdeploy differ", mmdeployOutput, func(o []Output) []Output { s := output(o, "l"); s.Data, s.Shape[1] = s.Data[:8], 4; return o }, `output "d" speaks of 5 detections, output "l" of 4`},
-		{"mmdeploy score", mmdeployOutput, func(o []Output) []Output { output(o, "d").Data[25+4] = -0.5; return o }, "value 4 is -0.5"},
+		{"detections count too high", detectionsOutput, func(o []Output) []Output {
+			output(o, "n").Data[1] = 6
+			return o
+		}, `output "n" counts 6 detections, of 5`},
+		{"detections count below 0", detectionsOutput, func(o []Output) []Output {
+			output(o, "n").Data[1] = -1
+			return o
+		}, "counts -1"},
+		{"detections count of parts", detectionsOutput, func(o []Output) []Output {
+			output(o, "n").Data[1] = 0.5
+			return o
+		}, "counts 0.5"},
+		{"mmdeploy row", mmdeployOutput, func(o []Output) []Output {
+			output(o, "d").Shape = []int64{2, 25, 1}
+			return o
+		}, "want [any any 5]"},
+		{"mmdeploy differ", mmdeployOutput, func(o []Output) []Output {
+			s := output(o, "l")
+			s.Data = s.Data[:8]
+			s.Shape[1] = 4
+			return o
+		}, `output "d" speaks of 5 detections, output "l" of 4`},
+		{"mmdeploy score", mmdeployOutput, func(o []Output) []Output {
+			output(o, "d").Data[25+4] = -0.5
+			return o
+		}, "value 4 is -0.5"},
 		{"mmdeploy class", mmdeployOutput, func(o []Output) []Output {
 			copy(output(o, "d").Data[25:], []float32{5, 5, 9, 9, 0.5})
 			output(o, "l").Data[5] = -1
 			return o
 		}, "value 0 is -1, which is none"},
-		{"mmdeploy box", mmdeployOutput, func(o []Output) []Output { output(o, "d").Data[25+4] = 0.5; return o }, "box without area"},
-		{"ssd background", ssdOutput, func(o []Output) []Output { output(o, "s").Data[20] = nan; return o }, "value 0 of sample 1 is NaN"},
+		{"mmdeploy box", mmdeployOutput, func(o []Output) []Output {
+			output(o, "d").Data[25+4] = 0.5
+			return o
+		}, "box without area"},
+		{"ssd background", ssdOutput, func(o []Output) []Output {
+			output(o, "s").Data[20] = nan
+			return o
+		}, "value 0 of sample 1 is NaN"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := manifest(t, c.output, "{iou: 0.5}", "a", "b", "c")
-			d, outs := decoder(t, m), blank(m, 2, 5)
+			d := decoder(t, m)
+			outs := blank(m, 2, 5)
 			if got, err := d.Decode(outs, 1, asIs); err != nil || len(got) != 0 {
 				t.Fatalf("undamaged: got %v, %v, want nothing seen", got, err)
 			}
@@ -331,15 +529,20 @@ func TestDecodeRefuses(t *testing.T) {
 
 func TestDecodeRefusesSampleAndPlacement(t *testing.T) {
 	m := manifest(t, peakOutput, "{}", "a")
-	d, outs := decoder(t, m), blank(m, 2, 0)
+	d := decoder(t, m)
+	outs := blank(m, 2, 0)
 	for _, sample := range []int{-1, 2} {
 		if _, err := d.Decode(outs, sample, asIs); !errors.Is(err, inspection.ErrModelOutput) {
 			t.Errorf("sample %d: got %v, want ErrModelOutput", sample, err)
 		}
 	}
 	for _, p := range []inspection.Placement{
-		{}, {ScaleX: 1, ScaleY: 0, Width: 1, Height: 1}, {ScaleX: math.NaN(), ScaleY: 1, Width: 1, Height: 1}, {ScaleX: 1, ScaleY: math.Inf(1), Width: 1, Height: 1},
-		{ScaleX: 1, ScaleY: 1, OffsetX: math.NaN(), Width: 1, Height: 1}, {ScaleX: 1, ScaleY: 1, Width: 0, Height: 1},
+		{},
+		{ScaleX: 1, ScaleY: 0, Width: 1, Height: 1},
+		{ScaleX: math.NaN(), ScaleY: 1, Width: 1, Height: 1},
+		{ScaleX: 1, ScaleY: math.Inf(1), Width: 1, Height: 1},
+		{ScaleX: 1, ScaleY: 1, OffsetX: math.NaN(), Width: 1, Height: 1},
+		{ScaleX: 1, ScaleY: 1, Width: 0, Height: 1},
 	} {
 		if _, err := d.Decode(outs, 0, p); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("placement %+v: got %v, want ErrInvalid", p, err)
@@ -369,7 +572,8 @@ func TestAScoreReachesTheThresholdOfItsOwnValue(t *testing.T) {
 		}{
 			{"detect", "{decoder: yolo-end2end, tensors: {output: o}, score_floor: %[1]v}", []Output{{Name: "o", Shape: []int64{1, 2, 6}, Data: rows}}},
 			{"classify", "{decoder: classifier, tensors: {scores: s}, activation: none, score_floor: %[1]v}", []Output{{Name: "s", Shape: []int64{1, 1}, Data: []float32{v}}}},
-			{"segment", "{decoder: segmentation, tensors: {scores: s}, activation: none, score_floor: %[1]v, region_at: %[1]v}", []Output{{Name: "s", Shape: []int64{1, 1, 1, 7}, Data: []float32{0, v, v, v, v, v, 0}}}},
+			{"segment", "{decoder: segmentation, tensors: {scores: s}, activation: none, score_floor: " +
+				"%[1]v, region_at: %[1]v}", []Output{{Name: "s", Shape: []int64{1, 1, 1, 7}, Data: []float32{0, v, v, v, v, v, 0}}}},
 			{"anomaly", "{decoder: anomaly, tensors: {map: m}, score_floor: %[1]v, region_at: %[1]v}", []Output{{Name: "m", Shape: []int64{1, 1, 3}, Data: []float32{0, v, 0}}}},
 			{"anomaly", "{decoder: anomaly, tensors: {score: m}, score_floor: %[1]v}", []Output{{Name: "m", Shape: []int64{1}, Data: []float32{v}}}},
 		} {
@@ -419,18 +623,41 @@ func TestPaddingIsNoError(t *testing.T) {
 
 // TestWithoutABatch: outputs without a batch axis are those of one sample, and may have no rows at all.
 func TestWithoutABatch(t *testing.T) {
-	m := manifest(t, "{decoder: detections, tensors: {scores: s, boxes: b, labels: l}, box_unit: pixel}", "{}", "a", "b")
+	m := manifest(
+		t,
+		"{decoder: detections, tensors: {scores: s, boxes: b, labels: l}, box_unit: pixel}",
+		"{}",
+		"a",
+		"b",
+	)
 	d := decoder(t, m)
-	outs := []Output{{Name: "s", Shape: []int64{2}, Data: []float32{0.5, 0.25}}, {Name: "b", Shape: []int64{2, 4}, Data: []float32{1, 2, 3, 4, 5, 6, 7, 8}}, {Name: "l", Shape: []int64{1, 2}, Data: []float32{1, 0}}}
+	outs := []Output{
+		{Name: "s", Shape: []int64{2}, Data: []float32{0.5, 0.25}},
+		{Name: "b", Shape: []int64{2, 4}, Data: []float32{1, 2, 3, 4, 5, 6, 7, 8}},
+		{Name: "l", Shape: []int64{1, 2}, Data: []float32{1, 0}},
+	}
 	got, err := d.Decode(outs, 0, asIs)
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, got, []inspection.Candidate{{Class: "b", Score: 0.5, Box: box(1, 2, 3, 4)}, {Class: "a", Score: 0.25, Box: box(5, 6, 7, 8)}}, 0, 0)
+	compare(
+		t,
+		got,
+		[]inspection.Candidate{
+			{Class: "b", Score: 0.5, Box: box(1, 2, 3, 4)},
+			{Class: "a", Score: 0.25, Box: box(5, 6, 7, 8)},
+		},
+		0,
+		0,
+	)
 	if _, err := d.Decode(outs, 1, asIs); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("second sample: got %v, want ErrModelOutput", err)
 	}
-	none := []Output{{Name: "s", Shape: []int64{0}, Data: nil}, {Name: "b", Shape: []int64{0, 4}, Data: nil}, {Name: "l", Shape: []int64{0}, Data: nil}}
+	none := []Output{
+		{Name: "s", Shape: []int64{0}, Data: nil},
+		{Name: "b", Shape: []int64{0, 4}, Data: nil},
+		{Name: "l", Shape: []int64{0}, Data: nil},
+	}
 	if got, err := d.Decode(none, 0, asIs); err != nil || len(got) != 0 {
 		t.Errorf("nothing found: got %v, %v, want no candidate", got, err)
 	}
@@ -507,7 +734,14 @@ func TestDecodeAsPythonDoes(t *testing.T) {
 			}
 			var want []inspection.Candidate
 			for _, w := range c.Candidates {
-				want = append(want, inspection.Candidate{Class: w.Class, Score: w.Score, Box: box(w.Box[0], w.Box[1], w.Box[2], w.Box[3])})
+				want = append(
+					want,
+					inspection.Candidate{
+						Class: w.Class,
+						Score: w.Score,
+						Box:   box(w.Box[0], w.Box[1], w.Box[2], w.Box[3]),
+					},
+				)
 			}
 			p := inspection.Placement(c.Placement)
 			got, err := decoder(t, m).Decode(c.Outputs, c.Sample, p)
@@ -544,7 +778,14 @@ func TestAFullListSaysSo(t *testing.T) {
 		out  Output
 		want float64
 	}{{"full", rows(0.9, 0.5, 0.75), 0.5}, {"padded", rows(0.9, 0.5, 0), 0}, {"open", open, 0}, {"one row", rows(0.9), 0}} {
-		got, err := decoder(t, manifest(t, end2endOutput, "{}", "a")).all.Decode([]Output{c.out}, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 32})
+		got, err := decoder(
+			t,
+			manifest(t, end2endOutput, "{}", "a"),
+		).all.Decode(
+			[]Output{c.out},
+			0,
+			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 32},
+		)
 		if err != nil || got.Unlisted != c.want {
 			t.Errorf("%s: got %v, %v, want %v", c.name, got.Unlisted, err, c.want)
 		}

@@ -57,6 +57,10 @@ func (d *end2end) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 		}
 	}
 	answer := l.answerOf(out)
-	l.addMasks(answer.Candidates, protos, func(r int, into []float32) { copy(into, out.data[r*width+size:(r+1)*width]) })
+	l.addMasks(
+		answer.Candidates,
+		protos,
+		func(r int, into []float32) { copy(into, out.data[r*width+size:(r+1)*width]) },
+	)
 	return answer, nil
 }

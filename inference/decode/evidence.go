@@ -88,7 +88,9 @@ func (d *mapped) scratch(w, h int, p inspection.Placement) (*scratch, error) {
 	}
 	p.OffsetX -= d.area.X1
 	p.OffsetY -= d.area.Y1
-	s.w, s.h, s.place = w, h, p
+	s.w = w
+	s.h = h
+	s.place = p
 	s.columns = spans(resized(s.columns, w), d.area.W(), p.ScaleX, p.OffsetX, p.Width)
 	s.rows = spans(resized(s.rows, h), d.area.H(), p.ScaleY, p.OffsetY, p.Height)
 	s.x1, s.x2 = shown(s.columns)
@@ -97,14 +99,17 @@ func (d *mapped) scratch(w, h int, p inspection.Placement) (*scratch, error) {
 		d.scratches.Put(s)
 		return nil, fmt.Errorf("%w: placement %+v: no part of the frame lies in the input", inspection.ErrInvalid, p)
 	}
-	s.class, s.value = resized(s.class, w*h), resized(s.value, w*h)
+	s.class = resized(s.class, w*h)
+	s.value = resized(s.value, w*h)
 	return s, nil
 }
 
 // spans fills in for each cell of one axis the pixels of the frame whose centres lie in it, and where there are none,
 // for a cell smaller than a pixel, the one that holds the cell's centre. Input and frame are side and pixels long.
 func spans(out []span, side, scale, offset float64, pixels int) []span {
-	inFrame := func(cells float64) float64 { return (cells*side/float64(len(out)) - offset) / scale }
+	inFrame := func(cells float64) float64 {
+		return (cells*side/float64(len(out)) - offset) / scale
+	}
 	whole := func(v float64) int { return int(min(max(v, -1), float64(pixels)+1)) }
 	for i := range out {
 		s := span{whole(math.Ceil(inFrame(float64(i)) - 0.5)), whole(math.Ceil(inFrame(float64(i+1)) - 0.5))}
@@ -112,7 +117,8 @@ func spans(out []span, side, scale, offset float64, pixels int) []span {
 			s.from = whole(math.Floor(inFrame(float64(i) + 0.5)))
 			s.to = s.from + 1
 		}
-		s.from, s.to = max(s.from, 0), min(s.to, pixels)
+		s.from = max(s.from, 0)
+		s.to = min(s.to, pixels)
 		if s.from >= s.to {
 			s = span{}
 		}
@@ -178,7 +184,8 @@ func strongest(all []scored) {
 
 // endsAtBorder reports whether a region reaches the border of what the map shows of the frame.
 func (s *scratch) endsAtBorder(r region) bool {
-	nearX, nearY := int(math.Ceil(Border*float64(s.x2-s.x1))), int(math.Ceil(Border*float64(s.y2-s.y1)))
+	nearX := int(math.Ceil(Border * float64(s.x2-s.x1)))
+	nearY := int(math.Ceil(Border * float64(s.y2-s.y1)))
 	return r.x1 < s.x1+nearX || r.x2 > s.x2-nearX || r.y1 < s.y1+nearY || r.y2 > s.y2-nearY
 }
 
@@ -187,7 +194,11 @@ func (d *mapped) parts(s *scratch, regions []region, small []scored) []Part {
 	strongest(small)
 	out := make([]Part, len(small))
 	for i, c := range d.outline(s, regions, small) {
-		out[i] = Part{Candidate: c, Cells: regions[small[i].number].cells, Least: d.minRegion}
+		out[i] = Part{
+			Candidate: c,
+			Cells:     regions[small[i].number].cells,
+			Least:     d.minRegion,
+		}
 	}
 	return out
 }
@@ -195,7 +206,13 @@ func (d *mapped) parts(s *scratch, regions []region, small []scored) []Part {
 // candidates names regions and outlines them. The error wraps inspection.ErrModelOutput: there are too many.
 func (d *mapped) candidates(s *scratch, regions []region, seen []scored) ([]inspection.Candidate, error) {
 	if len(seen) > maxFound {
-		return nil, fmt.Errorf("%w: %d regions, more than %d: raise output.min_region or output.score_floor, or look at what the model was fed", inspection.ErrModelOutput, len(seen), maxFound)
+		return nil, fmt.Errorf(
+			"%w: %d regions, more than %d: raise output.min_region or output.score_floor, "+
+				"or look at what the model was fed",
+			inspection.ErrModelOutput,
+			len(seen),
+			maxFound,
+		)
 	}
 	return d.outline(s, regions, seen), nil
 }
@@ -206,8 +223,17 @@ func (d *mapped) outline(s *scratch, regions []region, seen []scored) []inspecti
 	area := 0
 	for i, f := range seen {
 		w := s.window(regions[f.number])
-		box := inspection.Box{X1: float64(w.x1), Y1: float64(w.y1), X2: float64(w.x2), Y2: float64(w.y2)}
-		out[i] = inspection.Candidate{Class: d.labels[f.class], Score: decimal(f.score), Box: box}
+		box := inspection.Box{
+			X1: float64(w.x1),
+			Y1: float64(w.y1),
+			X2: float64(w.x2),
+			Y2: float64(w.y2),
+		}
+		out[i] = inspection.Candidate{
+			Class: d.labels[f.class],
+			Score: decimal(f.score),
+			Box:   box,
+		}
 		if area += w.width() * w.height(); i == 0 || i < maxMasks && area <= maxMaskArea {
 			out[i].Mask = s.mask(f.number, regions[f.number], w)
 		}

@@ -50,7 +50,9 @@ func maskRuns(t interface{ Fatalf(string, ...any) }, m *inspection.Mask) []int {
 	for x := range m.Width {
 		for y := range m.Height {
 			if b := bits[y*m.Width+x]; b != last {
-				out, last, n = append(out, n), b, 0
+				out = append(out, n)
+				last = b
+				n = 0
 			}
 			n++
 		}
@@ -113,7 +115,14 @@ func TestEvidenceAsPythonDoes(t *testing.T) {
 			}
 			var want []inspection.Candidate
 			for _, w := range c.Candidates {
-				want = append(want, inspection.Candidate{Class: w.Class, Score: w.Score, Box: box(w.Box[0], w.Box[1], w.Box[2], w.Box[3])})
+				want = append(
+					want,
+					inspection.Candidate{
+						Class: w.Class,
+						Score: w.Score,
+						Box:   box(w.Box[0], w.Box[1], w.Box[2], w.Box[3]),
+					},
+				)
 			}
 			compare(t, got.Candidates, want, 1e-6, 0)
 			for i, w := range c.Candidates {
@@ -121,7 +130,14 @@ func TestEvidenceAsPythonDoes(t *testing.T) {
 				case (mask == nil) != (w.Runs == nil):
 					t.Errorf("candidate %d: got mask %v, want %v", i, mask, w.Runs)
 				case mask != nil && (mask.Width != c.Placement.Width || mask.Height != c.Placement.Height || !slices.Equal(maskRuns(t, mask), w.Runs)):
-					t.Errorf("candidate %d: got a mask of %dx%d %v, want %v", i, mask.Width, mask.Height, maskRuns(t, mask), w.Runs)
+					t.Errorf(
+						"candidate %d: got a mask of %dx%d %v, want %v",
+						i,
+						mask.Width,
+						mask.Height,
+						maskRuns(t, mask),
+						w.Runs,
+					)
 				}
 			}
 			switch h, w := got.Heatmap, c.Heatmap; {
@@ -145,8 +161,10 @@ func TestEvidenceRefuses(t *testing.T) {
 	nan := float32(math.NaN())
 	anomalib := func() []Output {
 		return []Output{
-			{Name: "m", Shape: []int64{1, 1, 2, 2}, Data: []float32{0, 0.5, 0.25, 1}}, {Name: "s", Shape: []int64{1}, Data: []float32{0.75}},
-			{Name: "l", Shape: []int64{1, 1}, Data: []float32{1}}, {Name: "k", Shape: []int64{1, 2, 2}, Data: []float32{0, 0, 0, 1}},
+			{Name: "m", Shape: []int64{1, 1, 2, 2}, Data: []float32{0, 0.5, 0.25, 1}},
+			{Name: "s", Shape: []int64{1}, Data: []float32{0.75}},
+			{Name: "l", Shape: []int64{1, 1}, Data: []float32{1}},
+			{Name: "k", Shape: []int64{1, 2, 2}, Data: []float32{0, 0, 0, 1}},
 		}
 	}
 	for _, c := range []struct {
@@ -203,7 +221,13 @@ func TestEvidenceRefuses(t *testing.T) {
 func TestTheFirstOfEqualClassesWins(t *testing.T) {
 	even := []Output{{Name: "s", Shape: []int64{1, 3, 1, 2}, Data: []float32{0.25, 0.25, 0.25, 0.25, 0.25, 0.25}}}
 	for background, want := range []int{0, 1, 1} {
-		_, d := evidenceModel(t, "segment", fmt.Sprintf("{decoder: segmentation, tensors: {scores: s}, activation: none, background: %d}", background), "a", "b")
+		_, d := evidenceModel(
+			t,
+			"segment",
+			fmt.Sprintf("{decoder: segmentation, tensors: {scores: s}, activation: none, background: %d}", background),
+			"a",
+			"b",
+		)
 		got, err := d.Decode(even, 0, asIs)
 		if err != nil || len(got.Candidates) != want || want == 1 && got.Candidates[0].Class != "a" {
 			t.Errorf("background %d: got %v, %v, want %d of class a", background, got.Candidates, err, want)
@@ -226,7 +250,12 @@ func TestTooManyRegionsIsAnError(t *testing.T) {
 		}
 	}
 	p := inspection.Placement{ScaleX: 64. / side, ScaleY: 32. / side, Width: side, Height: side}
-	if got, err := d.Decode(outs, 0, p); !errors.Is(err, inspection.ErrModelOutput) || !strings.Contains(err.Error(), "output.min_region") {
+	if got, err := d.Decode(
+		outs,
+		0,
+		p,
+	); !errors.Is(err, inspection.ErrModelOutput) ||
+		!strings.Contains(err.Error(), "output.min_region") {
 		t.Errorf("got %d candidates, %v, want ErrModelOutput with a remedy", len(got.Candidates), err)
 	}
 	clear(outs[0].Data[200*side:]) // 100 x 101: still too many; another row less is enough
@@ -270,7 +299,8 @@ func flood(w, h int, class []int32) []int {
 func TestRegionsAreTheDefinition(t *testing.T) {
 	var l labeller // one for all: what it kept from a map before must not matter
 	rapid.Check(t, func(t *rapid.T) {
-		w, h := rapid.IntRange(1, 12).Draw(t, "w"), rapid.IntRange(1, 12).Draw(t, "h")
+		w := rapid.IntRange(1, 12).Draw(t, "w")
+		h := rapid.IntRange(1, 12).Draw(t, "h")
 		class := rapid.SliceOfN(rapid.Int32Range(-1, 1), w*h, w*h).Draw(t, "class")
 		value := make([]float32, w*h)
 		for i := range value {
@@ -298,8 +328,10 @@ func TestRegionsAreTheDefinition(t *testing.T) {
 				check.cells++
 				check.sum += float64(value[i])
 				check.top = max(check.top, float64(value[i]))
-				check.x1, check.x2 = min(check.x1, i%w), max(check.x2, i%w+1)
-				check.y1, check.y2 = min(check.y1, i/w), max(check.y2, i/w+1)
+				check.x1 = min(check.x1, i%w)
+				check.x2 = max(check.x2, i%w+1)
+				check.y1 = min(check.y1, i/w)
+				check.y2 = max(check.y2, i/w+1)
 			}
 			if r != check {
 				t.Fatalf("region %d: got %+v, want %+v", n, r, check)
@@ -310,15 +342,21 @@ func TestRegionsAreTheDefinition(t *testing.T) {
 
 // evidence draws an answer of one of the decoders, from a batch of two.
 func evidence(t *rapid.T, task, output string, labels []string, damaged bool) ([]Output, *Output) {
-	w, h := rapid.IntRange(1, 24).Draw(t, "map width"), rapid.IntRange(1, 24).Draw(t, "map height")
+	w := rapid.IntRange(1, 24).Draw(t, "map width")
+	h := rapid.IntRange(1, 24).Draw(t, "map height")
 	fill := func(name string, shape []int64, of *rapid.Generator[float32]) Output {
 		n := int64(2)
 		for _, s := range shape {
 			n *= s
 		}
-		return Output{Name: name, Shape: append([]int64{2}, shape...), Data: rapid.SliceOfN(of, int(n), int(n)).Draw(t, name)}
+		return Output{
+			Name:  name,
+			Shape: append([]int64{2}, shape...),
+			Data:  rapid.SliceOfN(of, int(n), int(n)).Draw(t, name),
+		}
 	}
-	scores, bits := rapid.Float32Range(0, 1), rapid.Map(rapid.Bool(), func(b bool) float32 {
+	scores := rapid.Float32Range(0, 1)
+	bits := rapid.Map(rapid.Bool(), func(b bool) float32 {
 		if b {
 			return 1
 		}
@@ -330,16 +368,25 @@ func evidence(t *rapid.T, task, output string, labels []string, damaged bool) ([
 	case task == "classify":
 		outs = []Output{fill("s", []int64{int64(len(labels))}, scores)}
 	case strings.Contains(output, "labels:"):
-		outs = []Output{fill("l", side, rapid.Map(rapid.IntRange(0, len(labels)), func(i int) float32 { return float32(i) }))}
+		outs = []Output{
+			fill("l", side, rapid.Map(rapid.IntRange(0, len(labels)), func(i int) float32 { return float32(i) })),
+		}
 	case task == "segment":
 		outs = []Output{fill("s", append([]int64{int64(len(labels) + 1)}, side...), scores)}
 	default:
-		outs = []Output{fill("m", side, scores), fill("s", nil, scores), fill("l", []int64{1}, bits), fill("k", append([]int64{1}, side...), bits)}
+		outs = []Output{
+			fill("m", side, scores),
+			fill("s", nil, scores),
+			fill("l", []int64{1}, bits),
+			fill("k", append([]int64{1}, side...), bits),
+		}
 	}
 	o := &outs[rapid.IntRange(0, len(outs)-1).Draw(t, "output")]
 	if damaged {
 		half := len(o.Data) / 2
-		o.Data[half+rapid.IntRange(0, half-1).Draw(t, "value")] = float32(rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"))
+		o.Data[half+rapid.IntRange(0, half-1).Draw(t, "value")] = float32(
+			rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"),
+		)
 	}
 	return outs, o
 }
@@ -351,7 +398,11 @@ var evidenceLayouts = []struct {
 	{"classify", classifierOutput, []string{"a", "b", "c"}},
 	{"classify", "{decoder: classifier, tensors: {scores: s}, activation: softmax}", []string{"a", "b", "c"}},
 	{"segment", segmentOutput, []string{"a", "b"}},
-	{"segment", "{decoder: segmentation, tensors: {scores: s}, activation: softmax, background: 2}", []string{"a", "b"}},
+	{
+		"segment",
+		"{decoder: segmentation, tensors: {scores: s}, activation: softmax, background: 2}",
+		[]string{"a", "b"},
+	},
 	{"segment", labelsOutput, []string{"a", "b"}},
 	{"anomaly", anomalyOutput, []string{"a"}},
 	{"anomaly", "{decoder: anomaly, tensors: {map: m, score: s}, min_region: 2}", []string{"a"}},
@@ -367,7 +418,8 @@ func TestEvidenceLiesInTheFrame(t *testing.T) {
 		rapid.Check(t, func(t *rapid.T) {
 			outs, _ := evidence(t, layout.task, layout.output, layout.labels, false)
 			p := placement(t)
-			p.Width, p.Height = min(p.Width, 120), min(p.Height, 120)
+			p.Width = min(p.Width, 120)
+			p.Height = min(p.Height, 120)
 			if p.ScaleX*0.5+p.OffsetX >= 64 || p.ScaleY*0.5+p.OffsetY >= 32 {
 				t.Skip("not a pixel in the input")
 			}
@@ -385,18 +437,38 @@ func TestEvidenceLiesInTheFrame(t *testing.T) {
 				last = c.Score
 				if c.Mask == nil {
 					if c.Box != frame || layout.task == "segment" {
-						t.Fatalf("a candidate without a mask has the box %v of a frame of %dx%d", c.Box, p.Width, p.Height)
+						t.Fatalf(
+							"a candidate without a mask has the box %v of a frame of %dx%d",
+							c.Box,
+							p.Width,
+							p.Height,
+						)
 					}
 					continue
 				}
 				if tight := bounds(t, c.Mask); c.Mask.Width != p.Width || c.Mask.Height != p.Height || tight != c.Box {
-					t.Fatalf("box %v, mask of %dx%d with the bounds %v, frame of %dx%d", c.Box, c.Mask.Width, c.Mask.Height, tight, p.Width, p.Height)
+					t.Fatalf(
+						"box %v, mask of %dx%d with the bounds %v, frame of %dx%d",
+						c.Box,
+						c.Mask.Width,
+						c.Mask.Height,
+						tight,
+						p.Width,
+						p.Height,
+					)
 				}
 			}
 			if h := got.Heatmap; (h != nil) != (layout.task == "anomaly") {
 				t.Fatalf("got heatmap %v", h)
 			} else if h != nil && (len(h.Values) != h.Width*h.Height || !(h.Area.X1 < frame.X2 && h.Area.X2 > 0 && h.Area.Y1 < frame.Y2 && h.Area.Y2 > 0)) {
-				t.Fatalf("a heatmap of %dx%d with %d values covers %v of %v", h.Width, h.Height, len(h.Values), h.Area, frame)
+				t.Fatalf(
+					"a heatmap of %dx%d with %d values covers %v of %v",
+					h.Width,
+					h.Height,
+					len(h.Values),
+					h.Area,
+					frame,
+				)
 			}
 			if _, err := inspectionHeatmap(got.Heatmap); err != nil {
 				t.Fatal(err)
@@ -428,7 +500,8 @@ func bounds(t *rapid.T, m *inspection.Mask) inspection.Box {
 	b := box(float64(m.Width), float64(m.Height), 0, 0)
 	for i, bit := range bits {
 		if bit {
-			x, y := float64(i%m.Width), float64(i/m.Width)
+			x := float64(i % m.Width)
+			y := float64(i / m.Width)
 			b = box(min(b.X1, x), min(b.Y1, y), max(b.X2, x+1), max(b.Y2, y+1))
 		}
 	}
@@ -444,7 +517,12 @@ func TestEvidenceThatIsNotFiniteIsNeverACandidate(t *testing.T) {
 			for _, name := range m.Output.Tensors {
 				read = read || name == damaged.Name
 			}
-			if got, err := d.Decode(outs, 1, asIs); read && (!errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil) {
+			if got, err := d.Decode(
+				outs,
+				1,
+				asIs,
+			); read &&
+				(!errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil) {
 				t.Fatalf("got %+v, %v, want ErrModelOutput", got, err)
 			}
 			if _, err := d.Decode(outs, 0, asIs); err != nil {
@@ -458,15 +536,26 @@ func TestEvidenceThatIsNotFiniteIsNeverACandidate(t *testing.T) {
 func TestMapLetterboxIsUndone(t *testing.T) {
 	_, d := evidenceModel(t, "segment", labelsOutput, "a")
 	rapid.Check(t, func(t *rapid.T) {
-		w, h := rapid.IntRange(8, 300).Draw(t, "width"), rapid.IntRange(8, 300).Draw(t, "height")
+		w := rapid.IntRange(8, 300).Draw(t, "width")
+		h := rapid.IntRange(8, 300).Draw(t, "height")
 		r := min(64/float64(w), 32/float64(h))
-		p := inspection.Placement{ScaleX: r, ScaleY: r, OffsetX: (64 - r*float64(w)) / 2, OffsetY: (32 - r*float64(h)) / 2, Width: w, Height: h}
-		x1, y1 := rapid.IntRange(0, w-4).Draw(t, "x"), rapid.IntRange(0, h-4).Draw(t, "y")
-		x2, y2 := rapid.IntRange(x1+3, w-1).Draw(t, "x2"), rapid.IntRange(y1+3, h-1).Draw(t, "y2")
+		p := inspection.Placement{
+			ScaleX:  r,
+			ScaleY:  r,
+			OffsetX: (64 - r*float64(w)) / 2,
+			OffsetY: (32 - r*float64(h)) / 2,
+			Width:   w,
+			Height:  h,
+		}
+		x1 := rapid.IntRange(0, w-4).Draw(t, "x")
+		y1 := rapid.IntRange(0, h-4).Draw(t, "y")
+		x2 := rapid.IntRange(x1+3, w-1).Draw(t, "x2")
+		y2 := rapid.IntRange(y1+3, h-1).Draw(t, "y2")
 		const fine = 4 // cells for each px of the input
 		out := Output{Name: "l", Shape: []int64{1, 32 * fine, 64 * fine}, Data: make([]float32, 32*64*fine*fine)}
 		for i := range out.Data {
-			x, y := ((float64(i%(64*fine))+0.5)/fine-p.OffsetX)/r, ((float64(i/(64*fine))+0.5)/fine-p.OffsetY)/r
+			x := ((float64(i%(64*fine))+0.5)/fine - p.OffsetX) / r
+			y := ((float64(i/(64*fine))+0.5)/fine - p.OffsetY) / r
 			if x >= float64(x1) && x < float64(x2) && y >= float64(y1) && y < float64(y2) {
 				out.Data[i] = 1
 			}
@@ -480,7 +569,16 @@ func TestMapLetterboxIsUndone(t *testing.T) {
 		if tolerance < 1 {
 			tolerance = 1
 		}
-		if want := box(float64(x1), float64(y1), float64(x2), float64(y2)); !sameBox(got.Candidates[0].Box, want, tolerance) {
+		if want := box(
+			float64(x1),
+			float64(y1),
+			float64(x2),
+			float64(y2),
+		); !sameBox(
+			got.Candidates[0].Box,
+			want,
+			tolerance,
+		) {
 			t.Fatalf("got %v, want %v to within %v px", got.Candidates[0].Box, want, tolerance)
 		}
 	})
@@ -489,7 +587,9 @@ func TestMapLetterboxIsUndone(t *testing.T) {
 // TestBorderShowsNothing: what a map says of a letterbox's border is no region, no maximum and no part of the heatmap.
 func TestBorderShowsNothing(t *testing.T) {
 	_, d := evidenceModel(t, "anomaly", "{decoder: anomaly, tensors: {map: m}}", "odd")
-	outs := []Output{{Name: "m", Shape: []int64{1, 4, 4}, Data: []float32{1, 1, 1, 1, 0.125, 0.25, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1}}}
+	outs := []Output{
+		{Name: "m", Shape: []int64{1, 4, 4}, Data: []float32{1, 1, 1, 1, 0.125, 0.25, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1}},
+	}
 	p := inspection.Placement{ScaleX: 1, ScaleY: 1, OffsetY: 8, Width: 64, Height: 16}
 	got, err := d.Decode(outs, 0, p)
 	if err != nil {
@@ -546,7 +646,8 @@ func TestEvidenceDecodersAreShared(t *testing.T) {
 
 // A scratch that runs under a surer logo is one region with its whole length: a recipe may ignore logos.
 func TestAClassHidesNoOtherWhereTheyShareNoTotal(t *testing.T) {
-	logo, scratch := []float32{0, 0, 0.9, 0.9, 0.9, 0, 0, 0}, []float32{0, 0.8, 0.8, 0.8, 0.8, 0.8, 0, 0}
+	logo := []float32{0, 0, 0.9, 0.9, 0.9, 0, 0, 0}
+	scratch := []float32{0, 0.8, 0.8, 0.8, 0.8, 0.8, 0, 0}
 	for _, c := range []struct {
 		output string
 		data   []float32
@@ -555,11 +656,24 @@ func TestAClassHidesNoOtherWhereTheyShareNoTotal(t *testing.T) {
 		{"{decoder: segmentation, tensors: {scores: s}, activation: none, region_at: 0.5, background: 0}", slices.Concat(make([]float32, 8), logo, scratch)},
 	} {
 		_, d := evidenceModel(t, "segment", c.output, "logo", "scratch")
-		got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, int64(len(c.data) / 8), 1, 8}, Data: c.data}}, 0, inspection.Placement{ScaleX: 8, ScaleY: 32, Width: 8, Height: 1})
+		got, err := d.Decode(
+			[]Output{{Name: "s", Shape: []int64{1, int64(len(c.data) / 8), 1, 8}, Data: c.data}},
+			0,
+			inspection.Placement{ScaleX: 8, ScaleY: 32, Width: 8, Height: 1},
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
-		compare(t, got.Candidates, []inspection.Candidate{{Class: "logo", Score: 0.9, Box: box(2, 0, 5, 1)}, {Class: "scratch", Score: 0.8, Box: box(1, 0, 6, 1)}}, 1e-6, 1e-6)
+		compare(
+			t,
+			got.Candidates,
+			[]inspection.Candidate{
+				{Class: "logo", Score: 0.9, Box: box(2, 0, 5, 1)},
+				{Class: "scratch", Score: 0.8, Box: box(1, 0, 6, 1)},
+			},
+			1e-6,
+			1e-6,
+		)
 	}
 }
 

@@ -40,7 +40,11 @@ func checkPlacement(p inspection.Placement) error {
 		bad = bad || !(v > 0) || math.IsInf(v, 0)
 	}
 	if bad || !finite(p.OffsetX) || !finite(p.OffsetY) {
-		return fmt.Errorf("%w: placement %+v: want a frame of 1 pixel or more and scales above 0", inspection.ErrInvalid, p)
+		return fmt.Errorf(
+			"%w: placement %+v: want a frame of 1 pixel or more and scales above 0",
+			inspection.ErrInvalid,
+			p,
+		)
 	}
 	return nil
 }
@@ -54,7 +58,10 @@ func (b *base) list(p inspection.Placement) (*list, error) {
 	if l == nil {
 		l = new(list)
 	}
-	l.base, l.place, l.found, l.least = b, p, l.found[:0], 1
+	l.base = b
+	l.place = p
+	l.found = l.found[:0]
+	l.least = 1
 	return l, nil
 }
 
@@ -70,14 +77,26 @@ func (l *list) add(class int, score float64, box inspection.Box) error {
 // frame (in a letterbox's border) is left out before suppression, so that it cannot suppress what is inside.
 func (l *list) addRow(row, class int, score float64, box inspection.Box) error {
 	if !(box.X2 > box.X1 && box.Y2 > box.Y1) || !finite(box.X1+box.Y1+box.X2+box.Y2) {
-		return fmt.Errorf("%w: %s with score %.4f has a box without area or end: %v", inspection.ErrModelOutput, l.base.labels[class], score, box)
+		return fmt.Errorf(
+			"%w: %s with score %.4f has a box without area or end: %v",
+			inspection.ErrModelOutput,
+			l.base.labels[class],
+			score,
+			box,
+		)
 	}
 	box = l.place.ToFrame(box)
 	if c := l.place.Clip(box); c.W() <= 0 || c.H() <= 0 {
 		return nil
 	}
 	if len(l.found) == maxFound {
-		return fmt.Errorf("%w: more than %d candidates above the score floor of %v: raise output.score_floor, or look at what the model was fed", inspection.ErrModelOutput, maxFound, float32(l.base.floor))
+		return fmt.Errorf(
+			"%w: more than %d candidates above the score floor of %v: "+
+				"raise output.score_floor, or look at what the model was fed",
+			inspection.ErrModelOutput,
+			maxFound,
+			float32(l.base.floor),
+		)
 	}
 	l.found = append(l.found, found{class: class, score: score, box: box, row: row})
 	return nil
@@ -109,7 +128,11 @@ func (l *list) answer() Answer {
 	out := Answer{Candidates: make([]inspection.Candidate, len(l.found)), Second: make([]bool, len(l.found))}
 	for i, f := range l.found {
 		out.Second[i] = l.base.nms.ClassAgnostic && !f.best
-		out.Candidates[i] = inspection.Candidate{Class: l.base.labels[f.class], Score: decimal(f.score), Box: l.place.Clip(f.box)}
+		out.Candidates[i] = inspection.Candidate{
+			Class: l.base.labels[f.class],
+			Score: decimal(f.score),
+			Box:   l.place.Clip(f.box),
+		}
 	}
 	return out
 }

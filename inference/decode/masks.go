@@ -29,7 +29,14 @@ func (p prototypes) count() int {
 // fit checks that the rows of an output, width numbers each, hold size numbers and a coefficient for each prototype.
 func (p prototypes) fit(out tensor, width, size int) error {
 	if want := size + p.count(); width != want {
-		return fmt.Errorf("%w: output %q has %d numbers for each box, want %d and one for each of %d prototypes: correct labels", inspection.ErrModelOutput, out.name, width, size, p.count())
+		return fmt.Errorf(
+			"%w: output %q has %d numbers for each box, want %d and one for each of %d prototypes: correct labels",
+			inspection.ErrModelOutput,
+			out.name,
+			width,
+			size,
+			p.count(),
+		)
 	}
 	return nil
 }
@@ -87,8 +94,10 @@ func (l *list) mask(w window, p prototypes) *inspection.Mask {
 	if len(s.bits) > 0 {
 		across := axis{place.ScaleX, place.OffsetX, float64(p.shape[2]) / l.base.width, int(p.shape[2])}
 		down := axis{place.ScaleY, place.OffsetY, float64(p.shape[1]) / l.base.height, int(p.shape[1])}
-		left, right := across.tap(w.x1).at, across.tap(w.x2-1).at+1
-		top, bottom := down.tap(w.y1).at, down.tap(w.y2-1).at+1
+		left := across.tap(w.x1).at
+		right := across.tap(w.x2-1).at + 1
+		top := down.tap(w.y1).at
+		bottom := down.tap(w.y2-1).at + 1
 		s.multiply(p, left, top, right+1, bottom+1)
 		s.columns = resized(s.columns, w.width())
 		for x := range s.columns {
@@ -121,8 +130,10 @@ func (a axis) tap(pixel int) tap {
 // multiply fills logits with the coefficients times the prototypes, over a rectangle of their values. What of it lies
 // beyond the last row or column, as a map of one row or column needs, is 0, and counts for nothing there.
 func (s *maskScratch) multiply(p prototypes, x1, y1, x2, y2 int) {
-	h, w := int(p.shape[1]), int(p.shape[2])
-	width, inside := x2-x1, min(x2, w)-x1
+	h := int(p.shape[1])
+	w := int(p.shape[2])
+	width := x2 - x1
+	inside := min(x2, w) - x1
 	s.logits = resized(s.logits, width*(y2-y1))
 	clear(s.logits)
 	for k, c := range s.coefficients {
@@ -140,7 +151,8 @@ func (s *maskScratch) multiply(p prototypes, x1, y1, x2, y2 int) {
 // the next.
 func (s *maskScratch) readLine(at int, part float32, width int, bits []bool) {
 	s.line = resized(s.line, width)
-	upper, lower := s.logits[at*width:(at+1)*width], s.logits[(at+1)*width:(at+2)*width]
+	upper := s.logits[at*width : (at+1)*width]
+	lower := s.logits[(at+1)*width : (at+2)*width]
 	for i := range s.line {
 		s.line[i] = upper[i] + part*(lower[i]-upper[i])
 	}

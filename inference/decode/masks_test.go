@@ -14,11 +14,13 @@ import (
 // plainLogit is the value at a pixel's centre as bilinear interpolation is defined: each value of the map counts by how
 // near it lies on both axes, and beyond the outermost centres those count.
 func plainLogit(p prototypes, coefficients []float32, place inspection.Placement, x, y int) float64 {
-	h, w := int(p.shape[1]), int(p.shape[2])
+	h := int(p.shape[1])
+	w := int(p.shape[2])
 	at := func(pixel int, scale, offset, input float64, n int) float64 {
 		return math.Min(math.Max(((float64(pixel)+0.5)*scale+offset)*float64(n)/input-0.5, 0), float64(n-1))
 	}
-	u, v := at(x, place.ScaleX, place.OffsetX, 64, w), at(y, place.ScaleY, place.OffsetY, 32, h)
+	u := at(x, place.ScaleX, place.OffsetX, 64, w)
+	v := at(y, place.ScaleY, place.OffsetY, 32, h)
 	sum := 0.0
 	for k, c := range coefficients {
 		for j := range h {
@@ -38,19 +40,34 @@ func TestMaskIsTheDefinition(t *testing.T) {
 	d := decoder(t, m)
 	rapid.Check(t, func(t *rapid.T) {
 		const count = 2
-		h, w := rapid.IntRange(1, 9).Draw(t, "map height"), rapid.IntRange(1, 9).Draw(t, "map width")
+		h := rapid.IntRange(1, 9).Draw(t, "map height")
+		w := rapid.IntRange(1, 9).Draw(t, "map width")
 		value := rapid.Float32Range(-2, 2)
 		p := prototypes{tensor{shape: []int64{count, int64(h), int64(w)}}}
 		for range count * h * w {
 			p.data = append(p.data, value.Draw(t, "prototype"))
 		}
 		coefficients := []float32{value.Draw(t, "coefficient"), value.Draw(t, "coefficient")}
-		x, y := rapid.Float64Range(-10, 60).Draw(t, "x"), rapid.Float64Range(-10, 30).Draw(t, "y")
-		row := []float32{float32(x), float32(y), rapid.Float32Range(0.1, 60).Draw(t, "w"), rapid.Float32Range(0.1, 30).Draw(t, "h"), 1, 1}
+		x := rapid.Float64Range(-10, 60).Draw(t, "x")
+		y := rapid.Float64Range(-10, 30).Draw(t, "y")
+		row := []float32{
+			float32(x),
+			float32(y),
+			rapid.Float32Range(0.1, 60).Draw(t, "w"),
+			rapid.Float32Range(0.1, 30).Draw(t, "h"),
+			1,
+			1,
+		}
 		place := placement(t)
-		place.Width, place.Height = min(place.Width, 60), min(place.Height, 60)
+		place.Width = min(place.Width, 60)
+		place.Height = min(place.Height, 60)
 		got, err := d.Decode([]Output{
-			{Name: "o", Shape: []int64{1, 1, 6 + count}, Data: append(row, coefficients...)}, {Name: "p", Shape: []int64{1, count, int64(h), int64(w)}, Data: slices.Clip(p.data)},
+			{
+				Name:  "o",
+				Shape: []int64{1, 1, 6 + count},
+				Data:  append(row, coefficients...),
+			},
+			{Name: "p", Shape: []int64{1, count, int64(h), int64(w)}, Data: slices.Clip(p.data)},
 		}, 0, place)
 		if err != nil {
 			t.Fatal(err)
@@ -61,12 +78,22 @@ func TestMaskIsTheDefinition(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, bit := range bits {
-				column, line := i%place.Width, i/place.Width
-				cx, cy := float64(column)+0.5, float64(line)+0.5
+				column := i % place.Width
+				line := i / place.Width
+				cx := float64(column) + 0.5
+				cy := float64(line) + 0.5
 				inside := cx >= c.Box.X1 && cx < c.Box.X2 && cy >= c.Box.Y1 && cy < c.Box.Y2
 				v := plainLogit(p, coefficients, place, column, line)
 				if want := inside && v >= 0; bit != want && !(inside && math.Abs(v) < 1e-5) {
-					t.Fatalf("pixel %d, %d: got %v, want %v: value %v, inside the box: %v", column, line, bit, want, v, inside)
+					t.Fatalf(
+						"pixel %d, %d: got %v, want %v: value %v, inside the box: %v",
+						column,
+						line,
+						bit,
+						want,
+						v,
+						inside,
+					)
 				}
 			}
 		}
@@ -90,7 +117,12 @@ func TestMasksAreBounded(t *testing.T) {
 			for r := range rows {
 				putYOLOv5(6+prototypesOfBlank)(outs, 0, r, 0, 0.3+0.002*float64(r), box(0, 0, 64, 32))
 			}
-			place := inspection.Placement{ScaleX: 64 / float64(c.side), ScaleY: 32 / float64(c.side), Width: c.side, Height: c.side}
+			place := inspection.Placement{
+				ScaleX: 64 / float64(c.side),
+				ScaleY: 32 / float64(c.side),
+				Width:  c.side,
+				Height: c.side,
+			}
 			got, err := decoder(t, m).Decode(outs, 0, place)
 			if err != nil || len(got) != rows {
 				t.Fatalf("got %d candidates, %v, want %d", len(got), err, rows)
@@ -109,9 +141,22 @@ func TestMasksFollowSuppression(t *testing.T) {
 	for _, name := range []string{"yolov5-seg", "yolov8-seg", "end2end-seg"} {
 		l := layouts[name]
 		if name == "end2end-seg" {
-			l = layout{output: "{decoder: yolo-end2end, tensors: {output: o, prototypes: p}, score_floor: 0.25}", put: func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
-				write(part(outs, "o", sample), row*(6+prototypesOfBlank), 1, b.X1, b.Y1, b.X2, b.Y2, score, float64(class))
-			}}
+			l = layout{
+				output: "{decoder: yolo-end2end, tensors: {output: o, prototypes: p}, score_floor: 0.25}",
+				put: func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
+					write(
+						part(outs, "o", sample),
+						row*(6+prototypesOfBlank),
+						1,
+						b.X1,
+						b.Y1,
+						b.X2,
+						b.Y2,
+						score,
+						float64(class),
+					)
+				},
+			}
 		}
 		m := manifest(t, l.output, "{iou: 0.5}", "a", "b")
 		outs := blank(m, 1, 7)
@@ -126,7 +171,8 @@ func TestMasksFollowSuppression(t *testing.T) {
 			if row == 0 {
 				sign = 1
 			}
-			at, stride := row*(m.RowSize()+prototypesOfBlank)+m.RowSize(), 1
+			at := row*(m.RowSize()+prototypesOfBlank) + m.RowSize()
+			stride := 1
 			if m.Output.Decoder == models.DecoderYOLOv8 {
 				at, stride = m.RowSize()*7+row, 7
 			}

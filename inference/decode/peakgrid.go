@@ -26,7 +26,10 @@ func (d *peakGrid) Decode(outs []Output, sample int, p inspection.Placement) (An
 	}
 	defer l.release()
 	cells := len(boxes.data) / 4
-	x1, y1, x2, y2 := boxes.data[:cells], boxes.data[cells:2*cells], boxes.data[2*cells:3*cells], boxes.data[3*cells:]
+	x1 := boxes.data[:cells]
+	y1 := boxes.data[cells : 2*cells]
+	x2 := boxes.data[2*cells : 3*cells]
+	y2 := boxes.data[3*cells:]
 	for i, v := range scores.data {
 		s, ok := score(v)
 		if !ok {
@@ -36,7 +39,12 @@ func (d *peakGrid) Decode(outs []Output, sample int, p inspection.Placement) (An
 			continue
 		}
 		cell := i % cells
-		box := inspection.Box{X1: float64(x1[cell]), Y1: float64(y1[cell]), X2: float64(x2[cell]), Y2: float64(y2[cell])}
+		box := inspection.Box{
+			X1: float64(x1[cell]),
+			Y1: float64(y1[cell]),
+			X2: float64(x2[cell]),
+			Y2: float64(y2[cell]),
+		}
 		if err := l.add(i/cells, s, box); err != nil {
 			return Answer{}, err
 		}

@@ -57,7 +57,16 @@ var layouts = map[string]layout{
 			c = cell{float64(row - 8), 0, 32}
 		}
 		at := centre(b)
-		write(part(outs, "o", sample), row*7, 1, at[0]/c.stride-c.x, at[1]/c.stride-c.y, math.Log(at[2]/c.stride), math.Log(at[3]/c.stride), 1)
+		write(
+			part(outs, "o", sample),
+			row*7,
+			1,
+			at[0]/c.stride-c.x,
+			at[1]/c.stride-c.y,
+			math.Log(at[2]/c.stride),
+			math.Log(at[3]/c.stride),
+			1,
+		)
 		write(part(outs, "o", sample), row*7+5+class, 1, score)
 	}},
 	"ssd": {ssdOutput, 7, 1, func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
@@ -81,12 +90,17 @@ var layouts = map[string]layout{
 		write(part(outs, "b", sample), row*4, 1, at[0]/64, at[1]/32, at[2]/64, at[3]/32)
 		write(part(outs, "s", sample), row*3+1+class, 1, logit(score))
 	}},
-	"detections": {detectionsOutput, 7, 1, func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
-		write(part(outs, "b", sample), row*4, 1, b.Y1/32, b.X1/64, b.Y2/32, b.X2/64)
-		write(part(outs, "s", sample), row, 1, score)
-		write(part(outs, "l", sample), row, 1, float64(class+1))
-		write(part(outs, "n", sample), 0, 1, 7)
-	}},
+	"detections": {
+		detectionsOutput,
+		7,
+		1,
+		func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
+			write(part(outs, "b", sample), row*4, 1, b.Y1/32, b.X1/64, b.Y2/32, b.X2/64)
+			write(part(outs, "s", sample), row, 1, score)
+			write(part(outs, "l", sample), row, 1, float64(class+1))
+			write(part(outs, "n", sample), 0, 1, 7)
+		},
+	},
 	"mmdeploy": {mmdeployOutput, 7, 1, func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
 		write(part(outs, "d", sample), row*5, 1, b.X1, b.Y1, b.X2, b.Y2, score)
 		write(part(outs, "l", sample), row, 1, float64(class))
@@ -120,8 +134,14 @@ func seen(t *rapid.T, m models.Manifest, l layout) []Output {
 	}
 	for sample := range 2 {
 		for row := range l.rows {
-			x, y := 64*rapid.Float64Range(-0.5, 1.2).Draw(t, "x"), 32*rapid.Float64Range(-0.5, 1.2).Draw(t, "y")
-			b := box(x, y, x+64*rapid.Float64Range(0.01, 0.8).Draw(t, "w"), y+32*rapid.Float64Range(0.01, 0.8).Draw(t, "h"))
+			x := 64 * rapid.Float64Range(-0.5, 1.2).Draw(t, "x")
+			y := 32 * rapid.Float64Range(-0.5, 1.2).Draw(t, "y")
+			b := box(
+				x,
+				y,
+				x+64*rapid.Float64Range(0.01, 0.8).Draw(t, "w"),
+				y+32*rapid.Float64Range(0.01, 0.8).Draw(t, "h"),
+			)
 			first := rapid.IntRange(0, 1).Draw(t, "class")
 			for _, class := range []int{first, 1 - first} {
 				l.put(outs, sample, row, class, fraction.Draw(t, "score"), b)
@@ -133,9 +153,12 @@ func seen(t *rapid.T, m models.Manifest, l layout) []Output {
 
 func placement(t *rapid.T) inspection.Placement {
 	return inspection.Placement{
-		ScaleX: rapid.Float64Range(0.05, 4).Draw(t, "scale x"), ScaleY: rapid.Float64Range(0.05, 4).Draw(t, "scale y"),
-		OffsetX: rapid.Float64Range(0, 20).Draw(t, "offset x"), OffsetY: rapid.Float64Range(0, 20).Draw(t, "offset y"),
-		Width: rapid.IntRange(1, 1000).Draw(t, "width"), Height: rapid.IntRange(1, 1000).Draw(t, "height"),
+		ScaleX:  rapid.Float64Range(0.05, 4).Draw(t, "scale x"),
+		ScaleY:  rapid.Float64Range(0.05, 4).Draw(t, "scale y"),
+		OffsetX: rapid.Float64Range(0, 20).Draw(t, "offset x"),
+		OffsetY: rapid.Float64Range(0, 20).Draw(t, "offset y"),
+		Width:   rapid.IntRange(1, 1000).Draw(t, "width"),
+		Height:  rapid.IntRange(1, 1000).Draw(t, "height"),
 	}
 }
 
@@ -154,7 +177,8 @@ func TestEveryCandidateLiesInTheFrame(t *testing.T) {
 			for i, c := range got {
 				some = true
 				b := c.Box
-				if b.X1 < 0 || b.Y1 < 0 || b.X2 > float64(p.Width) || b.Y2 > float64(p.Height) || b.W() <= 0 || b.H() <= 0 {
+				if b.X1 < 0 || b.Y1 < 0 || b.X2 > float64(p.Width) || b.Y2 > float64(p.Height) || b.W() <= 0 ||
+					b.H() <= 0 {
 					t.Fatalf("box %+v does not lie in a frame of %dx%d", b, p.Width, p.Height)
 				}
 				if !(c.Score >= m.Output.ScoreFloor && c.Score <= last) || !slices.Contains(m.Labels, c.Class) {
@@ -182,7 +206,8 @@ func inBox(t *rapid.T, c inspection.Candidate, p inspection.Placement) {
 		t.Fatalf("got a mask of %dx%d, %v, in a frame of %dx%d", c.Mask.Width, c.Mask.Height, err, p.Width, p.Height)
 	}
 	for i, bit := range bits {
-		x, y := float64(i%p.Width)+0.5, float64(i/p.Width)+0.5
+		x := float64(i%p.Width) + 0.5
+		y := float64(i/p.Width) + 0.5
 		if bit && (x < c.Box.X1 || x > c.Box.X2 || y < c.Box.Y1 || y > c.Box.Y2) {
 			t.Fatalf("pixel %v, %v of the mask lies outside the box %+v", x, y, c.Box)
 		}
@@ -198,7 +223,9 @@ func TestWhatIsNotFiniteIsNeverACandidate(t *testing.T) {
 			outs := seen(t, m, l)
 			o := &outs[rapid.IntRange(0, len(outs)-1).Draw(t, "output")]
 			half := len(o.Data) / 2
-			o.Data[half+rapid.IntRange(0, half-1).Draw(t, "value")] = float32(rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"))
+			o.Data[half+rapid.IntRange(0, half-1).Draw(t, "value")] = float32(
+				rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"),
+			)
 			if got, err := d.Decode(outs, 1, asIs); !errors.Is(err, inspection.ErrModelOutput) || got != nil {
 				t.Fatalf("got %v, %v, want ErrModelOutput", got, err)
 			}
@@ -215,15 +242,31 @@ func TestLetterboxIsUndone(t *testing.T) {
 		m := manifest(t, l.output, "{}", "a", "b")
 		d := decoder(t, m)
 		rapid.Check(t, func(t *rapid.T) {
-			w, h := rapid.IntRange(8, 4000).Draw(t, "width"), rapid.IntRange(8, 4000).Draw(t, "height")
+			w := rapid.IntRange(8, 4000).Draw(t, "width")
+			h := rapid.IntRange(8, 4000).Draw(t, "height")
 			r := min(64/float64(w), 32/float64(h))
-			p := inspection.Placement{ScaleX: r, ScaleY: r, OffsetX: (64 - r*float64(w)) / 2, OffsetY: (32 - r*float64(h)) / 2, Width: w, Height: h}
+			p := inspection.Placement{
+				ScaleX:  r,
+				ScaleY:  r,
+				OffsetX: (64 - r*float64(w)) / 2,
+				OffsetY: (32 - r*float64(h)) / 2,
+				Width:   w,
+				Height:  h,
+			}
 			fraction := rapid.Float64Range(0, 1)
-			x1, y1 := 0.9*fraction.Draw(t, "x")*float64(w), 0.9*fraction.Draw(t, "y")*float64(h)
+			x1 := 0.9 * fraction.Draw(t, "x") * float64(w)
+			y1 := 0.9 * fraction.Draw(t, "y") * float64(h)
 			want := box(x1, y1, x1+0.1*float64(w), y1+0.1*float64(h))
 			outs := blank(m, 2, int64(l.rows))
 			row := rapid.IntRange(0, l.rows-1).Draw(t, "row")
-			l.put(outs, 1, row, 1, 0.5, box(want.X1*r+p.OffsetX, want.Y1*r+p.OffsetY, want.X2*r+p.OffsetX, want.Y2*r+p.OffsetY))
+			l.put(
+				outs,
+				1,
+				row,
+				1,
+				0.5,
+				box(want.X1*r+p.OffsetX, want.Y1*r+p.OffsetY, want.X2*r+p.OffsetX, want.Y2*r+p.OffsetY),
+			)
 			got, err := d.Decode(outs, 1, p)
 			if err != nil || len(got) != 1 || got[0].Class != "b" || !near(got[0].Score, 0.5, 1e-6) {
 				t.Fatalf("%s: got %v, %v, want one candidate of class b and score 0.5", name, got, err)
@@ -243,7 +286,10 @@ func TestBorderCannotSuppress(t *testing.T) {
 	outs := blank(m, 1, 2)
 	copy(output(outs, "s").Data, []float32{0.9, 0.4})
 	copy(output(outs, "b").Data, []float32{0, 0, 10, 8, 0, 0, 10, 12})
-	got, err := decoder(t, m).Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, OffsetY: 8, Width: 64, Height: 16})
+	got, err := decoder(
+		t,
+		m,
+	).Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, OffsetY: 8, Width: 64, Height: 16})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,9 +325,13 @@ func TestSuppressIsTheDefinition(t *testing.T) {
 		limit := rapid.SampledFrom([]float64{0.1, 0.3, 0.5, 0.9}).Draw(t, "limit")
 		agnostic := rapid.Bool().Draw(t, "agnostic")
 		fs := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) found {
-			x, y := rapid.Float64Range(0, 50).Draw(t, "x"), rapid.Float64Range(0, 50).Draw(t, "y")
-			return found{class: rapid.IntRange(0, 2).Draw(t, "class"), score: rapid.Float64Range(0, 1).Draw(t, "score"),
-				box: box(x, y, x+rapid.Float64Range(1, 40).Draw(t, "w"), y+rapid.Float64Range(1, 40).Draw(t, "h"))}
+			x := rapid.Float64Range(0, 50).Draw(t, "x")
+			y := rapid.Float64Range(0, 50).Draw(t, "y")
+			return found{
+				class: rapid.IntRange(0, 2).Draw(t, "class"),
+				score: rapid.Float64Range(0, 1).Draw(t, "score"),
+				box:   box(x, y, x+rapid.Float64Range(1, 40).Draw(t, "w"), y+rapid.Float64Range(1, 40).Draw(t, "h")),
+			}
 		}), 0, 40).Draw(t, "found")
 		slices.SortStableFunc(fs, func(a, b found) int { return cmp.Compare(b.score, a.score) })
 		want := plainSuppress(fs, limit, false)
@@ -295,7 +345,8 @@ func TestSuppressIsTheDefinition(t *testing.T) {
 		}
 		got := suppress(slices.Clone(fs), limit, agnostic)
 		for i := range got {
-			got[i].ofClass, got[i].best = false, false
+			got[i].ofClass = false
+			got[i].best = false
 		}
 		if !slices.Equal(got, want) {
 			t.Fatalf("limit %v, agnostic %v:\ngot  %v\nwant %v", limit, agnostic, got, want)
@@ -323,9 +374,11 @@ func TestTiesAreDeterministic(t *testing.T) {
 		t.Fatalf("got %d candidates, %v, want 80", len(got), err)
 	}
 	for i, c := range got {
-		want, x := "a", float64(float32(i)/1000)*64
+		want := "a"
+		x := float64(float32(i)/1000) * 64
 		if i >= 40 {
-			want, x = "b", float64(float32(i-40)/1000)*64
+			want = "b"
+			x = float64(float32(i-40)/1000) * 64
 		}
 		if c.Class != want || c.Box.X1 != x {
 			t.Fatalf("candidate %d: got %s at %v, want %s at %v", i, c.Class, c.Box.X1, want, x)
@@ -373,7 +426,8 @@ func BenchmarkYOLOX8400x80(b *testing.B) {
 		labels[i] = string(rune('a'+i/26)) + string(rune('a'+i%26))
 	}
 	m := manifest(b, "{decoder: yolox, tensors: {output: o}, strides: [8, 16, 32]}", "{iou: 0.45}", labels...)
-	m.Inputs[0].Width, m.Inputs[0].Height = 640, 640
+	m.Inputs[0].Width = 640
+	m.Inputs[0].Height = 640
 	d, err := New(m)
 	if err != nil {
 		b.Fatal(err)
@@ -384,11 +438,16 @@ func BenchmarkYOLOX8400x80(b *testing.B) {
 		b.Fatalf("got %d anchors, want 8400", o.Shape[1])
 	}
 	for i := 0; i < 2000; i++ { // 2000 cells see something in every fourth of them, as a crowded image does
-		o.Data[i*4*85+4], o.Data[i*4*85+5+i%80] = 0.9, float32(i%97)/100
+		o.Data[i*4*85+4] = 0.9
+		o.Data[i*4*85+5+i%80] = float32(i%97) / 100
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := d.Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 640, Height: 640}); err != nil {
+		if _, err := d.Decode(
+			outs,
+			0,
+			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 640, Height: 640},
+		); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -20,7 +20,8 @@ type labeller struct {
 // what it counts; without values each counts 1. What it returns, and of, are good until the next find.
 func (l *labeller) find(w, h int, class []int32, value []float32) []region {
 	l.join(w, h, class)
-	l.number, l.regions = l.number[:0], l.regions[:0]
+	l.number = l.number[:0]
+	l.regions = l.regions[:0]
 	for range l.parent {
 		l.number = append(l.number, -1)
 	}
@@ -28,10 +29,18 @@ func (l *labeller) find(w, h int, class []int32, value []float32) []region {
 		if provisional < 0 {
 			continue
 		}
-		x, y, root := i%w, i/w, l.root(provisional)
+		x := i % w
+		y := i / w
+		root := l.root(provisional)
 		if l.number[root] < 0 {
 			l.number[root] = int32(len(l.regions))
-			l.regions = append(l.regions, region{class: int(class[i]), x1: x, y1: y, x2: x + 1, y2: y + 1})
+			l.regions = append(l.regions, region{
+				class: int(class[i]),
+				x1:    x,
+				y1:    y,
+				x2:    x + 1,
+				y2:    y + 1,
+			})
 		}
 		l.of[i] = l.number[root]
 		v := 1.0
@@ -44,8 +53,10 @@ func (l *labeller) find(w, h int, class []int32, value []float32) []region {
 }
 
 func (r *region) add(x, y int, value float64) {
-	r.x1, r.x2 = min(r.x1, x), max(r.x2, x+1)
-	r.y1, r.y2 = min(r.y1, y), max(r.y2, y+1)
+	r.x1 = min(r.x1, x)
+	r.x2 = max(r.x2, x+1)
+	r.y1 = min(r.y1, y)
+	r.y2 = max(r.y2, y+1)
 	if r.cells == 0 || value > r.top {
 		r.top = value
 	}
@@ -56,7 +67,8 @@ func (r *region) add(x, y int, value float64) {
 // join gives every cell a provisional number and notes which of them are of one region. A cell's neighbours that were
 // seen before it are the one to its left and the three above.
 func (l *labeller) join(w, h int, class []int32) {
-	l.of, l.parent = resized(l.of, w*h), l.parent[:0]
+	l.of = resized(l.of, w*h)
+	l.parent = l.parent[:0]
 	for i := range l.of {
 		l.of[i] = -1
 		if class[i] < 0 { // most are: what follows divides

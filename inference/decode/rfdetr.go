@@ -14,7 +14,9 @@ type rfdetr struct {
 
 var _ Decoder = (*rfdetr)(nil)
 
-func newRFDETR(b base, m models.Manifest) *rfdetr { return &rfdetr{base: b, background: background(m)} }
+func newRFDETR(b base, m models.Manifest) *rfdetr {
+	return &rfdetr{base: b, background: background(m)}
+}
 
 // Decode implements Decoder.
 func (d *rfdetr) Decode(outs []Output, sample int, p inspection.Placement) (Answer, error) {

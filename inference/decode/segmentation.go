@@ -21,7 +21,11 @@ type segmentation struct {
 var _ Decoder = (*segmentation)(nil)
 
 func newSegmentation(b base, m models.Manifest) *segmentation {
-	d := &segmentation{mapped: newMapped(b, m), background: -1, classes: len(m.Labels)}
+	d := &segmentation{
+		mapped:     newMapped(b, m),
+		background: -1,
+		classes:    len(m.Labels),
+	}
 	if m.Output.Background != nil {
 		d.background = *m.Output.Background
 		d.classes++
@@ -31,9 +35,11 @@ func newSegmentation(b base, m models.Manifest) *segmentation {
 
 // Decode implements Decoder.
 func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement) (Answer, error) {
-	role, read := models.RoleScores, d.readScores
+	role := models.RoleScores
+	read := d.readScores
 	if d.names[models.RoleLabels] != "" {
-		role, read = models.RoleLabels, d.readLabels
+		role = models.RoleLabels
+		read = d.readLabels
 	}
 	out, err := d.tensor(outs, role, sample)
 	if err != nil {
@@ -63,10 +69,16 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 		d.only(s, out, class)
 		var more Answer
 		more, err = d.find(s)
-		answer.Candidates, answer.Parts = append(answer.Candidates, more.Candidates...), append(answer.Parts, more.Parts...)
+		answer.Candidates = append(answer.Candidates, more.Candidates...)
+		answer.Parts = append(answer.Parts, more.Parts...)
 	}
 	if len(weaker) > 0 {
-		slices.SortStableFunc(answer.Candidates, func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
+		slices.SortStableFunc(
+			answer.Candidates,
+			func(a, b inspection.Candidate) int {
+				return cmp.Compare(b.Score, a.Score)
+			},
+		)
 	}
 	return answer, err
 }
@@ -145,7 +157,8 @@ func (d *segmentation) readScores(s *scratch, out tensor) error {
 	for class := 1; class < d.classes; class++ {
 		for i, v := range out.data[class*cells : (class+1)*cells] {
 			if v > s.value[i] {
-				s.class[i], s.value[i] = int32(class), v
+				s.class[i] = int32(class)
+				s.value[i] = v
 			}
 		}
 	}
@@ -183,9 +196,17 @@ func (d *segmentation) readLabels(s *scratch, out tensor) error {
 	for i, v := range out.data {
 		class := int32(v)
 		if float32(class) != v || class < 0 || int(class) >= d.classes {
-			return fmt.Errorf("%w: output %q: value %d is %v, want the number of a class, 0..%d", inspection.ErrModelOutput, out.name, i, v, d.classes-1)
+			return fmt.Errorf(
+				"%w: output %q: value %d is %v, want the number of a class, 0..%d",
+				inspection.ErrModelOutput,
+				out.name,
+				i,
+				v,
+				d.classes-1,
+			)
 		}
-		s.class[i], s.value[i] = d.label(s, i, class), 1
+		s.class[i] = d.label(s, i, class)
+		s.value[i] = 1
 	}
 	return nil
 }

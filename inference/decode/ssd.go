@@ -47,7 +47,8 @@ func (d *ssd) Decode(outs []Output, sample int, p inspection.Placement) (Answer,
 		if !ok {
 			return Answer{}, scores.badScore(i)
 		}
-		anchor, class := i/classes, i%classes
+		anchor := i / classes
+		class := i % classes
 		if s < d.floor || class == d.background {
 			continue
 		}

@@ -17,7 +17,8 @@ func (d *yolov5) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 	if err != nil {
 		return Answer{}, err
 	}
-	width, size := int(out.shape[1]), 5+len(d.labels)
+	width := int(out.shape[1])
+	size := 5 + len(d.labels)
 	if err := protos.fit(out, width, size); err != nil {
 		return Answer{}, err
 	}
@@ -33,7 +34,13 @@ func (d *yolov5) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 		}
 	}
 	answer := l.answer()
-	l.addMasks(answer.Candidates, protos, func(row int, into []float32) { copy(into, out.data[row*width+size:(row+1)*width]) })
+	l.addMasks(
+		answer.Candidates,
+		protos,
+		func(row int, into []float32) {
+			copy(into, out.data[row*width+size:(row+1)*width])
+		},
+	)
 	return answer, nil
 }
 

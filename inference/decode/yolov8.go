@@ -15,7 +15,8 @@ func (d *yolov8) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 	if err != nil {
 		return Answer{}, err
 	}
-	anchors, size := int(out.shape[1]), 4+len(d.labels)
+	anchors := int(out.shape[1])
+	size := 4 + len(d.labels)
 	if err := protos.fit(out, int(out.shape[0]), size); err != nil {
 		return Answer{}, err
 	}

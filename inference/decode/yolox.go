@@ -58,7 +58,14 @@ func (d *yolox) Decode(outs []Output, sample int, p inspection.Placement) (Answe
 }
 
 func (c cell) box(row []float32) inspection.Box {
-	cx, cy := (c.x+float64(row[0]))*c.stride, (c.y+float64(row[1]))*c.stride
-	w, h := math.Exp(float64(row[2]))*c.stride, math.Exp(float64(row[3]))*c.stride
-	return inspection.Box{X1: cx - w/2, Y1: cy - h/2, X2: cx + w/2, Y2: cy + h/2}
+	cx := (c.x + float64(row[0])) * c.stride
+	cy := (c.y + float64(row[1])) * c.stride
+	w := math.Exp(float64(row[2])) * c.stride
+	h := math.Exp(float64(row[3])) * c.stride
+	return inspection.Box{
+		X1: cx - w/2,
+		Y1: cy - h/2,
+		X2: cx + w/2,
+		Y2: cy + h/2,
+	}
 }

@@ -60,7 +60,12 @@ func (w *Worker) Align(t *Template, p *Picture) (s Shift, ok bool, err error) {
 	if err != nil {
 		return Shift{}, false, fmt.Errorf("align image: %w", err)
 	}
-	f := finder{frame: gray, reference: reference, step: max(gray.w*gray.h/finePixels, 1), seen: map[image.Point]float64{}}
+	f := finder{
+		frame:     gray,
+		reference: reference,
+		step:      max(gray.w*gray.h/finePixels, 1),
+		seen:      map[image.Point]float64{},
+	}
 	best := f.descend(guess)
 	if other := f.descend(image.Point{}); f.at(other) < f.at(best) {
 		best = other
@@ -89,7 +94,8 @@ func (w *Worker) correlate(t *Template, gray *Picture) (image.Point, error) {
 	defer reference.Close()
 	found, _ := gocv.PhaseCorrelate(reference, small, t.window)
 	size, _ := coarse(gray.w, gray.h)
-	x, y := float64(found.X)*float64(gray.w)/float64(size.X), float64(found.Y)*float64(gray.h)/float64(size.Y)
+	x := float64(found.X) * float64(gray.w) / float64(size.X)
+	y := float64(found.Y) * float64(gray.h) / float64(size.Y)
 	if math.IsNaN(x) || math.IsNaN(y) || math.Abs(x) > float64(gray.w) || math.Abs(y) > float64(gray.h) {
 		return image.Point{}, nil
 	}
@@ -138,7 +144,9 @@ func (f *finder) descend(s image.Point) image.Point {
 // refine places the least difference between pixels, by a parabola through both neighbours on each axis.
 func (f *finder) refine(s image.Point) Shift {
 	axis := func(d image.Point) float64 {
-		before, here, after := f.at(s.Sub(d)), f.at(s), f.at(s.Add(d))
+		before := f.at(s.Sub(d))
+		here := f.at(s)
+		after := f.at(s.Add(d))
 		bend := before - 2*here + after
 		if !(bend > 0) || math.IsInf(bend, 1) {
 			return 0

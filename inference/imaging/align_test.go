@@ -19,8 +19,15 @@ import (
 )
 
 var pairSpec = Spec{
-	Width: 320, Height: 320, Colour: Gray, Sources: []Source{FromFrame, FromReference, FromDifference},
-	Resize: Stretch, Filter: Area, Scale: 1.0 / 255, Mean: []float64{0}, Std: []float64{1},
+	Width:   320,
+	Height:  320,
+	Colour:  Gray,
+	Sources: []Source{FromFrame, FromReference, FromDifference},
+	Resize:  Stretch,
+	Filter:  Area,
+	Scale:   1.0 / 255,
+	Mean:    []float64{0},
+	Std:     []float64{1},
 }
 
 // board draws a layer of traces and pads, a different one for each seed.
@@ -36,7 +43,9 @@ func board(w, h int, seed uint64) *image.Gray {
 		}
 	}
 	for range 40 {
-		x, y, n := rng.IntN(w), rng.IntN(h), 40+rng.IntN(200)
+		x := rng.IntN(w)
+		y := rng.IntN(h)
+		n := 40 + rng.IntN(200)
 		if rng.IntN(2) == 0 {
 			fill(image.Rect(x, y, x+n, y+9))
 		} else {
@@ -60,7 +69,15 @@ func moved(t *testing.T, p *Picture, dx, dy float64, seed uint64) *Picture {
 		m.SetDoubleAt(i/3, i%3, v)
 	}
 	err := out.from(p, func(s gocv.Mat, d *gocv.Mat) error {
-		return gocv.WarpAffineWithParams(s, d, m, image.Pt(p.w, p.h), gocv.InterpolationLinear, gocv.BorderReplicate, color.RGBA{})
+		return gocv.WarpAffineWithParams(
+			s,
+			d,
+			m,
+			image.Pt(p.w, p.h),
+			gocv.InterpolationLinear,
+			gocv.BorderReplicate,
+			color.RGBA{},
+		)
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +87,8 @@ func moved(t *testing.T, p *Picture, dx, dy float64, seed uint64) *Picture {
 		out.buf[i] = byte(min(max(int(v)+rng.IntN(31)-15, 0), 255))
 	}
 	for range 6 { // defects
-		x, y := rng.IntN(p.w-30), rng.IntN(p.h-30)
+		x := rng.IntN(p.w - 30)
+		y := rng.IntN(p.h - 30)
 		for r := range 24 {
 			row := out.buf[((y+r)*p.w+x)*p.c:][:24*p.c]
 			for i := range row {
@@ -88,7 +106,15 @@ func checkAlign(t *testing.T, w *Worker, tpl *Template, name string, dx, dy floa
 	if err != nil || !ok {
 		t.Errorf("%s moved by (%.2f, %.2f): got ok %v, %v", name, dx, dy, ok, err)
 	} else if off := math.Hypot(s.X-dx, s.Y-dy); off > 0.5 {
-		t.Errorf("%s moved by (%.2f, %.2f): got (%.2f, %.2f), off by %.2f px, want at most 0.5", name, dx, dy, s.X, s.Y, off)
+		t.Errorf(
+			"%s moved by (%.2f, %.2f): got (%.2f, %.2f), off by %.2f px, want at most 0.5",
+			name,
+			dx,
+			dy,
+			s.X,
+			s.Y,
+			off,
+		)
 	}
 }
 
@@ -96,7 +122,15 @@ func TestAlignFindsTheShift(t *testing.T) {
 	w := newTestWorker(t)
 	for _, size := range []image.Point{{640, 640}, {300, 220}, {1280, 960}} {
 		for seed := range uint64(3) {
-			tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(size.X, size.Y, seed))}, pairSpec, true)
+			tpl, err := w.NewTemplate(
+				inspection.Template{
+					Key:    "top",
+					Format: inspection.FormatPNG,
+					Data:   encodePNG(t, board(size.X, size.Y, seed)),
+				},
+				pairSpec,
+				true,
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -120,7 +154,8 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 	if err != nil {
 		t.Skipf("deeppcb is not here (%v): set INSPECTION_DATA", err)
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	rng := rand.New(rand.NewPCG(5, 6))
 	for i, line := range strings.Fields(string(list)) {
 		if i%7 != 0 {
@@ -135,7 +170,11 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: temp}, pairSpec, true)
+		tpl, err := w.NewTemplate(
+			inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: temp},
+			pairSpec,
+			true,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,7 +186,8 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 			t.Errorf("%s: got shift %+v, %v, %v; want a small one", line, own, ok, err)
 		}
 		checkAlign(t, w, tpl, line, rng.Float64()*30-15, rng.Float64()*30-15, 1)
-		dx, dy := rng.IntN(31)-15, rng.IntN(31)-15
+		dx := rng.IntN(31) - 15
+		dy := rng.IntN(31) - 15
 		both := newTestPicture(t)
 		if err := both.reset(p.w, p.h, 1); err != nil {
 			t.Fatal(err)
@@ -163,16 +203,23 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 
 // Drawn boards know their own shift, to a sixteenth of a px, and have ragged edges and defects.
 func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	worst := 0.0
 	for seed := range uint64(24) {
 		spec := synthetic.Default()
-		spec.Product, spec.Seed, spec.AlignPx = 1000+seed/4, 1000+seed, 16
+		spec.Product = 1000 + seed/4
+		spec.Seed = 1000 + seed
+		spec.AlignPx = 16
 		pair, err := synthetic.Render(spec)
 		if err != nil {
 			t.Fatal(err)
 		}
-		tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, pair.Template)}, pairSpec, true)
+		tpl, err := w.NewTemplate(
+			inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, pair.Template)},
+			pairSpec,
+			true,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -182,7 +229,17 @@ func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
 		s, ok, err := w.Align(tpl, p)
 		off := math.Hypot(s.X-pair.ShiftX, s.Y-pair.ShiftY)
 		if err != nil || !ok || off > 0.5 {
-			t.Errorf("board %d moved by (%.2f, %.2f): got (%.2f, %.2f), %v, %v, off by %.2f px", seed, pair.ShiftX, pair.ShiftY, s.X, s.Y, ok, err, off)
+			t.Errorf(
+				"board %d moved by (%.2f, %.2f): got (%.2f, %.2f), %v, %v, off by %.2f px",
+				seed,
+				pair.ShiftX,
+				pair.ShiftY,
+				s.X,
+				s.Y,
+				ok,
+				err,
+				off,
+			)
 		}
 		worst = max(worst, off)
 		tpl.Close()
@@ -191,8 +248,13 @@ func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
 }
 
 func TestAlignOfNothing(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
-	tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(200, 200, 1))}, pairSpec, true)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	tpl, err := w.NewTemplate(
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(200, 200, 1))},
+		pairSpec,
+		true,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +274,9 @@ func TestAlignOfNothing(t *testing.T) {
 }
 
 func TestShiftInto(t *testing.T) {
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	if err := w.Decode(pngImage(encodePNG(t, colourScene(9, 7))), BGR, p); err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +287,8 @@ func TestShiftInto(t *testing.T) {
 		shiftInto(q, p, d.X, d.Y)
 		for y := range 7 {
 			for x := range 9 {
-				sx, sy := min(max(x-d.X, 0), 8), min(max(y-d.Y, 0), 6)
+				sx := min(max(x-d.X, 0), 8)
+				sy := min(max(y-d.Y, 0), 6)
 				for c := range 3 {
 					if got, want := q.buf[(y*9+x)*3+c], p.buf[(sy*9+sx)*3+c]; got != want {
 						t.Fatalf("moved by %v: pixel (%d, %d) is %d, want %d", d, x, y, got, want)

@@ -13,9 +13,14 @@ import (
 )
 
 func BenchmarkPair(b *testing.B) {
-	w, p := newTestWorker(b), newTestPicture(b)
+	w := newTestWorker(b)
+	p := newTestPicture(b)
 	im := jpegImage(encodeJPEG(b, board(640, 640, 1), 90))
-	tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(b, board(640, 640, 1))}, pairSpec, true)
+	tpl, err := w.NewTemplate(
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(b, board(640, 640, 1))},
+		pairSpec,
+		true,
+	)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -35,10 +40,22 @@ func BenchmarkPair(b *testing.B) {
 		})
 	}
 	step("decode", func() error { return w.Decode(im, Gray, p) })
-	step("measure", func() error { _, err := w.Measure(p); return err })
-	step("align", func() error { _, _, err := w.Align(tpl, p); return err })
-	step("fill", func() error { _, err := w.Fill(dst, pairSpec, p, tpl, Shift{}); return err })
-	step("fill-shifted", func() error { _, err := w.Fill(dst, pairSpec, p, tpl, Shift{X: 3}); return err })
+	step("measure", func() error {
+		_, err := w.Measure(p)
+		return err
+	})
+	step("align", func() error {
+		_, _, err := w.Align(tpl, p)
+		return err
+	})
+	step("fill", func() error {
+		_, err := w.Fill(dst, pairSpec, p, tpl, Shift{})
+		return err
+	})
+	step("fill-shifted", func() error {
+		_, err := w.Fill(dst, pairSpec, p, tpl, Shift{X: 3})
+		return err
+	})
 }
 
 // rawFrame is a frame of w x h px.
@@ -47,19 +64,32 @@ func rawFrame(f inspection.PixelFormat, w, h int) inspection.Image {
 	for i := range data {
 		data[i] = byte(i*7 + i/w*3 + i>>9)
 	}
-	return inspection.Image{Format: inspection.FormatRaw, PixelFormat: f, Width: w, Height: h, Stride: w * f.BytesPerPixel(), Data: inspection.NewBuffer(nil, data)}
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: f,
+		Width:       w,
+		Height:      h,
+		Stride:      w * f.BytesPerPixel(),
+		Data:        inspection.NewBuffer(nil, data),
+	}
 }
 
 // BenchmarkRaw: pixels of a raw frame of 20 Mpx.
 func BenchmarkRaw(b *testing.B) {
-	w, p := newTestWorker(b), newTestPicture(b)
+	w := newTestWorker(b)
+	p := newTestPicture(b)
 	for _, c := range []struct {
 		name   string
 		f      inspection.PixelFormat
 		colour Colour
 	}{
-		{"mono", inspection.Mono8, Gray}, {"mono-bgr", inspection.Mono8, BGR}, {"bgr", inspection.BGR8, BGR}, {"rgb-rgb", inspection.RGB8, RGB},
-		{"rgb-bgr", inspection.RGB8, BGR}, {"rgb-gray", inspection.RGB8, Gray}, {"bayer-bgr", inspection.BayerRG8, BGR},
+		{"mono", inspection.Mono8, Gray},
+		{"mono-bgr", inspection.Mono8, BGR},
+		{"bgr", inspection.BGR8, BGR},
+		{"rgb-rgb", inspection.RGB8, RGB},
+		{"rgb-bgr", inspection.RGB8, BGR},
+		{"rgb-gray", inspection.RGB8, Gray},
+		{"bayer-bgr", inspection.BayerRG8, BGR},
 	} {
 		im := rawFrame(c.f, 5472, 3648)
 		if err := w.Decode(im, c.colour, p); err != nil {
@@ -78,7 +108,8 @@ func BenchmarkRaw(b *testing.B) {
 
 // BenchmarkMeasure: the facts of images of several sizes.
 func BenchmarkMeasure(b *testing.B) {
-	w, p := newTestWorker(b), newTestPicture(b)
+	w := newTestWorker(b)
+	p := newTestPicture(b)
 	for _, c := range []struct {
 		name    string
 		w, h, c int
@@ -102,14 +133,26 @@ func BenchmarkMeasure(b *testing.B) {
 
 // BenchmarkFill: one image that has the input's size, and one that is letterboxed.
 func BenchmarkFill(b *testing.B) {
-	w, p := newTestWorker(b), newTestPicture(b)
+	w := newTestWorker(b)
+	p := newTestPicture(b)
 	for _, c := range []struct {
 		name  string
 		w, h  int
 		bytes bool
 		last  bool
 	}{{"uint8-nhwc", 224, 224, true, true}, {"uint8-nchw", 224, 224, true, false}, {"float-nhwc", 224, 224, false, true}, {"float-nchw", 224, 224, false, false}, {"letterbox", 324, 243, true, true}} {
-		spec := Spec{Width: 224, Height: 224, Colour: RGB, Sources: []Source{FromFrame}, ChannelsLast: c.last, Uint8: c.bytes, Pad: 114, Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1}}
+		spec := Spec{
+			Width:        224,
+			Height:       224,
+			Colour:       RGB,
+			Sources:      []Source{FromFrame},
+			ChannelsLast: c.last,
+			Uint8:        c.bytes,
+			Pad:          114,
+			Scale:        1,
+			Mean:         []float64{0, 0, 0},
+			Std:          []float64{1, 1, 1},
+		}
 		if err := p.reset(c.w, c.h, 3); err != nil {
 			b.Fatal(err)
 		}
@@ -127,9 +170,20 @@ func BenchmarkFill(b *testing.B) {
 
 // BenchmarkJPEG: a frame of 5 Mpx at quality 80 for an input of 224 x 224 px.
 func BenchmarkJPEG(b *testing.B) {
-	w, p := newTestWorker(b), newTestPicture(b)
+	w := newTestWorker(b)
+	p := newTestPicture(b)
 	im := jpegImage(encodeJPEG(b, photo(2592, 1944), 80))
-	spec := Spec{Width: 224, Height: 224, Colour: RGB, Sources: []Source{FromFrame}, ChannelsLast: true, Uint8: true, Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1}}
+	spec := Spec{
+		Width:        224,
+		Height:       224,
+		Colour:       RGB,
+		Sources:      []Source{FromFrame},
+		ChannelsLast: true,
+		Uint8:        true,
+		Scale:        1,
+		Mean:         []float64{0, 0, 0},
+		Std:          []float64{1, 1, 1},
+	}
 	dst := cAlloc(spec.SampleBytes())
 	defer cFree(dst)
 	step := func(name string, do func() error) {
@@ -150,7 +204,10 @@ func BenchmarkJPEG(b *testing.B) {
 		_, err := w.Measure(p)
 		return err
 	})
-	step("fill", func() error { _, err := w.Fill(dst, spec, p, nil, Shift{}); return err })
+	step("fill", func() error {
+		_, err := w.Fill(dst, spec, p, nil, Shift{})
+		return err
+	})
 	step("decode-gray", func() error { return w.Decode(im, Gray, p) })
 	spec.Scaled = true
 	step("scaled", func() error { return w.DecodeFor(im, []Spec{spec}, false, p) })
@@ -167,7 +224,10 @@ func BenchmarkJPEG(b *testing.B) {
 	for _, side := range []int{324, 648, 1296, 2592} { // an eighth, a quarter, a half, all
 		for _, colour := range []Colour{RGB, Gray} {
 			spec := Spec{Width: side, Height: side, Colour: colour, Scaled: true}
-			step(fmt.Sprintf("size-%d-%d", side, colour.Components()), func() error { return w.DecodeFor(im, []Spec{spec}, false, p) })
+			step(
+				fmt.Sprintf("size-%d-%d", side, colour.Components()),
+				func() error { return w.DecodeFor(im, []Spec{spec}, false, p) },
+			)
 		}
 	}
 }

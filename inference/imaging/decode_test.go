@@ -88,9 +88,12 @@ func encodePNG(t testing.TB, im image.Image) []byte {
 // encodeWith encodes a JPEG of a kind that Go's own encoder cannot write, grey or in colour.
 func encodeWith(t testing.TB, im image.Image, flag, value int) []byte {
 	t.Helper()
-	kind, size, pixels := gocv.MatTypeCV8UC3, im.Bounds().Size(), []byte(nil)
+	kind := gocv.MatTypeCV8UC3
+	size := im.Bounds().Size()
+	pixels := []byte(nil)
 	if gray, ok := im.(*image.Gray); ok {
-		kind, pixels = gocv.MatTypeCV8UC1, gray.Pix
+		kind = gocv.MatTypeCV8UC1
+		pixels = gray.Pix
 	}
 	for i := range size.X * size.Y {
 		if kind == gocv.MatTypeCV8UC3 {
@@ -120,7 +123,8 @@ func pngImage(data []byte) inspection.Image {
 }
 
 func TestDecodePNGGivesEveryPixel(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	im := scene(130, 77)
 	if err := w.Decode(pngImage(encodePNG(t, im)), Gray, p); err != nil {
 		t.Fatal(err)
@@ -134,7 +138,8 @@ func TestDecodePNGGivesEveryPixel(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 61 * 45 {
-		got, want := p.Bytes()[3*i:3*i+3], rgba.Pix[4*i:4*i+3]
+		got := p.Bytes()[3*i : 3*i+3]
+		want := rgba.Pix[4*i : 4*i+3]
 		if got[0] != want[2] || got[1] != want[1] || got[2] != want[0] {
 			t.Fatalf("pixel %d: got BGR %v, want RGB %v", i, got, want)
 		}
@@ -151,9 +156,11 @@ func withChunk(data []byte, kind string, body ...byte) []byte {
 
 // The same pixels are the same grey, whatever a PNG says of its gamma, as a frame, as a template, and as raw pixels.
 func TestGrayOfAPNGDoesNotDependOnItsGamma(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	const width, height = 131, 77
-	scene, listed := colourScene(width, height), image.NewPaletted(image.Rect(0, 0, width, height), palette.Plan9)
+	scene := colourScene(width, height)
+	listed := image.NewPaletted(image.Rect(0, 0, width, height), palette.Plan9)
 	draw.Draw(listed, listed.Rect, scene, image.Point{}, draw.Src)
 	for name, im := range map[string]image.Image{"colours": scene, "palette": listed} {
 		var rgb []byte
@@ -163,19 +170,33 @@ func TestGrayOfAPNGDoesNotDependOnItsGamma(t *testing.T) {
 				rgb = append(rgb, c.R, c.G, c.B)
 			}
 		}
-		raw := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: width, Height: height, Stride: 3 * width, Data: inspection.NewBuffer(nil, rgb)}
+		raw := inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.RGB8,
+			Width:       width,
+			Height:      height,
+			Stride:      3 * width,
+			Data:        inspection.NewBuffer(nil, rgb),
+		}
 		if err := w.Decode(raw, Gray, p); err != nil {
 			t.Fatal(err)
 		}
-		want, plain := bytes.Clone(p.Bytes()), encodePNG(t, im)
+		want := bytes.Clone(p.Bytes())
+		plain := encodePNG(t, im)
 		for chunk, data := range map[string][]byte{
-			"no chunk": plain, "sRGB": withChunk(plain, "sRGB", 0),
-			"gAMA 1/2.2": withChunk(plain, "gAMA", 0, 0, 0xB1, 0x8F), "gAMA 1": withChunk(plain, "gAMA", 0, 1, 0x86, 0xA0),
+			"no chunk":   plain,
+			"sRGB":       withChunk(plain, "sRGB", 0),
+			"gAMA 1/2.2": withChunk(plain, "gAMA", 0, 0, 0xB1, 0x8F),
+			"gAMA 1":     withChunk(plain, "gAMA", 0, 1, 0x86, 0xA0),
 		} {
 			if err := w.Decode(pngImage(data), Gray, p); err != nil || !bytes.Equal(p.Bytes(), want) {
 				t.Errorf("%s, %s: another grey than of the same raw pixels (%v)", name, chunk, err)
 			}
-			tm, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: data}, bytesSpec(width, height, Gray, Stretch), false)
+			tm, err := w.NewTemplate(
+				inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: data},
+				bytesSpec(width, height, Gray, Stretch),
+				false,
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -188,7 +209,8 @@ func TestGrayOfAPNGDoesNotDependOnItsGamma(t *testing.T) {
 }
 
 func TestDecodeOneBitPNG(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	// 10 x 2 px of one bit, as a template of a board layer comes.
 	data := rawPNG(10, 2, 1, 0, []byte{0, 0b10101010, 0b11000000, 0, 0b00001111, 0b01000000})
 	if err := w.Decode(pngImage(data), Gray, p); err != nil {
@@ -204,7 +226,8 @@ func TestDecodeOneBitPNG(t *testing.T) {
 }
 
 func TestDecodeJPEGAgreesWithAnotherDecoder(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for _, c := range []struct {
 		name   string
 		im     image.Image
@@ -246,9 +269,17 @@ func farthest(p *Picture, ref image.Image) int {
 }
 
 func TestDecodeRaw(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	raw := func(f inspection.PixelFormat, width, height, stride int, data []byte) inspection.Image {
-		return inspection.Image{Format: inspection.FormatRaw, PixelFormat: f, Width: width, Height: height, Stride: stride, Data: inspection.NewBuffer(nil, data)}
+		return inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: f,
+			Width:       width,
+			Height:      height,
+			Stride:      stride,
+			Data:        inspection.NewBuffer(nil, data),
+		}
 	}
 	for _, c := range []struct {
 		name   string
@@ -270,7 +301,8 @@ func TestDecodeRaw(t *testing.T) {
 }
 
 func TestDecodeBayerPatterns(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	// An evenly red scene: only the red sites of the mosaic see light.
 	for _, c := range []struct {
 		f      inspection.PixelFormat
@@ -282,7 +314,14 @@ func TestDecodeBayerPatterns(t *testing.T) {
 				data[i] = 200
 			}
 		}
-		im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: c.f, Width: 16, Height: 12, Stride: 16, Data: inspection.NewBuffer(nil, data)}
+		im := inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: c.f,
+			Width:       16,
+			Height:      12,
+			Stride:      16,
+			Data:        inspection.NewBuffer(nil, data),
+		}
 		if err := w.Decode(im, BGR, p); err != nil {
 			t.Fatal(err)
 		}
@@ -299,7 +338,8 @@ func TestDecodeRefuses(t *testing.T) {
 	w := newTestWorker(t)
 	good := encodeJPEG(t, scene(64, 48), 90)
 	sized := func(im inspection.Image, width, height int) inspection.Image {
-		im.Width, im.Height = width, height
+		im.Width = width
+		im.Height = height
 		return im
 	}
 	alpha := image.NewNRGBA(image.Rect(0, 0, 4, 4)) // transparent
@@ -327,9 +367,30 @@ func TestDecodeRefuses(t *testing.T) {
 		{"PNG bomb", pngImage(rawPNG(65535, 65535, 8, 2, nil)), inspection.ErrImageTooLarge},
 		{"PNG of 2^32-1", pngImage(rawPNG(1<<32-1, 1<<32-1, 8, 2, nil)), inspection.ErrImage},
 		{"PNG short of rows", pngImage(rawPNG(16, 16, 8, 0, make([]byte, 17*15))), inspection.ErrImage},
-		{"raw bomb", inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 1 << 40, Height: 1 << 40, Stride: 1 << 62, Data: inspection.NewBuffer(nil, good)}, inspection.ErrImageTooLarge},
-		{"raw short", inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 4, Height: 4, Stride: 4, Data: inspection.NewBuffer(nil, make([]byte, 15))}, inspection.ErrImage},
-		{"raw of two channels", inspection.Image{Format: inspection.FormatRaw, PixelFormat: 0x02100032, Width: 4, Height: 4, Stride: 8, Data: inspection.NewBuffer(nil, make([]byte, 32))}, inspection.ErrImage},
+		{"raw bomb", inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       1 << 40,
+			Height:      1 << 40,
+			Stride:      1 << 62,
+			Data:        inspection.NewBuffer(nil, good),
+		}, inspection.ErrImageTooLarge},
+		{"raw short", inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       4,
+			Height:      4,
+			Stride:      4,
+			Data:        inspection.NewBuffer(nil, make([]byte, 15)),
+		}, inspection.ErrImage},
+		{"raw of two channels", inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: 0x02100032,
+			Width:       4,
+			Height:      4,
+			Stride:      8,
+			Data:        inspection.NewBuffer(nil, make([]byte, 32)),
+		}, inspection.ErrImage},
 	} {
 		p := newTestPicture(t)
 		before := residentBytes(t)
@@ -395,7 +456,8 @@ func samples(t *testing.T) map[string]inspection.Image {
 }
 
 func TestDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for name, im := range samples(t) {
 		data := im.Data.Bytes()
 		if err := w.Decode(im, Gray, p); err != nil {
@@ -409,14 +471,22 @@ func TestDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 			cut := im
 			cut.Data = inspection.NewBuffer(nil, data[:n])
 			if err := w.Decode(cut, Gray, p); !errors.Is(err, inspection.ErrImage) || len(p.Bytes()) != 0 {
-				t.Errorf("%s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none", name, n, len(data), err, len(p.Bytes()))
+				t.Errorf(
+					"%s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
+					name,
+					n,
+					len(data),
+					err,
+					len(p.Bytes()),
+				)
 			}
 		}
 	}
 }
 
 func TestDecodeAcceptsBytesAfterTheEnd(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for name, im := range samples(t) {
 		im.Data = inspection.NewBuffer(nil, append(bytes.Clone(im.Data.Bytes()), "\x00\x00camera telemetry\xff"...))
 		if err := w.Decode(im, Gray, p); err != nil {
@@ -428,7 +498,8 @@ func TestDecodeAcceptsBytesAfterTheEnd(t *testing.T) {
 // A file that lost its last scans and was closed by an end marker is a blurred image to the decoder: small defects
 // are gone.
 func TestDecodeRefusesAProgressiveJPEGWithoutItsLastScans(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for name, data := range map[string][]byte{
 		"grey":   encodeWith(t, scene(133, 79), gocv.IMWriteJpegProgressive, 1),
 		"colour": encodeWith(t, colourScene(133, 79), gocv.IMWriteJpegProgressive, 1),
@@ -445,7 +516,8 @@ func TestDecodeRefusesAProgressiveJPEGWithoutItsLastScans(t *testing.T) {
 				at += 2 + bytes.Index(data[at+2:], []byte{0xFF, markerSOS})
 				cut := append(bytes.Clone(data[:at]), 0xFF, markerEOI)
 				err := w.Decode(jpegImage(cut), colour, p)
-				if !errors.Is(err, inspection.ErrImage) || n > 0 && !strings.Contains(err.Error(), "ends before all of its scans") {
+				if !errors.Is(err, inspection.ErrImage) ||
+					n > 0 && !strings.Contains(err.Error(), "ends before all of its scans") {
 					t.Errorf("%s with %d of %d scans: got %v, want ErrImage that says so", name, n, scans, err)
 				}
 			}
@@ -487,7 +559,8 @@ func TestCheckScans(t *testing.T) {
 		}
 		data = append(append(data, bytes.Join(c.scans, nil)...), 0xFF, markerEOI)
 		_, err := checkScans(data)
-		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, inspection.ErrImage) || !strings.Contains(err.Error(), c.want)) {
+		if c.want == "" && err != nil ||
+			c.want != "" && (!errors.Is(err, inspection.ErrImage) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}
 	}
@@ -499,10 +572,14 @@ func TestDecodeOfFlippedBitsLeaksNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("decodes thousands of damaged images")
 	}
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for name, im := range samples(t) {
-		data, refused, n := bytes.Clone(im.Data.Bytes()), 0, 200
+		data := bytes.Clone(im.Data.Bytes())
+		refused := 0
+		n := 200
 		for range n {
 			bit := rng.IntN(len(data) * 8)
 			data[bit/8] ^= 1 << (bit % 8)
@@ -547,7 +624,8 @@ func TestDecodeRemembersNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("decodes thousands of damaged images")
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	pictures := samples(t)
 	for before, im := range pictures {
 		data := im.Data.Bytes()
@@ -576,7 +654,20 @@ func TestDecodeRemembersNothing(t *testing.T) {
 
 // sofJPEG is a JPEG that consists of a frame header alone.
 func sofJPEG(marker byte, precision, w, h, comps int) []byte {
-	b := []byte{0xFF, 0xD8, 0xFF, marker, 0, byte(8 + 3*comps), byte(precision), byte(h >> 8), byte(h), byte(w >> 8), byte(w), byte(comps)}
+	b := []byte{
+		0xFF,
+		0xD8,
+		0xFF,
+		marker,
+		0,
+		byte(8 + 3*comps),
+		byte(precision),
+		byte(h >> 8),
+		byte(h),
+		byte(w >> 8),
+		byte(w),
+		byte(comps),
+	}
 	for i := range comps {
 		b = append(b, byte(i+1), 0x11, 0)
 	}

@@ -43,8 +43,14 @@ func countRefusals(b *testing.B, dir string, names []string) {
 		check(err)
 		check(w.Decode(inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)}, Gray, p))
 	}
-	template, own, other := &Template{contrast: 255}, NewPicture(), NewPicture()
-	defer func() { template.Close(); own.Close(); other.Close() }()
+	template := &Template{contrast: 255}
+	own := NewPicture()
+	other := NewPicture()
+	defer func() {
+		template.Close()
+		own.Close()
+		other.Close()
+	}()
 	white := &Picture{buf: bytes.Repeat([]byte{255}, 640*640), w: 640, h: 640, c: 1}
 	cases := []struct {
 		name                     string
@@ -60,7 +66,8 @@ func countRefusals(b *testing.B, dir string, names []string) {
 			c := &cases[k]
 			m, err := w.Compare(template, c.frame, Shift{X: float64(c.shift), Y: float64(c.shift)})
 			check(err)
-			c.difference, c.dissimilar = max(c.difference, m.Difference), max(c.dissimilar, 1-m.Similarity)
+			c.difference = max(c.difference, m.Difference)
+			c.dissimilar = max(c.dissimilar, 1-m.Similarity)
 			if m.Difference > 0.13 || m.Similarity < 0.6 {
 				c.refused++
 			}

@@ -29,8 +29,11 @@ func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 		return Match{}, err
 	}
 	// components count as pixels
-	flat := func(p *Picture) *Picture { return &Picture{buf: p.buf, w: p.w * p.c, h: p.h, c: 1} }
-	dx, dy := int(math.Round(shift.X)), int(math.Round(shift.Y))
+	flat := func(p *Picture) *Picture {
+		return &Picture{buf: p.buf, w: p.w * p.c, h: p.h, c: 1}
+	}
+	dx := int(math.Round(shift.X))
+	dy := int(math.Round(shift.Y))
 	d := shiftedDistance(flat(p), flat(&t.full), dx*p.c, dy, max(p.w*p.h/finePixels, 1))
 	if d < 0 { // they do not overlap
 		return Match{Difference: 1}, nil
@@ -54,7 +57,8 @@ type blockStats struct{ squaredError, frameVariance, templateVariance, covarianc
 // compareBlocks looks at the whole blocks where the images overlap; ok is false if there is none.
 func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool) {
 	x, top := max(dx, 0), max(dy, 0)
-	across, bottom := (frame.w-max(dx, -dx))/blockSide, frame.h+min(dy, 0)
+	across := (frame.w - max(dx, -dx)) / blockSide
+	bottom := frame.h + min(dy, 0)
 	step := blockSide * max(frame.w*frame.h/wholePixels, 1)
 	var sums [3][5]float64
 	n := 0.0
@@ -67,7 +71,11 @@ func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool)
 	}
 	all := n * float64(frame.c)
 	for _, s := range sums[:frame.c] {
-		f, t, ff, tt, ft := s[0], s[1], s[2], s[3], s[4]
+		f := s[0]
+		t := s[1]
+		ff := s[2]
+		tt := s[3]
+		ft := s[4]
 		b.squaredError += (ff + tt - 2*ft) / all
 		b.frameVariance += (ff - f*f/n) / all
 		b.templateVariance += (tt - t*t/n) / all
@@ -91,7 +99,10 @@ func (w *Worker) contrastOf(p *Picture) (float64, error) {
 		total += n
 		sum += n * float64(v)
 	}
-	best, apart, dark, darkSum := 0.0, 255.0, 0.0, 0.0
+	best := 0.0
+	apart := 255.0
+	dark := 0.0
+	darkSum := 0.0
 	for v, n := range counts {
 		dark += n
 		darkSum += n * float64(v)

@@ -49,20 +49,44 @@ func TestDiffers(t *testing.T) {
 		{"beside it", halves(0, 255, 50), halves(0, 255, 50), Shift{X: 100}, 255, 1},
 	} {
 		for _, colour := range []Colour{Gray, RGB} {
-			spec := Spec{Width: 100, Height: 80, Colour: colour, Sources: []Source{FromFrame}, Resize: Stretch, Uint8: true, Scale: 1}
-			template, err := w.NewTemplate(inspection.Template{Key: "a", Format: inspection.FormatPNG, Data: c.template}, spec, false)
+			spec := Spec{
+				Width:   100,
+				Height:  80,
+				Colour:  colour,
+				Sources: []Source{FromFrame},
+				Resize:  Stretch,
+				Uint8:   true,
+				Scale:   1,
+			}
+			template, err := w.NewTemplate(
+				inspection.Template{Key: "a", Format: inspection.FormatPNG, Data: c.template},
+				spec,
+				false,
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { template.Close() })
 			p := NewPicture()
 			t.Cleanup(func() { p.Close() })
-			if err := w.Decode(inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)}, colour, p); err != nil {
+			if err := w.Decode(
+				inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)},
+				colour,
+				p,
+			); err != nil {
 				t.Fatal(err)
 			}
 			got, err := w.Compare(template, p, c.shift)
 			if err != nil || math.Abs(got.Difference-c.want) > 1e-9 || math.Abs(template.Contrast()-c.contrast) > 1e-9 {
-				t.Errorf("%s: got %v and contrast %v, %v; want %v and %v", c.name, got, template.Contrast(), err, c.want, c.contrast)
+				t.Errorf(
+					"%s: got %v and contrast %v, %v; want %v and %v",
+					c.name,
+					got,
+					template.Contrast(),
+					err,
+					c.want,
+					c.contrast,
+				)
 			}
 		}
 	}

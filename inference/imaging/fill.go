@@ -17,7 +17,13 @@ import (
 // an error; one that wraps inspection.ErrImage when the sizes do not fit.
 func (w *Worker) Fill(dst []byte, spec Spec, p *Picture, t *Template, shift Shift) (inspection.Placement, error) {
 	if len(dst) != spec.SampleBytes() || p.c != spec.Colour.Components() {
-		return inspection.Placement{}, fmt.Errorf("fill sample: slot of %d bytes and %d channels, want %d and %d", len(dst), p.c, spec.SampleBytes(), spec.Colour.Components())
+		return inspection.Placement{}, fmt.Errorf(
+			"fill sample: slot of %d bytes and %d channels, want %d and %d",
+			len(dst),
+			p.c,
+			spec.SampleBytes(),
+			spec.Colour.Components(),
+		)
 	}
 	place, err := spec.Place(p.frameW, p.frameH)
 	if err != nil {
@@ -45,7 +51,8 @@ func (w *Worker) reference(t *Template, spec Spec, p *Picture, shift Shift) (*Pi
 	if err := t.sameSize(p); err != nil {
 		return nil, err
 	}
-	dx, dy := int(math.Round(shift.X)), int(math.Round(shift.Y))
+	dx := int(math.Round(shift.X))
+	dy := int(math.Round(shift.Y))
 	if dx == 0 && dy == 0 {
 		return &t.fitted, nil
 	}
@@ -116,7 +123,8 @@ func cutOut(dst, from *Picture, x, y int) {
 
 // frameIn writes inner into dst at x, y, and the border around it.
 func frameIn(dst, inner *Picture, x, y int, border byte) {
-	row, line := inner.w*dst.c, dst.w*dst.c
+	row := inner.w * dst.c
+	line := dst.w * dst.c
 	left := x * dst.c
 	at := y*line + left
 	set(dst.buf[:at], border)
@@ -152,14 +160,16 @@ func fillSample(dst []byte, spec Spec, frame, reference *Picture) {
 		copyPixels(dst, spec, src)
 		return
 	}
-	n, comps := spec.Width*spec.Height, spec.Colour.Components()
+	n := spec.Width * spec.Height
+	comps := spec.Colour.Components()
 	size := 4
 	if spec.Uint8 {
 		size = 1
 	}
 	channel, stride := n*size, 1
 	if spec.ChannelsLast {
-		channel, stride = size, comps*len(spec.Sources)
+		channel = size
+		stride = comps * len(spec.Sources)
 	}
 	for i, source := range spec.Sources {
 		for c := range comps {

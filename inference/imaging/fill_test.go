@@ -19,7 +19,8 @@ func floats(b []byte) []float32 {
 }
 
 func TestMeasureAgreesWithOpenCV(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for _, size := range []image.Point{{640, 480}, {2049, 3}, {4100, 2}, {1, 50}, {50, 1}, {2, 2}, {1, 1}} {
 		if err := w.Decode(pngImage(encodePNG(t, scene(size.X, size.Y))), Gray, p); err != nil {
 			t.Fatal(err)
@@ -32,17 +33,33 @@ func TestMeasureAgreesWithOpenCV(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		lap, mean, dev := gocv.NewMat(), gocv.NewMat(), gocv.NewMat()
-		if err := errors.Join(gocv.Laplacian(m, &lap, gocv.MatTypeCV64F, 1, 1, 0, gocv.BorderReflect101), gocv.MeanStdDev(m, &mean, &dev)); err != nil {
+		lap := gocv.NewMat()
+		mean := gocv.NewMat()
+		dev := gocv.NewMat()
+		if err := errors.Join(
+			gocv.Laplacian(m, &lap, gocv.MatTypeCV64F, 1, 1, 0, gocv.BorderReflect101),
+			gocv.MeanStdDev(m, &mean, &dev),
+		); err != nil {
 			t.Fatal(err)
 		}
-		wantMean, wantDev := mean.GetDoubleAt(0, 0), dev.GetDoubleAt(0, 0)
+		wantMean := mean.GetDoubleAt(0, 0)
+		wantDev := dev.GetDoubleAt(0, 0)
 		if err := gocv.MeanStdDev(lap, &mean, &dev); err != nil {
 			t.Fatal(err)
 		}
 		wantSharp := dev.GetDoubleAt(0, 0) * dev.GetDoubleAt(0, 0)
-		if math.Abs(got.Mean-wantMean) > 1e-6 || math.Abs(got.Contrast-wantDev) > 1e-6 || math.Abs(got.Sharpness-wantSharp) > 1e-6*(1+wantSharp) {
-			t.Errorf("%v: got mean %v, contrast %v, sharpness %v; want %v, %v, %v", size, got.Mean, got.Contrast, got.Sharpness, wantMean, wantDev, wantSharp)
+		if math.Abs(got.Mean-wantMean) > 1e-6 || math.Abs(got.Contrast-wantDev) > 1e-6 ||
+			math.Abs(got.Sharpness-wantSharp) > 1e-6*(1+wantSharp) {
+			t.Errorf(
+				"%v: got mean %v, contrast %v, sharpness %v; want %v, %v, %v",
+				size,
+				got.Mean,
+				got.Contrast,
+				got.Sharpness,
+				wantMean,
+				wantDev,
+				wantSharp,
+			)
 		}
 		if got.Width != size.X || got.Height != size.Y {
 			t.Errorf("got %d x %d, want %v", got.Width, got.Height, size)
@@ -54,8 +71,13 @@ func TestMeasureAgreesWithOpenCV(t *testing.T) {
 }
 
 func TestFillPair(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
-	tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(640, 640, 1))}, pairSpec, false)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	tpl, err := w.NewTemplate(
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(640, 640, 1))},
+		pairSpec,
+		false,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +102,8 @@ func TestFillPair(t *testing.T) {
 		area := func(p *Picture, x, y int) float64 {
 			sum := 0
 			for _, d := range [...]image.Point{{}, {X: 1}, {Y: 1}, {X: 1, Y: 1}} {
-				sx, sy := min(max(2*x+d.X, 0), 639), min(max(2*y+d.Y, 0), 639)
+				sx := min(max(2*x+d.X, 0), 639)
+				sy := min(max(2*y+d.Y, 0), 639)
 				sum += int(p.buf[sy*640+sx])
 			}
 			return float64(sum) / 4 / 255
@@ -88,10 +111,21 @@ func TestFillPair(t *testing.T) {
 		for y := 3; y < 317; y++ {
 			for x := 3; x < 317; x++ {
 				i := y*320 + x
-				f, r := area(p, x, y), area(&tpl.full, x-int(shift.X)/2, y-int(shift.Y)/2)
+				f := area(p, x, y)
+				r := area(&tpl.full, x-int(shift.X)/2, y-int(shift.Y)/2)
 				if math.Abs(float64(got[i])-f) > 0.5/255+1e-6 || math.Abs(float64(got[n+i])-r) > 0.5/255+1e-6 ||
 					math.Abs(float64(got[2*n+i]-(got[i]-got[n+i]))) > 1e-6 {
-					t.Fatalf("shift %v, pixel (%d, %d): got %v, %v, %v; want %v, %v and their difference", shift, x, y, got[i], got[n+i], got[2*n+i], f, r)
+					t.Fatalf(
+						"shift %v, pixel (%d, %d): got %v, %v, %v; want %v, %v and their difference",
+						shift,
+						x,
+						y,
+						got[i],
+						got[n+i],
+						got[2*n+i],
+						f,
+						r,
+					)
 				}
 			}
 		}
@@ -104,13 +138,30 @@ func TestFillPair(t *testing.T) {
 }
 
 func TestFillOrdersChannels(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	// One pixel of R 10, G 20, B 30.
-	raw := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: 2, Height: 1, Stride: 6, Data: inspection.NewBuffer(nil, []byte{10, 20, 30, 40, 50, 60})}
+	raw := inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.RGB8,
+		Width:       2,
+		Height:      1,
+		Stride:      6,
+		Data:        inspection.NewBuffer(nil, []byte{10, 20, 30, 40, 50, 60}),
+	}
 	if err := w.Decode(raw, BGR, p); err != nil {
 		t.Fatal(err)
 	}
-	spec := Spec{Width: 2, Height: 1, Colour: RGB, Sources: []Source{FromFrame}, Resize: ResizeNone, Scale: 0.5, Mean: []float64{1, 2, 3}, Std: []float64{1, 2, 4}}
+	spec := Spec{
+		Width:   2,
+		Height:  1,
+		Colour:  RGB,
+		Sources: []Source{FromFrame},
+		Resize:  ResizeNone,
+		Scale:   0.5,
+		Mean:    []float64{1, 2, 3},
+		Std:     []float64{1, 2, 4},
+	}
 	dst := cAlloc(24)
 	defer cFree(dst)
 	check := func(name string, spec Spec, want ...float32) {
@@ -131,21 +182,35 @@ func TestFillOrdersChannels(t *testing.T) {
 	check("RGB NCHW", spec, 4, 19, 4, 11.5, 3, 6.75)
 	spec.ChannelsLast = true
 	check("RGB NHWC", spec, 4, 4, 3, 19, 11.5, 6.75)
-	spec.Colour, spec.Scale, spec.Mean, spec.Std, spec.Uint8 = BGR, 1, []float64{0, 0, 0}, []float64{1, 1, 1}, true
+	spec.Colour = BGR
+	spec.Scale = 1
+	spec.Mean = []float64{0, 0, 0}
+	spec.Std = []float64{1, 1, 1}
+	spec.Uint8 = true
 	check("BGR bytes NHWC", spec, 30, 20, 10, 60, 50, 40)
 	spec.ChannelsLast = false
 	check("BGR bytes NCHW", spec, 30, 60, 20, 50, 10, 40)
 }
 
 func TestFillLetterboxes(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	if err := w.Decode(pngImage(encodePNG(t, scene(200, 100))), Gray, p); err != nil {
 		t.Fatal(err)
 	}
 	for i := range p.buf {
 		p.buf[i] = 50
 	}
-	spec := Spec{Width: 64, Height: 64, Colour: Gray, Sources: []Source{FromFrame}, Pad: 114, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
+	spec := Spec{
+		Width:   64,
+		Height:  64,
+		Colour:  Gray,
+		Sources: []Source{FromFrame},
+		Pad:     114,
+		Scale:   1,
+		Mean:    []float64{0},
+		Std:     []float64{1},
+	}
 	dst := cAlloc(spec.SampleBytes())
 	defer cFree(dst)
 	for _, center := range []bool{false, true} {
@@ -155,7 +220,13 @@ func TestFillLetterboxes(t *testing.T) {
 			top = 16
 		}
 		place, err := w.Fill(dst, spec, p, nil, Shift{})
-		if want := (inspection.Placement{ScaleX: 0.32, ScaleY: 0.32, OffsetY: float64(top), Width: 200, Height: 100}); err != nil || place != want {
+		if want := (inspection.Placement{
+			ScaleX:  0.32,
+			ScaleY:  0.32,
+			OffsetY: float64(top),
+			Width:   200,
+			Height:  100,
+		}); err != nil || place != want {
 			t.Fatalf("got %+v, %v; want %+v", place, err, want)
 		}
 		for i, v := range floats(dst) {
@@ -173,8 +244,18 @@ func TestFillLetterboxes(t *testing.T) {
 // TestFillCuts: the shorter side comes to the input's, and the middle of the longer one is taken; sizes and offsets are
 // what torchvision's Resize(64) and CenterCrop(64) give.
 func TestFillCuts(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
-	spec := Spec{Width: 64, Height: 64, Colour: Gray, Sources: []Source{FromFrame}, Resize: Crop, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	spec := Spec{
+		Width:   64,
+		Height:  64,
+		Colour:  Gray,
+		Sources: []Source{FromFrame},
+		Resize:  Crop,
+		Scale:   1,
+		Mean:    []float64{0},
+		Std:     []float64{1},
+	}
 	dst := cAlloc(spec.SampleBytes())
 	defer cFree(dst)
 	for _, c := range []struct{ w, h, long, at int }{
@@ -190,11 +271,21 @@ func TestFillCuts(t *testing.T) {
 		}
 		place, err := w.Fill(dst, spec, p, nil, Shift{})
 		scale := float64(c.long) / float64(max(c.w, c.h))
-		want := inspection.Placement{ScaleX: scale, ScaleY: 64 / float64(c.h), OffsetX: -float64(c.at), Width: c.w, Height: c.h}
-		if c.h > c.w {
-			want.ScaleX, want.ScaleY, want.OffsetX, want.OffsetY = 64/float64(c.w), scale, 0, -float64(c.at)
+		want := inspection.Placement{
+			ScaleX:  scale,
+			ScaleY:  64 / float64(c.h),
+			OffsetX: -float64(c.at),
+			Width:   c.w,
+			Height:  c.h,
 		}
-		if err != nil || place.ScaleX != want.ScaleX || place.ScaleY != want.ScaleY || place.OffsetX != want.OffsetX || place.OffsetY != want.OffsetY {
+		if c.h > c.w {
+			want.ScaleX = 64 / float64(c.w)
+			want.ScaleY = scale
+			want.OffsetX = 0
+			want.OffsetY = -float64(c.at)
+		}
+		if err != nil || place.ScaleX != want.ScaleX || place.ScaleY != want.ScaleY || place.OffsetX != want.OffsetX ||
+			place.OffsetY != want.OffsetY {
 			t.Fatalf("%d x %d: got %+v, %v; want %+v", c.w, c.h, place, err, want)
 		}
 		for i, v := range floats(dst) {
@@ -215,7 +306,8 @@ func TestCropHasTorchvisionsSize(t *testing.T) {
 	for _, size := range []int{32, 96, 224, 352, 640} {
 		for short := 32; short < 600; short++ {
 			for long := short; long < 1600; long++ {
-				s, want := Spec{Width: size, Height: size, Resize: Crop}, size*long/short
+				s := Spec{Width: size, Height: size, Resize: Crop}
+				want := size * long / short
 				if w, h := s.inner(long, short); w != want || h != size {
 					t.Fatalf("%d x %d px for %d: got %d x %d, want %d x %d", long, short, size, w, h, want, size)
 				}
@@ -235,7 +327,16 @@ func TestCropHasTorchvisionsSize(t *testing.T) {
 
 // An image that is hardly more than a line is not enlarged to gigabytes.
 func TestCropRefusesALine(t *testing.T) {
-	spec := Spec{Width: 64, Height: 64, Colour: Gray, Sources: []Source{FromFrame}, Resize: Crop, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
+	spec := Spec{
+		Width:   64,
+		Height:  64,
+		Colour:  Gray,
+		Sources: []Source{FromFrame},
+		Resize:  Crop,
+		Scale:   1,
+		Mean:    []float64{0},
+		Std:     []float64{1},
+	}
 	for _, c := range []struct {
 		w, h    int
 		refused bool
@@ -244,7 +345,8 @@ func TestCropRefusesALine(t *testing.T) {
 			t.Errorf("%d x %d: got %v, want it refused: %t", c.w, c.h, err, c.refused)
 		}
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	if err := w.Decode(pngImage(encodePNG(t, scene(4000, 1))), Gray, p); err != nil {
 		t.Fatal(err)
 	}
@@ -256,11 +358,16 @@ func TestCropRefusesALine(t *testing.T) {
 }
 
 func TestFillRefuses(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	if err := w.Decode(pngImage(encodePNG(t, scene(100, 100))), Gray, p); err != nil {
 		t.Fatal(err)
 	}
-	tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(101, 100, 1))}, pairSpec, false)
+	tpl, err := w.NewTemplate(
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(101, 100, 1))},
+		pairSpec,
+		false,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -280,7 +387,12 @@ func TestFillRefuses(t *testing.T) {
 	if _, err := w.Fill(dst, none, p, tpl, Shift{}); !errors.Is(err, inspection.ErrImage) {
 		t.Errorf("no resizing and another size: got %v, want ErrImage", err)
 	}
-	if _, err := w.NewTemplate(inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no image")}, pairSpec, true); !errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) {
+	if _, err := w.NewTemplate(
+		inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no image")},
+		pairSpec,
+		true,
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		errors.Is(err, inspection.ErrImage) {
 		t.Errorf("a broken template: got %v, want ErrInvalid and not ErrImage", err)
 	}
 }
@@ -290,15 +402,21 @@ func TestSpecValidate(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*Spec){
-		"no width":        func(s *Spec) { s.Width = 0 },
-		"no sources":      func(s *Spec) { s.Sources = nil },
-		"two means":       func(s *Spec) { s.Mean = []float64{0, 0} },
-		"std of zero":     func(s *Spec) { s.Std = []float64{0} },
-		"scale of zero":   func(s *Spec) { s.Scale = 0 },
-		"NaN":             func(s *Spec) { s.Mean = []float64{math.NaN()} },
-		"pad":             func(s *Spec) { s.Pad = 256 },
-		"scaled bytes":    func(s *Spec) { s.Uint8 = true; s.Sources = []Source{FromFrame} },
-		"byte difference": func(s *Spec) { s.Uint8 = true; s.Scale = 1 },
+		"no width":      func(s *Spec) { s.Width = 0 },
+		"no sources":    func(s *Spec) { s.Sources = nil },
+		"two means":     func(s *Spec) { s.Mean = []float64{0, 0} },
+		"std of zero":   func(s *Spec) { s.Std = []float64{0} },
+		"scale of zero": func(s *Spec) { s.Scale = 0 },
+		"NaN":           func(s *Spec) { s.Mean = []float64{math.NaN()} },
+		"pad":           func(s *Spec) { s.Pad = 256 },
+		"scaled bytes": func(s *Spec) {
+			s.Uint8 = true
+			s.Sources = []Source{FromFrame}
+		},
+		"byte difference": func(s *Spec) {
+			s.Uint8 = true
+			s.Scale = 1
+		},
 	} {
 		s := pairSpec
 		change(&s)

@@ -31,8 +31,12 @@ func FuzzDecode(f *testing.F) {
 		defer w.Close()
 		p := newTestPicture(t)
 		im := inspection.Image{
-			Format: inspection.ImageFormat(format), PixelFormat: inspection.PixelFormat(pixels),
-			Width: width, Height: height, Stride: stride, Data: inspection.NewBuffer(nil, data),
+			Format:      inspection.ImageFormat(format),
+			PixelFormat: inspection.PixelFormat(pixels),
+			Width:       width,
+			Height:      height,
+			Stride:      stride,
+			Data:        inspection.NewBuffer(nil, data),
 		}
 		for i, colour := range []Colour{Gray, BGR, RGB, Gray, RGB} {
 			scale := 1
@@ -52,8 +56,16 @@ func FuzzDecode(f *testing.F) {
 				continue
 			}
 			h, err := ReadHeader(im, Limits{})
-			if err != nil || p.Width() != h.Width/scale || p.Height() != h.Height/scale || len(p.Bytes()) != p.Width()*p.Height()*colour.Components() {
-				t.Fatalf("decoded %d x %d px in %d bytes; the header says %+v, %v", p.Width(), p.Height(), len(p.Bytes()), h, err)
+			if err != nil || p.Width() != h.Width/scale || p.Height() != h.Height/scale ||
+				len(p.Bytes()) != p.Width()*p.Height()*colour.Components() {
+				t.Fatalf(
+					"decoded %d x %d px in %d bytes; the header says %+v, %v",
+					p.Width(),
+					p.Height(),
+					len(p.Bytes()),
+					h,
+					err,
+				)
 			}
 			if facts, err := w.Measure(p); err != nil || facts.Width != h.Width || facts.Height != h.Height {
 				t.Fatalf("got facts %+v, %v of %+v", facts, err, h)

@@ -47,7 +47,12 @@ func ReadHeader(im inspection.Image, limits Limits) (Header, error) {
 	limits = limits.orDefault()
 	data := im.Data.Bytes()
 	if n := len(data); n > limits.MaxBytes {
-		return Header{}, fmt.Errorf("%w: %d bytes, at most %d are taken", inspection.ErrImageTooLarge, n, limits.MaxBytes)
+		return Header{}, fmt.Errorf(
+			"%w: %d bytes, at most %d are taken",
+			inspection.ErrImageTooLarge,
+			n,
+			limits.MaxBytes,
+		)
 	}
 	var h Header
 	var err error
@@ -80,14 +85,28 @@ func (h Header) check(im inspection.Image, limits Limits) error {
 		allowed /= 4
 	}
 	if h.Width > allowed/h.Height {
-		return fmt.Errorf("%w: header declares %d x %d px, at most %d px are taken", inspection.ErrImageTooLarge, h.Width, h.Height, allowed)
+		return fmt.Errorf(
+			"%w: header declares %d x %d px, at most %d px are taken",
+			inspection.ErrImageTooLarge,
+			h.Width,
+			h.Height,
+			allowed,
+		)
 	}
 	if im.Width != 0 && im.Width != h.Width || im.Height != 0 && im.Height != h.Height {
 		turned := ""
 		if h.Orientation.Turned() {
 			turned = " as its orientation tag turns it"
 		}
-		return fmt.Errorf("%w: the frame says %d x %d px, the image %d x %d%s", inspection.ErrImage, im.Width, im.Height, h.Width, h.Height, turned)
+		return fmt.Errorf(
+			"%w: the frame says %d x %d px, the image %d x %d%s",
+			inspection.ErrImage,
+			im.Width,
+			im.Height,
+			h.Width,
+			h.Height,
+			turned,
+		)
 	}
 	return nil
 }
@@ -102,7 +121,12 @@ func readRawHeader(im inspection.Image, limits Limits) (Header, error) {
 		return Header{}, err
 	}
 	if im.Stride > limits.MaxBytes {
-		return Header{}, fmt.Errorf("%w: stride %d, at most %d bytes are taken", inspection.ErrImageTooLarge, im.Stride, limits.MaxBytes)
+		return Header{}, fmt.Errorf(
+			"%w: stride %d, at most %d bytes are taken",
+			inspection.ErrImageTooLarge,
+			im.Stride,
+			limits.MaxBytes,
+		)
 	}
 	return h, im.Validate()
 }
@@ -111,13 +135,18 @@ func readRawHeader(im inspection.Image, limits Limits) (Header, error) {
 // requires the full signature of JPEG or PNG and a declared size within limits. Unlike ReadHeader it accepts variants
 // that no model takes, such as 16 bits a sample. Errors wrap inspection.ErrImage or inspection.ErrImageTooLarge.
 func CheckEncoded(data []byte, limits Limits) error {
-	format, readConfig := inspection.FormatPNG, png.DecodeConfig
+	format := inspection.FormatPNG
+	readConfig := png.DecodeConfig
 	switch {
 	case bytes.HasPrefix(data, []byte(pngSignature)):
 	case bytes.HasPrefix(data, []byte{0xFF, 0xD8, 0xFF}):
-		format, readConfig = inspection.FormatJPEG, jpeg.DecodeConfig
+		format = inspection.FormatJPEG
+		readConfig = jpeg.DecodeConfig
 	default:
-		return fmt.Errorf("%w: the bytes have the signature of neither JPEG nor PNG: download them to see what they are", inspection.ErrImage)
+		return fmt.Errorf(
+			"%w: the bytes have the signature of neither JPEG nor PNG: download them to see what they are",
+			inspection.ErrImage,
+		)
 	}
 	im := inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)}
 	if _, err := ReadHeader(im, limits); err == nil || errors.Is(err, inspection.ErrImageTooLarge) {
@@ -128,5 +157,12 @@ func CheckEncoded(data []byte, limits Limits) error {
 		return fmt.Errorf("%w: its size cannot be read: %w", inspection.ErrImage, err)
 	}
 	// Whether such a JPEG is progressive is unknown, so the stricter limit applies.
-	return Header{Width: c.Width, Height: c.Height, Progressive: format == inspection.FormatJPEG}.check(im, limits.orDefault())
+	return Header{
+		Width:       c.Width,
+		Height:      c.Height,
+		Progressive: format == inspection.FormatJPEG,
+	}.check(
+		im,
+		limits.orDefault(),
+	)
 }

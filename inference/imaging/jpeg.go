@@ -21,7 +21,9 @@ const (
 )
 
 // isSOF tells the markers that begin a frame header, which carries the dimensions.
-func isSOF(m byte) bool { return m >= 0xC0 && m <= 0xCF && m != 0xC4 && m != 0xC8 && m != 0xCC }
+func isSOF(m byte) bool {
+	return m >= 0xC0 && m <= 0xCF && m != 0xC4 && m != 0xC8 && m != 0xCC
+}
 
 // isBare tells the markers that no length follows.
 func isBare(m byte) bool { return m == 0x01 || m >= 0xD0 && m <= 0xD9 }
@@ -37,7 +39,10 @@ func readJPEGHeader(data []byte) (Header, error) {
 		case isSOF(m):
 			return parseSOF(m, body)
 		case m == markerLS:
-			return Header{}, fmt.Errorf("%w: JPEG-LS is not read: send baseline JPEG, or PNG where nothing may be lost", inspection.ErrImage)
+			return Header{}, fmt.Errorf(
+				"%w: JPEG-LS is not read: send baseline JPEG, or PNG where nothing may be lost",
+				inspection.ErrImage,
+			)
 		case m == markerSOS || m == markerEOI:
 			return Header{}, fmt.Errorf("%w: JPEG has no frame header before its first scan", inspection.ErrImage)
 		}
@@ -49,7 +54,11 @@ func parseSOF(m byte, body []byte) (Header, error) {
 		return Header{}, fmt.Errorf("%w: JPEG frame header has %d bytes", inspection.ErrImage, len(body))
 	}
 	if m > 0xC2 {
-		return Header{}, fmt.Errorf("%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive", inspection.ErrImage, m-0xC0)
+		return Header{}, fmt.Errorf(
+			"%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive",
+			inspection.ErrImage,
+			m-0xC0,
+		)
 	}
 	if body[0] != 8 {
 		return Header{}, fmt.Errorf("%w: JPEG has %d bits a sample: send 8", inspection.ErrImage, body[0])
@@ -61,7 +70,11 @@ func parseSOF(m byte, body []byte) (Header, error) {
 		Progressive: m == 0xC2,
 	}
 	if h.Channels != 1 && h.Channels != 3 {
-		return Header{}, fmt.Errorf("%w: JPEG has %d channels: send grey or colour (1 or 3)", inspection.ErrImage, h.Channels)
+		return Header{}, fmt.Errorf(
+			"%w: JPEG has %d channels: send grey or colour (1 or 3)",
+			inspection.ErrImage,
+			h.Channels,
+		)
 	}
 	return h, nil
 }
@@ -72,7 +85,8 @@ func parseSOF(m byte, body []byte) (Header, error) {
 // a marker as the data 0xFF does, which is written 0xFF00. Many USB cameras write one too many where the data fill
 // their last byte. The decoder may skip so many, and more of them are damage.
 func checkScans(data []byte) (padding int, err error) {
-	segments, progress := jpegSegments{data: data}, scanProgress{}
+	segments := jpegSegments{data: data}
+	progress := scanProgress{}
 	for scans := 0; ; {
 		m, body, err := segments.next()
 		switch {
@@ -106,7 +120,8 @@ type componentProgress struct {
 
 // begin reads the components from a frame header.
 func (p *scanProgress) begin(marker byte, body []byte) {
-	p.progressive, p.components = marker == 0xC2, nil
+	p.progressive = marker == 0xC2
+	p.components = nil
 	for at := 6; at+2 < len(body); at += 3 {
 		p.components = append(p.components, componentProgress{id: body[at]})
 	}
@@ -119,9 +134,15 @@ func (p *scanProgress) add(body []byte) {
 	}
 	names := body[1 : 1+2*int(body[0])]
 	rest := body[1+len(names):]
-	from, to, before, bit := rest[0], rest[1], rest[2]>>4, rest[2]&15
+	from := rest[0]
+	to := rest[1]
+	before := rest[2] >> 4
+	bit := rest[2] & 15
 	if !p.progressive {
-		from, to, before, bit = 0, 63, 0, 0
+		from = 0
+		to = 63
+		before = 0
+		bit = 0
 	}
 	for i := range p.components {
 		c := &p.components[i]
@@ -146,7 +167,13 @@ func (p *scanProgress) check() error {
 	for i, c := range p.components {
 		for k, sent := range c.sent {
 			if sent != 1 {
-				return fmt.Errorf("%w: JPEG ends before all of its scans: coefficient %d of component %d was not sent to its last bit: send the whole file", inspection.ErrImage, k, i)
+				return fmt.Errorf(
+					"%w: JPEG ends before all of its scans: coefficient %d of component %d was not sent to its last "+
+						"bit: send the whole file",
+					inspection.ErrImage,
+					k,
+					i,
+				)
 			}
 		}
 	}
@@ -191,7 +218,8 @@ func (s *jpegSegments) next() (marker byte, body []byte, err error) {
 			s.run++
 			continue
 		}
-		s.padding, s.run = s.padding+2*s.run, 0
+		s.padding = s.padding + 2*s.run
+		s.run = 0
 		if isBare(marker) && marker != markerEOI {
 			continue
 		}

@@ -22,7 +22,8 @@ import (
 // The 13 files are one image in 13 samplings of its colours, written by libjpeg-turbo. Cameras and programs write
 // others than the usual four, and whoever looks at the file sees it.
 func TestDecodeTakesEveryChromaSampling(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	files, err := filepath.Glob("testdata/sampling/*.jpg")
 	if err != nil || len(files) != 13 {
 		t.Fatalf("got %d files, %v; want 13", len(files), err)
@@ -46,7 +47,12 @@ func TestDecodeTakesEveryChromaSampling(t *testing.T) {
 			if err := w.Decode(jpegImage(data), colour, p); err != nil {
 				t.Errorf("%s: %v", file, err)
 			} else if far := farthest(p, written); far > 16 {
-				t.Errorf("%s in %d channels: a pixel is %d off what was written, want at most 16", file, p.Channels(), far)
+				t.Errorf(
+					"%s in %d channels: a pixel is %d off what was written, want at most 16",
+					file,
+					p.Channels(),
+					far,
+				)
 			}
 		}
 	}
@@ -67,7 +73,9 @@ func beforeRestarts(data []byte, every int, put ...byte) []byte {
 }
 
 func TestDecodeTakesWhatUSBCamerasPutBeforeRestartMarkers(t *testing.T) {
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	data := encodeWith(t, colourScene(133, 79), gocv.IMWriteJpegRstInterval, 4)
 	if err := w.Decode(jpegImage(data), BGR, q); err != nil || q.Padded() || bytes.Count(data, []byte{0xFF, 0xD0}) < 2 {
 		t.Fatalf("as written: %v, padded %v, want restart markers and none", err, q.Padded())
@@ -83,7 +91,12 @@ func TestDecodeTakesWhatUSBCamerasPutBeforeRestartMarkers(t *testing.T) {
 		{"two, and a fill byte", beforeRestarts(data, 5, 0xFF, 0, 0xFF, 0, 0xFF), true},
 		{"before the end", beforeEnd(bytes.Repeat([]byte{0xFF, 0}, 9)), true},
 	} {
-		if err := w.Decode(jpegImage(c.data), BGR, p); err != nil || p.Padded() != c.padded || !bytes.Equal(p.Bytes(), q.Bytes()) {
+		if err := w.Decode(
+			jpegImage(c.data),
+			BGR,
+			p,
+		); err != nil || p.Padded() != c.padded ||
+			!bytes.Equal(p.Bytes(), q.Bytes()) {
 			t.Errorf("%s: got %v, padded %v; want the same pixels, and %v", c.name, err, p.Padded(), c.padded)
 		}
 	}
@@ -100,7 +113,14 @@ func TestDecodeTakesWhatUSBCamerasPutBeforeRestartMarkers(t *testing.T) {
 }
 
 func TestJPEGLSIsNamed(t *testing.T) {
-	_, err := ReadHeader(jpegImage([]byte("\xff\xd8\xff\xf7\x00\x0b\x08\x00\x10\x00\x10\x01\x01\x11\x00\xff\xda\x00\x08\x01\x01\x00\x00\x00\x00\x00\xff\xd9")), Limits{})
+	_, err := ReadHeader(
+		jpegImage(
+			[]byte(
+				"\xff\xd8\xff\xf7\x00\x0b\x08\x00\x10\x00\x10\x01\x01\x11\x00\xff\xda\x00\x08\x01\x01\x00\x00\x00\x00\x00\xff\xd9",
+			),
+		),
+		Limits{},
+	)
 	if !errors.Is(err, inspection.ErrImage) || !strings.Contains(err.Error(), "JPEG-LS") {
 		t.Errorf("got %v, want ErrImage that names JPEG-LS", err)
 	}
@@ -110,9 +130,11 @@ func TestJPEGLSIsNamed(t *testing.T) {
 func tagged(im inspection.Image, o inspection.Orientation) inspection.Image {
 	data := im.Data.Bytes()
 	tiff := []byte{'I', 'I', '*', 0, 8, 0, 0, 0, 1, 0, 0x12, 1, 3, 0, 1, 0, 0, 0, byte(o), 0, 0, 0, 0, 0, 0, 0}
-	part, at := append([]byte{0xFF, 0xE1, 0, byte(8 + len(tiff)), 'E', 'x', 'i', 'f', 0, 0}, tiff...), 2
+	part := append([]byte{0xFF, 0xE1, 0, byte(8 + len(tiff)), 'E', 'x', 'i', 'f', 0, 0}, tiff...)
+	at := 2
 	if im.Format == inspection.FormatPNG {
-		part, at = append(binary.BigEndian.AppendUint32(nil, uint32(len(tiff))), "eXIf"+string(tiff)...), pngHeaderSize
+		part = append(binary.BigEndian.AppendUint32(nil, uint32(len(tiff))), "eXIf"+string(tiff)...)
+		at = pngHeaderSize
 		part = binary.BigEndian.AppendUint32(part, crc32.ChecksumIEEE(part[4:]))
 	}
 	im.Data = inspection.NewBuffer(nil, bytes.Join([][]byte{data[:at], part, data[at:]}, nil))
@@ -121,35 +143,70 @@ func tagged(im inspection.Image, o inspection.Orientation) inspection.Image {
 
 // Every size and pixel is that of the upright image, in full and at a smaller scale.
 func TestDecodeFollowsTheOrientationTag(t *testing.T) {
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	const width, height = 96, 64
 	small := func(colour Colour) []Spec { return []Spec{bytesSpec(24, 24, colour, Letterbox)} }
 	for name, im := range map[string]inspection.Image{
-		"grey JPEG": jpegImage(encodeJPEG(t, scene(width, height), 90)), "colour JPEG": jpegImage(encodeJPEG(t, colourScene(width, height), 90)),
-		"grey PNG": pngImage(encodePNG(t, scene(width, height))), "colour PNG": pngImage(encodePNG(t, colourScene(width, height))),
+		"grey JPEG":   jpegImage(encodeJPEG(t, scene(width, height), 90)),
+		"colour JPEG": jpegImage(encodeJPEG(t, colourScene(width, height), 90)),
+		"grey PNG":    pngImage(encodePNG(t, scene(width, height))),
+		"colour PNG":  pngImage(encodePNG(t, colourScene(width, height))),
 	} {
 		for o := range inspection.Orientation(10) {
 			upright := tagged(im, o)
 			upright.Width, upright.Height = o.Size(width, height)
 			for _, colour := range []Colour{Gray, BGR, RGB} {
 				for _, whole := range []bool{true, false} {
-					if err := errors.Join(w.DecodeFor(im, small(colour), whole, q), w.DecodeFor(upright, small(colour), whole, p)); err != nil {
+					if err := errors.Join(
+						w.DecodeFor(im, small(colour), whole, q),
+						w.DecodeFor(upright, small(colour), whole, p),
+					); err != nil {
 						t.Fatalf("%s, orientation %d: %v", name, o, err)
 					}
-					if facts, err := w.Measure(p); err != nil || facts.Width != upright.Width || facts.Height != upright.Height {
-						t.Errorf("%s, orientation %d: got facts %+v, %v; want %d x %d px", name, o, facts, err, upright.Width, upright.Height)
+					if facts, err := w.Measure(
+						p,
+					); err != nil || facts.Width != upright.Width ||
+						facts.Height != upright.Height {
+						t.Errorf(
+							"%s, orientation %d: got facts %+v, %v; want %d x %d px",
+							name,
+							o,
+							facts,
+							err,
+							upright.Width,
+							upright.Height,
+						)
 					}
 					if at, ok := firstMisplaced(p, q, o); !ok {
-						t.Errorf("%s, orientation %d, colour %d, whole %v: %d x %d px, and the pixel at %v is another", name, o, colour, whole, p.Width(), p.Height(), at)
+						t.Errorf(
+							"%s, orientation %d, colour %d, whole %v: %d x %d px, and the pixel at %v is another",
+							name,
+							o,
+							colour,
+							whole,
+							p.Width(),
+							p.Height(),
+							at,
+						)
 					}
 				}
 			}
 			if o < 5 || o > 8 {
 				continue
 			}
-			upright.Width, upright.Height = width, height
+			upright.Width = width
+			upright.Height = height
 			if err := w.Decode(upright, Gray, p); err == nil || !strings.Contains(err.Error(), "orientation tag") {
-				t.Errorf("%s, orientation %d, called %d x %d px: got %v, want an error that names the tag", name, o, width, height, err)
+				t.Errorf(
+					"%s, orientation %d, called %d x %d px: got %v, want an error that names the tag",
+					name,
+					o,
+					width,
+					height,
+					err,
+				)
 			}
 		}
 	}
@@ -157,13 +214,18 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 
 // firstMisplaced compares an upright image with the stored one.
 func firstMisplaced(upright, stored *Picture, o inspection.Orientation) (image.Point, bool) {
-	if w, h := o.Size(stored.w, stored.h); w != upright.w || h != upright.h || upright.c != stored.c || upright.rgb != stored.rgb {
+	if w, h := o.Size(
+		stored.w,
+		stored.h,
+	); w != upright.w || h != upright.h || upright.c != stored.c ||
+		upright.rgb != stored.rgb {
 		return image.Point{}, false
 	}
 	for y := range upright.h {
 		for x := range upright.w {
 			sx, sy := o.Stored(x, y, stored.w, stored.h)
-			got, want := upright.buf[(y*upright.w+x)*upright.c:], stored.buf[(sy*stored.w+sx)*stored.c:]
+			got := upright.buf[(y*upright.w+x)*upright.c:]
+			want := stored.buf[(sy*stored.w+sx)*stored.c:]
 			if !bytes.Equal(got[:upright.c], want[:stored.c]) {
 				return image.Pt(x, y), false
 			}

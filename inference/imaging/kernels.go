@@ -122,8 +122,13 @@ import "C"
 
 import "unsafe"
 
-func cBytes(b []byte) *C.uint8_t { return (*C.uint8_t)(unsafe.Pointer(unsafe.SliceData(b))) }
-func cFloats(b []byte) *C.float  { return (*C.float)(unsafe.Pointer(unsafe.SliceData(b))) }
+func cBytes(b []byte) *C.uint8_t {
+	return (*C.uint8_t)(unsafe.Pointer(unsafe.SliceData(b)))
+}
+
+func cFloats(b []byte) *C.float {
+	return (*C.float)(unsafe.Pointer(unsafe.SliceData(b)))
+}
 
 // affine writes a*src+b into every ds-th float of dst, reading every ss-th byte of src, n times.
 func affine(dst, src []byte, n, ds, ss int, a, b float32) {
@@ -147,14 +152,25 @@ func copyStrided(dst, src []byte, n, ds, ss int) {
 // shiftedDistance returns the mean squared difference of two grey images of one size, the frame shifted by dx, dy
 // against the reference, over every step-th row; -1 where they do not overlap.
 func shiftedDistance(frame, reference *Picture, dx, dy, step int) float64 {
-	return float64(C.shifted_distance(cBytes(frame.buf), cBytes(reference.buf), C.int(frame.w), C.int(frame.h), C.int(dx), C.int(dy), C.int(step)))
+	return float64(
+		C.shifted_distance(
+			cBytes(frame.buf),
+			cBytes(reference.buf),
+			C.int(frame.w),
+			C.int(frame.h),
+			C.int(dx),
+			C.int(dy),
+			C.int(step),
+		),
+	)
 }
 
 // addBlockMoments is block_moments for n blocks from x, y of the frame, which is shifted by dx, dy against the
 // reference.
 func addBlockMoments(sums *[3][5]float64, frame, reference *Picture, x, y, dx, dy, n int) {
 	w, c := frame.w, frame.c
-	p, q := frame.buf[(y*w+x)*c:], reference.buf[((y-dy)*w+x-dx)*c:]
+	p := frame.buf[(y*w+x)*c:]
+	q := reference.buf[((y-dy)*w+x-dx)*c:]
 	C.block_moments((*C.double)(&sums[0][0]), cBytes(p), cBytes(q), C.size_t(w*c), C.int(n), C.int(c))
 }
 

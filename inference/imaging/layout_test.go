@@ -21,7 +21,8 @@ func plainFit(t *testing.T, spec Spec, p *Picture) *Picture {
 		t.Fatal(err)
 	}
 	iw, ih := spec.inner(p.w, p.h)
-	inner, out := newTestPicture(t), newTestPicture(t)
+	inner := newTestPicture(t)
+	out := newTestPicture(t)
 	resize := func() error { return new(triangle).resize(inner, p, iw, ih) }
 	if filter, ok := map[Filter]gocv.InterpolationFlags{Linear: gocv.InterpolationLinear, Area: gocv.InterpolationArea}[spec.Filter]; ok {
 		resize = func() error { return inner.resize(p, iw, ih, filter) }
@@ -43,14 +44,16 @@ func plainFit(t *testing.T, spec Spec, p *Picture) *Picture {
 
 // plainFill is how samples were filled before, value by value from grey or BGR.
 func plainFill(dst []byte, spec Spec, frame, reference *Picture) {
-	n, comps := spec.Width*spec.Height, spec.Colour.Components()
+	n := spec.Width * spec.Height
+	comps := spec.Colour.Components()
 	size := 4
 	if spec.Uint8 {
 		size = 1
 	}
 	channel, stride := n*size, 1
 	if spec.ChannelsLast {
-		channel, stride = size, comps*len(spec.Sources)
+		channel = size
+		stride = comps * len(spec.Sources)
 	}
 	for i, source := range spec.Sources {
 		for c := range comps {
@@ -58,7 +61,8 @@ func plainFill(dst []byte, spec Spec, frame, reference *Picture) {
 			if spec.Colour == RGB {
 				from = 2 - c
 			}
-			out, src := dst[(i*comps+c)*channel:], frame
+			out := dst[(i*comps+c)*channel:]
+			src := frame
 			if source == FromReference {
 				src = reference
 			}
@@ -77,17 +81,29 @@ func plainFill(dst []byte, spec Spec, frame, reference *Picture) {
 
 // Samples are bit for bit what they were when every colour image was BGR: for each layout, type, order and source.
 func TestSamplesAreTheSameBits(t *testing.T) {
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	rng := rand.New(rand.NewPCG(31, 32))
 	kinds := map[bool]int{}
 	for i := range 600 {
-		fw, fh := 3+rng.IntN(60), 3+rng.IntN(60)
+		fw := 3 + rng.IntN(60)
+		fh := 3 + rng.IntN(60)
 		spec := Spec{
-			Width: 1 + rng.IntN(40), Height: 1 + rng.IntN(40), Colour: []Colour{Gray, BGR, RGB}[rng.IntN(3)], ChannelsLast: rng.IntN(2) == 0, Uint8: rng.IntN(2) == 0,
-			Resize: []Resize{Letterbox, Stretch}[rng.IntN(2)], Filter: Filter(rng.IntN(3)), Center: rng.IntN(2) == 0, Pad: float64(rng.IntN(256)), Scale: 1,
+			Width:        1 + rng.IntN(40),
+			Height:       1 + rng.IntN(40),
+			Colour:       []Colour{Gray, BGR, RGB}[rng.IntN(3)],
+			ChannelsLast: rng.IntN(2) == 0,
+			Uint8:        rng.IntN(2) == 0,
+			Resize:       []Resize{Letterbox, Stretch}[rng.IntN(2)],
+			Filter:       Filter(rng.IntN(3)),
+			Center:       rng.IntN(2) == 0,
+			Pad:          float64(rng.IntN(256)),
+			Scale:        1,
 		}
 		if rng.IntN(3) == 0 {
-			spec.Width, spec.Height = fw, fh
+			spec.Width = fw
+			spec.Height = fh
 		}
 		spec.Sources = [][]Source{{FromFrame}, {FromFrame}, {FromReference}, {FromReference, FromFrame}, {FromFrame, FromReference, FromDifference}}[rng.IntN(5)]
 		if spec.Uint8 && len(spec.Sources) == 3 {
@@ -96,9 +112,11 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 		for range spec.Colour.Components() {
 			mean, std := 0.0, 1.0
 			if !spec.Uint8 {
-				mean, std = rng.Float64()*100, 0.5+rng.Float64()
+				mean = rng.Float64() * 100
+				std = 0.5 + rng.Float64()
 			}
-			spec.Mean, spec.Std = append(spec.Mean, mean), append(spec.Std, std)
+			spec.Mean = append(spec.Mean, mean)
+			spec.Std = append(spec.Std, std)
 		}
 		if err := spec.Validate(); err != nil {
 			t.Fatal(err)
@@ -111,7 +129,15 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 		case 2, 3:
 			im = rawFrame([]inspection.PixelFormat{inspection.RGB8, inspection.BGR8}[i%2], fw, fh)
 		}
-		tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatJPEG, Data: encodeJPEG(t, colourScene(fw, fh), 85)}, spec, false)
+		tpl, err := w.NewTemplate(
+			inspection.Template{
+				Key:    "top",
+				Format: inspection.FormatJPEG,
+				Data:   encodeJPEG(t, colourScene(fw, fh), 85),
+			},
+			spec,
+			false,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +157,8 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		shiftInto(reference, q, int(shift.X), 0)
-		want, got := cAlloc(spec.SampleBytes()), cAlloc(spec.SampleBytes())
+		want := cAlloc(spec.SampleBytes())
+		got := cAlloc(spec.SampleBytes())
 		set(want, 0xA5)
 		set(got, 0x5A)
 		plainFill(want, spec, plainFit(t, spec, p), plainFit(t, spec, reference))
@@ -143,7 +170,15 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(got, want) {
-			t.Fatalf("%d: frame of %d x %d px, %s, spec %+v, shift %v: other bytes than before", i, fw, fh, im.Format, spec, shift)
+			t.Fatalf(
+				"%d: frame of %d x %d px, %s, spec %+v, shift %v: other bytes than before",
+				i,
+				fw,
+				fh,
+				im.Format,
+				spec,
+				shift,
+			)
 		}
 		tpl.Close()
 		cFree(want)
@@ -164,11 +199,14 @@ func TestPlanesAreTheSameBits(t *testing.T) {
 			src[i] = byte(rng.Uint32())
 		}
 		from := rng.IntN(3)
-		a, b := float32(rng.NormFloat64()), float32(100*rng.NormFloat64())
-		plane, apart := cAlloc(4*n), cAlloc(8*n)
+		a := float32(rng.NormFloat64())
+		b := float32(100 * rng.NormFloat64())
+		plane := cAlloc(4 * n)
+		apart := cAlloc(8 * n)
 		affine(plane, src[from:], n, 1, 3, a, b)
 		affine(apart, src[from:], n, 2, 3, a, b)
-		bytesPlane, bytesApart := bytes.Repeat([]byte{0xA5}, n+1), make([]byte, 2*n)
+		bytesPlane := bytes.Repeat([]byte{0xA5}, n+1)
+		bytesApart := make([]byte, 2*n)
 		copyStrided(bytesPlane, src[from:], n, 1, 3)
 		copyStrided(bytesApart, src[from:], n, 2, 3)
 		for i := range n {
@@ -176,7 +214,14 @@ func TestPlanesAreTheSameBits(t *testing.T) {
 				t.Fatalf("%v * %d + %v: got bits %#x in a plane, want %#x", a, src[from+3*i], b, got, want)
 			}
 			if want := src[from+3*i]; bytesPlane[i] != want || bytesApart[2*i] != want || bytesPlane[n] != 0xA5 {
-				t.Fatalf("byte %d of %d: got %d and %d, want %d and nothing beyond", i, n, bytesPlane[i], bytesApart[2*i], want)
+				t.Fatalf(
+					"byte %d of %d: got %d and %d, want %d and nothing beyond",
+					i,
+					n,
+					bytesPlane[i],
+					bytesApart[2*i],
+					want,
+				)
 			}
 		}
 		cFree(plane)

@@ -31,8 +31,18 @@ func decodeJPEG(data []byte, padding int, dst *Picture) error {
 		space = C.JCS_EXT_BGR
 	}
 	var message [C.JMSG_LENGTH_MAX]C.char
-	skipped := C.assay_decode_jpeg(cBytes(data), C.ulong(len(data)), cBytes(dst.buf), C.uint(dst.frameW), C.uint(dst.frameH), C.uint(dst.frameW/dst.w),
-		space, maxScans, C.long(padding), &message[0])
+	skipped := C.assay_decode_jpeg(
+		cBytes(data),
+		C.ulong(len(data)),
+		cBytes(dst.buf),
+		C.uint(dst.frameW),
+		C.uint(dst.frameH),
+		C.uint(dst.frameW/dst.w),
+		space,
+		maxScans,
+		C.long(padding),
+		&message[0],
+	)
 	if skipped < 0 {
 		return fmt.Errorf("%w: JPEG does not decode: %s", inspection.ErrImage, C.GoString(&message[0]))
 	}

@@ -32,7 +32,8 @@ func GreyPNG(im *image.Gray) ([]byte, error) {
 	if im.Rect.Empty() {
 		return nil, fmt.Errorf("%w: a PNG needs at least one pixel", inspection.ErrInvalid)
 	}
-	width, height := im.Rect.Dx(), im.Rect.Dy()
+	width := im.Rect.Dx()
+	height := im.Rect.Dy()
 	out := make([]byte, (width+1)*height*5/4+1024) // more than deflate needs for noise
 	var message [C.ASSAY_PNG_MESSAGE]C.char
 	n := C.assay_encode_png(cBytes(im.Pix), C.uint(width), C.uint(height), C.size_t(im.Stride), cBytes(out),

@@ -30,11 +30,16 @@ func TestTheLimitsOfARenderedRecipeRefuseOnlyBlurredBoards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	violation := func(b synthetic.Board) string {
 		file, err := b.JPEG(95)
 		if err == nil {
-			err = w.Decode(inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, file)}, Gray, p)
+			err = w.Decode(
+				inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, file)},
+				Gray,
+				p,
+			)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -30,7 +30,13 @@ func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
 		w.line = make([]byte, n)
 	}
 	mean, variance, sharpness := moments(p, w.rows, w.line, false)
-	return inspection.ImageFacts{Width: p.frameW, Height: p.frameH, Mean: mean, Contrast: math.Sqrt(variance), Sharpness: sharpness}, nil
+	return inspection.ImageFacts{
+		Width:     p.frameW,
+		Height:    p.frameH,
+		Mean:      mean,
+		Contrast:  math.Sqrt(variance),
+		Sharpness: sharpness,
+	}, nil
 }
 
 // MeanColour returns the means of red, green and blue, 0..255, of a decoded image, over the rows that Measure looks
@@ -41,7 +47,9 @@ func (w *Worker) MeanColour(p *Picture) (rgb [3]float64) {
 	for _, y := range w.rows {
 		row := p.buf[int(y)*p.w*p.c:][:p.w*p.c]
 		for x := 0; x < len(row); x += p.c {
-			b, g, r = b+int(row[x]), g+int(row[x+p.c/2]), r+int(row[x+p.c-1])
+			b = b + int(row[x])
+			g = g + int(row[x+p.c/2])
+			r = r + int(row[x+p.c-1])
 		}
 	}
 	if p.rgb {

@@ -68,18 +68,24 @@ func plainMoments(gray []byte, w, h int, rows []int32) (mean, variance, sharpnes
 		for x, y := 0, int(row); x < w; x++ {
 			v := at(x, y)
 			l := at(x-1, y) + at(x+1, y) + at(x, y-1) + at(x, y+1) - 4*v
-			sum, sumsq, lap, lapsq = sum+v, sumsq+v*v, lap+l, lapsq+l*l
+			sum = sum + v
+			sumsq = sumsq + v*v
+			lap = lap + l
+			lapsq = lapsq + l*l
 		}
 	}
 	n := float64(len(rows)) * float64(w)
-	mean, m := float64(sum)/n, float64(lap)/n
+	mean = float64(sum) / n
+	m := float64(lap) / n
 	return mean, max(float64(sumsq)/n-mean*mean, 0), max(float64(lapsq)/n-m*m, 0)
 }
 
 func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for i := range 400 {
-		w, h, c := 1+rng.IntN(200), 1+rng.IntN(9), 1+2*rng.IntN(2)
+		w := 1 + rng.IntN(200)
+		h := 1 + rng.IntN(9)
+		c := 1 + 2*rng.IntN(2)
 		if i%10 == 0 {
 			w = 1 + rng.IntN(40_000) // longer than what 16 and 32 bits hold in a row
 		}
@@ -100,7 +106,20 @@ func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
 			wm, wv, ws := plainMoments(plainGray(p), w, h, want)
 			for _, plain := range []bool{false, true} {
 				if m, v, s := moments(p, rows, scratch, plain); m != wm || v != wv || s != ws {
-					t.Fatalf("%d x %d x %d px, rows %v, plain %v: got %v, %v, %v; want %v, %v, %v", w, h, c, rows, plain, m, v, s, wm, wv, ws)
+					t.Fatalf(
+						"%d x %d x %d px, rows %v, plain %v: got %v, %v, %v; want %v, %v, %v",
+						w,
+						h,
+						c,
+						rows,
+						plain,
+						m,
+						v,
+						s,
+						wm,
+						wv,
+						ws,
+					)
 				}
 			}
 		}
@@ -109,7 +128,8 @@ func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
 }
 
 func TestGrayIsThatOfOpenCV(t *testing.T) {
-	w, rng := newTestWorker(t), rand.New(rand.NewPCG(5, 6))
+	w := newTestWorker(t)
+	rng := rand.New(rand.NewPCG(5, 6))
 	for range 200 {
 		p := randomPicture(t, rng, 1+rng.IntN(150), 1+rng.IntN(3), 3, rng.IntN(2) == 0)
 		want, err := w.grayOf(p)
@@ -131,21 +151,27 @@ func TestGrayIsThatOfOpenCV(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range p.w {
-		p.buf[3*i], p.buf[3*i+1], p.buf[3*i+2] = byte(i%52*5), byte(i/52%52*5), byte(i/52/52*5)
+		p.buf[3*i] = byte(i % 52 * 5)
+		p.buf[3*i+1] = byte(i / 52 % 52 * 5)
+		p.buf[3*i+2] = byte(i / 52 / 52 * 5)
 	}
 	for _, p.rgb = range []bool{false, true} {
 		want, err := w.grayOf(p)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := make([]byte, p.w); func() bool { luma(got, p.buf, p.w, p.rgb, false); return !bytes.Equal(got, want.buf) }() {
+		if got := make([]byte, p.w); func() bool {
+			luma(got, p.buf, p.w, p.rgb, false)
+			return !bytes.Equal(got, want.buf)
+		}() {
 			t.Errorf("rgb %v: some colour has another grey value than OpenCV's", p.rgb)
 		}
 	}
 }
 
 func TestMeasureOfColourIsThatOfItsGray(t *testing.T) {
-	w, rng := newTestWorker(t), rand.New(rand.NewPCG(7, 8))
+	w := newTestWorker(t)
+	rng := rand.New(rand.NewPCG(7, 8))
 	for range 50 {
 		p := randomPicture(t, rng, 1+rng.IntN(90), 1+rng.IntN(40), 3, rng.IntN(2) == 0)
 		got, err := w.Measure(p)
@@ -164,8 +190,16 @@ func TestMeasureOfColourIsThatOfItsGray(t *testing.T) {
 
 func TestMeasuredRows(t *testing.T) {
 	for _, c := range []struct{ w, h, want int }{
-		{1, 1, 1}, {1024, 1024, 1024}, {1 << 20, 1, 1}, {1 << 21, 3, 1}, {1, 1 << 21, 1 << 18}, {1025, 1024, 255},
-		{2592, 1944, 101}, {5472, 3648, 47}, {4096, 2048, 64}, {20, 60_000, 13107},
+		{1, 1, 1},
+		{1024, 1024, 1024},
+		{1 << 20, 1, 1},
+		{1 << 21, 3, 1},
+		{1, 1 << 21, 1 << 18},
+		{1025, 1024, 255},
+		{2592, 1944, 101},
+		{5472, 3648, 47},
+		{4096, 2048, 64},
+		{20, 60_000, 13107},
 	} {
 		rows := measuredRows(nil, c.w, c.h)
 		if len(rows) != c.want {
@@ -182,7 +216,8 @@ func TestMeasuredRows(t *testing.T) {
 // The facts of a large image are estimates. They are near, also where the image has a period that divides the
 // distance of the rows.
 func TestMeasureEstimatesLargePictures(t *testing.T) {
-	w, rng := newTestWorker(t), rand.New(rand.NewPCG(9, 10))
+	w := newTestWorker(t)
+	rng := rand.New(rand.NewPCG(9, 10))
 	for _, c := range []int{1, 3} {
 		p := newTestPicture(t)
 		if err := p.reset(2048, 2048, c); err != nil { // every sixteenth row
@@ -198,14 +233,23 @@ func TestMeasureEstimatesLargePictures(t *testing.T) {
 			t.Fatal(err)
 		}
 		mean, variance, sharpness := moments(p, nil, make([]byte, 3*p.w), false)
-		if math.Abs(got.Mean-mean) > 0.75 || math.Abs(got.Contrast/math.Sqrt(variance)-1) > 0.01 || math.Abs(got.Sharpness/sharpness-1) > 0.02 {
-			t.Errorf("%d channels: got %+v, want about mean %v, contrast %v, sharpness %v", c, got, mean, math.Sqrt(variance), sharpness)
+		if math.Abs(got.Mean-mean) > 0.75 || math.Abs(got.Contrast/math.Sqrt(variance)-1) > 0.01 ||
+			math.Abs(got.Sharpness/sharpness-1) > 0.02 {
+			t.Errorf(
+				"%d channels: got %+v, want about mean %v, contrast %v, sharpness %v",
+				c,
+				got,
+				mean,
+				math.Sqrt(variance),
+				sharpness,
+			)
 		}
 	}
 }
 
 func TestMeasureRefusesAnEmptyPicture(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	if facts, err := w.Measure(p); err == nil {
 		t.Errorf("got %+v of an empty image, want an error", facts)
 	}
@@ -229,7 +273,14 @@ func TestSwapAndSpread(t *testing.T) {
 			spread3(got, p.buf, n, plain)
 			for i, v := range got[:3*n] {
 				if v != p.buf[i/3] || got[3*n] != 0xA5 {
-					t.Fatalf("spread of %d px, plain %v: byte %d is %d, want %d and nothing beyond", n, plain, i, v, p.buf[i/3])
+					t.Fatalf(
+						"spread of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
+						n,
+						plain,
+						i,
+						v,
+						p.buf[i/3],
+					)
 				}
 			}
 		}
@@ -242,7 +293,13 @@ func guarded(t *testing.T, n int) []byte {
 	t.Helper()
 	page := os.Getpagesize()
 	whole := (n + page - 1) / page * page
-	m, err := syscall.Mmap(-1, 0, whole+page, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	m, err := syscall.Mmap(
+		-1,
+		0,
+		whole+page,
+		syscall.PROT_READ|syscall.PROT_WRITE,
+		syscall.MAP_ANON|syscall.MAP_PRIVATE,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +313,10 @@ func guarded(t *testing.T, n int) []byte {
 // Rows may end where the memory ends: a kernel that touches more than its pixels ends the test's process.
 func TestKernelsStayInTheirRows(t *testing.T) {
 	for n := 1; n < 140; n += 3 {
-		gray, colour, out, wide := guarded(t, n), guarded(t, 3*n), guarded(t, n), guarded(t, 3*n)
+		gray := guarded(t, n)
+		colour := guarded(t, 3*n)
+		out := guarded(t, n)
+		wide := guarded(t, 3*n)
 		for _, plain := range []bool{false, true} {
 			luma(out, colour, n, false, plain)
 			swap3(wide, colour, n, plain)
@@ -270,7 +330,8 @@ func TestKernelsStayInTheirRows(t *testing.T) {
 }
 
 func TestResetNeverGivesOutWhatWasLent(t *testing.T) {
-	p, data := newTestPicture(t), make([]byte, 64)
+	p := newTestPicture(t)
+	data := make([]byte, 64)
 	for range 2 { // without memory of its own, and with
 		p.borrow(data, 8, 8, 1)
 		if err := p.reset(8, 8, 1); err != nil || &p.buf[0] == &data[0] {
@@ -283,7 +344,9 @@ func TestResetNeverGivesOutWhatWasLent(t *testing.T) {
 // In colour it gives BGR.
 func plainRaw(t *testing.T, im inspection.Image, colour Colour) *Picture {
 	t.Helper()
-	data, packed, out := im.Data.Bytes(), newTestPicture(t), newTestPicture(t)
+	data := im.Data.Bytes()
+	packed := newTestPicture(t)
+	out := newTestPicture(t)
 	bpp := im.PixelFormat.BytesPerPixel()
 	if err := packed.reset(im.Width, im.Height, bpp); err != nil {
 		t.Fatal(err)
@@ -323,17 +386,29 @@ func asBGR(p *Picture) []byte {
 }
 
 var rawFormats = []inspection.PixelFormat{
-	inspection.Mono8, inspection.RGB8, inspection.BGR8, inspection.BayerRG8, inspection.BayerGR8, inspection.BayerGB8, inspection.BayerBG8,
+	inspection.Mono8,
+	inspection.RGB8,
+	inspection.BGR8,
+	inspection.BayerRG8,
+	inspection.BayerGR8,
+	inspection.BayerGB8,
+	inspection.BayerBG8,
 }
 
 func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
-	w, rng := newTestWorker(t), rand.New(rand.NewPCG(13, 14))
+	w := newTestWorker(t)
+	rng := rand.New(rand.NewPCG(13, 14))
 	borrowed := 0
 	lend := func(im inspection.Image, colour Colour, p *Picture) error {
 		return w.DecodeFor(im, []Spec{{Colour: colour}}, rng.IntN(2) == 0, p)
 	}
 	for range 3000 {
-		im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: rawFormats[rng.IntN(len(rawFormats))], Width: 3 + rng.IntN(30), Height: 3 + rng.IntN(10)}
+		im := inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: rawFormats[rng.IntN(len(rawFormats))],
+			Width:       3 + rng.IntN(30),
+			Height:      3 + rng.IntN(10),
+		}
 		row := im.Width * im.PixelFormat.BytesPerPixel()
 		im.Stride = row + rng.IntN(2)*rng.IntN(20)
 		data := make([]byte, im.Stride*im.Height-rng.IntN(im.Stride-row+1)) // the last gap may be missing
@@ -349,8 +424,17 @@ func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
 			if err := decode(im, colour, p); err != nil {
 				t.Fatal(err)
 			}
-			if p.w != im.Width || p.h != im.Height || p.c != colour.Components() || !bytes.Equal(asBGR(p), want.buf) || colour == BGR && p.rgb {
-				t.Fatalf("%s %#x as colour %d, %d x %d px, stride %d: got other pixels than OpenCV", name, uint32(im.PixelFormat), colour, im.Width, im.Height, im.Stride)
+			if p.w != im.Width || p.h != im.Height || p.c != colour.Components() || !bytes.Equal(asBGR(p), want.buf) ||
+				colour == BGR && p.rgb {
+				t.Fatalf(
+					"%s %#x as colour %d, %d x %d px, stride %d: got other pixels than OpenCV",
+					name,
+					uint32(im.PixelFormat),
+					colour,
+					im.Width,
+					im.Height,
+					im.Stride,
+				)
 			}
 			if &p.buf[0] == &data[0] {
 				if name == "Decode" {
@@ -375,11 +459,27 @@ func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
 
 // What an image borrowed is gone with Forget, and never written by what comes next.
 func TestBorrowedBytesAreLeftAlone(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	data := bytes.Repeat([]byte{7, 8, 9, 10}, 60*80/4)
-	im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 80, Height: 60, Stride: 80, Data: inspection.NewBuffer(nil, data)}
+	im := inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       80,
+		Height:      60,
+		Stride:      80,
+		Data:        inspection.NewBuffer(nil, data),
+	}
 	sent := bytes.Clone(data)
-	spec := Spec{Width: 32, Height: 32, Colour: Gray, Sources: []Source{FromFrame}, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
+	spec := Spec{
+		Width:   32,
+		Height:  32,
+		Colour:  Gray,
+		Sources: []Source{FromFrame},
+		Scale:   1,
+		Mean:    []float64{0},
+		Std:     []float64{1},
+	}
 	if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil || &p.Bytes()[0] != &data[0] {
 		t.Fatalf("got %v and a copy, want the frame's own bytes", err)
 	}
@@ -401,7 +501,11 @@ func TestBorrowedBytesAreLeftAlone(t *testing.T) {
 	if p.Forget(); len(p.Bytes()) != 0 || p.Width() != 0 {
 		t.Errorf("after Forget the image has %d bytes, want none", len(p.Bytes()))
 	}
-	if _, err := w.NewTemplate(inspection.Template{Key: "raw", Format: inspection.FormatRaw, Data: data}, spec, false); err == nil {
+	if _, err := w.NewTemplate(
+		inspection.Template{Key: "raw", Format: inspection.FormatRaw, Data: data},
+		spec,
+		false,
+	); err == nil {
 		t.Error("a raw template without a size was taken")
 	}
 }

@@ -48,7 +48,14 @@ func (p *Picture) Bytes() []byte { return p.buf }
 
 // Forget makes the image empty and gives back what it borrowed.
 func (p *Picture) Forget() {
-	p.buf, p.w, p.h, p.c, p.frameW, p.frameH, p.rgb, p.padded = nil, 0, 0, 0, 0, 0, false, false
+	p.buf = nil
+	p.w = 0
+	p.h = 0
+	p.c = 0
+	p.frameW = 0
+	p.frameH = 0
+	p.rgb = false
+	p.padded = false
 }
 
 // Close frees the pixels. It may be called twice.
@@ -81,7 +88,14 @@ func (p *Picture) reset(w, h, c int) error {
 func (p *Picture) borrow(pixels []byte, w, h, c int) { p.set(pixels, w, h, c) }
 
 func (p *Picture) set(pixels []byte, w, h, c int) {
-	p.buf, p.w, p.h, p.c, p.frameW, p.frameH, p.rgb, p.padded = pixels, w, h, c, w, h, false, false
+	p.buf = pixels
+	p.w = w
+	p.h = h
+	p.c = c
+	p.frameW = w
+	p.frameH = h
+	p.rgb = false
+	p.padded = false
 }
 
 // mat returns an OpenCV header over the pixels; the caller closes it.
@@ -129,7 +143,9 @@ func (p *Picture) convert(src *Picture, channels int, code gocv.ColorConversionC
 	if err := p.reset(src.w, src.h, channels); err != nil {
 		return err
 	}
-	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error { return gocv.CvtColor(s, d, code) })
+	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error {
+		return gocv.CvtColor(s, d, code)
+	})
 }
 
 // resize writes src into p at w x h px.
@@ -138,7 +154,9 @@ func (p *Picture) resize(src *Picture, w, h int, filter gocv.InterpolationFlags)
 		return err
 	}
 	p.rgb = src.rgb
-	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error { return gocv.Resize(s, d, image.Pt(w, h), 0, 0, filter) })
+	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error {
+		return gocv.Resize(s, d, image.Pt(w, h), 0, 0, filter)
+	})
 }
 
 // turn writes src into p as it stands upright.
@@ -148,7 +166,8 @@ func (p *Picture) turn(src *Picture, o inspection.Orientation) error {
 		return err
 	}
 	p.frameW, p.frameH = o.Size(src.frameW, src.frameH)
-	p.rgb, p.padded = src.rgb, src.padded
+	p.rgb = src.rgb
+	p.padded = src.padded
 	const upsideDown, mirrored, both = 0, 1, -1 // OpenCV's flip codes
 	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error {
 		switch o {

@@ -32,13 +32,17 @@ func readPNGHeader(data []byte) (Header, error) {
 	if crc32.ChecksumIEEE(data[12:29]) != binary.BigEndian.Uint32(data[29:]) {
 		return Header{}, fmt.Errorf("%w: PNG header is damaged (CRC)", inspection.ErrImage)
 	}
-	w, h := binary.BigEndian.Uint32(data[16:]), binary.BigEndian.Uint32(data[20:])
+	w := binary.BigEndian.Uint32(data[16:])
+	h := binary.BigEndian.Uint32(data[20:])
 	depth, colour := data[24], data[25]
 	if w > 1<<31-1 || h > 1<<31-1 {
 		return Header{}, fmt.Errorf("%w: PNG declares %d x %d px", inspection.ErrImage, w, h)
 	}
 	if depth == 16 {
-		return Header{}, fmt.Errorf("%w: PNG has 16 bits a sample: send 8, scaled as the camera's documents say", inspection.ErrImage)
+		return Header{}, fmt.Errorf(
+			"%w: PNG has 16 bits a sample: send 8, scaled as the camera's documents say",
+			inspection.ErrImage,
+		)
 	}
 	header := Header{Width: int(w), Height: int(h), Channels: 1}
 	switch colour {
@@ -64,7 +68,8 @@ func checkPNG(data []byte) error {
 		if n > int64(len(data)-at-12) {
 			return fmt.Errorf("%w: PNG ends inside a chunk", inspection.ErrImage)
 		}
-		kind, end := string(data[at+4:at+8]), at+8+int(n)
+		kind := string(data[at+4 : at+8])
+		end := at + 8 + int(n)
 		if crc32.ChecksumIEEE(data[at+4:end]) != binary.BigEndian.Uint32(data[end:]) {
 			return fmt.Errorf("%w: PNG chunk %q is damaged (CRC)", inspection.ErrImage, kind)
 		}

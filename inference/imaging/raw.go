@@ -36,7 +36,8 @@ func (w *Worker) decodeRaw(im inspection.Image, colour Colour, lent bool, dst *P
 	if gray, bgr, ok := bayer(im.PixelFormat); ok {
 		return w.decodeBayer(im, colour, gray, bgr, dst)
 	}
-	bpp, channels := im.PixelFormat.BytesPerPixel(), colour.Components()
+	bpp := im.PixelFormat.BytesPerPixel()
+	channels := colour.Components()
 	if bpp == channels && (bpp == 1 || colour == RGB || im.PixelFormat == inspection.BGR8) {
 		err := pack(im, lent, dst)
 		dst.rgb = im.PixelFormat == inspection.RGB8
@@ -47,7 +48,8 @@ func (w *Worker) decodeRaw(im inspection.Image, colour Colour, lent bool, dst *P
 	}
 	data := im.Data.Bytes()
 	for y := range im.Height {
-		out, in := dst.buf[y*im.Width*channels:], data[y*im.Stride:]
+		out := dst.buf[y*im.Width*channels:]
+		in := data[y*im.Stride:]
 		switch {
 		case bpp == 1:
 			spread3(out, in, im.Width, false)
@@ -60,9 +62,19 @@ func (w *Worker) decodeRaw(im inspection.Image, colour Colour, lent bool, dst *P
 	return nil
 }
 
-func (w *Worker) decodeBayer(im inspection.Image, colour Colour, gray, bgr gocv.ColorConversionCode, dst *Picture) error {
+func (w *Worker) decodeBayer(
+	im inspection.Image,
+	colour Colour,
+	gray, bgr gocv.ColorConversionCode,
+	dst *Picture,
+) error {
 	if im.Width < 3 || im.Height < 3 {
-		return fmt.Errorf("%w: a Bayer image of %d x %d px has no whole pattern", inspection.ErrImage, im.Width, im.Height)
+		return fmt.Errorf(
+			"%w: a Bayer image of %d x %d px has no whole pattern",
+			inspection.ErrImage,
+			im.Width,
+			im.Height,
+		)
 	}
 	code := bgr
 	if colour == Gray {
@@ -82,7 +94,8 @@ func (w *Worker) decodeBayer(im inspection.Image, colour Colour, gray, bgr gocv.
 // it lies.
 func pack(im inspection.Image, lent bool, dst *Picture) error {
 	bpp := im.PixelFormat.BytesPerPixel()
-	row, data := im.Width*bpp, im.Data.Bytes()
+	row := im.Width * bpp
+	data := im.Data.Bytes()
 	if lent && im.Stride == row {
 		dst.borrow(data[:row*im.Height:row*im.Height], im.Width, im.Height, bpp)
 		return nil

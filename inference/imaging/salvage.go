@@ -49,7 +49,9 @@ func salvageJPEG(data []byte, dst *Picture) error {
 	}
 	for i := range dst.w * dst.h {
 		c, _ := color.RGBAModel.Convert(im.At(i%dst.w, i/dst.w)).(color.RGBA)
-		dst.buf[3*i], dst.buf[3*i+1], dst.buf[3*i+2] = c.B, c.G, c.R
+		dst.buf[3*i] = c.B
+		dst.buf[3*i+1] = c.G
+		dst.buf[3*i+2] = c.R
 	}
 	return nil
 }
@@ -59,7 +61,9 @@ func salvagePNG(data []byte, dst *Picture) error {
 	if err != nil {
 		return err
 	}
-	depth, colour, channels := data[24], data[25], 3
+	depth := data[24]
+	colour := data[25]
+	channels := 3
 	if colour == pngGray || colour == pngGrayAlpha {
 		channels = 1
 	}

@@ -25,11 +25,14 @@ func TestRefusedImagesAreShownAsOpenCVShowsThem(t *testing.T) {
 	whole := encodeJPEG(t, colours, 95)
 	cut := jpegImage(whole[:len(whole)*4/5])
 	for name, im := range map[string]inspection.Image{
-		"alpha": pngImage(encodePNG(t, transparent)), "16 bits": pngImage(encodePNG(t, deep)), "cut": cut,
+		"alpha":   pngImage(encodePNG(t, transparent)),
+		"16 bits": pngImage(encodePNG(t, deep)),
+		"cut":     cut,
 		"rotated": tagged(pngImage(encodePNG(t, transparent)), 6),
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, p := newTestWorker(t), newTestPicture(t)
+			w := newTestWorker(t)
+			p := newTestPicture(t)
 			if w.Decode(im, BGR, p) == nil {
 				t.Fatal("Decode accepts it")
 			}
@@ -58,7 +61,8 @@ func TestAnInterlacedPNGGivesEveryPixel(t *testing.T) {
 	plain := rawPNG(2, 2, 8, 0, []byte{0, 10, 0, 20, 0, 30, 40})
 	header := append(bytes.Clone(plain[16:28]), 1)
 	data := append([]byte(pngSignature), withChunk(plain, "IHDR", header...)[pngHeaderSize:]...)
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	if err := w.Decode(pngImage(data), Gray, p); err != nil || !bytes.Equal(p.Bytes(), []byte{10, 20, 30, 40}) {
 		t.Errorf("got %v, %v", p.Bytes(), err)
 	}

@@ -22,11 +22,25 @@ func bytesSpec(w, h int, colour Colour, resize Resize) Spec {
 	for i := range one {
 		one[i] = 1
 	}
-	return Spec{Width: w, Height: h, Colour: colour, Sources: []Source{FromFrame}, Uint8: true, ChannelsLast: true, Scaled: true, Resize: resize, Center: true, Scale: 1, Mean: make([]float64, n), Std: one}
+	return Spec{
+		Width:        w,
+		Height:       h,
+		Colour:       colour,
+		Sources:      []Source{FromFrame},
+		Uint8:        true,
+		ChannelsLast: true,
+		Scaled:       true,
+		Resize:       resize,
+		Center:       true,
+		Scale:        1,
+		Mean:         make([]float64, n),
+		Std:          one,
+	}
 }
 
 func TestScaleFor(t *testing.T) {
-	small, wide := bytesSpec(224, 224, RGB, Letterbox), bytesSpec(640, 64, RGB, Letterbox)
+	small := bytesSpec(224, 224, RGB, Letterbox)
+	wide := bytesSpec(640, 64, RGB, Letterbox)
 	full := small
 	full.Scaled = false
 	pair := small
@@ -69,11 +83,27 @@ func TestScaleFor(t *testing.T) {
 
 // A frame beside a template is decoded as that is: the template's own image differs from it nowhere.
 func TestFrameAndTemplateAreDecodedAlike(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	data := encodeJPEG(t, scene(640, 640), 95)
 	for _, filter := range []Filter{Antialias, Linear, Area} {
-		spec := Spec{Width: 160, Height: 160, Colour: Gray, Sources: []Source{FromDifference}, Scaled: true, Filter: filter, Resize: Stretch, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
-		tm, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatJPEG, Data: data}, spec, false)
+		spec := Spec{
+			Width:   160,
+			Height:  160,
+			Colour:  Gray,
+			Sources: []Source{FromDifference},
+			Scaled:  true,
+			Filter:  filter,
+			Resize:  Stretch,
+			Scale:   1,
+			Mean:    []float64{0},
+			Std:     []float64{1},
+		}
+		tm, err := w.NewTemplate(
+			inspection.Template{Key: "top", Format: inspection.FormatJPEG, Data: data},
+			spec,
+			false,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -100,7 +130,8 @@ func blob(w, h int, cx, cy, sigma float64) *image.RGBA {
 	im := image.NewRGBA(image.Rect(0, 0, w, h))
 	for y := range h {
 		for x := range w {
-			dx, dy := (float64(x)+0.5-cx)/sigma, (float64(y)+0.5-cy)/sigma
+			dx := (float64(x) + 0.5 - cx) / sigma
+			dy := (float64(y) + 0.5 - cy) / sigma
 			v := uint8(20 + 200*math.Exp(-(dx*dx+dy*dy)/2))
 			im.SetRGBA(x, y, color.RGBA{R: v, G: v, B: v, A: 255})
 		}
@@ -113,7 +144,9 @@ func centre(sample []byte, w, channels int) (x, y float64) {
 	var sum, sx, sy float64
 	for i := 0; i < len(sample); i += channels {
 		v := max(float64(sample[i])-40, 0)
-		sum, sx, sy = sum+v, sx+v*(float64(i/channels%w)+0.5), sy+v*(float64(i/channels/w)+0.5)
+		sum = sum + v
+		sx = sx + v*(float64(i/channels%w)+0.5)
+		sy = sy + v*(float64(i/channels/w)+0.5)
 	}
 	return sx / sum, sy / sum
 }
@@ -123,11 +156,13 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	type size struct{ w, h, scale int }
 	for _, s := range []size{{1296, 968, 8}, {964, 1292, 4}, {1290, 970, 2}, {1293, 971, 1}} {
 		for _, spot := range [][2]float64{{0.1, 0.12}, {0.9, 0.88}, {0.52, 0.47}} {
-			cx, cy := spot[0]*float64(s.w), spot[1]*float64(s.h)
+			cx := spot[0] * float64(s.w)
+			cy := spot[1] * float64(s.h)
 			data := encodeJPEG(t, blob(s.w, s.h, cx, cy, 30), 92)
 			for _, resize := range []Resize{Letterbox, Stretch} {
 				for _, at := range []struct {
@@ -135,7 +170,8 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 					center bool
 				}{{Area, true}, {Linear, true}, {Antialias, true}, {Area, false}} {
 					spec := bytesSpec(120, 112, RGB, resize)
-					spec.Filter, spec.Center = at.filter, at.center
+					spec.Filter = at.filter
+					spec.Center = at.center
 					dst := make([]byte, spec.SampleBytes())
 					var places [2]inspection.Placement
 					for i, whole := range []bool{true, false} {
@@ -153,11 +189,26 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 						x, y := centre(dst, spec.Width, 3)
 						found := place.ToFrame(inspection.Box{X1: x, Y1: y, X2: x, Y2: y})
 						if math.Hypot(found.X1-cx, found.Y1-cy) > 0.5 {
-							t.Errorf("%v, whole %v, resize %d, %+v: the spot at (%.1f, %.1f) was found at (%.2f, %.2f)", s, whole, resize, at, cx, cy, found.X1, found.Y1)
+							t.Errorf(
+								"%v, whole %v, resize %d, %+v: the spot at (%.1f, %.1f) was found at (%.2f, %.2f)",
+								s,
+								whole,
+								resize,
+								at,
+								cx,
+								cy,
+								found.X1,
+								found.Y1,
+							)
 						}
 					}
 					if places[0] != places[1] {
-						t.Errorf("%v: placed at %+v in full and at %+v scaled, want no difference", s, places[0], places[1])
+						t.Errorf(
+							"%v: placed at %+v in full and at %+v scaled, want no difference",
+							s,
+							places[0],
+							places[1],
+						)
 					}
 				}
 			}
@@ -166,8 +217,10 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 }
 
 func TestFactsOfAScaledPictureHaveTheFramesSize(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
-	im, spec := jpegImage(encodeJPEG(t, photo(640, 480), 80)), bytesSpec(64, 48, RGB, Stretch)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	im := jpegImage(encodeJPEG(t, photo(640, 480), 80))
+	spec := bytesSpec(64, 48, RGB, Stretch)
 	if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +235,13 @@ func TestFactsOfAScaledPictureHaveTheFramesSize(t *testing.T) {
 		t.Errorf("got a mean of %v scaled and %v in full (%v), want about the same", got.Mean, full.Mean, err)
 	}
 	// What is not a JPEG is decoded in full.
-	if err := w.DecodeFor(pngImage(encodePNG(t, photo(640, 480))), []Spec{spec}, false, p); err != nil || p.Width() != 640 {
+	if err := w.DecodeFor(
+		pngImage(encodePNG(t, photo(640, 480))),
+		[]Spec{spec},
+		false,
+		p,
+	); err != nil ||
+		p.Width() != 640 {
 		t.Errorf("a PNG: decoded %d px wide, %v; want 640", p.Width(), err)
 	}
 	if err := w.DecodeFor(im, nil, false, p); !errors.Is(err, inspection.ErrInvalid) {
@@ -195,7 +254,9 @@ func scaledSpecs() map[string][]Spec {
 	out := map[string][]Spec{}
 	for scale := 1; scale <= 8; scale *= 2 {
 		for _, colour := range []Colour{Gray, RGB} {
-			out[fmt.Sprintf("1/%d of %d", scale, colour.Components())] = []Spec{bytesSpec(320/scale, 240/scale, colour, Stretch)}
+			out[fmt.Sprintf("1/%d of %d", scale, colour.Components())] = []Spec{
+				bytesSpec(320/scale, 240/scale, colour, Stretch),
+			}
 		}
 	}
 	return out
@@ -205,7 +266,8 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for name, im := range samples(t) {
 		if im.Format != inspection.FormatJPEG {
 			continue
@@ -225,8 +287,22 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 			for _, n := range cuts {
 				short := im
 				short.Data = inspection.NewBuffer(nil, data[:n])
-				if err := w.DecodeFor(short, specs, false, p); !errors.Is(err, inspection.ErrImage) || len(p.Bytes()) != 0 {
-					t.Errorf("%s at %s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none", name, scale, n, len(data), err, len(p.Bytes()))
+				if err := w.DecodeFor(
+					short,
+					specs,
+					false,
+					p,
+				); !errors.Is(err, inspection.ErrImage) ||
+					len(p.Bytes()) != 0 {
+					t.Errorf(
+						"%s at %s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
+						name,
+						scale,
+						n,
+						len(data),
+						err,
+						len(p.Bytes()),
+					)
 				}
 			}
 		}
@@ -239,7 +315,9 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 	if testing.Short() {
 		t.Skip("decodes thousands of damaged images")
 	}
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	rng := rand.New(rand.NewPCG(21, 22))
 	over := func(im inspection.Image, specs []Spec, p *Picture, mark byte) error {
 		if err := p.reset(320, 240, 3); err != nil {
@@ -252,16 +330,25 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 		if im.Format != inspection.FormatJPEG {
 			continue
 		}
-		data, refused := bytes.Clone(im.Data.Bytes()), 0
+		data := bytes.Clone(im.Data.Bytes())
+		refused := 0
 		for range 150 {
 			bit := rng.IntN(len(data) * 8)
 			data[bit/8] ^= 1 << (bit % 8)
 			im.Data = inspection.NewBuffer(nil, data)
 			full := w.Decode(im, RGB, p)
 			for scale, specs := range scaledSpecs() {
-				first, second := over(im, specs, p, 0x00), over(im, specs, q, 0xA5)
+				first := over(im, specs, p, 0x00)
+				second := over(im, specs, q, 0xA5)
 				if (first == nil) != (second == nil) || !bytes.Equal(p.buf, q.buf) {
-					t.Fatalf("%s at %s, bit %d: the image depends on what lay in memory (%v, %v)", name, scale, bit, first, second)
+					t.Fatalf(
+						"%s at %s, bit %d: the image depends on what lay in memory (%v, %v)",
+						name,
+						scale,
+						bit,
+						first,
+						second,
+					)
 				}
 				if (first == nil) != (full == nil) {
 					t.Errorf("%s at %s, bit %d: got %v, in full %v", name, scale, bit, first, full)
@@ -279,7 +366,9 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 }
 
 func TestRGBIsBGRTurnedRound(t *testing.T) {
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
+	q := newTestPicture(t)
 	for name, im := range samples(t) {
 		if err := errors.Join(w.Decode(im, BGR, p), w.Decode(im, RGB, q)); err != nil {
 			t.Fatal(err)

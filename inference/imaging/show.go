@@ -38,7 +38,14 @@ func (w *Worker) Show(im inspection.Image, dst *Picture) error {
 // and never larger. ErrInvalid where the part does not lie in p.
 func (w *Worker) JPEG(p *Picture, part image.Rectangle, size image.Point) ([]byte, error) {
 	if part.Empty() || !part.In(image.Rect(0, 0, p.w, p.h)) || min(size.X, size.Y) < 1 {
-		return nil, fmt.Errorf("%w: part %v at %v px of an image of %d x %d px", inspection.ErrInvalid, part, size, p.w, p.h)
+		return nil, fmt.Errorf(
+			"%w: part %v at %v px of an image of %d x %d px",
+			inspection.ErrInvalid,
+			part,
+			size,
+			p.w,
+			p.h,
+		)
 	}
 	if size = image.Pt(min(size.X, part.Dx()), min(size.Y, part.Dy())); size == part.Size() {
 		return writeJPEG(p, part)

@@ -89,7 +89,13 @@ func (s Spec) Validate() error {
 	case len(s.Sources) == 0:
 		return fmt.Errorf("%w: input has no sources: name frame, reference or difference", inspection.ErrInvalid)
 	case len(s.Mean) != n || len(s.Std) != n:
-		return fmt.Errorf("%w: input has %d means and %d stds: give one for each of the %d components of its colour", inspection.ErrInvalid, len(s.Mean), len(s.Std), n)
+		return fmt.Errorf(
+			"%w: input has %d means and %d stds: give one for each of the %d components of its colour",
+			inspection.ErrInvalid,
+			len(s.Mean),
+			len(s.Std),
+			n,
+		)
 	case s.Pad < 0 || s.Pad > 255 || math.IsNaN(s.Pad):
 		return fmt.Errorf("%w: pad %v: give a pixel value, 0 to 255", inspection.ErrInvalid, s.Pad)
 	}
@@ -99,7 +105,10 @@ func (s Spec) Validate() error {
 		}
 	}
 	if s.Uint8 && slices.Contains(s.Sources, FromDifference) {
-		return fmt.Errorf("%w: a uint8 input cannot hold a difference, which may be negative: use float32", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: a uint8 input cannot hold a difference, which may be negative: use float32",
+			inspection.ErrInvalid,
+		)
 	}
 	return nil
 }
@@ -108,10 +117,19 @@ func (s Spec) validateComponent(c int) error {
 	a, b := s.affine(c)
 	sum := float64(a) + float64(b) // not finite where either is not
 	if a == 0 || math.IsInf(sum, 0) || math.IsNaN(sum) {
-		return fmt.Errorf("%w: scale %v, mean %v, std %v: they give no usable pixel values", inspection.ErrInvalid, s.Scale, s.Mean[c], s.Std[c])
+		return fmt.Errorf(
+			"%w: scale %v, mean %v, std %v: they give no usable pixel values",
+			inspection.ErrInvalid,
+			s.Scale,
+			s.Mean[c],
+			s.Std[c],
+		)
 	}
 	if s.Uint8 && (a != 1 || b != 0) {
-		return fmt.Errorf("%w: a uint8 input takes pixels as they are: leave scale, mean and std out", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: a uint8 input takes pixels as they are: leave scale, mean and std out",
+			inspection.ErrInvalid,
+		)
 	}
 	return nil
 }
@@ -163,23 +181,39 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 	p := inspection.Placement{ScaleX: 1, ScaleY: 1, Width: w, Height: h}
 	switch s.Resize {
 	case Stretch:
-		p.ScaleX, p.ScaleY = float64(s.Width)/float64(w), float64(s.Height)/float64(h)
+		p.ScaleX = float64(s.Width) / float64(w)
+		p.ScaleY = float64(s.Height) / float64(h)
 	case ResizeNone:
 		if w != s.Width || h != s.Height {
-			return p, fmt.Errorf("%w: image is %d x %d px, and the model takes %d x %d without resizing", inspection.ErrImage, w, h, s.Width, s.Height)
+			return p, fmt.Errorf(
+				"%w: image is %d x %d px, and the model takes %d x %d without resizing",
+				inspection.ErrImage,
+				w,
+				h,
+				s.Width,
+				s.Height,
+			)
 		}
 	default:
 		iw, ih := s.inner(w, h)
 		if s.Resize == Crop && (iw > mostCut*s.Width || ih > mostCut*s.Height) {
-			return p, fmt.Errorf("%w: image is %d x %d px, and the model, which looks at the middle, would see less than a sixteenth of it", inspection.ErrImage, w, h)
+			return p, fmt.Errorf(
+				"%w: image is %d x %d px, and the model, which looks at the middle, would see less than a sixteenth of it",
+				inspection.ErrImage,
+				w,
+				h,
+			)
 		}
 		// Whole pixels: the scale is what the image really got, not the ratio that was rounded.
-		p.ScaleX, p.ScaleY = float64(iw)/float64(w), float64(ih)/float64(h)
+		p.ScaleX = float64(iw) / float64(w)
+		p.ScaleY = float64(ih) / float64(h)
 		switch {
 		case s.Resize == Crop: // as torchvision's CenterCrop
-			p.OffsetX, p.OffsetY = -math.RoundToEven(float64(iw-s.Width)/2), -math.RoundToEven(float64(ih-s.Height)/2)
+			p.OffsetX = -math.RoundToEven(float64(iw-s.Width) / 2)
+			p.OffsetY = -math.RoundToEven(float64(ih-s.Height) / 2)
 		case s.Center:
-			p.OffsetX, p.OffsetY = float64((s.Width-iw)/2), float64((s.Height-ih)/2)
+			p.OffsetX = float64((s.Width - iw) / 2)
+			p.OffsetY = float64((s.Height - ih) / 2)
 		}
 	}
 	return p, nil
@@ -194,7 +228,8 @@ func scaleFor(specs []Spec, w, h int) int {
 		enough := len(specs) > 0 && w%scale == 0 && h%scale == 0
 		for _, s := range specs {
 			iw, ih := s.inner(w, h)
-			enough = enough && s.Scaled && !s.NeedsReference() && s.Resize != ResizeNone && w/scale >= iw && h/scale >= ih
+			enough = enough && s.Scaled && !s.NeedsReference() && s.Resize != ResizeNone && w/scale >= iw &&
+				h/scale >= ih
 		}
 		if enough {
 			return scale
@@ -218,6 +253,8 @@ func (s Spec) inner(w, h int) (int, int) {
 		return s.Width, s.Height
 	}
 	r := min(float64(s.Width)/float64(w), float64(s.Height)/float64(h))
-	fit := func(n, limit int) int { return min(max(int(math.Round(float64(n)*r)), 1), limit) }
+	fit := func(n, limit int) int {
+		return min(max(int(math.Round(float64(n)*r)), 1), limit)
+	}
 	return fit(w, s.Width), fit(h, s.Height)
 }

@@ -12,7 +12,10 @@ import (
 // This file stands in where the program was built without OpenCV and libjpeg-turbo: NewWorker fails, so that nothing
 // else here is ever reached.
 
-var errMissing = fmt.Errorf("%w: built without OpenCV and libjpeg-turbo: run `make setup && make build`, or build with -tags gocv_specific_modules", inspection.ErrUnavailable)
+var errMissing = fmt.Errorf(
+	"%w: built without OpenCV and libjpeg-turbo: run `make setup && make build`, or build with -tags gocv_specific_modules",
+	inspection.ErrUnavailable,
+)
 
 // Worker does the imaging of one native thread.
 type Worker struct{}
@@ -27,7 +30,9 @@ func (w *Worker) Close() {}
 func (w *Worker) Decode(inspection.Image, Colour, *Picture) error { return errMissing }
 
 // DecodeFor fails.
-func (w *Worker) DecodeFor(inspection.Image, []Spec, bool, *Picture) error { return errMissing }
+func (w *Worker) DecodeFor(inspection.Image, []Spec, bool, *Picture) error {
+	return errMissing
+}
 
 // GreyPNG fails.
 func GreyPNG(*image.Gray) ([]byte, error) { return nil, errMissing }
@@ -36,7 +41,9 @@ func GreyPNG(*image.Gray) ([]byte, error) { return nil, errMissing }
 func (w *Worker) Show(inspection.Image, *Picture) error { return errMissing }
 
 // JPEG fails.
-func (w *Worker) JPEG(*Picture, image.Rectangle, image.Point) ([]byte, error) { return nil, errMissing }
+func (w *Worker) JPEG(*Picture, image.Rectangle, image.Point) ([]byte, error) {
+	return nil, errMissing
+}
 
 // Measure fails.
 func (w *Worker) Measure(*Picture) (inspection.ImageFacts, error) {
@@ -49,7 +56,9 @@ func (w *Worker) NewTemplate(inspection.Template, Spec, bool) (*Template, error)
 }
 
 // Align fails.
-func (w *Worker) Align(*Template, *Picture) (Shift, bool, error) { return Shift{}, false, errMissing }
+func (w *Worker) Align(*Template, *Picture) (Shift, bool, error) {
+	return Shift{}, false, errMissing
+}
 
 // Fill fails.
 func (w *Worker) Fill([]byte, Spec, *Picture, *Template, Shift) (inspection.Placement, error) {
@@ -67,7 +76,9 @@ func (w *Worker) NewTiledTemplate(inspection.Template, Spec, bool, image.Point) 
 }
 
 // Compare fails.
-func (w *Worker) Compare(*Template, *Picture, Shift) (Match, error) { return Match{}, errMissing }
+func (w *Worker) Compare(*Template, *Picture, Shift) (Match, error) {
+	return Match{}, errMissing
+}
 
 // MeanColour is black.
 func (w *Worker) MeanColour(*Picture) (rgb [3]float64) { return rgb }

@@ -42,7 +42,13 @@ func (w *Worker) newTemplate(t inspection.Template, spec Spec, aligns bool, tile
 	out := &Template{key: t.Key}
 	if err := w.fillTemplate(out, t, spec, aligns, tile); err != nil {
 		out.Close()
-		return nil, fmt.Errorf("%w: template %q (%s): %v", inspection.ErrInvalid, t.Key, t.Path, err) //nolint:errorlint // err may be an ErrImage, which this must not be
+		return nil, fmt.Errorf(
+			"%w: template %q (%s): %v",
+			inspection.ErrInvalid,
+			t.Key,
+			t.Path,
+			err,
+		) //nolint:errorlint // err may be an ErrImage, which this must not be
 	}
 	return out, nil
 }
@@ -68,7 +74,8 @@ func (w *Worker) fillTemplate(out *Template, t inspection.Template, spec Spec, a
 			return err
 		}
 	}
-	out.small, out.window = gocv.NewMat(), gocv.NewMat()
+	out.small = gocv.NewMat()
+	out.window = gocv.NewMat()
 	out.aligns = true
 	if err := w.shrink(gray, &out.small); err != nil {
 		return err
@@ -99,7 +106,16 @@ func (t *Template) Close() {
 // it was brought to its size by another filter.
 func (t *Template) sameSize(p *Picture) error {
 	if p.w != t.full.w || p.h != t.full.h {
-		return fmt.Errorf("%w: image is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, region), or capture a new template", inspection.ErrImage, p.w, p.h, t.key, t.full.w, t.full.h)
+		return fmt.Errorf(
+			"%w: image is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, "+
+				"region), or capture a new template",
+			inspection.ErrImage,
+			p.w,
+			p.h,
+			t.key,
+			t.full.w,
+			t.full.h,
+		)
 	}
 	return nil
 }

@@ -15,12 +15,33 @@ import (
 // placement is in pixels of the tile. p must have been decoded in full; it is only read, so that workers may fill from
 // it at the same time. Errors wrap inspection.ErrImage where sizes do not fit, and ErrInvalid where the tile is none of
 // p.
-func (w *Worker) FillTile(dst []byte, spec Spec, p *Picture, tile image.Rectangle, t *Template, shift Shift) (inspection.Placement, error) {
+func (w *Worker) FillTile(
+	dst []byte,
+	spec Spec,
+	p *Picture,
+	tile image.Rectangle,
+	t *Template,
+	shift Shift,
+) (inspection.Placement, error) {
 	if p.w != p.frameW || p.h != p.frameH || tile.Empty() || !tile.In(image.Rect(0, 0, p.w, p.h)) {
-		return inspection.Placement{}, fmt.Errorf("%w: tile %v of a frame of %d x %d px that was decoded as %d x %d", inspection.ErrInvalid, tile, p.frameW, p.frameH, p.w, p.h)
+		return inspection.Placement{}, fmt.Errorf(
+			"%w: tile %v of a frame of %d x %d px that was decoded as %d x %d",
+			inspection.ErrInvalid,
+			tile,
+			p.frameW,
+			p.frameH,
+			p.w,
+			p.h,
+		)
 	}
 	if len(dst) != spec.SampleBytes() || p.c != spec.Colour.Components() {
-		return inspection.Placement{}, fmt.Errorf("fill tile: slot of %d bytes and %d channels, want %d and %d", len(dst), p.c, spec.SampleBytes(), spec.Colour.Components())
+		return inspection.Placement{}, fmt.Errorf(
+			"fill tile: slot of %d bytes and %d channels, want %d and %d",
+			len(dst),
+			p.c,
+			spec.SampleBytes(),
+			spec.Colour.Components(),
+		)
 	}
 	place, err := spec.Place(tile.Dx(), tile.Dy())
 	if err != nil {
@@ -33,7 +54,10 @@ func (w *Worker) FillTile(dst []byte, spec Spec, p *Picture, tile image.Rectangl
 	var reference *Picture
 	if spec.NeedsReference() {
 		if t == nil {
-			return place, fmt.Errorf("%w: the model compares with a template, and none was given", inspection.ErrInvalid)
+			return place, fmt.Errorf(
+				"%w: the model compares with a template, and none was given",
+				inspection.ErrInvalid,
+			)
 		}
 		if err := t.sameSize(p); err != nil {
 			return place, err
@@ -47,7 +71,13 @@ func (w *Worker) FillTile(dst []byte, spec Spec, p *Picture, tile image.Rectangl
 }
 
 // fitTile returns a tile of p, moved by shift, at the input's size. It lies in cut or in fitted.
-func (w *Worker) fitTile(cut, fitted *Picture, spec Spec, p *Picture, tile image.Rectangle, shift Shift) (*Picture, error) {
+func (w *Worker) fitTile(
+	cut, fitted *Picture,
+	spec Spec,
+	p *Picture,
+	tile image.Rectangle,
+	shift Shift,
+) (*Picture, error) {
 	if err := cut.reset(tile.Dx(), tile.Dy(), p.c); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,8 @@ func plainCut(t *testing.T, p *Picture, from image.Point, w, h int) *Picture {
 	out.rgb = p.rgb
 	for y := range h {
 		for x := range w {
-			sx, sy := min(max(from.X+x, 0), p.w-1), min(max(from.Y+y, 0), p.h-1)
+			sx := min(max(from.X+x, 0), p.w-1)
+			sy := min(max(from.Y+y, 0), p.h-1)
 			copy(out.buf[(y*w+x)*p.c:], p.buf[(sy*p.w+sx)*p.c:][:p.c])
 		}
 	}
@@ -36,30 +37,43 @@ func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 	w := newTestWorker(t)
 	one := func(c Colour) (mean, std []float64) {
 		for range c.Components() {
-			mean, std = append(mean, 0.5), append(std, 2)
+			mean = append(mean, 0.5)
+			std = append(std, 2)
 		}
 		return mean, std
 	}
 	for i := range 200 {
 		colour := Colour(rng.IntN(3))
 		spec := Spec{
-			Width: 1 + rng.IntN(40), Height: 1 + rng.IntN(40), Colour: colour, Sources: []Source{FromFrame, FromReference, FromDifference},
-			Resize: Resize(rng.IntN(int(ResizeNone) + 1)), Filter: Filter(rng.IntN(3)), Center: rng.IntN(2) == 0, Pad: 114, Scale: 1.0 / 255, ChannelsLast: rng.IntN(2) == 0,
+			Width:        1 + rng.IntN(40),
+			Height:       1 + rng.IntN(40),
+			Colour:       colour,
+			Sources:      []Source{FromFrame, FromReference, FromDifference},
+			Resize:       Resize(rng.IntN(int(ResizeNone) + 1)),
+			Filter:       Filter(rng.IntN(3)),
+			Center:       rng.IntN(2) == 0,
+			Pad:          114,
+			Scale:        1.0 / 255,
+			ChannelsLast: rng.IntN(2) == 0,
 		}
 		spec.Mean, spec.Std = one(colour)
 		if i%4 == 0 {
 			spec.Sources = spec.Sources[:1]
 		}
-		fw, fh := 20+rng.IntN(60), 20+rng.IntN(60)
-		tw, th := 1+rng.IntN(fw), 1+rng.IntN(fh)
+		fw := 20 + rng.IntN(60)
+		fh := 20 + rng.IntN(60)
+		tw := 1 + rng.IntN(fw)
+		th := 1 + rng.IntN(fh)
 		if spec.Resize == ResizeNone {
-			spec.Width, spec.Height = tw, th
+			spec.Width = tw
+			spec.Height = th
 		}
 		if _, err := spec.Place(tw, th); err != nil { // a line, of which nothing is cut
 			spec.Resize = Letterbox
 		}
 		at := image.Pt(rng.IntN(fw-tw+1), rng.IntN(fh-th+1))
-		frame, full := randomPicture(t, rng, fw, fh, colour.Components(), colour == RGB), randomPicture(t, rng, fw, fh, colour.Components(), colour == RGB)
+		frame := randomPicture(t, rng, fw, fh, colour.Components(), colour == RGB)
+		full := randomPicture(t, rng, fw, fh, colour.Components(), colour == RGB)
 		before := bytes.Clone(frame.buf)
 		tpl := &Template{full: *full}
 		shift := Shift{X: rng.Float64()*20 - 10, Y: rng.Float64()*20 - 10}
@@ -73,7 +87,8 @@ func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 		}
 
 		moved := image.Pt(int(roundHalfAway(shift.X)), int(roundHalfAway(shift.Y)))
-		own, ownRef := plainCut(t, frame, at, tw, th), plainCut(t, full, at.Sub(moved), tw, th)
+		own := plainCut(t, frame, at, tw, th)
+		ownRef := plainCut(t, full, at.Sub(moved), tw, th)
 		ref := &Template{full: *ownRef}
 		if err := w.fitInto(&ref.fitted, &w.fitted, spec, &ref.full); err != nil {
 			t.Fatal(err)
@@ -85,7 +100,19 @@ func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 		}
 		ref.fitted.Close()
 		if place != wantPlace || !bytes.Equal(got, want) {
-			t.Fatalf("tile of %d x %d px at %v of %d x %d, shift %v, %+v: placed at %+v, want %+v; the same samples: %v", tw, th, at, fw, fh, shift, spec, place, wantPlace, bytes.Equal(got, want))
+			t.Fatalf(
+				"tile of %d x %d px at %v of %d x %d, shift %v, %+v: placed at %+v, want %+v; the same samples: %v",
+				tw,
+				th,
+				at,
+				fw,
+				fh,
+				shift,
+				spec,
+				place,
+				wantPlace,
+				bytes.Equal(got, want),
+			)
 		}
 		if !bytes.Equal(frame.buf, before) {
 			t.Fatal("the frame was written to")
@@ -101,7 +128,8 @@ func roundHalfAway(v float64) float64 {
 }
 
 func TestATemplateThatIsOnlyCutIsNotFitted(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	spec := pairSpec
 	spec.Resize = ResizeNone
 	data := encodePNG(t, board(spec.Width*2, spec.Height, 1))
@@ -118,10 +146,26 @@ func TestATemplateThatIsOnlyCutIsNotFitted(t *testing.T) {
 		t.Fatal(err)
 	}
 	slot := make([]byte, spec.SampleBytes())
-	if _, err := w.FillTile(slot, spec, p, image.Rect(spec.Width, 0, 2*spec.Width, spec.Height), got, Shift{}); err != nil {
+	if _, err := w.FillTile(
+		slot,
+		spec,
+		p,
+		image.Rect(spec.Width, 0, 2*spec.Width, spec.Height),
+		got,
+		Shift{},
+	); err != nil {
 		t.Error(err)
 	}
-	small, err := w.NewTiledTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(spec.Width, spec.Height, 1))}, spec, false, image.Pt(spec.Width, spec.Height))
+	small, err := w.NewTiledTemplate(
+		inspection.Template{
+			Key:    "top",
+			Format: inspection.FormatPNG,
+			Data:   encodePNG(t, board(spec.Width, spec.Height, 1)),
+		},
+		spec,
+		false,
+		image.Pt(spec.Width, spec.Height),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,14 +176,24 @@ func TestATemplateThatIsOnlyCutIsNotFitted(t *testing.T) {
 }
 
 func TestTilesThatCannotBeFilled(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	spec := pairSpec
 	data := encodePNG(t, board(spec.Width*2, spec.Height, 1))
 	if err := w.Decode(pngImage(data), Gray, p); err != nil {
 		t.Fatal(err)
 	}
-	slot, tile := make([]byte, spec.SampleBytes()), image.Rect(0, 0, spec.Width, spec.Height)
-	other, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(spec.Width, spec.Height, 1))}, spec, false)
+	slot := make([]byte, spec.SampleBytes())
+	tile := image.Rect(0, 0, spec.Width, spec.Height)
+	other, err := w.NewTemplate(
+		inspection.Template{
+			Key:    "top",
+			Format: inspection.FormatPNG,
+			Data:   encodePNG(t, board(spec.Width, spec.Height, 1)),
+		},
+		spec,
+		false,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -155,7 +155,11 @@ func (t *triangle) weights(from, to int) *weights {
 func triangleWeights(from, to int) *weights {
 	scale := float64(from) / float64(to)
 	width := max(scale, 1) // half of the triangle's base
-	out := &weights{first: make([]int32, to), taps: (int(math.Ceil(width))*2 + 1 + 7) / 8 * 8, bits: 14}
+	out := &weights{
+		first: make([]int32, to),
+		taps:  (int(math.Ceil(width))*2 + 1 + 7) / 8 * 8,
+		bits:  14,
+	}
 	// no weight is above 1/width, and each must fit 16 bits
 	for out.bits < 16 && width >= float64(int(2)<<(out.bits-14)) {
 		out.bits++
@@ -164,14 +168,17 @@ func triangleWeights(from, to int) *weights {
 	at := make([]float64, out.taps)
 	for i := range to {
 		centre := (float64(i) + 0.5) * scale
-		first, end := max(int(centre-width+0.5), 0), min(int(centre+width+0.5), from)
+		first := max(int(centre-width+0.5), 0)
+		end := min(int(centre+width+0.5), from)
 		sum := 0.0
 		for j := range end - first {
 			at[j] = max(1-math.Abs((float64(first+j)-centre+0.5)/width), 0)
 			sum += at[j]
 		}
 		// Rounded so that they add up to the whole, and a flat image stays as it is.
-		whole, done, so := float64(int(1)<<out.bits), 0, 0.0
+		whole := float64(int(1) << out.bits)
+		done := 0
+		so := 0.0
 		for j := range end - first {
 			so += at[j]
 			upto := int(math.Round(so / sum * whole))
@@ -189,7 +196,8 @@ func (t *triangle) resize(dst, src *Picture, width, height int) error {
 		return err
 	}
 	dst.rgb = src.rgb
-	x, y := t.weights(src.w, width), t.weights(src.h, height)
+	x := t.weights(src.w, width)
+	y := t.weights(src.h, height)
 	if n := src.w * src.c; len(t.row) < n {
 		t.row = make([]int16, n)
 	}
@@ -204,5 +212,10 @@ func (t *triangle) resize(dst, src *Picture, width, height int) error {
 	return nil
 }
 
-func cInts(v []int32) *C.int32_t   { return (*C.int32_t)(unsafe.Pointer(unsafe.SliceData(v))) }
-func cShorts(v []int16) *C.int16_t { return (*C.int16_t)(unsafe.Pointer(unsafe.SliceData(v))) }
+func cInts(v []int32) *C.int32_t {
+	return (*C.int32_t)(unsafe.Pointer(unsafe.SliceData(v)))
+}
+
+func cShorts(v []int16) *C.int16_t {
+	return (*C.int16_t)(unsafe.Pointer(unsafe.SliceData(v)))
+}

@@ -11,18 +11,22 @@ import (
 // Every vector path must give the plain sums, so that all processors see the same image.
 func TestTriangleRowsAreExact(t *testing.T) {
 	const height = 3
-	src, dst := NewPicture(), NewPicture()
+	src := NewPicture()
+	dst := NewPicture()
 	defer src.Close()
 	defer dst.Close()
 	for _, size := range [][2]int{{15, 90}, {64, 9}, {80, 25}, {333, 31}, {4096, 47}, {8219, 200}} {
-		width, rows := size[0], triangleWeights(size[1], height)
+		width := size[0]
+		rows := triangleWeights(size[1], height)
 		err := src.reset(width, size[1], 1)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(src.buf)
 		if err := errors.Join(err, new(triangle).resize(dst, src, width, height)); err != nil {
 			t.Fatal(err)
 		}
 		for i, got := range dst.buf {
-			x, y, sum := i%width, i/width, 1<<(rows.bits-8)
+			x := i % width
+			y := i / width
+			sum := 1 << (rows.bits - 8)
 			for j, w := range rows.w[y*rows.taps:][:rows.taps] {
 				if w != 0 {
 					sum += int(w) * int(src.buf[(int(rows.first[y])+j)*width+x])

@@ -30,16 +30,39 @@ func TestAntialiasIsPillowsAndTorchvisions(t *testing.T) {
 	if err := json.Unmarshal(triangleReference, &reference); err != nil || len(reference.Cases) < 10 {
 		t.Fatalf("%d cases, %v", len(reference.Cases), err)
 	}
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	for _, c := range reference.Cases {
-		colour, pixels := Gray, inspection.Mono8
+		colour := Gray
+		pixels := inspection.Mono8
 		if c.Channels == 3 {
-			colour, pixels = RGB, inspection.RGB8
+			colour = RGB
+			pixels = inspection.RGB8
 		}
-		spec := bytesSpec(c.ToWidth, c.ToHeight, colour, map[string]Resize{"stretch": Stretch, "letterbox": Letterbox, "crop": Crop}[c.Resize])
+		spec := bytesSpec(
+			c.ToWidth,
+			c.ToHeight,
+			colour,
+			map[string]Resize{"stretch": Stretch, "letterbox": Letterbox, "crop": Crop}[c.Resize],
+		)
 		spec.Pad = 114
-		name := fmt.Sprintf("%s of %d x %d to %d x %d, %d channels", c.Resize, c.Width, c.Height, c.ToWidth, c.ToHeight, c.Channels)
-		im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: pixels, Width: c.Width, Height: c.Height, Stride: c.Width * c.Channels, Data: inspection.NewBuffer(nil, c.Picture)}
+		name := fmt.Sprintf(
+			"%s of %d x %d to %d x %d, %d channels",
+			c.Resize,
+			c.Width,
+			c.Height,
+			c.ToWidth,
+			c.ToHeight,
+			c.Channels,
+		)
+		im := inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: pixels,
+			Width:       c.Width,
+			Height:      c.Height,
+			Stride:      c.Width * c.Channels,
+			Data:        inspection.NewBuffer(nil, c.Picture),
+		}
 		if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -71,7 +94,8 @@ func furthest(a, b []byte) int {
 func TestAntialiasLeavesNothingOut(t *testing.T) {
 	rng := rand.New(rand.NewPCG(51, 52))
 	for range 2000 {
-		from, to := 1+rng.IntN(3000), 1+rng.IntN(700)
+		from := 1 + rng.IntN(3000)
+		to := 1 + rng.IntN(700)
 		w := triangleWeights(from, to)
 		seen := make([]int, from)
 		for i := range to {
@@ -100,7 +124,8 @@ func TestAntialiasLeavesNothingOut(t *testing.T) {
 
 // A scratch of few pixels is as dark in the input wherever it lies; by the linear filter it comes and goes.
 func TestAScratchIsSeenWhereverItLies(t *testing.T) {
-	w, p := newTestWorker(t), newTestPicture(t)
+	w := newTestWorker(t)
+	p := newTestPicture(t)
 	const width, height = 2400, 90
 	depth := func(f Filter, at int) int {
 		data := make([]byte, width*height)
@@ -108,7 +133,14 @@ func TestAScratchIsSeenWhereverItLies(t *testing.T) {
 		for y := range height {
 			set(data[y*width+at:][:5], 0)
 		}
-		im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: width, Height: height, Stride: width, Data: inspection.NewBuffer(nil, data)}
+		im := inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       width,
+			Height:      height,
+			Stride:      width,
+			Data:        inspection.NewBuffer(nil, data),
+		}
 		spec := bytesSpec(320, 12, Gray, Stretch)
 		spec.Filter = f
 		if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
@@ -142,8 +174,15 @@ func TestSkipsSaysWhatTheLinearFilterLeavesOut(t *testing.T) {
 		w, h   int
 		want   float64
 	}{
-		{Letterbox, Linear, 2400, 1800, 7.5}, {Letterbox, Linear, 640, 480, 0}, {Letterbox, Linear, 100, 80, 0}, {Stretch, Linear, 320, 960, 4},
-		{Crop, Linear, 1280, 480, 2}, {Crop, Linear, 1280, 960, 4}, {ResizeNone, Linear, 2400, 1800, 0}, {Letterbox, Antialias, 2400, 1800, 0}, {Letterbox, Area, 2400, 1800, 0},
+		{Letterbox, Linear, 2400, 1800, 7.5},
+		{Letterbox, Linear, 640, 480, 0},
+		{Letterbox, Linear, 100, 80, 0},
+		{Stretch, Linear, 320, 960, 4},
+		{Crop, Linear, 1280, 480, 2},
+		{Crop, Linear, 1280, 960, 4},
+		{ResizeNone, Linear, 2400, 1800, 0},
+		{Letterbox, Antialias, 2400, 1800, 0},
+		{Letterbox, Area, 2400, 1800, 0},
 	} {
 		spec := bytesSpec(320, 240, Gray, c.resize)
 		spec.Filter = c.filter
@@ -158,7 +197,9 @@ func TestSkipsSaysWhatTheLinearFilterLeavesOut(t *testing.T) {
 
 // BenchmarkResize compares the filters, for a camera's image of 5 Mpx.
 func BenchmarkResize(b *testing.B) {
-	w, p, out := newTestWorker(b), newTestPicture(b), newTestPicture(b)
+	w := newTestWorker(b)
+	p := newTestPicture(b)
+	out := newTestPicture(b)
 	for _, channels := range []int{1, 3} {
 		if err := p.reset(2592, 1944, channels); err != nil {
 			b.Fatal(err)

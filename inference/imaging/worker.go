@@ -105,7 +105,9 @@ func decodeStored(format inspection.ImageFormat, data []byte, h Header, scale in
 	if err != nil {
 		return err
 	}
-	dst.frameW, dst.frameH, dst.rgb = width, height, colour == RGB
+	dst.frameW = width
+	dst.frameH = height
+	dst.rgb = colour == RGB
 	return decodeJPEG(data, padding, dst)
 }
 

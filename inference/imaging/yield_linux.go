@@ -31,6 +31,10 @@ func Yield() error {
 		return err
 	}
 	// A sandbox may not know the call. The thread then computes as before, and others wait longer.
-	_ = unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_NORMAL, Nice: int32(nice), Runtime: uint64(slice)}, 0)
+	_ = unix.SchedSetAttr(0, &unix.SchedAttr{
+		Policy:  unix.SCHED_NORMAL,
+		Nice:    int32(nice),
+		Runtime: uint64(slice),
+	}, 0)
 	return nil
 }

@@ -28,9 +28,16 @@ func plain(t *testing.T, graph []byte, m *onnx.Model, all []replaced) (both []by
 	}
 	for _, r := range all {
 		h, w := r.Window[0]/2, r.Window[1]/2
-		x.Nodes = append(x.Nodes, onnx.Node{Op: "AveragePool", Inputs: []string{r.Input}, Outputs: []string{r.Output + " plain"}, Attributes: map[string]any{
-			"kernel_shape": r.Window, "pads": []int{h, w, h, w}, "count_include_pad": 1,
-		}})
+		x.Nodes = append(x.Nodes, onnx.Node{
+			Op:      "AveragePool",
+			Inputs:  []string{r.Input},
+			Outputs: []string{r.Output + " plain"},
+			Attributes: map[string]any{
+				"kernel_shape":      r.Window,
+				"pads":              []int{h, w, h, w},
+				"count_include_pad": 1,
+			},
+		})
 		names = append(names, r.Output+" plain")
 	}
 	for _, name := range names {

@@ -25,7 +25,8 @@ func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inferen
 	remedy := "export the graph with an open batch"
 	switch {
 	case info.OneScale: // two of the same image would not show it
-		reason = "one scale is made for all images of a batch (DynamicQuantizeLinear), so that what one shows depends on the others"
+		reason = "one scale is made for all images of a batch (DynamicQuantizeLinear), " +
+			"so that what one shows depends on the others"
 		remedy = "use quantize_static"
 	case n != 1:
 		var err error
@@ -35,7 +36,16 @@ func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inferen
 	}
 	asked := strings.Trim(fmt.Sprint(s.manifest.BatchSizes), "[]")
 	s.sizes = []int{1}
-	s.fallbacks = append(s.fallbacks, fmt.Sprintf("batch_sizes %s: %s: samples run one by one, as many side by side as there are threads; %s, or write batch_sizes: [1]", asked, reason, remedy))
+	s.fallbacks = append(
+		s.fallbacks,
+		fmt.Sprintf(
+			"batch_sizes %s: %s: samples run one by one, as many side by side as there are threads; "+
+				"%s, or write batch_sizes: [1]",
+			asked,
+			reason,
+			remedy,
+		),
+	)
 	return nil
 }
 
@@ -137,7 +147,10 @@ func turns(o inference.Opening) func(ctx context.Context, threads int, run func(
 }
 
 // runInTurn runs a warm-up by one thread.
-func (t *tensors) runInTurn(ctx context.Context, inTurn func(context.Context, int, func() error) error) (outs []decode.Output, err error) {
+func (t *tensors) runInTurn(
+	ctx context.Context,
+	inTurn func(context.Context, int, func() error) error,
+) (outs []decode.Output, err error) {
 	err = inTurn(ctx, 1, func() error {
 		outs, err = t.Run()
 		return err

@@ -48,7 +48,11 @@ func (g loadedGraph) asFloats(output string) string {
 // Whole numbers are then exact below 2^24. The runtime itself is asked because its binding hands out half-precision
 // outputs damaged.
 func castOutputs(graph []byte, info models.GraphInfo, m models.Manifest) loadedGraph {
-	g := loadedGraph{bytes: graph, info: info, casts: map[string]string{}}
+	g := loadedGraph{
+		bytes: graph,
+		info:  info,
+		casts: map[string]string{},
+	}
 	var more []byte
 	for _, t := range info.Outputs {
 		if t.Type == string(models.Float32) || !names(m, t.Name) {
@@ -56,7 +60,11 @@ func castOutputs(graph []byte, info models.GraphInfo, m models.Manifest) loadedG
 		}
 		cast := "assay/float32/" + t.Name
 		g.casts[t.Name] = cast
-		more = slices.Concat(more, lenField(graphNode, castNode(t.Name, cast)), lenField(graphOutput, floatOutput(cast)))
+		more = slices.Concat(
+			more,
+			lenField(graphNode, castNode(t.Name, cast)),
+			lenField(graphOutput, floatOutput(cast)),
+		)
 	}
 	if more != nil {
 		// Of a message that is given twice protobuf appends the lists, so this adds to the graph's nodes and outputs.
@@ -101,15 +109,29 @@ const (
 
 // castNode is a NodeProto.
 func castNode(from, to string) []byte {
-	attribute := slices.Concat(lenField(attributeName, []byte("to")), intField(attributeInt, elemFloat), intField(attributeType, attributeOfI))
+	attribute := slices.Concat(
+		lenField(attributeName, []byte("to")),
+		intField(attributeInt, elemFloat),
+		intField(attributeType, attributeOfI),
+	)
 	return slices.Concat(
-		lenField(nodeInput, []byte(from)), lenField(nodeOutput, []byte(to)), lenField(nodeName, []byte(to)), lenField(nodeOp, []byte("Cast")), lenField(nodeAttribute, attribute),
+		lenField(
+			nodeInput,
+			[]byte(from),
+		),
+		lenField(nodeOutput, []byte(to)),
+		lenField(nodeName, []byte(to)),
+		lenField(nodeOp, []byte("Cast")),
+		lenField(nodeAttribute, attribute),
 	)
 }
 
 // floatOutput is a ValueInfoProto of a float32 tensor of any shape.
 func floatOutput(name string) []byte {
-	return slices.Concat(lenField(infoName, []byte(name)), lenField(infoType, lenField(typeTensor, intField(tensorElem, elemFloat))))
+	return slices.Concat(
+		lenField(infoName, []byte(name)),
+		lenField(infoType, lenField(typeTensor, intField(tensorElem, elemFloat))),
+	)
 }
 
 // lenField writes a protobuf field of bytes: a text or another message.
@@ -145,7 +167,9 @@ func (g loadedGraph) varies(m models.Manifest) map[string]bool {
 	out := map[string]bool{}
 	axes := m.OutputAxes()
 	for role, name := range m.Output.Tensors {
-		i := slices.IndexFunc(g.info.Outputs, func(t models.TensorInfo) bool { return t.Name == name })
+		i := slices.IndexFunc(g.info.Outputs, func(t models.TensorInfo) bool {
+			return t.Name == name
+		})
 		if i < 0 {
 			continue
 		}
@@ -154,7 +178,9 @@ func (g loadedGraph) varies(m models.Manifest) map[string]bool {
 		if models.Batched(axes[role], len(shape)) && len(shape) > 0 {
 			own = shape[1:]
 		}
-		out[name] = len(shape) == 0 || slices.ContainsFunc(own, func(n int64) bool { return n <= 0 })
+		out[name] = len(shape) == 0 || slices.ContainsFunc(own, func(n int64) bool {
+			return n <= 0
+		})
 	}
 	return out
 }

@@ -14,9 +14,11 @@ import (
 // addConstant adds an input that is no image and fills it, once for as long as the memory is used: for every sample
 // where the graph's input has two axes, else for all of them together.
 func (t *tensors) addConstant(k models.Constant) error {
-	times, shape := 1, onnx.NewShape(int64(len(k.Values)))
+	times := 1
+	shape := onnx.NewShape(int64(len(k.Values)))
 	if t.session.ranks[k.Name] == 2 {
-		times, shape = t.size, onnx.NewShape(int64(t.size), int64(len(k.Values)))
+		times = t.size
+		shape = onnx.NewShape(int64(t.size), int64(len(k.Values)))
 	}
 	elem, values, err := encode(k)
 	if err != nil {
@@ -43,19 +45,30 @@ func encode(k models.Constant) (elem onnx.TensorElementDataType, b []byte, err e
 	for _, v := range k.Values {
 		switch k.Type {
 		case models.Float32:
-			elem, b = onnx.TensorElementDataTypeFloat, e.AppendUint32(b, math.Float32bits(float32(v)))
+			elem = onnx.TensorElementDataTypeFloat
+			b = e.AppendUint32(b, math.Float32bits(float32(v)))
 		case models.Float64:
-			elem, b = onnx.TensorElementDataTypeDouble, e.AppendUint64(b, math.Float64bits(v))
+			elem = onnx.TensorElementDataTypeDouble
+			b = e.AppendUint64(b, math.Float64bits(v))
 		case models.Int64:
-			elem, b = onnx.TensorElementDataTypeInt64, e.AppendUint64(b, uint64(int64(v)))
+			elem = onnx.TensorElementDataTypeInt64
+			b = e.AppendUint64(b, uint64(int64(v)))
 		case models.Int32:
-			elem, b = onnx.TensorElementDataTypeInt32, e.AppendUint32(b, uint32(int32(v)))
+			elem = onnx.TensorElementDataTypeInt32
+			b = e.AppendUint32(b, uint32(int32(v)))
 		case models.Uint8:
-			elem, b = onnx.TensorElementDataTypeUint8, append(b, uint8(v))
+			elem = onnx.TensorElementDataTypeUint8
+			b = append(b, uint8(v))
 		case models.Bool:
-			elem, b = onnx.TensorElementDataTypeBool, append(b, uint8(v))
+			elem = onnx.TensorElementDataTypeBool
+			b = append(b, uint8(v))
 		default:
-			return 0, nil, fmt.Errorf("%w: constant %q: no values of type %q can be fed", inspection.ErrInvalid, k.Name, k.Type)
+			return 0, nil, fmt.Errorf(
+				"%w: constant %q: no values of type %q can be fed",
+				inspection.ErrInvalid,
+				k.Name,
+				k.Type,
+			)
 		}
 	}
 	return elem, b, nil

@@ -26,8 +26,20 @@ func export(t testing.TB, graph, input string, width, height int, lines ...strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := fmt.Sprintf("task: detect\ninputs: [{name: %s, layout: NCHW, width: %d, height: %d, color: gray, resize: stretch}]\nlabels: [a, b]\n%s\n", input, width, height, strings.Join(lines, "\n"))
-	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{"export/1/model.onnx": {Data: b}, "export/1/model.yaml": {Data: []byte(text)}}})
+	text := fmt.Sprintf(
+		"task: detect\ninputs: [{name: %s, layout: NCHW, width: %d, height: %d, color: gray, resize: stretch}]\n"+
+			"labels: [a, b]\n%s\n",
+		input,
+		width,
+		height,
+		strings.Join(lines, "\n"),
+	)
+	repo, err := models.Open(
+		models.Root{
+			Name: "test",
+			FS:   fstest.MapFS{"export/1/model.onnx": {Data: b}, "export/1/model.yaml": {Data: []byte(text)}},
+		},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +63,8 @@ func run(t *testing.T, b inference.Batch, samples ...[]float32) []decode.Output 
 	return outs
 }
 
-const foundOutput = "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel, label_offset: 1}"
+const foundOutput = "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: " +
+	"labels}, box_unit: pixel, label_offset: 1}"
 
 // TestRowsThatVary: one session, whose graph finds another number of things in each image: 16 when it is warmed, none
 // in some. It has no batch axis at all, so what batch_sizes asks for beyond 1 cannot be had.
@@ -75,7 +88,11 @@ func TestRowsThatVary(t *testing.T) {
 		}
 		for i, at := range dark {
 			x, y := float64(at%4), float64(at/4)
-			want := inspection.Candidate{Class: []string{"a", "b"}[at%2], Score: 1 - float64(picture[at]), Box: inspection.Box{X1: x, Y1: y, X2: x + 1, Y2: y + 1}}
+			want := inspection.Candidate{
+				Class: []string{"a", "b"}[at%2],
+				Score: 1 - float64(picture[at]),
+				Box:   inspection.Box{X1: x, Y1: y, X2: x + 1, Y2: y + 1},
+			}
 			if got.Candidates[i] != want {
 				t.Errorf("%v: got %+v, want %+v", dark, got.Candidates[i], want)
 			}
@@ -90,7 +107,11 @@ func TestAnOutputWithoutAxesIsRefused(t *testing.T) {
 		"scalar-unsaid": `output "a_score" has 0 axes, the decoder yolov8 asks for 3 (output.tensors.output): export the graph so`,
 	} {
 		m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: a_score}}")
-		if s, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), want) {
+		if s, err := newRuntime(
+			t,
+			Config{},
+		).Open(t.Context(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrInvalid) ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid with %s", graph, s, err, want)
 		}
 	}
@@ -107,7 +128,10 @@ func TestAnOutputThatLosesItsAxes(t *testing.T) {
 			b := lease(t, s, 1)
 			defer b.Release()
 			slab := b.Inputs()[0]
-			copy(unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), 16), slices.Concat(make([]float32, dark), picture[dark:]))
+			copy(
+				unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), 16),
+				slices.Concat(make([]float32, dark), picture[dark:]),
+			)
 			outs, err := b.Run()
 			switch {
 			case dark == 1 && (!errors.Is(err, inspection.ErrModelOutput) || !strings.Contains(err.Error(), `output "scores" has 0 axes, the decoder detections asks for 1 or 2`)):
@@ -129,7 +153,15 @@ func TestOutputsOfEveryType(t *testing.T) {
 		"types":       {{0.333251953125, 1<<24 - 1, 7, -2}, {0.5, -3, 1 << 20, 65536}},
 		"small-types": {{0.3, 255, 1, -2}, {0.5, 0, 0, 0.25}},
 	} {
-		m := export(t, graph, "x", 2, 2, "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels, count: count}}", "batch_sizes: [1, 2]")
+		m := export(
+			t,
+			graph,
+			"x",
+			2,
+			2,
+			"output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels, count: count}}",
+			"batch_sizes: [1, 2]",
+		)
 		s := open(t, newRuntime(t, Config{}), m)
 		if len(s.Fallbacks()) > 0 {
 			t.Errorf("%s: got fallbacks %q, want none", graph, s.Fallbacks())
@@ -141,7 +173,15 @@ func TestOutputsOfEveryType(t *testing.T) {
 					for at, v := range samples[:size] {
 						want := map[string][]float32{"scores": v[:1], "boxes": v, "labels": v[1:2], "count": v[2:3]}[o.Name]
 						if want == nil || o.Shape[0] != int64(size) || !slices.Equal(part(o, at), want) {
-							t.Errorf("%s: batch of %d: %s %v: got %v, want %v", graph, size, o.Name, o.Shape, part(o, at), want)
+							t.Errorf(
+								"%s: batch of %d: %s %v: got %v, want %v",
+								graph,
+								size,
+								o.Name,
+								o.Shape,
+								part(o, at),
+								want,
+							)
 						}
 					}
 				}
@@ -174,7 +214,8 @@ func TestWhoTakesBatches(t *testing.T) {
 		{"columns-of-the-first", "[4]", []int{1}, `batch_sizes 4: output "output" of a batch of 2 is not the same for both samples when they are the same image`},
 		{"columns-of-the-first", "[1, 2, 4]", []int{1}, "is not the same for both samples"},
 		{"columns-by-the-batch", "[1, 2]", []int{1}, `output "output" of an image is not the same in a batch of 2 as alone`},
-		{"columns-of-one-scale", "[1, 2]", []int{1}, "batch_sizes 1 2: one scale is made for all images of a batch (DynamicQuantizeLinear)"},
+		{"columns-of-one-scale", "[1, 2]", []int{1}, "batch_sizes 1 2: one scale is made for all images of a batch " +
+			"(DynamicQuantizeLinear)"},
 		{"columns-of-one-scale", "[1]", []int{1}, ""},
 	} {
 		t.Run(c.graph+" "+c.sizes, func(t *testing.T) {
@@ -183,7 +224,8 @@ func TestWhoTakesBatches(t *testing.T) {
 				t.Errorf("got batch sizes %v, want %v", got, c.want)
 			}
 			switch got := s.Fallbacks(); {
-			case c.reason == "" && len(got) > 0, c.reason != "" && (len(got) != 1 || !strings.Contains(got[0], c.reason)):
+			case c.reason == "" && len(got) > 0,
+				c.reason != "" && (len(got) != 1 || !strings.Contains(got[0], c.reason)):
 				t.Errorf("got fallbacks %q, want %q", got, c.reason)
 			}
 			size := c.want[len(c.want)-1]
@@ -191,7 +233,11 @@ func TestWhoTakesBatches(t *testing.T) {
 			defer b.Release()
 			sample := []float32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
 			outs := run(t, b, slices.Repeat([][]float32{sample}, size)...)
-			if got := part(outs[0], size-1); !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) || !slices.Equal(got, sample) {
+			if got := part(
+				outs[0],
+				size-1,
+			); !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) ||
+				!slices.Equal(got, sample) {
 				t.Errorf("got %v %v, want the image", outs[0].Shape, got)
 			}
 			if _, err := s.Lease(16); !errors.Is(err, inspection.ErrInvalid) {
@@ -228,7 +274,11 @@ func TestFixedBatch(t *testing.T) {
 func TestNoBatchIsNoBatchOfTwo(t *testing.T) {
 	s := &Session{manifest: export(t, "found", "image", 4, 4, foundOutput).Manifest}
 	outs := func(batch ...int64) []decode.Output {
-		return []decode.Output{{Name: "scores", Shape: batch}, {Name: "labels", Shape: batch}, {Name: "boxes", Shape: append(slices.Clone(batch), 4)}}
+		return []decode.Output{
+			{Name: "scores", Shape: batch},
+			{Name: "labels", Shape: batch},
+			{Name: "boxes", Shape: append(slices.Clone(batch), 4)},
+		}
 	}
 	if got := s.fault(outs(2, 7), 2); got != "" {
 		t.Errorf("two samples of seven: got %q, want no fault", got)
@@ -243,12 +293,21 @@ func TestNoBatchIsNoBatchOfTwo(t *testing.T) {
 // TestUnlike: rows that were found may come in another order, and in another number, alone; any other output is
 // compared number by number.
 func TestUnlike(t *testing.T) {
-	rows := &Session{manifest: export(t, "found", "image", 4, 4, foundOutput).Manifest, outputs: []string{"boxes", "labels", "scores"}}
+	rows := &Session{
+		manifest: export(t, "found", "image", 4, 4, foundOutput).Manifest,
+		outputs:  []string{"boxes", "labels", "scores"},
+	}
 	found := func(n int, boxes, labels, scores []float32) []decode.Output {
 		k := int64(len(scores) / n)
-		return []decode.Output{{Name: "boxes", Shape: []int64{int64(n), k, 4}, Data: boxes}, {Name: "labels", Shape: []int64{int64(n), k}, Data: labels}, {Name: "scores", Shape: []int64{int64(n), k}, Data: scores}}
+		return []decode.Output{
+			{Name: "boxes", Shape: []int64{int64(n), k, 4}, Data: boxes},
+			{Name: "labels", Shape: []int64{int64(n), k}, Data: labels},
+			{Name: "scores", Shape: []int64{int64(n), k}, Data: scores},
+		}
 	}
-	a, b, none := []float32{1, 2, 3, 4}, []float32{5, 6, 7, 8}, []float32{0, 0, 0, 0}
+	a := []float32{1, 2, 3, 4}
+	b := []float32{5, 6, 7, 8}
+	none := []float32{0, 0, 0, 0}
 	both := found(2, slices.Concat(a, b, a, b), []float32{0, 1, 0, 1}, []float32{0.9, 0.9, 0.9, 0.9})
 	for name, c := range map[string]struct {
 		two, alone []decode.Output
@@ -270,7 +329,8 @@ func TestUnlike(t *testing.T) {
 }
 
 func TestDiffer(t *testing.T) {
-	nan, inf := float32(math.NaN()), float32(math.Inf(1))
+	nan := float32(math.NaN())
+	inf := float32(math.Inf(1))
 	many := func(v float32, others ...float32) []float32 {
 		return append(slices.Repeat([]float32{v}, 100), others...)
 	}
@@ -319,13 +379,16 @@ func TestTheModelThatShipsTakesBatches(t *testing.T) {
 // TestNoiseIsThePictureOfEverySample, in the range that the manifest's pixels have.
 func TestNoiseIsThePictureOfEverySample(t *testing.T) {
 	m := export(t, "columns", "x", 2, 6, "output: {decoder: yolov8, tensors: {output: output}}", "batch_sizes: [1, 2]")
-	m.Manifest.Inputs[0].Scale, m.Manifest.Inputs[0].Mean, m.Manifest.Inputs[0].Std = 1./255, []float64{0.5}, []float64{0.5}
+	m.Manifest.Inputs[0].Scale = 1. / 255
+	m.Manifest.Inputs[0].Mean = []float64{0.5}
+	m.Manifest.Inputs[0].Std = []float64{0.5}
 	s := open(t, newRuntime(t, Config{}), m)
 	b := lease(t, s, 2).(*tensors)
 	defer b.Release()
 	b.fillNoise()
 	values := asFloats(b.slabs[0])
-	if !slices.Equal(values[:12], values[12:]) || slices.Min(values) < -1 || slices.Max(values) > 1 || slices.Max(values)-slices.Min(values) < 0.5 {
+	if !slices.Equal(values[:12], values[12:]) || slices.Min(values) < -1 || slices.Max(values) > 1 ||
+		slices.Max(values)-slices.Min(values) < 0.5 {
 		t.Errorf("got %v, want one noise of -1..1 twice", values)
 	}
 }
@@ -335,12 +398,15 @@ func TestATrialWithoutATurn(t *testing.T) {
 	m := export(t, "columns", "x", 2, 6, "output: {decoder: yolov8, tensors: {output: output}}", "batch_sizes: [1, 2]")
 	busy := errors.New("no turn")
 	turns := 0
-	o := inference.Opening{Leases: 1, Warm: func(_ context.Context, _ int, run func() error) error {
-		if turns++; turns == 1 {
-			return busy
-		}
-		return run()
-	}}
+	o := inference.Opening{
+		Leases: 1,
+		Warm: func(_ context.Context, _ int, run func() error) error {
+			if turns++; turns == 1 {
+				return busy
+			}
+			return run()
+		},
+	}
 	if s, err := newRuntime(t, Config{}).Open(t.Context(), m, o); !errors.Is(err, busy) {
 		t.Errorf("got %v, %v, want what Warm said", s, err)
 	}
@@ -349,8 +415,17 @@ func TestATrialWithoutATurn(t *testing.T) {
 // TestConstantInputs: values for each sample, values for all, and an input that has a value of its own and is left
 // alone.
 func TestConstantInputs(t *testing.T) {
-	m := export(t, "sizes", "images", 2, 2, "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel}",
-		"constants: [{name: more, type: float32, values: [0.25]}, {name: orig_target_sizes, type: int64, values: [640, 480]}]", "batch_sizes: [1, 3]")
+	m := export(
+		t,
+		"sizes",
+		"images",
+		2,
+		2,
+		"output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel}",
+		"constants: [{name: more, type: float32, values: [0.25]}, {name: orig_target_sizes, type: int64, values: "+
+			"[640, 480]}]",
+		"batch_sizes: [1, 3]",
+	)
 	s := open(t, newRuntime(t, Config{}), m)
 	if got := s.BatchSizes(); !slices.Equal(got, []int{1, 3}) {
 		t.Fatalf("got batch sizes %v and fallbacks %q, want [1 3]", got, s.Fallbacks())
@@ -374,8 +449,12 @@ func TestConstantInputs(t *testing.T) {
 
 func TestEncodeConstants(t *testing.T) {
 	for kind, want := range map[models.TensorType]string{
-		models.Float32: "0000803f00000000", models.Float64: "000000000000f03f0000000000000000", models.Int64: "01000000000000000000000000000000",
-		models.Int32: "0100000000000000", models.Uint8: "0100", models.Bool: "0100",
+		models.Float32: "0000803f00000000",
+		models.Float64: "000000000000f03f0000000000000000",
+		models.Int64:   "01000000000000000000000000000000",
+		models.Int32:   "0100000000000000",
+		models.Uint8:   "0100",
+		models.Bool:    "0100",
 	} {
 		_, b, err := encode(models.Constant{Type: kind, Values: []float64{1, 0}})
 		// on a little-endian machine, as all are that we build for
@@ -383,7 +462,12 @@ func TestEncodeConstants(t *testing.T) {
 			t.Errorf("%s: got %s, %v, want %s", kind, got, err, want)
 		}
 	}
-	if _, _, err := encode(models.Constant{Type: "string", Values: []float64{1}}); !errors.Is(err, inspection.ErrInvalid) {
+	if _, _, err := encode(
+		models.Constant{Type: "string", Values: []float64{1}},
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("string: got %v, want ErrInvalid", err)
 	}
 }

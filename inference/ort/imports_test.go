@@ -84,20 +84,23 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 	}{
 		"a centre crop": {
 			func(g *onnxtest.Graph) { g.Anomalib(g.Crop(g.Input("input", "float32", -1, 3, 32, 32), 2, 30), 28) },
-			proposal.Options{}, inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
+			proposal.Options{},
+			inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
 		},
 		"a resize and a crop, the size open": {
 			func(g *onnxtest.Graph) {
 				g.Anomalib(g.Crop(g.Resize(g.Input("input", "float32", -1, 3, -1, -1), 32), 2, 30), 28)
 			},
-			proposal.Options{Width: 320, Height: 320}, inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
+			proposal.Options{Width: 320, Height: 320},
+			inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
 		},
 		"a resize and a crop, the size fixed, in float16": {
 			func(g *onnxtest.Graph) {
 				x := g.Op("Cast", onnxtest.Attributes{"to": 1}, g.Input("input", "float16", -1, 3, 256, 256))
 				g.Anomalib(g.Crop(g.Resize(x, 32), 2, 30), 28)
 			},
-			proposal.Options{}, inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
+			proposal.Options{},
+			inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
 		},
 		"one sigmoid that means good": {
 			func(g *onnxtest.Graph) {
@@ -125,14 +128,16 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 			func(g *onnxtest.Graph) {
 				g.Output("y", sigmoid(g, top(g, g.Input("pixel_values", "float32", -1, -1, 32, 32))), -1, 1)
 			},
-			classify, inspection.Candidate{Class: "scratch", Score: 0.9241, Box: whole},
+			classify,
+			inspection.Candidate{Class: "scratch", Score: 0.9241, Box: whole},
 		},
 		"a float16 input": {
 			func(g *onnxtest.Graph) {
 				x := g.Op("Cast", onnxtest.Attributes{"to": 1}, g.Input("images", "float16", 1, 3, 32, 32))
 				g.Output("y", sigmoid(g, top(g, x)), 1, 1)
 			},
-			classify, inspection.Candidate{Class: "scratch", Score: 0.9241, Box: whole},
+			classify,
+			inspection.Candidate{Class: "scratch", Score: 0.9241, Box: whole},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

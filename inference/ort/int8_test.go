@@ -62,14 +62,22 @@ func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
 				s := opened.(*Session)
 				b := lease(t, s, 1).(*tensors)
 				defer b.Release()
-				exact, fast := bare(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelDisableAll), bare(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelEnableAll)
+				exact := bare(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelDisableAll)
+				fast := bare(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelEnableAll)
 				for _, p := range e.Model.Manifest.Golden.Pictures {
 					fillGrey(t, b, e.Model, p)
 					want := answers(t, b, exact)
 					for name, network := range map[string]*onnx.DynamicAdvancedSession{"as the node runs it": s.inner, "by the fast kernels": fast} {
 						for i, got := range answers(t, b, network) {
 							if off := furthest(got.Data, want[i].Data); !(off <= roundings[got.Name]) {
-								t.Errorf("%s, %s: %s are off by %g, want %g at most", p.Image, name, got.Name, off, roundings[got.Name])
+								t.Errorf(
+									"%s, %s: %s are off by %g, want %g at most",
+									p.Image,
+									name,
+									got.Name,
+									off,
+									roundings[got.Name],
+								)
 							}
 						}
 					}
@@ -83,7 +91,13 @@ func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
 }
 
 // bare is a graph as the library runs it by itself.
-func bare(t *testing.T, s *Session, m *models.Model, variant string, level onnx.GraphOptimizationLevel) *onnx.DynamicAdvancedSession {
+func bare(
+	t *testing.T,
+	s *Session,
+	m *models.Model,
+	variant string,
+	level onnx.GraphOptimizationLevel,
+) *onnx.DynamicAdvancedSession {
 	t.Helper()
 	graph, err := m.VariantGraph(variant)
 	if err != nil {
@@ -125,7 +139,11 @@ func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenPicture)
 		side := m.Manifest.Inputs[0].Width
 		step := picture.Bounds().Dx() / side
 		if picture.Bounds() != image.Rect(0, 0, step*side, step*side) {
-			t.Fatalf("%s is of %v: this test fills in squares of the input's size, or of a multiple of it", name, picture.Bounds())
+			t.Fatalf(
+				"%s is of %v: this test fills in squares of the input's size, or of a multiple of it",
+				name,
+				picture.Bounds(),
+			)
 		}
 		grey := image.NewGray(image.Rect(0, 0, side, side))
 		for y := range side {

@@ -47,7 +47,8 @@ const LibraryEnv = "ASSAY_ONNXRUNTIME_LIB"
 // The oldest ONNX Runtime that will do: the Go binding speaks API 24.
 const minMajor, minMinor = 1, 24
 
-const remedy = "run `make setup`, or install ONNX Runtime 1.24 or newer and name its libonnxruntime.so in models.onnxruntime or " + LibraryEnv
+const remedy = "run `make setup`, or install ONNX Runtime 1.24 or newer and name its libonnxruntime.so in " +
+	"models.onnxruntime or " + LibraryEnv
 
 // candidates returns where the library may be, in the order of preference. A place that somebody named is the only one:
 // to go on with another library would hide the mistake.
@@ -86,11 +87,24 @@ func findLibrary(configured string) (path, version string, err error) {
 			continue
 		}
 		if !newEnough(v) {
-			return "", "", fmt.Errorf("%w: ONNX Runtime %s in %s is too old, %d.%d or newer is needed: %s", inspection.ErrUnavailable, v, p, minMajor, minMinor, remedy)
+			return "", "", fmt.Errorf(
+				"%w: ONNX Runtime %s in %s is too old, %d.%d or newer is needed: %s",
+				inspection.ErrUnavailable,
+				v,
+				p,
+				minMajor,
+				minMinor,
+				remedy,
+			)
 		}
 		return p, v, nil
 	}
-	return "", "", fmt.Errorf("%w: ONNX Runtime was not found (%s): %s", inspection.ErrUnavailable, strings.Join(tried, "; "), remedy)
+	return "", "", fmt.Errorf(
+		"%w: ONNX Runtime was not found (%s): %s",
+		inspection.ErrUnavailable,
+		strings.Join(tried, "; "),
+		remedy,
+	)
 }
 
 func libraryVersion(path string) (string, error) {

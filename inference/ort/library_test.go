@@ -18,7 +18,8 @@ import (
 func fakeLibrary(t *testing.T, source string) string {
 	t.Helper()
 	dir := t.TempDir()
-	src, out := filepath.Join(dir, "fake.c"), filepath.Join(dir, "libonnxruntime.so")
+	src := filepath.Join(dir, "fake.c")
+	out := filepath.Join(dir, "libonnxruntime.so")
 	if err := os.WriteFile(src, []byte(source), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +41,8 @@ func TestFindLibrarySaysWhatIsWrong(t *testing.T) {
 		{"too old", old, "1.23.2"},
 	} {
 		_, _, err := findLibrary(c.path)
-		if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "make setup") {
+		if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), c.want) ||
+			!strings.Contains(err.Error(), "make setup") {
 			t.Errorf("%s: got %v, want ErrUnavailable that names %q and `make setup`", c.name, err, c.want)
 		}
 		t.Setenv(LibraryEnv, c.path)
@@ -51,7 +53,16 @@ func TestFindLibrarySaysWhatIsWrong(t *testing.T) {
 }
 
 func TestNewEnough(t *testing.T) {
-	for v, want := range map[string]bool{"1.24.3": true, "1.30.0": true, "2.0.0": true, "1.23.2": false, "0.99.0": false, "1.9.1": false, "": false, "x.y": false} {
+	for v, want := range map[string]bool{
+		"1.24.3": true,
+		"1.30.0": true,
+		"2.0.0":  true,
+		"1.23.2": false,
+		"0.99.0": false,
+		"1.9.1":  false,
+		"":       false,
+		"x.y":    false,
+	} {
 		if got := newEnough(v); got != want {
 			t.Errorf("%q: got %v, want %v", v, got, want)
 		}
@@ -59,13 +70,19 @@ func TestNewEnough(t *testing.T) {
 }
 
 func TestOneLibraryPerProcess(t *testing.T) {
-	first, second := newRuntime(t, Config{}), newRuntime(t, Config{})
+	first := newRuntime(t, Config{})
+	second := newRuntime(t, Config{})
 	if first.Version() != second.Version() || !newEnough(first.Version()) || first.Library() == "" {
 		t.Errorf("got versions %q and %q from %q", first.Version(), second.Version(), first.Library())
 	}
 	_ = first.Close()
 	open(t, second, shipped(t)) // the first one's end is not the second one's
-	if _, err := New(Config{Library: "/other/libonnxruntime.so"}, slog.New(slog.DiscardHandler), prometheus.NewRegistry()); !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), first.Library()) {
+	if _, err := New(
+		Config{Library: "/other/libonnxruntime.so"},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	); !errors.Is(err, inspection.ErrUnavailable) ||
+		!strings.Contains(err.Error(), first.Library()) {
 		t.Errorf("another library: got %v, want ErrUnavailable that names the loaded one", err)
 	}
 }

@@ -21,8 +21,14 @@ func identity(ir uint64, domain string, version uint64) []byte {
 		shape := bytes.Repeat(field(1, number(1, 3)), 4)
 		return field(n, append(field(1, []byte(name)), field(2, field(1, append(number(1, 1), field(2, shape)...)))...))
 	}
-	node := field(1, bytes.Join([][]byte{field(1, []byte("x")), field(2, []byte("y")), field(4, []byte("Identity"))}, nil))
-	parts := [][]byte{number(1, ir), field(7, bytes.Join([][]byte{node, field(2, []byte("g")), tensor(11, "x"), tensor(12, "y")}, nil))}
+	node := field(
+		1,
+		bytes.Join([][]byte{field(1, []byte("x")), field(2, []byte("y")), field(4, []byte("Identity"))}, nil),
+	)
+	parts := [][]byte{
+		number(1, ir),
+		field(7, bytes.Join([][]byte{node, field(2, []byte("g")), tensor(11, "x"), tensor(12, "y")}, nil)),
+	}
 	if domain != "" {
 		parts = append(parts, field(8, number(2, 17)))
 	}

@@ -105,5 +105,9 @@ func appendProvider(o *onnx.SessionOptions, p models.Provider) error {
 		}
 		return o.AppendExecutionProviderOpenVINO(options)
 	}
-	return fmt.Errorf("%w: unknown execution provider %q: use cpu, cuda, tensorrt or openvino", inspection.ErrInvalid, p.Name)
+	return fmt.Errorf(
+		"%w: unknown execution provider %q: use cpu, cuda, tensorrt or openvino",
+		inspection.ErrInvalid,
+		p.Name,
+	)
 }

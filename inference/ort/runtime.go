@@ -72,7 +72,13 @@ func loadEnvironment(configured string) (path, version string, err error) {
 	defer environment.mu.Unlock()
 	if environment.path != "" {
 		if configured != "" && configured != environment.path {
-			return "", "", fmt.Errorf("%w: ONNX Runtime %s is loaded from %s in this process already, %s cannot be loaded too: name one library", inspection.ErrUnavailable, environment.version, environment.path, configured)
+			return "", "", fmt.Errorf(
+				"%w: ONNX Runtime %s is loaded from %s in this process already, %s cannot be loaded too: name one library",
+				inspection.ErrUnavailable,
+				environment.version,
+				environment.path,
+				configured,
+			)
 		}
 		return environment.path, environment.version, nil
 	}
@@ -86,9 +92,17 @@ func loadEnvironment(configured string) (path, version string, err error) {
 	}
 	onnx.SetSharedLibraryPath(path)
 	if err := onnx.InitializeEnvironment(onnx.WithLogLevelError()); err != nil {
-		return "", "", fmt.Errorf("%w: ONNX Runtime %s in %s does not start: %w: %s", inspection.ErrUnavailable, version, path, err, remedy)
+		return "", "", fmt.Errorf(
+			"%w: ONNX Runtime %s in %s does not start: %w: %s",
+			inspection.ErrUnavailable,
+			version,
+			path,
+			err,
+			remedy,
+		)
 	}
-	environment.path, environment.version = path, version
+	environment.path = path
+	environment.version = version
 	return path, version, nil
 }
 
@@ -151,7 +165,11 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.Opening
 func inspect(graph []byte) (models.GraphInfo, error) {
 	inputs, outputs, err := onnx.GetInputOutputInfoWithONNXData(graph)
 	if err != nil {
-		return models.GraphInfo{}, fmt.Errorf("%w: ONNX Runtime cannot read the graph: %w: it is damaged, or needs a newer library", inspection.ErrInvalid, err)
+		return models.GraphInfo{}, fmt.Errorf(
+			"%w: ONNX Runtime cannot read the graph: %w: it is damaged, or needs a newer library",
+			inspection.ErrInvalid,
+			err,
+		)
 	}
 	return models.GraphInfo{Inputs: tensorInfos(inputs), Outputs: tensorInfos(outputs)}, nil
 }
@@ -159,7 +177,11 @@ func inspect(graph []byte) (models.GraphInfo, error) {
 func tensorInfos(all []onnx.InputOutputInfo) []models.TensorInfo {
 	out := make([]models.TensorInfo, len(all))
 	for i, t := range all {
-		out[i] = models.TensorInfo{Name: t.Name, Type: typeName(t), Shape: t.Dimensions}
+		out[i] = models.TensorInfo{
+			Name:  t.Name,
+			Type:  typeName(t),
+			Shape: t.Dimensions,
+		}
 	}
 	return out
 }
@@ -172,7 +194,9 @@ func takeUnsaid(outputs, declared []models.TensorInfo) {
 			continue
 		}
 		outputs[i].Shape = nil
-		if at := slices.IndexFunc(declared, func(t models.TensorInfo) bool { return t.Name == o.Name }); at >= 0 {
+		if at := slices.IndexFunc(declared, func(t models.TensorInfo) bool {
+			return t.Name == o.Name
+		}); at >= 0 {
 			outputs[i].Shape = declared[at].Shape
 		}
 	}
@@ -204,7 +228,12 @@ func typeName(t onnx.InputOutputInfo) string {
 }
 
 // openOnFirst tries the manifest's execution providers in their order, and at last the CPU.
-func (r *Runtime) openOnFirst(ctx context.Context, m *models.Model, graph loadedGraph, o inference.Opening) (*Session, error) {
+func (r *Runtime) openOnFirst(
+	ctx context.Context,
+	m *models.Model,
+	graph loadedGraph,
+	o inference.Opening,
+) (*Session, error) {
 	var fallbacks []string
 	for _, p := range providers(m.Manifest.Providers) {
 		s, err := newSession(ctx, m, graph, p, o)
@@ -214,7 +243,17 @@ func (r *Runtime) openOnFirst(ctx context.Context, m *models.Model, graph loaded
 			}
 			s.fallbacks = append(fallbacks, s.fallbacks...)
 			for _, gone := range fallbacks {
-				r.log.Warn("execution provider cannot be used here", "model", m.Ref.Name, "version", m.Ref.Version, "reason", gone, "instead", s.device)
+				r.log.Warn(
+					"execution provider cannot be used here",
+					"model",
+					m.Ref.Name,
+					"version",
+					m.Ref.Version,
+					"reason",
+					gone,
+					"instead",
+					s.device,
+				)
 			}
 			s.onClose = func() { r.forget(m) }
 			return s, nil
@@ -227,7 +266,12 @@ func (r *Runtime) openOnFirst(ctx context.Context, m *models.Model, graph loaded
 		}
 		fallbacks = append(fallbacks, fmt.Sprintf("%s: %v", device(p), err))
 		if r.config.RefuseFallback {
-			return nil, fmt.Errorf("%w: execution provider %s: install the ONNX Runtime build and the driver that it needs, set models.on_missing_provider to fallback, or change providers in the manifest", inspection.ErrUnavailable, fallbacks[0])
+			return nil, fmt.Errorf(
+				"%w: execution provider %s: install the ONNX Runtime build and the driver that it needs, "+
+					"set models.on_missing_provider to fallback, or change providers in the manifest",
+				inspection.ErrUnavailable,
+				fallbacks[0],
+			)
 		}
 		r.fallbacks.WithLabelValues(m.Ref.Name, m.Ref.Version, device(p)).Set(1)
 	}

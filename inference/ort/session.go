@@ -41,11 +41,24 @@ type Session struct {
 var _ inference.Session = (*Session)(nil)
 
 // newSession loads graph with one execution provider and warms every batch size.
-func newSession(ctx context.Context, m *models.Model, graph loadedGraph, p models.Provider, o inference.Opening) (*Session, error) {
+func newSession(
+	ctx context.Context,
+	m *models.Model,
+	graph loadedGraph,
+	p models.Provider,
+	o inference.Opening,
+) (*Session, error) {
 	s := &Session{
-		manifest: m.Manifest, sizes: m.Manifest.BatchSizes, ranks: graph.ranks(), device: device(p), keep: o.Leases, declared: graph.declared(), varies: graph.varies(m.Manifest),
-		shapes: map[int][]onnx.Shape{}, free: map[int][]*tensors{},
-		outputs: slices.Sorted(maps.Values(m.Manifest.Output.Tensors)),
+		manifest: m.Manifest,
+		sizes:    m.Manifest.BatchSizes,
+		ranks:    graph.ranks(),
+		device:   device(p),
+		keep:     o.Leases,
+		declared: graph.declared(),
+		varies:   graph.varies(m.Manifest),
+		shapes:   map[int][]onnx.Shape{},
+		free:     map[int][]*tensors{},
+		outputs:  slices.Sorted(maps.Values(m.Manifest.Output.Tensors)),
 	}
 	var err error
 	if s.inner, err = s.load(graph, p, 1, nil); err != nil {
@@ -70,7 +83,12 @@ func newSession(ctx context.Context, m *models.Model, graph loadedGraph, p model
 
 // load makes a session of ONNX Runtime. Two of the same graph share nothing: each has its own, optimised copy of the
 // weights, memory and threads.
-func (s *Session) load(graph loadedGraph, p models.Provider, threads int, apart *places) (*onnx.DynamicAdvancedSession, error) {
+func (s *Session) load(
+	graph loadedGraph,
+	p models.Provider,
+	threads int,
+	apart *places,
+) (*onnx.DynamicAdvancedSession, error) {
 	options, err := sessionOptions(p, threads, apart)
 	if err != nil {
 		return nil, err
@@ -107,7 +125,10 @@ func (s *Session) warm(ctx context.Context, size int, o inference.Opening) error
 	}
 	shapes := first.fixedShapes()
 	if s.wide != nil && size == s.sizes[0] { // all threads are for one sample; see WideBatch
-		if err := inTurn(ctx, o.Wide, func() error { _, err := wideTensors{first}.RunWide(); return err }); err != nil {
+		if err := inTurn(ctx, o.Wide, func() error {
+			_, err := wideTensors{first}.RunWide()
+			return err
+		}); err != nil {
 			return err
 		}
 	}
@@ -160,7 +181,12 @@ func (s *Session) take(size int) (*tensors, []onnx.Shape, error) {
 	}
 	shapes, ok := s.shapes[size]
 	if !ok {
-		return nil, nil, fmt.Errorf("%w: batch size %d: the model is warmed for %v", inspection.ErrInvalid, size, s.sizes)
+		return nil, nil, fmt.Errorf(
+			"%w: batch size %d: the model is warmed for %v",
+			inspection.ErrInvalid,
+			size,
+			s.sizes,
+		)
 	}
 	s.leased++
 	n := len(s.free[size])

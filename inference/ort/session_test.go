@@ -53,9 +53,13 @@ func altered(m *models.Model, change func(*models.Manifest)) *models.Model {
 // withGraph is a model with m's manifest and another graph.
 func withGraph(t testing.TB, m *models.Model, graph []byte) *models.Model {
 	t.Helper()
-	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{
-		"pcb-pair/1/model.onnx": {Data: graph}, "pcb-pair/1/model.yaml": {Data: models.Without(m.Text(), "golden", "variants")},
-	}})
+	repo, err := models.Open(models.Root{
+		Name: "test",
+		FS: fstest.MapFS{
+			"pcb-pair/1/model.onnx": {Data: graph},
+			"pcb-pair/1/model.yaml": {Data: models.Without(m.Text(), "golden", "variants")},
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +201,8 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, second := lease(t, s, 1), lease(t, s, 2)
+	b := lease(t, s, 1)
+	second := lease(t, s, 2)
 	if err := errors.Join(s.Close(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +217,14 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 	if err := errors.Join(r.Close(), r.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Open(context.Background(), shipped(t), inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrClosed) {
+	if _, err := r.Open(
+		context.Background(),
+		shipped(t),
+		inference.Opening{Leases: 1},
+	); !errors.Is(
+		err,
+		inspection.ErrClosed,
+	) {
 		t.Errorf("open after close: got %v, want ErrClosed", err)
 	}
 }
@@ -227,7 +239,11 @@ func TestLeaseOfAnUnknownSize(t *testing.T) {
 func TestMissingProviderFallsBack(t *testing.T) {
 	m := altered(shipped(t), func(m *models.Manifest) {
 		m.BatchSizes = []int{1}
-		m.Providers = []models.Provider{{Name: "tensorrt"}, {Name: "cuda", Device: "77"}, {Name: "openvino", Device: "NPU"}}
+		m.Providers = []models.Provider{
+			{Name: "tensorrt"},
+			{Name: "cuda", Device: "77"},
+			{Name: "openvino", Device: "NPU"},
+		}
 	})
 	reg := prometheus.NewRegistry()
 	r, err := New(Config{}, slog.New(slog.DiscardHandler), reg)
@@ -251,13 +267,18 @@ func TestMissingProviderFallsBack(t *testing.T) {
 		t.Errorf("a closed model leaves %d warnings in the metrics", n)
 	}
 
-	if _, err := newRuntime(t, Config{RefuseFallback: true}).Open(context.Background(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), "tensorrt:0") {
+	if _, err := newRuntime(
+		t,
+		Config{RefuseFallback: true},
+	).Open(context.Background(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrUnavailable) ||
+		!strings.Contains(err.Error(), "tensorrt:0") {
 		t.Errorf("with fallbacks refused: got %v, want ErrUnavailable that names tensorrt:0", err)
 	}
 }
 
 func TestOpenRefuses(t *testing.T) {
-	r, good := newRuntime(t, Config{}), shipped(t)
+	r := newRuntime(t, Config{})
+	good := shipped(t)
 	graph, err := good.Graph()
 	if err != nil {
 		t.Fatal(err)
@@ -274,7 +295,14 @@ func TestOpenRefuses(t *testing.T) {
 			m.Inputs[0].Width = 320
 		}),
 	} {
-		if s, err := r.Open(context.Background(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrInvalid) {
+		if s, err := r.Open(
+			context.Background(),
+			m,
+			inference.Opening{Leases: 1},
+		); !errors.Is(
+			err,
+			inspection.ErrInvalid,
+		) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid", name, s, err)
 		}
 	}

@@ -42,7 +42,12 @@ var _ inference.Batch = (*tensors)(nil)
 
 // newTensors makes inputs for a batch, and outputs where their shape is known.
 func newTensors(s *Session, size int, shapes []onnx.Shape) (*tensors, error) {
-	t := &tensors{session: s, size: size, fixed: make([]onnx.Value, len(s.outputs)), outputs: make([]decode.Output, len(s.outputs))}
+	t := &tensors{
+		session: s,
+		size:    size,
+		fixed:   make([]onnx.Value, len(s.outputs)),
+		outputs: make([]decode.Output, len(s.outputs)),
+	}
 	for _, in := range s.manifest.Inputs {
 		if err := t.addInput(in); err != nil {
 			t.destroy()
@@ -72,7 +77,10 @@ func newTensors(s *Session, size int, shapes []onnx.Shape) (*tensors, error) {
 }
 
 func (t *tensors) addInput(in models.Input) error {
-	n, c, h, w := int64(t.size), int64(in.Channels()), int64(in.Height), int64(in.Width)
+	n := int64(t.size)
+	c := int64(in.Channels())
+	h := int64(in.Height)
+	w := int64(in.Width)
 	shape := onnx.NewShape(n, c, h, w)
 	if in.Layout == models.NHWC {
 		shape = onnx.NewShape(n, h, w, c)
@@ -97,7 +105,8 @@ func (t *tensors) addInput(in models.Input) error {
 	if err != nil {
 		return fmt.Errorf("input %q %v: %w", in.Name, shape, err)
 	}
-	t.slabs, t.inputs = append(t.slabs, b), append(t.inputs, v)
+	t.slabs = append(t.slabs, b)
+	t.inputs = append(t.inputs, v)
 	return nil
 }
 
@@ -152,9 +161,18 @@ func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, er
 	for i, v := range values {
 		floats, ok := v.(*onnx.Tensor[float32])
 		if !ok {
-			return nil, fmt.Errorf("%w: output %q is no float32 tensor", inspection.ErrModelOutput, t.session.outputs[i])
+			return nil, fmt.Errorf(
+				"%w: output %q is no float32 tensor",
+				inspection.ErrModelOutput,
+				t.session.outputs[i],
+			)
 		}
-		t.outputs[i] = decode.Output{Name: t.session.outputs[i], Shape: floats.GetShape(), Data: floats.GetData(), Open: t.session.varies[t.session.outputs[i]]}
+		t.outputs[i] = decode.Output{
+			Name:  t.session.outputs[i],
+			Shape: floats.GetShape(),
+			Data:  floats.GetData(),
+			Open:  t.session.varies[t.session.outputs[i]],
+		}
 	}
 	return t.outputs, nil
 }
@@ -165,7 +183,8 @@ func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, er
 func (t *tensors) fixedShapes() []onnx.Shape {
 	shapes := make([]onnx.Shape, len(t.outputs))
 	for i, o := range t.outputs {
-		if t.session.varies[o.Name] || !allows(t.session.declared[o.Name], o.Shape) || onnx.Shape(o.Shape).FlattenedSize() <= 0 {
+		if t.session.varies[o.Name] || !allows(t.session.declared[o.Name], o.Shape) ||
+			onnx.Shape(o.Shape).FlattenedSize() <= 0 {
 			continue
 		}
 		shapes[i] = o.Shape
@@ -210,5 +229,9 @@ func (t *tensors) destroy() {
 	for _, p := range t.memory {
 		C.free(p)
 	}
-	t.inputs, t.fixed, t.memory, t.slabs, t.outputs = nil, nil, nil, nil, nil
+	t.inputs = nil
+	t.fixed = nil
+	t.memory = nil
+	t.slabs = nil
+	t.outputs = nil
 }

@@ -24,7 +24,8 @@ const (
 // that pixels have in the tensor.
 func (t *tensors) fillNoise() {
 	for i, in := range t.session.manifest.Inputs {
-		slab, rng := t.slabs[i], rand.New(rand.NewPCG(1, uint64(i)))
+		slab := t.slabs[i]
+		rng := rand.New(rand.NewPCG(1, uint64(i)))
 		sample := slab[:len(slab)/t.size]
 		if in.Type == models.Uint8 {
 			for k := range sample {
@@ -53,7 +54,9 @@ func (s *Session) unlike(two, alone []decode.Output) string {
 		if _, ok := models.AxesOfRank(axes[role], len(two[at].Shape)); !ok { // which no decoder reads
 			continue
 		}
-		found := slices.IndexFunc(axes[role], func(a models.Axis) bool { return a.Empty })
+		found := slices.IndexFunc(axes[role], func(a models.Axis) bool {
+			return a.Empty
+		})
 		parts := [][]float32{two[at].Data[:len(two[at].Data)/2], two[at].Data[len(two[at].Data)/2:]}
 		if alone != nil && (found < 0 || len(alone[at].Data) == len(parts[0])) {
 			parts = append(parts, alone[at].Data)
@@ -69,7 +72,10 @@ func (s *Session) unlike(two, alone []decode.Output) string {
 		}
 		switch {
 		case differ(parts[0], parts[1]):
-			return fmt.Sprintf("output %q of a batch of 2 is not the same for both samples when they are the same image", name)
+			return fmt.Sprintf(
+				"output %q of a batch of 2 is not the same for both samples when they are the same image",
+				name,
+			)
 		case len(parts) > 2 && differ(parts[0], parts[2]):
 			return fmt.Sprintf("output %q of an image is not the same in a batch of 2 as alone", name)
 		}
@@ -109,7 +115,8 @@ func differ(a, b []float32) bool {
 			continue
 		}
 		told++
-		alike := x == y || math.IsNaN(x) && math.IsNaN(y) || math.Abs(x-y) <= ofLargest*largest+ofNumber*min(math.Abs(x), math.Abs(y))
+		alike := x == y || math.IsNaN(x) && math.IsNaN(y) ||
+			math.Abs(x-y) <= ofLargest*largest+ofNumber*min(math.Abs(x), math.Abs(y))
 		if !alike {
 			off++
 		}

@@ -63,17 +63,25 @@ func TestWarmUpsTakeTheirTurn(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	var turns []int
-	o := inference.Opening{Leases: 1, Wide: 2, Warm: func(_ context.Context, threads int, run func() error) error {
-		turns = append(turns, threads)
-		return run()
-	}}
+	o := inference.Opening{
+		Leases: 1,
+		Wide:   2,
+		Warm: func(_ context.Context, threads int, run func() error) error {
+			turns = append(turns, threads)
+			return run()
+		},
+	}
 	s, err := newRuntime(t, Config{}).Open(context.Background(), shipped(t), o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = s.Close()
 	if want := []int{1, 1, 1, 2, 1, 1, 1}; !reflect.DeepEqual(turns, want) {
-		t.Errorf("warmed up with threads %v, want %v: a batch of 2, its image alone, each size by one, the smallest by all", turns, want)
+		t.Errorf(
+			"warmed up with threads %v, want %v: a batch of 2, its image alone, each size by one, the smallest by all",
+			turns,
+			want,
+		)
 	}
 	full := errors.New("no turn")
 	o.Warm = func(context.Context, int, func() error) error { return full }
@@ -89,10 +97,19 @@ func TestAVariantIsAnotherGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := models.Without(good.Text(), "golden", "variants")
-	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{
-		"pair/1/model.onnx": {Data: graph}, "pair/1/again.onnx": {Data: graph}, "pair/1/noise.onnx": {Data: []byte("noise")},
-		"pair/1/model.yaml": {Data: append(text, "\nvariants: [{name: again, file: again.onnx}, {name: noise, file: noise.onnx}]\n"...)},
-	}})
+	repo, err := models.Open(models.Root{
+		Name: "test",
+		FS: fstest.MapFS{
+			"pair/1/model.onnx": {Data: graph},
+			"pair/1/again.onnx": {Data: graph},
+			"pair/1/noise.onnx": {Data: []byte("noise")},
+			"pair/1/model.yaml": {
+				Data: append(
+					text,
+					"\nvariants: [{name: again, file: again.onnx}, {name: noise, file: noise.onnx}]\n"...),
+			},
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +124,12 @@ func TestAVariantIsAnotherGraph(t *testing.T) {
 	}
 	_ = s.Close()
 	for _, variant := range []string{"noise", "int8"} {
-		if _, err := r.Open(context.Background(), m, inference.Opening{Variant: variant}); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "graph "+variant) {
+		if _, err := r.Open(
+			context.Background(),
+			m,
+			inference.Opening{Variant: variant},
+		); !errors.Is(err, inspection.ErrInvalid) ||
+			!strings.Contains(err.Error(), "graph "+variant) {
 			t.Errorf("variant %s: got %v, want ErrInvalid that names the graph", variant, err)
 		}
 	}

@@ -41,7 +41,11 @@ func (p *Planner) Lookup(key Key) (Plan, bool) {
 		p.log.Warn("cached plan is ignored; the model is profiled again", "file", path, "error", err)
 		return Plan{}, false
 	case found.Contended && time.Since(found.Measured) > believed:
-		p.log.Info("cached plan was measured while other programs had the processor; the model is profiled again", "measured", found.Measured)
+		p.log.Info(
+			"cached plan was measured while other programs had the processor; the model is profiled again",
+			"measured",
+			found.Measured,
+		)
 		return Plan{}, false
 	}
 	return found, true
@@ -64,7 +68,8 @@ func read(path string, key Key) (Plan, error) {
 	case t.Runs < 1 || t.Median <= 0 || t.Batch < 1 || t.Threads < 1 || t.Callers < 1:
 		return Plan{}, errors.New("it chooses nothing")
 	}
-	f.Complete, f.Cached = true, true
+	f.Complete = true
+	f.Cached = true
 	return f.Plan, nil
 }
 
@@ -86,7 +91,14 @@ func (p *Planner) keep(plan Plan) error {
 }
 
 func (p *Planner) path(key Key) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %+q", format, []string{key.Model, key.Device, key.CPU, fmt.Sprint(key.Cores), fmt.Sprint(key.Threads), key.Library}))
+	sum := sha256.Sum256(
+		fmt.Appendf(
+			nil,
+			"%d %+q",
+			format,
+			[]string{key.Model, key.Device, key.CPU, fmt.Sprint(key.Cores), fmt.Sprint(key.Threads), key.Library},
+		),
+	)
 	return filepath.Join(p.config.Dir, hex.EncodeToString(sum[:16])+".json")
 }
 

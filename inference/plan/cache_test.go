@@ -11,14 +11,24 @@ import (
 	"testing/synctest"
 )
 
-var someKey = Key{Model: "abc", Device: "cpu", CPU: "Some CPU @ 3 GHz", Cores: 2, Threads: 2, Library: "onnxruntime 1.24.3"}
+var someKey = Key{
+	Model:   "abc",
+	Device:  "cpu",
+	CPU:     "Some CPU @ 3 GHz",
+	Cores:   2,
+	Threads: 2,
+	Library: "onnxruntime 1.24.3",
+}
 
 // keepOne measures a made-up model into dir.
 func keepOne(t *testing.T, dir string) (p Plan) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var err error
-		if p, err = planner(t, dir).Measure(t.Context(), someKey, twoCores(), &bench{law: perSample(20*ms, 11*ms)}); err != nil {
+		if p, err = planner(
+			t,
+			dir,
+		).Measure(t.Context(), someKey, twoCores(), &bench{law: perSample(20*ms, 11*ms)}); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -30,7 +30,12 @@ func Choose(s Surface, space Space) (Choice, bool) {
 	if c.Throughput.Runs == 0 {
 		return Choice{}, false
 	}
-	one := Setting{Variant: c.Throughput.Variant, Threads: 1, Callers: 1, Batch: slices.Min(space.Batches)}
+	one := Setting{
+		Variant: c.Throughput.Variant,
+		Threads: 1,
+		Callers: 1,
+		Batch:   slices.Min(space.Batches),
+	}
 	all := one
 	all.Threads = space.Cores
 	narrow, narrowOK := s.find(one)

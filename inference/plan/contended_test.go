@@ -25,7 +25,10 @@ func TestFiguresTakenBesideOtherProgramsAreBelievedForADay(t *testing.T) {
 				}
 				return d
 			}
-			p, err := New(Config{Dir: t.TempDir(), Processor: func() time.Duration { return used }}, slog.New(slog.NewTextHandler(t.Output(), nil)))
+			p, err := New(
+				Config{Dir: t.TempDir(), Processor: func() time.Duration { return used }},
+				slog.New(slog.NewTextHandler(t.Output(), nil)),
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -34,7 +37,12 @@ func TestFiguresTakenBesideOtherProgramsAreBelievedForADay(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got.Contended != c.contended {
-				t.Errorf("runs had the processor for %v of their time: contended %v, want %v", c.share, got.Contended, c.contended)
+				t.Errorf(
+					"runs had the processor for %v of their time: contended %v, want %v",
+					c.share,
+					got.Contended,
+					c.contended,
+				)
 			}
 			time.Sleep(23 * time.Hour)
 			if _, ok := p.Lookup(someKey); !ok {

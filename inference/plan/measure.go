@@ -50,7 +50,8 @@ func measure(ctx context.Context, c Config, space Space, b Bench) (s Surface, co
 			}
 			before, grown := last[lane]
 			p := pointOf(atBatch(lane, size), times[i])
-			s, last[lane] = append(s, p), p
+			s = append(s, p)
+			last[lane] = p
 			if !grown || gains(p, before) {
 				next = append(next, lane)
 			}

@@ -116,7 +116,11 @@ func TestChoosesByWhatItMeasured(t *testing.T) {
 					t.Errorf("when idle, all threads on one frame: got %v, want %v", got, c.idle)
 				}
 				if p.Choice.Idle != nil && p.Choice.Idle.Variant != p.Choice.Throughput.Variant {
-					t.Errorf("idle runs %s, throughput %s: a verdict depends on the load", p.Choice.Idle.Variant, p.Choice.Throughput.Variant)
+					t.Errorf(
+						"idle runs %s, throughput %s: a verdict depends on the load",
+						p.Choice.Idle.Variant,
+						p.Choice.Throughput.Variant,
+					)
 				}
 				if !p.Complete {
 					t.Error("got an incomplete plan, want all measured")
@@ -195,7 +199,10 @@ func TestMeasuringIsBounded(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		_, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), &bench{law: func(Setting) time.Duration { return 2 * time.Second }})
+		_, err := planner(
+			t,
+			"",
+		).Measure(t.Context(), Key{}, twoCores(), &bench{law: func(Setting) time.Duration { return 2 * time.Second }})
 		if !errors.Is(err, inspection.ErrOverloaded) {
 			t.Errorf("a model too slow to measure: got %v, want ErrOverloaded", err)
 		}
@@ -231,13 +238,17 @@ func TestTheColdRunIsNotCounted(t *testing.T) {
 func TestWhatOthersHoldIsLeftOutAndNotKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		b := &bench{law: perSample(10*ms, 6*ms), err: func(s Setting, _ int) error {
-			if s.Threads > 1 {
-				return fmt.Errorf("wide: %w", ErrBusy)
-			}
-			return nil
-		}}
-		pl, key := planner(t, dir), Key{Model: "m"}
+		b := &bench{
+			law: perSample(10*ms, 6*ms),
+			err: func(s Setting, _ int) error {
+				if s.Threads > 1 {
+					return fmt.Errorf("wide: %w", ErrBusy)
+				}
+				return nil
+			},
+		}
+		pl := planner(t, dir)
+		key := Key{Model: "m"}
 		p, err := pl.Measure(t.Context(), key, twoCores(), b)
 		if err != nil {
 			t.Fatal(err)
@@ -254,22 +265,37 @@ func TestWhatOthersHoldIsLeftOutAndNotKept(t *testing.T) {
 func TestMeasuringEndsWithItsError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broken := errors.New("the device is gone")
-		b := &bench{law: perSample(ms, ms), err: func(_ Setting, run int) error {
-			if run == 3 {
-				return broken
-			}
-			return nil
-		}}
+		b := &bench{
+			law: perSample(ms, ms),
+			err: func(_ Setting, run int) error {
+				if run == 3 {
+					return broken
+				}
+				return nil
+			},
+		}
 		if _, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), b); !errors.Is(err, broken) {
 			t.Errorf("got %v, want the bench's error", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*ms)
 		defer cancel()
-		if _, err := planner(t, "").Measure(ctx, Key{}, twoCores(), &bench{law: perSample(10*ms, ms)}); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := planner(
+			t,
+			"",
+		).Measure(ctx, Key{}, twoCores(), &bench{law: perSample(10*ms, ms)}); !errors.Is(
+			err,
+			context.DeadlineExceeded,
+		) {
 			t.Errorf("given up: got %v, want the context's error", err)
 		}
 	})
-	if _, err := planner(t, "").Measure(t.Context(), Key{}, Space{Cores: 1}, nil); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := planner(
+		t,
+		"",
+	).Measure(t.Context(), Key{}, Space{Cores: 1}, nil); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("nothing to measure: got %v, want ErrInvalid", err)
 	}
 	if _, err := New(Config{Budget: -1}, slog.New(slog.DiscardHandler)); !errors.Is(err, inspection.ErrInvalid) {

@@ -37,7 +37,9 @@ func (o *others) share(now time.Time) float64 {
 		theirs := (all - o.all) - (own - o.own)
 		o.last = min(max(theirs.Seconds()/now.Sub(o.at).Seconds()/float64(runtime.NumCPU()), 0), 1)
 	}
-	o.at, o.all, o.own = now, all, own
+	o.at = now
+	o.all = all
+	o.own = own
 	return o.last
 }
 

@@ -86,7 +86,12 @@ type Planner struct {
 // New returns a planner. The error wraps inspection.ErrInvalid and names the field.
 func New(c Config, log *slog.Logger) (*Planner, error) {
 	if c.Budget < 0 || c.LongestRun < 0 {
-		return nil, fmt.Errorf("%w: plan: budget %v and longest run %v must not be negative", inspection.ErrInvalid, c.Budget, c.LongestRun)
+		return nil, fmt.Errorf(
+			"%w: plan: budget %v and longest run %v must not be negative",
+			inspection.ErrInvalid,
+			c.Budget,
+			c.LongestRun,
+		)
 	}
 	return &Planner{config: c.orDefault(), log: log}, nil
 }
@@ -105,17 +110,41 @@ func (p *Planner) Measure(ctx context.Context, key Key, space Space, b Bench) (P
 	}
 	choice, ok := Choose(surface, space)
 	if !ok {
-		return Plan{}, fmt.Errorf("%w: too little of the model could be measured in %v: measure it again when the node has less to do", inspection.ErrOverloaded, p.config.Budget)
+		return Plan{}, fmt.Errorf(
+			"%w: too little of the model could be measured in %v: measure it again when the node has less to do",
+			inspection.ErrOverloaded,
+			p.config.Budget,
+		)
 	}
-	out := Plan{Key: key, Surface: surface, Choice: choice, Refused: space.Refused, Measured: start.UTC(), Took: time.Since(start), Complete: complete}
+	out := Plan{
+		Key:      key,
+		Surface:  surface,
+		Choice:   choice,
+		Refused:  space.Refused,
+		Measured: start.UTC(),
+		Took:     time.Since(start),
+		Complete: complete,
+	}
 	if space.CPU && p.config.Processor != nil && float64(t.used) < uncontended*float64(t.took) {
 		out.Contended = true
-		p.log.Warn("model was measured while other programs had the processor; it is measured again when it is loaded after a day, or by assay models profile NAME --measure",
-			"processor_time", t.used, "runs_took", t.took)
+		p.log.Warn(
+			"model was measured while other programs had the processor; "+
+				"it is measured again when it is loaded after a day, or by assay models profile NAME --measure",
+			"processor_time",
+			t.used,
+			"runs_took",
+			t.took,
+		)
 	}
 	if complete && p.config.Dir != "" {
 		if err := p.keep(out); err != nil {
-			p.log.Warn("plan is not kept; the model is measured again at the next start", "dir", p.config.Dir, "error", err)
+			p.log.Warn(
+				"plan is not kept; the model is measured again at the next start",
+				"dir",
+				p.config.Dir,
+				"error",
+				err,
+			)
 		}
 	}
 	return out, nil

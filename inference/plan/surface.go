@@ -34,7 +34,12 @@ func (p Point) Rate() float64 {
 // pointOf sums up the times of a setting's runs; there is at least one.
 func pointOf(s Setting, times []time.Duration) Point {
 	times = slices.Sorted(slices.Values(times))
-	return Point{Setting: s, Median: times[len(times)/2], P99: percentile(times, 0.99), Runs: len(times)}
+	return Point{
+		Setting: s,
+		Median:  times[len(times)/2],
+		P99:     percentile(times, 0.99),
+		Runs:    len(times),
+	}
 }
 
 // percentile returns the smallest of sorted times that a share q of them does not exceed.

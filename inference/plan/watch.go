@@ -65,7 +65,11 @@ func (e *estimate) report() Estimate {
 		return Estimate{}
 	}
 	last := slices.Sorted(slices.Values(e.last[:min(e.n, kept)]))
-	return Estimate{Mean: time.Duration(e.mean * float64(time.Second)), P99: percentile(last, 0.99), Runs: e.n}
+	return Estimate{
+		Mean: time.Duration(e.mean * float64(time.Second)),
+		P99:  percentile(last, 0.99),
+		Runs: e.n,
+	}
 }
 
 // Estimate is what the runs of an operating point take now.
@@ -88,7 +92,12 @@ type Reality struct {
 // ratio.
 func NewWatch(p Plan, log *slog.Logger, gauge prometheus.Gauge) *Watch {
 	gauge.Set(1)
-	return &Watch{log: log, gauge: gauge, plan: p, others: others{counters: processorTimes}}
+	return &Watch{
+		log:    log,
+		gauge:  gauge,
+		plan:   p,
+		others: others{counters: processorTimes},
+	}
 }
 
 // See notes that one run of a batch took so long. Batches that were not measured are not compared, nor are runs with
@@ -103,7 +112,9 @@ func (w *Watch) See(wide bool, batch int, took time.Duration) {
 	}
 	fast, slow, ok := w.planned(wide, batch)
 	if w.calm(time.Now(), took) {
-		w.ratio, w.differs, w.drifted = 0, false, false
+		w.ratio = 0
+		w.differs = false
+		w.drifted = false
 		w.gauge.Set(1)
 		return
 	}
@@ -142,9 +153,12 @@ func (w *Watch) planned(wide bool, batch int) (fast, slow time.Duration, ok bool
 			continue
 		}
 		if !ok {
-			fast, slow, ok = p.Median, p.Median, true
+			fast = p.Median
+			slow = p.Median
+			ok = true
 		}
-		fast, slow = min(fast, p.Median), max(slow, p.Median)
+		fast = min(fast, p.Median)
+		slow = max(slow, p.Median)
 	}
 	return fast, slow, ok
 }
@@ -157,14 +171,24 @@ func (w *Watch) judge(now time.Time) {
 		return
 	}
 	if !w.differs {
-		w.differs, w.since = true, now
+		w.differs = true
+		w.since = now
 	}
 	if now.Sub(w.since) < driftAfter {
 		return
 	}
-	w.drifted, w.differs = away, false
+	w.drifted = away
+	w.differs = false
 	if away {
-		w.log.Warn("model no longer runs as it was measured", "ratio", w.ratio, "measured", w.plan.Measured, "remedy", remedy)
+		w.log.Warn(
+			"model no longer runs as it was measured",
+			"ratio",
+			w.ratio,
+			"measured",
+			w.plan.Measured,
+			"remedy",
+			remedy,
+		)
 	} else {
 		w.log.Info("model runs as it was measured again", "ratio", w.ratio)
 	}
@@ -176,7 +200,12 @@ const remedy = "look for other programs on the machine, or measure it again: ass
 func (w *Watch) Reality() Reality {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Reality{Ratio: w.ratio, Drifted: w.drifted, Narrow: w.narrow.report(), Wide: w.wide.report()}
+	return Reality{
+		Ratio:   w.ratio,
+		Drifted: w.drifted,
+		Narrow:  w.narrow.report(),
+		Wide:    w.wide.report(),
+	}
 }
 
 // Warning says what a drift means, or "" where there is none.
@@ -191,6 +220,9 @@ func (r Reality) Warning() string {
 func (w *Watch) Replan(p Plan) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.plan, w.ratio, w.differs, w.drifted = p, 0, false, false
+	w.plan = p
+	w.ratio = 0
+	w.differs = false
+	w.drifted = false
 	w.gauge.Set(1)
 }

@@ -17,10 +17,13 @@ import (
 // watched is a watch over a model that takes 10 ms alone and 12 among others, and 6 by all threads.
 func watched() (w *Watch, log *bytes.Buffer, gauge prometheus.Gauge) {
 	surface := Surface{
-		{Setting{"default", 1, 1, 1}, 10 * ms, 11 * ms, 9}, {Setting{"default", 1, 2, 1}, 12 * ms, 13 * ms, 9},
-		{Setting{"default", 2, 1, 1}, 6 * ms, 7 * ms, 9}, {Setting{"int8", 1, 1, 1}, ms, ms, 9},
+		{Setting{"default", 1, 1, 1}, 10 * ms, 11 * ms, 9},
+		{Setting{"default", 1, 2, 1}, 12 * ms, 13 * ms, 9},
+		{Setting{"default", 2, 1, 1}, 6 * ms, 7 * ms, 9},
+		{Setting{"int8", 1, 1, 1}, ms, ms, 9},
 	}
-	log, gauge = &bytes.Buffer{}, prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"})
+	log = &bytes.Buffer{}
+	gauge = prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"})
 	p := Plan{Surface: surface, Choice: Choice{Throughput: surface[1], Idle: &surface[2]}}
 	w = NewWatch(p, slog.New(slog.NewTextHandler(log, nil)), gauge)
 	w.others.counters = func() (all, own time.Duration, ok bool) { return 0, 0, true }

@@ -100,7 +100,14 @@ func (m *machine) play(events []*event) error {
 			source := schedule.Source{Format: inspection.FormatJPEG}
 			m.queue.Observe(e.session, m.curve[0].Size, m.curve[0].Expected, epoch.Add(t))
 			m.queue.ObserveFill(source, e.bytes, time.Duration(e.bytes)*10, epoch.Add(t))
-			s := &sample{Value: e, Session: e.session, Class: e.class, Arrival: epoch.Add(t), Bytes: e.bytes, Source: source}
+			s := &sample{
+				Value:   e,
+				Session: e.session,
+				Class:   e.class,
+				Arrival: epoch.Add(t),
+				Bytes:   e.bytes,
+				Source:  source,
+			}
 			if e.budget > 0 {
 				s.Deadline = epoch.Add(t + e.budget)
 			}
@@ -118,7 +125,8 @@ func (m *machine) serve(t time.Duration) (again time.Duration) {
 		}
 		d := m.queue.Next(i, epoch.Add(t))
 		for _, s := range d.Dropped {
-			s.Value.dropped, s.Value.gone = true, t
+			s.Value.dropped = true
+			s.Value.gone = t
 		}
 		if d.Wait > 0 {
 			again = t + d.Wait
@@ -134,7 +142,8 @@ func (m *machine) serve(t time.Duration) (again time.Duration) {
 		}
 		r.until = m.ends[i]
 		for _, e := range r.events {
-			e.began, e.ends = t, append(e.ends, r.until)
+			e.began = t
+			e.ends = append(e.ends, r.until)
 		}
 		m.ran = append(m.ran, r)
 	}
@@ -159,8 +168,10 @@ func drawEvents(t *rapid.T) []*event {
 	for range rapid.IntRange(1, 120).Draw(t, "samples") {
 		at += time.Duration(rapid.IntRange(0, 8).Draw(t, "gap")) * time.Millisecond
 		e := &event{
-			at: at + 1, class: inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")), session: rapid.IntRange(0, 1).Draw(t, "session"),
-			bytes: rapid.SampledFrom([]int{0, 0, 0, 100_000}).Draw(t, "bytes"),
+			at:      at + 1,
+			class:   inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")),
+			session: rapid.IntRange(0, 1).Draw(t, "session"),
+			bytes:   rapid.SampledFrom([]int{0, 0, 0, 100_000}).Draw(t, "bytes"),
 		}
 		if rapid.IntRange(0, 4).Draw(t, "hurries") > 0 {
 			e.budget = time.Duration(rapid.IntRange(1, 80).Draw(t, "budget")) * time.Millisecond
@@ -175,8 +186,9 @@ func drawEvents(t *rapid.T) []*event {
 func TestNobodyIsDroppedWhoCouldBeInTime(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		config := schedule.Config{
-			Executors: rapid.IntRange(1, 3).Draw(rt, "executors"), Depth: rapid.IntRange(1, 60).Draw(rt, "depth"),
-			MaxDelay: rapid.SampledFrom([]time.Duration{0, 3 * time.Millisecond}).Draw(rt, "delay"),
+			Executors: rapid.IntRange(1, 3).Draw(rt, "executors"),
+			Depth:     rapid.IntRange(1, 60).Draw(rt, "depth"),
+			MaxDelay:  rapid.SampledFrom([]time.Duration{0, 3 * time.Millisecond}).Draw(rt, "delay"),
 		}
 		m, err := newMachine(config, drawCurve(rt), 2)
 		if err != nil {
@@ -212,7 +224,12 @@ func (m *machine) check(e *event) error {
 	}
 	switch {
 	case fates != 1:
-		return fmt.Errorf("refused %t, dropped %t, run %d times: want one of them", e.refused != nil, e.dropped, len(e.ends))
+		return fmt.Errorf(
+			"refused %t, dropped %t, run %d times: want one of them",
+			e.refused != nil,
+			e.dropped,
+			len(e.ends),
+		)
 	case errors.Is(e.refused, inspection.ErrDeadline) && (e.budget == 0 || alone <= e.budget):
 		return fmt.Errorf("refused with %v to go, and alone it takes %v", e.budget, alone)
 	case e.dropped && (e.budget == 0 || e.gone+alone <= e.at+e.budget):
@@ -280,7 +297,11 @@ func TestClassesShareTheTimeThatTheyTook(t *testing.T) {
 		}
 	}
 	if got := took[inspection.ClassBackground]; got > 2900*ms/64+100*ms {
-		t.Errorf("background had %v while the line had %v: want a sixty-fourth, and one batch at most beyond", got, took[inspection.ClassLine])
+		t.Errorf(
+			"background had %v while the line had %v: want a sixty-fourth, and one batch at most beyond",
+			got,
+			took[inspection.ClassLine],
+		)
 	}
 }
 

@@ -31,7 +31,9 @@ type trust struct {
 func (b *trust) believed(now time.Duration) bool { return now <= b.until }
 
 // believe renews the trust in an estimate of the length says.
-func (b *trust) believe(says, now time.Duration) { b.until = now + max(stale, retried*says) }
+func (b *trust) believe(says, now time.Duration) {
+	b.until = now + max(stale, retried*says)
+}
 
 // refuted reports whether a measured time replaces the estimate: the estimate was in doubt, and is longer.
 func (b *trust) refuted(took, expected time.Duration) bool {
@@ -58,7 +60,14 @@ type estimate struct {
 }
 
 func newEstimate(c Curve, guess bool, now time.Duration) *estimate {
-	e := &estimate{curve: slices.Clone(c), guess: guess, drift: 1, drifts: make([]float64, len(c)), spread: 1, likely: 1}
+	e := &estimate{
+		curve:  slices.Clone(c),
+		guess:  guess,
+		drift:  1,
+		drifts: make([]float64, len(c)),
+		spread: 1,
+		likely: 1,
+	}
 	for _, p := range c {
 		e.spread = max(e.spread, float64(p.P99)/float64(p.Expected))
 	}
@@ -72,7 +81,9 @@ func newEstimate(c Curve, guess bool, now time.Duration) *estimate {
 func (e *estimate) known(now time.Duration) bool { return !e.guess && e.believed(now) }
 
 // begin extends the trust while a batch runs, because nothing can confirm the estimate until it ends.
-func (e *estimate) begin(takes, now time.Duration) { e.until = max(e.until, now+retried*takes) }
+func (e *estimate) begin(takes, now time.Duration) {
+	e.until = max(e.until, now+retried*takes)
+}
 
 // observe corrects the estimate by a measured run.
 func (e *estimate) observe(size int, took, now time.Duration) {
@@ -87,7 +98,8 @@ func (e *estimate) observe(size int, took, now time.Duration) {
 	}
 	ratio := float64(took) / float64(e.curve[i].Expected)
 	if e.guess {
-		e.guess, e.drift = false, ratio
+		e.guess = false
+		e.drift = ratio
 	} else {
 		ratio = min(ratio, outlier*float64(e.now[i].Expected)/float64(e.curve[i].Expected))
 		e.drift += gain * (ratio - e.drift)
@@ -188,7 +200,8 @@ func (e *estimate) correct() {
 // quickens reports whether the batch size at index i lets n waiting samples end sooner on average than single runs do.
 // Its members all end together, later than the first would alone; the samples behind them end sooner.
 func (e *estimate) quickens(i, n int) bool {
-	k, alone := float64(e.now[i].Size)/float64(e.now[0].Size), float64(e.now[0].Expected)
+	k := float64(e.now[i].Size) / float64(e.now[0].Size)
+	alone := float64(e.now[0].Expected)
 	behind := max(float64(n)/float64(e.now[0].Size), k)
 	return i == 0 || behind*float64(e.now[i].Expected) <= alone*k*(2*behind-k+1)/2
 }

@@ -60,7 +60,11 @@ func TestAnEstimateThatNobodyConfirmsRefusesNobodyForLong(t *testing.T) {
 // and one that waits is dropped when what is left of them can no longer be in time.
 func TestWhatFollowsCounts(t *testing.T) {
 	q := open(t, 2)
-	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 24 * ms, P99: 24 * ms}}, epoch); err != nil {
+	if err := q.SetCurve(
+		0,
+		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 24 * ms, P99: 24 * ms}},
+		epoch,
+	); err != nil {
 		t.Fatal(err)
 	}
 	tile := func(left time.Duration, follow int) *sample {
@@ -102,7 +106,11 @@ func TestWhatFollowsCounts(t *testing.T) {
 
 func TestAStallMovesTheEstimateLittleAndALastingChangeAllTheWay(t *testing.T) {
 	q := open(t, 1)
-	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 2, Expected: 15 * ms, P99: 15 * ms}}, epoch); err != nil {
+	if err := q.SetCurve(
+		0,
+		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 2, Expected: 15 * ms, P99: 15 * ms}},
+		epoch,
+	); err != nil {
 		t.Fatal(err)
 	}
 	q.Observe(0, 1, 10*time.Second, epoch)
@@ -144,7 +152,15 @@ func TestDecodingIsPredictedFromBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	jpeg := func(left time.Duration) error {
-		return q.Add(&sample{Source: schedule.Source{Format: inspection.FormatJPEG}, Bytes: 2_000_000, Arrival: epoch, Deadline: epoch.Add(left)}, epoch)
+		return q.Add(
+			&sample{
+				Source:   schedule.Source{Format: inspection.FormatJPEG},
+				Bytes:    2_000_000,
+				Arrival:  epoch,
+				Deadline: epoch.Add(left),
+			},
+			epoch,
+		)
 	}
 	if err := jpeg(29 * ms); !errors.Is(err, inspection.ErrDeadline) {
 		t.Errorf("2 MB to decode at 100 MB/s and a run of 10 ms in 29 ms: got %v, want ErrDeadline", err)
@@ -170,7 +186,10 @@ func TestADecodeTimeRefusesOnlyItsOwnAndNotForLong(t *testing.T) {
 	from := func(view string, at time.Duration) error {
 		q.Observe(0, 1, 10*ms, epoch.Add(at)) // others are served all along
 		return q.Add(&sample{
-			Source: schedule.Source{View: view, Format: inspection.FormatJPEG}, Bytes: 500_000, Arrival: epoch.Add(at), Deadline: epoch.Add(at + 20*ms),
+			Source:   schedule.Source{View: view, Format: inspection.FormatJPEG},
+			Bytes:    500_000,
+			Arrival:  epoch.Add(at),
+			Deadline: epoch.Add(at + 20*ms),
 		}, epoch.Add(at))
 	}
 	for range 32 {
@@ -198,7 +217,10 @@ func TestOnlyAFasterTryIsBelieved(t *testing.T) {
 		t.Fatal(err)
 	}
 	q.Observe(0, 1, 60*ms, epoch)
-	expected := func() time.Duration { c, _ := q.Curve(0); return c[0].Expected }
+	expected := func() time.Duration {
+		c, _ := q.Curve(0)
+		return c[0].Expected
+	}
 	try := func(at, took time.Duration) {
 		if _, err := offer(q, at, 50*ms); err != nil {
 			t.Fatalf("at %v: %v, want that somebody tries", at, err)
@@ -237,7 +259,12 @@ func TestOneSlowPictureIsNotBelieved(t *testing.T) {
 	for range 3 {
 		q.ObserveFill(schedule.Source{Format: inspection.FormatPNG}, 100_000, ms, epoch)
 	}
-	s := &sample{Source: schedule.Source{Format: inspection.FormatPNG}, Bytes: 100_000, Arrival: epoch, Deadline: epoch.Add(12 * ms)}
+	s := &sample{
+		Source:   schedule.Source{Format: inspection.FormatPNG},
+		Bytes:    100_000,
+		Arrival:  epoch,
+		Deadline: epoch.Add(12 * ms),
+	}
 	if err := q.Add(s, epoch); err != nil {
 		t.Errorf("1 ms to decode, but 30 the first time of four, and a run of 10 ms in 12 ms: got %v", err)
 	}
@@ -269,7 +296,10 @@ func TestAnIdleDeviceMayBeFasterThanOneExecutor(t *testing.T) {
 func TestCurvesAreChecked(t *testing.T) {
 	q := open(t, 1)
 	for _, c := range []schedule.Curve{
-		nil, {{Size: 0, Expected: 1, P99: 1}}, {{Size: 1, Expected: 0, P99: 1}}, {{Size: 1, Expected: 2, P99: 1}},
+		nil,
+		{{Size: 0, Expected: 1, P99: 1}},
+		{{Size: 1, Expected: 0, P99: 1}},
+		{{Size: 1, Expected: 2, P99: 1}},
 		{{Size: 2, Expected: 1, P99: 1}, {Size: 2, Expected: 1, P99: 1}},
 	} {
 		if err := q.SetCurve(0, c, epoch); !errors.Is(err, inspection.ErrInvalid) {
@@ -314,7 +344,13 @@ func TestWhoHasAChanceGoesFirstWhereNobodyIsSafe(t *testing.T) {
 		d := q.Next(0, epoch)
 		if len(d.Batch) != 1 || d.Batch[0] != waiting[c.started] {
 			curve, _ := q.Curve(0)
-			t.Errorf("%s, %v: got %d samples, want the one with %v left", c.name, curve, len(d.Batch), c.left[c.started])
+			t.Errorf(
+				"%s, %v: got %d samples, want the one with %v left",
+				c.name,
+				curve,
+				len(d.Batch),
+				c.left[c.started],
+			)
 		}
 	}
 }

@@ -45,7 +45,9 @@ func (f fillRates) of(s Source, now time.Duration) *fillRate {
 	return r
 }
 
-func (r *fillRate) predict(bytes int) time.Duration { return time.Duration(r.perByte * float64(bytes)) }
+func (r *fillRate) predict(bytes int) time.Duration {
+	return time.Duration(r.perByte * float64(bytes))
+}
 
 func (r *fillRate) observe(bytes int, took, now time.Duration) {
 	r.seen++

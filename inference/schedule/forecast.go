@@ -30,7 +30,8 @@ func (q *Queue[K, V]) Redeem(p *Pledge[K]) {
 // are the samples that follow it and belong to the same answer. It is the zero value as long as no run of the session
 // was measured.
 func (q *Queue[K, V]) Forecast(s *Sample[K, V], rest Pledge[K], now time.Time) inspection.Forecast {
-	t, e := q.clock(now), q.curves[s.Session]
+	t := q.clock(now)
+	e := q.curves[s.Session]
 	if e == nil || e.guess {
 		return inspection.Forecast{}
 	}
@@ -60,7 +61,8 @@ func (m mood) size(e *estimate, n int) int {
 	if m.pressed {
 		return e.useful[len(e.useful)-1]
 	}
-	mine, best := (n+m.executors-1)/m.executors, 0
+	mine := (n + m.executors - 1) / m.executors
+	best := 0
 	for _, i := range e.useful {
 		if e.quickens(i, mine) {
 			best = i
@@ -120,7 +122,8 @@ func (q *Queue[K, V]) ahead(s *Sample[K, V], m mood, t time.Duration) (ahead [cl
 		}
 	}
 	for _, p := range q.pledges {
-		c, e := min(int(p.Class), classes-1), q.curves[p.Session]
+		c := min(int(p.Class), classes-1)
+		e := q.curves[p.Session]
 		before := c != class || !p.Deadline.IsZero() && q.clock(p.Deadline) <= s.due
 		if e != nil && before {
 			ahead[c].add(e, p.Left, q.fillOf(p, t), m)
@@ -135,7 +138,8 @@ func (q *Queue[K, V]) usual(e *estimate) int {
 	runs, samples := 0, 0
 	for i, end := range q.ends {
 		if end != idle && q.runs[i].curve == e {
-			runs, samples = runs+1, samples+q.runs[i].count
+			runs = runs + 1
+			samples = samples + q.runs[i].count
 		}
 	}
 	return samples / max(runs, 1)
@@ -194,7 +198,8 @@ func begin(free []time.Duration, before backlog) time.Duration {
 	if before.runs == 0 {
 		return free[0]
 	}
-	n, each := before.runs, max(before.work/time.Duration(before.runs), time.Microsecond)
+	n := before.runs
+	each := max(before.work/time.Duration(before.runs), time.Microsecond)
 	for ; n > 0 && free[len(free)-1]-free[0] > each; n-- {
 		free[0] += each
 		slices.Sort(free)

@@ -38,10 +38,12 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 			continue // other classes need not wait too
 		}
 		q.shares.serve(class, w.takes)
-		q.ends[executor], q.runs[executor] = t+w.takes, running{class, t, w.takes, l.curve, w.count}
+		q.ends[executor] = t + w.takes
+		q.runs[executor] = running{class, t, w.takes, l.curve, w.count}
 		l.curve.begin(w.takes, t)
 		d.Batch = q.take(class, l, w.from, w.from+w.count)
-		d.Size, d.Wait = w.size, 0
+		d.Size = w.size
+		d.Wait = 0
 		return d
 	}
 	return d
@@ -96,7 +98,8 @@ func (q *Queue[K, V]) first(class int) *lane[K, V] {
 // one is full, and never endangers the first deadline.
 func (q *Queue[K, V]) delay(l *lane[K, V], w window, t time.Duration) time.Duration {
 	largest := l.curve.useful[len(l.curve.useful)-1]
-	if q.config.MaxDelay == 0 || q.closed || !l.curve.quickens(largest, l.curve.now[largest].Size) || w.from > 0 || len(l.samples) >= l.curve.now[largest].Size {
+	if q.config.MaxDelay == 0 || q.closed || !l.curve.quickens(largest, l.curve.now[largest].Size) || w.from > 0 ||
+		len(l.samples) >= l.curve.now[largest].Size {
 		return 0
 	}
 	first := l.samples[0]

@@ -95,8 +95,12 @@ func New[K comparable, V any](config Config, now time.Time) (*Queue[K, V], error
 		return nil, fmt.Errorf("%w: max delay %v is negative", inspection.ErrInvalid, config.MaxDelay)
 	}
 	return &Queue[K, V]{
-		config: config, epoch: now, curves: map[K]*estimate{}, fills: fillRates{},
-		ends: slices.Repeat([]time.Duration{idle}, config.Executors), runs: make([]running, config.Executors),
+		config: config,
+		epoch:  now,
+		curves: map[K]*estimate{},
+		fills:  fillRates{},
+		ends:   slices.Repeat([]time.Duration{idle}, config.Executors),
+		runs:   make([]running, config.Executors),
 	}, nil
 }
 
@@ -189,7 +193,12 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	class := classOf(s)
 	switch {
 	case q.hopeless(s, e, t):
-		return fmt.Errorf("%w: %v are left, decoding and running take %v", inspection.ErrDeadline, s.due-t, q.needs(s, e, t))
+		return fmt.Errorf(
+			"%w: %v are left, decoding and running take %v",
+			inspection.ErrDeadline,
+			s.due-t,
+			q.needs(s, e, t),
+		)
 	case q.depth[class] >= q.config.Depth:
 		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Class)
 	}
@@ -214,7 +223,8 @@ func later[K comparable, V any](a, b *Sample[K, V]) int {
 
 // place puts a sample's times on the queue's clock.
 func (q *Queue[K, V]) place(s *Sample[K, V], t time.Duration) {
-	s.due, s.since = never, q.clock(s.Arrival)
+	s.due = never
+	s.since = q.clock(s.Arrival)
 	if s.rate, s.fill = nil, 0; s.Bytes > 0 {
 		s.rate = q.fills.of(s.Source, t)
 		s.fill = s.rate.predict(s.Bytes)
@@ -224,7 +234,9 @@ func (q *Queue[K, V]) place(s *Sample[K, V], t time.Duration) {
 	}
 }
 
-func classOf[K comparable, V any](s *Sample[K, V]) int { return min(int(s.Class), classes-1) }
+func classOf[K comparable, V any](s *Sample[K, V]) int {
+	return min(int(s.Class), classes-1)
+}
 
 func (q *Queue[K, V]) lane(class int, session K, e *estimate) *lane[K, V] {
 	for _, l := range q.lanes[class] {
@@ -342,7 +354,9 @@ func (q *Queue[K, V]) take(class int, l *lane[K, V], i, j int) []*Sample[K, V] {
 	l.samples = slices.Delete(l.samples, i, j)
 	q.depth[class] -= j - i
 	if len(l.samples) == 0 {
-		q.lanes[class] = slices.DeleteFunc(q.lanes[class], func(o *lane[K, V]) bool { return o == l })
+		q.lanes[class] = slices.DeleteFunc(q.lanes[class], func(o *lane[K, V]) bool {
+			return o == l
+		})
 	}
 	return out
 }

@@ -24,7 +24,9 @@ func (s *shares) next(waiting []int, batch time.Duration) int {
 	if s.last > best {
 		return best
 	}
-	after := func(class int) float64 { return s.clocks[class] + float64(batch)/weights[class] }
+	after := func(class int) float64 {
+		return s.clocks[class] + float64(batch)/weights[class]
+	}
 	for _, class := range waiting[1:] {
 		if after(class) < after(best) {
 			best = class

@@ -47,7 +47,12 @@ func (q *Queue[K, V]) choose(l *lane[K, V], t time.Duration) window {
 // window returns the batch of count samples beginning at from. size is an index into the curve.
 func (l *lane[K, V]) window(from, count, size int) window {
 	p := l.curve.now[size]
-	w := window{from: from, count: count, size: p.Size, takes: p.Expected}
+	w := window{
+		from:  from,
+		count: count,
+		size:  p.Size,
+		takes: p.Expected,
+	}
 	for _, s := range l.samples[from : from+count] {
 		w.takes += s.fill
 	}
@@ -132,7 +137,9 @@ func (q *Queue[K, V]) plan(l *lane[K, V], c care, first int, t time.Duration) (s
 		}
 		if from == 0 {
 			start = w
-			at = slices.IndexFunc(q.ends, func(end time.Duration) bool { return end == idle })
+			at = slices.IndexFunc(q.ends, func(end time.Duration) bool {
+				return end == idle
+			})
 		}
 		ends[at] = begin + w.takes
 		from += w.count

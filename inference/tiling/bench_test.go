@@ -10,13 +10,49 @@ import (
 // crowds draw candidates of two tiles each of which overlaps all of the other tile.
 var crowds = map[string]func(r *rand.Rand) (left, right inspection.Candidate){
 	"cut": func(r *rand.Rand) (left, right inspection.Candidate) {
-		return at(r.Float64(), 20+r.Float64(), 10+10*r.Float64(), 100, 50+30*r.Float64()), at(r.Float64(), 0, 10+10*r.Float64(), 70+r.Float64(), 50+30*r.Float64())
+		return at(
+				r.Float64(),
+				20+r.Float64(),
+				10+10*r.Float64(),
+				100,
+				50+30*r.Float64(),
+			), at(
+				r.Float64(),
+				0,
+				10+10*r.Float64(),
+				70+r.Float64(),
+				50+30*r.Float64(),
+			)
 	},
 	"half cut": func(r *rand.Rand) (left, right inspection.Candidate) {
-		return at(r.Float64(), 20+r.Float64(), 10+10*r.Float64(), 100, 50+30*r.Float64()), at(r.Float64(), 5+5*r.Float64(), 10+10*r.Float64(), 15+5*r.Float64(), 50+30*r.Float64())
+		return at(
+				r.Float64(),
+				20+r.Float64(),
+				10+10*r.Float64(),
+				100,
+				50+30*r.Float64(),
+			), at(
+				r.Float64(),
+				5+5*r.Float64(),
+				10+10*r.Float64(),
+				15+5*r.Float64(),
+				50+30*r.Float64(),
+			)
 	},
 	"whole": func(r *rand.Rand) (left, right inspection.Candidate) {
-		return at(r.Float64(), 82+r.Float64(), 10+10*r.Float64(), 92+r.Float64(), 25+30*r.Float64()), at(r.Float64(), 2+10*r.Float64(), 10+10*r.Float64(), 17+r.Float64(), 25+30*r.Float64())
+		return at(
+				r.Float64(),
+				82+r.Float64(),
+				10+10*r.Float64(),
+				92+r.Float64(),
+				25+30*r.Float64(),
+			), at(
+				r.Float64(),
+				2+10*r.Float64(),
+				10+10*r.Float64(),
+				17+r.Float64(),
+				25+30*r.Float64(),
+			)
 	},
 }
 
@@ -24,7 +60,8 @@ var crowds = map[string]func(r *rand.Rand) (left, right inspection.Candidate){
 func BenchmarkMergingACrowd(b *testing.B) {
 	for name, draw := range crowds {
 		b.Run(name, func(b *testing.B) {
-			r, said := rand.New(rand.NewPCG(1, 2)), make([][]inspection.Candidate, 2)
+			r := rand.New(rand.NewPCG(1, 2))
+			said := make([][]inspection.Candidate, 2)
 			for range 1000 {
 				left, right := draw(r)
 				said[0], said[1] = append(said[0], left), append(said[1], right)

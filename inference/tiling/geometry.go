@@ -8,13 +8,24 @@ import (
 )
 
 func box(r image.Rectangle) inspection.Box {
-	return inspection.Box{X1: float64(r.Min.X), Y1: float64(r.Min.Y), X2: float64(r.Max.X), Y2: float64(r.Max.Y)}
+	return inspection.Box{
+		X1: float64(r.Min.X),
+		Y1: float64(r.Min.Y),
+		X2: float64(r.Max.X),
+		Y2: float64(r.Max.Y),
+	}
 }
 
 // intersect returns what two boxes share; its sides are of no length where that is nothing.
 func intersect(a, b inspection.Box) inspection.Box {
-	out := inspection.Box{X1: max(a.X1, b.X1), Y1: max(a.Y1, b.Y1), X2: min(a.X2, b.X2), Y2: min(a.Y2, b.Y2)}
-	out.X2, out.Y2 = max(out.X1, out.X2), max(out.Y1, out.Y2)
+	out := inspection.Box{
+		X1: max(a.X1, b.X1),
+		Y1: max(a.Y1, b.Y1),
+		X2: min(a.X2, b.X2),
+		Y2: min(a.Y2, b.Y2),
+	}
+	out.X2 = max(out.X1, out.X2)
+	out.Y2 = max(out.Y1, out.Y2)
 	return out
 }
 
@@ -31,12 +42,18 @@ func overUnion(a, b inspection.Box) float64 {
 
 // hull is the smallest box around two.
 func hull(a, b inspection.Box) inspection.Box {
-	return inspection.Box{X1: min(a.X1, b.X1), Y1: min(a.Y1, b.Y1), X2: max(a.X2, b.X2), Y2: max(a.Y2, b.Y2)}
+	return inspection.Box{
+		X1: min(a.X1, b.X1),
+		Y1: min(a.Y1, b.Y1),
+		X2: max(a.X2, b.X2),
+		Y2: max(a.Y2, b.Y2),
+	}
 }
 
 // within reports whether a box lies in a tile, as exactly as models place boxes.
 func within(b inspection.Box, tile image.Rectangle) bool {
 	t := box(tile)
-	nearX, nearY := t.W()*border, t.H()*border
+	nearX := t.W() * border
+	nearY := t.H() * border
 	return b.X1 >= t.X1-nearX && b.Y1 >= t.Y1-nearY && b.X2 <= t.X2+nearX && b.Y2 <= t.Y2+nearY
 }

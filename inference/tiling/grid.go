@@ -26,12 +26,28 @@ func Fits(t inspection.Tiling, w, h int) bool {
 // the image is shorter than a tile has one, as long as the image. The error wraps inspection.ErrImageTooLarge: more
 // than MaxTiles.
 func Cut(t inspection.Tiling, w, h int) (Grid, error) {
-	across, down := count(w, t.Width, t.Overlap), count(h, t.Height, t.Overlap)
+	across := count(w, t.Width, t.Overlap)
+	down := count(h, t.Height, t.Overlap)
 	if across > MaxTiles/down {
-		return Grid{}, fmt.Errorf("%w: %d x %d px in tiles of %d x %d that share %d px make %d x %d of them, at most %d are taken: enlarge tiling.size in the recipe",
-			inspection.ErrImageTooLarge, w, h, t.Width, t.Height, t.Overlap, across, down, MaxTiles)
+		return Grid{}, fmt.Errorf(
+			"%w: %d x %d px in tiles of %d x %d that share %d px make %d x %d of them, at most %d are taken: "+
+				"enlarge tiling.size in the recipe",
+			inspection.ErrImageTooLarge,
+			w,
+			h,
+			t.Width,
+			t.Height,
+			t.Overlap,
+			across,
+			down,
+			MaxTiles,
+		)
 	}
-	g := Grid{Width: w, Height: h, Tiles: make([]image.Rectangle, 0, across*down)}
+	g := Grid{
+		Width:  w,
+		Height: h,
+		Tiles:  make([]image.Rectangle, 0, across*down),
+	}
 	for j := range down {
 		y0, y1 := interval(j, down, h, t.Height)
 		for i := range across {

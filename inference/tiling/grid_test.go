@@ -13,7 +13,8 @@ import (
 
 // drawTiling draws a tiling and an image that it makes a moderate number of tiles of.
 func drawTiling(t *rapid.T) (inspection.Tiling, int, int) {
-	w, h := rapid.IntRange(64, 200).Draw(t, "tile width"), rapid.IntRange(64, 200).Draw(t, "tile height")
+	w := rapid.IntRange(64, 200).Draw(t, "tile width")
+	h := rapid.IntRange(64, 200).Draw(t, "tile height")
 	tl := inspection.Tiling{Width: w, Height: h, Overlap: rapid.IntRange(8, min(w, h)/2).Draw(t, "overlap")}
 	return tl, rapid.IntRange(1, 900).Draw(t, "width"), rapid.IntRange(1, 900).Draw(t, "height")
 }
@@ -34,12 +35,14 @@ func TestTilesCoverThePictureAndShareTheOverlap(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		columns, rows := map[image.Point]bool{}, map[image.Point]bool{}
+		columns := map[image.Point]bool{}
+		rows := map[image.Point]bool{}
 		for _, r := range g.Tiles {
 			if r.Dx() != min(tl.Width, w) || r.Dy() != min(tl.Height, h) || !r.In(image.Rect(0, 0, w, h)) {
 				t.Fatalf("tile %v of an image of %d x %d", r, w, h)
 			}
-			columns[image.Pt(r.Min.X, r.Max.X)], rows[image.Pt(r.Min.Y, r.Max.Y)] = true, true
+			columns[image.Pt(r.Min.X, r.Max.X)] = true
+			rows[image.Pt(r.Min.Y, r.Max.Y)] = true
 		}
 		if len(g.Tiles) != len(columns)*len(rows) {
 			t.Fatalf("%d tiles in %d columns and %d rows", len(g.Tiles), len(columns), len(rows))
@@ -76,7 +79,14 @@ func TestTheBoardOfTheIssueAndOneThatIsTooLarge(t *testing.T) {
 	if err != nil || len(g.Tiles) != 14*7 {
 		t.Errorf("16000 x 8000 in tiles of 1280: got %d, %v; want 98", len(g.Tiles), err)
 	}
-	if _, err := Cut(inspection.Tiling{Width: 64, Height: 64, Overlap: 32}, 16000, 8000); !errors.Is(err, inspection.ErrImageTooLarge) {
+	if _, err := Cut(
+		inspection.Tiling{Width: 64, Height: 64, Overlap: 32},
+		16000,
+		8000,
+	); !errors.Is(
+		err,
+		inspection.ErrImageTooLarge,
+	) {
 		t.Errorf("124 251 tiles: got %v, want ErrImageTooLarge", err)
 	}
 	if !Fits(inspection.Tiling{}, 16000, 8000) {

@@ -41,8 +41,18 @@ func NewHeat(g Grid) *Heat { return &Heat{grid: g, parts: make([]part, len(g.Til
 func (h *Heat) Add(at int, m *decode.Map) error {
 	tile := h.grid.Tiles[at]
 	b := m.Area
-	if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || !(b.W() > 0 && b.H() > 0) || area(intersect(b, box(tile.Sub(tile.Min)))) == 0 {
-		return fmt.Errorf("%w: a map of %d x %d cells with %d values over %v for a tile of %d x %d px", inspection.ErrModelOutput, m.Width, m.Height, len(m.Values), b, tile.Dx(), tile.Dy())
+	if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || !(b.W() > 0 && b.H() > 0) ||
+		area(intersect(b, box(tile.Sub(tile.Min)))) == 0 {
+		return fmt.Errorf(
+			"%w: a map of %d x %d cells with %d values over %v for a tile of %d x %d px",
+			inspection.ErrModelOutput,
+			m.Width,
+			m.Height,
+			len(m.Values),
+			b,
+			tile.Dx(),
+			tile.Dy(),
+		)
 	}
 	s := scale{
 		width:  min(max(int(math.Round(float64(m.Width)/b.W()*float64(h.grid.Width))), 1), MaxMapSide),
@@ -50,7 +60,10 @@ func (h *Heat) Add(at int, m *decode.Map) error {
 	}
 	across := cover(axis{b.X1, b.X2, m.Width}, tile.Min.X, tile.Max.X, float64(h.grid.Width)/float64(s.width))
 	down := cover(axis{b.Y1, b.Y2, m.Height}, tile.Min.Y, tile.Max.Y, float64(h.grid.Height)/float64(s.height))
-	p := part{scale: s, at: image.Rect(across.from, down.from, across.from+len(across.cells), down.from+len(down.cells))}
+	p := part{
+		scale: s,
+		at:    image.Rect(across.from, down.from, across.from+len(across.cells), down.from+len(down.cells)),
+	}
 	rows := make([]float32, m.Height*len(across.cells))
 	for y := range m.Height {
 		across.average(rows[y*len(across.cells):], m.Values[y*m.Width:], 1, 1)
@@ -83,12 +96,15 @@ type axis struct {
 // cover lays a tile's map, as far as it lies in the tile, over cells of the blended one, each wide px of the frame.
 func cover(a axis, from, to int, wide float64) cells {
 	const slack = 1e-9 // of a cell: what is left of a rounding is no cell
-	start, size := float64(from)+a.lo, (a.hi-a.lo)/float64(a.n)
-	lo, hi := max(start, float64(from)), min(float64(from)+a.hi, float64(to))
+	start := float64(from) + a.lo
+	size := (a.hi - a.lo) / float64(a.n)
+	lo := max(start, float64(from))
+	hi := min(float64(from)+a.hi, float64(to))
 	out := cells{from: int(math.Floor(lo/wide + slack))}
 	for c := out.from; c < int(math.Ceil(hi/wide-slack)); c++ {
 		// in the map's cells
-		first, last := (max(float64(c)*wide, lo)-start)/size, (min(float64(c+1)*wide, hi)-start)/size
+		first := (max(float64(c)*wide, lo) - start) / size
+		last := (min(float64(c+1)*wide, hi) - start) / size
 		var ws []weighted
 		for i := int(first); i < a.n && float64(i) < last; i++ {
 			if w := min(last, float64(i+1)) - max(first, float64(i)); w > 0 {
@@ -117,13 +133,22 @@ func (h *Heat) Map() (*decode.Map, error) {
 	s := h.parts[0].scale
 	for i, p := range h.parts {
 		if p.scale != s {
-			return nil, fmt.Errorf("%w: tile 0 makes a map of %d x %d cells, tile %d one of %d x %d: want the same of all", inspection.ErrModelOutput, s.width, s.height, i, p.scale.width, p.scale.height)
+			return nil, fmt.Errorf(
+				"%w: tile 0 makes a map of %d x %d cells, tile %d one of %d x %d: want the same of all",
+				inspection.ErrModelOutput,
+				s.width,
+				s.height,
+				i,
+				p.scale.width,
+				p.scale.height,
+			)
 		}
 	}
 	if s == (scale{}) {
 		return nil, nil //nolint:nilnil // the model makes none, and that is no error
 	}
-	sums, weights := make([]float64, s.width*s.height), make([]float64, s.width*s.height)
+	sums := make([]float64, s.width*s.height)
+	weights := make([]float64, s.width*s.height)
 	for i, p := range h.parts {
 		across, down := h.ramps(i, s)
 		for y := p.at.Min.Y; y < p.at.Max.Y; y++ {
@@ -134,10 +159,21 @@ func (h *Heat) Map() (*decode.Map, error) {
 			}
 		}
 	}
-	out := &decode.Map{Width: s.width, Height: s.height, Values: make([]float32, len(sums)), Area: inspection.Box{X2: float64(h.grid.Width), Y2: float64(h.grid.Height)}}
+	out := &decode.Map{
+		Width:  s.width,
+		Height: s.height,
+		Values: make([]float32, len(sums)),
+		Area:   inspection.Box{X2: float64(h.grid.Width), Y2: float64(h.grid.Height)},
+	}
 	for i, w := range weights {
 		if w == 0 {
-			return nil, fmt.Errorf("%w: no tile's map covers cell %d of %d x %d", inspection.ErrModelOutput, i, s.width, s.height)
+			return nil, fmt.Errorf(
+				"%w: no tile's map covers cell %d of %d x %d",
+				inspection.ErrModelOutput,
+				i,
+				s.width,
+				s.height,
+			)
 		}
 		out.Values[i] = float32(sums[i] / w)
 	}
@@ -146,7 +182,8 @@ func (h *Heat) Map() (*decode.Map, error) {
 
 // ramps returns the weights of a tile's cells along both axes.
 func (h *Heat) ramps(at int, s scale) (across, down []float64) {
-	tile, p := h.grid.Tiles[at], h.parts[at]
+	tile := h.grid.Tiles[at]
+	p := h.parts[at]
 	left, right, above, below := h.grid.overlaps(at)
 	weights := func(from, to int, wide float64, lo, hi int, before, after int) []float64 {
 		out := make([]float64, to-from)
@@ -164,8 +201,24 @@ func (h *Heat) ramps(at int, s scale) (across, down []float64) {
 		}
 		return out
 	}
-	across = weights(p.at.Min.X, p.at.Max.X, float64(h.grid.Width)/float64(s.width), tile.Min.X, tile.Max.X, left, right)
-	down = weights(p.at.Min.Y, p.at.Max.Y, float64(h.grid.Height)/float64(s.height), tile.Min.Y, tile.Max.Y, above, below)
+	across = weights(
+		p.at.Min.X,
+		p.at.Max.X,
+		float64(h.grid.Width)/float64(s.width),
+		tile.Min.X,
+		tile.Max.X,
+		left,
+		right,
+	)
+	down = weights(
+		p.at.Min.Y,
+		p.at.Max.Y,
+		float64(h.grid.Height)/float64(s.height),
+		tile.Min.Y,
+		tile.Max.Y,
+		above,
+		below,
+	)
 	return across, down
 }
 

@@ -42,17 +42,24 @@ func blend(t interface{ Fatal(...any) }, g Grid, of func(i int) *decode.Map) *de
 func TestBlendingShowsNoSeams(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
-		w, h := rapid.IntRange(1, 60).Draw(t, "cells across"), rapid.IntRange(1, 60).Draw(t, "cells down")
-		a, b := rapid.Float64Range(-1, 1).Draw(t, "a"), rapid.Float64Range(-1, 1).Draw(t, "b")
+		w := rapid.IntRange(1, 60).Draw(t, "cells across")
+		h := rapid.IntRange(1, 60).Draw(t, "cells down")
+		a := rapid.Float64Range(-1, 1).Draw(t, "a")
+		b := rapid.Float64Range(-1, 1).Draw(t, "b")
 		plane := func(x, y float64) float64 { return a*x/float64(g.Width) + b*y/float64(g.Height) + 3 }
 		m := blend(t, g, func(i int) *decode.Map { return mapOf(g.Tiles[i], w, h, plane) })
-		if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || m.Area != (inspection.Box{X2: float64(g.Width), Y2: float64(g.Height)}) {
+		if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height ||
+			m.Area != (inspection.Box{X2: float64(g.Width), Y2: float64(g.Height)}) {
 			t.Fatalf("a map of %d x %d with %d values over %v", m.Width, m.Height, len(m.Values), m.Area)
 		}
-		cellX, cellY := float64(g.Tiles[0].Dx())/float64(w)+float64(g.Width)/float64(m.Width), float64(g.Tiles[0].Dy())/float64(h)+float64(g.Height)/float64(m.Height)
+		cellX := float64(g.Tiles[0].Dx())/float64(w) + float64(g.Width)/float64(m.Width)
+		cellY := float64(g.Tiles[0].Dy())/float64(h) + float64(g.Height)/float64(m.Height)
 		most := math.Abs(a)*cellX/float64(g.Width) + math.Abs(b)*cellY/float64(g.Height) + 1e-5
 		for i, v := range m.Values {
-			want := plane((float64(i%m.Width)+0.5)*float64(g.Width)/float64(m.Width), (float64(i/m.Width)+0.5)*float64(g.Height)/float64(m.Height))
+			want := plane(
+				(float64(i%m.Width)+0.5)*float64(g.Width)/float64(m.Width),
+				(float64(i/m.Width)+0.5)*float64(g.Height)/float64(m.Height),
+			)
 			if math.Abs(float64(v)-want) > most {
 				t.Fatalf("cell %d of %d x %d: got %v, want %v within %v", i, m.Width, m.Height, v, want, most)
 			}
@@ -103,11 +110,17 @@ func TestALetterboxesBorderIsNoPartOfTheMap(t *testing.T) {
 			}
 			return 1
 		})
-		out.Area.Y1, out.Area.Y2 = -25, 75
+		out.Area.Y1 = -25
+		out.Area.Y2 = 75
 		return out
 	})
 	if m.Width != 180 || m.Height != 50 || slices.Max(m.Values) != 1 {
-		t.Errorf("got a map of %d x %d with values up to %v, want 180 x 50 up to 1", m.Width, m.Height, slices.Max(m.Values))
+		t.Errorf(
+			"got a map of %d x %d with values up to %v, want 180 x 50 up to 1",
+			m.Width,
+			m.Height,
+			slices.Max(m.Values),
+		)
 	}
 }
 
@@ -129,10 +142,13 @@ func TestMapsThatCannotBeBlended(t *testing.T) {
 	if _, err := h.Map(); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("two densities: got %v, want ErrModelOutput", err)
 	}
-	short, flat, far := mapOf(pair.Tiles[0], 10, 10, one), mapOf(pair.Tiles[0], 10, 10, one), mapOf(pair.Tiles[0], 10, 10, one)
+	short := mapOf(pair.Tiles[0], 10, 10, one)
+	flat := mapOf(pair.Tiles[0], 10, 10, one)
+	far := mapOf(pair.Tiles[0], 10, 10, one)
 	short.Values = short.Values[1:]
 	flat.Area.X2 = 0
-	far.Area.X1, far.Area.X2 = 100, 200
+	far.Area.X1 = 100
+	far.Area.X2 = 200
 	for _, m := range []*decode.Map{short, flat, far, {}} {
 		if err := h.Add(0, m); !errors.Is(err, inspection.ErrModelOutput) {
 			t.Errorf("%d x %d over %v: got %v, want ErrModelOutput", m.Width, m.Height, m.Area, err)

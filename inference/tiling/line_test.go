@@ -19,8 +19,14 @@ type line struct{ x1, y1, x2, y2, wide float64 }
 func (l line) corners() []inspection.Point {
 	dx, dy := l.x2-l.x1, l.y2-l.y1
 	long := math.Hypot(dx, dy)
-	nx, ny := -dy/long*l.wide/2, dx/long*l.wide/2
-	return []inspection.Point{{X: l.x1 + nx, Y: l.y1 + ny}, {X: l.x2 + nx, Y: l.y2 + ny}, {X: l.x2 - nx, Y: l.y2 - ny}, {X: l.x1 - nx, Y: l.y1 - ny}}
+	nx := -dy / long * l.wide / 2
+	ny := dx / long * l.wide / 2
+	return []inspection.Point{
+		{X: l.x1 + nx, Y: l.y1 + ny},
+		{X: l.x2 + nx, Y: l.y2 + ny},
+		{X: l.x2 - nx, Y: l.y2 - ny},
+		{X: l.x1 - nx, Y: l.y1 - ny},
+	}
 }
 
 // in returns the box of the part of the line that lies in a rectangle; false where there is none.
@@ -30,7 +36,8 @@ func (l line) in(r image.Rectangle) (inspection.Box, bool) {
 		var kept []inspection.Point // where a*x + b*y + c is 0 or more
 		for i, q := range p {
 			o := p[(i+len(p)-1)%len(p)]
-			dq, do := side.a*q.X+side.b*q.Y+side.c, side.a*o.X+side.b*o.Y+side.c
+			dq := side.a*q.X + side.b*q.Y + side.c
+			do := side.a*o.X + side.b*o.Y + side.c
 			if dq*do < 0 {
 				t := do / (do - dq)
 				kept = append(kept, inspection.Point{X: o.X + t*(q.X-o.X), Y: o.Y + t*(q.Y-o.Y)})
@@ -54,7 +61,16 @@ func linesSeen(g Grid, lines ...line) [][]inspection.Candidate {
 	for i, tile := range g.Tiles {
 		for k, l := range lines {
 			if b, ok := l.in(tile); ok {
-				said[i] = append(said[i], at(0.9-float64(k)/100, b.X1-float64(tile.Min.X), b.Y1-float64(tile.Min.Y), b.X2-float64(tile.Min.X), b.Y2-float64(tile.Min.Y)))
+				said[i] = append(
+					said[i],
+					at(
+						0.9-float64(k)/100,
+						b.X1-float64(tile.Min.X),
+						b.Y1-float64(tile.Min.Y),
+						b.X2-float64(tile.Min.X),
+						b.Y2-float64(tile.Min.Y),
+					),
+				)
 			}
 		}
 	}
@@ -62,8 +78,15 @@ func linesSeen(g Grid, lines ...line) [][]inspection.Candidate {
 }
 
 func drawLine(t *rapid.T, g Grid) line {
-	x, y := rapid.Float64Range(0, float64(g.Width)), rapid.Float64Range(0, float64(g.Height))
-	l := line{x.Draw(t, "x1"), y.Draw(t, "y1"), x.Draw(t, "x2"), y.Draw(t, "y2"), rapid.Float64Range(1, 12).Draw(t, "wide")}
+	x := rapid.Float64Range(0, float64(g.Width))
+	y := rapid.Float64Range(0, float64(g.Height))
+	l := line{
+		x.Draw(t, "x1"),
+		y.Draw(t, "y1"),
+		x.Draw(t, "x2"),
+		y.Draw(t, "y2"),
+		rapid.Float64Range(1, 12).Draw(t, "wide"),
+	}
 	switch tile := rapid.SampledFrom(g.Tiles).Draw(t, "tile"); rapid.IntRange(0, 5).Draw(t, "kind") {
 	case 0: // along a border
 		l.x2 = float64(tile.Max.X) + rapid.Float64Range(-12, 12).Draw(t, "beside")
@@ -72,8 +95,10 @@ func drawLine(t *rapid.T, g Grid) line {
 		l.y2 = float64(tile.Min.Y) + rapid.Float64Range(-12, 12).Draw(t, "beside")
 		l.y1 = l.y2 + rapid.Float64Range(-6, 6).Draw(t, "slant")
 	case 2: // over a corner where tiles meet
-		cx, cy := float64(tile.Max.X)+rapid.Float64Range(-9, 9).Draw(t, "dx"), float64(tile.Max.Y)+rapid.Float64Range(-9, 9).Draw(t, "dy")
-		l.x2, l.y2 = 2*cx-l.x1, 2*cy-l.y1
+		cx := float64(tile.Max.X) + rapid.Float64Range(-9, 9).Draw(t, "dx")
+		cy := float64(tile.Max.Y) + rapid.Float64Range(-9, 9).Draw(t, "dy")
+		l.x2 = 2*cx - l.x1
+		l.y2 = 2*cy - l.y1
 	}
 	if math.Hypot(l.x2-l.x1, l.y2-l.y1) < 4 {
 		l.x2 = l.x1 + 4
@@ -108,12 +133,15 @@ func TestLinesSideBySideStayTwo(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	wrong := 0
 	for range pairs {
-		x, y := func() float64 { return random.Float64() * float64(g.Width) }, func() float64 { return random.Float64() * float64(g.Height) }
+		x := func() float64 { return random.Float64() * float64(g.Width) }
+		y := func() float64 { return random.Float64() * float64(g.Height) }
 		l := line{x(), y(), x(), y(), 1 + 5*random.Float64()}
 		long := math.Hypot(l.x2-l.x1, l.y2-l.y1)
 		gap := l.wide + 5 + 40*random.Float64()
-		dx, dy := -(l.y2-l.y1)/long*gap, (l.x2-l.x1)/long*gap
-		lines, want := []line{l, {l.x1 + dx, l.y1 + dy, l.x2 + dx, l.y2 + dy, l.wide}}, 0
+		dx := -(l.y2 - l.y1) / long * gap
+		dy := (l.x2 - l.x1) / long * gap
+		lines := []line{l, {l.x1 + dx, l.y1 + dy, l.x2 + dx, l.y2 + dy, l.wide}}
+		want := 0
 		for _, l := range lines {
 			if _, ok := l.in(image.Rect(0, 0, g.Width, g.Height)); ok {
 				want++
@@ -138,7 +166,8 @@ func linesMasked(g Grid, lines ...line) [][]inspection.Candidate {
 	said := make([][]inspection.Candidate, len(g.Tiles))
 	for i, tile := range g.Tiles {
 		for k, l := range lines {
-			bits, bounds := make([]bool, tile.Dx()*tile.Dy()), image.Rectangle{}
+			bits := make([]bool, tile.Dx()*tile.Dy())
+			bounds := image.Rectangle{}
 			for at := range bits {
 				x, y := at%tile.Dx(), at/tile.Dx()
 				if bits[at] = l.covers(float64(tile.Min.X+x)+0.5, float64(tile.Min.Y+y)+0.5); bits[at] {
@@ -158,7 +187,8 @@ func linesMasked(g Grid, lines ...line) [][]inspection.Candidate {
 func (l line) covers(x, y float64) bool {
 	dx, dy := l.x2-l.x1, l.y2-l.y1
 	long := math.Hypot(dx, dy)
-	along, beside := ((x-l.x1)*dx+(y-l.y1)*dy)/long, ((y-l.y1)*dx-(x-l.x1)*dy)/long
+	along := ((x-l.x1)*dx + (y-l.y1)*dy) / long
+	beside := ((y-l.y1)*dx - (x-l.x1)*dy) / long
 	return along >= 0 && along <= long && math.Abs(beside) <= l.wide/2
 }
 
@@ -173,12 +203,14 @@ func TestMasksTellScratchesApart(t *testing.T) {
 		l.wide = max(l.wide, 2) // thinner ones fall apart into pixels
 		long := math.Hypot(l.x2-l.x1, l.y2-l.y1)
 		gap := l.wide + rapid.Float64Range(4, 40).Draw(t, "gap")
-		dx, dy := -(l.y2-l.y1)/long*gap, (l.x2-l.x1)/long*gap
+		dx := -(l.y2 - l.y1) / long * gap
+		dy := (l.x2 - l.x1) / long * gap
 		lines := []line{l, {l.x1 + dx, l.y1 + dy, l.x2 + dx, l.y2 + dy, l.wide}}
 		whole := Grid{Width: g.Width, Height: g.Height, Tiles: []image.Rectangle{image.Rect(0, 0, g.Width, g.Height)}}
 		want := linesMasked(whole, lines...)[0]
 		got, err := Merge(g, linesMasked(g, lines...), nil)
-		if err != nil || !reflect.DeepEqual(append([]inspection.Candidate{}, got...), append([]inspection.Candidate{}, want...)) {
+		if err != nil ||
+			!reflect.DeepEqual(append([]inspection.Candidate{}, got...), append([]inspection.Candidate{}, want...)) {
 			t.Fatalf("%+v:\n got %v, %v\nwant %v", lines, got, err, want)
 		}
 	})

@@ -17,13 +17,22 @@ type window struct {
 // cutOut takes the pixels of a tile's mask that lie in the box, in pixels of the tile, and what else the mask holds.
 func cutOut(m *inspection.Mask, tile image.Rectangle, b inspection.Box) (window, error) {
 	if m.Width != tile.Dx() || m.Height != tile.Dy() {
-		return window{}, fmt.Errorf("%w: a mask of %d x %d px for a tile of %d x %d", inspection.ErrModelOutput, m.Width, m.Height, tile.Dx(), tile.Dy())
+		return window{}, fmt.Errorf(
+			"%w: a mask of %d x %d px for a tile of %d x %d",
+			inspection.ErrModelOutput,
+			m.Width,
+			m.Height,
+			tile.Dx(),
+			tile.Dy(),
+		)
 	}
 	all, err := m.Decode()
 	if err != nil {
 		return window{}, fmt.Errorf("%w: %w", inspection.ErrModelOutput, err)
 	}
-	w := window{at: image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))}
+	w := window{
+		at: image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2))),
+	}
 	for i, set := range all {
 		if set {
 			x, y := i%m.Width, i/m.Width

@@ -74,7 +74,9 @@ func Merge(g Grid, said [][]inspection.Candidate, parts [][]decode.Part) ([]insp
 		out = append(out, merged...)
 		from = to
 	}
-	slices.SortStableFunc(out, func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
+	slices.SortStableFunc(out, func(a, b inspection.Candidate) int {
+		return cmp.Compare(b.Score, a.Score)
+	})
 	return out, nil
 }
 
@@ -93,10 +95,16 @@ func (g Grid) sightings(said [][]inspection.Candidate, parts [][]decode.Part) ([
 		}
 		for _, s := range all {
 			if len(out) == MaxCandidates {
-				return nil, fmt.Errorf("%w: the tiles of one image show more than %d candidates: raise report_at in the recipe, or look at what the model was fed", inspection.ErrModelOutput, MaxCandidates)
+				return nil, fmt.Errorf(
+					"%w: the tiles of one image show more than %d candidates: "+
+						"raise report_at in the recipe, or look at what the model was fed",
+					inspection.ErrModelOutput,
+					MaxCandidates,
+				)
 			}
 			c := s.Candidate
-			s.tile, s.in = tile, i
+			s.tile = tile
+			s.in = i
 			if c.Mask != nil {
 				var err error
 				if s.mask, err = cutOut(c.Mask, tile, c.Box); err != nil {
@@ -104,9 +112,16 @@ func (g Grid) sightings(said [][]inspection.Candidate, parts [][]decode.Part) ([
 				}
 				s.packed = pack(s.mask)
 			}
-			dx, dy := float64(tile.Min.X), float64(tile.Min.Y)
-			s.Box = inspection.Box{X1: c.Box.X1 + dx, Y1: c.Box.Y1 + dy, X2: c.Box.X2 + dx, Y2: c.Box.Y2 + dy}
-			s.cut, s.wide = g.cuts(tile, s.Box), c.Mask == nil && reaches(tile, s.Box) == left|above|right|below
+			dx := float64(tile.Min.X)
+			dy := float64(tile.Min.Y)
+			s.Box = inspection.Box{
+				X1: c.Box.X1 + dx,
+				Y1: c.Box.Y1 + dy,
+				X2: c.Box.X2 + dx,
+				Y2: c.Box.Y2 + dy,
+			}
+			s.cut = g.cuts(tile, s.Box)
+			s.wide = c.Mask == nil && reaches(tile, s.Box) == left|above|right|below
 			out = append(out, s)
 		}
 	}
@@ -131,7 +146,8 @@ func (g Grid) cuts(tile image.Rectangle, b inspection.Box) borders {
 // reaches returns the borders of a tile that a box reaches or lies over.
 func reaches(tile image.Rectangle, b inspection.Box) borders {
 	t := box(tile)
-	nearX, nearY := t.W()*border, t.H()*border
+	nearX := t.W() * border
+	nearY := t.H() * border
 	return some(b.X1 <= t.X1+nearX, b.Y1 <= t.Y1+nearY, b.X2 >= t.X2-nearX, b.Y2 >= t.Y2-nearY)
 }
 
@@ -147,9 +163,17 @@ func some(isLeft, isAbove, isRight, isBelow bool) (out borders) {
 // compare is an order of sightings that depends on nothing but themselves: by class, by falling score, by place.
 func compare(a, b sighting) int {
 	return cmp.Or(
-		strings.Compare(a.Class, b.Class), cmp.Compare(b.Score, a.Score),
-		cmp.Compare(a.Box.Y1, b.Box.Y1), cmp.Compare(a.Box.X1, b.Box.X1), cmp.Compare(a.Box.Y2, b.Box.Y2), cmp.Compare(a.Box.X2, b.Box.X2),
-		cmp.Compare(a.tile.Min.Y, b.tile.Min.Y), cmp.Compare(a.tile.Min.X, b.tile.Min.X),
+		strings.Compare(a.Class, b.Class),
+		cmp.Compare(b.Score, a.Score),
+		cmp.Compare(
+			a.Box.Y1,
+			b.Box.Y1,
+		),
+		cmp.Compare(a.Box.X1, b.Box.X1),
+		cmp.Compare(a.Box.Y2, b.Box.Y2),
+		cmp.Compare(a.Box.X2, b.Box.X2),
+		cmp.Compare(a.tile.Min.Y, b.tile.Min.Y),
+		cmp.Compare(a.tile.Min.X, b.tile.Min.X),
 	)
 }
 
@@ -159,12 +183,16 @@ func (g Grid) mergeClass(all []sighting, pairs *int) ([]inspection.Candidate, er
 	if err != nil {
 		return nil, err
 	}
-	gone, score, known := make([]bool, len(all)), make([]float64, len(all)), map[place]bool{}
+	gone := make([]bool, len(all))
+	score := make([]float64, len(all))
+	known := map[place]bool{}
 	for i, s := range all { // of the whole ones in one place the first stays
 		score[i] = s.Score
 		for _, j := range near[i] {
-			if w := all[j]; j < i && !gone[j] && s.cut|w.cut == 0 && overUnion(s.Box, w.Box) >= sameAbove && !apart(s, w) {
-				gone[i], known[place{j, s.in}] = true, true
+			if w := all[j]; j < i && !gone[j] && s.cut|w.cut == 0 && overUnion(s.Box, w.Box) >= sameAbove &&
+				!apart(s, w) {
+				gone[i] = true
+				known[place{j, s.in}] = true
 				all[j].takes(s)
 			}
 		}
@@ -172,7 +200,8 @@ func (g Grid) mergeClass(all []sighting, pairs *int) ([]inspection.Candidate, er
 	for i, s := range all { // partial views go to the whole
 		whole := wholeOf(s, all, near[i], gone)
 		if whole >= 0 {
-			gone[i], known[place{whole, s.in}] = true, true
+			gone[i] = true
+			known[place{whole, s.in}] = true
 			score[whole] = max(score[whole], s.Score)
 			all[whole].takes(s)
 		}
@@ -252,7 +281,13 @@ func neighbours(all []sighting, pairs *int) ([][]int, error) {
 		for k := from + 1; k < len(order) && order[k].X1 < a.X2; k++ {
 			if b := &order[k]; a.in != b.in && shared(a.Box, b.Box) > 0 {
 				if *pairs++; *pairs > maxNear {
-					return nil, fmt.Errorf("%w: more than %d pairs of candidates overlap from tile to tile, the last ones of class %s: set nms in the model's manifest, or raise report_at in the recipe", inspection.ErrModelOutput, maxNear, all[a.at].Class)
+					return nil, fmt.Errorf(
+						"%w: more than %d pairs of candidates overlap from tile to tile, the last ones of class %s: "+
+							"set nms in the model's manifest, or raise report_at in the recipe",
+						inspection.ErrModelOutput,
+						maxNear,
+						all[a.at].Class,
+					)
 				}
 				i, j := a.at, b.at
 				out[i], out[j] = append(out[i], j), append(out[j], i)

@@ -23,7 +23,8 @@ func sees(things []inspection.Candidate, tile image.Rectangle) []inspection.Cand
 		if area(b) == 0 {
 			continue
 		}
-		dx, dy := float64(tile.Min.X), float64(tile.Min.Y)
+		dx := float64(tile.Min.X)
+		dy := float64(tile.Min.Y)
 		c.Box = inspection.Box{X1: b.X1 - dx, Y1: b.Y1 - dy, X2: b.X2 - dx, Y2: b.Y2 - dy}
 		out = append(out, c)
 	}
@@ -42,10 +43,23 @@ func allSee(g Grid, things []inspection.Candidate) [][]inspection.Candidate {
 func drawThings(t *rapid.T, g Grid) []inspection.Candidate {
 	var out []inspection.Candidate
 	for i := range rapid.IntRange(0, 12).Draw(t, "things") {
-		x, y := rapid.IntRange(0, g.Width-1).Draw(t, "x"), rapid.IntRange(0, g.Height-1).Draw(t, "y")
-		b := inspection.Box{X1: float64(x), Y1: float64(y), X2: float64(min(x+rapid.IntRange(1, 400).Draw(t, "w"), g.Width)), Y2: float64(min(y+rapid.IntRange(1, 400).Draw(t, "h"), g.Height))}
+		x := rapid.IntRange(0, g.Width-1).Draw(t, "x")
+		y := rapid.IntRange(0, g.Height-1).Draw(t, "y")
+		b := inspection.Box{
+			X1: float64(x),
+			Y1: float64(y),
+			X2: float64(min(x+rapid.IntRange(1, 400).Draw(t, "w"), g.Width)),
+			Y2: float64(min(y+rapid.IntRange(1, 400).Draw(t, "h"), g.Height)),
+		}
 		if !slices.ContainsFunc(out, func(c inspection.Candidate) bool { return shared(c.Box, b) > 0 }) {
-			out = append(out, inspection.Candidate{Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"), Score: 0.9 - float64(i)/100, Box: b})
+			out = append(
+				out,
+				inspection.Candidate{
+					Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
+					Score: 0.9 - float64(i)/100,
+					Box:   b,
+				},
+			)
 		}
 	}
 	return out
@@ -71,14 +85,28 @@ func drawSaid(t *rapid.T, g Grid) [][]inspection.Candidate {
 	said := make([][]inspection.Candidate, len(g.Tiles))
 	for i, tile := range g.Tiles {
 		for range rapid.IntRange(0, 6).Draw(t, "candidates") {
-			w, h := float64(tile.Dx()), float64(tile.Dy())
-			x1, y1 := rapid.Float64Range(0, w*0.99).Draw(t, "x1"), rapid.Float64Range(0, h*0.99).Draw(t, "y1")
+			w := float64(tile.Dx())
+			h := float64(tile.Dy())
+			x1 := rapid.Float64Range(0, w*0.99).Draw(t, "x1")
+			y1 := rapid.Float64Range(0, h*0.99).Draw(t, "y1")
 			if rapid.Bool().Draw(t, "at the border") {
 				x1 = rapid.SampledFrom([]float64{0, w - 20}).Draw(t, "side")
 				x1 = max(x1, 0)
 			}
-			b := inspection.Box{X1: x1, Y1: y1, X2: min(w, x1+rapid.Float64Range(0.5, w).Draw(t, "w")), Y2: min(h, y1+rapid.Float64Range(0.5, h).Draw(t, "h"))}
-			said[i] = append(said[i], inspection.Candidate{Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"), Score: rapid.Float64Range(0, 1).Draw(t, "score"), Box: b})
+			b := inspection.Box{
+				X1: x1,
+				Y1: y1,
+				X2: min(w, x1+rapid.Float64Range(0.5, w).Draw(t, "w")),
+				Y2: min(h, y1+rapid.Float64Range(0.5, h).Draw(t, "h")),
+			}
+			said[i] = append(
+				said[i],
+				inspection.Candidate{
+					Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
+					Score: rapid.Float64Range(0, 1).Draw(t, "score"),
+					Box:   b,
+				},
+			)
 		}
 	}
 	return said
@@ -102,12 +130,18 @@ func TestMergingKeepsItsPromises(t *testing.T) {
 		}
 		for i, tile := range g.Tiles {
 			for _, c := range said[i] {
-				c.Box = inspection.Box{X1: c.Box.X1 + float64(tile.Min.X), Y1: c.Box.Y1 + float64(tile.Min.Y), X2: c.Box.X2 + float64(tile.Min.X), Y2: c.Box.Y2 + float64(tile.Min.Y)}
+				c.Box = inspection.Box{
+					X1: c.Box.X1 + float64(tile.Min.X),
+					Y1: c.Box.Y1 + float64(tile.Min.Y),
+					X2: c.Box.X2 + float64(tile.Min.X),
+					Y2: c.Box.Y2 + float64(tile.Min.Y),
+				}
 				alone := true
 				for j, other := range g.Tiles {
 					alone = alone && (i == j || area(intersect(c.Box, box(other))) == 0)
 				}
-				if alone && !slices.ContainsFunc(got, func(k inspection.Candidate) bool { return reflect.DeepEqual(k, c) }) {
+				if alone &&
+					!slices.ContainsFunc(got, func(k inspection.Candidate) bool { return reflect.DeepEqual(k, c) }) {
 					t.Fatalf("%v lies in one tile alone, and is not among %v", c, got)
 				}
 				if !slices.ContainsFunc(got, func(k inspection.Candidate) bool {
@@ -146,14 +180,21 @@ func TestTheOrderOfTilesDoesNotMatter(t *testing.T) {
 }
 
 // Two tiles of 100 x 100 px that share the columns from 80 to 100.
-var pair = Grid{Width: 180, Height: 100, Tiles: []image.Rectangle{image.Rect(0, 0, 100, 100), image.Rect(80, 0, 180, 100)}}
+var pair = Grid{
+	Width:  180,
+	Height: 100,
+	Tiles:  []image.Rectangle{image.Rect(0, 0, 100, 100), image.Rect(80, 0, 180, 100)},
+}
 
 func at(score, x1, y1, x2, y2 float64) inspection.Candidate {
 	return inspection.Candidate{Class: "a", Score: score, Box: inspection.Box{X1: x1, Y1: y1, X2: x2, Y2: y2}}
 }
 
 func TestWhatIsSeenTwice(t *testing.T) {
-	of := func(class string, c inspection.Candidate) inspection.Candidate { c.Class = class; return c }
+	of := func(class string, c inspection.Candidate) inspection.Candidate {
+		c.Class = class
+		return c
+	}
 	for _, c := range []struct {
 		name              string
 		left, right, want []inspection.Candidate // left and right in px of their tile
@@ -167,8 +208,12 @@ func TestWhatIsSeenTwice(t *testing.T) {
 		{"cut in both, slanted", []inspection.Candidate{at(0.6, 20, 10, 100, 70)}, []inspection.Candidate{at(0.8, 0, 54, 70, 99)}, []inspection.Candidate{at(0.8, 20, 10, 150, 99)}},
 		{"cut in both, bent", []inspection.Candidate{at(0.6, 20, 10, 100, 14)}, []inspection.Candidate{at(0.8, 0, 10, 70, 90)}, []inspection.Candidate{at(0.8, 20, 10, 150, 90)}},
 		{"cut in both, one above the other", []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{at(0.8, 0, 21, 70, 31)}, []inspection.Candidate{at(0.8, 80, 21, 150, 31), at(0.6, 20, 10, 100, 20)}},
-		{"two that cross the seam side by side", []inspection.Candidate{at(0.9, 20, 10, 100, 70), at(0.8, 20, 30, 100, 90)}, []inspection.Candidate{at(0.7, 0, 55, 40, 85), at(0.6, 0, 75, 30, 97)},
-			[]inspection.Candidate{at(0.9, 20, 10, 120, 85), at(0.8, 20, 30, 110, 97)}},
+		{
+			"two that cross the seam side by side",
+			[]inspection.Candidate{at(0.9, 20, 10, 100, 70), at(0.8, 20, 30, 100, 90)},
+			[]inspection.Candidate{at(0.7, 0, 55, 40, 85), at(0.6, 0, 75, 30, 97)},
+			[]inspection.Candidate{at(0.9, 20, 10, 120, 85), at(0.8, 20, 30, 110, 97)},
+		},
 		{"another class", []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{of("b", at(0.8, 0, 10, 70, 20))}, []inspection.Candidate{of("b", at(0.8, 80, 10, 150, 20)), at(0.6, 20, 10, 100, 20)}},
 		{"a small whole thing on a long cut one", []inspection.Candidate{at(0.6, 85, 12, 90, 16)}, []inspection.Candidate{at(0.8, 0, 10, 70, 20)}, []inspection.Candidate{at(0.8, 80, 10, 150, 20), at(0.6, 85, 12, 90, 16)}},
 		{"continues one that ends short of the border", []inspection.Candidate{at(0.6, 20, 10, 97, 20)}, []inspection.Candidate{at(0.8, 0, 10, 70, 20)}, []inspection.Candidate{at(0.8, 20, 10, 150, 20)}},
@@ -184,7 +229,10 @@ func TestWhatIsSeenTwice(t *testing.T) {
 // masked gives each candidate a mask of an image that is spotted all over, as far as it lies in its box.
 func masked(width, height, dx, dy int, cs []inspection.Candidate) []inspection.Candidate {
 	for i, c := range cs {
-		x, y, w, h := int(c.Box.X1), int(c.Box.Y1), int(c.Box.W()), int(c.Box.H())
+		x := int(c.Box.X1)
+		y := int(c.Box.Y1)
+		w := int(c.Box.W())
+		h := int(c.Box.H())
 		bits := make([]bool, w*h)
 		for k := range bits {
 			bits[k] = (x+dx+k%w)*7%5 != (y+dy+k/w)%3
@@ -216,8 +264,10 @@ func TestMasksAreUnited(t *testing.T) {
 }
 
 func TestWhatOneTileMarksTheOtherDoesNotErase(t *testing.T) {
-	left, right := at(0.6, 20, 10, 100, 12), at(0.8, 0, 10, 70, 12)
-	upper, both := make([]bool, 130*2), make([]bool, 130*2)
+	left := at(0.6, 20, 10, 100, 12)
+	right := at(0.8, 0, 10, 70, 12)
+	upper := make([]bool, 130*2)
+	both := make([]bool, 130*2)
 	for i := range both {
 		upper[i] = i < 80
 		both[i] = i < 80 || i >= 130+60
@@ -236,7 +286,8 @@ func TestWhatOneTileMarksTheOtherDoesNotErase(t *testing.T) {
 }
 
 func TestAUnitedMaskClaimsNothingThatNobodyLookedAt(t *testing.T) {
-	left, right := []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{at(0.8, 0, 10, 70, 20)}
+	left := []inspection.Candidate{at(0.6, 20, 10, 100, 20)}
+	right := []inspection.Candidate{at(0.8, 0, 10, 70, 20)}
 	left = masked(100, 100, 0, 0, left)
 	got, err := Merge(pair, [][]inspection.Candidate{left, right}, nil)
 	if err != nil || len(got) != 1 || got[0].Mask != nil {
@@ -255,8 +306,13 @@ func TestAUnitedMaskClaimsNothingThatNobodyLookedAt(t *testing.T) {
 func TestARegionKeepsItsPlaceBesideATileThatHoldsSomething(t *testing.T) {
 	region := masked(100, 100, 0, 0, []inspection.Candidate{at(0.9, 80, 10, 100, 20)})
 	three := Grid{Width: 260, Height: 100, Tiles: append(slices.Clone(pair.Tiles), image.Rect(160, 0, 260, 100))}
-	got, err := Merge(three, [][]inspection.Candidate{region, {at(0.2, 0, 0, 100, 100)}, {at(0.3, 0, 0, 100, 100)}}, nil)
-	if err != nil || len(got) != 2 || got[0].Box != region[0].Box || got[0].Mask == nil || got[1].Score != 0.3 || got[1].Box != (inspection.Box{X1: 80, X2: 260, Y2: 100}) {
+	got, err := Merge(
+		three,
+		[][]inspection.Candidate{region, {at(0.2, 0, 0, 100, 100)}, {at(0.3, 0, 0, 100, 100)}},
+		nil,
+	)
+	if err != nil || len(got) != 2 || got[0].Box != region[0].Box || got[0].Mask == nil || got[1].Score != 0.3 ||
+		got[1].Box != (inspection.Box{X1: 80, X2: 260, Y2: 100}) {
 		t.Errorf("got %v, %v; want the region as it is, and one box of the two tiles that hold something", got, err)
 	}
 }
@@ -273,18 +329,21 @@ func TestTooManyCandidates(t *testing.T) {
 }
 
 func TestTooManyOverlap(t *testing.T) {
-	left, right := slices.Repeat([]inspection.Candidate{at(0.5, 81, 1, 99, 50)}, 1001), slices.Repeat([]inspection.Candidate{at(0.5, 1, 1, 19, 50)}, 1000)
+	left := slices.Repeat([]inspection.Candidate{at(0.5, 81, 1, 99, 50)}, 1001)
+	right := slices.Repeat([]inspection.Candidate{at(0.5, 1, 1, 19, 50)}, 1000)
 	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("%d pairs: got %v, want ErrModelOutput", len(left)*len(right), err)
 	}
-	left, right = left[:800], right[:800]
+	left = left[:800]
+	right = right[:800]
 	for i := range 400 {
 		left[i].Class, right[i].Class = "b", "b"
 	}
 	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); err != nil {
 		t.Errorf("two classes of 160,000 pairs: got %v", err)
 	}
-	left, right = slices.Repeat(left, 2), slices.Repeat(right, 2)
+	left = slices.Repeat(left, 2)
+	right = slices.Repeat(right, 2)
 	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("two classes of 640,000 pairs: got %v, want ErrModelOutput", err)
 	}

@@ -20,10 +20,12 @@ func pack(w window) packed {
 	}
 	p := packed{at: image.Rect(max(w.at.Min.X-1, 0)>>6, w.at.Min.Y-1, w.at.Max.X>>6+1, w.at.Max.Y+1)}
 	wide, high := p.at.Dx(), p.at.Dy()
-	p.pixels, p.around = make([]uint64, wide*high), make([]uint64, wide*high)
+	p.pixels = make([]uint64, wide*high)
+	p.around = make([]uint64, wide*high)
 	for i, set := range w.bits {
 		if set {
-			x, y := w.at.Min.X+i%w.at.Dx(), i/w.at.Dx()+1
+			x := w.at.Min.X + i%w.at.Dx()
+			y := i/w.at.Dx() + 1
 			p.pixels[y*wide+x>>6-p.at.Min.X] |= 1 << (x & 63)
 		}
 	}

@@ -11,7 +11,8 @@ func TestTouchingIsTheDefinition(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	one := func(of ...int) int { return of[random.IntN(len(of))] }
 	draw := func() window {
-		x, y := one(0, 55, 60, 63, 64, 120), random.IntN(4)
+		x := one(0, 55, 60, 63, 64, 120)
+		y := random.IntN(4)
 		w := window{at: image.Rect(x, y, x+one(1, 4, 9, 80), y+one(1, 2, 3, 4))}
 		of := 1 + random.IntN(20)
 		for range w.at.Dx() * w.at.Dy() {
@@ -23,7 +24,9 @@ func TestTouchingIsTheDefinition(t *testing.T) {
 		return p.In(w.at) && w.bits[(p.Y-w.at.Min.Y)*w.at.Dx()+p.X-w.at.Min.X]
 	}
 	for range 5000 {
-		a, b, in := draw(), draw(), draw().at
+		a := draw()
+		b := draw()
+		in := draw().at
 		if random.IntN(2) == 0 {
 			in = image.Rect(0, 0, 200, 10)
 		}

@@ -51,13 +51,23 @@ type seams struct {
 
 func joinSeams(all []sighting, near [][]int, gone []bool, known map[place]bool) groups {
 	n := len(all)
-	s := &seams{all: all, near: near, gone: gone, known: known, groups: newGroups(n), members: make([][]int, n), sides: make([][]side, n), tried: make([]int, n)}
+	s := &seams{
+		all:     all,
+		near:    near,
+		gone:    gone,
+		known:   known,
+		groups:  newGroups(n),
+		members: make([][]int, n),
+		sides:   make([][]side, n),
+		tried:   make([]int, n),
+	}
 	for i := range all {
 		s.members[i] = []int{i}
 	}
 	links := s.findLinks()
 	for _, l := range links {
-		ab, ba := s.side(l.a, all[l.b].in), s.side(l.b, all[l.a].in)
+		ab := s.side(l.a, all[l.b].in)
+		ba := s.side(l.b, all[l.a].in)
 		for _, at := range [...]*side{ab, ba} {
 			if len(at.links) < maxTried {
 				at.links = append(at.links, l)
@@ -71,7 +81,8 @@ func joinSeams(all []sighting, near [][]int, gone []bool, known map[place]bool) 
 		for _, p := range [...]place{{l.a, all[l.b].in}, {l.b, all[l.a].in}} {
 			if at := s.side(p.of, p.in); all[p.of].cut != 0 && at.partner < 0 && !at.settled {
 				at.settled = true
-				s.search, s.left = s.search+1, maxTried
+				s.search = s.search + 1
+				s.left = maxTried
 				s.settle(p)
 			}
 		}
@@ -89,7 +100,8 @@ func joinSeams(all []sighting, near [][]int, gone []bool, known map[place]bool) 
 
 // join makes one group of two sightings' groups.
 func (s *seams) join(i, j int) {
-	i, j = s.groups.of(i), s.groups.of(j)
+	i = s.groups.of(i)
+	j = s.groups.of(j)
 	if i != j {
 		s.groups.join(i, j)
 		s.members[min(i, j)] = append(s.members[min(i, j)], s.members[max(i, j)]...)
@@ -183,14 +195,17 @@ func (s *seams) joinLikest(i int) {
 	if loose == 0 || s.gone[i] {
 		return
 	}
-	best, most := map[image.Rectangle]int{}, map[image.Rectangle]float64{}
+	best := map[image.Rectangle]int{}
+	most := map[image.Rectangle]float64{}
 	for _, j := range s.near[i] {
 		if !s.open(i, j) || loose&reaches(s.all[i].tile, s.all[j].Box) == 0 || !continues(s.all[i], s.all[j]) {
 			continue
 		}
-		tile, like := s.all[j].tile, overUnion(inBoth(s.all[i], s.all[j]))
+		tile := s.all[j].tile
+		like := overUnion(inBoth(s.all[i], s.all[j]))
 		if before, ok := best[tile]; !ok || like > most[tile] || like == most[tile] && j < before {
-			best[tile], most[tile] = j, like
+			best[tile] = j
+			most[tile] = like
 		}
 	}
 	for _, j := range best {
@@ -218,7 +233,9 @@ func continues(a, b sighting) bool {
 
 // losesPlace reports whether one of two has a mask and the other only says that a tile holds something, as an anomaly
 // model does of a tile without a region. United, they would say no more than that.
-func losesPlace(a, b sighting) bool { return a.wide && b.Mask != nil || b.wide && a.Mask != nil }
+func losesPlace(a, b sighting) bool {
+	return a.wide && b.Mask != nil || b.wide && a.Mask != nil
+}
 
 // offStraight returns by how many px, at the worst side, two boxes differ from what their tiles would show of one
 // straight thing that fills both. It is infinite where that is more than a straight thing may bend, and where one tile
@@ -227,7 +244,9 @@ func offStraight(a, b sighting) float64 {
 	if losesPlace(a, b) || a.cut|b.cut == 0 && (within(a.Box, b.tile) || within(b.Box, a.tile)) {
 		return math.Inf(1)
 	}
-	all, tileA, tileB := hull(a.Box, b.Box), box(a.tile), box(b.tile)
+	all := hull(a.Box, b.Box)
+	tileA := box(a.tile)
+	tileB := box(b.tile)
 	most := border*max(tileA.W(), tileA.H()) + bend*max(all.W(), all.H())
 	best := math.Inf(1)
 	const steps = 8 // from a line without width to one that fills the box
@@ -253,21 +272,30 @@ func offStraight(a, b sighting) float64 {
 // shown returns the box that a tile shows of a line: it is so wide, fills a box from corner to corner, and rises or
 // falls. It has no area where the tile shows none of it.
 func shown(b inspection.Box, wide float64, rising bool, tile inspection.Box) inspection.Box {
-	half, top, bottom := wide/2, tile.Y1, tile.Y2
+	half := wide / 2
+	top := tile.Y1
+	bottom := tile.Y2
 	if rising { // as one that falls, upside down
 		top, bottom = b.Y1+b.Y2-bottom, b.Y1+b.Y2-top
 	}
-	x, y, dx, dy := b.X1+half, b.Y1+half, b.W()-wide, b.H()-wide // the line's middle, from left to right
+	// the line's middle, from left to right
+	x := b.X1 + half
+	y := b.Y1 + half
+	dx := b.W() - wide
+	dy := b.H() - wide
 	// the part of it that comes within half its width of the tile
 	fromX, toX := passes(x, dx, tile.X1-half, tile.X2+half)
 	fromY, toY := passes(y, dy, top-half, bottom+half)
-	from, to := max(fromX, fromY), min(toX, toY)
+	from := max(fromX, fromY)
+	to := min(toX, toY)
 	if from > to {
 		return inspection.Box{}
 	}
 	out := inspection.Box{
-		X1: max(x+from*dx-half, tile.X1), Y1: max(y+from*dy-half, top),
-		X2: min(x+to*dx+half, tile.X2), Y2: min(y+to*dy+half, bottom),
+		X1: max(x+from*dx-half, tile.X1),
+		Y1: max(y+from*dy-half, top),
+		X2: min(x+to*dx+half, tile.X2),
+		Y2: min(y+to*dy+half, bottom),
 	}
 	if rising {
 		out.Y1, out.Y2 = b.Y1+b.Y2-out.Y2, b.Y1+b.Y2-out.Y1

@@ -52,7 +52,8 @@ func dropWide(all []sighting, gone []bool, score []float64) {
 	}
 	for i, s := range all {
 		if part, ok := found[s.tile]; ok && s.wide && !gone[i] {
-			gone[i], score[part] = true, max(score[part], s.Score)
+			gone[i] = true
+			score[part] = max(score[part], s.Score)
 		}
 	}
 }
@@ -68,7 +69,8 @@ func enough(all []sighting, parts []int) bool {
 		}
 		cells += all[i].cells
 		if all[i].Mask != nil {
-			masks, pixels = append(masks, all[i].mask), pixels+all[i].mask.pixels()
+			masks = append(masks, all[i].mask)
+			pixels = pixels + all[i].mask.pixels()
 		}
 	}
 	size := float64(cells)

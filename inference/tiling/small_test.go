@@ -23,9 +23,21 @@ const (
 
 // mapSeen returns what a model's decoder makes of maps that show each tile of g as it is: a cell for each pixel, v on a
 // line.
-func mapSeen(t interface{ Fatal(...any) }, g Grid, output string, least int, v float32, lines ...line) (said [][]inspection.Candidate, parts [][]decode.Part) {
+func mapSeen(
+	t interface{ Fatal(...any) },
+	g Grid,
+	output string,
+	least int,
+	v float32,
+	lines ...line,
+) (said [][]inspection.Candidate, parts [][]decode.Part) {
 	for _, tile := range g.Tiles {
-		text := fmt.Sprintf(output+"\nlabels: [a]\ninputs: [{name: x, layout: NCHW, width: %d, height: %d, color: gray, resize: none}]\n", least, tile.Dx(), tile.Dy())
+		text := fmt.Sprintf(
+			output+"\nlabels: [a]\ninputs: [{name: x, layout: NCHW, width: %d, height: %d, color: gray, resize: none}]\n",
+			least,
+			tile.Dx(),
+			tile.Dy(),
+		)
 		m, err := models.ParseManifest("m.yaml", []byte(text))
 		if err != nil {
 			t.Fatal(err)
@@ -34,18 +46,28 @@ func mapSeen(t interface{ Fatal(...any) }, g Grid, output string, least int, v f
 		if err != nil {
 			t.Fatal(err)
 		}
-		out := decode.Output{Name: "o", Shape: []int64{1, 1, int64(tile.Dy()), int64(tile.Dx())}, Data: make([]float32, tile.Dx()*tile.Dy())}
+		out := decode.Output{
+			Name:  "o",
+			Shape: []int64{1, 1, int64(tile.Dy()), int64(tile.Dx())},
+			Data:  make([]float32, tile.Dx()*tile.Dy()),
+		}
 		for i := range out.Data {
-			x, y := float64(tile.Min.X+i%tile.Dx())+0.5, float64(tile.Min.Y+i/tile.Dx())+0.5
+			x := float64(tile.Min.X+i%tile.Dx()) + 0.5
+			y := float64(tile.Min.Y+i/tile.Dx()) + 0.5
 			if slices.ContainsFunc(lines, func(l line) bool { return l.covers(x, y) }) {
 				out.Data[i] = v
 			}
 		}
-		a, err := d.Decode([]decode.Output{out}, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: tile.Dx(), Height: tile.Dy()})
+		a, err := d.Decode(
+			[]decode.Output{out},
+			0,
+			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: tile.Dx(), Height: tile.Dy()},
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
-		said, parts = append(said, a.Candidates), append(parts, a.Parts)
+		said = append(said, a.Candidates)
+		parts = append(parts, a.Parts)
 	}
 	return said, parts
 }
@@ -71,9 +93,11 @@ func tiledAndWhole(t interface{ Fatal(...any) }) (tiles, whole Grid) {
 func TestTilesLeaveOutTheRegionsThatAWholePictureLeavesOut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, whole := tiledAndWhole(t)
-		scratch, speck := drawLine(t, g), drawLine(t, g)
+		scratch := drawLine(t, g)
+		speck := drawLine(t, g)
 		scratch.wide, speck.wide = max(scratch.wide, 2), max(speck.wide, 2) // thinner ones fall apart into pixels
-		speck.x2, speck.y2 = speck.x1+3, speck.y1+3
+		speck.x2 = speck.x1 + 3
+		speck.y2 = speck.y1 + 3
 		size := math.Hypot(scratch.x2-scratch.x1, scratch.y2-scratch.y1) * scratch.wide
 		least := int(rapid.Float64Range(0.3, 1.1).Draw(t, "min_region")*size) + 1
 		want, _ := mapSeen(t, whole, segments, least, 1, scratch, speck)

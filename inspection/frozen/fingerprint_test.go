@@ -26,7 +26,12 @@ func encoded(t testing.TB, value byte) (jpegFile, pngFile []byte) {
 // fingerprint takes raw data for two rows of two pixels, with a stride of three bytes.
 func fingerprint(format inspection.ImageFormat, data []byte) Fingerprint {
 	return FingerprintOf(inspection.Image{
-		Format: format, Data: inspection.NewBuffer(nil, data), PixelFormat: inspection.Mono8, Width: 2, Height: 2, Stride: 3,
+		Format:      format,
+		Data:        inspection.NewBuffer(nil, data),
+		PixelFormat: inspection.Mono8,
+		Width:       2,
+		Height:      2,
+		Stride:      3,
 	})
 }
 

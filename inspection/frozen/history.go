@@ -45,8 +45,10 @@ func NewHistory() *History { return newHistory(capacity) }
 
 func newHistory(limit int) *History {
 	return &History{
-		limit: limit, recent: list.New(),
-		known: map[sessionID]*list.Element{}, latest: map[inspection.CameraName]*session{},
+		limit:  limit,
+		recent: list.New(),
+		known:  map[sessionID]*list.Element{},
+		latest: map[inspection.CameraName]*session{},
 	}
 }
 
@@ -90,7 +92,9 @@ func (h *History) evictOldest() {
 }
 
 func (s *session) observe(seq uint64, pixels Fingerprint) bool {
-	at, found := slices.BinarySearchFunc(s.frames, seq, func(f frame, n uint64) int { return cmp.Compare(f.seq, n) })
+	at, found := slices.BinarySearchFunc(s.frames, seq, func(f frame, n uint64) int {
+		return cmp.Compare(f.seq, n)
+	})
 	if found {
 		return s.frames[at].repeated && s.frames[at].pixels == pixels
 	}

@@ -11,7 +11,8 @@ func TestRepeatsAreSeenPerCamera(t *testing.T) {
 	key := func(camera, session string, seq uint64) inspection.FrameKey {
 		return inspection.FrameKey{Line: "l", Station: "s", Camera: camera, Session: session, Seq: seq}
 	}
-	one, two := Fingerprint(1), Fingerprint(2)
+	one := Fingerprint(1)
+	two := Fingerprint(2)
 	for i, c := range []struct {
 		key    inspection.FrameKey
 		pixels Fingerprint
@@ -37,20 +38,31 @@ func TestRepeatsAreSeenPerCamera(t *testing.T) {
 		}
 	}
 	if r.recent.Len() != 3 || len(r.known) != 3 || len(r.latest) > 3 {
-		t.Errorf("got %d and %d histories remembered of %d cameras, want 3", r.recent.Len(), len(r.known), len(r.latest))
+		t.Errorf(
+			"got %d and %d histories remembered of %d cameras, want 3",
+			r.recent.Len(),
+			len(r.known),
+			len(r.latest),
+		)
 	}
 	for i := range uint64(10) {
 		r.Observe(key("d", string(rune('a'+i)), 1), Fingerprint(3+i))
 	}
 	if r.recent.Len() != 3 || len(r.known) != 3 || len(r.latest) != 1 {
-		t.Errorf("after ten sessions of one camera: got %d and %d histories remembered of %d cameras, want 3 of 1", r.recent.Len(), len(r.known), len(r.latest))
+		t.Errorf(
+			"after ten sessions of one camera: got %d and %d histories remembered of %d cameras, want 3 of 1",
+			r.recent.Len(),
+			len(r.known),
+			len(r.latest),
+		)
 	}
 }
 
 // Two clients under one name, each with a frozen image of its own: neither hides that the other one is frozen.
 func TestRepeatsOfTwoSessionsOfOneCamera(t *testing.T) {
 	r := newHistory(10)
-	x, y := Fingerprint(1), Fingerprint(2)
+	x := Fingerprint(1)
+	y := Fingerprint(2)
 	see := func(session string, seq uint64, pixels Fingerprint, want bool) {
 		t.Helper()
 		key := inspection.FrameKey{Line: "l", Station: "s", Camera: "a", Session: session, Seq: seq}
@@ -69,7 +81,8 @@ func TestRepeatsOfTwoSessionsOfOneCamera(t *testing.T) {
 
 // Several workers decode, so a frame may come after its successors. Only its own neighbours count.
 func TestRepeatsOutOfOrder(t *testing.T) {
-	one, two := Fingerprint(1), Fingerprint(2)
+	one := Fingerprint(1)
+	two := Fingerprint(2)
 	r := newHistory(1)
 	see := func(seq uint64, pixels Fingerprint, want bool) {
 		t.Helper()

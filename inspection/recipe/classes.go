@@ -22,7 +22,12 @@ func (d *draft) classes() {
 	d.recipe.Classes = map[string]inspection.ClassRule{}
 	for _, label := range o.keys {
 		if err := inspection.ValidName("label", label); err != nil || label == "" {
-			d.fail(o.at(label), o.name(clip(label)), "write the label as the model's manifest does", "it is not a valid label")
+			d.fail(
+				o.at(label),
+				o.name(clip(label)),
+				"write the label as the model's manifest does",
+				"it is not a valid label",
+			)
 			continue
 		}
 		d.recipe.Classes[label] = d.class(o.at(label), o.name(label))
@@ -30,14 +35,32 @@ func (d *draft) classes() {
 }
 
 func (d *draft) class(n *yaml.Node, path string) inspection.ClassRule {
-	o := d.object(n, path, "review_at", "reject_at", "min_size_px", "min_size_mm", "max_count", "severity", "code", "label", "ignore")
+	o := d.object(
+		n,
+		path,
+		"review_at",
+		"reject_at",
+		"min_size_px",
+		"min_size_mm",
+		"max_count",
+		"severity",
+		"code",
+		"label",
+		"ignore",
+	)
 	c := inspection.ClassRule{
 		Ignore:    o.flag("ignore"),
 		MinSizePx: o.number("min_size_px", 0, maxCoordinate, 0),
 		MinSizeMM: o.number("min_size_mm", 0, maxCoordinate, 0),
-		MaxCount:  o.integer("max_count", 1, maxCount, 0, "write 1 or more, or remove the line for no limit; to fail on the first one use reject_at"),
-		Severity:  o.integer("severity", 1, 5, DefaultSeverity, "write 1 (cosmetic) to 5 (safety)"),
-		Code:      o.text("code"),
+		MaxCount: o.integer(
+			"max_count",
+			1,
+			maxCount,
+			0,
+			"write 1 or more, or remove the line for no limit; to fail on the first one use reject_at",
+		),
+		Severity: o.integer("severity", 1, 5, DefaultSeverity, "write 1 (cosmetic) to 5 (safety)"),
+		Code:     o.text("code"),
 	}
 	d.thresholds(o, &c)
 	if o.has("min_size_px") && o.has("min_size_mm") {
@@ -59,7 +82,11 @@ func (d *draft) thresholds(o object, c *inspection.ClassRule) {
 	}
 	before := len(d.errs)
 	if !o.has("review_at") {
-		o.require("reject_at", "state the score, 0 to 1, from which the part fails; or review_at alone, to leave it to people; or set ignore: true")
+		o.require(
+			"reject_at",
+			"state the score, 0 to 1, from which the part fails; or review_at alone, to leave it to people; "+
+				"or set ignore: true",
+		)
 	}
 	c.RejectAt = o.number("reject_at", 0, 1, inspection.NeverReject)
 	c.ReviewAt = o.number("review_at", 0, 1, c.RejectAt)
@@ -71,10 +98,24 @@ func (d *draft) thresholds(o object, c *inspection.ClassRule) {
 		key = "reject_at"
 	}
 	if c.ReviewAt > c.RejectAt {
-		d.fail(o.at(key), o.name(key), "lower it, or raise reject_at", "%g is above reject_at %g", c.ReviewAt, c.RejectAt)
+		d.fail(
+			o.at(key),
+			o.name(key),
+			"lower it, or raise reject_at",
+			"%g is above reject_at %g",
+			c.ReviewAt,
+			c.RejectAt,
+		)
 	}
 	if d.recipe.ReportAt > c.ReviewAt {
-		d.fail(o.at(key), o.name(key), "raise it, or set report_at lower", "%g is below report_at %g, under which nothing is kept", c.ReviewAt, d.recipe.ReportAt)
+		d.fail(
+			o.at(key),
+			o.name(key),
+			"raise it, or set report_at lower",
+			"%g is below report_at %g, under which nothing is kept",
+			c.ReviewAt,
+			d.recipe.ReportAt,
+		)
 	}
 }
 
@@ -96,7 +137,13 @@ func (d *draft) labels(o object) map[string]string {
 	out := map[string]string{}
 	for _, tag := range o.keys {
 		if !languageTag.MatchString(tag) {
-			d.fail(o.at(tag), o.name(clip(tag)), "write a language tag, as in en or zh-CN", "%q is not a language tag", clip(tag))
+			d.fail(
+				o.at(tag),
+				o.name(clip(tag)),
+				"write a language tag, as in en or zh-CN",
+				"%q is not a language tag",
+				clip(tag),
+			)
 			continue
 		}
 		out[tag] = o.text(tag)

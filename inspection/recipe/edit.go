@@ -52,9 +52,14 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds, comment 
 
 	// Whatever the layout did to the edit, the result must be the same recipe but for the two numbers.
 	rule := want.recipe.Classes[class]
-	rule.ReviewAt, rule.RejectAt = to.ReviewAt, to.RejectAt
+	rule.ReviewAt = to.ReviewAt
+	rule.RejectAt = to.RejectAt
 	want.recipe.Classes[class] = rule
-	if got := read("the recipe", edited); len(got.errs) > 0 || got.folder != want.folder || !reflect.DeepEqual(got.recipe, want.recipe) {
+	if got := read(
+		"the recipe",
+		edited,
+	); len(got.errs) > 0 || got.folder != want.folder ||
+		!reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout
 	}
 	return edited, nil
@@ -63,11 +68,25 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds, comment 
 func checkThresholds(r *inspection.Recipe, class string, to inspection.Thresholds) error {
 	switch rule, ok := r.Classes[class]; {
 	case !ok || rule.Ignore:
-		return fmt.Errorf("%w: class %.80q has no thresholds: name a key of classes that is not ignored", inspection.ErrInvalid, class)
+		return fmt.Errorf(
+			"%w: class %.80q has no thresholds: name a key of classes that is not ignored",
+			inspection.ErrInvalid,
+			class,
+		)
 	case !(to.ReviewAt >= r.ReportAt && to.ReviewAt <= 1):
-		return fmt.Errorf("%w: review_at is %g: give %g (report_at) to 1", inspection.ErrInvalid, to.ReviewAt, r.ReportAt)
+		return fmt.Errorf(
+			"%w: review_at is %g: give %g (report_at) to 1",
+			inspection.ErrInvalid,
+			to.ReviewAt,
+			r.ReportAt,
+		)
 	case to.RejectAt != inspection.NeverReject && !(to.RejectAt >= to.ReviewAt && to.RejectAt <= 1):
-		return fmt.Errorf("%w: reject_at is %g: give %g (review_at) to 1, or 2 for never", inspection.ErrInvalid, to.RejectAt, to.ReviewAt)
+		return fmt.Errorf(
+			"%w: reject_at is %g: give %g (review_at) to 1, or 2 for never",
+			inspection.ErrInvalid,
+			to.RejectAt,
+			to.ReviewAt,
+		)
 	case to.ReviewAt == rule.ReviewAt && to.RejectAt == rule.RejectAt:
 		return fmt.Errorf("%w: class %s has these thresholds already: change one", inspection.ErrInvalid, class)
 	}
@@ -90,11 +109,16 @@ func (e *editor) find(name string) (at entry, ok bool) {
 	if key == nil {
 		return at, false
 	}
-	at = entry{key: e.offset(key), value: e.offset(value), flow: class.Style&yaml.FlowStyle != 0}
+	at = entry{
+		key:   e.offset(key),
+		value: e.offset(value),
+		flow:  class.Style&yaml.FlowStyle != 0,
+	}
 	if !strings.HasPrefix(e.text[at.value:], value.Value) {
 		return at, false
 	}
-	at.line, at.end = strings.LastIndexByte(e.text[:at.key], '\n')+1, at.value+len(value.Value)
+	at.line = strings.LastIndexByte(e.text[:at.key], '\n') + 1
+	at.end = at.value + len(value.Value)
 	at.lineEnd = at.end + strings.IndexAny(e.text[at.end:]+"\n", "\r\n")
 	return at, true
 }
@@ -122,7 +146,9 @@ func (e *editor) offset(n *yaml.Node) int {
 	return len(e.text)
 }
 
-func (e *editor) replace(from, to int, with string) { e.text = e.text[:from] + with + e.text[to:] }
+func (e *editor) replace(from, to int, with string) {
+	e.text = e.text[:from] + with + e.text[to:]
+}
 
 // set changes a number, or adds it after its sibling.
 func (e *editor) set(name string, value float64, sibling string) {
@@ -152,7 +178,8 @@ func (e *editor) remove(name string) {
 	if !ok {
 		return
 	}
-	before, after := e.text[at.line:at.key], e.text[at.end:at.lineEnd]
+	before := e.text[at.line:at.key]
+	after := e.text[at.end:at.lineEnd]
 	switch {
 	case cmp.Or(strings.TrimSpace(before), strings.Trim(after, " \t,")) == "":
 		e.replace(at.line, min(at.lineEnd+len(e.newline), len(e.text)), "")

@@ -22,7 +22,12 @@ var edits = []struct {
 	{" {reject_at: 0.5}\n", " {review_at: 0.5}\n", 0.5, 2},
 	{" { review_at: 0.3, reject_at: 0.5 }\n", " { review_at: 0.3 }\n", 0.3, 2},
 	{" {\n    review_at: 0.3,\n    reject_at: 0.5\n  }\n", " {\n    review_at: 0.3,\n  }\n", 0.3, 2},
-	{"\n    review_at: 0.3 # why\n\n    code: A\n", "\n    review_at: 0.4 # why\n    reject_at: 0.7\n\n    code: A\n", 0.4, 0.7},
+	{
+		"\n    review_at: 0.3 # why\n\n    code: A\n",
+		"\n    review_at: 0.4 # why\n    reject_at: 0.7\n\n    code: A\n",
+		0.4,
+		0.7,
+	},
 	{"\n    reject_at: 0.3\n", "\n    review_at: 0.4\n", 0.4, 2},
 	{"\n    review_at: 0.3\n    'reject_at': 0.5 # why\n", "\n    review_at: 0.3\n     # why\n", 0.3, 2},
 }
@@ -31,7 +36,12 @@ func TestSetThresholdsChangesNothingElse(t *testing.T) {
 	windows := func(s string) string { return "\ufeff" + strings.ReplaceAll(s, "\n", "\r\n") }
 	for _, c := range edits {
 		for _, saved := range []func(string) string{strings.Clone, windows} {
-			got, err := recipe.SetThresholds([]byte(saved(editHead+c.before)), "划痕", inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject}, "note")
+			got, err := recipe.SetThresholds(
+				[]byte(saved(editHead+c.before)),
+				"划痕",
+				inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject},
+				"note",
+			)
 			if want := saved(editHead + c.after + "# note\n"); string(got) != want {
 				t.Errorf("got %q, %v\nwant %q", got, err, want)
 			}
@@ -45,12 +55,23 @@ func TestSetThresholdsRefuses(t *testing.T) {
 		review, reject float64
 		want           error
 	}{
-		{"none", "", 0.4, 2, inspection.ErrInvalid}, {"other", "", 0.01, 2, inspection.ErrInvalid},
-		{"other", "", 0.4, 0.3, inspection.ErrInvalid}, {"other", "", 0.5, 2, inspection.ErrInvalid},
-		{"划痕", "", 0.4, 2, recipe.ErrLayout}, {"other", "\nmax_defects: 3", 0.4, 2, recipe.ErrLayout},
+		{"none", "", 0.4, 2, inspection.ErrInvalid},
+		{"other", "", 0.01, 2, inspection.ErrInvalid},
+		{"other", "", 0.4, 0.3, inspection.ErrInvalid},
+		{"other", "", 0.5, 2, inspection.ErrInvalid},
+		{"划痕", "", 0.4, 2, recipe.ErrLayout},
+		{"other", "\nmax_defects: 3", 0.4, 2, recipe.ErrLayout},
 	} {
 		to := inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject}
-		if _, err := recipe.SetThresholds([]byte(editHead+" {review_at: !!float 0.5}\n"), c.class, to, c.comment); !errors.Is(err, c.want) {
+		if _, err := recipe.SetThresholds(
+			[]byte(editHead+" {review_at: !!float 0.5}\n"),
+			c.class,
+			to,
+			c.comment,
+		); !errors.Is(
+			err,
+			c.want,
+		) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}
@@ -61,18 +82,29 @@ func FuzzSetThresholds(f *testing.F) {
 		f.Add(c.before, c.review, c.reject)
 	}
 	f.Fuzz(func(t *testing.T, class string, review, reject float64) {
-		text, err := recipe.SetThresholds([]byte(editHead+class), "划痕", inspection.Thresholds{ReviewAt: review, RejectAt: reject}, "")
+		text, err := recipe.SetThresholds(
+			[]byte(editHead+class),
+			"划痕",
+			inspection.Thresholds{ReviewAt: review, RejectAt: reject},
+			"",
+		)
 		if err != nil || strings.Contains(class, "reference") { // that needs templates
 			return
 		}
-		if r, err := recipe.Parse("", text, nil); err != nil || r.Classes["划痕"].ReviewAt != review || r.Classes["划痕"].RejectAt != reject {
+		if r, err := recipe.Parse(
+			"",
+			text,
+			nil,
+		); err != nil || r.Classes["划痕"].ReviewAt != review ||
+			r.Classes["划痕"].RejectAt != reject {
 			t.Errorf("got %q, %v", text, err)
 		}
 	})
 }
 
 func TestStageKeepsLinkAndMode(t *testing.T) {
-	link, target := filepath.Join(t.TempDir(), "a.yaml"), filepath.Join(t.TempDir(), "checkout.yaml")
+	link := filepath.Join(t.TempDir(), "a.yaml")
+	target := filepath.Join(t.TempDir(), "checkout.yaml")
 	if err := errors.Join(os.WriteFile(target, []byte("old"), 0o600), os.Symlink(target, link)); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +115,10 @@ func TestStageKeepsLinkAndMode(t *testing.T) {
 	before, _ := os.ReadFile(target)
 	err = staged.Commit()
 	after, _ := os.ReadFile(target)
-	if info, _ := os.Stat(target); err != nil || string(before) != "old" || string(after) != "new" || info.Mode() != 0o600 {
+	if info, _ := os.Stat(
+		target,
+	); err != nil || string(before) != "old" || string(after) != "new" ||
+		info.Mode() != 0o600 {
 		t.Errorf("got %q, then %q with mode %v, %v", before, after, info.Mode(), err)
 	}
 }

@@ -19,7 +19,12 @@ import (
 // Revisions stores all recipe revisions. Import returns the latest revision number if its digest matches, and otherwise
 // records a new revision. Numbers start at 1. It must not retain the slices.
 type Revisions interface {
-	Import(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (revision int, err error)
+	Import(
+		ctx context.Context,
+		name, digest string,
+		yaml []byte,
+		templates []inspection.Template,
+	) (revision int, err error)
 }
 
 // Folder hot-reloads the recipes in a directory of YAML files. The first Scan reads all files. After that, a changed
@@ -72,9 +77,19 @@ func OpenFolder(dir string, revisions Revisions, log *slog.Logger) (*Folder, err
 		return nil, fmt.Errorf("open recipe folder: %w", err)
 	}
 	if !info.IsDir() {
-		return nil, fmt.Errorf("open recipe folder: %w: %s is not a directory: name the directory that holds the recipe files", inspection.ErrInvalid, dir)
+		return nil, fmt.Errorf(
+			"open recipe folder: %w: %s is not a directory: name the directory that holds the recipe files",
+			inspection.ErrInvalid,
+			dir,
+		)
 	}
-	return &Folder{dir: dir, revisions: revisions, log: log, files: map[string]*fileState{}, active: map[string]activeRecipe{}}, nil
+	return &Folder{
+		dir:       dir,
+		revisions: revisions,
+		log:       log,
+		files:     map[string]*fileState{},
+		active:    map[string]activeRecipe{},
+	}, nil
 }
 
 // Recipe returns the active recipe with the given name.
@@ -93,7 +108,9 @@ func (f *Folder) Recipes() []*inspection.Recipe {
 	for _, h := range f.active {
 		out = append(out, h.recipe)
 	}
-	slices.SortFunc(out, func(a, b *inspection.Recipe) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b *inspection.Recipe) int {
+		return strings.Compare(a.Name, b.Name)
+	})
 	return out
 }
 
@@ -117,7 +134,13 @@ func (f *Folder) Watch(ctx context.Context, every time.Duration) iter.Seq[[]Chan
 			}
 			if text := errorText(err); text != last {
 				if last = text; err != nil {
-					f.log.Error("recipe folder cannot be read; the loaded recipes stay active", "dir", f.dir, "error", err)
+					f.log.Error(
+						"recipe folder cannot be read; the loaded recipes stay active",
+						"dir",
+						f.dir,
+						"error",
+						err,
+					)
 				}
 			}
 			if len(changes) > 0 && !yield(changes) {
@@ -218,7 +241,8 @@ func (f *Folder) scanFile(ctx context.Context, name string) *inspection.Recipe {
 		folder = state.folder // keep watching the previous folder
 	}
 	if folder != state.folder {
-		state.folder, state.settled = folder, false
+		state.folder = folder
+		state.settled = false
 	}
 	if f.scanned && stampOf(path, folder) != now {
 		state.settled = false // it changed while it was read, or names a new folder that must be stable too
@@ -243,16 +267,33 @@ func (f *Folder) stale(name string, state *fileState) bool {
 }
 
 // activate makes a parsed recipe active unless it equals the active one.
-func (f *Folder) activate(ctx context.Context, name string, state *fileState, r *inspection.Recipe, data []byte) *inspection.Recipe {
+func (f *Folder) activate(
+	ctx context.Context,
+	name string,
+	state *fileState,
+	r *inspection.Recipe,
+	data []byte,
+) *inspection.Recipe {
 	before, ok := f.lookup(r.Name)
 	if ok && before.file != name && f.defines(before.file, r.Name) {
-		f.reportError(name, state, fmt.Errorf("%w: %s defines the recipe %q already: give it another name or remove one of the files", inspection.ErrInvalid, before.file, r.Name))
-		state.conflictFile, state.conflictName = before.file, r.Name
+		f.reportError(
+			name,
+			state,
+			fmt.Errorf(
+				"%w: %s defines the recipe %q already: give it another name or remove one of the files",
+				inspection.ErrInvalid,
+				before.file,
+				r.Name,
+			),
+		)
+		state.conflictFile = before.file
+		state.conflictName = r.Name
 		return nil
 	}
 	if ok && before.recipe.Digest == r.Digest {
 		f.setActive(r.Name, activeRecipe{recipe: before.recipe, file: name})
-		state.name, state.fault = r.Name, ""
+		state.name = r.Name
+		state.fault = ""
 		return nil
 	}
 	revision, err := f.revisions.Import(ctx, r.Name, r.Digest, data, Templates(r))
@@ -263,7 +304,8 @@ func (f *Folder) activate(ctx context.Context, name string, state *fileState, r 
 	}
 	r.Revision = revision
 	f.setActive(r.Name, activeRecipe{recipe: r, file: name})
-	state.name, state.fault = r.Name, ""
+	state.name = r.Name
+	state.fault = ""
 	f.log.Info("recipe file read", "recipe", r.Name, "revision", revision, "file", name, "digest", r.Digest)
 	return r
 }
@@ -280,7 +322,15 @@ func (f *Folder) reportError(name string, state *fileState, err error) {
 		return
 	}
 	state.fault = text
-	f.log.Error("recipe file is rejected; the previous revision stays active", "file", name, "recipe", state.name, "error", text)
+	f.log.Error(
+		"recipe file is rejected; the previous revision stays active",
+		"file",
+		name,
+		"recipe",
+		state.name,
+		"error",
+		text,
+	)
 }
 
 func (f *Folder) lookup(name string) (activeRecipe, bool) {
@@ -304,13 +354,21 @@ func (f *Folder) publish() {
 	for name, state := range f.files {
 		s := Status{File: name, Error: state.fault}
 		if h, ok := f.active[state.name]; ok && h.file == name {
-			s.Name, s.Revision, s.Digest = h.recipe.Name, h.recipe.Revision, h.recipe.Digest
+			s.Name = h.recipe.Name
+			s.Revision = h.recipe.Revision
+			s.Digest = h.recipe.Digest
 		}
 		f.status = append(f.status, s)
 	}
 	for name, h := range f.active {
 		if !f.defines(h.file, name) {
-			f.status = append(f.status, Status{File: h.file, Name: name, Revision: h.recipe.Revision, Digest: h.recipe.Digest, Removed: true})
+			f.status = append(f.status, Status{
+				File:     h.file,
+				Name:     name,
+				Revision: h.recipe.Revision,
+				Digest:   h.recipe.Digest,
+				Removed:  true,
+			})
 		}
 	}
 	slices.SortFunc(f.status, func(a, b Status) int {

@@ -30,7 +30,12 @@ type memory struct {
 	err     error
 }
 
-func (m *memory) Import(_ context.Context, name, digest string, yaml []byte, templates []inspection.Template) (int, error) {
+func (m *memory) Import(
+	_ context.Context,
+	name, digest string,
+	yaml []byte,
+	templates []inspection.Template,
+) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.err != nil {
@@ -67,7 +72,10 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-func (b *bench) put(name, content string) { b.Helper(); put(b.T, b.dir, name, content) }
+func (b *bench) put(name, content string) {
+	b.Helper()
+	put(b.T, b.dir, name, content)
+}
 
 func (b *bench) remove(name string) {
 	b.Helper()

@@ -38,7 +38,13 @@ func load(path string) (r *inspection.Recipe, data []byte, folder string, err er
 	if d.folder != "" {
 		templates, err := readTemplates(filepath.Dir(path), d.folder)
 		if err != nil {
-			d.fail(d.ref.at("folder"), "reference.folder", "name a folder inside the recipe's own directory, relative to this file", "%v", err)
+			d.fail(
+				d.ref.at("folder"),
+				"reference.folder",
+				"name a folder inside the recipe's own directory, relative to this file",
+				"%v",
+				err,
+			)
 		} else {
 			d.addTemplates(templates)
 		}

@@ -74,7 +74,12 @@ func TestLoadFaults(t *testing.T) {
 	}{
 		{"no folder", "missing", nil, "missing: no such file"},
 		{"a file instead", "a.png", func(t *testing.T, dir string) { put(t, dir, "a.png", png) }, "not a directory"},
-		{"an empty folder", "t", func(t *testing.T, dir string) { put(t, dir, "t/readme", "x") }, "there is no template image"},
+		{
+			"an empty folder",
+			"t",
+			func(t *testing.T, dir string) { put(t, dir, "t/readme", "x") },
+			"there is no template image",
+		},
 		{"up and out", "../" + filepath.Base(outside), nil, "escapes"},
 		{"absolute", outside, nil, "escapes"},
 		{"a link out", "t", func(t *testing.T, dir string) { link(t, outside, filepath.Join(dir, "t")) }, "escapes"},
@@ -82,8 +87,16 @@ func TestLoadFaults(t *testing.T) {
 			put(t, dir, "t/a.png", png)
 			link(t, filepath.Join(outside, "secret.png"), filepath.Join(dir, "t/b.png"))
 		}, "escapes"},
-		{"one key twice", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", png); put(t, dir, "t/a.jpg", jpeg) }, `both have the key "a"`},
-		{"another format than its ending", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.jpg", png) }, "is not a jpeg file by its first bytes"},
+		{"one key twice", "t", func(t *testing.T, dir string) {
+			put(t, dir, "t/a.png", png)
+			put(t, dir, "t/a.jpg", jpeg)
+		}, `both have the key "a"`},
+		{
+			"another format than its ending",
+			"t",
+			func(t *testing.T, dir string) { put(t, dir, "t/a.jpg", png) },
+			"is not a jpeg file by its first bytes",
+		},
 		{"an empty image", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", "") }, "is not a png file"},
 	}
 	for _, tt := range tests {
@@ -97,7 +110,8 @@ func TestLoadFaults(t *testing.T) {
 			if r != nil || !errors.Is(err, inspection.ErrInvalid) {
 				t.Fatalf("got %v, %v, want an ErrInvalid", r, err)
 			}
-			if want := "board.yaml:6:21: reference.folder: "; !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), tt.want) {
+			if want := "board.yaml:6:21: reference.folder: "; !strings.Contains(err.Error(), want) ||
+				!strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q and %q", err, want, tt.want)
 			}
 			if string(data) != referring(tt.folder) {

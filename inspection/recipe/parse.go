@@ -49,7 +49,14 @@ func (d *draft) finish(yaml []byte) (*inspection.Recipe, error) {
 	if len(d.errs) > 0 {
 		d.errs.sort()
 		if d.more > 0 {
-			d.errs = append(d.errs, &Error{Source: d.source, Problem: fmt.Sprintf("%d more faults", d.more), Remedy: "fix these first"})
+			d.errs = append(
+				d.errs,
+				&Error{
+					Source:  d.source,
+					Problem: fmt.Sprintf("%d more faults", d.more),
+					Remedy:  "fix these first",
+				},
+			)
 		}
 		return nil, d.errs
 	}
@@ -61,16 +68,43 @@ func (d *draft) finish(yaml []byte) (*inspection.Recipe, error) {
 func read(source string, data []byte) *draft {
 	d := &draft{reader: &reader{source: source}}
 	if len(data) > MaxYAML {
-		d.fail(nil, "", "move regions or classes that are not needed out of it", "the file has %d bytes, at most %d are read", len(data), MaxYAML)
+		d.fail(
+			nil,
+			"",
+			"move regions or classes that are not needed out of it",
+			"the file has %d bytes, at most %d are read",
+			len(data),
+			MaxYAML,
+		)
 		return d
 	}
 	n := d.document(data)
 	if n == nil {
 		return d
 	}
-	d.root = d.object(n, "", "name", "model", "reference", "image", "tiling", "px_per_mm", "regions", "classes", "report_at",
-		"max_candidates", "max_defects", "min_ignored_score",
-		"views", "view_units", "part_timeout", "budget", "fallback", "keep", "noun")
+	d.root = d.object(
+		n,
+		"",
+		"name",
+		"model",
+		"reference",
+		"image",
+		"tiling",
+		"px_per_mm",
+		"regions",
+		"classes",
+		"report_at",
+		"max_candidates",
+		"max_defects",
+		"min_ignored_score",
+		"views",
+		"view_units",
+		"part_timeout",
+		"budget",
+		"fallback",
+		"keep",
+		"noun",
+	)
 	if n.Kind != yaml.MappingNode {
 		return d
 	}
@@ -95,7 +129,10 @@ func (d *draft) names() {
 			d.fail(d.root.at("name"), "name", "use another separator", "%q holds a slash", d.recipe.Name)
 		}
 	}
-	if !d.root.require("model", `name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`) {
+	if !d.root.require(
+		"model",
+		`name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`,
+	) {
 		return
 	}
 	text := d.root.text("model")
@@ -103,7 +140,8 @@ func (d *draft) names() {
 		return
 	}
 	name, version, pinned := strings.Cut(text, "@")
-	if name == "" || (pinned && version == "") || strings.ContainsAny(text, `/\`) || strings.Contains(version, "@") || strings.HasPrefix(text, ".") {
+	if name == "" || (pinned && version == "") || strings.ContainsAny(text, `/\`) || strings.Contains(version, "@") ||
+		strings.HasPrefix(text, ".") {
 		d.fail(d.root.at("model"), "model", "write name or name@version", "%q is not a model name", text)
 		return
 	}
@@ -131,7 +169,12 @@ func (d *draft) reference() {
 			spec.MaxShiftPx = d.ref.number("max_shift_px", 0, 10_000, 0)
 		}
 	} else if d.ref.has("max_shift_px") {
-		d.fail(d.ref.at("max_shift_px"), "reference.max_shift_px", "set align: translation, or remove the line", "no shift is measured with align: none")
+		d.fail(
+			d.ref.at("max_shift_px"),
+			"reference.max_shift_px",
+			"set align: translation, or remove the line",
+			"no shift is measured with align: none",
+		)
 	}
 }
 
@@ -158,7 +201,14 @@ func (d *draft) image() {
 		}
 	}
 	if l.MinMean != nil && l.MaxMean != nil && *l.MinMean >= *l.MaxMean {
-		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean", "%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
+		d.fail(
+			o.at("min_mean"),
+			"image.min_mean",
+			"lower it, or raise max_mean",
+			"%g is not below max_mean %g: no image would pass",
+			*l.MinMean,
+			*l.MaxMean,
+		)
 	}
 	l.RefuseRepeated = o.flag("refuse_repeated")
 }
@@ -269,7 +319,14 @@ func (d *draft) polygon(n *yaml.Node, field string) []inspection.Point {
 	nodes := d.elements(n, field)
 	before := len(d.errs)
 	if n.Kind == yaml.SequenceNode && (len(nodes) < 3 || len(nodes) > maxPoints) {
-		d.fail(n, field, "write its corners in order, the last one joins the first", "it has %d points: want 3 to %d", len(nodes), maxPoints)
+		d.fail(
+			n,
+			field,
+			"write its corners in order, the last one joins the first",
+			"it has %d points: want 3 to %d",
+			len(nodes),
+			maxPoints,
+		)
 	}
 	var points []inspection.Point
 	for i, p := range nodes {
@@ -298,7 +355,13 @@ func (d *draft) report() {
 	d.recipe.ReportAt = d.root.number("report_at", 0, 1, DefaultReportAt)
 	d.recipe.MinIgnoredScore = d.root.number("min_ignored_score", 0, 1, DefaultMinIgnoredScore)
 	d.recipe.MaxCandidates = d.root.integer("max_candidates", 0, 10_000, DefaultMaxCandidates, "write 0 to 10000")
-	d.recipe.MaxDefects = d.root.integer("max_defects", 1, maxCount, 0, "write 1 or more, or remove the line for no limit; to fail on the first defect use reject_at")
+	d.recipe.MaxDefects = d.root.integer(
+		"max_defects",
+		1,
+		maxCount,
+		0,
+		"write 1 or more, or remove the line for no limit; to fail on the first defect use reject_at",
+	)
 }
 
 func (d *draft) policies() {
@@ -306,7 +369,12 @@ func (d *draft) policies() {
 		d.recipe.Budget = d.root.duration("budget", minBudget, maxBudget)
 	}
 	if n := d.root.fields["fallback"]; n != nil && n.Kind == yaml.ScalarNode && strings.EqualFold(n.Value, "PASS") {
-		d.fail(n, "fallback", "write FAIL, REVIEW or UNDETERMINED", "PASS is refused: it means that the model ran and found nothing, and a fallback answers when nobody judged")
+		d.fail(
+			n,
+			"fallback",
+			"write FAIL, REVIEW or UNDETERMINED",
+			"PASS is refused: it means that the model ran and found nothing, and a fallback answers when nobody judged",
+		)
 	} else if v, err := inspection.ParseVerdict(d.root.choice("fallback", "FAIL", "REVIEW", "UNDETERMINED")); err == nil {
 		d.recipe.Fallback = v
 	}

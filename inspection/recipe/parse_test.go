@@ -54,7 +54,8 @@ func picture(key string, n int) inspection.Template {
 func ptr(x float64) *float64 { return &x }
 
 func TestParseFull(t *testing.T) {
-	top, bottom := picture("top", 1), picture("bottom", 2)
+	top := picture("top", 1)
+	bottom := picture("bottom", 2)
 	got, err := Parse("board.yaml", []byte(full), []inspection.Template{top, bottom})
 	if err != nil {
 		t.Fatal(err)
@@ -64,30 +65,59 @@ func TestParseFull(t *testing.T) {
 		p.Digest = hex.EncodeToString(sum[:])
 	}
 	want := &inspection.Recipe{
-		Name: "board-top", Digest: got.Digest, Model: inspection.ModelSelector{Name: "pcb-pair", Version: "2"},
+		Name:   "board-top",
+		Digest: got.Digest,
+		Model:  inspection.ModelSelector{Name: "pcb-pair", Version: "2"},
 		Reference: inspection.ReferenceSpec{
-			Templates: map[string]inspection.Template{"top": top, "bottom": bottom}, Align: inspection.AlignTranslation, MaxShiftPx: 6.5,
+			Templates:  map[string]inspection.Template{"top": top, "bottom": bottom},
+			Align:      inspection.AlignTranslation,
+			MaxShiftPx: 6.5,
 		},
 		Image: inspection.ImageLimits{
-			Size: map[string]inspection.Size{"top": {Width: 640, Height: 480}, "bottom": {}}, MinMean: ptr(20), MaxMean: ptr(240), MinContrast: ptr(8),
-			MinSharpness: ptr(30.5), RefuseRepeated: true,
+			Size:           map[string]inspection.Size{"top": {Width: 640, Height: 480}, "bottom": {}},
+			MinMean:        ptr(20),
+			MaxMean:        ptr(240),
+			MinContrast:    ptr(8),
+			MinSharpness:   ptr(30.5),
+			RefuseRepeated: true,
 		},
 		Tiling:  inspection.Tiling{Width: 1280, Height: 960, Overlap: 128},
 		PxPerMM: map[string]float64{"top": 20, "*": 12.5},
 		Regions: []inspection.Region{
-			{Name: "board", View: "top", Unit: "A1", Polygon: []inspection.Point{{X: 0, Y: 0}, {X: 640, Y: 0}, {X: 640, Y: 480.5}, {X: 0, Y: 480}}},
-			{Name: "fiducial", Exclude: true, Polygon: []inspection.Point{{X: 10, Y: 10}, {X: 20, Y: 10}, {X: 15, Y: 20}}},
+			{
+				Name:    "board",
+				View:    "top",
+				Unit:    "A1",
+				Polygon: []inspection.Point{{X: 0, Y: 0}, {X: 640, Y: 0}, {X: 640, Y: 480.5}, {X: 0, Y: 480}},
+			},
+			{
+				Name:    "fiducial",
+				Exclude: true,
+				Polygon: []inspection.Point{{X: 10, Y: 10}, {X: 20, Y: 10}, {X: 15, Y: 20}},
+			},
 		},
 		Classes: map[string]inspection.ClassRule{
 			"short": {
-				ReviewAt: 0.2, RejectAt: 0.6, MinSizePx: 4, MaxCount: 2, Severity: 5, Code: "0012",
-				Labels: map[string]string{"en": "Short circuit", "zh-CN": "短路"},
+				ReviewAt:  0.2,
+				RejectAt:  0.6,
+				MinSizePx: 4,
+				MaxCount:  2,
+				Severity:  5,
+				Code:      "0012",
+				Labels:    map[string]string{"en": "Short circuit", "zh-CN": "短路"},
 			},
 			"scratch": {ReviewAt: 0.3, RejectAt: 0.9, MinSizeMM: 0.5, Severity: 3},
 			"dust":    {Ignore: true, Severity: 3},
 		},
-		ReportAt: 0.1, MaxCandidates: 50, MaxDefects: 9, MinIgnoredScore: 0.5, Views: []string{"top", "bottom"}, PartTimeout: 2 * time.Minute, Budget: 1500 * time.Millisecond,
-		Fallback: inspection.Fail, Keep: inspection.KeepPolicy{PassEvery: 20},
+		ReportAt:        0.1,
+		MaxCandidates:   50,
+		MaxDefects:      9,
+		MinIgnoredScore: 0.5,
+		Views:           []string{"top", "bottom"},
+		PartTimeout:     2 * time.Minute,
+		Budget:          1500 * time.Millisecond,
+		Fallback:        inspection.Fail,
+		Keep:            inspection.KeepPolicy{PassEvery: 20},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
@@ -100,9 +130,18 @@ func TestParseDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := &inspection.Recipe{
-		Name: "board", Digest: got.Digest, Model: inspection.ModelSelector{Name: "pcb-pair"},
-		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5, Severity: DefaultSeverity}},
-		ReportAt: DefaultReportAt, MinIgnoredScore: 0.5, MaxCandidates: DefaultMaxCandidates, PartTimeout: inspection.DefaultPartTimeout, Budget: 150 * time.Millisecond, Fallback: inspection.Undetermined,
+		Name:   "board",
+		Digest: got.Digest,
+		Model:  inspection.ModelSelector{Name: "pcb-pair"},
+		Classes: map[string]inspection.ClassRule{
+			"*": {ReviewAt: 0.5, RejectAt: 0.5, Severity: DefaultSeverity},
+		},
+		ReportAt:        DefaultReportAt,
+		MinIgnoredScore: 0.5,
+		MaxCandidates:   DefaultMaxCandidates,
+		PartTimeout:     inspection.DefaultPartTimeout,
+		Budget:          150 * time.Millisecond,
+		Fallback:        inspection.Undetermined,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
@@ -155,7 +194,11 @@ func TestParseFaults(t *testing.T) {
 		{"unknown key", with("colour: red"), "x.yaml:6:1: colour: unknown key: use one of name, model,"},
 		{"near miss", with("fallbak: FAIL"), "6:1: fallbak: unknown key: did you mean fallback?"},
 		{"near miss by case", with("Views: [a]"), "did you mean views?"},
-		{"near miss in a class", class("{reject_at: 0.5, reviewat: 0.4}"), "4:25: classes.*.reviewat: unknown key: did you mean review_at?"},
+		{
+			"near miss in a class",
+			class("{reject_at: 0.5, reviewat: 0.4}"),
+			"4:25: classes.*.reviewat: unknown key: did you mean review_at?",
+		},
 		{"key twice", with("budget: 10ms"), "6:1: budget: the key is written twice"},
 		{"class twice", line(`  "*"`, "  \"*\": {reject_at: 0.1}\n  '*'"), "classes.*: the key is written twice"},
 		{"anchor", with("views: &a [top]"), "6:8: views: YAML anchors and aliases are not supported"},
@@ -170,16 +213,28 @@ func TestParseFaults(t *testing.T) {
 		{"name has a space at its end", line("board", `"a "`), "begins or ends with a space"},
 		{"name too long", line("board", strings.Repeat("x", inspection.MaxName+1)), "does not fit"},
 		{"no model", line("model: pcb-pair\n", ""), "model: it is missing"},
-		{"model without version", line("pcb-pair", "pcb-pair@"), `"pcb-pair@" is not a model name: write name or name@version`},
+		{
+			"model without version",
+			line("pcb-pair", "pcb-pair@"),
+			`"pcb-pair@" is not a model name: write name or name@version`,
+		},
 		{"model without name", line("pcb-pair", `"@1"`), "is not a model name"},
 		{"model that leads out", line("pcb-pair", "../x"), "is not a model name"},
 		{"no budget", line("budget: 150ms\n", ""), "budget: it is missing"},
-		{"budget without unit", line("150ms", "150"), `5:9: budget: want a duration, got "150": write a number with its unit, as in 150ms`},
+		{
+			"budget without unit",
+			line("150ms", "150"),
+			`5:9: budget: want a duration, got "150": write a number with its unit, as in 150ms`,
+		},
 		{"budget in words", line("150ms", "soon"), "is not a duration"},
 		{"budget 0", line("150ms", "0s"), "0s is out of range: write a duration from 1ms to 1h0m0s"},
 		{"budget negative", line("150ms", "-1s"), "out of range"},
 
-		{"fallback PASS", with("fallback: PASS"), "6:11: fallback: PASS is refused: it means that the model ran and found nothing"},
+		{
+			"fallback PASS",
+			with("fallback: PASS"),
+			"6:11: fallback: PASS is refused: it means that the model ran and found nothing",
+		},
 		{"fallback pass", with("fallback: pass"), "PASS is refused"},
 		{"fallback unknown", with("fallback: FAILED"), `"FAILED" is not allowed: did you mean FAIL?`},
 		{"keep", with("keep: {pass: some}"), "keep.pass: \"some\" is not allowed: write none, all, or 1/10"},
@@ -190,20 +245,44 @@ func TestParseFaults(t *testing.T) {
 		{"no classes", line("classes:\n  \"*\": {reject_at: 0.5}\n", ""), "classes: it is missing"},
 		{"classes empty", line("\n  \"*\": {reject_at: 0.5}", " {}"), "classes: it is empty"},
 		{"no reject_at", class("{severity: 2}"), "classes.*.reject_at: it is missing"},
-		{"review_at above", class("{review_at: 0.6, reject_at: 0.5}"), "4:20: classes.*.review_at: 0.6 is above reject_at 0.5: lower it, or raise reject_at"},
+		{
+			"review_at above",
+			class("{review_at: 0.6, reject_at: 0.5}"),
+			"4:20: classes.*.review_at: 0.6 is above reject_at 0.5: lower it, or raise reject_at",
+		},
 		{"reject_at above 1", class("{reject_at: 1.5}"), "1.5 is out of range: write a number from 0 to 1"},
 		{"reject_at NaN", class("{reject_at: .nan}"), `4:20: classes.*.reject_at: ".nan" is not a finite number`},
 		{"reject_at infinite", class("{reject_at: .inf}"), "is not a finite number"},
 		{"reject_at overflows", class("{reject_at: 1e999}"), "classes.*.reject_at"},
 		{"reject_at in quotes", class(`{reject_at: "0.5"}`), `want a number, got text "0.5"`},
 		{"below report_at", with("report_at: 0.6"), "classes.*.reject_at: 0.5 is below report_at 0.6"},
-		{"below the default report_at", class("{reject_at: 0.5, review_at: 0.01}"), "0.01 is below report_at 0.05, under which nothing is kept"},
-		{"severity", class("{reject_at: 0.5, severity: 6}"), "6 is out of range 1..5: write 1 (cosmetic) to 5 (safety)"},
+		{
+			"below the default report_at",
+			class("{reject_at: 0.5, review_at: 0.01}"),
+			"0.01 is below report_at 0.05, under which nothing is kept",
+		},
+		{
+			"severity",
+			class("{reject_at: 0.5, severity: 6}"),
+			"6 is out of range 1..5: write 1 (cosmetic) to 5 (safety)",
+		},
 		{"severity is a fraction", class("{reject_at: 0.5, severity: 2.5}"), "want a whole number"},
 		{"max_count 0", class("{reject_at: 0.5, max_count: 0}"), "remove the line for no limit"},
-		{"two sizes", strings.Replace(with("px_per_mm: 3"), "0.5}", "0.5, min_size_px: 3, min_size_mm: 3}", 1), "keep one of the two"},
-		{"mm without scale", class("{reject_at: 0.5, min_size_mm: 3}"), "the recipe states no px_per_mm: state px_per_mm, or use min_size_px"},
-		{"mm without scale for a view", strings.Replace(with("px_per_mm: {top: 3}\nviews: [top, side]"), "0.5}", "0.5, min_size_mm: 3}", 1), `px_per_mm has no number for view "side"`},
+		{
+			"two sizes",
+			strings.Replace(with("px_per_mm: 3"), "0.5}", "0.5, min_size_px: 3, min_size_mm: 3}", 1),
+			"keep one of the two",
+		},
+		{
+			"mm without scale",
+			class("{reject_at: 0.5, min_size_mm: 3}"),
+			"the recipe states no px_per_mm: state px_per_mm, or use min_size_px",
+		},
+		{
+			"mm without scale for a view",
+			strings.Replace(with("px_per_mm: {top: 3}\nviews: [top, side]"), "0.5}", "0.5, min_size_mm: 3}", 1),
+			`px_per_mm has no number for view "side"`,
+		},
 		{"negative size", class("{reject_at: 0.5, min_size_px: -1}"), "out of range"},
 		{"language", class("{reject_at: 0.5, label: {english: x}}"), `"english" is not a language tag`},
 		{"ignore", class("{reject_at: 0.5, ignore: yes please}"), "want true or false"},
@@ -215,7 +294,11 @@ func TestParseFaults(t *testing.T) {
 		{"view *", with(`views: ["*"]`), "* is not a view"},
 		{"views is text", with("views: top"), "6:8: views: want a list"},
 		{"px_per_mm 0", with("px_per_mm: 0"), "px_per_mm: 0 is out of range"},
-		{"px_per_mm of an unknown view", with("views: [top]\npx_per_mm: {tpo: 3}"), `"tpo" is not among the recipe's views: did you mean top?`},
+		{
+			"px_per_mm of an unknown view",
+			with("views: [top]\npx_per_mm: {tpo: 3}"),
+			`"tpo" is not among the recipe's views: did you mean top?`,
+		},
 		{"px_per_mm empty", with("px_per_mm: {}"), "px_per_mm: it is empty"},
 
 		{"limits crossed", with("image: {min_mean: 200, max_mean: 100}"), "no image would pass"},
@@ -224,35 +307,94 @@ func TestParseFaults(t *testing.T) {
 
 		{"tiles without size", with("tiling: {overlap: 64}"), "tiling.size: it is missing: state a tile's side"},
 		{"tiles without overlap", with("tiling: {size: 640}"), "tiling.overlap: it is missing: state how many pixels"},
-		{"tiles of three sides", with("tiling: {size: [1, 2, 3], overlap: 64}"), "6:16: tiling.size: it has 3 numbers: write [width, height]"},
-		{"tiny tiles", with("tiling: {size: 63, overlap: 8}"), "tiling.size: 63 is out of range: write a number from 64 to 16384"},
-		{"tiles of half a pixel", with("tiling: {size: [640, 640.5], overlap: 8}"), "tiling.size: 640.5 is not a whole number"},
+		{
+			"tiles of three sides",
+			with("tiling: {size: [1, 2, 3], overlap: 64}"),
+			"6:16: tiling.size: it has 3 numbers: write [width, height]",
+		},
+		{
+			"tiny tiles",
+			with("tiling: {size: 63, overlap: 8}"),
+			"tiling.size: 63 is out of range: write a number from 64 to 16384",
+		},
+		{
+			"tiles of half a pixel",
+			with("tiling: {size: [640, 640.5], overlap: 8}"),
+			"tiling.size: 640.5 is not a whole number",
+		},
 		{"tiles of some size", with("tiling: {size: big, overlap: 8}"), `tiling.size: want a number, got text "big"`},
 		{"no overlap", with("tiling: {size: 640, overlap: 0}"), "tiling.overlap: 0 is out of range 8..8192"},
-		{"an overlap of a tile", with("tiling: {size: [640, 320], overlap: 320}"), "6:37: tiling.overlap: 320 is more than half of a tile's shorter side, 320: lower it, or enlarge size"},
+		{
+			"an overlap of a tile",
+			with("tiling: {size: [640, 320], overlap: 320}"),
+			"6:37: tiling.overlap: 320 is more than half of a tile's shorter side, 320: lower it, or enlarge size",
+		},
 		{"tiles of an unknown key", with("tiling: {size: 640, overlap: 8, stride: 3}"), "tiling.stride: unknown key"},
 
-		{"region without name", with("regions: [{kind: include, polygon: [[0,0],[1,0],[1,1]]}]"), "regions[0].name: it is missing"},
-		{"region without kind", with("regions: [{name: a, polygon: [[0,0],[1,0],[1,1]]}]"), "regions[0].kind: it is missing"},
+		{
+			"region without name",
+			with("regions: [{kind: include, polygon: [[0,0],[1,0],[1,1]]}]"),
+			"regions[0].name: it is missing",
+		},
+		{
+			"region without kind",
+			with("regions: [{name: a, polygon: [[0,0],[1,0],[1,1]]}]"),
+			"regions[0].kind: it is missing",
+		},
 		{"region without polygon", with("regions: [{name: a, kind: include}]"), "regions[0].polygon: it is missing"},
-		{"region of unknown kind", with("regions: [{name: a, kind: exlude, polygon: [[0,0],[1,0],[1,1]]}]"), "did you mean exclude?"},
-		{"region of unknown view", with("views: [top]\nregions: [{name: a, view: side, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}]"), `7:27: regions[0].view: "side" is not among`},
-		{"regions of one name", with("regions: [{name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}, {name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}]"), `regions[1].name: "a" appears twice`},
+		{
+			"region of unknown kind",
+			with("regions: [{name: a, kind: exlude, polygon: [[0,0],[1,0],[1,1]]}]"),
+			"did you mean exclude?",
+		},
+		{
+			"region of unknown view",
+			with("views: [top]\nregions: [{name: a, view: side, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}]"),
+			`7:27: regions[0].view: "side" is not among`,
+		},
+		{
+			"regions of one name",
+			with(
+				"regions: [{name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}, {name: a, kind: " +
+					"exclude, polygon: [[0,0],[1,0],[1,1]]}]",
+			),
+			`regions[1].name: "a" appears twice`,
+		},
 		{"two points", polygon("[[0,0],[1,0]]"), "it has 2 points: want 3 to 1000"},
-		{"a point of three numbers", polygon("[[0,0],[1,0,3],[1,1]]"), "regions[0].polygon[1]: it has 3 numbers: write [x, y]"},
-		{"a point that is infinite", polygon("[[0,0],[.inf,0],[1,1]]"), "regions[0].polygon[1]: \".inf\" is not a finite number"},
+		{
+			"a point of three numbers",
+			polygon("[[0,0],[1,0,3],[1,1]]"),
+			"regions[0].polygon[1]: it has 3 numbers: write [x, y]",
+		},
+		{
+			"a point that is infinite",
+			polygon("[[0,0],[.inf,0],[1,1]]"),
+			"regions[0].polygon[1]: \".inf\" is not a finite number",
+		},
 		{"a point far away", polygon("[[0,0],[1e7,0],[1,1]]"), "out of range"},
 		{"polygon is text", polygon("square"), "want a list"},
 		{"bow tie", polygon("[[0,0],[10,10],[10,0],[0,10],[-5,5]]"), "its edges cross or touch each other"},
 		{"a line", polygon("[[0,0],[5,5],[10,10]]"), "it has no area"},
 		{"a spike", polygon("[[0,0],[10,0],[5,0],[5,9]]"), "its edges cross or touch each other"},
-		{"a spike that runs past its beginning", polygon("[[0,0],[10,0],[-5,0],[5,9]]"), "its edges cross or touch each other"},
+		{
+			"a spike that runs past its beginning",
+			polygon("[[0,0],[10,0],[-5,0],[5,9]]"),
+			"its edges cross or touch each other",
+		},
 		{"touching itself", polygon("[[0,0],[10,0],[10,10],[5,0],[0,10]]"), "its edges cross or touch each other"},
 		{"closed by hand", polygon("[[0,0],[10,0],[10,10],[0,0]]"), "the same point appears twice in a row"},
 
 		{"reference without folder", with("reference: {align: none}"), "reference.folder: it is missing"},
-		{"reference without images", with("reference: {folder: t}"), "6:21: reference.folder: there is no template image"},
-		{"shift without align", with("reference: {align: none, max_shift_px: 3}"), "no shift is measured with align: none"},
+		{
+			"reference without images",
+			with("reference: {folder: t}"),
+			"6:21: reference.folder: there is no template image",
+		},
+		{
+			"shift without align",
+			with("reference: {align: none, max_shift_px: 3}"),
+			"no shift is measured with align: none",
+		},
 		{"align without shift", with("reference: {align: translation}"), "reference.max_shift_px: it is missing"},
 		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation`},
 	}
@@ -291,7 +433,15 @@ fallback: PASS
 			t.Errorf("%+v lacks something", *e)
 		}
 	}
-	want := []string{"1 model", "1 budget", "2 modell", "3 image.min_mean", "5 classes.short.reject_at", "5 classes.short.review_at", "6 fallback"}
+	want := []string{
+		"1 model",
+		"1 budget",
+		"2 modell",
+		"3 image.min_mean",
+		"5 classes.short.reject_at",
+		"5 classes.short.review_at",
+		"6 fallback",
+	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -327,13 +477,36 @@ func TestParseTemplateFaults(t *testing.T) {
 		templates  []inspection.Template
 		want       string
 	}{
-		{"no reference", minimal, []inspection.Template{picture("a", 1)}, "1 template images were given to a recipe without a reference"},
+		{
+			"no reference",
+			minimal,
+			[]inspection.Template{picture("a", 1)},
+			"1 template images were given to a recipe without a reference",
+		},
 		{"one key twice", withFolder, []inspection.Template{picture("a", 1), picture("a", 2)}, `both have the key "a"`},
 		{"no key", withFolder, change(func(p *inspection.Template) { p.Key = "" }), "no name that a frame can send"},
-		{"control character", withFolder, change(func(p *inspection.Template) { p.Key = "a\n" }), "no name that a frame can send"},
-		{"another format", withFolder, change(func(p *inspection.Template) { p.Format = inspection.FormatJPEG }), "is not a jpeg file by its first bytes"},
-		{"no image", withFolder, change(func(p *inspection.Template) { p.Data = []byte("hello"); p.Format = 0 }), "by its first bytes"},
-		{"another digest", withFolder, change(func(p *inspection.Template) { p.Digest = "00" }), `has the digest 00, its bytes have `},
+		{
+			"control character",
+			withFolder,
+			change(func(p *inspection.Template) { p.Key = "a\n" }),
+			"no name that a frame can send",
+		},
+		{
+			"another format",
+			withFolder,
+			change(func(p *inspection.Template) { p.Format = inspection.FormatJPEG }),
+			"is not a jpeg file by its first bytes",
+		},
+		{"no image", withFolder, change(func(p *inspection.Template) {
+			p.Data = []byte("hello")
+			p.Format = 0
+		}), "by its first bytes"},
+		{
+			"another digest",
+			withFolder,
+			change(func(p *inspection.Template) { p.Digest = "00" }),
+			`has the digest 00, its bytes have `,
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -388,8 +561,13 @@ func TestDigest(t *testing.T) {
 func TestSuggest(t *testing.T) {
 	words := []string{"review_at", "reject_at", "code"}
 	for in, want := range map[string]string{
-		"rveiew_at": "did you mean review_at?", "rejct_at": "did you mean reject_at?", "cod": "did you mean code?", "CODE": "did you mean code?",
-		"colour": "use one of review_at, reject_at, code", "": "use one of review_at, reject_at, code", "x": "use one of review_at, reject_at, code",
+		"rveiew_at": "did you mean review_at?",
+		"rejct_at":  "did you mean reject_at?",
+		"cod":       "did you mean code?",
+		"CODE":      "did you mean code?",
+		"colour":    "use one of review_at, reject_at, code",
+		"":          "use one of review_at, reject_at, code",
+		"x":         "use one of review_at, reject_at, code",
 	} {
 		if got := suggest(in, words); got != want {
 			t.Errorf("%q: got %q, want %q", in, got, want)
@@ -429,12 +607,15 @@ func sound(t *testing.T, r *inspection.Recipe) {
 	if r.Name == "" || r.Model.Name == "" || r.Digest == "" || len(r.Classes) == 0 || r.Budget <= 0 || r.Revision != 0 {
 		t.Fatalf("something is missing in %+v", r)
 	}
-	if !r.Fallback.FallbackVerdict() || !(r.ReportAt >= 0 && r.ReportAt <= 1) || r.MaxCandidates < 0 || r.MaxDefects < 0 || r.Keep.PassEvery < 0 {
+	if !r.Fallback.FallbackVerdict() || !(r.ReportAt >= 0 && r.ReportAt <= 1) || r.MaxCandidates < 0 ||
+		r.MaxDefects < 0 ||
+		r.Keep.PassEvery < 0 {
 		t.Fatalf("something is out of range in %+v", r)
 	}
 	for label, c := range r.Classes {
 		ok := c.ReviewAt >= r.ReportAt && c.ReviewAt <= c.RejectAt && c.RejectAt <= 1
-		if !(ok || c.Ignore) || !(c.MinSizePx >= 0 && c.MinSizeMM >= 0) || c.Severity < 1 || c.Severity > 5 || (c.MinSizeMM > 0 && len(r.PxPerMM) == 0) {
+		if !(ok || c.Ignore) || !(c.MinSizePx >= 0 && c.MinSizeMM >= 0) || c.Severity < 1 || c.Severity > 5 ||
+			(c.MinSizeMM > 0 && len(r.PxPerMM) == 0) {
 			t.Fatalf("class %q: %+v", label, c)
 		}
 	}

@@ -31,9 +31,15 @@ func (r *reader) fail(n *yaml.Node, field, remedy, format string, args ...any) {
 		r.more++
 		return
 	}
-	e := &Error{Source: r.source, Field: field, Problem: fmt.Sprintf(format, args...), Remedy: remedy}
+	e := &Error{
+		Source:  r.source,
+		Field:   field,
+		Problem: fmt.Sprintf(format, args...),
+		Remedy:  remedy,
+	}
 	if n != nil {
-		e.Line, e.Column = n.Line, n.Column
+		e.Line = n.Line
+		e.Column = n.Column
 	}
 	r.errs = append(r.errs, e)
 }
@@ -61,13 +67,18 @@ func (r *reader) document(data []byte) *yaml.Node {
 }
 
 func (r *reader) syntax(err error) {
-	e := &Error{Source: r.source, Problem: err.Error(), Remedy: "fix the YAML; indent with spaces, two a level"}
+	e := &Error{
+		Source:  r.source,
+		Problem: err.Error(),
+		Remedy:  "fix the YAML; indent with spaces, two a level",
+	}
 	if m := yamlLine.FindStringSubmatch(e.Problem); m != nil {
 		e.Line, _ = strconv.Atoi(m[1])
 		e.Problem = e.Problem[len(m[0]):]
 	}
 	if e.Problem == "EOF" {
-		e.Problem, e.Remedy = "the file is empty", "write name, model, classes and budget"
+		e.Problem = "the file is empty"
+		e.Remedy = "write name, model, classes and budget"
 	}
 	r.errs = append(r.errs, e)
 }
@@ -83,13 +94,19 @@ type object struct {
 
 // object checks that n is a mapping without duplicate keys. If allowed is given, other keys are errors.
 func (r *reader) object(n *yaml.Node, path string, allowed ...string) object {
-	o := object{reader: r, path: path, node: n, fields: map[string]*yaml.Node{}}
+	o := object{
+		reader: r,
+		path:   path,
+		node:   n,
+		fields: map[string]*yaml.Node{},
+	}
 	if n.Kind != yaml.MappingNode {
 		r.fail(n, path, "write it as \"key: value\" lines", "want a mapping, got %s", describe(n))
 		return o
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
+		key := n.Content[i]
+		value := n.Content[i+1]
 		switch name := key.Value; {
 		case key.Kind != yaml.ScalarNode:
 			r.fail(key, path, "write a plain word before the colon", "a key is %s", describe(key))
@@ -98,7 +115,12 @@ func (r *reader) object(n *yaml.Node, path string, allowed ...string) object {
 		case len(allowed) > 0 && !slices.Contains(allowed, name):
 			r.fail(key, o.name(clip(name)), suggest(name, allowed), "unknown key")
 		case value.Kind == yaml.AliasNode || value.Anchor != "" || key.Anchor != "":
-			r.fail(value, o.name(clip(name)), "write the value out where it is used", "YAML anchors and aliases are not supported")
+			r.fail(
+				value,
+				o.name(clip(name)),
+				"write the value out where it is used",
+				"YAML anchors and aliases are not supported",
+			)
 		default:
 			o.keys = append(o.keys, name)
 			o.fields[name] = value
@@ -263,12 +285,23 @@ func (o object) list(key string) []*yaml.Node {
 
 func (r *reader) elements(n *yaml.Node, field string) []*yaml.Node {
 	if n.Kind != yaml.SequenceNode {
-		r.fail(n, field, "write it as a list: \"[a, b]\" or lines that begin with \"- \"", "want a list, got %s", describe(n))
+		r.fail(
+			n,
+			field,
+			"write it as a list: \"[a, b]\" or lines that begin with \"- \"",
+			"want a list, got %s",
+			describe(n),
+		)
 		return nil
 	}
 	for i, e := range n.Content {
 		if e.Kind == yaml.AliasNode || e.Anchor != "" {
-			r.fail(e, fmt.Sprintf("%s[%d]", field, i), "write the value out where it is used", "YAML anchors and aliases are not supported")
+			r.fail(
+				e,
+				fmt.Sprintf("%s[%d]", field, i),
+				"write the value out where it is used",
+				"YAML anchors and aliases are not supported",
+			)
 			return nil
 		}
 	}

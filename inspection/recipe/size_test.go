@@ -29,9 +29,19 @@ func TestParseSize(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"[640]": "write [width, height]", "[640, 0]": "from 1 to", "[64.5, 10]": "whole pixels", "all": "or any", "{}": "it is empty", "{tpo: 640}": "did you mean top",
+		"[640]":      "write [width, height]",
+		"[640, 0]":   "from 1 to",
+		"[64.5, 10]": "whole pixels",
+		"all":        "or any",
+		"{}":         "it is empty",
+		"{tpo: 640}": "did you mean top",
 	} {
-		if _, err := Parse("x", []byte(minimal+"views: [top, side]\nimage: {size: "+text+"}\n"), nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Parse(
+			"x",
+			[]byte(minimal+"views: [top, side]\nimage: {size: "+text+"}\n"),
+			nil,
+		); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}

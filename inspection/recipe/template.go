@@ -18,7 +18,9 @@ func Templates(r *inspection.Recipe) []inspection.Template {
 	for _, t := range r.Reference.Templates {
 		out = append(out, t)
 	}
-	slices.SortFunc(out, func(a, b inspection.Template) int { return cmp.Compare(a.Key, b.Key) })
+	slices.SortFunc(out, func(a, b inspection.Template) int {
+		return cmp.Compare(a.Key, b.Key)
+	})
 	return out
 }
 
@@ -56,13 +58,20 @@ func sniff(data []byte) inspection.ImageFormat {
 
 // addTemplates checks the images and adds them to the draft.
 func (d *draft) addTemplates(templates []inspection.Template) {
-	node, field := d.ref.node, "reference.folder"
+	node := d.ref.node
+	field := "reference.folder"
 	if node != nil {
 		node = d.ref.at("folder")
 	}
 	switch {
 	case d.folder == "" && len(templates) > 0 && node == nil && d.root.node != nil:
-		d.fail(d.root.node, field, "name the folder that they came from", "%d template images were given to a recipe without a reference", len(templates))
+		d.fail(
+			d.root.node,
+			field,
+			"name the folder that they came from",
+			"%d template images were given to a recipe without a reference",
+			len(templates),
+		)
 		return
 	case d.folder != "" && len(templates) == 0:
 		d.fail(node, field, "put a .png, .jpg or .jpeg there for each reference key", "there is no template image")
@@ -79,13 +88,42 @@ func (d *draft) addTemplates(templates []inspection.Template) {
 		other, double := set[t.Key]
 		switch {
 		case t.Key == "" || inspection.ValidName("key", t.Key) != nil:
-			d.fail(node, field, "rename the file to the reference key that frames will send", "template %q has no name that a frame can send", clip(name))
+			d.fail(
+				node,
+				field,
+				"rename the file to the reference key that frames will send",
+				"template %q has no name that a frame can send",
+				clip(name),
+			)
 		case double:
-			d.fail(node, field, "keep one image per key", "templates %q and %q both have the key %q", clip(cmp.Or(other.Path, other.Key)), clip(name), t.Key)
+			d.fail(
+				node,
+				field,
+				"keep one image per key",
+				"templates %q and %q both have the key %q",
+				clip(cmp.Or(other.Path, other.Key)),
+				clip(name),
+				t.Key,
+			)
 		case sniff(t.Data) == inspection.FormatUnknown || sniff(t.Data) != t.Format:
-			d.fail(node, field, "save it again as the format that its extension names", "template %q is not a %s file by its first bytes", clip(name), t.Format)
+			d.fail(
+				node,
+				field,
+				"save it again as the format that its extension names",
+				"template %q is not a %s file by its first bytes",
+				clip(name),
+				t.Format,
+			)
 		case t.Digest != "" && t.Digest != own:
-			d.fail(node, field, "give it without a digest, or with that of its bytes", "template %q has the digest %s, its bytes have %s", clip(name), clip(t.Digest), own)
+			d.fail(
+				node,
+				field,
+				"give it without a digest, or with that of its bytes",
+				"template %q has the digest %s, its bytes have %s",
+				clip(name),
+				clip(t.Digest),
+				own,
+			)
 		default:
 			t.Digest = own
 			set[t.Key] = t

@@ -34,15 +34,19 @@ type Answers struct {
 func summarize(bins []AnswerBin) *Answers {
 	var a Answers
 	for _, b := range bins {
-		a.Count, a.Late = a.Count+b.Count, a.Late+b.Late
+		a.Count = a.Count + b.Count
+		a.Late = a.Late + b.Late
 	}
 	if a.Count == 0 {
 		return nil
 	}
 	percentile := func(percent int64, of func(AnswerBin) int) (at AnswerBin) {
-		slices.SortFunc(bins, func(x, y AnswerBin) int { return cmp.Compare(of(x), of(y)) })
+		slices.SortFunc(bins, func(x, y AnswerBin) int {
+			return cmp.Compare(of(x), of(y))
+		})
 		for i, seen := 0, int64(0); 100*seen < percent*a.Count; i++ {
-			at, seen = bins[i], seen+bins[i].Count
+			at = bins[i]
+			seen = seen + bins[i].Count
 		}
 		return at
 	}

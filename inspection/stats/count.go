@@ -51,9 +51,15 @@ func CountPart(p *inspection.Part, overruled int64) Parts {
 	}
 	own := p.OwnVerdict() // an inherited finding was counted with its own run
 	is := func(v inspection.Verdict) int64 { return oneIf(own == v) }
-	first, modelPassed := oneIf(p.Run == 1), oneIf(p.Complete && stopped == 0)
+	first := oneIf(p.Run == 1)
+	modelPassed := oneIf(p.Complete && stopped == 0)
 	return Parts{
-		Verdicts:  Verdicts{is(inspection.Pass), is(inspection.Review), is(inspection.Fail), is(inspection.Undetermined)},
+		Verdicts: Verdicts{
+			is(inspection.Pass),
+			is(inspection.Review),
+			is(inspection.Fail),
+			is(inspection.Undetermined),
+		},
 		FirstRuns: first,
 		FirstPass: first * is(inspection.Pass) * modelPassed,
 		FirstGood: first * is(inspection.Pass),
@@ -129,6 +135,8 @@ func (d Defect) Cell(im inspection.ImageInfo) (int, bool) {
 	if d.Box == (inspection.Box{}) || im.Width <= 0 || im.Height <= 0 {
 		return 0, false
 	}
-	index := func(lo, hi float64, size int) int { return int(min(max((lo+hi)/2/float64(size)*Grid, 0), Grid-1)) }
+	index := func(lo, hi float64, size int) int {
+		return int(min(max((lo+hi)/2/float64(size)*Grid, 0), Grid-1))
+	}
 	return index(d.Box.Y1, d.Box.Y2, im.Height)*Grid + index(d.Box.X1, d.Box.X2, im.Width), true
 }

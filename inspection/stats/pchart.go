@@ -24,14 +24,18 @@ func ControlLimits(failed, n int64, p float64) Limits {
 	switch {
 	case !l.Exact:
 		spread := 3 * math.Sqrt(p*(1-p)/size)
-		l.Lower, l.Upper = p-spread, p+spread
+		l.Lower = p - spread
+		l.Upper = p + spread
 	case p <= 0.5:
-		l.Lower, l.Upper = binomialQuantile(tail, size, p)/size, binomialQuantile(1-tail, size, p)/size
+		l.Lower = binomialQuantile(tail, size, p) / size
+		l.Upper = binomialQuantile(1-tail, size, p) / size
 	default:
-		l.Lower, l.Upper = (size-binomialQuantile(1-tail, size, 1-p))/size, (size-binomialQuantile(tail, size, 1-p))/size
+		l.Lower = (size - binomialQuantile(1-tail, size, 1-p)) / size
+		l.Upper = (size - binomialQuantile(tail, size, 1-p)) / size
 	}
 	// Where even one failure is a signal, both quantiles are 0. The limits must still enclose the centre.
-	l.Lower, l.Upper = min(l.Lower, p), max(l.Upper, p)
+	l.Lower = min(l.Lower, p)
+	l.Upper = max(l.Upper, p)
 	share := float64(failed) / size
 	l.Beyond = share < l.Lower || share > l.Upper
 	return l

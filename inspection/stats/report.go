@@ -35,7 +35,11 @@ type Query struct {
 func (q Query) Validate() error {
 	switch {
 	case !slices.Contains([]Dimension{"", ByHour, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation}, q.By):
-		return fmt.Errorf("%w: by %q: use hour, lot, line, station, recipe, class or location", inspection.ErrInvalid, q.By)
+		return fmt.Errorf(
+			"%w: by %q: use hour, lot, line, station, recipe, class or location",
+			inspection.ErrInvalid,
+			q.By,
+		)
 	case !q.From.Before(q.To):
 		return fmt.Errorf("%w: the time range is empty: give from before to", inspection.ErrInvalid)
 	case q.From.Unix() < 0 || q.To.Year() > 9000:
@@ -105,9 +109,13 @@ func (f *Figures) add(s *Sum) {
 
 func (f *Figures) derive() {
 	p, d := f.Parts, f.Defects
-	f.FirstPassYield, f.YieldAfterReview = share(p.FirstPass, p.FirstRuns), share(p.FirstGood, p.FirstRuns)
-	f.FailedShare, f.FalseCallShare = share(p.Fail, p.Total()), share(d.FalseCalls, d.FalseCalls+d.Real)
-	f.Called, f.Answers, f.bins = d.Called(), summarize(f.bins), nil
+	f.FirstPassYield = share(p.FirstPass, p.FirstRuns)
+	f.YieldAfterReview = share(p.FirstGood, p.FirstRuns)
+	f.FailedShare = share(p.Fail, p.Total())
+	f.FalseCallShare = share(d.FalseCalls, d.FalseCalls+d.Real)
+	f.Called = d.Called()
+	f.Answers = summarize(f.bins)
+	f.bins = nil
 }
 
 func share(n, of int64) *float64 {
@@ -142,7 +150,13 @@ type Report struct {
 // and the others by name.
 func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 	from, to := q.Range()
-	r := Report{From: c.local(from), To: c.local(to), Now: c.local(now), Counting: sums.Counting, Groups: []*Group{}}
+	r := Report{
+		From:     c.local(from),
+		To:       c.local(to),
+		Now:      c.local(now),
+		Counting: sums.Counting,
+		Groups:   []*Group{},
+	}
 	type identity struct {
 		Key
 		hour int64
@@ -156,17 +170,23 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		if s.OnlyTotal {
 			continue
 		}
-		id, first, end := identity{Key: s.Key}, s.First, s.Last.Add(Step)
+		id := identity{Key: s.Key}
+		first := s.First
+		end := s.Last.Add(Step)
 		if q.By == ByHour {
 			first, end = c.hour(s.First)
-			id.hour, first, end = first.Unix(), later(first, from), earlier(end, to)
+			id.hour = first.Unix()
+			first = later(first, from)
+			end = earlier(end, to)
 		}
 		g := groups[id]
 		if g == nil {
 			g = &Group{Key: s.Key, From: first, To: end}
-			groups[id], r.Groups = g, append(r.Groups, g)
+			groups[id] = g
+			r.Groups = append(r.Groups, g)
 		}
-		g.From, g.To = c.local(earlier(g.From, first)), c.local(later(g.To, end))
+		g.From = c.local(earlier(g.From, first))
+		g.To = c.local(later(g.To, end))
 		g.add(s)
 	}
 	r.Total.derive()
@@ -177,8 +197,14 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 			g.Limits = &limits
 		}
 		if q.By == ByLocation {
-			x, y := float64(g.Cell%Grid), float64(g.Cell/Grid)
-			g.Area = &inspection.Box{X1: x / Grid, Y1: y / Grid, X2: (x + 1) / Grid, Y2: (y + 1) / Grid}
+			x := float64(g.Cell % Grid)
+			y := float64(g.Cell / Grid)
+			g.Area = &inspection.Box{
+				X1: x / Grid,
+				Y1: y / Grid,
+				X2: (x + 1) / Grid,
+				Y2: (y + 1) / Grid,
+			}
 		}
 	}
 	slices.SortFunc(r.Groups, q.By.compare)
@@ -200,6 +226,10 @@ func (by Dimension) compare(a, b *Group) int {
 	return cmp.Or(order, slices.Compare(names(a.Key), names(b.Key)), a.Cell-b.Cell)
 }
 
-func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
+func earlier(a, b time.Time) time.Time {
+	return slices.MinFunc([]time.Time{a, b}, time.Time.Compare)
+}
 
-func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
+func later(a, b time.Time) time.Time {
+	return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare)
+}

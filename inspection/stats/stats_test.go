@@ -57,8 +57,14 @@ func TestCentreIsAllFailedOverAllParts(t *testing.T) {
 		{Key: Key{Lot: "a"}, Parts: Parts{Verdicts: Verdicts{Pass: 900, Review: 80, Undetermined: 5, Fail: 5}}},
 		{Key: Key{Lot: "b"}, Parts: Parts{Verdicts: Verdicts{Pass: 5, Fail: 5}}},
 	}}, time.Time{})
-	if a, b := r.Groups[0].Limits, r.Groups[1].Limits; *r.Total.FailedShare != 0.01 || a.Beyond || !b.Beyond || a.Upper >= b.Upper {
-		t.Errorf("got centre %v, limits %+v and %+v; want 0.01, and the small lot beyond wider limits", *r.Total.FailedShare, a, b)
+	if a, b := r.Groups[0].Limits, r.Groups[1].Limits; *r.Total.FailedShare != 0.01 || a.Beyond || !b.Beyond ||
+		a.Upper >= b.Upper {
+		t.Errorf(
+			"got centre %v, limits %+v and %+v; want 0.01, and the small lot beyond wider limits",
+			*r.Total.FailedShare,
+			a,
+			b,
+		)
 	}
 	if r.Total.FalseCallShare != nil {
 		t.Error("there is a share of no decided calls")
@@ -125,7 +131,10 @@ func TestDefectOutcomes(t *testing.T) {
 		{ID: 2, Class: "short", Called: true, Box: inspection.Box{X1: 50, X2: 60, Y2: 10}},
 		{ID: 3, Class: "spur"},
 	}}
-	shadow := inspection.Judgement{Role: inspection.RoleShadow, Defects: []inspection.Defect{{ID: 1, Class: "open", Called: true}}}
+	shadow := inspection.Judgement{
+		Role:    inspection.RoleShadow,
+		Defects: []inspection.Defect{{ID: 1, Class: "open", Called: true}},
+	}
 	type ds = []inspection.Disposition
 	for name, c := range map[string]struct {
 		ds   ds
@@ -152,7 +161,11 @@ func TestDefectOutcomes(t *testing.T) {
 }
 
 func TestLocationIsTheCellOfTheCentre(t *testing.T) {
-	cell, _ := Defect{Box: inspection.Box{X1: 70, X2: 110, Y1: 470, Y2: 500}}.Cell(inspection.ImageInfo{Width: 640, Height: 480})
+	cell, _ := Defect{
+		Box: inspection.Box{X1: 70, X2: 110, Y1: 470, Y2: 500},
+	}.Cell(
+		inspection.ImageInfo{Width: 640, Height: 480},
+	)
 	got := Calendar{}.Report(Query{By: ByLocation}, Sums{Rows: []Sum{{Key: Key{Cell: cell}}}}, time.Time{}).Groups[0].Area
 	if want := (inspection.Box{X1: 80. / 640, X2: 120. / 640, Y1: 450. / 480, Y2: 1}); *got != want {
 		t.Errorf("got %v, want %v", *got, want)
@@ -161,7 +174,12 @@ func TestLocationIsTheCellOfTheCentre(t *testing.T) {
 
 func TestP99IsNeverUnderstated(t *testing.T) {
 	bin := func(n int64, took, budget time.Duration) AnswerBin {
-		return AnswerBin{Time: TimeBin(took), Budget: TimeBin(budget), Count: n, BudgetMicros: n * budget.Microseconds()}
+		return AnswerBin{
+			Time:         TimeBin(took),
+			Budget:       TimeBin(budget),
+			Count:        n,
+			BudgetMicros: n * budget.Microseconds(),
+		}
 	}
 	const ms = time.Millisecond
 	for slow, want := range map[int64]float64{10: 41, 11: 131} {

@@ -44,14 +44,28 @@ func Defects(r *inspection.Result) []Defect {
 			if !d.Called && len(standing) == 0 { // the usual case, in every commit
 				continue
 			}
-			if found := decide(i, d, whole, standing); j.Role != inspection.RoleShadow && (d.Called || found.Decision != "") {
+			if found := decide(
+				i,
+				d,
+				whole,
+				standing,
+			); j.Role != inspection.RoleShadow &&
+				(d.Called || found.Decision != "") {
 				f.add(found)
 			}
 		}
 	}
 	for _, d := range standing {
 		if d.Kind == inspection.Escape {
-			f.Defects = append(f.Defects, Defect{Defect: inspection.Defect{Box: d.Box}, Judgement: -1, Decision: d.Kind, By: d})
+			f.Defects = append(
+				f.Defects,
+				Defect{
+					Defect:    inspection.Defect{Box: d.Box},
+					Judgement: -1,
+					Decision:  d.Kind,
+					By:        d,
+				},
+			)
 		}
 	}
 	return f.Defects
@@ -64,13 +78,16 @@ const sameDefect = 0.5
 // frame, and "real" outweighs "false call".
 func (f *Frame) add(d Defect) {
 	i := slices.IndexFunc(f.Defects, func(k Defect) bool {
-		return k.Judgement < d.Judgement && k.Class == d.Class && k.Called == d.Called && (k.Box == d.Box || k.Box.Overlap(d.Box) >= sameDefect)
+		return k.Judgement < d.Judgement && k.Class == d.Class && k.Called == d.Called &&
+			(k.Box == d.Box || k.Box.Overlap(d.Box) >= sameDefect)
 	})
 	switch {
 	case i < 0:
 		f.Defects = append(f.Defects, d)
-	case d.By.Kind == inspection.RealDefect, d.By.Kind == inspection.FalseCall && f.Defects[i].By.Kind != inspection.RealDefect:
-		f.Defects[i].Decision, f.Defects[i].By = d.Decision, d.By
+	case d.By.Kind == inspection.RealDefect,
+		d.By.Kind == inspection.FalseCall && f.Defects[i].By.Kind != inspection.RealDefect:
+		f.Defects[i].Decision = d.Decision
+		f.Defects[i].By = d.By
 	}
 }
 
@@ -87,17 +104,26 @@ func lastOnFrame(all []inspection.Disposition) (whole inspection.Disposition, st
 	return whole, all
 }
 
-func decide(judgement int, d inspection.Defect, whole inspection.Disposition, standing []inspection.Disposition) Defect {
+func decide(
+	judgement int,
+	d inspection.Defect,
+	whole inspection.Disposition,
+	standing []inspection.Disposition,
+) Defect {
 	out := Defect{Defect: d, Judgement: judgement}
 	switch {
 	case d.Called && whole.Kind == inspection.JudgedGood:
-		out.Decision, out.By = inspection.FalseCall, whole
+		out.Decision = inspection.FalseCall
+		out.By = whole
 	case d.Called && whole.Kind == inspection.JudgedBad:
-		out.Decision, out.By = inspection.RealDefect, whole
+		out.Decision = inspection.RealDefect
+		out.By = whole
 	}
 	for _, s := range standing {
-		if (s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall) && s.Judgement == judgement && s.DefectID == d.ID {
-			out.Decision, out.By = s.Kind, s
+		if (s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall) && s.Judgement == judgement &&
+			s.DefectID == d.ID {
+			out.Decision = s.Kind
+			out.By = s
 		}
 	}
 	return out
@@ -106,7 +132,8 @@ func decide(judgement int, d inspection.Defect, whole inspection.Disposition, st
 // OfPart joins the frames of a part. One defective frame makes it defective. It is good if it is complete, an operator
 // found a frame good, and the model passed the others.
 func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
-	seen, open := false, !p.Complete || len(frames) < p.Frames()
+	seen := false
+	open := !p.Complete || len(frames) < p.Frames()
 	for _, r := range frames {
 		switch t := Of(r).Truth; {
 		case t == inspection.TruthDefective:

@@ -58,7 +58,8 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 	if err != nil {
 		return nil, err
 	}
-	log, reg := slog.New(slog.DiscardHandler), prometheus.NewRegistry()
+	log := slog.New(slog.DiscardHandler)
+	reg := prometheus.NewRegistry()
 	rt, err := ort.New(cfg.Runtime, log, reg)
 	if err != nil {
 		return nil, err
@@ -79,8 +80,13 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 		if _, done := calls[f.ID]; done || t.Recipes[f.Recipe] == nil {
 			continue
 		}
-		job := inspection.Job{Recipe: t.Recipes[f.Recipe], Model: ref, Received: time.Now()}
-		job.Frame.Recipe, job.Frame.View = f.Recipe, f.View
+		job := inspection.Job{
+			Recipe:   t.Recipes[f.Recipe],
+			Model:    ref,
+			Received: time.Now(),
+		}
+		job.Frame.Recipe = f.Recipe
+		job.Frame.View = f.View
 		var j inspection.Judgement
 		if job.Frame.Image, err = images(ctx, string(f.ID)); err == nil {
 			j, err = engine.Inspect(ctx, job)

@@ -66,7 +66,10 @@ func (r Runner) Judge(ctx context.Context, t JudgeTask, images Source) (Calls, e
 	return out.Calls, err
 }
 
-var errEnded = fmt.Errorf("%w: the training process ended early: check the node's free memory, and try again", inspection.ErrNotReady)
+var errEnded = fmt.Errorf(
+	"%w: the training process ended early: check the node's free memory, and try again",
+	inspection.ErrNotReady,
+)
 
 func run(ctx context.Context, req request, images Source) (reply, error) {
 	temp, err := os.MkdirTemp("", "assay-learn-")
@@ -106,7 +109,8 @@ func run(ctx context.Context, req request, images Source) (reply, error) {
 }
 
 func exchange(ctx context.Context, to io.Writer, from io.Reader, req request, images Source) (reply, error) {
-	enc, dec := gob.NewEncoder(to), gob.NewDecoder(from)
+	enc := gob.NewEncoder(to)
+	dec := gob.NewDecoder(from)
 	for next := any(req); ; {
 		var r reply
 		if enc.Encode(next) != nil || dec.Decode(&r) != nil {
@@ -133,7 +137,8 @@ func (invalidError) Unwrap() error   { return inspection.ErrInvalid }
 func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	enc, dec := gob.NewEncoder(to), gob.NewDecoder(from)
+	enc := gob.NewEncoder(to)
+	dec := gob.NewDecoder(from)
 	var req request
 	err := dec.Decode(&req)
 	if err != nil {
@@ -149,8 +154,12 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 			return inspection.Image{}, fmt.Errorf("%w: the image is not stored", inspection.ErrNotFound)
 		}
 		return inspection.Image{
-			Format: d.Format, PixelFormat: d.PixelFormat, Width: d.Width, Height: d.Height, Stride: d.Stride,
-			Data: inspection.NewBuffer(nil, d.Data),
+			Format:      d.Format,
+			PixelFormat: d.PixelFormat,
+			Width:       d.Width,
+			Height:      d.Height,
+			Stride:      d.Stride,
+			Data:        inspection.NewBuffer(nil, d.Data),
 		}, nil
 	}
 	out := reply{Done: true}
@@ -160,7 +169,11 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 		out.Calls, err = req.Judge.run(ctx, req.Config, images)
 	}
 	if err != nil {
-		out = reply{Done: true, Error: err.Error(), Invalid: errors.Is(err, inspection.ErrInvalid)}
+		out = reply{
+			Done:    true,
+			Error:   err.Error(),
+			Invalid: errors.Is(err, inspection.ErrInvalid),
+		}
 	}
 	return enc.Encode(out)
 }

@@ -22,18 +22,29 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 	byName := map[string]inspection.ScreenedImage{}
 	for _, s := range m.Skipped {
 		byName[s.Name] = inspection.ScreenedImage{
-			Name: s.Name, Warnings: []inspection.ImageWarning{inspection.WarnUnusable}, Detail: s.Why.Error(),
+			Name:     s.Name,
+			Warnings: []inspection.ImageWarning{inspection.WarnUnusable},
+			Detail:   s.Why.Error(),
 		}
 	}
 	var seen []*image.NRGBA
 	for _, p := range m.Pictures {
 		seen = append(seen, p.Seen)
 	}
-	samePart, light := taught.SamePart(seen), otherLight(seen)
+	samePart := taught.SamePart(seen)
+	light := otherLight(seen)
 	for i, p := range m.Pictures {
-		im := inspection.ScreenedImage{Name: p.Name, Learned: !p.Odd, Score: p.Score, HeatWidth: p.Seen.Rect.Dx() / heatStep}
+		im := inspection.ScreenedImage{
+			Name:      p.Name,
+			Learned:   !p.Odd,
+			Score:     p.Score,
+			HeatWidth: p.Seen.Rect.Dx() / heatStep,
+		}
 		for k := range im.HeatWidth * (p.Seen.Rect.Dy() / heatStep) {
-			im.Heat = append(im.Heat, float32(p.HeatAt(k%im.HeatWidth*heatStep+heatStep/2, k/im.HeatWidth*heatStep+heatStep/2)))
+			im.Heat = append(
+				im.Heat,
+				float32(p.HeatAt(k%im.HeatWidth*heatStep+heatStep/2, k/im.HeatWidth*heatStep+heatStep/2)),
+			)
 		}
 		warn := func(w inspection.ImageWarning, applies bool) {
 			if applies {
@@ -62,7 +73,8 @@ func otherLight(images []*image.NRGBA) []bool {
 		}
 		var l models.Lighting
 		l.Include([3]float64(mean[:3]))
-		brightness, colour = append(brightness, l.Brightness[0]), append(colour, l.RedToBlue[0])
+		brightness = append(brightness, l.Brightness[0])
+		colour = append(colour, l.RedToBlue[0])
 	}
 	other := make([]bool, len(images))
 	for _, values := range [][]float64{brightness, colour} {

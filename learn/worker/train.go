@@ -44,18 +44,32 @@ type Trained struct {
 
 func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (out Trained, err error) {
 	kept, defects, origins := teach.Kept(t.Base.Images, t.BaseFiles)
-	req := teach.Request{Defects: defects, Ignore: models.Boxes(t.Base.Ignore), Frame: t.Base.Frame(), Side: t.Side}
+	req := teach.Request{
+		Defects: defects,
+		Ignore:  models.Boxes(t.Base.Ignore),
+		Frame:   t.Base.Frame(),
+		Side:    t.Side,
+	}
 	if graph := t.BaseFiles[models.GraphFile]; graph != nil {
-		req.Grade, req.Backbone = taught.GradeOf(graph), graph
+		req.Grade = taught.GradeOf(graph)
+		req.Backbone = graph
 	} else if t.Backbone != nil {
-		req.Grade, req.Backbone = taught.Fine, t.Backbone
+		req.Grade = taught.Fine
+		req.Backbone = t.Backbone
 	}
 	var good []string
 	for _, e := range t.New {
 		if origins[e.Key] = e.Origin; len(e.Origin.Defects) == 0 {
 			good = append(good, e.Key)
 		} else if im, err := images(ctx, e.Key); err == nil { // the caller counts what is missing from Trained
-			req.Defects = append(req.Defects, teach.DefectImage{Name: e.Key, Image: im, Boxes: models.Boxes(e.Origin.Defects)})
+			req.Defects = append(
+				req.Defects,
+				teach.DefectImage{
+					Name:  e.Key,
+					Image: im,
+					Boxes: models.Boxes(e.Origin.Defects),
+				},
+			)
 		}
 	}
 	sizes := map[string]inspection.Size{}

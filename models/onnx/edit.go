@@ -61,7 +61,11 @@ func withTexts(message []byte, number uint64, values ...string) (out []byte) {
 // called from.
 func CastInput(file []byte, input Tensor, from string) ([]byte, error) {
 	const float16 = 10 // TensorProto.DataType
-	cast := Node{Op: "Cast", Inputs: []string{from}, Outputs: []string{input.Name}}
+	cast := Node{
+		Op:      "Cast",
+		Inputs:  []string{from},
+		Outputs: []string{input.Name},
+	}
 	cast.Attributes = map[string]any{"to": float16}
 	added := Extension{Nodes: []Node{cast}, Inputs: []Tensor{{Name: from, Type: "float32", Shape: input.Shape}}}
 	return editGraph(file, func(f field) ([]byte, error) {
@@ -113,10 +117,16 @@ var int8Weights = map[string][2]int{
 // UnshareWeights returns a file that Read has taken, with a copy of its int8 weights and their zero point for each
 // operator that uses them. The graph computes the same. Where nothing is shared, the answer is the file itself.
 func UnshareWeights(file []byte, m *Model) ([]byte, error) {
-	if !slices.ContainsFunc(m.Operators, func(o Operator) bool { return int8Weights[o.Name] != [2]int{} }) {
+	if !slices.ContainsFunc(m.Operators, func(o Operator) bool {
+		return int8Weights[o.Name] != [2]int{}
+	}) {
 		return file, nil
 	}
-	u := unsharer{tensors: map[string][]byte{}, dequantizers: map[string][]byte{}, used: map[string]bool{}}
+	u := unsharer{
+		tensors:      map[string][]byte{},
+		dequantizers: map[string][]byte{},
+		used:         map[string]bool{},
+	}
 	if _, err := editGraph(file, u.collect); err != nil {
 		return nil, err
 	}

@@ -18,7 +18,11 @@ type folder struct {
 }
 
 func newFolder(m *Model) *folder {
-	return &folder{model: m, shapes: map[string][]float64{}, folded: map[string][]float64{}}
+	return &folder{
+		model:  m,
+		shapes: map[string][]float64{},
+		folded: map[string][]float64{},
+	}
 }
 
 // value returns the elements of a tensor, or nil where they depend on the image. An element that follows from an open
@@ -54,7 +58,9 @@ func (f *folder) fold(n *node) []float64 {
 		return f.value(n.input(0))
 	case "Cast":
 		if to := elementType(uint64(first(n.numbers["to"], 0))); to == "int32" || to == "int64" {
-			return apply(f.value(n.input(0)), []float64{0}, func(a, _ float64) float64 { return math.Trunc(a) })
+			return apply(f.value(n.input(0)), []float64{0}, func(a, _ float64) float64 {
+				return math.Trunc(a)
+			})
 		}
 		return f.value(n.input(0))
 	case "Concat":
@@ -96,9 +102,13 @@ func (f *folder) concat(names []string) (all []float64) {
 // bounds returns the lists of a Slice, which are as long as each other. They are nil unless they are known and all
 // steps are 1. Before opset 10 they are attributes.
 func (f *folder) bounds(n *node) (starts, ends, axes []float64) {
-	starts, ends, axes = n.numbers["starts"], n.numbers["ends"], n.numbers["axes"]
+	starts = n.numbers["starts"]
+	ends = n.numbers["ends"]
+	axes = n.numbers["axes"]
 	if len(n.inputs) > 1 {
-		starts, ends, axes = f.value(n.input(1)), f.value(n.input(2)), f.value(n.input(3))
+		starts = f.value(n.input(1))
+		ends = f.value(n.input(2))
+		axes = f.value(n.input(3))
 	}
 	if axes == nil && n.input(3) == "" {
 		for i := range starts {
@@ -146,7 +156,8 @@ func apply(a, b []float64, op func(a, b float64) float64) (out []float64) {
 
 // part returns list[start:end] as Slice does, or nil where that is unknown or empty.
 func part(list []float64, start, end float64) []float64 {
-	from, to := clampIndex(start, float64(len(list))), clampIndex(end, float64(len(list)))
+	from := clampIndex(start, float64(len(list)))
+	to := clampIndex(end, float64(len(list)))
 	if !(from < to) {
 		return nil
 	}

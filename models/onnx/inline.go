@@ -25,13 +25,20 @@ const (
 
 // children lists, by number, the fields of each message that lead to tensors.
 var children = map[message]map[uint64]message{
-	modelProto:     {7: graphProto, 20: trainingProto, 25: functionProto},
-	trainingProto:  {1: graphProto, 2: graphProto},
-	functionProto:  {7: nodeProto, 11: attributeProto},
-	graphProto:     {1: nodeProto, 5: tensorProto, 15: sparseProto},
-	nodeProto:      {5: attributeProto},
-	attributeProto: {5: tensorProto, 10: tensorProto, 6: graphProto, 11: graphProto, 22: sparseProto, 23: sparseProto},
-	sparseProto:    {1: tensorProto, 2: tensorProto},
+	modelProto:    {7: graphProto, 20: trainingProto, 25: functionProto},
+	trainingProto: {1: graphProto, 2: graphProto},
+	functionProto: {7: nodeProto, 11: attributeProto},
+	graphProto:    {1: nodeProto, 5: tensorProto, 15: sparseProto},
+	nodeProto:     {5: attributeProto},
+	attributeProto: {
+		5:  tensorProto,
+		10: tensorProto,
+		6:  graphProto,
+		11: graphProto,
+		22: sparseProto,
+		23: sparseProto,
+	},
+	sparseProto: {1: tensorProto, 2: tensorProto},
 }
 
 // Inline returns the ONNX file with its external tensors copied in from data. All of them must name one location, for
@@ -80,7 +87,8 @@ func (in *inliner) message(kind message, b []byte) (out []byte, err error) {
 func (in *inliner) tensor(b []byte) ([]byte, error) {
 	const rawData, externalData, dataLocation = 9, 13, 14
 	var out []byte
-	external, entries := false, map[string]string{}
+	external := false
+	entries := map[string]string{}
 	err := each(b, func(f field) (err error) {
 		switch f.number {
 		case externalData:
@@ -127,7 +135,8 @@ func (in *inliner) reserve(entries map[string]string) (offset, length int64, err
 		}
 		return n
 	}
-	location, size := entries["location"], in.data.Size()
+	location := entries["location"]
+	size := in.data.Size()
 	offset = number("offset", 0)
 	length = number("length", max(size-offset, 0))
 	switch {
@@ -143,6 +152,8 @@ func (in *inliner) reserve(entries map[string]string) (offset, length int64, err
 		return 0, 0, fmt.Errorf("%w: the graph is too large with its weights: export it in int8, or a smaller network",
 			inspection.ErrInvalid)
 	}
-	in.location, in.left, in.end = location, in.left-length, max(in.end, offset+length)
+	in.location = location
+	in.left = in.left - length
+	in.end = max(in.end, offset+length)
 	return offset, length, nil
 }

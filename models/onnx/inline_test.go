@@ -13,7 +13,13 @@ import (
 
 func external(location, offset, length string) []byte {
 	entry := func(k, v string) []byte { return body(13, text(1, k), text(2, v)) }
-	return slices.Concat(text(8, "w"), entry("location", location), entry("offset", offset), entry("length", length), num(14, 1))
+	return slices.Concat(
+		text(8, "w"),
+		entry("location", location),
+		entry("offset", offset),
+		entry("length", length),
+		num(14, 1),
+	)
 }
 
 func digits() *io.SectionReader { return io.NewSectionReader(strings.NewReader("0123456789"), 0, 10) }
@@ -21,9 +27,16 @@ func digits() *io.SectionReader { return io.NewSectionReader(strings.NewReader("
 func TestInlineReplacesExternalTensorsAndNothingElse(t *testing.T) {
 	float := []byte{2<<3 | wire32, 1, 2, 3, 4} // an attribute such as epsilon
 	file := func(a, b, c []byte) []byte {
-		return slices.Concat(opset,
-			body(7, body(5, a), body(5, text(9, "own")), body(1, body(5, float), body(5, body(6, body(15, body(1, b)))))),
-			body(25, body(7, body(5, body(5, c)))))
+		return slices.Concat(
+			opset,
+			body(
+				7,
+				body(5, a),
+				body(5, text(9, "own")),
+				body(1, body(5, float), body(5, body(6, body(15, body(1, b))))),
+			),
+			body(25, body(7, body(5, body(5, c)))),
+		)
 	}
 	inlined := func(data string) []byte { return append(text(8, "w"), text(9, data)...) }
 	got, err := Inline(file(external("d", "", "2"), external("d", "4", "3"), external("d", "8", "")), digits(), 7)

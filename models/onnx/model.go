@@ -50,7 +50,9 @@ func (o Operator) String() string {
 }
 
 // Uses reports whether any graph of the file has a standard operator of that name.
-func (m *Model) Uses(op string) bool { return slices.Contains(m.Operators, Operator{Name: op}) }
+func (m *Model) Uses(op string) bool {
+	return slices.Contains(m.Operators, Operator{Name: op})
+}
 
 func sorted(set map[Operator]bool) []Operator {
 	return slices.SortedFunc(maps.Keys(set), func(a, b Operator) int {

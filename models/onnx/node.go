@@ -117,7 +117,14 @@ func smallTensor(b []byte) []float64 {
 		}
 		return nil
 	})
-	size := map[string]int{"bool": 1, "float16": 2, "float32": 4, "int32": 4, "float64": 8, "int64": 8}[kind]
+	size := map[string]int{
+		"bool":    1,
+		"float16": 2,
+		"float32": 4,
+		"int32":   4,
+		"float64": 8,
+		"int64":   8,
+	}[kind]
 	if err != nil || size == 0 || len(raw)%size != 0 || len(values)+len(raw)/size > maxConstant {
 		return nil
 	}

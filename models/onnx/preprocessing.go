@@ -40,7 +40,12 @@ func (m *Model) Preprocessing(input string, channelsLast bool, size image.Point)
 			readers[in] = append(readers[in], n)
 		}
 	}
-	w := imageWalk{constants: newFolder(m), channelsLast: channelsLast, width: side(size.X), height: side(size.Y)}
+	w := imageWalk{
+		constants:    newFolder(m),
+		channelsLast: channelsLast,
+		width:        side(size.X),
+		height:       side(size.Y),
+	}
 	w.Full = size
 	var path []*node
 	for name := input; len(path) < maxTrace && len(readers[name]) == 1; {
@@ -105,7 +110,8 @@ func (w *imageWalk) step(n *node, name string) bool {
 	case "Add", "Sub", "Mul", "Div":
 		return w.constants.value(n.input(0)) != nil || w.constants.value(n.input(1)) != nil
 	case "Transpose": // as converters from TensorFlow put around their operators
-		toLast, toFirst := []float64{0, 2, 3, channelAxis}, []float64{0, 3, 1, 2}
+		toLast := []float64{0, 2, 3, channelAxis}
+		toFirst := []float64{0, 3, 1, 2}
 		w.channelsLast = !w.channelsLast
 		return slices.Equal(n.numbers["perm"], map[bool][]float64{true: toLast, false: toFirst}[w.channelsLast])
 	case "Reshape": // torchvision's resize has one before and one behind it that change nothing
@@ -120,7 +126,9 @@ func (w *imageWalk) step(n *node, name string) bool {
 
 // keepsSides reports whether a Reshape to a shape leaves the image's sides as they are.
 func (w *imageWalk) keepsSides(shape []float64) bool {
-	same := func(a, b float64) bool { return a == b || a == 0 || math.IsNaN(a) && math.IsNaN(b) }
+	same := func(a, b float64) bool {
+		return a == b || a == 0 || math.IsNaN(a) && math.IsNaN(b)
+	}
 	y, x := w.axes()
 	return len(shape) == imageRank && same(shape[y], w.height) && same(shape[x], w.width)
 }
@@ -134,7 +142,9 @@ func (w *imageWalk) resize(n *node) bool {
 	sizes := w.byAxis(w.constants.value(n.input(3)), n.numbers["axes"])
 	if sizes == nil {
 		scales := w.byAxis(w.constants.value(n.input(min(2, len(n.inputs)-1))), n.numbers["axes"])
-		sizes = apply(scales, w.shape(), func(scale, px float64) float64 { return math.Floor(scale * px) })
+		sizes = apply(scales, w.shape(), func(scale, px float64) float64 {
+			return math.Floor(scale * px)
+		})
 	}
 	y, x := w.axes()
 	if len(sizes) != imageRank || !isSide(sizes[y]) || !isSide(sizes[x]) {
@@ -168,7 +178,8 @@ func (w *imageWalk) slice(n *node) bool {
 	if starts == nil || !isSide(w.width) || !isSide(w.height) {
 		return false
 	}
-	starts, ends = w.byAxis(starts, axes), w.byAxis(ends, axes)
+	starts = w.byAxis(starts, axes)
+	ends = w.byAxis(ends, axes)
 	cut := func(axis int, length float64) (from, to int) {
 		if math.IsNaN(starts[axis]) || math.IsNaN(ends[axis]) {
 			return 0, int(length)

@@ -22,10 +22,14 @@ const (
 func Read(data []byte) (*Model, error) {
 	r := reader{
 		m: &Model{
-			Opsets: map[string]int64{}, Metadata: map[string]string{},
-			nodes: map[string]*node{}, constants: map[string][]float64{},
+			Opsets:    map[string]int64{},
+			Metadata:  map[string]string{},
+			nodes:     map[string]*node{},
+			constants: map[string][]float64{},
 		},
-		operators: map[Operator]bool{}, functions: map[Operator]bool{}, weights: map[string]bool{},
+		operators: map[Operator]bool{},
+		functions: map[Operator]bool{},
+		weights:   map[string]bool{},
 	}
 	if err := r.model(data); err != nil {
 		return nil, err
@@ -33,7 +37,9 @@ func Read(data []byte) (*Model, error) {
 	if !r.hasGraph || len(r.m.Opsets) == 0 {
 		return nil, errDamaged
 	}
-	r.m.Inputs = slices.DeleteFunc(r.m.Inputs, func(t Tensor) bool { return r.weights[t.Name] })
+	r.m.Inputs = slices.DeleteFunc(r.m.Inputs, func(t Tensor) bool {
+		return r.weights[t.Name]
+	})
 	r.m.Weights = len(r.weights)
 	r.m.Operators, r.m.Functions = sorted(r.operators), sorted(r.functions)
 	return r.m, nil
@@ -53,7 +59,11 @@ type reader struct {
 // item counts what is kept.
 func (r *reader) item() error {
 	if r.items++; r.items > maxItems {
-		return fmt.Errorf("%w: the graph has more than %d nodes, tensors and axes: is it one network?", inspection.ErrInvalid, maxItems)
+		return fmt.Errorf(
+			"%w: the graph has more than %d nodes, tensors and axes: is it one network?",
+			inspection.ErrInvalid,
+			maxItems,
+		)
 	}
 	return nil
 }
@@ -66,7 +76,11 @@ func (r *reader) string(b []byte) (string, error) {
 	r.text += len(b)
 	switch {
 	case len(b) > maxText || r.text > maxAllText:
-		return "", fmt.Errorf("%w: names and metadata of the graph are longer than %d bytes: is it one network?", inspection.ErrInvalid, maxText)
+		return "", fmt.Errorf(
+			"%w: names and metadata of the graph are longer than %d bytes: is it one network?",
+			inspection.ErrInvalid,
+			maxText,
+		)
 	case !utf8.Valid(b):
 		return "", errDamaged
 	}
@@ -151,7 +165,11 @@ func (r *reader) metadata(b []byte) error {
 // graph reads a graph; that at depth 0 is the main one.
 func (r *reader) graph(b []byte, depth int) error {
 	if depth > maxDepth {
-		return fmt.Errorf("%w: graphs lie more than %d deep in each other: is it one network?", inspection.ErrInvalid, maxDepth)
+		return fmt.Errorf(
+			"%w: graphs lie more than %d deep in each other: is it one network?",
+			inspection.ErrInvalid,
+			maxDepth,
+		)
 	}
 	return each(b, func(f field) (err error) {
 		switch f.number {
@@ -377,8 +395,22 @@ func (r *reader) axis(b []byte) (int64, error) {
 // elementType names an element type as manifests do.
 func elementType(v uint64) string {
 	names := [...]string{
-		1: "float32", 2: "uint8", 3: "int8", 4: "uint16", 5: "int16", 6: "int32", 7: "int64", 8: "string", 9: "bool",
-		10: "float16", 11: "float64", 12: "uint32", 13: "uint64", 14: "complex64", 15: "complex128", 16: "bfloat16",
+		1:  "float32",
+		2:  "uint8",
+		3:  "int8",
+		4:  "uint16",
+		5:  "int16",
+		6:  "int32",
+		7:  "int64",
+		8:  "string",
+		9:  "bool",
+		10: "float16",
+		11: "float64",
+		12: "uint32",
+		13: "uint64",
+		14: "complex64",
+		15: "complex128",
+		16: "bfloat16",
 	}
 	if v < uint64(len(names)) && names[v] != "" {
 		return names[v]

@@ -84,8 +84,15 @@ func TestReadSaysWhatTheFileSays(t *testing.T) {
 		"metadata": {m.Metadata, map[string]string{"names": "{0: 'a'}"}},
 		"inputs":   {m.Inputs, []Tensor{{"x", "float32", []int64{-1, 3, -1, -1}}, {"mask", "bool", []int64{}}}},
 		"outputs":  {m.Outputs, []Tensor{{"y", "float32", []int64{-1, 5}}, {"a", "int64", []int64{}}, {"seq", "sequence", nil}}},
-		"operators": {m.Operators, []Operator{{"", "Gemm"}, {"", "Identity"}, {"", "Inner"}, {"", "Relu"}, {"", "Reshape"}, {"", "Softmax"},
-			{"mine", "Fn"}}},
+		"operators": {m.Operators, []Operator{
+			{"", "Gemm"},
+			{"", "Identity"},
+			{"", "Inner"},
+			{"", "Relu"},
+			{"", "Reshape"},
+			{"", "Softmax"},
+			{"mine", "Fn"},
+		}},
 		"functions": {m.Functions, []Operator{{"mine", "Fn"}}},
 	} {
 		if !reflect.DeepEqual(c.got, c.want) {
@@ -105,7 +112,8 @@ func TestReadSaysWhatTheFileSays(t *testing.T) {
 // TestReadFindsTensorsElsewhere looks in every place that holds tensors.
 func TestReadFindsTensorsElsewhere(t *testing.T) {
 	for what, tensor := range map[string][]byte{
-		"data_location": append(text(8, "w"), num(14, 1)...), "external_data": append(text(8, "w"), body(13, []byte(nil))...),
+		"data_location": append(text(8, "w"), num(14, 1)...),
+		"external_data": append(text(8, "w"), body(13, []byte(nil))...),
 	} {
 		for name, graph := range map[string][]byte{
 			"initializer":          body(7, body(5, tensor)),
@@ -134,8 +142,13 @@ func TestReadRefuses(t *testing.T) {
 		deep = body(1, body(5, body(6, deep)))
 	}
 	for name, data := range map[string][]byte{
-		"nothing": nil, "no graph": opset, "no opset": body(7), "no protobuf": []byte("\xff\xff\xff"), "a text": []byte("PK\x03\x04 a zip file"),
-		"cut": append(opset, body(7, text(2, "name"))[:3]...), "a group": append(append(opset, body(7)...), 3<<3|3),
+		"nothing":     nil,
+		"no graph":    opset,
+		"no opset":    body(7),
+		"no protobuf": []byte("\xff\xff\xff"),
+		"a text":      []byte("PK\x03\x04 a zip file"),
+		"cut":         append(opset, body(7, text(2, "name"))[:3]...),
+		"a group":     append(append(opset, body(7)...), 3<<3|3),
 		"no UTF-8":    append(opset, body(7, value(11, "\xff\xfe", 1))...),
 		"deep":        append(opset, body(7, deep)...),
 		"a long name": append(opset, body(7, value(11, strings.Repeat("n", maxText+1), 1))...),
@@ -179,7 +192,8 @@ func TestReadTheShippedModel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(m.Inputs) != 1 || m.Inputs[0].Name != "images" || len(m.Outputs) != 2 || m.WeightBytes == 0 || m.Weights == 0 {
+	if len(m.Inputs) != 1 || m.Inputs[0].Name != "images" || len(m.Outputs) != 2 || m.WeightBytes == 0 ||
+		m.Weights == 0 {
 		t.Errorf("got %+v", m)
 	}
 	if int(m.WeightBytes) > len(shipped(t)) {
@@ -189,7 +203,16 @@ func TestReadTheShippedModel(t *testing.T) {
 
 // FuzzRead: whatever the bytes, the answer is a model or ErrInvalid.
 func FuzzRead(f *testing.F) {
-	f.Add(append(opset, body(7, value(11, "x", 1, num(1, 1), num(1, 3), num(1, 8), num(1, 8)), nodeOf("Relu", "", "x", "y"), value(12, "y", 1))...))
+	f.Add(
+		append(
+			opset,
+			body(
+				7,
+				value(11, "x", 1, num(1, 1), num(1, 3), num(1, 8), num(1, 8)),
+				nodeOf("Relu", "", "x", "y"),
+				value(12, "y", 1),
+			)...),
+	)
 	f.Add([]byte{0xFF, 0xFF, 0xFF})
 	f.Add(append(opset, body(7, body(1, body(5, body(6, body(5, num(14, 1))))))...))
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -62,31 +62,43 @@ func TestPreprocessing(t *testing.T) {
 	}{
 		"resize and crop, open size": {
 			func(g *graph) string { return g.Crop(g.Resize("x", 448), 28, 420) },
-			image.Point{}, square(448), image.Rect(28, 28, 420, 420),
+			image.Point{},
+			square(448), image.Rect(28, 28, 420, 420),
 		},
 		"normalised first, bounds from the end": {
 			func(g *graph) string { return g.Crop(g.Op("Sub", nil, "x", g.Floats(0.5)), 4, -8) },
-			image.Pt(64, 32), image.Point{}, image.Rect(4, 4, 56, 24),
+			image.Pt(64, 32),
+			image.Point{},
+			image.Rect(4, 4, 56, 24),
 		},
 		"resize by scales": {
 			func(g *graph) string { return g.Op("Resize", nil, "x", "", g.Floats(1, 1, 0.25, 0.5)) },
-			square(64), image.Pt(32, 16), image.Rectangle{},
+			square(64), image.Pt(32, 16),
+			image.Rectangle{},
 		},
 		"a slice of everything": {
 			func(g *graph) string { return g.Crop("x", 0, math.MaxInt64) },
-			square(64), image.Point{}, image.Rectangle{},
+			square(64),
+			image.Point{},
+			image.Rectangle{},
 		},
 		"a slice of the channels": {
 			func(g *graph) string { return g.Op("Slice", nil, "x", g.Ints(0), g.Ints(1), g.Ints(1)) },
-			square(64), image.Point{}, image.Rectangle{},
+			square(64),
+			image.Point{},
+			image.Rectangle{},
 		},
 		"both halves are read": {
 			func(g *graph) string { return g.Op("Add", nil, g.Crop("x", 0, 32), g.Crop("x", 32, 64)) },
-			square(64), image.Point{}, image.Rectangle{},
+			square(64),
+			image.Point{},
+			image.Rectangle{},
 		},
 		"a crop within the network": {
 			func(g *graph) string { return g.Crop(g.Op("Conv", nil, "x", "w"), 4, 60) },
-			square(64), image.Point{}, image.Rectangle{},
+			square(64),
+			image.Point{},
+			image.Rectangle{},
 		},
 	} {
 		var g graph

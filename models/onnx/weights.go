@@ -55,9 +55,12 @@ func ReadSafetensors(file []byte) (map[string]Weight, error) {
 		return nil, damaged
 	}
 	delete(header, "__metadata__")
-	out, data, total := map[string]Weight{}, file[end:], 0
+	out := map[string]Weight{}
+	data := file[end:]
+	total := 0
 	for name, t := range header {
-		from, to := t.Offsets[0], t.Offsets[1]
+		from := t.Offsets[0]
+		to := t.Offsets[1]
 		if total += to - from; from < 0 || from > to || to > len(data) || total > len(data) {
 			return nil, damaged
 		}
@@ -101,9 +104,17 @@ func (t rawTensor) decode() (Weight, error) {
 		size *= float64(max(n, 0))
 	}
 	if !t.isFloat || size == 0 || size != float64(len(t.data)) {
-		return Weight{}, fmt.Errorf("%w: tensor %.80q does not hold the float32 values of its shape", inspection.ErrInvalid, t.name)
+		return Weight{}, fmt.Errorf(
+			"%w: tensor %.80q does not hold the float32 values of its shape",
+			inspection.ErrInvalid,
+			t.name,
+		)
 	}
-	w := Weight{Name: t.name, Shape: t.shape, Floats: make([]float32, len(t.data)/4)}
+	w := Weight{
+		Name:   t.name,
+		Shape:  t.shape,
+		Floats: make([]float32, len(t.data)/4),
+	}
 	for i := range w.Floats {
 		w.Floats[i] = math.Float32frombits(binary.LittleEndian.Uint32(t.data[4*i:]))
 	}

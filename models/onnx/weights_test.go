@@ -26,7 +26,9 @@ func TestWeightsAreReadAsWritten(t *testing.T) {
 // safetensors holds the values 1 and 2, and one tensor with these fields.
 func safetensors(fields string) []byte {
 	header := `{"__metadata__":{"format":"pt"},"a":{` + fields + `}}`
-	return append(binary.LittleEndian.AppendUint64(nil, uint64(len(header))), header+"\x00\x00\x80\x3f\x00\x00\x00\x40"...)
+	return append(
+		binary.LittleEndian.AppendUint64(nil, uint64(len(header))),
+		header+"\x00\x00\x80\x3f\x00\x00\x00\x40"...)
 }
 
 const secondValue = `"dtype":"F32","shape":[1],"data_offsets":[4,8]`

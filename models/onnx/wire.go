@@ -7,7 +7,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-var errDamaged = fmt.Errorf("%w: the file is no ONNX graph, or it is damaged: export or copy it again", inspection.ErrInvalid)
+var errDamaged = fmt.Errorf(
+	"%w: the file is no ONNX graph, or it is damaged: export or copy it again",
+	inspection.ErrInvalid,
+)
 
 // field is one field of a protobuf message: a number, or a body that lies in the file's bytes.
 type field struct {
@@ -38,7 +41,8 @@ func each(b []byte, f func(field) error) error {
 		if !ok {
 			return errDamaged
 		}
-		fd.raw, b = b[:len(b)-len(rest)], rest
+		fd.raw = b[:len(b)-len(rest)]
+		b = rest
 		if err := f(fd); err != nil {
 			return err
 		}
@@ -62,7 +66,8 @@ func (f *field) read(b []byte, wire uint64) (rest []byte, ok bool) {
 		if v > uint64(len(b)) {
 			return nil, false
 		}
-		f.body, f.isBody = b[:v], true
+		f.body = b[:v]
+		f.isBody = true
 		return b[v:], true
 	case wire64:
 		return b[min(8, len(b)):], len(b) >= 8

@@ -118,14 +118,18 @@ const (
 )
 
 func attribute(name string, value any) ([]byte, error) {
-	b, kind := appendText(nil, 1, name), uint64(0)
+	b := appendText(nil, 1, name)
+	kind := uint64(0)
 	switch v := value.(type) {
 	case float32:
-		b, kind = binary.LittleEndian.AppendUint32(binary.AppendUvarint(b, 2<<3|wire32), math.Float32bits(v)), kindFloat
+		b = binary.LittleEndian.AppendUint32(binary.AppendUvarint(b, 2<<3|wire32), math.Float32bits(v))
+		kind = kindFloat
 	case int:
-		b, kind = appendNumber(b, 3, v), kindInt
+		b = appendNumber(b, 3, v)
+		kind = kindInt
 	case string:
-		b, kind = appendText(b, 4, v), kindText
+		b = appendText(b, 4, v)
+		kind = kindText
 	case []int:
 		for _, i := range v {
 			b = appendNumber(b, 8, i)
@@ -189,7 +193,9 @@ func appendBody(b []byte, number uint64, body []byte) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(b, number<<3|wireBody), uint64(len(body))), body...)
 }
 
-func appendText(b []byte, number uint64, s string) []byte { return appendBody(b, number, []byte(s)) }
+func appendText(b []byte, number uint64, s string) []byte {
+	return appendBody(b, number, []byte(s))
+}
 
 func appendNumber(b []byte, number uint64, v int) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, number<<3), uint64(v))

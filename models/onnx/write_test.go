@@ -10,14 +10,33 @@ import (
 )
 
 func TestExtendAddsToAGraph(t *testing.T) {
-	file := append(body(7, value(11, "x", 1, num(1, 3)), value(12, "y", 1, num(1, 3)), body(5, text(8, "w"), body(9, make([]byte, 4))), nodeOf("Add", "", "x", "y")), opset...)
+	file := append(
+		body(
+			7,
+			value(11, "x", 1, num(1, 3)),
+			value(12, "y", 1, num(1, 3)),
+			body(5, text(8, "w"), body(9, make([]byte, 4))),
+			nodeOf("Add", "", "x", "y"),
+		),
+		opset...)
 	out, err := Extend(file, Extension{
 		Inputs:  []Tensor{{Name: "x", Type: "float32", Shape: []int64{-1, 5}}},
 		Outputs: []Tensor{{Name: "z", Type: "float32", Shape: []int64{}}},
-		Nodes: []Node{{Op: "ReduceMax", Inputs: []string{"y", "more"}, Outputs: []string{"z"}, Attributes: map[string]any{
-			"axes": []int{1, -1}, "keepdims": 0, "alpha": float32(0.5), "mode": "linear",
-		}}},
-		Weights:  []Weight{{Name: "more", Shape: []int{2}, Floats: []float32{1, 2}}, {Name: "shape", Shape: []int{1}, Ints: []int64{-1}}},
+		Nodes: []Node{{
+			Op:      "ReduceMax",
+			Inputs:  []string{"y", "more"},
+			Outputs: []string{"z"},
+			Attributes: map[string]any{
+				"axes":     []int{1, -1},
+				"keepdims": 0,
+				"alpha":    float32(0.5),
+				"mode":     "linear",
+			},
+		}},
+		Weights: []Weight{
+			{Name: "more", Shape: []int{2}, Floats: []float32{1, 2}},
+			{Name: "shape", Shape: []int{1}, Ints: []int64{-1}},
+		},
 		Metadata: map[string]string{"made": "here"},
 	})
 	if err != nil {
@@ -28,11 +47,13 @@ func TestExtendAddsToAGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := &Model{
-		Opsets: map[string]int64{"": 17}, Metadata: map[string]string{"made": "here"},
-		Inputs:  []Tensor{{Name: "x", Type: "float32", Shape: []int64{-1, 5}}},
-		Outputs: []Tensor{{Name: "z", Type: "float32", Shape: []int64{}}},
-		Weights: 3, WeightBytes: 4 + 8 + 8,
-		Operators: []Operator{{Name: "Add"}, {Name: "ReduceMax"}},
+		Opsets:      map[string]int64{"": 17},
+		Metadata:    map[string]string{"made": "here"},
+		Inputs:      []Tensor{{Name: "x", Type: "float32", Shape: []int64{-1, 5}}},
+		Outputs:     []Tensor{{Name: "z", Type: "float32", Shape: []int64{}}},
+		Weights:     3,
+		WeightBytes: 4 + 8 + 8,
+		Operators:   []Operator{{Name: "Add"}, {Name: "ReduceMax"}},
 	}
 	if got.Maker("z") != "ReduceMax" || got.Maker("y") != "Add" {
 		t.Errorf("z is made by %q and y by %q, want ReduceMax and Add", got.Maker("z"), got.Maker("y"))

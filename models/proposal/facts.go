@@ -60,7 +60,12 @@ type ultralytics struct {
 var pictureChannels = []int64{1, 3, 2, 6, 9}
 
 func gather(m *onnx.Model, o Options) (*facts, error) {
-	f := &facts{model: m, options: o, outputs: m.Outputs, ultra: readUltralytics(m.Metadata)}
+	f := &facts{
+		model:   m,
+		options: o,
+		outputs: m.Outputs,
+		ultra:   readUltralytics(m.Metadata),
+	}
 	for _, t := range m.Inputs {
 		if !models.TakesPicture(t) {
 			f.extras = append(f.extras, t)
@@ -76,13 +81,18 @@ func gather(m *onnx.Model, o Options) (*facts, error) {
 }
 
 func readUltralytics(meta map[string]string) ultralytics {
-	u := ultralytics{task: meta["task"], endToEnd: meta["end2end"], description: meta["description"]}
+	u := ultralytics{
+		task:        meta["task"],
+		endToEnd:    meta["end2end"],
+		description: meta["description"],
+	}
 	var named bool
 	u.names, named = names(meta["names"])
 	u.found = named && (meta["stride"] != "" || u.task != "")
 	u.height, u.width, _ = size(meta["imgsz"])
 	u.nms = models.LargestBatch(meta) > 0
-	u.head, u.version = meta["head"], meta["version"]
+	u.head = meta["head"]
+	u.version = meta["version"]
 	return u
 }
 
@@ -93,20 +103,36 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 	if at == 1 {
 		p.batch = max(t.Shape[0], 0)
 	}
-	first, last := slices.Contains(pictureChannels, t.Shape[at]), slices.Contains(pictureChannels, t.Shape[at+2])
+	first := slices.Contains(pictureChannels, t.Shape[at])
+	last := slices.Contains(pictureChannels, t.Shape[at+2])
 	c, h := at, at+1
 	switch {
 	case !first && !last && (t.Shape[at] < 1 || t.Shape[at+2] < 1): // as Hugging Face exports
 		p.openChannels = true
 		if t.Shape[at] > 0 {
-			p.layout, c, h = models.NHWC, at+2, at
+			p.layout = models.NHWC
+			c = at + 2
+			h = at
 		}
 	case first && last && t.Shape[at] != t.Shape[at+2]:
-		return p, fmt.Errorf("%w: input %s: axis %d and axis %d could both be the channels: export it for a larger image", inspection.ErrInvalid, say(t), at, at+2)
+		return p, fmt.Errorf(
+			"%w: input %s: axis %d and axis %d could both be the channels: export it for a larger image",
+			inspection.ErrInvalid,
+			say(t),
+			at,
+			at+2,
+		)
 	case !first && !last:
-		return p, fmt.Errorf("%w: input %s: no axis has 1, 3, 2, 6 or 9 channels, which frame, reference and difference can fill: export it with the channels fixed", inspection.ErrInvalid, say(t))
+		return p, fmt.Errorf(
+			"%w: input %s: no axis has 1, 3, 2, 6 or 9 channels, which frame, reference and difference can fill: "+
+				"export it with the channels fixed",
+			inspection.ErrInvalid,
+			say(t),
+		)
 	case !first:
-		p.layout, c, h = models.NHWC, at+2, at
+		p.layout = models.NHWC
+		c = at + 2
+		h = at
 	}
 	p.channels = int(t.Shape[c])
 	var err error
@@ -128,7 +154,14 @@ func side(name string, t onnx.Tensor, axis, option, meta int) (int, field, error
 	fixed := int(t.Shape[axis])
 	switch {
 	case fixed > 0 && option > 0 && option != fixed:
-		return 0, field{}, fmt.Errorf("%w: --input-size: %s %d for an input %s that has %d: leave it out", inspection.ErrInvalid, name, option, say(t), fixed)
+		return 0, field{}, fmt.Errorf(
+			"%w: --input-size: %s %d for an input %s that has %d: leave it out",
+			inspection.ErrInvalid,
+			name,
+			option,
+			say(t),
+			fixed,
+		)
 	case fixed > 0:
 		return fixed, known(name, fmt.Sprint(fixed), "from the graph's input"), nil
 	case option > 0:
@@ -157,7 +190,9 @@ func (f *facts) anchors(strides ...int) int64 {
 
 // output finds an output by name; a name may carry TensorFlow's ":0".
 func (f *facts) output(name string) (onnx.Tensor, bool) {
-	i := slices.IndexFunc(f.outputs, func(t onnx.Tensor) bool { return strings.TrimSuffix(t.Name, ":0") == name })
+	i := slices.IndexFunc(f.outputs, func(t onnx.Tensor) bool {
+		return strings.TrimSuffix(t.Name, ":0") == name
+	})
 	if i < 0 {
 		return onnx.Tensor{}, false
 	}

@@ -13,7 +13,8 @@ import (
 // that the graph resizes to where nobody says another, and where the export has lost the antialiasing of training. The
 // node's filter then does the work, and the graph's resize does nothing.
 func (p picture) resizedByNode(c candidate) (picture, pixels) {
-	to, x := p.prepared.Resized, c.pixels
+	to := p.prepared.Resized
+	x := c.pixels
 	var why string
 	switch {
 	case to == (image.Point{}) || to == p.size():
@@ -39,9 +40,12 @@ func (p picture) resizedByNode(c candidate) (picture, pixels) {
 func (p picture) blindSpots(c candidate) (warnings []string) {
 	to := p.prepared.Resized
 	if p.prepared.Linear && (p.w > 2*to.X || p.h > 2*to.Y) {
-		warnings = append(warnings, fmt.Sprintf("the graph shrinks %dx%d px to %dx%d without antialiasing, which skips "+
-			"pixels. If training had antialiasing, write width: %d and height: %d, and the node resizes instead",
-			p.w, p.h, to.X, to.Y, to.X, to.Y))
+		warnings = append(
+			warnings,
+			fmt.Sprintf("the graph shrinks %dx%d px to %dx%d without antialiasing, which skips "+
+				"pixels. If training had antialiasing, write width: %d and height: %d, and the node resizes instead",
+				p.w, p.h, to.X, to.Y, to.X, to.Y),
+		)
 	}
 	if p.prepared.Crop.Empty() {
 		return append(warnings, p.smallMap(c)...)
@@ -60,7 +64,8 @@ func (p picture) smallMap(c candidate) []string {
 	if c.family != "anomalib 2" || !c.hasMap() || len(c.tensors[0].Shape) != 4 {
 		return nil
 	}
-	w, h := int(c.tensors[0].Shape[3]), int(c.tensors[0].Shape[2])
+	w := int(c.tensors[0].Shape[3])
+	h := int(c.tensors[0].Shape[2])
 	if w < 1 || h < 1 || w >= p.w && h >= p.h || p.prepared.Resized == image.Pt(w, h) {
 		return nil
 	}
@@ -70,7 +75,9 @@ func (p picture) smallMap(c candidate) []string {
 
 // hasMap reports whether an output has a value for each pixel.
 func (c candidate) hasMap() bool {
-	return c.decoder == segmentation || slices.ContainsFunc(c.tensors, func(t tensor) bool { return t.role == roleMap })
+	return c.decoder == segmentation || slices.ContainsFunc(c.tensors, func(t tensor) bool {
+		return t.role == roleMap
+	})
 }
 
 // mapFields say where the maps lie in the first input, and in which order their axes are.
@@ -95,7 +102,9 @@ func (p picture) channelsLast(m onnx.Tensor) bool {
 	if len(m.Shape) != 4 || m.Shape[3] < 1 {
 		return false
 	}
-	a, b, last := m.Shape[1], m.Shape[2], m.Shape[3]
+	a := m.Shape[1]
+	b := m.Shape[2]
+	last := m.Shape[3]
 	if a < 1 && b < 1 {
 		return true
 	}

@@ -134,9 +134,13 @@ func (l *scanner) text() (string, bool) {
 			return "", false
 		}
 		if after, escaped := strings.CutPrefix(l.rest, `\`+"'"); escaped {
-			r, tail, err = '\'', after, nil
+			r = '\''
+			tail = after
+			err = nil
 		} else if after, escaped := strings.CutPrefix(l.rest, `\"`); escaped {
-			r, tail, err = '"', after, nil
+			r = '"'
+			tail = after
+			err = nil
 		}
 		if err != nil {
 			return "", false

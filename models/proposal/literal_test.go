@@ -21,8 +21,23 @@ func TestNames(t *testing.T) {
 		{` [ "a" ,'b\'c' ] `, []string{"a", "b'c"}},
 		{`['\u00e9', '划痕', 'a\\b']`, []string{"é", "划痕", `a\b`}},
 		{"['\ufffd']", []string{"\ufffd"}},
-		{"{}", nil}, {"[]", nil}, {"", nil}, {"a, b", nil}, {"{0: 'a', 2: 'b'}", nil}, {"{0: 'a', 0: 'b'}", nil}, {"{0 'a'}", nil},
-		{"['a' 'b']", nil}, {"['a'", nil}, {"['a", nil}, {"{0: a}", nil}, {"['a'] x", nil}, {`['\q']`, nil}, {"{-1: 'a'}", nil}, {"[,'a']", nil}, {"['\xff']", nil}, {"['a', 'b' 'c']", nil},
+		{"{}", nil},
+		{"[]", nil},
+		{"", nil},
+		{"a, b", nil},
+		{"{0: 'a', 2: 'b'}", nil},
+		{"{0: 'a', 0: 'b'}", nil},
+		{"{0 'a'}", nil},
+		{"['a' 'b']", nil},
+		{"['a'", nil},
+		{"['a", nil},
+		{"{0: a}", nil},
+		{"['a'] x", nil},
+		{`['\q']`, nil},
+		{"{-1: 'a'}", nil},
+		{"[,'a']", nil},
+		{"['\xff']", nil},
+		{"['a', 'b' 'c']", nil},
 	} {
 		got, ok := names(c.literal)
 		if ok != (c.want != nil) || ok && !slices.Equal(got, c.want) {
@@ -50,7 +65,15 @@ func TestNamesComeBack(t *testing.T) {
 }
 
 func TestSize(t *testing.T) {
-	for literal, want := range map[string][2]int{"[640, 480]": {640, 480}, " [1,2] ": {1, 2}, "640": {}, "[640]": {}, "[0, 1]": {}, "[a, b]": {}, "": {}} {
+	for literal, want := range map[string][2]int{
+		"[640, 480]": {640, 480},
+		" [1,2] ":    {1, 2},
+		"640":        {},
+		"[640]":      {},
+		"[0, 1]":     {},
+		"[a, b]":     {},
+		"":           {},
+	} {
 		a, b, ok := size(literal)
 		if ok != (want[0] > 0) || ok && (a != want[0] || b != want[1]) {
 			t.Errorf("%q: got %d, %d, %v; want %v", literal, a, b, ok, want)

@@ -43,7 +43,9 @@ var (
 func (f filter) field(family string) field {
 	why := f.by + ", " + usual(family)
 	if f.name == models.Linear {
-		why = f.by + ", which leaves pixels out of images more than twice as large: antialias does not; " + usual(family)
+		why = f.by + ", which leaves pixels out of images more than twice as large: antialias does not; " + usual(
+			family,
+		)
 	}
 	return assumed("interpolation", string(f.name), why)
 }
@@ -54,9 +56,12 @@ func usual(family string) string { return "usual for " + family + ", check" }
 func letterboxed(family string, f filter) pixels {
 	why := usual(family)
 	return pixels{
-		color: assumed("color", string(models.RGB), why), resize: assumed("resize", string(models.Letterbox), why),
+		color:         assumed("color", string(models.RGB), why),
+		resize:        assumed("resize", string(models.Letterbox), why),
 		interpolation: f.field(family),
-		anchor:        assumed("anchor", string(models.Center), why), pad: assumed("pad", "114", why), scale: assumed("scale", perByte, "values of 0..1, "+why),
+		anchor:        assumed("anchor", string(models.Center), why),
+		pad:           assumed("pad", "114", why),
+		scale:         assumed("scale", perByte, "values of 0..1, "+why),
 	}
 }
 
@@ -64,8 +69,10 @@ func letterboxed(family string, f filter) pixels {
 func stretched(family string, f filter) pixels {
 	why := usual(family)
 	return pixels{
-		color: assumed("color", string(models.RGB), why), resize: assumed("resize", string(models.Stretch), why), interpolation: f.field(family),
-		scale: assumed("scale", perByte, "values of 0..1, "+why),
+		color:         assumed("color", string(models.RGB), why),
+		resize:        assumed("resize", string(models.Stretch), why),
+		interpolation: f.field(family),
+		scale:         assumed("scale", perByte, "values of 0..1, "+why),
 	}
 }
 
@@ -79,12 +86,19 @@ func (p pixels) normalised(family string) pixels {
 // unknownPixels leaves everything to be stated.
 func unknownPixels() pixels {
 	return pixels{
-		color:         unknown("color", "rgb or bgr, as in training"),
-		resize:        unknown("resize", "stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training"),
-		interpolation: assumed("interpolation", string(models.Antialias), "as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check"),
-		scale:         unknown("scale", "1 for values of 0..255, "+perByte+" (1/255) for 0..1"),
-		mean:          unknown("mean", "[0] for none, "+imageNetMean+" for ImageNet's after 1/255"),
-		std:           unknown("std", "[1] for none, "+imageNetStd+" for ImageNet's after 1/255"),
+		color: unknown("color", "rgb or bgr, as in training"),
+		resize: unknown(
+			"resize",
+			"stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training",
+		),
+		interpolation: assumed(
+			"interpolation",
+			string(models.Antialias),
+			"as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check",
+		),
+		scale: unknown("scale", "1 for values of 0..255, "+perByte+" (1/255) for 0..1"),
+		mean:  unknown("mean", "[0] for none, "+imageNetMean+" for ImageNet's after 1/255"),
+		std:   unknown("std", "[1] for none, "+imageNetStd+" for ImageNet's after 1/255"),
 	}
 }
 
@@ -99,7 +113,9 @@ func (p picture) fields(x pixels) []field {
 	}
 	if p.Type == string(models.Uint8) {
 		fs = append(fs, known("type", p.Type, "from the graph's input; it takes pixels as they are"))
-		x.scale, x.mean, x.std = field{}, field{}, field{}
+		x.scale = field{}
+		x.mean = field{}
+		x.std = field{}
 	}
 	x = x.forChannels(p.channels)
 	if p.openChannels && x.color.Standing == Unknown {
@@ -121,7 +137,8 @@ func (p pixels) forChannels(n int) pixels {
 	case 1:
 		p.color = known("color", string(models.Gray), "from the one channel of the graph's input")
 		if p.mean.Standing == Assumed { // one for each colour
-			p.mean, p.std = unknown("mean", "one value, as in training"), unknown("std", "one value, as in training")
+			p.mean = unknown("mean", "one value, as in training")
+			p.std = unknown("std", "one value, as in training")
 		}
 	case 2:
 		p.color = known("color", string(models.Gray), "from the two channels of the graph's input")

@@ -33,7 +33,9 @@ type field = Field
 
 func known(path, value, why string) field   { return field{path, value, Known, why} }
 func assumed(path, value, why string) field { return field{path, value, Assumed, why} }
-func unknown(path, why string) field        { return field{path, models.Unstated, Unknown, why} }
+func unknown(path, why string) field {
+	return field{path, models.Unstated, Unknown, why}
+}
 
 // Proposal is a manifest as it was made out from a graph.
 type Proposal struct {
@@ -50,7 +52,9 @@ func (p *Proposal) Left() []Field { return p.With(Unknown) }
 
 // With returns the fields of a standing.
 func (p *Proposal) With(s Standing) []Field {
-	return slices.DeleteFunc(slices.Clone(p.Fields), func(f Field) bool { return f.Standing != s })
+	return slices.DeleteFunc(slices.Clone(p.Fields), func(f Field) bool {
+		return f.Standing != s
+	})
 }
 
 // Propose makes out the manifest of a graph that models.CheckGraph has taken. The error wraps inspection.ErrInvalid:
@@ -125,7 +129,17 @@ type tensor struct {
 
 // rules read a graph. Each returns the readings for which something speaks.
 var rules = []func(*facts) []candidate{
-	ultralyticsRule, yoloxRule, yolov6Rule, gridRule, detectionsRule, superGradientsRule, listRule, twoOutputRule, anomalibRule, rowsRule, wholeRule,
+	ultralyticsRule,
+	yoloxRule,
+	yolov6Rule,
+	gridRule,
+	detectionsRule,
+	superGradientsRule,
+	listRule,
+	twoOutputRule,
+	anomalibRule,
+	rowsRule,
+	wholeRule,
 }
 
 // recognise returns the readings with the best evidence, one for each decoder.
@@ -136,10 +150,17 @@ func (f *facts) recognise() ([]candidate, error) {
 	}
 	o := f.options
 	fit := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool {
-		return o.Decoder != "" && c.decoder != o.Decoder || o.Task != "" && c.task != o.Task || o.Decoder == "" && c.rank == byDecoder
+		return o.Decoder != "" && c.decoder != o.Decoder || o.Task != "" && c.task != o.Task ||
+			o.Decoder == "" && c.rank == byDecoder
 	})
 	if len(fit) == 0 && (o.Decoder != "" || o.Task != "") {
-		return nil, fmt.Errorf("%w: %s does not fit the graph's outputs %s: %s", inspection.ErrInvalid, asked(o), sayAll(f.outputs), instead(all))
+		return nil, fmt.Errorf(
+			"%w: %s does not fit the graph's outputs %s: %s",
+			inspection.ErrInvalid,
+			asked(o),
+			sayAll(f.outputs),
+			instead(all),
+		)
 	}
 	rank := 0
 	for _, c := range fit {
@@ -148,7 +169,9 @@ func (f *facts) recognise() ([]candidate, error) {
 	var best []candidate
 	for _, c := range fit {
 		c.asked = o.Decoder != ""
-		if c.rank == rank && !slices.ContainsFunc(best, func(b candidate) bool { return b.decoder == c.decoder }) {
+		if c.rank == rank && !slices.ContainsFunc(best, func(b candidate) bool {
+			return b.decoder == c.decoder
+		}) {
 			best = append(best, c)
 		}
 	}
@@ -176,7 +199,8 @@ func instead(all []candidate) string {
 		}
 	}
 	if len(ds) == 0 {
-		return "no decoder is known to read such outputs: export the model in another way, or write its manifest by hand if a decoder of docs/models.md fits"
+		return "no decoder is known to read such outputs: export the model in another way, " +
+			"or write its manifest by hand if a decoder of docs/models.md fits"
 	}
 	return "what reads them is " + strings.Join(ds, ", ")
 }
@@ -191,7 +215,11 @@ func (f *facts) unrecognised() candidate {
 
 // proposal writes a reading out.
 func (f *facts) proposal(c candidate) (*Proposal, error) {
-	p := &Proposal{Family: c.family, Decoder: c.decoder, Reasons: []string{c.because}}
+	p := &Proposal{
+		Family:  c.family,
+		Decoder: c.decoder,
+		Reasons: []string{c.because},
+	}
 	labels, n, err := f.labels(c)
 	if err != nil {
 		return nil, err
@@ -246,13 +274,19 @@ func (f *facts) head(c candidate) []field {
 // outputFields says how the outputs are read.
 func (c candidate) outputFields() []field {
 	if c.decoder == "" {
-		return []field{unknown("output.decoder", c.because), unknown("output.tensors", "the graph's output for each role of the decoder")}
+		return []field{
+			unknown("output.decoder", c.because),
+			unknown("output.tensors", "the graph's output for each role of the decoder"),
+		}
 	}
 	var roles []string
 	for _, t := range c.tensors {
 		roles = append(roles, t.role+": "+flowScalar(t.Name))
 	}
-	fs := []field{known("output.decoder", c.decoder, c.because), known("output.tensors", "{"+strings.Join(roles, ", ")+"}", "from the graph's outputs "+c.sayTensors())}
+	fs := []field{
+		known("output.decoder", c.decoder, c.because),
+		known("output.tensors", "{"+strings.Join(roles, ", ")+"}", "from the graph's outputs "+c.sayTensors()),
+	}
 	switch {
 	case c.asked:
 		fs[0].Why = "from --decoder"
@@ -278,10 +312,18 @@ func (c candidate) sayTensors() string {
 func (f *facts) constants(c candidate) []field {
 	var fs []field
 	for _, t := range f.extras {
-		i := slices.IndexFunc(c.constants, func(fd field) bool { return fd.Path == t.Name })
+		i := slices.IndexFunc(c.constants, func(fd field) bool {
+			return fd.Path == t.Name
+		})
 		fd := field{
-			Value:    fmt.Sprintf("{name: %s, type: %s, values: %s}", flowScalar(t.Name), flowScalar(t.Type), models.Unstated),
-			Standing: Unknown, Why: fmt.Sprintf("what each sample gets at the graph's input %s", say(t)),
+			Value: fmt.Sprintf(
+				"{name: %s, type: %s, values: %s}",
+				flowScalar(t.Name),
+				flowScalar(t.Type),
+				models.Unstated,
+			),
+			Standing: Unknown,
+			Why:      fmt.Sprintf("what each sample gets at the graph's input %s", say(t)),
 		}
 		if i >= 0 {
 			fd = c.constants[i]
@@ -297,27 +339,48 @@ func (f *facts) batches(c candidate) field {
 	const path = "batch_sizes"
 	for _, p := range f.pictures {
 		if p.batch > 0 {
-			return known(path, fmt.Sprintf("[%d]", p.batch), fmt.Sprintf("the batch of the graph's input %s is fixed", say(p.Tensor)))
+			return known(
+				path,
+				fmt.Sprintf("[%d]", p.batch),
+				fmt.Sprintf("the batch of the graph's input %s is fixed", say(p.Tensor)),
+			)
 		}
 	}
 	if c.single {
 		return known(path, "[1]", "the number of rows differs from image to image")
 	}
 	if n := models.LargestBatch(f.model.Metadata); n > 0 {
-		sizes := slices.DeleteFunc([]int{1, 2, 4, 8}, func(size int) bool { return size > n })
-		return known(path, strings.ReplaceAll(fmt.Sprint(sizes), " ", ", "), fmt.Sprintf("metadata batch is %d: with nms=True nothing is found in an image beyond, though the batch of the graph's input is open", n))
+		sizes := slices.DeleteFunc([]int{1, 2, 4, 8}, func(size int) bool {
+			return size > n
+		})
+		return known(
+			path,
+			strings.ReplaceAll(fmt.Sprint(sizes), " ", ", "),
+			fmt.Sprintf(
+				"metadata batch is %d: with nms=True nothing is found in an image beyond, "+
+					"though the batch of the graph's input is open",
+				n,
+			),
+		)
 	}
-	return known(path, "[1, 2, 4, 8]", "the batch of the graph's input is open; whether outputs follow is tried when the model is loaded")
+	return known(
+		path,
+		"[1, 2, 4, 8]",
+		"the batch of the graph's input is open; whether outputs follow is tried when the model is loaded",
+	)
 }
 
 // labels finds the class names, and how many there are, and holds them against the graph. The error wraps
 // inspection.ErrInvalid.
 func (f *facts) labels(c candidate) (labels field, n int, err error) {
-	given, from := f.options.Labels, "from --labels"
+	given := f.options.Labels
+	from := "from --labels"
 	if given == nil && f.ultra.found && c.decoder != "" {
-		given, from = f.ultra.names, "from metadata names"
+		given = f.ultra.names
+		from = "from metadata names"
 	}
-	misfit, asked := c.misfit(len(given)), f.options.Labels != nil
+	misfit := c.misfit(len(given))
+	asked := f.options.Labels != nil
 	faults := models.CheckLabels("--labels", given)
 	switch {
 	case given == nil && c.labels.Path != "":
@@ -339,7 +402,9 @@ func (f *facts) labels(c candidate) (labels field, n int, err error) {
 // settleBackground leaves the background out where every class of the graph has a label.
 func (c *candidate) settleBackground(labels int) {
 	if c.classes > 0 && int64(labels) == c.classes {
-		c.output = slices.DeleteFunc(slices.Clone(c.output), func(fd field) bool { return fd.Path == "background" })
+		c.output = slices.DeleteFunc(slices.Clone(c.output), func(fd field) bool {
+			return fd.Path == "background"
+		})
 	}
 }
 
@@ -378,7 +443,10 @@ func (c candidate) checkScoreStep(m *onnx.Model) error {
 func (c candidate) askBackground() field {
 	const path = "background"
 	if c.classes == 0 {
-		return unknown(path, "index of the class that means nothing: "+c.unlabelled+"; remove it if every class is a label")
+		return unknown(
+			path,
+			"index of the class that means nothing: "+c.unlabelled+"; remove it if every class is a label",
+		)
 	}
 	names := "class0"
 	for i := int64(1); i < min(c.classes, 10); i++ {
@@ -387,8 +455,17 @@ func (c candidate) askBackground() field {
 	if c.classes > 10 {
 		names += fmt.Sprintf(" and so on, to class%d", c.classes-1)
 	}
-	return unknown(path, fmt.Sprintf("index, 0 to %d, of the class that means nothing: %s. A wrong one hides a kind of defect, so try it: import again with --force --labels %s, "+
-		"judge an image of a known defect, and see which class that is; remove it if every class is a label", c.classes-1, c.unlabelled, names))
+	return unknown(
+		path,
+		fmt.Sprintf(
+			"index, 0 to %d, of the class that means nothing: %s. A wrong one hides a kind of defect, so try it: "+
+				"import again with --force --labels %s, "+
+				"judge an image of a known defect, and see which class that is; remove it if every class is a label",
+			c.classes-1,
+			c.unlabelled,
+			names,
+		),
+	)
 }
 
 // misfit says how a number of labels contradicts the class axis; "" where it does not.
@@ -428,7 +505,9 @@ func (p *Proposal) mix(other *Proposal) {
 	p.Reasons = append(p.Reasons, other.Reasons...)
 	for i := range p.Fields {
 		fd := &p.Fields[i]
-		j := slices.IndexFunc(other.Fields, func(o Field) bool { return o.Path == fd.Path })
+		j := slices.IndexFunc(other.Fields, func(o Field) bool {
+			return o.Path == fd.Path
+		})
 		switch {
 		case j < 0:
 			*fd = unknown(fd.Path, fmt.Sprintf("%s for %s; remove it for %s", fd.choice(), a, b))
@@ -441,14 +520,19 @@ func (p *Proposal) mix(other *Proposal) {
 		}
 	}
 	for j, fd := range other.Fields {
-		if slices.ContainsFunc(p.Fields, func(f Field) bool { return f.Path == fd.Path }) {
+		if slices.ContainsFunc(p.Fields, func(f Field) bool {
+			return f.Path == fd.Path
+		}) {
 			continue
 		}
 		fd = unknown(fd.Path, fmt.Sprintf("%s for %s; remove it for %s", fd.choice(), b, a))
-		at := 1 + slices.IndexFunc(p.Fields, func(f Field) bool { return f.Path == other.Fields[j-1].Path })
+		at := 1 + slices.IndexFunc(p.Fields, func(f Field) bool {
+			return f.Path == other.Fields[j-1].Path
+		})
 		p.Fields = slices.Insert(p.Fields, at, fd)
 	}
-	p.Family, p.Decoder = a+" or "+b, ""
+	p.Family = a + " or " + b
+	p.Decoder = ""
 }
 
 // label names a reading among several.

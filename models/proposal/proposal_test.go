@@ -60,7 +60,12 @@ var graphs = []struct {
 	{"yolo11-seg-open", Options{}, yolov8, nil},
 	{"ultralytics-rtdetr", Options{}, rtdetr, nil},
 	{"ultralytics-rtdetr-one-class", Options{}, yoloEndToEnd, nil},
-	{"ultralytics-two-classes", Options{}, "", []string{"inputs[0].resize", "inputs[0].anchor", "inputs[0].pad", "output.decoder"}},
+	{
+		"ultralytics-two-classes",
+		Options{},
+		"",
+		[]string{"inputs[0].resize", "inputs[0].anchor", "inputs[0].pad", "output.decoder"},
+	},
 	{"ultralytics-two-classes", Options{Decoder: rtdetr}, rtdetr, nil},
 	{"ultralytics-misfit", Options{}, yolov8, []string{"labels"}},
 	{"yolov5", Options{}, yolov5, nil},
@@ -84,37 +89,128 @@ var graphs = []struct {
 	{"tf-detection", Options{}, detections, []string{"inputs[0].width", "inputs[0].height", "labels"}},
 	{"tf-detection", Options{Labels: three, Width: 320, Height: 240}, detections, nil},
 	{"ssd-zoo", Options{Labels: three}, detections, nil},
-	{"ssd", Options{Labels: []string{"face"}}, models.DecoderSSD, []string{
-		"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.box_format", "output.box_unit", "output.background",
-	}},
+	{
+		"ssd",
+		Options{Labels: []string{"face"}},
+		models.DecoderSSD,
+		[]string{
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.box_format",
+			"output.box_unit",
+			"output.background",
+		},
+	},
 	{"torchvision", Options{Labels: three}, detections, nil},
-	{"mmdeploy", Options{Labels: three}, mmdeploy, []string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std"}},
+	{
+		"mmdeploy",
+		Options{Labels: three},
+		mmdeploy,
+		[]string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std"},
+	},
 	{"mmyolo", Options{Labels: three}, detections, nil},
 	{"yolo-nas", Options{}, detections, []string{"labels"}},
 	{"yolo-nas", Options{Labels: three}, detections, nil},
 	{"yolo-nas-plain", Options{Labels: three, Decoder: detections}, detections, nil},
-	{"unnamed-list", Options{}, "", []string{
-		"task", "inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.decoder", "output.tensors", "labels",
-	}},
-	{"unnamed-list", Options{Decoder: detections, Labels: three}, detections, []string{
-		"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.box_format", "output.box_unit", "output.label_offset",
-	}},
-	{"softmax", Options{}, classifier, []string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "labels"}},
-	{"logits", Options{}, classifier, []string{
-		"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.activation", "labels",
-	}},
+	{
+		"unnamed-list",
+		Options{},
+		"",
+		[]string{
+			"task",
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.decoder",
+			"output.tensors",
+			"labels",
+		},
+	},
+	{
+		"unnamed-list",
+		Options{Decoder: detections, Labels: three},
+		detections,
+		[]string{
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.box_format",
+			"output.box_unit",
+			"output.label_offset",
+		},
+	},
+	{
+		"softmax",
+		Options{},
+		classifier,
+		[]string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "labels"},
+	},
+	{
+		"logits",
+		Options{},
+		classifier,
+		[]string{
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.activation",
+			"labels",
+		},
+	},
 	{"one-score", Options{}, "", []string{
 		"task", "inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std",
 		"output.decoder", "output.tensors", "output.normalization", "output.activation", "labels",
 	}},
-	{"flat-rows", Options{}, "", []string{
-		"task", "inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.decoder", "output.tensors", "labels",
-	}},
-	{"segmenter", Options{Labels: append([]string{"chip"}, three...)}, segmentation, []string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std"}},
-	{"segmenter-sigmoid", Options{Labels: append([]string{"chip"}, three...)}, segmentation, []string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std"}},
-	{"class-map", Options{Labels: three}, segmentation, []string{
-		"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.background",
-	}},
+	{
+		"flat-rows",
+		Options{},
+		"",
+		[]string{
+			"task",
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.decoder",
+			"output.tensors",
+			"labels",
+		},
+	},
+	{
+		"segmenter",
+		Options{Labels: append([]string{"chip"}, three...)},
+		segmentation,
+		[]string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std"},
+	},
+	{
+		"segmenter-sigmoid",
+		Options{Labels: append([]string{"chip"}, three...)},
+		segmentation,
+		[]string{"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std"},
+	},
+	{
+		"class-map",
+		Options{Labels: three},
+		segmentation,
+		[]string{
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.background",
+		},
+	},
 	{"one-map", Options{}, "", []string{
 		"task", "inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std",
 		"output.decoder", "output.tensors", "output.normalization", "output.activation", "labels",
@@ -132,9 +228,22 @@ var graphs = []struct {
 	{"anomalib2", Options{}, anomaly, nil},
 	{"peak-grid", Options{Labels: three}, models.DecoderPeakGrid, []string{"inputs[0].color", "inputs[0].sources"}},
 	{"peak-grid-gray", Options{Labels: three}, models.DecoderPeakGrid, nil},
-	{"unknown", Options{}, "", []string{
-		"task", "inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "output.decoder", "output.tensors", "labels",
-	}},
+	{
+		"unknown",
+		Options{},
+		"",
+		[]string{
+			"task",
+			"inputs[0].color",
+			"inputs[0].resize",
+			"inputs[0].scale",
+			"inputs[0].mean",
+			"inputs[0].std",
+			"output.decoder",
+			"output.tensors",
+			"labels",
+		},
+	},
 	{"another-input", Options{Labels: three}, classifier, []string{
 		"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std", "constants[0]",
 	}},
@@ -263,7 +372,8 @@ func TestABackgroundIsNeverGuessed(t *testing.T) {
 		t.Errorf("%d graphs ask for a background, want more", asked)
 	}
 	p := propose(t, "rfdetr", Options{Labels: three})
-	if said := p.Left()[0].Why; !strings.Contains(said, "--labels class0,class1,class2,class3,") || !strings.Contains(said, "RF-DETR up to 1.4") {
+	if said := p.Left()[0].Why; !strings.Contains(said, "--labels class0,class1,class2,class3,") ||
+		!strings.Contains(said, "RF-DETR up to 1.4") {
 		t.Errorf("got %q, want the way to find out", said)
 	}
 	every := propose(t, "rfdetr", Options{Labels: []string{"class0", "class1", "class2", "class3"}})
@@ -325,8 +435,10 @@ func TestEveryFieldHasItsReason(t *testing.T) {
 func TestHostileNamesStayText(t *testing.T) {
 	for _, name := range []string{"a: b", "x}, decoder: y", "# c", "line\nbreak", "UNKNOWN", "~", "1", "[", "'", `"`, "&a", "*a", "é", "\u2028", " "} {
 		m := read(t, "peak-grid-gray")
-		m.Inputs[0].Name, m.Outputs[0].Name = name, "scores"
-		m.Metadata["description"], m.Metadata["license"] = name, name
+		m.Inputs[0].Name = name
+		m.Outputs[0].Name = "scores"
+		m.Metadata["description"] = name
+		m.Metadata["license"] = name
 		p, err := Propose(m, Options{Labels: three})
 		if err != nil {
 			t.Fatal(err)
@@ -420,8 +532,16 @@ func TestMetadataTellsExportsApart(t *testing.T) {
 
 // TestMixedReadingsAreAsSureAsTheLesser: what one reading assumes is not known because another knows it.
 func TestMixedReadingsAreAsSureAsTheLesser(t *testing.T) {
-	a := &Proposal{Decoder: "a", Fields: []Field{known("task", "detect", "w"), assumed("nms.iou", "1", "w"), known("labels", "[x]", "w")}}
-	a.mix(&Proposal{Decoder: "b", Fields: []Field{assumed("task", "detect", "w"), known("nms.iou", "1", "w"), unknown("labels", "w")}})
+	a := &Proposal{
+		Decoder: "a",
+		Fields:  []Field{known("task", "detect", "w"), assumed("nms.iou", "1", "w"), known("labels", "[x]", "w")},
+	}
+	a.mix(
+		&Proposal{
+			Decoder: "b",
+			Fields:  []Field{assumed("task", "detect", "w"), known("nms.iou", "1", "w"), unknown("labels", "w")},
+		},
+	)
 	for i, want := range []Standing{Assumed, Assumed, Unknown} {
 		if got := a.Fields[i]; got.Standing != want {
 			t.Errorf("got %+v, want %s", got, want)
@@ -431,21 +551,30 @@ func TestMixedReadingsAreAsSureAsTheLesser(t *testing.T) {
 
 // TestChannels: what three channels are in colour, one is in grey, and others compare images.
 func TestChannels(t *testing.T) {
-	boxes, logits := onnx.Tensor{Name: "dets", Type: "float32", Shape: []int64{1, 300, 4}}, onnx.Tensor{Name: "labels", Type: "float32", Shape: []int64{1, 300, 3}}
+	boxes := onnx.Tensor{Name: "dets", Type: "float32", Shape: []int64{1, 300, 4}}
+	logits := onnx.Tensor{Name: "labels", Type: "float32", Shape: []int64{1, 300, 3}}
 	for channels, want := range map[int64]map[string]string{
-		1: {"color": "gray", "mean": models.Unstated}, 2: {"color": "gray", "sources": models.Unstated}, 3: {"color": "rgb", "mean": imageNetMean},
-		6: {"color": models.Unstated, "sources": models.Unstated}, 9: {"color": models.Unstated, "sources": models.Unstated},
+		1: {"color": "gray", "mean": models.Unstated},
+		2: {"color": "gray", "sources": models.Unstated},
+		3: {"color": "rgb", "mean": imageNetMean},
+		6: {"color": models.Unstated, "sources": models.Unstated},
+		9: {"color": models.Unstated, "sources": models.Unstated},
 	} {
 		for _, layout := range []models.Layout{models.NCHW, models.NHWC} {
 			in := onnx.Tensor{Name: "input", Type: "float32", Shape: []int64{1, channels, 64, 48}}
 			if layout == models.NHWC {
 				in.Shape = []int64{1, 64, 48, channels}
 			}
-			p, err := Propose(&onnx.Model{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{boxes, logits}}, Options{Labels: three})
+			p, err := Propose(
+				&onnx.Model{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{boxes, logits}},
+				Options{Labels: three},
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
-			want["layout"], want["height"], want["width"] = string(layout), "64", "48"
+			want["layout"] = string(layout)
+			want["height"] = "64"
+			want["width"] = "48"
 			for name, value := range want {
 				i := slices.IndexFunc(p.Fields, func(f Field) bool { return f.Path == "inputs[0]."+name })
 				if i < 0 || p.Fields[i].Value != value {
@@ -455,7 +584,13 @@ func TestChannels(t *testing.T) {
 		}
 	}
 	for _, shape := range [][]int64{{1, 4, 64, 64}, {1, 1, 64, 3}} {
-		_, err := Propose(&onnx.Model{Inputs: []onnx.Tensor{{Name: "input", Type: "float32", Shape: shape}}, Outputs: []onnx.Tensor{boxes, logits}}, Options{})
+		_, err := Propose(
+			&onnx.Model{
+				Inputs:  []onnx.Tensor{{Name: "input", Type: "float32", Shape: shape}},
+				Outputs: []onnx.Tensor{boxes, logits},
+			},
+			Options{},
+		)
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "channels") {
 			t.Errorf("%v: got %v, want ErrInvalid that says what is wrong with the channels", shape, err)
 		}
@@ -494,7 +629,11 @@ func FuzzPropose(f *testing.F) {
 		}
 		_, err = models.ParseManifest("m.yaml", p.Manifest("a graph"))
 		if err == nil && len(p.Left()) > 0 {
-			t.Fatalf("%d fields are left to state, and the manifest is taken:\n%s", len(p.Left()), p.Manifest("a graph"))
+			t.Fatalf(
+				"%d fields are left to state, and the manifest is taken:\n%s",
+				len(p.Left()),
+				p.Manifest("a graph"),
+			)
 		}
 		if err != nil && strings.Contains(err.Error(), "not YAML") {
 			t.Fatalf("%v\n%s", err, p.Manifest("a graph"))

@@ -21,9 +21,15 @@ func gridRule(f *facts) []candidate {
 		return nil
 	}
 	c := candidate{
-		rank: byName, family: "Assay's own peak grid", decoder: models.DecoderPeakGrid, task: models.TaskDetect, classes: max(ts[0].Shape[1], 0),
-		because: "the outputs are " + sayAll(ts) + " on one grid", tensors: []tensor{{models.RoleScores, ts[0]}, {models.RoleBoxes, ts[1]}},
-		pixels: stretched("models that models/training makes", byArea), iou: suppression,
+		rank:    byName,
+		family:  "Assay's own peak grid",
+		decoder: models.DecoderPeakGrid,
+		task:    models.TaskDetect,
+		classes: max(ts[0].Shape[1], 0),
+		because: "the outputs are " + sayAll(ts) + " on one grid",
+		tensors: []tensor{{models.RoleScores, ts[0]}, {models.RoleBoxes, ts[1]}},
+		pixels:  stretched("models that models/training makes", byArea),
+		iou:     suppression,
 	}
 	if f.first().channels == 3 {
 		c.pixels.color = unknown("color", "gray with sources, or rgb or bgr without")
@@ -40,7 +46,11 @@ func gridRule(f *facts) []candidate {
 // found makes a reading of the decoder detections.
 func found(family, because string, boxes, scores, labels onnx.Tensor, format, unit, offset field) candidate {
 	return candidate{
-		rank: byName, family: family, decoder: detections, because: because, task: models.TaskDetect,
+		rank:    byName,
+		family:  family,
+		decoder: detections,
+		because: because,
+		task:    models.TaskDetect,
 		tensors: []tensor{{models.RoleBoxes, boxes}, {models.RoleScores, scores}, {roleLabels, labels}},
 		output:  []field{format, unit, offset},
 	}
@@ -56,7 +66,16 @@ func offset(v int, why string) field {
 func detectionsRule(f *facts) []candidate {
 	if ts, ok := f.named("detection_boxes", "detection_scores", "detection_classes"); ok {
 		const family = "TensorFlow's Object Detection API"
-		c := found(family, "the outputs have its names", ts[0], ts[1], ts[2], format(models.BoxYXYX, family), unit(models.BoxNormalized, family), offset(1, "its label maps begin with 1"))
+		c := found(
+			family,
+			"the outputs have its names",
+			ts[0],
+			ts[1],
+			ts[2],
+			format(models.BoxYXYX, family),
+			unit(models.BoxNormalized, family),
+			offset(1, "its label maps begin with 1"),
+		)
 		if n, ok := f.output("num_detections"); ok {
 			c.tensors = append(c.tensors, tensor{roleCount, n})
 		}
@@ -66,7 +85,16 @@ func detectionsRule(f *facts) []candidate {
 	}
 	if ts, ok := f.named("bboxes", "scores", "labels"); ok {
 		const family = "SSD of the ONNX model zoo"
-		c := found(family, "the outputs are "+sayAll(ts), ts[0], ts[1], ts[2], format(models.BoxXYXY, family), unit(models.BoxNormalized, family), offset(1, "its class 0 is the background"))
+		c := found(
+			family,
+			"the outputs are "+sayAll(ts),
+			ts[0],
+			ts[1],
+			ts[2],
+			format(models.BoxXYXY, family),
+			unit(models.BoxNormalized, family),
+			offset(1, "its class 0 is the background"),
+		)
 		c.pixels = stretched(family, byPillow).normalised(family)
 		return []candidate{c}
 	}
@@ -82,13 +110,30 @@ func boxesScoresLabels(f *facts, ts []onnx.Tensor) candidate {
 	because := "the outputs are " + sayAll(ts)
 	if i := indexOf(f.extras, "orig_target_sizes"); i >= 0 {
 		const family = "RT-DETR or D-FINE, official export"
-		c := found(family, because+" and an input is orig_target_sizes", ts[0], ts[1], ts[2], format(models.BoxXYXY, family), unit(models.BoxPixel, "it, in px of the size given as orig_target_sizes"),
-			unknown("label_offset", "0 where the category ids of its training data begin with 0, 1 where they begin with 1: a wrong one gives defects the name of their neighbour"))
+		c := found(
+			family,
+			because+" and an input is orig_target_sizes",
+			ts[0],
+			ts[1],
+			ts[2],
+			format(models.BoxXYXY, family),
+			unit(models.BoxPixel, "it, in px of the size given as orig_target_sizes"),
+			unknown(
+				"label_offset",
+				"0 where the category ids of its training data begin with 0, 1 where they begin with 1: "+
+					"a wrong one gives defects the name of their neighbour",
+			),
+		)
 		c.pixels = stretched(family, byPillow)
 		in := f.first()
-		values, why := fmt.Sprintf("[%d, %d]", in.w, in.h), "width and height of the input, in which boxes then are"
+		values := fmt.Sprintf("[%d, %d]", in.w, in.h)
+		why := "width and height of the input, in which boxes then are"
 		name := f.extras[i].Name
-		constant := assumed(name, fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, values), why+", check")
+		constant := assumed(
+			name,
+			fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, values),
+			why+", check",
+		)
 		if in.w == 0 || in.h == 0 {
 			constant = unknown(name, why)
 			constant.Value = fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, models.Unstated)
@@ -98,14 +143,32 @@ func boxesScoresLabels(f *facts, ts []onnx.Tensor) candidate {
 	}
 	if n, ok := f.output("num_dets"); ok {
 		const family = "MMYOLO"
-		c := found(family, because+" and num_dets", ts[0], ts[1], ts[2], format(models.BoxXYXY, family), unit(models.BoxPixel, family), offset(0, "its classes begin with 0"))
+		c := found(
+			family,
+			because+" and num_dets",
+			ts[0],
+			ts[1],
+			ts[2],
+			format(models.BoxXYXY, family),
+			unit(models.BoxPixel, family),
+			offset(0, "its classes begin with 0"),
+		)
 		c.tensors = append(c.tensors, tensor{roleCount, n})
 		c.pixels = letterboxed(family, byArea)
 		return c
 	}
 	if like(ts[0], 0, 4) {
 		const family = "torchvision"
-		c := found(family, because+" without a batch axis", ts[0], ts[1], ts[2], format(models.BoxXYXY, family), unit(models.BoxPixel, family), offset(1, "its class 0 is the background"))
+		c := found(
+			family,
+			because+" without a batch axis",
+			ts[0],
+			ts[1],
+			ts[2],
+			format(models.BoxXYXY, family),
+			unit(models.BoxPixel, family),
+			offset(1, "its class 0 is the background"),
+		)
 		c.single = true
 		c.pixels = stretched(family, byTorch)
 		c.pixels.scale = assumed("scale", perByte, "values of 0..1: it normalises in the graph, check")
@@ -116,7 +179,16 @@ func boxesScoresLabels(f *facts, ts []onnx.Tensor) candidate {
 
 // anyDetector is a reading of which nothing is known but what the outputs are.
 func anyDetector(because string, boxes, scores, labels onnx.Tensor) candidate {
-	c := found("a detector with decoded boxes", because, boxes, scores, labels, unknown("box_format", "xyxy, yxyx or cxcywh"), unknown("box_unit", "normalized (0..1) or pixel"), unknown("label_offset", "0, or 1 if the first class is number 1"))
+	c := found(
+		"a detector with decoded boxes",
+		because,
+		boxes,
+		scores,
+		labels,
+		unknown("box_format", "xyxy, yxyx or cxcywh"),
+		unknown("box_unit", "normalized (0..1) or pixel"),
+		unknown("label_offset", "0, or 1 if the first class is number 1"),
+	)
 	c.pixels = unknownPixels()
 	return c
 }
@@ -130,7 +202,16 @@ func superGradientsRule(f *facts) []candidate {
 			continue
 		}
 		const family = "YOLO-NAS"
-		c := found(family, "the outputs "+sayAll(ts)+" have the names that SuperGradients gives", ts[0], ts[1], ts[2], format(models.BoxXYXY, family), unit(models.BoxPixel, family), offset(0, "its classes begin with 0"))
+		c := found(
+			family,
+			"the outputs "+sayAll(ts)+" have the names that SuperGradients gives",
+			ts[0],
+			ts[1],
+			ts[2],
+			format(models.BoxXYXY, family),
+			unit(models.BoxPixel, family),
+			offset(0, "its classes begin with 0"),
+		)
 		c.tensors = append(c.tensors, tensor{roleCount, ts[3]})
 		c.pixels = letterboxed(family+" with the weights of COCO", byOpenCV)
 		c.pixels.anchor.Why += "; top-left where training had DetectionPaddedRescale"
@@ -187,7 +268,11 @@ func twoOutputRule(f *facts) []candidate {
 			return []candidate{rfdetrCandidate(byName, ts[0], ts[1])}
 		}
 	}
-	if ts, ok := f.named("scores", "boxes"); ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 && like(ts[1], 0, 0, 4) {
+	if ts, ok := f.named(
+		"scores",
+		"boxes",
+	); ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 &&
+		like(ts[1], 0, 0, 4) {
 		return []candidate{ssdCandidate(f, byName, ts[0], ts[1])}
 	}
 	if len(f.outputs) != 2 {
@@ -206,11 +291,17 @@ func twoOutputRule(f *facts) []candidate {
 func mmdeployCandidate(ts []onnx.Tensor) candidate {
 	p := unknownPixels()
 	p.interpolation = byOpenCV.field("MMDeploy")
-	const either = "; Faster R-CNN and RetinaNet: rgb, scale 1, mean [123.675, 116.28, 103.53], std [58.395, 57.12, 57.375]; RTMDet: bgr and these reversed"
+	const either = "; Faster R-CNN and RetinaNet: rgb, scale 1, mean [123.675, 116.28, 103.53], std [58.395, 57.12, " +
+		"57.375]; RTMDet: bgr and these reversed"
 	p.color.Why = "rgb or bgr, as data_preprocessor of the training configuration says" + either
 	return candidate{
-		rank: byName, family: "MMDeploy", decoder: mmdeploy, task: models.TaskDetect, because: "the outputs are " + sayAll(ts),
-		tensors: []tensor{{roleDets, ts[0]}, {roleLabels, ts[1]}}, pixels: p,
+		rank:    byName,
+		family:  "MMDeploy",
+		decoder: mmdeploy,
+		task:    models.TaskDetect,
+		because: "the outputs are " + sayAll(ts),
+		tensors: []tensor{{roleDets, ts[0]}, {roleLabels, ts[1]}},
+		pixels:  p,
 	}
 }
 
@@ -218,7 +309,12 @@ func mmdeployCandidate(ts []onnx.Tensor) candidate {
 func rfdetrCandidate(rank int, boxes, logits onnx.Tensor) candidate {
 	const family = "RF-DETR"
 	c := candidate{
-		rank: rank, family: family, decoder: rfdetr, task: models.TaskDetect, classes: max(logits.Shape[2], 0), background: true,
+		rank:       rank,
+		family:     family,
+		decoder:    rfdetr,
+		task:       models.TaskDetect,
+		classes:    max(logits.Shape[2], 0),
+		background: true,
 		unlabelled: "the first where RF-DETR up to 1.4 was trained on category ids from 1, else the last",
 		because:    "the outputs are boxes " + say(boxes) + " and logits " + say(logits),
 		tensors:    []tensor{{models.RoleBoxes, boxes}, {models.RoleScores, logits}},
@@ -236,13 +332,20 @@ func rfdetrCandidate(rank int, boxes, logits onnx.Tensor) candidate {
 
 func ssdCandidate(f *facts, rank int, scores, boxes onnx.Tensor) candidate {
 	c := candidate{
-		rank: rank, family: "SSD with decoded boxes", decoder: models.DecoderSSD, task: models.TaskDetect, classes: max(scores.Shape[2], 0), background: true, unlabelled: everywhere,
-		because: "the outputs are scores " + say(scores) + " and boxes " + say(boxes),
-		tensors: []tensor{{models.RoleScores, scores}, {models.RoleBoxes, boxes}},
+		rank:       rank,
+		family:     "SSD with decoded boxes",
+		decoder:    models.DecoderSSD,
+		task:       models.TaskDetect,
+		classes:    max(scores.Shape[2], 0),
+		background: true,
+		unlabelled: everywhere,
+		because:    "the outputs are scores " + say(scores) + " and boxes " + say(boxes),
+		tensors:    []tensor{{models.RoleScores, scores}, {models.RoleBoxes, boxes}},
 		output: []field{
 			unknown("box_format", "xyxy, yxyx or cxcywh"), unknown("box_unit", "normalized (0..1) or pixel"),
 		},
-		pixels: unknownPixels(), iou: suppression,
+		pixels: unknownPixels(),
+		iou:    suppression,
 	}
 	c.output = append(c.output, c.askBackground())
 	if maker := f.model.Maker(scores.Name); maker != "Softmax" && maker != "Sigmoid" {

@@ -62,9 +62,11 @@ func (f *facts) rows() (r rows, ok bool) {
 		if len(f.outputs[1].Shape) != 4 || f.outputs[1].Shape[1] < 1 {
 			return r, false
 		}
-		r.prototypes, r.m = &f.outputs[1], f.outputs[1].Shape[1]
+		r.prototypes = &f.outputs[1]
+		r.m = f.outputs[1].Shape[1]
 	}
-	r.a, r.b = max(r.Shape[1], 0), max(r.Shape[2], 0)
+	r.a = max(r.Shape[1], 0)
+	r.b = max(r.Shape[2], 0)
 	r.grid, r.columns = f.grid(r.a), f.grid(r.b) != ""
 	r.triple = r.a > 0 && (r.a == 3*f.anchors(8, 16, 32) || r.a == 3*f.anchors(8, 16, 32, 64))
 	r.few = r.a <= maxRows && !r.triple
@@ -74,17 +76,26 @@ func (f *facts) rows() (r rows, ok bool) {
 // yolo is a reading of a rows output.
 func yolo(rank int, family, decoder, because string, classes int64, r rows) candidate {
 	c := candidate{
-		rank: rank, family: family, decoder: decoder, because: because, task: models.TaskDetect, classes: max(classes, 0),
-		tensors: []tensor{{models.RoleOutput, r.Tensor}}, pixels: letterboxed(family, byOpenCV), iou: suppression,
+		rank:    rank,
+		family:  family,
+		decoder: decoder,
+		because: because,
+		task:    models.TaskDetect,
+		classes: max(classes, 0),
+		tensors: []tensor{{models.RoleOutput, r.Tensor}},
+		pixels:  letterboxed(family, byOpenCV),
+		iou:     suppression,
 	}
 	if r.prototypes != nil {
-		c.tensors, c.task = append(c.tensors, tensor{rolePrototypes, *r.prototypes}), models.TaskSegment
+		c.tensors = append(c.tensors, tensor{rolePrototypes, *r.prototypes})
+		c.task = models.TaskSegment
 	}
 	switch decoder {
 	case yoloEndToEnd: // gives each object once
 		c.iou = field{}
 	case rtdetr:
-		c.iou, c.pixels = field{}, stretched(family, byOpenCV)
+		c.iou = field{}
+		c.pixels = stretched(family, byOpenCV)
 	}
 	return c
 }
@@ -96,7 +107,12 @@ func (f *facts) unserved() error {
 	case !u.found || f.options.Decoder != "":
 		return nil
 	case u.task == "pose" || u.task == "obb" || u.task == "depth":
-		return fmt.Errorf("%w: metadata task %q: no decoder reads key points, turned boxes or distances: export a detect, segment, semantic or classify model", inspection.ErrInvalid, u.task)
+		return fmt.Errorf(
+			"%w: metadata task %q: no decoder reads key points, turned boxes or distances: "+
+				"export a detect, segment, semantic or classify model",
+			inspection.ErrInvalid,
+			u.task,
+		)
 	}
 	return nil
 }
@@ -140,7 +156,10 @@ func fewQueries(meta string, r rows) candidate {
 	const family = "Ultralytics RT-DETR"
 	c := yolo(byMetadata, family, yoloEndToEnd, meta+", so [N,K,6] with boxes about their middle", 0, r)
 	c.pixels = stretched(family, byOpenCV)
-	c.output = []field{format(models.BoxCXCYWH, family+" from 8.4.48 on"), unit(models.BoxNormalized, family+" from 8.4.48 on")}
+	c.output = []field{
+		format(models.BoxCXCYWH, family+" from 8.4.48 on"),
+		unit(models.BoxNormalized, family+" from 8.4.48 on"),
+	}
 	return c
 }
 
@@ -148,7 +167,9 @@ func fewQueries(meta string, r rows) candidate {
 // model.
 func (u ultralytics) says() (endToEnd, transformer bool) {
 	d := strings.ToLower(u.description)
-	return u.endToEnd == "True" || u.nms, u.head == headRTDETR || strings.Contains(d, "rtdetr") || strings.Contains(d, "rt-detr")
+	return u.endToEnd == "True" ||
+			u.nms, u.head == headRTDETR || strings.Contains(d, "rtdetr") ||
+			strings.Contains(d, "rt-detr")
 }
 
 const headRTDETR = "RTDETRDecoder"
@@ -177,7 +198,8 @@ func (u ultralytics) isColumns(r rows) bool {
 
 func (u ultralytics) isAnchors(r rows) bool {
 	endToEnd, _ := u.says()
-	return !endToEnd && !u.isColumns(r) && (r.b == 5+int64(len(u.names))+r.m && (r.a == 0 || !r.few) || r.open() && u.task == "")
+	return !endToEnd && !u.isColumns(r) &&
+		(r.b == 5+int64(len(u.names))+r.m && (r.a == 0 || !r.few) || r.open() && u.task == "")
 }
 
 func (u ultralytics) isEndToEnd(r rows) bool {
@@ -188,13 +210,16 @@ func (u ultralytics) isEndToEnd(r rows) bool {
 func (u ultralytics) isQueries(r rows) bool {
 	endToEnd, _ := u.says()
 	all, _ := u.rowsOfRTDETR()
-	return all && !endToEnd && !u.isYOLO() && !u.isColumns(r) && r.few && r.prototypes == nil && r.b == 4+int64(len(u.names))
+	return all && !endToEnd && !u.isYOLO() && !u.isColumns(r) && r.few && r.prototypes == nil &&
+		r.b == 4+int64(len(u.names))
 }
 
 func (u ultralytics) isFewQueries(r rows) bool {
 	endToEnd, transformer := u.says()
 	_, one := u.rowsOfRTDETR()
-	return one && !endToEnd && !u.isYOLO() && (transformer || u.endToEnd == "False") && !u.isColumns(r) && r.few && r.prototypes == nil && r.b == 6
+	return one && !endToEnd && !u.isYOLO() && (transformer || u.endToEnd == "False") && !u.isColumns(r) && r.few &&
+		r.prototypes == nil &&
+		r.b == 6
 }
 
 // isYOLO reports whether the metadata say that it is no transformer.
@@ -205,12 +230,24 @@ func (u ultralytics) isYOLO() bool {
 // yoloxRule knows YOLOX by its names: input images, output output, and one row for each cell.
 func yoloxRule(f *facts) []candidate {
 	r, ok := f.rows()
-	if !ok || r.prototypes != nil || f.ultra.found || f.first().Name != "images" || r.Name != "output" || r.b < 6 || r.grid == "" {
+	if !ok || r.prototypes != nil || f.ultra.found || f.first().Name != "images" || r.Name != "output" || r.b < 6 ||
+		r.grid == "" {
 		return nil
 	}
-	why := fmt.Sprintf("the input is images, the output %s has one row for each cell of strides %s", say(r.Tensor), r.grid)
+	why := fmt.Sprintf(
+		"the input is images, the output %s has one row for each cell of strides %s",
+		say(r.Tensor),
+		r.grid,
+	)
 	if f.model.Uses("Exp") {
-		c := yolo(byName, "YOLOX, decoded", yolov5, why+", and boxes are decoded in the graph, which has an Exp", r.b-5, r)
+		c := yolo(
+			byName,
+			"YOLOX, decoded",
+			yolov5,
+			why+", and boxes are decoded in the graph, which has an Exp",
+			r.b-5,
+			r,
+		)
 		c.pixels = yoloxPixels()
 		return []candidate{c}
 	}
@@ -232,10 +269,12 @@ func rawYOLOX(rank int, because string, r rows) candidate {
 func yoloxPixels() pixels {
 	why := usual("YOLOX from 0.2 on")
 	return pixels{
-		color: assumed("color", string(models.BGR), why), resize: assumed("resize", string(models.Letterbox), why),
+		color:         assumed("color", string(models.BGR), why),
+		resize:        assumed("resize", string(models.Letterbox), why),
 		interpolation: byOpenCV.field("YOLOX"),
-		anchor:        assumed("anchor", string(models.TopLeft), why), pad: assumed("pad", "114", why),
-		scale: assumed("scale", "1", "values of 0..255, "+why),
+		anchor:        assumed("anchor", string(models.TopLeft), why),
+		pad:           assumed("pad", "114", why),
+		scale:         assumed("scale", "1", "values of 0..255, "+why),
 	}
 }
 
@@ -252,10 +291,20 @@ func (f *facts) grid(a int64) string {
 // yolov6Rule knows YOLOv6 by its names: input images, output outputs.
 func yolov6Rule(f *facts) []candidate {
 	r, ok := f.rows()
-	if !ok || r.prototypes != nil || f.ultra.found || f.first().Name != "images" || r.Name != "outputs" || r.b < 6 || r.grid == "" {
+	if !ok || r.prototypes != nil || f.ultra.found || f.first().Name != "images" || r.Name != "outputs" || r.b < 6 ||
+		r.grid == "" {
 		return nil
 	}
-	return []candidate{yolo(byName, "YOLOv6", yolov5, fmt.Sprintf("the input is images, the output %s has one decoded row for each cell", say(r.Tensor)), r.b-5, r)}
+	return []candidate{
+		yolo(
+			byName,
+			"YOLOv6",
+			yolov5,
+			fmt.Sprintf("the input is images, the output %s has one decoded row for each cell", say(r.Tensor)),
+			r.b-5,
+			r,
+		),
+	}
 }
 
 // rowsRule reads a rows output by its shape alone.
@@ -275,7 +324,8 @@ func rowsRule(f *facts) []candidate {
 	}{
 		{holds(r.a, 5+r.m), r.columns, "YOLOv8 or later", yolov8, "[N,4+C,A] with one column for each cell", r.a - 4 - r.m},
 		{holds(r.b, 6+r.m), r.triple || r.grid != "", "YOLOv5, or decoded YOLOX", yolov5, "[N,A,5+C] with decoded rows for each cell", r.b - 5 - r.m},
-		{holds(r.b, 6) && alone, r.grid != "", "YOLOX, raw", models.DecoderYOLOX, "[N,A,5+C] with raw rows for each cell", r.b - 5},
+		{holds(r.b, 6) && alone, r.grid != "", "YOLOX, raw", models.DecoderYOLOX, "[N,A,5+C] with raw rows for each " +
+			"cell", r.b - 5},
 		{r.b == 6+r.m, queries, "YOLO, end to end", yoloEndToEnd, "[N,K,6]", 0},
 		{holds(r.b, 5) && alone, queries && r.b > 0, "RT-DETR as Ultralytics exports it", rtdetr, "[N,K,4+C]", r.b - 4},
 	} {

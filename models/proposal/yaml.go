@@ -24,7 +24,9 @@ func (p *Proposal) Manifest(source string) []byte {
 	for _, w := range p.Warnings {
 		fmt.Fprintf(&b, "# WARNING: %s\n", comment(w))
 	}
-	b.WriteString("#\n# known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.\n\n")
+	b.WriteString(
+		"#\n# known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.\n\n",
+	)
 	group := ""
 	for _, f := range p.Fields {
 		group = f.write(&b, group)
@@ -86,7 +88,11 @@ func scalar(s string) string { return write(textNode(s)) }
 
 // flowScalar writes a text within brackets or braces, where commas and colons must be quoted.
 func flowScalar(s string) string {
-	list := write(&yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{textNode(s)}})
+	list := write(&yaml.Node{
+		Kind:    yaml.SequenceNode,
+		Style:   yaml.FlowStyle,
+		Content: []*yaml.Node{textNode(s)},
+	})
 	return list[1 : len(list)-1]
 }
 
@@ -113,7 +119,9 @@ func flowList(texts []string) string {
 // textNode quotes what another reader could take for something else.
 func textNode(s string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s}
-	if s == models.Unstated || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	if s == models.Unstated || strings.ContainsFunc(s, func(r rune) bool {
+		return !unicode.IsPrint(r)
+	}) {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	return n

@@ -11,11 +11,18 @@ type builder struct{ onnx.Extension }
 
 type attrs = map[string]any
 
-func (b *builder) op(op string, inputs ...string) string { return b.opWith(op, nil, inputs...) }
+func (b *builder) op(op string, inputs ...string) string {
+	return b.opWith(op, nil, inputs...)
+}
 
 func (b *builder) opWith(op string, a attrs, inputs ...string) string {
 	out := "taught/" + op + strconv.Itoa(len(b.Nodes))
-	b.Nodes = append(b.Nodes, onnx.Node{Op: op, Inputs: inputs, Outputs: []string{out}, Attributes: a})
+	b.Nodes = append(b.Nodes, onnx.Node{
+		Op:         op,
+		Inputs:     inputs,
+		Outputs:    []string{out},
+		Attributes: a,
+	})
 	return out
 }
 
@@ -37,7 +44,9 @@ func (b *builder) ints(values ...int) string {
 	return b.constant(onnx.Weight{Shape: []int{len(values)}, Ints: int64s(values)})
 }
 
-func (b *builder) reshape(x string, shape ...int) string { return b.op("Reshape", x, b.ints(shape...)) }
+func (b *builder) reshape(x string, shape ...int) string {
+	return b.op("Reshape", x, b.ints(shape...))
+}
 
 func (b *builder) transpose(x string, perm ...int) string {
 	return b.opWith("Transpose", attrs{"perm": perm}, x)
@@ -59,7 +68,11 @@ func (b *builder) input(shape ...int) string {
 
 // output reshapes x and makes it an output of the graph.
 func (b *builder) output(name, x string, shape ...int) {
-	b.Nodes = append(b.Nodes, onnx.Node{Op: "Reshape", Inputs: []string{x, b.ints(shape...)}, Outputs: []string{name}})
+	b.Nodes = append(b.Nodes, onnx.Node{
+		Op:      "Reshape",
+		Inputs:  []string{x, b.ints(shape...)},
+		Outputs: []string{name},
+	})
 	b.Outputs = append(b.Outputs, onnx.Tensor{Name: name, Type: "float32", Shape: int64s(shape)})
 }
 

@@ -40,7 +40,10 @@ type DINO struct {
 // DINOShapes lists the weights that NewDINO needs. DINOv2-small has a width of 384 and a grid of 37.
 func DINOShapes(width, grid int) map[string][]int {
 	shapes := map[string][]int{classToken: {1, 1, width}, positions: {1, 1 + grid*grid, width}}
-	affine := func(name string, shape ...int) { shapes[name+".weight"], shapes[name+".bias"] = shape, shape[:1] }
+	affine := func(name string, shape ...int) {
+		shapes[name+".weight"] = shape
+		shapes[name+".bias"] = shape[:1]
+	}
 	affine(projection, width, 3, dinoStride, dinoStride)
 	affine("layernorm", width)
 	for i := range dinoLayers {
@@ -66,11 +69,22 @@ func NewDINO(weights map[string]onnx.Weight) (*DINO, error) {
 	if len(shape) != 3 || shape[1] < 2 || shape[2]%dinoHeads != 0 {
 		return nil, fmt.Errorf("%w: the file holds no DINOv2 weights", inspection.ErrInvalid)
 	}
-	d := &DINO{weights: weights, width: shape[2], grid: int(math.Sqrt(float64(shape[1] - 1)))}
-	shapes, sum := DINOShapes(d.width, d.grid), sha256.New()
+	d := &DINO{
+		weights: weights,
+		width:   shape[2],
+		grid:    int(math.Sqrt(float64(shape[1] - 1))),
+	}
+	shapes := DINOShapes(d.width, d.grid)
+	sum := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(shapes)) {
 		if got := weights[name].Shape; !slices.Equal(got, shapes[name]) {
-			return nil, fmt.Errorf("%w: weight %s has the shape %v, want %v", inspection.ErrInvalid, name, got, shapes[name])
+			return nil, fmt.Errorf(
+				"%w: weight %s has the shape %v, want %v",
+				inspection.ErrInvalid,
+				name,
+				got,
+				shapes[name],
+			)
 		}
 		if err := binary.Write(sum, binary.LittleEndian, weights[name].Floats); err != nil {
 			return nil, err
@@ -126,10 +140,13 @@ func (b dinoBuilder) weight(name string) string {
 func (b dinoBuilder) adapt(image string) string {
 	const ratio = float32(dinoStride) / Stride
 	x := b.opWith("Resize", attrs{"mode": "linear"}, image, "", b.floats([]float32{1, 1, ratio, ratio}, 4))
-	mean, std := []float32{0.485, 0.456, 0.406}, []float32{0.229, 0.224, 0.225}
-	gain, offset := make([]float32, 3), make([]float32, 3)
+	mean := []float32{0.485, 0.456, 0.406}
+	std := []float32{0.229, 0.224, 0.225}
+	gain := make([]float32, 3)
+	offset := make([]float32, 3)
 	for c := range gain {
-		gain[c], offset[c] = spread/255./std[c], (shift/255.-mean[c])/std[c]
+		gain[c] = spread / 255. / std[c]
+		offset[c] = (shift/255. - mean[c]) / std[c]
 	}
 	return b.op("Add", b.op("Mul", x, b.floats(gain, 3, 1, 1)), b.floats(offset, 3, 1, 1))
 }
@@ -151,12 +168,19 @@ func (b dinoBuilder) tokens() int { return 1 + b.rows*b.columns }
 
 // embed returns the class token and the patch tokens of each image: [n * tokens, width].
 func (b dinoBuilder) embed(image string) string {
-	flatten := func(x string) string { return b.transpose(b.reshape(x, -1, b.width, b.rows*b.columns), 0, 2, 1) }
+	flatten := func(x string) string {
+		return b.transpose(b.reshape(x, -1, b.width, b.rows*b.columns), 0, 2, 1)
+	}
 	all := b.weight(positions)
 	grid := b.reshape(b.transpose(b.slice(all, 1, 1, 1+b.grid*b.grid), 0, 2, 1), 1, b.width, b.grid, b.grid)
 	// The defaults of ONNX's cubic mode are PyTorch's bicubic without align_corners.
 	grid = b.opWith("Resize", attrs{"mode": "cubic"}, grid, "", "", b.ints(1, b.width, b.rows, b.columns))
-	fixed := b.opWith("Concat", attrs{"axis": 1}, b.op("Add", b.weight(classToken), b.slice(all, 1, 0, 1)), flatten(grid))
+	fixed := b.opWith(
+		"Concat",
+		attrs{"axis": 1},
+		b.op("Add", b.weight(classToken), b.slice(all, 1, 0, 1)),
+		flatten(grid),
+	)
 
 	x := b.opWith("Conv", attrs{"strides": []int{dinoStride, dinoStride}},
 		image, b.weight(projection+".weight"), b.weight(projection+".bias"))
@@ -167,7 +191,9 @@ func (b dinoBuilder) embed(image string) string {
 func (b dinoBuilder) attention(x, prefix string) string {
 	each := b.width / dinoHeads
 	heads := func(name, gain string, perm ...int) string {
-		return b.transpose(b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, each), perm...)
+		return b.transpose(
+			b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, each),
+			perm...)
 	}
 	query := heads("query", b.scalar(1/math.Sqrt(float64(each))), 0, 2, 1, 3)
 	weights := b.op("Softmax", b.op("MatMul", query, heads("key", "", 0, 2, 3, 1)))
@@ -176,15 +202,23 @@ func (b dinoBuilder) attention(x, prefix string) string {
 
 // linear is a dense layer. gain, if not empty, scales its outputs at no cost.
 func (b dinoBuilder) linear(x, name, gain string) string {
-	w, bias := b.weight(name+".weight"), b.weight(name+".bias")
+	w := b.weight(name + ".weight")
+	bias := b.weight(name + ".bias")
 	if gain != "" {
-		w, bias = b.op("Mul", w, b.reshape(gain, -1, 1)), b.op("Mul", bias, gain)
+		w = b.op("Mul", w, b.reshape(gain, -1, 1))
+		bias = b.op("Mul", bias, gain)
 	}
 	return b.opWith("Gemm", attrs{"transB": 1}, x, w, bias)
 }
 
 func (b dinoBuilder) norm(x, name string) string {
-	return b.opWith("LayerNormalization", attrs{"epsilon": float32(1e-6)}, x, b.weight(name+".weight"), b.weight(name+".bias"))
+	return b.opWith(
+		"LayerNormalization",
+		attrs{"epsilon": float32(1e-6)},
+		x,
+		b.weight(name+".weight"),
+		b.weight(name+".bias"),
+	)
 }
 
 // gelu is spelled in the pattern that ONNX Runtime fuses: opset 17 has no such operator.

@@ -21,12 +21,14 @@ func NearDuplicates(images []*image.NRGBA) int { return len(SamePart(images)) }
 
 // SamePart returns the indices of the images that NearDuplicates counts.
 func SamePart(images []*image.NRGBA) map[int]bool {
-	thumbnails, duplicate := make([]thumbnail, len(images)), map[int]bool{}
+	thumbnails := make([]thumbnail, len(images))
+	duplicate := map[int]bool{}
 	for i, im := range images {
 		thumbnails[i] = newThumbnail(im)
 		for j := max(i-lookBack, 0); j < i; j++ {
 			if (!duplicate[i] || !duplicate[j]) && thumbnails[i].matches(thumbnails[j]) {
-				duplicate[i], duplicate[j] = true, true
+				duplicate[i] = true
+				duplicate[j] = true
 			}
 		}
 	}

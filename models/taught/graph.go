@@ -102,9 +102,13 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	}
 	distance := b.op("Sum", terms...)
 	b.Nodes = append(b.Nodes, onnx.Node{
-		Op: "TopK", Inputs: []string{distance, b.ints(Worst(e.Size.Patches()))}, Outputs: []string{"worst", "where"},
+		Op:      "TopK",
+		Inputs:  []string{distance, b.ints(Worst(e.Size.Patches()))},
+		Outputs: []string{"worst", "where"},
 	})
-	score := func(d string) string { return b.op("Div", d, b.op("Add", d, b.scalar(s.Threshold))) }
+	score := func(d string) string {
+		return b.op("Div", d, b.op("Add", d, b.scalar(s.Threshold)))
+	}
 	b.output(ScoreOutput, score(b.reduce("ReduceMean", "worst")), -1)
 	b.output(MapOutput, score(distance), -1, 1, e.Size.rows(), e.Size.columns())
 	b.Metadata = map[string]string{"assay.taught.threshold": strconv.FormatFloat(s.Threshold, 'g', 6, 64)}
@@ -120,7 +124,12 @@ func (s Scorer) check(widths []int) error {
 	}
 	for i, bank := range s.Banks {
 		if n := len(bank.Patches); n == 0 || n%widths[i] != 0 {
-			return fmt.Errorf("%w: a memory bank of %d numbers: want a multiple of %d", inspection.ErrInvalid, n, widths[i])
+			return fmt.Errorf(
+				"%w: a memory bank of %d numbers: want a multiple of %d",
+				inspection.ErrInvalid,
+				n,
+				widths[i],
+			)
 		}
 	}
 	if !(s.Threshold > minThreshold*s.Banks[0].Weight) {
@@ -131,7 +140,8 @@ func (s Scorer) check(widths []int) error {
 
 // cosines has a row for each patch of x, because a maximum along a row takes half the time of one along a column.
 func (b *builder) cosines(x string, bank []float32, width int) string {
-	count, transposed := len(bank)/width, make([]float32, len(bank))
+	count := len(bank) / width
+	transposed := make([]float32, len(bank))
 	for i, v := range bank {
 		transposed[i%width*count+i/width] = v
 	}
@@ -156,7 +166,13 @@ func (e Extractor) extract(b *builder) []string {
 // finish puts the nodes behind the small backbone.
 func (e Extractor) finish(b *builder) ([]byte, error) {
 	if s := e.Size; s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
-		return nil, fmt.Errorf("%w: an input of %d x %d px: want multiples of %d", inspection.ErrInvalid, s.Width, s.Height, Stride)
+		return nil, fmt.Errorf(
+			"%w: an input of %d x %d px: want multiples of %d",
+			inspection.ErrInvalid,
+			s.Width,
+			s.Height,
+			Stride,
+		)
 	}
 	return onnx.Extend(backbone, b.Extension)
 }

@@ -23,14 +23,18 @@ type Head struct {
 
 // DefectPatches returns the third of a box's patches with the highest distances: the rest is mostly good surface.
 func DefectPatches(box []int, distances []float64) []int {
-	sorted := slices.SortedStableFunc(slices.Values(box), func(a, b int) int { return cmp.Compare(distances[b], distances[a]) })
+	sorted := slices.SortedStableFunc(
+		slices.Values(box),
+		func(a, b int) int { return cmp.Compare(distances[b], distances[a]) },
+	)
 	return sorted[:(len(box)+2)/3]
 }
 
 // FitHead separates defective patches from good ones by linear discriminant analysis (LDA). Neither may be empty. Over
 // the good patches, Weights·x + Bias has the mean 0 and the standard deviation spread.
 func FitHead(good, defects [][]float32, spread float64) *Head {
-	centre, direction := meanOf(good), meanOf(defects)
+	centre := meanOf(good)
+	direction := meanOf(defects)
 	for i := range direction {
 		direction[i] -= centre[i]
 	}
@@ -48,11 +52,15 @@ func FitHead(good, defects [][]float32, spread float64) *Head {
 }
 
 // Term returns what the head adds to the distance of a patch.
-func (h *Head) Term(patch []float32) float64 { return max(dot(h.Weights, patch)+h.Bias, 0) }
+func (h *Head) Term(patch []float32) float64 {
+	return max(dot(h.Weights, patch)+h.Bias, 0)
+}
 
 // Spread returns the standard deviation.
 func Spread(values []float64) float64 {
-	n, mean, sum := float64(len(values)), 0.0, 0.0
+	n := float64(len(values))
+	mean := 0.0
+	sum := 0.0
 	for _, v := range values {
 		mean += v / n
 	}
@@ -74,7 +82,8 @@ func meanOf(patches [][]float32) []float64 {
 
 // covariance returns the lower triangle of the shrunk covariance, up to a factor. It is positive definite.
 func covariance(patches [][]float32, mean []float64) [][]float64 {
-	c, centred := make([][]float64, len(mean)), make([]float64, len(mean))
+	c := make([][]float64, len(mean))
+	centred := make([]float64, len(mean))
 	for i := range c {
 		c[i] = make([]float64, i+1)
 	}

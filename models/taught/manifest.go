@@ -49,15 +49,28 @@ labels: [anomaly]
 
 // Manifest returns the manifest of a model that learned from so many images.
 func (e Extractor) Manifest(good, defective int) []byte {
-	about, license := fmt.Sprintf("Taught from %d good images", good), "the backbone is EfficientNet-lite0, Apache-2.0"
+	about := fmt.Sprintf("Taught from %d good images", good)
+	license := "the backbone is EfficientNet-lite0, Apache-2.0"
 	if defective > 0 {
 		about += fmt.Sprintf(" and %d with defects", defective)
 	}
 	if e.DINO != nil {
-		about, license = about+", grade fine", "the backbones are EfficientNet-lite0 and DINOv2-small, both Apache-2.0"
+		about = about + ", grade fine"
+		license = "the backbones are EfficientNet-lite0 and DINOv2-small, both Apache-2.0"
 	}
 	tensors := "{map: " + MapOutput + ", score: " + ScoreOutput + "}"
-	return fmt.Appendf(nil, manifestText, about, e.Mask.input(), e.Size.Width, e.Size.Height, shift, spread, tensors, license)
+	return fmt.Appendf(
+		nil,
+		manifestText,
+		about,
+		e.Mask.input(),
+		e.Size.Width,
+		e.Size.Height,
+		shift,
+		spread,
+		tensors,
+		license,
+	)
 }
 
 // TensorManifest lets a runtime open the graph of Features (3 channels) or Similarity (1 channel).

@@ -18,7 +18,8 @@ type Mask []float32
 // NewMask ignores the input pixels that lie wholly within a box. Boxes are in px of the frame, and within it.
 func NewMask(s Size, frame inspection.Size, boxes []inspection.Box) Mask {
 	m := slices.Repeat(Mask{1}, s.Width*s.Height)
-	sx, sy := float64(s.Width)/float64(frame.Width), float64(s.Height)/float64(frame.Height)
+	sx := float64(s.Width) / float64(frame.Width)
+	sy := float64(s.Height) / float64(frame.Height)
 	const rounding = 1e-9
 	for _, b := range boxes {
 		for y := int(math.Ceil(b.Y1 * sy)); y < int(b.Y2*sy+rounding); y++ {
@@ -55,7 +56,9 @@ func (m Mask) Hidden(images []*image.NRGBA) float64 {
 
 // edgeEnergy sums the squared differences between a pixel and those to its left and above it, over the colours.
 func edgeEnergy(im *image.NRGBA, x, y int) (energy float64) {
-	here, left, above := im.PixOffset(x, y), im.PixOffset(x-1, y), im.PixOffset(x, y-1)
+	here := im.PixOffset(x, y)
+	left := im.PixOffset(x-1, y)
+	above := im.PixOffset(x, y-1)
 	for c := range 3 {
 		dx := float64(im.Pix[here+c]) - float64(im.Pix[left+c])
 		dy := float64(im.Pix[here+c]) - float64(im.Pix[above+c])
@@ -85,6 +88,12 @@ func (m Mask) input() string {
 func (m Mask) prepend(b *builder, s Size) {
 	if m != nil {
 		b.Inputs[0].Name = unmaskedInput
-		b.First = []onnx.Node{{Op: "Mul", Inputs: []string{unmaskedInput, b.floats(m, s.Height, s.Width)}, Outputs: []string{Input}}}
+		b.First = []onnx.Node{
+			{
+				Op:      "Mul",
+				Inputs:  []string{unmaskedInput, b.floats(m, s.Height, s.Width)},
+				Outputs: []string{Input},
+			},
+		}
 	}
 }

@@ -48,7 +48,8 @@ func Outliers(robust []float64, embeddings []Embedding) []bool {
 	if len(out) < minForGroups {
 		return out
 	}
-	global, column := make([]float64, len(out)), make([]float64, len(out))
+	global := make([]float64, len(out))
+	column := make([]float64, len(out))
 	for c := range Channels {
 		for i := range embeddings {
 			column[i] = embeddings[i][c]
@@ -58,11 +59,14 @@ func Outliers(robust []float64, embeddings []Embedding) []bool {
 			global[i] = math.Hypot(global[i], v-centre)
 		}
 	}
-	localLimit, globalLimit := localRatio*median(robust), max(globalRatio*median(global), minGlobal)
+	localLimit := localRatio * median(robust)
+	globalLimit := max(globalRatio*median(global), minGlobal)
 	for i := range out {
 		out[i] = robust[i] > localLimit || global[i] > globalLimit
 	}
 	return out
 }
 
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+func median(values []float64) float64 {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}

@@ -47,7 +47,8 @@ func (s Size) Patches() int { return s.rows() * s.columns() }
 // PatchesIn returns the patches that a box overlaps. The box is in px of the input.
 func (s Size) PatchesIn(b inspection.Box) (patches []int) {
 	for i := range s.Patches() {
-		x, y := float64(i%s.columns()*Stride), float64(i/s.columns()*Stride)
+		x := float64(i % s.columns() * Stride)
+		y := float64(i / s.columns() * Stride)
 		if max(x, b.X1) < min(x+Stride, b.X2) && max(y, b.Y1) < min(y+Stride, b.Y2) {
 			patches = append(patches, i)
 		}

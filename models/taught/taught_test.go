@@ -15,7 +15,12 @@ func TestSizeFollowsThePictures(t *testing.T) {
 	for _, c := range []struct{ ratio, least, most float64 }{{1, 1, 1}, {4. / 3, 1.28, 1.39}, {16. / 9, 1.7, 1.85}, {0.5, 0.47, 0.53}, {50, 7, 9}, {0.001, 0.1, 0.14}} {
 		s := SizeFor(c.ratio, 256)
 		const area = 256 * 256
-		if got := float64(s.Width) / float64(s.Height); got < c.least || got > c.most || s.Width%Stride != 0 || s.Height%Stride != 0 {
+		if got := float64(
+			s.Width,
+		) / float64(
+			s.Height,
+		); got < c.least || got > c.most || s.Width%Stride != 0 ||
+			s.Height%Stride != 0 {
 			t.Errorf("images of %.3g to 1 are seen at %d x %d px, which is %.3g", c.ratio, s.Width, s.Height, got)
 		}
 		if n := s.Width * s.Height; n < area*3/4 || n > area*5/4 {
@@ -52,7 +57,8 @@ func TestThresholdLetsNineOfTenPass(t *testing.T) {
 }
 
 func TestGraphFitsItsManifest(t *testing.T) {
-	e, banks := Extractor{Size: SizeFor(1.5, 256)}, []Bank{{make([]float32, 6*Channels), 1}}
+	e := Extractor{Size: SizeFor(1.5, 256)}
+	banks := []Bank{{make([]float32, 6*Channels), 1}}
 	graph, err := e.Graph(Scorer{Banks: banks, Threshold: 0.2})
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +75,9 @@ func TestGraphFitsItsManifest(t *testing.T) {
 		t.Errorf("grade %s, %v", GradeOf(graph), err)
 	}
 	for name, s := range map[string]Scorer{
-		"threshold 0": {Banks: banks}, "no bank": {Threshold: 1}, "an empty bank": {Banks: []Bank{{}}, Threshold: 1},
+		"threshold 0":   {Banks: banks},
+		"no bank":       {Threshold: 1},
+		"an empty bank": {Banks: []Bank{{}}, Threshold: 1},
 	} {
 		if _, err := e.Graph(s); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: %v, want ErrInvalid", name, err)

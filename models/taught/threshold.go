@@ -46,10 +46,14 @@ func Threshold(distances []float64) float64 {
 }
 
 // ScoreOf is the score that a model with this threshold gives a distance.
-func ScoreOf(distance, threshold float64) float64 { return distance / (distance + threshold) }
+func ScoreOf(distance, threshold float64) float64 {
+	return distance / (distance + threshold)
+}
 
 // Worst is how many of an image's patches its score is the mean of: one in a hundred.
 func Worst(patches int) int { return max((patches+50)/100, 1) }
 
 // BankWeight scales a backbone's distances so that the median good image has 1. Backbones can then be averaged.
-func BankWeight(distances []float64) float64 { return 1 / max(median(distances), minThreshold) }
+func BankWeight(distances []float64) float64 {
+	return 1 / max(median(distances), minThreshold)
+}

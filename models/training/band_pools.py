@@ -11,6 +11,7 @@ the outputs of both graphs differ by less than a thousandth of the golden set's 
 
 The file's metadata name each average that was replaced: a test holds the products against them (inference/ort/averages_test.go).
 """
+
 import json
 import pathlib
 import sys
@@ -34,7 +35,15 @@ def band(size: int, width: int) -> np.ndarray:
 def constants(graph) -> dict:
     """The values of all constant tensors by name."""
     known = {t.name: numpy_helper.to_array(t) for t in graph.initializer}
-    known.update({n.output[0]: numpy_helper.to_array(a.t) for n in graph.node if n.op_type == "Constant" for a in n.attribute if a.name == "value"})
+    known.update(
+        {
+            n.output[0]: numpy_helper.to_array(a.t)
+            for n in graph.node
+            if n.op_type == "Constant"
+            for a in n.attribute
+            if a.name == "value"
+        }
+    )
     return known
 
 
@@ -46,7 +55,11 @@ def window(pool, pad, known: dict):
         return None
     around = [0, 0, kernel[0] // 2, kernel[1] // 2] * 2
     value = known.get(pad.input[2], np.float32(0)) if len(pad.input) > 2 and pad.input[2] else np.float32(0)
-    plain = all(s == 1 for s in of.get("strides", [1, 1])) and not any(of.get("pads", [0])) and not any(a.name == "mode" and a.s != b"constant" for a in pad.attribute)
+    plain = (
+        all(s == 1 for s in of.get("strides", [1, 1]))
+        and not any(of.get("pads", [0]))
+        and not any(a.name == "mode" and a.s != b"constant" for a in pad.attribute)
+    )
     return tuple(kernel) if plain and value == 0 and list(known.get(pad.input[1], [])) == around else None
 
 
@@ -99,11 +112,15 @@ def farthest(before, after) -> float:
     """The largest difference between the outputs of two models, of noise, of smooth pictures and of one with a black border."""
     import onnxruntime
 
-    sessions = [onnxruntime.InferenceSession(m.SerializeToString(), providers=["CPUExecutionProvider"]) for m in (before, after)]
+    sessions = [
+        onnxruntime.InferenceSession(m.SerializeToString(), providers=["CPUExecutionProvider"]) for m in (before, after)
+    ]
     entry = sessions[0].get_inputs()[0]
     draw, side = np.random.default_rng(1), entry.shape[2]
     waves = 0.5 + 0.4 * np.sin(np.arange(side)[:, None] / 17) * np.cos(np.arange(entry.shape[3]) / 29)
-    pictures = np.stack([draw.random((side, entry.shape[3])), waves, waves + 0.05 * draw.standard_normal(waves.shape), waves])
+    pictures = np.stack(
+        [draw.random((side, entry.shape[3])), waves, waves + 0.05 * draw.standard_normal(waves.shape), waves]
+    )
     pictures[3, : side // 5] = 0
     said = [s.run(None, {entry.name: np.clip(pictures, 0, 1)[:, None].astype(np.float32)}) for s in sessions]
     return max(float(np.abs(a - b).max()) for a, b in zip(*said) if a.dtype == np.float32)

@@ -1,4 +1,5 @@
 """The networks of a board model as it was exported, to train on from: its model.onnx (float32) holds all that they have learnt."""
+
 import copy
 import sys
 
@@ -16,13 +17,17 @@ def load(path, net, part, device):
     held = [(w, b) for name, w, b in convolutions(path) if name.startswith(f"/{part}/")]
     layers = layers_of(net)
     if len(held) != len(layers):
-        sys.exit(f"{path}: has {len(held)} convolutions of /{part}/, want {len(layers)}: name a model.onnx in float32 that train_look.py wrote, of the same widths and depths")
+        sys.exit(
+            f"{path}: has {len(held)} convolutions of /{part}/, want {len(layers)}: name a model.onnx in float32 that train_look.py wrote, of the same widths and depths"
+        )
     for k, ((layer, norm), (weight, bias)) in enumerate(zip(layers, held)):
         weight = torch.from_numpy(weight.copy())
         if k == 0:  # rows_of in train_board.py, undone
             weight = weight.reshape(-1, 2, 4, 4).permute(0, 1, 3, 2)
         if weight.shape != layer.weight.shape:
-            sys.exit(f"{path}: convolution {k} of /{part}/ is {tuple(weight.shape)}, want {tuple(layer.weight.shape)}: give the widths and depths that it was trained with")
+            sys.exit(
+                f"{path}: convolution {k} of /{part}/ is {tuple(weight.shape)}, want {tuple(layer.weight.shape)}: give the widths and depths that it was trained with"
+            )
         put(layer, norm, weight, torch.from_numpy(bias.copy()))
 
 

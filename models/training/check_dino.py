@@ -5,6 +5,7 @@
 
 The image processor of transformers is not used: it crops.
 """
+
 import sys
 
 import numpy as np
@@ -22,6 +23,8 @@ with torch.no_grad():
     want = model.layernorm(model(torch.from_numpy(images), output_hidden_states=True).hidden_states[10])[:, 1:].numpy()
 got, alone = (session.run(None, {"image": batch})[0] for batch in (images, images[:1]))
 error, mates = np.abs(got - want).max(), np.abs(got[:1] - alone).max()
-print(f"features up to {np.abs(want).max():.1f}; largest difference from transformers {transformers.__version__}: "
-      f"{error:.2g}; with and without a batch mate: {mates:.2g}")
+print(
+    f"features up to {np.abs(want).max():.1f}; largest difference from transformers {transformers.__version__}: "
+    f"{error:.2g}; with and without a batch mate: {mates:.2g}"
+)
 sys.exit(0 if error < 2e-3 and mates < 1e-4 else 1)

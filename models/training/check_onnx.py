@@ -6,6 +6,7 @@
 
 Exit status 1 where a score differs by more than --tolerance. No PyTorch is needed.
 """
+
 import argparse
 import json
 import pathlib
@@ -36,7 +37,9 @@ def milliseconds(run, image, rounds):
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--out", type=pathlib.Path, required=True, help="the --out of train_steel.py")
-    p.add_argument("--data-pack", type=pathlib.Path, required=True, help="the pack that it was trained on, or one of the same set")
+    p.add_argument(
+        "--data-pack", type=pathlib.Path, required=True, help="the pack that it was trained on, or one of the same set"
+    )
     p.add_argument("--tolerance", type=float, default=1e-4, help="greatest difference of a score (default: 1e-4)")
     p.add_argument("--rounds", type=int, default=200, help="timed runs (default: 200)")
     args = p.parse_args()
@@ -50,10 +53,14 @@ def main():
     one_by_one = np.concatenate([run.run(None, {"image": image[None]})[0] for image in images])
     apart = max(np.abs(got - want).max(), np.abs(one_by_one - want).max())
     best, middle = milliseconds(run, images[:1], args.rounds)
-    print(f"{path}: {len(want)} pictures, scores within {apart:.1e} of PyTorch's; "
-          f"one picture on one core: {best:.2f} ms at best, {middle:.2f} ms median (ONNX Runtime {onnxruntime.__version__})")
+    print(
+        f"{path}: {len(want)} pictures, scores within {apart:.1e} of PyTorch's; "
+        f"one picture on one core: {best:.2f} ms at best, {middle:.2f} ms median (ONNX Runtime {onnxruntime.__version__})"
+    )
     if not apart <= args.tolerance:
-        sys.exit(f"{path}: scores differ by {apart:.1e}, more than {args.tolerance:.1e}: the graph is not the network that was trained")
+        sys.exit(
+            f"{path}: scores differ by {apart:.1e}, more than {args.tolerance:.1e}: the graph is not the network that was trained"
+        )
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ Needs PyTorch (Debian's python3-torch) to read the weights. Batch normalisations
 layers pad as TensorFlow's "SAME" does, on even sides: the weights were trained so. --whole FILE writes the whole classifier too, to try the
 weights on a photograph. Writes models/taught/backbone.onnx.
 """
+
 import argparse
 import pathlib
 
@@ -18,7 +19,15 @@ from onnxfile import FLOAT, Graph
 
 # repeats, kernel, stride, expansion, channels out:
 # https://github.com/tensorflow/tpu/tree/master/models/official/efficientnet/lite
-STAGES = [(1, 3, 1, 1, 16), (2, 3, 2, 6, 24), (2, 5, 2, 6, 40), (3, 3, 2, 6, 80), (3, 5, 1, 6, 112), (4, 5, 2, 6, 192), (1, 3, 1, 6, 320)]
+STAGES = [
+    (1, 3, 1, 1, 16),
+    (2, 3, 2, 6, 24),
+    (2, 5, 2, 6, 40),
+    (3, 3, 2, 6, 80),
+    (3, 5, 1, 6, 112),
+    (4, 5, 2, 6, 192),
+    (1, 3, 1, 6, 320),
+]
 CUT_AFTER = 5  # stages: the last that has stride 16
 EPSILON = 1e-3  # of the batch normalisations
 
@@ -38,9 +47,16 @@ class Net:
         bias = self.state[f"{norm}.bias"] - self.state[f"{norm}.running_mean"] * scale
         side = weight.shape[-1]
         before, after = (side - stride) // 2, (side - stride + 1) // 2
-        x = self.graph.add("Conv", x, self.graph.const(f"{conv}.weight", weight * scale[:, None, None, None]), self.graph.const(f"{conv}.bias", bias),
-                           kernel_shape=[side, side], strides=[stride, stride], pads=[before, before, after, after],
-                           group=weight.shape[0] if weight.shape[1] == 1 else 1)
+        x = self.graph.add(
+            "Conv",
+            x,
+            self.graph.const(f"{conv}.weight", weight * scale[:, None, None, None]),
+            self.graph.const(f"{conv}.bias", bias),
+            kernel_shape=[side, side],
+            strides=[stride, stride],
+            pads=[before, before, after, after],
+            group=weight.shape[0] if weight.shape[1] == 1 else 1,
+        )
         return self.graph.add("Clip", x, "zero", "six") if active else x
 
     def blocks(self, x, stages):
@@ -68,7 +84,13 @@ def cut(state, whole):
         return net.graph
     x = net.graph.add("GlobalAveragePool", net.conv(x, "_conv_head", "_bn1"))
     x = net.graph.add("Flatten", x)
-    x = net.graph.add("Gemm", x, net.graph.const("fc", net.state["_fc.weight"]), net.graph.const("fc.bias", net.state["_fc.bias"]), transB=1)
+    x = net.graph.add(
+        "Gemm",
+        x,
+        net.graph.const("fc", net.state["_fc.weight"]),
+        net.graph.const("fc.bias", net.state["_fc.bias"]),
+        transB=1,
+    )
     net.graph.add("Softmax", x, out="scores")
     net.graph.output("scores", FLOAT, ["n", 1000])
     return net.graph
@@ -77,7 +99,9 @@ def cut(state, whole):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("weights", type=pathlib.Path)
-    parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path(__file__).parent.parent / "taught" / "backbone.onnx")
+    parser.add_argument(
+        "--out", type=pathlib.Path, default=pathlib.Path(__file__).parent.parent / "taught" / "backbone.onnx"
+    )
     parser.add_argument("--whole", type=pathlib.Path)
     args = parser.parse_args()
     state = torch.load(args.weights, map_location="cpu")

@@ -12,6 +12,7 @@ writes into --out:
 
 Standard library only. The set's licence restricts its use to research: do not commit what this writes.
 """
+
 import argparse
 import csv
 import json
@@ -52,12 +53,21 @@ def read_boxes(path: pathlib.Path):
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--data", type=pathlib.Path, default=pathlib.Path("../shared/data/deeppcb"), help="folder of the set")
+    p.add_argument(
+        "--data", type=pathlib.Path, default=pathlib.Path("../shared/data/deeppcb"), help="folder of the set"
+    )
     p.add_argument("--split", default="test", help="train, val or test (default: test)")
     p.add_argument("--out", type=pathlib.Path, required=True, help="folder to write; it must not hold anything yet")
     p.add_argument("--budget", default="10s", help="the recipe's budget (default: 10s, enough for any machine)")
-    p.add_argument("--report-at", type=float, default=0.01, help="the recipe's report_at (default: 0.01, for average precision)")
-    p.add_argument("--reject-at", type=float, default=0.4, help="the recipe's reject_at (default: 0.4, about the best F-score on boards that were held out)")
+    p.add_argument(
+        "--report-at", type=float, default=0.01, help="the recipe's report_at (default: 0.01, for average precision)"
+    )
+    p.add_argument(
+        "--reject-at",
+        type=float,
+        default=0.4,
+        help="the recipe's reject_at (default: 0.4, about the best F-score on boards that were held out)",
+    )
     p.add_argument("--review-at", type=float, default=0.3, help="the recipe's review_at (default: 0.3)")
     args = p.parse_args()
 
@@ -78,19 +88,30 @@ def main() -> None:
         shutil.copyfile(f"{source}_test.jpg", images / f"{name}.jpg")
         shutil.copyfile(f"{source}_temp.png", templates / f"{name}.png")
         image_id = len(coco["images"]) + 1
-        coco["images"].append({"id": image_id, "file_name": f"{name}.jpg", "width": SIZE, "height": SIZE, "reference": name})
+        coco["images"].append(
+            {"id": image_id, "file_name": f"{name}.jpg", "width": SIZE, "height": SIZE, "reference": name}
+        )
         rows.append([f"{name}.jpg", name, "top", name])
         boxes = source.parent.parent / f"{source.parent.name}_not" / f"{name}.txt"
         for x1, y1, x2, y2, kind in read_boxes(boxes):
-            coco["annotations"].append({"id": len(coco["annotations"]) + 1, "image_id": image_id, "category_id": kind,
-                                        "bbox": [x1, y1, x2 - x1, y2 - y1], "area": (x2 - x1) * (y2 - y1), "iscrowd": 0})
+            coco["annotations"].append(
+                {
+                    "id": len(coco["annotations"]) + 1,
+                    "image_id": image_id,
+                    "category_id": kind,
+                    "bbox": [x1, y1, x2 - x1, y2 - y1],
+                    "area": (x2 - x1) * (y2 - y1),
+                    "iscrowd": 0,
+                }
+            )
     (images / "coco.json").write_text(json.dumps(coco))
     with open(images / "frames.csv", "w", newline="") as f:
         writer = csv.writer(f)
         writer.writerow(["file", "serial", "view", "reference"])
         writer.writerows(rows)
-    (args.out / "recipes" / "deeppcb.yaml").write_text(RECIPE.format(
-        budget=args.budget, report_at=args.report_at, review_at=args.review_at, reject_at=args.reject_at))
+    (args.out / "recipes" / "deeppcb.yaml").write_text(
+        RECIPE.format(budget=args.budget, report_at=args.report_at, review_at=args.review_at, reject_at=args.reject_at)
+    )
     print(f"{args.out}: {len(rows)} pictures, {len(coco['annotations'])} boxes, their templates and a recipe")
 
 

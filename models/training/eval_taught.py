@@ -4,6 +4,7 @@
 Each draw teaches from 20 random good training images. "baseline" has the settings from before there were grades.
 The exit status is 1 if a bar is missed. docs/teach.md explains the tables. Needs numpy and Pillow.
 """
+
 import argparse
 import contextlib
 import hashlib
@@ -18,8 +19,12 @@ import numpy as np
 from taught_node import ASSAYD, ROOT, node, teach
 
 GOOD, DEFECTS = 20, 10
-GRADES = {"baseline": ["--size=384", "--random-bank=10000"], "standard": [], "standard-256": ["--size=256"],
-          "fine": ["--grade=fine"]}
+GRADES = {
+    "baseline": ["--size=384", "--random-bank=10000"],
+    "standard": [],
+    "standard-256": ["--size=256"],
+    "fine": ["--grade=fine"],
+}
 PRODUCTS = ["toys", "solar", "tiles"]
 BOARD_SIDE = 640  # px
 
@@ -30,7 +35,9 @@ def product(data, name):
         folder = data / "teach" / {"solar": "solar_mono"}.get(name, name)
         return [sorted((folder / part).iterdir()) for part in ("train/good", "test/good", "test/defect")]
     folder = data / "magnetic_tile"
-    train, test = (sorted(folder / line for line in (folder / f).read_text().split()) for f in ("train.txt", "test.txt"))
+    train, test = (
+        sorted(folder / line for line in (folder / f).read_text().split()) for f in ("train.txt", "test.txt")
+    )
     return train, [p for p in test if "MT_Free" in p.parts], [p for p in test if "MT_Free" not in p.parts]
 
 
@@ -60,7 +67,13 @@ def learning(args, home, _, grade, draw):
         called = [p for p, a in zip(others, client.stream(others)[0], strict=True) if a["verdict"] != "PASS"]
     boxes = [(p, [[0, 0, 300, 300]]) for p in defects if grade == "fine"]  # the set has no boxes
     if called or boxes:
-        teach(home, called, ["--add", *(GRADES[grade][1:] if grade == "baseline" and not args.baseline else [])], boxes, assayd)
+        teach(
+            home,
+            called,
+            ["--add", *(GRADES[grade][1:] if grade == "baseline" and not args.baseline else [])],
+            boxes,
+            assayd,
+        )
     with node(home, assayd) as client:
         return {"solar, before learning": before, "solar, after learning": client.evaluate(good, bad)}
 
@@ -72,7 +85,7 @@ def missed_boxes(client, layers):
         heat = client.heatmap(answer)
         outside = np.ones(heat.shape, bool)
         for x1, y1, x2, y2 in np.array(boxes) * len(heat) / BOARD_SIDE:
-            inside = np.s_[int(y1):int(np.ceil(y2)), int(x1):int(np.ceil(x2))]
+            inside = np.s_[int(y1) : int(np.ceil(y2)), int(x1) : int(np.ceil(x2))]
             peaks.append(heat[inside].max())
             outside[inside] = False
         others.extend(heat[outside])
@@ -84,8 +97,10 @@ def boards(args, home, _, grade, draw):
     folder = args.data / "deeppcb"
     lines = [line for line in (folder / "train.txt").read_text().split() if line.startswith("group20085")]
     stems = [folder / "PCBData" / line for line in random.Random(draw).sample(lines, GOOD + DEFECTS + 20)]
-    layers = [(pathlib.Path(f"{s}_test.jpg"), np.loadtxt(f"{s.parent}_not/{s.name}.txt", ndmin=2)[:, :4].tolist())
-              for s in stems[GOOD:]]
+    layers = [
+        (pathlib.Path(f"{s}_test.jpg"), np.loadtxt(f"{s.parent}_not/{s.name}.txt", ndmin=2)[:, :4].tolist())
+        for s in stems[GOOD:]
+    ]
     first_version(args, home, grade, [pathlib.Path(f"{s}_temp.png") for s in stems[:GOOD]], "--size=448")
     with node(home) as client:
         before = missed_boxes(client, layers[DEFECTS:])
@@ -100,10 +115,12 @@ def speed(args, home, *grades):
     clients, rates = {}, {grade: [] for grade in grades}
     with contextlib.ExitStack() as stack:
         for grade in grades:
-            clients[grade] = stack.enter_context(node(home / grade, first_version(args, home / grade, grade, train[:GOOD])))
+            clients[grade] = stack.enter_context(
+                node(home / grade, first_version(args, home / grade, grade, train[:GOOD]))
+            )
         for start in range(0, 100, 20):
             for grade, client in clients.items():
-                rates[grade].append(20 / client.stream(good[start:start + 20])[1])
+                rates[grade].append(20 / client.stream(good[start : start + 20])[1])
     return {grade: np.median(of) for grade, of in rates.items()}
 
 
@@ -120,7 +137,9 @@ def print_tables(rows, rates):
     print("| set | grade | draws | first draw tests | image AUROC | false calls, % | missed, % |\n" + "|---" * 7 + "|")
     for (name, grade), by_draw in rows.items():
         draws = list(by_draw.values())
-        means = [f"{np.mean([d[k] for d in draws]):.1f}" if k in draws[0] else "" for k in ("auroc", "called", "missed")]
+        means = [
+            f"{np.mean([d[k] for d in draws]):.1f}" if k in draws[0] else "" for k in ("auroc", "called", "missed")
+        ]
         print(f"| {name} | {grade} | {len(draws)} | {draws[0]['n']} | " + " | ".join(means) + " |")
     print("\n| grade | images a second |\n|---|---|")
     for grade, rate in rates.items():
@@ -129,6 +148,7 @@ def print_tables(rows, rates):
 
 def check_bars(rows, rates):
     """Prints each bar and returns whether one was missed."""
+
     def of(name, grade, key="auroc"):
         return [d[key] for d in rows.get((name, grade), {}).values()]
 
@@ -163,8 +183,12 @@ def main():
     measures = {**dict.fromkeys(PRODUCTS, accuracy), "learning": learning, "boards": boards}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared/data")
-    parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/eval-taught",
-                        help="folder with dinov2-small.onnx; results are kept there for each build, so a run can resume")
+    parser.add_argument(
+        "--out",
+        type=pathlib.Path,
+        default=ROOT / "build/eval-taught",
+        help="folder with dinov2-small.onnx; results are kept there for each build, so a run can resume",
+    )
     parser.add_argument("--sets", nargs="+", choices=[*measures, "speed"], default=[*measures, "speed"])
     parser.add_argument("--grades", nargs="+", choices=GRADES, default=list(GRADES))
     parser.add_argument("--draws", type=int, default=3)
@@ -175,7 +199,9 @@ def main():
         sys.exit(f"{args.data} does not exist: name the folder of the sets with --data")
     if "fine" in args.grades and not (args.out / "dinov2-small.onnx").exists():
         sys.exit(f"the backbone of grade fine is missing: run make fine MODELS={args.out}")
-    args.results = args.out / hashlib.sha256(ASSAYD.read_bytes() + f"{args.data} {args.baseline}".encode()).hexdigest()[:12]
+    args.results = (
+        args.out / hashlib.sha256(ASSAYD.read_bytes() + f"{args.data} {args.baseline}".encode()).hexdigest()[:12]
+    )
     args.results.mkdir(parents=True, exist_ok=True)
     rates, rows = cached(args, speed, *args.grades) if "speed" in args.sets else {}, {}
     jobs = [(s, g) for s in args.sets if s in measures for g in args.grades if s != "boards" or g == "fine"]

@@ -11,6 +11,7 @@ writes into --out:
 
 Standard library only. The set has no licence file: use it for tests and research, and do not commit what this writes.
 """
+
 import argparse
 import pathlib
 import shutil
@@ -34,13 +35,22 @@ classes:
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--data", type=pathlib.Path, default=pathlib.Path("../shared/data/magnetic_tile"), help="folder of the set")
+    p.add_argument(
+        "--data", type=pathlib.Path, default=pathlib.Path("../shared/data/magnetic_tile"), help="folder of the set"
+    )
     p.add_argument("--split", default="test", help="train (normal tiles alone) or test (default: test)")
     p.add_argument("--out", type=pathlib.Path, required=True, help="folder to write; it must not hold anything yet")
     p.add_argument("--model", default="magnetic-tile", help="the recipe's model (default: magnetic-tile)")
     p.add_argument("--budget", default="10s", help="the recipe's budget (default: 10s, enough for any machine)")
-    p.add_argument("--report-at", type=float, default=0.01, help="the recipe's report_at (default: 0.01, so that every score counts)")
-    p.add_argument("--reject-at", type=float, default=0.5, help="the recipe's reject_at (default: 0.5, the threshold of training)")
+    p.add_argument(
+        "--report-at",
+        type=float,
+        default=0.01,
+        help="the recipe's report_at (default: 0.01, so that every score counts)",
+    )
+    p.add_argument(
+        "--reject-at", type=float, default=0.5, help="the recipe's reject_at (default: 0.5, the threshold of training)"
+    )
     p.add_argument("--review-at", type=float, default=0.4, help="the recipe's review_at (default: 0.4)")
     args = p.parse_args()
 
@@ -65,9 +75,19 @@ def main() -> None:
             shutil.copyfile(mask, truth / f"{source.stem}_mask.png")
         counts[kind] += 1
     (args.out / "recipes").mkdir(parents=True)
-    (args.out / "recipes" / "magnetic-tile.yaml").write_text(RECIPE.format(
-        model=args.model, budget=args.budget, report_at=args.report_at, review_at=args.review_at, reject_at=args.reject_at))
-    print(f"{args.out}: {sum(counts.values())} pictures and a recipe; " + ", ".join(f"{n} {kind}" for kind, n in sorted(counts.items())))
+    (args.out / "recipes" / "magnetic-tile.yaml").write_text(
+        RECIPE.format(
+            model=args.model,
+            budget=args.budget,
+            report_at=args.report_at,
+            review_at=args.review_at,
+            reject_at=args.reject_at,
+        )
+    )
+    print(
+        f"{args.out}: {sum(counts.values())} pictures and a recipe; "
+        + ", ".join(f"{n} {kind}" for kind, n in sorted(counts.items()))
+    )
 
 
 if __name__ == "__main__":

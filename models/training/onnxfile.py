@@ -3,6 +3,7 @@
 An ONNX file is one protobuf message, and protobuf is a list of (field number, wire type, value). The field numbers below
 are those of onnx.proto3 (IR version 8).
 """
+
 import struct
 
 import numpy as np
@@ -77,7 +78,9 @@ class Graph:
 
     def write(self, path, producer, opset=17):
         graph = b"".join(self.nodes) + _bytes(2, self.name) + b"".join(self.weights + self.inputs + self.outputs)
-        path.write_bytes(_int(1, IR_VERSION) + _bytes(2, producer) + _bytes(7, graph) + _bytes(8, _bytes(1, "") + _int(2, opset)))
+        path.write_bytes(
+            _int(1, IR_VERSION) + _bytes(2, producer) + _bytes(7, graph) + _bytes(8, _bytes(1, "") + _int(2, opset))
+        )
 
 
 def _fields(data):
@@ -100,7 +103,7 @@ def _fields(data):
             yield key >> 3, varint()
         elif kind == 2:
             size = varint()
-            yield key >> 3, data[at:at + size]
+            yield key >> 3, data[at : at + size]
             at += size
         else:
             at += {1: 8, 5: 4}[kind]
@@ -120,5 +123,7 @@ def convolutions(path):
         elif number == 1:
             fields = list(_fields(value))
             if any(n == 4 and v == b"Conv" for n, v in fields):
-                nodes.append((str(next(v for n, v in fields if n == 3), "utf-8"), [str(v, "utf-8") for n, v in fields if n == 1]))
+                nodes.append(
+                    (str(next(v for n, v in fields if n == 3), "utf-8"), [str(v, "utf-8") for n, v in fields if n == 1])
+                )
     return [(name, *(tensors.get(i) for i in (inputs + [""])[1:3])) for name, inputs in nodes]

@@ -1,4 +1,5 @@
 """What the processor that trains can do."""
+
 import pathlib
 
 

@@ -10,6 +10,7 @@ they keep their digits; the bytes of the input are taken as they are. Writes mod
 
 Weights have 7 bits: x86 processors without VNNI add two products of 8 bits by 8 in 16 bits, and cut off what does not fit.
 """
+
 import argparse
 import pathlib
 import tempfile
@@ -46,7 +47,10 @@ class Board:
         last = next(n for n in graph.node if n.op_type == "DepthToSpace")
         producer = next(n for n in graph.node if last.input[0] in n.output)
         second = {n.name for n in graph.node if n.name.startswith("/look/")}
-        return [producer.name, *(n for n in after(graph, producer.output[0]) if n not in second or n.startswith("/look/out/"))]
+        return [
+            producer.name,
+            *(n for n in after(graph, producer.output[0]) if n not in second or n.startswith("/look/out/")),
+        ]
 
     @staticmethod
     def ready(_model):
@@ -80,7 +84,10 @@ class Steel:
             w[range(len(w)), range(len(w)), 1, 1] -= 1
             weights[node.input[1]].CopyFrom(numpy_helper.from_array(w, node.input[1]))
             whole, node.output[0] = node.output[0], node.output[0] + "_rest"
-            graph.node.insert(list(graph.node).index(node) + 1, helper.make_node("Add", [node.output[0], node.input[0]], [whole], name=whole + "_whole"))
+            graph.node.insert(
+                list(graph.node).index(node) + 1,
+                helper.make_node("Add", [node.output[0], node.input[0]], [whole], name=whole + "_whole"),
+            )
 
 
 OF = {"board": Board, "steel": Steel}
@@ -113,7 +120,15 @@ def take_bytes(model):
     DequantizeLinear become one node."""
     graph = model.graph
     known = {t.name: numpy_helper.to_array(t) for t in graph.initializer}
-    known.update({n.output[0]: numpy_helper.to_array(a.t) for n in graph.node if n.op_type == "Constant" for a in n.attribute if a.name == "value"})
+    known.update(
+        {
+            n.output[0]: numpy_helper.to_array(a.t)
+            for n in graph.node
+            if n.op_type == "Constant"
+            for a in n.attribute
+            if a.name == "value"
+        }
+    )
     by_input = {}
     for node in graph.node:
         for i in node.input:
@@ -123,17 +138,31 @@ def take_bytes(model):
         chain = [cast]
         while len(chain) < 4 and len(behind := by_input.get(chain[-1].output[0], [])) == 1:
             chain += behind
-        if [n.op_type for n in chain] not in (["Cast", op, "QuantizeLinear", "DequantizeLinear"] for op in ("Mul", "Sub")):
+        if [n.op_type for n in chain] not in (
+            ["Cast", op, "QuantizeLinear", "DequantizeLinear"] for op in ("Mul", "Sub")
+        ):
             continue
         if not taken:  # all of a graph are scaled alike
             number = next(known[i] for i in chain[1].input if i in known)
             scale, zero = (number, 0) if chain[1].op_type == "Mul" else (1, number)
-            graph.initializer.extend([numpy_helper.from_array(np.array(scale, np.float32).reshape(()), "byte_scale"),
-                                      numpy_helper.from_array(np.array(zero, np.uint8).reshape(()), "byte_zero")])
+            graph.initializer.extend(
+                [
+                    numpy_helper.from_array(np.array(scale, np.float32).reshape(()), "byte_scale"),
+                    numpy_helper.from_array(np.array(zero, np.uint8).reshape(()), "byte_zero"),
+                ]
+            )
         place = list(graph.node).index(cast)
         for node in chain:
             graph.node.remove(node)
-        graph.node.insert(place, helper.make_node("DequantizeLinear", [cast.input[0], "byte_scale", "byte_zero"], [chain[-1].output[0]], name=f"bytes_{taken}"))
+        graph.node.insert(
+            place,
+            helper.make_node(
+                "DequantizeLinear",
+                [cast.input[0], "byte_scale", "byte_zero"],
+                [chain[-1].output[0]],
+                name=f"bytes_{taken}",
+            ),
+        )
         taken += 1
     if not taken:
         raise SystemExit("no layer takes the bytes: want them cast, multiplied or shifted, and quantised")
@@ -143,9 +172,17 @@ def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("model", type=pathlib.Path)
     p.add_argument("--of", choices=sorted(OF), required=True, help="what it judges")
-    p.add_argument("--data", type=pathlib.Path, help="folder of the set that it was trained on (default: deeppcb or x_sdd in ../shared/data)")
-    p.add_argument("--pictures", type=int, help="how many to take the ranges from (default: 150 of board, 320 of steel)")
-    p.add_argument("--method", choices=["MinMax", "Entropy", "Percentile"], default="MinMax", help="how ranges are chosen")
+    p.add_argument(
+        "--data",
+        type=pathlib.Path,
+        help="folder of the set that it was trained on (default: deeppcb or x_sdd in ../shared/data)",
+    )
+    p.add_argument(
+        "--pictures", type=int, help="how many to take the ranges from (default: 150 of board, 320 of steel)"
+    )
+    p.add_argument(
+        "--method", choices=["MinMax", "Entropy", "Percentile"], default="MinMax", help="how ranges are chosen"
+    )
     args = p.parse_args()
     of = OF[args.of]
     with tempfile.TemporaryDirectory() as folder:
@@ -155,9 +192,19 @@ def main():
         of.ready(model)
         onnx.save(model, ready)
         out = args.model.with_suffix(".int8.onnx")
-        quantize_static(str(ready), str(out), Pictures(of, args.data or of.data, args.pictures or of.pictures), quant_format=QuantFormat.QDQ, per_channel=True, reduce_range=True,
-                        activation_type=QuantType.QUInt8, weight_type=QuantType.QInt8, nodes_to_exclude=of.plain(model.graph),
-                        op_types_to_quantize=of.quantised, calibrate_method=CalibrationMethod[args.method])
+        quantize_static(
+            str(ready),
+            str(out),
+            Pictures(of, args.data or of.data, args.pictures or of.pictures),
+            quant_format=QuantFormat.QDQ,
+            per_channel=True,
+            reduce_range=True,
+            activation_type=QuantType.QUInt8,
+            weight_type=QuantType.QInt8,
+            nodes_to_exclude=of.plain(model.graph),
+            op_types_to_quantize=of.quantised,
+            calibrate_method=CalibrationMethod[args.method],
+        )
         model = onnx.load(out)
         take_bytes(model)
         onnx.checker.check_model(model)

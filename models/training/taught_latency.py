@@ -3,6 +3,7 @@
 
 Rounds alternate, so that other load slows both alike. Needs bin/, curl, numpy and Pillow.
 """
+
 import json
 import pathlib
 import subprocess
@@ -18,14 +19,18 @@ ROUNDS, FRAMES, RATE = 5, 25, 8
 
 
 def measure(client, images):
-    out = run(ROOT / "bin/assay", "--addr", client.grpc, "stream", "--json", "-r", "part", f"--rate={RATE}", *images[:FRAMES])
+    out = run(
+        ROOT / "bin/assay", "--addr", client.grpc, "stream", "--json", "-r", "part", f"--rate={RATE}", *images[:FRAMES]
+    )
     summary = json.loads(out.splitlines()[-1])["summary"]
     return summary["p50_ms"], summary["max_ms"]
 
 
 def measure_during_training(client, images):
     fields = ["name=other", "by=eve", "dry_run=true", "size=640", *(f"image=@{p}" for p in images)]
-    with subprocess.Popen(["curl", "-sS", "--noproxy", "*", f"http://{client.http}/v1/products", *(f"-F{f}" for f in fields)]) as curl:
+    with subprocess.Popen(
+        ["curl", "-sS", "--noproxy", "*", f"http://{client.http}/v1/products", *(f"-F{f}" for f in fields)]
+    ) as curl:
         time.sleep(2)  # for the upload
         figures = measure(client, images)
         if curl.poll() is not None:
@@ -42,7 +47,9 @@ def main():
     with tempfile.TemporaryDirectory() as home:
         teach(pathlib.Path(home), images[:20], [])
         with node(pathlib.Path(home)) as client:
-            rounds = np.array([[measure(client, images), measure_during_training(client, images)] for _ in range(ROUNDS)])
+            rounds = np.array(
+                [[measure(client, images), measure_during_training(client, images)] for _ in range(ROUNDS)]
+            )
     print("| node | frames | median of the rounds' medians, ms | slowest, ms |\n|---|---|---|---|")
     for i, name in enumerate(["only inspecting", "also training"]):
         print(f"| {name} | {ROUNDS * FRAMES} | {np.median(rounds[:, i, 0]):.0f} | {rounds[:, i, 1].max():.0f} |")

@@ -1,4 +1,5 @@
 """Runs `assayd teach` and a node for eval_taught.py. A home is a folder with models/ and recipes/."""
+
 import contextlib
 import io
 import json
@@ -35,14 +36,31 @@ def teach(home, good, flags, defects=(), assayd=ASSAYD):
             coco = pathlib.Path(temp) / "defects/coco.json"
             files = copy([image for image, _ in defects], coco.parent)
             boxes = [(i, box) for i, (_, of) in enumerate(defects, 1) for box in of]
-            coco.write_text(json.dumps({
-                "images": [{"id": i, "file_name": file.name} for i, file in enumerate(files, 1)],
-                "categories": [{"id": 1, "name": "defect"}],
-                "annotations": [{"id": k, "image_id": i, "category_id": 1, "bbox": [x1, y1, x2 - x1, y2 - y1]}
-                                for k, (i, (x1, y1, x2, y2)) in enumerate(boxes, 1)]}))
+            coco.write_text(
+                json.dumps(
+                    {
+                        "images": [{"id": i, "file_name": file.name} for i, file in enumerate(files, 1)],
+                        "categories": [{"id": 1, "name": "defect"}],
+                        "annotations": [
+                            {"id": k, "image_id": i, "category_id": 1, "bbox": [x1, y1, x2 - x1, y2 - y1]}
+                            for k, (i, (x1, y1, x2, y2)) in enumerate(boxes, 1)
+                        ],
+                    }
+                )
+            )
             flags = [*flags, "--defects", coco]
-        run(assayd, "teach", "--name", "part", "--models", home / "models", "--recipes", home / "recipes",
-            *flags, *copy(good, pathlib.Path(temp)))
+        run(
+            assayd,
+            "teach",
+            "--name",
+            "part",
+            "--models",
+            home / "models",
+            "--recipes",
+            home / "recipes",
+            *flags,
+            *copy(good, pathlib.Path(temp)),
+        )
     # The model is measured, so it must score every image: also a gross defect that the image limits would refuse.
     recipe = home / "recipes" / "part.yaml"
     recipe.write_text(re.sub(r"(?m)^  (min_\w+|max_mean|refuse_repeated):.*\n", "", recipe.read_text()))
@@ -66,10 +84,26 @@ class Client:
             temp = pathlib.Path(name)
             copy(good, temp / "test/good")
             copy(bad, temp / "test/defect")
-            run(ROOT / "bin/assay", "--addr", self.grpc, "eval", "-r", "part", "--wait", "10m", "--report", temp / "r.json", temp)
+            run(
+                ROOT / "bin/assay",
+                "--addr",
+                self.grpc,
+                "eval",
+                "-r",
+                "part",
+                "--wait",
+                "10m",
+                "--report",
+                temp / "r.json",
+                temp,
+            )
             r = json.loads((temp / "r.json").read_text())
-        return {"auroc": 100 * r["all"]["image_auroc"], "called": 100 * r["normal"]["called"] / len(good),
-                "missed": 100 - 100 * r["all"]["called"] / len(bad), "n": f"{len(good)} good, {len(bad)} bad"}
+        return {
+            "auroc": 100 * r["all"]["image_auroc"],
+            "called": 100 * r["normal"]["called"] / len(good),
+            "missed": 100 - 100 * r["all"]["called"] / len(bad),
+            "n": f"{len(good)} good, {len(bad)} bad",
+        }
 
     def heatmap(self, answer):
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -82,8 +116,14 @@ class Client:
 def node(home, assayd=ASSAYD):
     """Runs a fresh node with one inference thread on the newest version."""
     with tempfile.TemporaryDirectory() as data, open(home / "node.log", "w") as log:
-        settings = [f"node.data_dir={data}", f"models.dir={home}/models", f"recipes.dir={home}/recipes",
-                    "listen.grpc=127.0.0.1:0", "listen.http=127.0.0.1:0", "inference.threads=1"]
+        settings = [
+            f"node.data_dir={data}",
+            f"models.dir={home}/models",
+            f"recipes.dir={home}/recipes",
+            "listen.grpc=127.0.0.1:0",
+            "listen.http=127.0.0.1:0",
+            "inference.threads=1",
+        ]
         process = subprocess.Popen([assayd, *(f"--set={s}" for s in settings)], stderr=log)
         try:
             text, deadline = "", time.monotonic() + 600

@@ -1,4 +1,5 @@
 """Where normal pictures come from: the magnetic tiles, or textures rendered here."""
+
 import math
 import pathlib
 import re
@@ -27,7 +28,7 @@ def letterbox(gray: np.ndarray, side: int):
     w, h = fit(w), fit(h)
     x, y = (side - w) // 2, (side - h) // 2
     canvas = np.zeros((side, side), np.uint8)
-    canvas[y:y + h, x:x + w] = cv2.resize(gray, (w, h), interpolation=cv2.INTER_AREA)
+    canvas[y : y + h, x : x + w] = cv2.resize(gray, (w, h), interpolation=cv2.INTER_AREA)
     return canvas, (x, y, w, h)
 
 
@@ -49,14 +50,21 @@ def steel_names(steel: pathlib.Path):
     if not (steel / "train.txt").exists():
         sys.exit(f"{steel / 'train.txt'} does not exist: name the folder of X-SDD with --steel, or give --pack-file")
     names = [n for n in (steel / "train.txt").read_text().splitlines() if n.strip()]
-    return names[::max(1, len(names) // STEELS)][:STEELS]
+    return names[:: max(1, len(names) // STEELS)][:STEELS]
 
 
 class Tiles:
     """The normal tiles of train.txt and the steel textures, in memory of the device."""
 
     kinds = ON_TILES
-    deck = (*kinds, "break", "chip", "uneven", "unground", "reground")  # what kinds are dealt from: those hardest to tell from normal tiles twice
+    deck = (
+        *kinds,
+        "break",
+        "chip",
+        "uneven",
+        "unground",
+        "reground",
+    )  # what kinds are dealt from: those hardest to tell from normal tiles twice
     darkest = 0.3  # a place counts as at least so bright, as a part of its picture, when it is asked whether a defect there can be seen
 
     def __init__(self, data, steel, packed, side: int, device: torch.device):
@@ -67,15 +75,17 @@ class Tiles:
             if not (data / "train.txt").exists():
                 sys.exit(f"{data / 'train.txt'} does not exist: name the folder of the magnetic tiles with --tiles")
             names = (data / "train.txt").read_text().split()
-            contents = [np.fromfile(f, np.uint8) for f in [data / n for n in names] + [steel / n for n in steel_names(steel)]]
-        boxed = [letterbox(decode(c), side) for c in contents[:len(names)]]
+            contents = [
+                np.fromfile(f, np.uint8) for f in [data / n for n in names] + [steel / n for n in steel_names(steel)]
+            ]
+        boxed = [letterbox(decode(c), side) for c in contents[: len(names)]]
         held_out = np.array(tiles_of(names)) % HOLD_OUT == HOLD_OUT // 2
         self.side, self.device = side, device
         self.canvas = torch.from_numpy(np.stack([b[0] for b in boxed]))[:, None].to(device)
         self.rects = torch.tensor([b[1] for b in boxed], dtype=torch.float32, device=device)
         self.train = torch.from_numpy(np.flatnonzero(~held_out)).to(device)
         self.held_out = torch.from_numpy(np.flatnonzero(held_out)).to(device)
-        steels = np.stack([decode(c)[:STEEL, :STEEL] for c in contents[len(names):]])
+        steels = np.stack([decode(c)[:STEEL, :STEEL] for c in contents[len(names) :]])
         self.textures = torch.from_numpy(steels)[:, None].to(device).float() / 255
 
     def sample(self, n: int, draw: Draw):

@@ -6,6 +6,7 @@ float32 [n,1,S,S] of zeros and ones. The kinds follow the words with which the m
 grinding; unground and chip are other looks of uneven and break); pasted foreign texture and pasted normal surface stand for what
 nobody has described. One kind, reground, was drawn after looking at real defects of magnetic tiles.
 """
+
 import math
 from functools import partial
 
@@ -44,7 +45,9 @@ class Draw:
     def order(self, n: int) -> torch.Tensor:
         return torch.randperm(n, generator=self.generator, device=self.device)
 
-    def fractal(self, n: int, size: int, cells=(3, 6, 12, 24, 48, 96), low: float = 0.35, high: float = 0.9) -> torch.Tensor:
+    def fractal(
+        self, n: int, size: int, cells=(3, 6, 12, 24, 48, 96), low: float = 0.35, high: float = 0.9
+    ) -> torch.Tensor:
         """Noise [n,1,size,size] of zero mean and unit deviation; each octave is weaker than the last by low..high."""
         total, weight, persistence = 0, 1, self.uniform(n, low, high)
         for c in cells:
@@ -76,7 +79,7 @@ def inside(x: torch.Tensor, rect: torch.Tensor) -> torch.Tensor:
     """1 where a pixel belongs to the picture, [n,1,S,S]."""
     px, py = grid(x)
     r = rect.view(-1, 4, 1, 1)
-    x0, y0, w, h = (r[:, i:i + 1] for i in range(4))
+    x0, y0, w, h = (r[:, i : i + 1] for i in range(4))
     return ((px >= x0) & (px <= x0 + w) & (py >= y0) & (py <= y0 + h)).float()
 
 
@@ -134,8 +137,17 @@ def blowhole(x, rect, draw: Draw, textures, at_edge: float = 0.05):
     for p in (1.0, 0.3, 0.15):
         cx, cy = place(rect, draw, at_edge)
         radius, edge = draw.log_uniform(n, 1.3, 9), draw.uniform(n, 0.6, 1.6)
-        spot = blob(x, cx, cy, radius * draw.uniform(n, 1, 1.9), radius, draw.uniform(n, 0, math.pi),
-                    draw.uniform(n, 0, 0.25), edge, draw) * draw.chance(n, p)
+        spot = blob(
+            x,
+            cx,
+            cy,
+            radius * draw.uniform(n, 1, 1.9),
+            radius,
+            draw.uniform(n, 0, math.pi),
+            draw.uniform(n, 0, 0.25),
+            edge,
+            draw,
+        ) * draw.chance(n, p)
         depth, rim = draw.uniform(n, 0.3, 0.95), draw.uniform(n, 0, 0.5) * draw.chance(n, 0.6)
         out = out * (1 - spot * depth) + emboss(spot, draw) * rim * x
         mask = torch.maximum(mask, hard(spot))
@@ -186,8 +198,17 @@ def broken(x, rect, draw: Draw, textures):
     n = len(x)
     cx, cy = place(rect, draw, 0.6)
     radius = draw.log_uniform(n, 8, 75)
-    spot = blob(x, cx, cy, radius * draw.uniform(n, 1, 2.5), radius, draw.uniform(n, 0, math.pi),
-                draw.uniform(n, 0.1, 0.5), draw.uniform(n, 0.6, 2.5), draw)
+    spot = blob(
+        x,
+        cx,
+        cy,
+        radius * draw.uniform(n, 1, 2.5),
+        radius,
+        draw.uniform(n, 0, math.pi),
+        draw.uniform(n, 0.1, 0.5),
+        draw.uniform(n, 0.6, 2.5),
+        draw,
+    )
     level = draw.uniform(n, 0.15, 1.0)
     ground = rough(x, draw, draw.uniform(n, 0.08, 0.45)) * level
     shade = 1 + draw.uniform(n, 0, 0.5) * draw.fractal(n, x.shape[-1], (3, 6))
@@ -224,15 +245,28 @@ def uneven(x, rect, draw: Draw, textures):
     cx, cy = place(rect, draw, 0.5)
     across = draw.log_uniform(n, 18, 120)
     angle = draw.chance(n, 0.5) * draw.uniform(n, 0, math.pi) + math.pi / 2
-    spot = blob(x, cx, cy, across * draw.log_uniform(n, 1, 5), across, angle,
-                draw.uniform(n, 0.05, 0.45), draw.log_uniform(n, 1, 14), draw)
+    spot = blob(
+        x,
+        cx,
+        cy,
+        across * draw.log_uniform(n, 1, 5),
+        across,
+        angle,
+        draw.uniform(n, 0.05, 0.45),
+        draw.log_uniform(n, 1, 14),
+        draw,
+    )
     gain = (draw.sign(n) * draw.uniform(n, 0.05, 0.5)).exp()
     smooth = draw.chance(n, 0.6)
     fine, coarse = blur(x, 7), blur(x, 19)
-    smear = torch.where(draw.chance(n, 0.5) > 0, fine, coarse) * (1 + draw.uniform(n, 0, 0.12) * draw.fractal(n, size, (12, 24, 48, 96, 160), 0.7, 1.2))
+    smear = torch.where(draw.chance(n, 0.5) > 0, fine, coarse) * (
+        1 + draw.uniform(n, 0, 0.12) * draw.fractal(n, size, (12, 24, 48, 96, 160), 0.7, 1.2)
+    )
     other = x.roll(1, 0).flip(2)
     around = blur(other, 31)
-    other = torch.where(around > 0.05, other * (blur(x, 31) / (around + 0.05)).clamp(0, 4), x)  # not the border around the other picture
+    other = torch.where(
+        around > 0.05, other * (blur(x, 31) / (around + 0.05)).clamp(0, 4), x
+    )  # not the border around the other picture
     ground = torch.where(smooth > 0, smear, torch.where(draw.chance(n, 0.4) > 0, other, x))
     opacity = spot * draw.uniform(n, 0.7, 1)
     return x * (1 - opacity) + ground * gain * opacity, hard(spot)
@@ -248,7 +282,17 @@ def foreign(x, rect, draw: Draw, textures):
     noise = draw.fractal(n, size)
     cx, cy = place(rect, draw, 0.2)
     radius = draw.log_uniform(n, 10, 110)
-    window = blob(x, cx, cy, radius, radius * draw.uniform(n, 0.4, 1), draw.uniform(n, 0, math.pi), draw.uniform(n, 0, 0.3), draw.uniform(n, 1, 4), draw)
+    window = blob(
+        x,
+        cx,
+        cy,
+        radius,
+        radius * draw.uniform(n, 0.4, 1),
+        draw.uniform(n, 0, math.pi),
+        draw.uniform(n, 0, 0.3),
+        draw.uniform(n, 1, 4),
+        draw,
+    )
     spot = window * torch.sigmoid((noise - draw.uniform(n, -1.5, 0.8)) * 8)
     here = blur(x, 31)
     matched = pick / (pick.mean((2, 3), keepdim=True) + 0.05) * here
@@ -264,8 +308,17 @@ def transplant(x, rect, draw: Draw, textures):
     other = other.transpose(2, 3) if draw.chance(1, 0.6).item() > 0 else other.flip(2).roll(37, 3)
     cx, cy = place(rect, draw, 0.2)
     radius = draw.log_uniform(n, 4, 60)
-    spot = blob(x, cx, cy, radius * draw.uniform(n, 1, 4), radius, draw.uniform(n, 0, math.pi),
-                draw.uniform(n, 0, 0.4), draw.uniform(n, 0.6, 2), draw)
+    spot = blob(
+        x,
+        cx,
+        cy,
+        radius * draw.uniform(n, 1, 4),
+        radius,
+        draw.uniform(n, 0, math.pi),
+        draw.uniform(n, 0, 0.4),
+        draw.uniform(n, 0.6, 2),
+        draw,
+    )
     around = blur(other, 31)
     spot = spot * (around > 0.05)  # not the border around the other picture
     matched = other * (blur(x, 31) / (around + 0.05)).clamp(0, 4)
@@ -313,9 +366,13 @@ def chip(x, rect, draw: Draw, textures, least: float = 10, slender: float = 0):
     for i in range(5):
         angle = start + 2 * math.pi * i / 5 + draw.uniform(n, -0.5, 0.5)
         outside = torch.maximum(outside, dx * angle.cos() + dy * angle.sin() - radius * draw.uniform(n, 0.5, 1))
-    spot = torch.sigmoid((4 * draw.uniform(n, 0, 1) * draw.fractal(n, size) * draw.chance(n, 0.5) - outside) / draw.uniform(n, 0.6, 2))
+    spot = torch.sigmoid(
+        (4 * draw.uniform(n, 0, 1) * draw.fractal(n, size) * draw.chance(n, 0.5) - outside) / draw.uniform(n, 0.6, 2)
+    )
     slope = dx / radius * draw.uniform(n, -0.3, 0.3) + dy / radius * draw.uniform(n, -0.3, 0.3)
-    ground = blur(x, 41) * (draw.uniform(n, 0.25, 1.2) + slope + draw.uniform(n, 0, 0.12) * draw.fractal(n, size, (24, 96)))
+    ground = blur(x, 41) * (
+        draw.uniform(n, 0.25, 1.2) + slope + draw.uniform(n, 0, 0.12) * draw.fractal(n, size, (24, 96))
+    )
     return x * (1 - spot) + ground.clamp(0.01, 1) * spot, hard(spot)
 
 
@@ -324,14 +381,18 @@ def reground(x, rect, draw: Draw, textures):
     which run along the picture's height, and within it they are stronger, or others."""
     n, size = len(x), x.shape[-1]
     px, py = grid(x)
-    x0, y0, w, h = (rect.view(-1, 4, 1, 1)[:, i:i + 1] for i in range(4))
+    x0, y0, w, h = (rect.view(-1, 4, 1, 1)[:, i : i + 1] for i in range(4))
     slope = draw.uniform(n, -0.08, 0.08) + draw.chance(n, 0.25) * draw.uniform(n, -0.9, 0.9)
     bend = draw.chance(n, 0.3) * draw.uniform(n, 0, 6) * draw.fractal(n, size, (2, 4))
-    down = torch.where(draw.chance(n, 0.5) > 0, py - y0, y0 + h - py) - slope * (px - x0 - w / 2) + bend  # px from the upper or the lower end
+    down = (
+        torch.where(draw.chance(n, 0.5) > 0, py - y0, y0 + h - py) - slope * (px - x0 - w / 2) + bend
+    )  # px from the upper or the lower end
     depth = draw.log_uniform(n, 0.08, 0.55) * h
     start = draw.chance(n, 0.35) * draw.uniform(n, 0, 0.6) * h
     rim = draw.log_uniform(n, 0.4, 6)
-    spot = torch.sigmoid((start + depth - down) / rim) * torch.where(start > 0, torch.sigmoid((down - start) / rim), torch.ones_like(down))
+    spot = torch.sigmoid((start + depth - down) / rim) * torch.where(
+        start > 0, torch.sigmoid((down - start) / rim), torch.ones_like(down)
+    )
     left, part = draw.uniform(n, -0.1, 0.7) * w, draw.uniform(n, 0.3, 1) * w
     side = draw.log_uniform(n, 0.6, 14)
     field = torch.sigmoid((px - x0 - left) / side) * torch.sigmoid((x0 + left + part - px) / side)
@@ -346,16 +407,34 @@ def reground(x, rect, draw: Draw, textures):
     marks = torch.where(draw.chance(n, 0.5) > 0, marks, 1.5 * F.relu(marks - 0.3))  # some shine
     marks = marks * draw.log_uniform(n, 0.04, 0.35) * (1 + draw.uniform(n, 0, 0.5) * draw.fractal(n, size, (3, 6)))
     marks = torch.where(draw.chance(n, 0.4) > 0, own, marks)
-    kept = torch.where(draw.chance(n, 0.5) > 0, x, level * (1 + draw.uniform(n, 0, 0.08) * draw.fractal(n, size, (48, 96, 160), 0.7, 1.2)))
+    kept = torch.where(
+        draw.chance(n, 0.5) > 0,
+        x,
+        level * (1 + draw.uniform(n, 0, 0.08) * draw.fractal(n, size, (48, 96, 160), 0.7, 1.2)),
+    )
     gain = (draw.chance(n, 0.6) * draw.sign(n) * draw.uniform(n, 0, 0.3)).exp()
     ground = kept * (1 + marks).clamp(0.2, 3) * gain
     return x * (1 - spot) + ground * spot, hard(spot)
 
 
 # Kinds of defect on any surface, and on magnetic tiles, which are ground and have a dark rim.
-ANYWHERE = {"blowhole": blowhole, "crack": crack, "break": broken, "fray": fray, "uneven": uneven, "foreign": foreign, "transplant": transplant,
-            "unground": unground, "chip": chip}
-ON_TILES = {**ANYWHERE, "blowhole": partial(blowhole, at_edge=0.1), "chip": partial(chip, least=6, slender=2), "reground": reground}
+ANYWHERE = {
+    "blowhole": blowhole,
+    "crack": crack,
+    "break": broken,
+    "fray": fray,
+    "uneven": uneven,
+    "foreign": foreign,
+    "transplant": transplant,
+    "unground": unground,
+    "chip": chip,
+}
+ON_TILES = {
+    **ANYWHERE,
+    "blowhole": partial(blowhole, at_edge=0.1),
+    "chip": partial(chip, least=6, slender=2),
+    "reground": reground,
+}
 
 
 def spoil(x, rect, kind: str, draw: Draw, source):
@@ -369,7 +448,9 @@ def spoil(x, rect, kind: str, draw: Draw, source):
     out = (out * where + x * (1 - where)).clamp(0, 1)
     mask = mask * where
     area = mask.sum((1, 2, 3), keepdim=True)
-    within = lambda values, part: (values * part).sum((1, 2, 3), keepdim=True) / part.sum((1, 2, 3), keepdim=True).clamp(min=1)
+    within = lambda values, part: (
+        (values * part).sum((1, 2, 3), keepdim=True) / part.sum((1, 2, 3), keepdim=True).clamp(min=1)
+    )
     whole = within(x, where)
     brightness = torch.minimum(whole, torch.maximum(within(x, mask), source.darkest * whole))
     seen = ((area >= AREA) & (within((out - x).abs(), mask) >= VISIBLE * brightness)).float()

@@ -1,4 +1,5 @@
 """Areas under the ROC curve, exact, ties counted half, as scikit-learn's roc_auc_score has them."""
+
 import numpy as np
 
 
@@ -25,7 +26,9 @@ def best_boundary(normal: np.ndarray, anomalous: np.ndarray) -> float:
 
 def best_f1(normal: np.ndarray, anomalous: np.ndarray, steps: int = 500) -> float:
     """The boundary between pixels with the highest F1."""
-    at = np.quantile(np.concatenate([anomalous, normal[:: max(1, len(normal) // len(anomalous))]]), np.linspace(0, 1, steps))
+    at = np.quantile(
+        np.concatenate([anomalous, normal[:: max(1, len(normal) // len(anomalous))]]), np.linspace(0, 1, steps)
+    )
     hits = len(anomalous) - np.searchsorted(np.sort(anomalous), at)
     false = len(normal) - np.searchsorted(np.sort(normal), at)
     return float(at[np.argmax(2 * hits / (hits + false + len(anomalous)))])

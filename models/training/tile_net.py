@@ -1,4 +1,5 @@
 """The anomaly network and the graph that is exported from it."""
+
 import torch
 import torch.nn as nn
 import torch.nn.functional as F
@@ -7,7 +8,11 @@ import torch.nn.functional as F
 SHRINK = 0.01
 
 # Channels at strides 2, 4, 8, 16, 32, and of the way back up; whether contrasts are shown beside the picture.
-WIDTHS = {"tile": ((16, 32, 64, 128, 160), 48, True), "wide": ((32, 64, 128, 256, 320), 96, False), "small": ((16, 24, 48, 64, 96), 32, True)}
+WIDTHS = {
+    "tile": ((16, 32, 64, 128, 160), 48, True),
+    "wide": ((32, 64, 128, 256, 320), 96, False),
+    "small": ((16, 24, 48, 64, 96), 32, True),
+}
 
 # Sides (columns, rows, px at half size) of the windows whose mean a place is held against, and that of a square at
 # quarter size.
@@ -44,7 +49,9 @@ class Net(nn.Module):
         self.stem = nn.Sequential(convolution(1, a, stride=2), convolution(a, a))
         if self.contrasts:
             self.beside = convolution(len(LINES) + 2, a, 1)
-        self.down = nn.ModuleList([nn.Sequential(convolution(i, o, stride=2), Residual(o)) for i, o in ((a, b), (b, c), (c, d), (d, e))])
+        self.down = nn.ModuleList(
+            [nn.Sequential(convolution(i, o, stride=2), Residual(o)) for i, o in ((a, b), (b, c), (c, d), (d, e))]
+        )
         self.lateral = nn.ModuleList([convolution(i, w, 1) for i in (b, c, d, e)])
         self.smooth = nn.ModuleList([convolution(w, w) for _ in range(3)])
         self.finest = nn.ModuleList([convolution(a, 16, 1), convolution(w, 16, 1)])
@@ -92,7 +99,7 @@ def contrasts(x):
     half = [against(value, weight, level(value, weight, *line)) for line in LINES]
     value, weight = F.avg_pool2d(value, 2), F.avg_pool2d(weight, 2)
     apart = against(value, weight, level(value, weight, SQUARE, SQUARE))
-    spread = (level(apart ** 2, weight, SQUARE, SQUARE) + 1e-6).sqrt() * weight
+    spread = (level(apart**2, weight, SQUARE, SQUARE) + 1e-6).sqrt() * weight
     return torch.cat([*half, double(torch.cat([apart, spread], 1))], 1)
 
 
@@ -148,7 +155,9 @@ class Density(nn.Module):
         rows = features.permute(0, 2, 3, 1)[inside[:, 0] > 0].double()
         mean = rows.mean(0)
         spread = (rows - mean).T @ (rows - mean) / len(rows)
-        spread = spread + SHRINK * spread.diagonal().mean() * torch.eye(len(mean), dtype=spread.dtype, device=spread.device)
+        spread = spread + SHRINK * spread.diagonal().mean() * torch.eye(
+            len(mean), dtype=spread.dtype, device=spread.device
+        )
         whiten = torch.linalg.inv(torch.linalg.cholesky(spread)).float()
         self.register_buffer("whiten", whiten[:, :, None, None])
         self.register_buffer("offset", -(whiten @ mean.float()))
@@ -190,7 +199,9 @@ class Both(nn.Module):
         if self.density is not None:
             inside = framed(x)
             far, farthest = self.density(double(deep), inside)
-            found.update(density=farthest, density_map=F.interpolate(far, scale_factor=8, mode="bilinear", align_corners=False))
+            found.update(
+                density=farthest, density_map=F.interpolate(far, scale_factor=8, mode="bilinear", align_corners=False)
+            )
         level = lambda name: self.levels.get(name.removesuffix("_map"), (0, 1))
         return {n: (v - level(n)[0]) / level(n)[1] for n, v in found.items()}
 
@@ -238,5 +249,13 @@ def export(both: Both, calibration: dict, side: int, path) -> None:
     """Write the graph as ONNX, opset 17, its batch axis dynamic."""
     graph = Graph(both, calibration).cpu().eval()
     newer = {} if torch.__version__ < "2.5" else {"dynamo": False}
-    torch.onnx.export(graph, torch.rand(2, 1, side, side), str(path), opset_version=17, input_names=["input"],
-                      output_names=OUTPUTS, dynamic_axes={n: {0: "N"} for n in ["input", *OUTPUTS]}, **newer)
+    torch.onnx.export(
+        graph,
+        torch.rand(2, 1, side, side),
+        str(path),
+        opset_version=17,
+        input_names=["input"],
+        output_names=OUTPUTS,
+        dynamic_axes={n: {0: "N"} for n in ["input", *OUTPUTS]},
+        **newer,
+    )

@@ -12,6 +12,7 @@ The graph in int8 is made from it by quantize.py. Needs torch 1.13 or newer, num
 
 The set's licence restricts its use to research: do not commit the pack.
 """
+
 import argparse
 import copy
 import itertools
@@ -43,6 +44,7 @@ REAL, VAL, DRAWN, DRAWN_TEST = range(4)
 
 # ---- the pack: every picture as bits (1 is copper), every box, in one file -------------------------------------------
 
+
 def copper(path):
     grey = cv2.imread(str(path), cv2.IMREAD_GRAYSCALE)
     if grey is None or grey.shape != (SIDE, SIDE):
@@ -55,8 +57,18 @@ def read_set(data):
         for line in (data / f"{split}.txt").read_text().split():
             source = data / "PCBData" / line
             folder = source.parent.parent / f"{source.parent.name}_not"
-            boxes = [[int(v) for v in row.replace(",", " ").split()] for row in (folder / f"{source.name}.txt").read_text().splitlines() if row.strip()]
-            yield kind, line.split("/")[0], copper(f"{source}_test.jpg"), copper(f"{source}_temp.png"), [b[:4] + [b[4] - 1] for b in boxes]
+            boxes = [
+                [int(v) for v in row.replace(",", " ").split()]
+                for row in (folder / f"{source.name}.txt").read_text().splitlines()
+                if row.strip()
+            ]
+            yield (
+                kind,
+                line.split("/")[0],
+                copper(f"{source}_test.jpg"),
+                copper(f"{source}_temp.png"),
+                [b[:4] + [b[4] - 1] for b in boxes],
+            )
 
 
 def read_boards(folder):
@@ -83,7 +95,14 @@ def pack(args):
             kinds.append(kind)
             groups.append(group)
     args.pack.parent.mkdir(parents=True, exist_ok=True)
-    np.savez_compressed(args.pack, tests=np.array(tests), templates=np.array(templates), kinds=np.array(kinds), groups=np.array(groups), boxes=np.array(boxes, np.int32))
+    np.savez_compressed(
+        args.pack,
+        tests=np.array(tests),
+        templates=np.array(templates),
+        kinds=np.array(kinds),
+        groups=np.array(groups),
+        boxes=np.array(boxes, np.int32),
+    )
     print(f"{args.pack}: {len(tests)} pairs, {len(boxes)} boxes, {args.pack.stat().st_size / 1e6:.1f} MB", flush=True)
 
 
@@ -93,6 +112,7 @@ def unpack(bits):
 
 # ---- planting: defects on templates of the training part, each of which does to the copper what its class says
 # --------
+
 
 def blob(rng, radius):
     """A ragged, tilted ellipse as a mask with its centre in the middle."""
@@ -204,11 +224,21 @@ def plant(job):
             before = test[y0:y1, x0:x1]
             value = 1 if wanted in (1, 3, 4) else 0
             mask = ((mask > 0) & (before != value)).astype(np.uint8)
-            if mask.sum() < 30 or cv2.connectedComponents(mask)[0] > (6 if drawn else 2) or what(before, mask, value, drawn) != wanted:
+            if (
+                mask.sum() < 30
+                or cv2.connectedComponents(mask)[0] > (6 if drawn else 2)
+                or what(before, mask, value, drawn) != wanted
+            ):
                 continue
             ys, xs = np.nonzero(mask)
             m = rng.integers(MARGIN - 1, MARGIN + 3, 4)
-            box = [max(0, x0 + xs.min() - m[0]), max(0, y0 + ys.min() - m[1]), min(SIDE, x0 + xs.max() + 1 + m[2]), min(SIDE, y0 + ys.max() + 1 + m[3]), wanted]
+            box = [
+                max(0, x0 + xs.min() - m[0]),
+                max(0, y0 + ys.min() - m[1]),
+                min(SIDE, x0 + xs.max() + 1 + m[2]),
+                min(SIDE, y0 + ys.max() + 1 + m[3]),
+                wanted,
+            ]
             if any(min(b[2], box[2]) > max(b[0], box[0]) and min(b[3], box[3]) > max(b[1], box[1]) for b in boxes):
                 continue
             test[y0:y1, x0:x1][mask > 0] = value
@@ -219,6 +249,7 @@ def plant(job):
 
 # ---- the data, and what is made of it for a step
 # -----------------------------------------------------------------------
+
 
 class Data(torch.utils.data.Dataset):
     """Step k's batch: bytes [n,2,SIDE,SIDE], 0 copper and 255 ground, boxes [n,MOST,5] in px, and which pictures are annotated [n];
@@ -236,10 +267,17 @@ class Data(torch.utils.data.Dataset):
         for i, *b in z["boxes"]:
             boxes[i].append(b)
         began = time.time()
-        jobs = [(unpack(self.templates[i]), args.seed * 1_000_003 + 7 * int(i) + k) for i in real for k in range(args.planted)]
+        jobs = [
+            (unpack(self.templates[i]), args.seed * 1_000_003 + 7 * int(i) + k)
+            for i in real
+            for k in range(args.planted)
+        ]
         with multiprocessing.Pool(min(args.workers, max(1, len(jobs)))) as pool:
             planted = pool.map(plant, jobs, chunksize=16)
-        print(f"{len(real)} real pairs, {len(drawn)} drawn, {len(planted)} planted with {sum(len(b) for _, b in planted)} defects in {time.time() - began:.0f} s", flush=True)
+        print(
+            f"{len(real)} real pairs, {len(drawn)} drawn, {len(planted)} planted with {sum(len(b) for _, b in planted)} defects in {time.time() - began:.0f} s",
+            flush=True,
+        )
         self.template_of = [*range(len(kinds)), *(int(i) for i in real for _ in range(args.planted))]
         if planted:
             self.tests = np.concatenate([self.tests, np.array([p for p, _ in planted])])
@@ -247,17 +285,21 @@ class Data(torch.utils.data.Dataset):
         self.truth = boxes
         self.boxes = np.full((len(boxes), MOST, 5), -1, np.float32)
         for i, b in enumerate(boxes):
-            self.boxes[i, :min(len(b), MOST)] = np.array(b[:MOST], np.float32).reshape(-1, 5)
+            self.boxes[i, : min(len(b), MOST)] = np.array(b[:MOST], np.float32).reshape(-1, 5)
         self.pools = [real, np.arange(len(kinds), len(boxes)), drawn]
         shares = np.array([s if len(p) else 0 for s, p in zip((0.55, 0.25, 0.2), self.pools)])
         self.counts = [0, *np.rint(self.size * shares / shares.sum())[1:].astype(int)]
         self.counts[0] = self.size - sum(self.counts)
         self.judged = {"val": np.nonzero(kinds == VAL)[0], "drawn": np.nonzero(kinds == DRAWN_TEST)[0]}
         if held:
-            self.judged["held-out boards"] = np.nonzero(((kinds == REAL) | (kinds == VAL)) & np.isin(groups, list(held)))[0]
+            self.judged["held-out boards"] = np.nonzero(
+                ((kinds == REAL) | (kinds == VAL)) & np.isin(groups, list(held))
+            )[0]
             self.judged["val"] = np.nonzero((kinds == VAL) & ~np.isin(groups, list(held)))[0]
         self.epoch = math.ceil(len(real) / self.counts[0])  # steps
-        self.grain = (128 + 32 * np.random.default_rng(args.seed).normal(size=(1024, 1024))).clip(0, 255).astype(np.uint8)
+        self.grain = (
+            (128 + 32 * np.random.default_rng(args.seed).normal(size=(1024, 1024))).clip(0, 255).astype(np.uint8)
+        )
 
     def __getitem__(self, step):
         cv2.setNumThreads(0)
@@ -268,7 +310,11 @@ class Data(torch.utils.data.Dataset):
     def varied(self, i, rng):
         """A pair turned, mirrored, scaled and shifted, its template a little differently, with the edges and noise of a scan."""
         # A point q of the input, in px from its centre, shows the point m @ q + t of the picture.
-        zoom = math.exp(rng.uniform(-0.26, 0.26)) * np.exp(rng.uniform(-0.05, 0.05, 2)) if rng.random() < 0.7 else np.ones(2)
+        zoom = (
+            math.exp(rng.uniform(-0.26, 0.26)) * np.exp(rng.uniform(-0.05, 0.05, 2))
+            if rng.random() < 0.7
+            else np.ones(2)
+        )
         angle = rng.integers(4) * (math.pi / 2) + (rng.uniform(-0.05, 0.05) if rng.random() < 0.3 else 0)
         mirror = 1 if rng.random() < 0.5 else -1
         m = np.array([[math.cos(angle) * mirror, -math.sin(angle)], [math.sin(angle) * mirror, math.cos(angle)]]) * zoom
@@ -278,7 +324,13 @@ class Data(torch.utils.data.Dataset):
         test, template = self.tests[i], self.templates[self.template_of[i]]
         boxes, annotated = moved(self.boxes[i], m, t), np.array(rng.random() < ANNOTATED)
         frames = frames_of(boxes[boxes[:, 4] >= 0, :4], SIDE, rng) if annotated else ()
-        return np.stack([self.scanned(test, m, t, rng, 0.3, frames), self.scanned(template, m + turn @ m, t + jitter, rng, 0)]), boxes, annotated
+        return (
+            np.stack(
+                [self.scanned(test, m, t, rng, 0.3, frames), self.scanned(template, m + turn @ m, t + jitter, rng, 0)]
+            ),
+            boxes,
+            annotated,
+        )
 
     def scanned(self, bits, m, t, rng, jpeg, frames=()):
         centre = np.full(2, (SIDE - 1) / 2)
@@ -294,15 +346,23 @@ class Data(torch.utils.data.Dataset):
         dark, light = rng.uniform(0, 0.1, 2) * (rng.random(2) < 0.5)
         top, left = rng.integers(0, len(self.grain) - side, 2)
         grain = rng.uniform(0, 0.03) * 255 / 32
-        x = cv2.addWeighted(x, 1 - light - dark, self.grain[top:top + side, left:left + side], grain, dark * 255 - 128 * grain)
+        x = cv2.addWeighted(
+            x, 1 - light - dark, self.grain[top : top + side, left : left + side], grain, dark * 255 - 128 * grain
+        )
         if len(frames):
             annotate(x, frames, rng)
         if rng.random() < jpeg:
-            x = cv2.imdecode(cv2.imencode(".jpg", x, [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(50, 96))])[1], cv2.IMREAD_GRAYSCALE)
+            x = cv2.imdecode(
+                cv2.imencode(".jpg", x, [cv2.IMWRITE_JPEG_QUALITY, int(rng.integers(50, 96))])[1], cv2.IMREAD_GRAYSCALE
+            )
         return x
 
     def plain(self, indices):
-        return torch.from_numpy(np.stack([np.stack([picture(self.tests[i]), picture(self.templates[self.template_of[i]])]) for i in indices]))
+        return torch.from_numpy(
+            np.stack(
+                [np.stack([picture(self.tests[i]), picture(self.templates[self.template_of[i]])]) for i in indices]
+            )
+        )
 
 
 def picture(bits):
@@ -320,7 +380,12 @@ def frames_of(boxes, side, rng):
 def annotate(x, frames, rng):
     """Draw frames into a picture, with names above them, as people and programs do to show what they found. No answer can be read
     from them: the names are drawn by lot."""
-    grey, thickness, named, scale = int(rng.integers(70, 200)), int(rng.integers(1, 4)), rng.random() < 0.8, rng.uniform(0.4, 0.65)
+    grey, thickness, named, scale = (
+        int(rng.integers(70, 200)),
+        int(rng.integers(1, 4)),
+        rng.random() < 0.8,
+        rng.uniform(0.4, 0.65),
+    )
     corners = np.rint(frames).astype(int)
     for x0, y0, x1, y1 in corners:
         cv2.rectangle(x, (x0, y0), (x1, y1), grey, thickness)
@@ -328,7 +393,9 @@ def annotate(x, frames, rng):
         name = CLASSES[int(rng.integers(len(CLASSES)))]
         (w, h), _ = cv2.getTextSize(name, cv2.FONT_HERSHEY_SIMPLEX, scale, 1)
         left, top, right, bottom = x0 - 6, y0 - h - 16, x0 + w + 6, y0 - 4
-        hidden = (np.minimum(corners[:, 2], right) > np.maximum(corners[:, 0], left)) & (np.minimum(corners[:, 3], bottom) > np.maximum(corners[:, 1], top))
+        hidden = (np.minimum(corners[:, 2], right) > np.maximum(corners[:, 0], left)) & (
+            np.minimum(corners[:, 3], bottom) > np.maximum(corners[:, 1], top)
+        )
         if not hidden.any():
             cv2.rectangle(x, (left, top), (right, bottom), 255, -1)
             cv2.rectangle(x, (left, top), (right, bottom), 0, 1)
@@ -350,7 +417,11 @@ def moved(boxes, m, t):
 
 def batches(data, args, first):
     """The batches of all steps from the first on, made by other processes in time."""
-    return iter(torch.utils.data.DataLoader(data, batch_size=None, sampler=Steps(first), num_workers=args.workers, prefetch_factor=4))
+    return iter(
+        torch.utils.data.DataLoader(
+            data, batch_size=None, sampler=Steps(first), num_workers=args.workers, prefetch_factor=4
+        )
+    )
 
 
 class Steps(torch.utils.data.Sampler):
@@ -363,6 +434,7 @@ class Steps(torch.utils.data.Sampler):
 
 # ---- the network
 # -------------------------------------------------------------------------------------------------------
+
 
 def conv(i, o, k=3, s=1, p=None, relu=True):
     layers = [nn.Conv2d(i, o, k, s, k // 2 if p is None else p, bias=False), nn.BatchNorm2d(o)]
@@ -393,14 +465,14 @@ class Net(nn.Module):
         self.out = nn.Conv2d(head, 4 * (len(CLASSES) + 4), 1)
         nn.init.zeros_(self.out.bias)
         with torch.no_grad():
-            self.out.bias[:4 * len(CLASSES)] = -4.6  # a score of 0.01
+            self.out.bias[: 4 * len(CLASSES)] = -4.6  # a score of 0.01
 
     def forward(self, x):
         y16 = self.s16(self.s8(self.s4(x)))
         y32 = self.s32(y16)
         y = F.relu(self.from16(y16) + F.interpolate(self.from32(y32), scale_factor=2.0, mode="nearest"))
         y = F.pixel_shuffle(self.out(self.head(y)), 2)
-        return y[:, :len(CLASSES)], y[:, len(CLASSES):]
+        return y[:, : len(CLASSES)], y[:, len(CLASSES) :]
 
 
 def whole(state, net):
@@ -416,7 +488,7 @@ def whole(state, net):
     first[:8], bias[:] = 0, 0
     for plane, y, x in itertools.product(range(2), repeat=3):
         k = 4 * plane + 2 * y + x
-        first[k, plane, 2 * y:2 * y + 2, 2 * x:2 * x + 2] = 0.25
+        first[k, plane, 2 * y : 2 * y + 2, 2 * x : 2 * x + 2] = 0.25
         second[:, k] = state["s4.0.0.weight"][:, plane, y::2, x::2]
     return {**out, "s4.0.weight": first, "s4.0.bias": bias, "s8.0.0.weight": second}
 
@@ -489,6 +561,7 @@ class Served(nn.Module):
 # ---- what is learnt
 # ----------------------------------------------------------------------------------------------------
 
+
 def loss_of(logits, distances, boxes):
     """Focal loss on Gaussian peaks, and GIoU of the nine cells around each centre."""
     n, device = boxes.shape[0], boxes.device
@@ -504,20 +577,34 @@ def loss_of(logits, distances, boxes):
     hot = (gy[..., :, None] * gx[..., None, :]) * here[..., None, None]
     target = torch.stack([(hot * (kind == c)[..., None, None]).amax(1) for c in range(len(CLASSES))], 1)
     ignored = kind == -2
-    inside = lambda low, high: ((at[None, None] + 0.5) * STRIDE > low[..., None]) & ((at[None, None] + 0.5) * STRIDE < high[..., None])
-    hidden = (inside(boxes[..., 1], boxes[..., 3])[..., :, None] & inside(boxes[..., 0], boxes[..., 2])[..., None, :] & ignored[..., None, None]).any(1)
+    inside = lambda low, high: (
+        ((at[None, None] + 0.5) * STRIDE > low[..., None]) & ((at[None, None] + 0.5) * STRIDE < high[..., None])
+    )
+    hidden = (
+        inside(boxes[..., 1], boxes[..., 3])[..., :, None]
+        & inside(boxes[..., 0], boxes[..., 2])[..., None, :]
+        & ignored[..., None, None]
+    ).any(1)
     logits = logits.float()
     p = torch.sigmoid(logits)
     peak = (target > 0.999).float()
     positive = -F.logsigmoid(logits) * (1 - p) ** 2 * peak
-    negative = -F.logsigmoid(-logits) * p ** 2 * (1 - target) ** 4 * (1 - peak) * (~hidden)[:, None]
+    negative = -F.logsigmoid(-logits) * p**2 * (1 - target) ** 4 * (1 - peak) * (~hidden)[:, None]
     count = here.sum().clamp(min=1)
     heat = (positive.sum() + negative.sum()) / count
 
-    offsets = torch.stack(torch.meshgrid(torch.arange(-1, 2, device=device), torch.arange(-1, 2, device=device), indexing="ij"), -1).reshape(9, 2)
+    offsets = torch.stack(
+        torch.meshgrid(torch.arange(-1, 2, device=device), torch.arange(-1, 2, device=device), indexing="ij"), -1
+    ).reshape(9, 2)
     cells = (cell[..., None, :] + offsets).clamp(0, GRID - 1).long()
     flat = (cells[..., 1] * GRID + cells[..., 0]).reshape(n, -1)
-    guess = boxes_of(distances.float()).flatten(2).gather(2, flat[:, None].expand(-1, 4, -1)).permute(0, 2, 1).reshape(n, MOST, 9, 4)
+    guess = (
+        boxes_of(distances.float())
+        .flatten(2)
+        .gather(2, flat[:, None].expand(-1, 4, -1))
+        .permute(0, 2, 1)
+        .reshape(n, MOST, 9, 4)
+    )
     overlap = giou(guess, boxes[..., None, :4])
     fit = ((1 - overlap).mean(-1) * here).sum() / count
     return heat + 2 * fit, heat.detach(), fit.detach()
@@ -528,12 +615,16 @@ def likeness(logits, distances, taught):
     logarithms of its sides."""
     taught_logits, taught_distances = (v.float() for v in taught)
     p = torch.sigmoid(taught_logits)
-    divergence = F.binary_cross_entropy_with_logits(logits.float(), p, reduction="none") - F.binary_cross_entropy_with_logits(taught_logits, p, reduction="none")
+    divergence = F.binary_cross_entropy_with_logits(
+        logits.float(), p, reduction="none"
+    ) - F.binary_cross_entropy_with_logits(taught_logits, p, reduction="none")
     heard = torch.maximum(p, torch.sigmoid(logits.detach().float())) > 0.05
     strong = p.amax(1, keepdim=True)
     strong = strong * (strong > 0.3)
     peaks = ((F.max_pool2d(p, 3, 1, 1) == p) & (p > 0.3)).sum().clamp(min=1)
-    sides = ((distances.float() - taught_distances).abs().mean(1, keepdim=True) * strong).sum() / strong.sum().clamp(min=1)
+    sides = ((distances.float() - taught_distances).abs().mean(1, keepdim=True) * strong).sum() / strong.sum().clamp(
+        min=1
+    )
     return (divergence * heard).sum() / peaks + sides
 
 
@@ -548,11 +639,12 @@ def giou(a, b):
 # ---- how good it is
 # ----------------------------------------------------------------------------------------------------
 
+
 def detections(served, data, indices, floor=0.01, batch=50):
     """(picture, class, score, box in picture px) of every peak that class-wise suppression at 0.45 leaves. served is what is exported."""
     out = []
     for k in range(0, len(indices), batch):
-        part = indices[k:k + batch]
+        part = indices[k : k + batch]
         x = data.plain(part).to(next(served.parameters()).device)
         scores, boxes = (v.float().cpu().numpy() for v in served(x))
         for j, picture in enumerate(part):
@@ -582,7 +674,9 @@ def measure(found, truth, indices, limit=0.33):
         used = {i: [False] * len(b) for i, b in wanted.items()}
         hits = []
         for picture, _, s, box in sorted((f for f in found if f[1] == c), key=lambda f: -f[2]):
-            best = max(((iou(box, b), k) for k, b in enumerate(wanted[picture]) if not used[picture][k]), default=(0, -1))
+            best = max(
+                ((iou(box, b), k) for k, b in enumerate(wanted[picture]) if not used[picture][k]), default=(0, -1)
+            )
             hit = best[0] > limit
             if hit:
                 used[picture][best[1]] = True
@@ -619,13 +713,23 @@ def judge(served, data, report=print):
             aps, (f, at), ranked, total = measure(found, data.truth, indices)
             strict = np.nanmean(measure(found, data.truth, indices, 0.5)[0])
             threshold = at if threshold is None else threshold
-            figures[name] = dict(map=float(np.nanmean(aps)), aps=aps, map50=float(strict), f=f_at(ranked, total, threshold), best_f=f, at=at)
-            report(f"  {name}: {len(indices)} pictures, mAP {np.nanmean(aps):.2f} ({' '.join(f'{a:.1f}' for a in aps)}), @0.5 {strict:.2f}, F {f_at(ranked, total, threshold):.2f} at {threshold:.3f} (best {f:.2f} at {at:.3f})")
+            figures[name] = dict(
+                map=float(np.nanmean(aps)),
+                aps=aps,
+                map50=float(strict),
+                f=f_at(ranked, total, threshold),
+                best_f=f,
+                at=at,
+            )
+            report(
+                f"  {name}: {len(indices)} pictures, mAP {np.nanmean(aps):.2f} ({' '.join(f'{a:.1f}' for a in aps)}), @0.5 {strict:.2f}, F {f_at(ranked, total, threshold):.2f} at {threshold:.3f} (best {f:.2f} at {at:.3f})"
+            )
     return figures
 
 
 # ---- the run
 # -----------------------------------------------------------------------------------------------------------
+
 
 def train(args):
     device = torch.device(args.device)
@@ -655,7 +759,9 @@ def train(args):
         load(args.teacher, teacher, "net", device)
     plain = [p for p in net.parameters() if p.ndim < 2]
     heavy = [p for p in net.parameters() if p.ndim >= 2]
-    opt = torch.optim.AdamW([{"params": heavy, "weight_decay": args.decay}, {"params": plain, "weight_decay": 0.0}], lr=args.rate)
+    opt = torch.optim.AdamW(
+        [{"params": heavy, "weight_decay": args.decay}, {"params": plain, "weight_decay": 0.0}], lr=args.rate
+    )
     steps = data.epoch * args.epochs
     step, spent, saved, shown = 0, 0.0, time.time(), time.time()
     args.out.mkdir(parents=True, exist_ok=True)
@@ -668,7 +774,11 @@ def train(args):
     began = time.time()
     shadow, live = list(ema.parameters()), list(net.parameters())
     while True:
-        done = (spent + time.time() - began + (began - started if not spent else 0)) / (60 * args.minutes) if args.minutes else step / steps
+        done = (
+            (spent + time.time() - began + (began - started if not spent else 0)) / (60 * args.minutes)
+            if args.minutes
+            else step / steps
+        )
         if done >= 1:
             break
         rate = args.rate * min(1, done / 0.03 + 0.01) * (0.01 + 0.99 * (1 + math.cos(math.pi * done)) / 2)
@@ -700,7 +810,10 @@ def train(args):
             for a, b in zip(ema.buffers(), net.buffers()):
                 a.copy_(b)
         if time.time() - shown > args.report:
-            print(f"step {step}, {done:.1%}, {step * args.batch / (spent + time.time() - began):.0f} pictures/s, rate {rate:.5f}, loss {loss.item():.3f} (heat {heat.item():.3f}, fit {fit.item():.3f}{f', teacher {alike.item():.3f}' if teacher else ''})", flush=True)
+            print(
+                f"step {step}, {done:.1%}, {step * args.batch / (spent + time.time() - began):.0f} pictures/s, rate {rate:.5f}, loss {loss.item():.3f} (heat {heat.item():.3f}, fit {fit.item():.3f}{f', teacher {alike.item():.3f}' if teacher else ''})",
+                flush=True,
+            )
             shown = time.time()
         if time.time() - saved > 600:
             spent, began = spent + time.time() - began, time.time()
@@ -712,7 +825,17 @@ def train(args):
     print(f"{step} steps of {args.batch} in {spent:.0f} s", flush=True)
     served = Served(ema).eval()
     figures = judge(served, data, lambda line: print(line, flush=True))
-    (args.out / "figures.json").write_text(json.dumps({"figures": figures, "steps": step, "seconds": spent, "arguments": {k: str(v) for k, v in vars(args).items()}}, indent=1))
+    (args.out / "figures.json").write_text(
+        json.dumps(
+            {
+                "figures": figures,
+                "steps": step,
+                "seconds": spent,
+                "arguments": {k: str(v) for k, v in vars(args).items()},
+            },
+            indent=1,
+        )
+    )
     torch.save(ema.state_dict(), args.out / "weights.pt")
     if not args.no_export:
         export(served, args.out / "1" / "model.onnx")
@@ -720,7 +843,10 @@ def train(args):
 
 def keep(checkpoint, parts, step, spent):
     """Write a checkpoint: the states of parts, a dictionary of networks and optimiser, and how far the run is."""
-    torch.save({**{name: part.state_dict() for name, part in parts.items()}, "step": step, "spent": spent}, checkpoint.with_suffix(".tmp"))
+    torch.save(
+        {**{name: part.state_dict() for name, part in parts.items()}, "step": step, "spent": spent},
+        checkpoint.with_suffix(".tmp"),
+    )
     os.replace(checkpoint.with_suffix(".tmp"), checkpoint)
 
 
@@ -756,16 +882,42 @@ def export(served, path):
     images = torch.randint(0, 256, (1, 2, SIDE, SIDE), dtype=torch.uint8)
     axes = {name: {0: "batch"} for name in ("images", "scores", "boxes")}
     extra = {"dynamo": False} if int(torch.__version__.split(".")[0]) >= 2 else {}
-    torch.onnx.export(served, images, str(path), opset_version=17, input_names=["images"], output_names=["scores", "boxes"], dynamic_axes=axes, **extra)
+    torch.onnx.export(
+        served,
+        images,
+        str(path),
+        opset_version=17,
+        input_names=["images"],
+        output_names=["scores", "boxes"],
+        dynamic_axes=axes,
+        **extra,
+    )
     print(f"{path}: {path.stat().st_size / 1e6:.1f} MB", flush=True)
 
 
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--data", type=pathlib.Path, default=pathlib.Path("../shared/data/deeppcb"), help="folder of DeepPCB")
-    p.add_argument("--boards", type=pathlib.Path, default=pathlib.Path("build/boards"), help="folder with training/ and test/ as `assay render` writes them")
-    p.add_argument("--pack", type=pathlib.Path, default=pathlib.Path("build/boards/pack.npz"), help="all pictures in one file; made where it is missing")
-    p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("build/pcb-pair"), help="folder for checkpoint, figures and model")
+    p.add_argument(
+        "--data", type=pathlib.Path, default=pathlib.Path("../shared/data/deeppcb"), help="folder of DeepPCB"
+    )
+    p.add_argument(
+        "--boards",
+        type=pathlib.Path,
+        default=pathlib.Path("build/boards"),
+        help="folder with training/ and test/ as `assay render` writes them",
+    )
+    p.add_argument(
+        "--pack",
+        type=pathlib.Path,
+        default=pathlib.Path("build/boards/pack.npz"),
+        help="all pictures in one file; made where it is missing",
+    )
+    p.add_argument(
+        "--out",
+        type=pathlib.Path,
+        default=pathlib.Path("build/pcb-pair"),
+        help="folder for checkpoint, figures and model",
+    )
     p.add_argument("--device", default="cpu", help="cpu or cuda")
     p.add_argument("--threads", type=int, default=2, help="threads on a CPU")
     p.add_argument("--workers", type=int, default=os.cpu_count(), help="processes that plant defects and make batches")
@@ -780,13 +932,32 @@ def main():
     p.add_argument("--depths", default="1,3,2")
     p.add_argument("--head", type=int, default=64)
     p.add_argument("--fine", type=int, default=32, help="channels of the first layer")
-    p.add_argument("--start", type=pathlib.Path, help="weights.pt of another run, or a model.onnx that train_look.py wrote, to go on from (with a lower --rate)")
-    p.add_argument("--teacher", type=pathlib.Path, help="weights.pt of a trained network, or such a model.onnx: learn also what it says on the mean of --views turned pictures")
-    p.add_argument("--views", type=int, default=2, help="views of a picture that the teacher sees at each step, of the eight that there are")
+    p.add_argument(
+        "--start",
+        type=pathlib.Path,
+        help="weights.pt of another run, or a model.onnx that train_look.py wrote, to go on from (with a lower --rate)",
+    )
+    p.add_argument(
+        "--teacher",
+        type=pathlib.Path,
+        help="weights.pt of a trained network, or such a model.onnx: learn also what it says on the mean of --views turned pictures",
+    )
+    p.add_argument(
+        "--views",
+        type=int,
+        default=2,
+        help="views of a picture that the teacher sees at each step, of the eight that there are",
+    )
     p.add_argument("--lesson", type=float, default=2, help="weight of the teacher's part in the loss")
     p.add_argument("--seed", type=int, default=1)
-    p.add_argument("--hold-out", default="", help="groups of boards to leave out and measure on, such as group92000,group44000")
-    p.add_argument("--all", action="store_true", help="train on the validation part too: for the model that ships, once the recipe stands")
+    p.add_argument(
+        "--hold-out", default="", help="groups of boards to leave out and measure on, such as group92000,group44000"
+    )
+    p.add_argument(
+        "--all",
+        action="store_true",
+        help="train on the validation part too: for the model that ships, once the recipe stands",
+    )
     p.add_argument("--report", type=float, default=30, help="seconds between lines")
     p.add_argument("--no-export", action="store_true")
     args = p.parse_args()

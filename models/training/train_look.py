@@ -11,6 +11,7 @@ training pictures and that are none, and from places at which nothing is. One co
 stopped (a checkpoint every ten minutes in OUT/checkpoint.pt). The graph in int8 is made from OUT/1/model.onnx by quantize.py.
 Needs what train_board.py needs.
 """
+
 import argparse
 import copy
 import json
@@ -44,13 +45,16 @@ WIDE = SIDE + 2 * EDGE
 # ---- the network
 # -------------------------------------------------------------------------------------------------------
 
+
 class Look(nn.Module):
     """Places [M,2,SEEN,SEEN], 0 copper and 1 ground, tested and template, to logits [M,7]: the classes, and none."""
 
     def __init__(self, widths=(32, 64, 128), depths=(2, 2, 2), drop=0.2):
         super().__init__()
         a, b, c = widths
-        self.s4 = nn.Sequential(nn.Conv2d(2, a, 4, 4), nn.ReLU(inplace=True), *[board.Residual(a) for _ in range(depths[0])])
+        self.s4 = nn.Sequential(
+            nn.Conv2d(2, a, 4, 4), nn.ReLU(inplace=True), *[board.Residual(a) for _ in range(depths[0])]
+        )
         self.s8 = nn.Sequential(board.conv(a, b, 3, 2), *[board.Residual(b) for _ in range(depths[1])])
         self.s16 = nn.Sequential(board.conv(b, c, 3, 2), *[board.Residual(c) for _ in range(depths[2])])
         self.drop = nn.Dropout(drop)
@@ -68,7 +72,10 @@ class Twice(nn.Module):
 
     def __init__(self, first, look):
         super().__init__()
-        self.first, self.look = board.Served(first), copy.deepcopy(look).to(memory_format=torch.contiguous_format)  # else no place at all fails it
+        self.first, self.look = (
+            board.Served(first),
+            copy.deepcopy(look).to(memory_format=torch.contiguous_format),
+        )  # else no place at all fails it
         self.look.s4[0] = board.rows_of(look.s4[0])
         self.register_buffer("window", torch.arange(SEEN)[:, None] * (WIDE // 4) + torch.arange(SEEN // 4))
 
@@ -84,7 +91,9 @@ class Twice(nn.Module):
         logits = self.look(board.stems(padded[corner[:, None, None] + self.window]))
         keep = UNSEEN + (1 - UNSEEN) * (surest > FLOOR).float()
         rested = torch.where(scores < SURE, scores * keep[:, None], agreed(scores, torch.full_like(scores, TRUSTED)))
-        at = ((n * (NONE * GRID) + y) * GRID + x)[:, None] + torch.arange(NONE) * GRID ** 2  # of a place's scores, in all of them
+        at = ((n * (NONE * GRID) + y) * GRID + x)[:, None] + torch.arange(
+            NONE
+        ) * GRID**2  # of a place's scores, in all of them
         both = agreed(scores.flatten()[at], torch.softmax(logits, 1)[:, :NONE])
         return rested.flatten().index_put((at.flatten(),), both.flatten()).reshape(scores.shape), boxes
 
@@ -107,7 +116,14 @@ class Places(torch.utils.data.Dataset):
     def __init__(self, data, first, seed, size):
         self.data, self.seed = data, seed
         real, planted, drawn = data.pools
-        defects = [[(i, (b[0] + b[2]) / 2, (b[1] + b[3]) / 2, b[2] - b[0], b[3] - b[1], b[4]) for i in pool for b in data.truth[int(i)]] for pool in data.pools]
+        defects = [
+            [
+                (i, (b[0] + b[2]) / 2, (b[1] + b[3]) / 2, b[2] - b[0], b[3] - b[1], b[4])
+                for i in pool
+                for b in data.truth[int(i)]
+            ]
+            for pool in data.pools
+        ]
         false = []
         for found, pool in zip(defects, (real, planted)):
             for i, box, x, y in marked(first, data, pool):
@@ -121,7 +137,10 @@ class Places(torch.utils.data.Dataset):
         counts = [int(size * s) for s in shares]
         pools = [np.array(p, np.float32).reshape(-1, 6) for p in (*defects, false, anywhere)]
         self.pools = [(p, n) for p, n in zip(pools, [*counts, size - sum(counts)]) if len(p)]
-        print(f"places: defects {[len(p) for p in pools[:3]]} (real, planted, drawn), {len(false)} that are none", flush=True)
+        print(
+            f"places: defects {[len(p) for p in pools[:3]]} (real, planted, drawn), {len(false)} that are none",
+            flush=True,
+        )
 
     def __getitem__(self, step):
         cv2.setNumThreads(0)
@@ -144,7 +163,9 @@ class Places(torch.utils.data.Dataset):
         boxes = boxes[boxes[:, 4] >= 0]
         for _ in range(30):
             x, y = rng.uniform(8, SIDE - 8, 2)
-            if ((x > boxes[:, 0] - 14) & (x < boxes[:, 2] + 14) & (y > boxes[:, 1] - 14) & (y < boxes[:, 3] + 14)).any():
+            if (
+                (x > boxes[:, 0] - 14) & (x < boxes[:, 2] + 14) & (y > boxes[:, 1] - 14) & (y < boxes[:, 3] + 14)
+            ).any():
                 continue
             if rng.random() < 0.85:
                 near = cut(self.data.templates[self.data.template_of[i]], int(x) - 10, int(y) - 10, 20)
@@ -155,7 +176,11 @@ class Places(torch.utils.data.Dataset):
 
     def varied(self, i, x, y, none, rng):
         """A place turned, mirrored, scaled, its template a little differently, with the edges and noise of a scan: as Data.varied does."""
-        zoom = math.exp(rng.uniform(-0.26, 0.26)) * np.exp(rng.uniform(-0.05, 0.05, 2)) if rng.random() < 0.7 else np.ones(2)
+        zoom = (
+            math.exp(rng.uniform(-0.26, 0.26)) * np.exp(rng.uniform(-0.05, 0.05, 2))
+            if rng.random() < 0.7
+            else np.ones(2)
+        )
         angle = rng.integers(4) * (math.pi / 2) + (rng.uniform(-0.08, 0.08) if rng.random() < 0.4 else 0)
         mirror = 1 if rng.random() < 0.5 else -1
         m = np.array([[math.cos(angle) * mirror, -math.sin(angle)], [math.sin(angle) * mirror, math.cos(angle)]]) * zoom
@@ -169,7 +194,9 @@ class Places(torch.utils.data.Dataset):
                 middle += half + [rng.uniform(-60, 0), rng.uniform(10, 24)]
             frames = board.frames_of(np.array([[*(middle - half), *(middle + half)]]), SEEN, rng)
         test, template = self.data.tests[i], self.data.templates[self.data.template_of[i]]
-        return np.stack([self.scanned(test, m, t, rng, 0.3, frames), self.scanned(template, m + turn @ m, t + jitter, rng, 0)])
+        return np.stack(
+            [self.scanned(test, m, t, rng, 0.3, frames), self.scanned(template, m + turn @ m, t + jitter, rng, 0)]
+        )
 
     def scanned(self, bits, m, t, rng, jpeg, frames=()):
         reach = int(np.abs(m).sum(1).max() * SEEN / 2) + 6
@@ -185,8 +212,10 @@ def cut(bits, left, top, side):
     out = np.full((side, side), 255, np.uint8)
     x, y = max(left, 0), max(top, 0)
     if x < right and y < bottom:
-        part = bits.reshape(SIDE, SIDE // 8)[y:bottom, x // 8:(right + 7) // 8]
-        out[y - top:bottom - top, x - left:right - left] = ((1 - np.unpackbits(part, axis=1)) * np.uint8(255))[:, x % 8:x % 8 + right - x]
+        part = bits.reshape(SIDE, SIDE // 8)[y:bottom, x // 8 : (right + 7) // 8]
+        out[y - top : bottom - top, x - left : right - left] = ((1 - np.unpackbits(part, axis=1)) * np.uint8(255))[
+            :, x % 8 : x % 8 + right - x
+        ]
     return out
 
 
@@ -194,7 +223,7 @@ def marked(first, data, indices, batch=50):
     """(picture, box, x, y) of every peak of TAUGHT and more, x and y being the middle of its cell in px."""
     served = board.Served(first)
     for k in range(0, len(indices), batch):
-        part = indices[k:k + batch]
+        part = indices[k : k + batch]
         scores, boxes = (v.float().cpu().numpy() for v in served(data.plain(part).to(next(first.parameters()).device)))
         for j, picture in enumerate(part):
             for _, y, x in zip(*np.nonzero(scores[j] >= TAUGHT)):
@@ -203,6 +232,7 @@ def marked(first, data, indices, batch=50):
 
 # ---- the run
 # -----------------------------------------------------------------------------------------------------------
+
 
 def train(args):
     device = torch.device(args.device)
@@ -230,7 +260,9 @@ def train(args):
             normalise(net, board.floats(places[0][0], device))
     ema = copy.deepcopy(net).eval()
     heavy, plain = ([p for p in net.parameters() if (p.ndim >= 2) == h] for h in (True, False))
-    opt = torch.optim.AdamW([{"params": heavy, "weight_decay": args.decay}, {"params": plain, "weight_decay": 0.0}], lr=args.rate)
+    opt = torch.optim.AdamW(
+        [{"params": heavy, "weight_decay": args.decay}, {"params": plain, "weight_decay": 0.0}], lr=args.rate
+    )
     step, spent, checkpoint = 0, 0.0, args.out / "checkpoint.pt"
     args.out.mkdir(parents=True, exist_ok=True)
     parts = {"net": net, "ema": ema, "opt": opt}
@@ -261,7 +293,10 @@ def train(args):
             torch._foreach_mul_(shadow, kept)
             torch._foreach_add_(shadow, live, alpha=1 - kept)
         if time.time() - shown > args.report:
-            print(f"step {step}, {done:.1%}, {spent + time.time() - began:.0f} s, loss {loss.item():.3f}, right {np.mean(right[-100:]):.2%}", flush=True)
+            print(
+                f"step {step}, {done:.1%}, {spent + time.time() - began:.0f} s, loss {loss.item():.3f}, right {np.mean(right[-100:]):.2%}",
+                flush=True,
+            )
             shown = time.time()
         if time.time() - saved > 600:
             spent, began = spent + time.time() - began, time.time()
@@ -280,17 +315,40 @@ def finish(args, first, look, data, spent):
     served = Twice(first, look).to(args.device).eval()
     args.out.mkdir(parents=True, exist_ok=True)
     figures = board.judge(served, data, lambda line: print(line, flush=True))
-    (args.out / "figures.json").write_text(json.dumps({"figures": figures, **spent, "arguments": {k: str(v) for k, v in vars(args).items()}}, indent=1))
+    (args.out / "figures.json").write_text(
+        json.dumps({"figures": figures, **spent, "arguments": {k: str(v) for k, v in vars(args).items()}}, indent=1)
+    )
     board.export(served, args.out / "1" / "model.onnx")
 
 
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--stage", type=pathlib.Path, required=True, help="weights.pt of the first network, as train_board.py wrote it, or a model.onnx of both in float32")
-    p.add_argument("--pack", type=pathlib.Path, default=pathlib.Path("build/boards/pack.npz"), help="all pictures in one file, as train_board.py makes it")
-    p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("build/look"), help="folder for checkpoint, figures and model")
-    p.add_argument("--start", type=pathlib.Path, help="weights.pt of another run, or a model.onnx that this program wrote, to go on from (with a lower --rate)")
-    p.add_argument("--weights", type=pathlib.Path, nargs="+", help="do not train: measure and export this run's weights.pt, or a model.onnx, with the network of --stage; of several, one trained from the other, the mean")
+    p.add_argument(
+        "--stage",
+        type=pathlib.Path,
+        required=True,
+        help="weights.pt of the first network, as train_board.py wrote it, or a model.onnx of both in float32",
+    )
+    p.add_argument(
+        "--pack",
+        type=pathlib.Path,
+        default=pathlib.Path("build/boards/pack.npz"),
+        help="all pictures in one file, as train_board.py makes it",
+    )
+    p.add_argument(
+        "--out", type=pathlib.Path, default=pathlib.Path("build/look"), help="folder for checkpoint, figures and model"
+    )
+    p.add_argument(
+        "--start",
+        type=pathlib.Path,
+        help="weights.pt of another run, or a model.onnx that this program wrote, to go on from (with a lower --rate)",
+    )
+    p.add_argument(
+        "--weights",
+        type=pathlib.Path,
+        nargs="+",
+        help="do not train: measure and export this run's weights.pt, or a model.onnx, with the network of --stage; of several, one trained from the other, the mean",
+    )
     p.add_argument("--device", default="cpu", help="cpu or cuda")
     p.add_argument("--threads", type=int, default=2)
     p.add_argument("--workers", type=int, default=os.cpu_count(), help="processes that plant defects and make batches")
@@ -303,8 +361,14 @@ def main():
     p.add_argument("--ema", type=float, default=0.999, help="share that the averaged weights keep at each step")
     p.add_argument("--planted", type=int, default=3, help="pictures with planted defects for each template")
     p.add_argument("--seed", type=int, default=1)
-    p.add_argument("--hold-out", default="", help="groups of boards to leave out and measure on, such as group92000,group44000")
-    p.add_argument("--all", action="store_true", help="train on the validation part too: for the model that ships, once the recipe stands")
+    p.add_argument(
+        "--hold-out", default="", help="groups of boards to leave out and measure on, such as group92000,group44000"
+    )
+    p.add_argument(
+        "--all",
+        action="store_true",
+        help="train on the validation part too: for the model that ships, once the recipe stands",
+    )
     p.add_argument("--report", type=float, default=30, help="seconds between lines")
     args = p.parse_args()
     if not args.pack.exists():

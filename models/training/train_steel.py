@@ -19,6 +19,7 @@ On the CPU every stage has a fixed number of steps, so that a seed gives the sam
 has a share of that time instead. The same command goes on where an interrupted one stopped (a checkpoint every ten minutes,
 in --work). PyTorch 1.13 or later and NumPy; OpenCV to read pictures from a folder.
 """
+
 import argparse
 import concurrent.futures
 import json
@@ -36,8 +37,15 @@ import torch.nn.functional as F
 
 import onnxfile
 
-CLASSES = ["finishing roll printing", "iron sheet ash", "oxide scale of plate system", "oxide scale of temperature system",
-           "red iron", "slag inclusion", "surface scratch"]
+CLASSES = [
+    "finishing roll printing",
+    "iron sheet ash",
+    "oxide scale of plate system",
+    "oxide scale of temperature system",
+    "red iron",
+    "slag inclusion",
+    "surface scratch",
+]
 SIZE = 128  # px, of the pictures and of the network's input
 GREY, SPAN = 128.0, 32.0  # pixel values become (v - GREY) / SPAN
 
@@ -78,9 +86,11 @@ batch_sizes: [1, 2, 4, 8]
 
 # The set.
 
+
 def read_folder(folder):
     """Returns names and pictures uint8 [n, SIZE, SIZE] and class numbers of train.txt, made as the service makes them."""
     import cv2
+
     split = folder / "train.txt"
     if not split.exists():
         sys.exit(f"{split} does not exist: name the folder of X-SDD with --data, or a pack with --data-pack")
@@ -104,8 +114,10 @@ def shift_windows(n, reach):
     """Pairs of windows of an n x n thumbnail that lie on each other when one picture is moved by up to reach cells."""
     for dy in range(-reach, reach + 1):
         for dx in range(-reach, reach + 1):
-            yield ((slice(max(dy, 0), n + min(dy, 0)), slice(max(dx, 0), n + min(dx, 0))),
-                   (slice(max(-dy, 0), n + min(-dy, 0)), slice(max(-dx, 0), n + min(-dx, 0))))
+            yield (
+                (slice(max(dy, 0), n + min(dy, 0)), slice(max(dx, 0), n + min(dx, 0))),
+                (slice(max(-dy, 0), n + min(-dy, 0)), slice(max(-dx, 0), n + min(-dx, 0))),
+            )
 
 
 def standardised(windows):
@@ -158,6 +170,7 @@ def split_folds(classes, groups, folds, seed):
 
 # Pictures as a camera might have seen them otherwise. All take and give float [b, 1, SIZE, SIZE], 0..255.
 
+
 def uniform(n, low, high, device):
     return low + (high - low) * torch.rand(n, 1, 1, 1, device=device)
 
@@ -178,7 +191,9 @@ def move(x):
 def relight(x):
     """Changes contrast and brightness, as a whole and slowly across the picture."""
     b, device = len(x), x.device
-    slope = F.interpolate(torch.randn(b, 1, 2, 2, device=device), size=x.shape[-2:], mode="bilinear", align_corners=True)
+    slope = F.interpolate(
+        torch.randn(b, 1, 2, 2, device=device), size=x.shape[-2:], mode="bilinear", align_corners=True
+    )
     contrast = uniform(b, -0.3, 0.3, device).exp()
     return (x - GREY) * contrast + GREY + slope * uniform(b, 0, 8, device) + uniform(b, -10, 10, device)
 
@@ -195,15 +210,78 @@ class Jpeg(nn.Module):
     """Rounds the 8x8 blocks' cosines as a JPEG file of quality 50 to 98 does. Only one class of the set has PNG files: without
     this their missing blocks would tell the class."""
 
-    LUMINANCE = [16, 11, 10, 16, 24, 40, 51, 61, 12, 12, 14, 19, 26, 58, 60, 55, 14, 13, 16, 24, 40, 57, 69, 56,
-                 14, 17, 22, 29, 51, 87, 80, 62, 18, 22, 37, 56, 68, 109, 103, 77, 24, 35, 55, 64, 81, 104, 113, 92,
-                 49, 64, 78, 87, 103, 121, 120, 101, 72, 92, 95, 98, 112, 100, 103, 99]
+    LUMINANCE = [
+        16,
+        11,
+        10,
+        16,
+        24,
+        40,
+        51,
+        61,
+        12,
+        12,
+        14,
+        19,
+        26,
+        58,
+        60,
+        55,
+        14,
+        13,
+        16,
+        24,
+        40,
+        57,
+        69,
+        56,
+        14,
+        17,
+        22,
+        29,
+        51,
+        87,
+        80,
+        62,
+        18,
+        22,
+        37,
+        56,
+        68,
+        109,
+        103,
+        77,
+        24,
+        35,
+        55,
+        64,
+        81,
+        104,
+        113,
+        92,
+        49,
+        64,
+        78,
+        87,
+        103,
+        121,
+        120,
+        101,
+        72,
+        92,
+        95,
+        98,
+        112,
+        100,
+        103,
+        99,
+    ]
 
     def __init__(self):
         super().__init__()
         k, n = torch.arange(8.0).view(8, 1), torch.arange(8.0)
         cosines = torch.cos((2 * n + 1) * k * math.pi / 16) / 2
-        cosines[0] /= 2 ** 0.5
+        cosines[0] /= 2**0.5
         self.register_buffer("cosines", cosines)
         self.register_buffer("table", torch.tensor(self.LUMINANCE).float().view(8, 8))
 
@@ -224,12 +302,15 @@ def augment(x, jpeg):
 def blend(x, targets, share):
     """Blends a share of the pictures, and their targets, with the next picture's."""
     b = len(x)
-    lam = torch.where(uniform(b, 0, 1, x.device) < share, uniform(b, 0.5, 1, x.device), torch.ones(b, 1, 1, 1, device=x.device))
+    lam = torch.where(
+        uniform(b, 0, 1, x.device) < share, uniform(b, 0.5, 1, x.device), torch.ones(b, 1, 1, 1, device=x.device)
+    )
     flat = lam.view(b, 1)
     return lam * x + (1 - lam) * x.roll(1, 0), flat * targets + (1 - flat) * targets.roll(1, 0)
 
 
 # The networks.
+
 
 class Block(nn.Module):
     """A 3x3 and a 1x1 convolution and, where shapes allow, the identity, each normalised, summed: one 3x3 convolution once it
@@ -249,6 +330,7 @@ class Block(nn.Module):
 
     def merged(self):
         """Returns the weight [out, in, 3, 3] and the bias [out] of the convolution that this block is, in float64."""
+
         def scaled(weight, norm):
             gain = norm.weight.double() / (norm.running_var.double() + norm.eps).sqrt()
             return weight.double() * gain.view(-1, 1, 1, 1), norm.bias.double() - norm.running_mean.double() * gain
@@ -294,7 +376,9 @@ class Plain(nn.Module):
         return cls(layers, (net.head.weight.detach(), net.head.bias.detach()))
 
     def on(self, device):
-        moved = [(w.to(device).contiguous(memory_format=torch.channels_last), b.to(device), s) for w, b, s in self.layers]
+        moved = [
+            (w.to(device).contiguous(memory_format=torch.channels_last), b.to(device), s) for w, b, s in self.layers
+        ]
         return Plain(moved, tuple(t.to(device) for t in self.head))
 
     def forward(self, x):
@@ -311,12 +395,21 @@ class Plain(nn.Module):
         x = g.add("Sub", x, g.const("grey", np.array(GREY)))
         for i, (weight, bias, stride) in enumerate(self.layers):
             weight = weight.cpu().numpy() / (SPAN if i == 0 else 1)
-            x = g.add("Conv", x, g.const(f"w{i}", weight), g.const(f"b{i}", bias.cpu().numpy()),
-                      kernel_shape=[3, 3], strides=[stride, stride], pads=[1, 1, 1, 1])
+            x = g.add(
+                "Conv",
+                x,
+                g.const(f"w{i}", weight),
+                g.const(f"b{i}", bias.cpu().numpy()),
+                kernel_shape=[3, 3],
+                strides=[stride, stride],
+                pads=[1, 1, 1, 1],
+            )
             x = g.add("Relu", x)
         pooled = g.add("Concat", g.add("GlobalAveragePool", x), g.add("GlobalMaxPool", x), axis=1)
         weight, bias = (t.cpu().numpy() for t in self.head)
-        logits = g.add("Gemm", g.add("Flatten", pooled, axis=1), g.const("w_head", weight), g.const("b_head", bias), transB=1)
+        logits = g.add(
+            "Gemm", g.add("Flatten", pooled, axis=1), g.const("w_head", weight), g.const("b_head", bias), transB=1
+        )
         g.add("Softmax", logits, out="scores", axis=1)
         g.output("scores", onnxfile.FLOAT, ["N", len(CLASSES)])
         g.write(path, "assay-train-steel")
@@ -330,6 +423,7 @@ def scores_of(plain, images, device):
 
 
 # Training.
+
 
 class Progress:
     """How far a stage is, 0 to 1: by steps, or by the clock if until (seconds since the epoch) is given."""
@@ -381,7 +475,9 @@ class Stage:
         net = Net(**self.spec).to(device).to(memory_format=torch.channels_last).train()
         decayed = [p for p in net.parameters() if p.dim() > 1]
         others = [p for p in net.parameters() if p.dim() <= 1]
-        optimiser = torch.optim.AdamW([{"params": decayed, "weight_decay": 0.05}, {"params": others, "weight_decay": 0.0}], lr=args.rate)
+        optimiser = torch.optim.AdamW(
+            [{"params": decayed, "weight_decay": 0.05}, {"params": others, "weight_decay": 0.0}], lr=args.rate
+        )
         jpeg = Jpeg().to(device)
         if self.saved:
             self.resume(net, optimiser, progress)
@@ -434,15 +530,26 @@ class Stage:
         print(f"{self.name}: goes on at step {progress.done}", flush=True)
 
     def checkpoint(self, net, optimiser, progress):
-        save(self.path, {"net": net.state_dict(), "optimiser": optimiser.state_dict(), "done": progress.done,
-                         "seconds": time.time() - progress.begun, "rng": rng_state(self.args.device)})
+        save(
+            self.path,
+            {
+                "net": net.state_dict(),
+                "optimiser": optimiser.state_dict(),
+                "done": progress.done,
+                "seconds": time.time() - progress.begun,
+                "rng": rng_state(self.args.device),
+            },
+        )
 
     def finish(self, net, progress, loss):
         plain = Plain.of(net).on("cpu")
         seconds = time.time() - progress.begun
         self.saved = {"plain": (plain.layers, plain.head), "done": progress.done, "seconds": seconds}
         save(self.path, self.saved)
-        print(f"{self.name}: done, {progress.done} steps in {seconds:.0f} s, loss {loss if loss is not None else math.nan:.3f}", flush=True)
+        print(
+            f"{self.name}: done, {progress.done} steps in {seconds:.0f} s, loss {loss if loss is not None else math.nan:.3f}",
+            flush=True,
+        )
         return self.plain()
 
 
@@ -473,8 +580,12 @@ def run_fold(args, fold, images, classes, folds):
     prepare(args)
     rest, own = torch.from_numpy(np.flatnonzero(folds != fold)).to(args.device), folds == fold
     data = on_device(args, images, classes)
-    teacher = Stage(args, f"teacher{fold}", TEACHER, rest, args.seed + 100 + fold).run(data, Progress(args.teacher_steps, until(args, TEACHER_UNTIL)), [])
-    student = Stage(args, f"student{fold}", STUDENT, rest, args.seed + 200 + fold).run(data, Progress(args.student_steps, until(args, FOLDS_UNTIL)), [teacher])
+    teacher = Stage(args, f"teacher{fold}", TEACHER, rest, args.seed + 100 + fold).run(
+        data, Progress(args.teacher_steps, until(args, TEACHER_UNTIL)), []
+    )
+    student = Stage(args, f"student{fold}", STUDENT, rest, args.seed + 200 + fold).run(
+        data, Progress(args.student_steps, until(args, FOLDS_UNTIL)), [teacher]
+    )
     return fold, scores_of(teacher, images[own], args.device), scores_of(student, images[own], args.device)
 
 
@@ -484,7 +595,10 @@ def run_folds(args, images, classes, folds):
     for fold, teacher, student in answers_by_fold(args, images, classes, folds):
         own = folds == fold
         by_teacher[own], by_student[own] = teacher, student
-        print(f"fold {fold}: teacher {figures(teacher, classes[own])}, student {figures(student, classes[own])}", flush=True)
+        print(
+            f"fold {fold}: teacher {figures(teacher, classes[own])}, student {figures(student, classes[own])}",
+            flush=True,
+        )
     return by_teacher, by_student
 
 
@@ -502,6 +616,7 @@ def answers_by_fold(args, images, classes, folds):
 
 # Figures.
 
+
 def confusion(scores, classes):
     """Returns counts [class, answer]."""
     matrix = np.zeros((len(CLASSES), len(CLASSES)), int)
@@ -516,14 +631,22 @@ def class_f1(matrix):
 
 def figures(scores, classes):
     matrix = confusion(scores, classes)
-    return {"accuracy": round(100 * float(np.trace(matrix) / matrix.sum()), 2), "macro_f1": round(float(class_f1(matrix).mean()), 2)}
+    return {
+        "accuracy": round(100 * float(np.trace(matrix) / matrix.sum()), 2),
+        "macro_f1": round(float(class_f1(matrix).mean()), 2),
+    }
 
 
 def spread(scores, classes, folds):
     """Figures over all pictures, and each fold's with mean and standard deviation."""
     each = [figures(scores[folds == f], classes[folds == f]) for f in range(folds.max() + 1)]
-    across = {k: {"mean": round(float(np.mean([e[k] for e in each])), 2), "sd": round(float(np.std([e[k] for e in each], ddof=1)), 2)}
-              for k in ("accuracy", "macro_f1")}
+    across = {
+        k: {
+            "mean": round(float(np.mean([e[k] for e in each])), 2),
+            "sd": round(float(np.std([e[k] for e in each], ddof=1)), 2),
+        }
+        for k in ("accuracy", "macro_f1")
+    }
     return {**figures(scores, classes), "across_folds": across, "folds": each}
 
 
@@ -541,25 +664,42 @@ def report(args, names, classes, groups, folds, by_teacher, by_student, steps):
     matrix, answers = confusion(by_student, classes), by_student.argmax(1)
     sure = by_student.max(1) >= 0.9
     return {
-        "pictures": len(names), "groups_of_look_alikes": int((np.bincount(groups) > 1).sum()), "in_them": int(np.isin(groups, np.flatnonzero(np.bincount(groups) > 1)).sum()),
-        "seed": args.seed, "device": args.device, "torch": torch.__version__, "minutes": round((time.time() - args.begun) / 60, 1), "steps": steps,
-        "student": spread(by_student, classes, folds), "student_interval_95": resampled(by_student, classes),
+        "pictures": len(names),
+        "groups_of_look_alikes": int((np.bincount(groups) > 1).sum()),
+        "in_them": int(np.isin(groups, np.flatnonzero(np.bincount(groups) > 1)).sum()),
+        "seed": args.seed,
+        "device": args.device,
+        "torch": torch.__version__,
+        "minutes": round((time.time() - args.begun) / 60, 1),
+        "steps": steps,
+        "student": spread(by_student, classes, folds),
+        "student_interval_95": resampled(by_student, classes),
         "teacher": spread(by_teacher, classes, folds),
         "class_f1": dict(zip(CLASSES, np.round(class_f1(matrix), 2).tolist())),
         "confusion": {"rows_are_classes": matrix.tolist(), "labels": CLASSES},
-        "score_0.9_or_more": {"share": round(100 * float(sure.mean()), 2), "accuracy": round(100 * float((answers == classes)[sure].mean()), 2) if sure.any() else None},
-        "missed": [{"picture": names[i], "answer": CLASSES[answers[i]], "score": round(float(by_student[i].max()), 3)} for i in np.flatnonzero(answers != classes)],
+        "score_0.9_or_more": {
+            "share": round(100 * float(sure.mean()), 2),
+            "accuracy": round(100 * float((answers == classes)[sure].mean()), 2) if sure.any() else None,
+        },
+        "missed": [
+            {"picture": names[i], "answer": CLASSES[answers[i]], "score": round(float(by_student[i].max()), 3)}
+            for i in np.flatnonzero(answers != classes)
+        ],
     }
 
 
 def show(r):
     for who in ("teacher", "student"):
         f, across = r[who], r[who]["across_folds"]
-        print(f"{who}, cross-validated over {r['pictures']} pictures: accuracy {f['accuracy']} % (folds {across['accuracy']['mean']} +- {across['accuracy']['sd']}), "
-              f"macro-F1 {f['macro_f1']} (folds {across['macro_f1']['mean']} +- {across['macro_f1']['sd']})")
+        print(
+            f"{who}, cross-validated over {r['pictures']} pictures: accuracy {f['accuracy']} % (folds {across['accuracy']['mean']} +- {across['accuracy']['sd']}), "
+            f"macro-F1 {f['macro_f1']} (folds {across['macro_f1']['mean']} +- {across['macro_f1']['sd']})"
+        )
     low = r["student_interval_95"]
-    print(f"the shipped model's held-out estimate is its folds' students': accuracy {r['student']['accuracy']} % (95 %: {low['accuracy'][0]} to {low['accuracy'][1]}), "
-          f"macro-F1 {r['student']['macro_f1']} (95 %: {low['macro_f1'][0]} to {low['macro_f1'][1]}); it has learnt from all pictures and {len(r['student']['folds'])} teachers, they from {len(r['student']['folds']) - 1} folds and one teacher")
+    print(
+        f"the shipped model's held-out estimate is its folds' students': accuracy {r['student']['accuracy']} % (95 %: {low['accuracy'][0]} to {low['accuracy'][1]}), "
+        f"macro-F1 {r['student']['macro_f1']} (95 %: {low['macro_f1'][0]} to {low['macro_f1'][1]}); it has learnt from all pictures and {len(r['student']['folds'])} teachers, they from {len(r['student']['folds']) - 1} folds and one teacher"
+    )
     for name, row, f1 in zip(CLASSES, r["confusion"]["rows_are_classes"], r["class_f1"].values()):
         print(f"  {name:36s} F1 {f1:6.2f}  " + " ".join(f"{n:4d}" for n in row))
 
@@ -570,19 +710,30 @@ def arguments():
     p.add_argument("--data-pack", type=pathlib.Path, help="the set as --pack wrote it, instead of --data")
     p.add_argument("--pack", type=pathlib.Path, help="only write the set into this file (.npz), then stop")
     p.add_argument("--out", type=pathlib.Path, help="folder of the model to write")
-    p.add_argument("--work", type=pathlib.Path, help="folder of checkpoints (default: build/steel-work)", default=pathlib.Path("build/steel-work"))
+    p.add_argument(
+        "--work",
+        type=pathlib.Path,
+        help="folder of checkpoints (default: build/steel-work)",
+        default=pathlib.Path("build/steel-work"),
+    )
     p.add_argument("--device", choices=["cpu", "cuda"], default="cpu")
     p.add_argument("--minutes", type=float, help="time for all of it (default: as long as the steps take)")
     p.add_argument("--teacher-steps", type=int, default=1200, help="without --minutes (default: 1200)")
     p.add_argument("--student-steps", type=int, default=2000, help="without --minutes, of each fold's (default: 2000)")
-    p.add_argument("--final-steps", type=int, default=3000, help="without --minutes, of the student that ships (default: 3000)")
+    p.add_argument(
+        "--final-steps", type=int, default=3000, help="without --minutes, of the student that ships (default: 3000)"
+    )
     p.add_argument("--folds", type=int, default=5)
     p.add_argument("--batch", type=int, help="pictures a step (default: 64, cuda: 128)")
     p.add_argument("--rate", type=float, default=0.002, help="highest learning rate (default: 0.002)")
-    p.add_argument("--balance", type=float, default=0.5, help="0: pictures are drawn evenly; 1: classes are (default: 0.5)")
+    p.add_argument(
+        "--balance", type=float, default=0.5, help="0: pictures are drawn evenly; 1: classes are (default: 0.5)"
+    )
     p.add_argument("--jobs", type=int, help="folds trained at once (default: 1, cuda: all)")
     p.add_argument("--threads", type=int, help="CPU threads of a process (default: all cores, cuda: 2)")
-    p.add_argument("--checkpoint", type=float, default=600, help="seconds from one checkpoint to the next (default: 600)")
+    p.add_argument(
+        "--checkpoint", type=float, default=600, help="seconds from one checkpoint to the next (default: 600)"
+    )
     p.add_argument("--seed", type=int, default=1)
     args = p.parse_args()
     if not args.out and not args.pack:
@@ -600,7 +751,13 @@ def main():
     names, images, classes, groups = load(args)
     if args.pack:
         args.pack.parent.mkdir(parents=True, exist_ok=True)
-        np.savez_compressed(args.pack, names=np.array(names), images=images, classes=classes.astype(np.uint8), groups=groups.astype(np.int32))
+        np.savez_compressed(
+            args.pack,
+            names=np.array(names),
+            images=images,
+            classes=classes.astype(np.uint8),
+            groups=groups.astype(np.int32),
+        )
         print(f"{args.pack}: {len(names)} pictures, {args.pack.stat().st_size / 1e6:.1f} MB")
         return
     (args.out / "1").mkdir(parents=True, exist_ok=True)
@@ -612,10 +769,14 @@ def main():
     teachers = [Stage(args, f"teacher{f}", TEACHER, None, 0).plain() for f in range(args.folds)]
     everything = torch.arange(len(classes), device=args.device)
     final = Stage(args, "final", STUDENT, everything, args.seed + 300)
-    plain = final.run(on_device(args, images, classes), Progress(args.final_steps, until(args, FINAL_UNTIL)), teachers).on("cpu")
+    plain = final.run(
+        on_device(args, images, classes), Progress(args.final_steps, until(args, FINAL_UNTIL)), teachers
+    ).on("cpu")
 
     plain.write(args.out / "1" / "model.onnx")
-    (args.out / "1" / "model.yaml").write_text(MANIFEST.format(size=SIZE, labels="\n".join(f"  - {c}" for c in CLASSES)))
+    (args.out / "1" / "model.yaml").write_text(
+        MANIFEST.format(size=SIZE, labels="\n".join(f"  - {c}" for c in CLASSES))
+    )
     steps = {name: Stage(args, name, None, None, 0).saved["done"] for name in ("teacher0", "student0", "final")}
     r = report(args, names, classes, groups, folds, by_teacher, by_student, steps)
     r["check_scores"] = scores_of(plain, images[:16], "cpu").tolist()

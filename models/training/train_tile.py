@@ -16,6 +16,7 @@ Needs PyTorch 1.13 or newer, OpenCV and NumPy; training needs onnx and onnxrunti
 (band_pools.py), and --evaluate onnxruntime. The tiles have no licence file: their pictures, and weights
 trained on them, are for research and stay out of the project.
 """
+
 import argparse
 import copy
 import json
@@ -115,7 +116,9 @@ def parts_of(pictures, masks, labels, px: int):
     middle = torch.multinomial(coarse(masks) * around + coarse(pictures) * (1 - around) + 1e-6, 1)[:, 0]
     middle = torch.stack([middle.div(side // 8, rounding_mode="floor"), middle % (side // 8)], 1) * 8
     corner = middle + (torch.rand(n, 2, device=labels.device) - 0.5) * px * 0.7 - px / 2
-    cut = lambda x: torch.stack([v[:, y:y + px, x:x + px] for v, (y, x) in zip(x, corner.clamp(0, side - px).int().tolist())])
+    cut = lambda x: torch.stack(
+        [v[:, y : y + px, x : x + px] for v, (y, x) in zip(x, corner.clamp(0, side - px).int().tolist())]
+    )
     pictures, masks = cut(pictures), cut(masks)
     return pictures, masks, labels * (masks.sum((1, 2, 3)) >= AREA).float()
 
@@ -146,7 +149,9 @@ class Run:
         self.average = copy.deepcopy(self.net).eval()
         decayed = [p for p in self.net.parameters() if p.dim() > 1]
         plain = [p for p in self.net.parameters() if p.dim() <= 1]
-        self.optimizer = torch.optim.AdamW([{"params": decayed, "weight_decay": 0.02}, {"params": plain, "weight_decay": 0}], lr=args.rate)
+        self.optimizer = torch.optim.AdamW(
+            [{"params": decayed, "weight_decay": 0.02}, {"params": plain, "weight_decay": 0}], lr=args.rate
+        )
         self.step, self.spent = 0, 0.0
         self.path = args.checkpoint or args.out / "checkpoint.pt"
         if self.path.exists():
@@ -162,8 +167,16 @@ class Run:
 
     def save(self) -> None:
         fresh = self.path.with_suffix(".new")
-        torch.save({"net": self.net.state_dict(), "average": self.average.state_dict(), "optimizer": self.optimizer.state_dict(),
-                    "step": self.step, "spent": self.spent}, fresh)
+        torch.save(
+            {
+                "net": self.net.state_dict(),
+                "average": self.average.state_dict(),
+                "optimizer": self.optimizer.state_dict(),
+                "step": self.step,
+                "spent": self.spent,
+            },
+            fresh,
+        )
         fresh.replace(self.path)
 
     def progress(self) -> float:
@@ -173,7 +186,9 @@ class Run:
 
     def train(self) -> None:
         before, saved, told = self.spent, time.time(), time.time()
-        mixed = torch.autocast(self.device.type, dtype=torch.bfloat16, enabled=self.device.type == "cuda" or has_bfloat16())
+        mixed = torch.autocast(
+            self.device.type, dtype=torch.bfloat16, enabled=self.device.type == "cuda" or has_bfloat16()
+        )
         self.net.train()
         if self.args.start:  # statistics of small batches would shake what is already learnt
             for part in self.net.modules():
@@ -184,7 +199,10 @@ class Run:
             total, steps = total + self.advance(mixed), steps + 1
             self.spent = before + time.time() - self.args.began
             if time.time() - told > 10:
-                print(f"step {self.step}  {100 * self.progress():.1f} %  {self.spent:.0f} s  loss {total.item() / steps:.4f}", flush=True)
+                print(
+                    f"step {self.step}  {100 * self.progress():.1f} %  {self.spent:.0f} s  loss {total.item() / steps:.4f}",
+                    flush=True,
+                )
                 total, steps, told = torch.zeros((), device=self.device), 0, time.time()
             if time.time() - saved > CHECKPOINT_EVERY:
                 self.save()
@@ -288,7 +306,12 @@ def compare(normal: dict, found: dict, missed: dict, hit: dict) -> dict:
     """AUROC of pictures and of pixels, of both parts together and of each alone."""
     row = {"pictures": len(found["both"])}
     for name in normal:
-        row.update({f"image_auroc_{name}": auroc(normal[name], found[name]), f"pixel_auroc_{name}": auroc(missed[name], hit[name])})
+        row.update(
+            {
+                f"image_auroc_{name}": auroc(normal[name], found[name]),
+                f"pixel_auroc_{name}": auroc(missed[name], hit[name]),
+            }
+        )
     return row
 
 
@@ -317,9 +340,13 @@ def finish(args, net: Net, source) -> None:
     both = fit(net, source, args.seed + 3, args.density == "on", args.views == "on")
     figures, calibration = validate(both, source, args.seed + 1)
     print(json.dumps(figures, indent=1), json.dumps(calibration), sep="\n", flush=True)
-    (args.out / "validation.json").write_text(json.dumps({"figures": figures, "calibration": calibration}, indent=1) + "\n")
+    (args.out / "validation.json").write_text(
+        json.dumps({"figures": figures, "calibration": calibration}, indent=1) + "\n"
+    )
     description, rights = ABOUT[args.data]
-    (args.out / "model.yaml").write_text(MANIFEST.format(description=description, license=rights, side=SIDES[args.data]))
+    (args.out / "model.yaml").write_text(
+        MANIFEST.format(description=description, license=rights, side=SIDES[args.data])
+    )
     export(both, calibration, SIDES[args.data], args.out / "model.onnx")
     exporter().main(args.out / "model.onnx")
     print(f"{args.out}: model.onnx, {sum(v.size for v in weights.values()) / 1e6:.2f} million parameters", flush=True)
@@ -330,8 +357,10 @@ def exporter():
     try:
         import band_pools
     except ImportError as e:
-        sys.exit(f"{e}: training needs onnx and onnxruntime beside PyTorch: {sys.executable} -m venv --system-site-packages build/venv && build/venv/bin/pip install onnxruntime onnx, "
-                 "then run this with build/venv/bin/python")
+        sys.exit(
+            f"{e}: training needs onnx and onnxruntime beside PyTorch: {sys.executable} -m venv --system-site-packages build/venv && build/venv/bin/pip install onnxruntime onnx, "
+            "then run this with build/venv/bin/python"
+        )
     return band_pools
 
 
@@ -348,7 +377,9 @@ def write_set(args, source: Rendered) -> None:
         x = take(x, rect, draw)
         folder = args.write_set / kind
         folder.mkdir(parents=True, exist_ok=True)
-        for i, (picture, marks) in enumerate(zip((x[:, 0].cpu().numpy() * 255).round().astype(np.uint8), mask[:, 0].cpu().numpy())):
+        for i, (picture, marks) in enumerate(
+            zip((x[:, 0].cpu().numpy() * 255).round().astype(np.uint8), mask[:, 0].cpu().numpy())
+        ):
             cv2.imwrite(str(folder / f"{i:04}.jpg"), picture, [cv2.IMWRITE_JPEG_QUALITY, 95])
             if kind != "good":
                 cv2.imwrite(str(folder / f"{i:04}.png"), (marks * 255).astype(np.uint8))
@@ -363,13 +394,19 @@ def evaluate(args) -> None:
     try:
         import onnxruntime
     except ImportError:
-        sys.exit(f"--evaluate needs onnxruntime beside PyTorch: {sys.executable} -m venv --system-site-packages build/venv && build/venv/bin/pip install onnxruntime, "
-                 "and give the command with build/venv/bin/python; or measure through a node with make eval")
+        sys.exit(
+            f"--evaluate needs onnxruntime beside PyTorch: {sys.executable} -m venv --system-site-packages build/venv && build/venv/bin/pip install onnxruntime, "
+            "and give the command with build/venv/bin/python; or measure through a node with make eval"
+        )
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = 1
     session = onnxruntime.InferenceSession(str(args.evaluate), options, providers=["CPUExecutionProvider"])
     split = args.tiles / "test.txt"
-    names = split.read_text().split() if split.exists() else sorted(str(f.relative_to(args.tiles)) for f in args.tiles.glob("*/*.jpg"))
+    names = (
+        split.read_text().split()
+        if split.exists()
+        else sorted(str(f.relative_to(args.tiles)) for f in args.tiles.glob("*/*.jpg"))
+    )
     if not names:
         sys.exit(f"{args.tiles}: neither test.txt nor KIND/x.jpg: name the set's folder with --tiles")
     scores, normal, anomalous, seconds = {}, {}, {}, []
@@ -380,7 +417,7 @@ def evaluate(args) -> None:
         began = time.perf_counter()
         found = session.run(["pred_score", "anomaly_map"], {"input": canvas[None, None].astype(np.float32) / 255})
         seconds.append(time.perf_counter() - began)
-        heat = cv2.resize(found[1][0, 0, y:y + h, x:x + w], gray.shape[::-1], interpolation=cv2.INTER_LINEAR)
+        heat = cv2.resize(found[1][0, 0, y : y + h, x : x + w], gray.shape[::-1], interpolation=cv2.INTER_LINEAR)
         mask = np.zeros(gray.shape, bool)
         if kind != args.normal:
             mask = cv2.imread(str((args.tiles / name).with_suffix(".png")), cv2.IMREAD_GRAYSCALE) > 127
@@ -393,13 +430,22 @@ def evaluate(args) -> None:
 
 def table(scores, normal, anomalous, free: str) -> dict:
     """AUROC in percent by class: its pictures against all normal ones; its pixels against all others of both."""
-    pixels = lambda parts, kinds: np.concatenate([p for k in kinds for p in parts.get(k, [])] or [np.zeros(0, np.float32)])
+    pixels = lambda parts, kinds: np.concatenate(
+        [p for k in kinds for p in parts.get(k, [])] or [np.zeros(0, np.float32)]
+    )
     good = np.array(scores[free])
     rows = {}
-    for name, kinds in [*((k, [k]) for k in sorted(scores) if k != free), ("all", [k for k in sorted(scores) if k != free])]:
+    for name, kinds in [
+        *((k, [k]) for k in sorted(scores) if k != free),
+        ("all", [k for k in sorted(scores) if k != free]),
+    ]:
         bad = np.concatenate([scores[k] for k in kinds])
-        rows[name] = {"pictures": len(bad), "image_auroc": 100 * auroc(good, bad), "found_at_0.5": float(np.mean(bad >= 0.5)),
-                      "pixel_auroc": 100 * auroc(pixels(normal, [*kinds, free]), pixels(anomalous, kinds))}
+        rows[name] = {
+            "pictures": len(bad),
+            "image_auroc": 100 * auroc(good, bad),
+            "found_at_0.5": float(np.mean(bad >= 0.5)),
+            "pixel_auroc": 100 * auroc(pixels(normal, [*kinds, free]), pixels(anomalous, kinds)),
+        }
     rows["all"].update(normal=len(good), false_at_half=float(np.mean(good >= 0.5)))
     return rows
 
@@ -407,29 +453,87 @@ def table(scores, normal, anomalous, free: str) -> dict:
 def arguments():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--data", choices=["tiles", "rendered"], default="tiles", help="what to train on (default: tiles)")
-    p.add_argument("--tiles", type=pathlib.Path, default=pathlib.Path("../shared/data/magnetic_tile"), help="folder of the magnetic tiles")
-    p.add_argument("--steel", type=pathlib.Path, default=pathlib.Path("../shared/data/x_sdd"), help="folder of X-SDD, whose training pictures serve as foreign textures")
+    p.add_argument(
+        "--tiles",
+        type=pathlib.Path,
+        default=pathlib.Path("../shared/data/magnetic_tile"),
+        help="folder of the magnetic tiles",
+    )
+    p.add_argument(
+        "--steel",
+        type=pathlib.Path,
+        default=pathlib.Path("../shared/data/x_sdd"),
+        help="folder of X-SDD, whose training pictures serve as foreign textures",
+    )
     p.add_argument("--pack", type=pathlib.Path, help="write the training files of both sets into this file, and stop")
     p.add_argument("--pack-file", type=pathlib.Path, help="train from such a file instead of the folders")
-    p.add_argument("--evaluate", type=pathlib.Path, help="measure this graph on the test split of --tiles, or on a folder that --write-set made, and stop")
-    p.add_argument("--normal", default="MT_Free", help="with --evaluate: the kind that has no defects (default: MT_Free)")
-    p.add_argument("--write-set", type=pathlib.Path, help="with --data rendered: write pictures and masks into this folder, and stop")
-    p.add_argument("--per-kind", type=int, default=40, help="pictures of each kind that --write-set writes, three times as many good ones (default: 40)")
-    p.add_argument("--weights", type=pathlib.Path, nargs="+", help="do not train: take the weights.npz of one run or more, whose networks are asked as one, fit the density, validate, calibrate and export")
-    p.add_argument("--density", choices=["on", "off"], default="on", help="whether the density of normal features counts beside the detector (default: on)")
-    p.add_argument("--views", choices=["on", "off"], default="off", help="whether a picture is judged with its three mirror images, at four times the cost (default: off)")
+    p.add_argument(
+        "--evaluate",
+        type=pathlib.Path,
+        help="measure this graph on the test split of --tiles, or on a folder that --write-set made, and stop",
+    )
+    p.add_argument(
+        "--normal", default="MT_Free", help="with --evaluate: the kind that has no defects (default: MT_Free)"
+    )
+    p.add_argument(
+        "--write-set",
+        type=pathlib.Path,
+        help="with --data rendered: write pictures and masks into this folder, and stop",
+    )
+    p.add_argument(
+        "--per-kind",
+        type=int,
+        default=40,
+        help="pictures of each kind that --write-set writes, three times as many good ones (default: 40)",
+    )
+    p.add_argument(
+        "--weights",
+        type=pathlib.Path,
+        nargs="+",
+        help="do not train: take the weights.npz of one run or more, whose networks are asked as one, fit the density, validate, calibrate and export",
+    )
+    p.add_argument(
+        "--density",
+        choices=["on", "off"],
+        default="on",
+        help="whether the density of normal features counts beside the detector (default: on)",
+    )
+    p.add_argument(
+        "--views",
+        choices=["on", "off"],
+        default="off",
+        help="whether a picture is judged with its three mirror images, at four times the cost (default: off)",
+    )
     p.add_argument("--start", type=pathlib.Path, help="train on from a run's weights.npz, its batch statistics kept")
     p.add_argument("--out", type=pathlib.Path, help="folder to write")
     p.add_argument("--checkpoint", type=pathlib.Path, help="the checkpoint's file (default: checkpoint.pt in --out)")
     p.add_argument("--device", choices=["cpu", "cuda"], default="cpu")
     p.add_argument("--threads", type=int, default=0, help="CPU threads; 0 (default): as PyTorch chooses")
     p.add_argument("--seed", type=int, default=1)
-    p.add_argument("--steps", type=int, default=3000, help="length of the run (default: 3000); a run of a given length can be repeated exactly")
-    p.add_argument("--minutes", type=float, default=0, help="bound the run by time instead, validation and export included")
+    p.add_argument(
+        "--steps",
+        type=int,
+        default=3000,
+        help="length of the run (default: 3000); a run of a given length can be repeated exactly",
+    )
+    p.add_argument(
+        "--minutes", type=float, default=0, help="bound the run by time instead, validation and export included"
+    )
     p.add_argument("--batch", type=int, default=32, help="pictures a step (default: 32)")
-    p.add_argument("--parts", type=int, default=0, help="learn from parts of pictures for most of the run, two of each picture, of so many px, a multiple of 32: three of 160 px cost what a whole one of 256 does (default: whole pictures)")
-    p.add_argument("--made", type=int, default=1, help="steps whose pictures are made at once: what keeps a GPU busy (default: 1)")
-    p.add_argument("--size", choices=sorted(WIDTHS), help="the network (default: tile, small with --data rendered; with --start or --weights it is theirs)")
+    p.add_argument(
+        "--parts",
+        type=int,
+        default=0,
+        help="learn from parts of pictures for most of the run, two of each picture, of so many px, a multiple of 32: three of 160 px cost what a whole one of 256 does (default: whole pictures)",
+    )
+    p.add_argument(
+        "--made", type=int, default=1, help="steps whose pictures are made at once: what keeps a GPU busy (default: 1)"
+    )
+    p.add_argument(
+        "--size",
+        choices=sorted(WIDTHS),
+        help="the network (default: tile, small with --data rendered; with --start or --weights it is theirs)",
+    )
     p.add_argument("--rate", type=float, default=2e-3, help="highest learning rate (default: 0.002)")
     return p.parse_args()
 
@@ -450,9 +554,15 @@ def main() -> None:
         torch.backends.cudnn.benchmark = True
         torch.backends.cuda.matmul.allow_tf32 = torch.backends.cudnn.allow_tf32 = True
     side = SIDES[args.data]
-    source = Rendered(side, device) if args.data == "rendered" else Tiles(args.tiles, args.steel, args.pack_file, side, device)
+    source = (
+        Rendered(side, device)
+        if args.data == "rendered"
+        else Tiles(args.tiles, args.steel, args.pack_file, side, device)
+    )
     if args.write_set:
-        return write_set(args, source) if args.data == "rendered" else sys.exit("--write-set: only with --data rendered")
+        return (
+            write_set(args, source) if args.data == "rendered" else sys.exit("--write-set: only with --data rendered")
+        )
     if not args.out:
         sys.exit("--out: name a folder to write")
     exporter()

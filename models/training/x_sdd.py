@@ -12,6 +12,7 @@ The set's folder holds train.txt, and may hold test.txt. From train.txt `--split
 
 Standard library only. The set's licence is Apache-2.0.
 """
+
 import argparse
 import pathlib
 import random
@@ -38,7 +39,10 @@ def chosen(data: pathlib.Path, split: str, seed: int):
     """The lines of a split, in the order of its file."""
     listed = data / ("test.txt" if split == "test" else "train.txt")
     if not listed.exists():
-        sys.exit(f"{listed} does not exist: name the folder of X-SDD with --data" + (", or take --split val" if split == "test" else ""))
+        sys.exit(
+            f"{listed} does not exist: name the folder of X-SDD with --data"
+            + (", or take --split val" if split == "test" else "")
+        )
     lines = [line for line in listed.read_text().splitlines() if line.strip()]
     if split in ("test", "all"):
         return lines
@@ -75,9 +79,19 @@ def main() -> None:
         shutil.copyfile(source, folder / source.name)
         counts[source.parent.name] += 1
     (args.out / "recipes").mkdir(parents=True)
-    (args.out / "recipes" / "x-sdd.yaml").write_text(RECIPE.format(
-        model=args.model, budget=args.budget, report_at=args.report_at, review_at=args.review_at, reject_at=args.reject_at))
-    print(f"{args.out}: {len(lines)} pictures and a recipe; " + ", ".join(f"{n} {name}" for name, n in sorted(counts.items())))
+    (args.out / "recipes" / "x-sdd.yaml").write_text(
+        RECIPE.format(
+            model=args.model,
+            budget=args.budget,
+            report_at=args.report_at,
+            review_at=args.review_at,
+            reject_at=args.reject_at,
+        )
+    )
+    print(
+        f"{args.out}: {len(lines)} pictures and a recipe; "
+        + ", ".join(f"{n} {name}" for name, n in sorted(counts.items()))
+    )
 
 
 if __name__ == "__main__":

@@ -52,7 +52,8 @@ func Prepare(t testing.TB, change func(*node.Config)) *Node {
 	cfg.Node.DataDir = filepath.Join(dir, "data")
 	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
 	cfg.Recipes.ScanEvery = 100 * time.Millisecond
-	cfg.Listen.GRPC, cfg.Listen.HTTP = "127.0.0.1:0", "127.0.0.1:0"
+	cfg.Listen.GRPC = "127.0.0.1:0"
+	cfg.Listen.HTTP = "127.0.0.1:0"
 	cfg.Images.MinFree = 0 // whatever is free where the tests run
 	// Profiling would add seconds to each start.
 	cfg.Inference.Measure = 0
@@ -86,8 +87,10 @@ func (n *Node) Start() {
 		stop()
 		n.t.Fatalf("start the node: %v", err)
 	}
-	n.Config.Listen.GRPC, n.Config.Listen.HTTP = running.GRPCAddr(), running.HTTPAddr()
-	n.stop, n.ended = stop, make(chan error, 1)
+	n.Config.Listen.GRPC = running.GRPCAddr()
+	n.Config.Listen.HTTP = running.HTTPAddr()
+	n.stop = stop
+	n.ended = make(chan error, 1)
 	go func() {
 		err := running.Run(ctx)
 		end, cancel := context.WithTimeout(context.Background(), waitTimeout)

@@ -69,7 +69,9 @@ func Picture(t testing.TB, series *synthetic.Series, i int, format inspection.Im
 		t.Fatal(err)
 	}
 	return inspection.Frame{
-		Serial: board.Serial, View: board.View, Reference: board.Reference,
-		Image: inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)},
+		Serial:    board.Serial,
+		View:      board.View,
+		Reference: board.Reference,
+		Image:     inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)},
 	}
 }

@@ -35,7 +35,10 @@ func find() (int, error) {
 		if len(sleeps) == 0 {
 			continue
 		}
-		oldest := slices.MinFunc(slices.Collect(maps.Keys(sleeps)), func(a, b int) int { return cmp.Compare(age(a), age(b)) })
+		oldest := slices.MinFunc(
+			slices.Collect(maps.Keys(sleeps)),
+			func(a, b int) int { return cmp.Compare(age(a), age(b)) },
+		)
 		if sleeps[oldest] >= minSleeps {
 			return oldest, nil
 		}
@@ -44,7 +47,9 @@ func find() (int, error) {
 }
 
 // age orders threads by when they were started. Thread ids wrap around, so a negative difference sorts last.
-func age(thread int) uint32 { return uint32(thread - os.Getpid()) } //nolint:gosec // wraps as meant
+func age(thread int) uint32 {
+	return uint32(thread - os.Getpid())
+} //nolint:gosec // wraps as meant
 
 // countSleeps increments the count of each thread that is in nanosleep, except the main thread.
 func countSleeps(sleeps map[int]int) error {

@@ -80,6 +80,11 @@ func TestOnlySysmonGetsTheSlackAndNoPrivilegeIsNeeded(t *testing.T) {
 		}
 	}
 	if naps <= waits/2 {
-		t.Errorf("thread %s napped in %d of %d looks while a goroutine worked: it is not Go's monitor", slowed[0], naps, waits)
+		t.Errorf(
+			"thread %s napped in %d of %d looks while a goroutine worked: it is not Go's monitor",
+			slowed[0],
+			naps,
+			waits,
+		)
 	}
 }

@@ -9,7 +9,12 @@ import (
 
 // FromQuery returns the request for a query.
 func FromQuery(q inspection.Query) *assayv1.ListResultsRequest {
-	return &assayv1.ListResultsRequest{Filter: fromFilter(q), PageSize: int32(q.Limit), Cursor: q.Cursor, Ascending: q.Ascending}
+	return &assayv1.ListResultsRequest{
+		Filter:    fromFilter(q),
+		PageSize:  int32(q.Limit),
+		Cursor:    q.Cursor,
+		Ascending: q.Ascending,
+	}
 }
 
 // fromFilter returns the filter of a query, without its page and order.
@@ -19,12 +24,27 @@ func fromFilter(q inspection.Query) *assayv1.ResultFilter {
 		verdicts = append(verdicts, proto.FromVerdict(v))
 	}
 	return &assayv1.ResultFilter{
-		Serial: q.Serial, RunId: q.RunID, Lot: q.Lot, WorkOrder: q.WorkOrder,
-		Line: q.Line, Station: q.Station, Camera: q.Camera, Session: q.Session,
-		Product: q.Product, Recipe: q.Recipe, Model: q.Model, ModelVersion: q.ModelVersion,
-		Verdicts: verdicts, DefectClass: q.DefectClass,
-		From: proto.FromTime(q.From), To: proto.FromTime(q.To),
-		Simulated: assayv1.Simulated(q.Simulated), Open: q.Open, Lines: q.Lines,
-		Held: q.Held, Decided: q.Decided, Flagged: q.Flagged,
+		Serial:       q.Serial,
+		RunId:        q.RunID,
+		Lot:          q.Lot,
+		WorkOrder:    q.WorkOrder,
+		Line:         q.Line,
+		Station:      q.Station,
+		Camera:       q.Camera,
+		Session:      q.Session,
+		Product:      q.Product,
+		Recipe:       q.Recipe,
+		Model:        q.Model,
+		ModelVersion: q.ModelVersion,
+		Verdicts:     verdicts,
+		DefectClass:  q.DefectClass,
+		From:         proto.FromTime(q.From),
+		To:           proto.FromTime(q.To),
+		Simulated:    assayv1.Simulated(q.Simulated),
+		Open:         q.Open,
+		Lines:        q.Lines,
+		Held:         q.Held,
+		Decided:      q.Decided,
+		Flagged:      q.Flagged,
 	}
 }

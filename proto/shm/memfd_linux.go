@@ -44,7 +44,8 @@ func sendSlot(conn *net.UnixConn, number byte, size int) ([]byte, error) {
 
 // receiveSlot waits for a memfd and returns its read-only mapping. The error is io.EOF if the connection has ended.
 func receiveSlot(conn *net.UnixConn, maxBytes int) (number byte, data []byte, err error) {
-	message, control := make([]byte, 1), make([]byte, unix.CmsgSpace(4))
+	message := make([]byte, 1)
+	control := make([]byte, unix.CmsgSpace(4))
 	n, controlBytes, _, _, err := conn.ReadMsgUnix(message, control)
 	if err != nil || n == 0 {
 		return 0, nil, io.EOF

@@ -9,6 +9,8 @@ import (
 
 var errNeedsLinux = errors.New("shared memory needs Linux")
 
-func sendSlot(*net.UnixConn, byte, int) ([]byte, error)    { return nil, errNeedsLinux }
-func receiveSlot(*net.UnixConn, int) (byte, []byte, error) { return 0, nil, errNeedsLinux }
-func unmap([]byte)                                         {}
+func sendSlot(*net.UnixConn, byte, int) ([]byte, error) { return nil, errNeedsLinux }
+func receiveSlot(*net.UnixConn, int) (byte, []byte, error) {
+	return 0, nil, errNeedsLinux
+}
+func unmap([]byte) {}

@@ -30,7 +30,11 @@ type Pool struct {
 // NewPool returns an empty pool for a node's gRPC target. For a target other than unix:PATH it shares nothing.
 func NewPool(target string) *Pool {
 	path, local := unixPath(target)
-	return &Pool{path: SocketPath(path), off: !local, mapped: make(chan struct{}, 1)}
+	return &Pool{
+		path:   SocketPath(path),
+		off:    !local,
+		mapped: make(chan struct{}, 1),
+	}
 }
 
 // Put copies an image into a slot and sets frame.Shared. It returns the image that is still to be sent by gRPC: nil if
@@ -55,7 +59,11 @@ func (p *Pool) Put(ctx context.Context, frame *assayv1.Frame, image *inspection.
 		}
 		copy(p.slots[i], image.Bytes())
 		p.busy[i].Store(true)
-		frame.Shared = &assayv1.SharedImage{Pool: p.id, Slot: uint32(i), Size: uint64(image.Len())}
+		frame.Shared = &assayv1.SharedImage{
+			Pool: p.id,
+			Slot: uint32(i),
+			Size: uint64(image.Len()),
+		}
 		return nil, nil
 	}
 	return image, nil

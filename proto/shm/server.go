@@ -38,7 +38,13 @@ type mappedPool struct {
 // NewServer accepts pools until Close. maxBytes is the size limit of one slot. The server owns the listener.
 func NewServer(listener *net.UnixListener, maxBytes int, log *slog.Logger) *Server {
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Server{listener: listener, maxBytes: maxBytes, log: log, stop: stop, pools: map[string]*mappedPool{}}
+	s := &Server{
+		listener: listener,
+		maxBytes: maxBytes,
+		log:      log,
+		stop:     stop,
+		pools:    map[string]*mappedPool{},
+	}
 	s.work.Go(func() { s.accept(ctx) })
 	return s
 }
@@ -67,7 +73,8 @@ func (s *Server) serve(ctx context.Context, conn *net.UnixConn) error {
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 
-	id, p := make([]byte, poolIDBytes), &mappedPool{conn: conn, out: make(chan [2]byte, 2*maxSlots)}
+	id := make([]byte, poolIDBytes)
+	p := &mappedPool{conn: conn, out: make(chan [2]byte, 2*maxSlots)}
 	_, _ = rand.Read(id) // never fails
 	s.mu.Lock()
 	s.pools[string(id)] = p

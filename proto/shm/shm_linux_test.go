@@ -32,7 +32,8 @@ func pair(t *testing.T) (*Server, *Pool) {
 	t.Helper()
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	listener := must(net.ListenUnix("unix", &net.UnixAddr{Name: SocketPath("node")}))
-	s, p := NewServer(listener, 4*MinBytes, slog.New(slog.DiscardHandler)), NewPool("unix:node")
+	s := NewServer(listener, 4*MinBytes, slog.New(slog.DiscardHandler))
+	p := NewPool("unix:node")
 	t.Cleanup(func() {
 		p.Close()
 		s.Close()

@@ -14,7 +14,9 @@ import { board, listed, newPage, patience, press, startDemo, type Demo } from '.
 let demo: Demo
 /** More for figures of a whole shift: REVIEW_BOARDS=200 scripts/web.sh e2e decide. */
 const boards = Number(process.env.REVIEW_BOARDS ?? 12)
-beforeAll(async () => { demo = await startDemo(boards, process.env) }) // as a user starts it
+beforeAll(async () => {
+  demo = await startDemo(boards, process.env)
+}) // as a user starts it
 afterAll(() => demo?.end())
 
 test('a defect that was missed is drawn, named and recorded, and can be taken back', async () => {
@@ -23,8 +25,11 @@ test('a defect that was missed is drawn, named and recorded, and can be taken ba
   await page.locator('.def[aria-current=true]').waitFor()
   await page.locator('.pic img').first().waitFor()
   await page.locator('.big .track').waitFor() // the recipe has come, which numbers the classes
-  const serial = await page.getByTestId('serial').textContent(), stored = async () => (await listed(demo, `serial=${serial}`)).results[0]
-  const pane = (await page.locator('.pane').first().boundingBox())!, x = pane.x + pane.width / 2, y = pane.y + pane.height / 2
+  const serial = await page.getByTestId('serial').textContent(),
+    stored = async () => (await listed(demo, `serial=${serial}`)).results[0]
+  const pane = (await page.locator('.pane').first().boundingBox())!,
+    x = pane.x + pane.width / 2,
+    y = pane.y + pane.height / 2
   await press(page, 'e')
   await page.mouse.move(x - 60, y - 40)
   await page.mouse.down()
@@ -37,25 +42,33 @@ test('a defect that was missed is drawn, named and recorded, and can be taken ba
   await page.locator('.missed').waitFor()
   await page.locator('.words').getByText(name.replace(/^2\s*/, '')).waitFor()
 
-  const r = await stored(), word = r.dispositions[0], box = word.box!
+  const r = await stored(),
+    word = r.dispositions[0],
+    box = word.box!
   expect(word).toMatchObject({ kind: 'escape', operator: 'Li Na' })
   expect(word.class).not.toBe('')
   // The chosen defect lies in the middle of the pane, and so did the box.
-  const chosen = [...r.judgements[0].defects.filter(d => d.called)].sort((a, b) => b.score - a.score)[0].box!
+  const chosen = [...r.judgements[0].defects.filter((d) => d.called)].sort(
+    (a, b) => b.score - a.score,
+  )[0].box!
   expect(Math.abs(box.x1 + box.x2 - chosen.x1 - chosen.x2)).toBeLessThan(4)
   expect(Math.abs(box.y1 + box.y2 - chosen.y1 - chosen.y2)).toBeLessThan(4)
   expect((box.x2 - box.x1) / (box.y2 - box.y1)).toBeCloseTo(1.5, 1)
 
   await press(page, 'u')
-  await expect.poll(async () => (await stored()).dispositions.map(d => d.kind), { timeout: patience }).toEqual(['escape', 'withdrawn'])
+  await expect
+    .poll(async () => (await stored()).dispositions.map((d) => d.kind), { timeout: patience })
+    .toEqual(['escape', 'withdrawn'])
   await page.context().close()
 })
 
 test('all boards of the demo are decided by keyboard', async () => {
   const page = await newPage(demo)
   const faults: string[] = []
-  page.on('pageerror', e => faults.push(e.message))
-  page.on('console', m => { if (m.type() === 'error') faults.push(m.text()) })
+  page.on('pageerror', (e) => faults.push(e.message))
+  page.on('console', (m) => {
+    if (m.type() === 'error') faults.push(m.text())
+  })
 
   const total = (await listed(demo, 'open=true')).left
   expect(total).toBeGreaterThan(3)
@@ -64,7 +77,8 @@ test('all boards of the demo are decided by keyboard', async () => {
   await page.keyboard.press('Enter')
   await page.locator('.def').first().waitFor()
 
-  const meant = new Map<string, string[]>(), began = performance.now()
+  const meant = new Map<string, string[]>(),
+    began = performance.now()
   for (let board = 0; board < total; board++) {
     await shows(page, 'left', total - board)
     const { serial, words } = await decide(page)
@@ -73,7 +87,9 @@ test('all boards of the demo are decided by keyboard', async () => {
       await shows(page, 'left', total - board - 1)
       await page.reload()
       await shows(page, 'left', total - board - 1)
-      await page.waitForFunction(() => !Object.keys(localStorage).some(key => key.startsWith('assay.word.'))) // room for two more
+      await page.waitForFunction(
+        () => !Object.keys(localStorage).some((key) => key.startsWith('assay.word.')),
+      ) // room for two more
       await press(page, 'u')
       await shows(page, 'left', total - board)
       await shows(page, 'serial', serial)
@@ -82,15 +98,22 @@ test('all boards of the demo are decided by keyboard', async () => {
     meant.set(serial, words)
   }
   await page.getByText('Nothing to decide').waitFor()
-  await expect.poll(async () => (await listed(demo, 'open=true')).left, { timeout: patience }).toBe(0)
-  const decisions = [...meant.values()].flat().length, seconds = (performance.now() - began) / 1000
-  console.log(`${total} of ${boards} boards had ${decisions} decisions: ${(keys / decisions).toFixed(2)} keys and ${(seconds / decisions).toFixed(2)} s each, with the shortest look that the page allows`)
+  await expect
+    .poll(async () => (await listed(demo, 'open=true')).left, { timeout: patience })
+    .toBe(0)
+  const decisions = [...meant.values()].flat().length,
+    seconds = (performance.now() - began) / 1000
+  console.log(
+    `${total} of ${boards} boards had ${decisions} decisions: ${(keys / decisions).toFixed(2)} keys and ${(seconds / decisions).toFixed(2)} s each, with the shortest look that the page allows`,
+  )
 
   const { results } = await listed(demo, 'page_size=1000')
-  for (const r of results.filter(r => meant.has(r.frame!.serial))) {
+  for (const r of results.filter((r) => meant.has(r.frame!.serial))) {
     expect(standing(r), r.frame!.serial).toEqual(meant.get(r.frame!.serial))
-    expect(r.dispositions.every(d => d.operator === 'Li Na')).toBe(true)
-    expect(r.effective!.verdict).toBe(meant.get(r.frame!.serial)!.includes('real') ? 'VERDICT_FAIL' : 'VERDICT_PASS')
+    expect(r.dispositions.every((d) => d.operator === 'Li Na')).toBe(true)
+    expect(r.effective!.verdict).toBe(
+      meant.get(r.frame!.serial)!.includes('real') ? 'VERDICT_FAIL' : 'VERDICT_PASS',
+    )
   }
   expect(faults).toEqual([])
 })
@@ -112,7 +135,9 @@ test('a good image clears a failed board only after a repair on the page', async
   expect(await link.getAttribute('href')).toContain(failed.id)
 
   // The node records the first attempt, and its answer is lost.
-  await page.route('**/v1/repairs', route => route.fetch().then(() => route.abort()), { times: 1 })
+  await page.route('**/v1/repairs', (route) => route.fetch().then(() => route.abort()), {
+    times: 1,
+  })
   await button(t.recordRepair).click()
   await page.getByLabel(t.repairCode).fill('RESOLDER')
   await page.locator('dialog').getByLabel(t.note).fill('U7, pin 3')
@@ -122,7 +147,9 @@ test('a good image clears a failed board only after a repair on the page', async
   await button(t.record).click()
   await page.locator('dialog').waitFor({ state: 'detached' })
   await page.getByText(t.measureAgain).waitFor()
-  expect(await page.locator('.repairs li').allTextContents()).toEqual([expect.stringMatching(/^RESOLDERLi Na.*pin 3$/)])
+  expect(await page.locator('.repairs li').allTextContents()).toEqual([
+    expect.stringMatching(/^RESOLDERLi Na.*pin 3$/),
+  ])
   await auditBothLooks(page, 'repaired')
   expect(await interlock()).toBe(409)
 
@@ -137,13 +164,19 @@ test('a good image clears a failed board only after a repair on the page', async
 async function measureGood({ frame, key, judgements }: Result, run: string): Promise<Result> {
   const { serial, view, reference } = frame!
   const { name, revision } = judgements[0].recipe!
-  const template = await fetch(`${demo.address}v1/recipes/${name}/revisions/${revision}/references/${reference}`)
+  const template = await fetch(
+    `${demo.address}v1/recipes/${name}/revisions/${revision}/references/${reference}`,
+  )
   const file = join(demo.dir, `${serial}.png`)
   // The node would ignore a copy of a file, and take the same pixels from the same camera for a frozen one.
   writeFileSync(file, Buffer.concat([await template.bytes(), Buffer.from(run)]))
   const { line, station } = key!
   const flags = { addr: demo.grpc, recipe: name, line, station, camera: run, view, reference, run }
-  await promisify(execFile)('../bin/assay', ['stream', ...Object.entries(flags).map(([k, v]) => `--${k}=${v}`), file])
+  await promisify(execFile)('../bin/assay', [
+    'stream',
+    ...Object.entries(flags).map(([k, v]) => `--${k}=${v}`),
+    file,
+  ])
   const [result] = (await listed(demo, `serial=${serial}`)).results
   expect(result.effective!.verdict).toBe('VERDICT_PASS')
   return result
@@ -155,20 +188,27 @@ async function auditBothLooks(page: Page, view: string): Promise<void> {
     const folder = process.env.REVIEW_SCREENSHOTS
     if (folder) await page.screenshot({ path: `${folder}/${view} ${language}.png` })
     expect.soft(await audit(page), `${view}, ${language}`).toEqual([])
-    for (const tool of ['theme', 'language'] as const) { // also behind a dialog
-      await page.getByRole('button', { name: textsFor(language)[tool], exact: true }).dispatchEvent('click')
+    for (const tool of ['theme', 'language'] as const) {
+      // also behind a dialog
+      await page
+        .getByRole('button', { name: textsFor(language)[tool], exact: true })
+        .dispatchEvent('click')
     }
   }
 }
 
 let keys = 0
 
-const shows = (page: Page, id: string, text: number | string) => expect.poll(() => page.getByTestId(id).textContent(), { timeout: patience }).toBe(`${text}`)
+const shows = (page: Page, id: string, text: number | string) =>
+  expect.poll(() => page.getByTestId(id).textContent(), { timeout: patience }).toBe(`${text}`)
 
 /** Decides the board that is shown by the truth: D for as many defects of a class as were planted, F for the others. */
 async function decide(page: Page): Promise<{ serial: string; words: string[] }> {
   const serial = (await page.getByTestId('serial').textContent())!
-  const left = new Map(demo.truth.get(serial)), classes = await page.locator('.def').evaluateAll(all => all.map(d => d.getAttribute('data-class')!))
+  const left = new Map(demo.truth.get(serial)),
+    classes = await page
+      .locator('.def')
+      .evaluateAll((all) => all.map((d) => d.getAttribute('data-class')!))
   const words: string[] = []
   for (const [i, name] of classes.entries()) {
     await page.locator(`.def:nth-child(${i + 1})[aria-current=true]`).waitFor()
@@ -176,18 +216,27 @@ async function decide(page: Page): Promise<{ serial: string; words: string[] }> 
     left.set(name, (left.get(name) ?? 0) - 1)
     words.push(real ? 'real' : 'false_call')
     // The page runs ahead of a slow node by five words at most: then a key says so, and is pressed again.
-    await expect.poll(async () => {
-      await press(page, real ? 'd' : 'f')
-      keys++
-      return page.getByRole('status').filter({ hasText: 'has not recorded' }).count()
-    }, { timeout: patience }).toBe(0)
+    await expect
+      .poll(
+        async () => {
+          await press(page, real ? 'd' : 'f')
+          keys++
+          return page.getByRole('status').filter({ hasText: 'has not recorded' }).count()
+        },
+        { timeout: patience },
+      )
+      .toBe(0)
   }
   return { serial, words }
 }
 
 /** The words that count, in the order of the page's strip. */
 function standing(r: Result): string[] {
-  const gone = new Set(r.dispositions.map(d => d.of))
-  const defects = [...r.judgements[0].defects.filter(d => d.called)].sort((a, b) => b.score - a.score)
-  return defects.map(d => r.dispositions.find(w => w.defectId === d.id && !gone.has(w.id))?.kind ?? 'none')
+  const gone = new Set(r.dispositions.map((d) => d.of))
+  const defects = [...r.judgements[0].defects.filter((d) => d.called)].sort(
+    (a, b) => b.score - a.score,
+  )
+  return defects.map(
+    (d) => r.dispositions.find((w) => w.defectId === d.id && !gone.has(w.id))?.kind ?? 'none',
+  )
 }

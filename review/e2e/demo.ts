@@ -3,7 +3,14 @@ import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
-import { chromium, type Browser, type BrowserContext, type BrowserContextOptions, type Page, type Route } from 'playwright-core'
+import {
+  chromium,
+  type Browser,
+  type BrowserContext,
+  type BrowserContextOptions,
+  type Page,
+  type Route,
+} from 'playwright-core'
 import { vi } from 'vitest'
 import { quiet } from '../src/scanner.ts'
 import { dwell } from '../src/sight.ts'
@@ -37,12 +44,26 @@ export interface Demo {
 
 export async function startBrowser(): Promise<Browser> {
   // The headless shell is the same engine without the browser's own windows, which each new context would have to draw.
-  const executablePath = process.env.CHROMIUM ?? ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'].flatMap(name =>
-    (process.env.PATH ?? '').split(delimiter).map(d => join(d, name))).find(existsSync)
-  if (!executablePath) throw new Error('no Chromium on PATH: run "scripts/setup.sh tests", or name a Chromium in the variable CHROMIUM')
+  const executablePath =
+    process.env.CHROMIUM ??
+    ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+      .flatMap((name) => (process.env.PATH ?? '').split(delimiter).map((d) => join(d, name)))
+      .find(existsSync)
+  if (!executablePath)
+    throw new Error(
+      'no Chromium on PATH: run "scripts/setup.sh tests", or name a Chromium in the variable CHROMIUM',
+    )
   return chromium.launch({
-    executablePath, timeout: patience,
-    args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
+    executablePath,
+    timeout: patience,
+    args: [
+      '--disable-gpu',
+      '--disable-quic',
+      '--no-first-run',
+      '--disable-background-networking',
+      '--disable-component-update',
+      '--disable-sync',
+    ],
   })
 }
 
@@ -54,26 +75,42 @@ export async function startDemo(boards: number, env = unmeasured, faulty = true)
   if (!existsSync('../bin/assay')) throw new Error('bin/assay is missing: run scripts/build.sh')
   const browser = await startBrowser()
   const dir = mkdtempSync(join(tmpdir(), 'assay-page-'))
-  const demo = spawn('../bin/assay', ['demo', `--faulty=${faulty}`, '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { env, stdio: ['ignore', 'pipe', 'pipe'] })
+  const demo = spawn(
+    '../bin/assay',
+    ['demo', `--faulty=${faulty}`, '--dir', dir, '--boards', `${boards}`, '--stay', '86400'],
+    { env, stdio: ['ignore', 'pipe', 'pipe'] },
+  )
   let said = ''
   const address = await new Promise<string>((found, failed) => {
-    demo.stderr.on('data', (more: Buffer) => { said += more.toString() })
+    demo.stderr.on('data', (more: Buffer) => {
+      said += more.toString()
+    })
     demo.stdout.on('data', (more: Buffer) => {
       said += more.toString()
       const page = /^ *(http:\/\/\S+\/)$/m.exec(said)
       if (page) found(page[1])
     })
-    demo.on('exit', code => failed(new Error(`the demo ended with ${code} and named no page:\n${said}`)))
+    demo.on('exit', (code) =>
+      failed(new Error(`the demo ended with ${code} and named no page:\n${said}`)),
+    )
     setTimeout(() => failed(new Error(`the demo named no page:\n${said}`)), patience).unref()
   })
   if (faulty) await imagesWritten({ address })
   return {
-    address, browser, dir, grpc: /^A node is up at (\S+):/m.exec(said)![1],
-    truth: new Map([...said.matchAll(/^(DEMO-\d+) .* {2}(\S.*)$/gm)].map(([, serial, planted]) => [serial, counted(planted)])),
+    address,
+    browser,
+    dir,
+    grpc: /^A node is up at (\S+):/m.exec(said)![1],
+    truth: new Map(
+      [...said.matchAll(/^(DEMO-\d+) .* {2}(\S.*)$/gm)].map(([, serial, planted]) => [
+        serial,
+        counted(planted),
+      ]),
+    ),
     async end() {
       await browser.close()
       if (demo.exitCode === null) {
-        const ended = new Promise(done => demo.once('exit', done))
+        const ended = new Promise((done) => demo.once('exit', done))
         demo.kill('SIGTERM')
         await ended
       }
@@ -83,52 +120,90 @@ export async function startDemo(boards: number, env = unmeasured, faulty = true)
 }
 
 /** "2 short, 1 open", as the demo writes it. */
-const counted = (text: string) => new Map([...text.matchAll(/(\d+) ([\w-]+)/g)].map(m => [m[2], Number(m[1])] as const))
+const counted = (text: string) =>
+  new Map([...text.matchAll(/(\d+) ([\w-]+)/g)].map((m) => [m[2], Number(m[1])] as const))
 
 /** A browser profile that has never been here. */
-export async function newContext(browser: Browser, options: BrowserContextOptions): Promise<BrowserContext> {
+export async function newContext(
+  browser: Browser,
+  options: BrowserContextOptions,
+): Promise<BrowserContext> {
   const context = await browser.newContext(options)
   context.setDefaultTimeout(patience)
   if (jitter) {
-    await context.addInitScript(most => {
-      const send = fetch, pause = () => Math.random() < 0.3 && new Promise(go => setTimeout(go, Math.random() * most))
-      window.fetch = async (...request) => { await pause(); return send(...request).finally(pause) }
+    await context.addInitScript((most) => {
+      const send = fetch,
+        pause = () =>
+          Math.random() < 0.3 && new Promise((go) => setTimeout(go, Math.random() * most))
+      window.fetch = async (...request) => {
+        await pause()
+        return send(...request).finally(pause)
+      }
     }, jitter)
   }
   return context
 }
 
 /** A page in a new context. With a name, somebody has already said who decides. */
-export async function newPage(demo: Pick<Demo, 'browser'>, name = '', options: BrowserContextOptions = {}): Promise<Page> {
-  const context = await newContext(demo.browser, { viewport: { width: 1280, height: 1024 }, ...options })
-  if (name) await context.addInitScript(who => localStorage.setItem('assay.operator', `${Date.now()} ${who}`), name)
+export async function newPage(
+  demo: Pick<Demo, 'browser'>,
+  name = '',
+  options: BrowserContextOptions = {},
+): Promise<Page> {
+  const context = await newContext(demo.browser, {
+    viewport: { width: 1280, height: 1024 },
+    ...options,
+  })
+  if (name)
+    await context.addInitScript(
+      (who) => localStorage.setItem('assay.operator', `${Date.now()} ${who}`),
+      name,
+    )
   // A context that is closed leaves its claim behind. The same person's next page takes it over.
-  await context.addInitScript(() => { if (location.host) sessionStorage.setItem('assay.client', 'test') })
+  await context.addInitScript(() => {
+    if (location.host) sessionStorage.setItem('assay.client', 'test')
+  })
   return context.newPage()
 }
 
 /** Holds back the next request that matches. Returns the function that waits for it. */
 export async function hold(page: Page, url: string): Promise<() => Promise<Route>> {
   let caught!: (r: Route) => void
-  const held = new Promise<Route>(found => { caught = found })
+  const held = new Promise<Route>((found) => {
+    caught = found
+  })
   await page.route(url, caught, { times: 1 })
   return () => held
 }
 
-export const listed = async (demo: Pick<Demo, 'address'>, query: string) => await (await fetch(`${demo.address}v1/results?${query}`)).json() as ListResults
+export const listed = async (demo: Pick<Demo, 'address'>, query: string) =>
+  (await (await fetch(`${demo.address}v1/results?${query}`)).json()) as ListResults
 
 /** A node writes images after its verdicts. A result that a test copied before that would lack its image for ever. */
 export const imagesWritten = (demo: Pick<Demo, 'address'>) =>
-  vi.waitUntil(async () => (await listed(demo, '')).results.every(r => r.image?.state !== 'IMAGE_STATE_PENDING'), { timeout: patience, interval: 300 })
+  vi.waitUntil(
+    async () =>
+      (await listed(demo, '')).results.every((r) => r.image?.state !== 'IMAGE_STATE_PENDING'),
+    { timeout: patience, interval: 300 },
+  )
 
 /** Waits, by the page's own clock, until its picture has been on the screen for long enough to decide. */
-export const look = (page: Page) => page.waitForFunction(dwell => {
-  const { picture, since } = document.querySelector('footer')?.dataset ?? {}
-  return picture !== 'loading' && performance.now() > Number(since) + dwell + 20 && !!document.querySelector('.me')
-}, dwell)
+export const look = (page: Page) =>
+  page.waitForFunction((dwell) => {
+    const { picture, since } = document.querySelector('footer')?.dataset ?? {}
+    return (
+      picture !== 'loading' &&
+      performance.now() > Number(since) + dwell + 20 &&
+      !!document.querySelector('.me')
+    )
+  }, dwell)
 
 /** Returns when a key that was held back has had its effect: timers run in order, however busy the machine is. */
-export const settle = (page: Page) => page.evaluate(ms => new Promise(done => setTimeout(() => requestAnimationFrame(done), ms)), quiet + 20)
+export const settle = (page: Page) =>
+  page.evaluate(
+    (ms) => new Promise((done) => setTimeout(() => requestAnimationFrame(done), ms)),
+    quiet + 20,
+  )
 
 /** Presses keys as a person does: each after a look, and alone. */
 export async function press(page: Page, ...keys: string[]): Promise<void> {

@@ -6,7 +6,9 @@ const folder = process.env.REVIEW_PICTURES
 
 describe.skipIf(!folder)('pictures', () => {
   let demo: Demo
-  beforeAll(async () => { demo = await startDemo(24) })
+  beforeAll(async () => {
+    demo = await startDemo(24)
+  })
   afterAll(() => demo?.end())
 
   test.each([
@@ -18,7 +20,7 @@ describe.skipIf(!folder)('pictures', () => {
     await page.locator('.def').first().waitFor()
     await press(page, ...keys)
     await look(page)
-    await page.waitForFunction(() => [...document.images].every(i => i.complete))
+    await page.waitForFunction(() => [...document.images].every((i) => i.complete))
     await page.screenshot({ path: `${folder}/${name}.png` })
   })
 })

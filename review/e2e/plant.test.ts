@@ -3,7 +3,16 @@
 // covers.
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { extname, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -11,39 +20,95 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { textsFor } from '../src/text.ts'
 import { audit, layoutFaults } from './audit.ts'
-import { full, imagesWritten, listed, look, newPage, patience, press, startBrowser, unmeasured } from './demo.ts'
+import {
+  full,
+  imagesWritten,
+  listed,
+  look,
+  newPage,
+  patience,
+  press,
+  startBrowser,
+  unmeasured,
+} from './demo.ts'
 
-const photos = process.env.REVIEW_PHOTOS, noun = photos ? undefined : { en: 'cover', 'zh-CN': '泵盖' }, t = textsFor('en', noun)
-let dir: string, node: ChildProcess, browser: Browser, page: Page, address = '', good: string[], bad: string[]
+const photos = process.env.REVIEW_PHOTOS,
+  noun = photos ? undefined : { en: 'cover', 'zh-CN': '泵盖' },
+  t = textsFor('en', noun)
+let dir: string,
+  node: ChildProcess,
+  browser: Browser,
+  page: Page,
+  address = '',
+  good: string[],
+  bad: string[]
 
 const run = promisify(execFile)
-const assay = async (...args: string[]) => (await run('../bin/assay', ['--addr', `unix:${dir}/data/control.sock`, ...args])).stdout
+const assay = async (...args: string[]) =>
+  (await run('../bin/assay', ['--addr', `unix:${dir}/data/control.sock`, ...args])).stdout
 const until = <T>(value: () => T) => expect.poll(value, { timeout: patience })
 const waiting = async () => (await listed({ address }, 'open=true')).left
 const serial = () => page.getByTestId('serial').textContent()
 const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
-const visit = (fragment: string) => page.evaluate(f => { location.hash = f }, fragment)
-const imagesLoaded = () => page.waitForFunction(() => !document.querySelector('.state, .qlist span.crop') && [...document.images].every(i => i.complete && i.naturalWidth))
+const visit = (fragment: string) =>
+  page.evaluate((f) => {
+    location.hash = f
+  }, fragment)
+const imagesLoaded = () =>
+  page.waitForFunction(
+    () =>
+      !document.querySelector('.state, .qlist span.crop') &&
+      [...document.images].every((i) => i.complete && i.naturalWidth),
+  )
 
 async function startNode(): Promise<void> {
-  node = spawn('../bin/assayd', ['listen.grpc=127.0.0.1:0', `listen.http=${address ? new URL(address).host : '127.0.0.1:0'}`, 'images.min_free=0',
-    `node.data_dir=${dir}/data`, `recipes.dir=${dir}/my-recipes`, `models.dir=${dir}/my-models`].flatMap(s => ['--set', s]), { env: unmeasured, stdio: ['ignore', 'ignore', 'pipe'] })
+  node = spawn(
+    '../bin/assayd',
+    [
+      'listen.grpc=127.0.0.1:0',
+      `listen.http=${address ? new URL(address).host : '127.0.0.1:0'}`,
+      'images.min_free=0',
+      `node.data_dir=${dir}/data`,
+      `recipes.dir=${dir}/my-recipes`,
+      `models.dir=${dir}/my-models`,
+    ].flatMap((s) => ['--set', s]),
+    { env: unmeasured, stdio: ['ignore', 'ignore', 'pipe'] },
+  )
   let log = ''
   address = await new Promise<string>((found, failed) => {
     node.stderr!.on('data', (more: Buffer) => {
-      const http = /msg="node is up".* http=(\S+)/.exec(log += more.toString())
+      const http = /msg="node is up".* http=(\S+)/.exec((log += more.toString()))
       if (http) found(`http://${http[1]}/`)
     })
-    node.on('exit', code => failed(new Error(`the node ended with ${code}:\n${log}`)))
+    node.on('exit', (code) => failed(new Error(`the node ended with ${code}:\n${log}`)))
   })
   await vi.waitFor(() => assay('status'), { timeout: patience, interval: 500 })
 }
 
 /** Inspects images as SN-first and following. */
 async function inspect(first: number, images: string[], ...flags: string[]): Promise<void> {
-  const files = images.map((from, i) => { const to = join(dir, `SN-${first + i}${extname(from)}`); copyFileSync(from, to); return to })
-  await assay('stream', '--recipe', 'product', '--line', 'L3', '--station', 'final', '--camera', 'top', '--budget', '10m', ...flags, ...files)
-    .catch((e: { code: number }) => { if (e.code !== 3) throw e }) // 3: some were not judged
+  const files = images.map((from, i) => {
+    const to = join(dir, `SN-${first + i}${extname(from)}`)
+    copyFileSync(from, to)
+    return to
+  })
+  await assay(
+    'stream',
+    '--recipe',
+    'product',
+    '--line',
+    'L3',
+    '--station',
+    'final',
+    '--camera',
+    'top',
+    '--budget',
+    '10m',
+    ...flags,
+    ...files,
+  ).catch((e: { code: number }) => {
+    if (e.code !== 3) throw e
+  }) // 3: some were not judged
   await imagesWritten({ address })
 }
 
@@ -51,9 +116,13 @@ async function inspect(first: number, images: string[], ...flags: string[]): Pro
 async function check(view: string): Promise<void> {
   for (const language of ['en', 'zh'] as const) {
     const folder = process.env.REVIEW_SCREENSHOTS
-    if (folder) await imagesLoaded().then(() => page.screenshot({ path: `${folder}/${view}-${language}.png` }))
+    if (folder)
+      await imagesLoaded().then(() =>
+        page.screenshot({ path: `${folder}/${view}-${language}.png` }),
+      )
     expect.soft(await audit(page), `${view}, ${language}`).toEqual([])
-    for (const name of ['theme', 'language'] as const) await button(textsFor(language)[name]).dispatchEvent('click') // also behind a dialog
+    for (const name of ['theme', 'language'] as const)
+      await button(textsFor(language)[name]).dispatchEvent('click') // also behind a dialog
   }
 }
 
@@ -61,21 +130,32 @@ describe.skipIf(!full)('a product without a template', () => {
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 'assay-plant-'))
     if (!photos) await run('../bin/assay', ['render', '--covers', dir])
-    const files = (folder: string) => readdirSync(join(photos ?? dir, folder)).map(f => join(photos ?? dir, folder, f))
+    const files = (folder: string) =>
+      readdirSync(join(photos ?? dir, folder)).map((f) => join(photos ?? dir, folder, f))
     good = files(photos ? 'train/good' : 'good').slice(0, 20)
     bad = photos ? files('test/defect') : [...files('defective'), ...files('stamped')]
     mkdirSync(join(dir, 'taught'))
     good.forEach((f, i) => copyFileSync(f, join(dir, 'taught', `${i}${extname(f)}`)))
-    await run(join(process.cwd(), '../bin/assayd'), ['teach', '--name', 'product', 'taught'], { cwd: dir })
+    await run(join(process.cwd(), '../bin/assayd'), ['teach', '--name', 'product', 'taught'], {
+      cwd: dir,
+    })
     const recipe = join(dir, 'my-recipes/product.yaml')
-    writeFileSync(recipe, `${readFileSync(recipe, 'utf8').replace(/^keep:.*$/m, '')}\nkeep: {pass: all}\n`)
+    writeFileSync(
+      recipe,
+      `${readFileSync(recipe, 'utf8').replace(/^keep:.*$/m, '')}\nkeep: {pass: all}\n`,
+    )
     if (noun) appendFileSync(recipe, `noun: ${JSON.stringify(noun)}\n`)
     await startNode()
     await inspect(1000, bad.slice(0, 10), '--lot', 'A', '--run', 'first')
-    await inspect(2000, Array.from({ length: 40 }, (_, i) => bad[i % bad.length]), '--lot', 'B')
+    await inspect(
+      2000,
+      Array.from({ length: 40 }, (_, i) => bad[i % bad.length]),
+      '--lot',
+      'B',
+    )
     browser = await startBrowser()
     page = await newPage({ browser }, 'Li Na', { viewport: { width: 1280, height: 860 } })
-    page.on('pageerror', e => expect.soft(e.message).toBe(''))
+    page.on('pageerror', (e) => expect.soft(e.message).toBe(''))
     await page.goto(`${address}?lang=en&theme=dark`)
   })
 
@@ -86,9 +166,17 @@ describe.skipIf(!full)('a product without a template', () => {
   })
 
   test("the other half shows the model's typical image until a good part has come", async () => {
-    if (!(await listed({ address }, 'verdict=PASS')).results.length) await page.getByText(t.typical).waitFor()
+    if (!(await listed({ address }, 'verdict=PASS')).results.length)
+      await page.getByText(t.typical).waitFor()
     await press(page, 'KeyH', 'Digit0')
-    await until(() => page.$eval('canvas', c => c.getContext('2d')!.getImageData(0, 0, c.width, c.height).data.some((v, i) => i % 4 === 3 && v === 255))).toBe(true)
+    await until(() =>
+      page.$eval('canvas', (c) =>
+        c
+          .getContext('2d')!
+          .getImageData(0, 0, c.width, c.height)
+          .data.some((v, i) => i % 4 === 3 && v === 255),
+      ),
+    ).toBe(true)
     await check('heatmap')
     await inspect(3000, [good[0]])
     await press(page, 'ArrowDown')
@@ -96,7 +184,10 @@ describe.skipIf(!full)('a product without a template', () => {
   })
 
   test('nothing overlaps on a tablet, and a phone shows the image first', async () => {
-    for (const [name, width, height] of [['tablet', 820, 1180], ['phone', 390, 844]] as const) {
+    for (const [name, width, height] of [
+      ['tablet', 820, 1180],
+      ['phone', 390, 844],
+    ] as const) {
       await page.setViewportSize({ width, height })
       await look(page)
       await check(name)
@@ -111,14 +202,17 @@ describe.skipIf(!full)('a product without a template', () => {
   })
 
   test('a held part is listed with its note until somebody judges it', async () => {
-    const held = await serial(), note = 'Is this within the limit sample?'
+    const held = await serial(),
+      note = 'Is this within the limit sample?'
     await press(page, 'KeyN')
     await page.getByPlaceholder(t.note).fill(note)
     await button(t.keep).click()
     await press(page, 'KeyS')
     await page.getByRole('link', { name: `${t.lists.held} 1` }).click()
     await page.locator('.item q', { hasText: note }).waitFor()
-    expect(await assay('results', '--held')).toMatch(new RegExp(`${held} +L3/final .* Li Na +${note}`))
+    expect(await assay('results', '--held')).toMatch(
+      new RegExp(`${held} +L3/final .* Li Na +${note}`),
+    )
     await look(page)
     await check('held')
     await press(page, 'Shift+KeyD')
@@ -133,7 +227,11 @@ describe.skipIf(!full)('a product without a template', () => {
     await button(t.apply).click()
     expect(page.url()).toMatch(/#queue\?lot=A$/)
     await page.reload()
-    const { left, results: [last] } = await listed({ address }, 'open=true&lot=A'), repaired = last.frame!.serial
+    const {
+        left,
+        results: [last],
+      } = await listed({ address }, 'open=true&lot=A'),
+      repaired = last.frame!.serial
     await until(() => page.locator('.item').count()).toBe(left)
     await assay('parts', 'repair', repaired, '--by', 'Li Na')
     await inspect(Number(repaired.slice(3)), [good[1]], '--run', 'second')
@@ -146,7 +244,11 @@ describe.skipIf(!full)('a product without a template', () => {
     await check('serial')
     await page.getByRole('link', { name: t.remove(t.serial) }).click()
     expect(page.url()).toMatch(/#queue\?lot=A$/)
-    for (const [link, says] of [[`?id=${'0'.repeat(32)}`, 'not found'], ['?day=2001-01-01', t.noMatch], ['?day=soon', t.badLink]]) {
+    for (const [link, says] of [
+      [`?id=${'0'.repeat(32)}`, 'not found'],
+      ['?day=2001-01-01', t.noMatch],
+      ['?day=soon', t.badLink],
+    ]) {
       await visit(link)
       await page.locator('.idle', { hasText: says }).waitFor()
     }
@@ -156,7 +258,10 @@ describe.skipIf(!full)('a product without a template', () => {
     const before = await waiting()
     await visit('queue?layout=grid')
     await page.locator('.partcard > button').nth(1).click()
-    await page.locator('.partcard > button').nth(4).click({ modifiers: ['Shift'] })
+    await page
+      .locator('.partcard > button')
+      .nth(4)
+      .click({ modifiers: ['Shift'] })
     await page.getByText(t.selected(4)).waitFor()
     await check('grid')
     await button(t.selectAll).click()
@@ -168,7 +273,9 @@ describe.skipIf(!full)('a product without a template', () => {
     await page.getByText(t.bulkDone(before, 0)).waitFor()
     expect(await waiting()).toBe(0)
     expect(await assay('results', '--false-calls', join(dir, 'false'))).toContain('No false calls')
-    expect(await (await fetch(`${address}v1/products`)).json()).toMatchObject({ products: [{ newDecisions: { good: 0 } }] })
+    expect(await (await fetch(`${address}v1/products`)).json()).toMatchObject({
+      products: [{ newDecisions: { good: 0 } }],
+    })
     await page.reload()
     await button(/Undo/).click()
     await page.getByText(t.bulkUndone(before)).waitFor()
@@ -196,7 +303,9 @@ describe.skipIf(!full)('a product without a template', () => {
     await visit('results?serial=SN-4000')
     await page.getByText(t.forEngineers).click()
     await page.getByText(detail).waitFor()
-    await page.route('**/v1/me', r => r.fulfill({ json: { name: 'Anna', role: 'reviewer', lines: [] } }))
+    await page.route('**/v1/me', (r) =>
+      r.fulfill({ json: { name: 'Anna', role: 'reviewer', lines: [] } }),
+    )
     await page.reload()
     await look(page)
     await page.getByText(t.causes.setup).waitFor()
@@ -214,25 +323,44 @@ describe.skipIf(!full)('a product without a template', () => {
     expect(await button(t.record).count()).toBe(0)
     await button(t.cancel).click()
     await button(/Select shown/).click()
-    const onScreen = await page.locator('.partcard').evaluateAll(all => all.filter(e => e.getBoundingClientRect().top < innerHeight).length)
+    const onScreen = await page
+      .locator('.partcard')
+      .evaluateAll((all) => all.filter((e) => e.getBoundingClientRect().top < innerHeight).length)
     await button(t.bulk.judged_good).click()
     await button(t.record).click()
     await page.getByText(/Recorded for [1-9]/).waitFor()
-    expect(before - await waiting()).toBeLessThanOrEqual(onScreen)
+    expect(before - (await waiting())).toBeLessThanOrEqual(onScreen)
     await page.setViewportSize({ width: 390, height: 844 })
     await check('grid-phone')
   })
 
   test('5,766 waiting parts are decided as one, and undone as one', async () => {
-    const many = 5766, before = await waiting(), file = join(dir, 'small.png')
+    const many = 5766,
+      before = await waiting(),
+      file = join(dir, 'small.png')
     await page.screenshot({ path: file, clip: { x: 0, y: 0, width: 32, height: 32 } })
     await page.setViewportSize({ width: 1280, height: 860 })
     await visit('queue?lot=C&layout=grid')
-    await inspect(5000, [file], '--lot', 'C', '--recipe', 'other', '--new-product', '--no-serial', '--loop', `${many}`, '--quiet')
+    await inspect(
+      5000,
+      [file],
+      '--lot',
+      'C',
+      '--recipe',
+      'other',
+      '--new-product',
+      '--no-serial',
+      '--loop',
+      `${many}`,
+      '--quiet',
+    )
     await until(() => page.getByTestId('count-queue').textContent()).toBe(`${many}`)
     await button(t.selectAll).click()
     await button(t.bulk.judged_bad).click()
-    for (const [name, says, left] of [[t.record, t.bulkDone(many, 0), 0], [/Undo/, t.bulkUndone(many), many]] as const) {
+    for (const [name, says, left] of [
+      [t.record, t.bulkDone(many, 0), 0],
+      [/Undo/, t.bulkUndone(many), many],
+    ] as const) {
       const began = performance.now()
       await button(name).click()
       await page.getByText(says).waitFor()

@@ -11,27 +11,48 @@ import { Words } from './Why.tsx'
 export function StaleDialog({ saying, board }: { saying: Saying; board: Board }) {
   const { t, station } = useStation()
   const again = () => station.lookAgain(saying)
-  return <Dialog title={t.stale} onClose={again} className="small" firm>
-    <Comparison board={board} theirs={standing(board.words)} mine={saying.words[0]} />
-    <p>{t.staleNext}</p>
-    <button className="go" onClick={again}>{t.lookAgain}</button></Dialog>
+  return (
+    <Dialog title={t.stale} onClose={again} className="small" firm>
+      <Comparison board={board} theirs={standing(board.words)} mine={saying.words[0]} />
+      <p>{t.staleNext}</p>
+      <button className="go" onClick={again}>
+        {t.lookAgain}
+      </button>
+    </Dialog>
+  )
 }
 
 /** The first button has the focus, so that Enter overrules nobody. */
 export function OverruleDialog({ board, theirs, words }: Overruling) {
   const { t, station } = useStation()
-  return <Dialog title={t.overrule} onClose={() => station.overrule(false)} className="small" firm>
-    <Comparison board={board} theirs={theirs} mine={words[0]} />
-    <div className="choices">
-      <button className="go" onClick={() => station.overrule(false)}>{t.keepTheirs}</button>
-      <button className="plain" onClick={() => station.overrule(true)}>{t.recordMine}</button></div></Dialog>
+  return (
+    <Dialog title={t.overrule} onClose={() => station.overrule(false)} className="small" firm>
+      <Comparison board={board} theirs={theirs} mine={words[0]} />
+      <div className="choices">
+        <button className="go" onClick={() => station.overrule(false)}>
+          {t.keepTheirs}
+        </button>
+        <button className="plain" onClick={() => station.overrule(true)}>
+          {t.recordMine}
+        </button>
+      </div>
+    </Dialog>
+  )
 }
 
 function Comparison({ board, theirs, mine }: { board: Board; theirs: Word[]; mine: Word }) {
   const { t } = useStation()
-  return <>
-    <p className="choices"><b>{board.result.frame?.serial || t.noSerial}</b><Mark verdict={board.verdict} /></p>
-    <Words board={board} words={theirs} />
-    <section><h2>{t.yours}</h2><Said kind={mine.kind} /></section>
-  </>
+  return (
+    <>
+      <p className="choices">
+        <b>{board.result.frame?.serial || t.noSerial}</b>
+        <Mark verdict={board.verdict} />
+      </p>
+      <Words board={board} words={theirs} />
+      <section>
+        <h2>{t.yours}</h2>
+        <Said kind={mine.kind} />
+      </section>
+    </>
+  )
 }

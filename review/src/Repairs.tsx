@@ -23,7 +23,9 @@ function usePartState({ result }: Board): { state?: PartState; failed?: boolean;
     const load = async () => {
       const runs = await runsOf(result, abort.signal).catch(() => undefined)
       if (abort.signal.aborted) return
-      setLoaded(last => (runs ? { state: partState(result.id, runs) } : { ...last, failed: true }))
+      setLoaded((last) =>
+        runs ? { state: partState(result.id, runs) } : { ...last, failed: true },
+      )
       timer = setTimeout(() => void load(), pollInterval)
     }
     void load()
@@ -32,7 +34,7 @@ function usePartState({ result }: Board): { state?: PartState; failed?: boolean;
       clearTimeout(timer)
     }
   }, [result.revision, reloads])
-  return { ...loaded, reload: () => setReloads(n => n + 1) }
+  return { ...loaded, reload: () => setReloads((n) => n + 1) }
 }
 
 /** Needs the board's id as its key, so that neither the state nor an open form passes to another part. */
@@ -46,27 +48,47 @@ export function Repairs({ board }: { board: Board }) {
     setRecording(false)
     reload() // also after an error: the node may have recorded the repair, and its answer was lost
   }
-  return <>
-    {failed && !s.awaySince && <p className="hint">{t.partUnknown}</p>}
-    {elsewhere &&
-      <a className="hint standing" href={href('results', { serial: board.result.frame?.serial, id: elsewhere.resultId })}>
-        <span>{t.standing(elsewhere.finding)}</span> <u>{t.openRun(elsewhere.finding.run)}</u>
-      </a>}
-    {awaitsRun && <p className="hint" role="status">{t.measureAgain}</p>}
-    {repairs.length > 0 && <section>
-      <h2>{t.repairs}</h2>
-      <ul className="words repairs">{repairs.map(repair => <li key={repair.id}>
-        {repair.code && <b>{repair.code}</b>}
-        <span className="dim">{`${repair.by}, ${localTime(repair.at, language)}`}</span>
-        {repair.note && <q>{repair.note}</q>}
-      </li>)}</ul>
-    </section>}
-    {offered &&
-      <button className="plain repair" onClick={() => (who ? setRecording(true) : station.tell('name'))}>
-        {awaitsRun ? t.recordAnother : t.recordRepair}
-      </button>}
-    {recording && <RepairDialog board={board} onClose={close} />}
-  </>
+  return (
+    <>
+      {failed && !s.awaySince && <p className="hint">{t.partUnknown}</p>}
+      {elsewhere && (
+        <a
+          className="hint standing"
+          href={href('results', { serial: board.result.frame?.serial, id: elsewhere.resultId })}
+        >
+          <span>{t.standing(elsewhere.finding)}</span> <u>{t.openRun(elsewhere.finding.run)}</u>
+        </a>
+      )}
+      {awaitsRun && (
+        <p className="hint" role="status">
+          {t.measureAgain}
+        </p>
+      )}
+      {repairs.length > 0 && (
+        <section>
+          <h2>{t.repairs}</h2>
+          <ul className="words repairs">
+            {repairs.map((repair) => (
+              <li key={repair.id}>
+                {repair.code && <b>{repair.code}</b>}
+                <span className="dim">{`${repair.by}, ${localTime(repair.at, language)}`}</span>
+                {repair.note && <q>{repair.note}</q>}
+              </li>
+            ))}
+          </ul>
+        </section>
+      )}
+      {offered && (
+        <button
+          className="plain repair"
+          onClick={() => (who ? setRecording(true) : station.tell('name'))}
+        >
+          {awaitsRun ? t.recordAnother : t.recordRepair}
+        </button>
+      )}
+      {recording && <RepairDialog board={board} onClose={close} />}
+    </>
+  )
 }
 
 /** A barcode reader ends with Enter, and a scan must record nothing. */
@@ -96,21 +118,44 @@ function RepairDialog({ board: { result }, onClose }: { board: Board; onClose():
   }
   // The node takes 1000 bytes of a note; a Chinese character has three.
   // A rejection that is still on its way must arrive first, or the repair would not cover it.
-  return <Dialog title={t.repairOf(result.frame?.serial ?? '')} onClose={onClose} className="small" firm>
-    <p className="dim">{t.repairMeans(who)}</p>
-    <form className="repair" onSubmit={e => void submit(e)}>
-      <label>{t.repairCode}
-        <input value={code} maxLength={40} autoFocus onKeyDown={ignoreEnter} onChange={e => setCode(e.target.value)} />
-      </label>
-      <label>{t.note}
-        <input value={note} maxLength={330} onKeyDown={ignoreEnter} onChange={e => setNote(e.target.value)} />
-      </label>
-      {s.waiting > 0 && <p className="hint">{t.ahead}</p>}
-      {error && <p className="hint" role="alert">{error}</p>}
-      <div className="choices">
-        <button type="button" className="plain" onClick={onClose}>{t.cancel}</button>
-        <button className="go" disabled={busy || s.waiting > 0}>{t.record}</button>
-      </div>
-    </form>
-  </Dialog>
+  return (
+    <Dialog title={t.repairOf(result.frame?.serial ?? '')} onClose={onClose} className="small" firm>
+      <p className="dim">{t.repairMeans(who)}</p>
+      <form className="repair" onSubmit={(e) => void submit(e)}>
+        <label>
+          {t.repairCode}
+          <input
+            value={code}
+            maxLength={40}
+            autoFocus
+            onKeyDown={ignoreEnter}
+            onChange={(e) => setCode(e.target.value)}
+          />
+        </label>
+        <label>
+          {t.note}
+          <input
+            value={note}
+            maxLength={330}
+            onKeyDown={ignoreEnter}
+            onChange={(e) => setNote(e.target.value)}
+          />
+        </label>
+        {s.waiting > 0 && <p className="hint">{t.ahead}</p>}
+        {error && (
+          <p className="hint" role="alert">
+            {error}
+          </p>
+        )}
+        <div className="choices">
+          <button type="button" className="plain" onClick={onClose}>
+            {t.cancel}
+          </button>
+          <button className="go" disabled={busy || s.waiting > 0}>
+            {t.record}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
 }

@@ -11,7 +11,7 @@ const en = {
 }
 
 const zh: typeof en = {
-  notReady: at => `工位 ${at} 未就绪。`,
+  notReady: (at) => `工位 ${at} 未就绪。`,
   why: {
     CAMERA: '有相机无法提供图像。请检查其电源和线缆，或通知工程师。',
     RECIPE: '其配方无法使用。请通知工程师。',
@@ -24,11 +24,13 @@ export function StoppedStations() {
   const { s, language } = useStation()
   const t = language === 'zh' ? zh : en
   if (s.awaySince || !s.ready?.ready) return null
-  return s.ready.stoppedStations?.map(stopped => {
+  return s.ready.stoppedStations?.map((stopped) => {
     const at = `${stopped.line}/${stopped.station}`
-    return <div key={at}>
-      <b>{t.notReady(at)}</b> {t.why[stopped.cause]}
-      <Advice lines={[stopped.reason]} />
-    </div>
+    return (
+      <div key={at}>
+        <b>{t.notReady(at)}</b> {t.why[stopped.cause]}
+        <Advice lines={[stopped.reason]} />
+      </div>
+    )
   })
 }

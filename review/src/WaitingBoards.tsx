@@ -37,10 +37,25 @@ export function WaitingBoards() {
   const { s, language } = useStation()
   const t = language === 'zh' ? zh : en
   if (s.awaySince) return null
-  return s.ready?.waiting?.map(b => <p key={`${b.line}/${b.station}`} title={b.detail}>
-    <b>{t.waits(b.serial, `${b.line}/${b.station}`)}</b> {t.why[b.reason] ?? b.detail}{' '}
-    {b.detail.includes(removal) && <>{t.confirm} <code>{removal}</code></>}
-    {['REVIEW', 'GOOD_ONLY', 'INTERLOCK'].includes(b.reason) &&
-      <button className="plain" onClick={e => { e.currentTarget.blur(); go('results', { serial: b.serial }) }}>{t.open}</button>}
-  </p>)
+  return s.ready?.waiting?.map((b) => (
+    <p key={`${b.line}/${b.station}`} title={b.detail}>
+      <b>{t.waits(b.serial, `${b.line}/${b.station}`)}</b> {t.why[b.reason] ?? b.detail}{' '}
+      {b.detail.includes(removal) && (
+        <>
+          {t.confirm} <code>{removal}</code>
+        </>
+      )}
+      {['REVIEW', 'GOOD_ONLY', 'INTERLOCK'].includes(b.reason) && (
+        <button
+          className="plain"
+          onClick={(e) => {
+            e.currentTarget.blur()
+            go('results', { serial: b.serial })
+          }}
+        >
+          {t.open}
+        </button>
+      )}
+    </p>
+  ))
 }

@@ -8,7 +8,11 @@ export const renewEvery = 20_000
 /** The stream may take this long to list a claim that was in our way. */
 const streamLag = 3000
 
-interface Own { operator: string; answered: boolean; timer: ReturnType<typeof setInterval> }
+interface Own {
+  operator: string
+  answered: boolean
+  timer: ReturnType<typeof setInterval>
+}
 
 export class Claims {
   private readonly client: string
@@ -18,7 +22,11 @@ export class Claims {
   private readonly requests = new Map<string, Promise<unknown>>()
 
   /** answered gets no answer where the request failed: claims never keep anybody from working. */
-  constructor(private readonly node: Node, session: Storage, private readonly answered: (id: string, first: boolean, answer?: ClaimAnswer) => void) {
+  constructor(
+    private readonly node: Node,
+    session: Storage,
+    private readonly answered: (id: string, first: boolean, answer?: ClaimAnswer) => void,
+  ) {
     this.client = session.getItem('assay.client') ?? newID()
     session.setItem('assay.client', this.client) // a reload finds its own claim
   }
@@ -48,8 +56,13 @@ export class Claims {
   }
 
   private inTurn(id: string, request: () => Promise<unknown>): void {
-    const done = (this.requests.get(id)?.then(request) ?? request()).catch(() => { /* it expires by itself */ })
-      .then(() => { if (this.requests.get(id) === done) this.requests.delete(id) })
+    const done = (this.requests.get(id)?.then(request) ?? request())
+      .catch(() => {
+        /* it expires by itself */
+      })
+      .then(() => {
+        if (this.requests.get(id) === done) this.requests.delete(id)
+      })
     this.requests.set(id, done)
   }
 
@@ -59,7 +72,7 @@ export class Claims {
   others(listed: Claim[], operator: string): Map<string, string> {
     // After a reload the claims can come before the operator's name. This screen's claims are its own until then.
     const isOwn = (c: Claim) => c.client === this.client && (!operator || c.operator === operator)
-    const others = new Map(listed.filter(c => !isOwn(c)).map(c => [c.resultId, c.operator]))
+    const others = new Map(listed.filter((c) => !isOwn(c)).map((c) => [c.resultId, c.operator]))
     for (const [id, { by, at }] of this.denied) {
       if (others.has(by.resultId) || performance.now() - at < streamLag) others.set(id, by.operator)
       else this.denied.delete(id)

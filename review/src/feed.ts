@@ -47,7 +47,11 @@ export class Feed {
   private comparable = new WeakSet<Board>()
   private timer?: ReturnType<typeof setTimeout>
 
-  constructor(private readonly node: Node, readonly scope: Scope, private readonly owner: Owner) {
+  constructor(
+    private readonly node: Node,
+    readonly scope: Scope,
+    private readonly owner: Owner,
+  ) {
     this.queue = { ...queues.empty, newestFirst: scope.list === 'results' }
   }
 
@@ -57,7 +61,7 @@ export class Feed {
     // Without the verdict, which a decision changes: the stream would not say that the result has left.
     const { verdict, ...lasting } = this.scope.filter
     return this.node.watch(apiFilter(lasting), {
-      opened: resumed => {
+      opened: (resumed) => {
         this.connection++
         this.awaySince = undefined
         if (!resumed) this.comparable = new WeakSet()
@@ -68,9 +72,15 @@ export class Feed {
         this.status = { ...this.status, claims: [] }
         if (!this.overtaking) void this.refresh() // else a slow list would never come, and a silent node never count as away
       },
-      result: r => { this.take(r); this.changedSoon() },
-      status: status => { this.status = verdict ? { ...this.status, claims: status.claims } : status; this.changedSoon() },
-      health: ready => {
+      result: (r) => {
+        this.take(r)
+        this.changedSoon()
+      },
+      status: (status) => {
+        this.status = verdict ? { ...this.status, claims: status.claims } : status
+        this.changedSoon()
+      },
+      health: (ready) => {
         this.ready = ready
         if (this.awaySince && !this.overtaking) void this.refresh()
         this.changedSoon()
@@ -79,31 +89,47 @@ export class Feed {
   }
 
   private changedSoon(): void {
-    this.timer ??= setTimeout(() => { this.timer = undefined; this.owner.changed() }, this.scope.grid ? drawGridEvery : drawEvery)
+    this.timer ??= setTimeout(
+      () => {
+        this.timer = undefined
+        this.owner.changed()
+      },
+      this.scope.grid ? drawGridEvery : drawEvery,
+    )
   }
 
-  find = (id: string) => this.queue.boards.find(b => b.id === id)
+  find = (id: string) => this.queue.boards.find((b) => b.id === id)
 
   /** Answers and events overtake each other: the higher revision wins. */
   private newest(r: Result): Board {
-    const known = this.find(r.id) ?? this.queue.arrived.find(b => b.id === r.id)
-    if (known && this.comparable.has(known) && BigInt(known.result.revision) > BigInt(r.revision)) return known
+    const known = this.find(r.id) ?? this.queue.arrived.find((b) => b.id === r.id)
+    if (known && this.comparable.has(known) && BigInt(known.result.revision) > BigInt(r.revision))
+      return known
     const b = toBoard(r)
     this.comparable.add(b)
     return b
   }
 
   /** Lists a result whether or not it belongs here. */
-  put(r: Result): void { this.queue = queues.put(this.queue, this.newest(r)) }
+  put(r: Result): void {
+    this.queue = queues.put(this.queue, this.newest(r))
+  }
 
   /** Takes the newer state of a result if it is listed. */
-  update(r: Result): void { if (this.find(r.id)) this.put(r) }
+  update(r: Result): void {
+    if (this.find(r.id)) this.put(r)
+  }
 
   private take(r: Result): void {
     this.overtaking?.push(r)
     if (this.find(r.id)) return this.put(r)
-    const b = this.newest(r), { list, filter } = this.scope, arrived = this.queue.arrived.filter(x => x.id !== r.id)
-    const belongs = (list === 'results' ? !!filter.serial : this.owner.waits(b)) && matches(b, filter) && (filter.verdict?.toUpperCase().includes(b.verdict) ?? true)
+    const b = this.newest(r),
+      { list, filter } = this.scope,
+      arrived = this.queue.arrived.filter((x) => x.id !== r.id)
+    const belongs =
+      (list === 'results' ? !!filter.serial : this.owner.waits(b)) &&
+      matches(b, filter) &&
+      (filter.verdict?.toUpperCase().includes(b.verdict) ?? true)
     const onLaterPage = this.queue.more && !!this.edge && queues.order(this.queue)(this.edge, b) < 0
     if (belongs && !onLaterPage) arrived.push(b)
     const full = arrived.length >= mostArrived && !this.queue.more
@@ -113,33 +139,62 @@ export class Feed {
 
   /** Reads the first page anew, after changes may have been missed. */
   async refresh(): Promise<void> {
-    this.node.ready().then(ready => { this.ready = ready; this.changedSoon() }, () => { /* the list says that it is away */ })
-    await this.load('', () => true, page => {
-      const listed = new Set(page.boards.map(b => b.id)), current = this.owner.current()
-      this.queue = queues.refresh(this.queue, page, b => b.id === current || !this.owner.waits(b))
-      if (current && !listed.has(current)) this.reload(current)
-    })
+    this.node.ready().then(
+      (ready) => {
+        this.ready = ready
+        this.changedSoon()
+      },
+      () => {
+        /* the list says that it is away */
+      },
+    )
+    await this.load(
+      '',
+      () => true,
+      (page) => {
+        const listed = new Set(page.boards.map((b) => b.id)),
+          current = this.owner.current()
+        this.queue = queues.refresh(
+          this.queue,
+          page,
+          (b) => b.id === current || !this.owner.waits(b),
+        )
+        if (current && !listed.has(current)) this.reload(current)
+      },
+    )
   }
 
   /** Reads the next page. */
   async more(): Promise<void> {
     const isNews = (b: Board) => this.find(b.id)?.result.revision !== b.result.revision
-    if (this.queue.more && !this.overtaking) await this.load(this.cursor, isNews, page => { this.queue = queues.append(this.queue, page) })
+    if (this.queue.more && !this.overtaking)
+      await this.load(this.cursor, isNews, (page) => {
+        this.queue = queues.append(this.queue, page)
+      })
   }
 
   /** Reads pages until one has a wanted result. A later call cancels an earlier one. */
-  private async load(cursor: string, wanted: (b: Board) => boolean, apply: (page: queues.Page) => void): Promise<void> {
-    const overtaking: Result[] = this.overtaking = []
+  private async load(
+    cursor: string,
+    wanted: (b: Board) => boolean,
+    apply: (page: queues.Page) => void,
+  ): Promise<void> {
+    const overtaking: Result[] = (this.overtaking = [])
     this.failed = false
     try {
       for (let pages = 1; ; pages++) {
         const list = await this.node.list(queryOf(this.scope), pageSize, cursor)
         if (this.overtaking !== overtaking) return
-        const all = list.results.map(r => this.newest(r)), boards = all.filter(b => matches(b, this.scope.filter))
+        const all = list.results.map((r) => this.newest(r)),
+          boards = all.filter((b) => matches(b, this.scope.filter))
         cursor = list.nextCursor
         if (cursor && pages < mostPages && !boards.some(wanted)) continue
         if (this.awaySince) this.connection++
-        if (this.scope.list !== 'results') this.status = { ...this.status, [this.scope.list === 'held' ? 'held' : 'open']: list.left }
+        if (this.scope.list !== 'results')
+          this.status = {
+            ...this.status,
+            [this.scope.list === 'held' ? 'held' : 'open']: list.left,
+          }
         this.cursor = cursor
         this.edge = all.at(-1)
         this.awaySince = this.error = undefined
@@ -161,7 +216,13 @@ export class Feed {
 
   /** Asks again for a result. The stream does not say when an image is written or deleted. */
   reload(id: string): void {
-    void this.node.result(id).then(r => this.update(r), (e: unknown) => this.missed(e)).then(() => this.changedSoon())
+    void this.node
+      .result(id)
+      .then(
+        (r) => this.update(r),
+        (e: unknown) => this.missed(e),
+      )
+      .then(() => this.changedSoon())
   }
 
   /** A node that refuses, or that wants a login, has answered. */

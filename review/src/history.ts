@@ -1,9 +1,17 @@
 // The decisions of this tab, for undo. They outlast a reload.
 
 /** Where the operator was at a decision: undo leads back there. A bulk decision has its id as saying, and no place. */
-export interface Step { saying: string; author: string; board: string; call: number; words: string[]; bulk?: boolean }
+export interface Step {
+  saying: string
+  author: string
+  board: string
+  call: number
+  words: string[]
+  bulk?: boolean
+}
 
-const key = 'assay.steps', mostSteps = 500
+const key = 'assay.steps',
+  mostSteps = 500
 
 export class History {
   private steps: Step[]
@@ -15,12 +23,18 @@ export class History {
     this.decided = kept.decided ?? 0
   }
 
-  last = (author: string) => this.steps.findLast(s => s.author === author)
+  last = (author: string) => this.steps.findLast((s) => s.author === author)
 
-  add(step: Step): void { this.save([...this.without(step.saying), step]) }
-  remove(saying: string): void { this.save(this.without(saying)) }
+  add(step: Step): void {
+    this.save([...this.without(step.saying), step])
+  }
+  remove(saying: string): void {
+    this.save(this.without(saying))
+  }
 
-  private without(saying: string): Step[] { return this.steps.filter(s => s.saying !== saying) }
+  private without(saying: string): Step[] {
+    return this.steps.filter((s) => s.saying !== saying)
+  }
 
   private save(steps: Step[]): void {
     this.decided += steps.length - this.steps.length

@@ -6,4 +6,6 @@ import './style.css'
 import './grid/style.css'
 import './products/style.css'
 
-createRoot(document.getElementById('page')!).render(<App station={new Station(node, localStorage, sessionStorage)} />)
+createRoot(document.getElementById('page')!).render(
+  <App station={new Station(node, localStorage, sessionStorage)} />,
+)

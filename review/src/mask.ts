@@ -5,7 +5,9 @@ import type { Mask } from './wire.ts'
 export function runs(counts: string): number[] {
   const lengths: number[] = []
   for (let i = 0; i < counts.length;) {
-    let n = 0, bits = 0, c: number
+    let n = 0,
+      bits = 0,
+      c: number
     do {
       c = counts.charCodeAt(i++) - 48
       n |= (c & 31) << bits
@@ -27,7 +29,9 @@ export function path(mask: Mask): string {
   let at = 0
   runs(mask.counts).forEach((length, i) => {
     for (const end = at + length; at < end;) {
-      const x = Math.floor(at / mask.height), y = at % mask.height, part = Math.min(end - at, mask.height - y)
+      const x = Math.floor(at / mask.height),
+        y = at % mask.height,
+        part = Math.min(end - at, mask.height - y)
       if (i % 2) d += `M${x} ${y}h1v${part}h-1z`
       at += part
     }

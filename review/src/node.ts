@@ -2,19 +2,45 @@
 import type { Word } from './board.ts'
 import { watch } from './stream.ts'
 import type {
-  Box, BulkOutcome, BulkTarget, ClaimAnswer, GoodImage, ListMembers, ListResults, Part, Recipe, Repair, Result,
+  Box,
+  BulkOutcome,
+  BulkTarget,
+  ClaimAnswer,
+  GoodImage,
+  ListMembers,
+  ListResults,
+  Part,
+  Recipe,
+  Repair,
+  Result,
 } from './wire.ts'
 
 /** The node understood and will not do it, now or later. Every other error may pass. */
 export class Refused extends Error {
-  constructor(message: string, readonly status: number) { super(message) }
+  constructor(
+    message: string,
+    readonly status: number,
+  ) {
+    super(message)
+  }
 }
 
 /** The status with which the node refuses a decision on a state that has changed since. */
 export const staleStatus = 412
 
-export interface WaitingBoard { line: string; station: string; serial: string; reason: string; detail: string }
-export interface StoppedStation { line: string; station: string; cause: string; reason: string }
+export interface WaitingBoard {
+  line: string
+  station: string
+  serial: string
+  reason: string
+  detail: string
+}
+export interface StoppedStation {
+  line: string
+  station: string
+  cause: string
+  reason: string
+}
 export interface Ready {
   ready: boolean
   reasons: string[]
@@ -33,10 +59,15 @@ export const loginWanted = 'assay:login'
 export const userInDoubt = 'assay:user'
 
 /** The user's identity. Without a name, they are at the node's own machine and state their name themselves. */
-export interface Me { name: string; role: string; lines: string[] }
+export interface Me {
+  name: string
+  role: string
+  lines: string[]
+}
 
 /** The node enforces both; the page only leaves out what would be refused. */
-export const isEngineer = (me?: Me | null) => ['engineer', 'admin', 'local'].includes(me?.role ?? '')
+export const isEngineer = (me?: Me | null) =>
+  ['engineer', 'admin', 'local'].includes(me?.role ?? '')
 export const mayDecide = (me?: Me | null) => me?.role === 'reviewer' || isEngineer(me)
 
 export type BulkKind = 'judged_good' | 'judged_bad' | 'inconclusive'
@@ -50,36 +81,61 @@ const claimPatience = 10_000
 
 export async function ask<T>(url: string, init?: RequestInit, timeout = patience): Promise<T> {
   const late = AbortSignal.timeout(timeout)
-  const r = await fetch(url, { ...init, signal: init?.signal ? AbortSignal.any([late, init.signal]) : late })
-  if (r.ok) return await r.json() as T
-  const told = await r.json().catch(() => ({})) as { message?: string }
+  const r = await fetch(url, {
+    ...init,
+    signal: init?.signal ? AbortSignal.any([late, init.signal]) : late,
+  })
+  if (r.ok) return (await r.json()) as T
+  const told = (await r.json().catch(() => ({}))) as { message?: string }
   const message = told.message ?? `HTTP ${r.status}`
   if (r.status === 401) {
     dispatchEvent(new Event(loginWanted)) // what was asked for is asked again, and nothing is lost
     throw new Stranger(message)
   }
   if (r.status === 403 && init?.method === 'POST') dispatchEvent(new Event(userInDoubt))
-  if (r.status >= 400 && r.status < 500 && r.status !== 408 && r.status !== 429) throw new Refused(message, r.status)
+  if (r.status >= 400 && r.status < 500 && r.status !== 408 && r.status !== 429)
+    throw new Refused(message, r.status)
   throw new Error(message)
 }
 
 export const node = {
   list(query: URLSearchParams, size: number, cursor: string): Promise<ListResults> {
-    return ask(`/v1/results?${new URLSearchParams([...query, ['page_size', `${size}`], ['cursor', cursor]])}`)
+    return ask(
+      `/v1/results?${new URLSearchParams([...query, ['page_size', `${size}`], ['cursor', cursor]])}`,
+    )
   },
   watch,
   claim(id: string, operator: string, client: string): Promise<ClaimAnswer> {
-    return ask(`/v1/results/${path(id)}/claim?${new URLSearchParams({ operator, client })}`, { method: 'PUT' }, claimPatience)
+    return ask(
+      `/v1/results/${path(id)}/claim?${new URLSearchParams({ operator, client })}`,
+      { method: 'PUT' },
+      claimPatience,
+    )
   },
   /** It is sent even if the tab is closing. */
   async release(id: string, operator: string, client: string): Promise<void> {
-    await ask(`/v1/results/${path(id)}/claim?${new URLSearchParams({ operator, client })}`, { method: 'DELETE', keepalive: true }, claimPatience)
+    await ask(
+      `/v1/results/${path(id)}/claim?${new URLSearchParams({ operator, client })}`,
+      { method: 'DELETE', keepalive: true },
+      claimPatience,
+    )
   },
-  decideBulk(id: string, decision: { operator: string; kind: BulkKind; comment: string; results: BulkTarget[] }): Promise<BulkOutcome> {
-    return ask(`/v1/bulk-decisions/${id}`, { method: 'POST', body: JSON.stringify(decision) }, 4 * patience)
+  decideBulk(
+    id: string,
+    decision: { operator: string; kind: BulkKind; comment: string; results: BulkTarget[] },
+  ): Promise<BulkOutcome> {
+    return ask(
+      `/v1/bulk-decisions/${id}`,
+      { method: 'POST', body: JSON.stringify(decision) },
+      4 * patience,
+    )
   },
   withdrawBulk(id: string, operator: string): Promise<BulkOutcome> {
-    return ask(`/v1/bulk-decisions/${id}?operator=${path(operator)}`, { method: 'DELETE' }, 4 * patience)
+    return ask(
+      `/v1/bulk-decisions/${id}?operator=${path(operator)}`,
+      { method: 'DELETE' },
+      4 * patience,
+    )
   },
   async result(id: string): Promise<Result> {
     return (await ask<{ result: Result }>(`/v1/results/${path(id)}`)).result
@@ -89,30 +145,46 @@ export const node = {
     return (await ask<ListResults>(`/v1/results?serial=${path(serial)}&page_size=50`)).results
   },
   async say(id: string, operator: string, words: Word[], revision?: string): Promise<Result> {
-    const body = JSON.stringify({ operator, words: words.map(w => ({ ...w, revision })) })
-    return (await ask<{ result: Result }>(`/v1/results/${path(id)}/dispositions`, { method: 'POST', body, headers: { 'Content-Type': 'application/json' } })).result
+    const body = JSON.stringify({ operator, words: words.map((w) => ({ ...w, revision })) })
+    return (
+      await ask<{ result: Result }>(`/v1/results/${path(id)}/dispositions`, {
+        method: 'POST',
+        body,
+        headers: { 'Content-Type': 'application/json' },
+      })
+    ).result
   },
   async recipe(name: string, revision: number): Promise<Recipe> {
     return (await ask<{ recipe: Recipe }>(`/v1/recipes/${path(name)}/revisions/${revision}`)).recipe
   },
   /** The node that is asked comes first. */
-  members(): Promise<ListMembers> { return ask('/v1/members') },
+  members(): Promise<ListMembers> {
+    return ask('/v1/members')
+  },
   /** Also a node that is not ready answers. */
   async ready(): Promise<Ready> {
-    return await (await fetch('/readyz', { signal: AbortSignal.timeout(patience) })).json() as Ready
+    return (await (
+      await fetch('/readyz', { signal: AbortSignal.timeout(patience) })
+    ).json()) as Ready
   },
 }
 export type Node = typeof node
 
 /** Who uses this browser. */
 export const user = {
-  me(): Promise<Me> { return ask('/v1/me') },
+  me(): Promise<Me> {
+    return ask('/v1/me')
+  },
   /** Returns nothing where name or password is wrong. */
   async login(name: string, password: string): Promise<Me | undefined> {
-    const r = await fetch('/v1/login', { method: 'POST', body: JSON.stringify({ name, password }), signal: AbortSignal.timeout(patience) })
+    const r = await fetch('/v1/login', {
+      method: 'POST',
+      body: JSON.stringify({ name, password }),
+      signal: AbortSignal.timeout(patience),
+    })
     if (r.status === 401) return
     if (!r.ok) throw new Error(`HTTP ${r.status}`)
-    return await r.json() as Me
+    return (await r.json()) as Me
   },
   async logout(): Promise<void> {
     const r = await fetch('/v1/logout', { method: 'POST', signal: AbortSignal.timeout(patience) })
@@ -127,13 +199,31 @@ const list = async (filter: Record<string, string | undefined | null>, signal: A
 
 /** The results of the same camera before this one, newest first: enough to find some of the same product. */
 export const before = (r: Result, signal: AbortSignal) =>
-  list({ line: r.key?.line, station: r.key?.station, camera: r.key?.camera, recipe: r.frame?.recipe, to: r.received, page_size: '30' }, signal)
+  list(
+    {
+      line: r.key?.line,
+      station: r.key?.station,
+      camera: r.key?.camera,
+      recipe: r.frame?.recipe,
+      to: r.received,
+      page_size: '30',
+    },
+    signal,
+  )
 
 /** What else the node has of this serial: earlier runs and other views, newest first. */
 export const ofSerial = async (r: Result, signal: AbortSignal) =>
-  r.frame?.serial ? (await list({ serial: r.frame.serial, page_size: '7' }, signal)).filter(o => o.id !== r.id).slice(0, 6) : []
+  r.frame?.serial
+    ? (await list({ serial: r.frame.serial, page_size: '7' }, signal))
+        .filter((o) => o.id !== r.id)
+        .slice(0, 6)
+    : []
 
-const partKey = (r: Result) => ({ serial: r.frame?.serial ?? '', line: r.key?.line ?? '', station: r.key?.station ?? '' })
+const partKey = (r: Result) => ({
+  serial: r.frame?.serial ?? '',
+  line: r.key?.line ?? '',
+  station: r.key?.station ?? '',
+})
 
 /** The last runs of a result's serial at its station, newest first. The result must have a serial. */
 export async function runsOf(r: Result, signal: AbortSignal): Promise<Part[]> {
@@ -152,7 +242,13 @@ export const viewURL = (id: string, width: number, box?: Box) =>
 export const heatmapURL = (id: string) => `/v1/results/${path(id)}/heatmap`
 
 /** Where a picture comes from: the file itself, or tiles of it. */
-export interface Source { url: string; tiles?: string; size: { width: number; height: number }; /** All of it, small. */ map: string; /** Its own size is another. */ stretched?: boolean }
+export interface Source {
+  url: string
+  tiles?: string
+  size: { width: number; height: number }
+  /** All of it, small. */ map: string
+  /** Its own size is another. */ stretched?: boolean
+}
 
 /** Pixels from which a picture comes in tiles: a browser would need too long for all of it. */
 const large = 4096 * 4096
@@ -167,10 +263,16 @@ function source(url: string, at: string, r: Result, readable: boolean): Source {
 /** The board's picture: as the camera sent it where a browser can show that. */
 export function pictureOf(r: Result): Source {
   const at = `/v1/results/${path(r.id)}`
-  return source(`${at}/image`, at, r, r.image?.format === 'IMAGE_FORMAT_JPEG' || r.image?.format === 'IMAGE_FORMAT_PNG')
+  return source(
+    `${at}/image`,
+    at,
+    r,
+    r.image?.format === 'IMAGE_FORMAT_JPEG' || r.image?.format === 'IMAGE_FORMAT_PNG',
+  )
 }
 
-export const goodImageOf = (id: string, signal: AbortSignal) => ask<GoodImage>(`/v1/results/${path(id)}/good`, { signal })
+export const goodImageOf = (id: string, signal: AbortSignal) =>
+  ask<GoodImage>(`/v1/results/${path(id)}/good`, { signal })
 
 /** The most typical image of the model that judged a result. The model keeps it at the size of its input. */
 export function typicalOf(r: Result): Source {
@@ -180,7 +282,7 @@ export function typicalOf(r: Result): Source {
 
 /** The template that a result was compared with, given the keys of its recipe's templates. It has the result's size. */
 export function templateOf(r: Result, keys: string[]): Source | undefined {
-  const recipe = r.judgements.find(j => j.recipe?.name)?.recipe
+  const recipe = r.judgements.find((j) => j.recipe?.name)?.recipe
   const key = r.frame?.reference || r.frame?.view || keys[0]
   if (!recipe || !key || !keys.includes(key)) return
   const at = `/v1/recipes/${path(recipe.name)}/revisions/${recipe.revision}/references/${path(key)}`

@@ -52,19 +52,29 @@ export class Outbox {
     this.retry()
   }
 
-  private get own(): Saying[] { return this.list.filter(s => s.operator === this.author) }
-  get ofOthers(): Saying[] { return this.list.filter(s => s.operator !== this.author) }
-  get refused(): Saying[] { return this.own.filter(s => s.refused !== undefined) }
-  get stale(): Saying[] { return this.own.filter(s => s.stale) }
+  private get own(): Saying[] {
+    return this.list.filter((s) => s.operator === this.author)
+  }
+  get ofOthers(): Saying[] {
+    return this.list.filter((s) => s.operator !== this.author)
+  }
+  get refused(): Saying[] {
+    return this.own.filter((s) => s.refused !== undefined)
+  }
+  get stale(): Saying[] {
+    return this.own.filter((s) => s.stale)
+  }
   /** How many the node has still to take. */
-  get waiting(): number { return this.own.filter(isWaiting).length }
+  get waiting(): number {
+    return this.own.filter(isWaiting).length
+  }
 
   wordsOn(board: string): Word[] {
-    return this.own.filter(s => s.board === board && isWaiting(s)).flatMap(s => s.words)
+    return this.own.filter((s) => s.board === board && isWaiting(s)).flatMap((s) => s.words)
   }
 
   add(s: Saying): void {
-    s.order = 1 + Math.max(0, ...this.list.map(x => x.order ?? 0))
+    s.order = 1 + Math.max(0, ...this.list.map((x) => x.order ?? 0))
     this.keep(s)
     this.list = [...this.list, s]
     this.changed()
@@ -79,7 +89,7 @@ export class Outbox {
 
   private remove(id: string): void {
     this.storage.removeItem(prefix + id)
-    this.list = this.list.filter(s => s.id !== id)
+    this.list = this.list.filter((s) => s.id !== id)
   }
 
   /** Sends now what waits, and again what was refused. */
@@ -93,7 +103,11 @@ export class Outbox {
   private keep(s: Saying): void {
     // What is stale is sent again after a reload, which fetches the board to ask about.
     // A full or forbidden storage costs the safety of a reload, not the word.
-    try { this.storage.setItem(prefix + s.id, JSON.stringify({ ...s, stale: undefined })) } catch { /* it is still in the list */ }
+    try {
+      this.storage.setItem(prefix + s.id, JSON.stringify({ ...s, stale: undefined }))
+    } catch {
+      /* it is still in the list */
+    }
   }
 
   private async send(): Promise<void> {
@@ -124,14 +138,15 @@ export class Outbox {
       this.remove(s.id)
       // The next decision was made on exactly this state, before the node had given it a revision.
       for (const next of this.list) {
-        if (next.board === s.board && next.seen === stateOf(recorded)) this.keep(Object.assign(next, { revision: recorded.revision }))
+        if (next.board === s.board && next.seen === stateOf(recorded))
+          this.keep(Object.assign(next, { revision: recorded.revision }))
       }
       return recorded
     } catch (e) {
       if (!(e instanceof Refused) || e.status !== staleStatus) throw e
       const current = await this.node.result(s.board)
       s.stale = true
-      const undo = this.list.find(x => x.words[0].of === s.words[0].id)
+      const undo = this.list.find((x) => x.words[0].of === s.words[0].id)
       if (undo) for (const { id } of [s, undo]) this.remove(id) // nothing is left to ask about
       return current
     }
@@ -143,10 +158,17 @@ function read(storage: Storage): Saying[] {
   for (let i = 0; i < storage.length; i++) {
     const key = storage.key(i)
     if (!key?.startsWith(prefix)) continue
-    try { found.push(JSON.parse(storage.getItem(key) ?? '') as Saying) } catch { /* not ours */ }
+    try {
+      found.push(JSON.parse(storage.getItem(key) ?? '') as Saying)
+    } catch {
+      /* not ours */
+    }
   }
   return found.sort((a, b) => (a.order ?? 0) - (b.order ?? 0) || (a.id < b.id ? -1 : 1))
 }
 
 /** crypto.randomUUID is missing where the page comes over plain HTTP from another machine. */
-export const newID = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), b => b.toString(16).padStart(2, '0')).join('')
+export const newID = () =>
+  Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) =>
+    b.toString(16).padStart(2, '0'),
+  ).join('')

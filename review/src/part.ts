@@ -21,19 +21,20 @@ function effort(finding: StandingFinding): number {
 
 /** The state of a frame's part, from the runs of its serial at its station. Undefined if no run decides about it. */
 export function partState(resultId: string, runs: Part[]): PartState | undefined {
-  const own = runs.find(run => run.views.some(view => view.resultIds.includes(resultId)))
-  const deciding = runs.find(run => !run.replaced)
+  const own = runs.find((run) => run.views.some((view) => view.resultIds.includes(resultId)))
+  const deciding = runs.find((run) => !run.replaced)
   // Each run of a reusable carrier is another part, and a repair would reach the last one.
   if (!deciding || (deciding.carrier && own !== deciding)) return
-  const others = deciding.standing.flatMap(finding => {
-    const views = runs.find(run => run.id === finding.partId)?.views
-    const frames = views?.find(view => view.view === finding.view)?.resultIds ?? []
+  const others = deciding.standing.flatMap((finding) => {
+    const views = runs.find((run) => run.id === finding.partId)?.views
+    const frames = views?.find((view) => view.view === finding.view)?.resultIds ?? []
     return frames.includes(resultId) ? [] : { finding, resultId: frames.at(0) ?? finding.partId }
   })
   return {
     elsewhere: others.sort((a, b) => effort(b.finding) - effort(a.finding)).at(0),
     repairable: !deciding.standing.every(isHold),
-    awaitsRun: deciding.standing.length > 0 && deciding.standing.every(finding => effort(finding) === 0),
+    awaitsRun:
+      deciding.standing.length > 0 && deciding.standing.every((finding) => effort(finding) === 0),
     repairs: deciding.repairs,
   }
 }

@@ -2,25 +2,54 @@
 import { useMemo, useSyncExternalStore } from 'react'
 
 export type Params = Record<string, string | undefined>
-export interface Route { view: string; path: string; params: Params }
+export interface Route {
+  view: string
+  path: string
+  params: Params
+}
 
-export const filterNames = ['serial', 'line', 'station', 'recipe', 'class', 'lot', 'day', 'from', 'to', 'verdict', 'decision', 'view', 'reference', 'area'] as const
+export const filterNames = [
+  'serial',
+  'line',
+  'station',
+  'recipe',
+  'class',
+  'lot',
+  'day',
+  'from',
+  'to',
+  'verdict',
+  'decision',
+  'view',
+  'reference',
+  'area',
+] as const
 /** Selects the results of a list. See "Links" in docs/review.md. */
 export type Filter = Partial<Record<(typeof filterNames)[number], string>>
 
 export function parseRoute(fragment: string): Route {
   const [, view, path = '', query = ''] = /^#?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(fragment)!
   // A plus sign stays one: serials and time zones contain it, and an MES may not escape it.
-  return { view: view || 'queue', path: decoded(path), params: Object.fromEntries(new URLSearchParams(query.replaceAll('+', '%2B'))) }
+  return {
+    view: view || 'queue',
+    path: decoded(path),
+    params: Object.fromEntries(new URLSearchParams(query.replaceAll('+', '%2B'))),
+  }
 }
 
 function decoded(text: string): string {
-  try { return decodeURIComponent(text) } catch { return text }
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text
+  }
 }
 
 /** The link to a view. Empty parameters are left out. */
 export function href(view: string, params: Params = {}): string {
-  const query = Object.entries(params).flatMap(([name, value]) => (value ? [`${name}=${encodeURIComponent(value)}`] : [])).join('&')
+  const query = Object.entries(params)
+    .flatMap(([name, value]) => (value ? [`${name}=${encodeURIComponent(value)}`] : []))
+    .join('&')
   return `#${view}${query && `?${query}`}`
 }
 
@@ -40,7 +69,8 @@ export function useRoute(): Route {
   return useMemo(() => parseRoute(fragment), [fragment])
 }
 
-export const filterOf = (params: Params): Filter => Object.fromEntries(filterNames.flatMap(name => (params[name] ? [[name, params[name]]] : [])))
+export const filterOf = (params: Params): Filter =>
+  Object.fromEntries(filterNames.flatMap((name) => (params[name] ? [[name, params[name]]] : [])))
 
 /** Local midnight, so many days after a day. A malformed day is returned as it is, for the node to refuse. */
 function midnight(day: string, later: number): string {
@@ -52,10 +82,17 @@ function midnight(day: string, later: number): string {
 /** A filter as parameters of GET /v1/results, without what only the page can check: see matches in lists.ts. */
 export function apiFilter(f: Filter): URLSearchParams {
   const named = {
-    serial: f.serial, line: f.line, station: f.station, recipe: f.recipe, lot: f.lot,
+    serial: f.serial,
+    line: f.line,
+    station: f.station,
+    recipe: f.recipe,
+    lot: f.lot,
     defect_class: f.decision === 'escape' ? '' : f.class, // no model called a missed defect
-    from: f.from || (f.day && midnight(f.day, 0)), to: f.to || (f.day && midnight(f.day, 1)),
+    from: f.from || (f.day && midnight(f.day, 0)),
+    to: f.to || (f.day && midnight(f.day, 1)),
   }
-  const verdicts = f.verdict?.split(',').map(v => ['verdict', v]) ?? []
-  return new URLSearchParams([...Object.entries(named), ...verdicts].filter((p): p is [string, string] => !!p[1]))
+  const verdicts = f.verdict?.split(',').map((v) => ['verdict', v]) ?? []
+  return new URLSearchParams(
+    [...Object.entries(named), ...verdicts].filter((p): p is [string, string] => !!p[1]),
+  )
 }

@@ -33,7 +33,7 @@ export class ScanFilter {
   press(p: Press): boolean {
     this.expire(p.at)
     this.fast ||= p.at - this.lastAt < handGap
-    const inCode = this.fast || this.presses.some(x => x.guarded || !x.action)
+    const inCode = this.fast || this.presses.some((x) => x.guarded || !x.action)
     this.lastAt = p.at
     this.presses.push(p)
     clearTimeout(this.timer)
@@ -45,7 +45,10 @@ export class ScanFilter {
   /** Takes Enter or Tab. Returns true where it ends a code: it must not press a button or move the focus. */
   terminate(at: number): boolean {
     this.expire(at)
-    const code = this.take().map(p => p.character).join('').trim()
+    const code = this.take()
+      .map((p) => p.character)
+      .join('')
+      .trim()
     if (!code) return at - this.lastAt < quiet // the second half of CR LF
     this.lastAt = at
     this.on.scan(code)
@@ -54,18 +57,30 @@ export class ScanFilter {
 
   /** Ends the keys so far without a terminator. */
   flush(): void {
-    const fast = this.fast, presses = this.take(), first = presses[0]
+    const fast = this.fast,
+      presses = this.take(),
+      first = presses[0]
     if (!first) return
-    if (presses.length <= bounces && presses.every(p => p.character === first.character)) {
+    if (presses.length <= bounces && presses.every((p) => p.character === first.character)) {
       if (first.guarded) first.action?.()
-    } else if (fast && presses.length >= shortestCode) this.on.scan(presses.map(p => p.character).join('').trim())
-    else if (presses.some(p => p.guarded)) this.on.ignored()
+    } else if (fast && presses.length >= shortestCode)
+      this.on.scan(
+        presses
+          .map((p) => p.character)
+          .join('')
+          .trim(),
+      )
+    else if (presses.some((p) => p.guarded)) this.on.ignored()
   }
 
-  private get pause(): number { return this.presses.some(p => !p.action) ? quietInCode : quiet }
+  private get pause(): number {
+    return this.presses.some((p) => !p.action) ? quietInCode : quiet
+  }
 
   /** On a busy page the next key can come before the timer that was due. */
-  private expire(at: number): void { if (at - this.lastAt >= this.pause) this.flush() }
+  private expire(at: number): void {
+    if (at - this.lastAt >= this.pause) this.flush()
+  }
 
   private take(): Press[] {
     clearTimeout(this.timer)

@@ -5,8 +5,20 @@ import type { Language } from './text.ts'
 /** Who decides is asked once a shift. Milliseconds. */
 const shift = 10 * 3600_000
 
-const kept = (key: string): string | null => { try { return localStorage.getItem(key) } catch { return null } }
-const keep = (key: string, value: string) => { try { localStorage.setItem(key, value) } catch { /* asked again next time */ } }
+const kept = (key: string): string | null => {
+  try {
+    return localStorage.getItem(key)
+  } catch {
+    return null
+  }
+}
+const keep = (key: string, value: string) => {
+  try {
+    localStorage.setItem(key, value)
+  } catch {
+    /* asked again next time */
+  }
+}
 
 export function operator(): string {
   const [at, ...name] = (kept('assay.operator') ?? '').split(' ')
@@ -24,15 +36,28 @@ export function useSettings() {
   })
   const [theme, setTheme] = useState<Theme>(() => {
     const wanted = asked.get('theme') ?? kept('assay.theme')
-    return wanted === 'light' || wanted === 'dark' ? wanted : matchMedia('(prefers-color-scheme: light)').matches ? 'light' : 'dark'
+    return wanted === 'light' || wanted === 'dark'
+      ? wanted
+      : matchMedia('(prefers-color-scheme: light)').matches
+        ? 'light'
+        : 'dark'
   })
   useEffect(() => {
     document.documentElement.lang = language === 'zh' ? 'zh-CN' : 'en'
     document.documentElement.dataset.theme = theme
   }, [language, theme])
   return {
-    language, theme,
-    turnLanguage() { const l = language === 'en' ? 'zh' : 'en'; keep('assay.language', l); setLanguage(l) },
-    turnTheme() { const l = theme === 'dark' ? 'light' : 'dark'; keep('assay.theme', l); setTheme(l) },
+    language,
+    theme,
+    turnLanguage() {
+      const l = language === 'en' ? 'zh' : 'en'
+      keep('assay.language', l)
+      setLanguage(l)
+    },
+    turnTheme() {
+      const l = theme === 'dark' ? 'light' : 'dark'
+      keep('assay.theme', l)
+      setTheme(l)
+    },
   }
 }

@@ -11,10 +11,17 @@ export const dwell = 300
 export type PictureState = 'loading' | 'drawn' | 'missing'
 
 /** What is on the screen, and since when on the clock of performance.now. */
-export interface Sight { picture: PictureState; since: number }
+export interface Sight {
+  picture: PictureState
+  since: number
+}
 
 /** Why a decision made at a time does not count; nothing where it does. */
-export function unseen(sight: Sight | undefined, kind: Kind, at: number): 'tooSoon' | 'notDrawn' | undefined {
+export function unseen(
+  sight: Sight | undefined,
+  kind: Kind,
+  at: number,
+): 'tooSoon' | 'notDrawn' | undefined {
   if (!sight || at - sight.since < dwell) return 'tooSoon'
   if (sight.picture === 'drawn' || kind === 'judged_bad' || kind === 'inconclusive') return
   if (sight.picture === 'loading') return 'tooSoon'

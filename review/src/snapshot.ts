@@ -7,10 +7,33 @@ import type { Queue } from './queue.ts'
 import type { Sight } from './sight.ts'
 
 /** A decision that waits for its author's confirmation, with the board as it was shown. */
-export interface Overruling { board: Board; words: Word[]; theirs: Word[] }
+export interface Overruling {
+  board: Board
+  words: Word[]
+  theirs: Word[]
+}
 
-export type Notice = 'ahead' | 'noCall' | 'nothingToUndo' | 'name' | 'noHeatmap' | 'noReference' | 'noPicture' | 'draw' | 'frozen'
-  | 'tooSoon' | 'tooFast' | 'notDrawn' | 'unknownSerial' | 'scanFailed' | 'readOnly' | 'bulkDone' | 'bulkUndoing' | 'bulkUndone' | 'undoFailed' | 'undoSingle'
+export type Notice =
+  | 'ahead'
+  | 'noCall'
+  | 'nothingToUndo'
+  | 'name'
+  | 'noHeatmap'
+  | 'noReference'
+  | 'noPicture'
+  | 'draw'
+  | 'frozen'
+  | 'tooSoon'
+  | 'tooFast'
+  | 'notDrawn'
+  | 'unknownSerial'
+  | 'scanFailed'
+  | 'readOnly'
+  | 'bulkDone'
+  | 'bulkUndoing'
+  | 'bulkUndone'
+  | 'undoFailed'
+  | 'undoSingle'
 
 export interface Snapshot {
   scope: Scope

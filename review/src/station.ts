@@ -1,5 +1,15 @@
 // The review station: queue, words and undo, joined with the node. Components read a snapshot and call its verbs.
-import { isOfCall, overruled, said, stateOf, toBoard, type Board, type Kind, type Said, type Word } from './board.ts'
+import {
+  isOfCall,
+  overruled,
+  said,
+  stateOf,
+  toBoard,
+  type Board,
+  type Kind,
+  type Said,
+  type Word,
+} from './board.ts'
 import { Claims } from './claims.ts'
 import { Feed } from './feed.ts'
 import { History, type Step } from './history.ts'
@@ -49,19 +59,28 @@ export class Station {
   private readonly listeners = new Set<() => void>()
   private shot!: Snapshot
 
-  constructor(private readonly node: Node, lasting: Storage, session: Storage) {
+  constructor(
+    private readonly node: Node,
+    lasting: Storage,
+    session: Storage,
+  ) {
     this.history = new History(session)
     this.recipes = new Recipes(node, () => this.publish())
     this.claims = new Claims(node, session, (...answer) => this.claimed(...answer))
     this.feed = this.feedOf({ list: 'queue', filter: {} })
-    this.outbox = new Outbox(node, lasting, recorded => {
-      if (recorded) this.feed[this.outbox.stale.some(s => s.board === recorded.id) ? 'put' : 'update'](recorded)
+    this.outbox = new Outbox(node, lasting, (recorded) => {
+      if (recorded)
+        this.feed[this.outbox.stale.some((s) => s.board === recorded.id) ? 'put' : 'update'](
+          recorded,
+        )
       this.publish()
     })
     this.publish()
   }
 
-  private get queue(): queues.Queue { return this.feed.queue }
+  private get queue(): queues.Queue {
+    return this.feed.queue
+  }
 
   subscribe = (listener: () => void) => {
     this.listeners.add(listener)
@@ -90,7 +109,7 @@ export class Station {
     this.stopFeed?.()
     const { ready, awaySince, status, find } = this.feed
     this.feed = Object.assign(this.feedOf(scope), { ready, awaySince, status })
-    for (const b of this.outbox.stale.flatMap(s => find(s.board) ?? [])) this.feed.put(b.result)
+    for (const b of this.outbox.stale.flatMap((s) => find(s.board) ?? [])) this.feed.put(b.result)
     this.currentID = ''
     this.linked = scope.id && !scope.grid ? { id: scope.id } : undefined
     this.overruling = undefined
@@ -101,7 +120,8 @@ export class Station {
 
   private feedOf(scope: Scope): Feed {
     return new Feed(this.node, scope, {
-      waits: this.waits, current: () => this.currentID,
+      waits: this.waits,
+      current: () => this.currentID,
       changed: () => {
         if (this.linked) void this.openLinked(this.linked)
         else if (!this.currentID && !this.feed.loading) this.toNext('')
@@ -113,7 +133,9 @@ export class Station {
   private async openLinked(link: NonNullable<Station['linked']>): Promise<void> {
     if (link.fetching || link.error) return
     link.fetching = true
-    const r = await this.node.result(link.id).catch((e: unknown) => { if (e instanceof Refused) link.error = e.message })
+    const r = await this.node.result(link.id).catch((e: unknown) => {
+      if (e instanceof Refused) link.error = e.message
+    })
     link.fetching = false
     if (!r || this.linked !== link) return this.publish()
     this.feed.put(r)
@@ -127,9 +149,18 @@ export class Station {
   }
 
   private claimed(id: string, first: boolean, answer?: ClaimAnswer): void {
-    if (answer && answer.result.revision !== this.feed.find(id)?.result.revision) this.feed.update(answer.result)
+    if (answer && answer.result.revision !== this.feed.find(id)?.result.revision)
+      this.feed.update(answer.result)
     const b = this.feed.find(id)
-    if (b && answer && first && this.offered && id === this.currentID && !(answer.granted && this.waits(b))) this.toNext(id)
+    if (
+      b &&
+      answer &&
+      first &&
+      this.offered &&
+      id === this.currentID &&
+      !(answer.granted && this.waits(b))
+    )
+      this.toNext(id)
     this.publish()
   }
 
@@ -140,7 +171,7 @@ export class Station {
   /** By the words that the node has. Kept, for a queue has thousands of boards, and each key asks for all. */
   private saidThere(b: Board): Said {
     let s = this.recorded.get(b)
-    if (!s) this.recorded.set(b, s = said(b, []))
+    if (!s) this.recorded.set(b, (s = said(b, [])))
     return s
   }
   private isOpen = (b: Board) => this.said(b).open
@@ -155,32 +186,68 @@ export class Station {
   }
 
   private publish(): void {
-    const current = this.queue.boards.find(b => b.id === this.currentID)
-    const subject = [current?.id, this.call, current?.result.judgements.length, this.history.decided, !this.overruling].join()
+    const current = this.queue.boards.find((b) => b.id === this.currentID)
+    const subject = [
+      current?.id,
+      this.call,
+      current?.result.judgements.length,
+      this.history.decided,
+      !this.overruling,
+    ].join()
     if (subject !== this.subject) {
       this.subject = subject
       this.scene++
       this.sight = undefined
     }
-    const { scope, status, loading, awaySince, ready, connection, error } = this.feed, { boards, arrived, more } = this.queue
+    const { scope, status, loading, awaySince, ready, connection, error } = this.feed,
+      { boards, arrived, more } = this.queue
     const wanted = this.attended && current && (this.offered || this.waits(current))
-    this.claims.hold(wanted ? current.id : '', this.author, id => this.outbox.wordsOn(id).length > 0)
+    this.claims.hold(
+      wanted ? current.id : '',
+      this.author,
+      (id) => this.outbox.wordsOn(id).length > 0,
+    )
     // Until its claim is answered, an offered result may be somebody else's.
     const unclaimed = this.offered && !awaySince && this.claims.awaitsAnswer(this.currentID)
     // A list that is all here is counted here, with the decisions that are on their way.
-    const count = (list: string, atNode: number) => (scope.list === list && !more && !loading ? boards.filter(this.waits).length + arrived.length : atNode)
+    const count = (list: string, atNode: number) =>
+      scope.list === list && !more && !loading
+        ? boards.filter(this.waits).length + arrived.length
+        : atNode
     this.shot = {
-      scope, queue: this.queue, current, call: this.call, left: count('queue', status.open), held: count('held', status.held),
-      loading: loading || !!this.linked, awaySince, ready, connection, error: error ?? this.linked?.error, bulk: this.bulk,
-      others: this.claims.others(status.claims, this.author), notice: this.notice, note: this.note, refused: this.outbox.refused, waiting: this.outbox.waiting,
-      decided: this.history.decided, now: Date.now(), scanned: this.scanned, scene: this.scene, sight: unclaimed ? undefined : this.sight,
-      overruling: this.overruling, stale: this.outbox.stale, ofOthers: this.author ? this.outbox.ofOthers : [],
+      scope,
+      queue: this.queue,
+      current,
+      call: this.call,
+      left: count('queue', status.open),
+      held: count('held', status.held),
+      loading: loading || !!this.linked,
+      awaySince,
+      ready,
+      connection,
+      error: error ?? this.linked?.error,
+      bulk: this.bulk,
+      others: this.claims.others(status.claims, this.author),
+      notice: this.notice,
+      note: this.note,
+      refused: this.outbox.refused,
+      waiting: this.outbox.waiting,
+      decided: this.history.decided,
+      now: Date.now(),
+      scanned: this.scanned,
+      scene: this.scene,
+      sight: unclaimed ? undefined : this.sight,
+      overruling: this.overruling,
+      stale: this.outbox.stale,
+      ofOthers: this.author ? this.outbox.ofOthers : [],
     }
-    this.listeners.forEach(l => l())
+    this.listeners.forEach((l) => l())
   }
 
   /** Asks again for a result whose image did not come: its state says why. */
-  reload(id: string): void { this.feed.reload(id) }
+  reload(id: string): void {
+    this.feed.reload(id)
+  }
 
   /** Fetches the next page of a long list when the operator comes near its end. */
   async reached(index: number): Promise<void> {
@@ -196,8 +263,11 @@ export class Station {
   choose(id: string, call?: number, offered = false): void {
     const b = this.feed.find(id)
     if (!b) return
-    const { calls } = this.said(b), { list, filter } = this.feed.scope
-    const filtered = b.calls.findIndex((c, i) => c.class === filter.class && (list === 'results' || !calls[i]))
+    const { calls } = this.said(b),
+      { list, filter } = this.feed.scope
+    const filtered = b.calls.findIndex(
+      (c, i) => c.class === filter.class && (list === 'results' || !calls[i]),
+    )
     this.currentID = id
     this.offered = offered
     this.call = call ?? (filtered >= 0 ? filtered : Math.max(0, calls.indexOf(undefined)))
@@ -211,9 +281,13 @@ export class Station {
   async open(serial: string): Promise<boolean> {
     if (!serial) return false
     this.scanned = serial
-    const found = await this.node.withSerial(serial).catch((e: unknown) => (e instanceof Refused ? [] : undefined))
+    const found = await this.node
+      .withSerial(serial)
+      .catch((e: unknown) => (e instanceof Refused ? [] : undefined))
     if (this.scanned !== serial) return false // another scan has overtaken it
-    const boards = found?.map(toBoard) ?? this.queue.boards.filter(b => b.result.frame?.serial === serial).reverse()
+    const boards =
+      found?.map(toBoard) ??
+      this.queue.boards.filter((b) => b.result.frame?.serial === serial).reverse()
     const board = boards.find(this.isOpen) ?? boards.at(0)
     if (board) {
       this.feed.put(board.result)
@@ -223,7 +297,8 @@ export class Station {
   }
 
   chooseCall(index: number): void {
-    if (index >= 0 && index < (this.shot.current?.calls.length ?? 0)) this.choose(this.currentID, index)
+    if (index >= 0 && index < (this.shot.current?.calls.length ?? 0))
+      this.choose(this.currentID, index)
   }
 
   step(by: 1 | -1): void {
@@ -232,7 +307,7 @@ export class Station {
   }
 
   board(by: 1 | -1): void {
-    const at = this.queue.boards.findIndex(b => b.id === this.currentID) + by
+    const at = this.queue.boards.findIndex((b) => b.id === this.currentID) + by
     if (this.queue.boards[at]) this.choose(this.queue.boards[at].id)
   }
 
@@ -252,7 +327,14 @@ export class Station {
     const early = !missed && unseen(this.shot.sight, kind, at) // a missed defect was drawn on the picture
     if (early) return this.tell(early)
     const members = ofCall ? call.members : [{ judgement: 0, defectId: 0 }]
-    const words = members.map(m => ({ id: newID(), kind, ...m, comment: this.note, of: '', ...(missed ?? nothing) }))
+    const words = members.map((m) => ({
+      id: newID(),
+      kind,
+      ...m,
+      comment: this.note,
+      of: '',
+      ...(missed ?? nothing),
+    }))
     const theirs = overruled(b, this.author, words)
     if (!theirs.length) return this.decide(b, words)
     this.overruling = { board: b, words, theirs }
@@ -272,17 +354,26 @@ export class Station {
     for (const s of this.outbox.stale) if (s.board === board) this.drop(s.id)
     this.note = word.comment
     this.choose(board)
-    this.chooseCall(this.shot.current?.calls.findIndex(c => c.members.some(m => m.judgement === word.judgement && m.defectId === word.defectId)) ?? 0)
+    this.chooseCall(
+      this.shot.current?.calls.findIndex((c) =>
+        c.members.some((m) => m.judgement === word.judgement && m.defectId === word.defectId),
+      ) ?? 0,
+    )
   }
 
   private decide(b: Board, words: Word[]): void {
-    const step = this.record(b.id, words, { revision: b.result.revision, seen: stateOf(b.result, this.outbox.wordsOn(b.id)) })
+    const step = this.record(b.id, words, {
+      revision: b.result.revision,
+      seen: stateOf(b.result, this.outbox.wordsOn(b.id)),
+    })
     if (!step) return
     this.note = ''
     this.history.add(step)
     const rest = this.said(b)
     const from = this.call + Number(words[0].kind !== 'escape') // the chosen defect still waits after a word on another
-    const next = [...rest.calls.keys()].map(i => (from + i) % rest.calls.length).find(i => !rest.calls[i])
+    const next = [...rest.calls.keys()]
+      .map((i) => (from + i) % rest.calls.length)
+      .find((i) => !rest.calls[i])
     if (this.waits(b) && words[0].kind !== 'inconclusive') this.choose(b.id, next ?? this.call)
     else this.toNext(b.id)
     this.publish()
@@ -296,24 +387,55 @@ export class Station {
     if (!step) return this.tell('nothingToUndo')
     if (step.bulk) return this.undoBulk(step.saying)
     if (this.feed.scope.grid) return this.tell('undoSingle') // nobody would see which result it was
-    const refused = this.outbox.refused.find(s => s.id === step.saying)
+    const refused = this.outbox.refused.find((s) => s.id === step.saying)
     if (refused) this.outbox.drop(refused.id)
-    else if (!this.record(step.board, step.words.map(of => ({ id: newID(), kind: 'withdrawn', judgement: 0, defectId: 0, comment: '', of, ...nothing })))) return
+    else if (
+      !this.record(
+        step.board,
+        step.words.map((of) => ({
+          id: newID(),
+          kind: 'withdrawn',
+          judgement: 0,
+          defectId: 0,
+          comment: '',
+          of,
+          ...nothing,
+        })),
+      )
+    )
+      return
     this.history.remove(step.saying)
-    if (!this.feed.find(step.board)) await this.node.result(step.board).then(r => this.feed.put(r), (e: unknown) => this.feed.missed(e))
+    if (!this.feed.find(step.board))
+      await this.node.result(step.board).then(
+        (r) => this.feed.put(r),
+        (e: unknown) => this.feed.missed(e),
+      )
     this.choose(step.board, step.call)
   }
 
   /** Records one decision on many results. After an error it may be repeated under the same id, or undone. */
-  async decideBulk(id: string, kind: BulkKind, comment: string, results: BulkTarget[]): Promise<void> {
+  async decideBulk(
+    id: string,
+    kind: BulkKind,
+    comment: string,
+    results: BulkTarget[],
+  ): Promise<void> {
     const operator = this.author
     this.history.add({ saying: id, author: operator, bulk: true, board: '', call: 0, words: [] })
     this.bulk = { recorded: 0, skipped: 0 }
     await this.duringBulk(async () => {
       for (let i = 0; i < results.length; i += bulkSize) {
         this.tell(undefined)
-        const done = await this.node.decideBulk(id, { operator, kind, comment, results: results.slice(i, i + bulkSize) })
-        this.bulk = { recorded: this.bulk.recorded + done.recorded, skipped: this.bulk.skipped + done.skipped.length }
+        const done = await this.node.decideBulk(id, {
+          operator,
+          kind,
+          comment,
+          results: results.slice(i, i + bulkSize),
+        })
+        this.bulk = {
+          recorded: this.bulk.recorded + done.recorded,
+          skipped: this.bulk.skipped + done.skipped.length,
+        }
       }
     })
     this.start()
@@ -333,14 +455,17 @@ export class Station {
     } catch (e) {
       if (paused === this.feed) this.stopFeed = this.feed.start()
       throw e
-    } finally { this.inBulk = false }
+    } finally {
+      this.inBulk = false
+    }
   }
 
   private async undoBulk(id: string): Promise<void> {
     if (this.inBulk) return this.tell('ahead')
     this.tell('bulkUndoing')
-    const done = await this.duringBulk(() => this.node.withdrawBulk(id, this.author))
-      .catch((e: unknown) => (e instanceof Refused && e.status === 404 ? { recorded: 0 } : undefined))
+    const done = await this.duringBulk(() => this.node.withdrawBulk(id, this.author)).catch(
+      (e: unknown) => (e instanceof Refused && e.status === 404 ? { recorded: 0 } : undefined),
+    )
     if (!done) return this.tell('undoFailed')
     this.history.remove(id)
     this.bulk = { recorded: done.recorded, skipped: 0 }
@@ -348,20 +473,27 @@ export class Station {
     this.tell('bulkUndone')
   }
 
-  retry(): void { this.outbox.retry(); void this.feed.refresh() }
+  retry(): void {
+    this.outbox.retry()
+    void this.feed.refresh()
+  }
   drop(id: string): void {
     this.history.remove(id)
     this.outbox.drop(id)
   }
 
-  private record(board: string, words: Word[], on?: Pick<Saying, 'revision' | 'seen'>): Step | undefined {
+  private record(
+    board: string,
+    words: Word[],
+    on?: Pick<Saying, 'revision' | 'seen'>,
+  ): Step | undefined {
     const operator = this.author
     if (!operator) return void this.tell('name')
     if (this.outbox.waiting >= ahead) return void this.tell('ahead')
     const saying = newID()
     this.notice = undefined
     this.outbox.add({ id: saying, board, operator, words, ...on })
-    return { saying, author: operator, board, call: this.call, words: words.map(w => w.id) }
+    return { saying, author: operator, board, call: this.call, words: words.map((w) => w.id) }
   }
 
   tell(notice: Notice | undefined): void {
@@ -370,13 +502,21 @@ export class Station {
   }
 
   private toNext(id: string): void {
-    const { scope: { list, grid, filter }, status, failed } = this.feed
-    if (list === 'results') { // it is for looking things up: the page goes on only among the views of one serial
-      const next = (filter.serial && queues.nextOpen(this.queue, id, this.waits)?.id) || id || this.queue.boards[0]?.id
+    const {
+      scope: { list, grid, filter },
+      status,
+      failed,
+    } = this.feed
+    if (list === 'results') {
+      // it is for looking things up: the page goes on only among the views of one serial
+      const next =
+        (filter.serial && queues.nextOpen(this.queue, id, this.waits)?.id) ||
+        id ||
+        this.queue.boards[0]?.id
       return grid ? undefined : this.choose(next)
     }
     const others = this.claims.others(status.claims, this.author)
-    const next = queues.nextOpen(this.queue, id, b => this.waits(b) && !others.has(b.id))
+    const next = queues.nextOpen(this.queue, id, (b) => this.waits(b) && !others.has(b.id))
     if (next) return grid ? undefined : this.choose(next.id, undefined, true)
     if (this.queue.arrived.length) {
       this.feed.queue = queues.accept(this.queue)

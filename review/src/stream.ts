@@ -14,15 +14,26 @@ export interface Listener {
 
 /** The node sends an event every three seconds. A pulled cable causes no error, only silence. */
 const silence = 15_000
-const firstRetry = 300, laterRetry = 3000
+const firstRetry = 300,
+  laterRetry = 3000
 /** After a longer gap a new list is cheaper than all the changes. */
 const longestGap = 10 * 60_000
 
 /** Returns the function that ends it. */
 export function watch(filter: URLSearchParams, on: Listener): () => void {
-  let source: EventSource | undefined, timer: ReturnType<typeof setTimeout>, cursor = '', heardAt = 0, failures = 0
-  const close = () => { source?.close(); clearTimeout(timer) }
-  const expectEvent = () => { clearTimeout(timer); timer = setTimeout(fail, silence) }
+  let source: EventSource | undefined,
+    timer: ReturnType<typeof setTimeout>,
+    cursor = '',
+    heardAt = 0,
+    failures = 0
+  const close = () => {
+    source?.close()
+    clearTimeout(timer)
+  }
+  const expectEvent = () => {
+    clearTimeout(timer)
+    timer = setTimeout(fail, silence)
+  }
 
   function fail(): void {
     close()
@@ -35,7 +46,9 @@ export function watch(filter: URLSearchParams, on: Listener): () => void {
     // A browser has six HTTP/1.1 connections to a node for all its tabs, and each link from an MES opens a tab.
     if (document.hidden) return
     if (Date.now() - heardAt > longestGap) cursor = ''
-    const stream = source = new EventSource(`/v1/results/watch?${new URLSearchParams([...filter, ['flagged', 'true'], ['status', 'true'], ['cursor', cursor]])}`)
+    const stream = (source = new EventSource(
+      `/v1/results/watch?${new URLSearchParams([...filter, ['flagged', 'true'], ['status', 'true'], ['cursor', cursor]])}`,
+    ))
     expectEvent()
     stream.onopen = () => on.opened(cursor !== '')
     stream.onerror = () => {
@@ -43,7 +56,7 @@ export function watch(filter: URLSearchParams, on: Listener): () => void {
       fail()
     }
     for (const name of ['result', 'status', 'health'] as const) {
-      stream.addEventListener(name, e => {
+      stream.addEventListener(name, (e) => {
         cursor = e.lastEventId
         heardAt = Date.now()
         if (name === 'status') failures = 0
@@ -54,7 +67,11 @@ export function watch(filter: URLSearchParams, on: Listener): () => void {
   }
 
   const ended = new AbortController()
-  for (const event of ['visibilitychange', 'online', 'offline']) addEventListener(event, connect, { signal: ended.signal })
+  for (const event of ['visibilitychange', 'online', 'offline'])
+    addEventListener(event, connect, { signal: ended.signal })
   connect()
-  return () => { ended.abort(); close() }
+  return () => {
+    ended.abort()
+    close()
+  }
 }

@@ -11,13 +11,14 @@ const pendingEvery = 700
 export function useFailure(): [boolean, (failed: boolean) => void] {
   const { connection } = useStation().s
   // A failure of an older connection is rendered too. Only that removes the broken image, which never loads by itself.
-  const [failedOn, setFailedOn] = useState<number>(), failed = failedOn !== undefined
+  const [failedOn, setFailedOn] = useState<number>(),
+    failed = failedOn !== undefined
   useEffect(() => {
     if (!failed) return
     const timer = setTimeout(() => setFailedOn(undefined), failedOn === connection ? retryAfter : 0)
     return () => clearTimeout(timer)
   }, [failedOn, connection])
-  return [failed, has => setFailedOn(has ? connection : undefined)]
+  return [failed, (has) => setFailedOn(has ? connection : undefined)]
 }
 
 /** Asks for a result on the screen until its image is written. */

@@ -20,23 +20,30 @@ export function useKeys(station: Station, handlers: Handlers): void {
   latest.current = handlers
   useEffect(() => {
     const filter = new ScanFilter({
-      scan(code) { if (!openDialog()) latest.current.scan(code) },
+      scan(code) {
+        if (!openDialog()) latest.current.scan(code)
+      },
       ignored: () => station.tell('tooFast'),
     })
     const down = (e: KeyboardEvent) => {
-      const target = e.target as HTMLElement, dialog = openDialog()
+      const target = e.target as HTMLElement,
+        dialog = openDialog()
       if (isField(target)) return
       if (e.key === 'Enter' || e.key === 'Tab') {
         if (filter.terminate(e.timeStamp) || (e.repeat && e.key === 'Enter')) e.preventDefault()
         return
       }
       if (e.code === 'Escape') latest.current.cancel()
-      const c = command(e), ours = !dialog && isOurs(target, e.code)
+      const c = command(e),
+        ours = !dialog && isOurs(target, e.code)
       if (ours && (c || e.code === 'Space')) e.preventDefault() // also while Space is held: the page must not scroll
-      const action = c && (() => {
-        if (ours && !openDialog()) latest.current.obey(c, e.timeStamp)
-        else if (c.do === 'call') dialog?.querySelector<HTMLElement>(`[data-number="${c.number}"]`)?.click()
-      })
+      const action =
+        c &&
+        (() => {
+          if (ours && !openDialog()) latest.current.obey(c, e.timeStamp)
+          else if (c.do === 'call')
+            dialog?.querySelector<HTMLElement>(`[data-number="${c.number}"]`)?.click()
+        })
       const guarded = !!c && (!!dialog || isGuarded(c))
       if (!e.repeat && (guarded || (e.key.length === 1 && !e.ctrlKey && !e.metaKey))) {
         if (filter.press({ character: e.key, at: e.timeStamp, action, guarded })) e.preventDefault()
@@ -46,10 +53,16 @@ export function useKeys(station: Station, handlers: Handlers): void {
       }
     }
     const release = () => latest.current.release()
-    const up = (e: KeyboardEvent) => { if (e.code === 'Space') release() }
+    const up = (e: KeyboardEvent) => {
+      if (e.code === 'Space') release()
+    }
     addEventListener('keydown', down)
     addEventListener('keyup', up)
     addEventListener('blur', release)
-    return () => { removeEventListener('keydown', down); removeEventListener('keyup', up); removeEventListener('blur', release) }
+    return () => {
+      removeEventListener('keydown', down)
+      removeEventListener('keyup', up)
+      removeEventListener('blur', release)
+    }
   }, [station])
 }

@@ -5,9 +5,16 @@ import { loginWanted, user, userInDoubt, type Me } from './node.ts'
 export function useMe(): [Me | null | undefined, (me: Me) => void] {
   const [me, setMe] = useState<Me | null>()
   useEffect(() => {
-    let timer: ReturnType<typeof setTimeout>, over = false
-    const askLater = () => { clearTimeout(timer); timer = setTimeout(() => void ask(), 2000) }
-    const stranger = () => { setMe(null); askLater() } // the refused request may be older than the login
+    let timer: ReturnType<typeof setTimeout>,
+      over = false
+    const askLater = () => {
+      clearTimeout(timer)
+      timer = setTimeout(() => void ask(), 2000)
+    }
+    const stranger = () => {
+      setMe(null)
+      askLater()
+    } // the refused request may be older than the login
     const ask = async () => {
       const got = await user.me().catch(() => undefined)
       if (over) return
@@ -15,10 +22,18 @@ export function useMe(): [Me | null | undefined, (me: Me) => void] {
       else askLater() // it is away, or the user logs in meanwhile
     }
     addEventListener(loginWanted, stranger)
-    const again = () => { clearTimeout(timer); void ask() }
+    const again = () => {
+      clearTimeout(timer)
+      void ask()
+    }
     addEventListener(userInDoubt, again)
     void ask()
-    return () => { over = true; clearTimeout(timer); removeEventListener(loginWanted, stranger); removeEventListener(userInDoubt, again) }
+    return () => {
+      over = true
+      clearTimeout(timer)
+      removeEventListener(loginWanted, stranger)
+      removeEventListener(userInDoubt, again)
+    }
   }, [])
   return [me, setMe]
 }

@@ -9,15 +9,28 @@ import type { Language } from './text.ts'
 import { ThresholdsView } from './thresholds/ThresholdsView.tsx'
 
 /** who is the name under which changes are recorded. */
-export interface ViewProps { route: Route; me: Me; who: string }
+export interface ViewProps {
+  route: Route
+  me: Me
+  who: string
+}
 
-interface Entry { name: string; title: Record<Language, string>; /** Absent: everybody. */ allowed?(me: Me): boolean }
+interface Entry {
+  name: string
+  title: Record<Language, string>
+  /** Absent: everybody. */ allowed?(me: Me): boolean
+}
 
 /** A tab at "#name". Its component renders a main element. */
-export interface View extends Entry { Component: ComponentType<ViewProps> }
+export interface View extends Entry {
+  Component: ComponentType<ViewProps>
+}
 
 /** A button that opens a dialog. */
-export interface Action extends Entry { Icon: ComponentType<{ size?: number }>; Component: ComponentType<ViewProps & { onClose(): void }> }
+export interface Action extends Entry {
+  Icon: ComponentType<{ size?: number }>
+  Component: ComponentType<ViewProps & { onClose(): void }>
+}
 
 export const views: View[] = [
   { name: 'line', title: { en: 'Line', zh: '产线' }, Component: Line },

@@ -1,12 +1,33 @@
 import { expect, test } from 'vitest'
 import { command, isOurs, type Key } from '../src/keys.ts'
 
-const key = (code: string, more: Partial<Key> = {}): Key =>
-  ({ code, key: '', shiftKey: false, ctrlKey: false, altKey: false, metaKey: false, repeat: false, isComposing: false, keyCode: 0, ...more })
+const key = (code: string, more: Partial<Key> = {}): Key => ({
+  code,
+  key: '',
+  shiftKey: false,
+  ctrlKey: false,
+  altKey: false,
+  metaKey: false,
+  repeat: false,
+  isComposing: false,
+  keyCode: 0,
+  ...more,
+})
 
 test.each([
-  ['KeyF', 'false_call'], ['KeyD', 'real'], ['KeyS', 'inconclusive'], ['KeyU', 'undo'], ['KeyN', 'note'], ['KeyE', 'escape'], ['Space', 'reference'], ['KeyX', 'difference'],
-  ['KeyB', 'boxes'], ['KeyH', 'heatmap'], ['Digit0', 'whole'], ['KeyZ', 'pixels'], ['KeyL', 'light'],
+  ['KeyF', 'false_call'],
+  ['KeyD', 'real'],
+  ['KeyS', 'inconclusive'],
+  ['KeyU', 'undo'],
+  ['KeyN', 'note'],
+  ['KeyE', 'escape'],
+  ['Space', 'reference'],
+  ['KeyX', 'difference'],
+  ['KeyB', 'boxes'],
+  ['KeyH', 'heatmap'],
+  ['Digit0', 'whole'],
+  ['KeyZ', 'pixels'],
+  ['KeyL', 'light'],
 ])('%s asks for %s', (code, what) => expect(command(key(code))).toEqual({ do: what }))
 
 test('with Shift F and D speak of the whole board, and no other letter speaks', () => {
@@ -19,7 +40,8 @@ test('letters go by place: the key that writes w on a French keyboard lies where
   expect(command(key('KeyZ', { key: 'w' }))).toEqual({ do: 'pixels' }))
 
 test('a key that is held decides nothing, and may move on', () => {
-  for (const code of ['KeyF', 'KeyD', 'KeyS', 'KeyU']) expect(command(key(code, { repeat: true }))).toBeUndefined()
+  for (const code of ['KeyF', 'KeyD', 'KeyS', 'KeyU'])
+    expect(command(key(code, { repeat: true }))).toBeUndefined()
   expect(command(key('KeyF', { repeat: true, shiftKey: true }))).toBeUndefined()
   expect(command(key('ArrowDown', { repeat: true }))).toEqual({ do: 'board', by: 1 })
 })
@@ -30,7 +52,8 @@ test('what an input method composes is none of ours', () => {
 })
 
 test("the browser's own shortcuts stay its own", () => {
-  for (const held of ['ctrlKey', 'altKey', 'metaKey'] as const) expect(command(key('KeyF', { [held]: true }))).toBeUndefined()
+  for (const held of ['ctrlKey', 'altKey', 'metaKey'] as const)
+    expect(command(key('KeyF', { [held]: true }))).toBeUndefined()
 })
 
 test('keys are dead in inputs, and press the button that has the focus', () => {

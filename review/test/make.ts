@@ -2,21 +2,63 @@
 import type { Defect, Result } from '../src/wire.ts'
 
 export const defect = (id: number, more: Partial<Defect> = {}): Defect => ({
-  id, class: 'short', code: '', severity: 0, score: 0.9, box: { x1: 10 * id, y1: 0, x2: 10 * id + 8, y2: 8 }, boxMm: null, region: '', unit: '',
-  called: true, verdict: 'VERDICT_FAIL', mask: null, ...more,
+  id,
+  class: 'short',
+  code: '',
+  severity: 0,
+  score: 0.9,
+  box: { x1: 10 * id, y1: 0, x2: 10 * id + 8, y2: 8 },
+  boxMm: null,
+  region: '',
+  unit: '',
+  called: true,
+  verdict: 'VERDICT_FAIL',
+  mask: null,
+  ...more,
 })
 
-export const judgement = (defects: Defect[], more: Partial<Result['judgements'][0]> = {}): Result['judgements'][0] => ({
-  role: 'ROLE_PRIMARY', verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT', detail: '', defects, facts: null,
-  model: { name: 'm', version: '1', digest: '' }, recipe: { name: 'r', revision: 1 }, heatmap: null, at: null, ...more,
+export const judgement = (
+  defects: Defect[],
+  more: Partial<Result['judgements'][0]> = {},
+): Result['judgements'][0] => ({
+  role: 'ROLE_PRIMARY',
+  verdict: 'VERDICT_FAIL',
+  source: 'SOURCE_MODEL',
+  reason: 'DEFECT',
+  detail: '',
+  defects,
+  facts: null,
+  model: { name: 'm', version: '1', digest: '' },
+  recipe: { name: 'r', revision: 1 },
+  heatmap: null,
+  at: null,
+  ...more,
 })
 
 /** A board with so many defects that came at a second of the day. */
-export const result = (id: string, second: number, calls = 1, more: Partial<Result> = {}): Result => ({
-  id, key: { line: 'l', station: 's', camera: 'c' }, effective: { verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT' },
-  frame: { view: 'top', reference: '', serial: id, lot: '', workOrder: '', recipe: 'r', budget: null },
+export const result = (
+  id: string,
+  second: number,
+  calls = 1,
+  more: Partial<Result> = {},
+): Result => ({
+  id,
+  key: { line: 'l', station: 's', camera: 'c' },
+  effective: { verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT' },
+  frame: {
+    view: 'top',
+    reference: '',
+    serial: id,
+    lot: '',
+    workOrder: '',
+    recipe: 'r',
+    budget: null,
+  },
   image: { format: 'IMAGE_FORMAT_PNG', width: 100, height: 100, state: 'IMAGE_STATE_KEPT' },
   judgements: [judgement(Array.from({ length: calls }, (_, i) => defect(i + 1)))],
   announced: [{ verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT', at: null }],
-  dispositions: [], revision: '1', received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(), ...more,
+  dispositions: [],
+  revision: '1',
+  received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(),
+  ...more,
 })

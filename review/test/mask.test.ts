@@ -3,10 +3,17 @@ import { expect, test } from 'vitest'
 import { path } from '../src/mask.ts'
 import type { Mask } from '../src/wire.ts'
 
-const cases = JSON.parse(readFileSync(new URL('../../inspection/testdata/masks.json', import.meta.url), 'utf8')) as { name: string; width: number; height: number; counts: string; rows: string[] }[]
+const cases = JSON.parse(
+  readFileSync(new URL('../../inspection/testdata/masks.json', import.meta.url), 'utf8'),
+) as { name: string; width: number; height: number; counts: string; rows: string[] }[]
 
-test.each(cases)('a mask is drawn as pycocotools reads it: $name', ({ width, height, counts, rows }) => {
-  const mask: Mask = { width, height, counts }, drawn = Array.from({ length: height }, () => Array.from({ length: width }, () => '.'))
-  for (const [, x, y, h] of path(mask).matchAll(/M(\d+) (\d+)h1v(\d+)h-1z/g)) for (let i = 0; i < Number(h); i++) drawn[Number(y) + i][Number(x)] = '#'
-  expect(drawn.map(r => r.join(''))).toEqual(rows)
-})
+test.each(cases)(
+  'a mask is drawn as pycocotools reads it: $name',
+  ({ width, height, counts, rows }) => {
+    const mask: Mask = { width, height, counts },
+      drawn = Array.from({ length: height }, () => Array.from({ length: width }, () => '.'))
+    for (const [, x, y, h] of path(mask).matchAll(/M(\d+) (\d+)h1v(\d+)h-1z/g))
+      for (let i = 0; i < Number(h); i++) drawn[Number(y) + i][Number(x)] = '#'
+    expect(drawn.map((r) => r.join(''))).toEqual(rows)
+  },
+)

@@ -1,8 +1,12 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ScanFilter } from '../src/scanner.ts'
 
-beforeEach(() => { vi.useFakeTimers() })
-afterEach(() => { vi.useRealTimers() })
+beforeEach(() => {
+  vi.useFakeTimers()
+})
+afterEach(() => {
+  vi.useRealTimers()
+})
 
 test.each([
   ['a key', 'f', 0, ['f']],
@@ -20,11 +24,17 @@ test.each([
   ['a serial that is typed', 'PCF-F\n', 400, ['scan PCF-F']],
   ['Enter by hand', 'f\n', 400, ['f', 'Enter']],
 ])('%s', (_, keys, gap, want) => {
-  for (const busy of [false, true]) { // a busy page gets all events at once, before any timer
-    const got: string[] = [], filter = new ScanFilter({ scan: code => got.push(`scan ${code}`), ignored: () => got.push('ignored') })
+  for (const busy of [false, true]) {
+    // a busy page gets all events at once, before any timer
+    const got: string[] = [],
+      filter = new ScanFilter({
+        scan: (code) => got.push(`scan ${code}`),
+        ignored: () => got.push('ignored'),
+      })
     for (const [i, character] of [...keys].entries()) {
       const action = /[PC]/.test(character) ? undefined : () => got.push(character)
-      if (character !== '\n') filter.press({ character, at: i * gap, action, guarded: /[fd]/i.test(character) })
+      if (character !== '\n')
+        filter.press({ character, at: i * gap, action, guarded: /[fd]/i.test(character) })
       else if (!filter.terminate(i * gap)) got.push('Enter')
       if (!busy) vi.advanceTimersByTime(gap)
     }

@@ -66,10 +66,14 @@ func (c *wallClock) doubt(r reading, sender time.Time) time.Duration {
 	shared := bySender.Abs() <= jitter && (c.base.node.IsZero() || late-bySender > jitter)
 	switch {
 	case late <= 0 || shared || late > jitter && c.stepped(r):
-		c.known, c.offset, c.base, c.candidates = true, offset, r, nil
+		c.known = true
+		c.offset = offset
+		c.base = r
+		c.candidates = nil
 		return 0
 	case late <= jitter:
-		c.offset, c.candidates = offset-late, nil
+		c.offset = offset - late
+		c.candidates = nil
 	}
 	return bounded(late)
 }
@@ -95,7 +99,8 @@ func (c *wallClock) repeats(r reading) bool {
 func (c *wallClock) stepped(r reading) bool {
 	for len(c.candidates) > 0 {
 		k := &c.candidates[len(c.candidates)-1]
-		since, more := r.node.Sub(k.node), r.laterThan(k.reading)
+		since := r.node.Sub(k.node)
+		more := r.laterThan(k.reading)
 		slack := jitter + since.Abs()/driftDivisor
 		if more > slack {
 			break
@@ -125,6 +130,7 @@ func (t *transit) delay(sent time.Duration, received time.Time) time.Duration {
 	if late := since - since/driftDivisor - (bounded(sent) - t.sent); !t.received.IsZero() && late > 0 {
 		return late
 	}
-	t.received, t.sent = received, bounded(sent)
+	t.received = received
+	t.sent = bounded(sent)
 	return 0
 }

@@ -24,7 +24,11 @@ type closedConn struct {
 // describe is called under mu.
 func (c *Conn) describe() inspection.CameraConn {
 	return inspection.CameraConn{
-		ID: c.id, Key: c.key, Host: c.sender.host, Since: c.since, Views: slices.Sorted(maps.Keys(c.views)),
+		ID:           c.id,
+		Key:          c.key,
+		Host:         c.sender.host,
+		Since:        c.since,
+		Views:        slices.Sorted(maps.Keys(c.views)),
 		CameraReport: c.currentReport(),
 	}
 }
@@ -43,13 +47,16 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 			all = append(all, c.describe())
 		}
 	}
-	slices.SortFunc(all, func(a, b inspection.CameraConn) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b inspection.CameraConn) int {
+		return cmp.Compare(a.ID, b.ID)
+	})
 	return all
 }
 
 // SetRemote takes the open connections of the other nodes: two cameras of one view may be at two nodes.
 func (r *Registry) SetRemote(conns []inspection.CameraConn) {
-	remote, silent := map[viewKey][]*Conn{}, map[inspection.CameraName][]*Conn{}
+	remote := map[viewKey][]*Conn{}
+	silent := map[inspection.CameraName][]*Conn{}
 	for _, c := range conns {
 		conn := &Conn{key: c.Key, sender: sender{c.Key.Camera, c.Host}}
 		if name := c.Key.CameraName(); len(c.Views) == 0 {
@@ -62,6 +69,7 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.remote, r.silent = remote, silent
+	r.remote = remote
+	r.silent = silent
 	r.others = conns
 }

@@ -52,7 +52,9 @@ type viewKey struct{ line, station, view string }
 // sender is a camera as far as it can be recognised after its restart.
 type sender struct{ camera, host string }
 
-func (s sender) String() string { return s.camera + " at " + cmp.Or(s.host, "this machine") }
+func (s sender) String() string {
+	return s.camera + " at " + cmp.Or(s.host, "this machine")
+}
 
 type view struct {
 	key         viewKey
@@ -66,7 +68,12 @@ type view struct {
 // NewRegistry returns an empty registry. shared lists the stations, as LINE/STATION, whose cameras belong together.
 // now is the node's wall clock.
 func NewRegistry(shared []string, now func() time.Time) *Registry {
-	return &Registry{shared: shared, now: now, cameras: map[inspection.CameraName]*camera{}, views: map[viewKey]*view{}}
+	return &Registry{
+		shared:  shared,
+		now:     now,
+		cameras: map[inspection.CameraName]*camera{},
+		views:   map[viewKey]*view{},
+	}
 }
 
 // Conn is one connection of a camera.
@@ -89,14 +96,25 @@ func (r *Registry) Connect(key inspection.FrameKey, host string, sent *inspectio
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.cameras) >= maxTracked {
-		maps.DeleteFunc(r.cameras, func(_ inspection.CameraName, c *camera) bool { return len(c.conns) == 0 })
+		maps.DeleteFunc(r.cameras, func(_ inspection.CameraName, c *camera) bool {
+			return len(c.conns) == 0
+		})
 	}
 	if len(r.views) >= maxTracked {
-		maps.DeleteFunc(r.views, func(_ viewKey, v *view) bool { return len(v.conns) == 0 })
+		maps.DeleteFunc(r.views, func(_ viewKey, v *view) bool {
+			return len(v.conns) == 0
+		})
 	}
-	c := &Conn{registry: r, key: key, sender: sender{key.Camera, host}, camera: r.camera(key.CameraName()), views: map[string]*view{}}
+	c := &Conn{
+		registry: r,
+		key:      key,
+		sender:   sender{key.Camera, host},
+		camera:   r.camera(key.CameraName()),
+		views:    map[string]*view{},
+	}
 	r.lastID++
-	c.id, c.since = r.lastID, time.Now()
+	c.id = r.lastID
+	c.since = time.Now()
 	c.camera.conns = append(c.camera.conns, c)
 	if sent != nil {
 		c.transit.delay(sent.Monotonic, time.Now())
@@ -145,18 +163,26 @@ func (c *Conn) Capture(f *inspection.Frame, sent *inspection.SendTime, received 
 	r := c.registry
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	at := inspection.Capture{Received: received, Age: min(max(f.Age, 0), inspection.MaxAge), Host: c.sender.host}
+	at := inspection.Capture{
+		Received: received,
+		Age:      min(max(f.Age, 0), inspection.MaxAge),
+		Host:     c.sender.host,
+	}
 	if f.Simulated {
 		c.simulates = true
 		return at
 	}
 	senderNow := r.now().Round(0).Add(-time.Since(received))
 	if sent != nil {
-		at.Doubt, senderNow = min(c.transit.delay(sent.Monotonic, received), inspection.MaxAge), sent.Wall
+		at.Doubt = min(c.transit.delay(sent.Monotonic, received), inspection.MaxAge)
+		senderNow = sent.Wall
 	}
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
-		c.camera.late = c.camera.clock.doubt(reading{received.Add(-at.Age - at.Doubt), f.CapturedAt}, senderNow.Add(-at.Age))
+		c.camera.late = c.camera.clock.doubt(
+			reading{received.Add(-at.Age - at.Doubt), f.CapturedAt},
+			senderNow.Add(-at.Age),
+		)
 		at.Doubt = min(at.Doubt+c.camera.late, inspection.MaxAge)
 	case f.Age <= 0 && f.Attempt > 1: // sent again by a client that does not say how long it kept the frame
 		at.Doubt = inspection.MaxAge
@@ -173,12 +199,16 @@ func (c *Conn) Claim(name string) inspection.Conflict {
 	if v.lastSender != c.sender {
 		// Cameras that connect for each image are never there together, but they take turns. A replaced one never
 		// returns.
-		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool { return now.Sub(at) > conflictMemory })
+		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool {
+			return now.Sub(at) > conflictMemory
+		})
 		if _, back := v.lastFrame[c.sender]; back {
-			v.conflicting, v.conflictAt = [2]sender{v.lastSender, c.sender}, now
+			v.conflicting = [2]sender{v.lastSender, c.sender}
+			v.conflictAt = now
 		}
 	}
-	v.lastSender, v.lastFrame[c.sender] = c.sender, now
+	v.lastSender = c.sender
+	v.lastFrame[c.sender] = now
 	conflict, _ := r.conflict(v, c.sender, c.key.Session)
 	return conflict
 }
@@ -188,7 +218,8 @@ func (c *Conn) view(name string) *view {
 		name = ""
 	}
 	if c.views[name] == nil {
-		all, key := c.registry.views, viewKey{c.key.Line, c.key.Station, name}
+		all := c.registry.views
+		key := viewKey{c.key.Line, c.key.Station, name}
 		if all[key] == nil {
 			all[key] = &view{key: key, lastFrame: map[sender]time.Time{}}
 		}
@@ -201,7 +232,11 @@ func (c *Conn) view(name string) *view {
 // claimants returns the connections of a view. Other clients with the same camera name count until their first frame:
 // after a node's restart either of two stations may be the first to send.
 func (r *Registry) claimants(v *view, camera string) []*Conn {
-	name := inspection.CameraName{Line: v.key.line, Station: v.key.station, Camera: camera}
+	name := inspection.CameraName{
+		Line:    v.key.line,
+		Station: v.key.station,
+		Camera:  camera,
+	}
 	all := append(append(slices.Clip(v.conns), r.remote[v.key]...), r.silent[name]...)
 	if known := r.cameras[name]; known != nil {
 		for _, c := range known.conns {
@@ -223,10 +258,15 @@ func (r *Registry) conflict(v *view, of sender, session string) (conflict inspec
 		// no connection, or the same one
 		case session == "" || other.key.Session == session && other.sender.camera == of.camera:
 		case other.sender != of:
-			conflict, who = max(conflict, inspection.ConflictCamera), append(who, of.String(), other.sender.String())
+			conflict = max(conflict, inspection.ConflictCamera)
+			who = append(who, of.String(), other.sender.String())
 		default:
 			conflict = inspection.ConflictSession
-			who = append(who, fmt.Sprintf("%s (session %s)", of, session), fmt.Sprintf("%s (session %s)", of, other.key.Session))
+			who = append(
+				who,
+				fmt.Sprintf("%s (session %s)", of, session),
+				fmt.Sprintf("%s (session %s)", of, other.key.Session),
+			)
 		}
 	}
 	if conflict == inspection.NoConflict && !v.conflictAt.IsZero() && time.Since(v.conflictAt) <= conflictMemory {
@@ -246,15 +286,28 @@ func (r *Registry) Warnings() (warnings []string) {
 		}
 		if _, who := r.conflict(v, one.sender, one.key.Session); len(who) > 0 {
 			slices.Sort(who)
-			warnings = append(warnings, fmt.Sprintf("several cameras claim view %q of %s/%s: %s. A PASS of one does not replace a FAIL of another: "+
-				"give each its own station or view, or list %[2]s/%[3]s in parts.shared_stations if they belong together",
-				key.view, key.line, key.station, strings.Join(slices.Compact(who), ", ")))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"several cameras claim view %q of %s/%s: %s. A PASS of one does not replace a FAIL of another: "+
+						"give each its own station or view, or list %[2]s/%[3]s in parts.shared_stations if they "+
+						"belong together",
+					key.view,
+					key.line,
+					key.station,
+					strings.Join(slices.Compact(who), ", "),
+				),
+			)
 		}
 	}
 	for name, c := range r.cameras {
 		if len(c.conns) > 0 && c.late > stepSpan {
-			warnings = append(warnings, fmt.Sprintf("the last image of camera %s is %v older by its captured_at than usual, "+
-				"and replaces no FAIL of that time: see whether the camera uploads old images, or its clock was set", name, c.late.Round(time.Second)))
+			warnings = append(
+				warnings,
+				fmt.Sprintf("the last image of camera %s is %v older by its captured_at than usual, "+
+					"and replaces no FAIL of that time: see whether the camera uploads old images, "+
+					"or its clock was set", name, c.late.Round(time.Second)),
+			)
 		}
 	}
 	slices.Sort(warnings)
@@ -281,7 +334,8 @@ func (r *Registry) LoadOffsets(offsets map[inspection.CameraName]time.Duration) 
 	for name, offset := range offsets {
 		c := r.camera(name)
 		if c.clock.base.node.IsZero() {
-			c.clock.known, c.clock.offset = true, offset
+			c.clock.known = true
+			c.clock.offset = offset
 		} else if len(c.conns) == 0 && c.saved != nil && *c.saved != offset && offset != c.clock.offset {
 			// The camera has moved to another node.
 			c.clock = wallClock{known: true, offset: offset}

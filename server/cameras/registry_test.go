@@ -32,12 +32,17 @@ func TestDoubtAboutAnImagesAge(t *testing.T) {
 		"a clock that drifts":           {{}, {pause: 10 * h, camera: -3 * s}, {pause: 10 * h, camera: -6 * s}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c, began := connect(NewRegistry(nil, time.Now), "c", "", "1"), time.Now()
+			c := connect(NewRegistry(nil, time.Now), "c", "", "1")
+			began := time.Now()
 			for i, im := range images {
 				<-time.After(im.pause)
 				sent := time.Now().Add(-im.transit)
 				f := inspection.Frame{CapturedAt: sent.Add(im.camera - im.late)}
-				got := c.Capture(&f, &inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)}, time.Now())
+				got := c.Capture(
+					&f,
+					&inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)},
+					time.Now(),
+				)
 				if got.Doubt.Round(s/10) != im.want {
 					t.Errorf("%s, image %d: got a doubt of %v, want %v", name, i+1, got.Doubt, im.want)
 				}
@@ -55,7 +60,8 @@ func TestCamerasThatClaimOneView(t *testing.T) {
 		r := NewRegistry(nil, time.Now)
 		claim := func(when string, c *Conn, view string, want inspection.Conflict) {
 			t.Helper()
-			got, warnings := c.Claim(view), fmt.Sprint(r.Warnings())
+			got := c.Claim(view)
+			warnings := fmt.Sprint(r.Warnings())
 			if got != want || strings.Contains(warnings, "c at pc1") != (want != inspection.NoConflict) {
 				t.Errorf("%s: got conflict %d and %s, want %d", when, got, warnings, want)
 			}

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// maxSilence is how long a client that reports its camera's state may send nothing. It sends at least once a second.
+	// maxSilence is how long a client that reports its camera's state may send nothing. It sends at least once a
+	// second.
 	maxSilence = 3 * time.Second
 	// missedFor is how long a station counts as in use after a camera that reported its state has left.
 	missedFor = time.Hour
@@ -73,7 +74,9 @@ func (r *Registry) OfStation(line, station string) (cameras inspection.StationCa
 		}
 		cameras.Left = cameras.Left || camera.missed()
 	}
-	slices.SortFunc(cameras.Local, func(a, b inspection.CameraConn) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(cameras.Local, func(a, b inspection.CameraConn) int {
+		return cmp.Compare(a.ID, b.ID)
+	})
 	for _, c := range r.others {
 		if c.Key.Line == line && c.Key.Station == station && !c.Simulated {
 			cameras.Remote = append(cameras.Remote, c)
@@ -82,7 +85,9 @@ func (r *Registry) OfStation(line, station string) (cameras inspection.StationCa
 	return cameras
 }
 
-func (c *camera) missed() bool { return !c.left.IsZero() && time.Since(c.left) < missedFor }
+func (c *camera) missed() bool {
+	return !c.left.IsZero() && time.Since(c.left) < missedFor
+}
 
 // Names returns the cameras that OfStation tells of, in no order and perhaps more than once.
 func (r *Registry) Names() (names []inspection.CameraName) {

@@ -32,8 +32,18 @@ var mixed = strings.Replace(plain, `"data": [1.0]`, `"parameters": {"binary_data
 
 func typed() *inferencepb.ModelInferRequest {
 	return &inferencepb.ModelInferRequest{Inputs: []*inferencepb.InferInputTensor{
-		{Name: "a", Datatype: "UINT8", Shape: []int64{1, 2}, Contents: &inferencepb.InferTensorContents{UintContents: []uint32{7, 255}}},
-		{Name: "b", Datatype: "FP32", Shape: []int64{1, 1}, Contents: &inferencepb.InferTensorContents{Fp32Contents: []float32{1}}},
+		{
+			Name:     "a",
+			Datatype: "UINT8",
+			Shape:    []int64{1, 2},
+			Contents: &inferencepb.InferTensorContents{UintContents: []uint32{7, 255}},
+		},
+		{
+			Name:     "b",
+			Datatype: "FP32",
+			Shape:    []int64{1, 1},
+			Contents: &inferencepb.InferTensorContents{Fp32Contents: []float32{1}},
+		},
 	}}
 }
 
@@ -48,17 +58,30 @@ func TestEveryFormGivesTheSameTensors(t *testing.T) {
 	check(FromREST([]byte(mixed+one), strconv.Itoa(len(mixed)), net))
 	m := typed()
 	check(FromGRPC(m, net))
-	m.Inputs[0].Contents, m.Inputs[1].Contents, m.RawInputContents = nil, nil, [][]byte{{7, 255}, []byte(one)}
+	m.Inputs[0].Contents = nil
+	m.Inputs[1].Contents = nil
+	m.RawInputContents = [][]byte{{7, 255}, []byte(one)}
 	check(FromGRPC(m, net))
 }
 
 func TestWrongRequestsAreRefused(t *testing.T) {
 	for _, c := range [][3]string{
-		{"255", "256", "data of"}, {"255", "2.5", "data of"}, {"255", "null", "data of"}, {"255", "1, 2", "data of"},
-		{", 255", "", "data of"}, {"1.0", "1e99", "data of"}, {"1.0", `"1"`, "data of"},
-		{"[1, 2]", "[3, 2]", "batch"}, {"[1, 2]", "[2, 2]", "batch"}, {"[1, 2]", "[-1, 2]", "batch"},
-		{"[1, 2]", "[1, 3]", "send UINT8"}, {"[1, 2]", "[]", "send UINT8"}, {"UINT8", "INT8", "send UINT8"},
-		{`"b"`, `"a"`, "missing"}, {`"y"`, `"z"`, "unknown"}, {`"y"}`, `"y"}, {"name": "y"}`, "twice"},
+		{"255", "256", "data of"},
+		{"255", "2.5", "data of"},
+		{"255", "null", "data of"},
+		{"255", "1, 2", "data of"},
+		{", 255", "", "data of"},
+		{"1.0", "1e99", "data of"},
+		{"1.0", `"1"`, "data of"},
+		{"[1, 2]", "[3, 2]", "batch"},
+		{"[1, 2]", "[2, 2]", "batch"},
+		{"[1, 2]", "[-1, 2]", "batch"},
+		{"[1, 2]", "[1, 3]", "send UINT8"},
+		{"[1, 2]", "[]", "send UINT8"},
+		{"UINT8", "INT8", "send UINT8"},
+		{`"b"`, `"a"`, "missing"},
+		{`"y"`, `"z"`, "unknown"},
+		{`"y"}`, `"y"}, {"name": "y"}`, "twice"},
 		{`"y"`, `"y", "parameters": {"classification": 2}`, "not supported"},
 	} {
 		_, err := FromREST([]byte(strings.Replace(plain, c[0], c[1], 1)), "", net)
@@ -80,7 +103,8 @@ func TestWrongRequestsAreRefused(t *testing.T) {
 
 func TestOnlyTensorDataMayBeLarge(t *testing.T) {
 	m := typed()
-	m.RawInputContents, m.Inputs[1].Contents.Fp32Contents = [][]byte{make([]byte, 1<<20)}, make([]float32, 1<<20)
+	m.RawInputContents = [][]byte{make([]byte, 1<<20)}
+	m.Inputs[1].Contents.Fp32Contents = make([]float32, 1<<20)
 	if wire, _ := proto.Marshal(m); m.CheckWire(wire) != nil {
 		t.Error("large tensors are refused")
 	}
@@ -98,7 +122,8 @@ func FuzzRequests(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte, length string) {
 		check := func(r Request, err error) {
 			short := func(in inspection.Tensor) bool { return len(in.Data) != in.Size() }
-			if !errors.Is(err, inspection.ErrInvalid) && (err != nil || net.Check(r.Inputs) != nil || slices.ContainsFunc(r.Inputs, short)) {
+			if !errors.Is(err, inspection.ErrInvalid) &&
+				(err != nil || net.Check(r.Inputs) != nil || slices.ContainsFunc(r.Inputs, short)) {
 				t.Errorf("got %+v, %v", r, err)
 			}
 		}

@@ -29,7 +29,9 @@ func invalid(format string, args ...any) error {
 }
 
 // Ignoring one of these would give an answer to another question.
-var errExtension = invalid("classification, sequences and shared memory are not supported: send and ask for plain tensors")
+var errExtension = invalid(
+	"classification, sequences and shared memory are not supported: send and ask for plain tensors",
+)
 
 func usesExtension(p map[string]*inferencepb.InferParameter) bool {
 	return p["classification"] != nil || p["shared_memory_region"] != nil || p["sequence_id"] != nil
@@ -39,7 +41,9 @@ func usesExtension(p map[string]*inferencepb.InferParameter) bool {
 func (r *Request) check(s inspection.Signature, binary bool) error {
 	for i, want := range r.outputs {
 		_, known := inspection.FindTensor(s.Outputs, want.name)
-		if !known || slices.ContainsFunc(r.outputs[:i], func(o wantedOutput) bool { return o.name == want.name }) {
+		if !known || slices.ContainsFunc(r.outputs[:i], func(o wantedOutput) bool {
+			return o.name == want.name
+		}) {
 			return invalid("output %.100q is unknown or named twice: see the model's metadata", want.name)
 		}
 	}
@@ -53,9 +57,14 @@ func (r *Request) check(s inspection.Signature, binary bool) error {
 
 // FromGRPC reads a request for a model. Raw inputs are not copied.
 func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request, error) {
-	r, extended := Request{ID: m.GetId()}, usesExtension(m.GetParameters())
+	r := Request{ID: m.GetId()}
+	extended := usesExtension(m.GetParameters())
 	for _, in := range m.GetInputs() {
-		r.Inputs = append(r.Inputs, inspection.Tensor{Name: in.GetName(), Type: in.GetDatatype(), Shape: in.GetShape()})
+		r.Inputs = append(r.Inputs, inspection.Tensor{
+			Name:  in.GetName(),
+			Type:  in.GetDatatype(),
+			Shape: in.GetShape(),
+		})
 		extended = extended || usesExtension(in.GetParameters())
 	}
 	for _, out := range m.GetOutputs() {
@@ -70,7 +79,8 @@ func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request
 	}
 	raw := m.GetRawInputContents()
 	for i := range r.Inputs {
-		in, contents := &r.Inputs[i], m.GetInputs()[i].GetContents()
+		in := &r.Inputs[i]
+		contents := m.GetInputs()[i].GetContents()
 		switch {
 		case len(raw) == 0:
 			in.Data = typedContents(*in, contents)
@@ -87,13 +97,19 @@ func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request
 }
 
 func errData(t inspection.Tensor) error {
-	return invalid("the data of input %q is not %s %v: send one value of that type for each element, %d bytes if binary",
-		t.Name, t.Type, t.Shape, t.Size())
+	return invalid(
+		"the data of input %q is not %s %v: send one value of that type for each element, %d bytes if binary",
+		t.Name,
+		t.Type,
+		t.Shape,
+		t.Size(),
+	)
 }
 
 // typedContents returns nil unless the values fit t.
 func typedContents(t inspection.Tensor, c *inferencepb.InferTensorContents) (data []byte) {
-	floats, uints := c.GetFp32Contents(), c.GetUintContents()
+	floats := c.GetFp32Contents()
+	uints := c.GetUintContents()
 	if t.Type == inspection.TensorFP32 && 4*len(floats) == t.Size() {
 		data, _ = binary.Append(nil, binary.LittleEndian, floats) // floats cannot fail
 	}
@@ -108,13 +124,22 @@ func typedContents(t inspection.Tensor, c *inferencepb.InferTensorContents) (dat
 
 // Response returns the outputs that were asked for, in that order.
 func (r Request) Response(model, version string, outputs []inspection.Tensor) (*inferencepb.ModelInferResponse, error) {
-	m := &inferencepb.ModelInferResponse{ModelName: model, ModelVersion: version, Id: r.ID}
+	m := &inferencepb.ModelInferResponse{
+		ModelName:    model,
+		ModelVersion: version,
+		Id:           r.ID,
+	}
 	for _, want := range r.outputs {
 		out, ok := inspection.FindTensor(outputs, want.name)
 		if !ok {
-			return nil, invalid("version %s, which has just become active, has no output %q: see its metadata", version, want.name)
+			return nil, invalid(
+				"version %s, which has just become active, has no output %q: see its metadata",
+				version,
+				want.name,
+			)
 		}
-		m.Outputs, m.RawOutputContents = append(m.Outputs, describe(out)...), append(m.RawOutputContents, out.Data)
+		m.Outputs = append(m.Outputs, describe(out)...)
+		m.RawOutputContents = append(m.RawOutputContents, out.Data)
 	}
 	return m, nil
 }

@@ -70,7 +70,12 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 	if headerLength != "" {
 		n, err := strconv.Atoi(headerLength)
 		if err != nil || n < 1 || n > len(body) {
-			return Request{}, invalid("%s is %.20q: give the length of the JSON, 1 to %d", HeaderLength, headerLength, len(body))
+			return Request{}, invalid(
+				"%s is %.20q: give the length of the JSON, 1 to %d",
+				HeaderLength,
+				headerLength,
+				len(body),
+			)
 		}
 		body, rest = body[:n], body[n:]
 	}
@@ -83,11 +88,13 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 		return r, err
 	}
 	for i := range r.Inputs {
-		in, size := &r.Inputs[i], m.Inputs[i].Parameters.Size
+		in := &r.Inputs[i]
+		size := m.Inputs[i].Parameters.Size
 		if size == nil {
 			in.Data = parseNumbers(*in, m.Inputs[i].Data)
 		} else if *size == in.Size() && *size <= len(rest) {
-			in.Data, rest = rest[:*size], rest[*size:]
+			in.Data = rest[:*size]
+			rest = rest[*size:]
 		}
 		if len(in.Data) != in.Size() {
 			return r, errData(*in)
@@ -101,9 +108,14 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 
 // header returns the request without its data.
 func (m restRequest) header(s inspection.Signature) (Request, error) {
-	r, extended := Request{ID: m.ID}, m.Parameters.usesExtension()
+	r := Request{ID: m.ID}
+	extended := m.Parameters.usesExtension()
 	for _, in := range m.Inputs {
-		r.Inputs = append(r.Inputs, inspection.Tensor{Name: in.Name, Type: in.Datatype, Shape: in.Shape})
+		r.Inputs = append(r.Inputs, inspection.Tensor{
+			Name:  in.Name,
+			Type:  in.Datatype,
+			Shape: in.Shape,
+		})
 		extended = extended || in.Parameters.usesExtension()
 	}
 	for _, out := range m.Outputs {
@@ -111,7 +123,8 @@ func (m restRequest) header(s inspection.Signature) (Request, error) {
 		if out.Parameters.Binary != nil {
 			want.binary = *out.Parameters.Binary
 		}
-		r.outputs, extended = append(r.outputs, want), extended || out.Parameters.usesExtension()
+		r.outputs = append(r.outputs, want)
+		extended = extended || out.Parameters.usesExtension()
 	}
 	if extended {
 		return r, errExtension
@@ -125,7 +138,9 @@ func (m restRequest) header(s inspection.Signature) (Request, error) {
 func parseNumbers(t inspection.Tensor, text []byte) (data []byte) {
 	size := t.Size()
 	data = make([]byte, 0, min(size, 2*len(text))) // a value takes two bytes of text at least, and four of data at most
-	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || r == ',' || r == '[' || r == ']' }) {
+	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool {
+		return r <= ' ' || r == ',' || r == '[' || r == ']'
+	}) {
 		v, err := strconv.ParseFloat(string(word), 32)
 		switch {
 		case err != nil || len(data) == size:
@@ -146,9 +161,14 @@ func (r Request) ToREST(m *inferencepb.ModelInferResponse) (header []byte, tenso
 	var outputs []map[string]any
 	for i, out := range m.GetOutputs() {
 		raw := m.GetRawOutputContents()[i]
-		o := map[string]any{"name": out.GetName(), "datatype": out.GetDatatype(), "shape": out.GetShape()}
+		o := map[string]any{
+			"name":     out.GetName(),
+			"datatype": out.GetDatatype(),
+			"shape":    out.GetShape(),
+		}
 		if r.outputs[i].binary {
-			o["parameters"], tensors = map[string]int{"binary_data_size": len(raw)}, append(tensors, raw)
+			o["parameters"] = map[string]int{"binary_data_size": len(raw)}
+			tensors = append(tensors, raw)
 		} else {
 			values := make([]float32, len(raw)/4)
 			_, _ = binary.Decode(raw, binary.LittleEndian, values) // the lengths agree
@@ -157,7 +177,10 @@ func (r Request) ToREST(m *inferencepb.ModelInferResponse) (header []byte, tenso
 		outputs = append(outputs, o)
 	}
 	header, err := json.Marshal(map[string]any{
-		"model_name": m.GetModelName(), "model_version": m.GetModelVersion(), "id": m.GetId(), "outputs": outputs,
+		"model_name":    m.GetModelName(),
+		"model_version": m.GetModelVersion(),
+		"id":            m.GetId(),
+		"outputs":       outputs,
 	})
 	if err != nil {
 		return nil, nil, invalid("an output holds NaN or infinity, which JSON cannot carry: ask for binary_data")

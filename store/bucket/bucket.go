@@ -76,7 +76,10 @@ func Open(c Config) (*Bucket, error) {
 	}
 	keys := strings.Fields(string(inspection.PlainText(file)))
 	if len(keys) != 2 {
-		return nil, fmt.Errorf("%s does not hold two keys: write the access key and the secret key, one a line", c.CredentialsFile)
+		return nil, fmt.Errorf(
+			"%s does not hold two keys: write the access key and the secret key, one a line",
+			c.CredentialsFile,
+		)
 	}
 	transport, err := minio.DefaultTransport(u.Scheme == "https")
 	if err != nil {
@@ -84,8 +87,11 @@ func Open(c Config) (*Bucket, error) {
 	}
 	b.closeIdle = transport.CloseIdleConnections
 	b.client, err = minio.New(u.Host, &minio.Options{
-		Creds: credentials.NewStaticV4(keys[0], keys[1], ""), Secure: u.Scheme == "https",
-		Region: u.Query().Get("region"), Transport: transport, MaxRetries: 1,
+		Creds:      credentials.NewStaticV4(keys[0], keys[1], ""),
+		Secure:     u.Scheme == "https",
+		Region:     u.Query().Get("region"),
+		Transport:  transport,
+		MaxRetries: 1,
 	})
 	return b, err
 }
@@ -121,7 +127,14 @@ func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) 
 func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) ([]byte, error) {
 	ctx, cancel := limit(ctx, size)
 	defer cancel()
-	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, path.Join(b.prefix, name), minio.GetObjectOptions{})
+	body, _, _, err := minio.Core{
+		Client: b.client,
+	}.GetObject(
+		ctx,
+		b.name,
+		path.Join(b.prefix, name),
+		minio.GetObjectOptions{},
+	)
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,9 @@ func findPrograms() (string, error) {
 	}
 	path, err := exec.LookPath("initdb")
 	if err != nil {
-		return "", errors.New("no PostgreSQL server is installed: run `scripts/setup.sh postgres`, or put initdb on PATH")
+		return "", errors.New(
+			"no PostgreSQL server is installed: run `scripts/setup.sh postgres`, or put initdb on PATH",
+		)
 	}
 	return filepath.Dir(path), nil
 }
@@ -97,7 +99,8 @@ func (s *Server) create(ctx context.Context, primary *Server) (err error) {
 		return err
 	}
 	watchdog := exec.Command("/bin/sh", "-c", watchdogScript, "assay-postgres-watchdog", s.dir)
-	watchdog.SysProcAttr, watchdog.Dir = s.attr, "/"
+	watchdog.SysProcAttr = s.attr
+	watchdog.Dir = "/"
 	if s.pids, err = watchdog.StdinPipe(); err != nil {
 		return err
 	}
@@ -111,10 +114,24 @@ func (s *Server) create(ctx context.Context, primary *Server) (err error) {
 	cmd := s.Command(ctx, "initdb", "-D", s.DataDir(), "-U", "assay", "--pwfile", s.PasswordFile(),
 		"--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync")
 	if primary != nil {
-		cmd = primary.Command(ctx, "pg_basebackup", "-D", s.DataDir(), "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+		cmd = primary.Command(
+			ctx,
+			"pg_basebackup",
+			"-D",
+			s.DataDir(),
+			"--write-recovery-conf",
+			"--checkpoint=fast",
+			"--no-sync",
+		)
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: check that all users may enter %s\n%s", filepath.Base(cmd.Path), err, os.TempDir(), out)
+		return fmt.Errorf(
+			"%s: %w: check that all users may enter %s\n%s",
+			filepath.Base(cmd.Path),
+			err,
+			os.TempDir(),
+			out,
+		)
 	}
 	return nil
 }
@@ -151,7 +168,8 @@ func (s *Server) logFile() string { return filepath.Join(s.dir, "log") }
 // Command prepares one of PostgreSQL's programs, such as pg_basebackup, to run as the server's user and connect to it.
 func (s *Server) Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(s.bin, program), args...)
-	cmd.SysProcAttr, cmd.Dir = s.attr, s.dir
+	cmd.SysProcAttr = s.attr
+	cmd.Dir = s.dir
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC",
 		"PGHOST=127.0.0.1", "PGPORT=" + strconv.Itoa(s.port), "PGUSER=assay", "PGPASSWORD=" + s.password,

@@ -18,8 +18,12 @@ const noTimeouts = "&idle_in_transaction_session_timeout=0&lock_timeout=0&tcp_us
 
 var (
 	settings = []string{"fsync=off", "max_connections=300", "autovacuum=off"}
-	shared   = sync.OnceValues(func() (*pgserver.Server, error) { return pgserver.Start(context.Background(), settings...) })
-	schemas  atomic.Int64
+	shared   = sync.OnceValues(
+		func() (*pgserver.Server, error) {
+			return pgserver.Start(context.Background(), settings...)
+		},
+	)
+	schemas atomic.Int64
 )
 
 // Database returns an empty database for the store. It is a schema on a server that all tests of the process share,

@@ -65,7 +65,9 @@ func (c Config) parse() (*pgx.ConnConfig, error) {
 	_, query, _ := strings.Cut(rest, "?")
 	params, _ := url.ParseQuery(query) // pgx reports a malformed one
 	if hasUser && strings.Contains(user, ":") || params.Has("password") || params.Has("sslpassword") {
-		return nil, errors.New("contains a password, which `assayd config` would print: move it to record.password_file")
+		return nil, errors.New(
+			"contains a password, which `assayd config` would print: move it to record.password_file",
+		)
 	}
 	cfg, err := pgx.ParseConfig(c.URL)
 	if err != nil {
@@ -83,7 +85,8 @@ func (c Config) parse() (*pgx.ConnConfig, error) {
 	}
 	// A standby lags, and an interlock must not answer from an old state.
 	cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	cfg.AfterConnect, cfg.DialFunc = checkSession, dial
+	cfg.AfterConnect = checkSession
+	cfg.DialFunc = dial
 	return cfg, nil
 }
 

@@ -90,7 +90,9 @@ func (c *Conn) Prefetch(scope any, query string, args ...any) error {
 
 // Invalidate drops the prefetched answers of a scope.
 func (c *Conn) Invalidate(scope any) {
-	maps.DeleteFunc(c.prefetched, func(_ string, r *request) bool { return r.scope == scope })
+	maps.DeleteFunc(c.prefetched, func(_ string, r *request) bool {
+		return r.scope == scope
+	})
 }
 
 func (c *Conn) takePrefetched(like *request) *request {
@@ -108,7 +110,8 @@ func (c *Conn) RoundTrips() int { return c.roundTrips }
 
 // Reset rolls back what is not committed. Where that fails it disconnects, which has the same effect.
 func (c *Conn) Reset(ctx context.Context) {
-	c.queue, c.failed = nil, nil
+	c.queue = nil
+	c.failed = nil
 	clear(c.prefetched)
 	if c.idle() {
 		return
@@ -155,7 +158,9 @@ func (c *Conn) flush(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	// A pooled connection may have died with an earlier server. Between transactions nothing is lost with it.
-	retry := c.pg != nil && c.idle() && !slices.ContainsFunc(requests, func(r *request) bool { return r.once })
+	retry := c.pg != nil && c.idle() && !slices.ContainsFunc(requests, func(r *request) bool {
+		return r.once
+	})
 	err := c.send(limited, requests)
 	if err != nil && retry && c.pg == nil && limited.Err() == nil {
 		err = c.send(limited, requests)
@@ -211,7 +216,8 @@ func (r *request) read(from pgx.Rows) (err error) {
 	if err := from.Err(); err != nil {
 		return fmt.Errorf("%.40q: %w", r.query, err)
 	}
-	r.done, r.affected = true, from.CommandTag().RowsAffected()
+	r.done = true
+	r.affected = from.CommandTag().RowsAffected()
 	return nil
 }
 

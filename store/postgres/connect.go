@@ -20,8 +20,13 @@ const (
 // dial opens a socket that notices a dead machine, also while it is idle in a pool.
 func dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	d := net.Dialer{
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 2},
-		Control:         limitSilence,
+		KeepAliveConfig: net.KeepAliveConfig{
+			Enable:   true,
+			Idle:     time.Second,
+			Interval: time.Second,
+			Count:    2,
+		},
+		Control: limitSilence,
 	}
 	return d.DialContext(ctx, network, addr)
 }
@@ -35,7 +40,8 @@ func connect(ctx context.Context, cfg *pgx.ConnConfig) (conn *pgx.Conn, err erro
 		conn *pgx.Conn
 		err  error
 	}
-	hosts, attempts := byHost(cfg), make(chan attempt)
+	hosts := byHost(cfg)
+	attempts := make(chan attempt)
 	for i, host := range hosts {
 		go func() {
 			select {
@@ -72,7 +78,10 @@ func byHost(cfg *pgx.ConnConfig) (hosts []*pgx.ConnConfig) {
 			continue
 		}
 		last = cfg.Copy()
-		last.Host, last.Port, last.TLSConfig, last.Fallbacks = a.Host, a.Port, a.TLSConfig, nil
+		last.Host = a.Host
+		last.Port = a.Port
+		last.TLSConfig = a.TLSConfig
+		last.Fallbacks = nil
 		hosts = append(hosts, last)
 	}
 	return hosts

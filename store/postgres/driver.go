@@ -50,11 +50,17 @@ type connector struct {
 func (c connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 
 func (c connector) Connect(context.Context) (driver.Conn, error) {
-	return &Conn{connector: c, translated: map[string]string{}, prefetched: map[string]*request{}}, nil
+	return &Conn{
+		connector:  c,
+		translated: map[string]string{},
+		prefetched: map[string]*request{},
+	}, nil
 }
 
 // Prepare implements driver.Conn. pgx prepares a statement when it first runs, and caches it.
-func (c *Conn) Prepare(query string) (driver.Stmt, error) { return statement{c, query}, nil }
+func (c *Conn) Prepare(query string) (driver.Stmt, error) {
+	return statement{c, query}, nil
+}
 
 // Begin implements driver.Conn and always fails: Queue a BEGIN, which costs no round trip.
 func (c *Conn) Begin() (driver.Tx, error) {
@@ -103,10 +109,15 @@ type statement struct {
 	query string
 }
 
-func (statement) Close() error                               { return nil }
-func (statement) NumInput() int                              { return -1 }
-func (statement) Exec([]driver.Value) (driver.Result, error) { return nil, errors.ErrUnsupported }
-func (statement) Query([]driver.Value) (driver.Rows, error)  { return nil, errors.ErrUnsupported }
+func (statement) Close() error  { return nil }
+func (statement) NumInput() int { return -1 }
+func (statement) Exec([]driver.Value) (driver.Result, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (statement) Query([]driver.Value) (driver.Rows, error) {
+	return nil, errors.ErrUnsupported
+}
 
 func (s statement) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
 	return s.conn.QueryContext(ctx, s.query, args)

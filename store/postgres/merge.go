@@ -19,7 +19,9 @@ func mergeInserts(queue []*request) (merged []*request) {
 		for _, same := range run {
 			merged = append(merged, byColumns(same)...)
 		}
-		merged, run, updates = append(merged, updates...), nil, nil
+		merged = append(merged, updates...)
+		run = nil
+		updates = nil
 	}
 	for _, r := range queue {
 		if strings.HasSuffix(r.query, OfExistingRow) {
@@ -27,7 +29,9 @@ func mergeInserts(queue []*request) (merged []*request) {
 		} else if !r.mergeable {
 			endRun()
 			merged = append(merged, r)
-		} else if i := slices.IndexFunc(run, func(same []*request) bool { return same[0].query == r.query }); i >= 0 {
+		} else if i := slices.IndexFunc(run, func(same []*request) bool {
+			return same[0].query == r.query
+		}); i >= 0 {
 			run[i] = append(run[i], r)
 		} else {
 			run = append(run, []*request{r})
@@ -62,7 +66,8 @@ func byColumns(rows []*request) []*request {
 			for i, r := range rows {
 				values[i], _ = r.args[c].([]byte)
 			}
-			columns[c], merged.args = "unnest(?::bytea[])", append(merged.args, values)
+			columns[c] = "unnest(?::bytea[])"
+			merged.args = append(merged.args, values)
 			continue
 		default:
 			return rows

@@ -8,10 +8,12 @@ import (
 
 func TestTranslate(t *testing.T) {
 	for from, want := range map[string]string{
-		"SELECT '?', ?2 FROM t WHERE a = ?1":                      "SELECT '?', $2 FROM t WHERE a = $1",
-		"INSERT INTO t (a, b) VALUES (?, ?)":                      "INSERT INTO t (a, b) VALUES ($1, $2)",
-		"SELECT a UNION ALL SELECT a ORDER BY a LIMIT 5":          "(SELECT a ORDER BY a LIMIT 5) UNION ALL (SELECT a ORDER BY a LIMIT 5) ORDER BY a LIMIT 5",
-		"SELECT (SELECT a UNION ALL SELECT a) ORDER BY a LIMIT 5": "SELECT (SELECT a UNION ALL SELECT a) ORDER BY a LIMIT 5",
+		"SELECT '?', ?2 FROM t WHERE a = ?1": "SELECT '?', $2 FROM t WHERE a = $1",
+		"INSERT INTO t (a, b) VALUES (?, ?)": "INSERT INTO t (a, b) VALUES ($1, $2)",
+		"SELECT a UNION ALL SELECT a ORDER BY a LIMIT 5": "(SELECT a ORDER BY a LIMIT 5) UNION ALL (SELECT " +
+			"a ORDER BY a LIMIT 5) ORDER BY a LIMIT 5",
+		"SELECT (SELECT a UNION ALL SELECT a) ORDER BY a LIMIT 5": "SELECT (SELECT a UNION ALL SELECT a) ORDER BY a " +
+			"LIMIT 5",
 	} {
 		if got := Translate(from); got != want {
 			t.Errorf("got %s, want %s", got, want)

@@ -12,12 +12,32 @@ import (
 func disposition(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Fail))
 	id := Key(1).ID()
-	falseCall := inspection.Disposition{ID: "a", Kind: inspection.FalseCall, Judgement: 0, DefectID: 1, Operator: "op-1", At: epoch.Add(time.Minute)}
-	escape := inspection.Disposition{
-		ID: "b", Kind: inspection.Escape, Class: "open", Code: "E7", Box: inspection.Box{X1: 1, Y1: 2, X2: 3.5, Y2: 4}, Blind: true,
-		Operator: "op-2", Comment: "under the clamp", At: epoch.Add(time.Hour),
+	falseCall := inspection.Disposition{
+		ID:        "a",
+		Kind:      inspection.FalseCall,
+		Judgement: 0,
+		DefectID:  1,
+		Operator:  "op-1",
+		At:        epoch.Add(time.Minute),
 	}
-	undo := inspection.Disposition{ID: "c", Kind: inspection.Withdrawn, Of: "b", Operator: "op-2", At: epoch.Add(time.Hour)}
+	escape := inspection.Disposition{
+		ID:       "b",
+		Kind:     inspection.Escape,
+		Class:    "open",
+		Code:     "E7",
+		Box:      inspection.Box{X1: 1, Y1: 2, X2: 3.5, Y2: 4},
+		Blind:    true,
+		Operator: "op-2",
+		Comment:  "under the clamp",
+		At:       epoch.Add(time.Hour),
+	}
+	undo := inspection.Disposition{
+		ID:       "c",
+		Kind:     inspection.Withdrawn,
+		Of:       "b",
+		Operator: "op-2",
+		At:       epoch.Add(time.Hour),
+	}
 	for _, c := range []struct {
 		disposition inspection.Disposition
 		want        inspection.Verdict
@@ -26,7 +46,12 @@ func disposition(t *testing.T, s Store) {
 		if err != nil || said.Effective.Verdict != c.want {
 			t.Fatalf("%s: got %s, %v; want %s", c.disposition.Kind, said.Effective.Verdict, err, c.want)
 		}
-		if got := get(t, s, Key(1)); got.Effective != said.Effective || got.Revision != said.Revision || !slices.Equal(got.Dispositions, said.Dispositions) {
+		if got := get(
+			t,
+			s,
+			Key(1),
+		); got.Effective != said.Effective || got.Revision != said.Revision ||
+			!slices.Equal(got.Dispositions, said.Dispositions) {
 			t.Errorf("%s: the call gave %+v, the record is %+v", c.disposition.Kind, said, got)
 		}
 	}
@@ -40,15 +65,48 @@ func disposition(t *testing.T, s Store) {
 		disposition inspection.Disposition
 		want        error
 	}{
-		"no such defect":                 {inspection.Disposition{ID: "x", Kind: inspection.FalseCall, DefectID: 77, Operator: "op-1"}, inspection.ErrInvalid},
-		"no such judgement":              {inspection.Disposition{ID: "x", Kind: inspection.RealDefect, Judgement: 3, DefectID: 1, Operator: "op-1"}, inspection.ErrInvalid},
-		"nobody":                         {inspection.Disposition{ID: "x", Kind: inspection.JudgedGood}, inspection.ErrInvalid},
-		"no such disposition to undo":    {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "z", Operator: "op-1"}, inspection.ErrInvalid},
-		"undoes itself":                  {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "x", Operator: "op-1"}, inspection.ErrInvalid},
+		"no such defect": {inspection.Disposition{
+			ID:       "x",
+			Kind:     inspection.FalseCall,
+			DefectID: 77,
+			Operator: "op-1",
+		}, inspection.ErrInvalid},
+		"no such judgement": {inspection.Disposition{
+			ID:        "x",
+			Kind:      inspection.RealDefect,
+			Judgement: 3,
+			DefectID:  1,
+			Operator:  "op-1",
+		}, inspection.ErrInvalid},
+		"nobody": {inspection.Disposition{ID: "x", Kind: inspection.JudgedGood}, inspection.ErrInvalid},
+		"no such disposition to undo": {inspection.Disposition{
+			ID:       "x",
+			Kind:     inspection.Withdrawn,
+			Of:       "z",
+			Operator: "op-1",
+		}, inspection.ErrInvalid},
+		"undoes itself": {inspection.Disposition{
+			ID:       "x",
+			Kind:     inspection.Withdrawn,
+			Of:       "x",
+			Operator: "op-1",
+		}, inspection.ErrInvalid},
 		"another disposition by that id": {other, inspection.ErrExists},
 	} {
 		// The valid disposition in the same call must not be recorded either.
-		if _, err := s.Dispose(t.Context(), id, inspection.Disposition{ID: "y", Kind: inspection.JudgedBad, Operator: "op-1"}, c.disposition); !errors.Is(err, c.want) {
+		if _, err := s.Dispose(
+			t.Context(),
+			id,
+			inspection.Disposition{
+				ID:       "y",
+				Kind:     inspection.JudgedBad,
+				Operator: "op-1",
+			},
+			c.disposition,
+		); !errors.Is(
+			err,
+			c.want,
+		) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}
@@ -69,33 +127,69 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 		t.Fatal(err)
 	}
 	disposition := func(id string, judgement int) inspection.Disposition {
-		return inspection.Disposition{ID: id, Kind: inspection.FalseCall, Judgement: judgement, DefectID: 1, Operator: "op-1"}
+		return inspection.Disposition{
+			ID:        id,
+			Kind:      inspection.FalseCall,
+			Judgement: judgement,
+			DefectID:  1,
+			Operator:  "op-1",
+		}
 	}
-	if r, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0)); err != nil || r.Effective.Verdict != inspection.Fail {
+	if r, err := s.Dispose(
+		t.Context(),
+		Key(1).ID(),
+		disposition("a", 0),
+	); err != nil ||
+		r.Effective.Verdict != inspection.Fail {
 		t.Errorf("false in one of two judgements: got %s, %v; want FAIL", r.Effective.Verdict, err)
 	}
 	first, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1))
 	if err != nil || first.Effective.Verdict != inspection.Pass || len(first.Dispositions) != 2 {
-		t.Errorf("false in both: got %s with %d dispositions, %v; want PASS with 2", first.Effective.Verdict, len(first.Dispositions), err)
+		t.Errorf(
+			"false in both: got %s with %d dispositions, %v; want PASS with 2",
+			first.Effective.Verdict,
+			len(first.Dispositions),
+			err,
+		)
 	}
 	again, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1), disposition("b", 1))
 	if err != nil || again.Revision != first.Revision || !slices.Equal(again.Dispositions, first.Dispositions) {
 		t.Errorf("sent again: got %+v, %v; want nothing new: %+v", again.Dispositions, err, first.Dispositions)
 	}
 	// A clock that was set back must not make an older disposition win.
-	ahead := inspection.Disposition{ID: "c", Kind: inspection.JudgedBad, Operator: "op-1", At: time.Now().Add(24 * time.Hour).UTC().Truncate(time.Second)}
-	good := inspection.Disposition{ID: "d", Kind: inspection.JudgedGood, Operator: "op-1"}
+	ahead := inspection.Disposition{
+		ID:       "c",
+		Kind:     inspection.JudgedBad,
+		Operator: "op-1",
+		At:       time.Now().Add(24 * time.Hour).UTC().Truncate(time.Second),
+	}
+	good := inspection.Disposition{
+		ID:       "d",
+		Kind:     inspection.JudgedGood,
+		Operator: "op-1",
+	}
 	if _, err := s.Dispose(t.Context(), Key(1).ID(), ahead); err != nil {
 		t.Fatal(err)
 	}
 	if r, err := s.Dispose(t.Context(), Key(1).ID(), good); err != nil || r.Effective.Verdict != inspection.Pass {
-		t.Errorf("the last disposition was dated by a clock that was set back: got %s, %v; want PASS", r.Effective.Verdict, err)
+		t.Errorf(
+			"the last disposition was dated by a clock that was set back: got %s, %v; want PASS",
+			r.Effective.Verdict,
+			err,
+		)
 	}
 }
 
 // whatIsOpen: a reviewed result leaves the review queue, and returns when the disposition is withdrawn.
 func whatIsOpen(t *testing.T, s Store) {
-	commit(t, s, Entry(1, inspection.Pass), Entry(2, inspection.Fail), Entry(3, inspection.Review), Entry(4, inspection.Undetermined))
+	commit(
+		t,
+		s,
+		Entry(1, inspection.Pass),
+		Entry(2, inspection.Fail),
+		Entry(3, inspection.Review),
+		Entry(4, inspection.Undetermined),
+	)
 	left := func(step string, want ...uint64) {
 		t.Helper()
 		page, err := s.List(t.Context(), inspection.Query{Open: true, Ascending: true, Limit: 2})
@@ -111,10 +205,18 @@ func whatIsOpen(t *testing.T, s Store) {
 		}
 	}
 	left("at first", 2, 3, 4)
-	say(2, inspection.Disposition{ID: "a", Kind: inspection.RealDefect, DefectID: 1})
+	say(2, inspection.Disposition{
+		ID:       "a",
+		Kind:     inspection.RealDefect,
+		DefectID: 1,
+	})
 	say(4, inspection.Disposition{ID: "a", Kind: inspection.JudgedGood})
 	left("two are decided", 3)
-	say(2, inspection.Disposition{ID: "b", Kind: inspection.Withdrawn, Of: "a"})
+	say(2, inspection.Disposition{
+		ID:   "b",
+		Kind: inspection.Withdrawn,
+		Of:   "a",
+	})
 	left("one is taken back", 2, 3)
 	if page, err := s.List(t.Context(), inspection.Query{}); err != nil || page.Left != 0 {
 		t.Errorf("a list of all: got %d left, %v; want none counted", page.Left, err)

@@ -14,7 +14,12 @@ func masksAndHeatmaps(t *testing.T, s Store) {
 	e := Entry(1, inspection.Fail)
 	j := e.Judgement
 	j.Defects[0].Mask = inspection.EncodeMask(640, 480, 3, 4, 2, 2, []bool{true, false, true, true})
-	j.Heatmap = &inspection.Heatmap{PNG: []byte("\x89PNG\x00\xff image"), Area: inspection.Box{X1: -0.5, X2: 640, Y2: 480}, Low: -3.25, High: 17}
+	j.Heatmap = &inspection.Heatmap{
+		PNG:  []byte("\x89PNG\x00\xff image"),
+		Area: inspection.Box{X1: -0.5, X2: 640, Y2: 480},
+		Low:  -3.25,
+		High: 17,
+	}
 	late := Judgement(inspection.Review)
 	late.Role = inspection.RoleLate
 	commit(t, s, e, inspection.Entry{Key: e.Key, Judgement: &late})

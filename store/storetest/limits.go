@@ -13,9 +13,18 @@ import (
 
 // longGap reports the most frames that one message can, all of one part.
 func longGap() inspection.Entry {
-	return inspection.Entry{Received: epoch, Drop: &inspection.Drop{
-		Key: Key(0), First: 1, Last: inspection.MaxDrop, Reason: "QUEUE_FULL", Serial: "LOST", RunID: "run-1", At: epoch,
-	}}
+	return inspection.Entry{
+		Received: epoch,
+		Drop: &inspection.Drop{
+			Key:    Key(0),
+			First:  1,
+			Last:   inspection.MaxDrop,
+			Reason: "QUEUE_FULL",
+			Serial: "LOST",
+			RunID:  "run-1",
+			At:     epoch,
+		},
+	}
 }
 
 // lateFrame is a good frame of longGap that arrives after all.
@@ -62,7 +71,11 @@ func gapIsOneResult(t *testing.T, s Store) {
 // The result that stands for a gap must not take the other lost frames with it when its own frame comes and is good.
 func gapOutlastsItsLastFrame(t *testing.T, s Store) {
 	commit(t, s, longGap(), lateFrame(inspection.MaxDrop))
-	good := inspection.Disposition{ID: "good", Kind: inspection.JudgedGood, Operator: "op"}
+	good := inspection.Disposition{
+		ID:       "good",
+		Kind:     inspection.JudgedGood,
+		Operator: "op",
+	}
 	if _, err := s.Dispose(t.Context(), Key(inspection.MaxDrop).ID(), good); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +94,11 @@ func dispositionsAreBounded(t *testing.T, s Store) {
 	next := func(n int, kind inspection.DispositionKind) (ds []inspection.Disposition) {
 		for range n {
 			sent++
-			ds = append(ds, inspection.Disposition{ID: fmt.Sprint(sent), Kind: kind, Operator: "op"})
+			ds = append(ds, inspection.Disposition{
+				ID:       fmt.Sprint(sent),
+				Kind:     kind,
+				Operator: "op",
+			})
 		}
 		return ds
 	}
@@ -117,7 +134,11 @@ func dispositionsAreBounded(t *testing.T, s Store) {
 // A camera that repeats one frame number must not make that result ever more costly to write.
 func evidenceIsBounded(t *testing.T, s Store) {
 	announce := func(v inspection.Verdict, at time.Time) inspection.Entry {
-		a := inspection.Announcement{Verdict: v, Source: inspection.SourceCamera, At: at}
+		a := inspection.Announcement{
+			Verdict: v,
+			Source:  inspection.SourceCamera,
+			At:      at,
+		}
 		return inspection.Entry{Key: Key(1), Announcement: &a}
 	}
 	const repeats = 50

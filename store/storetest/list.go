@@ -21,13 +21,20 @@ func assorted(t *testing.T, s Store) []inspection.Entry {
 		e := Entry(i+1, verdicts[i/2%4])
 		e.Received = epoch.Add(time.Duration(i/2) * time.Second)
 		f := e.Frame
-		f.Key.Line, f.Key.Station = fmt.Sprintf("L%d", i%2), fmt.Sprintf("S%d", i%3)
-		f.Key.Camera, f.Key.Session = fmt.Sprintf("C%d", i%2), fmt.Sprintf("session-%d", i%4)
+		f.Key.Line = fmt.Sprintf("L%d", i%2)
+		f.Key.Station = fmt.Sprintf("S%d", i%3)
+		f.Key.Camera = fmt.Sprintf("C%d", i%2)
+		f.Key.Session = fmt.Sprintf("session-%d", i%4)
 		e.Key = f.Key
-		f.Serial, f.RunID, f.Lot = fmt.Sprintf("SN%d", i%5), fmt.Sprintf("run-%d", i%6), fmt.Sprintf("lot-%d", i%3)
-		f.WorkOrder, f.Product, f.Recipe = fmt.Sprintf("wo-%d", i%7), fmt.Sprintf("product-%d", i%2), fmt.Sprintf("recipe-%d", i%3)
+		f.Serial = fmt.Sprintf("SN%d", i%5)
+		f.RunID = fmt.Sprintf("run-%d", i%6)
+		f.Lot = fmt.Sprintf("lot-%d", i%3)
+		f.WorkOrder = fmt.Sprintf("wo-%d", i%7)
+		f.Product = fmt.Sprintf("product-%d", i%2)
+		f.Recipe = fmt.Sprintf("recipe-%d", i%3)
 		f.Simulated = i%4 == 3
-		e.Judgement.Model.Name, e.Judgement.Model.Version = fmt.Sprintf("model-%d", i%2), fmt.Sprint(i%3)
+		e.Judgement.Model.Name = fmt.Sprintf("model-%d", i%2)
+		e.Judgement.Model.Version = fmt.Sprint(i % 3)
 		if e.Judgement.Verdict == inspection.Fail && i%3 == 0 {
 			e.Judgement.Defects[0].Class = "open"
 		}
@@ -45,32 +52,91 @@ type filterCase struct {
 
 func filterCases() map[string]filterCase {
 	called := func(e inspection.Entry, class string) bool {
-		return slices.ContainsFunc(e.Judgement.Called(), func(d inspection.Defect) bool { return d.Class == class })
+		return slices.ContainsFunc(e.Judgement.Called(), func(d inspection.Defect) bool {
+			return d.Class == class
+		})
 	}
 	return map[string]filterCase{
-		"all":         {inspection.Query{}, func(inspection.Entry) bool { return true }},
-		"serial":      {inspection.Query{Serial: "SN3"}, func(e inspection.Entry) bool { return e.Frame.Serial == "SN3" }},
-		"run":         {inspection.Query{RunID: "run-1"}, func(e inspection.Entry) bool { return e.Frame.RunID == "run-1" }},
-		"lot":         {inspection.Query{Lot: "lot-2"}, func(e inspection.Entry) bool { return e.Frame.Lot == "lot-2" }},
-		"work order":  {inspection.Query{WorkOrder: "wo-4"}, func(e inspection.Entry) bool { return e.Frame.WorkOrder == "wo-4" }},
-		"line":        {inspection.Query{Line: "L1"}, func(e inspection.Entry) bool { return e.Key.Line == "L1" }},
-		"station":     {inspection.Query{Station: "S1"}, func(e inspection.Entry) bool { return e.Key.Station == "S1" }},
-		"session":     {inspection.Query{Session: "session-2"}, func(e inspection.Entry) bool { return e.Key.Session == "session-2" }},
-		"product":     {inspection.Query{Product: "product-1"}, func(e inspection.Entry) bool { return e.Frame.Product == "product-1" }},
-		"recipe":      {inspection.Query{Recipe: "recipe-0"}, func(e inspection.Entry) bool { return e.Frame.Recipe == "recipe-0" }},
-		"model":       {inspection.Query{Model: "model-1"}, func(e inspection.Entry) bool { return e.Judgement.Model.Name == "model-1" }},
-		"version":     {inspection.Query{ModelVersion: "2"}, func(e inspection.Entry) bool { return e.Judgement.Model.Version == "2" }},
-		"one verdict": {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}}, func(e inspection.Entry) bool { return e.Judgement.Verdict == inspection.Fail }},
+		"all": {inspection.Query{}, func(inspection.Entry) bool { return true }},
+		"serial": {
+			inspection.Query{Serial: "SN3"},
+			func(e inspection.Entry) bool { return e.Frame.Serial == "SN3" },
+		},
+		"run": {
+			inspection.Query{RunID: "run-1"},
+			func(e inspection.Entry) bool { return e.Frame.RunID == "run-1" },
+		},
+		"lot": {
+			inspection.Query{Lot: "lot-2"},
+			func(e inspection.Entry) bool { return e.Frame.Lot == "lot-2" },
+		},
+		"work order": {
+			inspection.Query{WorkOrder: "wo-4"},
+			func(e inspection.Entry) bool { return e.Frame.WorkOrder == "wo-4" },
+		},
+		"line": {inspection.Query{Line: "L1"}, func(e inspection.Entry) bool {
+			return e.Key.Line == "L1"
+		}},
+		"station": {
+			inspection.Query{Station: "S1"},
+			func(e inspection.Entry) bool { return e.Key.Station == "S1" },
+		},
+		"session": {
+			inspection.Query{Session: "session-2"},
+			func(e inspection.Entry) bool { return e.Key.Session == "session-2" },
+		},
+		"product": {
+			inspection.Query{Product: "product-1"},
+			func(e inspection.Entry) bool { return e.Frame.Product == "product-1" },
+		},
+		"recipe": {
+			inspection.Query{Recipe: "recipe-0"},
+			func(e inspection.Entry) bool { return e.Frame.Recipe == "recipe-0" },
+		},
+		"model": {
+			inspection.Query{Model: "model-1"},
+			func(e inspection.Entry) bool {
+				return e.Judgement.Model.Name == "model-1"
+			},
+		},
+		"version": {
+			inspection.Query{ModelVersion: "2"},
+			func(e inspection.Entry) bool { return e.Judgement.Model.Version == "2" },
+		},
+		"one verdict": {
+			inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}},
+			func(e inspection.Entry) bool {
+				return e.Judgement.Verdict == inspection.Fail
+			},
+		},
 		"two verdicts, one twice": {
-			inspection.Query{Verdicts: []inspection.Verdict{inspection.Review, inspection.Undetermined, inspection.Review}},
+			inspection.Query{
+				Verdicts: []inspection.Verdict{inspection.Review, inspection.Undetermined, inspection.Review},
+			},
 			func(e inspection.Entry) bool {
 				return e.Judgement.Verdict == inspection.Review || e.Judgement.Verdict == inspection.Undetermined
 			},
 		},
-		"class":                                {inspection.Query{DefectClass: "open"}, func(e inspection.Entry) bool { return called(e, "open") }},
-		"class that was seen and never called": {inspection.Query{DefectClass: "spur"}, func(inspection.Entry) bool { return false }},
-		"class on a line":                      {inspection.Query{DefectClass: "short", Line: "L1"}, func(e inspection.Entry) bool { return called(e, "short") && e.Key.Line == "L1" }},
-		"class and serial":                     {inspection.Query{DefectClass: "short", Serial: "SN3"}, func(e inspection.Entry) bool { return called(e, "short") && e.Frame.Serial == "SN3" }},
+		"class": {
+			inspection.Query{DefectClass: "open"},
+			func(e inspection.Entry) bool { return called(e, "open") },
+		},
+		"class that was seen and never called": {
+			inspection.Query{DefectClass: "spur"},
+			func(inspection.Entry) bool { return false },
+		},
+		"class on a line": {
+			inspection.Query{DefectClass: "short", Line: "L1"},
+			func(e inspection.Entry) bool {
+				return called(e, "short") && e.Key.Line == "L1"
+			},
+		},
+		"class and serial": {
+			inspection.Query{DefectClass: "short", Serial: "SN3"},
+			func(e inspection.Entry) bool {
+				return called(e, "short") && e.Frame.Serial == "SN3"
+			},
+		},
 		"camera": {
 			inspection.Query{Line: "L1", Station: "S2", Camera: "C1"},
 			func(e inspection.Entry) bool {
@@ -84,10 +150,21 @@ func filterCases() map[string]filterCase {
 			},
 		},
 		"from between microseconds": {
-			inspection.Query{From: epoch.Add(2*time.Second + 1)}, func(e inspection.Entry) bool { return e.Received.After(epoch.Add(2 * time.Second)) },
+			inspection.Query{
+				From: epoch.Add(2*time.Second + 1),
+			},
+			func(e inspection.Entry) bool {
+				return e.Received.After(epoch.Add(2 * time.Second))
+			},
 		},
 		"many at once": {
-			inspection.Query{Lot: "lot-0", Line: "L0", Verdicts: []inspection.Verdict{inspection.Pass}, Model: "model-0", To: epoch.Add(8 * time.Second)},
+			inspection.Query{
+				Lot:      "lot-0",
+				Line:     "L0",
+				Verdicts: []inspection.Verdict{inspection.Pass},
+				Model:    "model-0",
+				To:       epoch.Add(8 * time.Second),
+			},
 			func(e inspection.Entry) bool {
 				return e.Frame.Lot == "lot-0" && e.Key.Line == "L0" && e.Judgement.Verdict == inspection.Pass &&
 					e.Judgement.Model.Name == "model-0" && e.Received.Before(epoch.Add(8*time.Second))
@@ -106,7 +183,9 @@ func filters(t *testing.T, s Store) {
 		} {
 			for _, ascending := range []bool{false, true} {
 				q := c.q
-				q.Simulated, q.Ascending, q.Limit = side, ascending, 2
+				q.Simulated = side
+				q.Ascending = ascending
+				q.Limit = 2
 				var want []uint64
 				for _, e := range ordered(entries, ascending) {
 					if c.want(e) && in(e.Frame.Simulated) {
@@ -124,7 +203,9 @@ func filters(t *testing.T, s Store) {
 // ordered sorts entries, which stand in the order of their recording, as a list does.
 func ordered(entries []inspection.Entry, ascending bool) []inspection.Entry {
 	out := slices.Clone(entries)
-	slices.SortStableFunc(out, func(a, b inspection.Entry) int { return a.Received.Compare(b.Received) })
+	slices.SortStableFunc(out, func(a, b inspection.Entry) int {
+		return a.Received.Compare(b.Received)
+	})
 	if !ascending {
 		slices.Reverse(out)
 	}
@@ -146,7 +227,12 @@ func paging(t *testing.T, s Store) {
 			want = append(want, e.Key.Seq)
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("limit %d: got %d results in another order than that of receipt, then of recording, or not all of %d", limit, len(got), len(want))
+			t.Errorf(
+				"limit %d: got %d results in another order than that of receipt, then of recording, or not all of %d",
+				limit,
+				len(got),
+				len(want),
+			)
 		}
 	}
 	p, err := s.List(t.Context(), inspection.Query{})
@@ -185,8 +271,13 @@ func pagingWhileRecording(t *testing.T, s Store) {
 			}
 			q.Cursor = p.Next
 			if n < 20 {
-				older, newer := Entry(1000+2*n, inspection.Pass), Entry(1001+2*n, inspection.Fail)
-				older.Received, newer.Received = epoch.Add(-time.Duration(n)*time.Second), epoch.Add(24*time.Hour+time.Duration(n)*time.Second)
+				older := Entry(1000+2*n, inspection.Pass)
+				newer := Entry(1001+2*n, inspection.Fail)
+				older.Received, newer.Received = epoch.Add(
+					-time.Duration(n)*time.Second,
+				), epoch.Add(
+					24*time.Hour+time.Duration(n)*time.Second,
+				)
 				commit(t, s, older, newer)
 				j := Judgement(inspection.Fail)
 				j.At = j.At.Add(time.Duration(n+1) * time.Hour)
@@ -197,7 +288,12 @@ func pagingWhileRecording(t *testing.T, s Store) {
 		}
 		slices.Sort(got)
 		if len(got) != 100 || len(slices.Compact(slices.Clone(got))) != 100 {
-			t.Errorf("ascending %v: saw %d of the 100 results that were there, want each once: %v", ascending, len(got), got)
+			t.Errorf(
+				"ascending %v: saw %d of the 100 results that were there, want each once: %v",
+				ascending,
+				len(got),
+				got,
+			)
 		}
 	}
 }
@@ -209,7 +305,8 @@ func cursors(t *testing.T, s Store) {
 	if err != nil || p.Next == "" {
 		t.Fatalf("got next %q, %v", p.Next, err)
 	}
-	q.Cursor, q.Limit = p.Next, 3
+	q.Cursor = p.Next
+	q.Limit = 3
 	if _, err := s.List(t.Context(), q); err != nil {
 		t.Errorf("another page size under the same filter: %v", err)
 	}
@@ -217,9 +314,13 @@ func cursors(t *testing.T, s Store) {
 		"another line":      {Line: "L1", Cursor: p.Next},
 		"no filter":         {Cursor: p.Next},
 		"another direction": {Line: "L0", Ascending: true, Cursor: p.Next},
-		"another side":      {Line: "L0", Simulated: inspection.SimulatedInclude, Cursor: p.Next},
-		"not a cursor":      {Line: "L0", Cursor: "hello"},
-		"empty JSON":        {Line: "L0", Cursor: "e30"},
+		"another side": {
+			Line:      "L0",
+			Simulated: inspection.SimulatedInclude,
+			Cursor:    p.Next,
+		},
+		"not a cursor": {Line: "L0", Cursor: "hello"},
+		"empty JSON":   {Line: "L0", Cursor: "e30"},
 	} {
 		if _, err := s.List(t.Context(), other); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: got %v, want ErrInvalid", name, err)
@@ -247,7 +348,11 @@ func concurrentCommits(t *testing.T, s Store) {
 				seq := (uint64(w/2)*each + i) + 1
 				e := Entry(seq, inspection.Pass)
 				e.Judgement.Node = fmt.Sprint("node-", w)
-				a := inspection.Announcement{Verdict: inspection.Pass, Source: inspection.SourceModel, At: epoch.Add(time.Duration(w))}
+				a := inspection.Announcement{
+					Verdict: inspection.Pass,
+					Source:  inspection.SourceModel,
+					At:      epoch.Add(time.Duration(w)),
+				}
 				if err := s.Commit(t.Context(), []inspection.Entry{e, {Key: e.Key, Announcement: &a}, e}); err != nil {
 					errs <- err
 					return

@@ -27,8 +27,11 @@ var shots uint64
 func of(sh shot) inspection.Entry {
 	shots++
 	e := Entry(shots, sh.verdict)
-	e.Key.Station, e.Frame.Key.Station = sh.station, sh.station
-	e.Frame.Serial, e.Frame.RunID, e.Frame.View = sh.serial, sh.run, sh.view
+	e.Key.Station = sh.station
+	e.Frame.Key.Station = sh.station
+	e.Frame.Serial = sh.serial
+	e.Frame.RunID = sh.run
+	e.Frame.View = sh.view
 	e.Received = epoch.Add(time.Duration(sh.second) * time.Second)
 	e.Image.XXH128 = fmt.Sprintf("%032x", shots)
 	e.Part = inspection.PartSpec{Views: sh.views, Timeout: 30 * time.Second}
@@ -46,12 +49,35 @@ func latest(t *testing.T, s Store, station, serial string) inspection.Part {
 
 // partsOfStations: a part that failed at one station and passed the next one has not passed the first.
 func partsOfStations(t *testing.T, s Store) {
-	commit(t, s, of(shot{station: "S1", serial: "A", run: "r1", verdict: inspection.Fail}))
-	commit(t, s, of(shot{station: "S2", serial: "A", run: "r2", second: 60, verdict: inspection.Pass}))
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
+	commit(t, s, of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "r1",
+		verdict: inspection.Fail,
+	}))
+	commit(t, s, of(shot{
+		station: "S2",
+		serial:  "A",
+		run:     "r2",
+		second:  60,
+		verdict: inspection.Pass,
+	}))
+	if p := latest(
+		t,
+		s,
+		"S1",
+		"A",
+	); p.Verdict != inspection.Fail ||
+		inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
 		t.Errorf("station 1: got %s, want FAIL, and no way on", p.Verdict)
 	}
-	if p := latest(t, s, "S2", "A"); p.Verdict != inspection.Pass || !inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
+	if p := latest(
+		t,
+		s,
+		"S2",
+		"A",
+	); p.Verdict != inspection.Pass ||
+		!inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
 		t.Errorf("station 2: got %s, want PASS", p.Verdict)
 	}
 	if _, err := s.LatestRun(t.Context(), "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {
@@ -88,7 +114,12 @@ func runsOfParts(t *testing.T, s Store) {
 			[]state{{1, inspection.Fail, true, false, 2}},
 		},
 		"views complete a part": {
-			[]shot{{view: "bottom", views: both, verdict: inspection.Pass}, {view: "top", views: both, second: 2, verdict: inspection.Review}},
+			[]shot{{view: "bottom", views: both, verdict: inspection.Pass}, {
+				view:    "top",
+				views:   both,
+				second:  2,
+				verdict: inspection.Review,
+			}},
 			[]state{{1, inspection.Review, true, false, 2}},
 		},
 		"a view is missing": {
@@ -102,7 +133,8 @@ func runsOfParts(t *testing.T, s Store) {
 	} {
 		serial := name
 		for _, sh := range c.shots {
-			sh.station, sh.serial = "S1", serial
+			sh.station = "S1"
+			sh.serial = serial
 			commit(t, s, of(sh))
 		}
 		page, err := s.ListParts(t.Context(), inspection.PartQuery{Serial: serial})
@@ -122,8 +154,20 @@ func runsOfParts(t *testing.T, s Store) {
 // partsInTheirOrder: a camera that sends a frame again after it had measured the part once more does not make the older
 // run the latest.
 func partsInTheirOrder(t *testing.T, s Store) {
-	first := of(shot{station: "S1", serial: "A", run: "1", second: 2, verdict: inspection.Pass})
-	second := of(shot{station: "S1", serial: "A", run: "2", second: 1, verdict: inspection.Fail})
+	first := of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "1",
+		second:  2,
+		verdict: inspection.Pass,
+	})
+	second := of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "2",
+		second:  1,
+		verdict: inspection.Fail,
+	})
 	commit(t, s, second)
 	commit(t, s, first)
 	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || p.Run != 2 {
@@ -133,25 +177,43 @@ func partsInTheirOrder(t *testing.T, s Store) {
 
 func whatIsNoPart(t *testing.T, s Store) {
 	simulated := of(shot{station: "S1", serial: "SIM", verdict: inspection.Pass})
-	simulated.Frame.Simulated, simulated.Simulated = true, true
+	simulated.Frame.Simulated = true
+	simulated.Simulated = true
 	commit(t, s, simulated)
 	if _, err := s.LatestRun(t.Context(), "L1", "S1", "SIM"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("a simulated frame makes a part: %v", err)
 	}
-	one, other := of(shot{station: "S1", verdict: inspection.Fail}), of(shot{station: "S1", verdict: inspection.Pass})
+	one := of(shot{station: "S1", verdict: inspection.Fail})
+	other := of(shot{station: "S1", verdict: inspection.Pass})
 	commit(t, s, one, other)
 	for _, e := range []inspection.Entry{one, other} {
 		p, err := s.Part(t.Context(), e.Key.ID())
 		if err != nil || p.ID != e.Key.ID() || p.Verdict != e.Judgement.Verdict || p.Frames() != 1 {
-			t.Errorf("without a serial: got part %s with %s of %d frames, %v; want a part of its own", p.ID, p.Verdict, p.Frames(), err)
+			t.Errorf(
+				"without a serial: got part %s with %s of %d frames, %v; want a part of its own",
+				p.ID,
+				p.Verdict,
+				p.Frames(),
+				err,
+			)
 		}
 	}
 }
 
 // partsOfEvidence: whatever changes a frame's verdict changes its part.
 func partsOfEvidence(t *testing.T, s Store) {
-	a := of(shot{station: "S1", serial: "A", view: "top", verdict: inspection.Pass})
-	b := of(shot{station: "S1", serial: "A", view: "bottom", verdict: inspection.Pass})
+	a := of(shot{
+		station: "S1",
+		serial:  "A",
+		view:    "top",
+		verdict: inspection.Pass,
+	})
+	b := of(shot{
+		station: "S1",
+		serial:  "A",
+		view:    "bottom",
+		verdict: inspection.Pass,
+	})
 	commit(t, s, a, b)
 	step := func(what string, want inspection.Verdict) inspection.Part {
 		t.Helper()
@@ -170,22 +232,55 @@ func partsOfEvidence(t *testing.T, s Store) {
 	if after := step("a late judgement", inspection.Fail); after.Event <= before.Event {
 		t.Error("nobody is notified of the late judgement")
 	}
-	if _, err := s.Dispose(t.Context(), b.Key.ID(), inspection.Disposition{ID: "1", Kind: inspection.FalseCall, Judgement: 1, DefectID: 1, Operator: "op"}); err != nil {
+	if _, err := s.Dispose(t.Context(), b.Key.ID(), inspection.Disposition{
+		ID:        "1",
+		Kind:      inspection.FalseCall,
+		Judgement: 1,
+		DefectID:  1,
+		Operator:  "op",
+	}); err != nil {
 		t.Fatal(err)
 	}
 	step("a false call", inspection.Pass)
-	commit(t, s, inspection.Entry{Key: a.Key, Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera}})
+	commit(
+		t,
+		s,
+		inspection.Entry{
+			Key:          a.Key,
+			Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera},
+		},
+	)
 	step("the camera said REVIEW", inspection.Review)
 	gap := a.Key
 	gap.Seq = 1_000_000
-	commit(t, s, inspection.Entry{Key: gap, Received: a.Received, Drop: &inspection.Drop{Key: gap, First: gap.Seq, Last: gap.Seq, Reason: "QUEUE_FULL", Serial: "A"}})
+	commit(t, s, inspection.Entry{
+		Key:      gap,
+		Received: a.Received,
+		Drop: &inspection.Drop{
+			Key:    gap,
+			First:  gap.Seq,
+			Last:   gap.Seq,
+			Reason: "QUEUE_FULL",
+			Serial: "A",
+		},
+	})
 	p := step("a frame was lost", inspection.Undetermined)
-	if got, err := s.Part(t.Context(), gap.ID()); err != nil || got.ID != p.ID || p.ID != a.Key.ID() || p.Frames() != 3 {
+	if got, err := s.Part(
+		t.Context(),
+		gap.ID(),
+	); err != nil || got.ID != p.ID || p.ID != a.Key.ID() ||
+		p.Frames() != 3 {
 		t.Errorf("the lost frame finds part %s of %d frames, %v; want %s of 3", got.ID, p.Frames(), err, a.Key.ID())
 	}
 	// The frame arrives after all: its view becomes known, and the earlier evidence stays.
-	came := of(shot{station: "S1", serial: "A", view: "side", verdict: inspection.Fail})
-	came.Key, came.Frame.Key = gap, gap
+	came := of(shot{
+		station: "S1",
+		serial:  "A",
+		view:    "side",
+		verdict: inspection.Fail,
+	})
+	came.Key = gap
+	came.Frame.Key = gap
 	commit(t, s, came)
 	p = step("the lost frame came", inspection.Fail)
 	if !slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool {
@@ -198,7 +293,15 @@ func partsOfEvidence(t *testing.T, s Store) {
 // announcedParts: a camera's announcement arrives before the frame, and does not create a part by itself.
 func announcedParts(t *testing.T, s Store) {
 	e := of(shot{station: "S1", serial: "A", verdict: inspection.Pass})
-	commit(t, s, inspection.Entry{Key: e.Key, Received: e.Received, Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera}})
+	commit(
+		t,
+		s,
+		inspection.Entry{
+			Key:          e.Key,
+			Received:     e.Received,
+			Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera},
+		},
+	)
 	if _, err := s.Part(t.Context(), e.Key.ID()); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("an announcement alone: got %v, want ErrNotFound", err)
 	}
@@ -210,7 +313,14 @@ func announcedParts(t *testing.T, s Store) {
 
 func closedParts(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
-	top := of(shot{station: "S1", serial: "A", run: "r", view: "top", views: both, verdict: inspection.Pass})
+	top := of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "r",
+		view:    "top",
+		views:   both,
+		verdict: inspection.Pass,
+	})
 	commit(t, s, top, of(shot{station: "S1", serial: "B", verdict: inspection.Pass}))
 	notified := func() (ids []string) {
 		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
@@ -231,13 +341,26 @@ func closedParts(t *testing.T, s Store) {
 	if n, err := s.CloseParts(t.Context()); err != nil || n != 0 {
 		t.Fatalf("closed %d again, %v", n, err)
 	}
-	if p := latest(t, s, "S1", "A"); !p.Closed || p.Verdict != inspection.Undetermined || !slices.Equal(p.Missing(), []string{"bottom"}) {
+	if p := latest(
+		t,
+		s,
+		"S1",
+		"A",
+	); !p.Closed || p.Verdict != inspection.Undetermined ||
+		!slices.Equal(p.Missing(), []string{"bottom"}) {
 		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", p.Closed, p.Verdict, p.Missing())
 	}
 	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
 		t.Errorf("consumers are notified of %v, want the closed part too", got)
 	}
-	commit(t, s, of(shot{station: "S1", serial: "A", run: "r", view: "bottom", second: 500, verdict: inspection.Pass}))
+	commit(t, s, of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "r",
+		view:    "bottom",
+		second:  500,
+		verdict: inspection.Pass,
+	}))
 	if p := latest(t, s, "S1", "A"); p.Closed || !p.Complete || p.Verdict != inspection.Pass {
 		t.Errorf("the view came later under its run id: got %+v, want a complete PASS", p)
 	}
@@ -262,7 +385,13 @@ func allParts(t *rapid.T, s Store, q inspection.PartQuery) (out []inspection.Par
 // next.
 func partChanges(t *testing.T, s Store) {
 	a := of(shot{station: "S1", serial: "A", verdict: inspection.Pass})
-	commit(t, s, a, of(shot{station: "S1", serial: "B", verdict: inspection.Fail}), of(shot{station: "S1", serial: "C", verdict: inspection.Pass}))
+	commit(
+		t,
+		s,
+		a,
+		of(shot{station: "S1", serial: "B", verdict: inspection.Fail}),
+		of(shot{station: "S1", serial: "C", verdict: inspection.Pass}),
+	)
 	next := "0"
 	take := func(limit int, want ...string) {
 		t.Helper()
@@ -288,7 +417,11 @@ func partChanges(t *testing.T, s Store) {
 	take(2)
 	came := make(chan error, 1)
 	go func() {
-		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: next, Wait: time.Hour}, inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Review}})
+		page, err := s.PartsAfter(
+			t.Context(),
+			inspection.PartChanges{After: next, Wait: time.Hour},
+			inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Review}},
+		)
 		if err == nil && (len(page.Parts) != 1 || page.Parts[0].Serial != "E") {
 			err = fmt.Errorf("got %+v, want part E alone", page.Parts)
 		}
@@ -299,7 +432,14 @@ func partChanges(t *testing.T, s Store) {
 	if err := <-came; err != nil {
 		t.Error(err)
 	}
-	if _, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "999999"}, inspection.PartQuery{}); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := s.PartsAfter(
+		t.Context(),
+		inspection.PartChanges{After: "999999"},
+		inspection.PartQuery{},
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("a cursor that was not given out: got %v, want ErrInvalid", err)
 	}
 }

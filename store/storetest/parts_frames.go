@@ -13,18 +13,28 @@ func partsWithFrames(t *testing.T, s Store) {
 	var entries []inspection.Entry
 	for i := range uint64(2 * parts) {
 		e := Entry(i+1, inspection.Fail)
-		e.Frame.Serial, e.Frame.RunID, e.Frame.View = fmt.Sprint("S", i/2), fmt.Sprint("R", i/2), fmt.Sprint("V", i%2)
+		e.Frame.Serial = fmt.Sprint("S", i/2)
+		e.Frame.RunID = fmt.Sprint("R", i/2)
+		e.Frame.View = fmt.Sprint("V", i%2)
 		entries = append(entries, e)
 	}
 	commit(t, s, entries...)
 	left := parts
-	err := s.EachPart(t.Context(), inspection.PartQuery{Recipe: "board"}, func(p inspection.Part, frames []inspection.Result) bool {
-		left--
-		if want := fmt.Sprint("S", left); p.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want || len(frames[0].Primary().Defects) != 2 {
-			t.Fatalf("got %s with %+v, want %s with two frames", p.Serial, frames, want)
-		}
-		return left > 1
-	})
+	err := s.EachPart(
+		t.Context(),
+		inspection.PartQuery{Recipe: "board"},
+		func(p inspection.Part, frames []inspection.Result) bool {
+			left--
+			if want := fmt.Sprint(
+				"S",
+				left,
+			); p.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want ||
+				len(frames[0].Primary().Defects) != 2 {
+				t.Fatalf("got %s with %+v, want %s with two frames", p.Serial, frames, want)
+			}
+			return left > 1
+		},
+	)
 	if err != nil || left != 1 {
 		t.Errorf("%d parts were not visited, %v; want 1", left, err)
 	}

@@ -22,7 +22,8 @@ func partsAgree(t *testing.T, s Store) {
 		lot := fmt.Sprintf("agree-%d", round)
 		keys := recordRandomLot(t.Context(), rt, s, lot)
 		parts := allParts(rt, s, inspection.PartQuery{Lot: lot, Limit: rapid.IntRange(1, 4).Draw(rt, "page")})
-		of, counts := map[inspection.ResultID]int{}, map[string]int{}
+		of := map[inspection.ResultID]int{}
+		counts := map[string]int{}
 		for _, p := range parts {
 			checkFramesOfPart(t.Context(), rt, s, p, of)
 			if !p.Replaced && p.Serial != "" {
@@ -52,7 +53,10 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 	var keys []inspection.FrameKey
 	for range rapid.IntRange(1, 10).Draw(rt, "steps") {
 		if len(keys) > 0 && rapid.IntRange(0, 3).Draw(rt, "evidence") == 0 {
-			j := Judgement(rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail}).Draw(rt, "late"))
+			j := Judgement(
+				rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail}).
+					Draw(rt, "late"),
+			)
 			j.Role = inspection.RoleLate
 			if err := s.Append(ctx, rapid.SampledFrom(keys).Draw(rt, "key"), j); err != nil {
 				rt.Fatal(err)
@@ -60,14 +64,19 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 			continue
 		}
 		e := of(shot{
-			station: rapid.SampledFrom([]string{"S1", "S2"}).Draw(rt, "station"), serial: lot + rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "serial"),
-			run: rapid.SampledFrom([]string{"", "", lot + "1", lot + "2"}).Draw(rt, "run"), view: rapid.SampledFrom([]string{"top", "bottom"}).Draw(rt, "view"),
-			second: rapid.IntRange(0, 70).Draw(rt, "second"), views: rapid.SampledFrom([][]string{nil, {"top", "bottom"}}).Draw(rt, "views"),
-			verdict: rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Pass, inspection.Review, inspection.Fail}).Draw(rt, "verdict"),
+			station: rapid.SampledFrom([]string{"S1", "S2"}).Draw(rt, "station"),
+			serial:  lot + rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "serial"),
+			run:     rapid.SampledFrom([]string{"", "", lot + "1", lot + "2"}).Draw(rt, "run"),
+			view:    rapid.SampledFrom([]string{"top", "bottom"}).Draw(rt, "view"),
+			second:  rapid.IntRange(0, 70).Draw(rt, "second"),
+			views:   rapid.SampledFrom([][]string{nil, {"top", "bottom"}}).Draw(rt, "views"),
+			verdict: rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Pass, inspection.Review, inspection.Fail}).
+				Draw(rt, "verdict"),
 		})
 		e.Frame.Lot = lot
 		keys = append(keys, e.Key)
-		serial, unread := e.Frame.Serial, rapid.IntRange(0, 2).Draw(rt, "unread") == 0
+		serial := e.Frame.Serial
+		unread := rapid.IntRange(0, 2).Draw(rt, "unread") == 0
 		if unread {
 			e.Frame.Serial = ""
 		}
@@ -76,7 +85,12 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 		}
 		if unread && rapid.IntRange(0, 3).Draw(rt, "read later") > 0 {
 			key := rapid.SampledFrom(keys).Draw(rt, "of")
-			if p, err := s.SetSerial(ctx, key.ID(), serial); err == nil && p.Serial != serial || err != nil && !errors.Is(err, inspection.ErrExists) {
+			if p, err := s.SetSerial(
+				ctx,
+				key.ID(),
+				serial,
+			); err == nil && p.Serial != serial ||
+				err != nil && !errors.Is(err, inspection.ErrExists) {
 				rt.Fatalf("the serial of %s is %s: got %+v, %v", key, serial, p, err)
 			}
 		}
@@ -91,7 +105,8 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 		for _, id := range v.Results {
 			of[id]++
 			r, err := s.Get(ctx, id)
-			if err != nil || r.Frame.View != v.View || r.Frame.Serial != p.Serial || r.Frame.Key.Station != p.Station || r.Frame.RunID != "" && r.Frame.RunID != p.RunID {
+			if err != nil || r.Frame.View != v.View || r.Frame.Serial != p.Serial || r.Frame.Key.Station != p.Station ||
+				r.Frame.RunID != "" && r.Frame.RunID != p.RunID {
 				rt.Fatalf("frame %s of part %+v is %+v, %v", id, p, r.Frame, err)
 			}
 			verdicts = append(verdicts, r.Effective.Verdict)
@@ -100,7 +115,9 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 	if !p.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
-	if want := inspection.Strictest(verdicts...); p.OwnVerdict() != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
+	if want := inspection.Strictest(
+		verdicts...); p.OwnVerdict() != want ||
+		p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
 		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
 	}
 }
@@ -126,13 +143,26 @@ func checkDefectsStand(rt *rapid.T, parts []inspection.Part) {
 // checkPartFilter checks a random filter against all parts of a lot.
 func checkPartFilter(rt *rapid.T, s Store, lot string, parts []inspection.Part) {
 	q := inspection.PartQuery{
-		Lot: lot, Station: rapid.SampledFrom([]string{"", "S1"}).Draw(rt, "of station"), Serial: rapid.SampledFrom([]string{"", lot + "A"}).Draw(rt, "of serial"),
-		Verdicts: rapid.SampledFrom([][]inspection.Verdict{nil, {inspection.Pass}, {inspection.Fail, inspection.Review}}).Draw(rt, "of verdicts"), Limit: 2,
+		Lot:     lot,
+		Station: rapid.SampledFrom([]string{"", "S1"}).Draw(rt, "of station"),
+		Serial:  rapid.SampledFrom([]string{"", lot + "A"}).Draw(rt, "of serial"),
+		Verdicts: rapid.SampledFrom([][]inspection.Verdict{nil, {inspection.Pass}, {inspection.Fail, inspection.Review}}).
+			Draw(rt, "of verdicts"),
+		Limit: 2,
 	}
 	want := slices.DeleteFunc(slices.Clone(parts), func(p inspection.Part) bool {
-		return q.Station != "" && p.Station != q.Station || q.Serial != "" && p.Serial != q.Serial || q.Verdicts != nil && !slices.Contains(q.Verdicts, p.Verdict)
+		return q.Station != "" && p.Station != q.Station || q.Serial != "" && p.Serial != q.Serial ||
+			q.Verdicts != nil && !slices.Contains(q.Verdicts, p.Verdict)
 	})
-	if got := allParts(rt, s, q); !slices.EqualFunc(got, want, func(a, b inspection.Part) bool { return a.ID == b.ID }) {
+	if got := allParts(
+		rt,
+		s,
+		q,
+	); !slices.EqualFunc(
+		got,
+		want,
+		func(a, b inspection.Part) bool { return a.ID == b.ID },
+	) {
 		rt.Fatalf("%+v: got %d parts, want %d", q, len(got), len(want))
 	}
 }

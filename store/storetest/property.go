@@ -15,11 +15,14 @@ import (
 // drawEntry draws something that may happen to one of a few keys of a session.
 func drawEntry(t *rapid.T, session string) inspection.Entry {
 	seq := rapid.Uint64Range(1, 6).Draw(t, "seq")
-	v := rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail, inspection.Undetermined}).Draw(t, "verdict")
+	v := rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail, inspection.Undetermined}).
+		Draw(t, "verdict")
 	e := Entry(seq, v)
-	e.Key.Session, e.Frame.Key.Session = session, session
+	e.Key.Session = session
+	e.Frame.Key.Session = session
 	e.Judgement.Node = rapid.SampledFrom([]string{"node-a", "node-b"}).Draw(t, "node")
-	e.Judgement.Role = rapid.SampledFrom([]inspection.Role{inspection.RolePrimary, inspection.RoleLate, inspection.RoleShadow, inspection.RoleRejudge}).Draw(t, "role")
+	e.Judgement.Role = rapid.SampledFrom([]inspection.Role{inspection.RolePrimary, inspection.RoleLate, inspection.RoleShadow, inspection.RoleRejudge}).
+		Draw(t, "role")
 	e.Frame.Serial += session // or each round would repeat the images of the first
 	e.Frame.Simulated = seq == 6
 	at := epoch.Add(time.Duration(rapid.IntRange(0, 2).Draw(t, "at")) * time.Second)
@@ -30,12 +33,25 @@ func drawEntry(t *rapid.T, session string) inspection.Entry {
 		}
 		return e
 	case 2, 3:
-		source := rapid.SampledFrom([]inspection.Source{inspection.SourceModel, inspection.SourceCamera, inspection.SourceFallback}).Draw(t, "source")
-		return inspection.Entry{Key: e.Key, Simulated: seq == 6, Received: e.Received, Announcement: &inspection.Announcement{Verdict: v, Source: source, At: at}}
+		source := rapid.SampledFrom([]inspection.Source{inspection.SourceModel, inspection.SourceCamera, inspection.SourceFallback}).
+			Draw(t, "source")
+		return inspection.Entry{
+			Key:          e.Key,
+			Simulated:    seq == 6,
+			Received:     e.Received,
+			Announcement: &inspection.Announcement{Verdict: v, Source: source, At: at},
+		}
 	case 4:
-		d := &inspection.Drop{Key: e.Key, First: seq, Last: min(seq+rapid.Uint64Range(0, 3).Draw(t, "more"), 5), At: at, Reason: "test"}
+		d := &inspection.Drop{
+			Key:    e.Key,
+			First:  seq,
+			Last:   min(seq+rapid.Uint64Range(0, 3).Draw(t, "more"), 5),
+			At:     at,
+			Reason: "test",
+		}
 		if seq == 6 {
-			d.Last, d.Simulated = 6, true
+			d.Last = 6
+			d.Simulated = true
 		}
 		return inspection.Entry{Drop: d, Received: e.Received}
 	default:
@@ -89,7 +105,11 @@ func anyOrder(t *testing.T, s Store) {
 			entries = append(entries, entries[rapid.IntRange(0, n-1).Draw(rt, "again")])
 			entries = rapid.Permutation(entries).Draw(rt, "order")
 			keys := commitDrawn(rt, s, entries)
-			got := all(t, s, inspection.Query{Session: session, Simulated: inspection.SimulatedInclude, Limit: 3})
+			got := all(t, s, inspection.Query{
+				Session:   session,
+				Simulated: inspection.SimulatedInclude,
+				Limit:     3,
+			})
 			seen := map[inspection.FrameKey]bool{}
 			for _, r := range got {
 				if seen[r.Frame.Key] {
@@ -124,7 +144,9 @@ func anyOrder(t *testing.T, s Store) {
 func checkInGap(t *rapid.T, s Store, key inspection.FrameKey) {
 	for ; ; key.Seq++ {
 		r, err := s.Lookup(t.Context(), key)
-		isGap := func(j inspection.Judgement) bool { return j.Reason == inspection.ReasonSourceGap }
+		isGap := func(j inspection.Judgement) bool {
+			return j.Reason == inspection.ReasonSourceGap
+		}
 		if err == nil || !slices.ContainsFunc(r.Judgements, isGap) {
 			t.Fatalf("frame %s: got %+v, %v; want a gap", key, r.Judgements, err)
 		}
@@ -142,7 +164,8 @@ func opened(t *testing.T, rt *rapid.T, s Store, q inspection.Query) {
 			want = append(want, r.Frame.Key)
 		}
 	}
-	q.Open, q.Limit = true, 3
+	q.Open = true
+	q.Limit = 3
 	page, err := s.List(t.Context(), q)
 	if err != nil || page.Left != len(want) {
 		rt.Fatalf("got %d left, %v; want %d", page.Left, err, len(want))
@@ -182,11 +205,17 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 				if !known {
 					continue
 				}
-				if len(r.Judgements) < len(was.Judgements) || len(r.Announced) < len(was.Announced) || len(r.Dispositions) < len(was.Dispositions) {
+				if len(r.Judgements) < len(was.Judgements) || len(r.Announced) < len(was.Announced) ||
+					len(r.Dispositions) < len(was.Dispositions) {
 					rt.Fatalf("frame %s lost evidence", r.Frame.Key)
 				}
 				if counted(was) && len(r.Dispositions) == 0 && was.Effective.Verdict.StricterThan(r.Effective.Verdict) {
-					rt.Fatalf("frame %s went from %s to the milder %s", r.Frame.Key, was.Effective.Verdict, r.Effective.Verdict)
+					rt.Fatalf(
+						"frame %s went from %s to the milder %s",
+						r.Frame.Key,
+						was.Effective.Verdict,
+						r.Effective.Verdict,
+					)
 				}
 				if r.Revision < was.Revision {
 					rt.Fatalf("frame %s went back from revision %d to %d", r.Frame.Key, was.Revision, r.Revision)
@@ -199,10 +228,15 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 // counted reports whether the verdict rests on evidence that only grows. A shadow judgement is no evidence, and an
 // announced PASS counts as UNDETERMINED until its judgement is recorded.
 func counted(r inspection.Result) bool {
-	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool { return a.Verdict == inspection.Pass }) {
+	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool {
+		return a.Verdict == inspection.Pass
+	}) {
 		return false
 	}
-	return len(r.Announced) > 0 || slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool { return j.Role != inspection.RoleShadow })
+	return len(r.Announced) > 0 ||
+		slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
+			return j.Role != inspection.RoleShadow
+		})
 }
 
 func disposeDrawn(t *rapid.T, s Store, known map[inspection.FrameKey]inspection.Result) bool {
@@ -210,12 +244,17 @@ func disposeDrawn(t *rapid.T, s Store, known map[inspection.FrameKey]inspection.
 	for k := range known {
 		keys = append(keys, k)
 	}
-	slices.SortFunc(keys, func(a, b inspection.FrameKey) int { return int(a.Seq) - int(b.Seq) })
+	slices.SortFunc(keys, func(a, b inspection.FrameKey) int {
+		return int(a.Seq) - int(b.Seq)
+	})
 	r := known[rapid.SampledFrom(keys).Draw(t, "result")]
 	d := inspection.Disposition{
-		ID:       strconv.Itoa(len(r.Dispositions)),
-		Kind:     rapid.SampledFrom([]inspection.DispositionKind{inspection.FalseCall, inspection.JudgedGood, inspection.JudgedBad, inspection.Inconclusive, inspection.Withdrawn}).Draw(t, "word"),
-		Operator: "op", At: epoch.Add(time.Hour), Revision: r.Revision,
+		ID: strconv.Itoa(len(r.Dispositions)),
+		Kind: rapid.SampledFrom([]inspection.DispositionKind{inspection.FalseCall, inspection.JudgedGood, inspection.JudgedBad, inspection.Inconclusive, inspection.Withdrawn}).
+			Draw(t, "word"),
+		Operator: "op",
+		At:       epoch.Add(time.Hour),
+		Revision: r.Revision,
 	}
 	if d.Kind == inspection.Withdrawn {
 		if len(r.Dispositions) == 0 {
@@ -224,11 +263,14 @@ func disposeDrawn(t *rapid.T, s Store, known map[inspection.FrameKey]inspection.
 		d.Of = rapid.SampledFrom(r.Dispositions).Draw(t, "of").ID
 	}
 	if d.Kind == inspection.FalseCall {
-		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool { return len(j.Called()) > 0 })
+		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
+			return len(j.Called()) > 0
+		})
 		if i < 0 {
 			return false
 		}
-		d.Judgement, d.DefectID = i, 1
+		d.Judgement = i
+		d.DefectID = 1
 	}
 	if _, err := s.Dispose(t.Context(), r.ID, d); err != nil {
 		t.Fatalf("dispose: %v", err)
@@ -245,11 +287,22 @@ func listsAgree(t *testing.T, s Store) {
 			return rapid.SampledFrom(append([]string{"", "", ""}, values...)).Draw(rt, name)
 		}
 		q := inspection.Query{
-			Serial: maybe("serial", "SN1", "SN2"), Lot: maybe("lot", "lot-0", "lot-1"), RunID: maybe("run", "run-0"), Line: maybe("line", "L0", "L1"),
-			Station: maybe("station", "S0"), Camera: maybe("camera", "C0"), Session: maybe("session", "session-1"), WorkOrder: maybe("order", "wo-1"),
-			Model: maybe("model", "model-0"), DefectClass: maybe("class", "short", "open"), Recipe: maybe("recipe", "recipe-1"),
-			Verdicts:  rapid.SliceOfN(rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined}), 0, 2).Draw(rt, "verdicts"),
-			Simulated: rapid.SampledFrom([]inspection.SimulatedFilter{0, 1, 2}).Draw(rt, "side"), Ascending: true, Limit: rapid.IntRange(1, 5).Draw(rt, "limit"),
+			Serial:      maybe("serial", "SN1", "SN2"),
+			Lot:         maybe("lot", "lot-0", "lot-1"),
+			RunID:       maybe("run", "run-0"),
+			Line:        maybe("line", "L0", "L1"),
+			Station:     maybe("station", "S0"),
+			Camera:      maybe("camera", "C0"),
+			Session:     maybe("session", "session-1"),
+			WorkOrder:   maybe("order", "wo-1"),
+			Model:       maybe("model", "model-0"),
+			DefectClass: maybe("class", "short", "open"),
+			Recipe:      maybe("recipe", "recipe-1"),
+			Verdicts: rapid.SliceOfN(rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined}), 0, 2).
+				Draw(rt, "verdicts"),
+			Simulated: rapid.SampledFrom([]inspection.SimulatedFilter{0, 1, 2}).Draw(rt, "side"),
+			Ascending: true,
+			Limit:     rapid.IntRange(1, 5).Draw(rt, "limit"),
 		}
 		var want []uint64
 		for _, r := range whole {
@@ -265,8 +318,15 @@ func listsAgree(t *testing.T, s Store) {
 
 func passes(r inspection.Result, q inspection.Query) bool {
 	for _, c := range [...][2]string{
-		{q.Serial, r.Frame.Serial}, {q.Lot, r.Frame.Lot}, {q.RunID, r.Frame.RunID}, {q.Line, r.Frame.Key.Line}, {q.Station, r.Frame.Key.Station},
-		{q.Camera, r.Frame.Key.Camera}, {q.Session, r.Frame.Key.Session}, {q.WorkOrder, r.Frame.WorkOrder}, {q.Recipe, r.Frame.Recipe},
+		{q.Serial, r.Frame.Serial},
+		{q.Lot, r.Frame.Lot},
+		{q.RunID, r.Frame.RunID},
+		{q.Line, r.Frame.Key.Line},
+		{q.Station, r.Frame.Key.Station},
+		{q.Camera, r.Frame.Key.Camera},
+		{q.Session, r.Frame.Key.Session},
+		{q.WorkOrder, r.Frame.WorkOrder},
+		{q.Recipe, r.Frame.Recipe},
 		{q.Model, r.Primary().Model.Name},
 	} {
 		if c[0] != "" && c[0] != c[1] {
@@ -276,7 +336,10 @@ func passes(r inspection.Result, q inspection.Query) bool {
 	if len(q.Verdicts) > 0 && !slices.Contains(q.Verdicts, r.Effective.Verdict) {
 		return false
 	}
-	if q.DefectClass != "" && !slices.ContainsFunc(r.Primary().Called(), func(d inspection.Defect) bool { return d.Class == q.DefectClass }) {
+	if q.DefectClass != "" &&
+		!slices.ContainsFunc(r.Primary().Called(), func(d inspection.Defect) bool {
+			return d.Class == q.DefectClass
+		}) {
 		return false
 	}
 	return q.Simulated == inspection.SimulatedInclude || r.Frame.Simulated == (q.Simulated == inspection.SimulatedOnly)

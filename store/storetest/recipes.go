@@ -13,7 +13,13 @@ import (
 
 func picture(key, data string) inspection.Template {
 	sum := sha256.Sum256([]byte(data))
-	return inspection.Template{Key: key, Path: "templates/" + key + ".png", Format: inspection.FormatPNG, Data: []byte(data), Digest: hex.EncodeToString(sum[:])}
+	return inspection.Template{
+		Key:    key,
+		Path:   "templates/" + key + ".png",
+		Format: inspection.FormatPNG,
+		Data:   []byte(data),
+		Digest: hex.EncodeToString(sum[:]),
+	}
 }
 
 func recipeRevisions(t *testing.T, s Store) {
@@ -36,12 +42,17 @@ func recipeRevisions(t *testing.T, s Store) {
 		n         int
 		digest    string
 		templates []inspection.Template
-	}{1: {1, "d1", first}, 2: {2, "d2", second}, 0: {3, "d1", first}} {
+	}{
+		1: {1, "d1", first},
+		2: {2, "d2", second},
+		0: {3, "d1", first},
+	} {
 		r, err := s.RecipeRevision(t.Context(), "board", revision)
 		if err != nil {
 			t.Fatalf("revision %d: %v", revision, err)
 		}
-		if r.Revision != want.n || r.Digest != want.digest || string(r.YAML) != "yaml of "+want.digest || r.ImportedAt.IsZero() {
+		if r.Revision != want.n || r.Digest != want.digest || string(r.YAML) != "yaml of "+want.digest ||
+			r.ImportedAt.IsZero() {
 			t.Errorf("revision %d: got %+v, want revision %d of digest %s", revision, r, want.n, want.digest)
 		}
 		if d := cmp.Diff(want.templates, r.Templates); d != "" {
@@ -72,7 +83,16 @@ func recipeLists(t *testing.T, s Store) {
 	}
 	wrong := picture("top", "new")
 	wrong.Data = []byte("tampered")
-	if _, err := s.ImportRecipe(t.Context(), "board", "d9", []byte("x"), []inspection.Template{wrong}); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := s.ImportRecipe(
+		t.Context(),
+		"board",
+		"d9",
+		[]byte("x"),
+		[]inspection.Template{wrong},
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("an image that is not its digest's: got %v, want ErrInvalid", err)
 	}
 }

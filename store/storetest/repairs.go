@@ -17,7 +17,12 @@ func TakenNow(e inspection.Entry, stores ...Store) inspection.Entry {
 	for _, s := range stores { // a shared database's clock is known only to within a round trip
 		<-time.After(at.Sub(s.Now()))
 	}
-	e.At = inspection.CaptureTime{Earliest: at, Latest: at, Taken: at, Received: at}
+	e.At = inspection.CaptureTime{
+		Earliest: at,
+		Latest:   at,
+		Taken:    at,
+		Received: at,
+	}
 	return e
 }
 
@@ -26,27 +31,63 @@ func takenAfter(s Store, sh shot) inspection.Entry { return TakenNow(of(sh), s) 
 // repairs: a repair reaches the stations at which the part failed, consumers hear of it, and a passing run after it
 // ends the defect.
 func repairs(t *testing.T, s Store) {
-	failed := takenAfter(s, shot{station: "S1", serial: "A", run: "1", view: "top", verdict: inspection.Fail})
-	commit(t, s, failed, takenAfter(s, shot{station: "S2", serial: "A", run: "1", verdict: inspection.Pass}))
+	failed := takenAfter(s, shot{
+		station: "S1",
+		serial:  "A",
+		run:     "1",
+		view:    "top",
+		verdict: inspection.Fail,
+	})
+	commit(t, s, failed, takenAfter(s, shot{
+		station: "S2",
+		serial:  "A",
+		run:     "1",
+		verdict: inspection.Pass,
+	}))
 	for _, run := range []string{"2", "3"} {
-		commit(t, s, takenAfter(s, shot{station: "S1", serial: "A", run: run, view: "top", verdict: inspection.Pass}))
+		commit(t, s, takenAfter(s, shot{
+			station: "S1",
+			serial:  "A",
+			run:     run,
+			view:    "top",
+			verdict: inspection.Pass,
+		}))
 	}
 	before := latest(t, s, "S1", "A")
-	if standing := before.Standing(); before.Verdict != inspection.Fail || len(standing) != 1 || standing[0].Part != failed.Key.ID() {
+	if standing := before.Standing(); before.Verdict != inspection.Fail || len(standing) != 1 ||
+		standing[0].Part != failed.Key.ID() {
 		t.Fatalf("without a repair: got %s with %+v, want the FAIL of run 1", before.Verdict, standing)
 	}
 
-	repair := inspection.Repair{ID: "R1", Serial: "A", By: "Li", Code: "RESOLDER", Note: "U7"}
+	repair := inspection.Repair{
+		ID:     "R1",
+		Serial: "A",
+		By:     "Li",
+		Code:   "RESOLDER",
+		Note:   "U7",
+	}
 	for range 2 {
 		parts, err := s.Repair(t.Context(), repair)
 		if err != nil || len(parts) != 1 || parts[0].ID != before.ID || len(parts[0].Repairs) != 1 {
 			t.Fatalf("got %+v, %v; want one repair, with the last run at S1", parts, err)
 		}
 	}
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || p.Event <= before.Event || p.Repairs[0].At.IsZero() {
+	if p := latest(
+		t,
+		s,
+		"S1",
+		"A",
+	); p.Verdict != inspection.Fail || p.Event <= before.Event ||
+		p.Repairs[0].At.IsZero() {
 		t.Errorf("after the repair: got %+v, want a FAIL with a dated repair and a new event", p)
 	}
-	commit(t, s, takenAfter(s, shot{station: "S1", serial: "A", run: "4", view: "top", verdict: inspection.Pass}))
+	commit(t, s, takenAfter(s, shot{
+		station: "S1",
+		serial:  "A",
+		run:     "4",
+		view:    "top",
+		verdict: inspection.Pass,
+	}))
 	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Pass || len(p.Repairs) != 1 || p.Retested() {
 		t.Errorf("after the retest: got %+v, want a PASS that names the repair", p)
 	}

@@ -57,14 +57,28 @@ func laterRuns(t *testing.T, s Store) {
 		"a newer run counts":                                     {shot{verdict: inspection.Pass}, shot{second: 60, verdict: inspection.Fail}, 1, 2, inspection.Fail},
 		"a frame without a run id joins the run that it follows": {shot{second: 5, verdict: inspection.Pass}, shot{run: "r", verdict: inspection.Fail}, 2, 1, inspection.Fail},
 	} {
-		c.known.station, c.known.serial, c.later.station = "S1", name, "S1"
-		known, later := of(c.known), of(c.later)
-		later.Key.Session, later.Frame.Key.Session = "other", "other" // so that their numbers say nothing
+		c.known.station = "S1"
+		c.known.serial = name
+		c.later.station = "S1"
+		known := of(c.known)
+		later := of(c.later)
+		// so that their numbers say nothing
+		later.Key.Session = "other"
+		later.Frame.Key.Session = "other"
 		commit(t, s, known, later)
 		setSerial(t, s, later, name)
 		p := latest(t, s, "S1", name)
 		if p.Frames() != c.frames || p.Run != c.run || p.Verdict != c.verdict || p.Replaced {
-			t.Errorf("%s: got run %d with %s of %d frames, want run %d with %s of %d", name, p.Run, p.Verdict, p.Frames(), c.run, c.verdict, c.frames)
+			t.Errorf(
+				"%s: got run %d with %s of %d frames, want run %d with %s of %d",
+				name,
+				p.Run,
+				p.Verdict,
+				p.Frames(),
+				c.run,
+				c.verdict,
+				c.frames,
+			)
 		}
 		page, err := s.ListParts(t.Context(), inspection.PartQuery{Serial: name})
 		if err != nil || len(page.Parts) != 3-c.frames || len(page.Parts) == 2 && !page.Parts[1].Replaced {
@@ -72,7 +86,13 @@ func laterRuns(t *testing.T, s Store) {
 		}
 		for _, e := range []inspection.Entry{known, later} {
 			of, err := s.Part(t.Context(), e.Key.ID())
-			if err != nil || !slices.ContainsFunc(of.Views, func(v inspection.ViewTally) bool { return slices.Contains(v.Results, e.Key.ID()) }) {
+			if err != nil ||
+				!slices.ContainsFunc(
+					of.Views,
+					func(v inspection.ViewTally) bool {
+						return slices.Contains(v.Results, e.Key.ID())
+					},
+				) {
 				t.Errorf("%s: frame %s finds part %+v, %v; want one that has it", name, e.Key, of, err)
 			}
 		}
@@ -83,10 +103,23 @@ func laterRuns(t *testing.T, s Store) {
 // serial.
 func serialsOfRuns(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
-	top := of(shot{station: "S1", run: "r", view: "top", views: both, verdict: inspection.Pass})
+	top := of(shot{
+		station: "S1",
+		run:     "r",
+		view:    "top",
+		views:   both,
+		verdict: inspection.Pass,
+	})
 	commit(t, s, top)
 	setSerial(t, s, top, "A")
-	bottom := of(shot{station: "S1", run: "r", view: "bottom", views: both, second: 20, verdict: inspection.Pass})
+	bottom := of(shot{
+		station: "S1",
+		run:     "r",
+		view:    "bottom",
+		views:   both,
+		second:  20,
+		verdict: inspection.Pass,
+	})
 	commit(t, s, bottom)
 	if p := latest(t, s, "S1", "A"); !p.Complete || p.Verdict != inspection.Pass || p.Run != 1 {
 		t.Errorf("got %+v, want one complete run", p)
@@ -100,16 +133,43 @@ func serialsOfRuns(t *testing.T, s Store) {
 // missing.
 func partDispositions(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
-	top := of(shot{station: "S1", serial: "A", run: "r", view: "top", views: both, verdict: inspection.Fail})
+	top := of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "r",
+		view:    "top",
+		views:   both,
+		verdict: inspection.Fail,
+	})
 	commit(t, s, top)
-	good := inspection.Disposition{ID: "1", Kind: inspection.JudgedGood, Code: "FC-7", Operator: "op"}
+	good := inspection.Disposition{
+		ID:       "1",
+		Kind:     inspection.JudgedGood,
+		Code:     "FC-7",
+		Operator: "op",
+	}
 	say := func(d inspection.Disposition) (inspection.Part, error) {
 		return s.DisposePart(t.Context(), top.Key.ID(), d)
 	}
-	if p, err := say(good); err != nil || p.Verdict != inspection.Undetermined || !slices.Equal(p.Missing(), []string{"bottom"}) {
-		t.Errorf("half a part: got %s, missing %v, %v; want it UNDETERMINED without its bottom", p.Verdict, p.Missing(), err)
+	if p, err := say(
+		good,
+	); err != nil || p.Verdict != inspection.Undetermined ||
+		!slices.Equal(p.Missing(), []string{"bottom"}) {
+		t.Errorf(
+			"half a part: got %s, missing %v, %v; want it UNDETERMINED without its bottom",
+			p.Verdict,
+			p.Missing(),
+			err,
+		)
 	}
-	commit(t, s, of(shot{station: "S1", serial: "A", run: "r", view: "bottom", second: 1, verdict: inspection.Fail}))
+	commit(t, s, of(shot{
+		station: "S1",
+		serial:  "A",
+		run:     "r",
+		view:    "bottom",
+		second:  1,
+		verdict: inspection.Fail,
+	}))
 	before := latest(t, s, "S1", "A")
 	if before.Verdict != inspection.Fail {
 		t.Errorf("a frame that came after the disposition: got %s, want FAIL", before.Verdict)
@@ -117,7 +177,8 @@ func partDispositions(t *testing.T, s Store) {
 	if p, err := say(good); err != nil || p.Verdict != inspection.Fail {
 		t.Errorf("sent again after a frame that its author never saw: got %s, %v; want FAIL", p.Verdict, err)
 	}
-	good.ID, good.Revision = "both", before.Revision
+	good.ID = "both"
+	good.Revision = before.Revision
 	p, err := say(good)
 	if err != nil || p.Verdict != inspection.Pass || p.Event <= before.Event {
 		t.Errorf("both are there: got %s, %v; want PASS, and consumers notified", p.Verdict, err)
@@ -129,11 +190,29 @@ func partDispositions(t *testing.T, s Store) {
 	if err != nil || len(page.Parts) != 1 {
 		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Parts), err)
 	}
-	if p, err := say(inspection.Disposition{ID: "2", Kind: inspection.Withdrawn, Of: "both", Operator: "op"}); err != nil || p.Verdict != inspection.Fail {
+	if p, err := say(
+		inspection.Disposition{
+			ID:       "2",
+			Kind:     inspection.Withdrawn,
+			Of:       "both",
+			Operator: "op",
+		},
+	); err != nil ||
+		p.Verdict != inspection.Fail {
 		t.Errorf("the disposition is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
 	}
 	for _, d := range []inspection.Disposition{
-		{ID: "3", Kind: inspection.FalseCall, DefectID: 1, Operator: "op"}, {ID: "3", Kind: inspection.Withdrawn, Of: "none", Operator: "op"}, {ID: "3", Kind: inspection.JudgedGood},
+		{
+			ID:       "3",
+			Kind:     inspection.FalseCall,
+			DefectID: 1,
+			Operator: "op",
+		}, {
+			ID:       "3",
+			Kind:     inspection.Withdrawn,
+			Of:       "none",
+			Operator: "op",
+		}, {ID: "3", Kind: inspection.JudgedGood},
 	} {
 		if _, err := say(d); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%+v: got %v, want ErrInvalid", d, err)
@@ -145,7 +224,16 @@ func partDispositions(t *testing.T, s Store) {
 func checkNoDispositionOfAGap(t *testing.T, s Store, good inspection.Disposition) {
 	t.Helper()
 	gap := Key(8_000_000)
-	commit(t, s, inspection.Entry{Key: gap, Drop: &inspection.Drop{Key: gap, First: gap.Seq, Last: gap.Seq, Reason: "QUEUE_FULL", Serial: "LOST"}})
+	commit(t, s, inspection.Entry{
+		Key: gap,
+		Drop: &inspection.Drop{
+			Key:    gap,
+			First:  gap.Seq,
+			Last:   gap.Seq,
+			Reason: "QUEUE_FULL",
+			Serial: "LOST",
+		},
+	})
 	if _, err := s.DisposePart(t.Context(), gap.ID(), good); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a part without any image: got %v, want ErrRefused", err)
 	}

@@ -16,16 +16,31 @@ func staleDispositions(t *testing.T, s Store) {
 		commit(t, s, Entry(key.Seq, inspection.Fail))
 		seen := get(t, s, key).Revision
 		commit(t, s, Entry(key.Seq+10, inspection.Pass)) // other results do not matter
-		bad := inspection.Disposition{ID: "bad", Kind: inspection.JudgedBad, Operator: "engineer", Revision: seen}
+		bad := inspection.Disposition{
+			ID:       "bad",
+			Kind:     inspection.JudgedBad,
+			Operator: "engineer",
+			Revision: seen,
+		}
 		if _, err := s.Dispose(t.Context(), key.ID(), bad); err != nil {
 			t.Fatal(err)
 		}
 		current := get(t, s, key).Revision
-		good := inspection.Disposition{ID: "good", Kind: inspection.JudgedGood, Operator: author}
+		good := inspection.Disposition{
+			ID:       "good",
+			Kind:     inspection.JudgedGood,
+			Operator: author,
+		}
 		for _, good.Revision = range []uint64{seen, current + 100} { // the second: seen before a restore
 			_, err := s.Dispose(t.Context(), key.ID(), good)
 			if !errors.Is(err, inspection.ErrStale) || !strings.Contains(err.Error(), "judged_bad by engineer") {
-				t.Errorf("%s on revision %d of %d: got %v, want ErrStale that names the engineer", author, good.Revision, current, err)
+				t.Errorf(
+					"%s on revision %d of %d: got %v, want ErrStale that names the engineer",
+					author,
+					good.Revision,
+					current,
+					err,
+				)
 			}
 		}
 		good.Revision = current
@@ -66,8 +81,14 @@ func dispositionsWithoutRevision(t *testing.T, s Store) {
 		commit(t, s, Entry(seq, inspection.Fail))
 		all := strings.Split(steps, ", ")
 		for i, step := range all {
-			f, last := strings.Fields(step), i == len(all)-1
-			d := inspection.Disposition{ID: strconv.Itoa(i), Operator: f[0], Kind: inspection.DispositionKind(f[1]), Of: strings.Join(f[2:], "")}
+			f := strings.Fields(step)
+			last := i == len(all)-1
+			d := inspection.Disposition{
+				ID:       strconv.Itoa(i),
+				Operator: f[0],
+				Kind:     inspection.DispositionKind(f[1]),
+				Of:       strings.Join(f[2:], ""),
+			}
 			if d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall {
 				d.DefectID = 1
 			}
@@ -96,10 +117,22 @@ func stalePartDispositions(t *testing.T, s Store) {
 		return p.Revision
 	}
 	seen := revision()
-	if _, err := s.Dispose(t.Context(), id, inspection.Disposition{ID: "bad", Kind: inspection.JudgedBad, Operator: "engineer"}); err != nil {
+	if _, err := s.Dispose(
+		t.Context(),
+		id,
+		inspection.Disposition{
+			ID:       "bad",
+			Kind:     inspection.JudgedBad,
+			Operator: "engineer",
+		},
+	); err != nil {
 		t.Fatal(err)
 	}
-	good := inspection.Disposition{ID: "good", Kind: inspection.JudgedGood, Operator: "Li"}
+	good := inspection.Disposition{
+		ID:       "good",
+		Kind:     inspection.JudgedGood,
+		Operator: "Li",
+	}
 	for _, good.Revision = range []uint64{seen, 0} {
 		if _, err := s.DisposePart(t.Context(), id, good); !errors.Is(err, inspection.ErrStale) {
 			t.Errorf("on revision %d: got %v, want ErrStale", good.Revision, err)
@@ -116,9 +149,18 @@ func stalePartDispositions(t *testing.T, s Store) {
 // unseenImages: judged_good does not cover a bad image that comes after it.
 func unseenImages(t *testing.T, s Store) {
 	gap := func(seq uint64) inspection.Entry {
-		return inspection.Entry{Key: Key(seq), Drop: &inspection.Drop{Key: Key(seq), First: seq, Last: seq, Reason: "QUEUE_FULL"}}
+		return inspection.Entry{
+			Key: Key(seq),
+			Drop: &inspection.Drop{
+				Key:    Key(seq),
+				First:  seq,
+				Last:   seq,
+				Reason: "QUEUE_FULL",
+			},
+		}
 	}
-	one, another := Entry(4, inspection.Fail), Entry(4, inspection.Fail)
+	one := Entry(4, inspection.Fail)
+	another := Entry(4, inspection.Fail)
 	one.Image.XXH128, another.Image.XXH128 = strings.Repeat("a", 32), strings.Repeat("b", 32)
 	for name, c := range map[string]struct {
 		first, later inspection.Entry
@@ -131,7 +173,11 @@ func unseenImages(t *testing.T, s Store) {
 	} {
 		commit(t, s, c.first)
 		for i, want := range []inspection.Verdict{c.want, inspection.Pass} { // the second time it is known
-			good := inspection.Disposition{ID: strconv.Itoa(i), Kind: inspection.JudgedGood, Operator: "Li"}
+			good := inspection.Disposition{
+				ID:       strconv.Itoa(i),
+				Kind:     inspection.JudgedGood,
+				Operator: "Li",
+			}
 			if _, err := s.Dispose(t.Context(), c.first.Key.ID(), good); err != nil {
 				t.Fatal(err)
 			}

@@ -15,12 +15,26 @@ import (
 type Store interface {
 	inspection.Evidence
 	Commit(ctx context.Context, entries []inspection.Entry) error
-	Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error)
+	Dispose(
+		ctx context.Context,
+		id inspection.ResultID,
+		dispositions ...inspection.Disposition,
+	) (inspection.Result, error)
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	Watch(ctx context.Context, cursor string, q inspection.Query, send func(r inspection.Result, cursor string) error) error
-	ImportRecipe(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (revision int, err error)
+	Watch(
+		ctx context.Context,
+		cursor string,
+		q inspection.Query,
+		send func(r inspection.Result, cursor string) error,
+	) error
+	ImportRecipe(
+		ctx context.Context,
+		name, digest string,
+		yaml []byte,
+		templates []inspection.Template,
+	) (revision int, err error)
 	RecipeRevision(ctx context.Context, name string, revision int) (store.RecipeRevision, error)
 	RecipeTemplate(ctx context.Context, name string, revision int, key string) (inspection.Template, error)
 	RecipeRevisions(ctx context.Context, name string) ([]store.RecipeRevision, error)
@@ -30,7 +44,11 @@ type Store interface {
 	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
-	DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error)
+	DisposePart(
+		ctx context.Context,
+		id inspection.ResultID,
+		dispositions ...inspection.Disposition,
+	) (inspection.Part, error)
 	CloseParts(ctx context.Context) (closed int, err error)
 	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
 	Now() inspection.Instant
@@ -89,7 +107,9 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"dispositions on parts":              partDispositions,
 		"repairs":                            repairs,
 	} {
-		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) { test(t, open(t)) })
+		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) {
+			test(t, open(t))
+		})
 	}
 }
 
@@ -98,17 +118,38 @@ var epoch = time.Date(2026, 11, 22, 8, 0, 0, 0, time.UTC)
 
 // Key returns the key of a frame of the suite's camera.
 func Key(seq uint64) inspection.FrameKey {
-	return inspection.FrameKey{Line: "L1", Station: "S1", Camera: "C1", Session: "01JD0000000000000000000000", Seq: seq}
+	return inspection.FrameKey{
+		Line:    "L1",
+		Station: "S1",
+		Camera:  "C1",
+		Session: "01JD0000000000000000000000",
+		Seq:     seq,
+	}
 }
 
 // Judgement returns what a model may have said, complete in every field; called is the verdict that its defects ask
 // for.
 func Judgement(v inspection.Verdict) inspection.Judgement {
 	j := inspection.Judgement{
-		Verdict: v, Source: inspection.SourceModel,
-		Facts:   &inspection.ImageFacts{Width: 640, Height: 480, Mean: 101.5, Contrast: 40, Sharpness: 12.25},
-		Model:   inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: strings.Repeat("ab", 32)},
-		Recipe:  inspection.RecipeRef{Name: "board", Revision: 3, Digest: strings.Repeat("cd", 32)},
+		Verdict: v,
+		Source:  inspection.SourceModel,
+		Facts: &inspection.ImageFacts{
+			Width:     640,
+			Height:    480,
+			Mean:      101.5,
+			Contrast:  40,
+			Sharpness: 12.25,
+		},
+		Model: inspection.ModelRef{
+			Name:    "pcb-pair",
+			Version: "1",
+			Digest:  strings.Repeat("ab", 32),
+		},
+		Recipe: inspection.RecipeRef{
+			Name:     "board",
+			Revision: 3,
+			Digest:   strings.Repeat("cd", 32),
+		},
 		Node:    "node-a",
 		Timings: inspection.Timings{Queue: 1500 * time.Nanosecond, ComputeInfer: 7 * time.Millisecond},
 		At:      epoch.Add(time.Second),
@@ -117,11 +158,28 @@ func Judgement(v inspection.Verdict) inspection.Judgement {
 	case inspection.Fail, inspection.Review:
 		j.Reason = inspection.ReasonDefect
 		j.Defects = []inspection.Defect{
-			{ID: 1, Class: "short", Code: "D7", Severity: 4, Score: 0.875, Box: inspection.Box{X1: 1, Y1: 2, X2: 30, Y2: 40}, Called: true, Verdict: v},
-			{ID: 2, Class: "spur", Score: 0.125, Box: inspection.Box{X1: 5, Y1: 5, X2: 9, Y2: 9}, Verdict: inspection.Pass},
+			{
+				ID:       1,
+				Class:    "short",
+				Code:     "D7",
+				Severity: 4,
+				Score:    0.875,
+				Box:      inspection.Box{X1: 1, Y1: 2, X2: 30, Y2: 40},
+				Called:   true,
+				Verdict:  v,
+			},
+			{
+				ID:      2,
+				Class:   "spur",
+				Score:   0.125,
+				Box:     inspection.Box{X1: 5, Y1: 5, X2: 9, Y2: 9},
+				Verdict: inspection.Pass,
+			},
 		}
 	case inspection.Undetermined:
-		j.Source, j.Reason, j.Detail = inspection.SourceFallback, inspection.ReasonDeadline, "no answer in time"
+		j.Source = inspection.SourceFallback
+		j.Reason = inspection.ReasonDeadline
+		j.Detail = "no answer in time"
 		j.Model = inspection.ModelRef{}
 	case inspection.Pass:
 	}
@@ -136,13 +194,28 @@ func Entry(seq uint64, v inspection.Verdict) inspection.Entry {
 	return inspection.Entry{
 		Key: key,
 		Frame: &inspection.Frame{
-			Key: key, Attempt: 1, View: "top", Reference: "golden", Serial: fmt.Sprintf("SN%04d", seq), RunID: "run-1", Lot: "lot-1",
-			WorkOrder: "wo-1", Product: "board", Recipe: "board", CapturedAt: epoch.Add(time.Duration(seq) * time.Second),
-			Encoder: &encoder, Budget: 80 * time.Millisecond,
+			Key:        key,
+			Attempt:    1,
+			View:       "top",
+			Reference:  "golden",
+			Serial:     fmt.Sprintf("SN%04d", seq),
+			RunID:      "run-1",
+			Lot:        "lot-1",
+			WorkOrder:  "wo-1",
+			Product:    "board",
+			Recipe:     "board",
+			CapturedAt: epoch.Add(time.Duration(seq) * time.Second),
+			Encoder:    &encoder,
+			Budget:     80 * time.Millisecond,
 		},
 		Received: epoch.Add(time.Duration(seq) * time.Second),
 		Image: inspection.ImageInfo{
-			Format: inspection.FormatJPEG, Width: 640, Height: 480, Size: 1000, XXH128: strings.Repeat("0f", 16), State: inspection.ImagePending,
+			Format: inspection.FormatJPEG,
+			Width:  640,
+			Height: 480,
+			Size:   1000,
+			XXH128: strings.Repeat("0f", 16),
+			State:  inspection.ImagePending,
 		},
 		Judgement: &j,
 	}

@@ -12,7 +12,8 @@ func anyText(t *testing.T, s Store) {
 	var entries []inspection.Entry
 	for i, text := range texts {
 		e := Entry(uint64(i+1), inspection.Fail)
-		e.Frame.Serial, e.Judgement.Detail = text, text
+		e.Frame.Serial = text
+		e.Judgement.Detail = text
 		entries = append(entries, e)
 	}
 	commit(t, s, entries...)
@@ -28,7 +29,8 @@ func anyText(t *testing.T, s Store) {
 	}
 	for i, text := range texts { // a later group finds each part again
 		entries[i] = Entry(uint64(i+100), inspection.Pass)
-		entries[i].Frame.Serial, entries[i].Frame.View = text, "bottom"
+		entries[i].Frame.Serial = text
+		entries[i].Frame.View = "bottom"
 	}
 	commit(t, s, entries...)
 	for _, e := range entries {

@@ -15,7 +15,13 @@ import (
 var errEnough = errors.New("enough")
 
 // collect watches until n changes came and returns them with the last cursor.
-func collect(ctx context.Context, s Store, cursor string, q inspection.Query, n int) (got []inspection.Result, last string, err error) {
+func collect(
+	ctx context.Context,
+	s Store,
+	cursor string,
+	q inspection.Query,
+	n int,
+) (got []inspection.Result, last string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	err = s.Watch(ctx, cursor, q, func(r inspection.Result, c string) error {
@@ -37,7 +43,8 @@ func watch(t *testing.T, s Store) {
 		rs  []inspection.Result
 		err error
 	}
-	started, done := make(chan struct{}), make(chan outcome, 1)
+	started := make(chan struct{})
+	done := make(chan outcome, 1)
 	go func() {
 		// The first change that it sees proves that it is listening.
 		var o outcome
@@ -48,7 +55,8 @@ func watch(t *testing.T, s Store) {
 				first = false
 				close(started)
 			}
-			o.rs, cursor = append(o.rs, r), c
+			o.rs = append(o.rs, r)
+			cursor = c
 			if r.Frame.Key.Seq == 600 {
 				return errEnough
 			}
@@ -73,7 +81,9 @@ func watch(t *testing.T, s Store) {
 	if !errors.Is(o.err, errEnough) {
 		t.Fatalf("watch ended with %v", o.err)
 	}
-	if !slices.IsSortedFunc(o.rs, func(a, b inspection.Result) int { return int(a.Revision) - int(b.Revision) }) {
+	if !slices.IsSortedFunc(o.rs, func(a, b inspection.Result) int {
+		return int(a.Revision) - int(b.Revision)
+	}) {
 		t.Error("changes did not come in the order of revisions")
 	}
 	got := map[uint64]bool{}
@@ -125,7 +135,15 @@ func watchResumes(t *testing.T, s Store) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := s.Watch(ctx, "0", inspection.Query{}, func(inspection.Result, string) error { return nil }); !errors.Is(err, context.Canceled) {
+	if err := s.Watch(
+		ctx,
+		"0",
+		inspection.Query{},
+		func(inspection.Result, string) error { return nil },
+	); !errors.Is(
+		err,
+		context.Canceled,
+	) {
 		t.Errorf("an ended context: got %v, want context.Canceled", err)
 	}
 }
@@ -136,13 +154,21 @@ func watchFilter(t *testing.T, s Store) {
 		q    inspection.Query
 		want func(e inspection.Entry) bool
 	}{
-		"real only":  {inspection.Query{}, func(e inspection.Entry) bool { return !e.Frame.Simulated }},
-		"both sides": {inspection.Query{Simulated: inspection.SimulatedInclude}, func(inspection.Entry) bool { return true }},
-		"serial":     {inspection.Query{Serial: "SN1"}, func(e inspection.Entry) bool { return !e.Frame.Simulated && e.Frame.Serial == "SN1" }},
+		"real only": {inspection.Query{}, func(e inspection.Entry) bool {
+			return !e.Frame.Simulated
+		}},
+		"both sides": {inspection.Query{Simulated: inspection.SimulatedInclude}, func(inspection.Entry) bool {
+			return true
+		}},
+		"serial": {inspection.Query{Serial: "SN1"}, func(e inspection.Entry) bool {
+			return !e.Frame.Simulated && e.Frame.Serial == "SN1"
+		}},
 		"defect class": {inspection.Query{DefectClass: "short"}, func(e inspection.Entry) bool {
 			return !e.Frame.Simulated && len(e.Judgement.Called()) > 0 && e.Judgement.Defects[0].Class == "short"
 		}},
-		"two verdicts": {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail, inspection.Review}}, func(e inspection.Entry) bool { return !e.Frame.Simulated && len(e.Judgement.Called()) > 0 }},
+		"two verdicts": {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail, inspection.Review}}, func(e inspection.Entry) bool {
+			return !e.Frame.Simulated && len(e.Judgement.Called()) > 0
+		}},
 		"model and lot": {inspection.Query{Model: "model-1", Lot: "lot-1"}, func(e inspection.Entry) bool {
 			return !e.Frame.Simulated && e.Judgement.Model.Name == "model-1" && e.Frame.Lot == "lot-1"
 		}},

@@ -32,15 +32,30 @@ func run(ctx context.Context) error {
 	cfg := benchmarks.Config{Progress: os.Stderr}
 	var only, out, commit, receive string
 	flag.StringVar(&cfg.Program, "assayd", "bin/assayd", "the node to measure")
-	flag.StringVar(&cfg.Unrecorded, "unrecorded", "", "the node built with -tags assay_failpoint, for what is measured without the record")
+	flag.StringVar(
+		&cfg.Unrecorded,
+		"unrecorded",
+		"",
+		"the node built with -tags assay_failpoint, for what is measured without the record",
+	)
 	flag.StringVar(&cfg.Models, "models", "benchmarks/models", "the benchmarks' networks")
 	flag.StringVar(&only, "only", "", "benchmarks to run, such as P1,P3 (default: all)")
 	flag.StringVar(&out, "out", "build/bench", "folder of the results")
 	flag.StringVar(&commit, "commit", "unknown", "what is measured, for the results")
 	flag.IntVar(&cfg.Pairs, "pairs", 7, "A B pairs of a figure")
 	flag.DurationVar(&cfg.Unit, "unit", 5*time.Second, "length of one run")
-	flag.StringVar(&cfg.Profiles, "profiles", "", "folder for CPU profiles of the node, for go tool pprof (default: none)")
-	flag.StringVar(&receive, "receive", "", "take frames on this Unix socket and drop them: what the benchmark starts itself for, to see what gRPC costs alone")
+	flag.StringVar(
+		&cfg.Profiles,
+		"profiles",
+		"",
+		"folder for CPU profiles of the node, for go tool pprof (default: none)",
+	)
+	flag.StringVar(
+		&receive,
+		"receive",
+		"",
+		"take frames on this Unix socket and drop them: what the benchmark starts itself for, to see what gRPC costs alone",
+	)
 	flag.Parse()
 	if receive != "" {
 		return benchmarks.Receive(ctx, receive)

@@ -31,7 +31,8 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	var err error
 	if cfg.Dir != "" {
-		err = json.NewEncoder(os.Stdout).Encode(chaos.Play(ctx, cfg, flag.Arg(0), slog.New(slog.NewTextHandler(os.Stderr, nil))))
+		err = json.NewEncoder(os.Stdout).
+			Encode(chaos.Play(ctx, cfg, flag.Arg(0), slog.New(slog.NewTextHandler(os.Stderr, nil))))
 	} else {
 		err = playAll(ctx, cfg, flag.Args(), *keep)
 	}
@@ -73,7 +74,12 @@ func playAll(ctx context.Context, cfg chaos.Config, names []string, keep bool) (
 			return err
 		}
 	}
-	fmt.Printf("%d of %d scenarios passed in %v\n", len(names)-len(failed), len(names), time.Since(began).Round(time.Second))
+	fmt.Printf(
+		"%d of %d scenarios passed in %v\n",
+		len(names)-len(failed),
+		len(names),
+		time.Since(began).Round(time.Second),
+	)
 	if len(failed) > 0 {
 		return fmt.Errorf("bars were missed: CHAOS=%s make chaos plays those again", strings.Join(failed, ","))
 	}
@@ -93,7 +99,8 @@ func playIsolated(ctx context.Context, cfg chaos.Config, name string) (row chaos
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "unshare", "--net", "--ipc", "--pid", "--mount-proc", "--kill-child",
 		os.Args[0], "-assayd", cfg.Assayd, "-models", cfg.Models, "-inside", cfg.Dir, name)
-	cmd.Stderr, cmd.Env = log, append(os.Environ(), "TMPDIR="+cfg.Dir)
+	cmd.Stderr = log
+	cmd.Env = append(os.Environ(), "TMPDIR="+cfg.Dir)
 	out, err := cmd.Output()
 	if err != nil {
 		return row, fmt.Errorf("the scenario ended without a result: %w: read chaos.log", err)

@@ -32,10 +32,25 @@ func run(ctx context.Context) error {
 	cfg := benchmarks.PeersConfig{Progress: os.Stderr}
 	var list bool
 	var only, out, commit string
-	flag.BoolVar(&list, "list", false, "print the folder of each peer's environment and the package that belongs there, and end")
+	flag.BoolVar(
+		&list,
+		"list",
+		false,
+		"print the folder of each peer's environment and the package that belongs there, and end",
+	)
 	flag.StringVar(&cfg.Program, "assayd", "build/bench/assayd", "the node to measure")
-	flag.StringVar(&cfg.Unrecorded, "unrecorded", "build/bench/assayd-unrecorded", "the node built with -tags assay_failpoint")
-	flag.StringVar(&cfg.Before, "before", "", "another assayd to compare with, such as the release before (default: none)")
+	flag.StringVar(
+		&cfg.Unrecorded,
+		"unrecorded",
+		"build/bench/assayd-unrecorded",
+		"the node built with -tags assay_failpoint",
+	)
+	flag.StringVar(
+		&cfg.Before,
+		"before",
+		"",
+		"another assayd to compare with, such as the release before (default: none)",
+	)
 	flag.StringVar(&cfg.Servers, "servers", "benchmarks/peers", "folder of the peers' programs")
 	flag.StringVar(&cfg.Installed, "installed", ".tools/peers", "folder of the peers' environments")
 	flag.StringVar(&only, "only", "", "peers to measure, such as mosec,LitServe (default: all)")

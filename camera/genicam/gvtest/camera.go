@@ -73,14 +73,22 @@ type Camera struct {
 // under Isolate.
 func Start(t testing.TB, cfg Config) *Camera {
 	t.Helper()
-	cfg.Width, cfg.Height, cfg.Rate = cmp.Or(cfg.Width, 64), cmp.Or(cfg.Height, 48), cmp.Or(cfg.Rate, 25)
+	cfg.Width = cmp.Or(cfg.Width, 64)
+	cfg.Height = cmp.Or(cfg.Height, 48)
+	cfg.Rate = cmp.Or(cfg.Rate, 25)
 	cfg.Serial = cmp.Or(cfg.Serial, fmt.Sprint(20000000+rand.IntN(10000000)))
 	c := &Camera{
-		cfg: cfg, triggers: make(chan struct{}, 4096), done: make(chan struct{}),
-		damaged: map[int]bool{}, random: rand.New(rand.NewPCG(1, 2)),
+		cfg:      cfg,
+		triggers: make(chan struct{}, 4096),
+		done:     make(chan struct{}),
+		damaged:  map[int]bool{},
+		random:   rand.New(rand.NewPCG(1, 2)),
 	}
 	var running sync.WaitGroup
-	t.Cleanup(func() { close(c.done); running.Wait() })
+	t.Cleanup(func() {
+		close(c.done)
+		running.Wait()
+	})
 	listen := func(ip net.IP, port int) *net.UDPConn {
 		conn, err := listenUDP(&net.UDPAddr{IP: ip, Port: port})
 		if err != nil {

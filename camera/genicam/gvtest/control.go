@@ -37,18 +37,33 @@ var be = binary.BigEndian
 func (c *Camera) at(address uint32) uint32  { return be.Uint32(c.memory[address:]) }
 func (c *Camera) put(address, value uint32) { be.PutUint32(c.memory[address:], value) }
 func (c *Camera) get(name string) uint32    { return c.at(address(name)) }
-func (c *Camera) float(name string) float64 { return float64(math.Float32frombits(c.get(name))) }
-func (c *Camera) ticks() uint64             { return uint64(time.Since(c.booted) / tick) }
+func (c *Camera) float(name string) float64 {
+	return float64(math.Float32frombits(c.get(name)))
+}
+
+func (c *Camera) ticks() uint64 {
+	return uint64(time.Since(c.booted) / tick)
+}
 
 func (c *Camera) boot() {
 	xml := describe(c.cfg)
 	c.memory = slices.Concat(make([]byte, atXML), []byte(xml), make([]byte, 512))
-	c.unplugged, c.booted, c.controller, c.history = false, time.Now().Add(-time.Hour), netip.AddrPort{}, nil
+	c.unplugged = false
+	c.booted = time.Now().Add(-time.Hour)
+	c.controller = netip.AddrPort{}
+	c.history = nil
 	c.nextID = cmp.Or(c.cfg.FirstID, 1)
 	ip := string(local(c.control).Addr().AsSlice())
 	for at, text := range map[int]string{
-		0x00: "\x00\x02\x00\x00\x80\x00\x00\x01", 0x0a: "\x02\x00" + ip, 0x24: ip, 0x34: "\xff", 0x48: "Assay", 0x68: "gvtest",
-		0xd8: c.cfg.Serial, 0xe8: c.cfg.Name, 0x200: fmt.Sprintf("Local:gvtest.xml;%x;%x", atXML, len(xml)),
+		0x00:  "\x00\x02\x00\x00\x80\x00\x00\x01",
+		0x0a:  "\x02\x00" + ip,
+		0x24:  ip,
+		0x34:  "\xff",
+		0x48:  "Assay",
+		0x68:  "gvtest",
+		0xd8:  c.cfg.Serial,
+		0xe8:  c.cfg.Name,
+		0x200: fmt.Sprintf("Local:gvtest.xml;%x;%x", atXML, len(xml)),
 	} {
 		copy(c.memory[at:], text)
 	}
@@ -66,11 +81,17 @@ func (c *Camera) boot() {
 
 func (c *Camera) loadDefaults() {
 	clear(c.memory[atFeatures:atXML])
-	width, height := uint32(c.cfg.Width), uint32(c.cfg.Height)
+	width := uint32(c.cfg.Width)
+	height := uint32(c.cfg.Height)
 	for name, value := range map[string]uint32{
-		"SensorWidth": width, "Width": width, "SensorHeight": height, "Height": height, "PixelFormat": 0x01080001,
-		"AcquisitionFrameRate": math.Float32bits(float32(c.cfg.Rate)), "ExposureTime": math.Float32bits(100),
-		"ChunkSelector": chunkTimestamp,
+		"SensorWidth":          width,
+		"Width":                width,
+		"SensorHeight":         height,
+		"Height":               height,
+		"PixelFormat":          0x01080001,
+		"AcquisitionFrameRate": math.Float32bits(float32(c.cfg.Rate)),
+		"ExposureTime":         math.Float32bits(100),
+		"ChunkSelector":        chunkTimestamp,
 	} {
 		c.put(address(name), value)
 	}
@@ -146,7 +167,8 @@ func (c *Camera) answer(command uint16, body []byte, from netip.AddrPort) (statu
 		return statusOK, pack(at, c.memory[at:min(int(at)+int(be.Uint16(body[6:])), len(c.memory))])
 	case command == cmdWriteRegister || command == cmdWriteMemory:
 		if at == atPrivilege && !c.controller.IsValid() {
-			c.controller, c.heard = from, time.Now()
+			c.controller = from
+			c.heard = time.Now()
 		}
 		if from != c.controller {
 			return statusDenied, nil
@@ -190,7 +212,8 @@ func (c *Camera) write(at, value uint32) (status uint16) {
 }
 
 func (c *Camera) trigger(source uint32) {
-	if c.streaming() && c.get("TriggerMode") != 0 && c.get("TriggerSource") == source && len(c.triggers) < cap(c.triggers) {
+	if c.streaming() && c.get("TriggerMode") != 0 && c.get("TriggerSource") == source &&
+		len(c.triggers) < cap(c.triggers) {
 		c.triggers <- struct{}{}
 	}
 }

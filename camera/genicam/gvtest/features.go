@@ -49,7 +49,12 @@ var features = []feature{
 	{"Integer", "Height", "<Min>1</Min><pMax>SensorHeight</pMax>", ""},
 	{"Integer", "OffsetX", "<Min>0</Min><pMax>SensorWidth</pMax>", ""},
 	{"Integer", "OffsetY", "<Min>0</Min><pMax>SensorHeight</pMax>", ""},
-	{"Enumeration", "PixelFormat", entries("Mono8=0x01080001 Mono8s=0x01080002 Mono12p=0x010c0047 Mono16=0x01100007"), ""},
+	{
+		"Enumeration",
+		"PixelFormat",
+		entries("Mono8=0x01080001 Mono8s=0x01080002 Mono12p=0x010c0047 Mono16=0x01100007"),
+		"",
+	},
 	{"Boolean", "ReverseX", "", ""},
 	{"Enumeration", "TestPattern", entries("Off=0 White=1"), ""},
 	{"Enumeration", "UserSetSelector", entries("Default=0"), ""},
@@ -122,7 +127,12 @@ func describe(cfg Config) string {
 	line := ""
 	if cfg.LineChunks {
 		line = "ChunkScanLineSelector"
-		fmt.Fprintf(&nodes, "<Integer Name=%q><Value>0</Value><Min>0</Min><Max>%d</Max></Integer>\n", line, cfg.Height-1)
+		fmt.Fprintf(
+			&nodes,
+			"<Integer Name=%q><Value>0</Value><Min>0</Min><Max>%d</Max></Integer>\n",
+			line,
+			cfg.Height-1,
+		)
 	}
 	chunk(chunkTimestamp, "IntReg", "ChunkTimestamp", "")
 	chunk(chunkExposure, "FloatReg", "ChunkExposureTime", "")

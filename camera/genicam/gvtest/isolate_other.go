@@ -15,4 +15,6 @@ func Isolate(t *testing.T) bool {
 	return false
 }
 
-func listenUDP(address *net.UDPAddr) (*net.UDPConn, error) { return net.ListenUDP("udp4", address) }
+func listenUDP(address *net.UDPAddr) (*net.UDPConn, error) {
+	return net.ListenUDP("udp4", address)
+}

@@ -42,7 +42,8 @@ func (c *Camera) acquire() {
 
 func (c *Camera) expose(triggered bool) {
 	c.mu.Lock()
-	n, ok := c.sent, c.streaming() && triggered == (c.get("TriggerMode") != 0)
+	n := c.sent
+	ok := c.streaming() && triggered == (c.get("TriggerMode") != 0)
 	c.mu.Unlock()
 	var frame Frame
 	if ok && c.cfg.Frames != nil {
@@ -52,7 +53,8 @@ func (c *Camera) expose(triggered bool) {
 		return
 	}
 	c.mu.Lock()
-	stamp, exposure := c.ticks()-uint64(frame.Age/tick), time.Duration(c.float("ExposureTime"))*time.Microsecond
+	stamp := c.ticks() - uint64(frame.Age/tick)
+	exposure := time.Duration(c.float("ExposureTime")) * time.Microsecond
 	c.mu.Unlock()
 	time.Sleep(exposure + frame.Delay)
 
@@ -90,13 +92,17 @@ func (c *Camera) payload(frame Frame, stamp uint64) []byte {
 	if c.cfg.LineChunks {
 		lines = c.get("Height")
 	}
-	inputs, encoder := make([]int64, lines), make([]int64, lines)
+	inputs := make([]int64, lines)
+	encoder := make([]int64, lines)
 	copy(inputs, frame.Inputs)
 	copy(encoder, frame.Encoder)
 	padding := make([]byte, -len(pixels)&3)
 	out := pack(pixels, padding, uint32(chunkImage), uint32(len(pixels)+len(padding)))
 	for id, value := range []any{
-		chunkTimestamp: stamp, chunkExposure: c.float("ExposureTime"), chunkInputs: inputs, chunkEncoder: encoder,
+		chunkTimestamp: stamp,
+		chunkExposure:  c.float("ExposureTime"),
+		chunkInputs:    inputs,
+		chunkEncoder:   encoder,
 	} {
 		if value != nil && c.at(address("ChunkEnable")+4*uint32(id)) != 0 {
 			data := pack(value)
@@ -115,7 +121,9 @@ func (c *Camera) packetize(frame Frame, stamp uint64) block {
 		}
 		return pack(uint32(b.id), format<<24|uint32(len(b.packets)))
 	}
-	add := func(format uint32, body []byte) { b.packets = append(b.packets, append(header(format), body...)) }
+	add := func(format uint32, body []byte) {
+		b.packets = append(b.packets, append(header(format), body...))
+	}
 	payloadType := 1 | c.get("ChunkModeActive")<<14
 	add(leader, pack(payloadType, stamp, c.get("PixelFormat"), c.get("Width"), c.get("Height"),
 		c.get("OffsetX"), c.get("OffsetY"), uint32(0)))

@@ -35,14 +35,20 @@ const (
 )
 
 // Defects lists all that can be wrong.
-func Defects() []Defect { return []Defect{MissingBolt, MissingPlate, BrokenRim, BlockedBore} }
+func Defects() []Defect {
+	return []Defect{MissingBolt, MissingPlate, BrokenRim, BlockedBore}
+}
 
 // Draw draws the cover of a number. The same number and defect give the same image.
 func Draw(number int, d Defect) (*image.NRGBA, error) {
 	r := rand.New(rand.NewPCG(uint64(number), 0x636f766572)) //nolint:gosec // a drawing, no secret
 	c := cover{
-		x: Side/2 + r.Float64()*4 - 2, y: Side/2 + r.Float64()*4 - 2,
-		turn: (r.Float64() - 0.5) * 0.02, light: 0.94 + 0.12*r.Float64(), missing: -1, chip: -1,
+		x:       Side/2 + r.Float64()*4 - 2,
+		y:       Side/2 + r.Float64()*4 - 2,
+		turn:    (r.Float64() - 0.5) * 0.02,
+		light:   0.94 + 0.12*r.Float64(),
+		missing: -1,
+		chip:    -1,
 	}
 	for i := range c.bolts {
 		c.bolts[i] = r.Float64() * math.Pi / 3
@@ -70,13 +76,24 @@ func Draw(number int, d Defect) (*image.NRGBA, error) {
 		for x := range Side {
 			v := c.at(float64(x), float64(y))
 			grain := 6 * (r.Float64() + r.Float64() - 1)
-			out.SetNRGBA(x, y, color.NRGBA{R: level(v.r, c.light, grain), G: level(v.g, c.light, grain), B: level(v.b, c.light, grain), A: 255})
+			out.SetNRGBA(
+				x,
+				y,
+				color.NRGBA{
+					R: level(v.r, c.light, grain),
+					G: level(v.g, c.light, grain),
+					B: level(v.b, c.light, grain),
+					A: 255,
+				},
+			)
 		}
 	}
 	return out, nil
 }
 
-func level(v, light, grain float64) uint8 { return uint8(min(max(v*light+grain, 0), 255)) }
+func level(v, light, grain float64) uint8 {
+	return uint8(min(max(v*light+grain, 0), 255))
+}
 
 // cover is one cover as it lies on the belt. Lengths are px, angles radians.
 type cover struct {

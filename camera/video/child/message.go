@@ -77,8 +77,12 @@ type Message struct {
 // Image returns the image of an Image message. It shares Data.
 func (m Message) Image() inspection.Image {
 	return inspection.Image{
-		Format: m.Format, PixelFormat: m.PixelFormat, Width: m.Width, Height: m.Height, Stride: m.Stride,
-		Data: inspection.NewBuffer(nil, m.Data),
+		Format:      m.Format,
+		PixelFormat: m.PixelFormat,
+		Width:       m.Width,
+		Height:      m.Height,
+		Stride:      m.Stride,
+		Data:        inspection.NewBuffer(nil, m.Data),
 	}
 }
 
@@ -121,7 +125,8 @@ func Read(r io.Reader, maxBytes int64) (Message, error) {
 	if _, err := io.ReadFull(r, lengths[:]); err != nil {
 		return Message{}, err
 	}
-	header, data := int64(binary.BigEndian.Uint32(lengths[:])), int64(binary.BigEndian.Uint32(lengths[4:]))
+	header := int64(binary.BigEndian.Uint32(lengths[:]))
+	data := int64(binary.BigEndian.Uint32(lengths[4:]))
 	if header > maxHeader || data > maxBytes {
 		return Message{}, fmt.Errorf("a message of %d + %d bytes is too large", header, data)
 	}

@@ -64,8 +64,11 @@ func Start(ctx context.Context, request Request) (*Process, error) {
 	}
 	p := &Process{cmd: exec.Command(path, Protocol), messages: make(chan Message)}
 	// The child parses outside bytes in C, and needs none of our keys.
-	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ASSAY") })
-	p.cmd.Stderr, p.cmd.WaitDelay = &p.stderr, time.Second
+	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "ASSAY")
+	})
+	p.cmd.Stderr = &p.stderr
+	p.cmd.WaitDelay = time.Second
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}

@@ -113,7 +113,9 @@ func Packets(t testing.TB, path string) (packets []Packet) {
 	for line := range strings.Lines(string(list)) {
 		var dts, pts, duration, size int
 		if n, _ := fmt.Sscanf(line, "0, %d, %d, %d, %d", &dts, &pts, &duration, &size); n == 4 {
-			packets, times, data = append(packets, Packet{pts, data[:size]}), append(times, pts), data[size:]
+			packets = append(packets, Packet{pts, data[:size]})
+			times = append(times, pts)
+			data = data[size:]
 		}
 	}
 	slices.Sort(times)
@@ -142,7 +144,8 @@ func FFmpeg(t testing.TB, input []byte, args ...string) []byte {
 	t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "ffmpeg", slices.Concat([]string{"-v", "error"}, args)...)
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
+	cmd.Stdin = bytes.NewReader(input)
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("ffmpeg (`scripts/setup.sh tests` installs it): %v\n%s", err, &stderr)

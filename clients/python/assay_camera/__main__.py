@@ -21,7 +21,11 @@ def main() -> int:
         epilog="Exit status: 0 every picture was judged by a model and is recorded, 1 an error, 2 wrong usage, "
         "3 it ran to the end, but not all was judged or recorded.",
     )
-    p.add_argument("--address", action="append", help="host:port of a node, as often as there are nodes (the credential's, or 127.0.0.1:7070)")
+    p.add_argument(
+        "--address",
+        action="append",
+        help="host:port of a node, as often as there are nodes (the credential's, or 127.0.0.1:7070)",
+    )
     p.add_argument("--credential", help="file that an admin made for this camera with 'assay keys create'")
     p.add_argument("--line", default="line-1")
     p.add_argument("--station", default="station-1")
@@ -40,7 +44,12 @@ def main() -> int:
     def inspect(path: pathlib.Path) -> tuple[pathlib.Path, Verdict, float]:
         image, start = path.read_bytes(), time.monotonic()
         verdict = camera.inspect(
-            image, captured_at=path.stat().st_mtime, serial=path.stem, budget=args.budget, view=args.view, reference=args.reference
+            image,
+            captured_at=path.stat().st_mtime,
+            serial=path.stem,
+            budget=args.budget,
+            view=args.view,
+            reference=args.reference,
         )
         return path, verdict, (time.monotonic() - start) * 1000
 
@@ -56,7 +65,13 @@ def main() -> int:
     unjudged = 0
     with concurrent.futures.ThreadPoolExecutor(args.at_once) as pool:
         for path, verdict, ms in pool.map(inspect, args.pictures):
-            line = {"picture": path.name, "seq": verdict.seq, "verdict": verdict.name, "by": verdict.by, "ms": round(ms, 1)}
+            line = {
+                "picture": path.name,
+                "seq": verdict.seq,
+                "verdict": verdict.name,
+                "by": verdict.by,
+                "ms": round(ms, 1),
+            }
             if verdict.reason:
                 line |= {"reason": verdict.reason, "detail": verdict.detail}
             print(json.dumps(line), flush=True)

@@ -230,7 +230,9 @@ class Camera:
         recipe = self._hello.recipe
         with self._changed:
             if not self._changed.wait_for(lambda: bool(self._link and self._link.welcome), timeout):
-                raise NotConnected(f"no node takes frames at {', '.join(self._addresses)}: start one, or give another address (its gRPC port, not that of its page): {self._error}")
+                raise NotConnected(
+                    f"no node takes frames at {', '.join(self._addresses)}: start one, or give another address (its gRPC port, not that of its page): {self._error}"
+                )
             if recipe not in self._terms:
                 has = ", ".join(self._terms) or "none"
                 raise UnknownRecipe(f"the node has no recipe {recipe!r}; it has: {has}")
@@ -290,7 +292,9 @@ class Camera:
                 frame.header.ClearField("budget")
             request = pb.InspectRequest(frame=pb.Frame(header=frame.header, image=frame.image))
             if (size := request.ByteSize()) > link.welcome.max_message_bytes:
-                self._drop(frame, "TOO_LARGE", f"a frame of {size} bytes: the node takes {link.welcome.max_message_bytes}")
+                self._drop(
+                    frame, "TOO_LARGE", f"a frame of {size} bytes: the node takes {link.welcome.max_message_bytes}"
+                )
                 return self._next(link)
             frame.sent, link.credits = True, link.credits - 1
             return request
@@ -356,7 +360,9 @@ class Camera:
                             self._receive(link, message)
             except grpc.RpcError as e:
                 silent = e.code() == grpc.StatusCode.CANCELLED
-                self._error = "it takes the connection and says nothing" if silent else f"{e.code().name}: {e.details()}"
+                self._error = (
+                    "it takes the connection and says nothing" if silent else f"{e.code().name}: {e.details()}"
+                )
                 log.warning("%s: %s", link.address, "it cannot record" if link.left_for else self._error)
             with self._changed:
                 link.over, self._link, chosen = True, None, link.left_for
@@ -394,7 +400,9 @@ class Camera:
                 link = self._link
                 if not (link and link.welcome and link.welcome.cannot_record):
                     continue
-            link.left_for = next((a for a in self._addresses if a != link.address and not self._closed and self._healthy(a)), "")
+            link.left_for = next(
+                (a for a in self._addresses if a != link.address and not self._closed and self._healthy(a)), ""
+            )
             if link.left_for:
                 link.cancel()
 
@@ -441,7 +449,13 @@ def connect(
     not have it.
     """
     connected = Camera(
-        list(addresses), line=line, station=station, camera=camera, recipe=recipe, max_kept=max_kept, credential=credential
+        list(addresses),
+        line=line,
+        station=station,
+        camera=camera,
+        recipe=recipe,
+        max_kept=max_kept,
+        credential=credential,
     )
     try:
         connected._wait(timeout)

@@ -35,7 +35,8 @@ func Command(shared *cli.App) *cobra.Command {
 		Use:   "bench [folder]",
 		Short: "Measure a node's throughput and latency with simulated frames",
 		Long:  benchHelp,
-		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
+		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n" +
+			"  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
 			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-pictures/",
 		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,7 +48,8 @@ func Command(shared *cli.App) *cobra.Command {
 				return err
 			}
 			rate := src.Rate
-			src.Rate, src.Loop = 0, 1
+			src.Rate = 0
+			src.Loop = 1
 			source, err := src.Open(args, cam.Log(slog.LevelWarn))
 			if err != nil {
 				return err
@@ -73,8 +75,18 @@ func Command(shared *cli.App) *cobra.Command {
 	f.Float64Var(&src.Rate, "rate", 0, "total frames per second (0: as fast as the node answers)")
 	f.IntVar(&streams, "streams", 2, "cameras")
 	f.Float64Var(&seconds, "seconds", 10, "duration of the run, or of each step of a sweep")
-	f.Float64SliceVar(&sweep.loads, "sweep", nil, "loads to test, as fractions of the maximum throughput, such as 0.1,0.5,0.8,0.9,1.0")
-	f.StringVar(&sweep.pattern, "pattern", "", "arrival pattern, with --rate or --sweep: poisson, cameras, together or bursts (default of --sweep: poisson)")
+	f.Float64SliceVar(
+		&sweep.loads,
+		"sweep",
+		nil,
+		"loads to test, as fractions of the maximum throughput, such as 0.1,0.5,0.8,0.9,1.0",
+	)
+	f.StringVar(
+		&sweep.pattern,
+		"pattern",
+		"",
+		"arrival pattern, with --rate or --sweep: poisson, cameras, together or bursts (default of --sweep: poisson)",
+	)
 	f.StringVar(&sweep.plot, "plot", "", "with --sweep: write an HTML plot of p50 and p99 against load to this file")
 	f.Uint64Var(&sweep.seed, "seed", 1, "random seed of the arrival schedule")
 	return cmd
@@ -136,7 +148,14 @@ func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
 	return shot, ctx.Err()
 }
 
-func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Shot, streams int, rate float64, length time.Duration) error {
+func (a *app) bench(
+	ctx context.Context,
+	cam cli.CameraFlags,
+	shots []camera.Shot,
+	streams int,
+	rate float64,
+	length time.Duration,
+) error {
 	if rate == 0 && cam.Budget == 0 {
 		cam.Budget = cli.NoBudget
 	}
@@ -148,24 +167,34 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 		each := cam
 		each.Camera = fmt.Sprintf("%s-%d", cam.Camera, i+1)
 		group.Go(func() error {
-			s, err := a.OpenStream(ctx, each, func(c *camera.StreamConfig) { c.Simulated = true })
+			s, err := a.OpenStream(ctx, each, func(c *camera.StreamConfig) {
+				c.Simulated = true
+			})
 			if err != nil {
 				return err
 			}
 			// Streams begin at different images, so that no two send the same one at the same time.
-			var src camera.Source = &memorySource{shots: shots, next: i * len(shots) / streams, length: length}
+			var src camera.Source = &memorySource{
+				shots:  shots,
+				next:   i * len(shots) / streams,
+				length: length,
+			}
 			if rate > 0 {
 				if src, err = camera.NewPaced(src, rate/float64(streams)); err != nil {
 					return err
 				}
 			}
-			err = s.Run(ctx, cli.Stamped{Source: src, Budget: cam.Budget, Simulated: true}, func(_ camera.Shot, o camera.Outcome) error {
-				mu.Lock()
-				defer mu.Unlock()
-				_ = bar.Add(1)
-				sum.Add(o)
-				return nil
-			})
+			err = s.Run(
+				ctx,
+				cli.Stamped{Source: src, Budget: cam.Budget, Simulated: true},
+				func(_ camera.Shot, o camera.Outcome) error {
+					mu.Lock()
+					defer mu.Unlock()
+					_ = bar.Add(1)
+					sum.Add(o)
+					return nil
+				},
+			)
 			return errors.Join(err, cli.CloseStream(ctx, s, 10*time.Second))
 		})
 	}
@@ -180,9 +209,23 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 		size += int64(s.Frame.Image.Data.Len())
 	}
 	if a.JSON {
-		err = a.PrintJSON(map[string]any{"streams": streams, "rate": rate, "frames_per_second": float64(sum.Frames) / sum.Seconds, "picture_bytes": size / int64(len(shots)), "summary": sum})
+		err = a.PrintJSON(map[string]any{
+			"streams":           streams,
+			"rate":              rate,
+			"frames_per_second": float64(sum.Frames) / sum.Seconds,
+			"picture_bytes":     size / int64(len(shots)),
+			"summary":           sum,
+		})
 	} else {
-		_, err = fmt.Fprintf(a.Out, "%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n", streams, len(shots), size/int64(len(shots)), float64(sum.Frames)/sum.Seconds, sum)
+		_, err = fmt.Fprintf(
+			a.Out,
+			"%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n",
+			streams,
+			len(shots),
+			size/int64(len(shots)),
+			float64(sum.Frames)/sum.Seconds,
+			sum,
+		)
 	}
 	return errors.Join(err, sum.Check())
 }

@@ -45,26 +45,38 @@ type plotData struct {
 // plotPage writes a self-contained page with latency against load. The scale is logarithmic, because p50 and p99
 // diverge near capacity.
 func plotPage(w io.Writer, r Report) error {
-	low, high, most := math.Inf(1), 0.0, 0.0
+	low := math.Inf(1)
+	high := 0.0
+	most := 0.0
 	for _, p := range r.Points {
 		most = max(most, p.Load)
 		for _, v := range [...]float64{p.P50, p.P99} {
 			if v > 0 {
-				low, high = min(low, v), max(high, v)
+				low = min(low, v)
+				high = max(high, v)
 			}
 		}
 	}
 	if math.IsInf(low, 1) {
 		low, high = 1, 10
 	}
-	from, to := math.Floor(math.Log10(low)), math.Ceil(math.Log10(high))
+	from := math.Floor(math.Log10(low))
+	to := math.Ceil(math.Log10(high))
 	if to <= from {
 		to = from + 1
 	}
 	d := plotData{
-		Report: r, Left: plotLeft, Top: plotTop, Right: plotLeft + plotWidth, Bottom: plotTop + plotHeight,
-		Middle: plotLeft + plotWidth/2, MiddleY: plotTop + plotHeight/2, LabelY: plotTop + plotHeight + 45, LegendX: plotLeft + 12,
-		Width: plotLeft + plotWidth + 20, AllHeight: plotTop + plotHeight + 60,
+		Report:    r,
+		Left:      plotLeft,
+		Top:       plotTop,
+		Right:     plotLeft + plotWidth,
+		Bottom:    plotTop + plotHeight,
+		Middle:    plotLeft + plotWidth/2,
+		MiddleY:   plotTop + plotHeight/2,
+		LabelY:    plotTop + plotHeight + 45,
+		LegendX:   plotLeft + 12,
+		Width:     plotLeft + plotWidth + 20,
+		AllHeight: plotTop + plotHeight + 60,
 	}
 	x := func(load float64) float64 { return plotLeft + plotWidth*load/(1.05*most) }
 	y := func(v float64) float64 {
@@ -77,7 +89,11 @@ func plotPage(w io.Writer, r Report) error {
 		name, colour string
 		of           func(Point) float64
 	}{
-		{"p50", "#1f6feb", func(p Point) float64 { return p.P50 }}, {"p99", "#cf222e", func(p Point) float64 { return p.P99 }},
+		{"p50", "#1f6feb", func(p Point) float64 {
+			return p.P50
+		}}, {"p99", "#cf222e", func(p Point) float64 {
+			return p.P99
+		}},
 	} {
 		line := plotLine{Name: l.name, Colour: l.colour}
 		for i, p := range r.Points {
@@ -87,7 +103,10 @@ func plotPage(w io.Writer, r Report) error {
 			}
 			px, py := x(p.Load), y(l.of(p))
 			line.Path += fmt.Sprintf("%s%.1f %.1f ", verb, px, py)
-			line.Points = append(line.Points, plotPoint{px, py, fmt.Sprintf("load %.2f: %s %.1f ms", p.Load, l.name, l.of(p)), p.Void != ""})
+			line.Points = append(
+				line.Points,
+				plotPoint{px, py, fmt.Sprintf("load %.2f: %s %.1f ms", p.Load, l.name, l.of(p)), p.Void != ""},
+			)
 		}
 		d.Lines = append(d.Lines, line)
 	}
@@ -98,7 +117,12 @@ func plotPage(w io.Writer, r Report) error {
 }
 
 func plotTemplate() *template.Template {
-	return template.Must(template.New("plot").Funcs(template.FuncMap{"add": func(a float64, b float64) float64 { return a + b }}).Parse(`<!doctype html>
+	return template.Must(
+		template.New("plot").
+			Funcs(template.FuncMap{"add": func(a float64, b float64) float64 {
+				return a + b
+			}}).
+			Parse(`<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>Latency against load: {{.Report.Recipe}}</title>
 <style>body{font:14px sans-serif;margin:2em;max-width:60em}table{border-collapse:collapse}td,th{padding:.2em .8em;text-align:right;border-bottom:1px solid #ddd}text{font:12px sans-serif;fill:#333}</style>
 <h1>Latency against load</h1>
@@ -114,5 +138,6 @@ func plotTemplate() *template.Template {
 <table><tr><th>load<th>frames/s<th>frames<th>judged in time<th>p50 ms<th>p99 ms<th>p99.9 ms<th>max ms<th>lag p99 ms<th></tr>
 {{range .Report.Points}}<tr><td>{{printf "%.2f" .Load}}<td>{{printf "%.1f" .Offered}}<td>{{.Frames}}<td>{{printf "%.4f" .Goodput}}<td>{{printf "%.1f" .P50}}<td>{{printf "%.1f" .P99}}<td>{{printf "%.1f" .P999}}<td>{{printf "%.1f" .Max}}<td>{{printf "%.2f" .LagP99}}<td>{{.Void}}</tr>
 {{end}}</table></html>
-`))
+`),
+	)
 }

@@ -33,7 +33,12 @@ func (f sweepFlags) validate(streams int) error {
 	switch {
 	case f.pattern == "":
 	case !known:
-		return fmt.Errorf("%w: --pattern %q: write %s", usage.Err, f.pattern, strings.Join(slices.Sorted(maps.Keys(patterns())), ", "))
+		return fmt.Errorf(
+			"%w: --pattern %q: write %s",
+			usage.Err,
+			f.pattern,
+			strings.Join(slices.Sorted(maps.Keys(patterns())), ", "),
+		)
 	case len(f.loads) == 0 && f.rate == 0:
 		return fmt.Errorf("%w: --pattern needs a rate: add --rate or --sweep", usage.Err)
 	case streams == 1 && (f.pattern == "together" || f.pattern == "bursts"):
@@ -43,7 +48,10 @@ func (f sweepFlags) validate(streams int) error {
 		return fmt.Errorf("%w: --sweep finds its rates by itself: leave --rate out", usage.Err)
 	}
 	if len(f.loads) == 0 && f.plot != "" {
-		return fmt.Errorf("%w: --plot shows latency against load: name the loads, as in --sweep 0.1,0.5,0.8,0.9,1.0", usage.Err)
+		return fmt.Errorf(
+			"%w: --plot shows latency against load: name the loads, as in --sweep 0.1,0.5,0.8,0.9,1.0",
+			usage.Err,
+		)
 	}
 	for _, l := range f.loads {
 		if !(l > 0 && l <= 10) {
@@ -67,14 +75,20 @@ func patterns() map[string]pattern {
 		}
 	}
 	return map[string]pattern{
-		"poisson": {"each at random (Poisson)", func(rate float64, _ int, length time.Duration, seed uint64) (load.Schedule, error) {
-			return load.Poisson(rate, length, seed)
-		}},
+		"poisson": {
+			"each at random (Poisson)",
+			func(rate float64, _ int, length time.Duration, seed uint64) (load.Schedule, error) {
+				return load.Poisson(rate, length, seed)
+			},
+		},
 		"cameras":  {"each camera with a period and a phase of its own", each(false)},
 		"together": {"all cameras triggered at once, with one period", each(true)},
-		"bursts": {"as many at once as there are cameras, at random (Poisson)", func(rate float64, cameras int, length time.Duration, seed uint64) (load.Schedule, error) {
-			return load.Bursts(rate, cameras, length, seed)
-		}},
+		"bursts": {
+			"as many at once as there are cameras, at random (Poisson)",
+			func(rate float64, cameras int, length time.Duration, seed uint64) (load.Schedule, error) {
+				return load.Bursts(rate, cameras, length, seed)
+			},
+		},
 	}
 }
 
@@ -106,17 +120,43 @@ type Report struct {
 }
 
 // sweep finds the node's capacity in a closed loop and then offers fractions of it, or offers one fixed rate.
-func (a *app) sweep(ctx context.Context, cam cli.CameraFlags, shots []camera.Shot, streams int, length time.Duration, f sweepFlags) error {
+func (a *app) sweep(
+	ctx context.Context,
+	cam cli.CameraFlags,
+	shots []camera.Shot,
+	streams int,
+	length time.Duration,
+	f sweepFlags,
+) error {
 	addr := a.Addr
 	if len(cam.Nodes) > 0 {
 		addr = cam.Nodes[0]
 	}
-	c, err := load.Dial(ctx, load.Config{Addr: addr, Recipe: cam.Recipe, Line: cam.Line, Station: cam.Station, Camera: cam.Camera, Streams: streams, Apart: true, DialOptions: a.Options})
+	c, err := load.Dial(ctx, load.Config{
+		Addr:        addr,
+		Recipe:      cam.Recipe,
+		Line:        cam.Line,
+		Station:     cam.Station,
+		Camera:      cam.Camera,
+		Streams:     streams,
+		Apart:       true,
+		DialOptions: a.Options,
+	})
 	if err != nil {
-		return fmt.Errorf("no node takes frames at %s: start one with 'assayd', or name another with --addr (its gRPC port, not that of its page): %w", addr, err)
+		return fmt.Errorf(
+			"no node takes frames at %s: start one with 'assayd', or name another with --addr (its gRPC port, "+
+				"not that of its page): %w",
+			addr,
+			err,
+		)
 	}
 	defer c.Close()
-	report := Report{Recipe: cam.Recipe, Streams: streams, Pattern: cmp.Or(f.pattern, "poisson"), Budget: load.Milliseconds(cam.Budget)}
+	report := Report{
+		Recipe:  cam.Recipe,
+		Streams: streams,
+		Pattern: cmp.Or(f.pattern, "poisson"),
+		Budget:  load.Milliseconds(cam.Budget),
+	}
 	options := load.Options{Simulated: true, Budget: cam.Budget}
 	for _, s := range shots {
 		options.Pictures = append(options.Pictures, s.Frame)
@@ -164,7 +204,12 @@ const maxUnjudgedShare = 0.02
 
 // capacity measures model answers per second with every credit in use. It warns if answers by rules or the fallback
 // made the figure too low.
-func capacity(ctx context.Context, c *load.Client, length time.Duration, o load.Options) (rate float64, warning string, err error) {
+func capacity(
+	ctx context.Context,
+	c *load.Client,
+	length time.Duration,
+	o load.Options,
+) (rate float64, warning string, err error) {
 	o.Budget = cli.NoBudget                               // in a closed loop frames wait for each other
 	o.Patience = 2 * time.Minute                          // drain the queue before the next step
 	if _, err := c.Closed(ctx, length/4, o); err != nil { // warm
@@ -176,11 +221,19 @@ func capacity(ctx context.Context, c *load.Client, length time.Duration, o load.
 	}
 	r := load.NewReport(out)
 	if refused := r.Frames - r.Judged; float64(refused) > maxUnjudgedShare*float64(r.Frames) {
-		warning = fmt.Sprintf("%d of %d frames were not judged by the model (%s)", refused, r.Frames, cli.CountNames(reasons(out)))
+		warning = fmt.Sprintf(
+			"%d of %d frames were not judged by the model (%s)",
+			refused,
+			r.Frames,
+			cli.CountNames(reasons(out)),
+		)
 	}
 	if rate = load.Throughput(out, length/10, length); rate == 0 {
-		return 0, "", fmt.Errorf("%w: the capacity cannot be measured: %s: give more --seconds, or see 'assay recipes' and 'assay status'",
-			inspection.ErrNotReady, cmp.Or(warning, "no frame was judged in time"))
+		return 0, "", fmt.Errorf(
+			"%w: the capacity cannot be measured: %s: give more --seconds, or see 'assay recipes' and 'assay status'",
+			inspection.ErrNotReady,
+			cmp.Or(warning, "no frame was judged in time"),
+		)
 	}
 	return rate, warning, nil
 }
@@ -209,8 +262,16 @@ func (p Point) name() string {
 func pointOf(share, rate float64, out []load.Outcome) Point {
 	r := load.NewReport(out)
 	p := Point{
-		Load: share, Offered: rate, Frames: r.Frames, Goodput: r.Goodput(), Void: r.Void(),
-		P50: load.Milliseconds(r.P50), P99: load.Milliseconds(r.P99), P999: load.Milliseconds(r.P999), Max: load.Milliseconds(r.Max), LagP99: load.Milliseconds(r.LagP99),
+		Load:    share,
+		Offered: rate,
+		Frames:  r.Frames,
+		Goodput: r.Goodput(),
+		Void:    r.Void(),
+		P50:     load.Milliseconds(r.P50),
+		P99:     load.Milliseconds(r.P99),
+		P999:    load.Milliseconds(r.P999),
+		Max:     load.Milliseconds(r.Max),
+		LagP99:  load.Milliseconds(r.LagP99),
 	}
 	if r.Length > 0 {
 		p.Answered = float64(r.Judged) / r.Length.Seconds()
@@ -225,23 +286,49 @@ func (a *app) printSweep(r Report, plot string) error {
 	if r.Capacity > 0 {
 		fmt.Fprintf(a.Out, "Capacity %.1f frames/s, each sent as soon as there was a credit. ", r.Capacity)
 	}
-	fmt.Fprintf(a.Out, "%d cameras, recipe %s, images of %d bytes on average.\n\n", r.Streams, cli.Dash(r.Recipe), r.Bytes)
+	fmt.Fprintf(
+		a.Out,
+		"%d cameras, recipe %s, images of %d bytes on average.\n\n",
+		r.Streams,
+		cli.Dash(r.Recipe),
+		r.Bytes,
+	)
 	if r.Warning != "" {
 		fmt.Fprintf(a.Out, "The capacity is too low, and so is every load: %s.\n\n", r.Warning)
 	}
-	err := a.Table("LOAD\tFRAMES/S\tFRAMES\tJUDGED IN TIME\tP50 MS\tP99 MS\tP99.9 MS\tMAX MS\tLAG P99 MS\t", func(w io.Writer) {
-		for _, p := range r.Points {
-			share, note := "-", ""
-			if p.Load > 0 {
-				share = fmt.Sprintf("%.2f", p.Load)
+	err := a.Table(
+		"LOAD\tFRAMES/S\tFRAMES\tJUDGED IN TIME\tP50 MS\tP99 MS\tP99.9 MS\tMAX MS\tLAG P99 MS\t",
+		func(w io.Writer) {
+			for _, p := range r.Points {
+				share, note := "-", ""
+				if p.Load > 0 {
+					share = fmt.Sprintf("%.2f", p.Load)
+				}
+				if p.Void != "" {
+					note = "VOID"
+				}
+				fmt.Fprintf(
+					w,
+					"%s\t%.1f\t%d\t%.4f\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f\t%s\n",
+					share,
+					p.Offered,
+					p.Frames,
+					p.Goodput,
+					p.P50,
+					p.P99,
+					p.P999,
+					p.Max,
+					p.LagP99,
+					note,
+				)
 			}
-			if p.Void != "" {
-				note = "VOID"
-			}
-			fmt.Fprintf(w, "%s\t%.1f\t%d\t%.4f\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f\t%s\n", share, p.Offered, p.Frames, p.Goodput, p.P50, p.P99, p.P999, p.Max, p.LagP99, note)
-		}
-	})
-	fmt.Fprintf(a.Out, "\nTimes count from when a frame was due: %s. Fallback answers are among them.\n", patterns()[r.Pattern].description)
+		},
+	)
+	fmt.Fprintf(
+		a.Out,
+		"\nTimes count from when a frame was due: %s. Fallback answers are among them.\n",
+		patterns()[r.Pattern].description,
+	)
 	for _, p := range r.Points {
 		if p.Void != "" {
 			fmt.Fprintf(a.Out, "%s is void: %s\n", p.name(), p.Void)

@@ -32,7 +32,8 @@ func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		at, streams := map[time.Duration]int{}, map[int]int{}
+		at := map[time.Duration]int{}
+		streams := map[int]int{}
 		most := 0
 		for _, a := range s {
 			at[a.At]++
@@ -40,7 +41,14 @@ func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 			streams[a.Stream]++
 		}
 		if n := len(s); n < 1000 || n > 1400 || most != want.most || (len(streams) == cameras) != want.streams {
-			t.Errorf("%s: %d frames, %d at once, from streams %v; want about 1200, %d at once", name, n, most, streams, want.most)
+			t.Errorf(
+				"%s: %d frames, %d at once, from streams %v; want about 1200, %d at once",
+				name,
+				n,
+				most,
+				streams,
+				want.most,
+			)
 		}
 	}
 	if len(patterns()) != 4 {
@@ -50,9 +58,13 @@ func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 
 func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
 	var page strings.Builder
-	r := Report{Recipe: "<casting>", Capacity: 100, Points: []Point{
-		{Load: 0.1, P50: 9, P99: 20}, {Load: 0.9, P50: 15, P99: 300, Void: "late"}, {Load: 1, P50: 0, P99: 0},
-	}}
+	r := Report{
+		Recipe:   "<casting>",
+		Capacity: 100,
+		Points: []Point{
+			{Load: 0.1, P50: 9, P99: 20}, {Load: 0.9, P50: 15, P99: 300, Void: "late"}, {Load: 1, P50: 0, P99: 0},
+		},
+	}
 	if err := plotPage(&page, r); err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +94,11 @@ func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
 		t.Error("the page warns of a capacity that was judged")
 	}
 	page.Reset()
-	if err := plotPage(&page, Report{Warning: "3 <refused>"}); err != nil || !strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
+	if err := plotPage(
+		&page,
+		Report{Warning: "3 <refused>"},
+	); err != nil ||
+		!strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
 		t.Errorf("a sweep without points and with a warning: %v\n%s", err, page.String())
 	}
 	if err := (Report{Warning: "3 refused"}).verdict(); err == nil || !strings.Contains(err.Error(), "3 refused") {
@@ -91,7 +107,12 @@ func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
 }
 
 func TestReasonsAreOfFramesThatNoModelJudged(t *testing.T) {
-	out := []load.Outcome{{Answered: true, Judged: true}, {Answered: true, Reason: "DEADLINE"}, {}, {Answered: true, Reason: "DEADLINE"}}
+	out := []load.Outcome{
+		{Answered: true, Judged: true},
+		{Answered: true, Reason: "DEADLINE"},
+		{},
+		{Answered: true, Reason: "DEADLINE"},
+	}
 	if got, want := cli.CountNames(reasons(out)), "2 DEADLINE, 1 without an answer"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -99,8 +120,21 @@ func TestReasonsAreOfFramesThatNoModelJudged(t *testing.T) {
 
 func TestSweepPointCountsWhatCameInTime(t *testing.T) {
 	out := []load.Outcome{
-		{Budget: 50 * time.Millisecond, At: 10 * time.Millisecond, Answered: true, Judged: true, Correct: true},
-		{Budget: 50 * time.Millisecond, Due: 900 * time.Millisecond, At: time.Second, Answered: true, Judged: true, Correct: true},
+		{
+			Budget:   50 * time.Millisecond,
+			At:       10 * time.Millisecond,
+			Answered: true,
+			Judged:   true,
+			Correct:  true,
+		},
+		{
+			Budget:   50 * time.Millisecond,
+			Due:      900 * time.Millisecond,
+			At:       time.Second,
+			Answered: true,
+			Judged:   true,
+			Correct:  true,
+		},
 	}
 	p := pointOf(0.5, 2, out)
 	if p.Goodput != 0.5 || p.Frames != 2 || p.Answered != 2 || p.P50 != 10 || p.Max != 100 {
@@ -136,7 +170,10 @@ func (n refusing) serve(t *testing.T) string {
 	assayv1.RegisterInspectionServiceServer(server, n)
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) })
-	t.Cleanup(func() { server.Stop(); serving.Wait() })
+	t.Cleanup(func() {
+		server.Stop()
+		serving.Wait()
+	})
 	return listener.Addr().String()
 }
 
@@ -150,21 +187,40 @@ func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 		header := up.Msg.GetFrame().GetHeader()
 		// A camera on a busy machine says what it signalled before the answer came, and waits until that is
 		// recorded.
-		announced, dropped := up.Msg.GetAnnounced(), up.Msg.GetDropped()
+		announced := up.Msg.GetAnnounced()
+		dropped := up.Msg.GetDropped()
 		resp := &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{
-			Credits: 4, Recipes: []*assayv1.RecipeTerms{{Name: "hasty", Budget: durationpb.New(n.budget), Fallback: assayv1.Verdict_VERDICT_REVIEW, Ready: true}},
+			Credits: 4,
+			Recipes: []*assayv1.RecipeTerms{
+				{
+					Name:     "hasty",
+					Budget:   durationpb.New(n.budget),
+					Fallback: assayv1.Verdict_VERDICT_REVIEW,
+					Ready:    true,
+				},
+			},
 		}}}
 		switch {
 		case announced != nil:
-			resp.Message = &assayv1.InspectResponse_Recorded{Recorded: &assayv1.Recorded{Announced: []uint64{announced.GetSeq()}}}
+			resp.Message = &assayv1.InspectResponse_Recorded{
+				Recorded: &assayv1.Recorded{Announced: []uint64{announced.GetSeq()}},
+			}
 		case dropped != nil:
-			resp.Message = &assayv1.InspectResponse_Recorded{Recorded: &assayv1.Recorded{Dropped: []uint64{dropped.GetFirstSeq()}}}
+			resp.Message = &assayv1.InspectResponse_Recorded{
+				Recorded: &assayv1.Recorded{Dropped: []uint64{dropped.GetFirstSeq()}},
+			}
 		case header != nil:
 			j := inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel}
 			if header.GetBudget().AsDuration() < n.enough || header.GetSeq()%n.every == 0 {
-				j = inspection.Judgement{Verdict: inspection.Review, Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
+				j = inspection.Judgement{
+					Verdict: inspection.Review,
+					Source:  inspection.SourceFallback,
+					Reason:  inspection.ReasonDeadline,
+				}
 			}
-			resp.Message = &assayv1.InspectResponse_Answer{Answer: &assayv1.Answer{Seq: header.GetSeq(), Judgement: proto.FromJudgement(j), Recorded: true}}
+			resp.Message = &assayv1.InspectResponse_Answer{
+				Answer: &assayv1.Answer{Seq: header.GetSeq(), Judgement: proto.FromJudgement(j), Recorded: true},
+			}
 		}
 		if err := rpc.Send(resp); err != nil {
 			return nil
@@ -185,13 +241,24 @@ func TestCapacityIsOfFramesThatTheModelJudged(t *testing.T) {
 		{"one of 10 refused", refusing{every: 10}, "DEADLINE", ""},
 		{"all refused", refusing{every: 1}, "", "DEADLINE"},
 	} {
-		client, err := load.Dial(t.Context(), load.Config{Addr: c.node.serve(t), Line: "l", Station: "s", Camera: "c", Streams: 2})
+		client, err := load.Dial(
+			t.Context(),
+			load.Config{Addr: c.node.serve(t), Line: "l", Station: "s", Camera: "c", Streams: 2},
+		)
 		if err != nil {
 			t.Fatal(err)
 		}
-		picture := inspection.Frame{Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("x"))}}
-		rate, warning, err := capacity(t.Context(), client, 100*time.Millisecond, load.Options{Pictures: []inspection.Frame{picture}})
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) || err == nil && rate <= 0 {
+		picture := inspection.Frame{
+			Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("x"))},
+		}
+		rate, warning, err := capacity(
+			t.Context(),
+			client,
+			100*time.Millisecond,
+			load.Options{Pictures: []inspection.Frame{picture}},
+		)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) ||
+			err == nil && rate <= 0 {
 			t.Errorf("%s: %v frames/s, %v; want an error with %q", c.name, rate, err, c.want)
 		}
 		if (warning == "") != (c.warning == "") || !strings.Contains(warning, c.warning) {
@@ -220,9 +287,11 @@ func TestBenchWithoutARateHasNoHurry(t *testing.T) {
 		shared := &cli.App{Out: &out, JSON: true}
 		shared.UseLocalNode(addr)
 		cmd := Command(shared)
-		cmd.SilenceUsage, cmd.SilenceErrors = true, true
+		cmd.SilenceUsage = true
+		cmd.SilenceErrors = true
 		cmd.SetArgs(args)
-		status, errs := 0, cmd.ExecuteContext(t.Context())
+		status := 0
+		errs := cmd.ExecuteContext(t.Context())
 		if errors.As(errs, new(*cli.CheckError)) {
 			status = 3
 		} else if errs != nil {
@@ -237,7 +306,16 @@ func TestBenchWithoutARateHasNoHurry(t *testing.T) {
 			judged = r.Summary.Frames
 		}
 		if status != c.status || r.Summary.Frames == 0 || r.Summary.Judged != judged {
-			t.Errorf("%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v", c.flags, status, r.Summary.Judged, r.Summary.Frames, c.status, judged, errs)
+			t.Errorf(
+				"%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v",
+				c.flags,
+				status,
+				r.Summary.Judged,
+				r.Summary.Frames,
+				c.status,
+				judged,
+				errs,
+			)
 		}
 	}
 }

@@ -65,7 +65,11 @@ func Command(app *cli.App) *cobra.Command {
 }
 
 func (c *command) client() agent.Client {
-	return agent.Client{Name: "assay/" + c.Version, Nodes: c.Addresses(), DialOptions: c.Options}
+	return agent.Client{
+		Name:        "assay/" + c.Version,
+		Nodes:       c.Addresses(),
+		DialOptions: c.Options,
+	}
 }
 
 // loadIfPresent returns an empty configuration if the default file does not exist.
@@ -117,14 +121,16 @@ func merge(rows []agent.CameraStatus, cfg *agent.Config, found []agent.Found) []
 			return f.Is(cam) || row.Serial == f.Serial && row.Address == f.Address
 		})
 		if i < 0 {
-			i, rows = len(rows), append(rows, agent.CameraStatus{Name: f.Name, State: unconfigured})
+			i = len(rows)
+			rows = append(rows, agent.CameraStatus{Name: f.Name, State: unconfigured})
 		}
 		row := &rows[i]
 		if row.Device = f.Device; row.State == agent.Stopped {
 			row.State = idle
 		}
 		if f.Busy && (row.State == idle || row.State == unconfigured) {
-			row.State, row.Problem = busy, "another program controls the camera: close it before you use the camera here"
+			row.State = busy
+			row.Problem = "another program controls the camera: close it before you use the camera here"
 		}
 	}
 	return rows
@@ -135,21 +141,29 @@ func (c *command) printList(rows []agent.CameraStatus) error {
 		return printJSON(c.App, rows)
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(c.Out, "No camera is connected or configured. Check power, cable and subnet, or start with 'assay cameras init'.")
+		fmt.Fprintln(
+			c.Out,
+			"No camera is connected or configured. Check power, cable and subnet, or start with 'assay cameras init'.",
+		)
 		return nil
 	}
 	err := c.Table("NAME\tMODEL\tSERIAL\tADDRESS\tSTATE\tFRAMES/S\tLOST", func(w io.Writer) {
 		for _, r := range rows {
 			rate, lost := "", ""
 			if r.Session != "" {
-				rate, lost = fmt.Sprintf("%.1f", r.Rate), fmt.Sprint(r.Lost)
+				rate = fmt.Sprintf("%.1f", r.Rate)
+				lost = fmt.Sprint(r.Lost)
 			}
 			printRow(w, r.Name, cmp.Or(r.Model, r.Kind), r.Serial, r.Address, string(r.State), rate, lost)
 		}
 	})
 	for _, r := range rows {
 		if problem := cmp.Or(r.Problem, r.NodeProblem); problem != "" {
-			fmt.Fprintf(c.Out, "\n%s\n", cli.OneLine(cmp.Or(r.Name, r.Serial)+": "+strings.ReplaceAll(problem, "\n", "; ")))
+			fmt.Fprintf(
+				c.Out,
+				"\n%s\n",
+				cli.OneLine(cmp.Or(r.Name, r.Serial)+": "+strings.ReplaceAll(problem, "\n", "; ")),
+			)
 		}
 	}
 	return err
@@ -187,8 +201,11 @@ func (c *command) showCommand() *cobra.Command {
 			}
 			device := args[0]
 			if cam, ok := cfg.Camera(device); ok && cam.GenICam == nil {
-				return cmp.Or(cam.Err, fmt.Errorf("camera %s is of kind %s, which has no features: its settings are in %s",
-					cam.Name, cam.Status().Kind, c.file))
+				return cmp.Or(
+					cam.Err,
+					fmt.Errorf("camera %s is of kind %s, which has no features: its settings are in %s",
+						cam.Name, cam.Status().Kind, c.file),
+				)
 			} else if ok {
 				device = cam.GenICam.Device
 			}
@@ -206,8 +223,13 @@ func (c *command) show(device, word string) error {
 	for _, f := range features {
 		if strings.Contains(strings.ToLower(f.Category+" "+f.Name), strings.ToLower(word)) {
 			rows = append(rows, map[string]string{
-				"category": f.Category, "name": f.Name, "type": f.Type, "value": f.Value, "unit": f.Unit,
-				"access": f.Access, "range": f.Range,
+				"category": f.Category,
+				"name":     f.Name,
+				"type":     f.Type,
+				"value":    f.Value,
+				"unit":     f.Unit,
+				"access":   f.Access,
+				"range":    f.Range,
 			})
 		}
 	}

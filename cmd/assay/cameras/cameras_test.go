@@ -61,8 +61,12 @@ func TestDefocusSpreadsAPoint(t *testing.T) {
 	data := make([]byte, 9*9*3)
 	data[(4*9+4)*3+1] = 250
 	out, err := defocus(inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: 9, Height: 9, Stride: 27,
-		Data: inspection.NewBuffer(nil, data),
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.RGB8,
+		Width:       9,
+		Height:      9,
+		Stride:      27,
+		Data:        inspection.NewBuffer(nil, data),
 	})
 	if err != nil || bytes.Count(out.Data.Bytes(), []byte{0, 10, 0}) != 25 {
 		t.Errorf("got %v, %v", out.Data.Bytes(), err)

@@ -22,10 +22,12 @@ func (c *command) checkCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [NAME ...]",
 		Short: "Take one image of each camera and report what would fail",
-		Long: "Configure each camera, take one image, and have a node inspect it as a simulated frame, which counts for no\n" +
+		Long: "Configure each camera, take one image, and have a node inspect it as a simulated frame, " +
+			"which counts for no\n" +
 			"part. Files in a watched folder stay where they are.\n\n" +
 			"Exit status: 0 no camera would fail, 3 one would, 1 an error, 2 wrong usage.",
-		Example: "  assay cameras check\n  assay cameras check top --wait 1m   # time to pass a part through the light barrier",
+		Example: "  assay cameras check\n  assay cameras check top --wait 1m   # time to pass a part through the " +
+			"light barrier",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			cfg, err := agent.Load(c.file)
 			if err != nil {
@@ -45,7 +47,8 @@ func (c *command) checkCommand() *cobra.Command {
 			return c.report(c.check(cmd.Context(), cfg, wait))
 		},
 	}
-	cmd.Flags().DurationVar(&wait, "wait", 10*time.Second, "how long to wait for an image, for a node, and for its verdict")
+	cmd.Flags().
+		DurationVar(&wait, "wait", 10*time.Second, "how long to wait for an image, for a node, and for its verdict")
 	return cmd
 }
 
@@ -60,7 +63,10 @@ func (c *command) check(ctx context.Context, cfg *agent.Config, wait time.Durati
 		})
 		work.Go(func() {
 			findings[i] = agent.Check(ctx, cam, agent.CheckOptions{
-				Client: c.client(), Wait: wait, Running: streams, Defocus: defocus,
+				Client:  c.client(),
+				Wait:    wait,
+				Running: streams,
+				Defocus: defocus,
 			})
 		})
 	}

@@ -12,12 +12,16 @@ func defocus(im inspection.Image) (inspection.Image, error) {
 		return inspection.Image{}, err
 	}
 	out := inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: view.Bounds().Dx(), Height: view.Bounds().Dy(),
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.RGB8,
+		Width:       view.Bounds().Dx(),
+		Height:      view.Bounds().Dy(),
 	}
 	if im.PixelFormat == inspection.Mono8 {
 		out.PixelFormat = inspection.Mono8
 	}
-	channels, radius := out.PixelFormat.BytesPerPixel(), max(2, min(out.Width, out.Height)/160)
+	channels := out.PixelFormat.BytesPerPixel()
+	radius := max(2, min(out.Width, out.Height)/160)
 	out.Stride = channels * out.Width
 	data := make([]byte, 0, out.Stride*out.Height)
 	for y := range out.Height {
@@ -43,7 +47,8 @@ func smooth(data []byte, n, step, radius int) {
 		sums[i+1] = sums[i] + int(data[i*step])
 	}
 	for i := range n {
-		from, to := max(i-radius, 0), min(i+radius+1, n)
+		from := max(i-radius, 0)
+		to := min(i+radius+1, n)
 		data[i*step] = byte((sums[to] - sums[from]) / (to - from))
 	}
 }

@@ -37,7 +37,10 @@ func (c *command) initCommand() *cobra.Command {
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := os.Stat(c.file); err == nil && !force {
-				return fmt.Errorf("%s exists: edit it, name another file with --config, or replace it with --force", c.file)
+				return fmt.Errorf(
+					"%s exists: edit it, name another file with --config, or replace it with --force",
+					c.file,
+				)
 			}
 			if err := d.chooseNode(cmd); err != nil {
 				return err
@@ -70,9 +73,11 @@ func (d *draft) chooseNode(cmd *cobra.Command) error {
 		if d.Credential, err = filepath.Abs(file); err != nil {
 			return err
 		}
-		d.Line, d.Station = cmp.Or(d.Line, cmp.Or(credential.Lines...)), cmp.Or(d.Station, credential.Station)
+		d.Line = cmp.Or(d.Line, cmp.Or(credential.Lines...))
+		d.Station = cmp.Or(d.Station, credential.Station)
 	}
-	d.Line, d.Station = cmp.Or(d.Line, "line-1"), cmp.Or(d.Station, "station-1")
+	d.Line = cmp.Or(d.Line, "line-1")
+	d.Station = cmp.Or(d.Station, "station-1")
 	return nil
 }
 
@@ -108,7 +113,10 @@ func (c *command) write(d draft) error {
 		fmt.Fprintf(c.Out, "%s: %s at %s\n", f.Name, f.Model, f.Address)
 	}
 	if len(d.Cameras) == 0 {
-		fmt.Fprintln(c.Out, "No free camera was found. Check power, cable and subnet, or start from an example in the file.")
+		fmt.Fprintln(
+			c.Out,
+			"No free camera was found. Check power, cable and subnet, or start from an example in the file.",
+		)
 	}
 	fmt.Fprintf(c.Out, "Wrote %s. Review it, then try it with 'assay cameras check'.\n", c.file)
 	return nil

@@ -27,7 +27,8 @@ func (c *command) runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Stream all configured cameras, and serve the live page",
-		Long: "Stream all configured cameras until interrupted. A camera that fails affects no other. The file is read again\n" +
+		Long: "Stream all configured cameras until interrupted. A camera that fails affects no other. " +
+			"The file is read again\n" +
 			"when it changes and on SIGHUP; cameras whose settings are unchanged keep streaming.\n\n" +
 			"Exit status: 0 every frame and gap was recorded, 3 not so, 1 an error, 2 wrong usage.",
 		Example: "  assay cameras run --config /etc/assay/cameras.yaml",
@@ -65,7 +66,11 @@ func (c *command) run(ctx context.Context, log *slog.Logger) error {
 	// The port also keeps a second agent from sending the same folders.
 	addr, stop, err := serve(cfg.Listen, page, log)
 	if err != nil {
-		return fmt.Errorf("%w: see with 'assay cameras' whether an agent runs already, or set listen in %s", err, c.file)
+		return fmt.Errorf(
+			"%w: see with 'assay cameras' whether an agent runs already, or set listen in %s",
+			err,
+			c.file,
+		)
 	}
 	defer stop()
 	if cfg.MetricsListen != "" {
@@ -96,7 +101,10 @@ func onHangup(reload func()) (stop func()) {
 			reload()
 		}
 	}()
-	return func() { signal.Stop(hangups); close(hangups) }
+	return func() {
+		signal.Stop(hangups)
+		close(hangups)
+	}
 }
 
 func serve(addr string, handler http.Handler, log *slog.Logger) (bound net.Addr, stop func(), err error) {
@@ -105,8 +113,10 @@ func serve(addr string, handler http.Handler, log *slog.Logger) (bound net.Addr,
 		return nil, nil, err
 	}
 	server := &http.Server{
-		Handler: handler, ReadTimeout: time.Minute, WriteTimeout: time.Minute,
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+		Handler:      handler,
+		ReadTimeout:  time.Minute,
+		WriteTimeout: time.Minute,
+		ErrorLog:     slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	var work sync.WaitGroup
 	work.Go(func() {
@@ -114,5 +124,8 @@ func serve(addr string, handler http.Handler, log *slog.Logger) (bound net.Addr,
 			log.Error("the HTTP server has stopped; the cameras keep streaming", "addr", addr, "error", err)
 		}
 	})
-	return listener.Addr(), func() { _ = server.Close(); work.Wait() }, nil
+	return listener.Addr(), func() {
+		_ = server.Close()
+		work.Wait()
+	}, nil
 }

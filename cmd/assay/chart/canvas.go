@@ -27,8 +27,15 @@ const (
 // colours returns those of lines, in order. They differ in lightness too.
 func colours() []color.RGBA {
 	return []color.RGBA{
-		{0x1f, 0x6f, 0xeb, 255}, {0xcf, 0x22, 0x2e, 255}, {0x1a, 0x7f, 0x37, 255}, {0xbf, 0x87, 0x00, 255}, {0x82, 0x50, 0xdf, 255},
-		{0x0b, 0x7a, 0x8a, 255}, {0x8b, 0x4a, 0x1b, 255}, {0xd1, 0x4d, 0x9b, 255}, {0x57, 0x60, 0x6a, 255},
+		{0x1f, 0x6f, 0xeb, 255},
+		{0xcf, 0x22, 0x2e, 255},
+		{0x1a, 0x7f, 0x37, 255},
+		{0xbf, 0x87, 0x00, 255},
+		{0x82, 0x50, 0xdf, 255},
+		{0x0b, 0x7a, 0x8a, 255},
+		{0x8b, 0x4a, 0x1b, 255},
+		{0xd1, 0x4d, 0x9b, 255},
+		{0x57, 0x60, 0x6a, 255},
 	}
 }
 
@@ -95,7 +102,8 @@ func (c *canvas) line(points []point, width float64, with color.RGBA, clip image
 	for i := 1; i < len(points); i++ {
 		a, b := points[i-1], points[i]
 		reach := width/2 + 1
-		box := image.Rect(int(math.Floor(min(a.x, b.x)-reach)), int(math.Floor(min(a.y, b.y)-reach)), int(math.Ceil(max(a.x, b.x)+reach)), int(math.Ceil(max(a.y, b.y)+reach))).Intersect(clip)
+		box := image.Rect(int(math.Floor(min(a.x, b.x)-reach)), int(math.Floor(min(a.y, b.y)-reach)), int(math.Ceil(max(a.x, b.x)+reach)), int(math.Ceil(max(a.y, b.y)+reach))).
+			Intersect(clip)
 		for y := box.Min.Y; y < box.Max.Y; y++ {
 			for x := box.Min.X; x < box.Max.X; x++ {
 				d := distance(point{float64(x) + 0.5, float64(y) + 0.5}, a, b)

@@ -84,7 +84,11 @@ func TestTextIsWritten(t *testing.T) {
 
 func TestMatrixShadesByShareOfTheRow(t *testing.T) {
 	var b bytes.Buffer
-	picture := decode(t, &b, Matrix(&b, "title", []string{"a", "b"}, []string{"a", "b", "none"}, [][]int{{10, 0, 0}, {1, 1, 2}}))
+	picture := decode(
+		t,
+		&b,
+		Matrix(&b, "title", []string{"a", "b"}, []string{"a", "b", "none"}, [][]int{{10, 0, 0}, {1, 1, 2}}),
+	)
 	left := textWidth("predicted:") + 20
 	// a corner of a cell, where no digit stands
 	shade := func(row, column int) uint32 {
@@ -128,7 +132,8 @@ func TestCurvesWithOneColourDifferInWidth(t *testing.T) {
 		}
 		return n
 	}
-	first, last := weight(lines[0]), weight(lines[len(lines)-1])
+	first := weight(lines[0])
+	last := weight(lines[len(lines)-1])
 	if first == 0 || last == 0 || 2*last > first+first/4 {
 		t.Errorf("the first line weighs %d, the one that has its colour again %d: want about half", first, last)
 	}

@@ -45,7 +45,8 @@ func Curves(w io.Writer, title, xName, yName string, lines []Line) error {
 		return point{float64(area.Min.X) + side*x, float64(area.Max.Y) - side*y}
 	}
 	for i, l := range lines {
-		with, width := colours[i%len(colours)], 2
+		with := colours[i%len(colours)]
+		width := 2
 		if i >= len(colours) {
 			width = 1 // thinner once the colours repeat
 		}
@@ -68,7 +69,8 @@ func Curves(w io.Writer, title, xName, yName string, lines []Line) error {
 func (c *canvas) axes(area image.Rectangle, title, xName, yName string) {
 	const steps = 5
 	for i := range steps + 1 {
-		x, y := area.Min.X+side*i/steps, area.Max.Y-side*i/steps
+		x := area.Min.X + side*i/steps
+		y := area.Max.Y - side*i/steps
 		c.fill(image.Rect(x, area.Min.Y, x+1, area.Max.Y+1), grid)
 		c.fill(image.Rect(area.Min.X, y, area.Max.X+1, y+1), grid)
 		tick := fmt.Sprintf("%.1f", float64(i)/steps)
@@ -131,7 +133,10 @@ func (c *canvas) cell(r image.Rectangle, n, all int) {
 	}
 	mix := func(from, to float64) uint8 { return uint8(from + share*(to-from)) }
 	c.fill(r, grid)
-	c.fill(image.Rect(r.Min.X+1, r.Min.Y+1, r.Max.X, r.Max.Y), color.RGBA{mix(255, 0x0b), mix(255, 0x3d), mix(255, 0x91), 255})
+	c.fill(
+		image.Rect(r.Min.X+1, r.Min.Y+1, r.Max.X, r.Max.Y),
+		color.RGBA{mix(255, 0x0b), mix(255, 0x3d), mix(255, 0x91), 255},
+	)
 	if n == 0 {
 		return
 	}

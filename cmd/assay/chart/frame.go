@@ -80,7 +80,14 @@ func (c *canvas) tint(f Found, width, height, enlarged int) error {
 		return fmt.Errorf("the mask of %s: %w", f.Text, err)
 	}
 	if f.Mask.Width != width || f.Mask.Height != height {
-		return fmt.Errorf("the mask of %s, %d x %d px, does not match a frame of %d x %d px", f.Text, f.Mask.Width, f.Mask.Height, width, height)
+		return fmt.Errorf(
+			"the mask of %s, %d x %d px, does not match a frame of %d x %d px",
+			f.Text,
+			f.Mask.Width,
+			f.Mask.Height,
+			width,
+			height,
+		)
 	}
 	for y := range c.Rect.Dy() {
 		for x := range c.Rect.Dx() {
@@ -104,7 +111,9 @@ func (f Found) colour() color.RGBA {
 
 // blend blends a fraction, 0 to 1, of with into p.
 func blend(p, with color.RGBA, part float64) color.RGBA {
-	of := func(a, b uint8) uint8 { return uint8(math.Round(float64(a) + part*(float64(b)-float64(a)))) }
+	of := func(a, b uint8) uint8 {
+		return uint8(math.Round(float64(a) + part*(float64(b)-float64(a))))
+	}
 	return color.RGBA{of(p.R, with.R), of(p.G, with.G), of(p.B, with.B), 255}
 }
 
@@ -114,12 +123,19 @@ func (c *canvas) found(f Found, enlarged float64) {
 	if f.Called {
 		width *= 3
 	}
-	in := image.Rect(int(math.Floor(f.Box.X1*enlarged)), int(math.Floor(f.Box.Y1*enlarged)), int(math.Ceil(f.Box.X2*enlarged)), int(math.Ceil(f.Box.Y2*enlarged)))
+	in := image.Rect(
+		int(math.Floor(f.Box.X1*enlarged)),
+		int(math.Floor(f.Box.Y1*enlarged)),
+		int(math.Ceil(f.Box.X2*enlarged)),
+		int(math.Ceil(f.Box.Y2*enlarged)),
+	)
 	out := in.Inset(-width).Intersect(c.Rect)
 	in = in.Intersect(out.Inset(width)) // a box that reaches the frame's edge keeps its line
 	for _, side := range []image.Rectangle{
-		{out.Min, image.Pt(out.Max.X, in.Min.Y)}, {image.Pt(out.Min.X, in.Max.Y), out.Max},
-		{out.Min, image.Pt(in.Min.X, out.Max.Y)}, {image.Pt(in.Max.X, out.Min.Y), out.Max},
+		{out.Min, image.Pt(out.Max.X, in.Min.Y)},
+		{image.Pt(out.Min.X, in.Max.Y), out.Max},
+		{out.Min, image.Pt(in.Min.X, out.Max.Y)},
+		{image.Pt(in.Max.X, out.Min.Y), out.Max},
 	} {
 		c.fill(side, f.colour())
 	}

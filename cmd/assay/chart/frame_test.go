@@ -22,7 +22,16 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 	var b bytes.Buffer
 	err := Frame(&b, frame, []Found{
 		{Box: inspection.Box{X1: 20, Y1: 30, X2: 60, Y2: 50}, Text: "1 scratch 0.90", Called: true, Fails: true},
-		{Box: inspection.Box{X1: 90, Y1: 40, X2: 110, Y2: 60}, Text: "2 dent 0.40", Called: true, Mask: &inspection.Mask{Width: 160, Height: 80, Counts: inspection.EncodeMask(160, 80, 0, 0, 160, 80, bits).Counts}},
+		{
+			Box:    inspection.Box{X1: 90, Y1: 40, X2: 110, Y2: 60},
+			Text:   "2 dent 0.40",
+			Called: true,
+			Mask: &inspection.Mask{
+				Width:  160,
+				Height: 80,
+				Counts: inspection.EncodeMask(160, 80, 0, 0, 160, 80, bits).Counts,
+			},
+		},
 		{Box: inspection.Box{X1: 120, Y1: 10, X2: 130, Y2: 20}, Text: "3 dust 0.10"},
 	}, heat)
 	picture := decode(t, &b, err)
@@ -36,18 +45,36 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 		x, y int
 		want color.RGBA
 	}{
-		{"left of a box that fails", 20*enlarged - 1, 40 * enlarged, failed}, {"below it", 40 * enlarged, 50 * enlarged, failed}, {"in it", 40 * enlarged, 40 * enlarged, grey},
+		{"left of a box that fails", 20*enlarged - 1, 40 * enlarged, failed},
+		{"below it", 40 * enlarged, 50 * enlarged, failed},
+		{"in it", 40 * enlarged, 40 * enlarged, grey},
 		{"its text's ground", 20*enlarged - 3, 30*enlarged - 4, failed},
 		{"right of one to look at", 110 * enlarged, 50 * enlarged, reviewed},
-		{"in its mask", 100*enlarged + 1, 50*enlarged + 1, blend(grey, reviewed, 0.4)}, {"beside its mask", 99 * enlarged, 50 * enlarged, grey},
-		{"at one that is not called", 130 * enlarged, 15 * enlarged, kept}, {"its line is thin", 130*enlarged + 1, 15 * enlarged, grey},
+		{"in its mask", 100*enlarged + 1, 50*enlarged + 1, blend(grey, reviewed, 0.4)},
+		{"beside its mask", 99 * enlarged, 50 * enlarged, grey},
+		{"at one that is not called", 130 * enlarged, 15 * enlarged, kept},
+		{"its line is thin", 130*enlarged + 1, 15 * enlarged, grey},
 		{"where it is hot", 150 * enlarged, 5 * enlarged, blend(grey, hot, 0.6)},
 	} {
 		if got := color.RGBAModel.Convert(picture.At(c.x, c.y)); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
 		}
 	}
-	err = Frame(&b, frame, []Found{{Text: "4", Mask: &inspection.Mask{Width: 8, Height: 8, Counts: inspection.EncodeMask(8, 8, 0, 0, 1, 1, []bool{true}).Counts}}}, nil)
+	err = Frame(
+		&b,
+		frame,
+		[]Found{
+			{
+				Text: "4",
+				Mask: &inspection.Mask{
+					Width:  8,
+					Height: 8,
+					Counts: inspection.EncodeMask(8, 8, 0, 0, 1, 1, []bool{true}).Counts,
+				},
+			},
+		},
+		nil,
+	)
 	if err == nil || !strings.Contains(err.Error(), "8 x 8 px") {
 		t.Errorf("a mask of another frame: got %v", err)
 	}
@@ -57,7 +84,16 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 func TestFrameShowsABoxAlongItsEdge(t *testing.T) {
 	var b bytes.Buffer
 	frame := image.NewGray(image.Rect(0, 0, 700, 500))
-	picture := decode(t, &b, Frame(&b, frame, []Found{{Box: inspection.Box{X2: 700, Y2: 500}, Text: "1 rust 0.98", Called: true, Fails: true}}, nil))
+	picture := decode(
+		t,
+		&b,
+		Frame(
+			&b,
+			frame,
+			[]Found{{Box: inspection.Box{X2: 700, Y2: 500}, Text: "1 rust 0.98", Called: true, Fails: true}},
+			nil,
+		),
+	)
 	for _, p := range []image.Point{{0, 250}, {699, 250}, {350, 0}, {350, 499}} {
 		if got := color.RGBAModel.Convert(picture.At(p.X, p.Y)); got != failed {
 			t.Errorf("at %v: got %v, want %v", p, got, failed)

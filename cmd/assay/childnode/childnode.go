@@ -83,9 +83,25 @@ func Launch(program, dir string, settings ...string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{log: &bytes.Buffer{}, done: make(chan struct{}), GRPC: ports[0], HTTP: ports[1]}
-	n.cmd = exec.Command(program, "--set", "node.name=demo", "--set", "node.data_dir="+filepath.Join(dir, "data"),
-		"--set", "recipes.dir="+filepath.Join(dir, "recipes"), "--set", "listen.grpc="+n.GRPC, "--set", "listen.http="+n.HTTP)
+	n := &Node{
+		log:  &bytes.Buffer{},
+		done: make(chan struct{}),
+		GRPC: ports[0],
+		HTTP: ports[1],
+	}
+	n.cmd = exec.Command(
+		program,
+		"--set",
+		"node.name=demo",
+		"--set",
+		"node.data_dir="+filepath.Join(dir, "data"),
+		"--set",
+		"recipes.dir="+filepath.Join(dir, "recipes"),
+		"--set",
+		"listen.grpc="+n.GRPC,
+		"--set",
+		"listen.http="+n.HTTP,
+	)
 	for _, s := range settings {
 		n.cmd.Args = append(n.cmd.Args, "--set", s)
 	}
@@ -99,7 +115,9 @@ func Launch(program, dir string, settings ...string) (*Node, error) {
 
 // start runs the program from a locked thread, because Pdeathsig fires when the starting thread exits.
 func (n *Node) start() error {
-	started, cmd, done := make(chan error, 1), n.cmd, n.done
+	started := make(chan error, 1)
+	cmd := n.cmd
+	done := n.done
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
@@ -127,7 +145,8 @@ func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
 	defer conn.Close()
 	start := time.Now()
 	deadline := time.After(readyTimeout)
-	why, reportedAt := "it is starting", time.Time{}
+	why := "it is starting"
+	reportedAt := time.Time{}
 	for {
 		reasons, waits, err := readiness(ctx, conn)
 		switch {
@@ -181,8 +200,10 @@ func (n *Node) Kill() {
 // Restart starts a node that has ended with the same settings, on the same ports and data.
 func (n *Node) Restart() error {
 	old := n.cmd
-	n.cmd, n.done = exec.Command(old.Path, old.Args[1:]...), make(chan struct{})
-	n.cmd.Stderr, n.cmd.SysProcAttr = old.Stderr, old.SysProcAttr
+	n.cmd = exec.Command(old.Path, old.Args[1:]...)
+	n.done = make(chan struct{})
+	n.cmd.Stderr = old.Stderr
+	n.cmd.SysProcAttr = old.SysProcAttr
 	if err := n.start(); err != nil {
 		return fmt.Errorf("start %s again: %w", old.Path, err)
 	}

@@ -63,7 +63,14 @@ func CallContext(ctx context.Context) (context.Context, context.CancelFunc) {
 // Explain turns a node's error into one that names the next step.
 func (a *App) Explain(doing string, err error) error {
 	if status.Code(err) == codes.Unavailable {
-		return fmt.Errorf("%s: no node answers at %s: start one with 'assayd', or name another with --addr (its gRPC port, not that of its page); a node on a network takes --addr unix:DATA_DIR/control.sock on its own machine, and --as FILE elsewhere (%s)", doing, a.Addr, status.Convert(err).Message())
+		return fmt.Errorf(
+			"%s: no node answers at %s: start one with 'assayd', or name another with --addr (its gRPC port, "+
+				"not that of its page); a node on a network takes --addr unix:DATA_DIR/control.sock on its own "+
+				"machine, and --as FILE elsewhere (%s)",
+			doing,
+			a.Addr,
+			status.Convert(err).Message(),
+		)
 	}
 	if s, ok := status.FromError(err); ok {
 		if strings.HasPrefix(s.Message(), doing+" ") { // the message already has the prefix
@@ -101,11 +108,19 @@ func Progress(total int, what string) *progressbar.ProgressBar {
 	if !term.IsTerminal(int(os.Stderr.Fd())) {
 		return NoProgress()
 	}
-	return progressbar.NewOptions(total, progressbar.OptionSetDescription(what), progressbar.OptionSetWriter(os.Stderr),
-		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("frames"), progressbar.OptionThrottle(100*time.Millisecond),
-		progressbar.OptionClearOnFinish(), progressbar.OptionFullWidth(),
+	return progressbar.NewOptions(
+		total,
+		progressbar.OptionSetDescription(what),
+		progressbar.OptionSetWriter(os.Stderr),
+		progressbar.OptionShowCount(),
+		progressbar.OptionShowIts(),
+		progressbar.OptionSetItsString("frames"),
+		progressbar.OptionThrottle(100*time.Millisecond),
+		progressbar.OptionClearOnFinish(),
+		progressbar.OptionFullWidth(),
 		// The spinner moves with each frame. The timer of progressbar 3.19.1 reads the bar without its lock.
-		progressbar.OptionSetSpinnerChangeInterval(0))
+		progressbar.OptionSetSpinnerChangeInterval(0),
+	)
 }
 
 // NoProgress returns a bar that shows nothing.

@@ -41,7 +41,13 @@ func (c *CameraFlags) Register(f *pflag.FlagSet, station string) {
 	f.StringVar(&c.Line, "line", "line-1", "line")
 	f.StringVar(&c.Station, "station", station, "station")
 	f.StringVar(&c.Camera, "camera", "cam-1", "camera")
-	f.StringVarP(&c.Recipe, "recipe", "r", "", "recipe for frames that name none (default: from the station's job order, see 'assay job')")
+	f.StringVarP(
+		&c.Recipe,
+		"recipe",
+		"r",
+		"",
+		"recipe for frames that name none (default: from the station's job order, see 'assay job')",
+	)
 	f.DurationVar(&c.Budget, "budget", 0, "time from sending to verdict (0: the recipe's)")
 	f.BoolVarP(&c.verbose, "verbose", "v", false, "log connections and retries to standard error")
 }
@@ -56,14 +62,22 @@ func (c *CameraFlags) Log(level slog.Level) *slog.Logger {
 
 // OpenStream connects a camera stream. A node that cannot be reached, or that does not know the recipe, is an error
 // here and not a fallback of every frame.
-func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*camera.StreamConfig)) (*camera.Stream, error) {
+func (a *App) OpenStream(
+	ctx context.Context,
+	flags CameraFlags,
+	tune func(*camera.StreamConfig),
+) (*camera.Stream, error) {
 	cfg := camera.DefaultStream()
 	cfg.Addrs = flags.Nodes
 	if len(cfg.Addrs) == 0 {
 		cfg.Addrs = a.Addresses()
 	}
 	cfg.DialOptions = a.Options
-	cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe, cfg.Client = flags.Line, flags.Station, flags.Camera, flags.Recipe, "assay/"+a.Version
+	cfg.Line = flags.Line
+	cfg.Station = flags.Station
+	cfg.Camera = flags.Camera
+	cfg.Recipe = flags.Recipe
+	cfg.Client = "assay/" + a.Version
 	if tune != nil {
 		tune(&cfg)
 	}
@@ -76,14 +90,24 @@ func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*came
 	first, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	waiting := time.AfterFunc(time.Second, func() {
-		fmt.Fprintf(os.Stderr, "assay: waiting for a node that takes frames at %s, %v at most\n", strings.Join(cfg.Addrs, ", "), wait)
+		fmt.Fprintf(
+			os.Stderr,
+			"assay: waiting for a node that takes frames at %s, %v at most\n",
+			strings.Join(cfg.Addrs, ", "),
+			wait,
+		)
 	})
 	err = s.Connect(first)
 	waiting.Stop()
 	why := a.notReady(ctx, cfg.Addrs, cfg.Recipe)
 	// a camera's credential may not ask for recipes
 	if there := s.Recipes(); err == nil && why == nil && cfg.Recipe != "" && !slices.Contains(there, cfg.Recipe) {
-		why = fmt.Errorf("%w: the node does not have %q; it has: %s", inspection.ErrUnknownRecipe, cfg.Recipe, Dash(strings.Join(there, ", ")))
+		why = fmt.Errorf(
+			"%w: the node does not have %q; it has: %s",
+			inspection.ErrUnknownRecipe,
+			cfg.Recipe,
+			Dash(strings.Join(there, ", ")),
+		)
 	}
 	switch {
 	case err == nil && flags.NewProduct:
@@ -93,10 +117,16 @@ func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*came
 	case err != nil:
 		_ = CloseStream(ctx, s, 0)
 		var answer interface{ GRPCStatus() *status.Status }
-		if errors.As(err, &answer) && slices.Contains([]codes.Code{codes.PermissionDenied, codes.Unauthenticated}, answer.GRPCStatus().Code()) {
+		if errors.As(err, &answer) &&
+			slices.Contains([]codes.Code{codes.PermissionDenied, codes.Unauthenticated}, answer.GRPCStatus().Code()) {
 			return nil, fmt.Errorf("stream: %s", answer.GRPCStatus().Message())
 		}
-		return nil, fmt.Errorf("no node takes frames at %s: start one with 'assayd', or name another with --addr (its gRPC port, not that of its page): %w", strings.Join(cfg.Addrs, ", "), err)
+		return nil, fmt.Errorf(
+			"no node takes frames at %s: start one with 'assayd', or name another with --addr (its gRPC port, "+
+				"not that of its page): %w",
+			strings.Join(cfg.Addrs, ", "),
+			err,
+		)
 	}
 	return s, nil
 }
@@ -126,11 +156,24 @@ func (a *App) notReady(ctx context.Context, addrs []string, recipe string) error
 				return nil
 			}
 			if why == nil || errors.Is(why, inspection.ErrUnknownRecipe) {
-				why = fmt.Errorf("the node at %s is up, but recipe %s cannot judge: %s: see 'assay --addr %s recipes'", addr, recipe, r.GetMessage(), addr)
+				why = fmt.Errorf(
+					"the node at %s is up, but recipe %s cannot judge: %s: see 'assay --addr %s recipes'",
+					addr,
+					recipe,
+					r.GetMessage(),
+					addr,
+				)
 			}
 		}
 		if why == nil && recipe != "" && !slices.Contains(names, recipe) {
-			why = fmt.Errorf("%w: the node at %s is up and does not have %q; it has: %s: see 'assay --addr %s recipes'", inspection.ErrUnknownRecipe, addr, recipe, Dash(strings.Join(names, ", ")), addr)
+			why = fmt.Errorf(
+				"%w: the node at %s is up and does not have %q; it has: %s: see 'assay --addr %s recipes'",
+				inspection.ErrUnknownRecipe,
+				addr,
+				recipe,
+				Dash(strings.Join(names, ", ")),
+				addr,
+			)
 		}
 	}
 	return why
@@ -151,13 +194,22 @@ func (a *App) NeedRecipe(ctx context.Context, flags CameraFlags) error {
 	defer conn.Close()
 	resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
 	if err != nil {
-		return fmt.Errorf("%w: name the recipe of the images with --recipe (cannot list the recipes at %s)", usage.Err, addr)
+		return fmt.Errorf(
+			"%w: name the recipe of the images with --recipe (cannot list the recipes at %s)",
+			usage.Err,
+			addr,
+		)
 	}
 	var names []string
 	for _, r := range resp.GetRecipes() {
 		names = append(names, r.GetRef().GetName())
 	}
-	return fmt.Errorf("%w: name the recipe of the images with --recipe; the node at %s has: %s", usage.Err, addr, Dash(strings.Join(names, ", ")))
+	return fmt.Errorf(
+		"%w: name the recipe of the images with --recipe; the node at %s has: %s",
+		usage.Err,
+		addr,
+		Dash(strings.Join(names, ", ")),
+	)
 }
 
 // HasJobOrder reports whether the job order of the camera's station names a recipe.
@@ -169,7 +221,8 @@ func (a *App) HasJobOrder(ctx context.Context, flags CameraFlags) bool {
 		return false // NeedRecipe reports the error
 	}
 	defer conn.Close()
-	resp, err := assayv1.NewJobServiceClient(conn).GetJob(ctx, &assayv1.GetJobRequest{Line: flags.Line, Station: flags.Station})
+	resp, err := assayv1.NewJobServiceClient(conn).
+		GetJob(ctx, &assayv1.GetJobRequest{Line: flags.Line, Station: flags.Station})
 	return err == nil && resp.GetJob().GetRecipe() != ""
 }
 

@@ -37,7 +37,8 @@ func (a *App) ChooseNode(cmd *cobra.Command, credential string) error {
 			return err
 		}
 		if !named {
-			a.Addr, a.others = c.Addresses[0], c.Addresses[1:]
+			a.Addr = c.Addresses[0]
+			a.others = c.Addresses[1:]
 		}
 		return nil
 	}
@@ -57,7 +58,11 @@ func controlSocket() (path string, ok bool) {
 	}
 	for _, dir := range dirs {
 		path = filepath.Join(dir, "control.sock")
-		if conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "unix", path); err == nil {
+		if conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(
+			context.Background(),
+			"unix",
+			path,
+		); err == nil {
 			_ = conn.Close()
 			return path, true
 		}
@@ -77,7 +82,9 @@ func (a *App) UseLocalNode(addr string) { a.target = target{Addr: addr} }
 
 // Dial connects to the node for the calls of MES and command line.
 func (a *App) Dial() (*grpc.ClientConn, error) {
-	return wire.Connect(a.Addr, append([]grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20))}, a.Options...)...)
+	return wire.Connect(
+		a.Addr,
+		append([]grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20))}, a.Options...)...)
 }
 
 // Addresses are the addresses of the node, the best first.

@@ -49,20 +49,34 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send")
 	f.Float64Var(&src.Rate, "rate", 0, "frames per second (0: as fast as the node answers)")
 	f.IntVar(&src.Loop, "loop", 1, "times to send the images (0: for ever)")
-	f.StringVar(&src.CSV, "csv", "", "CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)")
+	f.StringVar(
+		&src.CSV,
+		"csv",
+		"",
+		"CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)",
+	)
 	f.DurationVar(&src.rowTimeout, "row-timeout", camera.DefaultRowTimeout,
 		"with --watch and --csv: how long a row waits for its image")
 	f.StringVar(&src.rowOrder, "row-order", "",
 		"with --watch and --csv: a row is written 'before' or 'after' its image (default: as for a name's first image)")
-	f.StringVar(&src.levels, "levels", "", "black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")
+	f.StringVar(
+		&src.levels,
+		"levels",
+		"",
+		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera",
+	)
 	f.BoolVar(&src.recursive, "recursive", false, "include subfolders")
 	f.BoolVar(&src.noSerial, "no-serial", false, "do not use the file name as the part's serial")
 	for _, l := range []struct {
 		field      *string
 		name, help string
 	}{
-		{&src.Labels.View, "view", "view"}, {&src.Labels.Reference, "reference", "reference key"}, {&src.Labels.RunID, "run", "run id"}, {&src.Labels.Lot, "lot", "lot"},
-		{&src.Labels.WorkOrder, "work-order", "work order"}, {&src.Labels.Product, "product", "product"},
+		{&src.Labels.View, "view", "view"},
+		{&src.Labels.Reference, "reference", "reference key"},
+		{&src.Labels.RunID, "run", "run id"},
+		{&src.Labels.Lot, "lot", "lot"},
+		{&src.Labels.WorkOrder, "work-order", "work order"},
+		{&src.Labels.Product, "product", "product"},
 	} {
 		f.StringVar(l.field, l.name, "", l.help+" of frames that state none")
 	}
@@ -80,7 +94,11 @@ func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, erro
 		}
 	}
 	if named != 1 {
-		return nil, fmt.Errorf("%w: name one source: a folder of images, image files, --genicam CAMERA, --rtsp URL, --uvc DEVICE, --watch DIR, --video FILE or --boards N", usage.Err)
+		return nil, fmt.Errorf(
+			"%w: name one source: a folder of images, image files, --genicam CAMERA, --rtsp URL, --uvc DEVICE, "+
+				"--watch DIR, --video FILE or --boards N",
+			usage.Err,
+		)
 	}
 	if f.genicam.used() {
 		return f.openGenICam(log)
@@ -104,8 +122,13 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 		switch {
 		case f.Watch != "":
 			watch, err := camera.NewWatch(camera.WatchConfig{
-				Dir: f.Watch, CSV: f.CSV, Recursive: f.recursive, NoSerial: f.noSerial, Levels: levels,
-				RowTimeout: f.rowTimeout, RowOrder: camera.RowOrder(f.rowOrder),
+				Dir:        f.Watch,
+				CSV:        f.CSV,
+				Recursive:  f.recursive,
+				NoSerial:   f.noSerial,
+				Levels:     levels,
+				RowTimeout: f.rowTimeout,
+				RowOrder:   camera.RowOrder(f.rowOrder),
 			}, log)
 			if err == nil {
 				f.watch.Store(watch)
@@ -116,7 +139,12 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 		case f.Boards > 0:
 			return synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, f.Boards))
 		}
-		cfg := camera.FolderConfig{CSV: f.CSV, Recursive: f.recursive, NoSerial: f.noSerial, Levels: levels}
+		cfg := camera.FolderConfig{
+			CSV:       f.CSV,
+			Recursive: f.recursive,
+			NoSerial:  f.noSerial,
+			Levels:    levels,
+		}
 		if info, err := os.Stat(args[0]); len(args) == 1 && (err != nil || info.IsDir()) {
 			cfg.Dir = args[0]
 		} else {

@@ -40,7 +40,12 @@ const maxReasons = 256
 
 // NewTally starts the clock of a run.
 func NewTally() *Tally {
-	return &Tally{ByVerdict: map[string]int{}, unjudged: map[string]int{}, files: map[string][]string{}, start: time.Now()}
+	return &Tally{
+		ByVerdict: map[string]int{},
+		unjudged:  map[string]int{},
+		files:     map[string][]string{},
+		start:     time.Now(),
+	}
 }
 
 // Add counts one outcome.
@@ -77,7 +82,9 @@ func (t *Tally) countUnjudged(why string) {
 	if _, known := t.unjudged[why]; !known && len(t.unjudged) == maxReasons {
 		rarest := slices.Min(slices.Collect(maps.Values(t.unjudged)))
 		maps.DeleteFunc(t.unjudged, func(_ string, n int) bool { return n == rarest })
-		maps.DeleteFunc(t.files, func(why string, _ []string) bool { return t.unjudged[why] == 0 })
+		maps.DeleteFunc(t.files, func(why string, _ []string) bool {
+			return t.unjudged[why] == 0
+		})
 	}
 	t.unjudged[why]++
 }
@@ -96,7 +103,15 @@ func (t *Tally) GapsRecorded() {
 // Finish computes the figures that need all outcomes.
 func (t *Tally) Finish() {
 	t.Seconds = time.Since(t.start).Seconds()
-	t.P50, t.P99, t.Max = t.latencies.quantile(0.5), t.latencies.quantile(0.99), float64(t.latencies.max)/float64(time.Millisecond)
+	t.P50, t.P99, t.Max = t.latencies.quantile(
+		0.5,
+	), t.latencies.quantile(
+		0.99,
+	), float64(
+		t.latencies.max,
+	)/float64(
+		time.Millisecond,
+	)
 }
 
 func (t *Tally) String() string {
@@ -132,7 +147,14 @@ func (t *Tally) Check() error {
 		return ErrNoFrame
 	}
 	if t.Unrecorded > 0 || t.Judged < t.Frames {
-		return &CheckError{Reason: fmt.Sprintf("%d of %d frames were judged by the model, %d are not recorded", t.Judged, t.Frames, t.Unrecorded)}
+		return &CheckError{
+			Reason: fmt.Sprintf(
+				"%d of %d frames were judged by the model, %d are not recorded",
+				t.Judged,
+				t.Frames,
+				t.Unrecorded,
+			),
+		}
 	}
 	return nil
 }
@@ -176,7 +198,11 @@ func (a *App) PrintUnjudged(sum *Tally) {
 		rest -= c.n
 	}
 	if rest > 0 {
-		fmt.Fprintf(a.Out, "... and %d for other reasons: 'assay results --verdict UNDETERMINED,REVIEW' lists them.\n", rest)
+		fmt.Fprintf(
+			a.Out,
+			"... and %d for other reasons: 'assay results --verdict UNDETERMINED,REVIEW' lists them.\n",
+			rest,
+		)
 	}
 }
 

@@ -15,7 +15,11 @@ import (
 
 // judgedAfter is the outcome of a frame that the model judged.
 func judgedAfter(d time.Duration) camera.Outcome {
-	return camera.Outcome{Latency: d, Recorded: true, Answer: &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}}}
+	return camera.Outcome{
+		Latency:  d,
+		Recorded: true,
+		Answer:   &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}},
+	}
 }
 
 // A watch runs for months: its sum takes no more memory than that of a day, and is still right.
@@ -48,12 +52,24 @@ func TestTallyOfALongRunIsBounded(t *testing.T) {
 		t.Errorf("the longest is %v ms, want %v", sum.Max, want)
 	}
 	if len(sum.latencies.kept) > maxSample || len(sum.unjudged) > maxReasons {
-		t.Errorf("%d times and %d reasons are kept, want at most %d and %d", len(sum.latencies.kept), len(sum.unjudged), maxSample, maxReasons)
+		t.Errorf(
+			"%d times and %d reasons are kept, want at most %d and %d",
+			len(sum.latencies.kept),
+			len(sum.unjudged),
+			maxSample,
+			maxReasons,
+		)
 	}
 	var out bytes.Buffer
 	(&App{Out: &out}).PrintUnjudged(sum)
-	contains(t, out.String(), fmt.Sprintf("Not judged by the model, %d: -: no such reference\n", sum.unjudged["-: no such reference"]), " for other reasons: ")
-	if got, want := sum.unjudged["-: no such reference"], frames/common-maxReasons/common; got < want-1 || got > want+1 {
+	contains(
+		t,
+		out.String(),
+		fmt.Sprintf("Not judged by the model, %d: -: no such reference\n", sum.unjudged["-: no such reference"]),
+		" for other reasons: ",
+	)
+	if got, want := sum.unjudged["-: no such reference"], frames/common-maxReasons/common; got < want-1 ||
+		got > want+1 {
 		t.Errorf("the common reason is counted %d times, want %d", got, want)
 	}
 }
@@ -72,7 +88,13 @@ func TestTallyOfAShortRunIsExact(t *testing.T) {
 	}
 	var out bytes.Buffer
 	(&App{Out: &out}).PrintUnjudged(sum)
-	contains(t, out.String(), "Not judged by the model, 2: -: reason 0\n", "reason 4\n", "... and 2 for other reasons: ")
+	contains(
+		t,
+		out.String(),
+		"Not judged by the model, 2: -: reason 0\n",
+		"reason 4\n",
+		"... and 2 for other reasons: ",
+	)
 }
 
 func contains(t *testing.T, text string, wants ...string) {

@@ -70,7 +70,12 @@ type Grid struct {
 
 // NewGrid lays out columns of fixed widths, for rows that are printed as they come.
 func (a *App) NewGrid(cols ...Column) *Grid {
-	g := &Grid{out: a.Out, cols: cols, hidden: make([]bool, len(cols)), narrow: a.Width > 0}
+	g := &Grid{
+		out:    a.Out,
+		cols:   cols,
+		hidden: make([]bool, len(cols)),
+		narrow: a.Width > 0,
+	}
 	last := len(cols) - 1
 	if !g.narrow {
 		return g
@@ -217,7 +222,9 @@ func CountNames(names []string) string {
 }
 
 // Time formats t as RFC 3339 in the local zone, cut to milliseconds. Flags such as --from accept the result.
-func Time(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }
+func Time(t time.Time) string {
+	return t.Local().Format("2006-01-02T15:04:05.000Z07:00")
+}
 
 // TimeWidth returns the width of a column of times, in characters. It allows for a zone that is UTC only in winter.
 func TimeWidth() int {

@@ -24,7 +24,9 @@ func (v *videoCameraFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&v.uvc.Device, "uvc", "", "USB camera, such as /dev/video0; runs until interrupted")
 }
 
-func (v *videoCameraFlags) used() bool { return v.rtsp.URL+v.rtsp.PasswordFile+v.uvc.Device != "" }
+func (v *videoCameraFlags) used() bool {
+	return v.rtsp.URL+v.rtsp.PasswordFile+v.uvc.Device != ""
+}
 
 func (f *SourceFlags) openVideoCamera(log *slog.Logger) (camera.Source, error) {
 	v := f.videoCamera

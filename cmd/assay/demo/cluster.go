@@ -53,7 +53,14 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 		return err
 	}
 	a.UseLocalNode(nodes[0].GRPC)
-	fmt.Fprintf(a.Out, "%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; each node has one thread.\n\n", clusterNodes, boardsAtOnce, d.boards)
+	fmt.Fprintf(
+		a.Out,
+		"%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; "+
+			"each node has one thread.\n\n",
+		clusterNodes,
+		boardsAtOnce,
+		d.boards,
+	)
 	var frames []inspection.FrameKey
 	latencies, err := a.besideOtherStations(ctx, nodes[1:], func(ctx context.Context) (err error) {
 		frames, err = a.demoTriggers(ctx, source, nodes)
@@ -69,11 +76,19 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	if err := a.printClusterSum(sum, nodes); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n", len(latencies), cli.Milliseconds(slices.Max(latencies)))
+	fmt.Fprintf(
+		a.Out,
+		"Good parts of the other stations got their yes all %d times; slowest yes %s ms\n",
+		len(latencies),
+		cli.Milliseconds(slices.Max(latencies)),
+	)
 	if d.stay != 0 {
 		a.next("Where to look next, while the nodes are up:", hints{
 			{cli.Self() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
-			{cli.Self() + " --addr " + nodes[1].GRPC + " results", "the results of all nodes; 'results ID' names who recorded and who judged"},
+			{
+				cli.Self() + " --addr " + nodes[1].GRPC + " results",
+				"the results of all nodes; 'results ID' names who recorded and who judged",
+			},
 		})
 		wait(ctx, d.stay)
 	}
@@ -95,11 +110,19 @@ func startCluster(ctx context.Context, dir string, database *pgserver.Server) (n
 		return nil, err
 	}
 	for i, at := range gossip {
-		n, err := childnode.Launch(program, filepath.Join(dir, clusterNode(i)), "node.name="+clusterNode(i), "recipes.dir="+filepath.Join(dir, "recipes"),
-			"listen.cluster="+at, fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
-			"record.url="+database.URL("postgres"), "record.password_file="+database.PasswordFile(),
+		n, err := childnode.Launch(
+			program,
+			filepath.Join(dir, clusterNode(i)),
+			"node.name="+clusterNode(i),
+			"recipes.dir="+filepath.Join(dir, "recipes"),
+			"listen.cluster="+at,
+			fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
+			"record.url="+database.URL("postgres"),
+			"record.password_file="+database.PasswordFile(),
 			"cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
-			"inference.threads=1", "inference.measure=0") // they share a machine, and would measure each other
+			"inference.threads=1",
+			"inference.measure=0",
+		) // they share a machine, and would measure each other
 		if err != nil {
 			return nodes, err
 		}
@@ -158,21 +181,40 @@ func retry(ctx context.Context, what string, is func(context.Context) (bool, err
 
 // demoTriggers sends the boards, kills the node that holds the stream after a third of them, and starts it again after
 // two. It returns the frames that the camera sent.
-func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes childNodes) (frames []inspection.FrameKey, err error) {
+func (a *app) demoTriggers(
+	ctx context.Context,
+	source *synthetic.Source,
+	nodes childNodes,
+) (frames []inspection.FrameKey, err error) {
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.GRPC)
 	}
-	s, err := a.OpenStream(ctx, cli.CameraFlags{Nodes: addrs, Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, nil)
+	s, err := a.OpenStream(ctx, cli.CameraFlags{
+		Nodes:          addrs,
+		Line:           "demo",
+		Station:        "aoi",
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: frameTimeout,
+	}, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)) }()
-	rows := a.NewGrid(cli.Column{Name: "BOARDS", Width: 8}, cli.Column{Name: "SLOWEST MS", Width: 10}, cli.Column{Name: "JUDGED BY", Width: cli.LastColumn})
+	rows := a.NewGrid(
+		cli.Column{Name: "BOARDS", Width: 8},
+		cli.Column{Name: "SLOWEST MS", Width: 10},
+		cli.Column{Name: "JUDGED BY", Width: cli.LastColumn},
+	)
 	if err := rows.Header(); err != nil {
 		return nil, err
 	}
-	away := outage{out: a.Out, nodes: nodes, killAt: source.Len() / boardsAtOnce / 3}
+	away := outage{
+		out:    a.Out,
+		nodes:  nodes,
+		killAt: source.Len() / boardsAtOnce / 3,
+	}
 	for trigger := 0; ; trigger++ {
 		next := time.After(triggerEvery)
 		shots, err := take(ctx, source, boardsAtOnce)
@@ -192,20 +234,26 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 		if err := away.at(ctx, trigger); err != nil {
 			return nil, err
 		}
-		by, slowest := map[string]int{}, time.Duration(0)
+		by := map[string]int{}
+		slowest := time.Duration(0)
 		for _, t := range tickets {
 			o, err := t.Settled(ctx)
 			if err != nil {
 				return nil, err
 			}
-			frames, slowest = append(frames, o.Frame.Key), max(slowest, o.Latency)
+			frames = append(frames, o.Frame.Key)
+			slowest = max(slowest, o.Latency)
 			who := "nobody"
 			if cli.ByModel(o) {
 				who = o.Answer.Judgement.Node
 			}
 			by[who]++
 		}
-		if err := rows.Row(fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)), cli.Milliseconds(slowest), cli.Counts(by)); err != nil {
+		if err := rows.Row(
+			fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)),
+			cli.Milliseconds(slowest),
+			cli.Counts(by),
+		); err != nil {
 			return nil, err
 		}
 		select {
@@ -287,7 +335,10 @@ func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (
 		shown = append(shown, ids)
 	}
 	sum.finish(frames)
-	sum.same = len(shown[0]) == len(frames) && !slices.ContainsFunc(shown, func(ids []string) bool { return !slices.Equal(ids, shown[0]) })
+	sum.same = len(shown[0]) == len(frames) &&
+		!slices.ContainsFunc(shown, func(ids []string) bool {
+			return !slices.Equal(ids, shown[0])
+		})
 	return sum, nil
 }
 
@@ -322,14 +373,21 @@ type clusterSum struct {
 }
 
 func newClusterSum() clusterSum {
-	return clusterSum{listed: map[inspection.FrameKey]int{}, took: map[string]int{}, judged: map[string]int{}}
+	return clusterSum{
+		listed: map[inspection.FrameKey]int{},
+		took:   map[string]int{},
+		judged: map[string]int{},
+	}
 }
 
 // add counts a result that a node recorded.
 func (s *clusterSum) add(node string, r inspection.Result) {
 	s.listed[r.Frame.Key]++
 	s.took[node]++
-	first := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool { return j.Source == inspection.SourceModel })
+	first := slices.IndexFunc(
+		r.Judgements,
+		func(j inspection.Judgement) bool { return j.Source == inspection.SourceModel },
+	)
 	switch {
 	case first >= 0:
 		s.judged[r.Judgements[first].Node]++
@@ -358,7 +416,16 @@ func (s *clusterSum) verdict() error {
 		judged += n
 	}
 	if s.lost+s.twice+s.unjudgedPasses > 0 || judged < s.frames {
-		return &cli.CheckError{Reason: fmt.Sprintf("of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one", s.frames, s.lost, s.twice, judged, s.unjudgedPasses)}
+		return &cli.CheckError{
+			Reason: fmt.Sprintf(
+				"of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one",
+				s.frames,
+				s.lost,
+				s.twice,
+				judged,
+				s.unjudgedPasses,
+			),
+		}
 	}
 	if !s.same {
 		return &cli.CheckError{Reason: "the nodes do not show the same results"}
@@ -373,12 +440,21 @@ func (a *app) printClusterSum(sum clusterSum, nodes childNodes) error {
 		cells = append(cells, []string{name, fmt.Sprint(sum.took[name]), fmt.Sprint(sum.judged[name])})
 	}
 	fmt.Fprintf(a.Out, "\nOf %d frames:\n", sum.frames)
-	if err := a.PrintGrid([]cli.Column{{Name: "NODE"}, {Name: "TOOK AND RECORDED"}, {Name: "JUDGED"}}, cells); err != nil {
+	if err := a.PrintGrid(
+		[]cli.Column{{Name: "NODE"}, {Name: "TOOK AND RECORDED"}, {Name: "JUDGED"}},
+		cells,
+	); err != nil {
 		return err
 	}
 	if sum.same {
 		fmt.Fprintf(a.Out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
 	}
-	_, err := fmt.Fprintf(a.Out, "\nlost %d  twice %d  PASS without a model %d\n", sum.lost, sum.twice, sum.unjudgedPasses)
+	_, err := fmt.Fprintf(
+		a.Out,
+		"\nlost %d  twice %d  PASS without a model %d\n",
+		sum.lost,
+		sum.twice,
+		sum.unjudgedPasses,
+	)
 	return err
 }

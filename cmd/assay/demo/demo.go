@@ -87,7 +87,10 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 				stay = seconds
 			}
 			if a.JSON {
-				return fmt.Errorf("%w: demo has no --json: use 'assay stream --json' and 'assay results --json' against a node", usage.Err)
+				return fmt.Errorf(
+					"%w: demo has no --json: use 'assay stream --json' and 'assay results --json' against a node",
+					usage.Err,
+				)
 			}
 			if stay < 0 && !term.IsTerminal(int(os.Stdout.Fd())) {
 				stay = 0
@@ -110,14 +113,21 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&teach, "teach", false, "train and run a model from 20 good images of another product")
-	cmd.Flags().BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
-	cmd.Flags().BoolVar(&mes, "mes", false, "show one line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm")
-	cmd.Flags().BoolVar(&faulty, "faulty", false, "simulate a line on which most boards have many defects or dust, to practise reviewing")
+	cmd.Flags().
+		BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
+	cmd.Flags().
+		BoolVar(&mes, "mes", false, "show one line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm")
+	cmd.Flags().
+		BoolVar(&faulty, "faulty", false, "simulate a line on which most boards have many defects or dust, "+
+			"to practise reviewing")
 	cmd.Flags().BoolVar(&smt, "hermes", false, "show how verdicts travel with six boards through an SMT line")
 	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "hermes", "faulty")
 	cmd.Flags().IntVar(&boards, "boards", 60, fmt.Sprintf("boards to send (with --cluster %d)", clusterBoards))
-	cmd.Flags().Float64Var(&stay, "stay", -1, "seconds to keep the node up afterwards (default: until Ctrl-C on a terminal, else 0)")
-	cmd.Flags().StringVar(&dir, "dir", "", "folder for the node's recipe and data, kept (default: a temporary one, removed)")
+	cmd.Flags().
+		Float64Var(&stay, "stay", -1, "seconds to keep the node up afterwards (default: "+
+			"until Ctrl-C on a terminal, else 0)")
+	cmd.Flags().
+		StringVar(&dir, "dir", "", "folder for the node's recipe and data, kept (default: a temporary one, removed)")
 	return cmd
 }
 
@@ -185,7 +195,13 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
-	fmt.Fprintf(a.Out, "A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n", node.GRPC, d.boards, source.Series().Products())
+	fmt.Fprintf(
+		a.Out,
+		"A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n",
+		node.GRPC,
+		d.boards,
+		source.Series().Products(),
+	)
 	verdict, err := a.demoStream(ctx, source)
 	if err != nil {
 		return err
@@ -196,7 +212,12 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 	}
 	a.whereNext(node, d.dir, "demo-board")
 	if !d.faulty {
-		fmt.Fprintf(a.Out, "Two stations go on, and a simulated operator reviews three of four called boards. The line's figures:\n  http://%s/#line\n", node.HTTP)
+		fmt.Fprintf(
+			a.Out,
+			"Two stations go on, and a simulated operator reviews three of four called boards. The line's figures:\n"+
+				"  http://%s/#line\n",
+			node.HTTP,
+		)
 		stopProducing := a.keepProducing(ctx, d)
 		defer stopProducing()
 	}
@@ -213,7 +234,13 @@ func writeDemoRecipe(dir string, series *synthetic.Series) error {
 
 // demoStream streams the boards. It returns a failed check separately from other errors.
 func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedCheck, err error) {
-	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, func(c *camera.StreamConfig) {
+	s, err := a.OpenStream(ctx, cli.CameraFlags{
+		Line:           "demo",
+		Station:        "aoi",
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: frameTimeout,
+	}, func(c *camera.StreamConfig) {
 		// one for each core that judges and one on its way; more would only wait
 		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
 	})
@@ -224,11 +251,18 @@ func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedC
 	if a.Width > 0 && a.Width < 100 {
 		called = 22
 	}
-	rows := a.NewGrid(cli.Column{Name: "SERIAL", Width: 11}, cli.Column{Name: "VERDICT", Width: 12}, cli.Column{Name: "MS", Width: 8}, cli.Column{Name: cli.WhyColumn, Width: called}, cli.Column{Name: "TRUTH", Width: cli.LastColumn})
+	rows := a.NewGrid(
+		cli.Column{Name: "SERIAL", Width: 11},
+		cli.Column{Name: "VERDICT", Width: 12},
+		cli.Column{Name: "MS", Width: 8},
+		cli.Column{Name: cli.WhyColumn, Width: called},
+		cli.Column{Name: "TRUTH", Width: cli.LastColumn},
+	)
 	if err := rows.Header(); err != nil {
 		return nil, err
 	}
-	sum, score := cli.NewTally(), demoScore{}
+	sum := cli.NewTally()
+	score := demoScore{}
 	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
 		truth, _ := source.Truth(o.Frame.Serial)
 		marks := source.Marks(o.Frame.Serial)
@@ -242,7 +276,13 @@ func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedC
 		if o.Answer != nil {
 			found = cli.Classes(o.Answer.Judgement.Called())
 		}
-		return rows.Row(o.Frame.Serial, o.Verdict.String(), cli.Milliseconds(o.Latency), cli.VerdictSummary(cli.ByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)), truthText(names, len(marks)))
+		return rows.Row(
+			o.Frame.Serial,
+			o.Verdict.String(),
+			cli.Milliseconds(o.Latency),
+			cli.VerdictSummary(cli.ByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)),
+			truthText(names, len(marks)),
+		)
 	})
 	if err := errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)); err != nil {
 		return nil, err
@@ -280,13 +320,32 @@ func (g *demoScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o came
 		return
 	}
 	for _, d := range truth {
-		g.truths = append(g.truths, eval.Truth{Image: g.boards, Class: d.Class, Box: inspection.Box{
-			X1: float64(d.Box.Min.X), Y1: float64(d.Box.Min.Y), X2: float64(d.Box.Max.X), Y2: float64(d.Box.Max.Y)}})
+		g.truths = append(g.truths, eval.Truth{
+			Image: g.boards,
+			Class: d.Class,
+			Box: inspection.Box{
+				X1: float64(d.Box.Min.X),
+				Y1: float64(d.Box.Min.Y),
+				X2: float64(d.Box.Max.X),
+				Y2: float64(d.Box.Max.Y),
+			},
+		})
 	}
 	for _, d := range o.Answer.Judgement.Called() {
-		g.found = append(g.found, eval.Detection{Image: g.boards, Class: d.Class, Score: d.Score, Box: d.Box, Called: true})
+		g.found = append(
+			g.found,
+			eval.Detection{
+				Image:  g.boards,
+				Class:  d.Class,
+				Score:  d.Score,
+				Box:    d.Box,
+				Called: true,
+			},
+		)
 		middle := image.Pt(int(d.Box.X1+d.Box.X2)/2, int(d.Box.Y1+d.Box.Y2)/2)
-		if slices.ContainsFunc(marks, func(m synthetic.Mark) bool { return middle.In(m.Box) }) {
+		if slices.ContainsFunc(marks, func(m synthetic.Mark) bool {
+			return middle.In(m.Box)
+		}) {
 			g.harmless++
 		}
 	}
@@ -303,15 +362,32 @@ func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err err
 		return nil, fmt.Errorf("compare with the truth: %w", err)
 	}
 	c := report.Total
-	fmt.Fprintf(out, "Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n", c.Right, c.Right+c.Missed, cli.Percent(c.Recall()), c.Wrong)
+	fmt.Fprintf(
+		out,
+		"Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n",
+		c.Right,
+		c.Right+c.Missed,
+		cli.Percent(c.Recall()),
+		c.Wrong,
+	)
 	if g.harmless > 0 {
-		fmt.Fprintf(out, "%d of these false calls are dust and scratches, planted as harmless marks: an operator has to dismiss them.\n", g.harmless)
+		fmt.Fprintf(
+			out,
+			"%d of these false calls are dust and scratches, planted as harmless marks: an operator has to dismiss them.\n",
+			g.harmless,
+		)
 	}
 	if g.unjudged > 0 {
 		fmt.Fprintf(out, "%d more defects are on boards that were not judged.\n", g.unjudged)
 	}
 	if c.Right+c.Missed > 0 && !(c.Recall() >= demoFound) {
-		return &cli.CheckError{Reason: fmt.Sprintf("only %s %% of the planted defects were found, want at least %.0f %%", cli.Percent(c.Recall()), 100*demoFound)}, nil
+		return &cli.CheckError{
+			Reason: fmt.Sprintf(
+				"only %s %% of the planted defects were found, want at least %.0f %%",
+				cli.Percent(c.Recall()),
+				100*demoFound,
+			),
+		}, nil
 	}
 	return sum.Check(), nil
 }
@@ -334,7 +410,11 @@ func (a *app) whereNext(n *childnode.Node, dir, recipe string) {
 		{"curl http://" + n.HTTP + "/metrics", "its counters and timings"},
 		{filepath.Join(dir, "recipes", recipe+".yaml"), "the recipe: edit it, and a new revision takes effect"},
 	})
-	fmt.Fprintf(a.Out, "\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n  http://%s/\n", n.HTTP)
+	fmt.Fprintf(
+		a.Out,
+		"\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n  http://%s/\n",
+		n.HTTP,
+	)
 }
 
 // afterwards says what can be done once the node of a demo has ended. settings are those that it had beside its data
@@ -351,7 +431,10 @@ func (a *app) afterwards(demo, dir string, kept bool, settings ...string) {
 		}
 		next = append(next, [2]string{node, "a node with the demo's recipe and what was recorded"})
 	} else {
-		next = append(next, [2]string{cli.Self() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"})
+		next = append(
+			next,
+			[2]string{cli.Self() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"},
+		)
 	}
 	a.next("The node has done its work and ends now. Where to look next:", next)
 }

@@ -35,19 +35,34 @@ func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
 		{"none found", func(int) bool { return true }, false, []string{"only 0", "want at least 80 %"}, "more defects are on boards"},
 	} {
 		var out strings.Builder
-		sum, score := cli.NewTally(), demoScore{}
+		sum := cli.NewTally()
+		score := demoScore{}
 		for i := range source.Len() {
 			board, err := source.Series().Board(i)
 			if err != nil {
 				t.Fatal(err)
 			}
-			o := camera.Outcome{Verdict: inspection.Review, Reason: inspection.ReasonDeadline, Recorded: true, FellBack: true}
+			o := camera.Outcome{
+				Verdict:  inspection.Review,
+				Reason:   inspection.ReasonDeadline,
+				Recorded: true,
+				FellBack: true,
+			}
 			if c.judged(i) {
 				o = judgedAfter(time.Second)
 				for _, d := range board.Defects {
 					if b := d.Box; c.finds {
-						o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{Class: d.Class, Score: 1, Called: true,
-							Box: inspection.Box{X1: float64(b.Min.X), Y1: float64(b.Min.Y), X2: float64(b.Max.X), Y2: float64(b.Max.Y)}})
+						o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{
+							Class:  d.Class,
+							Score:  1,
+							Called: true,
+							Box: inspection.Box{
+								X1: float64(b.Min.X),
+								Y1: float64(b.Min.Y),
+								X2: float64(b.Max.X),
+								Y2: float64(b.Max.Y),
+							},
+						})
 					}
 				}
 			}
@@ -71,13 +86,16 @@ func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
 // Dust that is called is a false call, and no defect that was found.
 func TestACalledMarkIsAFalseCall(t *testing.T) {
 	series := synthetic.DefaultSeries(synthetic.SetDemo)
-	series.Spec.Marks, series.GoodPercent = demoMarks, 100
+	series.Spec.Marks = demoMarks
+	series.GoodPercent = 100
 	boards, err := synthetic.NewSeries(series)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	sum, score, marks := cli.NewTally(), demoScore{}, 0
+	sum := cli.NewTally()
+	score := demoScore{}
+	marks := 0
 	for i := range 20 {
 		board, err := boards.Board(i)
 		if err != nil {
@@ -86,8 +104,17 @@ func TestACalledMarkIsAFalseCall(t *testing.T) {
 		o := judgedAfter(time.Second)
 		for _, m := range board.Marks {
 			marks++
-			o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{Class: synthetic.Copper, Score: 1, Called: true,
-				Box: inspection.Box{X1: float64(m.Box.Min.X), Y1: float64(m.Box.Min.Y), X2: float64(m.Box.Max.X), Y2: float64(m.Box.Max.Y)}})
+			o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{
+				Class:  synthetic.Copper,
+				Score:  1,
+				Called: true,
+				Box: inspection.Box{
+					X1: float64(m.Box.Min.X),
+					Y1: float64(m.Box.Min.Y),
+					X2: float64(m.Box.Max.X),
+					Y2: float64(m.Box.Max.Y),
+				},
+			})
 		}
 		sum.Add(o)
 		score.add(board.Defects, board.Marks, o)
@@ -95,14 +122,21 @@ func TestACalledMarkIsAFalseCall(t *testing.T) {
 	if _, err := score.verdict(&out, sum); err != nil || marks == 0 {
 		t.Fatalf("got %v with %d marks", err, marks)
 	}
-	contains(t, out.String(), "0 of 0 defects found", fmt.Sprintf("%d called that are none", marks), fmt.Sprintf("%d of these false calls", marks))
+	contains(
+		t,
+		out.String(),
+		"0 of 0 defects found",
+		fmt.Sprintf("%d called that are none", marks),
+		fmt.Sprintf("%d of these false calls", marks),
+	)
 }
 
 func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
 	frames := []inspection.FrameKey{{Seq: 1}, {Seq: 2}}
 	result := func(seq uint64, source inspection.Source) inspection.Result {
 		return inspection.Result{
-			Frame: inspection.Frame{Key: inspection.FrameKey{Seq: seq}}, Effective: inspection.Effect{Verdict: inspection.Pass},
+			Frame:      inspection.Frame{Key: inspection.FrameKey{Seq: seq}},
+			Effective:  inspection.Effect{Verdict: inspection.Pass},
 			Judgements: []inspection.Judgement{{Source: source, Node: "b"}},
 		}
 	}
@@ -123,7 +157,8 @@ func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
 			sum.add("a", r)
 		}
 		sum.finish(frames)
-		if sum.lost != c.lost || sum.twice != c.twice || sum.unjudgedPasses != c.unjudged || (sum.verdict() == nil) != (name == "all is well") {
+		if sum.lost != c.lost || sum.twice != c.twice || sum.unjudgedPasses != c.unjudged ||
+			(sum.verdict() == nil) != (name == "all is well") {
 			t.Errorf("%s: got %+v, %v", name, sum, sum.verdict())
 		}
 	}
@@ -131,7 +166,11 @@ func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
 
 // judgedAfter is the outcome of a frame that the model judged.
 func judgedAfter(d time.Duration) camera.Outcome {
-	return camera.Outcome{Latency: d, Recorded: true, Answer: &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}}}
+	return camera.Outcome{
+		Latency:  d,
+		Recorded: true,
+		Answer:   &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}},
+	}
 }
 
 func contains(t *testing.T, text string, wants ...string) {

@@ -34,17 +34,50 @@ type smtBoard struct {
 	before, after func(*smtLine, context.Context) error
 }
 
-func (b smtBoard) bad() bool { return b.flaws.Defects > 0 || b.unsound || b.upstream == hermes.Failed }
+func (b smtBoard) bad() bool {
+	return b.flaws.Defects > 0 || b.unsound || b.upstream == hermes.Failed
+}
 
 var smtBoards = []smtBoard{
 	{serial: "SN-1", story: "is good"},
-	{serial: "SN-2", story: "has defects", flaws: synthetic.Flaws{Defects: 3}},
-	{serial: "SN-3", story: "is good, but dusty", flaws: synthetic.Flaws{Marks: 3}, after: (*smtLine).falseCall},
-	{serial: "SN-4", story: "has defects, and upstream calls it good", flaws: synthetic.Flaws{Defects: 3}, upstream: hermes.Good, before: (*smtLine).killBeforeImage},
-	{serial: "SN-5", story: "is good", after: (*smtLine).killAfterOffer},
-	{serial: "SN-6", story: "looks good, but failed upstream", upstream: hermes.Failed},
-	{serial: "SN-2", story: "is fed in again and looks good, but nobody has repaired it", unsound: true},
-	{serial: "SN-2", story: "comes back from the repair bench", before: (*smtLine).recordRepair},
+	{
+		serial: "SN-2",
+		story:  "has defects",
+		flaws:  synthetic.Flaws{Defects: 3},
+	},
+	{
+		serial: "SN-3",
+		story:  "is good, but dusty",
+		flaws:  synthetic.Flaws{Marks: 3},
+		after:  (*smtLine).falseCall,
+	},
+	{
+		serial:   "SN-4",
+		story:    "has defects, and upstream calls it good",
+		flaws:    synthetic.Flaws{Defects: 3},
+		upstream: hermes.Good,
+		before:   (*smtLine).killBeforeImage,
+	},
+	{
+		serial: "SN-5",
+		story:  "is good",
+		after:  (*smtLine).killAfterOffer,
+	},
+	{
+		serial:   "SN-6",
+		story:    "looks good, but failed upstream",
+		upstream: hermes.Failed,
+	},
+	{
+		serial:  "SN-2",
+		story:   "is fed in again and looks good, but nobody has repaired it",
+		unsound: true,
+	},
+	{
+		serial: "SN-2",
+		story:  "comes back from the repair bench",
+		before: (*smtLine).recordRepair,
+	},
 }
 
 // smtLine is a hop between a simulated oven and a simulated unloader with two magazines.
@@ -77,8 +110,13 @@ func (a *app) demoHermes(ctx context.Context, d demoRun) (err error) {
 	}
 	defer l.oven.Close()
 	cfg := bridge.Default()
-	cfg.Line, cfg.Station, cfg.Upstream, cfg.Listen, cfg.Allow = "demo", "aoi", l.oven.Addr(), "127.0.0.1:0", []string{"127.0.0.1"}
-	cfg.Hold, cfg.NodeTimeout = time.Hour, frameTimeout
+	cfg.Line = "demo"
+	cfg.Station = "aoi"
+	cfg.Upstream = l.oven.Addr()
+	cfg.Listen = "127.0.0.1:0"
+	cfg.Allow = []string{"127.0.0.1"}
+	cfg.Hold = time.Hour
+	cfg.NodeTimeout = frameTimeout
 	cfg.Trigger = func(ctx context.Context, _ string) error {
 		select {
 		case l.armed <- struct{}{}:
@@ -91,12 +129,19 @@ func (a *app) demoHermes(ctx context.Context, d demoRun) (err error) {
 	}
 	l.unloader = sim.NewDownstream(l.hop.Addr())
 	defer l.unloader.Close()
-	fmt.Fprintf(a.Out, "A node is up at %s: a Hermes hop stands between a simulated oven and a simulated unloader.\n", l.node.GRPC)
+	fmt.Fprintf(
+		a.Out,
+		"A node is up at %s: a Hermes hop stands between a simulated oven and a simulated unloader.\n",
+		l.node.GRPC,
+	)
 	ctx, stop := context.WithTimeout(ctx, 4*frameTimeout+l.operatorTime())
 	defer stop()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.hop.Run(ctx) })
-	g.Go(func() error { defer stop(); return l.runBoards(ctx) })
+	g.Go(func() error {
+		defer stop()
+		return l.runBoards(ctx)
+	})
 	return g.Wait()
 }
 
@@ -114,14 +159,23 @@ func (l *smtLine) startNode(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	// Six boards do not repay measuring the model at three starts.
-	if l.node, err = childnode.Start(ctx, program, dir, reportWaiting, "arming.stations=demo/aoi", "inference.measure=0s"); err != nil {
+	if l.node, err = childnode.Start(
+		ctx,
+		program,
+		dir,
+		reportWaiting,
+		"arming.stations=demo/aoi",
+		"inference.measure=0s",
+	); err != nil {
 		return err
 	}
 	l.UseLocalNode(l.node.GRPC)
 	return nil
 }
 
-func (l *smtLine) say(format string, args ...any) { fmt.Fprintf(l.Out, "  "+format+"\n", args...) }
+func (l *smtLine) say(format string, args ...any) {
+	fmt.Fprintf(l.Out, "  "+format+"\n", args...)
+}
 
 func (l *smtLine) runBoards(ctx context.Context) error {
 	magazines := map[hermes.Quality][]string{}
@@ -131,8 +185,13 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 		fmt.Fprintf(l.Out, "\n%s %s.\n", l.serial, b.story)
 		var offer sim.Offer
 		g, ctx := errgroup.WithContext(ctx)
-		g.Go(func() error { return l.oven.Deliver(ctx, sim.Board(l.serial).WithQuality(b.upstream)) })
-		g.Go(func() (err error) { offer, err = l.runBoard(ctx, i, b); return err })
+		g.Go(func() error {
+			return l.oven.Deliver(ctx, sim.Board(l.serial).WithQuality(b.upstream))
+		})
+		g.Go(func() (err error) {
+			offer, err = l.runBoard(ctx, i, b)
+			return err
+		})
 		if err := g.Wait(); err != nil {
 			return fmt.Errorf("board %s: %w", l.serial, err)
 		}
@@ -141,15 +200,32 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 			magazine = "good"
 		}
 		l.say("It leaves with FailedBoard=%d, into the %s magazine.", offer.Quality(), magazine)
-		magazines[hermes.Failed] = slices.DeleteFunc(magazines[hermes.Failed], func(s string) bool { return s == l.serial })
+		magazines[hermes.Failed] = slices.DeleteFunc(
+			magazines[hermes.Failed],
+			func(s string) bool { return s == l.serial },
+		)
 		magazines[offer.Quality()] = append(magazines[offer.Quality()], offer.Serial())
-		cleared := slices.ContainsFunc(l.unloader.Offers()[earlier:], func(o sim.Offer) bool { return o.Serial() == l.serial && o.Quality() != hermes.Failed })
+		cleared := slices.ContainsFunc(
+			l.unloader.Offers()[earlier:],
+			func(o sim.Offer) bool {
+				return o.Serial() == l.serial && o.Quality() != hermes.Failed
+			},
+		)
 		if b.bad() && cleared || !b.bad() && offer.Quality() != hermes.Good {
 			return &cli.CheckError{Reason: fmt.Sprintf("%s %s, and was offered otherwise", l.serial, b.story)}
 		}
 	}
-	fmt.Fprintf(l.Out, "\nGood magazine:   %s\nReject magazine: %s\nNone of the %d offers announced a bad board as good. Your own line: docs/hermes.md.\n",
-		strings.Join(magazines[hermes.Good], ", "), strings.Join(magazines[hermes.Failed], ", "), len(l.unloader.Offers()))
+	fmt.Fprintf(
+		l.Out,
+		"\nGood magazine:   %s\nReject magazine: %s\nNone of the %d offers announced a bad board as good. "+
+			"Your own line: docs/hermes.md.\n",
+		strings.Join(
+			magazines[hermes.Good],
+			", ",
+		),
+		strings.Join(magazines[hermes.Failed], ", "),
+		len(l.unloader.Offers()),
+	)
 	return nil
 }
 
@@ -192,14 +268,28 @@ func (l *smtLine) takeImage(ctx context.Context, index int) (err error) {
 	if err != nil {
 		return err
 	}
-	s, err := l.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, nil)
+	s, err := l.OpenStream(ctx, cli.CameraFlags{
+		Line:           "demo",
+		Station:        "aoi",
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: frameTimeout,
+	}, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)) }()
 	image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
 	defer image.Data.Release()
-	t, err := s.Send(ctx, inspection.Frame{View: board.View, Reference: board.Reference, Budget: frameTimeout, Image: image})
+	t, err := s.Send(
+		ctx,
+		inspection.Frame{
+			View:      board.View,
+			Reference: board.Reference,
+			Budget:    frameTimeout,
+			Image:     image,
+		},
+	)
 	if err != nil {
 		return err
 	}
@@ -263,7 +353,11 @@ func (l *smtLine) falseCall(ctx context.Context) error {
 		return false
 	})
 	if limit := l.operatorTime(); limit > 0 {
-		l.say("Open this page within %v, click \"Show board\", and press F for each false call:\n    http://%s/", limit, l.node.HTTP)
+		l.say(
+			"Open this page within %v, click \"Show board\", and press F for each false call:\n    http://%s/",
+			limit,
+			l.node.HTTP,
+		)
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		if l.until(ctx, func() bool { return l.hop.Waiting().Reason == "" }) {
@@ -274,7 +368,8 @@ func (l *smtLine) falseCall(ctx context.Context) error {
 	if err := l.dismissDefects(ctx); err != nil {
 		return err
 	}
-	// The hop learns of the decision some milliseconds later. An unloader that took any board now would get it as failed.
+	// The hop learns of the decision some milliseconds later. An unloader that took any board now would get it as
+	// failed.
 	l.until(ctx, func() bool { return l.hop.Waiting().Reason == "" })
 	return ctx.Err()
 }
@@ -292,8 +387,11 @@ func (l *smtLine) dismissDefects(ctx context.Context) error {
 			for _, d := range j.GetDefects() {
 				if d.GetCalled() {
 					request.Words = append(request.Words, &assayv1.Word{
-						Id: fmt.Sprintf("%s-%d-%d", r.GetId(), i, d.GetId()), Kind: string(inspection.FalseCall),
-						Judgement: int32(i), DefectId: d.GetId(), Revision: r.GetRevision(),
+						Id:        fmt.Sprintf("%s-%d-%d", r.GetId(), i, d.GetId()),
+						Kind:      string(inspection.FalseCall),
+						Judgement: int32(i),
+						DefectId:  d.GetId(),
+						Revision:  r.GetRevision(),
 					})
 				}
 			}
@@ -313,7 +411,11 @@ func (l *smtLine) recordRepair(ctx context.Context) error {
 
 // repair records what 'assay parts repair' does.
 func (a *app) repair(ctx context.Context, conn *grpc.ClientConn, serial string) error {
-	request := &assayv1.RecordRepairRequest{Serial: serial, By: "simulated technician", Code: "RESOLDER"}
+	request := &assayv1.RecordRepairRequest{
+		Serial: serial,
+		By:     "simulated technician",
+		Code:   "RESOLDER",
+	}
 	if _, err := assayv1.NewPartServiceClient(conn).RecordRepair(ctx, request); err != nil {
 		return a.Explain("record a repair", err)
 	}
@@ -325,7 +427,9 @@ func (l *smtLine) killBeforeImage(ctx context.Context) error {
 		return err
 	}
 	l.node.Kill()
-	if !l.until(ctx, func() bool { return l.hop.Waiting().Reason == hermes.WaitNoAnswer }) {
+	if !l.until(ctx, func() bool {
+		return l.hop.Waiting().Reason == hermes.WaitNoAnswer
+	}) {
 		return ctx.Err()
 	}
 	l.say("The node is killed before the image is taken. The board waits.")

@@ -12,6 +12,11 @@ func demoSource(d demoRun) synthetic.SourceConfig {
 		line.Series.Spec.Marks = demoMarks
 		return line
 	}
-	line.Series.Schedule = []synthetic.Flaws{3: {Defects: 1}, 8: {Marks: 1}, 14: {Defects: 2}, 20: {}}
+	line.Series.Schedule = []synthetic.Flaws{
+		3:  {Defects: 1},
+		8:  {Marks: 1},
+		14: {Defects: 2},
+		20: {},
+	}
 	return line
 }

@@ -87,14 +87,20 @@ func (a *app) demoMES(ctx context.Context, d demoRun) error {
 			return err
 		}
 	}
-	fmt.Fprintln(a.Out, "\nAs expected: only good boards moved on, and each system has every result and both alarm events.")
+	fmt.Fprintln(
+		a.Out,
+		"\nAs expected: only good boards moved on, and each system has every result and both alarm events.",
+	)
 	if d.stay != 0 {
 		self := cli.Self() + " --addr " + l.node.GRPC
 		a.next("Where to look next, while the node is up:", hints{
 			{self + " parts", "the result of each part"},
 			{self + " alarms --history", "the alarm's two events"},
 			{self + " deliveries", "the consumers and their backlog"},
-			{"curl -fsS 'http://" + l.node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go", "a whole interlock"},
+			{
+				"curl -fsS 'http://" + l.node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go",
+				"a whole interlock",
+			},
 			{"ls -R " + filepath.Join(d.dir, "files"), "the result files"},
 		})
 		wait(ctx, d.stay)
@@ -123,7 +129,12 @@ func (l *mesLine) writeRecipe(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	two := bytes.Replace(text, []byte("views: [top]"), []byte("views: [top, bottom]\npart_timeout: "+frameTimeout.String()), 1)
+	two := bytes.Replace(
+		text,
+		[]byte("views: [top]"),
+		[]byte("views: [top, bottom]\npart_timeout: "+frameTimeout.String()),
+		1,
+	)
 	if len(two) == len(text) {
 		return fmt.Errorf("%s does not say views: [top]", recipe)
 	}
@@ -139,9 +150,17 @@ func (l *mesLine) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.settings = append(l.settings, "arming.stations=demo/"+hermesStation, "arming.timeout="+frameTimeout.String(),
-		"plc.allow=127.0.0.1", "plc.modbus.listen="+modbus[0], "plc.modbus.stations=[{unit: 1, line: demo, station: "+plcStation+"}]",
-		"alarms.rules=[{kind: consecutive_defects, count: 3}]", "alarms.clear_after=0", "inference.measure=0")
+	l.settings = append(
+		l.settings,
+		"arming.stations=demo/"+hermesStation,
+		"arming.timeout="+frameTimeout.String(),
+		"plc.allow=127.0.0.1",
+		"plc.modbus.listen="+modbus[0],
+		"plc.modbus.stations=[{unit: 1, line: demo, station: "+plcStation+"}]",
+		"alarms.rules=[{kind: consecutive_defects, count: 3}]",
+		"alarms.clear_after=0",
+		"inference.measure=0",
+	)
 	if l.node, err = childnode.Start(ctx, program, l.dir, reportWaiting, l.settings...); err != nil {
 		return err
 	}
@@ -169,11 +188,26 @@ func (l *mesLine) start(ctx context.Context) error {
 
 // openStation gives a station its job order, and returns the trigger of its camera.
 func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trigger, error) {
-	job := &assayv1.SetJobRequest{Line: "demo", Station: station, Lot: "LOT-7", Recipe: "demo-board", By: "mes"}
+	job := &assayv1.SetJobRequest{
+		Line:    "demo",
+		Station: station,
+		Lot:     "LOT-7",
+		Recipe:  "demo-board",
+		By:      "mes",
+	}
 	if _, err := assayv1.NewJobServiceClient(l.conn).SetJob(ctx, job); err != nil {
 		return nil, l.Explain("set the job order", err)
 	}
-	s, err := l.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: station, Camera: "cam-1", ConnectTimeout: frameTimeout}, nil)
+	s, err := l.OpenStream(
+		ctx,
+		cli.CameraFlags{
+			Line:           "demo",
+			Station:        station,
+			Camera:         "cam-1",
+			ConnectTimeout: frameTimeout,
+		},
+		nil,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +215,13 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 	return func(ctx context.Context, serial string) error {
 		sides := []int{0, 2}
 		retests := int(l.retests.Load())
-		if retests == 0 && slices.ContainsFunc(mesBoards, func(b mesBoard) bool { return b.serial == serial && b.failsAt == station }) {
+		if retests == 0 &&
+			slices.ContainsFunc(
+				mesBoards,
+				func(b mesBoard) bool {
+					return b.serial == serial && b.failsAt == station
+				},
+			) {
 			sides[1] = 1
 		}
 		for i, view := range []string{"top", "bottom"} {
@@ -194,7 +234,15 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 				return err
 			}
 			image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
-			if _, err := s.Send(ctx, inspection.Frame{View: view, Reference: board.Reference, Budget: frameTimeout, Image: image}); err != nil {
+			if _, err := s.Send(
+				ctx,
+				inspection.Frame{
+					View:      view,
+					Reference: board.Reference,
+					Budget:    frameTimeout,
+					Image:     image,
+				},
+			); err != nil {
 				return err
 			}
 		}
@@ -221,12 +269,15 @@ func (l *mesLine) runBoards(ctx context.Context) error {
 func (l *mesLine) runBoard(ctx context.Context, b mesBoard) (cells [3]string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, frameTimeout)
 	defer cancel()
-	cells, failed := [3]string{"FailedBoard=2", "-"}, hermesStation
+	cells = [3]string{"FailedBoard=2", "-"}
+	failed := hermesStation
 	o, err := l.conveyor.Inspect(ctx, b.serial)
 	if err == nil && o.Good {
-		cells, failed = [3]string{"FailedBoard=1", "NG"}, plcStation
+		cells = [3]string{"FailedBoard=1", "NG"}
+		failed = plcStation
 		if o, err = l.plc.Inspect(ctx, b.serial); o.Good {
-			cells[1], failed = "OK", ""
+			cells[1] = "OK"
+			failed = ""
 		}
 	}
 	if err != nil {
@@ -280,7 +331,12 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 	fmt.Fprintf(l.Out, "\nAt packing, the MES asks the interlock of station %s:\n", plcStation)
 	for i, want := range []inspection.Refusal{"", inspection.RefusalNotInspected, inspection.RefusalVerdict} {
 		serial := mesBoards[i].serial
-		resp, err := assayv1.NewPartServiceClient(l.conn).MayPass(ctx, &assayv1.MayPassRequest{Serial: serial, Line: "demo", Station: plcStation})
+		resp, err := assayv1.NewPartServiceClient(l.conn).
+			MayPass(ctx, &assayv1.MayPassRequest{
+				Serial:  serial,
+				Line:    "demo",
+				Station: plcStation,
+			})
 		if err != nil {
 			return l.Explain("ask for part "+serial, err)
 		}

@@ -24,7 +24,11 @@ type inbox struct {
 }
 
 func (l *mesLine) newInbox(name string) *inbox {
-	in := &inbox{name: name, passed: map[string]bool{}, runs: map[string]int{}}
+	in := &inbox{
+		name:   name,
+		passed: map[string]bool{},
+		runs:   map[string]int{},
+	}
 	l.inboxes = append(l.inboxes, in)
 	return in
 }
@@ -61,7 +65,8 @@ func (in *inbox) await(ctx context.Context, want *inbox) error {
 			err = in.poll(ctx)
 		}
 		in.mu.Lock()
-		passed, alarms := maps.Clone(in.passed), slices.Clone(in.alarms)
+		passed := maps.Clone(in.passed)
+		alarms := slices.Clone(in.alarms)
 		repaired := in.repaired
 		in.mu.Unlock()
 		if maps.Equal(passed, want.passed) && slices.Equal(alarms, want.alarms) && repaired == want.repaired {
@@ -93,7 +98,11 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 		return fmt.Errorf("the node has recorded %d alarm events, not 2: %v", len(events), events)
 	}
 	fmt.Fprintf(l.Out, "\nThe alarm was %s:\n  %s\n", events[0].GetKind(), events[0].GetMessage())
-	want := &inbox{passed: map[string]bool{}, runs: map[string]int{}, repaired: mesRepaired}
+	want := &inbox{
+		passed:   map[string]bool{},
+		runs:     map[string]int{},
+		repaired: mesRepaired,
+	}
 	want.addAlarm(events[0].GetId(), "raised")
 	want.addAlarm(events[0].GetId(), "cleared")
 	failed := 0
@@ -111,7 +120,13 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 		if err := in.await(ctx, want); err != nil {
 			return err
 		}
-		fmt.Fprintf(l.Out, "  %-20s%d passed, %d failed, 1 repair, alarm raised and cleared\n", in.name, len(want.passed)-failed, failed)
+		fmt.Fprintf(
+			l.Out,
+			"  %-20s%d passed, %d failed, 1 repair, alarm raised and cleared\n",
+			in.name,
+			len(want.passed)-failed,
+			failed,
+		)
 	}
 	return nil
 }

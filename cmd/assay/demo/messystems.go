@@ -28,9 +28,14 @@ import (
 
 // addWebhook configures a webhook, and returns the start of its receiver.
 func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
-	secret, file := []byte(rand.Text()), filepath.Join(l.dir, "mes.secret")
+	secret := []byte(rand.Text())
+	file := filepath.Join(l.dir, "mes.secret")
 	at, err := childnode.FreeAddrs(1)
-	if err := errors.Join(err, os.MkdirAll(l.dir, 0o750), os.WriteFile(file, base64.StdEncoding.AppendEncode(nil, secret), 0o600)); err != nil {
+	if err := errors.Join(
+		err,
+		os.MkdirAll(l.dir, 0o750),
+		os.WriteFile(file, base64.StdEncoding.AppendEncode(nil, secret), 0o600),
+	); err != nil {
 		return nil, err
 	}
 	l.set("delivery.webhooks=[{name: mes, url: %q, secret_file: %q, alarms: true}]", "http://"+at[0]+"/", file)
@@ -45,7 +50,12 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 		var receiver sync.WaitGroup
 		receiver.Go(func() {
 			stop(l.Receive(ctx, lis, [][]byte{secret}, func(_ string, p *assayv1.Part) error {
-				in.addPart(p.GetStation(), p.GetSerial(), int(p.GetRun()), p.GetVerdict() == assayv1.Verdict_VERDICT_PASS)
+				in.addPart(
+					p.GetStation(),
+					p.GetSerial(),
+					int(p.GetRun()),
+					p.GetVerdict() == assayv1.Verdict_VERDICT_PASS,
+				)
 				if len(p.GetRepairs()) > 0 {
 					in.addRepair(p.GetSerial())
 				}
@@ -55,7 +65,10 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 				return nil
 			}))
 		})
-		l.onClose(func() { stop(nil); receiver.Wait() })
+		l.onClose(func() {
+			stop(nil)
+			receiver.Wait()
+		})
 		return nil
 	}, nil
 }
@@ -98,12 +111,17 @@ const cfxDefinitions = `{"vhosts": [{"name": "/"}], "queues": [{"name": "cfx", "
 "permissions": [{"user": "assay", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}`
 
 func (l *mesLine) addCFX(ctx context.Context) error {
-	password, file := rand.Text(), filepath.Join(l.dir, "cfx.password")
+	password := rand.Text()
+	file := filepath.Join(l.dir, "cfx.password")
 	at, err := childnode.FreeAddrs(1)
 	if err := errors.Join(err, os.WriteFile(file, []byte(password), 0o600)); err != nil {
 		return err
 	}
-	broker, err := rabbitmq.Start(filepath.Join(l.dir, "rabbitmq"), fmt.Sprintf(cfxDefinitions, password), "listeners.tcp.1 = "+at[0])
+	broker, err := rabbitmq.Start(
+		filepath.Join(l.dir, "rabbitmq"),
+		fmt.Sprintf(cfxDefinitions, password),
+		"listeners.tcp.1 = "+at[0],
+	)
 	if errors.Is(err, rabbitmq.ErrNotInstalled) {
 		fmt.Fprintln(l.Out, "IPC-CFX is left out, because", err)
 		return nil
@@ -127,7 +145,11 @@ func (l *mesLine) addCFX(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.set("delivery.cfx=[{name: cfx, url: %q, user: assay, password_file: %q, address: /queues/cfx, alarms: true}]", "amqp://"+at[0], file)
+	l.set(
+		"delivery.cfx=[{name: cfx, url: %q, user: assay, password_file: %q, address: /queues/cfx, alarms: true}]",
+		"amqp://"+at[0],
+		file,
+	)
 	in := l.newInbox("IPC-CFX (RabbitMQ)")
 	in.poll = func(ctx context.Context) error {
 		m, err := queue.Receive(ctx, nil)
@@ -178,7 +200,9 @@ func (l *mesLine) addFiles(context.Context) error {
 					in.addRepair(cell("serial"))
 				}
 			}),
-			readRows(folder, "alarms/*.csv", func(cell func(string) string) { in.addAlarm(cell("id"), cell("state")) }))
+			readRows(folder, "alarms/*.csv", func(cell func(string) string) {
+				in.addAlarm(cell("id"), cell("state"))
+			}))
 	}
 	return os.MkdirAll(folder, 0o750)
 }

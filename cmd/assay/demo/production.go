@@ -54,7 +54,10 @@ func (a *app) keepProducing(ctx context.Context, d demoRun) (stop func()) {
 			}
 		})
 	}
-	return func() { cancel(); stations.Wait() }
+	return func() {
+		cancel()
+		stations.Wait()
+	}
 }
 
 func (a *app) produce(ctx context.Context, station string, boards synthetic.SourceConfig) error {
@@ -68,13 +71,25 @@ func (a *app) produce(ctx context.Context, station string, boards synthetic.Sour
 		return err
 	}
 	defer conn.Close()
-	flags := cli.CameraFlags{Line: "demo", Station: station, Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}
-	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) { c.MaxFrames, c.CloseWait = 1, time.Second })
+	flags := cli.CameraFlags{
+		Line:           "demo",
+		Station:        station,
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: frameTimeout,
+	}
+	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
+		c.MaxFrames = 1
+		c.CloseWait = time.Second
+	})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = cli.CloseStream(ctx, s, time.Second) }() // the node may have ended first
-	results, called := assayv1.NewResultServiceClient(conn), 0
+	defer func() {
+		_ = cli.CloseStream(ctx, s, time.Second)
+	}() // the node may have ended first
+	results := assayv1.NewResultServiceClient(conn)
+	called := 0
 	belt := &conveyor{Source: source}
 	return s.Run(ctx, belt, func(_ camera.Shot, o camera.Outcome) error {
 		if !cli.ByModel(o) {
@@ -97,11 +112,21 @@ func (a *app) produce(ctx context.Context, station string, boards synthetic.Sour
 func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1.DisposeRequest {
 	req := &assayv1.DisposeRequest{Id: string(answer.ID), Operator: "simulated operator"}
 	for _, d := range answer.Judgement.Called() {
-		kind, box := inspection.FalseCall, image.Rect(int(d.Box.X1), int(d.Box.Y1), int(d.Box.X2), int(d.Box.Y2))
-		if slices.ContainsFunc(truth, func(t synthetic.Defect) bool { return t.Box.Overlaps(box) }) {
+		kind := inspection.FalseCall
+		box := image.Rect(int(d.Box.X1), int(d.Box.Y1), int(d.Box.X2), int(d.Box.Y2))
+		if slices.ContainsFunc(truth, func(t synthetic.Defect) bool {
+			return t.Box.Overlaps(box)
+		}) {
 			kind = inspection.RealDefect
 		}
-		req.Words = append(req.Words, &assayv1.Word{Id: fmt.Sprint("demo-", d.ID), Kind: string(kind), DefectId: int32(d.ID)})
+		req.Words = append(
+			req.Words,
+			&assayv1.Word{
+				Id:       fmt.Sprint("demo-", d.ID),
+				Kind:     string(kind),
+				DefectId: int32(d.ID),
+			},
+		)
 	}
 	return req
 }

@@ -36,7 +36,11 @@ type otherStation struct {
 
 // besideOtherStations calls run while a station works at each of the nodes, and returns how long each of their yeses
 // took.
-func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run func(context.Context) error) (latencies []time.Duration, err error) {
+func (a *app) besideOtherStations(
+	ctx context.Context,
+	nodes childNodes,
+	run func(context.Context) error,
+) (latencies []time.Duration, err error) {
 	if len(nodes) == 0 {
 		return nil, run(ctx)
 	}
@@ -53,11 +57,20 @@ func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run fun
 	}
 	defer conn.Close()
 	s.parts = assayv1.NewPartServiceClient(conn)
-	flags := cli.CameraFlags{Nodes: []string{nodes[0].GRPC}, Line: "demo", Station: s.name, Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}
+	flags := cli.CameraFlags{
+		Nodes:          []string{nodes[0].GRPC},
+		Line:           "demo",
+		Station:        s.name,
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: frameTimeout,
+	}
 	if s.stream, err = a.OpenStream(ctx, flags, nil); err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s.stream, frameTimeout)) }()
+	defer func() {
+		err = errors.Join(err, cli.CloseStream(ctx, s.stream, frameTimeout))
+	}()
 	if err := s.measure(ctx); err != nil {
 		return nil, err
 	}
@@ -116,7 +129,12 @@ func (s *otherStation) measure(ctx context.Context) error {
 
 // ask waits for a yes. Refusals count as time, so a slow machine shows in the figure and does not fail the demo.
 func (s *otherStation) ask(ctx context.Context) error {
-	began, req := time.Now(), &assayv1.MayPassRequest{Line: "demo", Station: s.name, Serial: *s.serial.Load()}
+	began := time.Now()
+	req := &assayv1.MayPassRequest{
+		Line:    "demo",
+		Station: s.name,
+		Serial:  *s.serial.Load(),
+	}
 	err := retry(ctx, "a good part may leave station "+s.name, func(ctx context.Context) (bool, error) {
 		resp, err := s.parts.MayPass(ctx, req)
 		if err == nil && !resp.GetYes() {

@@ -28,8 +28,11 @@ type coverLot struct {
 }
 
 func drawLot(dir string, first int) (coverLot, error) {
-	kinds := slices.Concat(slices.Repeat([]parts.Defect{parts.Good}, 20), slices.Repeat([]parts.Defect{parts.Stamped}, 8),
-		slices.Repeat(parts.Defects(), 3))
+	kinds := slices.Concat(
+		slices.Repeat([]parts.Defect{parts.Good}, 20),
+		slices.Repeat([]parts.Defect{parts.Stamped}, 8),
+		slices.Repeat(parts.Defects(), 3),
+	)
 	lot := coverLot{dir, map[string]parts.Defect{}}
 	for i, kind := range kinds {
 		lot.truth[parts.Serial(first+i)] = kind
@@ -49,7 +52,8 @@ type lotScore struct {
 
 // demoTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
 func (a *app) demoTeach(ctx context.Context, d demoRun) error {
-	good, models := filepath.Join(d.dir, "good-covers"), filepath.Join(d.dir, "models")
+	good := filepath.Join(d.dir, "good-covers")
+	models := filepath.Join(d.dir, "models")
 	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", d.dir)
 	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, coversToLearn)); err != nil {
 		return err
@@ -61,10 +65,18 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 	assayd := func(shown string, more ...string) error {
 		fmt.Fprintf(a.Out, "\n$ assayd %s\n", shown)
 		cmd := exec.CommandContext(ctx, program, append(strings.Fields(shown), more...)...)
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		cmd.Stdout = os.Stdout
+		cmd.Stderr = os.Stderr
 		return cmd.Run()
 	}
-	if err := assayd("teach --name cover --size 256", "--models", models, "--recipes", filepath.Join(d.dir, "recipes"), good); err != nil {
+	if err := assayd(
+		"teach --name cover --size 256",
+		"--models",
+		models,
+		"--recipes",
+		filepath.Join(d.dir, "recipes"),
+		good,
+	); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
 	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, "models.dir="+models, "inference.measure=0s")
@@ -115,7 +127,11 @@ func (a *app) improveCovers(ctx context.Context, dir string, learn func() error)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Out, "\nAnother 40 covers, which had no part in learning or in that comparison:\n\n%18sVERSION 1   VERSION 2\n", "")
+	fmt.Fprintf(
+		a.Out,
+		"\nAnother 40 covers, which had no part in learning or in that comparison:\n\n%18sVERSION 1   VERSION 2\n",
+		"",
+	)
 	const row = "%-18s%2d of %d    %2d of %d\n"
 	fmt.Fprintf(a.Out, row, "false calls", before.falseCalls, before.good, after.falseCalls, after.good)
 	fmt.Fprintf(a.Out, row+"\n", "defects found", before.found, before.defective, after.found, after.defective)
@@ -141,13 +157,25 @@ func (a *app) reviewCovers(ctx context.Context, lot coverLot) error {
 		if lot.defective(serial) {
 			kind = inspection.JudgedBad
 		}
-		req := &assayv1.DisposeRequest{Id: string(id), Operator: "Li Na", Words: []*assayv1.Word{{Id: "demo", Kind: string(kind)}}}
+		req := &assayv1.DisposeRequest{
+			Id:       string(id),
+			Operator: "Li Na",
+			Words:    []*assayv1.Word{{Id: "demo", Kind: string(kind)}},
+		}
 		if _, err := assayv1.NewResultServiceClient(conn).Dispose(ctx, req); err != nil {
 			return a.Explain("record a decision", err)
 		}
 	}
-	fmt.Fprintf(a.Out, "It calls %d of %d defective covers, and %d of %d good ones: some have a stamp that it has never seen.\n"+
-		"The operator Li Na decides on these %d.\n", score.found, score.defective, score.falseCalls, score.good, len(score.called))
+	fmt.Fprintf(
+		a.Out,
+		"It calls %d of %d defective covers, and %d of %d good ones: some have a stamp that it has never seen.\n"+
+			"The operator Li Na decides on these %d.\n",
+		score.found,
+		score.defective,
+		score.falseCalls,
+		score.good,
+		len(score.called),
+	)
 	return nil
 }
 
@@ -158,25 +186,43 @@ func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (l
 		return score, err
 	}
 	defer source.Close()
-	flags := cli.CameraFlags{Line: "demo", Station: "covers", Camera: "cam-1", Recipe: "cover", ConnectTimeout: frameTimeout}
-	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) { c.MaxFrames = runtime.GOMAXPROCS(0) + 1 })
+	flags := cli.CameraFlags{
+		Line:           "demo",
+		Station:        "covers",
+		Camera:         "cam-1",
+		Recipe:         "cover",
+		ConnectTimeout: frameTimeout,
+	}
+	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
+		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
+	})
 	if err != nil {
 		return score, err
 	}
-	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout, Simulated: simulated}, func(_ camera.Shot, o camera.Outcome) error {
-		if !cli.ByModel(o) {
-			return &cli.CheckError{Reason: "no model judged " + o.Frame.Serial}
-		}
-		all, called := &score.good, &score.falseCalls
-		if lot.defective(o.Frame.Serial) {
-			all, called = &score.defective, &score.found
-		}
-		if *all++; o.Verdict != inspection.Pass {
-			*called++
-			score.called[o.Frame.Serial] = o.Answer.ID
-		}
-		return nil
-	})
+	err = s.Run(
+		ctx,
+		cli.Stamped{
+			Source:    source,
+			Budget:    frameTimeout,
+			Simulated: simulated,
+		},
+		func(_ camera.Shot, o camera.Outcome) error {
+			if !cli.ByModel(o) {
+				return &cli.CheckError{Reason: "no model judged " + o.Frame.Serial}
+			}
+			all := &score.good
+			called := &score.falseCalls
+			if lot.defective(o.Frame.Serial) {
+				all = &score.defective
+				called = &score.found
+			}
+			if *all++; o.Verdict != inspection.Pass {
+				*called++
+				score.called[o.Frame.Serial] = o.Answer.ID
+			}
+			return nil
+		},
+	)
 	return score, errors.Join(err, cli.CloseStream(ctx, s, frameTimeout))
 }
 
@@ -191,7 +237,12 @@ func (a *app) drawCalled(ctx context.Context, called map[string]inspection.Resul
 	}
 	defer conn.Close()
 	for serial, id := range called {
-		if err := a.DrawResult(ctx, assayv1.NewResultServiceClient(conn), string(id), filepath.Join(dir, serial+".png")); err != nil {
+		if err := a.DrawResult(
+			ctx,
+			assayv1.NewResultServiceClient(conn),
+			string(id),
+			filepath.Join(dir, serial+".png"),
+		); err != nil {
 			return err
 		}
 	}

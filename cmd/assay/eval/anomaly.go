@@ -49,10 +49,18 @@ type AnomalyReport struct {
 // heatmap of every one.
 func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error) {
 	if len(found) == 0 {
-		return AnomalyReport{}, fmt.Errorf("none of %d images was judged by the model: there is nothing to measure", len(set.Images))
+		return AnomalyReport{}, fmt.Errorf(
+			"none of %d images was judged by the model: there is nothing to measure",
+			len(set.Images),
+		)
 	}
-	r := AnomalyReport{Unjudged: len(set.Images) - len(found), Normal: KindReport{Kind: set.Normal}, All: KindReport{Pixel: ROC{Area: math.NaN()}, AUPRO: math.NaN()}}
-	scores, kinds := map[string][]float64{}, map[string]*KindReport{set.Normal: &r.Normal}
+	r := AnomalyReport{
+		Unjudged: len(set.Images) - len(found),
+		Normal:   KindReport{Kind: set.Normal},
+		All:      KindReport{Pixel: ROC{Area: math.NaN()}, AUPRO: math.NaN()},
+	}
+	scores := map[string][]float64{}
+	kinds := map[string]*KindReport{set.Normal: &r.Normal}
 	r.Kinds = make([]KindReport, len(set.Classes))
 	for i, c := range set.Classes {
 		r.Kinds[i] = r.All
@@ -80,7 +88,11 @@ func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error
 		r.All.Images, r.All.Called = r.All.Images+k.Images, r.All.Called+k.Called
 	}
 	r.All.Image = NewROC(scores[set.Normal], anomalous)
-	r.Counts = Counts{Right: r.All.Called, Wrong: r.Normal.Called, Missed: r.All.Images - r.All.Called}
+	r.Counts = Counts{
+		Right:  r.All.Called,
+		Wrong:  r.Normal.Called,
+		Missed: r.All.Images - r.All.Called,
+	}
 	if r.NoPixels = noPixels(set, found); r.NoPixels != "" {
 		return r, nil
 	}
@@ -108,9 +120,11 @@ func noPixels(set Set, found []Scored) string {
 
 // pixels counts the pixels of every image, and reads their figures off.
 func (r *AnomalyReport) pixels(set Set, found []Scored, tick func()) error {
-	r.Low, r.High = math.Inf(1), math.Inf(-1)
+	r.Low = math.Inf(1)
+	r.High = math.Inf(-1)
 	for _, f := range found {
-		r.Low, r.High = min(r.Low, f.Heatmap.Low), max(r.High, f.Heatmap.High)
+		r.Low = min(r.Low, f.Heatmap.Low)
+		r.High = max(r.High, f.Heatmap.High)
 	}
 	counted := map[string]*Histogram{set.Normal: NewHistogram(r.Low, r.High)}
 	for _, c := range set.Classes {
@@ -141,7 +155,8 @@ func (r *AnomalyReport) pixels(set Set, found []Scored, tick func()) error {
 
 func (k *KindReport) read(h *Histogram) {
 	k.Pixel, k.PixelError = h.ROC()
-	k.AUPRO, k.Defects = h.AUPRO(), h.Defects()
+	k.AUPRO = h.AUPRO()
+	k.Defects = h.Defects()
 }
 
 func (r *AnomalyReport) count(into *Histogram, set Set, im Image, heat inspection.Heatmap) error {
@@ -154,7 +169,8 @@ func (r *AnomalyReport) count(into *Histogram, set Set, im Image, heat inspectio
 		return err
 	}
 	w, h := m.Size()
-	r.MapWidth, r.MapHeight = max(r.MapWidth, w), max(r.MapHeight, h)
+	r.MapWidth = max(r.MapWidth, w)
+	r.MapHeight = max(r.MapHeight, h)
 	var mask []bool
 	if im.Mask != "" {
 		if mask, err = ReadMask(set.Path(im.Mask), size.X, size.Y); err != nil {

@@ -151,7 +151,8 @@ func evaluateClass(class string, truths []Truth, detections []Detection, iou flo
 		if ignored {
 			continue
 		}
-		right, scores = append(right, hit), append(scores, d.Score)
+		right = append(right, hit)
+		scores = append(scores, d.Score)
 		switch {
 		case d.Called && hit:
 			report.Right++

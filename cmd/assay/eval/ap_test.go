@@ -79,7 +79,12 @@ func TestAPAgreesWithTheSecondImplementation(t *testing.T) {
 func unit(x float64) inspection.Box { return inspection.Box{X1: x, X2: x + 10, Y2: 10} }
 
 func TestEvaluateCountsWhatTheRecipeCalled(t *testing.T) {
-	truths := []Truth{{Class: "a", Box: unit(0)}, {Class: "a", Box: unit(100)}, {Class: "a", Box: unit(200)}, {Class: "a", Box: unit(300), Crowd: true}}
+	truths := []Truth{
+		{Class: "a", Box: unit(0)},
+		{Class: "a", Box: unit(100)},
+		{Class: "a", Box: unit(200)},
+		{Class: "a", Box: unit(300), Crowd: true},
+	}
 	detections := []Detection{
 		{Class: "a", Score: 0.9, Box: unit(1), Called: true},   // right
 		{Class: "a", Score: 0.8, Box: unit(2), Called: true},   // its truth is taken
@@ -104,7 +109,12 @@ func TestEvaluateCountsWhatTheRecipeCalled(t *testing.T) {
 
 func TestPRCurveHasOnePointForEachScore(t *testing.T) {
 	truths := []Truth{{Class: "a", Box: unit(0)}, {Class: "a", Box: unit(100)}}
-	detections := []Detection{{Class: "a", Score: 0.9, Box: unit(0)}, {Class: "a", Score: 0.5, Box: unit(500)}, {Class: "a", Score: 0.5, Box: unit(100)}, {Class: "a", Score: 0.1, Box: unit(600)}}
+	detections := []Detection{
+		{Class: "a", Score: 0.9, Box: unit(0)},
+		{Class: "a", Score: 0.5, Box: unit(500)},
+		{Class: "a", Score: 0.5, Box: unit(100)},
+		{Class: "a", Score: 0.1, Box: unit(600)},
+	}
 	report, err := Evaluate([]string{"a"}, truths, detections, 0.5)
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +143,13 @@ func TestEvaluateRefuses(t *testing.T) {
 		{[]string{"a"}, a, []Detection{{Class: "x"}}, 0.5, `"x"`},
 		{[]string{"a"}, a, []Detection{{Class: "a", Score: math.NaN()}}, 0.5, "score"},
 	} {
-		if _, err := Evaluate(c.classes, c.truths, c.detections, c.iou); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := Evaluate(
+			c.classes,
+			c.truths,
+			c.detections,
+			c.iou,
+		); err == nil ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("Evaluate: %v, want an error that says %q", err, c.want)
 		}
 	}

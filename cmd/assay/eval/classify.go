@@ -19,7 +19,11 @@ type Confusion struct {
 // error.
 func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 	if len(truths) != len(predictions) {
-		return Confusion{}, fmt.Errorf("%d truths and %d predictions: give one for each image", len(truths), len(predictions))
+		return Confusion{}, fmt.Errorf(
+			"%d truths and %d predictions: give one for each image",
+			len(truths),
+			len(predictions),
+		)
 	}
 	used := map[string]bool{}
 	for i := range truths {
@@ -61,14 +65,19 @@ func (c Confusion) Of(class int) Counts {
 		taken += c.Counts[t][class]
 	}
 	right := c.Counts[class][class]
-	return Counts{Right: right, Wrong: taken - right, Missed: c.Images(class) - right}
+	return Counts{
+		Right:  right,
+		Wrong:  taken - right,
+		Missed: c.Images(class) - right,
+	}
 }
 
 // Accuracy is the share of images whose class was predicted, NaN without images.
 func (c Confusion) Accuracy() float64 {
 	right, all := 0, 0
 	for i := range c.Classes {
-		right, all = right+c.Counts[i][i], all+c.Images(i)
+		right = right + c.Counts[i][i]
+		all = all + c.Images(i)
 	}
 	return ratio(right, all)
 }

@@ -144,7 +144,13 @@ func (file cocoFile) images(set *Set) (map[cocoID]int, error) {
 			return nil, fmt.Errorf("images[%d]: file_name is empty: name the image's file", i)
 		}
 		byID[im.ID] = i
-		set.Images = append(set.Images, Image{File: im.File, Width: int(im.Width), Height: int(im.Height), Reference: im.Reference, View: im.View})
+		set.Images = append(set.Images, Image{
+			File:      im.File,
+			Width:     int(im.Width),
+			Height:    int(im.Height),
+			Reference: im.Reference,
+			View:      im.View,
+		})
 	}
 	return byID, nil
 }
@@ -169,10 +175,23 @@ func (file cocoFile) truths(set *Set, categories map[cocoID]string, images map[c
 			empty = append(empty, fmt.Sprintf("annotations[%d] (%s in %s)", i, class, set.Images[image].File))
 			continue
 		}
-		set.Truths = append(set.Truths, Truth{Image: image, Class: class, Box: box, Crowd: bool(a.Crowd)})
+		set.Truths = append(set.Truths, Truth{
+			Image: image,
+			Class: class,
+			Box:   box,
+			Crowd: bool(a.Crowd),
+		})
 	}
 	if len(empty) > 0 {
-		set.Notes = append(set.Notes, fmt.Sprintf("%d of %d annotations have no box with an area and are left out: %s", len(empty), len(file.Annotations), firstFew(empty)))
+		set.Notes = append(
+			set.Notes,
+			fmt.Sprintf(
+				"%d of %d annotations have no box with an area and are left out: %s",
+				len(empty),
+				len(file.Annotations),
+				firstFew(empty),
+			),
+		)
 	}
 	return nil
 }
@@ -180,16 +199,31 @@ func (file cocoFile) truths(set *Set, categories map[cocoID]string, images map[c
 // box is the annotation's, or that around its polygons where it states none.
 func (a cocoAnnotation) box() inspection.Box {
 	if len(a.Box) == 4 {
-		return inspection.Box{X1: a.Box[0], Y1: a.Box[1], X2: a.Box[0] + a.Box[2], Y2: a.Box[1] + a.Box[3]}
+		return inspection.Box{
+			X1: a.Box[0],
+			Y1: a.Box[1],
+			X2: a.Box[0] + a.Box[2],
+			Y2: a.Box[1] + a.Box[3],
+		}
 	}
 	var polygons [][]float64
 	if json.Unmarshal(a.Outline, &polygons) != nil {
 		return inspection.Box{}
 	}
-	b := inspection.Box{X1: math.Inf(1), Y1: math.Inf(1), X2: math.Inf(-1), Y2: math.Inf(-1)}
+	b := inspection.Box{
+		X1: math.Inf(1),
+		Y1: math.Inf(1),
+		X2: math.Inf(-1),
+		Y2: math.Inf(-1),
+	}
 	for _, p := range polygons {
 		for i := 0; i+1 < len(p); i += 2 {
-			b = inspection.Box{X1: min(b.X1, p[i]), Y1: min(b.Y1, p[i+1]), X2: max(b.X2, p[i]), Y2: max(b.Y2, p[i+1])}
+			b = inspection.Box{
+				X1: min(b.X1, p[i]),
+				Y1: min(b.Y1, p[i+1]),
+				X2: max(b.X2, p[i]),
+				Y2: max(b.Y2, p[i+1]),
+			}
 		}
 	}
 	return b
@@ -221,19 +255,37 @@ func (s *Set) resolveImages(file string) error {
 		name := im.File
 		found, ok := s.find(name, folders)
 		if !ok && !filepath.IsLocal(name) {
-			return fmt.Errorf("images[%d]: file_name %q: no such image below the set's own folder: put it there", i, name)
+			return fmt.Errorf(
+				"images[%d]: file_name %q: no such image below the set's own folder: put it there",
+				i,
+				name,
+			)
 		}
 		if ok && found != name {
 			moved = append(moved, fmt.Sprintf("%s is %s", name, found))
 			im.File = found
 		}
 		if before, twice := written[im.File]; twice && before != name {
-			return fmt.Errorf("images[%d]: file_name %q and %q would both be %s: put the images where the file says", i, name, before, im.File)
+			return fmt.Errorf(
+				"images[%d]: file_name %q and %q would both be %s: put the images where the file says",
+				i,
+				name,
+				before,
+				im.File,
+			)
 		}
 		written[im.File] = name
 	}
 	if len(moved) > 0 {
-		s.Notes = append(s.Notes, fmt.Sprintf("%d of %d images were found under a different path: %s", len(moved), len(s.Images), firstFew(moved)))
+		s.Notes = append(
+			s.Notes,
+			fmt.Sprintf(
+				"%d of %d images were found under a different path: %s",
+				len(moved),
+				len(s.Images),
+				firstFew(moved),
+			),
+		)
 	}
 	return nil
 }
@@ -247,7 +299,9 @@ func (s *Set) find(name string, folders []string) (string, bool) {
 	if filepath.IsLocal(name) && exists(name) {
 		return name, true
 	}
-	parts := strings.FieldsFunc(name, func(r rune) bool { return r == '/' || r == '\\' })
+	parts := strings.FieldsFunc(name, func(r rune) bool {
+		return r == '/' || r == '\\'
+	})
 	for ; len(parts) > 0; parts = parts[1:] {
 		tail := path.Join(parts...)
 		for _, folder := range folders {

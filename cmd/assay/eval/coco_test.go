@@ -34,7 +34,10 @@ func TestParseCOCO(t *testing.T) {
 		{`{"images"`, `images`, "COCO"},
 		{`"iscrowd":1`, `"iscrowd":"some"`, "iscrowd"},
 	} {
-		if _, err := parseCOCO(strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1))); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := parseCOCO(
+			strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1)),
+		); err == nil ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want one that says %q", c.new, err, c.want)
 		}
 	}
@@ -59,7 +62,9 @@ func TestParseCOCOAsToolsWriteIt(t *testing.T) {
 		"no box named at all":            {`"bbox":[1,2,3,4]`, `"segmentation":[[1,2,4,2,4,6]]`},
 	} {
 		got, err := parseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
-		if err != nil || !slices.Equal(got.Images, want.Images) || !slices.Equal(got.Truths, want.Truths) || !slices.Equal(got.Classes, want.Classes) || len(got.Notes) != 0 {
+		if err != nil || !slices.Equal(got.Images, want.Images) || !slices.Equal(got.Truths, want.Truths) ||
+			!slices.Equal(got.Classes, want.Classes) ||
+			len(got.Notes) != 0 {
 			t.Errorf("%s: got %+v, %v; want %+v", name, got, err, want)
 		}
 	}
@@ -68,7 +73,8 @@ func TestParseCOCOAsToolsWriteIt(t *testing.T) {
 		"run lengths alone":    {`"bbox":[1,2,3,4]`, `"segmentation":{"counts":[1,2],"size":[4,3]}`},
 	} {
 		got, err := parseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
-		if err != nil || len(got.Truths) != 0 || len(got.Notes) != 1 || !strings.Contains(got.Notes[0], "annotations[0] (scratch in x/a.png)") {
+		if err != nil || len(got.Truths) != 0 || len(got.Notes) != 1 ||
+			!strings.Contains(got.Notes[0], "annotations[0] (scratch in x/a.png)") {
 			t.Errorf("%s: got %+v, %v; want no truth, and a note that names it", name, got, err)
 		}
 	}
@@ -100,8 +106,17 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 		}
 	}
 	dir := folder(t, "p0.jpg")
-	write(t, filepath.Join(dir, "set.json"), []byte(`{"images":[{"id":1,"file_name":"a/p0.jpg"},{"id":2,"file_name":"b/p0.jpg"}],"categories":[{"id":1,"name":"x"}]}`))
-	if _, err := ReadCOCO(filepath.Join(dir, "set.json")); err == nil || !strings.Contains(err.Error(), "would both be p0.jpg") {
+	write(
+		t,
+		filepath.Join(dir, "set.json"),
+		[]byte(
+			`{"images":[{"id":1,"file_name":"a/p0.jpg"},{"id":2,"file_name":"b/p0.jpg"}],"categories":[{"id":1,"name":"x"}]}`,
+		),
+	)
+	if _, err := ReadCOCO(
+		filepath.Join(dir, "set.json"),
+	); err == nil ||
+		!strings.Contains(err.Error(), "would both be p0.jpg") {
 		t.Errorf("two images of one name: got %v", err)
 	}
 }

@@ -17,7 +17,9 @@ func convert(t *testing.T, program, data string, args ...string) string {
 		t.Skip("there is no python3 to run the converter with")
 	}
 	out := filepath.Join(t.TempDir(), "out")
-	cmd := exec.Command("python3", append([]string{filepath.Join("../../../models/training", program), "--data", data, "--out", out}, args...)...)
+	cmd := exec.Command(
+		"python3",
+		append([]string{filepath.Join("../../../models/training", program), "--data", data, "--out", out}, args...)...)
 	if said, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, said)
 	}
@@ -30,7 +32,11 @@ func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
 		files = append(files, fmt.Sprintf("X-SDD/datas/red iron/%d.png", i), fmt.Sprintf("X-SDD/datas/slag/1%d.png", i))
 	}
 	data := folder(t, files...)
-	if err := os.WriteFile(filepath.Join(data, "train.txt"), []byte(strings.Join(files, "\n")+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(
+		filepath.Join(data, "train.txt"),
+		[]byte(strings.Join(files, "\n")+"\n"),
+		0o600,
+	); err != nil {
 		t.Fatal(err)
 	}
 	pictures := func(split string) []string {
@@ -42,7 +48,10 @@ func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
 		if set.Task != Classify || !slices.Equal(set.Classes, []string{"red iron", "slag"}) {
 			t.Errorf("%s: task %s, classes %q", split, set.Task, set.Classes)
 		}
-		if recipe, err := os.ReadFile(filepath.Join(out, "recipes/x-sdd.yaml")); err != nil || !strings.Contains(string(recipe), "model: steel") {
+		if recipe, err := os.ReadFile(
+			filepath.Join(out, "recipes/x-sdd.yaml"),
+		); err != nil ||
+			!strings.Contains(string(recipe), "model: steel") {
 			t.Errorf("%s: recipe %v %s", split, err, recipe)
 		}
 		var names []string
@@ -51,7 +60,9 @@ func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
 		}
 		return names
 	}
-	train, val, all := pictures("train"), pictures("val"), pictures("all")
+	train := pictures("train")
+	val := pictures("val")
+	all := pictures("all")
 	if len(val) != 4 || len(train) != 16 {
 		t.Errorf("%d for validation and %d for training, want 2 of each 10", len(val), len(train))
 	}
@@ -75,7 +86,10 @@ func TestMagneticTilesAreReadByEval(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []Image{{File: "test/MT_Break/a.jpg", Class: "MT_Break", Mask: "ground_truth/MT_Break/a_mask.png"}, {File: "test/good/b.jpg", Class: "good"}}
+	want := []Image{
+		{File: "test/MT_Break/a.jpg", Class: "MT_Break", Mask: "ground_truth/MT_Break/a_mask.png"},
+		{File: "test/good/b.jpg", Class: "good"},
+	}
 	if set.Task != Anomaly || set.Normal != "good" || !slices.Equal(set.Images, want) {
 		t.Errorf("got %s, normal %q, %+v; want %+v", set.Task, set.Normal, set.Images, want)
 	}

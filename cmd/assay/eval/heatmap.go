@@ -29,9 +29,20 @@ func DecodeHeatmap(h inspection.Heatmap) (*Heatmap, error) {
 		return nil, fmt.Errorf("heatmap: its PNG is %T, want 8-bit grey", img)
 	}
 	if !(h.Area.W() > 0) || !(h.Area.H() > 0) || !(h.High >= h.Low) || math.IsInf(h.High-h.Low, 0) {
-		return nil, fmt.Errorf("heatmap: area %v, low %v, high %v: want an area and a finite range", h.Area, h.Low, h.High)
+		return nil, fmt.Errorf(
+			"heatmap: area %v, low %v, high %v: want an area and a finite range",
+			h.Area,
+			h.Low,
+			h.High,
+		)
 	}
-	m := &Heatmap{width: grey.Rect.Dx(), height: grey.Rect.Dy(), area: h.Area, low: h.Low, high: h.High}
+	m := &Heatmap{
+		width:  grey.Rect.Dx(),
+		height: grey.Rect.Dy(),
+		area:   h.Area,
+		low:    h.Low,
+		high:   h.High,
+	}
 	for y := range m.height {
 		m.grey = append(m.grey, grey.Pix[y*grey.Stride:y*grey.Stride+m.width]...)
 	}
@@ -51,7 +62,8 @@ func (m *Heatmap) Scores(width, height int) []float64 {
 	unit := (m.high - m.low) / 255
 	for y, v := range ys {
 		row := scores[y*width : (y+1)*width]
-		above, below := m.grey[v.a*m.width:], m.grey[v.b*m.width:]
+		above := m.grey[v.a*m.width:]
+		below := m.grey[v.b*m.width:]
 		for x, u := range xs {
 			if u.outside || v.outside {
 				row[x] = m.low
@@ -78,7 +90,12 @@ func (m *Heatmap) taps(n int, from, to float64, size int) []tap {
 		at := float64(i) + 0.5
 		p := min(max((at-from)/(to-from)*float64(size)-0.5, 0), float64(size-1))
 		a := int(p)
-		taps[i] = tap{a: a, b: min(a+1, size-1), t: p - float64(a), outside: at < from || at > to}
+		taps[i] = tap{
+			a:       a,
+			b:       min(a+1, size-1),
+			t:       p - float64(a),
+			outside: at < from || at > to,
+		}
 	}
 	return taps
 }

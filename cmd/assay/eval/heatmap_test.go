@@ -50,11 +50,18 @@ func TestHeatmapLaidOverAFrame(t *testing.T) {
 
 func TestHeatmapScoresStayInItsRange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w, h := rapid.IntRange(1, 6).Draw(t, "map width"), rapid.IntRange(1, 6).Draw(t, "map height")
+		w := rapid.IntRange(1, 6).Draw(t, "map width")
+		h := rapid.IntRange(1, 6).Draw(t, "map height")
 		grey := rapid.SliceOfN(rapid.Byte(), w*h, w*h).Draw(t, "grey")
 		corner := rapid.Float64Range(-5, 5)
-		x, y := corner.Draw(t, "x"), corner.Draw(t, "y")
-		area := inspection.Box{X1: x, Y1: y, X2: x + rapid.Float64Range(0.1, 30).Draw(t, "w"), Y2: y + rapid.Float64Range(0.1, 30).Draw(t, "h")}
+		x := corner.Draw(t, "x")
+		y := corner.Draw(t, "y")
+		area := inspection.Box{
+			X1: x,
+			Y1: y,
+			X2: x + rapid.Float64Range(0.1, 30).Draw(t, "w"),
+			Y2: y + rapid.Float64Range(0.1, 30).Draw(t, "h"),
+		}
 		m, err := DecodeHeatmap(inspection.Heatmap{PNG: pngOf(w, h, grey), Area: area, Low: -2, High: 3})
 		if err != nil {
 			t.Fatal(err)
@@ -102,7 +109,8 @@ func write(t *testing.T, file string, data []byte) {
 
 // anomalySet is two normal images and one of each of two kinds, 4x2 px, the left half of the defective ones masked.
 func anomalySet(t *testing.T) Set {
-	dir, black := t.TempDir(), make([]byte, 8)
+	dir := t.TempDir()
+	black := make([]byte, 8)
 	for _, f := range []string{"good/1.png", "good/2.png", "cut/1.png", "dent/1.png"} {
 		write(t, filepath.Join(dir, f), pngOf(4, 2, black))
 	}
@@ -130,7 +138,8 @@ func TestEvaluateAnomaly(t *testing.T) {
 		case im.Class == "dent":
 			s.Score, s.Heatmap = 0.3, heat(0, 0, 255, 255) // seen where it is not
 		case im.File == "good/2.png":
-			s.Score, s.Called = 0.5, true
+			s.Score = 0.5
+			s.Called = true
 		}
 		found = append(found, s)
 	}
@@ -143,17 +152,22 @@ func TestEvaluateAnomaly(t *testing.T) {
 		what      string
 		got, want float64
 	}{
-		{"image AUROC of cut", r.Kinds[0].Image.Area, 1}, {"image AUROC of dent", r.Kinds[1].Image.Area, 0.5}, {"image AUROC", r.All.Image.Area, 0.75},
+		{"image AUROC of cut", r.Kinds[0].Image.Area, 1},
+		{"image AUROC of dent", r.Kinds[1].Image.Area, 0.5},
+		{"image AUROC", r.All.Image.Area, 0.75},
 		{"pixel AUROC of cut", r.Kinds[0].Pixel.Area, 1},
 		// 4 defect pixels at 0; of 20 normal ones 4 are above and 16 the same.
 		{"pixel AUROC of dent", r.Kinds[1].Pixel.Area, 0.4},
 		// 8 defect pixels, 4 at 1 and 4 at 0; of 24 normal ones 4 at 1 and 20 at 0.
 		{"pixel AUROC", r.All.Pixel.Area, (0.5*(4.0/24) + 20.0/24 + 0.5*(20.0/24)) / 2},
-		{"precision", r.Precision(), 0.5}, {"recall", r.Recall(), 0.5},
+		{"precision", r.Precision(), 0.5},
+		{"recall", r.Recall(), 0.5},
 	} {
 		near(t, c.what, c.got, c.want, 1e-9)
 	}
-	if r.Kinds[0].Kind != "cut" || r.Kinds[0].Called != 1 || r.All.Images != 2 || r.All.Defects != 2 || r.Normal.Images != 2 || r.Normal.Called != 1 {
+	if r.Kinds[0].Kind != "cut" || r.Kinds[0].Called != 1 || r.All.Images != 2 || r.All.Defects != 2 ||
+		r.Normal.Images != 2 ||
+		r.Normal.Called != 1 {
 		t.Errorf("counts: %+v", r)
 	}
 	if ticks != 4 || r.MapWidth != 4 || r.MapHeight != 1 || r.NoPixels != "" {
@@ -169,11 +183,23 @@ func TestEvaluateAnomalySaysWhyPixelsAreLeftOut(t *testing.T) {
 	}
 	none := func() {}
 	r, err := EvaluateAnomaly(set, found, none)
-	if err != nil || r.NoPixels != "the model gives no heatmap" || !math.IsNaN(r.All.Pixel.Area) || r.All.Image.Area != 0.5 {
+	if err != nil || r.NoPixels != "the model gives no heatmap" || !math.IsNaN(r.All.Pixel.Area) ||
+		r.All.Image.Area != 0.5 {
 		t.Errorf("no heatmap: %v, %q, pixel %v, image %v", err, r.NoPixels, r.All.Pixel.Area, r.All.Image.Area)
 	}
-	if r, err = EvaluateAnomaly(set, found[1:], none); err != nil || r.Unjudged != 1 || r.All.Images+r.Normal.Images != 3 {
-		t.Errorf("three of four judged: %v, %d left out, %d + %d counted; want 1 and 3", err, r.Unjudged, r.All.Images, r.Normal.Images)
+	if r, err = EvaluateAnomaly(
+		set,
+		found[1:],
+		none,
+	); err != nil || r.Unjudged != 1 ||
+		r.All.Images+r.Normal.Images != 3 {
+		t.Errorf(
+			"three of four judged: %v, %d left out, %d + %d counted; want 1 and 3",
+			err,
+			r.Unjudged,
+			r.All.Images,
+			r.Normal.Images,
+		)
 	}
 	found[1].Heatmap = &inspection.Heatmap{}
 	if r, err = EvaluateAnomaly(set, found, none); err != nil || r.NoPixels != "3 of 4 results have no heatmap" {

@@ -21,12 +21,23 @@ func ReadMask(file string, width, height int) ([]bool, error) {
 		return nil, fmt.Errorf("mask %s: %w", file, err)
 	}
 	if b := p.Bounds(); b.Dx() != width || b.Dy() != height {
-		return nil, fmt.Errorf("mask %s is %dx%d px, its image %dx%d: they must be of one size", file, b.Dx(), b.Dy(), width, height)
+		return nil, fmt.Errorf(
+			"mask %s is %dx%d px, its image %dx%d: they must be of one size",
+			file,
+			b.Dx(),
+			b.Dy(),
+			width,
+			height,
+		)
 	}
 	values, coloured := greys(p)
 	mask, why := binarize(values, coloured, lossy)
 	if why != "" {
-		return nil, fmt.Errorf("mask %s %s: write a PNG with 0 where the part is sound and 255 where it is not", file, why)
+		return nil, fmt.Errorf(
+			"mask %s %s: write a PNG with 0 where the part is sound and 255 where it is not",
+			file,
+			why,
+		)
 	}
 	return mask, nil
 }
@@ -59,7 +70,9 @@ func greys(p image.Image) (values []uint16, coloured bool) {
 func binarize(values []uint16, coloured, lossy bool) (mask []bool, why string) {
 	const middle, black = 0x7F7F, 0x1000 // 127 of 8 bits; as dark as a JPEG's black may be
 	var most uint16
-	white, numbers, others := 0, 0, 0
+	white := 0
+	numbers := 0
+	others := 0
 	for _, v := range values {
 		most = max(most, v)
 		switch {

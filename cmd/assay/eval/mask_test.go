@@ -19,7 +19,8 @@ func TestReadMaskOfEveryForm(t *testing.T) {
 	draw := func(to interface {
 		image.Image
 		Set(x, y int, c color.Color)
-	}, of func(x, y int) color.Color) image.Image {
+	}, of func(x, y int) color.Color,
+	) image.Image {
 		for y := range 8 {
 			for x := range 16 {
 				to.Set(x, y, of(x, y))
@@ -35,7 +36,8 @@ func TestReadMaskOfEveryForm(t *testing.T) {
 			return sound
 		}
 	}
-	black, voc := color.Gray{}, color.RGBA{128, 0, 0, 255}
+	black := color.Gray{}
+	voc := color.RGBA{128, 0, 0, 255}
 	classes := func(x, y int) color.Color { return half(color.Gray{Y: uint8(1 + y%3)}, black)(x, y) }
 	void := func(x, y int) color.Color {
 		if y == 0 {
@@ -79,7 +81,8 @@ func TestReadMaskOfEveryForm(t *testing.T) {
 		if c.want == "" && (err != nil || !slices.Equal(got, want)) {
 			t.Errorf("%s: got %v, %v", c.name, got, err)
 		}
-		if c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "write a PNG")) {
+		if c.want != "" &&
+			(err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "write a PNG")) {
 			t.Errorf("%s: got error %v, want one that says %q", c.name, err, c.want)
 		}
 	}

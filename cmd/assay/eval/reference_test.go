@@ -84,7 +84,13 @@ func TestConfusionAgreesWithScikitLearn(t *testing.T) {
 		near(t, fmt.Sprintf("case %d: accuracy", i), got.Accuracy(), c.Accuracy, 1e-12)
 		near(t, fmt.Sprintf("case %d: macro F1", i), got.MacroF1(), c.MacroF1, 1e-12)
 		for j, class := range c.Present {
-			near(t, fmt.Sprintf("case %d: F1 of %s", i, class), got.Of(slices.Index(got.Classes, class)).F(), c.F1[j], 1e-12)
+			near(
+				t,
+				fmt.Sprintf("case %d: F1 of %s", i, class),
+				got.Of(slices.Index(got.Classes, class)).F(),
+				c.F1[j],
+				1e-12,
+			)
 		}
 	}
 }
@@ -115,10 +121,16 @@ func TestAPAgreesWithPycocotools(t *testing.T) {
 			return inspection.Box{X1: b[0], Y1: b[1], X2: b[0] + b[2], Y2: b[1] + b[3]}
 		}
 		for _, o := range c.Truths {
-			truths = append(truths, Truth{Image: o.Image, Class: fmt.Sprint(o.Category), Box: box(o.Box), Crowd: o.Crowd != 0})
+			truths = append(
+				truths,
+				Truth{Image: o.Image, Class: fmt.Sprint(o.Category), Box: box(o.Box), Crowd: o.Crowd != 0},
+			)
 		}
 		for _, o := range c.Found {
-			found = append(found, Detection{Image: o.Image, Class: fmt.Sprint(o.Category), Score: o.Score, Box: box(o.Box)})
+			found = append(
+				found,
+				Detection{Image: o.Image, Class: fmt.Sprint(o.Category), Score: o.Score, Box: box(o.Box)},
+			)
 		}
 		got, err := Evaluate([]string{"1", "2"}, truths, found, c.IoU)
 		if err != nil {
@@ -134,13 +146,22 @@ func TestAPAgreesWithPycocotools(t *testing.T) {
 
 func TestPixelFiguresAgreeWithScikitLearnAndScipy(t *testing.T) {
 	for i, c := range readReference(t).Pixels {
-		low, high := math.Inf(1), math.Inf(-1)
+		low := math.Inf(1)
+		high := math.Inf(-1)
 		for _, p := range c.Pictures {
-			low, high = min(low, p.Low), max(high, p.High)
+			low = min(low, p.Low)
+			high = max(high, p.High)
 		}
 		h := NewHistogram(low, high)
 		for j, p := range c.Pictures {
-			m, err := DecodeHeatmap(inspection.Heatmap{PNG: p.PNG, Area: inspection.Box{X2: float64(p.Width), Y2: float64(p.Height)}, Low: p.Low, High: p.High})
+			m, err := DecodeHeatmap(
+				inspection.Heatmap{
+					PNG:  p.PNG,
+					Area: inspection.Box{X2: float64(p.Width), Y2: float64(p.Height)},
+					Low:  p.Low,
+					High: p.High,
+				},
+			)
 			if err != nil {
 				t.Fatal(err)
 			}

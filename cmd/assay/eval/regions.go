@@ -14,7 +14,8 @@ func regions(mask []bool, width int) (of []int32, sizes []int) {
 		}
 		id := int32(len(sizes))
 		sizes = append(sizes, 0)
-		of[start], stack = id, append(stack[:0], start)
+		of[start] = id
+		stack = append(stack[:0], start)
 		for len(stack) > 0 {
 			p := stack[len(stack)-1]
 			stack = stack[:len(stack)-1]
@@ -23,7 +24,8 @@ func regions(mask []bool, width int) (of []int32, sizes []int) {
 				for dx := -1; dx <= 1; dx++ {
 					x, q := p%width+dx, p+dy*width+dx
 					if x >= 0 && x < width && q >= 0 && q < len(mask) && mask[q] && of[q] < 0 {
-						of[q], stack = id, append(stack, q)
+						of[q] = id
+						stack = append(stack, q)
 					}
 				}
 			}

@@ -16,12 +16,15 @@ type ROC struct {
 
 // NewROC makes the curve of scores, which hold no NaN. Its area is NaN where one side is empty.
 func NewROC(normal, anomalous []float64) ROC {
-	n, a := slices.Sorted(slices.Values(normal)), slices.Sorted(slices.Values(anomalous))
+	n := slices.Sorted(slices.Values(normal))
+	a := slices.Sorted(slices.Values(anomalous))
 	r := ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, Area: math.NaN()}
 	if len(n) == 0 || len(a) == 0 {
 		return r
 	}
-	i, j, area := len(n), len(a), 0.0
+	i := len(n)
+	j := len(a)
+	area := 0.0
 	for i > 0 || j > 0 {
 		score := math.Inf(-1)
 		if i > 0 {
@@ -38,7 +41,10 @@ func NewROC(normal, anomalous []float64) ROC {
 			j--
 		}
 		area += float64(before-i) * float64(aboves+len(a)-j) / 2
-		r.Points = append(r.Points, ROCPoint{score, float64(len(n)-i) / float64(len(n)), float64(len(a)-j) / float64(len(a))})
+		r.Points = append(
+			r.Points,
+			ROCPoint{score, float64(len(n)-i) / float64(len(n)), float64(len(a)-j) / float64(len(a))},
+		)
 	}
 	r.Area = area / float64(len(n)) / float64(len(a))
 	return r
@@ -59,7 +65,13 @@ type Histogram struct {
 
 // NewHistogram makes one for scores from low to high; what lies outside is counted at its end.
 func NewHistogram(low, high float64) *Histogram {
-	return &Histogram{low: low, high: high, normal: make([]uint64, levels), anomalous: make([]uint64, levels), regions: make([]float64, levels)}
+	return &Histogram{
+		low:       low,
+		high:      high,
+		normal:    make([]uint64, levels),
+		anomalous: make([]uint64, levels),
+		regions:   make([]float64, levels),
+	}
 }
 
 func (h *Histogram) level(score float64) int {
@@ -109,13 +121,17 @@ func (h *Histogram) Defects() int { return h.defects }
 // Area.
 func (h *Histogram) ROC() (r ROC, err float64) {
 	r = ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, Area: math.NaN()}
-	n, a := float64(total(h.normal)), float64(total(h.anomalous))
+	n := float64(total(h.normal))
+	a := float64(total(h.anomalous))
 	if n == 0 || a == 0 {
 		return r, math.NaN()
 	}
-	area, seenN, seenA := 0.0, 0.0, 0.0
+	area := 0.0
+	seenN := 0.0
+	seenA := 0.0
 	for l := len(h.normal) - 1; l >= 0; l-- {
-		hn, ha := float64(h.normal[l]), float64(h.anomalous[l])
+		hn := float64(h.normal[l])
+		ha := float64(h.anomalous[l])
 		if hn == 0 && ha == 0 {
 			continue
 		}
@@ -140,10 +156,14 @@ func (h *Histogram) AUPRO() float64 {
 	if n == 0 || h.defects == 0 {
 		return math.NaN()
 	}
-	area, x, y, seen := 0.0, 0.0, 0.0, 0.0
+	area := 0.0
+	x := 0.0
+	y := 0.0
+	seen := 0.0
 	for l := len(h.normal) - 1; l >= 0 && x < proLimit; l-- {
 		seen += float64(h.normal[l])
-		nextX, nextY := seen/n, y+h.regions[l]/float64(h.defects)
+		nextX := seen / n
+		nextY := y + h.regions[l]/float64(h.defects)
 		if nextX > proLimit {
 			nextY = y + (nextY-y)*(proLimit-x)/(nextX-x)
 			nextX = proLimit

@@ -8,12 +8,14 @@ import (
 )
 
 func scoresOf(t *rapid.T, name string, least int) []float64 {
-	return rapid.SliceOfN(rapid.Map(rapid.IntRange(0, 12), func(i int) float64 { return float64(i) / 12 }), least, 30).Draw(t, name)
+	return rapid.SliceOfN(rapid.Map(rapid.IntRange(0, 12), func(i int) float64 { return float64(i) / 12 }), least, 30).
+		Draw(t, name)
 }
 
 func TestROCAreaIsTheChanceOfScoringHigher(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		normal, anomalous := scoresOf(t, "normal", 1), scoresOf(t, "anomalous", 1)
+		normal := scoresOf(t, "normal", 1)
+		anomalous := scoresOf(t, "anomalous", 1)
 		want := 0.0
 		for _, a := range anomalous {
 			for _, n := range normal {
@@ -130,7 +132,8 @@ func TestConfusionCountsEveryImageOnce(t *testing.T) {
 		found := 0
 		for i := range c.Classes {
 			of := c.Of(i)
-			all, found = all+c.Images(i), found+of.Right
+			all = all + c.Images(i)
+			found = found + of.Right
 			if of.Right+of.Missed != c.Images(i) || of.Wrong < 0 {
 				t.Fatalf("class %s: %+v of %d images", c.Classes[i], of, c.Images(i))
 			}

@@ -65,7 +65,11 @@ func Read(name string, task Task, normal string) (Set, error) {
 	}
 	if !info.IsDir() {
 		if task != "" && task != Detect {
-			return Set{}, fmt.Errorf("the set %s is a file, which is read as COCO: for the task %s name a folder", name, task)
+			return Set{}, fmt.Errorf(
+				"the set %s is a file, which is read as COCO: for the task %s name a folder",
+				name,
+				task,
+			)
 		}
 		return ReadCOCO(name)
 	}
@@ -90,16 +94,22 @@ type kind struct {
 func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 	root, truth := ".", ""
 	if isDir(dir, "test") && task != Classify {
-		root, truth, task = "test", "ground_truth", Anomaly
+		root = "test"
+		truth = "ground_truth"
+		task = Anomaly
 	}
 	kinds, err := readKinds(dir, root, truth)
 	if err != nil {
 		return Set{}, err
 	}
-	isNormal := func(k kind) bool { return k.name == normal || normal == "" && slices.Contains(DefaultNormal(), k.name) }
+	isNormal := func(k kind) bool {
+		return k.name == normal || normal == "" && slices.Contains(DefaultNormal(), k.name)
+	}
 	if task == "" {
 		task = Classify
-		if slices.ContainsFunc(kinds, func(k kind) bool { return isNormal(k) || len(k.masks) > 0 }) {
+		if slices.ContainsFunc(kinds, func(k kind) bool {
+			return isNormal(k) || len(k.masks) > 0
+		}) {
 			task = Anomaly
 		}
 	}
@@ -107,9 +117,14 @@ func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 	for _, k := range kinds {
 		if task == Anomaly && isNormal(k) {
 			if set.Normal != "" {
-				return Set{}, fmt.Errorf("the folders %s and %s may both be the normal kind: say which", set.Normal, k.name)
+				return Set{}, fmt.Errorf(
+					"the folders %s and %s may both be the normal kind: say which",
+					set.Normal,
+					k.name,
+				)
 			}
-			set.Normal, k.masks = k.name, nil
+			set.Normal = k.name
+			k.masks = nil
 		} else {
 			set.Classes = append(set.Classes, k.name)
 		}
@@ -142,7 +157,10 @@ func (s Set) checkKinds(kinds []kind, normal string) error {
 	}
 	for _, im := range s.Images {
 		if s.Masked() && im.Class != s.Normal && im.Mask == "" {
-			return fmt.Errorf("%s has no mask, and others have: add it, or take all masks away to measure images alone", im.File)
+			return fmt.Errorf(
+				"%s has no mask, and others have: add it, or take all masks away to measure images alone",
+				im.File,
+			)
 		}
 	}
 	return nil
@@ -188,7 +206,8 @@ func maskOf(name string) (of string, ok bool) {
 // readTruth finds the images' masks in a folder of their own, named as the images or as maskOf reads. The folder
 // may be missing, but a mask without an image is an error: its image would count as one without a defect.
 func readTruth(dir fs.FS, folder string, images []string) (map[string]string, error) {
-	masks, byStem := map[string]string{}, map[string]string{}
+	masks := map[string]string{}
+	byStem := map[string]string{}
 	for _, p := range images {
 		byStem[stem(p)] = p
 	}
@@ -205,7 +224,10 @@ func readTruth(dir fs.FS, folder string, images []string) (map[string]string, er
 			p, ok = byStem[of]
 		}
 		if !ok {
-			return nil, fmt.Errorf("the mask %s has no image of its name: add it, or take the mask away", path.Join(folder, e.Name()))
+			return nil, fmt.Errorf(
+				"the mask %s has no image of its name: add it, or take the mask away",
+				path.Join(folder, e.Name()),
+			)
 		}
 		masks[p] = path.Join(folder, e.Name())
 	}
@@ -220,7 +242,8 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 	if err != nil {
 		return k, fmt.Errorf("list the folder %s: %w", folder, err)
 	}
-	jpegs, all := map[string]bool{}, map[string]bool{}
+	jpegs := map[string]bool{}
+	all := map[string]bool{}
 	for _, e := range entries {
 		if isImage(e.Name()) {
 			all[stem(e.Name())] = true
@@ -232,7 +255,8 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 		if e.IsDir() || !isImage(e.Name()) {
 			continue
 		}
-		name, file := stem(e.Name()), path.Join(folder, e.Name())
+		name := stem(e.Name())
+		file := path.Join(folder, e.Name())
 		of, named := maskOf(name)
 		switch png := strings.ToLower(path.Ext(e.Name())) == ".png"; {
 		case named && all[of]:
@@ -251,9 +275,13 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 	return k, nil
 }
 
-func stem(name string) string { return strings.TrimSuffix(path.Base(name), path.Ext(name)) }
+func stem(name string) string {
+	return strings.TrimSuffix(path.Base(name), path.Ext(name))
+}
 
-func isImage(name string) bool { return formats.HasName(name) && !strings.HasPrefix(name, ".") }
+func isImage(name string) bool {
+	return formats.HasName(name) && !strings.HasPrefix(name, ".")
+}
 
 func isDir(dir fs.FS, name string) bool {
 	info, err := fs.Stat(dir, name) // follows links, as the folder's owner meant them
@@ -261,4 +289,6 @@ func isDir(dir fs.FS, name string) bool {
 }
 
 // Path returns the path of a file of the set.
-func (s Set) Path(file string) string { return filepath.Join(s.Dir, filepath.FromSlash(file)) }
+func (s Set) Path(file string) string {
+	return filepath.Join(s.Dir, filepath.FromSlash(file))
+}

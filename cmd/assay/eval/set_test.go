@@ -35,49 +35,69 @@ func TestReadDetectsTheLayout(t *testing.T) {
 		images  []string // file, class, mask
 	}{
 		{
-			name:  "a folder for each class",
-			files: []string{"b/1.png", "a/1.JPG", "a/2.png", "a/notes.txt", ".hidden/1.png", "empty/readme.md", "1.png"},
-			want:  Classify, classes: []string{"a", "b"}, images: []string{"a/1.JPG a ", "a/2.png a ", "b/1.png b "},
+			name:    "a folder for each class",
+			files:   []string{"b/1.png", "a/1.JPG", "a/2.png", "a/notes.txt", ".hidden/1.png", "empty/readme.md", "1.png"},
+			want:    Classify,
+			classes: []string{"a", "b"},
+			images:  []string{"a/1.JPG a ", "a/2.png a ", "b/1.png b "},
 		},
 		{
-			name:  "MVTec AD",
-			files: []string{"train/good/0.png", "test/good/0.png", "test/cut/0.png", "ground_truth/cut/0_mask.png"},
-			want:  Anomaly, classes: []string{"cut"}, images: []string{"test/cut/0.png cut ground_truth/cut/0_mask.png", "test/good/0.png good "},
+			name:    "MVTec AD",
+			files:   []string{"train/good/0.png", "test/good/0.png", "test/cut/0.png", "ground_truth/cut/0_mask.png"},
+			want:    Anomaly,
+			classes: []string{"cut"},
+			images:  []string{"test/cut/0.png cut ground_truth/cut/0_mask.png", "test/good/0.png good "},
 		},
 		{
-			name:  "masks beside images",
-			files: []string{"MT_Break/1.jpg", "MT_Break/1.png", "MT_Free/1.jpg", "MT_Free/1.png"},
-			want:  Anomaly, classes: []string{"MT_Break"}, images: []string{"MT_Break/1.jpg MT_Break MT_Break/1.png", "MT_Free/1.jpg MT_Free "},
+			name:    "masks beside images",
+			files:   []string{"MT_Break/1.jpg", "MT_Break/1.png", "MT_Free/1.jpg", "MT_Free/1.png"},
+			want:    Anomaly,
+			classes: []string{"MT_Break"},
+			images:  []string{"MT_Break/1.jpg MT_Break MT_Break/1.png", "MT_Free/1.jpg MT_Free "},
 		},
 		{
-			name:  "named masks, named normal kind",
-			files: []string{"dent/1.png", "dent/1_mask.png", "fine/1.png"}, normal: "fine",
-			want: Anomaly, classes: []string{"dent"}, images: []string{"dent/1.png dent dent/1_mask.png", "fine/1.png fine "},
+			name:    "named masks, named normal kind",
+			files:   []string{"dent/1.png", "dent/1_mask.png", "fine/1.png"},
+			normal:  "fine",
+			want:    Anomaly,
+			classes: []string{"dent"},
+			images:  []string{"dent/1.png dent dent/1_mask.png", "fine/1.png fine "},
 		},
 		{
-			name:  "JPEG masks, and other words for them",
-			files: []string{"dent/1.jpg", "dent/1_mask.jpg", "dent/2.png", "dent/2_GT.png", "dent/3.jpg", "dent/3_label.png", "good/1.jpg"},
-			want:  Anomaly, classes: []string{"dent"}, images: []string{"dent/1.jpg dent dent/1_mask.jpg", "dent/2.png dent dent/2_GT.png", "dent/3.jpg dent dent/3_label.png", "good/1.jpg good "},
+			name:    "JPEG masks, and other words for them",
+			files:   []string{"dent/1.jpg", "dent/1_mask.jpg", "dent/2.png", "dent/2_GT.png", "dent/3.jpg", "dent/3_label.png", "good/1.jpg"},
+			want:    Anomaly,
+			classes: []string{"dent"},
+			images:  []string{"dent/1.jpg dent dent/1_mask.jpg", "dent/2.png dent dent/2_GT.png", "dent/3.jpg dent dent/3_label.png", "good/1.jpg good "},
 		},
 		{
-			name:  "masks named as their images, in a folder of their own",
-			files: []string{"test/good/0.png", "test/cut/0.png", "test/cut/1.png", "ground_truth/cut/0.png", "ground_truth/cut/1_mask.jpg"},
-			want:  Anomaly, classes: []string{"cut"}, images: []string{"test/cut/0.png cut ground_truth/cut/0.png", "test/cut/1.png cut ground_truth/cut/1_mask.jpg", "test/good/0.png good "},
+			name:    "masks named as their images, in a folder of their own",
+			files:   []string{"test/good/0.png", "test/cut/0.png", "test/cut/1.png", "ground_truth/cut/0.png", "ground_truth/cut/1_mask.jpg"},
+			want:    Anomaly,
+			classes: []string{"cut"},
+			images:  []string{"test/cut/0.png cut ground_truth/cut/0.png", "test/cut/1.png cut ground_truth/cut/1_mask.jpg", "test/good/0.png good "},
 		},
 		{
-			name:  "what vision PCs write",
-			files: []string{"dent/1.bmp", "dent/1_label.bmp", "dent/2.tif", "dent/2.png", "good/1.pgm"},
-			want:  Anomaly, classes: []string{"dent"}, images: []string{"dent/1.bmp dent dent/1_label.bmp", "dent/2.tif dent dent/2.png", "good/1.pgm good "},
+			name:    "what vision PCs write",
+			files:   []string{"dent/1.bmp", "dent/1_label.bmp", "dent/2.tif", "dent/2.png", "good/1.pgm"},
+			want:    Anomaly,
+			classes: []string{"dent"},
+			images:  []string{"dent/1.bmp dent dent/1_label.bmp", "dent/2.tif dent dent/2.png", "good/1.pgm good "},
 		},
 		{
-			name:  "no masks",
-			files: []string{"dent/1.png", "good/1.png"},
-			want:  Anomaly, classes: []string{"dent"}, images: []string{"dent/1.png dent ", "good/1.png good "},
+			name:    "no masks",
+			files:   []string{"dent/1.png", "good/1.png"},
+			want:    Anomaly,
+			classes: []string{"dent"},
+			images:  []string{"dent/1.png dent ", "good/1.png good "},
 		},
 		{
-			name:  "good is a class where the task says so",
-			files: []string{"dent/1.png", "good/1.png"}, task: Classify,
-			want: Classify, classes: []string{"dent", "good"}, images: []string{"dent/1.png dent ", "good/1.png good "},
+			name:    "good is a class where the task says so",
+			files:   []string{"dent/1.png", "good/1.png"},
+			task:    Classify,
+			want:    Classify,
+			classes: []string{"dent", "good"},
+			images:  []string{"dent/1.png dent ", "good/1.png good "},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -113,12 +133,22 @@ func TestReadRefusesWhatCannotBeMeasured(t *testing.T) {
 		{[]string{"a/1.png"}, Detect, "", "COCO file"},
 		{[]string{"test/good/0.png", "test/cut/0.png", "ground_truth/cut/0.png", "ground_truth/cut/7_mask.png"}, "", "", "7_mask.png has no image"},
 	} {
-		if _, err := Read(folder(t, c.files...), c.task, c.normal); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := Read(
+			folder(t, c.files...),
+			c.task,
+			c.normal,
+		); err == nil ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: error %v, want one that says %q", c.files, err, c.want)
 		}
 	}
 	dir := folder(t, "a.json")
-	if _, err := Read(filepath.Join(dir, "a.json"), Classify, ""); err == nil || !strings.Contains(err.Error(), "name a folder") {
+	if _, err := Read(
+		filepath.Join(dir, "a.json"),
+		Classify,
+		"",
+	); err == nil ||
+		!strings.Contains(err.Error(), "name a folder") {
 		t.Errorf("a file for classes: %v", err)
 	}
 	if _, err := Read(filepath.Join(dir, "none"), "", ""); err == nil {

@@ -28,8 +28,14 @@ func write(t *testing.T, body string) string {
 func TestWhatGerbvDrawsWronglyIsRefusedByName(t *testing.T) {
 	const circle = "%AMP*$3=($1-10)x2*1,1,0.5,$2,0,$3*%"
 	for body, want := range map[string]string{
-		"%ABD12*%X0Y0D03*%AB*%": "%AB", "%LR45*%": "%LR45", "%LMX*%": "%LMX", "%LS0.8*%": "%LS0.8", "%LS10*%": "%LS10",
-		"%IPNEG*%": "%IPNEG", "%MIA1B0*%": "%MI", "D11*": "D11 is not defined",
+		"%ABD12*%X0Y0D03*%AB*%": "%AB",
+		"%LR45*%":               "%LR45",
+		"%LMX*%":                "%LMX",
+		"%LS0.8*%":              "%LS0.8",
+		"%LS10*%":               "%LS10",
+		"%IPNEG*%":              "%IPNEG",
+		"%MIA1B0*%":             "%MI",
+		"D11*":                  "D11 is not defined",
 		"%LR0.0*%%LMN*%%LS1.0*%%IPPOS*OFA0B0*%%SFA1.0B1.0*%": "",
 		circle + "%ADD11P,25X1*%":                            "primitive 1",
 		circle + "%ADD11P,10X1*%":                            "", // not rotated
@@ -38,7 +44,10 @@ func TestWhatGerbvDrawsWronglyIsRefusedByName(t *testing.T) {
 		"%AMQ*7,1,0,2,1,0.2,45*%%ADD11Q*%":                   "primitive 7",
 		"%AMQ*7,0,0,2,1,0.2,45*21,1,1,2,3,4,30*%%ADD11Q*%":   "",
 	} {
-		if _, err := parse(source(body)); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err := parse(
+			source(body),
+		); (err == nil) != (want == "") ||
+			err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", body, err, want)
 		}
 	}
@@ -62,7 +71,8 @@ func TestOutlineBounds(t *testing.T) {
 			t.Fatal(err)
 		}
 		b, err := f.outline()
-		if err != nil || math.Hypot(b.left-want.left, b.right-want.right)+math.Hypot(b.top-want.top, b.bottom-want.bottom) > 1e-9 {
+		if err != nil ||
+			math.Hypot(b.left-want.left, b.right-want.right)+math.Hypot(b.top-want.top, b.bottom-want.bottom) > 1e-9 {
 			t.Errorf("%s: got %v, %v; want %v", body, b, err, want)
 		}
 	}
@@ -71,7 +81,8 @@ func TestOutlineBounds(t *testing.T) {
 // A board of 20 x 10 mm far from the origin, with one pad of 2 x 1 mm that is 3 mm from the left and 2 mm from the top.
 const (
 	edge = "X30000Y-27000D02* X32000D01* Y-26000D01* X30000D01* Y-27000D01*"
-	pad  = "%AMBox* 0 a comment* 0 $1 is the width* 21,1,$1,$2,0,0,0*% %TA.AperFunction,SMDPad*% %ADD11Box,2X1*% D11* X30400Y-26250D03*"
+	pad  = "%AMBox* 0 a comment* 0 $1 is the width* 21,1,$1,$2,0,0,0*% %TA.AperFunction,SMDPad*% %ADD11Box,2X1*% " +
+		"D11* X30400Y-26250D03*"
 )
 
 func TestRenderPlacesCopperToThePixel(t *testing.T) {
@@ -86,7 +97,8 @@ func TestRenderPlacesCopperToThePixel(t *testing.T) {
 		"padded":   {Options{Scale: 48, Size: image.Pt(1000, 500)}, "", image.Rect(164, 106, 260, 154)},
 		"negative": {Options{Scale: 48}, "%TF.FilePolarity,Negative*% ", image.Rect(144, 96, 240, 144)},
 	} {
-		c.Layer, c.Outline = write(t, c.attribute+pad), write(t, edge)
+		c.Layer = write(t, c.attribute+pad)
+		c.Outline = write(t, edge)
 		got, warnings, err := Render(t.Context(), c.Options)
 		if err != nil || warnings != "" {
 			t.Fatalf("%s: %v %s", name, err, warnings)
@@ -193,7 +205,8 @@ func TestTilesJoinWithoutASeam(t *testing.T) {
 }
 
 func TestRenderErrors(t *testing.T) {
-	layer, outline := write(t, pad), write(t, edge)
+	layer := write(t, pad)
+	outline := write(t, edge)
 	refused := func(o Options, want string) {
 		t.Helper()
 		if _, _, err := Render(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {

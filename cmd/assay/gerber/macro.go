@@ -14,7 +14,11 @@ import (
 var rotatedPrimitives = map[string]struct {
 	name             string
 	centre, rotation int
-}{"1": {"circle", 3, 5}, "5": {"polygon", 3, 6}, "7": {"thermal", 1, 6}}
+}{
+	"1": {"circle", 3, 5},
+	"5": {"polygon", 3, 6},
+	"7": {"thermal", 1, 6},
+}
 
 // checkMacro evaluates a macro with an aperture's arguments: most rotations are variables, and most of those are 0.
 func checkMacro(body, arguments string) error {
@@ -46,7 +50,9 @@ type variables map[string]float64
 // evaluate returns NaN for an expression that it cannot read, which then counts as rotated or off centre.
 func (v variables) evaluate(expression string) float64 {
 	// With these replacements, Gerber's arithmetic is Go's.
-	tree, err := parser.ParseExpr(strings.NewReplacer("$", "v", "x", "*", "X", "*", "-", " -", "+", " +").Replace(expression))
+	tree, err := parser.ParseExpr(
+		strings.NewReplacer("$", "v", "x", "*", "X", "*", "-", " -", "+", " +").Replace(expression),
+	)
 	if err != nil {
 		return math.NaN()
 	}

@@ -47,7 +47,9 @@ func (f *file) outline() (bounds, error) {
 			if m == nil {
 				return bounds{}, fmt.Errorf("the coordinate format %s is not supported: export absolute coordinates", c)
 			}
-			p.trailingOmitted, p.integers, p.decimal = m[1] == "T", int(m[2][0]-'0'), int(m[3][0]-'0')
+			p.trailingOmitted = m[1] == "T"
+			p.integers = int(m[2][0] - '0')
+			p.decimal = int(m[3][0] - '0')
 		case strings.HasPrefix(c, "%SR"):
 			v := map[string]float64{"X": 1, "Y": 1}
 			for _, m := range field.FindAllStringSubmatch(c, -1) {
@@ -59,13 +61,16 @@ func (f *file) outline() (bounds, error) {
 		}
 	}
 	if !(p.right > p.left && p.top > p.bottom) {
-		return bounds{}, errors.New("it has no unit, or its lines enclose no area: give the board's edge layer (Edge_Cuts, Profile)")
+		return bounds{}, errors.New(
+			"it has no unit, or its lines enclose no area: give the board's edge layer (Edge_Cuts, Profile)",
+		)
 	}
 	return p.bounds, nil
 }
 
 func (p *plotter) plot(command string) {
-	v, moves := map[string]float64{"X": real(p.at), "Y": imag(p.at)}, false
+	v := map[string]float64{"X": real(p.at), "Y": imag(p.at)}
+	moves := false
 	for _, m := range field.FindAllStringSubmatch(command, -1) {
 		code, _ := strconv.Atoi(m[2])
 		switch m[1] {
@@ -73,10 +78,12 @@ func (p *plotter) plot(command string) {
 			p.setMode(code)
 		case "D":
 			if code <= 3 {
-				p.operation, moves = code, true
+				p.operation = code
+				moves = true
 			}
 		case "X", "Y", "I", "J":
-			v[m[1]], moves = p.coordinate(m[2]), true
+			v[m[1]] = p.coordinate(m[2])
+			moves = true
 		}
 	}
 	to := complex(v["X"], v["Y"])
@@ -116,12 +123,16 @@ func (p *plotter) arc(to, offset complex128) {
 	if p.singleQuadrant { // the offset has no signs: take the centre of the best arc of at most 90 degrees
 		best := math.Inf(1)
 		for _, o := range []complex128{offset, -offset, cmplx.Conj(offset), -cmplx.Conj(offset)} {
-			if miss := math.Abs(cmplx.Abs(to-p.at-o) - cmplx.Abs(o)); miss < best && p.sweep(-o, to-p.at-o) < 0.51*math.Pi {
+			if miss := math.Abs(
+				cmplx.Abs(to-p.at-o) - cmplx.Abs(o),
+			); miss < best &&
+				p.sweep(-o, to-p.at-o) < 0.51*math.Pi {
 				best, offset = miss, o
 			}
 		}
 	}
-	centre, full := p.at+offset, to == p.at && !p.singleQuadrant
+	centre := p.at + offset
+	full := to == p.at && !p.singleQuadrant
 	for _, axis := range []complex128{1, 1i, -1, -1i} {
 		if full || p.sweep(-offset, axis) < p.sweep(-offset, to-centre) {
 			p.include(centre + axis*complex(cmplx.Abs(offset), 0))

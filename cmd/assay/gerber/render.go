@@ -59,13 +59,15 @@ func Render(ctx context.Context, o Options) (template *image.Gray, warnings stri
 }
 
 func (o Options) size(b bounds) (image.Point, error) {
-	w, h := math.Round((b.right-b.left)*o.Scale), math.Round((b.top-b.bottom)*o.Scale)
+	w := math.Round((b.right - b.left) * o.Scale)
+	h := math.Round((b.top - b.bottom) * o.Scale)
 	if o.Size != (image.Point{}) {
 		if float64(o.Size.X) < w || float64(o.Size.Y) < h {
 			return o.Size, fmt.Errorf("the outline takes %.0fx%.0f px, more than the size %dx%d: check the scale",
 				w, h, o.Size.X, o.Size.Y)
 		}
-		w, h = float64(o.Size.X), float64(o.Size.Y)
+		w = float64(o.Size.X)
+		h = float64(o.Size.Y)
 	}
 	if !(min(w, h) >= 1 && max(w, h) <= maxSide && w*h <= maxPixels) {
 		return o.Size, fmt.Errorf("the image would have %.0fx%.0f px, and the limits are %d a side and %d in all: "+

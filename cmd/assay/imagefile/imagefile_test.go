@@ -38,7 +38,8 @@ func greys(im image.Image) []uint8 {
 }
 
 func TestOrientationIsApplied(t *testing.T) {
-	data, want := turned(t), []byte{40, 10, 50, 20, 60, 30}
+	data := turned(t)
+	want := []byte{40, 10, 50, 20, 60, 30}
 	im, lossy, err := Decode(data)
 	if err != nil || lossy || im.Bounds().Size() != image.Pt(2, 3) || !bytes.Equal(greys(im), want) {
 		t.Errorf("got %v, lossy %v, %v; want 2 x 3 px %v", im, lossy, err, want)
@@ -71,9 +72,12 @@ func TestFrameReadsRawPixels(t *testing.T) {
 		want   color.RGBA
 	}{
 		{inspection.Mono8, [4]byte{7, 7, 7, 7}, color.RGBA{7, 7, 7, 255}},
-		{inspection.RGB8, [4]byte{r, g, b}, want}, {inspection.BGR8, [4]byte{b, g, r}, want},
-		{inspection.BayerRG8, [4]byte{r, g, g, b}, want}, {inspection.BayerGR8, [4]byte{g, r, b, g}, want},
-		{inspection.BayerGB8, [4]byte{g, b, r, g}, want}, {inspection.BayerBG8, [4]byte{b, g, g, r}, want},
+		{inspection.RGB8, [4]byte{r, g, b}, want},
+		{inspection.BGR8, [4]byte{b, g, r}, want},
+		{inspection.BayerRG8, [4]byte{r, g, g, b}, want},
+		{inspection.BayerGR8, [4]byte{g, r, b, g}, want},
+		{inspection.BayerGB8, [4]byte{g, b, r, g}, want},
+		{inspection.BayerBG8, [4]byte{b, g, g, r}, want},
 	} {
 		bpp := c.format.BytesPerPixel()
 		stride := 4*bpp + 3
@@ -85,7 +89,14 @@ func TestFrameReadsRawPixels(t *testing.T) {
 				}
 			}
 		}
-		im, err := Frame(inspection.Image{Format: inspection.FormatRaw, PixelFormat: c.format, Width: 4, Height: 4, Stride: stride, Data: inspection.NewBuffer(nil, data)})
+		im, err := Frame(inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: c.format,
+			Width:       4,
+			Height:      4,
+			Stride:      stride,
+			Data:        inspection.NewBuffer(nil, data),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +106,14 @@ func TestFrameReadsRawPixels(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Frame(inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 4, Height: 4, Stride: 4, Data: inspection.NewBuffer(nil, make([]byte, 15))}); err == nil {
+	if _, err := Frame(inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       4,
+		Height:      4,
+		Stride:      4,
+		Data:        inspection.NewBuffer(nil, make([]byte, 15)),
+	}); err == nil {
 		t.Error("raw pixels that are cut short: no error")
 	}
 }

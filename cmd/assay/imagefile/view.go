@@ -21,7 +21,11 @@ func View(im inspection.Image) (image.RGBA64Image, error) {
 		}
 		return decoded.(image.RGBA64Image), nil // as all of the standard library are
 	case im.PixelFormat == inspection.Mono8:
-		return &image.Gray{Pix: im.Data.Bytes(), Stride: im.Stride, Rect: image.Rect(0, 0, im.Width, im.Height)}, nil
+		return &image.Gray{
+			Pix:    im.Data.Bytes(),
+			Stride: im.Stride,
+			Rect:   image.Rect(0, 0, im.Width, im.Height),
+		}, nil
 	}
 	return &rawColour{im, im.Data.Bytes()}, nil
 }
@@ -32,7 +36,9 @@ type rawColour struct {
 }
 
 func (r *rawColour) ColorModel() color.Model { return color.RGBAModel }
-func (r *rawColour) Bounds() image.Rectangle { return image.Rect(0, 0, r.Width, r.Height) }
+func (r *rawColour) Bounds() image.Rectangle {
+	return image.Rect(0, 0, r.Width, r.Height)
+}
 func (r *rawColour) At(x, y int) color.Color { return r.pixel(x, y) }
 func (r *rawColour) Opaque() bool            { return true }
 
@@ -63,11 +69,14 @@ func (r *rawColour) pixel(x, y int) color.RGBA {
 // demosaic interpolates bilinearly, with the rounding and the border of a node's converter: training images must equal
 // what the model is shown later. red is the place of the red sample in its cell of 2 x 2 px.
 func (r *rawColour) demosaic(x, y int, red image.Point) color.RGBA {
-	x, y = max(min(max(x, 1), r.Width-2), 0), max(min(max(y, 1), r.Height-2), 0)
+	x = max(min(max(x, 1), r.Width-2), 0)
+	y = max(min(max(y, 1), r.Height-2), 0)
 	at := func(x, y int) int { // mirrored and clamped only in images of less than 3 px
 		return int(r.data[min(max(y, -y), r.Height-1)*r.Stride+min(max(x, -x), r.Width-1)])
 	}
-	own, row, column := at(x, y), at(x-1, y)+at(x+1, y), at(x, y-1)+at(x, y+1)
+	own := at(x, y)
+	row := at(x-1, y) + at(x+1, y)
+	column := at(x, y-1) + at(x, y+1)
 	redRow := y&1 == red.Y
 	c := color.RGBA{uint8((row + 1) / 2), uint8(own), uint8((column + 1) / 2), 255}
 	if redRow == (x&1 == red.X) { // a red or blue sample

@@ -26,16 +26,25 @@ func TestViewEqualsWhatANodeDecodes(t *testing.T) {
 		data := make([]byte, stride*height)
 		rand.NewChaCha8([32]byte{}).Read(data)
 		im := inspection.Image{
-			Format: inspection.FormatRaw, PixelFormat: format, Width: width, Height: height, Stride: stride,
-			Data: inspection.NewBuffer(nil, data),
+			Format:      inspection.FormatRaw,
+			PixelFormat: format,
+			Width:       width,
+			Height:      height,
+			Stride:      stride,
+			Data:        inspection.NewBuffer(nil, data),
 		}
 		if err := worker.Decode(im, imaging.BGR, &decoded); err != nil {
 			t.Fatal(err)
 		}
 		view, _ := View(im)
 		for i := range width * height {
-			c, n := view.RGBA64At(i%width, i/width), decoded.Channels()
-			if got, want := []byte{byte(c.B), byte(c.G), byte(c.R)}[:n], decoded.Bytes()[n*i:][:n]; string(got) != string(want) {
+			c := view.RGBA64At(i%width, i/width)
+			n := decoded.Channels()
+			if got, want := []byte{byte(c.B), byte(c.G), byte(c.R)}[:n], decoded.Bytes()[n*i:][:n]; string(
+				got,
+			) != string(
+				want,
+			) {
 				t.Fatalf("format %#x at %d,%d: got %v, want %v", format, i%width, i/width, got, want)
 			}
 		}

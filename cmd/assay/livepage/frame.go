@@ -69,12 +69,15 @@ func (p *Page) frame(r *http.Request) (any, error) {
 		return nil, r.Context().Err()
 	}
 	start := time.Now()
-	defer func() { time.AfterFunc(restFactor*time.Since(start), func() { <-p.rendering }) }()
+	defer func() {
+		time.AfterFunc(restFactor*time.Since(start), func() { <-p.rendering })
+	}()
 	f, err := render(im.Image, region, zoom)
 	if err != nil {
 		f = frame{Error: err.Error()}
 	}
-	f.ID, f.Age = int64(im.At.Sub(p.began)), time.Since(im.At).Seconds()
+	f.ID = int64(im.At.Sub(p.began))
+	f.Age = time.Since(im.At).Seconds()
 	return f, nil
 }
 
@@ -98,17 +101,25 @@ func render(im inspection.Image, region, zoom image.Rectangle) (frame, error) {
 	if region = region.Intersect(all); region.Empty() {
 		region = image.Rectangle{all.Max.Div(4), all.Max.Sub(all.Max.Div(4))}
 	}
-	f := frame{Width: all.Dx(), Height: all.Dy(), Region: xywh(region), Focus: focus(view, region), exposure: expose(view)}
+	f := frame{
+		Width:    all.Dx(),
+		Height:   all.Dy(),
+		Region:   xywh(region),
+		Focus:    focus(view, region),
+		exposure: expose(view),
+	}
 	var out bytes.Buffer
 	if zoom.Empty() {
-		f.Shown, f.Type = xywh(all), "image/jpeg"
+		f.Shown = xywh(all)
+		f.Type = "image/jpeg"
 		err = jpeg.Encode(&out, shrink(view), &jpeg.Options{Quality: 85})
 	} else {
 		cut := image.NewRGBA(image.Rect(0, 0, min(zoom.Dx(), maxZoom, all.Dx()), min(zoom.Dy(), maxZoom, all.Dy())))
 		room := all.Max.Sub(cut.Rect.Max)
 		from := image.Pt(min(max(zoom.Min.X, 0), room.X), min(max(zoom.Min.Y, 0), room.Y))
 		draw.Draw(cut, cut.Rect, view, from, draw.Src)
-		f.Shown, f.Type = xywh(cut.Rect.Add(from)), "image/png"
+		f.Shown = xywh(cut.Rect.Add(from))
+		f.Type = "image/png"
 		err = (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&out, cut)
 	}
 	f.Data = out.Bytes()

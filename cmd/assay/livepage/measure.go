@@ -24,7 +24,9 @@ func grey(c color.RGBA64) int {
 }
 
 // rowStep is odd, so that both kinds of rows of a Bayer pattern are measured.
-func rowStep(r image.Rectangle) int { return (r.Dx()*r.Dy()+maxSamples-1)/maxSamples | 1 }
+func rowStep(r image.Rectangle) int {
+	return (r.Dx()*r.Dy()+maxSamples-1)/maxSamples | 1
+}
 
 func expose(im image.RGBA64Image) (e exposure) {
 	all, n := im.Bounds(), 0.0
@@ -44,7 +46,9 @@ func expose(im image.RGBA64Image) (e exposure) {
 		}
 	}
 	n = max(n, 1)
-	e.Mean, e.Black, e.White = e.Mean/n, e.Black/n, e.White/n
+	e.Mean = e.Mean / n
+	e.Black = e.Black / n
+	e.White = e.White / n
 	return e
 }
 
@@ -57,11 +61,14 @@ func focus(im image.RGBA64Image, region image.Rectangle) float64 {
 	at := func(x, y int) int { return grey(im.RGBA64At(x, y)) }
 	var n, sum, squares float64
 	for y := region.Min.Y; y < region.Max.Y; y += rowStep(region) {
-		left, middle := at(region.Min.X-1, y), at(region.Min.X, y)
+		left := at(region.Min.X-1, y)
+		middle := at(region.Min.X, y)
 		for x := region.Min.X; x < region.Max.X; x++ {
 			right := at(x+1, y)
 			l := float64(left + right + at(x, y-1) + at(x, y+1) - 4*middle)
-			n, sum, squares = n+1, sum+l, squares+l*l
+			n = n + 1
+			sum = sum + l
+			squares = squares + l*l
 			left, middle = middle, right
 		}
 	}
@@ -80,7 +87,8 @@ func shrink(im image.RGBA64Image) image.Image {
 	mean := func(a, b uint16) uint8 { return uint8((a>>8 + b>>8) / 2) }
 	for y := range out.Rect.Dy() {
 		for x := range out.Rect.Dx() {
-			a, b := im.RGBA64At(x*step, y*step), im.RGBA64At(min(x*step+step/2, size.X-1), min(y*step+step/2, size.Y-1))
+			a := im.RGBA64At(x*step, y*step)
+			b := im.RGBA64At(min(x*step+step/2, size.X-1), min(y*step+step/2, size.Y-1))
 			out.SetRGBA(x, y, color.RGBA{mean(a.R, b.R), mean(a.G, b.G), mean(a.B, b.B), 255})
 		}
 	}

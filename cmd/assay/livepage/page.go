@@ -39,7 +39,12 @@ type Page struct {
 
 // New returns a page that also serves metrics at /metrics. Close it after its server.
 func New(cameras Cameras, metrics http.Handler) *Page {
-	p := &Page{cameras: cameras, mux: http.NewServeMux(), began: time.Now(), rendering: make(chan struct{}, 1)}
+	p := &Page{
+		cameras:   cameras,
+		mux:       http.NewServeMux(),
+		began:     time.Now(),
+		rendering: make(chan struct{}, 1),
+	}
 	files, _ := fs.Sub(static, "static") // the name is valid
 	p.mux.Handle("GET /", http.FileServerFS(files))
 	p.mux.Handle("GET /metrics", metrics)
@@ -61,12 +66,19 @@ func (p *Page) Close() { p.saves.close() }
 
 func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", "default-src 'self'; img-src 'self' data:; base-uri 'none'; frame-ancestors 'none'")
+	h.Set(
+		"Content-Security-Policy",
+		"default-src 'self'; img-src 'self' data:; base-uri 'none'; frame-ancestors 'none'",
+	)
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
 	if !trusted(r) {
-		http.Error(w, "the request comes from another site or host name: open the page at 127.0.0.1", http.StatusForbidden)
+		http.Error(
+			w,
+			"the request comes from another site or host name: open the page at 127.0.0.1",
+			http.StatusForbidden,
+		)
 		return
 	}
 	p.mux.ServeHTTP(w, r)

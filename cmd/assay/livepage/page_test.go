@@ -30,8 +30,12 @@ func chart() inspection.Image {
 		}
 	}
 	return inspection.Image{
-		Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 64, Height: 32, Stride: 64,
-		Data: inspection.NewBuffer(nil, data),
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       64,
+		Height:      32,
+		Stride:      64,
+		Data:        inspection.NewBuffer(nil, data),
 	}
 }
 
@@ -59,7 +63,8 @@ func ask(p *Page, method, target string, headers ...string) *httptest.ResponseRe
 	if target[0] == '/' {
 		target = "http://127.0.0.1:7075" + target
 	}
-	request, response := httptest.NewRequest(method, target, nil), httptest.NewRecorder()
+	request := httptest.NewRequest(method, target, nil)
+	response := httptest.NewRecorder()
 	for h := range slices.Chunk(headers, 2) {
 		request.Header.Set(h[0], h[1])
 	}
@@ -104,7 +109,8 @@ func TestFrameMeasuresAndShowsTruePixels(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if pix := cut.(*image.RGBA).Pix; f.Shown != [4]int{30, 0, 4, 2} || pix[0] != 0 || pix[4] != 100 || pix[8] != 255 {
+		if pix := cut.(*image.RGBA).Pix; f.Shown != [4]int{30, 0, 4, 2} || pix[0] != 0 || pix[4] != 100 ||
+			pix[8] != 255 {
 			t.Errorf("got %v: %v", f.Shown, pix)
 		}
 	}
@@ -127,7 +133,10 @@ func TestSaveWritesExactImagesAndExpires(t *testing.T) {
 			t.Fatalf("got %v", files)
 		}
 		data, _ := os.ReadFile(files[0])
-		if im, err := png.Decode(bytes.NewReader(data)); err != nil || !bytes.Equal(im.(*image.Gray).Pix, chart().Data.Bytes()) {
+		if im, err := png.Decode(
+			bytes.NewReader(data),
+		); err != nil ||
+			!bytes.Equal(im.(*image.Gray).Pix, chart().Data.Bytes()) {
 			t.Errorf("the file is not the frame: %v", err)
 		}
 	})
@@ -141,8 +150,12 @@ func FuzzRender(f *testing.F) {
 		region, _ := parseRect(query, "region")
 		zoom, _ := parseRect(query, "zoom")
 		shown, _ := render(inspection.Image{
-			Format: inspection.FormatRaw, PixelFormat: inspection.BayerGB8, Width: int(width), Height: int(height),
-			Stride: int(width), Data: inspection.NewBuffer(nil, make([]byte, int(width)*int(height))),
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.BayerGB8,
+			Width:       int(width),
+			Height:      int(height),
+			Stride:      int(width),
+			Data:        inspection.NewBuffer(nil, make([]byte, int(width)*int(height))),
 		}, region, zoom)
 		if _, err := json.Marshal(shown); err != nil {
 			t.Error(err)

@@ -47,8 +47,12 @@ type saves struct {
 
 // save starts to write the next whole images to TEACH_DIR/PRODUCT/CAMERA. Its parameters are product and count.
 func (p *Page) save(r *http.Request) (any, error) {
-	name, product, status := r.PathValue("name"), r.URL.Query().Get("product"), p.cameras.Status()
-	i := slices.IndexFunc(status.Cameras, func(c agent.CameraStatus) bool { return c.Name == name })
+	name := r.PathValue("name")
+	product := r.URL.Query().Get("product")
+	status := p.cameras.Status()
+	i := slices.IndexFunc(status.Cameras, func(c agent.CameraStatus) bool {
+		return c.Name == name
+	})
 	if i < 0 {
 		return nil, fmt.Errorf("camera %q: %w", name, inspection.ErrNotFound)
 	}
@@ -59,14 +63,23 @@ func (p *Page) save(r *http.Request) (any, error) {
 	if err != nil || count < 1 || count > maxSaved {
 		return nil, fmt.Errorf("%w: count: ask for 1 to %d images", inspection.ErrInvalid, maxSaved)
 	}
-	dir, after := filepath.Join(status.TeachDir, product, name), time.Now()
-	job := &progress{Product: product, Dir: dir, Wanted: count, Active: true}
+	dir := filepath.Join(status.TeachDir, product, name)
+	after := time.Now()
+	job := &progress{
+		Product: product,
+		Dir:     dir,
+		Wanted:  count,
+		Active:  true,
+	}
 	return nil, p.saves.start(r.Context(), name, job, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, saveIdle)
 		defer cancel()
 		im, err := p.cameras.Image(ctx, name, after)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("no image came for %.0f minutes: start again when good parts are ready", saveIdle.Minutes())
+			return fmt.Errorf(
+				"no image came for %.0f minutes: start again when good parts are ready",
+				saveIdle.Minutes(),
+			)
 		} else if err != nil {
 			return err
 		}
@@ -139,7 +152,8 @@ func (s *saves) snapshot() map[string]progress {
 
 // write saves JPEG and PNG as they came, and raw pixels as PNG. The file gets its name only when it is complete.
 func write(dir string, im agent.Image) error {
-	data, name := im.Data.Bytes(), im.At.UTC().Format("20060102T150405.000000000Z")
+	data := im.Data.Bytes()
+	name := im.At.UTC().Format("20060102T150405.000000000Z")
 	if im.Format == inspection.FormatJPEG {
 		name += ".jpg"
 	} else {

@@ -1,4 +1,5 @@
 """Reads the files of TestExportIsReadByPandasAndDuckDB as an analyst would."""
+
 import os
 import sys
 
@@ -35,16 +36,29 @@ check("decision", values(parts.decision), ["undecided"] * 3 + ["good"])
 check("empty export", pd.read_parquet("none.parquet").shape, (0, parts.shape[1]))
 
 types = {row[0]: row[1] for row in sql("DESCRIBE 'parts.parquet'")}
-check("DuckDB types", [types[c] for c in typed + ["work_order"]],
-      ["TIMESTAMP WITH TIME ZONE"] * 2 + ["BIGINT", "DOUBLE", "BOOLEAN", "VARCHAR"])
+check(
+    "DuckDB types",
+    [types[c] for c in typed + ["work_order"]],
+    ["TIMESTAMP WITH TIME ZONE"] * 2 + ["BIGINT", "DOUBLE", "BOOLEAN", "VARCHAR"],
+)
 duckdb.sql("SET TimeZone = 'Asia/Shanghai'")
 check("time in Shanghai", sql("SELECT max(received)::TEXT FROM 'parts.parquet'"), [("2026-11-22 16:00:04.000003+08",)])
-check("not null", sql("SELECT count(*), count(serial), count(score), count(decided_at), count(work_order) FROM 'parts.parquet'"),
-      [(4, 3, 2, 1, 0)])
-check("filtered by statistics", sql("FROM 'parts.parquet' SELECT serial WHERE serial = '板-3' AND complete AND score IS NULL"), [("板-3",)])
+check(
+    "not null",
+    sql("SELECT count(*), count(serial), count(score), count(decided_at), count(work_order) FROM 'parts.parquet'"),
+    [(4, 3, 2, 1, 0)],
+)
+check(
+    "filtered by statistics",
+    sql("FROM 'parts.parquet' SELECT serial WHERE serial = '板-3' AND complete AND score IS NULL"),
+    [("板-3",)],
+)
 check("null is not 0", sql("SELECT called_defects FROM 'results.parquet'"), [(None,), (0,), (1,), (1,)])
-check("defects", sql("SELECT class, x2, decision, operator FROM 'defects.parquet'"),
-      [("short", 30, "undecided", None), ("short", 30, "false_call", "李娜")])
+check(
+    "defects",
+    sql("SELECT class, x2, decision, operator FROM 'defects.parquet'"),
+    [("short", 30, "undecided", None), ("short", 30, "false_call", "李娜")],
+)
 
 csv = pd.read_csv("parts.csv", parse_dates=["received"], dtype={"serial": str})
 lines = pd.read_json("parts.ndjson", lines=True)

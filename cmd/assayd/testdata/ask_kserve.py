@@ -22,9 +22,17 @@ def check(name, response):
 
 
 async def main():
-    grpc, rest, url = InferenceGRPCClient(sys.argv[1]), InferenceRESTClient(RESTConfig(protocol="v2")), f"http://{sys.argv[2]}"
+    grpc, rest, url = (
+        InferenceGRPCClient(sys.argv[1]),
+        InferenceRESTClient(RESTConfig(protocol="v2")),
+        f"http://{sys.argv[2]}",
+    )
     assert await grpc.is_server_live() and await grpc.is_server_ready() and await grpc.is_model_ready("pcb-pair")
-    assert await rest.is_server_live(url) and await rest.is_server_ready(url) and await rest.is_model_ready(url, "pcb-pair")
+    assert (
+        await rest.is_server_live(url)
+        and await rest.is_server_ready(url)
+        and await rest.is_model_ready(url, "pcb-pair")
+    )
     for binary in (True, False):
         check(f"gRPC, binary {binary}", await grpc.infer(request(binary)))
         check(f"REST, binary {binary}", await rest.infer(url, request(binary), model_name="pcb-pair"))

@@ -1,4 +1,5 @@
 """A PLC's Modbus client, driven by plc_test.go: one command per line in, all input registers as JSON out."""
+
 import itertools
 import json
 import socket
@@ -10,11 +11,13 @@ from pymodbus.client import ModbusTcpClient
 host, port = sys.argv[1].split(":")
 client = ModbusTcpClient(host, port=int(port), timeout=300, retries=0)
 # Functions 4, 3 and 23 take turns. The last one also writes the heartbeat.
-readers = itertools.cycle([
-    lambda: client.read_input_registers(0, count=48, device_id=7),
-    lambda: client.read_holding_registers(100, count=48, device_id=7),
-    lambda: client.readwrite_registers(read_address=100, read_count=48, write_address=33, values=[0], device_id=7),
-])
+readers = itertools.cycle(
+    [
+        lambda: client.read_input_registers(0, count=48, device_id=7),
+        lambda: client.read_holding_registers(100, count=48, device_id=7),
+        lambda: client.readwrite_registers(read_address=100, read_count=48, write_address=33, values=[0], device_id=7),
+    ]
+)
 
 
 def checked(response):

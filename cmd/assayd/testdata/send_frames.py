@@ -10,7 +10,9 @@ import numpy as np
 import assay_camera
 
 print("protobuf", google.protobuf.__version__, file=sys.stderr)
-camera = assay_camera.connect(sys.argv[1], line="l1", station="s1", camera="c1", recipe="tiny", max_kept=1000, timeout=60)
+camera = assay_camera.connect(
+    sys.argv[1], line="l1", station="s1", camera="c1", recipe="tiny", max_kept=1000, timeout=60
+)
 
 
 def inspect(i: int) -> None:

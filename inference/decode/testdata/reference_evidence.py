@@ -79,8 +79,14 @@ def case(name, task, output, labels, outs, p, candidates, heat=None):
         if a.size > 100:
             a[0] = 0  # the other sample of the batch: it must not matter, and takes less room so
     case = {
-        "name": name, "manifest": text, "placement": p, "sample": 1,
-        "outputs": [{"name": n, "shape": list(a.shape), "data": [0 if v == 0 else round(float(v), 3) for v in a.ravel()]} for n, a in outs],
+        "name": name,
+        "manifest": text,
+        "placement": p,
+        "sample": 1,
+        "outputs": [
+            {"name": n, "shape": list(a.shape), "data": [0 if v == 0 else round(float(v), 3) for v in a.ravel()]}
+            for n, a in outs
+        ],
         "candidates": candidates,
     }
     if heat is not None:
@@ -89,9 +95,15 @@ def case(name, task, output, labels, outs, p, candidates, heat=None):
         part = m[ys.min() : ys.max() + 1, xs.min() : xs.max() + 1]
         back = lambda n, of, side, k: float((n * side / of - p["offset_" + k]) / p["scale_" + k])
         case["heatmap"] = {
-            "width": part.shape[1], "height": part.shape[0], "values": [round(float(v), 3) for v in part.ravel()],
-            "area": [back(xs.min(), m.shape[1], W, "x"), back(ys.min(), m.shape[0], H, "y"),
-                     back(xs.max() + 1, m.shape[1], W, "x"), back(ys.max() + 1, m.shape[0], H, "y")],
+            "width": part.shape[1],
+            "height": part.shape[0],
+            "values": [round(float(v), 3) for v in part.ravel()],
+            "area": [
+                back(xs.min(), m.shape[1], W, "x"),
+                back(ys.min(), m.shape[0], H, "y"),
+                back(xs.max() + 1, m.shape[1], W, "x"),
+                back(ys.max() + 1, m.shape[0], H, "y"),
+            ],
         }
     cases.append(case)
     print(f"{name}: {len(candidates)} candidates")
@@ -109,19 +121,38 @@ def blobs(shape, sigma=1.0):
 
 # Classifiers.
 
+
 def classifiers():
     logits = f32(rng.normal(0, 2, (2, 5)))
     labels = list("abcde")
-    for activation, values in [("softmax", softmax(logits.astype(float), axis=1)), ("sigmoid", expit(logits.astype(float)))]:
+    for activation, values in [
+        ("softmax", softmax(logits.astype(float), axis=1)),
+        ("sigmoid", expit(logits.astype(float))),
+    ]:
         found = [whole(labels[i], s, LARGE) for i, s in enumerate(values[1]) if s >= 0.1]
-        case(f"classifier, {activation}", "classify", f"{{decoder: classifier, tensors: {{scores: s}}, activation: {activation}, score_floor: 0.1}}",
-             labels, [("s", logits)], LARGE, found)
+        case(
+            f"classifier, {activation}",
+            "classify",
+            f"{{decoder: classifier, tensors: {{scores: s}}, activation: {activation}, score_floor: 0.1}}",
+            labels,
+            [("s", logits)],
+            LARGE,
+            found,
+        )
     probs = f32(softmax(logits, axis=1))
-    case("classifier, none", "classify", "{decoder: classifier, tensors: {scores: s}, activation: none}", labels, [("s", probs)], SMALL,
-         [whole(labels[i], s, SMALL) for i, s in enumerate(probs[1]) if s >= 0.01])
+    case(
+        "classifier, none",
+        "classify",
+        "{decoder: classifier, tensors: {scores: s}, activation: none}",
+        labels,
+        [("s", probs)],
+        SMALL,
+        [whole(labels[i], s, SMALL) for i, s in enumerate(probs[1]) if s >= 0.01],
+    )
 
 
 # Segmentation.
+
 
 def segments(winner, value, labels, background, g, least, floor, each=None):
     """each: the scores of classes that do not share one total; a pixel may then be of several."""
@@ -152,22 +183,51 @@ def segmentation():
         if activation == "none":
             raw = f32(softmax(raw, axis=1))
         value = raw[1].astype(float)
-        value = {"softmax": lambda: softmax(value, axis=0), "sigmoid": lambda: expit(value), "none": lambda: value}[activation]()
+        value = {"softmax": lambda: softmax(value, axis=0), "sigmoid": lambda: expit(value), "none": lambda: value}[
+            activation
+        ]()
         winner, best = value.argmax(axis=0), value.max(axis=0)
         out = f"{{decoder: segmentation, tensors: {{scores: s}}, activation: {activation}, min_region: {least}, score_floor: 0.3"
         out += ", region_at: 0" if activation == "none" else ""
         out += "}" if background is None else f", background: {background}}}"
-        case("segmentation, " + name, "segment", out, labels, [("s", raw)], p, segments(winner, best, labels, background, Geometry(*shape, p), least, 0.3, value if activation == "sigmoid" else None))
+        case(
+            "segmentation, " + name,
+            "segment",
+            out,
+            labels,
+            [("s", raw)],
+            p,
+            segments(
+                winner,
+                best,
+                labels,
+                background,
+                Geometry(*shape, p),
+                least,
+                0.3,
+                value if activation == "sigmoid" else None,
+            ),
+        )
     for shape, background in [((2, 8, 16), 0), ((2, 1, 8, 16), None)]:
         labels = ["a", "b"]
         number = blobs((2, 8, 16))
         number = np.digitize(number, [0.2, 1.2] if background is not None else [0.2]).astype(np.float32)
-        out = "{decoder: segmentation, tensors: {labels: l}, min_region: 2" + ("}" if background is None else f", background: {background}}}")
-        case(f"segmentation, labels {list(shape)}", "segment", out, labels, [("l", number.reshape(shape))], LARGE,
-             segments(number[1], np.ones((8, 16)), labels, background, Geometry(8, 16, LARGE), 2, 0.01))
+        out = "{decoder: segmentation, tensors: {labels: l}, min_region: 2" + (
+            "}" if background is None else f", background: {background}}}"
+        )
+        case(
+            f"segmentation, labels {list(shape)}",
+            "segment",
+            out,
+            labels,
+            [("l", number.reshape(shape))],
+            LARGE,
+            segments(number[1], np.ones((8, 16)), labels, background, Geometry(8, 16, LARGE), 2, 0.01),
+        )
 
 
 # Anomaly.
+
 
 def anomalies(member, value, picture, g, p, least, floor):
     """The strongest region gets the picture's score, none a higher one; without regions the picture as a whole gets it."""
@@ -206,17 +266,47 @@ def anomaly():
             k = (places > 0.7).astype(np.float32)
             outs += [("k", np.stack([1 - k, k]).reshape(mapped)), ("l", np.array([0, 1], dtype=np.float32))]
             tensors, member, extra = tensors + ", mask: k, label: l", k > 0, ""
-        case("anomaly, " + name, "anomaly", f"{{decoder: anomaly, tensors: {{{tensors}}}{extra}, min_region: 2}}", ["odd"], outs, p,
-             anomalies(member, places, picture, g, p, 2, 0.01), (m[1].reshape(places.shape), g))
+        case(
+            "anomaly, " + name,
+            "anomaly",
+            f"{{decoder: anomaly, tensors: {{{tensors}}}{extra}, min_region: 2}}",
+            ["odd"],
+            outs,
+            p,
+            anomalies(member, places, picture, g, p, 2, 0.01),
+            (m[1].reshape(places.shape), g),
+        )
 
     quiet = np.full((2, 1, 4, 8), 0.25, dtype=np.float32)
-    case("anomaly, no region", "anomaly", "{decoder: anomaly, tensors: {map: m, score: s}}", ["odd"], [("m", quiet), ("s", np.array([0, 0.375], dtype=np.float32))],
-         LARGE, [whole("odd", 0.375, LARGE)], (quiet[1, 0], Geometry(4, 8, LARGE)))
-    case("anomaly, score alone", "anomaly", "{decoder: anomaly, tensors: {score: s}}", ["odd"], [("s", np.array([0, 0.75], dtype=np.float32))], LARGE,
-         [whole("odd", 0.75, LARGE)])
+    case(
+        "anomaly, no region",
+        "anomaly",
+        "{decoder: anomaly, tensors: {map: m, score: s}}",
+        ["odd"],
+        [("m", quiet), ("s", np.array([0, 0.375], dtype=np.float32))],
+        LARGE,
+        [whole("odd", 0.375, LARGE)],
+        (quiet[1, 0], Geometry(4, 8, LARGE)),
+    )
+    case(
+        "anomaly, score alone",
+        "anomaly",
+        "{decoder: anomaly, tensors: {score: s}}",
+        ["odd"],
+        [("s", np.array([0, 0.75], dtype=np.float32))],
+        LARGE,
+        [whole("odd", 0.75, LARGE)],
+    )
 
     # anomalib 1: raw scores, and what normalize_min_max makes of them.
-    meta = {"image_threshold": 31.5, "pred_scores.min": 10.25, "pred_scores.max": 60.75, "pixel_threshold": 28.0, "anomaly_maps.min": 4.5, "anomaly_maps.max": 61.5}
+    meta = {
+        "image_threshold": 31.5,
+        "pred_scores.min": 10.25,
+        "pred_scores.max": 60.75,
+        "pixel_threshold": 28.0,
+        "anomaly_maps.min": 4.5,
+        "anomaly_maps.max": 61.5,
+    }
     normal = lambda v, threshold, of: np.clip((v - threshold) / (meta[of + ".max"] - meta[of + ".min"]) + 0.5, 0, 1)
     image = ", ".join(f"{k}: {v}" for k, v in meta.items() if k[0] in "ip" and k != "pixel_threshold")
     both = ", ".join(f"{k}: {v}" for k, v in meta.items())
@@ -226,11 +316,27 @@ def anomaly():
     for scored in [False, True]:
         picture = 44.125 if scored else float(raw[1, 0][g.shown].max())
         outs = [("m", raw)] + ([("s", np.array([0, 44.125], dtype=np.float32))] if scored else [])
-        case(f"anomaly, anomalib 1, {'map and score' if scored else 'map'}", "anomaly",
-             f"{{decoder: anomaly, tensors: {{map: m{', score: s' if scored else ''}}}, normalization: {{{both}}}}}", ["odd"], outs, LARGE,
-             anomalies(places >= 0.5, places, float(normal(picture, meta["image_threshold"], "pred_scores")), g, LARGE, 1, 0.01), (raw[1, 0], g))
-    case("anomaly, anomalib 1, score", "anomaly", f"{{decoder: anomaly, tensors: {{score: s}}, normalization: {{{image}}}}}", ["odd"],
-         [("s", np.array([0, 44.125], dtype=np.float32))], LARGE, [whole("odd", normal(44.125, meta["image_threshold"], "pred_scores"), LARGE)])
+        case(
+            f"anomaly, anomalib 1, {'map and score' if scored else 'map'}",
+            "anomaly",
+            f"{{decoder: anomaly, tensors: {{map: m{', score: s' if scored else ''}}}, normalization: {{{both}}}}}",
+            ["odd"],
+            outs,
+            LARGE,
+            anomalies(
+                places >= 0.5, places, float(normal(picture, meta["image_threshold"], "pred_scores")), g, LARGE, 1, 0.01
+            ),
+            (raw[1, 0], g),
+        )
+    case(
+        "anomaly, anomalib 1, score",
+        "anomaly",
+        f"{{decoder: anomaly, tensors: {{score: s}}, normalization: {{{image}}}}}",
+        ["odd"],
+        [("s", np.array([0, 44.125], dtype=np.float32))],
+        LARGE,
+        [whole("odd", normal(44.125, meta["image_threshold"], "pred_scores"), LARGE)],
+    )
 
 
 classifiers()

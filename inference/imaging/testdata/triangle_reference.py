@@ -8,6 +8,7 @@ Each case is a picture, what Pillow's Image.resize(BILINEAR) makes of it, and wh
 antialias=True does. letterbox: the same within a border of 114. crop: Resize and CenterCrop of torchvision. Bytes are in base64,
 rows without gaps, colour as R, G, B.
 """
+
 import base64
 import json
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Tiny graphs with the habits of exports that people bring. To make the .onnx files again, from this folder:
 
-    python3 -m venv /tmp/graphs
-    /tmp/graphs/bin/pip install onnx==1.23.2
-    /tmp/graphs/bin/python graphs.py
+python3 -m venv /tmp/graphs
+/tmp/graphs/bin/pip install onnx==1.23.2
+/tmp/graphs/bin/python graphs.py
 """
 
 import pathlib
@@ -37,8 +37,12 @@ class Graph:
 
     def save(self, name, inputs, outputs, initialisers=()):
         info = lambda t: helper.make_tensor_value_info(*t)
-        graph = helper.make_graph(self.nodes, name, [info(t) for t in inputs], [info(t) for t in outputs], self.constants + list(initialisers))
-        model = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 13)], ir_version=8, producer_name="assay")
+        graph = helper.make_graph(
+            self.nodes, name, [info(t) for t in inputs], [info(t) for t in outputs], self.constants + list(initialisers)
+        )
+        model = helper.make_model(
+            graph, opset_imports=[helper.make_opsetid("", 13)], ir_version=8, producer_name="assay"
+        )
         if all(shape is not None for _, _, shape in outputs):  # which the checker asks for and the runtime does not
             checker.check_model(model, full_check=False)
         (HERE / f"{name}.onnx").write_bytes(model.SerializeToString())
@@ -59,7 +63,11 @@ def found(name="found", squeezed=False):
     corner = [g("Unsqueeze", v, g.ints(last)) for v in (x, y, g("Add", x, one), g("Add", y, one))]
     g("Concat", *corner, axis=last, out="boxes")
     g("Add", g("Mod", at, g.ints(2)), g.ints(1), out="labels")
-    g.save(name, [("image", T.FLOAT, [1, 4, 4])], [("boxes", T.FLOAT, ["k", 4]), ("labels", T.INT64, ["k"]), ("scores", T.FLOAT, ["k"])])
+    g.save(
+        name,
+        [("image", T.FLOAT, [1, 4, 4])],
+        [("boxes", T.FLOAT, ["k", 4]), ("labels", T.INT64, ["k"]), ("scores", T.FLOAT, ["k"])],
+    )
 
 
 def types(name, score, box, label, count):
@@ -71,8 +79,16 @@ def types(name, score, box, label, count):
     g("Cast", g("Unsqueeze", flat, g.ints(1)), to=box, out="boxes")
     g("Cast", pick(1), to=label, out="labels")
     g("Cast", g("Squeeze", pick(2), g.ints(1)), to=count, out="count")
-    g.save(name, [("x", T.FLOAT, ["n", 1, 2, 2])],
-           [("scores", score, ["n", 1]), ("boxes", box, ["n", 1, 4]), ("labels", label, ["n", 1]), ("count", count, ["n"])])
+    g.save(
+        name,
+        [("x", T.FLOAT, ["n", 1, 2, 2])],
+        [
+            ("scores", score, ["n", 1]),
+            ("boxes", box, ["n", 1, 4]),
+            ("labels", label, ["n", 1]),
+            ("count", count, ["n"]),
+        ],
+    )
 
 
 def columns(name, declared_in, declared_out, shape):
@@ -116,7 +132,11 @@ def scalar(name, declared, squeeze):
         g("Squeeze", g("ReduceMax", "x", axes=[1, 2, 3], keepdims=1), out="a_score")
     else:
         g("ReduceMax", "x", keepdims=0, out="a_score")
-    g.save(name, [("x", T.FLOAT, ["n" if squeeze else 1, 1, 2, 2])], [("map", T.FLOAT, ["n" if squeeze else 1, 1, 2, 2]), ("a_score", T.FLOAT, declared)])
+    g.save(
+        name,
+        [("x", T.FLOAT, ["n" if squeeze else 1, 1, 2, 2])],
+        [("map", T.FLOAT, ["n" if squeeze else 1, 1, 2, 2]), ("a_score", T.FLOAT, declared)],
+    )
 
 
 def sizes():
@@ -129,9 +149,17 @@ def sizes():
     first = g("Slice", g("Squeeze", flat, g.ints(1)), g.ints(0), g.ints(1), g.ints(1))
     g("Mul", g("Add", first, "more"), "own", out="scores")
     g("Cast", g("Mul", first, g.floats(0)), to=T.INT64, out="labels")
-    g.save("sizes", [("images", T.FLOAT, ["n", 1, 2, 2]), ("orig_target_sizes", T.INT64, ["n", 2]), ("more", T.FLOAT, [1]), ("own", T.FLOAT, [1])],
-           [("labels", T.INT64, ["n", 1]), ("boxes", T.FLOAT, ["n", 1, 4]), ("scores", T.FLOAT, ["n", 1])],
-           [helper.make_tensor("own", T.FLOAT, [1], [0.5])])
+    g.save(
+        "sizes",
+        [
+            ("images", T.FLOAT, ["n", 1, 2, 2]),
+            ("orig_target_sizes", T.INT64, ["n", 2]),
+            ("more", T.FLOAT, [1]),
+            ("own", T.FLOAT, [1]),
+        ],
+        [("labels", T.INT64, ["n", 1]), ("boxes", T.FLOAT, ["n", 1, 4]), ("scores", T.FLOAT, ["n", 1])],
+        [helper.make_tensor("own", T.FLOAT, [1], [0.5])],
+    )
 
 
 def eight_bits():

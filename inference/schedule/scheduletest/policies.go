@@ -70,7 +70,9 @@ func (d Device) cut(n, maxBatch int) (count, size int) {
 			break
 		}
 		if r := float64(min(n, s)) / d.Takes(s).Seconds(); r > rate {
-			count, size, rate = min(n, s), s, r
+			count = min(n, s)
+			size = s
+			rate = r
 		}
 	}
 	return count, size
@@ -115,7 +117,9 @@ func Priorities(d Device, maxBatch int, queue []Arrival, now time.Duration) (run
 }
 
 func byDue(queue []Arrival) {
-	slices.SortStableFunc(queue, func(a, b Arrival) int { return int(a.Due() - b.Due()) })
+	slices.SortStableFunc(queue, func(a, b Arrival) int {
+		return int(a.Due() - b.Due())
+	})
 }
 
 // EDF runs who is due first, in the largest batch that the first can bear: the trap.
@@ -132,7 +136,9 @@ func EDF(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep 
 			break
 		}
 		if r := float64(min(len(live), s)) / d.Takes(s).Seconds(); r > rate {
-			n, size, rate = min(len(live), s), s, r
+			n = min(len(live), s)
+			size = s
+			rate = r
 		}
 	}
 	return live[:n], live[n:], size
@@ -142,7 +148,9 @@ func EDF(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep 
 func EarlyDrop(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int) {
 	live := alive(queue, now, d.Takes(d.Sizes[0]))
 	byDue(live)
-	rate, from, n := 0.0, 0, 0
+	rate := 0.0
+	from := 0
+	n := 0
 	for _, s := range d.Sizes {
 		if s > maxBatch && s > d.Sizes[0] {
 			break
@@ -152,7 +160,10 @@ func EarlyDrop(d Device, maxBatch int, queue []Arrival, now time.Duration) (run,
 				continue
 			}
 			if r := float64(min(len(live)-i, s)) / d.Takes(s).Seconds(); r > rate {
-				rate, from, n, size = r, i, min(len(live)-i, s), s
+				rate = r
+				from = i
+				n = min(len(live)-i, s)
+				size = s
 			}
 			break
 		}

@@ -17,15 +17,30 @@ type Device struct {
 
 // CPU is two cores running a model of about 4 ms, as measured on one.
 func CPU() Device {
-	takes := map[int]time.Duration{1: 4100 * time.Microsecond, 2: 7800 * time.Microsecond, 4: 15 * time.Millisecond, 8: 31 * time.Millisecond}
-	return Device{Name: "cpu", Executors: 2, Sizes: []int{1, 2, 4, 8}, Takes: func(size int) time.Duration { return takes[size] }}
+	takes := map[int]time.Duration{
+		1: 4100 * time.Microsecond,
+		2: 7800 * time.Microsecond,
+		4: 15 * time.Millisecond,
+		8: 31 * time.Millisecond,
+	}
+	return Device{
+		Name:      "cpu",
+		Executors: 2,
+		Sizes:     []int{1, 2, 4, 8},
+		Takes:     func(size int) time.Duration { return takes[size] },
+	}
 }
 
 // GPU is one accelerator that needs 5 ms for a batch and 0.5 ms for each sample of it.
 func GPU() Device {
-	return Device{Name: "gpu", Executors: 1, Sizes: []int{1, 2, 4, 8, 16, 32}, Takes: func(size int) time.Duration {
-		return 5*time.Millisecond + time.Duration(size)*500*time.Microsecond
-	}}
+	return Device{
+		Name:      "gpu",
+		Executors: 1,
+		Sizes:     []int{1, 2, 4, 8, 16, 32},
+		Takes: func(size int) time.Duration {
+			return 5*time.Millisecond + time.Duration(size)*500*time.Microsecond
+		},
+	}
 }
 
 // Slowed is the device with everything so many times slower: the same problem with fewer events a second.
@@ -113,4 +128,6 @@ func (r *Result) settle(a Arrival, inTime bool) {
 func (r Result) Goodput() float64 { return float64(r.Good) / float64(max(1, r.All)) }
 
 // Tight is the share in time of those with a tight budget.
-func (r Result) Tight() float64 { return float64(r.TightGood) / float64(max(1, r.TightAll)) }
+func (r Result) Tight() float64 {
+	return float64(r.TightGood) / float64(max(1, r.TightAll))
+}

@@ -38,6 +38,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 # Pictures.
 
+
 def load(path, mode):
     from PIL import Image
 
@@ -64,6 +65,7 @@ def linear(img, width, height):
 
 # Boxes are float64 arrays of x1, y1, x2, y2.
 
+
 def iou(one, many):
     w = np.minimum(one[2], many[:, 2]) - np.maximum(one[0], many[:, 0])
     h = np.minimum(one[3], many[:, 3]) - np.maximum(one[1], many[:, 1])
@@ -77,12 +79,20 @@ def finish(classes, scores, boxes, labels, limit, to_frame, width, height, agnos
     boxes = to_frame(np.asarray(boxes, dtype=np.float64).reshape(-1, 4))
     clipped = boxes.clip(0, [width, height, width, height])
     inside = (clipped[:, 2] > clipped[:, 0]) & (clipped[:, 3] > clipped[:, 1])
-    classes, scores, boxes, clipped, place = (a[inside] for a in (np.asarray(classes), np.asarray(scores), boxes, clipped, np.arange(len(boxes))))
+    classes, scores, boxes, clipped, place = (
+        a[inside] for a in (np.asarray(classes), np.asarray(scores), boxes, clipped, np.arange(len(boxes)))
+    )
     alive = np.lexsort((classes, -scores))  # by falling score; equal ones by class, then by place
     out = []
     while len(alive):
         best, rest = alive[0], alive[1:]
-        out.append({"class": labels[classes[best]], "score": round(float(scores[best]), 6), "box": [round(float(v), 4) for v in clipped[best]]})
+        out.append(
+            {
+                "class": labels[classes[best]],
+                "score": round(float(scores[best]), 6),
+                "box": [round(float(v), 4) for v in clipped[best]],
+            }
+        )
         if mask is not None:
             out[-1]["mask"] = mask(place[best], clipped[best])
         if limit > 0:
@@ -99,6 +109,7 @@ def affine(sx, sy, ox=0.0, oy=0.0):
 
 
 # Output layouts. Each returns classes, scores, boxes in pixels of the input.
+
 
 def peaks(scores, boxes, floor):
     """scores [C,H,W], boxes [4,H,W]."""
@@ -197,6 +208,7 @@ def detections(scores, boxes, labels, floor, first=0, count=None):
 
 # Masks.
 
+
 def between(n_frame, scale, offset, n_input, n):
     """[n_frame,n]: how much each of n values counts for each pixel of the frame, bilinear, pixel centres aligned."""
     at = (((np.arange(n_frame) + 0.5) * scale + offset) * n / n_input - 0.5).clip(0, n - 1)
@@ -222,6 +234,7 @@ def masks(coefficients, prototypes, place, W, H):
 
 # The models.
 
+
 def run_pcb_pair(session, frame, template, floor):
     x = np.stack([load(frame, "L"), load(template, "L")])[None]
     scores, boxes = session.run(["scores", "boxes"], {"images": x})
@@ -245,7 +258,9 @@ def run_ultraface(session, frame, _, floor):
     h, w = img.shape[:2]
     x = (linear(img, 320, 240).astype(np.float32) - 127) / 128
     scores, boxes = session.run(["scores", "boxes"], {"input": x.transpose(2, 0, 1)[None]})
-    return finish(*ssd(scores[0], boxes[0], 320, 240, floor, background=0), ["face"], 0.3, affine(320 / w, 240 / h), w, h), (w, h)
+    return finish(
+        *ssd(scores[0], boxes[0], 320, 240, floor, background=0), ["face"], 0.3, affine(320 / w, 240 / h), w, h
+    ), (w, h)
 
 
 COCO = """person;bicycle;car;motorcycle;airplane;bus;train;truck;boat;traffic light;fire hydrant;stop sign;parking meter;bench;bird;cat;dog;horse;
@@ -302,14 +317,19 @@ def write(path, doc):
     """JSON, one candidate or row of numbers to a line."""
 
     def flat(o):
-        return not any(isinstance(v, (dict, list)) and len(v) > 4 or isinstance(v, dict) for v in (o.values() if isinstance(o, dict) else o))
+        return not any(
+            isinstance(v, (dict, list)) and len(v) > 4 or isinstance(v, dict)
+            for v in (o.values() if isinstance(o, dict) else o)
+        )
 
     def text(o, pad):
         if not isinstance(o, (dict, list)) or not o or flat(o):
             return json.dumps(o)
         inner = pad + " "
         if isinstance(o, dict):
-            return "{\n" + ",\n".join(f"{inner}{json.dumps(k)}: {text(v, inner)}" for k, v in o.items()) + "\n" + pad + "}"
+            return (
+                "{\n" + ",\n".join(f"{inner}{json.dumps(k)}: {text(v, inner)}" for k, v in o.items()) + "\n" + pad + "}"
+            )
         return "[\n" + ",\n".join(inner + text(v, inner) for v in o) + "\n" + pad + "]"
 
     path.write_text(text(doc, "") + "\n")
@@ -325,6 +345,7 @@ def make_pictures():
 
 
 # Made-up outputs, for the decoders alone.
+
 
 def manifest(output, labels, width=64, height=32, nms="{iou: 0.4}"):
     return (
@@ -342,22 +363,38 @@ def tensors():
     labels, limit, cases = ["a", "b", "c"], 0.4, []
 
     def case(name, yaml, outs, decoded, nms=limit, agnostic=False, sample=1, mask=None):
-        cases.append({
-            "name": name,
-            "manifest": yaml,
-            "placement": place,
-            "sample": sample,
-            "outputs": [{"name": n, "shape": list(a.shape), "data": [round(float(v), 4) for v in a.ravel()]} for n, a in outs],
-            "candidates": finish(*decoded, labels, nms, back, place["width"], place["height"], agnostic, mask),
-        })
+        cases.append(
+            {
+                "name": name,
+                "manifest": yaml,
+                "placement": place,
+                "sample": sample,
+                "outputs": [
+                    {"name": n, "shape": list(a.shape), "data": [round(float(v), 4) for v in a.ravel()]}
+                    for n, a in outs
+                ],
+                "candidates": finish(*decoded, labels, nms, back, place["width"], place["height"], agnostic, mask),
+            }
+        )
 
     scores = f32(np.where(rng.random((2, 3, 8, 16)) < 0.1, rng.random((2, 3, 8, 16)), 0))
     y, x = np.mgrid[0:8, 0:16] * 4.0 + 2
     half = rng.uniform(2, 14, (2, 2, 8, 16))
     boxes = f32(np.stack([x - half[:, 0], y - half[:, 1], x + half[:, 0], y + half[:, 1]], axis=1))
     out = "{decoder: peak-grid, tensors: {scores: s, boxes: b}, strides: [4], score_floor: 0.3}"
-    for nms, text, agnostic in [(limit, "{iou: 0.4}", False), (limit, "{iou: 0.4, class_agnostic: true}", True), (0, "{}", False)]:
-        case(f"peak-grid, nms {text}", manifest(out, labels, nms=text), [("s", scores), ("b", boxes)], peaks(scores[1], boxes[1], floor), nms, agnostic)
+    for nms, text, agnostic in [
+        (limit, "{iou: 0.4}", False),
+        (limit, "{iou: 0.4, class_agnostic: true}", True),
+        (0, "{}", False),
+    ]:
+        case(
+            f"peak-grid, nms {text}",
+            manifest(out, labels, nms=text),
+            [("s", scores), ("b", boxes)],
+            peaks(scores[1], boxes[1], floor),
+            nms,
+            agnostic,
+        )
 
     raw = rng.normal(0, 0.7, (2, 42, 8))
     raw[:, :, 4:] = rng.random((2, 42, 4)) ** 0.5
@@ -365,7 +402,12 @@ def tensors():
     out = "{decoder: yolox, tensors: {output: o}, strides: [8, 16, 32], score_floor: 0.3}"
     case("yolox", manifest(out, labels), [("o", raw)], yolox(raw[1], W, H, [8, 16, 32], floor))
 
-    for order, unit, background in [("xyxy", "normalized", 0), ("yxyx", "pixel", None), ("cxcywh", "normalized", 3), ("cxcywh", "pixel", 1)]:
+    for order, unit, background in [
+        ("xyxy", "normalized", 0),
+        ("yxyx", "pixel", None),
+        ("cxcywh", "normalized", 3),
+        ("cxcywh", "pixel", 1),
+    ]:
         n = 3 if background is None else 4
         scores = f32(rng.random((2, 24, n)))
         centre, size = rng.uniform(0, 1, (2, 24, 2)), rng.uniform(0.1, 0.5, (2, 24, 2))
@@ -373,10 +415,16 @@ def tensors():
             centre, size = centre * [W, H], size * [W, H]
         boxes = np.concatenate([centre, size] if order == "cxcywh" else [centre - size / 2, centre + size / 2], axis=2)
         boxes = f32(boxes[:, :, [1, 0, 3, 2]] if order == "yxyx" else boxes)
-        out = f"{{decoder: ssd, tensors: {{scores: s, boxes: b}}, box_format: {order}, box_unit: {unit}, score_floor: 0.3"
+        out = (
+            f"{{decoder: ssd, tensors: {{scores: s, boxes: b}}, box_format: {order}, box_unit: {unit}, score_floor: 0.3"
+        )
         out += "}" if background is None else f", background: {background}}}"
-        case(f"ssd, {order} {unit}, background {background}", manifest(out, labels), [("s", scores), ("b", boxes)],
-             ssd(scores[1], boxes[1], W, H, floor, order, unit, background))
+        case(
+            f"ssd, {order} {unit}, background {background}",
+            manifest(out, labels),
+            [("s", scores), ("b", boxes)],
+            ssd(scores[1], boxes[1], W, H, floor, order, unit, background),
+        )
 
     tensors_of_exports(case, rng, f32, labels, floor, W, H, place)
     write(HERE / "../../decode/testdata/reference_decode.json", {"cases": cases})
@@ -405,60 +453,141 @@ def tensors_of_exports(case, rng, f32, labels, floor, W, H, place):
     case("yolov5", yaml("decoder: yolov5, tensors: {output: o}"), [("o", out)], yolov5(out[1], 3, floor)[:3])
     out = f32(np.concatenate([rows, coefs], axis=2))
     *found, own = yolov5(out[1], 3, floor)
-    case("yolov5 with masks", yaml("decoder: yolov5, tensors: {output: o, prototypes: p}"), [("p", protos), ("o", out)], found, mask=masks(own, protos[1], place, W, H))
+    case(
+        "yolov5 with masks",
+        yaml("decoder: yolov5, tensors: {output: o, prototypes: p}"),
+        [("p", protos), ("o", out)],
+        found,
+        mask=masks(own, protos[1], place, W, H),
+    )
 
     rows = np.concatenate([centred(2, n) * px, few(2, n, 3)], axis=2)
     out = f32(rows).transpose(0, 2, 1)
     case("yolov8", yaml("decoder: yolov8, tensors: {output: o}"), [("o", out)], yolov8(out[1], 3, floor)[:3])
-    case("yolov8, the best class of a place", yaml("decoder: yolov8, tensors: {output: o}", "{iou: 0.4, class_agnostic: true}"), [("o", out)], yolov8(out[1], 3, floor)[:3], agnostic=True)
+    case(
+        "yolov8, the best class of a place",
+        yaml("decoder: yolov8, tensors: {output: o}", "{iou: 0.4, class_agnostic: true}"),
+        [("o", out)],
+        yolov8(out[1], 3, floor)[:3],
+        agnostic=True,
+    )
     out = f32(np.concatenate([rows, coefs], axis=2)).transpose(0, 2, 1)
     *found, own = yolov8(out[1], 3, floor)
-    case("yolov8 with masks", yaml("decoder: yolov8, tensors: {output: o, prototypes: p}"), [("o", out), ("p", protos)], found, mask=masks(own, protos[1], place, W, H))
+    case(
+        "yolov8 with masks",
+        yaml("decoder: yolov8, tensors: {output: o, prototypes: p}"),
+        [("o", out), ("p", protos)],
+        found,
+        mask=masks(own, protos[1], place, W, H),
+    )
 
     rows = np.concatenate([cornered(2, n) * px, few(2, n, 1), rng.integers(0, 3, (2, n, 1))], axis=2)
     rows[:, -8:] = 0  # padding
     out = f32(rows)
-    case("yolo-end2end", yaml("decoder: yolo-end2end, tensors: {output: o}", "{}"), [("o", out)], end2end(out[1], floor)[:3], nms=0)
+    case(
+        "yolo-end2end",
+        yaml("decoder: yolo-end2end, tensors: {output: o}", "{}"),
+        [("o", out)],
+        end2end(out[1], floor)[:3],
+        nms=0,
+    )
     middle = np.concatenate([(rows[..., :2] + rows[..., 2:4]) / 2, rows[..., 2:4] - rows[..., :2]], axis=2) / px
     out = f32(np.concatenate([middle, rows[..., 4:]], axis=2))
     classes, scores, boxes, _ = end2end(out[1], floor)
-    case("yolo-end2end, boxes about their middle", yaml("decoder: yolo-end2end, tensors: {output: o}, box_format: cxcywh, box_unit: normalized", "{}"),
-         [("o", out)], [classes, scores, cxcywh(boxes) * px], nms=0)
+    case(
+        "yolo-end2end, boxes about their middle",
+        yaml("decoder: yolo-end2end, tensors: {output: o}, box_format: cxcywh, box_unit: normalized", "{}"),
+        [("o", out)],
+        [classes, scores, cxcywh(boxes) * px],
+        nms=0,
+    )
     out = f32(np.concatenate([rows, coefs], axis=2))
     *found, own = end2end(out[1], floor)
-    case("yolo-end2end with masks", yaml("decoder: yolo-end2end, tensors: {output: o, prototypes: p}", "{}"), [("o", out), ("p", protos)], found, nms=0, mask=masks(own, protos[1], place, W, H))
+    case(
+        "yolo-end2end with masks",
+        yaml("decoder: yolo-end2end, tensors: {output: o, prototypes: p}", "{}"),
+        [("o", out), ("p", protos)],
+        found,
+        nms=0,
+        mask=masks(own, protos[1], place, W, H),
+    )
     out = np.zeros((2, 0, 6), dtype=np.float32)
-    case("yolo-end2end, nothing found", yaml("decoder: yolo-end2end, tensors: {output: o}", "{}"), [("o", out)], end2end(out[1], floor)[:3], nms=0)
+    case(
+        "yolo-end2end, nothing found",
+        yaml("decoder: yolo-end2end, tensors: {output: o}", "{}"),
+        [("o", out)],
+        end2end(out[1], floor)[:3],
+        nms=0,
+    )
 
     out = f32(np.concatenate([centred(2, n), few(2, n, 3)], axis=2))
-    case("rtdetr", yaml("decoder: rtdetr, tensors: {output: o}", "{}"), [("o", out)], rtdetr(out[1], W, H, floor), nms=0)
+    case(
+        "rtdetr", yaml("decoder: rtdetr, tensors: {output: o}", "{}"), [("o", out)], rtdetr(out[1], W, H, floor), nms=0
+    )
 
     boxes = f32(centred(2, n))
     for activation, background in [("sigmoid", None), ("sigmoid", 3), ("softmax", 0), ("softmax", 3), ("none", None)]:
         c = 3 if background is None else 4
         logits = f32(few(2, n, c) if activation == "none" else rng.normal(-1, 2, (2, n, c)))
-        text = f"decoder: rfdetr, tensors: {{scores: s, boxes: b}}, activation: {activation}" + ("" if background is None else f", background: {background}")
-        case(f"rfdetr, {activation}, background {background}", yaml(text, "{}"), [("b", boxes), ("s", logits)], rfdetr(logits[1], boxes[1], W, H, floor, activation, background), nms=0)
+        text = f"decoder: rfdetr, tensors: {{scores: s, boxes: b}}, activation: {activation}" + (
+            "" if background is None else f", background: {background}"
+        )
+        case(
+            f"rfdetr, {activation}, background {background}",
+            yaml(text, "{}"),
+            [("b", boxes), ("s", logits)],
+            rfdetr(logits[1], boxes[1], W, H, floor, activation, background),
+            nms=0,
+        )
 
     scores, numbers = f32(few(2, n)), f32(rng.integers(0, 3, (2, n)))
     boxes = f32(cornered(2, n) * px)
     roles = "decoder: detections, tensors: {scores: s, boxes: b, labels: l"
-    case("detections of RT-DETR", yaml(roles + "}, box_unit: pixel", "{}"), [("l", numbers), ("b", boxes), ("s", scores)], detections(scores[1], boxes[1], numbers[1], floor), nms=0)
+    case(
+        "detections of RT-DETR",
+        yaml(roles + "}, box_unit: pixel", "{}"),
+        [("l", numbers), ("b", boxes), ("s", scores)],
+        detections(scores[1], boxes[1], numbers[1], floor),
+        nms=0,
+    )
     tf = f32((boxes / px)[..., [1, 0, 3, 2]])
     count = f32(np.array([3, 17]))
     back = tf[1].astype(np.float64)[:, [1, 0, 3, 2]] * px
-    case("detections of TensorFlow", yaml(roles + ", count: n}, box_format: yxyx, label_offset: 1", "{}"),
-         [("b", tf), ("l", numbers + 1), ("s", scores), ("n", count)], detections(scores[1], back, numbers[1] + 1, floor, 1, 17), nms=0)
+    case(
+        "detections of TensorFlow",
+        yaml(roles + ", count: n}, box_format: yxyx, label_offset: 1", "{}"),
+        [("b", tf), ("l", numbers + 1), ("s", scores), ("n", count)],
+        detections(scores[1], back, numbers[1] + 1, floor, 1, 17),
+        nms=0,
+    )
     single = [("b", boxes[1]), ("l", numbers[1] + 1), ("s", scores[1])]
-    case("detections of torchvision", yaml(roles + "}, box_unit: pixel, label_offset: 1"), single, detections(scores[1], boxes[1], numbers[1], floor), sample=0)
+    case(
+        "detections of torchvision",
+        yaml(roles + "}, box_unit: pixel, label_offset: 1"),
+        single,
+        detections(scores[1], boxes[1], numbers[1], floor),
+        sample=0,
+    )
     nothing = [(name, a[:0]) for name, a in single]
-    case("detections of torchvision, nothing found", yaml(roles + "}, box_unit: pixel, label_offset: 1"), nothing, detections(scores[1][:0], boxes[1][:0], numbers[1][:0], floor), sample=0)
+    case(
+        "detections of torchvision, nothing found",
+        yaml(roles + "}, box_unit: pixel, label_offset: 1"),
+        nothing,
+        detections(scores[1][:0], boxes[1][:0], numbers[1][:0], floor),
+        sample=0,
+    )
 
     dets = f32(np.concatenate([boxes, scores[..., None]], axis=2))
     dets[:, -5:] = 0  # padding
     own = numbers.copy()
     own[:, -5:] = -1
-    case("mmdeploy", yaml("decoder: mmdeploy, tensors: {dets: d, labels: l}", "{}"), [("d", dets), ("l", own)], detections(dets[1, :, 4], dets[1, :, :4], own[1], floor), nms=0)
+    case(
+        "mmdeploy",
+        yaml("decoder: mmdeploy, tensors: {dets: d, labels: l}", "{}"),
+        [("d", dets), ("l", own)],
+        detections(dets[1, :, 4], dets[1, :, :4], own[1], floor),
+        nms=0,
+    )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 """Writes the p-chart's test values: python3 limits.py > limits.csv"""
+
 import scipy
 from scipy.stats import binom
 

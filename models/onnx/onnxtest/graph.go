@@ -22,14 +22,23 @@ func (g *Graph) Input(name, kind string, shape ...int64) string {
 
 // Output makes a tensor a float32 output.
 func (g *Graph) Output(name, tensor string, shape ...int64) {
-	g.Nodes = append(g.Nodes, onnx.Node{Op: "Identity", Inputs: []string{tensor}, Outputs: []string{name}})
+	g.Nodes = append(g.Nodes, onnx.Node{
+		Op:      "Identity",
+		Inputs:  []string{tensor},
+		Outputs: []string{name},
+	})
 	g.Outputs = append(g.Outputs, onnx.Tensor{Name: name, Type: "float32", Shape: shape})
 }
 
 // Op adds an operator with one output.
 func (g *Graph) Op(op string, attributes Attributes, inputs ...string) string {
 	name := fmt.Sprintf("t%d", len(g.Nodes))
-	g.Nodes = append(g.Nodes, onnx.Node{Op: op, Inputs: inputs, Outputs: []string{name}, Attributes: attributes})
+	g.Nodes = append(g.Nodes, onnx.Node{
+		Op:         op,
+		Inputs:     inputs,
+		Outputs:    []string{name},
+		Attributes: attributes,
+	})
 	return name
 }
 
@@ -83,7 +92,9 @@ func (g *Graph) Crop(image string, from, to int64) string {
 // Anomalib ends a graph as a validated anomalib 2 export. Its map of side x side px is the image's brightness.
 func (g *Graph) Anomalib(image string, side int64) {
 	brightness := g.Max(image, 1)
-	clamp := func(t string) string { return g.Op("Clip", nil, t, g.Floats(0), g.Floats(1)) }
+	clamp := func(t string) string {
+		return g.Op("Clip", nil, t, g.Floats(0), g.Floats(1))
+	}
 	g.Output("pred_score", clamp(g.Op("Flatten", nil, g.Max(brightness, 2, 3))), -1, 1)
 	g.Output("anomaly_map", clamp(brightness), -1, 1, side, side)
 }
@@ -112,7 +123,11 @@ func (g *Graph) Read(t testing.TB) *onnx.Model {
 // score. step, if above 0, quantises boxes and scores together.
 func YOLO(step float32) *Graph {
 	g := &Graph{}
-	g.Metadata = map[string]string{"task": "detect", "imgsz": "[64, 64]", "names": "{0: 'scratch'}"}
+	g.Metadata = map[string]string{
+		"task":  "detect",
+		"imgsz": "[64, 64]",
+		"names": "{0: 'scratch'}",
+	}
 	top := g.Op("Reshape", nil, g.Max(g.Input("images", "float32", 1, 3, 64, 64), 1, 2, 3), g.Ints(1, 1, 1))
 	box := g.Op("Reshape", nil, g.Floats(32, 32, 10, 10), g.Ints(1, 4, 1))
 	rows := g.Op("Tile", nil, g.Op("Concat", Attributes{"axis": 1}, box, top), g.Ints(1, 1, 84))

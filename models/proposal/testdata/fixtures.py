@@ -58,9 +58,12 @@ def graph(inputs, outputs, metadata=None, opset=17, within=(), sizes=None):
             at = f"o{i}"
         nodes.append(h.make_node("Cast", [at], [name], to=dtype))
     g = h.make_graph(
-        nodes, "fixture",
+        nodes,
+        "fixture",
         [h.make_tensor_value_info(n, t, s) for n, t, s in inputs],
-        [h.make_tensor_value_info(n, t, s) for n, t, s, _ in outputs], weights)
+        [h.make_tensor_value_info(n, t, s) for n, t, s, _ in outputs],
+        weights,
+    )
     m = h.make_model(g, opset_imports=[h.make_opsetid("", opset)], producer_name="pytorch", ir_version=8)
     for k, v in (metadata or {}).items():
         entry = m.metadata_props.add()
@@ -70,9 +73,18 @@ def graph(inputs, outputs, metadata=None, opset=17, within=(), sizes=None):
 
 def ultralytics(model, task, names, **more):
     meta = {
-        "description": f"Ultralytics {model} model trained on parts.yaml", "author": "Ultralytics", "date": "2026-01-01T00:00:00",
-        "version": "8.3.0", "license": "AGPL-3.0 License (https://ultralytics.com/license)", "docs": "https://docs.ultralytics.com",
-        "stride": "32", "task": task, "batch": "1", "imgsz": "[64, 64]", "names": str(dict(enumerate(names))), "channels": "3",
+        "description": f"Ultralytics {model} model trained on parts.yaml",
+        "author": "Ultralytics",
+        "date": "2026-01-01T00:00:00",
+        "version": "8.3.0",
+        "license": "AGPL-3.0 License (https://ultralytics.com/license)",
+        "docs": "https://docs.ultralytics.com",
+        "stride": "32",
+        "task": task,
+        "batch": "1",
+        "imgsz": "[64, 64]",
+        "names": str(dict(enumerate(names))),
+        "channels": "3",
     }
     meta.update(more)
     return meta
@@ -87,42 +99,84 @@ ONE, THREE = ["scratch"], ["scratch", "dent", "it's"]
 FIXTURES = {
     "yolov8": graph([images()], [("output0", F, [1, 7, 84], "")], ultralytics("YOLOv8n", "detect", THREE)),
     "yolov8-dynamic": graph(
-        [("images", F, ["batch", 3, "height", "width"])], [("output0", F, ["batch", 7, "anchors"], "")],
-        ultralytics("YOLO11n", "detect", THREE, imgsz="[64, 96]"), sizes={"anchors": 126}),
+        [("images", F, ["batch", 3, "height", "width"])],
+        [("output0", F, ["batch", 7, "anchors"], "")],
+        ultralytics("YOLO11n", "detect", THREE, imgsz="[64, 96]"),
+        sizes={"anchors": 126},
+    ),
     "yolov8-seg": graph(
-        [images()], [("output0", F, [1, 39, 84], ""), ("output1", F, [1, 32, 16, 16], "")], ultralytics("YOLOv8n-seg", "segment", THREE)),
-    "yolov8-cls": graph([images()], [("output0", F, [1, 3], "Softmax")], ultralytics("YOLOv8n-cls", "classify", THREE, stride="1")),
-    "yolov8-pose": graph([images()], [("output0", F, [1, 56, 84], "")], ultralytics("YOLOv8n-pose", "pose", ["person"])),
-    "yolo26": graph([images()], [("output0", F, [1, 300, 6], "")], ultralytics("YOLO26n", "detect", THREE, end2end="True")),
+        [images()],
+        [("output0", F, [1, 39, 84], ""), ("output1", F, [1, 32, 16, 16], "")],
+        ultralytics("YOLOv8n-seg", "segment", THREE),
+    ),
+    "yolov8-cls": graph(
+        [images()], [("output0", F, [1, 3], "Softmax")], ultralytics("YOLOv8n-cls", "classify", THREE, stride="1")
+    ),
+    "yolov8-pose": graph(
+        [images()], [("output0", F, [1, 56, 84], "")], ultralytics("YOLOv8n-pose", "pose", ["person"])
+    ),
+    "yolo26": graph(
+        [images()], [("output0", F, [1, 300, 6], "")], ultralytics("YOLO26n", "detect", THREE, end2end="True")
+    ),
     "yolov8-nms": graph(
-        [images()], [("output0", F, [1, 300, 6], "")], ultralytics("YOLOv8n", "detect", THREE, args="{'batch': 1, 'nms': True}", end2end="False")),
+        [images()],
+        [("output0", F, [1, 300, 6], "")],
+        ultralytics("YOLOv8n", "detect", THREE, args="{'batch': 1, 'nms': True}", end2end="False"),
+    ),
     # The loop over the pictures is unrolled for the batch that it was exported for.
     "yolov8-nms-dynamic": graph(
-        [("images", F, ["batch", 3, "height", "width"])], [("output0", F, ["batch", 300, 6], "")],
-        ultralytics("YOLOv8n", "detect", THREE, args="{'batch': 2, 'nms': True, 'dynamic': True}", batch="2", end2end="False")),
-    "yolo26-many": graph([images()], [("output0", F, [1, 1500, 6], "")], ultralytics("YOLO26n", "detect", THREE, end2end="True")),
+        [("images", F, ["batch", 3, "height", "width"])],
+        [("output0", F, ["batch", 300, 6], "")],
+        ultralytics(
+            "YOLOv8n", "detect", THREE, args="{'batch': 2, 'nms': True, 'dynamic': True}", batch="2", end2end="False"
+        ),
+    ),
+    "yolo26-many": graph(
+        [images()], [("output0", F, [1, 1500, 6], "")], ultralytics("YOLO26n", "detect", THREE, end2end="True")
+    ),
     "yolo26-sem": graph([images()], [("output0", U8, [1, 64, 64], "")], ultralytics("YOLO26n-sem", "semantic", THREE)),
-    "yolo26-depth": graph([images()], [("output0", F, [1, 1, 64, 64], "")], ultralytics("YOLO26n-depth", "depth", ["d"])),
+    "yolo26-depth": graph(
+        [images()], [("output0", F, [1, 1, 64, 64], "")], ultralytics("YOLO26n-depth", "depth", ["d"])
+    ),
     # 8.3.200 leaves all axes open.
     "yolo11-seg-open": graph(
-        [("images", F, ["batch", 3, "height", "width"])], [("output0", F, ["batch", "numbers", "anchors"], ""), ("output1", F, ["batch", 32, "h", "w"], "")],
-        ultralytics("YOLO11n-seg", "segment", THREE), sizes={"numbers": 39, "anchors": 84, "h": 16, "w": 16}),
+        [("images", F, ["batch", 3, "height", "width"])],
+        [("output0", F, ["batch", "numbers", "anchors"], ""), ("output1", F, ["batch", 32, "h", "w"], "")],
+        ultralytics("YOLO11n-seg", "segment", THREE),
+        sizes={"numbers": 39, "anchors": 84, "h": 16, "w": 16},
+    ),
     # From 8.4.48 on a row has one class.
     "ultralytics-rtdetr-one-class": graph(
-        [images()], [("output0", F, [1, 300, 6], "")], ultralytics("rtdetr-l", "detect", THREE, version="8.4.190", head="RTDETRDecoder", end2end="False")),
-    "ultralytics-rtdetr": graph([images()], [("output0", F, [1, 300, 7], "")], ultralytics("rtdetr-l", "detect", THREE)),
+        [images()],
+        [("output0", F, [1, 300, 6], "")],
+        ultralytics("rtdetr-l", "detect", THREE, version="8.4.190", head="RTDETRDecoder", end2end="False"),
+    ),
+    "ultralytics-rtdetr": graph(
+        [images()], [("output0", F, [1, 300, 7], "")], ultralytics("rtdetr-l", "detect", THREE)
+    ),
     # Two classes make a row of a transformer as long as one of an end-to-end export; the description names neither.
     "ultralytics-two-classes": graph(
-        [images()], [("output0", F, [1, 300, 6], "")], ultralytics("best", "detect", ["scratch", "dent"])),
+        [images()], [("output0", F, [1, 300, 6], "")], ultralytics("best", "detect", ["scratch", "dent"])
+    ),
     # More names than the output has classes.
-    "ultralytics-misfit": graph([images()], [("output0", F, [1, 7, 84], "")], ultralytics("YOLOv8n", "detect", THREE + ["chip"])),
-    "yolov5": graph([images()], [("output0", F, [1, 252, 8], "")], {"stride": "32", "names": str(dict(enumerate(THREE)))}),
+    "ultralytics-misfit": graph(
+        [images()], [("output0", F, [1, 7, 84], "")], ultralytics("YOLOv8n", "detect", THREE + ["chip"])
+    ),
+    "yolov5": graph(
+        [images()], [("output0", F, [1, 252, 8], "")], {"stride": "32", "names": str(dict(enumerate(THREE)))}
+    ),
     "yolov5-one-class": graph([images()], [("output0", F, [1, 252, 6], "")], {"stride": "32", "names": "['scratch']"}),
     "yolov5-dynamic": graph(
-        [("images", F, ["batch", 3, "height", "width"])], [("output0", F, ["batch", "anchors", "numbers"], "")],
-        {"stride": "32", "names": str(dict(enumerate(THREE)))}, sizes={"anchors": 252, "numbers": 8}),
+        [("images", F, ["batch", 3, "height", "width"])],
+        [("output0", F, ["batch", "anchors", "numbers"], "")],
+        {"stride": "32", "names": str(dict(enumerate(THREE)))},
+        sizes={"anchors": 252, "numbers": 8},
+    ),
     "yolov5-seg": graph(
-        [images()], [("output0", F, [1, 252, 40], ""), ("output1", F, [1, 32, 16, 16], "")], {"stride": "32", "names": str(dict(enumerate(THREE)))}),
+        [images()],
+        [("output0", F, [1, 252, 40], ""), ("output1", F, [1, 32, 16, 16], "")],
+        {"stride": "32", "names": str(dict(enumerate(THREE)))},
+    ),
     "yolov6": graph([images()], [("outputs", F, [1, 84, 8], "")]),
     # Declared as the true yolox_nano is, which is not part of this project.
     "yolox-nano": graph([images(size=416)], [("output", F, [1, 3549, 85], "")], opset=11),
@@ -131,33 +185,64 @@ FIXTURES = {
     "columns": graph([images(name="input")], [("out", F, [1, 7, 84], "")]),
     "rtdetr": graph(
         [images("N"), ("orig_target_sizes", I64, ["N", 2])],
-        [("labels", I64, ["N", 300], ""), ("boxes", F, ["N", 300, 4], ""), ("scores", F, ["N", 300], "")]),
+        [("labels", I64, ["N", 300], ""), ("boxes", F, ["N", 300, 4], ""), ("scores", F, ["N", 300], "")],
+    ),
     "rfdetr": graph([images(name="input")], [("dets", F, [1, 300, 4], ""), ("labels", F, [1, 300, 4], "")]),
     "tf-detection": graph(
         [("input_tensor", U8, [1, "h", "w", 3])],
-        [("detection_boxes", F, [1, 100, 4], ""), ("detection_classes", F, [1, 100], ""), ("detection_scores", F, [1, 100], ""),
-         ("num_detections", F, [1], "")]),
+        [
+            ("detection_boxes", F, [1, 100, 4], ""),
+            ("detection_classes", F, [1, 100], ""),
+            ("detection_scores", F, [1, 100], ""),
+            ("num_detections", F, [1], ""),
+        ],
+    ),
     "ssd-zoo": graph(
         [images(size=96, name="image")],
-        [("bboxes", F, [1, "nbox", 4], ""), ("labels", I64, [1, "nbox"], ""), ("scores", F, [1, "nbox"], "")], sizes={"nbox": 5}),
+        [("bboxes", F, [1, "nbox", 4], ""), ("labels", I64, [1, "nbox"], ""), ("scores", F, [1, "nbox"], "")],
+        sizes={"nbox": 5},
+    ),
     "ssd": graph([("input", F, [1, 3, 48, 64])], [("scores", F, [1, 20, 2], "Softmax"), ("boxes", F, [1, 20, 4], "")]),
     "torchvision": graph(
-        [("images", F, [3, 64, 64])], [("boxes", F, ["n", 4], ""), ("labels", I64, ["n"], ""), ("scores", F, ["n"], "")], sizes={"n": 2}),
-    "mmdeploy": graph([images(name="input")], [("dets", F, [1, "n", 5], ""), ("labels", I64, [1, "n"], "")], sizes={"n": 3}),
+        [("images", F, [3, 64, 64])],
+        [("boxes", F, ["n", 4], ""), ("labels", I64, ["n"], ""), ("scores", F, ["n"], "")],
+        sizes={"n": 2},
+    ),
+    "mmdeploy": graph(
+        [images(name="input")], [("dets", F, [1, "n", 5], ""), ("labels", I64, [1, "n"], "")], sizes={"n": 3}
+    ),
     "mmyolo": graph(
         [images()],
-        [("num_dets", I64, [1, 1], ""), ("boxes", F, [1, 100, 4], ""), ("scores", F, [1, 100], ""), ("labels", I64, [1, 100], "")]),
+        [
+            ("num_dets", I64, [1, 1], ""),
+            ("boxes", F, [1, 100, 4], ""),
+            ("scores", F, [1, 100], ""),
+            ("labels", I64, [1, 100], ""),
+        ],
+    ),
     # SuperGradients' export with the preprocessing in the graph, and without.
     "yolo-nas": graph(
         [("input", U8, [1, 3, 64, 64])],
-        [("graph2_num_predictions", I64, [1, 1], ""), ("graph2_pred_boxes", F, [1, 100, 4], ""), ("graph2_pred_scores", F, [1, 100], ""),
-         ("graph2_pred_classes", I64, [1, 100], "")]),
+        [
+            ("graph2_num_predictions", I64, [1, 1], ""),
+            ("graph2_pred_boxes", F, [1, 100, 4], ""),
+            ("graph2_pred_scores", F, [1, 100], ""),
+            ("graph2_pred_classes", I64, [1, 100], ""),
+        ],
+    ),
     "yolo-nas-plain": graph(
         [images("batch", name="input")],
-        [("num_predictions", I64, ["batch", 1], ""), ("pred_boxes", F, ["batch", 100, 4], ""), ("pred_scores", F, ["batch", 100], ""),
-         ("pred_classes", I64, ["batch", 100], "")]),
+        [
+            ("num_predictions", I64, ["batch", 1], ""),
+            ("pred_boxes", F, ["batch", 100, 4], ""),
+            ("pred_scores", F, ["batch", 100], ""),
+            ("pred_classes", I64, ["batch", 100], ""),
+        ],
+    ),
     "unnamed-list": graph(
-        [images(name="input")], [("n", I64, [1], ""), ("b", F, [1, 100, 4], ""), ("s", F, [1, 100], ""), ("c", I64, [1, 100], "")]),
+        [images(name="input")],
+        [("n", I64, [1], ""), ("b", F, [1, 100, 4], ""), ("s", F, [1, 100], ""), ("c", I64, [1, 100], "")],
+    ),
     "softmax": graph([images("batch", name="input")], [("logits", F, ["batch", 4], "Softmax")]),
     "logits": graph([images("batch", name="input")], [("logits", F, ["batch", 4], "")]),
     "one-score": graph([images(name="input")], [("score", F, [1, 1], "Sigmoid")]),
@@ -169,20 +254,39 @@ FIXTURES = {
     "anomalib1-patchcore": graph([images(name="input")], [("output", F, [1, 1, 64, 64], ""), ("565", F, [1], "")]),
     "anomalib1-efficientad": graph(
         [images("batch_size", name="input")],
-        [("output", F, ["batch_size", 1, 64, 64], ""), ("1234", F, ["batch_size", 1, 64, 64], ""), ("1235", F, ["batch_size", 1, 64, 64], "")]),
+        [
+            ("output", F, ["batch_size", 1, 64, 64], ""),
+            ("1234", F, ["batch_size", 1, 64, 64], ""),
+            ("1235", F, ["batch_size", 1, 64, 64], ""),
+        ],
+    ),
     "anomalib1-padim": graph([images("batch_size", name="input")], [("output", F, ["batch_size", "a", "b", "c"], "")]),
     # Exported before it was validated: nothing brings scores to 0..1.
     "anomalib2-raw": graph(
         [images("batch_size", name="input")],
-        [("pred_score", F, [1, 1], "ReduceMax"), ("pred_label", B, [1, 1], ""), ("anomaly_map", F, [1, 1, 64, 64], ""), ("pred_mask", B, [1, 1, 64, 64], "")]),
+        [
+            ("pred_score", F, [1, 1], "ReduceMax"),
+            ("pred_label", B, [1, 1], ""),
+            ("anomaly_map", F, [1, 1, 64, 64], ""),
+            ("pred_mask", B, [1, 1, 64, 64], ""),
+        ],
+    ),
     # As 2.0 to 2.5.0 declare them: the outputs' batch is 1, the input's is open.
     "anomalib2": graph(
         [images("batch_size", name="input")],
-        [("pred_score", F, [1, 1], "Clip"), ("pred_label", B, [1, 1], ""), ("anomaly_map", F, [1, 1, 64, 64], "Clip"), ("pred_mask", B, [1, 1, 64, 64], "")]),
+        [
+            ("pred_score", F, [1, 1], "Clip"),
+            ("pred_label", B, [1, 1], ""),
+            ("anomaly_map", F, [1, 1, 64, 64], "Clip"),
+            ("pred_mask", B, [1, 1, 64, 64], ""),
+        ],
+    ),
     "peak-grid": graph(
-        [images("batch")], [("scores", F, ["batch", 3, 16, 16], "Sigmoid"), ("boxes", F, ["batch", 4, 16, 16], "")]),
+        [images("batch")], [("scores", F, ["batch", 3, 16, 16], "Sigmoid"), ("boxes", F, ["batch", 4, 16, 16], "")]
+    ),
     "peak-grid-gray": graph(
-        [images("batch", c=1)], [("scores", F, ["batch", 3, 16, 16], "Sigmoid"), ("boxes", F, ["batch", 4, 16, 16], "")]),
+        [images("batch", c=1)], [("scores", F, ["batch", 3, 16, 16], "Sigmoid"), ("boxes", F, ["batch", 4, 16, 16], "")]
+    ),
     "unknown": graph([images(name="input")], [("a", F, [1, 3, 8, 8, 85], ""), ("b", F, [1, 3, 4, 4, 85], "")]),
     "another-input": graph([images(), ("sensitivity", F, [1])], [("output0", F, [1, 3], "Softmax")]),
     "two-pictures": graph([images(name="left"), images(name="right")], [("output0", F, [1, 3], "Softmax")]),
@@ -195,7 +299,9 @@ def main():
         session = onnxruntime.InferenceSession(model.SerializeToString())
         feeds = {}
         for i in session.get_inputs():
-            shape = [d if isinstance(d, int) else {"height": 64, "width": 96, "h": 32, "w": 32}.get(d, 1) for d in i.shape]
+            shape = [
+                d if isinstance(d, int) else {"height": 64, "width": 96, "h": 32, "w": 32}.get(d, 1) for d in i.shape
+            ]
             dtype = {"tensor(float)": np.float32, "tensor(uint8)": np.uint8, "tensor(int64)": np.int64}[i.type]
             feeds[i.name] = np.zeros(shape, dtype)
         session.run(None, feeds)

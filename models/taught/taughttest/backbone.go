@@ -15,9 +15,12 @@ import (
 // Backbone returns a backbone file with the architecture of DINOv2, 24 features a patch and fixed random weights.
 func Backbone(t testing.TB) []byte {
 	t.Helper()
-	shapes, weights, random := taught.DINOShapes(24, 5), map[string]onnx.Weight{}, rand.NewPCG(1, 2)
+	shapes := taught.DINOShapes(24, 5)
+	weights := map[string]onnx.Weight{}
+	random := rand.NewPCG(1, 2)
 	for _, name := range slices.Sorted(maps.Keys(shapes)) {
-		w, fanIn := onnx.Weight{Shape: shapes[name]}, 1
+		w := onnx.Weight{Shape: shapes[name]}
+		fanIn := 1
 		for _, n := range w.Shape[1:] {
 			fanIn *= n
 		}

@@ -18,7 +18,9 @@ H, W = 16, 32
 
 def save(name, nodes, outputs, **constants):
     graph = helper.make_graph(
-        nodes, name, [helper.make_tensor_value_info("x", FLOAT, ["n", 1, H, W])],
+        nodes,
+        name,
+        [helper.make_tensor_value_info("x", FLOAT, ["n", 1, H, W])],
         [helper.make_tensor_value_info(n, t, s) for n, t, s in outputs],
         [numpy_helper.from_array(np.asarray(v), k) for k, v in constants.items()],
     )
@@ -31,25 +33,46 @@ node = helper.make_node
 f32 = np.float32
 
 # Two logits of the mean brightness, which turn at an eighth.
-save("classify", [
-    node("ReduceMean", ["x"], ["mean"], axes=[2, 3], keepdims=0),
-    node("Gemm", ["mean", "weights", "bias"], ["logits"]),
-], [("logits", FLOAT, ["n", 2])], weights=f32([[-40, 40]]), bias=f32([5, -5]))
+save(
+    "classify",
+    [
+        node("ReduceMean", ["x"], ["mean"], axes=[2, 3], keepdims=0),
+        node("Gemm", ["mean", "weights", "bias"], ["logits"]),
+    ],
+    [("logits", FLOAT, ["n", 2])],
+    weights=f32([[-40, 40]]),
+    bias=f32([5, -5]),
+)
 
 # Two logits for each pixel: background, and brighter than half; and which of them is the greater.
-save("segment", [
-    node("Sub", ["x", "half"], ["above"]),
-    node("Mul", ["above", "steep"], ["bright"]),
-    node("Neg", ["bright"], ["dark"]),
-    node("Concat", ["dark", "bright"], ["logits"], axis=1),
-    node("ArgMax", ["logits"], ["classes"], axis=1, keepdims=0),
-], [("logits", FLOAT, ["n", 2, H, W]), ("classes", INT64, ["n", H, W])], half=f32(0.5), steep=f32(10))
+save(
+    "segment",
+    [
+        node("Sub", ["x", "half"], ["above"]),
+        node("Mul", ["above", "steep"], ["bright"]),
+        node("Neg", ["bright"], ["dark"]),
+        node("Concat", ["dark", "bright"], ["logits"], axis=1),
+        node("ArgMax", ["logits"], ["classes"], axis=1, keepdims=0),
+    ],
+    [("logits", FLOAT, ["n", 2, H, W]), ("classes", INT64, ["n", H, W])],
+    half=f32(0.5),
+    steep=f32(10),
+)
 
 # The four outputs of anomalib 2, under its names: the map is the brightness of 2x2 pixels, the score its maximum.
-save("anomaly", [
-    node("AveragePool", ["x"], ["anomaly_map"], kernel_shape=[2, 2], strides=[2, 2]),
-    node("ReduceMax", ["anomaly_map"], ["pred_score"], axes=[1, 2, 3], keepdims=0),
-    node("Greater", ["pred_score", "half"], ["pred_label"]),
-    node("Greater", ["anomaly_map", "half"], ["pred_mask"]),
-], [("pred_score", FLOAT, ["n"]), ("pred_label", BOOL, ["n"]), ("anomaly_map", FLOAT, ["n", 1, H // 2, W // 2]), ("pred_mask", BOOL, ["n", 1, H // 2, W // 2])],
-    half=f32(0.5))
+save(
+    "anomaly",
+    [
+        node("AveragePool", ["x"], ["anomaly_map"], kernel_shape=[2, 2], strides=[2, 2]),
+        node("ReduceMax", ["anomaly_map"], ["pred_score"], axes=[1, 2, 3], keepdims=0),
+        node("Greater", ["pred_score", "half"], ["pred_label"]),
+        node("Greater", ["anomaly_map", "half"], ["pred_mask"]),
+    ],
+    [
+        ("pred_score", FLOAT, ["n"]),
+        ("pred_label", BOOL, ["n"]),
+        ("anomaly_map", FLOAT, ["n", 1, H // 2, W // 2]),
+        ("pred_mask", BOOL, ["n", 1, H // 2, W // 2]),
+    ],
+    half=f32(0.5),
+)

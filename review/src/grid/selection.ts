@@ -9,7 +9,8 @@ export const mostTiles = 24
 /** By result id: the state that was selected. The node skips a result that has changed since. */
 export type Selection = Map<string, { revision: string; calls: number; explained: boolean }>
 
-export const entryOf = (b: Board) => [b.id, { revision: b.result.revision, calls: b.calls.length, explained: b.explained }] as const
+export const entryOf = (b: Board) =>
+  [b.id, { revision: b.result.revision, calls: b.calls.length, explained: b.explained }] as const
 
 export const tileKey = (id: string, revision: string, call: number) => `${id} ${revision} ${call}`
 
@@ -17,8 +18,13 @@ export const tileKey = (id: string, revision: string, call: number) => `${id} ${
  * Whether all that speaks against a result was on the screen. A thumbnail of a whole part shows too little to pass it,
  * and no tile says that the image was refused or may be another part's.
  */
-export const wasShown = (seen: Set<string>, [id, { revision, calls, explained }]: ReturnType<typeof entryOf>) =>
-  explained && calls > 0 && Array.from({ length: calls }).every((_, i) => seen.has(tileKey(id, revision, i)))
+export const wasShown = (
+  seen: Set<string>,
+  [id, { revision, calls, explained }]: ReturnType<typeof entryOf>,
+) =>
+  explained &&
+  calls > 0 &&
+  Array.from({ length: calls }).every((_, i) => seen.has(tileKey(id, revision, i)))
 
 /** The columns that a card takes: one for each defect. */
 export const spanOf = (b: Board, columns: number) => Math.max(1, Math.min(b.calls.length, columns))
@@ -27,7 +33,10 @@ export function rowsOf(boards: Board[], columns: number): Board[][] {
   const rows: Board[][] = []
   let free = 0
   for (const b of boards) {
-    if (spanOf(b, columns) > free) { rows.push([]); free = columns }
+    if (spanOf(b, columns) > free) {
+      rows.push([])
+      free = columns
+    }
     rows.at(-1)!.push(b)
     free -= spanOf(b, columns)
   }

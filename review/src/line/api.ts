@@ -3,28 +3,64 @@ import { ask } from '../node.ts'
 import type { Params } from '../route.ts'
 import type { Box, ListResults, Recipe, Result } from '../wire.ts'
 
-export interface Outcomes { real: number; falseCalls: number; undecided: number; missed: number }
+export interface Outcomes {
+  real: number
+  falseCalls: number
+  undecided: number
+  missed: number
+}
 
 export interface Figures {
-  parts: { pass: number; review: number; fail: number; undetermined: number; firstRuns: number; firstPass: number; escaped: number; retested: number }
-  firstPassYield: number | null; yieldAfterReview: number | null; failedShare: number | null; falseCallShare: number | null
-  called: number; defects: Outcomes
+  parts: {
+    pass: number
+    review: number
+    fail: number
+    undetermined: number
+    firstRuns: number
+    firstPass: number
+    escaped: number
+    retested: number
+  }
+  firstPassYield: number | null
+  yieldAfterReview: number | null
+  failedShare: number | null
+  falseCallShare: number | null
+  called: number
+  defects: Outcomes
   answers?: { count: number; late: number; p99Ms: number; budgetMs: number }
 }
 
-export interface Group extends Figures, Partial<Record<'line' | 'station' | 'recipe' | 'lot' | 'class' | 'code' | 'view' | 'reference', string>> {
-  from: string; to: string; area?: Box
+export interface Group
+  extends
+    Figures,
+    Partial<
+      Record<
+        'line' | 'station' | 'recipe' | 'lot' | 'class' | 'code' | 'view' | 'reference',
+        string
+      >
+    > {
+  from: string
+  to: string
+  area?: Box
   limits?: { lower: number; upper: number; beyond: boolean }
 }
 
-export interface Report { from: string; to: string; now: string; counting: boolean; total: Figures; groups: Group[] }
+export interface Report {
+  from: string
+  to: string
+  now: string
+  counting: boolean
+  total: Figures
+  groups: Group[]
+}
 
 export interface StationState {
   name: string
   /** Absent: it inspected nothing in this period. */
   figures?: Figures
   /** Its last frames, and when its last parts began; newest first. */
-  frames: Result[]; parts: string[]
+  frames: Result[]
+  parts: string[]
 }
 
 export type NamedRecipe = Recipe & { ref: { name: string; revision: number } }
@@ -34,51 +70,104 @@ export const periods = ['shift', 'day', 'week'] as const
 export interface LineData {
   /** The URL's parameters that it answers. */
   params: Params
-  period: (typeof periods)[number]; by: 'hour' | 'lot'; lines: string[]
+  period: (typeof periods)[number]
+  by: 'hour' | 'lot'
+  lines: string[]
   /** Selects the results that the figures count. */
   filter: Params
   /** Frames of this period and of the one before that await review. */
   waiting: number[]
-  samples: Report; previous: Report; classes: Group[]; locations: Group[]; stations: StationState[]; recipes: NamedRecipe[]
+  samples: Report
+  previous: Report
+  classes: Group[]
+  locations: Group[]
+  stations: StationState[]
+  recipes: NamedRecipe[]
 }
 
 const get = <T>(path: string, params: Params = {}) =>
-  ask<T>(`/v1/${path}?${new URLSearchParams(Object.entries(params).filter((p): p is [string, string] => !!p[1]))}`)
+  ask<T>(
+    `/v1/${path}?${new URLSearchParams(Object.entries(params).filter((p): p is [string, string] => !!p[1]))}`,
+  )
 const stats = (params: Params) => get<Report>('stats', params)
-const distinct = (names: (string | undefined)[]) => [...new Set(names)].filter(n => n !== undefined).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+const distinct = (names: (string | undefined)[]) =>
+  [...new Set(names)]
+    .filter((n) => n !== undefined)
+    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
 
 /** How many of a station's last parts give its rate. */
 const rateParts = 20
 
-async function loadStation(line: string, name: string, to: string, groups: Group[]): Promise<StationState> {
+async function loadStation(
+  line: string,
+  name: string,
+  to: string,
+  groups: Group[],
+): Promise<StationState> {
   const last = { line, station: name, to, page_size: `${rateParts}` }
-  const [{ results }, { parts }] = await Promise.all([get<ListResults>('results', last), get<{ parts: { first: string }[] }>('parts', last)])
-  return { name, figures: groups.find(g => g.line === line && g.station === name), frames: results, parts: parts.map(p => p.first) }
+  const [{ results }, { parts }] = await Promise.all([
+    get<ListResults>('results', last),
+    get<{ parts: { first: string }[] }>('parts', last),
+  ])
+  return {
+    name,
+    figures: groups.find((g) => g.line === line && g.station === name),
+    frames: results,
+    parts: parts.map((p) => p.first),
+  }
 }
 
 /** Hours, unless the URL says otherwise, or there are too few for a chart and lots give more. */
 async function loadSamples(filter: Params, by?: string): Promise<Pick<LineData, 'by' | 'samples'>> {
   const load = async (by: LineData['by']) => ({ by, samples: await stats({ ...filter, by }) })
   if (by === 'hour' || by === 'lot') return load(by)
-  const hours = await load('hour'), n = hours.samples.groups.length
-  const lots = n < 3 && await load('lot')
+  const hours = await load('hour'),
+    n = hours.samples.groups.length
+  const lots = n < 3 && (await load('lot'))
   return lots && lots.samples.groups.length > n ? lots : hours
 }
 
 export async function loadLine(params: Params): Promise<LineData> {
-  const period = periods.find(p => p === params.period) ?? 'shift'
+  const period = periods.find((p) => p === params.period) ?? 'shift'
   // The first answer fixes the period, so that a change of shift cannot fall between two requests.
   const { from, to, groups } = await stats({ by: 'station', period, at: params.at })
   const before = { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
   // A station that has fallen silent must not vanish.
-  const earlier = await stats({ ...before, by: 'station' }), known = [...groups, ...earlier.groups]
-  const line = params.line || known[0]?.line, where = { line, station: params.station }, filter = { ...where, from, to }
-  const [samples, previous, classes, locations, { recipes }, stations, ...open] = await Promise.all([
-    loadSamples(filter, params.by), stats({ ...where, ...before }), stats({ ...filter, by: 'class' }), stats({ ...filter, by: 'location' }),
-    get<{ recipes: NamedRecipe[] }>('recipes'),
-    Promise.all(distinct(known.filter(g => g.line === line).map(g => g.station)).map(name => loadStation(line!, name, to, groups))),
-    ...[filter, { ...where, from: earlier.from, to: from }].map(f => get<ListResults>('results', { ...f, open: 'true', page_size: '1' })),
-  ])
-  const lines = distinct([line, ...known.map(g => g.line)]), waiting = open.map(o => o.left)
-  return { params, period, lines, filter, waiting, ...samples, previous, classes: classes.groups, locations: locations.groups, stations, recipes }
+  const earlier = await stats({ ...before, by: 'station' }),
+    known = [...groups, ...earlier.groups]
+  const line = params.line || known[0]?.line,
+    where = { line, station: params.station },
+    filter = { ...where, from, to }
+  const [samples, previous, classes, locations, { recipes }, stations, ...open] = await Promise.all(
+    [
+      loadSamples(filter, params.by),
+      stats({ ...where, ...before }),
+      stats({ ...filter, by: 'class' }),
+      stats({ ...filter, by: 'location' }),
+      get<{ recipes: NamedRecipe[] }>('recipes'),
+      Promise.all(
+        distinct(known.filter((g) => g.line === line).map((g) => g.station)).map((name) =>
+          loadStation(line!, name, to, groups),
+        ),
+      ),
+      ...[filter, { ...where, from: earlier.from, to: from }].map((f) =>
+        get<ListResults>('results', { ...f, open: 'true', page_size: '1' }),
+      ),
+    ],
+  )
+  const lines = distinct([line, ...known.map((g) => g.line)]),
+    waiting = open.map((o) => o.left)
+  return {
+    params,
+    period,
+    lines,
+    filter,
+    waiting,
+    ...samples,
+    previous,
+    classes: classes.groups,
+    locations: locations.groups,
+    stations,
+    recipes,
+  }
 }

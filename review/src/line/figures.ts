@@ -21,18 +21,22 @@ export const isOver = (r: Report) => Date.parse(r.to) <= Date.parse(r.now)
 
 /** Parts per minute since the oldest of the last parts, which are given newest first. It falls while a station stands still. */
 export function rate(parts: string[], now: string): number {
-  return parts.length < 2 ? 0 : 60_000 * (parts.length - 1) / Math.max(1, Math.max(Date.parse(now), Date.parse(parts[0])) - Date.parse(parts.at(-1)!))
+  return parts.length < 2
+    ? 0
+    : (60_000 * (parts.length - 1)) /
+        Math.max(1, Math.max(Date.parse(now), Date.parse(parts[0])) - Date.parse(parts.at(-1)!))
 }
 
 /** The link to the images behind a figure. */
-export const images = (data: LineData, more: Params = {}) => href('results', { ...data.filter, layout: 'grid', ...more })
+export const images = (data: LineData, more: Params = {}) =>
+  href('results', { ...data.filter, layout: 'grid', ...more })
 
 /** Sorts locations by the image that they lie on; the image with most defects comes first. */
 export function byImage(locations: Group[]): [name: string, spots: Group[]][] {
   const found = new Map<string, Group[]>()
   for (const g of locations) {
     const name = [g.station, g.recipe, g.view, g.reference].filter(Boolean).join(' · ')
-    found.set(name, [...found.get(name) ?? [], g])
+    found.set(name, [...(found.get(name) ?? []), g])
   }
   const sum = (spots: Group[]) => spots.reduce((n, g) => n + g.called + g.defects.missed, 0)
   return [...found].sort((a, b) => sum(b[1]) - sum(a[1]))

@@ -4,28 +4,49 @@ import { useText } from './hooks.ts'
 import type { Sample } from './samples.ts'
 
 /** A training image, under its heatmap once it has been screened. */
-export function Preview({ sample: { preview, name }, screened }: { sample: Sample; screened?: ScreenedImage }) {
+export function Preview({
+  sample: { preview, name },
+  screened,
+}: {
+  sample: Sample
+  screened?: ScreenedImage
+}) {
   const ref = useRef<HTMLCanvasElement>(null)
   useEffect(() => {
     const context = ref.current!.getContext('2d')!
     context.drawImage(preview, 0, 0)
-    if (screened?.heatWidth) context.drawImage(heatLayer(screened), 0, 0, preview.width, preview.height)
+    if (screened?.heatWidth)
+      context.drawImage(heatLayer(screened), 0, 0, preview.width, preview.height)
   }, [preview, screened])
-  return <canvas ref={ref} width={preview.width} height={preview.height} role="img" aria-label={name} />
+  return (
+    <canvas ref={ref} width={preview.width} height={preview.height} role="img" aria-label={name} />
+  )
 }
 
 /** Red from a score of 0.4 on, strongest at 0.7. */
 function heatLayer({ heat, heatWidth }: ScreenedImage): OffscreenCanvas {
-  const pixels = new ImageData(heatWidth, heat.length / heatWidth), layer = new OffscreenCanvas(pixels.width, pixels.height)
-  heat.forEach((score, i) => pixels.data.set([255, 40, 20, 110 * Math.min((score - 0.4) / 0.3, 1)], 4 * i))
+  const pixels = new ImageData(heatWidth, heat.length / heatWidth),
+    layer = new OffscreenCanvas(pixels.width, pixels.height)
+  heat.forEach((score, i) =>
+    pixels.data.set([255, 40, 20, 110 * Math.min((score - 0.4) / 0.3, 1)], 4 * i),
+  )
   layer.getContext('2d')!.putImageData(pixels, 0, 0)
   return layer
 }
 
 export function Caption({ sample, screened }: { sample: Sample; screened?: ScreenedImage }) {
   const p = useText()
-  return <>
-    <span className="caption"><span title={sample.name}>{sample.name}</span>{!!screened?.heatWidth && <b>{screened.score.toFixed(2)}</b>}</span>
-    {screened?.warnings.map(w => <span key={w} className="warning" title={screened.detail}>{p.warning[w]}</span>)}
-  </>
+  return (
+    <>
+      <span className="caption">
+        <span title={sample.name}>{sample.name}</span>
+        {!!screened?.heatWidth && <b>{screened.score.toFixed(2)}</b>}
+      </span>
+      {screened?.warnings.map((w) => (
+        <span key={w} className="warning" title={screened.detail}>
+          {p.warning[w]}
+        </span>
+      ))}
+    </>
+  )
 }

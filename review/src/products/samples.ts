@@ -4,23 +4,42 @@ import type { Result } from '../wire.ts'
 import type { ImageSource } from './api.ts'
 
 /** width and height are the upright original's, px. */
-export interface Sample { id: number; name: string; source: ImageSource; preview: ImageBitmap; width: number; height: number; good: boolean }
+export interface Sample {
+  id: number
+  name: string
+  source: ImageSource
+  preview: ImageBitmap
+  width: number
+  height: number
+  good: boolean
+}
 
 const previewWidth = 480
 let count = 0
 
 export async function fromFile(file: File): Promise<Sample> {
   if (!/^image\/(jpeg|png)$/.test(file.type)) throw new Error(file.type)
-  const whole = await createImageBitmap(file), { width, height } = whole
-  const preview = await createImageBitmap(whole, { resizeWidth: Math.min(width, previewWidth), resizeQuality: 'medium' })
+  const whole = await createImageBitmap(file),
+    { width, height } = whole
+  const preview = await createImageBitmap(whole, {
+    resizeWidth: Math.min(width, previewWidth),
+    resizeQuality: 'medium',
+  })
   whole.close()
   return { id: ++count, name: file.name, source: file, preview, width, height, good: true }
 }
 
 export async function fromFrame(r: Result): Promise<Sample> {
   // The record of a frame that no model has seen may lack its size.
-  const response = await fetch(r.image?.width ? viewURL(r.id, previewWidth) : `/v1/results/${r.id}/image`)
+  const response = await fetch(
+    r.image?.width ? viewURL(r.id, previewWidth) : `/v1/results/${r.id}/image`,
+  )
   const blob = await response.blob()
   const sample = await fromFile(new File([blob], r.frame?.serial || r.id, { type: blob.type }))
-  return { ...sample, source: r.id, width: r.image?.width || sample.width, height: r.image?.height || sample.height }
+  return {
+    ...sample,
+    source: r.id,
+    width: r.image?.width || sample.width,
+    height: r.image?.height || sample.height,
+  }
 }

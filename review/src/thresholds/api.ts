@@ -3,22 +3,42 @@ import { ask } from '../node.ts'
 import type { ClassRule } from '../wire.ts'
 import type { ScoredPart, Thresholds } from './outcome.ts'
 
-interface RecipeRef { name: string; revision: number; digest: string }
+interface RecipeRef {
+  name: string
+  revision: number
+  digest: string
+}
 
-export interface ListedRecipe { ref: RecipeRef; reportAt: number; classes: Record<string, ClassRule> }
+export interface ListedRecipe {
+  ref: RecipeRef
+  reportAt: number
+  classes: Record<string, ClassRule>
+}
 
 export interface Report {
   recipe: RecipeRef
   model: { name: string; version: string; digest: string }
   classes: {
-    class: string; parts: ScoredPart[]; current: { thresholds: Thresholds }; proposal: { thresholds: Thresholds } | null
+    class: string
+    parts: ScoredPart[]
+    current: { thresholds: Thresholds }
+    proposal: { thresholds: Thresholds } | null
     weakestConfirmed: { result: string; score: number } | null
   }[]
   history: string[]
-  parts: number; notJudged: number; otherModel: number; otherSettings: number
+  parts: number
+  notJudged: number
+  otherModel: number
+  otherSettings: number
 }
 
-export interface Saved { file: string; lines: string; written: string[]; problems: string[]; revision: number }
+export interface Saved {
+  file: string
+  lines: string
+  written: string[]
+  problems: string[]
+  revision: number
+}
 
 /** A save waits for other nodes, and until the revision is in force. Milliseconds. */
 const timeout = 300_000
@@ -28,11 +48,26 @@ const url = (recipe: string) => `/v1/recipes/${encodeURIComponent(recipe)}`
 export const api = {
   recipes: async () => (await ask<{ recipes: ListedRecipe[] }>('/v1/recipes')).recipes,
   scores: (recipe: string, name: string, last: string) =>
-    ask<Report>(`${url(recipe)}/scores?${new URLSearchParams({ class: name, last })}`, undefined, timeout),
-  save: (seen: Report, thresholds: Thresholds, by: string, reason: string, acceptMissed: boolean) => ask<Saved>(`${url(seen.recipe.name)}/thresholds`, {
-    method: 'POST',
-    body: JSON.stringify({
-      digest: seen.recipe.digest, modelDigest: seen.model.digest, class: seen.classes[0].class, thresholds, by, reason, acceptMissed,
-    }),
-  }, timeout),
+    ask<Report>(
+      `${url(recipe)}/scores?${new URLSearchParams({ class: name, last })}`,
+      undefined,
+      timeout,
+    ),
+  save: (seen: Report, thresholds: Thresholds, by: string, reason: string, acceptMissed: boolean) =>
+    ask<Saved>(
+      `${url(seen.recipe.name)}/thresholds`,
+      {
+        method: 'POST',
+        body: JSON.stringify({
+          digest: seen.recipe.digest,
+          modelDigest: seen.model.digest,
+          class: seen.classes[0].class,
+          thresholds,
+          by,
+          reason,
+          acceptMissed,
+        }),
+      },
+      timeout,
+    ),
 }

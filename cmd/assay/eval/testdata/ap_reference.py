@@ -7,6 +7,7 @@ and prints them with their AP as JSON:
 Exact rational arithmetic on integer boxes; no numpy. AP of a class with T truths is the mean over k = 1..T of the best
 precision among the prefixes of the ranked detections that hold at least k right ones (0 where no prefix does).
 """
+
 import json
 import random
 from fractions import Fraction
@@ -33,7 +34,9 @@ def class_ap(truths, detections, threshold):
         right.append(bool(options))
     total = Fraction(0)
     for k in range(1, len(truths) + 1):
-        total += max((Fraction(sum(right[:n]), n) for n in range(1, len(right) + 1) if sum(right[:n]) >= k), default=Fraction(0))
+        total += max(
+            (Fraction(sum(right[:n]), n) for n in range(1, len(right) + 1) if sum(right[:n]) >= k), default=Fraction(0)
+        )
     return total / len(truths)
 
 
@@ -50,13 +53,29 @@ def shaken(rng, b):
 def case(seed):
     rng = random.Random(seed)
     classes = ["a", "b", "c"][: rng.randrange(1, 4)]
-    truths = [{"image": rng.randrange(4), "class": rng.choice(classes), "box": box(rng)} for _ in range(rng.randrange(1, 25))]
+    truths = [
+        {"image": rng.randrange(4), "class": rng.choice(classes), "box": box(rng)} for _ in range(rng.randrange(1, 25))
+    ]
     detections = []
     for t in truths:
         for _ in range(rng.choice([0, 1, 1, 1, 2])):
-            detections.append({"image": t["image"], "class": rng.choice([t["class"]] * 5 + classes), "score": rng.randrange(100) / 100, "box": shaken(rng, t["box"])})
+            detections.append(
+                {
+                    "image": t["image"],
+                    "class": rng.choice([t["class"]] * 5 + classes),
+                    "score": rng.randrange(100) / 100,
+                    "box": shaken(rng, t["box"]),
+                }
+            )
     for _ in range(rng.randrange(10)):
-        detections.append({"image": rng.randrange(4), "class": rng.choice(classes), "score": rng.randrange(100) / 100, "box": box(rng)})
+        detections.append(
+            {
+                "image": rng.randrange(4),
+                "class": rng.choice(classes),
+                "score": rng.randrange(100) / 100,
+                "box": box(rng),
+            }
+        )
     threshold = rng.choice([33, 50, 75])
     ap = {}
     for c in classes:

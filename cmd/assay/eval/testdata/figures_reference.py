@@ -9,6 +9,7 @@ average precision of pycocotools, its precision read at every recall that can be
 among the truths. pixels: maps laid over frames by scipy's linear interpolation, pixel AUROC of scikit-learn, AUPRO from
 scipy's 8-connected labels, exact over all different scores.
 """
+
 import base64
 import contextlib
 import io
@@ -28,16 +29,21 @@ from sklearn import metrics
 def classify(seed):
     rng = random.Random(seed)
     classes = [f"c{i}" for i in range(rng.randrange(2, 7))]
-    truth = [rng.choice(classes[seed % 2:]) for _ in range(rng.randrange(5, 60))]
+    truth = [rng.choice(classes[seed % 2 :]) for _ in range(rng.randrange(5, 60))]
     guess = [t if rng.random() < 0.6 else rng.choice(classes + [""]) for t in truth]
     used = [c for c in classes if c in truth or c in guess]
     present = [c for c in classes if c in truth]
-    return {"classes": classes, "truth": truth, "guess": guess, "used": used,
-            "confusion": metrics.confusion_matrix(truth, guess, labels=used + [""])[: len(used)].tolist(),
-            "accuracy": metrics.accuracy_score(truth, guess),
-            "macro_f1": metrics.f1_score(truth, guess, labels=present, average="macro", zero_division=0),
-            "f1": metrics.f1_score(truth, guess, labels=present, average=None, zero_division=0).tolist(),
-            "present": present}
+    return {
+        "classes": classes,
+        "truth": truth,
+        "guess": guess,
+        "used": used,
+        "confusion": metrics.confusion_matrix(truth, guess, labels=used + [""])[: len(used)].tolist(),
+        "accuracy": metrics.accuracy_score(truth, guess),
+        "macro_f1": metrics.f1_score(truth, guess, labels=present, average="macro", zero_division=0),
+        "f1": metrics.f1_score(truth, guess, labels=present, average=None, zero_division=0).tolist(),
+        "present": present,
+    }
 
 
 def roc(seed):
@@ -48,8 +54,14 @@ def roc(seed):
     y = [0] * len(normal) + [1] * len(anomalous)
     s = np.concatenate([normal, anomalous])
     fpr, tpr, thresholds = metrics.roc_curve(y, s, drop_intermediate=False)
-    return {"normal": normal.tolist(), "anomalous": anomalous.tolist(), "area": metrics.roc_auc_score(y, s),
-            "fpr": fpr.tolist(), "tpr": tpr.tolist(), "scores": thresholds[1:].tolist()}
+    return {
+        "normal": normal.tolist(),
+        "anomalous": anomalous.tolist(),
+        "area": metrics.roc_auc_score(y, s),
+        "fpr": fpr.tolist(),
+        "tpr": tpr.tolist(),
+        "scores": thresholds[1:].tolist(),
+    }
 
 
 def boxes(seed):
@@ -62,13 +74,37 @@ def boxes(seed):
     for image in range(1, 5):
         for _ in range(rng.randrange(1, 7)):
             b = box()
-            truths.append({"id": len(truths) + 1, "image_id": image, "category_id": rng.randrange(1, 3), "bbox": b,
-                           "area": b[2] * b[3], "iscrowd": int(rng.random() < 0.15)})
+            truths.append(
+                {
+                    "id": len(truths) + 1,
+                    "image_id": image,
+                    "category_id": rng.randrange(1, 3),
+                    "bbox": b,
+                    "area": b[2] * b[3],
+                    "iscrowd": int(rng.random() < 0.15),
+                }
+            )
             for _ in range(rng.choice([0, 1, 1, 2])):
-                found.append({"image_id": image, "category_id": truths[-1]["category_id"], "score": rng.randrange(50) / 50,
-                              "bbox": [round(v, 2) for v in (b[0] + rng.uniform(-4, 4), b[1] + rng.uniform(-4, 4), b[2] * rng.uniform(0.8, 1.2), b[3] * rng.uniform(0.8, 1.2))]})
+                found.append(
+                    {
+                        "image_id": image,
+                        "category_id": truths[-1]["category_id"],
+                        "score": rng.randrange(50) / 50,
+                        "bbox": [
+                            round(v, 2)
+                            for v in (
+                                b[0] + rng.uniform(-4, 4),
+                                b[1] + rng.uniform(-4, 4),
+                                b[2] * rng.uniform(0.8, 1.2),
+                                b[3] * rng.uniform(0.8, 1.2),
+                            )
+                        ],
+                    }
+                )
         for _ in range(rng.randrange(4)):
-            found.append({"image_id": image, "category_id": rng.randrange(1, 3), "score": rng.randrange(50) / 50, "bbox": box()})
+            found.append(
+                {"image_id": image, "category_id": rng.randrange(1, 3), "score": rng.randrange(50) / 50, "bbox": box()}
+            )
     threshold = rng.choice([0.33, 0.5, 0.75])
     ap = {}
     with contextlib.redirect_stdout(sys.stderr):
@@ -77,7 +113,11 @@ def boxes(seed):
             if n == 0:
                 continue
             truth = COCO()
-            truth.dataset = {"images": [{"id": i} for i in range(1, 5)], "categories": [{"id": 1}, {"id": 2}], "annotations": truths}
+            truth.dataset = {
+                "images": [{"id": i} for i in range(1, 5)],
+                "categories": [{"id": 1}, {"id": 2}],
+                "annotations": truths,
+            }
             truth.createIndex()
             e = COCOeval(truth, truth.loadRes(found), "bbox")
             e.params.iouThrs, e.params.maxDets, e.params.catIds = np.array([threshold]), [1000], [category]
@@ -87,8 +127,12 @@ def boxes(seed):
             e.accumulate()
             ap[str(category)] = float(e.eval["precision"][0, :, 0, 0, 0].mean())
     keys = ("image_id", "category_id", "bbox", "iscrowd", "score")
-    return {"iou": threshold, "truths": [{k: t[k] for k in keys if k in t} for t in truths],
-            "found": [{k: d[k] for k in keys if k in d} for d in found], "ap": ap}
+    return {
+        "iou": threshold,
+        "truths": [{k: t[k] for k in keys if k in t} for t in truths],
+        "found": [{k: d[k] for k in keys if k in d} for d in found],
+        "ap": ap,
+    }
 
 
 def png(grey):
@@ -98,7 +142,12 @@ def png(grey):
     def chunk(kind, data):
         return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
 
-    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)) + chunk(b"IDAT", zlib.compress(raw, 9)) + chunk(b"IEND", b"")
+    return (
+        b"\x89PNG\r\n\x1a\n"
+        + chunk(b"IHDR", struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0))
+        + chunk(b"IDAT", zlib.compress(raw, 9))
+        + chunk(b"IEND", b"")
+    )
 
 
 def laid_over(grey, low, high, area, width, height):
@@ -107,7 +156,9 @@ def laid_over(grey, low, high, area, width, height):
     xs = (np.arange(width) + 0.5 - x1) / (x2 - x1) * grey.shape[1] - 0.5
     ys = (np.arange(height) + 0.5 - y1) / (y2 - y1) * grey.shape[0] - 0.5
     yy, xx = np.meshgrid(ys, xs, indexing="ij")
-    return low + (high - low) / 255 * ndimage.map_coordinates(grey.astype(np.float64), [yy, xx], order=1, mode="nearest")
+    return low + (high - low) / 255 * ndimage.map_coordinates(
+        grey.astype(np.float64), [yy, xx], order=1, mode="nearest"
+    )
 
 
 def aupro(scores, masks, limit=0.3):
@@ -138,8 +189,17 @@ def pixels(seed):
         mask = np.zeros((height, width), bool)
         if i > 0:  # the first is normal
             mask = (s + rng.normal(0, 0.4, s.shape) > 1) | (rng.random(s.shape) < 0.02)
-        pictures.append({"png": base64.b64encode(png(grey)).decode(), "low": low, "high": high, "width": width, "height": height,
-                         "mask": "".join("01"[int(v)] for v in mask.ravel()), "corner": [float(s[0, 0]), float(s[-1, -1]), float(s[height // 2, width // 2])]})
+        pictures.append(
+            {
+                "png": base64.b64encode(png(grey)).decode(),
+                "low": low,
+                "high": high,
+                "width": width,
+                "height": height,
+                "mask": "".join("01"[int(v)] for v in mask.ravel()),
+                "corner": [float(s[0, 0]), float(s[-1, -1]), float(s[height // 2, width // 2])],
+            }
+        )
         scores.append(s)
         masks.append(mask)
     y, s = np.concatenate([m.ravel() for m in masks]), np.concatenate([v.ravel() for v in scores])
@@ -148,6 +208,14 @@ def pixels(seed):
 
 
 if __name__ == "__main__":
-    json.dump({"classify": [classify(i) for i in range(8)], "roc": [roc(i) for i in range(6)], "boxes": [boxes(i) for i in range(4)],
-               "pixels": [pixels(i) for i in range(3)]}, sys.stdout, separators=(",", ":"))
+    json.dump(
+        {
+            "classify": [classify(i) for i in range(8)],
+            "roc": [roc(i) for i in range(6)],
+            "boxes": [boxes(i) for i in range(4)],
+            "pixels": [pixels(i) for i in range(3)],
+        },
+        sys.stdout,
+        separators=(",", ":"),
+    )
     print()

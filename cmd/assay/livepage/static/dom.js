@@ -1,7 +1,7 @@
-export const $ = id => document.getElementById(id)
+export const $ = (id) => document.getElementById(id)
 export const element = (tag, properties) => Object.assign(document.createElement(tag), properties)
-export const sleep = ms => new Promise(done => setTimeout(done, ms))
-export const cameraPath = name => `api/cameras/${encodeURIComponent(name)}`
+export const sleep = (ms) => new Promise((done) => setTimeout(done, ms))
+export const cameraPath = (name) => `api/cameras/${encodeURIComponent(name)}`
 
 /** Sets an element's text. Unchanged text is left alone, so that it stays selected and is not announced again. */
 export function show(id, value, warn = false) {

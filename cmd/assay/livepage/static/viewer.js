@@ -56,7 +56,9 @@ async function follow(signal) {
   const query = new URLSearchParams()
   if (region) query.set('region', region)
   if (centre) {
-    const [w, h] = [$('stage').clientWidth, $('stage').clientHeight].map(side => Math.floor(side / trueScale()))
+    const [w, h] = [$('stage').clientWidth, $('stage').clientHeight].map((side) =>
+      Math.floor(side / trueScale()),
+    )
     query.set('zoom', [centre[0] - (w >> 1), centre[1] - (h >> 1), w, h])
   }
   while (!signal.aborted && !document.hidden) {
@@ -78,7 +80,9 @@ async function present(next, signal) {
   failure = next.error
   frame = image ? next : null
   if (frame) {
-    Object.assign($('image'), { width: image.width, height: image.height }).getContext('2d').drawImage(image, 0, 0)
+    Object.assign($('image'), { width: image.width, height: image.height })
+      .getContext('2d')
+      .drawImage(image, 0, 0)
     arrived = performance.now() - frame.age * 1000
     trend = [...trend, frame.focus].slice(-trendLength)
     peak = Math.max(peak, frame.focus)
@@ -90,7 +94,9 @@ async function present(next, signal) {
 const trueScale = () => Math.max(1, Math.floor(devicePixelRatio)) / devicePixelRatio
 
 function place(id, box, unit) {
-  ['left', 'top', 'width', 'height'].forEach((side, i) => { $(id).style[side] = box[i] + unit })
+  ;['left', 'top', 'width', 'height'].forEach((side, i) => {
+    $(id).style[side] = box[i] + unit
+  })
 }
 
 function draw() {
@@ -105,20 +111,31 @@ function draw() {
   const { clientWidth, clientHeight } = $('stage')
   const [x, y, w, h] = frame.shown
   const scale = zoomed ? trueScale() : Math.min(clientWidth / w, clientHeight / h)
-  place('sheet', [(clientWidth - w * scale) >> 1, (clientHeight - h * scale) >> 1, w * scale, h * scale], 'px')
+  place(
+    'sheet',
+    [(clientWidth - w * scale) >> 1, (clientHeight - h * scale) >> 1, w * scale, h * scale],
+    'px',
+  )
   const box = drag?.box ?? frame.region
-  place('region', [box[0] - x, box[1] - y, box[2], box[3]].map(n => n * scale), 'px')
+  place(
+    'region',
+    [box[0] - x, box[1] - y, box[2], box[3]].map((n) => n * scale),
+    'px',
+  )
 }
 
 function drawFocus() {
-  const figure = n => trend.length ? n.toFixed(n < 100 ? 1 : 0) : '–'
-  const percent = n => peak ? 100 * n / peak : 0
+  const figure = (n) => (trend.length ? n.toFixed(n < 100 ? 1 : 0) : '–')
+  const percent = (n) => (peak ? (100 * n) / peak : 0)
   show('focus', figure(trend.at(-1)))
   show('peak', figure(peak))
   show('share', peak ? text.share(Math.round(percent(trend.at(-1)))) : '')
   $('level').style.width = `${percent(trend.at(-1))}%`
   const step = (trendLength - 1) / Math.max(trend.length - 1, 1)
-  $('trend').setAttribute('d', trend.map((n, i) => `${i ? 'L' : 'M'}${i * step} ${100 - percent(n)}`).join(''))
+  $('trend').setAttribute(
+    'd',
+    trend.map((n, i) => `${i ? 'L' : 'M'}${i * step} ${100 - percent(n)}`).join(''),
+  )
 }
 
 function drawExposure() {
@@ -129,13 +146,14 @@ function drawExposure() {
   const counts = frame?.histogram ?? []
   const most = Math.max(...counts)
   // The square root keeps a small highlight visible beside a large background.
-  const steps = counts.map(n => `V${100 - 100 * Math.sqrt(n / most)}h1`)
+  const steps = counts.map((n) => `V${100 - 100 * Math.sqrt(n / most)}h1`)
   $('histogram').setAttribute('d', `M0 100${steps.join('')}V100`)
 }
 
 function pixelAt(event) {
   const { left, top, width, height } = $('sheet').getBoundingClientRect()
-  const along = (share, i) => Math.round(frame.shown[i] + Math.min(Math.max(share, 0), 1) * frame.shown[i + 2])
+  const along = (share, i) =>
+    Math.round(frame.shown[i] + Math.min(Math.max(share, 0), 1) * frame.shown[i + 2])
   return [(event.clientX - left) / width, (event.clientY - top) / height].map(along)
 }
 
@@ -147,20 +165,24 @@ function setRegion(box) {
 function toggleZoom(at) {
   if (!frame) return
   const [x, y, w, h] = frame.region
-  centre = centre ? null : at ?? [x + (w >> 1), y + (h >> 1)]
+  centre = centre ? null : (at ?? [x + (w >> 1), y + (h >> 1)])
   restart()
 }
 
-$('sheet').onpointerdown = event => {
+$('sheet').onpointerdown = (event) => {
   if (event.button !== 0 || !event.isPrimary) return
   $('sheet').setPointerCapture(event.pointerId)
   drag = { start: event, from: pixelAt(event) }
 }
-$('sheet').onpointermove = event => {
+$('sheet').onpointermove = (event) => {
   if (!drag || !frame || !event.isPrimary) return
-  if (Math.hypot(event.clientX - drag.start.clientX, event.clientY - drag.start.clientY) < tapSlack) return
+  if (Math.hypot(event.clientX - drag.start.clientX, event.clientY - drag.start.clientY) < tapSlack)
+    return
   const to = pixelAt(event)
-  drag.box = [...to.map((n, i) => Math.min(n, drag.from[i])), ...to.map((n, i) => Math.max(8, Math.abs(n - drag.from[i])))]
+  drag.box = [
+    ...to.map((n, i) => Math.min(n, drag.from[i])),
+    ...to.map((n, i) => Math.max(8, Math.abs(n - drag.from[i]))),
+  ]
   draw()
 }
 $('sheet').onpointerup = () => {
@@ -168,19 +190,26 @@ $('sheet').onpointerup = () => {
   else if (drag) toggleZoom(drag.from)
   drag = null
 }
-$('sheet').onpointercancel = () => { drag = null }
-$('stage').onkeydown = event => {
-  const direction = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [1, -1], ArrowDown: [1, 1] }[event.key]
+$('sheet').onpointercancel = () => {
+  drag = null
+}
+$('stage').onkeydown = (event) => {
+  const direction = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [1, -1], ArrowDown: [1, 1] }[
+    event.key
+  ]
   if (!direction || !frame) return
   event.preventDefault()
   const [axis, sign] = direction
   const box = [...frame.region]
   const side = [frame.width, frame.height][axis]
   const [changed, fixed, least] = event.shiftKey ? [axis + 2, axis, 8] : [axis, axis + 2, 0]
-  box[changed] = Math.max(least, Math.min(box[changed] + sign * Math.ceil(side / 20), side - box[fixed]))
+  box[changed] = Math.max(
+    least,
+    Math.min(box[changed] + sign * Math.ceil(side / 20), side - box[fixed]),
+  )
   setRegion(box)
 }
 $('zoom').onclick = () => toggleZoom()
 $('reset').onclick = resetPeak
 document.addEventListener('visibilitychange', restart)
-new ResizeObserver(() => centre ? restart() : draw()).observe($('stage'))
+new ResizeObserver(() => (centre ? restart() : draw())).observe($('stage'))

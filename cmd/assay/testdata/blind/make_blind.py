@@ -3,6 +3,7 @@
 
 The demo must fail with it: its agreement with the truth is measured, not assumed.
 """
+
 import onnx
 from onnx import TensorProto, helper
 
@@ -14,10 +15,14 @@ nodes = [
     helper.make_node("Concat", ["zero"] * 4, ["boxes"], axis=1),
 ]
 graph = helper.make_graph(
-    nodes, "blind",
+    nodes,
+    "blind",
     [helper.make_tensor_value_info("images", TensorProto.FLOAT, ["N", 3, 320, 320])],
-    [helper.make_tensor_value_info("scores", TensorProto.FLOAT, ["N", 6, 80, 80]),
-     helper.make_tensor_value_info("boxes", TensorProto.FLOAT, ["N", 4, 80, 80])])
+    [
+        helper.make_tensor_value_info("scores", TensorProto.FLOAT, ["N", 6, 80, 80]),
+        helper.make_tensor_value_info("boxes", TensorProto.FLOAT, ["N", 4, 80, 80]),
+    ],
+)
 model = helper.make_model(graph, producer_name="assay", opset_imports=[helper.make_opsetid("", 13)])
 model.ir_version = 8
 onnx.checker.check_model(model)
