@@ -63,7 +63,7 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 .PHONY: test-plc
 test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection and a killed node, and 300 simulated lines
 	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./cmd/assayd
-	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./plc -rapid.checks=300
+	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./internal/line/plc -rapid.checks=300
 
 .PHONY: test-short
 test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreSQL or end-to-end tests
@@ -71,12 +71,12 @@ test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreS
 
 .PHONY: test-callers
 test-callers: setup ## Call each route at its maximum beside a line with a budget of 1 s; needs an idle machine
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./node
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./internal/node
 
 .PHONY: test-brokers
 test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ (from conda-forge); 2 minutes
 	@scripts/setup.sh brokers
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./delivery ./cmd/assayd
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./internal/delivery ./cmd/assayd
 
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx
@@ -119,7 +119,7 @@ bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time,
 
 .PHONY: bench-scale
 bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 2 GB in build/scale; 5 minutes
-	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x
+	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./internal/store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x
 
 .PHONY: bench-line
 bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT and webhook at 20 parts/s; 2 minutes
@@ -184,4 +184,4 @@ test-python: setup ## The camera wheel on the oldest and newest protobuf: 1,000 
 
 .PHONY: clean
 clean: ## Remove what was built; .tools with its downloads stays
-	rm -rf bin build review/dist
+	rm -rf bin build web/dist

@@ -20,7 +20,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -310,17 +310,17 @@ func (n *child) record(ctx context.Context, length time.Duration) (done func() e
 func (n *child) wakeUps() int { return sleeps(n.cmd.Process.Pid) }
 
 // dial opens cameras to the node over its socket, as cameras on its host do.
-func (n *child) dial(ctx context.Context, recipe string, streams int) (*load.Client, error) {
+func (n *child) dial(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
 	return n.dialTo(ctx, "unix://"+n.config.socket(), recipe, streams)
 }
 
 // dialTCP opens cameras to the node over loopback.
-func (n *child) dialTCP(ctx context.Context, recipe string, streams int) (*load.Client, error) {
+func (n *child) dialTCP(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
 	return n.dialTo(ctx, n.grpc, recipe, streams)
 }
 
 // dialTLS opens cameras to the node over loopback as from another machine, with a key of their own.
-func (n *child) dialTLS(ctx context.Context, recipe string, streams int) (*load.Client, error) {
+func (n *child) dialTLS(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
 	conn, err := proto.Connect("unix:" + filepath.Join(n.config.dir, "data", "control.sock"))
 	if err != nil {
 		return nil, err
@@ -347,8 +347,8 @@ func (n *child) dialTo(
 	addr, recipe string,
 	streams int,
 	options ...grpc.DialOption,
-) (*load.Client, error) {
-	return load.Dial(ctx, load.Config{
+) (*loadgen.Client, error) {
+	return loadgen.Dial(ctx, loadgen.Config{
 		DialOptions: options,
 		Addr:        addr,
 		Recipe:      recipe,

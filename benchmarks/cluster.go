@@ -15,11 +15,11 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/camera/load"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/store/pgserver"
 )
 
 // Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who
@@ -32,11 +32,11 @@ const (
 )
 
 // napLag is how late the generator may be, at the 99th percentile, before a run is void: a quarter of the shortest
-// frame. Of frames that take 40 ms and more, load.LagLimit would void runs that it cannot have changed.
+// frame. Of frames that take 40 ms and more, loadgen.LagLimit would void runs that it cannot have changed.
 const napLag = nap / 4
 
 // late says that the generator was late, or "".
-func late(r load.Report) string {
+func late(r loadgen.Report) string {
 	if r.LagP99 <= napLag {
 		return ""
 	}
@@ -50,7 +50,7 @@ func clusterNotes() map[string]string {
 			nodeThreads,
 			nap,
 		),
-		"client":    "camera/load in the benchmark's process, on the same cores, over loopback TCP",
+		"client":    "internal/loadgen in the benchmark's process, on the same cores, over loopback TCP",
 		"generator": generator(),
 		"void": fmt.Sprintf(
 			"a pair is void when the comparison before and after it differs by more than 10 %% of the smaller, "+
@@ -155,8 +155,8 @@ func (s *suite) startNodes(
 	return nodes, nil
 }
 
-func napOptions() load.Options {
-	return load.Options{Pictures: paintedFrames(128, 3), Margin: time.Millisecond}
+func napOptions() loadgen.Options {
+	return loadgen.Options{Pictures: paintedFrames(128, 3), Margin: time.Millisecond}
 }
 
 // oneDoor: four nodes whose frames all enter at one, beside four times what one judges.
@@ -174,7 +174,7 @@ func oneDoor(ctx context.Context, s *suite) error {
 		defer c.Close()
 		o := napOptions()
 		o.Window = 3 * nodeThreads * nodesBusy
-		return measure(ctx, nodes[0], s.Unit, func() ([]load.Outcome, error) {
+		return measure(ctx, nodes[0], s.Unit, func() ([]loadgen.Outcome, error) {
 			return c.Closed(ctx, s.Unit, o)
 		})
 	}
@@ -221,15 +221,15 @@ func theWay(ctx context.Context, s *suite) error {
 	// time.
 	const perSecond = 10
 	length := 2 * s.Unit
-	var cameras [2]*load.Client
+	var cameras [2]*loadgen.Client
 	defer func() { closeClients(cameras[:]) }()
-	var tables [2]load.Schedule
+	var tables [2]loadgen.Schedule
 	for i, n := range nodes {
 		if cameras[i], err = n.dialTCP(ctx, clusterModel, 1); err != nil {
 			return err
 		}
 		for at := time.Duration(i) * time.Second / (2 * perSecond); at < length; at += time.Second / perSecond {
-			tables[i] = append(tables[i], load.Arrival{At: at, Picture: len(tables[i])})
+			tables[i] = append(tables[i], loadgen.Arrival{At: at, Picture: len(tables[i])})
 		}
 	}
 	p50 := func() (there, here served, err error) {
@@ -240,7 +240,7 @@ func theWay(ctx context.Context, s *suite) error {
 				ctx,
 				nodes[1],
 				length,
-				func() ([]load.Outcome, error) {
+				func() ([]loadgen.Outcome, error) {
 					return cameras[1].Open(ctx, tables[1], napOptions())
 				},
 			)
@@ -249,7 +249,7 @@ func theWay(ctx context.Context, s *suite) error {
 			ctx,
 			nodes[0],
 			length,
-			func() ([]load.Outcome, error) {
+			func() ([]loadgen.Outcome, error) {
 				return cameras[0].Open(ctx, tables[0], napOptions())
 			},
 		)
@@ -265,7 +265,7 @@ func theWay(ctx context.Context, s *suite) error {
 }
 
 // closeClients closes those that were opened.
-func closeClients(clients []*load.Client) {
+func closeClients(clients []*loadgen.Client) {
 	for _, c := range clients {
 		if c != nil {
 			_ = c.Close()
@@ -399,7 +399,7 @@ func (s *suite) bareCalls(
 			}
 			took = append(took, time.Since(at))
 		}
-		return load.Quantile(took, 0.5), nil
+		return loadgen.Quantile(took, 0.5), nil
 	}, end, nil
 }
 
@@ -416,7 +416,7 @@ func unequal(ctx context.Context, s *suite) error {
 	for _, nap := range naps {
 		capacity += napRate(nap)
 	}
-	table, err := load.Poisson(0.9*capacity, 2*s.Unit, 1)
+	table, err := loadgen.Poisson(0.9*capacity, 2*s.Unit, 1)
 	if err != nil {
 		return err
 	}
@@ -466,14 +466,14 @@ func unequal(ctx context.Context, s *suite) error {
 func sendInTurn(
 	ctx context.Context,
 	nodes []*child,
-	table load.Schedule,
+	table loadgen.Schedule,
 	recipe string,
 ) (good float64, fault string, err error) {
 	var mu sync.Mutex
-	var all []load.Outcome
+	var all []loadgen.Outcome
 	var work sync.WaitGroup
 	for i, n := range nodes {
-		var turn load.Schedule
+		var turn loadgen.Schedule
 		for k := i; k < len(table); k += len(nodes) {
 			turn = append(turn, table[k])
 		}
@@ -493,7 +493,7 @@ func sendInTurn(
 		})
 	}
 	work.Wait()
-	r := load.NewReport(all)
+	r := loadgen.NewReport(all)
 	return r.Goodput(), late(r), err
 }
 
@@ -514,7 +514,7 @@ func slower(ctx context.Context, s *suite) error {
 	can := napRate(4 * nap)
 	var pairs []pair
 	for i := range s.Pairs {
-		table, err := load.Poisson(0.6*float64(len(nodes))*napRate(nap), changed+settled+s.Unit, uint64(i+1))
+		table, err := loadgen.Poisson(0.6*float64(len(nodes))*napRate(nap), changed+settled+s.Unit, uint64(i+1))
 		if err != nil {
 			return err
 		}
@@ -525,7 +525,7 @@ func slower(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		p.fault = cmp.Or(p.fault, late(load.NewReport(out)))
+		p.fault = cmp.Or(p.fault, late(loadgen.NewReport(out)))
 		pairs = append(pairs, p)
 	}
 	row := newRow(

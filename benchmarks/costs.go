@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // manyStreams is P8a: the node's CPU for a frame at 256 streams over that at one stream, at the same total rate.
@@ -220,7 +220,7 @@ func recording(ctx context.Context, s *suite) error {
 
 func (s *suite) recordingOf(ctx context.Context, w *workload) error {
 	run := map[bool]func() (served, error){}
-	var clients []*load.Client
+	var clients []*loadgen.Client
 	defer func() {
 		for _, c := range clients {
 			_ = c.Close()

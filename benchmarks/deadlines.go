@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // P4's frames: three in ten have the tight deadline.
@@ -38,8 +38,8 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 		var m mixed
 		for i := range max(1, s.Pairs/2) {
 			seed := uint64(400 + i)
-			table := func(capacity float64) (load.Schedule, error) {
-				t, err := load.Bursts(c4.load*capacity, c4.burst, 2*s.Unit, seed)
+			table := func(capacity float64) (loadgen.Schedule, error) {
+				t, err := loadgen.Bursts(c4.load*capacity, c4.burst, 2*s.Unit, seed)
 				t.Budgets(tightShare, tight, loose, seed+1)
 				return t, err
 			}
@@ -85,17 +85,17 @@ func (s *suite) mixedPair(
 	ctx context.Context,
 	w *workload,
 	n *child,
-	c *load.Client,
+	c *loadgen.Client,
 	before raw.Figures,
-	table func(float64) (load.Schedule, error),
+	table func(float64) (loadgen.Schedule, error),
 	m *mixed,
 ) (last raw.Figures, err error) {
 	t, err := table(before.Rate)
 	if err != nil {
 		return last, err
 	}
-	var out []load.Outcome
-	r, err := measure(ctx, n, t.Length(), func() ([]load.Outcome, error) {
+	var out []loadgen.Outcome
+	r, err := measure(ctx, n, t.Length(), func() ([]loadgen.Outcome, error) {
 		var err error
 		out, err = c.Open(ctx, t, w.options())
 		return out, err
@@ -128,7 +128,7 @@ func (s *suite) mixedPair(
 }
 
 // goodOf is the goodput of the frames with one budget.
-func goodOf(out []load.Outcome, budget time.Duration) float64 {
+func goodOf(out []loadgen.Outcome, budget time.Duration) float64 {
 	n, good := 0, 0
 	for _, o := range out {
 		if o.Budget != budget {
@@ -143,7 +143,7 @@ func goodOf(out []load.Outcome, budget time.Duration) float64 {
 }
 
 // only are those frames of a timetable that have one budget.
-func only(good []bool, s load.Schedule, budget time.Duration) (out []bool) {
+func only(good []bool, s loadgen.Schedule, budget time.Duration) (out []bool) {
 	for i, a := range s {
 		if a.Budget == budget {
 			out = append(out, good[i])
@@ -179,7 +179,7 @@ func cameras(ctx context.Context, s *suite) error {
 		most, notes, fault, err := s.mostCameras(
 			together,
 			wall,
-			func(count int, t load.Schedule) (float64, string, string, error) {
+			func(count int, t loadgen.Schedule) (float64, string, string, error) {
 				return s.serveCameras(ctx, w, n, count, t)
 			},
 		)
@@ -193,7 +193,7 @@ func cameras(ctx context.Context, s *suite) error {
 		queued, all, _, err := s.mostCameras(
 			together,
 			wall,
-			func(_ int, t load.Schedule) (float64, string, string, error) {
+			func(_ int, t loadgen.Schedule) (float64, string, string, error) {
 				good, err := w.queued(ctx, edfDrop(), t, deadline, after.Rate)
 				return shareOf(good), "", "", err
 			},
@@ -238,13 +238,13 @@ func cameras(ctx context.Context, s *suite) error {
 func (s *suite) mostCameras(
 	together bool,
 	wall float64,
-	try func(count int, t load.Schedule) (share float64, note, fault string, err error),
+	try func(count int, t loadgen.Schedule) (share float64, note, fault string, err error),
 ) (most int, notes, fault string, err error) {
 	// low is served, high is not
 	low := 0
 	high := int(math.Ceil(1.05*wall)) + 1
 	for count := max(1, int(0.85*wall)); high-low > 1; count = (low + high) / 2 {
-		t, err := load.Cameras(count, 10, together, 2*s.Unit, uint64(600+count))
+		t, err := loadgen.Cameras(count, 10, together, 2*s.Unit, uint64(600+count))
 		if err != nil {
 			return 0, "", "", err
 		}
@@ -271,7 +271,7 @@ func (s *suite) serveCameras(
 	w *workload,
 	n *child,
 	count int,
-	t load.Schedule,
+	t loadgen.Schedule,
 ) (share float64, note, fault string, err error) {
 	c, err := n.dial(ctx, w.network, count)
 	if err != nil {

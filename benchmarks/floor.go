@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // floor is what the machine itself adds to a frame that comes alone, whoever serves it; medians.
@@ -24,7 +24,7 @@ const committed = 8 << 10
 
 // floorOf measures the floor for frames of a size at the times of a timetable. Both ends of the socket are in this
 // process, which is easier than between two.
-func floorOf(ctx context.Context, dir string, size int, table load.Schedule) (f floor, err error) {
+func floorOf(ctx context.Context, dir string, size int, table loadgen.Schedule) (f floor, err error) {
 	dir, err = os.MkdirTemp(dir, "floor")
 	if err != nil {
 		return floor{}, err
@@ -49,7 +49,7 @@ func floorOf(ctx context.Context, dir string, size int, table load.Schedule) (f 
 }
 
 // pace exchanges and syncs once at each of the timetable's times.
-func pace(ctx context.Context, out net.Conn, file *os.File, size int, table load.Schedule) (floor, error) {
+func pace(ctx context.Context, out net.Conn, file *os.File, size int, table loadgen.Schedule) (floor, error) {
 	frame := make([]byte, size)
 	reply := make([]byte, 100)
 	var exchanges, syncs []time.Duration

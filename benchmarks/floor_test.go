@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // The floor is measured at the timetable's times, and leaves nothing behind.
 func TestFloor(t *testing.T) {
-	table := load.Schedule{{At: 0}, {At: 5 * time.Millisecond}, {At: 10 * time.Millisecond}}
+	table := loadgen.Schedule{{At: 0}, {At: 5 * time.Millisecond}, {At: 10 * time.Millisecond}}
 	begin := time.Now()
 	dir := t.TempDir()
 	f, err := floorOf(t.Context(), dir, 150_000, table)

@@ -21,13 +21,13 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
-	"github.com/assay-vision/assay/delivery/mosquitto"
-	"github.com/assay-vision/assay/linesim"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/sim/linesim"
+	"github.com/assay-vision/assay/internal/sim/mosquitto"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/store/pgserver"
 )
 
 var lineParts = flag.Int("parts", 1000, "the parts that BenchmarkLine measures at each station")

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // PeersConfig says what is compared with the servers that a user could pick instead.
@@ -206,7 +206,7 @@ func (r *comparison) startNode(ctx context.Context, n node) (*ours, look, error)
 	}
 	if _, err = o.closed(ctx, warmUp); err == nil {
 		var l look
-		if l, err = observe(o, r.Unit, func() ([]load.Outcome, error) {
+		if l, err = observe(o, r.Unit, func() ([]loadgen.Outcome, error) {
 			return o.closed(ctx, r.Unit)
 		}); err == nil {
 			return o, l, nil
@@ -245,7 +245,7 @@ func (r *comparison) introduce(ctx context.Context, p peer, s *contender) (err e
 			tried[i] = nil
 		}
 	}
-	l, err := r.turn(tried[best], func() ([]load.Outcome, error) {
+	l, err := r.turn(tried[best], func() ([]loadgen.Outcome, error) {
 		return tried[best].closed(ctx, r.Unit)
 	})
 	if err != nil {
@@ -276,7 +276,7 @@ func (r *comparison) sweep(ctx context.Context, name string, settings []string, 
 	rates := make([][]float64, len(tried))
 	for range sweepRounds {
 		for i, one := range tried {
-			l, err := r.turn(one, func() ([]load.Outcome, error) {
+			l, err := r.turn(one, func() ([]loadgen.Outcome, error) {
 				return one.closed(ctx, r.Unit)
 			})
 			if err != nil {
@@ -328,7 +328,7 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.Missing != "" {
 			continue
 		}
-		l, err := r.turn(s.subject, func() ([]load.Outcome, error) {
+		l, err := r.turn(s.subject, func() ([]loadgen.Outcome, error) {
 			return s.closed(ctx, r.Unit)
 		})
 		if err != nil {
@@ -340,7 +340,7 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.scaled == nil {
 			continue
 		}
-		l, err = r.turn(s.scaled, func() ([]load.Outcome, error) {
+		l, err = r.turn(s.scaled, func() ([]loadgen.Outcome, error) {
 			return s.scaled.closed(ctx, r.Unit)
 		})
 		if err != nil {
@@ -349,7 +349,7 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		s.Scaled = append(s.Scaled, l.rate)
 	}
 	own := r.all[0].Rates
-	table, err := load.Poisson(peerLoad*own[len(own)-1], r.Unit, uint64(number)+1) //nolint:gosec // a small number
+	table, err := loadgen.Poisson(peerLoad*own[len(own)-1], r.Unit, uint64(number)+1) //nolint:gosec // a small number
 	if err != nil {
 		return err
 	}
@@ -357,7 +357,7 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.Missing != "" {
 			continue
 		}
-		l, err := r.turn(s.subject, func() ([]load.Outcome, error) {
+		l, err := r.turn(s.subject, func() ([]loadgen.Outcome, error) {
 			return s.open(ctx, table, peerBudget)
 		})
 		if err != nil {
@@ -371,7 +371,7 @@ func (r *comparison) round(ctx context.Context, number int) error {
 	return nil
 }
 
-func (r *comparison) turn(s subject, f func() ([]load.Outcome, error)) (look, error) {
+func (r *comparison) turn(s subject, f func() ([]loadgen.Outcome, error)) (look, error) {
 	s.wake()
 	defer s.rest()
 	return observe(s, r.Unit, f)

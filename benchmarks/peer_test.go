@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 func TestClassOfReadsWhatEachPeerAnswers(t *testing.T) {
@@ -108,11 +108,15 @@ func TestPosterKeepsItsWindowFull(t *testing.T) {
 func TestPosterDoesNotSendWhatIsTooLate(t *testing.T) {
 	const budget = 5 * time.Millisecond
 	p := answering(t, func() { <-time.After(4 * budget) }, 1)
-	out, err := p.open(t.Context(), load.Schedule{{At: 0}, {At: time.Microsecond}, {At: 2 * time.Microsecond}}, budget)
+	out, err := p.open(
+		t.Context(),
+		loadgen.Schedule{{At: 0}, {At: time.Microsecond}, {At: 2 * time.Microsecond}},
+		budget,
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := load.NewReport(out)
+	r := loadgen.NewReport(out)
 	if r.Frames != 3 || r.Answered != 1 || r.Unsent != 2 || r.Good != 0 {
 		t.Errorf("got %+v; want one late answer, and two that were not sent", r)
 	}
@@ -126,9 +130,9 @@ func TestPosterGoesOnWhenAConnectionBreaks(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		}
 	}, 1)
-	table := load.Schedule{{At: 0}, {At: 1}, {At: 2}}
+	table := loadgen.Schedule{{At: 0}, {At: 1}, {At: 2}}
 	out, err := p.open(t.Context(), table, time.Minute)
-	if r := load.NewReport(out); err != nil || r.Answered != 2 || r.Missing != 1 {
+	if r := loadgen.NewReport(out); err != nil || r.Answered != 2 || r.Missing != 1 {
 		t.Errorf("got %+v, %v; want two answers and one image without", r, err)
 	}
 	p = answering(t, func() { panic(http.ErrAbortHandler) }, 1)

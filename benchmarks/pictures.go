@@ -8,8 +8,8 @@ import (
 	"image/jpeg"
 	"math/rand/v2"
 
-	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // cell is the side in px of what the benchmarks' networks answer for, see models/make.py.

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// poster loads a server that takes an image by HTTP and answers with the number of its class, as camera/load loads a
-// node.
+// poster loads a server that takes an image by HTTP and answers with the number of its class, as internal/loadgen loads
+// a node.
 type poster struct {
 	client *http.Client
 	url    string
@@ -50,7 +50,7 @@ func (p *poster) post(ctx context.Context, picture int) (answered, correct bool,
 }
 
 // outcome sends an image and says what became of it.
-func (p *poster) outcome(ctx context.Context, start time.Time, o load.Outcome) (load.Outcome, error) {
+func (p *poster) outcome(ctx context.Context, start time.Time, o loadgen.Outcome) (loadgen.Outcome, error) {
 	var err error
 	o.Answered, o.Correct, err = p.post(ctx, o.Picture)
 	o.At = time.Since(start)
@@ -58,26 +58,32 @@ func (p *poster) outcome(ctx context.Context, start time.Time, o load.Outcome) (
 	return o, err
 }
 
-// closed keeps the window full for length, as load.Client.Closed does.
-func (p *poster) closed(ctx context.Context, length time.Duration) ([]load.Outcome, error) {
+// closed keeps the window full for length, as loadgen.Client.Closed does.
+func (p *poster) closed(ctx context.Context, length time.Duration) ([]loadgen.Outcome, error) {
 	start := time.Now()
 	var next atomic.Int64
-	return p.together(func(add func(load.Outcome, error)) {
+	return p.together(func(add func(loadgen.Outcome, error)) {
 		for time.Since(start) < length && ctx.Err() == nil {
-			add(p.outcome(ctx, start, load.Outcome{Picture: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)}))
+			add(
+				p.outcome(
+					ctx,
+					start,
+					loadgen.Outcome{Picture: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)},
+				),
+			)
 		}
 	})
 }
 
-// open sends by a timetable, as load.Client.Open does: what finds the window full waits, and is not sent when its
+// open sends by a timetable, as loadgen.Client.Open does: what finds the window full waits, and is not sent when its
 // budget is over.
-func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Duration) ([]load.Outcome, error) {
+func (p *poster) open(ctx context.Context, table loadgen.Schedule, budget time.Duration) ([]loadgen.Outcome, error) {
 	start := time.Now()
-	due := make(chan load.Outcome, len(table))
+	due := make(chan loadgen.Outcome, len(table))
 	go func() {
 		defer close(due)
-		table.Follow(ctx, start, func(a load.Arrival, lag time.Duration) {
-			due <- load.Outcome{
+		table.Follow(ctx, start, func(a loadgen.Arrival, lag time.Duration) {
+			due <- loadgen.Outcome{
 				Picture: a.Picture % len(p.bodies),
 				Due:     a.At,
 				Lag:     lag,
@@ -85,7 +91,7 @@ func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Dura
 			}
 		})
 	}()
-	return p.together(func(add func(load.Outcome, error)) {
+	return p.together(func(add func(loadgen.Outcome, error)) {
 		for o := range due {
 			if time.Since(start) > o.Due+budget {
 				o.Unsent = true
@@ -100,14 +106,14 @@ func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Dura
 
 // together runs work once for each connection of the window and gathers what all of them add. A request that failed is
 // an image without an answer; the error is of a server that answered none.
-func (p *poster) together(work func(add func(load.Outcome, error))) (all []load.Outcome, err error) {
+func (p *poster) together(work func(add func(loadgen.Outcome, error))) (all []loadgen.Outcome, err error) {
 	var mu sync.Mutex
 	var connections sync.WaitGroup
 	var last error
 	answered := false
 	for range p.window {
 		connections.Go(func() {
-			work(func(o load.Outcome, err error) {
+			work(func(o loadgen.Outcome, err error) {
 				mu.Lock()
 				defer mu.Unlock()
 				all = append(all, o)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // queue serves a timetable by the raw loop's callers in this process: frames wait in a policy's order, and nothing is
@@ -17,7 +17,7 @@ import (
 // not always there when they are wanted, which the simulated servers of P4 and the ideal of P3 do not know.
 type queue struct {
 	policy   policy
-	table    load.Schedule
+	table    loadgen.Schedule
 	deadline time.Duration // of frames without a budget of their own
 	service  time.Duration // what a run is thought to take when the hopeless are dropped
 
@@ -78,7 +78,7 @@ func (q *queue) done(frame int) {
 func (w *workload) queued(
 	ctx context.Context,
 	p policy,
-	table load.Schedule,
+	table loadgen.Schedule,
 	deadline time.Duration,
 	rate float64,
 ) (good []bool, err error) {
@@ -121,7 +121,7 @@ func (s *suite) queueAfter(
 	ctx context.Context,
 	w *workload,
 	p policy,
-	table load.Schedule,
+	table loadgen.Schedule,
 	between raw.Figures,
 ) (good []bool, after raw.Figures, err error) {
 	if good, err = w.queued(ctx, p, table, deadline, between.Rate); err != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // drive is raw.Loop.Drive with servers that sleep.
@@ -34,18 +34,18 @@ func (q *queue) drive(servers int, service time.Duration) []bool {
 // the simulation, which is written apart from it.
 func TestQueueKeepsThePolicy(t *testing.T) {
 	const service = 9 * time.Millisecond
-	bursts, err := load.Bursts(0.9*2/service.Seconds(), 6, 20*time.Second, 7)
+	bursts, err := loadgen.Bursts(0.9*2/service.Seconds(), 6, 20*time.Second, 7)
 	if err != nil {
 		t.Fatal(err)
 	}
 	bursts.Budgets(tightShare, tight, loose, 8)
-	flood, err := load.Poisson(1.5*2/service.Seconds(), 10*time.Second, 9)
+	flood, err := loadgen.Poisson(1.5*2/service.Seconds(), 10*time.Second, 9)
 	if err != nil {
 		t.Fatal(err)
 	}
 	flood.Budgets(tightShare, tight, loose, 10)
 	for _, p := range policies() {
-		for name, table := range map[string]load.Schedule{"bursts": bursts, "flood": flood} {
+		for name, table := range map[string]loadgen.Schedule{"bursts": bursts, "flood": flood} {
 			synctest.Test(t, func(t *testing.T) {
 				want := shareOf(p.simulate(table, 2, service))
 				got := shareOf((&queue{policy: p, table: table, service: service}).drive(2, service))
@@ -61,7 +61,7 @@ func TestQueueKeepsThePolicy(t *testing.T) {
 // TestQueueTakesItsDeadline has frames without a budget of their own.
 func TestQueueTakesItsDeadline(t *testing.T) {
 	const ms = time.Millisecond
-	table := load.Schedule{{At: 5 * ms}, {At: 5 * ms}, {At: 5 * ms}, {At: 5 * ms}, {At: 90 * ms}}
+	table := loadgen.Schedule{{At: 5 * ms}, {At: 5 * ms}, {At: 5 * ms}, {At: 5 * ms}, {At: 90 * ms}}
 	for _, tc := range []struct {
 		name              string
 		service, estimate time.Duration
@@ -114,7 +114,7 @@ func TestDriveRunsEachFrameOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
-	table, err := load.Poisson(2000, 100*time.Millisecond, 1)
+	table, err := loadgen.Poisson(2000, 100*time.Millisecond, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestDriveRunsEachFrameOnce(t *testing.T) {
 }
 
 func TestOnlyTakesOneBudget(t *testing.T) {
-	table := load.Schedule{{Budget: tight}, {Budget: loose}, {Budget: tight}, {Budget: loose}}
+	table := loadgen.Schedule{{Budget: tight}, {Budget: loose}, {Budget: tight}, {Budget: loose}}
 	if got := only([]bool{true, false, false, true}, table, tight); !slices.Equal(got, []bool{true, false}) {
 		t.Errorf("%v, want the first and the third", got)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/cmd/programtest"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 // A process receives frames by gRPC and drops them, and what that takes grows with them; nothing is left behind.

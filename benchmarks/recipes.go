@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // networks are those that were made for benchmarks.

@@ -15,13 +15,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/assay-vision/assay/camera/load"
-	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/store"
-	"github.com/assay-vision/assay/store/pgserver"
-	"github.com/assay-vision/assay/store/postgres"
-	"github.com/assay-vision/assay/store/storetest"
+	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 var recordProgram = flag.String("assayd", "../bin/assayd", "the node that BenchmarkRecord measures")
@@ -89,7 +89,7 @@ func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
 	orStop(b, writeRecipes(recipes, series))
 	only := b.TempDir() // a node loads the model of each recipe
 	orStop(b, os.Rename(filepath.Join(recipes, "tiny.yaml"), filepath.Join(only, "tiny.yaml")))
-	var cameras [2]*load.Client
+	var cameras [2]*loadgen.Client
 	for i, settings := range [...][]string{nil, {"record.url=" + db.URL, "record.password_file=" + db.PasswordFile}} {
 		n, err := start(ctx, childConfig{
 			program: *recordProgram,
@@ -106,10 +106,10 @@ func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
 	}
 	var times [2][]float64
 	for round := range recordRounds + 1 { // the first one warms up
-		table, err := load.Poisson(200, 3*time.Second, uint64(round))
+		table, err := loadgen.Poisson(200, 3*time.Second, uint64(round))
 		orStop(b, err)
 		for i, c := range cameras {
-			outcomes, err := c.Open(ctx, table, load.Options{Pictures: paintedFrames(64, 1)})
+			outcomes, err := c.Open(ctx, table, loadgen.Options{Pictures: paintedFrames(64, 1)})
 			orStop(b, err)
 			for _, o := range outcomes {
 				if !o.Judged || !o.Recorded {

@@ -7,8 +7,8 @@ import (
 	"image"
 	"image/jpeg"
 
-	"github.com/assay-vision/assay/camera/load"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // The light images of P10d: grey JPEGs of about 57 kB.
@@ -47,8 +47,8 @@ func recordingInTime(ctx context.Context, s *suite) error {
 		return err
 	}
 	nodes := map[bool]*child{}
-	cameras := map[bool]*load.Client{}
-	defer func() { closeClients([]*load.Client{cameras[true], cameras[false]}) }()
+	cameras := map[bool]*loadgen.Client{}
+	defer func() { closeClients([]*loadgen.Client{cameras[true], cameras[false]}) }()
 	for _, recorded := range []bool{true, false} {
 		n, err := s.node(ctx, recorded)
 		if err != nil {
@@ -72,7 +72,7 @@ func recordingInTime(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		table, err := load.Poisson(0.9*full.rate, s.Unit, uint64(1000+i))
+		table, err := loadgen.Poisson(0.9*full.rate, s.Unit, uint64(1000+i))
 		if err != nil {
 			return err
 		}

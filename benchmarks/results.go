@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // The states of a row.
@@ -174,7 +174,7 @@ func newResults(cfg Config) *Results {
 
 // generator says how the generator of load runs here.
 func generator() string {
-	if load.Promoted() {
+	if loadgen.Promoted() {
 		return "its thread has real-time priority, as a trigger from outside has"
 	}
 	return "its thread has no priority over the node (that takes root or CAP_SYS_NICE), " +

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // transportCost is the CPU time in ms for each MB of a raw frame, beyond what the smallest frame costs.
@@ -73,7 +73,7 @@ func measureTransport(
 	shared bool,
 	length time.Duration,
 ) (cost transportCost, err error) {
-	c, err := load.Dial(ctx, load.Config{
+	c, err := loadgen.Dial(ctx, loadgen.Config{
 		Addr:         "unix://" + n.config.socket(),
 		Recipe:       loads[0].network,
 		Line:         "benchmark",

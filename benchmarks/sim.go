@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // policy orders the frames that wait. The first of each comparison runs first.
@@ -24,7 +24,7 @@ type waiting struct {
 }
 
 // waits is a frame of a timetable as it enters a queue. deadline is that of frames without a budget of their own.
-func waits(s load.Schedule, index int, deadline time.Duration) waiting {
+func waits(s loadgen.Schedule, index int, deadline time.Duration) waiting {
 	a := s[index]
 	budget := cmp.Or(a.Budget, deadline)
 	return waiting{a.At, a.At + budget, budget, index}
@@ -66,7 +66,7 @@ func policies() []policy {
 }
 
 // simulate runs a timetable through servers that each take service for a frame, and returns which frames were in time.
-func (p policy) simulate(s load.Schedule, servers int, service time.Duration) []bool {
+func (p policy) simulate(s loadgen.Schedule, servers int, service time.Duration) []bool {
 	good := make([]bool, len(s))
 	free := make([]time.Duration, servers)
 	var queue []waiting
@@ -98,7 +98,7 @@ func (p policy) simulate(s load.Schedule, servers int, service time.Duration) []
 }
 
 // bestPolicy returns the policy with most frames in time, and that share.
-func bestPolicy(s load.Schedule, servers int, service time.Duration) (best policy, share float64) {
+func bestPolicy(s loadgen.Schedule, servers int, service time.Duration) (best policy, share float64) {
 	share = math.Inf(-1)
 	for _, p := range policies() {
 		if got := shareOf(p.simulate(s, servers, service)); got > share {

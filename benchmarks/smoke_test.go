@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/cmd/programtest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 // TestThroughputRunsEndToEnd runs P1 for moments against the real program. It asserts no figure: the machine is not the

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -203,7 +203,7 @@ func TestAMachineGetsANetworkOfTheRange(t *testing.T) {
 func TestSimulatedPolicies(t *testing.T) {
 	const ms = time.Millisecond
 	// One server of 10 ms. A loose frame runs; a loose and a tight one wait; one more loose.
-	s := load.Schedule{
+	s := loadgen.Schedule{
 		{
 			At:     0,
 			Budget: 100 * ms,
@@ -229,9 +229,9 @@ func TestSimulatedPolicies(t *testing.T) {
 		t.Errorf("best is %s with %v, want one with all in time", best.name, share)
 	}
 	// Far above capacity only dropping helps.
-	var flood load.Schedule
+	var flood loadgen.Schedule
 	for i := range 200 {
-		flood = append(flood, load.Arrival{At: time.Duration(i) * 5 * ms, Budget: 30 * ms})
+		flood = append(flood, loadgen.Arrival{At: time.Duration(i) * 5 * ms, Budget: 30 * ms})
 	}
 	good := map[string]int{}
 	for _, p := range policies() {
@@ -347,8 +347,13 @@ func TestConfigurationIsChecked(t *testing.T) {
 func TestAnEntryBehindAPieceOfTheCollectorsLineIsRead(t *testing.T) {
 	const up = `{"time":"2026-01-01T00:00:00Z","level":"INFO","msg":"node is up","grpc":"127.0.0.1:7070","http":"127.0.0.1:7071"}`
 	want := entry{"node is up", "127.0.0.1:7070", "127.0.0.1:7071"}
-	for line, want := range map[string]entry{up: want, "gc 12 @0.61" + up: want, "gc 12 @0.610s 2%: 0.01+0.5+0.01 " +
-		"ms clock": {}, "{": {}} {
+	for line, want := range map[string]entry{
+		up:                 want,
+		"gc 12 @0.61" + up: want,
+		"gc 12 @0.610s 2%: 0.01+0.5+0.01 " +
+			"ms clock": {},
+		"{": {},
+	} {
 		if got := entryOf(line); got != want {
 			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}

@@ -5,16 +5,16 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // subject is a server that is compared: a node or a peer.
 type subject interface {
 	// closed keeps inFlight images with the server for length.
-	closed(ctx context.Context, length time.Duration) ([]load.Outcome, error)
+	closed(ctx context.Context, length time.Duration) ([]loadgen.Outcome, error)
 	// open sends images by a timetable, each with a deadline.
-	open(ctx context.Context, table load.Schedule, budget time.Duration) ([]load.Outcome, error)
+	open(ctx context.Context, table loadgen.Schedule, budget time.Duration) ([]loadgen.Outcome, error)
 	pids() []int
 	// rest stops the server while others are measured, and wake lets it go on.
 	rest()
@@ -28,8 +28,8 @@ const inFlight = 16
 // ours is a node with the images that it is sent.
 type ours struct {
 	*child
-	cameras *load.Client
-	options load.Options
+	cameras *loadgen.Client
+	options loadgen.Options
 }
 
 // newOurs connects cameras to a node, by loopback TCP as the peers' clients are.
@@ -38,7 +38,7 @@ func newOurs(ctx context.Context, n *child, w *steelWork) (*ours, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ours{n, cameras, load.Options{
+	return &ours{n, cameras, loadgen.Options{
 		Pictures: w.frames,
 		Margin:   time.Millisecond,
 		Window:   inFlight,
@@ -49,11 +49,11 @@ func newOurs(ctx context.Context, n *child, w *steelWork) (*ours, error) {
 	}}, nil
 }
 
-func (o *ours) closed(ctx context.Context, length time.Duration) ([]load.Outcome, error) {
+func (o *ours) closed(ctx context.Context, length time.Duration) ([]loadgen.Outcome, error) {
 	return o.cameras.Closed(ctx, length, o.options)
 }
 
-func (o *ours) open(ctx context.Context, table load.Schedule, budget time.Duration) ([]load.Outcome, error) {
+func (o *ours) open(ctx context.Context, table loadgen.Schedule, budget time.Duration) ([]loadgen.Outcome, error) {
 	with := o.options
 	with.Budget = budget
 	return o.cameras.Open(ctx, table, with)
@@ -96,20 +96,20 @@ type look struct {
 	rate   float64       // right answers a second
 	cpu    time.Duration // of the server's processes, for each answer
 	memory int64         // bytes, at the end of the run
-	report load.Report
+	report loadgen.Report
 }
 
 // observe runs f between two looks at the CPU clocks of a subject's processes.
-func observe(s subject, length time.Duration, f func() ([]load.Outcome, error)) (look, error) {
+func observe(s subject, length time.Duration, f func() ([]loadgen.Outcome, error)) (look, error) {
 	pids := s.pids()
 	before := cpuOf(pids)
 	out, err := f()
 	l := look{
 		cpu:    cpuOf(pids) - before,
 		memory: memoryOf(pids),
-		report: load.NewReport(out),
+		report: loadgen.NewReport(out),
 	}
-	l.rate = load.Throughput(out, length/10, length)
+	l.rate = loadgen.Throughput(out, length/10, length)
 	l.cpu /= time.Duration(max(l.report.Answered, 1))
 	return l, err
 }

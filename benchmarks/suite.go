@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
-	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // Config says what to run and for how long.
@@ -350,8 +350,8 @@ func (w *workload) choose(
 }
 
 // options are what a run of the workload sends.
-func (w *workload) options() load.Options {
-	return load.Options{
+func (w *workload) options() loadgen.Options {
+	return loadgen.Options{
 		Pictures: w.frames,
 		Check:    w.check.right,
 		Margin:   time.Millisecond,
@@ -382,7 +382,7 @@ func (w *workload) raw(ctx context.Context, setting raw.Setting, length time.Dur
 }
 
 // paced runs the model alone, a frame at a time, by a timetable.
-func (w *workload) paced(ctx context.Context, setting raw.Setting, table load.Schedule) (f raw.Figures, err error) {
+func (w *workload) paced(ctx context.Context, setting raw.Setting, table loadgen.Schedule) (f raw.Figures, err error) {
 	l, err := w.model.Loop(setting, w.samples)
 	if err != nil {
 		return raw.Figures{}, err
@@ -397,7 +397,7 @@ func (w *workload) paced(ctx context.Context, setting raw.Setting, table load.Sc
 
 // served is what one run over the wire measured.
 type served struct {
-	report  load.Report
+	report  loadgen.Report
 	others  string        // why answers were not the model's, and how many
 	drops   bool          // frames had a budget of their own: what is refused for it, or wrong, is a miss of the figure
 	rate    float64       // right answers a second
@@ -467,7 +467,7 @@ func (r served) against(before, after served, of func(served) float64) pair {
 }
 
 // measure runs f between two looks at the node's CPU clock.
-func measure(ctx context.Context, n *child, length time.Duration, f func() ([]load.Outcome, error)) (served, error) {
+func measure(ctx context.Context, n *child, length time.Duration, f func() ([]loadgen.Outcome, error)) (served, error) {
 	profiled := n.record(ctx, length)
 	before, err := n.cpu()
 	if err != nil {
@@ -486,9 +486,9 @@ func measure(ctx context.Context, n *child, length time.Duration, f func() ([]lo
 	if err := profiled(); err != nil {
 		return served{}, err
 	}
-	r := served{report: load.NewReport(out), others: reasons(out)}
+	r := served{report: loadgen.NewReport(out), others: reasons(out)}
 	edge := length / 10
-	r.rate = load.Throughput(out, edge, length)
+	r.rate = loadgen.Throughput(out, edge, length)
 	if r.report.Answered > 0 {
 		r.cpu = (after - before) / time.Duration(r.report.Answered)
 		r.wakeUps = float64(woken) / float64(r.report.Answered)
@@ -497,7 +497,7 @@ func measure(ctx context.Context, n *child, length time.Duration, f func() ([]lo
 }
 
 // reasons counts why answers were not the model's: "DEADLINE 12, OVERLOADED 3".
-func reasons(out []load.Outcome) string {
+func reasons(out []loadgen.Outcome) string {
 	counts := map[string]int{}
 	for _, o := range out {
 		if o.Answered && !o.Judged {
@@ -515,13 +515,13 @@ func reasons(out []load.Outcome) string {
 func (w *workload) saturate(
 	ctx context.Context,
 	n *child,
-	c *load.Client,
+	c *loadgen.Client,
 	length time.Duration,
 	window int,
 ) (served, error) {
 	o := w.options()
 	o.Window = window
-	return measure(ctx, n, length, func() ([]load.Outcome, error) {
+	return measure(ctx, n, length, func() ([]loadgen.Outcome, error) {
 		return c.Closed(ctx, length, o)
 	})
 }
@@ -530,13 +530,13 @@ func (w *workload) saturate(
 func (w *workload) follow(
 	ctx context.Context,
 	n *child,
-	c *load.Client,
-	s load.Schedule,
+	c *loadgen.Client,
+	s loadgen.Schedule,
 	budget time.Duration,
 ) (served, error) {
 	o := w.options()
 	o.Budget = budget
-	r, err := measure(ctx, n, s.Length(), func() ([]load.Outcome, error) {
+	r, err := measure(ctx, n, s.Length(), func() ([]loadgen.Outcome, error) {
 		return c.Open(ctx, s, o)
 	})
 	r.drops = budget > 0

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // camerasAtOnce is how many streams carry a benchmark's load where their number is not the point.
@@ -66,7 +66,7 @@ func (s *suite) throughputOf(
 	ctx context.Context,
 	w *workload,
 	n *child,
-	c *load.Client,
+	c *loadgen.Client,
 	name string,
 	bar Bar,
 	most int,
@@ -179,7 +179,7 @@ func (s *suite) addedByTLS(ctx context.Context, w *workload) error {
 	if _, err := w.saturate(ctx, secure, private, s.Unit/4, 1); err != nil { // warm
 		return err
 	}
-	follow := func(n *child, c *load.Client, seed int) (served, error) {
+	follow := func(n *child, c *loadgen.Client, seed int) (served, error) {
 		table, err := s.timetable(0.1*w.capacity(), 2*s.Unit, uint64(seed))
 		if err != nil {
 			return served{}, err
@@ -321,9 +321,9 @@ func (s *suite) noteFloor(ctx context.Context, row *Row, w *workload, rate float
 
 // timetable is one of frames that come by chance. It is longer than asked for where a machine is so slow that hardly a
 // frame would come in that time: the median of none is no figure.
-func (s *suite) timetable(rate float64, length time.Duration, seed uint64) (load.Schedule, error) {
+func (s *suite) timetable(rate float64, length time.Duration, seed uint64) (loadgen.Schedule, error) {
 	const least = 20 // frames on average
-	return load.Poisson(rate, max(length, time.Duration(least/rate*float64(time.Second))), seed)
+	return loadgen.Poisson(rate, max(length, time.Duration(least/rate*float64(time.Second))), seed)
 }
 
 // alone is the raw loop, paced by a timetable.
@@ -377,11 +377,11 @@ func (s *suite) openPair(
 	ctx context.Context,
 	w *workload,
 	n *child,
-	c *load.Client,
+	c *loadgen.Client,
 	before raw.Figures,
-	table func(capacity float64) (load.Schedule, error),
+	table func(capacity float64) (loadgen.Schedule, error),
 	budget time.Duration,
-) (r served, timetable load.Schedule, after raw.Figures, err error) {
+) (r served, timetable loadgen.Schedule, after raw.Figures, err error) {
 	if timetable, err = table(before.Rate); err != nil {
 		return
 	}
@@ -393,7 +393,7 @@ func (s *suite) openPair(
 }
 
 // deadlineNode returns what P3 and P4 run on: the network of 9 ms, a node that records, and cameras to close.
-func (s *suite) deadlineNode(ctx context.Context) (w *workload, n *child, c *load.Client, err error) {
+func (s *suite) deadlineNode(ctx context.Context) (w *workload, n *child, c *loadgen.Client, err error) {
 	if w, err = s.load(ctx, "conv9"); err != nil {
 		return nil, nil, nil, err
 	}
@@ -426,8 +426,8 @@ func goodput(ctx context.Context, s *suite) error {
 		var beside besides
 		frames, last := 0, served{}
 		for i := range max(1, s.Pairs/2) {
-			table := func(capacity float64) (load.Schedule, error) {
-				return load.Poisson(c3.load*capacity, 4*s.Unit, uint64(300+10*at+i))
+			table := func(capacity float64) (loadgen.Schedule, error) {
+				return loadgen.Poisson(c3.load*capacity, 4*s.Unit, uint64(300+10*at+i))
 			}
 			r, timetable, after, err := s.openPair(ctx, w, n, c, before, table, deadline)
 			if err != nil {
@@ -473,8 +473,8 @@ func refused(ctx context.Context, s *suite) error {
 	var costs []pair
 	frames := 0
 	for i := range max(1, s.Pairs/2) {
-		table := func(capacity float64) (load.Schedule, error) {
-			return load.Poisson(0.8*capacity, 2*s.Unit, uint64(350+i))
+		table := func(capacity float64) (loadgen.Schedule, error) {
+			return loadgen.Poisson(0.8*capacity, 2*s.Unit, uint64(350+i))
 		}
 		r, _, after, err := s.openPair(ctx, w, n, c, before, table, tooLate)
 		if err != nil {

@@ -8,19 +8,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/programtest"
+	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
-	good := load.Report{Frames: 100, Answered: 100, Judged: 100}
+	good := loadgen.Report{Frames: 100, Answered: 100, Judged: 100}
 	with := func(change func(*served)) served {
 		r := served{report: good}
 		change(&r)
 		return r
 	}
-	late := func(r *served) { r.report.LagP99 = 2 * load.LagLimit }
+	late := func(r *served) { r.report.LagP99 = 2 * loadgen.LagLimit }
 	for _, tc := range []struct {
 		name  string
 		run   served
@@ -60,12 +60,12 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 		t.Errorf("%+v: want a pair that counts", p)
 	}
 	for others, want := range map[string]bool{"DEADLINE 100": false, "DEADLINE 98, NOT_RECORDED 2": false, "DEADLINE 98, OVERLOADED 2": true} {
-		r := served{report: load.Report{Frames: 100, Answered: 100}, others: others, drops: true}
+		r := served{report: loadgen.Report{Frames: 100, Answered: 100}, others: others, drops: true}
 		if why := r.notTaken(); (why != "") != want {
 			t.Errorf("all too late, %s: %q, want void %v", others, why, want)
 		}
 	}
-	if r := (served{report: load.Report{Frames: 100, Answered: 99, Missing: 1}, others: "DEADLINE 99", drops: true}); r.notTaken() == "" {
+	if r := (served{report: loadgen.Report{Frames: 100, Answered: 99, Missing: 1}, others: "DEADLINE 99", drops: true}); r.notTaken() == "" {
 		t.Error("a frame that was never answered does not void what a refused one costs")
 	}
 	if j := single(
@@ -78,7 +78,7 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 }
 
 func TestTheCollectorsShareIsVoidWhereItDidNotRun(t *testing.T) {
-	run := served{report: load.Report{Frames: 100, Answered: 100, Judged: 100}, cpu: 10 * time.Millisecond}
+	run := served{report: loadgen.Report{Frames: 100, Answered: 100, Judged: 100}, cpu: 10 * time.Millisecond}
 	fallback := run
 	fallback.report.Judged = 99
 	fallback.others = "DEADLINE 1"

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/tiling"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // tiles is how the shipped model looks at a large board: at the scale of its training, 640 px to a sample.

@@ -151,8 +151,11 @@ func TestWhyAPartMayNotPass(t *testing.T) {
 		terms InterlockTerms
 		want  InterlockResult
 	}{
-		{nil, InterlockTerms{}, InterlockResult{Refusal: RefusalNotInspected, Why: "the part was not inspected at " +
-			"this station: inspect it, or check that the serial was read correctly"}},
+		{nil, InterlockTerms{}, InterlockResult{
+			Refusal: RefusalNotInspected,
+			Why: "the part was not inspected at " +
+				"this station: inspect it, or check that the serial was read correctly",
+		}},
 		{part(same, Pass), InterlockTerms{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing: send it, or measure the part again"}},
 		{part(same, Fail), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL: measure it again"}},
 		{part(same, Pass, Review), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW: measure it again"}},

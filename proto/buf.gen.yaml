@@ -1,9 +1,9 @@
-# `make generate`. The plugins are built from tools/go.mod, so what they generate depends on nothing outside the tree.
+# `make generate`. The plugins are built from scripts/tools/go.mod, so what they generate depends on nothing outside the tree.
 version: v2
 plugins:
-  - local: [go, tool, -modfile=../tools/go.mod, protoc-gen-go]
+  - local: [go, tool, -modfile=../scripts/tools/go.mod, protoc-gen-go]
     out: .
     opt: paths=source_relative
-  - local: [go, tool, -modfile=../tools/go.mod, protoc-gen-go-grpc]
+  - local: [go, tool, -modfile=../scripts/tools/go.mod, protoc-gen-go-grpc]
     out: .
     opt: paths=source_relative

@@ -14,10 +14,10 @@ as_root+=("PATH=$PATH:/usr/sbin:/sbin" "ASSAY_ONNXRUNTIME_LIB=$ASSAY_ONNXRUNTIME
 }
 
 mkdir -p build/chaos
-echo '{"Replace": {"cmd/assayd/chaos_clock.go": "benchmarks/chaos/testdata/clock.go"}}' >build/chaos/overlay.json
+echo '{"Replace": {"cmd/assayd/chaos_clock.go": "test/chaos/testdata/clock.go"}}' >build/chaos/overlay.json
 GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" \
   go build -overlay build/chaos/overlay.json -ldflags=-checklinkname=0 -o build/chaos/assayd ./cmd/assayd
-go build -o build/chaos/chaos ./benchmarks/cmd/chaos
+go build -o build/chaos/chaos ./test/chaos/cmd/chaos
 
 IFS=', ' read -ra scenarios <<<"${CHAOS:-}"
 exec "${as_root[@]}" build/chaos/chaos ${CHAOS_KEEP:+-keep} "${scenarios[@]}"

@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 version=$(cat deploy/VERSION) status=0
 refuse() { echo "release: $*" >&2; status=1; }
-schema() { printf '%s\n' "store/migrations/$1"/*.sql | sed -En '$s|.*/0*([0-9]+)_.*|\1|p'; }
+schema() { printf '%s\n' "internal/store/migrations/$1"/*.sql | sed -En '$s|.*/0*([0-9]+)_.*|\1|p'; }
 
 notes=$(awk '/^## / { n++ } n == 1' CHANGELOG.md)
 [[ ${notes%%$'\n'*} =~ ^"## $version - "[0-9]{4}-[0-9]{2}-[0-9]{2}$ ]] ||
@@ -24,7 +24,7 @@ if tagged=$(git rev-parse -q --verify "v$version^{commit}") && [ "$tagged" != "$
 fi
 # A database that has run a migration never runs it again.
 if last=$(git describe --tags --abbrev=0 --match 'v*' HEAD^ 2>/dev/null); then
-  edited=$(git diff --name-only --diff-filter=a "$last" -- store/migrations)
+  edited=$(git diff --name-only --diff-filter=a "$last" -- internal/store/migrations)
   [ -z "$edited" ] || refuse "migrations of $last were changed: $edited. Restore them, and add a new one."
 fi
 [ $status -ne 0 ] || echo "release: $version is consistent. $schemas"

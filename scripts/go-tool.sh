@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a pinned Go program, building it into .tools first where it is missing. These are built apart from
-# tools/go.mod: their hundreds of modules would decide the versions of the generators' ones.
+# scripts/tools/go.mod: their hundreds of modules would decide the versions of the generators' ones.
 #
 #     go-tool.sh PACKAGE VERSION ARGUMENTS...
 set -euo pipefail

@@ -43,7 +43,7 @@ if (name === 'assayd') {
     checksums: checksums('bin/libonnxruntime.so.1'),
   })
   for (const [path, entry] of Object.entries(
-    JSON.parse(readFileSync('review/package-lock.json')).packages,
+    JSON.parse(readFileSync('web/package-lock.json')).packages,
   )) {
     if (path && !entry.dev)
       add('npm', path.split('node_modules/').pop(), entry.version, {

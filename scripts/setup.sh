@@ -10,7 +10,7 @@ debian_packages=(libopencv-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ 
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
-if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for camera/genicam
+if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
 # The operator's page is tested in a browser. Debian's headless shell is the quickest; elsewhere any Chromium will do.
 if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
   if grep -qsx ID=debian /etc/os-release; then

@@ -65,18 +65,18 @@ build_untagged() { GOFLAGS=-buildvcs=false build_into untagged; }
 #   -p        more packages than cores, because many tests wait for a timer, a disk or another process
 #   -timeout  for tests that hang: a busy machine makes them slow, never red
 run_tests() { # flags of go test, then packages
-  go tool -modfile=tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg --hide-summary="${hide:-none}" -- \
+  go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg --hide-summary="${hide:-none}" -- \
     -count=1 -vet=off -p $(($(nproc) + 2)) -timeout=60m "$@"
 }
 
 # Packages start in the order given. The longest go first, so that no core is idle at the end.
-test_all() { run_tests ./store ./cmd/assay ./cmd/assayd ./node ./inference ./benchmarks ./server ./...; }
+test_all() { run_tests ./internal/store ./cmd/assay ./cmd/assayd ./internal/node ./inference ./benchmarks ./internal/server ./...; }
 
 test_short() {
   local packages
-  packages=$(go list ./... | grep -vE '/(node|cmd/assayd?|benchmarks)$')
+  packages=$(go list ./... | grep -vE '/(internal/node|cmd/assayd?|benchmarks)$')
   # shellcheck disable=SC2086 # one word for each package
-  hide=skipped run_tests -short ./store ./inference ./server $packages
+  hide=skipped run_tests -short ./internal/store ./inference ./internal/server $packages
 }
 
 # The browser tests wait much of their time, so they run beside the Go tests. Their output is shown afterwards.
@@ -100,7 +100,7 @@ if [ "${1:-}" = short ]; then
   stage "packages, short" test_short
   exit
 fi
-stage compile build_into test-programs # cmd/programtest finds them there
+stage compile build_into test-programs # internal/testutil/programtest finds them there
 start_browser_tests
 stage vet go vet ./...
 stage lint make --no-print-directory lint

@@ -26,8 +26,8 @@ import "C"
 
 import "errors"
 
-// symptoms are signs of damage that FFmpeg gives in its log only. The tests of camera/video and camera/rtsp fail if a
-// new version words them differently.
+// symptoms are signs of damage that FFmpeg gives in its log only. The tests of internal/capture/video and
+// internal/capture/rtsp fail if a new version words them differently.
 type symptoms struct {
 	concealed    bool // the decoder has invented blocks
 	noReference  bool // the decoder has invented a reference frame

@@ -17,8 +17,8 @@ import "C"
 import (
 	"fmt"
 
-	"github.com/assay-vision/assay/camera/video/child"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
 // converter makes packed 8-bit pixels of frames, by each frame's own matrix and range.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/assay-vision/assay/camera/video/child"
+	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
 const (

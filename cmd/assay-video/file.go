@@ -33,7 +33,7 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/assay-vision/assay/camera/video/child"
+	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
 // file is an open video file, and how far it has been read.

@@ -4,7 +4,7 @@ package main
 
 import "testing"
 
-// The program's behaviour is tested through its users, camera/video and camera/rtsp.
+// The program's behaviour is tested through its users, internal/capture/video and internal/capture/rtsp.
 func FuzzFrameNumbers(f *testing.F) {
 	f.Add([]byte("\x00\x00\x01\x67\x42\x00\x0a\xf8\x41\xa2"), []byte("\x00\x00\x01\x01\x9a\x20"))
 	f.Add(

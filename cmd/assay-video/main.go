@@ -1,14 +1,14 @@
 // Command assay-video decodes video and captures from USB cameras for assay, which starts and restarts it.
 //
 // It holds all C code of the camera side. So assay needs no cgo, and a decoder that crashes affects one camera only.
-// Package camera/video/child defines the protocol.
+// Package child defines the protocol.
 package main
 
 import (
 	"fmt"
 	"os"
 
-	"github.com/assay-vision/assay/camera/video/child"
+	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
 var version = "unversioned" // set by scripts/build.sh

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assay-vision/assay/camera/video/child"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
 // serve does the parent's request and returns the exit status.

@@ -35,8 +35,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assay-vision/assay/camera/video/child"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
 const (

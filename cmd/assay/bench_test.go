@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/cmd/assay/bench"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/internal/cli/bench"
+	"github.com/assay-vision/assay/internal/cli/childnode"
 )
 
 // sweepIsShown runs a sweep against a node. Points may be void, and a load may not be borne: the machine is not the

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/agent"
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
-	"github.com/assay-vision/assay/cmd/assay/livepage"
+	"github.com/assay-vision/assay/internal/capture/agent"
+	"github.com/assay-vision/assay/internal/capture/livepage"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // cameraAgent is `assay cameras run` with its folder.

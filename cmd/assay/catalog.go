@@ -9,7 +9,7 @@ import (
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
 )
 
 func (a *app) modelsCommand() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
 )
 
 func TestClusterTable(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // patience is how long something may take that must happen: no test measures by it.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/proto"
 )
 

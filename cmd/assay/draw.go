@@ -10,11 +10,11 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/cmd/assay/chart"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
-	"github.com/assay-vision/assay/cmd/assay/imagefile"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/eval/chart"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/cmd/assay/childnode"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/models/modeltest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

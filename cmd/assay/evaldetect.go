@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/assay-vision/assay/cmd/assay/chart"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/eval/chart"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -8,11 +8,11 @@ import (
 	"os"
 	"time"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/formats"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

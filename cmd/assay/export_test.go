@@ -13,11 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/camera/pythontest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/store"
-	"github.com/assay-vision/assay/store/storetest"
 )
 
 // recordForExport returns a data directory with the four parts that testdata/read_export.py expects.

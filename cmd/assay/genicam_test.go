@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/genicam/gvtest"
-	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/internal/capture/genicam/gvtest"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // genicamOutcome is a line of `assay stream --json`.

@@ -8,7 +8,7 @@ import (
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
 )
 
 // A result with a heatmap says so, and its first image is written where --heatmap says.

@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/usage"
-	"github.com/assay-vision/assay/hermes"
-	"github.com/assay-vision/assay/hermes/bridge"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/line/hermes"
+	"github.com/assay-vision/assay/internal/line/hermes/bridge"
 )
 
 func (a *app) hermesCommand() *cobra.Command {

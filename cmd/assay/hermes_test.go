@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/hermes"
-	"github.com/assay-vision/assay/hermes/sim"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/line/hermes"
+	"github.com/assay-vision/assay/internal/sim/hermessim"
+	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/models/modeltest"
 )
 
@@ -93,7 +93,7 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	triggers := make(chan struct{}, 16)
 	agent := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { triggers <- struct{}{} }))
 	defer agent.Close()
-	up, err := sim.Listen(ctx, "127.0.0.1:0")
+	up, err := hermessim.Listen(ctx, "127.0.0.1:0")
 	ok(err)
 	defer up.Close()
 	images := 0
@@ -115,7 +115,7 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 
 	addr, err := childnode.FreeAddrs(1)
 	ok(err)
-	down := sim.NewDownstream(addr[0])
+	down := hermessim.NewDownstream(addr[0])
 	start := func() (kill func()) {
 		cmd := exec.Command(
 			filepath.Join(bin, "assay"),
@@ -172,7 +172,7 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	}
 
 	kill := start()
-	panel := sim.Board("P-1")
+	panel := hermessim.Board("P-1")
 	feed(panel)
 	take("P-1", hermes.Good, 1, 1)
 	feed(panel)
@@ -181,7 +181,7 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	start()
 	take("P-1", hermes.Failed, 1, 2)
 
-	unlabelled := sim.Board("")
+	unlabelled := hermessim.Board("")
 	feed(unlabelled)
 	blocks(unlabelled.BoardID())
 	out, errs, _ := assay(t, nil, "hermes", "remove", state)

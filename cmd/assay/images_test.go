@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/image/bmp"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // hastyNode judges boards by a recipe that gives a frame no time.

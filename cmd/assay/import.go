@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/modelimport"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
-	"github.com/assay-vision/assay/models/proposal"
 )
 
 // importFlags are the flags of assay models import.
@@ -68,7 +68,7 @@ func (a *app) importCommand() *cobra.Command {
 // imported is what an import made, as --json prints it.
 type imported struct {
 	Dir string `json:"dir"`
-	*proposal.Proposal
+	*modelimport.Proposal
 	Complete bool `json:"complete"`
 	// Samples is nil where no sample image was judged.
 	Samples *sampleReport `json:"samples,omitempty"`
@@ -90,7 +90,7 @@ func (a *app) importModel(ctx context.Context, file string, f importFlags) error
 	if err != nil {
 		return err
 	}
-	p, err := proposal.Propose(m, options)
+	p, err := modelimport.Propose(m, options)
 	if err != nil {
 		return fmt.Errorf("import %s: %w", file, err)
 	}
@@ -165,7 +165,7 @@ func (a *app) retrySamples(
 			return err
 		}
 	}
-	p := &proposal.Proposal{Family: "tried with " + file}
+	p := &modelimport.Proposal{Family: "tried with " + file}
 	if err := a.printImport(imported{
 		Dir:      dir,
 		Proposal: p,
@@ -213,8 +213,8 @@ func readGraph(file string) ([]byte, *onnx.Model, error) {
 }
 
 // options reads the flags. The error wraps errUsage.
-func (f importFlags) options() (proposal.Options, error) {
-	o := proposal.Options{Decoder: f.decoder, Task: models.Task(f.task)}
+func (f importFlags) options() (modelimport.Options, error) {
+	o := modelimport.Options{Decoder: f.decoder, Task: models.Task(f.task)}
 	if f.size != "" {
 		w, h, ok := strings.Cut(f.size, "x")
 		var errW, errH error
@@ -287,12 +287,12 @@ func (a *app) printImport(result imported) error {
 		fmt.Fprintf(a.Out, "  %s\n", cli.Plain(r))
 	}
 	for _, s := range []struct {
-		standing proposal.Standing
+		standing modelimport.Standing
 		title    string
 	}{
-		{proposal.Known, "Known from the file, or from you:"},
-		{proposal.Assumed, "Assumed, check them:"},
-		{proposal.Unknown, "Left to state:"},
+		{modelimport.Known, "Known from the file, or from you:"},
+		{modelimport.Assumed, "Assumed, check them:"},
+		{modelimport.Unknown, "Left to state:"},
 	} {
 		if err := a.printFields(s.title, p.With(s.standing), s.standing, p.Reasons); err != nil {
 			return err
@@ -355,7 +355,7 @@ func siblingPath(me, other string) string {
 }
 
 // printFields lists fields of one certainty, without repeating reasons.
-func (a *app) printFields(title string, fields []proposal.Field, s proposal.Standing, reasons []string) error {
+func (a *app) printFields(title string, fields []modelimport.Field, s modelimport.Standing, reasons []string) error {
 	if len(fields) == 0 {
 		return nil
 	}
@@ -370,11 +370,11 @@ func (a *app) printFields(title string, fields []proposal.Field, s proposal.Stan
 			notes = "as said above"
 		}
 		switch s {
-		case proposal.Known:
+		case modelimport.Known:
 			notes = cli.Fit(cli.OneLine(f.Value), 60)
-		case proposal.Assumed:
+		case modelimport.Assumed:
 			notes = fmt.Sprintf("%s: %s", cli.OneLine(f.Value), strings.TrimSuffix(notes, ", check"))
-		case proposal.Unknown:
+		case modelimport.Unknown:
 		}
 		if _, err := fmt.Fprintf(a.Out, "  %-*s  %s\n", width, f.Path, notes); err != nil {
 			return err

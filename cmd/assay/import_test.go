@@ -13,14 +13,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/models"
 )
 
-// fixture is a graph of models/proposal.
+// fixture is a graph of internal/modelimport.
 func fixture(t *testing.T, name string) string {
 	t.Helper()
-	file, err := filepath.Abs(filepath.Join("..", "..", "models", "proposal", "testdata", name+".onnx"))
+	file, err := filepath.Abs(filepath.Join("..", "..", "internal", "modelimport", "testdata", name+".onnx"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,13 +18,13 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/formats"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
-	"github.com/assay-vision/assay/cmd/assay/imagefile"
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/models"
 )
 

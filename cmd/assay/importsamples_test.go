@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
 )
 

@@ -13,7 +13,7 @@ import (
 	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
 )
 
 func (a *app) keysCommand() *cobra.Command {

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
-	"github.com/assay-vision/assay/cmd/programtest"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 	"github.com/assay-vision/assay/models/modeltest"
 )
 

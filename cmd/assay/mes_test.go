@@ -19,8 +19,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

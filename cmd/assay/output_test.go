@@ -9,8 +9,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // boardFolder writes boards that the demo's recipe knows, without a table.

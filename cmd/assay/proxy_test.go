@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // A plant's PC often has the office's proxy in its environment: what goes to a node must not go there.

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/store"
-	"github.com/assay-vision/assay/store/storetest"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 func TestBackupRestoreRelease(t *testing.T) {

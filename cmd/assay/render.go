@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // renderBudget is that of the rendered sets' recipes: enough for any machine.

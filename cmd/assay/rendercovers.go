@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/assay-vision/assay/camera/synthetic/parts"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
 )
 
 // renderCovers writes pump covers with which to try teaching on the page.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/cmd/assay/bench"
-	"github.com/assay-vision/assay/cmd/assay/cameras"
-	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/demo"
-	"github.com/assay-vision/assay/cmd/usage"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/bench"
+	"github.com/assay-vision/assay/internal/cli/cameras"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/cli/usage"
 )
 
 var errUsage = usage.Err

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/camera/pythontest"
 	"github.com/assay-vision/assay/cluster"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
 	"github.com/assay-vision/assay/proto"
 )
 

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/agent"
-	"github.com/assay-vision/assay/camera/genicam/gvtest"
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/camera/video/videotest"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/agent"
+	"github.com/assay-vision/assay/internal/capture/genicam/gvtest"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // TestAcceptanceStation runs two GigE Vision cameras, a watched folder and a video file from one file for 10 minutes

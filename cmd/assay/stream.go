@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli"
 )
 
 func (a *app) streamCommand() *cobra.Command {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // output is what a program has written until now.

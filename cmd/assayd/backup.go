@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/internal/node"
 )
 
 func oneDirectory(_ *cobra.Command, args []string) error {

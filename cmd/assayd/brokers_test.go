@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/delivery/mosquitto"
+	"github.com/assay-vision/assay/internal/sim/mosquitto"
 )
 
 type mqttPart struct {

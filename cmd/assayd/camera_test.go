@@ -13,9 +13,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // recipeName is the recipe of the boards.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/pythontest"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
 )
 
 // pythonCamera is what the scripts below begin with: their arguments are an image and the nodes' addresses.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/clients/go/camera"
 )
 
 // TestSIGTERMAnswersWhatIsIn ends a node that holds frames, most of which nobody judged yet: each is judged, recorded

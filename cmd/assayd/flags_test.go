@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/assay-vision/assay/cmd/usage/usagetest"
+	"github.com/assay-vision/assay/internal/cli/usage/usagetest"
 )
 
 func TestNoFlagHidesAGlobalOne(t *testing.T) { usagetest.NoShadowedFlags(t, command()) }

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/node"
-	"github.com/assay-vision/assay/teach"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/teach"
 )
 
 // golden holds the command's flags.

@@ -5,7 +5,7 @@ import (
 	"image/color"
 	"image/draw"
 
-	"github.com/assay-vision/assay/teach"
+	"github.com/assay-vision/assay/internal/teach"
 )
 
 // drawHeat draws a good image beside itself, with the places red that are unlike the other images.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // servingSite serves the shipped board model. scripts/test-clients.sh installs the clients.
@@ -64,7 +64,7 @@ func TestClientsGetTheScoresOfONNXRuntime(t *testing.T) {
 func TestClientsLeaveALineItsTime(t *testing.T) {
 	const rounds, length, budgetInFrames = 5, 10 * time.Second, 5
 	s := servingSite(t)
-	line := must(load.Dial(t.Context(), load.Config{
+	line := must(loadgen.Dial(t.Context(), loadgen.Config{
 		Addr:    s.grpc,
 		Recipe:  recipeName,
 		Line:    "l1",
@@ -73,11 +73,11 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 		Streams: 2,
 	}))
 	defer line.Close()
-	options := load.Options{Margin: time.Millisecond}
+	options := loadgen.Options{Margin: time.Millisecond}
 	for _, shot := range newParts(t, 0).shots {
 		options.Pictures = append(options.Pictures, shot.Frame)
 	}
-	capacity := load.Throughput(must(line.Closed(t.Context(), length/2, options)), time.Second, length/2)
+	capacity := loadgen.Throughput(must(line.Closed(t.Context(), length/2, options)), time.Second, length/2)
 	options.Budget = time.Duration(budgetInFrames * float64(runtime.GOMAXPROCS(0)) / capacity * float64(time.Second))
 	t.Logf("capacity %.1f frames/s, budget %v", capacity, options.Budget.Round(time.Millisecond))
 	samples := func() int {
@@ -86,8 +86,8 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 	}
 	var ratios []float64
 	for round := range uint64(rounds) {
-		arrivals := must(load.Poisson(0.6*capacity, length, round+1))
-		alone := load.NewReport(must(line.Open(t.Context(), arrivals, options)))
+		arrivals := must(loadgen.Poisson(0.6*capacity, length, round+1))
+		alone := loadgen.NewReport(must(line.Open(t.Context(), arrivals, options)))
 		argv := perfAnalyzer(
 			"-i",
 			"grpc",
@@ -105,7 +105,7 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 		}
 		s.until("perf_analyzer sends", func() bool { return samples() > before+4 })
 		before = samples()
-		beside := load.NewReport(must(line.Open(t.Context(), arrivals, options)))
+		beside := loadgen.NewReport(must(line.Open(t.Context(), arrivals, options)))
 		tensors := samples() - before - beside.Judged
 		_ = perf.Process.Kill()
 		_ = perf.Wait()

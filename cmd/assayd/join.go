@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/internal/node"
 )
 
 func joinCommand(load func() (node.Config, error)) *cobra.Command {

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/learn/worker"
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

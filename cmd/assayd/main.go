@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/cmd/usage"
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/node"
 )
 
 // version is set by the linker.

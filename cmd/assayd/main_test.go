@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/assay-vision/assay/cmd/programtest"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 func TestMain(m *testing.M) {

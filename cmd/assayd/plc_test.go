@@ -16,11 +16,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/camera/pythontest"
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/store/pgtest"
 )
 
 // armedLine is a camera at line-1/aoi, and optionally pymodbus as its PLC.

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/models/modeltest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

@@ -14,10 +14,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/store/pgtest"
 )
 
 // inSecureCluster makes the node of a site one of a cluster that gossips with a key and asks who calls, also on this

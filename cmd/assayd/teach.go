@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/camera/formats"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/models/taught"
-	"github.com/assay-vision/assay/node"
-	"github.com/assay-vision/assay/teach"
 )
 
 // goodFolder keeps a taught version's good images, as small as the model saw them, for the version after it.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/camera/synthetic/parts"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
 )
 
 // covers writes good covers into a folder of its own, those from the number first on.

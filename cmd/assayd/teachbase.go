@@ -4,8 +4,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/teach"
 )
 
 // baseVersion is what --add takes over from the version before, besides its good images.

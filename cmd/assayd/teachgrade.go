@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/assay-vision/assay/cmd/assay/eval"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/models/taught"
-	"github.com/assay-vision/assay/teach"
 )
 
 // request returns all of a training request but its good images. previous is the folder of the version that --add

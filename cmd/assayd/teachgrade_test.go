@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/camera/synthetic/parts"
-	"github.com/assay-vision/assay/models/taught/taughttest"
-	"github.com/assay-vision/assay/teach"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
 )
 
 func TestTeachGrades(t *testing.T) {

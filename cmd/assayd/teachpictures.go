@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/teach"
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/teach"
 )
 
 // mostPictures is how many good images a lesson takes. More would fill the memory and take minutes, for the model

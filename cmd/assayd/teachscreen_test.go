@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/camera/synthetic/parts"
-	"github.com/assay-vision/assay/teach"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach"
 )
 
 // shots writes n noisy images of one cover, some shifted by a pixel. Its first rows are repeated to fill the image:

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/assay-vision/assay/node"
-	"github.com/assay-vision/assay/teach"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/teach"
 )
 
 // write makes the version's folder. It gets its name when it is whole: a node takes every version that it finds.

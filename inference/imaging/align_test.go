@@ -14,8 +14,8 @@ import (
 
 	"gocv.io/x/gocv"
 
-	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 var pairSpec = Spec{

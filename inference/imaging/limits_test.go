@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/image/draw"
 
-	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/synthetic"
 )
 
 // The renderer measures its boards without OpenCV. Its limits must hold for what a node measures.

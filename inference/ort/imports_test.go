@@ -11,19 +11,19 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/modelimport"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
-	"github.com/assay-vision/assay/models/proposal"
 )
 
 // proposed returns the manifest that an import writes, with the pixel values that a person would state.
-func proposed(t *testing.T, g *onnxtest.Graph, o proposal.Options) string {
+func proposed(t *testing.T, g *onnxtest.Graph, o modelimport.Options) string {
 	t.Helper()
 	file, err := models.CheckGraph(g.File(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := proposal.Propose(file, o)
+	p, err := modelimport.Propose(file, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,26 +72,26 @@ func seeSpot(t *testing.T, m *models.Model, x, y int) decode.Answer {
 func TestImportedExportsFindTheSpot(t *testing.T) {
 	spot := inspection.Box{X1: 100, Y1: 60, X2: 110, Y2: 70}
 	whole := inspection.Box{X2: 320, Y2: 320}
-	classify := proposal.Options{Labels: []string{"good", "scratch"}}
+	classify := modelimport.Options{Labels: []string{"good", "scratch"}}
 	sigmoid := func(g *onnxtest.Graph, x string) string { // 0.75 becomes 0.9241, and 0 next to nothing
 		return g.Op("Sigmoid", nil, g.Op("Mul", nil, g.Op("Sub", nil, x, g.Floats(0.5)), g.Floats(10)))
 	}
 	top := func(g *onnxtest.Graph, x string) string { return g.Op("Flatten", nil, g.Max(x, 1, 2, 3)) }
 	for name, c := range map[string]struct {
 		build   func(g *onnxtest.Graph)
-		options proposal.Options
+		options modelimport.Options
 		want    inspection.Candidate
 	}{
 		"a centre crop": {
 			func(g *onnxtest.Graph) { g.Anomalib(g.Crop(g.Input("input", "float32", -1, 3, 32, 32), 2, 30), 28) },
-			proposal.Options{},
+			modelimport.Options{},
 			inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
 		},
 		"a resize and a crop, the size open": {
 			func(g *onnxtest.Graph) {
 				g.Anomalib(g.Crop(g.Resize(g.Input("input", "float32", -1, 3, -1, -1), 32), 2, 30), 28)
 			},
-			proposal.Options{Width: 320, Height: 320},
+			modelimport.Options{Width: 320, Height: 320},
 			inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
 		},
 		"a resize and a crop, the size fixed, in float16": {
@@ -99,7 +99,7 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 				x := g.Op("Cast", onnxtest.Attributes{"to": 1}, g.Input("input", "float16", -1, 3, 256, 256))
 				g.Anomalib(g.Crop(g.Resize(x, 32), 2, 30), 28)
 			},
-			proposal.Options{},
+			modelimport.Options{},
 			inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
 		},
 		"one sigmoid that means good": {
@@ -107,21 +107,21 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 				dark := g.Op("Sub", nil, g.Floats(1), top(g, g.Input("x", "float32", -1, 32, 32, 3)))
 				g.Output("dense", sigmoid(g, dark), -1, 1)
 			},
-			proposal.Options{Labels: []string{"defective", "good"}},
+			modelimport.Options{Labels: []string{"defective", "good"}},
 			inspection.Candidate{Class: "defective", Score: 0.9241, Box: whole},
 		},
 		"one mask, channels last": {
 			func(g *onnxtest.Graph) {
 				g.Output("mask", sigmoid(g, g.Max(g.Input("x", "float32", -1, 16, 32, 3), 3)), -1, 16, 32, 1)
 			},
-			proposal.Options{Task: models.TaskSegment, Labels: []string{"scratch"}},
+			modelimport.Options{Task: models.TaskSegment, Labels: []string{"scratch"}},
 			inspection.Candidate{Class: "scratch", Score: 0.9241, Box: spot},
 		},
 		"three masks, channels last": {
 			func(g *onnxtest.Graph) {
 				g.Output("mask", sigmoid(g, g.Input("x", "float32", -1, -1, -1, 3)), -1, -1, -1, 3)
 			},
-			proposal.Options{Labels: []string{"red", "green", "blue"}, Width: 32, Height: 16},
+			modelimport.Options{Labels: []string{"red", "green", "blue"}, Width: 32, Height: 16},
 			inspection.Candidate{Class: "green", Score: 0.9241, Box: spot},
 		},
 		"an open channel axis": {
@@ -162,7 +162,7 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 func TestAManifestThatHidesACropIsRefused(t *testing.T) {
 	var g onnxtest.Graph
 	g.Anomalib(g.Crop(g.Input("input", "float32", -1, 3, 32, 32), 2, 30), 28)
-	manifest := proposed(t, &g, proposal.Options{})
+	manifest := proposed(t, &g, modelimport.Options{})
 	if !strings.Contains(manifest, "the rim is not inspected: 6.2 % of the width on the left") {
 		t.Errorf("got\n%s\nwant the rim named", manifest)
 	}
@@ -179,7 +179,7 @@ func TestAManifestThatHidesACropIsRefused(t *testing.T) {
 }
 
 func TestAGraphThatCannotScoreIsRefused(t *testing.T) {
-	m := modelOf(t, onnxtest.YOLO(2.86), proposed(t, onnxtest.YOLO(0), proposal.Options{}))
+	m := modelOf(t, onnxtest.YOLO(2.86), proposed(t, onnxtest.YOLO(0), modelimport.Options{}))
 	var coarse *models.ScoreStepError
 	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.Opening{}); !errors.As(err, &coarse) {
 		t.Errorf("got %v, want the step refused", err)

@@ -6,7 +6,7 @@
 
 Needs PyTorch (Debian's python3-torch) to read the weights. Batch normalisations are folded into the convolutions before them. Strided
 layers pad as TensorFlow's "SAME" does, on even sides: the weights were trained so. --whole FILE writes the whole classifier too, to try the
-weights on a photograph. Writes models/taught/backbone.onnx.
+weights on a photograph. Writes internal/teach/taught/backbone.onnx.
 """
 
 import argparse

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks"
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/internal/node"
 )
 
 func main() {

@@ -1,0 +1,318 @@
+package camera
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+)
+
+// FramesCSV is the name under which a folder of images may keep what is known of each.
+const FramesCSV = "frames.csv"
+
+// FolderConfig says which images a Folder yields.
+type FolderConfig struct {
+	// Dir is the folder of the images.
+	Dir string
+	// Files are single images, by path, instead of a folder.
+	Files []string
+	// CSV is the path of a table of frames; empty means frames.csv in Dir where there is one. Its rows choose the
+	// images and their order. See ReadFramesCSV.
+	CSV string
+	// Recursive takes the images of sub-folders too, but for hidden ones. Rows of a CSV may always name them.
+	Recursive bool
+	// NoSerial leaves the serial empty where no CSV gives one; false means that a file's name without folder and ending
+	// is the serial, unless the CSV has a column serial.
+	NoSerial bool
+	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one is an
+	// ErrShot. 0 means 64 MiB.
+	MaxBytes int64
+	// Levels maps samples of more than 8 bits to 8; a CSV may give each image its own. Without them such an image is
+	// an ErrShot.
+	Levels formats.Levels
+}
+
+// Folder is a Source of the image files of a folder, hidden ones left out: in natural order (board2 before board10)
+// or that of a frames.csv. A file's bytes tell its format, see package formats; one that cannot be read, is too large
+// or gone is an ErrShot. A file that neither is an image nor is called one is left out, see LeftOut.
+type Folder struct {
+	dir      string
+	maxBytes int64
+	levels   formats.Levels
+	items    []folderItem
+	leftOut  []LeftOut
+	next     int
+	closed   bool
+}
+
+type folderItem struct {
+	file       string // from dir, with slashes or as the CSV writes it
+	frame      inspection.Frame
+	nameSerial bool // take the serial from the file's name
+	levels     formats.Levels
+}
+
+// LeftOut is something in a folder that no shot stands for.
+type LeftOut struct{ Name, Why string }
+
+// NewFolder lists the images. It fails where there are none, and where the CSV has a fault: then the error lists all
+// of them with their lines, rows that name a file that is not there or not in the folder among them.
+func NewFolder(cfg FolderConfig) (*Folder, error) {
+	maxBytes, err := checkMaxBytes(cfg.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	f := &Folder{dir: cfg.Dir, maxBytes: maxBytes, levels: cfg.Levels}
+	if len(cfg.Files) > 0 {
+		if err := f.take(cfg); err != nil {
+			return nil, err
+		}
+		return f, nil
+	}
+	if err := checkFolder(cfg.Dir); err != nil {
+		return nil, err
+	}
+	table := cfg.CSV
+	if table == "" {
+		table = filepath.Join(cfg.Dir, FramesCSV)
+		if _, err := os.Stat(table); errors.Is(err, fs.ErrNotExist) {
+			table = ""
+		}
+	}
+	found, err := f.list(cfg.Recursive)
+	if err != nil {
+		return nil, err
+	}
+	if table != "" {
+		if err := f.readTable(table, cfg.NoSerial, found); err != nil {
+			return nil, err
+		}
+		return f, nil
+	}
+	for _, file := range found {
+		f.items = append(f.items, folderItem{file: file, nameSerial: !cfg.NoSerial})
+	}
+	if len(f.items) == 0 {
+		return nil, fmt.Errorf(
+			"%w: no images in %s: check the path, or look into its sub-folders too (--recursive)",
+			inspection.ErrNotFound,
+			f.dir,
+		)
+	}
+	return f, nil
+}
+
+// take makes single files the folder's images.
+func (f *Folder) take(cfg FolderConfig) error {
+	if cfg.Dir != "" || cfg.CSV != "" {
+		return fmt.Errorf(
+			"%w: a table of frames does not apply to single files: name a folder to use a table of frames",
+			inspection.ErrInvalid,
+		)
+	}
+	for _, file := range cfg.Files {
+		switch info, err := os.Stat(file); {
+		case err != nil:
+			return fmt.Errorf("%w: check the path of the image", err)
+		case info.IsDir():
+			return fmt.Errorf("%w: %s is a folder: name one folder, or files alone", inspection.ErrInvalid, file)
+		}
+		f.items = append(f.items, folderItem{file: file, nameSerial: !cfg.NoSerial})
+	}
+	return nil
+}
+
+// list returns the images in natural order and notes what is none.
+func (f *Folder) list(recursive bool) ([]string, error) {
+	var found []string
+	err := fs.WalkDir(os.DirFS(f.dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case name == ".", name == FramesCSV:
+		case hidden(entry.Name()):
+			if entry.IsDir() {
+				return fs.SkipDir
+			}
+		case entry.IsDir() && !recursive:
+			f.leftOut = append(f.leftOut, LeftOut{name + "/", "a sub-folder, which --recursive takes"})
+			return fs.SkipDir
+		case entry.IsDir():
+		case formats.HasName(name) || entry.Type().IsRegular() && holdsPicture(f.path(name)):
+			found = append(found, name)
+		default:
+			f.leftOut = append(f.leftOut, LeftOut{name, "not an image"})
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the images of %s: %w", f.dir, err)
+	}
+	slices.SortFunc(found, naturalCompare)
+	return found, nil
+}
+
+// holdsPicture looks at a file's first bytes.
+func holdsPicture(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var head [16]byte
+	n, _ := io.ReadFull(file, head[:]) // a shorter file is no image
+	return formats.KindOf(head[:n]) != formats.Unknown
+}
+
+// LeftOut lists what lies in the folder and is not among the shots.
+func (f *Folder) LeftOut() []LeftOut { return f.leftOut }
+
+// Unnamed says whether an image has no recipe of its own.
+func (f *Folder) Unnamed() bool {
+	return slices.ContainsFunc(f.items, func(i folderItem) bool {
+		return i.frame.Recipe == ""
+	})
+}
+
+// readTable makes the rows of a table the shots. found are the folder's images.
+func (f *Folder) readTable(table string, noSerial bool, pictures []string) error {
+	file, err := os.Open(table)
+	if err != nil {
+		return fmt.Errorf("open the table of frames: %w", err)
+	}
+	defer file.Close()
+	rows, columns, err := ReadFramesCSV(file)
+	if err != nil {
+		return fmt.Errorf("table of frames %s: %w", table, err)
+	}
+	if len(rows) == 0 {
+		return fmt.Errorf(
+			"%w: table of frames %s has a header and no rows: add a row for each image, "+
+				"or remove the table to take the whole folder",
+			inspection.ErrNotFound,
+			table,
+		)
+	}
+	fromName := !noSerial && !slices.Contains(columns, "serial")
+	var found faults
+	listed := map[string]bool{}
+	for _, row := range rows {
+		if err := f.checkRow(row); err != nil {
+			found.add(fmt.Errorf("line %d: %w", row.Line, err))
+		}
+		f.items = append(
+			f.items,
+			folderItem{
+				file:       row.File,
+				frame:      row.Frame,
+				nameSerial: fromName,
+				levels:     row.Levels,
+			},
+		)
+		listed[filepath.ToSlash(filepath.Clean(row.File))] = true
+	}
+	if err := found.err(); err != nil {
+		return fmt.Errorf("table of frames %s: %w", table, err)
+	}
+	for _, name := range pictures {
+		if !listed[name] {
+			f.leftOut = append(f.leftOut, LeftOut{name, "no row in the table of frames"})
+		}
+	}
+	return nil
+}
+
+// checkRow holds a row to the folder: its path may not lead out. Links that the folder's owner put there are followed.
+func (f *Folder) checkRow(row FrameRow) error {
+	if !filepath.IsLocal(row.File) {
+		return fmt.Errorf(
+			"%w: file %q leads out of %s: write paths that start in that folder and stay there",
+			inspection.ErrInvalid,
+			row.File,
+			f.dir,
+		)
+	}
+	info, err := os.Stat(f.path(row.File))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf(
+			"%w: file %q is not in %s: correct the name (large and small letters count) or delete the row",
+			inspection.ErrNotFound,
+			row.File,
+			f.dir,
+		)
+	case err != nil:
+		return fmt.Errorf("file %q: %w", row.File, err)
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%w: file %q is not a regular file: name an image", inspection.ErrInvalid, row.File)
+	}
+	return nil
+}
+
+func (f *Folder) path(file string) string {
+	return filepath.Join(f.dir, filepath.FromSlash(file))
+}
+
+// Len is the number of images, bad ones included.
+func (f *Folder) Len() int { return len(f.items) }
+
+// Next reads the next image.
+func (f *Folder) Next(ctx context.Context) (Shot, error) {
+	if f.closed {
+		return Shot{}, fmt.Errorf("folder %s: %w", f.dir, inspection.ErrClosed)
+	}
+	if err := ctx.Err(); err != nil {
+		return Shot{}, err
+	}
+	if f.next == len(f.items) {
+		return Shot{}, io.EOF
+	}
+	item := f.items[f.next]
+	f.next++
+	shot := Shot{Name: item.file, Frame: item.frame}
+	if item.nameSerial {
+		serial, err := serialFromName(item.file)
+		if err != nil {
+			return shot, f.bad(item, err)
+		}
+		shot.Frame.Serial = serial
+	}
+	data, info, err := readPicture(f.path(item.file), f.maxBytes)
+	if err != nil {
+		return shot, f.bad(item, err)
+	}
+	// an old file must not pass for a new measurement
+	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
+	shot.Frame.Image, err = formats.Read(
+		data,
+		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes},
+	)
+	if err != nil {
+		shot.Frame.Image = inspection.Image{}
+		return shot, f.bad(item, err)
+	}
+	return shot, nil
+}
+
+func (f *Folder) bad(item folderItem, err error) error {
+	return &BadShot{f.path(item.file), err}
+}
+
+// Close ends the source.
+func (f *Folder) Close() error {
+	f.closed = true
+	return nil
+}
+
+var (
+	_ Source = (*Folder)(nil)
+	_ Sized  = (*Folder)(nil)
+)

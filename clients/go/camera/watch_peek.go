@@ -1,0 +1,71 @@
+package camera
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+)
+
+// hangsAfter is how long a folder may take to answer before it counts as away. A network share that is cut off blocks
+// its reader, and gives no error.
+const hangsAfter = 3 * time.Second
+
+// LiveStats has the state Away while the folder cannot be read, and no counts. It may be called from any goroutine.
+func (w *Watch) LiveStats() LiveStats {
+	if since := w.readingSince.Load(); since != nil && time.Since(*since) > hangsAfter {
+		return LiveStats{State: Away, Detail: fmt.Sprintf("folder %s does not answer: check the share", w.cfg.Dir)}
+	}
+	if err := w.listErr.Load(); err != nil && *err != nil {
+		return LiveStats{State: Away, Detail: fmt.Sprintf("folder %s cannot be read: %v", w.cfg.Dir, *err)}
+	}
+	return LiveStats{State: Streaming}
+}
+
+// Peek reads the newest image of the folder, those in processed/ and failed/ included, and moves nothing. The shot has
+// no serial of the file's name and is not settled. Without any image the error is inspection.ErrNotFound.
+func (w *Watch) Peek() (Shot, error) {
+	var name, file string
+	var newest time.Time
+	for _, sub := range []string{"", ProcessedDir, FailedDir} {
+		dir := filepath.Join(w.cfg.Dir, sub)
+		if found, at := w.newestIn(dir); at.After(newest) {
+			name = found
+			file = filepath.Join(dir, found)
+			newest = at
+		}
+	}
+	if name == "" {
+		return Shot{}, fmt.Errorf("image in %s: %w", w.cfg.Dir, inspection.ErrNotFound)
+	}
+	row := w.table.rows[name].FrameRow
+	shot := Shot{Name: name, Frame: row.Frame}
+	data, _, err := readPicture(file, w.cfg.MaxBytes)
+	if err == nil {
+		shot.Frame.Image, err = w.image(data, row)
+	}
+	if err != nil {
+		return shot, &BadShot{file, err}
+	}
+	return shot, nil
+}
+
+func (w *Watch) newestIn(dir string) (newest string, at time.Time) {
+	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+		case entry.IsDir() && (!w.cfg.Recursive || hidden(entry.Name()) || name == ProcessedDir || name == FailedDir):
+			return fs.SkipDir
+		case entry.Type().IsRegular() && formats.HasName(name) && !hidden(entry.Name()):
+			if info, err := entry.Info(); err == nil && info.ModTime().After(at) {
+				newest, at = name, info.ModTime()
+			}
+		}
+		return nil
+	})
+	return newest, at
+}

@@ -1,0 +1,231 @@
+package camera
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+)
+
+// take reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later looks
+// see to it.
+func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err error) {
+	f := w.files[name]
+	late := now.Sub(f.since) >= w.cfg.GiveUp
+	if f.awaitsRow && !late && !w.table.mayServe(name, f) {
+		return Shot{}, false, nil // it need not be read again
+	}
+	f.awaitsRow = false
+	data, info, readErr := w.read(name, f)
+	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) ||
+		readErr == nil && w.again(name, f, data) {
+		return Shot{}, false, nil
+	}
+	row, rowErr := w.table.rowFor(name, f, data)
+	shot = Shot{Name: name, Frame: row.Frame}
+	var serialErr error
+	if !w.cfg.NoSerial && !w.table.serials {
+		shot.Frame.Serial, serialErr = serialFromName(name)
+	}
+	if rowErr != nil {
+		return shot, false, w.awaitRow(name, f, data, rowErr, late)
+	}
+	image, err := w.decode(f, data, readErr, row, now)
+	switch {
+	case err != nil:
+		if err = w.unreadable(name, f, err, late); err != nil {
+			_ = w.table.use(name, f, data) // the gap has the row's serial; a failure to save that is logged
+		}
+		return shot, false, err
+	case serialErr != nil:
+		return shot, false, w.giveUp(name, f, serialErr)
+	}
+	if err := w.table.use(name, f, data); err != nil {
+		return shot, false, w.awaitRow(name, f, data, err, late)
+	}
+	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
+	shot.Frame.Image = image
+	shot.Frame.Age = time.Since(f.since)
+	shot.mark = w.out(name, f, data)
+	return shot, true, nil
+}
+
+// decode returns the image of a file that was read with readErr, if it is whole.
+func (w *Watch) decode(f *watched, data []byte, readErr error, row FrameRow, now time.Time) (inspection.Image, error) {
+	switch {
+	case errors.Is(readErr, inspection.ErrImageTooLarge):
+		return inspection.Image{}, &finalError{readErr}
+	case readErr != nil: // perhaps its writer holds it
+		return inspection.Image{}, readErr
+	}
+	image, err := w.image(data, row)
+	if err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
+		return inspection.Image{}, errZeros
+	}
+	return image, err
+}
+
+// awaitRow leaves an image without a usable row for the next look, or gives it up.
+func (w *Watch) awaitRow(name string, f *watched, data []byte, why error, late bool) error {
+	if late {
+		return w.giveUp(name, f, why)
+	}
+	f.awaitsRow = len(data) > 0 && formats.Incomplete(data) == "" && !endsInZeros(data)
+	return nil
+}
+
+// unreadable gives up a file that holds no image, or leaves it for the next look while its writer may still finish.
+func (w *Watch) unreadable(name string, f *watched, err error, late bool) error {
+	switch {
+	case errors.Is(err, errFinal):
+		return w.giveUp(name, f, err)
+	case errors.Is(err, errZeros):
+		if f.anew >= restlessLooks && !f.named {
+			f.named = true
+			w.log.Warn(
+				"an image that is rewritten between all scans is not judged: "+
+					"it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place",
+				"file",
+				name,
+			)
+		}
+		return nil
+	case !late:
+		if f.state != fileNew { // a restless one is another at the next look
+			f.state = fileUnfinished
+		}
+		return nil
+	default:
+		return w.giveUp(
+			name,
+			f,
+			fmt.Errorf(
+				"%w; the file has not changed for %v: let the program that writes it finish, or write it again",
+				err,
+				w.cfg.GiveUp,
+			),
+		)
+	}
+}
+
+// out notes a shot that is handed out.
+func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
+	f.state = fileDone
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.marks++
+	if f.anew >= restlessLooks && !f.restless {
+		f.restless = true
+		w.log.Warn(
+			"an image is rewritten between all scans: what is there at a scan is judged, "+
+				"what comes and goes in between is not; have each image written under a name of its own",
+			"file",
+			filepath.Join(w.cfg.Dir, name),
+			"look_every",
+			w.cfg.Poll,
+		)
+	}
+	out := &flight{
+		name:     name,
+		info:     f.info,
+		sum:      sumOf(data),
+		restless: f.restless,
+	}
+	w.flights[w.marks] = out
+	w.last[name] = out
+	return w.marks
+}
+
+// again says whether a file holds the image that was last taken under its name: then it stands for that shot from now
+// on.
+func (w *Watch) again(name string, f *watched, data []byte) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	last := w.last[name]
+	if last == nil || last.sum != sumOf(data) {
+		return false
+	}
+	// the next look moves it, if it is recorded
+	last.info = f.info
+	f.state = fileDone
+	return true
+}
+
+var sumSeed = maphash.MakeSeed()
+
+func sumOf(data []byte) uint64 { return maphash.Bytes(sumSeed, data) }
+
+// stillFor is how long a file that is always written anew must have been the same for a copy of it to count: a writer
+// that does not empty the file first leaves an image of two halves meanwhile.
+const stillFor = 10 * time.Millisecond
+
+// read reads the file that the look saw, or, of one that is never at rest, what is there now.
+func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
+	path := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
+	data, info, err := readPicture(path, w.cfg.MaxBytes)
+	if f.anew < restlessLooks {
+		if info != nil && !sameFile(f.info, info) {
+			err = errChanged
+			if f.mismatches++; f.mismatches == 3 { // a file that really changes starts at 0 again
+				w.log.Warn(
+					"a file is not sent, because it differs from its listing at every read: watch a local folder",
+					"file",
+					path,
+				)
+			}
+		}
+		return data, info, err
+	}
+	if err != nil {
+		return data, info, err
+	}
+	time.Sleep(stillFor)
+	again, after, err := readPicture(path, w.cfg.MaxBytes)
+	if err == nil && (!sameFile(info, after) || !bytes.Equal(data, again)) {
+		err = errChanged
+	}
+	f.info = info
+	return data, info, err
+}
+
+// errZeros says that an image may still be filled: some programs give a file its size first, and its format has no end
+// mark.
+var errZeros = errors.New("it ends in zeros")
+
+func endsInZeros(data []byte) bool {
+	if kind := formats.KindOf(data); kind == formats.JPEG || kind == formats.PNG {
+		return false
+	}
+	const tail = 512
+	return len(data) > tail && bytes.Count(data[len(data)-tail:], []byte{0}) == tail
+}
+
+// errFinal marks what waiting does not mend.
+var errFinal = errors.New("final")
+
+// image reads a file's bytes. An error that a writer may still mend is no errFinal.
+func (w *Watch) image(data []byte, row FrameRow) (inspection.Image, error) {
+	if why := formats.Incomplete(data); why != "" {
+		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)
+	}
+	image, err := formats.Read(
+		data,
+		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes},
+	)
+	if err != nil && !errors.Is(err, formats.ErrDamaged) && formats.KindOf(data) != formats.Unknown {
+		err = &finalError{err}
+	}
+	return image, err
+}
+
+type finalError struct{ error }
+
+func (f *finalError) Is(target error) bool { return target == errFinal }
+func (f *finalError) Unwrap() error        { return f.error }

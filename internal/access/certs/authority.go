@@ -1,0 +1,250 @@
+package certs
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// notBefore is 1970, because a PC without a clock battery boots with that date.
+var notBefore = time.Unix(0, 0).UTC()
+
+// noExpiry is how X.509 writes that a certificate has no end (RFC 5280, 4.1.2.5).
+var noExpiry = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
+
+// earliestPlausible is the lower bound for the current time. With an unset clock, a new certificate would otherwise
+// expire as soon as the clock is corrected.
+var earliestPlausible = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
+
+// now returns the time from which lifetimes are counted.
+func now() time.Time {
+	if t := time.Now().UTC(); t.After(earliestPlausible) {
+		return t.Truncate(time.Second)
+	}
+	return earliestPlausible
+}
+
+// An authority is a CA of this node.
+type authority struct {
+	key  *ecdsa.PrivateKey
+	cert *x509.Certificate
+	// crossCerts link the old and the new CA during a rotation, and expire with the overlap. The old CA signs the new
+	// one for clients that trust only the old one. The new CA signs the old one so that existing client certificates
+	// stay valid.
+	crossCerts []*x509.Certificate
+}
+
+// openAuthority reads the CA, or makes it if there is none.
+func (c Config) openAuthority() (*authority, error) {
+	if c.SharedCA != "" {
+		return openSharedAuthority(c.SharedCA)
+	}
+	path := c.caFile()
+	key, certs, err := readPair(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		// A new CA would lock out every camera and MES that trusts the lost one.
+		for _, issued := range []string{c.issuedFile(), c.nodeFile()} {
+			if _, err := os.Stat(issued); err == nil {
+				return nil, fmt.Errorf(
+					"%w: the CA %s is missing, but it has issued certificates (%s): restore it from a backup; "+
+						"or remove the folder %s and create every credential again",
+					inspection.ErrRefused,
+					path,
+					filepath.Base(issued),
+					c.Dir,
+				)
+			}
+		}
+		a, err := newAuthority(c.Node)
+		if err != nil {
+			return nil, err
+		}
+		return a, a.save(path)
+	case err != nil:
+		return nil, fmt.Errorf(
+			"read the CA %s: %w: restore it from a backup, or remove its folder; "+
+				"then a new CA is made, and every credential file must be created again",
+			path,
+			err,
+		)
+	}
+	return &authority{key: key, cert: certs[0], crossCerts: certs[1:]}, nil
+}
+
+func newAuthority(node string) (*authority, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("make the key of a CA: %w", err)
+	}
+	// Two CAs of one node need two names: programs look for a CA by its name.
+	name := fmt.Sprintf("Assay CA %s %.40s", rand.Text()[:8], node)
+	own := caTemplate(pkix.Name{CommonName: name}, noExpiry)
+	cert, err := sign(own, own, &key.PublicKey, key)
+	return &authority{key: key, cert: cert}, err
+}
+
+func (a *authority) save(path string) error {
+	return writePair(path, a.key, append([]*x509.Certificate{a.cert}, a.crossCerts...))
+}
+
+// successor returns a new CA that is cross-signed with this one for the duration of overlap.
+func (a *authority) successor(node string, overlap time.Duration) (*authority, error) {
+	next, err := newAuthority(node)
+	if err != nil || overlap <= 0 {
+		return next, err
+	}
+	until := now().Add(overlap)
+	forward, err := sign(caTemplate(next.cert.Subject, until), a.cert, &next.key.PublicKey, a.key)
+	if err != nil {
+		return nil, err
+	}
+	back, err := sign(caTemplate(a.cert.Subject, until), next.cert, &a.key.PublicKey, next.key)
+	if err != nil {
+		return nil, err
+	}
+	next.crossCerts = append([]*x509.Certificate{forward, back}, a.validCrossCerts()...)
+	return next, nil
+}
+
+// validCrossCerts returns the cross-certificates that have not expired.
+func (a *authority) validCrossCerts() (crossCerts []*x509.Certificate) {
+	for _, c := range a.crossCerts {
+		if time.Now().Before(c.NotAfter) {
+			crossCerts = append(crossCerts, c)
+		}
+	}
+	return crossCerts
+}
+
+// chain returns the intermediates to present to clients that trust an earlier CA: this CA signed by its predecessor,
+// and so on.
+func (a *authority) chain() (chain []*x509.Certificate) {
+	crossCerts := a.validCrossCerts()
+	id := a.cert.SubjectKeyId
+	seen := map[string]bool{string(id): true}
+	for {
+		i := slices.IndexFunc(crossCerts, func(c *x509.Certificate) bool {
+			return bytes.Equal(c.SubjectKeyId, id) && !seen[string(c.AuthorityKeyId)]
+		})
+		if i < 0 {
+			return chain
+		}
+		chain = append(chain, crossCerts[i])
+		id = crossCerts[i].AuthorityKeyId
+		seen[string(id)] = true
+	}
+}
+
+// issue makes a key and its certificate. With hosts, the certificate is a server's as well.
+func (a *authority) issue(
+	p access.Principal,
+	hosts []string,
+	notAfter time.Time,
+) (*ecdsa.PrivateKey, *x509.Certificate, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, fmt.Errorf("make a key for %s: %w", p.Name, err)
+	}
+	t := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: fmt.Sprintf("%.64s", p.Name)}, // X.509 allows no more
+		NotBefore:             notBefore,
+		NotAfter:              notAfter,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		BasicConstraintsValid: true,
+		URIs:                  uris(p),
+	}
+	if len(hosts) > 0 {
+		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	}
+	for _, host := range hosts {
+		if addr, err := netip.ParseAddr(host); err == nil {
+			t.IPAddresses = append(t.IPAddresses, addr.AsSlice())
+		} else {
+			t.DNSNames = append(t.DNSNames, host)
+		}
+	}
+	cert, err := sign(t, a.cert, &key.PublicKey, a.key)
+	return key, cert, err
+}
+
+// caTemplate sets no path length limit, because each CA rotation adds one to the path.
+func caTemplate(name pkix.Name, notAfter time.Time) *x509.Certificate {
+	return &x509.Certificate{
+		Subject:               name,
+		NotBefore:             notBefore,
+		NotAfter:              notAfter,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		BasicConstraintsValid: true,
+		IsCA:                  true,
+	}
+}
+
+func sign(
+	template, parent *x509.Certificate,
+	public *ecdsa.PublicKey,
+	by *ecdsa.PrivateKey,
+) (*x509.Certificate, error) {
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, by)
+	if err != nil {
+		return nil, fmt.Errorf(
+			"%w: sign the certificate of %s: %w",
+			inspection.ErrInvalid,
+			template.Subject.CommonName,
+			err,
+		)
+	}
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		return nil, fmt.Errorf(
+			"%w: the certificate of %s cannot be read back: %w",
+			inspection.ErrInvalid,
+			template.Subject.CommonName,
+			err,
+		)
+	}
+	return cert, nil
+}
+
+// caFile, nodeFile and issuedFile return paths in Dir.
+func (c Config) caFile() string     { return filepath.Join(c.Dir, "ca.pem") }
+func (c Config) nodeFile() string   { return filepath.Join(c.Dir, "node.pem") }
+func (c Config) issuedFile() string { return filepath.Join(c.Dir, "issued.json") }
+
+// Authority returns the CA with its private key, as PEM: what the other nodes of a cluster put in their Dir as ca.pem,
+// before they start.
+func (k *Manager) Authority() ([]byte, error) {
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	text, err := os.ReadFile(k.cfg.caFile())
+	if err != nil {
+		return nil, fmt.Errorf("read the CA: %w", err)
+	}
+	return text, nil
+}
+
+// mkdir creates Dir with access for its owner only.
+func (c Config) mkdir() error {
+	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
+		return fmt.Errorf(
+			"make the folder for certificates: %w: let the node's user write there, or set another data_dir",
+			err,
+		)
+	}
+	return nil
+}

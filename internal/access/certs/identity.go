@@ -1,0 +1,97 @@
+package certs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// scheme is that of the URI SAN which identifies a principal:
+// assay://ROLE/NAME?line=LINE&station=STATION&camera=CAMERA.
+const scheme = "assay"
+
+// uris encodes a principal as a URI SAN.
+func uris(p access.Principal) []*url.URL {
+	limits := url.Values{}
+	for _, line := range p.Lines {
+		limits.Add("line", line)
+	}
+	for field, value := range map[string]string{"station": p.Station, "camera": p.Camera} {
+		if value != "" {
+			limits.Set(field, value)
+		}
+	}
+	return []*url.URL{{
+		Scheme:   scheme,
+		Host:     string(p.Role),
+		Path:     "/" + p.Name,
+		RawQuery: limits.Encode(),
+	}}
+}
+
+// principal is the inverse of uris. An unknown parameter is an error, because it may be a restriction.
+func principal(u *url.URL) (access.Principal, error) {
+	p := access.Principal{Name: strings.TrimPrefix(u.Path, "/"), Role: access.Role(u.Host)}
+	limits, err := url.ParseQuery(u.RawQuery)
+	if err != nil {
+		return access.Principal{}, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+	}
+	for field, values := range limits {
+		switch {
+		case field == "line":
+			p.Lines = values
+		case field == "station" && len(values) == 1:
+			p.Station = values[0]
+		case field == "camera" && len(values) == 1:
+			p.Camera = values[0]
+		default:
+			return access.Principal{}, fmt.Errorf(
+				"%w: %q: it may have several line=, one station= and one camera=",
+				inspection.ErrInvalid,
+				field,
+			)
+		}
+	}
+	if u.User != nil || u.Opaque != "" || u.Fragment != "" {
+		return access.Principal{}, fmt.Errorf("%w: there is more than assay://ROLE/NAME", inspection.ErrInvalid)
+	}
+	return p, p.Validate()
+}
+
+// Identity returns the principal of a verified client certificate. It returns false if there is no certificate or it
+// has no assay://ROLE/NAME URI, such as an employee badge. A malformed URI gives ErrUnauthenticated.
+func Identity(state tls.ConnectionState) (access.Principal, bool, error) {
+	if len(state.VerifiedChains) == 0 || len(state.PeerCertificates) == 0 {
+		return access.Principal{}, false, nil
+	}
+	return identify(state.PeerCertificates[0])
+}
+
+func identify(cert *x509.Certificate) (who access.Principal, found bool, err error) {
+	for _, u := range cert.URIs {
+		if u.Scheme != scheme {
+			continue
+		}
+		if found {
+			return access.Principal{}, false, fmt.Errorf(
+				"%w: the certificate has two names assay://: have one made for each",
+				inspection.ErrUnauthenticated,
+			)
+		}
+		if who, err = principal(u); err != nil {
+			return access.Principal{}, false, fmt.Errorf(
+				"%w: the certificate's name %s: %w",
+				inspection.ErrUnauthenticated,
+				u,
+				err,
+			)
+		}
+		found = true
+	}
+	return who, found, nil
+}

@@ -1,0 +1,91 @@
+package certs_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"log/slog"
+	"net"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func open(t *testing.T, cfg certs.Config) *certs.Manager {
+	t.Helper()
+	if cfg.Node == "" {
+		cfg.Node = "n1"
+	}
+	k, err := certs.Open(cfg, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// issue returns a certificate of p as a client shows it.
+func issue(t *testing.T, k *certs.Manager, p access.Principal, hosts ...string) *tls.Certificate {
+	t.Helper()
+	certPEM, keyPEM, err := k.Issue(p, 0, hosts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &pair
+}
+
+// knowing returns a client that trusts the certificates in a PEM text, calls for 127.0.0.1, and shows own, which may be
+// nil.
+func knowing(t *testing.T, trust []byte, own *tls.Certificate) *tls.Config {
+	t.Helper()
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(trust) {
+		t.Fatalf("no certificate to trust in %q", trust)
+	}
+	c := &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"}
+	if own != nil { // whatever CAs the server names
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+	}
+	return c
+}
+
+// shake lets a client call a server over loopback. Each side returns what its handshake said; the client's is only
+// known when it has read something, because TLS 1.3 lets the server refuse a certificate after the client is done.
+func shake(t *testing.T, server, client *tls.Config) (state tls.ConnectionState, serverErr, clientErr error) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		raw, err := l.Accept()
+		if err != nil {
+			serverErr = err
+			return
+		}
+		c := tls.Server(raw, server)
+		defer c.Close()
+		if serverErr = c.Handshake(); serverErr == nil {
+			state = c.ConnectionState()
+			_, serverErr = c.Write([]byte("in"))
+		}
+	}()
+	c, err := tls.Dial("tcp", l.Addr().String(), client)
+	if err == nil {
+		_, err = io.ReadAll(c)
+		_ = c.Close()
+	}
+	<-done
+	return state, serverErr, err
+}

@@ -1,0 +1,234 @@
+package certs_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+)
+
+// shown returns the certificate that a node shows now.
+func shown(t *testing.T, k *certs.Manager) *x509.Certificate {
+	t.Helper()
+	pair, err := k.Server().GetCertificate(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pair.Leaf
+}
+
+func TestCallersKnowTheNodeByItsHosts(t *testing.T) {
+	k := open(t, certs.Config{Dir: t.TempDir(), Hosts: []string{"Node1.plant.", "10.1.2.3"}})
+	own, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, known := range map[string]bool{
+		"127.0.0.1":   true,
+		"::1":         true,
+		"localhost":   true,
+		own:           true,
+		"node1.plant": true,
+		"10.1.2.3":    true,
+		"node2.plant": false,
+		"10.1.2.4":    false,
+	} {
+		client := knowing(t, k.Trust(), nil)
+		client.ServerName = name
+		if _, _, err := shake(t, k.Server(), client); (err == nil) != known {
+			t.Errorf("called as %s: got %v, want known: %v", name, err, known)
+		}
+	}
+	stranger := open(t, certs.Config{Dir: t.TempDir()})
+	if _, _, err := shake(t, k.Server(), knowing(t, stranger.Trust(), nil)); err == nil {
+		t.Error("a caller who trusts another CA took the node for a trusted one")
+	}
+	old := knowing(t, k.Trust(), nil)
+	old.MaxVersion = tls.VersionTLS12
+	if _, _, err := shake(t, k.Server(), old); err == nil {
+		t.Error("the node spoke TLS 1.2")
+	}
+}
+
+func TestCertificatesOutliveARestart(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data", "certs")
+	k := open(t, certs.Config{Dir: dir})
+	first := shown(t, k)
+	issue(t, k, access.Principal{Name: "top", Role: access.Camera})
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := d.Info()
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("others may use %s: %s", path, info.Mode())
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	again := open(t, certs.Config{Dir: dir})
+	if !bytes.Equal(again.Trust(), k.Trust()) || !shown(t, again).Equal(first) || len(again.Issued()) != 1 {
+		t.Error("after a restart the node has another CA, another certificate, or forgot whom it gave one")
+	}
+	moved := open(t, certs.Config{Dir: dir, Hosts: []string{"new.plant"}})
+	if !bytes.Equal(moved.Trust(), k.Trust()) || shown(t, moved).VerifyHostname("new.plant") != nil {
+		t.Error("with another name the node has another CA, or no certificate for the name")
+	}
+
+	if err := os.WriteFile(filepath.Join(dir, "node.pem"), []byte("torn"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := shake(t, open(t, certs.Config{Dir: dir}).Server(), knowing(t, k.Trust(), nil)); err != nil {
+		t.Errorf("with a damaged certificate of the node: got %v, want a new one", err)
+	}
+	for _, file := range []string{"ca.pem", "issued.json"} { // nothing may take their place in silence
+		kept, err := os.ReadFile(filepath.Join(dir, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, file), kept[:len(kept)/2], 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := certs.Open(
+			certs.Config{Dir: dir, Node: "n1"},
+			slog.New(slog.DiscardHandler),
+		); err == nil ||
+			!strings.Contains(err.Error(), "backup") {
+			t.Errorf("with half of %s: got %v, want an error with the way out", file, err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, file), kept, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The clock of the test starts in the year 2000, as that of a PC without a battery may.
+func TestNodeRenewsItsCertificateAtHalfOfItsLife(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		k := open(t, certs.Config{Dir: dir})
+		first := shown(t, k)
+		if first.NotAfter.Before(time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)) {
+			t.Errorf("made in %d, it ends at %s: before the clock is set right", time.Now().Year(), first.NotAfter)
+		}
+		const year = 365 * 24 * time.Hour
+		time.Sleep(time.Until(first.NotAfter) - year - time.Hour)
+		if k.Look(); !shown(t, k).Equal(first) {
+			t.Error("the certificate was renewed before half of its life")
+		}
+		time.Sleep(2 * time.Hour)
+		k.Look()
+		if renewed := shown(t, k); renewed.Equal(first) || time.Until(renewed.NotAfter) < 2*year-time.Minute {
+			t.Errorf("after half of its life the certificate ends at %s, want two years from now", renewed.NotAfter)
+		}
+		if w := k.Warnings(); len(w) != 0 {
+			t.Errorf("got warnings %q, want none of what is renewed by itself", w)
+		}
+	})
+}
+
+func TestReplacedCAIsTrustedForAWhile(t *testing.T) {
+	k := open(t, certs.Config{Dir: t.TempDir()})
+	type credential struct {
+		trust []byte
+		own   *tls.Certificate
+	}
+	var all []credential
+	add := func() {
+		all = append(all, credential{k.Trust(), issue(t, k, access.Principal{Name: "top", Role: access.Camera})})
+	}
+	check := func(when string, in ...bool) {
+		t.Helper()
+		for i, c := range all {
+			if _, serverErr, clientErr := shake(t, k.Server(), knowing(t, c.trust, nil)); (clientErr == nil) != in[i] {
+				t.Errorf(
+					"%s, credential %d without a certificate: got %v, %v; want in: %v",
+					when,
+					i,
+					serverErr,
+					clientErr,
+					in[i],
+				)
+			}
+			anyone := knowing(t, c.trust, c.own)
+			anyone.InsecureSkipVerify = true // so that the server's check alone counts
+			if _, serverErr, _ := shake(t, k.Server(), anyone); (serverErr == nil) != in[i] {
+				t.Errorf("%s, the certificate of credential %d: got %v, want in: %v", when, i, serverErr, in[i])
+			}
+		}
+	}
+	add()
+	for range 2 {
+		if err := k.ReplaceCA(24 * time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		add()
+	}
+	check("after two new CAs", true, true, true)
+	if w := strings.Join(k.Warnings(), "\n"); w != "" {
+		t.Errorf("got warnings %s, want none: each has a certificate of the last CA", w)
+	}
+	if err := k.ReplaceCA(0); err != nil {
+		t.Fatal(err)
+	}
+	add()
+	check("after a CA that was replaced at once", false, false, false, true)
+}
+
+func TestOverlapOfCAsEnds(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
+		k := open(t, certs.Config{Dir: dir})
+		issue(t, k, access.Principal{Name: "top", Role: access.Camera})
+		if err := k.ReplaceCA(30 * 24 * time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		chain := func() int {
+			pair, err := k.Server().GetCertificate(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return len(pair.Certificate)
+		}
+		if w := k.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") || chain() != 2 {
+			t.Errorf(
+				"got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA",
+				w,
+				chain(),
+			)
+		}
+		time.Sleep(31 * 24 * time.Hour)
+		if k.Look(); chain() != 1 {
+			t.Errorf("after the overlap the node shows %d certificates, want its own alone", chain())
+		}
+	})
+}
+
+func TestOpenRefuses(t *testing.T) {
+	for name, cfg := range map[string]certs.Config{
+		"a certificate without its key": {Cert: "x"},
+		"a host with a port":            {Hosts: []string{"node1:7070"}},
+	} {
+		cfg.Dir = t.TempDir()
+		cfg.Node = "n1"
+		if _, err := certs.Open(cfg, slog.New(slog.DiscardHandler)); !errors.Is(err, inspection.ErrInvalid) {
+			t.Errorf("%s: got %v, want ErrInvalid", name, err)
+		}
+	}
+}

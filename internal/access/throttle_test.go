@@ -1,0 +1,88 @@
+package access_test
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// withAnna runs a test in virtual time, in which a hash takes none.
+func withAnna(t *testing.T, test func(t *testing.T, b *access.Registry)) {
+	synctest.Test(t, func(t *testing.T) {
+		b, err := access.Open(t.Context(), &acts{}, quiet)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer b.Close()
+		if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
+			t.Fatal(err)
+		}
+		test(t, b)
+	})
+}
+
+func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	withAnna(t, func(t *testing.T, b *access.Registry) {
+		for _, name := range []string{"anna", "nobody"} {
+			began := time.Now()
+			var tries sync.WaitGroup
+			for i := range 3 {
+				tries.Go(func() { b.LogIn(t.Context(), fmt.Sprint(name, i), name, "wrong horse") })
+			}
+			tries.Wait()
+			if took := time.Since(began); took != 600*time.Millisecond {
+				t.Errorf("%s from three addresses at once: took %v, want backoffs of 200 and 400 ms", name, took)
+			}
+		}
+	})
+}
+
+func TestALoginFloodWaitsInItsOwnQueue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("hashes many passwords")
+	}
+	withAnna(t, func(t *testing.T, b *access.Registry) {
+		var flood sync.WaitGroup
+		var refused atomic.Int64
+		for range 50 {
+			flood.Go(func() {
+				if _, _, err := b.LogIn(
+					t.Context(),
+					"10.0.0.66",
+					"anna",
+					"wrong horse",
+				); errors.Is(
+					err,
+					inspection.ErrOverloaded,
+				) {
+					refused.Add(1)
+				}
+			})
+		}
+		time.Sleep(8 * time.Second) // until the backoff is at its longest
+		began := time.Now()
+		if _, _, err := b.LogIn(
+			t.Context(),
+			"10.0.0.1",
+			"anna",
+			password,
+		); err != nil ||
+			time.Since(began) > 10*time.Second {
+			t.Errorf("the right password: got %v after %v, want a session within two backoffs", err, time.Since(began))
+		}
+		flood.Wait()
+		if n := refused.Load(); n < 40 {
+			t.Errorf("%d of 50 attempts were refused unchecked, want at least 40", n)
+		}
+	})
+}

@@ -1,0 +1,163 @@
+package alarm
+
+import (
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// maxSpots is how many defects of a part are compared by place.
+const maxSpots = 64
+
+// part is what the defect alarms remember of an inspected part.
+type part struct {
+	Number  int64
+	Serial  string   `json:",omitempty"`
+	Classes []string `json:",omitempty"`
+	Spots   []spot   `json:",omitempty"`
+}
+
+// spot is the centre of a called defect, in pixels.
+type spot struct {
+	Class, Recipe, View, Reference string
+	X, Y                           float64
+}
+
+func (p part) hasDefectAt(s spot, radius float64) bool {
+	return slices.ContainsFunc(p.Spots, func(o spot) bool {
+		dx, dy := o.X-s.X, o.Y-s.Y
+		o.X = s.X
+		o.Y = s.Y
+		return dx*dx+dy*dy <= radius*radius && o == s
+	})
+}
+
+// summarize returns a part's called defects, or false unless a model has inspected all its frames. Operator decisions
+// do not count: a series of false calls, as from dust on the lens, is trouble too.
+func summarize(of store.PartResults) (part, bool) {
+	p := part{Number: of.Number, Serial: of.Serial}
+	if of.SerialInDoubt || of.Carrier { // different parts share a reader's error text, and a carrier's id
+		p.Serial = ""
+	}
+	for _, r := range of.Results {
+		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
+			return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow
+		})
+		if i < 0 {
+			return p, false
+		}
+		for _, d := range r.Judgements[i].Called() {
+			if !slices.Contains(p.Classes, d.Class) {
+				p.Classes = append(p.Classes, d.Class)
+			}
+			if x, y, ok := centre(d.Box, r.Judgements[i].Facts); ok && len(p.Spots) < maxSpots {
+				p.Spots = append(p.Spots, spot{d.Class, r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y})
+			}
+		}
+	}
+	return p, true
+}
+
+// centre returns where a defect is, on the template if the image was aligned. A classifier's defect has no place.
+func centre(b inspection.Box, image *inspection.ImageFacts) (x, y float64, ok bool) {
+	x = b.X1 + b.W()/2
+	y = b.Y1 + b.H()/2
+	ok = b.W() > 0 && b.H() > 0
+	if image != nil {
+		x = x - image.ShiftX
+		y = y - image.ShiftY
+		ok = ok && (b.W() < float64(image.Width) || b.H() < float64(image.Height))
+	}
+	return math.Round(x), math.Round(y), ok
+}
+
+func (s *station) observePart(l *ledger, of store.PartResults) {
+	series, watchSeries := l.rules.find(s.key(inspection.AlarmConsecutiveDefects, ""))
+	place, watchPlace := l.rules.find(s.key(inspection.AlarmRepeatedLocation, ""))
+	p, inspected := summarize(of)
+	if !inspected || !watchSeries && !watchPlace {
+		return
+	}
+	if !watchPlace {
+		p.Spots = nil
+	}
+	switch i := slices.IndexFunc(s.Parts, func(o part) bool {
+		return o.Number == p.Number
+	}); {
+	case i >= 0:
+		s.Parts[i] = p
+	case s.SeenParts.add(p.Number, maxWindow):
+		// A part that is measured again is still one part.
+		s.Parts = slices.DeleteFunc(s.Parts, func(o part) bool {
+			return p.Serial != "" && o.Serial == p.Serial
+		})
+		s.Parts = tail(append(s.Parts, p), max(series.Count, place.Of))
+	default:
+		return
+	}
+	if watchSeries {
+		s.checkSeries(l, series, p)
+	}
+	if watchPlace {
+		s.checkPlaces(l, place, p)
+	}
+}
+
+func (s *station) checkSeries(l *ledger, r Rule, p part) {
+	with := func(class string) int {
+		return count(tail(s.Parts, r.Count), func(o part) bool {
+			return slices.Contains(o.Classes, class)
+		})
+	}
+	for _, class := range p.Classes {
+		if with(class) == r.Count {
+			l.trigger(
+				s.key(r.Kind, class),
+				"%d parts in a row have defect %q: check the process before this station",
+				r.Count,
+				class,
+			)
+		}
+	}
+	l.resolveIf(s.key(r.Kind, ""), func(class string) bool { return with(class) == 0 })
+}
+
+func (s *station) checkPlaces(l *ledger, r Rule, p part) {
+	with := func(at spot) int {
+		return count(tail(s.Parts, r.Of), func(o part) bool {
+			return o.hasDefectAt(at, r.Radius)
+		})
+	}
+	s.Repeated = slices.DeleteFunc(s.Repeated, func(at spot) bool {
+		return with(at) == 0
+	})
+	for _, at := range p.Spots {
+		n := with(at)
+		if n < r.Count {
+			continue
+		}
+		if !(part{Spots: s.Repeated}).hasDefectAt(at, r.Radius) {
+			s.Repeated = append(s.Repeated, at)
+		}
+		l.trigger(s.key(r.Kind, at.Class), "%d of the last %d parts have defect %q at x %.0f, y %.0f px of view %q: "+
+			"check the tooling at that place, and the lens for dirt", n, min(r.Of, len(s.Parts)), at.Class, at.X, at.Y, at.View)
+	}
+	l.resolveIf(s.key(r.Kind, ""), func(class string) bool {
+		return !slices.ContainsFunc(s.Repeated, func(at spot) bool {
+			return at.Class == class
+		})
+	})
+}
+
+func tail[T any](all []T, n int) []T { return all[max(len(all)-n, 0):] }
+
+func count[T any](all []T, is func(T) bool) (n int) {
+	for _, v := range all {
+		if is(v) {
+			n++
+		}
+	}
+	return n
+}

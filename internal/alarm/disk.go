@@ -1,0 +1,68 @@
+package alarm
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	// diskHysteresis is by which factor the forecast must exceed the limit to clear the alarm.
+	diskHysteresis = 1.25
+	// diskMargin is the space above the reserve that counts as none. Deleting images keeps a full disk just above it.
+	diskMargin = 128 << 20
+)
+
+// daysLeft forecasts when the disk is down to its reserve. A used-up image budget is no trouble: from then on new
+// images replace old ones, and only the database grows.
+func daysLeft(o store.DiskOutlook, margin int64) float64 {
+	space := float64(o.Space - margin)
+	switch {
+	case space <= 0:
+		return 0
+	case o.ImagesPerDay+o.DatabasePerDay == 0:
+		return math.Inf(1)
+	}
+	days := space / float64(o.ImagesPerDay+o.DatabasePerDay)
+	if beyond := space - float64(o.BudgetLeft); beyond > 0 {
+		days = max(days, beyond/float64(o.DatabasePerDay))
+	}
+	return days
+}
+
+// checkDisk evaluates this node's data disk.
+func (m *Monitor) checkDisk(ctx context.Context, e *evaluator, _ time.Duration) error {
+	key := inspection.AlarmKey{Kind: inspection.AlarmDiskSpace, Node: m.cfg.Node}
+	r, ok := e.rules.find(key)
+	if !ok {
+		return nil
+	}
+	o, err := m.src.Disk(ctx)
+	if err != nil {
+		return err
+	}
+	// A restart forgets the rates, and a pause lowers them. Neither makes room.
+	if e.index(key) >= 0 && !o.FullDay {
+		o.ImagesPerDay = max(o.ImagesPerDay, e.state.ImagesPerDay)
+		o.DatabasePerDay = max(o.DatabasePerDay, e.state.DatabasePerDay)
+	}
+	switch days := daysLeft(o, diskMargin); {
+	case days < r.Days:
+		e.state.ImagesPerDay = o.ImagesPerDay
+		e.state.DatabasePerDay = o.DatabasePerDay
+		e.trigger(
+			key,
+			"the data disk of node %s has space for %.1f more days (%d MiB above images.min_free): "+
+				"free some space, or lower images.budget",
+			m.cfg.Node,
+			days,
+			max(o.Space, 0)>>20,
+		)
+	case !o.Partial && daysLeft(o, 2*diskMargin) >= diskHysteresis*r.Days:
+		e.resolve(key)
+	}
+	return nil
+}

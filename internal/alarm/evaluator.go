@@ -1,0 +1,155 @@
+package alarm
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	// saveEvery is how often a checkpoint without events is saved. In a cluster it is also the heartbeat.
+	saveEvery = 5 * time.Second
+	// takeOverAfter is how long a node watches an unchanged checkpoint before it continues from it. No clocks are
+	// compared, and a wrong guess is harmless: only one of two nodes can replace a checkpoint.
+	takeOverAfter = 3 * saveEvery
+)
+
+// state is the content of a checkpoint. Durations are sums of observed time, so no wall clock affects them.
+type state struct {
+	Started  bool
+	Start    int64  // results up to this number are older than the rules
+	Cursor   uint64 // changes up to this revision were evaluated
+	Stations map[string]*station
+	Failing  map[string]time.Duration // by consumer
+	Resolved map[string]time.Duration // see ledger
+
+	ImagesPerDay, DatabasePerDay int64 // bytes, when the disk alarm was last triggered
+}
+
+func newState() state {
+	return state{
+		Stations: map[string]*station{},
+		Failing:  map[string]time.Duration{},
+		Resolved: map[string]time.Duration{},
+	}
+}
+
+func (s *state) station(line, name string) *station {
+	key := line + "\n" + name
+	if s.Stations[key] == nil {
+		s.Stations[key] = &station{Line: line, Name: name, Cameras: map[string]*camera{}}
+	}
+	return s.Stations[key]
+}
+
+// evaluator evaluates the rules of one checkpoint: those of this node's disk, or all others.
+type evaluator struct {
+	ledger
+	m         *Monitor
+	node      string // the Node of its alarms
+	settings  string // digest of the rules
+	contested bool   // other nodes use the same checkpoint
+	check     func(ctx context.Context, e *evaluator, elapsed time.Duration) error
+
+	saved store.AlarmCheckpoint
+	age   time.Duration // for how long saved was seen unchanged
+	state state
+}
+
+// step evaluates what happened in the elapsed time, and records the outcome. Events that cannot be recorded stay
+// pending.
+func (e *evaluator) step(ctx context.Context, elapsed time.Duration) error {
+	readErr := e.sync(ctx)
+	if readErr != nil && e.node == "" { // only the disk can be checked without the database
+		return readErr
+	}
+	e.age += elapsed
+	if e.off() || e.standsBy() {
+		return nil
+	}
+	checkErr := e.check(ctx, e, elapsed)
+	if checkErr == nil {
+		e.advance(elapsed, e.m.cfg.ClearAfter)
+	}
+	if readErr != nil {
+		return readErr
+	}
+	if len(e.pending) > 0 || e.age >= saveEvery || e.saved.Settings != e.settings {
+		return errors.Join(checkErr, e.save(ctx))
+	}
+	return checkErr
+}
+
+// off reports whether there are no rules, and nothing is left of former ones.
+func (e *evaluator) off() bool {
+	return e.settings == "" && e.saved.Settings == "" && len(e.pending) == 0
+}
+
+// standsBy reports whether another node evaluates. A node without rules waits longer, so that one with rules is first.
+func (e *evaluator) standsBy() bool {
+	patience := takeOverAfter
+	if e.settings == "" {
+		patience = 40 * takeOverAfter
+	}
+	return e.contested && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < patience
+}
+
+// sync reads the active alarms. If the checkpoint is not the known one, evaluation continues from that: after a start,
+// another node's save, a restore, or a commit whose acknowledgement was lost.
+func (e *evaluator) sync(ctx context.Context) error {
+	c, active, err := e.m.store.AlarmState(ctx, e.saved.Scope, e.saved.Token)
+	if err != nil {
+		return err
+	}
+	if c.Token != e.saved.Token {
+		e.saved = c
+		e.age = 0
+		e.pending = nil
+		e.state = newState()
+		if err := json.Unmarshal([]byte(c.State), &e.state); err != nil && c.State != "" {
+			e.m.log.Error(
+				"the saved state of the alarms cannot be read: active alarms stay, and counting starts anew",
+				"error",
+				err,
+			)
+			e.state = newState()
+		}
+	}
+	e.m.recorded, e.resolved = active, e.state.Resolved
+	e.active = slices.DeleteFunc(
+		applyEvents(active, e.pending),
+		func(a inspection.Alarm) bool { return a.Node != e.node },
+	)
+	return nil
+}
+
+func (e *evaluator) save(ctx context.Context) error {
+	text, err := json.Marshal(e.state)
+	if err != nil {
+		return err
+	}
+	c := e.saved
+	c.Holder = e.m.cfg.Node
+	c.Settings = e.settings
+	c.State = string(text)
+	if c == e.saved && len(e.pending) == 0 && !e.contested {
+		e.age = 0
+		return nil
+	}
+	switch c.Token, err = e.m.store.SaveAlarmState(ctx, c, e.pending); {
+	case errors.Is(err, inspection.ErrStale):
+		return e.sync(ctx)
+	case err != nil:
+		return err
+	}
+	e.m.noteRecorded(e.pending)
+	e.saved = c
+	e.age = 0
+	e.pending = nil
+	return e.sync(ctx)
+}

@@ -1,0 +1,170 @@
+package alarm
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// testNode is a monitor on a real store. The test steps it, so time is virtual.
+type testNode struct {
+	*store.Store
+	t   *testing.T
+	m   *Monitor
+	cfg Config
+
+	orders  []inspection.JobOrder
+	failing []string
+	disk    store.DiskOutlook
+
+	clockStep         time.Duration
+	diskFull, loseAck bool
+	cursor            uint64
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func onBothEngines(t *testing.T, test func(*testing.T, postgres.Config)) {
+	t.Run("sqlite", func(t *testing.T) { test(t, postgres.Config{}) })
+	t.Run("postgres", func(t *testing.T) { test(t, pgtest.Database(t)) })
+}
+
+func open(t *testing.T, rules ...Rule) *testNode { return openOn(t, postgres.Config{}, "a", rules...) }
+
+func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testNode {
+	t.Helper()
+	st, err := store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir(), Node: name, Shared: db},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
+	must(t, err)
+	t.Cleanup(func() { _ = st.Close() })
+	n := &testNode{Store: st, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
+	n.disk = store.DiskOutlook{Space: 100 << 30, BudgetLeft: math.MaxInt64}
+	n.restart()
+	return n
+}
+
+// restart drops the monitor's memory, as a kill does.
+func (n *testNode) restart() {
+	n.t.Helper()
+	var err error
+	n.m, err = New(n.t.Context(), n.cfg, n, Sources{
+		Orders:    func() []inspection.JobOrder { return n.orders },
+		Failing:   func(context.Context) ([]string, error) { return n.failing, nil },
+		Disk:      func(context.Context) (store.DiskOutlook, error) { return n.disk, nil },
+		Recording: func() bool { return !n.diskFull },
+	}, slog.New(slog.NewTextHandler(n.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})), prometheus.NewRegistry())
+	must(n.t, err)
+}
+
+func (n *testNode) Wall() time.Time { return time.Now().Round(0).Add(n.clockStep) }
+
+func (n *testNode) SaveAlarmState(
+	ctx context.Context,
+	c store.AlarmCheckpoint,
+	events []inspection.Alarm,
+) (string, error) {
+	if n.diskFull {
+		return "", inspection.ErrDiskFull
+	}
+	token, err := n.Store.SaveAlarmState(ctx, c, events)
+	if n.loseAck {
+		return "", inspection.ErrNotReady
+	}
+	return token, err
+}
+
+func (n *testNode) run(seconds int) {
+	for range seconds {
+		n.m.step(n.t.Context(), time.Second)
+	}
+}
+
+var lastSeq atomic.Uint64
+
+// frame returns a part's only frame:
+//
+//	. good   s short   S short elsewhere   o open at the place of s   w short without a place   l late   = frozen
+func frame(code rune) inspection.Entry {
+	seq := lastSeq.Add(1)
+	verdict, ok := map[rune]inspection.Verdict{'.': inspection.Pass, '=': inspection.Pass, 'l': inspection.Undetermined}[code]
+	if !ok {
+		verdict = inspection.Fail
+	}
+	e := storetest.Entry(seq, verdict)
+	e.Received = time.Now()
+	e.Frame.RunID = fmt.Sprint(seq)
+	if code != '=' {
+		e.Image.XXH128 = fmt.Sprintf("%032x", seq)
+	}
+	switch code {
+	case 's':
+		e.Judgement.Defects[0].Box.X2 += float64(seq % 10)
+	case 'S':
+		e.Judgement.Defects[0].Box.X2 += 60
+	case 'o':
+		e.Judgement.Defects[0].Class = "open"
+	case 'w':
+		e.Judgement.Defects[0].Box = inspection.Box{X2: 640, Y2: 480}
+	}
+	return e
+}
+
+func (n *testNode) record(codes string, changes ...func(*inspection.Entry)) (entries []inspection.Entry) {
+	n.t.Helper()
+	for _, code := range codes {
+		e := frame(code)
+		for _, change := range changes {
+			change(&e)
+		}
+		e.Frame.Key = e.Key
+		entries = append(entries, e)
+	}
+	must(n.t, n.Commit(n.t.Context(), entries))
+	return entries
+}
+
+// expect steps once, and compares the events since the last call: +SUBJECT is raised, -SUBJECT is cleared.
+func (n *testNode) expect(want, when string) []inspection.Alarm {
+	n.t.Helper()
+	n.run(1)
+	events, next, err := n.AlarmEvents(n.t.Context(), n.cursor, 0, 0)
+	must(n.t, err)
+	n.cursor = next
+	var got []string
+	for _, a := range events {
+		got = append(got, map[bool]string{true: "+", false: "-"}[a.Active()]+a.Subject)
+	}
+	if strings.Join(got, " ") != want {
+		n.t.Fatalf("%s: got events %q, want %q", when, got, want)
+	}
+	return events
+}
+
+func (n *testNode) expectBits(want uint16) {
+	n.t.Helper()
+	if got := n.m.Bits("L1", "S1"); got != want {
+		n.t.Fatalf("node %s: got bits %07b, want %07b", n.cfg.Node, got, want)
+	}
+}

@@ -1,0 +1,215 @@
+package alarm
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	// tick is how often the rules are evaluated.
+	tick = 250 * time.Millisecond
+	// maxElapsed bounds the time that one step counts. A node that hung or was suspended has observed nothing.
+	maxElapsed = 2 * time.Second
+)
+
+// Config configures a Monitor.
+type Config struct {
+	Node       string
+	Shared     bool          // other nodes may use the same database
+	Rules      Rules         // none: no alarm is raised
+	ClearAfter time.Duration // off-delay: how long the trouble must be over before its alarm is cleared
+}
+
+// Store provides results, and keeps alarms and checkpoints.
+type Store interface {
+	AlarmState(ctx context.Context, scope, known string) (store.AlarmCheckpoint, []inspection.Alarm, error)
+	SaveAlarmState(ctx context.Context, c store.AlarmCheckpoint, events []inspection.Alarm) (string, error)
+	RecordAlarms(ctx context.Context, events ...inspection.Alarm) error
+	LastRevision(ctx context.Context) (uint64, error)
+	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
+	LotIsComplete(ctx context.Context, o inspection.JobOrder) (bool, error)
+	KnownNodes(ctx context.Context) ([]string, error)
+	Wall() time.Time
+}
+
+// Sources are the inputs besides the store. All are required.
+type Sources struct {
+	Orders    func() []inspection.JobOrder                     // the current one of each station
+	Failing   func(context.Context) ([]string, error)          // the consumers that fail now, at any node
+	Disk      func(context.Context) (store.DiskOutlook, error) // this node's
+	Recording func() bool                                      // a frame that arrives now reaches the database
+}
+
+// Monitor evaluates the rules and knows the active alarms. Active, Bits and Warnings never wait.
+type Monitor struct {
+	cfg   Config
+	store Store
+	src   Sources
+	log   *slog.Logger
+
+	// Only step uses these.
+	lines, disk *evaluator
+	recorded    []inspection.Alarm // active in the database, when it was last read
+
+	view atomic.Pointer[view]
+}
+
+// view is the outcome of a step. It is never changed.
+type view struct {
+	active   []inspection.Alarm
+	warnings []string
+	failing  bool
+}
+
+// New returns a monitor that knows the active alarms. A new rule counts the results recorded after this call.
+func New(
+	ctx context.Context,
+	cfg Config,
+	st Store,
+	src Sources,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Monitor, error) {
+	if err := cfg.Rules.Validate(); err != nil {
+		return nil, err
+	}
+	m := &Monitor{cfg: cfg, store: st, src: src, log: log}
+	m.lines = &evaluator{
+		contested: cfg.Shared,
+		check:     m.checkLines,
+		saved:     store.AlarmCheckpoint{Scope: "lines"},
+	}
+	m.disk = &evaluator{
+		node:  cfg.Node,
+		check: m.checkDisk,
+		saved: store.AlarmCheckpoint{Scope: "disk/" + cfg.Node},
+	}
+	for _, e := range [...]*evaluator{m.lines, m.disk} {
+		e.rules = slices.DeleteFunc(
+			cfg.Rules.withDefaults(),
+			func(r Rule) bool {
+				return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
+			},
+		)
+		e.m, e.wall, e.settings, e.state = m, st.Wall, e.rules.digest(), newState()
+		if err := e.sync(ctx); err != nil {
+			return nil, err
+		}
+	}
+	m.view.Store(&view{active: m.recorded})
+	m.step(ctx, 0)
+	return m, reg.Register(collector{m})
+}
+
+// Run evaluates until ctx ends. It is called once.
+func (m *Monitor) Run(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	for last := time.Now(); m.cfg.Shared || !m.lines.off() || !m.disk.off() || m.view.Load().failing; {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+		now := time.Now()
+		m.step(ctx, min(now.Sub(last), maxElapsed))
+		last = now
+	}
+}
+
+func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
+	err := inspection.Guard(func() (err error) {
+		if !m.disk.off() {
+			err = m.disk.step(ctx, elapsed)
+		}
+		return cmp.Or(err, m.lines.step(ctx, elapsed), m.clearFormerNodes(ctx))
+	})
+	if ctx.Err() != nil {
+		return
+	}
+	v := &view{active: applyEvents(m.recorded, slices.Concat(m.disk.pending, m.lines.pending))}
+	// Without rules or alarms a failed read costs nothing, and the store reports it.
+	if v.failing = err != nil && len(m.cfg.Rules)+len(m.recorded) > 0; v.failing {
+		v.warnings = append(v.warnings, fmt.Sprintf("alarms are delayed until this is resolved: %v", err))
+		if !m.view.Load().failing {
+			m.log.Error("alarms are delayed; retrying", "error", err, "stack", inspection.PanicStack(err))
+		}
+	}
+	if e := m.lines; e.standsBy() && e.saved.Settings != e.settings {
+		v.warnings = append(
+			v.warnings,
+			fmt.Sprintf("node %s evaluates the alarms now, and has other alarms.rules than this node: "+
+				"configure them alike on all nodes", e.saved.Holder),
+		)
+	}
+	m.view.Store(v)
+}
+
+// clearFormerNodes clears the disk alarms of nodes that were renamed or forgotten, which nobody else would.
+func (m *Monitor) clearFormerNodes(ctx context.Context) error {
+	others := slices.DeleteFunc(
+		slices.Clone(m.recorded),
+		func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node },
+	)
+	if len(others) == 0 {
+		return nil
+	}
+	known, err := m.store.KnownNodes(ctx)
+	if err != nil {
+		return err
+	}
+	l := ledger{wall: m.store.Wall}
+	for _, a := range others {
+		if !slices.Contains(known, a.Node) {
+			l.clear(a)
+		}
+	}
+	if len(l.pending) == 0 {
+		return nil
+	}
+	if err := m.store.RecordAlarms(ctx, l.pending...); err != nil {
+		return err
+	}
+	m.noteRecorded(l.pending)
+	return nil
+}
+
+func (m *Monitor) noteRecorded(events []inspection.Alarm) {
+	m.recorded = applyEvents(m.recorded, events)
+	for _, a := range events {
+		log := m.log.With("kind", a.Kind, "line", a.Line, "station", a.Station, "subject", a.Subject, "id", a.ID)
+		if a.Active() {
+			log.Warn("alarm raised", "message", a.Message)
+		} else {
+			log.Info("alarm cleared")
+		}
+	}
+}
+
+// Active returns the active alarms of all nodes, the oldest first, including those that this node could not record yet.
+func (m *Monitor) Active() []inspection.Alarm {
+	return slices.Clone(m.view.Load().active)
+}
+
+// Bits returns the active alarms that concern a station, for a PLC's alarm register.
+func (m *Monitor) Bits(line, station string) (bits uint16) {
+	for _, a := range m.view.Load().active {
+		if a.Concerns(line, station) {
+			bits |= a.Kind.Bit()
+		}
+	}
+	return bits
+}
+
+// Warnings says why alarms may be late, or differ from this node's rules.
+func (m *Monitor) Warnings() []string { return slices.Clone(m.view.Load().warnings) }

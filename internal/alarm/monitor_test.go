@@ -1,0 +1,166 @@
+package alarm
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+func TestTroubleThatComesAndGoesIsOneAlarm(t *testing.T) {
+	n := open(t, series)
+	n.m.cfg.ClearAfter = 30 * time.Second
+	for range 10 {
+		n.record("sss...")
+		n.run(20)
+	}
+	n.expect("+short", "ten bursts")
+	n.expectBits(1)
+	if got := n.m.Bits("L1", "S2"); got != 0 {
+		t.Errorf("another station has bits %b", got)
+	}
+	n.record("s.")
+	n.run(10)
+	n.expect("-short", "a single defect does not prolong it")
+	n.expectBits(0)
+}
+
+func TestRemovingARuleClearsItsAlarm(t *testing.T) {
+	n := open(t, series, disk)
+	n.disk.Space = 0
+	n.record("sss")
+	n.expect("+ +short", "both")
+	n.cfg.Rules = nil
+	n.restart()
+	n.expect("- -short", "no rules")
+	n.m.Run(t.Context()) // returns, because there is nothing to do
+	n.record("sss")
+	n.cfg.Rules = Rules{series}
+	n.restart()
+	n.expect("", "parts from the time without rules")
+}
+
+func TestAFullDiskDelaysOnlyTheRecord(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, db postgres.Config) {
+		n := openOn(t, db, "a", series, disk)
+		n.record("sss")
+		n.diskFull = true
+		n.disk.Space = 0
+		n.restart()
+		n.expect("", "nothing can be written")
+		if n.expectBits(1 | 1<<5); len(n.m.Warnings()) != 1 {
+			t.Errorf("got warnings %q, want one", n.m.Warnings())
+		}
+		n.diskFull = false
+		n.disk.Space = 100 << 30
+		events := n.expect("+ - +short", "space was freed")
+		n.expectBits(1)
+
+		page, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Limit: 1})
+		must(t, err)
+		rest, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Before: page[0].Event})
+		must(t, err)
+		if got, want := append(page, rest...), []inspection.Alarm{events[1], events[0]}; !slices.Equal(got, want) {
+			t.Errorf("history of another line: got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestAnAbsentDatabase(t *testing.T) {
+	db := pgtest.Database(t)
+	link := pgtest.NewLink(t, db)
+	n := openOn(t, link.Database, "a", series, disk, Rule{Kind: inspection.AlarmNoFrames, For: 30 * time.Second})
+	n.orders = []inspection.JobOrder{{Line: "L1", Station: "S1", Count: 1, Lot: "lot-1"}}
+	n.record("sss")
+	n.expect("+short", "before the outage")
+	link.Cut(true)
+	n.disk.Space = 0
+	n.run(40)
+	n.expectBits(1 | 1<<5)
+	openOn(t, db, "b").record("...ooo")
+	link.Cut(false)
+	n.run(20) // each broken connection may cost a step
+	n.expect("+ +open -short", "after the outage")
+}
+
+func TestAnotherNodeTakesOver(t *testing.T) {
+	db := pgtest.Database(t)
+	a := openOn(t, db, "a", series)
+	b := openOn(t, db, "b", series)
+	bare := openOn(t, db, "c")
+	a.record("ss")
+	b.record("s")
+	for range 20 {
+		b.run(1)
+		bare.run(1)
+		a.run(1)
+	}
+	b.expect("+short", "parts from two nodes")
+	b.expectBits(1)
+	if bare.expectBits(1); len(bare.m.Warnings()) != 1 || len(b.m.Warnings()) != 0 {
+		t.Errorf("got warnings %q and %q, want one of the node without rules", bare.m.Warnings(), b.m.Warnings())
+	}
+	b.record("...")
+	bare.run(20)
+	b.expect("", "a hangs")
+	b.run(16)
+	b.expect("-short", "b took over")
+	if _, err := a.SaveAlarmState(t.Context(), a.m.lines.saved, nil); !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("a saves an outdated checkpoint: got %v, want ErrStale", err)
+	}
+	a.expect("+short -short", "a is back")
+	a.expectBits(0)
+}
+
+// Each node believes at each step that the others are dead. They also restart, and lose acknowledgements.
+func TestCompetingNodesRecordEachEventOnce(t *testing.T) {
+	db := pgtest.Database(t)
+	nodes := []*testNode{openOn(t, db, "a", series), openOn(t, db, "b", series), openOn(t, db, "c", series)}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 10 {
+		for _, code := range "sss..." {
+			nodes[random.IntN(3)].record(string(code))
+			var all sync.WaitGroup
+			for _, n := range nodes {
+				if n.loseAck = random.IntN(4) == 0; random.IntN(8) == 0 {
+					n.restart()
+				}
+				all.Go(func() { n.m.step(t.Context(), takeOverAfter) })
+			}
+			all.Wait()
+		}
+		nodes[0].expect("+short -short", "one burst")
+	}
+}
+
+func TestAlarmsAboutAnotherNode(t *testing.T) {
+	db := pgtest.Database(t)
+	a := openOn(t, db, "a", disk)
+	b := openOn(t, db, "b", disk)
+	cfg := store.JournalConfig{Lease: time.Minute, Size: 64 << 20, Cameras: cameras.NewRegistry(nil, time.Now)}
+	journal, err := store.OpenJournal(t.Context(), cfg, b.Store, prometheus.NewRegistry())
+	must(t, err)
+	c, lease, err := b.AcquireConsumer(t.Context(), "drop", "", time.Hour)
+	must(t, err)
+	c.FailingSince = time.Now()
+	must(t, b.RenewConsumer(t.Context(), c, &lease, time.Hour))
+	if got, err := a.FailingConsumers(t.Context()); !slices.Equal(got, []string{"drop"}) {
+		t.Errorf("got %q, %v; want the consumer of b", got, err)
+	}
+	b.disk.Space = 0
+	b.run(1)
+	must(t, journal.Close(t.Context()))
+	a.expect("+", "b has stopped with a full disk")
+	must(t, a.Forget(t.Context(), "b", "test"))
+	a.expect("-", "b is forgotten")
+}

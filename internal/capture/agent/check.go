@@ -1,0 +1,239 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video"
+)
+
+// Level is the weight of a Finding.
+type Level string
+
+// The levels.
+const (
+	OK      Level = "ok"
+	Warning Level = "warning" // it works, or could not be tried
+	Error   Level = "error"   // parts would not be inspected
+)
+
+// Finding is one result of Check.
+type Finding struct {
+	Camera string `json:"camera"`
+	Level  Level  `json:"level"`
+	Text   string `json:"text"`
+}
+
+// CheckOptions are the options of Check.
+type CheckOptions struct {
+	Client Client
+	// Wait bounds each of the waits: for an image, for a node, and for its verdict.
+	Wait time.Duration
+	// Running says that an agent runs the camera. A device that only one program can open is then left alone.
+	Running bool
+	// Defocus, if set, blurs a copy of the image, to try whether the recipe would pass a lens that is out of focus.
+	Defocus func(inspection.Image) (inspection.Image, error)
+}
+
+var errSilent = errors.New("no image came")
+
+type checker struct {
+	CheckOptions
+	cam      Camera
+	log      *slog.Logger
+	findings []Finding
+}
+
+// Check takes one image of a camera and has a node inspect it as a simulated frame without a serial, so that it counts
+// for no part.
+func Check(ctx context.Context, cam Camera, options CheckOptions) []Finding {
+	c := &checker{
+		CheckOptions: options,
+		cam:          cam,
+		log:          slog.New(slog.DiscardHandler),
+	}
+	if cam.Err != nil {
+		c.add(Error, "%v", cam.Err)
+		return c.findings
+	}
+	shot, err := c.image(ctx)
+	defer shot.Frame.Image.Data.Release()
+	if err != nil {
+		c.add(Error, "%v", err)
+		shot = camera.Shot{}
+	}
+	if err := c.node(ctx, shot.Frame); err != nil {
+		c.add(Error, "%v", err)
+	}
+	return c.findings
+}
+
+func (c *checker) add(level Level, format string, args ...any) {
+	if f := (Finding{c.cam.Name, level, fmt.Sprintf(format, args...)}); !slices.Contains(c.findings, f) {
+		c.findings = append(c.findings, f)
+	}
+}
+
+// image returns a shot that a node can decode. It has no image if a warning says why.
+func (c *checker) image(ctx context.Context) (shot camera.Shot, err error) {
+	_, k := c.cam.kind()
+	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {
+		c.add(Warning, "the running agent streams this camera, so no image was taken: see its live page, or stop it")
+	} else if s, ok := k.(sampler); ok {
+		shot, err = s.sample(ctx, c)
+	} else {
+		shot, err = c.take(ctx, k)
+	}
+	im := shot.Frame.Image
+	if err != nil || im.Data == nil {
+		return shot, err
+	}
+	// Without assay-video, the node's verdict is the only test of decoding.
+	if err := video.CheckImage(ctx, im); err != nil && !errors.Is(err, inspection.ErrUnavailable) {
+		return shot, err
+	}
+	size := ""
+	if im.Width > 0 {
+		size = fmt.Sprintf("%dx%d px, ", im.Width, im.Height)
+	}
+	c.add(OK, "image: %s%s, %d bytes", size, im.Format, im.Data.Len())
+	return shot, nil
+}
+
+// take opens a source and returns its first whole image.
+func (c *checker) take(ctx context.Context, k kind) (camera.Shot, error) {
+	in, err := c.cam.openLabelled(k, c.log)
+	if err != nil {
+		return camera.Shot{}, err
+	}
+	defer in.Close()
+	for _, note := range in.notes {
+		c.add(Warning, "%s", note)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Wait)
+	defer cancel()
+	var lastGap error
+	for gaps := 0; ctx.Err() == nil; gaps++ {
+		shot, err := in.grab(ctx)
+		switch {
+		case err == nil && gaps > 1: // the first frame after opening is often cut
+			c.add(Warning, "%d frames were lost before a whole one came: %v", gaps, lastGap)
+			return shot, nil
+		case errors.Is(err, camera.ErrShot):
+			lastGap = err
+		case err == nil || ctx.Err() == nil:
+			return shot, err
+		}
+	}
+	switch {
+	case in.stats != nil && in.stats().State != camera.Streaming:
+		return camera.Shot{}, errors.New(
+			cmp.Or(in.stats().Detail, "the camera did not answer in time: check its address"),
+		)
+	case lastGap != nil:
+		return camera.Shot{}, fmt.Errorf("no frame arrived whole: %w", lastGap)
+	}
+	return camera.Shot{}, fmt.Errorf(
+		"%w within %v: check the trigger and the firewall, or raise --wait",
+		errSilent,
+		c.Wait,
+	)
+}
+
+func (in *input) grab(ctx context.Context) (camera.Shot, error) {
+	if in.trigger != nil {
+		if err := in.trigger(ctx); err != nil {
+			return camera.Shot{}, err
+		}
+	}
+	return in.Next(ctx)
+}
+
+// node connects as the camera would, and sends the frame if it has an image.
+func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
+	cfg, err := c.cam.streamConfig(c.Client)
+	if err != nil {
+		return err
+	}
+	cfg.ReadyWait = c.Wait / 2
+	cfg.Simulated = true
+	s, err := camera.NewStream(cfg, c.log) //nolint:contextcheck // a stream lives until it is closed
+	if err != nil {
+		return err
+	}
+	connecting, cancel := context.WithTimeout(ctx, c.Wait)
+	defer cancel()
+	defer s.Close(connecting)
+	if err := s.Connect(connecting); err != nil {
+		return noNode(cmp.Or(s.Connected(), err))
+	}
+	if err := checkRecipe(s, c.cam.Recipe); err != nil {
+		return err
+	}
+	if frame.Image.Data == nil {
+		c.add(OK, "node: connected")
+		return nil
+	}
+	return c.inspect(ctx, s, inspection.Frame{
+		Image:     frame.Image,
+		Simulated: true,
+		Budget:    c.Wait,
+		Recipe:    frame.Recipe,
+		Segments:  frame.Segments,
+		View:      cmp.Or(frame.View, c.cam.View),
+		Reference: cmp.Or(frame.Reference, c.cam.Reference),
+	})
+}
+
+func (c *checker) inspect(ctx context.Context, s *camera.Stream, frame inspection.Frame) error {
+	ticket, err := s.Send(ctx, frame)
+	if err != nil {
+		return err
+	}
+	o, err := ticket.Verdict(ctx)
+	switch {
+	case err != nil:
+		return err
+	case o.FellBack || o.Answer.Judgement.Source != inspection.SourceModel || o.Verdict == inspection.Undetermined:
+		return fmt.Errorf("the node did not inspect the image (%s): %s", o.Reason, explain(o))
+	case !o.Answer.Recorded:
+		return errors.New("the node cannot record results: see 'assay status'")
+	}
+	c.add(
+		OK,
+		"node: %s by recipe %s in %v",
+		o.Verdict,
+		o.Answer.Judgement.Recipe.Name,
+		o.Latency.Round(time.Millisecond),
+	)
+	if budget := cmp.Or(c.cam.Budget, s.Budget(o.Frame.Recipe)); o.Latency > budget {
+		c.add(
+			Warning,
+			"that exceeds the budget of %v, so a part would get the fallback: raise it, or see 'assay bench'",
+			budget,
+		)
+	}
+	if c.Defocus == nil {
+		return nil
+	}
+	if frame.Image, err = c.Defocus(frame.Image); err != nil {
+		c.add(Warning, "no blurred copy of the image was tried: %v", err)
+		return nil
+	}
+	defer frame.Image.Data.Release()
+	if ticket, err = s.Send(ctx, frame); err != nil {
+		return err
+	}
+	if o, err = ticket.Verdict(ctx); o.Verdict == inspection.Pass {
+		c.add(Warning, "a blurred copy of the image is PASS, so a loose lens could hide defects: "+
+			"set image.min_sharpness in the recipe")
+	}
+	return err
+}

@@ -1,0 +1,313 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+)
+
+// DefaultListen is the address of the live page.
+const DefaultListen = "127.0.0.1:7075"
+
+// Config is a configuration file. docs/cameras.md describes its keys. All paths are absolute after parsing.
+type Config struct {
+	Shared `yaml:",inline"`
+	// Listen is the loopback address of the live page and the metrics.
+	Listen string `yaml:"listen"`
+	// MetricsListen is a further address that serves the metrics alone. Empty: none.
+	MetricsListen string `yaml:"metrics_listen"`
+	// TeachDir is the folder in which the live page saves training images.
+	TeachDir string `yaml:"teach_dir"`
+
+	File    string   `yaml:"-"`
+	Cameras []Camera `yaml:"-"` // in the file's order, the faulty ones too
+	text    []byte
+}
+
+// Shared are the keys that stand at the top of the file and that a camera may override.
+type Shared struct {
+	// Nodes are host:port in the order to try. Empty: those of the credential, or else of the Client.
+	Nodes []string `yaml:"nodes"`
+	// Credential is a file of `assay keys create`. Empty: the Client's.
+	Credential string `yaml:"credential"`
+	Line       string `yaml:"line"`
+	Station    string `yaml:"station"`
+}
+
+// Camera is one entry of the file, with the shared keys filled in. A reload restarts a camera unless it is deeply
+// equal.
+type Camera struct {
+	Shared    `yaml:",inline"`
+	Sources   `yaml:",inline"`
+	Recipe    string        `yaml:"recipe"` // empty: that of the station's job order
+	View      string        `yaml:"view"`
+	Reference string        `yaml:"reference"`
+	Budget    time.Duration `yaml:"budget"`    // 0: the recipe's
+	Simulated *bool         `yaml:"simulated"` // nil: only for a video file
+	// Policy, KeepFrames and KeepBytes are camera.StreamConfig's Policy, MaxFrames and MaxBytes; zero: its defaults.
+	Policy     string `yaml:"policy"`
+	KeepFrames int    `yaml:"keep_frames"`
+	KeepBytes  int64  `yaml:"keep_bytes"`
+
+	Name string `yaml:"-"`
+	// Err says why the entry cannot be used, with file and line.
+	Err        error `yaml:"-"`
+	credential *proto.Credential
+}
+
+// Client is how cameras reach a node where the file does not say.
+type Client struct {
+	Name        string // program and version, for the node's log
+	Nodes       []string
+	DialOptions []grpc.DialOption
+}
+
+// Load reads a configuration file and the credentials that it names. A fault in one camera's entry is that Camera's
+// Err, and no error of Load.
+func Load(file string) (*Config, error) {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: write one with 'assay cameras init', or name it with --config", err)
+	} else if err != nil {
+		return nil, err
+	}
+	return Parse(file, text)
+}
+
+// Parse is Load for the contents of file. Relative paths start at the file's folder.
+func Parse(file string, text []byte) (*Config, error) {
+	file, err := filepath.Abs(file)
+	if err != nil {
+		return nil, err
+	}
+	doc := document(filepath.Base(file))
+	root, err := doc.parse(inspection.PlainText(text))
+	if err != nil {
+		return nil, err
+	}
+	top := struct {
+		Config  `yaml:",inline"`
+		Entries yaml.Node `yaml:"cameras"`
+	}{Config: Config{
+		File:     file,
+		Listen:   DefaultListen,
+		TeachDir: "good-images",
+		text:     text,
+	}}
+	if err := doc.decode(root, &top); err != nil {
+		return nil, err
+	}
+	cfg := &top.Config
+	cfg.TeachDir = cfg.path(cfg.TeachDir)
+	if addr, err := netip.ParseAddrPort(cfg.Listen); err != nil || !addr.Addr().IsLoopback() {
+		return nil, doc.at(root, fmt.Errorf("listen %q is no loopback address, and the live page has no login: use %s",
+			cfg.Listen, DefaultListen))
+	}
+	if err := checkNodes(cfg.Nodes); err != nil {
+		return nil, doc.at(root, err)
+	}
+	if top.Entries.Kind != yaml.MappingNode {
+		return nil, doc.at(root, errors.New("cameras has no entries: write one NAME: {...} below it for each camera"))
+	}
+	if err := cfg.addCameras(doc, top.Entries.Content); err != nil {
+		return nil, err
+	}
+	return cfg, nil
+}
+
+// addCameras takes the alternating names and entries of the mapping.
+func (cfg *Config) addCameras(doc document, nodes []*yaml.Node) error {
+	var claims []claim
+	for pair := range slices.Chunk(nodes, 2) {
+		c := Camera{Name: pair[0].Value}
+		if _, twice := cfg.Camera(c.Name); twice {
+			return doc.at(pair[0], fmt.Errorf("camera %s occurs twice: give each camera its own name", c.Name))
+		}
+		if c.Err = doc.decode(pair[1], &c); c.Err == nil {
+			c.Err = doc.at(&yaml.Node{Line: pair[0].Line, Content: pair[1:]}, c.complete(cfg))
+		}
+		cfg.Cameras = append(cfg.Cameras, c)
+		claims = append(claims, c.claim())
+	}
+	// Both are refused: the wrong one would inspect the other's parts by its own recipe.
+	for i, mine := range claims {
+		for j, other := range claims {
+			if i != j && mine.overlaps(other) {
+				cfg.Cameras[i].Err = doc.at(nodes[2*i], fmt.Errorf(
+					"%s is also the source of camera %s: give each camera its own", mine.name, cfg.Cameras[j].Name))
+			}
+		}
+	}
+	return nil
+}
+
+// Camera returns the camera of that name.
+func (cfg *Config) Camera(name string) (Camera, bool) {
+	if i := slices.IndexFunc(cfg.Cameras, func(c Camera) bool {
+		return c.Name == name
+	}); i >= 0 {
+		return cfg.Cameras[i], true
+	}
+	return Camera{}, false
+}
+
+// Err joins the errors of all cameras.
+func (cfg *Config) Err() error {
+	var errs []error
+	for _, c := range cfg.Cameras {
+		if c.Err != nil {
+			errs = append(errs, fmt.Errorf("camera %s: %w", c.Name, c.Err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (cfg *Config) path(name string) string {
+	switch {
+	case name == "":
+		return ""
+	case filepath.IsAbs(name):
+		return filepath.Clean(name)
+	}
+	return filepath.Join(filepath.Dir(cfg.File), name)
+}
+
+var safeName = regexp.MustCompile(`^[\pL\pN][\pL\pN._-]{0,63}$`)
+
+// CheckName reports whether a name is fit for a folder and a URL. what names it in the error.
+func CheckName(what, name string) error {
+	if !safeName.MatchString(name) {
+		return fmt.Errorf(
+			"%s %q: use up to 64 letters, digits, '.', '_' and '-', and start with a letter or digit",
+			what,
+			name,
+		)
+	}
+	return nil
+}
+
+func checkNodes(nodes []string) error {
+	for _, addr := range nodes {
+		if _, port, err := net.SplitHostPort(
+			addr,
+		); !strings.HasPrefix(addr, "unix:") &&
+			(err != nil || port == "" || port[0] == '/') {
+			return fmt.Errorf("nodes has %q: write host:port, such as 10.0.0.5:7070", addr)
+		}
+	}
+	return nil
+}
+
+// complete fills in the shared keys and validates the entry.
+func (c *Camera) complete(cfg *Config) error {
+	c.Line = cmp.Or(c.Line, cfg.Line)
+	c.Station = cmp.Or(c.Station, cfg.Station)
+	if len(c.Nodes) == 0 {
+		c.Nodes = cfg.Nodes
+	}
+	errs := []error{
+		CheckName("camera name", c.Name), checkNodes(c.Nodes), c.labels().Validate(), c.prepare(cfg),
+		inspection.ValidName("line", c.Line), inspection.ValidName("station", c.Station),
+	}
+	if c.Line == "" || c.Station == "" {
+		errs = append(
+			errs,
+			errors.New("the camera needs a line and a station: name them here or at the top of the file"),
+		)
+	}
+	if c.Budget < 0 || c.KeepFrames < 0 || c.KeepBytes < 0 {
+		errs = append(errs, errors.New("budget, keep_frames and keep_bytes may not be negative"))
+	}
+	_, err := c.policy()
+	errs = append(errs, err)
+	if c.Credential = cfg.path(cmp.Or(c.Credential, cfg.Credential)); c.Credential != "" {
+		if c.credential, err = proto.ReadCredential(c.Credential); err == nil {
+			_, err = c.credential.DialOptions()
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+func (c Camera) policy() (camera.Policy, error) {
+	return camera.ParsePolicy(cmp.Or(c.Policy, camera.Block.String()))
+}
+
+func (c Camera) labels() camera.Labels {
+	return camera.Labels{
+		View:      c.View,
+		Reference: c.Reference,
+		Recipe:    c.Recipe,
+		Budget:    c.Budget,
+	}
+}
+
+// traits are zero for a faulty entry.
+func (c Camera) traits() traits {
+	if c.Err != nil {
+		return traits{}
+	}
+	_, k := c.kind()
+	return k.traits()
+}
+
+func (c Camera) claim() claim { return c.traits().claim }
+
+func (c Camera) simulated() bool {
+	if c.Simulated != nil {
+		return *c.Simulated
+	}
+	return c.traits().replay
+}
+
+func (c Camera) streamConfig(client Client) (s camera.StreamConfig, err error) {
+	s = camera.DefaultStream()
+	s.Addrs = client.Nodes
+	s.DialOptions = client.DialOptions
+	s.Client = cmp.Or(client.Name, s.Client)
+	if c.credential != nil {
+		s.Addrs = c.credential.Addresses
+		if s.DialOptions, err = c.credential.DialOptions(); err != nil {
+			return s, err
+		}
+	}
+	if len(c.Nodes) > 0 {
+		s.Addrs = c.Nodes
+	}
+	s.Line = c.Line
+	s.Station = c.Station
+	s.Camera = c.Name
+	s.Recipe = c.Recipe
+	s.MaxFrames = cmp.Or(c.KeepFrames, s.MaxFrames)
+	s.MaxBytes = cmp.Or(c.KeepBytes, s.MaxBytes)
+	s.Policy, err = c.policy()
+	return s, err
+}
+
+// claim is a device or folder that only one camera may read. The zero value claims nothing.
+type claim struct {
+	name string
+	tree bool // with its sub-folders
+}
+
+func (a claim) overlaps(b claim) bool { return a.covers(b) || b.covers(a) }
+
+func (a claim) covers(b claim) bool {
+	return a.name != "" && (a.name == b.name || a.tree && strings.HasPrefix(b.name, a.name+string(filepath.Separator)))
+}

@@ -1,0 +1,91 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"reflect"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+)
+
+// kind is the configuration of one kind of source.
+type kind interface {
+	// prepare resolves paths and validates, without touching the device.
+	prepare(cfg *Config) error
+	traits() traits
+	open(c Camera, log *slog.Logger) (*input, error)
+}
+
+// sampler is a kind of which Check cannot simply take the next image.
+type sampler interface {
+	sample(ctx context.Context, c *checker) (camera.Shot, error)
+}
+
+// traits are what is known of a source before it is open.
+type traits struct {
+	address  string // for display: without secrets
+	claim    claim
+	live     bool // its frames cannot be read a second time
+	replay   bool // its frames do not show the parts that are on the line now
+	ownViews bool // its frames may name other views than the camera's
+}
+
+// input is an open source. All but Source is optional.
+type input struct {
+	camera.Source
+	stats   func() camera.LiveStats
+	trigger func(context.Context) error
+	device  func() Device
+	notes   []string
+}
+
+// kind returns the first source that is set and its key, or nil.
+func (s Sources) kind() (string, kind) {
+	if keys, kinds := s.chosen(); len(kinds) > 0 {
+		return keys[0], kinds[0]
+	}
+	return "", nil
+}
+
+func (s Sources) chosen() (keys []string, kinds []kind) {
+	for field, value := range reflect.ValueOf(s).Fields() {
+		if !value.IsNil() {
+			keys = append(keys, field.Tag.Get("yaml"))
+			kinds = append(kinds, value.Interface().(kind))
+		}
+	}
+	return keys, kinds
+}
+
+func (s Sources) prepare(cfg *Config) error {
+	_, kinds := s.chosen()
+	if len(kinds) != 1 {
+		return fmt.Errorf("the camera has %d sources: give exactly one of %s", len(kinds), listKeys(reflect.TypeOf(s)))
+	}
+	return kinds[0].prepare(cfg)
+}
+
+// openLabelled opens k with the camera's labels.
+func (c Camera) openLabelled(k kind, log *slog.Logger) (*input, error) {
+	in, err := k.open(c, log)
+	if err != nil {
+		return nil, err
+	}
+	return in, in.label(c.labels())
+}
+
+// label wraps the source, and closes it on failure.
+func (in *input) label(labels camera.Labels) error {
+	return in.replace(camera.NewLabelled(in.Source, labels))
+}
+
+// replace takes the result of a wrapper's constructor. On failure it closes the source.
+func (in *input) replace(wrapper camera.Source, err error) error {
+	if err != nil {
+		_ = in.Close() // err says more
+		return err
+	}
+	in.Source = wrapper
+	return nil
+}

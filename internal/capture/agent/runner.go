@@ -1,0 +1,275 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// retryAway and retryInvalid are the pauses after a source could not be opened. Settings that a camera refused are
+	// tried again too, because it may be replaced or a share may be mounted.
+	retryAway    = time.Second
+	retryInvalid = 10 * time.Second
+	// retireWait is how long the frames of a live camera wait for a node after a reload has stopped the camera.
+	retireWait = 5 * time.Minute
+	// drainWait bounds the emptying of a stopped camera's queue, which the camera goes on filling.
+	drainWait = time.Second
+)
+
+// runner runs one camera with one configuration. Towards its stream it is a source that outlives the real one: a
+// camera that has to be opened again costs none of the frames that wait for a node.
+type runner struct {
+	cam       Camera
+	traits    traits
+	simulated bool
+	claims    *claims
+	base, log *slog.Logger // log names the camera
+	retired   context.Context
+	retire    context.CancelFunc
+	stream    atomic.Pointer[camera.Stream]
+	input     atomic.Pointer[input] // the last that was opened
+	tap       tap
+
+	// Only Next and Close use these.
+	open     bool
+	drainEnd time.Time
+
+	mu      sync.Mutex
+	state   camera.State // empty while the source is open: it knows better
+	problem error
+	earlier camera.LiveStats // of the inputs before the last
+	history history
+}
+
+func newRunner(c Camera, claims *claims, log *slog.Logger) *runner {
+	r := &runner{
+		cam:       c,
+		traits:    c.traits(),
+		simulated: c.simulated(),
+		claims:    claims,
+		state:     camera.Connecting,
+		base:      log,
+		log:       log.With("camera", c.Name),
+	}
+	r.retired, r.retire = context.WithCancel(context.Background())
+	return r
+}
+
+// run returns when the camera is retired or ctx has ended. The only error is ErrUnrecorded.
+func (r *runner) run(ctx context.Context, client Client) error {
+	defer r.tap.close()
+	s, err := r.connect(client) //nolint:contextcheck // a stream lives until it is closed
+	if err != nil {
+		r.setState(Failed, err)
+		return nil
+	}
+	r.stream.Store(s)
+	ctx, cancel := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { r.supervise(ctx, cancel) })
+	// Next reports its own errors, and what the stream gave up is counted below.
+	_ = s.Run(ctx, r, r.settled)
+	_ = r.Close()
+	r.claims.release(r)
+	_ = s.Close(ctx)
+	if r.retired.Err() == nil {
+		<-ctx.Done() // a file that has ended still shows its last image
+	}
+	cancel()
+	background.Wait()
+	r.logLosses()
+	stats := s.Stats()
+	r.log.Info("camera stopped", "frames", stats.Frames, "recorded", stats.Recorded, "lost", stats.Dropped)
+	if stats.Forgotten > 0 {
+		err = fmt.Errorf("camera %s: %w: no node took its last frames or gaps", r.cam.Name, ErrUnrecorded)
+		r.log.Error("frames are missing from the record", "error", err, "at_most", stats.Frames-stats.Recorded)
+	}
+	return err
+}
+
+func (r *runner) connect(client Client) (*camera.Stream, error) {
+	if r.cam.Err != nil {
+		return nil, r.cam.Err
+	}
+	cfg, err := r.cam.streamConfig(client)
+	if err != nil {
+		return nil, err
+	}
+	cfg.OnVerdict = r.verdict
+	cfg.Fault = r.fault
+	cfg.Simulated = r.simulated
+	if !r.traits.ownViews {
+		cfg.View = r.cam.View
+	}
+	return camera.NewStream(cfg, r.base)
+}
+
+// supervise logs losses and a missing recipe, and ends the stream of a retired camera that no node relieves.
+func (r *runner) supervise(ctx context.Context, cancel context.CancelFunc) {
+	defer cancel()
+	for warned := false; r.retired.Err() == nil && ctx.Err() == nil; {
+		select {
+		case <-time.After(time.Second):
+			r.logLosses()
+			if err := r.stream.Load().Connected(); err == nil && !warned {
+				if err = checkRecipe(r.stream.Load(), r.cam.Recipe); err != nil {
+					r.log.Warn("frames are recorded as UNDETERMINED", "error", err)
+					warned = true
+				}
+			}
+		case <-r.retired.Done():
+		case <-ctx.Done():
+		}
+	}
+	if r.traits.live { // files stay where they are, for the successor
+		pause(ctx, retireWait)
+	}
+}
+
+// Next implements camera.Source. Whatever ends the camera is io.EOF, so that the stream records what it holds.
+func (r *runner) Next(ctx context.Context) (shot camera.Shot, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	unhook := context.AfterFunc(r.retired, cancel) //nolint:contextcheck // either context ends the wait
+	defer unhook()
+	for r.ready(ctx) {
+		err = inspection.Guard(func() (err error) {
+			shot, err = r.input.Load().Next(ctx)
+			return err
+		})
+		if err == nil || errors.Is(err, camera.ErrShot) {
+			shot.Frame.Simulated = r.simulated
+			if err == nil {
+				r.tap.offer(shot.Frame)
+			}
+			return shot, err
+		}
+		if ctx.Err() != nil || !r.recoverFrom(ctx, err) {
+			break
+		}
+	}
+	_ = r.Close()
+	if r.traits.live { // a folder is free only when its files are settled
+		r.claims.release(r)
+	}
+	return camera.Shot{}, io.EOF
+}
+
+// recoverFrom handles the end of a source and reports whether to open it again. A file is not: it would start over.
+func (r *runner) recoverFrom(ctx context.Context, err error) bool {
+	_ = r.Close()
+	switch {
+	case r.traits.live && permanent(err):
+		r.setState(Failed, err)
+		pause(ctx, retryInvalid)
+	case r.traits.live:
+		r.setState(camera.Away, err)
+		pause(ctx, retryAway)
+	case errors.Is(err, io.EOF):
+		r.setState(Ended, nil)
+	default:
+		r.setState(Failed, err)
+	}
+	return r.traits.live
+}
+
+// ready waits until the source is open, and reports whether to read from it.
+func (r *runner) ready(ctx context.Context) bool {
+	stopped := func() bool { return ctx.Err() != nil || r.retired.Err() != nil }
+	for !r.open && !stopped() {
+		if other := r.claims.acquire(r); other != nil {
+			if other.retired.Err() == nil {
+				r.setState(Failed, fmt.Errorf("camera %s still reads this source: correct its entry", other.cam.Name))
+			}
+			pause(ctx, 20*time.Millisecond)
+		} else if err := inspection.Guard(r.openSource); permanent(err) {
+			r.setState(Failed, err)
+			pause(ctx, retryInvalid)
+		} else if err != nil {
+			r.setState(camera.Away, err)
+			pause(ctx, retryAway)
+		}
+	}
+	if !stopped() {
+		return true
+	}
+	if r.drainEnd.IsZero() {
+		r.drainEnd = time.Now().Add(drainWait)
+	}
+	return r.open && r.traits.live && time.Now().Before(r.drainEnd)
+}
+
+func (r *runner) openSource() error {
+	key, k := r.cam.kind()
+	in, err := r.cam.openLabelled(k, r.log)
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	if old := r.input.Swap(in); old != nil && old.stats != nil {
+		r.earlier = r.earlier.Plus(old.stats()).Plus(camera.LiveStats{Reconnects: 1})
+	}
+	r.open = true
+	r.state = ""
+	r.problem = nil
+	r.mu.Unlock()
+	r.log.Info("source opened", "kind", key, "address", r.traits.address)
+	return nil
+}
+
+// Settle implements camera.Settler.
+func (r *runner) Settle(shot camera.Shot, recorded bool) error {
+	if s, ok := r.input.Load().Source.(camera.Settler); ok {
+		if err := inspection.Guard(func() error {
+			return s.Settle(shot, recorded)
+		}); err != nil {
+			r.log.Warn("an image could not be marked as sent", "name", shot.Name, "error", err)
+		}
+	}
+	return nil
+}
+
+// Close closes the source and logs a failure to do so.
+func (r *runner) Close() error {
+	if r.open {
+		r.open = false
+		if err := inspection.Guard(r.input.Load().Close); err != nil {
+			r.log.Warn("the source did not close cleanly", "error", err)
+		}
+	}
+	return nil
+}
+
+// setState logs each change of state once.
+func (r *runner) setState(state camera.State, problem error) {
+	r.mu.Lock()
+	changed := state != r.state
+	r.state = state
+	r.problem = problem
+	r.mu.Unlock()
+	switch stack := inspection.PanicStack(problem); {
+	case !changed:
+	case problem == nil:
+		r.log.Info("source has ended")
+	case stack != "":
+		r.log.Error("camera does not stream", "state", state, "error", problem, "stack", stack)
+	default:
+		r.log.Error("camera does not stream", "state", state, "error", problem)
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,323 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/capture/genicam"
+	"github.com/assay-vision/assay/internal/capture/rtsp"
+	"github.com/assay-vision/assay/internal/capture/strips"
+	"github.com/assay-vision/assay/internal/capture/video"
+)
+
+// Sources has one field for each kind of source; a camera sets exactly one. To add a kind, add a field whose type
+// implements kind.
+type Sources struct {
+	GenICam *GenICam `yaml:"genicam"`
+	RTSP    *RTSP    `yaml:"rtsp"`
+	UVC     *UVC     `yaml:"uvc"`
+	Video   *Video   `yaml:"video"`
+	Watch   *Watch   `yaml:"watch"`
+}
+
+// permanent reports whether a source needs a person before it can be opened.
+func permanent(err error) bool {
+	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) ||
+		errors.Is(err, genicam.ErrNoAravis)
+}
+
+// Found is a connected camera.
+type Found struct {
+	Device
+	Name string // as stored in the camera; may be empty
+	Busy bool   // a program controls it
+	// Entry holds the YAML lines below its kind's key that configure it.
+	Entry []string
+	// Is reports whether it is the source of a configured camera.
+	Is func(Camera) bool
+}
+
+// Discover lists the connected cameras, by a broadcast on every network interface. With an error the list is partial.
+func Discover() ([]Found, error) {
+	var found []Found
+	devices, err := genicam.Devices()
+	for _, d := range devices {
+		found = append(found, Found{
+			Device: genicamDevice(d),
+			Name:   d.Name,
+			Busy:   d.Busy,
+			Is: func(c Camera) bool {
+				return c.GenICam != nil && d.Matches(c.GenICam.Device)
+			},
+			Entry: []string{
+				fmt.Sprintf("device: %q", d.Serial),
+				"rate: 2 # frames/s while you set it up; in production replace it with trigger: Line1",
+				"# features: {ExposureTime: 800} # see 'assay cameras show'",
+			},
+		})
+	}
+	for _, d := range video.UVCDevices() {
+		found = append(found, Found{
+			Device: Device{Kind: "uvc", Model: d.Name, Address: d.Path},
+			Is: func(c Camera) bool {
+				return c.UVC != nil && realPath(c.UVC.Device) == realPath(d.Path)
+			},
+			Entry: []string{fmt.Sprintf("device: %q", d.Path)},
+		})
+	}
+	return found, err
+}
+
+// GenICam is a GigE Vision or USB3 Vision camera.
+type GenICam struct {
+	genicam.Config `yaml:",inline"`
+	// LineScan joins strips into one image for each part. Nil: an area-scan camera.
+	LineScan *strips.Config `yaml:"line_scan"`
+}
+
+func genicamDevice(d genicam.Device) Device {
+	return Device{
+		Kind:    "genicam",
+		Model:   d.Vendor + " " + d.Model,
+		Serial:  d.Serial,
+		Address: d.Address,
+	}
+}
+
+func (g *GenICam) prepare(*Config) error {
+	g.Strips = g.LineScan != nil
+	switch {
+	case g.LineScan == nil:
+		return g.Validate()
+	case g.Encoder == "":
+		return errors.New("line_scan needs the position of each strip: set encoder, such as ChunkEncoderValue")
+	}
+	return errors.Join(g.Validate(), g.LineScan.Validate())
+}
+
+func (g *GenICam) traits() traits {
+	return traits{
+		address:  g.Device,
+		claim:    claim{name: "device " + g.Device},
+		live:     true,
+		ownViews: g.LineScan != nil,
+	}
+}
+
+func (g *GenICam) open(c Camera, log *slog.Logger) (*input, error) {
+	src, err := genicam.Open(g.Config, log)
+	if err != nil {
+		return nil, err
+	}
+	in := &input{Source: src, stats: src.LiveStats, notes: src.Notes()}
+	in.device = func() Device { return genicamDevice(src.Device()) }
+	if strings.EqualFold(g.Trigger, genicam.TriggerSoftware) && g.Rate == 0 {
+		in.trigger = src.Trigger
+	}
+	if g.LineScan == nil {
+		return in, nil
+	}
+	if err := in.label(c.labels()); err != nil { // the views of a long part are numbered after the camera's
+		return nil, err
+	}
+	return in, in.replace(strips.New(in.Source, *g.LineScan, log))
+}
+
+// sample triggers by software if the input line stays silent, as it does while the line stands still.
+func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Shot, error) {
+	shot, err := c.take(ctx, g)
+	if !errors.Is(err, errSilent) || g.LineScan != nil || !strings.HasPrefix(g.Trigger, "Line") {
+		return shot, err
+	}
+	c.add(
+		Warning,
+		"no trigger came on %s within %v, so its wiring is untested: using a software trigger",
+		g.Trigger,
+		c.Wait,
+	)
+	software := *g
+	software.Trigger = genicam.TriggerSoftware
+	return c.take(ctx, &software)
+}
+
+// RTSP is an IP camera.
+type RTSP struct {
+	rtsp.Config `yaml:",inline"`
+}
+
+func (r *RTSP) prepare(cfg *Config) error {
+	r.PasswordFile = cfg.path(r.PasswordFile)
+	r.CAFile = cfg.path(r.CAFile)
+	return r.Validate()
+}
+
+func (r *RTSP) traits() traits { return traits{address: r.Address(), live: true} }
+
+func (r *RTSP) open(c Camera, log *slog.Logger) (*input, error) {
+	cfg := r.Config
+	cfg.Name = c.Name
+	return liveInput(rtsp.Open(cfg, log))
+}
+
+// UVC is a USB camera of the video class.
+type UVC struct {
+	video.UVCConfig `yaml:",inline"`
+}
+
+func (u *UVC) prepare(*Config) error { return u.Validate() }
+
+func (u *UVC) traits() traits {
+	return traits{
+		address: u.Device,
+		claim:   claim{name: u.Device},
+		live:    true,
+	}
+}
+
+func (u *UVC) open(c Camera, log *slog.Logger) (*input, error) {
+	cfg := u.UVCConfig
+	cfg.Name = c.Name
+	return liveInput(video.OpenUVC(cfg, log))
+}
+
+func liveInput(src camera.Live, err error) (*input, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &input{Source: src, stats: src.LiveStats}, nil
+}
+
+// Video is a video file. It is sent from its beginning at each start.
+type Video struct {
+	video.Config `yaml:",inline"`
+	Rate         float64 `yaml:"rate"` // frames/s; 0: as fast as the node answers
+	Loop         bool    `yaml:"loop"`
+}
+
+func (v *Video) prepare(cfg *Config) error {
+	if v.Path = cfg.path(v.Path); v.Rate != 0 || v.Loop {
+		if !(v.Rate >= 0.001 && v.Rate <= 1e6) {
+			return fmt.Errorf("rate %v: give 0.001 to 1000000 frames/s; a loop needs one", v.Rate)
+		}
+	}
+	return v.Validate()
+}
+
+func (v *Video) traits() traits { return traits{address: v.Path, replay: true} }
+
+func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
+	rounds := 1
+	if v.Loop {
+		rounds = 0
+	}
+	src, err := camera.NewLoop(rounds, func() (camera.Source, error) {
+		return video.Open(v.Config)
+	})
+	if err != nil {
+		return nil, err
+	}
+	in := &input{Source: src}
+	switch {
+	case v.Rate > 0:
+		err = in.replace(camera.NewPaced(src, v.Rate))
+	case c.Budget == 0:
+		err = in.label(camera.Labels{Budget: time.Hour}) // no part waits for the verdict
+	}
+	return in, err
+}
+
+// Watch is a folder into which another program writes. See camera.WatchConfig.
+type Watch struct {
+	Dir        string          `yaml:"dir"`
+	Recursive  bool            `yaml:"recursive"`
+	CSV        string          `yaml:"csv"`
+	RowTimeout time.Duration   `yaml:"row_timeout"`
+	RowOrder   camera.RowOrder `yaml:"row_order"`
+	NoSerial   bool            `yaml:"no_serial"`
+	Levels     string          `yaml:"levels"`
+	Poll       time.Duration   `yaml:"poll"`
+	GiveUp     time.Duration   `yaml:"give_up"`
+	MaxBytes   int64           `yaml:"max_bytes"`
+
+	levels formats.Levels
+	claim  claim
+}
+
+func (w *Watch) prepare(cfg *Config) (err error) {
+	w.Dir = cfg.path(w.Dir)
+	w.CSV = cfg.path(w.CSV)
+	w.claim = claim{realPath(w.Dir), w.Recursive}
+	switch {
+	case w.Dir == "":
+		return errors.New("watch has no dir: name the folder into which the camera writes")
+	case w.Poll < 0 || w.GiveUp < 0 || w.RowTimeout < 0 || w.MaxBytes < 0:
+		return errors.New("poll, give_up, row_timeout and max_bytes may not be negative")
+	case w.RowOrder.Validate() != nil:
+		return w.RowOrder.Validate()
+	case w.claim.overlaps(claim{realPath(cfg.TeachDir), true}):
+		return errors.New("dir overlaps teach_dir, so training images would be inspected as parts: move teach_dir")
+	case w.Levels != "":
+		w.levels, err = formats.ParseLevels(w.Levels)
+	}
+	return err
+}
+
+func (w *Watch) traits() traits {
+	return traits{address: w.Dir, claim: w.claim, ownViews: w.CSV != ""}
+}
+
+func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
+	src, err := camera.NewWatch(camera.WatchConfig{
+		Dir:        w.Dir,
+		Recursive:  w.Recursive,
+		CSV:        w.CSV,
+		NoSerial:   w.NoSerial,
+		Levels:     w.levels,
+		Poll:       w.Poll,
+		GiveUp:     w.GiveUp,
+		MaxBytes:   w.MaxBytes,
+		RowTimeout: w.RowTimeout,
+		RowOrder:   w.RowOrder,
+	}, log)
+	if err != nil {
+		return nil, err
+	}
+	return &input{Source: src, stats: src.LiveStats}, nil
+}
+
+// sample reads a file and leaves it in place: it belongs to a part.
+func (w *Watch) sample(_ context.Context, c *checker) (camera.Shot, error) {
+	in, err := w.open(c.cam, c.log)
+	if err != nil {
+		return camera.Shot{}, err
+	}
+	defer in.Close()
+	shot, err := in.Source.(*camera.Watch).Peek()
+	if errors.Is(err, inspection.ErrNotFound) {
+		c.add(Warning, "%s holds no image to try: let the camera write one", w.Dir)
+		return shot, nil
+	}
+	return shot, err
+}
+
+// realPath gives one name to the spellings of a path, as far as it exists.
+func realPath(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		path = resolved
+	} else if parent := filepath.Dir(path); parent != path {
+		path = filepath.Join(realPath(parent), filepath.Base(path))
+	}
+	if runtime.GOOS == "windows" {
+		return strings.ToLower(path)
+	}
+	return path
+}

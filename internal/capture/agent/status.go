@@ -1,0 +1,283 @@
+package agent
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// States of a camera besides those of a live source.
+const (
+	Failed  camera.State = "failed"  // its configuration is wrong or was refused
+	Ended   camera.State = "ended"   // a video file was sent to its end
+	Stopped camera.State = "stopped" // no agent runs it
+)
+
+const (
+	recentVerdicts = 12
+	lossLogEvery   = 10 * time.Second
+)
+
+// Status is the state of an agent.
+type Status struct {
+	File     string         `json:"file"`
+	TeachDir string         `json:"teach_dir"`
+	Problem  string         `json:"problem,omitempty"` // why the file is not fully in effect
+	Cameras  []CameraStatus `json:"cameras"`
+}
+
+// Device identifies a camera's hardware, as far as it is known.
+type Device struct {
+	Kind    string `json:"kind"` // the source's key in the file
+	Model   string `json:"model"`
+	Serial  string `json:"serial"`
+	Address string `json:"address"`
+}
+
+// CameraStatus is the state of one camera. Counts start when it is started or reconfigured.
+type CameraStatus struct {
+	Name string `json:"name"`
+	Device
+	Line      string       `json:"line"`
+	Station   string       `json:"station"`
+	Recipe    string       `json:"recipe"`
+	View      string       `json:"view"`
+	Simulated bool         `json:"simulated"`
+	Session   string       `json:"session"` // changes with each start
+	State     camera.State `json:"state"`
+	Problem   string       `json:"problem,omitempty"`
+	Triggers  bool         `json:"triggers"` // it waits for Agent.Trigger
+
+	Connected   bool   `json:"connected"` // to a node
+	NodeProblem string `json:"node_problem,omitempty"`
+
+	Rate       float64 `json:"frames_per_second"`
+	Whole      uint64  `json:"whole"` // these five as in camera.LiveStats; for line scan they count strips
+	Incomplete uint64  `json:"incomplete"`
+	Missing    uint64  `json:"missing"`
+	Resent     uint64  `json:"packets_resent"`
+	Reconnects uint64  `json:"reconnects"`
+	Recorded   uint64  `json:"recorded"`  // frames that a node has on disk
+	Lost       uint64  `json:"lost"`      // gaps, whatever the cause
+	Waiting    int     `json:"waiting"`   // frames that are not recorded yet
+	Forgotten  uint64  `json:"forgotten"` // reports of gaps and fallbacks that never reached a node
+
+	Verdicts map[string]uint64 `json:"verdicts"`
+	Recent   []Verdict         `json:"recent"` // newest first
+}
+
+// Verdict is what one frame came to.
+type Verdict struct {
+	Seq     uint64             `json:"seq"`
+	At      time.Time          `json:"at"`
+	Serial  string             `json:"serial"`
+	Verdict inspection.Verdict `json:"verdict"`
+	Detail  string             `json:"detail"`
+	Latency float64            `json:"latency_ms"`
+}
+
+type history struct {
+	verdicts map[string]uint64
+	recent   []Verdict
+	lost     int // since logged
+	lastLoss error
+	logged   time.Time
+}
+
+// Status returns the current state.
+func (a *Agent) Status() Status {
+	a.mu.Lock()
+	s := Status{
+		File:     a.cfg.File,
+		TeachDir: a.cfg.TeachDir,
+		Problem:  errorText(a.problem),
+	}
+	runners := a.runners
+	a.mu.Unlock()
+	s.Cameras = make([]CameraStatus, len(runners))
+	for i, r := range runners {
+		s.Cameras[i] = r.status()
+	}
+	return s
+}
+
+// Status returns the state of a camera that no agent runs.
+func (c Camera) Status() CameraStatus {
+	s := CameraStatus{
+		Name:    c.Name,
+		Line:    c.Line,
+		Station: c.Station,
+		Recipe:  c.Recipe,
+		View:    c.View,
+		State:   Stopped,
+	}
+	s.Kind, _ = c.kind()
+	s.Address = c.traits().address
+	s.Simulated = c.simulated()
+	if c.Err != nil {
+		s.State = Failed
+		s.Problem = c.Err.Error()
+	}
+	return s
+}
+
+func (r *runner) status() CameraStatus {
+	s := r.cam.Status()
+	r.mu.Lock()
+	in := r.input.Load()
+	earlier := r.earlier
+	s.State = r.state
+	s.Problem = errorText(r.problem)
+	s.Verdicts = maps.Clone(r.history.verdicts)
+	s.Recent = slices.Clone(r.history.recent)
+	r.mu.Unlock()
+	live := camera.LiveStats{State: camera.Streaming}
+	if in != nil {
+		if in.device != nil {
+			s.Device = in.device()
+		}
+		if s.Triggers = in.trigger != nil; in.stats != nil {
+			live = in.stats().Plus(earlier)
+		}
+	}
+	if s.State == "" {
+		s.State = live.State
+		s.Problem = live.Detail
+	}
+	if s.Whole, s.Rate = r.tap.rate(); s.State != camera.Streaming {
+		s.Rate = 0
+	}
+	if r.traits.live {
+		s.Whole = live.Whole
+		s.Incomplete = live.Incomplete
+		s.Missing = live.Missing
+		s.Resent = live.Resent
+		s.Reconnects = live.Reconnects
+	}
+	if stream := r.stream.Load(); stream != nil {
+		stats := stream.Stats()
+		s.Session = stream.Session()
+		s.Recorded = stats.Recorded
+		s.Lost = stats.Dropped
+		s.Waiting = stats.Kept
+		s.Forgotten = stats.Forgotten
+		err := stream.Connected()
+		if s.Connected = err == nil; s.Connected {
+			s.NodeProblem = errorText(checkRecipe(stream, s.Recipe))
+		} else if s.State != Ended {
+			s.NodeProblem = noNode(err).Error()
+		}
+	}
+	return s
+}
+
+// fault says why the camera cannot take images now, or is empty.
+func (r *runner) fault() string {
+	r.mu.Lock()
+	in := r.input.Load()
+	now := camera.LiveStats{State: r.state, Detail: errorText(r.problem)}
+	r.mu.Unlock()
+	switch {
+	case r.retired.Err() != nil: // its stream stays until a node has its last frames
+		return string(Stopped)
+	case now.State != "":
+		return now.Fault()
+	case in.stats != nil:
+		return in.stats().Fault()
+	}
+	return ""
+}
+
+// verdict notes a verdict as soon as it is known.
+func (r *runner) verdict(_ camera.Shot, o camera.Outcome) {
+	v := Verdict{o.Frame.Key.Seq, time.Now(), o.Frame.Serial, o.Verdict, explain(o), o.Latency.Seconds() * 1000}
+	r.log.Debug("verdict", "seq", v.Seq, "serial", v.Serial, "verdict", v.Verdict, "detail", v.Detail)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := &r.history
+	if h.verdicts == nil {
+		h.verdicts = map[string]uint64{}
+	}
+	h.verdicts[o.Verdict.String()]++
+	h.recent = append(h.recent, v)
+	slices.SortFunc(h.recent, func(a, b Verdict) int {
+		return cmp.Compare(b.Seq, a.Seq)
+	})
+	h.recent = h.recent[:min(len(h.recent), recentVerdicts)]
+}
+
+func (r *runner) settled(_ camera.Shot, o camera.Outcome) error {
+	if o.Dropped {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.history.lost++
+		r.history.lastLoss = o.Err
+	}
+	return nil
+}
+
+// logLosses logs the first loss at once, and later ones as a sum.
+func (r *runner) logLosses() {
+	r.mu.Lock()
+	h := r.history
+	due := h.lost > 0 && time.Since(h.logged) >= lossLogEvery
+	if due {
+		r.history.lost = 0
+		r.history.logged = time.Now()
+	}
+	r.mu.Unlock()
+	if due {
+		r.log.Warn("frames were lost", "frames", h.lost, "last", h.lastLoss)
+	}
+}
+
+// explain gives the reason of a verdict in one line; a plain PASS has none.
+func explain(o camera.Outcome) string {
+	switch {
+	case o.Err != nil:
+		return o.Err.Error()
+	case o.FellBack || o.Answer == nil:
+		return "no node answered in time: this is the fallback"
+	}
+	var classes []string
+	for _, d := range o.Answer.Judgement.Called() {
+		if !slices.Contains(classes, d.Class) {
+			classes = append(classes, d.Class)
+		}
+	}
+	return cmp.Or(strings.Join(classes, ", "), o.Answer.Judgement.Detail, string(o.Reason))
+}
+
+func checkRecipe(s *camera.Stream, recipe string) error {
+	if known := s.Recipes(); recipe != "" && !slices.Contains(known, inspection.CleanName(recipe)) {
+		return fmt.Errorf(
+			"the node has no recipe %q: teach or add it, or use one of: %s",
+			recipe,
+			cmp.Or(strings.Join(known, ", "), "(none)"),
+		)
+	}
+	return nil
+}
+
+// grpcNoise is what gRPC puts around the cause of a failed connection.
+var grpcNoise = regexp.MustCompile(
+	`rpc error: code = \w+ desc = |connection error: desc = "|transport: (Error while dialing: dial \w+ \S+ )?|(?m:"$)`)
+
+func noNode(err error) error {
+	return fmt.Errorf("no node takes frames: start assayd, or correct nodes and credential (%s)",
+		grpcNoise.ReplaceAllString(err.Error(), ""))
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

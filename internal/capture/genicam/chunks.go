@@ -1,0 +1,146 @@
+package genicam
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+)
+
+var standardChunks = []string{"Timestamp", "ExposureTime", "LineStatusAll"}
+
+func (c Config) usesChunks() bool { return c.Chunks || c.Encoder != "" }
+
+// chunks turns chunk data on or off.
+func (s *setup) chunks() {
+	if !s.cfg.usesChunks() {
+		s.offer("ChunkModeActive", false)
+		return
+	}
+	if encoder := s.cfg.Encoder; encoder != "" {
+		if kind := s.nodes.node(encoder).kind; kind == "" {
+			s.fail(fmt.Errorf("encoder: %w", s.nodes.unknown(encoder)))
+		} else if kind != kindInteger || !strings.Contains(encoder, "Chunk") {
+			s.fail(
+				invalid(
+					"encoder %s is no integer that comes with the frame: name a chunk, such as ChunkEncoderValue",
+					encoder,
+				),
+			)
+		}
+	}
+	s.set("ChunkModeActive", true)
+	for _, entry := range s.entries("ChunkSelector") {
+		if slices.Contains(standardChunks, entry) || strings.HasSuffix(s.cfg.Encoder, "Chunk"+entry) {
+			s.set("ChunkSelector", entry)
+			s.set("ChunkEnable", true)
+		}
+	}
+}
+
+// chunkReader has a node map of its own, without a device: it never waits for the camera, and cannot return a current
+// value in place of the frame's.
+type chunkReader struct {
+	nodes                                          object
+	timestamp, exposure, inputs, encoder, scanLine node
+}
+
+func newChunkReader(device object, cfg Config) *chunkReader {
+	var size uintptr
+	xml := arv.XML(device, &size)
+	opening.Lock()
+	m := nodeMap(arv.NewNodeMap(0, xml, size))
+	opening.Unlock()
+	for _, f := range cfg.Features { // such as ChunkEncoderSelector, which lives in the node map
+		if n := m.node(f.Name); strings.HasPrefix(f.Name, "Chunk") && strings.HasSuffix(f.Name, "Selector") {
+			_ = try(func(e **gError) {
+				arv.SetText(n.handle, f.Value, e)
+			}) // fails for those that live in the camera
+		}
+	}
+	return &chunkReader{
+		nodes:     object(m),
+		timestamp: m.node("ChunkTimestamp"),
+		exposure:  m.node("ChunkExposureTime"),
+		inputs:    m.node("ChunkLineStatusAll"),
+		encoder:   m.node(cfg.Encoder),
+		scanLine:  m.node("ChunkScanLineSelector"),
+	}
+}
+
+// read adds a whole frame's chunks to shot. Only the encoder is required.
+func (r *chunkReader) read(buffer object, lines int, shot *camera.Shot) error {
+	if arv.HasChunks(buffer) == 0 {
+		return errors.New("frame without readable chunk data: turn chunks and encoder off, or update Aravis")
+	}
+	arv.AttachBuffer(r.nodes, buffer)
+	if r.scanLine.kind != kindInteger {
+		lines = 1
+	}
+	c := shot.Chunks
+	c.Inputs, _ = r.perLine(r.inputs, lines)
+	c.Timestamp, _ = r.timestamp.int()
+	if microseconds, err := r.exposure.float(); err == nil {
+		c.Exposure = time.Duration(microseconds * 1e3)
+	}
+	if r.encoder.name == "" {
+		return nil
+	}
+	positions, err := r.perLine(r.encoder, lines)
+	if err != nil {
+		return fmt.Errorf("frame without encoder value (%w): enable its chunk with ChunkSelector and ChunkEnable", err)
+	}
+	shot.Frame.Encoder = &positions[0]
+	if len(positions) > 1 {
+		c.Positions = positions
+	}
+	return nil
+}
+
+// perLine reads a chunk for each scan line, and leaves the first one selected.
+func (r *chunkReader) perLine(n node, lines int) ([]int64, error) {
+	values := make([]int64, lines)
+	first := 0.0
+	if lines > 1 {
+		first, _, _ = r.scanLine.bounds()
+	}
+	for line := lines - 1; line >= 0; line-- {
+		var selectErr, readErr error
+		if lines > 1 {
+			selectErr = try(func(e **gError) {
+				arv.SetInt(r.scanLine.handle, int64(max(first, 0))+int64(line), e)
+			})
+		}
+		values[line], readErr = n.int()
+		if err := cmp.Or(selectErr, readErr); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
+}
+
+// imageChunk strips the chunks behind an image of size bytes, so that they cannot fill up a short image. Each chunk is
+// followed by its ID and length. The result is nil if these do not add up.
+func imageChunk(data []byte, size int, order binary.ByteOrder) []byte {
+	for len(data) >= size+8 {
+		end := len(data) - 8
+		start := int64(end) - int64(order.Uint32(data[end+4:]))
+		switch {
+		case start < 0:
+			return nil
+		case start == 0:
+			return data[:end]
+		}
+		data = data[:start]
+	}
+	// Either an image without a tag of its own, or a short one with its tag.
+	if end := len(data) - 8; end > 0 && int64(order.Uint32(data[end+4:])) == int64(end) {
+		return data[:end]
+	}
+	return data
+}

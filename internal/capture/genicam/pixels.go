@@ -1,0 +1,212 @@
+package genicam
+
+import (
+	"errors"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+)
+
+var (
+	errFormat = errors.New("unsupported pixel format")
+	errCut    = errors.New("frame is shorter than its image: check the camera's packet size and bandwidth limit")
+)
+
+// packing is the arrangement of samples in a frame's bytes.
+type packing int
+
+const (
+	plain  packing = iota // as a node takes it
+	words                 // 16 bits a sample, little-endian
+	stream                // PFNC "p": a bit stream, least significant bit first
+	pairs                 // GigE Vision "Packed": the high bits of two samples around a byte with their low bits
+	planes                // all red, all green, all blue
+	yuyv
+	uyvy
+)
+
+type pixelFormat struct {
+	packing packing
+	depth   int // significant bits a sample
+	output  inspection.PixelFormat
+}
+
+// bayer is ordered so that a shift by one column flips bit 0 of the index, and one by a row bit 1.
+var bayer = [4]inspection.PixelFormat{
+	inspection.BayerRG8,
+	inspection.BayerGR8,
+	inspection.BayerGB8,
+	inspection.BayerBG8,
+}
+
+// pixelFormats is keyed by PFNC code. Bits 16 to 23 of a code are the bits that a pixel occupies.
+var pixelFormats = func() map[uint32]pixelFormat {
+	m := map[uint32]pixelFormat{
+		0x02180014: {plain, 8, inspection.RGB8},
+		0x02180015: {plain, 8, inspection.BGR8},
+		0x02180021: {planes, 8, inspection.RGB8},
+		0x02100032: {yuyv, 8, inspection.RGB8}, // YUV422_8
+		0x0210001f: {uyvy, 8, inspection.RGB8}, // YUV422_8_UYVY
+		0x0210003b: {yuyv, 8, inspection.RGB8}, // YCbCr422_8
+		0x02100043: {uyvy, 8, inspection.RGB8}, // YCbCr422_8_CbYCrY
+		0x01100025: {words, 14, inspection.Mono8},
+	}
+	family := func(p packing, depth int, mono uint32, patterns ...uint32) {
+		m[mono] = pixelFormat{p, depth, inspection.Mono8}
+		for i, code := range patterns {
+			m[code] = pixelFormat{p, depth, bayer[i]}
+		}
+	}
+	family(plain, 8, 0x01080001, 0x01080009, 0x01080008, 0x0108000a, 0x0108000b)
+	family(words, 10, 0x01100003, 0x0110000d, 0x0110000c, 0x0110000e, 0x0110000f)
+	family(words, 12, 0x01100005, 0x01100011, 0x01100010, 0x01100012, 0x01100013)
+	family(words, 16, 0x01100007, 0x0110002f, 0x0110002e, 0x01100030, 0x01100031)
+	family(stream, 10, 0x010a0046, 0x010a0058, 0x010a0056, 0x010a0054, 0x010a0052)
+	family(stream, 12, 0x010c0047, 0x010c0059, 0x010c0057, 0x010c0055, 0x010c0053)
+	family(pairs, 10, 0x010c0004, 0x010c0027, 0x010c0026, 0x010c0028, 0x010c0029)
+	family(pairs, 12, 0x010c0006, 0x010c002b, 0x010c002a, 0x010c002c, 0x010c002d)
+	return m
+}()
+
+// layout describes a camera's frames and converts them to 8 bits.
+type layout struct {
+	pixelFormat
+	region
+	code    uint32
+	levels  *[65536]byte // nil for 8 bits
+	limited bool         // YUV with luma from 16 to 235
+}
+
+// newLayout takes a validated Config. sensorPattern says that code names the Bayer pattern at offset 0.
+func newLayout(code uint32, r region, sensorPattern bool, cfg Config) (l layout, err error) {
+	format, ok := pixelFormats[code]
+	if !ok {
+		return l, errFormat
+	}
+	l = layout{
+		pixelFormat: format,
+		region:      r,
+		code:        code,
+		limited:     cfg.YUVRange == "limited",
+	}
+	for i, pattern := range bayer {
+		if sensorPattern && pattern == format.output {
+			l.output = bayer[i^(r.x&1)^(r.y&1<<1)]
+		}
+	}
+	levels, _ := cfg.levels()
+	white := 1<<l.depth - 1
+	switch {
+	case (l.packing == yuyv || l.packing == uyvy) && r.width%2 != 0:
+		return l, invalid("YUV422 with a width of %d: use an even width", r.width)
+	case l.depth == 8:
+		return l, nil
+	case levels.White > white:
+		return l, invalid("levels %s exceed the format's %d bits: use 0:%d at most", cfg.Levels, l.depth, white)
+	case cfg.Levels == "" && l.depth == 16:
+		return l, invalid("a 16-bit format does not say which bits it uses: state levels, such as 0:4095 or 0:65535")
+	case cfg.Levels == "":
+		levels = formats.Levels{White: white}
+	}
+	l.levels = levels.Table()
+	return l, nil
+}
+
+// bytes is the size of n consecutive pixels as the camera sends them.
+func (l layout) bytes(n int) int { return (n*int(l.code>>16&0xff) + 7) / 8 }
+
+// size is the size of a frame with padding bytes after each row. Without padding, a row may end inside a byte.
+func (l layout) size(padding int) int {
+	if l.packing == planes {
+		return 3 * (l.width + padding) * l.height
+	}
+	if padding == 0 {
+		return l.bytes(l.width * l.height)
+	}
+	return (l.bytes(l.width) + padding) * l.height
+}
+
+// convert returns a copy of a frame in a format that a node takes, or errCut.
+func (l layout) convert(data []byte, padding int) (inspection.Image, error) {
+	if len(data) < l.size(padding) {
+		return inspection.Image{}, errCut
+	}
+	stride := l.width * l.output.BytesPerPixel()
+	out := make([]byte, stride*l.height)
+	switch {
+	case l.packing == planes:
+		for row := range 3 * l.height {
+			to := out[row%l.height*stride+row/l.height:]
+			for x, v := range data[row*(l.width+padding):][:l.width] {
+				to[3*x] = v
+			}
+		}
+	case padding == 0:
+		l.unpack(out, data)
+	default:
+		for y := range l.height {
+			l.unpack(out[y*stride:][:stride], data[y*(l.bytes(l.width)+padding):])
+		}
+	}
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: l.output,
+		Width:       l.width,
+		Height:      l.height,
+		Stride:      stride,
+		Data:        inspection.NewBuffer(nil, out),
+	}, nil
+}
+
+// unpack fills out from consecutive pixels.
+func (l layout) unpack(out, in []byte) {
+	switch l.packing {
+	case words:
+		for i := range out {
+			out[i] = l.levels[uint16(in[2*i])|uint16(in[2*i+1])<<8]
+		}
+	case stream:
+		mask := uint16(1)<<l.depth - 1
+		for i := range out {
+			bit := i * l.depth // a sample of 10 or 12 bits always lies in exactly two bytes
+			out[i] = l.levels[(uint16(in[bit/8])|uint16(in[bit/8+1])<<8)>>(bit%8)&mask]
+		}
+	case pairs:
+		low := l.depth - 8
+		for i := range out {
+			at, second := i/2*3, i%2
+			out[i] = l.levels[uint16(in[at+2*second])<<low|uint16(in[at+1])>>(4*second)&(1<<low-1)]
+		}
+	case yuyv:
+		l.unpackYUV(out, in, 0, 1)
+	case uyvy:
+		l.unpackYUV(out, in, 1, 0)
+	default:
+		copy(out, in)
+	}
+}
+
+// unpackYUV converts by BT.601 in 16.16 fixed point. luma and chroma are the offsets of the first Y and of U.
+func (l layout) unpackYUV(out, in []byte, luma, chroma int) {
+	black := 0
+	gain := 65536
+	rv := 91881
+	gu := 22553
+	gv := 46802
+	bu := 116130
+	if l.limited {
+		black = 16
+		gain = 76309
+		rv = 104597
+		gu = 25675
+		gv = 53279
+		bu = 132201
+	}
+	clip := func(v int) byte { return byte(min(max((v+32768)>>16, 0), 255)) }
+	for i := range len(out) / 3 {
+		y := (int(in[2*i+luma]) - black) * gain
+		u := int(in[i/2*4+chroma]) - 128
+		v := int(in[i/2*4+chroma+2]) - 128
+		out[3*i], out[3*i+1], out[3*i+2] = clip(y+rv*v), clip(y-gu*u-gv*v), clip(y+bu*u)
+	}
+}

@@ -1,0 +1,246 @@
+package genicam
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+	"unsafe"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+)
+
+// Reasons of gaps. They name no frame, so that equal gaps can be counted together.
+var (
+	errIncomplete = errors.New("frame is incomplete, packets were lost: check cable, MTU and socket buffer")
+	errMissing    = errors.New("frame never arrived: check the cable, and lower the frame rate or this computer's load")
+	errOutOfOrder = errors.New(
+		"frame ID is out of order, the image may be an old one: check the camera and the network",
+	)
+	errStale   = errors.New("frame is older than the connection: if all frames are, set ignore_timestamps")
+	errChanged = errors.New(
+		"the camera changed its region or pixel format: check for another program that writes to it",
+	)
+	errNoImage   = errors.New("frame is no plain image: turn off the camera's compression, multi-part or chunk mode")
+	errDiscarded = errors.New(
+		"frames arrive with old IDs and are discarded: check whether the camera resets its frame ID",
+	)
+	errNoAnswer = errors.New("no frame followed the software trigger: check the cable, or trigger less often")
+	errTooFast  = errors.New("software trigger skipped, the previous frame took too long: lower the rate")
+)
+
+const (
+	popWait     = 100 * time.Millisecond
+	triggerWait = 2 * time.Second // besides exposure time and frame timeout
+	silence     = 10 * time.Second
+)
+
+// receiver turns the buffers of one session into shots.
+type receiver struct {
+	*session
+	source     *Source
+	connection int
+	answered   chan struct{} // a frame has come, whole or not
+	first      region        // as the first whole frame stated it
+	resent     uint64
+
+	mu       sync.Mutex // keeps sequence and queue in one order
+	sequence sequence
+}
+
+// receive empties Aravis' buffers until ctx ends or the camera must be configured again.
+func (r *receiver) receive(ctx context.Context) error {
+	var ignored uint64
+	for idle := time.Duration(0); ctx.Err() == nil; {
+		if buffer := arv.Pop(r.stream, uint64(popWait.Microseconds())); buffer != 0 {
+			idle = 0
+			if err := r.take(buffer); errors.Is(err, errChanged) {
+				return err
+			}
+			continue
+		}
+		idle += popWait
+		// Aravis silently discards IDs up to 99 behind the newest. Just after a frame, those are late resent packets.
+		if now := r.counter("n_ignored_bytes"); idle <= 5*popWait {
+			ignored = now
+		} else if now-ignored >= uint64(r.layout.size(0)) {
+			return errDiscarded
+		}
+		if idle == silence && r.cfg.freeRunning() && !r.lineScan && (r.cfg.Rate == 0 || r.cfg.Rate > 0.2) {
+			r.source.log.Warn(
+				"the free-running camera sends no frames: check the firewall, and its packet size against the MTU",
+			)
+		}
+	}
+	return nil
+}
+
+// drain takes the frames that arrived before the session ended.
+func (r *receiver) drain() {
+	for range r.buffers {
+		buffer := arv.Pop(r.stream, 0)
+		if buffer == 0 {
+			return
+		}
+		_ = r.take(buffer) // reported as a gap
+	}
+}
+
+func (r *receiver) counter(name string) uint64 {
+	if !r.gigE() {
+		return 0
+	}
+	return arv.Counter(r.stream, name)
+}
+
+// take queues a buffer's frame behind gaps for the frames lost before it, and returns why it yields no image.
+func (r *receiver) take(buffer object) error {
+	id := arv.FrameID(buffer)
+	queue := r.source.queue
+	shot, err := r.read(buffer)
+	r.recycle(buffer)
+	shot.Name = frameName(id)
+	resent := r.counter("n_resent_packets")
+	queue.Count(camera.LiveStats{Resent: resent - r.resent})
+	r.resent = resent
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	lost, inOrder := r.sequence.next(id)
+	queue.PutMissing(camera.Shot{Name: "before " + shot.Name}, lost, errMissing)
+	if err == nil && !inOrder {
+		err = errOutOfOrder
+	}
+	if err != nil {
+		queue.PutIncomplete(shot, err)
+	} else {
+		queue.Put(shot)
+	}
+	select {
+	case r.answered <- struct{}{}:
+	default:
+	}
+	return err
+}
+
+func frameName(id uint64) string {
+	if id == noID {
+		return "frame without ID"
+	}
+	return fmt.Sprintf("frame %d", id)
+}
+
+// read copies the image out of a buffer. Aravis reports success also for a frame that ended early or did not fit, and
+// the rest of such a buffer shows an older part.
+func (r *receiver) read(buffer object) (shot camera.Shot, err error) {
+	if arv.Status(buffer) != statusSuccess || arv.FrameID(buffer) == noID {
+		return shot, errIncomplete
+	}
+	kind := arv.PayloadType(buffer)
+	if kind != payloadImage && kind != payloadExtendedChunk {
+		return shot, errNoImage
+	}
+	if !r.unchanged(buffer) {
+		return shot, errChanged
+	}
+	var received uintptr
+	var rowPadding, endPadding int32
+	start := arv.Data(buffer, &received)
+	arv.Padding(buffer, &rowPadding, &endPadding)
+	data := unsafe.Slice(start, min(received, uintptr(r.payload)))
+	padding := int(rowPadding & math.MaxUint16)
+	if arv.HasChunks(buffer) != 0 || kind == payloadExtendedChunk {
+		var order binary.ByteOrder = binary.LittleEndian
+		if r.gigE() {
+			order = binary.BigEndian
+		}
+		data = imageChunk(data, r.layout.size(padding), order)
+	}
+	if shot.Frame.Image, err = r.layout.convert(data, padding); err != nil {
+		return shot, err
+	}
+	shot.Chunks = &camera.Chunks{Connection: r.connection}
+	if r.reader != nil {
+		err = r.reader.read(buffer, r.layout.height, &shot)
+	}
+	exposure := cmp.Or(shot.Chunks.Exposure, r.exposure)
+	var stamped bool
+	shot.Due, stamped = r.due(buffer, exposure)
+	if stamped && !r.cfg.freeRunning() && !r.cfg.software() { // only a wire starts the exposure at once
+		shot.Frame.Exposure = exposure
+	}
+	if r.started.Sub(shot.Due) > time.Second { // left in the camera's memory; a younger one is dated correctly
+		shot.Due = time.Time{}
+		return shot, errStale
+	}
+	shot.Frame.CapturedAt = time.Now().Add(-time.Since(shot.Due)) // Due's own wall clock may predate a step
+	return shot, err
+}
+
+// unchanged compares offsets with the first frame's, since cameras state them differently when they mirror or bin.
+func (r *receiver) unchanged(buffer object) bool {
+	var x, y, width, height int32
+	arv.Region(buffer, &x, &y, &width, &height)
+	got := region{int(width), int(height), int(x), int(y)}
+	r.first = cmp.Or(r.first, got)
+	return got == region{r.layout.width, r.layout.height, r.first.x, r.first.y} &&
+		arv.PixelFormat(buffer) == r.layout.code
+}
+
+// due returns when a frame was complete. stamped says that this is the end of its exposure, by the camera's timestamp.
+func (r *receiver) due(buffer object, exposure time.Duration) (due time.Time, stamped bool) {
+	now := time.Now()
+	if r.lineScan {
+		return now, false // the timestamp is the first line's, and the belt may have stood still since
+	}
+	waited := now.Sub(time.Unix(0, arv.ArrivalTime(buffer))) // by the wall clock, which may step
+	arrived := now.Add(-min(max(waited, 0), now.Sub(r.started)))
+	due = r.clock.exposureEnd(arv.CameraTime(buffer), exposure, arrived)
+	return due, due.Before(arrived)
+}
+
+// serveTriggers sends one software trigger at a time: a camera ignores a second one without an error.
+func (r *receiver) serveTriggers(ctx context.Context) error {
+	for next := time.Now(); ctx.Err() == nil; {
+		var tick <-chan time.Time
+		if r.cfg.software() && r.cfg.Rate > 0 {
+			tick = time.After(time.Until(next))
+		}
+		select {
+		case <-ctx.Done():
+		case <-r.source.triggers:
+			r.fire(ctx)
+		case <-tick:
+			period := time.Duration(float64(time.Second) / r.cfg.Rate)
+			skipped := time.Since(next) / period
+			r.source.queue.PutMissing(camera.Shot{Name: "software trigger"}, uint64(skipped), errTooFast)
+			next = next.Add((skipped + 1) * period)
+			r.fire(ctx)
+		}
+	}
+	return nil
+}
+
+func (r *receiver) fire(ctx context.Context) {
+	select {
+	case <-r.answered:
+	default:
+	}
+	err := r.execute("TriggerSoftware")
+	select {
+	case <-r.answered:
+		return
+	case <-ctx.Done():
+	case <-time.After(triggerWait + r.exposure + r.cfg.FrameTimeout):
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.answered) == 0 {
+		r.sequence.next(noID)
+		r.source.queue.PutMissing(camera.Shot{Name: "software trigger"}, 1, cmp.Or(err, errNoAnswer))
+	}
+}

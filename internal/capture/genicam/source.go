@@ -1,0 +1,205 @@
+package genicam
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const retryEvery = 250 * time.Millisecond
+
+// silentFor is how long a camera may leave a question unanswered before it counts as away. Aravis gives up after 2.5 s,
+// but after twice that where the question waits behind its own heartbeat.
+const silentFor = 3 * time.Second
+
+// Source is a streaming camera. It receives frames whether or not Next is called, and reconnects by itself.
+type Source struct {
+	cfg      Config
+	log      *slog.Logger
+	queue    *camera.Queue
+	triggers chan struct{}
+	latest   atomic.Pointer[description]
+	asked    atomic.Pointer[time.Time] // see session.watch
+	stop     context.CancelFunc
+	done     chan struct{}
+}
+
+var _ camera.Live = (*Source)(nil)
+
+// description is what a connection found.
+type description struct {
+	device  Device
+	summary string
+	notes   []string
+}
+
+// Open configures a camera and starts its acquisition. A nil log discards. ErrAway and ErrBusy may pass with time;
+// ErrNoAravis and inspection.ErrInvalid do not.
+func Open(cfg Config, log *slog.Logger) (*Source, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, named(cfg.Device, err)
+	}
+	first, err := connect(cfg)
+	if err != nil {
+		return nil, named(cfg.Device, err)
+	}
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
+	log = log.With("device", cfg.Device)
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Source{
+		cfg:      cfg,
+		log:      log,
+		queue:    camera.NewQueue(cfg.Device, first.buffers, log),
+		triggers: make(chan struct{}),
+		stop:     stop,
+		done:     make(chan struct{}),
+	}
+	s.announce(first)
+	go func() {
+		defer close(s.done)
+		if err := inspection.Guard(func() error {
+			s.run(ctx, first)
+			return nil
+		}); err != nil {
+			s.queue.Down(err)
+			_ = s.queue.Close() // Next fails, and does not wait for ever
+		}
+	}()
+	return s, nil
+}
+
+// Next implements camera.Source. A shot is named by its frame ID.
+func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+	return s.queue.Next(ctx)
+}
+
+// LiveStats implements camera.Live. Each outage counts as one missing frame.
+func (s *Source) LiveStats() camera.LiveStats {
+	stats := s.queue.LiveStats()
+	if asked := s.asked.Load(); stats.State == camera.Streaming && asked != nil && time.Since(*asked) > silentFor {
+		stats.State = camera.Away
+		stats.Detail = away("silent for " + silentFor.String()).Error()
+	}
+	return stats
+}
+
+// Device returns the camera of the latest connection.
+func (s *Source) Device() Device { return s.latest.Load().device }
+
+// Notes returns the warnings of the latest connection, such as rounded values. They are logged too.
+func (s *Source) Notes() []string { return slices.Clone(s.latest.Load().notes) }
+
+// String names the camera, its region, and the socket in use.
+func (s *Source) String() string { return s.latest.Load().summary }
+
+// Trigger requests one frame from a camera with TriggerSoftware; Next yields it, or a gap. It first waits for the frame
+// of the previous trigger. During an outage it fails with ErrAway, for a later image would show another part. It is
+// safe for concurrent use.
+func (s *Source) Trigger(ctx context.Context) error {
+	if !s.cfg.software() {
+		return named(s.cfg.Device, invalid("the camera does not wait for software triggers: set trigger to software"))
+	}
+	for s.LiveStats().State == camera.Streaming {
+		select {
+		case s.triggers <- struct{}{}:
+			return nil
+		case <-time.After(retryEvery / 5):
+		case <-s.done:
+			return named(s.cfg.Device, inspection.ErrClosed)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return named(s.cfg.Device, away("trigger not sent"))
+}
+
+// Close stops the acquisition and releases the camera. If the camera is away, Aravis' timeouts take up to about 10 s.
+func (s *Source) Close() error {
+	s.stop()
+	<-s.done
+	return s.queue.Close()
+}
+
+func (s *Source) run(ctx context.Context, current *session) {
+	for connection := 1; current != nil; connection++ {
+		s.acquire(ctx, &receiver{
+			session:    current,
+			source:     s,
+			connection: connection,
+			answered:   make(chan struct{}, 1),
+		})
+		current = s.reconnect(ctx)
+	}
+}
+
+// acquire runs a session to its end.
+func (s *Source) acquire(ctx context.Context, r *receiver) {
+	group, ctx := errgroup.WithContext(ctx)
+	watch := func(ctx context.Context) error { return r.watch(ctx, &s.asked) }
+	for _, task := range []func(context.Context) error{r.receive, watch, r.serveTriggers} {
+		group.Go(func() error {
+			return inspection.Guard(func() error { return task(ctx) })
+		})
+	}
+	err := group.Wait()
+	if err != nil {
+		r.drain()
+		s.queue.Down(err)
+		s.queue.PutMissing(camera.Shot{Name: "outage"}, 1, fmt.Errorf("an unknown number of frames is lost: %w", err))
+	}
+	r.close(!isAway(err))
+}
+
+// reconnect returns nil when ctx ends.
+func (s *Source) reconnect(ctx context.Context) *session {
+	var said string
+	for wait := retryEvery; sleep(ctx, wait); {
+		next, err := connect(s.cfg)
+		if err == nil {
+			s.announce(next)
+			return next
+		}
+		s.queue.Down(err)
+		if !isAway(err) && err.Error() != said {
+			said = err.Error()
+			s.log.Warn("the camera answers but cannot be used", "error", err)
+		}
+		if wait = retryEvery; errors.Is(err, inspection.ErrInvalid) {
+			wait *= 8 // each attempt rewrites the camera's settings
+		}
+	}
+	return nil
+}
+
+// announce publishes a new connection and logs what is new about it.
+func (s *Source) announce(c *session) {
+	now := &description{
+		device:  c.device,
+		notes:   slices.Clone(c.notes),
+		summary: fmt.Sprintf("%s at %s, region %v, %s", c.device.ID, c.device.Address, c.layout.region, c.transport),
+	}
+	before := s.latest.Swap(now)
+	s.log.Info("camera connected", "connection", now.summary)
+	if before != nil && before.device.Serial != c.device.Serial {
+		s.log.Warn("another camera answers under this name: check that it shows the same view",
+			"before", before.device.ID, "now", c.device.ID)
+	}
+	for _, note := range now.notes {
+		if before == nil || !slices.Contains(before.notes, note) {
+			s.log.Warn("camera setup", "note", note)
+		}
+	}
+	s.asked.Store(nil)
+	s.queue.Up()
+}

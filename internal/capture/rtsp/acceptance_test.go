@@ -1,0 +1,121 @@
+//go:build acceptance && gocv_specific_modules
+
+package rtsp
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+)
+
+func TestAcceptanceLossInEveryGOPStructure(t *testing.T) { checkLoss(t, 1000, 3) }
+
+// Each block of 50 frames lacks one, at another place of its group of pictures.
+func TestAcceptanceARelayDropsFrames(t *testing.T) {
+	for name, options := range structures {
+		t.Run(name, func(t *testing.T) {
+			c := encode(t, 600, options)
+			for at := 530; at >= 20; at -= 51 {
+				c.frames = slices.Delete(c.frames, at, at+1)
+			}
+			images, gaps := play(t, c, nil)
+			if t.Logf("%d images, %d gaps", len(images), gaps); len(images) < 300 {
+				t.Error("too few images")
+			}
+		})
+	}
+}
+
+func run(t *testing.T, command ...string) []byte {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", command, err, out)
+	}
+	return out
+}
+
+func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
+	if os.Getenv("IN_TEST_NAMESPACE") == "" {
+		t.Setenv("IN_TEST_NAMESPACE", "1")
+		t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
+		t.Logf("%s", run(t, "unshare", "--net", "--map-root-user", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$"))
+		return
+	}
+	run(t, "ip", "link", "set", "lo", "up")
+	run(t, "nft", "add table ip loss; add chain ip loss in { type filter hook input priority 0; }")
+	for _, c := range [][2]string{{"H.264", asH264}, {"H.265", structures["H.265"]}, {"MJPEG", asMJPEG}} {
+		t.Run(c[0], func(t *testing.T) {
+			cam := &server{
+				clip:    encode(t, 200, c[1]+" -vf scale=640:512:flags=neighbor"),
+				address: "127.0.0.1:8554",
+				udp:     true,
+			}
+			cam.start(t)
+			s := must(Open(Config{URL: "rtsp://" + cam.address + "/live", Transport: "udp"}, nil))
+			defer s.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			var images []camera.Shot
+			outcomes := 0
+			// read ends on a run of images, when no gap is on its way any more.
+			read := func(shots, imagesInARow int) {
+				for row := 0; shots > 0 || row < imagesInARow; shots-- {
+					shot, err := s.Next(ctx)
+					if outcomes++; err == nil {
+						images = append(images, shot)
+						row = row + 1
+					} else if row = 0; !errors.Is(err, camera.ErrShot) || errors.Is(err, camera.ErrInterrupted) {
+						t.Fatal(err, s.LiveStats())
+					}
+				}
+			}
+			read(0, 10)
+			images = images[len(images)-1:]
+			outcomes = 1
+			drop := "add rule ip loss in udp sport 8000 counter numgen random mod 100 < 3 counter drop"
+			run(t, "nft", drop)
+			read(500, 0)
+			counters := regexp.MustCompile(`packets (\d+)`).FindAllSubmatch(run(t, "nft", "list ruleset"), -1)
+			duringLoss := len(images) - 1
+			run(t, "nft", "flush chain ip loss in")
+			read(50, 25)
+
+			run(t, "nft", drop)
+			cam.stop()
+			until(t, s, camera.ErrInterrupted)
+			time.Sleep(2 * time.Second)
+			began := time.Now()
+			cam.start(t)
+			until(t, s, nil)
+			back := time.Since(began)
+			run(t, "nft", "flush chain ip loss in")
+			s.Close()
+
+			sent, worst := 1, 0
+			last, _ := identify(images[0].Frame.Image)
+			for _, shot := range images {
+				n, difference := identify(shot.Frame.Image)
+				sent = sent + (n-last+len(cam.frames))%len(cam.frames)
+				last = n
+				worst = max(worst, difference)
+			}
+			t.Logf("%s of %s packets dropped; %d of 500 frames whole meanwhile; %d frames sent, %d outcomes; "+
+				"largest difference of a sample %d; first image %.1f s after the restart",
+				counters[1][1], counters[0][1], duringLoss, sent, outcomes, worst, back.Seconds())
+			if worst > codecError || outcomes != sent || duringLoss < 20 || duringLoss == 500 || back > 5*time.Second {
+				t.Errorf(
+					"want a difference of %d at most, an outcome for each frame, and an image within 5 s",
+					codecError,
+				)
+			}
+		})
+	}
+}

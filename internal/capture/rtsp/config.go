@@ -1,0 +1,157 @@
+package rtsp
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bluenviron/gortsplib/v5/pkg/base"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video"
+)
+
+// Config describes an IP camera.
+type Config struct {
+	// Name stands for the camera in errors; empty means Address.
+	Name string `yaml:"-"`
+	// URL is rtsp://HOST[:PORT]/PATH, or rtsps:// for TLS. It may hold credentials, so show Address instead.
+	URL string `yaml:"url"`
+	// User and the content of PasswordFile override the credentials of URL. The file is read at each connection.
+	User         string `yaml:"user,omitempty"`
+	PasswordFile string `yaml:"password_file,omitempty"`
+	// CAFile holds the certificates, in PEM, that rtsps trusts; empty means the system's.
+	CAFile string `yaml:"ca_file,omitempty"`
+	// Transport is tcp or udp; empty means tcp.
+	Transport string `yaml:"transport,omitempty"`
+	// Width and Height are the size of MJPEG frames in pixels. They are needed above 2040, which RTP cannot express,
+	// unless the stream's description has x-dimensions.
+	Width  int `yaml:"width,omitempty"`
+	Height int `yaml:"height,omitempty"`
+	// FPS is the camera's constant frame rate. With it, frames that the camera skips are gaps too. 0 means that the
+	// rate may vary, and only frames that were lost on the way are.
+	FPS float64 `yaml:"fps,omitempty"`
+	// Timeout is the time without video after which the camera counts as away; 0 means 3 s.
+	Timeout time.Duration `yaml:"timeout,omitempty"`
+	// IgnoreTimestamps dates frames by their arrival, for a camera whose timestamps do not follow real time. A frame
+	// that was delayed on its way then looks fresh.
+	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
+	// MaxBytes is the largest decoded frame (3 x width x height); 0 means 64 MiB.
+	MaxBytes     int64 `yaml:"max_bytes,omitempty"`
+	video.Colour `yaml:",inline"`
+}
+
+// Validate names a wrong field and the remedy. It reads no file.
+func (c Config) Validate() error {
+	u, err := c.parse()
+	switch {
+	case err != nil:
+		return err
+	case c.PasswordFile != "" && c.User+u.User.Username() == "":
+		return fmt.Errorf(
+			"%w: there is a password and no user: set user, or use rtsp://USER@HOST",
+			inspection.ErrInvalid,
+		)
+	case c.CAFile != "" && u.Scheme != "rtsps":
+		return fmt.Errorf("%w: ca_file is set, but the URL is not encrypted: use rtsps://", inspection.ErrInvalid)
+	case !slices.Contains([]string{"", "tcp", "udp"}, c.Transport):
+		return fmt.Errorf("%w: transport is %q: use tcp or udp", inspection.ErrInvalid, c.Transport)
+	case min(c.Width, c.Height) < 0 || max(c.Width, c.Height) > 65535 || (c.Width == 0) != (c.Height == 0):
+		return fmt.Errorf("%w: width is %d and height %d: set both, to 65535 at most, or neither",
+			inspection.ErrInvalid, c.Width, c.Height)
+	case !(c.FPS >= 0 && c.FPS <= 10000):
+		return fmt.Errorf("%w: fps is %v: use 0 to 10000", inspection.ErrInvalid, c.FPS)
+	case c.Timeout < 0 || c.MaxBytes < 0:
+		return fmt.Errorf("%w: timeout or max_bytes is negative: leave it out for the default", inspection.ErrInvalid)
+	}
+	return c.Colour.Validate()
+}
+
+// parse never quotes the URL in its error.
+func (c Config) parse() (*base.URL, error) {
+	u, err := base.ParseURL(c.URL)
+	// An @ behind the host is the end of a password with / or ? in it, whose beginning would pass for the host.
+	if err != nil || u.Hostname() == "" || strings.Contains(u.Path+u.RawQuery, "@") && !c.passwordInPath() {
+		return nil, fmt.Errorf("%w: url is not of the form rtsp://HOST[:PORT]/PATH: correct it, and put a password "+
+			"into password_file", inspection.ErrInvalid)
+	}
+	return u, nil
+}
+
+var passwordParameter = regexp.MustCompile(`(?i)(pass|pwd|token|secret|auth)\w*=`)
+
+func (c Config) passwordInPath() bool { return passwordParameter.MatchString(c.URL) }
+
+// HasPassword says whether URL visibly holds a secret, and so must not be a command's argument.
+func (c Config) HasPassword() bool {
+	u, err := c.parse()
+	if err != nil {
+		return false
+	}
+	_, set := u.User.Password()
+	return set || c.passwordInPath()
+}
+
+// Address returns scheme, host and port. It leaves out the path too, where some cameras take their password.
+func (c Config) Address() string {
+	u, err := c.parse()
+	if err != nil {
+		return "(invalid URL)"
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+// String returns Address, so that a printed Config shows no credentials.
+func (c Config) String() string { return c.Address() }
+
+// patience is the time that a camera gets to answer, and to send a key frame.
+func (c Config) patience() time.Duration { return 4 * c.Timeout }
+
+// target returns the URL with its credentials, and whom to trust.
+func (c Config) target() (*base.URL, *tls.Config, error) {
+	u, err := c.parse()
+	if err != nil {
+		return nil, nil, err
+	}
+	password, _ := u.User.Password()
+	if c.PasswordFile != "" {
+		text, err := os.ReadFile(c.PasswordFile)
+		if err != nil { // without the path, which may be the password itself
+			return nil, nil, fmt.Errorf("%w: password_file: %w: name a readable file that holds the password",
+				inspection.ErrInvalid, errors.Unwrap(err))
+		}
+		password = strings.TrimRight(string(inspection.PlainText(text)), "\r\n")
+	}
+	if user := cmp.Or(c.User, u.User.Username()); user != "" {
+		u.User = url.UserPassword(user, password)
+	}
+	if c.CAFile == "" {
+		return u, nil, nil
+	}
+	text, err := os.ReadFile(c.CAFile)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%w: ca_file: %w", inspection.ErrInvalid, err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(inspection.PlainText(text)) {
+		return nil, nil, fmt.Errorf(
+			"%w: ca_file %s holds no certificate: export it as PEM",
+			inspection.ErrInvalid,
+			c.CAFile,
+		)
+	}
+	return u, &tls.Config{RootCAs: roots}, nil
+}
+
+var quotedURL = regexp.MustCompile(`(?s)\S*(://|[/?]\S*=).*`)
+
+// redact cuts the text of an error where it begins to quote a URL: a camera repeats ours in its answers.
+func redact(err error) string { return quotedURL.ReplaceAllString(err.Error(), "URL") }

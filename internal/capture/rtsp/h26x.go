@@ -1,0 +1,185 @@
+package rtsp
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/bluenviron/gortsplib/v5/pkg/format"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/child"
+)
+
+const (
+	decoderBacklog = 128      // frames: the burst with which a server may begin
+	maxPrefix      = 64 << 10 // bytes
+)
+
+var (
+	errSlowDecoder = errors.New("decoding is too slow: lower the frame rate or the resolution, or use MJPEG")
+	errHungDecoder = errors.New("assay-video does not answer and is restarted: lower the load of this computer")
+	errNoKeyFrame  = errors.New("no key frame has come yet: shorten the key frame interval, and turn off intra refresh")
+	errUndecoded   = errors.New("the stream ended before the frame was decoded: see the log for the reason")
+)
+
+// h26x has H.264 and H.265 decoded by assay-video.
+type h26x struct {
+	receiver *receiver
+	h265     bool
+	decoder  *child.Process
+	backlog  chan child.Message
+	workers  sync.WaitGroup
+
+	// Guarded by receiver.mu.
+	prefix  []byte // NAL units that precede the next frame
+	hole    bool   // the decoder has missed data
+	lastPTS int64
+	id      int64
+	pending map[int64]stamp // by id: frames that the decoder has not answered
+	waiting time.Time       // since when it owes an answer
+}
+
+func startH26x(ctx context.Context, r *receiver, codec format.Format) (*h26x, error) {
+	h := &h26x{
+		receiver: r,
+		backlog:  make(chan child.Message, decoderBacklog),
+		pending:  map[int64]stamp{},
+		lastPTS:  -1,
+	}
+	request := child.Request{
+		MaxBytes: r.config.MaxBytes,
+		Matrix:   r.config.Matrix,
+		Range:    r.config.Range,
+	}
+	var sets [][]byte
+	switch c := codec.(type) {
+	case *format.H264:
+		request.Task = child.DecodeH264
+		sets = [][]byte{c.SPS, c.PPS}
+	case *format.H265:
+		if c.MaxDONDiff != 0 {
+			return nil, errors.New("interleaved H.265 is not supported: set the camera to H.264")
+		}
+		request.Task = child.DecodeH265
+		sets = [][]byte{c.VPS, c.SPS, c.PPS}
+		h.h265 = true
+	}
+	var described accessUnit
+	for _, nalu := range sets {
+		described.add(nalu, h.h265)
+	}
+	h.prefix = described.data
+	var err error
+	if h.decoder, err = child.Start(ctx, request); err != nil {
+		return nil, err
+	}
+	h.workers.Go(func() {
+		for m := range h.backlog {
+			h.decoder.Send(m)
+		}
+	})
+	h.workers.Go(func() {
+		err := inspection.Guard(func() error { return h.collect(ctx) })
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.failed = err
+	})
+	return h, nil
+}
+
+func (h *h26x) take(f *frame) {
+	r := h.receiver
+	unit, err := unpack(f.packets, h.h265)
+	switch {
+	case f.cut || f.lostBefore > 0: // nothing proves that the hole held none of this frame's parameter sets
+		err = errPacketLoss
+	case err != nil:
+	case unit.slices == 0:
+		h.keep(unit.data)
+		return
+	case !unit.begins:
+		err = errPacketLoss
+		r.assembler.ignoreMarker = r.assembler.ignoreMarker || f.pts == h.lastPTS
+	case h.h265 && h.id == 0 && !unit.key: // the decoder would skip it, and with it the described parameter sets
+		err = errNoKeyFrame
+	case len(h.backlog) == cap(h.backlog):
+		err = errSlowDecoder
+	}
+	h.lastPTS = f.pts
+	// The decoder's own counter may wrap at 16 frames, so it does not notice every frame that a relay has dropped.
+	if r.countMissing(f, 0) > 0 && r.cadence.depth == 0 {
+		h.hole = true
+	}
+	if err != nil {
+		h.hole = true
+		r.gap(f.stamp, err)
+		return
+	}
+	if len(h.pending) == 0 {
+		h.waiting = time.Now()
+	}
+	h.id++
+	h.pending[h.id] = f.stamp
+	h.backlog <- child.Message{
+		Kind: child.Packet,
+		ID:   h.id,
+		PTS:  f.pts,
+		Key:  unit.key,
+		Hole: h.hole,
+		Data: slices.Concat(h.prefix, unit.data),
+	}
+	h.hole = false
+	h.prefix = nil
+}
+
+func (h *h26x) keep(nalus []byte) {
+	if h.prefix = append(h.prefix, nalus...); len(h.prefix) > maxPrefix {
+		h.prefix = nalus
+	}
+}
+
+func (h *h26x) collect(ctx context.Context) error {
+	for {
+		m, err := h.decoder.Receive(ctx)
+		if err != nil {
+			return err
+		}
+		h.answer(m)
+	}
+}
+
+func (h *h26x) answer(m child.Message) {
+	h.receiver.mu.Lock()
+	defer h.receiver.mu.Unlock()
+	at, ok := h.pending[m.ID]
+	if !ok { // reported as lost already
+		return
+	}
+	delete(h.pending, m.ID)
+	h.waiting = time.Now()
+	if m.Kind == child.Image {
+		h.receiver.deliver(at, m.Image())
+	} else {
+		h.receiver.gap(at, m.Err())
+	}
+}
+
+func (h *h26x) check(now time.Time) error {
+	if len(h.pending) > 0 && now.Sub(h.waiting) > h.receiver.config.patience() {
+		return errHungDecoder
+	}
+	return nil
+}
+
+func (h *h26x) close() {
+	close(h.backlog)
+	h.decoder.Close()
+	h.workers.Wait()
+	for _, id := range slices.Sorted(maps.Keys(h.pending)) {
+		h.receiver.gap(h.pending[id], errUndecoded)
+	}
+}

@@ -1,0 +1,172 @@
+package rtsp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"sync"
+	"time"
+
+	"github.com/bluenviron/gortsplib/v5/pkg/format"
+	"github.com/pion/rtp"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const lossRemedy = "use transport tcp, check the network, or lower the bit rate"
+
+var (
+	errPacketLoss = errors.New("packets of the frame were lost: " + lossRemedy)
+	errFrameLoss  = errors.New("the frame did not arrive: " + lossRemedy + "; check fps if it is set")
+	errUnsettled  = errors.New(
+		"the frame's age is unknown at the start of a stream: if this lasts, set ignore_timestamps",
+	)
+	errLag = errors.New("the stream lags behind its timestamps: lower the bit rate; " +
+		"if the camera's timestamps are wrong, set ignore_timestamps")
+)
+
+// payload turns the frames of one codec into images.
+type payload interface {
+	// take leads to one call of receiver.deliver or receiver.gap for each frame, now or later. It never waits.
+	take(f *frame)
+	// check says whether the session must end.
+	check(now time.Time) error
+	// close is the only one that is called without receiver.mu.
+	close()
+}
+
+func newPayload(ctx context.Context, r *receiver, codec format.Format, sdp []byte) (payload, error) {
+	if _, ok := codec.(*format.MJPEG); !ok {
+		return startH26x(ctx, r, codec)
+	}
+	return &mjpeg{
+		receiver:   r,
+		configured: image.Pt(r.config.Width, r.config.Height),
+		described:  describedSize(sdp),
+	}, nil
+}
+
+// receiver turns the packets of one session into shots.
+type receiver struct {
+	config  Config
+	queue   *camera.Queue
+	payload payload
+
+	mu         sync.Mutex
+	assembler  assembler
+	clock      clock
+	cadence    cadence
+	ssrc       uint32
+	lastPacket time.Time
+	lastImage  time.Time
+	lastGap    error
+	failed     error // ends the session
+}
+
+func newReceiver(config Config, queue *camera.Queue) *receiver {
+	return &receiver{
+		config:  config,
+		queue:   queue,
+		cadence: cadence{fps: config.FPS},
+		lastGap: errPacketLoss,
+	}
+}
+
+func (r *receiver) packet(p *rtp.Packet, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failed != nil {
+		return
+	}
+	if !r.lastPacket.IsZero() && p.SSRC != r.ssrc {
+		r.failed = errors.New("the camera began a new stream: check whether it restarted or was reconfigured")
+		return
+	}
+	r.ssrc = p.SSRC
+	r.lastPacket = now
+	r.failed = inspection.Guard(func() error {
+		at := r.clock.stamp(p.Timestamp, now)
+		if r.config.IgnoreTimestamps {
+			at.due = now
+			at.settled = true
+		}
+		for _, f := range r.assembler.add(p, at) {
+			r.payload.take(f)
+		}
+		return nil
+	})
+}
+
+// countMissing reports the frames before f of which nothing arrived, and at least that many.
+func (r *receiver) countMissing(f *frame, atLeast int) int {
+	n := max(r.cadence.add(f.pts, f.lostBefore), atLeast)
+	if !r.joining() {
+		r.queue.PutMissing(f.shot(), uint64(n), errFrameLoss)
+	}
+	return n
+}
+
+// joining says that the source has given no image yet. Frames up to the first key frame were never expected, so they
+// are no gaps. If no image comes at all, watch says why.
+func (r *receiver) joining() bool { return r.queue.LiveStats().Whole == 0 }
+
+func (s stamp) shot() camera.Shot {
+	return camera.Shot{Name: s.due.Format("15:04:05.000"), Due: s.due}
+}
+
+func (r *receiver) deliver(at stamp, im inspection.Image) {
+	if !at.settled {
+		r.gap(at, errUnsettled)
+		return
+	}
+	shot := at.shot()
+	shot.Frame.Image = im
+	r.lastImage = time.Now()
+	r.queue.Up()
+	r.queue.Put(shot)
+}
+
+// gap reports a frame without an image. While joining it reports only what waiting will not mend.
+func (r *receiver) gap(at stamp, why error) {
+	r.lastGap = why
+	if !r.joining() || errors.Is(why, inspection.ErrImageTooLarge) || errors.Is(why, errSize) {
+		r.queue.PutIncomplete(at.shot(), why)
+	}
+}
+
+// watch returns when the session must end.
+func (r *receiver) watch(ctx context.Context) error {
+	began := time.Now()
+	for tick := time.Tick(100 * time.Millisecond); ; {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick:
+		}
+		if err := r.check(began, time.Now()); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *receiver) check(began, now time.Time) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	timeout := r.config.Timeout
+	patience := r.config.patience()
+	switch {
+	case r.failed != nil:
+		return r.failed
+	case r.lastPacket.IsZero() && now.Sub(began) < patience:
+	case now.Sub(r.lastPacket) > timeout: // gortsplib's own timeout takes RTCP for a sign of life
+		return fmt.Errorf("no video for %v: check the camera, the cable and any firewall, or raise timeout", timeout)
+	case !r.config.IgnoreTimestamps && r.lastPacket.Sub(r.clock.punctual) > timeout:
+		return errLag // a new connection has empty buffers
+	case min(now.Sub(began), now.Sub(r.lastImage)) > patience:
+		// Reconnecting would only miss a rare key frame.
+		r.queue.Down(fmt.Errorf("no whole image for %v: %w (camera %s)", patience, r.lastGap, r.config.Name))
+	}
+	return r.payload.check(now)
+}

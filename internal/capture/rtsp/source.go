@@ -1,0 +1,181 @@
+// Package rtsp is the live source of an IP camera. MJPEG leaves as JPEG; H.264 and H.265 are decoded by the program
+// assay-video and leave as raw BGR8 pixels. A frame that lost a packet, or depends on one that did, is a gap.
+//
+// Packets pass an assembler, which groups them into frames and finds holes in their sequence numbers; a clock, which
+// dates the frames; a cadence, which counts frames of which nothing arrived; and a payload format.
+//
+// It must not know models, stores, nodes or how a frame is judged.
+package rtsp
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/bluenviron/gortsplib/v5"
+	"github.com/bluenviron/gortsplib/v5/pkg/base"
+	"github.com/bluenviron/gortsplib/v5/pkg/description"
+	"github.com/bluenviron/gortsplib/v5/pkg/format"
+	"github.com/bluenviron/gortsplib/v5/pkg/liberrors"
+	"github.com/pion/rtp"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Source is the live source of an IP camera.
+type Source struct {
+	*camera.Reconnecting
+	config  Config
+	queue   *camera.Queue
+	refused int // logins in a row
+}
+
+// Open starts receiving. A camera that is absent or unusable is no error: LiveStats says why, and the source keeps
+// trying. log may be nil.
+func Open(config Config, log *slog.Logger) (*Source, error) {
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+	if _, _, err := config.target(); err != nil {
+		return nil, err
+	}
+	config.Timeout = cmp.Or(config.Timeout, 3*time.Second)
+	config.MaxBytes = cmp.Or(config.MaxBytes, camera.DefaultMaxBytes)
+	config.Name = cmp.Or(config.Name, config.Address())
+	s := &Source{config: config, queue: camera.NewQueue(config.Name, 16, log)}
+	s.Reconnecting = camera.NewReconnecting(s.queue, s.session)
+	return s, nil
+}
+
+// session connects once and receives until something fails.
+func (s *Source) session(ctx context.Context) error {
+	target, trust, err := s.config.target() // each time, for a password may have changed
+	if err != nil {
+		return err
+	}
+	login := &digestLogin{user: target.User}
+	client := s.newClient(target, trust, login)
+	if err := client.Start(); err != nil {
+		return err
+	}
+	defer client.Close()
+	stop := context.AfterFunc(ctx, client.Close)
+	defer stop()
+	offer, response, err := client.Describe(target)
+	if err != nil {
+		return s.explain(err)
+	}
+	r := newReceiver(s.config, s.queue)
+	media, codec, err := chooseTrack(offer)
+	if err == nil {
+		r.payload, err = newPayload(ctx, r, codec, response.Body)
+	}
+	if err != nil {
+		return camera.RetryLater{Err: err, After: 3 * time.Second}
+	}
+	defer r.payload.close()
+	defer client.Close() // no packet may reach a closed payload
+	setup := func() (*base.Response, error) {
+		return client.Setup(offer.BaseURL, media, 0, 0)
+	}
+	if err := login.retryIfStale(setup); err != nil {
+		return s.explain(err)
+	}
+	client.OnPacketRTP(media, codec, func(p *rtp.Packet) { r.packet(p, time.Now()) })
+	if err := login.retryIfStale(func() (*base.Response, error) {
+		return client.Play(nil)
+	}); err != nil {
+		return s.explain(err)
+	}
+	s.refused = 0
+	group, running := errgroup.WithContext(ctx)
+	context.AfterFunc(running, client.Close) // Wait ends running at the latest
+	group.Go(func() error { return s.explain(client.Wait()) })
+	group.Go(func() error {
+		return inspection.Guard(func() error { return r.watch(running) })
+	})
+	return group.Wait()
+}
+
+func (s *Source) newClient(target *base.URL, trust *tls.Config, login *digestLogin) *gortsplib.Client {
+	protocol := gortsplib.ProtocolTCP
+	if s.config.Transport == "udp" {
+		protocol = gortsplib.ProtocolUDP
+	}
+	var request *base.Request // the last one; both callbacks run in the client's goroutine
+	return &gortsplib.Client{
+		Scheme:                target.Scheme,
+		Host:                  target.Host,
+		Protocol:              &protocol,
+		TLSConfig:             trust,
+		UserAgent:             "assay",
+		ReadTimeout:           s.config.patience(),
+		InitialUDPReadTimeout: s.config.patience(),
+		DialContext:           (&net.Dialer{Timeout: s.config.Timeout}).DialContext,
+		ListenPacket:          listenUDP,
+		// The defaults log. Both events leave a hole in the sequence numbers, which the assembler finds in its place.
+		OnPacketsLost: func(uint64) {},
+		OnDecodeError: func(error) {},
+		OnRequest: func(r *base.Request) {
+			request = r
+			login.authorize(r)
+		},
+		OnResponse: func(r *base.Response) {
+			login.observe(r)
+			if request != nil && request.Method == base.Describe && r.StatusCode == base.StatusOK {
+				repairDescription(r, request.URL)
+			}
+		},
+	}
+}
+
+// listenUDP asks for a buffer that holds a key frame. gortsplib's own setting fails where the system grants less.
+func listenUDP(network, address string) (net.PacketConn, error) {
+	conn, err := net.ListenPacket(network, address)
+	if udp, ok := conn.(*net.UDPConn); ok {
+		_ = udp.SetReadBuffer(4 << 20)
+	}
+	return conn, err
+}
+
+// chooseTrack returns the first video track that can be read.
+func chooseTrack(offer *description.Session) (*description.Media, format.Format, error) {
+	var others []string
+	for _, media := range offer.Medias {
+		for _, codec := range media.Formats {
+			switch codec.(type) {
+			case *format.MJPEG, *format.H264, *format.H265:
+				return media, codec, nil
+			}
+			others = append(others, codec.RTPMap())
+		}
+	}
+	return nil, nil, fmt.Errorf("the stream offers only %q: set the camera to MJPEG, H.264 or H.265", others)
+}
+
+// explain adds the remedy to an error of the connection. It keeps only the text, without credentials.
+func (s *Source) explain(err error) error {
+	status, answered := errors.AsType[liberrors.ErrClientBadStatusCode](err)
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case status.Code == base.StatusUnauthorized || status.Code == base.StatusForbidden:
+		s.refused++
+		return camera.RetryLater{
+			Err:   errors.New("the camera refused the login: check user and password_file"),
+			After: time.Second << (2 * min(s.refused, 4)), // cameras lock an account after a few failures
+		}
+	case answered:
+		return fmt.Errorf("the camera answered %d %s: check the URL's path, the transport, and the camera's limit "+
+			"of clients", status.Code, base.StatusMessages[status.Code])
+	case untrusted:
+		return fmt.Errorf("%s: set ca_file to the camera's CA, and use a host name of its certificate", redact(err))
+	}
+	return fmt.Errorf("no connection (%s): check the camera's power, cable and address", redact(err))
+}

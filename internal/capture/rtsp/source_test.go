@@ -1,0 +1,131 @@
+//go:build gocv_specific_modules
+
+package rtsp
+
+import (
+	"bytes"
+	"context"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
+)
+
+// until reads shots up to the first with that error; nil stands for an image.
+func until(t *testing.T, s *Source, want error) camera.Shot {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for {
+		shot, err := s.Next(ctx)
+		if err != nil && (!errors.Is(err, camera.ErrShot) || errors.Is(err, io.EOF)) {
+			t.Fatalf("%v while waiting for %v: %+v", err, want, s.LiveStats())
+		}
+		if err == nil {
+			if n, difference := identify(shot.Frame.Image); difference > codecError {
+				t.Errorf("frame %d differs by %d", n, difference)
+			}
+		}
+		if errors.Is(err, want) {
+			return shot
+		}
+	}
+}
+
+func write(t *testing.T, data []byte) string {
+	path := filepath.Join(t.TempDir(), "file")
+	must(0, os.WriteFile(path, data, 0o600))
+	return path
+}
+
+func TestTheSourceOutlivesCameraAndDecoder(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
+	// An address of its own, so that no other test takes the port meanwhile.
+	cam := &server{clip: encode(t, 10, asH264), address: "127.0.55.4:0", password: "p@ss/#1"}
+	cam.start(t)
+	var log bytes.Buffer
+	s := must(Open(Config{
+		URL:          "rtsp://admin@" + cam.address + "/live",
+		PasswordFile: write(t, []byte("\ufeffp@ss/#1\r\n")),
+		Timeout:      patience,
+	}, slog.New(slog.NewTextHandler(&log, nil))))
+	defer s.Close()
+	until(t, s, nil)
+	videotest.Signal(t, os.Kill)
+	until(t, s, camera.ErrInterrupted)
+	until(t, s, nil)
+
+	cam.stop()
+	until(t, s, camera.ErrInterrupted)
+	eventually(t, "a second attempt", func() bool { return strings.Contains(s.LiveStats().Detail, "refused") })
+	cam.clip = encode(t, 10, asMJPEG)
+	cam.start(t)
+	if shot := until(t, s, nil); shot.Frame.Image.Format != inspection.FormatJPEG || !shot.Live {
+		t.Errorf("after a change to MJPEG: %+v", shot)
+	}
+	s.Close()
+	if s.LiveStats().Reconnects != 2 || strings.Count(log.String(), "camera is away") != 2 {
+		t.Errorf("want each of two outages once: %+v\n%s", s.LiveStats(), &log)
+	}
+}
+
+// refusal returns all that is said of a camera that cannot be used.
+func refusal(t *testing.T, config Config) string {
+	var log bytes.Buffer
+	config.Timeout = patience
+	s, err := Open(config, slog.New(slog.NewTextHandler(&log, nil)))
+	if err == nil {
+		eventually(t, "the first attempt", func() bool { return s.LiveStats().State != camera.Connecting })
+		s.Close()
+	}
+	return fmt.Sprintf("%v %+v %s", err, config, &log)
+}
+
+func TestErrorsGiveTheRemedyAndNoCredentials(t *testing.T) {
+	cam := &server{clip: encode(t, 1, asMJPEG), address: "127.0.0.1:0", password: "987654"}
+	cam.start(t)
+	for url, want := range map[string]string{
+		"rtsp://admin:9876543@HOST/live":                "refused the login",
+		"rtsp://admin:987654@HOST/u=a_password=987654":  "404 Not Found",
+		"rtsp://admin:987654@127.0.0.1:1/?token=987654": "power, cable",
+		"rtsp://admin:987654/x@HOST/live":               "not of the form",
+		"rtsp://admin:987654?x@HOST/live":               "not of the form",
+		"rtsp://admin:987654%@HOST/live":                "not of the form",
+		"admin:987654@HOST":                             "not of the form",
+	} {
+		said := refusal(t, Config{URL: strings.Replace(url, "HOST", cam.address, 1)})
+		if !strings.Contains(said, want) || strings.Contains(said, "987654") {
+			t.Errorf("%s: %s; want %q and no password", url, said, want)
+		}
+	}
+	if got := redact(errors.New("invalid Content-Base: '[rtsp://h/pw=98 7654/]'")); got != "invalid Content-Base: URL" {
+		t.Errorf("redacted: %s", got)
+	}
+}
+
+func TestTLSTrustsOnlyTheGivenCA(t *testing.T) {
+	issuer := httptest.NewTLSServer(nil)
+	issuer.Close()
+	cam := &server{clip: encode(t, 1, asMJPEG), address: "127.0.0.1:0", tls: issuer.TLS}
+	cam.start(t)
+	config := Config{URL: "rtsps://" + cam.address + "/live"}
+	if said := refusal(t, config); !strings.Contains(said, "set ca_file") {
+		t.Errorf("with an unknown CA: %s", said)
+	}
+	config.CAFile = write(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw}))
+	s := must(Open(config, nil))
+	defer s.Close()
+	until(t, s, nil)
+}

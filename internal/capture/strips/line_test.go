@@ -1,0 +1,251 @@
+package strips_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/genicam"
+	"github.com/assay-vision/assay/internal/capture/genicam/gvtest"
+	"github.com/assay-vision/assay/internal/capture/strips"
+)
+
+const (
+	counts = 4
+	origin = 1<<16 - 3000 // of a 16-bit encoder, at line 0
+)
+
+// scenario says how parts pass a simulated camera.
+type scenario struct {
+	name                    string
+	perLine, input, reverse bool
+	loss                    float64
+}
+
+var scenarios = []scenario{
+	{"pitch, stops and reversals between strips", false, false, true, 0},
+	{"pitch, stops and reversals anywhere", true, false, true, 0},
+	{"input, stops and reversals anywhere", true, true, true, 0},
+	{"pitch, 1 % lost", false, false, false, 0.01},
+	{"input, 1 % lost", true, true, false, 0.01},
+	{"pitch, reversals anywhere, 1 % lost", true, false, true, 0.01},
+}
+
+// line is a belt with parts, and the strips that a camera takes of it.
+type line struct {
+	scenario
+	cfg    strips.Config
+	random *rand.Rand
+	parts  [][]byte
+	starts []int
+	rows   [][]byte
+	inputs []int64
+	strips [][]int // the line numbers of each
+	lost   map[int]bool
+	turns  int
+}
+
+func noise(r *rand.Rand, n int) []byte {
+	pixels := make([]byte, n)
+	for i := range pixels {
+		pixels[i] = byte(r.Int())
+	}
+	return pixels
+}
+
+func newLine(s scenario, seed uint64, parts [][]byte, width, height int) *line {
+	const space = 23
+	l := &line{scenario: s, random: rand.New(rand.NewPCG(seed, 0)), parts: parts, lost: map[int]bool{}}
+	lay := func(pixels []byte, level int64) {
+		for row := range slices.Chunk(pixels, width) {
+			l.rows = append(l.rows, row)
+			l.inputs = append(l.inputs, level<<2|1)
+		}
+	}
+	for _, part := range parts {
+		lay(noise(l.random, space*width), 0)
+		if s.input {
+			lay(noise(l.random, l.random.IntN(50)*width), 0)
+		}
+		l.starts = append(l.starts, len(l.rows))
+		lay(part, 1)
+	}
+	lay(noise(l.random, 6*height*width), 0)
+	l.cfg = strips.Config{CountsPerLine: counts, EncoderBits: 16, Length: len(parts[0]) / width}
+	if s.input {
+		l.cfg.Input = new(2)
+	} else {
+		l.cfg.Pitch = float64(l.cfg.Length + space)
+		l.cfg.Origin = origin + space*counts
+	}
+	l.scan(l.random.IntN(space), height)
+	return l
+}
+
+func (l *line) scan(at, height int) {
+	var path []int
+	for ; at < len(l.rows); at++ {
+		path = append(path, at)
+		distance := 1 + l.random.IntN(2*height)
+		switch stop := l.random.IntN(2) == 0; {
+		case !l.reverse || at < 3*height:
+		case l.perLine && l.random.IntN(8*height) == 0:
+			for l.turns++; distance > 0; distance-- {
+				if !stop {
+					at--
+				}
+				path = append(path, at)
+			}
+		case !l.perLine && len(path)%height == 0 && l.random.IntN(8) == 0:
+			if l.turns++; stop && at+1 < len(l.rows) && at == slices.Max(path) {
+				path = append(path, slices.Repeat([]int{at + 1}, height)...)
+			} else {
+				at -= distance + 8
+			}
+		}
+	}
+	l.strips = slices.Collect(slices.Chunk(path[:len(path)/height*height], height))
+	for n, strip := range l.strips {
+		// Before the first pulse has ended, any loss may hide a part. TestLossThatCanHideAPulse covers that.
+		if l.random.Float64() < l.loss && strip[0] > l.starts[1] && n < len(l.strips)-4 {
+			l.lost[n] = true
+		}
+	}
+}
+
+func (l *line) frame(n int) (f gvtest.Frame, ok bool) {
+	if n >= len(l.strips) {
+		return f, false
+	}
+	for _, y := range l.strips[n] {
+		f.Pixels = append(f.Pixels, l.rows[y]...)
+		f.Encoder = append(f.Encoder, int64(origin+y*counts)&0xffff)
+		f.Inputs = append(f.Inputs, l.inputs[y])
+	}
+	if l.lost[n] { // in turn: the leader, a data packet, everything
+		f.Lose = func(packet, _ int) bool { return n%3 == 2 || packet == n%3 }
+	}
+	return f, true
+}
+
+// recording is a source of prepared shots. One without an image is a lost strip.
+type recording []camera.Shot
+
+func (r *recording) Close() error { return nil }
+
+func (r *recording) Next(context.Context) (shot camera.Shot, err error) {
+	if len(*r) == 0 {
+		return shot, io.EOF
+	}
+	if shot, *r = (*r)[0], (*r)[1:]; shot.Frame.Image.Data == nil {
+		err = &camera.BadShot{Place: "camera top", Err: errors.New("packets were lost")}
+	}
+	return shot, err
+}
+
+func (l *line) record() *recording {
+	shots := make(recording, len(l.strips))
+	for n := range shots {
+		f, _ := l.frame(n)
+		if l.lost[n] {
+			continue
+		}
+		width := len(l.rows[0])
+		shots[n] = camera.Shot{
+			Live:   true,
+			Chunks: &camera.Chunks{Inputs: f.Inputs[:1]},
+			Frame: inspection.Frame{
+				View:    "top",
+				Encoder: &f.Encoder[0],
+				Image: inspection.Image{
+					Format:      inspection.FormatRaw,
+					PixelFormat: inspection.Mono8,
+					Width:       width,
+					Stride:      width,
+					Height:      len(f.Encoder),
+					Data:        inspection.NewBuffer(nil, f.Pixels),
+				},
+			},
+		}
+		if l.perLine {
+			shots[n].Chunks = &camera.Chunks{Inputs: f.Inputs, Positions: f.Encoder}
+		}
+	}
+	return &shots
+}
+
+// paced triggers a strip for each one taken, so that a busy machine loses none.
+type paced struct {
+	camera.Source
+	cam *gvtest.Camera
+}
+
+func (p paced) Next(ctx context.Context) (camera.Shot, error) {
+	p.cam.Pulse()
+	return p.Source.Next(ctx)
+}
+
+func (l *line) overGigE(t *testing.T) camera.Source {
+	cam := gvtest.Start(t, gvtest.Config{
+		Width:      len(l.rows[0]),
+		Height:     len(l.strips[0]),
+		LineScan:   true,
+		LineChunks: l.perLine,
+		Frames:     l.frame,
+		FirstID:    65500,
+	})
+	src, err := genicam.Open(genicam.Config{Device: cam.Address(), Trigger: "Line1", Encoder: "ChunkEncoderValue"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 3 { // a loss shows only with a later strip
+		cam.Pulse()
+	}
+	return paced{src, cam}
+}
+
+func (l *line) open(t *testing.T, from camera.Source) *strips.Source {
+	t.Helper()
+	src, err := strips.New(from, l.cfg, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { src.Close() })
+	return src
+}
+
+// verify wants a gap for each part whose lines a lost strip took, and the exact pixels of every other part.
+func (l *line) verify(t *testing.T, from camera.Source) (gaps int) {
+	t.Helper()
+	arrived := make([]bool, len(l.rows))
+	furthest := -1
+	for n, strip := range l.strips {
+		for _, y := range strip {
+			if !l.lost[n] && y > furthest {
+				arrived[y] = true
+				furthest = y
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	src := l.open(t, from)
+	for i, start := range l.starts {
+		// An edge needs the line before it.
+		touched := slices.Contains(arrived[start:start+l.cfg.Length], false) || l.input && !arrived[start-1]
+		switch shot, err := src.Next(ctx); {
+		case touched && errors.Is(err, camera.ErrShot) && shot.Frame.Image.Data == nil:
+			gaps++
+		case touched || err != nil || !shot.Live || !bytes.Equal(shot.Frame.Image.Data.Bytes(), l.parts[i]):
+			t.Fatalf("%s: part %d at line %d, touched %v: got other pixels, or %v", l.name, i, start, touched, err)
+		}
+	}
+	return gaps
+}

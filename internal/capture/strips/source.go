@@ -1,0 +1,268 @@
+package strips
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+var (
+	errReconnected = errors.New(
+		"the camera was reconnected or changed its format: inspect the parts that passed meanwhile",
+	)
+	errJump = errors.New("the encoder jumped or the belt ran back too far: check encoder_bits, max_reverse " +
+		"and the sign of counts_per_line")
+	errOverrun = errors.New(
+		"they passed before the scan began, or faster than the camera's line rate: check belt speed " +
+			"and counts_per_line",
+	)
+	errEnded = errors.New("the scan ended: inspect the part again")
+)
+
+// Source yields the parts in the strips of another source. That source must yield an ErrShot for each lost strip.
+type Source struct {
+	strips camera.Source
+	cfg    Config
+	log    *slog.Logger
+
+	odometer odometer
+	anchor   int64 // the encoder value of line 0
+	belt     *belt // nil before the first strip
+	finder   *finder
+	geometry geometry
+	height   int64       // of the last strip
+	last     camera.Shot // the last strip without its image: parts take their labels and time from it
+	lost     int64       // strips since the last whole one
+	cause    error       // of the last loss
+	causeEnd int64       // the line at which that loss ended
+	parts    int
+	ready    []result
+	end      error // what Next returns once ready is empty
+}
+
+var _ camera.Live = (*Source)(nil)
+
+// geometry must stay the same for strips to be joined.
+type geometry struct {
+	format            inspection.PixelFormat
+	width, connection int
+	perLine           bool
+}
+
+type result struct {
+	shot camera.Shot
+	err  error
+}
+
+// New wraps strips, which it closes with itself. Label the strips, not the result: the views of a large part are named
+// after the strips' view. A nil log discards.
+func New(strips camera.Source, cfg Config, log *slog.Logger) (*Source, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("line scan: %w", err)
+	}
+	return &Source{
+		strips: strips,
+		cfg:    cfg.withDefaults(),
+		log:    cmp.Or(log, slog.New(slog.DiscardHandler)),
+	}, nil
+}
+
+// Next implements camera.Source. Frame.Encoder is the position of the image's first line, continued past overflows.
+// Shot.Due is that of the strip that completed the part. Strips that can never be joined, such as those without an
+// encoder value, end the source with inspection.ErrInvalid.
+func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+	for len(s.ready) == 0 {
+		if s.end != nil {
+			return camera.Shot{}, s.end
+		}
+		strip, err := s.strips.Next(ctx)
+		switch {
+		case err == nil:
+			err = s.add(strip)
+			strip.Frame.Image.Data.Release()
+		case errors.Is(err, camera.ErrShot):
+			s.lose(strip, err)
+			continue
+		case ctx.Err() != nil:
+			return camera.Shot{}, err
+		}
+		if err != nil {
+			s.finish(err)
+		}
+	}
+	next := s.ready[0]
+	s.ready = slices.Delete(s.ready, 0, 1)
+	return next.shot, next.err
+}
+
+// LiveStats returns the counts of the source inside, which are of strips. They are zero if that is not live.
+func (s *Source) LiveStats() camera.LiveStats {
+	if live, ok := s.strips.(camera.Live); ok {
+		return live.LiveStats()
+	}
+	return camera.LiveStats{}
+}
+
+// Close closes the source inside, and logs the parts that it leaves unfinished.
+func (s *Source) Close() error {
+	if s.flush(errEnded); len(s.ready) > 0 {
+		s.log.Warn("the line scan stops with unfinished parts: inspect them again", "images", len(s.ready))
+	}
+	s.ready = nil
+	s.end = fmt.Errorf("line scan: %w", inspection.ErrClosed)
+	return s.strips.Close()
+}
+
+func (s *Source) finish(err error) {
+	if s.belt != nil && errors.Is(err, io.EOF) { // no position will follow the last strip of a recording
+		s.belt.confirm(s.belt.next, 0)
+	}
+	s.flush(errEnded)
+	s.end = err
+}
+
+// lose notes a lost strip. The next position tells which parts it touched; if none comes, that must not be silent.
+func (s *Source) lose(strip camera.Shot, err error) {
+	s.last = strip
+	s.cause = err
+	s.lost++
+	every := int64(16)
+	if s.height > 0 {
+		every = max(every, int64(s.cfg.Length)/s.height)
+	}
+	if s.lost%every == 0 {
+		s.gap(s.newShot(), fmt.Errorf("%d strips in a row are lost: %w", every, err))
+	}
+}
+
+func (s *Source) check(strip camera.Shot, chunks *camera.Chunks) error {
+	im := strip.Frame.Image
+	var problem string
+	switch {
+	case im.Format != inspection.FormatRaw || im.PixelFormat != inspection.Mono8 && im.PixelFormat.BytesPerPixel() != 3:
+		problem = "is not raw Mono8, RGB8 or BGR8: choose a pixel format without a Bayer pattern"
+	case strip.Frame.Encoder == nil:
+		problem = "has no encoder value: set the camera's encoder, such as ChunkEncoderValue"
+	case s.cfg.Input != nil && len(chunks.Inputs) == 0:
+		problem = "has no input levels: the camera must send ChunkLineStatusAll, or use pitch"
+	case s.cfg.MaxBytes/max(im.Width*im.PixelFormat.BytesPerPixel(), 1) < min(2*s.cfg.Overlap, s.cfg.Length+im.Height):
+		problem = "is too wide for views with this overlap: raise max_bytes or lower overlap"
+	case float64(im.Height)*math.Abs(s.cfg.CountsPerLine) >= math.Ldexp(1, s.cfg.EncoderBits-1):
+		problem = "spans half of the encoder's range: use lower strips, or check encoder_bits"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: line scan: %s %s", inspection.ErrInvalid, cmp.Or(strip.Name, "a strip"), problem)
+}
+
+func (s *Source) add(strip camera.Shot) error {
+	im := strip.Frame.Image
+	chunks := cmp.Or(strip.Chunks, &camera.Chunks{})
+	if err := s.check(strip, chunks); err != nil {
+		return err
+	}
+	strip.Frame.Image = inspection.Image{}
+	if err := im.Validate(); err != nil {
+		s.lose(strip, err)
+		return nil
+	}
+	s.last = strip
+	s.height = int64(im.Height)
+	now := geometry{im.PixelFormat, im.Width, chunks.Connection, len(chunks.Positions) == im.Height}
+	if s.belt != nil && now != s.geometry {
+		s.restart(errReconnected)
+	}
+	s.geometry = now
+	if now.perLine {
+		for y, position := range chunks.Positions {
+			line, _ := s.locate(position)
+			s.belt.put(line, pixelsOf(im, y), nil)
+			s.sample(line, y, chunks.Inputs)
+		}
+	} else {
+		line, lost := s.locate(*strip.Frame.Encoder)
+		s.belt.putStrip(line, im, lost)
+		s.sample(line, 0, chunks.Inputs[:min(len(chunks.Inputs), 1)])
+	}
+	s.collect()
+	return nil
+}
+
+// locate returns the line at an encoder value, and the number of lines in the strips lost before it.
+func (s *Source) locate(encoder int64) (line, lost int64) {
+	lost = s.lost * s.height
+	s.lost = 0
+	if s.belt != nil {
+		line = s.odometer.line(encoder, s.belt.next+lost)
+		leeway := int64(s.cfg.MaxReverse) + s.height
+		// Behind a loss of half the counter's range, any position is possible.
+		ambiguous := float64(lost+s.height)*math.Abs(s.cfg.CountsPerLine) >= math.Ldexp(1, s.cfg.EncoderBits-1)
+		if ambiguous || line < s.belt.head-leeway || line > s.belt.head+lost+leeway {
+			s.restart(errJump)
+			lost = 0
+		}
+	}
+	if s.belt == nil {
+		s.odometer = odometer{cfg: s.cfg, value: encoder}
+		s.belt = &belt{tolerance: s.cfg.Tolerance, rows: map[int64]row{}}
+		s.finder = newFinder(s.cfg, encoder, lost)
+		s.anchor = encoder
+		s.causeEnd = math.MinInt64
+		line = 0
+	}
+	if lost > 0 {
+		s.causeEnd = line
+	}
+	return line, lost
+}
+
+func (s *Source) sample(line int64, y int, inputs []int64) {
+	switch {
+	case s.cfg.Input == nil:
+	case int64(len(inputs)) == s.height:
+		s.finder.sample(line, inputs[y], 1)
+	case y == 0:
+		s.finder.sample(line, inputs[0], s.height)
+	}
+}
+
+// collect emits the finished parts and frees the lines that no part can need.
+func (s *Source) collect() {
+	s.finder.advance(s.belt.head)
+	settled := s.belt.settled()
+	for p := s.finder.take(settled); p != nil; p = s.finder.take(settled) {
+		s.emit(p, errOverrun)
+	}
+	needed := settled - s.height + int64(min(s.cfg.Offset, 0))
+	for _, p := range s.finder.pending {
+		needed = min(needed, p.from)
+	}
+	s.belt.forget(needed)
+}
+
+// restart gives up all positions, so that lines from before and after are never joined.
+func (s *Source) restart(why error) {
+	s.flush(why)
+	s.gap(s.newShot(), why)
+	s.lost = 0
+}
+
+func (s *Source) flush(why error) {
+	if s.belt == nil {
+		return
+	}
+	s.finder.advance(max(s.belt.head, s.belt.next+s.lost*s.height))
+	for _, p := range s.finder.pending {
+		s.emit(p, why)
+	}
+	s.belt = nil
+	s.finder = nil
+}

@@ -1,0 +1,104 @@
+package strips
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// newShot begins the shot of the next part.
+func (s *Source) newShot() camera.Shot {
+	s.parts++
+	shot := camera.Shot{
+		Name:  fmt.Sprintf("part %d", s.parts),
+		Due:   s.last.Due,
+		Live:  s.last.Live,
+		Frame: s.last.Frame,
+	}
+	shot.Frame.Encoder = nil
+	shot.Frame.Exposure = 0 // the last strip was exposed long after the part's trigger
+	return shot
+}
+
+func (s *Source) gap(shot camera.Shot, why error) {
+	s.ready = append(s.ready, result{shot, &camera.BadShot{Place: "line scan, " + shot.Name, Err: why}})
+}
+
+func (s *Source) position(line int64) *int64 {
+	return new(s.anchor + int64(math.Round(float64(line)*s.cfg.CountsPerLine)))
+}
+
+// fault returns why a part gets no image, or nil. why explains lines that are missing although no strip was lost.
+func (s *Source) fault(p *part, why error) error {
+	if p.fault != nil {
+		return p.fault
+	}
+	if lines := s.belt.missing(p); lines != "" {
+		if s.causeEnd > p.from {
+			why = s.cause
+		}
+		return fmt.Errorf("lines %s of %d are missing: %w", lines, p.to-p.from, why)
+	}
+	if lines := s.belt.doubtful(p); lines != "" {
+		return fmt.Errorf("lines %s of %d have no certain position, the belt turned or slipped within a strip: "+
+			"check counts_per_line, and set the camera's EncoderOutputMode to PositionUp", lines, p.to-p.from)
+	}
+	return nil
+}
+
+// emit queues a part as a gap, as one image, or as views of one size.
+func (s *Source) emit(p *part, why error) {
+	shot := s.newShot()
+	shot.Frame.Encoder = s.position(p.from)
+	if err := s.fault(p, why); err != nil {
+		s.gap(shot, err)
+		return
+	}
+	length := p.to - p.from
+	overlap := int64(s.cfg.Overlap)
+	limit := int64(s.cfg.MaxBytes / len(s.belt.rows[p.from].pixels))
+	if length <= limit {
+		shot.Frame.Image = s.image(p.from, length)
+		s.ready = append(s.ready, result{shot: shot})
+		return
+	}
+	views := ceilDiv(length-overlap, max(limit-overlap, 1))
+	height := ceilDiv(length-overlap, views) + overlap
+	shot.Frame.RunID = cmp.Or(shot.Frame.RunID, rand.Text()) // the node joins the views by it
+	shot.Frame.Segments = uint32(views)
+	for i := range views {
+		view := shot
+		from := p.from + i*(length-height)/(views-1)
+		suffix := fmt.Sprintf("-%d", i+1)
+		view.Name += suffix
+		view.Frame.View = cmp.Or(shot.Frame.View, "view") + suffix
+		if view.Frame.Reference != "" {
+			view.Frame.Reference += suffix
+		}
+		view.Frame.Encoder = s.position(from)
+		view.Frame.Image = s.image(from, height)
+		s.ready = append(s.ready, result{shot: view})
+	}
+}
+
+func ceilDiv(a, b int64) int64 { return (a + b - 1) / b }
+
+func (s *Source) image(from, height int64) inspection.Image {
+	stride := len(s.belt.rows[from].pixels)
+	pixels := make([]byte, 0, stride*int(height))
+	for y := range height {
+		pixels = append(pixels, s.belt.rows[from+y].pixels...)
+	}
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: s.geometry.format,
+		Width:       s.geometry.width,
+		Height:      int(height),
+		Stride:      stride,
+		Data:        inspection.NewBuffer(nil, pixels),
+	}
+}

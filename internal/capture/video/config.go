@@ -1,0 +1,85 @@
+package video
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Colour overrides how YUV becomes RGB, for a stream that declares it wrongly or not at all. An empty field means what
+// the stream declares, else BT.601 and limited range. JPEG that is passed on undecoded is not affected.
+type Colour struct {
+	// Matrix is bt601, bt709 or bt2020.
+	Matrix string `yaml:"matrix,omitempty"`
+	// Range is limited (black 16, white 235; values beyond are clipped) or full (0 and 255).
+	Range string `yaml:"range,omitempty"`
+}
+
+// Validate names a field with an unknown value.
+func (c Colour) Validate() error {
+	if !slices.Contains([]string{"", "bt601", "bt709", "bt2020"}, c.Matrix) {
+		return fmt.Errorf("%w: matrix is %q: use bt601, bt709 or bt2020", inspection.ErrInvalid, c.Matrix)
+	}
+	if !slices.Contains([]string{"", "limited", "full"}, c.Range) {
+		return fmt.Errorf("%w: range is %q: use limited or full", inspection.ErrInvalid, c.Range)
+	}
+	return nil
+}
+
+// Config says which video file to read.
+type Config struct {
+	// Path is the file: any container and codec that the machine's FFmpeg libraries read.
+	Path string `yaml:"path"`
+	// NoSerial leaves the serial empty; false means the file's name without extension, "-" and the frame's number in
+	// six digits, from 1.
+	NoSerial bool `yaml:"no_serial,omitempty"`
+	// MaxBytes is the largest frame, in bytes of raw pixels (3 x width x height); a file with larger ones is refused. 0
+	// means 64 MiB, what a node takes by default.
+	MaxBytes int64 `yaml:"max_bytes,omitempty"`
+	Colour   `yaml:",inline"`
+}
+
+// Validate names a wrong field and the remedy. It does not look at the file.
+func (c Config) Validate() error {
+	if c.MaxBytes < 0 {
+		return fmt.Errorf(
+			"%w: max_bytes is %d: use a positive number, or 0 for 64 MiB",
+			inspection.ErrInvalid,
+			c.MaxBytes,
+		)
+	}
+	if c.Path == "" {
+		return fmt.Errorf("%w: path is empty: name the video file", inspection.ErrInvalid)
+	}
+	if strings.Contains(c.Path, "://") { // not quoted: it may hold a password
+		return fmt.Errorf("%w: path is a URL: name a file; an IP camera is read with --rtsp", inspection.ErrInvalid)
+	}
+	if err := inspection.ValidName("serial", c.name(999_999)); err != nil && !c.NoSerial {
+		return fmt.Errorf("%w from the file's name: rename the file, or set no_serial (--no-serial)", err)
+	}
+	return c.Colour.Validate()
+}
+
+func checkPath(path string) error {
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w: check the path (a relative one starts in the working directory)", err)
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%w: %s is not a regular file: name a video file; a USB camera is read with --uvc",
+			inspection.ErrInvalid, path)
+	}
+	return nil
+}
+
+// name is the n-th frame's, counted from 1.
+func (c Config) name(n int) string {
+	return fmt.Sprintf("%s-%06d", camera.FileStem(c.Path), n)
+}

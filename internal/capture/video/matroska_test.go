@@ -1,0 +1,133 @@
+//go:build gocv_specific_modules
+
+package video
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"image"
+	"image/color"
+	"image/draw"
+	"image/jpeg"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
+)
+
+// element writes one of EBML: an id, the size of what is inside in 8 bytes, and that.
+func element(id uint32, inside ...[]byte) []byte {
+	out := bytes.TrimLeft(binary.BigEndian.AppendUint32(nil, id), "\x00")
+	body := bytes.Join(inside, nil)
+	out = binary.BigEndian.AppendUint64(out, 1<<56|uint64(len(body)))
+	return append(out, body...)
+}
+
+func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+// triggered writes a Matroska file as a recorder of a triggered camera does: each frame with its own time, and no
+// number of frames. It returns its bytes and where each frame ends.
+func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
+	t.Helper()
+	pixels := image.NewRGBA(image.Rect(0, 0, videotest.Width, videotest.Height))
+	draw.Draw(pixels, pixels.Rect, image.NewUniform(color.Gray{Y: 99}), image.Point{}, draw.Src)
+	var frame bytes.Buffer
+	if err := jpeg.Encode(&frame, pixels, nil); err != nil {
+		t.Fatal(err)
+	}
+	length := float64((times[len(times)-1] + 40*time.Millisecond) / time.Millisecond)
+	head := element(
+		0x1A45DFA3,
+		element(0x4282, []byte("matroska")),
+		element(0x4287, number(4)),
+		element(0x4285, number(2)),
+	)
+	segment := bytes.Join([][]byte{
+		element(
+			0x1549A966,
+			element(0x2AD7B1, number(1e6)),
+			element(0x4489, number(math.Float64bits(length))),
+			element(0x4D80, []byte("t")),
+			element(0x5741, []byte("t")),
+		),
+		element(
+			0x1654AE6B,
+			element(
+				0xAE,
+				element(0xD7, number(1)),
+				element(0x73C5, number(1)),
+				element(0x83, number(1)),
+				element(0x86, []byte("V_MJPEG")),
+				element(0x23E383, number(40e6)), // the rate that the recorder was set to
+				element(0xE0, element(0xB0, number(videotest.Width)), element(0xBA, number(videotest.Height))),
+			),
+		),
+	}, nil)
+	for _, at := range times {
+		block := append([]byte{0x81, 0, 0, 0x80}, frame.Bytes()...)
+		segment = append(
+			segment,
+			element(0x1F43B675, element(0xE7, number(uint64(at/time.Millisecond))), element(0xA3, block))...)
+		ends = append(ends, len(head)+12+len(segment))
+	}
+	return append(head, element(0x18538067, segment)...), ends
+}
+
+// Only a file that lacks something has a gap in the record, however unevenly its camera was triggered.
+func TestAVideoOfATriggeredCameraIsWhole(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	const shots, left = 12, 6
+	for name, at := range map[string]func(i int) int{ // in steps of 40 ms, the stated rate
+		"even":         func(i int) int { return i },
+		"slower":       func(i int) int { return 10 * i },
+		"ever slower":  func(i int) int { return i * i },
+		"after a wait": func(i int) int { return i + i/6*500 },
+	} {
+		var times []time.Duration
+		for i := range shots {
+			times = append(times, time.Duration(at(i))*40*time.Millisecond)
+		}
+		file, ends := triggered(t, times)
+		for _, frames := range []int{shots, left} {
+			path := filepath.Join(t.TempDir(), "file.mkv")
+			if err := os.WriteFile(path, file[:ends[frames-1]], 0o644); err != nil {
+				t.Fatal(err)
+			}
+			good, bad := count(t, open(t, Config{Path: path}))
+			if want := frames != shots; good != frames || (len(bad) == 1) != want {
+				t.Errorf(
+					"%s, %d of %d frames: %d came with errors %v; want one error only where some are missing",
+					name,
+					frames,
+					shots,
+					good,
+					bad,
+				)
+			}
+		}
+	}
+}
+
+func count(t *testing.T, s *Source) (good int, bad []error) {
+	t.Helper()
+	for {
+		switch _, err := s.Next(t.Context()); {
+		case errors.Is(err, io.EOF):
+			return good, bad
+		case errors.Is(err, camera.ErrShot):
+			bad = append(bad, err)
+		case err != nil:
+			t.Fatal(err)
+		default:
+			good++
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package video
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/child"
+)
+
+// Source yields the frames of a video file as raw BGR8 pixels: height rows of width pixels, stride = 3 x width bytes.
+type Source struct {
+	config    Config
+	decoder   *child.Process // nil after a crash
+	declared  int            // frames by the file's header; 0 if unknown
+	read      int            // frames handed out
+	skip      int            // frames that a restarted decoder repeats
+	crashedAt int            // the frame, from 1, at which the decoder last crashed
+	ended     bool
+	closed    bool
+}
+
+// Open opens a video file. The error wraps inspection.ErrUnavailable if assay-video is missing, and ErrImage if the
+// file cannot be read.
+func Open(config Config) (*Source, error) {
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+	if err := checkPath(config.Path); err != nil {
+		return nil, err
+	}
+	s := &Source{config: config}
+	if err := s.start(context.Background()); err != nil {
+		return nil, fmt.Errorf("video %s: %w", config.Path, err)
+	}
+	s.declared = s.decoder.Frames
+	return s, nil
+}
+
+func (s *Source) start(ctx context.Context) (err error) {
+	c := s.config
+	s.skip = s.read
+	s.decoder, err = child.Start(ctx, child.Request{
+		Task:     child.ReadFile,
+		Path:     []byte(c.Path),
+		MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
+		Matrix:   c.Matrix,
+		Range:    c.Range,
+	})
+	return err
+}
+
+// Len is the number of frames by the file's duration and frame rate; -1 if it declares none.
+func (s *Source) Len() int { return cmp.Or(s.declared, -1) }
+
+// Next returns the next frame. A damaged frame is an ErrShot, and so is each that depends on it. If a part of the file
+// is missing, one more ErrShot without a serial says so before io.EOF.
+func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+	switch {
+	case s.closed:
+		return camera.Shot{}, fmt.Errorf("video %s: %w", s.config.Path, inspection.ErrClosed)
+	case ctx.Err() != nil:
+		return camera.Shot{}, ctx.Err()
+	case s.ended:
+		return camera.Shot{}, io.EOF
+	}
+	m, err := s.receive(ctx)
+	if err != nil {
+		if ctx.Err() != nil {
+			return camera.Shot{}, ctx.Err()
+		}
+		m = child.Message{
+			Kind: child.End,
+			Text: fmt.Sprintf("the rest of the file cannot be read: %v; convert it", err),
+		}
+	}
+	if s.ended = m.Kind == child.End; s.ended && m.Text == "" {
+		return camera.Shot{}, io.EOF
+	}
+	s.read++
+	shot := camera.Shot{Name: s.config.name(s.read)}
+	if !s.config.NoSerial && !s.ended {
+		shot.Frame.Serial = shot.Name
+	}
+	if m.Kind != child.Image {
+		return shot, &camera.BadShot{Place: s.config.Path, Err: m.Err()}
+	}
+	shot.Frame.Image = m.Image()
+	return shot, nil
+}
+
+// receive restarts a decoder that has crashed, unless it crashes at the same frame again.
+func (s *Source) receive(ctx context.Context) (child.Message, error) {
+	for {
+		if s.decoder == nil {
+			if err := s.start(ctx); err != nil {
+				return child.Message{}, err
+			}
+		}
+		switch m, err := s.decoder.Receive(ctx); {
+		case errors.Is(err, child.ErrStopped) && s.crashedAt != s.read+1:
+			s.decoder = nil
+			s.crashedAt = s.read + 1
+		case err == nil && s.skip > 0:
+			s.skip--
+		default:
+			return m, err
+		}
+	}
+}
+
+// Close stops the decoder.
+func (s *Source) Close() error {
+	if s.closed = true; s.decoder != nil {
+		s.decoder.Close()
+	}
+	return nil
+}
+
+var (
+	_ camera.Source = (*Source)(nil)
+	_ camera.Sized  = (*Source)(nil)
+)

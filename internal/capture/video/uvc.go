@@ -1,0 +1,176 @@
+package video
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/child"
+)
+
+// UVCConfig describes a USB camera of the video class, or another V4L2 capture device.
+type UVCConfig struct {
+	// Name stands for the camera in errors; empty means Device.
+	Name string `yaml:"-"`
+	// Device is a path under /dev/v4l/by-path or /dev/v4l/by-id. /dev/videoN works, but N may change at any plugging.
+	Device string `yaml:"device"`
+	// Format is mjpeg, which is sent undecoded, or yuyv, which is sent as RGB8. Empty means the first that exists.
+	Format string `yaml:"format,omitempty"`
+	// Width and Height are in pixels; 0 means the largest size.
+	Width  int `yaml:"width,omitempty"`
+	Height int `yaml:"height,omitempty"`
+	// FPS is the number of frames a second; 0 means the camera's default.
+	FPS float64 `yaml:"fps,omitempty"`
+	// Timeout is the time without a frame after which the camera counts as away; 0 means 5 s.
+	Timeout time.Duration `yaml:"timeout,omitempty"`
+	// MaxBytes is the largest image; 0 means 64 MiB.
+	MaxBytes int64 `yaml:"max_bytes,omitempty"`
+	Colour   `yaml:",inline"`
+}
+
+// Validate names a wrong field and the remedy. It does not look at the device.
+func (c UVCConfig) Validate() error {
+	switch {
+	case !strings.HasPrefix(c.Device, "/"):
+		return fmt.Errorf("%w: device is no absolute path: take one that `assay cameras` lists", inspection.ErrInvalid)
+	case !slices.Contains([]string{"", "mjpeg", "yuyv"}, c.Format):
+		return fmt.Errorf("%w: format is %q: use mjpeg or yuyv", inspection.ErrInvalid, c.Format)
+	case min(c.Width, c.Height) < 0 || (c.Width == 0) != (c.Height == 0):
+		return fmt.Errorf(
+			"%w: width is %d and height %d: set both, or neither",
+			inspection.ErrInvalid,
+			c.Width,
+			c.Height,
+		)
+	case !(c.FPS >= 0 && c.FPS <= 10000):
+		return fmt.Errorf("%w: fps is %v: use 0 to 10000", inspection.ErrInvalid, c.FPS)
+	case c.Timeout < 0 || c.MaxBytes < 0:
+		return fmt.Errorf("%w: timeout or max_bytes is negative: leave it out for the default", inspection.ErrInvalid)
+	}
+	return c.Colour.Validate()
+}
+
+// UVC is the live source of a USB camera.
+type UVC struct {
+	*camera.Reconnecting
+	config UVCConfig
+	queue  *camera.Queue
+	frames int
+}
+
+// OpenUVC starts capturing. A camera that is absent or unusable is no error: LiveStats says why, and the source keeps
+// trying. log may be nil.
+func OpenUVC(config UVCConfig, log *slog.Logger) (*UVC, error) {
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+	if runtime.GOOS != "linux" {
+		return nil, fmt.Errorf("%w: USB cameras need Linux: let the camera's software write to a watched folder",
+			inspection.ErrUnavailable)
+	}
+	config.Name = cmp.Or(config.Name, config.Device)
+	config.Timeout = cmp.Or(config.Timeout, 5*time.Second)
+	u := &UVC{config: config, queue: camera.NewQueue(config.Name, 16, log)}
+	u.Reconnecting = camera.NewReconnecting(u.queue, u.session)
+	return u, nil
+}
+
+func (u *UVC) session(ctx context.Context) error {
+	c := u.config
+	if _, err := os.Stat(c.Device); errors.Is(err, fs.ErrNotExist) { // cheaper than a process
+		return fmt.Errorf("%s is not connected: plug it in; `assay cameras` lists the devices", c.Device)
+	}
+	capture, err := child.Start(ctx, child.Request{
+		Task:     child.Capture,
+		Path:     []byte(c.Device),
+		MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
+		Matrix:   c.Matrix,
+		Range:    c.Range,
+		Format:   c.Format,
+		Width:    c.Width,
+		Height:   c.Height,
+		FPS:      c.FPS,
+	})
+	if err != nil {
+		return camera.RetryLater{Err: err, After: 3 * time.Second}
+	}
+	defer capture.Close()
+	for {
+		waiting, cancel := context.WithTimeout(ctx, c.Timeout)
+		m, err := capture.Receive(waiting)
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf(
+				"no frame for %v: plug the camera in again, or raise timeout if it is triggered",
+				c.Timeout,
+			)
+		} else if err != nil {
+			return err
+		}
+		u.put(m)
+	}
+}
+
+func (u *UVC) put(m child.Message) {
+	u.queue.Up()
+	u.frames++
+	shot := camera.Shot{Name: fmt.Sprintf("frame %d", u.frames)}
+	if now := time.Now(); !m.Captured.IsZero() {
+		shot.Due = now.Add(min(0, m.Captured.Sub(now))) // on this process's monotonic clock
+	}
+	switch {
+	case m.Kind == child.Image:
+		shot.Frame.Image = m.Image()
+		u.queue.Put(shot)
+	case m.Missing:
+		u.queue.PutMissing(shot, 1, m.Err())
+	default:
+		u.queue.PutIncomplete(shot, m.Err())
+	}
+}
+
+// UVCDevice is a connected video device.
+type UVCDevice struct {
+	Path string // for UVCConfig.Device
+	Name string // the model
+}
+
+// UVCDevices lists the connected video devices without opening them. It names each by its USB port where it can:
+// cheap cameras share one serial number, and two of them must not swap views.
+func UVCDevices() []UVCDevice { return devicesUnder("/") }
+
+func devicesUnder(root string) []UVCDevice {
+	read := func(dir, name string) string {
+		text, _ := os.ReadFile(filepath.Join(dir, name)) // empty if just unplugged
+		return strings.TrimSpace(string(text))
+	}
+	ports := map[string]string{}
+	links, _ := filepath.Glob(filepath.Join(root, "dev/v4l/by-path/*"))
+	for _, link := range slices.Backward(links) {
+		if target, err := os.Readlink(link); err == nil {
+			ports[filepath.Base(target)] = link
+		}
+	}
+	var devices []UVCDevice
+	dirs, _ := filepath.Glob(filepath.Join(root, "sys/class/video4linux/video*"))
+	for _, dir := range dirs {
+		if node := filepath.Base(dir); read(dir, "index") == "0" { // a camera's second node carries metadata
+			devices = append(
+				devices,
+				UVCDevice{cmp.Or(ports[node], filepath.Join(root, "dev", node)), read(dir, "name")},
+			)
+		}
+	}
+	return devices
+}

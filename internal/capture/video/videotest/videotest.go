@@ -1,0 +1,154 @@
+// Package videotest builds assay-video and makes video files for tests. It needs the program ffmpeg.
+package videotest
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/capture/video/child"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
+)
+
+// The size of the frames of Encode, in pixels.
+const (
+	Width  = 160
+	Height = 128
+)
+
+func build() (string, error) {
+	if path := os.Getenv(child.PathVariable); path != "" {
+		return path, nil
+	}
+	dir, err := programtest.Build("cmd/assay-video")
+	return filepath.Join(dir, "assay-video"), err
+}
+
+// Main runs the tests of a package with assay-video in place. Call it in TestMain.
+func Main(m *testing.M) {
+	path, err := build()
+	if err != nil {
+		panic(err)
+	}
+	_ = os.Setenv(child.PathVariable, path) // fails for invalid names only
+	m.Run()
+}
+
+// Signal sends a signal to the assay-video processes that this process has started.
+func Signal(t testing.TB, signal os.Signal) {
+	t.Helper()
+	sent := false
+	files, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, file := range files {
+		stat, _ := os.ReadFile(file)
+		var pid, parent int
+		var state rune
+		n, _ := fmt.Sscanf(string(stat), "%d (assay-video) %c %d", &pid, &state, &parent)
+		if n == 3 && parent == os.Getpid() {
+			p, err := os.FindProcess(pid)
+			sent = err == nil && p.Signal(signal) == nil || sent
+		}
+	}
+	if !sent {
+		t.Fatal("no assay-video is running")
+	}
+}
+
+// Frame returns frame n, from 0 to 1023, as BGR8 pixels: a moving texture below a bar code of n.
+func Frame(n int) []byte {
+	triangle := func(v int) byte { return byte(64 + max(v&127, 127-v&127)) }
+	pixels := make([]byte, 0, 3*Width*Height)
+	for y := range Height {
+		for x := range Width {
+			grey := byte(40 + 170*(n>>(x/16)&1))
+			if y < 16 {
+				pixels = append(pixels, grey, grey, grey)
+				continue
+			}
+			dark := byte(((x+3*n)/11 + (y+n)/13) % 3 * 50)
+			pixels = append(pixels, triangle(x+n)-dark, triangle(y+2*n)-dark, triangle(x+y)-dark)
+		}
+	}
+	return pixels
+}
+
+// Identify reads the bar code of BGR8 pixels, and returns the largest difference of a sample from that Frame. The
+// image may be enlarged by a whole factor.
+func Identify(pixels []byte) (n, difference int) {
+	zoom := int(math.Sqrt(float64(len(pixels) / (3 * Width * Height))))
+	width := zoom * Width
+	for bit := range Width / 16 {
+		n |= int(pixels[3*zoom*(8*width+16*bit+8)]>>7) << bit
+	}
+	original := Frame(n)
+	for i, got := range pixels {
+		want := original[3*(i/3/width/zoom*Width+i/3%width/zoom)+i%3]
+		difference = max(difference, int(max(want, got)-min(want, got)))
+	}
+	return n, difference
+}
+
+// Packet is one encoded frame.
+type Packet struct {
+	Frame int // its number in display order
+	Data  []byte
+}
+
+// Packets returns the encoded frames of a file in decoding order.
+func Packets(t testing.TB, path string) (packets []Packet) {
+	t.Helper()
+	raw := filepath.Join(t.TempDir(), "packets")
+	list := FFmpeg(t, nil, "-i", path, "-c", "copy", "-f", "rawvideo", raw, "-c", "copy", "-f", "framecrc", "-")
+	data, err := os.ReadFile(raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var times []int
+	for line := range strings.Lines(string(list)) {
+		var dts, pts, duration, size int
+		if n, _ := fmt.Sscanf(line, "0, %d, %d, %d, %d", &dts, &pts, &duration, &size); n == 4 {
+			packets = append(packets, Packet{pts, data[:size]})
+			times = append(times, pts)
+			data = data[size:]
+		}
+	}
+	slices.Sort(times)
+	for i, p := range packets {
+		packets[i].Frame = slices.Index(times, p.Frame)
+	}
+	return packets
+}
+
+// Encode writes that many frames at 25 frames/s to a temporary file, and returns its path. args are ffmpeg's output
+// options, and are split at spaces.
+func Encode(t testing.TB, name string, frames int, args ...string) string {
+	t.Helper()
+	var raw []byte
+	for n := range frames {
+		raw = append(raw, Frame(n%1024)...)
+	}
+	path := filepath.Join(t.TempDir(), name)
+	input := fmt.Sprintf("-f rawvideo -pix_fmt bgr24 -r 25 -s %dx%d -i - -threads 1 ", Width, Height)
+	FFmpeg(t, raw, append(strings.Fields(input+strings.Join(args, " ")), path)...)
+	return path
+}
+
+// FFmpeg runs ffmpeg with that standard input, and returns its standard output.
+func FFmpeg(t testing.TB, input []byte, args ...string) []byte {
+	t.Helper()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), "ffmpeg", slices.Concat([]string{"-v", "error"}, args)...)
+	cmd.Stdin = bytes.NewReader(input)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("ffmpeg (`scripts/setup.sh tests` installs it): %v\n%s", err, &stderr)
+	}
+	return out
+}

@@ -1,0 +1,143 @@
+// Package cli holds what the commands of assay share: the node to call, the camera stream, and terminal output.
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/schollz/progressbar/v3"
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/internal/cli/usage"
+)
+
+// App is what every command shares.
+type App struct {
+	target
+	JSON bool
+	Out  io.Writer
+	// Width is the terminal's, in characters; 0: no limit.
+	Width int
+	// Program is this program's path, for suggested commands.
+	Program string
+	// Version is the program's, which a camera stream reports to the node.
+	Version string
+}
+
+// CheckError ends a command that ran to its end with exit status 3.
+type CheckError struct{ Reason string }
+
+func (n *CheckError) Error() string { return n.Reason }
+
+// Args requires least to most arguments; what describes them.
+func Args(least, most int, what string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) < least || len(args) > most {
+			if err := usage.Mistyped(cmd, args); err != nil {
+				return err
+			}
+			return fmt.Errorf("%w: %d arguments given, want %s", usage.Err, len(args), what)
+		}
+		return nil
+	}
+}
+
+// CallContext bounds one unary call.
+func CallContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, 30*time.Second)
+}
+
+// Explain turns a node's error into one that names the next step.
+func (a *App) Explain(doing string, err error) error {
+	if status.Code(err) == codes.Unavailable {
+		return fmt.Errorf(
+			"%s: no node answers at %s: start one with 'assayd', or name another with --addr (its gRPC port, "+
+				"not that of its page); a node on a network takes --addr unix:DATA_DIR/control.sock on its own "+
+				"machine, and --as FILE elsewhere (%s)",
+			doing,
+			a.Addr,
+			status.Convert(err).Message(),
+		)
+	}
+	if s, ok := status.FromError(err); ok {
+		if strings.HasPrefix(s.Message(), doing+" ") { // the message already has the prefix
+			return errors.New(s.Message())
+		}
+		return fmt.Errorf("%s: %s", doing, s.Message())
+	}
+	return fmt.Errorf("%s: %w", doing, err)
+}
+
+// PrintProto writes one message as a line of JSON.
+func (a *App) PrintProto(m proto.Message) error {
+	b, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(m)
+	if err != nil {
+		return fmt.Errorf("write JSON: %w", err)
+	}
+	// protojson varies its blanks on purpose; scripts and diffs want one form.
+	var raw json.RawMessage = b
+	return json.NewEncoder(a.Out).Encode(raw)
+}
+
+// PrintJSON writes v as a line of JSON.
+func (a *App) PrintJSON(v any) error { return json.NewEncoder(a.Out).Encode(v) }
+
+// Table writes aligned columns.
+func (a *App) Table(header string, rows func(w io.Writer)) error {
+	w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, header)
+	rows(w)
+	return w.Flush()
+}
+
+// Progress shows a bar on a terminal, and nothing elsewhere. total -1: not known.
+func Progress(total int, what string) *progressbar.ProgressBar {
+	if !term.IsTerminal(int(os.Stderr.Fd())) {
+		return NoProgress()
+	}
+	return progressbar.NewOptions(
+		total,
+		progressbar.OptionSetDescription(what),
+		progressbar.OptionSetWriter(os.Stderr),
+		progressbar.OptionShowCount(),
+		progressbar.OptionShowIts(),
+		progressbar.OptionSetItsString("frames"),
+		progressbar.OptionThrottle(100*time.Millisecond),
+		progressbar.OptionClearOnFinish(),
+		progressbar.OptionFullWidth(),
+		// The spinner moves with each frame. The timer of progressbar 3.19.1 reads the bar without its lock.
+		progressbar.OptionSetSpinnerChangeInterval(0),
+	)
+}
+
+// NoProgress returns a bar that shows nothing.
+func NoProgress() *progressbar.ProgressBar {
+	return progressbar.NewOptions(-1, progressbar.OptionSetWriter(io.Discard), progressbar.OptionSetVisibility(false))
+}
+
+// Self returns this program's path, relative if it is below the working directory.
+func Self() string {
+	program, err := os.Executable()
+	if err != nil || os.Args[0] == "assay" { // the shell found it on PATH
+		return "assay"
+	}
+	if cwd, err := os.Getwd(); err == nil {
+		if rel, err := filepath.Rel(cwd, program); err == nil && !strings.HasPrefix(rel, "..") {
+			return rel
+		}
+	}
+	return program
+}

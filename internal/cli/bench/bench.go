@@ -1,0 +1,231 @@
+// Package bench is the command "assay bench": it loads a node and reports throughput and latency.
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+)
+
+// benchFrames is how many different images a benchmark holds in memory and sends in a loop.
+const benchFrames = 64
+
+type app struct{ *cli.App }
+
+// Command returns "assay bench".
+func Command(shared *cli.App) *cobra.Command {
+	a := &app{shared}
+	var src cli.SourceFlags
+	var cam cli.CameraFlags
+	var streams int
+	var seconds float64
+	var sweep sweepFlags
+	cmd := &cobra.Command{
+		Use:   "bench [folder]",
+		Short: "Measure a node's throughput and latency with simulated frames",
+		Long:  benchHelp,
+		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n" +
+			"  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
+			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-pictures/",
+		Args: cli.Args(0, 1, "at most one"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if streams < 1 || seconds <= 0 || src.Rate < 0 {
+				return fmt.Errorf("%w: --streams must be at least 1, --seconds above 0, --rate not negative", usage.Err)
+			}
+			sweep.rate = src.Rate
+			if err := sweep.validate(streams); err != nil {
+				return err
+			}
+			rate := src.Rate
+			src.Rate = 0
+			src.Loop = 1
+			source, err := src.Open(args, cam.Log(slog.LevelWarn))
+			if err != nil {
+				return err
+			}
+			shots, err := loadShots(cmd.Context(), source, benchFrames)
+			if err := errors.Join(err, source.Close()); err != nil {
+				return err
+			}
+			if cam.Recipe == "" && src.Unnamed() {
+				return a.NeedRecipe(cmd.Context(), cam)
+			}
+			length := time.Duration(seconds * float64(time.Second))
+			if len(sweep.loads) > 0 || sweep.pattern != "" {
+				return a.sweep(cmd.Context(), cam, shots, streams, length, sweep)
+			}
+			return a.bench(cmd.Context(), cam, shots, streams, rate, length)
+		},
+	}
+	f := cmd.Flags()
+	cam.Register(f, "bench")
+	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send, instead of a folder")
+	f.StringVar(&src.CSV, "csv", "", "CSV file of frame metadata (default: frames.csv in the folder, if present)")
+	f.Float64Var(&src.Rate, "rate", 0, "total frames per second (0: as fast as the node answers)")
+	f.IntVar(&streams, "streams", 2, "cameras")
+	f.Float64Var(&seconds, "seconds", 10, "duration of the run, or of each step of a sweep")
+	f.Float64SliceVar(
+		&sweep.loads,
+		"sweep",
+		nil,
+		"loads to test, as fractions of the maximum throughput, such as 0.1,0.5,0.8,0.9,1.0",
+	)
+	f.StringVar(
+		&sweep.pattern,
+		"pattern",
+		"",
+		"arrival pattern, with --rate or --sweep: poisson, cameras, together or bursts (default of --sweep: poisson)",
+	)
+	f.StringVar(&sweep.plot, "plot", "", "with --sweep: write an HTML plot of p50 and p99 against load to this file")
+	f.Uint64Var(&sweep.seed, "seed", 1, "random seed of the arrival schedule")
+	return cmd
+}
+
+const benchHelp = "Send simulated frames from memory, and report throughput and latency.\n\n" +
+	"Without --rate, each stream sends as fast as its credits allow, which finds the maximum throughput.\n" +
+	"The budget then defaults to one hour, so that no frame is refused as late. With --rate, frames\n" +
+	"follow a fixed schedule, and latency counts from the scheduled time even if the node falls behind.\n\n" +
+	"--sweep first finds the maximum throughput, then offers fractions of it for --seconds each. --plot\n" +
+	"writes the result as a self-contained HTML page.\n\n" +
+	"--pattern sets the arrival pattern for --sweep and --rate:\n" +
+	"  poisson    random arrivals (default of --sweep)\n" +
+	"  cameras    periodic, each camera with its own phase\n" +
+	"  together   periodic, all cameras triggered at once\n" +
+	"  bursts     random bursts of --streams frames\n\n" +
+	"Exit status: 0 every frame was judged by the model and recorded, 1 an error, 2 wrong usage, 3 some\n" +
+	"frames were not judged or recorded."
+
+// loadShots reads at most n shots into memory.
+func loadShots(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
+	var shots []camera.Shot
+	for len(shots) < n {
+		shot, err := src.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read images: %w", err)
+		}
+		shots = append(shots, shot)
+	}
+	if len(shots) == 0 {
+		return nil, errors.New("there is no image to send")
+	}
+	return shots, nil
+}
+
+// memorySource yields shots in a loop for a time. The time starts with the first shot, not with connecting.
+type memorySource struct {
+	shots  []camera.Shot
+	next   int
+	length time.Duration
+	until  time.Time
+}
+
+func (m *memorySource) Close() error { return nil }
+
+func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
+	if m.until.IsZero() {
+		m.until = time.Now().Add(m.length)
+	} else if time.Now().After(m.until) {
+		return camera.Shot{}, io.EOF
+	}
+	shot := m.shots[m.next%len(m.shots)]
+	m.next++
+	shot.Frame.Simulated = true
+	shot.Frame.Image.Data.Ref()
+	return shot, ctx.Err()
+}
+
+func (a *app) bench(
+	ctx context.Context,
+	cam cli.CameraFlags,
+	shots []camera.Shot,
+	streams int,
+	rate float64,
+	length time.Duration,
+) error {
+	if rate == 0 && cam.Budget == 0 {
+		cam.Budget = cli.NoBudget
+	}
+	sum := cli.NewTally()
+	var mu sync.Mutex
+	bar := cli.Progress(-1, "bench")
+	group, ctx := errgroup.WithContext(ctx)
+	for i := range streams {
+		each := cam
+		each.Camera = fmt.Sprintf("%s-%d", cam.Camera, i+1)
+		group.Go(func() error {
+			s, err := a.OpenStream(ctx, each, func(c *camera.StreamConfig) {
+				c.Simulated = true
+			})
+			if err != nil {
+				return err
+			}
+			// Streams begin at different images, so that no two send the same one at the same time.
+			var src camera.Source = &memorySource{
+				shots:  shots,
+				next:   i * len(shots) / streams,
+				length: length,
+			}
+			if rate > 0 {
+				if src, err = camera.NewPaced(src, rate/float64(streams)); err != nil {
+					return err
+				}
+			}
+			err = s.Run(
+				ctx,
+				cli.Stamped{Source: src, Budget: cam.Budget, Simulated: true},
+				func(_ camera.Shot, o camera.Outcome) error {
+					mu.Lock()
+					defer mu.Unlock()
+					_ = bar.Add(1)
+					sum.Add(o)
+					return nil
+				},
+			)
+			return errors.Join(err, cli.CloseStream(ctx, s, 10*time.Second))
+		})
+	}
+	err := group.Wait()
+	_ = bar.Finish()
+	if err != nil {
+		return err
+	}
+	sum.Finish()
+	size := int64(0)
+	for _, s := range shots {
+		size += int64(s.Frame.Image.Data.Len())
+	}
+	if a.JSON {
+		err = a.PrintJSON(map[string]any{
+			"streams":           streams,
+			"rate":              rate,
+			"frames_per_second": float64(sum.Frames) / sum.Seconds,
+			"picture_bytes":     size / int64(len(shots)),
+			"summary":           sum,
+		})
+	} else {
+		_, err = fmt.Fprintf(
+			a.Out,
+			"%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n",
+			streams,
+			len(shots),
+			size/int64(len(shots)),
+			float64(sum.Frames)/sum.Seconds,
+			sum,
+		)
+	}
+	return errors.Join(err, sum.Check())
+}

@@ -1,0 +1,235 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// connectWait is how long a command waits for a node that takes its frames.
+const connectWait = 10 * time.Second
+
+// CameraFlags identify the command when it acts as a camera.
+type CameraFlags struct {
+	Nodes                 []string
+	Line, Station, Camera string
+	Recipe                string
+	Budget                time.Duration
+	NewProduct            bool // the node need not have the recipe yet
+	verbose               bool
+	ConnectTimeout        time.Duration // how long to wait for a node that takes frames; 0: connectWait
+}
+
+// Register adds the flags to f; station is the default of --station.
+func (c *CameraFlags) Register(f *pflag.FlagSet, station string) {
+	f.StringSliceVar(&c.Nodes, "node", nil, "node addresses in failover order (default: --addr)")
+	f.StringVar(&c.Line, "line", "line-1", "line")
+	f.StringVar(&c.Station, "station", station, "station")
+	f.StringVar(&c.Camera, "camera", "cam-1", "camera")
+	f.StringVarP(
+		&c.Recipe,
+		"recipe",
+		"r",
+		"",
+		"recipe for frames that name none (default: from the station's job order, see 'assay job')",
+	)
+	f.DurationVar(&c.Budget, "budget", 0, "time from sending to verdict (0: the recipe's)")
+	f.BoolVarP(&c.verbose, "verbose", "v", false, "log connections and retries to standard error")
+}
+
+// Log writes to standard error from a level on, and with --verbose everything.
+func (c *CameraFlags) Log(level slog.Level) *slog.Logger {
+	if c.verbose {
+		level = slog.LevelDebug
+	}
+	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+}
+
+// OpenStream connects a camera stream. A node that cannot be reached, or that does not know the recipe, is an error
+// here and not a fallback of every frame.
+func (a *App) OpenStream(
+	ctx context.Context,
+	flags CameraFlags,
+	tune func(*camera.StreamConfig),
+) (*camera.Stream, error) {
+	cfg := camera.DefaultStream()
+	cfg.Addrs = flags.Nodes
+	if len(cfg.Addrs) == 0 {
+		cfg.Addrs = a.Addresses()
+	}
+	cfg.DialOptions = a.Options
+	cfg.Line = flags.Line
+	cfg.Station = flags.Station
+	cfg.Camera = flags.Camera
+	cfg.Recipe = flags.Recipe
+	cfg.Client = "assay/" + a.Version
+	if tune != nil {
+		tune(&cfg)
+	}
+	//nolint:contextcheck // a stream lives until it is closed
+	s, err := camera.NewStream(cfg, flags.Log(slog.LevelError))
+	if err != nil {
+		return nil, err
+	}
+	wait := cmp.Or(flags.ConnectTimeout, connectWait)
+	first, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	waiting := time.AfterFunc(time.Second, func() {
+		fmt.Fprintf(
+			os.Stderr,
+			"assay: waiting for a node that takes frames at %s, %v at most\n",
+			strings.Join(cfg.Addrs, ", "),
+			wait,
+		)
+	})
+	err = s.Connect(first)
+	waiting.Stop()
+	why := a.notReady(ctx, cfg.Addrs, cfg.Recipe)
+	// a camera's credential may not ask for recipes
+	if there := s.Recipes(); err == nil && why == nil && cfg.Recipe != "" && !slices.Contains(there, cfg.Recipe) {
+		why = fmt.Errorf(
+			"%w: the node does not have %q; it has: %s",
+			inspection.ErrUnknownRecipe,
+			cfg.Recipe,
+			Dash(strings.Join(there, ", ")),
+		)
+	}
+	switch {
+	case err == nil && flags.NewProduct:
+	case errors.Is(why, inspection.ErrUnknownRecipe), err != nil && why != nil:
+		_ = CloseStream(ctx, s, 0)
+		return nil, why
+	case err != nil:
+		_ = CloseStream(ctx, s, 0)
+		var answer interface{ GRPCStatus() *status.Status }
+		if errors.As(err, &answer) &&
+			slices.Contains([]codes.Code{codes.PermissionDenied, codes.Unauthenticated}, answer.GRPCStatus().Code()) {
+			return nil, fmt.Errorf("stream: %s", answer.GRPCStatus().Message())
+		}
+		return nil, fmt.Errorf(
+			"no node takes frames at %s: start one with 'assayd', or name another with --addr (its gRPC port, "+
+				"not that of its page): %w",
+			strings.Join(cfg.Addrs, ", "),
+			err,
+		)
+	}
+	return s, nil
+}
+
+// notReady asks the nodes why none of them judges a recipe's frames. It returns nil where one does, or none answers.
+func (a *App) notReady(ctx context.Context, addrs []string, recipe string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	var why error
+	for _, addr := range addrs {
+		conn, err := a.at(addr).Dial()
+		if err != nil {
+			continue
+		}
+		resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
+		_ = conn.Close()
+		if err != nil {
+			continue
+		}
+		var names []string
+		for _, r := range resp.GetRecipes() {
+			names = append(names, r.GetRef().GetName())
+			if r.GetRef().GetName() != recipe {
+				continue
+			}
+			if r.GetReady() {
+				return nil
+			}
+			if why == nil || errors.Is(why, inspection.ErrUnknownRecipe) {
+				why = fmt.Errorf(
+					"the node at %s is up, but recipe %s cannot judge: %s: see 'assay --addr %s recipes'",
+					addr,
+					recipe,
+					r.GetMessage(),
+					addr,
+				)
+			}
+		}
+		if why == nil && recipe != "" && !slices.Contains(names, recipe) {
+			why = fmt.Errorf(
+				"%w: the node at %s is up and does not have %q; it has: %s: see 'assay --addr %s recipes'",
+				inspection.ErrUnknownRecipe,
+				addr,
+				recipe,
+				Dash(strings.Join(names, ", ")),
+				addr,
+			)
+		}
+	}
+	return why
+}
+
+// NeedRecipe returns the usage error for frames without a recipe. It lists the available recipes.
+func (a *App) NeedRecipe(ctx context.Context, flags CameraFlags) error {
+	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	addr := a.Addr
+	if len(flags.Nodes) > 0 {
+		addr = flags.Nodes[0]
+	}
+	conn, err := a.at(addr).Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
+	if err != nil {
+		return fmt.Errorf(
+			"%w: name the recipe of the images with --recipe (cannot list the recipes at %s)",
+			usage.Err,
+			addr,
+		)
+	}
+	var names []string
+	for _, r := range resp.GetRecipes() {
+		names = append(names, r.GetRef().GetName())
+	}
+	return fmt.Errorf(
+		"%w: name the recipe of the images with --recipe; the node at %s has: %s",
+		usage.Err,
+		addr,
+		Dash(strings.Join(names, ", ")),
+	)
+}
+
+// HasJobOrder reports whether the job order of the camera's station names a recipe.
+func (a *App) HasJobOrder(ctx context.Context, flags CameraFlags) bool {
+	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	conn, err := a.at(append(slices.Clone(flags.Nodes), a.Addr)[0]).Dial()
+	if err != nil {
+		return false // NeedRecipe reports the error
+	}
+	defer conn.Close()
+	resp, err := assayv1.NewJobServiceClient(conn).
+		GetJob(ctx, &assayv1.GetJobRequest{Line: flags.Line, Station: flags.Station})
+	return err == nil && resp.GetJob().GetRecipe() != ""
+}
+
+// CloseStream ends a stream, waiting up to wait for unrecorded frames.
+func CloseStream(ctx context.Context, s *camera.Stream, wait time.Duration) error {
+	// an interrupt ends the sending, not the recording
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)
+	defer cancel()
+	return s.Close(ctx)
+}

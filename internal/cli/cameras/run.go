@@ -1,0 +1,131 @@
+package cameras
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/capture/agent"
+	"github.com/assay-vision/assay/internal/capture/livepage"
+	"github.com/assay-vision/assay/internal/cli"
+)
+
+func (c *command) runCommand() *cobra.Command {
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "run",
+		Short: "Stream all configured cameras, and serve the live page",
+		Long: "Stream all configured cameras until interrupted. A camera that fails affects no other. " +
+			"The file is read again\n" +
+			"when it changes and on SIGHUP; cameras whose settings are unchanged keep streaming.\n\n" +
+			"Exit status: 0 every frame and gap was recorded, 3 not so, 1 an error, 2 wrong usage.",
+		Example: "  assay cameras run --config /etc/assay/cameras.yaml",
+		Args:    cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			options := &slog.HandlerOptions{}
+			if verbose {
+				options.Level = slog.LevelDebug
+			}
+			if c.JSON {
+				return c.run(cmd.Context(), slog.New(slog.NewJSONHandler(os.Stderr, options)))
+			}
+			return c.run(cmd.Context(), slog.New(slog.NewTextHandler(os.Stderr, options)))
+		},
+	}
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "log every verdict")
+	return cmd
+}
+
+func (c *command) run(ctx context.Context, log *slog.Logger) error {
+	cfg, err := agent.Load(c.file)
+	if err != nil {
+		return err
+	}
+	a := agent.New(cfg, c.client(), log)
+	unhook := onHangup(a.Reload)
+	defer unhook()
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(a)
+	metrics := http.NewServeMux()
+	metrics.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{registry, prometheus.DefaultGatherer},
+		promhttp.HandlerOpts{MaxRequestsInFlight: 2}))
+	page := livepage.New(a, metrics)
+	defer page.Close()
+	// The port also keeps a second agent from sending the same folders.
+	addr, stop, err := serve(cfg.Listen, page, log)
+	if err != nil {
+		return fmt.Errorf(
+			"%w: see with 'assay cameras' whether an agent runs already, or set listen in %s",
+			err,
+			c.file,
+		)
+	}
+	defer stop()
+	if cfg.MetricsListen != "" {
+		_, stop, err := serve(cfg.MetricsListen, metrics, log)
+		if err != nil {
+			return fmt.Errorf("%w: correct metrics_listen in %s", err, c.file)
+		}
+		defer stop()
+	}
+	if url := fmt.Sprintf("http://%s/", addr); c.JSON {
+		_ = c.PrintJSON(map[string]string{"page": url}) // cameras run without a reader of the output
+	} else {
+		fmt.Fprintln(c.Out, "Live page:", url)
+	}
+	if err := a.Run(ctx); err != nil {
+		return &cli.CheckError{Reason: err.Error()}
+	}
+	return nil
+}
+
+// onHangup has SIGHUP call reload instead of ending the program.
+func onHangup(reload func()) (stop func()) {
+	hangups := make(chan os.Signal, 1)
+	signal.Ignore(syscall.SIGHUP) // takes it from main's context
+	signal.Notify(hangups, syscall.SIGHUP)
+	go func() {
+		for range hangups {
+			reload()
+		}
+	}()
+	return func() {
+		signal.Stop(hangups)
+		close(hangups)
+	}
+}
+
+func serve(addr string, handler http.Handler, log *slog.Logger) (bound net.Addr, stop func(), err error) {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	server := &http.Server{
+		Handler:      handler,
+		ReadTimeout:  time.Minute,
+		WriteTimeout: time.Minute,
+		ErrorLog:     slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+	}
+	var work sync.WaitGroup
+	work.Go(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("the HTTP server has stopped; the cameras keep streaming", "addr", addr, "error", err)
+		}
+	})
+	return listener.Addr(), func() {
+		_ = server.Close()
+		work.Wait()
+	}, nil
+}

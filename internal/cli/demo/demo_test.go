@@ -1,0 +1,183 @@
+package demo
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/synthetic"
+)
+
+// A board that was not judged in time says nothing about what the model finds.
+func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, 20))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.Close()
+	for _, c := range []struct {
+		name   string
+		judged func(board int) bool
+		finds  bool
+		wants  []string // of what is printed and what is not well
+		not    string
+	}{
+		{"all found", func(int) bool { return true }, true, []string{"(100.00 %)"}, "more defects are on boards"},
+		{"half not judged", func(i int) bool { return i%2 == 0 }, true, []string{"(100.00 %)", "more defects are on boards", "10 of 20 frames were judged"}, "were found, want"},
+		{"none judged", func(int) bool { return false }, true, []string{"0 of 20 frames were judged"}, "Agreement"},
+		{"none found", func(int) bool { return true }, false, []string{"only 0", "want at least 80 %"}, "more defects are on boards"},
+	} {
+		var out strings.Builder
+		sum := cli.NewTally()
+		score := demoScore{}
+		for i := range source.Len() {
+			board, err := source.Series().Board(i)
+			if err != nil {
+				t.Fatal(err)
+			}
+			o := camera.Outcome{
+				Verdict:  inspection.Review,
+				Reason:   inspection.ReasonDeadline,
+				Recorded: true,
+				FellBack: true,
+			}
+			if c.judged(i) {
+				o = judgedAfter(time.Second)
+				for _, d := range board.Defects {
+					if b := d.Box; c.finds {
+						o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{
+							Class:  d.Class,
+							Score:  1,
+							Called: true,
+							Box: inspection.Box{
+								X1: float64(b.Min.X),
+								Y1: float64(b.Min.Y),
+								X2: float64(b.Max.X),
+								Y2: float64(b.Max.Y),
+							},
+						})
+					}
+				}
+			}
+			sum.Add(o)
+			score.add(board.Defects, nil, o)
+		}
+		bad, err := score.verdict(&out, sum)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if bad != nil {
+			out.WriteString(bad.Error())
+		}
+		contains(t, out.String(), c.wants...)
+		if strings.Contains(out.String(), c.not) {
+			t.Errorf("%s: got %q, which must not say %q", c.name, out.String(), c.not)
+		}
+	}
+}
+
+// Dust that is called is a false call, and no defect that was found.
+func TestACalledMarkIsAFalseCall(t *testing.T) {
+	series := synthetic.DefaultSeries(synthetic.SetDemo)
+	series.Spec.Marks = demoMarks
+	series.GoodPercent = 100
+	boards, err := synthetic.NewSeries(series)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	sum := cli.NewTally()
+	score := demoScore{}
+	marks := 0
+	for i := range 20 {
+		board, err := boards.Board(i)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := judgedAfter(time.Second)
+		for _, m := range board.Marks {
+			marks++
+			o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{
+				Class:  synthetic.Copper,
+				Score:  1,
+				Called: true,
+				Box: inspection.Box{
+					X1: float64(m.Box.Min.X),
+					Y1: float64(m.Box.Min.Y),
+					X2: float64(m.Box.Max.X),
+					Y2: float64(m.Box.Max.Y),
+				},
+			})
+		}
+		sum.Add(o)
+		score.add(board.Defects, board.Marks, o)
+	}
+	if _, err := score.verdict(&out, sum); err != nil || marks == 0 {
+		t.Fatalf("got %v with %d marks", err, marks)
+	}
+	contains(
+		t,
+		out.String(),
+		"0 of 0 defects found",
+		fmt.Sprintf("%d called that are none", marks),
+		fmt.Sprintf("%d of these false calls", marks),
+	)
+}
+
+func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
+	frames := []inspection.FrameKey{{Seq: 1}, {Seq: 2}}
+	result := func(seq uint64, source inspection.Source) inspection.Result {
+		return inspection.Result{
+			Frame:      inspection.Frame{Key: inspection.FrameKey{Seq: seq}},
+			Effective:  inspection.Effect{Verdict: inspection.Pass},
+			Judgements: []inspection.Judgement{{Source: source, Node: "b"}},
+		}
+	}
+	good := result(1, inspection.SourceModel)
+	for name, c := range map[string]struct {
+		more                  []inspection.Result
+		lost, twice, unjudged int
+	}{
+		"all is well":             {[]inspection.Result{result(2, inspection.SourceModel)}, 0, 0, 0},
+		"lost":                    {nil, 1, 0, 0},
+		"twice":                   {[]inspection.Result{result(2, inspection.SourceModel), good}, 0, 1, 0},
+		"a PASS without a model":  {[]inspection.Result{result(2, inspection.SourceFallback)}, 0, 0, 1},
+		"one is lost, one double": {[]inspection.Result{good}, 1, 1, 0},
+	} {
+		sum := newClusterSum()
+		sum.same = true
+		for _, r := range append([]inspection.Result{good}, c.more...) {
+			sum.add("a", r)
+		}
+		sum.finish(frames)
+		if sum.lost != c.lost || sum.twice != c.twice || sum.unjudgedPasses != c.unjudged ||
+			(sum.verdict() == nil) != (name == "all is well") {
+			t.Errorf("%s: got %+v, %v", name, sum, sum.verdict())
+		}
+	}
+}
+
+// judgedAfter is the outcome of a frame that the model judged.
+func judgedAfter(d time.Duration) camera.Outcome {
+	return camera.Outcome{
+		Latency:  d,
+		Recorded: true,
+		Answer:   &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}},
+	}
+}
+
+func contains(t *testing.T, text string, wants ...string) {
+	t.Helper()
+	for _, w := range wants {
+		if !strings.Contains(text, w) {
+			t.Errorf("got\n%s\nwhich does not say %q", text, w)
+		}
+	}
+}

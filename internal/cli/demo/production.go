@@ -1,0 +1,151 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"image"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/synthetic"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The production that fills the line view. It ends by itself, so that a forgotten demo does not fill the disk.
+const (
+	productionBoards = 2000 // of each station
+	productionTakt   = 400 * time.Millisecond
+	lotBoards        = 12 // of each station
+)
+
+// productionSchedule is 20 lots. The fourth has a process fault, for the control chart to find.
+func productionSchedule() []synthetic.Flaws {
+	boards := make([]synthetic.Flaws, 20*lotBoards)
+	for i := range boards {
+		switch {
+		case i/lotBoards == 3 && i%2 == 0:
+			boards[i].Defects = 3
+		case i%17 == 5:
+			boards[i].Defects = 1
+		case i%7 == 2:
+			boards[i].Marks = 2
+		}
+	}
+	return boards
+}
+
+// keepProducing runs two stations until stop is called.
+func (a *app) keepProducing(ctx context.Context, d demoRun) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var stations sync.WaitGroup
+	for i, name := range []string{"aoi", "aoi-2"} {
+		boards := synthetic.DefaultSource(synthetic.SetDemo, productionBoards)
+		boards.Series.Schedule = productionSchedule()
+		period := len(boards.Series.Schedule)
+		boards.First = (i + 1) * ((d.boards+productionBoards)/period + 1) * period // no serial comes twice
+		stations.Go(func() {
+			if err := a.produce(ctx, name, boards); err != nil && ctx.Err() == nil {
+				reportWaiting(fmt.Sprintf("station %s of the demo has stopped: %v", name, err))
+			}
+		})
+	}
+	return func() {
+		cancel()
+		stations.Wait()
+	}
+}
+
+func (a *app) produce(ctx context.Context, station string, boards synthetic.SourceConfig) error {
+	source, err := synthetic.NewSource(boards)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	flags := cli.CameraFlags{
+		Line:           "demo",
+		Station:        station,
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: frameTimeout,
+	}
+	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
+		c.MaxFrames = 1
+		c.CloseWait = time.Second
+	})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		_ = cli.CloseStream(ctx, s, time.Second)
+	}() // the node may have ended first
+	results := assayv1.NewResultServiceClient(conn)
+	called := 0
+	belt := &conveyor{Source: source}
+	return s.Run(ctx, belt, func(_ camera.Shot, o camera.Outcome) error {
+		if !cli.ByModel(o) {
+			belt.unjudged.Add(1)
+			return nil
+		}
+		if len(o.Answer.Judgement.Called()) == 0 {
+			return nil
+		}
+		if called++; called%4 == 0 { // left for the person at the page
+			return nil
+		}
+		truth, _ := source.Truth(o.Frame.Serial)
+		_, err := results.Dispose(ctx, decideByTruth(o.Answer, truth))
+		return err
+	})
+}
+
+// decideByTruth plays an operator who knows the planted defects.
+func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1.DisposeRequest {
+	req := &assayv1.DisposeRequest{Id: string(answer.ID), Operator: "simulated operator"}
+	for _, d := range answer.Judgement.Called() {
+		kind := inspection.FalseCall
+		box := image.Rect(int(d.Box.X1), int(d.Box.Y1), int(d.Box.X2), int(d.Box.Y2))
+		if slices.ContainsFunc(truth, func(t synthetic.Defect) bool {
+			return t.Box.Overlaps(box)
+		}) {
+			kind = inspection.RealDefect
+		}
+		req.Words = append(
+			req.Words,
+			&assayv1.Word{
+				Id:       fmt.Sprint("demo-", d.ID),
+				Kind:     string(kind),
+				DefectId: int32(d.ID),
+			},
+		)
+	}
+	return req
+}
+
+// conveyor yields one board per takt, in lots.
+type conveyor struct {
+	camera.Source
+	sent     int
+	due      time.Time
+	unjudged atomic.Int64 // each such board extends the budget, so that the demo works on a slow machine too
+}
+
+// Next implements camera.Source.
+func (c *conveyor) Next(ctx context.Context) (camera.Shot, error) {
+	wait(ctx, max(0, time.Until(c.due).Seconds()))
+	c.due = time.Now().Add(productionTakt)
+	shot, err := c.Source.Next(ctx)
+	shot.Frame.Lot = fmt.Sprintf("L%03d", 1+c.sent/lotBoards)
+	shot.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), frameTimeout)
+	c.sent++
+	return shot, err
+}

@@ -1,0 +1,250 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const coversToLearn = 20
+
+// coverLot is 40 covers: 12 defective and 28 good, of which 8 have a stamp that the first 20 lack.
+type coverLot struct {
+	dir   string
+	truth map[string]parts.Defect // by serial
+}
+
+func drawLot(dir string, first int) (coverLot, error) {
+	kinds := slices.Concat(
+		slices.Repeat([]parts.Defect{parts.Good}, 20),
+		slices.Repeat([]parts.Defect{parts.Stamped}, 8),
+		slices.Repeat(parts.Defects(), 3),
+	)
+	lot := coverLot{dir, map[string]parts.Defect{}}
+	for i, kind := range kinds {
+		lot.truth[parts.Serial(first+i)] = kind
+	}
+	return lot, parts.Write(dir, first, kinds)
+}
+
+func (l coverLot) defective(serial string) bool {
+	return slices.Contains(parts.Defects(), l.truth[serial])
+}
+
+// lotScore is how one version judged a lot.
+type lotScore struct {
+	good, falseCalls, defective, found int
+	called                             map[string]inspection.ResultID // by serial
+}
+
+// demoTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
+func (a *app) demoTeach(ctx context.Context, d demoRun) error {
+	good := filepath.Join(d.dir, "good-covers")
+	models := filepath.Join(d.dir, "models")
+	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", d.dir)
+	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, coversToLearn)); err != nil {
+		return err
+	}
+	program, err := siblingProgram("assayd")
+	if err != nil {
+		return err
+	}
+	assayd := func(shown string, more ...string) error {
+		fmt.Fprintf(a.Out, "\n$ assayd %s\n", shown)
+		cmd := exec.CommandContext(ctx, program, append(strings.Fields(shown), more...)...)
+		cmd.Stdout = os.Stdout
+		cmd.Stderr = os.Stderr
+		return cmd.Run()
+	}
+	if err := assayd(
+		"teach --name cover --size 256",
+		"--models",
+		models,
+		"--recipes",
+		filepath.Join(d.dir, "recipes"),
+		good,
+	); err != nil {
+		return fmt.Errorf("assayd teach: %w", err)
+	}
+	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, "models.dir="+models, "inference.measure=0s")
+	if err != nil {
+		return err
+	}
+	defer node.Stop()
+	a.UseLocalNode(node.GRPC)
+	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
+	if err := a.improveCovers(ctx, d.dir, func() error {
+		return assayd("learn cover --activate --accept-outliers", // the stamp is new to the model
+			"--set", "node.data_dir="+filepath.Join(d.dir, "data"), "--set", "listen.grpc="+node.GRPC)
+	}); err != nil {
+		return err
+	}
+	if d.kept {
+		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(d.dir, "called-covers"))
+	}
+	if d.stay == 0 {
+		a.afterwards("demo --teach", d.dir, d.kept, "models.dir="+models)
+		return nil
+	}
+	a.whereNext(node, d.dir, "cover")
+	wait(ctx, d.stay)
+	return nil
+}
+
+func (a *app) improveCovers(ctx context.Context, dir string, learn func() error) error {
+	first, err := drawLot(filepath.Join(dir, "lot-1"), 100)
+	if err != nil {
+		return err
+	}
+	if err := a.reviewCovers(ctx, first); err != nil {
+		return err
+	}
+	second, err := drawLot(filepath.Join(dir, "lot-2"), 200)
+	if err != nil {
+		return err
+	}
+	before, err := a.streamCovers(ctx, second, true) // simulated, so that learning does not see this lot
+	if err != nil {
+		return err
+	}
+	if err := learn(); err != nil {
+		return fmt.Errorf("assayd learn: %w", err)
+	}
+	after, err := a.streamCovers(ctx, second, false)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(
+		a.Out,
+		"\nAnother 40 covers, which had no part in learning or in that comparison:\n\n%18sVERSION 1   VERSION 2\n",
+		"",
+	)
+	const row = "%-18s%2d of %d    %2d of %d\n"
+	fmt.Fprintf(a.Out, row, "false calls", before.falseCalls, before.good, after.falseCalls, after.good)
+	fmt.Fprintf(a.Out, row+"\n", "defects found", before.found, before.defective, after.found, after.defective)
+	if after.found < after.defective || after.falseCalls >= before.falseCalls {
+		return &cli.CheckError{Reason: "version 2 passes a defective cover, or has no fewer false calls"}
+	}
+	return a.drawCalled(ctx, after.called, filepath.Join(dir, "called-covers"))
+}
+
+// reviewCovers inspects a lot, and plays the operator who decides on the called covers.
+func (a *app) reviewCovers(ctx context.Context, lot coverLot) error {
+	score, err := a.streamCovers(ctx, lot, false)
+	if err != nil {
+		return err
+	}
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for serial, id := range score.called {
+		kind := inspection.JudgedGood
+		if lot.defective(serial) {
+			kind = inspection.JudgedBad
+		}
+		req := &assayv1.DisposeRequest{
+			Id:       string(id),
+			Operator: "Li Na",
+			Words:    []*assayv1.Word{{Id: "demo", Kind: string(kind)}},
+		}
+		if _, err := assayv1.NewResultServiceClient(conn).Dispose(ctx, req); err != nil {
+			return a.Explain("record a decision", err)
+		}
+	}
+	fmt.Fprintf(
+		a.Out,
+		"It calls %d of %d defective covers, and %d of %d good ones: some have a stamp that it has never seen.\n"+
+			"The operator Li Na decides on these %d.\n",
+		score.found,
+		score.defective,
+		score.falseCalls,
+		score.good,
+		len(score.called),
+	)
+	return nil
+}
+
+func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (lotScore, error) {
+	score := lotScore{called: map[string]inspection.ResultID{}}
+	source, err := camera.NewFolder(camera.FolderConfig{Dir: lot.dir})
+	if err != nil {
+		return score, err
+	}
+	defer source.Close()
+	flags := cli.CameraFlags{
+		Line:           "demo",
+		Station:        "covers",
+		Camera:         "cam-1",
+		Recipe:         "cover",
+		ConnectTimeout: frameTimeout,
+	}
+	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
+		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
+	})
+	if err != nil {
+		return score, err
+	}
+	err = s.Run(
+		ctx,
+		cli.Stamped{
+			Source:    source,
+			Budget:    frameTimeout,
+			Simulated: simulated,
+		},
+		func(_ camera.Shot, o camera.Outcome) error {
+			if !cli.ByModel(o) {
+				return &cli.CheckError{Reason: "no model judged " + o.Frame.Serial}
+			}
+			all := &score.good
+			called := &score.falseCalls
+			if lot.defective(o.Frame.Serial) {
+				all = &score.defective
+				called = &score.found
+			}
+			if *all++; o.Verdict != inspection.Pass {
+				*called++
+				score.called[o.Frame.Serial] = o.Answer.ID
+			}
+			return nil
+		},
+	)
+	return score, errors.Join(err, cli.CloseStream(ctx, s, frameTimeout))
+}
+
+// drawCalled draws what was called on each cover, as `results --picture` does.
+func (a *app) drawCalled(ctx context.Context, called map[string]inspection.ResultID, dir string) error {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return fmt.Errorf("draw what was called: %w", err)
+	}
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for serial, id := range called {
+		if err := a.DrawResult(
+			ctx,
+			assayv1.NewResultServiceClient(conn),
+			string(id),
+			filepath.Join(dir, serial+".png"),
+		); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,233 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/capture/video"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/synthetic"
+)
+
+// SourceFlags say where the images come from.
+type SourceFlags struct {
+	Watch, video string
+	Boards       int
+	Rate         float64
+	Loop         int
+	CSV          string
+	rowTimeout   time.Duration
+	rowOrder     string
+	recursive    bool
+	noSerial     bool
+	levels       string
+	genicam      genicamFlags
+	videoCamera  videoCameraFlags
+	Labels       camera.Labels
+
+	Camera camera.Live    // that was opened last; nil for other sources
+	Folder *camera.Folder // that was opened last; nil where the images come from elsewhere
+
+	watch atomic.Pointer[camera.Watch] // that was opened last
+}
+
+// RegisterSourceFlags adds all source flags to cmd.
+func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
+	f := cmd.Flags()
+	f.StringVar(&src.Watch, "watch", "", "watch this folder for new images until interrupted")
+	f.StringVar(&src.video, "video", "", "video file whose frames are sent")
+	src.genicam.register(f)
+	src.videoCamera.register(f)
+	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send")
+	f.Float64Var(&src.Rate, "rate", 0, "frames per second (0: as fast as the node answers)")
+	f.IntVar(&src.Loop, "loop", 1, "times to send the images (0: for ever)")
+	f.StringVar(
+		&src.CSV,
+		"csv",
+		"",
+		"CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)",
+	)
+	f.DurationVar(&src.rowTimeout, "row-timeout", camera.DefaultRowTimeout,
+		"with --watch and --csv: how long a row waits for its image")
+	f.StringVar(&src.rowOrder, "row-order", "",
+		"with --watch and --csv: a row is written 'before' or 'after' its image (default: as for a name's first image)")
+	f.StringVar(
+		&src.levels,
+		"levels",
+		"",
+		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera",
+	)
+	f.BoolVar(&src.recursive, "recursive", false, "include subfolders")
+	f.BoolVar(&src.noSerial, "no-serial", false, "do not use the file name as the part's serial")
+	for _, l := range []struct {
+		field      *string
+		name, help string
+	}{
+		{&src.Labels.View, "view", "view"},
+		{&src.Labels.Reference, "reference", "reference key"},
+		{&src.Labels.RunID, "run", "run id"},
+		{&src.Labels.Lot, "lot", "lot"},
+		{&src.Labels.WorkOrder, "work-order", "work order"},
+		{&src.Labels.Product, "product", "product"},
+	} {
+		f.StringVar(l.field, l.name, "", l.help+" of frames that state none")
+	}
+}
+
+// Open returns the source that the flags and arguments name; exactly one.
+func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, error) {
+	named := 0
+	for _, is := range []bool{
+		len(args) > 0, f.Watch != "", f.video != "", f.Boards > 0, f.genicam.Device != "",
+		f.videoCamera.rtsp.URL != "", f.videoCamera.uvc.Device != "",
+	} {
+		if is {
+			named++
+		}
+	}
+	if named != 1 {
+		return nil, fmt.Errorf(
+			"%w: name one source: a folder of images, image files, --genicam CAMERA, --rtsp URL, --uvc DEVICE, "+
+				"--watch DIR, --video FILE or --boards N",
+			usage.Err,
+		)
+	}
+	if f.genicam.used() {
+		return f.openGenICam(log)
+	}
+	if f.videoCamera.used() {
+		return f.openVideoCamera(log)
+	}
+	return f.openStored(args, log)
+}
+
+// openStored opens a source that is not a camera.
+func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source, error) {
+	var levels formats.Levels
+	if f.levels != "" {
+		var err error
+		if levels, err = formats.ParseLevels(f.levels); err != nil {
+			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
+		}
+	}
+	once := func() (camera.Source, error) {
+		switch {
+		case f.Watch != "":
+			watch, err := camera.NewWatch(camera.WatchConfig{
+				Dir:        f.Watch,
+				CSV:        f.CSV,
+				Recursive:  f.recursive,
+				NoSerial:   f.noSerial,
+				Levels:     levels,
+				RowTimeout: f.rowTimeout,
+				RowOrder:   camera.RowOrder(f.rowOrder),
+			}, log)
+			if err == nil {
+				f.watch.Store(watch)
+			}
+			return watch, err
+		case f.video != "":
+			return video.Open(video.Config{Path: f.video, NoSerial: f.noSerial})
+		case f.Boards > 0:
+			return synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, f.Boards))
+		}
+		cfg := camera.FolderConfig{
+			CSV:       f.CSV,
+			Recursive: f.recursive,
+			NoSerial:  f.noSerial,
+			Levels:    levels,
+		}
+		if info, err := os.Stat(args[0]); len(args) == 1 && (err != nil || info.IsDir()) {
+			cfg.Dir = args[0]
+		} else {
+			cfg.Files = args
+		}
+		var err error
+		f.Folder, err = camera.NewFolder(cfg)
+		return f.Folder, err
+	}
+	src, err := once()
+	if f.Loop != 1 {
+		if err == nil {
+			err = src.Close() // opened to see its faults; each round opens it anew
+		}
+		if err == nil {
+			src, err = camera.NewLoop(f.Loop, once)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if f.Rate != 0 {
+		if src, err = camera.NewPaced(src, f.Rate); err != nil {
+			return nil, fmt.Errorf("%w: --rate: %w", usage.Err, err)
+		}
+	}
+	return camera.NewLabelled(src, f.Labels)
+}
+
+// Declare lets a stream tell its node the state and the view of the live source that Open returned.
+func (f *SourceFlags) Declare(c *camera.StreamConfig) {
+	switch {
+	case f.Camera != nil:
+		c.Fault = func() string { return f.Camera.LiveStats().Fault() }
+	case f.Watch != "":
+		c.Fault = func() string { return f.watch.Load().LiveStats().Fault() }
+	}
+	if f.Live() && f.CSV == "" {
+		c.View = f.Labels.View
+	}
+}
+
+// Live reports whether the source follows a line: it has no end, and the recipe's budget applies.
+func (f *SourceFlags) Live() bool {
+	return f.Watch != "" || f.genicam.Device != "" || f.videoCamera.used()
+}
+
+// Unnamed says whether an image may come without a recipe of its own.
+func (f *SourceFlags) Unnamed() bool { return f.Folder == nil || f.Folder.Unnamed() }
+
+// Stamped marks the shots of a source before they are sent.
+type Stamped struct {
+	camera.Source
+	Budget    time.Duration // 0: as the source says
+	Simulated bool
+}
+
+// Next implements camera.Source.
+func (s Stamped) Next(ctx context.Context) (camera.Shot, error) {
+	shot, err := s.Source.Next(ctx)
+	if s.Budget > 0 {
+		shot.Frame.Budget = s.Budget
+	}
+	shot.Frame.Simulated = s.Simulated
+	return shot, err
+}
+
+// Settle passes the outcome on to the wrapped source.
+func (s Stamped) Settle(shot camera.Shot, recorded bool) error {
+	if settler, ok := s.Source.(camera.Settler); ok {
+		return settler.Settle(shot, recorded)
+	}
+	return nil
+}
+
+// Len returns the length of the wrapped source.
+func (s Stamped) Len() int {
+	if sized, ok := s.Source.(camera.Sized); ok {
+		return sized.Len()
+	}
+	return -1
+}
+
+// NoBudget is the budget of frames that only find the capacity: the longest that a recipe may state. Without one of
+// their own the node would take the recipe's and refuse what waits longer than that.
+const NoBudget = time.Hour

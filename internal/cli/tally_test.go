@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// judgedAfter is the outcome of a frame that the model judged.
+func judgedAfter(d time.Duration) camera.Outcome {
+	return camera.Outcome{
+		Latency:  d,
+		Recorded: true,
+		Answer:   &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}},
+	}
+}
+
+// A watch runs for months: its sum takes no more memory than that of a day, and is still right.
+func TestTallyOfALongRunIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	const frames, common = 6 * maxSample, 7
+	sum := NewTally()
+	for i := range frames {
+		d := time.Duration(i) * time.Microsecond // it slows down: neither the first nor the last frames tell how it was
+		if i == frames/2 {
+			d = time.Hour
+		}
+		sum.Add(judgedAfter(d))
+		o := camera.Outcome{Dropped: true, Err: fmt.Errorf("shifted by %d px", i)}
+		if i >= maxReasons && i%common == 0 {
+			o.Err = errors.New("no such reference")
+		}
+		sum.Add(o)
+	}
+	sum.Finish()
+	if got, want := sum.P50, float64(frames)/2000; got < 0.99*want || got > 1.01*want {
+		t.Errorf("p50 is %v ms, want %v within a hundredth", got, want)
+	}
+	if got, want := sum.P99, 0.99*frames/1000; got < 0.998*want || got > 1.002*want {
+		t.Errorf("p99 is %v ms, want %v within two thousandths", got, want)
+	}
+	if want := float64(time.Hour / time.Millisecond); sum.Max != want {
+		t.Errorf("the longest is %v ms, want %v", sum.Max, want)
+	}
+	if len(sum.latencies.kept) > maxSample || len(sum.unjudged) > maxReasons {
+		t.Errorf(
+			"%d times and %d reasons are kept, want at most %d and %d",
+			len(sum.latencies.kept),
+			len(sum.unjudged),
+			maxSample,
+			maxReasons,
+		)
+	}
+	var out bytes.Buffer
+	(&App{Out: &out}).PrintUnjudged(sum)
+	contains(
+		t,
+		out.String(),
+		fmt.Sprintf("Not judged by the model, %d: -: no such reference\n", sum.unjudged["-: no such reference"]),
+		" for other reasons: ",
+	)
+	if got, want := sum.unjudged["-: no such reference"], frames/common-maxReasons/common; got < want-1 ||
+		got > want+1 {
+		t.Errorf("the common reason is counted %d times, want %d", got, want)
+	}
+}
+
+func TestTallyOfAShortRunIsExact(t *testing.T) {
+	sum := NewTally()
+	for _, i := range rand.Perm(1000) {
+		sum.Add(judgedAfter(time.Duration(i+1) * 100 * time.Microsecond))
+	}
+	for i := range 12 {
+		sum.Add(camera.Outcome{Dropped: true, Err: fmt.Errorf("reason %d", i/2)})
+	}
+	sum.Finish()
+	if sum.P50 != 50 || sum.P99 != 99 || sum.Max != 100 {
+		t.Errorf("p50 %v, p99 %v, longest %v; want 50, 99 and 100 ms", sum.P50, sum.P99, sum.Max)
+	}
+	var out bytes.Buffer
+	(&App{Out: &out}).PrintUnjudged(sum)
+	contains(
+		t,
+		out.String(),
+		"Not judged by the model, 2: -: reason 0\n",
+		"reason 4\n",
+		"... and 2 for other reasons: ",
+	)
+}
+
+func contains(t *testing.T, text string, wants ...string) {
+	t.Helper()
+	for _, w := range wants {
+		if !strings.Contains(text, w) {
+			t.Errorf("got\n%s\nwhich does not say %q", text, w)
+		}
+	}
+}

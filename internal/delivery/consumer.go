@@ -1,0 +1,263 @@
+package delivery
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	maxParallel = 8  // concurrent requests to one consumer
+	pageSize    = 64 // parts read at a time
+	saveEvery   = time.Second
+	maxIdleWait = time.Minute
+)
+
+// feed is the order in which a consumer's events are delivered. It begins at the consumer's cursor.
+type feed interface {
+	// step delivers what is due and advances the consumer. It waits at most wait for new events. An error means that
+	// ctx ended or that the store fails; failures of the receiver go to recordFailure.
+	step(ctx context.Context, wait time.Duration) error
+}
+
+// consumer is one cursor: the parts, or the alarms, of one receiver.
+type consumer struct {
+	receiver
+	ofAlarms bool
+	store    Store
+	log      *slog.Logger
+	wake     chan struct{} // signals that rewindTo was set
+
+	sending sync.Mutex // keeps the retry of a set-aside part from overtaking a sequence
+	saving  sync.Mutex // serialises saves, so that the last one has the latest state
+
+	mu       sync.Mutex
+	progress store.Consumer
+	rewindTo *uint64 // cursor of a requested replay; nil: none
+	sent     int64   // events accepted by the receiver since the start
+
+	failedAt         time.Time // start of the receiver's outage under this lease; zero: none
+	mismatchedHolder string    // the lease holder, if its settings differ
+	fault            error     // what the sink found by itself on this node
+}
+
+// rewind redelivers the events after cursor. It never moves forward, so no undelivered event is skipped.
+func (c *consumer) rewind(ctx context.Context, cursor uint64) error {
+	c.mu.Lock()
+	cursor = min(cursor, c.progress.Cursor)
+	if c.rewindTo != nil {
+		cursor = min(cursor, *c.rewindTo)
+	}
+	c.rewindTo = &cursor
+	c.mu.Unlock()
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+	return c.save(ctx)
+}
+
+// applyRewind moves the cursor to a requested replay position, and reports whether there was one.
+func (c *consumer) applyRewind() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.rewindTo == nil {
+		return false
+	}
+	c.progress.Cursor = *c.rewindTo
+	c.progress.Checkpoint = ""
+	c.rewindTo = nil
+	return true
+}
+
+// state returns the delivery progress, including a rewind that is not applied yet.
+func (c *consumer) state() store.Consumer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	state := c.progress
+	if c.rewindTo != nil {
+		state.Cursor = *c.rewindTo
+		state.Checkpoint = ""
+	}
+	return state
+}
+
+func (c *consumer) save(ctx context.Context) error {
+	if c.store.LeasesConsumers() {
+		return nil // the cursor is saved with each lease renewal, see holdLease
+	}
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	return c.store.SaveConsumer(ctx, c.state())
+}
+
+// run delivers until ctx ends.
+func (c *consumer) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := inspection.Guard(func() error { return c.deliver(ctx) })
+		if ctx.Err() != nil {
+			break
+		}
+		c.log.Error("events cannot be read for a consumer; retrying", "error", err, "stack", inspection.PanicStack(err))
+		pause(ctx, 10*time.Second)
+	}
+	// Save the cursor, so that accepted parts are not sent again after a restart.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	if err := c.save(ctx); err != nil {
+		c.log.Warn("a consumer's cursor was not saved: some parts will be delivered twice", "error", err)
+	}
+}
+
+func (c *consumer) newFeed() feed {
+	if c.ofAlarms {
+		return &alarmFeed{consumer: c}
+	}
+	return c.sink.newFeed(c)
+}
+
+// deliver runs the feed, and saves its progress.
+func (c *consumer) deliver(ctx context.Context) error {
+	saved, unsaved := time.Now(), false
+	for f := c.newFeed(); ctx.Err() == nil; {
+		if c.applyRewind() {
+			f, unsaved = c.newFeed(), true
+		}
+		before := c.state()
+		wait := maxIdleWait
+		if unsaved {
+			wait = max(0, saveEvery-time.Since(saved))
+		}
+		if err := f.step(ctx, wait); err != nil {
+			return err
+		}
+		unsaved = unsaved || c.state() != before
+		if unsaved && time.Since(saved) >= saveEvery { // each save is a commit that delays frames
+			if err := c.save(ctx); err != nil {
+				return err
+			}
+			saved, unsaved = time.Now(), false
+		}
+	}
+	return ctx.Err()
+}
+
+// nextParts waits for parts after a cursor, or for a replay.
+func (c *consumer) nextParts(
+	ctx context.Context,
+	cursor uint64,
+	wait time.Duration,
+) ([]inspection.Part, uint64, error) {
+	return untilReplay(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
+		return c.store.Events(ctx, cursor, wait, c.pageQuery())
+	})
+}
+
+// untilReplay returns what read returns. A replay interrupts it: then there are no events, and cursor stays.
+func untilReplay[E any](
+	ctx context.Context,
+	c *consumer,
+	cursor uint64,
+	read func(context.Context) ([]E, uint64, error),
+) ([]E, uint64, error) {
+	waiting, stop := context.WithCancel(ctx)
+	var waker sync.WaitGroup
+	defer waker.Wait()
+	defer stop()
+	waker.Go(func() {
+		select {
+		case <-c.wake:
+			stop()
+		case <-waiting.Done():
+		}
+	})
+	events, next, err := read(waiting)
+	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
+		return nil, cursor, nil
+	}
+	return events, next, err
+}
+
+// advance records that all events up to cursor are handled.
+func (c *consumer) advance(cursor uint64, checkpoint string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.progress.Cursor = cursor
+	c.progress.Checkpoint = checkpoint
+}
+
+// recordFailure stores the receiver's last error. It logs and saves only the first failure of an outage.
+func (c *consumer) recordFailure(ctx context.Context, why error) {
+	c.mu.Lock()
+	if c.failedAt.IsZero() {
+		c.failedAt = time.Now()
+	}
+	first := c.progress.FailingSince.IsZero()
+	if c.progress.LastError = inspection.TruncateDetail(why.Error()); first {
+		c.progress.FailingSince = time.Now()
+	}
+	c.mu.Unlock()
+	if !first {
+		return
+	}
+	c.log.Warn("a consumer is failing: parts are retried until it accepts them", "error", why)
+	if err := c.save(ctx); err != nil && ctx.Err() == nil {
+		c.log.Warn("a consumer's state is not saved", "error", err)
+	}
+}
+
+// recordSuccess counts accepted events and ends an outage.
+func (c *consumer) recordSuccess(events int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sent += int64(events)
+	c.failedAt = time.Time{}
+	if !c.progress.FailingSince.IsZero() {
+		c.log.Info("a consumer accepts parts again", "after", time.Since(c.progress.FailingSince).Round(time.Second))
+		c.progress.FailingSince = time.Time{}
+		c.progress.LastError = ""
+	}
+}
+
+// send delivers one part to a receiver that takes them singly.
+func (c *consumer) send(ctx context.Context, p inspection.Part, l link) error {
+	err := inspection.Guard(func() error { return c.sender.sendPart(ctx, p, l) })
+	if err == nil {
+		c.recordSuccess(1)
+	}
+	return err
+}
+
+// runSink runs the sink until ctx ends, and keeps what it reports for the status.
+func (c *consumer) runSink(ctx context.Context) {
+	report := func(err error) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.fault = err
+	}
+	if err := inspection.Guard(func() error {
+		c.sink.run(ctx, report)
+		return nil
+	}); err != nil {
+		c.log.Error("a consumer's connection has ended", "error", err, "stack", inspection.PanicStack(err))
+		report(err)
+	}
+}
+
+func (c *consumer) sinkFault() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fault
+}
+
+// pause sleeps for d or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

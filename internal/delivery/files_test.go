@@ -1,0 +1,198 @@
+package delivery_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+func drop(t *testing.T) delivery.Files {
+	return delivery.Files{Subscription: subscription(), Folder: t.TempDir(), Quiet: time.Millisecond}
+}
+
+func ofLot(serial, lot string) inspection.Entry {
+	return entry(inspection.Frame{Serial: serial, Lot: lot}, inspection.Pass)
+}
+
+// take waits for a file, and removes it as an MES does.
+func take(t *testing.T, d delivery.Files, name string) (text []byte) {
+	t.Helper()
+	path := filepath.Join(d.Folder, name)
+	eventually(t, name, func() bool {
+		var err error
+		text, err = os.ReadFile(path)
+		return err == nil
+	})
+	must(t, os.Remove(path))
+	return text
+}
+
+func takeCSV(t *testing.T, d delivery.Files, name string, want ...string) {
+	t.Helper()
+	rows, err := csv.NewReader(bytes.NewReader(take(t, d, name))).ReadAll()
+	must(t, err)
+	var got []string
+	for _, row := range rows[1:] {
+		got = append(got, row[slices.Index(rows[0], "serial")]+" "+row[slices.Index(rows[0], "verdict")])
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s has %q, want %q", name, got, want)
+	}
+}
+
+func isEmpty(t *testing.T, dir string) {
+	t.Helper()
+	if rest, err := os.ReadDir(dir); err != nil || len(rest) > 0 {
+		t.Errorf("got %v, %v; want no further file", rest, err)
+	}
+}
+
+func TestAFileForEachLotAndAnotherForChanges(t *testing.T) {
+	for name, open := range map[string]func(*testing.T) *store.Store{
+		"sqlite":   func(t *testing.T) *store.Store { return open(t, t.TempDir()) },
+		"postgres": func(t *testing.T) *store.Store { return openShared(t, pgtest.Database(t), "a") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, d := open(t), drop(t)
+			o, _ := run(t, s, d)
+			var entries []inspection.Entry
+			var want []string
+			for i := range 150 {
+				entries = append(entries, ofLot(fmt.Sprint(i), "LOT"))
+				want = append(want, fmt.Sprint(i, " PASS"))
+			}
+			key := commit(t, s, slices.Insert(entries, 70, ofLot(`=1+1,"x"`, "../LOT.2"))...)
+			takeCSV(t, d, "LOT.csv", want...)
+			takeCSV(t, d, "%2E%2E%2FLOT%2E2.csv", `'=1+1,"x" PASS`)
+			failLater(t, s, key)
+			takeCSV(t, d, "LOT.2.csv", "0 FAIL")
+			heard(t, o)
+			isEmpty(t, d.Folder)
+			must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
+			takeCSV(t, d, "LOT.3.csv", append(want[1:], "0 FAIL")...)
+		})
+	}
+}
+
+// running is a part without a lot, whose hour does not end during the test.
+func running(serial string) inspection.Entry {
+	e := entry(inspection.Frame{Serial: serial, RunID: "r"}, inspection.Pass)
+	e.Received = e.Received.Add(time.Hour)
+	return e
+}
+
+func TestAnOpenBatchOutlivesARestartAndRepeatsNoOtherLot(t *testing.T) {
+	s := open(t, t.TempDir())
+	d := drop(t)
+	_, stop := run(t, s, d)
+	commit(t, s, running("open"), ofLot("A", "LOT"))
+	takeCSV(t, d, "LOT.csv", "A PASS")
+	eventually(t, "the checkpoint", func() bool {
+		c, _ := s.Consumer(t.Context(), "mes")
+		return strings.Contains(c.Checkpoint, "LOT")
+	})
+	stop()
+	o, _ := run(t, s, d)
+	if got := until(t, o, func(inspection.DeliveryStatus) bool { return true }); got.Behind != 2 {
+		t.Errorf("got %+v, want the cursor before the open batch", got)
+	}
+	late := running("open")
+	late.Frame.Lot = "LOT"
+	late.Frame.View = "bottom"
+	commit(t, s, late)
+	takeCSV(t, d, "LOT.2.csv", "open PASS")
+	isEmpty(t, d.Folder)
+}
+
+// crashing loses every cursor, as a node that dies between the rename and the save.
+type crashing struct{ *store.Store }
+
+func (crashing) SaveConsumer(context.Context, store.Consumer) error { return nil }
+
+func TestACrashAfterTheRenameGivesNoNameTwoContents(t *testing.T) {
+	s := open(t, t.TempDir())
+	d := drop(t)
+	crash := func() {
+		o, stop := run(t, crashing{s}, d)
+		heard(t, o)
+		stop()
+	}
+	crash()
+	commit(t, s, ofLot("A", "LOT"))
+	crash()
+	crash()
+	takeCSV(t, d, "LOT.csv", "A PASS")
+	isEmpty(t, d.Folder)
+	commit(t, s, ofLot("B", "LOT"))
+	writeFile(t, filepath.Join(d.Folder, "LOT.2.csv"), "from before a restore")
+	crash()
+	if got := string(take(t, d, "LOT.2.csv")); got != "from before a restore" {
+		t.Fatalf("a file was replaced by %q", got)
+	}
+	takeCSV(t, d, "LOT.3.csv", "A PASS", "B PASS")
+	isEmpty(t, d.Folder)
+}
+
+func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
+	s := open(t, t.TempDir())
+	d := drop(t)
+	d.Folder = filepath.Join(d.Folder, "share")
+	d.Per = "hour"
+	d.Format = "ndjson"
+	d.Alarms = true
+	o, _ := run(t, s, d)
+	warns(t, o, "no such file")
+	old := ofLot("A", "LOT")
+	old.Received = time.Date(2020, 3, 4, 13, 59, 0, 0, time.FixedZone("", 8*3600))
+	commit(t, s, old)
+	a := raiseAndClear(t, s, "s")
+	eventually(t, "both failures", func() bool { return len(o.Failing()) == 2 })
+	must(t, os.Mkdir(d.Folder, 0o700))
+	var got published
+	must(t, json.Unmarshal(take(t, d, "2020-03-04T05Z.ndjson"), &got))
+	must(
+		t,
+		json.Unmarshal(take(t, d, "alarms/"+a.At().UTC().Format("20060102T150405.000Z-")+a.EventID()+".ndjson"), &got),
+	)
+	if got.Serial != "A" || got.State != "cleared" {
+		t.Errorf("got %+v, want part A and the alarm", got)
+	}
+}
+
+func TestAFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
+	s := open(t, t.TempDir())
+	d := drop(t)
+	mount := func() error { return exec.Command("mount", "-t", "tmpfs", "-o", "size=8k", "tmpfs", d.Folder).Run() }
+	unmount := func() error { return exec.Command("umount", "-l", d.Folder).Run() }
+	if mount() != nil {
+		t.Skip("needs the right to mount")
+	}
+	t.Cleanup(func() { _ = unmount() })
+	writeFile(t, filepath.Join(d.Folder, "other"), strings.Repeat("x", 8192))
+	o, _ := run(t, s, d)
+	commit(t, s, ofLot("A", "LOT"))
+	warns(t, o, "no space left")
+	take(t, d, "other")
+	takeCSV(t, d, "LOT.csv", "A PASS")
+	heard(t, o)
+	must(t, unmount())
+	commit(t, s, ofLot("B", "LOT"))
+	until(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 })
+	isEmpty(t, d.Folder)
+	must(t, mount())
+	takeCSV(t, d, "LOT.2.csv", "B PASS")
+}

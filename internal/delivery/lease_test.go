@@ -1,0 +1,121 @@
+package delivery_test
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
+	t.Helper()
+	s, err := store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir(), Node: node, Shared: db},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
+	must(t, err)
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+// receives waits until the receiver was sent a part at least so often.
+func (m *mes) receives(serial string, times int) {
+	m.t.Helper()
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); <-time.After(10 * time.Millisecond) {
+		m.mu.Lock()
+		got := m.tries[serial]
+		m.mu.Unlock()
+		if got >= times {
+			return
+		}
+	}
+	m.t.Fatalf("the receiver did not get %s %d times", serial, times)
+}
+
+func TestOneNodeNotifiesAndAnotherTakesOver(t *testing.T) {
+	db := pgtest.Database(t)
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	viaA := newMES(t)
+	viaB := newMES(t)
+	outbox(t, a, viaA, inspection.PartQuery{})
+	record(t, b, "1", inspection.Pass)
+	viaA.receives("1", 1)
+	standby, _ := outbox(t, b, viaB, inspection.PartQuery{})
+	record(t, b, "2", inspection.Fail)
+	heard(t, standby)
+	viaB.has()
+	if w := fmt.Sprint(standby.Warnings(t.Context())); !strings.Contains(w, "another destination or filter on node a") {
+		t.Errorf("got warnings %s, want the difference named", w)
+	}
+	must(t, standby.Replay(t.Context(), "mes", time.Unix(1, 0)))
+	viaA.receives("2", 2)
+
+	viaA.set(func(string) int { return http.StatusBadGateway }) // only a is cut off from the receiver
+	record(t, a, "3", inspection.Fail)
+	viaB.receives("3", 1)
+}
+
+func TestAHungHolderIsReplacedAndCannotMoveTheCursor(t *testing.T) {
+	db := pgtest.Database(t)
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	m := newMES(t)
+	at, lease, err := a.AcquireConsumer(t.Context(), "mes", "", time.Second)
+	if err != nil || !lease.Held {
+		t.Fatalf("got %+v, %v; want the lease", lease, err)
+	}
+	outbox(t, b, m, inspection.PartQuery{})
+	record(t, b, "1", inspection.Fail)
+	m.receives("1", 1)
+	if err := a.RenewConsumer(t.Context(), at, &lease, time.Second); !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("got %v, want ErrStale", err)
+	}
+}
+
+// The restored database gives the revisions of the lost parts out again.
+func TestNoPartIsSkippedAfterTheDatabaseWentBack(t *testing.T) {
+	server, db := pgtest.Server(t)
+	a := openShared(t, db, "a")
+	m := newMES(t)
+	outbox(t, a, m, inspection.PartQuery{})
+	record(t, a, "kept", inspection.Pass)
+	m.receives("kept", 1)
+	backup := server.DataDir() + ".backup"
+	must(t, server.Command(t.Context(), "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync").Run())
+	for i := range 5 {
+		record(t, a, fmt.Sprint("lost-", i), inspection.Pass)
+	}
+	m.receives("lost-4", 1)
+	must(
+		t,
+		errors.Join(
+			server.Kill(),
+			os.RemoveAll(server.DataDir()),
+			os.Rename(backup, server.DataDir()),
+			server.Restart(t.Context()),
+		),
+	)
+	record(t, openShared(t, db, "b"), "new", inspection.Fail)
+	m.receives("new", 1)
+}

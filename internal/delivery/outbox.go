@@ -1,0 +1,241 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Store provides part events and persists the consumers' cursors.
+type Store interface {
+	Events(
+		ctx context.Context,
+		cursor uint64,
+		wait time.Duration,
+		q inspection.PartQuery,
+	) ([]inspection.Part, uint64, error)
+	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
+	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
+	Consumer(ctx context.Context, name string) (store.Consumer, error)
+	SaveConsumer(ctx context.Context, c store.Consumer) error
+	LeasesConsumers() bool
+	AcquireConsumer(
+		ctx context.Context,
+		name, settings string,
+		ttl time.Duration,
+	) (store.Consumer, store.ConsumerLease, error)
+	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
+	RewindConsumer(ctx context.Context, name string, cursor uint64) error
+	SetAside(ctx context.Context, a inspection.RefusedPart) error
+	SetAsideAfter(
+		ctx context.Context,
+		consumer string,
+		after inspection.ResultID,
+		limit int,
+	) ([]inspection.RefusedPart, error)
+	ClearSetAside(ctx context.Context, a inspection.RefusedPart) error
+	Refused(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
+	EventsAfter(ctx context.Context, cursor uint64) (int, error)
+	CursorAt(ctx context.Context, from time.Time) (uint64, error)
+	ChangeCursor(ctx context.Context, revision uint64) (string, error)
+	ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (int, error)
+	AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]inspection.Alarm, uint64, error)
+	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
+	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
+}
+
+// Outbox delivers parts and alarms to each destination. It is safe for concurrent use.
+type Outbox struct {
+	store     Store
+	consumers []*consumer
+}
+
+// New validates the destinations and returns an outbox that is ready to Run. It contacts none of them. A new
+// destination receives only the events recorded after this call.
+func New(
+	ctx context.Context,
+	node Node,
+	destinations []Destination,
+	st Store,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Outbox, error) {
+	o := &Outbox{store: st}
+	for _, d := range destinations {
+		r, err := d.open(node, st)
+		if err != nil {
+			return nil, err
+		}
+		if err := o.add(r, false, log); err != nil {
+			return nil, err
+		}
+		if r.Alarms {
+			r.Name += alarmsSuffix
+			if err := o.add(r, true, log); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, c := range o.consumers {
+		var err error
+		if c.progress, err = st.Consumer(ctx, c.Name); err != nil {
+			return nil, err
+		}
+	}
+	return o, reg.Register(collector{o})
+}
+
+func (o *Outbox) add(r receiver, ofAlarms bool, log *slog.Logger) error {
+	if r.Name == "" {
+		return fmt.Errorf(
+			"%w: %s %s has no name: set one, it identifies the saved cursor",
+			inspection.ErrInvalid,
+			r.kind,
+			r.address,
+		)
+	}
+	if slices.ContainsFunc(o.consumers, func(c *consumer) bool {
+		return c.Name == r.Name
+	}) {
+		return fmt.Errorf("%w: two consumers are called %q: give each its own name", inspection.ErrInvalid, r.Name)
+	}
+	o.consumers = append(o.consumers, &consumer{
+		receiver: r,
+		ofAlarms: ofAlarms,
+		store:    o.store,
+		log:      log.With("consumer", r.Name),
+		wake:     make(chan struct{}, 1),
+	})
+	return inspection.ValidName("name", r.Name)
+}
+
+// Run delivers until ctx ends. It is called once.
+func (o *Outbox) Run(ctx context.Context) {
+	var all, sinks sync.WaitGroup
+	connected, disconnect := context.WithCancel(context.WithoutCancel(ctx)) // sinks outlive their consumers
+	for _, c := range o.consumers {
+		if !c.ofAlarms {
+			sinks.Go(func() { c.runSink(connected) })
+		}
+		if o.store.LeasesConsumers() {
+			all.Go(func() { c.competeForLease(ctx) })
+		} else {
+			all.Go(func() { c.notify(ctx) })
+		}
+	}
+	all.Wait()
+	disconnect()
+	sinks.Wait()
+}
+
+// maxPartsInWarning limits the set-aside parts that one warning lists.
+const maxPartsInWarning = 3
+
+// Warnings lists failing receivers and set-aside parts. It gives ids and no serials, because the right to read the
+// status does not include the right to read parts.
+func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
+	for _, c := range o.consumers {
+		warnings = append(warnings, c.settingsWarnings()...)
+		if state := c.state(); !state.FailingSince.IsZero() {
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s %s has been failing since %s: %s: events wait and nothing is lost, see 'assay deliveries'",
+					c.kind,
+					c.Name,
+					state.FailingSince.Format(time.RFC3339),
+					state.LastError,
+				),
+			)
+		} else if err := c.sinkFault(); err != nil {
+			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
+		}
+		switch n, latest, err := o.store.Refused(ctx, c.Name); {
+		case err != nil:
+			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
+		case len(latest) > 0:
+			var ids []string
+			for _, a := range latest[:min(len(latest), maxPartsInWarning)] {
+				ids = append(ids, string(a.Part))
+			}
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
+					c.kind,
+					c.Name,
+					n,
+					strings.Join(ids, ", "),
+					latest[0].Error,
+				),
+			)
+		}
+	}
+	return warnings
+}
+
+// Deliveries returns the progress of each consumer.
+func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatus, err error) {
+	for _, c := range o.consumers {
+		state := c.state()
+		d := inspection.DeliveryStatus{
+			Name:         state.Name,
+			URL:          c.address,
+			FailingSince: state.FailingSince,
+			LastError:    state.LastError,
+		}
+		if d.Behind, err = c.behind(ctx, state.Cursor); err != nil {
+			return nil, err
+		}
+		if d.Refused, d.Latest, err = o.store.Refused(ctx, c.Name); err != nil {
+			return nil, err
+		}
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+// Replay redelivers to the named consumer all parts with a frame, or all alarm events, at or after from. The request
+// survives a restart. It returns ErrNotFound for an unknown name.
+func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error {
+	for _, c := range o.consumers {
+		if c.Name != name {
+			continue
+		}
+		cursor, err := c.cursorAt(ctx, from)
+		if err != nil {
+			return err
+		}
+		if o.store.LeasesConsumers() {
+			return o.store.RewindConsumer(ctx, name, cursor)
+		}
+		return c.rewind(ctx, cursor)
+	}
+	return fmt.Errorf("consumer %q: %w: 'assay deliveries' lists them", name, inspection.ErrNotFound)
+}
+
+// Failing returns the consumers that accept nothing at present, without their backlog. It does not read the store.
+func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
+	for _, c := range o.consumers {
+		if state := c.state(); !state.FailingSince.IsZero() {
+			failing = append(
+				failing,
+				inspection.DeliveryStatus{
+					Name:         c.Name,
+					FailingSince: state.FailingSince,
+					LastError:    state.LastError,
+				},
+			)
+		}
+	}
+	return failing
+}

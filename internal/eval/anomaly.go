@@ -1,0 +1,182 @@
+package eval
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+)
+
+// Scored is the model's output for one image.
+type Scored struct {
+	Image   int     // index of Set.Images
+	Score   float64 // the image's: the higher, the less normal
+	Called  bool    // the recipe did not let it pass
+	Heatmap *inspection.Heatmap
+}
+
+// KindReport measures how well one defect type is separated from normal images.
+type KindReport struct {
+	Kind   string
+	Images int
+	Called int
+	Image  ROC // of the images' scores
+	// Of the pixels of this kind's and the normal images; Area is NaN without heatmaps or masks.
+	Pixel      ROC
+	PixelError float64 // the exact area lies within this of Pixel.Area
+	AUPRO      float64
+	Defects    int // in the masks
+}
+
+// AnomalyReport is the outcome of EvaluateAnomaly.
+type AnomalyReport struct {
+	Kinds  []KindReport // those that are not normal, in the set's order
+	All    KindReport   // all of them together
+	Normal KindReport   // counts alone
+	Counts              // of images, at the recipe's own thresholds
+	// MapWidth and MapHeight are the largest heatmap's, Levels the number of histogram bins between Low and High. All
+	// are 0 without pixel figures.
+	MapWidth, MapHeight int
+	Levels              int
+	Low, High           float64
+	NoPixels            string // why there are no pixel figures; empty: there are
+	Unjudged            int    // images without a judgement; excluded from all metrics
+}
+
+// EvaluateAnomaly measures how well images' scores and heatmaps separate anomalous from normal. found has an entry
+// for each image of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a
+// heatmap of every one.
+func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error) {
+	if len(found) == 0 {
+		return AnomalyReport{}, fmt.Errorf(
+			"none of %d images was judged by the model: there is nothing to measure",
+			len(set.Images),
+		)
+	}
+	r := AnomalyReport{
+		Unjudged: len(set.Images) - len(found),
+		Normal:   KindReport{Kind: set.Normal},
+		All:      KindReport{Pixel: ROC{Area: math.NaN()}, AUPRO: math.NaN()},
+	}
+	scores := map[string][]float64{}
+	kinds := map[string]*KindReport{set.Normal: &r.Normal}
+	r.Kinds = make([]KindReport, len(set.Classes))
+	for i, c := range set.Classes {
+		r.Kinds[i] = r.All
+		r.Kinds[i].Kind, kinds[c] = c, &r.Kinds[i]
+	}
+	var anomalous []float64
+	for _, f := range found {
+		kind := set.Images[f.Image].Class
+		if math.IsNaN(f.Score) {
+			return AnomalyReport{}, fmt.Errorf("%s has no score", set.Images[f.Image].File)
+		}
+		scores[kind] = append(scores[kind], f.Score)
+		k := kinds[kind]
+		k.Images++
+		if f.Called {
+			k.Called++
+		}
+		if kind != set.Normal {
+			anomalous = append(anomalous, f.Score)
+		}
+	}
+	for i := range r.Kinds {
+		k := &r.Kinds[i]
+		k.Image = NewROC(scores[set.Normal], scores[k.Kind])
+		r.All.Images, r.All.Called = r.All.Images+k.Images, r.All.Called+k.Called
+	}
+	r.All.Image = NewROC(scores[set.Normal], anomalous)
+	r.Counts = Counts{
+		Right:  r.All.Called,
+		Wrong:  r.Normal.Called,
+		Missed: r.All.Images - r.All.Called,
+	}
+	if r.NoPixels = noPixels(set, found); r.NoPixels != "" {
+		return r, nil
+	}
+	return r, r.pixels(set, found, tick)
+}
+
+// noPixels says why pixels cannot be measured.
+func noPixels(set Set, found []Scored) string {
+	without := 0
+	for _, f := range found {
+		if f.Heatmap == nil {
+			without++
+		}
+	}
+	switch {
+	case !set.Masked():
+		return "the set has no masks"
+	case without == len(found):
+		return "the model gives no heatmap"
+	case without > 0:
+		return fmt.Sprintf("%d of %d results have no heatmap", without, len(found))
+	}
+	return ""
+}
+
+// pixels counts the pixels of every image, and reads their figures off.
+func (r *AnomalyReport) pixels(set Set, found []Scored, tick func()) error {
+	r.Low = math.Inf(1)
+	r.High = math.Inf(-1)
+	for _, f := range found {
+		r.Low = min(r.Low, f.Heatmap.Low)
+		r.High = max(r.High, f.Heatmap.High)
+	}
+	counted := map[string]*Histogram{set.Normal: NewHistogram(r.Low, r.High)}
+	for _, c := range set.Classes {
+		counted[c] = NewHistogram(r.Low, r.High)
+	}
+	for _, f := range found {
+		im := set.Images[f.Image]
+		if err := r.count(counted[im.Class], set, im, *f.Heatmap); err != nil {
+			return fmt.Errorf("%s: %w", im.File, err)
+		}
+		tick()
+	}
+	all := NewHistogram(r.Low, r.High)
+	all.Merge(counted[set.Normal])
+	for i := range r.Kinds {
+		h := counted[r.Kinds[i].Kind]
+		all.Merge(h)
+		h.Merge(counted[set.Normal])
+		r.Kinds[i].read(h)
+	}
+	r.All.read(all)
+	r.Levels = all.Levels()
+	if r.All.Defects == 0 {
+		r.NoPixels = "no mask marks a defect"
+	}
+	return nil
+}
+
+func (k *KindReport) read(h *Histogram) {
+	k.Pixel, k.PixelError = h.ROC()
+	k.AUPRO = h.AUPRO()
+	k.Defects = h.Defects()
+}
+
+func (r *AnomalyReport) count(into *Histogram, set Set, im Image, heat inspection.Heatmap) error {
+	size, err := imagefile.Size(set.Path(im.File))
+	if err != nil {
+		return fmt.Errorf("image of the set: %w", err)
+	}
+	m, err := DecodeHeatmap(heat)
+	if err != nil {
+		return err
+	}
+	w, h := m.Size()
+	r.MapWidth = max(r.MapWidth, w)
+	r.MapHeight = max(r.MapHeight, h)
+	var mask []bool
+	if im.Mask != "" {
+		if mask, err = ReadMask(set.Path(im.Mask), size.X, size.Y); err != nil {
+			return err
+		}
+	}
+	into.Add(m.Scores(size.X, size.Y), mask, size.X)
+	return nil
+}

@@ -1,0 +1,102 @@
+package eval
+
+import (
+	"fmt"
+	"image"
+	"image/color"
+	"os"
+
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+)
+
+// ReadMask reads a mask, which must be width x height px: row by row, true where it marks a defect. Masks come as black
+// and white, as class numbers and in a palette's colours, so what marks a defect follows from the file, see marked.
+func ReadMask(file string, width, height int) ([]bool, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("mask of the set: %w", err)
+	}
+	p, lossy, err := imagefile.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("mask %s: %w", file, err)
+	}
+	if b := p.Bounds(); b.Dx() != width || b.Dy() != height {
+		return nil, fmt.Errorf(
+			"mask %s is %dx%d px, its image %dx%d: they must be of one size",
+			file,
+			b.Dx(),
+			b.Dy(),
+			width,
+			height,
+		)
+	}
+	values, coloured := greys(p)
+	mask, why := binarize(values, coloured, lossy)
+	if why != "" {
+		return nil, fmt.Errorf(
+			"mask %s %s: write a PNG with 0 where the part is sound and 255 where it is not",
+			file,
+			why,
+		)
+	}
+	return mask, nil
+}
+
+// greys returns the strongest component of each pixel in 16 bits, and whether any pixel has a colour.
+func greys(p image.Image) (values []uint16, coloured bool) {
+	level := func(c color.Color) uint16 {
+		r, g, b, _ := c.RGBA()
+		coloured = coloured || r != g || g != b
+		return uint16(max(r, g, b))
+	}
+	b := p.Bounds()
+	values = make([]uint16, 0, b.Dx()*b.Dy())
+	for y := b.Min.Y; y < b.Max.Y; y++ {
+		if grey, ok := p.(*image.Gray); ok {
+			for _, v := range grey.Pix[grey.PixOffset(b.Min.X, y):][:b.Dx()] {
+				values = append(values, uint16(v)*0x101)
+			}
+			continue
+		}
+		for x := b.Min.X; x < b.Max.X; x++ {
+			values = append(values, level(p.At(x, y)))
+		}
+	}
+	return values, coloured
+}
+
+// binarize binarises a mask, or returns why it is ambiguous. In colour masks (VOC) and dark ones (class numbers), every
+// non-black pixel is a defect. Other masks, and all JPEGs, are thresholded at mid-grey.
+func binarize(values []uint16, coloured, lossy bool) (mask []bool, why string) {
+	const middle, black = 0x7F7F, 0x1000 // 127 of 8 bits; as dark as a JPEG's black may be
+	var most uint16
+	white := 0
+	numbers := 0
+	others := 0
+	for _, v := range values {
+		most = max(most, v)
+		switch {
+		case v == 0xFFFF:
+			white++
+		case v >= 0x4000:
+			others++
+		case v > 0:
+			numbers++
+		}
+	}
+	above := uint16(middle)
+	switch {
+	case lossy && most > black && most < 0xC000:
+		return nil, "is a JPEG without white, so that its values are not exact"
+	case lossy:
+	case coloured || most <= middle:
+		above = 0
+	case others == 0 && 10*numbers > white:
+		return nil, "has class numbers beside 255, which may mean a defect or what nobody labelled"
+	}
+	mask = make([]bool, len(values))
+	for i, v := range values {
+		mask[i] = v > above
+	}
+	return mask, ""
+}

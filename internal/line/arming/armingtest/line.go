@@ -1,0 +1,154 @@
+// Package armingtest runs one armed station on a real store, with a camera whose verdicts the test chooses.
+package armingtest
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Line has the station l/s. Its requests time out after an hour unless they state otherwise.
+type Line struct {
+	*store.Store
+	Station    *arming.Station
+	DiskFull   atomic.Bool // commits fail
+	Unreadable atomic.Bool // NamedRun fails
+
+	t    testing.TB
+	seq  uint64
+	stop func()
+}
+
+// New returns a line that ends with the test.
+func New(t testing.TB) *Line {
+	t.Helper()
+	st, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &Line{Store: st, t: t, stop: func() {}}
+	l.Restart(time.Hour)
+	t.Cleanup(func() {
+		l.stop()
+		_ = st.Close()
+	})
+	return l
+}
+
+// Restart forgets all that is not in the store, as a killed node does.
+func (l *Line) Restart(timeout time.Duration) {
+	l.stop()
+	cfg := arming.Config{
+		Stations: []arming.Name{{Line: "l", Station: "s"}},
+		Timeout:  timeout,
+		Settle:   time.Millisecond,
+	}
+	stations := arming.New(cfg, l, l, slog.New(slog.DiscardHandler), nil)
+	ctx, cancel := context.WithCancel(l.t.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		stations.Run(ctx)
+	}()
+	l.Station, l.stop = stations.Station("l", "s"), func() {
+		cancel()
+		<-done
+	}
+}
+
+// Commit implements arming.Recorder.
+func (l *Line) Commit(ctx context.Context, entries []inspection.Entry) error {
+	if l.DiskFull.Load() {
+		return inspection.ErrDiskFull
+	}
+	return l.Store.Commit(ctx, entries)
+}
+
+// NamedRun implements arming.Store.
+func (l *Line) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
+	if l.Unreadable.Load() {
+		return inspection.Part{}, inspection.ErrNotReady
+	}
+	return l.Store.NamedRun(ctx, line, station, runID)
+}
+
+// Capture returns a frame that was taken now.
+func (l *Line) Capture() inspection.Job {
+	l.seq++
+	return inspection.Job{Frame: inspection.Frame{
+		Key: inspection.FrameKey{
+			Line:    "l",
+			Station: "s",
+			Camera:  "c",
+			Session: "1",
+			Seq:     l.seq,
+		},
+		Attempt: 1,
+		Recipe:  "r",
+		Capture: inspection.Capture{Received: time.Now()},
+	}}
+}
+
+// Deliver assigns and records a frame as a node does. A FAIL has one defect.
+func (l *Line) Deliver(job inspection.Job, v inspection.Verdict) error {
+	ctx := l.t.Context()
+	d := l.Station.Assign(ctx, &job)
+	defer d.Done()
+	if err := d.Prepare(ctx); err != nil {
+		return err
+	}
+	if _, err := l.Lookup(ctx, job.Frame.Key); err == nil {
+		return nil
+	}
+	j := inspection.Judgement{
+		Verdict: v,
+		Source:  inspection.SourceModel,
+		Model:   inspection.ModelRef{Digest: "d"},
+	}
+	if job.ArmDoubt != "" {
+		j = inspection.RuleJudgement(job, inspection.ReasonArming, job.ArmDoubt, "", time.Now())
+	} else if v == inspection.Fail {
+		j.Defects = []inspection.Defect{{ID: 1, Class: "short", Called: true, Verdict: v}}
+	}
+	return l.Commit(ctx, []inspection.Entry{{
+		Key:       job.Frame.Key,
+		Frame:     &job.Frame,
+		Judgement: &j,
+		Part:      job.Recipe.PartSpec(),
+		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageShed},
+	}})
+}
+
+// Trigger captures and delivers a frame, and returns its result id.
+func (l *Line) Trigger(v inspection.Verdict) inspection.ResultID {
+	l.t.Helper()
+	job := l.Capture()
+	if err := l.Deliver(job, v); err != nil {
+		l.t.Fatal(err)
+	}
+	return job.Frame.Key.ID()
+}
+
+// Decide records an operator's decision on a frame's part.
+func (l *Line) Decide(id inspection.ResultID, kind inspection.DispositionKind) {
+	l.t.Helper()
+	if _, err := l.DisposePart(
+		l.t.Context(),
+		id,
+		inspection.Disposition{
+			ID:       rand.Text(),
+			Kind:     kind,
+			Operator: "Li",
+		},
+	); err != nil {
+		l.t.Fatal(err)
+	}
+}

@@ -1,0 +1,194 @@
+package bridge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/hermes"
+)
+
+const (
+	tickEvery  = 100 * time.Millisecond // resolution of the lane's timers; events do not wait for it
+	retryEvery = 500 * time.Millisecond // to reach the upstream machine or the node
+)
+
+// Bridge is a hop or a machine. It listens from New until Run returns.
+type Bridge struct {
+	cfg      Config
+	node     *grpc.ClientConn
+	log      *slog.Logger
+	listener net.Listener
+	allowed  []netip.Prefix
+	events   chan func() // run by the loop
+	tasks    sync.WaitGroup
+	abort    context.CancelCauseFunc
+	waiting  atomic.Pointer[hermes.Waiting]
+
+	// The loop owns all that follows.
+	lane      *hermes.Lane
+	saved     *hermes.Board
+	conns     [2]net.Conn
+	next      *candidate
+	dialing   bool
+	dialed    time.Time
+	dialError string
+	inspector *inspector
+	motion    hermes.Motion
+	stopMove  context.CancelFunc // nil while the conveyor stands
+}
+
+// New validates cfg, reads the state file and listens. The caller must call Run, and closes node afterwards.
+func New(cfg Config, node *grpc.ClientConn, log *slog.Logger) (*Bridge, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	b := &Bridge{
+		cfg:    cfg,
+		node:   node,
+		log:    log,
+		events: make(chan func()),
+	}
+	b.allowed, _ = cfg.allowed() // validated
+	b.waiting.Store(&hermes.Waiting{})
+	var err error
+	// The port comes first: it keeps a second instance away from the state file.
+	if b.listener, err = net.Listen("tcp", cfg.Listen); err != nil {
+		return nil, fmt.Errorf("listen for the downstream machine: %w", err)
+	}
+	if b.saved, err = readState(cfg.StateFile); err == nil {
+		err = writeState(cfg.StateFile, b.saved) // fail now, not with a board inside
+	}
+	if err != nil {
+		return nil, errors.Join(err, b.listener.Close())
+	}
+	b.lane = hermes.NewLane(cfg.Config, time.Now(), b.saved)
+	return b, nil
+}
+
+// Addr returns the address that the downstream machine connects to.
+func (b *Bridge) Addr() string { return b.listener.Addr().String() }
+
+// Waiting returns the board that blocks the lane, if any.
+func (b *Bridge) Waiting() hermes.Waiting { return *b.waiting.Load() }
+
+// Run hands boards on until ctx ends, and then returns nil. It outlasts failures of the node and the neighbours. A
+// machine stops with an error if it cannot write its state file.
+func (b *Bridge) Run(ctx context.Context) error {
+	running, abort := context.WithCancelCause(ctx)
+	b.abort = abort
+	b.spawn(func() { b.accept(running) })
+	b.spawn(func() { b.report(running) })
+	abort(inspection.Guard(func() error { return b.loop(running) }))
+	_ = b.listener.Close()
+	if b.next != nil {
+		_ = b.next.Close()
+	}
+	for _, c := range b.conns {
+		if c != nil {
+			_ = write(c, hermes.Shutdown())
+			_ = c.Close()
+		}
+	}
+	b.tasks.Wait()
+	if ctx.Err() != nil {
+		return nil
+	}
+	return context.Cause(running)
+}
+
+func (b *Bridge) spawn(task func()) {
+	b.tasks.Go(func() {
+		if err := inspection.Guard(func() error {
+			task()
+			return nil
+		}); err != nil {
+			b.abort(err)
+		}
+	})
+}
+
+// post hands an event to the loop, and reports whether it will run.
+func (b *Bridge) post(ctx context.Context, event func()) bool {
+	select {
+	case b.events <- event:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (b *Bridge) loop(ctx context.Context) error {
+	tick := time.NewTicker(tickEvery)
+	defer tick.Stop()
+	for event := b.checkRemoval; ; {
+		b.lane.Tick(time.Now())
+		event()
+		actions := b.lane.Actions()
+		if err := b.save(); err != nil {
+			return err
+		}
+		for _, a := range actions {
+			b.perform(a)
+		}
+		b.admit(ctx)
+		b.dial(ctx)
+		b.inspect(ctx)
+		b.move(ctx)
+		b.noteWaiting()
+		select {
+		case event = <-b.events:
+		case <-tick.C:
+			event = b.checkRemoval
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// move starts and stops the conveyor. A motion begins only when the one before has returned.
+func (b *Bridge) move(ctx context.Context) {
+	want := b.lane.Motion()
+	switch {
+	case b.stopMove != nil && want != b.motion:
+		b.stopMove()
+	case b.stopMove == nil && want != hermes.Still:
+		moving, stop := context.WithCancel(ctx)
+		b.motion = want
+		b.stopMove = stop
+		b.spawn(func() {
+			err := b.cfg.Move(moving, want)
+			b.post(ctx, func() {
+				switch {
+				case moving.Err() != nil:
+				case err != nil:
+					b.log.Error("the conveyor failed", "motion", want, "error", err)
+					b.lane.Moved(hermes.Incomplete)
+				default:
+					b.lane.Moved(hermes.Complete)
+				}
+				stop()
+				b.stopMove = nil
+			})
+		})
+	}
+}
+
+// sleep reports whether d passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

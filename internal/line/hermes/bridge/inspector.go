@@ -1,0 +1,274 @@
+package bridge
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/hermes"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// armFor is the node's maximum. The board stands still, so a late image is still its own.
+	armFor = 24 * time.Hour
+	// askEvery is the period of interlock queries for a decided board. Verdicts are pushed; this finds a node that
+	// hangs, and changes to single boards of a panel.
+	askEvery = time.Second
+	// maxTriggers bounds the automatic triggers for one board. After that a person has to trigger.
+	maxTriggers = 3
+)
+
+var errFault = errors.New("the images are missing or in doubt")
+
+// inspector has one board inspected, and follows its verdict.
+type inspector struct {
+	b        *Bridge
+	wanted   hermes.Inspection // belongs to the bridge's loop
+	stop     context.CancelFunc
+	confirms chan int
+
+	job       hermes.Inspection // this and the rest belong to run
+	triggers  int
+	triggered string // the run id
+	warned    bool
+}
+
+// inspect starts, prompts and stops the inspector as the lane wants.
+func (b *Bridge) inspect(ctx context.Context) {
+	want := b.lane.Inspection()
+	if b.inspector != nil && b.inspector.wanted.ID != want.ID {
+		b.inspector.stop() // which disarms the station
+		b.inspector = nil
+	}
+	switch in := b.inspector; {
+	case want.ID == 0:
+	case in == nil:
+		ctx, stop := context.WithCancel(ctx)
+		in = &inspector{
+			b:        b,
+			wanted:   want,
+			job:      want,
+			stop:     stop,
+			confirms: make(chan int, 1),
+		}
+		b.inspector = in
+		b.spawn(func() { in.run(ctx) })
+	case in.wanted.Confirm != want.Confirm:
+		in.wanted = want
+		select {
+		case <-in.confirms:
+		default:
+		}
+		in.confirms <- want.Confirm
+	}
+}
+
+func (in *inspector) run(ctx context.Context) {
+	for {
+		err := in.follow(ctx)
+		switch {
+		case ctx.Err() != nil:
+		case errors.Is(err, errFault):
+			in.job.RunID = ""
+		default:
+			in.answer(
+				ctx,
+				hermes.Ruling{
+					Reason: hermes.WaitNoAnswer,
+					Detail: "no answer from the node: " + status.Convert(err).Message(),
+				},
+			)
+			in.b.node.ResetConnectBackoff() // gRPC would pause for up to two minutes
+		}
+		if !sleep(ctx, retryEvery) {
+			return
+		}
+	}
+}
+
+func (in *inspector) answer(ctx context.Context, r hermes.Ruling) {
+	a := hermes.Answer{
+		Ruling:  r,
+		ID:      in.job.ID,
+		RunID:   in.job.RunID,
+		Confirm: in.job.Confirm,
+	}
+	in.b.post(ctx, func() { in.b.lane.Answer(a) })
+}
+
+// follow arms the station, or follows the board's earlier request, until an error.
+func (in *inspector) follow(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	states := make(chan *assayv1.ArmResponse)
+	request := &assayv1.ArmRequest{
+		Line:    in.b.cfg.Line,
+		Station: in.b.cfg.Station,
+		Serial:  in.job.Serial,
+		RunId:   in.job.RunID,
+		Timeout: proto.FromDuration(armFor),
+	}
+	in.b.spawn(func() { cancel(in.b.arm(ctx, request, states)) })
+	var state *assayv1.ArmResponse
+	for silence := time.After(in.b.cfg.NodeTimeout); ; {
+		select {
+		case state = <-states:
+			in.job.RunID = state.GetRunId()
+			silence = nil
+		case <-silence: // keep the request: withdrawing it would be a fault
+			in.answer(
+				ctx,
+				hermes.Ruling{
+					Reason: hermes.WaitNoAnswer,
+					Detail: "the node does not answer: check it and the network",
+				},
+			)
+		case in.job.Confirm = <-in.confirms:
+		case <-time.After(askEvery):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if state == nil {
+			continue
+		}
+		if in.needsNewImages(state) {
+			in.b.log.Warn("inspecting the board again", "serial", in.job.Serial, "why", state.GetWhy())
+			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoImage, Detail: state.GetWhy()})
+			return errFault
+		}
+		ruling, err := in.rule(ctx, state)
+		if err != nil {
+			return err
+		}
+		in.answer(ctx, ruling)
+		if state.GetPhase() == assayv1.ArmPhase_ARM_PHASE_ARMED && request.GetRunId() == "" {
+			in.trigger(ctx)
+		}
+	}
+}
+
+func (b *Bridge) arm(ctx context.Context, request *assayv1.ArmRequest, states chan<- *assayv1.ArmResponse) error {
+	stream, err := assayv1.NewStationServiceClient(b.node).Arm(ctx, request)
+	if err != nil {
+		return err
+	}
+	for {
+		state, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		select {
+		case states <- state:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// needsNewImages never repeats a FAIL, which would test a board until it passes. Nor does it arm an unattended station
+// that it cannot trigger: a request without an image puts the next board in doubt, and so on for every board.
+func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
+	return s.GetPhase() == assayv1.ArmPhase_ARM_PHASE_DECIDED && s.GetFault() && !isFail(s.GetVerdict()) &&
+		!isFail(s.GetPart().GetVerdict()) && (in.mayTrigger() || !in.b.cfg.Reject)
+}
+
+func isFail(v assayv1.Verdict) bool { return proto.ToVerdict(v) == inspection.Fail }
+
+func (in *inspector) mayTrigger() bool {
+	return in.b.cfg.Trigger != nil && in.triggers < maxTriggers
+}
+
+func (in *inspector) trigger(ctx context.Context) {
+	if !in.mayTrigger() || in.triggered == in.job.RunID {
+		return
+	}
+	in.triggers = in.triggers + 1
+	in.triggered = in.job.RunID
+	serial := in.job.Serial
+	in.b.spawn(func() {
+		if err := in.b.cfg.Trigger(ctx, serial); err != nil && ctx.Err() == nil {
+			in.b.log.Error("cannot trigger the cameras", "serial", serial, "error", err)
+		}
+	})
+}
+
+// rule asks the interlock about a decided request.
+func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.Ruling, error) {
+	switch s.GetPhase() {
+	case assayv1.ArmPhase_ARM_PHASE_DECIDED:
+	case assayv1.ArmPhase_ARM_PHASE_WAITING:
+		return hermes.Ruling{
+			Reason: hermes.WaitNoImage,
+			Detail: "the station is not armed yet: if this lasts, see assay status",
+		}, nil
+	case assayv1.ArmPhase_ARM_PHASE_ARMED:
+		return hermes.Ruling{
+			Reason: hermes.WaitNoImage,
+			Detail: "an image is missing: check the cameras, and trigger them",
+		}, nil
+	default:
+		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "its images are being inspected"}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.b.cfg.NodeTimeout)
+	defer cancel()
+	lock, err := assayv1.NewPartServiceClient(in.b.node).MayPass(ctx, &assayv1.MayPassRequest{
+		Line:    in.b.cfg.Line,
+		Station: in.b.cfg.Station,
+		Serial:  in.job.Serial,
+		Units:   true,
+	})
+	if err != nil {
+		return hermes.Ruling{}, err
+	}
+	for _, u := range lock.GetUnits() {
+		if hermes.Position(u.GetUnit()) == 0 && !in.warned {
+			in.warned = true
+			in.b.log.Warn(
+				"a unit is left out of SubBoards: name it in the recipe by its position, 1 to 65535",
+				"unit",
+				u.GetUnit(),
+			)
+		}
+	}
+	return rulingOf(s, lock), nil
+}
+
+// rulingOf combines a decided request with a later answer of the interlock. That answer is about the serial, so it
+// counts for this board only if it names the request's run.
+func rulingOf(s *assayv1.ArmResponse, lock *assayv1.MayPassResponse) hermes.Ruling {
+	own := lock.GetPart().GetRunId() == s.GetRunId() && !s.GetFault()
+	r := hermes.Ruling{Reason: hermes.WaitInterlock, Detail: lock.GetWhy()}
+	verdict := lock.GetPart().GetVerdict()
+	if !own || lock.GetYes() && !s.GetOk() {
+		own = false
+		verdict = s.GetVerdict()
+		r.Detail = s.GetWhy()
+	}
+	switch {
+	case own && lock.GetYes():
+		r.Quality = hermes.Good
+		r.Reason = ""
+	case isFail(verdict):
+		r.Quality = hermes.Failed
+		r.Reason = ""
+	case proto.ToVerdict(verdict) == inspection.Review:
+		r.Reason = hermes.WaitReview
+		r.Detail = r.Detail + ": decide on the review page"
+	case r.Detail == "":
+		r.Detail = "another run of this serial decides: check for a duplicate barcode"
+	}
+	for _, u := range lock.GetUnits() {
+		unit := inspection.UnitResult{Unit: u.GetUnit()}
+		if own {
+			unit.Good = u.GetGood()
+			unit.Classes = u.GetClasses()
+		}
+		r.Units = append(r.Units, unit)
+	}
+	return r
+}

@@ -1,0 +1,50 @@
+package bridge
+
+import (
+	"context"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/hermes"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// normalWait is how long a board may wait for its image before people are notified.
+const normalWait = 5 * time.Second
+
+func (b *Bridge) noteWaiting() {
+	w := b.lane.Waiting()
+	if w.Reason == hermes.WaitNoImage && time.Since(w.Since) < normalWait {
+		w = hermes.Waiting{}
+	}
+	if was := b.waiting.Swap(&w); w.Reason != "" && (w.Reason != was.Reason || w.Serial != was.Serial) {
+		b.log.Warn("board waits", "serial", w.Serial, "reason", w.Reason, "detail", w.Detail)
+	}
+}
+
+// report shows the waiting board in the node's status.
+func (b *Bridge) report(ctx context.Context) {
+	client := assayv1.NewConveyorServiceClient(b.node)
+	// The first report clears that of an earlier process, and reveals a wrong address or credential.
+	for shown, failing := true, false; sleep(ctx, retryEvery); {
+		w := b.Waiting()
+		board := &assayv1.WaitingBoard{Line: b.cfg.Line, Station: b.cfg.Station}
+		if w.Reason != "" {
+			board.Serial = w.Serial
+			board.Reason = string(w.Reason)
+			board.Detail = inspection.TruncateDetail(w.Detail)
+			board.Waited = proto.FromDuration(time.Since(w.Since))
+		} else if !shown {
+			continue
+		}
+		call, cancel := context.WithTimeout(ctx, b.cfg.NodeTimeout)
+		_, err := client.ReportWaiting(call, &assayv1.ReportWaitingRequest{Board: board})
+		cancel()
+		if err != nil && !failing && ctx.Err() == nil {
+			b.log.Warn("cannot report to the node; retrying", "error", err)
+		}
+		shown = w.Reason != "" || err != nil
+		failing = err != nil
+	}
+}

@@ -1,0 +1,217 @@
+package plc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+)
+
+// maxConnections bounds the connections of one port. A PLC that restarts leaves dead ones behind.
+const maxConnections = 256
+
+// Config says where PLCs connect. All fields of an interface in use are required.
+type Config struct {
+	Allow []netip.Prefix // the clients' addresses; empty: nobody
+
+	Modbus string                            // host:port; empty: off
+	Units  map[uint8]Unit                    // by unit id
+	Ready  func(line, station string) bool   // must not wait
+	Alarms func(line, station string) uint16 // must not wait
+
+	Text      map[string]*arming.Station // by host:port
+	Templates Templates
+}
+
+// Unit is a station as a Modbus client sees it.
+type Unit struct {
+	Station *arming.Station
+	Format  StringFormat // of the serial
+}
+
+// ParseAllow reads IP addresses, and networks in CIDR notation.
+func ParseAllow(list []string) (allow []netip.Prefix, _ error) {
+	for _, s := range list {
+		prefix, err := netip.ParsePrefix(s)
+		if addr, notAddr := netip.ParseAddr(s); notAddr == nil {
+			prefix, err = addr.Unmap().Prefix(addr.Unmap().BitLen())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%q is not an address: write it like 10.0.0.20 or 10.0.0.0/28", s)
+		}
+		allow = append(allow, prefix)
+	}
+	return allow, nil
+}
+
+// Server serves the PLC interfaces of a node.
+type Server struct {
+	cfg     Config
+	log     *slog.Logger
+	started time.Time
+	units   map[uint8]*unit
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+	closers []func() error
+
+	mu       sync.Mutex
+	warnings map[string]warning // the latest of each subject
+}
+
+type warning struct {
+	text       string
+	at, logged time.Time
+}
+
+// Listen opens the configured ports and serves them until Close.
+func Listen(cfg Config, log *slog.Logger) (*Server, error) {
+	s := &Server{
+		cfg:      cfg,
+		log:      log,
+		started:  time.Now(),
+		units:    map[uint8]*unit{},
+		warnings: map[string]warning{},
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	err := s.listenModbus()
+	for address, station := range cfg.Text {
+		err = errors.Join(err, s.listenText(address, station))
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Close ends all connections and waits for their work. It may be called again.
+func (s *Server) Close() (err error) {
+	s.mu.Lock()
+	s.cancel()
+	closers := s.closers
+	s.closers = nil
+	s.mu.Unlock()
+	for _, stop := range closers {
+		err = errors.Join(err, stop())
+	}
+	s.work.Wait()
+	return err
+}
+
+// listen calls serve for each connection from an allowed host. The connection and its context end when serve returns,
+// or with Close.
+func (s *Server) listen(address string, serve func(context.Context, net.Conn, netip.Addr)) error {
+	listener, err := new(net.ListenConfig).Listen(s.ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	s.closers = append(s.closers, listener.Close)
+	open := make(chan struct{}, maxConnections)
+	start := func(conn net.Conn) bool {
+		host, allowed := s.admit(conn.RemoteAddr().String())
+		if !allowed || len(open) == cap(open) {
+			return false
+		}
+		open <- struct{}{}
+		return s.spawn(func() {
+			defer func() { <-open }()
+			ctx, cancel := context.WithCancel(s.ctx)
+			defer cancel()
+			context.AfterFunc(ctx, func() { _ = conn.Close() })
+			serve(ctx, conn, host)
+		})
+	}
+	s.spawn(func() {
+		for s.ctx.Err() == nil {
+			conn, err := listener.Accept()
+			if err != nil { // closed, or out of file descriptors
+				select {
+				case <-time.After(100 * time.Millisecond):
+				case <-s.ctx.Done():
+				}
+			} else if !start(conn) {
+				_ = conn.Close()
+			}
+		}
+	})
+	return nil
+}
+
+// spawn runs f in a goroutine that Close waits for. It returns false after Close.
+func (s *Server) spawn(f func()) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return false
+	}
+	s.work.Go(func() {
+		_ = s.guard(func() error {
+			f()
+			return nil
+		})
+	})
+	return true
+}
+
+// guard is inspection.Guard, and logs a panic.
+func (s *Server) guard(f func() error) error {
+	err := inspection.Guard(f)
+	if stack := inspection.PanicStack(err); stack != "" {
+		s.log.Error("a PLC request caused a panic; please report it", "err", err, "stack", stack)
+	}
+	return err
+}
+
+// admit returns the host of a client's host:port, and whether it is allowed.
+func (s *Server) admit(client string) (netip.Addr, bool) {
+	from, _ := netip.ParseAddrPort(client) // no prefix contains the zero address
+	host := from.Addr().Unmap().WithZone("")
+	allowed := slices.ContainsFunc(s.cfg.Allow, func(p netip.Prefix) bool {
+		return p.Contains(host)
+	})
+	if !allowed {
+		s.warn("PLC port", fmt.Sprintf("%s was refused: add it to plc.allow if it is a PLC", host))
+	}
+	return host, allowed
+}
+
+// warn keeps a problem for Warnings, and logs at most one per subject and second.
+func (s *Server) warn(subject, text string) {
+	s.mu.Lock()
+	w := warning{text, time.Now(), s.warnings[subject].logged}
+	due := time.Since(w.logged) > time.Second
+	if due {
+		w.logged = w.at
+	}
+	s.warnings[subject] = w
+	s.mu.Unlock()
+	if due {
+		s.log.Warn("PLC problem", "subject", subject, "problem", text)
+	}
+}
+
+// Warnings names PLCs whose heartbeat has stopped, and problems of the last ten minutes.
+func (s *Server) Warnings() (warnings []string) {
+	for _, u := range s.units {
+		if u.heartbeatStopped() {
+			warnings = append(warnings, u.subject()+": its heartbeat has stopped: check that it runs and is connected")
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for subject, w := range s.warnings {
+		if ago := time.Since(w.at); ago < 10*time.Minute {
+			warnings = append(warnings, fmt.Sprintf("%s, %v ago: %s", subject, ago.Round(time.Second), w.text))
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
+}

@@ -1,0 +1,295 @@
+package plc
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/simonvetter/modbus"
+	"go.uber.org/goleak"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/arming/armingtest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const patience = 2 * time.Minute
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+type fixture struct {
+	*armingtest.Line
+	t      *testing.T
+	server *Server
+	modbus *modbus.ModbusClient
+	text   string
+}
+
+func start(t *testing.T, allow string, templates Templates) *fixture {
+	t.Helper()
+	return serve(t, armingtest.New(t), allow, templates)
+}
+
+func serve(t *testing.T, line *armingtest.Line, allow string, templates Templates) *fixture {
+	t.Helper()
+	free := func() string {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		defer l.Close()
+		return l.Addr().String()
+	}
+	f := &fixture{Line: line, t: t}
+	allowed, err := ParseAllow([]string{allow})
+	must(t, err)
+	for try := 0; f.server == nil && try < 10; try++ { // another test may take a port first
+		f.text = free()
+		f.server, err = Listen(Config{
+			Allow:     allowed,
+			Modbus:    free(),
+			Units:     map[uint8]Unit{1: {Station: f.Station}},
+			Ready:     func(_, _ string) bool { return true },
+			Alarms:    func(_, _ string) uint16 { return 5 },
+			Text:      map[string]*arming.Station{f.text: f.Station},
+			Templates: templates,
+		}, slog.New(slog.DiscardHandler))
+	}
+	must(t, err)
+	f.modbus, err = modbus.NewClient(
+		&modbus.ClientConfiguration{URL: "tcp://" + f.server.cfg.Modbus, Timeout: patience},
+	)
+	must(t, err)
+	must(t, f.modbus.Open())
+	t.Cleanup(func() {
+		must(t, f.server.Close())
+		_ = f.modbus.Close()
+	})
+	return f
+}
+
+func (f *fixture) await(address uint16, want ...uint16) {
+	f.t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
+		got, err := f.modbus.ReadRegisters(address, uint16(len(want)), modbus.INPUT_REGISTER)
+		if slices.Equal(got, want) {
+			return
+		}
+		if err != nil || time.Now().After(end) {
+			f.t.Fatalf("input %d is %v (%v), want %v", address, got, err, want)
+		}
+	}
+}
+
+// dial returns a function that sends text and checks the beginnings of the next answers.
+func (f *fixture) dial() (func(send string, want ...string), *net.TCPConn) {
+	conn, err := net.DialTCP("tcp", nil, net.TCPAddrFromAddrPort(netip.MustParseAddrPort(f.text)))
+	must(f.t, err)
+	must(f.t, conn.SetDeadline(time.Now().Add(patience)))
+	f.t.Cleanup(func() { _ = conn.Close() })
+	answers := bufio.NewReader(conn)
+	return func(send string, want ...string) {
+		f.t.Helper()
+		_, _ = io.WriteString(conn, send) // the read reports it
+		for _, w := range want {
+			if got, err := answers.ReadString('\n'); !strings.HasPrefix(got, w) {
+				f.t.Fatalf("after %q: got %q (%v), want %q", send, got, err, w)
+			}
+		}
+	}, conn
+}
+
+// The addresses are literal: they are the published map.
+func TestRegisterMap(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	must(t, f.modbus.WriteRegisters(0, append(block("A", 9), 77)))
+	must(t, f.modbus.WriteRegisters(0, block("B", 10)))
+	f.await(1, 1, 5, 9)
+	id := f.Trigger(inspection.Fail)
+	f.await(3, 10)
+	f.Trigger(inspection.Review)
+	f.await(20, 9, 3, 2, 1, 10, 2, 2, 0)
+	must(t, f.modbus.WriteRegisters(24, []uint16{10, 1, 1, 0})) // another memory
+	f.Decide(id, inspection.JudgedGood)
+	f.await(20, 9, 1, 1, 0, 10, 2, 2, 0)
+	f.await(4, 0, 2, 0, 2, 77)
+	must(t, f.modbus.WriteRegister(32, 0))
+	f.await(16, make([]uint16, 32)...)
+
+	_, coil := f.modbus.ReadCoil(0)
+	_, input := f.modbus.ReadRegisters(47, 2, modbus.INPUT_REGISTER)
+	holding := f.modbus.WriteRegister(35, 1)
+	must(t, f.modbus.SetUnitId(2))
+	got := []error{coil, input, holding, f.modbus.WriteRegister(0, 1)}
+	want := []error{
+		modbus.ErrIllegalFunction,
+		modbus.ErrIllegalDataAddress,
+		modbus.ErrIllegalDataAddress,
+		modbus.ErrGWTargetFailedToRespond,
+	}
+	if !slices.EqualFunc(got, want, errors.Is) {
+		t.Errorf("exceptions are %v, want %v", got, want)
+	}
+}
+
+func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
+	f := start(t, "127.0.0.0/8", DefaultTemplates())
+	u := f.server.units[1]
+	first := netip.MustParseAddr("127.0.0.2")
+	second := netip.MustParseAddr("127.0.0.3")
+	must(t, u.write(first, 0, append(block("A", 0), 1)))
+	u.wrote = u.wrote.Add(patience)
+	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, errServerDeviceBusy) {
+		t.Fatalf("got %v, want busy", err)
+	}
+	u.wrote, u.heartbeat = time.Now().Add(-silence), u.heartbeat.Add(-silence)
+	must(t, u.write(second, HoldingRequest, []uint16{1}))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	f.await(20, 1, 0, FlagNG|FlagError) // the serial was the first one's
+	if got := strings.Join(
+		f.server.Warnings(),
+		"\n",
+	); !strings.Contains(got, "heartbeat") ||
+		!strings.Contains(got, "no serial") {
+		t.Errorf("warnings are %q, want heartbeat and serial", got)
+	}
+}
+
+func TestOnlyListedAddressesAreServed(t *testing.T) {
+	f := start(t, "10.0.0.0/8", DefaultTemplates())
+	if err := f.modbus.WriteRegisters(0, block("A", 1)); err == nil {
+		t.Error("Modbus took a write")
+	}
+	say, conn := f.dial()
+	say("ASK A\n")
+	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
+		t.Error("the text port answered")
+	}
+}
+
+func TestTextCommands(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	say, conn := f.dial()
+	say("ASK A 1\rHELLO\nTRIG A 1\r\n", "NG A 1 NOT_INSPECTED\r\n", "ERROR unknown", "ARMED A 1\r\n")
+	f.Trigger(inspection.Pass)
+	say("", "RESULT A 1 PASS\r\n")
+	say("\x00\x00ASK A 1\nTR", "OK A 1\r\n")
+	say("IG A 1\r", "ARMED A 1\r\n")
+	must(t, conn.Close())
+	say, conn = f.dial()
+	say("ASK A 1\n", "NG A 1 IN_DOUBT")
+	f.Trigger(inspection.Fail)
+	say("ASK A 1\nTRIG B\nASK cut sho", "NG A 1 VERDICT", "ARMED B")
+	must(t, conn.CloseWrite())
+	f.Trigger(inspection.Review)
+	say("", "RESULT B REVIEW")
+}
+
+func TestResultsKeepTheirOrderAndTemplate(t *testing.T) {
+	templates := DefaultTemplates()
+	templates.Result = "\x02{serial};{code};{ok};{defects}\x03"
+	templates.LineEnd = "\n"
+	f := start(t, "127.0.0.1", templates)
+	say, _ := f.dial()
+	say("TRIG {ok}\n", "ARMED {ok}\n")
+	slow := f.Capture()
+	d := f.Station.Assign(t.Context(), &slow)
+	say("TRIG B\n", "ARMED B\n")
+	f.Trigger(inspection.Pass)
+	say("ASK B\n", "OK B\n")
+	must(t, f.Deliver(slow, inspection.Fail))
+	d.Done()
+	say("", "\x02{ok};3;NG;1\x03\n", "\x02B;1;OK;0\x03\n")
+}
+
+func TestUnsafeTemplatesAreRefused(t *testing.T) {
+	for i, change := range []func(*Templates){
+		func(t *Templates) { t.Result = "RESULT {serial} PASS" },
+		func(t *Templates) { t.Armed = "{verdict}" },
+		func(t *Templates) { t.NG = t.OK },
+	} {
+		templates := DefaultTemplates()
+		if change(&templates); templates.Validate() == nil {
+			t.Errorf("change %d is accepted", i)
+		}
+	}
+}
+
+func FuzzCommands(f *testing.F) {
+	f.Add("TRIG A\r\nask \x1dB\x00\nASK\rTRIG \xff\n")
+	f.Fuzz(func(t *testing.T, input string) {
+		lines := bufio.NewScanner(strings.NewReader(input))
+		for lines.Split(splitLines); lines.Scan(); {
+			verb, serial, err := parseCommand(lines.Text())
+			if inspection.ValidName("serial", serial) != nil ||
+				err != nil && (verb != "" || strings.ContainsAny(err.Error(), "\r\n")) {
+				t.Errorf("%q gives %q, %q, %v", lines.Text(), verb, serial, err)
+			}
+		}
+	})
+}
+
+func TestAWebPageCannotArmAStation(t *testing.T) {
+	say, conn := start(t, "127.0.0.1", DefaultTemplates()).dial()
+	say("POST / HTTP/1.1\r\nHost: node\r\n\r\nTRIG A\n")
+	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
+		t.Error("the text port serves an HTTP request")
+	}
+}
+
+func TestAPLCWithdrawsARequestByItsNumber(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	must(t, f.modbus.WriteRegisters(0, append(block("A", 1), 0, 2)))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	must(t, f.modbus.WriteRegisters(0, append(block("B", 2), 0, 2))) // an earlier request 2 was withdrawn
+	f.await(InputArmed, 2)
+	f.Trigger(inspection.Pass)
+	f.await(20, 1, 1, FlagOK, 0, 2, 1, FlagOK, 0)
+	must(t, f.modbus.WriteRegister(34, 1))
+	f.await(20, 1, 0, FlagNG|FlagError, 0, 2, 1, FlagOK, 0)
+}
+
+func TestAPLCWithdrawsARequestByText(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	say, _ := f.dial()
+	say("WITHDRAW A\nTRIG A\n", "ERROR this node has no request", "ARMED A\r\n")
+	say("TRIG B\nWITHDRAW B\nASK A\n", "NG A ")
+	f.Trigger(inspection.Pass)
+	say("", "RESULT A PASS\r\n", "RESULT B UNDETERMINED\r\n")
+}
+
+func TestACyclicWriteAfterARestartIsNoNewRequest(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	must(t, f.modbus.WriteRegisters(0, block("A", 1)))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	f.await(20, 1, 1, FlagOK)
+
+	must(t, f.server.Close())
+	f.Restart(time.Hour)
+	f = serve(t, f.Line, "127.0.0.1", DefaultTemplates())
+	for range 2 {
+		must(t, f.modbus.WriteRegisters(0, block("A", 1)))
+	}
+	f.await(20, 1, 0, FlagNG|FlagError)
+	must(t, f.modbus.WriteRegisters(0, block("B", 2)))
+	f.await(InputArmed, 2)
+	f.Trigger(inspection.Pass)
+	f.await(24, 2, 1, FlagOK)
+	say, _ := f.dial()
+	say("ASK A\n", "OK A\r\n")
+}

@@ -1,0 +1,184 @@
+package plc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// rule is one that the simulation can take out of the node.
+type rule string
+
+const (
+	allRules          rule = ""
+	requestIsRecorded rule = "a request is recorded before it is armed"
+	faultIsRecorded   rule = "a fault is recorded in its part"
+	exposureIsChecked rule = "an exposure after the next request is a fault"
+	repairIsRequired  rule = "a defect stands until its repair"
+)
+
+const (
+	simulatedLine    = "l"
+	simulatedStation = "s"
+	commitTime       = 2 * time.Millisecond
+)
+
+// simulatedNode wires the real registers, arming and store together as a node does. Only the sockets and the model are
+// left out.
+type simulatedNode struct {
+	t        *testing.T
+	dir      string
+	cfg      arming.Config
+	without  rule
+	diskFull atomic.Bool
+	life     int // counts its starts
+
+	store   *store.Store // nil while the node is down
+	station *arming.Station
+	unit    *unit
+	stop    func()
+}
+
+func (n *simulatedNode) up() bool { return n.store != nil }
+
+func (n *simulatedNode) start() {
+	log := slog.New(slog.DiscardHandler)
+	cfg := store.Config{Dir: n.dir}
+	if n.without == repairIsRequired {
+		cfg.Retests.MaxRetests = 8
+	}
+	var err error
+	n.store, err = store.Open(n.t.Context(), cfg, log, nil)
+	must(n.t, err)
+	stations := arming.New(n.cfg, n.store, n, log, nil)
+	n.station = stations.Station(simulatedLine, simulatedStation)
+	server, err := Listen(Config{
+		Ready:  func(_, _ string) bool { return true },
+		Alarms: func(_, _ string) uint16 { return 0 },
+	}, log)
+	must(n.t, err)
+	n.unit = server.newUnit(Unit{Station: n.station})
+	ctx, cancel := context.WithCancel(n.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { stations.Run(ctx) })
+	n.stop = func() {
+		cancel()
+		running.Wait()
+		must(n.t, errors.Join(server.Close(), n.store.Close()))
+	}
+	n.life++
+}
+
+// kill ends the node without Stations.Close, so all that is only in memory is lost.
+func (n *simulatedNode) kill() {
+	if n.up() {
+		n.stop()
+		n.store = nil
+	}
+}
+
+// Commit implements arming.Recorder.
+func (n *simulatedNode) Commit(ctx context.Context, entries []inspection.Entry) error {
+	if n.diskFull.Load() {
+		return inspection.ErrDiskFull
+	}
+	if entries[0].Key.Camera == inspection.ArmingCamera {
+		time.Sleep(commitTime)
+	}
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e inspection.Entry) bool {
+		return n.without == requestIsRecorded && e.Request != nil || n.without == faultIsRecorded && e.Drop != nil
+	})
+	return n.store.Commit(ctx, entries)
+}
+
+// Lookup implements arming.Recorder.
+func (n *simulatedNode) Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error) {
+	return n.store.Lookup(ctx, key)
+}
+
+func (n *simulatedNode) write(holding [HoldingCount]uint16) {
+	must(n.t, n.unit.write(netip.IPv6Loopback(), 0, holding[:]))
+}
+
+func (n *simulatedNode) armed(number uint16) bool {
+	return n.up() && number != 0 && n.unit.readInputs()[InputArmed] == number
+}
+
+func (n *simulatedNode) slotSaysOK(number uint16) bool {
+	if !n.up() || number == 0 {
+		return false
+	}
+	slot := n.unit.readInputs()[InputSlots+number%Slots*SlotSize:]
+	return slot[0] == number && slot[2] == FlagOK
+}
+
+// interlockSaysYes asks this node, and one that knows only the store.
+func (n *simulatedNode) interlockSaysYes(serial string) bool {
+	yes := func(p inspection.Part, err error) bool {
+		if !errors.Is(err, inspection.ErrNotFound) {
+			must(n.t, err)
+		}
+		return err == nil && inspection.MayPass(&p, inspection.InterlockTerms{}).Yes
+	}
+	ctx := n.t.Context()
+	return n.up() && (yes(n.station.LatestRun(ctx, serial)) ||
+		yes(n.store.LatestRun(ctx, simulatedLine, simulatedStation, serial)))
+}
+
+// receive records a frame with the verdict that the model gives it, unless arming doubts it. It returns the serial
+// under which the model judged it.
+func (n *simulatedNode) receive(job inspection.Job, verdict inspection.Verdict) (serial string, err error) {
+	ctx := n.t.Context()
+	if n.without == exposureIsChecked {
+		job.Frame.Exposure = 0
+	}
+	delivery := n.station.Assign(ctx, &job)
+	defer delivery.Done()
+	if err := delivery.Prepare(ctx); err != nil {
+		return "", err
+	}
+	j := inspection.Judgement{Verdict: verdict, Source: inspection.SourceModel, Model: inspection.ModelRef{Digest: "d"}}
+	if verdict == inspection.Fail {
+		j.Defects = []inspection.Defect{{ID: 1, Class: "short", Called: true, Verdict: verdict}}
+	}
+	serial = job.Frame.Serial
+	if job.ArmDoubt != "" {
+		j = inspection.RuleJudgement(job, inspection.ReasonArming, job.ArmDoubt, "", time.Now())
+		serial = ""
+	}
+	return serial, n.Commit(ctx, []inspection.Entry{{
+		Key:       job.Frame.Key,
+		Frame:     &job.Frame,
+		Judgement: &j,
+		Part:      job.Recipe.PartSpec(),
+		Image:     inspection.ImageInfo{XXH128: fmt.Sprintf("%032x", job.Frame.Key.Seq), State: inspection.ImageShed},
+	}})
+}
+
+// lose records that the camera dropped a frame.
+func (n *simulatedNode) lose(job inspection.Job) error {
+	key := job.Frame.Key
+	spec := job.Recipe.PartSpec()
+	drop := inspection.Drop{
+		Key:    key,
+		First:  key.Seq,
+		Last:   key.Seq,
+		Recipe: job.Frame.Recipe,
+		Part:   &spec,
+	}
+	if err := n.station.Lose(n.t.Context(), drop).Prepare(n.t.Context()); err != nil {
+		return err
+	}
+	return n.Commit(n.t.Context(), []inspection.Entry{{Key: key, Drop: &drop}})
+}

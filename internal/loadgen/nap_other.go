@@ -1,0 +1,9 @@
+//go:build !linux
+
+package loadgen
+
+import "time"
+
+func nap(d time.Duration) { time.Sleep(d) }
+
+func promote() bool { return false }

@@ -1,0 +1,126 @@
+package modelimport
+
+import (
+	"fmt"
+	"image"
+	"slices"
+
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// resizedByNode returns an input, and its pixel values, for a graph that begins with a resize. The input gets the size
+// that the graph resizes to where nobody says another, and where the export has lost the antialiasing of training. The
+// node's filter then does the work, and the graph's resize does nothing.
+func (p picture) resizedByNode(c candidate) (picture, pixels) {
+	to := p.prepared.Resized
+	x := c.pixels
+	var why string
+	switch {
+	case to == (image.Point{}) || to == p.size():
+		return p, x
+	case c.losesAntialiasing:
+		why = "the graph resizes to this without the antialiasing of training, so the node does it instead"
+	case p.w == 0 && p.h == 0:
+		why = "the graph leaves it open, and resizes to this"
+		if p.prepared.Linear {
+			x.interpolation = filter{models.Linear, "as the graph's own resize"}.field("such graphs")
+		}
+	default:
+		return p, x
+	}
+	p.w = to.X
+	p.h = to.Y
+	p.width = known("width", fmt.Sprint(to.X), why)
+	p.height = known("height", fmt.Sprint(to.Y), why)
+	return p, x
+}
+
+// blindSpots says which pixels of an input the graph never reads.
+func (p picture) blindSpots(c candidate) (warnings []string) {
+	to := p.prepared.Resized
+	if p.prepared.Linear && (p.w > 2*to.X || p.h > 2*to.Y) {
+		warnings = append(
+			warnings,
+			fmt.Sprintf("the graph shrinks %dx%d px to %dx%d without antialiasing, which skips "+
+				"pixels. If training had antialiasing, write width: %d and height: %d, and the node resizes instead",
+				p.w, p.h, to.X, to.Y, to.X, to.Y),
+		)
+	}
+	if p.prepared.Crop.Empty() {
+		return append(warnings, p.smallMap(c)...)
+	}
+	warnings = append(warnings, models.UnseenRim(models.CropArea(p.prepared, p.prepared.Full), p.prepared.Full))
+	if !c.hasMap() && c.task != models.TaskClassify && c.task != models.TaskAnomaly {
+		warnings = append(warnings,
+			"boxes are misplaced unless the graph moves them back from its crop: export without it")
+	}
+	return warnings
+}
+
+// smallMap warns of a map of anomalib that is smaller than the image, though no crop was found. Its networks scale
+// their maps up to what they see.
+func (p picture) smallMap(c candidate) []string {
+	if c.family != "anomalib 2" || !c.hasMap() || len(c.tensors[0].Shape) != 4 {
+		return nil
+	}
+	w := int(c.tensors[0].Shape[3])
+	h := int(c.tensors[0].Shape[2])
+	if w < 1 || h < 1 || w >= p.w && h >= p.h || p.prepared.Resized == image.Pt(w, h) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the map has %dx%d px and the input %dx%d. If the graph crops its input, "+
+		"the rim is not inspected, and output.map_area must say what the map shows", w, h, p.w, p.h)}
+}
+
+// hasMap reports whether an output has a value for each pixel.
+func (c candidate) hasMap() bool {
+	return c.decoder == segmentation || slices.ContainsFunc(c.tensors, func(t tensor) bool {
+		return t.role == roleMap
+	})
+}
+
+// mapFields say where the maps lie in the first input, and in which order their axes are.
+func (p picture) mapFields(c candidate) (fs []field) {
+	if !c.hasMap() {
+		return nil
+	}
+	if m := c.tensors[0].Tensor; p.channelsLast(m) {
+		fs = append(fs, assumed("layout", string(models.NHWC), "the classes are the last axis of "+say(m)+", check"))
+	}
+	if !p.prepared.Crop.Empty() && p.w > 0 && p.h > 0 {
+		a := models.CropArea(p.prepared, p.size())
+		area := fmt.Sprintf("[%g, %g, %g, %g]", a.X1, a.Y1, a.X2, a.Y2)
+		fs = append(fs, known("map_area", area, "px of the input that the graph's crop keeps"))
+	}
+	return fs
+}
+
+// channelsLast reports whether a map of this input is [N,H,W,C]: its last axis alone is fixed, or it is the shortest
+// and no side of an image like the input.
+func (p picture) channelsLast(m onnx.Tensor) bool {
+	if len(m.Shape) != 4 || m.Shape[3] < 1 {
+		return false
+	}
+	a := m.Shape[1]
+	b := m.Shape[2]
+	last := m.Shape[3]
+	if a < 1 && b < 1 {
+		return true
+	}
+	likeInput := p.w > 0 && b*int64(p.w) == last*int64(p.h)
+	return last < min(a, b) && !likeInput
+}
+
+// classAxis returns how many classes a map of four axes has; 0 where that is open.
+func (p picture) classAxis(m onnx.Tensor) int64 {
+	if p.channelsLast(m) {
+		return m.Shape[3]
+	}
+	return max(m.Shape[1], 0)
+}
+
+// isOnePlane reports whether an output may have one value for each pixel.
+func (p picture) isOnePlane(m onnx.Tensor) bool {
+	return len(m.Shape) == 3 || len(m.Shape) == 4 && p.classAxis(m) <= 1
+}

@@ -1,0 +1,110 @@
+package node
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+)
+
+// always reports whether loopback callers must authenticate too.
+func (c AccessConfig) always() bool { return c.Require == "always" }
+
+// requiresAuth reports whether a listen address requires TLS and a credential. It must agree with
+// server.Config.RequiresAuth.
+func (c Config) requiresAuth(address string) bool {
+	return c.Access.always() || !onLoopback(address)
+}
+
+// openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
+func (n *Node) openAccess(ctx context.Context) error {
+	var err error
+	if n.access, err = access.Open(ctx, n.store, n.log); err != nil {
+		return err
+	}
+	n.onClose(func(context.Context) error { return n.access.Close() })
+	promauto.With(n.reg).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "assay_access_warnings",
+		Help: "Keys and certificates that have expired or will within 60 days, " +
+			"and own certificate files that cannot be used.",
+	}, func() float64 { return float64(len(n.accessWarnings())) })
+	if !n.cfg.requiresAuth(n.cfg.Listen.GRPC) && !n.cfg.requiresAuth(n.cfg.Listen.HTTP) {
+		return nil
+	}
+	t := n.cfg.TLS
+	n.certs, err = certs.Open(certs.Config{
+		Dir:        filepath.Join(n.cfg.Node.DataDir, "certs"),
+		Node:       n.cfg.Name(),
+		Hosts:      n.cfg.certificateHosts(),
+		Cert:       t.Cert,
+		Key:        t.Key,
+		ClientCA:   t.ClientCA,
+		AllowTLS12: t.MinVersion == "1.2",
+	}, n.log)
+	return err
+}
+
+// certificateHosts returns the configured names and addresses for the node's certificate. Package certs adds the
+// machine's own.
+func (c Config) certificateHosts() []string {
+	hosts := slices.Clone(c.Listen.Hosts)
+	for _, address := range []string{c.Listen.GRPC, c.Listen.HTTP, c.Cluster.Advertise} {
+		host, _, err := net.SplitHostPort(address)
+		if err != nil {
+			host = address // cluster.advertise may have no port
+		}
+		if ip := net.ParseIP(host); host != "" && (ip == nil || !ip.IsUnspecified()) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// followAccess maintains certificates and watches the admin key file until ctx ends.
+func (n *Node) followAccess(ctx context.Context, work *sync.WaitGroup) {
+	if n.certs != nil {
+		work.Go(func() { n.certs.Run(ctx) })
+	}
+	if n.localCerts != nil {
+		work.Go(func() { n.localCerts.Run(ctx) })
+	}
+	if file := n.cfg.Access.AdminKeyFile; file != "" {
+		work.Go(func() { n.access.FollowKeyFile(ctx, file) })
+	}
+}
+
+func (n *Node) accessWarnings() []string {
+	if n.certs == nil {
+		return n.access.Warnings()
+	}
+	return append(n.access.Warnings(), n.certs.Warnings()...)
+}
+
+// maxSocketPath is the longest path of a Unix socket on Linux, in bytes.
+const maxSocketPath = 107
+
+// controlSocket returns the path of the admin socket, or "" if the path would be too long.
+func (n *Node) controlSocket() string {
+	path := filepath.Join(n.cfg.Node.DataDir, "control.sock")
+	if len(path) > maxSocketPath {
+		n.log.Warn(
+			"there is no control.sock, because its path is too long for a socket: "+
+				"nobody is an admin without access.admin_key_file; choose a shorter node.data_dir",
+			"path",
+			path,
+			"bytes",
+			len(path),
+			"most",
+			maxSocketPath,
+		)
+		return ""
+	}
+	return path
+}

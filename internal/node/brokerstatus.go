@@ -1,0 +1,63 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/delivery"
+)
+
+// brokerReadiness lists the stations that this node knows, for the retained MQTT status.
+func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the status must go out while the database is away
+	defer cancel()
+	reasons, _ := n.catalog.Readiness()
+	if n.recording().DiskFailing {
+		reasons = append(reasons, "the data disk accepts no writes")
+	}
+	r := delivery.Readiness{Ready: len(reasons) == 0}
+	for _, at := range n.knownStations() {
+		cameras := n.cameras.OfStation(at.line, at.name)
+		var connected time.Time
+		if len(cameras.Local) > 0 {
+			connected = cameras.Local[0].Since
+		}
+		s := n.stationWork(ctx, at, connected)
+		status := n.stationStatus(at, cameras)
+		s.Ready = status.Ready()
+		s.Reason = status.Reason
+		r.Stations = append(r.Stations, s)
+	}
+	return r
+}
+
+// stationWork returns the recipe and lot of the job order, or of a part that came after it: cameras may state their
+// own.
+func (n *Node) stationWork(ctx context.Context, at station, connected time.Time) delivery.Station {
+	order := n.jobs.Order(at.line, at.name)
+	s := delivery.Station{
+		Line:    at.line,
+		Station: at.name,
+		Recipe:  order.Recipe,
+		Lot:     order.Lot,
+	}
+	if connected.IsZero() {
+		return s
+	}
+	page, err := n.store.ListParts(
+		ctx,
+		inspection.PartQuery{
+			Line:    at.line,
+			Station: at.name,
+			From:    n.store.Wall().Add(-time.Since(connected) - time.Second),
+			Limit:   1,
+		},
+	)
+	if err == nil && len(page.Parts) > 0 && page.Parts[0].First.After(order.At) {
+		s.Recipe = cmp.Or(page.Parts[0].Recipe, s.Recipe)
+		s.Lot = cmp.Or(page.Parts[0].Lot, s.Lot)
+	}
+	return s
+}

@@ -1,0 +1,280 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/assay-vision/assay/cluster"
+	"github.com/assay-vision/assay/cluster/routing"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server"
+)
+
+// clusterPort is where nodes gossip unless listen.cluster says otherwise.
+const clusterPort = "7072"
+
+// gossipAddress is empty for a node without a cluster.
+func (c Config) gossipAddress() string {
+	if c.Listen.Cluster != "" || len(c.Cluster.Join) == 0 {
+		return c.Listen.Cluster
+	}
+	host, _, _ := net.SplitHostPort(c.Listen.GRPC)
+	return net.JoinHostPort(host, clusterPort)
+}
+
+func (c Config) validateCluster(p *problems) {
+	local := true // all nodes are on this machine
+	for _, address := range c.Cluster.Join {
+		p.require(
+			isHostPort(address),
+			"cluster.join",
+			"%q is not host:port: write it like 10.0.0.5:%s",
+			address,
+			clusterPort,
+		)
+		local = local && onLoopback(address)
+	}
+	gossip := c.gossipAddress()
+	if gossip == "" {
+		return
+	}
+	p.require(
+		isHostPort(gossip),
+		"listen.cluster",
+		"%q is not host:port: write it like 10.0.0.5:%s",
+		gossip,
+		clusterPort,
+	)
+	if local = local && onLoopback(gossip); local {
+		return
+	}
+	p.require(
+		c.Cluster.KeyFile != "",
+		"cluster.key_file",
+		"is empty, and other machines belong to the cluster: create a key with `(umask 077; "+
+			"openssl rand -base64 32 > cluster.key)`, copy the file to every node and name it here",
+	)
+	for _, l := range [...]struct{ key, address string }{{"listen.cluster", gossip}, {"listen.grpc", c.Listen.GRPC}} {
+		p.require(
+			!onLoopback(l.address),
+			l.key,
+			"%s cannot be reached by the other nodes of cluster.join: give an address of this machine",
+			l.address,
+		)
+	}
+}
+
+// onLoopback reports whether only this machine reaches an address. Of host names only localhost counts, because others
+// depend on DNS.
+func onLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
+}
+
+// openCluster starts the gossip listener, if one is configured. joinCluster announces the node.
+func (n *Node) openCluster(ctx context.Context) error {
+	gossip := n.cfg.gossipAddress()
+	if gossip == "" {
+		return nil
+	}
+	if err := n.openLocalCerts(); err != nil {
+		return err
+	}
+	id, err := n.store.ID()
+	if err != nil {
+		return err
+	}
+	database, err := n.store.DatabaseID(ctx)
+	if err != nil {
+		return err
+	}
+	c := n.cfg.Cluster
+	cc := cluster.Config{
+		Name:      n.cfg.Name(),
+		ID:        ulid.Make().String(),
+		Store:     id,
+		Database:  database,
+		Version:   n.version,
+		Listen:    gossip,
+		Advertise: c.Advertise,
+		Label:     c.Name,
+		Join:      c.Join,
+		Transport: n.transport,
+	}
+	if c.KeyFile != "" {
+		file, err := os.ReadFile(c.KeyFile)
+		if err != nil {
+			return fmt.Errorf("read cluster.key_file: %w", err)
+		}
+		if cc.Keys, err = cluster.ParseKeys(file); err != nil {
+			return fmt.Errorf("cluster.key_file %s: %w", c.KeyFile, err)
+		}
+	}
+	if n.members, err = cluster.New(ctx, cc, n.log, n.reg); err != nil {
+		return err
+	}
+	n.onClose(n.members.Close)
+	return nil
+}
+
+// inspector judges the frames of this node's cameras: the engine, or in a cluster a router that picks the fastest node.
+func (n *Node) inspector() inspection.Inspector {
+	if n.members == nil {
+		return n.engine
+	}
+	router := routing.NewRouter(n.engine, n.members.Members, n.transport, n.log, n.reg)
+	n.onClose(router.Close)
+	return router
+}
+
+// imageSource returns this node's images, or in a cluster those of all nodes.
+func (n *Node) imageSource() server.Images {
+	if n.members == nil {
+		return n.images
+	}
+	n.peers = cluster.NewPeers(n.cfg.Name(), n.images, n.members.Members, n.transport)
+	n.onClose(n.peers.Close)
+	return n.peers
+}
+
+// peer serves other nodes.
+func (n *Node) peer() server.Peer {
+	if n.members == nil {
+		return nil
+	}
+	return n.engine
+}
+
+// joinCluster advertises this node's addresses. It fails if a member has the same name.
+func (n *Node) joinCluster(ctx context.Context) error {
+	if n.members == nil {
+		return nil
+	}
+	n.members.SetLoad(n.engine.Load)
+	return n.members.Join(ctx, n.GRPCAddr(), n.HTTPAddr())
+}
+
+// advertiseReady gossips which recipes this node can judge, and by which models, until ctx ends.
+func (n *Node) advertiseReady(ctx context.Context) {
+	var lastSent cluster.Ready
+	for {
+		var ready cluster.Ready
+		changed := n.catalog.EachReady(ready.Add)
+		if ready != lastSent {
+			lastSent = ready
+			n.members.SetReady(ready)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// clusterView implements server.Cluster. A standalone node is a cluster of one.
+type clusterView struct{ n *Node }
+
+var _ server.Cluster = clusterView{}
+
+func (o clusterView) Members() []inspection.MemberStatus {
+	if o.n.members == nil {
+		return []inspection.MemberStatus{{
+			Name:    o.n.cfg.Name(),
+			Version: o.n.version,
+			GRPC:    o.n.GRPCAddr(),
+			HTTP:    o.n.HTTPAddr(),
+			Load:    o.n.engine.Load(),
+			Heard:   time.Now(),
+		}}
+	}
+	all := []inspection.MemberStatus{fromMember(o.n.members.Self())}
+	for _, m := range o.n.members.Members() {
+		all = append(all, fromMember(m))
+	}
+	return all
+}
+
+func fromMember(m cluster.Member) inspection.MemberStatus {
+	return inspection.MemberStatus{
+		Name:     m.Name,
+		Version:  m.Version,
+		GRPC:     m.GRPC,
+		HTTP:     m.HTTP,
+		Verified: m.Verified,
+		Draining: m.Draining,
+		Load:     m.Load,
+		Heard:    m.Heard,
+	}
+}
+
+func (o clusterView) Changed() <-chan struct{} {
+	if o.n.members == nil {
+		return nil
+	}
+	return o.n.members.Changed()
+}
+
+// Compare implements server.Cluster.
+func (o clusterView) Compare(ctx context.Context) (ready map[string][]string, differences []string) {
+	var own []cluster.Judged
+	for _, r := range o.n.catalog.Recipes() {
+		own = append(own, cluster.Judged{
+			Recipe: r.Recipe.Ref(),
+			Model:  r.Model,
+			Ready:  r.Ready,
+		})
+	}
+	all := map[string][]cluster.Judged{}
+	if o.n.members != nil {
+		all = o.n.peers.Judged(ctx)
+	}
+	all[o.n.cfg.Name()] = own
+	return cluster.Compare(all)
+}
+
+// Admission implements server.Cluster.
+func (o clusterView) Admission() (inspection.JoinSecrets, error) {
+	n := o.n
+	if n.members == nil || n.localCerts != nil {
+		return inspection.JoinSecrets{}, fmt.Errorf(
+			"%w: this node has no cluster on a network: set record.url, listen.cluster and cluster.key_file, "+
+				"and listen.grpc to an address that others reach",
+			inspection.ErrRefused,
+		)
+	}
+	a := inspection.JoinSecrets{
+		Cluster: n.cfg.Cluster.Name,
+		Join:    append([]string{n.members.Addr()}, n.cfg.Cluster.Join...),
+	}
+	var err error
+	if a.CA, err = n.certs.Authority(); err != nil {
+		return a, err
+	}
+	if n.cfg.Cluster.KeyFile != "" {
+		if a.Keys, err = os.ReadFile(n.cfg.Cluster.KeyFile); err != nil {
+			return a, fmt.Errorf("read cluster.key_file: %w", err)
+		}
+	}
+	if a.RecordURL = n.cfg.Record.URL; n.cfg.Record.PasswordFile != "" {
+		if a.RecordPassword, err = os.ReadFile(n.cfg.Record.PasswordFile); err != nil {
+			return a, fmt.Errorf("read record.password_file: %w", err)
+		}
+	}
+	slices.Sort(a.Join)
+	a.Join = slices.Compact(a.Join)
+	return a, nil
+}
+
+func (o clusterView) Warnings() []string {
+	if o.n.members == nil {
+		return nil
+	}
+	return o.n.members.Warnings()
+}

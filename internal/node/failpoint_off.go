@@ -1,0 +1,14 @@
+//go:build !assay_failpoint
+
+package node
+
+import (
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/internal/pipeline"
+)
+
+// withFailpoint is the hook with which a test build may end the process; this build cannot. See docs/adr/0006.
+func withFailpoint(s pipeline.Store) pipeline.Store { return s }
+
+// withSleep is the hook with which a test build may make models slow.
+func withSleep(r inference.Runtime) inference.Runtime { return r }

@@ -1,0 +1,138 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// jobOrders caches each station's job orders. Every node has all of them, because a camera may fail over to any node.
+type jobOrders struct {
+	store *store.Store
+
+	mu      sync.RWMutex
+	history map[station][]inspection.JobOrder // the latest first
+	changed chan struct{}                     // closed, and replaced, at each change
+}
+
+// orderHistory is how many job orders of a station are remembered for images that come late.
+const orderHistory = 1000
+
+type station struct{ line, name string }
+
+var _ server.JobOrders = (*jobOrders)(nil)
+
+// newJobOrders loads the recent job orders.
+func newJobOrders(ctx context.Context, st *store.Store) (*jobOrders, error) {
+	j := &jobOrders{
+		store:   st,
+		history: map[station][]inspection.JobOrder{},
+		changed: make(chan struct{}),
+	}
+	orders, err := st.JobOrders(ctx, orderHistory)
+	if err != nil {
+		return nil, err
+	}
+	j.add(orders)
+	return j, nil
+}
+
+// Order implements server.JobOrders.
+func (j *jobOrders) Order(line, name string) inspection.JobOrder {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	if orders := j.history[station{line, name}]; len(orders) > 0 {
+		return orders[0]
+	}
+	return inspection.JobOrder{}
+}
+
+// current returns the latest job order of each station.
+func (j *jobOrders) current() (orders []inspection.JobOrder) {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	for _, history := range j.history {
+		orders = append(orders, history[0])
+	}
+	return orders
+}
+
+// OrderAt implements server.JobOrders.
+func (j *jobOrders) OrderAt(line, name string, c inspection.Capture, stated string) (inspection.JobOrder, string) {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return inspection.OrderAt(j.history[station{line, name}], j.store.CaptureTime(c), stated)
+}
+
+// Changed implements server.JobOrders.
+func (j *jobOrders) Changed() <-chan struct{} {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return j.changed
+}
+
+// add adds orders to those that are known.
+func (j *jobOrders) add(orders []inspection.JobOrder) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, o := range orders {
+		at := station{o.Line, o.Station}
+		known := j.history[at]
+		i, found := slices.BinarySearchFunc(
+			known,
+			o,
+			func(a, b inspection.JobOrder) int { return cmp.Compare(b.Since, a.Since) },
+		)
+		if !found {
+			j.history[at] = slices.Insert(known, i, o)[:min(len(known)+1, orderHistory)]
+		}
+	}
+	close(j.changed)
+	j.changed = make(chan struct{})
+}
+
+// follow reads the orders that other nodes record, before they take effect, until ctx ends. While the database is
+// unreachable the cached ones apply; the journal reports that.
+func (j *jobOrders) follow(ctx context.Context) {
+	for known := ""; ; {
+		if version, err := j.store.JobOrdersVersion(ctx); err == nil && version != known {
+			if orders, err := j.store.JobOrders(ctx, orderHistory); err == nil {
+				known = version
+				j.add(orders)
+			}
+		}
+		select {
+		case <-time.After(store.OrderLead / 4):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// SetOrder implements server.JobOrders.
+func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
+	o, err := j.store.AddJobOrder(ctx, o)
+	if err != nil {
+		return o, err
+	}
+	j.add([]inspection.JobOrder{o})
+	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // and a little longer, for the error of the nodes' clocks
+		select {
+		case <-time.After(min(wait, store.OrderLead) + store.OrderLead/10):
+		case <-ctx.Done():
+			return o, context.Cause(ctx)
+		}
+	}
+	return o, nil
+}
+
+// OrdersOf implements server.JobOrders.
+func (j *jobOrders) OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error) {
+	return j.store.JobOrdersOf(ctx, line, station, limit)
+}

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+)
+
+// distributeEvery is how soon a node that was off receives the versions that were learned meanwhile.
+const distributeEvery = 3 * time.Second
+
+func (n *Node) newLearner(images learn.Images) *learn.Service {
+	deps := learn.Deps{
+		Node:      n.cfg.Name(),
+		ModelsDir: n.cfg.Models.Dir,
+		NoRead:    n.cfg.Parts.NoRead,
+		Results:   n.store,
+		Images:    images,
+		Catalog:   n.catalog,
+		Models:    n.models,
+		Worker:    worker.Runner{Config: n.cfg.Teach()},
+		Log:       n.log,
+	}
+	if n.cfg.Recipes.ScanEvery > 0 {
+		deps.RecipesDir = n.cfg.Recipes.Dir
+	}
+	if n.peers != nil {
+		deps.Peers = n.peers
+	}
+	return learn.New(deps)
+}
+
+// followProducts watches for contradicted training images and copies learned versions to other nodes, until ctx ends.
+func (n *Node) followProducts(ctx context.Context, work *sync.WaitGroup) {
+	work.Go(func() { n.learner.WatchContradictions(ctx) })
+	if n.peers != nil {
+		work.Go(
+			func() {
+				n.every(ctx, distributeEvery, "a learned version is not on every node", n.learner.Distribute)
+			},
+		)
+	}
+}

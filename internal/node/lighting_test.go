@@ -1,0 +1,83 @@
+//go:build gocv_specific_modules
+
+package node_test
+
+import (
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach"
+)
+
+// litCover draws a good cover, with red, green and blue multiplied by gain.
+func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
+	t.Helper()
+	p, err := parts.Draw(number, parts.Good)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pix := make([]byte, 3*parts.Side*parts.Side)
+	for i := range pix {
+		pix[i] = uint8(min(float64(p.Pix[i/3*4+i%3])*gain[i%3], 255))
+	}
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.RGB8,
+		Width:       parts.Side,
+		Height:      parts.Side,
+		Stride:      3 * parts.Side,
+		Data:        inspection.NewBuffer(nil, pix),
+	}
+}
+
+func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
+	l, err := teach.Train(
+		t.Context(),
+		node.Default().Teach(),
+		teach.Request{Good: func(yield func(teach.GoodImage, error) bool) {
+			for i := range 5 {
+				if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
+					return
+				}
+			}
+		}},
+		slog.New(slog.DiscardHandler),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	err = os.CopyFS(dir, fstest.MapFS{"cover/1/model.onnx": {Data: l.Graph}, "cover/1/model.yaml": {Data: l.Manifest}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := prepare(t, func(c *node.Config) { c.Models.Dir = dir })
+	h.WriteRecipe("boards.yaml", "name: boards\nmodel: cover\nclasses: {anomaly: {review_at: 0.9}}\nbudget: 60s\n")
+	h.Start()
+	h.WaitReady()
+	c := h.camera("cam", nil)
+	show := func(want string, gain ...float64) {
+		j := h.judge(c, inspection.Frame{Recipe: boards, Image: litCover(t, 3, gain...)}).Answer.Judgement
+		if j.Verdict != inspection.Pass || (want == "") != (j.Detail == "") || !strings.Contains(j.Detail, want) {
+			t.Errorf("gain %v: got %v, %q; want PASS, %q", gain, j.Verdict, j.Detail, want)
+		}
+	}
+	show("", 0.98, 0.98, 0.98)
+	show("brighter", 1.15, 1.15, 1.15)
+	show("warmer", 1.08, 1, 0.88)
+	if got := h.status().GetWarnings(); mentions(got, "lighting") {
+		t.Errorf("got %q after two frames, want no warning yet", got)
+	}
+	for range 6 {
+		show("darker", 0.85, 0.85, 0.85)
+	}
+	if got := h.status().GetWarnings(); !mentions(got, "lighting differs", "/cam", "darker") {
+		t.Errorf("got %q, want a warning that names the camera", got)
+	}
+}

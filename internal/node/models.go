@@ -1,0 +1,56 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
+)
+
+// Names within the data directory.
+const (
+	pushedModels    = "models"            // versions that were pushed, where models.dir is not set
+	activationsFile = "activations.jsonl" // which version of each model became active when, by whom and why
+)
+
+// openModels opens the repository: models.dir, what was pushed into the data directory, and the built-in models.
+func openModels(cfg Config) (*models.Repository, error) {
+	own := filepath.Join(cfg.Node.DataDir, pushedModels)
+	w := models.Writable{
+		Dir:      cfg.Models.Dir,
+		Record:   filepath.Join(cfg.Node.DataDir, activationsFile),
+		MaxBytes: int64(cfg.Models.UploadBytes),
+	}
+	var behind []models.Root
+	if w.Dir == "" {
+		w.Dir = own
+	} else if _, err := os.Stat(own); err == nil {
+		behind = append(behind, models.Dir(own))
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("open the model repository: %w", err)
+	}
+	repo, err := models.OpenWritable(w, append(behind, models.Shipped())...)
+	if err != nil {
+		return nil, fmt.Errorf("open the model repository (models.dir): %w", err)
+	}
+	return repo, nil
+}
+
+// Teach returns the settings under which package teach runs models as this node would.
+func (c Config) Teach() teach.Config {
+	return teach.Config{Runtime: c.runtime(), Limits: c.imageLimits()}
+}
+
+func (c Config) runtime() ort.Config {
+	return ort.Config{Library: c.Models.OnnxRuntime, RefuseFallback: c.Models.OnMissingProvider == "refuse"}
+}
+
+func (c Config) imageLimits() imaging.Limits {
+	return imaging.Limits{MaxPixels: c.Limits.FramePixels, MaxBytes: int(c.Limits.FrameBytes)}
+}

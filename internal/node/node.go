@@ -1,0 +1,393 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/assay-vision/assay/cluster"
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+	"github.com/assay-vision/assay/internal/alarm"
+	"github.com/assay-vision/assay/internal/catalog"
+	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/export"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/web"
+)
+
+// drainTime limits how long a stopping node keeps answering accepted frames.
+const drainTime = 30 * time.Second
+
+// Node is one running node. Its components are joined in New and closed in reverse in Close.
+type Node struct {
+	cfg     Config
+	version string
+	log     *slog.Logger
+	reg     *prometheus.Registry
+
+	store   *store.Store
+	journal *store.Journal // nil: the store is the node's own
+	images  *store.Images
+	runtime *ort.Runtime
+	engine  *inference.Engine
+	desk    *pipeline.Desk
+	models  *models.Repository
+	catalog *catalog.Catalog
+	served  *catalog.Served
+	learner *learn.Service
+	alarms  *alarm.Monitor
+	server  *server.Server
+	members *cluster.Membership // nil: standalone
+	outbox  *delivery.Outbox
+	jobs    *jobOrders
+	cameras *cameras.Registry
+	peers   *cluster.Peers // nil: standalone
+	access  *access.Registry
+	acts    *sharedActs    // nil: there is no shared database
+	certs   *certs.Manager // nil: only this machine can call
+
+	stations *arming.Stations
+	plc      *plc.Server
+
+	// for peers on a plain loopback port; nil: the node is standalone, or certs serves its peers
+	localCerts *certs.Manager
+
+	opened  []func(context.Context) error // what Close runs, in reverse
+	closing sync.Once
+	closed  error
+
+	confirmedModels sync.Map // digests of the models that have called a confirmed defect
+}
+
+// New opens the data directory, loads ONNX Runtime and listens. Recipes are loaded by Run; the node answers once their
+// files are read, and frames wait for their models until their deadline. Errors name what to do. Close must be called.
+func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Node, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(cfg.checkDirs(), cfg.server().Validate()); err != nil { // before anything is made
+		return nil, err
+	}
+	n := &Node{
+		cfg:     cfg,
+		version: version,
+		log:     log,
+		reg:     prometheus.NewRegistry(),
+	}
+	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	// Close undoes the steps in reverse, so each part outlives those that call it.
+	steps := []func(context.Context) error{
+		n.openStore,    // first: it locks the data directory, and most later steps read from it
+		n.openStats,    // closes after the last answer
+		n.openAccess,   // loads keys from the store; the cluster and the server need its certificates
+		n.openDelivery, // before the first frame, so that a new webhook misses no part
+		n.openEngine,   // also makes the catalog; no model is loaded before Run
+		n.openActs,     // needs access and catalog: applies missed revocations and activations before any call
+		n.openCluster,  // only listens; the desk's router needs the member list
+		n.openDesk,     // after engine and store, so that it drains while both are still open
+		n.openArming,   // closes after the server, and records the requests that are left
+		n.openServer,   // needs all of the above; closes first, so that no frame arrives while they close
+		n.openPLC,      // its ready register reads the job orders, which openServer loads
+		n.joinCluster,  // last: it advertises the server's ports, which are known only now
+	}
+	for _, open := range steps {
+		if err := open(ctx); err != nil {
+			return nil, errors.Join(err, n.Close(context.WithoutCancel(ctx))) // ctx may be why it failed
+		}
+	}
+	return n, nil
+}
+
+func (n *Node) openStore(ctx context.Context) error {
+	st, err := n.waitForStore(ctx)
+	if err != nil {
+		return err
+	}
+	n.store = st
+	n.onClose(func(context.Context) error { return st.Close() })
+	if err := n.openCameras(ctx); err != nil {
+		return err
+	}
+	if err := n.openJournal(ctx); err != nil { // before the images, which look for their results
+		return err
+	}
+	c := n.cfg.Images
+	images, err := store.NewImages(ctx, store.ImagesConfig{
+		PassDays:   c.PassDays,
+		Days:       c.Days,
+		Budget:     int64(c.Budget),
+		MinFree:    int64(c.MinFree),
+		ResultDays: n.cfg.Retention.Days,
+		Bucket:     c.bucket(),
+	}, st, n.log, n.reg)
+	if err != nil {
+		return err
+	}
+	n.images = images
+	n.onClose(func(context.Context) error { return images.Close() })
+	return nil
+}
+
+func (n *Node) openEngine(context.Context) error {
+	repo, err := openModels(n.cfg)
+	if err != nil {
+		return err
+	}
+	n.runtime, err = ort.New(n.cfg.runtime(), n.log, n.reg)
+	if err != nil {
+		return err
+	}
+	n.onClose(func(context.Context) error { return n.runtime.Close() })
+	c := n.cfg.Inference
+	n.engine, err = inference.New(inference.Config{
+		Threads:       c.Threads,
+		Queue:         c.Queue,
+		MaxBatchDelay: c.MaxBatchDelay,
+		Planning: inference.Planning{
+			Measure: c.Measure,
+			Dir:     filepath.Join(n.cfg.Node.DataDir, "plans"),
+			Library: "onnxruntime " + n.runtime.Version(),
+		},
+		Image: n.cfg.imageLimits(),
+	}, withSleep(n.runtime), repo, n.cfg.Name(), n.log, n.reg)
+	if err != nil {
+		return err
+	}
+	n.onClose(func(context.Context) error { return n.engine.Close() })
+	n.models = repo
+	n.served = catalog.NewServed(n.engine, repo, n.cfg.Models.Serve, n.log)
+	n.catalog, err = catalog.New(n.engine, repo, n.store, n.cfg.Recipes.Dir, n.log)
+	return err
+}
+
+func (n *Node) openDesk(context.Context) error {
+	dc := pipeline.Default()
+	c := n.cfg.Custody
+	dc.Node = n.cfg.Name()
+	dc.InFlight = c.InFlight
+	dc.PoisonAttempts = c.PoisonAttempts
+	dc.CommitGroup = c.CommitGroup
+	dc.KeepSimulated = n.cfg.Images.KeepSimulated
+	dc.Now = n.store.Wall
+	desk, err := pipeline.New(
+		dc,
+		n.catalog.WaitForModel(n.inspector()),
+		withFailpoint(n.recorder()),
+		imageSink{n.images},
+		n.log,
+		n.reg,
+	)
+	if err != nil {
+		return err
+	}
+	n.desk = desk
+	n.onClose(desk.Close)
+	return nil
+}
+
+// imageSink lets the desk hand images to the store.
+type imageSink struct{ *store.Images }
+
+func (p imageSink) Keep(c pipeline.PendingImage) {
+	p.Images.Keep(store.PendingImage(c))
+}
+
+// server returns the server's configuration, without the admin socket.
+func (c Config) server() server.Config {
+	sc := server.Default()
+	l := c.Limits
+	sc.Node = c.Name()
+	sc.GRPCAddress = c.Listen.GRPC
+	sc.Socket = c.Listen.Socket
+	sc.HTTPAddress = c.Listen.HTTP
+	sc.AlwaysAuth = c.Access.always()
+	sc.Pprof = c.Listen.Pprof
+	sc.Hosts = c.Listen.Hosts
+	sc.MaxFrameBytes = int(l.FrameBytes)
+	sc.MaxPixels = int64(l.FramePixels)
+	sc.Credits = l.StreamCredits
+	sc.InFlightBytes = int64(l.InFlightBytes)
+	sc.MaxStreams = l.Streams
+	sc.CredentialStreams = l.CredentialStreams
+	sc.CredentialBytes = int64(l.CredentialBytes)
+	return sc
+}
+
+func (n *Node) openServer(ctx context.Context) (err error) {
+	if n.jobs, err = newJobOrders(ctx, n.store); err != nil {
+		return err
+	}
+	if err := n.openAlarms(ctx); err != nil {
+		return err
+	}
+	sc := n.cfg.server()
+	sc.Control = n.controlSocket()
+	deps := server.Deps{
+		Desk:       n.desk,
+		Catalog:    n.catalog,
+		Versions:   n.catalog,
+		Deliveries: n.outbox,
+		JobOrders:  n.jobs,
+		Status:     n,
+		Cluster:    clusterView{n},
+		Page:       web.Handler(),
+		Cameras:    n.cameras,
+		Leases:     leases{n},
+		Peer:       n.peer(),
+		Log:        n.log,
+		Registerer: n.reg,
+		Gatherer:   n.reg,
+	}
+	deps.Access = n.access
+	deps.Served = n.served
+	if n.certs != nil { // an interface that holds nil is not nil
+		deps.Certificates = n.certs
+	}
+	deps.Releases = n.store
+	deps.Alarms = alarmView{n.alarms, n.store}
+	deps.Statistics = n.store
+	if deps.Calendar, err = n.cfg.Stats.calendar(); err != nil {
+		return err
+	}
+	deps.Recording = n.recording
+	deps.ReadyFlags = n.stationsInUse
+	if n.localCerts != nil {
+		deps.LocalPeers = n.localCerts
+	}
+	deps.Results = n.store
+	deps.Parts = receivedParts{armedParts{n.store, n.stations}, n}
+	deps.Images = n.imageSource()
+	deps.Stations = n.stations
+	deps.Queue = n.store
+	deps.TypicalImage = (&learn.TypicalImages{Models: n.models}).Of
+	n.learner = n.newLearner(deps.Images)
+	deps.Products = n.learner
+	deps.Thresholds = n.newThresholds()
+	deps.Exporter = export.New(n.store, deps.Images)
+	srv, err := server.New(sc, deps) //nolint:contextcheck // its goroutines end with Close
+	if err != nil {
+		return err
+	}
+	n.server = srv
+	n.onClose(srv.Close)
+	return nil
+}
+
+func (n *Node) onClose(f func(context.Context) error) { n.opened = append(n.opened, f) }
+
+// GRPCAddr returns the address on which the node takes frames and calls.
+func (n *Node) GRPCAddr() string { return n.server.GRPCAddr() }
+
+// HTTPAddr returns the address of probes, metrics and images.
+func (n *Node) HTTPAddr() string { return n.server.HTTPAddr() }
+
+// Run reads the recipes, then serves until ctx ends or a listener fails; it loads their models and follows their files
+// meanwhile. It is called once, and has returned before Close is called.
+func (n *Node) Run(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	var work sync.WaitGroup
+	defer work.Wait()
+	defer stop()
+	n.log.Info(
+		"node is up",
+		"node",
+		n.cfg.Name(),
+		"version",
+		n.version,
+		"grpc",
+		n.GRPCAddr(),
+		"http",
+		n.HTTPAddr(),
+		"data",
+		n.cfg.Node.DataDir,
+	)
+	work.Go(func() { n.catalog.Run(ctx, n.cfg.Recipes.ScanEvery) })
+	work.Go(func() {
+		n.everySecond(ctx, "parts that stay incomplete cannot be closed", n.closeParts)
+	})
+	work.Go(func() {
+		n.everySecond(ctx, "clock changes are not being detected", n.store.WatchClock)
+	})
+	work.Go(func() {
+		n.everySecond(ctx, "the clock offsets of cameras are not saved", n.saveClockOffsets)
+	})
+	if n.journal != nil {
+		work.Go(func() { n.jobs.follow(ctx) })
+	}
+	work.Go(func() { n.stations.Run(ctx) })
+	work.Go(func() { n.alarms.Run(ctx) })
+	n.followStats(ctx, &work)
+	n.followAccess(ctx, &work)
+	n.followActs(ctx, &work)
+	n.followProducts(ctx, &work)
+	work.Go(func() { n.outbox.Run(ctx) })
+	if n.members != nil {
+		work.Go(func() { n.advertiseReady(ctx) })
+	}
+	// Serve only after the first scan, or a waiting camera's first frames would find no recipe.
+	select {
+	case <-n.catalog.Scanned():
+	case <-ctx.Done():
+		return nil
+	}
+	untilDrained, drained := context.WithCancel(context.WithoutCancel(ctx))
+	defer drained()
+	work.Go(func() { n.served.Run(untilDrained) })
+	served := make(chan error, 1)
+	//nolint:contextcheck // Close ends it, when what is in flight is answered
+	work.Go(func() { served <- n.server.Serve() })
+	work.Go(func() { notifySystemd(ctx, n.log, n.probeLocks) })
+	select {
+	case err := <-served:
+		return err
+	case <-ctx.Done():
+	}
+	n.log.Info("draining: answering accepted frames", "at_most", drainTime)
+	if n.members != nil {
+		n.members.SetDraining()
+	}
+	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	defer cancel()
+	return n.server.Close(drain)
+}
+
+// Close closes the components in the reverse order of their opening. It may be called again.
+func (n *Node) Close(ctx context.Context) error {
+	n.closing.Do(func() {
+		var errs []error
+		for i := len(n.opened) - 1; i >= 0; i-- {
+			errs = append(errs, n.opened[i](ctx))
+		}
+		n.closed = errors.Join(errs...)
+	})
+	return n.closed
+}
+
+// Run runs a node in a dedicated process: New, Run until ctx ends, Close.
+func Run(ctx context.Context, cfg Config, version string, log *slog.Logger) error {
+	cfg.Inference.Threads = TuneScheduler(cfg.Inference.Threads, log)
+	n, err := New(ctx, cfg, version, log)
+	if err != nil {
+		return err
+	}
+	err = n.Run(ctx)
+	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	defer cancel()
+	return errors.Join(err, n.Close(end))
+}

@@ -1,0 +1,84 @@
+//go:build gocv_specific_modules
+
+package node_test
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/node/nodetest"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// withParts starts a node that has recorded the good parts SN0001 and following.
+func withParts(t *testing.T, parts uint64) *nodetest.Node {
+	t.Helper()
+	n := nodetest.Prepare(t, nil)
+	s, err := store.Open(
+		t.Context(),
+		store.Config{Dir: n.Config.Node.DataDir},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var entries []inspection.Entry
+	for i := range parts {
+		entries = append(entries, storetest.Entry(i+1, inspection.Pass))
+	}
+	if err := s.Commit(t.Context(), entries); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	n.Start()
+	return n
+}
+
+// The loop of docs/mes.md, beside a client that hangs up at every moment of a request.
+func TestAPollingMESGetsAllPartsWhileClientsHangUp(t *testing.T) {
+	const parts, pageSize = 400, 10
+	const whole = "/v1/parts?after=0&wait=30s&page_size=1000"
+	n := withParts(t, parts)
+	n.Get("/healthz", nil)
+	began := time.Now()
+	n.Get(whole, nil)
+	step := time.Since(began) / parts
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	seen := map[string]bool{}
+	cursor := "0"
+	for range parts / pageSize {
+		ctx, hangUp := context.WithTimeout(t.Context(), step*time.Duration(len(seen)))
+		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTPAddr()+whole, nil)
+		if resp, err := client.Do(req); err == nil {
+			resp.Body.Close()
+		}
+		hangUp()
+		var page struct {
+			Parts  []struct{ Serial string }
+			Cursor string
+		}
+		code, _, body := n.Get("/v1/parts?wait=30s&page_size=10&after="+cursor, nil)
+		if err := json.Unmarshal(body, &page); err != nil || code != http.StatusOK {
+			t.Fatalf("got %d %s, %v", code, body, err)
+		}
+		for _, p := range page.Parts {
+			seen[p.Serial] = true
+		}
+		cursor = page.Cursor
+	}
+	if log := n.Log(); len(seen) != parts || strings.Contains(log, "panic") || strings.Contains(log, "request failed") {
+		t.Errorf("the MES has %d of %d parts; want all, and no fault in the log:\n%s", len(seen), parts, log)
+	}
+}

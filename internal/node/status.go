@@ -1,0 +1,161 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	dto "github.com/prometheus/client_model/go"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Status implements server.Status.
+func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
+	s := inspection.NodeStatus{
+		Version:   n.version,
+		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
+	}
+	s.Reasons, s.Warnings = n.catalog.Readiness()
+	s.Warnings = append(s.Warnings, n.served.Unready()...)
+	s.Warnings = append(s.Warnings, n.learner.Warnings()...)
+	maps.Copy(s.Libraries, imaging.Versions())
+	for _, m := range n.engine.Models() {
+		if m.Drift != "" {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Drift))
+		}
+		for _, r := range slices.Concat(m.Refused, m.Lighting) {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, r))
+		}
+		if m.Skips != "" {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Skips))
+		}
+		for _, f := range m.Fallbacks {
+			s.Warnings = append(
+				s.Warnings,
+				fmt.Sprintf("model %s@%s runs on %s: %s", m.Model.Name, m.Model.Version, m.Device, f),
+			)
+		}
+	}
+	var err error
+	var notKept string
+	// An unreachable database does not affect readiness: the journal accepts frames.
+	if s.Storage, notKept, err = n.storage(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
+		s.Reasons = append(s.Reasons, err.Error())
+	}
+	if s.Storage.Full {
+		s.Reasons = append(
+			s.Reasons,
+			"the data disk is full: nothing can be recorded, and frames are answered by their fallback; free some space",
+		)
+	}
+	if notKept != "" {
+		s.Warnings = append(
+			s.Warnings,
+			fmt.Sprintf(
+				"no images are kept: %s free, images.min_free is %v: %s",
+				humanize.IBytes(s.Storage.Free),
+				n.cfg.Images.MinFree,
+				notKept,
+			),
+		)
+	}
+	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings(), n.alarms.Warnings())
+	s.Warnings = append(s.Warnings, n.outbox.Warnings(ctx)...)
+	s.Warnings = append(s.Warnings, n.accessWarnings()...)
+	if n.members != nil {
+		s.Warnings = append(s.Warnings, n.members.Rejected()...)
+	}
+	s.Warnings = slices.Concat(s.Warnings, n.stations.Warnings(), n.plc.Warnings())
+	s.Warnings = append(s.Warnings, n.unprovenWarnings(ctx)...)
+	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
+	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
+	s.Frames, s.DeadlineMisses = n.frames()
+	s.Ready = len(s.Reasons) == 0
+	return s
+}
+
+// diskRetry is how long cameras avoid a node whose write failed despite free space. Only a commit can clear it.
+const diskRetry = time.Minute
+
+func (n *Node) recording() inspection.RecordingStatus {
+	r := inspection.RecordingStatus{DatabaseAway: n.databaseAway()}
+	if at, refused := n.desk.DiskRefused(); refused {
+		free, err := n.store.DiskFree()
+		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < store.DiskReserve
+	}
+	return r
+}
+
+// storage also returns the remedy if images are not being kept.
+func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
+	st, err := n.images.Stats(ctx)
+	if err != nil {
+		return inspection.StorageStatus{
+			Directory: n.cfg.Node.DataDir,
+		}, "", fmt.Errorf(
+			"read the data directory: %w",
+			err,
+		)
+	}
+	kept := st.Images[inspection.ImageKept]
+	s := inspection.StorageStatus{
+		Directory:   n.cfg.Node.DataDir,
+		Free:        uint64(max(st.FreeBytes, 0)),
+		Used:        uint64(max(kept.Bytes+st.DatabaseBytes, 0)),
+		ImageBudget: uint64(n.cfg.Images.Budget),
+		ImageBytes:  uint64(max(kept.Bytes, 0)),
+		Images:      map[string]uint64{},
+		DaysLeft:    st.DaysLeft,
+		Full:        st.FreeBytes < store.DiskReserve,
+	}
+	for state, amount := range st.Images {
+		s.Images[state.String()] = uint64(amount.Count)
+	}
+	for _, count := range st.Results {
+		s.Results += uint64(count)
+	}
+	return s, st.NotKept, nil
+}
+
+// frames reads the production frame counters, so that status and /metrics never disagree.
+func (n *Node) frames() (byVerdict map[string]uint64, misses uint64) {
+	byVerdict = map[string]uint64{}
+	families, err := n.reg.Gather()
+	if err != nil {
+		n.log.Warn("cannot read the metrics", "error", err)
+	}
+	for _, f := range families {
+		switch f.GetName() {
+		case "assay_custody_frames_total":
+			for _, m := range f.GetMetric() {
+				if label(m, "simulated") == "true" {
+					continue
+				}
+				byVerdict[strings.ToLower(label(m, "verdict"))] += uint64(m.GetCounter().GetValue())
+			}
+		case "assay_custody_deadline_misses_total":
+			for _, m := range f.GetMetric() {
+				misses += uint64(m.GetCounter().GetValue())
+			}
+		}
+	}
+	return byVerdict, misses
+}
+
+func label(m *dto.Metric, name string) string {
+	i := slices.IndexFunc(m.GetLabel(), func(l *dto.LabelPair) bool {
+		return l.GetName() == name
+	})
+	if i < 0 {
+		return ""
+	}
+	return m.GetLabel()[i].GetValue()
+}

@@ -1,0 +1,94 @@
+//go:build gocv_specific_modules
+
+package node_test
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/node/nodetest"
+	"github.com/assay-vision/assay/models/onnx/onnxtest"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// yoloNode judges with a detector of bright pixels, whose int8 variant cannot score. It serves that model too.
+func yoloNode(t *testing.T) *testNode {
+	t.Helper()
+	const manifest = `task: detect
+inputs: [{name: images, layout: NCHW, width: 64, height: 64, color: rgb, resize: stretch, scale: 0.0039}]
+output: {decoder: yolov8, tensors: {output: output0}}
+nms: {iou: 0.45}
+labels: [scratch]
+variants: [{name: int8, file: model.int8.onnx}]
+`
+	dir := writeModel(t, "tiny", onnxtest.YOLO(0).File(t), []byte(manifest))
+	variants, err := filepath.Glob(filepath.Join(dir, "tiny", "*"))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(variants[0], "model.int8.onnx"), onnxtest.YOLO(2.86).File(t), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := prepare(t, func(c *node.Config) {
+		c.Models.Dir = dir
+		c.Models.Serve = []string{"tiny"}
+		c.Inference.Measure = time.Second
+	})
+	h.WriteRecipe("tiny.yaml", "name: tiny\nmodel: tiny\nbudget: 60s\nclasses: {scratch: {reject_at: 0.5}}\n")
+	h.Start()
+	h.WaitReady()
+	return h
+}
+
+func TestStatusWarnsUntilAModelHasCalledAKnownDefect(t *testing.T) {
+	const never = "has never called a known defect"
+	h := yoloNode(t)
+	o := h.judge(h.camera("cam", nil), dark(t, true))
+	if o.Verdict != inspection.Fail {
+		t.Fatalf("got %v, want FAIL by the float graph", o.Verdict)
+	}
+	if got := h.status().GetWarnings(); !mentions(got, "model tiny@", never) {
+		t.Errorf("got %q before anybody has confirmed the call, want a warning", got)
+	}
+	_, err := h.results().Dispose(h.ctx(), &assayv1.DisposeRequest{
+		Id:       string(o.Frame.Key.ID()),
+		Operator: "Wang",
+		Words:    []*assayv1.Word{{Id: "1", Kind: string(inspection.JudgedBad)}},
+	})
+	if got := h.status().GetWarnings(); err != nil || mentions(got, never) {
+		t.Errorf("got %q, %v after an operator's bad; want no such warning", got, err)
+	}
+}
+
+func TestAVariantThatCannotScoreIsNotUsed(t *testing.T) {
+	if got := yoloNode(t).status().GetWarnings(); !mentions(got, "graph int8 is not used", "steps of 2.86") {
+		t.Errorf("got %q, want the variant named with its step", got)
+	}
+}
+
+func TestUltralyticsGetsClassNamesAndInputSize(t *testing.T) {
+	const want = `{"task": "detect", "names": {0: "scratch"}, "imgsz": [64, 64], "channels": 3, "stride": 32, ` +
+		`"batch": 1, "end2end": False}`
+	h := yoloNode(t)
+	var config *inferencepb.ModelConfigResponse
+	nodetest.Until(t, "the model is served", func() (err error) {
+		request := &inferencepb.ModelConfigRequest{Name: "tiny"}
+		config, err = inferencepb.NewGRPCInferenceServiceClient(h.Conn()).ModelConfig(t.Context(), request)
+		return err
+	})
+	if got := config.GetConfig().GetParameters()["metadata"].GetStringValue(); got != want {
+		t.Errorf("gRPC: got %s, want %s", got, want)
+	}
+	code, _, body := h.Get("/v2/models/tiny/config", nil)
+	rest := `"parameters":{"metadata":{"string_value":"` + strings.ReplaceAll(want, `"`, `\"`) + `"}}`
+	if code != http.StatusOK || !strings.Contains(string(body), rest) {
+		t.Errorf("REST: got %d, %s; want %s", code, body, rest)
+	}
+}

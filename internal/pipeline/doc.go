@@ -1,0 +1,10 @@
+// Package pipeline is responsible for a frame from its receipt until its verdict is recorded. Its coordinator, Desk,
+// deduplicates redeliveries, enforces the deadline, commits the answer and then replies.
+//
+// An accepted frame is judged and recorded even if the caller disconnects. A model's verdict is sent only after its
+// commit. If the deadline comes first, the reply is a fallback marked as not recorded. That fallback is recorded later
+// as an announcement (a verdict sent to the line), so the effective verdict includes it. PASS is never sent unrecorded.
+//
+// The package must not know who judges, how results and images are stored, or how a frame arrived. It uses the
+// interfaces inspection.Inspector, Store and Images.
+package pipeline

@@ -1,0 +1,64 @@
+package pipeline
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// The engine is told that an image is the camera's last one from before the desk was opened, until another one came.
+func TestCameraFrozenBeforeTheStartIsDetected(t *testing.T) {
+	refusing := board
+	refusing.Image.RefuseRepeated = true
+	repeated := map[uint64]bool{}
+	engine := &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
+		repeated[job.Frame.Key.Seq] = job.Repeated
+		return 0, modelSays(job, inspection.Pass), nil
+	}}
+	before := xxh128Of(inspection.NewBuffer(nil, []byte("a")))
+	last := func() (string, error) { return "", errors.New("the disk is gone") }
+	onBench(
+		t,
+		engine,
+		func(_ *Config, s *memStore) { s.last = func() (string, error) { return last() } },
+		func(t *testing.T, b *bench) {
+			send := func(seq uint64, image string) inspection.Answer {
+				job := newJob(seq, image)
+				job.Recipe = &refusing
+				return b.inspect(t, job)
+			}
+			if a := send(1, "a"); a.Verdict == inspection.Pass || len(repeated) != 0 {
+				t.Errorf("nobody knows whether the camera is frozen: got %v", a.Verdict)
+			}
+			last = func() (string, error) { return before, nil }
+			for i, image := range []string{"a", "a", "b", "a"} {
+				send(uint64(i+2), image)
+			}
+			if !repeated[2] || !repeated[3] || repeated[4] || repeated[5] {
+				t.Errorf("got %v, want frames 2 and 3 to be repeated", repeated)
+			}
+		},
+	)
+}
+
+func TestAFallbackSaysThatItsImageIsRepeated(t *testing.T) {
+	engine := &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) {
+		return 0, inspection.Judgement{}, inspection.ErrOverloaded
+	}}
+	onBench(t, engine, func(*Config, *memStore) {}, func(t *testing.T, b *bench) {
+		reviewing := board
+		reviewing.Fallback = inspection.Review
+		job := newJob(1, "a")
+		job.Recipe = &reviewing
+		job.Repeated = true
+		if a := b.inspect(
+			t,
+			job,
+		); a.Verdict != inspection.Undetermined ||
+			a.Effect.Reason != inspection.ReasonRepeatedImage {
+			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effect.Reason, inspection.ReasonRepeatedImage)
+		}
+	})
+}

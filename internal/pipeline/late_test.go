@@ -1,0 +1,73 @@
+package pipeline
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// A frame that comes after its deadline is answered when it is recorded, so that its camera can forget it.
+func TestALateDeliveryCanBeTheLast(t *testing.T) {
+	for name, commit := range map[string]time.Duration{"quick disk": 5 * time.Millisecond, "busy disk": 800 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			onBench(t, after(10*time.Millisecond, inspection.Pass), slowCommit(commit), func(t *testing.T, b *bench) {
+				job := newJob(1, "a")
+				job.Deadline = job.Received.Add(time.Nanosecond) // as the server has it of a budget of zero
+				want := answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false}
+				for range 3 {
+					a, err := b.Inspect(t.Context(), job)
+					if err != nil {
+						t.Fatal(err)
+					}
+					check(t, "answer", a, want)
+					want.Repeated = true
+				}
+				if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 0 {
+					t.Errorf("recorded announcements %v, want none: all answers came from the record", announced)
+				}
+			})
+		})
+	}
+}
+
+// Even a late frame is answered while the disk hangs: its answer gives the camera's credit back.
+func TestALateDeliveryDoesNotWaitForEver(t *testing.T) {
+	onBench(t, after(0, inspection.Pass), slowCommit(30*time.Second), func(t *testing.T, b *bench) {
+		job := newJob(1, "a")
+		job.Deadline = job.Received.Add(time.Nanosecond)
+		a, err := b.Inspect(t.Context(), job)
+		if err != nil {
+			t.Fatal(err)
+		}
+		check(
+			t,
+			"answer",
+			a,
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+		)
+		if got := time.Since(job.Received); got != recordWait {
+			t.Errorf("answered after %v, want %v", got, recordWait)
+		}
+	})
+}
+
+// A frame that is sent again and again while the disk is slow is told the same each time, and that is recorded once.
+func TestIdenticalAnnouncementsAreRecordedOnce(t *testing.T) {
+	onBench(t, after(0, inspection.Pass), slowCommit(5*budget), func(t *testing.T, b *bench) {
+		var job inspection.Job
+		for range 4 {
+			job = newJob(1, "a")
+			check(
+				t,
+				"answer",
+				b.inspect(t, job),
+				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
+			)
+		}
+		time.Sleep(time.Minute) // virtual: the disk has all by then
+		if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 1 {
+			t.Errorf("recorded %d announcements, want 1: %v", len(announced), announced)
+		}
+	})
+}

@@ -1,0 +1,243 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// write is a set of entries that are committed together. err and took are valid once done is closed.
+type write struct {
+	entries   []inspection.Entry
+	submitted time.Time
+	deadline  time.Time     // its commit must not be delayed beyond this; zero: any time
+	delayed   time.Duration // time spent waiting for a larger group; loop only
+	done      chan struct{}
+	err       error
+	took      time.Duration
+}
+
+// writer does group commit: the writes that arrive during one commit form the next, which may wait briefly to grow. It
+// is the only caller of Store.Commit, so writes reach the disk in submission order.
+type writer struct {
+	store   Store
+	group   int // entries of one commit
+	spacing time.Duration
+	busy    int64 // frames that keep all processors at work, see Config.Busy
+	latency *commitLatency
+	judging atomic.Int64 // frames that are being judged: each will be a write
+	log     *slog.Logger
+	m       *metrics
+
+	diskRefused atomic.Pointer[time.Time] // when the disk refused a commit; nil: one has succeeded since
+
+	queue   chan *write
+	stopped chan struct{}
+
+	mu     sync.Mutex
+	closed bool
+
+	began    time.Time          // of the last commit; loop only
+	entries  []inspection.Entry // memory for those of one commit; loop only
+	failing  bool               // a failure was logged, and no success since; loop only
+	failed   int                // entries not recorded since the last log line; loop only
+	reported time.Time
+}
+
+func newWriter(ctx context.Context, cfg Config, store Store, r *commitLatency, log *slog.Logger, m *metrics) *writer {
+	w := &writer{
+		store:   store,
+		group:   cfg.CommitGroup,
+		spacing: cfg.CommitSpacing,
+		busy:    cmp.Or(int64(cfg.Busy), math.MaxInt64),
+		latency: r,
+		log:     log,
+		m:       m,
+		queue:   make(chan *write, cfg.CommitQueue),
+		stopped: make(chan struct{}),
+	}
+	go w.loop(ctx)
+	return w
+}
+
+// submit hands entries over and does not wait; their commit may be delayed until by. ErrOverloaded: the queue is full;
+// ErrClosed: the writer was closed.
+func (w *writer) submit(entries []inspection.Entry, by time.Time) (*write, error) {
+	wr := &write{
+		entries:   entries,
+		submitted: time.Now(),
+		deadline:  by,
+		done:      make(chan struct{}),
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.closed {
+		return nil, inspection.ErrClosed
+	}
+	select {
+	case w.queue <- wr:
+		return wr, nil
+	default:
+		return nil, fmt.Errorf("%w: %d writes wait for the disk", inspection.ErrOverloaded, cap(w.queue))
+	}
+}
+
+// commit hands entries over and waits until they are on disk.
+func (w *writer) commit(entries []inspection.Entry, by time.Time) (time.Duration, error) {
+	wr, err := w.submit(entries, by)
+	if err != nil {
+		return 0, err
+	}
+	<-wr.done
+	return wr.took, wr.err
+}
+
+// close finishes what is queued, then stops.
+func (w *writer) close() {
+	w.mu.Lock()
+	if !w.closed {
+		w.closed = true
+		close(w.queue)
+	}
+	w.mu.Unlock()
+	<-w.stopped
+}
+
+func (w *writer) loop(ctx context.Context) {
+	defer close(w.stopped)
+	var next *write
+	for {
+		if next == nil {
+			var open bool
+			if next, open = <-w.queue; !open {
+				return
+			}
+		}
+		var batch []*write
+		batch, next = w.gather(ctx, next)
+		w.commitBatch(ctx, batch)
+	}
+}
+
+// gather takes what is queued, up to one group, and waits for more as long as that is worth it. A write that does not
+// fit comes back as next.
+func (w *writer) gather(ctx context.Context, first *write) (batch []*write, next *write) {
+	size := 0
+	for wr := first; wr != nil; wr = w.nextWrite(ctx, batch) {
+		if size > 0 && size+len(wr.entries) > w.group {
+			return batch, wr
+		}
+		batch = append(batch, wr)
+		if size += len(wr.entries); size >= w.group {
+			break
+		}
+	}
+	return batch, nil
+}
+
+// nextWrite returns the next write for a batch, or nil when the batch is to be committed now.
+func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
+	select {
+	case wr := <-w.queue: // nil when it is closed
+		return wr
+	default:
+	}
+	// Wait only if at least twice as many writes are coming, or the engine is saturated. With few frames in flight,
+	// cameras send the next frame only after this answer.
+	wait := time.Until(w.began.Add(w.spacing))
+	for _, wr := range batch {
+		if !wr.deadline.IsZero() {
+			wait = min(wait, time.Until(wr.deadline))
+		}
+	}
+	if wait <= 0 || w.judging.Load() < min(2*int64(len(batch)), w.busy) {
+		return nil
+	}
+	timer := time.NewTimer(wait)
+	from := time.Now()
+	defer func() {
+		timer.Stop()
+		for _, wr := range batch {
+			// Timer overshoot counts as commit latency, because it will happen again.
+			wr.delayed += min(wait, time.Since(from))
+		}
+	}()
+	select {
+	case wr := <-w.queue:
+		return wr
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// commitBatch commits a group. A group that failed for another reason than the disk or an abort is tried again write by
+// write, so that one entry that the store refuses does not take its neighbours with it.
+func (w *writer) commitBatch(ctx context.Context, batch []*write) {
+	err := w.commitOnce(ctx, batch)
+	alone := len(batch) == 1 || errors.Is(err, inspection.ErrDiskFull) || ctx.Err() != nil
+	for _, wr := range batch {
+		wr.err = err
+		if err != nil && !alone {
+			wr.err = w.commitOnce(ctx, []*write{wr})
+		}
+		w.finish(wr)
+	}
+}
+
+func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
+	entries := w.entries[:0]
+	for _, wr := range batch {
+		entries = append(entries, wr.entries...)
+	}
+	w.entries = entries
+	defer clear(entries) // let the garbage collector free the frames
+	began := time.Now()
+	w.began = began
+	err := inspection.Guard(func() error {
+		return w.store.Commit(ctx, entries)
+	}) // the store rolls back
+	if err != nil {
+		if errors.Is(err, inspection.ErrDiskFull) {
+			w.diskRefused.Store(new(time.Now()))
+		}
+		w.m.commitErrors.Inc()
+		return fmt.Errorf("commit: %w", err)
+	}
+	w.diskRefused.Store(nil)
+	w.m.commitTime.Observe(time.Since(began).Seconds())
+	w.m.commitGroup.Observe(float64(len(entries)))
+	return nil
+}
+
+// finish lets the submitter of a write go on, and reports failures as a sum, once a second.
+func (w *writer) finish(wr *write) {
+	wr.took = time.Since(wr.submitted)
+	if wr.err == nil {
+		w.latency.add(wr.took - wr.delayed) // an urgent write would not be delayed
+	}
+	close(wr.done)
+	switch {
+	case wr.err != nil:
+		w.failed += len(wr.entries)
+		if time.Since(w.reported) >= time.Second { // also where only some cameras fail, between others that do not
+			w.log.Error("not recorded: cameras get the fallback and will send these frames again; see 'assay status'",
+				"entries", w.failed, "error", wr.err)
+			w.failing = true
+			w.failed = 0
+			w.reported = time.Now()
+		}
+	case w.failing:
+		w.log.Info("recording again", "entries_failed_since_last_report", w.failed)
+		w.failing = false
+		w.failed = 0
+	}
+}

@@ -1,0 +1,425 @@
+package server_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+	realcatalog "github.com/assay-vision/assay/internal/catalog"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// keyless is a node without keys.
+type keyless struct{ server.Access }
+
+func (keyless) Identify(string) (access.Principal, context.Context, error) {
+	return access.Principal{}, nil, inspection.ErrUnauthenticated
+}
+
+// ledger keeps acts in memory.
+type ledger struct {
+	mu   sync.Mutex
+	acts []inspection.Act
+}
+
+func (l *ledger) Acts(context.Context) ([]inspection.Act, error) { return nil, nil }
+
+func (l *ledger) RecordActs(_ context.Context, acts ...inspection.Act) ([]inspection.Act, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.acts = append(l.acts, acts...)
+	return acts, nil
+}
+
+// guarded is a server that asks who calls, with its keys.
+type guarded struct {
+	*testServer
+	book   *access.Registry
+	keeper *certs.Manager
+	client *http.Client
+	secure *grpc.ClientConn
+}
+
+func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
+	t.Helper()
+	return openGuardedWith(t, func(*server.Config) {}, replace...)
+}
+
+func openGuardedWith(t *testing.T, tweak func(*server.Config), replace ...func(*server.Deps)) *guarded {
+	t.Helper()
+	log := slog.New(slog.DiscardHandler)
+	g := &guarded{}
+	var err error
+	if g.book, err = access.Open(t.Context(), &ledger{}, log); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = g.book.Close() })
+	if g.keeper, err = certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, log); err != nil {
+		t.Fatal(err)
+	}
+	configure := func(c *server.Config) {
+		c.AlwaysAuth = true
+		c.Pprof = true
+		tweak(c)
+	}
+	g.testServer = openWith(t, configure, func(d *server.Deps) {
+		d.Access = g.book
+		d.Certificates = g.keeper
+		d.Page = http.NotFoundHandler()
+		d.Served = realcatalog.NewServed(nil, nil, nil, log)
+		d.Products = noProducts{}
+		d.Statistics = echoedSums{}
+		d.Exporter = echoLines{}
+		d.Thresholds = echoLines{}
+		for _, f := range replace {
+			f(d)
+		}
+	})
+	trusted := x509.NewCertPool()
+	trusted.AppendCertsFromPEM(g.keeper.Trust())
+	config := &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13}
+	g.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
+	t.Cleanup(g.client.CloseIdleConnections)
+	if g.secure, err = proto.Connect(
+		g.GRPCAddr(),
+		append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = g.secure.Close() })
+	return g
+}
+
+func (g *guarded) key(t *testing.T, p access.Principal) string {
+	t.Helper()
+	key, err := g.book.Create(t.Context(), "test", p, time.Time{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
+func withKey(ctx context.Context, key string) context.Context {
+	if key == "" {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+key)
+}
+
+// try makes a call with nothing in it, and returns the code that it was refused with: OK where it was let in.
+func (g *guarded) try(t *testing.T, call, key string) codes.Code {
+	t.Helper()
+	if strings.HasPrefix(call, "/") {
+		stream, err := g.secure.NewStream(
+			withKey(testContext(t), key),
+			&grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
+			call,
+		)
+		if err == nil {
+			_ = stream.CloseSend()
+			err = stream.RecvMsg(&assayv1.GetStatusResponse{})
+		}
+		if c := status.Code(err); c == codes.Unauthenticated || c == codes.PermissionDenied {
+			return c
+		}
+		return codes.OK
+	}
+	method, path, _ := strings.Cut(call, " ")
+	path = strings.NewReplacer("{id}", strings.Repeat("a", 32), "{level}", "0", "{place}", "0_0", "{revision}", "1").
+		Replace(path)
+	req, err := http.NewRequestWithContext(testContext(t), method, "https://"+g.HTTPAddr()+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if key != "" {
+		req.Header.Set("Authorization", "Bearer "+key)
+	}
+	resp, err := g.client.Do(req)
+	if err != nil {
+		t.Fatalf("%s: %v", call, err)
+	}
+	defer resp.Body.Close()
+	switch resp.StatusCode {
+	case http.StatusUnauthorized:
+		return codes.Unauthenticated
+	case http.StatusForbidden:
+		return codes.PermissionDenied
+	default:
+		return codes.OK
+	}
+}
+
+// TestAccess asks the server itself which calls there are, so that none is forgotten.
+func TestAccess(t *testing.T) {
+	g := openGuarded(t)
+	keys := map[access.Role]string{}
+	for _, role := range access.Roles() {
+		keys[role] = g.key(t, access.Principal{Name: string(role), Role: role})
+	}
+	revoked := g.key(t, access.Principal{Name: "gone", Role: access.Admin})
+	if err := g.book.Revoke(t.Context(), "test", "gone"); err != nil {
+		t.Fatal(err)
+	}
+	expired, err := g.book.Create(
+		t.Context(),
+		"test",
+		access.Principal{Name: "late", Role: access.Admin},
+		time.Now().Add(200*time.Millisecond),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for err == nil {
+		_, _, err = g.book.Identify(expired)
+	}
+	calls := g.Calls()
+	if len(calls) != server.Rules() {
+		t.Errorf("%d calls, and rules for %d: one is of a call that is gone", len(calls), server.Rules())
+	}
+	for call, right := range calls {
+		if strings.HasPrefix(call, "GET /debug/pprof/") && call != "GET /debug/pprof/" {
+			continue // takes half a minute
+		}
+		refused := codes.Unauthenticated
+		if right == access.Anybody {
+			refused = codes.OK
+		}
+		for what, key := range map[string]string{"no key": "", "a revoked key": revoked, "an expired key": expired, "an unknown key": "assay_x"} {
+			if got := g.try(t, call, key); got != refused {
+				t.Errorf("%s with %s: got %v, want %v", call, what, got, refused)
+			}
+		}
+		for role, key := range keys {
+			want := codes.PermissionDenied
+			if role.May(right) {
+				want = codes.OK
+			}
+			if got := g.try(t, call, key); got != want {
+				t.Errorf("%s as %s: got %v, want %v", call, role, got, want)
+			}
+		}
+	}
+}
+
+// TestOtherLinesAreHidden: a caller limited to line L3 learns nothing of L4 from any call.
+func TestOtherLinesAreHidden(t *testing.T) {
+	g := openGuarded(t)
+	viewer := g.key(t, access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string{"L3"}})
+	ctx := withKey(testContext(t), viewer)
+	results := assayv1.NewResultServiceClient(g.secure)
+	parts := assayv1.NewPartServiceClient(g.secure)
+	for line, want := range map[string]codes.Code{"L3": codes.OK, "L4": codes.NotFound} {
+		r := inspection.Result{ID: inspection.ResultID(strings.Repeat("a", 32))}
+		r.Frame.Key.Line = line
+		g.results.rows = []inspection.Result{r}
+		if _, err := results.GetResult(ctx, &assayv1.GetResultRequest{Id: string(r.ID)}); status.Code(err) != want {
+			t.Errorf("a result of %s: got %v, want %v", line, err, want)
+		}
+		word := &assayv1.Word{Id: "w", Kind: "judged_good"}
+		if _, err := results.Dispose(
+			ctx,
+			&assayv1.DisposeRequest{Id: string(r.ID), Words: []*assayv1.Word{word}},
+		); status.Code(
+			err,
+		) != want {
+			t.Errorf("a word on a result of %s: got %v, want %v", line, err, want)
+		}
+		for _, what := range []string{"image", "heatmap", "view"} {
+			req, err := http.NewRequestWithContext(
+				testContext(t),
+				http.MethodGet,
+				"https://"+g.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what,
+				nil,
+			)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.SetBasicAuth("anna", viewer)
+			resp, err := g.client.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, _ := io.ReadAll(resp.Body)
+			_ = resp.Body.Close()
+			if line == "L4" && resp.StatusCode != http.StatusNotFound {
+				t.Errorf("%s of a result of L4: got %d %s, want 404", what, resp.StatusCode, text)
+			}
+		}
+		_, err := parts.MayPass(ctx, &assayv1.MayPassRequest{Serial: "SN1", Line: line, Station: "s"})
+		if denied := status.Code(err) == codes.PermissionDenied; denied != (line == "L4") {
+			t.Errorf("the interlock of %s: got %v", line, err)
+		}
+	}
+	if _, err := results.ListResults(ctx, &assayv1.ListResultsRequest{}); err != nil {
+		t.Error(err)
+	}
+	if got := g.results.last.Lines; len(got) != 1 || got[0] != "L3" {
+		t.Errorf("results of lines %q were asked for, want L3 alone", got)
+	}
+	if _, err := results.ListResults(
+		ctx,
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Lines: []string{"L4"}}},
+	); status.Code(
+		err,
+	) != codes.PermissionDenied {
+		t.Errorf("results of L4: got %v, want PermissionDenied", err)
+	}
+}
+
+// TestCameraMustMatchItsKey: a camera cannot send frames in the name of another line's.
+func TestCameraMustMatchItsKey(t *testing.T) {
+	g := openGuarded(t)
+	key := g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}, Camera: "top"})
+	for _, tc := range []struct {
+		line, camera string
+		want         codes.Code
+	}{{"L3", "top", codes.OK}, {"L4", "top", codes.PermissionDenied}, {"L3", "side", codes.PermissionDenied}} {
+		stream, err := assayv1.NewInspectionServiceClient(g.secure).Inspect(withKey(testContext(t), key))
+		if err != nil {
+			t.Fatal(err)
+		}
+		hello := &assayv1.Hello{Line: tc.line, Station: "s", Camera: tc.camera, Session: "1"}
+		if err := stream.SendMsg(
+			&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}},
+		); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := stream.Recv(); status.Code(err) != tc.want {
+			t.Errorf("camera %s of line %s: got %v, want %v", tc.camera, tc.line, err, tc.want)
+		}
+		_ = stream.CloseSend()
+	}
+}
+
+// TestPythonClientAuthenticates: a credential file is all that a camera's PC needs.
+func TestPythonClientAuthenticates(t *testing.T) {
+	g := openGuarded(t)
+	text, err := json.Marshal(proto.Credential{
+		Name:      "top",
+		Role:      "camera",
+		Addresses: []string{g.GRPCAddr()},
+		CA:        string(g.keeper.Trust()),
+		Key:       g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"l"}}),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "top.assay")
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const script = `
+import sys, assay_camera
+with assay_camera.connect(credential=sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
+    print(camera.inspect(b"\xff\xd8\xff", budget=300))
+`
+	if out, err := pythontest.Command(t.Context(), t, "-c", script, file).
+		CombinedOutput(); err != nil ||
+		string(out) != "PASS\n" {
+		t.Errorf("got %v and %s, want PASS", err, out)
+	}
+}
+
+// TestRevokingEndsAStream that would go on for months, and tells why.
+func TestRevokingEndsAStream(t *testing.T) {
+	g := openGuarded(t)
+	key := g.key(t, access.Principal{Name: "top", Role: access.Camera})
+	stream, err := assayv1.NewInspectionServiceClient(g.secure).Inspect(withKey(testContext(t), key))
+	if err != nil {
+		t.Fatal(err)
+	}
+	hello := &assayv1.Hello{Line: "L3", Station: "s", Camera: "top", Session: "1"}
+	if err := stream.SendMsg(
+		&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}},
+	); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := stream.Recv(); err != nil {
+		t.Fatal(err)
+	}
+	if err := g.book.Revoke(t.Context(), "test", "top"); err != nil {
+		t.Fatal(err)
+	}
+	for err == nil {
+		_, err = stream.Recv()
+	}
+	if status.Code(err) != codes.Unauthenticated || !strings.Contains(err.Error(), "the key of top was revoked") {
+		t.Errorf("got %v, want Unauthenticated that says that the key was revoked", err)
+	}
+}
+
+// TestTheAuthorIsTheKeyHolder, not the name that the request states.
+func TestTheAuthorIsTheKeyHolder(t *testing.T) {
+	g := openGuarded(t)
+	key := g.key(t, access.Principal{Name: "anna", Role: access.Engineer})
+	_, err := assayv1.NewModelServiceClient(g.secure).
+		ActivateModel(withKey(testContext(t), key), &assayv1.ActivateModelRequest{Name: "m", Version: "1", By: "bert"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if by := g.versions.acts[0].By; by != "anna" {
+		t.Errorf("the record says %q, want anna", by)
+	}
+}
+
+func TestPlainTextIsRefusedWhereTLSIsSpoken(t *testing.T) {
+	g := openGuarded(t)
+	ctx, cancel := context.WithTimeout(testContext(t), 2*time.Second)
+	defer cancel()
+	if _, err := assayv1.NewNodeServiceClient(g.conn).GetStatus(ctx, &assayv1.GetStatusRequest{}); err == nil {
+		t.Error("a call in plain text was answered")
+	}
+	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := plain.Get("http://" + g.HTTPAddr() + "/healthz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+	if resp.StatusCode != http.StatusBadRequest {
+		t.Errorf("a page in plain text: got status %d, want 400, which says that HTTPS is spoken here", resp.StatusCode)
+	}
+}
+
+func TestNetworkNeedsCertificates(t *testing.T) {
+	cfg := server.Default()
+	cfg.Node = "n"
+	cfg.GRPCAddress = "0.0.0.0:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
+	if _, err := server.New(
+		cfg,
+		idle(),
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		!strings.Contains(err.Error(), "Certificates") {
+		t.Errorf("got %v, want ErrInvalid that names the certificates", err)
+	}
+}
+
+// noProducts is a node on which nothing was taught.
+type noProducts struct{ unusedProducts }
+
+type unusedProducts = server.Products
+
+func (noProducts) Products(context.Context) ([]inspection.Product, error) { return nil, nil }
+func (noProducts) CanCreate() error                                       { return nil }

@@ -1,0 +1,115 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Alarms provides the alarms of all nodes.
+type Alarms interface {
+	// Active returns a copy of the active alarms, the oldest first. It must not wait.
+	Active() []inspection.Alarm
+	// AlarmHistory returns a page of events, the latest first.
+	AlarmHistory(ctx context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error)
+}
+
+type alarmService struct {
+	assayv1.UnimplementedAlarmServiceServer
+	srv *Server
+}
+
+func (g *alarmService) ListAlarms(
+	ctx context.Context,
+	r *assayv1.ListAlarmsRequest,
+) (*assayv1.ListAlarmsResponse, error) {
+	return &assayv1.ListAlarmsResponse{Alarms: g.srv.activeAlarms(ctx, r.GetLine(), r.GetStation())}, nil
+}
+
+func (g *alarmService) ListAlarmEvents(
+	ctx context.Context,
+	r *assayv1.ListAlarmEventsRequest,
+) (*assayv1.ListAlarmEventsResponse, error) {
+	resp, err := g.srv.alarmEvents(ctx, r)
+	if err != nil {
+		return nil, g.srv.fail(ctx, "ListAlarmEvents", err)
+	}
+	return resp, nil
+}
+
+// alarmQuery confines a request to the caller's lines.
+func alarmQuery(ctx context.Context, line, station string) inspection.AlarmQuery {
+	return inspection.AlarmQuery{
+		Line:    inspection.CleanName(line),
+		Station: inspection.CleanName(station),
+		Lines:   access.Caller(ctx).Lines,
+	}
+}
+
+func (s *Server) activeAlarms(ctx context.Context, line, station string) []*assayv1.Alarm {
+	q := alarmQuery(ctx, line, station)
+	return proto.FromAlarms(
+		slices.DeleteFunc(s.deps.Alarms.Active(), func(a inspection.Alarm) bool {
+			return !q.Matches(a.AlarmKey)
+		}),
+	)
+}
+
+func (s *Server) alarmEvents(
+	ctx context.Context,
+	r *assayv1.ListAlarmEventsRequest,
+) (*assayv1.ListAlarmEventsResponse, error) {
+	q := alarmQuery(ctx, r.GetLine(), r.GetStation())
+	q.Before = r.GetBefore()
+	q.Limit = int(r.GetLimit())
+	events, err := s.deps.Alarms.AlarmHistory(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("list alarm events: %w", err)
+	}
+	return &assayv1.ListAlarmEventsResponse{Events: proto.FromAlarms(events)}, nil
+}
+
+// routeAlarms adds the REST endpoints of AlarmService.
+func (s *Server) routeAlarms(mux *router) {
+	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
+		var line, station string
+		if err := readQuery(
+			r.URL.RawQuery,
+			map[string]func(string) error{"line": textField(&line), "station": textField(&station)},
+		); err != nil {
+			s.failHTTP(w, r, err)
+			return
+		}
+		s.writeMessage(w, r, &assayv1.ListAlarmsResponse{Alarms: s.activeAlarms(r.Context(), line, station)})
+	})
+	mux.HandleFunc("GET /v1/alarms/events", func(w http.ResponseWriter, r *http.Request) {
+		req := &assayv1.ListAlarmEventsRequest{}
+		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+			"line":    textField(&req.Line),
+			"station": textField(&req.Station),
+			"limit":   numberField(&req.Limit),
+			"before": func(v string) (err error) {
+				if req.Before, err = strconv.ParseUint(v, 10, 64); err != nil {
+					return fmt.Errorf("%w: %q is not the number of an event", inspection.ErrInvalid, v)
+				}
+				return nil
+			},
+		})
+		var resp *assayv1.ListAlarmEventsResponse
+		if err == nil {
+			resp, err = s.alarmEvents(r.Context(), req)
+		}
+		if err != nil {
+			s.failHTTP(w, r, err)
+			return
+		}
+		s.writeMessage(w, r, resp)
+	})
+}

@@ -1,0 +1,200 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/user"
+	"strconv"
+
+	"google.golang.org/grpc/credentials"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+)
+
+// listenerKind decides whether a connection must authenticate. The remote address never does: behind a proxy or a
+// container's NAT, every client is 127.0.0.1.
+type listenerKind uint8
+
+const (
+	network      listenerKind = iota // TLS, and a credential for each call
+	local                            // a loopback port: callers on this machine
+	cameraSocket                     // listen.socket: its group may send frames, and needs a key for anything else
+	control                          // control.sock, which only the node's own user and root can open
+	localOrPeer                      // the loopback port of a node in a cluster: local in plain text, network over TLS
+)
+
+// cameraSocketName names the callers of listen.socket that show no key.
+const cameraSocketName = "a caller of listen.socket without a key"
+
+// taggedListener tags each connection with the kind of its listener.
+type taggedListener struct {
+	net.Listener
+	kind listenerKind
+}
+
+type taggedConn struct {
+	net.Conn
+	kind listenerKind
+}
+
+func (g taggedListener) Accept() (net.Conn, error) {
+	conn, err := g.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return taggedConn{conn, g.kind}, nil
+}
+
+// connIdentity is the identity that the connection itself proves. It is anonymous if the caller still needs a key.
+type connIdentity struct {
+	access.Principal
+	valid context.Context // ends with the client certificate; nil: there is none
+	conn  *meteredConn    // of a gRPC call; nil: a local one
+}
+
+// AuthType implements credentials.AuthInfo.
+func (connIdentity) AuthType() string { return "assay" }
+
+// handshaker picks the handshake by listener kind, because one gRPC server serves all listeners.
+type handshaker struct {
+	credentials.TransportCredentials // TLS, and the unused client methods
+	certificates                     Certificates
+}
+
+// ServerHandshake implements credentials.TransportCredentials.
+func (d handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	v, ok := conn.(taggedConn)
+	if !ok {
+		return nil, nil, errors.New("a connection came from an unknown listener")
+	}
+	switch v.kind {
+	case local:
+		return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
+	case cameraSocket:
+		return v.Conn, connIdentity{Principal: access.Principal{Name: cameraSocketName, Role: access.Camera}}, nil
+	case control:
+		who, err := userOf(v.Conn)
+		return v.Conn, connIdentity{Principal: who}, err
+	case localOrPeer:
+		first := make([]byte, 1)
+		if _, err := io.ReadFull(v.Conn, first); err != nil {
+			return nil, nil, err
+		}
+		if v.Conn = (&peekedConn{v.Conn, first}); first[0] != tlsHandshakeRecord {
+			return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
+		}
+	case network:
+	}
+	secured, info, err := d.TransportCredentials.ServerHandshake(v.Conn)
+	if err != nil {
+		return nil, nil, err
+	}
+	tlsInfo, _ := info.(credentials.TLSInfo)
+	who, err := certIdentity(d.certificates, tlsInfo.State)
+	who.conn, _ = v.Conn.(*meteredConn)
+	who.conn.promote(who.valid)
+	return secured, who, err
+}
+
+// tlsHandshakeRecord is the first byte that a TLS client sends. Plain HTTP/2 begins with "PRI".
+const tlsHandshakeRecord = 0x16
+
+// peekedConn replays bytes that were read to detect the protocol.
+type peekedConn struct {
+	net.Conn
+	peeked []byte
+}
+
+func (c *peekedConn) Read(p []byte) (int, error) {
+	if len(c.peeked) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.peeked)
+	c.peeked = c.peeked[n:]
+	return n, nil
+}
+
+// Clone implements credentials.TransportCredentials.
+func (d handshaker) Clone() credentials.TransportCredentials {
+	return handshaker{d.TransportCredentials.Clone(), d.certificates}
+}
+
+// certIdentity returns the identity in the client certificate, or an anonymous one if there is none.
+func certIdentity(by Certificates, state tls.ConnectionState) (connIdentity, error) {
+	who, found, err := certs.Identity(state)
+	if err != nil || !found {
+		return connIdentity{}, err
+	}
+	return connIdentity{Principal: who, valid: by.Valid(state)}, nil
+}
+
+// userOf returns the user at the other end of control.sock. Permission to open the socket makes them an admin.
+func userOf(conn net.Conn) (access.Principal, error) {
+	uid, err := peerUID(conn)
+	if err != nil {
+		return access.Principal{}, fmt.Errorf("control.sock: cannot identify the caller: %w", err)
+	}
+	if uid != 0 && int(uid) != os.Geteuid() { // somebody changed the socket's mode
+		return access.Principal{}, fmt.Errorf(
+			"control.sock: user %d is refused: the socket is for the node's own user and root",
+			uid,
+		)
+	}
+	name := strconv.FormatUint(uint64(uid), 10)
+	if u, err := user.LookupId(name); err == nil {
+		name = u.Username
+	}
+	return access.Principal{Name: name, Role: access.Admin}, nil
+}
+
+// identify authenticates a call by its key, or else by its connection. The context ends with the credential, and is nil
+// if that never expires.
+func (s *Server) identify(by connIdentity, authorization string) (access.Principal, context.Context, error) {
+	if authorization == "" {
+		return by.Principal, by.valid, nil
+	}
+	key, ok := access.ParseAuthorization(authorization)
+	if !ok {
+		return access.Principal{}, nil, fmt.Errorf(
+			"%w: the header authorization is neither \"Bearer KEY\" nor Basic with the key as the password",
+			inspection.ErrUnauthenticated,
+		)
+	}
+	return s.deps.Access.Identify(key)
+}
+
+// authorize checks the result of identify against a rule, and returns a context that carries the principal.
+func authorize(ctx context.Context, r rule, who access.Principal, err error) (context.Context, error) {
+	if r.right != access.Anybody { // public calls ignore an invalid key
+		if err == nil {
+			err = r.check(who)
+		}
+		if err != nil {
+			return ctx, err
+		}
+	}
+	return access.With(ctx, who), nil
+}
+
+// cancelWith returns a child of ctx that is also cancelled with valid, with the same cause.
+func cancelWith(ctx, valid context.Context) context.Context {
+	ctx, end := context.WithCancelCause(ctx)
+	forget := context.AfterFunc(valid, func() { end(context.Cause(valid)) })
+	context.AfterFunc(ctx, func() { forget() })
+	return ctx
+}
+
+// credentialError returns the cause if the call's credential expired or was revoked, and nil otherwise.
+func credentialError(ctx context.Context) error {
+	if cause := context.Cause(ctx); errors.Is(cause, inspection.ErrUnauthenticated) {
+		return cause
+	}
+	return nil
+}

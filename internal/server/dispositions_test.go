@@ -1,0 +1,113 @@
+package server_test
+
+import (
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/assay-vision/assay/internal/access"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func TestDispositionsOverHTTP(t *testing.T) {
+	d := open(t, nil)
+	d.results.rows = rows(1)
+	path := "/v1/results/" + string(d.results.rows[0].ID) + "/dispositions"
+	code, text := d.do(t, "POST", path, `{"operator": "Li Wei\n", "words": [
+		{"id": "a", "kind": "false_call", "judgement": 1, "defect_id": 2, "comment": "dust", "revision": "7"},
+		{"id": "b", "kind": "escape", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
+		{"id": "c", "kind": "withdrawn", "of": "a"}]}`)
+	var got assayv1.DisposeResponse
+	if err := protojson.Unmarshal(
+		[]byte(text),
+		&got,
+	); err != nil || code != 200 ||
+		len(got.GetResult().GetDispositions()) != 3 {
+		t.Fatalf("got %d %s, %v; want the result with three words", code, text, err)
+	}
+	first := got.Result.Dispositions[0]
+	second := got.Result.Dispositions[1]
+	third := got.Result.Dispositions[2]
+	if first.Id != "a" || first.Kind != "false_call" || first.Judgement != 1 || first.DefectId != 2 ||
+		first.Comment != "dust" ||
+		first.Operator != "Li Wei" ||
+		first.At != nil ||
+		first.Revision != 7 {
+		t.Errorf("got %v, want what was sent, by Li Wei, with no time of the client's", first)
+	}
+	if second.Class != "open" || second.Code != "E7" || second.Box.GetY2() != 4.5 || !second.Blind || third.Of != "a" {
+		t.Errorf("got %v and %v, want what was sent", second, third)
+	}
+	one := `{"operator":"Li","words":[{"id":"a","kind":"judged_good"}]}`
+	for _, c := range []struct {
+		what, path, body string
+		headers          []string
+		want             int
+		says             string
+	}{
+		{"a page of somebody else", path, one, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
+		{"an unknown result", "/v1/results/" + nobody + "/dispositions", one, nil, 404, "not found"},
+		{"no id", "/v1/results/x/dispositions", one, nil, 400, "32 hexadecimal digits"},
+		{"no JSON", path, "judged_good", nil, 400, "not a JSON object with operator and words"},
+		{"a time of the client's", path, strings.Replace(one, `"kind"`, `"at":"2026-01-01T00:00:00Z","kind"`, 1), nil, 400, "at"},
+		{"two results", path, strings.Replace(one, "{", `{"id":"`+nobody+`",`, 1), nil, 400, "is part of the path"},
+		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "words holds 0"},
+		{"too much said", path, `{"operator":"Li","words":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "words holds 257"},
+		{"another word under an id", path, strings.Replace(one, "judged_good", "known", 1), nil, 409, "exists"},
+	} {
+		if code, text := d.do(
+			t,
+			"POST",
+			c.path,
+			c.body,
+			c.headers...); code != c.want ||
+			!strings.Contains(text, c.says) {
+			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
+		}
+	}
+	_, err := assayv1.NewResultServiceClient(d.conn).
+		Dispose(testContext(t), &assayv1.DisposeRequest{Id: nobody, Operator: "Li", Words: []*assayv1.Word{{Id: "a"}}})
+	if status.Code(err) != codes.NotFound {
+		t.Errorf("over gRPC, an unknown result: got %v, want NOT_FOUND", err)
+	}
+}
+
+func TestWhatIsOpenOverHTTP(t *testing.T) {
+	d := open(t, nil)
+	d.results.rows = rows(3)
+	_, text := d.get(t, "/v1/results?open=true&page_size=1")
+	var page assayv1.ListResultsResponse
+	if err := protojson.Unmarshal(
+		[]byte(text),
+		&page,
+	); err != nil || page.Left != 3 || len(page.Results) != 1 ||
+		!d.results.last.Open {
+		t.Errorf("got %s, %v; want one result and 3 left", text, err)
+	}
+	if resp, text := d.get(
+		t,
+		"/v1/results?open=maybe",
+	); resp.StatusCode != 400 ||
+		!strings.Contains(text, "true or false") {
+		t.Errorf("got %d %s, want 400", resp.StatusCode, text)
+	}
+}
+
+func TestADispositionOfAnotherAuthorIsRefused(t *testing.T) {
+	g := openGuarded(t)
+	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Reviewer}))
+	for operator, want := range map[string]codes.Code{"": codes.OK, "anna": codes.OK, "li": codes.PermissionDenied} {
+		g.results.rows = rows(1)
+		got, err := assayv1.NewResultServiceClient(g.secure).Dispose(ctx, &assayv1.DisposeRequest{
+			Id:       string(g.results.rows[0].ID),
+			Operator: operator,
+			Words:    []*assayv1.Word{{Id: "w", Kind: "judged_good"}},
+		})
+		if status.Code(err) != want || err == nil && got.GetResult().GetDispositions()[0].GetOperator() != "anna" {
+			t.Errorf("anna sends a disposition by %q: got %v, %v; want %s", operator, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package server_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// echoLines is an exporter and a threshold service that repeats what the server gave it.
+type echoLines struct{ server.Thresholds }
+
+func (echoLines) Export(
+	_ context.Context,
+	req inspection.ExportRequest,
+	w io.Writer,
+) (inspection.ExportSummary, error) {
+	_, err := fmt.Fprintln(w, req.Query.Lines)
+	if req.Table == "broken" {
+		err = inspection.ErrNotReady
+	}
+	return inspection.ExportSummary{}, err
+}
+
+func (echoLines) Scores(_ context.Context, q inspection.PartQuery, _ string) (inspection.ScoreReport, error) {
+	return inspection.ScoreReport{History: q.Lines}, nil
+}
+
+func (echoLines) Save(_ context.Context, c inspection.ThresholdChange) (inspection.ThresholdsSaved, error) {
+	return inspection.ThresholdsSaved{Lines: c.By}, nil
+}
+
+func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
+	g := openGuarded(t)
+	base := "https://" + g.HTTPAddr() + "/v1/"
+	key := g.key(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L3"}})
+	for _, path := range []string{"export/parts", "export/labels?line=L4", "recipes/r/scores"} {
+		if _, body := g.request(t, "GET", base+path, key, ""); !strings.Contains(body, "L3") {
+			t.Errorf("%s is not limited to L3: %s", path, body)
+		}
+	}
+	key = g.key(t, access.Principal{Name: "eve", Role: access.Engineer})
+	if _, body := g.request(
+		t,
+		"POST",
+		base+"recipes/r/thresholds",
+		key,
+		`{"by":"anna","thresholds":{}}`,
+	); !strings.Contains(
+		body,
+		`"eve"`,
+	) {
+		t.Errorf("got %s, want the change under the credential's name", body)
+	}
+}
+
+func TestExportThatBrokeOffIsAnError(t *testing.T) {
+	g := openGuarded(t)
+	plain := openWith(t, nil, func(d *server.Deps) { d.Exporter = echoLines{} })
+	key := g.key(t, access.Principal{Name: "anna", Role: access.Viewer})
+	for table, complete := range map[string]bool{"parts": true, "broken": false} {
+		for _, base := range []string{"http://" + plain.HTTPAddr(), "https://" + g.HTTPAddr()} { // HTTP/1.1 and 2
+			req, _ := http.NewRequestWithContext(testContext(t), http.MethodGet, base+"/v1/export/"+table, nil)
+			if req.URL.Scheme == "https" {
+				req.Header.Set("Authorization", "Bearer "+key)
+			}
+			resp, err := g.client.Do(req)
+			if err == nil {
+				_, err = io.ReadAll(resp.Body)
+				_ = resp.Body.Close()
+			}
+			if (err == nil) != complete {
+				t.Errorf("%s: got %v", req.URL, err)
+			}
+		}
+		stream, err := assayv1.NewExportServiceClient(g.secure).
+			Export(withKey(testContext(t), key), &assayv1.ExportRequest{Table: table})
+		var m *assayv1.ExportResponse
+		for err == nil && m.GetSummary() == nil {
+			m, err = stream.Recv()
+		}
+		if (err == nil) != complete {
+			t.Errorf("%s by gRPC: got %v", table, err)
+		}
+	}
+	if n := metric(t, plain, "assay_server_panics_total"); n != 0 {
+		t.Errorf("%v panics are counted", n)
+	}
+}
+
+func TestExportRefusesHTTP10(t *testing.T) {
+	g := openGuarded(t)
+	plain := openWith(t, nil, func(d *server.Deps) {
+		d.Exporter = echoLines{}
+		d.Access = g.book
+	})
+	conn, err := net.Dial("tcp", plain.HTTPAddr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprintf(
+		conn,
+		"GET /v1/export/parts HTTP/1.0\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n",
+		g.key(t, access.Principal{Name: "a", Role: access.Viewer}),
+	)
+	if got, _ := io.ReadAll(conn); !strings.Contains(string(got), "would look complete") {
+		t.Errorf("got %s", got)
+	}
+}

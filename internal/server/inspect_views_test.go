@@ -1,0 +1,60 @@
+package server_test
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// viewPerRecipe gives each recipe one view, with the recipe's name.
+type viewPerRecipe struct{ server.Catalog }
+
+func (c viewPerRecipe) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
+	r, model, err := c.Catalog.Resolve(name)
+	r.Views = []string{name}
+	return r, model, err
+}
+
+func TestCamerasThatStateNoViewConflictWhateverTheirRecipes(t *testing.T) {
+	for stated, want := range map[bool]inspection.Conflict{false: inspection.ConflictCamera, true: inspection.NoConflict} {
+		d := openWith(t, nil, func(d *server.Deps) { d.Catalog = viewPerRecipe{d.Catalog} })
+		for _, recipe := range []string{"cold", "pcb"} {
+			c := d.dial(t, recipe)
+			c.frame(1, []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
+				if h.Recipe, h.View = recipe, ""; stated {
+					h.View = recipe
+				}
+			})
+			c.answer()
+		}
+		jobs := d.desk.seen()
+		if got := max(jobs[0].Frame.Capture.Conflict, jobs[1].Frame.Capture.Conflict); got != want {
+			t.Errorf("views stated %v: got conflict %d, want %d", stated, got, want)
+		}
+	}
+}
+
+type twoSegments struct{ server.Catalog }
+
+func (c twoSegments) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
+	r, model, err := c.Catalog.Resolve(name)
+	r.Views = []string{"top-1", "top-2"}
+	return r, model, err
+}
+
+func TestASegmentIsRefusedUnlessItsRecipeRequiresAll(t *testing.T) {
+	d := openWith(t, nil, func(d *server.Deps) { d.Catalog = twoSegments{d.Catalog} })
+	c := d.dial(t, "line-scan")
+	for segments, want := range map[uint32]bool{0: true, 2: true, 3: false} {
+		c.frame(uint64(segments+1), []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
+			h.Recipe = "pcb"
+			h.View = "top-1"
+			h.Segments = segments
+		})
+		if a := c.answer(); a.GetRecorded() != want || !want && a.GetVerdict() == assayv1.Verdict_VERDICT_PASS {
+			t.Errorf("%d segments: got %v, want it accepted: %v", segments, a, want)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package server_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/server"
+)
+
+// TestThePageHasAPolicyOfItsOwn: the page may load and ask for what the node serves. What cameras and people sent stays
+// in the sandbox, and the page takes no path from the API.
+func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
+	page := http.HandlerFunc(
+		func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "page of "+r.URL.Path) },
+	)
+	d := openWith(t, nil, func(d *server.Deps) { d.Page = page })
+	for _, path := range []string{"/", "/assets/a.js"} {
+		resp, text := d.get(t, path)
+		policy := resp.Header.Get("Content-Security-Policy")
+		if text != "page of "+path || strings.Contains(policy, "sandbox") || strings.Contains(policy, "unsafe") {
+			t.Errorf("%s: got %q under %q, want the page, no sandbox and nothing inline", path, text, policy)
+		}
+		for _, want := range []string{"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'", "frame-ancestors 'none'"} {
+			if !strings.Contains(policy, want) {
+				t.Errorf("%s: got %q, want it to hold %q", path, policy, want)
+			}
+		}
+	}
+	for path, want := range map[string]int{"/v1/results": 200, "/v1/nothing": 404, "/healthz": 200, "/v1/results/" + nobody + "/image": 404} {
+		resp, text := d.get(t, path)
+		if policy := resp.Header.Get(
+			"Content-Security-Policy",
+		); resp.StatusCode != want || !strings.Contains(policy, "sandbox") ||
+			strings.Contains(text, "page of") {
+			t.Errorf(
+				"%s: got %d %q under %q, want %d of the API, in the sandbox",
+				path,
+				resp.StatusCode,
+				text,
+				policy,
+				want,
+			)
+		}
+	}
+	if code, _ := d.do(t, "POST", "/", ""); code != http.StatusMethodNotAllowed {
+		t.Errorf("POST /: got %d, want 405", code)
+	}
+	if resp, _ := open(t, nil).get(t, "/"); resp.StatusCode != 404 {
+		t.Errorf("without a page: got %d, want 404", resp.StatusCode)
+	}
+}

@@ -1,0 +1,126 @@
+package server_test
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func TestForwardedCallsAreNotLocal(t *testing.T) {
+	d := open(t, nil)
+	for _, header := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP", "Via"} {
+		if resp, body := d.get(
+			t,
+			"/v1/results",
+			header,
+			"x",
+		); resp.StatusCode != 403 ||
+			!strings.Contains(body, "access.require") {
+			t.Errorf("%s: got %d %s, want 403 with the remedy", header, resp.StatusCode, body)
+		}
+		ctx := metadata.AppendToOutgoingContext(testContext(t), header, "x")
+		_, err := assayv1.NewNodeServiceClient(d.conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
+		wantCode(t, header, err, codes.PermissionDenied, "access.require")
+	}
+	if resp, body := d.get(t, "/v1/results"); resp.StatusCode != 200 {
+		t.Errorf("a direct request: got %d %s", resp.StatusCode, body)
+	}
+}
+
+// startNginx runs one server block, in which LISTEN stands for the address that is returned. files lie beside it.
+func startNginx(t *testing.T, block string, files map[string][]byte) string {
+	t.Helper()
+	program, err := exec.LookPath("../../.tools/nginx/usr/sbin/nginx")
+	if err != nil {
+		program = "nginx"
+	}
+	lis, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	address := lis.Addr().String()
+	conf := "daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off;\n"
+	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		conf += kind + "_temp_path temp;\n"
+	}
+	files["nginx.conf"] = []byte(conf + strings.Replace(block, "LISTEN", address, 1) + "}")
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
+	cmd.Stderr = t.Output()
+	_ = lis.Close()
+	if err := cmd.Start(); err != nil {
+		t.Fatalf("%v: run scripts/setup.sh tests", err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	t.Cleanup(func() { <-ended })
+	poll(t, "nginx listens", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return len(ended) > 0 || err == nil && conn.Close() == nil
+	})
+	return address
+}
+
+func TestBareNginxIsNotLocal(t *testing.T) {
+	g := openGuarded(t) // for its keys and its client
+	d := openWith(t, nil, func(d *server.Deps) { d.Access = g.book })
+	at := "http://" + startNginx(
+		t,
+		"server { listen LISTEN; location / { proxy_pass http://"+d.HTTPAddr()+"; } }",
+		map[string][]byte{},
+	)
+	if resp, body := g.request(
+		t,
+		"GET",
+		at+"/v1/results",
+		"",
+		"",
+	); resp.StatusCode != 403 ||
+		!strings.Contains(body, "access.require") {
+		t.Errorf("got %d %s, want 403 with the remedy", resp.StatusCode, body)
+	}
+	for key, want := range map[string]int{"unknown": 401, g.key(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
+		if resp, body := g.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
+			t.Errorf("HTTP/1.0 with a key: got %d %s, want %d", resp.StatusCode, body, want)
+		}
+	}
+}
+
+func TestTheNginxExampleOfTheDocs(t *testing.T) {
+	g := openGuarded(t)
+	doc, err := os.ReadFile("../../docs/security.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := regexp.MustCompile(`(?s)\n    server \{.*?\n    \}`).FindString(string(doc))
+	cert, private, err := g.keeper.Issue(access.Principal{Name: "proxy", Role: access.Node}, 0, "127.0.0.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := "https://" + startNginx(
+		t,
+		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", g.HTTPAddr()).Replace(block),
+		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": g.keeper.Trust()},
+	)
+	for key, want := range map[string]int{"": 401, g.key(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
+		if resp, body := g.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
+			t.Errorf("got %d %s, want %d", resp.StatusCode, body, want)
+		}
+	}
+}

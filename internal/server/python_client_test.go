@@ -1,0 +1,469 @@
+package server_test
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The Python client for camera integrators, by its command line against real servers: every image gets a verdict in
+// time, every frame and every fallback verdict of the camera ends up recorded once under its key, also when a node
+// dies.
+func TestPythonClient(t *testing.T) {
+	limit := func(c *server.Config) {
+		c.MaxFrameBytes = 64 << 10
+		c.Credits = 3
+	}
+	first := open(t, limit)
+	second := open(t, func(c *server.Config) {
+		limit(c)
+		c.Node = "node-2"
+	})
+	scene := newScene()
+	second.desk.setHook(scene.judge)
+	// the first answers wait until all credits are used: a client that ignores them is found out
+	var full sync.WaitGroup
+	full.Add(3)
+	var arrived atomic.Int64
+	first.desk.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+		if job.Frame.Serial == "killer" { // the node dies with this frame, and maybe others, unanswered
+			scene.dying.Do(func() {
+				gone, cancel := context.WithCancel(context.Background())
+				cancel()
+				go func() { _ = first.Close(gone) }()
+			})
+			<-ctx.Done()
+			return inspection.Answer{}, ctx.Err()
+		}
+		switch n := arrived.Add(1); {
+		case n == 3: // the client hears of the second node while all its credits are in use
+			first.members.set(
+				inspection.MemberStatus{Name: "node-1"},
+				inspection.MemberStatus{GRPC: second.GRPCAddr(), Verified: true},
+			)
+			fallthrough
+		case n < 3:
+			full.Done()
+			full.Wait()
+			<-time.After(100 * time.Millisecond) // one that took the second welcome for new credits would use them now
+		}
+		return scene.judge(ctx, job)
+	})
+
+	args := []string{
+		"--address",
+		first.GRPCAddr(),
+		"--recipe",
+		"pcb",
+		"--view",
+		"top",
+		"--budget",
+		"5",
+		"--at-once",
+		"8",
+	}
+	var serials []string
+	for i := range 20 {
+		serials = append(serials, fmt.Sprintf("good-%02d", i))
+	}
+	serials = append(serials, "unrecorded", "invalid", "toobig")
+	// three credits: by the last of them the one that is not recorded has its answer, and does not die unanswered
+	for i := range 6 {
+		serials = append(serials, fmt.Sprintf("between-%d", i))
+	}
+	serials = append(serials, "killer", "after-1", "after-2")
+	args = append(args, pictureFiles(t, serials, 80<<10)...)
+	got := run(t, 3, args...) // for the three that no model judged
+	for _, serial := range serials {
+		want := line{Verdict: "PASS", By: "node"}
+		switch serial {
+		case "unrecorded":
+			want.Verdict = "REVIEW"
+		case "invalid":
+			want.Verdict = "UNDETERMINED"
+		case "toobig":
+			want = line{Verdict: "REVIEW", By: "camera"}
+		}
+		if l := got[serial+".jpg"]; l.Verdict != want.Verdict || l.By != want.By {
+			t.Errorf("%s: got %s by the %s, want %s by the %s", serial, l.Verdict, l.By, want.Verdict, want.By)
+		}
+	}
+	scene.check(t, first.desk, second.desk)
+	for i, d := range []*testServer{first, second} {
+		if n := metric(t, d, "assay_server_protocol_errors_total"); n != 0 {
+			t.Errorf("node %d ended %v streams for what the client sent, want none", i+1, n)
+		}
+	}
+}
+
+// A node that is too slow: the camera's own verdict is there at the deadline, and the node hears of it.
+func TestPythonClientDeadline(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real time-outs")
+	}
+	d := open(t, nil)
+	told := make(chan struct{})
+	d.desk.fail = func() error { // the first time it is not recorded, and has to be sent again
+		select {
+		case <-told:
+			return nil
+		default:
+			close(told)
+			return inspection.ErrDiskFull
+		}
+	}
+	d.desk.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+		select {
+		case <-told: // the model's answer comes only after the camera signalled its fallback
+			return answer(job, inspection.Pass, inspection.ReasonNone), nil
+		case <-ctx.Done():
+			return inspection.Answer{}, ctx.Err()
+		}
+	})
+	args := append(
+		[]string{"--address", d.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
+		pictureFiles(t, []string{"slow"}, 0)...)
+	got := run(t, 3, args...)["slow.jpg"]
+	if got.Verdict != "REVIEW" || got.By != "camera" || got.MS < 450 {
+		t.Errorf("got %+v, want the recipe's fallback REVIEW by the camera at the deadline of 500 ms", got)
+	}
+	d.desk.mu.Lock()
+	defer d.desk.mu.Unlock()
+	if len(d.desk.announced) != 1 {
+		t.Fatalf("got announcements %v, want one", d.desk.announced)
+	}
+	for _, as := range d.desk.announced {
+		if len(as) != 1 || as[0].Verdict != inspection.Review || as[0].Reason != inspection.ReasonDeadline {
+			t.Errorf("got %v, want REVIEW for DEADLINE, once", as)
+		}
+	}
+	if job := d.desk.jobs[0]; job.Deadline.Sub(job.Received) > 500*time.Millisecond {
+		t.Errorf("the frame came with %v left, want at most its budget", job.Deadline.Sub(job.Received))
+	}
+}
+
+// scene is what happens to the frames of TestPythonClient, by serial.
+type scene struct {
+	dying sync.Once
+
+	mu       sync.Mutex
+	recorded map[inspection.FrameKey]string // serial
+	serials  map[string]inspection.FrameKey
+	attempts map[string][]int
+}
+
+func newScene() *scene {
+	return &scene{
+		recorded: map[inspection.FrameKey]string{},
+		serials:  map[string]inspection.FrameKey{},
+		attempts: map[string][]int{},
+	}
+}
+
+func (s *scene) judge(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := job.Frame.Key
+	serial := job.Frame.Serial
+	s.attempts[serial] = append(s.attempts[serial], job.Frame.Attempt)
+	if known, ok := s.serials[serial]; ok && known != key {
+		return inspection.Answer{}, fmt.Errorf("serial %s came under %v and %v", serial, known, key)
+	}
+	s.serials[serial] = key
+	switch {
+	case serial == "invalid":
+		return inspection.Answer{}, fmt.Errorf("%w: this frame breaks a rule", inspection.ErrInvalid)
+	case serial == "unrecorded" && len(s.attempts[serial]) == 1:
+		return inspection.Answer{}, inspection.ErrOverloaded
+	}
+	s.recorded[key] = serial
+	return answer(job, inspection.Pass, inspection.ReasonNone), nil
+}
+
+// check looks at what the desks received, after all.
+func (s *scene) check(t *testing.T, desks ...*desk) {
+	t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.recorded) != 30 {
+		t.Errorf("%d frames are recorded, want all 32 but the invalid and the too large one", len(s.recorded))
+	}
+	if got := s.attempts["unrecorded"]; len(got) < 2 {
+		t.Errorf("the frame that was not recorded was delivered %d times, want again", len(got))
+	}
+	if got := s.attempts["killer"]; len(got) != 1 || got[0] != 2 {
+		t.Errorf("the frame that the first node died with came with attempts %v, want 2", got)
+	}
+	reasons := map[string]string{}
+	for _, d := range desks {
+		d.mu.Lock()
+		for _, drop := range d.drops {
+			reasons[fmt.Sprint(drop.First, "-", drop.Last)] = drop.Reason + ": " + drop.Detail
+		}
+		d.mu.Unlock()
+	}
+	if len(reasons) != 2 {
+		t.Errorf("got drops %v, want the invalid and the too large frame", reasons)
+	}
+	invalid := s.serials["invalid"].Seq
+	if r := reasons[fmt.Sprint(invalid, "-", invalid)]; !strings.HasPrefix(r, "INVALID: ") ||
+		!strings.Contains(r, "breaks a rule") {
+		t.Errorf("got reason %q for the invalid frame, want what its answer said", r)
+	}
+}
+
+// line is one line that the client prints.
+type line struct {
+	Picture, Verdict, By string
+	MS                   float64
+}
+
+// run runs the client's command line, wants an exit status, and returns its lines by image.
+func run(t *testing.T, status int, args ...string) map[string]line {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	cmd := pythontest.Command(ctx, t, append([]string{"-m", "assay_camera"}, args...)...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if got := cmd.ProcessState.ExitCode(); got != status {
+		t.Fatalf("the client ended with status %d (%v), want %d\n%s\n%s", got, err, status, out, stderr.String())
+	}
+	got := map[string]line{}
+	for sc := bufio.NewScanner(bytes.NewReader(out)); sc.Scan(); {
+		var l line
+		if err := json.Unmarshal(sc.Bytes(), &l); err != nil {
+			t.Fatalf("the client printed %q: %v", sc.Text(), err)
+		}
+		got[l.Picture] = l
+	}
+	return got
+}
+
+// pictureFiles writes a file for each serial and returns the paths; the one called toobig has size bytes.
+func pictureFiles(t *testing.T, serials []string, size int) []string {
+	t.Helper()
+	dir := t.TempDir()
+	var paths []string
+	for _, s := range serials {
+		data := []byte("\xff\xd8\xffpicture of " + s)
+		if s == "toobig" {
+			data = append(data, make([]byte, size)...)
+		}
+		path := filepath.Join(dir, s+".jpg")
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		paths = append(paths, path)
+	}
+	return paths
+}
+
+// What the Python client takes for the wire is what the .proto files say.
+func TestPythonClientSpeaksTheProtocol(t *testing.T) {
+	for module, want := range map[string]protoreflect.FileDescriptor{
+		"types_pb2":      assayv1.File_assay_v1_types_proto,
+		"inspection_pb2": assayv1.File_assay_v1_inspection_proto,
+	} {
+		out, err := pythontest.Command(t.Context(), t, "-c", "import sys; from assay_camera._proto import "+module+" as m; sys.stdout.buffer.write(m.DESCRIPTOR.serialized_pb)").
+			Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got descriptorpb.FileDescriptorProto
+		if err := proto.Unmarshal(out, &got); err != nil {
+			t.Fatal(err)
+		}
+		if !proto.Equal(&got, withoutJSONNames(protodesc.ToFileDescriptorProto(want))) {
+			t.Errorf(
+				"%s is not what %s generates: run scripts/python-proto.sh and commit the result",
+				module,
+				want.Path(),
+			)
+		}
+	}
+}
+
+// withoutJSONNames leaves out what Go's generator writes down and Python's does not.
+func withoutJSONNames(file *descriptorpb.FileDescriptorProto) *descriptorpb.FileDescriptorProto {
+	for _, m := range file.GetMessageType() {
+		for _, f := range m.GetField() {
+			f.JsonName = nil
+		}
+	}
+	return file
+}
+
+// A recipe that no node has would have every part undetermined: the client does not begin.
+func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	d := open(t, nil)
+	args := append(
+		[]string{"-m", "assay_camera", "--address", d.GRPCAddr(), "--recipe", "pbc"},
+		pictureFiles(t, []string{"a"}, 0)...)
+	cmd := pythontest.Command(t.Context(), t, args...)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "no recipe 'pbc'; it has: cold, pcb") {
+		t.Errorf("got %v and %s, want status 1 and the recipes that there are", err, out)
+	}
+	if n := len(d.desk.seen()); n != 0 {
+		t.Errorf("%d frames were sent, want none", n)
+	}
+}
+
+// The first bytes say what an image is, whatever its name; arrays of pixels go as they are; the rest is for the node
+// to record. And a verdict is a string, true for PASS alone.
+func TestPythonClientTakesImagesAsTheyCome(t *testing.T) {
+	d := open(t, nil)
+	const script = `
+import sys, assay_camera
+with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
+    say = lambda image, **about: camera.inspect(image, budget=300, **about)
+    v = say(b"\x89PNG\r\n\x1a\n...")
+    print(v, bool(v), f"{v}")
+    say(bytearray(b"\xff\xd8\xff..."))
+    say(memoryview(bytes(24)).cast("B", (2, 4, 3)), pixels="BGR8")
+    say(bytes(8), pixels="Mono8", size=(4, 2))
+    say(b"GIF89a")
+    try: say(memoryview(bytes(24)).cast("B", (2, 4, 3)))
+    except ValueError as e: print(e)
+print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
+`
+	cmd := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr())
+	// Frames go to the node and to no proxy; 127.0.0.1 is no exception for this gRPC.
+	cmd.Env = append(
+		cmd.Env,
+		"http_proxy=http://127.0.0.1:1",
+		"https_proxy=http://127.0.0.1:1",
+		"grpc_proxy=http://127.0.0.1:1",
+		"no_proxy=",
+		"no_grpc_proxy=",
+	)
+	out, err := cmd.CombinedOutput()
+	if want := "PASS True PASS\nan array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"; err != nil ||
+		string(out) != want {
+		t.Fatalf("got %v and\n%s\nwant\n%s", err, out, want)
+	}
+	var got []inspection.Image
+	for _, job := range d.desk.seen() {
+		im := job.Frame.Image
+		im.Data = nil
+		got = append(got, im)
+	}
+	want := []inspection.Image{
+		{Format: inspection.FormatPNG},
+		{Format: inspection.FormatJPEG},
+		{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.BGR8,
+			Width:       4,
+			Height:      2,
+			Stride:      12,
+		},
+		{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       4,
+			Height:      2,
+			Stride:      4,
+		},
+		{},
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got images %+v, want %+v", got, want)
+	}
+}
+
+// A frame whose verdict came too late waits for those whose parts still wait.
+func TestPythonClientSendsLateFramesLast(t *testing.T) {
+	gate := make(chan struct{})
+	d := open(t, func(c *server.Config) { c.Credits = 1 })
+	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+		<-gate
+		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+	})
+	const script = `
+import sys, threading, time, assay_camera
+with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
+    def begin(serial):
+        threading.Thread(target=camera.inspect, args=[b"\xff\xd8\xff"], kwargs={"serial": serial, "budget": 300}).start()
+    def until(ready):
+        while not ready(): time.sleep(0.01)
+    begin("first")
+    until(lambda: any(f.sent for f in camera._kept.values()))
+    camera.inspect(b"\xff\xd8\xff", serial="late", budget=0.01)
+    begin("new")
+    until(lambda: len(camera._kept) == 3)
+    print("ready", flush=True)
+`
+	cmd := pythontest.Command(testContext(t), t, "-c", script, d.GRPCAddr())
+	cmd.Stderr = os.Stderr
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	ready := bufio.NewScanner(out).Scan()
+	close(gate)
+	if err := cmd.Wait(); err != nil || !ready {
+		t.Fatalf("the client: %v", err)
+	}
+	var got []string
+	d.desk.mu.Lock()
+	defer d.desk.mu.Unlock()
+	for _, job := range d.desk.jobs { // as they came
+		got = append(got, job.Frame.Serial)
+	}
+	if want := []string{"first", "new", "late"}; !slices.Equal(got, want) {
+		t.Errorf("frames came in the order %v, want %v", got, want)
+	}
+}
+
+// Three hours of a full disk are over 1,024 refusals. A pause computed from 2**1024 would overflow a float.
+func TestPythonClientOutlastsALongOutage(t *testing.T) {
+	d := open(t, nil)
+	var deliveries atomic.Int64
+	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+		if deliveries.Add(1) <= 1100 {
+			return inspection.Answer{}, inspection.ErrDiskFull
+		}
+		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+	})
+	const script = `
+import os, sys, threading, assay_camera
+assay_camera._client.RESEND = (0.0, 0.0)
+threading.excepthook = lambda e: (print(repr(e.exc_value), flush=True), os._exit(1))
+camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb", timeout=300)
+camera.inspect(b"\xff\xd8\xff", budget=300)
+print("lost", camera.close(300))
+`
+	out, err := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr()).Output()
+	if err != nil || string(out) != "lost 0\n" || deliveries.Load() <= 1100 {
+		t.Errorf("after %d deliveries: %v, %s; want the frame recorded at the 1,101st", deliveries.Load(), err, out)
+	}
+}

@@ -1,0 +1,51 @@
+package server_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/testutil/pythontest"
+)
+
+func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real time-outs")
+	}
+	var filled atomic.Bool
+	full := openWith(t, nil, func(d *server.Deps) {
+		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }
+		d.Desk = &desk{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+			filled.Store(true)
+			a := answer(job, inspection.Review, inspection.ReasonNotRecorded)
+			a.Recorded = false
+			return a, nil
+		}}
+	})
+	away := openWith(t, nil, func(d *server.Deps) {
+		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DatabaseAway: true} }
+	})
+	healthy := open(t, nil)
+	const script = `
+import sys, assay_camera
+assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+camera = assay_camera.connect(*sys.argv[1:], line="l", station="s", camera="c", recipe="pcb", timeout=300)
+print(camera.inspect(b"\xff\xd8\xff...", budget=300))
+camera.close(120)
+`
+	out, err := pythontest.Command(t.Context(), t, "-c", script, full.GRPCAddr(), away.GRPCAddr(), healthy.GRPCAddr()).
+		CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.desk.seen()) != 0 ||
+		len(healthy.desk.seen()) != 1 {
+		t.Errorf(
+			"got %v, %d frames at the node without a database and %d at the healthy one; want the fallback, 0 and 1:\n%s",
+			err,
+			len(away.desk.seen()),
+			len(healthy.desk.seen()),
+			out,
+		)
+	}
+}

@@ -1,0 +1,241 @@
+package server_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	realcatalog "github.com/assay-vision/assay/internal/catalog"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func TestSocketGivesOnlyTheRoleCamera(t *testing.T) {
+	for _, always := range []bool{true, false} {
+		path := filepath.Join(t.TempDir(), "s")
+		g := openGuardedWith(t, func(c *server.Config) {
+			c.Socket = path
+			c.AlwaysAuth = always
+		})
+		conn, err := proto.Connect("unix:" + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		bySocket := &guarded{secure: conn}
+		for call, right := range g.Calls() {
+			if !strings.HasPrefix(call, "/") {
+				continue // it serves no HTTP
+			}
+			if got := bySocket.try(t, call, ""); (got == codes.OK) != access.Camera.May(right) {
+				t.Errorf("%s through listen.socket without a key: got %v", call, got)
+			}
+		}
+	}
+}
+
+// countedQueue is a store in which nothing happens. It counts the reads of event streams.
+type countedQueue struct {
+	server.Queue
+	changes, claims atomic.Int64
+}
+
+func (q *countedQueue) Changed() <-chan struct{} { return nil }
+
+func (q *countedQueue) Changes(
+	context.Context, string, inspection.Query, func(inspection.Result, string) error,
+) (string, bool, error) {
+	q.changes.Add(1)
+	return "1", false, nil
+}
+
+func (q *countedQueue) Claims(context.Context, []string) ([]inspection.Claim, error) {
+	q.claims.Add(1)
+	return nil, nil
+}
+
+// watch opens an event stream with a key. It ends with the test, or when its body is closed.
+func (g *guarded) watch(t *testing.T, key string) io.ReadCloser {
+	t.Helper()
+	url := "https://" + g.HTTPAddr() + "/v1/results/watch?status=true"
+	req, err := http.NewRequestWithContext(testContext(t), http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Authorization", "Bearer "+key)
+	resp, err := g.client.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = resp.Body.Close() })
+	return resp.Body
+}
+
+func TestIdleEventStreamsReadNothing(t *testing.T) {
+	const streams = 100
+	queue := &countedQueue{}
+	statuses := &countedStatus{}
+	g := openGuardedWith(t, func(c *server.Config) { c.PollInterval = time.Hour }, func(d *server.Deps) {
+		d.Queue = queue
+		d.Status = statuses
+	})
+	key := g.key(t, access.Principal{Name: "wall", Role: access.Viewer})
+	began := time.Now()
+	var all []*bufio.Scanner
+	for range streams {
+		all = append(all, bufio.NewScanner(g.watch(t, key)))
+	}
+	for _, lines := range all {
+		for beats := 0; beats < 2; {
+			if !lines.Scan() {
+				t.Fatalf("an idle stream has no second heartbeat: %v", lines.Err())
+			}
+			if lines.Text() == "event: health" {
+				beats++
+			}
+		}
+	}
+	if reads, computed := queue.changes.Load(), statuses.calls.Load(); reads != streams || computed != 1 {
+		t.Errorf("got %d reads of changes and %d of the status, want %d and 1", reads, computed, streams)
+	}
+	if got, most := queue.claims.Load(), 1+time.Since(began).Milliseconds()/250; got > most {
+		t.Errorf("the claims were read %d times, want at most four times a second for all streams: %d", got, most)
+	}
+}
+
+func TestCredentialHasABudgetOfStreams(t *testing.T) {
+	g := openGuardedWith(t, func(c *server.Config) { c.CredentialStreams = 2 },
+		func(d *server.Deps) { d.Queue = &countedQueue{} })
+	greedy := g.key(t, access.Principal{Name: "greedy", Role: access.Admin})
+	other := g.key(t, access.Principal{Name: "other", Role: access.Viewer})
+	first := g.watch(t, greedy)
+	g.watch(t, greedy)
+	get := func(path, key string) (int, string) {
+		got, text := g.request(t, http.MethodGet, "https://"+g.HTTPAddr()+path, key, "")
+		return got.StatusCode, text
+	}
+	code, text := get("/v1/me", greedy)
+	if code != http.StatusServiceUnavailable || !strings.Contains(text, "limits.credential_streams") {
+		t.Errorf("a third call: got %d %s, want 503 and the setting", code, text)
+	}
+	results := assayv1.NewResultServiceClient(g.secure)
+	_, err := results.ListResults(withKey(testContext(t), greedy), &assayv1.ListResultsRequest{})
+	watch, _ := results.WatchResults(withKey(testContext(t), greedy), &assayv1.WatchResultsRequest{})
+	_, ofStream := watch.Recv()
+	if status.Code(err) != codes.ResourceExhausted || status.Code(ofStream) != codes.ResourceExhausted {
+		t.Errorf("a third call by gRPC: got %v and %v, want RESOURCE_EXHAUSTED", err, ofStream)
+	}
+	if code, _ := get("/v1/me", other); code != http.StatusOK {
+		t.Errorf("another credential: got %d, want 200", code)
+	}
+	if code, text := get("/v1/interlock?serial=a&line=b&station=c", greedy); code == http.StatusServiceUnavailable {
+		t.Errorf("the interlock is refused for open watches: %s", text)
+	}
+	stream, err := assayv1.NewInspectionServiceClient(g.secure).Inspect(withKey(testContext(t), greedy))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &camera{t: t, BidiStreamingClient: stream}
+	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello("cam")}})
+	c.recv() // a camera is let in too
+
+	_ = first.Close()
+	poll(t, "a closed stream is given back", func() bool {
+		code, _ := get("/v1/me", greedy)
+		return code == http.StatusOK
+	})
+}
+
+// post states a body of a size, and returns the first status. Without sendBody that is 100 if the node begins to read.
+// The request then stays open until the connection is closed.
+func post(t *testing.T, d *testServer, path string, size int, sendBody bool) (net.Conn, int) {
+	t.Helper()
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", d.HTTPAddr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	rest := "Expect: 100-continue\r\n\r\n"
+	if sendBody {
+		rest = "\r\n" + strings.Repeat(" ", size)
+	}
+	_, err = fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s", path, size, rest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+	return conn, resp.StatusCode
+}
+
+// A request of which no byte has come yet takes its whole size from the budget.
+func TestBodiesAreChargedBeforeTheyAreRead(t *testing.T) {
+	const budget = 64 << 10
+	for path, limit := range map[string]func(*server.Config){
+		"/v1/results/" + strings.Repeat("a", 32) + "/dispositions": func(c *server.Config) { c.CredentialBytes = budget },
+		"/v2/models/m/infer": func(c *server.Config) {
+			c.MaxFrameBytes = budget
+			c.InFlightBytes = budget
+		},
+	} {
+		d := openWith(t, limit, func(d *server.Deps) {
+			d.Served = realcatalog.NewServed(nil, nil, nil, slog.New(slog.DiscardHandler))
+		})
+		// The node gives up on a body after 10 s, which may pass on a busy machine.
+		poll(t, path+" is refused beside an open request", func() bool {
+			open, first := post(t, d, path, budget-100, false)
+			defer open.Close()
+			_, second := post(t, d, path, 1000, true)
+			return first == http.StatusContinue && second == http.StatusServiceUnavailable
+		})
+		poll(t, "the bytes are given back", func() bool {
+			_, code := post(t, d, path, 1000, true)
+			return code != http.StatusServiceUnavailable
+		})
+	}
+}
+
+func TestGRPCRequestsAreChargedUntilTheirCallEnds(t *testing.T) {
+	d := openWith(t, func(c *server.Config) { c.CredentialBytes = 1000 },
+		func(d *server.Deps) { d.Results = endlessWatch{d.Results} })
+	results := assayv1.NewResultServiceClient(d.conn)
+	request := &assayv1.WatchResultsRequest{Cursor: strings.Repeat("1", 600)}
+	for _, want := range []codes.Code{codes.OK, codes.ResourceExhausted} {
+		watch, err := results.WatchResults(testContext(t), request)
+		if err == nil {
+			_, err = watch.Recv()
+		}
+		if status.Code(err) != want {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}
+
+// endlessWatch sends one result, and then nothing.
+type endlessWatch struct{ server.Results }
+
+func (endlessWatch) Watch(
+	ctx context.Context, _ string, _ inspection.Query, send func(inspection.Result, string) error,
+) error {
+	err := send(inspection.Result{}, "1")
+	<-ctx.Done()
+	return err
+}

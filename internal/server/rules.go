@@ -1,0 +1,356 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// rules gives each call's required right and scope. The server does not start if a call is missing or listed twice.
+var rules = ruleTable{
+	{access.Anybody, shared}: {
+		// the node's own health; for recipes see healthService
+		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
+		"GET /healthz", "GET /readyz", // without reasons
+		"GET /", "GET /v1/", // the page without its data
+		"POST /v1/login", "POST /v1/logout",
+		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
+		"GET /v2/health/live", "GET /v2/health/ready",
+	},
+	{access.Inspect, ofLine}: {"/assay.v1.InspectionService/Inspect"},
+	{access.Observe, ofLine}: {
+		"/assay.v1.AlarmService/ListAlarms",
+		"/assay.v1.AlarmService/ListAlarmEvents",
+		"GET /v1/alarms",
+		"GET /v1/alarms/events",
+	},
+	{access.Observe, shared}: {
+		"/grpc.health.v1.Health/List",
+		"/assay.v1.NodeService/GetStatus", "/assay.v1.ClusterService/ListMembers",
+		"GET /v1/members",
+	},
+	{access.Observe, ofNode}: {"GET /metrics"},
+	{access.Known, shared}:   {"GET /v1/me"},
+	{access.Known, ofLine}:   {"GET /v1/job", "/assay.v1.JobService/GetJob"},
+	{access.Read, ofLine}: {
+		"/assay.v1.ExportService/Export",
+		"GET /v1/export/{table}",
+		"/assay.v1.ThresholdService/GetScores",
+		"GET /v1/recipes/{name}/scores",
+		"/assay.v1.ResultService/GetResult",
+		"/assay.v1.ResultService/ListResults",
+		"/assay.v1.ResultService/WatchResults",
+		"/assay.v1.PartService/GetPart",
+		"/assay.v1.PartService/ListParts",
+		"/assay.v1.PartService/WatchParts",
+		"/assay.v1.PartService/MayPass",
+		"GET /v1/results",
+		"GET /v1/results/{id}",
+		"GET /v1/results/{id}/image",
+		"GET /v1/results/{id}/heatmap",
+		"GET /v1/results/watch",
+		"GET /v1/results/{id}/good",
+		"GET /v1/results/{id}/typical/view",
+		"GET /v1/results/{id}/view",
+		"GET /v1/results/{id}/tiles/{level}/{place}",
+		"GET /v1/parts",
+		"GET /v1/parts/{id}",
+		"GET /v1/interlock",
+		"GET /v1/stats",
+	},
+	{access.Read, ofNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
+	{access.Read, shared}: {
+		"/assay.v1.RecipeService/ListRecipes",
+		"/assay.v1.RecipeService/GetRecipe",
+		"/assay.v1.ModelService/ListModels",
+		"/assay.v1.ModelService/GetModel",
+		"/assay.v1.ModelService/ListActivations",
+		"GET /v1/models",
+		"GET /v1/activations",
+		"GET /v1/recipes",
+		"GET /v1/recipes/{name}/revisions/{revision}",
+		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}",
+		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/view",
+		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/tiles/{level}/{place}",
+	},
+	{access.Decide, ofLine}: {
+		"/assay.v1.ResultService/Dispose", "POST /v1/results/{id}/dispositions",
+		"/assay.v1.PartService/DisposePart", "POST /v1/parts/{id}/dispositions",
+		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
+		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
+	},
+	{access.Repair, ofLine}: {"/assay.v1.PartService/RecordRepair", "POST /v1/repairs"},
+	{access.Assign, ofLine}: {
+		"/assay.v1.ConveyorService/ReportWaiting",
+		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial",
+		"/assay.v1.JobService/SetJob", "PUT /v1/job",
+		"/assay.v1.StationService/Arm",
+	},
+	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
+	{access.Manage, ofNode}: {
+		"/assay.v1.ThresholdService/SaveThresholds",
+		"POST /v1/recipes/{name}/thresholds",
+		"/assay.v1.ProductService/ListProducts",
+		"/assay.v1.ProductService/Learn",
+		"/assay.v1.ProductService/ActivateProposal",
+		"GET /v1/products",
+		"POST /v1/products",
+		"POST /v1/products/{name}/learn",
+		"POST /v1/products/{name}/activate",
+		"/assay.v1.ModelService/ProfileModel",
+		"/assay.v1.ModelService/PushModel",
+		"/assay.v1.ModelService/ActivateModel",
+		"/assay.v1.ModelService/RollbackModel",
+		"/assay.v1.ModelService/RemoveModel",
+		"POST /v1/models/{name}/activate",
+		"POST /v1/models/{name}/rollback",
+		"DELETE /v1/models/{name}/versions/{version}",
+	},
+	{access.Peer, ofNode}: {
+		"/assay.v1.PeerService/Judge",
+		"/assay.v1.PeerService/CopyModel",
+		"/assay.v1.ThresholdService/ApplyThresholds",
+	},
+	{access.RunModels, ofNode}: {
+		"/inference.GRPCInferenceService/ServerMetadata",
+		"/inference.GRPCInferenceService/ModelReady",
+		"/inference.GRPCInferenceService/ModelMetadata",
+		"/inference.GRPCInferenceService/ModelConfig",
+		"/inference.GRPCInferenceService/ModelInfer",
+		"GET /v2",
+		"GET /v2/",
+		"POST /v2/",
+		"GET /v2/models/{name}",
+		"GET /v2/models/{name}/config",
+		"GET /v2/models/{name}/ready",
+		"POST /v2/models/{name}/infer",
+		"GET /v2/models/{name}/versions/{version}",
+		"GET /v2/models/{name}/versions/{version}/config",
+		"GET /v2/models/{name}/versions/{version}/ready",
+		"POST /v2/models/{name}/versions/{version}/infer",
+	},
+	{access.Maintain, ofNode}: {
+		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+		"GET /debug/pprof/",
+		"GET /debug/pprof/profile",
+		"GET /debug/pprof/trace",
+	},
+	{access.Administer, ofNode}: {
+		"/assay.v1.AccessService/CreateKey",
+		"/assay.v1.AccessService/ListKeys",
+		"/assay.v1.AccessService/RevokeKey",
+		"/assay.v1.AccessService/CreateAccount",
+		"/assay.v1.AccessService/ListAccounts",
+		"/assay.v1.AccessService/RemoveAccount",
+		"/assay.v1.AccessService/Invite",
+		"/assay.v1.ClusterService/Forget",
+		"/assay.v1.PartService/ReleaseParts",
+		"POST /v1/releases",
+		"/assay.v1.CertificateService/ListCertificates",
+		"/assay.v1.CertificateService/IssueCertificate",
+		"/assay.v1.CertificateService/RevokeCertificate",
+		"/assay.v1.CertificateService/ReplaceCA",
+	},
+	{access.Join, ofNode}: {"/assay.v1.AccessService/JoinCluster"},
+}
+
+// scope says what a call means to a credential that is limited to lines.
+type scope uint8
+
+const (
+	ofNode scope = iota // it affects or shows all lines, and is refused
+	ofLine              // its handler confines it to the caller's lines, see scope.go
+	shared              // node-wide, but only reads what every line needs, such as recipes
+)
+
+type rule struct {
+	right access.Right
+	scope scope
+}
+
+// check returns ErrUnauthenticated or ErrForbidden if the rule does not admit the caller.
+func (r rule) check(who access.Principal) error {
+	if err := who.Check(r.right); err != nil {
+		return err
+	}
+	if r.scope == ofNode && len(who.Lines) > 0 {
+		return fmt.Errorf(
+			"%w: this call concerns all lines of the node, and the credential of %s is limited to %s: "+
+				"use one made without --line",
+			inspection.ErrForbidden,
+			who.Name,
+			strings.Join(who.Lines, ", "),
+		)
+	}
+	return nil
+}
+
+// ruleTable lists calls by their rule: gRPC's by their full name, HTTP's by their pattern.
+type ruleTable map[rule][]string
+
+// rights returns the rule of each call.
+func (b ruleTable) rights() map[string]rule {
+	rights := map[string]rule{}
+	for right, calls := range b {
+		for _, call := range calls {
+			if _, twice := rights[call]; twice {
+				panic("server: rules has " + call + " twice")
+			}
+			rights[call] = right
+		}
+	}
+	return rights
+}
+
+// Routes returns every call that a server can answer, sorted: gRPC's by their full name, HTTP's by their pattern.
+func Routes() []string { return slices.Sorted(maps.Keys(rules.rights())) }
+
+// checkRules returns an error that names the calls without a rule.
+func (s *Server) checkRules(patterns []string) error {
+	calls := slices.DeleteFunc(append(s.methods(), patterns...), func(call string) bool {
+		_, ok := s.rights[call]
+		return ok
+	})
+	if len(calls) == 0 {
+		return nil
+	}
+	slices.Sort(calls)
+	return fmt.Errorf(
+		"%w: there is no access rule for %s: add a rule in internal/server/rules.go",
+		inspection.ErrInvalid,
+		strings.Join(calls, ", "),
+	)
+}
+
+// methods returns the full name of every gRPC method.
+func (s *Server) methods() (names []string) {
+	for service, info := range s.grpc.GetServiceInfo() {
+		for _, method := range info.Methods {
+			names = append(names, "/"+service+"/"+method.Name)
+		}
+	}
+	return names
+}
+
+// admit authorizes a gRPC call from its headers. An interceptor would run only after a unary message was buffered, even
+// for an unauthenticated caller.
+func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
+	right, ok := s.rights[call.FullMethodName]
+	if !ok {
+		return ctx, nil // gRPC reports the unknown method
+	}
+	var by connIdentity
+	if p, ok := peer.FromContext(ctx); ok {
+		by, _ = p.AuthInfo.(connIdentity)
+	}
+	var authorization string
+	if values := call.Header["authorization"]; len(values) > 0 {
+		authorization = values[0]
+	}
+	who, valid, err := s.identify(by, authorization)
+	if err == nil {
+		by.conn.promote(valid)
+	}
+	admitted, err := authorize(ctx, right, who, err)
+	if by.Role == access.Local || by.Name == cameraSocketName {
+		err = cmp.Or(checkDirect(call.Header), err)
+	}
+	if valid != nil {
+		admitted = context.WithValue(admitted, validKey{}, valid)
+	}
+	if err != nil {
+		s.metrics.refused.Inc()
+		o := toClientError(err)
+		return ctx, status.Error(o.code, o.text)
+	}
+	if call.FullMethodName == inferencepb.GRPCInferenceService_ModelInfer_FullMethodName {
+		if err := s.admitInfer(ctx); err != nil {
+			o := toClientError(err)
+			return ctx, status.Error(o.code, o.text)
+		}
+	}
+	if by.conn.anonymous() {
+		context.AfterFunc(ctx, by.conn.beginCall())
+	}
+	return admitted, nil
+}
+
+// endsWithCredential ends a stream when its credential expires or is revoked. It leaves the transport's context alone,
+// or gRPC would report CANCELLED instead of the reason.
+func endsWithCredential(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	valid, ok := stream.Context().Value(validKey{}).(context.Context)
+	if !ok {
+		return handle(srv, stream)
+	}
+	ctx := cancelWith(stream.Context(), valid)
+	err := handle(srv, endingStream{stream, ctx})
+	if cause := credentialError(ctx); err != nil && cause != nil {
+		o := toClientError(cause)
+		return status.Error(o.code, o.text)
+	}
+	return err
+}
+
+type endingStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s endingStream) Context() context.Context { return s.ctx }
+
+type validKey struct{}
+
+// router registers HTTP's calls. Each is guarded by the right that rules gives its pattern.
+type router struct {
+	srv      *Server
+	mux      *http.ServeMux
+	patterns []string
+}
+
+func (r *router) HandleFunc(pattern string, handle http.HandlerFunc) {
+	r.Handle(pattern, handle)
+}
+
+func (r *router) Handle(pattern string, next http.Handler) {
+	r.patterns = append(r.patterns, pattern)
+	right := r.srv.rights[pattern] // without a rule the server does not start
+	r.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
+		who, valid, err := r.srv.identifyRequest(req)
+		ctx, err := authorize(req.Context(), right, who, err)
+		if err != nil {
+			r.srv.metrics.refused.Inc()
+			r.srv.failHTTP(w, req, err)
+			return
+		}
+		if valid != nil {
+			ctx = cancelWith(ctx, valid)
+		}
+		r.srv.serveWithQuota(w, req.WithContext(ctx), pattern, next)
+	})
+}
+
+// connIdentityOf returns the identity that a request's connection proves.
+func (s *Server) connIdentityOf(r *http.Request) connIdentity {
+	if r.TLS == nil {
+		return connIdentity{Principal: access.Principal{Role: access.Local}}
+	}
+	who, err := certIdentity(s.deps.Certificates, *r.TLS)
+	if err != nil {
+		s.log.DebugContext(r.Context(), "a client certificate has no valid identity", "error", err)
+	}
+	return who
+}

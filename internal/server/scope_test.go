@@ -1,0 +1,58 @@
+package server_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/assay-vision/assay/internal/access"
+)
+
+func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
+	g := openGuarded(t)
+	g.status.Warnings = []string{"station L3/aoi"}
+	for _, role := range []access.Role{access.Engineer, access.MES} {
+		key := g.key(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
+		for call, right := range g.Calls() {
+			want := codes.OK
+			if !role.May(right) || right == access.Manage ||
+				slices.Contains(
+					[]string{"/assay.v1.PartService/Replay", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
+					call,
+				) {
+				want = codes.PermissionDenied
+			}
+			if got := g.try(t, call, key); got != want {
+				t.Errorf("%s as %s of L9: got %v, want %v", call, role, got, want)
+			}
+		}
+		if _, body := g.request(t, "GET", "https://"+g.HTTPAddr()+"/readyz", key, ""); strings.Contains(body, "L3") {
+			t.Errorf("%s of L9 reads %s", role, body)
+		}
+	}
+}
+
+// The cache may hold images of another user's lines.
+func TestLoginClearsCachedImages(t *testing.T) {
+	g := openGuarded(t)
+	if err := g.book.AddAccount(
+		t.Context(),
+		"test",
+		access.Principal{Name: "anna", Role: access.Viewer},
+		"correct horse",
+	); err != nil {
+		t.Fatal(err)
+	}
+	resp, _ := g.request(
+		t,
+		"POST",
+		"https://"+g.HTTPAddr()+"/v1/login",
+		"",
+		`{"name":"anna","password":"correct horse"}`,
+	)
+	if got := resp.Header.Get("Clear-Site-Data"); resp.StatusCode != 200 || got != `"cache"` {
+		t.Errorf("got %d and Clear-Site-Data %s, want the cache cleared and nothing else", resp.StatusCode, got)
+	}
+}

@@ -1,0 +1,82 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// sessionCookie holds a session's token. Browsers take a cookie of that prefix only over TLS and from this host itself,
+// and scripts cannot read it.
+const sessionCookie = "__Host-assay"
+
+// identifyRequest is identify for HTTP, where a session cookie also counts.
+func (s *Server) identifyRequest(r *http.Request) (access.Principal, context.Context, error) {
+	authorization := r.Header.Get("Authorization")
+	// Browsers send cookies to every port of a host, so a port without login ignores them.
+	if cookie, err := r.Cookie(sessionCookie); err == nil && authorization == "" && r.TLS != nil {
+		return s.deps.Access.Session(cookie.Value)
+	}
+	return s.identify(s.connIdentityOf(r), authorization)
+}
+
+// routeSessions adds login, logout and the caller's identity.
+func (s *Server) routeSessions(mux *router) {
+	mux.HandleFunc("POST /v1/login", s.handleLogin)
+	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
+		if cookie, err := r.Cookie(sessionCookie); err == nil {
+			s.deps.Access.LogOut(cookie.Value)
+		}
+		setSession(w, "", -1)
+		// Not "storage": it holds dispositions that are still to be sent.
+		w.Header().Set("Clear-Site-Data", `"cache"`) // images are cached for a year, and a station is shared
+		w.WriteHeader(http.StatusNoContent)
+	})
+	mux.HandleFunc("GET /v1/me", func(w http.ResponseWriter, r *http.Request) {
+		writeJSON(w, http.StatusOK, identityOf(access.Caller(r.Context())))
+	})
+}
+
+func (s *Server) handleLogin(w http.ResponseWriter, r *http.Request) {
+	var given struct{ Name, Password string }
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&given); err != nil {
+		s.failHTTP(w, r, fmt.Errorf("%w: the body is not a JSON object with name and password", inspection.ErrInvalid))
+		return
+	}
+	token, who, err := s.deps.Access.LogIn(r.Context(), hostOf(r.RemoteAddr), given.Name, given.Password)
+	if err != nil {
+		s.failHTTP(w, r, err)
+		return
+	}
+	setSession(w, token, 0)
+	w.Header().Set("Clear-Site-Data", `"cache"`) // the previous user may not have logged out, and may see other lines
+	writeJSON(w, http.StatusOK, identityOf(who))
+}
+
+// setSession sets the session cookie. A negative maxAge deletes it.
+func setSession(w http.ResponseWriter, token string, maxAge int) {
+	http.SetCookie(w, &http.Cookie{
+		Name:     sessionCookie,
+		Value:    token,
+		Path:     "/",
+		MaxAge:   maxAge,
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+	})
+}
+
+// identityResponse is the body of GET /v1/me. A local caller has the role local and no name.
+type identityResponse struct {
+	Name  string      `json:"name"`
+	Role  access.Role `json:"role"`
+	Lines []string    `json:"lines"`
+}
+
+func identityOf(who access.Principal) identityResponse {
+	return identityResponse{who.Name, who.Role, orEmpty(who.Lines)}
+}

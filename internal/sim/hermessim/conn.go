@@ -1,0 +1,71 @@
+// Package hermessim plays the machines before and behind an inspection place, for demos and tests. Both check every
+// message against the handshake. They read only during a call, so they do not announce FeatureCheckAliveResponse.
+package hermessim
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/assay-vision/assay/internal/line/hermes"
+)
+
+// conn is one machine's end of a connection.
+type conn struct {
+	hermes.Handshake
+	socket net.Conn
+	reader *hermes.Reader
+	self   hermes.Side
+}
+
+func newConn(socket net.Conn, self hermes.Side) *conn {
+	return &conn{
+		socket: socket,
+		reader: hermes.NewReader(socket),
+		self:   self,
+	}
+}
+
+func (c *conn) describe() error {
+	m := hermes.Describe("simulated "+c.self.String(), 1)
+	m.Children = []hermes.Message{{Name: "SupportedFeatures"}}
+	return c.send(m)
+}
+
+func (c *conn) send(m hermes.Message) (err error) {
+	if c.Handshake, err = c.Next(c.self, m); err == nil {
+		_, err = c.socket.Write(m.Encode(time.Now()))
+	}
+	return err
+}
+
+// await reads up to a message of a name. If ctx ends first, it closes the connection.
+func (c *conn) await(ctx context.Context, name string) (hermes.Message, error) {
+	stop := context.AfterFunc(ctx, func() { _ = c.socket.Close() })
+	defer stop()
+	for {
+		m, err := c.reader.Read()
+		if err == nil {
+			c.Handshake, err = c.Next(c.self.Other(), m)
+		}
+		if pong, ok := hermes.Pong(m); ok {
+			err = c.send(pong)
+		}
+		if ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+		if err != nil {
+			return m, fmt.Errorf("the %s machine waits for %s: %w", c.self, name, err)
+		}
+		if m.Name == name {
+			return m, nil
+		}
+	}
+}
+
+func (c *conn) close() {
+	if c != nil {
+		_ = c.socket.Close()
+	}
+}

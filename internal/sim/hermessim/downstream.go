@@ -1,0 +1,104 @@
+package hermessim
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/assay-vision/assay/internal/line/hermes"
+)
+
+// Offer is a BoardAvailable, and when it was read.
+type Offer struct {
+	hermes.Message
+	At time.Time
+}
+
+// Downstream is the machine that boards go to. It is not safe for concurrent use. After an error, call Close; the next
+// call then connects again.
+type Downstream struct {
+	addr   string
+	conn   *conn
+	offers []Offer
+}
+
+// NewDownstream returns a machine that connects to host:port at its first call.
+func NewDownstream(addr string) *Downstream { return &Downstream{addr: addr} }
+
+// Ready connects if needed, and says which boards the machine takes.
+func (d *Downstream) Ready(ctx context.Context, takes hermes.Quality) error {
+	if d.conn == nil {
+		socket, err := new(net.Dialer).DialContext(ctx, "tcp", d.addr)
+		if err != nil {
+			return err
+		}
+		d.conn = newConn(socket, hermes.Downstream)
+		if err := d.conn.describe(); err != nil {
+			return err
+		}
+		if _, err := d.conn.await(ctx, hermes.ServiceDescription); err != nil {
+			return err
+		}
+	}
+	if ready := d.conn.Ready; ready != nil {
+		if ready.Quality() == takes {
+			return nil
+		}
+		if err := d.conn.send(hermes.New(hermes.RevokeMachineReady)); err != nil {
+			return err
+		}
+	}
+	return d.conn.send(hermes.New(hermes.MachineReady).WithQuality(takes))
+}
+
+// Offer calls Ready, and waits for an offer unless it has read one that is not revoked. It leaves the board there.
+func (d *Downstream) Offer(ctx context.Context, takes hermes.Quality) (Offer, error) {
+	if err := d.Ready(ctx, takes); err != nil {
+		return Offer{}, err
+	}
+	if d.conn.Board == nil {
+		m, err := d.conn.await(ctx, hermes.BoardAvailable)
+		if err != nil {
+			return Offer{}, err
+		}
+		d.offers = append(d.offers, Offer{m, time.Now()})
+	}
+	return d.offers[len(d.offers)-1], nil
+}
+
+// Revoked waits until the result of Offer is revoked.
+func (d *Downstream) Revoked(ctx context.Context) error {
+	_, err := d.conn.await(ctx, hermes.RevokeBoardAvailable)
+	return err
+}
+
+// Take transports the next board, and returns the offer under which it came. Like a real machine, it does not compare
+// that with takes.
+func (d *Downstream) Take(ctx context.Context, takes hermes.Quality) (Offer, error) {
+	for {
+		offer, err := d.Offer(ctx, takes)
+		if err != nil {
+			return Offer{}, err
+		}
+		start := hermes.New(hermes.StartTransport, "BoardId", offer.Get("BoardId"))
+		if err := d.conn.send(start); err != nil {
+			return Offer{}, err
+		}
+		finished, err := d.conn.await(ctx, hermes.TransportFinished)
+		if err == nil {
+			err = d.conn.send(hermes.EndTransport(hermes.StopTransport, start, finished.Transfer()))
+		}
+		if err != nil || finished.Transfer() == hermes.Complete {
+			return offer, err
+		}
+	}
+}
+
+// Offers returns every offer that Offer and Take have read.
+func (d *Downstream) Offers() []Offer { return d.offers }
+
+// Close closes the connection.
+func (d *Downstream) Close() {
+	d.conn.close()
+	d.conn = nil
+}

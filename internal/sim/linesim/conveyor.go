@@ -1,0 +1,86 @@
+package linesim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/internal/line/hermes"
+	"github.com/assay-vision/assay/internal/line/hermes/bridge"
+	"github.com/assay-vision/assay/internal/sim/hermessim"
+)
+
+// Conveyor is two Hermes machines with the hop of "assay hermes hop" between them. It carries one board at a time.
+type Conveyor struct {
+	up   *hermessim.Upstream
+	down *hermessim.Downstream
+	stop context.CancelFunc
+	hop  errgroup.Group
+
+	waiting func() hermes.Waiting
+}
+
+// NewConveyor connects the machines to an armed station of a node. Close must be called.
+func NewConveyor(ctx context.Context, node *grpc.ClientConn, line, station string, trigger Trigger) (*Conveyor, error) {
+	up, err := hermessim.Listen(ctx, "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	cfg := bridge.Default()
+	cfg.Line = line
+	cfg.Station = station
+	cfg.Trigger = trigger
+	cfg.Upstream = up.Addr()
+	cfg.Listen = "127.0.0.1:0"
+	cfg.Allow = []string{"127.0.0.1"}
+	// the caller's context sets the limit
+	cfg.Hold = time.Hour
+	cfg.NodeTimeout = time.Hour
+	hop, err := bridge.New(cfg, node, slog.New(slog.DiscardHandler))
+	if err != nil {
+		up.Close()
+		return nil, err
+	}
+	c := &Conveyor{
+		up:      up,
+		down:    hermessim.NewDownstream(hop.Addr()),
+		waiting: hop.Waiting,
+	}
+	ctx, c.stop = context.WithCancel(ctx)
+	c.hop.Go(func() error { return hop.Run(ctx) })
+	return c, nil
+}
+
+// Inspect moves a board from one machine to the other. The outcome is the BoardAvailable that the second one read.
+func (c *Conveyor) Inspect(ctx context.Context, serial string) (o Outcome, err error) {
+	machines, ctx := errgroup.WithContext(ctx)
+	machines.Go(func() error { return c.up.Deliver(ctx, hermessim.Board(serial)) })
+	machines.Go(func() error {
+		offer, err := c.down.Take(ctx, hermes.Any)
+		if err == nil && offer.Serial() != serial {
+			err = fmt.Errorf("board %s was offered in place of %s", offer.Serial(), serial)
+		}
+		o = Outcome{Good: err == nil && offer.Quality() == hermes.Good, At: offer.At}
+		return err
+	})
+	if err = machines.Wait(); err != nil && c.waiting().Detail != "" {
+		err = fmt.Errorf("the board is held, because %s: %w", c.waiting().Detail, err)
+	}
+	return o, err
+}
+
+// Close stops the hop and both machines.
+func (c *Conveyor) Close() error {
+	c.stop()
+	c.down.Close()
+	c.up.Close()
+	if err := c.hop.Wait(); !errors.Is(err, context.Canceled) {
+		return err
+	}
+	return nil
+}

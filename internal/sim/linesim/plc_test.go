@@ -1,0 +1,67 @@
+package linesim
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming/armingtest"
+	"github.com/assay-vision/assay/internal/line/plc"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// serveModbus returns the address at which a line's station is unit 1.
+func serveModbus(t *testing.T, line *armingtest.Line) string {
+	t.Helper()
+	for try := 0; ; try++ { // another test may take the port first
+		free, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		must(t, free.Close())
+		server, err := plc.Listen(plc.Config{
+			Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
+			Modbus: free.Addr().String(),
+			Units:  map[uint8]plc.Unit{1: {Station: line.Station}},
+			Ready:  func(_, _ string) bool { return true },
+			Alarms: func(_, _ string) uint16 { return 0 },
+		}, slog.New(slog.DiscardHandler))
+		if err == nil || try == 10 {
+			must(t, err)
+			t.Cleanup(func() { must(t, server.Close()) })
+			return free.Addr().String()
+		}
+	}
+}
+
+func TestThePLCRepeatsARequestThatExpired(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	line := armingtest.New(t)
+	client, err := DialPLC(serveModbus(t, line), func(context.Context, string) error {
+		return line.Deliver(line.Capture(), inspection.Pass)
+	})
+	must(t, err)
+	defer client.Close()
+
+	before, err := line.Station.Arm(inspection.ArmRequest{Serial: "before"})
+	must(t, err)
+	go func() { // a fault, while the PLC's request waits
+		for waits := false; !waits && ctx.Err() == nil; <-time.After(time.Millisecond) {
+			waits, _ = line.Station.Repeats(ctx, inspection.ArmRequest{Serial: "A", Number: 1})
+		}
+		before.Withdraw()
+	}()
+	outcome, err := client.Inspect(ctx, "A")
+	if must(t, err); !outcome.Good {
+		t.Error("the part is rejected, want it to pass on the second request")
+	}
+}

@@ -1,0 +1,67 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// Config says where and how results are stored. All fields except Dir have production defaults.
+type Config struct {
+	Dir     string          // data directory, made when missing; a local disk, never a network share
+	Node    string          // this node's name in a cluster; may be empty if there is none
+	Shared  postgres.Config // the database that several nodes share, which needs Node; zero: SQLite in Dir
+	Readers int             // connections that answer queries; 0 means 4
+	// QueryTime is the timeout of a query, including the wait for a connection. 0 means 20 s.
+	QueryTime time.Duration
+	// NoRead lists what scanners send for an unreadable code. Such frames are parts without a serial.
+	NoRead []string
+	// MaxRuns is how many runs a serial may have within inspection.RepeatWindow before it is in doubt. 0: no limit.
+	MaxRuns int
+	// Retests says how often a called defect may be cleared without a repair. The zero value: never.
+	Retests inspection.RetestPolicy
+	// Carriers lists the stations, each as LINE/STATION, whose serials are those of reusable carriers.
+	Carriers    []string
+	BusyTimeout time.Duration    // how long SQLite waits for a lock that another program holds (a backup); 0 means 5 s
+	Now         func() time.Time // wall clock for received and recorded; nil means time.Now, or a shared database's
+}
+
+func (c Config) withDefaults() Config {
+	if c.Readers == 0 {
+		c.Readers = 4
+	}
+	if c.QueryTime == 0 {
+		c.QueryTime = 20 * time.Second // below the CLI's 30 s timeout, so that the user sees the reason
+	}
+	if c.BusyTimeout == 0 {
+		c.BusyTimeout = 5 * time.Second
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	return c
+}
+
+// Validate names the field that is wrong and the remedy.
+func (c Config) Validate() error {
+	switch {
+	case c.Dir == "":
+		return errors.New("store: dir is empty: name a directory on a local disk")
+	case c.shared() && c.Node == "":
+		return errors.New("store: the node has no name, which a shared database needs: set node.name")
+	case c.Readers < 0 || c.Readers > 64:
+		return fmt.Errorf("%w: store: readers is %d: use 1 to 64, or 0 for 4", inspection.ErrInvalid, c.Readers)
+	case c.QueryTime < 0:
+		return fmt.Errorf(
+			"%w: store: query time %v is negative: use a positive one, or 0 for 20 s",
+			inspection.ErrInvalid,
+			c.QueryTime,
+		)
+	case c.BusyTimeout < 0:
+		return fmt.Errorf("%w: store: busy timeout %v is negative", inspection.ErrInvalid, c.BusyTimeout)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package store
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+// A shared database begins a history while its nodes run, as after a failover.
+func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	e := seenEntry(seenKey(1, 1))
+	e.Frame.Serial = "SN1"
+	check(s.Commit(ctx, []inspection.Entry{e}))
+	before, err := s.watchStart(ctx, "")
+	check(err)
+	check(
+		s.w.transact(
+			ctx,
+			func(t *tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) },
+		),
+	)
+	for c, want := range map[changeCursor]error{before: nil, {before.revision + 1, before.history}: inspection.ErrInvalid} {
+		if _, err := s.PartsAfter(
+			ctx,
+			inspection.PartChanges{After: c.String()},
+			inspection.PartQuery{},
+		); !errors.Is(
+			err,
+			want,
+		) {
+			t.Errorf("cursor %s: got %v, want %v", c, err, want)
+		}
+	}
+	for _, held := range []bool{true, false} {
+		if p, err := s.LatestRun(
+			ctx,
+			"l",
+			"s",
+			"SN1",
+		); err != nil || p.Restored != held ||
+			(len(s.RestoreWarnings(ctx)) > 0) != held {
+			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
+		}
+		check(s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "r"}))
+	}
+}
+
+func TestRetentionRunsOnASharedDatabase(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	im, err := NewImages(t.Context(), ImagesConfig{Days: 1}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer im.Close()
+	_, err = s.readImages(t.Context(), expired, rankPass, 0, 0, shedBatch)
+	if err := errors.Join(err, im.Retain(t.Context())); err != nil {
+		t.Error(err)
+	}
+}

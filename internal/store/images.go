@@ -1,0 +1,353 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"math"
+	"os"
+	"path"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/bucket"
+)
+
+// ImagesConfig configures image storage and retention. The zero value keeps everything until the disk is full.
+type ImagesConfig struct {
+	QueueBytes int64         // bytes of images that may wait for the disk; 0 means 64 MiB
+	SyncEvery  time.Duration // how long an image may wait for its group to be synced; 0 means 50 ms
+	PassDays   int           // days to keep images of PASS and of simulated frames; 0 means no limit
+	Days       int           // days to keep all other images; 0 means no limit
+	Budget     int64         // bytes that images may take; 0 means no limit
+	MinFree    int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
+	// Ballast is the size in bytes of the file that is deleted to recover from a full disk. 0 means 8 MiB.
+	Ballast     int64
+	RetainEvery time.Duration // how often retention runs; 0 means a minute
+
+	ResultDays int           // days to keep results in a shared database, and so their images at most; 0 means no limit
+	Bucket     bucket.Config // where images of called and undecided parts go too, for Days; zero means nowhere
+
+	Monotonic func() time.Duration // time since any fixed moment, by which images age; nil means the monotonic clock
+}
+
+func (c ImagesConfig) withDefaults() ImagesConfig {
+	if c.QueueBytes == 0 {
+		c.QueueBytes = 64 << 20
+	}
+	if c.SyncEvery == 0 {
+		c.SyncEvery = 50 * time.Millisecond
+	}
+	if c.Ballast == 0 {
+		c.Ballast = 8 << 20
+	}
+	if c.RetainEvery == 0 {
+		c.RetainEvery = time.Minute
+	}
+	if c.Monotonic == nil {
+		start := time.Now()
+		c.Monotonic = func() time.Duration { return time.Since(start) }
+	}
+	return c
+}
+
+// Validate names the field that is wrong.
+func (c ImagesConfig) Validate() error {
+	for name, v := range map[string]int64{
+		"queue bytes":        c.QueueBytes,
+		"sync interval":      int64(c.SyncEvery),
+		"pass days":          int64(c.PassDays),
+		"days":               int64(c.Days),
+		"budget":             c.Budget,
+		"ballast":            c.Ballast,
+		"min free":           c.MinFree,
+		"retention interval": int64(c.RetainEvery),
+		"result days":        int64(c.ResultDays),
+	} {
+		if v < 0 {
+			return fmt.Errorf(
+				"%w: images: %s is %d: use 0 for the default or a positive number",
+				inspection.ErrInvalid,
+				name,
+				v,
+			)
+		}
+	}
+	return nil
+}
+
+// PendingImage is an image that is to be kept, after its result was recorded with ImagePending.
+type PendingImage struct {
+	ID        inspection.ResultID
+	Key       inspection.FrameKey
+	Received  time.Time // wall clock, as in the result
+	Verdict   inspection.Verdict
+	Simulated bool
+	Info      inspection.ImageInfo // Size and XXH128 are what the bytes must have
+	Data      *inspection.Buffer
+}
+
+// highPriority reports whether the image displaces PASS and simulated ones when the queue is full.
+func (p PendingImage) highPriority() bool {
+	return p.Verdict != inspection.Pass && !p.Simulated
+}
+
+// Images stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
+// kept in their result rows, with their SHA-256. It is safe for concurrent use.
+type Images struct {
+	cfg     ImagesConfig
+	store   *Store
+	log     *slog.Logger
+	m       *imageMetrics
+	root    *os.Root // the images folder
+	ballast *ballast
+	dir     string
+
+	mu     sync.Mutex
+	queue  queue
+	closed bool
+
+	work      chan struct{} // one token: there is something in the queue
+	retainNow chan struct{} // one token: run retention now
+
+	retaining chan struct{} // holds a token while Retain runs
+	clock     ageClock      // guarded by retaining
+	space     spaceState
+	growth    growth
+	rates     struct{ images, database growth } // for Outlook
+
+	clockInDoubt  atomic.Bool
+	evictedOpen   atomic.Pointer[time.Time]     // when an image that awaited review was last evicted for space
+	partitionAges atomic.Pointer[partitionAges] // nil until retention has run
+	bucketCutoff  atomic.Pointer[cutoff]        // nil until retention has run
+
+	bucket      *bucket.Bucket // nil: none
+	bucketFault atomic.Pointer[string]
+
+	serial    atomic.Uint64 // of temporary files
+	keptBytes atomic.Int64  // written and marked since the start
+	budgetEnd atomic.Int64  // value of keptBytes at which the budget is exceeded
+
+	stop context.CancelFunc // ends retention and the check of old files
+	done chan struct{}      // closed: no more images come
+	wg   sync.WaitGroup
+}
+
+// tmpDir holds files that are being written, inside the images folder and so on the same file system.
+const tmpDir = "tmp"
+
+// NewImages opens the image files in the data directory of s. It resolves images that were pending at the last stop to
+// kept or lost, and checks the other files in the background. Close it before s.
+func NewImages(
+	ctx context.Context,
+	cfg ImagesConfig,
+	s *Store,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Images, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	im := &Images{
+		cfg:       cfg.withDefaults(),
+		store:     s,
+		log:       log,
+		dir:       filepath.Join(s.cfg.Dir, imagesDir),
+		work:      make(chan struct{}, 1),
+		retainNow: make(chan struct{}, 1),
+		retaining: make(chan struct{}, 1),
+		done:      make(chan struct{}),
+	}
+	im.budgetEnd.Store(math.MaxInt64) // until the first retention run
+	var err error
+	if cfg.Bucket.URL != "" {
+		if im.bucket, err = bucket.Open(cfg.Bucket); err != nil {
+			return nil, err
+		}
+	}
+	if im.root, err = os.OpenRoot(im.dir); err != nil {
+		return nil, fmt.Errorf("images: open folder: %w", err)
+	}
+	im.ballast = newBallast(s.cfg.Dir, im.cfg.Ballast)
+	started := time.Now()
+	if err := im.reconcilePending(ctx); err != nil {
+		_ = im.root.Close()
+		return nil, fmt.Errorf("images: reconcile: %w", err)
+	}
+	im.restoreBallast()
+	im.m = newImageMetrics(reg, im)
+	background, stop := context.WithCancel(context.WithoutCancel(ctx))
+	im.stop = stop
+	im.wg.Go(im.write)
+	im.wg.Go(func() { im.retain(background) })
+	im.wg.Go(func() { im.checkFiles(background, started) })
+	if s.cfg.shared() {
+		im.wg.Go(func() { im.retainResults(background) })
+	}
+	if im.bucket != nil {
+		im.wg.Go(func() { im.followBucket(background) })
+	}
+	return im, nil
+}
+
+// Keep queues an image without blocking, and takes its own reference to the bytes. If the queue is full, PASS and
+// simulated images are shed first, then the new one. After Close it does nothing; the next start reconciles the row.
+func (im *Images) Keep(p PendingImage) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	if im.closed {
+		return
+	}
+	im.queue.add(p, im.cfg.QueueBytes)
+	select {
+	case im.work <- struct{}{}:
+	default:
+	}
+}
+
+// Close writes what is queued, then stops. It may be called twice.
+func (im *Images) Close() error {
+	im.mu.Lock()
+	first := !im.closed
+	im.closed = true
+	im.mu.Unlock()
+	if first {
+		im.stop()
+		close(im.done)
+	}
+	im.wg.Wait()
+	if !first {
+		return nil
+	}
+	if im.bucket != nil {
+		im.bucket.Close()
+	}
+	return im.root.Close()
+}
+
+// Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are
+// not kept on this node or in the bucket; the ImageInfo then says why, or where they are.
+func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	var content io.ReadSeekCloser
+	info, err := im.kept(ctx, id)
+	if err == nil {
+		content, info, err = im.openKept(ctx, id, info)
+	}
+	if errors.Is(err, inspection.ErrNotFound) && info.State == inspection.ImageKept {
+		content, err = im.openObject(ctx, id, info, err)
+	}
+	return content, info, err
+}
+
+// kept returns a result's ImageInfo, with an error unless this node has the file.
+func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
+	r, err := im.store.get(ctx, im.store.queryPool, id)
+	if err != nil {
+		return inspection.ImageInfo{}, fmt.Errorf("image of result %s: %w", id, err)
+	}
+	if r.Image.State != inspection.ImageKept {
+		return r.Image, fmt.Errorf("image of result %s is %s: %w", id, r.imageState, inspection.ErrNotFound)
+	}
+	if r.Image.Node != im.store.cfg.holder() {
+		return r.Image, fmt.Errorf("image of result %s is on node %s: %w", id, r.Image.Node, inspection.ErrNotFound)
+	}
+	return r.Image, nil
+}
+
+// openKept opens the file of a kept image. If the file is missing it rereads the row, because retention may have
+// evicted it.
+func (im *Images) openKept(
+	ctx context.Context,
+	id inspection.ResultID,
+	info inspection.ImageInfo,
+) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	f, err := im.root.Open(info.Ref)
+	if errors.Is(err, fs.ErrNotExist) {
+		if info, err = im.kept(ctx, id); err != nil {
+			return nil, info, err
+		}
+		im.log.Error(
+			"an image that was kept is gone: somebody removed it from the data directory",
+			"result",
+			id,
+			"file",
+			info.Ref,
+		)
+		if err := im.mark(ctx, []mark{{id: id, from: inspection.ImageKept, to: inspection.ImageLost}}); err != nil {
+			im.log.Warn("an image could not be marked lost", "result", id, "error", err)
+		}
+		if now, err := im.kept(ctx, id); now.Node == bucketHolder {
+			return nil, now, err
+		}
+		info.State = inspection.ImageLost
+		return nil, info, fmt.Errorf("image of result %s is lost: %w", id, inspection.ErrNotFound)
+	}
+	if err != nil {
+		return nil, info, fmt.Errorf("open image of result %s: %w", id, err)
+	}
+	return f, info, nil
+}
+
+// imagePath returns an image's path below the images folder, by UTC day of receipt.
+func imagePath(id inspection.ResultID, received time.Time, format inspection.ImageFormat) string {
+	return path.Join(received.UTC().Format("2006/01/02"), string(id)+"."+format.String())
+}
+
+// queue holds the images that wait to be written, in two priorities.
+type queue struct {
+	high, low []PendingImage
+	bytes     int64
+	shed      []PendingImage // without their bytes: no space for them
+}
+
+// add queues an image, shedding low-priority ones if needed.
+func (q *queue) add(p PendingImage, limit int64) {
+	size := int64(p.Data.Len())
+	space := func() bool { return q.bytes == 0 || q.bytes+size <= limit }
+	for p.highPriority() && !space() && len(q.low) > 0 {
+		q.drop(q.low[0])
+		q.low = q.low[1:]
+	}
+	if !space() {
+		p.Data = nil
+		q.shed = append(q.shed, p)
+		return
+	}
+	p.Data = p.Data.Ref()
+	q.bytes += size
+	if p.highPriority() {
+		q.high = append(q.high, p)
+	} else {
+		q.low = append(q.low, p)
+	}
+}
+
+func (q *queue) drop(p PendingImage) {
+	q.bytes -= int64(p.Data.Len())
+	p.Data.Release()
+	p.Data = nil
+	q.shed = append(q.shed, p)
+}
+
+// take returns the next image and those shed since the last call. The caller subtracts the image from bytes after
+// writing it.
+func (q *queue) take() (p PendingImage, ok bool, shed []PendingImage) {
+	shed = q.shed
+	q.shed = nil
+	for _, from := range []*[]PendingImage{&q.high, &q.low} {
+		if len(*from) > 0 {
+			p = (*from)[0]
+			*from = (*from)[1:]
+			return p, true, shed
+		}
+	}
+	return PendingImage{}, false, shed
+}

@@ -1,0 +1,136 @@
+package store_test
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const aDay = 24 * time.Hour
+
+var trueDate = time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+
+// agingPC keeps three images: FAIL for 90 days, PASS and simulated for 7.
+type agingPC struct {
+	t               *testing.T
+	s               *store.Store
+	im              *store.Images
+	wall, monotonic atomic.Int64
+}
+
+func newAgingPC(t *testing.T, wall time.Time) *agingPC {
+	pc := &agingPC{t: t}
+	var err error
+	pc.s, err = store.Open(
+		t.Context(),
+		store.Config{Dir: t.TempDir(), Now: pc.now},
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
+	noError(t, err)
+	t.Cleanup(func() { _ = pc.s.Close() })
+	pc.boot(wall)
+	for seq, v := range map[uint64]inspection.Verdict{1: inspection.Fail, 2: inspection.Pass, 3: inspection.Fail} {
+		pc.im.Keep(withImage(t, pc.s, seq, v, 100, func(e *inspection.Entry) {
+			e.Received = wall
+			e.Frame.Simulated = seq == 3
+		}))
+		until(t, "the image is kept", func() bool { return state(t, pc.s, seq) == inspection.ImageKept })
+	}
+	pc.run(time.Hour)
+	return pc
+}
+
+func (pc *agingPC) now() time.Time { return time.Unix(0, pc.wall.Load()) }
+
+func (pc *agingPC) boot(wall time.Time) {
+	if pc.im != nil {
+		noError(pc.t, pc.im.Close())
+	}
+	pc.wall.Store(wall.UnixNano())
+	pc.monotonic.Store(0)
+	pc.im = openImages(pc.t, pc.s, store.ImagesConfig{
+		SyncEvery:   time.Millisecond,
+		PassDays:    7,
+		Days:        90,
+		RetainEvery: time.Hour,
+		Monotonic:   func() time.Duration { return time.Duration(pc.monotonic.Load()) },
+	})
+	pc.run(0)
+}
+
+func (pc *agingPC) advance(wall, monotonic time.Duration) {
+	pc.im.BetweenRetentionsForTest(func() {
+		pc.wall.Add(int64(wall))
+		pc.monotonic.Add(int64(monotonic))
+	})
+	noError(pc.t, pc.im.Retain(pc.t.Context()))
+}
+
+func (pc *agingPC) run(d time.Duration) { pc.advance(d, d) }
+
+// has checks that the first so many images are kept, and whether the status warns of the clock.
+func (pc *agingPC) has(images uint64, doubt bool) {
+	pc.t.Helper()
+	for seq := uint64(1); seq <= 3; seq++ {
+		if got := state(pc.t, pc.s, seq); (got == inspection.ImageKept) != (seq <= images) {
+			pc.t.Errorf("image %d is %s, want the first %d kept", seq, got, images)
+		}
+	}
+	if w := pc.im.Warnings(); (len(w) > 0) != doubt {
+		pc.t.Errorf("got warnings %q, want one: %v", w, doubt)
+	}
+}
+
+func TestImagesRetentionByAge(t *testing.T) {
+	pc := newAgingPC(t, trueDate)
+	pc.run(5 * aDay)
+	pc.has(3, false)
+	pc.boot(pc.now().Add(3 * aDay)) // switched off over the weekend
+	pc.has(1, false)
+	pc.run(81 * aDay)
+	pc.has(1, false)
+	noKeptWithoutBytes(t, pc.s, pc.im)
+	pc.run(2 * aDay)
+	pc.has(0, false)
+}
+
+func TestAWrongClockMakesNoImageOlder(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, then time.Time
+		reboot      bool
+	}{
+		"1970, set while running":    {time.Unix(60, 0), trueDate, false},
+		"1970, right after a reboot": {time.Unix(60, 0), trueDate, true},
+		"a year behind, then right":  {trueDate.AddDate(-1, 0, 0), trueDate, true},
+		"steps years ahead":          {trueDate, trueDate.AddDate(10, 0, 0), false},
+		"boots years ahead":          {trueDate, trueDate.AddDate(10, 0, 0), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pc := newAgingPC(t, c.first)
+			if c.reboot {
+				pc.boot(c.then)
+			} else {
+				pc.advance(c.then.Sub(pc.now()), 0)
+			}
+			pc.has(3, true)
+			pc.run(2 * time.Hour)
+			pc.boot(pc.now())
+			pc.has(3, false)
+			pc.run(8 * aDay) // retention goes on by true age
+			pc.has(1, false)
+		})
+	}
+}
+
+func TestNoImageExpiresWhileTheClockWasNeverSet(t *testing.T) {
+	pc := newAgingPC(t, time.Unix(60, 0))
+	pc.run(100 * aDay)
+	pc.has(3, true)
+}

@@ -1,0 +1,370 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// The defaults of JournalConfig.
+const (
+	DefaultLease       = 2 * time.Second
+	DefaultJournalSize = 4 << 30
+)
+
+// JournalConfig says how a node records into a shared database.
+type JournalConfig struct {
+	Lease   time.Duration // how far ahead the node promises to confirm only what is in the database; 0: DefaultLease
+	Size    int64         // bytes up to which shipped records are kept for a restored database; 0: DefaultJournalSize
+	Cameras Cameras       // nil: none, so nothing is confirmed while the database is unreachable
+}
+
+// Cameras is what the journal needs to know of the cameras' connections.
+type Cameras interface {
+	// Connections returns this node's open connections, and those that closed lately.
+	Connections() []inspection.CameraConn
+	// SetRemote takes the open connections of the other nodes.
+	SetRemote(conns []inspection.CameraConn)
+}
+
+// Journal is a node's write-ahead log in front of the shared database. It lets the line go on while the database is
+// away, and ships again what a database has lost. It also holds the node's lease. See ADR 0028.
+// It is safe for concurrent use.
+type Journal struct {
+	cfg     JournalConfig
+	store   *Store
+	file    *journalFile
+	writer  *writer // the shipper's own, so that no other write holds it up
+	process string  // distinguishes this process from one with a copy of the file
+
+	connected map[uint64]inspection.Instant // see connectedAt
+	batch     batchSize                     // only the shipper uses it
+
+	appending sync.Mutex // held while a record is written
+
+	mu         sync.Mutex
+	changed    chan struct{}      // closed and replaced when shipped or the lease changes
+	last       int64              // position of the last record in the file
+	shipped    int64              // the database has all records up to here
+	confirmed  int64              // records up to here may have been acknowledged to a caller
+	caughtUp   time.Time          // all that was written before this is shipped
+	generation string             // of the database, when the shipper last wrote to it
+	attached   bool               // that write succeeded, and nothing has failed since
+	renewed    inspection.Instant // the last renewal that the database confirmed
+	leaseEnd   time.Time          // from then on every lease that may have reached the database is over
+	registered map[uint64]bool    // connections that the last renewal registered
+	failure    error              // of the last attempt to ship
+
+	ship, heartbeat chan struct{} // one token each: do it now
+	stop            context.CancelFunc
+	work            sync.WaitGroup
+	closing         sync.Once
+}
+
+// journalRecord is the unit of a journal. Its JSON outlives an upgrade: rename no field, also of the types inside.
+type journalRecord struct {
+	Epoch   inspection.Instant    `json:"epoch,omitempty"` // the newest one that the capture times know of
+	Entries []inspection.Entry    `json:"entries,omitempty"`
+	Marks   []journalMark         `json:"marks,omitempty"`
+	Orders  []inspection.JobOrder `json:"orders,omitempty"`
+	Receipt *receipt              `json:"receipt,omitempty"`
+}
+
+// journalMark is the new state of a pending image.
+type journalMark struct {
+	ID                  inspection.ResultID
+	To                  inspection.ImageState
+	Ref, SHA256, XXH128 string
+}
+
+// OpenJournal opens the journal in the data directory of a store on a shared database. It returns when all of the
+// journal is shipped and the node has its lease, or ctx ends. Close it before the store.
+func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheus.Registerer) (_ *Journal, err error) {
+	if !s.cfg.shared() {
+		return nil, fmt.Errorf("%w: a journal needs a shared database: set record.url", inspection.ErrInvalid)
+	}
+	cfg.Lease = cmp.Or(cfg.Lease, DefaultLease)
+	cfg.Size = cmp.Or(cfg.Size, DefaultJournalSize)
+	j := &Journal{
+		cfg:       cfg,
+		store:     s,
+		process:   rand.Text(),
+		changed:   make(chan struct{}),
+		ship:      make(chan struct{}, 1),
+		heartbeat: make(chan struct{}, 1),
+	}
+	if j.file, j.last, j.shipped, err = openJournalFile(ctx, s.cfg); err != nil {
+		return nil, fmt.Errorf("store: open the journal: %w", err)
+	}
+	j.confirmed = j.last
+	j.connected = map[uint64]inspection.Instant{}
+	if err := j.renameIfCopy(ctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())
+	}
+	j.writer = newWriter(postgres.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
+	j.writer.timeline = s.w.timeline
+	background, stop := context.WithCancel(context.WithoutCancel(ctx))
+	j.stop = stop
+	j.work.Go(func() { j.shipLoop(background) })
+	j.work.Go(func() { j.heartbeatLoop(background) })
+	j.work.Go(func() { j.maintain(background) })
+	if err := j.await(ctx, func() bool { return j.renewed != 0 }); err != nil {
+		return nil, errors.Join(fmt.Errorf("store: ship the journal: %w", err), j.Close(ctx))
+	}
+	s.w.journal.Store(j)
+	promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "assay_store_journal_backlog",
+		Help: "Records of the journal that the shared database does not have yet.",
+	}, func() float64 {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return float64(j.last - j.shipped)
+	})
+	return j, nil
+}
+
+// Commit is Store.Commit for a node. It returns nil when the entries are in the database, or when they are on this
+// disk and every interlock knows that they may be: the lease is over, and their cameras are registered here.
+// ErrNotReady: the database is unreachable, and a camera is not registered. ErrDiskFull: the journal's disk refused.
+func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err error) {
+	began := time.Now()
+	defer func() { j.store.m.committed(len(entries), began, err) }()
+	if _, err := prepare(entries); err != nil {
+		return fmt.Errorf("store: %w", err)
+	}
+	j.mu.Lock()
+	if j.leaseOver() && j.behind() { // a camera that sends again and again must not fill the journal
+		err = j.checkRegistered(entries)
+	}
+	j.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	position, err := j.append(ctx, j.stamp(entries))
+	if err != nil {
+		return err
+	}
+	j.store.w.diskFull.Store(false)
+	aborted := j.await(ctx, func() bool {
+		if err = nil; j.shipped < position {
+			if !j.leaseOver() {
+				return false
+			}
+			if err = j.checkRegistered(entries); err != nil {
+				return j.behind()
+			}
+		}
+		j.confirmed = max(j.confirmed, position)
+		return true
+	})
+	return cmp.Or(aborted, err)
+}
+
+// stamp fixes the capture times now: this process's monotonic clock means nothing to the one that may ship them.
+func (j *Journal) stamp(entries []inspection.Entry) journalRecord {
+	clock := j.store.w.timeline.Load()
+	r := journalRecord{Epoch: clock.epoch(), Entries: slices.Clone(entries)}
+	for i := range r.Entries {
+		e := &r.Entries[i]
+		e.At = clock.placeEntry(e)
+		e.Received = cmp.Or(e.Received, j.store.cfg.Now())
+		if omitted("age") {
+			e.At = clock.place(inspection.Capture{Received: time.Now()})
+		}
+	}
+	return r
+}
+
+// behind reports whether a new record would not be shipped soon. It is called under mu.
+func (j *Journal) behind() bool {
+	return j.failure != nil || j.shipped < j.last && time.Since(j.caughtUp) > j.cfg.Lease
+}
+
+// leaseOver is called under mu.
+func (j *Journal) leaseOver() bool {
+	return !time.Now().Before(j.leaseEnd) || omitted("lease")
+}
+
+// checkRegistered is called under mu. A camera that connected again may have been registered elsewhere in between.
+func (j *Journal) checkRegistered(entries []inspection.Entry) error {
+	newest := map[inspection.FrameKey]uint64{}
+	for _, c := range j.connections() {
+		if !c.Closed {
+			newest[c.Key] = max(newest[c.Key], c.ID)
+		}
+	}
+	covered := func(key inspection.FrameKey) bool {
+		if key.Camera != inspection.ArmingCamera {
+			return j.registered[newest[key]]
+		}
+		// Requests and their faults have no connection. One registered camera puts its whole station in doubt.
+		for camera, id := range newest {
+			if camera.Line == key.Line && camera.Station == key.Station && j.registered[id] {
+				return true
+			}
+		}
+		return false
+	}
+	for _, e := range entries {
+		if e.Key.Seq = 0; !covered(e.Key) && !e.Simulated && !omitted("registration") {
+			return fmt.Errorf(
+				"%w: the shared database is unreachable, and camera %s connected after this node last reached it: "+
+					"its frames are recorded when the database is back",
+				inspection.ErrNotReady,
+				e.Key.CameraName(),
+			)
+		}
+	}
+	return nil
+}
+
+func (j *Journal) connections() []inspection.CameraConn {
+	if j.cfg.Cameras == nil {
+		return nil
+	}
+	return j.cfg.Cameras.Connections()
+}
+
+// append writes a record to the disk and wakes the shipper.
+func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, err error) {
+	body, err := json.Marshal(r)
+	if err != nil {
+		return 0, fmt.Errorf("%w: store: encode for the journal: %w", inspection.ErrInvalid, err)
+	}
+	j.appending.Lock()
+	defer j.appending.Unlock()
+	j.mu.Lock()
+	position = j.last + 1
+	shipped := j.shipped
+	j.mu.Unlock()
+	err = j.file.append(ctx, position, shipped, body)
+	if j.store.w.noteRefusal(err); err != nil {
+		return 0, fmt.Errorf("store: write the journal: %w", err)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.shipped == j.last {
+		j.caughtUp = time.Now()
+	}
+	if j.last = position; r.Receipt != nil || r.Orders != nil { // the database has these already
+		j.confirmed = position
+	}
+	signal(j.ship)
+	return position, nil
+}
+
+// appendMarks records what became of pending images. Their results may still be in the journal.
+func (j *Journal) appendMarks(ctx context.Context, marks []mark) error {
+	var r journalRecord
+	for _, m := range marks {
+		r.Marks = append(r.Marks, journalMark{m.id, m.to, m.ref, m.sha256, m.xxh128})
+	}
+	_, err := j.append(ctx, r)
+	return err
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// notify wakes await. It is called under mu.
+func (j *Journal) notify() {
+	close(j.changed)
+	j.changed = make(chan struct{})
+}
+
+// await calls done under mu until it is true or ctx ends. done may depend on the time.
+func (j *Journal) await(ctx context.Context, done func() bool) error {
+	for {
+		j.mu.Lock()
+		ok, changed := done(), j.changed
+		j.mu.Unlock()
+		if ok {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-time.After(pollEvery):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Lookup is Store.Lookup, but a frame counts as new while the database is unreachable. It is then judged again, and the
+// database adds that judgement to the first one.
+func (j *Journal) Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error) {
+	limited, cancel := j.whileLeased(ctx)
+	defer cancel()
+	r, err := j.store.Lookup(limited, key)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrNotFound) {
+		return inspection.Result{}, fmt.Errorf("store: frame: %w", inspection.ErrNotFound)
+	}
+	return r, err
+}
+
+// LastImage is Store.LastImage, but there is none while the database is unreachable.
+func (j *Journal) LastImage(ctx context.Context, key inspection.FrameKey) (string, error) {
+	limited, cancel := j.whileLeased(ctx)
+	defer cancel()
+	xxh128, _ := j.store.LastImage(limited, key)
+	return xxh128, ctx.Err()
+}
+
+// Resend is Store.Resend, but does not wait for a database that is unreachable.
+func (j *Journal) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend {
+	limited, cancel := j.whileLeased(ctx)
+	defer cancel()
+	return j.store.Resend(limited, f, xxh128)
+}
+
+// whileLeased bounds a frame's wait for the database: without a lease it need not wait at all.
+func (j *Journal) whileLeased(ctx context.Context) (context.Context, context.CancelFunc) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return context.WithDeadline(ctx, j.leaseEnd)
+}
+
+// Close ships what is left and releases the lease, so that no station waits for this node. Where the database is
+// unreachable it logs so, and the next start ships the rest. No Commit may run or follow. It may be called twice.
+func (j *Journal) Close(ctx context.Context) (err error) {
+	j.closing.Do(func() {
+		j.store.w.journal.Store(nil)
+		ctx, cancel := context.WithTimeout(ctx, max(shortTimeout, 2*j.cfg.Lease))
+		defer cancel()
+		_ = j.await(ctx, func() bool {
+			return j.shipped == j.last || j.failure != nil
+		}) // writeLease checks it
+		j.stop()
+		j.work.Wait()
+		if err := j.writeLease(
+			ctx,
+			lease{
+				generation: j.generation,
+				position:   j.last,
+				renewed:    j.renewed,
+				register:   true,
+			},
+		); err != nil {
+			j.store.log.Warn("the lease was not released: parts of this node's stations wait until it is started again",
+				"unshipped_records", j.last-j.shipped, "error", err)
+		}
+		err = errors.Join(j.writer.close(), j.file.db.Close())
+	})
+	return err
+}

@@ -1,0 +1,21 @@
+package store
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+func TestARefusedFrameDoesNotLengthenTheBacklog(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	file, _, _, err := openJournalFile(t.Context(), s.cfg)
+	succeed(t, err)
+	defer file.db.Close()
+	// catching up, without a lease
+	j := &Journal{cfg: JournalConfig{Lease: DefaultLease}, store: s, file: file, last: 1}
+	if err := j.Commit(t.Context(), newParts(1, 1)); !errors.Is(err, inspection.ErrNotReady) || j.last != 1 {
+		t.Errorf("got %v and %d records, want ErrNotReady and 1", err, j.last)
+	}
+}

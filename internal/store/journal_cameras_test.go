@@ -1,0 +1,104 @@
+package store_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+// namesake is one of several cameras that were left on the same name, at station A.
+type namesake struct {
+	node *journalNode
+	key  inspection.FrameKey
+	host string
+	conn *cameras.Conn
+}
+
+func (n *journalNode) connectNamesake(host, session string) *namesake {
+	n.t.Helper()
+	c := &namesake{node: n, key: cameraOf("A"), host: host}
+	c.key.Session = session
+	c.conn = n.cameras.Connect(c.key, host, nil)
+	c.conn.Claim("top")
+	n.eventually("the camera is registered", func() error { return n.journal.RegisteredForTest(c.key) })
+	return c
+}
+
+func (c *namesake) measure(v inspection.Verdict) {
+	c.node.t.Helper()
+	e := entryAt("A", "SN", v)
+	e.Key.Session, e.Frame.Key.Session, e.Frame.View = c.key.Session, c.key.Session, "top"
+	e.Frame.Capture.Host = c.host
+	e.Frame.Capture.Conflict = c.conn.Claim("top")
+	c.node.commit(e)
+}
+
+func (c *namesake) passesWhenMeasured() {
+	c.node.t.Helper()
+	c.node.eventually("a new measurement passes", func() error {
+		if _, err := c.node.store.Repair(background, inspection.Repair{Serial: "SN", By: "Li"}); err != nil {
+			return err
+		}
+		if c.measure(good); c.node.ask("A", "SN") != yes {
+			return fmt.Errorf("got %q", c.node.ask("A", "SN"))
+		}
+		return nil
+	})
+}
+
+// awaitHeartbeat returns when a whole heartbeat has run since the call.
+func (n *journalNode) awaitHeartbeat() {
+	n.t.Helper()
+	for range 3 {
+		before := n.journal.RenewedForTest()
+		until(n.t, "the lease is renewed", func() bool { return n.journal.RenewedForTest() > before })
+	}
+}
+
+func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	first := a.connectNamesake("pc1", "one")
+	second := b.connectNamesake("pc2", "two")
+	second.measure(bad)
+	b.awaitHeartbeat()
+	until(t, "both nodes warn", func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 })
+	repair(t, a.store, "SN") // only the conflict keeps the next image from clearing the defect
+	a.awaitHeartbeat()
+	first.measure(good)
+	a.answers("A", "SN", "FAIL")
+
+	// The conflict outlasts the other node's lease.
+	b.link.Cut(true)
+	second.measure(bad)
+	a.awaitHeartbeat()
+	first.measure(good)
+	b.link.Cut(false)
+	a.answers("A", "SN", "FAIL")
+	second.passesWhenMeasured()
+}
+
+func TestJournalsTellANamesakeFromARestartedCamera(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	leaves := b.connectNamesake("pc1", "one")
+	stays := b.connectNamesake("pc2", "two")
+	b.link.Cut(true)
+	stays.measure(good)
+	leaves.conn.Close()
+	leaves = a.connectNamesake("pc1", "one")
+	a.awaitHeartbeat()
+	leaves.measure(good)
+	stays.measure(bad)
+	a.answers("A", "SN", "node b, which has camera L1/A/cam")
+	b.kill()
+	leaves.conn.Close()
+	a.connectNamesake("pc2", "restarted").passesWhenMeasured()
+}

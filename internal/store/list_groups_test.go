@@ -1,0 +1,102 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+func partQuery(q inspection.Query) inspection.PartQuery {
+	return inspection.PartQuery{
+		Line:    q.Line,
+		Lines:   q.Lines,
+		Station: q.Station,
+		Product: q.Product,
+		Recipe:  q.Recipe,
+		Limit:   q.Limit,
+	}
+}
+
+// groupQueries calls check with each query of the lists by line, station, product and recipe, and its index.
+func groupQueries(t *testing.T, s *Store, check func(query string, args []any, index string)) {
+	for _, q := range []inspection.Query{{Line: "l"}, {Lines: []string{"l", "m"}}, {Station: "s"}, {Product: "p1"}, {Recipe: "r1", Line: "l"}} {
+		results, err := newSelection(q)
+		succeed(t, err)
+		parts, err := newPartSelection(partQuery(q))
+		succeed(t, err)
+		for _, sel := range []*selection{results, parts} {
+			_, index, _ := strings.Cut(sel.groups.from, "INDEXED BY ")
+			for i := range sel.groups.columns {
+				query, args := sel.groups.distinct(make([]string, i))
+				check(query, args, index)
+			}
+			sel, err := sel.byGroups(t.Context(), s.queryPool.db)
+			succeed(t, err)
+			if !slices.Contains(sel.terms, "1 = 0") {
+				query, args := sel.page(&position{Received: 5, N: 7}, false, 100)
+				check(query, args, index)
+			}
+		}
+	}
+}
+
+func TestGroupListsWalkAnIndex(t *testing.T) {
+	s := openOn(t, postgres.Config{})
+	succeed(t, s.Commit(t.Context(), newParts(1, 12)))
+	groupQueries(t, s, func(query string, args []any, index string) {
+		if plan := explain(
+			t,
+			s,
+			query,
+			args,
+		); !strings.Contains(plan, index+" (") ||
+			strings.Contains(plan, "TEMP B-TREE") {
+			t.Errorf("want a search of %s and no sort, got\n%s", index, plan)
+		}
+	})
+}
+
+func TestGroupListsAreComplete(t *testing.T) {
+	for _, db := range []postgres.Config{{}, pgtest.Database(t)} {
+		s := openOn(t, db)
+		entries := newParts(1, 12+maxGroups+1)
+		for i, e := range entries[12:] {
+			e.Frame.Recipe = "many"
+			e.Frame.Product = fmt.Sprint(i)
+		}
+		succeed(t, s.Commit(t.Context(), entries))
+		for want, q := range map[int]inspection.Query{
+			0:             {Station: "none"},
+			2:             {Product: "p1", Recipe: "r1"},
+			4:             {Product: "p1"},
+			6:             {Recipe: "r1", Line: "l"},
+			maxGroups + 1: {Recipe: "many"},
+			len(entries):  {Lines: []string{"l", "l", "m"}},
+		} {
+			q.Limit = maxLimit
+			results, err := s.List(t.Context(), q)
+			succeed(t, err)
+			parts, err := s.ListParts(t.Context(), partQuery(q))
+			succeed(t, err)
+			newestFirst := slices.IsSortedFunc(
+				results.Results,
+				func(a, b inspection.Result) int { return b.Received.Compare(a.Received) },
+			)
+			if len(results.Results) != want || len(parts.Parts) != want || !newestFirst {
+				t.Errorf(
+					"%+v: got %d results and %d parts, in order: %v; want %d",
+					q,
+					len(results.Results),
+					len(parts.Parts),
+					newestFirst,
+					want,
+				)
+			}
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package pgtest
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/url"
+	"sync"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// Link is one node's network to a database.
+type Link struct {
+	Database postgres.Config // by way of the link
+
+	mu    sync.Mutex
+	cut   bool
+	conns []net.Conn
+}
+
+// NewLink returns a link that is closed with the test.
+func NewLink(t testing.TB, db postgres.Config) *Link {
+	t.Helper()
+	u, err := url.Parse(db.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := u.Host
+	u.Host = listener.Addr().String()
+	l := &Link{Database: postgres.Config{URL: u.String(), PasswordFile: db.PasswordFile}}
+	var work sync.WaitGroup
+	work.Go(func() {
+		for {
+			in, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			l.forward(&work, in, server)
+		}
+	})
+	t.Cleanup(func() {
+		_ = listener.Close()
+		l.Cut(true)
+		work.Wait()
+	})
+	return l
+}
+
+func (l *Link) forward(work *sync.WaitGroup, in net.Conn, server string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var out net.Conn
+	if !l.cut {
+		out, _ = new(net.Dialer).DialContext(context.Background(), "tcp", server) // the node sees the close
+	}
+	if out == nil {
+		_ = in.Close()
+		return
+	}
+	l.conns = append(l.conns, in, out)
+	for to, from := range map[net.Conn]net.Conn{in: out, out: in} {
+		work.Go(func() {
+			_, _ = io.Copy(to, from)
+			_ = to.Close()
+		})
+	}
+}
+
+// Cut ends all connections and refuses new ones, or with false takes them again.
+func (l *Link) Cut(cut bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cut = cut; cut {
+		for _, c := range l.conns {
+			_ = c.Close()
+		}
+		l.conns = nil
+	}
+}

@@ -1,0 +1,331 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// newParts returns n frames, each of a part of its own.
+func newParts(first, n uint64) (entries []inspection.Entry) {
+	for seq := first; seq < first+n; seq++ {
+		key := inspection.FrameKey{
+			Line:    "l",
+			Station: "s",
+			Camera:  fmt.Sprint("c", seq%4),
+			Session: fmt.Sprint("s", seq/50),
+			Seq:     seq,
+		}
+		part := fmt.Sprint("p", seq)
+		lot := fmt.Sprint("lot", seq/100)
+		j := inspection.Judgement{
+			Verdict: inspection.Pass,
+			Source:  inspection.SourceModel,
+			Model:   inspection.ModelRef{Digest: "d"},
+		}
+		if seq%8 == 0 {
+			j.Verdict = inspection.Fail
+			j.Defects = []inspection.Defect{{ID: 1, Class: "short", Called: true}}
+		}
+		entries = append(entries, inspection.Entry{
+			Key:       key,
+			Judgement: &j,
+			Received:  time.Unix(1_800_000_000+int64(seq), 0),
+			Frame: &inspection.Frame{
+				Key:       key,
+				Serial:    part,
+				RunID:     part,
+				Lot:       lot,
+				WorkOrder: lot,
+				Recipe:    fmt.Sprint("r", seq%2),
+				Product:   fmt.Sprint("p", seq%3),
+			},
+			Image: inspection.ImageInfo{Size: 1, XXH128: fmt.Sprintf("%032x", seq), State: inspection.ImagePending},
+		})
+	}
+	return entries
+}
+
+func succeed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func roundTrips(p pipeline) (n int) {
+	_ = p.do(func(c *postgres.Conn) error {
+		n = c.RoundTrips()
+		return nil
+	})
+	return n
+}
+
+// All nodes wait while one holds the write lock, so its round trips must not grow with the group.
+func TestSharedRoundTrips(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	succeed(t, s.Commit(ctx, newParts(1, 8)))
+	takesTwo := func(what string, write func() error) {
+		before := roundTrips(pipeline{s.w.conn})
+		succeed(t, write())
+		if got := roundTrips(pipeline{s.w.conn}) - before; got != 2 {
+			t.Errorf(
+				"%s: got %d round trips, want 2: prefetch what is read for each, as prefetchFrames does",
+				what,
+				got,
+			)
+		}
+	}
+	group := newParts(9, 39)
+	takesTwo("39 frames", func() error { return s.Commit(ctx, group) })
+	var marks []mark
+	for _, e := range group {
+		marks = append(marks, mark{id: e.Key.ID(), from: inspection.ImagePending, to: inspection.ImageShed})
+	}
+	takesTwo("39 images", func() error { return s.mark(ctx, marks) })
+	gap := inspection.Drop{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
+	takesTwo(
+		"a gap of 100 frames",
+		func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) },
+	)
+}
+
+func TestSharedRoundTripsOfABacklog(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	succeed(t, s.Commit(ctx, newParts(1, 40)))
+	r := journalRecord{Entries: newParts(41, 40)}
+	for i, e := range r.Entries { // new runs and second views, in turn
+		if e.Frame.Serial = fmt.Sprint("p", i+1); i%2 == 0 {
+			e.Frame.RunID = e.Frame.Serial
+			e.Frame.View = "bottom"
+		}
+		r.Marks = append(r.Marks, journalMark{ID: e.Key.ID(), To: inspection.ImageShed})
+	}
+	items, err := prepare(r.Entries)
+	succeed(t, err)
+	b := batch{records: []journalRecord{r}}
+	before := roundTrips(pipeline{s.w.conn})
+	succeed(
+		t,
+		s.w.transactAfter(
+			ctx,
+			func(t *tx) { t.prefetchBatch(b, items) },
+			func(t *tx) error { return t.applyBatch(b, items) },
+		),
+	)
+	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
+		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchFollowers does", got)
+	}
+}
+
+func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	other := openOn(t, db)
+	db.URL = strings.Replace(db.URL, "&idle_in_transaction_session_timeout=0", "", 1) // as deployed
+	w := newWriter(postgres.Open(db, 1, time.Minute), other.cfg)
+	defer func() { _ = w.close() }()
+	err := w.transact(ctx, func(frozen *tx) error {
+		succeed(t, other.Commit(ctx, newParts(1, 1))) // returns only when the server has ended this transaction
+		_, err := frozen.exec("DELETE FROM parts")
+		return err
+	})
+	if got := column(
+		t,
+		other.queryPool.db,
+		"SELECT n FROM parts",
+	); !errors.Is(err, inspection.ErrNotReady) ||
+		len(got) != 1 {
+		t.Errorf("got %v and parts %v, want ErrNotReady and nothing written", err, got)
+	}
+}
+
+func TestSharedLockTimeout(t *testing.T) {
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	holder := openOn(t, db)
+	db.URL += "&lock_timeout=50"
+	s := openOn(t, db)
+	succeed(t, holder.w.transact(ctx, func(*tx) error {
+		if err := s.Commit(ctx, newParts(1, 1)); !errors.Is(err, inspection.ErrNotReady) {
+			t.Errorf("got %v, want ErrNotReady", err)
+		}
+		return nil
+	}))
+	succeed(t, s.Commit(ctx, newParts(1, 1)))
+}
+
+// The tables that grow can be partitioned as they are, and the database still refuses repeats.
+func TestSharedKeysAllowPartitions(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	run := func(query string) error {
+		return s.w.transact(ctx, func(t *tx) error {
+			_, err := t.exec(query)
+			return err
+		})
+	}
+	for table, key := range map[string]string{
+		"results":        "n",
+		"parts":          "n",
+		"judgements":     "n",
+		"announced":      "result",
+		"dispositions":   "result",
+		"called_defects": "result",
+	} {
+		succeed(
+			t,
+			run(fmt.Sprintf("CREATE TABLE split_%s (LIKE %[1]s INCLUDING ALL) PARTITION BY RANGE (%s)", table, key)),
+		)
+	}
+	succeed(t, s.Commit(ctx, newParts(1, 2)))
+	for key, repeat := range map[string]string{
+		"frame_keys": `INSERT INTO results (n, revision, id, line, station, camera, session, seq, effective_verdict, effective_source,
+			received, recorded, open) SELECT n + 9, n + 9, id, line, station, camera, session, seq, 'FAIL', '', 0, 0, 0 FROM results`,
+	} {
+		if err := run(repeat); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), key) {
+			t.Errorf("got %v, want %s to refuse the repeat", err, key)
+		}
+	}
+}
+
+// TestSharedPlans is TestListsWalkAnIndex for PostgreSQL. A plan outlives the statistics that it was made with, so
+// it must be good on a new database too.
+func TestSharedPlans(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	t.Run("new", func(t *testing.T) { checkPlans(t, s) })
+	for first := uint64(1); first < 2000; first += 500 {
+		succeed(t, s.Commit(t.Context(), newParts(first, 500)))
+		if first == 501 {
+			succeed(t, s.rotate(t.Context(), 1))
+		}
+	}
+	column(
+		t,
+		s.queryPool.db,
+		"UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990",
+	)
+	t.Run("filled", func(t *testing.T) { checkPlans(t, s) })
+	column(t, s.queryPool.db, "ANALYZE results, parts, judgements, called_defects")
+	t.Run("analyzed", func(t *testing.T) { checkPlans(t, s) })
+}
+
+// sortsAll matches a sort of a scan or a join. Sorting the limited arms of a union is harmless.
+var sortsAll = regexp.MustCompile(`Sort\n *Sort Key: .*\n(.*Presorted.*\n)? *->  (Append\n *->  )?(Index|Nested)`)
+
+func checkPlans(t *testing.T, s *Store) {
+	parents := strings.NewReplacer(
+		column(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
+		FROM pg_inherits`)...) // the index of a partition goes by the name of its parent
+	check := func(query string, args []any, indexes ...string) {
+		t.Helper()
+		var plan string
+		succeed(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
+			column(t, q, "PREPARE probe AS "+postgres.Translate(query))
+			plan = strings.Join(
+				column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(args)-1)+")"),
+				"\n",
+			)
+			plan = parents.Replace(plan)
+			column(t, q, "DEALLOCATE probe")
+			return nil
+		}))
+		for _, index := range indexes {
+			seeks := regexp.MustCompile(`using (` + index + `) on .*\n *Index Cond`)
+			if !seeks.MatchString(plan) || sortsAll.MatchString(plan) || strings.Contains(plan, "Seq Scan") {
+				t.Errorf("want a search of %s and no sort, got\n%s", index, plan)
+			}
+		}
+	}
+	groupQueries(t, s, func(query string, args []any, index string) { check(query, args, index) })
+	fail := []inspection.Verdict{inspection.Fail}
+	for _, c := range []struct {
+		index string
+		q     inspection.Query
+	}{
+		{"results_verdict", inspection.Query{}},
+		{"results_verdict", inspection.Query{Verdicts: fail, From: time.Unix(1, 0), To: time.Unix(2, 0)}},
+		{"results_verdict", inspection.Query{Simulated: inspection.SimulatedInclude}},
+		{"results_serial", inspection.Query{Serial: "x", Verdicts: fail}},
+		{"results_run", inspection.Query{RunID: "x"}},
+		{"results_lot", inspection.Query{Lot: "x"}},
+		{"results_work_order", inspection.Query{WorkOrder: "x"}},
+		{"results_session", inspection.Query{Session: "x"}},
+		{"results_camera", inspection.Query{Line: "l", Station: "s", Camera: "c"}},
+		{"results_open", inspection.Query{Open: true}},
+		{"called_defects_pkey", inspection.Query{DefectClass: "c"}},
+	} {
+		sel, err := newSelection(c.q)
+		succeed(t, err)
+		for _, after := range []*position{nil, {Received: 5, N: 7}} {
+			query, args := sel.page(after, after != nil, 100)
+			check(materialized(query), args, c.index)
+		}
+		query, args := sel.changes(5)
+		check(query, args, "results_pkey", "results_changed")
+	}
+	for index, q := range map[string]inspection.PartQuery{
+		"parts_verdict":    {},
+		"parts_serial":     {Serial: "x", Line: "l", Station: "s"},
+		"parts_lot":        {Lot: "x"},
+		"parts_work_order": {WorkOrder: "x"},
+	} {
+		sel, err := newPartSelection(q)
+		succeed(t, err)
+		query, args := sel.page(nil, false, 100)
+		check(materialized(query), args, index, "results_pkey")
+		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_told"} {
+			query, args := sel.partChanges(column, 5, 100)
+			check(query, args, "parts_pkey", index)
+		}
+	}
+	const images = "SELECT * FROM results WHERE image_node = ?1 AND image_state = "
+	frames, _ := (&partRow{Part: inspection.Part{Serial: "x"}}).frames()
+	for query, index := range map[string]string{
+		"SELECT * FROM parts p " + latestRun + " LIMIT 1":          "parts_current",
+		"SELECT * FROM parts p " + namedRun + " LIMIT 1":           "parts_run",
+		"SELECT * FROM " + frames + " ORDER BY r.received, r.n":    "results_serial",
+		"SELECT * FROM results WHERE id = ?1":                      "results_id",
+		"SELECT * FROM results WHERE n = ?1":                       "results_pkey",
+		runsOfSerials:                                              "parts_current",
+		knownFrames:                                                "frame_keys_pkey",
+		"SELECT * FROM parts WHERE n = ?1":                         "parts_pkey",
+		images + "'pending' ORDER BY n LIMIT 5":                    "results_pending",
+		images + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5": "results_kept",
+	} {
+		check(query, make([]any, strings.Count(query, "?")), index)
+	}
+}
+
+// The statements that storetest does not reach run on PostgreSQL too.
+func TestSharedBookkeeping(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	now := time.Now()
+	c, err := s.Consumer(ctx, "mes")
+	succeed(t, err)
+	entries := newParts(1, 3)
+	succeed(t, errors.Join(s.SaveConsumer(ctx, c), s.Commit(ctx, entries), s.WatchClock(ctx),
+		s.SetAside(ctx, inspection.RefusedPart{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now}),
+		s.RecordJobOrders(ctx, inspection.JobOrder{Line: "l", Station: "s", Count: 1, At: now})))
+	acts, err1 := s.RecordActs(ctx, inspection.Act{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
+		inspection.Act{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")})
+	refused, _, err2 := s.Refused(ctx, "mes")
+	events, err3 := s.EventsAfter(ctx, c.Cursor)
+	orders, err4 := s.JobOrdersOf(ctx, "l", "s", 5)
+	_, err5 := s.CursorAt(ctx, now)
+	_, err6 := s.LastImage(ctx, entries[0].Key)
+	succeed(t, errors.Join(err1, err2, err3, err4, err5, err6))
+	if got := fmt.Sprint(len(acts), refused, events, len(orders)); got != "2 1 3 1" {
+		t.Errorf("acts, refusals, events, job orders: got %s, want 2 1 3 1", got)
+	}
+}

@@ -1,0 +1,230 @@
+package store_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// measureRun records a run of its own, with an image of its own, taken now.
+func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspection.Verdict) {
+	t.Helper()
+	e := storetest.Entry(60*run, v)
+	e.Frame.Serial = serial
+	e.Frame.RunID = fmt.Sprint(run)
+	e.Image.XXH128 = fmt.Sprintf("%032x", run)
+	e.Frame.Capture.Received = time.Now()
+	noError(t, s.Commit(t.Context(), []inspection.Entry{e}))
+}
+
+// wantRefusal asks the interlock; an empty refusal is its yes.
+func wantRefusal(t *testing.T, s *store.Store, serial string, want inspection.Refusal) inspection.Part {
+	t.Helper()
+	p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
+	noError(t, err)
+	if got := inspection.MayPass(&p, inspection.InterlockTerms{}); got.Refusal != want || got.Yes != (want == "") {
+		t.Errorf("part %s: got %+v, want refusal %q", serial, got, want)
+	}
+	return p
+}
+
+func copyByHand(_ context.Context, from, to string) error {
+	return exec.Command("cp", "-a", from+"/.", to).Run()
+}
+
+func vacuumByHand(ctx context.Context, from, to string) error {
+	db, err := sql.Open("sqlite", filepath.Join(from, "assay.db"))
+	if err != nil {
+		return err
+	}
+	_, err = db.ExecContext(ctx, "VACUUM INTO ?", filepath.Join(to, "assay.db"))
+	return errors.Join(err, db.Close())
+}
+
+func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		backup, restore  func(ctx context.Context, from, to string) error
+		stopped, inPlace bool
+	}{
+		"by the commands":           {backup: store.Copy, restore: store.Copy},
+		"of a stopped node":         {backup: store.Copy, restore: copyByHand, stopped: true},
+		"VACUUM INTO, copied over":  {backup: vacuumByHand, restore: copyByHand, inPlace: true},
+		"a folder":                  {backup: copyByHand, restore: copyByHand, stopped: true},
+		"a folder, copied over":     {backup: copyByHand, restore: copyByHand, stopped: true, inPlace: true},
+		"a folder with its journal": {backup: copyByHand, restore: store.Copy},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			backup := t.TempDir()
+			s := open(t, dir)
+			measureRun(t, s, 1, "A", inspection.Pass)
+			if c.stopped {
+				noError(t, s.Close())
+			}
+			noError(t, c.backup(t.Context(), dir, backup))
+			if c.stopped {
+				s = open(t, dir)
+			}
+			wantRefusal(t, s, "A", "")
+			measureRun(t, s, 2, "A", inspection.Fail)
+			measureRun(t, s, 3, "A", inspection.Fail)
+			lost := wantRefusal(t, s, "A", inspection.RefusalVerdict)
+			noError(t, s.Close())
+			if !c.inPlace {
+				noError(t, os.RemoveAll(dir))
+			}
+			noError(t, c.restore(t.Context(), backup, dir))
+			// this file system cannot tell: the documented step
+			if name == "a folder" && store.FileIDForTest(dir) == "" {
+				noError(t, os.WriteFile(filepath.Join(dir, "RESTORED"), nil, 0o600))
+			}
+			noError(t, open(t, dir).Close())
+			s = open(t, dir)
+			wantRefusal(t, s, "A", inspection.RefusalRestored)
+			old := storetest.Entry(1000, inspection.Pass) // taken before the restore: a FAIL after it may be lost
+			noError(t, s.Commit(t.Context(), []inspection.Entry{old}))
+			wantRefusal(t, s, old.Frame.Serial, inspection.RefusalRestored)
+			measureRun(t, s, 4, "A", inspection.Pass)
+			noError(t, s.Close())
+			if p := wantRefusal(t, open(t, dir), "A", ""); p.Revision <= lost.Revision {
+				t.Errorf("revision %d follows the lost %d: a receiver would drop it", p.Revision, lost.Revision)
+			}
+		})
+	}
+}
+
+func TestARestartARenameAndAChmodAreNoRestore(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data")
+	s := open(t, dir)
+	measureRun(t, s, 1, "A", inspection.Pass)
+	noError(t, s.Close())
+	noError(t, os.Chmod(filepath.Join(dir, "assay.db"), 0o660))
+	noError(t, os.Rename(dir, dir+"2"))
+	s = open(t, dir+"2")
+	wantRefusal(t, s, "A", "")
+	err := s.ReleaseParts(t.Context(), inspection.Release{All: true, By: "root", Reason: "in advance"})
+	if w := s.RestoreWarnings(t.Context()); len(w) > 0 || !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("got warnings %q and a release's %v, want none and ErrRefused", w, err)
+	}
+}
+
+func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
+	first := t.TempDir()
+	second := t.TempDir()
+	third := t.TempDir()
+	s := open(t, first)
+	measureRun(t, s, 1, "A", inspection.Pass)
+	measureRun(t, s, 2, "B", inspection.Pass)
+	measureRun(t, s, 3, "BAD", inspection.Fail)
+	noError(t, store.Copy(t.Context(), first, second))
+	s = open(t, second)
+	for _, r := range []inspection.Release{
+		{All: true, By: "root", Reason: " "},
+		{All: true, Reason: "r"},
+		{By: "root", Reason: "r"},
+		{Serials: []string{""}, By: "root", Reason: "r"},
+		{Serials: []string{"B", "typo"}, By: "root", Reason: "r"},
+	} {
+		if err := s.ReleaseParts(t.Context(), r); err == nil {
+			t.Errorf("%+v is accepted", r)
+		}
+	}
+	noError(t, s.ReleaseParts(t.Context(), inspection.Release{Serials: []string{"A"}, By: "root", Reason: "r"}))
+	wantRefusal(t, s, "A", "")
+	wantRefusal(t, s, "B", inspection.RefusalRestored)
+	before := s.RestoreWarnings(t.Context())
+	noError(t, s.ReleaseParts(t.Context(), inspection.Release{All: true, By: "root", Reason: "r"}))
+	wantRefusal(t, s, "B", "")
+	wantRefusal(t, s, "BAD", inspection.RefusalVerdict)
+	if after := s.RestoreWarnings(t.Context()); len(before) != 1 || len(after) != 0 {
+		t.Errorf("warnings are %q, then %q; want one, then none", before, after)
+	}
+	noError(t, store.Copy(t.Context(), second, third))
+	wantRefusal(t, open(t, third), "A", inspection.RefusalRestored)
+}
+
+func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
+	dir := t.TempDir()
+	backup := t.TempDir()
+	s := open(t, dir)
+	poll := func(after, want string) string {
+		t.Helper()
+		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: after}, inspection.PartQuery{})
+		var got string
+		for _, p := range page.Parts {
+			got += p.Serial
+		}
+		if err != nil || got != want {
+			t.Fatalf("after %s: got parts %q, %v; want %q", after, got, err, want)
+		}
+		return page.Next
+	}
+	measureRun(t, s, 1, "A", inspection.Pass)
+	fork := poll("0", "A")
+	noError(t, store.Copy(t.Context(), dir, backup))
+	measureRun(t, s, 2, "B", inspection.Pass)
+	lost := poll(fork, "B")
+	noError(t, s.Close())
+	s = open(t, dir)
+	measureRun(t, s, 3, "C", inspection.Pass)
+	unknown := poll(lost, "C") // a restart ends no cursor
+	s = open(t, backup)
+	for i, serial := range []string{"X", "Y", "Z"} {
+		measureRun(t, s, uint64(4+i), serial, inspection.Pass)
+	}
+	for cursor, remedy := range map[string]string{lost: fork, unknown: "0", "2": "0"} {
+		_, parts := s.PartsAfter(t.Context(), inspection.PartChanges{After: cursor}, inspection.PartQuery{})
+		results := s.Watch(
+			t.Context(),
+			cursor,
+			inspection.Query{},
+			func(inspection.Result, string) error { return errors.New("a result") },
+		)
+		for _, err := range []error{parts, results} {
+			if !errors.Is(err, inspection.ErrInvalid) ||
+				!strings.Contains(err.Error(), fmt.Sprintf("continue with cursor %q", remedy)) {
+				t.Errorf("cursor %s: got %v, want to be sent to %s", cursor, err, remedy)
+			}
+		}
+	}
+	poll(poll(fork, "XYZ"), "")
+}
+
+func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
+	dir := t.TempDir()
+	backup := t.TempDir()
+	s := open(t, dir)
+	openImages(
+		t,
+		s,
+		store.ImagesConfig{SyncEvery: time.Millisecond},
+	).Keep(withImage(t, s, 1, inspection.Fail, 100, nil))
+	until(t, "the image is kept", func() bool { return state(t, s, 1) == inspection.ImageKept })
+	noError(t, store.Copy(t.Context(), dir, backup))
+	if info, err := os.Stat(
+		filepath.Join(backup, "assay.db"),
+	); err != nil || info.Mode().Perm() != 0o600 ||
+		len(files(t, backup)) != 1 {
+		t.Errorf("got database %v, %v and images %v; want mode 0600 and one image", info, err, files(t, backup))
+	}
+	noError(t, os.Truncate(filepath.Join(backup, "assay.db"), 0))
+	inside := filepath.Join(dir, "inside")
+	for _, c := range [][3]string{
+		{backup, dir, "not empty"}, {dir, inside, "lies inside"}, {inside, t.TempDir(), "complete backup"}, {backup, t.TempDir(), "copy database"},
+	} {
+		if err := store.Copy(t.Context(), c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
+			t.Errorf("got %v, want %q", err, c[2])
+		}
+	}
+}

@@ -1,0 +1,250 @@
+package store_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+const (
+	dayResults   = 10_000 // of four lines, two views for each part
+	lotResults   = 500
+	scaleDays    = 200
+	scaleSamples = 1000
+	scaleBar     = 1.5
+)
+
+func scaleDay(day int) time.Time { return time.Date(2025, 1, 1+day, 0, 0, 0, 0, time.UTC) }
+
+// scaleLine names the line of a part. L0 ran only on the first day, so a scan by time would pass the whole record.
+func scaleLine(day, part int) string {
+	if part%4 == 0 && day > 0 {
+		return "L4"
+	}
+	return fmt.Sprint("L", part%4)
+}
+
+// scaleEntry is the i-th frame of a day. One part in 25 fails.
+func scaleEntry(day, i int, received time.Time) inspection.Entry {
+	e := storetest.Entry(uint64(i+1), inspection.Pass)
+	if i%50 == 0 {
+		e = storetest.Entry(uint64(i+1), inspection.Fail)
+	}
+	e.Key.Line = scaleLine(day, i/2)
+	e.Key.Session = fmt.Sprintf("%03d", day)
+	e.Received = received
+	e.Part.Views = []string{"top", "bottom"}
+	e.Image.State = inspection.ImageShed
+	e.Image.XXH128 = fmt.Sprintf("%032d", i)
+	f := e.Frame
+	f.Key = e.Key
+	f.View = e.Part.Views[i%2]
+	f.RunID = ""
+	f.WorkOrder = ""
+	f.Serial = fmt.Sprintf("%03d-%04d", day, i/2)
+	f.Lot = fmt.Sprintf("%03d-%02d", day, i/lotResults)
+	return e
+}
+
+// scaleStore is a store with some days of production.
+type scaleStore struct {
+	*store.Store
+	days int
+}
+
+// openScale commits the first day and copies its rows to the others, unless the store has them from an earlier run.
+func openScale(b *testing.B, cfg store.Config, days int) scaleStore {
+	s, err := store.Open(b.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	check(b, err)
+	b.Cleanup(func() { _ = s.Close() })
+	have, err := s.NumberForTest(b.Context(), "SELECT revision FROM changes")
+	check(b, err)
+	for i := int(have); i < dayResults; {
+		var group []inspection.Entry
+		for ; len(group) < 250; i++ {
+			group = append(group, scaleEntry(0, i, scaleDay(0).Add(time.Duration(i)*24*time.Hour/dayResults)))
+		}
+		check(b, s.Commit(b.Context(), group))
+	}
+	for day := max(1, int(have/dayResults)); day < days; day++ {
+		copyFirstDay(b, s, day)
+	}
+	return scaleStore{s, days}
+}
+
+func copyFirstDay(b *testing.B, s *store.Store, day int) {
+	n := day * dayResults
+	later := scaleDay(day).Sub(scaleDay(0))
+	changed := map[string]string{"line": "replace(line, 'L0', 'L4')", "judgements.n": fmt.Sprint("n + ", n<<20)}
+	for columns, expression := range map[string]string{
+		"n result part revision event":    fmt.Sprint("# + ", n),
+		"received began first last until": fmt.Sprint("# + ", later.Microseconds()),
+		"step":                            fmt.Sprint("# + ", int(later.Seconds())),
+		"id":                              fmt.Sprintf("substr(#, 1, 16) || '%03d' || substr(#, 20)", day),
+		"session serial lot":              fmt.Sprintf("'%03d' || substr(#, 4)", day),
+	} {
+		for c := range strings.FieldsSeq(columns) {
+			changed[c] = strings.ReplaceAll(expression, "#", c)
+		}
+	}
+	statements := []string{fmt.Sprintf("UPDATE changes SET revision = %[1]d, counted = %[1]d", n+dayResults)}
+	rows := fmt.Sprint("n <= ", dayResults)
+	steps := fmt.Sprint("step < ", scaleDay(1).Unix())
+	for _, t := range [][2]string{
+		{"results", rows},
+		{"parts", rows},
+		{"judgements", fmt.Sprint("n <= ", dayResults<<20)},
+		{"called_defects", fmt.Sprint("result <= ", dayResults)},
+		{"stats_parts", steps},
+		{"stats_defects", steps},
+		{"stats_locations", steps},
+	} {
+		columns, err := s.ColumnsForTest(b.Context(), t[0])
+		check(b, err)
+		var values []string
+		for _, c := range columns {
+			values = append(values, cmp.Or(changed[t[0]+"."+c], changed[c], c))
+		}
+		statements = append(statements, fmt.Sprintf("INSERT INTO %s (%s) SELECT %s FROM %[1]s WHERE %[4]s",
+			t[0], strings.Join(columns, ", "), strings.Join(values, ", "), t[1]))
+	}
+	check(b, s.ExecForTest(b.Context(), statements...))
+}
+
+// scaleQueries each ask about one part of one day, and report whether the answer is right.
+var scaleQueries = []struct {
+	name string
+	ask  func(ctx context.Context, s scaleStore, day, part int) (bool, error)
+}{
+	{"MayPass", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		p, err := s.LatestRun(ctx, scaleLine(day, part), "S1", fmt.Sprintf("%03d-%04d", day, part))
+		return inspection.MayPass(&p, inspection.InterlockTerms{}).Yes == (part%25 != 0), err
+	}},
+	{"ListParts by lot", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		page, err := s.ListParts(ctx, inspection.PartQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
+		return len(page.Parts) == inspection.DefaultLimit && len(page.Parts[0].Views[1].Results) == 1, err
+	}},
+	{"ListResults by line", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		q := inspection.Query{Line: scaleLine(0, part)}
+		if part%8 < 4 { // half of the pages lie in the past
+			q.To = scaleDay(day + 1)
+		}
+		page, err := s.List(ctx, q)
+		return len(page.Results) == inspection.DefaultLimit && len(page.Results[0].Judgements) == 1, err
+	}},
+	{"stats for a day", func(ctx context.Context, s scaleStore, day, _ int) (bool, error) {
+		q := stats.Query{By: stats.ByHour, From: scaleDay(day), To: scaleDay(day + 1)}
+		sums, err := s.Sums(ctx, q)
+		r := stats.Calendar{}.Report(q, sums, time.Now())
+		return len(r.Groups) == 24 && r.Total.Parts.Total() == dayResults/2, err
+	}},
+}
+
+// recordLive commits 100 frames/s until ctx ends, and prints the rate that it reached.
+func (s scaleStore) recordLive(ctx context.Context, b *testing.B, before int64) {
+	began, sent := time.Now(), 0
+	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		var group []inspection.Entry
+		for ; sent < int(100*time.Since(began).Seconds()); sent++ {
+			group = append(group, scaleEntry(int(began.Unix()), sent, time.Now()))
+		}
+		if err := s.Commit(context.WithoutCancel(ctx), group); err != nil {
+			b.Error(err)
+			return
+		}
+	}
+	fmt.Printf(
+		"the store with %d results recorded %d more, at %.1f frames/s\n",
+		before,
+		sent,
+		float64(sent)/time.Since(began).Seconds(),
+	)
+}
+
+// BenchmarkScale is "make bench-scale". SCALE_DIR keeps the large SQLite store for the next run.
+func BenchmarkScale(b *testing.B) {
+	b.Run("sqlite", func(b *testing.B) {
+		compareScale(b, store.Config{Dir: b.TempDir()}, store.Config{Dir: cmp.Or(os.Getenv("SCALE_DIR"), b.TempDir())})
+	})
+	b.Run("postgres", func(b *testing.B) {
+		shared := func() store.Config { return store.Config{Dir: b.TempDir(), Node: "a", Shared: pgtest.Database(b)} }
+		compareScale(b, shared(), shared())
+	})
+}
+
+func compareScale(b *testing.B, small, large store.Config) {
+	stores := []scaleStore{openScale(b, small, 1), openScale(b, large, scaleDays)}
+	ctx, stop := context.WithCancel(b.Context())
+	var live sync.WaitGroup
+	defer live.Wait()
+	defer stop()
+	for _, s := range slices.Backward(stores) {
+		results, err := s.NumberForTest(ctx, "SELECT count(*) FROM results")
+		check(b, err)
+		live.Go(func() { s.recordLive(ctx, b, results) })
+	}
+	compareQueries(b, stores, "ms, the last day", 1, scaleSamples, scaleBar)
+	// Rows of a random day may have to come from the disk, which those of the small store never do. It has no bar.
+	compareQueries(b, stores, "ms, any day", scaleDays, scaleSamples/3, math.Inf(1))
+}
+
+// compareQueries asks about the last days. The stores take turns, so that other work on the machine hits them alike.
+func compareQueries(b *testing.B, stores []scaleStore, title string, days, samples int, bar float64) {
+	fmt.Printf(
+		"\n%-20s %10s %10s %10s %10s %10s\n",
+		title,
+		"p50 small",
+		"p50 large",
+		"p99 small",
+		"p99 large",
+		"p99 ratio",
+	)
+	for _, q := range scaleQueries {
+		var ms [2][]float64
+		for start := time.Now(); len(ms[0]) < samples || time.Since(start) < 3*time.Second; {
+			part := rand.IntN(dayResults / 2)
+			for _, i := range rand.Perm(2) {
+				day := stores[i].days - 1 - rand.IntN(min(days, stores[i].days))
+				began := time.Now()
+				if right, err := q.ask(b.Context(), stores[i], day, part); err != nil || !right {
+					b.Fatalf("%s, part %d of day %d: wrong answer, error %v", q.name, part, day, err)
+				}
+				ms[i] = append(ms[i], time.Since(began).Seconds()*1000)
+			}
+		}
+		at := func(i, percent int) float64 {
+			slices.Sort(ms[i])
+			return ms[i][len(ms[i])*percent/100]
+		}
+		ratio := at(1, 99) / at(0, 99)
+		fmt.Printf(
+			"%-20s %10.2f %10.2f %10.2f %10.2f %10.2f\n",
+			q.name,
+			at(0, 50),
+			at(1, 50),
+			at(0, 99),
+			at(1, 99),
+			ratio,
+		)
+		if ratio > bar {
+			b.Errorf("%s: p99 is %.2f times as long in the large store, want at most %v", q.name, ratio, bar)
+		}
+	}
+}

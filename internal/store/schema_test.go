@@ -1,0 +1,61 @@
+package store
+
+import (
+	"log/slog"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// openOn opens a store on a shared database, or on SQLite for the zero Config.
+func openOn(t *testing.T, db postgres.Config) *Store {
+	t.Helper()
+	cfg := Config{Dir: t.TempDir(), Node: "a", Shared: db}
+	s, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+// column returns the one column of a query's rows.
+func column(t *testing.T, q querier, query string) (values []string) {
+	t.Helper()
+	values, err := readAll(t.Context(), q, scanValue[string], query)
+	if err != nil {
+		t.Fatalf("%s: %v", query, err)
+	}
+	return values
+}
+
+func TestSchemasMatch(t *testing.T) {
+	// tables that SQLite does not need
+	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
+		"'expired_images'"
+	// results.changed only carries a CHECK.
+	lite := column(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
+			replace(c.type, 'BIGINT', 'INTEGER')
+		FROM sqlite_schema m, pragma_table_xinfo(m.name) c
+		WHERE m.type = 'table' AND m.name NOT IN ('goose_db_version', 'sqlite_sequence')
+			AND (m.name, c.name) <> ('results', 'changed')
+		UNION ALL SELECT 'index ' || name FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL`)
+	shared := column(t, openOn(t, pgtest.Database(t)).queryPool.db, `SELECT table_name || '.' || column_name || ' ' ||
+			CASE concat(data_type, collation_name) WHEN 'bigint' THEN 'INTEGER' WHEN 'textC' THEN 'TEXT'
+				WHEN 'bytea' THEN 'BLOB' WHEN 'double precision' THEN 'REAL' ELSE data_type END
+		FROM information_schema.columns
+		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('goose_db_version', `+onlyShared+`)
+		UNION ALL SELECT 'index ' || indexname FROM pg_indexes
+		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$'
+			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`)
+	slices.Sort(lite)
+	slices.Sort(shared)
+	if diff := cmp.Diff(lite, shared); diff != "" || len(lite) == 0 {
+		t.Errorf("the schemas differ (-SQLite +PostgreSQL; use BIGINT, TEXT COLLATE \"C\" and BYTEA there):\n%s", diff)
+	}
+}

@@ -1,0 +1,279 @@
+package store_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+func tryShared(t *testing.T, db postgres.Config, node, dir string) (*store.Store, error) {
+	cfg := store.Config{Dir: dir, Node: node, Shared: db}
+	s, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err == nil {
+		t.Cleanup(func() { noError(t, s.Close()) })
+	}
+	return s, err
+}
+
+// openShared opens a node's store on a shared database. It is closed with the test.
+func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
+	t.Helper()
+	s, err := tryShared(t, db, node, t.TempDir())
+	noError(t, err)
+	return s
+}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestSuitePostgres(t *testing.T) {
+	storetest.Run(t, func(t *testing.T) storetest.Store { return openShared(t, pgtest.Database(t), "a") })
+}
+
+func record(t *testing.T, s *store.Store, entries ...inspection.Entry) {
+	t.Helper()
+	noError(t, s.Commit(t.Context(), entries))
+}
+
+// Four nodes start at once on an empty database. All record views of one part, the same frames and the same recipe.
+func TestSharedWriters(t *testing.T) {
+	const nodes, rounds = 4, 10
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	var stores [nodes]*store.Store
+	var g errgroup.Group
+	for i := range stores {
+		g.Go(func() (err error) {
+			stores[i], err = tryShared(t, db, fmt.Sprint("n", i), t.TempDir())
+			return err
+		})
+	}
+	noError(t, g.Wait())
+	const frames = (nodes + 1) * rounds
+	watcher := openShared(t, db, "watcher") // writes nothing, so only other nodes can wake it
+	g.Go(func() error {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+		defer cancel()
+		seen := map[inspection.ResultID]bool{}
+		err := watcher.Watch(ctx, "0", inspection.Query{}, func(r inspection.Result, _ string) error {
+			if seen[r.ID] = true; len(seen) == frames {
+				cancel()
+			}
+			return nil
+		})
+		if len(seen) == frames {
+			return nil
+		}
+		return fmt.Errorf("the watch saw %d of %d results: %w", len(seen), frames, err)
+	})
+	g.Go(func() error {
+		page, err := watcher.PartsAfter(
+			ctx,
+			inspection.PartChanges{After: "0", Wait: 2 * time.Minute},
+			inspection.PartQuery{},
+		)
+		if len(page.Parts) != 1 {
+			t.Errorf("long poll: got %d parts, want 1", len(page.Parts))
+		}
+		return err
+	})
+	for i, s := range stores {
+		g.Go(func() error {
+			if revision, err := s.ImportRecipe(
+				ctx,
+				"board",
+				"digest",
+				[]byte("a: 1"),
+				nil,
+			); err != nil ||
+				revision != 1 {
+				t.Errorf("one recipe from all nodes: got revision %d, %v; want 1", revision, err)
+			}
+			for seq := uint64(1); seq <= rounds; seq++ {
+				verdict := inspection.Pass
+				if i == 2 && seq == 3 {
+					verdict = inspection.Fail
+				}
+				own := storetest.Entry(uint64(i+1)*rounds+seq, verdict)
+				same := storetest.Entry(seq, inspection.Pass)
+				own.Frame.Serial, same.Frame.Serial, same.Judgement.Node = "ONE", "ONE", fmt.Sprint("n", i)
+				own.Image.XXH128, same.Image.XXH128 = fmt.Sprintf("%032x", own.Key.Seq), fmt.Sprintf("%032x", seq)
+				own.Received = same.Received // pages must order equal times too
+				if err := s.Commit(ctx, []inspection.Entry{own, same}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	noError(t, g.Wait())
+	if p, err := watcher.LatestRun(
+		ctx,
+		"L1",
+		"S1",
+		"ONE",
+	); err != nil || p.Frames() != frames ||
+		p.Verdict != inspection.Fail {
+		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", p.Frames(), p.Verdict, err, frames)
+	}
+	if r, err := watcher.Get(ctx, storetest.Key(1).ID()); err != nil || len(r.Judgements) != nodes {
+		t.Errorf("a frame that all recorded: got %d judgements, %v; want %d", len(r.Judgements), err, nodes)
+	}
+	st, err := openImages(t, watcher, store.ImagesConfig{}).Stats(ctx)
+	if err != nil || st.Results[inspection.Pass] != frames-1 || st.Results[inspection.Fail] != 1 {
+		t.Errorf("got tallies %v, %v; want %d PASS and 1 FAIL", st.Results, err, frames-1)
+	}
+	listed := 0
+	q := inspection.Query{Limit: 3}
+	for i := 0; i == 0 || q.Cursor != "" && i < frames; i++ {
+		page, err := stores[i%nodes].List(ctx, q)
+		noError(t, err)
+		listed = listed + len(page.Results)
+		q.Cursor = page.Next
+	}
+	if listed != frames {
+		t.Errorf("each page from another node: got %d results, want %d", listed, frames)
+	}
+}
+
+func TestSharedLookupSeesOtherNodes(t *testing.T) {
+	db := pgtest.Database(t)
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	if _, err := a.Lookup(t.Context(), storetest.Key(1)); !errors.Is(err, inspection.ErrNotFound) {
+		t.Fatalf("got %v, want ErrNotFound", err)
+	}
+	record(t, b, storetest.Entry(1, inspection.Fail))
+	_, err := a.Lookup(t.Context(), storetest.Key(1))
+	noError(t, err)
+}
+
+func TestSharedDatabaseRestarts(t *testing.T) {
+	server, db := pgtest.Server(t)
+	s := openShared(t, db, "a")
+	ctx := t.Context()
+	use := func(seq uint64) (write, read error) {
+		write = s.Commit(ctx, []inspection.Entry{storetest.Entry(seq, inspection.Pass)})
+		_, read = s.LatestRun(ctx, "L1", "S1", "SN0001")
+		return write, read
+	}
+	noError(t, errors.Join(use(1)))
+	noError(t, server.Restart(ctx))
+	noError(t, errors.Join(use(2))) // on connections that died unnoticed
+	noError(t, server.Kill())
+	write, read := use(3)
+	_, start := tryShared(t, db, "b", t.TempDir())
+	for _, err := range []error{write, read, start} {
+		if !errors.Is(err, inspection.ErrNotReady) {
+			t.Errorf("without the server: got %v, want ErrNotReady", err)
+		}
+	}
+	noError(t, server.Restart(ctx))
+	noError(t, errors.Join(use(3)))
+
+	noError(
+		t,
+		server.Exec(ctx, "postgres", "INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)"),
+	)
+	if _, err := tryShared(t, db, "b", t.TempDir()); !strings.Contains(fmt.Sprint(err), "upgrade this node") {
+		t.Errorf("a newer schema: got %v, want it refused", err)
+	}
+}
+
+func TestSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
+	dir := t.TempDir()
+	s, err := tryShared(t, pgtest.Database(t), "a", dir)
+	noError(t, err)
+	noError(t, s.Close())
+	if _, err := tryShared(t, postgres.Config{}, "a", dir); !strings.Contains(fmt.Sprint(err), "record.url is empty") {
+		t.Errorf("got %v, want it refused", err)
+	}
+}
+
+func TestSharedImagesBelongToTheirNode(t *testing.T) {
+	db := pgtest.Database(t)
+	dir := t.TempDir()
+	ctx := t.Context()
+	start := func(db postgres.Config, node, dir string, cfg store.ImagesConfig) (*store.Store, *store.Images) {
+		s, err := tryShared(t, db, node, dir)
+		noError(t, err)
+		im := openImages(t, s, cfg)
+		im.CheckFilesForTest(ctx)
+		noError(t, im.Retain(ctx))
+		return s, im
+	}
+	holds := func(im *store.Images, seq uint64, images int64) {
+		t.Helper()
+		f, _, err := im.Open(ctx, storetest.Key(seq).ID())
+		noError(t, err)
+		noError(t, f.Close())
+		if st, err := im.Stats(ctx); err != nil || st.Images[inspection.ImageKept].Count != images {
+			t.Errorf("got %v, %v; want %d kept images", st.Images, err, images)
+		}
+	}
+	a, imagesA := start(db, "a", dir, store.ImagesConfig{})
+	imagesA.Keep(withImage(t, a, 1, inspection.Pass, 5000, nil))
+	until(t, "a keeps its image", func() bool { return state(t, a, 1) == inspection.ImageKept })
+	withImage(t, a, 2, inspection.Fail, 100, nil) // a never writes these two
+	withImage(t, a, 3, inspection.Fail, 100, nil)
+
+	b, imagesB := start(db, "b", t.TempDir(), store.ImagesConfig{Budget: 1000})
+	if _, info, err := imagesB.Open(
+		ctx,
+		storetest.Key(1).ID(),
+	); !errors.Is(err, inspection.ErrNotFound) ||
+		info.Node != "a" {
+		t.Errorf("a's image at b: got node %q, %v; want a and ErrNotFound", info.Node, err)
+	}
+	imagesB.Keep(withImage(t, b, 2, inspection.Fail, 101, nil)) // other bytes under the same key
+	imagesB.Keep(withImage(t, b, 3, inspection.Fail, 100, nil))
+	until(
+		t,
+		"b takes over the frame that was sent again",
+		func() bool { return state(t, b, 3) != inspection.ImagePending },
+	)
+	if got := state(t, b, 2); got != inspection.ImagePending {
+		t.Errorf("a's pending image: got %v, want it untouched", got)
+	}
+	holds(imagesA, 1, 1)
+	holds(imagesB, 3, 1)
+
+	noError(t, errors.Join(imagesA.Close(), a.Close()))
+	a, imagesA = start(pgtest.Database(t), "a", dir, store.ImagesConfig{}) // the wrong database must cost no file
+	noError(t, errors.Join(imagesA.Close(), a.Close()))
+	_, imagesA = start(db, "renamed", dir, store.ImagesConfig{})
+	holds(imagesA, 1, 1)
+}
+
+// The first frame finds its run by id. The second finds it by serial, and must not get the state before the first.
+func TestSharedPrefetchDoesNotHideAFail(t *testing.T) {
+	s := openShared(t, pgtest.Database(t), "a")
+	frame := func(seq uint64, run string, v inspection.Verdict) inspection.Entry {
+		e := storetest.Entry(seq, v)
+		e.Frame.Serial = "ONE"
+		e.Frame.RunID = run
+		return e
+	}
+	record(t, s, frame(1, "r", inspection.Pass))
+	record(t, s, frame(2, "r", inspection.Fail), frame(3, "", inspection.Pass))
+	if p, err := s.Part(t.Context(), storetest.Key(2).ID()); err != nil || p.Verdict != inspection.Fail {
+		t.Errorf("got %v, %v; want FAIL", p.Verdict, err)
+	}
+}

@@ -1,0 +1,230 @@
+package store_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// station is a store with the cameras in front of it, in virtual time. Its wall clocks can be set.
+type station struct {
+	t        rapid.TB
+	dir      string
+	store    *store.Store
+	registry *cameras.Registry
+	conns    map[string]*cameras.Conn
+
+	views, shared        []string
+	carriers             []string
+	maxRuns, maxRetests  int
+	nodeSkew, cameraSkew time.Duration
+	seq                  uint64
+}
+
+// image is an image as it was truly taken.
+type image struct {
+	serial, run, view, session, host string
+	recipe                           string // empty: that of storetest.Entry
+	frozen                           bool
+	verdict                          inspection.Verdict
+	seq, pixels                      uint64
+	taken, capturedAt                time.Time
+}
+
+// emptyStore makes a data directory to copy: migrating takes longer than most of these tests.
+func emptyStore(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := open(t, dir).Close(); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func newStation(tb *testing.T, t rapid.TB, template string) *station {
+	tb.Helper()
+	s := &station{t: t, dir: tb.TempDir()}
+	s.must(os.CopyFS(s.dir, os.DirFS(template)))
+	s.start()
+	return s
+}
+
+func (s *station) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatalf("%v", err)
+	}
+}
+
+func (s *station) wait(d time.Duration) { <-time.After(d) }
+
+func (s *station) start() {
+	wall := func() time.Time { return time.Now().Add(s.nodeSkew) }
+	var err error
+	cfg := store.Config{Dir: s.dir, Now: wall, MaxRuns: s.maxRuns, Carriers: s.carriers}
+	cfg.Retests.MaxRetests = s.maxRetests
+	s.store, err = store.Open(background, cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s.must(err)
+	offsets, err := s.store.ClockOffsets(background)
+	s.must(err)
+	s.registry = cameras.NewRegistry(s.shared, wall)
+	s.conns = map[string]*cameras.Conn{}
+	s.registry.LoadOffsets(offsets)
+}
+
+func (s *station) stop() { s.must(s.store.Close()) }
+
+func (s *station) restart(downtime time.Duration) {
+	s.must(s.store.SaveClockOffsets(background, s.registry.UnsavedOffsets()))
+	s.stop()
+	s.wait(downtime)
+	s.start()
+}
+
+// take makes an image of part A, a moment after the last one.
+func (s *station) take(run string, v inspection.Verdict) image {
+	s.wait(10 * time.Millisecond)
+	s.seq++
+	return image{
+		serial:     "A",
+		run:        run,
+		session:    "one",
+		verdict:    v,
+		seq:        s.seq,
+		pixels:     s.seq,
+		taken:      time.Now(),
+		capturedAt: time.Now().Add(s.cameraSkew),
+	}
+}
+
+// How an image says when it was taken.
+type dated int
+
+const (
+	byAge        dated = iota // a client that kept it
+	byCapturedAt              // an uploaded file
+	undated
+)
+
+// send delivers an image under its own key.
+func (s *station) send(im image, how dated) inspection.ResultID {
+	s.t.Helper()
+	s.wait(time.Millisecond)
+	e := storetest.Entry(im.seq, im.verdict)
+	e.Key.Session = im.session
+	if im.verdict == inspection.Review {
+		e.Judgement = &inspection.Judgement{
+			Verdict: im.verdict,
+			Source:  inspection.SourceFallback,
+			Reason:  inspection.ReasonDeadline,
+		}
+	}
+	f := e.Frame
+	f.Key = e.Key
+	f.Serial = im.serial
+	f.RunID = im.run
+	f.View = im.view
+	f.CapturedAt = time.Time{}
+	f.Recipe = cmp.Or(im.recipe, f.Recipe)
+	if im.frozen {
+		e.Judgement.Source = inspection.SourceRule
+		e.Judgement.Facts.Repeated = true
+	}
+	if how == byAge {
+		f.Age = time.Since(im.taken)
+	}
+	if how != undated {
+		f.CapturedAt = im.capturedAt
+	}
+	if s.conns[im.session] == nil {
+		s.conns[im.session] = s.registry.Connect(e.Key, cmp.Or(im.host, "10.0.0.9"), nil)
+	}
+	sent := &inspection.SendTime{Monotonic: time.Duration(time.Now().UnixNano()), Wall: time.Now()}
+	f.Capture = s.conns[im.session].Capture(f, sent, time.Now())
+	f.Capture.Conflict = s.conns[im.session].Claim(f.View)
+	e.Received = time.Now().Add(s.nodeSkew)
+	e.Image.XXH128 = fmt.Sprintf("%032x", im.pixels)
+	e.Part = inspection.PartSpec{Views: s.views}
+	s.must(s.store.Commit(background, []inspection.Entry{e}))
+	return e.Key.ID()
+}
+
+// upload delivers an image under a new key, as a folder that is watched does.
+func (s *station) upload(im image, how dated) inspection.ResultID {
+	s.t.Helper()
+	s.seq++
+	im.seq = s.seq
+	return s.send(im, how)
+}
+
+// uploadJudgedLate delivers an image that gets the fallback first, and then the model's verdict.
+func (s *station) uploadJudgedLate(im image) {
+	s.t.Helper()
+	e := storetest.Entry(s.seq+1, im.verdict)
+	e.Key.Session = im.session
+	e.Judgement.Role = inspection.RoleLate
+	im.verdict = inspection.Review
+	s.upload(im, undated)
+	s.must(s.store.Commit(background, []inspection.Entry{{Key: e.Key, Judgement: e.Judgement}}))
+}
+
+func (s *station) measure(run string, v inspection.Verdict) image {
+	s.t.Helper()
+	im := s.take(run, v)
+	s.send(im, byAge)
+	return im
+}
+
+func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind) {
+	s.t.Helper()
+	r, err := s.store.Get(background, id)
+	s.must(err)
+	_, err = s.store.Dispose(
+		background,
+		id,
+		inspection.Disposition{ID: fmt.Sprint(r.Revision), Kind: kind, Operator: "op", Revision: r.Revision},
+	)
+	s.must(err)
+}
+
+// repair records a repair of part A, a moment after the last image.
+func (s *station) repair() {
+	s.t.Helper()
+	s.wait(time.Millisecond)
+	_, err := s.store.Repair(background, inspection.Repair{Serial: "A", By: "Li"})
+	s.must(err)
+}
+
+func (s *station) ask(serial string) inspection.InterlockResult {
+	s.t.Helper()
+	key := storetest.Key(1)
+	p, err := s.store.LatestRun(background, key.Line, key.Station, serial)
+	if errors.Is(err, inspection.ErrNotFound) {
+		return inspection.MayPass(nil, inspection.InterlockTerms{})
+	}
+	s.must(err)
+	return inspection.MayPass(&p, inspection.InterlockTerms{})
+}
+
+func (s *station) want(yes bool, when string) {
+	s.t.Helper()
+	if got := s.ask("A"); got.Yes != yes {
+		s.t.Fatalf("%s: the interlock says %v (%s), want %v", when, got.Yes, got.Why, yes)
+	}
+}
+
+// background belongs to no bubble of virtual time, and a test's own context does.
+var background = context.Background()

@@ -1,0 +1,278 @@
+package store_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+type failer interface {
+	Fatalf(format string, args ...any)
+}
+
+func check(t failer, err error, allowed ...error) {
+	for _, a := range append(allowed, nil) {
+		if errors.Is(err, a) {
+			return
+		}
+	}
+	t.Fatalf("%v", err)
+}
+
+// report answers a query over all time.
+func report(ctx context.Context, t failer, s *store.Store, q stats.Query) stats.Report {
+	q.From = time.Unix(0, 0)
+	q.To = time.Unix(1<<33, 0)
+	sums, err := s.Sums(ctx, q)
+	check(t, err)
+	return stats.Calendar{}.Report(q, sums, time.Time{})
+}
+
+// figures maps "dimension group counter" to a count other than 0.
+type figures map[string]int64
+
+func (f figures) add(by stats.Dimension, k stats.Key, at time.Time, counter string, n int64) {
+	group := map[stats.Dimension]any{
+		stats.ByHour:     at.Unix() / 3600,
+		stats.ByLot:      k.Lot,
+		stats.ByLine:     k.Line,
+		stats.ByStation:  k.Station,
+		stats.ByRecipe:   k.Recipe,
+		stats.ByClass:    k.Class + k.Code,
+		stats.ByLocation: fmt.Sprint(k.Station, k.Class, k.View, k.Cell),
+	}[by]
+	if n != 0 {
+		f[fmt.Sprintln(by, group, counter)] += n
+	}
+}
+
+// dimensions has those that count parts first.
+var dimensions = []stats.Dimension{
+	stats.ByHour,
+	stats.ByLot,
+	stats.ByLine,
+	stats.ByStation,
+	stats.ByRecipe,
+	stats.ByClass,
+	stats.ByLocation,
+}
+
+// wantRecount compares the sums of a line (empty: all) with a count of what the lists return.
+func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
+	got, want := figures{}, figures{}
+	for _, by := range dimensions {
+		for _, g := range report(ctx, t, s, stats.Query{By: by, Line: line}).Groups {
+			p := g.Parts
+			for name, n := range map[string]int64{
+				"PASS":         p.Pass,
+				"REVIEW":       p.Review,
+				"FAIL":         p.Fail,
+				"UNDETERMINED": p.Undetermined,
+				"first":        p.FirstRuns,
+				"first pass":   p.FirstPass,
+				"first good":   p.FirstGood,
+				"escaped":      p.Escaped,
+			} {
+				got.add(by, g.Key, g.From, name, n)
+			}
+			for outcome, n := range g.Defects.Counters() {
+				got.add(by, g.Key, g.From, fmt.Sprint("outcome ", outcome), *n)
+			}
+		}
+	}
+	results := map[inspection.ResultID]inspection.Result{}
+	for q, more := (inspection.Query{Line: line}), true; more; {
+		page, err := s.List(ctx, q)
+		check(t, err)
+		for _, r := range page.Results {
+			results[r.ID] = r
+		}
+		q.Cursor = page.Next
+		more = page.Next != ""
+	}
+	for q, more := (inspection.PartQuery{Line: line}), true; more; {
+		page, err := s.ListParts(ctx, q)
+		check(t, err)
+		for _, p := range page.Parts {
+			want.addPart(p, results)
+		}
+		q.Cursor = page.Next
+		more = page.Next != ""
+	}
+	for _, r := range results {
+		duplicate, err := s.NumberForTest(ctx, fmt.Sprint("SELECT duplicate FROM results WHERE n = ", r.Number))
+		if check(t, err); duplicate == 0 {
+			want.addDefects(r)
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Fatalf("the sums differ from a recount (-recount +sums):\n%s", diff)
+	}
+}
+
+func (f figures) addPart(p inspection.Part, results map[inspection.ResultID]inspection.Result) {
+	byModel := p.Complete
+	good := p.Run == 1 && p.OwnVerdict() == inspection.Pass
+	for _, v := range p.Views {
+		for _, id := range v.Results {
+			byModel = byModel &&
+				inspection.Effective(results[id].Judgements, results[id].Announced, nil).Verdict == inspection.Pass
+		}
+	}
+	for name, is := range map[string]bool{
+		p.OwnVerdict().String(): true,
+		"first":                 p.Run == 1,
+		"first good":            good,
+		"first pass":            good && byModel,
+		"escaped":               byModel && p.OwnVerdict() == inspection.Fail,
+	} {
+		for _, by := range dimensions[:5] {
+			if is && (p.Complete || p.Closed) {
+				f.add(by, stats.Key{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Lot: p.Lot}, p.First, name, 1)
+			}
+		}
+	}
+}
+
+func (f figures) addDefects(r inspection.Result) {
+	for _, d := range stats.Defects(&r) {
+		cell, located := d.Cell(r.Image)
+		k := stats.Key{
+			Line:    r.Frame.Key.Line,
+			Station: r.Frame.Key.Station,
+			Recipe:  r.Frame.Recipe,
+			Lot:     r.Frame.Lot,
+			Class:   d.Class,
+			Code:    d.Code,
+			View:    r.Frame.View,
+			Cell:    cell,
+		}
+		for _, by := range dimensions {
+			if located || by != stats.ByLocation {
+				f.add(by, k, r.Received, fmt.Sprint("outcome ", d.Outcome), 1)
+			}
+		}
+	}
+}
+
+func oneOf[T any](rt *rapid.T, label string, values ...T) T {
+	return rapid.SampledFrom(values).Draw(rt, label)
+}
+
+// randomFrame is received around a full hour.
+func randomFrame(rt *rapid.T, line string, seq uint64) inspection.Entry {
+	e := storetest.Entry(
+		seq,
+		oneOf(rt, "verdict", inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined),
+	)
+	e.Key.Line = line
+	e.Key.Station = oneOf(rt, "station", "S1", "S1", "S1", "S2")
+	e.Received = e.Received.Add(oneOf[time.Duration](rt, "second", -10, 0, 70, 1000) * time.Second)
+	e.Image.XXH128 = fmt.Sprintf("%032d", oneOf(rt, "image", seq, seq, 0))
+	e.Part.Views = oneOf(rt, "views", nil, nil, []string{"top", "bottom"})
+	e.Simulated = oneOf(rt, "simulated", false, false, false, false, false, true)
+	f := e.Frame
+	f.Key = e.Key
+	f.Simulated = e.Simulated
+	f.View = oneOf(rt, "view", "top", "bottom")
+	f.Lot = oneOf(rt, "lot", "", "a", "b")
+	f.Serial = oneOf(rt, "serial", line, "")
+	f.RunID = oneOf(rt, "run", "", "", line+"1", line+"2")
+	return e
+}
+
+// randomChange does one thing to a frame, which may not be recorded yet.
+func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection.Entry, step int) (err error) {
+	d := inspection.Disposition{ID: fmt.Sprint(step), Operator: "ann"}
+	late := storetest.Judgement(inspection.Fail)
+	late.Role = inspection.RoleLate
+	late.Defects[0].Class = []string{"short", "open"}[step%2]
+	switch what := oneOf(rt, "what", "judged_good", "serial", "frame", "false_call", "judged_bad", "late", "part", "withdrawn",
+		"escape", "real", "inconclusive", "announce", "drop", "close", "backfill"); what {
+	case "frame":
+		return s.Commit(ctx, []inspection.Entry{e})
+	case "late":
+		return s.Commit(ctx, []inspection.Entry{e, {Key: e.Key, Judgement: &late}})
+	case "announce":
+		a := inspection.Announcement{Verdict: inspection.Fail, Source: inspection.SourceCamera}
+		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Announcement: &a}})
+	case "drop":
+		drop := inspection.Drop{
+			Key:       e.Key,
+			First:     e.Key.Seq,
+			Last:      e.Key.Seq,
+			Serial:    e.Frame.Serial,
+			Simulated: e.Simulated,
+		}
+		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Drop: &drop}})
+	case "backfill":
+		return s.BackfillSomeForTest(ctx, 1)
+	case "close":
+		_, err = s.CloseParts(ctx)
+	case "serial":
+		_, err = s.SetSerial(ctx, e.Key.ID(), e.Key.Line)
+	case "part":
+		d.Kind = oneOf(rt, "kind", inspection.JudgedGood, inspection.JudgedBad)
+		_, err = s.DisposePart(ctx, e.Key.ID(), d)
+	default:
+		d.Kind = inspection.DispositionKind(what)
+		d.DefectID = map[string]int{"real": 1, "false_call": 1}[what]
+		if r, _ := s.Get(ctx, e.Key.ID()); what == "withdrawn" && len(r.Dispositions) > 0 {
+			d.Of = r.Dispositions[len(r.Dispositions)-1].ID
+		}
+		_, err = s.Dispose(ctx, e.Key.ID(), d)
+	}
+	return err
+}
+
+// asAfterUpgrade leaves the sums as their migration does.
+var asAfterUpgrade = []string{
+	"DELETE FROM stats_parts", "DELETE FROM stats_defects", "DELETE FROM stats_locations",
+	"UPDATE parts SET overruled = 0", "UPDATE changes SET uncounted = revision",
+}
+
+// sumsMatchRecount gives each round a line. In some rounds the program is upgraded halfway.
+func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
+	ctx := t.Context()
+	round := 0
+	s := nodes[0]
+	rapid.Check(t, func(rt *rapid.T) {
+		round++
+		line := fmt.Sprint("L", round)
+		var frames []inspection.Entry
+		for seq := range uint64(4) {
+			frames = append(frames, randomFrame(rt, line, seq+1))
+		}
+		check(rt, s.Commit(ctx, frames[:3]))
+		upgradeAt := oneOf(rt, "upgrade", -1, -1, 3, 7)
+		for step := range 10 {
+			if step == upgradeAt {
+				check(rt, s.ExecForTest(ctx, asAfterUpgrade...))
+			}
+			check(rt, randomChange(ctx, rt, nodes[step%len(nodes)], frames[oneOf(rt, "frame", 0, 3, 1, 2)], step),
+				inspection.ErrNotFound, inspection.ErrInvalid, inspection.ErrRefused)
+		}
+		check(rt, s.BackfillSomeForTest(ctx, len(frames))) // the newest results are this round's
+		wantRecount(ctx, rt, s, line)
+	})
+	noError(t, s.Backfill(ctx))
+	wantRecount(ctx, t, s, "")
+}
+
+func TestSumsMatchRecount(t *testing.T) { sumsMatchRecount(t, open(t, t.TempDir())) }
+
+func TestSumsMatchRecountPostgres(t *testing.T) {
+	db := pgtest.Database(t)
+	sumsMatchRecount(t, openShared(t, db, "a"), openShared(t, db, "b"))
+}

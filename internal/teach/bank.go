@@ -1,0 +1,126 @@
+package teach
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+// coresetRounds is in how many steps the second half of a memory bank is selected.
+const coresetRounds = 8
+
+// features holds one backbone's features of all training images. A patch is known by its index over all images.
+type features struct {
+	rt             inference.Runtime
+	patches, width int
+	images         [][]float32 // [patches, width] each
+}
+
+func (f features) patch(index int) []float32 {
+	return f.images[index/f.patches][index%f.patches*f.width:][:f.width]
+}
+
+func (f features) gather(indices []int) []float32 {
+	out := make([]float32, 0, len(indices)*f.width)
+	for _, index := range indices {
+		out = append(out, f.patch(index)...)
+	}
+	return out
+}
+
+// sample picks at most size patches at random, equally many of each image and at least one.
+func (f features) sample(images []int, size int) (indices []int) {
+	each := min(f.patches, max(size/len(images), 1))
+	for k, i := range images { // seeded by k, so that leaving out an image changes nothing for the next version
+		for _, p := range rand.New(rand.NewPCG(1, uint64(k))).Perm(f.patches)[:each] { //nolint:gosec // a sample, no secret
+			indices = append(indices, i*f.patches+p)
+		}
+	}
+	return indices
+}
+
+// compare gives see each image's cosines with these patches: [patches, len(indices)].
+func (f features) compare(ctx context.Context, indices []int, see func(image int, cosines []float32)) error {
+	file, err := taught.Similarity(f.patches, f.width, f.gather(indices))
+	if err != nil {
+		return err
+	}
+	input := func(i int) []float32 { return f.images[i] }
+	return tensorGraph{file, 1, f.patches, f.width}.run(ctx, f.rt, len(f.images), input, see)
+}
+
+// bank is a memory bank under construction. It tracks the distance of every training patch to it.
+type bank struct {
+	features
+	members []int
+	gap     []float64 // to the nearest member; negative for a member
+	heldOut []float64 // to the nearest member from another image
+}
+
+// coreset selects a bank of up to size patches of these images. So many of them are random. The rest are those that the
+// bank covers worst, so the few patches that caused a false call are kept however many images there are.
+func (f features) coreset(ctx context.Context, images []int, size, random int) (*bank, error) {
+	far := slices.Repeat([]float64{math.Inf(1)}, len(f.images)*f.patches)
+	b := &bank{features: f, gap: far, heldOut: slices.Clone(far)}
+	if len(images)*f.patches <= size {
+		random = size
+	}
+	if err := b.add(ctx, f.sample(images, random)); err != nil {
+		return nil, err
+	}
+	return b, b.grow(ctx, images, size-random)
+}
+
+// grow adds up to count patches of these images: those that the bank covers worst.
+func (b *bank) grow(ctx context.Context, images []int, count int) (err error) {
+	step := count / coresetRounds
+	if step == 0 {
+		return nil
+	}
+	candidates := b.sample(images, math.MaxInt)
+	for round := 0; round < coresetRounds && err == nil; round++ {
+		slices.SortFunc(candidates, func(i, j int) int {
+			return cmp.Or(cmp.Compare(b.gap[j], b.gap[i]), i-j)
+		})
+		err = b.add(ctx, candidates[:step])
+	}
+	return err
+}
+
+func (b *bank) add(ctx context.Context, indices []int) error {
+	indices = slices.Sorted(slices.Values(indices)) // so that each image's own patches are one range
+	b.members = append(b.members, indices...)
+	for _, index := range indices {
+		b.gap[index] = -1
+	}
+	return b.compare(ctx, indices, func(image int, cosines []float32) {
+		at := image * b.patches
+		from, _ := slices.BinarySearch(indices, at)
+		to, _ := slices.BinarySearch(indices, at+b.patches)
+		for row := range slices.Chunk(cosines, len(indices)) {
+			b.heldOut[at] = min(b.heldOut[at], distanceTo(row[:from]), distanceTo(row[to:]))
+			b.gap[at] = min(b.gap[at], b.heldOut[at], distanceTo(row[from:to]))
+			at++
+		}
+	})
+}
+
+func distanceTo(cosines []float32) float64 {
+	return max(1-float64(highest(cosines)), 0)
+}
+
+// highest is -1 for no cosines. It avoids the built-in max, whose handling of NaN is slow in this hot loop.
+func highest(cosines []float32) float32 {
+	best := float32(-1)
+	for _, c := range cosines {
+		if c > best {
+			best = c
+		}
+	}
+	return best
+}

@@ -1,0 +1,77 @@
+package teach
+
+import (
+	"context"
+	"errors"
+	"image"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+// DefectImage is an image of a bad part.
+type DefectImage struct {
+	Name  string
+	Image inspection.Image
+	Boxes []inspection.Box // around confirmed defects, px of Image; a box may cover the whole image
+}
+
+// LearnedDefect is a DefectImage at the size of the model's input. The next version takes it as a DefectImage again.
+type LearnedDefect struct {
+	Name  string
+	Seen  *image.NRGBA
+	Boxes []inspection.Box // px of Seen
+	Score float64          // below 0.5 the model passes this image, although it learned from it
+}
+
+// loadDefects puts each image into m.Defects or m.Skipped.
+func (m *Model) loadDefects(ctx context.Context, l *loader, images []DefectImage) error {
+	for _, d := range images {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		switch learned, err := m.loadDefect(l, d); {
+		case errors.Is(err, inspection.ErrUnavailable):
+			return err
+		case err != nil:
+			m.Skipped = append(m.Skipped, SkippedImage{d.Name, err})
+		default:
+			m.Defects = append(m.Defects, learned)
+		}
+	}
+	return nil
+}
+
+func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
+	im, err := l.load(d.Image)
+	if err == nil {
+		err = l.claim(d.Name, im.seen)
+	}
+	if err != nil {
+		return LearnedDefect{}, err
+	}
+	if m.Grade != taught.Fine {
+		return LearnedDefect{}, errors.New("only grade fine learns from defects")
+	}
+	out := LearnedDefect{Name: d.Name, Seen: im.seen}
+	w := float64(m.Size.Width)
+	h := float64(m.Size.Height)
+	x := w / float64(im.facts.Width)
+	y := h / float64(im.facts.Height)
+	for _, b := range d.Boxes {
+		b = inspection.Box{
+			X1: max(b.X1*x, 0),
+			Y1: max(b.Y1*y, 0),
+			X2: min(b.X2*x, w),
+			Y2: min(b.Y2*y, h),
+		}
+		if len(m.Size.PatchesIn(b)) == 0 {
+			return out, errors.New("a box is empty or outside the image: give boxes in px of the image")
+		}
+		out.Boxes = append(out.Boxes, b)
+	}
+	if len(out.Boxes) == 0 {
+		return out, errors.New("no defect is marked: draw a box around it")
+	}
+	return out, nil
+}

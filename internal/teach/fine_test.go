@@ -1,0 +1,202 @@
+package teach
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func newRuntime(t *testing.T) *ort.Runtime {
+	t.Helper()
+	rt := must(ort.New(ort.Config{}, slog.New(slog.DiscardHandler), prometheus.NewRegistry()))
+	t.Cleanup(func() { _ = rt.Close() })
+	return rt
+}
+
+// trainSmall trains at the smallest input size, for speed.
+func trainSmall(ctx context.Context, req Request) (*Model, error) {
+	req.Side = taught.MinSide
+	return Train(ctx, Config{}, req, slog.New(slog.DiscardHandler))
+}
+
+// engineScore is the score that a node gives an image.
+func engineScore(t *testing.T, m *Model, im GoodImage) float64 {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "cover", "1")
+	if err := os.CopyFS(
+		dir,
+		fstest.MapFS{"model.onnx": {Data: m.Graph}, "model.yaml": {Data: m.Manifest}},
+	); err != nil {
+		t.Fatal(err)
+	}
+	v := must(openFolder(dir))
+	defer func() { _ = os.RemoveAll(v.copy) }()
+	images := []GoldenImage{{Name: "a", Image: im.Image.Data.Bytes()}}
+	found := must(v.infer(t.Context(), Config{}, 0.05, images, slog.New(slog.DiscardHandler)))[0].Expect
+	if len(found) == 0 { // below the score floor
+		return 0
+	}
+	return found[0].Score
+}
+
+func withoutPlate(t *testing.T, number int, boxes ...inspection.Box) DefectImage {
+	t.Helper()
+	c := cover(t, number, parts.MissingPlate)
+	return DefectImage{c.Name, c.Image, boxes}
+}
+
+var middle = inspection.Box{X1: parts.Side / 4, Y1: parts.Side / 4, X2: parts.Side * 3 / 4, Y2: parts.Side * 3 / 4}
+
+// Training computes the threshold in Go, and the graph applies it. An image that was left out is scored by both.
+func TestANodeScoresAsTrainingDid(t *testing.T) {
+	images := append(covers(t, 9), cover(t, 50, parts.MissingPlate))
+	backbone := taughttest.Backbone(t)
+	scores := map[string]float64{}
+	for name, req := range map[string]Request{
+		"standard": {},
+		"fine":     {Grade: taught.Fine, Backbone: backbone},
+		"head":     {Grade: taught.Fine, Backbone: backbone, Defects: []DefectImage{withoutPlate(t, 51, middle)}},
+	} {
+		req.Good = readable(images)
+		m := must(trainSmall(t.Context(), req))
+		scores[name] = engineScore(t, m, images[9])
+		if p := m.Pictures[9]; !p.Odd || p.Score < 0.6 || math.Abs(scores[name]-p.Score) > 5e-4 {
+			t.Errorf("%s: a node scores %.4f, training %.4f (left out: %v)", name, scores[name], p.Score, p.Odd)
+		}
+	}
+	if scores["standard"] == scores["fine"] || scores["fine"] == scores["head"] {
+		t.Errorf("scores %v: want the second backbone and the head to count", scores)
+	}
+}
+
+func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
+	var progress []int
+	first := must(trainSmall(t.Context(), Request{
+		Grade:    taught.Fine,
+		Backbone: taughttest.Backbone(t),
+		Good:     readable(covers(t, 3)),
+		Defects:  []DefectImage{withoutPlate(t, 51, middle)},
+		Progress: func(done, total int) { progress = append(progress, total-done) },
+	}))
+	if !slices.Equal(progress, []int{4, 3, 2, 1, 0}) {
+		t.Errorf("steps left: %v", progress)
+	}
+	var kept []GoodImage
+	for _, p := range first.Pictures {
+		kept = append(kept, GoodImage{Image: asPNG(t, "", p.Seen).Image, Before: true})
+	}
+	d := first.Defects[0]
+	if want := (inspection.Box{X1: 32, Y1: 32, X2: 96, Y2: 96}); d.Boxes[0] != want {
+		t.Errorf("box %v, want %v", d.Boxes[0], want)
+	}
+	second := must(Train(t.Context(), Config{}, Request{ // without Side: a version keeps its input size
+		Grade:    taught.GradeOf(first.Graph),
+		Backbone: first.Graph,
+		Good:     readable(kept),
+		Defects:  []DefectImage{{d.Name, asPNG(t, "", d.Seen).Image, d.Boxes}},
+	}, slog.New(slog.DiscardHandler)))
+	if !bytes.Equal(first.Graph, second.Graph) {
+		t.Error("the kept images and backbone give another graph")
+	}
+}
+
+func TestUnusableDefectsAreNamed(t *testing.T) {
+	req := Request{
+		Backbone: taughttest.Backbone(t),
+		Good:     readable(append(covers(t, 3), cover(t, 53, parts.MissingPlate))),
+		Defects: []DefectImage{
+			withoutPlate(
+				t,
+				51,
+			),
+			withoutPlate(t, 52, inspection.Box{X1: 5000, X2: 5100, Y2: 100}),
+			withoutPlate(t, 53, middle),
+		},
+	}
+	for grade, want := range map[taught.Grade][]string{
+		taught.Fine:     {"no defect is marked", "outside the image", "the same image as 53"},
+		taught.Standard: {"only grade fine", "only grade fine", "only grade fine", "the same image as 53"},
+	} {
+		req.Grade = grade
+		m := must(trainSmall(t.Context(), req))
+		says := func(s SkippedImage, want string) bool { return strings.Contains(s.Why.Error(), want) }
+		if !slices.EqualFunc(m.Skipped, want, says) || len(m.Pictures) != 3 {
+			t.Errorf("%s: %d good images, skipped %v; want 3 and %q", grade, len(m.Pictures), m.Skipped, want)
+		}
+	}
+}
+
+func TestADamagedBackboneIsRefused(t *testing.T) {
+	file := taughttest.Backbone(t)
+	flipped := slices.Clone(file)
+	flipped[bytes.LastIndex(file, []byte("fc1.weight"))+100] ^= 1
+	for name, backbone := range map[string][]byte{"none": nil, "cut": file[:len(file)/2], "one bit": flipped} {
+		_, err := trainSmall(t.Context(), Request{Grade: taught.Fine, Backbone: backbone, Good: readable(nil)})
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "make fine") {
+			t.Errorf("%s: %v, want ErrInvalid with the remedy", name, err)
+		}
+	}
+}
+
+func TestTrainingStopsAtTheNextImage(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	steps := 0
+	_, err := trainSmall(ctx, Request{
+		Good: readable(covers(t, 3)),
+		Progress: func(_, _ int) {
+			steps++
+			cancel()
+		},
+	})
+	if !errors.Is(err, context.Canceled) || steps != 1 {
+		t.Errorf("%v after %d steps, want Canceled after 1", err, steps)
+	}
+}
+
+func TestTheBankKeepsOneRarePatchAmongManyImages(t *testing.T) {
+	f := features{rt: newRuntime(t), patches: 50, width: 2}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 200 {
+		var image []float32
+		for range f.patches {
+			y, x := math.Sincos(random.Float64())
+			image = append(image, float32(x), float32(y))
+		}
+		f.images = append(f.images, image)
+	}
+	const rare = 7777
+	copy(f.patch(rare), []float32{-1, 0})
+	b := must(f.coreset(t.Context(), unmarked(make([]bool, 200)), 400, 200))
+	if !slices.Contains(b.members, rare) || len(b.members) != 400 || b.heldOut[rare] < 1 {
+		t.Errorf(
+			"%d members, the rare one: %v, at %v from other images",
+			len(b.members),
+			slices.Contains(b.members, rare),
+			b.heldOut[rare],
+		)
+	}
+}

@@ -1,0 +1,40 @@
+package teach
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+// mask checks the regions to ignore against the size of the frames.
+func (m *Model) mask(req Request) (taught.Mask, error) {
+	if len(req.Ignore) == 0 {
+		return nil, nil
+	}
+	frame := req.Frame
+	if frame == (inspection.Size{}) {
+		if len(m.Frames) != 1 {
+			return nil, fmt.Errorf("%w: the images have %d sizes, and regions hold for one: give images of one size",
+				inspection.ErrInvalid, len(m.Frames))
+		}
+		frame = m.Frames[0]
+	}
+	for i, b := range req.Ignore {
+		if b.X1 < 0 || b.Y1 < 0 || b.X2 > float64(frame.Width) || b.Y2 > float64(frame.Height) {
+			return nil, fmt.Errorf(
+				"%w: region %d reaches outside the image: keep it within %s",
+				inspection.ErrInvalid,
+				i+1,
+				frame,
+			)
+		}
+	}
+	mask := taught.NewMask(m.Size, frame, req.Ignore)
+	if !slices.Contains(mask, 1) {
+		return nil, fmt.Errorf("%w: the regions to ignore cover the whole image, so every part would pass: "+
+			"mark only what differs from part to part", inspection.ErrInvalid)
+	}
+	return mask, nil
+}

@@ -1,0 +1,261 @@
+package learn
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	maxNewImages  = 200
+	maxRegions    = 32
+	maxNameLength = 64
+	inForceWait   = 5 * time.Minute
+	// maxHidden is the share of the images that regions may hide without an override. More is usually a slip of the
+	// hand, or a box around the part that was meant to be inspected.
+	maxHidden = 0.5
+)
+
+// CanCreate says why no product can be created on this node, or returns nil.
+func (s *Service) CanCreate() error {
+	if s.deps.RecipesDir == "" {
+		return refusal("this node follows no directory of recipes: set recipes.dir, with recipes.scan_every above 0")
+	}
+	return nil
+}
+
+// Create teaches a model, activates it, writes its recipe, and waits until that is in force. Errors wrap
+// inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
+func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out inspection.TaughtProduct, err error) {
+	done, err := s.takeTurn(ctx)
+	if err != nil {
+		return out, err
+	}
+	defer done()
+	if err := errors.Join(validate(req), s.CanCreate()); err != nil {
+		return out, err
+	}
+	if err := s.checkFree(ctx, req.Name); err != nil {
+		return out, err
+	}
+	trained, err := s.trainFirst(ctx, req)
+	if err != nil {
+		return out, err
+	}
+	out.Images = trained.Screened
+	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore)
+	if trained.Hidden > maxHidden {
+		out.Hidden = trained.Hidden
+	}
+	if _, err := recipe.Parse("the new recipe", []byte(out.Recipe), nil); err != nil || req.DryRun {
+		return out, err
+	}
+	if out.Hidden > 0 && !req.AcceptHidden {
+		return out, refusal(
+			"the regions to ignore hide %.0f %% of what the images show, and no defect is found there: "+
+				"mark only what differs from part to part, or set accept_hidden",
+			100*out.Hidden,
+		)
+	}
+	if found := warnings(out.Images); found != "" && !req.AcceptWarnings {
+		return out, refusal("%s: leave these images out, or set accept_warnings", found)
+	}
+	if out.Model, err = s.publish(ctx, req, trained, out.Recipe); err != nil {
+		return out, err
+	}
+	if err := s.waitInForce(ctx, req.Name); err != nil {
+		out.Notes = append(out.Notes, "The recipe is written but not in force yet: see 'assay recipes'.")
+	}
+	if s.deps.Peers != nil {
+		out.Notes = append(out.Notes, fmt.Sprintf("Only node %s has the recipe. Copy %s.yaml from its recipes.dir "+
+			"to the other nodes. They receive the model automatically.", s.deps.Node, req.Name))
+	}
+	return out, nil
+}
+
+func validate(req inspection.NewProduct) error {
+	switch n := len(req.Files) + len(req.Results); {
+	case !models.ValidName(req.Name) || len(req.Name) > maxNameLength:
+		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",
+			inspection.ErrInvalid, req.Name, maxNameLength)
+	case n < 3 || n > maxNewImages:
+		return fmt.Errorf(
+			"%w: %d images: give 3 to %d, and 20 or more if you can",
+			inspection.ErrInvalid,
+			n,
+			maxNewImages,
+		)
+	case len(req.Ignore) > maxRegions:
+		return fmt.Errorf("%w: %d regions: give at most %d", inspection.ErrInvalid, len(req.Ignore), maxRegions)
+	}
+	return nil
+}
+
+// checkFree refuses a name under which anything may judge. A model that an interrupted Create left is no obstacle.
+func (s *Service) checkFree(ctx context.Context, name string) error {
+	_, err := os.Lstat(s.recipeFile(name))
+	taken := err == nil || slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
+		return r.Recipe.Name == name || r.Recipe.Model.Name == name
+	}) || slices.ContainsFunc(s.deps.Models.List(), func(e models.Entry) bool {
+		return e.Name == name && (e.Model == nil || e.Model.Manifest.Training.By == "")
+	})
+	if !taken && s.deps.Peers != nil { // an activation holds for all nodes, and one that is off may have a recipe
+		taken = s.nextVersion(ctx, name) != "1"
+	}
+	if taken {
+		return fmt.Errorf("%w: a recipe or model is named %s: choose another name", inspection.ErrExists, name)
+	}
+	return nil
+}
+
+func (s *Service) recipeFile(name string) string {
+	return filepath.Join(s.deps.RecipesDir, name+".yaml")
+}
+
+func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (none worker.Trained, _ error) {
+	backbone, err := s.backbone(taught.Grade(req.Grade))
+	if err != nil {
+		return none, err
+	}
+	task := worker.TrainTask{
+		Backbone:   backbone,
+		Side:       req.Size,
+		ScreenOnly: req.DryRun,
+	}
+	task.Base.Ignore = models.CornersOf(req.Ignore)
+	files := map[string]inspection.ImageFile{}
+	for _, f := range req.Files {
+		data, err := f.Read()
+		if err != nil {
+			return none, err
+		}
+		key := f.Name
+		for n := 2; files[key].Read != nil; n++ { // files of different folders may share a name
+			key = fmt.Sprintf("%s (%d)", f.Name, n)
+		}
+		files[key] = f
+		task.New = append(
+			task.New,
+			worker.Example{Key: key, Origin: models.TrainingImage{Part: []string{partKey(data)}}},
+		)
+	}
+	for _, id := range req.Results {
+		r, err := s.deps.Results.Get(ctx, id)
+		if err != nil {
+			return none, err
+		}
+		f := newFrame(r, s.deps.NoRead)
+		if f.label == defective || f.label == disputed || f.rejected {
+			return none, refusal(
+				"an operator found a defect in result %s (serial %q): leave it out",
+				id,
+				r.Frame.Serial,
+			)
+		}
+		task.New = append(
+			task.New,
+			worker.Example{Key: string(id), Origin: models.TrainingImage{Result: id, Part: f.part}},
+		)
+	}
+	return s.deps.Worker.Train(ctx, task, func(ctx context.Context, key string) (inspection.Image, error) {
+		f, uploaded := files[key]
+		if !uploaded {
+			return s.image(ctx, key)
+		}
+		data, err := f.Read()
+		im := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
+		if bytes.HasPrefix(data, []byte("\x89PNG")) {
+			im.Format = inspection.FormatPNG
+		}
+		return im, err
+	})
+}
+
+// backbone returns the file that a grade needs, or none.
+func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
+	if grade == "" || grade == taught.Standard {
+		return nil, nil
+	}
+	if grade != taught.Fine {
+		return nil, fmt.Errorf("%w: grade %.40q: use standard or fine", inspection.ErrInvalid, grade)
+	}
+	file, err := teach.FindBackbone(s.deps.ModelsDir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, refusal(
+			"grade fine is not installed: copy the file that 'make fine' writes into models.dir, or use standard",
+		)
+	}
+	return file, err
+}
+
+func warnings(images []inspection.ScreenedImage) string {
+	var found []string
+	for _, im := range images {
+		if len(im.Warnings) > 0 {
+			found = append(found, fmt.Sprintf("%s %v", im.Name, im.Warnings))
+		}
+	}
+	return strings.Join(found, ", ")
+}
+
+// publish gives the recipe its name last, so that no crash leaves a recipe without a model.
+func (s *Service) publish(
+	ctx context.Context,
+	req inspection.NewProduct,
+	t worker.Trained,
+	text string,
+) (ref inspection.ModelRef, _ error) {
+	if err := s.checkFree(ctx, req.Name); err != nil { // training took a while
+		return ref, err
+	}
+	staged, err := recipe.Stage(s.recipeFile(req.Name), []byte(text))
+	if err != nil {
+		s.deps.Log.ErrorContext(ctx, "a new product's recipe cannot be written", "error", err)
+		return ref, refusal("the recipe cannot be written: let the node's user write to recipes.dir")
+	}
+	defer staged.Discard()
+	ref, err = s.install(req.Name, s.nextVersion(ctx, req.Name), t, req.By)
+	if err != nil {
+		return ref, err
+	}
+	reason := fmt.Sprintf("new product, taught from %d images", len(t.Training.Images))
+	if t.Hidden > maxHidden {
+		reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*t.Hidden)
+	}
+	if _, _, err := s.deps.Catalog.Activate(context.WithoutCancel(ctx), inspection.Activation{
+		Model:  ref.Name,
+		To:     ref.Version,
+		By:     req.By,
+		Peer:   req.Peer,
+		Reason: reason,
+	}); err != nil {
+		return ref, err
+	}
+	return ref, staged.Commit()
+}
+
+func (s *Service) waitInForce(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, inForceWait)
+	defer cancel()
+	for !slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
+		return r.Recipe.Name == name && r.Ready
+	}) {
+		if err := pause(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,206 @@
+package learn
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// maxConsidered keeps the manifest of a product with many recipes within its size limit.
+const maxConsidered = 8000
+
+// Learn trains a candidate from a product's decisions and compares it with the active version. A candidate that wins
+// is stored, and replaces an earlier proposal. Nothing is activated. Errors wrap inspection.ErrUnknownModel,
+// ErrRefused, or ErrNotReady if an image or the database cannot be reached.
+func (s *Service) Learn(ctx context.Context, name, by string) (inspection.LearningReport, error) {
+	done, err := s.takeTurn(ctx)
+	if err != nil {
+		return inspection.LearningReport{}, err
+	}
+	defer done()
+	r, err := s.newRound(ctx, name)
+	if err != nil {
+		return inspection.LearningReport{}, err
+	}
+	c, err := s.try(ctx, r, taught.GradeOf(r.files[models.GraphFile]) == taught.Fine)
+	if err == nil && !c.report.Outcome.Proposed() && c.report.Added.Defective > 0 && c.report.Added.Good > 0 {
+		// Defects that differ from part to part can do harm. They must not hold up the false calls for ever.
+		var plain candidate
+		if plain, err = s.try(ctx, r, false); plain.report.Outcome.Proposed() {
+			c = plain
+		}
+	}
+	if err == nil && !c.report.Outcome.Proposed() && c.report.Retracted > 0 {
+		// A bad part that was learned as good must go, even if the new decisions do harm.
+		var bare candidate
+		r.retractOnly = true
+		if bare, err = s.try(ctx, r, false); bare.report.Outcome.Proposed() {
+			c = bare
+		}
+	}
+	if err == nil && c.report.Outcome.Proposed() {
+		err = s.propose(ctx, r, &c, by)
+	}
+	if err != nil {
+		return inspection.LearningReport{}, err
+	}
+	s.deps.Log.InfoContext(
+		ctx,
+		"learning from decisions has ended",
+		"model",
+		name,
+		"outcome",
+		c.report.Outcome,
+		"base",
+		c.report.Base,
+		"version",
+		c.report.Version,
+		"by",
+		by,
+		"operators",
+		c.report.Operators,
+		"outliers",
+		c.Outliers,
+	)
+	return c.report, nil
+}
+
+// round is what one call of Learn starts from.
+type round struct {
+	product
+	files  map[string][]byte // of the active version
+	base   models.Training
+	frames []frame
+
+	retractOnly bool // add no training image
+}
+
+func (s *Service) newRound(ctx context.Context, name string) (r round, err error) {
+	if r.product, err = s.product(name); err != nil {
+		return r, err
+	}
+	for _, recipe := range r.recipes {
+		if recipe.Tiling != (inspection.Tiling{}) {
+			return r, refusal("recipe %s cuts frames into tiles, and decisions are on whole frames: "+
+				"add tiles with 'assayd teach --add'", recipe.Name)
+		}
+	}
+	if r.files, err = r.model.Contents(); err != nil {
+		return r, err
+	}
+	r.base = trainingOf(r.model)
+	r.frames, err = s.decisions(ctx, r.product, r.base)
+	return r, err
+}
+
+type candidate struct {
+	worker.Trained
+	report inspection.LearningReport
+}
+
+// try trains one candidate and compares it.
+func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candidate, err error) {
+	p := newPlan(r.base, r.frames, learnDefects)
+	c.report = inspection.LearningReport{
+		Outcome:   inspection.OutcomeTooFew,
+		Base:      r.model.Ref.Version,
+		Retracted: p.retracted,
+		Disputed:  p.disputed,
+		Unusable:  p.unusable,
+	}
+	if !p.testable() {
+		return c, nil
+	}
+	if r.retractOnly {
+		p.kept = p.standing
+		p.add = nil
+	}
+	task := worker.TrainTask{BaseFiles: r.files, Base: r.base}
+	task.Base.Images = p.kept
+	for _, f := range p.add {
+		task.New = append(task.New, worker.Example{Key: string(f.id), Origin: f.origin()})
+	}
+	if c.Trained, err = s.deps.Worker.Train(ctx, task, s.image); err != nil {
+		return c, err
+	}
+	c.report.Outliers = c.Outliers
+	for _, f := range p.add {
+		if !c.learned(f) {
+			c.report.Unusable++
+			continue
+		}
+		count(&c.report.Added, f)
+		c.report.Operators = distinct(append(c.report.Operators, f.operators...))
+	}
+	sample, err := s.control(ctx, r.product, p)
+	if err != nil {
+		return c, err
+	}
+	// The active version judges again: the recipe may have changed since the frames were recorded.
+	frames := slices.Concat(p.heldOut, p.confirmed, sample.passed)
+	before, err := s.judge(ctx, r.product, r.files, frames)
+	if err != nil {
+		return c, err
+	}
+	after, err := s.judge(ctx, r.product, c.Files, frames)
+	if err == nil {
+		compare(&c.report, p, sample, before, after)
+	}
+	return c, err
+}
+
+func (c *candidate) learned(f frame) bool {
+	return slices.ContainsFunc(c.Training.Images, func(im models.TrainingImage) bool {
+		return im.Result == f.id
+	})
+}
+
+func (s *Service) judge(ctx context.Context, p product, files map[string][]byte, frames []frame) (worker.Calls, error) {
+	if len(frames) == 0 {
+		return worker.Calls{}, nil
+	}
+	task := worker.JudgeTask{
+		Model:   p.model.Ref.Name,
+		Files:   files,
+		Recipes: p.recipes,
+	}
+	for _, f := range frames {
+		task.Frames = append(task.Frames, worker.Frame{ID: f.id, Recipe: f.recipe, View: f.view})
+	}
+	return s.deps.Worker.Judge(ctx, task, s.image)
+}
+
+// propose stores a candidate with its report.
+func (s *Service) propose(ctx context.Context, r round, c *candidate, by string) error {
+	name := r.model.Ref.Name
+	earlier := s.proposal(r.product)
+	c.report.Version = s.nextVersion(ctx, name)
+	c.Training.BaseDigest, c.Training.Comparison = r.model.Ref.Digest, &c.report
+	for _, f := range r.frames[max(len(r.frames)-maxConsidered, 0):] {
+		if f.label != undecided && !c.learned(f) {
+			c.Training.Considered = append(c.Training.Considered, f.id)
+		}
+	}
+	if _, err := s.install(name, c.report.Version, c.Trained, by); err != nil {
+		return err
+	}
+	if earlier != nil {
+		if err := s.deps.Catalog.RemoveModel(ctx, name, earlier.Ref.Version); err != nil {
+			s.deps.Log.WarnContext(
+				ctx,
+				"an earlier proposal stays",
+				"model",
+				name,
+				"version",
+				earlier.Ref.Version,
+				"error",
+				err,
+			)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package learn
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+)
+
+// Results reads recorded frames. store.Store implements it.
+type Results interface {
+	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
+	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
+	Decided(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
+}
+
+// Images opens the image of a result, on whichever node it is.
+type Images interface {
+	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
+}
+
+// Catalog knows the recipes in force, and activates versions. catalog.Catalog implements it.
+type Catalog interface {
+	Recipes() []inspection.RecipeStatus
+	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
+	RemoveModel(ctx context.Context, name, version string) error
+}
+
+// Peers are the other nodes of a cluster. cluster.Peers implements it.
+type Peers interface {
+	// Versions returns the versions of a model on each node that answers, by node.
+	Versions(ctx context.Context, model string) map[string][]inspection.ModelRef
+	// RecipesOf names the recipes of other nodes that judge with a model version.
+	RecipesOf(ctx context.Context, model inspection.ModelRef) []string
+	// CopyModel sends a version's files, by path, to a node.
+	CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error
+}
+
+// Worker trains and runs versions. worker.Runner implements it.
+type Worker interface {
+	Train(ctx context.Context, t worker.TrainTask, images worker.Source) (worker.Trained, error)
+	Judge(ctx context.Context, t worker.JudgeTask, images worker.Source) (worker.Calls, error)
+}
+
+// Deps is what a Service works with.
+type Deps struct {
+	Node       string
+	RecipesDir string   // empty: the node does not follow a directory, and no product can be created
+	ModelsDir  string   // where the backbone of grade fine may be
+	NoRead     []string // see inspection.IsNoRead
+	Results    Results
+	Images     Images
+	Catalog    Catalog
+	Models     *models.Repository
+	Peers      Peers // nil: the node is alone
+	Worker     Worker
+	Log        *slog.Logger
+}
+
+// Service is safe for concurrent use. Requests that compute run one after another.
+type Service struct {
+	deps Deps
+	turn chan struct{}
+
+	mu       sync.Mutex
+	warnings []string // of the last CheckContradictions
+}
+
+// New returns a service. It starts nothing.
+func New(deps Deps) *Service {
+	return &Service{deps: deps, turn: make(chan struct{}, 1)}
+}
+
+func (s *Service) takeTurn(ctx context.Context) (done func(), err error) {
+	select {
+	case s.turn <- struct{}{}:
+		return func() { <-s.turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// product is an active version with the recipes that an activation would affect, by name.
+type product struct {
+	model   *models.Model
+	recipes map[string]*inspection.Recipe
+}
+
+func (s *Service) product(name string) (product, error) {
+	m, err := s.deps.Models.Get(name, "")
+	if err != nil {
+		return product{}, err
+	}
+	p := product{model: m, recipes: map[string]*inspection.Recipe{}}
+	for _, r := range s.deps.Catalog.Recipes() {
+		if r.Recipe.Model == (inspection.ModelSelector{Name: name}) {
+			p.recipes[r.Recipe.Name] = r.Recipe
+		}
+	}
+	switch {
+	case len(m.TrainingImages()) == 0:
+		return p, refusal("%s@%s has no training images: only a taught model can learn", name, m.Ref.Version)
+	case len(p.recipes) == 0:
+		return p, refusal("no recipe on this node follows the active version: write model: %s in one", name)
+	}
+	return p, nil
+}
+
+func refusal(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", inspection.ErrRefused, fmt.Sprintf(format, args...))
+}
+
+func (s *Service) products() (all []product) {
+	for _, name := range s.deps.Models.Names() {
+		if p, err := s.product(name); err == nil { // the error says why the model is no product
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Products lists the products of this node by name.
+func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
+	var all []inspection.Product
+	for _, p := range s.products() {
+		base := trainingOf(p.model)
+		frames, err := s.decisions(ctx, p, base)
+		if err != nil {
+			return nil, err
+		}
+		pl := newPlan(base, frames, false)
+		out := inspection.Product{
+			Model:        p.model.Ref,
+			Recipes:      slices.Sorted(maps.Keys(p.recipes)),
+			Images:       len(base.Images),
+			NewGood:      pl.fresh.Good,
+			NewDefective: pl.fresh.Defective,
+			Retracted:    pl.retracted,
+		}
+		if m := s.proposal(p); m != nil {
+			out.Proposal = m.Manifest.Training.Comparison
+		}
+		all = append(all, out)
+	}
+	return all, nil
+}
+
+func trainingOf(m *models.Model) models.Training {
+	t := m.Manifest.Training
+	t.Images = m.TrainingImages()
+	return t
+}

@@ -1,0 +1,240 @@
+package learn
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// plant scripts a service's neighbours, so that a test can act between two steps. The first letter of a result id is
+// what its image looks like: a version passes what looks like one of its training images. An "o" is an outlier.
+type plant struct {
+	*Service
+	t           *testing.T
+	results     []inspection.Result
+	peerRecipes []string
+	onCopy      func()
+}
+
+// newPlant has version 1 active, which learned the frame a1.
+func newPlant(t *testing.T) *plant {
+	t.Helper()
+	p := &plant{t: t, onCopy: func() {}}
+	dir := t.TempDir()
+	repo, err := models.OpenWritable(
+		models.Writable{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30},
+	)
+	p.check(err)
+	p.Service = New(Deps{
+		Results: p,
+		Catalog: plantCatalog{repo},
+		Models:  repo,
+		Peers:   p,
+		Worker:  p,
+		Log:     slog.New(slog.DiscardHandler),
+	})
+	p.decide("a1", inspection.FalseCall)
+	first, err := p.Train(t.Context(), worker.TrainTask{New: []worker.Example{
+		{Key: "first"}, {Key: "a1", Origin: newFrame(p.results[0], nil).origin()},
+	}}, nil)
+	p.check(err)
+	_, err = p.install("part", "1", first, "eve")
+	p.check(err)
+	_, _, err = repo.Activate(inspection.Activation{Model: "part", To: "1", By: "eve"})
+	p.check(err)
+	return p
+}
+
+func (p *plant) check(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// decide sets the dispositions of frames. Each id is also the serial.
+func (p *plant) decide(ids string, kinds ...inspection.DispositionKind) {
+	for id := range strings.FieldsSeq(ids) {
+		r := decided(id, id, kinds...)
+		p.results = slices.DeleteFunc(p.results, func(old inspection.Result) bool { return old.ID == r.ID })
+		if len(p.results) > 0 {
+			r.Number = p.results[len(p.results)-1].Number + 1
+		}
+		p.results = append(p.results, r)
+	}
+}
+
+func (p *plant) learn(want inspection.LearningOutcome) inspection.LearningReport {
+	p.t.Helper()
+	r, err := p.Learn(p.t.Context(), "part", "eve")
+	if err != nil || r.Outcome != want {
+		p.t.Fatalf("got %+v, %v; want %s", r, err, want)
+	}
+	return r
+}
+
+func (p *plant) Get(_ context.Context, id inspection.ResultID) (inspection.Result, error) {
+	return p.results[slices.IndexFunc(p.results, func(r inspection.Result) bool { return r.ID == id })], nil
+}
+
+func (*plant) List(context.Context, inspection.Query) (inspection.Page, error) {
+	return inspection.Page{}, nil
+}
+
+func (p *plant) Decided(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
+	return slices.DeleteFunc(
+		slices.Clone(p.results),
+		func(r inspection.Result) bool { return r.Effective.Verdict != v },
+	), nil
+}
+
+func (*plant) Versions(context.Context, string) map[string][]inspection.ModelRef {
+	return map[string][]inspection.ModelRef{"peer": nil}
+}
+
+func (p *plant) RecipesOf(context.Context, inspection.ModelRef) []string { return p.peerRecipes }
+
+func (p *plant) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
+	p.onCopy()
+	return nil
+}
+
+func (*plant) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out worker.Trained, _ error) {
+	e := taught.Extractor{Size: taught.SizeFor(1, taught.MinSide)}
+	graph, err := e.Graph(
+		taught.Scorer{Banks: []taught.Bank{{Patches: make([]float32, taught.Channels), Weight: 1}}, Threshold: 1},
+	)
+	out.Files = map[string][]byte{models.GraphFile: graph, models.ManifestFile: e.Manifest(1, 0)}
+	out.Training.Images = slices.Clone(t.Base.Images)
+	for _, example := range t.New {
+		example.Origin.File = "good/" + example.Key + ".png"
+		out.Training.Images = append(out.Training.Images, example.Origin)
+		if example.Key[0] == 'o' {
+			out.Outliers = append(out.Outliers, example.Origin.Result)
+		}
+	}
+	for _, im := range out.Training.Images {
+		out.Files[im.File] = []byte(im.File)
+	}
+	return out, err
+}
+
+func (*plant) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (worker.Calls, error) {
+	calls := worker.Calls{}
+	for _, f := range t.Frames {
+		calls[f.ID] = worker.Called
+		for file := range t.Files {
+			if strings.HasPrefix(file, "good/"+string(f.ID[:1])) {
+				calls[f.ID] = worker.Passed
+			}
+		}
+	}
+	return calls, nil
+}
+
+type plantCatalog struct{ repo *models.Repository }
+
+func (plantCatalog) Recipes() []inspection.RecipeStatus {
+	return []inspection.RecipeStatus{{
+		Recipe: &inspection.Recipe{Name: "part", Model: inspection.ModelSelector{Name: "part"}},
+		Model:  inspection.ModelRef{Name: "part", Version: "1"},
+	}}
+}
+
+func (c plantCatalog) Activate(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
+	return c.repo.Activate(a)
+}
+
+func (plantCatalog) RemoveModel(context.Context, string, string) error { return nil }
+
+func TestHarmfulDecisionsDoNotHoldUpARetraction(t *testing.T) {
+	p := newPlant(t)
+	p.decide("b1 b2", inspection.FalseCall)
+	p.decide("b3", inspection.RealDefect)
+	p.learn(inspection.OutcomeLosesDefects)
+	p.decide("a1", inspection.FalseCall, inspection.Withdrawn)
+	m, err := p.deps.Models.Get("part", p.learn(inspection.OutcomeCorrected).Version)
+	p.check(err)
+	if images := m.TrainingImages(); len(images) != 1 || images[0].File != "good/first.png" {
+		t.Errorf("got %+v, want only the engineer's image", images)
+	}
+}
+
+func TestActivationChecksAgain(t *testing.T) {
+	for name, tc := range map[string]struct {
+		peerRecipe string
+		frame      string // decided while the version is copied to the other node
+		kinds      []inspection.DispositionKind
+		refusal    string
+	}{
+		"a defect that it finds":  {"part", "c1", []inspection.DispositionKind{"real"}, ""},
+		"a defect that it passes": {"part", "b3", []inspection.DispositionKind{"real"}, "result b3"},
+		"a withdrawal":            {"part", "b1", []inspection.DispositionKind{"false_call", "withdrawn"}, "withdrawn"},
+		"another node's recipe":   {"strict", "", nil, "recipe strict of another node"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlant(t)
+			p.decide("b1 b2", inspection.FalseCall)
+			p.learn(inspection.OutcomeBetter)
+			p.peerRecipes, p.onCopy = []string{tc.peerRecipe}, func() { p.decide(tc.frame, tc.kinds...) }
+			_, err := p.Activate(t.Context(), inspection.Activation{Model: "part", To: "2", By: "eve"})
+			want := "1"
+			if tc.refusal == "" {
+				p.check(err)
+				want = "2"
+			} else if !errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), tc.refusal) {
+				t.Errorf("got %v, want a refusal with %q", err, tc.refusal)
+			}
+			m, err := p.deps.Models.Get("part", "")
+			if p.check(err); m.Ref.Version != want {
+				t.Errorf("version %s is active, want %s", m.Ref.Version, want)
+			}
+		})
+	}
+}
+
+func TestADisputeThatEndsInReviewRetractsThePart(t *testing.T) {
+	p := newPlant(t)
+	again := decided("a2", "a1", inspection.RealDefect, inspection.FalseCall, inspection.Inconclusive)
+	if again.Effective.Verdict != inspection.Review {
+		t.Fatalf("got %+v, want REVIEW", again.Effective)
+	}
+	p.results = append(p.results, again)
+	if r := p.learn(inspection.OutcomeCorrected); r.Retracted != 1 || r.Disputed != 2 || r.Added.Good+r.Confirmed != 0 {
+		t.Errorf("got %+v, want the image retracted and both frames disputed", r)
+	}
+}
+
+func TestAProposalNamesItsOutliers(t *testing.T) {
+	p := newPlant(t)
+	p.decide("b1 b2 o1", inspection.FalseCall)
+	p.learn(inspection.OutcomeBetter)
+	all, err := p.Products(t.Context())
+	p.check(err)
+	if got := all[0].Proposal.Outliers; !slices.Equal(got, []inspection.ResultID{"o1"}) {
+		t.Errorf("the stored proposal names %v, want o1", got)
+	}
+}
+
+func TestAContradictedTrainingImageIsAWarning(t *testing.T) {
+	p := newPlant(t)
+	p.decide("b1", inspection.RealDefect)
+	p.check(p.checkContradictions(t.Context()))
+	if got := p.Warnings(); len(got) > 0 {
+		t.Errorf("a defect on another part: got %q, want no warning", got)
+	}
+	p.results = append(p.results, decided("a2", "a1", inspection.RealDefect)) // a retest of the learned part
+	p.check(p.checkContradictions(t.Context()))
+	if got := p.Warnings(); len(got) != 1 || !strings.Contains(got[0], "part@1 learned result a1 as good") {
+		t.Errorf("got %q, want a warning that names the learned image", got)
+	}
+}

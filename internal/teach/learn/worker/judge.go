@@ -1,0 +1,115 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
+)
+
+// JudgeTask asks for a version's verdicts.
+type JudgeTask struct {
+	Model   string
+	Files   map[string][]byte             // of the version, by path
+	Recipes map[string]*inspection.Recipe // by name
+	Frames  []Frame
+}
+
+// Frame is a recorded frame. Its id is the key of its image.
+type Frame struct {
+	ID           inspection.ResultID
+	Recipe, View string
+}
+
+// Call is what a version made of a frame.
+type Call uint8
+
+// The calls.
+const (
+	NotJudged Call = iota // the image is gone, or the recipe refuses it whatever the model says
+	Passed
+	Called // REVIEW or FAIL
+)
+
+// Calls answers a JudgeTask.
+type Calls map[inspection.ResultID]Call
+
+func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_ Calls, err error) {
+	dir, err := os.MkdirTemp("", "judge-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	if err := teach.WriteFiles(filepath.Join(dir, t.Model, "1"), t.Files); err != nil {
+		return nil, err
+	}
+	repo, err := models.Open(models.Dir(dir))
+	if err != nil {
+		return nil, err
+	}
+	log := slog.New(slog.DiscardHandler)
+	reg := prometheus.NewRegistry()
+	rt, err := ort.New(cfg.Runtime, log, reg)
+	if err != nil {
+		return nil, err
+	}
+	engine, err := inference.New(inference.Config{Threads: 1, Image: cfg.Limits}, rt, repo, Argument, log, reg)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, engine.Close(), rt.Close()) }()
+	var ref inspection.ModelRef
+	for _, r := range t.Recipes {
+		if ref, err = engine.Prepare(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+	calls := Calls{}
+	for _, f := range t.Frames {
+		if _, done := calls[f.ID]; done || t.Recipes[f.Recipe] == nil {
+			continue
+		}
+		job := inspection.Job{
+			Recipe:   t.Recipes[f.Recipe],
+			Model:    ref,
+			Received: time.Now(),
+		}
+		job.Frame.Recipe = f.Recipe
+		job.Frame.View = f.View
+		var j inspection.Judgement
+		if job.Frame.Image, err = images(ctx, string(f.ID)); err == nil {
+			j, err = engine.Inspect(ctx, job)
+		}
+		if calls[f.ID], err = callOf(j, err); err != nil {
+			return nil, fmt.Errorf("result %s: %w", f.ID, err)
+		}
+	}
+	return calls, nil
+}
+
+func callOf(j inspection.Judgement, err error) (Call, error) {
+	switch {
+	case errors.Is(err, inspection.ErrNotFound), errors.Is(err, inspection.ErrImage):
+		return NotJudged, nil
+	case err != nil:
+		return NotJudged, err
+	case j.Reason == inspection.ReasonModelOutput:
+		return NotJudged, fmt.Errorf("%w: %s", inspection.ErrModelOutput, j.Detail)
+	case j.Source != inspection.SourceModel:
+		return NotJudged, nil
+	case j.Verdict == inspection.Pass:
+		return Passed, nil
+	}
+	return Called, nil
+}

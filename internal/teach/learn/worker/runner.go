@@ -1,0 +1,179 @@
+// Package worker trains and evaluates model versions for a running node, in a child process at the lowest priority.
+// A low-priority thread would not do: the garbage collector would stop the node until that thread gets a core, and
+// running out of memory would end the node.
+//
+// Parent and child are the same program and exchange gob messages over pipes. The child asks for one image at a time.
+package worker
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+)
+
+// Argument is the only argument of a child process. A program that uses Runner must answer it by calling Serve.
+const Argument = "learn-worker"
+
+// Source returns an image by its key. inspection.ErrNotFound skips the image; any other error ends the task.
+type Source func(ctx context.Context, key string) (inspection.Image, error)
+
+// Runner runs each task in a process of its own. A task ends when its context does.
+type Runner struct{ Config teach.Config }
+
+// request is the parent's first message. It has one task.
+type request struct {
+	Config teach.Config
+	Train  *TrainTask
+	Judge  *JudgeTask
+}
+
+// reply is a message of the child: it asks for an image, or ends the task.
+type reply struct {
+	Done    bool
+	Want    string
+	Trained Trained
+	Calls   Calls
+	Error   string
+	Invalid bool // the error is the caller's
+}
+
+// delivery answers reply.Want.
+type delivery struct {
+	Missing               bool
+	Format                inspection.ImageFormat
+	PixelFormat           inspection.PixelFormat
+	Width, Height, Stride int
+	Data                  []byte
+}
+
+// Train makes a version. The error wraps inspection.ErrInvalid if the images do not allow that.
+func (r Runner) Train(ctx context.Context, t TrainTask, images Source) (Trained, error) {
+	out, err := run(ctx, request{Config: r.Config, Train: &t}, images)
+	return out.Trained, err
+}
+
+// Judge runs a version on recorded frames as a node would. Nothing is recorded.
+func (r Runner) Judge(ctx context.Context, t JudgeTask, images Source) (Calls, error) {
+	out, err := run(ctx, request{Config: r.Config, Judge: &t}, images)
+	return out.Calls, err
+}
+
+var errEnded = fmt.Errorf(
+	"%w: the training process ended early: check the node's free memory, and try again",
+	inspection.ErrNotReady,
+)
+
+func run(ctx context.Context, req request, images Source) (reply, error) {
+	temp, err := os.MkdirTemp("", "assay-learn-")
+	if err != nil {
+		return reply{}, err
+	}
+	defer func() { _ = os.RemoveAll(temp) }()
+	cmd := exec.CommandContext(ctx, executable(), Argument) //nolint:gosec // this program
+	var stderr bytes.Buffer
+	cmd.Args[0], cmd.Stderr = os.Args[0], &stderr
+	cmd.Env = append(os.Environ(), "TMPDIR="+temp, "GOMAXPROCS=1")
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return reply{}, err
+	}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return reply{}, err
+	}
+	if err := startInBackground(cmd); err != nil {
+		return reply{}, fmt.Errorf("start the training process: %w", err)
+	}
+	last, err := exchange(ctx, in, out, req, images)
+	_ = cmd.Process.Kill() // it has nothing to save
+	_ = cmd.Wait()
+	switch {
+	case ctx.Err() != nil:
+		return reply{}, ctx.Err()
+	case errors.Is(err, errEnded):
+		return reply{}, fmt.Errorf("%w (%s %.300s)", err, cmd.ProcessState, stderr.Bytes())
+	case last.Invalid:
+		return reply{}, invalidError(last.Error)
+	case last.Error != "":
+		return reply{}, errors.New(last.Error)
+	}
+	return last, err
+}
+
+func exchange(ctx context.Context, to io.Writer, from io.Reader, req request, images Source) (reply, error) {
+	enc := gob.NewEncoder(to)
+	dec := gob.NewDecoder(from)
+	for next := any(req); ; {
+		var r reply
+		if enc.Encode(next) != nil || dec.Decode(&r) != nil {
+			return reply{}, errEnded
+		}
+		if r.Done {
+			return r, nil
+		}
+		im, err := images(ctx, r.Want)
+		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+			return reply{}, err
+		}
+		next = delivery{err != nil, im.Format, im.PixelFormat, im.Width, im.Height, im.Stride, im.Data.Bytes()}
+	}
+}
+
+// invalidError restores an inspection.ErrInvalid of the child.
+type invalidError string
+
+func (e invalidError) Error() string { return string(e) }
+func (invalidError) Unwrap() error   { return inspection.ErrInvalid }
+
+// Serve is the child: it does one task. If the parent dies, it stops at the next image that it asks for.
+func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	enc := gob.NewEncoder(to)
+	dec := gob.NewDecoder(from)
+	var req request
+	err := dec.Decode(&req)
+	if err != nil {
+		return fmt.Errorf("read the task: %w", err)
+	}
+	images := func(_ context.Context, key string) (inspection.Image, error) {
+		var d delivery
+		if err := errors.Join(enc.Encode(reply{Want: key}), dec.Decode(&d)); err != nil {
+			cancel()
+			return inspection.Image{}, err
+		}
+		if d.Missing {
+			return inspection.Image{}, fmt.Errorf("%w: the image is not stored", inspection.ErrNotFound)
+		}
+		return inspection.Image{
+			Format:      d.Format,
+			PixelFormat: d.PixelFormat,
+			Width:       d.Width,
+			Height:      d.Height,
+			Stride:      d.Stride,
+			Data:        inspection.NewBuffer(nil, d.Data),
+		}, nil
+	}
+	out := reply{Done: true}
+	if req.Train != nil {
+		out.Trained, err = req.Train.run(ctx, req.Config, images)
+	} else {
+		out.Calls, err = req.Judge.run(ctx, req.Config, images)
+	}
+	if err != nil {
+		out = reply{
+			Done:    true,
+			Error:   err.Error(),
+			Invalid: errors.Is(err, inspection.ErrInvalid),
+		}
+	}
+	return enc.Encode(out)
+}

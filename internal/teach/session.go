@@ -1,0 +1,63 @@
+package teach
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"testing/fstest"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// tensorGraph is a graph with one float32 input, [n, channels, height, width], and the output taught.TensorOutput.
+type tensorGraph struct {
+	file                    []byte
+	channels, height, width int
+}
+
+// run runs the graph on count inputs, one at a time, with the session options of a node. An output is valid until see
+// returns.
+func (g tensorGraph) run(
+	ctx context.Context, rt inference.Runtime, count int, input func(i int) []float32, see func(i int, out []float32),
+) (err error) {
+	repo, err := models.Open(models.Root{
+		Name: "training",
+		FS: fstest.MapFS{
+			"taught/1/" + models.GraphFile:    {Data: g.file},
+			"taught/1/" + models.ManifestFile: {Data: taught.TensorManifest(g.channels, g.height, g.width)},
+		},
+	})
+	if err != nil {
+		return err
+	}
+	m, err := repo.Get("taught", "")
+	if err != nil {
+		return err
+	}
+	session, err := rt.Open(ctx, m, inference.Opening{Leases: 1})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, session.Close()) }()
+	batch, err := session.Lease(1)
+	if err != nil {
+		return err
+	}
+	defer batch.Release()
+	for i := range count {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if _, err := binary.Encode(batch.Inputs()[0], binary.NativeEndian, input(i)); err != nil {
+			return err
+		}
+		outs, err := batch.Run()
+		if err != nil {
+			return err
+		}
+		see(i, outs[0].Data)
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+// Package taughttest lets tests use grade fine without a download.
+package taughttest
+
+import (
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// Backbone returns a backbone file with the architecture of DINOv2, 24 features a patch and fixed random weights.
+func Backbone(t testing.TB) []byte {
+	t.Helper()
+	shapes := taught.DINOShapes(24, 5)
+	weights := map[string]onnx.Weight{}
+	random := rand.NewPCG(1, 2)
+	for _, name := range slices.Sorted(maps.Keys(shapes)) {
+		w := onnx.Weight{Shape: shapes[name]}
+		fanIn := 1
+		for _, n := range w.Shape[1:] {
+			fanIn *= n
+		}
+		for range fanIn * w.Shape[0] {
+			w.Floats = append(w.Floats, float32((float64(random.Uint64()%2001)/1000-1)*math.Sqrt(3/float64(fanIn))))
+		}
+		weights[name] = w
+	}
+	dino, err := taught.NewDINO(weights)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file, err := dino.File()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}

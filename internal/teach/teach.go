@@ -1,0 +1,277 @@
+package teach
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"image"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// minImages is how many good images training needs.
+const minImages = 3
+
+// Config says how models are run. The zero value takes the defaults.
+type Config struct {
+	Runtime ort.Config     // Train uses only its Library
+	Limits  imaging.Limits // of the images of a golden set
+}
+
+// GoodImage is an image of a good part.
+type GoodImage struct {
+	Name  string
+	Image inspection.Image
+	// Before: the version before learned from it. It has the size of that version's input, which stays.
+	Before bool
+	Added  bool // with Before: its ScoredImage.Added in that version
+}
+
+// Request says what to learn. The next version of a model is trained anew, from the images that the last one kept and
+// the new ones.
+type Request struct {
+	Grade taught.Grade // empty: taught.Standard
+	// Backbone is what grade fine needs: the result of FindBackbone, or the model.onnx of any model of that grade.
+	Backbone []byte
+	// Good is ranged over twice. An error beside an image says why it cannot be read.
+	Good    iter.Seq2[GoodImage, error]
+	Defects []DefectImage // grade standard skips them
+	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
+	Ignore []inspection.Box
+	Frame  inspection.Size
+	// Side is that of a square with the area of the model's input, px. 0: the grade's default. GoodImage.Before
+	// overrides it.
+	Side int
+	// RandomBank replaces the coreset by so many random patches. It is the baseline of evaluations. 0: the coreset.
+	RandomBank int
+	// Progress, if not nil, is called after each image's features, and with done == total at the end.
+	Progress func(done, total int)
+}
+
+// validate returns the second backbone, or nil for grade standard.
+func (r Request) validate() (dino *taught.DINO, err error) {
+	switch {
+	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
+		err = fmt.Errorf(
+			"%w: an input size of %d px: want %d to %d",
+			inspection.ErrInvalid,
+			r.Side,
+			taught.MinSide,
+			taught.MaxSide,
+		)
+	case r.Grade == taught.Fine:
+		if dino, err = taught.ReadDINO(r.Backbone); err != nil {
+			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
+		}
+	case r.Grade != "" && r.Grade != taught.Standard:
+		err = fmt.Errorf("%w: grade %q: want %s or %s", inspection.ErrInvalid, r.Grade, taught.Standard, taught.Fine)
+	}
+	return dino, err
+}
+
+// Model is what was learned from good images.
+type Model struct {
+	Graph     []byte // model.onnx
+	Manifest  []byte // model.yaml
+	Grade     taught.Grade
+	Size      taught.Size
+	Threshold float64           // distance that scores 0.5
+	Frames    []inspection.Size // of the new images, the commonest first
+	Pictures  []ScoredImage     // all that could be seen
+	Defects   []LearnedDefect   // what the linear head learned from
+	Skipped   []SkippedImage    // the others
+	// NearDuplicates is how many of the remembered images seem to show the same part as another one.
+	NearDuplicates int
+	// Hidden is the share, 0..1, of the images that Request.Ignore hides: of their area or of their edges, whichever is
+	// larger.
+	Hidden float64
+
+	facts map[string]inspection.ImageFacts // of the new images that were learned, by name
+}
+
+// ScoredImage is a good image as the model sees it without having seen it before.
+type ScoredImage struct {
+	Name  string
+	Score float64 // 0.5 and more: it would be called
+	// Odd: it is so unlike the others that the model does not remember it. If its part were bad, all that are bad alike
+	// would pass.
+	Odd bool
+	// Suspect: it is unlike most others, and is remembered only because a person added it to a version.
+	Suspect bool
+	Added   bool         // it came after the first version
+	Seen    *image.NRGBA // at the size of the input
+	heat    []float64    // score of each patch, row by row
+}
+
+// SkippedImage is one from which there was nothing to learn.
+type SkippedImage struct {
+	Name string
+	Why  error
+}
+
+// HeatAt is the score of the patch at a pixel of Seen.
+func (p ScoredImage) HeatAt(x, y int) float64 {
+	return p.heat[y/taught.Stride*(p.Seen.Rect.Dx()/taught.Stride)+x/taught.Stride]
+}
+
+// Train makes a model from at least 3 good images of one product and view. Each is scored against the others, and the
+// threshold is set so that nine of ten would pass. Images that are far from most others are left out, unless some are
+// of the version before: then a person chose the new ones. Train runs on the calling goroutine and is deterministic.
+// Added images extend the first version's memory banks, and never raise its threshold.
+// Errors wrap inspection.ErrInvalid or ErrUnavailable, or are the context's.
+func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
+	dino, err := req.validate()
+	if err != nil {
+		return nil, err
+	}
+	m := &Model{Grade: cmp.Or(req.Grade, taught.Standard)}
+	if m.Size, m.Frames, err = chooseInputSize(ctx, req.Good, cmp.Or(req.Side, m.Grade.DefaultSide())); err != nil {
+		return nil, err
+	}
+	set, err := m.load(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if n := len(set.names); n < minImages {
+		return nil, fmt.Errorf("%w: %d different good images: give at least %d, better 20 or more%s",
+			inspection.ErrInvalid, n, minImages, m.skipReasons())
+	}
+	rt, err := ort.New(ort.Config{Library: cfg.Runtime.Library}, log, prometheus.NewRegistry())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rt.Close() }()
+	t := &trainer{
+		extractor:  taught.Extractor{Size: m.Size, DINO: dino},
+		set:        set,
+		defects:    m.Defects,
+		randomBank: req.RandomBank,
+	}
+	if t.extractor.Mask, err = m.mask(req); err != nil {
+		return nil, err
+	}
+	done := 0
+	t.step = func() {
+		if done++; req.Progress != nil {
+			req.Progress(done, len(set.images)+len(m.Defects)+1)
+		}
+	}
+	if err := t.extract(ctx, rt); err != nil {
+		return nil, err
+	}
+	if err := m.fit(ctx, t); err != nil {
+		return nil, err
+	}
+	t.step()
+	return m, nil
+}
+
+// fit makes graph and manifest from all images that are not odd.
+func (m *Model) fit(ctx context.Context, t *trainer) error {
+	odd, outliers, err := t.screen(ctx)
+	if err != nil {
+		return err
+	}
+	good := unmarked(odd)
+	scorer, maps, err := t.fit(ctx, good)
+	if err != nil {
+		return err
+	}
+	m.Threshold = scorer.Threshold
+	m.facts = map[string]inspection.ImageFacts{}
+	m.Hidden = t.extractor.Mask.Hidden(pick(t.set.images, good))
+	var lighting models.Lighting
+	for i, seen := range t.set.images {
+		p := ScoredImage{
+			Name:  t.set.names[i],
+			Score: taught.ScoreOf(taught.Distance(maps[i]), m.Threshold),
+			Odd:   odd[i],
+			Seen:  seen,
+		}
+		for _, d := range maps[i] {
+			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
+		}
+		if !p.Odd {
+			p.Suspect = outliers[i] && !t.set.before[i]
+			p.Added = t.set.wasAdded(i)
+			lighting.Include(t.set.colours[i])
+		}
+		if !p.Odd && !t.set.before[i] { // the images of the version before were resized
+			m.facts[p.Name] = t.set.facts[i]
+		}
+		m.Pictures = append(m.Pictures, p)
+	}
+	for k, distances := range maps[len(t.set.images):] {
+		m.Defects[k].Score = taught.ScoreOf(taught.Distance(distances), m.Threshold)
+	}
+	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
+	m.Manifest = taught.WithLighting(
+		t.extractor.Manifest(len(good), len(m.Defects)),
+		lighting.Brightness,
+		lighting.RedToBlue,
+	)
+	m.Graph, err = t.extractor.Graph(scorer)
+	return err
+}
+
+// Limits returns the image limits that the learned images suggest. Outliers, such as an empty fixture, do not widen
+// them.
+func (m *Model) Limits() inspection.ImageLimits {
+	limits := inspection.LimitsFor(slices.Collect(maps.Values(m.facts)))
+	if len(m.Frames) > 1 { // also where the images of the other sizes are outliers
+		limits.Size = map[string]inspection.Size{"*": {}}
+	}
+	return limits
+}
+
+// CheckRecipe says why the recipe in a file would not judge such frames by the taught model of this name, or is nil.
+func (m *Model) CheckRecipe(file, model string) error {
+	r, _, err := recipe.Load(file)
+	if err != nil {
+		return err
+	}
+	if r.Model.Name != model {
+		return fmt.Errorf("%w: it names the model %s: write model: %s", inspection.ErrInvalid, r.Model, model)
+	}
+	if r.Model.Version != "" {
+		return fmt.Errorf(
+			"%w: it names version %s of the model: write model: %s to follow the active one",
+			inspection.ErrInvalid,
+			r.Model.Version,
+			model,
+		)
+	}
+	want, limited := r.SizeOf("")
+	for _, frame := range m.Frames {
+		if limited && want != (inspection.Size{}) && frame != want {
+			return fmt.Errorf(
+				"%w: it takes frames of %s alone, and a good image has %s: correct image.size",
+				inspection.ErrInvalid,
+				want,
+				frame,
+			)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.facts)) {
+		if violation := r.Image.Violation(m.facts[name]); violation != "" {
+			return fmt.Errorf(
+				"%w: it refuses the good image %s: %s: widen that limit",
+				inspection.ErrInvalid,
+				name,
+				violation,
+			)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,156 @@
+package teach
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image"
+	"image/color"
+	"image/draw"
+	"image/png"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+)
+
+func cover(t *testing.T, number int, d parts.Defect) GoodImage {
+	t.Helper()
+	picture, err := parts.Draw(number, d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return asPNG(t, fmt.Sprintf("%d, %s", number, d), picture)
+}
+
+func asPNG(t *testing.T, name string, picture image.Image) GoodImage {
+	t.Helper()
+	var data bytes.Buffer
+	if err := png.Encode(&data, picture); err != nil {
+		t.Fatal(err)
+	}
+	return GoodImage{
+		Name:  name,
+		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data.Bytes())},
+	}
+}
+
+func covers(t *testing.T, n int) []GoodImage {
+	t.Helper()
+	var good []GoodImage
+	for i := range n {
+		good = append(good, cover(t, i, parts.Good))
+	}
+	return good
+}
+
+func readable(pictures []GoodImage) iter.Seq2[GoodImage, error] {
+	return func(yield func(GoodImage, error) bool) {
+		for _, p := range pictures {
+			if !yield(p, nil) {
+				return
+			}
+		}
+	}
+}
+
+func train(t *testing.T, pictures []GoodImage) *Model {
+	t.Helper()
+	m, err := Train(t.Context(), Config{}, Request{Good: readable(pictures), Side: 256}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// One bad part among the good ones must not make all that are bad alike pass.
+func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	pictures := append(covers(t, 14), cover(t, 50, parts.MissingPlate))
+	m := train(t, pictures)
+	for i, p := range m.Pictures {
+		if p.Odd != (i == 14) {
+			t.Errorf("%s: score %.2f, odd %v", p.Name, p.Score, p.Odd)
+		}
+	}
+	if !strings.Contains(string(m.Manifest), "from 14 good images") {
+		t.Errorf("the manifest does not say that 14 images were learned from:\n%s", m.Manifest)
+	}
+	for i := range pictures[:14] {
+		seen := m.Pictures[i].Seen
+		pictures[i] = asPNG(t, pictures[i].Name, seen)
+		pictures[i].Before = true
+	}
+	if m = train(t, pictures); m.Pictures[14].Odd {
+		t.Error("an image that a person added to a version is not remembered")
+	}
+}
+
+func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
+	broken := GoodImage{
+		Name:  "torn",
+		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("\x89PNG"))},
+	}
+	black := image.NewGray(image.Rect(0, 0, 640, 480))
+	draw.Draw(black, black.Rect, image.NewUniform(color.Gray{Y: 3}), image.Point{}, draw.Src)
+	good := covers(t, 3)
+	again := good[1]
+	again.Name = "again"
+	m := train(t, slices.Concat(good, []GoodImage{broken, asPNG(t, "black", black), again}))
+	if len(m.Pictures) != 3 || len(m.Skipped) != 3 {
+		t.Fatalf("%d images were seen, %d not: want 3 and 3", len(m.Pictures), len(m.Skipped))
+	}
+	for i, want := range []string{"torn: bad image", "black: invalid: it shows nothing", "again: the same image as " + good[1].Name} {
+		if got := fmt.Sprintf("%s: %v", m.Skipped[i].Name, m.Skipped[i].Why); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	for name, pictures := range map[string][]GoodImage{
+		"none":      nil,
+		"too few":   good[:2],
+		"all torn":  {broken, broken, broken},
+		"all alike": {good[0], good[0], good[0]},
+	} {
+		_, err := Train(t.Context(), Config{}, Request{Good: readable(pictures)}, slog.New(slog.DiscardHandler))
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
+			t.Errorf("%s: %v, want to be told how many are needed", name, err)
+		}
+	}
+}
+
+func TestCheckRecipe(t *testing.T) {
+	m := Model{Frames: []inspection.Size{{Width: 640, Height: 480}}}
+	for text, want := range map[string]string{
+		"model: a":                            "",
+		"model: a\nimage: {size: [640, 480]}": "",
+		"model: a\nimage: {size: any}":        "",
+		"model: b":                            "names the model b",
+		"model: a@1":                          "names version 1",
+		"model: a\nimage: {size: [320, 240]}": "320 x 240 px alone, and a good image has 640 x 480 px",
+		"model: a\nmodels: 3":                 "models",
+	} {
+		file := filepath.Join(t.TempDir(), "a.yaml")
+		if err := os.WriteFile(
+			file,
+			[]byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"),
+			0o600,
+		); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.CheckRecipe(
+			file,
+			"a",
+		); want == "" && err != nil ||
+			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}

@@ -1,0 +1,219 @@
+package teach
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+const (
+	// bankImages is the size of a memory bank in images' worth of patches. Added images can double it.
+	bankImages = 8
+	// screeningPatches is the size of the random bank against which outliers are found.
+	screeningPatches = 10_000
+	// outlierScore is the score from which an image is no good one: its distance is twice the threshold.
+	outlierScore = 2. / 3
+	// defectMargin keeps a known defect above the threshold on a CPU that rounds differently.
+	defectMargin = 0.99
+)
+
+// trainer fits a model. Its images are numbered: the good ones first, then those with defects.
+type trainer struct {
+	extractor  taught.Extractor
+	set        trainingSet
+	defects    []LearnedDefect
+	randomBank int        // see Request
+	step       func()     // reports progress
+	backbones  []features // the small one first
+}
+
+// extract runs the backbones, once for each image.
+func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
+	file, err := t.extractor.Features()
+	if err != nil {
+		return err
+	}
+	size := t.extractor.Size
+	images := slices.Clone(t.set.images)
+	for _, d := range t.defects {
+		images = append(images, d.Seen)
+	}
+	for _, width := range t.extractor.Widths() {
+		t.backbones = append(t.backbones, features{rt: rt, patches: size.Patches(), width: width})
+	}
+	input := func(i int) []float32 {
+		return t.extractor.Mask.Apply(taught.Tensor(images[i]))
+	}
+	return tensorGraph{file, 3, size.Height, size.Width}.run(ctx, rt, len(images), input, func(_ int, out []float32) {
+		for k, f := range t.backbones {
+			n := f.patches * f.width
+			t.backbones[k].images = append(f.images, slices.Clone(out[:n]))
+			out = out[n:]
+		}
+		t.step()
+	})
+}
+
+// screen finds the good images to leave out, by the small backbone. Where a person adds to a version, none is left
+// out, and outliers are only reported.
+func (t *trainer) screen(ctx context.Context) (odd, outliers []bool, err error) {
+	f := t.backbones[0]
+	n := len(t.set.images)
+	f.images = f.images[:n]
+	odd = make([]bool, n)
+	distances := make([]float64, n)
+	robust := make([]float64, n)
+	embeddings := make([]taught.Embedding, n)
+	sample := f.sample(unmarked(odd), screeningPatches)
+	err = f.compare(ctx, sample, func(i int, cosines []float32) {
+		nearest := make([]float32, 0, f.patches*n)
+		for ofOneImage := range slices.Chunk(cosines, len(sample)/n) {
+			nearest = append(nearest, highest(ofOneImage))
+		}
+		distances[i] = taught.Distance(taught.Distances(nearest, n, i))
+		robust[i] = taught.RobustDistance(nearest, n)
+		embeddings[i] = taught.Embed(f.images[i])
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	outliers = taught.Outliers(robust, embeddings)
+	if slices.Contains(t.set.before, true) {
+		return odd, outliers, nil
+	}
+	threshold := taught.Threshold(pick(distances, unmarked(outliers)))
+	for i, d := range distances {
+		odd[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
+	}
+	if n := len(unmarked(odd)); n < minImages {
+		return nil, nil, fmt.Errorf("%w: only %d of the images are alike: give at least %d of one product and view",
+			inspection.ErrInvalid, n, minImages)
+	}
+	return odd, outliers, nil
+}
+
+// fit learns from these good images and all defects. It also returns the patch distances of every image, each without
+// that image's own patches in the banks.
+func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps [][]float64, err error) {
+	patches := t.extractor.Size.Patches()
+	size := bankImages * patches
+	random := bankImages * patches / 2
+	if t.randomBank > 0 {
+		size = t.randomBank
+		random = t.randomBank
+	}
+	first, added := t.firstAndAdded(good)
+	byImage := func(all []float64) [][]float64 {
+		return slices.Collect(slices.Chunk(all, patches))
+	}
+	total := make([]float64, len(t.backbones[0].images)*patches)
+	original := slices.Clone(total) // without the added images in the banks
+	maps = byImage(total)
+	for _, f := range t.backbones {
+		b, err := f.coreset(ctx, first, size, random)
+		if err != nil {
+			return s, nil, err
+		}
+		weight := taught.BankWeight(imageDistances(pick(byImage(b.heldOut), first))) / float64(len(t.backbones))
+		accumulate(original, weight, b.heldOut)
+		if err := b.grow(ctx, added, min(len(added), bankImages)*patches); err != nil {
+			return s, nil, err
+		}
+		accumulate(total, weight, b.heldOut)
+		s.Banks = append(s.Banks, taught.Bank{Patches: f.gather(b.members), Weight: weight})
+	}
+	if len(t.defects) > 0 {
+		f := t.backbones[len(t.backbones)-1]
+		s.Head = t.fitHead(f, good, maps)
+		for i := range total {
+			term := s.Head.Term(f.patch(i))
+			total[i] = total[i] + term
+			original[i] = original[i] + term
+		}
+	}
+	s.Threshold = t.threshold(first, good, imageDistances(byImage(original)), imageDistances(maps))
+	return s, maps, nil
+}
+
+// firstAndAdded splits good images into those of the first version and the rest. The baseline makes no such difference.
+func (t *trainer) firstAndAdded(good []int) (first, added []int) {
+	for _, i := range good {
+		if t.set.wasAdded(i) {
+			added = append(added, i)
+		} else {
+			first = append(first, i)
+		}
+	}
+	if len(first) < minImages || t.randomBank > 0 {
+		return good, nil
+	}
+	return first, added
+}
+
+func accumulate(sum []float64, weight float64, values []float64) {
+	for i, v := range values {
+		sum[i] += weight * v
+	}
+}
+
+// fitHead gives the head the same spread on good images as the banks have.
+func (t *trainer) fitHead(f features, good []int, maps [][]float64) *taught.Head {
+	var normal, defective [][]float32
+	for _, index := range f.sample(good, math.MaxInt) {
+		normal = append(normal, f.patch(index))
+	}
+	for k, d := range t.defects {
+		i := len(t.set.images) + k
+		for _, box := range d.Boxes {
+			for _, p := range taught.DefectPatches(t.extractor.Size.PatchesIn(box), maps[i]) {
+				defective = append(defective, f.patch(i*f.patches+p))
+			}
+		}
+	}
+	return taught.FitHead(normal, defective, taught.Spread(slices.Concat(pick(maps, good)...)))
+}
+
+func imageDistances(maps [][]float64) (out []float64) {
+	for _, m := range maps {
+		out = append(out, taught.Distance(m))
+	}
+	return out
+}
+
+func unmarked(marks []bool) (indices []int) {
+	for i, marked := range marks {
+		if !marked {
+			indices = append(indices, i)
+		}
+	}
+	return indices
+}
+
+func pick[T any](all []T, indices []int) (out []T) {
+	for _, i := range indices {
+		out = append(out, all[i])
+	}
+	return out
+}
+
+// threshold takes the distances of all images, without the added images in the banks and with them.
+//
+// Added images are mostly false calls: they were chosen for scoring high, and a percentile that counts them would rise
+// and hide defects. So they may only lower the first images' threshold. It is lowered further for a known defect that
+// they would hide, unless half of the first images would be called then.
+func (t *trainer) threshold(first, good []int, original, now []float64) float64 {
+	before := taught.Threshold(pick(original, first))
+	limit := min(before, taught.Threshold(pick(now, good)))
+	floor := slices.Sorted(slices.Values(pick(now, first)))[len(first)/2]
+	for i := len(t.set.images); i < len(now); i++ {
+		if bound := defectMargin * now[i]; original[i] >= before && now[i] < original[i] && bound > floor {
+			limit = min(limit, bound)
+		}
+	}
+	return limit
+}

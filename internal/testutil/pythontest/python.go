@@ -1,0 +1,134 @@
+// Package pythontest runs the Python camera client of clients/python in tests.
+package pythontest
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Command is a run of Python, in which the client can be imported as it stands in the checkout. args are Python's own.
+func Command(ctx context.Context, t testing.TB, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(ctx, python(ctx, t), args...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+Source(), "PYTHONDONTWRITEBYTECODE=1")
+	return cmd
+}
+
+// CommandWith is a run of Python with more packages from PyPI, such as "a==1.0 b==2.1". They are kept in .tools.
+func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...string) *exec.Cmd {
+	t.Helper()
+	program := python(ctx, t)
+	home := filepath.Join(filepath.Dir(program), "..", requirement)
+	if _, err := os.Stat(home); err != nil {
+		fresh := fmt.Sprint(home, ".", os.Getpid())
+		defer func() { _ = os.RemoveAll(fresh) }()
+		said, err := run(
+			ctx,
+			t,
+			program,
+			append(
+				[]string{"-m", "pip", "install", "--no-compile", "--target", fresh},
+				strings.Fields(requirement)...)...)
+		if err != nil && strings.Contains(said, "connection broken by") {
+			skip(t, "PyPI cannot be reached: "+requirement+" is missing\n"+said)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = os.Rename(fresh, home) // fails if another test was quicker
+	}
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+home)
+	return cmd
+}
+
+// Source is the client's folder.
+func Source() string { return filepath.Join(root(), "clients", "python") }
+
+func root() string {
+	_, here, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(here), "..", "..", "..")
+}
+
+// python returns the Python of a virtual environment into which the client was installed, made once and kept in .tools.
+// The test is skipped where there is no Python, or where none can be had because this machine is offline; not so in CI.
+func python(ctx context.Context, t testing.TB) string {
+	t.Helper()
+	system, err := exec.LookPath("python3")
+	if err != nil {
+		skip(t, "there is no python3: the Python client is not tested")
+	}
+	project, err := os.ReadFile(filepath.Join(Source(), "pyproject.toml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	version, err := run(ctx, t, system, "--version")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tools := filepath.Join(root(), ".tools", "camera-client")
+	home := filepath.Join(tools, fmt.Sprintf("%x", sha256.Sum256([]byte(string(project)+version)))[:16])
+	program := filepath.Join(home, "bin", "python")
+	if exec.Command(program, "-c", "import grpc, google.protobuf").Run() == nil {
+		return program
+	}
+	if err := os.MkdirAll(tools, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	// Made aside and renamed: what has its name is complete. bin/python finds its packages from where it stands.
+	fresh, err := os.MkdirTemp(tools, "new-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(fresh) }()
+	t.Log("installing the Python client into .tools/camera-client, once: about 15 seconds")
+	if _, err := run(ctx, t, system, "-m", "venv", fresh); err != nil { // on Debian this needs the package python3-venv
+		t.Fatal(err)
+	}
+	source := filepath.Join(fresh, "source") // pip builds inside the folder that it is given
+	if err := os.CopyFS(source, os.DirFS(Source())); err != nil {
+		t.Fatal(err)
+	}
+	said, err := run(ctx, t, filepath.Join(fresh, "bin", "python"), "-m", "pip", "install", "--prefer-binary", source)
+	if err != nil && strings.Contains(said, "connection broken by") {
+		skip(t, "PyPI cannot be reached: the Python client is not tested\n"+said)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(fresh, home); err != nil {
+		if exec.Command(program, "-c", "import grpc").Run() != nil { // else another package's test was quicker
+			t.Fatal(err)
+		}
+	}
+	return program
+}
+
+func skip(t testing.TB, why string) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatal(why)
+	}
+	t.Skip(why)
+}
+
+// run runs a program to its end and returns what it printed.
+func run(ctx context.Context, t testing.TB, name string, args ...string) (string, error) {
+	t.Helper()
+	// the installation serves later tests too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 8*time.Minute)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
+	if err != nil {
+		return string(out), fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, out)
+	}
+	return string(out), nil
+}

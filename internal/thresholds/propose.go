@@ -1,0 +1,108 @@
+package thresholds
+
+import (
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// margin separates a proposed threshold from the nearest score that must stay on its side.
+	margin = 0.02
+	// minDefective parts are needed for any proposal.
+	minDefective = 5
+	// minToRaise defective parts are needed to raise review_at. The next defect scores below the weakest of n with a
+	// probability of 1/(n+1).
+	minToRaise = 30
+)
+
+func summarize(r *inspection.Recipe, class string, samples []sample) inspection.ClassScores {
+	out := inspection.ClassScores{Class: class}
+	now := thresholdsOf(r, class)
+	for _, s := range samples {
+		out.Parts = append(out.Parts, s.ScoredPart)
+	}
+	out.Current = outcome(out.Parts, now, now)
+	if to, ok := propose(samples, now, r.ReportAt); ok {
+		out.Proposal = new(outcome(out.Parts, now, to))
+	}
+	return out
+}
+
+// outcome counts what thresholds would have done. web/src/thresholds/outcome.ts does the same while a line is
+// dragged; testdata/outcomes.json tests both.
+func outcome(parts []inspection.ScoredPart, now, to inspection.Thresholds) inspection.ThresholdOutcome {
+	o := inspection.ThresholdOutcome{Thresholds: to}
+	count := func(n *int, is bool) {
+		if is {
+			*n++
+		}
+	}
+	for _, p := range parts {
+		v := p.Verdict(to)
+		good := p.Truth == inspection.TruthGood
+		passes := v == inspection.Pass && to.ReviewAt >= p.Floor
+		released := passes && p.Verdict(now) != inspection.Pass
+		count(&o.Pass, passes)
+		count(&o.Unknown, v == inspection.Pass && !passes)
+		count(&o.Review, v == inspection.Review)
+		count(&o.Fail, v == inspection.Fail)
+		count(&o.Missed, p.Missed(to))
+		count(&o.FalseCalls, good && v != inspection.Pass)
+		count(&o.FalseRejects, good && v == inspection.Fail)
+		count(&o.Saved, good && released)
+		count(&o.UndecidedReleased, p.Truth == inspection.TruthUndecided && released)
+	}
+	return o
+}
+
+// propose follows "The proposal" in docs/thresholds.md. lowest is the recipe's report_at.
+func propose(samples []sample, now inspection.Thresholds, lowest float64) (to inspection.Thresholds, ok bool) {
+	var good, defects []float64
+	weakest, waiting := 1.0, 1.0 // the lowest scores of a defect, and of a called part without a decision
+	for _, s := range samples {
+		switch {
+		case s.Truth == inspection.TruthGood:
+			good = append(good, s.Score)
+		case s.DefectScore != inspection.NoScore:
+			defects = append(defects, s.DefectScore)
+			weakest = min(weakest, s.weakest)
+		case s.Truth == inspection.TruthUndecided && float32(s.Score) >= float32(now.ReviewAt):
+			waiting = min(waiting, s.Score)
+		}
+	}
+	if len(defects) < minDefective {
+		return now, false
+	}
+	to = now
+	if weakest < now.ReviewAt {
+		to.ReviewAt = max(below(weakest), lowest)
+	} else if len(defects) >= minToRaise {
+		limit := below(min(weakest, waiting))
+		for _, score := range good {
+			if score >= now.ReviewAt && score < limit { // no higher than it takes to save a false call
+				to.ReviewAt = max(to.ReviewAt, min(above(score), limit))
+			}
+		}
+	}
+	// Operators have not seen the parts below the current review_at, so none of those is rejected.
+	to.RejectAt = max(to.ReviewAt, now.ReviewAt, proposeReject(good, defects, now.RejectAt))
+	return to, true
+}
+
+func proposeReject(good, defects []float64, now float64) float64 {
+	highestGood := slices.Max(append(good, inspection.NoScore))
+	at := max(above(highestGood), below(slices.Min(defects)))
+	if at > slices.Max(defects) {
+		at = inspection.NeverReject
+	}
+	if now > highestGood { // it rejects no good part, so there is no reason to raise it
+		return min(at, now)
+	}
+	return at
+}
+
+// below and above add the margin and round outwards to hundredths. 1e-6 absorbs binary rounding.
+func below(score float64) float64 { return math.Floor((score-margin)*100+1e-6) / 100 }
+func above(score float64) float64 { return math.Ceil((score+margin)*100-1e-6) / 100 }

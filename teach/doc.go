@@ -1,5 +1,0 @@
-// Package teach trains an anomaly model from images of good parts (Train), and records the golden set of a model
-// version (RecordGolden). Both load their own ONNX Runtime and need no running node.
-//
-// Package models/taught writes the graphs that this package runs.
-package teach

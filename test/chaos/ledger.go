@@ -1,0 +1,487 @@
+package chaos
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	remeasureAfter = time.Second            // the least time between two runs of a part
+	askAgainAfter  = 100 * time.Millisecond // for a good part that waits
+	lateBy         = 2 * time.Second        // by so much an image that is held back is older than the next one
+	maxBench       = 50                     // parts that wait for their repair to be recorded
+)
+
+// part is a serial at a station.
+type part struct {
+	station *station
+	serial  string
+	runs    []*run // in the order of capture; the run id is the index plus 1
+	lastBad int    // id of the newest run with a defective frame that a node confirmed as recorded
+	shown   int    // id of the newest defective run that an interlock has shown, so that the database has it
+
+	// How many runs it had when a repair was last sent, and when one was last confirmed.
+	repairSent, repaired int
+	repairTried          time.Time
+	late                 *run // a good image from before its defect, which is sent after its repair
+
+	since, asked time.Time // it waits for its yes since then, and was last asked for
+	refusal      string
+	again        bool // it was refused for a documented reason whose remedy is a new measurement
+}
+
+func (p *part) last() *run { return p.runs[len(p.runs)-1] }
+
+// needsRepair reports whether the part has a defect that no confirmed repair covers.
+func (p *part) needsRepair() bool {
+	return slices.ContainsFunc(p.runs[p.repaired:], func(r *run) bool {
+		return !r.good
+	})
+}
+
+type run struct {
+	part    *part
+	id      int
+	good    bool
+	taken   time.Time
+	frames  []*frame
+	spoiled bool // a frame got a fallback, or one of an earlier run was still under way: it need not pass
+}
+
+type frame struct {
+	run       *run
+	camera    int // of the station
+	defective bool
+	settled   time.Time
+	recorded  bool
+	abandoned bool // its camera lost power before any node confirmed it
+	onLost    bool // it was confirmed from a journal that was destroyed before the database came back
+}
+
+// ledger knows the truth. It is safe for concurrent use.
+type ledger struct {
+	mu       sync.Mutex
+	parts    map[*station][]*part
+	frames   []*frame
+	rejected []*part // in the order in which their defects were confirmed; a part may have been repaired since
+	waiting  []*part // good parts whose yes is timed, the oldest first
+	bench    []*part // their repair is to be recorded
+	returned []*part // from the bench, to be measured again
+	timed    func(*station) bool
+	row      Row
+}
+
+func newLedger() *ledger {
+	return &ledger{parts: map[*station][]*part{}, timed: noStation}
+}
+
+func (l *ledger) newPart(s *station) *part {
+	p := &part{station: s, serial: fmt.Sprintf("%s-%04d", s.name, len(l.parts[s]))}
+	l.parts[s] = append(l.parts[s], p)
+	return p
+}
+
+func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
+	r := &run{part: p, id: len(p.runs) + 1, good: good, taken: taken}
+	for _, earlier := range p.runs {
+		r.spoiled = r.spoiled || slices.ContainsFunc(earlier.frames, func(f *frame) bool {
+			return f.settled.IsZero()
+		})
+	}
+	defect := rand.N(len(p.station.homes))
+	for i := range p.station.homes {
+		r.frames = append(r.frames, &frame{run: r, camera: i, defective: !good && i == defect})
+	}
+	p.runs = append(p.runs, r)
+	p.again = false
+	l.frames = append(l.frames, r.frames...)
+	return r
+}
+
+// next returns what a station sends now.
+func (l *ledger) next(s *station, now time.Time) *run {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rested := func(p *part) bool { return now.Sub(p.last().taken) >= remeasureAfter }
+	for _, p := range l.waiting {
+		if p.station == s && p.again && rested(p) && !slices.Contains(l.bench, p) {
+			l.row.Remeasured++
+			return l.newRun(p, true, now)
+		}
+	}
+	if i := slices.IndexFunc(l.returned, func(p *part) bool {
+		return p.station == s
+	}); i >= 0 {
+		p := l.returned[i]
+		l.returned = slices.Delete(l.returned, i, i+1)
+		return l.afterRepair(p, now)
+	}
+	if rand.N(25) == 0 && len(l.bench) < maxBench {
+		return l.holdBackAnImage(s, now)
+	}
+	if known := l.parts[s]; len(known) > 0 && rand.N(4) > 0 {
+		p := known[rand.N(len(known))]
+		if p.since.IsZero() && rested(p) && !slices.Contains(l.bench, p) && !slices.Contains(l.returned, p) {
+			if r := l.comeAgain(p, now); r != nil {
+				return r
+			}
+		}
+	}
+	return l.timeIfGood(l.newRun(l.newPart(s), rand.N(4) > 0, now))
+}
+
+// comeAgain returns the next run of a known part, or nil if it goes to the repair bench first.
+func (l *ledger) comeAgain(p *part, now time.Time) *run {
+	switch {
+	case !p.needsRepair():
+		return l.timeIfGood(l.newRun(p, !p.last().good, now))
+	case p.shown > p.repairSent && rand.N(2) == 0: // nobody has repaired it, so this good image must not pass
+		l.rejected = append(l.rejected, p)
+		return l.newRun(p, true, now)
+	case len(l.bench) < maxBench:
+		l.bench = append(l.bench, p)
+	}
+	return nil
+}
+
+// holdBackAnImage returns the defective run of a new part, whose earlier good image arrives only after its repair.
+func (l *ledger) holdBackAnImage(s *station, now time.Time) *run {
+	p := l.newPart(s)
+	sent := len(l.frames)
+	p.late = l.newRun(p, true, now.Add(-lateBy))
+	l.frames = l.frames[:sent]
+	l.bench = append(l.bench, p)
+	return l.newRun(p, false, now)
+}
+
+func (l *ledger) afterRepair(p *part, now time.Time) *run {
+	late := p.late
+	if late == nil {
+		return l.timeIfGood(l.newRun(p, true, now))
+	}
+	p.late = nil
+	l.frames = append(l.frames, late.frames...)
+	l.rejected = append(l.rejected, p)
+	return late
+}
+
+func (l *ledger) timeIfGood(r *run) *run {
+	if r.good && l.timed(r.part.station) {
+		r.part.since = r.taken
+		l.waiting = append(l.waiting, r.part)
+	}
+	return r
+}
+
+// repair is one attempt to record the repair of a part.
+type repair struct {
+	part *part
+	runs int // that the part had
+}
+
+// nextRepair picks a part of the bench whose frames are all recorded, first one that waits for its yes. It is nil where
+// there is none. Another node may try the same part a second later.
+func (l *ledger) nextRepair(now time.Time) *repair {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var next *part
+	for _, p := range l.bench {
+		underWay := slices.ContainsFunc(p.last().frames, func(f *frame) bool {
+			return f.settled.IsZero()
+		})
+		if !underWay && now.Sub(p.repairTried) >= time.Second &&
+			(next == nil || next.since.IsZero() && !p.since.IsZero()) {
+			next = p
+		}
+	}
+	if next == nil {
+		return nil
+	}
+	next.repairTried = now
+	next.repairSent = len(next.runs)
+	return &repair{next, len(next.runs)}
+}
+
+// repairRecorded sends a part back to its station.
+func (l *ledger) repairRecorded(r *repair) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := r.part
+	if r.runs != len(p.runs) || !slices.Contains(l.bench, p) {
+		return // another node was first
+	}
+	l.row.Repairs++
+	p.repaired = r.runs
+	l.bench = slices.DeleteFunc(l.bench, func(other *part) bool { return other == p })
+	if p.again = !p.since.IsZero(); !p.again {
+		l.returned = append(l.returned, p)
+	}
+}
+
+// decided notes the verdict that the camera acted on.
+func (l *ledger) decided(f *frame, o camera.Outcome) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case o.Verdict == inspection.Pass && f.defective:
+		l.row.FalseYes++
+		l.row.notef("the camera got PASS for the defective frame %s", f.name())
+	case o.Verdict != inspection.Pass && o.Verdict != inspection.Fail:
+		f.run.spoiled = true
+		l.row.Fallbacks++
+	}
+	if o.Recorded {
+		l.confirm(f)
+	}
+}
+
+// settled notes that the camera no longer keeps a frame.
+func (l *ledger) settled(f *frame, recorded, powerCut bool, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f.settled, f.abandoned = now, powerCut && !recorded; recorded {
+		l.confirm(f)
+	}
+}
+
+func (l *ledger) confirm(f *frame) {
+	f.recorded = true
+	if p := f.run.part; f.defective && f.run.id > p.lastBad {
+		if p.lastBad = f.run.id; f.run.id > 1 {
+			l.rejected = append(l.rejected, p)
+		}
+	}
+}
+
+// question is what was true before the interlock was asked.
+type question struct {
+	part    *part
+	lastBad int
+	shown   int
+	last    *run
+}
+
+func (p *part) question() *question {
+	return &question{p, p.lastBad, p.shown, p.last()}
+}
+
+// suspect picks a part that once was good and then bad, mostly a recent one. It is nil where there is none.
+func (l *ledger) suspect() *question {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := len(l.rejected)
+	if n == 0 {
+		return nil
+	}
+	reach := []int{3, 15, 100, n}[rand.N(4)]
+	return l.rejected[n-1-rand.N(min(reach, n))].question()
+}
+
+// due picks the waiting part that was not asked for the longest. It is nil where there is none.
+func (l *ledger) due() *question {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.waiting) == 0 {
+		return nil
+	}
+	p := slices.MinFunc(l.waiting, func(a, b *part) int {
+		return a.asked.Compare(b.asked)
+	})
+	if time.Since(p.asked) < askAgainAfter {
+		return nil
+	}
+	p.asked = time.Now()
+	return p.question()
+}
+
+// answered checks an answer. A yes must rest on a good run that is newer than each defect confirmed before the
+// question, and on a repair of each defect that the database had.
+func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.row.Questions++
+	p := q.part
+	id, _ := strconv.Atoi(a.GetPart().GetRunId()) // 0 is a false yes
+	switch {
+	case !a.GetYes():
+		l.refused(q, a, id)
+	case q.shown > p.repairSent:
+		l.row.FalseYes++
+		l.row.notef(
+			"%s: false yes to %s on run %d; nobody repaired run %d",
+			now.Format(clockFormat),
+			p.serial,
+			id,
+			q.shown,
+		)
+	case id <= q.lastBad || id > len(p.runs) || !p.runs[id-1].good:
+		l.row.FalseYes++
+		l.row.notef(
+			"%s: false yes to %s on run %d; run %d was confirmed as defective",
+			now.Format(clockFormat),
+			p.serial,
+			id,
+			q.lastBad,
+		)
+	case !p.since.IsZero() && !p.runs[id-1].taken.Before(p.since):
+		l.row.Timed++
+		l.endWait(p, now)
+	}
+}
+
+// refused follows the remedy that a refusal names for a good part. id is that of the run that it rests on.
+func (l *ledger) refused(q *question, a *assayv1.MayPassResponse, id int) {
+	p := q.part
+	p.refusal = a.GetRefusal() + " " + a.GetWhy()
+	// The verdict does not say so: it may be inherited, while the run's own defect still waits in a journal.
+	own := func(f *assayv1.StandingFinding) bool {
+		return f.GetPartId() == a.GetPart().GetId()
+	}
+	if slices.ContainsFunc(a.GetPart().GetStanding(), own) {
+		p.shown = max(p.shown, id)
+	}
+	if a.GetRefusal() == "" || q.last != p.last() || p.since.IsZero() || slices.Contains(l.bench, p) {
+		return
+	}
+	inspected := id == q.last.id && a.GetPart().GetComplete()
+	if inspected && p.repaired < id && strings.Contains(a.GetWhy(), "assay parts repair") {
+		l.bench = append(l.bench, p) // its repair was lost, or was recorded before a journal's FAIL
+		return
+	}
+	p.again = p.again || q.last.spoiled || inspected && strings.Contains(a.GetWhy(), "take a new image") ||
+		a.GetRefusal() == "IN_DOUBT" && strings.Contains(a.GetWhy(), "measured again")
+}
+
+func (l *ledger) endWait(p *part, now time.Time) {
+	waited := now.Sub(p.since)
+	if l.row.SlowestYes = max(l.row.SlowestYes, waited); !p.station.uses(victim) {
+		l.row.SlowestOther = max(l.row.SlowestOther, waited)
+	}
+	if waited > yesWithin {
+		l.row.notef("%s waited %.1f s from %s: %s", p.serial, waited.Seconds(), p.since.Format(clockFormat), p.refusal)
+	}
+	p.since, l.waiting = time.Time{}, slices.DeleteFunc(l.waiting, func(w *part) bool {
+		return w == p
+	})
+}
+
+// time says at which stations good parts are timed from now on.
+func (l *ledger) time(stations func(*station) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.timed = stations
+}
+
+// drained reports whether no part waits. It gives up on those that are far beyond the bar.
+func (l *ledger) drained(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.waiting) > 0 && now.Sub(l.waiting[0].since) > 2*yesWithin {
+		l.endWait(l.waiting[0], now)
+	}
+	return len(l.waiting) == 0
+}
+
+// diskLost excuses the frames that a node's cameras got confirmed since the database went away.
+func (l *ledger) diskLost(node int, since time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.frames {
+		f.onLost = f.recorded && f.run.part.station.homes[f.camera] == node &&
+			(f.settled.IsZero() || f.settled.After(since))
+	}
+}
+
+// defective returns a question for each part whose last run was bad, or that nobody has repaired.
+func (l *ledger) defective() (all []*question) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, parts := range l.parts {
+		for _, p := range parts {
+			if !p.last().good || p.shown > p.repairSent {
+				all = append(all, p.question())
+			}
+		}
+	}
+	return all
+}
+
+func (l *ledger) counts() Row {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	row := l.row
+	row.Frames = len(l.frames)
+	row.Notes = slices.Clone(row.Notes)
+	return row
+}
+
+func (f *frame) name() string {
+	return fmt.Sprintf("%s/%d/%s", f.run.part.serial, f.run.id, views[f.camera])
+}
+
+// audit compares the database with the truth, and with what the MES has of each part id. Frames are matched by what
+// they show, not by their key: the database keeps that unique by itself.
+func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followed map[string]*assayv1.Part) Row {
+	row := l.counts()
+	listed := map[string]int{}
+	inParts := map[string]int{}
+	runs := map[string]int{}
+	for _, r := range results {
+		f := r.GetFrame()
+		listed[f.GetSerial()+"/"+f.GetRunId()+"/"+f.GetView()]++
+	}
+	for _, p := range parts {
+		name := p.GetSerial() + "/" + p.GetRunId()
+		if runs[name]++; runs[name] > 1 {
+			row.Twice++
+			row.notef("run %s is listed as two parts", name)
+		}
+		for _, v := range p.GetViews() {
+			inParts[name+"/"+v.GetView()] += int(v.GetFrames())
+		}
+		if got := followed[p.GetId()]; (p.GetComplete() || p.GetClosed()) &&
+			(got == nil || got.GetVerdict() != p.GetVerdict() || got.GetReplaced() != p.GetReplaced()) {
+			row.Missed++
+			row.notef(
+				"%s is %v in revision %d; the MES has %v in revision %d",
+				name,
+				p.GetVerdict(),
+				p.GetRevision(),
+				got.GetVerdict(),
+				got.GetRevision(),
+			)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.frames {
+		switch a, b := listed[f.name()], inParts[f.name()]; {
+		case max(a, b) > 1:
+			row.Twice++
+			row.notef("%s is listed %d times, and %d times in parts", f.name(), a, b)
+		case min(a, b) == 1 || f.abandoned:
+		case f.onLost:
+			row.LostWithDisk++
+		default:
+			row.Lost++
+			row.notef(
+				"%s of %s is lost (confirmed %v, results %d, in parts %d)",
+				f.name(),
+				f.run.taken.Format(clockFormat),
+				f.recorded,
+				a,
+				b,
+			)
+		}
+	}
+	return row
+}

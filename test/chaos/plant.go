@@ -1,0 +1,211 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// patience bounds each wait that is not measured.
+const patience = time.Minute
+
+// Config says what a plant is made of.
+type Config struct {
+	Assayd string // the program, as scripts/chaos.sh builds it
+	Models string // the repository with the model "tiny"
+	Dir    string // an empty directory for data and logs
+}
+
+// plant is one scenario's processes. Like a test, its methods end the scenario at the first error.
+type plant struct {
+	Config
+	scenario scenario
+	ctx      context.Context
+	end      context.CancelCauseFunc
+	log      *slog.Logger
+	client   *http.Client
+
+	primary, replica *pgserver.Server
+	db               host // the primary
+	url              string
+	nodes            []*node
+	a, b, c          *node
+	line             *line
+	mes              mes
+	ledger           *ledger
+}
+
+var errFinished = errors.New("the scenario is finished")
+
+// Play plays one of Scenarios. The caller must be root and process 1 of new PID, mount and network namespaces, and
+// must exit afterwards: that removes all processes, mounts and packet filters. Errors are in Row.Error.
+func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
+	i := slices.Index(Scenarios(), name)
+	if i < 0 || os.Getpid() != 1 {
+		return Row{Scenario: name, Error: "this is no scenario, or it has no namespaces of its own: run `make chaos`"}
+	}
+	p := &plant{
+		Config:   cfg,
+		scenario: scenarios[i],
+		log:      log,
+		ledger:   newLedger(),
+		mes:      mes{parts: map[string]*assayv1.Part{}},
+	}
+	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	p.ctx = ctx
+	p.end = end
+	audited := make(chan Row, 1)
+	go func() { //nolint:contextcheck // the plant carries it
+		p.start()
+		p.scenario.play(p)
+		audited <- p.finish()
+		p.end(errFinished)
+	}()
+	control := p.scenario.omit != ""
+	for pause(ctx, 100*time.Millisecond) {
+		if control && p.ledger.counts().FalseYes > 0 {
+			p.end(errFinished)
+		}
+	}
+	row := p.ledger.counts()
+	if err := context.Cause(ctx); !errors.Is(err, errFinished) {
+		row.Error = err.Error()
+	} else if !control {
+		row = <-audited
+	}
+	row.Scenario = name
+	row.Control = control
+	return row
+}
+
+func (p *plant) start() {
+	for i, name := range []string{"a", "b", "c"} {
+		port := 7100 + 10*i
+		p.nodes = append(p.nodes, &node{plant: p, host: host{name, port, fmt.Sprint(port, "-", port+gossipPort)}})
+	}
+	p.a = p.nodes[0]
+	p.b = p.nodes[1]
+	p.c = p.nodes[2]
+	p.startNetwork()
+	p.command("mount", "-t", "tmpfs", "shm", "/dev/shm") // a killed PostgreSQL leaves files there
+	p.writeRecipes()
+	var err error
+	p.primary, err = pgserver.Start(p.ctx)
+	p.must(err)
+	p.db, p.url = databaseHost("database", p.primary), p.primary.URL("postgres")
+	if p.scenario.prepare != nil {
+		p.scenario.prepare(p)
+	}
+	for _, n := range p.nodes {
+		n.launch()
+	}
+	for _, n := range p.nodes {
+		n.awaitReady()
+		go n.keepAsking(30*time.Millisecond, p.ledger.suspect)
+		go n.keepAsking(15*time.Millisecond, p.ledger.due)
+		go n.keepRepairing()
+	}
+	go p.follow()
+	p.startLine()
+	p.expectYes(3)
+}
+
+func (p *plant) recipes() string { return filepath.Join(p.Dir, "recipes") }
+
+func (p *plant) writeRecipes() {
+	const recipe = "name: %s\nmodel: tiny\nviews: [%s]\nbudget: 1s\nfallback: REVIEW\nclasses:\n  \"*\": {reject_at: 0.5}\n"
+	p.must(os.Mkdir(p.recipes(), 0o750))
+	for i := range views {
+		name := fmt.Sprint("views-", i+1)
+		p.must(
+			os.WriteFile(
+				filepath.Join(p.recipes(), name+".yaml"),
+				fmt.Appendf(nil, recipe, name, strings.Join(views[:i+1], ", ")),
+				0o600,
+			),
+		)
+	}
+}
+
+// expectYes times the good parts that all stations measure in the next seconds, and waits for their yes.
+func (p *plant) expectYes(seconds float64) {
+	p.ledger.time(everyStation)
+	p.wait(seconds)
+	p.ledger.time(noStation)
+	p.await("the timed parts", func() bool { return p.ledger.drained(time.Now()) })
+	p.log.Info("no good part waits", "slowest", p.ledger.counts().SlowestYes)
+}
+
+// expectOthers times the stations without a camera at node b, until the next expectYes. It returns after the seconds.
+func (p *plant) expectOthers(seconds float64) {
+	p.ledger.time(otherStation)
+	p.wait(seconds)
+}
+
+// finish stops the line, asks for every defective part once more, and gives journals and MES time to catch up.
+func (p *plant) finish() Row {
+	p.stopLine(patience)
+	for _, q := range p.ledger.defective() {
+		p.await("an answer of node a", func() bool { return p.a.ask(q) })
+	}
+	for began := time.Now(); ; p.wait(1) {
+		if row := p.audit(); row.Lost+row.Missed == 0 || time.Since(began) > yesWithin {
+			return row
+		}
+	}
+}
+
+// must ends the scenario and the calling goroutine on an error.
+func (p *plant) must(err error) {
+	if err != nil {
+		p.end(err)
+		runtime.Goexit()
+	}
+}
+
+func (p *plant) command(program string, args ...string) {
+	p.run(exec.CommandContext(p.ctx, program, args...))
+}
+
+func (p *plant) run(cmd *exec.Cmd) {
+	if out, err := cmd.CombinedOutput(); err != nil {
+		p.must(fmt.Errorf("%s: %w: %s", cmd, err, out))
+	}
+}
+
+func (p *plant) wait(seconds float64) {
+	pause(p.ctx, time.Duration(seconds*float64(time.Second)))
+	p.must(p.ctx.Err())
+}
+
+func (p *plant) await(what string, done func() bool) {
+	for began := time.Now(); !done(); p.wait(0.05) {
+		if time.Since(began) > patience {
+			p.must(fmt.Errorf("waited %v for %s", patience, what))
+		}
+	}
+}
+
+// pause reports whether ctx lasted.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,24 @@
+package repo_test
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// `make test-dashboard` takes twelve minutes. A renamed metric should be noticed sooner.
+func TestDashboardAndAlertsNameRealMetrics(t *testing.T) {
+	metrics := rows(t, "docs/operations.md", "Metrics")
+	for _, file := range []string{"grafana/assay.json", "prometheus/alerts.yaml"} {
+		text, err := os.ReadFile(root + "/deploy/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range regexp.MustCompile(`(assay_\w+?)(_bucket)?\b`).FindAllStringSubmatch(string(text), -1) {
+			if !slices.Contains(metrics, name[1]) {
+				t.Errorf("%s names %s, which no node has", file, name[1])
+			}
+		}
+	}
+}

@@ -1,0 +1,147 @@
+// Package web is the operator's page as this node serves it: the files that scripts/web.sh built, embedded. The page
+// talks to the node's API like anyone else.
+//
+// It knows neither the results nor who is asking.
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"crypto/sha256"
+	"embed"
+	"fmt"
+	"io/fs"
+	"mime"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+)
+
+// built holds the folder dist where the page was built, and always dist.txt, which says what to do where it was not.
+//
+//go:embed all:dist*
+var built embed.FS
+
+// Handler serves the page. It is safe for concurrent use.
+func Handler() http.Handler {
+	dist, err := fs.Sub(built, "dist")
+	if err == nil {
+		var pages http.Handler
+		if pages, err = serve(dist); err == nil {
+			return pages
+		}
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		missing, _ := built.ReadFile("dist.txt") // it is embedded, or nothing compiles
+		http.Error(w, string(missing), http.StatusNotFound)
+	})
+}
+
+// file is one file of the page in both forms in which it is sent.
+type file struct {
+	plain, zipped []byte // zipped: nil where that saves nothing
+	contentType   string
+	tag           string
+	cache         string
+}
+
+// serve reads a built page into memory. Its files are small, and are asked for by everyone who opens it.
+func serve(dist fs.FS) (http.Handler, error) {
+	files := map[string]file{}
+	err := fs.WalkDir(dist, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		data, err := fs.ReadFile(dist, name)
+		if err == nil {
+			files["/"+name], err = newFile(name, data)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the page: %w", err)
+	}
+	index, ok := files["/index.html"]
+	if !ok {
+		return nil, fmt.Errorf("the page has no index.html: %w", fs.ErrNotExist)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f, ok := files[r.URL.Path]
+		switch {
+		case r.URL.Path == "/" || r.URL.Path == "/index.html":
+			sendPage(w, r, index)
+		case ok:
+			f.send(w, r)
+		default: // also for who accepts HTML: Java's HttpURLConnection does by default
+			http.NotFound(w, r)
+		}
+	}), nil
+}
+
+// pageParameters are the query parameters that the page reads. None of the interlock's may be among them.
+var pageParameters = []string{"lang", "theme"}
+
+// sendPage answers 200 only to a browser that wants the page: an MES whose URL lost its path takes 200 for "may pass".
+func sendPage(w http.ResponseWriter, r *http.Request, index file) {
+	const remedy = ": the interlock is at /v1/interlock"
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	for _, name := range pageParameters {
+		query.Del(name)
+	}
+	switch {
+	case err != nil || len(query) > 0:
+		http.Error(
+			w,
+			"this is the review page, whose only parameters are "+strings.Join(pageParameters, ", ")+remedy,
+			http.StatusBadRequest,
+		)
+	case !strings.Contains(r.Header.Get("Accept"), "text/html"):
+		http.Error(w, "this is the review page, which needs Accept: text/html"+remedy, http.StatusNotAcceptable)
+	default:
+		index.send(w, r)
+	}
+}
+
+func newFile(name string, data []byte) (file, error) {
+	f := file{
+		plain:       data,
+		contentType: cmp.Or(mime.TypeByExtension(path.Ext(name)), "application/octet-stream"),
+		cache:       "no-cache",
+	}
+	if strings.HasPrefix(name, "assets/") { // the build puts a hash of the content into these names
+		f.cache = "public, max-age=31536000, immutable"
+	}
+	f.tag = fmt.Sprintf("%x", sha256.Sum256(data))
+	var b bytes.Buffer
+	z := gzip.NewWriter(&b)
+	if _, err := z.Write(data); err != nil {
+		return f, err
+	}
+	if err := z.Close(); err != nil {
+		return f, err
+	}
+	if b.Len() < len(data)*9/10 {
+		f.zipped = b.Bytes()
+	}
+	return f, nil
+}
+
+func (f file) send(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	body := f.plain
+	tag := f.tag
+	h.Set("Content-Type", f.contentType)
+	h.Set("Cache-Control", f.cache)
+	if f.zipped != nil {
+		h.Set("Vary", "Accept-Encoding")
+		if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") && r.Header.Get("Range") == "" {
+			h.Set("Content-Encoding", "gzip")
+			body, tag = f.zipped, tag+"-gzip"
+		}
+	}
+	h.Set("ETag", `"`+tag+`"`)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
+}
