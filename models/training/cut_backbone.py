@@ -100,7 +100,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("weights", type=pathlib.Path)
     parser.add_argument(
-        "--out", type=pathlib.Path, default=pathlib.Path(__file__).parent.parent / "taught" / "backbone.onnx"
+        "--out", type=pathlib.Path, default=pathlib.Path(__file__).parents[2] / "internal/teach/taught/backbone.onnx"
     )
     parser.add_argument("--whole", type=pathlib.Path)
     args = parser.parse_args()
