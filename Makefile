@@ -62,7 +62,7 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 
 .PHONY: test-plc
 test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection and a killed node, and 300 simulated lines
-	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./cmd/assayd
+	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./test/e2e/process
 	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./internal/line/plc -rapid.checks=300
 
 .PHONY: test-short
@@ -71,12 +71,12 @@ test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreS
 
 .PHONY: test-callers
 test-callers: setup ## Call each route at its maximum beside a line with a budget of 1 s; needs an idle machine
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./internal/node
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./test/e2e/node
 
 .PHONY: test-brokers
 test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ (from conda-forge); 2 minutes
 	@scripts/setup.sh brokers
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./internal/delivery ./cmd/assayd
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./internal/delivery ./test/e2e/process
 
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx
@@ -172,7 +172,7 @@ test-containers: build ## Lint the Dockerfile and the Helm chart, and read the c
 test-dashboard: setup ## Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
 	@scripts/setup.sh dashboard
 	@. scripts/env.sh; PATH=$$PATH:$$PWD/.tools/prometheus/usr/bin \
-	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./cmd/assayd
+	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./test/e2e/process
 
 .PHONY: test-clients
 test-clients: setup ## Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line

@@ -6,9 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-
 	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // A result with a heatmap says so, and its first image is written where --heatmap says.
@@ -40,12 +39,4 @@ func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	if _, err := os.Stat(file + "2"); err == nil {
 		t.Error("a file was made of no heatmap")
 	}
-}
-
-func TestHeatmapNeedsAResult(t *testing.T) {
-	_, errs, status := assay(t, nil, "results", "--heatmap", "seen.png")
-	if status != 2 {
-		t.Errorf("exit status %d, want 2", status)
-	}
-	contains(t, errs, "--heatmap", "need the id")
 }

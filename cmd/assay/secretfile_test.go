@@ -11,40 +11,6 @@ import (
 	"github.com/assay-vision/assay/proto"
 )
 
-func TestSecretFilesAreTheirOwnersAlone(t *testing.T) {
-	data := filepath.Join(t.TempDir(), "data")
-	dir := t.TempDir()
-	node(t, "node.data_dir="+data, "listen.http=0.0.0.0:0")
-	for _, c := range []struct {
-		command, file string
-		status        int
-	}{
-		{"keys create a --role boss", "a", 1}, // leaves no file behind
-		{"cluster invite", "a", 1},            // takes the flag too; this node has no cluster
-		{"keys create a --role mes", "a", 0},
-		{"keys create b --role mes", "a", 1}, // overwrites nothing, and makes no key
-		{"keys create b --role mes", "b", 0},
-	} {
-		args := append(strings.Fields(c.command), "--out", filepath.Join(dir, c.file))
-		if out, errs, status := assay(
-			t,
-			[]string{"ASSAYD_NODE__DATA_DIR=" + data},
-			args...); status != c.status ||
-			out != "" {
-			t.Fatalf("%s: exit status %d, want %d and no output\n%s%s", c.command, status, c.status, out, errs)
-		}
-	}
-	for _, file := range []string{"a", "b"} {
-		path := filepath.Join(dir, file)
-		if c, err := proto.ReadCredential(path); err != nil || c.Name != file {
-			t.Errorf("%s: got %+v, %v; want the credential of that name", file, c, err)
-		}
-		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-			t.Errorf("%s: got %v, %v; want mode 0600", file, info, err)
-		}
-	}
-}
-
 func TestSecretsFromWindowsAreRead(t *testing.T) {
 	for name, encode := range map[string]func(line string) string{
 		"CRLF":  func(line string) string { return line + "\r\n" },

@@ -6,9 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-
 	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func TestTablesFitTheTerminal(t *testing.T) {
@@ -139,6 +138,15 @@ func TestAnImageShowsTheChecksumsThatItHas(t *testing.T) {
 	} {
 		if got := imageOf(im); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func contains(t *testing.T, text string, wants ...string) {
+	t.Helper()
+	for _, w := range wants {
+		if !strings.Contains(text, w) {
+			t.Errorf("got\n%s\nwhich does not say %q", text, w)
 		}
 	}
 }

@@ -1,0 +1,88 @@
+package cli_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Of the boards that were called, only the one that a person found good comes into the folder, with the bytes that the
+// camera sent.
+func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
+	n := node(t)
+	demo, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	sent := map[string][]byte{}
+	frames := "file,serial,view,reference\n"
+	for i := 0; len(sent) < 3; i++ {
+		board, err := demo.Board(i)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(sent) < 2 == (len(board.Defects) == 0) {
+			continue // A and B have defects, C has none
+		}
+		serial := string(rune('A' + len(sent)))
+		if sent[serial], err = board.JPEG(95); err != nil {
+			t.Fatal(err)
+		}
+		frames += serial + ".jpg," + serial + ",top," + board.Reference + "\n"
+		if err := os.WriteFile(filepath.Join(dir, serial+".jpg"), sent[serial], 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(dir, "frames.csv"), []byte(frames), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "-r", "demo-board", dir); status != 0 {
+		t.Fatalf("exit status %d\n%s%s", status, out, errs)
+	}
+	conn, err := proto.Connect(n.GRPC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	results := assayv1.NewResultServiceClient(conn)
+	list, err := results.ListResults(
+		t.Context(),
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: "B"}},
+	)
+	if err != nil || len(list.GetResults()) != 1 {
+		t.Fatalf("%d results, %v; want 1", len(list.GetResults()), err)
+	}
+	id := list.GetResults()[0].GetId()
+	if _, err := results.Dispose(
+		t.Context(),
+		&assayv1.DisposeRequest{
+			Id:       id,
+			Operator: "Li",
+			Words:    []*assayv1.Word{{Id: "a", Kind: string(inspection.JudgedGood)}},
+		},
+	); err != nil {
+		t.Fatal(err)
+	}
+	good := filepath.Join(t.TempDir(), "good")
+	out, errs, status := assay(t, nil, "--addr", n.GRPC, "results", "--recipe", "demo-board", "--false-calls", good)
+	if status != 0 {
+		t.Fatalf("exit status %d\n%s%s", status, out, errs)
+	}
+	contains(t, out, "1 false calls", "teach")
+	files, err := os.ReadDir(good)
+	if err != nil || len(files) != 1 {
+		t.Fatalf("%d files, %v; want 1", len(files), err)
+	}
+	if data, err := os.ReadFile(filepath.Join(good, id+".jpg")); err != nil || string(data) != string(sent["B"]) {
+		t.Errorf("%d bytes, %v; want the %d that were sent", len(data), err, len(sent["B"]))
+	}
+	if _, errs, status = assay(t, nil, "results", "--false-calls", good, "--limit", "3"); status != 2 {
+		t.Errorf("with --limit: exit status %d, want 2: %s", status, errs)
+	}
+}

@@ -1,0 +1,48 @@
+package cli_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// NOTICE names every module that is in the programs, and no other. A name covers the modules below it, such as its /v2.
+func TestNoticeNamesTheModulesOfThePrograms(t *testing.T) {
+	notice, err := os.ReadFile(testutil.RepoPath("NOTICE"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(notice), "Go modules compiled into the programs")
+	named := submatches(`\s([a-z.]+\.[a-z]+/[\w./-]*\w)`, section)
+	out, err := exec.CommandContext(t.Context(), "go", "version", "-m", filepath.Join(bin, "assay"), filepath.Join(bin, "assayd")).
+		Output()
+	linked := submatches(`\tdep\t(\S+)`, string(out))
+	if err != nil || len(linked) == 0 {
+		t.Fatalf("go version -m names no module: %v\n%s", err, out)
+	}
+	covers := func(name, module string) bool { return strings.HasPrefix(module+"/", name+"/") }
+	for _, module := range linked {
+		if !slices.ContainsFunc(named, func(name string) bool { return covers(name, module) }) {
+			t.Errorf("%s is in a program and not in NOTICE: add it under its licence", module)
+		}
+	}
+	for _, name := range named {
+		if !slices.ContainsFunc(linked, func(module string) bool { return covers(name, module) }) {
+			t.Errorf("%s is in NOTICE and in no program: remove it", name)
+		}
+	}
+}
+
+func submatches(pattern, text string) (found []string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found = append(found, m[1])
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
