@@ -16,16 +16,16 @@ import (
 type actTable struct {
 	kind  string
 	store Store
-	apply func(inspection.Act) // called serially for each new version
+	apply func(inspection.SharedRecord) // called serially for each new version
 
 	writeMu sync.Mutex // serialises changes, from the read until the write is durable
 
 	mu   sync.Mutex
-	acts map[string]inspection.Act // by name
+	acts map[string]inspection.SharedRecord // by name
 }
 
 // load applies acts that are already stored.
-func (r *actTable) load(acts []inspection.Act) {
+func (r *actTable) load(acts []inspection.SharedRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range acts {
@@ -37,12 +37,12 @@ func (r *actTable) load(acts []inspection.Act) {
 }
 
 // isNewer reports whether an act is of this kind and supersedes what is known. mu is held.
-func (r *actTable) isNewer(a inspection.Act) bool {
+func (r *actTable) isNewer(a inspection.SharedRecord) bool {
 	existing, ok := r.acts[a.Name]
 	return a.Kind == r.kind && (!ok || a.Supersedes(existing))
 }
 
-func (r *actTable) all() []inspection.Act {
+func (r *actTable) all() []inspection.SharedRecord {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Collect(maps.Values(r.acts))
@@ -54,13 +54,13 @@ func (r *actTable) record(ctx context.Context, by, name string, what any) error 
 	if err != nil {
 		return fmt.Errorf("write %s %s: %w", r.kind, name, err)
 	}
-	stored, err := r.store.Acts(ctx)
+	stored, err := r.store.SharedRecords(ctx)
 	if err != nil {
 		return fmt.Errorf("read %s %s: %w", r.kind, name, err)
 	}
 	r.mu.Lock()
 	count := r.acts[name].Count + 1
-	stale := slices.ContainsFunc(stored, func(a inspection.Act) bool {
+	stale := slices.ContainsFunc(stored, func(a inspection.SharedRecord) bool {
 		return a.Name == name && r.isNewer(a)
 	})
 	r.mu.Unlock()
@@ -68,9 +68,9 @@ func (r *actTable) record(ctx context.Context, by, name string, what any) error 
 		r.load(stored)
 		return r.conflict(name)
 	}
-	kept, err := r.store.RecordActs(
+	kept, err := r.store.SaveSharedRecords(
 		ctx,
-		inspection.Act{
+		inspection.SharedRecord{
 			Kind:  r.kind,
 			Name:  name,
 			Count: count,
@@ -99,7 +99,7 @@ func (r *actTable) conflict(name string) error {
 }
 
 // merge applies acts that other nodes recorded.
-func (r *actTable) merge(acts []inspection.Act) {
+func (r *actTable) merge(acts []inspection.SharedRecord) {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
 	r.load(acts)

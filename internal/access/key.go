@@ -64,7 +64,7 @@ func ParseAuthorization(authorization string) (key string, ok bool) {
 	return "", false
 }
 
-func keyOf(a inspection.Act) (Key, error) {
+func keyOf(a inspection.SharedRecord) (Key, error) {
 	var k Key
 	if err := json.Unmarshal(a.Body, &k); err != nil {
 		return k, fmt.Errorf("the record of key %s cannot be read: %w", a.Name, err)

@@ -15,10 +15,10 @@ import (
 
 // Store persists the records of keys and accounts.
 type Store interface {
-	// Acts returns the latest version of each record.
-	Acts(ctx context.Context) ([]inspection.Act, error)
-	// RecordActs stores each act that supersedes the stored one, and returns those that it stored.
-	RecordActs(ctx context.Context, acts ...inspection.Act) ([]inspection.Act, error)
+	// SharedRecords returns the latest version of each record.
+	SharedRecords(ctx context.Context) ([]inspection.SharedRecord, error)
+	// SaveSharedRecords stores each act that supersedes the stored one, and returns those that it stored.
+	SaveSharedRecords(ctx context.Context, acts ...inspection.SharedRecord) ([]inspection.SharedRecord, error)
 }
 
 // Registry holds API keys, user accounts and login sessions. It is safe for concurrent use.
@@ -51,9 +51,9 @@ func Open(ctx context.Context, store Store, log *slog.Logger) (*Registry, error)
 		kind:  keyKind,
 		store: store,
 		apply: b.applyKey,
-		acts:  map[string]inspection.Act{},
+		acts:  map[string]inspection.SharedRecord{},
 	}
-	acts, err := store.Acts(ctx)
+	acts, err := store.SharedRecords(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read keys and accounts: %w", err)
 	}
@@ -73,17 +73,19 @@ func (b *Registry) Close() error {
 	return nil
 }
 
-// Acts returns the records of all keys and accounts, for synchronisation with other nodes.
-func (b *Registry) Acts() []inspection.Act { return append(b.all(), b.users.all()...) }
+// SharedRecords returns the records of all keys and accounts, for synchronisation with other nodes.
+func (b *Registry) SharedRecords() []inspection.SharedRecord {
+	return append(b.all(), b.users.all()...)
+}
 
 // Merge applies the records from other nodes that supersede the local ones.
-func (b *Registry) Merge(acts []inspection.Act) {
+func (b *Registry) Merge(acts []inspection.SharedRecord) {
 	b.merge(acts)
 	b.users.merge(acts)
 }
 
 // applyKey activates a new version of a key and cancels the calls that use the old one.
-func (b *Registry) applyKey(a inspection.Act) {
+func (b *Registry) applyKey(a inspection.SharedRecord) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	old := b.keys[a.Name]

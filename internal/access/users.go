@@ -84,7 +84,7 @@ func newUserTable(store Store, log *slog.Logger) *userTable {
 		kind:  accountKind,
 		store: store,
 		apply: p.applyAccount,
-		acts:  map[string]inspection.Act{},
+		acts:  map[string]inspection.SharedRecord{},
 	}
 	return p
 }
@@ -98,7 +98,7 @@ func (p *userTable) close() {
 }
 
 // applyAccount activates a new version of an account and ends its sessions.
-func (p *userTable) applyAccount(act inspection.Act) {
+func (p *userTable) applyAccount(act inspection.SharedRecord) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.accounts, act.Name)

@@ -142,11 +142,14 @@ func TestSessionsEnd(t *testing.T) {
 }
 
 // acts keeps acts in memory: nothing of a database may run in a bubble of time.
-type acts struct{ kept []inspection.Act }
+type acts struct{ kept []inspection.SharedRecord }
 
-func (a *acts) Acts(context.Context) ([]inspection.Act, error) { return a.kept, nil }
+func (a *acts) SharedRecords(context.Context) ([]inspection.SharedRecord, error) { return a.kept, nil }
 
-func (a *acts) RecordActs(_ context.Context, more ...inspection.Act) ([]inspection.Act, error) {
+func (a *acts) SaveSharedRecords(
+	_ context.Context,
+	more ...inspection.SharedRecord,
+) ([]inspection.SharedRecord, error) {
 	a.kept = append(a.kept, more...)
 	return more, nil
 }
@@ -213,7 +216,7 @@ func TestAccountsAreMerged(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := create(t, here, top, time.Time{})
-	there.Merge(here.Acts())
+	there.Merge(here.SharedRecords())
 	if _, _, err := there.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("an account of another node: got %v", err)
 	}
@@ -224,9 +227,13 @@ func TestAccountsAreMerged(t *testing.T) {
 	if err := here.Revoke(t.Context(), "root", "top"); err != nil {
 		t.Fatal(err)
 	}
-	there.Merge(here.Acts())
+	there.Merge(here.SharedRecords())
 	_ = ended(valid, t)
-	if len(inspection.NewerActs(here.Acts(), there.Acts()))+len(inspection.NewerActs(there.Acts(), here.Acts())) > 0 {
+	if len(
+		inspection.NewerSharedRecords(here.SharedRecords(), there.SharedRecords()),
+	)+len(
+		inspection.NewerSharedRecords(there.SharedRecords(), here.SharedRecords()),
+	) > 0 {
 		t.Error("two nodes that know the same have another digest")
 	}
 }

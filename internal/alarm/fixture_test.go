@@ -28,7 +28,7 @@ type testNode struct {
 
 	orders  []inspection.JobOrder
 	failing []string
-	disk    store.DiskOutlook
+	disk    store.DiskForecast
 
 	clockStep         time.Duration
 	diskFull, loseAck bool
@@ -60,7 +60,7 @@ func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testN
 	must(t, err)
 	t.Cleanup(func() { _ = st.Close() })
 	n := &testNode{Store: st, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
-	n.disk = store.DiskOutlook{Space: 100 << 30, BudgetLeft: math.MaxInt64}
+	n.disk = store.DiskForecast{Space: 100 << 30, BudgetLeft: math.MaxInt64}
 	n.restart()
 	return n
 }
@@ -72,13 +72,13 @@ func (n *testNode) restart() {
 	n.m, err = New(n.t.Context(), n.cfg, n, Sources{
 		Orders:    func() []inspection.JobOrder { return n.orders },
 		Failing:   func(context.Context) ([]string, error) { return n.failing, nil },
-		Disk:      func(context.Context) (store.DiskOutlook, error) { return n.disk, nil },
+		Disk:      func(context.Context) (store.DiskForecast, error) { return n.disk, nil },
 		Recording: func() bool { return !n.diskFull },
 	}, slog.New(slog.NewTextHandler(n.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})), prometheus.NewRegistry())
 	must(n.t, err)
 }
 
-func (n *testNode) Wall() time.Time { return time.Now().Round(0).Add(n.clockStep) }
+func (n *testNode) WallClock() time.Time { return time.Now().Round(0).Add(n.clockStep) }
 
 func (n *testNode) SaveAlarmState(
 	ctx context.Context,

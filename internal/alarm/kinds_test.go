@@ -207,7 +207,7 @@ func TestConsumerFailing(t *testing.T) {
 func TestDiskSpace(t *testing.T) {
 	n := open(t, disk)
 	set := func(space, budgetLeft, images, database int64) {
-		n.disk = store.DiskOutlook{
+		n.disk = store.DiskForecast{
 			Space:          space << 30,
 			BudgetLeft:     budgetLeft << 30,
 			ImagesPerDay:   images << 30,

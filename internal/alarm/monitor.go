@@ -39,15 +39,15 @@ type Store interface {
 	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
 	LotIsComplete(ctx context.Context, o inspection.JobOrder) (bool, error)
 	KnownNodes(ctx context.Context) ([]string, error)
-	Wall() time.Time
+	WallClock() time.Time
 }
 
 // Sources are the inputs besides the store. All are required.
 type Sources struct {
-	Orders    func() []inspection.JobOrder                     // the current one of each station
-	Failing   func(context.Context) ([]string, error)          // the consumers that fail now, at any node
-	Disk      func(context.Context) (store.DiskOutlook, error) // this node's
-	Recording func() bool                                      // a frame that arrives now reaches the database
+	Orders    func() []inspection.JobOrder                      // the current one of each station
+	Failing   func(context.Context) ([]string, error)           // the consumers that fail now, at any node
+	Disk      func(context.Context) (store.DiskForecast, error) // this node's
+	Recording func() bool                                       // a frame that arrives now reaches the database
 }
 
 // Monitor evaluates the rules and knows the active alarms. Active, Bits and Warnings never wait.
@@ -101,7 +101,7 @@ func New(
 				return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
 			},
 		)
-		e.m, e.wall, e.settings, e.state = m, st.Wall, e.rules.digest(), newState()
+		e.m, e.wall, e.settings, e.state = m, st.WallClock, e.rules.digest(), newState()
 		if err := e.sync(ctx); err != nil {
 			return nil, err
 		}
@@ -168,7 +168,7 @@ func (m *Monitor) clearFormerNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l := ledger{wall: m.store.Wall}
+	l := ledger{wall: m.store.WallClock}
 	for _, a := range others {
 		if !slices.Contains(known, a.Node) {
 			l.clear(a)

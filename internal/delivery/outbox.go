@@ -35,15 +35,15 @@ type Store interface {
 	) (store.Consumer, store.ConsumerLease, error)
 	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
 	RewindConsumer(ctx context.Context, name string, cursor uint64) error
-	SetAside(ctx context.Context, a inspection.RefusedPart) error
-	SetAsideAfter(
+	AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error
+	DeadLettersAfter(
 		ctx context.Context,
 		consumer string,
 		after inspection.ResultID,
 		limit int,
 	) ([]inspection.RefusedPart, error)
-	ClearSetAside(ctx context.Context, a inspection.RefusedPart) error
-	Refused(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
+	RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error
+	DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
 	EventsAfter(ctx context.Context, cursor uint64) (int, error)
 	CursorAt(ctx context.Context, from time.Time) (uint64, error)
 	ChangeCursor(ctx context.Context, revision uint64) (string, error)
@@ -159,7 +159,7 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 		} else if err := c.sinkFault(); err != nil {
 			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
 		}
-		switch n, latest, err := o.store.Refused(ctx, c.Name); {
+		switch n, latest, err := o.store.DeadLetters(ctx, c.Name); {
 		case err != nil:
 			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
 		case len(latest) > 0:
@@ -196,7 +196,7 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatu
 		if d.Behind, err = c.behind(ctx, state.Cursor); err != nil {
 			return nil, err
 		}
-		if d.Refused, d.Latest, err = o.store.Refused(ctx, c.Name); err != nil {
+		if d.Refused, d.Latest, err = o.store.DeadLetters(ctx, c.Name); err != nil {
 			return nil, err
 		}
 		all = append(all, d)

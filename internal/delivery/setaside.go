@@ -24,7 +24,7 @@ func (c *consumer) setAside(ctx context.Context, p inspection.Part, why error) e
 			why,
 		)
 	}
-	return c.store.SetAside(ctx, inspection.RefusedPart{
+	return c.store.AddDeadLetter(ctx, inspection.RefusedPart{
 		Consumer: c.Name,
 		Part:     p.ID,
 		Revision: p.Revision,
@@ -81,7 +81,7 @@ func (c *consumer) retryPage(
 	ctx context.Context,
 	after inspection.ResultID,
 ) (next inspection.ResultID, progress bool, err error) {
-	asides, err := c.store.SetAsideAfter(ctx, c.Name, after, pageSize)
+	asides, err := c.store.DeadLettersAfter(ctx, c.Name, after, pageSize)
 	if err != nil {
 		return after, false, err
 	}
@@ -93,7 +93,7 @@ func (c *consumer) retryPage(
 		if !done {
 			continue
 		}
-		if err := c.store.ClearSetAside(ctx, a); err != nil {
+		if err := c.store.RemoveDeadLetter(ctx, a); err != nil {
 			return a.Part, false, err
 		}
 		progress = true

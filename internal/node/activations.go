@@ -19,9 +19,9 @@ const activationKind = "activation"
 func (n *Node) activations() map[string][]inspection.Activation {
 	acts := slices.DeleteFunc(
 		slices.Clone(*n.acts.known.Load()),
-		func(a inspection.Act) bool { return a.Kind != activationKind },
+		func(a inspection.SharedRecord) bool { return a.Kind != activationKind },
 	)
-	slices.SortFunc(acts, func(a, b inspection.Act) int {
+	slices.SortFunc(acts, func(a, b inspection.SharedRecord) int {
 		return cmp.Compare(a.Count, b.Count)
 	})
 	all := map[string][]inspection.Activation{}
@@ -85,7 +85,7 @@ func (n *Node) publishActivation(
 		return a, false, err
 	}
 	count := len(history) + 1
-	kept, err := n.store.RecordActs(ctx, inspection.Act{
+	kept, err := n.store.SaveSharedRecords(ctx, inspection.SharedRecord{
 		Kind:  activationKind,
 		Name:  fmt.Sprintf("%s/%d", a.Model, count),
 		Count: count,

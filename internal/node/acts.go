@@ -26,11 +26,11 @@ const (
 // sharedActs caches the administrative changes in the shared database: keys, users, certificates and activations. It
 // writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
 type sharedActs struct {
-	known   atomic.Pointer[[]inspection.Act] // replaced, never changed
-	reached atomic.Pointer[time.Time]        // the last read of the database; nil: it failed
+	known   atomic.Pointer[[]inspection.SharedRecord] // replaced, never changed
+	reached atomic.Pointer[time.Time]                 // the last read of the database; nil: it failed
 
 	syncing sync.Mutex
-	saved   []inspection.Act // in actsFile
+	saved   []inspection.SharedRecord // in actsFile
 }
 
 // openActs applies the changes made while the node was down, before it serves or loads a model.
@@ -39,7 +39,7 @@ func (n *Node) openActs(ctx context.Context) error {
 		return nil
 	}
 	path := filepath.Join(n.cfg.Node.DataDir, actsFile)
-	var saved []inspection.Act
+	var saved []inspection.SharedRecord
 	file, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(file, &saved)
@@ -85,15 +85,15 @@ func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 }
 
 // mergeActs merges acts and this node's own changes into the cache, and returns its contents. syncing is held.
-func (n *Node) mergeActs(acts []inspection.Act) []inspection.Act {
-	sources := [][]inspection.Act{acts, n.access.Acts()}
+func (n *Node) mergeActs(acts []inspection.SharedRecord) []inspection.SharedRecord {
+	sources := [][]inspection.SharedRecord{acts, n.access.SharedRecords()}
 	if n.certs != nil {
-		sources = append(sources, n.certs.Acts())
+		sources = append(sources, n.certs.SharedRecords())
 	}
 	known := *n.acts.known.Load()
 	for _, source := range sources {
-		if newer := inspection.NewerActs(source, known); len(newer) > 0 {
-			known = append(inspection.NewerActs(known, newer), newer...)
+		if newer := inspection.NewerSharedRecords(source, known); len(newer) > 0 {
+			known = append(inspection.NewerSharedRecords(known, newer), newer...)
 		}
 	}
 	n.acts.known.Store(&known)
@@ -104,7 +104,7 @@ func (n *Node) mergeActs(acts []inspection.Act) []inspection.Act {
 func (n *Node) syncActs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, actsTimeout)
 	defer cancel()
-	stored, err := n.store.Acts(ctx)
+	stored, err := n.store.SharedRecords(ctx)
 	if err != nil {
 		n.acts.reached.Store(nil)
 		return err
@@ -114,8 +114,8 @@ func (n *Node) syncActs(ctx context.Context) error {
 	known := n.mergeActs(stored)
 	n.acts.syncing.Unlock()
 	n.access.Merge(known)
-	if lacking := inspection.NewerActs(known, stored); len(lacking) > 0 {
-		_, err = n.store.RecordActs(ctx, lacking...)
+	if lacking := inspection.NewerSharedRecords(known, stored); len(lacking) > 0 {
+		_, err = n.store.SaveSharedRecords(ctx, lacking...)
 	}
 	if n.certs != nil {
 		err = errors.Join(err, n.certs.Merge(ctx, known))
@@ -128,7 +128,7 @@ func (n *Node) saveActs() error {
 	n.acts.syncing.Lock()
 	defer n.acts.syncing.Unlock()
 	known := n.mergeActs(nil)
-	if len(inspection.NewerActs(known, n.acts.saved)) == 0 {
+	if len(inspection.NewerSharedRecords(known, n.acts.saved)) == 0 {
 		return nil
 	}
 	path := filepath.Join(n.cfg.Node.DataDir, actsFile)

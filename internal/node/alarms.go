@@ -77,7 +77,7 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
 		Orders:    n.jobs.current,
 		Failing:   n.failingConsumers,
-		Disk:      n.images.Outlook,
+		Disk:      n.images.Forecast,
 		Recording: func() bool { return n.recording() == inspection.RecordingStatus{} },
 	}, n.log, n.reg)
 	return err

@@ -51,7 +51,7 @@ func (n *Node) stationWork(ctx context.Context, at station, connected time.Time)
 		inspection.PartQuery{
 			Line:    at.line,
 			Station: at.name,
-			From:    n.store.Wall().Add(-time.Since(connected) - time.Second),
+			From:    n.store.WallClock().Add(-time.Since(connected) - time.Second),
 			Limit:   1,
 		},
 	)

@@ -108,7 +108,7 @@ func (j *jobOrders) follow(ctx context.Context) {
 			}
 		}
 		select {
-		case <-time.After(store.OrderLead / 4):
+		case <-time.After(store.JobOrderDelay / 4):
 		case <-ctx.Done():
 			return
 		}
@@ -124,7 +124,7 @@ func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspec
 	j.add([]inspection.JobOrder{o})
 	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // and a little longer, for the error of the nodes' clocks
 		select {
-		case <-time.After(min(wait, store.OrderLead) + store.OrderLead/10):
+		case <-time.After(min(wait, store.JobOrderDelay) + store.JobOrderDelay/10):
 		case <-ctx.Done():
 			return o, context.Cause(ctx)
 		}

@@ -184,7 +184,7 @@ func (n *Node) openDesk(context.Context) error {
 	dc.PoisonAttempts = c.PoisonAttempts
 	dc.CommitGroup = c.CommitGroup
 	dc.KeepSimulated = n.cfg.Images.KeepSimulated
-	dc.Now = n.store.Wall
+	dc.Now = n.store.WallClock
 	desk, err := pipeline.New(
 		dc,
 		n.catalog.WaitForModel(n.inspector()),

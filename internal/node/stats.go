@@ -30,7 +30,7 @@ func (c StatsConfig) validate(p *problems) {
 // openStats makes a stopping node save its last answer times.
 func (n *Node) openStats(context.Context) error {
 	n.onClose(func(ctx context.Context) error {
-		if err := n.store.SaveAnswers(ctx); err != nil {
+		if err := n.store.FlushAnswerTimes(ctx); err != nil {
 			n.log.Warn("the last answer times are missing from the statistics", "error", err)
 		}
 		return nil
@@ -40,7 +40,7 @@ func (n *Node) openStats(context.Context) error {
 
 func (n *Node) followStats(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {
-		n.every(ctx, saveAnswersEvery, "answer times are not saved", n.store.SaveAnswers)
+		n.every(ctx, saveAnswersEvery, "answer times are not saved", n.store.FlushAnswerTimes)
 	})
 	work.Go(func() {
 		n.every(ctx, time.Minute, "older results are not counted in the statistics", n.store.Backfill)

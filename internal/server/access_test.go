@@ -42,12 +42,15 @@ func (keyless) Identify(string) (access.Principal, context.Context, error) {
 // ledger keeps acts in memory.
 type ledger struct {
 	mu   sync.Mutex
-	acts []inspection.Act
+	acts []inspection.SharedRecord
 }
 
-func (l *ledger) Acts(context.Context) ([]inspection.Act, error) { return nil, nil }
+func (l *ledger) SharedRecords(context.Context) ([]inspection.SharedRecord, error) { return nil, nil }
 
-func (l *ledger) RecordActs(_ context.Context, acts ...inspection.Act) ([]inspection.Act, error) {
+func (l *ledger) SaveSharedRecords(
+	_ context.Context,
+	acts ...inspection.SharedRecord,
+) ([]inspection.SharedRecord, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.acts = append(l.acts, acts...)

@@ -320,7 +320,7 @@ func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer,
 	switch {
 	case err == nil:
 		if sums := st.srv.deps.Statistics; sums != nil {
-			sums.Answered(job, answer)
+			sums.ObserveAnswer(job, answer)
 		}
 		return answer, true
 	case st.ctx.Err() != nil:

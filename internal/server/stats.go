@@ -15,12 +15,12 @@ import (
 
 // Statistics keeps the sums behind GET /v1/stats; see package store.
 type Statistics interface {
-	// Sums answers a query, or returns ErrInvalid.
-	Sums(ctx context.Context, q stats.Query) (stats.Sums, error)
-	// Answered counts an answer's time. It must not wait.
-	Answered(job inspection.Job, a inspection.Answer)
-	// Wall returns the time by the clock that dates the results.
-	Wall() time.Time
+	// ReadStatistics answers a query, or returns ErrInvalid.
+	ReadStatistics(ctx context.Context, q stats.Query) (stats.Sums, error)
+	// ObserveAnswer counts an answer's time. It must not wait.
+	ObserveAnswer(job inspection.Job, a inspection.Answer)
+	// WallClock returns the time by the clock that dates the results.
+	WallClock() time.Time
 }
 
 func (s *Server) handleStats(w http.ResponseWriter, r *http.Request) {
@@ -36,7 +36,7 @@ func (s *Server) report(ctx context.Context, rawQuery string) (stats.Report, err
 	if s.deps.Statistics == nil {
 		return stats.Report{}, fmt.Errorf("%w: this node keeps no statistics", inspection.ErrNotFound)
 	}
-	now := s.deps.Statistics.Wall()
+	now := s.deps.Statistics.WallClock()
 	q, err := parseStatsQuery(rawQuery, s.deps.Calendar, now)
 	if err != nil {
 		return stats.Report{}, err
@@ -47,7 +47,7 @@ func (s *Server) report(ctx context.Context, rawQuery string) (stats.Report, err
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return stats.Report{}, err
 	}
-	sums, err := s.deps.Statistics.Sums(ctx, q)
+	sums, err := s.deps.Statistics.ReadStatistics(ctx, q)
 	if err != nil {
 		return stats.Report{}, err
 	}

@@ -14,10 +14,11 @@ import (
 // echoedSums has one group, whose line names the lines that the query allows.
 type echoedSums struct{}
 
-func (echoedSums) Answered(inspection.Job, inspection.Answer) {}
-func (echoedSums) Wall() time.Time                            { return time.Date(2026, 12, 25, 10, 20, 0, 0, time.UTC) }
+func (echoedSums) ObserveAnswer(inspection.Job, inspection.Answer) {}
 
-func (echoedSums) Sums(_ context.Context, q stats.Query) (stats.Sums, error) {
+func (echoedSums) WallClock() time.Time { return time.Date(2026, 12, 25, 10, 20, 0, 0, time.UTC) }
+
+func (echoedSums) ReadStatistics(_ context.Context, q stats.Query) (stats.Sums, error) {
 	return stats.Sums{Rows: []stats.Sum{{Key: stats.Key{Line: strings.Join(q.Lines, "+")}}}}, nil
 }
 

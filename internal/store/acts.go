@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Acts returns the latest version of each administrative record, sorted by kind and name.
-func (s *Store) Acts(ctx context.Context) (acts []inspection.Act, err error) {
+// SharedRecords returns the latest version of each administrative record, sorted by kind and name.
+func (s *Store) SharedRecords(ctx context.Context) (acts []inspection.SharedRecord, err error) {
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		acts, err = readActs(ctx, q, "")
 		return err
@@ -20,8 +20,11 @@ func (s *Store) Acts(ctx context.Context) (acts []inspection.Act, err error) {
 	return acts, nil
 }
 
-// RecordActs atomically stores each act that supersedes the stored one, and returns those that it stored.
-func (s *Store) RecordActs(ctx context.Context, acts ...inspection.Act) (kept []inspection.Act, err error) {
+// SaveSharedRecords atomically stores each act that supersedes the stored one, and returns those that it stored.
+func (s *Store) SaveSharedRecords(
+	ctx context.Context,
+	acts ...inspection.SharedRecord,
+) (kept []inspection.SharedRecord, err error) {
 	err = s.w.transact(ctx, func(t *tx) error {
 		kept = nil
 		for _, a := range acts {
@@ -47,8 +50,8 @@ func (s *Store) RecordActs(ctx context.Context, acts ...inspection.Act) (kept []
 	return kept, nil
 }
 
-func readActs(ctx context.Context, q querier, where string, args ...any) ([]inspection.Act, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.Act, err error) {
+func readActs(ctx context.Context, q querier, where string, args ...any) ([]inspection.SharedRecord, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.SharedRecord, err error) {
 		err = rows.Scan(&a.Kind, &a.Name, &a.Count, &a.By, timeColumn{&a.At}, &a.Body)
 		return a, err
 	}, "SELECT kind, name, count, by, at, body FROM acts "+where+" ORDER BY kind, name", args...)

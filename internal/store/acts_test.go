@@ -14,8 +14,8 @@ import (
 func TestActsKeepTheLatestVersion(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	act := func(name string, count int) inspection.Act {
-		return inspection.Act{
+	act := func(name string, count int) inspection.SharedRecord {
+		return inspection.SharedRecord{
 			Kind:  "key",
 			Name:  name,
 			Count: count,
@@ -24,12 +24,12 @@ func TestActsKeepTheLatestVersion(t *testing.T) {
 			Body:  []byte{0, byte(count)},
 		}
 	}
-	for _, step := range []struct{ give, kept []inspection.Act }{
-		{[]inspection.Act{act("top", 1), act("side", 1)}, []inspection.Act{act("top", 1), act("side", 1)}},
-		{[]inspection.Act{act("top", 3), act("side", 1)}, []inspection.Act{act("top", 3)}},
-		{[]inspection.Act{act("top", 2)}, nil}, // came late
+	for _, step := range []struct{ give, kept []inspection.SharedRecord }{
+		{[]inspection.SharedRecord{act("top", 1), act("side", 1)}, []inspection.SharedRecord{act("top", 1), act("side", 1)}},
+		{[]inspection.SharedRecord{act("top", 3), act("side", 1)}, []inspection.SharedRecord{act("top", 3)}},
+		{[]inspection.SharedRecord{act("top", 2)}, nil}, // came late
 	} {
-		kept, err := s.RecordActs(t.Context(), step.give...)
+		kept, err := s.SaveSharedRecords(t.Context(), step.give...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,11 +40,11 @@ func TestActsKeepTheLatestVersion(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := open(t, dir).Acts(t.Context())
+	got, err := open(t, dir).SharedRecords(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff([]inspection.Act{act("side", 1), act("top", 3)}, got); d != "" {
+	if d := cmp.Diff([]inspection.SharedRecord{act("side", 1), act("top", 3)}, got); d != "" {
 		t.Errorf("after a restart (-want +got):\n%s", d)
 	}
 }

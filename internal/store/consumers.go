@@ -77,8 +77,8 @@ func (t *tx) saveConsumer(c Consumer) error {
 	return err
 }
 
-// SetAside stores a rejected part. It replaces earlier entries for that part.
-func (s *Store) SetAside(ctx context.Context, a inspection.RefusedPart) error {
+// AddDeadLetter stores a rejected part. It replaces earlier entries for that part.
+func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		if err := t.clearSetAside(a); err != nil {
 			return err
@@ -100,8 +100,8 @@ func (s *Store) SetAside(ctx context.Context, a inspection.RefusedPart) error {
 	return nil
 }
 
-// ClearSetAside forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
-func (s *Store) ClearSetAside(ctx context.Context, a inspection.RefusedPart) error {
+// RemoveDeadLetter forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
+func (s *Store) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
 	if err := s.w.transact(ctx, func(t *tx) error {
 		return t.clearSetAside(a)
 	}); err != nil {
@@ -120,8 +120,8 @@ func (t *tx) clearSetAside(a inspection.RefusedPart) error {
 	return err
 }
 
-// SetAsideAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
-func (s *Store) SetAsideAfter(
+// DeadLettersAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
+func (s *Store) DeadLettersAfter(
 	ctx context.Context,
 	consumer string,
 	after inspection.ResultID,
@@ -144,8 +144,8 @@ func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]
 	}, "SELECT consumer, part, revision, error, at FROM set_aside WHERE consumer = ?1 "+terms, args...)
 }
 
-// Refused returns the number of a consumer's set-aside parts, and the latest of them.
-func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
+// DeadLetters returns the number of a consumer's set-aside parts, and the latest of them.
+func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM set_aside WHERE consumer = ?1", consumer)
 		if err != nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Decided returns the latest results of a recipe that have a disposition and an effective verdict, the newest first and
-// at most limit (1 to 1000). Bulk decisions, simulated results and the images of heatmaps are left out.
-func (s *Store) Decided(
+// DecidedResults returns the latest results of a recipe that have a disposition and an effective verdict, the newest
+// first and at most limit (1 to 1000). Bulk decisions, simulated results and the images of heatmaps are left out.
+func (s *Store) DecidedResults(
 	ctx context.Context,
 	recipe string,
 	v inspection.Verdict,

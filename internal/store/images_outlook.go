@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// DiskOutlook is what a forecast of the data disk needs. Sizes are in bytes.
-type DiskOutlook struct {
+// DiskForecast is what a forecast of the data disk needs. Sizes are in bytes.
+type DiskForecast struct {
 	Space      int64 // free, above the reserve at which images are deleted early; may be negative
 	BudgetLeft int64 // by how much the images may still grow; 0 also while the database cannot be read
 	Partial    bool  // the database cannot be read, so a forecast may be too long
@@ -18,13 +18,13 @@ type DiskOutlook struct {
 	FullDay                      bool  // the rates cover about a day
 }
 
-// Outlook returns the state of the data disk. It also works without the database.
-func (im *Images) Outlook(ctx context.Context) (DiskOutlook, error) {
+// Forecast returns the state of the data disk. It also works without the database.
+func (im *Images) Forecast(ctx context.Context) (DiskForecast, error) {
 	free, err := diskFree(im.dir)
 	if err != nil {
-		return DiskOutlook{}, fmt.Errorf("images: read free disk space: %w", err)
+		return DiskForecast{}, fmt.Errorf("images: read free disk space: %w", err)
 	}
-	o := DiskOutlook{
+	o := DiskForecast{
 		Space:      free - im.reserve(),
 		BudgetLeft: math.MaxInt64,
 		FullDay:    im.rates.images.coversDay(),

@@ -230,13 +230,13 @@ func (im *importer) jobOrders(ctx context.Context) error {
 // acts imports keys, accounts and certificates. One that is here changes only by a decision that is later by count and
 // by time, so an old directory does not undo a revocation.
 func (im *importer) acts(ctx context.Context) error {
-	theirs, err1 := im.src.Acts(ctx)
-	ours, err2 := im.s.Acts(ctx)
+	theirs, err1 := im.src.SharedRecords(ctx)
+	ours, err2 := im.s.SharedRecords(ctx)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	theirs = slices.DeleteFunc(theirs, func(a inspection.Act) bool {
-		i := slices.IndexFunc(ours, func(o inspection.Act) bool {
+	theirs = slices.DeleteFunc(theirs, func(a inspection.SharedRecord) bool {
+		i := slices.IndexFunc(ours, func(o inspection.SharedRecord) bool {
 			return o.Kind == a.Kind && o.Name == a.Name
 		})
 		if i < 0 || a.Count > ours[i].Count && a.At.After(ours[i].At) {
@@ -247,7 +247,7 @@ func (im *importer) acts(ctx context.Context) error {
 		}
 		return true
 	})
-	kept, err := im.s.RecordActs(ctx, theirs...)
+	kept, err := im.s.SaveSharedRecords(ctx, theirs...)
 	im.Acts = len(kept)
 	return err
 }

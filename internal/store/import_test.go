@@ -88,10 +88,22 @@ func TestImportBringsEverything(t *testing.T) {
 	)
 	for i, at := range []*store.Store{old.s, s} {
 		day := trueDate.AddDate(0, 0, i)
-		_, err := at.RecordActs(
+		_, err := at.SaveSharedRecords(
 			ctx,
-			inspection.Act{Kind: "key", Name: "both", Count: 5 - i, At: day, Body: []byte{byte(i)}},
-			inspection.Act{Kind: "key", Name: day.String(), Count: 1, At: day, Body: []byte("1")},
+			inspection.SharedRecord{
+				Kind:  "key",
+				Name:  "both",
+				Count: 5 - i,
+				At:    day,
+				Body:  []byte{byte(i)},
+			},
+			inspection.SharedRecord{
+				Kind:  "key",
+				Name:  day.String(),
+				Count: 1,
+				At:    day,
+				Body:  []byte("1"),
+			},
 		)
 		noError(t, err)
 		noError(t, at.RecordJobOrders(ctx, inspection.JobOrder{Line: "L1", Station: "both", Count: 5 - i, At: day},

@@ -10,8 +10,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// OrderLead is how long after it was given a job order takes effect in a shared database. All nodes read it meanwhile.
-const OrderLead = 500 * time.Millisecond
+// JobOrderDelay is how long after it was given a job order takes effect in a shared database. All nodes read it
+// meanwhile.
+const JobOrderDelay = 500 * time.Millisecond
 
 // productLookback is how many job orders back the product of a kept recipe is looked for.
 const productLookback = 1000
@@ -37,7 +38,7 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 		o.At = s.cfg.Now().UTC().Truncate(time.Microsecond)
 		o.Since = s.Now()
 		if t.w.shared {
-			o.Since = o.Since.Add(OrderLead)
+			o.Since = o.Since.Add(JobOrderDelay)
 		}
 		if len(last) > 0 {
 			o.Count = last[0].Count + 1

@@ -314,12 +314,22 @@ func TestSharedBookkeeping(t *testing.T) {
 	c, err := s.Consumer(ctx, "mes")
 	succeed(t, err)
 	entries := newParts(1, 3)
-	succeed(t, errors.Join(s.SaveConsumer(ctx, c), s.Commit(ctx, entries), s.WatchClock(ctx),
-		s.SetAside(ctx, inspection.RefusedPart{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now}),
-		s.RecordJobOrders(ctx, inspection.JobOrder{Line: "l", Station: "s", Count: 1, At: now})))
-	acts, err1 := s.RecordActs(ctx, inspection.Act{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
-		inspection.Act{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")})
-	refused, _, err2 := s.Refused(ctx, "mes")
+	succeed(t, errors.Join(
+		s.SaveConsumer(ctx, c),
+		s.Commit(ctx, entries),
+		s.WatchClock(ctx),
+		s.AddDeadLetter(
+			ctx,
+			inspection.RefusedPart{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now},
+		),
+		s.RecordJobOrders(ctx, inspection.JobOrder{Line: "l", Station: "s", Count: 1, At: now}),
+	))
+	acts, err1 := s.SaveSharedRecords(
+		ctx,
+		inspection.SharedRecord{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
+		inspection.SharedRecord{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")},
+	)
+	refused, _, err2 := s.DeadLetters(ctx, "mes")
 	events, err3 := s.EventsAfter(ctx, c.Cursor)
 	orders, err4 := s.JobOrdersOf(ctx, "l", "s", 5)
 	_, err5 := s.CursorAt(ctx, now)

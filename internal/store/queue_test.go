@@ -213,7 +213,7 @@ func TestQueueBulkDecisions(t *testing.T) {
 		if ds := passed[0].Dispositions; len(ds) != 1 || ds[0].Bulk != "x" {
 			t.Errorf("got %+v, want one disposition of bulk decision x", ds)
 		}
-		if rs, err := a.Decided(t.Context(), "board", inspection.Pass, 0); err != nil || len(rs) != 0 {
+		if rs, err := a.DecidedResults(t.Context(), "board", inspection.Pass, 0); err != nil || len(rs) != 0 {
 			t.Errorf("got %d results to learn from, %v; want none", len(rs), err)
 		}
 		decideFrame(t, b, 3, inspection.JudgedBad, "")

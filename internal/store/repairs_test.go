@@ -48,7 +48,7 @@ func (s *station) allowRetests(n int) {
 
 func (s *station) yield() stats.Parts {
 	s.t.Helper()
-	sums, err := s.store.Sums(
+	sums, err := s.store.ReadStatistics(
 		background,
 		stats.Query{From: time.Now().Add(-time.Hour), To: time.Now().Add(time.Hour), By: stats.ByLine},
 	)

@@ -151,7 +151,7 @@ var scaleQueries = []struct {
 	}},
 	{"stats for a day", func(ctx context.Context, s scaleStore, day, _ int) (bool, error) {
 		q := stats.Query{By: stats.ByHour, From: scaleDay(day), To: scaleDay(day + 1)}
-		sums, err := s.Sums(ctx, q)
+		sums, err := s.ReadStatistics(ctx, q)
 		r := stats.Calendar{}.Report(q, sums, time.Now())
 		return len(r.Groups) == 24 && r.Total.Parts.Total() == dayResults/2, err
 	}},

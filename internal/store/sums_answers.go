@@ -32,8 +32,8 @@ type answerTimes struct {
 	dropped int
 }
 
-// Answered counts an answer that is being sent now. It does no I/O; see SaveAnswers.
-func (s *Store) Answered(job inspection.Job, a inspection.Answer) {
+// ObserveAnswer counts an answer that is being sent now. It does no I/O; see FlushAnswerTimes.
+func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 	if job.Frame.Simulated || a.Repeated {
 		return
 	}
@@ -48,7 +48,7 @@ func (s *Store) Answered(job inspection.Job, a inspection.Answer) {
 	}
 	k := sumKey{
 		answerSums,
-		frameScope(&job.Frame, s.Wall().Add(-took)),
+		frameScope(&job.Frame, s.WallClock().Add(-took)),
 		[4]any{stats.TimeBin(took), stats.TimeBin(budget)},
 	}
 	s.answers.mu.Lock()
@@ -60,8 +60,8 @@ func (s *Store) Answered(job inspection.Job, a inspection.Answer) {
 	s.answers.unsaved.add(k, 1, sumDelta{1, late, budget.Microseconds()})
 }
 
-// SaveAnswers writes what Answered has counted. What it cannot write waits for the next call.
-func (s *Store) SaveAnswers(ctx context.Context) error {
+// FlushAnswerTimes writes what Answered has counted. What it cannot write waits for the next call.
+func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 	for more := true; more; {
 		batch, dropped := s.answers.take()
 		if dropped > 0 {

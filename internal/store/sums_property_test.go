@@ -34,7 +34,7 @@ func check(t failer, err error, allowed ...error) {
 func report(ctx context.Context, t failer, s *store.Store, q stats.Query) stats.Report {
 	q.From = time.Unix(0, 0)
 	q.To = time.Unix(1<<33, 0)
-	sums, err := s.Sums(ctx, q)
+	sums, err := s.ReadStatistics(ctx, q)
 	check(t, err)
 	return stats.Calendar{}.Report(q, sums, time.Time{})
 }

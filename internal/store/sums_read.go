@@ -36,9 +36,9 @@ func (table *sumTable) groupColumns(by stats.Dimension) []string {
 	return nil
 }
 
-// Sums reads the statistics for stats.Calendar.Report from one snapshot. The cost depends on the length of the range,
-// not on the number of results. ErrInvalid for an invalid query, or one with too many groups.
-func (s *Store) Sums(ctx context.Context, q stats.Query) (sums stats.Sums, err error) {
+// ReadStatistics reads the statistics for stats.Calendar.Report from one snapshot. The cost depends on the length of
+// the range, not on the number of results. ErrInvalid for an invalid query, or one with too many groups.
+func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.Sums, err error) {
 	if err := q.Validate(); err != nil {
 		return sums, err
 	}

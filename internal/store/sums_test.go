@@ -124,7 +124,7 @@ func TestSumsFilters(t *testing.T) {
 			if q.To.IsZero() {
 				q.To = step.Add(time.Hour)
 			}
-			if got, err := s.Sums(t.Context(), q); err != nil || len(got.Rows) != want {
+			if got, err := s.ReadStatistics(t.Context(), q); err != nil || len(got.Rows) != want {
 				t.Errorf("%+v: got %d rows, %v; want %d", q, len(got.Rows), err, want)
 			}
 		}
@@ -149,18 +149,18 @@ func TestAnswerTimes(t *testing.T) {
 	job.Deadline = job.Received.Add(time.Hour)
 	for lot := range 250 { // several batches
 		job.Frame.Lot = fmt.Sprint(lot)
-		s.Answered(job, inspection.Answer{})
+		s.ObserveAnswer(job, inspection.Answer{})
 	}
-	s.Answered(job, inspection.Answer{Repeated: true})
-	s.Answered(job, inspection.Answer{Effect: inspection.Effect{Reason: inspection.ReasonDeadline}})
+	s.ObserveAnswer(job, inspection.Answer{Repeated: true})
+	s.ObserveAnswer(job, inspection.Answer{Effect: inspection.Effect{Reason: inspection.ReasonDeadline}})
 	job.Deadline = job.Received.Add(time.Millisecond)
-	s.Answered(job, inspection.Answer{})
+	s.ObserveAnswer(job, inspection.Answer{})
 	noError(t, s.ExecForTest(t.Context(), "ALTER TABLE stats_answers RENAME TO away"))
-	if s.SaveAnswers(t.Context()) == nil {
+	if s.FlushAnswerTimes(t.Context()) == nil {
 		t.Error("saving without a table succeeds")
 	}
 	noError(t, s.ExecForTest(t.Context(), "ALTER TABLE away RENAME TO stats_answers"))
-	noError(t, s.SaveAnswers(t.Context()))
+	noError(t, s.FlushAnswerTimes(t.Context()))
 	got := report(t.Context(), t, s, stats.Query{By: stats.ByStation}).Groups[0].Answers
 	if got.Count != 252 || got.Late != 2 || got.P99Ms < 1000 || got.BudgetMs != 3_600_000 {
 		t.Errorf("got %+v, want 2 of 252 late, and at least a second of an hour", got)

@@ -19,8 +19,8 @@ const (
 	driftDivisor = 2000
 )
 
-// Wall returns the date by the database's clock, which is the same at all nodes.
-func (s *Store) Wall() time.Time { return s.cfg.Now() }
+// WallClock returns the date by the database's clock, which is the same at all nodes.
+func (s *Store) WallClock() time.Time { return s.cfg.Now() }
 
 func (s *Store) sharedWall() time.Time {
 	c := s.w.timeline.Load()

@@ -15,7 +15,7 @@ const maxDefective = 1000
 // chart it looks beyond the last parts and at earlier versions of the model: a quiet week or an activation must not
 // switch the guard off.
 func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*inspection.ConfirmedDefect, error) {
-	results, err := s.deps.Parts.Decided(ctx, r.recipe.Name, inspection.Fail, maxDefective)
+	results, err := s.deps.Parts.DecidedResults(ctx, r.recipe.Name, inspection.Fail, maxDefective)
 	if err != nil {
 		return nil, fmt.Errorf("read the confirmed defects: %w", err)
 	}

@@ -65,7 +65,7 @@ func (l *line) EachPart(
 	return nil
 }
 
-func (l *line) Decided(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
+func (l *line) DecidedResults(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
 	return slices.DeleteFunc(slices.Concat(l.parts...), func(r inspection.Result) bool {
 		return len(r.Dispositions) == 0 || r.Effective.Verdict != v
 	}), nil

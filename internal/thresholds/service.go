@@ -24,8 +24,9 @@ const (
 // Parts reads parts with their frames, the newest first, until visit returns false. store.Store implements it.
 type Parts interface {
 	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
-	// Decided returns the latest frames of a recipe that have an individual disposition and this effective verdict.
-	Decided(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
+	// DecidedResults returns the latest frames of a recipe that have an individual disposition and this effective
+	// verdict.
+	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
 }
 
 // Catalog knows recipes. catalog.Catalog implements it.

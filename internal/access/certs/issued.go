@@ -39,10 +39,10 @@ type record struct {
 // entry is an Issued with its versioned record.
 type entry struct {
 	Issued
-	act inspection.Act
+	act inspection.SharedRecord
 }
 
-func newEntry(a inspection.Act) (entry, error) {
+func newEntry(a inspection.SharedRecord) (entry, error) {
 	var r record
 	err := json.Unmarshal(a.Body, &r)
 	var name *url.URL
@@ -77,7 +77,7 @@ func (k *Manager) nextEntry(before entry, now Issued) (entry, error) {
 	if err != nil {
 		return entry{}, fmt.Errorf("record certificate %s: %w", now.Serial, err)
 	}
-	return entry{now, inspection.Act{
+	return entry{now, inspection.SharedRecord{
 		Kind:  kind,
 		Name:  now.Serial,
 		Count: before.act.Count + 1,
@@ -218,10 +218,10 @@ func (k *Manager) change(do func(*Issued)) error {
 	return k.saveIssued(entries)
 }
 
-// Acts returns the certificate records, for synchronisation with nodes that share the CA.
-func (k *Manager) Acts() []inspection.Act {
+// SharedRecords returns the certificate records, for synchronisation with nodes that share the CA.
+func (k *Manager) SharedRecords() []inspection.SharedRecord {
 	entries := k.entries()
-	acts := make([]inspection.Act, len(entries))
+	acts := make([]inspection.SharedRecord, len(entries))
 	for i, e := range entries {
 		acts[i] = e.act
 	}
@@ -229,7 +229,7 @@ func (k *Manager) Acts() []inspection.Act {
 }
 
 // Merge applies the certificate records from other nodes that supersede the local ones. It ignores other kinds.
-func (k *Manager) Merge(_ context.Context, acts []inspection.Act) error {
+func (k *Manager) Merge(_ context.Context, acts []inspection.SharedRecord) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
 	entries := k.entries()

@@ -37,7 +37,7 @@ func readIssued(path string) ([]entry, error) {
 		if err = json.Compact(&body, l.Body); err != nil {
 			break
 		}
-		if entries[i], err = newEntry(inspection.Act{
+		if entries[i], err = newEntry(inspection.SharedRecord{
 			Kind:  kind,
 			Name:  l.Serial,
 			Count: l.Count,

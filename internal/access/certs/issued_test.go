@@ -191,11 +191,14 @@ func TestNodesLearnOfRevocations(t *testing.T) {
 		t.Fatal(serverErr)
 	}
 	valid := k2.Valid(state)
-	old := k1.Acts()
+	old := k1.SharedRecords()
 	if err := k1.Revoke("top"); err != nil {
 		t.Fatal(err)
 	}
-	if err := k2.Merge(t.Context(), append(k1.Acts(), inspection.Act{Kind: "key", Name: "top", Count: 9})); err != nil {
+	if err := k2.Merge(
+		t.Context(),
+		append(k1.SharedRecords(), inspection.SharedRecord{Kind: "key", Name: "top", Count: 9}),
+	); err != nil {
 		t.Fatal(err)
 	}
 	if valid.Err() == nil {
@@ -211,7 +214,7 @@ func TestNodesLearnOfRevocations(t *testing.T) {
 		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k1.Trust(), side)); serverErr != nil {
 			t.Errorf("%s: another certificate is refused: %v", when, serverErr)
 		}
-		if d := cmp.Diff(k1.Acts(), k.Acts()); d != "" { // they would ask each other for ever
+		if d := cmp.Diff(k1.SharedRecords(), k.SharedRecords()); d != "" { // they would ask each other for ever
 			t.Errorf("%s: the nodes know different acts (-first +second):\n%s", when, d)
 		}
 	}

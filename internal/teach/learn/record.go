@@ -27,7 +27,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 	byID := map[inspection.ResultID]inspection.Result{}
 	for recipe := range p.recipes {
 		for _, v := range []inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined} {
-			results, err := s.deps.Results.Decided(ctx, recipe, v, maxDecisions)
+			results, err := s.deps.Results.DecidedResults(ctx, recipe, v, maxDecisions)
 			if err != nil {
 				return nil, err
 			}

@@ -18,7 +18,7 @@ import (
 type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	Decided(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
+	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
 }
 
 // Images opens the image of a result, on whichever node it is.

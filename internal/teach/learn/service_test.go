@@ -90,7 +90,7 @@ func (*plant) List(context.Context, inspection.Query) (inspection.Page, error) {
 	return inspection.Page{}, nil
 }
 
-func (p *plant) Decided(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
+func (p *plant) DecidedResults(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
 	return slices.DeleteFunc(
 		slices.Clone(p.results),
 		func(r inspection.Result) bool { return r.Effective.Verdict != v },

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Act is the latest version of an administrative record that all nodes of a cluster share: an API key, a user account
-// or a certificate. It is a row of the table acts.
-type Act struct {
+// SharedRecord is the latest version of an administrative record that all nodes of a cluster share: an API key, a user
+// account or a certificate. It is a row of the table acts.
+type SharedRecord struct {
 	Kind  string // record type; determines the format of Body
 	Name  string // unique within Kind
 	Count int    // version, from 1
@@ -19,7 +19,7 @@ type Act struct {
 
 // Supersedes reports whether a is a later version than b of the same record. Concurrent versions are ordered
 // identically on all nodes.
-func (a Act) Supersedes(b Act) bool {
+func (a SharedRecord) Supersedes(b SharedRecord) bool {
 	return cmp.Or(
 		cmp.Compare(a.Count, b.Count),
 		a.At.Compare(b.At),
@@ -28,9 +28,9 @@ func (a Act) Supersedes(b Act) bool {
 	) > 0
 }
 
-// NewerActs returns those of acts that known lacks, or has only in a superseded state.
-func NewerActs(acts, known []Act) (newer []Act) {
-	last := make(map[[2]string]Act, len(known))
+// NewerSharedRecords returns those of acts that known lacks, or has only in a superseded state.
+func NewerSharedRecords(acts, known []SharedRecord) (newer []SharedRecord) {
+	last := make(map[[2]string]SharedRecord, len(known))
 	for _, a := range known {
 		last[[2]string{a.Kind, a.Name}] = a
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestActSupersedes(t *testing.T) {
-	first := inspection.Act{
+	first := inspection.SharedRecord{
 		Kind:  "key",
 		Name:  "top",
 		Count: 1,
@@ -16,14 +16,14 @@ func TestActSupersedes(t *testing.T) {
 		At:    time.Unix(10, 0),
 		Body:  []byte("a"),
 	}
-	later := map[string]func(*inspection.Act){
-		"a higher count, whatever the clock says": func(a *inspection.Act) {
+	later := map[string]func(*inspection.SharedRecord){
+		"a higher count, whatever the clock says": func(a *inspection.SharedRecord) {
 			a.Count = 2
 			a.At = time.Unix(1, 0)
 		},
-		"a later time":     func(a *inspection.Act) { a.At = time.Unix(11, 0) },
-		"another person":   func(a *inspection.Act) { a.By = "ben" },
-		"another decision": func(a *inspection.Act) { a.Body = []byte("b") },
+		"a later time":     func(a *inspection.SharedRecord) { a.At = time.Unix(11, 0) },
+		"another person":   func(a *inspection.SharedRecord) { a.By = "ben" },
+		"another decision": func(a *inspection.SharedRecord) { a.Body = []byte("b") },
 	}
 	for name, change := range later {
 		second := first
