@@ -41,6 +41,7 @@ export function Heatmap({
     <canvas
       ref={canvas}
       className="heatmap"
+      data-testid="heatmap"
       style={{
         opacity,
         width: area.x2 - area.x1,

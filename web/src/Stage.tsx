@@ -79,7 +79,7 @@ export function Stage({
       className={drawing ? 'stage drawing' : 'stage'}
       {...useHand(look, drawing, setDrawn, onDrawn)}
     >
-      <div className="pane" ref={look.pane}>
+      <div className="pane" role="figure" aria-label={t.board} ref={look.pane}>
         <Lit light={layers.light}>
           <BoardPicture key={board.id} board={board} look={look} />
           {source && (
@@ -113,7 +113,7 @@ export function Stage({
         {!reference && minimap}
       </div>
       {reference && (
-        <div className="pane">
+        <div className="pane" role="figure" aria-label={title}>
           <Lit light={layers.light}>
             {source && <Retried key={source.url} source={source} look={look} shift={shift} />}
           </Lit>
@@ -264,6 +264,7 @@ function Marks({
                 <path
                   key={i}
                   d={path(c.mask)}
+                  data-testid="mask"
                   className={`mask on-${c.verdict}`}
                   transform={`translate(${size.width / 2 - view.x * view.zoom} ${size.height / 2 - view.y * view.zoom}) scale(${view.zoom})`}
                 />
@@ -321,7 +322,7 @@ const Missed = ({ boxes, look: { view, size } }: { boxes: Box[]; look: Look }) =
     {boxes.map((b, i) => (
       <g key={i}>
         <rect {...onPane(b, view, size)} className="under chosen" />
-        <rect {...onPane(b, view, size)} className="box missed" />
+        <rect {...onPane(b, view, size)} className="box missed" data-testid="missed-defect" />
       </g>
     ))}
   </svg>
