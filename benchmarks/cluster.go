@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -16,6 +17,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/proto"
@@ -145,9 +148,7 @@ func (s *suite) startNodes(
 			if err == nil && int(others) == len(naps)-1 {
 				break
 			}
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-ctx.Done():
+			if !syncutil.Sleep(ctx, 100*time.Millisecond) {
 				return nodes, errors.Join(ctx.Err(), err)
 			}
 		}
@@ -399,7 +400,8 @@ func (s *suite) bareCalls(
 			}
 			took = append(took, time.Since(at))
 		}
-		return loadgen.Quantile(took, 0.5), nil
+		slices.Sort(took)
+		return stats.Quantile(took, 0.5), nil
 	}, end, nil
 }
 
@@ -545,10 +547,7 @@ func slower(ctx context.Context, s *suite) error {
 func (n *child) slowDown(ctx context.Context, after, settled, length time.Duration, can float64) pair {
 	p := pair{before: can, after: can}
 	count := func(wait time.Duration) float64 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		syncutil.Sleep(ctx, wait)
 		v, err := n.metric(ctx, "assay_server_peer_frames_total")
 		if err != nil {
 			p.fault = err.Error()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -96,10 +97,7 @@ func (m *Membership) checkUniqueName(ctx context.Context) error {
 				)
 			}
 		}
-		select {
-		case <-time.After(m.cfg.Pace / 4):
-		case <-ctx.Done():
-		}
+		syncutil.Sleep(ctx, m.cfg.Pace/4)
 	}
 	return nil
 }
@@ -118,10 +116,7 @@ func (m *Membership) keepJoining(ctx context.Context, address string, tried func
 		m.recordJoin(address, at, err)
 		tried()
 		pause := rejoinPaces * m.cfg.Pace
-		select {
-		case <-time.After(pause/2 + rand.N(pause)):
-		case <-ctx.Done():
-		}
+		syncutil.Sleep(ctx, pause/2+rand.N(pause))
 	}
 }
 

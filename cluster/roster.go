@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // roster holds who is alive. It does no I/O and waits for nobody: memberlist calls it while it holds its own locks.
@@ -20,7 +22,7 @@ type roster struct {
 	// by ID, as gossip says: a start that was replaced among them, until it is found dead
 	alive   map[string]*rosterEntry
 	seqs    map[string]uint32 // number of the last load message, by ID
-	changed chan struct{}     // closed, and replaced, at a change that is more than load
+	changed syncutil.Broadcast
 }
 
 // rosterEntry is a node that is alive, and where it gossips.
@@ -32,10 +34,9 @@ type rosterEntry struct {
 
 func newRoster(self Member) *roster {
 	r := &roster{
-		self:    self,
-		alive:   map[string]*rosterEntry{},
-		seqs:    map[string]uint32{},
-		changed: make(chan struct{}),
+		self:  self,
+		alive: map[string]*rosterEntry{},
+		seqs:  map[string]uint32{},
 	}
 	r.list.Store(&[]Member{})
 	return r
@@ -99,8 +100,7 @@ func (r *roster) publish(notify bool) {
 	})
 	r.list.Store(&list)
 	if notify {
-		close(r.changed)
-		r.changed = make(chan struct{})
+		r.changed.Notify()
 	}
 }
 
@@ -131,7 +131,7 @@ func (r *roster) addresses() (all []netip.AddrPort) {
 func (r *roster) nextChange() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.changed
+	return r.changed.Next()
 }
 
 func (r *roster) size() int {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // record is the list of all activations, one JSON object a line of a file that only grows. It belongs to Repository.mu;
@@ -63,7 +64,7 @@ func (r *record) add(a inspection.Activation) error {
 	}
 	err = errors.Join(r.put(f, line), f.Close())
 	if err == nil && created {
-		err = syncDir(filepath.Dir(r.path))
+		err = atomicfile.SyncDir(filepath.Dir(r.path))
 	}
 	if err != nil {
 		return unwritable("record the activation", err)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // Upload is a version on its way into the repository. It lies in a folder of its own, which nobody looks at, until
@@ -381,7 +382,7 @@ func (w *writable) place(u *Upload) error {
 		}
 	}
 	for _, d := range dirs {
-		if err := syncDir(d); err != nil {
+		if err := atomicfile.SyncDir(d); err != nil {
 			return err
 		}
 	}
@@ -393,7 +394,7 @@ func (w *writable) place(u *Upload) error {
 	if err := os.Rename(u.dir(), at); err != nil {
 		return err
 	}
-	if err := errors.Join(syncDir(home), syncDir(w.Dir)); err != nil {
+	if err := errors.Join(atomicfile.SyncDir(home), atomicfile.SyncDir(w.Dir)); err != nil {
 		return errors.Join(err, os.RemoveAll(at))
 	}
 	return nil

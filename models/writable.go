@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // Writable says where a repository keeps what is pushed and activated.
@@ -258,7 +259,7 @@ func (r *Repository) Remove(name, version string) error {
 	next.resettle(name, r.roots, w.record)
 	r.now.Store(next)
 	_ = os.Remove(home) // where it is empty now
-	if err := errors.Join(syncDir(home), os.RemoveAll(gone)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := errors.Join(atomicfile.SyncDir(home), os.RemoveAll(gone)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return unwritable("remove the version's files", err)
 	}
 	return nil
@@ -300,13 +301,4 @@ func unwritable(doing string, err error) error {
 		)
 	}
 	return fmt.Errorf("%s: %w", doing, err)
-}
-
-// syncDir makes names in a folder durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

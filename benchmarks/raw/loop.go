@@ -15,6 +15,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 func bytesOf(f []float32) []byte {
@@ -115,8 +116,8 @@ func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
 		Setting: l.setting,
 		Rate:    float64(n) / took.Seconds(),
 		Frames:  n,
-		P50:     quantile(all, 0.5),
-		P99:     quantile(all, 0.99),
+		P50:     stats.Quantile(all, 0.5),
+		P99:     stats.Quantile(all, 0.99),
 		CPU:     spent / time.Duration(n),
 	}, nil
 }
@@ -149,8 +150,8 @@ func (l *Loop) Paced(ctx context.Context, at []time.Duration) (Figures, error) {
 		Setting: l.setting,
 		Rate:    float64(len(at)) / took.Seconds(),
 		Frames:  len(at),
-		P50:     quantile(times, 0.5),
-		P99:     quantile(times, 0.99),
+		P50:     stats.Quantile(times, 0.5),
+		P99:     stats.Quantile(times, 0.99),
 		CPU:     spent / time.Duration(len(at)),
 	}, nil
 }
@@ -185,12 +186,6 @@ func (l *Loop) Close() error {
 	}
 	l.lanes = nil
 	return l.session.Destroy()
-}
-
-// quantile reads sorted values.
-func quantile(sorted []time.Duration, q float64) time.Duration {
-	at := int(math.Ceil(q*float64(len(sorted)))) - 1
-	return sorted[min(max(at, 0), len(sorted)-1)]
 }
 
 // ownCPU is what this process has used of all cores.

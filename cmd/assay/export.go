@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/status"
 
+	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -88,17 +88,17 @@ func (a *app) exportFile(ctx context.Context, req *assayv1.ExportRequest, name s
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() { // the rename would replace it
 		return fmt.Errorf("%w: --out %s is not a regular file: name one, or give - for standard output", errUsage, name)
 	}
-	f, err := os.Create(filepath.Join(filepath.Dir(name), ".assay-"+rand.Text()+".partial"))
+	f, err := atomicfile.Create(name, 0o666)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	defer func() { _ = os.Remove(f.Name()) }()
+	defer f.Discard()
 	sum, err := a.download(ctx, req, f)
-	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("%s was not written: %w", name, err)
+	if err == nil {
+		err = f.Commit()
 	}
-	if err := os.Rename(f.Name(), name); err != nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("%s was not written: %w", name, err)
 	}
 	if a.JSON {
 		return a.PrintJSON(map[string]any{

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/line/hermes"
@@ -143,7 +144,8 @@ func (l *laneFlags) complete(log *slog.Logger) error {
 
 func (l *laneFlags) moveBoard(ctx context.Context, m hermes.Motion) error {
 	if l.conveyor == "" {
-		return waitOut(ctx, l.transport)
+		syncutil.Sleep(ctx, l.transport)
+		return ctx.Err()
 	}
 	cmd := exec.CommandContext(ctx, l.conveyor, string(m))
 	cmd.Stdout = os.Stderr
@@ -153,15 +155,6 @@ func (l *laneFlags) moveBoard(ctx context.Context, m hermes.Motion) error {
 	} // so that it can stop the motor
 	cmd.WaitDelay = 2 * time.Second
 	return cmd.Run()
-}
-
-func waitOut(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // triggerCameras retries each camera by itself, so that the others take no second image.
@@ -175,8 +168,8 @@ func triggerCameras(ctx context.Context, urls []string, log *slog.Logger) error 
 			if first && ctx.Err() == nil {
 				log.Error("cannot trigger a camera; retrying", "error", err)
 			}
-			if err := waitOut(ctx, time.Second); err != nil {
-				return err
+			if !syncutil.Sleep(ctx, time.Second) {
+				return ctx.Err()
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/modelimport"
 	"github.com/assay-vision/assay/models"
@@ -424,7 +425,7 @@ func writeVersion(home string, graph, manifest []byte, again bool) (string, erro
 			graph,
 		),
 		writeOnDisk(filepath.Join(tmp, models.ManifestFile), manifest),
-		syncFolder(tmp),
+		atomicfile.SyncDir(tmp),
 	)
 	if err != nil {
 		return "", fmt.Errorf("write the model: %w", err)
@@ -437,7 +438,7 @@ func writeVersion(home string, graph, manifest []byte, again bool) (string, erro
 		case err != nil:
 			return "", fmt.Errorf("write the model: %w", err)
 		}
-		return dir, errors.Join(syncFolder(home), syncFolder(out))
+		return dir, errors.Join(atomicfile.SyncDir(home), atomicfile.SyncDir(out))
 	}
 }
 
@@ -484,13 +485,4 @@ func writeOnDisk(file string, data []byte) error {
 	}
 	_, err = f.Write(data)
 	return errors.Join(err, f.Sync(), f.Close())
-}
-
-// syncFolder makes the names in a folder durable.
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // format is the version of the files. It changes with what they hold and with how it is measured.
@@ -73,8 +75,7 @@ func read(path string, key Key) (Plan, error) {
 	return f.Plan, nil
 }
 
-// keep writes a plan so that a reader sees all of it or none. No fsync: a plan that a power cut takes is measured
-// again.
+// keep writes a plan so that a reader sees all of it or none.
 func (p *Planner) keep(plan Plan) error {
 	if err := os.MkdirAll(p.config.Dir, 0o750); err != nil {
 		return err
@@ -83,11 +84,7 @@ func (p *Planner) keep(plan Plan) error {
 	if err != nil {
 		return err
 	}
-	path := p.path(plan.Key)
-	if err := os.WriteFile(path+".new", append(b, '\n'), 0o640); err != nil { //nolint:gosec // figures, nothing secret
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return atomicfile.Write(p.path(plan.Key), append(b, '\n'), 0o640)
 }
 
 func (p *Planner) path(key Key) string {

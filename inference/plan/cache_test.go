@@ -64,7 +64,7 @@ func TestAPlanIsFoundAgain(t *testing.T) {
 			t.Errorf("the plan was found for another %s", name)
 		}
 	}
-	if left, err := filepath.Glob(filepath.Join(dir, "*.new")); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Join(dir, "*.tmp")); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 }

@@ -2,9 +2,10 @@ package plan
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 // Setting is one way to run a model.
@@ -37,14 +38,9 @@ func pointOf(s Setting, times []time.Duration) Point {
 	return Point{
 		Setting: s,
 		Median:  times[len(times)/2],
-		P99:     percentile(times, 0.99),
+		P99:     stats.Quantile(times, 0.99),
 		Runs:    len(times),
 	}
-}
-
-// percentile returns the smallest of sorted times that a share q of them does not exceed.
-func percentile(sorted []time.Duration, q float64) time.Duration {
-	return sorted[max(int(math.Ceil(q*float64(len(sorted))))-1, 0)]
 }
 
 // Surface is what was measured of a model, by variant, threads, callers and batch.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 // When reality counts as away from the plan.
@@ -67,7 +69,7 @@ func (e *estimate) report() Estimate {
 	last := slices.Sorted(slices.Values(e.last[:min(e.n, kept)]))
 	return Estimate{
 		Mean: time.Duration(e.mean * float64(time.Second)),
-		P99:  percentile(last, 0.99),
+		P99:  stats.Quantile(last, 0.99),
 		Runs: e.n,
 	}
 }

@@ -1,9 +1,10 @@
 package schedule
 
 import (
-	"math"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 const (
@@ -139,16 +140,11 @@ func (e *estimate) ratio(r float64, first bool) {
 	}
 	if e.runs%16 == 0 {
 		sorted := slices.Sorted(slices.Values(e.ratios))
-		e.likely = quantile(sorted, 0.9)
+		e.likely = max(1, stats.Quantile(sorted, 0.9))
 		if e.runs >= enough {
-			e.spread = quantile(sorted, 0.99)
+			e.spread = max(1, stats.Quantile(sorted, 0.99))
 		}
 	}
-}
-
-// quantile returns a quantile of sorted ratios, at least 1.
-func quantile(sorted []float64, q float64) float64 {
-	return max(1, sorted[int(math.Ceil(q*float64(len(sorted))))-1])
 }
 
 // observeAlone records a run of one sample with intra-op parallelism, on all threads.

@@ -1,19 +1,17 @@
 package recipe
 
 import (
-	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-)
 
-// Staged is a recipe's next text in a hidden file, so that no scan and no crash sees half of it.
-type Staged struct{ hidden, path string }
+	"github.com/assay-vision/assay/inspection/atomicfile"
+)
 
 // Stage writes text beside the file at path, which need not exist. It follows symbolic links, and keeps an existing
 // file's permissions. A read-only file is fs.ErrPermission, for root too. Discard must be called.
-func Stage(path string, text []byte) (*Staged, error) {
+func Stage(path string, text []byte) (*atomicfile.File, error) {
 	old, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -26,21 +24,20 @@ func Stage(path string, text []byte) (*Staged, error) {
 			return nil, err
 		}
 	}
-	s := &Staged{hidden: filepath.Join(filepath.Dir(path), "."+rand.Text()+".new"), path: path}
-	f, err := os.Create(s.hidden)
+	f, err := atomicfile.Create(path, 0o666)
 	if err != nil {
 		return nil, err
 	}
 	if old != nil {
-		copyOwner(f, old)
+		copyOwner(f.File, old)
 		_ = f.Chmod(old.Mode().Perm()) // some network file systems have no modes
 	}
 	_, err = f.Write(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		s.Discard()
+	if err := errors.Join(err, f.Sync()); err != nil {
+		f.Discard()
 		return nil, err
 	}
-	return s, nil
+	return f, nil
 }
 
 // writableTarget resolves links, and checks the file's own permissions, which a rename would bypass.
@@ -52,18 +49,3 @@ func writableTarget(path string) (string, error) {
 	_ = f.Close()
 	return filepath.EvalSymlinks(path)
 }
-
-// Commit replaces the file, atomically and durably.
-func (s *Staged) Commit() error {
-	if err := os.Rename(s.hidden, s.path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(s.path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
-
-// Discard removes the hidden file. After Commit it does nothing.
-func (s *Staged) Discard() { _ = os.Remove(s.hidden) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // forgetFailures is how long failed logins count. Each costs a password hash, which bounds how many are remembered.
@@ -44,9 +45,7 @@ func (t *throttle) do(ctx context.Context, key string, attempt func() error) err
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	select {
-	case <-time.After(time.Until(q.next)):
-	case <-ctx.Done():
+	if !syncutil.Sleep(ctx, time.Until(q.next)) {
 		return context.Cause(ctx)
 	}
 	err := attempt()

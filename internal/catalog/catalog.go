@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/models"
 )
@@ -56,7 +57,7 @@ type Catalog struct {
 	sizes     sizes
 
 	mu      sync.RWMutex
-	changed chan struct{}       // closed, and replaced, when a binding changes
+	changed syncutil.Broadcast
 	active  map[string]*binding // a binding is never changed, but replaced
 	// why a recipe that the store knows could not be restored; under "" why none could
 	restoreErrors map[string]error
@@ -96,7 +97,6 @@ func New(engine Engine, repo *models.Repository, st *store.Store, dir string, lo
 		linger:        linger,
 		log:           log,
 		firstScan:     make(chan struct{}),
-		changed:       make(chan struct{}),
 		switching:     make(chan struct{}, 1),
 		ending:        make(chan struct{}),
 		active:        map[string]*binding{},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -57,10 +58,7 @@ func (s *Served) Run(ctx context.Context) {
 		for _, slot := range s.slots {
 			s.refresh(ctx, slot)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
+		syncutil.Sleep(ctx, time.Second)
 	}
 	for _, slot := range s.slots {
 		s.replace(slot, &servedVersion{err: inspection.ErrClosed})

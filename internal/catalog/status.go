@@ -401,5 +401,5 @@ func (c *Catalog) EachReady(visit func(recipe, model string)) (changed <-chan st
 			visit(r.recipe.Digest, r.model.Digest)
 		}
 	}
-	return c.changed
+	return c.changed.Next()
 }

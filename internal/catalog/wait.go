@@ -62,7 +62,7 @@ func (c *Catalog) await(
 	}
 	for {
 		c.mu.RLock()
-		changed := c.changed
+		changed := c.changed.Next()
 		c.mu.RUnlock()
 		r, model, err := c.Resolve(name)
 		if !errors.Is(err, errLoading) {
@@ -78,8 +78,7 @@ func (c *Catalog) await(
 
 // notifyChanged wakes those who wait for a binding. mu is held.
 func (c *Catalog) notifyChanged() {
-	close(c.changed)
-	c.changed = make(chan struct{})
+	c.changed.Notify()
 }
 
 // stopLoading lets nobody wait for a model that will not come.

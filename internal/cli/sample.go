@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 // maxSample bounds the times that a sample keeps: 2 MiB. Of that many the quantiles are exact; of more, a p99 lies
@@ -29,10 +31,6 @@ func (s *sample) add(d time.Duration) {
 
 // quantile returns the smallest time that a share q of the kept ones does not exceed, in milliseconds. It sorts them.
 func (s *sample) quantile(q float64) float64 {
-	if len(s.kept) == 0 {
-		return 0
-	}
 	slices.Sort(s.kept)
-	i := int(q*float64(len(s.kept))+0.999999) - 1
-	return float64(s.kept[min(max(i, 0), len(s.kept)-1)]) / float64(time.Millisecond)
+	return float64(stats.Quantile(s.kept, q)) / float64(time.Millisecond)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -103,7 +104,7 @@ func (c *consumer) run(ctx context.Context) {
 			break
 		}
 		c.log.Error("events cannot be read for a consumer; retrying", "error", err, "stack", inspection.PanicStack(err))
-		pause(ctx, 10*time.Second)
+		syncutil.Sleep(ctx, 10*time.Second)
 	}
 	// Save the cursor, so that accepted parts are not sent again after a restart.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -252,12 +253,4 @@ func (c *consumer) sinkFault() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.fault
-}
-
-// pause sleeps for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

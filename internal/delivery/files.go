@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -70,7 +71,7 @@ type fileSink struct {
 // run checks the folder, so that a wrong path is reported before the first lot ends.
 func (s *fileSink) run(ctx context.Context, report func(error)) {
 	var swept time.Time
-	for ; ctx.Err() == nil; pause(ctx, checkFolderEvery*s.retryPause()) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, checkFolderEvery*s.retryPause()) {
 		report(s.dir.use(ctx, func(context.Context) error {
 			if time.Since(swept) > staleAfter {
 				s.dir.sweep()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 const (
@@ -173,7 +174,7 @@ func (f *folder) write(
 			return err
 		}
 		if err == nil || fileDigest(name) == digest {
-			return syncDir(filepath.Dir(name))
+			return atomicfile.SyncDir(filepath.Dir(name))
 		}
 	}
 }
@@ -208,21 +209,6 @@ func fileDigest(name string) string {
 		return ""
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if errors.Is(err, fs.ErrPermission) { // a drop folder may be write-only
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	if err := dir.Sync(); !unsupported(err) { // some shares cannot sync a directory
-		return err
-	}
-	return nil
 }
 
 func unsupported(err error) bool {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -42,7 +43,7 @@ func (c *consumer) notify(ctx context.Context) {
 
 // competeForLease notifies whenever this node holds the consumer's lease, until ctx ends.
 func (c *consumer) competeForLease(ctx context.Context) {
-	for failing := false; ctx.Err() == nil; pause(ctx, saveEvery) {
+	for failing := false; ctx.Err() == nil; syncutil.Sleep(ctx, saveEvery) {
 		asked := time.Now()
 		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseTime)
 		if err != nil && !failing && ctx.Err() == nil {
@@ -65,7 +66,7 @@ func (c *consumer) competeForLease(ctx context.Context) {
 		c.log.Info("this node notifies a consumer now")
 		c.holdLease(ctx, &lease, asked)
 		if c.shouldYield() {
-			pause(ctx, 2*saveEvery) // let another node acquire it first
+			syncutil.Sleep(ctx, 2*saveEvery) // let another node acquire it first
 		}
 	}
 }
@@ -79,7 +80,7 @@ func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, as
 	notifying.Go(func() { c.notify(term) })
 	var err error
 	for err == nil && !c.shouldYield() {
-		if pause(term, saveEvery); term.Err() != nil {
+		if syncutil.Sleep(term, saveEvery); term.Err() != nil {
 			break
 		}
 		asked = time.Now()

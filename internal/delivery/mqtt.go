@@ -14,6 +14,7 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -151,7 +152,7 @@ func (s *mqttSink) run(ctx context.Context, report func(error)) {
 	var sent []byte
 	var sentOn *mqttConn
 	var sentAt time.Time
-	for ; ctx.Err() == nil; pause(ctx, s.retryPause()) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, s.retryPause()) {
 		conn, err := s.client.current()
 		if err != nil || s.StatusTopic == noStatus {
 			if !errors.Is(err, errConnecting) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // maxBackoffSteps keeps the pauses of an ordered feed within 8 units: a single attempt is no load on the receiver.
@@ -69,6 +71,6 @@ func (c *consumer) waitToRetry(ctx context.Context, failures int, why error) err
 	if failures >= minFailures && ctx.Err() == nil {
 		c.recordFailure(ctx, why)
 	}
-	pause(ctx, c.backoff(min(failures, maxBackoffSteps)))
+	syncutil.Sleep(ctx, c.backoff(min(failures, maxBackoffSteps)))
 	return ctx.Err()
 }

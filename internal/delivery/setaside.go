@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // retryEvery is the pause after a page of set-aside parts of which none was accepted, in units of Subscription.Pause.
@@ -71,7 +72,7 @@ func (c *consumer) retrySetAside(ctx context.Context) {
 			c.log.Error("set-aside parts cannot be read for a consumer; retrying", "error", err)
 		}
 		if after = next; !progress {
-			pause(ctx, retryEvery*c.retryPause())
+			syncutil.Sleep(ctx, retryEvery*c.retryPause())
 		}
 	}
 }

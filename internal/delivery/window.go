@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -77,7 +78,7 @@ func (w *window) untilNextDue() time.Duration {
 // fill reads further parts. It blocks for at most wait if there is none.
 func (w *window) fill(ctx context.Context, wait time.Duration) error {
 	if len(w.messages) >= windowSize {
-		pause(ctx, wait)
+		syncutil.Sleep(ctx, wait)
 		return w.probe(ctx)
 	}
 	parts, next, err := w.nextParts(ctx, w.read, wait)

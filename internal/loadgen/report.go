@@ -2,9 +2,10 @@ package loadgen
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 // LagLimit is the 99th percentile of the generator's own lag beyond which a run says nothing about the node.
@@ -51,12 +52,14 @@ func NewReport(outcomes []Outcome) Report {
 			r.Good++
 		}
 	}
-	r.P50 = Quantile(latencies, 0.5)
-	r.P99 = Quantile(latencies, 0.99)
-	r.P999 = Quantile(latencies, 0.999)
-	r.Max = Quantile(latencies, 1)
-	r.LagP99 = Quantile(lags, 0.99)
-	r.LagMax = Quantile(lags, 1)
+	slices.Sort(latencies)
+	slices.Sort(lags)
+	r.P50 = stats.Quantile(latencies, 0.5)
+	r.P99 = stats.Quantile(latencies, 0.99)
+	r.P999 = stats.Quantile(latencies, 0.999)
+	r.Max = stats.Quantile(latencies, 1)
+	r.LagP99 = stats.Quantile(lags, 0.99)
+	r.LagMax = stats.Quantile(lags, 1)
 	return r
 }
 
@@ -92,17 +95,6 @@ func Throughput(outcomes []Outcome, from, to time.Duration) float64 {
 		}
 	}
 	return float64(n) / (to - from).Seconds()
-}
-
-// Quantile returns the smallest value that at least the share q of all values does not exceed; of none, 0.
-func Quantile(values []time.Duration, q float64) time.Duration {
-	if len(values) == 0 {
-		return 0
-	}
-	sorted := slices.Clone(values)
-	slices.Sort(sorted)
-	at := int(math.Ceil(q*float64(len(sorted)))) - 1
-	return sorted[min(max(at, 0), len(sorted)-1)]
 }
 
 // Milliseconds is a duration for people.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 const (
@@ -132,14 +133,11 @@ func (n *Node) saveActs() error {
 		return nil
 	}
 	path := filepath.Join(n.cfg.Node.DataDir, actsFile)
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	text, err := json.Marshal(known)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(json.NewEncoder(f).Encode(known), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err := atomicfile.Write(path, text, 0o600); err != nil {
 		return err
 	}
 	n.acts.saved = known

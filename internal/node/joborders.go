@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -18,7 +18,7 @@ type jobOrders struct {
 
 	mu      sync.RWMutex
 	history map[station][]inspection.JobOrder // the latest first
-	changed chan struct{}                     // closed, and replaced, at each change
+	changed syncutil.Broadcast
 }
 
 // orderHistory is how many job orders of a station are remembered for images that come late.
@@ -33,7 +33,6 @@ func newJobOrders(ctx context.Context, st *store.Store) (*jobOrders, error) {
 	j := &jobOrders{
 		store:   st,
 		history: map[station][]inspection.JobOrder{},
-		changed: make(chan struct{}),
 	}
 	orders, err := st.JobOrders(ctx, orderHistory)
 	if err != nil {
@@ -74,7 +73,7 @@ func (j *jobOrders) OrderAt(line, name string, c inspection.Capture, stated stri
 func (j *jobOrders) Changed() <-chan struct{} {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	return j.changed
+	return j.changed.Next()
 }
 
 // add adds orders to those that are known.
@@ -93,8 +92,7 @@ func (j *jobOrders) add(orders []inspection.JobOrder) {
 			j.history[at] = slices.Insert(known, i, o)[:min(len(known)+1, orderHistory)]
 		}
 	}
-	close(j.changed)
-	j.changed = make(chan struct{})
+	j.changed.Notify()
 }
 
 // follow reads the orders that other nodes record, before they take effect, until ctx ends. While the database is
@@ -107,9 +105,7 @@ func (j *jobOrders) follow(ctx context.Context) {
 				j.add(orders)
 			}
 		}
-		select {
-		case <-time.After(store.JobOrderDelay / 4):
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, store.JobOrderDelay/4) {
 			return
 		}
 	}
@@ -123,9 +119,7 @@ func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspec
 	}
 	j.add([]inspection.JobOrder{o})
 	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // and a little longer, for the error of the nodes' clocks
-		select {
-		case <-time.After(min(wait, store.JobOrderDelay) + store.JobOrderDelay/10):
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, min(wait, store.JobOrderDelay)+store.JobOrderDelay/10) {
 			return o, context.Cause(ctx)
 		}
 	}

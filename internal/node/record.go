@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/pipeline"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -63,9 +64,7 @@ func (n *Node) waitForStore(ctx context.Context) (*store.Store, error) {
 		if try%30 == 0 {
 			n.log.Error("the node waits for the shared database, and takes no frames until then", "error", err)
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, time.Second) {
 			return nil, err
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
 )
 
 // commitLatency estimates the time from submitting a write until it is durable, from recent writes. It starts with
@@ -36,8 +38,8 @@ func (r *commitLatency) add(d time.Duration) {
 	}
 	s := r.sorted[:copy(r.sorted[:], r.samples[:min(r.n, len(r.samples))])]
 	slices.Sort(s)
-	r.q70 = s[(len(s)*70-1)/100]
-	r.q99 = s[(len(s)*99-1)/100]
+	r.q70 = stats.Quantile(s, 0.70)
+	r.q99 = stats.Quantile(s, 0.99)
 }
 
 // p70 is the reserve for the commit that follows the engine's answer. See decideBy.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/access"
 )
 
@@ -160,10 +161,7 @@ func (q *quota) AwaitWrite(ctx context.Context) (done func(), _ error) {
 // AwaitRead implements inspection.Throttle.
 func (q *quota) AwaitRead(ctx context.Context) {
 	if wait := q.reserveRead(); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		syncutil.Sleep(ctx, wait)
 	}
 }
 

@@ -49,7 +49,7 @@ func (s *Store) RecordAlarms(ctx context.Context, events ...inspection.Alarm) er
 	}); err != nil {
 		return fmt.Errorf("store: record alarms: %w", err)
 	}
-	s.changes.notify()
+	s.changes.Notify()
 	return nil
 }
 
@@ -102,7 +102,7 @@ func (s *Store) AlarmEvents(
 	}
 	over := time.After(wait)
 	for {
-		more := s.changes.wait() // before reading, so that no commit falls in between
+		more := s.changes.Next() // before reading, so that no commit falls in between
 		events, err := s.alarms(
 			ctx,
 			raisedAlarms+" WHERE raised > ?1 UNION ALL "+clearedAlarms+" WHERE cleared > ?1 ORDER BY event LIMIT ?2",

@@ -80,7 +80,7 @@ func (s *Store) SaveAlarmState(ctx context.Context, c AlarmCheckpoint, events []
 		return "", fmt.Errorf("store: record alarms: %w", err)
 	}
 	if len(events) > 0 {
-		s.changes.notify()
+		s.changes.Notify()
 	}
 	return token, nil
 }

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // lostAndFound is in the root of a file system that is otherwise empty.
@@ -48,9 +50,11 @@ func Copy(ctx context.Context, from, to string) error {
 		},
 		func() error { return treeCopy{from, to, target}.copy(ctx, ".") },
 		func() error { return syncFileSystem(to) },
-		func() error { return writeSynced(filepath.Join(to, restoredFile), nil) },
 		func() error {
-			return writeSynced(filepath.Join(to, formatFile), []byte(formatWanted+"\n"))
+			return atomicfile.Write(filepath.Join(to, restoredFile), nil, 0o640)
+		},
+		func() error {
+			return atomicfile.Write(filepath.Join(to, formatFile), []byte(formatWanted+"\n"), 0o640)
 		},
 	} {
 		if err := step(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // ballast is a file that reserves disk space. On a full disk the database cannot even record an eviction, so the
@@ -30,7 +31,7 @@ func (b *ballast) allocate(dir string, reserve int64) error {
 		if err != nil || free < 2*b.size+reserve { // retention frees that space, see bytesToFree
 			return err
 		}
-		if err := writeSynced(b.path, make([]byte, b.size)); err != nil {
+		if err := atomicfile.Write(b.path, make([]byte, b.size), 0o640); err != nil {
 			return err
 		}
 	}

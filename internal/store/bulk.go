@@ -129,7 +129,7 @@ func (s *Store) inBatches(
 		}
 		out.Recorded += len(batch) - len(skipped)
 		out.Skipped = append(out.Skipped, skipped...)
-		s.changes.notify()
+		s.changes.Notify()
 	}
 	return out, nil
 }

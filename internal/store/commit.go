@@ -49,7 +49,7 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 		return fmt.Errorf("store: %w", err)
 	}
 	s.w.diskFull.Store(false)
-	s.changes.notify()
+	s.changes.Notify()
 	return nil
 }
 

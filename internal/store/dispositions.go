@@ -43,7 +43,7 @@ func (s *Store) Dispose(
 	if err != nil {
 		return inspection.Result{}, fmt.Errorf("store: disposition of result %s: %w", id, err)
 	}
-	s.changes.notify()
+	s.changes.Notify()
 	return r.Result, nil
 }
 
@@ -83,7 +83,7 @@ func (s *Store) DisposePart(
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: disposition of part %s: %w", id, err)
 	}
-	s.changes.notify()
+	s.changes.Notify()
 	return s.Part(ctx, id)
 }
 

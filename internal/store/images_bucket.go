@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store/bucket"
 )
 
@@ -52,10 +53,8 @@ const uploadedObject = "WHERE b.id = ?1 AND b.uploaded = 1"
 // followBucket is the goroutine that uploads and deletes objects.
 func (im *Images) followBucket(ctx context.Context) {
 	for wait := bucketEvery; ; {
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 		if wait = bucketEvery; im.syncBucket(ctx) != nil {
 			wait = bucketRetry

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // shedBatch is how many images are evicted in one transaction.
@@ -45,10 +46,8 @@ func (im *Images) retain(ctx context.Context) {
 		case <-tick.C:
 		case <-im.retainNow:
 			// A full disk triggers retention for every image. Once a second is enough.
-			select {
-			case <-ctx.Done():
+			if !syncutil.Sleep(ctx, time.Second) {
 				return
-			case <-time.After(time.Second):
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 const (
@@ -223,7 +224,7 @@ func (g *writeGroup) finish() {
 		})
 	}
 	for dir, marks := range dirs {
-		if err := syncDir(filepath.Join(g.im.dir, dir)); err != nil {
+		if err := atomicfile.SyncDir(filepath.Join(g.im.dir, dir)); err != nil {
 			// The names may not outlive a crash: the rows stay pending, and the next start finds out.
 			g.im.log.Error("an image folder could not be synced", "folder", dir, "error", err)
 			continue
@@ -289,7 +290,7 @@ func (im *Images) makeDayDir(day string) error {
 		return err
 	}
 	for d := path.Dir(day); ; d = path.Dir(d) {
-		if err := syncDir(filepath.Join(im.dir, d)); err != nil {
+		if err := atomicfile.SyncDir(filepath.Join(im.dir, d)); err != nil {
 			return err
 		}
 		if d == "." {

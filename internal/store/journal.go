@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -55,7 +56,7 @@ type Journal struct {
 	appending sync.Mutex // held while a record is written
 
 	mu         sync.Mutex
-	changed    chan struct{}      // closed and replaced when shipped or the lease changes
+	changed    syncutil.Broadcast
 	last       int64              // position of the last record in the file
 	shipped    int64              // the database has all records up to here
 	confirmed  int64              // records up to here may have been acknowledged to a caller
@@ -101,7 +102,6 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		cfg:       cfg,
 		store:     s,
 		process:   rand.Text(),
-		changed:   make(chan struct{}),
 		ship:      make(chan struct{}, 1),
 		heartbeat: make(chan struct{}, 1),
 	}
@@ -284,15 +284,15 @@ func signal(c chan struct{}) {
 
 // notify wakes await. It is called under mu.
 func (j *Journal) notify() {
-	close(j.changed)
-	j.changed = make(chan struct{})
+	j.changed.Notify()
 }
 
 // await calls done under mu until it is true or ctx ends. done may depend on the time.
 func (j *Journal) await(ctx context.Context, done func() bool) error {
 	for {
 		j.mu.Lock()
-		ok, changed := done(), j.changed
+		ok := done()
+		changed := j.changed.Next()
 		j.mu.Unlock()
 		if ok {
 			return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -102,10 +103,7 @@ func (j *Journal) shipLoop(ctx context.Context) {
 			j.store.log.Error("results stay in the journal until the shared database takes them", "error", err)
 		}
 		if err != nil {
-			select {
-			case <-time.After(heartbeatEvery):
-			case <-ctx.Done():
-			}
+			syncutil.Sleep(ctx, heartbeatEvery)
 		}
 	}
 }
@@ -256,7 +254,7 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 	if err != nil {
 		return err
 	}
-	j.store.changes.notify()
+	j.store.changes.Notify()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.attached {
@@ -398,9 +396,7 @@ func (j *Journal) maintain(ctx context.Context) {
 		if before = last; err != nil && ctx.Err() == nil {
 			j.store.log.Error("the journal cannot be maintained: check the data disk", "error", err)
 		}
-		select {
-		case <-time.After(maintainEvery):
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, maintainEvery) {
 			return
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // The data directory. FORMAT names its layout, LOCK is held while a node uses it, and assay.db is the SQLite database.
@@ -79,7 +81,7 @@ func checkFormat(dir string) error {
 			formatFile,
 		)
 	}
-	if err := writeSynced(path, []byte(formatWanted+"\n")); err != nil {
+	if err := atomicfile.Write(path, []byte(formatWanted+"\n"), 0o640); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil
@@ -103,45 +105,6 @@ func restrictToOwner(database string) error {
 	return nil
 }
 
-// writeSynced writes a small file atomically and durably.
-func writeSynced(path string, data []byte) error {
-	tmp := path + ".tmp"
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp, path)
-	}
-	if err == nil {
-		err = syncDir(filepath.Dir(path))
-	}
-	if err != nil {
-		_ = os.Remove(tmp)
-	}
-	return err
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	if cerr := d.Close(); err == nil {
-		err = cerr
-	}
-	return err
-}
-
 // ID returns the store's unique id, and creates it on first use. A copy of the data directory has the same id.
 func (s *Store) ID() (string, error) {
 	path := filepath.Join(s.cfg.Dir, idFile)
@@ -151,7 +114,7 @@ func (s *Store) ID() (string, error) {
 	}
 	id := rand.Text()
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		err = writeSynced(path, []byte(id+"\n"))
+		err = atomicfile.Write(path, []byte(id+"\n"), 0o640)
 	}
 	if err != nil {
 		return "", fmt.Errorf("store: its ID in %s: %w", path, classify(err))

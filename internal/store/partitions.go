@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // The shared database is partitioned by periods of recording. See ADR 0035 and
@@ -178,10 +179,8 @@ func (s *Store) dropDetached(ctx context.Context) error {
 			id == 0 {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, cleanPause) {
 			return context.Cause(ctx)
-		case <-time.After(cleanPause):
 		}
 		if err := s.w.transact(ctx, func(t *tx) error {
 			_, err := t.exec("SELECT clean_partition()")
@@ -235,10 +234,8 @@ func (im *Images) expireResults(ctx context.Context) error {
 // retainResults is the goroutine of expireResults. That may take minutes, for which a full disk cannot wait.
 func (im *Images) retainResults(ctx context.Context) {
 	for wait := im.cfg.RetainEvery; ; {
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 		wait = im.cfg.RetainEvery
 		if err := im.expireResults(ctx); err != nil && ctx.Err() == nil {

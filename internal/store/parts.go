@@ -273,7 +273,7 @@ func (s *Store) awaitParts(
 	over := time.NewTimer(c.Wait)
 	defer over.Stop()
 	for {
-		more := s.changes.wait() // before reading, so that no commit falls in between
+		more := s.changes.Next() // before reading, so that no commit falls in between
 		ps, next, err := s.partsAfter(ctx, sel, after, c.Events, limit)
 		if err != nil || len(ps) > 0 || c.Wait <= 0 {
 			return ps, next, err

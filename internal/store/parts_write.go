@@ -450,6 +450,6 @@ func (s *Store) closeSome(ctx context.Context) (n int, err error) {
 	}); err != nil {
 		return 0, err
 	}
-	s.changes.notify()
+	s.changes.Notify()
 	return n, nil
 }

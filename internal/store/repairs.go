@@ -43,7 +43,7 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 	if err != nil {
 		return nil, fmt.Errorf("store: repair of part %q: %w", r.Serial, err)
 	}
-	s.changes.notify()
+	s.changes.Notify()
 	parts := make([]inspection.Part, len(runs))
 	for i, p := range runs {
 		parts[i] = p.Part

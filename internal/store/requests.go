@@ -103,7 +103,7 @@ func (s *Store) closeOverdueRequests(ctx context.Context) error {
 	if err != nil || len(gaps) == 0 {
 		return err
 	}
-	defer s.changes.notify()
+	defer s.changes.Notify()
 	return s.w.transact(ctx, func(t *tx) error {
 		gaps, err := readOverdueRequests(t.ctx, t, s.Now())
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // Empty marker files in the data directory, used to detect a restored database.
@@ -40,7 +41,7 @@ func markVacuumCopy(dir string) error {
 	if version[0] != rollbackJournal {
 		return nil
 	}
-	return writeSynced(filepath.Join(dir, restoredFile), nil)
+	return atomicfile.Write(filepath.Join(dir, restoredFile), nil, 0o640)
 }
 
 // fileState is what the data directory, or the database, knows of the last start.
@@ -148,5 +149,5 @@ func replaceMarkers(dir string, old []string, starts int64) error {
 			return err
 		}
 	}
-	return writeSynced(filepath.Join(dir, fmt.Sprint(startPrefix, starts)), nil)
+	return atomicfile.Write(filepath.Join(dir, fmt.Sprint(startPrefix, starts)), nil, 0o640)
 }

@@ -38,7 +38,7 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: serial of part %s: %w", id, err)
 	}
-	s.changes.notify()
+	s.changes.Notify()
 	return s.Part(ctx, id)
 }
 

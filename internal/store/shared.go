@@ -14,6 +14,8 @@ import (
 
 	"github.com/pressly/goose/v3"
 
+	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -121,7 +123,7 @@ func markShared(dir, node string) ([]string, error) {
 		return names, nil
 	}
 	names = append(names, node)
-	return names, writeSynced(path, []byte(strings.Join(names, "\n")+"\n"))
+	return names, atomicfile.Write(path, []byte(strings.Join(names, "\n")+"\n"), 0o640)
 }
 
 // refuseShared keeps a node that lost its record.url from answering the interlock out of an outdated SQLite file.
@@ -137,10 +139,8 @@ func refuseShared(dir string) error {
 func (s *Store) poll(ctx context.Context) {
 	var last uint64
 	for failing, wait := false, pollEvery; ; {
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 		revision, err := readRevision(ctx, s.nodePool.db)
 		switch {
@@ -155,7 +155,7 @@ func (s *Store) poll(ctx context.Context) {
 		}
 		if err == nil && revision != last {
 			last = revision
-			s.changes.notify()
+			s.changes.Notify()
 		}
 	}
 }

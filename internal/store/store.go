@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // Store keeps results in the node's own SQLite file, or in a PostgreSQL database that other Stores write to as well.
@@ -40,8 +41,8 @@ type Store struct {
 	clock   clockWatch
 	closing chan struct{}
 	once    sync.Once
-	err     error // of the first Close
-	changes *changes
+	err     error              // of the first Close
+	changes syncutil.Broadcast // notified after a commit, never inside one
 }
 
 var _ inspection.Evidence = (*Store)(nil)
@@ -76,7 +77,6 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regi
 		log:     log,
 		lock:    lock,
 		closing: make(chan struct{}),
-		changes: newChanges(),
 		seqs:    newSeqCache(maxCachedSessions),
 	}
 	defer func() {
@@ -177,27 +177,4 @@ func (s *Store) closed(err error) error {
 	default:
 	}
 	return err
-}
-
-// changes notifies watchers of commits.
-type changes struct {
-	mu   sync.Mutex
-	next chan struct{} // closed by the next notify
-}
-
-func newChanges() *changes { return &changes{next: make(chan struct{})} }
-
-// wait returns a channel that is closed after the next commit.
-func (c *changes) wait() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.next
-}
-
-// notify wakes all waiters. Call it after a commit, never inside one.
-func (c *changes) notify() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	close(c.next)
-	c.next = make(chan struct{})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -29,9 +31,7 @@ func (s *Store) Backfill(ctx context.Context) error {
 		}); err != nil {
 			return fmt.Errorf("store: count older results: %w", err)
 		}
-		select {
-		case <-time.After(backfillRest * time.Since(began)):
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, backfillRest*time.Since(began)) {
 			return context.Cause(ctx)
 		}
 	}

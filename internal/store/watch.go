@@ -27,7 +27,7 @@ func (s *Store) Watch(
 	send func(r inspection.Result, cursor string) error,
 ) error {
 	for {
-		changed := s.changes.wait() // before reading, so that no commit falls in between
+		changed := s.changes.Next() // before reading, so that no commit falls in between
 		next, more, err := s.Changes(ctx, cursor, q, send)
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func (s *Store) Watch(
 }
 
 // Changed returns a channel that is closed after the next commit.
-func (s *Store) Changed() <-chan struct{} { return s.changes.wait() }
+func (s *Store) Changed() <-chan struct{} { return s.changes.Next() }
 
 // Changes is one step of Watch, for a caller that sets its own pace. It returns the cursor of the next step, and
 // whether more changes are there already.

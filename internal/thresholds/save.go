@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -220,10 +221,8 @@ func (s *Service) waitInForce(ctx context.Context, c inspection.ThresholdChange)
 		if r, _, err := s.deps.Catalog.Resolve(c.Recipe); err == nil && thresholdsOf(r, c.Class) == c.To {
 			return r.Revision
 		}
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, pollInterval) {
 			return 0
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -74,7 +75,7 @@ func (p *plant) startLine() {
 		}
 		l.streams = append(l.streams, streams...)
 		l.sending.Go(func() {
-			pause(ctx, rand.N(cycle))
+			syncutil.Sleep(ctx, rand.N(cycle))
 			for tick := time.Tick(cycle); ctx.Err() == nil; <-tick {
 				for _, f := range p.ledger.next(s, time.Now()).frames {
 					p.send(l, streams[f.camera], f)

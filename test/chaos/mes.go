@@ -16,6 +16,8 @@ import (
 	protobuf "google.golang.org/protobuf/proto"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // mes follows the changes of parts as docs/mes.md says.
@@ -79,16 +81,16 @@ func (n *node) ask(q *question) bool {
 }
 
 func (n *node) keepAsking(every time.Duration, pick func() *question) {
-	for ctx := n.plant.ctx; pause(ctx, every); {
+	for ctx := n.plant.ctx; syncutil.Sleep(ctx, every); {
 		if q := pick(); q != nil && !n.ask(q) {
-			pause(ctx, 50*time.Millisecond)
+			syncutil.Sleep(ctx, 50*time.Millisecond)
 		}
 	}
 }
 
 // keepRepairing records repairs at a node, as the MES of a repair bench does.
 func (n *node) keepRepairing() {
-	for ctx := n.plant.ctx; pause(ctx, 30*time.Millisecond); {
+	for ctx := n.plant.ctx; syncutil.Sleep(ctx, 30*time.Millisecond); {
 		r := n.plant.ledger.nextRepair(time.Now())
 		if r == nil {
 			continue
@@ -99,7 +101,7 @@ func (n *node) keepRepairing() {
 			n.plant.ledger.repairRecorded(r)
 		case http.StatusNotFound: // its frames wait in a journal
 		default:
-			pause(ctx, time.Second)
+			syncutil.Sleep(ctx, time.Second)
 		}
 	}
 }
@@ -108,7 +110,7 @@ var continueWith = regexp.MustCompile(`continue with cursor \\"([^\\]+)`)
 
 // follow keeps one cursor, and takes it to the next node whenever one fails.
 func (p *plant) follow() {
-	for cursor, at := "0", victim; pause(p.ctx, 50*time.Millisecond); {
+	for cursor, at := "0", victim; syncutil.Sleep(p.ctx, 50*time.Millisecond); {
 		r := p.nodes[at].get("/v1/parts?wait=1s&page_size=1000&after="+url.QueryEscape(cursor), 3*time.Second)
 		var changes assayv1.WatchPartsResponse
 		if m := continueWith.FindSubmatch(r.body); m != nil && r.status == http.StatusBadRequest {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -76,7 +77,7 @@ func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 		p.end(errFinished)
 	}()
 	control := p.scenario.omit != ""
-	for pause(ctx, 100*time.Millisecond) {
+	for syncutil.Sleep(ctx, 100*time.Millisecond) {
 		if control && p.ledger.counts().FalseYes > 0 {
 			p.end(errFinished)
 		}
@@ -188,7 +189,7 @@ func (p *plant) run(cmd *exec.Cmd) {
 }
 
 func (p *plant) wait(seconds float64) {
-	pause(p.ctx, time.Duration(seconds*float64(time.Second)))
+	syncutil.Sleep(p.ctx, time.Duration(seconds*float64(time.Second)))
 	p.must(p.ctx.Err())
 }
 
@@ -197,15 +198,5 @@ func (p *plant) await(what string, done func() bool) {
 		if time.Since(began) > patience {
 			p.must(fmt.Errorf("waited %v for %s", patience, what))
 		}
-	}
-}
-
-// pause reports whether ctx lasted.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

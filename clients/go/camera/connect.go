@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -31,7 +32,7 @@ func (s *Stream) run() {
 			continue
 		}
 		// The upper half at random: cameras that lost one node do not come back as one.
-		if !pause(s.ctx, backoff/2+rand.N(backoff/2+1)) {
+		if !syncutil.Sleep(s.ctx, backoff/2+rand.N(backoff/2+1)) {
 			return
 		}
 		backoff = min(2*backoff, s.cfg.BackoffMax)
@@ -43,18 +44,6 @@ func (s *Stream) wanted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ctx.Err() == nil && !(s.closed && s.drained())
-}
-
-// pause waits for so long, and reports whether ctx lasted.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // connect tries every address once, home first, and returns the first link, or nil.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // Paced is a Source that keeps the time of a line: the i-th shot is due at start + i/rate, whatever became of those
@@ -49,8 +50,8 @@ func (p *Paced) Next(ctx context.Context) (Shot, error) {
 		p.held = &pacedShot{shot, err}
 		p.shots++
 	}
-	if err := waitUntil(ctx, p.held.shot.Due); err != nil {
-		return Shot{}, err
+	if !syncutil.Sleep(ctx, time.Until(p.held.shot.Due)) {
+		return Shot{}, ctx.Err()
 	}
 	r := *p.held
 	p.held = nil
@@ -67,22 +68,6 @@ func (p *Paced) Close() error {
 		}
 	}
 	return p.wrapped.Close()
-}
-
-// waitUntil waits for a time and fails with ctx's error if ctx ends first.
-func waitUntil(ctx context.Context, due time.Time) error {
-	wait := time.Until(due)
-	if wait <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
 }
 
 var (

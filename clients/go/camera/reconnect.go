@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // ErrInterrupted is the reason of the one gap that stands for an outage, whose frames nobody can count.
@@ -55,10 +56,7 @@ func (r *Reconnecting) run(ctx context.Context, session func(context.Context) er
 			r.queue.PutMissing(Shot{Name: r.queue.name}, 1, fmt.Errorf("%w: %s", ErrInterrupted, err.Error()))
 		}
 		later, _ := errors.AsType[RetryLater](err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(max(later.After, time.Second/2)):
-		}
+		syncutil.Sleep(ctx, max(later.After, time.Second/2))
 	}
 }
 

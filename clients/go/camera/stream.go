@@ -13,6 +13,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // Stream brings frames to a node and loses none: each is kept until a node has it on disk, and is sent again under the
@@ -29,11 +30,11 @@ type Stream struct {
 	old    sync.WaitGroup // links that bring their last answers
 
 	mu      sync.Mutex
-	changed chan struct{} // closed, and replaced, by every change that somebody may wait for
-	closed  bool          // takes no more frames
-	seq     uint64        // of the last frame
-	frames  []*kept       // by seq: not recorded yet
-	bytes   int64         // of their images
+	changed syncutil.Broadcast
+	closed  bool    // takes no more frames
+	seq     uint64  // of the last frame
+	frames  []*kept // by seq: not recorded yet
+	bytes   int64   // of their images
 	notes   notes
 	link    *link            // nil while there is no connection
 	terms   map[string]terms // by recipe; "": the one of the station's job order, which holds where nobody names any
@@ -106,10 +107,9 @@ func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
 			Camera:  cfg.Camera,
 			Session: cfg.Session,
 		},
-		changed: make(chan struct{}),
-		gone:    make(chan struct{}),
-		notes:   newNotes(),
-		terms:   map[string]terms{},
+		gone:  make(chan struct{}),
+		notes: newNotes(),
+		terms: map[string]terms{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	go s.run()
@@ -304,13 +304,12 @@ func (s *Stream) termsOf(recipe string) terms {
 
 // ring wakes all who wait for a change.
 func (s *Stream) ring() {
-	close(s.changed)
-	s.changed = make(chan struct{})
+	s.changed.Notify()
 }
 
 // wait gives mu up until something changes, or for the time being when that is not 0.
 func (s *Stream) wait(ctx context.Context, atMost time.Duration) error {
-	changed := s.changed
+	changed := s.changed.Next()
 	s.mu.Unlock()
 	defer s.mu.Lock()
 	var timeout <-chan time.Time

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
@@ -228,8 +229,8 @@ func (w *Watch) Next(ctx context.Context) (Shot, error) {
 		}
 		w.readingSince.Store(nil)
 		if !w.lastLook.IsZero() {
-			if err := waitUntil(ctx, w.lastLook.Add(w.cfg.Poll)); err != nil {
-				return Shot{}, err
+			if !syncutil.Sleep(ctx, time.Until(w.lastLook.Add(w.cfg.Poll))) {
+				return Shot{}, ctx.Err()
 			}
 		}
 		w.look(w.beginReading())

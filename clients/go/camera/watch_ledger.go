@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // ledgerName is the file in processed/ that says which rows of the table of frames were used.
@@ -79,7 +81,7 @@ func (l *rowLedger) save(states ...*rowState) error {
 	}
 	var err error
 	if l.lines > 0 && l.lines < 2*len(l.states)+ledgerSlack {
-		err = writeStates(l.path, os.O_APPEND, states)
+		err = appendStates(l.path, states)
 		l.lines += len(states)
 	}
 	if err != nil || l.lines == 0 || l.lines >= 2*len(l.states)+ledgerSlack { // somebody may have emptied processed/
@@ -92,9 +94,9 @@ func (l *rowLedger) save(states ...*rowState) error {
 // rewrite replaces the log by one line for each name.
 func (l *rowLedger) rewrite() error {
 	l.lines = 0
-	err := writeStates(l.path+".new", os.O_CREATE|os.O_TRUNC, slices.Collect(maps.Values(l.states)))
+	text, err := encodeStates(slices.Collect(maps.Values(l.states)))
 	if err == nil {
-		err = os.Rename(l.path+".new", l.path)
+		err = atomicfile.Write(l.path, text, 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("save which rows were used: %w: check the folder's space and rights", err)
@@ -103,17 +105,25 @@ func (l *rowLedger) rewrite() error {
 	return nil
 }
 
-func writeStates(path string, flag int, states []*rowState) error {
+func encodeStates(states []*rowState) ([]byte, error) {
 	var text bytes.Buffer
 	for _, state := range states {
 		if err := json.NewEncoder(&text).Encode(state); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|flag, 0o644)
+	return text.Bytes(), nil
+}
+
+func appendStates(path string, states []*rowState) error {
+	text, err := encodeStates(states)
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(text.Bytes())
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
 	return errors.Join(err, file.Sync(), file.Close())
 }

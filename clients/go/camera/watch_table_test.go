@@ -180,7 +180,7 @@ func TestWatchGivesARowToOneImage(t *testing.T) {
 
 func TestWatchSendsNoImageWhoseRowItCannotSave(t *testing.T) {
 	pc := newVisionPC(t, WatchConfig{})
-	obstacle := filepath.Join(pc.dir, ProcessedDir, ledgerName+".new")
+	obstacle := filepath.Join(pc.dir, ProcessedDir, ledgerName) // no file can replace a directory
 	if err := os.Mkdir(obstacle, 0o755); err != nil {
 		t.Fatal(err)
 	}

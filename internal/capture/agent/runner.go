@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -131,7 +132,7 @@ func (r *runner) supervise(ctx context.Context, cancel context.CancelFunc) {
 		}
 	}
 	if r.traits.live { // files stay where they are, for the successor
-		pause(ctx, retireWait)
+		syncutil.Sleep(ctx, retireWait)
 	}
 }
 
@@ -170,10 +171,10 @@ func (r *runner) recoverFrom(ctx context.Context, err error) bool {
 	switch {
 	case r.traits.live && permanent(err):
 		r.setState(Failed, err)
-		pause(ctx, retryInvalid)
+		syncutil.Sleep(ctx, retryInvalid)
 	case r.traits.live:
 		r.setState(camera.Away, err)
-		pause(ctx, retryAway)
+		syncutil.Sleep(ctx, retryAway)
 	case errors.Is(err, io.EOF):
 		r.setState(Ended, nil)
 	default:
@@ -190,13 +191,13 @@ func (r *runner) ready(ctx context.Context) bool {
 			if other.retired.Err() == nil {
 				r.setState(Failed, fmt.Errorf("camera %s still reads this source: correct its entry", other.cam.Name))
 			}
-			pause(ctx, 20*time.Millisecond)
+			syncutil.Sleep(ctx, 20*time.Millisecond)
 		} else if err := inspection.Guard(r.openSource); permanent(err) {
 			r.setState(Failed, err)
-			pause(ctx, retryInvalid)
+			syncutil.Sleep(ctx, retryInvalid)
 		} else if err != nil {
 			r.setState(camera.Away, err)
-			pause(ctx, retryAway)
+			syncutil.Sleep(ctx, retryAway)
 		}
 	}
 	if !stopped() {
@@ -264,12 +265,5 @@ func (r *runner) setState(state camera.State, problem error) {
 		r.log.Error("camera does not stream", "state", state, "error", problem, "stack", stack)
 	default:
 		r.log.Error("camera does not stream", "state", state, "error", problem)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // rateWindow is the number of images over which the frame rate is measured.
@@ -23,7 +24,7 @@ type Image struct {
 type tap struct {
 	mu       sync.Mutex
 	latest   Image
-	changed  chan struct{} // nil while nobody waits
+	changed  syncutil.Broadcast
 	closed   bool
 	count    uint64
 	arrivals [rateWindow]time.Time
@@ -60,10 +61,10 @@ func (t *tap) look(after time.Time) (Image, <-chan struct{}) {
 		t.latest.Data.Ref()
 		return t.latest, nil
 	}
-	if t.changed == nil && !t.closed {
-		t.changed = make(chan struct{})
+	if t.closed {
+		return Image{}, nil
 	}
-	return Image{}, t.changed
+	return Image{}, t.changed.Next()
 }
 
 func (t *tap) offer(frame inspection.Frame) {
@@ -89,10 +90,7 @@ func (t *tap) close() {
 func (t *tap) replace(im Image) {
 	t.latest.Data.Release()
 	t.latest = im
-	if t.changed != nil {
-		close(t.changed)
-		t.changed = nil
-	}
+	t.changed.Notify()
 }
 
 // rate returns the number of images so far, and the images per second. The rate falls while no image comes, and is 0

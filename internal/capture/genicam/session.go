@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -129,7 +131,7 @@ func (s *session) recycle(buffer object) {
 // watch returns when the camera is lost. To the receiver, a lost camera looks like one that waits for a trigger.
 // asked holds the start of a question that the camera has not answered, or nil.
 func (s *session) watch(ctx context.Context, asked *atomic.Pointer[time.Time]) error {
-	for sleep(ctx, watchEvery) {
+	for syncutil.Sleep(ctx, watchEvery) {
 		now := time.Now()
 		asked.Store(&now)
 		if err := s.alive(); err != nil {
@@ -221,13 +223,4 @@ func (s *session) close(stop bool) {
 			arv.Unref(o)
 		}
 	}
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

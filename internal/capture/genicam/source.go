@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const retryEvery = 250 * time.Millisecond
@@ -164,7 +165,7 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 // reconnect returns nil when ctx ends.
 func (s *Source) reconnect(ctx context.Context) *session {
 	var said string
-	for wait := retryEvery; sleep(ctx, wait); {
+	for wait := retryEvery; syncutil.Sleep(ctx, wait); {
 		next, err := connect(s.cfg)
 		if err == nil {
 			s.announce(next)

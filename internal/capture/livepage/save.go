@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/capture/agent"
 	"github.com/assay-vision/assay/internal/capture/imagefile"
 )
@@ -170,14 +171,12 @@ func write(dir string, im agent.Image) error {
 		}
 		data = out.Bytes()
 	}
-	partial := filepath.Join(dir, "."+name+".part")
 	err := os.MkdirAll(dir, 0o755)
 	if err == nil {
-		err = os.WriteFile(partial, data, 0o644)
+		err = atomicfile.Write(filepath.Join(dir, name), data, 0o644)
 	}
 	if err != nil {
-		_ = os.Remove(partial)
 		return fmt.Errorf("%w: check the space and the permissions of teach_dir", err)
 	}
-	return os.Rename(partial, filepath.Join(dir, name))
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
@@ -171,10 +172,8 @@ func retry(ctx context.Context, what string, is func(context.Context) (bool, err
 		if ok && err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, 100*time.Millisecond) {
 			return errors.Join(fmt.Errorf("timed out waiting until %s: %w", what, ctx.Err()), err)
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -455,10 +456,7 @@ func wait(ctx context.Context, seconds float64) {
 		<-ctx.Done()
 		return
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Duration(seconds * float64(time.Second))):
-	}
+	syncutil.Sleep(ctx, time.Duration(seconds*float64(time.Second)))
 }
 
 // allowRepeats turns off the frozen-camera check of the demo's recipe, so that an image may be used twice in a row.

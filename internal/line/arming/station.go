@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -355,10 +356,7 @@ func (s *Station) followParts(ctx context.Context) {
 			}
 		})
 		if after = page.Next; err != nil {
-			select {
-			case <-time.After(recheckEvery):
-			case <-ctx.Done():
-			}
+			syncutil.Sleep(ctx, recheckEvery)
 		}
 	}
 }

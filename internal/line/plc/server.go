@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/arming"
 )
 
@@ -133,10 +134,7 @@ func (s *Server) listen(address string, serve func(context.Context, net.Conn, ne
 		for s.ctx.Err() == nil {
 			conn, err := listener.Accept()
 			if err != nil { // closed, or out of file descriptors
-				select {
-				case <-time.After(100 * time.Millisecond):
-				case <-s.ctx.Done():
-				}
+				syncutil.Sleep(s.ctx, 100*time.Millisecond)
 			} else if !start(conn) {
 				_ = conn.Close()
 			}

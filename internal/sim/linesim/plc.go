@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/simonvetter/modbus"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // The register map, as a PLC programmer copies it from the guide.
@@ -92,9 +94,7 @@ func (p *PLC) await(ctx context.Context, what string, done func(in []uint16) boo
 		if err != nil || done(in) {
 			return in, err
 		}
-		select {
-		case <-time.After(scanPause):
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, scanPause) {
 			return nil, fmt.Errorf("wait for %s, with the input registers %v: %w", what, in[:inSlots], ctx.Err())
 		}
 	}

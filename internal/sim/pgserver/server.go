@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // Server is a PostgreSQL server. Kill, Restart and Close must not be called concurrently.
@@ -217,10 +219,8 @@ func (s *Server) Restart(ctx context.Context) error {
 			out, _ := os.ReadFile(s.logFile())
 			return fmt.Errorf("the server exited:\n%s", out[max(0, len(out)-2000):])
 		}
-		select {
-		case <-ctx.Done():
+		if !syncutil.Sleep(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("%w: the server does not answer: %w", ctx.Err(), err)
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

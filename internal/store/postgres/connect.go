@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 const (
@@ -44,10 +46,7 @@ func connect(ctx context.Context, cfg *pgx.ConnConfig) (conn *pgx.Conn, err erro
 	attempts := make(chan attempt)
 	for i, host := range hosts {
 		go func() {
-			select {
-			case <-time.After(time.Duration(i) * headStart):
-			case <-ctx.Done():
-			}
+			syncutil.Sleep(ctx, time.Duration(i)*headStart)
 			c, err := pgx.ConnectConfig(ctx, host)
 			attempts <- attempt{c, err}
 		}()

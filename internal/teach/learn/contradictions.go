@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -42,7 +43,7 @@ func (s *Service) WatchContradictions(ctx context.Context) {
 			s.deps.Log.WarnContext(ctx, "training images cannot be checked against later decisions", "error", err)
 		}
 		failing = err != nil
-		if pause(ctx, min(max(pauseFactor*time.Since(start), minPause), maxPause)) != nil {
+		if !syncutil.Sleep(ctx, min(max(pauseFactor*time.Since(start), minPause), maxPause)) {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -253,8 +254,8 @@ func (s *Service) waitInForce(ctx context.Context, name string) error {
 	for !slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
 		return r.Recipe.Name == name && r.Ready
 	}) {
-		if err := pause(ctx, pollInterval); err != nil {
-			return err
+		if !syncutil.Sleep(ctx, pollInterval) {
+			return ctx.Err()
 		}
 	}
 	return nil

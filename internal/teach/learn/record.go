@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -109,8 +110,8 @@ func (s *Service) image(ctx context.Context, id string) (inspection.Image, error
 		if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImagePending || info.Size == 0 {
 			return inspection.Image{}, err
 		}
-		if err := pause(ctx, pollInterval); err != nil {
-			return inspection.Image{}, err
+		if !syncutil.Sleep(ctx, pollInterval) {
+			return inspection.Image{}, ctx.Err()
 		}
 	}
 	return inspection.Image{}, fmt.Errorf(
@@ -118,13 +119,4 @@ func (s *Service) image(ctx context.Context, id string) (inspection.Image, error
 		inspection.ErrNotReady,
 		id,
 	)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/hermes"
 )
 
@@ -28,7 +29,7 @@ func (b *Bridge) accept(ctx context.Context) {
 		}
 		if err != nil {
 			b.log.Error("cannot accept a connection", "error", err)
-			sleep(ctx, retryEvery)
+			syncutil.Sleep(ctx, retryEvery)
 			continue
 		}
 		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // no prefix contains the zero value

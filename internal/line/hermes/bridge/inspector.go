@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/hermes"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -85,7 +86,7 @@ func (in *inspector) run(ctx context.Context) {
 			)
 			in.b.node.ResetConnectBackoff() // gRPC would pause for up to two minutes
 		}
-		if !sleep(ctx, retryEvery) {
+		if !syncutil.Sleep(ctx, retryEvery) {
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/hermes"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -27,7 +28,7 @@ func (b *Bridge) noteWaiting() {
 func (b *Bridge) report(ctx context.Context) {
 	client := assayv1.NewConveyorServiceClient(b.node)
 	// The first report clears that of an earlier process, and reveals a wrong address or credential.
-	for shown, failing := true, false; sleep(ctx, retryEvery); {
+	for shown, failing := true, false; syncutil.Sleep(ctx, retryEvery); {
 		w := b.Waiting()
 		board := &assayv1.WaitingBoard{Line: b.cfg.Line, Station: b.cfg.Station}
 		if w.Reason != "" {

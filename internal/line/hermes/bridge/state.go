@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/hermes"
 )
 
@@ -45,35 +46,12 @@ func writeState(file string, board *hermes.Board) error {
 	}
 	data, err := json.Marshal(state{board})
 	if err == nil {
-		err = replaceFile(file, data)
+		err = atomicfile.Write(file, data, 0o644) // Remove may run as another user
 	}
 	if err != nil {
 		return fmt.Errorf("write the state file: %w", err)
 	}
 	return nil
-}
-
-func replaceFile(file string, data []byte) error {
-	f, err := os.OpenFile(file+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644) // Remove may run as another user
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	// Windows refuses to replace a file while another program, such as a virus scanner, reads it.
-	for range 20 {
-		if err = os.Rename(f.Name(), file); !errors.Is(err, fs.ErrPermission) {
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	if dir, err := os.Open(filepath.Dir(file)); err == nil {
-		_ = dir.Sync() // not every system can
-		_ = dir.Close()
-	}
-	return err
 }
 
 // save writes the board down before any message about it is sent.
@@ -123,11 +101,11 @@ func Remove(ctx context.Context, stateFile string) (string, error) {
 		)
 	}
 	id := board.Available.BoardID()
-	if err := replaceFile(stateFile+removalSuffix, []byte(id)); err != nil {
+	if err := atomicfile.Write(stateFile+removalSuffix, []byte(id), 0o644); err != nil {
 		return "", fmt.Errorf("notify the machine: %w", err)
 	}
 	defer os.Remove(stateFile + removalSuffix)
-	for sleep(ctx, tickEvery) {
+	for syncutil.Sleep(ctx, tickEvery) {
 		if now, err := readState(stateFile); err == nil && (now == nil || now.Available.BoardID() != id) {
 			return board.Available.Serial(), nil
 		}

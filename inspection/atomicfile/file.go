@@ -1,0 +1,96 @@
+// Package atomicfile replaces files so that a reader, or a start after a power cut, sees the old content or the new
+// one.
+//
+// It writes a hidden file in the same directory, syncs it, renames it and syncs the directory.
+package atomicfile
+
+import (
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"time"
+)
+
+// File is the next content of a path. Write to it, then call Commit. Always call Discard.
+type File struct {
+	*os.File
+	path string
+}
+
+// Create opens a hidden file beside path. The umask applies to perm.
+func Create(path string, perm fs.FileMode) (*File, error) {
+	hidden := filepath.Join(filepath.Dir(path), "."+rand.Text()+".tmp")
+	f, err := os.OpenFile(hidden, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
+	if err != nil {
+		// The hidden name would mean nothing to the reader of the message.
+		return nil, &fs.PathError{Op: "write", Path: path, Err: errors.Unwrap(err)}
+	}
+	return &File{File: f, path: path}, nil
+}
+
+// Commit closes the file and puts it in the place of its path. When it returns nil, the new content is durable.
+func (f *File) Commit() error {
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := rename(f.Name(), f.path); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(f.path))
+}
+
+// Discard removes the hidden file. After a successful Commit it does nothing.
+func (f *File) Discard() {
+	_ = f.Close()
+	_ = os.Remove(f.Name())
+}
+
+// Write replaces the file at path by data, atomically and durably. After an error no hidden file remains.
+func Write(path string, data []byte, perm fs.FileMode) error {
+	f, err := Create(path, perm)
+	if err != nil {
+		return err
+	}
+	defer f.Discard()
+	if _, err := f.Write(data); err != nil {
+		return err
+	}
+	return f.Commit()
+}
+
+// SyncDir makes the names in a directory durable. It does nothing where that is impossible: on Windows, in a
+// write-only directory, and on some network shares.
+func SyncDir(path string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	dir, err := os.Open(path)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	err = dir.Sync()
+	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
+
+// rename tries for a second on Windows, which refuses to replace a file while a program such as a virus scanner reads
+// it.
+func rename(from, to string) error {
+	for attempt := 1; ; attempt++ {
+		err := os.Rename(from, to)
+		if runtime.GOOS != "windows" || !errors.Is(err, fs.ErrPermission) || attempt == 20 {
+			return err
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}

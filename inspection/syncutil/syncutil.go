@@ -1,0 +1,48 @@
+// Package syncutil has two ways to wait that the standard library lacks: a sleep that a context ends, and a condition
+// variable that works in a select.
+package syncutil
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Sleep waits for d, or until ctx ends. It reports whether ctx is still alive.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// Broadcast tells any number of goroutines that some state has changed. The zero value is ready for use.
+//
+// Take the channel before reading the state, or under the lock that guards the state. Then no change is missed.
+type Broadcast struct {
+	mu   sync.Mutex
+	next chan struct{} // nil while nobody waits
+}
+
+// Next returns a channel that the next call of Notify closes.
+func (b *Broadcast) Next() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next == nil {
+		b.next = make(chan struct{})
+	}
+	return b.next
+}
+
+// Notify closes the channels that Next has returned so far. It never blocks.
+func (b *Broadcast) Notify() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next != nil {
+		close(b.next)
+		b.next = nil
+	}
+}
