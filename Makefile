@@ -38,18 +38,18 @@ fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade 
 
 .PHONY: demo-line
 demo-line: build ## Six boards in an SMT line with Hermes: bad ones are diverted, even when the node is killed
-	@bin/assay demo --hermes
+	@bin/assay-lab hermes
 
 .PHONY: demo-cluster
 demo-cluster: build ## Three nodes share the work of one camera, and one of them is killed (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres
-	@bin/assay demo --cluster
+	@bin/assay-lab cluster
 
 .PHONY: demo-mes
 demo-mes: build ## One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh mqtt
 	@scripts/setup.sh brokers || echo "The demo goes on without IPC-CFX."
-	@. scripts/env.sh; bin/assay demo --mes
+	@. scripts/env.sh; bin/assay-lab mes
 
 .PHONY: test
 test: ## Format, vet, lint, build and all tests, with the seconds of each stage

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/internal/cli/completion"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -35,10 +36,11 @@ func TestTheShellCompletesNamesOrNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	timeout := completion.DefaultTimeout
 	expect := func(line, want string) {
 		t.Helper()
 		var out strings.Builder
-		root := newRoot()
+		root := newRoot(timeout)
 		root.SetOut(&out)
 		root.SetErr(io.Discard)
 		root.SetArgs(append([]string{"__complete", "--addr=" + listener.Addr().String()}, strings.Split(line, " ")...))
@@ -48,8 +50,7 @@ func TestTheShellCompletesNamesOrNothing(t *testing.T) {
 	}
 	expect("recipes ", "") // the port accepts connections, and nobody answers
 
-	defer func(d time.Duration) { completionTime = d }(completionTime)
-	completionTime = time.Minute // for a busy machine
+	timeout = time.Minute // for a busy machine
 	server := grpc.NewServer()
 	assayv1.RegisterModelServiceServer(server, namedNode{})
 	assayv1.RegisterRecipeServiceServer(server, namedNode{})

@@ -1,32 +1,31 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"os"
+	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/admin"
 	"github.com/assay-vision/assay/internal/cli/bench"
 	"github.com/assay-vision/assay/internal/cli/cameras"
+	"github.com/assay-vision/assay/internal/cli/completion"
+	"github.com/assay-vision/assay/internal/cli/deliveries"
 	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/cli/evalcmd"
+	"github.com/assay-vision/assay/internal/cli/hermescmd"
+	"github.com/assay-vision/assay/internal/cli/modelcmd"
+	"github.com/assay-vision/assay/internal/cli/parts"
+	"github.com/assay-vision/assay/internal/cli/recipes"
+	"github.com/assay-vision/assay/internal/cli/results"
+	"github.com/assay-vision/assay/internal/cli/status"
+	"github.com/assay-vision/assay/internal/cli/stream"
 	"github.com/assay-vision/assay/internal/cli/usage"
 )
 
-var errUsage = usage.Err
-
-// app carries the commands of this package.
-type app struct{ cli.App }
-
-func newRoot() *cobra.Command {
-	a := &app{cli.App{
-		Out:     os.Stdout,
-		Width:   cli.TerminalWidth(os.Stdout),
-		Program: cli.Self(),
-		Version: version,
-	}}
+func newRoot(completionTimeout time.Duration) *cobra.Command {
+	a := cli.NewApp(version)
 	root := &cobra.Command{
 		Use:   "assay",
 		Short: "Send images to an Assay node, query its results and administer it",
@@ -56,13 +55,13 @@ func newRoot() *cobra.Command {
 	}
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object per line, for scripts")
 	usage.CheckFlags(root)
-	a.addCommands(root)
-	a.completeNames(root)
+	addCommands(a, root)
+	completion.Register(a, root, completionTimeout)
 	return root
 }
 
 // addCommands groups the commands by what the reader of --help wants to do.
-func (a *app) addCommands(root *cobra.Command) {
+func addCommands(a *cli.App, root *cobra.Command) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, c := range commands {
@@ -70,32 +69,44 @@ func (a *app) addCommands(root *cobra.Command) {
 			root.AddCommand(c)
 		}
 	}
-	group(
-		"See results",
-		a.resultsCommand(),
-		a.partsCommand(),
-		a.interlockCommand(),
-		a.exportCommand(),
-		a.alarmsCommand(),
+
+	group("See results",
+		results.Command(a),
+		parts.Command(a),
+		parts.InterlockCommand(a),
+		results.ExportCommand(a),
+		status.AlarmsCommand(a),
 	)
-	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
-		a.deliveriesCommand(), cameras.Command(&a.App), a.hermesCommand())
-	group(
-		"Models and recipes",
-		a.modelsCommand(),
-		a.recipesCommand(),
-		a.thresholdsCommand(),
-		a.templateCommand(),
-		a.evalCommand(),
+	group("Operate",
+		status.Command(a),
+		admin.ClusterCommand(a),
+		stream.Command(a),
+		parts.JobCommand(a),
+		parts.ReleaseCommand(a),
+		deliveries.Command(a),
+		cameras.Command(a),
+		hermescmd.Command(a),
 	)
-	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
-	shown := demo.Commands{Receive: receive, DrawResult: a.drawResult}
-	group("Try it", demo.Command(&a.App, shown), a.renderCommand(), bench.Command(&a.App), a.receiveCommand())
+	group("Models and recipes",
+		modelcmd.Command(a),
+		recipes.Command(a),
+		recipes.ThresholdsCommand(a),
+		recipes.TemplateCommand(a),
+		evalcmd.Command(a),
+	)
+	group("Access",
+		admin.KeysCommand(a),
+		admin.UsersCommand(a),
+		admin.CertsCommand(a),
+	)
+	group("Try it",
+		demo.Command(a),
+		evalcmd.RenderCommand(a),
+		bench.Command(a),
+		deliveries.ReceiveCommand(a),
+	)
 	root.AddCommand(versionCommand())
 }
-
-// exitStatusHelp documents the exit status of commands without a check.
-const exitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage."
 
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
@@ -107,25 +118,4 @@ func versionCommand() *cobra.Command {
 			return err
 		},
 	}
-}
-
-// with calls one service of the node; doing prefixes its errors.
-func with[Client any](
-	a *app,
-	cmd *cobra.Command,
-	doing string,
-	client func(grpc.ClientConnInterface) Client,
-	call func(context.Context, Client) error,
-) error {
-	conn, err := a.Dial()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	ctx, cancel := cli.CallContext(cmd.Context())
-	defer cancel()
-	if err := call(ctx, client(conn)); err != nil {
-		return a.Explain(doing, err)
-	}
-	return nil
 }

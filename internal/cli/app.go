@@ -16,6 +16,7 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -140,4 +141,49 @@ func Self() string {
 		}
 	}
 	return program
+}
+
+// ExitStatusHelp documents the exit status of commands without a check.
+const ExitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage."
+
+// Call calls one service of the node; doing prefixes its errors.
+func Call[Client any](
+	a *App,
+	cmd *cobra.Command,
+	doing string,
+	client func(grpc.ClientConnInterface) Client,
+	call func(context.Context, Client) error,
+) error {
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := CallContext(cmd.Context())
+	defer cancel()
+	if err := call(ctx, client(conn)); err != nil {
+		return a.Explain(doing, err)
+	}
+	return nil
+}
+
+// WriteFile writes a file of this name, and removes it again where that fails.
+func WriteFile(name string, write func(w io.Writer) error) error {
+	f, err := os.Create(name)
+	if err != nil {
+		return fmt.Errorf("write a file: %w", err)
+	}
+	if err := errors.Join(write(f), f.Close()); err != nil {
+		_ = os.Remove(name)
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	return nil
+}
+
+// SiblingPath returns the path of another program in this one's directory.
+func SiblingPath(me, other string) string {
+	if dir := filepath.Dir(me); dir != "." {
+		return filepath.Join(dir, other)
+	}
+	return "." + string(filepath.Separator) + other
 }

@@ -6,7 +6,7 @@ import { newPage, patience, press, startBrowser, unmeasured } from './demo.ts'
 
 test('the page shows the board that blocks the line, and a false call releases it as good', async () => {
   const browser = await startBrowser()
-  const demo = spawn('../bin/assay', ['demo', '--hermes', '--stay', '86400'], { env: unmeasured })
+  const demo = spawn('../bin/assay-lab', ['hermes', '--stay', '86400'], { env: unmeasured })
   const ended = new Promise((done) => demo.once('exit', done))
   onTestFinished(async () => {
     demo.kill('SIGTERM')

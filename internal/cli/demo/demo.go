@@ -1,4 +1,5 @@
-// Package demo is the command "assay demo": it starts nodes and plays a line, a cluster, an MES or a training run.
+// Package demo is the command "assay demo": it starts a node and plays a line or a training run. It also holds what
+// the demos of assay-lab share with these.
 package demo
 
 import (
@@ -7,36 +8,28 @@ import (
 	"fmt"
 	"image"
 	"io"
-	"net"
-	"os"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/internal/synthetic"
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const (
 	// demoBudget is the latency budget in the demo's recipe.
 	demoBudget = 2 * time.Second
-	// frameTimeout overrides that budget for each board, so that the demo also works on a slow machine.
-	frameTimeout = 5 * time.Minute
+	// FrameTimeout overrides that budget for each board, so that the demo also works on a slow machine.
+	FrameTimeout = 5 * time.Minute
 )
 
 // demoFound is the share of planted defects that must be found for the demo to succeed.
@@ -45,29 +38,10 @@ const demoFound = 0.8
 // demoIoU is the overlap above which a defect counts as found, as for the real data that the model was trained on.
 const demoIoU = 0.33
 
-// Commands are the parts of other commands that the demos show.
-type Commands struct {
-	// Receive serves webhooks until ctx ends, as "assay receive" does.
-	Receive func(ctx context.Context, lis net.Listener, secrets [][]byte, take func(string, *assayv1.Part) error, alarm func(*assayv1.Alarm) error) error
-	// DrawResult writes a result's image with its defects to a file.
-	DrawResult func(ctx context.Context, client assayv1.ResultServiceClient, id, file string) error
-}
-
-type app struct {
-	*cli.App
-	Commands
-}
-
-// hints are commands to try next, each with what it shows.
-type hints [][2]string
-
 // Command returns "assay demo".
-func Command(shared *cli.App, others Commands) *cobra.Command {
-	a := &app{shared, others}
-	var boards int
-	var stay float64
-	var dir string
-	var teach, cluster, mes, smt, faulty bool
+func Command(a *cli.App) *cobra.Command {
+	var o Options
+	var teach bool
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start a node, inspect rendered boards, and compare with the ground truth",
@@ -75,122 +49,50 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 			"known defects, and compare each verdict with the ground truth. The node then runs until Ctrl-C, or\n" +
 			"for --stay seconds (DEMO_SECONDS). Without a terminal it stops at once. A slow machine does not fail\n" +
 			"the demo: each board may take five minutes.\n\n" +
+			"The demos of a cluster, of an SMT line and of an MES are in assay-lab, in the source tree.\n\n" +
 			"Exit status: 0 all frames were judged and at least 80 % of the defects found, 1 an error, 3\n" +
 			"otherwise.",
 		Example: "  assay demo --stay 600\n  assay demo --dir my-demo --boards 20",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if text := os.Getenv("DEMO_SECONDS"); text != "" && !cmd.Flags().Changed("stay") {
-				seconds, err := strconv.ParseFloat(text, 64)
-				if err != nil || seconds < 0 {
-					return fmt.Errorf("%w: DEMO_SECONDS=%q: give a number of seconds", usage.Err, text)
-				}
-				stay = seconds
-			}
 			if a.JSON {
 				return fmt.Errorf(
 					"%w: demo has no --json: use 'assay stream --json' and 'assay results --json' against a node",
 					usage.Err,
 				)
 			}
-			if stay < 0 && !term.IsTerminal(int(os.Stdout.Fd())) {
-				stay = 0
+			if teach {
+				return Run(cmd, a, o, runTeach)
 			}
-			run := a.demoLine
-			switch {
-			case teach:
-				run = a.demoTeach
-			case mes:
-				run = a.demoMES
-			case smt:
-				run = a.demoHermes
-			case cluster:
-				run = a.demoCluster
-				if !cmd.Flags().Changed("boards") {
-					boards = clusterBoards
-				}
-			}
-			return a.demo(cmd.Context(), demoRun{dir: dir, boards: boards, stay: stay, faulty: faulty}, run)
+			return Run(cmd, a, o, runLine)
 		},
 	}
-	cmd.Flags().BoolVar(&teach, "teach", false, "train and run a model from 20 good images of another product")
-	cmd.Flags().
-		BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
-	cmd.Flags().
-		BoolVar(&mes, "mes", false, "show one line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm")
-	cmd.Flags().
-		BoolVar(&faulty, "faulty", false, "simulate a line on which most boards have many defects or dust, "+
-			"to practise reviewing")
-	cmd.Flags().BoolVar(&smt, "hermes", false, "show how verdicts travel with six boards through an SMT line")
-	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "hermes", "faulty")
-	cmd.Flags().IntVar(&boards, "boards", 60, fmt.Sprintf("boards to send (with --cluster %d)", clusterBoards))
-	cmd.Flags().
-		Float64Var(&stay, "stay", -1, "seconds to keep the node up afterwards (default: "+
-			"until Ctrl-C on a terminal, else 0)")
-	cmd.Flags().
-		StringVar(&dir, "dir", "", "folder for the node's recipe and data, kept (default: a temporary one, removed)")
+
+	f := cmd.Flags()
+	o.Register(f)
+	f.IntVar(&o.Boards, "boards", 60, "boards to send")
+	f.BoolVar(&teach, "teach", false, "train and run a model from 20 good images of another product")
+	f.BoolVar(&o.faulty, "faulty", false,
+		"simulate a line on which most boards have many defects or dust, to practise reviewing")
+	cmd.MarkFlagsMutuallyExclusive("teach", "faulty")
 	return cmd
 }
 
-// demoRun holds a demo's options.
-type demoRun struct {
-	dir    string // for the nodes' recipes and data
-	kept   bool   // dir stays
-	boards int
-	faulty bool    // most boards have defects
-	stay   float64 // seconds to keep the nodes up afterwards; negative: until Ctrl-C
-}
-
-// cancelingWriter cancels a demo when its output is closed. SIGPIPE is ambiguous: writing to a killed node raises it
-// too.
-type cancelingWriter struct {
-	io.Writer
-	gone context.CancelCauseFunc
-}
-
-// Write implements io.Writer.
-func (w cancelingWriter) Write(b []byte) (int, error) {
-	n, err := w.Writer.Write(b)
-	if err != nil {
-		w.gone(fmt.Errorf("the output is closed: %w", err))
-	}
-	return n, err
-}
-
-// demo gives a demo its folder.
-func (a *app) demo(ctx context.Context, d demoRun, run func(context.Context, demoRun) error) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	a.Out = cancelingWriter{a.Out, stop}
-	pipes := make(chan os.Signal, 1) // nobody reads it: the signal would end the program before its nodes
-	signal.Notify(pipes, syscall.SIGPIPE)
-	defer signal.Stop(pipes)
-	if d.kept = d.dir != ""; !d.kept {
-		temp, err := os.MkdirTemp("", "assay-demo-")
-		if err != nil {
-			return fmt.Errorf("make the demo's folder: %w", err)
-		}
-		defer os.RemoveAll(temp)
-		d.dir = temp
-	}
-	return run(ctx, d)
-}
-
-// demoLine sends boards to one node.
-func (a *app) demoLine(ctx context.Context, d demoRun) error {
+// runLine sends boards to one node.
+func runLine(ctx context.Context, a *cli.App, d Options) error {
 	source, err := synthetic.NewSource(demoSource(d))
 	if err != nil {
 		return fmt.Errorf("--boards: %w", err)
 	}
 	defer source.Close()
-	if err := writeDemoRecipe(filepath.Join(d.dir, "recipes"), source.Series()); err != nil {
+	if err := WriteRecipe(filepath.Join(d.Dir, "recipes"), source.Series()); err != nil {
 		return err
 	}
-	program, err := siblingProgram("assayd")
+	program, err := childnode.Program()
 	if err != nil {
 		return err
 	}
-	node, err := childnode.Start(ctx, program, d.dir, reportWaiting)
+	node, err := childnode.Start(ctx, program, d.Dir, ReportWaiting)
 	if err != nil {
 		return err
 	}
@@ -200,18 +102,18 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 		a.Out,
 		"A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n",
 		node.GRPC,
-		d.boards,
+		d.Boards,
 		source.Series().Products(),
 	)
-	verdict, err := a.demoStream(ctx, source)
+	verdict, err := streamBoards(ctx, a, source)
 	if err != nil {
 		return err
 	}
-	if d.stay == 0 {
-		a.afterwards("demo", d.dir, d.kept)
+	if d.Stay == 0 {
+		printFinalHints(a, "demo", d.Dir, d.keepDir)
 		return verdict
 	}
-	a.whereNext(node, d.dir, "demo-board")
+	printLiveHints(a, node, d.Dir, "demo-board")
 	if !d.faulty {
 		fmt.Fprintf(
 			a.Out,
@@ -219,28 +121,21 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 				"  http://%s/#line\n",
 			node.HTTP,
 		)
-		stopProducing := a.keepProducing(ctx, d)
+		stopProducing := keepProducing(ctx, a, d)
 		defer stopProducing()
 	}
-	wait(ctx, d.stay)
+	Wait(ctx, d.Stay)
 	return verdict
 }
 
-// reportWaiting prints what a node waits for.
-func reportWaiting(what string) { fmt.Fprintln(os.Stderr, "assay:", what) }
-
-func writeDemoRecipe(dir string, series *synthetic.Series) error {
-	return series.WriteRecipe(dir, "demo-board", demoBudget)
-}
-
-// demoStream streams the boards. It returns a failed check separately from other errors.
-func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedCheck, err error) {
+// streamBoards streams the boards. It returns a failed check separately from other errors.
+func streamBoards(ctx context.Context, a *cli.App, source *synthetic.Source) (failedCheck, err error) {
 	s, err := a.OpenStream(ctx, cli.CameraFlags{
 		Line:           "demo",
 		Station:        "aoi",
 		Camera:         "cam-1",
 		Recipe:         "demo-board",
-		ConnectTimeout: frameTimeout,
+		ConnectTimeout: FrameTimeout,
 	}, func(c *camera.StreamConfig) {
 		// one for each core that judges and one on its way; more would only wait
 		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
@@ -264,7 +159,7 @@ func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedC
 	}
 	sum := cli.NewTally()
 	score := demoScore{}
-	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
+	err = s.Run(ctx, cli.Stamped{Source: source, Budget: FrameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
 		truth, _ := source.Truth(o.Frame.Serial)
 		marks := source.Marks(o.Frame.Serial)
 		sum.Add(o)
@@ -285,7 +180,7 @@ func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedC
 			truthText(names, len(marks)),
 		)
 	})
-	if err := errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)); err != nil {
+	if err := errors.Join(err, cli.CloseStream(ctx, s, FrameTimeout)); err != nil {
 		return nil, err
 	}
 	sum.Finish()
@@ -393,19 +288,10 @@ func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err err
 	return sum.Check(), nil
 }
 
-// siblingProgram is a program that lies beside this one.
-func siblingProgram(name string) (string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return "", fmt.Errorf("find %s: %w", name, err)
-	}
-	return filepath.Join(filepath.Dir(self), name), nil
-}
-
-// whereNext says what can be looked at while the node is up.
-func (a *app) whereNext(n *childnode.Node, dir, recipe string) {
+// printLiveHints says what can be looked at while the node is up.
+func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
 	node := cli.Self() + " --addr " + n.GRPC
-	a.next("Where to look next, while the node is up:", hints{
+	PrintHints(a, "Where to look next, while the node is up:", Hints{
 		{node + " results --verdict FAIL,REVIEW", "what was recorded; 'results ID' shows one with its evidence"},
 		{node + " status", "the node's health"},
 		{"curl http://" + n.HTTP + "/metrics", "its counters and timings"},
@@ -418,10 +304,10 @@ func (a *app) whereNext(n *childnode.Node, dir, recipe string) {
 	)
 }
 
-// afterwards says what can be done once the node of a demo has ended. settings are those that it had beside its data
-// and recipes.
-func (a *app) afterwards(demo, dir string, kept bool, settings ...string) {
-	next := hints{{cli.Self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes"}}
+// printFinalHints says what can be done once the node of a demo has ended. settings are those that it had beside its
+// data and recipes.
+func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string) {
+	next := Hints{{cli.Self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes"}}
 	if kept {
 		node := filepath.Join(filepath.Dir(cli.Self()), "assayd")
 		if !strings.Contains(node, string(filepath.Separator)) {
@@ -437,37 +323,5 @@ func (a *app) afterwards(demo, dir string, kept bool, settings ...string) {
 			[2]string{cli.Self() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"},
 		)
 	}
-	a.next("The node has done its work and ends now. Where to look next:", next)
-}
-
-// next prints commands, each with what it gives on a line of its own.
-func (a *app) next(title string, commands hints) {
-	fmt.Fprintf(a.Out, "\n%s\n", title)
-	for _, c := range commands {
-		fmt.Fprintf(a.Out, "  %s\n      %s\n", c[0], c[1])
-	}
-	fmt.Fprintln(a.Out, "Your own product, camera or model: README.md.")
-}
-
-// wait keeps the node up: for so many seconds, or, when that is negative, until Ctrl-C.
-func wait(ctx context.Context, seconds float64) {
-	if seconds < 0 {
-		fmt.Println("Ctrl-C ends the demo.")
-		<-ctx.Done()
-		return
-	}
-	syncutil.Sleep(ctx, time.Duration(seconds*float64(time.Second)))
-}
-
-// allowRepeats turns off the frozen-camera check of the demo's recipe, so that an image may be used twice in a row.
-func allowRepeats(recipe string) error {
-	text, err := os.ReadFile(recipe)
-	if err != nil {
-		return fmt.Errorf("read the demo's recipe: %w", err)
-	}
-	before, after, found := strings.Cut(string(text), "refuse_repeated: true")
-	if !found {
-		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
-	}
-	return os.WriteFile(recipe, []byte(before+"refuse_repeated: false"+after), 0o600)
+	PrintHints(a, "The node has done its work and ends now. Where to look next:", next)
 }

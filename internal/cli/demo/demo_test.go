@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/clitest"
 	"github.com/assay-vision/assay/internal/synthetic"
 )
 
@@ -76,7 +77,7 @@ func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
 		if bad != nil {
 			out.WriteString(bad.Error())
 		}
-		contains(t, out.String(), c.wants...)
+		clitest.Contains(t, out.String(), c.wants...)
 		if strings.Contains(out.String(), c.not) {
 			t.Errorf("%s: got %q, which must not say %q", c.name, out.String(), c.not)
 		}
@@ -122,7 +123,7 @@ func TestACalledMarkIsAFalseCall(t *testing.T) {
 	if _, err := score.verdict(&out, sum); err != nil || marks == 0 {
 		t.Fatalf("got %v with %d marks", err, marks)
 	}
-	contains(
+	clitest.Contains(
 		t,
 		out.String(),
 		"0 of 0 defects found",
@@ -131,53 +132,11 @@ func TestACalledMarkIsAFalseCall(t *testing.T) {
 	)
 }
 
-func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
-	frames := []inspection.FrameKey{{Seq: 1}, {Seq: 2}}
-	result := func(seq uint64, source inspection.Source) inspection.Result {
-		return inspection.Result{
-			Frame:      inspection.Frame{Key: inspection.FrameKey{Seq: seq}},
-			Effective:  inspection.Effect{Verdict: inspection.Pass},
-			Judgements: []inspection.Judgement{{Source: source, Node: "b"}},
-		}
-	}
-	good := result(1, inspection.SourceModel)
-	for name, c := range map[string]struct {
-		more                  []inspection.Result
-		lost, twice, unjudged int
-	}{
-		"all is well":             {[]inspection.Result{result(2, inspection.SourceModel)}, 0, 0, 0},
-		"lost":                    {nil, 1, 0, 0},
-		"twice":                   {[]inspection.Result{result(2, inspection.SourceModel), good}, 0, 1, 0},
-		"a PASS without a model":  {[]inspection.Result{result(2, inspection.SourceFallback)}, 0, 0, 1},
-		"one is lost, one double": {[]inspection.Result{good}, 1, 1, 0},
-	} {
-		sum := newClusterSum()
-		sum.same = true
-		for _, r := range append([]inspection.Result{good}, c.more...) {
-			sum.add("a", r)
-		}
-		sum.finish(frames)
-		if sum.lost != c.lost || sum.twice != c.twice || sum.unjudgedPasses != c.unjudged ||
-			(sum.verdict() == nil) != (name == "all is well") {
-			t.Errorf("%s: got %+v, %v", name, sum, sum.verdict())
-		}
-	}
-}
-
 // judgedAfter is the outcome of a frame that the model judged.
 func judgedAfter(d time.Duration) camera.Outcome {
 	return camera.Outcome{
 		Latency:  d,
 		Recorded: true,
 		Answer:   &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}},
-	}
-}
-
-func contains(t *testing.T, text string, wants ...string) {
-	t.Helper()
-	for _, w := range wants {
-		if !strings.Contains(text, w) {
-			t.Errorf("got\n%s\nwhich does not say %q", text, w)
-		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestMostBoardsOfTheDemoAreGood(t *testing.T) {
-	series, err := synthetic.NewSeries(demoSource(demoRun{boards: 60}).Series)
+	series, err := synthetic.NewSeries(demoSource(Options{Boards: 60}).Series)
 	if err != nil {
 		t.Fatal(err)
 	}

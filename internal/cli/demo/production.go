@@ -40,17 +40,17 @@ func productionSchedule() []synthetic.Flaws {
 }
 
 // keepProducing runs two stations until stop is called.
-func (a *app) keepProducing(ctx context.Context, d demoRun) (stop func()) {
+func keepProducing(ctx context.Context, a *cli.App, d Options) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var stations sync.WaitGroup
 	for i, name := range []string{"aoi", "aoi-2"} {
 		boards := synthetic.DefaultSource(synthetic.SetDemo, productionBoards)
 		boards.Series.Schedule = productionSchedule()
 		period := len(boards.Series.Schedule)
-		boards.First = (i + 1) * ((d.boards+productionBoards)/period + 1) * period // no serial comes twice
+		boards.First = (i + 1) * ((d.Boards+productionBoards)/period + 1) * period // no serial comes twice
 		stations.Go(func() {
-			if err := a.produce(ctx, name, boards); err != nil && ctx.Err() == nil {
-				reportWaiting(fmt.Sprintf("station %s of the demo has stopped: %v", name, err))
+			if err := produce(ctx, a, name, boards); err != nil && ctx.Err() == nil {
+				ReportWaiting(fmt.Sprintf("station %s of the demo has stopped: %v", name, err))
 			}
 		})
 	}
@@ -60,7 +60,7 @@ func (a *app) keepProducing(ctx context.Context, d demoRun) (stop func()) {
 	}
 }
 
-func (a *app) produce(ctx context.Context, station string, boards synthetic.SourceConfig) error {
+func produce(ctx context.Context, a *cli.App, station string, boards synthetic.SourceConfig) error {
 	source, err := synthetic.NewSource(boards)
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (a *app) produce(ctx context.Context, station string, boards synthetic.Sour
 		Station:        station,
 		Camera:         "cam-1",
 		Recipe:         "demo-board",
-		ConnectTimeout: frameTimeout,
+		ConnectTimeout: FrameTimeout,
 	}
 	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
 		c.MaxFrames = 1
@@ -141,11 +141,11 @@ type conveyor struct {
 
 // Next implements camera.Source.
 func (c *conveyor) Next(ctx context.Context) (camera.Shot, error) {
-	wait(ctx, max(0, time.Until(c.due).Seconds()))
+	Wait(ctx, max(0, time.Until(c.due).Seconds()))
 	c.due = time.Now().Add(productionTakt)
 	shot, err := c.Source.Next(ctx)
 	shot.Frame.Lot = fmt.Sprintf("L%03d", 1+c.sent/lotBoards)
-	shot.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), frameTimeout)
+	shot.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), FrameTimeout)
 	c.sent++
 	return shot, err
 }

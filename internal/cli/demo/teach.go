@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/results"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -50,15 +51,15 @@ type lotScore struct {
 	called                             map[string]inspection.ResultID // by serial
 }
 
-// demoTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
-func (a *app) demoTeach(ctx context.Context, d demoRun) error {
-	good := filepath.Join(d.dir, "good-covers")
-	models := filepath.Join(d.dir, "models")
-	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", d.dir)
+// runTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
+func runTeach(ctx context.Context, a *cli.App, d Options) error {
+	good := filepath.Join(d.Dir, "good-covers")
+	models := filepath.Join(d.Dir, "models")
+	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", d.Dir)
 	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, coversToLearn)); err != nil {
 		return err
 	}
-	program, err := siblingProgram("assayd")
+	program, err := childnode.Program()
 	if err != nil {
 		return err
 	}
@@ -74,56 +75,56 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 		"--models",
 		models,
 		"--recipes",
-		filepath.Join(d.dir, "recipes"),
+		filepath.Join(d.Dir, "recipes"),
 		good,
 	); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
-	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, "models.dir="+models, "inference.measure=0s")
+	node, err := childnode.Start(ctx, program, d.Dir, ReportWaiting, "models.dir="+models, "inference.measure=0s")
 	if err != nil {
 		return err
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
 	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
-	if err := a.improveCovers(ctx, d.dir, func() error {
+	if err := improveCovers(ctx, a, d.Dir, func() error {
 		return assayd("learn cover --activate --accept-outliers", // the stamp is new to the model
-			"--set", "node.data_dir="+filepath.Join(d.dir, "data"), "--set", "listen.grpc="+node.GRPC)
+			"--set", "node.data_dir="+filepath.Join(d.Dir, "data"), "--set", "listen.grpc="+node.GRPC)
 	}); err != nil {
 		return err
 	}
-	if d.kept {
-		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(d.dir, "called-covers"))
+	if d.keepDir {
+		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(d.Dir, "called-covers"))
 	}
-	if d.stay == 0 {
-		a.afterwards("demo --teach", d.dir, d.kept, "models.dir="+models)
+	if d.Stay == 0 {
+		printFinalHints(a, "demo --teach", d.Dir, d.keepDir, "models.dir="+models)
 		return nil
 	}
-	a.whereNext(node, d.dir, "cover")
-	wait(ctx, d.stay)
+	printLiveHints(a, node, d.Dir, "cover")
+	Wait(ctx, d.Stay)
 	return nil
 }
 
-func (a *app) improveCovers(ctx context.Context, dir string, learn func() error) error {
+func improveCovers(ctx context.Context, a *cli.App, dir string, learn func() error) error {
 	first, err := drawLot(filepath.Join(dir, "lot-1"), 100)
 	if err != nil {
 		return err
 	}
-	if err := a.reviewCovers(ctx, first); err != nil {
+	if err := reviewCovers(ctx, a, first); err != nil {
 		return err
 	}
 	second, err := drawLot(filepath.Join(dir, "lot-2"), 200)
 	if err != nil {
 		return err
 	}
-	before, err := a.streamCovers(ctx, second, true) // simulated, so that learning does not see this lot
+	before, err := streamCovers(ctx, a, second, true) // simulated, so that learning does not see this lot
 	if err != nil {
 		return err
 	}
 	if err := learn(); err != nil {
 		return fmt.Errorf("assayd learn: %w", err)
 	}
-	after, err := a.streamCovers(ctx, second, false)
+	after, err := streamCovers(ctx, a, second, false)
 	if err != nil {
 		return err
 	}
@@ -138,12 +139,12 @@ func (a *app) improveCovers(ctx context.Context, dir string, learn func() error)
 	if after.found < after.defective || after.falseCalls >= before.falseCalls {
 		return &cli.CheckError{Reason: "version 2 passes a defective cover, or has no fewer false calls"}
 	}
-	return a.drawCalled(ctx, after.called, filepath.Join(dir, "called-covers"))
+	return drawCalled(ctx, a, after.called, filepath.Join(dir, "called-covers"))
 }
 
 // reviewCovers inspects a lot, and plays the operator who decides on the called covers.
-func (a *app) reviewCovers(ctx context.Context, lot coverLot) error {
-	score, err := a.streamCovers(ctx, lot, false)
+func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
+	score, err := streamCovers(ctx, a, lot, false)
 	if err != nil {
 		return err
 	}
@@ -179,7 +180,7 @@ func (a *app) reviewCovers(ctx context.Context, lot coverLot) error {
 	return nil
 }
 
-func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (lotScore, error) {
+func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool) (lotScore, error) {
 	score := lotScore{called: map[string]inspection.ResultID{}}
 	source, err := camera.NewFolder(camera.FolderConfig{Dir: lot.dir})
 	if err != nil {
@@ -191,7 +192,7 @@ func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (l
 		Station:        "covers",
 		Camera:         "cam-1",
 		Recipe:         "cover",
-		ConnectTimeout: frameTimeout,
+		ConnectTimeout: FrameTimeout,
 	}
 	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
 		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
@@ -203,7 +204,7 @@ func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (l
 		ctx,
 		cli.Stamped{
 			Source:    source,
-			Budget:    frameTimeout,
+			Budget:    FrameTimeout,
 			Simulated: simulated,
 		},
 		func(_ camera.Shot, o camera.Outcome) error {
@@ -223,11 +224,11 @@ func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (l
 			return nil
 		},
 	)
-	return score, errors.Join(err, cli.CloseStream(ctx, s, frameTimeout))
+	return score, errors.Join(err, cli.CloseStream(ctx, s, FrameTimeout))
 }
 
 // drawCalled draws what was called on each cover, as `results --picture` does.
-func (a *app) drawCalled(ctx context.Context, called map[string]inspection.ResultID, dir string) error {
+func drawCalled(ctx context.Context, a *cli.App, called map[string]inspection.ResultID, dir string) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("draw what was called: %w", err)
 	}
@@ -237,8 +238,9 @@ func (a *app) drawCalled(ctx context.Context, called map[string]inspection.Resul
 	}
 	defer conn.Close()
 	for serial, id := range called {
-		if err := a.DrawResult(
+		if err := results.Draw(
 			ctx,
+			a,
 			assayv1.NewResultServiceClient(conn),
 			string(id),
 			filepath.Join(dir, serial+".png"),

@@ -26,7 +26,7 @@ func TestAnAlarmOnTheCommandLine(t *testing.T) {
 
 // The demo checks each system itself. RabbitMQ is too slow to start here.
 func TestDemoMESReachesEverySystem(t *testing.T) {
-	out, errs, status := assay(t, []string{"DEMO_SECONDS=0", "ASSAY_RABBITMQ="}, "demo", "--mes")
+	out, errs, status := runProgram(t, "assay-lab", []string{"DEMO_SECONDS=0", "ASSAY_RABBITMQ="}, "mes")
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}

@@ -6,11 +6,11 @@ import (
 
 // Three nodes judge for one camera, and the one that holds its stream is killed.
 func TestTheDemoOfAClusterLosesNoFrame(t *testing.T) {
-	out, errs, status := assay(
+	out, errs, status := runProgram(
 		t,
+		"assay-lab",
 		[]string{"ASSAYD_MODELS__DIR=" + blind(t)},
-		"demo",
-		"--cluster",
+		"cluster",
 		"--boards",
 		"24",
 		"--stay",

@@ -23,11 +23,11 @@ import (
 )
 
 func TestDemoLineDivertsTheBadBoards(t *testing.T) {
-	out, errs, status := assay(
+	out, errs, status := runProgram(
 		t,
+		"assay-lab",
 		[]string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + modeltest.Dir(t)},
-		"demo",
-		"--hermes",
+		"hermes",
 	)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)

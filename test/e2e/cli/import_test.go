@@ -283,14 +283,14 @@ func TestImportMergesPyTorchsDataFile(t *testing.T) {
 		nil,
 		"models",
 		"import",
-		testutil.RepoPath("cmd/assay/testdata/pytorch/t.onnx"),
+		testutil.RepoPath("internal/cli/modelcmd/testdata/pytorch/t.onnx"),
 		"--out",
 		dir,
 		"--labels",
 		"a,b,c",
 	)
 	graph, err := os.ReadFile(filepath.Join(dir, "t", "1", models.GraphFile))
-	weights, err2 := os.ReadFile(testutil.RepoPath("cmd/assay/testdata/pytorch/t.onnx.data"))
+	weights, err2 := os.ReadFile(testutil.RepoPath("internal/cli/modelcmd/testdata/pytorch/t.onnx.data"))
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatalf("%v\n%s%s", err, out, errs)
 	}

@@ -35,9 +35,14 @@ func TestMain(m *testing.M) {
 // assay runs the command line and returns what it printed and its exit status.
 func assay(t *testing.T, env []string, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
+	return runProgram(t, "assay", env, args...)
+}
+
+func runProgram(t *testing.T, name string, env []string, args ...string) (stdout, stderr string, status int) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, filepath.Join(bin, "assay"), args...)
+	cmd := exec.CommandContext(ctx, filepath.Join(bin, name), args...)
 	cmd.Env = append(os.Environ(), env...)
 	var out, errs bytes.Buffer
 	cmd.Stdout = &out

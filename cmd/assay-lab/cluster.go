@@ -1,0 +1,463 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The demo of a cluster: how many nodes there are, how many boards its camera triggers at once, and how often.
+const (
+	clusterNodes  = 3
+	clusterBoards = 198
+	boardsAtOnce  = 6
+	triggerEvery  = 1200 * time.Millisecond
+)
+
+// runCluster lets three nodes share the work of one camera, and kills the one that holds its stream.
+func runCluster(ctx context.Context, a *cli.App, d demo.Options) error {
+	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, d.Boards))
+	if err != nil {
+		return fmt.Errorf("--boards: %w", err)
+	}
+	defer source.Close()
+	recipes := filepath.Join(d.Dir, "recipes")
+	if err := demo.WriteRecipe(recipes, source.Series()); err != nil {
+		return err
+	}
+	database, err := pgserver.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer database.Close()
+	nodes, err := startCluster(ctx, d.Dir, database)
+	defer func() {
+		for _, n := range nodes {
+			n.Stop()
+		}
+	}()
+	if err != nil {
+		return err
+	}
+	a.UseLocalNode(nodes[0].GRPC)
+	fmt.Fprintf(
+		a.Out,
+		"%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; "+
+			"each node has one thread.\n\n",
+		clusterNodes,
+		boardsAtOnce,
+		d.Boards,
+	)
+	var frames []inspection.FrameKey
+	latencies, err := withOtherStations(ctx, a, nodes[1:], func(ctx context.Context) (err error) {
+		frames, err = sendBoards(ctx, a, source, nodes)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	sum, err := nodes.settled(ctx, frames)
+	if err != nil {
+		return err
+	}
+	if err := printClusterSum(a, sum, nodes); err != nil {
+		return err
+	}
+	fmt.Fprintf(
+		a.Out,
+		"Good parts of the other stations got their yes all %d times; slowest yes %s ms\n",
+		len(latencies),
+		cli.Milliseconds(slices.Max(latencies)),
+	)
+	if d.Stay != 0 {
+		demo.PrintHints(a, "Where to look next, while the nodes are up:", demo.Hints{
+			{assayPath() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
+			{
+				assayPath() + " --addr " + nodes[1].GRPC + " results",
+				"the results of all nodes; 'results ID' names who recorded and who judged",
+			},
+		})
+		demo.Wait(ctx, d.Stay)
+	}
+	return sum.verdict()
+}
+
+// childNodes are the nodes of a cluster, by their names.
+type childNodes []*childnode.Node
+
+// startCluster starts nodes that name each other, and waits until each can judge and knows the others. Those that were
+// started are returned with an error too.
+func startCluster(ctx context.Context, dir string, database *pgserver.Server) (nodes childNodes, err error) {
+	program, err := childnode.Program()
+	if err != nil {
+		return nil, err
+	}
+	gossip, err := childnode.FreeAddrs(clusterNodes)
+	if err != nil {
+		return nil, err
+	}
+	for i, at := range gossip {
+		n, err := childnode.Launch(
+			program,
+			filepath.Join(dir, clusterNode(i)),
+			"node.name="+clusterNode(i),
+			"recipes.dir="+filepath.Join(dir, "recipes"),
+			"listen.cluster="+at,
+			fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
+			"record.url="+database.URL("postgres"),
+			"record.password_file="+database.PasswordFile(),
+			"cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
+			"inference.threads=1",
+			"inference.measure=0",
+		) // they share a machine, and would measure each other
+		if err != nil {
+			return nodes, err
+		}
+		nodes = append(nodes, n)
+	}
+	for i, n := range nodes { // all of them first: the others would wait in vain for one that has ended
+		if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
+			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
+		}
+	}
+	for i, n := range nodes {
+		if err := waitJoined(ctx, n); err != nil {
+			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
+		}
+	}
+	return nodes, nil
+}
+
+// clusterNode is the name of a node, counted from 0.
+func clusterNode(i int) string { return fmt.Sprintf("node-%d", i+1) }
+
+// waitJoined waits until a node can judge and knows all others.
+func waitJoined(ctx context.Context, n *childnode.Node) error {
+	if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
+		return err
+	}
+	conn, err := n.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return retry(ctx, "the nodes know each other", func(ctx context.Context) (bool, error) {
+		resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
+		return len(resp.GetMembers()) == clusterNodes, err
+	})
+}
+
+// retry polls until a condition holds.
+func retry(ctx context.Context, what string, is func(context.Context) (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, demo.FrameTimeout)
+	defer cancel()
+	for {
+		one, done := cli.CallContext(ctx)
+		ok, err := is(one)
+		done()
+		if ok && err == nil {
+			return nil
+		}
+		if !syncutil.Sleep(ctx, 100*time.Millisecond) {
+			return errors.Join(fmt.Errorf("timed out waiting until %s: %w", what, ctx.Err()), err)
+		}
+	}
+}
+
+// sendBoards sends the boards, kills the node that holds the stream after a third of them, and starts it again after
+// two. It returns the frames that the camera sent.
+func sendBoards(
+	ctx context.Context,
+	a *cli.App,
+	source *synthetic.Source,
+	nodes childNodes,
+) (frames []inspection.FrameKey, err error) {
+	var addrs []string
+	for _, n := range nodes {
+		addrs = append(addrs, n.GRPC)
+	}
+	s, err := a.OpenStream(ctx, cli.CameraFlags{
+		Nodes:          addrs,
+		Line:           "demo",
+		Station:        "aoi",
+		Camera:         "cam-1",
+		Recipe:         "demo-board",
+		ConnectTimeout: demo.FrameTimeout,
+	}, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		err = errors.Join(err, cli.CloseStream(ctx, s, demo.FrameTimeout))
+	}()
+	rows := a.NewGrid(
+		cli.Column{Name: "BOARDS", Width: 8},
+		cli.Column{Name: "SLOWEST MS", Width: 10},
+		cli.Column{Name: "JUDGED BY", Width: cli.LastColumn},
+	)
+	if err := rows.Header(); err != nil {
+		return nil, err
+	}
+	away := outage{
+		out:    a.Out,
+		nodes:  nodes,
+		killAt: source.Len() / boardsAtOnce / 3,
+	}
+	for trigger := 0; ; trigger++ {
+		next := time.After(triggerEvery)
+		shots, err := take(ctx, source, boardsAtOnce)
+		if err != nil || len(shots) == 0 {
+			return frames, err
+		}
+		var tickets []*camera.Ticket
+		for _, shot := range shots {
+			shot.Frame.Budget = demo.FrameTimeout
+			t, err := s.Send(ctx, shot.Frame)
+			shot.Frame.Image.Data.Release()
+			if err != nil {
+				return nil, err
+			}
+			tickets = append(tickets, t)
+		}
+		if err := away.at(ctx, trigger); err != nil {
+			return nil, err
+		}
+		by := map[string]int{}
+		slowest := time.Duration(0)
+		for _, t := range tickets {
+			o, err := t.Settled(ctx)
+			if err != nil {
+				return nil, err
+			}
+			frames = append(frames, o.Frame.Key)
+			slowest = max(slowest, o.Latency)
+			who := "nobody"
+			if cli.ByModel(o) {
+				who = o.Answer.Judgement.Node
+			}
+			by[who]++
+		}
+		if err := rows.Row(
+			fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)),
+			cli.Milliseconds(slowest),
+			cli.Counts(by),
+		); err != nil {
+			return nil, err
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// take draws the next n boards, fewer at the end.
+func take(ctx context.Context, source camera.Source, n int) (shots []camera.Shot, err error) {
+	for len(shots) < n {
+		shot, err := source.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		shots = append(shots, shot)
+	}
+	return shots, nil
+}
+
+// holder finds the node to which the camera streams.
+func (nodes childNodes) holder(ctx context.Context) (int, error) {
+	for i, n := range nodes {
+		conn, err := n.Dial()
+		if err != nil {
+			return 0, err
+		}
+		one, done := cli.CallContext(ctx)
+		status, err := assayv1.NewNodeServiceClient(conn).GetStatus(one, &assayv1.GetStatusRequest{})
+		done()
+		_ = conn.Close()
+		if err != nil {
+			return 0, fmt.Errorf("ask %s whether it has the camera: %w", clusterNode(i), err)
+		}
+		if status.GetStreams() > 0 {
+			return i, nil
+		}
+	}
+	return 0, errors.New("no node has the camera's stream")
+}
+
+// settled waits until the node that was killed is back and each frame is listed once, and sums up. On timeout it
+// returns the last state.
+func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKey) (sum clusterSum, err error) {
+	for _, n := range nodes {
+		if err := waitJoined(ctx, n); err != nil {
+			return sum, err
+		}
+	}
+	waiting, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_ = retry(waiting, "each frame is listed once, and shown by all", func(ctx context.Context) (bool, error) {
+		sum, err = nodes.sum(ctx, frames)
+		return sum.twice == 0 && sum.lost == 0 && sum.same, err
+	})
+	return sum, err
+}
+
+// sum reads what each node lists of the camera's frames.
+func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (clusterSum, error) {
+	sum := newClusterSum()
+	var shown [][]string
+	for i, n := range nodes {
+		all, err := listResults(ctx, n, frames[0].Session)
+		if err != nil {
+			return sum, fmt.Errorf("ask %s for the results of all: %w", clusterNode(i), err)
+		}
+		var ids []string
+		for _, r := range all {
+			if ids = append(ids, r.GetId()); i == 0 {
+				sum.add(r.GetNode(), proto.ToResult(r))
+			}
+		}
+		shown = append(shown, ids)
+	}
+	sum.finish(frames)
+	sum.same = len(shown[0]) == len(frames) &&
+		!slices.ContainsFunc(shown, func(ids []string) bool {
+			return !slices.Equal(ids, shown[0])
+		})
+	return sum, nil
+}
+
+// listResults lists what a node shows of a camera's session.
+func listResults(ctx context.Context, n *childnode.Node, session string) (all []*assayv1.Result, err error) {
+	conn, err := n.Dial()
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Session: session}, PageSize: 1000}
+	for {
+		resp, err := assayv1.NewResultServiceClient(conn).ListResults(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, resp.GetResults()...)
+		if req.Cursor = resp.GetNextCursor(); req.GetCursor() == "" {
+			return all, nil
+		}
+	}
+}
+
+// clusterSum summarises the results of one camera's frames.
+type clusterSum struct {
+	listed         map[inspection.FrameKey]int // how often
+	took, judged   map[string]int              // frames, by node
+	frames         int
+	lost, twice    int
+	unjudgedPasses int
+	same           bool // each node shows all of them, in one order
+}
+
+func newClusterSum() clusterSum {
+	return clusterSum{
+		listed: map[inspection.FrameKey]int{},
+		took:   map[string]int{},
+		judged: map[string]int{},
+	}
+}
+
+// add counts a result that a node recorded.
+func (s *clusterSum) add(node string, r inspection.Result) {
+	s.listed[r.Frame.Key]++
+	s.took[node]++
+	first := slices.IndexFunc(
+		r.Judgements,
+		func(j inspection.Judgement) bool { return j.Source == inspection.SourceModel },
+	)
+	switch {
+	case first >= 0:
+		s.judged[r.Judgements[first].Node]++
+	case r.Effective.Verdict == inspection.Pass:
+		s.unjudgedPasses++
+	}
+}
+
+// finish compares what is listed with the frames that the camera sent.
+func (s *clusterSum) finish(frames []inspection.FrameKey) {
+	s.frames = len(frames)
+	for _, key := range frames {
+		switch n := s.listed[key]; {
+		case n == 0:
+			s.lost++
+		case n > 1:
+			s.twice++
+		}
+	}
+}
+
+// verdict returns an error if a check failed.
+func (s *clusterSum) verdict() error {
+	judged := 0
+	for _, n := range s.judged {
+		judged += n
+	}
+	if s.lost+s.twice+s.unjudgedPasses > 0 || judged < s.frames {
+		return &cli.CheckError{
+			Reason: fmt.Sprintf(
+				"of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one",
+				s.frames,
+				s.lost,
+				s.twice,
+				judged,
+				s.unjudgedPasses,
+			),
+		}
+	}
+	if !s.same {
+		return &cli.CheckError{Reason: "the nodes do not show the same results"}
+	}
+	return nil
+}
+
+func printClusterSum(a *cli.App, sum clusterSum, nodes childNodes) error {
+	var cells [][]string
+	for i := range nodes {
+		name := clusterNode(i)
+		cells = append(cells, []string{name, fmt.Sprint(sum.took[name]), fmt.Sprint(sum.judged[name])})
+	}
+	fmt.Fprintf(a.Out, "\nOf %d frames:\n", sum.frames)
+	if err := a.PrintGrid(
+		[]cli.Column{{Name: "NODE"}, {Name: "TOOK AND RECORDED"}, {Name: "JUDGED"}},
+		cells,
+	); err != nil {
+		return err
+	}
+	if sum.same {
+		fmt.Fprintf(a.Out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
+	}
+	_, err := fmt.Fprintf(
+		a.Out,
+		"\nlost %d  twice %d  PASS without a model %d\n",
+		sum.lost,
+		sum.twice,
+		sum.unjudgedPasses,
+	)
+	return err
+}

@@ -1,0 +1,85 @@
+// Command assay-lab runs the large demos: a cluster, an SMT line, and a line with an MES. It launches PostgreSQL,
+// mosquitto and RabbitMQ and simulates machines, so it is not packaged.
+package main
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/cli/usage"
+)
+
+// version is set by the linker.
+var version = "dev"
+
+func main() {
+	os.Exit(cli.Execute(newRoot()))
+}
+
+func newRoot() *cobra.Command {
+	a := cli.NewApp(version)
+	root := &cobra.Command{
+		Use:   "assay-lab",
+		Short: "Run the large demos of Assay on this machine",
+		Long: "Run the large demos of Assay on this machine. They start the assayd beside this program.\n" +
+			"For a first look, run 'assay demo' instead.\n\n" + exitStatusHelp,
+		Example: "  assay-lab cluster\n" +
+			"  assay-lab mes --dir my-demo --stay 600",
+		Version:       version,
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          usage.Mistyped,
+		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	usage.CheckFlags(root)
+	root.AddCommand(clusterCommand(a), hermesCommand(a), mesCommand(a))
+	return root
+}
+
+const exitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage, 3 a check of the demo failed."
+
+func clusterCommand(a *cli.App) *cobra.Command {
+	var o demo.Options
+	cmd := demoCommand(a, &o, runCluster, &cobra.Command{
+		Use:   "cluster",
+		Short: "Show how three nodes share the work, and lose nothing when one is killed",
+		Long: "Start PostgreSQL and three nodes, send boards from one camera, and kill the node that holds\n" +
+			"its stream. The demo then checks that each frame is recorded exactly once.\n\n" + exitStatusHelp,
+	})
+	cmd.Flags().IntVar(&o.Boards, "boards", clusterBoards, "boards to send")
+	return cmd
+}
+
+func hermesCommand(a *cli.App) *cobra.Command {
+	return demoCommand(a, &demo.Options{}, runHermes, &cobra.Command{
+		Use:   "hermes",
+		Short: "Show how verdicts travel with six boards through an SMT line",
+		Long: "Run a Hermes hop between a simulated oven and a simulated unloader. Here --stay is the time\n" +
+			"that you have to decide a false call on the review page.\n\n" + exitStatusHelp,
+	})
+}
+
+func mesCommand(a *cli.App) *cobra.Command {
+	return demoCommand(a, &demo.Options{}, runMES, &cobra.Command{
+		Use:   "mes",
+		Short: "Show one line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm",
+		Long: "Run boards through two stations, and check what each connected system receives. MQTT needs\n" +
+			"mosquitto and IPC-CFX needs RabbitMQ; each is left out if it is not installed.\n\n" + exitStatusHelp,
+	})
+}
+
+// demoCommand makes cmd run a demo, and gives it the flags that all demos have.
+func demoCommand(a *cli.App, o *demo.Options, run demo.Func, cmd *cobra.Command) *cobra.Command {
+	cmd.Args = cli.Args(0, 0, "none")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return demo.Run(cmd, a, *o, run)
+	}
+	o.Register(cmd.Flags())
+	return cmd
+}
+
+// assayPath returns the path of assay, for suggested commands.
+func assayPath() string { return cli.SiblingPath(cli.Self(), "assay") }

@@ -1,0 +1,367 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/sim/linesim"
+	"github.com/assay-vision/assay/internal/synthetic"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The stations of the MES demo, in the order of the line.
+const (
+	hermesStation = "aoi"
+	plcStation    = "final"
+	mesRepaired   = "SN-4" // the board that returns to plcStation
+)
+
+// mesBoard is a board of the MES demo.
+type mesBoard struct {
+	serial  string
+	failsAt string // the station at which its bottom has a defect; empty: none
+	alarm   bool   // is active after it
+	story   string
+}
+
+var mesBoards = []mesBoard{
+	{"SN-1", "", false, ""},
+	{"SN-2", hermesStation, false, "diverted"},
+	{"SN-3", plcStation, false, "a tool breaks after aoi"},
+	{"SN-4", plcStation, false, ""},
+	{"SN-5", plcStation, true, "third in a row"},
+	{"SN-6", "", true, "the tool is repaired"},
+	{"SN-7", "", true, ""},
+	{"SN-8", "", false, "third good one"},
+}
+
+// mesLine is one line with every interface of a node.
+type mesLine struct {
+	*cli.App
+	dir      string
+	series   *synthetic.Series // boards 0 and 2 are good, board 1 has a defect
+	settings []string          // of the node
+	inboxes  []*inbox
+	cleanup  []func()
+
+	node     *childnode.Node
+	conn     *grpc.ClientConn
+	conveyor *linesim.Conveyor
+	plc      *linesim.PLC
+	retests  atomic.Int32 // of mesRepaired so far
+}
+
+// runMES runs boards through a Hermes station and a PLC station, and checks what each system learns of them.
+func runMES(ctx context.Context, a *cli.App, d demo.Options) error {
+	l := &mesLine{App: a, dir: d.Dir}
+	defer func() {
+		for _, f := range slices.Backward(l.cleanup) {
+			f()
+		}
+	}()
+	if _, err := os.Stat(filepath.Join(d.Dir, "data")); err == nil {
+		return fmt.Errorf("%s has the results of an earlier demo: remove it, or name another --dir", d.Dir)
+	}
+	startReceiver, err := l.addWebhook()
+	if err != nil {
+		return err
+	}
+	for _, step := range []func(context.Context) error{
+		l.addMQTT, l.addCFX, l.addFiles, l.writeRecipe, l.start,
+		l.runBoards, l.repairBoard, l.checkInterlock, startReceiver, l.checkInboxes,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintln(
+		a.Out,
+		"\nAs expected: only good boards moved on, and each system has every result and both alarm events.",
+	)
+	if d.Stay != 0 {
+		self := assayPath() + " --addr " + l.node.GRPC
+		demo.PrintHints(a, "Where to look next, while the node is up:", demo.Hints{
+			{self + " parts", "the result of each part"},
+			{self + " alarms --history", "the alarm's two events"},
+			{self + " deliveries", "the consumers and their backlog"},
+			{
+				"curl -fsS 'http://" + l.node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go",
+				"a whole interlock",
+			},
+			{"ls -R " + filepath.Join(d.Dir, "files"), "the result files"},
+		})
+		demo.Wait(ctx, d.Stay)
+	}
+	return nil
+}
+
+func (l *mesLine) onClose(f func()) { l.cleanup = append(l.cleanup, f) }
+
+func (l *mesLine) set(format string, args ...any) {
+	l.settings = append(l.settings, fmt.Sprintf(format, args...))
+}
+
+// writeRecipe writes the demo's recipe for boards with two sides.
+func (l *mesLine) writeRecipe(context.Context) (err error) {
+	cfg := synthetic.DefaultSeries(synthetic.SetDemo)
+	cfg.Schedule = []synthetic.Flaws{{}, {Defects: 1}, {}}
+	if l.series, err = synthetic.NewSeries(cfg); err != nil {
+		return err
+	}
+	recipe := filepath.Join(l.dir, "recipes", "demo-board.yaml")
+	if err := demo.WriteRecipe(filepath.Dir(recipe), l.series); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(recipe)
+	if err != nil {
+		return err
+	}
+	two := bytes.Replace(
+		text,
+		[]byte("views: [top]"),
+		[]byte("views: [top, bottom]\npart_timeout: "+demo.FrameTimeout.String()),
+		1,
+	)
+	if len(two) == len(text) {
+		return fmt.Errorf("%s does not say views: [top]", recipe)
+	}
+	// All boards show the same images. A bottom that is decoded before its top would look like a frozen camera.
+	return errors.Join(os.WriteFile(recipe, two, 0o600), allowRepeats(recipe))
+}
+
+// start starts the node, the cameras, the conveyor and the PLC.
+func (l *mesLine) start(ctx context.Context) error {
+	modbus, err1 := childnode.FreeAddrs(1)
+	program, err2 := childnode.Program()
+	err := errors.Join(err1, err2)
+	if err != nil {
+		return err
+	}
+	l.settings = append(
+		l.settings,
+		"arming.stations=demo/"+hermesStation,
+		"arming.timeout="+demo.FrameTimeout.String(),
+		"plc.allow=127.0.0.1",
+		"plc.modbus.listen="+modbus[0],
+		"plc.modbus.stations=[{unit: 1, line: demo, station: "+plcStation+"}]",
+		"alarms.rules=[{kind: consecutive_defects, count: 3}]",
+		"alarms.clear_after=0",
+		"inference.measure=0",
+	)
+	if l.node, err = childnode.Start(ctx, program, l.dir, demo.ReportWaiting, l.settings...); err != nil {
+		return err
+	}
+	l.onClose(l.node.Stop)
+	l.UseLocalNode(l.node.GRPC)
+	if l.conn, err = l.node.Dial(); err != nil {
+		return err
+	}
+	l.onClose(func() { _ = l.conn.Close() })
+	first, err1 := l.openStation(ctx, hermesStation)
+	second, err2 := l.openStation(ctx, plcStation)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	if l.conveyor, err = linesim.NewConveyor(ctx, l.conn, "demo", hermesStation, first); err != nil {
+		return err
+	}
+	l.onClose(func() { _ = l.conveyor.Close() })
+	if l.plc, err = linesim.DialPLC(modbus[0], second); err != nil {
+		return err
+	}
+	l.onClose(func() { _ = l.plc.Close() })
+	return nil
+}
+
+// openStation gives a station its job order, and returns the trigger of its camera.
+func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trigger, error) {
+	job := &assayv1.SetJobRequest{
+		Line:    "demo",
+		Station: station,
+		Lot:     "LOT-7",
+		Recipe:  "demo-board",
+		By:      "mes",
+	}
+	if _, err := assayv1.NewJobServiceClient(l.conn).SetJob(ctx, job); err != nil {
+		return nil, l.Explain("set the job order", err)
+	}
+	s, err := l.OpenStream(
+		ctx,
+		cli.CameraFlags{
+			Line:           "demo",
+			Station:        station,
+			Camera:         "cam-1",
+			ConnectTimeout: demo.FrameTimeout,
+		},
+		nil,
+	)
+	if err != nil {
+		return nil, err
+	}
+	l.onClose(func() { _ = cli.CloseStream(ctx, s, time.Second) })
+	return func(ctx context.Context, serial string) error {
+		sides := []int{0, 2}
+		retests := int(l.retests.Load())
+		if retests == 0 &&
+			slices.ContainsFunc(
+				mesBoards,
+				func(b mesBoard) bool {
+					return b.serial == serial && b.failsAt == station
+				},
+			) {
+			sides[1] = 1
+		}
+		for i, view := range []string{"top", "bottom"} {
+			board, err := l.series.Board(sides[i])
+			if err != nil {
+				return err
+			}
+			data, err := board.JPEG(95 + retests) // the same bytes again would be no new measurement
+			if err != nil {
+				return err
+			}
+			image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
+			if _, err := s.Send(
+				ctx,
+				inspection.Frame{
+					View:      view,
+					Reference: board.Reference,
+					Budget:    demo.FrameTimeout,
+					Image:     image,
+				},
+			); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, nil
+}
+
+func (l *mesLine) runBoards(ctx context.Context) error {
+	fmt.Fprintf(l.Out, "A node is up at %s. Station %s sits between two Hermes machines, and a\n"+
+		"Modbus PLC controls station %s. The MES's webhook receiver is still down.\n\n", l.node.GRPC, hermesStation, plcStation)
+	const row = "%-7s%-15s%-10s%-16s%s"
+	fmt.Fprintf(l.Out, row+"\n", "BOARD", "HERMES", "PLC SLOT", "ALARM REGISTER", "NOTE")
+	for _, b := range mesBoards {
+		cells, err := l.runBoard(ctx, b)
+		if err != nil {
+			return fmt.Errorf("board %s: %w", b.serial, err)
+		}
+		fmt.Fprintln(l.Out, strings.TrimSpace(fmt.Sprintf(row, b.serial, cells[0], cells[1], cells[2], b.story)))
+	}
+	return nil
+}
+
+// runBoard returns what the next machine, the PLC's slot and its alarm register say.
+func (l *mesLine) runBoard(ctx context.Context, b mesBoard) (cells [3]string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, demo.FrameTimeout)
+	defer cancel()
+	cells = [3]string{"FailedBoard=2", "-"}
+	failed := hermesStation
+	o, err := l.conveyor.Inspect(ctx, b.serial)
+	if err == nil && o.Good {
+		cells = [3]string{"FailedBoard=1", "NG"}
+		failed = plcStation
+		if o, err = l.plc.Inspect(ctx, b.serial); o.Good {
+			cells[1] = "OK"
+			failed = ""
+		}
+	}
+	if err != nil {
+		return cells, err
+	}
+	if failed != b.failsAt {
+		return cells, fmt.Errorf("it was stopped at %q, and has a defect at %q", failed, b.failsAt)
+	}
+	var bits uint16
+	if b.alarm {
+		bits = inspection.AlarmConsecutiveDefects.Bit()
+	}
+	cells[2] = fmt.Sprintf("0x%04x", bits)
+	return cells, l.plc.AwaitAlarms(ctx, bits)
+}
+
+// repairBoard shows a failed board to the PLC's station twice more: before its repair is recorded, and after it.
+func (l *mesLine) repairBoard(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*demo.FrameTimeout)
+	defer cancel()
+	fmt.Fprintf(l.Out, "\n%s returns to station %s, and its images are good now:\n", mesRepaired, plcStation)
+	for _, step := range []struct {
+		story    string
+		repaired bool
+		slot     string
+	}{
+		{"before its repair is recorded", false, "NG"},
+		{"after the MES has recorded it", true, "OK"},
+	} {
+		if step.repaired {
+			if err := postRepair(ctx, l.App, l.conn, mesRepaired); err != nil {
+				return err
+			}
+		}
+		l.retests.Add(1)
+		outcome, err := l.plc.Inspect(ctx, mesRepaired)
+		if err != nil {
+			return fmt.Errorf("board %s: %w", mesRepaired, err)
+		}
+		if outcome.Good != step.repaired {
+			return fmt.Errorf("the slot of %s is not %s %s", mesRepaired, step.slot, step.story)
+		}
+		fmt.Fprintf(l.Out, "  %s: %s\n", step.story, step.slot)
+	}
+	return nil
+}
+
+func (l *mesLine) checkInterlock(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, demo.FrameTimeout)
+	defer cancel()
+	fmt.Fprintf(l.Out, "\nAt packing, the MES asks the interlock of station %s:\n", plcStation)
+	for i, want := range []inspection.Refusal{"", inspection.RefusalNotInspected, inspection.RefusalVerdict} {
+		serial := mesBoards[i].serial
+		resp, err := assayv1.NewPartServiceClient(l.conn).
+			MayPass(ctx, &assayv1.MayPassRequest{
+				Serial:  serial,
+				Line:    "demo",
+				Station: plcStation,
+			})
+		if err != nil {
+			return l.Explain("ask for part "+serial, err)
+		}
+		answer := "yes"
+		if !resp.GetYes() {
+			answer = "NO, " + resp.GetRefusal()
+		}
+		fmt.Fprintf(l.Out, "  %s: %s\n", serial, answer)
+		if resp.GetYes() != (want == "") || resp.GetRefusal() != string(want) {
+			return fmt.Errorf("the interlock's answer is wrong for %s: %s", serial, resp.GetWhy())
+		}
+	}
+	return nil
+}
+
+// allowRepeats turns off the frozen-camera check of the demo's recipe, so that an image may be used twice in a row.
+func allowRepeats(recipe string) error {
+	text, err := os.ReadFile(recipe)
+	if err != nil {
+		return fmt.Errorf("read the demo's recipe: %w", err)
+	}
+	before, after, found := strings.Cut(string(text), "refuse_repeated: true")
+	if !found {
+		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
+	}
+	return os.WriteFile(recipe, []byte(before+"refuse_repeated: false"+after), 0o600)
+}

@@ -1,0 +1,312 @@
+package admin
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/internal/cli"
+)
+
+// CertsCommand returns "assay certs".
+func CertsCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "certs",
+		Short: "Manage the CA and client certificates",
+		Long: "Manage the CA and client certificates, which callers can use instead of keys. Requires the admin\n" +
+			"role: see 'assay keys --help'.\n\n" + cli.ExitStatusHelp,
+		Args: cli.Args(0, 0, "show, issue, revoke, export or replace-ca"),
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(
+		showCertsCommand(a),
+		issueCertCommand(a),
+		revokeCertCommand(a),
+		exportCACommand(a),
+		replaceCACommand(a),
+	)
+	return cmd
+}
+
+// withCertificates calls CertificateService.
+func withCertificates(
+	a *cli.App,
+	cmd *cobra.Command,
+	doing string,
+	call func(context.Context, assayv1.CertificateServiceClient) error,
+) error {
+	return cli.Call(a, cmd, doing, assayv1.NewCertificateServiceClient, call)
+}
+
+func showCertsCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show",
+		Short: "Show the CA, the node's certificate and the issued certificates",
+		Args:  cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withCertificates(
+				a,
+				cmd,
+				"show certificates",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
+					if err != nil {
+						return err
+					}
+					if a.JSON {
+						return a.PrintProto(resp)
+					}
+					return showCerts(a, resp)
+				},
+			)
+		},
+	}
+}
+
+func showCerts(a *cli.App, r *assayv1.ListCertificatesResponse) error {
+	err := a.Table("WHAT\tNAME\tEXPIRES\tSHA-256", func(w io.Writer) {
+		for _, part := range []struct{ what, text string }{{"trust", r.GetCa()}, {"node", r.GetNode()}} {
+			for _, c := range certificates(part.text) {
+				fmt.Fprintf(
+					w,
+					"%s\t%s\t%s\t%x\n",
+					part.what,
+					c.Subject.CommonName,
+					formatExpiry(c.NotAfter),
+					sha256.Sum256(c.Raw),
+				)
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, c := range certificates(r.GetNode()) {
+		names := c.DNSNames
+		for _, ip := range c.IPAddresses {
+			names = append(names, ip.String())
+		}
+		fmt.Fprintf(a.Out, "The node's certificate is valid for %s.\n", strings.Join(names, ", "))
+	}
+	if len(r.GetIssued()) == 0 {
+		fmt.Fprintln(a.Out, "No certificates were issued: create one with 'assay certs issue NAME --role ROLE'.")
+		return nil
+	}
+	fmt.Fprintln(a.Out)
+	return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tSERIAL", func(w io.Writer) {
+		for _, c := range r.GetIssued() {
+			end := formatExpiry(c.GetExpires().AsTime())
+			if c.GetRevoked() != nil {
+				end = "revoked"
+			}
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+				c.GetName(),
+				c.GetRole(),
+				cli.Dash(strings.Join(c.GetLines(), ", ")),
+				cli.Dash(c.GetStation()),
+				cli.Dash(c.GetCamera()),
+				cli.Time(c.GetCreated().AsTime()),
+				end,
+				c.GetSerial(),
+			)
+		}
+	})
+}
+
+// formatExpiry formats a certificate's expiry. X.509 uses the year 9999 for "never".
+func formatExpiry(at time.Time) string {
+	if at.Year() == 9999 {
+		return "never"
+	}
+	return cli.Time(at)
+}
+
+// certificates reads what a node sent as PEM.
+func certificates(text string) (certs []*x509.Certificate) {
+	for rest := []byte(text); ; {
+		var block *pem.Block
+		if block, rest = pem.Decode(rest); block == nil {
+			return certs
+		}
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+			certs = append(certs, c)
+		}
+	}
+}
+
+func issueCertCommand(a *cli.App) *cobra.Command {
+	want := &assayv1.Certificate{}
+	var expires, out string
+	var hosts []string
+	cmd := &cobra.Command{
+		Use:   "issue NAME",
+		Short: "Issue a certificate and its private key",
+		Long: "Issue a certificate. Three files are written: the certificate, its private key, and the CA\n" +
+			"certificate that verifies the node.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay certs issue top --role camera --line L3             # top.crt, top.key, top.ca.crt\n" +
+			"  assay certs issue node2 --role node --host 10.0.0.6",
+		Args: cli.Args(1, 1, "the holder's name"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			want.Name = args[0]
+			if expires != "" {
+				if want.Expires, err = cli.ParseTime("expires", expires); err != nil {
+					return err
+				}
+			}
+			if out == "" {
+				out = want.GetName()
+			}
+			files := []string{out + ".crt", out + ".key", out + ".ca.crt"}
+			for _, name := range files { // check first: the key is returned only once
+				if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+					return fmt.Errorf(
+						"%s already exists, or cannot be written: remove it, or name other files with --out",
+						name,
+					)
+				}
+			}
+			return withCertificates(
+				a,
+				cmd,
+				"make a certificate",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					resp, err := c.IssueCertificate(
+						ctx,
+						&assayv1.IssueCertificateRequest{Certificate: want, Hosts: hosts},
+					)
+					if err != nil {
+						return err
+					}
+					for i, text := range []string{resp.GetCertificate(), resp.GetKey(), resp.GetCa()} {
+						if err := os.WriteFile(files[i], []byte(text), 0o600); err != nil {
+							return fmt.Errorf(
+								"%w: revoke the certificate with 'assay certs revoke %s', and make another",
+								err,
+								want.GetName(),
+							)
+						}
+					}
+					fmt.Fprintf(
+						a.Out,
+						"Wrote %s. The key is a secret: move it to its holder, and keep no copy.\n",
+						strings.Join(files, ", "),
+					)
+					return nil
+				},
+			)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(
+		&want.Role,
+		"role",
+		"",
+		"role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)",
+	)
+	f.StringSliceVar(&want.Lines, "line", nil, "limit access to these lines (default: all)")
+	f.StringVar(&want.Station, "station", "", "for a camera: the station name that it must use (default: any)")
+	f.StringVar(&want.Camera, "camera", "", "for a camera: its name (default: any)")
+	f.StringSliceVar(&hosts, "host", nil, "for a node: its host names and addresses")
+	f.StringVar(
+		&expires,
+		"expires",
+		"",
+		"expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: "+
+			"in 50 years; an expired camera certificate stops its line)",
+	)
+	f.StringVar(&out, "out", "", "prefix of the file names (default: NAME)")
+	return cmd
+}
+
+func revokeCertCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "revoke NAME|SERIAL",
+		Short: "Revoke certificates by name or serial number, and cancel their calls",
+		Args:  cli.Args(1, 1, "the holder's name or a serial number"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withCertificates(
+				a,
+				cmd,
+				"revoke a certificate",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					_, err := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: args[0]})
+					if err == nil {
+						fmt.Fprintf(a.Out, "Revoked: %s.\n", args[0])
+					}
+					return err
+				},
+			)
+		},
+	}
+}
+
+func exportCACommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:     "export",
+		Short:   "Print the CA certificates that verify the node, as PEM",
+		Example: "  assay certs export > ca.crt",
+		Args:    cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withCertificates(
+				a,
+				cmd,
+				"export the CA",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
+					if err == nil {
+						fmt.Fprint(a.Out, resp.GetCa())
+					}
+					return err
+				},
+			)
+		},
+	}
+}
+
+func replaceCACommand(a *cli.App) *cobra.Command {
+	var overlap time.Duration
+	cmd := &cobra.Command{
+		Use:   "replace-ca",
+		Short: "Replace the CA, for example after its key was compromised",
+		Long: "Replace the CA, for example after its key was compromised. Both CAs are valid during the overlap:\n" +
+			"give every caller a new credential in that time.\n\n" + cli.ExitStatusHelp,
+		Args: cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withCertificates(
+				a,
+				cmd,
+				"replace the CA",
+				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+					_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
+					if err == nil {
+						fmt.Fprintf(
+							a.Out,
+							"The CA was replaced. The old one stays valid until %s.\n",
+							cli.Time(time.Now().Add(overlap)),
+						)
+					}
+					return err
+				},
+			)
+		},
+	}
+	cmd.Flags().
+		DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA stays valid (0: "+
+			"refuse all callers until they have new credentials)")
+	return cmd
+}

@@ -1,0 +1,163 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/internal/cli"
+)
+
+// ClusterCommand returns "assay cluster".
+func ClusterCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "cluster",
+		Short: "Show the cluster's members and their load",
+		Long: "Show the queried node, then its live peers. Peer load is up to a second old. A failed node\n" +
+			"disappears after 4 to 8 seconds.\n\n" +
+			"The second table shows each node's ready recipes. Frames are shared only between nodes with the same\n" +
+			"recipe and model.\n\n" +
+			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 membership problems or differences between\n" +
+			"nodes.",
+		Example: "  assay cluster\n  assay --addr 10.0.0.5:7070 cluster --json",
+		Args:    cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			ctx, cancel := cli.CallContext(cmd.Context())
+			defer cancel()
+			resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
+			if err != nil {
+				return a.Explain("list the cluster's members", err)
+			}
+			if a.JSON {
+				err = a.PrintProto(resp)
+			} else {
+				err = describeCluster(a, resp)
+			}
+			if err != nil {
+				return err
+			}
+			if w := append(resp.GetWarnings(), resp.GetDifferences()...); len(w) > 0 {
+				return &cli.CheckError{Reason: strings.Join(w, "; ")}
+			}
+			return nil
+		},
+	}
+	cmd.AddCommand(withSecretFile(a, &cobra.Command{
+		Use:   "invite",
+		Short: "Create an invitation for one new node, valid for an hour",
+		Long: "Create a single-use invitation that is valid for an hour. Run 'assayd join FILE' with it on the new\n" +
+			"node, and keep it secret. Requires the admin role: see 'assay keys --help'.\n\n" + cli.ExitStatusHelp,
+		Args: cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withAccess(a, cmd, "invite a node", func(ctx context.Context, c assayv1.AccessServiceClient) error {
+				resp, err := c.Invite(ctx, &assayv1.InviteRequest{})
+				if err != nil {
+					return err
+				}
+				return printCredential(a, wire.Credential{
+					Name:      "a new node",
+					Role:      "invited",
+					Addresses: resp.GetAddresses(),
+					Key:       resp.GetKey(),
+					CA:        resp.GetCa(),
+				})
+			})
+		},
+	}))
+	cmd.AddCommand(forgetCommand(a))
+	return cmd
+}
+
+func forgetCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "forget {NODE | LINE/STATION/CAMERA}",
+		Short: "Stop waiting for a node or a camera that is permanently gone",
+		Long: "A node that died may have results that the shared database lacks, " +
+			"so earlier parts of its stations are IN_DOUBT.\n" +
+			"Starting it again is the safe remedy. This command accepts the loss: " +
+			"a part whose FAIL was only on that node passes\n" +
+			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay cluster forget node-b\n  assay cluster forget line-1/aoi/top",
+		Args:    cli.Args(1, 1, "a node or a camera"),
+		RunE: func(cmd *cobra.Command, names []string) error {
+			return cli.Call(
+				a,
+				cmd,
+				"forget "+names[0],
+				assayv1.NewClusterServiceClient,
+				func(ctx context.Context, c assayv1.ClusterServiceClient) error {
+					resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0]})
+					switch {
+					case err != nil:
+						return err
+					case a.JSON:
+						return a.PrintProto(resp)
+					}
+					fmt.Fprintf(a.Out, "Forgot %s: no part waits for it any more.\n", names[0])
+					return nil
+				},
+			)
+		},
+	}
+}
+
+func describeCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
+	cols := []cli.Column{
+		{Name: "NODE", Width: 30},
+		{Name: "ADDRESS"},
+		{Name: "VERSION", Drop: 2},
+		{Name: "STATE"},
+		{Name: "WAITING"},
+		{Name: "IN FLIGHT", Drop: 1},
+		{Name: "THREADS", Drop: 3},
+		{Name: "WAIT"},
+	}
+	var rows [][]string
+	for _, m := range resp.GetMembers() {
+		state := "up"
+		if m.GetDraining() {
+			state = "draining"
+		}
+		row := []string{m.GetName(), m.GetGrpc(), m.GetVersion(), state, "-", "-", "-", "-"}
+		if l := m.GetLoad(); l != nil {
+			row = append(
+				row[:4],
+				fmt.Sprint(l.GetWaiting()),
+				fmt.Sprint(l.GetInFlight()),
+				fmt.Sprint(l.GetThreads()),
+				l.GetWait().AsDuration().Round(time.Millisecond).String(),
+			)
+		}
+		rows = append(rows, row)
+	}
+	if err := a.PrintGrid(cols, rows); err != nil {
+		return err
+	}
+	fmt.Fprintln(a.Out)
+	rows = nil
+	for _, m := range resp.GetMembers() {
+		rows = append(rows, []string{m.GetName(), cli.Dash(strings.Join(m.GetReady(), ", "))})
+	}
+	if err := a.PrintGrid([]cli.Column{{Name: "NODE", Width: 30}, {Name: "READY"}}, rows); err != nil {
+		return err
+	}
+	if len(rows) == 1 && len(resp.GetWarnings()) == 0 {
+		_, err := fmt.Fprintln(
+			a.Out,
+			"\nThe node is standalone. To form a cluster, list the nodes in cluster.join on each of them.",
+		)
+		return err
+	}
+	return nil
+}

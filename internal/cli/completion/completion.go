@@ -1,0 +1,118 @@
+// Package completion lets the shell complete the names of recipes, models and versions by asking the node.
+package completion
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// DefaultTimeout bounds the call to the node, so that a shell does not hang on a node that is down. With the start of
+// the program, a completion takes at most 300 ms.
+const DefaultTimeout = 200 * time.Millisecond
+
+// completer answers the shell's requests.
+type completer struct {
+	app     *cli.App
+	timeout time.Duration
+}
+
+// Register adds completions to root and all commands below it.
+func Register(a *cli.App, root *cobra.Command, timeout time.Duration) {
+	completer{a, timeout}.register(root)
+}
+
+// A nameSource asks a node for the names that may be typed.
+type nameSource func(context.Context, grpc.ClientConnInterface) ([]string, error)
+
+func recipeNames(ctx context.Context, conn grpc.ClientConnInterface) (names []string, _ error) {
+	list, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
+	for _, r := range list.GetRecipes() {
+		names = append(names, r.GetRef().GetName())
+	}
+	return names, err
+}
+
+func modelNames(forms ...func(*assayv1.ModelRef) string) nameSource {
+	return func(ctx context.Context, conn grpc.ClientConnInterface) (names []string, _ error) {
+		list, err := assayv1.NewModelServiceClient(conn).ListModels(ctx, &assayv1.ListModelsRequest{})
+		for _, m := range list.GetModels() {
+			for _, form := range forms {
+				names = append(names, form(m.GetRef()))
+			}
+		}
+		return names, err
+	}
+}
+
+// register lets the shell complete recipes, models and versions in cmd and the commands below it.
+func (c completer) register(cmd *cobra.Command) {
+	name := (*assayv1.ModelRef).GetName
+	version := (*assayv1.ModelRef).GetVersion
+	both := func(m *assayv1.ModelRef) string { return name(m) + "@" + version(m) }
+	flags := map[string]nameSource{
+		"recipe":        recipeNames,
+		"model":         modelNames(name),
+		"model-version": modelNames(version),
+	}
+	for flag, source := range flags {
+		_ = cmd.RegisterFlagCompletionFunc(flag, c.completion(source)) // fails if cmd has no such flag
+	}
+	arguments := map[string]nameSource{
+		"assay recipes":         recipeNames,
+		"assay thresholds":      recipeNames,
+		"assay models":          modelNames(name, both),
+		"assay models profile":  modelNames(name, both),
+		"assay models activate": modelNames(both),
+		"assay models rm":       modelNames(both),
+		"assay models rollback": modelNames(name),
+		"assay models history":  modelNames(name),
+	}
+	if source, ok := arguments[cmd.CommandPath()]; ok {
+		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+			if len(args) > 0 {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			return c.completion(source)(cmd, args, typed)
+		}
+	}
+	for _, sub := range cmd.Commands() {
+		c.register(sub)
+	}
+}
+
+func (c completer) completion(source nameSource) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		names, err := c.fetchNames(cmd, source)
+		if err != nil {
+			cobra.CompDebugln(err.Error(), false)
+		}
+		names = slices.DeleteFunc(names, func(name string) bool {
+			return !strings.HasPrefix(name, typed)
+		})
+		slices.Sort(names)
+		return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+func (c completer) fetchNames(cmd *cobra.Command, source nameSource) ([]string, error) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), c.timeout)
+	defer cancel()
+	// Cobra parses --addr and --as only after the hook that chooses the node.
+	if err := c.app.ChooseNode(cmd, cmd.Flag("as").Value.String()); err != nil {
+		return nil, err
+	}
+	conn, err := c.app.Dial()
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return source(ctx, conn)
+}

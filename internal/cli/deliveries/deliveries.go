@@ -1,0 +1,111 @@
+package deliveries
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Command returns "assay deliveries".
+func Command(a *cli.App) *cobra.Command {
+	var replay, from string
+	cmd := &cobra.Command{
+		Use:   "deliveries",
+		Short: "Show webhooks, brokers and folders, or resend parts (--replay)",
+		Long: "Show each webhook, broker and folder with its backlog and rejected parts. --replay NAME --from\n" +
+			"TIME resends the parts that had a frame at or after that time; NAME/alarms resends alarms.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay deliveries\n  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
+		Args:    cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if (replay == "") != (from == "") {
+				return fmt.Errorf("%w: --replay and --from require each other: give both", usage.Err)
+			}
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			client := assayv1.NewPartServiceClient(conn)
+			ctx, cancel := cli.CallContext(cmd.Context())
+			defer cancel()
+			if replay != "" {
+				at, err := cli.ParseTime("from", from)
+				if err != nil {
+					return err
+				}
+				if _, err := client.Replay(ctx, &assayv1.ReplayRequest{Name: replay, From: at}); err != nil {
+					return a.Explain("send again", err)
+				}
+				fmt.Fprintf(a.Out, "Parts since %s are sent to %s again.\n", from, replay)
+				return nil
+			}
+			resp, err := client.ListDeliveries(ctx, &assayv1.ListDeliveriesRequest{})
+			if err != nil {
+				return a.Explain("list deliveries", err)
+			}
+			return listDeliveries(a, resp)
+		},
+	}
+	cmd.Flags().StringVar(&replay, "replay", "", "send parts to this consumer again")
+	cmd.Flags().StringVar(&from, "from", "", "start time of the replay, RFC 3339 such as 2026-11-22T08:00:00Z")
+	return cmd
+}
+
+func listDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
+	if a.JSON {
+		for _, d := range resp.GetDeliveries() {
+			if err := a.PrintProto(d); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if len(resp.GetDeliveries()) == 0 {
+		fmt.Fprintln(
+			a.Out,
+			"No consumer is configured: name one in delivery.webhooks, mqtt, cfx or files of the node's configuration.",
+		)
+		return nil
+	}
+	var cells [][]string
+	for _, d := range resp.GetDeliveries() {
+		state := "ok"
+		if d.GetFailingSince() != nil {
+			state = fmt.Sprintf("failing since %s: %s", cli.Timestamp(d.GetFailingSince()), d.GetLastError())
+		}
+		cells = append(
+			cells,
+			[]string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state},
+		)
+	}
+	if err := a.PrintGrid(
+		[]cli.Column{
+			{Name: "CONSUMER"},
+			{Name: "BEHIND"},
+			{Name: "REFUSED"},
+			{Name: "URL"},
+			{Name: "STATE", Width: cli.LastColumn},
+		},
+		cells,
+	); err != nil {
+		return err
+	}
+	for _, d := range resp.GetDeliveries() {
+		for _, r := range d.GetLatestRefused() {
+			fmt.Fprintf(
+				a.Out,
+				"%s refused part %s, revision %d, at %s: %s\n",
+				d.GetName(),
+				r.GetId(),
+				r.GetRevision(),
+				cli.Timestamp(r.GetAt()),
+				cli.Plain(r.GetError()),
+			)
+		}
+	}
+	return nil
+}

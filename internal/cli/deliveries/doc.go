@@ -1,0 +1,2 @@
+// Package deliveries implements the commands "assay deliveries" and "assay receive".
+package deliveries

@@ -1,0 +1,216 @@
+package evalcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/eval/chart"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// anomalyFigures are the metrics of an anomaly model.
+type anomalyFigures struct{ eval.AnomalyReport }
+
+func evalAnomaly(ctx context.Context, a *cli.App, rec *recorded, run *evalRun, floor float64) (figures, error) {
+	var found []eval.Scored
+	bar := cli.Progress(len(run.set.Images), "read")
+	err := eachResult(ctx, a, rec, run, func(image int, r *assayv1.Result, j *assayv1.Judgement) (err error) {
+		_ = bar.Add(1)
+		if j == nil {
+			return nil // unjudged does not mean normal
+		}
+		f := eval.Scored{Image: image, Called: j.GetVerdict() != assayv1.Verdict_VERDICT_PASS}
+		if s := strongest(j).GetScore(); s >= floor {
+			f.Score = s
+		}
+		if run.set.Masked() {
+			f.Heatmap, err = fetchHeatmap(ctx, a, rec.client, r)
+		}
+		found = append(found, f)
+		return err
+	})
+	_ = bar.Finish()
+	if err != nil {
+		return nil, err
+	}
+	pixels := cli.Progress(len(found), "pixels")
+	report, err := eval.EvaluateAnomaly(run.set, found, func() { _ = pixels.Add(1) })
+	_ = pixels.Finish()
+	return anomalyFigures{report}, err
+}
+
+// fetchHeatmap reads one result in full, because a list may leave heatmaps out. It is nil where the model gave none.
+func fetchHeatmap(
+	ctx context.Context,
+	a *cli.App,
+	client assayv1.ResultServiceClient,
+	r *assayv1.Result,
+) (*inspection.Heatmap, error) {
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: r.GetId()})
+	if err != nil {
+		return nil, a.Explain("read result "+r.GetId(), err)
+	}
+	h := cli.ModelJudgement(resp.GetResult()).GetHeatmap()
+	if h == nil {
+		return nil, nil
+	}
+	b := h.GetArea()
+	return &inspection.Heatmap{
+		PNG:  h.GetPng(),
+		Low:  h.GetLow(),
+		High: h.GetHigh(),
+		Area: inspection.Box{
+			X1: b.GetX1(),
+			Y1: b.GetY1(),
+			X2: b.GetX2(),
+			Y2: b.GetY2(),
+		},
+	}, nil
+}
+
+func (f anomalyFigures) print(a *cli.App) error {
+	err := a.Table("KIND\tIMAGES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
+		for _, k := range append(f.Kinds[:len(f.Kinds):len(f.Kinds)], f.All) {
+			name := cli.Plain(k.Kind)
+			if k.Kind == "" {
+				name = "all"
+			}
+			defects := "-"
+			if f.NoPixels == "" {
+				defects = fmt.Sprint(k.Defects)
+			}
+			fmt.Fprintf(
+				w,
+				"%s\t%d\t%s\t%s\t%s\t%s\t%d\n",
+				name,
+				k.Images,
+				cli.Percent(k.Image.Area),
+				cli.Percent(k.Pixel.Area),
+				cli.Percent(k.AUPRO),
+				defects,
+				k.Called,
+			)
+		}
+		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Plain(f.Normal.Kind), f.Normal.Images, f.Normal.Called)
+	})
+	fmt.Fprintf(
+		a.Out,
+		"Each kind is compared with the normal images. What the recipe did not let pass is called: "+
+			"precision %s, recall %s, F %s.\n",
+		cli.Percent(f.Precision()),
+		cli.Percent(f.Recall()),
+		cli.Percent(f.F()),
+	)
+	if f.Unjudged > 0 {
+		fmt.Fprintf(a.Out, "%d images were not judged by the model and are in none of these figures.\n", f.Unjudged)
+	}
+	if f.NoPixels != "" {
+		fmt.Fprintf(a.Out, "Pixels are not measured: %s.\n", f.NoPixels)
+		return err
+	}
+	fmt.Fprintf(
+		a.Out,
+		"Pixels: heatmaps of up to %dx%d px and 8 bits, laid over the frames, %d steps of score from %g to %g; "+
+			"AUROC is exact to %.1g. AUPRO is up to 30 %% false pixels.\n",
+		f.MapWidth,
+		f.MapHeight,
+		f.Levels,
+		f.Low,
+		f.High,
+		f.All.PixelError,
+	)
+	return err
+}
+
+func (f anomalyFigures) json() map[string]any {
+	of := func(k eval.KindReport) map[string]any {
+		m := map[string]any{
+			"kind":        k.Kind,
+			"pictures":    k.Images,
+			"called":      k.Called,
+			"image_auroc": number(k.Image.Area),
+		}
+		if f.NoPixels == "" {
+			m["pixel_auroc"] = number(k.Pixel.Area)
+			m["aupro"] = number(k.AUPRO)
+			m["defects"] = k.Defects
+			m["pixel_auroc_within"] = number(k.PixelError)
+		}
+		return m
+	}
+	var kinds []map[string]any
+	for _, k := range f.Kinds {
+		kinds = append(kinds, of(k))
+	}
+	out := map[string]any{
+		"kinds": kinds,
+		"all":   of(f.All),
+		"normal": map[string]any{
+			"kind":     f.Normal.Kind,
+			"pictures": f.Normal.Images,
+			"called":   f.Normal.Called,
+		},
+		"unjudged":  f.Unjudged,
+		"precision": number(f.Precision()),
+		"recall":    number(f.Recall()),
+		"f":         number(f.F()),
+	}
+	if f.NoPixels != "" {
+		out["no_pixels"] = f.NoPixels
+	} else {
+		out["resolution"] = map[string]any{
+			"map_width":  f.MapWidth,
+			"map_height": f.MapHeight,
+			"levels":     f.Levels,
+			"low":        f.Low,
+			"high":       f.High,
+		}
+	}
+	return out
+}
+
+func (f anomalyFigures) plot(w io.Writer, title string) error {
+	var lines []chart.Line
+	add := func(name string, r eval.ROC) {
+		l := chart.Line{Name: fmt.Sprintf("%s, AUROC %s", name, cli.Percent(r.Area))}
+		for _, p := range thinned(r.Points) {
+			l.X = append(l.X, p.FalseRate)
+			l.Y = append(l.Y, p.TrueRate)
+		}
+		lines = append(lines, l)
+	}
+	add("all", f.All.Image)
+	lines[0].Mark = &chart.Mark{X: float64(f.Normal.Called) / max(float64(f.Normal.Images), 1), Y: f.Recall()}
+	if f.NoPixels == "" {
+		add("all pixels", f.All.Pixel)
+	}
+	for _, k := range f.Kinds {
+		add(k.Kind, k.Image)
+	}
+	return chart.Curves(
+		w,
+		title+"ROC of images; dot: the recipe's thresholds",
+		"normal called",
+		"anomalous called",
+		lines,
+	)
+}
+
+// thinned leaves out points that lie closer than a plot can show.
+func thinned(points []eval.ROCPoint) []eval.ROCPoint {
+	const step = 1.0 / 2000
+	var out []eval.ROCPoint
+	for i, p := range points {
+		if i == 0 || i == len(points)-1 || p.FalseRate-out[len(out)-1].FalseRate >= step ||
+			p.TrueRate-out[len(out)-1].TrueRate >= step {
+			out = append(out, p)
+		}
+	}
+	return out
+}

@@ -1,0 +1,2 @@
+// Package evalcmd implements the commands "assay eval" and "assay render".
+package evalcmd

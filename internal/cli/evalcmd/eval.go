@@ -1,0 +1,435 @@
+package evalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/eval"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// evalOptions are eval's flags.
+type evalOptions struct {
+	camera          cli.CameraFlags
+	task, normal    string
+	view, reference string // of images that state none
+	ious            []float64
+	reportAt        float64
+	ownFloor        bool          // reportAt was not given: the recipe's applies
+	wait            time.Duration // in which an image must be judged
+	report, plot    string        // files; empty: none
+}
+
+// Command returns "assay eval".
+func Command(a *cli.App) *cobra.Command {
+	var o evalOptions
+	cmd := &cobra.Command{
+		Use:   "eval set.json|folder",
+		Short: "Evaluate a recipe on a labelled data set",
+		Long: "Evaluate a recipe on a labelled data set. The images are sent to the running node as simulated\n" +
+			"frames, and the results are read back. The layout of the set selects the task:\n\n" +
+			"  detect    A COCO JSON file. Reports average precision per class at each --iou, and precision,\n" +
+			"            recall and F at the recipe's reject_at. File names are relative to the set's folder.\n" +
+			"            An image may name its template in \"reference\". Skipped entries are reported.\n" +
+			"  classify  One folder per class, named as the model's labels. Reports accuracy, macro F1,\n" +
+			"            per-class precision, recall and F1, and the confusion matrix. The prediction is the\n" +
+			"            candidate with the highest score, or (none).\n" +
+			"  anomaly   One folder per defect type, and one of normal images (--normal). Reports image AUROC\n" +
+			"            per type and overall; with masks and heatmaps also pixel AUROC and AUPRO. An image's\n" +
+			"            score is that of its strongest candidate, or 0. Masks are binary, class numbers or VOC\n" +
+			"            colours, in MVTec AD's layout (test/KIND/x.png, ground_truth/KIND/x_mask.png),\n" +
+			"            as x_mask.png beside x.png, or as x.png beside x.jpg.\n\n" +
+			"Exit status: 0 the model judged every image, 1 an error, 2 wrong usage, 3 some images were not\n" +
+			"judged.",
+		Example: "  assay eval --recipe my-product --iou 0.33,0.5 --plot curves.png my-set/annotations.json\n" +
+			"  assay eval --recipe steel --report steel.json --plot confusion.png my-classes/\n" +
+			"  assay eval --recipe tiles --normal MT_Free my-tiles/\n" +
+			"  assay eval --recipe my-product --report-at 0.05 --json my-set/annotations.json",
+		Args: cli.Args(1, 1, "the set: a JSON file or a folder"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.ownFloor = !cmd.Flags().Changed("report-at")
+			if err := o.check(); err != nil {
+				return err
+			}
+			return evaluate(cmd.Context(), a, o, args[0])
+		},
+	}
+	f := cmd.Flags()
+	o.camera.Register(f, "eval")
+	f.StringVar(
+		&o.task,
+		"task",
+		"",
+		"detect, classify or anomaly (default: from the set's layout and the model's task)",
+	)
+	f.StringVar(
+		&o.normal,
+		"normal",
+		"",
+		"anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")",
+	)
+	f.StringVar(&o.view, "view", "", "view of images that state none")
+	f.StringVar(&o.reference, "reference", "", "reference key of images that state none")
+	f.Float64SliceVar(
+		&o.ious,
+		"iou",
+		[]float64{0.5},
+		"detect: IoU thresholds, such as 0.33,0.5; precision and recall use the first",
+	)
+	f.Float64Var(
+		&o.reportAt,
+		"report-at",
+		0,
+		"detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)",
+	)
+	f.DurationVar(&o.wait, "wait", time.Minute, "time limit per image; overrides the recipe's budget")
+	f.StringVar(&o.report, "report", "", "also write the report to this file as JSON")
+	f.StringVar(&o.plot, "plot", "", "file for a PNG: precision-recall curves, the confusion matrix, or ROC curves")
+	_ = f.MarkHidden("budget")
+	return cmd
+}
+
+func (o evalOptions) check() error {
+	if o.camera.Recipe == "" {
+		return fmt.Errorf("%w: --recipe is required", usage.Err)
+	}
+	for _, iou := range o.ious {
+		if !(iou > 0 && iou < 1) {
+			return fmt.Errorf("%w: --iou %g: give an overlap above 0 and below 1", usage.Err, iou)
+		}
+	}
+	switch {
+	case len(o.ious) == 0:
+		return fmt.Errorf("%w: --iou: give at least one overlap", usage.Err)
+	case !slices.Contains([]eval.Task{"", eval.Detect, eval.Classify, eval.Anomaly}, eval.Task(o.task)):
+		return fmt.Errorf("%w: --task %q: give detect, classify or anomaly", usage.Err, o.task)
+	case !(o.reportAt >= 0 && o.reportAt <= 1):
+		return fmt.Errorf("%w: --report-at %g: give a score from 0 to 1", usage.Err, o.reportAt)
+	case o.plot != "" && strings.ToLower(filepath.Ext(o.plot)) != ".png":
+		return fmt.Errorf("%w: --plot %s: name a .png file", usage.Err, o.plot)
+	case o.wait <= 0:
+		return fmt.Errorf("%w: --wait %v: give a time above 0", usage.Err, o.wait)
+	}
+	return nil
+}
+
+// evalRun is the state of one evaluation.
+type evalRun struct {
+	path   string // of the set
+	set    eval.Set
+	labels []string // the model's
+	floor  float64  // the recipe's report_at
+	model  *assayv1.ModelRef
+	recipe *assayv1.RecipeRef
+	raw    *assayv1.ProfileModelResponse // nil: unavailable
+	sum    *cli.Tally
+}
+
+// figures are what one task measures.
+type figures interface {
+	print(a *cli.App) error
+	json() map[string]any
+	plot(w io.Writer, title string) error
+}
+
+// evaluate sends the set, reads back what was recorded and reports.
+func evaluate(ctx context.Context, a *cli.App, o evalOptions, path string) error {
+	set, err := eval.Read(path, eval.Task(o.task), o.normal)
+	if err != nil {
+		return err
+	}
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	run := &evalRun{path: path, set: set}
+	if err := prepareEval(ctx, a, conn, o, run); err != nil {
+		return err
+	}
+	if o.ownFloor {
+		o.reportAt = run.floor
+	}
+	for _, note := range run.set.Notes {
+		fmt.Fprintln(os.Stderr, "assay:", cli.Plain(note))
+	}
+	s, err := a.OpenStream(ctx, o.camera, func(c *camera.StreamConfig) {
+		c.Simulated = true
+	})
+	if err != nil {
+		return err
+	}
+	sent, sum, err := sendSet(ctx, a, s, run.set, o)
+	if err := errors.Join(err, cli.CloseStream(ctx, s, 30*time.Second)); err != nil {
+		return err
+	}
+	run.sum = sum
+	results := &recorded{
+		client:  assayv1.NewResultServiceClient(conn),
+		session: s.Session(),
+		sent:    sent,
+	}
+	var f figures
+	switch run.set.Task {
+	case eval.Classify:
+		f, err = evalClasses(ctx, a, results, run)
+	case eval.Anomaly:
+		f, err = evalAnomaly(ctx, a, results, run, o.reportAt)
+	case eval.Detect:
+		f, err = evalBoxes(ctx, a, results, run, o)
+	}
+	if err != nil {
+		return err
+	}
+	rawRate(ctx, a, conn, run)
+	return errors.Join(reportEval(a, o, run, f), sum.Check())
+}
+
+// prepareEval checks the set against the recipe and its model, before an image is sent.
+func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalOptions, run *evalRun) error {
+	if err := checkRecipe(ctx, a, conn, o, run); err != nil {
+		return err
+	}
+	m, err := modelOf(ctx, a, conn, run)
+	if err != nil {
+		return err
+	}
+	if task := eval.Task(
+		m.GetTask(),
+	); o.task == "" && task != run.set.Task &&
+		(task == eval.Classify || task == eval.Anomaly) {
+		// A folder's layout is ambiguous: a classifier may have a class "good".
+		if run.set, err = eval.Read(run.path, task, o.normal); err != nil {
+			return fmt.Errorf(
+				"model %s@%s is for the task %s: %w",
+				run.model.GetName(),
+				run.model.GetVersion(),
+				task,
+				err,
+			)
+		}
+	}
+	if !o.ownFloor {
+		if err := run.checkFloor(o.reportAt); err != nil {
+			return err
+		}
+	}
+	if err := run.checkClasses(m.GetLabels()); err != nil {
+		return err
+	}
+	return run.set.CheckFiles()
+}
+
+// checkRecipe refuses a recipe that is not ready. The run gets the recipe's model and floor.
+func checkRecipe(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalOptions, run *evalRun) error {
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	recipe := o.camera.Recipe
+	resp, err := assayv1.NewRecipeServiceClient(conn).GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: recipe})
+	if err != nil {
+		return a.Explain("get recipe "+recipe, err)
+	}
+	r := resp.GetRecipe()
+	if !r.GetReady() {
+		return fmt.Errorf("recipe %s cannot judge: %s", recipe, r.GetMessage())
+	}
+	run.model = r.GetModel()
+	run.recipe = r.GetRef()
+	run.floor = r.GetReportAt()
+	return nil
+}
+
+// checkFloor refuses a recipe that keeps fewer candidates than the figures need: they would be cut short.
+func (r *evalRun) checkFloor(reportAt float64) error {
+	if r.set.Task != eval.Classify && r.floor > reportAt+1e-9 {
+		return fmt.Errorf(
+			"recipe %s keeps candidates from %g on, and the figures are to count them from %g: "+
+				"lower the recipe's report_at, or raise --report-at",
+			r.recipe.GetName(),
+			r.floor,
+			reportAt,
+		)
+	}
+	return nil
+}
+
+// modelOf reads the model that the run's recipe names.
+func modelOf(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) (*assayv1.Model, error) {
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	resp, err := assayv1.NewModelServiceClient(conn).
+		GetModel(ctx, &assayv1.GetModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
+	if err != nil {
+		return nil, a.Explain("get model "+run.model.GetName(), err)
+	}
+	return resp.GetModel(), nil
+}
+
+// checkClasses refuses a set that was annotated with other classes than the model calls, before an image is sent. Of a
+// detector's set a class that no box has is left out, and one that only the model knows is added: it may call it
+// falsely.
+func (r *evalRun) checkClasses(labels []string) error {
+	r.labels = labels
+	if len(labels) == 0 || r.set.Task == eval.Anomaly {
+		return nil
+	}
+	remedy := map[eval.Task]string{eval.Detect: "name the set's categories as the model's labels", eval.Classify: "name the set's folders as the model's labels"}[r.set.Task]
+	var classes []string
+	for _, class := range r.set.Classes {
+		switch {
+		case slices.Contains(labels, class):
+			classes = append(classes, class)
+		case r.set.Task == eval.Classify || slices.ContainsFunc(r.set.Truths, func(t eval.Truth) bool {
+			return t.Class == class
+		}):
+			return fmt.Errorf("the set has class %q, which model %s@%s does not call (it calls: %s): %s",
+				class, r.model.GetName(), r.model.GetVersion(), strings.Join(labels, ", "), remedy)
+		default:
+			r.set.Notes = append(
+				r.set.Notes,
+				fmt.Sprintf("category %s, which no annotation has and the model does not call, is left out", class),
+			)
+		}
+	}
+	for _, label := range labels {
+		if r.set.Task == eval.Detect && !slices.Contains(classes, label) {
+			classes = append(classes, label)
+		}
+	}
+	r.set.Classes = classes
+	return nil
+}
+
+// rawRate fetches the model's profiled throughput on the node.
+func rawRate(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // where it is not known yet the node measures it now
+	defer cancel()
+	p, err := assayv1.NewModelServiceClient(conn).
+		ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
+	if err != nil {
+		fmt.Fprintln(
+			os.Stderr,
+			"assay: the rate of ONNX Runtime alone is not known:",
+			a.Explain("profile model "+run.model.GetName(), err),
+		)
+		return
+	}
+	run.raw = p
+}
+
+// reportEval prints the figures and writes the files that are wanted.
+func reportEval(a *cli.App, o evalOptions, run *evalRun, f figures) error {
+	var errs []error
+	if a.JSON {
+		errs = append(errs, a.PrintJSON(run.json(f)))
+	} else {
+		errs = append(errs, f.print(a))
+		fmt.Fprintln(a.Out, run)
+		fmt.Fprintln(a.Out, run.sum)
+	}
+	if o.report != "" {
+		errs = append(
+			errs,
+			cli.WriteFile(o.report, func(w io.Writer) error {
+				return (&cli.App{Out: w}).PrintJSON(run.json(f))
+			}),
+		)
+	}
+	if o.plot != "" {
+		title := fmt.Sprintf(
+			"%s@%s, recipe %s revision %d: ",
+			run.model.GetName(),
+			run.model.GetVersion(),
+			run.recipe.GetName(),
+			run.recipe.GetRevision(),
+		)
+		errs = append(errs, cli.WriteFile(o.plot, func(w io.Writer) error {
+			return f.plot(w, title)
+		}))
+	}
+	return errors.Join(errs...)
+}
+
+// rate is the frames a second that were served, from the first one's sending to the last one's record.
+func (r *evalRun) rate() float64 {
+	if r.sum.Seconds == 0 {
+		return math.NaN()
+	}
+	return float64(r.sum.Frames) / r.sum.Seconds
+}
+
+// String says what was measured, and how fast it was beside the graph alone.
+func (r *evalRun) String() string {
+	s := fmt.Sprintf(
+		"Model %s@%s (digest %.12s), recipe %s revision %d (digest %.12s).\nServed %.1f frames/s",
+		r.model.GetName(),
+		r.model.GetVersion(),
+		r.model.GetDigest(),
+		r.recipe.GetName(),
+		r.recipe.GetRevision(),
+		r.recipe.GetDigest(),
+		r.rate(),
+	)
+	if t := r.raw.GetThroughput(); t != nil {
+		s += fmt.Sprintf(
+			"; ONNX Runtime alone was measured at %.1f samples/s (%s, graph %s, callers %d, threads of each %d, batch %d)",
+			t.GetSamplesPerSecond(),
+			r.raw.GetDevice(),
+			t.GetVariant(),
+			t.GetCallers(),
+			t.GetThreads(),
+			t.GetBatch(),
+		)
+	}
+	return s + "."
+}
+
+func (r *evalRun) json(f figures) map[string]any {
+	out := f.json()
+	out["task"] = r.set.Task
+	out["summary"] = r.sum
+	out["frames_per_second"] = number(r.rate())
+	out["model"] = map[string]any{
+		"name":    r.model.GetName(),
+		"version": r.model.GetVersion(),
+		"digest":  r.model.GetDigest(),
+	}
+	out["recipe"] = map[string]any{
+		"name":     r.recipe.GetName(),
+		"revision": r.recipe.GetRevision(),
+		"digest":   r.recipe.GetDigest(),
+	}
+	if t := r.raw.GetThroughput(); t != nil {
+		out["raw"] = map[string]any{
+			"samples_per_second": t.GetSamplesPerSecond(),
+			"device":             r.raw.GetDevice(),
+			"variant":            t.GetVariant(),
+			"threads":            t.GetThreads(),
+			"callers":            t.GetCallers(),
+			"batch":              t.GetBatch(),
+		}
+	}
+	return out
+}
+
+// number returns nil for NaN, which JSON cannot represent.
+func number(x float64) *float64 {
+	if math.IsNaN(x) {
+		return nil
+	}
+	return &x
+}

@@ -1,0 +1,2 @@
+// Package modelcmd implements the command "assay models" and its subcommands.
+package modelcmd

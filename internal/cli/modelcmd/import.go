@@ -1,0 +1,482 @@
+package modelcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/modelimport"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// importFlags are the flags of assay models import.
+type importFlags struct {
+	name, out, decoder, labels, labelsFile, task, size string
+	again                                              bool
+	samples                                            sampleFlags
+}
+
+func importCommand(a *cli.App) *cobra.Command {
+	var f importFlags
+	cmd := &cobra.Command{
+		Use:   "import file.onnx",
+		Short: "Create a model version and a draft manifest from an ONNX file",
+		Long: "Draft a manifest from an ONNX file's inputs, outputs and metadata, and write both to\n" +
+			"OUT/NAME/VERSION, using the next free version number. No node is needed.\n" +
+			"Each value is marked as known from the file, assumed for the model family, or UNKNOWN. Nodes reject\n" +
+			"a manifest with UNKNOWN values.\n\n" +
+			"With --bad, the model judges sample images, and the import fails if it calls no bad one, or every\n" +
+			"good one. This needs assayd beside this program. After you have edited the manifest, repeat the\n" +
+			"command to try it.\n\n" +
+			"Weights in file.onnx.data, as PyTorch exports them, are merged into the graph. A graph is rejected\n" +
+			"if it has other external data, uses unsupported operators, needs a newer ONNX Runtime, exceeds 1\n" +
+			"GiB, has no image input, or is quantised so coarsely that it cannot give scores.\n\n" +
+			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 the manifest needs editing,\n" +
+			"or the model fails on the sample images.",
+		Example: "  assay models import best.onnx --name scratch-net --good good-parts --bad bad-parts\n" +
+			"  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
+			"  assay models import head.onnx --decoder yolov5 --labels scratch,dent --input-size 640x640",
+		Args: cli.Args(1, 1, "one ONNX file"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return importModel(cmd.Context(), a, args[0], f)
+		},
+	}
+	fs := cmd.Flags()
+	fs.StringVar(&f.name, "name", "", "the model's name (default: that of the file)")
+	fs.StringVar(&f.out, "out", "my-models", "the folder of models to write to")
+	fs.StringVar(&f.decoder, "decoder", "", "output decoder, if it cannot be detected")
+	fs.StringVar(&f.labels, "labels", "", "class names in the order of the graph's classes, comma-separated")
+	fs.StringVar(&f.labelsFile, "labels-file", "", "a file of class names, one per line")
+	fs.StringVar(&f.task, "task", "", "detect, classify, anomaly or segment, if it cannot be detected")
+	fs.StringVar(&f.size, "input-size", "", "WIDTHxHEIGHT of the image input, if the graph's is dynamic")
+	fs.BoolVar(&f.again, "force", false, "create a new version even if the newest has the same graph")
+	f.samples.register(fs)
+	return cmd
+}
+
+// imported is what an import made, as --json prints it.
+type imported struct {
+	Dir string `json:"dir"`
+	*modelimport.Proposal
+	Complete bool `json:"complete"`
+	// Samples is nil where no sample image was judged.
+	Samples *sampleReport `json:"samples,omitempty"`
+}
+
+func importModel(ctx context.Context, a *cli.App, file string, f importFlags) error {
+	options, err := f.options()
+	if err == nil {
+		err = f.samples.check()
+	}
+	if err != nil {
+		return err
+	}
+	name, err := f.modelName(file)
+	if err != nil {
+		return err
+	}
+	graph, m, err := readGraph(file)
+	if err != nil {
+		return err
+	}
+	p, err := modelimport.Propose(m, options)
+	if err != nil {
+		return fmt.Errorf("import %s: %w", file, err)
+	}
+	text := p.Manifest(filepath.Base(file))
+	dir, err := writeVersion(filepath.Join(f.out, name), graph, text, f.again)
+	var same *sameGraphError
+	if errors.As(err, &same) && f.samples.bad != "" {
+		return retrySamples(ctx, a, same.dir, graph, m, options.Labels, f.samples)
+	}
+	if err != nil {
+		return fmt.Errorf("import %s: %w", file, err)
+	}
+	return finishImport(ctx, a, imported{Dir: dir, Proposal: p}, text, m, f.samples)
+}
+
+// finishImport checks a version that was just written, tries it if it is complete, and reports.
+func finishImport(ctx context.Context, a *cli.App, result imported, text []byte, m *onnx.Model, f sampleFlags) error {
+	dir := result.Dir
+	manifest := filepath.Join(dir, models.ManifestFile)
+	_, faults := checkManifest(manifest, text, m)
+	result.Complete = faults == nil
+	if result.Complete && f.bad != "" {
+		var err error
+		if result.Samples, err = trySamples(ctx, a, dir, f); err == nil {
+			err = result.Samples.keepAsGolden(ctx, dir)
+		}
+		if err != nil {
+			return fmt.Errorf("%s is written, but not tried: %w", dir, err)
+		}
+	}
+	if err := printImport(a, result); err != nil {
+		return err
+	}
+	switch left := len(result.Left()); {
+	case left == 1:
+		return &cli.CheckError{Reason: fmt.Sprintf("1 value is left to state in %s", manifest)}
+	case left > 1:
+		return &cli.CheckError{Reason: fmt.Sprintf("%d values are left to state in %s", left, manifest)}
+	case faults != nil:
+		return &cli.CheckError{Reason: fmt.Sprintf("%s needs a correction: %v", manifest, faults)}
+	}
+	return result.Samples.verdict(manifest)
+}
+
+// retrySamples tries a version that was imported before, with its manifest as a person has left it. A node may have
+// that version, so its files do not change: the golden set goes into a new one.
+// labels are those of the flags, nil if there are none.
+func retrySamples(
+	ctx context.Context,
+	a *cli.App, dir string, graph []byte, m *onnx.Model, labels []string, f sampleFlags,
+) error {
+	file := filepath.Join(dir, models.ManifestFile)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return fmt.Errorf("read the manifest: %w", err)
+	}
+	manifest, err := checkManifest(file, text, m)
+	if err != nil {
+		return &cli.CheckError{Reason: fmt.Sprintf("no image was tried, because %s needs a correction: %v", file, err)}
+	}
+	if labels != nil && !slices.Equal(labels, manifest.Labels) {
+		return fmt.Errorf("%s has other labels than the flags: edit it, or give --force for a further version", file)
+	}
+	report, err := trySamples(ctx, a, dir, f)
+	if err != nil {
+		return err
+	}
+	if report.golden != nil {
+		if dir, err = writeVersion(filepath.Dir(dir), graph, text, true); err != nil {
+			return err
+		}
+		if err := report.keepAsGolden(ctx, dir); err != nil {
+			return err
+		}
+	}
+	p := &modelimport.Proposal{Family: "tried with " + file}
+	if err := printImport(a, imported{
+		Dir:      dir,
+		Proposal: p,
+		Complete: true,
+		Samples:  report,
+	}); err != nil {
+		return err
+	}
+	return report.verdict(file)
+}
+
+// checkManifest validates a manifest against its graph, as a node does.
+func checkManifest(file string, text []byte, m *onnx.Model) (models.Manifest, error) {
+	manifest, err := models.ParseManifest(file, text)
+	if err != nil {
+		return manifest, err
+	}
+	return manifest, manifest.Check(models.InfoOf(m))
+}
+
+// readGraph reads a graph of a size that nodes take, and checks that it is one.
+func readGraph(file string) ([]byte, *onnx.Model, error) {
+	info, err := os.Stat(file)
+	if err == nil && info.IsDir() {
+		err = errors.New("it is a folder: name the .onnx file in it")
+	}
+	if err == nil {
+		err = models.CheckGraphSize(info.Size())
+	}
+	var graph []byte
+	if err == nil {
+		graph, err = os.ReadFile(file)
+	}
+	if err == nil {
+		graph, err = inlineWeights(file, graph)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("import %s: %w", file, err)
+	}
+	m, err := models.CheckGraph(graph)
+	if err != nil {
+		return nil, nil, fmt.Errorf("import %s: %w", file, err)
+	}
+	return graph, m, nil
+}
+
+// options reads the flags. The error wraps usage.Err.
+func (f importFlags) options() (modelimport.Options, error) {
+	o := modelimport.Options{Decoder: f.decoder, Task: models.Task(f.task)}
+	if f.size != "" {
+		w, h, ok := strings.Cut(f.size, "x")
+		var errW, errH error
+		o.Width, errW = strconv.Atoi(w)
+		o.Height, errH = strconv.Atoi(h)
+		if !ok || errW != nil || errH != nil || o.Width < 1 || o.Height < 1 {
+			return o, fmt.Errorf("%w: --input-size %q: want WIDTHxHEIGHT, as in 640x480", usage.Err, f.size)
+		}
+	}
+	switch {
+	case f.labels != "" && f.labelsFile != "":
+		return o, fmt.Errorf("%w: --labels and --labels-file exclude each other: give one", usage.Err)
+	case f.labels != "":
+		o.Labels = strings.Split(f.labels, ",")
+	case f.labelsFile != "":
+		text, err := os.ReadFile(f.labelsFile)
+		if err != nil {
+			return o, fmt.Errorf("read labels: %w", err)
+		}
+		o.Labels = strings.FieldsFunc(string(text), func(r rune) bool {
+			return r == '\n' || r == '\r'
+		})
+		if len(o.Labels) == 0 {
+			return o, fmt.Errorf("read labels: %s is empty: write one class name a line", f.labelsFile)
+		}
+	}
+	for i, l := range o.Labels {
+		o.Labels[i] = strings.TrimSpace(l)
+	}
+	return o, nil
+}
+
+// modelName is the name that is given, or one made of the file's.
+func (f importFlags) modelName(file string) (string, error) {
+	name := f.name
+	if name == "" {
+		base := strings.ToLower(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)))
+		name = strings.Trim(strings.Map(func(r rune) rune {
+			if models.ValidName(string(r)) || r == '_' {
+				return r
+			}
+			return '-'
+		}, base), "-_")
+	}
+	if !models.ValidName(name) {
+		return "", fmt.Errorf(
+			"%w: model name %q: use a-z, 0-9, _ and -, and begin with a letter or digit (--name)",
+			usage.Err,
+			name,
+		)
+	}
+	return name, nil
+}
+
+// printImport says what was recognised, what is assumed and left, and what comes next.
+func printImport(a *cli.App, result imported) error {
+	if a.JSON {
+		return a.PrintJSON(result)
+	}
+	p := result.Proposal
+	dir := result.Dir
+	name := filepath.Base(filepath.Dir(dir))
+	repository := filepath.Dir(filepath.Dir(dir))
+	family := p.Family
+	if family == "" {
+		family = "not recognised"
+	}
+	fmt.Fprintf(a.Out, "%s: %s\n", cli.Plain(dir), cli.Plain(family))
+	for _, r := range p.Reasons {
+		fmt.Fprintf(a.Out, "  %s\n", cli.Plain(r))
+	}
+	for _, s := range []struct {
+		standing modelimport.Standing
+		title    string
+	}{
+		{modelimport.Known, "Known from the file, or from you:"},
+		{modelimport.Assumed, "Assumed, check them:"},
+		{modelimport.Unknown, "Left to state:"},
+	} {
+		if err := printFields(a, s.title, p.With(s.standing), s.standing, p.Reasons); err != nil {
+			return err
+		}
+	}
+	for _, w := range p.Warnings {
+		fmt.Fprintf(a.Out, "\nWARNING: %s\n", cli.Plain(w))
+	}
+	if isBuiltIn(name) {
+		fmt.Fprintf(
+			a.Out,
+			"\nWARNING: a built-in model is called %s too. A node takes this one in its place, "+
+				"also for recipes that mean the other: give another name with --name\n",
+			name,
+		)
+	}
+	manifest := filepath.Join(dir, models.ManifestFile)
+	if result.Samples != nil {
+		result.Samples.print(a.Out)
+		if result.Samples.verdict(manifest) != nil {
+			return nil
+		}
+	} else {
+		fmt.Fprintln(a.Out, "\nNext:")
+	}
+	if !result.Complete {
+		fmt.Fprintf(a.Out, "  edit %s: it is refused until nothing in it is %s\n", cli.Plain(manifest), models.Unstated)
+	}
+	if result.Samples == nil {
+		fmt.Fprintln(a.Out, "  repeat this command with --good DIR --bad DIR: "+
+			"only images of known defects show a wrong colour order, scale or order of labels")
+	}
+	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
+	fmt.Fprintf(
+		a.Out,
+		"  %s --set models.dir=%s --set recipes.dir=my-recipes\n",
+		cli.SiblingPath(a.Program, "assayd"),
+		cli.Plain(repository),
+	)
+	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Plain(dir))
+	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
+	return err
+}
+
+// isBuiltIn reports whether a built-in model has this name.
+func isBuiltIn(name string) bool {
+	repo, err := models.Open(models.Shipped())
+	if err == nil {
+		_, err = repo.Get(name, "")
+	}
+	return err == nil
+}
+
+// printFields lists fields of one certainty, without repeating reasons.
+func printFields(a *cli.App, title string, fields []modelimport.Field, s modelimport.Standing, reasons []string) error {
+	if len(fields) == 0 {
+		return nil
+	}
+	fmt.Fprintf(a.Out, "\n%s\n", title)
+	width := 0
+	for _, f := range fields {
+		width = max(width, len(f.Path))
+	}
+	for _, f := range fields {
+		notes := cli.OneLine(f.Why)
+		if slices.Contains(reasons, strings.TrimSuffix(f.Why, ", check")) {
+			notes = "as said above"
+		}
+		switch s {
+		case modelimport.Known:
+			notes = cli.Fit(cli.OneLine(f.Value), 60)
+		case modelimport.Assumed:
+			notes = fmt.Sprintf("%s: %s", cli.OneLine(f.Value), strings.TrimSuffix(notes, ", check"))
+		case modelimport.Unknown:
+		}
+		if _, err := fmt.Fprintf(a.Out, "  %-*s  %s\n", width, f.Path, notes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sameGraphError says that the newest version of a model has the graph already.
+type sameGraphError struct{ dir string }
+
+func (e *sameGraphError) Error() string {
+	return fmt.Sprintf("the graph is %s already: edit %s there, or give --force for a further version",
+		e.dir, models.ManifestFile)
+}
+
+// writeVersion writes a version's two files into the next free number below home, and returns the folder. The write is
+// atomic and durable. A graph equal to the newest version's is refused unless again is set.
+func writeVersion(home string, graph, manifest []byte, again bool) (string, error) {
+	out := filepath.Dir(home)
+	if err := os.MkdirAll(home, 0o750); err != nil {
+		return "", fmt.Errorf("write the model: %w: name another folder with --out", err)
+	}
+	newest, err := newestVersion(home)
+	if err != nil {
+		return "", fmt.Errorf("write the model: %w", err)
+	}
+	if newest > 0 && !again {
+		at := filepath.Join(home, strconv.Itoa(newest))
+		same, err := fileEquals(filepath.Join(at, models.GraphFile), graph)
+		switch {
+		case err != nil && !errors.Is(err, os.ErrNotExist):
+			return "", fmt.Errorf("compare with version %d: %w", newest, err)
+		case same:
+			return "", &sameGraphError{dir: at}
+		}
+	}
+	tmp, err := os.MkdirTemp(out, ".import-")
+	if err != nil {
+		return "", fmt.Errorf("write the model: %w: name another folder with --out", err)
+	}
+	defer os.RemoveAll(tmp)
+	err = errors.Join(
+		os.Chmod(tmp, 0o750), //nolint:gosec // a folder is entered
+		writeOnDisk(
+			filepath.Join(tmp, models.GraphFile),
+			graph,
+		),
+		writeOnDisk(filepath.Join(tmp, models.ManifestFile), manifest),
+		atomicfile.SyncDir(tmp),
+	)
+	if err != nil {
+		return "", fmt.Errorf("write the model: %w", err)
+	}
+	for version := newest + 1; ; version++ {
+		dir := filepath.Join(home, strconv.Itoa(version))
+		switch err := os.Rename(tmp, dir); {
+		case errors.Is(err, os.ErrExist): // another import was faster; a folder with files is never replaced
+			continue
+		case err != nil:
+			return "", fmt.Errorf("write the model: %w", err)
+		}
+		return dir, errors.Join(atomicfile.SyncDir(home), atomicfile.SyncDir(out))
+	}
+}
+
+// newestVersion returns the highest number that is taken below home, 0 for none.
+func newestVersion(home string) (int, error) {
+	entries, err := os.ReadDir(home)
+	newest := 0
+	for _, e := range entries {
+		if n, err := strconv.Atoi(e.Name()); err == nil {
+			newest = max(newest, n)
+		}
+	}
+	return newest, err
+}
+
+// fileEquals reports whether a file has just these bytes.
+func fileEquals(file string, want []byte) (bool, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	buf := make([]byte, 1<<16)
+	for {
+		n, err := io.ReadFull(f, buf)
+		if !bytes.HasPrefix(want, buf[:n]) {
+			return false, nil
+		}
+		want = want[n:]
+		switch {
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+			return len(want) == 0, nil
+		case err != nil:
+			return false, err
+		}
+	}
+}
+
+// writeOnDisk writes a file and waits until it is on disk.
+func writeOnDisk(file string, data []byte) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	return errors.Join(err, f.Sync(), f.Close())
+}

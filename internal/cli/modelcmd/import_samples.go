@@ -1,0 +1,386 @@
+package modelcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"image/png"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/evalcmd"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/models"
+)
+
+// sampleFlags name the images that an import tries its model on.
+type sampleFlags struct {
+	good, bad string
+	ignore    []string
+	threshold float64
+}
+
+// goodLabels are class names that mean no defect, whatever their case.
+var goodLabels = []string{"good", "ok", "pass", "normal", "background"}
+
+func (f *sampleFlags) register(fs *pflag.FlagSet) {
+	fs.StringVar(&f.good, "good", "", "a folder with images of good parts; needs --bad")
+	fs.StringVar(&f.bad, "bad", "", "a folder with images of defective parts, of which the model must call one")
+	fs.StringSliceVar(&f.ignore, "ignore", nil,
+		"with --bad: the classes that are no defects (default: "+strings.Join(goodLabels, ", ")+")")
+	fs.Float64Var(&f.threshold, "threshold", 0,
+		"with --bad: the score from which an image is called (default: 0.25 for boxes, else 0.5)")
+}
+
+// check finds wrong flags and empty folders before anything is written.
+func (f sampleFlags) check() error {
+	if f.bad == "" && (f.good != "" || f.ignore != nil || f.threshold != 0) {
+		return fmt.Errorf(
+			"%w: --good, --ignore and --threshold need --bad: good images alone cannot show a blind model",
+			usage.Err,
+		)
+	}
+	if !(f.threshold >= 0 && f.threshold <= 1) {
+		return fmt.Errorf("%w: --threshold %v: want a score from 0 to 1", usage.Err, f.threshold)
+	}
+	_, errGood := sampleImages(f.good)
+	_, errBad := sampleImages(f.bad)
+	return errors.Join(errGood, errBad)
+}
+
+// sampleImages lists the images in a folder and below it. It returns none for the folder "".
+func sampleImages(dir string) (eval.Set, error) {
+	set := eval.Set{Dir: dir}
+	if dir == "" {
+		return set, nil
+	}
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && formats.HasName(name) && !strings.HasPrefix(entry.Name(), ".") {
+			set.Images = append(set.Images, eval.Image{File: name})
+		}
+		return err
+	})
+	if err == nil && len(set.Images) == 0 {
+		err = errors.New("there is no image: put JPEG, PNG, BMP, TIFF or PGM files there")
+	}
+	if err != nil {
+		return set, fmt.Errorf("sample images in %s: %w", dir, err)
+	}
+	return set, nil
+}
+
+// sampleReport is what a model made of sample images.
+type sampleReport struct {
+	Threshold float64     `json:"threshold"`
+	Ignored   []string    `json:"ignored"` // classes
+	Good      sampleTally `json:"good"`
+	Bad       sampleTally `json:"bad"`
+
+	golden []byte // a called bad image, PNG or JPEG, if the model passed and its version can take a golden set
+}
+
+// sampleTally is the outcome for one folder. Files are named with their folder.
+type sampleTally struct {
+	Called   []string `json:"called"`
+	Passed   []string `json:"passed"`
+	Unjudged []string `json:"unjudged"`  // each with the reason
+	TopScore float64  `json:"top_score"` // of any class that is not ignored
+
+	top string // the file with that score
+}
+
+// trySamples judges the images with the version in dir. A node of its own does that, so the path is the line's.
+func trySamples(ctx context.Context, a *cli.App, dir string, f sampleFlags) (*sampleReport, error) {
+	home := filepath.Dir(dir)
+	repo, err := models.Open(models.Dir(filepath.Dir(home)))
+	if err != nil {
+		return nil, err
+	}
+	m, err := repo.Get(filepath.Base(home), filepath.Base(dir))
+	if err != nil {
+		return nil, err
+	}
+	report, err := newSampleReport(m.Manifest, f)
+	if err != nil {
+		return nil, err
+	}
+	work, err := os.MkdirTemp("", "assay-import-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(work)
+	n, err := startSampleNode(ctx, work, dir, report.recipe(m.Manifest))
+	if err != nil {
+		return nil, err
+	}
+	defer n.Stop()
+	local := cli.App{Version: a.Version}
+	local.Addr = n.GRPC
+	identity := cli.CameraFlags{
+		Line:    "import",
+		Station: "import",
+		Camera:  "import",
+		Recipe:  "samples",
+	}
+	stream, err := local.OpenStream(ctx, identity, nil)
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(report.judge(ctx, stream, f.good, &report.Good), report.judge(ctx, stream, f.bad, &report.Bad))
+	if err := errors.Join(err, cli.CloseStream(ctx, stream, 10*time.Second)); err != nil {
+		return nil, err
+	}
+	onlyGraphAndManifest := len(m.Manifest.Files()) == 2
+	if report.verdict("") == nil && onlyGraphAndManifest {
+		report.golden, err = goldenImage(report.Bad.top)
+	}
+	return report, err
+}
+
+// newSampleReport settles what counts as a call.
+func newSampleReport(m models.Manifest, f sampleFlags) (*sampleReport, error) {
+	if slices.ContainsFunc(m.Inputs, models.Input.NeedsReference) {
+		return nil, errors.New("the model needs templates: write a recipe, and try it with assay eval")
+	}
+	r := &sampleReport{Threshold: f.threshold, Ignored: f.ignore}
+	if r.Threshold == 0 {
+		r.Threshold = 0.5
+		if m.Task == models.TaskDetect || m.Output.Tensors[models.RolePrototypes] != "" {
+			r.Threshold = 0.25 // the default of YOLO's own predict
+		}
+	}
+	for _, label := range m.Labels {
+		if f.ignore == nil && slices.Contains(goodLabels, strings.ToLower(label)) {
+			r.Ignored = append(r.Ignored, label)
+		}
+	}
+	for _, label := range r.Ignored {
+		if !slices.Contains(m.Labels, label) {
+			return nil, fmt.Errorf("%w: --ignore %q: the labels are %s", usage.Err, label, strings.Join(m.Labels, ", "))
+		}
+	}
+	if m.Task == models.TaskClassify && len(m.Labels) > 1 && len(r.Ignored) == 0 && f.good == "" {
+		return nil, fmt.Errorf("%w: each of the classes %s would count as a defect: name the good one with --ignore, "+
+			"or give --good too", usage.Err, strings.Join(m.Labels, ", "))
+	}
+	return r, nil
+}
+
+// recipe returns the recipe that judges the samples.
+func (r *sampleReport) recipe(m models.Manifest) map[string]any {
+	classes := map[string]any{"*": map[string]any{"reject_at": r.Threshold}}
+	for _, label := range r.Ignored {
+		classes[label] = map[string]any{"ignore": true}
+	}
+	return map[string]any{
+		"name":      "samples",
+		"model":     "imported",
+		"budget":    "60s",
+		"report_at": m.Output.ScoreFloor,
+		"classes":   classes,
+	}
+}
+
+// privateNode returns the path of assayd, and takes the settings of a plant's node out of the environment that a child
+// inherits: it must not join their cluster, write to their database or deliver parts. The library's path stays.
+func privateNode() (string, error) {
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		if !strings.HasPrefix(name, "ASSAYD_") || name == "ASSAYD_MODELS__ONNXRUNTIME" {
+			continue
+		}
+		if err := os.Unsetenv(name); err != nil {
+			return "", err
+		}
+	}
+	program, err := childnode.Program()
+	if err == nil {
+		_, err = os.Stat(program)
+	}
+	if err != nil {
+		return "", fmt.Errorf("sample images need assayd beside this program: install it, or leave --bad out: %w", err)
+	}
+	return program, nil
+}
+
+// startSampleNode starts a node in the empty folder work, with a copy of the version in dir and one recipe.
+func startSampleNode(ctx context.Context, work, dir string, recipe map[string]any) (*childnode.Node, error) {
+	program, err := privateNode()
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(recipe) // which is YAML too
+	if err != nil {
+		return nil, err
+	}
+	repository := filepath.Join(work, "models")
+	err = errors.Join(
+		os.CopyFS(filepath.Join(repository, "imported", "1"), os.DirFS(dir)),
+		os.Mkdir(filepath.Join(work, "recipes"), 0o700),
+		os.WriteFile(filepath.Join(work, "recipes", "samples.yaml"), text, 0o600),
+	)
+	if err != nil {
+		return nil, fmt.Errorf("prepare a node for the sample images: %w", err)
+	}
+	return childnode.Start(ctx, program, work, func(string) {}, "models.dir="+repository, "inference.measure=0")
+}
+
+// judge sends the images of a folder one by one, so that a slow model misses no deadline.
+func (r *sampleReport) judge(ctx context.Context, s *camera.Stream, dir string, tally *sampleTally) error {
+	set, err := sampleImages(dir)
+	if err != nil {
+		return err
+	}
+	bar := cli.Progress(len(set.Images), dir)
+	defer func() { _ = bar.Finish() }()
+	for _, im := range set.Images {
+		one := evalcmd.NewSetSource(eval.Set{Dir: dir, Images: []eval.Image{im}})
+		err := s.Run(ctx, one, func(_ camera.Shot, o camera.Outcome) error {
+			r.count(tally, set.Path(im.File), o)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		_ = bar.Add(1)
+	}
+	return nil
+}
+
+func (r *sampleReport) count(t *sampleTally, file string, o camera.Outcome) {
+	if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
+		t.Unjudged = append(t.Unjudged, fmt.Sprintf("%s: %s %s", file, o.Reason, cli.OutcomeDetail(o)))
+		return
+	}
+	j := o.Answer.Judgement
+	if slices.ContainsFunc(j.Defects, func(d inspection.Defect) bool {
+		return d.Called
+	}) {
+		t.Called = append(t.Called, file)
+	} else {
+		t.Passed = append(t.Passed, file)
+	}
+	for _, d := range j.Defects {
+		if d.Score > t.TopScore && !slices.Contains(r.Ignored, d.Class) {
+			t.TopScore = d.Score
+			t.top = file
+		}
+	}
+}
+
+// verdict returns a *cli.CheckError if the model has failed on its samples. r may be nil: there were none.
+func (r *sampleReport) verdict(manifest string) error {
+	if r == nil {
+		return nil
+	}
+	remedy := "check color, scale, mean, std and the order of labels in " + manifest + ", then repeat this command"
+	var reason string
+	switch unjudged := slices.Concat(r.Bad.Unjudged, r.Good.Unjudged); {
+	case len(unjudged) > 0:
+		reason = fmt.Sprintf("the model could not judge %d of the images, such as %s", len(unjudged), unjudged[0])
+	case len(r.Bad.Called) == 0:
+		reason = "the model called no bad image, so it would pass defective parts: " + remedy
+	case len(r.Good.Called) > 0 && len(r.Good.Passed) == 0:
+		reason = "the model called every good image: if a class means good, name it with --ignore; else " + remedy
+	default:
+		return nil
+	}
+	return &cli.CheckError{Reason: reason}
+}
+
+func (r *sampleReport) print(w io.Writer) {
+	fmt.Fprintf(w, "\nSample images, called from a score of %g; ignored classes: %s\n",
+		r.Threshold, cli.Dash(cli.Plain(strings.Join(r.Ignored, ", "))))
+	r.Bad.print(w, "bad", "missed", r.Bad.Passed)
+	r.Good.print(w, "good", "false call", r.Good.Called)
+	if r.golden != nil {
+		fmt.Fprintf(w, "  %s is now the golden set: a node checks it at each load\n", cli.Plain(r.Bad.top))
+	}
+}
+
+// print writes the counts, and the first files of those that the model got wrong.
+func (t sampleTally) print(w io.Writer, kind, mistake string, wrong []string) {
+	const listed = 5
+	total := len(t.Called) + len(t.Passed) + len(t.Unjudged)
+	if total == 0 {
+		return
+	}
+	fmt.Fprintf(w, "  %-4s  %d of %d called, highest score %.2f\n", kind, len(t.Called), total, t.TopScore)
+	for _, file := range wrong[:min(len(wrong), listed)] {
+		fmt.Fprintf(w, "        %s: %s\n", mistake, cli.Plain(file))
+	}
+	if more := len(wrong) - listed; more > 0 {
+		fmt.Fprintf(w, "        and %d more, which --json lists\n", more)
+	}
+}
+
+// goldenImage reads an image file as PNG or JPEG. It returns nil for one that is too large for a golden set.
+func goldenImage(file string) ([]byte, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	im, err := formats.Read(data, formats.Options{MaxBytes: camera.DefaultMaxBytes})
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", file, err)
+	}
+	data = im.Data.Bytes()
+	if im.Format == inspection.FormatRaw {
+		var encoded bytes.Buffer
+		pixels, err := imagefile.Frame(im)
+		if err == nil {
+			err = png.Encode(&encoded, pixels)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("convert %s: %w", file, err)
+		}
+		data = encoded.Bytes()
+	}
+	if len(data) > models.MaxGoldenFile {
+		return nil, nil
+	}
+	return data, nil
+}
+
+// keepAsGolden records the called bad image as the golden set of the version in dir, if there is one to keep.
+func (r *sampleReport) keepAsGolden(ctx context.Context, dir string) error {
+	if r.golden == nil {
+		return nil
+	}
+	program, err := privateNode()
+	if err != nil {
+		return err
+	}
+	work, err := os.MkdirTemp("", "assay-import-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	file := filepath.Join(work, "bad")
+	if err := os.WriteFile(file, r.golden, 0o600); err != nil {
+		return err
+	}
+	record := exec.CommandContext(ctx, program, "golden", "--picture", file, "--write",
+		"--report-at", fmt.Sprint(min(r.Threshold, r.Bad.TopScore)*0.8), "--", dir)
+	if out, err := record.CombinedOutput(); err != nil {
+		return fmt.Errorf("record the golden set: %w: %s", err, bytes.TrimSpace(out))
+	}
+	return nil
+}

@@ -1,0 +1,144 @@
+package modelcmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/clitest"
+	"github.com/assay-vision/assay/models"
+)
+
+// TestImportsAtOnceGetVersionsOfTheirOwn: none replaces another's.
+func TestImportsAtOnceGetVersionsOfTheirOwn(t *testing.T) {
+	home := filepath.Join(t.TempDir(), "m")
+	const n = 16
+	dirs := make([]string, n)
+	errs := make([]error, n)
+	var wg sync.WaitGroup
+	for i := range n {
+		wg.Go(func() { dirs[i], errs[i] = writeVersion(home, []byte("graph"), []byte(strconv.Itoa(i)), true) })
+	}
+	wg.Wait()
+	for i := range n {
+		text, err := os.ReadFile(filepath.Join(dirs[i], models.ManifestFile))
+		if errs[i] != nil || err != nil || string(text) != strconv.Itoa(i) {
+			t.Errorf("import %d: got %q in %s, %v, %v", i, text, dirs[i], err, errs[i])
+		}
+	}
+	slices.Sort(dirs)
+	if got := slices.Compact(dirs); len(got) != n {
+		t.Errorf("got %d versions, want %d", len(got), n)
+	}
+}
+
+func TestHoldsComparesEveryByte(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "g")
+	graph := bytes.Repeat([]byte("0123456789abcdef"), 1<<13) // two buffers
+	for name, c := range map[string]struct {
+		text []byte
+		want bool
+	}{
+		"same":      {graph, true},
+		"shorter":   {graph[:len(graph)-1], false},
+		"half":      {graph[:1<<16], false},
+		"longer":    {append(slices.Clone(graph), 'x'), false},
+		"last byte": {append(slices.Clone(graph[:len(graph)-1]), 'x'), false},
+		"empty":     {nil, false},
+	} {
+		if err := os.WriteFile(file, c.text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := fileEquals(file, graph); got != c.want || err != nil {
+			t.Errorf("%s: got %v, %v; want %v", name, got, err, c.want)
+		}
+	}
+}
+
+func TestImportNamesAModelAfterItsFile(t *testing.T) {
+	for file, want := range map[string]string{
+		"a/Best.onnx":       "best",
+		"YOLO_nano-2.onnx":  "yolo_nano-2",
+		"my model (1).onnx": "my-model--1",
+		"_x":                "x",
+		"v1.2.onnx":         "v1-2",
+		"划痕.onnx":           "",
+	} {
+		got, err := importFlags{}.modelName(file)
+		if got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: got %q, %v; want %q", file, got, err, want)
+		}
+	}
+}
+
+// TestGuideShowsWhatImportPrints: the fixture declares what the true yolox_nano.onnx does.
+func TestGuideShowsWhatImportPrints(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/models.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	graph, err := os.ReadFile("../../modelimport/testdata/yolox-nano.onnx")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("yolox_nano.onnx", graph, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	var left *cli.CheckError
+	a := &cli.App{Out: &out, Program: "bin/assay"}
+	if err := importModel(
+		t.Context(),
+		a,
+		"yolox_nano.onnx",
+		importFlags{name: "yolox-nano", out: "my-models"},
+	); !errors.As(
+		err,
+		&left,
+	) {
+		t.Errorf("got %v, want labels left to state", err)
+	}
+	_, shown, ok := strings.Cut(string(guide), "```text import\n")
+	shown, _, ok2 := strings.Cut(shown, "   ```\n")
+	var want strings.Builder
+	for line := range strings.Lines(shown) {
+		fmt.Fprint(&want, strings.TrimPrefix(line, "   "))
+	}
+	if !ok || !ok2 || out.String() != want.String() {
+		t.Errorf("got\n%s\nthe guide shows\n%s", out.String(), want.String())
+	}
+}
+
+// The graph names t.onnx.data, which is there. Under another name only its own neighbour counts.
+func TestImportReadsOnlyTheNeighbour(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "u.onnx")
+	named := filepath.Join(dir, "t.onnx.data")
+	try := func(prepared error) string {
+		if prepared != nil {
+			t.Fatal(prepared)
+		}
+		if _, _, err := readGraph(file); err != nil {
+			return err.Error()
+		}
+		return "accepted"
+	}
+	copied := os.CopyFS(dir, os.DirFS("testdata/pytorch"))
+	clitest.Contains(
+		t,
+		try(errors.Join(copied, os.Rename(filepath.Join(dir, "t.onnx"), file))),
+		"u.onnx.data",
+		"copy the export's",
+	)
+	clitest.Contains(t, try(os.Symlink(named, file+".data")), "links are not followed")
+	clitest.Contains(t, try(os.Rename(named, file+".data")), "accepted")
+}

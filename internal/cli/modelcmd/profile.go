@@ -1,0 +1,153 @@
+package modelcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/internal/cli"
+)
+
+func profileCommand(a *cli.App) *cobra.Command {
+	measure := false
+	cmd := &cobra.Command{
+		Use:   "profile name[@version]",
+		Short: "Show a model's performance profile and execution plan on the node",
+		Args:  cli.Args(1, 1, "one model"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			ctx, cancel := context.WithTimeout(cmd.Context(), activationTime) // the node may load and measure the model
+			defer cancel()
+			name, ver, _ := strings.Cut(args[0], "@")
+			p, err := assayv1.NewModelServiceClient(conn).
+				ProfileModel(ctx, &assayv1.ProfileModelRequest{
+					Name:    name,
+					Version: ver,
+					Measure: measure,
+				})
+			if err != nil {
+				return a.Explain("profile model "+args[0], err)
+			}
+			if a.JSON {
+				return a.PrintProto(p)
+			}
+			return describeProfile(a, p)
+		},
+	}
+	cmd.Flags().BoolVar(&measure, "measure", false, "measure again even if a profile exists")
+	return cmd
+}
+
+func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
+	err := a.Table("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
+		for _, q := range p.GetSurface() {
+			fmt.Fprintf(
+				w,
+				"%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n",
+				q.GetVariant(),
+				q.GetThreads(),
+				q.GetCallers(),
+				q.GetBatch(),
+				millis(q.GetMedian()),
+				millis(q.GetP99()),
+				q.GetSamplesPerSecond(),
+				q.GetRuns(),
+				chosen(p, q),
+			)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	how := "measured now"
+	if p.GetCached() {
+		how = "kept from an earlier start"
+	}
+	fmt.Fprintf(
+		a.Out,
+		"\n%s@%s on %s, measured %s in %s, %s\n",
+		p.GetModel().GetName(),
+		p.GetModel().GetVersion(),
+		p.GetDevice(),
+		cli.Time(p.GetMeasured().AsTime()),
+		p.GetTook().AsDuration().Round(time.Millisecond),
+		how,
+	)
+	switch {
+	case p.GetIdle() == nil && !p.GetComplete():
+		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism was not measured")
+	case p.GetIdle() == nil:
+		fmt.Fprintln(
+			a.Out,
+			"idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent",
+		)
+	}
+	for _, refused := range p.GetRefused() {
+		fmt.Fprintln(a.Out, "WARNING:", refused)
+	}
+	if !p.GetComplete() {
+		fmt.Fprintln(
+			a.Out,
+			"incomplete: too little time or too few threads, so this profile is not cached; "+
+				"measure again when the node is less busy",
+		)
+	}
+	switch {
+	case !p.GetLoaded():
+		fmt.Fprintln(a.Out, "now: not loaded by this plan")
+		return nil
+	case p.GetWaits():
+		fmt.Fprintln(a.Out, "now: this plan takes effect when the model is next loaded")
+	}
+	describeRuns(a, "one thread", p.GetNarrow())
+	describeRuns(a, "all threads", p.GetWide())
+	if p.GetDrifted() {
+		fmt.Fprintf(a.Out, "DRIFT: its runs take %.2f times what was measured\n", p.GetDriftRatio())
+	}
+	return nil
+}
+
+func describeRuns(a *cli.App, by string, e *assayv1.RunEstimate) {
+	if e.GetRuns() > 0 {
+		fmt.Fprintf(
+			a.Out,
+			"now by %s: %d runs, mean %s, p99 %s\n",
+			by,
+			e.GetRuns(),
+			millis(e.GetMean()),
+			millis(e.GetP99()),
+		)
+	}
+}
+
+// chosen says what a point of the surface was chosen for.
+func chosen(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
+	same := func(o *assayv1.ProfilePoint) bool {
+		return o != nil && o.GetVariant() == q.GetVariant() && o.GetThreads() == q.GetThreads() &&
+			o.GetCallers() == q.GetCallers() &&
+			o.GetBatch() == q.GetBatch()
+	}
+	var as []string
+	if same(p.GetThroughput()) {
+		as = append(as, "throughput")
+	}
+	if same(p.GetIdle()) {
+		as = append(as, "idle")
+	}
+	return cli.Dash(strings.Join(as, ", "))
+}
+
+func millis(d *durationpb.Duration) string {
+	return fmt.Sprintf("%.2f ms", d.AsDuration().Seconds()*1e3)
+}

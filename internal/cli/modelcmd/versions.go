@@ -1,0 +1,384 @@
+package modelcmd
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// pushChunk is how many bytes of a file go into one message.
+const pushChunk = 1 << 20
+
+// activationTime bounds the loading, measuring and checking of a version.
+const activationTime = 10 * time.Minute
+
+func pushCommand(a *cli.App) *cobra.Command {
+	named := ""
+	cmd := &cobra.Command{
+		Use:   "push folder",
+		Short: "Upload a model version to the node",
+		Long: "Upload a model version without activating it. The folder's path ends in NAME/VERSION, as in a model\n" +
+			"repository. Versions are immutable: pushing the same files again has no effect, and different files\n" +
+			"are rejected.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay models push my-models/scratch-net/2\n  assay models push export/ --name scratch-net@3",
+		Args:    cli.Args(1, 1, "one folder"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dir, err := filepath.Abs(args[0])
+			if err != nil {
+				return err
+			}
+			name := filepath.Base(filepath.Dir(dir))
+			version := filepath.Base(dir)
+			if named != "" {
+				if name, version, err = nameAndVersion(named); err != nil {
+					return err
+				}
+			}
+			return push(cmd.Context(), a, dir, name, version)
+		},
+	}
+	cmd.Flags().StringVar(&named, "name", "", "name@version (default: from the folder's path)")
+	return cmd
+}
+
+func push(ctx context.Context, a *cli.App, dir, name, version string) error {
+	at := filepath.Join(dir, models.ManifestFile)
+	text, err := os.ReadFile(at)
+	if err != nil {
+		return fmt.Errorf("%s is not a model version folder: name one, such as my-models/scratch-net/2: %w", dir, err)
+	}
+	manifest, err := models.ParseManifest(at, text)
+	if err != nil {
+		return err
+	}
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, activationTime)
+	defer cancel()
+	doing := fmt.Sprintf("push model %s@%s", name, version)
+	stream, err := assayv1.NewModelServiceClient(conn).PushModel(ctx)
+	if err != nil {
+		return a.Explain(doing, err)
+	}
+	send := func(m *assayv1.PushModelRequest) error { return stream.Send(m) }
+	err = send(
+		&assayv1.PushModelRequest{
+			Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}},
+		},
+	)
+	for _, file := range manifest.Files() {
+		if err == nil {
+			err = sendFile(dir, file, send)
+		}
+	}
+	if err != nil && !errors.Is(err, io.EOF) { // EOF: the node has ended the stream, and says why below
+		return fmt.Errorf("%s: %w", doing, err)
+	}
+	resp, err := stream.CloseAndRecv()
+	if err != nil {
+		return a.Explain(doing, err)
+	}
+	if a.JSON {
+		return a.PrintProto(resp)
+	}
+	how := "pushed"
+	if resp.GetExisted() {
+		how = "was there already"
+	}
+	_, err = fmt.Fprintf(
+		a.Out,
+		"%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n",
+		name,
+		version,
+		how,
+		resp.GetModel().GetDigest(),
+		name,
+		version,
+	)
+	return err
+}
+
+// sendFile sends a file's name, size and digest, then its bytes. The file is read twice: what changes in between is
+// refused.
+func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) error {
+	f, err := os.Open(filepath.Join(dir, filepath.FromSlash(name)))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	size, err := io.Copy(sum, f)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", f.Name(), err)
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return fmt.Errorf("read %s: %w", f.Name(), err)
+	}
+	file := &assayv1.PushFile{
+		Name:   name,
+		Size:   size,
+		Sha256: hex.EncodeToString(sum.Sum(nil)),
+	}
+	if err := send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: file}}); err != nil {
+		return err
+	}
+	for {
+		chunk := make([]byte, pushChunk) // which the message keeps
+		n, err := f.Read(chunk)
+		if n > 0 {
+			if err := send(
+				&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk[:n]}},
+			); err != nil {
+				return err
+			}
+		}
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return fmt.Errorf("read %s: %w", f.Name(), err)
+		}
+	}
+}
+
+// auditFlags holds the author and reason of a change.
+type auditFlags struct{ by, reason string }
+
+func (s *auditFlags) flags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.by, "by", cli.CurrentUser(), "your name, for the audit trail")
+	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit trail")
+}
+
+func activateCommand(a *cli.App) *cobra.Command {
+	var s auditFlags
+	cmd := &cobra.Command{
+		Use:   "activate name@version",
+		Short: "Activate a model version",
+		Long: "Activate a model version for all recipes that name the model without a version. The node first loads\n" +
+			"it, warms it up and checks it against its golden set. The previous version stays active until then,\n" +
+			"and on any error. The change is recorded: see 'assay models history'.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
+		Args:    cli.Args(1, 1, "name@version"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name, version, err := nameAndVersion(args[0])
+			if err != nil {
+				return err
+			}
+			return withModels(
+				cmd.Context(),
+				a,
+				activationTime,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					resp, err := c.ActivateModel(
+						ctx,
+						&assayv1.ActivateModelRequest{
+							Name:    name,
+							Version: version,
+							By:      s.by,
+							Reason:  s.reason,
+						},
+					)
+					if err != nil {
+						return a.Explain("activate", err)
+					}
+					if a.JSON {
+						return a.PrintProto(resp)
+					}
+					if !resp.GetChanged() {
+						_, err = fmt.Fprintf(a.Out, "%s@%s is active already\n", name, version)
+						return err
+					}
+					return printSwitch(a, resp.GetActivation())
+				},
+			)
+		},
+	}
+	s.flags(cmd)
+	return cmd
+}
+
+func rollbackCommand(a *cli.App) *cobra.Command {
+	var s auditFlags
+	cmd := &cobra.Command{
+		Use:   "rollback name",
+		Short: "Reactivate the previous model version",
+		Long: "Reactivate the previous model version. A second rollback undoes the first. To go back further,\n" +
+			"activate a version by its number.\n\n" + cli.ExitStatusHelp,
+		Args: cli.Args(1, 1, "one model"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withModels(
+				cmd.Context(),
+				a,
+				activationTime,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					resp, err := c.RollbackModel(
+						ctx,
+						&assayv1.RollbackModelRequest{
+							Name:   args[0],
+							By:     s.by,
+							Reason: s.reason,
+						},
+					)
+					if err != nil {
+						return a.Explain("roll back", err)
+					}
+					if a.JSON {
+						return a.PrintProto(resp)
+					}
+					return printSwitch(a, resp.GetActivation())
+				},
+			)
+		},
+	}
+	s.flags(cmd)
+	return cmd
+}
+
+func removeCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "rm name@version",
+		Short: "Remove a model version that was pushed",
+		Long:  "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" + cli.ExitStatusHelp,
+		Args:  cli.Args(1, 1, "name@version"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name, version, err := nameAndVersion(args[0])
+			if err != nil {
+				return err
+			}
+			return withModels(
+				cmd.Context(),
+				a,
+				time.Minute,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					if _, err := c.RemoveModel(
+						ctx,
+						&assayv1.RemoveModelRequest{Name: name, Version: version},
+					); err != nil {
+						return a.Explain("remove", err)
+					}
+					return nil
+				},
+			)
+		},
+	}
+}
+
+func historyCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "history [name]",
+		Short: "Show which model version became active when, by whom and why",
+		Long:  "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" + cli.ExitStatusHelp,
+		Args:  cli.Args(0, 1, "at most one"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withModels(
+				cmd.Context(),
+				a,
+				time.Minute,
+				func(ctx context.Context, c assayv1.ModelServiceClient) error {
+					resp, err := c.ListActivations(ctx, &assayv1.ListActivationsRequest{Name: strings.Join(args, "")})
+					if err != nil {
+						return a.Explain("list activations", err)
+					}
+					return printHistory(a, resp.GetActivations())
+				},
+			)
+		},
+	}
+}
+
+func printHistory(a *cli.App, all []*assayv1.Activation) error {
+	var rows [][]string
+	for _, x := range all {
+		if a.JSON {
+			if err := a.PrintProto(x); err != nil {
+				return err
+			}
+			continue
+		}
+		rows = append(rows, []string{
+			cli.Time(
+				x.GetTime().AsTime(),
+			),
+			cli.Plain(x.GetName()),
+			x.GetAct(),
+			cli.Dash(x.GetFrom()),
+			cli.Dash(x.GetTo()),
+			fmt.Sprintf("%.12s", x.GetDigest()),
+			cli.Plain(x.GetBy()),
+			cli.Plain(x.GetPeer()),
+			cli.Plain(x.GetReason()),
+		})
+	}
+	if a.JSON {
+		return nil
+	}
+	if len(rows) == 0 {
+		_, err := fmt.Fprintln(a.Out, "Nothing was activated yet.")
+		return err
+	}
+	return a.PrintGrid([]cli.Column{
+		{Name: "TIME"},
+		{Name: "MODEL", Width: 32},
+		{Name: "ACT"},
+		{Name: "FROM"},
+		{Name: "TO"},
+		{Name: "DIGEST", Drop: 1},
+		{Name: "BY", Width: 32},
+		{Name: "PEER", Drop: 2},
+		{Name: "REASON"},
+	}, rows)
+}
+
+func printSwitch(a *cli.App, x *assayv1.Activation) error {
+	_, err := fmt.Fprintf(
+		a.Out,
+		"%s: version %s is active, %s was before\n",
+		x.GetName(),
+		x.GetTo(),
+		cli.Dash(x.GetFrom()),
+	)
+	return err
+}
+
+// withModels makes one call, which may take some time.
+func withModels(
+	ctx context.Context,
+	a *cli.App,
+	limit time.Duration,
+	do func(context.Context, assayv1.ModelServiceClient) error,
+) error {
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return do(ctx, assayv1.NewModelServiceClient(conn))
+}
+
+// nameAndVersion splits name@version; both must be there.
+func nameAndVersion(s string) (name, version string, err error) {
+	name, version, _ = strings.Cut(s, "@")
+	if name == "" || version == "" {
+		return "", "", fmt.Errorf("%w: %q: write name@version, such as pcb-pair@2", usage.Err, s)
+	}
+	return name, version, nil
+}

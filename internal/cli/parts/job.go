@@ -1,0 +1,118 @@
+package parts
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// JobCommand returns "assay job".
+func JobCommand(a *cli.App) *cobra.Command {
+	next := &assayv1.SetJobRequest{}
+	fields := []struct {
+		field      *string
+		name, help string
+	}{
+		{&next.Lot, "lot", "production batch"},
+		{&next.WorkOrder, "work-order", "work order"},
+		{&next.Product, "product", "product"},
+		{&next.Recipe, "recipe", "recipe that judges the station's frames (default: the previous one)"},
+	}
+	cmd := &cobra.Command{
+		Use:   "job --line LINE --station STATION",
+		Short: "Show or set a station's job order",
+		Long: "Show a station's job order, or set it with --lot, --work-order, --product, --recipe or --expected.\n" +
+			"From the next frame on, the order supplies the fields that the station's frames leave empty. It\n" +
+			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
+			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 " +
+			"--lot LOT-8 --recipe pump",
+		Args: cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if next.GetLine() == "" || next.GetStation() == "" {
+				return fmt.Errorf("%w: --line and --station are required: give both", usage.Err)
+			}
+			set := cmd.Flags().Changed("expected")
+			for _, f := range fields {
+				set = set || cmd.Flags().Changed(f.name)
+			}
+			return showOrSetJob(cmd.Context(), a, next, set)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&next.Line, "line", "", "line")
+	flags.StringVar(&next.Station, "station", "", "station")
+	for _, f := range fields {
+		flags.StringVar(f.field, f.name, "", f.help)
+	}
+	flags.Int32Var(&next.Expected, "expected", 0, "planned number of parts in the lot")
+	flags.StringVar(&next.By, "by", cli.CurrentUser(), "your name, for the audit trail")
+	return cmd
+}
+
+// showOrSetJob shows a station's job orders, or gives it the next one.
+func showOrSetJob(ctx context.Context, a *cli.App, next *assayv1.SetJobRequest, set bool) error {
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	client := assayv1.NewJobServiceClient(conn)
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	if !set {
+		resp, err := client.GetJob(ctx, &assayv1.GetJobRequest{Line: next.GetLine(), Station: next.GetStation()})
+		if err != nil {
+			return a.Explain("get the job order", err)
+		}
+		if a.JSON {
+			return a.PrintProto(resp)
+		}
+		return printOrders(a, resp)
+	}
+	resp, err := client.SetJob(ctx, next)
+	if err != nil {
+		return a.Explain("set the job order", err)
+	}
+	if a.JSON {
+		return a.PrintProto(resp)
+	}
+	if err := printOrders(a, &assayv1.GetJobResponse{Job: resp.GetJob()}); err != nil {
+		return err
+	}
+	return nil
+}
+
+// printOrders shows job orders, the latest first.
+func printOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
+	if resp.GetJob() == nil {
+		fmt.Fprintln(a.Out, "The station never had a job order: its cameras supply all fields.")
+		return nil
+	}
+	return a.Table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
+		for _, o := range append([]*assayv1.JobOrder{resp.GetJob()}, resp.GetEarlier()...) {
+			recipe := cli.Dash(o.GetRecipe())
+			if o.GetRecipeKept() {
+				recipe += " (kept)"
+			}
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\t%d\t%s\n",
+				cli.Time(o.GetTime().AsTime()),
+				cli.Dash(o.GetLot()),
+				cli.Dash(o.GetWorkOrder()),
+				cli.Dash(o.GetProduct()),
+				recipe,
+				o.GetExpected(),
+				cli.Plain(o.GetBy()),
+			)
+		}
+	})
+}

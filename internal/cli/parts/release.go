@@ -1,0 +1,65 @@
+package parts
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// ReleaseCommand returns "assay release".
+func ReleaseCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.ReleasePartsRequest{}
+	cmd := &cobra.Command{
+		Use:   "release {SERIAL... | --all} --reason TEXT",
+		Short: "Release parts that the interlock holds after a restore",
+		Long: "After a restore the interlock holds all earlier parts, because a FAIL after the backup would be\n" +
+			"lost. Release parts that you know from another source did not fail. Their verdicts do not change;\n" +
+			"your name and reason are recorded. Requires the admin role: see 'assay keys --help'.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay release SN1 SN2 --reason 'the MES has no later result'\n" +
+			"  assay release --all --reason 'moved to a new disk while the node was stopped'",
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, serials []string) error {
+			if req.Serials = serials; req.GetAll() == (len(serials) > 0) {
+				return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or --all", usage.Err)
+			}
+			if req.GetReason() == "" {
+				return fmt.Errorf(
+					"%w: --reason is missing: say how you know that the parts did not fail after the backup",
+					usage.Err,
+				)
+			}
+			return cli.Call(
+				a,
+				cmd,
+				"release parts",
+				assayv1.NewPartServiceClient,
+				func(ctx context.Context, c assayv1.PartServiceClient) error {
+					resp, err := c.ReleaseParts(ctx, req)
+					switch {
+					case err != nil:
+						return err
+					case a.JSON:
+						return a.PrintProto(resp)
+					case req.GetAll():
+						serials = []string{"all parts"}
+					}
+					fmt.Fprintf(
+						a.Out,
+						"Released %s: measurements from before the restore count again.\n",
+						strings.Join(serials, ", "),
+					)
+					return nil
+				},
+			)
+		},
+	}
+	cmd.Flags().BoolVar(&req.All, "all", false, "release every part that was measured before the restore")
+	cmd.Flags().StringVar(&req.Reason, "reason", "", "why these parts cannot have failed after the backup (required)")
+	return cmd
+}

@@ -1,0 +1,89 @@
+package parts
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func repairCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.RecordRepairRequest{}
+	cmd := &cobra.Command{
+		Use:   "repair SERIAL",
+		Short: "Record that a part was repaired",
+		Long: "Record that a part was repaired. It passes when it is then measured again, and is good in each view\n" +
+			"that had a defect. A repair ends no hold.\n\n" +
+			"Without --line and --station, the repair applies wherever a defect stands against the part.\n\n" +
+			"Exit status: 0 success, 1 an error, 2 wrong usage.",
+		Example: "  assay parts repair SN1 --code RESOLDER --note 'U7, pin 3'",
+		Args:    cli.Args(1, 1, "the part's serial"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.Serial = args[0]
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			ctx, cancel := cli.CallContext(cmd.Context())
+			defer cancel()
+			resp, err := assayv1.NewPartServiceClient(conn).RecordRepair(ctx, req)
+			if err != nil {
+				return a.Explain("record a repair", err)
+			}
+			if a.JSON {
+				return a.PrintProto(resp)
+			}
+			for _, p := range resp.GetParts() {
+				fmt.Fprintf(a.Out, "The repair of %s is recorded at %s/%s. %s\n",
+					p.GetSerial(), p.GetLine(), p.GetStation(), stepAfterRepair(p))
+			}
+			return nil
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&req.Line, "line", "", "only on this line")
+	flags.StringVar(&req.Station, "station", "", "only at this station")
+	flags.StringVar(&req.By, "by", cli.CurrentUser(), "who repaired the part")
+	flags.StringVar(&req.Code, "code", "", "the plant's code for the repair")
+	flags.StringVar(&req.Note, "note", "", "what was done")
+	flags.StringVar(&req.Id, "id", "", "a key of your choice: a call that is repeated with it counts once")
+	return cmd
+}
+
+func stepAfterRepair(p *assayv1.Part) string {
+	for _, f := range p.GetStanding() {
+		if f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD {
+			return fmt.Sprintf("Run %d is still on hold: decide it on the review page.", f.GetRun())
+		}
+	}
+	if len(p.GetStanding()) == 0 {
+		return "No defect stood against it there."
+	}
+	return "Now measure it there again."
+}
+
+var findingNames = map[assayv1.FindingKind]string{
+	assayv1.FindingKind_FINDING_KIND_CALLED: "defect",
+	assayv1.FindingKind_FINDING_KIND_BAD:    "rejection",
+	assayv1.FindingKind_FINDING_KIND_HELD:   "hold",
+}
+
+// reworkOf says what a part's own views do not: "; inherits the defect of run 1; repaired by Li".
+func reworkOf(p *assayv1.Part) (text string) {
+	for _, f := range p.GetStanding() {
+		if f.GetPartId() != p.GetId() {
+			text = fmt.Sprintf("; inherits the %s of run %d", findingNames[f.GetKind()], f.GetRun())
+			break
+		}
+	}
+	if repairs := p.GetRepairs(); len(repairs) > 0 {
+		text += "; repaired by " + repairs[len(repairs)-1].GetBy()
+	}
+	if p.GetRetested() {
+		text += "; passed a retest without a repair"
+	}
+	return text
+}

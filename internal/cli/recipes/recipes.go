@@ -1,0 +1,116 @@
+package recipes
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Command returns "assay recipes".
+func Command(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "recipes [name]",
+		Short: "List the node's recipes, or show one with its YAML",
+		Long: "List the node's recipes at their current revision, or show one with its YAML. Errors in recipes and\n" +
+			"rejected files are listed below the table.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay recipes\n  assay recipes my-product",
+		Args:    cli.Args(0, 1, "at most one"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			client := assayv1.NewRecipeServiceClient(conn)
+			ctx, cancel := cli.CallContext(cmd.Context())
+			defer cancel()
+			if len(args) == 1 {
+				resp, err := client.GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: args[0]})
+				if err != nil {
+					return a.Explain("get recipe "+args[0], err)
+				}
+				if a.JSON {
+					return a.PrintProto(resp)
+				}
+				if err := recipeTable(a, []*assayv1.Recipe{resp.GetRecipe()}); err != nil {
+					return err
+				}
+				fmt.Fprintf(a.Out, "\n%s", resp.GetYaml())
+				return nil
+			}
+			resp, err := client.ListRecipes(ctx, &assayv1.ListRecipesRequest{})
+			if err != nil {
+				return a.Explain("list recipes", err)
+			}
+			return listRecipes(a, resp)
+		},
+	}
+}
+
+// listRecipes prints the recipes, then the rejected files.
+func listRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
+	if a.JSON {
+		for _, r := range resp.GetRecipes() {
+			if err := a.PrintProto(r); err != nil {
+				return err
+			}
+		}
+		if len(resp.GetProblems()) > 0 {
+			return a.PrintJSON(map[string]any{"problems": resp.GetProblems()})
+		}
+		return nil
+	}
+	var err error
+	switch {
+	case len(resp.GetRecipes()) > 0:
+		err = recipeTable(a, resp.GetRecipes())
+	case len(resp.GetProblems()) > 0:
+		fmt.Fprintln(a.Out, "No recipe is active.")
+	default:
+		fmt.Fprintln(a.Out, "No recipe. Put one into the node's recipes.dir; README shows how.")
+	}
+	for _, p := range resp.GetProblems() {
+		fmt.Fprintf(a.Out, "\nRejected: %s\n", p)
+	}
+	return err
+}
+
+func recipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
+	var rows [][]string
+	var notes cli.Notes
+	for _, r := range recipes {
+		ready := "no"
+		if r.GetReady() {
+			ready = "yes"
+		}
+		name := r.GetRef().GetName()
+		rows = append(rows, []string{
+			name,
+			fmt.Sprint(r.GetRef().GetRevision()),
+			ready,
+			r.GetBudget().AsDuration().String(),
+			cli.VerdictName(r.GetFallback()),
+			fmt.Sprint(
+				len(r.GetReferences()),
+			),
+			fmt.Sprintf("%.12s", r.GetRef().GetDigest()),
+			r.GetModelSelector() + " -> " + cli.Dash(r.GetModel().GetVersion()),
+		})
+		notes.Add(name, r.GetMessage())
+	}
+	err := a.PrintGrid([]cli.Column{
+		{Name: "RECIPE", Width: 32},
+		{Name: "REVISION", Drop: 1},
+		{Name: "READY"},
+		{Name: "BUDGET"},
+		{Name: "FALLBACK"},
+		{Name: "REFERENCES", Drop: 2},
+		{Name: "DIGEST", Drop: 3},
+		{Name: "MODEL"},
+	}, rows)
+	return errors.Join(err, a.PrintNotes(notes))
+}

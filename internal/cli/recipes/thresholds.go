@@ -1,0 +1,167 @@
+package recipes
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// ThresholdsCommand returns "assay thresholds".
+func ThresholdsCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.GetScoresRequest{}
+	cmd := &cobra.Command{
+		Use:   "thresholds RECIPE",
+		Short: "Show how good and defective parts scored, and propose review_at and reject_at",
+		Long: "Show how the last parts of a recipe scored, by class and by operator decision, and what the\n" +
+			"current and the proposed thresholds would have done to them. It changes nothing.\n\n" +
+			"MISSED: defective, and no defect is called. FALSE CALLS: good, and REVIEW or FAIL. FALSE REJECTS:\n" +
+			"good, and FAIL. SAVED: false calls that would pass. UNKNOWN: depends on scores that were not\n" +
+			"recorded. See docs/thresholds.md.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay thresholds bottle\n  assay thresholds board-top --class short --last 5000",
+		Args:    cli.Args(1, 1, "the name of a recipe"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.Recipe = args[0]
+			return cli.Call(
+				a,
+				cmd,
+				"read scores",
+				assayv1.NewThresholdServiceClient,
+				func(ctx context.Context, c assayv1.ThresholdServiceClient) error {
+					report, err := c.GetScores(ctx, req)
+					if err != nil {
+						return err
+					}
+					if a.JSON {
+						return a.PrintProto(report)
+					}
+					return printScores(a, report)
+				},
+			)
+		},
+	}
+	cmd.Flags().StringVar(&req.Class, "class", "", "only this key of the recipe's classes")
+	cmd.Flags().Int32Var(&req.Last, "last", 1000, "how many of the newest parts to read, up to 10000")
+	return cmd
+}
+
+func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
+	fmt.Fprintf(a.Out, "Recipe %s revision %d, model %s@%s: the last %d parts.\n", cli.Plain(r.GetRecipe().GetName()),
+		r.GetRecipe().GetRevision(), r.GetModel().GetName(), r.GetModel().GetVersion(), r.GetParts())
+	if r.GetNotJudged()+r.GetOtherModel()+r.GetOtherSettings() > 0 {
+		fmt.Fprintf(
+			a.Out,
+			"Left out: %d not judged, %d of another model version, %d of another template, alignment or tiling.\n",
+			r.GetNotJudged(),
+			r.GetOtherModel(),
+			r.GetOtherSettings(),
+		)
+	}
+	for _, c := range r.GetClasses() {
+		fmt.Fprintf(a.Out, "\nClass %s\n", cli.Plain(c.GetClass()))
+		if err := a.Table(
+			"SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED",
+			func(w io.Writer) { scoreRows(w, c.GetParts()) },
+		); err != nil {
+			return err
+		}
+		fmt.Fprintln(a.Out)
+		if err := a.Table(
+			"\tREVIEW_AT\tREJECT_AT\tPASS\tREVIEW\tFAIL\tUNKNOWN\tMISSED\tFALSE CALLS\tFALSE REJECTS\tSAVED",
+			func(w io.Writer) {
+				outcomeRow(w, "current", c.GetCurrent())
+				outcomeRow(w, "proposed", c.GetProposal())
+			},
+		); err != nil {
+			return err
+		}
+		if c.GetProposal() == nil {
+			fmt.Fprintln(
+				a.Out,
+				"No proposal: it needs 5 parts with a scored defect of this class. Decide more on the review page.",
+			)
+		} else if 2*c.GetProposal().GetPass() < c.GetCurrent().GetPass() {
+			fmt.Fprintln(
+				a.Out,
+				"The proposal stops most parts that pass now, because a known defect scores as low. "+
+					"Improve the model or the image.",
+			)
+		}
+		if d := c.GetWeakestConfirmed(); d != nil {
+			fmt.Fprintf(a.Out, "A review_at above %.3f would pass the confirmed defect of result %s.\n",
+				d.GetScore(), cli.Plain(d.GetResult()))
+		}
+	}
+	fmt.Fprintln(a.Out, "\nMISSED counts only defects that operators found. Undecided parts may have more.")
+	for _, change := range r.GetHistory()[:min(len(r.GetHistory()), 5)] {
+		fmt.Fprintln(a.Out, "Changed:", cli.Plain(change))
+	}
+	return nil
+}
+
+// scoreRows writes a histogram without its empty bins.
+func scoreRows(w io.Writer, parts []*assayv1.ScoredPart) {
+	const bins = 20
+	truths := []inspection.Truth{
+		inspection.TruthGood,
+		inspection.TruthDefective,
+		inspection.TruthOtherDefect,
+		inspection.TruthUndecided,
+	}
+	var counts [bins + 1][4]int // the first row is for parts without a score
+	for _, p := range parts {
+		truth := inspection.Truth(p.GetTruth())
+		score := p.GetScore()
+		row := 0
+		if truth == inspection.TruthDefective {
+			score = p.GetDefectScore()
+		}
+		if score >= 0 {
+			row = min(int(score*bins+1e-6)+1, bins)
+		}
+		if column := slices.Index(truths, truth); column >= 0 {
+			counts[row][column]++
+		}
+	}
+	for row, n := range counts {
+		name := fmt.Sprintf("%.2f-%.2f", float64(row-1)/bins, float64(row)/bins)
+		if row == 0 {
+			name = "no score"
+		}
+		if n != [4]int{} {
+			fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\n", name, n[0], n[1], n[2], n[3])
+		}
+	}
+}
+
+func outcomeRow(w io.Writer, name string, o *assayv1.ThresholdOutcome) {
+	if o == nil {
+		return
+	}
+	reject := "never"
+	if at := o.GetThresholds().GetRejectAt(); at != inspection.NeverReject {
+		reject = strconv.FormatFloat(at, 'g', -1, 64)
+	}
+	fmt.Fprintf(
+		w,
+		"%s\t%g\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n",
+		name,
+		o.GetThresholds().GetReviewAt(),
+		reject,
+		o.GetPass(),
+		o.GetReview(),
+		o.GetFail(),
+		o.GetUnknown(),
+		o.GetMissed(),
+		o.GetFalseCalls(),
+		o.GetFalseRejects(),
+		o.GetSaved(),
+	)
+}

@@ -1,0 +1,73 @@
+package results
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// dispositionTable prints a result's dispositions in order, and marks withdrawn ones.
+func dispositionTable(a *cli.App, result *assayv1.Result) error {
+	r := proto.ToResult(result)
+	if len(r.Dispositions) == 0 {
+		return nil
+	}
+	standing := map[string]bool{}
+	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
+		standing[d.ID] = true
+	}
+	fmt.Fprintln(a.Out, "\nDispositions:")
+	return a.Table("  AT\tBY\tDISPOSITION\tTARGET\tCOMMENT", func(w io.Writer) {
+		for _, d := range r.Dispositions {
+			kind := string(d.Kind)
+			if d.Bulk != "" {
+				kind += " (bulk)"
+			}
+			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
+				kind += " (withdrawn)"
+			}
+			fmt.Fprintf(
+				w,
+				"  %s\t%s\t%s\t%s\t%s\n",
+				cli.Time(d.At),
+				cli.Plain(d.Operator),
+				cli.Plain(kind),
+				cli.Plain(targetOf(r, d)),
+				cli.OneLine(cli.Dash(d.Comment)),
+			)
+		}
+	})
+}
+
+// targetOf describes the target of a disposition.
+func targetOf(r inspection.Result, d inspection.Disposition) string {
+	switch d.Kind {
+	case inspection.RealDefect, inspection.FalseCall:
+		class := d.Class
+		if class == "" && d.Judgement < len(r.Judgements) {
+			for _, c := range r.Judgements[d.Judgement].Defects {
+				if c.ID == d.DefectID {
+					class = c.Class
+				}
+			}
+		}
+		return fmt.Sprintf("defect %d of judgement %d, %s", d.DefectID, d.Judgement, cli.Dash(class))
+	case inspection.Escape:
+		if d.Box == (inspection.Box{}) {
+			return "a missed defect, " + cli.Dash(d.Class)
+		}
+		return fmt.Sprintf("a missed defect, %s at %s px", cli.Dash(d.Class), boxOf(proto.FromBox(d.Box), 1))
+	case inspection.Withdrawn:
+		for _, w := range r.Dispositions {
+			if w.ID == d.Of {
+				return string(w.Kind) + ", " + targetOf(r, w)
+			}
+		}
+	case inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:
+	}
+	return "the frame"
+}

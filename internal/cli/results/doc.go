@@ -1,0 +1,2 @@
+// Package results implements the commands "assay results" and "assay export".
+package results

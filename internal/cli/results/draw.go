@@ -1,0 +1,161 @@
+package results
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/eval/chart"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Draw reads a result's image and writes it to a file, with what the model found.
+func Draw(ctx context.Context, a *cli.App, client assayv1.ResultServiceClient, id, file string) error {
+	r, im, err := frameOf(ctx, a, client, id)
+	if err != nil {
+		return err
+	}
+	if len(im.Data.Bytes()) == 0 {
+		return fmt.Errorf(
+			"result %s has no image to draw on (%s): the recipe's keep.pass selects which PASS images are kept",
+			id,
+			imageColumn(r.GetImage()),
+		)
+	}
+	frame, err := imagefile.Frame(im)
+	if err != nil {
+		return fmt.Errorf("the image of result %s cannot be drawn: %w", id, err)
+	}
+	j := cli.ModelJudgement(r)
+	var heat []float64
+	if h := j.GetHeatmap(); h != nil {
+		size := frame.Bounds().Size()
+		if heat, err = heatOver(h, size.X, size.Y); err != nil {
+			return err
+		}
+	}
+	return cli.WriteFile(file, func(w io.Writer) error {
+		return chart.Frame(w, frame, foundBy(j), heat)
+	})
+}
+
+// frameOf fetches a result and its original image, which is empty if it was not kept. It waits for a pending image.
+func frameOf(
+	ctx context.Context,
+	a *cli.App,
+	client assayv1.ResultServiceClient,
+	id string,
+) (*assayv1.Result, inspection.Image, error) {
+	var resp *assayv1.GetResultResponse
+	for end := time.Now().Add(time.Minute); ; {
+		var err error
+		if resp, err = withImage(ctx, a, client, id); err != nil {
+			return nil, inspection.Image{}, err
+		}
+		if !imagePending(resp) {
+			break
+		}
+		if time.Now().After(end) {
+			return nil, inspection.Image{}, fmt.Errorf(
+				"the image of result %s is not written yet: the node's disk is busy; try again later",
+				id,
+			)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	info := proto.ToImageInfo(resp.GetResult().GetImage())
+	return resp.GetResult(), inspection.Image{
+		Format:      info.Format,
+		PixelFormat: info.PixelFormat,
+		Width:       info.Width,
+		Height:      info.Height,
+		Stride:      info.Stride,
+		Data:        inspection.NewBuffer(nil, resp.GetImage()),
+	}, nil
+}
+
+func withImage(
+	ctx context.Context,
+	a *cli.App,
+	client assayv1.ResultServiceClient,
+	id string,
+) (*assayv1.GetResultResponse, error) {
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	resp, err := client.GetResult(
+		ctx,
+		&assayv1.GetResultRequest{Id: id, WithImage: true},
+		grpc.MaxCallRecvMsgSize(math.MaxInt32),
+	)
+	if err != nil {
+		return nil, a.Explain("get the image of result "+id, err)
+	}
+	return resp, nil
+}
+
+// imagePending reports whether a result's image will be kept and is not written yet.
+func imagePending(resp *assayv1.GetResultResponse) bool {
+	im := resp.GetResult().GetImage()
+	return len(resp.GetImage()) == 0 && im.GetSize() > 0 && im.GetState() == assayv1.ImageState_IMAGE_STATE_PENDING
+}
+
+// foundBy returns a judgement's annotations. They include the defect number, because the font may lack a class's
+// characters.
+func foundBy(j *assayv1.Judgement) []chart.Found {
+	var found []chart.Found
+	for _, d := range j.GetDefects() {
+		b := d.GetBox()
+		f := chart.Found{
+			Box: inspection.Box{
+				X1: b.GetX1(),
+				Y1: b.GetY1(),
+				X2: b.GetX2(),
+				Y2: b.GetY2(),
+			},
+			Called: d.GetCalled(),
+			Fails:  d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
+			Text:   fmt.Sprintf("%d %s %.2f", d.GetId(), d.GetClass(), d.GetScore()),
+		}
+		if m := d.GetMask(); m != nil {
+			f.Mask = &inspection.Mask{
+				Width:  int(m.GetWidth()),
+				Height: int(m.GetHeight()),
+				Counts: m.GetCounts(),
+			}
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// heatOver lays a heatmap over a frame, from 0 at its lowest score to 1 at its highest.
+func heatOver(h *assayv1.Heatmap, width, height int) ([]float64, error) {
+	b := h.GetArea()
+	m, err := eval.DecodeHeatmap(
+		inspection.Heatmap{
+			PNG:  h.GetPng(),
+			Low:  0,
+			High: 1,
+			Area: inspection.Box{
+				X1: b.GetX1(),
+				Y1: b.GetY1(),
+				X2: b.GetX2(),
+				Y2: b.GetY2(),
+			},
+		},
+	)
+	if err != nil {
+		return nil, errors.Join(errors.New("the result's heatmap cannot be read"), err)
+	}
+	return m.Scores(width, height), nil
+}

@@ -1,0 +1,143 @@
+package results
+
+import (
+	"context"
+	"fmt"
+	"image/png"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// saveFalseCalls exports the frames that a model called and an operator passed. They are the most useful ones for
+// retraining.
+func saveFalseCalls(
+	ctx context.Context,
+	a *cli.App,
+	client assayv1.ResultServiceClient,
+	filter *assayv1.ResultFilter,
+	dir string,
+) error {
+	if len(filter.GetVerdicts()) > 0 {
+		return fmt.Errorf(
+			"%w: --false-calls with --verdict: false calls are always PASS: leave --verdict out",
+			usage.Err,
+		)
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images for whoever may read the folder
+		return fmt.Errorf("save false calls: %w", err)
+	}
+	filter.Verdicts = []assayv1.Verdict{assayv1.Verdict_VERDICT_PASS}
+	req := &assayv1.ListResultsRequest{Filter: filter, PageSize: 1000}
+	saved := 0
+	gone := 0
+	recipes := map[string]bool{}
+	for {
+		page, cancel := cli.CallContext(ctx)
+		resp, err := client.ListResults(page, req)
+		cancel()
+		if err != nil {
+			return a.Explain("list results", err)
+		}
+		for _, r := range resp.GetResults() {
+			if !falselyCalled(r) {
+				continue
+			}
+			file, err := saveFrame(ctx, a, client, r.GetId(), dir)
+			if err != nil {
+				return err
+			}
+			if file == "" {
+				gone++
+				continue
+			}
+			saved++
+			recipes[r.GetFrame().GetRecipe()] = true
+			if a.JSON {
+				if err := a.PrintJSON(map[string]string{"id": r.GetId(), "file": file}); err != nil {
+					return err
+				}
+			}
+		}
+		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
+			break
+		}
+	}
+	if a.JSON {
+		return nil
+	}
+	if saved+gone == 0 {
+		fmt.Fprintln(
+			a.Out,
+			"No false calls were found. Mark them on the review page, and check the filters, such as --recipe.",
+		)
+		return nil
+	}
+	fmt.Fprintf(a.Out, "%d false calls were saved in %s.\n", saved, dir)
+	if gone > 0 {
+		fmt.Fprintf(a.Out, "%d more have no image any more.\n", gone)
+	}
+	switch {
+	case len(recipes) > 1:
+		fmt.Fprintln(
+			a.Out,
+			"They belong to several recipes: export each with --recipe, into a folder of its own, "+
+				"before a model learns from them.",
+		)
+	case saved > 0:
+		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with --add: docs/teach.md.")
+	}
+	return nil
+}
+
+// falselyCalled reports whether a model called a frame that is PASS now: only a disposition does that.
+func falselyCalled(r *assayv1.Result) bool {
+	if r.GetEffective().GetVerdict() != assayv1.Verdict_VERDICT_PASS {
+		return false
+	}
+	res := proto.ToResult(r)
+	if individual := inspection.IndividualDispositions(res.Dispositions); len(individual) < len(res.Dispositions) &&
+		inspection.Effective(res.Judgements, res.Announced, individual).Verdict != inspection.Pass {
+		return false // it passed by a bulk decision
+	}
+	for _, j := range r.GetJudgements() {
+		called := j.GetVerdict() == assayv1.Verdict_VERDICT_REVIEW || j.GetVerdict() == assayv1.Verdict_VERDICT_FAIL
+		if called && j.GetSource() == assayv1.Source_SOURCE_MODEL && j.GetRole() != assayv1.Role_ROLE_SHADOW {
+			return true
+		}
+	}
+	return false
+}
+
+// saveFrame writes a result's image as its camera sent it, raw pixels as PNG, and returns the file's name: empty where
+// there is no image any more.
+func saveFrame(ctx context.Context, a *cli.App, client assayv1.ResultServiceClient, id, dir string) (string, error) {
+	_, im, err := frameOf(ctx, a, client, id)
+	if err != nil || len(im.Data.Bytes()) == 0 {
+		return "", err
+	}
+	file := filepath.Join(dir, id+".png")
+	write := func(w io.Writer) error {
+		_, err := w.Write(im.Data.Bytes())
+		return err
+	}
+	switch im.Format {
+	case inspection.FormatPNG, inspection.FormatUnknown: // written as it came
+	case inspection.FormatJPEG:
+		file = filepath.Join(dir, id+".jpg")
+	case inspection.FormatRaw:
+		frame, err := imagefile.Frame(im)
+		if err != nil {
+			return "", fmt.Errorf("the image of result %s cannot be read: %w", id, err)
+		}
+		write = func(w io.Writer) error { return png.Encode(w, frame) }
+	}
+	return file, cli.WriteFile(file, write)
+}

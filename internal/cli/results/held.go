@@ -1,0 +1,36 @@
+package results
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// heldTable prints held results with who held them and why. Notes are never cut.
+func heldTable(a *cli.App, rows []*assayv1.Result) error {
+	return a.Table("ID\tSERIAL\tLINE/STATION\tHELD SINCE\tBY\tNOTE", func(w io.Writer) {
+		for _, row := range rows {
+			r := proto.ToResult(row)
+			var hold inspection.Disposition
+			for _, d := range inspection.ActiveDispositions(r.Dispositions) {
+				if d.Kind == inspection.Inconclusive {
+					hold = d
+				}
+			}
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%s\t%s\t%s\t%s\n",
+				r.ID,
+				cli.Plain(cli.Dash(r.Frame.Serial)),
+				cli.Plain(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
+				cli.Time(hold.At),
+				cli.Plain(hold.Operator),
+				cli.OneLine(cli.Dash(hold.Comment)),
+			)
+		}
+	})
+}

@@ -1,0 +1,2 @@
+// Package status implements the commands "assay status" and "assay alarms".
+package status

@@ -1,0 +1,115 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/internal/cli"
+)
+
+// Command returns "assay status".
+func Command(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "status",
+		Short: "Show the node's readiness, storage and frame counts",
+		Long: "Show the node's readiness, alarms, warnings, storage and frame counts.\n\n" +
+			"Exit status: 0 ready, 1 an error, 2 wrong usage, 3 not ready.",
+		Example: "  assay status\n  assay --addr 10.0.0.5:7070 status --json",
+		Args:    cli.Args(0, 0, "none"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			ctx, cancel := cli.CallContext(cmd.Context())
+			defer cancel()
+			s, err := assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
+			if err != nil {
+				return a.Explain("get status", err)
+			}
+			if a.JSON {
+				err = a.PrintProto(s)
+			} else {
+				err = describeStatus(a, s)
+			}
+			if err != nil {
+				return err
+			}
+			if !s.GetReady() {
+				return &cli.CheckError{Reason: "the node is not ready: " + strings.Join(s.GetReasons(), "; ")}
+			}
+			return nil
+		},
+	}
+}
+
+func describeStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
+	ready := "yes"
+	if !s.GetReady() {
+		ready = "NO"
+	}
+	err := a.Table("NODE\t"+s.GetNode(), func(w io.Writer) {
+		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(1e9))
+		fmt.Fprintf(w, "ready\t%s\n", ready)
+		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
+		fmt.Fprintf(
+			w,
+			"frames\t%s; %d answered after their deadline\n",
+			cli.Counts(s.GetFrames()),
+			s.GetDeadlineMisses(),
+		)
+		fmt.Fprintf(w, "libraries\t%s\n", cli.Counts(s.GetLibraries()))
+		st := s.GetStorage()
+		if st.GetUsedBytes() == 0 && st.GetFreeBytes() == 0 { // the node could not read them
+			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
+			return
+		}
+		fmt.Fprintf(
+			w,
+			"data\t%s: %s used, %s free\n",
+			st.GetDirectory(),
+			humanize.IBytes(st.GetUsedBytes()),
+			humanize.IBytes(st.GetFreeBytes()),
+		)
+		fmt.Fprintf(w, "results\t%d\n", st.GetResults())
+		fmt.Fprintf(
+			w,
+			"images\t%s of %s; %s\n",
+			humanize.IBytes(st.GetImageBytes()),
+			humanize.IBytes(st.GetImageBudgetBytes()),
+			cli.Counts(st.GetImages()),
+		)
+		days := "not known yet: too little was recorded to estimate the rate"
+		if st.DaysLeft != nil {
+			days = fmt.Sprintf("%.1f at the last day's rate", st.GetDaysLeft())
+		}
+		fmt.Fprintf(w, "days left\t%s\n", days)
+	})
+	for _, st := range s.GetStations() {
+		state := "ready"
+		if !st.GetReady() {
+			state = "NOT READY: " + st.GetReason()
+		}
+		fmt.Fprintf(a.Out, "STATION %s/%s: %s\n", st.GetLine(), st.GetStation(), state)
+	}
+	for _, b := range s.GetWaiting() {
+		fmt.Fprintln(a.Out, cli.WaitingLine(b))
+	}
+	for _, reason := range s.GetReasons() {
+		fmt.Fprintln(a.Out, "NOT READY:", reason)
+	}
+	for _, alarm := range s.GetAlarms() {
+		fmt.Fprintf(a.Out, "ALARM since %s: %s\n", cli.Timestamp(alarm.GetRaisedAt()), describeAlarm(alarm))
+	}
+	for _, warning := range s.GetWarnings() {
+		fmt.Fprintln(a.Out, "WARNING:", warning)
+	}
+	return err
+}

@@ -1,0 +1,2 @@
+// Package stream implements the command "assay stream", which acts as a camera.
+package stream

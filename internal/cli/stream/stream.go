@@ -1,0 +1,266 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+)
+
+// Command returns "assay stream".
+func Command(a *cli.App) *cobra.Command {
+	var src cli.SourceFlags
+	var cam cli.CameraFlags
+	var policy string
+	var simulated, quiet bool
+	limits := camera.DefaultStream()
+	cmd := &cobra.Command{
+		Use:   "stream [folder | image ...]",
+		Short: "Send images to a node as a camera does, and show each verdict",
+		Long:  streamHelp,
+		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch " +
+			"/var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !src.Live() && src.Rate == 0 {
+				src.Labels.Budget = cli.NoBudget
+			}
+			source, err := src.Open(args, cam.Log(slog.LevelWarn))
+			if err != nil {
+				return err
+			}
+			defer source.Close()
+			drop, err := camera.ParsePolicy(policy)
+			if err != nil {
+				return fmt.Errorf("%w: --policy: %w", usage.Err, err)
+			}
+			if cam.Recipe == "" && src.Unnamed() && !a.HasJobOrder(cmd.Context(), cam) {
+				return a.NeedRecipe(cmd.Context(), cam)
+			}
+			s, err := a.OpenStream(cmd.Context(), cam, func(c *camera.StreamConfig) {
+				c.Policy = drop
+				c.MaxFrames = limits.MaxFrames
+				c.MaxBytes = limits.MaxBytes
+				c.Simulated = simulated
+				src.Declare(c)
+			})
+			if err != nil {
+				return err
+			}
+			err = runSource(
+				cmd.Context(),
+				a,
+				s,
+				cli.Stamped{
+					Source:    source,
+					Budget:    cam.Budget,
+					Simulated: simulated,
+				},
+				quiet,
+			)
+			printCameraStats(src.Camera)
+			if src.Folder != nil {
+				printLeftOut(a, src.Folder.LeftOut())
+			}
+			if errors.Is(err, cli.ErrNoFrame) && src.Live() {
+				return nil // it ends when it is interrupted, and there need not have been an image by then
+			}
+			return err
+		},
+	}
+	f := cmd.Flags()
+	cam.Register(f, "station-1")
+	f.Lookup("budget").Usage = "time from sending to verdict (0: with a camera, --watch and --rate the recipe's, " +
+		"else as long as it takes)"
+	cli.RegisterSourceFlags(cmd, &src)
+	f.StringVar(&policy, "policy", "block", "what to do when the buffer is full: block, drop-oldest, drop-newest")
+	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "maximum frames buffered until they are recorded")
+	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "maximum image bytes buffered until they are recorded")
+	f.BoolVar(
+		&cam.NewProduct,
+		"new-product",
+		false,
+		"send although the node lacks the recipe, to teach it on the page from these frames",
+	)
+	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded separately from production")
+	f.BoolVarP(&quiet, "quiet", "q", false, "print only the summary")
+	return cmd
+}
+
+const streamHelp = "Send images to a node as a camera does. The source is a folder (with an optional frames.csv for\n" +
+	"serial, view, lot, ...), single files, a watched folder (--watch), a video (--video) or rendered\n" +
+	"boards (--boards). Each frame is buffered and retried on any node until it is recorded.\n\n" +
+	"--genicam acquires from a GigE Vision or USB3 Vision camera, under the recipe's budget. A lost or\n" +
+	"incomplete frame is recorded as a gap. See docs/cameras.md.\n\n" +
+	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n\n" +
+	"Stored images wait for their verdict as long as it takes. With --watch and --rate the recipe's\n" +
+	"budget applies, as on a line. --budget overrides both.\n\n" +
+	"Lot, work order, product and recipe default to the station's current job order ('assay job').\n\n" +
+	"Exit status: 0 every frame was judged by the model and recorded, 1 an error, 2 wrong usage, 3 some\n" +
+	"frames were not judged or recorded."
+
+// runSource runs a source to its end and shows each outcome.
+func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Stamped, quiet bool) error {
+	bar := cli.Progress(src.Len(), "stream")
+	if !quiet && term.IsTerminal(int(os.Stdout.Fd())) {
+		bar = cli.NoProgress() // the rows show the progress
+	}
+	sum := cli.NewTally()
+	stopNotices := stillWaiting(s)
+	defer stopNotices()
+	rows := outcomeGrid(a)
+	if !quiet && !a.JSON {
+		if err := rows.Header(); err != nil {
+			return err
+		}
+	}
+	err := s.Run(ctx, src, func(shot camera.Shot, o camera.Outcome) error {
+		_ = bar.Add(1)
+		sum.Add(o)
+		if quiet {
+			return nil
+		}
+		return printOutcome(a, rows, shot, o)
+	})
+	_ = bar.Finish()
+	interrupted := errors.Is(err, context.Canceled)
+	err = errors.Join(err, cli.CloseStream(ctx, s, 10*time.Second))
+	if s.Stats().Forgotten == 0 {
+		sum.GapsRecorded()
+	}
+	sum.Finish()
+	if a.JSON {
+		if jsonErr := a.PrintJSON(map[string]any{"summary": sum}); jsonErr != nil {
+			return jsonErr
+		}
+	} else {
+		fmt.Fprintln(a.Out, sum)
+		a.PrintUnjudged(sum)
+	}
+	if err != nil && !interrupted {
+		return err
+	}
+	return sum.Check()
+}
+
+// stillWaiting prints a notice while no answers arrive, until stop is called.
+func stillWaiting(s *camera.Stream) (stop func()) {
+	tick := time.NewTicker(15 * time.Second)
+	done := make(chan struct{})
+	go func() {
+		before := s.Stats()
+		for {
+			select {
+			case <-done:
+				return
+			case <-tick.C:
+			}
+			now := s.Stats()
+			if now.Kept > 0 && now.Answers == before.Answers {
+				fmt.Fprintf(os.Stderr, "assay: waiting for the answers to %d frames; --verbose says more\n", now.Kept)
+			}
+			before = now
+		}
+	}()
+	return func() {
+		tick.Stop()
+		close(done)
+	}
+}
+
+// outcomeGrid is the table of frames as they are judged.
+func outcomeGrid(a *cli.App) *cli.Grid {
+	serial := 24
+	if a.Width > 0 && a.Width < 100 {
+		serial = 16
+	}
+	return a.NewGrid(
+		cli.Column{Name: "SERIAL", Width: serial},
+		cli.Column{Name: "VERDICT", Width: 12},
+		cli.Column{Name: "MS", Width: 8},
+		cli.Column{Name: cli.WhyColumn, Width: cli.LastColumn},
+	)
+}
+
+func printOutcome(a *cli.App, rows *cli.Grid, shot camera.Shot, o camera.Outcome) error {
+	if a.JSON {
+		return printOutcomeJSON(a, shot, o)
+	}
+	var called []string
+	if o.Answer != nil {
+		called = cli.Classes(o.Answer.Judgement.Called())
+	}
+	serial := o.Frame.Serial
+	if serial == "" && o.Err != nil {
+		serial = shot.Name
+	}
+	return rows.Row(
+		cli.Dash(serial),
+		o.Verdict.String(),
+		cli.Milliseconds(o.Latency),
+		cli.VerdictSummary(cli.ByModel(o), called, string(o.Reason), cli.OutcomeDetail(o)),
+	)
+}
+
+func printOutcomeJSON(a *cli.App, shot camera.Shot, o camera.Outcome) error {
+	line := map[string]any{
+		"name":       shot.Name,
+		"seq":        o.Frame.Key.Seq,
+		"serial":     o.Frame.Serial,
+		"verdict":    o.Verdict,
+		"source":     o.Source,
+		"reason":     o.Reason,
+		"detail":     cli.OutcomeDetail(o),
+		"latency_ms": float64(o.Latency) / 1e6,
+		"recorded":   o.Recorded,
+		"fell_back":  o.FellBack,
+		"dropped":    o.Dropped,
+		"sends":      o.Sends,
+	}
+	if o.Answer != nil {
+		line["result_id"] = o.Answer.ID
+		line["defects"] = o.Answer.Judgement.Called()
+		line["effective"] = o.Answer.Effect.Verdict
+	}
+	if o.Err != nil {
+		line["error"] = o.Err.Error()
+	}
+	return a.PrintJSON(line)
+}
+
+// printCameraStats sums up what a camera delivered; live may be nil.
+func printCameraStats(live camera.Live) {
+	if live != nil {
+		s := live.LiveStats()
+		fmt.Fprintf(
+			os.Stderr,
+			"assay: camera: %d frames whole, %d incomplete, %d missing; %d packets resent; %d reconnects\n",
+			s.Whole,
+			s.Incomplete,
+			s.Missing,
+			s.Resent,
+			s.Reconnects,
+		)
+	}
+}
+
+// printLeftOut lists the skipped files of a folder.
+func printLeftOut(a *cli.App, left []camera.LeftOut) {
+	names := map[string][]string{}
+	for _, l := range left {
+		names[l.Why] = append(names[l.Why], l.Name)
+	}
+	for _, why := range slices.Sorted(maps.Keys(names)) {
+		fmt.Fprintf(os.Stderr, "assay: not sent (%s): %s\n", why, cli.Few(names[why], len(names[why])))
+	}
+}

@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Timestamp formats t as Time does, and nil as "".
+func Timestamp(t *timestamppb.Timestamp) string {
+	if t == nil {
+		return ""
+	}
+	return Time(t.AsTime())
+}
+
+// VerdictName returns PASS, FAIL, REVIEW or UNDETERMINED.
+func VerdictName(v assayv1.Verdict) string { return inspection.Verdict(v).String() }
+
+// ModelJudgement is the first judgement that a model made, nil where there is none.
+func ModelJudgement(r *assayv1.Result) *assayv1.Judgement {
+	for _, j := range r.GetJudgements() {
+		if j.GetSource() == assayv1.Source_SOURCE_MODEL {
+			return j
+		}
+	}
+	return nil
+}

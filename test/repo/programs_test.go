@@ -1,0 +1,38 @@
+package repo_test
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Simulators and test helpers launch servers and fake machines. None of that may reach a plant in a package.
+func TestIntegrationPackagedProgramsImportNoSimulators(t *testing.T) {
+	const module = "github.com/assay-vision/assay/"
+	labOnly := []string{module + "internal/sim", module + "internal/testutil"}
+	nodeOnly := []string{
+		"github.com/jackc/pgx",
+		"github.com/eclipse/paho.golang",
+		"github.com/Azure/go-amqp",
+		"github.com/simonvetter/modbus",
+	}
+
+	for program, forbidden := range map[string][]string{
+		"assay":       slices.Concat(labOnly, nodeOnly),
+		"assayd":      labOnly,
+		"assay-video": labOnly,
+	} {
+		out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"cmd/"+program).CombinedOutput()
+		if err != nil {
+			t.Fatalf("go list: %v\n%s", err, out)
+		}
+		for _, imported := range strings.Fields(string(out)) {
+			for _, prefix := range forbidden {
+				if strings.HasPrefix(imported+"/", prefix+"/") {
+					t.Errorf("%s imports %s: move the code that needs it to cmd/assay-lab", program, imported)
+				}
+			}
+		}
+	}
+}
