@@ -14,24 +14,24 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Judged is a recipe as one node has it.
-type Judged struct {
+// RecipeState is the state of one recipe on one node.
+type RecipeState struct {
 	Recipe inspection.RecipeRef
-	Model  inspection.ModelRef // by which it is judged now
+	Model  inspection.ModelRef // the model version that the recipe uses now
 	Ready  bool
 }
 
-// Judged asks the other nodes what they can judge. Who does not answer is not in it.
-func (p *Peers) Judged(ctx context.Context) map[string][]Judged {
-	ctx, end := context.WithTimeout(ctx, recipesTimeout)
-	defer end()
-	all := map[string][]Judged{}
+// RecipeStates returns the recipes of the other nodes, by node name. Nodes that do not answer are left out.
+func (p *Peers) RecipeStates(ctx context.Context) map[string][]RecipeState {
+	ctx, cancel := context.WithTimeout(ctx, recipesTimeout)
+	defer cancel()
+	all := map[string][]RecipeState{}
 	var mu sync.Mutex
-	var asked sync.WaitGroup
-	for _, o := range p.alive() {
-		asked.Go(func() {
+	var wg sync.WaitGroup
+	for _, peer := range p.liveMembers() {
+		wg.Go(func() {
 			_ = inspection.Guard(func() error {
-				conn, err := p.conns.to(o)
+				conn, err := p.conns.get(peer)
 				if err != nil {
 					return err
 				}
@@ -39,29 +39,29 @@ func (p *Peers) Judged(ctx context.Context) map[string][]Judged {
 				if err != nil {
 					return err
 				}
-				var has []Judged
+				var states []RecipeState
 				for _, m := range resp.GetRecipes() {
-					has = append(
-						has,
-						Judged{proto.ToRecipeRef(m.GetRef()), proto.ToModelRef(m.GetModel()), m.GetReady()},
+					states = append(
+						states,
+						RecipeState{proto.ToRecipeRef(m.GetRef()), proto.ToModelRef(m.GetModel()), m.GetReady()},
 					)
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				all[o.Name] = has
+				all[peer.Name] = states
 				return nil
 			})
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	return all
 }
 
-// Compare says what each node can judge, such as "board by pcb-pair@2", and in what they differ.
-func Compare(all map[string][]Judged) (ready map[string][]string, differences []string) {
+// Compare lists the ready recipes of each node, such as "board by pcb-pair@2", and the differences between the nodes.
+func Compare(all map[string][]RecipeState) (ready map[string][]string, differences []string) {
 	ready = map[string][]string{}
-	for node, has := range all {
-		for _, j := range has {
+	for node, states := range all {
+		for _, j := range states {
 			if j.Ready {
 				ready[node] = append(
 					ready[node],
@@ -72,17 +72,17 @@ func Compare(all map[string][]Judged) (ready map[string][]string, differences []
 		slices.Sort(ready[node])
 	}
 	if len(all) > 1 {
-		differences = differ(all)
+		differences = findDifferences(all)
 	}
 	return ready, differences
 }
 
-// differ says which recipes are not the same, or not judged by the same model, on all nodes. Frames of these are not
-// shared by all.
-func differ(all map[string][]Judged) (differences []string) {
+// findDifferences describes the recipes whose content, model or readiness differs between nodes. Their frames cannot
+// be forwarded to every node.
+func findDifferences(all map[string][]RecipeState) (differences []string) {
 	recipes := map[string]map[string][]string{}
 	models := map[string]map[string][]string{}
-	waits := map[string][]string{}
+	notReady := map[string][]string{}
 	add := func(to map[string]map[string][]string, recipe, what, node string) {
 		if to[recipe] == nil {
 			to[recipe] = map[string][]string{}
@@ -92,7 +92,7 @@ func differ(all map[string][]Judged) (differences []string) {
 	for _, node := range slices.Sorted(maps.Keys(all)) {
 		for _, j := range all[node] {
 			add(recipes, j.Recipe.Name, fmt.Sprintf("%.12s", j.Recipe.Digest), node)
-			if j.Model.Name != "" { // else it is still being loaded
+			if j.Model.Name != "" { // empty while the model is loading
 				add(
 					models,
 					j.Recipe.Name,
@@ -101,14 +101,14 @@ func differ(all map[string][]Judged) (differences []string) {
 				)
 			}
 			if !j.Ready {
-				waits[j.Recipe.Name] = append(waits[j.Recipe.Name], node)
+				notReady[j.Recipe.Name] = append(notReady[j.Recipe.Name], node)
 			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(recipes)) {
 		var without []string
 		for _, node := range slices.Sorted(maps.Keys(all)) {
-			if !slices.ContainsFunc(all[node], func(j Judged) bool {
+			if !slices.ContainsFunc(all[node], func(j RecipeState) bool {
 				return j.Recipe.Name == name
 			}) {
 				without = append(without, node)
@@ -126,7 +126,7 @@ func differ(all map[string][]Judged) (differences []string) {
 				fmt.Sprintf(
 					"recipe %s is not the same everywhere: %s: bring the same files to every node",
 					name,
-					groups(recipes[name]),
+					formatGroups(recipes[name]),
 				),
 			)
 		}
@@ -136,17 +136,17 @@ func differ(all map[string][]Judged) (differences []string) {
 				fmt.Sprintf(
 					"recipe %s is not judged by the same model everywhere: %s: activate the same version",
 					name,
-					groups(models[name]),
+					formatGroups(models[name]),
 				),
 			)
 		}
-		if len(waits[name]) > 0 {
+		if len(notReady[name]) > 0 {
 			differences = append(
 				differences,
 				fmt.Sprintf(
 					"recipe %s is not ready on %s: see 'assay recipes' there",
 					name,
-					strings.Join(waits[name], ", "),
+					strings.Join(notReady[name], ", "),
 				),
 			)
 		}
@@ -154,8 +154,8 @@ func differ(all map[string][]Judged) (differences []string) {
 	return differences
 }
 
-// groups writes which nodes have what.
-func groups(by map[string][]string) string {
+// formatGroups formats a map from value to node names, such as "1 on a, b; 2 on c".
+func formatGroups(by map[string][]string) string {
 	var parts []string
 	for _, what := range slices.Sorted(maps.Keys(by)) {
 		parts = append(parts, what+" on "+strings.Join(by[what], ", "))
@@ -163,15 +163,15 @@ func groups(by map[string][]string) string {
 	return strings.Join(parts, "; ")
 }
 
-// Lacking names the other nodes that judge by a model and do not have this version of it. Who does not answer is not
-// named.
-func (p *Peers) Lacking(ctx context.Context, ref inspection.ModelRef) (nodes []string) {
-	judged := p.Judged(ctx)
-	ctx, end := context.WithTimeout(ctx, recipesTimeout)
-	defer end()
-	for _, o := range p.alive() {
-		conn, err := p.conns.to(o)
-		if err != nil || !slices.ContainsFunc(judged[o.Name], func(j Judged) bool {
+// NodesWithoutVersion lists the other nodes that use a model but lack this version of it. Nodes that do not answer are
+// left out.
+func (p *Peers) NodesWithoutVersion(ctx context.Context, ref inspection.ModelRef) (nodes []string) {
+	states := p.RecipeStates(ctx)
+	ctx, cancel := context.WithTimeout(ctx, recipesTimeout)
+	defer cancel()
+	for _, peer := range p.liveMembers() {
+		conn, err := p.conns.get(peer)
+		if err != nil || !slices.ContainsFunc(states[peer.Name], func(j RecipeState) bool {
 			return j.Model.Name == ref.Name
 		}) {
 			continue
@@ -184,7 +184,7 @@ func (p *Peers) Lacking(ctx context.Context, ref inspection.ModelRef) (nodes []s
 					return proto.ToModelRef(m.GetRef()) == ref
 				},
 			) {
-			nodes = append(nodes, o.Name)
+			nodes = append(nodes, peer.Name)
 		}
 	}
 	return nodes

@@ -9,24 +9,24 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Config says who this node is, where it gossips and whom it looks for.
+// Config holds this node's identity, its gossip address and its seed nodes.
 type Config struct {
 	Name     string // node.name; required
-	ID       string // ULID of this start; required. Of two starts of one node the one with the higher ID counts
+	ID       string // ULID of this process; required. After a restart, the higher ID wins
 	Store    string // ID of its store; required
-	Database string // ID of the shared database; empty: not known
-	Version  string // of the program
+	Database string // ID of the shared database; empty if unknown
+	Version  string // program version
 	Listen   string // host:port for gossip, UDP and TCP; port 0 takes a free one
 	// host or host:port under which others reach this node; empty: what Listen says, or the machine's private address
-	Advertise string
-	Label     string        // name of the cluster: nodes of another one are not listened to
-	Keys      [][]byte      // from ParseKeys; the first one encrypts, each of them decrypts. None: plain text
-	Join      []string      // host:port of other nodes' Listen; this node's own may be among them
-	Transport Transport     // how the other nodes are called
-	Pace      time.Duration // how often a node tells its load and looks whether another one lives; 0: one second
+	Advertise     string
+	Label         string        // cluster name; gossip with another label is ignored
+	Keys          [][]byte      // from ParseKeys; the first encrypts, all decrypt. Empty: plain text
+	Join          []string      // host:port of the seed nodes; may include this node
+	Transport     Transport     // credentials for calls to other nodes
+	ProbeInterval time.Duration // period of failure detection and load gossip; 0 means one second
 }
 
-// maxLabel is memberlist's.
+// maxLabel is memberlist's limit on the length of a label.
 const maxLabel = 255
 
 func (c Config) validate() error {
@@ -40,8 +40,8 @@ func (c Config) validate() error {
 		return invalid("ID %q is no ULID", c.ID)
 	case len(c.Label) > maxLabel:
 		return invalid("the cluster's name has %d bytes: give at most %d in cluster.name", len(c.Label), maxLabel)
-	case c.Pace < 0:
-		return invalid("Pace is %v: give 0 or more", c.Pace)
+	case c.ProbeInterval < 0:
+		return invalid("ProbeInterval is %v: give 0 or more", c.ProbeInterval)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func ParseKeys(file []byte) ([][]byte, error) {
 			continue
 		}
 		key, err := base64.StdEncoding.DecodeString(line)
-		if err != nil || len(key) != 16 && len(key) != 24 && len(key) != 32 { // the key itself is for no log
+		if err != nil || len(key) != 16 && len(key) != 24 && len(key) != 32 { // The error must not contain the key.
 			return nil, fmt.Errorf(
 				"%w: line %d is no key: write one with `openssl rand -base64 32`",
 				inspection.ErrInvalid,

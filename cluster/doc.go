@@ -1,10 +1,10 @@
-// Package cluster knows which other nodes are alive, how busy they are and which recipes they can judge.
+// Package cluster tracks which other nodes are alive, their load and their ready recipes.
 //
-//   - Membership follows them by gossip, and verifies each by a TLS handshake. A Member carries its Load and its Ready
-//     set. Take Changed before Members, or a change may be missed.
+// Its parts:
+//   - Membership runs the SWIM gossip protocol (hashicorp/memberlist) and verifies each Member by a TLS handshake.
 //   - Transport opens an authenticated connection to a member.
 //   - Peers fetches what the shared database does not hold: images, and the recipes and models of other nodes.
 //   - Compare lists where nodes differ in recipes or models.
 //
-// Package cluster/routing decides which member gets a frame. Neither package judges or records.
+// Package cluster/routing decides which member gets a frame. Neither package judges or records frames.
 package cluster

@@ -9,13 +9,13 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// gossip is what memberlist calls. It calls while it holds its locks, and reuses what it hands in: nothing here waits,
-// calls memberlist, or keeps such bytes.
+// gossip implements memberlist's delegates. memberlist calls them with its locks held and reuses its buffers, so they
+// must not block, call memberlist, or retain the bytes.
 type gossip struct {
-	roster *roster
-	meta   atomic.Pointer[[]byte] // what this node says of itself; never longer than memberlist takes
-	own    atomic.Pointer[[]byte] // this node's last load message; nil before the first
-	loads  memberlist.TransmitLimitedQueue
+	roster  *roster
+	meta    atomic.Pointer[[]byte] // this node's encoded metadata; at most memberlist.MetaMaxSize bytes
+	ownLoad atomic.Pointer[[]byte] // this node's last load message; nil before the first
+	queue   memberlist.TransmitLimitedQueue
 }
 
 var (
@@ -23,28 +23,28 @@ var (
 	_ memberlist.EventDelegate = (*gossip)(nil)
 )
 
-// ballast is the length in bytes of a broadcast that fits into no packet, and so stays in the queue. A queue of
-// memberlist that becomes empty counts its messages anew, and then takes two of one length for the same: one node's
-// load was never sent while another's came at the wrong moment of each second
-// (github.com/hashicorp/memberlist/pull/263).
-const ballast = 1 << 16
+// sentinelBytes is the size of a broadcast that fits no packet and so keeps the queue from ever being empty. An empty
+// TransmitLimitedQueue resets its ID counter, and then treats two messages of equal length as one, which drops a
+// node's load (github.com/hashicorp/memberlist/pull/263).
+const sentinelBytes = 1 << 16
 
 func newGossip(r *roster) *gossip {
 	g := &gossip{roster: r}
-	g.loads = memberlist.TransmitLimitedQueue{
+	g.queue = memberlist.TransmitLimitedQueue{
 		NumNodes: func() int {
 			return r.size() + 1
 		},
 		RetransmitMult: 4,
 	}
-	g.loads.QueueBroadcast(&broadcast{msg: make([]byte, ballast)})
+	g.queue.QueueBroadcast(&loadBroadcast{msg: make([]byte, sentinelBytes)})
 	return g
 }
 
 // NodeMeta implements memberlist.Delegate.
 func (g *gossip) NodeMeta(int) []byte { return *g.meta.Load() }
 
-// NotifyMsg implements memberlist.Delegate. What is news is passed on: a node tells its load to a few others only.
+// NotifyMsg implements memberlist.Delegate. It rebroadcasts new messages, because a node sends its load to only a few
+// members.
 func (g *gossip) NotifyMsg(b []byte) {
 	msg, err := decodeLoad(b)
 	if err == nil && g.roster.updateLoad(msg, time.Now()) {
@@ -52,26 +52,26 @@ func (g *gossip) NotifyMsg(b []byte) {
 	}
 }
 
-// broadcastOwn tells this node's own load.
+// broadcastOwn queues this node's load message.
 func (g *gossip) broadcastOwn(id string, msg []byte) {
-	g.own.Store(&msg)
+	g.ownLoad.Store(&msg)
 	g.enqueue(id, msg)
 }
 
-// enqueue hands a load message to the next packets, in place of an earlier one of the same node.
+// enqueue queues a load message. It replaces a queued message of the same node.
 func (g *gossip) enqueue(id string, msg []byte) {
-	g.loads.QueueBroadcast(&broadcast{id: id, msg: msg})
+	g.queue.QueueBroadcast(&loadBroadcast{id: id, msg: msg})
 }
 
 // GetBroadcasts implements memberlist.Delegate.
 func (g *gossip) GetBroadcasts(overhead, limit int) [][]byte {
-	return g.loads.GetBroadcasts(overhead, limit)
+	return g.queue.GetBroadcasts(overhead, limit)
 }
 
-// LocalState implements memberlist.Delegate. A full exchange carries this node's load: it comes over TCP, so who has
-// just joined knows it at once, and who gets no packets knows it too.
+// LocalState implements memberlist.Delegate. The TCP push/pull carries this node's load, so that it also reaches a
+// node that has just joined or that receives no UDP.
 func (g *gossip) LocalState(bool) []byte {
-	if own := g.own.Load(); own != nil {
+	if own := g.ownLoad.Load(); own != nil {
 		return *own
 	}
 	return nil
@@ -90,8 +90,7 @@ func (g *gossip) NotifyUpdate(n *memberlist.Node) {
 	}
 }
 
-// gossipAddress returns where a node gossips. It is read here and nowhere else: memberlist changes its nodes under its
-// own lock.
+// gossipAddress copies a node's address. Do not retain n: memberlist modifies it under its own lock.
 func gossipAddress(n *memberlist.Node) netip.AddrPort {
 	ip, _ := netip.AddrFromSlice(n.Addr)
 	return netip.AddrPortFrom(ip.Unmap(), n.Port)
@@ -104,17 +103,17 @@ func (g *gossip) NotifyLeave(n *memberlist.Node) {
 	}
 }
 
-// broadcast is a load message that waits to be sent.
-type broadcast struct {
+// loadBroadcast is a queued load message.
+type loadBroadcast struct {
 	id  string
 	msg []byte
 }
 
-var _ memberlist.NamedBroadcast = (*broadcast)(nil)
+var _ memberlist.NamedBroadcast = (*loadBroadcast)(nil)
 
-func (b *broadcast) Name() string    { return b.id }
-func (b *broadcast) Message() []byte { return b.msg }
-func (b *broadcast) Finished()       {}
-func (b *broadcast) Invalidates(o memberlist.Broadcast) bool {
+func (b *loadBroadcast) Name() string    { return b.id }
+func (b *loadBroadcast) Message() []byte { return b.msg }
+func (b *loadBroadcast) Finished()       {}
+func (b *loadBroadcast) Invalidates(peer memberlist.Broadcast) bool {
 	return false
-} // Name does it
+} // a NamedBroadcast is invalidated by name

@@ -9,11 +9,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// A node whose packets do not arrive is known by what a full exchange brings.
-func TestAFullExchangeCarriesTheLoad(t *testing.T) {
+// The load of a node whose UDP packets are lost arrives by push/pull.
+func TestPushPullCarriesLoad(t *testing.T) {
 	id := strings.Repeat("A", idBytes)
 	here := newGossip(newRoster(Member{Name: "a", ID: id}))
-	there := newGossip(newRoster(Member{Name: "b", ID: strings.Repeat("B", idBytes)}))
+	keep := newGossip(newRoster(Member{Name: "b", ID: strings.Repeat("B", idBytes)}))
 	if state := here.LocalState(true); len(state) != 0 {
 		t.Errorf("before anything was told: got %d bytes, want none", len(state))
 	}
@@ -21,16 +21,16 @@ func TestAFullExchangeCarriesTheLoad(t *testing.T) {
 		id,
 		loadMessage{ID: id, Seq: 1, Load: inspection.Load{Threads: 3, Wait: time.Millisecond}}.encode(),
 	)
-	there.roster.upsert(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
-	there.MergeRemoteState(here.LocalState(false), false)
-	if m := (*there.roster.list.Load())[0]; m.Load.Threads != 3 || m.Heard.IsZero() {
+	keep.roster.upsert(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
+	keep.MergeRemoteState(here.LocalState(false), false)
+	if m := (*keep.roster.list.Load())[0]; m.Load.Threads != 3 || m.LoadReceivedAt.IsZero() {
 		t.Errorf("got %+v, want its load", m)
 	}
 }
 
-// A node was alone, and told its load to nobody. Then another one comes, whose load is heard each second after it has
-// told its own and before the next packet.
-func TestNoLoadTakesAnothersPlace(t *testing.T) {
+// Regression test for sentinelBytes: a node broadcasts while alone, then another node's load is queued between its own
+// broadcast and the next packet.
+func TestLoadBroadcastsOfTwoNodesDoNotCollide(t *testing.T) {
 	id := strings.Repeat("A", idBytes)
 	other := strings.Repeat("B", idBytes)
 	g := newGossip(newRoster(Member{Name: "a", ID: id}))
@@ -40,18 +40,18 @@ func TestNoLoadTakesAnothersPlace(t *testing.T) {
 	for seq := uint32(3); seq < 6; seq++ {
 		g.broadcastOwn(id, loadMessage{ID: id, Seq: seq}.encode())
 		g.NotifyMsg(loadMessage{ID: other, Seq: seq}.encode())
-		told := map[string]uint32{}
+		received := map[string]uint32{}
 		for range 4 { // packets of a second
 			for _, b := range g.GetBroadcasts(3, 1400) {
 				msg, err := decodeLoad(b)
 				if err != nil {
 					t.Fatal(err)
 				}
-				told[msg.ID] = msg.Seq
+				received[msg.ID] = msg.Seq
 			}
 		}
-		if told[id] != seq || told[other] != seq {
-			t.Errorf("got %v, want message %d of both", told, seq)
+		if received[id] != seq || received[other] != seq {
+			t.Errorf("got %v, want message %d of both", received, seq)
 		}
 	}
 }

@@ -17,22 +17,21 @@ import (
 )
 
 const (
-	// dialTime bounds one attempt to reach an address.
-	dialTime = 2 * time.Second
-	// farewellTime bounds how long a node that leaves waits until somebody has heard it.
-	farewellTime = 2 * time.Second
-	// rejoinPaces is how many paces lie between two attempts to join an address. They never end: after a partition
-	// nobody else brings the two halves together.
-	rejoinPaces = 10
-	// namesakePaces is how many paces a node that has this one's name, and may be dead, has time to answer.
-	namesakePaces = 8
+	// dialTimeout bounds one attempt to reach an address.
+	dialTimeout = 2 * time.Second
+	// leaveTimeout bounds the wait for the leave message to be sent.
+	leaveTimeout = 2 * time.Second
+	// rejoinIntervals is the mean number of probe intervals between two joins of a seed address. Joining repeats for
+	// ever, because nothing else heals a partition.
+	rejoinIntervals = 10
+	// nameConflictIntervals is how many probe intervals a member with this node's name has to answer a ping.
+	nameConflictIntervals = 8
 )
 
-// Join tells the others where this node serves, and looks for them at the addresses of Config.Join from now on. It
-// returns when somebody was found or every address was tried once. Where another node has this one's name, it fails and
-// says what to set. It is called once.
+// Join publishes this node's gRPC and HTTP addresses and starts joining the seeds in Config.Join. It returns when a
+// member is found or every seed was tried once. It fails if a live node has this node's name. Call it once.
 func (m *Membership) Join(ctx context.Context, grpc, http string) error {
-	err := m.describe(func(self *Member) {
+	err := m.updateMeta(func(self *Member) {
 		self.GRPC = m.advertisedAddress(grpc)
 		self.HTTP = m.advertisedAddress(http)
 	})
@@ -40,18 +39,18 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 		return err
 	}
 	m.updateSelf(func(*Member) {})
-	work, stop := context.WithCancel(context.WithoutCancel(ctx))
+	loopCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	m.stop = stop
-	m.working.Go(func() { m.gossipLoad(work) })
-	m.working.Go(func() { m.logChanges(work) })
+	m.wg.Go(func() { m.gossipLoad(loopCtx) })
+	m.wg.Go(func() { m.logChanges(loopCtx) })
 	if m.cfg.Transport != nil {
-		m.working.Go(func() { m.verifyMembers(work) })
+		m.wg.Go(func() { m.verifyMembers(loopCtx) })
 	}
 	addresses := slices.Compact(slices.Sorted(slices.Values(m.cfg.Join)))
 	tried := make(chan struct{}, len(addresses))
 	for _, address := range addresses {
-		m.working.Go(func() {
-			m.keepJoining(work, address, sync.OnceFunc(func() { tried <- struct{}{} }))
+		m.wg.Go(func() {
+			m.joinLoop(loopCtx, address, sync.OnceFunc(func() { tried <- struct{}{} }))
 		})
 	}
 	for range addresses {
@@ -60,7 +59,7 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if m.roster.size() > 0 { // who answers tells of all the others
+		if m.roster.size() > 0 { // one seed supplies the whole member list
 			break
 		}
 	}
@@ -76,55 +75,55 @@ func (m *Membership) advertisedAddress(listen string) string {
 	return net.JoinHostPort(m.host, fmt.Sprint(at.Port()))
 }
 
-// checkUniqueName fails where another node of this name lives. One that was killed a moment ago is still a member, so
-// it is asked.
+// checkUniqueName fails if another live node has this name. It pings the candidates, because a node that was just
+// killed is still listed as a member.
 func (m *Membership) checkUniqueName(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, namesakePaces*m.cfg.Pace)
+	ctx, cancel := context.WithTimeout(ctx, nameConflictIntervals*m.cfg.ProbeInterval)
 	defer cancel()
 	for ctx.Err() == nil {
-		others := m.roster.nameConflicts(m.at.Addr())
+		others := m.roster.nameConflicts(m.gossipAddr.Addr())
 		if len(others) == 0 {
 			return nil
 		}
-		for _, o := range others {
-			if m.ping(o) {
+		for _, peer := range others {
+			if m.ping(peer) {
 				return fmt.Errorf(
 					"%w: another node of this cluster is called %q, and runs at %s: "+
 						"give each node its own node.name, and a node.data_dir that is no copy",
 					inspection.ErrInvalid,
-					o.Name,
-					o.GRPC,
+					peer.Name,
+					peer.GRPC,
 				)
 			}
 		}
-		syncutil.Sleep(ctx, m.cfg.Pace/4)
+		syncutil.Sleep(ctx, m.cfg.ProbeInterval/4)
 	}
 	return nil
 }
 
-// ping asks a member by its name whether it lives.
-func (m *Membership) ping(o rosterEntry) bool {
-	_, err := m.list.Ping(gossipName(o.Name, o.ID), net.UDPAddrFromAddrPort(o.at))
+// ping reports whether a member answers a gossip ping.
+func (m *Membership) ping(peer rosterEntry) bool {
+	_, err := m.list.Ping(gossipName(peer.Name, peer.ID), net.UDPAddrFromAddrPort(peer.gossipAddr))
 	return err == nil
 }
 
-// keepJoining joins one address again and again. tried is called after the first attempt.
-func (m *Membership) keepJoining(ctx context.Context, address string, tried func()) {
+// joinLoop joins one seed address periodically, with jitter. It calls tried after the first attempt.
+func (m *Membership) joinLoop(ctx context.Context, address string, tried func()) {
 	defer tried()
 	for ctx.Err() == nil {
 		at, err := m.joinAddress(ctx, address)
 		m.recordJoin(address, at, err)
 		tried()
-		pause := rejoinPaces * m.cfg.Pace
+		pause := rejoinIntervals * m.cfg.ProbeInterval
 		syncutil.Sleep(ctx, pause/2+rand.N(pause))
 	}
 }
 
-// joinAddress exchanges all that is known with the nodes at one address, and returns where that is.
+// joinAddress runs a push/pull with the nodes at one seed address, and returns the resolved addresses.
 func (m *Membership) joinAddress(ctx context.Context, address string) ([]netip.AddrPort, error) {
-	look, cancel := context.WithTimeout(ctx, dialTime)
+	lookupCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	found, err := resolveAll(look, address)
+	found, err := resolveAll(lookupCtx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -136,27 +135,27 @@ func (m *Membership) joinAddress(ctx context.Context, address string) ([]netip.A
 	return found, err
 }
 
-// joinFailure is why an address could not be joined, and where it is, as far as that is known.
+// joinFailure records why a seed could not be joined, and its resolved addresses, if any.
 type joinFailure struct {
-	why string
-	at  []netip.AddrPort
+	reason string
+	addrs  []netip.AddrPort
 }
 
-// recordJoin keeps why an address cannot be joined, and logs it when that begins and when it ends.
+// recordJoin stores the result of a join, and logs the first failure and the recovery.
 func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, before := m.joinFailures[address]
 	switch {
 	case err != nil:
-		m.joinFailures[address] = joinFailure{oneLine(err), at}
+		m.joinFailures[address] = joinFailure{firstErrorText(err), at}
 		if !before {
 			m.log.Warn(
 				"a node of cluster.join cannot be joined yet; it is tried again",
 				"address",
 				address,
 				"error",
-				oneLine(err),
+				firstErrorText(err),
 			)
 		}
 	case before:
@@ -165,8 +164,8 @@ func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) 
 	}
 }
 
-// oneLine undoes the list that memberlist makes of errors.
-func oneLine(err error) string {
+// firstErrorText returns the text of the first error in memberlist's multi-error.
+func firstErrorText(err error) string {
 	var many interface{ WrappedErrors() []error }
 	if errors.As(err, &many) && len(many.WrappedErrors()) > 0 {
 		err = errors.Join(many.WrappedErrors()[0])
@@ -174,25 +173,24 @@ func oneLine(err error) string {
 	return err.Error()
 }
 
-// unjoined returns the addresses of Config.Join that cannot be joined, without those of nodes that have come by
-// themselves since.
-func (m *Membership) unjoined() map[string]joinFailure {
+// pendingJoinFailures returns the seeds that could not be joined, except those that have since joined this node.
+func (m *Membership) pendingJoinFailures() map[string]joinFailure {
 	here := m.roster.addresses()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	left := maps.Clone(m.joinFailures)
 	maps.DeleteFunc(left, func(_ string, a joinFailure) bool {
-		return slices.ContainsFunc(a.at, func(at netip.AddrPort) bool {
+		return slices.ContainsFunc(a.addrs, func(at netip.AddrPort) bool {
 			return slices.Contains(here, at)
 		})
 	})
 	return left
 }
 
-// Warnings says what keeps nodes apart, each with the next step.
+// Warnings lists the problems that keep nodes from working together, each with its remedy.
 func (m *Membership) Warnings() []string {
-	all := m.Rejected()
-	unjoined := m.unjoined()
+	all := m.RejectionWarnings()
+	unjoined := m.pendingJoinFailures()
 	for _, address := range slices.Sorted(maps.Keys(unjoined)) {
 		all = append(
 			all,
@@ -200,30 +198,32 @@ func (m *Membership) Warnings() []string {
 				"cluster.join: no node can be joined at %s: %s: start it, or correct the address; "+
 					"cluster.name and the keys must be the same on all nodes",
 				address,
-				unjoined[address].why,
+				unjoined[address].reason,
 			),
 		)
 	}
-	for _, o := range m.roster.nameConflicts(m.at.Addr()) {
+	for _, peer := range m.roster.nameConflicts(m.gossipAddr.Addr()) {
 		all = append(
 			all,
 			fmt.Sprintf(
 				"another node, at %s, has this one's name %q: give each node its own node.name, "+
 					"and a node.data_dir that is no copy",
-				o.GRPC,
-				o.Name,
+				peer.GRPC,
+				peer.Name,
 			),
 		)
 	}
 	return all
 }
 
-// gossipLoad gossips this node's load once a pace.
+// gossipLoad broadcasts this node's load once per probe interval.
 func (m *Membership) gossipLoad(ctx context.Context) {
-	tick := time.NewTicker(m.cfg.Pace)
+	tick := time.NewTicker(m.cfg.ProbeInterval)
 	defer tick.Stop()
 	for seq := uint32(1); ; seq++ {
-		m.gossip.broadcastOwn(m.cfg.ID, loadMessage{ID: m.cfg.ID, Seq: seq, Load: (*m.load.Load())()}.encode())
+		currentLoad := *m.load.Load()
+		msg := loadMessage{ID: m.cfg.ID, Seq: seq, Load: currentLoad()}
+		m.gossip.broadcastOwn(m.cfg.ID, msg.encode())
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -232,34 +232,35 @@ func (m *Membership) gossipLoad(ctx context.Context) {
 	}
 }
 
-// logChanges logs who comes and goes, and who has this node's name.
+// logChanges logs joins, leaves and name conflicts.
 func (m *Membership) logChanges(ctx context.Context) {
 	known := map[string]Member{}
-	rivals := map[string]bool{}
+	conflicts := map[string]bool{}
 	for {
 		changed := m.Changed()
 		now := map[string]Member{}
-		for _, o := range m.Members() {
-			if now[o.ID] = o; known[o.ID].ID == "" {
-				m.log.Info("a node is in the cluster", "member", o.Name, "grpc", o.GRPC, "version", o.Version)
+		for _, peer := range m.Members() {
+			now[peer.ID] = peer
+			if known[peer.ID].ID == "" {
+				m.log.Info("a node is in the cluster", "member", peer.Name, "grpc", peer.GRPC, "version", peer.Version)
 			}
 		}
-		for id, o := range known {
+		for id, peer := range known {
 			if now[id].ID == "" {
-				m.log.Info("a node is no longer in the cluster", "member", o.Name, "grpc", o.GRPC)
+				m.log.Info("a node is no longer in the cluster", "member", peer.Name, "grpc", peer.GRPC)
 			}
 		}
 		known = now
-		for _, o := range m.roster.nameConflicts(m.at.Addr()) {
-			if !rivals[o.ID] && m.ping(o) { // else it died a moment ago
-				rivals[o.ID] = true
+		for _, peer := range m.roster.nameConflicts(m.gossipAddr.Addr()) {
+			if !conflicts[peer.ID] && m.ping(peer) { // no answer means that it has just died
+				conflicts[peer.ID] = true
 				m.log.Error(
 					"another node has this one's name: give each node its own node.name, "+
 						"and a node.data_dir that is no copy",
 					"name",
-					o.Name,
+					peer.Name,
 					"grpc",
-					o.GRPC,
+					peer.GRPC,
 				)
 			}
 		}

@@ -10,20 +10,20 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// loadMessage is a Load on its way through the cluster. Members pass it on, so an old one may come after a newer one.
+// loadMessage is a gossiped Load. Members rebroadcast it, so messages can arrive out of order.
 type loadMessage struct {
 	ID   string // Member.ID
-	Seq  uint32 // counts the messages of this start
+	Seq  uint32 // sequence number within this process
 	Load inspection.Load
 }
 
-// Layout of a load message: version, ID, then five big-endian numbers of 32 bits: seq, waiting, in flight, threads,
-// wait in microseconds. A later version may append to it without a new number, up to loadLimit.
+// Layout of a load message: version, ID, then five big-endian uint32 values: sequence number, waiting, in flight,
+// threads, wait in microseconds. Fields can be appended without a new version, up to maxLoadBytes.
 const (
-	loadVersion = 1
-	idBytes     = 26 // a ULID as text
-	loadBytes   = 1 + idBytes + 5*4
-	loadLimit   = 64
+	loadVersion  = 1
+	idBytes      = 26 // a ULID as text
+	loadBytes    = 1 + idBytes + 5*4
+	maxLoadBytes = 64
 )
 
 var errLoadVersion = errors.New("load message of a version that this program does not know")
@@ -33,19 +33,25 @@ func (m loadMessage) encode() []byte {
 	b = append(b, loadVersion)
 	b = append(b, m.ID...)
 	b = binary.BigEndian.AppendUint32(b, m.Seq)
-	for _, n := range [...]int64{int64(m.Load.Waiting), int64(m.Load.InFlight), int64(m.Load.Threads), m.Load.Wait.Microseconds()} {
+	fields := [...]int64{
+		int64(m.Load.Waiting),
+		int64(m.Load.InFlight),
+		int64(m.Load.Threads),
+		m.Load.Wait.Microseconds(),
+	}
+	for _, n := range fields {
 		b = binary.BigEndian.AppendUint32(b, uint32(min(max(n, 0), math.MaxInt32)))
 	}
 	return b
 }
 
-// decodeLoad reads a message that came from outside. It keeps nothing of b.
+// decodeLoad parses an untrusted message. It does not retain b.
 func decodeLoad(b []byte) (loadMessage, error) {
 	if len(b) == 0 || b[0] != loadVersion {
 		return loadMessage{}, errLoadVersion
 	}
-	if len(b) < loadBytes || len(b) > loadLimit {
-		return loadMessage{}, fmt.Errorf("load message of %d bytes: want %d to %d", len(b), loadBytes, loadLimit)
+	if len(b) < loadBytes || len(b) > maxLoadBytes {
+		return loadMessage{}, fmt.Errorf("load message of %d bytes: want %d to %d", len(b), loadBytes, maxLoadBytes)
 	}
 	number := func(i int) uint32 { return binary.BigEndian.Uint32(b[1+idBytes+4*i:]) }
 	count := func(i int) int { return int(min(number(i), math.MaxInt32)) }

@@ -12,15 +12,15 @@ import (
 
 const someID = "01JF0000000000000000000000"
 
-func TestALoadComesBackAsItWas(t *testing.T) {
+func TestLoadMessageRoundTrip(t *testing.T) {
 	for _, want := range []inspection.Load{
 		{},
 		{Waiting: 7, InFlight: 9, Threads: 4, Wait: 1234567 * time.Microsecond},
 		{Waiting: math.MaxInt32, InFlight: math.MaxInt32, Threads: math.MaxInt32, Wait: math.MaxInt32 * time.Microsecond},
 	} {
 		b := loadMessage{ID: someID, Seq: 12, Load: want}.encode()
-		if len(b) > loadLimit {
-			t.Errorf("%d bytes, want at most %d", len(b), loadLimit)
+		if len(b) > maxLoadBytes {
+			t.Errorf("%d bytes, want at most %d", len(b), maxLoadBytes)
 		}
 		got, err := decodeLoad(b)
 		if err != nil || got.Load != want || got.ID != someID || got.Seq != 12 {
@@ -29,7 +29,7 @@ func TestALoadComesBackAsItWas(t *testing.T) {
 	}
 }
 
-func TestALoadBeyondTheMessageIsTheMost(t *testing.T) {
+func TestLoadMessageClampsValues(t *testing.T) {
 	got, err := decodeLoad(
 		loadMessage{ID: someID, Load: inspection.Load{Waiting: -1, Wait: 30 * 24 * time.Hour}}.encode(),
 	)
@@ -38,7 +38,7 @@ func TestALoadBeyondTheMessageIsTheMost(t *testing.T) {
 	}
 }
 
-func TestALoadOfAnotherVersionIsRefused(t *testing.T) {
+func TestDecodeLoadRejectsBadVersionAndLength(t *testing.T) {
 	good := loadMessage{ID: someID}.encode()
 	if _, err := decodeLoad(append(bytes.Clone(good), 1, 2, 3)); err != nil {
 		t.Errorf("with more at its end, as a later program may send it: %v", err)
@@ -47,7 +47,7 @@ func TestALoadOfAnotherVersionIsRefused(t *testing.T) {
 		"nothing": nil,
 		"version": append([]byte{loadVersion + 1}, good[1:]...),
 		"short":   good[:len(good)-1],
-		"long":    append(bytes.Clone(good), strings.Repeat("x", loadLimit)...),
+		"long":    append(bytes.Clone(good), strings.Repeat("x", maxLoadBytes)...),
 	} {
 		if m, err := decodeLoad(b); err == nil {
 			t.Errorf("%s: got %+v, want an error", name, m)

@@ -8,20 +8,19 @@ import (
 	"time"
 )
 
-// logWriter brings what memberlist writes, such as "[WARN] memberlist: ...", into the node's log. It writes the same
-// complaint every few seconds for as long as a neighbour has another key: one in linePause is for people, the others
-// are for debugging.
+// logWriter forwards memberlist's log lines, such as "[WARN] memberlist: ...", to slog. memberlist repeats some
+// warnings every few seconds, so repeats within repeatInterval are demoted to debug level.
 type logWriter struct {
 	log *slog.Logger
 
 	mu         sync.Mutex
-	lastLogged map[string]time.Time // by a complaint's first words
-	ended      bool
+	lastLogged map[string]time.Time // by message prefix
+	muted      bool
 }
 
 const (
 	repeatInterval = 10 * time.Minute
-	prefixBytes    = 24 // bytes by which a complaint is known: names and addresses come later
+	prefixBytes    = 24 // identifies a message; names and addresses come after it
 )
 
 // Write implements io.Writer.
@@ -37,18 +36,18 @@ func (l *logWriter) Write(line []byte) (int, error) {
 			level = slog.LevelInfo
 		}
 	}
-	if level > slog.LevelDebug && !l.first(text[:min(len(text), prefixBytes)], time.Now()) {
+	if level > slog.LevelDebug && !l.allow(text[:min(len(text), prefixBytes)], time.Now()) {
 		level = slog.LevelDebug
 	}
-	l.log.Log(context.Background(), level, "gossip", "says", text)
+	l.log.Log(context.Background(), level, "gossip", "message", text)
 	return len(line), nil
 }
 
-// first reports whether a complaint is for people.
-func (l *logWriter) first(prefix string, now time.Time) bool {
+// allow reports whether a message passes the rate limit.
+func (l *logWriter) allow(prefix string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if last, ok := l.lastLogged[prefix]; l.ended || ok && now.Sub(last) < repeatInterval {
+	if last, ok := l.lastLogged[prefix]; l.muted || ok && now.Sub(last) < repeatInterval {
 		return false
 	}
 	if l.lastLogged == nil || len(l.lastLogged) > 100 {
@@ -58,9 +57,9 @@ func (l *logWriter) first(prefix string, now time.Time) bool {
 	return true
 }
 
-// end is called before memberlist's sockets are closed, about which it complains.
-func (l *logWriter) end() {
+// mute demotes all further messages. memberlist logs errors when its sockets are closed.
+func (l *logWriter) cancel() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ended = true
+	l.muted = true
 }

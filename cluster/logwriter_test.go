@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAComplaintOfGossipIsLoggedOnce(t *testing.T) {
+func TestLogWriterRateLimitsRepeats(t *testing.T) {
 	var log bytes.Buffer
 	l := &logWriter{
 		log: slog.New(
@@ -28,11 +28,11 @@ func TestAComplaintOfGossipIsLoggedOnce(t *testing.T) {
 	write("[WARN] memberlist: Refuting a suspect message (from: a)\n")
 	write("[DEBUG] memberlist: Stream connection\n")
 	write("odd")
-	l.end()
+	l.cancel()
 	write("[ERR] memberlist: Failed to send gossip to a: use of closed network connection\n")
-	want := "level=WARN msg=gossip says=\"failed to receive: no installed keys could decrypt the message " +
+	want := "level=WARN msg=gossip message=\"failed to receive: no installed keys could decrypt the message " +
 		"from=10.0.0.1:1\"\n" +
-		"level=INFO msg=gossip says=\"Refuting a suspect message (from: a)\"\n"
+		"level=INFO msg=gossip message=\"Refuting a suspect message (from: a)\"\n"
 	if got := log.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

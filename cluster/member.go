@@ -10,42 +10,42 @@ import (
 // Member is another node, as gossip knows it.
 type Member struct {
 	Name     string // node.name, the same after a restart
-	ID       string // ULID of this start: two Members with one ID are the same process
-	Store    string // ID of its store: two starts of one node have the same
+	ID       string // ULID of the process; changes with each restart
+	Store    string // ID of the node's store; survives restarts
 	GRPC     string // host:port for peers and cameras
-	HTTP     string // host:port for people and their browsers
-	Version  string // of its program
+	HTTP     string // host:port for browsers
+	Version  string // program version
 	Protocol int    // see inspection.Protocol
-	Database string // ID of its shared database; empty: not known
-	// the server at GRPC proved that it is this node. Everything else here is only what gossip claims
-	Verified bool
-	Draining bool            // it is about to stop: it answers what it has, and wants nothing new
-	Ready    Ready           // which frames it can judge
-	Load     inspection.Load // what it said of itself last, about once a second; zero before the first time
-	Heard    time.Time       // when Load came; zero before the first time
+	Database string // ID of the shared database; empty if unknown
+	// Verified is true if the server at GRPC proved its identity. All other fields are unverified gossip.
+	Verified       bool
+	Draining       bool            // the node is stopping and accepts no new frames
+	Ready          ReadySet        // the recipes and models that are ready there
+	Load           inspection.Load // latest reported load; zero before the first report
+	LoadReceivedAt time.Time       // zero before the first report
 }
 
-// endpoint is what a handshake proves: that this node answers at this address.
+// endpoint is a node name and address, the pair that a handshake verifies.
 type endpoint struct{ name, address string }
 
 func (m Member) endpoint() endpoint { return endpoint{m.Name, m.GRPC} }
 
-// mismatch says why m cannot work with o, and what to do; empty: it can. Program versions may differ.
-func (m Member) mismatch(o Member) string {
+// incompatibility returns why m cannot work with peer, and the remedy, or "" if it can. Program versions may differ.
+func (m Member) incompatibility(peer Member) string {
 	switch {
-	case o.Protocol != m.Protocol:
+	case peer.Protocol != m.Protocol:
 		return fmt.Sprintf(
 			"node %q (version %q) has protocol %d and this one %d, so they do not work together: upgrade the older one",
-			o.Name,
-			o.Version,
-			o.Protocol,
+			peer.Name,
+			peer.Version,
+			peer.Protocol,
 			m.Protocol,
 		)
-	case o.Database != m.Database && o.Database != "" && m.Database != "":
+	case peer.Database != m.Database && peer.Database != "" && m.Database != "":
 		return fmt.Sprintf(
 			"node %q records in another database than this one, so they do not work together: "+
 				"give all nodes the same record.url",
-			o.Name,
+			peer.Name,
 		)
 	}
 	return ""

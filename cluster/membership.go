@@ -18,37 +18,36 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Membership follows the other nodes by gossip, and tells them of this one. It is safe for concurrent use.
+// Membership tracks the other nodes and announces this one by gossip. It is safe for concurrent use.
 type Membership struct {
-	cfg       Config
-	log       *slog.Logger
-	roster    *roster
-	gossip    *gossip
-	logWriter *logWriter
-	list      *memberlist.Memberlist
-	at        netip.AddrPort // of this node's gossip, for others
-	host      string         // under which others reach this node
-	load      atomic.Pointer[func() inspection.Load]
+	cfg        Config
+	log        *slog.Logger
+	roster     *roster
+	gossip     *gossip
+	logWriter  *logWriter
+	list       *memberlist.Memberlist
+	gossipAddr netip.AddrPort // advertised gossip address
+	host       string         // under which others reach this node
+	load       atomic.Pointer[func() inspection.Load]
 
-	stop    context.CancelFunc
-	working sync.WaitGroup // the goroutines that Join starts
-	once    sync.Once
-	closed  error
+	stop      context.CancelFunc
+	wg        sync.WaitGroup // the goroutines that Join starts
+	closeOnce sync.Once
+	closeErr  error
 
-	updating     sync.Mutex // held while memberlist is told what changed, so that the last change is told last
+	updateMu     sync.Mutex // serializes metadata updates, so that the latest is published last
 	mu           sync.Mutex
-	self         Member                 // as the others will see it, without its load
-	joinFailures map[string]joinFailure // addresses of Config.Join at which nobody could be joined the last time
+	self         Member                 // this node's metadata, without its load
+	joinFailures map[string]joinFailure // seeds whose last join failed
 }
 
-// New listens for gossip. It looks for nobody and tells nothing of this node before Join; until then there are no
-// members, and afterwards there may be none. Close must be called.
+// New opens the gossip listener. The node has no members and announces nothing until Join. The caller must call Close.
 func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Membership, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Pace == 0 {
-		cfg.Pace = time.Second
+	if cfg.ProbeInterval == 0 {
+		cfg.ProbeInterval = time.Second
 	}
 	self := Member{
 		Name:     cfg.Name,
@@ -69,10 +68,10 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 	}
 	m.gossip = newGossip(m.roster)
 	m.SetLoad(func() inspection.Load { return inspection.Load{} })
-	if err := m.describe(func(*Member) {}); err != nil {
+	if err := m.updateMeta(func(*Member) {}); err != nil {
 		return nil, err
 	}
-	mc, err := m.settings(ctx)
+	mc, err := m.memberlistConfig(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -84,17 +83,16 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 			err,
 		)
 	}
-	m.at = gossipAddress(m.list.LocalNode())
+	m.gossipAddr = gossipAddress(m.list.LocalNode())
 	if m.host == "" {
-		m.host = m.at.Addr().String()
+		m.host = m.gossipAddr.Addr().String()
 	}
 	reg.MustRegister(&collector{m})
 	return m, nil
 }
 
-// settings are memberlist's. They also find out under which host others reach this node, where the configuration says
-// it.
-func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
+// memberlistConfig builds memberlist's configuration. It also sets m.host if Config.Advertise is given.
+func (m *Membership) memberlistConfig(ctx context.Context) (*memberlist.Config, error) {
 	bind, err := resolve(ctx, m.cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen.cluster: %w", err)
@@ -125,11 +123,11 @@ func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
 			return nil, fmt.Errorf("take the cluster's keys: %w", err)
 		}
 	}
-	pace := m.cfg.Pace
-	c.ProbeInterval = pace
-	c.ProbeTimeout = pace / 2
-	c.GossipInterval = pace / 5
-	c.TCPTimeout = dialTime
+	interval := m.cfg.ProbeInterval
+	c.ProbeInterval = interval
+	c.ProbeTimeout = interval / 2
+	c.GossipInterval = interval / 5
+	c.TCPTimeout = dialTimeout
 	c.EnableCompression = false
 	c.Delegate = m.gossip
 	c.Events = m.gossip
@@ -137,7 +135,7 @@ func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
 	return c, nil
 }
 
-// resolve reads host:port, where the host may be a name. No host is every address of this machine.
+// resolve resolves host:port. An empty host means all interfaces.
 func resolve(ctx context.Context, address string) (netip.AddrPort, error) {
 	all, err := resolveAll(ctx, address)
 	if err != nil {
@@ -169,52 +167,52 @@ func resolveAll(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	return all, nil
 }
 
-// Addr returns host:port under which others find this node's gossip.
-func (m *Membership) Addr() string { return m.at.String() }
+// Addr returns the advertised gossip address as host:port.
+func (m *Membership) Addr() string { return m.gossipAddr.String() }
 
 // Members returns the other nodes that are alive, by name. The slice is shared: do not change it.
 func (m *Membership) Members() []Member { return *m.roster.list.Load() }
 
-// Changed returns a channel that is closed at the next change of who is alive or of what one says of itself, its load
-// apart. Take it before Members, so that no change is missed.
+// Changed returns a channel that is closed when the members or their metadata next change. Load updates do not close
+// it. Call it before Members, so that no change is missed.
 func (m *Membership) Changed() <-chan struct{} { return m.roster.nextChange() }
 
-// Self returns this node as the others see it, with its load of now.
+// Self returns this node as a Member, with its current load.
 func (m *Membership) Self() Member {
 	m.mu.Lock()
 	self := m.self
 	m.mu.Unlock()
 	self.Load = (*m.load.Load())()
-	self.Heard = time.Now()
+	self.LoadReceivedAt = time.Now()
 	return self
 }
 
-// SetLoad names what is asked for this node's load, once a second. It must not wait.
+// SetLoad sets the function that reports this node's load once per probe interval. It must not block.
 func (m *Membership) SetLoad(load func() inspection.Load) { m.load.Store(&load) }
 
-// SetReady tells the others what this node can judge.
-func (m *Membership) SetReady(ready Ready) {
+// SetReady announces the recipes and models that are ready on this node.
+func (m *Membership) SetReady(ready ReadySet) {
 	m.updateSelf(func(self *Member) { self.Ready = ready })
 }
 
-// SetDraining tells the others that this node is about to stop.
+// SetDraining announces that this node is about to stop.
 func (m *Membership) SetDraining() {
 	m.updateSelf(func(self *Member) { self.Draining = true })
 }
 
-// updateSelf changes what this node says of itself, and leaves it to gossip to spread that.
+// updateSelf changes this node's metadata and queues the change for gossip.
 func (m *Membership) updateSelf(change func(self *Member)) {
-	m.updating.Lock()
-	defer m.updating.Unlock()
-	if err := m.describe(change); err != nil { // none of its callers makes it longer by more than a flag
+	m.updateMu.Lock()
+	defer m.updateMu.Unlock()
+	if err := m.updateMeta(change); err != nil { // callers add at most a flag to the encoded size
 		m.log.Error("the cluster could not be notified of this node's changes", "error", err)
 		return
 	}
-	_ = m.list.UpdateNode(time.Nanosecond) // it would wait until the news is out, and says here that it did not
+	_ = m.list.UpdateNode(time.Nanosecond) // do not wait for the broadcast; the timeout is expected
 }
 
-// describe changes what memberlist is given the next time that it asks, or returns why it does not fit.
-func (m *Membership) describe(change func(self *Member)) error {
+// updateMeta changes the metadata that NodeMeta returns. It fails if they exceed memberlist's limit.
+func (m *Membership) updateMeta(change func(self *Member)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	self := m.self
@@ -228,20 +226,20 @@ func (m *Membership) describe(change func(self *Member)) error {
 	return nil
 }
 
-// Close says farewell, until ctx ends, and leaves. It may be called again.
+// Close announces that this node leaves, waiting at most until ctx ends, and shuts gossip down. It is idempotent.
 func (m *Membership) Close(ctx context.Context) error {
-	m.once.Do(func() {
+	m.closeOnce.Do(func() {
 		m.stop()
-		m.working.Wait()
-		farewell := farewellTime
+		m.wg.Wait()
+		timeout := leaveTimeout
 		if deadline, ok := ctx.Deadline(); ok {
-			farewell = max(min(farewell, time.Until(deadline)), time.Millisecond) // 0 would be for ever
+			timeout = max(min(timeout, time.Until(deadline)), time.Millisecond) // 0 would disable the timeout
 		}
-		if err := m.list.Leave(farewell); err != nil {
+		if err := m.list.Leave(timeout); err != nil {
 			m.log.Info("no member acknowledged that this node leaves the cluster; they will detect it", "error", err)
 		}
-		m.logWriter.end()
-		m.closed = m.list.Shutdown()
+		m.logWriter.cancel()
+		m.closeErr = m.list.Shutdown()
 	})
-	return m.closed
+	return m.closeErr
 }

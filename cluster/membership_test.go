@@ -18,27 +18,27 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// pace is quick, and long enough for a busy machine not to take a node for dead for good.
-const pace = 100 * time.Millisecond
+// interval is short, but lets a node on a busy machine refute a suspicion.
+const interval = 100 * time.Millisecond
 
 var starts atomic.Int64
 
-// config is a node's on loopback. Each call is a later start.
-func config(name, store string, join ...string) Config {
+// testConfig returns a loopback configuration. Each call has a higher process ID.
+func testConfig(name, store string, join ...string) Config {
 	return Config{
-		Name:    name,
-		ID:      fmt.Sprintf("01JF%022d", starts.Add(1)),
-		Store:   store,
-		Version: "1.2.3",
-		Label:   "test",
-		Listen:  "127.0.0.1:0",
-		Join:    join,
-		Pace:    pace,
+		Name:          name,
+		ID:            fmt.Sprintf("01JF%022d", starts.Add(1)),
+		Store:         store,
+		Version:       "1.2.3",
+		Label:         "test",
+		Listen:        "127.0.0.1:0",
+		Join:          join,
+		ProbeInterval: interval,
 	}
 }
 
-// open starts a node's membership without joining.
-func open(t *testing.T, cfg Config) *Membership {
+// newNode creates a Membership without joining.
+func newNode(t *testing.T, cfg Config) *Membership {
 	t.Helper()
 	m, err := New(
 		t.Context(),
@@ -60,28 +60,28 @@ func (l testLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func joined(t *testing.T, cfg Config) *Membership {
+func startNode(t *testing.T, cfg Config) *Membership {
 	t.Helper()
-	m := open(t, cfg)
+	m := newNode(t, cfg)
 	if err := m.Join(t.Context(), "127.0.0.1:7070", "127.0.0.1:7071"); err != nil {
 		t.Fatal(err)
 	}
 	return m
 }
 
-// kill ends a node as a power cut does: nobody is told.
+// kill stops a node without a leave message, as a power cut does.
 func kill(m *Membership) {
-	m.once.Do(func() {
+	m.closeOnce.Do(func() {
 		m.stop()
-		m.working.Wait()
+		m.wg.Wait()
 		_ = m.list.Shutdown()
 	})
 }
 
-// until waits for a node to see what is wanted.
-func until(t *testing.T, m *Membership, what string, is func([]Member) bool) {
+// waitFor waits until a node's member list satisfies a condition.
+func waitFor(t *testing.T, m *Membership, what string, is func([]Member) bool) {
 	t.Helper()
-	deadline := time.After(10 * time.Minute)
+	deadline := time.After(2 * time.Minute)
 	for {
 		changed := m.Changed()
 		if is(m.Members()) {
@@ -89,28 +89,28 @@ func until(t *testing.T, m *Membership, what string, is func([]Member) bool) {
 		}
 		select {
 		case <-changed:
-		case <-time.After(pace): // load rings nobody
+		case <-time.After(interval): // load updates do not close Changed
 		case <-deadline:
-			t.Fatalf("%s: not so for long; the members are %+v", what, m.Members())
+			t.Fatalf("%s: timed out; the members are %+v", what, m.Members())
 		}
 	}
 }
 
-func names(want ...string) func([]Member) bool {
+func hasNames(want ...string) func([]Member) bool {
 	return func(members []Member) bool {
 		return slices.EqualFunc(members, want, func(m Member, name string) bool { return m.Name == name })
 	}
 }
 
-func TestNodesFindEachOther(t *testing.T) {
-	a := joined(t, config("a", "1"))
-	b := joined(t, config("b", "2", a.Addr()))
-	c := joined(t, config("c", "3", a.Addr(), a.Addr()))
-	until(t, a, "a sees both", names("b", "c"))
-	until(t, b, "b sees both", names("a", "c"))
-	until(t, c, "c sees both", names("a", "b"))
+func TestMembershipDiscoversNodes(t *testing.T) {
+	a := startNode(t, testConfig("a", "1"))
+	b := startNode(t, testConfig("b", "2", a.Addr()))
+	c := startNode(t, testConfig("c", "3", a.Addr(), a.Addr()))
+	waitFor(t, a, "a sees both", hasNames("b", "c"))
+	waitFor(t, b, "b sees both", hasNames("a", "c"))
+	waitFor(t, c, "c sees both", hasNames("a", "b"))
 
-	var ready Ready
+	var ready ReadySet
 	ready.Add("r", "m")
 	c.SetLoad(func() inspection.Load {
 		return inspection.Load{Waiting: 3, InFlight: 5, Threads: 2, Wait: 40 * time.Millisecond}
@@ -119,43 +119,43 @@ func TestNodesFindEachOther(t *testing.T) {
 	c.SetDraining()
 	want := c.Self()
 	for _, m := range []*Membership{a, b} {
-		until(t, m, "all that c says is known", func(members []Member) bool {
+		waitFor(t, m, "all that c says is known", func(members []Member) bool {
 			got := members[len(members)-1]
-			heard := got.Heard
-			got.Heard = want.Heard
+			heard := got.LoadReceivedAt
+			got.LoadReceivedAt = want.LoadReceivedAt
 			return !heard.IsZero() && got == want
 		})
 	}
 	if err := c.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
-	until(t, a, "c has left", names("b"))
+	waitFor(t, a, "c has left", hasNames("b"))
 }
 
-func TestADeadNodeIsGoneAndBackAtOnceOnAnotherPort(t *testing.T) {
-	a := joined(t, config("a", "1"))
-	b := joined(t, config("b", "2", a.Addr()))
-	c := joined(t, config("c", "3", a.Addr()))
-	until(t, a, "both are there", names("b", "c"))
-	until(t, b, "both are there", names("a", "c"))
+func TestMembershipReplacesRestartedNode(t *testing.T) {
+	a := startNode(t, testConfig("a", "1"))
+	b := startNode(t, testConfig("b", "2", a.Addr()))
+	c := startNode(t, testConfig("c", "3", a.Addr()))
+	waitFor(t, a, "both are there", hasNames("b", "c"))
+	waitFor(t, b, "both are there", hasNames("a", "c"))
 	old := c.Self().ID
 	kill(c)
-	again := joined(t, config("c", "3", a.Addr())) // before anybody has missed the old one
-	until(t, a, "the new start counts", func(all []Member) bool {
-		return names("b", "c")(all) && all[1].ID == again.Self().ID && all[1].ID != old
+	again := startNode(t, testConfig("c", "3", a.Addr())) // before the old process is declared dead
+	waitFor(t, a, "the new start counts", func(all []Member) bool {
+		return hasNames("b", "c")(all) && all[1].ID == again.Self().ID && all[1].ID != old
 	})
-	if got := again.Members(); !names("a", "b")(got) {
+	if got := again.Members(); !hasNames("a", "b")(got) {
 		t.Errorf("the restarted node sees %+v, want a and b", got)
 	}
 	kill(b)
-	until(t, a, "the dead node is gone", names("c"))
+	waitFor(t, a, "the dead node is gone", hasNames("c"))
 }
 
-func TestASecondNodeOfANameDoesNotStart(t *testing.T) {
-	a := joined(t, config("a", "1"))
-	b := joined(t, config("b", "2", a.Addr()))
-	until(t, a, "b is there", names("b"))
-	other := open(t, config("b", "3", a.Addr()))
+func TestJoinRejectsDuplicateName(t *testing.T) {
+	a := startNode(t, testConfig("a", "1"))
+	b := startNode(t, testConfig("b", "2", a.Addr()))
+	waitFor(t, a, "b is there", hasNames("b"))
+	other := newNode(t, testConfig("b", "3", a.Addr()))
 	err := other.Join(t.Context(), "127.0.0.1:1", "127.0.0.1:2")
 	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "node.name") ||
 		!strings.Contains(err.Error(), b.Self().GRPC) {
@@ -163,9 +163,9 @@ func TestASecondNodeOfANameDoesNotStart(t *testing.T) {
 	}
 	_ = other.Close(t.Context())
 
-	copied := config("b", "2", a.Addr()) // a PC made from the disk image of another one
+	copied := testConfig("b", "2", a.Addr()) // a PC made from the disk image of another one
 	copied.Listen = "127.0.0.2:0"
-	other = open(t, copied)
+	other = newNode(t, copied)
 	if err := other.Join(
 		t.Context(),
 		"127.0.0.2:1",
@@ -176,28 +176,28 @@ func TestASecondNodeOfANameDoesNotStart(t *testing.T) {
 	}
 	_ = other.Close(t.Context())
 
-	kill(b) // its data is deleted, and it starts anew under its name: nobody answers for it
-	joined(t, config("b", "4", a.Addr()))
+	kill(b) // with the old node dead, its name can be reused with a new store
+	startNode(t, testConfig("b", "4", a.Addr()))
 }
 
-func TestPartitionsHeal(t *testing.T) {
-	a := joined(t, config("a", "1"))
+func TestMembershipHealsPartition(t *testing.T) {
+	a := startNode(t, testConfig("a", "1"))
 	address := a.Addr()
-	b := joined(t, config("b", "2", address))
+	b := startNode(t, testConfig("b", "2", address))
 	kill(a)
-	until(t, b, "a is gone", names())
-	cfg := config("a", "1")
+	waitFor(t, b, "a is gone", hasNames())
+	cfg := testConfig("a", "1")
 	cfg.Listen = address
 	cfg.Join = []string{address} // it finds itself alone: b must find it
-	a = joined(t, cfg)
-	until(t, a, "b is back", names("b"))
-	until(t, b, "a is back", names("a"))
+	a = startNode(t, cfg)
+	waitFor(t, a, "b is back", hasNames("b"))
+	waitFor(t, b, "a is back", hasNames("a"))
 	if got := append(a.Warnings(), b.Warnings()...); len(got) != 0 {
 		t.Errorf("got %q, want no warning", got)
 	}
 }
 
-func TestAnAddressThatNobodyAnswersIsNamed(t *testing.T) {
+func TestWarningsNameUnreachableSeed(t *testing.T) {
 	lis, err := net.Listen("tcp", "127.0.0.1:0") // nobody else takes the port meanwhile
 	if err != nil {
 		t.Fatal(err)
@@ -212,68 +212,68 @@ func TestAnAddressThatNobodyAnswersIsNamed(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	a := joined(t, config("a", "1", lis.Addr().String()))
+	a := startNode(t, testConfig("a", "1", lis.Addr().String()))
 	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0], lis.Addr().String()) {
 		t.Errorf("got %q, want the address", got)
 	}
 }
 
-// A node that has come by itself is not called absent until its address is tried again.
-func TestANodeThatCameIsNotAbsent(t *testing.T) {
+// A seed that joins this node is no longer reported, even before the next join attempt.
+func TestWarningsOmitSeedThatJoined(t *testing.T) {
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	address := lis.Addr().String()
 	_ = lis.Close()
-	patient := config("a", "1", address)
-	patient.Pace = time.Minute // and ten of them between two attempts
-	a := joined(t, patient)
+	slow := testConfig("a", "1", address)
+	slow.ProbeInterval = time.Minute // no second join attempt during the test
+	a := startNode(t, slow)
 	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0], address) {
 		t.Fatalf("got warnings %q, want the address", got)
 	}
-	late := config("b", "2", a.Addr())
+	late := testConfig("b", "2", a.Addr())
 	late.Listen = address
-	joined(t, late)
-	until(t, a, "b is there", names("b"))
+	startNode(t, late)
+	waitFor(t, a, "b is there", hasNames("b"))
 	if warnings := a.Warnings(); len(warnings) != 0 {
 		t.Errorf("got warnings %q, want none", warnings)
 	}
 }
 
-func TestOtherClustersAndKeysAreNotMet(t *testing.T) {
+func TestJoinRequiresSameLabelAndKey(t *testing.T) {
 	key := bytes.Repeat([]byte{7}, 32)
 	next := bytes.Repeat([]byte{9}, 32)
-	first := config("a", "1")
+	first := testConfig("a", "1")
 	first.Keys = [][]byte{key, next}
-	a := joined(t, first)
+	a := startNode(t, first)
 	for name, change := range map[string]func(*Config){
 		"label":  func(c *Config) { c.Label = "other" },
 		"key":    func(c *Config) { c.Keys = [][]byte{bytes.Repeat([]byte{8}, 32)} },
 		"no key": func(c *Config) { c.Keys = nil },
 	} {
-		cfg := config(name, name, a.Addr())
+		cfg := testConfig(name, name, a.Addr())
 		cfg.Keys = first.Keys[:1]
 		change(&cfg)
-		b := joined(t, cfg)
+		b := startNode(t, cfg)
 		if len(b.Members()) != 0 || len(b.Warnings()) != 1 {
 			t.Errorf("another %s: %+v, %q, want nobody and a warning", name, b.Members(), b.Warnings())
 		}
 	}
-	turned := config("b", "2", a.Addr())
-	turned.Keys = [][]byte{next, key}
-	b := joined(t, turned)
-	until(t, a, "the next key is understood", names("b"))
-	until(t, b, "the first key is understood", names("a"))
+	rotated := testConfig("b", "2", a.Addr())
+	rotated.Keys = [][]byte{next, key}
+	b := startNode(t, rotated)
+	waitFor(t, a, "the next key is understood", hasNames("b"))
+	waitFor(t, b, "the first key is understood", hasNames("a"))
 }
 
-func TestWhatANodeSaysIsNeverTooLong(t *testing.T) {
-	m := open(t, config("a", "1"))
+func TestOversizedMetadataIsRejected(t *testing.T) {
+	m := newNode(t, testConfig("a", "1"))
 	err := m.Join(t.Context(), strings.Repeat("x", 200)+":7070", strings.Repeat("y", 200)+":7071")
 	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "cluster.advertise") {
 		t.Errorf("got %v, want what to shorten", err)
 	}
-	cfg := config("a", "1")
+	cfg := testConfig("a", "1")
 	cfg.Version = strings.Repeat("v", 600)
 	if _, err := New(
 		t.Context(),
@@ -321,19 +321,21 @@ func TestParseKeys(t *testing.T) {
 	}
 }
 
-func TestVersionsMixButProtocolsAndDatabasesDoNot(t *testing.T) {
-	first := config("a", "1")
+func TestMembersNeedSameProtocolAndDatabase(t *testing.T) {
+	first := testConfig("a", "1")
 	first.Database = "plant"
-	a := joined(t, first)
-	newer := config("b", "2", a.Addr())
-	elsewhere := config("c", "3", a.Addr())
-	newer.Version, newer.Database, elsewhere.Database = "9.0.0", "plant", "trial"
-	joined(t, newer)
-	joined(t, elsewhere)
-	joined(t, config("d", "4", a.Addr())).updateSelf(func(m *Member) { m.Protocol = 99 })
-	until(t, a, "b is a member, c and d are named", func(members []Member) bool {
-		w := a.Rejected()
-		return names("b")(members) && len(w) == 2 && strings.Contains(w[0], `"c" records in another database`) &&
+	a := startNode(t, first)
+	newer := testConfig("b", "2", a.Addr())
+	elsewhere := testConfig("c", "3", a.Addr())
+	newer.Version = "9.0.0"
+	newer.Database = "plant"
+	elsewhere.Database = "trial"
+	startNode(t, newer)
+	startNode(t, elsewhere)
+	startNode(t, testConfig("d", "4", a.Addr())).updateSelf(func(m *Member) { m.Protocol = 99 })
+	waitFor(t, a, "b is a member, c and d are named", func(members []Member) bool {
+		w := a.RejectionWarnings()
+		return hasNames("b")(members) && len(w) == 2 && strings.Contains(w[0], `"c" records in another database`) &&
 			strings.Contains(w[1], `"d" (version "1.2.3") has protocol 99`)
 	})
 }

@@ -12,12 +12,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// gossipName is a node's name in memberlist. It has the start in it: under its old name on another port nobody would
-// have a restarted node for up to a minute.
+// gossipName is a node's name in memberlist. It includes the process ID: memberlist would reject a restarted node with
+// the old name and a new port for up to a minute.
 func gossipName(name, id string) string { return name + "/" + id }
 
-// encodeMeta writes what a node says of itself. Its length does not depend on what is ready, so that one that fits will
-// fit.
+// encodeMeta encodes a node's metadata. The size does not depend on the ReadySet's content, so metadata that fit once
+// still fit later.
 func encodeMeta(m Member) ([]byte, error) {
 	b, err := pb.Marshal(&assayv1.MemberMeta{
 		Store:    m.Store,
@@ -47,12 +47,14 @@ func encodeMeta(m Member) ([]byte, error) {
 	return b, nil
 }
 
-// decodeMember reads what came from another node, and keeps nothing of meta. False: it is no node of ours.
+// decodeMember parses another node's name and metadata, and reports whether they are valid. It does not retain meta.
 func decodeMember(name string, meta []byte) (Member, bool) {
 	cut := strings.LastIndexByte(name, '/')
+	if cut < 1 || len(name)-cut-1 != idBytes || !utf8.ValidString(name) {
+		return Member{}, false
+	}
 	var m assayv1.MemberMeta
-	if cut < 1 || len(name)-cut-1 != idBytes || !utf8.ValidString(name) || pb.Unmarshal(meta, &m) != nil ||
-		m.GetStore() == "" {
+	if pb.Unmarshal(meta, &m) != nil || m.GetStore() == "" {
 		return Member{}, false
 	}
 	got := Member{
@@ -66,8 +68,8 @@ func decodeMember(name string, meta []byte) (Member, bool) {
 		Draining: m.GetDraining(),
 		Database: m.GetDatabase(),
 	}
-	if len(m.GetReady()) == readyBytes { // a filter of another size cannot be read: it has nothing that we know of
-		got.Ready = Ready(m.GetReady())
+	if len(m.GetReady()) == readyBytes { // a filter of another size is treated as empty
+		got.Ready = ReadySet(m.GetReady())
 	}
 	return got, true
 }

@@ -2,7 +2,7 @@ package cluster
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// collector shows the other nodes as this one knows them. A member that is gone leaves no series behind.
+// collector exports metrics of the current members, so that a departed member leaves no stale series.
 type collector struct{ m *Membership }
 
 var (
@@ -53,7 +53,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	gauge(membersDesc, float64(len(members)))
-	seen := map[string]bool{} // two nodes of one name would be one series twice, and no metric at all
+	seen := map[string]bool{} // a duplicate series would fail the whole scrape
 	own := c.m.Self().Ready
 	for _, m := range members {
 		if seen[m.Name] {
@@ -61,7 +61,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		seen[m.Name] = true
 		gauge(infoDesc, 1, m.Name, m.Version)
-		if m.Heard.IsZero() {
+		if m.LoadReceivedAt.IsZero() {
 			continue
 		}
 		differs := 0.0

@@ -24,8 +24,8 @@ const (
 // Versions returns the versions of a model on each other node that answers, by node.
 func (p *Peers) Versions(ctx context.Context, model string) map[string][]inspection.ModelRef {
 	all := map[string][]inspection.ModelRef{}
-	for _, member := range p.alive() {
-		conn, err := p.conns.to(member)
+	for _, member := range p.liveMembers() {
+		conn, err := p.conns.get(member)
 		if err != nil {
 			continue
 		}
@@ -55,12 +55,12 @@ func (p *Peers) CopyModel(ctx context.Context, node string, ref inspection.Model
 }
 
 func (p *Peers) copyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error {
-	members := p.alive()
+	members := p.liveMembers()
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
 	if i < 0 {
 		return errors.New("it has left the cluster: try again")
 	}
-	conn, err := p.conns.to(members[i])
+	conn, err := p.conns.get(members[i])
 	if err != nil {
 		return err
 	}
@@ -97,9 +97,9 @@ func (p *Peers) copyModel(ctx context.Context, node string, ref inspection.Model
 	return err
 }
 
-// RecipesOf names the recipes of other nodes that judge with a model version.
-func (p *Peers) RecipesOf(ctx context.Context, model inspection.ModelRef) (names []string) {
-	for _, recipes := range p.Judged(ctx) {
+// RecipesUsing lists the recipes on other nodes that use a model version.
+func (p *Peers) RecipesUsing(ctx context.Context, model inspection.ModelRef) (names []string) {
+	for _, recipes := range p.RecipeStates(ctx) {
 		for _, j := range recipes {
 			if j.Model == model {
 				names = append(names, j.Recipe.Name)

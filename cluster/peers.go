@@ -23,7 +23,8 @@ const (
 	imageTimeout   = 20 * time.Second
 )
 
-// Images are those that this node can read. For another node's, Open returns ErrNotFound and says where it is.
+// Images opens the images stored on this node. For an image on another node, Open returns ErrNotFound and an ImageInfo
+// that names the node.
 type Images interface {
 	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
 }
@@ -34,7 +35,7 @@ type Peers struct {
 	name    string
 	images  Images
 	members func() []Member
-	conns   conns
+	conns   connPool
 }
 
 // NewPeers returns the peers of the node called name. Close must be called.
@@ -43,19 +44,19 @@ func NewPeers(name string, images Images, members func() []Member, to Transport)
 		name:    name,
 		images:  images,
 		members: members,
-		conns:   conns{transport: to},
+		conns:   connPool{transport: to},
 	}
 }
 
 // Close ends the connections to other nodes.
 func (p *Peers) Close(context.Context) error {
-	p.conns.keepOnly(nil)
+	p.conns.retain(nil)
 	return nil
 }
 
-func (p *Peers) alive() []Member {
+func (p *Peers) liveMembers() []Member {
 	members := p.members()
-	p.conns.keepOnly(members)
+	p.conns.retain(members)
 	return members
 }
 
@@ -65,7 +66,7 @@ func (p *Peers) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCl
 	if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImageKept || info.Node == p.name {
 		return content, info, err
 	}
-	resp, err := p.fetch(ctx, info.Node, id)
+	resp, err := p.fetchResult(ctx, info.Node, id)
 	if err != nil {
 		return nil, info, fmt.Errorf(
 			"%w: the image is on node %s, which does not answer (%s): start that node, and ask again",
@@ -86,18 +87,22 @@ func (p *Peers) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCl
 	return fetchedImage{bytes.NewReader(resp.GetImage())}, info, nil
 }
 
-func (p *Peers) fetch(ctx context.Context, node string, id inspection.ResultID) (*assayv1.GetResultResponse, error) {
-	members := p.alive()
+func (p *Peers) fetchResult(
+	ctx context.Context,
+	node string,
+	id inspection.ResultID,
+) (*assayv1.GetResultResponse, error) {
+	members := p.liveMembers()
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
 	if i < 0 {
 		return nil, errors.New("it is not in the cluster now")
 	}
-	conn, err := p.conns.to(members[i])
+	conn, err := p.conns.get(members[i])
 	if err != nil {
 		return nil, err
 	}
-	ctx, end := context.WithTimeout(ctx, imageTimeout)
-	defer end()
+	ctx, cancel := context.WithTimeout(ctx, imageTimeout)
+	defer cancel()
 	req := &assayv1.GetResultRequest{Id: string(id), WithImage: true}
 	return assayv1.NewResultServiceClient(conn).GetResult(ctx, req, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 }

@@ -12,24 +12,24 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// roster holds who is alive. It does no I/O and waits for nobody: memberlist calls it while it holds its own locks.
+// roster holds the live members. It must not block or do I/O: memberlist calls it with its locks held.
 type roster struct {
-	self Member // as at its start
+	self Member // as it was at startup
 
-	list atomic.Pointer[[]Member] // what Members returns; never changed, but replaced
+	list atomic.Pointer[[]Member] // copy-on-write snapshot that Members returns
 
 	mu sync.Mutex
-	// by ID, as gossip says: a start that was replaced among them, until it is found dead
+	// alive is keyed by ID. It includes a restarted node's old process until gossip declares it dead.
 	alive   map[string]*rosterEntry
-	seqs    map[string]uint32 // number of the last load message, by ID
+	seqs    map[string]uint32 // latest load sequence number, by ID
 	changed syncutil.Broadcast
 }
 
-// rosterEntry is a node that is alive, and where it gossips.
+// rosterEntry is a live member and its gossip address.
 type rosterEntry struct {
 	Member
-	at       netip.AddrPort
-	rejected error // why its last handshake proved nothing; nil: it did, or there was none
+	gossipAddr   netip.AddrPort
+	handshakeErr error // error of the last handshake, if it failed
 }
 
 func newRoster(self Member) *roster {
@@ -42,7 +42,7 @@ func newRoster(self Member) *roster {
 	return r
 }
 
-// upsert takes what gossip says of a node that is alive.
+// upsert adds a live member or updates its metadata.
 func (r *roster) upsert(m Member, at netip.AddrPort) {
 	if m.ID == r.self.ID {
 		return
@@ -51,10 +51,10 @@ func (r *roster) upsert(m Member, at netip.AddrPort) {
 	defer r.mu.Unlock()
 	if old := r.alive[m.ID]; old != nil {
 		m.Load = old.Load
-		m.Heard = old.Heard
+		m.LoadReceivedAt = old.LoadReceivedAt
 		m.Verified = old.Verified && old.endpoint() == m.endpoint()
 	}
-	r.alive[m.ID] = &rosterEntry{Member: m, at: at}
+	r.alive[m.ID] = &rosterEntry{Member: m, gossipAddr: at}
 	r.publish(true)
 }
 
@@ -67,7 +67,7 @@ func (r *roster) leave(id string) {
 	r.publish(true)
 }
 
-// updateLoad takes a load message, and says whether it was news.
+// updateLoad applies a load message, and reports whether it was newer than the previous one.
 func (r *roster) updateLoad(msg loadMessage, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,12 +77,12 @@ func (r *roster) updateLoad(msg loadMessage, now time.Time) bool {
 	}
 	r.seqs[msg.ID] = msg.Seq
 	m.Load = msg.Load
-	m.Heard = now
+	m.LoadReceivedAt = now
 	r.publish(false)
 	return true
 }
 
-// publish makes the list that others see. mu is held.
+// publish rebuilds the snapshot from the latest process of each compatible node. mu must be held.
 func (r *roster) publish(notify bool) {
 	latest := map[[2]string]string{{r.self.Name, r.self.Store}: r.self.ID}
 	for _, m := range r.alive {
@@ -91,7 +91,7 @@ func (r *roster) publish(notify bool) {
 	}
 	list := make([]Member, 0, len(r.alive))
 	for _, m := range r.alive {
-		if m.GRPC != "" && r.self.mismatch(m.Member) == "" && latest[[2]string{m.Name, m.Store}] == m.ID {
+		if m.GRPC != "" && r.self.incompatibility(m.Member) == "" && latest[[2]string{m.Name, m.Store}] == m.ID {
 			list = append(list, m.Member)
 		}
 	}
@@ -104,26 +104,26 @@ func (r *roster) publish(notify bool) {
 	}
 }
 
-// nameConflicts returns who has this node's name and is no earlier start of it. One with the same data on the same
-// machine is: the data directory is locked.
+// nameConflicts returns the members that have this node's name, except its own earlier processes. The same store on
+// the same machine implies an earlier process, because the data directory is locked.
 func (r *roster) nameConflicts(here netip.Addr) []rosterEntry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var found []rosterEntry
 	for _, id := range slices.Sorted(maps.Keys(r.alive)) {
-		if m := r.alive[id]; m.Name == r.self.Name && (m.Store != r.self.Store || m.at.Addr() != here) {
+		if m := r.alive[id]; m.Name == r.self.Name && (m.Store != r.self.Store || m.gossipAddr.Addr() != here) {
 			found = append(found, *m)
 		}
 	}
 	return found
 }
 
-// addresses returns where the members gossip.
+// addresses returns the members' gossip addresses.
 func (r *roster) addresses() (all []netip.AddrPort) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range *r.list.Load() {
-		all = append(all, r.alive[m.ID].at)
+		all = append(all, r.alive[m.ID].gossipAddr)
 	}
 	return all
 }

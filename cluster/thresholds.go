@@ -18,14 +18,14 @@ import (
 
 const applyTimeout = 30 * time.Second
 
-// WithRecipe says of each other member whether it may have a recipe. One that does not answer may.
-func (p *Peers) WithRecipe(ctx context.Context, recipe string) map[string]bool {
-	judged := p.Judged(ctx)
+// MayHaveRecipe reports for each member whether it has a recipe. A member that does not answer counts as having it.
+func (p *Peers) MayHaveRecipe(ctx context.Context, recipe string) map[string]bool {
+	states := p.RecipeStates(ctx)
 	members := map[string]bool{}
-	for _, m := range p.alive() {
-		recipes, answered := judged[m.Name]
+	for _, m := range p.liveMembers() {
+		recipes, answered := states[m.Name]
 		members[m.Name] = !answered ||
-			slices.ContainsFunc(recipes, func(j Judged) bool {
+			slices.ContainsFunc(recipes, func(j RecipeState) bool {
 				return j.Recipe.Name == recipe
 			})
 	}
@@ -34,14 +34,14 @@ func (p *Peers) WithRecipe(ctx context.Context, recipe string) map[string]bool {
 
 // ApplyThresholds has another node edit its recipe file. The error's text is meant for the author of the change.
 func (p *Peers) ApplyThresholds(ctx context.Context, node string, c inspection.ThresholdChange) error {
-	members := p.alive()
+	members := p.liveMembers()
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
 	if i < 0 {
 		return errors.New("it has just left the cluster: see 'assay cluster'")
 	}
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
-	conn, err := p.conns.to(members[i])
+	conn, err := p.conns.get(members[i])
 	if err == nil {
 		req := &assayv1.ApplyThresholdsRequest{Change: proto.FromThresholdChange(c), At: timestamppb.New(c.At)}
 		_, err = assayv1.NewThresholdServiceClient(conn).ApplyThresholds(ctx, req)

@@ -17,24 +17,20 @@ type Transport func(to Member) credentials.TransportCredentials
 
 // Connect returns a connection to a member, which the caller must close. The handshake happens at the first call.
 func (t Transport) Connect(to Member) (*grpc.ClientConn, error) {
-	var secure []grpc.DialOption
-	if t != nil {
-		secure = append(secure, grpc.WithTransportCredentials(t(to)))
+	retry := backoff.Config{
+		BaseDelay:  100 * time.Millisecond,
+		Multiplier: 1.6,
+		Jitter:     0.2,
+		MaxDelay:   2 * time.Second,
 	}
-	return proto.Connect(to.GRPC, append(
-		append(proto.DialOptions(), secure...),
-		// ends calls to a node that hangs
+	options := append(
+		proto.DialOptions(),
+		// Keepalive pings end the calls to a node that hangs.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
-		grpc.WithConnectParams(
-			grpc.ConnectParams{
-				Backoff: backoff.Config{
-					BaseDelay:  100 * time.Millisecond,
-					Multiplier: 1.6,
-					Jitter:     0.2,
-					MaxDelay:   2 * time.Second,
-				},
-				MinConnectTimeout: 2 * time.Second,
-			},
-		),
-	)...)
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 2 * time.Second}),
+	)
+	if t != nil {
+		options = append(options, grpc.WithTransportCredentials(t(to)))
+	}
+	return proto.Connect(to.GRPC, options...)
 }

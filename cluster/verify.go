@@ -13,50 +13,52 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// reverifyPaces is how many paces a member stays verified without another handshake: certificates can be revoked.
-const reverifyPaces = 10
+// reverifyIntervals is the number of probe intervals between handshakes with a verified member. Certificates can be
+// revoked.
+const reverifyIntervals = 10
 
-// verifyMembers sets Member.Verified until ctx ends. This node's own calls do not depend on it, for each connection
-// has its handshake. Cameras do: they fail over to the addresses that a node names, and take verdicts from there.
+// verifyMembers maintains Member.Verified until ctx ends. This node's own calls do not need it, because each
+// connection has its own handshake. Cameras do: they fail over to the addresses that a node lists, and trust the
+// verdicts from there.
 func (m *Membership) verifyMembers(ctx context.Context) {
 	for round := 0; ctx.Err() == nil; round++ {
 		changed := m.Changed()
 		var handshakes sync.WaitGroup
-		for _, o := range m.Members() {
-			if !o.Verified || round%reverifyPaces == 0 {
-				handshakes.Go(func() { m.verify(ctx, o) })
+		for _, peer := range m.Members() {
+			if !peer.Verified || round%reverifyIntervals == 0 {
+				handshakes.Go(func() { m.verify(ctx, peer) })
 			}
 		}
 		handshakes.Wait()
 		select {
 		case <-changed:
-		case <-time.After(m.cfg.Pace):
+		case <-time.After(m.cfg.ProbeInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (m *Membership) verify(ctx context.Context, o Member) {
-	ctx, cancel := context.WithTimeout(ctx, dialTime)
+func (m *Membership) verify(ctx context.Context, peer Member) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", o.GRPC)
+	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", peer.GRPC)
 	if err != nil {
-		return // gossip finds out whether it is dead
+		return // failure detection is gossip's job
 	}
 	defer raw.Close()
-	conn, _, err := m.cfg.Transport(o).ClientHandshake(ctx, o.GRPC, raw)
+	conn, _, err := m.cfg.Transport(peer).ClientHandshake(ctx, peer.GRPC, raw)
 	if err == nil {
 		_ = conn.Close()
 	} else if !errors.Is(err, inspection.ErrUnauthenticated) && !errors.As(err, new(tls.RecordHeaderError)) {
-		return // it is busy, starting or stopping, which says nothing about who it is
+		return // a transient error says nothing about its identity
 	}
-	if m.roster.setVerified(o, err) {
+	if m.roster.setVerified(peer, err) {
 		m.log.Warn(
 			"a member does not prove that it is a node: nothing is exchanged with it",
 			"member",
-			o.Name,
+			peer.Name,
 			"grpc",
-			o.GRPC,
+			peer.GRPC,
 			"err",
 			err,
 		)
@@ -64,15 +66,15 @@ func (m *Membership) verify(ctx context.Context, o Member) {
 }
 
 // setVerified records the outcome of a handshake, and reports whether it is a new rejection.
-func (r *roster) setVerified(o Member, rejected error) (first bool) {
+func (r *roster) setVerified(peer Member, rejected error) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m := r.alive[o.ID]
-	if m == nil || m.endpoint() != o.endpoint() {
+	m := r.alive[peer.ID]
+	if m == nil || m.endpoint() != peer.endpoint() {
 		return false
 	}
-	first = rejected != nil && m.rejected == nil
-	m.rejected = rejected
+	first = rejected != nil && m.handshakeErr == nil
+	m.handshakeErr = rejected
 	if verified := rejected == nil; verified != m.Verified {
 		m.Verified = verified
 		r.publish(true)
@@ -80,20 +82,19 @@ func (r *roster) setVerified(o Member, rejected error) (first bool) {
 	return first
 }
 
-// Rejected returns a warning for each member that failed to prove that it is a node, or has another protocol or
-// database.
-func (m *Membership) Rejected() (warnings []string) {
+// RejectionWarnings returns a warning for each member that failed verification or has another protocol or database.
+func (m *Membership) RejectionWarnings() (warnings []string) {
 	m.roster.mu.Lock()
 	defer m.roster.mu.Unlock()
-	for _, o := range m.roster.alive {
-		if why := m.roster.self.mismatch(o.Member); why != "" {
+	for _, peer := range m.roster.alive {
+		if why := m.roster.self.incompatibility(peer.Member); why != "" {
 			warnings = append(warnings, why)
 		}
-		if o.rejected != nil {
+		if peer.handshakeErr != nil {
 			warnings = append(warnings, fmt.Sprintf("member %q at %q does not prove that it is a node: %v: "+
 				"if it is yours, give it a certificate for its node.name (docs/security.md, Nodes); "+
 				"if not, stop it and set a new cluster.key_file",
-				o.Name, o.GRPC, o.rejected))
+				peer.Name, peer.GRPC, peer.handshakeErr))
 		}
 	}
 	slices.Sort(warnings)

@@ -1,9 +1,9 @@
-// Package routing forwards a frame to the node that will have judged it first.
+// Package routing forwards a frame to the node that will finish it first.
 //
-// For each frame, Router compares the local engine with two members drawn at random. A member's finishing time comes
-// from its latest quote, the backlog that this node has there, and the network latency (peerstate.go). If the member
-// refuses, fails or falls silent, the local engine judges the frame (send.go). The node that received a frame always
-// records it.
+// Router uses the power of two choices: for each frame it compares the local engine with two randomly sampled members.
+// A member's finish time is estimated from its latest quote, this node's backlog there, and the network latency
+// (peerstate.go). If the member refuses, fails or stops responding, the local engine judges the frame (forward.go).
+// The node that received a frame always records it.
 //
 // The package only reads the member list of package cluster. It does not gossip, judge or record.
 package routing

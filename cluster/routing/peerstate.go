@@ -8,74 +8,78 @@ import (
 )
 
 const (
-	// quoteTTL is for how long a node's quote is valid; then it is asked again, and its gossiped load counts meanwhile.
+	// quoteTTL is how long a quote is valid. After that the peer is probed, and its gossiped load is used meanwhile.
 	quoteTTL = 100 * time.Millisecond
-	// grace is how late an answer may be, beside half of its forecast, before its node counts as silent.
-	grace = 20 * time.Millisecond
-	// Latency is estimated if no frame was sent for latencyTTL: a network of 1 Gbit/s, and a millisecond for all else.
+	// overdueGrace is the fixed part of route.probeGrace.
+	overdueGrace = 20 * time.Millisecond
+	// A measured latency is valid for latencyTTL. Without one, assume 1 Gbit/s plus one millisecond.
 	latencyTTL            = time.Second
 	assumedBytesPerSecond = 100_000_000
 	minLatency            = time.Millisecond
-	// maxKinds bounds what is kept of one node: recipes have revisions.
-	maxKinds = 256
+	// maxQuotes bounds the quotes per peer; each recipe revision adds one.
+	maxQuotes = 256
 )
 
-// kind is what frames have in common that take about the same time: the digests of their recipe and model.
-type kind struct{ recipe, model string }
+// workloadKey groups frames of similar cost by the digests of their recipe and model.
+type workloadKey struct{ recipe, model string }
 
-// backlog is the work that this node has in flight on a node, itself included, in time: each frame counts for as long
-// as it makes the next one wait.
+// backlog is the work that this node has in flight on one node, which may be itself. A frame's cost is the time by
+// which it delays the next frame.
 type backlog struct {
-	pending time.Duration // of frames without an answer
-	until   time.Time     // when the node would be through with them if it had nothing else to do
+	pending   time.Duration // total cost of the unanswered frames
+	busyUntil time.Time     // when the node would finish them if it had no other work
 }
 
-func (t *backlog) add(each time.Duration, now time.Time) {
-	if t.until.Before(now) {
-		t.until = now
+func (t *backlog) add(cost time.Duration, now time.Time) {
+	if t.busyUntil.Before(now) {
+		t.busyUntil = now
 	}
-	t.pending, t.until = t.pending+each, t.until.Add(each)
+	t.pending += cost
+	t.busyUntil = t.busyUntil.Add(cost)
 }
 
-func (t *backlog) settle(each time.Duration) {
-	if t.pending -= each; t.pending <= 0 {
+func (t *backlog) remove(cost time.Duration) {
+	t.pending -= cost
+	if t.pending <= 0 {
 		*t = backlog{}
 	}
 }
 
-// done returns after how long a node can be done with another frame at the earliest, by what it has of this node alone.
-func (t *backlog) done(f inspection.Forecast, now time.Time) time.Duration {
-	return max(f.Done(), t.until.Sub(now)+f.Each, t.pending-f.Takes/2+f.Each) // what runs is half done on average
+// finishTime returns a lower bound on the time that the node needs to finish one more frame.
+func (t *backlog) finishTime(f inspection.Forecast, now time.Time) time.Duration {
+	afterBacklog := t.busyUntil.Sub(now) + f.Each
+	afterPending := t.pending - f.Takes/2 + f.Each // a running frame is half done on average
+	return max(f.Done(), afterBacklog, afterPending)
 }
 
-// peerState is what is known of one other node. It belongs to Router.mu.
+// peerState is the router's view of one other node. Router.mu guards it.
 type peerState struct {
 	member    cluster.Member
 	conn      peer      // nil until something is sent
-	lastReply time.Time // when it said anything last
-	silent    bool      // an answer is overdue or a call broke: it gets no frame until it speaks
-	lastProbe time.Time // when it was asked last
-	probing   bool      // the answer is not here yet
+	lastReply time.Time // time of the last reply
+	suspended bool      // after a timeout or a failed call: no frames until it replies again
+	lastProbe time.Time // time of the last probe
+	probing   bool      // a probe is in flight
 	backlog   backlog
-	sent      time.Duration // what its frames of this node ever counted
-	quotes    map[kind]*quote
+	totalSent time.Duration // cumulative cost of all frames forwarded to it
+	quotes    map[workloadKey]*quote
 }
 
 // quote is a node's latest forecast for frames of one kind.
 type quote struct {
 	forecast       inspection.Forecast
-	at             time.Time     // when it came
-	sent           time.Duration // peerState.sent then
+	receivedAt     time.Time
+	totalSentThen  time.Duration // peerState.totalSent when the quote was received
 	latency        time.Duration // network time of the last frame, there and back
 	latencyAt      time.Time
-	readyAtRefusal cluster.Ready // its metadata when it refused such a frame as not ready
+	readyAtRefusal cluster.ReadySet // the peer's ReadySet when it refused as not ready
 	refused        bool
 }
 
-func (p *peerState) quoteFor(k kind) *quote {
+func (p *peerState) quoteFor(k workloadKey) *quote {
 	q := p.quotes[k]
 	if q == nil {
-		if len(p.quotes) >= maxKinds {
+		if len(p.quotes) >= maxQuotes {
 			clear(p.quotes)
 		}
 		q = &quote{}
@@ -91,7 +95,7 @@ func (p *peerState) accepts(job inspection.Job, q *quote) bool {
 		!(q.refused && q.readyAtRefusal == m.Ready)
 }
 
-// expectedLatency returns how much longer a frame takes there, because it is sent there and back.
+// expectedLatency returns the expected round-trip network time of a frame.
 func (q *quote) expectedLatency(job inspection.Job, now time.Time) time.Duration {
 	if now.Sub(q.latencyAt) < latencyTTL {
 		return q.latency
@@ -99,18 +103,19 @@ func (q *quote) expectedLatency(job inspection.Job, now time.Time) time.Duration
 	return minLatency + time.Duration(job.Frame.Image.Data.Len())*time.Second/assumedBytesPerSecond
 }
 
-// forecast returns when the node would be done with another frame. local is this node's own forecast: the other one is
-// taken to be as fast as long as it said nothing.
+// forecast estimates when the peer would finish one more frame. A peer without a quote is assumed to be as fast as
+// local, this node's own forecast.
 func (p *peerState) forecast(q *quote, local inspection.Forecast, now time.Time) inspection.Forecast {
-	f, age := q.forecast, now.Sub(q.at)
+	f := q.forecast
+	age := now.Sub(q.receivedAt)
 	switch {
 	case age >= quoteTTL:
 		if !f.Known() {
 			f = local
 		}
 		f.Wait = p.member.Load.Wait
-	case f.Wait > 0: // all its threads are busy: what was sent since waits too
-		f.Wait = max(f.Wait+p.sent-q.sent-age, 0)
+	case f.Wait > 0: // all its threads are busy, so frames sent since the quote queue up
+		f.Wait = max(f.Wait+p.totalSent-q.totalSentThen-age, 0)
 	}
 	return f
 }
@@ -118,17 +123,17 @@ func (p *peerState) forecast(q *quote, local inspection.Forecast, now time.Time)
 // recordForecast notes a forecast that came with an answer.
 func (p *peerState) recordForecast(q *quote, f inspection.Forecast, now time.Time) {
 	p.lastReply = now
-	p.silent = false
+	p.suspended = false
 	if f.Known() {
 		q.forecast = f
-		q.at = now
-		q.sent = p.sent
+		q.receivedAt = now
+		q.totalSentThen = p.totalSent
 	}
 }
 
-// recordRefusal notes why the node did not judge a frame. One that lacks the recipe or the model is not asked again
-// before its metadata change; ready is what they were when the frame was sent.
-func (q *quote) recordRefusal(reason inspection.Reason, ready cluster.Ready) {
+// recordRefusal remembers a not-ready refusal, so that the peer is skipped until its ReadySet changes. ready is the
+// set at the time the frame was sent.
+func (q *quote) recordRefusal(reason inspection.Reason, ready cluster.ReadySet) {
 	if reason == inspection.ReasonModelNotReady {
 		q.readyAtRefusal = ready
 		q.refused = true

@@ -17,35 +17,35 @@ import (
 )
 
 const (
-	// draws is how many other nodes are looked at for a frame. Were it all, every node would choose the same one.
-	draws = 2
-	// minGain is by which share of its own time a frame must be done sooner elsewhere: sending costs both nodes time.
+	// candidates is the number of peers sampled per frame (power of two choices). Comparing all peers would make every
+	// node pick the same one.
+	candidates = 2
+	// minGain is the fraction of the local processing time that forwarding must save, because it costs both nodes CPU.
 	minGain = 1.0 / 8
 	// probeTimeout bounds a request for a quote.
 	probeTimeout = 2 * time.Second
 )
 
-// Engine judges on this node and says when it would.
+// Engine judges frames on this node and forecasts when it would finish one.
 type Engine interface {
 	inspection.Inspector
 	// Forecast is the zero value where nothing is known.
 	Forecast(job inspection.Job) inspection.Forecast
 }
 
-// Router is an inspection.Inspector that lets a frame be judged where that is done first: by this node's engine, or by
-// one of two other nodes that are drawn for each frame. A frame is sent on at most once, and what comes of it is this
-// node's to record.
+// Router is an inspection.Inspector that runs each frame where it finishes first: on the local engine or on one of two
+// randomly sampled peers. A frame is forwarded at most once, and this node records the result.
 type Router struct {
 	local   Engine
 	members func() []cluster.Member
 	dial    func(to cluster.Member) (peer, error)
 	log     *slog.Logger
 	frames  *prometheus.CounterVec
-	silent  prometheus.Counter
+	hedged  prometheus.Counter
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
-	work sync.WaitGroup
+	wg   sync.WaitGroup
 
 	mu      sync.Mutex
 	closed  bool
@@ -55,16 +55,16 @@ type Router struct {
 
 var _ inspection.Inspector = (*Router)(nil)
 
-// What came of a frame that was sent to another node.
+// Values of the outcome label of forwarded frames.
 const (
-	judged    = "judged"
-	refused   = "refused"
-	broken    = "broken"    // the call ended without an answer
-	abandoned = "abandoned" // nobody waited for it any more: this node was first, or the frame was given up
+	outcomeJudged    = "judged"
+	outcomeRefused   = "refused"
+	outcomeBroken    = "broken"    // the call ended without an answer
+	outcomeAbandoned = "abandoned" // the local engine finished first, or the frame was cancelled
 )
 
-// NewRouter returns a router over this node's engine. members returns the other nodes, see cluster.Membership.Members.
-// Close must be called when no frame is under way any more.
+// NewRouter returns a router over the local engine. members returns the other nodes; see cluster.Membership.Members.
+// Call Close once no frame is in flight.
 func NewRouter(
 	local Engine,
 	members func() []cluster.Member,
@@ -86,14 +86,14 @@ func NewRouter(
 			},
 			[]string{"outcome"},
 		),
-		silent: f.NewCounter(
+		hedged: f.NewCounter(
 			prometheus.CounterOpts{
 				Name: "assay_cluster_silent_total",
 				Help: "Frames that were begun here too because the node that had them fell silent.",
 			},
 		),
 	}
-	for _, outcome := range []string{judged, refused, broken, abandoned} {
+	for _, outcome := range []string{outcomeJudged, outcomeRefused, outcomeBroken, outcomeAbandoned} {
 		r.frames.WithLabelValues(outcome)
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
@@ -106,12 +106,12 @@ func (r *Router) Close(context.Context) error {
 	r.closed = true
 	r.mu.Unlock()
 	r.stop()
-	r.work.Wait()
+	r.wg.Wait()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var errs []error
 	for id := range r.peers {
-		errs = append(errs, r.forget(id))
+		errs = append(errs, r.removePeer(id))
 	}
 	return errors.Join(errs...)
 }
@@ -125,47 +125,46 @@ func (r *Router) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	if !local.Known() {
 		return r.local.Inspect(ctx, job)
 	}
-	if t := r.choose(
-		job,
-		local,
-	); t != nil { //nolint:contextcheck // its probes outlive the frame and end with the router
-		return r.send(ctx, job, t)
+	target := r.choose(job, local) //nolint:contextcheck // its probes outlive the frame and end with the router
+	if target != nil {
+		return r.forward(ctx, job, target)
 	}
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.backlog.settle(local.Each)
+		r.backlog.remove(local.Each)
 	}()
 	return r.local.Inspect(ctx, job)
 }
 
-// mustStayLocal reports whether a frame is judged locally in any case. Only this node knows that an image is
-// repeated; and a frame that ended without an answer before may be one that kills nodes.
+// mustStayLocal reports whether a frame must not be forwarded. Only this node can detect a repeated image, and a
+// redelivered frame may be a poison message that crashes nodes.
 func mustStayLocal(job inspection.Job) bool {
 	return job.Recipe == nil || job.Repeated || job.Frame.Attempt > 1
 }
 
 // route is the decision to forward one frame.
 type route struct {
-	to              *peerState
+	peer            *peerState
 	quote           *quote
-	ready           cluster.Ready // the node's metadata when it was chosen
-	each            time.Duration // what the frame counts there
+	ready           cluster.ReadySet // the peer's ReadySet when it was chosen
+	cost            time.Duration    // added to the peer's backlog
 	expectedLatency time.Duration
-	done            time.Duration // when the answer is expected, from the start
+	expectedTime    time.Duration // expected time from sending to the answer
 }
 
-// choose returns the route to a node that is done with a frame sooner than this one, or nil.
+// choose returns a route to the best sampled peer, or nil if the local engine is faster. It adds the frame to the
+// backlog of the chosen node.
 func (r *Router) choose(job inspection.Job, local inspection.Forecast) (best *route) {
 	members := r.members()
 	now := time.Now()
-	k := kind{job.Recipe.Digest, job.Model.Digest}
+	k := workloadKey{job.Recipe.Digest, job.Model.Digest}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	least := r.backlog.done(local, now) - time.Duration(minGain*float64(local.Takes))
-	drawn := 0
+	bestTime := r.backlog.finishTime(local, now) - time.Duration(minGain*float64(local.Takes))
+	sampled := 0
 	for _, i := range rand.Perm(len(members)) {
-		if drawn == draws {
+		if sampled == candidates {
 			break
 		}
 		p := r.stateOf(&members[i], members)
@@ -173,31 +172,31 @@ func (r *Router) choose(job inspection.Job, local inspection.Forecast) (best *ro
 		if !p.accepts(job, q) {
 			continue
 		}
-		stale := now.Sub(q.at) >= quoteTTL
+		stale := now.Sub(q.receivedAt) >= quoteTTL
 		if stale && !job.Deadline.IsZero() && p.member.Load.Wait > job.Deadline.Sub(now) {
 			continue
 		}
 		if p.conn == nil && !r.connect(p) {
 			continue
 		}
-		if (stale || p.silent) && now.Sub(p.lastProbe) >= quoteTTL {
+		if (stale || p.suspended) && now.Sub(p.lastProbe) >= quoteTTL {
 			r.probe(p, q, job, now)
 		}
-		if p.silent {
+		if p.suspended {
 			continue
 		}
-		drawn++
+		sampled++
 		f := p.forecast(q, local, now)
 		latency := q.expectedLatency(job, now)
-		if done := p.backlog.done(f, now) + latency; done < least {
-			least = done
+		if done := p.backlog.finishTime(f, now) + latency; done < bestTime {
+			bestTime = done
 			best = &route{
-				to:              p,
+				peer:            p,
 				quote:           q,
 				ready:           p.member.Ready,
-				each:            f.Each,
+				cost:            f.Each,
 				expectedLatency: latency,
-				done:            done,
+				expectedTime:    done,
 			}
 		}
 	}
@@ -205,12 +204,12 @@ func (r *Router) choose(job inspection.Job, local inspection.Forecast) (best *ro
 		r.backlog.add(local.Each, now)
 		return nil
 	}
-	best.to.backlog.add(best.each, now)
-	best.to.sent += best.each
+	best.peer.backlog.add(best.cost, now)
+	best.peer.totalSent += best.cost
 	return best
 }
 
-// stateOf returns what is known of a member. mu is held.
+// stateOf returns a member's state. On first use it creates the state and removes departed peers. mu must be held.
 func (r *Router) stateOf(m *cluster.Member, all []cluster.Member) *peerState {
 	p := r.peers[m.ID]
 	if p == nil {
@@ -218,18 +217,18 @@ func (r *Router) stateOf(m *cluster.Member, all []cluster.Member) *peerState {
 			if !slices.ContainsFunc(all, func(m cluster.Member) bool {
 				return m.ID == id
 			}) {
-				_ = r.forget(id) // it is gone
+				_ = r.removePeer(id) // it is gone
 			}
 		}
-		p = &peerState{quotes: map[kind]*quote{}}
+		p = &peerState{quotes: map[workloadKey]*quote{}}
 		r.peers[m.ID] = p
 	}
 	p.member = *m
 	return p
 }
 
-// forget closes the connection to a node; what is in flight there is judged here. mu is held.
-func (r *Router) forget(id string) error {
+// removePeer closes a peer's connection. Frames in flight there fall back to the local engine. mu must be held.
+func (r *Router) removePeer(id string) error {
 	p := r.peers[id]
 	delete(r.peers, id)
 	if p.conn == nil {
@@ -249,8 +248,7 @@ func (r *Router) connect(p *peerState) bool {
 	return true
 }
 
-// probe asks a node when it would be done with a frame like this one, unless it has not answered the last question. mu
-// is held.
+// probe requests a quote for a frame like job in the background, unless a probe is already in flight. mu must be held.
 func (r *Router) probe(p *peerState, q *quote, job inspection.Job, now time.Time) {
 	if r.closed || p.probing {
 		return
@@ -259,28 +257,30 @@ func (r *Router) probe(p *peerState, q *quote, job inspection.Job, now time.Time
 	p.lastProbe = now
 	conn := p.conn
 	ready := p.member.Ready
-	whole := r.local.Forecast(job)
+	withImage := r.local.Forecast(job)
 	job.Frame.Image.Data = nil
-	bare := r.local.Forecast(job)
-	r.work.Go(func() {
-		ctx, end := context.WithTimeout(r.ctx, probeTimeout)
-		defer end()
-		answer, err := r.judgeAt(ctx, conn, job, 0, true)
+	withoutImage := r.local.Forecast(job)
+	r.wg.Go(func() {
+		ctx, cancel := context.WithTimeout(r.ctx, probeTimeout)
+		defer cancel()
+		answer, err := r.judgeGuarded(ctx, conn, job, 0, true)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if p.probing = false; err != nil {
+		p.probing = false
+		if err != nil {
 			return
 		}
 		q.recordRefusal(answer.refusal, ready)
-		p.recordForecast(q, inflate(answer.next, whole, bare), time.Now())
+		p.recordForecast(q, scaleForecast(answer.forecast, withImage, withoutImage), time.Now())
 	})
 }
 
-// inflate makes the forecast of a frame of that of one without an image, in the proportion that both have here.
-func inflate(f, whole, bare inspection.Forecast) inspection.Forecast {
-	if whole.Known() && bare.Known() && bare.Each > 0 {
-		f.Takes = time.Duration(float64(f.Takes) * float64(whole.Takes) / float64(bare.Takes))
-		f.Each = time.Duration(float64(f.Each) * float64(whole.Each) / float64(bare.Each))
+// scaleForecast converts a peer's forecast for a probe, which has no image, into one for the real frame. It uses the
+// ratio of the two local forecasts.
+func scaleForecast(f, withImage, withoutImage inspection.Forecast) inspection.Forecast {
+	if withImage.Known() && withoutImage.Known() && withoutImage.Each > 0 {
+		f.Takes = time.Duration(float64(f.Takes) * float64(withImage.Takes) / float64(withoutImage.Takes))
+		f.Each = time.Duration(float64(f.Each) * float64(withImage.Each) / float64(withoutImage.Each))
 	}
 	return f
 }

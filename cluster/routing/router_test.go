@@ -20,25 +20,24 @@ import (
 
 const ms = time.Millisecond
 
-// fakeNode judges in virtual time: one frame after another on each of its threads. It is a home, or another node's end
-// of a call.
+// fakeNode simulates a node in virtual time. It serves as the local engine or as a peer.
 type fakeNode struct {
-	name  string
-	takes time.Duration // one frame
-	way   time.Duration // what it takes to send a frame here
+	name    string
+	takes   time.Duration // one frame
+	latency time.Duration // what it takes to send a frame here
 
-	mu        sync.Mutex
-	free      []time.Time // by thread
-	frames    int
-	questions int
-	hangs     bool              // frames and questions get no answer
-	breaks    bool              // calls end without an answer
-	refuses   inspection.Reason // all frames
-	stuck     int               // frames that wait for ever although the node speaks
+	mu      sync.Mutex
+	free    []time.Time // by thread
+	frames  int
+	probes  int
+	hangs   bool              // frames and questions get no answer
+	breaks  bool              // calls end without an answer
+	refuses inspection.Reason // all frames
+	stuck   int               // frames that hang although the node answers probes
 }
 
 func newFake(name string, threads int, takes time.Duration) *fakeNode {
-	return &fakeNode{name: name, takes: takes, way: ms, free: make([]time.Time, threads)}
+	return &fakeNode{name: name, takes: takes, latency: ms, free: make([]time.Time, threads)}
 }
 
 func (n *fakeNode) set(change func()) {
@@ -47,14 +46,14 @@ func (n *fakeNode) set(change func()) {
 	change()
 }
 
-// counts returns the frames and questions that came.
+// counts returns the numbers of frames and probes received.
 func (n *fakeNode) counts() (frames, questions int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.frames, n.questions
+	return n.frames, n.probes
 }
 
-func (n *fakeNode) first() int {
+func (n *fakeNode) earliestThread() int {
 	return slices.IndexFunc(
 		n.free,
 		func(t time.Time) bool { return t.Equal(slices.MinFunc(n.free, time.Time.Compare)) },
@@ -65,7 +64,7 @@ func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return inspection.Forecast{
-		Wait:  max(time.Until(n.free[n.first()]), 0),
+		Wait:  max(time.Until(n.free[n.earliestThread()]), 0),
 		Takes: n.takes,
 		Each:  n.takes / time.Duration(len(n.free)),
 	}
@@ -74,7 +73,7 @@ func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 func (n *fakeNode) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	n.mu.Lock()
 	n.frames++
-	i := n.first()
+	i := n.earliestThread()
 	end := n.free[i]
 	if end.Before(time.Now()) {
 		end = time.Now()
@@ -96,16 +95,21 @@ func (n *fakeNode) Inspect(ctx context.Context, job inspection.Job) (inspection.
 
 func (n *fakeNode) Close() error { return nil }
 
-func (n *fakeNode) judge(ctx context.Context, job inspection.Job, _ time.Duration, ask bool) (r reply, err error) {
-	if !ask {
-		time.Sleep(n.way)
+func (n *fakeNode) judge(
+	ctx context.Context,
+	job inspection.Job,
+	_ time.Duration,
+	probeOnly bool,
+) (r reply, err error) {
+	if !probeOnly {
+		time.Sleep(n.latency)
 	}
 	n.mu.Lock()
 	hangs := n.hangs
 	breaks := n.breaks
 	refuses := n.refuses
-	if ask {
-		n.questions++
+	if probeOnly {
+		n.probes++
 	} else if n.stuck > 0 {
 		n.stuck--
 		hangs = true
@@ -117,28 +121,28 @@ func (n *fakeNode) judge(ctx context.Context, job inspection.Job, _ time.Duratio
 		return r, ctx.Err()
 	case breaks:
 		return r, errors.New("connection reset")
-	case refuses != "" && (!ask || refuses == inspection.ReasonModelNotReady):
-		if !ask {
+	case refuses != "" && (!probeOnly || refuses == inspection.ReasonModelNotReady):
+		if !probeOnly {
 			n.set(func() { n.frames++ })
 		}
-		return reply{refusal: refuses, next: n.Forecast(job)}, nil
-	case !ask:
+		return reply{refusal: refuses, forecast: n.Forecast(job)}, nil
+	case !probeOnly:
 		start := time.Now()
-		job.Deadline = time.Time{} // whose answer is late is late
+		job.Deadline = time.Time{} // the fake peer ignores deadlines
 		r.judgement, err = n.Inspect(ctx, job)
 		r.took = time.Since(start)
 	}
-	r.next = n.Forecast(job)
+	r.forecast = n.Forecast(job)
 	return r, err
 }
 
-// fakes is a cluster of one home and others.
-type fakes struct {
+// fakeCluster is a router with a fake local engine and fake peers.
+type fakeCluster struct {
 	*Router
-	home    *fakeNode
-	nodes   []*fakeNode
-	members []cluster.Member
-	reg     *prometheus.Registry
+	localNode *fakeNode
+	nodes     []*fakeNode
+	members   []cluster.Member
+	reg       *prometheus.Registry
 }
 
 var (
@@ -146,9 +150,9 @@ var (
 	model  = inspection.ModelRef{Name: "m", Version: "1", Digest: "model"}
 )
 
-func newFakes(local *fakeNode, nodes ...*fakeNode) *fakes {
-	f := &fakes{home: local, nodes: nodes, reg: prometheus.NewRegistry()}
-	var ready cluster.Ready
+func newFakeCluster(local *fakeNode, nodes ...*fakeNode) *fakeCluster {
+	f := &fakeCluster{localNode: local, nodes: nodes, reg: prometheus.NewRegistry()}
+	var ready cluster.ReadySet
 	ready.Add(recipe.Digest, model.Digest)
 	for _, n := range nodes {
 		f.members = append(f.members, cluster.Member{
@@ -179,8 +183,8 @@ func job(budget time.Duration) inspection.Job {
 	return j
 }
 
-// by judges one frame and returns who did, and how long it took.
-func (f *fakes) by(t *testing.T, j inspection.Job) (string, time.Duration) {
+// inspect judges one frame, and returns the judging node and the latency.
+func (f *fakeCluster) inspect(t *testing.T, j inspection.Job) (string, time.Duration) {
 	t.Helper()
 	start := time.Now()
 	got, err := f.Inspect(context.Background(), j)
@@ -190,43 +194,40 @@ func (f *fakes) by(t *testing.T, j inspection.Job) (string, time.Duration) {
 	return got.Node, time.Since(start)
 }
 
-// busy gives the home work for so long.
-func (f *fakes) busy(long time.Duration) {
-	f.home.set(func() {
-		for i := range f.home.free {
-			f.home.free[i] = time.Now().Add(long)
+// occupyLocal keeps all threads of the local engine busy for a while.
+func (f *fakeCluster) occupyLocal(long time.Duration) {
+	f.localNode.set(func() {
+		for i := range f.localNode.free {
+			f.localNode.free[i] = time.Now().Add(long)
 		}
 	})
 }
 
-func (f *fakes) end(t *testing.T) {
+func (f *fakeCluster) shutdown(t *testing.T) {
 	t.Helper()
 	if err := f.Close(context.Background()); err != nil {
 		t.Error(err)
 	}
 }
 
-// inBubble runs a test in virtual time.
-func inBubble(t *testing.T, f func(t *testing.T)) { synctest.Test(t, f) }
-
-func TestAFrameGoesToWhoeverIsDoneFirst(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms), newFake("b", 1, 20*ms))
-		defer f.end(t)
-		if who, _ := f.by(t, job(0)); who != "home" {
-			t.Errorf("all are idle: got %s, want home", who)
+func TestRouterPicksEarliestFinish(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms), newFake("b", 1, 20*ms))
+		defer f.shutdown(t)
+		if node, _ := f.inspect(t, job(0)); node != "home" {
+			t.Errorf("all are idle: got %s, want home", node)
 		}
-		f.busy(100 * ms)
-		if who, took := f.by(t, job(0)); who == "home" || took != 21*ms {
-			t.Errorf("home is busy: got %s after %v, want another one after 21 ms", who, took)
+		f.occupyLocal(100 * ms)
+		if node, took := f.inspect(t, job(0)); node == "home" || took != 21*ms {
+			t.Errorf("home is busy: got %s after %v, want another one after 21 ms", node, took)
 		}
 		// Six at once: each node gets two, whoever is drawn.
 		time.Sleep(time.Second)
 		var all sync.WaitGroup
 		for range 6 {
 			all.Go(func() {
-				if who, took := f.by(t, job(0)); took > 41*ms {
-					t.Errorf("six at once: %s took %v, want at most 41 ms", who, took)
+				if node, took := f.inspect(t, job(0)); took > 41*ms {
+					t.Errorf("six at once: %s took %v, want at most 41 ms", node, took)
 				}
 			})
 		}
@@ -234,122 +235,121 @@ func TestAFrameGoesToWhoeverIsDoneFirst(t *testing.T) {
 	})
 }
 
-func TestOnlyTwoMembersThatCanJudgeAreAsked(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		asked := map[string]int{}
+func TestRouterSamplesTwoEligiblePeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		probed := map[string]int{}
 		for range 200 {
 			var nodes []*fakeNode
 			for i := range 9 {
 				nodes = append(nodes, newFake(fmt.Sprint(i), 1, 20*ms))
 			}
-			f := newFakes(newFake("home", 1, 20*ms), nodes...)
+			f := newFakeCluster(newFake("home", 1, 20*ms), nodes...)
 			f.members[0].Draining = true
-			f.members[1].Ready = cluster.Ready{}
+			f.members[1].Ready = cluster.ReadySet{}
 			f.members[2].Protocol++
 			f.members[3].Load.Wait = 60 * ms // beyond the frame's budget
-			f.busy(10 * ms)
-			f.by(t, job(50*ms))
+			f.occupyLocal(10 * ms)
+			f.inspect(t, job(50*ms))
 			n := 0
 			for _, node := range nodes {
 				if _, questions := node.counts(); questions > 0 {
 					n++
-					asked[node.name]++
+					probed[node.name]++
 				}
 			}
 			if n != 2 {
-				t.Fatalf("%d members were asked, want 2", n)
+				t.Fatalf("%d members were probed, want 2", n)
 			}
-			f.end(t)
+			f.shutdown(t)
 		}
-		if len(asked) != 5 || asked["0"]+asked["1"]+asked["2"]+asked["3"] > 0 {
-			t.Errorf("asked were %v, want all from 4 to 8 and no other", asked)
+		if len(probed) != 5 || probed["0"]+probed["1"]+probed["2"]+probed["3"] > 0 {
+			t.Errorf("probed were %v, want all from 4 to 8 and no other", probed)
 		}
 	})
 }
 
-// Of a member that said nothing for 100 ms its gossiped load counts, and it is asked beside it.
-func TestGossipCountsWhereNothingIsFresher(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-		defer f.end(t)
+// When a quote has expired, the router uses the gossiped load and sends a probe.
+func TestRouterUsesGossipWhenQuoteIsStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.shutdown(t)
 		f.members[0].Load.Wait = 500 * ms
-		f.busy(100 * ms)
-		if who, _ := f.by(t, job(0)); who != "home" {
-			t.Errorf("gossip says that a is busy: got %s, want home", who)
+		f.occupyLocal(100 * ms)
+		if node, _ := f.inspect(t, job(0)); node != "home" {
+			t.Errorf("gossip says that a is busy: got %s, want home", node)
 		}
-		f.busy(100 * ms)
-		f.nodes[0].set(func() { f.nodes[0].way = 2 * ms })
-		if who, _ := f.by(t, job(0)); who != "home" {
-			t.Errorf("a's word is old by now: got %s, want home", who)
+		f.occupyLocal(100 * ms)
+		f.nodes[0].set(func() { f.nodes[0].latency = 2 * ms })
+		if node, _ := f.inspect(t, job(0)); node != "home" {
+			t.Errorf("a's word is old by now: got %s, want home", node)
 		}
-		f.busy(100 * ms)
-		go f.by(t, job(0)) // asks
+		f.occupyLocal(100 * ms)
+		go f.inspect(t, job(0)) // triggers a probe
 		time.Sleep(ms)
-		if who, _ := f.by(t, job(0)); who != "a" {
-			t.Errorf("a said that it is idle: got %s, want a", who)
+		if node, _ := f.inspect(t, job(0)); node != "a" {
+			t.Errorf("a said that it is idle: got %s, want a", node)
 		}
 		synctest.Wait()
 		time.Sleep(time.Second)
 	})
 }
 
-func TestWhatASilentMemberHasIsBegunHereToo(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-		defer f.end(t)
+func TestRouterHedgesWhenPeerIsSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.shutdown(t)
 		a := f.nodes[0]
-		f.busy(30 * ms)
+		f.occupyLocal(30 * ms)
 		a.set(func() { a.hangs = true })
 		// Expected after 21 ms, so overdue by half and 20 ms after 51.5 ms; then 20 ms at home.
-		if who, took := f.by(t, job(0)); who != "home" || took < 71*ms || took > 72*ms {
-			t.Errorf("got %s after %v, want home after 71.5 ms", who, took)
+		if node, took := f.inspect(t, job(0)); node != "home" || took < 71*ms || took > 72*ms {
+			t.Errorf("got %s after %v, want home after 71.5 ms", node, took)
 		}
-		f.busy(100 * ms)
-		if who, _ := f.by(t, job(0)); who != "home" {
+		f.occupyLocal(100 * ms)
+		if node, _ := f.inspect(t, job(0)); node != "home" {
 			t.Errorf("a silent member got a frame")
 		}
 		a.set(func() { a.hangs = false })
-		f.busy(time.Hour)
-		time.Sleep(probeTimeout) // the question that it did not answer ends
-		go f.by(t, job(time.Minute))
+		f.occupyLocal(time.Hour)
+		time.Sleep(probeTimeout) // the unanswered probe times out
+		go f.inspect(t, job(time.Minute))
 		time.Sleep(ms)
-		if who, _ := f.by(t, job(0)); who != "a" {
-			t.Errorf("a spoke again: got %s, want a", who)
+		if node, _ := f.inspect(t, job(0)); node != "a" {
+			t.Errorf("a spoke again: got %s, want a", node)
 		}
 		var m dto.Metric
-		if err := f.silent.Write(&m); err != nil || m.GetCounter().GetValue() != 1 {
+		if err := f.hedged.Write(&m); err != nil || m.GetCounter().GetValue() != 1 {
 			t.Errorf("got %v silences counted, want 1", &m)
 		}
 	})
 }
 
-// A member that is late and speaks is slow, not dead. Its frame is not begun a second time, however near the deadline
-// is.
-func TestAFrameIsNotBegunTwiceForItsDeadline(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-		defer f.end(t)
+// A late peer that answers probes is slow, not dead. Its frame is not hedged, however near the deadline is.
+func TestRouterDoesNotHedgeSlowPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.shutdown(t)
 		a := f.nodes[0]
 		a.set(func() { a.takes = 300 * ms }) // gossip does not know yet
-		f.busy(30 * ms)
+		f.occupyLocal(30 * ms)
 		var late sync.WaitGroup
 		late.Go(func() {
-			if who, took := f.by(t, job(60*ms)); who != "a" || took != 301*ms {
-				t.Errorf("got %s after %v, want a's answer after 301 ms: it is evidence", who, took)
+			if node, took := f.inspect(t, job(60*ms)); node != "a" || took != 301*ms {
+				t.Errorf("got %s after %v, want a's answer after 301 ms: it is evidence", node, took)
 			}
 		})
-		for range 15 { // frames that home judges: a is asked beside them, and answers
+		for range 15 { // local frames trigger probes, which a answers
 			time.Sleep(20 * ms)
-			f.by(t, job(0))
+			f.inspect(t, job(0))
 		}
 		late.Wait()
-		if frames, _ := f.home.counts(); frames != 15 {
+		if frames, _ := f.localNode.counts(); frames != 15 {
 			t.Errorf("home judged %d frames, want its own 15", frames)
 		}
 	})
 }
 
-func TestAFrameComesHomeWhereItIsNotJudged(t *testing.T) {
+func TestRouterFallsBackToLocalEngine(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(a *fakeNode)
@@ -362,19 +362,19 @@ func TestAFrameComesHomeWhereItIsNotJudged(t *testing.T) {
 		{"it is full", func(a *fakeNode) { a.refuses = inspection.ReasonOverloaded }, time.Second, "home", 3},
 		{"it lacks the recipe", func(a *fakeNode) { a.refuses = inspection.ReasonModelNotReady }, time.Second, "home", 0},
 	} {
-		inBubble(t, func(t *testing.T) {
-			f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-			defer f.end(t)
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+			defer f.shutdown(t)
 			a := f.nodes[0]
 			a.set(func() { c.change(a) })
-			f.busy(30 * ms)
-			if who, _ := f.by(t, job(c.budget)); who != c.want {
-				t.Errorf("%s: got %s, want %s", c.name, who, c.want)
+			f.occupyLocal(30 * ms)
+			if node, _ := f.inspect(t, job(c.budget)); node != c.want {
+				t.Errorf("%s: got %s, want %s", c.name, node, c.want)
 			}
 			before, _ := a.counts()
 			for range 3 {
-				f.busy(30 * ms)
-				f.by(t, job(0))
+				f.occupyLocal(30 * ms)
+				f.inspect(t, job(0))
 				time.Sleep(200 * ms)
 			}
 			if after, _ := a.counts(); after-before != c.again {
@@ -385,88 +385,88 @@ func TestAFrameComesHomeWhereItIsNotJudged(t *testing.T) {
 				a.breaks = false
 			})
 			f.members[0].Ready.Add("another", "one")
-			f.busy(time.Hour)
-			go f.by(t, job(time.Minute))
+			f.occupyLocal(time.Hour)
+			go f.inspect(t, job(time.Minute))
 			time.Sleep(ms)
-			if who, _ := f.by(t, job(0)); who != "a" {
-				t.Errorf("%s, but not any more: got %s, want a", c.name, who)
+			if node, _ := f.inspect(t, job(0)); node != "a" {
+				t.Errorf("%s, but not any more: got %s, want a", c.name, node)
 			}
 		})
 	}
 }
 
-func TestSomeFramesStayAtHome(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-		defer f.end(t)
+func TestRouterKeepsRepeatsAndRetriesLocal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.shutdown(t)
 		for name, change := range map[string]func(j *inspection.Job){
 			"a repeated image":  func(j *inspection.Job) { j.Repeated = true },
 			"a second delivery": func(j *inspection.Job) { j.Frame.Attempt = 2 },
 		} {
-			f.busy(100 * ms)
+			f.occupyLocal(100 * ms)
 			j := job(0)
 			change(&j)
-			if who, _ := f.by(t, j); who != "home" {
-				t.Errorf("%s: got %s, want home", name, who)
+			if node, _ := f.inspect(t, j); node != "home" {
+				t.Errorf("%s: got %s, want home", name, node)
 			}
 		}
 	})
 }
 
-func TestFramesOfARecipeThatRefusesRepeatsAreShared(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-		defer f.end(t)
+func TestRouterForwardsWithRefuseRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.shutdown(t)
 		guarded := *recipe
 		guarded.Image.RefuseRepeated = true
-		f.busy(100 * ms)
+		f.occupyLocal(100 * ms)
 		j := job(0)
 		j.Recipe = &guarded
-		if who, _ := f.by(t, j); who != "a" {
-			t.Errorf("got %s, want the idle node a", who)
+		if node, _ := f.inspect(t, j); node != "a" {
+			t.Errorf("got %s, want the idle node a", node)
 		}
 	})
 }
 
-func TestWhatIsKnownOfAMemberAges(t *testing.T) {
+func TestPeerForecastAges(t *testing.T) {
 	now := time.Now()
-	said := inspection.Forecast{Wait: 40 * ms, Takes: 20 * ms, Each: 10 * ms}
+	quoted := inspection.Forecast{Wait: 40 * ms, Takes: 20 * ms, Each: 10 * ms}
 	local := inspection.Forecast{Wait: 7 * ms, Takes: 30 * ms, Each: 15 * ms}
 	for _, c := range []struct {
-		name string
-		age  time.Duration
-		sent int // frames since then
-		said inspection.Forecast
-		want time.Duration
+		name   string
+		age    time.Duration
+		sent   int // frames since then
+		quoted inspection.Forecast
+		want   time.Duration
 	}{
-		{"just said", 0, 0, said, 60 * ms},
-		{"30 ms ago", 30 * ms, 0, said, 30 * ms},
-		{"30 ms ago, and two frames since", 30 * ms, 2, said, 50 * ms},
+		{"just said", 0, 0, quoted, 60 * ms},
+		{"30 ms ago", 30 * ms, 0, quoted, 30 * ms},
+		{"30 ms ago, and two frames since", 30 * ms, 2, quoted, 50 * ms},
 		{"idle, and two frames since: one thread each", 0, 2, inspection.Forecast{Takes: 20 * ms, Each: 10 * ms}, 30 * ms},
-		{"long ago", 200 * ms, 0, said, 120 * ms}, // by gossip
+		{"long ago", 200 * ms, 0, quoted, 120 * ms}, // by gossip
 		{"never said anything", time.Hour, 0, inspection.Forecast{}, 130 * ms},
 	} {
 		p := &peerState{member: cluster.Member{Load: inspection.Load{Wait: 100 * ms}}}
-		q := &quote{forecast: c.said, at: now.Add(-c.age)}
+		q := &quote{forecast: c.quoted, receivedAt: now.Add(-c.age)}
 		for range c.sent {
-			p.backlog.add(c.said.Each, now)
-			p.sent += c.said.Each
+			p.backlog.add(c.quoted.Each, now)
+			p.totalSent += c.quoted.Each
 		}
 		f := p.forecast(q, local, now)
-		if got := p.backlog.done(f, now); got != c.want {
+		if got := p.backlog.finishTime(f, now); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
 }
 
-func TestAPanicInACallToAPeerLeavesTheFrameAtHome(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
-		defer f.end(t)
+func TestRouterSurvivesPanicInPeerCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.shutdown(t)
 		f.dial = func(cluster.Member) (peer, error) { return (*fakeNode)(nil), nil } // judge panics
-		f.busy(100 * ms)
-		if who, _ := f.by(t, job(0)); who != "home" {
-			t.Errorf("got %s, want home", who)
+		f.occupyLocal(100 * ms)
+		if node, _ := f.inspect(t, job(0)); node != "home" {
+			t.Errorf("got %s, want home", node)
 		}
 	})
 }

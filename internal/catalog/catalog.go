@@ -31,60 +31,58 @@ type Engine interface {
 	Profile(ctx context.Context, name, version string, again bool) (inference.Profile, error)
 }
 
-// linger is how long a revision that was replaced stays prepared. A frame that came in under it has its key looked up
-// before it reaches the engine, and must find there what it was resolved to.
-const linger = 10 * time.Second
+// retireDelay is how long a replaced revision stays prepared. A frame that was resolved to it may still be in
+// deduplication, and must find it in the engine afterwards.
+const retireDelay = 10 * time.Second
 
-// Catalog knows which recipe revision is in force under each name and which model version judges for it. A new revision
-// comes into force when its model is warm; until then, and when it cannot be made ready, the one before stays. So it is
-// with another version of a model, see versions.go.
+// Catalog maps each recipe name to its active revision and model version. A new revision or model version becomes
+// active only when the model is warm. If that fails, the previous one stays active.
 //
-// One goroutine calls Run; everything else may be called from any.
+// One goroutine calls Run. All other methods are safe for concurrent use.
 type Catalog struct {
-	engine  Engine
-	models  *models.Repository
-	store   *store.Store
-	folder  *recipe.Folder // nil: no directory of recipes is configured
-	linger  time.Duration
-	log     *slog.Logger
-	publish Publisher
+	engine      Engine
+	models      *models.Repository
+	store       *store.Store
+	folder      *recipe.Folder // nil: no directory of recipes is configured
+	retireDelay time.Duration
+	log         *slog.Logger
+	publish     Publisher
 
-	retiring  sync.WaitGroup // replaced revisions that linger
-	firstScan chan struct{}  // closed when the recipes of the start are known, or Run has ended
-	// holds one while a revision or a version is brought into force, and for good when Run has ended
-	switching chan struct{}
-	ending    chan struct{} // closed when Run ends
-	sizes     sizes
+	wg        sync.WaitGroup // background goroutines, such as those of retire
+	firstScan chan struct{}  // closed after the first scan, or when Run ends
+	// switchLock is a semaphore held while a revision or version is activated, and for ever after Run ends.
+	switchLock chan struct{}
+	done       chan struct{} // closed when Run ends
+	sizes      imageSizes
 
 	mu      sync.RWMutex
 	changed syncutil.Broadcast
-	active  map[string]*binding // a binding is never changed, but replaced
-	// why a recipe that the store knows could not be restored; under "" why none could
+	active  map[string]*binding // bindings are immutable
+	// restoreErrors holds errors by recipe name. The key "" means that the store could not be read.
 	restoreErrors map[string]error
-	scanned       bool  // the directory was looked at once
-	startupDone   bool  // each recipe of the start is in force, or cannot be
-	unreadable    error // why it cannot be looked at now
+	scanned       bool  // the first scan is done
+	startupDone   bool  // every recipe of the first scan is active or has failed
+	scanErr       error // error of the last scan
 }
 
 // binding is a recipe revision with the model version that judges for it, or the reason why none does.
 type binding struct {
 	candidate
-	model inspection.ModelRef
-	err   error // nil: ready
-	newer error // why a newer revision is not in force
+	model      inspection.ModelRef
+	err        error // nil: ready
+	upgradeErr error // why a newer revision could not be activated
 }
 
-// candidate is a recipe revision on its way into force.
+// candidate is a recipe revision to be activated.
 type candidate struct {
 	recipe   *inspection.Recipe
-	file     string    // that states it; empty where it was restored
-	imported time.Time // when the store got it
-	sizes    *sizes    // of the images that came for it
-	// restored: no file stated it when the node started, and the store's latest revision was taken. suspects are the
-	// files of which each may be its own, as none of them could be taken; none where the whole directory could not be
-	// read.
-	restored bool
-	suspects []string
+	file     string      // defining file; empty if restored
+	imported time.Time   // when the store got it
+	sizes    *imageSizes // image sizes seen in frames
+	// restored is true if no file defined the recipe at startup and the store's latest revision was used. brokenFiles
+	// are the invalid files that may define it; empty if the whole directory was unreadable.
+	restored    bool
+	brokenFiles []string
 }
 
 // New returns a catalog of the recipes in dir, which Run reads. An empty dir means no recipes. It fails if dir cannot
@@ -94,11 +92,11 @@ func New(engine Engine, repo *models.Repository, st *store.Store, dir string, lo
 		engine:        engine,
 		models:        repo,
 		store:         st,
-		linger:        linger,
+		retireDelay:   retireDelay,
 		log:           log,
 		firstScan:     make(chan struct{}),
-		switching:     make(chan struct{}, 1),
-		ending:        make(chan struct{}),
+		switchLock:    make(chan struct{}, 1),
+		done:          make(chan struct{}),
 		active:        map[string]*binding{},
 		restoreErrors: map[string]error{},
 	}
@@ -108,7 +106,7 @@ func New(engine Engine, repo *models.Repository, st *store.Store, dir string, lo
 	if dir == "" {
 		return c, nil
 	}
-	folder, err := recipe.OpenFolder(dir, revisions{st}, log)
+	folder, err := recipe.OpenFolder(dir, revisionImporter{st}, log)
 	if err != nil {
 		return nil, fmt.Errorf("open recipes.dir: %w", err)
 	}
@@ -116,10 +114,10 @@ func New(engine Engine, repo *models.Repository, st *store.Store, dir string, lo
 	return c, nil
 }
 
-// revisions lets the store number recipe revisions.
-type revisions struct{ *store.Store }
+// revisionImporter lets the store number recipe revisions.
+type revisionImporter struct{ *store.Store }
 
-func (r revisions) Import(
+func (r revisionImporter) Import(
 	ctx context.Context,
 	name, digest string,
 	yaml []byte,
@@ -128,37 +126,37 @@ func (r revisions) Import(
 	return r.ImportRecipe(ctx, name, digest, yaml, templates)
 }
 
-// Run loads the directory's recipes and follows their changes until ctx ends. every 0: only at start. It is called
+// Run loads the recipes and polls the directory for changes until ctx ends. An interval of 0 disables polling. Call it
 // once.
-func (c *Catalog) Run(ctx context.Context, every time.Duration) {
-	known := sync.OnceFunc(func() { close(c.firstScan) })
-	defer known()
+func (c *Catalog) Run(ctx context.Context, interval time.Duration) {
+	markScanned := sync.OnceFunc(func() { close(c.firstScan) })
+	defer markScanned()
 	defer c.shutdown()
 	if c.folder == nil {
 		c.register(nil, nil, nil)
-		known()
+		markScanned()
 		<-ctx.Done()
 		return
 	}
-	defer c.stopLoading()
-	for _, n := range c.scan(ctx, true, known) {
+	defer c.failLoading()
+	for _, n := range c.scan(ctx, true, markScanned) {
 		c.prepare(ctx, n)
 	}
 	c.mu.Lock()
 	c.startupDone = true
 	c.mu.Unlock()
-	if every <= 0 {
+	if interval <= 0 {
 		<-ctx.Done()
 		return
 	}
-	ticker := time.NewTicker(every)
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			for _, n := range c.scan(ctx, false, known) {
+			for _, n := range c.scan(ctx, false, markScanned) {
 				c.prepare(ctx, n)
 			}
 		}
@@ -168,14 +166,14 @@ func (c *Catalog) Run(ctx context.Context, every time.Duration) {
 // Scanned returns a channel that is closed when the first scan has made its recipes known, or Run has ended.
 func (c *Catalog) Scanned() <-chan struct{} { return c.firstScan }
 
-// scan looks at the directory once, makes what is new known, and returns what is to be prepared. The first scan also
-// restores what is missed; known is called when its recipes are.
-func (c *Catalog) scan(ctx context.Context, first bool, known func()) []candidate {
-	changes, unreadable := c.folder.Scan(ctx)
+// scan reads the directory, registers new revisions and returns them for preparation. The first scan also restores
+// missing recipes from the store. It calls markScanned once the recipes are registered.
+func (c *Catalog) scan(ctx context.Context, first bool, markScanned func()) []candidate {
+	changes, scanErr := c.folder.Scan(ctx)
 	if ctx.Err() != nil {
 		return nil
 	}
-	c.withdraw()
+	c.dropRemovedUnready()
 	var next []candidate
 	for _, change := range changes {
 		next = append(
@@ -187,23 +185,23 @@ func (c *Catalog) scan(ctx context.Context, first bool, known func()) []candidat
 			},
 		)
 	}
-	var lost map[string]error
+	var restoreErrors map[string]error
 	if first {
 		var restored []candidate
-		restored, lost = c.restore(ctx, next, unreadable)
+		restored, restoreErrors = c.restore(ctx, next, scanErr)
 		next = append(next, restored...)
 	}
 	for i := range next {
 		next[i].sizes = &c.sizes
 	}
-	c.register(next, lost, unreadable)
-	known()
+	c.register(next, restoreErrors, scanErr)
+	markScanned()
 	c.loadSizes(ctx, next)
 	return next
 }
 
-// withdraw takes back recipes that never judged and whose file was removed: nothing is in force that could stay so.
-func (c *Catalog) withdraw() {
+// dropRemovedUnready removes recipes that never became ready and whose file was deleted.
+func (c *Catalog) dropRemovedUnready() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.folder.Status() {
@@ -222,7 +220,7 @@ func (c *Catalog) withdraw() {
 	}
 }
 
-// importedAt returns when the store got a revision; zero where it cannot say.
+// importedAt returns a revision's import time, or zero if it is unknown.
 func (c *Catalog) importedAt(ctx context.Context, r *inspection.Recipe) time.Time {
 	all, err := c.store.RecipeRevisions(ctx, r.Name)
 	if err != nil {
@@ -237,16 +235,16 @@ func (c *Catalog) importedAt(ctx context.Context, r *inspection.Recipe) time.Tim
 	return time.Time{}
 }
 
-// register makes recipes known that were not: their fallback answers until their model is warm.
-func (c *Catalog) register(next []candidate, lost map[string]error, unreadable error) {
+// register adds new recipes in the loading state. Their fallback verdict applies until the model is warm.
+func (c *Catalog) register(next []candidate, restoreErrors map[string]error, scanErr error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if unreadable != nil && (c.unreadable == nil || c.unreadable.Error() != unreadable.Error()) {
-		c.log.Error("recipes.dir cannot be read; recipes stay in force as they are", "error", unreadable)
+	if scanErr != nil && (c.scanErr == nil || c.scanErr.Error() != scanErr.Error()) {
+		c.log.Error("recipes.dir cannot be read; the active recipes stay as they are", "error", scanErr)
 	}
 	c.scanned = true
-	c.unreadable = unreadable
-	maps.Copy(c.restoreErrors, lost)
+	c.scanErr = scanErr
+	maps.Copy(c.restoreErrors, restoreErrors)
 	for _, n := range next {
 		delete(c.restoreErrors, n.recipe.Name)
 		if c.active[n.recipe.Name] == nil {
@@ -255,7 +253,7 @@ func (c *Catalog) register(next []candidate, lost map[string]error, unreadable e
 	}
 }
 
-// prepare makes a revision's model ready, puts it into force, and lets go of the one before.
+// prepare loads a revision's model, activates the revision and retires the previous one.
 func (c *Catalog) prepare(ctx context.Context, n candidate) {
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
@@ -270,12 +268,12 @@ func (c *Catalog) prepare(ctx context.Context, n candidate) {
 		}
 		return
 	}
-	old := c.adopt(n, model, err)
+	old := c.install(n, model, err)
 	if err != nil {
 		c.log.Error("recipe cannot judge", "recipe", r.Name, "revision", r.Revision, "file", n.file, "error", err)
 	} else {
 		c.log.Info(
-			"recipe is in force",
+			"recipe is active",
 			"recipe",
 			r.Name,
 			"revision",
@@ -287,41 +285,41 @@ func (c *Catalog) prepare(ctx context.Context, n candidate) {
 			"took",
 			time.Since(start).Round(time.Millisecond),
 		)
-		if advice := c.sizes.advice(r); advice != "" {
+		if advice := c.sizes.missingSizeHint(r); advice != "" {
 			c.log.Warn("recipe lacks image.size", "recipe", r.Name, "file", n.file, "advice", advice)
 		}
 	}
 	if old != nil && old.err == nil {
-		c.retiring.Go(func() { c.retire(old) })
+		c.wg.Go(func() { c.retire(old) })
 	}
 }
 
-// adopt puts a revision into force, or says beside the one that stays why it could not be. It returns what was
-// replaced.
-func (c *Catalog) adopt(n candidate, model inspection.ModelRef, err error) *binding {
+// install activates a revision and returns the replaced binding. If err is set and the previous revision works, that
+// one stays active and records err.
+func (c *Catalog) install(n candidate, model inspection.ModelRef, err error) *binding {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.notifyChanged()
 	old := c.active[n.recipe.Name]
 	if err != nil && old != nil && old.err == nil {
-		stays := *old
-		stays.newer = fmt.Errorf("revision %d cannot judge: %w", n.recipe.Revision, err)
-		c.active[n.recipe.Name] = &stays
+		current := *old
+		current.upgradeErr = fmt.Errorf("revision %d cannot judge: %w", n.recipe.Revision, err)
+		c.active[n.recipe.Name] = &current
 		return nil
 	}
 	c.active[n.recipe.Name] = &binding{candidate: n, model: model, err: err}
 	return old
 }
 
-// retire lets go of a revision once its last frames are with the engine, which finishes them. When Run ends it does
-// not: a node that drains still answers frames, and the engine's Close frees everything.
+// retire releases a replaced revision after retireDelay. At shutdown it releases nothing: a draining node still
+// answers frames, and the engine's Close frees everything.
 func (c *Catalog) retire(old *binding) {
-	timer := time.NewTimer(c.linger)
+	timer := time.NewTimer(c.retireDelay)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		c.engine.Release(old.recipe, old.model)
-	case <-c.ending:
+	case <-c.done:
 	}
 }
 
@@ -331,7 +329,7 @@ func (c *Catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 	defer c.mu.RUnlock()
 	r := c.active[name]
 	if r == nil {
-		return nil, inspection.ModelRef{}, c.unknown(name)
+		return nil, inspection.ModelRef{}, c.unknownRecipeError(name)
 	}
 	if r.err != nil {
 		return r.recipe, r.model, fmt.Errorf("recipe %q: %w", name, r.err)
@@ -339,8 +337,8 @@ func (c *Catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 	return r.recipe, r.model, nil
 }
 
-// unknown is the error for a name that no recipe has. mu is held.
-func (c *Catalog) unknown(name string) error {
+// unknownRecipeError returns ErrUnknownRecipe with the known names. mu must be held.
+func (c *Catalog) unknownRecipeError(name string) error {
 	names := slices.Sorted(maps.Keys(c.active))
 	have := fmt.Sprintf("%q", names)
 	switch {

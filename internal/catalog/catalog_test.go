@@ -94,7 +94,7 @@ type fixture struct {
 	dir    string
 }
 
-func newFixture(t *testing.T, linger time.Duration) *fixture {
+func newFixture(t *testing.T, retireDelay time.Duration) *fixture {
 	t.Helper()
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	st, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
@@ -110,12 +110,12 @@ func newFixture(t *testing.T, linger time.Duration) *fixture {
 	if s.Catalog, err = New(s.engine, nil, st, s.dir, log); err != nil {
 		t.Fatal(err)
 	}
-	s.linger = linger
+	s.retireDelay = retireDelay
 	return s
 }
 
-// write puts a revision of the recipe x into the folder. Budgets of one length after the other would make files that
-// differ in neither size nor, at this pace, time.
+// write writes a revision of recipe x. Successive budgets must differ in length, or the file's size and time may both
+// stay equal.
 func (s *fixture) write(budget string) {
 	s.t.Helper()
 	text := "name: x\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: " + budget + "\n"
@@ -137,7 +137,6 @@ func (s *fixture) revision() int {
 	return r.Revision
 }
 
-// start runs the catalog until the test, or stop, ends it.
 func (s *fixture) unready() []string {
 	reasons, _ := s.Readiness()
 	return reasons
@@ -163,21 +162,21 @@ func (s *fixture) start() (stop func()) {
 	return stop
 }
 
-func (s *fixture) until(what string, is func() bool) {
+func (s *fixture) waitFor(what string, is func() bool) {
 	s.t.Helper()
-	deadline := time.After(10 * time.Minute)
+	deadline := time.After(2 * time.Minute)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for !is() {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			s.t.Fatalf("not so after 30 s: %s", what)
+			s.t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
+func TestPreviousRevisionStaysActiveWhileNextLoads(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan int)
 	loaded := make(chan error)
@@ -197,32 +196,32 @@ func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
 	s.write("1s")
 	s.start()
 	if got := <-loading; got != 1 || s.revision() != 0 {
-		t.Errorf("loading revision %d, in force %d; want 1 and none", got, s.revision())
+		t.Errorf("loading revision %d, active %d; want 1 and none", got, s.revision())
 	}
 	if r, _, err := s.Resolve("x"); r == nil || !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("while the first is loaded: recipe %v, %v; want it with ErrNotReady, for its fallback", r, err)
 	}
 	loaded <- nil
-	s.until("revision 1 is in force", func() bool { return s.revision() == 1 })
+	s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 })
 	s.write("20s")
 	if got := <-loading; got != 2 || s.revision() != 1 {
-		t.Errorf("loading revision %d, in force %d; want 2 and 1", got, s.revision())
+		t.Errorf("loading revision %d, active %d; want 2 and 1", got, s.revision())
 	}
 	loaded <- errors.New("no memory")
-	s.until("it says why", func() bool {
-		return strings.Contains(s.Recipes()[0].Message, "revision 2 cannot judge: no memory; revision 1 stays in force")
+	s.waitFor("it says why", func() bool {
+		return strings.Contains(s.Recipes()[0].Message, "revision 2 cannot judge: no memory; revision 1 stays active")
 	})
 	s.write("300s")
 	if got := <-loading; got != 3 || s.revision() != 1 || s.engine.pinned(1) != 1 {
 		t.Errorf(
-			"loading revision %d, in force %d with %d pins; want 3, and 1 with 1",
+			"loading revision %d, active %d with %d pins; want 3, and 1 with 1",
 			got,
 			s.revision(),
 			s.engine.pinned(1),
 		)
 	}
 	loaded <- nil
-	s.until("revision 3 is in force", func() bool { return s.revision() == 3 })
+	s.waitFor("revision 3 is active", func() bool { return s.revision() == 3 })
 	if got := s.Recipes()[0]; got.Message != "" || got.Imported.IsZero() {
 		t.Errorf("revision 3 says %q and was imported at %v", got.Message, got.Imported)
 	}
@@ -231,20 +230,20 @@ func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
 	}
 }
 
-func TestAReplacedRevisionIsLetGoAfterTheNextIsInForce(t *testing.T) {
+func TestReplacedRevisionIsReleasedAfterSwitch(t *testing.T) {
 	s := newFixture(t, time.Millisecond)
 	s.engine.release = func(r *inspection.Recipe) {
 		if now := s.revision(); now <= r.Revision {
-			t.Errorf("revision %d was let go while %d was in force", r.Revision, now)
+			t.Errorf("revision %d was let go while %d was active", r.Revision, now)
 		}
 	}
 	s.write("1s")
 	s.start()
 	for i, budget := range []string{"20s", "300s", "1s"} { // going back is a revision of its own
-		s.until("the revision is in force", func() bool { return s.revision() == i+1 })
+		s.waitFor("the revision is active", func() bool { return s.revision() == i+1 })
 		s.write(budget)
 	}
-	s.until("the last revision alone is prepared", func() bool {
+	s.waitFor("the last revision alone is prepared", func() bool {
 		return s.revision() == 4 && s.engine.pinned(1) == 0 && s.engine.pinned(2) == 0 && s.engine.pinned(3) == 0
 	})
 	if got := s.engine.pinned(4); got != 1 {
@@ -252,7 +251,7 @@ func TestAReplacedRevisionIsLetGoAfterTheNextIsInForce(t *testing.T) {
 	}
 }
 
-func TestARevisionThatIsReadyTooLateIsLetGo(t *testing.T) {
+func TestRevisionPreparedAfterShutdownIsReleased(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan bool)
 	loaded := make(chan bool)
@@ -273,17 +272,17 @@ func TestARevisionThatIsReadyTooLateIsLetGo(t *testing.T) {
 	loaded <- true
 	<-done
 	if s.revision() != 0 || s.engine.pinned(1) != 0 {
-		t.Errorf("in force %d with %d pins, want none: the node was told to stop", s.revision(), s.engine.pinned(1))
+		t.Errorf("active %d with %d pins, want none: the node was told to stop", s.revision(), s.engine.pinned(1))
 	}
 }
 
-func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
+func TestUnreadableDirectoryIsReported(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	if err := os.Remove(s.dir); err != nil {
 		t.Fatal(err)
 	}
 	stop := s.start()
-	s.until(
+	s.waitFor(
 		"it is a reason",
 		func() bool { return strings.Contains(strings.Join(s.unready(), ";"), "recipes.dir cannot be read") },
 	)
@@ -291,13 +290,13 @@ func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.write("1s")
-	s.until("revision 1 is in force", func() bool { return s.revision() == 1 })
+	s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 })
 	if len(s.unready())+len(s.warnings()) != 0 {
 		t.Errorf("not ready for %q, warns of %q", s.unready(), s.warnings())
 	}
 	stop()
 
-	// The same store beside a directory that is away: what was in force comes back.
+	// With the same store and a missing directory, the active revision is restored.
 	away := &fixture{t: t, engine: s.engine, dir: s.dir}
 	var err error
 	if away.Catalog, err = New(s.engine, nil, s.store, s.dir, s.log); err != nil {
@@ -307,7 +306,7 @@ func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	away.start()
-	away.until("revision 1 is restored", func() bool { return away.revision() == 1 })
+	away.waitFor("revision 1 is restored", func() bool { return away.revision() == 1 })
 	if w := strings.Join(
 		away.warnings(),
 		";",

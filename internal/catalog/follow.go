@@ -30,7 +30,7 @@ func (c *Catalog) Follower(read func() map[string][]inspection.Activation) func(
 	}.follow
 }
 
-// activationFollower brings versions into force that were activated at any node.
+// activationFollower applies activations made on any node.
 type activationFollower struct {
 	catalog  *Catalog
 	read     func() map[string][]inspection.Activation
@@ -39,10 +39,10 @@ type activationFollower struct {
 
 // activationAttempt is the last try to follow an activation.
 type activationAttempt struct {
-	of    inspection.Activation
-	local *models.Model // what this node had under the version's number; nil: nothing
-	at    time.Time
-	err   error
+	activation inspection.Activation
+	local      *models.Model // this node's copy of the version; nil if it had none
+	at         time.Time
+	err        error
 }
 
 func (f activationFollower) follow(ctx context.Context) error {
@@ -53,16 +53,17 @@ func (f activationFollower) follow(ctx context.Context) error {
 	}
 	defer done()
 	var errs []error
-	for model, history := range f.read() { // read after begin, so that it has this node's own last activation
+	// read under the switch lock, so that it includes this node's last activation
+	for model, history := range f.read() {
 		a := history[len(history)-1]
 		last := f.attempts[model]
 		local, _ := c.models.Get(model, a.To) // applyActivation reports why there is none
-		if !last.of.Same(a) || last.local != local || last.err != nil && time.Since(last.at) > activationRetry {
+		if !last.activation.Same(a) || last.local != local || last.err != nil && time.Since(last.at) > activationRetry {
 			last = activationAttempt{
-				of:    a,
-				local: local,
-				err:   c.applyActivation(ctx, history),
-				at:    time.Now(),
+				activation: a,
+				local:      local,
+				err:        c.applyActivation(ctx, history),
+				at:         time.Now(),
 			}
 			f.attempts[model] = last
 		}
@@ -71,13 +72,13 @@ func (f activationFollower) follow(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// applyActivation brings the last activation of a history into force. The version before judges while the new one
-// loads. If that fails, the recipes answer by their fallback: the old version may have been replaced because it misses
-// defects.
+// applyActivation applies the last activation of a history. The previous version keeps judging while the new one
+// loads. If loading fails, the recipes use their fallback verdict: the old version may have been replaced because it
+// misses defects.
 func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Activation) error {
 	a := history[len(history)-1]
 	err := c.models.Adopt(history)
-	behind := slices.DeleteFunc(c.bindingsBehind(inspection.ModelRef{
+	outdated := slices.DeleteFunc(c.outdatedBindings(inspection.ModelRef{
 		Name:    a.Model,
 		Version: a.To,
 		Digest:  a.Digest,
@@ -85,7 +86,7 @@ func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Acti
 		func(r *binding) bool {
 			return errors.Is(r.err, errLoading)
 		}) // those will load the active version
-	if len(behind) == 0 {
+	if len(outdated) == 0 {
 		return err
 	}
 	if err == nil {
@@ -102,10 +103,10 @@ func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Acti
 		a.By,
 		err.Error(),
 	)
-	for i, r := range behind {
-		behind[i] = &binding{candidate: r.candidate, err: err}
+	for i, r := range outdated {
+		outdated[i] = &binding{candidate: r.candidate, err: err}
 	}
-	c.adoptAll(behind)
+	c.installAll(outdated)
 	return err
 }
 
@@ -120,7 +121,7 @@ func (c *Catalog) loadActive(ctx context.Context, model string) error {
 		c.releaseAll(next)
 		return err
 	}
-	c.adoptAll(next)
+	c.installAll(next)
 	c.log.Info(
 		"model version is active, as on the other nodes",
 		"model",

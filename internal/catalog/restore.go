@@ -8,40 +8,39 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// restore returns what the store knows and no file states, as far as that may be for a fault: a file that cannot be
-// taken keeps the revision before it in force, across restarts too. Where every file is in order nothing is missed: a
-// recipe whose file was taken away is gone. next are the recipes that files state; lost says what could not be
-// restored.
+// restore loads the latest stored revision of each recipe that no file defines, so that a broken file keeps its
+// previous revision active across restarts. If all files are valid it restores nothing, because a missing file then
+// means a deleted recipe. next holds the recipes that files define.
 func (c *Catalog) restore(
 	ctx context.Context,
 	next []candidate,
-	unreadable error,
-) (restored []candidate, lost map[string]error) {
-	var suspects []string
+	scanErr error,
+) (restored []candidate, restoreErrors map[string]error) {
+	var brokenFiles []string
 	for _, s := range c.folder.Status() {
 		if s.Error != "" {
-			suspects = append(suspects, s.File)
+			brokenFiles = append(brokenFiles, s.File)
 		}
 	}
-	if len(suspects) == 0 && unreadable == nil {
+	if len(brokenFiles) == 0 && scanErr == nil {
 		return nil, nil
 	}
-	stated := map[string]bool{}
+	defined := map[string]bool{}
 	for _, n := range next {
-		stated[n.recipe.Name] = true
+		defined[n.recipe.Name] = true
 	}
 	all, err := c.store.RecipeRevisions(ctx, "")
 	if err != nil {
 		c.log.Error("recipes cannot be restored from the store", "error", err)
 		return nil, map[string]error{"": fmt.Errorf("recipes cannot be restored from the store: %w", err)}
 	}
-	lost = map[string]error{}
+	restoreErrors = map[string]error{}
 	for _, latest := range all { // by name, the latest first
-		if stated[latest.Name] {
+		if defined[latest.Name] {
 			continue
 		}
-		stated[latest.Name] = true
-		n, err := c.stored(ctx, latest)
+		defined[latest.Name] = true
+		n, err := c.loadStored(ctx, latest)
 		if err != nil {
 			c.log.Error(
 				"recipe cannot be restored from the store",
@@ -52,36 +51,40 @@ func (c *Catalog) restore(
 				"error",
 				err,
 			)
-			lost[latest.Name] = fmt.Errorf("revision %d cannot be restored from the store: %w", latest.Revision, err)
+			restoreErrors[latest.Name] = fmt.Errorf(
+				"revision %d cannot be restored from the store: %w",
+				latest.Revision,
+				err,
+			)
 			continue
 		}
 		n.restored = true
-		n.suspects = suspects
+		n.brokenFiles = brokenFiles
 		c.log.Warn("recipe is restored from the store: no file states it, and not every file can be taken",
-			"recipe", latest.Name, "revision", latest.Revision, "not_taken", suspects)
+			"recipe", latest.Name, "revision", latest.Revision, "not_taken", brokenFiles)
 		restored = append(restored, n)
 	}
-	return restored, lost
+	return restored, restoreErrors
 }
 
-// stored reads a revision back from the store.
-func (c *Catalog) stored(ctx context.Context, which store.RecipeRevision) (candidate, error) {
-	kept, err := c.store.RecipeRevision(ctx, which.Name, which.Revision)
+// loadStored reads a revision back from the store.
+func (c *Catalog) loadStored(ctx context.Context, which store.RecipeRevision) (candidate, error) {
+	row, err := c.store.RecipeRevision(ctx, which.Name, which.Revision)
 	if err != nil {
 		return candidate{}, err
 	}
-	r, err := recipe.Parse(fmt.Sprintf("revision %d of recipe %s", kept.Revision, kept.Name), kept.YAML, kept.Templates)
+	r, err := recipe.Parse(fmt.Sprintf("revision %d of recipe %s", row.Revision, row.Name), row.YAML, row.Templates)
 	if err != nil {
 		return candidate{}, err
 	}
-	if r.Digest != kept.Digest || r.Name != kept.Name {
+	if r.Digest != row.Digest || r.Name != row.Name {
 		return candidate{}, fmt.Errorf(
 			"its text and templates are those of recipe %s with digest %s, not %s: the database was changed by hand",
 			r.Name,
 			r.Digest,
-			kept.Digest,
+			row.Digest,
 		)
 	}
-	r.Revision = kept.Revision
-	return candidate{recipe: r, imported: kept.ImportedAt}, nil
+	r.Revision = row.Revision
+	return candidate{recipe: r, imported: row.ImportedAt}, nil
 }

@@ -15,36 +15,41 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Served keeps the models of models.serve ready for tensor clients, and follows their activations.
-type Served struct {
+// ServedModels keeps the models of models.serve loaded for tensor clients, and follows their activations.
+type ServedModels struct {
 	engine *inference.Engine
 	repo   *models.Repository
 	log    *slog.Logger
 	slots  []*servedSlot
 
-	mu sync.Mutex // guards each slot's now
+	mu sync.Mutex // guards servedSlot.current
 }
 
 // servedSlot is one entry of models.serve.
 type servedSlot struct {
 	name, version string // an empty version is the active one
-	now           *servedVersion
+	current       *servedVersion
 }
 
 // servedVersion is a loaded model, or the reason why there is none.
 type servedVersion struct {
-	ref   inspection.ModelRef
-	model *inference.Served
-	err   error
-	since time.Time
-	calls sync.WaitGroup
+	ref      inspection.ModelRef
+	model    *inference.Served
+	err      error
+	since    time.Time
+	inFlight sync.WaitGroup
 }
 
 var errNotLoadedYet = errors.New("it is being loaded")
 
-// NewServed takes selectors such as "net" and "net@2". Run loads them.
-func NewServed(engine *inference.Engine, repo *models.Repository, selectors []string, log *slog.Logger) *Served {
-	s := &Served{engine: engine, repo: repo, log: log}
+// NewServedModels takes selectors such as "net" and "net@2". Run loads them.
+func NewServedModels(
+	engine *inference.Engine,
+	repo *models.Repository,
+	selectors []string,
+	log *slog.Logger,
+) *ServedModels {
+	s := &ServedModels{engine: engine, repo: repo, log: log}
 	for _, selector := range selectors {
 		name, version, _ := strings.Cut(selector, "@")
 		s.slots = append(s.slots, &servedSlot{name, version, &servedVersion{err: errNotLoadedYet}})
@@ -52,8 +57,8 @@ func NewServed(engine *inference.Engine, repo *models.Repository, selectors []st
 	return s
 }
 
-// Run loads what the selectors name, each second anew, until ctx ends. Then it frees the models.
-func (s *Served) Run(ctx context.Context) {
+// Run loads the selected models and checks for new versions every second. It frees them when ctx ends.
+func (s *ServedModels) Run(ctx context.Context) {
 	for ctx.Err() == nil && len(s.slots) > 0 {
 		for _, slot := range s.slots {
 			s.refresh(ctx, slot)
@@ -65,30 +70,31 @@ func (s *Served) Run(ctx context.Context) {
 	}
 }
 
-func (s *Served) refresh(ctx context.Context, slot *servedSlot) {
+func (s *ServedModels) refresh(ctx context.Context, slot *servedSlot) {
 	next := &servedVersion{since: time.Now()}
 	m, err := s.repo.Get(slot.name, slot.version)
 	if err == nil {
 		next.ref = m.Ref
 	}
-	if now := slot.now; now.ref == next.ref && (now.err == nil || time.Since(now.since) < time.Minute) {
+	if now := slot.current; now.ref == next.ref && (now.err == nil || time.Since(now.since) < time.Minute) {
 		return
 	}
 	if err == nil {
 		next.model, err = s.engine.Serve(ctx, m)
 	}
-	if next.err = err; err != nil && ctx.Err() == nil {
+	next.err = err
+	if err != nil && ctx.Err() == nil {
 		s.log.Error("a model of models.serve is not served", "model", slot.name, "error", err)
 	}
 	s.replace(slot, next) // also after a failure: a version that was rolled back must not go on
 }
 
-func (s *Served) replace(slot *servedSlot, next *servedVersion) {
+func (s *ServedModels) replace(slot *servedSlot, next *servedVersion) {
 	s.mu.Lock()
-	old := slot.now
-	slot.now = next
+	old := slot.current
+	slot.current = next
 	s.mu.Unlock()
-	old.calls.Wait()
+	old.inFlight.Wait()
 	if old.model == nil {
 		return
 	}
@@ -97,15 +103,15 @@ func (s *Served) replace(slot *servedSlot, next *servedVersion) {
 	}
 }
 
-// acquire finds a model. The caller ends with calls.Done.
-func (s *Served) acquire(name, version string) (*servedVersion, error) {
+// acquire finds a loaded model. The caller must call inFlight.Done.
+func (s *ServedModels) acquire(name, version string) (*servedVersion, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var found *servedVersion
 	for _, slot := range s.slots {
-		fits := version == "" || version == slot.now.ref.Version
+		fits := version == "" || version == slot.current.ref.Version
 		if slot.name == name && (slot.version == version || found == nil && fits) {
-			found = slot.now
+			found = slot.current
 		}
 	}
 	selector := strings.TrimSuffix(name+"@"+version, "@")
@@ -119,23 +125,23 @@ func (s *Served) acquire(name, version string) (*servedVersion, error) {
 	if found.err != nil {
 		return nil, fmt.Errorf("%w: model %s: see 'assay status' for the reason", inspection.ErrNotReady, selector)
 	}
-	found.calls.Add(1)
+	found.inFlight.Add(1)
 	return found, nil
 }
 
 // Signature describes a model. An empty version is the active one, or else the first that is listed. The error wraps
 // inspection.ErrUnknownModel or ErrNotReady.
-func (s *Served) Signature(name, version string) (inspection.Signature, error) {
+func (s *ServedModels) Signature(name, version string) (inspection.Signature, error) {
 	v, err := s.acquire(name, version)
 	if err != nil {
 		return inspection.Signature{}, err
 	}
-	defer v.calls.Done()
+	defer v.inFlight.Done()
 	return v.model.Signature, nil
 }
 
 // Infer is inference.Engine.Infer on the model that Signature names. It also returns the version that ran.
-func (s *Served) Infer(
+func (s *ServedModels) Infer(
 	ctx context.Context,
 	name, version string,
 	in []inspection.Tensor,
@@ -144,17 +150,17 @@ func (s *Served) Infer(
 	if err != nil {
 		return "", nil, err
 	}
-	defer v.calls.Done()
+	defer v.inFlight.Done()
 	out, err := s.engine.Infer(ctx, v.model, in)
 	return v.ref.Version, out, err
 }
 
-// Unready names each model that is not ready, with the reason.
-func (s *Served) Unready() (reasons []string) {
+// NotReadyReasons names each model that is not ready, with the reason.
+func (s *ServedModels) NotReadyReasons() (reasons []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, slot := range s.slots {
-		if err := slot.now.err; err != nil {
+		if err := slot.current.err; err != nil {
 			reasons = append(reasons, fmt.Sprintf("model %s of models.serve is not ready: %v", slot.name, err))
 		}
 	}

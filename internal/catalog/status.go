@@ -17,7 +17,8 @@ import (
 
 // Recipes implements server.Catalog.
 func (c *Catalog) Recipes() []inspection.RecipeStatus {
-	files, steps := c.files(), c.steps()
+	files := c.fileStatuses()
+	steps := c.loadSteps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var list []inspection.RecipeStatus
@@ -27,12 +28,12 @@ func (c *Catalog) Recipes() []inspection.RecipeStatus {
 	return list
 }
 
-func (r *binding) status(files files, steps steps) inspection.RecipeStatus {
+func (r *binding) status(files fileStatuses, steps loadSteps) inspection.RecipeStatus {
 	var messages []string
 	if r.err != nil {
-		messages = append(messages, r.reason(steps))
+		messages = append(messages, r.notReadyReason(steps))
 	}
-	messages = append(messages, r.notes(files)...)
+	messages = append(messages, r.warnings(files)...)
 	return inspection.RecipeStatus{
 		Recipe:   r.recipe,
 		Model:    r.model,
@@ -43,76 +44,76 @@ func (r *binding) status(files files, steps steps) inspection.RecipeStatus {
 	}
 }
 
-// steps says what the engine does with each model that it loads, by the model's name.
-type steps map[string]string
+// loadSteps maps the name of each loading model to its current loading step.
+type loadSteps map[string]string
 
-func (c *Catalog) steps() steps {
-	doing := steps{}
+func (c *Catalog) loadSteps() loadSteps {
+	byModel := loadSteps{}
 	for _, m := range c.engine.Models() {
 		if m.State == inference.StateLoading && m.Message != "" {
-			doing[m.Model.Name] = m.Message
+			byModel[m.Model.Name] = m.Message
 		}
 	}
-	return doing
+	return byModel
 }
 
-// reason says why a recipe does not judge, and what it waits for.
-func (r *binding) reason(steps steps) string {
+// notReadyReason says why a recipe does not judge, and what it waits for.
+func (r *binding) notReadyReason(steps loadSteps) string {
 	if step := steps[r.recipe.Model.Name]; step != "" && errors.Is(r.err, errLoading) {
 		return fmt.Sprintf("%v: %s", r.err, step)
 	}
 	return r.err.Error()
 }
 
-// notes says what is not as the files say, although what is in force may judge.
-func (r *binding) notes(files files) []string {
+// warnings lists where the active revision differs from its file or needs attention.
+func (r *binding) warnings(files fileStatuses) []string {
 	var messages []string
-	if r.newer != nil {
-		messages = append(messages, fmt.Sprintf("%v; revision %d stays in force", r.newer, r.recipe.Revision))
+	if r.upgradeErr != nil {
+		messages = append(messages, fmt.Sprintf("%v; revision %d stays active", r.upgradeErr, r.recipe.Revision))
 	}
 	if r.restored {
-		messages = append(messages, r.origin(files))
+		messages = append(messages, r.restoreMessage(files))
 	}
-	if fault := files.errorsOf(r.recipe.Name); fault != "" {
-		messages = append(messages, fault)
+	if fileError := files.errorsOf(r.recipe.Name); fileError != "" {
+		messages = append(messages, fileError)
 	}
-	if advice := r.sizes.advice(r.recipe); advice != "" {
+	if advice := r.sizes.missingSizeHint(r.recipe); advice != "" {
 		messages = append(messages, advice)
 	}
 	return messages
 }
 
-// origin says of a restored recipe where it comes from and what to do.
-func (r *binding) origin(files files) string {
+// restoreMessage explains why a recipe was restored from the store.
+func (r *binding) restoreMessage(files fileStatuses) string {
 	from := fmt.Sprintf("revision %d was restored from the store when the node started, because ", r.recipe.Revision)
-	if len(r.suspects) == 0 {
+	if len(r.brokenFiles) == 0 {
 		return from + "recipes.dir could not be read"
 	}
-	from += strings.Join(r.suspects, ", ") + " could not be taken"
-	var faults []string
+	from += strings.Join(r.brokenFiles, ", ") + " could not be taken"
+	var fileErrors []string
 	for _, s := range files {
-		if s.Error != "" && slices.Contains(r.suspects, s.File) {
-			faults = append(faults, s.Error)
+		if s.Error != "" && slices.Contains(r.brokenFiles, s.File) {
+			fileErrors = append(fileErrors, s.Error)
 		}
 	}
-	if len(faults) == 0 {
-		return from + "; no file states it now: it stays in force until the node is restarted"
+	if len(fileErrors) == 0 {
+		return from + "; no file states it now: it stays active until the node is restarted"
 	}
-	return from + ":\n" + strings.Join(faults, "\n")
+	return from + ":\n" + strings.Join(fileErrors, "\n")
 }
 
-// files is how the directory's files stand.
-type files []recipe.Status
+// fileStatuses holds the status of each file in the recipe directory.
+type fileStatuses []recipe.Status
 
-func (c *Catalog) files() files {
+func (c *Catalog) fileStatuses() fileStatuses {
 	if c.folder == nil {
 		return nil
 	}
 	return c.folder.Status()
 }
 
-// errorsOf says why a recipe's file, as it is now, is not in force.
-func (fs files) errorsOf(name string) string {
+// errorsOf returns why a recipe's current file is not active.
+func (fs fileStatuses) errorsOf(name string) string {
 	var messages []string
 	for _, s := range fs {
 		switch {
@@ -120,14 +121,14 @@ func (fs files) errorsOf(name string) string {
 		case s.Error != "":
 			messages = append(messages, s.Error)
 		case s.Removed:
-			messages = append(messages, "its file was removed; it stays in force until the node is restarted")
+			messages = append(messages, "its file was removed; it stays active until the node is restarted")
 		}
 	}
 	return strings.Join(messages, "\n")
 }
 
 // unnamedErrors returns the faults of files that never held a recipe.
-func (fs files) unnamedErrors() []string {
+func (fs fileStatuses) unnamedErrors() []string {
 	var messages []string
 	for _, s := range fs {
 		if s.Name == "" && s.Error != "" {
@@ -139,10 +140,11 @@ func (fs files) unnamedErrors() []string {
 
 // Recipe implements server.Catalog. The text comes from the store, which keeps every revision.
 func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
-	files, steps := c.files(), c.steps()
+	files := c.fileStatuses()
+	steps := c.loadSteps()
 	c.mu.RLock()
 	current := c.active[name]
-	unknown := c.unknown(name)
+	unknown := c.unknownRecipeError(name)
 	c.mu.RUnlock()
 	if revision == 0 {
 		if current == nil {
@@ -165,21 +167,19 @@ func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspec
 		return inspection.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
 	}
 	r.Revision = revision
-	return inspection.RecipeStatus{
+	status := inspection.RecipeStatus{
 		Recipe:   r,
-		Message:  "not in force",
+		Message:  "not active",
 		Imported: stored.ImportedAt,
-	}, string(
-		stored.YAML,
-	), nil
+	}
+	return status, string(stored.YAML), nil
 }
 
-// Template implements server.Catalog. The text of an old revision is not read: its images outlast what this program
-// takes.
+// Template implements server.Catalog. It does not parse an old revision, which this program version might reject.
 func (c *Catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	c.mu.RLock()
 	current := c.active[name]
-	unknown := c.unknown(name)
+	unknown := c.unknownRecipeError(name)
 	c.mu.RUnlock()
 	switch {
 	case current != nil && (revision == 0 || revision == current.recipe.Revision):
@@ -193,55 +193,55 @@ func (c *Catalog) Template(ctx context.Context, name string, revision int, key s
 	return c.store.RecipeTemplate(ctx, name, revision, key)
 }
 
-// Readiness says why the node is of no use, empty when it is, and what is not as its file says all the same. A recipe
-// that cannot judge takes the node from no other one: it is a reason only where none judges, or while those of the
-// start are still being loaded.
+// Readiness returns the reasons why the node is not ready, and warnings. A failed recipe is only a warning, unless no
+// recipe is ready or startup loading is still in progress.
 func (c *Catalog) Readiness() (reasons, warnings []string) {
 	warnings = c.Problems()
-	files, steps := c.files(), c.steps()
+	files := c.fileStatuses()
+	steps := c.loadSteps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	switch {
 	case !c.scanned:
 		reasons = append(reasons, "recipes are being read")
-	case len(c.active) == 0 && c.unreadable != nil:
-		reasons = append(reasons, fmt.Sprintf("there is no recipe: recipes.dir cannot be read: %v", c.unreadable))
+	case len(c.active) == 0 && c.scanErr != nil:
+		reasons = append(reasons, fmt.Sprintf("there is no recipe: recipes.dir cannot be read: %v", c.scanErr))
 	case len(c.active) == 0:
 		reasons = append(reasons, "there is no recipe: put one into recipes.dir")
 	}
-	var idle []string
-	judges := false
+	var notReady []string
+	anyReady := false
 	for _, name := range slices.Sorted(maps.Keys(c.active)) {
 		r := c.active[name]
 		if r.err == nil {
-			judges = true
+			anyReady = true
 		} else {
-			idle = append(idle, fmt.Sprintf("recipe %q: %s", name, r.reason(steps)))
+			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, r.notReadyReason(steps)))
 		}
-		for _, note := range r.notes(files) {
+		for _, note := range r.warnings(files) {
 			warnings = append(warnings, fmt.Sprintf("recipe %q: %s", name, note))
 		}
 	}
-	if judges && c.startupDone {
-		return reasons, append(warnings, idle...)
+	if anyReady && c.startupDone {
+		return reasons, append(warnings, notReady...)
 	}
-	return append(reasons, idle...), warnings
+	return append(reasons, notReady...), warnings
 }
 
 // Problems implements server.Catalog.
 func (c *Catalog) Problems() []string {
-	files := c.files()
+	files := c.fileStatuses()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var list []string
-	if c.unreadable != nil {
+	if c.scanErr != nil {
 		list = append(
 			list,
-			fmt.Sprintf("recipes.dir cannot be read, recipes stay in force as they are: %v", c.unreadable),
+			fmt.Sprintf("recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr),
 		)
 	}
-	for _, fault := range files.unnamedErrors() {
-		list = append(list, "recipe file not taken: "+fault)
+	for _, fileError := range files.unnamedErrors() {
+		list = append(list, "recipe file not taken: "+fileError)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.restoreErrors)) {
 		if name == "" {
@@ -372,8 +372,8 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 		)
 	}
 	if p.Plan.Choice.Idle != nil {
-		idle := profilePoint(*p.Plan.Choice.Idle)
-		out.Idle = &idle
+		notReady := profilePoint(*p.Plan.Choice.Idle)
+		out.Idle = &notReady
 	}
 	return out, nil
 }

@@ -10,34 +10,33 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// lockSwitch waits for its turn to bring a revision or a version into force: one is at a time, so that each finds
-// settled what the one before did. ctx ends the waiting; after Run has ended nothing begins. The error wraps
-// inspection.ErrClosed or is ctx's.
+// lockSwitch acquires the lock that serializes activations of revisions and versions. It returns ctx's error, or
+// inspection.ErrClosed after Run has ended.
 func (c *Catalog) lockSwitch(ctx context.Context) (done func(), err error) {
 	select {
-	case c.switching <- struct{}{}:
-		return func() { <-c.switching }, nil
-	case <-c.ending:
+	case c.switchLock <- struct{}{}:
+		return func() { <-c.switchLock }, nil
+	case <-c.done:
 		return nil, fmt.Errorf("recipes: %w", inspection.ErrClosed)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-// shutdown lets nothing begin any more, and waits for what goes on.
+// shutdown blocks new activations and waits for the one in progress.
 func (c *Catalog) shutdown() {
-	close(c.ending)
-	c.switching <- struct{}{}
-	c.retiring.Wait()
+	close(c.done)
+	c.switchLock <- struct{}{}
+	c.wg.Wait()
 }
 
-// untilEnd returns a context that ends when ctx does or when Run ends.
-func (c *Catalog) untilEnd(ctx context.Context) (context.Context, context.CancelFunc) {
+// withShutdown returns a context that ends when ctx does or when Run ends.
+func (c *Catalog) withShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := make(chan struct{})
-	c.retiring.Go(func() {
+	c.wg.Go(func() {
 		select {
-		case <-c.ending:
+		case <-c.done:
 			cancel()
 		case <-stop:
 		}
@@ -96,29 +95,29 @@ func (c *Catalog) Rollback(ctx context.Context, by inspection.Activation) (inspe
 	return a, err
 }
 
-// switchTo activates a version: it is loaded, warmed and checked, made ready for every recipe that names the model
-// without a version, recorded, and then put into force for all of them at once. Until then, and on any error, the
-// version before judges.
+// switchTo activates a version. It loads, warms and checks the model, prepares every recipe that does not pin a
+// version, records the activation, and then switches all these recipes atomically. On any error the previous version
+// stays active.
 func (c *Catalog) switchTo(ctx context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
-	ctx, cancel := c.untilEnd(ctx)
+	ctx, cancel := c.withShutdown(ctx)
 	defer cancel()
 	start := time.Now()
 	ref, release, err := c.engine.Hold(ctx, a.Model, a.To)
 	if err != nil {
-		return a, false, c.refused(a, err)
+		return a, false, c.activationError(a, err)
 	}
 	defer release()
 	next, err := c.prepareOn(ctx, ref)
 	if err != nil {
 		c.releaseAll(next)
-		return a, false, c.refused(a, err)
+		return a, false, c.activationError(a, err)
 	}
 	done, changed, err := c.publish(ctx, a)
 	if err != nil {
 		c.releaseAll(next)
-		return a, false, c.refused(a, err)
+		return a, false, c.activationError(a, err)
 	}
-	c.adoptAll(next)
+	c.installAll(next)
 	c.log.Info(
 		"model version is active",
 		"model",
@@ -147,11 +146,11 @@ func (c *Catalog) switchTo(ctx context.Context, a inspection.Activation) (inspec
 	return done, changed, nil
 }
 
-// refused says which version stays.
-func (c *Catalog) refused(a inspection.Activation, err error) error {
-	stays := "no version is active"
+// activationError logs a failed activation, and adds to err which version stays active.
+func (c *Catalog) activationError(a inspection.Activation, err error) error {
+	current := "no version is active"
 	if m, gerr := c.models.Get(a.Model, ""); gerr == nil {
-		stays = fmt.Sprintf("version %s stays active", m.Ref.Version)
+		current = fmt.Sprintf("version %s stays active", m.Ref.Version)
 	}
 	c.log.Warn(
 		"model version is not activated",
@@ -166,19 +165,22 @@ func (c *Catalog) refused(a inspection.Activation, err error) error {
 		"error",
 		err,
 	)
-	return fmt.Errorf("%w; %s", err, stays)
+	return fmt.Errorf("%w; %s", err, current)
 }
 
-// prepareOn makes a version ready for the recipes that name its model without a version, and returns their bindings on
-// it. A recipe that cannot judge now, for a reason of its own, holds up no other. What is returned beside an error is
-// prepared too.
+// prepareOn prepares a version for the recipes that do not pin one, and returns their new bindings. A recipe that was
+// already failing does not block the others. The caller must release the returned bindings on error too.
 func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*binding, error) {
 	var next []*binding
-	for _, r := range c.bindingsBehind(ref) {
+	for _, r := range c.outdatedBindings(ref) {
 		got, err := c.engine.PrepareOn(ctx, r.recipe, ref.Version)
 		switch {
 		case err == nil:
-			next = append(next, &binding{candidate: r.candidate, model: got, newer: r.newer})
+			next = append(next, &binding{
+				candidate:  r.candidate,
+				model:      got,
+				upgradeErr: r.upgradeErr,
+			})
 		case r.err == nil || errors.Is(r.err, errLoading) || ctx.Err() != nil:
 			return next, err
 		}
@@ -186,9 +188,8 @@ func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*bi
 	return next, nil
 }
 
-// bindingsBehind returns the bindings whose recipes name a model without a version, and do not judge with this one
-// already.
-func (c *Catalog) bindingsBehind(ref inspection.ModelRef) []*binding {
+// outdatedBindings returns the bindings that follow the model's active version but do not use ref yet.
+func (c *Catalog) outdatedBindings(ref inspection.ModelRef) []*binding {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var out []*binding
@@ -209,15 +210,15 @@ func (c *Catalog) releaseAll(all []*binding) {
 	}
 }
 
-// adoptAll puts bindings into force, all at once, and lets go of those before. A recipe that was withdrawn meanwhile is
-// left out.
-func (c *Catalog) adoptAll(next []*binding) {
-	var replaced, gone []*binding
+// installAll activates bindings atomically and retires those that they replace. It skips recipes that were removed
+// meanwhile.
+func (c *Catalog) installAll(next []*binding) {
+	var replaced, withdrawn []*binding
 	c.mu.Lock()
 	for _, n := range next {
 		old := c.active[n.recipe.Name]
 		if old == nil || old.recipe != n.recipe {
-			gone = append(gone, n)
+			withdrawn = append(withdrawn, n)
 			continue
 		}
 		c.active[n.recipe.Name] = n
@@ -227,9 +228,9 @@ func (c *Catalog) adoptAll(next []*binding) {
 	}
 	c.notifyChanged()
 	c.mu.Unlock()
-	c.releaseAll(gone)
+	c.releaseAll(withdrawn)
 	for _, old := range replaced {
-		c.retiring.Go(func() { c.retire(old) })
+		c.wg.Go(func() { c.retire(old) })
 	}
 }
 
@@ -250,7 +251,8 @@ func (c *Catalog) RemoveModel(ctx context.Context, name, version string) error {
 	return nil
 }
 
-// checkUnused says who needs a version. That the active one stays where there are others the repository sees to.
+// checkUnused fails if a recipe or the engine uses a version. The repository itself protects an active version that
+// has siblings.
 func (c *Catalog) checkUnused(name, version string) error {
 	active, err := c.models.Get(name, "")
 	isActive := err == nil && active.Ref.Version == version
@@ -283,11 +285,11 @@ func (c *Catalog) checkUnused(name, version string) error {
 		if s.Model.Name == name && s.Model.Version == version && s.State != inference.StateFailed &&
 			len(s.Recipes) > 0 {
 			return fmt.Errorf(
-				"%w: %s@%s is judging, or was until a moment ago: frames may be under way: try again in %v",
+				"%w: %s@%s is judging, or was until a moment ago: frames may be in flight: try again in %v",
 				inspection.ErrRefused,
 				name,
 				version,
-				c.linger,
+				c.retireDelay,
 			)
 		}
 	}

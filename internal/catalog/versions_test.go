@@ -14,16 +14,16 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-const spots = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\n" +
+const testManifest = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\n" +
 	"output: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
 
-// withVersions is a shop whose repository holds two versions of the model m, of which the first is active.
+// withVersions returns a fixture with two versions of model m. Version 1 is active.
 func withVersions(t *testing.T) *fixture {
 	t.Helper()
 	fsys := fstest.MapFS{"m/active": {Data: []byte("1")}}
 	for _, v := range []string{"1", "2"} {
 		fsys["m/"+v+"/model.onnx"] = &fstest.MapFile{Data: []byte("g" + v)}
-		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(spots)}
+		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest)}
 	}
 	dir := t.TempDir()
 	repo, err := models.OpenWritable(
@@ -61,12 +61,12 @@ func (s *fixture) version(name string) string {
 
 var toTwo = inspection.Activation{Model: "m", To: "2", By: "ann"}
 
-func TestAnActivationSwitchesEveryRecipeThatFollows(t *testing.T) {
+func TestActivateSwitchesAllUnpinnedRecipes(t *testing.T) {
 	s := withVersions(t)
 	s.recipe("a")
 	s.recipe("b")
 	s.start()
-	s.until("both judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" })
+	s.waitFor("both judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" })
 	if _, changed, err := s.Activate(
 		t.Context(),
 		toTwo,
@@ -74,19 +74,22 @@ func TestAnActivationSwitchesEveryRecipeThatFollows(t *testing.T) {
 		s.version("b") != "2" {
 		t.Errorf("got %v, %v; a on %s, b on %s", changed, err, s.version("a"), s.version("b"))
 	}
-	if got := s.engine.pinned(1); got != 4 { // both versions of both: the one before lingers
+	if got := s.engine.pinned(1); got != 4 { // two recipes on two versions: the old one is not retired yet
 		t.Errorf("%d pins, want 4", got)
 	}
 }
 
-// A version that does not fit one recipe is let go for the others too, and all stay as they are.
-func TestAnActivationThatFailsForOneRecipeIsUndoneForAll(t *testing.T) {
+// If a version fails for one recipe, it is released for all of them.
+func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 	s := withVersions(t)
 	for _, name := range []string{"a", "b", "c"} {
 		s.recipe(name)
 	}
 	s.start()
-	s.until("all judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" && s.version("c") == "1" })
+	s.waitFor(
+		"all judge",
+		func() bool { return s.version("a") == "1" && s.version("b") == "1" && s.version("c") == "1" },
+	)
 	tried := 0
 	s.engine.prepareOn = func(r *inspection.Recipe) error {
 		if tried++; tried == 3 {
@@ -114,9 +117,8 @@ func TestAnActivationThatFailsForOneRecipeIsUndoneForAll(t *testing.T) {
 	}
 }
 
-// A recipe that cannot judge, for a reason of its own, keeps nobody from a new version; one that an activation mends
-// judges.
-func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
+// A recipe that already fails does not block an activation, and an activation can fix a recipe.
+func TestActivateIgnoresFailingRecipe(t *testing.T) {
 	s := withVersions(t)
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
 		if r.Name != "a" {
@@ -128,7 +130,7 @@ func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
 		s.recipe(name)
 	}
 	s.start()
-	s.until("all were tried", func() bool {
+	s.waitFor("all were tried", func() bool {
 		return s.version("a") == "1" && len(s.unready()) == 0 && len(s.warnings()) == 2
 	})
 	s.engine.prepareOn = func(r *inspection.Recipe) error {
@@ -150,10 +152,8 @@ func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-// Six recipes judge beside a draft that names no model: the node stays in service and says which one does not judge.
-// That none judges is a reason to send frames elsewhere, and so is that the recipes of the start are still being
-// loaded.
-func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
+// A failed recipe is a warning while another one is ready. During startup loading the node is not ready.
+func TestReadinessToleratesFailedRecipe(t *testing.T) {
 	s := withVersions(t)
 	loading := make(chan string)
 	loaded := make(chan error)
@@ -182,7 +182,7 @@ func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
 		}
 	}
 	loaded <- errors.New("unknown model")
-	s.until("it is ready", func() bool { return len(s.unready()) == 0 })
+	s.waitFor("it is ready", func() bool { return len(s.unready()) == 0 })
 	if got := s.warnings(); len(got) != 1 || !strings.Contains(got[0], `"draft": unknown model`) {
 		t.Errorf("warns of %q, want the draft and why", got)
 	}
@@ -198,18 +198,18 @@ func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
 		)
 	}
 	loaded <- errors.New("unknown model")
-	s.until(
+	s.waitFor(
 		"it was tried",
 		func() bool { return strings.Contains(strings.Join(s.warnings(), "; "), `"later": unknown model`) },
 	)
 }
 
-// A node that is told to stop gives up an activation that is under way, and begins none.
-func TestAnActivationEndsWithTheNode(t *testing.T) {
+// Shutdown cancels an activation in flight and refuses new ones.
+func TestShutdownCancelsActivation(t *testing.T) {
 	s := withVersions(t)
 	s.recipe("a")
 	stop := s.start()
-	s.until("it judges", func() bool { return s.version("a") == "1" })
+	s.waitFor("it judges", func() bool { return s.version("a") == "1" })
 	loading := make(chan struct{})
 	s.engine.hold = func(ctx context.Context) error {
 		close(loading)
@@ -231,17 +231,16 @@ func TestAnActivationEndsWithTheNode(t *testing.T) {
 	}
 }
 
-// A revision that is being loaded for the version before is not overtaken: it is in force first, and follows the
-// switch.
-func TestARevisionUnderWayFollowsTheSwitch(t *testing.T) {
+// An activation waits for a revision that is loading, and then switches that revision too.
+func TestActivateWaitsForLoadingRevision(t *testing.T) {
 	s := withVersions(t)
 	loading := make(chan struct{})
 	loaded := make(chan struct{})
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
-		hasty, cancel := context.WithCancel(t.Context())
+		cancelled, cancel := context.WithCancel(t.Context())
 		cancel()
-		for range 30 { // a turn that is free would be taken by half of them
-			if done, err := s.lockSwitch(hasty); err == nil {
+		for range 30 { // select would take a free lock about every second time
+			if done, err := s.lockSwitch(cancelled); err == nil {
 				t.Error("an activation may overtake the revision")
 				done()
 			}
@@ -265,14 +264,14 @@ func TestARevisionUnderWayFollowsTheSwitch(t *testing.T) {
 }
 
 // The only version of a model is removed although it is active, unless a recipe names the model.
-func TestTheOnlyVersionIsRemovedWhereNoRecipeNamesTheModel(t *testing.T) {
+func TestRemoveOnlyVersionUnlessInUse(t *testing.T) {
 	for _, named := range []bool{true, false} {
 		dir := t.TempDir()
 		at := filepath.Join(dir, "models", "m", "1")
 		if err := os.MkdirAll(at, 0o750); err != nil {
 			t.Fatal(err)
 		}
-		for name, text := range map[string]string{"model.onnx": "g", "model.yaml": spots} {
+		for name, text := range map[string]string{"model.onnx": "g", "model.yaml": testManifest} {
 			if err := os.WriteFile(filepath.Join(at, name), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -294,16 +293,16 @@ func TestTheOnlyVersionIsRemovedWhereNoRecipeNamesTheModel(t *testing.T) {
 		}
 		s.start()
 		if named {
-			s.until("it judges", func() bool { return s.version("a") == "1" })
+			s.waitFor("it judges", func() bool { return s.version("a") == "1" })
 		}
 		err = s.RemoveModel(t.Context(), "m", "1")
-		_, gone := repo.Get("m", "1")
+		_, withdrawn := repo.Get("m", "1")
 		if named &&
-			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), `recipe "a" names m: activate another one first`) || gone != nil) {
-			t.Errorf("named: got %v, %v; want ErrRefused that names the recipe", err, gone)
+			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), `recipe "a" names m: activate another one first`) || withdrawn != nil) {
+			t.Errorf("named: got %v, %v; want ErrRefused that names the recipe", err, withdrawn)
 		}
-		if !named && (err != nil || !errors.Is(gone, inspection.ErrUnknownModel)) {
-			t.Errorf("not named: got %v, %v; want it removed", err, gone)
+		if !named && (err != nil || !errors.Is(withdrawn, inspection.ErrUnknownModel)) {
+			t.Errorf("not named: got %v, %v; want it removed", err, withdrawn)
 		}
 	}
 }

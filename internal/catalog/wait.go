@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	// errLoading is a binding's while its first model is being loaded.
+	// errLoading is a binding's error while its first model loads.
 	errLoading = fmt.Errorf("%w: its model is being loaded", inspection.ErrNotReady)
-	// errStopped is a binding's when the node was told to stop before its model was loaded.
+	// errStopped is a binding's error if the node stopped before the model was loaded.
 	errStopped = fmt.Errorf("%w: the node is shutting down", inspection.ErrNotReady)
 )
 
@@ -30,13 +30,10 @@ type waitForModel struct {
 // Inspect implements inspection.Inspector.
 func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	if job.Recipe != nil && job.Model == (inspection.ModelRef{}) {
-		r, model, err := p.catalog.await(ctx, job.Recipe.Name, job.Deadline)
-		if err != nil { // of whatever kind it is for the model, for the frame it is that
-			return inspection.Judgement{}, fmt.Errorf(
-				"%w: %v",
-				inspection.ErrNotReady,
-				err,
-			) //nolint:errorlint // wrapped, the kind of err would become the frame's
+		r, model, err := p.catalog.waitUntilLoaded(ctx, job.Recipe.Name, job.Deadline)
+		if err != nil { // whatever the load error is, the frame's reason is ErrNotReady
+			//nolint:errorlint // wrapping err would change the frame's reason
+			return inspection.Judgement{}, fmt.Errorf("%w: %v", inspection.ErrNotReady, err)
 		}
 		job.Recipe = r
 		job.Model = model
@@ -48,9 +45,9 @@ func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspecti
 	return j, err
 }
 
-// await resolves a recipe once its model is no longer being loaded. At the deadline (zero: none) it is still
+// waitUntilLoaded resolves a recipe once its model has finished loading. At the deadline (zero for none) it returns
 // ErrNotReady.
-func (c *Catalog) await(
+func (c *Catalog) waitUntilLoaded(
 	ctx context.Context,
 	name string,
 	deadline time.Time,
@@ -76,13 +73,13 @@ func (c *Catalog) await(
 	}
 }
 
-// notifyChanged wakes those who wait for a binding. mu is held.
+// notifyChanged wakes the goroutines that wait for a binding. mu must be held.
 func (c *Catalog) notifyChanged() {
 	c.changed.Notify()
 }
 
-// stopLoading lets nobody wait for a model that will not come.
-func (c *Catalog) stopLoading() {
+// failLoading fails all bindings that are still loading, which releases their waiting frames.
+func (c *Catalog) failLoading() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.notifyChanged()

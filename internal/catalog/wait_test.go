@@ -13,40 +13,40 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// seen is an engine that says which model a frame came with.
-type seen struct{}
+// echoInspector returns the job's model in its judgement.
+type echoInspector struct{}
 
-func (seen) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
+func (echoInspector) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
 	return inspection.Judgement{Verdict: inspection.Fail, Source: inspection.SourceModel, Model: job.Model}, nil
 }
 
-type judged struct {
+type inspectResult struct {
 	j   inspection.Judgement
 	err error
 }
 
 // inspect gives a frame, as the server resolves it now, to an engine that waits for its model.
-func (s *fixture) inspect(deadline time.Time) <-chan judged {
+func (s *fixture) inspect(deadline time.Time) <-chan inspectResult {
 	s.t.Helper()
 	r, model, _ := s.Resolve("x")
 	if r == nil {
 		s.t.Fatal("there is no recipe x")
 	}
-	out := make(chan judged, 1)
+	out := make(chan inspectResult, 1)
 	go func() {
 		j, err := waitForModel{
-			seen{},
+			echoInspector{},
 			s.Catalog,
 		}.Inspect(
 			context.Background(),
 			inspection.Job{Recipe: r, Model: model, Deadline: deadline},
 		)
-		out <- judged{j, err}
+		out <- inspectResult{j, err}
 	}()
 	return out
 }
 
-func TestAFrameWaitsForTheModelThatIsLoaded(t *testing.T) {
+func TestWaitForModelBlocksUntilLoaded(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan bool)
 	loaded := make(chan error)
@@ -67,7 +67,7 @@ func TestAFrameWaitsForTheModelThatIsLoaded(t *testing.T) {
 	}
 }
 
-func TestNoFrameWaitsForAModelThatCannotBeLoaded(t *testing.T) {
+func TestWaitForModelFailsOnLoadError(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan bool)
 	loaded := make(chan error)
@@ -92,7 +92,7 @@ func TestNoFrameWaitsForAModelThatCannotBeLoaded(t *testing.T) {
 	}
 }
 
-func TestNoFrameWaitsForANodeThatStops(t *testing.T) {
+func TestWaitForModelFailsOnShutdown(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan bool)
 	s.engine.prepare = func(ctx context.Context, _ *inspection.Recipe) error {
@@ -110,33 +110,33 @@ func TestNoFrameWaitsForANodeThatStops(t *testing.T) {
 	}
 }
 
-func TestARecipeThatNeverJudgedGoesWithItsFile(t *testing.T) {
+func TestUnreadyRecipeIsRemovedWithItsFile(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error { return errors.New("no memory") }
 	s.write("1s")
 	s.start()
-	s.until(
+	s.waitFor(
 		"it is a reason",
 		func() bool { return len(s.unready()) == 1 && len(s.Recipes()) == 1 && s.Recipes()[0].Message != "" },
 	)
 	if err := os.Remove(filepath.Join(s.dir, "x.yaml")); err != nil {
 		t.Fatal(err)
 	}
-	s.until("it is gone", func() bool { return len(s.Recipes()) == 0 })
+	s.waitFor("it is gone", func() bool { return len(s.Recipes()) == 0 })
 	if w := s.warnings(); len(w) != 0 {
 		t.Errorf("warns of %q, want nothing", w)
 	}
 	s.write("1s")
-	s.until("its file brings it back", func() bool { return len(s.Recipes()) == 1 })
+	s.waitFor("its file brings it back", func() bool { return len(s.Recipes()) == 1 })
 }
 
-func TestAFileThatIsRefusedIsAProblem(t *testing.T) {
+func TestProblemsListsInvalidFile(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	if err := os.WriteFile(filepath.Join(s.dir, "y.yaml"), []byte("name: 7\nmodel\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s.start()
-	s.until("it is listed", func() bool {
+	s.waitFor("it is listed", func() bool {
 		p := s.Problems()
 		return len(p) == 1 && strings.Contains(p[0], "y.yaml")
 	})

@@ -70,7 +70,7 @@ func (n *Node) publishActivation(
 		a.FromDigest = from.Ref.Digest
 	}
 	if n.peers != nil && a.Act != inspection.ActivationRollback { // a rollback must not wait for other nodes
-		if lacking := n.peers.Lacking(ctx, to.Ref); len(lacking) > 0 {
+		if lacking := n.peers.NodesWithoutVersion(ctx, to.Ref); len(lacking) > 0 {
 			return a, false, fmt.Errorf(
 				"%w: %s@%s with these files is not on node %s, whose lines would stop: push it there first",
 				inspection.ErrRefused,

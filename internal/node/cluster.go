@@ -162,9 +162,9 @@ func (n *Node) joinCluster(ctx context.Context) error {
 
 // advertiseReady gossips which recipes this node can judge, and by which models, until ctx ends.
 func (n *Node) advertiseReady(ctx context.Context) {
-	var lastSent cluster.Ready
+	var lastSent cluster.ReadySet
 	for {
-		var ready cluster.Ready
+		var ready cluster.ReadySet
 		changed := n.catalog.EachReady(ready.Add)
 		if ready != lastSent {
 			lastSent = ready
@@ -210,7 +210,7 @@ func fromMember(m cluster.Member) inspection.MemberStatus {
 		Verified: m.Verified,
 		Draining: m.Draining,
 		Load:     m.Load,
-		Heard:    m.Heard,
+		Heard:    m.LoadReceivedAt,
 	}
 }
 
@@ -223,17 +223,17 @@ func (o clusterView) Changed() <-chan struct{} {
 
 // Compare implements server.Cluster.
 func (o clusterView) Compare(ctx context.Context) (ready map[string][]string, differences []string) {
-	var own []cluster.Judged
+	var own []cluster.RecipeState
 	for _, r := range o.n.catalog.Recipes() {
-		own = append(own, cluster.Judged{
+		own = append(own, cluster.RecipeState{
 			Recipe: r.Recipe.Ref(),
 			Model:  r.Model,
 			Ready:  r.Ready,
 		})
 	}
-	all := map[string][]cluster.Judged{}
+	all := map[string][]cluster.RecipeState{}
 	if o.n.members != nil {
-		all = o.n.peers.Judged(ctx)
+		all = o.n.peers.RecipeStates(ctx)
 	}
 	all[o.n.cfg.Name()] = own
 	return cluster.Compare(all)

@@ -49,7 +49,7 @@ type Node struct {
 	desk    *pipeline.Desk
 	models  *models.Repository
 	catalog *catalog.Catalog
-	served  *catalog.Served
+	served  *catalog.ServedModels
 	learner *learn.Service
 	alarms  *alarm.Monitor
 	server  *server.Server
@@ -171,7 +171,7 @@ func (n *Node) openEngine(context.Context) error {
 	}
 	n.onClose(func(context.Context) error { return n.engine.Close() })
 	n.models = repo
-	n.served = catalog.NewServed(n.engine, repo, n.cfg.Models.Serve, n.log)
+	n.served = catalog.NewServedModels(n.engine, repo, n.cfg.Models.Serve, n.log)
 	n.catalog, err = catalog.New(n.engine, repo, n.store, n.cfg.Recipes.Dir, n.log)
 	return err
 }

@@ -24,7 +24,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 	}
 	s.Reasons, s.Warnings = n.catalog.Readiness()
-	s.Warnings = append(s.Warnings, n.served.Unready()...)
+	s.Warnings = append(s.Warnings, n.served.NotReadyReasons()...)
 	s.Warnings = append(s.Warnings, n.learner.Warnings()...)
 	maps.Copy(s.Libraries, imaging.Versions())
 	for _, m := range n.engine.Models() {
@@ -71,7 +71,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = append(s.Warnings, n.outbox.Warnings(ctx)...)
 	s.Warnings = append(s.Warnings, n.accessWarnings()...)
 	if n.members != nil {
-		s.Warnings = append(s.Warnings, n.members.Rejected()...)
+		s.Warnings = append(s.Warnings, n.members.RejectionWarnings()...)
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.stations.Warnings(), n.plc.Warnings())
 	s.Warnings = append(s.Warnings, n.unprovenWarnings(ctx)...)

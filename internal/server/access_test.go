@@ -92,7 +92,7 @@ func openGuardedWith(t *testing.T, tweak func(*server.Config), replace ...func(*
 		d.Access = g.book
 		d.Certificates = g.keeper
 		d.Page = http.NotFoundHandler()
-		d.Served = realcatalog.NewServed(nil, nil, nil, log)
+		d.Served = realcatalog.NewServedModels(nil, nil, nil, log)
 		d.Products = noProducts{}
 		d.Statistics = echoedSums{}
 		d.Exporter = echoLines{}

@@ -20,7 +20,7 @@ type Served interface {
 		name, version string,
 		in []inspection.Tensor,
 	) (ran string, out []inspection.Tensor, _ error)
-	Unready() []string
+	NotReadyReasons() []string
 }
 
 // maxInferCalls bounds the memory of tensor requests, apart from that of frames: they must never make a camera wait.
@@ -62,7 +62,7 @@ func (s *Server) infer(
 }
 
 func (s *Server) servesAll() bool {
-	return !s.isDraining() && len(s.deps.Served.Unready()) == 0
+	return !s.isDraining() && len(s.deps.Served.NotReadyReasons()) == 0
 }
 
 func (s *Server) serverMetadata(ctx context.Context) *inferencepb.ServerMetadataResponse {

@@ -197,7 +197,7 @@ func TestBodiesAreChargedBeforeTheyAreRead(t *testing.T) {
 		},
 	} {
 		d := openWith(t, limit, func(d *server.Deps) {
-			d.Served = realcatalog.NewServed(nil, nil, nil, slog.New(slog.DiscardHandler))
+			d.Served = realcatalog.NewServedModels(nil, nil, nil, slog.New(slog.DiscardHandler))
 		})
 		// The node gives up on a body after 10 s, which may pass on a busy machine.
 		poll(t, path+" is refused beside an open request", func() bool {

@@ -208,7 +208,7 @@ func (im *importer) jobOrders(ctx context.Context) error {
 		}
 		if !continues {
 			im.warn(
-				"%s/%s has another job order here, which stays in force: %d of its orders are left out",
+				"%s/%s has another job order here, which stays active: %d of its orders are left out",
 				station[0],
 				station[1],
 				len(theirs),

@@ -100,7 +100,7 @@ func (s *Service) nodes(ctx context.Context, name string) (nodes, off []string, 
 	if s.deps.Peers == nil {
 		return nodes, nil, nil
 	}
-	members := s.deps.Peers.WithRecipe(ctx, name)
+	members := s.deps.Peers.MayHaveRecipe(ctx, name)
 	for node, has := range members {
 		if has {
 			nodes = append(nodes, node)

@@ -24,7 +24,7 @@ type pair struct {
 
 type peer struct{ *Service }
 
-func (p peer) WithRecipe(context.Context, string) map[string]bool {
+func (p peer) MayHaveRecipe(context.Context, string) map[string]bool {
 	return map[string]bool{p.deps.Node: true}
 }
 

@@ -41,8 +41,8 @@ type Catalog interface {
 
 // Peers are the other nodes of a cluster. cluster.Peers implements it.
 type Peers interface {
-	// WithRecipe says of each member whether it may have a recipe. One that does not answer may.
-	WithRecipe(ctx context.Context, recipe string) map[string]bool
+	// MayHaveRecipe says of each member whether it may have a recipe. One that does not answer may.
+	MayHaveRecipe(ctx context.Context, recipe string) map[string]bool
 	// ApplyThresholds calls Service.Apply on a node.
 	ApplyThresholds(ctx context.Context, node string, c inspection.ThresholdChange) error
 }

@@ -37,8 +37,8 @@ type Catalog interface {
 type Peers interface {
 	// Versions returns the versions of a model on each node that answers, by node.
 	Versions(ctx context.Context, model string) map[string][]inspection.ModelRef
-	// RecipesOf names the recipes of other nodes that judge with a model version.
-	RecipesOf(ctx context.Context, model inspection.ModelRef) []string
+	// RecipesUsing names the recipes of other nodes that judge with a model version.
+	RecipesUsing(ctx context.Context, model inspection.ModelRef) []string
 	// CopyModel sends a version's files, by path, to a node.
 	CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error
 }

@@ -101,7 +101,7 @@ func (*plant) Versions(context.Context, string) map[string][]inspection.ModelRef
 	return map[string][]inspection.ModelRef{"peer": nil}
 }
 
-func (p *plant) RecipesOf(context.Context, inspection.ModelRef) []string { return p.peerRecipes }
+func (p *plant) RecipesUsing(context.Context, inspection.ModelRef) []string { return p.peerRecipes }
 
 func (p *plant) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
 	p.onCopy()

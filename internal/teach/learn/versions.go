@@ -128,7 +128,7 @@ func (s *Service) openProposal(a inspection.Activation) (product, *models.Model,
 // recheck judges the confirmed defects that are not in checked, and adds them to it.
 func (s *Service) recheck(ctx context.Context, p product, m *models.Model, checked map[inspection.ResultID]bool) error {
 	if s.deps.Peers != nil { // an activation holds on all nodes, but only local recipes are compared
-		for _, name := range s.deps.Peers.RecipesOf(ctx, p.model.Ref) {
+		for _, name := range s.deps.Peers.RecipesUsing(ctx, p.model.Ref) {
 			if p.recipes[name] == nil {
 				return refusal("recipe %s of another node uses this model: copy it to this node, and learn again", name)
 			}

@@ -119,7 +119,7 @@ func TestABrokenEditKeepsTheRevisionBeforeAndSaysSo(t *testing.T) {
 		{"a number out of range", broken, []string{"boards.yaml:4:", "report_at", "out of range"}, false},
 		{"no YAML", "name: [", []string{"boards.yaml:"}, false},
 		{"a template that is none", strings.Replace(nodetest.BoardRecipe(boards), "folder: templates", "folder: nowhere", 1), []string{"boards.yaml", "reference.folder"}, false},
-		{"a label that the model has not", strings.Replace(nodetest.BoardRecipe(boards), `"*":`, `scratch: {reject_at: 0.5}`+"\n"+`  "*":`, 1), []string{"revision 2 cannot judge", "classes.scratch", "revision 1 stays in force"}, true},
+		{"a label that the model has not", strings.Replace(nodetest.BoardRecipe(boards), `"*":`, `scratch: {reject_at: 0.5}`+"\n"+`  "*":`, 1), []string{"revision 2 cannot judge", "classes.scratch", "revision 1 stays active"}, true},
 		{"a model that is not there", strings.Replace(nodetest.BoardRecipe(boards), "pcb-pair", "pcb-triple", 1), []string{"revision 2 cannot judge", "pcb-triple", "pcb-pair"}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {

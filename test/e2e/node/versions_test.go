@@ -319,7 +319,7 @@ func TestRemoveRefusesWhatIsNeeded(t *testing.T) {
 		_, err := h.models().RemoveModel(h.ctx(), &assayv1.RemoveModelRequest{Name: "pcb-pair", Version: version})
 		return err
 	}
-	for version, says := range map[string]string{"4": "is the active version", "3": `recipe "third" names`, "2": "frames may be under way"} {
+	for version, says := range map[string]string{"4": "is the active version", "3": `recipe "third" names`, "2": "frames may be in flight"} {
 		if err := remove(
 			version,
 		); status.Code(err) != codes.FailedPrecondition ||

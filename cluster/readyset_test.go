@@ -14,26 +14,26 @@ func pair(i int) inspection.Job {
 	}
 }
 
-func TestReadyNeverDeniesWhatItHas(t *testing.T) {
-	var r Ready
+func TestReadySetHasNoFalseNegatives(t *testing.T) {
+	var r ReadySet
 	if r.Has(pair(0)) || r.Has(inspection.Job{}) {
 		t.Error("the empty set has something")
 	}
-	for n, mistakes := range map[int]int{50: 10, 200: 200, 2000: 10000} {
+	for n, maxFalsePositives := range map[int]int{50: 10, 200: 200, 2000: 10000} {
 		for i := range n {
 			r.Add(pair(i).Recipe.Digest, pair(i).Model.Digest)
 		}
-		wrong := 0
+		falsePositives := 0
 		for i := range 10000 {
-			if has := r.Has(pair(i)); i < n && !has {
+			if states := r.Has(pair(i)); i < n && !states {
 				t.Fatalf("pair %d of %d is denied", i, n)
-			} else if i >= n && has {
-				wrong++
+			} else if i >= n && states {
+				falsePositives++
 			}
 		}
-		if wrong > mistakes {
-			t.Errorf("%d pairs: %d others are claimed, want at most %d", n, wrong, mistakes)
+		if falsePositives > maxFalsePositives {
+			t.Errorf("%d pairs: %d others are claimed, want at most %d", n, falsePositives, maxFalsePositives)
 		}
-		r = Ready{}
+		r = ReadySet{}
 	}
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sizes remembers which images came for recipes that say something in pixels and not for which size of image, so
-// that the line which is missing can be proposed.
-type sizes struct {
+// imageSizes remembers the image sizes of recipes that have pixel settings but no image.size, so that a warning can
+// suggest the value.
+type imageSizes struct {
 	mu   sync.Mutex
-	seen map[string]map[string]inspection.Size // by recipe and view, the last one's
+	seen map[string]map[string]inspection.Size // latest size by recipe and view
 }
 
-func (s *sizes) record(recipe, view string, f *inspection.ImageFacts) {
+func (s *imageSizes) record(recipe, view string, f *inspection.ImageFacts) {
 	if f == nil || f.Width == 0 {
 		return
 	}
@@ -32,8 +32,8 @@ func (s *sizes) record(recipe, view string, f *inspection.ImageFacts) {
 	s.seen[recipe][view] = inspection.Size{Width: f.Width, Height: f.Height}
 }
 
-// advice says what to write where a recipe's pixels have no size of image; empty where they have.
-func (s *sizes) advice(r *inspection.Recipe) string {
+// missingSizeHint returns the warning for a recipe with pixel settings but no image.size, or "".
+func (s *imageSizes) missingSizeHint(r *inspection.Recipe) string {
 	views := r.UnsizedViews()
 	if len(views) == 0 || s == nil {
 		return ""
@@ -59,7 +59,7 @@ func (s *sizes) advice(r *inspection.Recipe) string {
 // sizeHistory is how many results are looked through for the sizes of earlier frames.
 const sizeHistory = 1000
 
-// loadSizes looks at the latest frames on record where one of the recipes has pixels without a size of image.
+// loadSizes reads image sizes from the latest results, for recipes that lack image.size.
 func (c *Catalog) loadSizes(ctx context.Context, next []candidate) {
 	wanted := map[string]bool{}
 	for _, n := range next {

@@ -8,12 +8,13 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// WithoutGoldenDefect returns the model versions in use whose golden set has no defect that one of their recipes calls.
+// WithoutGoldenDefect returns the model versions in use whose golden set has no defect that reaches a threshold of
+// their recipes.
 func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var refs []inspection.ModelRef
-	calls := map[inspection.ModelRef]bool{}
+	inFlight := map[inspection.ModelRef]bool{}
 	for _, name := range slices.Sorted(maps.Keys(c.active)) {
 		b := c.active[name]
 		if b.err != nil {
@@ -22,17 +23,21 @@ func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
 		if !slices.Contains(refs, b.model) {
 			refs = append(refs, b.model)
 		}
-		if m, err := c.models.Get(b.model.Name, b.model.Version); err == nil && callsAny(b.recipe, m.Manifest.Golden) {
-			calls[b.model] = true
+		if m, err := c.models.Get(
+			b.model.Name,
+			b.model.Version,
+		); err == nil &&
+			detectsGoldenDefect(b.recipe, m.Manifest.Golden) {
+			inFlight[b.model] = true
 		}
 	}
 	return slices.DeleteFunc(refs, func(ref inspection.ModelRef) bool {
-		return calls[ref]
+		return inFlight[ref]
 	})
 }
 
-// callsAny reports whether an expected candidate of a golden set reaches a threshold of a recipe.
-func callsAny(r *inspection.Recipe, set models.Golden) bool {
+// detectsGoldenDefect reports whether an expected candidate of a golden set reaches a threshold of a recipe.
+func detectsGoldenDefect(r *inspection.Recipe, set models.Golden) bool {
 	for _, p := range set.Pictures {
 		for _, k := range p.Expect {
 			if rule, ok := r.Rule(k.Class); ok && !rule.Ignore && k.Score >= min(rule.ReviewAt, rule.RejectAt) {

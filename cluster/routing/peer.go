@@ -15,53 +15,54 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// reply is what another node says of a frame.
+// reply is a peer's answer to a frame or a probe.
 type reply struct {
 	judgement inspection.Judgement
-	refusal   inspection.Reason // why there is no judgement; empty: there is one, or it was a question
+	refusal   inspection.Reason // empty if there is a judgement, or for a probe
 	detail    string
-	next      inspection.Forecast // of another frame like this one
-	took      time.Duration       // at the other node
+	forecast  inspection.Forecast // for the next frame of this kind
+	took      time.Duration       // processing time on the peer
 }
 
-// peer is a connection to another node. It may be used by many goroutines.
+// peer is a connection to another node. It is safe for concurrent use.
 type peer interface {
-	// judge sends a frame, or with ask only the question when such a frame would be judged. reserve is the expected
-	// network latency. An error means that the node did not answer.
-	judge(ctx context.Context, job inspection.Job, reserve time.Duration, ask bool) (reply, error)
+	// judge sends a frame to be judged. With probeOnly it sends no image and only requests a forecast. reserve is the
+	// expected network latency. An error means that the node did not answer.
+	judge(ctx context.Context, job inspection.Job, reserve time.Duration, probeOnly bool) (reply, error)
 	Close() error
 }
 
-// connection is a peer over gRPC.
-type connection struct{ *grpc.ClientConn }
+// grpcPeer is a peer over gRPC.
+type grpcPeer struct{ *grpc.ClientConn }
 
 func dial(t cluster.Transport, to cluster.Member) (peer, error) {
 	conn, err := t.Connect(to)
 	if err != nil {
 		return nil, err
 	}
-	return connection{conn}, nil
+	return grpcPeer{conn}, nil
 }
 
-func (c connection) judge(
+func (c grpcPeer) judge(
 	ctx context.Context,
 	job inspection.Job,
 	reserve time.Duration,
-	ask bool,
+	probeOnly bool,
 ) (r reply, err error) {
-	ctx, end := context.WithCancel(ctx)
-	defer end()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	call, err := assayv1.NewPeerServiceClient(c).Judge(proto.WithProtocol(ctx, inspection.Protocol))
 	if err != nil {
 		return r, err
 	}
-	up := &proto.Upstream{
+	request := &proto.Upstream{
 		Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, reserve)}},
 	}
-	if !ask {
-		up.Image = job.Frame.Image.Data
+	if !probeOnly {
+		request.Image = job.Frame.Image.Data
 	}
-	if err := call.SendMsg(up); err != nil && !errors.Is(err, io.EOF) { // after EOF the answer says why
+	// after EOF, CloseAndRecv returns the cause
+	if err := call.SendMsg(request); err != nil && !errors.Is(err, io.EOF) {
 		return r, err
 	}
 	answer, err := call.CloseAndRecv()
@@ -69,13 +70,13 @@ func (c connection) judge(
 		return r, err
 	}
 	r = reply{
-		refusal: inspection.Reason(answer.GetRefusal().GetReason()),
-		detail:  answer.GetRefusal().GetDetail(),
-		next:    proto.ToForecast(answer.GetForecast()),
-		took:    proto.ToDuration(answer.GetTook()),
+		refusal:  inspection.Reason(answer.GetRefusal().GetReason()),
+		detail:   answer.GetRefusal().GetDetail(),
+		forecast: proto.ToForecast(answer.GetForecast()),
+		took:     proto.ToDuration(answer.GetTook()),
 	}
 	switch {
-	case ask || r.refusal != "":
+	case probeOnly || r.refusal != "":
 		return r, nil
 	case answer.GetJudgement() == nil:
 		return r, errors.New("the answer holds neither a judgement nor a refusal")
@@ -95,7 +96,7 @@ func withLocalRefs(j inspection.Judgement, job inspection.Job) (inspection.Judge
 			job.Model.Digest,
 		)
 	}
-	// clocks differ too
+	// The peer's revision numbers and clock may differ from this node's.
 	j.Recipe = job.Recipe.Ref()
 	j.Model = job.Model
 	j.At = time.Now()

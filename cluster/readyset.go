@@ -7,19 +7,18 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Ready is the set of (recipe, model) pairs that a node can judge frames with: a Bloom filter of fixed size, because
-// gossip has 512 bytes for all that a node says of itself. It never denies a pair that is in it. Of 50 pairs in it, it
-// claims one of 10,000 others by mistake; of 200, one of 100: the node itself then refuses the frame with ErrNotReady.
-// Equal sets are ==.
-type Ready [readyBytes]byte
+// ReadySet is a Bloom filter of the (recipe, model) pairs that a node can judge with. Its size is fixed because gossip
+// metadata is limited to 512 bytes. The false positive rate is 0.01 % with 50 pairs and 1 % with 200; the node then
+// refuses the frame with ErrNotReady. Sets are comparable with ==.
+type ReadySet [readyBytes]byte
 
 const (
 	readyBytes  = 256
-	readyHashes = 4 // bits that a pair sets
+	readyHashes = 4 // hash functions per pair
 )
 
-// Has tells whether a node with this set can judge the job's frame.
-func (r *Ready) Has(job inspection.Job) bool {
+// Has reports whether the set probably contains the job's recipe and model.
+func (r *ReadySet) Has(job inspection.Job) bool {
 	if job.Recipe == nil {
 		return false
 	}
@@ -32,13 +31,13 @@ func (r *Ready) Has(job inspection.Job) bool {
 }
 
 // Add puts a pair into the set, by the digests of the recipe and of the model version.
-func (r *Ready) Add(recipe, model string) {
+func (r *ReadySet) Add(recipe, model string) {
 	for _, bit := range readyBits(recipe, model) {
 		r[bit/8] |= 1 << (bit % 8)
 	}
 }
 
-// readyBits is the same on every node, whatever its version.
+// readyBits returns a pair's bit positions. It must not change between program versions.
 func readyBits(recipe, model string) (bits [readyHashes]uint16) {
 	sum := sha256.Sum256([]byte(recipe + "\x00" + model))
 	for i := range bits {

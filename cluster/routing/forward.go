@@ -1,0 +1,161 @@
+package routing
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// errRefused marks a reply without a judgement. It never reaches the caller, because the local engine takes over.
+var errRefused = errors.New("refused by another node")
+
+// attemptResult is the result of judging a frame locally or on a peer.
+type attemptResult struct {
+	judgement inspection.Judgement
+	err       error
+	local     bool
+}
+
+// forward sends a frame to a peer. If the peer fails, refuses or stops responding, the request is hedged on the local
+// engine. A near deadline never triggers the hedge: that would double the work of an overloaded cluster.
+func (r *Router) forward(ctx context.Context, job inspection.Job, t *route) (inspection.Judgement, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan attemptResult, 2)
+	pending := 0
+	hedging := false
+	launch := func(judge func() attemptResult) {
+		pending++
+		image := job.Frame.Image.Data.Ref() // the slower attempt may outlive this call
+		r.wg.Go(func() {
+			defer image.Release()
+			results <- judge()
+		})
+	}
+	local := func() {
+		hedging = true
+		launch(func() attemptResult {
+			var j inspection.Judgement
+			err := inspection.Guard(func() (err error) {
+				j, err = r.local.Inspect(ctx, job)
+				return err
+			})
+			return attemptResult{j, err, true}
+		})
+	}
+	launch(func() attemptResult { return r.callPeer(ctx, job, t) })
+	overdue := time.NewTimer(t.expectedTime)
+	defer overdue.Stop()
+	var probedAt time.Time
+	var lastErr error
+	for pending > 0 {
+		select {
+		case o := <-results:
+			pending--
+			if o.err == nil {
+				return o.judgement, nil
+			}
+			if o.local {
+				lastErr = o.err
+				if inspection.ReasonFor(lastErr).DecidedByRule() {
+					return inspection.Judgement{}, lastErr // the frame is invalid on any node
+				}
+			} else if !hedging {
+				local() // the engine refuses it if there is no time
+			}
+		case <-overdue.C:
+			switch {
+			case hedging:
+			case !probedAt.IsZero() && r.suspendIfSilent(t.peer, probedAt):
+				local()
+			default:
+				probedAt = time.Now()  // a slow but live peer answers the probe
+				r.probeOverdue(t, job) //nolint:contextcheck // the probe outlives the frame and ends with the router
+				overdue.Reset(t.probeGrace())
+			}
+		case <-ctx.Done():
+			return inspection.Judgement{}, ctx.Err()
+		}
+	}
+	return inspection.Judgement{}, lastErr
+}
+
+// probeGrace is how long a peer with an overdue answer has to reply before it is suspended.
+func (t *route) probeGrace() time.Duration { return t.expectedTime/2 + overdueGrace }
+
+// probeOverdue probes a peer whose answer is overdue, to tell a slow peer from a dead one.
+func (r *Router) probeOverdue(t *route, job inspection.Job) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.probe(t.peer, t.quote, job, time.Now())
+}
+
+// suspendIfSilent suspends a peer that has not replied since the given time, and reports whether it did.
+func (r *Router) suspendIfSilent(p *peerState, since time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !p.lastReply.Before(since) {
+		return false
+	}
+	r.hedged.Inc()
+	r.suspend(p, "an answer is overdue")
+	return true
+}
+
+// suspend stops forwarding to a peer until it replies again. mu must be held.
+func (r *Router) suspend(p *peerState, reason string) {
+	if !p.suspended {
+		r.log.Warn("a member gets no frames until it speaks again", "member", p.member.Name, "why", reason)
+	}
+	p.suspended = true
+}
+
+// callPeer sends a frame and updates the peer's state from the reply.
+func (r *Router) callPeer(ctx context.Context, job inspection.Job, t *route) attemptResult {
+	start := time.Now()
+	answer, err := r.judgeGuarded(ctx, t.peer.conn, job, t.expectedLatency, false)
+	now := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t.peer.backlog.remove(t.cost)
+	if err != nil {
+		if ctx.Err() != nil {
+			r.frames.WithLabelValues(outcomeAbandoned).Inc()
+			return attemptResult{err: err}
+		}
+		r.frames.WithLabelValues(outcomeBroken).Inc()
+		r.suspend(t.peer, err.Error())
+		return attemptResult{err: err}
+	}
+	t.peer.recordForecast(t.quote, answer.forecast, now)
+	t.quote.latency = max(now.Sub(start)-answer.took, 0)
+	t.quote.latencyAt = now
+	if answer.refusal != "" {
+		r.frames.WithLabelValues(outcomeRefused).Inc()
+		t.quote.recordRefusal(answer.refusal, t.ready)
+		return attemptResult{err: errRefused}
+	}
+	r.frames.WithLabelValues(outcomeJudged).Inc()
+	answer.judgement.Timings.Forward = t.quote.latency
+	return attemptResult{judgement: answer.judgement}
+}
+
+// judgeGuarded is peer.judge, with a panic treated like a broken connection.
+func (r *Router) judgeGuarded(
+	ctx context.Context,
+	p peer,
+	job inspection.Job,
+	reserve time.Duration,
+	probeOnly bool,
+) (answer reply, err error) {
+	err = inspection.Guard(func() (err error) {
+		answer, err = p.judge(ctx, job, reserve, probeOnly)
+		return err
+	})
+	if stack := inspection.PanicStack(err); stack != "" {
+		r.log.Error("a call to another node panicked; please report it", "err", err, "stack", stack)
+	}
+	return answer, err
+}
