@@ -21,7 +21,7 @@ linters:
     - sqlclosecheck
     # A response body left open holds its connection: the outbox and the metrics port live long.
     - bodyclose
-    # A context replaced half-way down no longer aborts; custody.Desk detaches on purpose and says so with nolint.
+    # A context replaced half-way down no longer aborts; pipeline.Desk detaches on purpose and says so with nolint.
     - contextcheck
     # A nolint without its linter and reason hides the next fault on the same line.
     - nolintlint

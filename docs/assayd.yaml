@@ -120,7 +120,7 @@ inference:
   measure: 3s
 
 # Admission and recording of frames.
-custody:
+pipeline:
   # Maximum frames being judged or recorded at the same time; beyond it a frame is answered at once with reason
   # OVERLOADED.
   in_flight: 4096

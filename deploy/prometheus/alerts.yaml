@@ -25,15 +25,15 @@ groups:
           summary: "{{ $labels.instance }} cannot judge recipe {{ $labels.recipe }}"
           description: "`assay recipes` gives the reason."
       - alert: AssayDeadlineMisses
-        expr: increase(assay_custody_deadline_misses_total[15m]) > 0
+        expr: increase(assay_pipeline_deadline_misses_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} answers after the deadline"
           description: "Cameras fall back by themselves. Look for other load on the machine."
       - alert: AssayFallbacks
         expr: >-
-          sum by (job, instance) (rate(assay_custody_frames_total{source="fallback", simulated="false"}[4m]))
-          / sum by (job, instance) (rate(assay_custody_frames_total{simulated="false"}[4m])) > 0.01
+          sum by (job, instance) (rate(assay_pipeline_frames_total{source="fallback", simulated="false"}[4m]))
+          / sum by (job, instance) (rate(assay_pipeline_frames_total{simulated="false"}[4m])) > 0.01
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -56,7 +56,7 @@ groups:
           summary: "{{ $labels.instance }} misses image files"
           description: "Check the disk, and who else deletes files there."
       - alert: AssayPoisonFrames
-        expr: increase(assay_custody_poison_total[15m]) > 0
+        expr: increase(assay_pipeline_poison_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses frames that were never answered"

@@ -6,7 +6,7 @@
 //   - History compares its Fingerprint with that of the camera's previous frame. Package server calls it, because only
 //     there the frames are in their order.
 //   - Baseline compares its bytes with the camera's last recorded image. That covers a restart of the node, after which
-//     History is empty. Package custody calls it, because it has the store.
+//     History is empty. Package pipeline calls it, because it has the store.
 //
 // The package does not decode or store images, and decides no verdict.
 package frozen

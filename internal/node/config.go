@@ -24,7 +24,7 @@ type Config struct {
 	Models    ModelsConfig    `koanf:"models" doc:"The model repository and the runtime."`
 	Recipes   RecipesConfig   `koanf:"recipes" doc:"The products' settings."`
 	Inference InferenceConfig `koanf:"inference" doc:"Inference threads, queueing and batching."`
-	Custody   CustodyConfig   `koanf:"custody" doc:"Admission and recording of frames."`
+	Pipeline  PipelineConfig  `koanf:"pipeline" doc:"Admission and recording of frames."`
 	Images    ImagesConfig    `koanf:"images" doc:"Image retention."`
 	Retention RetentionConfig `koanf:"retention" doc:"Result retention."`
 	Arming    ArmingConfig    `koanf:"arming" doc:"Stations at which a PLC or assay hermes announces each part."`
@@ -104,8 +104,8 @@ type InferenceConfig struct {
 	Measure       time.Duration `koanf:"measure" doc:"Time limit for profiling a model when it is first loaded on this machine, to find its fastest configuration. 0: no profiling; one thread per frame."`
 }
 
-// CustodyConfig limits the admission and recording of frames.
-type CustodyConfig struct {
+// PipelineConfig limits the admission and recording of frames.
+type PipelineConfig struct {
 	InFlight       int `koanf:"in_flight" doc:"Maximum frames being judged or recorded at the same time; beyond it a frame is answered at once with reason OVERLOADED."`
 	PoisonAttempts int `koanf:"poison_attempts" doc:"The delivery attempt, counted from 1, at which a frame that was never answered is no longer judged (reason POISON)."`
 	CommitGroup    int `koanf:"commit_group" doc:"Maximum frames per commit."`
@@ -192,7 +192,7 @@ func Default() Config {
 		},
 		Recipes:   RecipesConfig{ScanEvery: 2 * time.Second},
 		Inference: InferenceConfig{Queue: 1024, Measure: 3 * time.Second},
-		Custody: CustodyConfig{
+		Pipeline: PipelineConfig{
 			InFlight:       4096,
 			PoisonAttempts: 3,
 			CommitGroup:    256,
@@ -298,14 +298,14 @@ func (c Config) Validate() error {
 		c.Inference.MaxBatchDelay,
 	)
 	p.require(c.Inference.Measure >= 0, "inference.measure", "%v is negative: give 0 or more", c.Inference.Measure)
-	p.require(c.Custody.InFlight > 0, "custody.in_flight", "%d: give at least 1", c.Custody.InFlight)
+	p.require(c.Pipeline.InFlight > 0, "pipeline.in_flight", "%d: give at least 1", c.Pipeline.InFlight)
 	p.require(
-		c.Custody.PoisonAttempts > 1,
-		"custody.poison_attempts",
+		c.Pipeline.PoisonAttempts > 1,
+		"pipeline.poison_attempts",
 		"%d: give at least 2, or a frame would never be judged",
-		c.Custody.PoisonAttempts,
+		c.Pipeline.PoisonAttempts,
 	)
-	p.require(c.Custody.CommitGroup > 0, "custody.commit_group", "%d: give at least 1", c.Custody.CommitGroup)
+	p.require(c.Pipeline.CommitGroup > 0, "pipeline.commit_group", "%d: give at least 1", c.Pipeline.CommitGroup)
 	p.require(c.Images.Budget >= 0 && c.Images.MinFree >= 0, "images.budget", "and min_free must not be negative")
 	p.require(c.Images.PassDays >= 0 && c.Images.Days >= 0, "images.days", "and pass_days must not be negative")
 	c.Parts.validate(&p)

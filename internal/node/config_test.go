@@ -82,8 +82,8 @@ func TestLoadErrorsNameFieldAndRemedy(t *testing.T) {
 		{"no key=value", "", nil, []string{"log.level"}, []string{"--set", "key=value"}},
 		{"a duration without a unit", "recipes:\n  scan_every: 5\n", nil, nil, []string{"scan_every", "unit"}},
 		{"a size that is none", "images:\n  budget: lots\n", nil, nil, []string{"budget", "GiB"}},
-		{"a word for a number", "custody:\n  in_flight: many\n", nil, nil, []string{"in_flight", "assayd config"}},
-		{"out of range", "custody:\n  poison_attempts: 1\nlog:\n  level: loud\n", nil, nil, []string{"custody.poison_attempts", "at least 2", "log.level", "debug"}},
+		{"a word for a number", "pipeline:\n  in_flight: many\n", nil, nil, []string{"in_flight", "assayd config"}},
+		{"out of range", "pipeline:\n  poison_attempts: 1\nlog:\n  level: loud\n", nil, nil, []string{"pipeline.poison_attempts", "at least 2", "log.level", "debug"}},
 		{"no YAML", "listen: [", nil, nil, []string{"assay.yaml"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -20,7 +20,7 @@ type receivedParts struct {
 // LatestRun puts a run in doubt while a frame of its serial is not recorded.
 func (p receivedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	// This comes first: a frame that is recorded between the two reads must be in one of them.
-	received, err := p.node.desk.Unrecorded(ctx, line, station, serial)
+	received, err := p.node.pipeline.Unrecorded(ctx, line, station, serial)
 	if err != nil {
 		return inspection.Part{}, err
 	}

@@ -41,26 +41,26 @@ type Node struct {
 	log     *slog.Logger
 	reg     *prometheus.Registry
 
-	store   *store.Store
-	journal *store.Journal // nil: the store is the node's own
-	images  *store.Images
-	runtime *ort.Runtime
-	engine  *inference.Engine
-	desk    *pipeline.Desk
-	models  *models.Repository
-	catalog *catalog.Catalog
-	served  *catalog.ServedModels
-	learner *learn.Service
-	alarms  *alarm.Monitor
-	server  *server.Server
-	members *cluster.Membership // nil: standalone
-	outbox  *delivery.Outbox
-	jobs    *jobOrders
-	cameras *cameras.Registry
-	peers   *cluster.Peers // nil: standalone
-	access  *access.Registry
-	acts    *sharedActs    // nil: there is no shared database
-	certs   *certs.Manager // nil: only this machine can call
+	store    *store.Store
+	journal  *store.Journal // nil: the store is the node's own
+	images   *store.Images
+	runtime  *ort.Runtime
+	engine   *inference.Engine
+	pipeline *pipeline.Coordinator
+	models   *models.Repository
+	catalog  *catalog.Catalog
+	served   *catalog.ServedModels
+	learner  *learn.Service
+	alarms   *alarm.Monitor
+	server   *server.Server
+	members  *cluster.Membership // nil: standalone
+	outbox   *delivery.Outbox
+	jobs     *jobOrders
+	cameras  *cameras.Registry
+	peers    *cluster.Peers // nil: standalone
+	access   *access.Registry
+	acts     *sharedActs    // nil: there is no shared database
+	certs    *certs.Manager // nil: only this machine can call
 
 	stations *arming.Stations
 	plc      *plc.Server
@@ -99,7 +99,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*No
 		n.openDelivery, // before the first frame, so that a new webhook misses no part
 		n.openEngine,   // also makes the catalog; no model is loaded before Run
 		n.openActs,     // needs access and catalog: applies missed revocations and activations before any call
-		n.openCluster,  // only listens; the desk's router needs the member list
+		n.openCluster,  // only listens; the pipeline's router needs the member list
 		n.openDesk,     // after engine and store, so that it drains while both are still open
 		n.openArming,   // closes after the server, and records the requests that are left
 		n.openServer,   // needs all of the above; closes first, so that no frame arrives while they close
@@ -178,14 +178,14 @@ func (n *Node) openEngine(context.Context) error {
 
 func (n *Node) openDesk(context.Context) error {
 	dc := pipeline.Default()
-	c := n.cfg.Custody
+	c := n.cfg.Pipeline
 	dc.Node = n.cfg.Name()
 	dc.InFlight = c.InFlight
 	dc.PoisonAttempts = c.PoisonAttempts
 	dc.CommitGroup = c.CommitGroup
 	dc.KeepSimulated = n.cfg.Images.KeepSimulated
 	dc.Now = n.store.WallClock
-	desk, err := pipeline.New(
+	coordinator, err := pipeline.New(
 		dc,
 		n.catalog.WaitForModel(n.inspector()),
 		withFailpoint(n.recorder()),
@@ -196,12 +196,12 @@ func (n *Node) openDesk(context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.desk = desk
-	n.onClose(desk.Close)
+	n.pipeline = coordinator
+	n.onClose(coordinator.Close)
 	return nil
 }
 
-// imageSink lets the desk hand images to the store.
+// imageSink lets the pipeline hand images to the store.
 type imageSink struct{ *store.Images }
 
 func (p imageSink) Keep(c pipeline.PendingImage) {
@@ -239,7 +239,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	sc := n.cfg.server()
 	sc.Control = n.controlSocket()
 	deps := server.Deps{
-		Desk:       n.desk,
+		Desk:       n.pipeline,
 		Catalog:    n.catalog,
 		Versions:   n.catalog,
 		Deliveries: n.outbox,

@@ -87,7 +87,7 @@ const diskRetry = time.Minute
 
 func (n *Node) recording() inspection.RecordingStatus {
 	r := inspection.RecordingStatus{DatabaseAway: n.databaseAway()}
-	if at, refused := n.desk.DiskRefused(); refused {
+	if at, refused := n.pipeline.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
 		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < store.DiskReserve
 	}
@@ -134,14 +134,14 @@ func (n *Node) frames() (byVerdict map[string]uint64, misses uint64) {
 	}
 	for _, f := range families {
 		switch f.GetName() {
-		case "assay_custody_frames_total":
+		case "assay_pipeline_frames_total":
 			for _, m := range f.GetMetric() {
 				if label(m, "simulated") == "true" {
 					continue
 				}
 				byVerdict[strings.ToLower(label(m, "verdict"))] += uint64(m.GetCounter().GetValue())
 			}
-		case "assay_custody_deadline_misses_total":
+		case "assay_pipeline_deadline_misses_total":
 			for _, m := range f.GetMetric() {
 				misses += uint64(m.GetCounter().GetValue())
 			}

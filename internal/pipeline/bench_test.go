@@ -31,9 +31,9 @@ func (w *worker) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	return w.engine.Inspect(ctx, job)
 }
 
-// BenchmarkDesk measures cameras that send their next frame when they have their answer, on a model of 0.7 ms:
+// BenchmarkCoordinator measures cameras that send their next frame when they have their answer, on a model of 0.7 ms:
 // frames/s, the time from a frame to its answer, and the frames of a commit.
-func BenchmarkDesk(b *testing.B) {
+func BenchmarkCoordinator(b *testing.B) {
 	for _, spacing := range []time.Duration{0, pipeline.Default().CommitSpacing} {
 		for _, flying := range []int{1, 4, 32} {
 			b.Run(fmt.Sprintf("spacing=%v/in_flight=%d", spacing, flying), func(b *testing.B) {

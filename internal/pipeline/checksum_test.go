@@ -47,7 +47,7 @@ var conflicting = answer{inspection.Undetermined, inspection.SourceRule, inspect
 
 // One other byte is another image, wherever it is.
 func TestRepeatAndConflictByTheBytes(t *testing.T) {
-	onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		data := pattern(100_000)
 		b.inspect(t, withImage(1, data))
 		check(
@@ -73,7 +73,7 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 				t.Errorf("byte %d differs: detail %q, want %q", at, got, want)
 			}
 		}
-		if got, want := b.metric(t, "assay_custody_repeats_total"), 1.0; got != want {
+		if got, want := b.metric(t, "assay_pipeline_repeats_total"), 1.0; got != want {
 			t.Errorf("repeats counter is %v, want %v", got, want)
 		}
 	})
@@ -81,7 +81,7 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 
 // A record that knows of no image is answered from, whatever comes; that of an empty image knows its checksum.
 func TestRecordWithoutAChecksum(t *testing.T) {
-	onBench(t, after(0, inspection.Fail), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Fail), nil, func(t *testing.T, b *fixture) {
 		for seq, c := range map[uint64]struct {
 			known string
 			came  []byte
@@ -96,7 +96,7 @@ func TestRecordWithoutAChecksum(t *testing.T) {
 			r := inspection.Result{
 				ID:         job.Frame.Key.ID(),
 				Frame:      job.Frame,
-				Judgements: []inspection.Judgement{modelSays(job, inspection.Pass)},
+				Judgements: []inspection.Judgement{modelReturns(job, inspection.Pass)},
 			}
 			r.Frame.Image.Data = nil
 			r.Image = inspection.ImageInfo{XXH128: c.known, State: inspection.ImageShed}
@@ -114,7 +114,7 @@ func TestRecordWithoutAChecksum(t *testing.T) {
 	})
 }
 
-// What the desk computes of every frame: a JPEG, and a raw image of 20 MP.
+// What the coordinator computes of every frame: a JPEG, and a raw image of 20 MP.
 func BenchmarkChecksum(b *testing.B) {
 	for _, size := range []int{150_000, 20_000_000} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {

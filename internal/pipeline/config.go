@@ -8,11 +8,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Config holds the limits and timing of a Desk.
+// Config holds the limits and timing of a Coordinator.
 type Config struct {
 	// Now dates results. nil means time.Now.
 	Now func() time.Time
-	// Node is the name written into judgements that the desk itself makes.
+	// Node is the name written into judgements that the coordinator itself makes.
 	Node string
 	// InFlight is how many frames may be judged at the same time, late ones included: each holds its image bytes.
 	// Beyond it a frame is not judged, its image is shed, and it is recorded as the recipe's fallback with reason
@@ -38,7 +38,7 @@ type Config struct {
 	// CommitReserve is the assumed commit latency until eight commits were measured. An SSD takes 1 to 2 ms, a rotating
 	// disk 10 to 30 ms.
 	CommitReserve time.Duration
-	// ReplyMargin is how long before the deadline the desk replies at the latest, to allow for sending. 0: none.
+	// ReplyMargin is how long before the deadline the coordinator replies at the latest, to allow for sending. 0: none.
 	ReplyMargin time.Duration
 	// KeepSimulated keeps the images of simulated frames like real ones. If false, only poison frames are kept.
 	KeepSimulated bool
@@ -73,7 +73,7 @@ func (c Config) Validate() error {
 	} {
 		if f.value < f.min {
 			return fmt.Errorf(
-				"%w: custody.Config.%s is %d: give at least %d",
+				"%w: pipeline.Config.%s is %d: give at least %d",
 				inspection.ErrInvalid,
 				f.name,
 				f.value,
@@ -83,23 +83,23 @@ func (c Config) Validate() error {
 	}
 	if c.CommitReserve <= 0 {
 		return fmt.Errorf(
-			"%w: custody.Config.CommitReserve is %v: give what a commit lasts at worst, such as 10ms",
+			"%w: pipeline.Config.CommitReserve is %v: give what a commit lasts at worst, such as 10ms",
 			inspection.ErrInvalid,
 			c.CommitReserve,
 		)
 	}
 	if c.ReplyMargin < 0 {
-		return fmt.Errorf("%w: custody.Config.ReplyMargin is %v: give 0 or more", inspection.ErrInvalid, c.ReplyMargin)
+		return fmt.Errorf("%w: pipeline.Config.ReplyMargin is %v: give 0 or more", inspection.ErrInvalid, c.ReplyMargin)
 	}
 	if c.CommitSpacing < 0 || c.CommitSpacing >= time.Second {
 		return fmt.Errorf(
-			"%w: custody.Config.CommitSpacing is %v: give 0 to a second, such as 15ms",
+			"%w: pipeline.Config.CommitSpacing is %v: give 0 to a second, such as 15ms",
 			inspection.ErrInvalid,
 			c.CommitSpacing,
 		)
 	}
 	if c.Busy < 0 {
-		return fmt.Errorf("%w: custody.Config.Busy is %d: give 0 or more", inspection.ErrInvalid, c.Busy)
+		return fmt.Errorf("%w: pipeline.Config.Busy is %d: give 0 or more", inspection.ErrInvalid, c.Busy)
 	}
 	return nil
 }

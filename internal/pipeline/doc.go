@@ -1,5 +1,5 @@
-// Package pipeline is responsible for a frame from its receipt until its verdict is recorded. Its coordinator, Desk,
-// deduplicates redeliveries, enforces the deadline, commits the answer and then replies.
+// Package pipeline is responsible for a frame from its receipt until its verdict is recorded. Coordinator.Inspect, in
+// inspect.go, shows the five steps: admit, deduplicate, judge, commit, reply. Each step has a file of its name.
 //
 // An accepted frame is judged and recorded even if the caller disconnects. A model's verdict is sent only after its
 // commit. If the deadline comes first, the reply is a fallback marked as not recorded. That fallback is recorded later

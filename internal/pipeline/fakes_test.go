@@ -65,12 +65,12 @@ func (s *memStore) Commit(ctx context.Context, entries []inspection.Entry) error
 	defer s.mu.Unlock()
 	s.groups = append(s.groups, len(entries))
 	for _, e := range entries {
-		s.land(e)
+		s.apply(e)
 	}
 	return nil
 }
 
-func (s *memStore) land(e inspection.Entry) {
+func (s *memStore) apply(e inspection.Entry) {
 	r := s.results[e.Key]
 	switch {
 	case e.Frame != nil && r != nil:
@@ -146,8 +146,8 @@ func (s *memStore) result(t *testing.T, key inspection.FrameKey) inspection.Resu
 	return r
 }
 
-// scripted is an engine that answers after a while.
-type scripted struct {
+// fakeEngine is an engine that answers after a while.
+type fakeEngine struct {
 	judge func(job inspection.Job) (time.Duration, inspection.Judgement, error)
 
 	mu    sync.Mutex
@@ -155,7 +155,7 @@ type scripted struct {
 	gone  int // frames whose bytes were given back while they were judged
 }
 
-func (e *scripted) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+func (e *fakeEngine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	e.mu.Lock()
 	if e.calls == nil {
 		e.calls = map[inspection.FrameKey]int{}
@@ -172,7 +172,7 @@ func (e *scripted) Inspect(ctx context.Context, job inspection.Job) (inspection.
 }
 
 // touch counts bytes that were given back too early; Ref panics on them.
-func (e *scripted) touch(b *inspection.Buffer) {
+func (e *fakeEngine) touch(b *inspection.Buffer) {
 	defer func() {
 		if recover() != nil {
 			e.mu.Lock()
@@ -183,26 +183,26 @@ func (e *scripted) touch(b *inspection.Buffer) {
 	b.Ref().Release()
 }
 
-func (e *scripted) count(key inspection.FrameKey) int {
+func (e *fakeEngine) count(key inspection.FrameKey) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.calls[key]
 }
 
 // after returns an engine that says v about every frame after d.
-func after(d time.Duration, v inspection.Verdict) *scripted {
-	return &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
-		return d, modelSays(job, v), nil
+func after(d time.Duration, v inspection.Verdict) *fakeEngine {
+	return &fakeEngine{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
+		return d, modelReturns(job, v), nil
 	}}
 }
 
-func failing(d time.Duration, err error) *scripted {
-	return &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) {
+func failing(d time.Duration, err error) *fakeEngine {
+	return &fakeEngine{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) {
 		return d, inspection.Judgement{}, err
 	}}
 }
 
-func modelSays(job inspection.Job, v inspection.Verdict) inspection.Judgement {
+func modelReturns(job inspection.Job, v inspection.Verdict) inspection.Judgement {
 	j := inspection.Judgement{
 		Verdict: v,
 		Source:  inspection.SourceModel,
@@ -218,21 +218,21 @@ func modelSays(job inspection.Job, v inspection.Verdict) inspection.Judgement {
 	return j
 }
 
-// album is an Images that counts what it was handed.
-type album struct {
+// fakeImages is an Images that counts what it was handed.
+type fakeImages struct {
 	mu   sync.Mutex
 	kept []PendingImage
 	data [][]byte
 }
 
-func (a *album) Keep(p PendingImage) {
+func (a *fakeImages) Keep(p PendingImage) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.kept = append(a.kept, p)
 	a.data = append(a.data, p.Data.Bytes())
 }
 
-func (a *album) pictures() []PendingImage {
+func (a *fakeImages) keptImages() []PendingImage {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return append([]PendingImage(nil), a.kept...)
@@ -242,7 +242,7 @@ var board = inspection.Recipe{Name: "board", Revision: 1, Fallback: inspection.R
 
 const budget = 100 * time.Millisecond
 
-// job returns a job with its whole budget ahead. Its image is any bytes: the desk does not decode.
+// job returns a job with its whole budget ahead. Its image is any bytes: the coordinator does not decode.
 func newJob(seq uint64, image string) inspection.Job {
 	now := time.Now()
 	return inspection.Job{
@@ -259,27 +259,33 @@ func newJob(seq uint64, image string) inspection.Job {
 	}
 }
 
-type bench struct {
-	*Desk
+type fixture struct {
+	*Coordinator
 	store  *memStore
-	engine *scripted
-	album  *album
+	engine *fakeEngine
+	album  *fakeImages
 	reg    *prometheus.Registry
 }
 
-// onBench runs a test in virtual time on a desk of its own, closes it and checks that all image references came back.
-func onBench(t *testing.T, engine *scripted, change func(*Config, *memStore), test func(t *testing.T, b *bench)) {
+// withFixture runs a test in virtual time on a coordinator of its own, closes it and checks that all image references
+// came back.
+func withFixture(
+	t *testing.T,
+	engine *fakeEngine,
+	change func(*Config, *memStore),
+	test func(t *testing.T, b *fixture),
+) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Default()
 		store := newMemStore()
-		cfg.Node = "desk"
+		cfg.Node = "coordinator"
 		if change != nil {
 			change(&cfg, store)
 		}
-		b := &bench{store: store, engine: engine, album: &album{}, reg: prometheus.NewRegistry()}
+		b := &fixture{store: store, engine: engine, album: &fakeImages{}, reg: prometheus.NewRegistry()}
 		var err error
-		if b.Desk, err = New(cfg, engine, store, b.album, nil, b.reg); err != nil {
+		if b.Coordinator, err = New(cfg, engine, store, b.album, nil, b.reg); err != nil {
 			t.Fatal(err)
 		}
 		test(t, b)
@@ -301,7 +307,7 @@ func onBench(t *testing.T, engine *scripted, change func(*Config, *memStore), te
 	})
 }
 
-func (b *bench) inspect(t *testing.T, job inspection.Job) inspection.Answer {
+func (b *fixture) inspect(t *testing.T, job inspection.Job) inspection.Answer {
 	t.Helper()
 	a, err := b.Inspect(t.Context(), job)
 	if err != nil {
@@ -314,7 +320,7 @@ func (b *bench) inspect(t *testing.T, job inspection.Job) inspection.Answer {
 }
 
 // metric returns the sum over all label values of a counter or gauge.
-func (b *bench) metric(t *testing.T, name string) (sum float64) {
+func (b *fixture) metric(t *testing.T, name string) (sum float64) {
 	t.Helper()
 	families, err := b.reg.Gather()
 	if err != nil {

@@ -8,22 +8,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The engine is told that an image is the camera's last one from before the desk was opened, until another one came.
+// The engine is told that an image is the camera's last one from before the coordinator was opened, until another one
+// came.
 func TestCameraFrozenBeforeTheStartIsDetected(t *testing.T) {
 	refusing := board
 	refusing.Image.RefuseRepeated = true
 	repeated := map[uint64]bool{}
-	engine := &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
+	engine := &fakeEngine{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
 		repeated[job.Frame.Key.Seq] = job.Repeated
-		return 0, modelSays(job, inspection.Pass), nil
+		return 0, modelReturns(job, inspection.Pass), nil
 	}}
 	before := xxh128Of(inspection.NewBuffer(nil, []byte("a")))
 	last := func() (string, error) { return "", errors.New("the disk is gone") }
-	onBench(
+	withFixture(
 		t,
 		engine,
 		func(_ *Config, s *memStore) { s.last = func() (string, error) { return last() } },
-		func(t *testing.T, b *bench) {
+		func(t *testing.T, b *fixture) {
 			send := func(seq uint64, image string) inspection.Answer {
 				job := newJob(seq, image)
 				job.Recipe = &refusing
@@ -43,11 +44,11 @@ func TestCameraFrozenBeforeTheStartIsDetected(t *testing.T) {
 	)
 }
 
-func TestAFallbackSaysThatItsImageIsRepeated(t *testing.T) {
-	engine := &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) {
+func TestFallbackReportsRepeatedImage(t *testing.T) {
+	engine := &fakeEngine{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) {
 		return 0, inspection.Judgement{}, inspection.ErrOverloaded
 	}}
-	onBench(t, engine, func(*Config, *memStore) {}, func(t *testing.T, b *bench) {
+	withFixture(t, engine, func(*Config, *memStore) {}, func(t *testing.T, b *fixture) {
 		reviewing := board
 		reviewing.Fallback = inspection.Review
 		job := newJob(1, "a")

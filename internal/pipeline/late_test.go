@@ -8,32 +8,37 @@ import (
 )
 
 // A frame that comes after its deadline is answered when it is recorded, so that its camera can forget it.
-func TestALateDeliveryCanBeTheLast(t *testing.T) {
+func TestLateDeliveryIsRecorded(t *testing.T) {
 	for name, commit := range map[string]time.Duration{"quick disk": 5 * time.Millisecond, "busy disk": 800 * time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
-			onBench(t, after(10*time.Millisecond, inspection.Pass), slowCommit(commit), func(t *testing.T, b *bench) {
-				job := newJob(1, "a")
-				job.Deadline = job.Received.Add(time.Nanosecond) // as the server has it of a budget of zero
-				want := answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false}
-				for range 3 {
-					a, err := b.Inspect(t.Context(), job)
-					if err != nil {
-						t.Fatal(err)
+			withFixture(
+				t,
+				after(10*time.Millisecond, inspection.Pass),
+				slowCommit(commit),
+				func(t *testing.T, b *fixture) {
+					job := newJob(1, "a")
+					job.Deadline = job.Received.Add(time.Nanosecond) // as the server has it of a budget of zero
+					want := answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false}
+					for range 3 {
+						a, err := b.Inspect(t.Context(), job)
+						if err != nil {
+							t.Fatal(err)
+						}
+						check(t, "answer", a, want)
+						want.Repeated = true
 					}
-					check(t, "answer", a, want)
-					want.Repeated = true
-				}
-				if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 0 {
-					t.Errorf("recorded announcements %v, want none: all answers came from the record", announced)
-				}
-			})
+					if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 0 {
+						t.Errorf("recorded announcements %v, want none: all answers came from the record", announced)
+					}
+				},
+			)
 		})
 	}
 }
 
 // Even a late frame is answered while the disk hangs: its answer gives the camera's credit back.
-func TestALateDeliveryDoesNotWaitForEver(t *testing.T) {
-	onBench(t, after(0, inspection.Pass), slowCommit(30*time.Second), func(t *testing.T, b *bench) {
+func TestLateDeliveryTimesOut(t *testing.T) {
+	withFixture(t, after(0, inspection.Pass), slowCommit(30*time.Second), func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		job.Deadline = job.Received.Add(time.Nanosecond)
 		a, err := b.Inspect(t.Context(), job)
@@ -54,7 +59,7 @@ func TestALateDeliveryDoesNotWaitForEver(t *testing.T) {
 
 // A frame that is sent again and again while the disk is slow is told the same each time, and that is recorded once.
 func TestIdenticalAnnouncementsAreRecordedOnce(t *testing.T) {
-	onBench(t, after(0, inspection.Pass), slowCommit(5*budget), func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), slowCommit(5*budget), func(t *testing.T, b *fixture) {
 		var job inspection.Job
 		for range 4 {
 			job = newJob(1, "a")

@@ -30,10 +30,10 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) *metrics {
 	with := promauto.With(reg)
 	counter := func(name, help string) prometheus.Counter {
-		return with.NewCounter(prometheus.CounterOpts{Name: "assay_custody_" + name, Help: help})
+		return with.NewCounter(prometheus.CounterOpts{Name: "assay_pipeline_" + name, Help: help})
 	}
 	vec := func(name, help string, labels ...string) *prometheus.CounterVec {
-		return with.NewCounterVec(prometheus.CounterOpts{Name: "assay_custody_" + name, Help: help}, labels)
+		return with.NewCounterVec(prometheus.CounterOpts{Name: "assay_pipeline_" + name, Help: help}, labels)
 	}
 	return &metrics{
 		frames: vec(
@@ -60,27 +60,27 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		),
 		commitErrors: counter("commit_errors_total", "Commits that failed."),
 		commitTime: with.NewHistogram(prometheus.HistogramOpts{
-			Name:    "assay_custody_commit_seconds",
+			Name:    "assay_pipeline_commit_seconds",
 			Help:    "Time of one group commit.",
 			Buckets: prometheus.ExponentialBuckets(0.0002, 2, 15),
 		}),
 		commitGroup: with.NewHistogram(prometheus.HistogramOpts{
-			Name:    "assay_custody_commit_entries",
+			Name:    "assay_pipeline_commit_entries",
 			Help:    "Entries of one group commit.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 10),
 		}),
 		receiveTime: with.NewHistogram(prometheus.HistogramOpts{
-			Name:    "assay_custody_receive_seconds",
+			Name:    "assay_pipeline_receive_seconds",
 			Help:    "Time from a frame's receipt until its processing began.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 15),
 		}),
 		answerTime: with.NewHistogram(prometheus.HistogramOpts{
-			Name:    "assay_custody_answer_seconds",
+			Name:    "assay_pipeline_answer_seconds",
 			Help:    "Time from a frame's receipt to its answer, repeats left out.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 1.5, 24),
 		}),
 		inFlight: with.NewGauge(
-			prometheus.GaugeOpts{Name: "assay_custody_in_flight", Help: "Accepted frames that are not recorded yet."},
+			prometheus.GaugeOpts{Name: "assay_pipeline_in_flight", Help: "Accepted frames that are not recorded yet."},
 		),
 	}
 }

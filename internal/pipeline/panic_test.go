@@ -26,7 +26,7 @@ func TestPanickingStore(t *testing.T) {
 		},
 	} {
 		panicked.Store(false)
-		onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+		withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 			if a := b.inspect(t, newJob(1, "a")); a.Recorded || a.Verdict == inspection.Pass {
 				t.Errorf("panic in %s: got %+v, want an unrecorded fallback", name, a)
 			}

@@ -19,7 +19,7 @@ func TestGroupIsWhatArrivedDuringTheLastCommit(t *testing.T) {
 		c.CommitGroup = 3
 		s.commit = func([]inspection.Entry) (time.Duration, error) { return 10 * time.Millisecond, nil }
 	}
-	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		for seq := uint64(1); seq <= 6; seq++ {
 			wg.Go(func() { b.inspect(t, newJob(seq, "a")) })
@@ -45,7 +45,7 @@ func TestRefusedEntryFailsAlone(t *testing.T) {
 			return 5 * time.Millisecond, nil
 		}
 	}
-	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		for seq := uint64(1); seq <= 4; seq++ {
 			wg.Go(func() {
@@ -90,8 +90,8 @@ func TestCommitLatency(t *testing.T) {
 }
 
 // The reserve follows the store: decide_by moves away from the deadline as commits get slower.
-func TestDecideByFollowsTheStore(t *testing.T) {
-	onBench(t, after(0, inspection.Pass), slowCommit(40*time.Millisecond), func(t *testing.T, b *bench) {
+func TestEngineDeadlineFollowsCommitLatency(t *testing.T) {
+	withFixture(t, after(0, inspection.Pass), slowCommit(40*time.Millisecond), func(t *testing.T, b *fixture) {
 		before := time.Until(b.decideBy(newJob(1, "a")))
 		for seq := uint64(1); seq <= estimateEvery; seq++ {
 			b.inspect(t, newJob(seq, "a"))
@@ -168,7 +168,7 @@ func TestAnnouncementCacheKeepsReaddedKeys(t *testing.T) {
 }
 
 // A full disk refuses everything: the group is not tried again write by write.
-func TestFullDiskIsAskedOnceAGroup(t *testing.T) {
+func TestFullDiskIsNotRetriedPerWrite(t *testing.T) {
 	var commits atomic.Int64
 	change := func(_ *Config, s *memStore) {
 		s.commit = func([]inspection.Entry) (time.Duration, error) {
@@ -176,7 +176,7 @@ func TestFullDiskIsAskedOnceAGroup(t *testing.T) {
 			return time.Millisecond, inspection.ErrDiskFull
 		}
 	}
-	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		for seq := uint64(1); seq <= 5; seq++ {
 			wg.Go(func() { b.inspect(t, newJob(seq, "a")) })

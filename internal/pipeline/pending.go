@@ -60,13 +60,13 @@ func (p *pendingFrames) update(job *inspection.Job, pending bool) {
 
 // Unrecorded returns when the node last received a frame of a serial that the record lacks, by the monotonic clock.
 // It returns the zero time if there is none. Such a frame is being judged, or its commit failed.
-func (d *Desk) Unrecorded(ctx context.Context, line, station, serial string) (received time.Time, err error) {
-	d.pending.mu.Lock()
-	frames := slices.Clone(d.pending.bySerial[stationSerial{line, station, serial}])
-	d.pending.mu.Unlock()
+func (c *Coordinator) Unrecorded(ctx context.Context, line, station, serial string) (received time.Time, err error) {
+	c.pending.mu.Lock()
+	frames := slices.Clone(c.pending.bySerial[stationSerial{line, station, serial}])
+	c.pending.mu.Unlock()
 	for _, f := range slices.Backward(frames) {
 		// It may have been recorded after its answer, or by another node.
-		_, err := d.store.Lookup(ctx, f.key)
+		_, err := c.store.Lookup(ctx, f.key)
 		if errors.Is(err, inspection.ErrNotFound) {
 			return f.received, nil
 		}

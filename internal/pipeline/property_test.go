@@ -13,20 +13,20 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// chance is a seeded source that goroutines share.
-type chance struct {
+// lockedRand is a seeded source that goroutines share.
+type lockedRand struct {
 	mu sync.Mutex
 	r  *rand.Rand
 }
 
-func (c *chance) n(n int) int {
+func (c *lockedRand) n(n int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.r.IntN(n)
 }
 
 // within returns a time below d, now and then far above it.
-func (c *chance) within(d time.Duration) time.Duration {
+func (c *lockedRand) within(d time.Duration) time.Duration {
 	if c.n(10) == 0 {
 		d *= 10
 	}
@@ -42,20 +42,20 @@ var faults = []error{
 	errors.New("boom"),
 }
 
-// storm is a desk between an engine and a store that do what they like, and what its clients have seen.
-type storm struct {
-	c     *chance
-	calm  atomic.Bool // the store works
-	freed atomic.Int64
+// faultRun is a coordinator between an engine and a store that do what they like, and what its clients have seen.
+type faultRun struct {
+	c         *lockedRand
+	faultsOff atomic.Bool // the store works
+	freed     atomic.Int64
 
-	mu     sync.Mutex
-	told   map[inspection.FrameKey][]inspection.Verdict // every answer that was given
-	passed map[inspection.FrameKey]bool                 // the engine said PASS
-	images int64
+	mu      sync.Mutex
+	answers map[inspection.FrameKey][]inspection.Verdict // every answer that was given
+	passed  map[inspection.FrameKey]bool                 // the engine said PASS
+	images  int64
 }
 
-func (s *storm) engine() *scripted {
-	return &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
+func (s *faultRun) engine() *fakeEngine {
+	return &fakeEngine{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
 		d := s.c.within(budget)
 		if s.c.n(4) == 0 {
 			return d, inspection.Judgement{}, faults[s.c.n(len(faults))]
@@ -66,17 +66,17 @@ func (s *storm) engine() *scripted {
 			s.passed[job.Frame.Key] = true
 			s.mu.Unlock()
 		}
-		return d, modelSays(job, v), nil
+		return d, modelReturns(job, v), nil
 	}}
 }
 
-func (s *storm) trouble(cfg *Config, store *memStore) {
+func (s *faultRun) injectFault(cfg *Config, store *memStore) {
 	cfg.InFlight = 1 + s.c.n(40)
 	cfg.CommitQueue = 1 + s.c.n(40)
 	cfg.CommitGroup = 1 + s.c.n(10)
 	store.commit = func([]inspection.Entry) (time.Duration, error) {
 		switch {
-		case s.calm.Load():
+		case s.faultsOff.Load():
 			return time.Millisecond, nil
 		case s.c.n(6) == 0:
 			return s.c.within(budget), inspection.ErrDiskFull
@@ -86,14 +86,14 @@ func (s *storm) trouble(cfg *Config, store *memStore) {
 		return s.c.within(budget / 10), nil
 	}
 	store.lookup = func(inspection.FrameKey) (time.Duration, error) {
-		if s.calm.Load() || s.c.n(10) > 0 {
+		if s.faultsOff.Load() || s.c.n(10) > 0 {
 			return 0, nil
 		}
 		return s.c.within(budget), errors.New("disk I/O error")
 	}
 }
 
-func (s *storm) job(seq uint64, image string) inspection.Job {
+func (s *faultRun) job(seq uint64, image string) inspection.Job {
 	job := newJob(seq, image)
 	s.mu.Lock()
 	s.images++
@@ -105,7 +105,12 @@ func (s *storm) job(seq uint64, image string) inspection.Job {
 }
 
 // deliver sends one frame and checks what must hold for every answer.
-func (s *storm) deliver(t *testing.T, b *bench, job inspection.Job, patience time.Duration) (inspection.Answer, bool) {
+func (s *faultRun) deliver(
+	t *testing.T,
+	b *fixture,
+	job inspection.Job,
+	patience time.Duration,
+) (inspection.Answer, bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	a, err := b.Inspect(ctx, job)
@@ -126,7 +131,7 @@ func (s *storm) deliver(t *testing.T, b *bench, job inspection.Job, patience tim
 		t.Errorf("recorded=true of a frame that is not in the store")
 	}
 	s.mu.Lock()
-	s.told[job.Frame.Key] = append(s.told[job.Frame.Key], a.Verdict)
+	s.answers[job.Frame.Key] = append(s.answers[job.Frame.Key], a.Verdict)
 	s.mu.Unlock()
 	return a, true
 }
@@ -146,13 +151,13 @@ func TestAnswersUnderRandomFaults(t *testing.T) {
 
 func runWithFaults(t *testing.T, seed uint64) {
 	const frames = 25
-	s := &storm{
-		c:      &chance{r: rand.New(rand.NewPCG(seed, 1))},
-		told:   map[inspection.FrameKey][]inspection.Verdict{},
-		passed: map[inspection.FrameKey]bool{},
+	s := &faultRun{
+		c:       &lockedRand{r: rand.New(rand.NewPCG(seed, 1))},
+		answers: map[inspection.FrameKey][]inspection.Verdict{},
+		passed:  map[inspection.FrameKey]bool{},
 	}
 	var store *memStore
-	onBench(t, s.engine(), s.trouble, func(t *testing.T, b *bench) {
+	withFixture(t, s.engine(), s.injectFault, func(t *testing.T, b *fixture) {
 		store = b.store
 		var wg sync.WaitGroup
 		for seq := uint64(1); seq <= frames; seq++ {
@@ -173,7 +178,7 @@ func runWithFaults(t *testing.T, seed uint64) {
 		}
 		wg.Wait()
 		time.Sleep(time.Minute) // what is late arrives
-		s.calm.Store(true)
+		s.faultsOff.Store(true)
 		for seq := uint64(1); seq <= frames; seq++ {
 			s.resend(t, b, seq)
 		}
@@ -185,7 +190,7 @@ func runWithFaults(t *testing.T, seed uint64) {
 }
 
 // resend does what a camera does: send until it has seen recorded=true.
-func (s *storm) resend(t *testing.T, b *bench, seq uint64) {
+func (s *faultRun) resend(t *testing.T, b *fixture, seq uint64) {
 	for range 20 {
 		if a, ok := s.deliver(t, b, s.job(seq, "a"), time.Hour); ok && a.Recorded {
 			return
@@ -194,7 +199,7 @@ func (s *storm) resend(t *testing.T, b *bench, seq uint64) {
 	t.Errorf("frame %d is still not recorded after 20 deliveries to a store that works", seq)
 }
 
-func (s *storm) compare(t *testing.T, store *memStore, frames uint64) {
+func (s *faultRun) compare(t *testing.T, store *memStore, frames uint64) {
 	for seq := uint64(1); seq <= frames; seq++ {
 		key := newJob(seq, "").Frame.Key
 		r, ok := store.results[key]
@@ -212,7 +217,7 @@ func (s *storm) compare(t *testing.T, store *memStore, frames uint64) {
 			t.Errorf("frame %d has %d primary judgements, want 1", seq, primaries)
 		}
 		effect := inspection.Effective(r.Judgements, r.Announced, nil)
-		if announced := inspection.Strictest(s.told[key]...); announced.StricterThan(effect.Verdict) {
+		if announced := inspection.Strictest(s.answers[key]...); announced.StricterThan(effect.Verdict) {
 			t.Errorf("frame %d: effective verdict %s, but the line was told %s", seq, effect.Verdict, announced)
 		}
 		if effect.Verdict == inspection.Pass && !s.passed[key] {

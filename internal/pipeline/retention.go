@@ -9,20 +9,25 @@ import (
 // maxCameras bounds the per-camera counters of PASS images. They are reset when it is reached.
 const maxCameras = 4096
 
-// retention decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per camera.
-type retention struct {
+// imageRetention decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per
+// camera.
+type imageRetention struct {
 	simulated bool
 
 	mu   sync.Mutex
 	pass map[inspection.CameraName]int // PASS frames seen since the last one kept
 }
 
-func newRetention(simulated bool) *retention {
-	return &retention{simulated: simulated, pass: map[inspection.CameraName]int{}}
+func newImageRetention(simulated bool) *imageRetention {
+	return &imageRetention{simulated: simulated, pass: map[inspection.CameraName]int{}}
 }
 
-// image describes a frame's image as it is recorded, with the decision in its state: pending or shed.
-func (k *retention) image(f *inFlight, effect inspection.Effect, reason inspection.Reason) inspection.ImageInfo {
+// imageInfo describes a frame's image as it is recorded, with the decision in its state: pending or shed.
+func (k *imageRetention) imageInfo(
+	f *inFlightFrame,
+	effect inspection.Effect,
+	reason inspection.Reason,
+) inspection.ImageInfo {
 	im := f.job.Frame.Image
 	info := inspection.ImageInfo{
 		Format:      im.Format,
@@ -34,13 +39,13 @@ func (k *retention) image(f *inFlight, effect inspection.Effect, reason inspecti
 		XXH128:      f.xxh128,
 		State:       inspection.ImageShed,
 	}
-	if f.image.Len() > 0 && k.keep(f.job, effect.Verdict, reason) {
+	if f.image.Len() > 0 && k.shouldKeep(f.job, effect.Verdict, reason) {
 		info.State = inspection.ImagePending
 	}
 	return info
 }
 
-func (k *retention) keep(job inspection.Job, v inspection.Verdict, reason inspection.Reason) bool {
+func (k *imageRetention) shouldKeep(job inspection.Job, v inspection.Verdict, reason inspection.Reason) bool {
 	switch {
 	case reason == inspection.ReasonPoison:
 		return true // an image that may have crashed a node is needed for diagnosis

@@ -13,50 +13,55 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// landed is when a commit came to the store, since the first one did, and the seqs of its entries.
-type landed struct {
+// commitRecord is when a commit came to the store, since the first one did, and the seqs of its entries.
+type commitRecord struct {
 	At   time.Duration
 	Seqs []uint64
 }
 
 // watch notes every commit of a store, each of which lasts that long.
-func watch(s *memStore, lasts time.Duration) func() []landed {
+func watch(s *memStore, lasts time.Duration) func() []commitRecord {
 	var mu sync.Mutex
 	var first time.Time
-	var all []landed
+	var all []commitRecord
 	s.commit = func(es []inspection.Entry) (time.Duration, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if first.IsZero() {
 			first = time.Now()
 		}
-		l := landed{At: time.Since(first)}
+		l := commitRecord{At: time.Since(first)}
 		for _, e := range es {
 			l.Seqs = append(l.Seqs, e.Key.Seq)
 		}
 		all = append(all, l)
 		return lasts, nil
 	}
-	return func() []landed {
+	return func() []commitRecord {
 		mu.Lock()
 		defer mu.Unlock()
 		return slices.Clone(all)
 	}
 }
 
-// takes is an engine that takes as long for each frame as the table says, in ms.
-func takes(ms map[uint64]int) *scripted {
-	return &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
-		return time.Duration(ms[job.Frame.Key.Seq]) * time.Millisecond, modelSays(job, inspection.Pass), nil
+// withDelay is an engine that takes as long for each frame as the table says, in ms.
+func withDelay(ms map[uint64]int) *fakeEngine {
+	return &fakeEngine{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
+		return time.Duration(ms[job.Frame.Key.Seq]) * time.Millisecond, modelReturns(job, inspection.Pass), nil
 	}}
 }
 
 // spaced sends frames 1 to n at once, each with its budget or a long one, waits for their answers and returns the
 // commits.
-func spaced(t *testing.T, ms map[uint64]int, budget map[uint64]time.Duration, change func(*Config)) (commits []landed) {
+func spaced(
+	t *testing.T,
+	ms map[uint64]int,
+	budget map[uint64]time.Duration,
+	change func(*Config),
+) (commits []commitRecord) {
 	t.Helper()
-	var seen func() []landed
-	onBench(t, takes(ms), func(c *Config, s *memStore) {
+	var seen func() []commitRecord
+	withFixture(t, withDelay(ms), func(c *Config, s *memStore) {
 		c.CommitSpacing = 5 * time.Millisecond
 		c.CommitReserve = 3 * time.Millisecond
 		c.Busy = 0
@@ -64,7 +69,7 @@ func spaced(t *testing.T, ms map[uint64]int, budget map[uint64]time.Duration, ch
 			change(c)
 		}
 		seen = watch(s, time.Millisecond)
-	}, func(t *testing.T, b *bench) {
+	}, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		for seq := range ms {
 			wg.Go(func() {
@@ -106,46 +111,46 @@ func TestCommitsAreSpacedWhileFramesAreJudged(t *testing.T) {
 		takes  map[uint64]int
 		budget map[uint64]time.Duration
 		change func(*Config)
-		want   []landed // the first of them
+		want   []commitRecord // the first of them
 	}{
 		// 2 to 4 come within 5 ms of the first commit and wait for its end; 5 comes later than that and goes at once.
 		"what comes soon after a commit waits for company": {
 			many, nil, nil,
-			[]landed{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}, {10 * ms, []uint64{5}}},
+			[]commitRecord{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}, {10 * ms, []uint64{5}}},
 		},
 		"not when there is no spacing": {
 			many, nil, func(c *Config) { c.CommitSpacing = 0 },
-			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {3 * ms, []uint64{3}}, {4 * ms, []uint64{4}}, {7 * ms, []uint64{5}}},
+			[]commitRecord{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {3 * ms, []uint64{3}}, {4 * ms, []uint64{4}}, {7 * ms, []uint64{5}}},
 		},
 		"a full group goes at once": {
 			many, nil, func(c *Config) { c.CommitGroup = 2 },
-			[]landed{{0, []uint64{1}}, {3 * ms, []uint64{2, 3}}, {7 * ms, []uint64{4, 5}}},
+			[]commitRecord{{0, []uint64{1}}, {3 * ms, []uint64{2, 3}}, {7 * ms, []uint64{4, 5}}},
 		},
 		"a lone frame never waits": {
 			map[uint64]int{1: 10, 2: 12},
 			nil, nil,
-			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}},
+			[]commitRecord{{0, []uint64{1}}, {2 * ms, []uint64{2}}},
 		},
 		"one does not wait for one": {
 			map[uint64]int{1: 10, 2: 12, 3: 40},
 			nil, nil,
-			[]landed{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {30 * ms, []uint64{3}}},
+			[]commitRecord{{0, []uint64{1}}, {2 * ms, []uint64{2}}, {30 * ms, []uint64{3}}},
 		},
 		// When 4 comes, three wait for four.
 		"three do not wait for four": {
 			few, nil, nil,
-			[]landed{{0, []uint64{1}}, {3 * ms, []uint64{2, 3, 4}}},
+			[]commitRecord{{0, []uint64{1}}, {3 * ms, []uint64{2, 3, 4}}},
 		},
 		"but where four are enough to do": {
 			few, nil, func(c *Config) { c.Busy = 4 },
-			[]landed{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}},
+			[]commitRecord{{0, []uint64{1}}, {5 * ms, []uint64{2, 3, 4}}},
 		},
 		// Frame 3 is judged 5.5 ms before its deadline: 1 ms of that is its margin, and 3 ms are the reserve.
 		"no longer than a deadline allows": {
 			many,
 			map[uint64]time.Duration{3: 18500 * time.Microsecond},
 			nil,
-			[]landed{{0, []uint64{1}}, {4500 * time.Microsecond, []uint64{2, 3, 4}}},
+			[]commitRecord{{0, []uint64{1}}, {4500 * time.Microsecond, []uint64{2, 3, 4}}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -170,7 +175,7 @@ func TestCloseEndsTheCommitDelay(t *testing.T) {
 		cfg, s := Default(), newMemStore()
 		cfg.CommitSpacing = time.Second - 1
 		seen := watch(s, 0)
-		w := newWriter(context.Background(), cfg, s, newCommitLatency(time.Millisecond), nil, newMetrics(nil))
+		w := newGroupCommitter(context.Background(), cfg, s, newCommitLatency(time.Millisecond), nil, newMetrics(nil))
 		w.judging.Store(100)
 		began := time.Now()
 		for seq := range uint64(3) {
@@ -198,7 +203,7 @@ func TestCommitLatencyExcludesDeliberateDelay(t *testing.T) {
 		cfg.CommitSpacing = 50 * time.Millisecond
 		watch(s, time.Millisecond)
 		r := newCommitLatency(25 * time.Millisecond)
-		w := newWriter(t.Context(), cfg, s, r, nil, newMetrics(nil))
+		w := newGroupCommitter(t.Context(), cfg, s, r, nil, newMetrics(nil))
 		w.judging.Store(100)
 		for seq := range uint64(2 * estimateEvery) {
 			wr, err := w.submit([]inspection.Entry{{Key: inspection.FrameKey{Seq: seq}}}, time.Time{})

@@ -47,7 +47,7 @@ type noImages struct{}
 
 func (noImages) Keep(pipeline.PendingImage) {}
 
-func onStore(t *testing.T, e engine) (*pipeline.Desk, *store.Store) {
+func onStore(t *testing.T, e engine) (*pipeline.Coordinator, *store.Store) {
 	t.Helper()
 	st, err := store.Open(
 		t.Context(),
@@ -83,8 +83,8 @@ func job(seq uint64, image string, budget time.Duration) inspection.Job {
 	}
 }
 
-// The desk on the real store: many frames at once, each delivered three times, each recorded once.
-func TestDeskOnTheStore(t *testing.T) {
+// The coordinator on the real store: many frames at once, each delivered three times, each recorded once.
+func TestCoordinatorWithRealStore(t *testing.T) {
 	d, st := onStore(t, engine{})
 	const frames = 100
 	var work sync.WaitGroup
@@ -158,7 +158,7 @@ func TestDeskOnTheStore(t *testing.T) {
 }
 
 // A fallback, the engine's late judgement, and a frame that was announced before it came, on the real store.
-func TestEvidenceOnTheStore(t *testing.T) {
+func TestEvidenceWithRealStore(t *testing.T) {
 	e := engine{gate: make(chan struct{})}
 	d, st := onStore(t, e)
 	late := job(1, "a", 200*time.Millisecond)

@@ -42,7 +42,7 @@ type Store interface {
 	CaptureTime(c inspection.Capture) inspection.CaptureTime
 }
 
-// Recorder is where the node commits frames; see custody.Store.
+// Recorder is where the node commits frames; see pipeline.Store.
 type Recorder interface {
 	Commit(ctx context.Context, entries []inspection.Entry) error
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)

@@ -47,31 +47,31 @@ func TestMetricsMatchTheResults(t *testing.T) {
 	_, _, body := h.Get("/metrics", nil)
 	text := string(body)
 	for family, kind := range map[string]string{
-		"assay_custody_frames_total":          "counter",
-		"assay_custody_deadline_misses_total": "counter",
-		"assay_server_notes_total":            "counter",
-		"assay_queue_wait_seconds":            "histogram",
-		"assay_batch_size":                    "histogram",
-		"assay_inference_step_seconds":        "histogram",
-		"assay_custody_receive_seconds":       "histogram",
-		"assay_custody_answer_seconds":        "histogram",
-		"assay_custody_commit_seconds":        "histogram",
-		"assay_images":                        "gauge",
+		"assay_pipeline_frames_total":          "counter",
+		"assay_pipeline_deadline_misses_total": "counter",
+		"assay_server_notes_total":             "counter",
+		"assay_queue_wait_seconds":             "histogram",
+		"assay_batch_size":                     "histogram",
+		"assay_inference_step_seconds":         "histogram",
+		"assay_pipeline_receive_seconds":       "histogram",
+		"assay_pipeline_answer_seconds":        "histogram",
+		"assay_pipeline_commit_seconds":        "histogram",
+		"assay_images":                         "gauge",
 	} {
 		if !strings.Contains(text, fmt.Sprintf("\n# TYPE %s %s\n", family, kind)) {
 			t.Errorf("/metrics has no %s %s", kind, family)
 		}
 	}
 	for _, line := range []string{
-		`assay_custody_frames_total{reason="",simulated="false",source="model",verdict="PASS"} 1`,
-		`assay_custody_frames_total{reason="DEFECT",simulated="false",source="model",verdict="FAIL"} 1`,
-		`assay_custody_frames_total{reason="IMAGE",simulated="false",source="rule",verdict="UNDETERMINED"} 1`,
+		`assay_pipeline_frames_total{reason="",simulated="false",source="model",verdict="PASS"} 1`,
+		`assay_pipeline_frames_total{reason="DEFECT",simulated="false",source="model",verdict="FAIL"} 1`,
+		`assay_pipeline_frames_total{reason="IMAGE",simulated="false",source="rule",verdict="UNDETERMINED"} 1`,
 		`assay_server_notes_total{kind="dropped",recorded="true"} 1`,
-		`assay_custody_deadline_misses_total 0`,
+		`assay_pipeline_deadline_misses_total 0`,
 		`assay_queue_wait_seconds_count 3`,
 		`assay_batch_size_count 2`,
-		`assay_custody_receive_seconds_count 3`,
-		`assay_custody_answer_seconds_count 3`,
+		`assay_pipeline_receive_seconds_count 3`,
+		`assay_pipeline_answer_seconds_count 3`,
 	} {
 		if !strings.Contains(text, "\n"+line+"\n") {
 			t.Errorf("/metrics does not say %s, but\n%s", line, family(text, line))

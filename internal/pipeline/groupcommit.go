@@ -25,9 +25,9 @@ type write struct {
 	took      time.Duration
 }
 
-// writer does group commit: the writes that arrive during one commit form the next, which may wait briefly to grow. It
-// is the only caller of Store.Commit, so writes reach the disk in submission order.
-type writer struct {
+// groupCommitter does group commit: the writes that arrive during one commit form the next, which may wait briefly to
+// grow. It is the only caller of Store.Commit, so writes reach the disk in submission order.
+type groupCommitter struct {
 	store   Store
 	group   int // entries of one commit
 	spacing time.Duration
@@ -35,7 +35,7 @@ type writer struct {
 	latency *commitLatency
 	judging atomic.Int64 // frames that are being judged: each will be a write
 	log     *slog.Logger
-	m       *metrics
+	metrics *metrics
 
 	diskRefused atomic.Pointer[time.Time] // when the disk refused a commit; nil: one has succeeded since
 
@@ -52,15 +52,22 @@ type writer struct {
 	reported time.Time
 }
 
-func newWriter(ctx context.Context, cfg Config, store Store, r *commitLatency, log *slog.Logger, m *metrics) *writer {
-	w := &writer{
+func newGroupCommitter(
+	ctx context.Context,
+	cfg Config,
+	store Store,
+	r *commitLatency,
+	log *slog.Logger,
+	m *metrics,
+) *groupCommitter {
+	w := &groupCommitter{
 		store:   store,
 		group:   cfg.CommitGroup,
 		spacing: cfg.CommitSpacing,
 		busy:    cmp.Or(int64(cfg.Busy), math.MaxInt64),
 		latency: r,
 		log:     log,
-		m:       m,
+		metrics: m,
 		queue:   make(chan *write, cfg.CommitQueue),
 		stopped: make(chan struct{}),
 	}
@@ -70,7 +77,7 @@ func newWriter(ctx context.Context, cfg Config, store Store, r *commitLatency, l
 
 // submit hands entries over and does not wait; their commit may be delayed until by. ErrOverloaded: the queue is full;
 // ErrClosed: the writer was closed.
-func (w *writer) submit(entries []inspection.Entry, by time.Time) (*write, error) {
+func (w *groupCommitter) submit(entries []inspection.Entry, by time.Time) (*write, error) {
 	wr := &write{
 		entries:   entries,
 		submitted: time.Now(),
@@ -91,7 +98,7 @@ func (w *writer) submit(entries []inspection.Entry, by time.Time) (*write, error
 }
 
 // commit hands entries over and waits until they are on disk.
-func (w *writer) commit(entries []inspection.Entry, by time.Time) (time.Duration, error) {
+func (w *groupCommitter) commit(entries []inspection.Entry, by time.Time) (time.Duration, error) {
 	wr, err := w.submit(entries, by)
 	if err != nil {
 		return 0, err
@@ -101,7 +108,7 @@ func (w *writer) commit(entries []inspection.Entry, by time.Time) (time.Duration
 }
 
 // close finishes what is queued, then stops.
-func (w *writer) close() {
+func (w *groupCommitter) close() {
 	w.mu.Lock()
 	if !w.closed {
 		w.closed = true
@@ -111,7 +118,7 @@ func (w *writer) close() {
 	<-w.stopped
 }
 
-func (w *writer) loop(ctx context.Context) {
+func (w *groupCommitter) loop(ctx context.Context) {
 	defer close(w.stopped)
 	var next *write
 	for {
@@ -129,7 +136,7 @@ func (w *writer) loop(ctx context.Context) {
 
 // gather takes what is queued, up to one group, and waits for more as long as that is worth it. A write that does not
 // fit comes back as next.
-func (w *writer) gather(ctx context.Context, first *write) (batch []*write, next *write) {
+func (w *groupCommitter) gather(ctx context.Context, first *write) (batch []*write, next *write) {
 	size := 0
 	for wr := first; wr != nil; wr = w.nextWrite(ctx, batch) {
 		if size > 0 && size+len(wr.entries) > w.group {
@@ -144,7 +151,7 @@ func (w *writer) gather(ctx context.Context, first *write) (batch []*write, next
 }
 
 // nextWrite returns the next write for a batch, or nil when the batch is to be committed now.
-func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
+func (w *groupCommitter) nextWrite(ctx context.Context, batch []*write) *write {
 	select {
 	case wr := <-w.queue: // nil when it is closed
 		return wr
@@ -181,7 +188,7 @@ func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
 
 // commitBatch commits a group. A group that failed for another reason than the disk or an abort is tried again write by
 // write, so that one entry that the store refuses does not take its neighbours with it.
-func (w *writer) commitBatch(ctx context.Context, batch []*write) {
+func (w *groupCommitter) commitBatch(ctx context.Context, batch []*write) {
 	err := w.commitOnce(ctx, batch)
 	alone := len(batch) == 1 || errors.Is(err, inspection.ErrDiskFull) || ctx.Err() != nil
 	for _, wr := range batch {
@@ -193,7 +200,7 @@ func (w *writer) commitBatch(ctx context.Context, batch []*write) {
 	}
 }
 
-func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
+func (w *groupCommitter) commitOnce(ctx context.Context, batch []*write) error {
 	entries := w.entries[:0]
 	for _, wr := range batch {
 		entries = append(entries, wr.entries...)
@@ -209,17 +216,17 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 		if errors.Is(err, inspection.ErrDiskFull) {
 			w.diskRefused.Store(new(time.Now()))
 		}
-		w.m.commitErrors.Inc()
+		w.metrics.commitErrors.Inc()
 		return fmt.Errorf("commit: %w", err)
 	}
 	w.diskRefused.Store(nil)
-	w.m.commitTime.Observe(time.Since(began).Seconds())
-	w.m.commitGroup.Observe(float64(len(entries)))
+	w.metrics.commitTime.Observe(time.Since(began).Seconds())
+	w.metrics.commitGroup.Observe(float64(len(entries)))
 	return nil
 }
 
 // finish lets the submitter of a write go on, and reports failures as a sum, once a second.
-func (w *writer) finish(wr *write) {
+func (w *groupCommitter) finish(wr *write) {
 	wr.took = time.Since(wr.submitted)
 	if wr.err == nil {
 		w.latency.add(wr.took - wr.delayed) // an urgent write would not be delayed

@@ -43,11 +43,11 @@ func slowCommit(d time.Duration) func(*Config, *memStore) {
 }
 
 func TestModelAnswerIsRecordedThenSent(t *testing.T) {
-	onBench(
+	withFixture(
 		t,
 		after(10*time.Millisecond, inspection.Pass),
 		slowCommit(5*time.Millisecond),
-		func(t *testing.T, b *bench) {
+		func(t *testing.T, b *fixture) {
 			job := newJob(1, "a")
 			a := b.inspect(t, job)
 			check(t, "answer", a, answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
@@ -68,11 +68,11 @@ func TestModelAnswerIsRecordedThenSent(t *testing.T) {
 			if r.Image.SHA256 != "" {
 				t.Errorf("recorded SHA-256 %q, want none: only an image that is kept gets it", r.Image.SHA256)
 			}
-			if r.Image.State != inspection.ImageShed || len(b.album.pictures()) != 0 {
+			if r.Image.State != inspection.ImageShed || len(b.album.keptImages()) != 0 {
 				t.Errorf(
 					"PASS image is %s and %d were kept, want shed and none: the recipe keeps none",
 					r.Image.State,
-					len(b.album.pictures()),
+					len(b.album.keptImages()),
 				)
 			}
 			if !r.Received.Equal(job.Received) {
@@ -96,14 +96,14 @@ func TestEngineErrors(t *testing.T) {
 		"anything":     {errors.New("boom"), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			onBench(t, failing(time.Millisecond, c.err), nil, func(t *testing.T, b *bench) {
+			withFixture(t, failing(time.Millisecond, c.err), nil, func(t *testing.T, b *fixture) {
 				check(t, "answer", b.inspect(t, newJob(1, "a")), c.want)
 			})
 		})
 	}
 }
 
-func TestNoPassButFromAModel(t *testing.T) {
+func TestOnlyAModelMayPass(t *testing.T) {
 	for name, j := range map[string]inspection.Judgement{
 		"fallback source": {Verdict: inspection.Pass, Source: inspection.SourceFallback},
 		"rule source":     {Verdict: inspection.Pass, Source: inspection.SourceRule},
@@ -111,10 +111,10 @@ func TestNoPassButFromAModel(t *testing.T) {
 		"no verdict":      {Verdict: 77, Source: inspection.SourceModel},
 	} {
 		t.Run(name, func(t *testing.T) {
-			engine := &scripted{
+			engine := &fakeEngine{
 				judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { return 0, j, nil },
 			}
-			onBench(t, engine, nil, func(t *testing.T, b *bench) {
+			withFixture(t, engine, nil, func(t *testing.T, b *fixture) {
 				check(
 					t,
 					"answer",
@@ -127,8 +127,8 @@ func TestNoPassButFromAModel(t *testing.T) {
 }
 
 func TestPanickingEngine(t *testing.T) {
-	engine := &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { panic("boom") }}
-	onBench(t, engine, nil, func(t *testing.T, b *bench) {
+	engine := &fakeEngine{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { panic("boom") }}
+	withFixture(t, engine, nil, func(t *testing.T, b *fixture) {
 		check(
 			t,
 			"answer",
@@ -160,21 +160,21 @@ func TestRefusedWithoutJudging(t *testing.T) {
 		"unknown format": {func(j *inspection.Job) { j.Frame.Image.Format = inspection.FormatUnknown }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
+			withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 				job := newJob(1, "a")
 				c.change(&job)
 				check(t, "answer", b.inspect(t, job), c.want)
 				if n := b.engine.count(job.Frame.Key); n != 0 {
 					t.Errorf("engine was asked %d times, want never", n)
 				}
-				if got := len(b.album.pictures()) == 1; got != c.kept {
+				if got := len(b.album.keptImages()) == 1; got != c.kept {
 					t.Errorf("image kept %v, want %v", got, c.kept)
 				}
 			})
 		})
 	}
 	t.Run("second delivery is judged", func(t *testing.T) {
-		onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
+		withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 			job := newJob(1, "a")
 			job.Frame.Attempt = 2
 			check(
@@ -186,7 +186,7 @@ func TestRefusedWithoutJudging(t *testing.T) {
 		})
 	})
 	t.Run("a recipe that falls back to PASS", func(t *testing.T) {
-		onBench(t, failing(0, inspection.ErrOverloaded), nil, func(t *testing.T, b *bench) {
+		withFixture(t, failing(0, inspection.ErrOverloaded), nil, func(t *testing.T, b *fixture) {
 			job := newJob(1, "a")
 			job.Recipe = &passFallback
 			check(
@@ -200,7 +200,7 @@ func TestRefusedWithoutJudging(t *testing.T) {
 }
 
 func TestInvalidIdentityIsAnError(t *testing.T) {
-	onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		job := newJob(0, "a")
 		if a, err := b.Inspect(
 			t.Context(),
@@ -213,7 +213,7 @@ func TestInvalidIdentityIsAnError(t *testing.T) {
 }
 
 func TestLateEngine(t *testing.T) {
-	onBench(t, after(3*budget, inspection.Fail), slowCommit(time.Millisecond), func(t *testing.T, b *bench) {
+	withFixture(t, after(3*budget, inspection.Fail), slowCommit(time.Millisecond), func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		check(
 			t,
@@ -251,11 +251,11 @@ func TestLateEngine(t *testing.T) {
 // The engine gets decideBy: what it would finish between that and the deadline is no use to the line.
 func TestEngineDeadlineIsDecideBy(t *testing.T) {
 	var announced time.Time
-	engine := &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
+	engine := &fakeEngine{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
 		announced = job.Deadline
-		return time.Millisecond, modelSays(job, inspection.Pass), nil
+		return time.Millisecond, modelReturns(job, inspection.Pass), nil
 	}}
-	onBench(t, engine, nil, func(t *testing.T, b *bench) {
+	withFixture(t, engine, nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
 		cfg := Default()
@@ -267,7 +267,7 @@ func TestEngineDeadlineIsDecideBy(t *testing.T) {
 
 // A frame that came before its recipe's model was there says so when it had to be answered without it.
 func TestLateModel(t *testing.T) {
-	onBench(t, after(3*budget, inspection.Fail), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(3*budget, inspection.Fail), nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		job.Model = inspection.ModelRef{}
 		check(
@@ -290,7 +290,7 @@ func TestStuckCommit(t *testing.T) {
 		"fail": {inspection.Fail, inspection.Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
-			onBench(t, after(time.Millisecond, c.model), slowCommit(2*budget), func(t *testing.T, b *bench) {
+			withFixture(t, after(time.Millisecond, c.model), slowCommit(2*budget), func(t *testing.T, b *fixture) {
 				job := newJob(1, "a")
 				check(
 					t,
@@ -333,7 +333,7 @@ func TestAnnouncementThatCannotBeRecorded(t *testing.T) {
 			return 30 * time.Millisecond, nil
 		}
 	}
-	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
 			check(
@@ -369,7 +369,7 @@ func TestStuckLookup(t *testing.T) {
 	change := func(_ *Config, s *memStore) {
 		s.lookup = func(inspection.FrameKey) (time.Duration, error) { return 2 * budget, nil }
 	}
-	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		check(
 			t,
 			"answer",
@@ -384,7 +384,7 @@ func TestUnreadableRecord(t *testing.T) {
 	change := func(_ *Config, s *memStore) {
 		s.lookup = func(inspection.FrameKey) (time.Duration, error) { return 0, errors.New("disk I/O error") }
 	}
-	onBench(t, after(0, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		check(
 			t,
@@ -398,7 +398,7 @@ func TestUnreadableRecord(t *testing.T) {
 	})
 }
 
-func TestDiskFullAndBack(t *testing.T) {
+func TestRecoversFromFullDisk(t *testing.T) {
 	var mu sync.Mutex
 	full := true
 	change := func(_ *Config, s *memStore) {
@@ -411,7 +411,7 @@ func TestDiskFullAndBack(t *testing.T) {
 			return time.Millisecond, nil
 		}
 	}
-	onBench(t, after(time.Millisecond, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(time.Millisecond, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		job.Frame.Serial = "SN1"
 		check(
@@ -440,15 +440,15 @@ func TestDiskFullAndBack(t *testing.T) {
 			return err != nil || !at.IsZero()
 		}
 		if !unrecorded() {
-			t.Error("the desk does not say that the record lacks a frame of the serial")
+			t.Error("the coordinator does not say that the record lacks a frame of the serial")
 		}
 		defer func() {
 			if unrecorded() {
-				t.Error("the frame was resent and recorded, and the desk still misses it")
+				t.Error("the frame was resent and recorded, and the coordinator still misses it")
 			}
 		}()
 		if _, refused := b.DiskRefused(); !refused {
-			t.Error("the desk does not say that the disk refused")
+			t.Error("the coordinator does not say that the disk refused")
 		}
 		mu.Lock()
 		full = false
@@ -469,7 +469,7 @@ func TestDiskFullAndBack(t *testing.T) {
 				r.Announced,
 			)
 		}
-		if n := len(b.album.pictures()); n != 1 {
+		if n := len(b.album.keptImages()); n != 1 {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
 		check(
@@ -482,7 +482,7 @@ func TestDiskFullAndBack(t *testing.T) {
 }
 
 func TestRepeatInFlightJoins(t *testing.T) {
-	onBench(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		answers := make([]inspection.Answer, 3)
 		for i := range answers {
@@ -502,7 +502,7 @@ func TestRepeatInFlightJoins(t *testing.T) {
 		if n := b.engine.count(answers[0].Key); n != 1 || repeated != 2 {
 			t.Errorf("judged %d times with %d repeated answers, want once and 2", n, repeated)
 		}
-		if got := b.metric(t, "assay_custody_repeats_total"); got != 2 {
+		if got := b.metric(t, "assay_pipeline_repeats_total"); got != 2 {
 			t.Errorf("repeats counter is %v, want 2", got)
 		}
 	})
@@ -510,7 +510,7 @@ func TestRepeatInFlightJoins(t *testing.T) {
 
 // A joined delivery keeps its own deadline, which may be nearer than that of the first one.
 func TestJoinedRepeatKeepsItsDeadline(t *testing.T) {
-	onBench(t, after(50*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(50*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		first := newJob(1, "a")
 		wg.Go(func() {
@@ -538,7 +538,7 @@ func TestJoinedRepeatKeepsItsDeadline(t *testing.T) {
 func TestConflictWithTheRecord(t *testing.T) {
 	for _, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
 		t.Run(v.String(), func(t *testing.T) {
-			onBench(t, after(0, v), nil, func(t *testing.T, b *bench) {
+			withFixture(t, after(0, v), nil, func(t *testing.T, b *fixture) {
 				b.inspect(t, newJob(1, "a"))
 				want := answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, true, false}
 				if v == inspection.Fail { // never milder than what is effective
@@ -559,7 +559,7 @@ func TestConflictWithTheRecord(t *testing.T) {
 }
 
 func TestConflictInFlight(t *testing.T) {
-	onBench(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
 			check(
@@ -592,15 +592,15 @@ func TestConflictInFlight(t *testing.T) {
 	})
 }
 
-func TestCallerGoesAway(t *testing.T) {
-	onBench(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *bench) {
+func TestCancelledCallerStillRecords(t *testing.T) {
+	withFixture(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
 		defer cancel()
 		job := newJob(1, "a")
 		if _, err := b.Inspect(ctx, job); !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("Inspect: %v, want the ctx's error", err)
 		}
-		job.Frame.Image.Data.Release() // the caller's bytes are gone with it; the desk has its own reference
+		job.Frame.Image.Data.Release() // the caller's bytes are gone with it; the coordinator has its own reference
 		time.Sleep(budget)
 		synctest.Wait()
 		if r := b.store.result(t, job.Frame.Key); r.Judgements[0].Verdict != inspection.Pass || len(r.Announced) != 0 {
@@ -615,7 +615,7 @@ func TestOverload(t *testing.T) {
 		c.CommitQueue = 1
 		s.lookup = func(inspection.FrameKey) (time.Duration, error) { return 2 * time.Millisecond, nil }
 	}
-	onBench(t, after(50*time.Millisecond, inspection.Pass), change, func(t *testing.T, b *bench) {
+	withFixture(t, after(50*time.Millisecond, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		want := []answer{
 			{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
@@ -630,7 +630,7 @@ func TestOverload(t *testing.T) {
 		}
 		wg.Wait()
 		r := b.store.result(t, newJob(2, "").Frame.Key)
-		if r.Image.State != inspection.ImageShed || len(b.album.pictures()) != 0 {
+		if r.Image.State != inspection.ImageShed || len(b.album.keptImages()) != 0 {
 			t.Errorf("image of the overloaded frame is %s, want shed: its bytes are not held", r.Image.State)
 		}
 		check(t, "a place is free again", b.inspect(t, newJob(4, "a")), want[0])
@@ -640,7 +640,7 @@ func TestOverload(t *testing.T) {
 func TestImagesByPolicy(t *testing.T) {
 	third := board
 	third.Keep.PassEvery = 3
-	onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		for seq := uint64(1); seq <= 7; seq++ {
 			job := newJob(seq, "image")
 			job.Recipe = &third
@@ -654,7 +654,7 @@ func TestImagesByPolicy(t *testing.T) {
 			b.inspect(t, job)
 		}
 		var got []string
-		for i, p := range b.album.pictures() {
+		for i, p := range b.album.keptImages() {
 			got = append(got, p.Key.Camera+"/"+string(rune('0'+p.Key.Seq)))
 			if string(b.album.data[i]) != "image" || p.Info.State != inspection.ImagePending {
 				t.Errorf("image %d: %q, %s", i, b.album.data[i], p.Info.State)
@@ -667,7 +667,7 @@ func TestImagesByPolicy(t *testing.T) {
 }
 
 func TestAnnounceAndDrop(t *testing.T) {
-	onBench(t, after(0, inspection.Pass), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
 		a := inspection.Announcement{Verdict: inspection.Fail, Source: inspection.SourceCamera, At: time.Now()}
@@ -690,7 +690,7 @@ func TestAnnounceAndDrop(t *testing.T) {
 			b.inspect(t, early),
 			answer{inspection.Fail, inspection.SourceCamera, "", true, false},
 		)
-		if n := len(b.album.pictures()); n != 1 {
+		if n := len(b.album.keptImages()); n != 1 {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
 		a.Verdict = inspection.Pass
@@ -709,7 +709,7 @@ func TestAnnounceAndDrop(t *testing.T) {
 }
 
 func TestDispositionDoesNotLetAPartThrough(t *testing.T) {
-	onBench(t, after(0, inspection.Fail), nil, func(t *testing.T, b *bench) {
+	withFixture(t, after(0, inspection.Fail), nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
 		b.store.mu.Lock()
@@ -728,11 +728,11 @@ func TestDispositionDoesNotLetAPartThrough(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	t.Run("drains", func(t *testing.T) {
-		onBench(
+		withFixture(
 			t,
 			after(20*time.Millisecond, inspection.Pass),
 			slowCommit(time.Millisecond),
-			func(t *testing.T, b *bench) {
+			func(t *testing.T, b *fixture) {
 				var wg sync.WaitGroup
 				wg.Go(func() {
 					check(
@@ -763,7 +763,7 @@ func TestClose(t *testing.T) {
 		)
 	})
 	t.Run("records what it aborts", func(t *testing.T) {
-		onBench(t, after(time.Hour, inspection.Pass), slowCommit(time.Millisecond), func(t *testing.T, b *bench) {
+		withFixture(t, after(time.Hour, inspection.Pass), slowCommit(time.Millisecond), func(t *testing.T, b *fixture) {
 			job := newJob(1, "a")
 			job.Deadline = time.Time{} // never: only the shutdown ends it
 			var wg sync.WaitGroup
@@ -793,14 +793,14 @@ func TestNewRefuses(t *testing.T) {
 		cfg,
 		after(0, inspection.Pass),
 		newMemStore(),
-		&album{},
+		&fakeImages{},
 		nil,
 		nil,
 	); !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "PoisonAttempts") {
 		t.Errorf("got %v, want ErrInvalid that names PoisonAttempts", err)
 	}
-	if _, err := New(Default(), nil, newMemStore(), &album{}, nil, nil); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := New(Default(), nil, newMemStore(), &fakeImages{}, nil, nil); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("no engine: got %v, want ErrInvalid", err)
 	}
 }

@@ -1,0 +1,103 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Why admit may refuse a frame that still gets an answer.
+var (
+	errFull     = errors.New("too many frames are in flight")
+	errKeyInUse = errors.New("another image is in flight under the same key")
+)
+
+// admit returns the in-flight frame for a job. If it is new (joined is false), the caller must pass it to supervise.
+// While another image is in flight under the same key, admit waits until due.
+func (c *Coordinator) admit(
+	ctx context.Context,
+	job inspection.Job,
+	checksum string,
+	due pooledTimer,
+) (f *inFlightFrame, joined bool, err error) {
+	for {
+		f, joined, err := c.findOrAdd(job, checksum)
+		if err != nil || f.xxh128 == checksum {
+			return f, joined, err
+		}
+		// Whether this image is a conflict or the first to be recorded is known when the other has ended.
+		select {
+		case <-f.done:
+		case <-due.c:
+			return nil, false, errKeyInUse
+		case <-ctx.Done():
+			return nil, false, context.Cause(ctx)
+		}
+	}
+}
+
+// findOrAdd returns the in-flight frame of the job's key, or adds one.
+func (c *Coordinator) findOrAdd(job inspection.Job, checksum string) (f *inFlightFrame, found bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return nil, false, inspection.ErrClosed
+	}
+	if f := c.frames[job.Frame.Key]; f != nil {
+		return f, true, nil
+	}
+	if len(c.frames) >= c.cfg.InFlight+c.cfg.CommitQueue {
+		return nil, false, errFull
+	}
+	f = newInFlightFrame(job, checksum, c.slots < c.cfg.InFlight)
+	if f.hasSlot {
+		c.slots++
+	}
+	c.frames[job.Frame.Key] = f
+	c.metrics.inFlight.Set(float64(len(c.frames)))
+	c.work.Add(1) // under mu, so that Close waits for the frame
+	return f, false, nil
+}
+
+// supervise runs the steps of an admitted frame, and then frees what it holds. After a panic the frame is abandoned.
+func (c *Coordinator) supervise(f *inFlightFrame, steps func()) {
+	defer c.work.Done()
+	defer c.release(f)
+	err := inspection.Guard(func() error {
+		steps()
+		return nil
+	})
+	if err == nil {
+		return
+	}
+	select {
+	case <-f.done:
+		c.logPanic(f, err)
+	default:
+		c.abandon(f, err)
+	}
+	if f.engineDone != nil {
+		<-f.engineDone // the engine may still read the image that release frees
+	}
+}
+
+// release frees the in-flight frame's slot and bytes.
+func (c *Coordinator) release(f *inFlightFrame) {
+	f.image.Release()
+	if !f.hasSlot {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.slots--
+}
+
+// finish ends an in-flight frame for those who wait for it. A frame that arrives from here on finds the record.
+func (c *Coordinator) finish(f *inFlightFrame) {
+	c.mu.Lock()
+	delete(c.frames, f.job.Frame.Key)
+	c.metrics.inFlight.Set(float64(len(c.frames)))
+	c.mu.Unlock()
+	close(f.done)
+}

@@ -1,0 +1,178 @@
+package pipeline
+
+import (
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// commit records a frame with its judgement and its cached announcements, and hands its image to Images. rec holds the
+// key's earlier announcements and dispositions; it is returned with the new entries.
+func (c *Coordinator) commit(
+	f *inFlightFrame,
+	rec inspection.Result,
+	j inspection.Judgement,
+) (inspection.Result, error) {
+	frame := &f.job.Frame
+	announced := c.announced.take(frame.Key)
+	rec.Judgements = append(slices.Clone(rec.Judgements), j)
+	rec.Announced = append(slices.Clone(rec.Announced), announced...)
+	effect := effectForLine(rec)
+	info := c.retention.imageInfo(f, effect, j.Reason)
+	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
+
+	entries := []inspection.Entry{{
+		Key:       frame.Key,
+		Frame:     frame,
+		Received:  received,
+		Image:     info,
+		Judgement: &j,
+		Simulated: frame.Simulated,
+		Part:      f.job.Recipe.PartSpec(),
+	}}
+	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
+	took, err := c.committer.commit(entries, c.commitBy(f.job))
+	if err != nil {
+		c.cacheAnnouncements(frame.Key, announced...)
+		return rec, err
+	}
+
+	rec.Judgements[len(rec.Judgements)-1].Timings.Commit = took
+	c.metrics.count(j, frame.Simulated)
+	if info.State == inspection.ImagePending {
+		c.images.Keep(PendingImage{
+			ID:        frame.Key.ID(),
+			Key:       frame.Key,
+			Received:  received,
+			Verdict:   effect.Verdict,
+			Simulated: frame.Simulated,
+			Info:      info,
+			Data:      f.image,
+		})
+	}
+	return rec, nil
+}
+
+// complete finishes a recorded frame. It commits pending announcements first, because recorded=true covers every
+// verdict that was sent to the line.
+func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated bool) {
+	key := f.job.Frame.Key
+	recorded := true
+	announced := c.announced.take(key)
+	ended := false
+	for !ended {
+		if announced = notYetRecorded(announced, rec.Announced); len(announced) > 0 {
+			rec.Announced = append(slices.Clone(rec.Announced), announced...)
+			entries := announcementEntries(key, announced, f.job.Frame.Simulated)
+			if _, err := c.committer.commit(entries, c.commitBy(f.job)); err != nil {
+				c.cacheAnnouncements(key, announced...)
+				recorded = false
+			}
+		}
+		announced, ended = f.takeAnnouncements()
+	}
+	effect := effectForLine(rec)
+	f.answer = inspection.Answer{
+		ID:        key.ID(),
+		Key:       key,
+		Verdict:   effect.Verdict,
+		Effect:    effect,
+		Judgement: decidingJudgement(rec.Judgements, effect),
+		Recorded:  recorded,
+		Repeated:  repeated,
+	}
+	c.finish(f)
+}
+
+// notYetRecorded returns the announcements that the record lacks, without duplicates. Redeliveries often get the same
+// fallback.
+func notYetRecorded(announced, recorded []inspection.Announcement) (fresh []inspection.Announcement) {
+	for _, a := range announced {
+		again := func(b inspection.Announcement) bool {
+			return a.Verdict == b.Verdict && a.Source == b.Source && a.Reason == b.Reason
+		}
+		if !slices.ContainsFunc(recorded, again) && !slices.ContainsFunc(fresh, again) {
+			fresh = append(fresh, a)
+		}
+	}
+	return fresh
+}
+
+// abandon ends an in-flight frame of which nothing is recorded. The camera has the frame and sends it again.
+func (c *Coordinator) abandon(f *inFlightFrame, err error) {
+	c.logPanic(f, err)
+	f.err = err
+	for {
+		announced, ended := f.takeAnnouncements()
+		if ended {
+			break
+		}
+		c.cacheAnnouncements(f.job.Frame.Key, announced...)
+	}
+	c.metrics.count(c.fallbackJudgement(f.job, inspection.ReasonNotRecorded, ""), f.job.Frame.Simulated)
+	c.finish(f)
+}
+
+// recordLateJudgement waits for the engine's answer to a frame that was answered without it, and appends it as
+// evidence.
+func (c *Coordinator) recordLateJudgement(f *inFlightFrame, late <-chan struct{}, recorded bool) {
+	if late == nil {
+		return
+	}
+	<-late
+	r := &f.engineResult
+	if r.err != nil {
+		c.metrics.late.WithLabelValues("error").Inc()
+		return
+	}
+	if !recorded {
+		c.metrics.late.WithLabelValues("no_record").Inc()
+		return
+	}
+	r.judgement.Role = inspection.RoleLate
+	entries := []inspection.Entry{{
+		Key:       f.job.Frame.Key,
+		Judgement: &r.judgement,
+		Simulated: f.job.Frame.Simulated,
+	}}
+	if _, err := c.committer.commit(entries, time.Time{}); err != nil {
+		c.metrics.late.WithLabelValues("not_recorded").Inc()
+		return
+	}
+	c.metrics.late.WithLabelValues("recorded").Inc()
+}
+
+func announcementEntries(key inspection.FrameKey, as []inspection.Announcement, simulated bool) []inspection.Entry {
+	entries := make([]inspection.Entry, len(as))
+	for i := range as {
+		entries[i] = inspection.Entry{
+			Key:          key,
+			Announcement: &as[i],
+			Simulated:    simulated,
+		}
+	}
+	return entries
+}
+
+// effectForLine returns the verdict that the line may act on. A disposition can make it stricter but not milder:
+// clearing an image later must not open the gate.
+func effectForLine(rec inspection.Result) inspection.Effect {
+	effect := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
+	evidence := inspection.Effective(rec.Judgements, rec.Announced, nil)
+	if evidence.Verdict.StricterThan(effect.Verdict) {
+		return evidence
+	}
+	return effect
+}
+
+// decidingJudgement returns the judgement behind an effective verdict, or the primary one if an announcement or a
+// disposition decided.
+func decidingJudgement(js []inspection.Judgement, e inspection.Effect) inspection.Judgement {
+	for _, j := range js {
+		if j.Role != inspection.RoleShadow && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
+			return j
+		}
+	}
+	return inspection.Result{Judgements: js}.Primary()
+}

@@ -1,0 +1,213 @@
+package pipeline
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
+)
+
+// Store is what the coordinator needs of the store.
+type Store interface {
+	// Commit writes all entries in order, atomically, and returns when they are durable. It must be idempotent per key,
+	// because a commit that was reported as failed may have succeeded. ErrDiskFull means that nothing can be recorded
+	// until space is freed. It must not retain the slice.
+	Commit(ctx context.Context, entries []inspection.Entry) error
+	// Lookup returns the recorded result of a key. If the frame has yet to be judged, it returns inspection.ErrNotFound
+	// together with the key's earlier announcements and dispositions.
+	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
+	// Resend reports whether the record has this image for the frame's part and view.
+	Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend
+	frozen.Store
+}
+
+// PendingImage is an image that is to be kept, after its result was recorded with ImagePending.
+type PendingImage struct {
+	ID        inspection.ResultID
+	Key       inspection.FrameKey
+	Received  time.Time // wall clock, as in the result
+	Verdict   inspection.Verdict
+	Simulated bool
+	Info      inspection.ImageInfo
+	Data      *inspection.Buffer
+}
+
+// Images stores the images that the coordinator decided to keep. Keep must not block, and must take a reference if it
+// uses the bytes after it returns.
+type Images interface {
+	Keep(p PendingImage)
+}
+
+// abortGrace is how long Close waits for the engine, then for the store, once it has aborted it.
+const abortGrace = time.Second
+
+// Coordinator coordinates each frame from receipt to its recorded answer. It is safe for concurrent use.
+type Coordinator struct {
+	cfg     Config
+	engine  inspection.Inspector
+	store   Store
+	images  Images
+	log     *slog.Logger
+	metrics *metrics
+
+	committer *groupCommitter
+	latency   *commitLatency
+	announced *announcementCache
+	retention *imageRetention
+	baseline  *frozen.Baseline
+	pending   pendingFrames
+	timers    sync.Pool // see pooledTimer
+
+	engineCtx context.Context // for the engine; cancelled when Close stops waiting
+	storeCtx  context.Context // for the store; cancelled after judging
+	abort     [2]context.CancelFunc
+	work      sync.WaitGroup // in-flight frames, which the writer must outlive
+
+	mu     sync.Mutex
+	frames map[inspection.FrameKey]*inFlightFrame
+	slots  int // in-flight frames that hold a slot of cfg.InFlight
+	closed bool
+}
+
+// New returns a coordinator that judges with engine and records in store. The engine's Inspect must return when its ctx
+// ends. A nil log or reg is replaced by one that discards.
+func New(
+	cfg Config,
+	engine inspection.Inspector,
+	store Store,
+	images Images,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Coordinator, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if engine == nil || store == nil || images == nil {
+		return nil, fmt.Errorf("%w: pipeline.New needs an engine, a store and images", inspection.ErrInvalid)
+	}
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	c := &Coordinator{
+		cfg:       cfg,
+		engine:    engine,
+		store:     store,
+		images:    images,
+		log:       log,
+		metrics:   newMetrics(reg),
+		latency:   newCommitLatency(cfg.CommitReserve),
+		announced: newAnnouncementCache(cfg.Unrecorded),
+		retention: newImageRetention(cfg.KeepSimulated),
+		baseline:  frozen.NewBaseline(store),
+		pending:   pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
+		frames:    map[inspection.FrameKey]*inFlightFrame{},
+	}
+	c.engineCtx, c.abort[0] = context.WithCancel(context.Background())
+	c.storeCtx, c.abort[1] = context.WithCancel(context.Background())
+	c.committer = newGroupCommitter(c.storeCtx, cfg, store, c.latency, log, c.metrics)
+	return c, nil
+}
+
+// Announce durably records the fallback verdict that a camera itself sent to the gate. simulated classifies the result
+// if the announcement arrives before its frame.
+func (c *Coordinator) Announce(
+	ctx context.Context,
+	key inspection.FrameKey,
+	a inspection.Announcement,
+	simulated bool,
+) error {
+	if err := key.Validate(); err != nil {
+		return fmt.Errorf("record announcement of %s: %w", key, err)
+	}
+	if !a.Verdict.FallbackVerdict() {
+		return fmt.Errorf(
+			"%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED",
+			inspection.ErrInvalid,
+			key,
+			a.Verdict,
+		)
+	}
+	return c.commitEntry(ctx, "announcement", inspection.Entry{
+		Key:          key,
+		Announcement: &a,
+		Simulated:    simulated,
+	})
+}
+
+// Drop durably records frames that the camera discarded or never sent.
+func (c *Coordinator) Drop(ctx context.Context, drop inspection.Drop) error {
+	key := drop.KeyOf(drop.First)
+	if err := drop.Validate(); err != nil {
+		return fmt.Errorf("record drop of %s: %w", key, err)
+	}
+	return c.commitEntry(ctx, "drop", inspection.Entry{
+		Key:       key,
+		Drop:      &drop,
+		Simulated: drop.Simulated,
+	})
+}
+
+// commitEntry commits an announcement or a drop.
+func (c *Coordinator) commitEntry(ctx context.Context, what string, e inspection.Entry) error {
+	w, err := c.committer.submit([]inspection.Entry{e}, time.Time{})
+	if err != nil {
+		return fmt.Errorf("record %s of %s: %w", what, e.Key, err)
+	}
+	select {
+	case <-w.done:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if w.err != nil {
+		return fmt.Errorf("record %s of %s: %w", what, e.Key, w.err)
+	}
+	return nil
+}
+
+// Close takes no more frames, waits until those in flight are recorded, late answers included, and stops. When ctx
+// ends first it aborts the engine, records what can be recorded at once, aborts the store, and returns ctx's error. It
+// may be called again.
+func (c *Coordinator) Close(ctx context.Context) error {
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
+	drained := make(chan struct{})
+	go func() {
+		c.work.Wait()
+		c.committer.close()
+		close(drained)
+	}()
+	select {
+	case <-drained:
+		c.abort[0]()
+		c.abort[1]()
+		return nil
+	case <-ctx.Done():
+	}
+	for _, abort := range c.abort {
+		abort()
+		select {
+		case <-drained:
+		case <-time.After(abortGrace):
+		}
+	}
+	c.log.Error("stopped with frames in flight; cameras will resend those that were not recorded")
+	return fmt.Errorf("finish in-flight frames: %w", context.Cause(ctx))
+}
+
+// DiskRefused reports when the disk last refused a commit, unless one has succeeded since.
+func (c *Coordinator) DiskRefused() (at time.Time, refused bool) {
+	if at := c.committer.diskRefused.Load(); at != nil {
+		return *at, true
+	}
+	return time.Time{}, false
+}

@@ -1,0 +1,63 @@
+package pipeline
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// answerFromRecord handles a redelivery. A different image under the same key is a conflict, unless the record has no
+// checksum.
+func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) {
+	known := rec.Image.XXH128
+	if known == "" || known == f.xxh128 {
+		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && known != "" && f.image != nil {
+			// In a shared database: the node that recorded it may have died before it wrote the file.
+			c.images.Keep(PendingImage{
+				ID:        rec.ID,
+				Key:       rec.Frame.Key,
+				Received:  rec.Received,
+				Verdict:   rec.Effective.Verdict,
+				Simulated: rec.Frame.Simulated,
+				Info:      rec.Image,
+				Data:      f.image,
+			})
+		}
+		c.complete(f, rec, true)
+		return
+	}
+	c.recordConflict(
+		f,
+		rec,
+		fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", f.xxh128, known),
+	)
+}
+
+// recordConflict records that the same key came with another image, once for each other image.
+func (c *Coordinator) recordConflict(f *inFlightFrame, rec inspection.Result, detail string) {
+	c.metrics.conflicts.Inc()
+	j := c.ruleJudgement(f.job, inspection.ReasonConflict, detail)
+	j.Role = inspection.RoleDuplicate
+	f.setVerdict(j.Verdict)
+	known := slices.ContainsFunc(rec.Judgements, func(r inspection.Judgement) bool {
+		return r.Reason == j.Reason && r.Detail == j.Detail
+	})
+	if !known {
+		took, err := c.committer.commit(
+			[]inspection.Entry{{
+				Key:       f.job.Frame.Key,
+				Judgement: &j,
+				Simulated: f.job.Frame.Simulated,
+			}},
+			c.commitBy(f.job),
+		)
+		if err != nil {
+			c.abandon(f, err)
+			return
+		}
+		j.Timings.Commit = took
+		rec.Judgements = append(slices.Clone(rec.Judgements), j)
+	}
+	c.complete(f, rec, false)
+}

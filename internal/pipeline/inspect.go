@@ -1,0 +1,77 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Inspect returns the answer for a frame by job.Deadline, even if the engine or the store hangs. A redelivery with the
+// same key and image joins the in-flight frame or is answered from the record. The coordinator takes its own reference
+// to the image.
+//
+// An error means that there is no answer: ErrInvalid for invalid frame metadata, ErrClosed after Close, or the cause of
+// ctx. Cancelling ctx stops the wait; the frame is still judged and recorded.
+func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+	if err := job.Frame.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
+		return inspection.Answer{}, err // the reply to the camera names the frame
+	}
+	if job.Received.IsZero() {
+		job.Received = time.Now()
+	}
+	c.pending.update(&job, true)
+	checksum := xxh128Of(job.Frame.Image.Data)
+	due := c.replyTimer(job)
+	defer due.stop()
+
+	// 1. Admit the frame, or join an earlier delivery that is still in flight.
+	f, joined, err := c.admit(ctx, job, checksum, due)
+	switch {
+	case errors.Is(err, errFull):
+		detail := inspection.ErrOverloaded.Error()
+		return c.answerUnrecorded(job, c.fallbackJudgement(job, inspection.ReasonOverloaded, detail)), nil
+	case errors.Is(err, errKeyInUse):
+		return c.answerUnrecorded(job, c.ruleJudgement(job, inspection.ReasonConflict, err.Error())), nil
+	case err != nil:
+		return inspection.Answer{}, err
+	}
+
+	// Steps 2 to 4 have a goroutine of their own, because they outlast a caller that leaves and a deadline that passes.
+	if !joined {
+		go c.supervise(f, func() {
+			// 2. Deduplicate: a frame is judged once. If its record cannot be read, it may have any verdict already.
+			rec, err := c.store.Lookup(c.storeCtx, f.job.Frame.Key)
+			if err == nil {
+				c.answerFromRecord(f, rec)
+				return
+			}
+			if !errors.Is(err, inspection.ErrNotFound) {
+				c.abandon(f, fmt.Errorf("the frame's record cannot be read: %w", err))
+				return
+			}
+
+			// 3. Judge. If the engine is too slow, the judgement is the recipe's fallback.
+			judgement, late := c.judge(f)
+			f.setVerdict(judgement.Verdict)
+
+			// 4. Commit, and only then release the verdict.
+			rec, err = c.commit(f, rec, judgement)
+			if err != nil {
+				c.abandon(f, err)
+			} else {
+				c.complete(f, rec, false)
+			}
+			c.recordLateJudgement(f, late, err == nil)
+		})
+	}
+
+	// 5. Reply with the recorded verdict, or at the deadline with a fallback that is never PASS.
+	answer, err := c.reply(ctx, f, job, joined, due)
+	if answer.Recorded {
+		c.pending.update(&job, false)
+	}
+	return answer, err
+}

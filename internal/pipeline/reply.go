@@ -1,0 +1,105 @@
+package pipeline
+
+import (
+	"context"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// reply waits for an in-flight frame until the reply deadline. If that passes, it returns a fallback and attaches it to
+// the frame, to be recorded with the judgement.
+func (c *Coordinator) reply(
+	ctx context.Context,
+	f *inFlightFrame,
+	job inspection.Job,
+	joined bool,
+	due pooledTimer,
+) (inspection.Answer, error) {
+	select {
+	case <-f.done:
+	case <-due.c:
+		answer := unrecordedAnswer(
+			job,
+			c.fallbackJudgement(job, f.delayReason(), "no record by the deadline"),
+			f.pendingVerdict()...)
+		if f.announce(toAnnouncement(answer)) {
+			c.observeAnswer(job, answer)
+			return answer, nil
+		}
+		<-f.done // it has just finished, so use its answer
+	case <-ctx.Done():
+		return inspection.Answer{}, context.Cause(ctx)
+	}
+	if f.err != nil {
+		return c.answerUnrecorded(
+			job,
+			c.fallbackJudgement(job, inspection.ReasonNotRecorded, f.err.Error()),
+			f.pendingVerdict()...), nil
+	}
+	answer := f.answer
+	if joined {
+		answer.Repeated = true
+	}
+	c.observeAnswer(job, answer)
+	return answer, nil
+}
+
+// answerUnrecorded answers a frame that is not in flight. The answer is cached, and recorded when the camera resends
+// the frame.
+func (c *Coordinator) answerUnrecorded(
+	job inspection.Job,
+	j inspection.Judgement,
+	known ...inspection.Verdict,
+) inspection.Answer {
+	answer := unrecordedAnswer(job, j, known...)
+	c.cacheAnnouncements(job.Frame.Key, toAnnouncement(answer))
+	c.observeAnswer(job, answer)
+	return answer
+}
+
+func (c *Coordinator) cacheAnnouncements(key inspection.FrameKey, as ...inspection.Announcement) {
+	c.metrics.forgotten.Add(float64(c.announced.add(key, as...)))
+}
+
+// observeAnswer updates the metrics for one answer.
+func (c *Coordinator) observeAnswer(job inspection.Job, a inspection.Answer) {
+	if !a.Recorded {
+		c.metrics.unrecorded.WithLabelValues(string(a.Effect.Reason)).Inc()
+	}
+	if a.Repeated {
+		c.metrics.repeats.Inc()
+	} else {
+		c.metrics.answerTime.Observe(time.Since(job.Received).Seconds())
+	}
+	if !job.Deadline.IsZero() && time.Now().After(job.Deadline) {
+		c.metrics.misses.Inc()
+	}
+}
+
+// unrecordedAnswer builds an answer from the fallback or rule judgement j. Its verdict is the strictest of j and known.
+func unrecordedAnswer(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
+	key := job.Frame.Key
+	j.Verdict = inspection.Strictest(append(known, j.Verdict)...)
+	return inspection.Answer{
+		ID:        key.ID(),
+		Key:       key,
+		Verdict:   j.Verdict,
+		Judgement: j,
+		Effect: inspection.Effect{
+			Verdict: j.Verdict,
+			Source:  j.Source,
+			Reason:  j.Reason,
+		},
+	}
+}
+
+// toAnnouncement converts an answer into the record of what was sent to the line.
+func toAnnouncement(a inspection.Answer) inspection.Announcement {
+	return inspection.Announcement{
+		Verdict: a.Verdict,
+		Source:  a.Effect.Source,
+		Reason:  a.Effect.Reason,
+		At:      time.Now(),
+	}
+}
