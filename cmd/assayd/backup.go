@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 )
 
@@ -15,7 +16,7 @@ func oneDirectory(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-func backupCommand(load func() (node.Config, error)) *cobra.Command {
+func backupCommand(load func() (config.Config, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:   "backup DIRECTORY",
 		Short: "Copy node.data_dir into a new directory, also while the node runs",
@@ -46,7 +47,7 @@ const afterRestore = "Parts that were measured before may have failed since the 
 	"they need a new measurement, or 'assay release'.\n" +
 	"Job orders, model versions, keys and accounts are those of the backup: repeat later changes and revocations."
 
-func restoreCommand(load func() (node.Config, error)) *cobra.Command {
+func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:     "restore DIRECTORY",
 		Short:   "Copy a backup into an empty node.data_dir",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/internal/teach"
@@ -27,7 +28,7 @@ type golden struct {
 }
 
 // goldenCommand records golden sets. load reads the configuration.
-func goldenCommand(load func() (node.Config, error)) *cobra.Command {
+func goldenCommand(load func() (config.Config, error)) *cobra.Command {
 	var g golden
 	cmd := &cobra.Command{
 		Use:   "golden folder",
@@ -67,12 +68,12 @@ func goldenCommand(load func() (node.Config, error)) *cobra.Command {
 	return cmd
 }
 
-func (g golden) run(ctx context.Context, out io.Writer, cfg node.Config, dir string) error {
+func (g golden) run(ctx context.Context, out io.Writer, cfg config.Config, dir string) error {
 	pictures, err := g.read()
 	if err != nil {
 		return err
 	}
-	set, err := teach.RecordGolden(ctx, cfg.Teach(), dir, g.reportAt, pictures, slog.New(slog.DiscardHandler))
+	set, err := teach.RecordGolden(ctx, node.TeachConfig(cfg), dir, g.reportAt, pictures, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("record the golden set: %w", err)
 	}

@@ -5,10 +5,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 )
 
-func recordCommand(load func() (node.Config, error)) *cobra.Command {
+func recordCommand(load func() (config.Config, error)) *cobra.Command {
 	var without []string
 	imp := &cobra.Command{
 		Use:   "import DIRECTORY...",

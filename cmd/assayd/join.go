@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 )
 
-func joinCommand(load func() (node.Config, error)) *cobra.Command {
+func joinCommand(load func() (config.Config, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:   "join INVITATION",
 		Short: "Join a cluster before the node's first start",

@@ -15,13 +15,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func learnCommand(load func() (node.Config, error)) *cobra.Command {
+func learnCommand(load func() (config.Config, error)) *cobra.Command {
 	var activate, acceptOutliers bool
 	cmd := &cobra.Command{
 		Use:   "learn NAME",
@@ -63,7 +63,7 @@ func workerCommand() *cobra.Command {
 	}
 }
 
-func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, activate, acceptOutliers bool) error {
+func runLearn(ctx context.Context, out io.Writer, cfg config.Config, name string, activate, acceptOutliers bool) error {
 	address := cfg.Listen.GRPC
 	socket := filepath.Join(cfg.Node.DataDir, "control.sock")
 	if _, err := os.Stat(socket); err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 )
 
@@ -55,7 +56,9 @@ func noArgs(cmd *cobra.Command, args []string) error {
 func command() *cobra.Command {
 	var path string
 	var set []string
-	load := func() (node.Config, error) { return node.Load(path, os.Environ(), set) }
+	load := func() (config.Config, error) {
+		return config.Load(path, os.Environ(), set)
+	}
 	root := &cobra.Command{
 		Use:   "assayd",
 		Short: "Run an Assay node until SIGTERM, SIGINT or SIGHUP, which drain it",
@@ -90,8 +93,8 @@ func command() *cobra.Command {
 			return cfg.Print(cmd.OutOrStdout())
 		},
 	})
-	root.AddCommand(goldenCommand(load), teachCommand(load), joinCommand(func() (node.Config, error) {
-		return node.LoadToJoin(path, os.Environ(), set)
+	root.AddCommand(goldenCommand(load), teachCommand(load), joinCommand(func() (config.Config, error) {
+		return config.LoadToJoin(path, os.Environ(), set)
 	}))
 	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load), learnCommand(load), workerCommand())
 	return root

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -45,7 +46,7 @@ type teachFlags struct {
 }
 
 // teachCommand makes models of good images. load reads the configuration.
-func teachCommand(load func() (node.Config, error)) *cobra.Command {
+func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	var t teachFlags
 	cmd := &cobra.Command{
 		Use:   "teach folder-or-picture...",
@@ -122,7 +123,7 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	return cmd
 }
 
-func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, paths []string) error {
+func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, paths []string) error {
 	newest, before, err := t.versionBefore()
 	if err != nil {
 		return err
@@ -141,7 +142,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(req.Defects))
 	req.Good = good.all(ctx)
 	start := time.Now()
-	lesson, err := teach.Train(ctx, cfg.Teach(), t.base.extend(req), slog.New(slog.DiscardHandler))
+	lesson, err := teach.Train(ctx, node.TeachConfig(cfg), t.base.extend(req), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}

@@ -14,12 +14,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
 )
 
 // write makes the version's folder. It gets its name when it is whole: a node takes every version that it finds.
-func (t teachFlags) write(ctx context.Context, cfg node.Config, version int, l *teach.Model) error {
+func (t teachFlags) write(ctx context.Context, cfg config.Config, version int, l *teach.Model) error {
 	if err := os.MkdirAll(t.home(), 0o755); err != nil { //nolint:gosec // a model is for everybody
 		return fmt.Errorf("write the model: %w", err)
 	}
@@ -29,7 +30,7 @@ func (t teachFlags) write(ctx context.Context, cfg node.Config, version int, l *
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
 	dir := filepath.Join(temp, t.name, strconv.Itoa(version))
-	files, _, err := l.Version(ctx, cfg.Teach(), t.base.training, t.base.origins)
+	files, _, err := l.Version(ctx, node.TeachConfig(cfg), t.base.training, t.base.origins)
 	if err == nil {
 		err = teach.WriteFiles(dir, files)
 	}

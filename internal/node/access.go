@@ -2,9 +2,7 @@ package node
 
 import (
 	"context"
-	"net"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,15 +11,6 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
 )
-
-// always reports whether loopback callers must authenticate too.
-func (c AccessConfig) always() bool { return c.Require == "always" }
-
-// requiresAuth reports whether a listen address requires TLS and a credential. It must agree with
-// server.Config.RequiresAuth.
-func (c Config) requiresAuth(address string) bool {
-	return c.Access.always() || !onLoopback(address)
-}
 
 // openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
 func (n *Node) openAccess(ctx context.Context) error {
@@ -35,36 +24,20 @@ func (n *Node) openAccess(ctx context.Context) error {
 		Help: "Keys and certificates that have expired or will within 60 days, " +
 			"and own certificate files that cannot be used.",
 	}, func() float64 { return float64(len(n.accessWarnings())) })
-	if !n.cfg.requiresAuth(n.cfg.Listen.GRPC) && !n.cfg.requiresAuth(n.cfg.Listen.HTTP) {
+	if !n.cfg.RequiresAuth(n.cfg.Listen.GRPC) && !n.cfg.RequiresAuth(n.cfg.Listen.HTTP) {
 		return nil
 	}
 	t := n.cfg.TLS
 	n.certs, err = certs.Open(certs.Config{
 		Dir:        filepath.Join(n.cfg.Node.DataDir, "certs"),
 		Node:       n.cfg.Name(),
-		Hosts:      n.cfg.certificateHosts(),
+		Hosts:      n.cfg.CertificateHosts(),
 		Cert:       t.Cert,
 		Key:        t.Key,
 		ClientCA:   t.ClientCA,
 		AllowTLS12: t.MinVersion == "1.2",
 	}, n.log)
 	return err
-}
-
-// certificateHosts returns the configured names and addresses for the node's certificate. Package certs adds the
-// machine's own.
-func (c Config) certificateHosts() []string {
-	hosts := slices.Clone(c.Listen.Hosts)
-	for _, address := range []string{c.Listen.GRPC, c.Listen.HTTP, c.Cluster.Advertise} {
-		host, _, err := net.SplitHostPort(address)
-		if err != nil {
-			host = address // cluster.advertise may have no port
-		}
-		if ip := net.ParseIP(host); host != "" && (ip == nil || !ip.IsUnspecified()) {
-			hosts = append(hosts, host)
-		}
-	}
-	return hosts
 }
 
 // followAccess maintains certificates and watches the admin key file until ctx ends.

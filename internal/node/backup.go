@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // Backup copies the data directory into a new or empty directory. The node may run meanwhile.
-func Backup(ctx context.Context, cfg Config, to string) error {
+func Backup(ctx context.Context, cfg config.Config, to string) error {
 	if err := store.Copy(ctx, cfg.Node.DataDir, to); err != nil {
 		return fmt.Errorf("back up node.data_dir: %w", err)
 	}
@@ -17,7 +18,7 @@ func Backup(ctx context.Context, cfg Config, to string) error {
 
 // Restore copies a backup into the data directory, which must be new or empty. The interlock then holds all earlier
 // parts.
-func Restore(ctx context.Context, cfg Config, from string) error {
+func Restore(ctx context.Context, cfg config.Config, from string) error {
 	if err := store.Copy(ctx, from, cfg.Node.DataDir); err != nil {
 		return fmt.Errorf("restore node.data_dir: %w", err)
 	}

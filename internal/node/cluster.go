@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"time"
@@ -16,70 +15,9 @@ import (
 	"github.com/assay-vision/assay/internal/server"
 )
 
-// clusterPort is where nodes gossip unless listen.cluster says otherwise.
-const clusterPort = "7072"
-
-// gossipAddress is empty for a node without a cluster.
-func (c Config) gossipAddress() string {
-	if c.Listen.Cluster != "" || len(c.Cluster.Join) == 0 {
-		return c.Listen.Cluster
-	}
-	host, _, _ := net.SplitHostPort(c.Listen.GRPC)
-	return net.JoinHostPort(host, clusterPort)
-}
-
-func (c Config) validateCluster(p *problems) {
-	local := true // all nodes are on this machine
-	for _, address := range c.Cluster.Join {
-		p.require(
-			isHostPort(address),
-			"cluster.join",
-			"%q is not host:port: write it like 10.0.0.5:%s",
-			address,
-			clusterPort,
-		)
-		local = local && onLoopback(address)
-	}
-	gossip := c.gossipAddress()
-	if gossip == "" {
-		return
-	}
-	p.require(
-		isHostPort(gossip),
-		"listen.cluster",
-		"%q is not host:port: write it like 10.0.0.5:%s",
-		gossip,
-		clusterPort,
-	)
-	if local = local && onLoopback(gossip); local {
-		return
-	}
-	p.require(
-		c.Cluster.KeyFile != "",
-		"cluster.key_file",
-		"is empty, and other machines belong to the cluster: create a key with `(umask 077; "+
-			"openssl rand -base64 32 > cluster.key)`, copy the file to every node and name it here",
-	)
-	for _, l := range [...]struct{ key, address string }{{"listen.cluster", gossip}, {"listen.grpc", c.Listen.GRPC}} {
-		p.require(
-			!onLoopback(l.address),
-			l.key,
-			"%s cannot be reached by the other nodes of cluster.join: give an address of this machine",
-			l.address,
-		)
-	}
-}
-
-// onLoopback reports whether only this machine reaches an address. Of host names only localhost counts, because others
-// depend on DNS.
-func onLoopback(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
-}
-
 // openCluster starts the gossip listener, if one is configured. joinCluster announces the node.
 func (n *Node) openCluster(ctx context.Context) error {
-	gossip := n.cfg.gossipAddress()
+	gossip := n.cfg.GossipAddress()
 	if gossip == "" {
 		return nil
 	}

@@ -10,12 +10,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // Import merges SQLite data directories into the shared database, and reports to out. This node must be stopped: it
 // gets the images. without names former nodes whose directories are lost.
-func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writer) (err error) {
+func Import(ctx context.Context, cfg config.Config, dirs, without []string, out io.Writer) (err error) {
 	if cfg.Record.URL == "" {
 		return errors.New("record.url is empty: set it to the database that is to get the results")
 	}
@@ -26,7 +27,7 @@ func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writ
 	}
 	s, err := store.Open(ctx, store.Config{
 		Dir:    cfg.Node.DataDir,
-		Shared: cfg.Record.database(),
+		Shared: cfg.Record.Database(),
 		Node:   cfg.Name(),
 	},
 		slog.New(slog.DiscardHandler), prometheus.NewRegistry())

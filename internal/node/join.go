@@ -10,19 +10,20 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // Joined are the settings of a node that has joined.
 type Joined struct {
-	ClusterConfig
-	Record RecordConfig // zero where the node's configuration names the database already
+	config.Cluster
+	Record config.Record // zero where the node's configuration names the database already
 }
 
 // Join redeems an invitation, stores the cluster's secrets in the data directory, and returns the settings to add to
 // the configuration. The node must not have its own CA yet.
-func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
+func Join(ctx context.Context, cfg config.Config, invitation string) (Joined, error) {
 	dir := cfg.Node.DataDir
 	ca := filepath.Join(dir, "certs", "ca.pem")
 	keys := filepath.Join(dir, "cluster.key")
@@ -62,7 +63,7 @@ func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 	if err := os.MkdirAll(filepath.Dir(ca), 0o700); err != nil {
 		return Joined{}, fmt.Errorf("make the data directory: %w", err)
 	}
-	joined := Joined{ClusterConfig: ClusterConfig{Name: resp.GetCluster(), Join: resp.GetJoin()}}
+	joined := Joined{Cluster: config.Cluster{Name: resp.GetCluster(), Join: resp.GetJoin()}}
 	if joined.Record, err = joinRecord(cfg, resp); err != nil {
 		return Joined{}, err
 	}
@@ -80,7 +81,7 @@ func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 	return joined, nil
 }
 
-func joinRecord(cfg Config, resp *assayv1.JoinClusterResponse) (r RecordConfig, err error) {
+func joinRecord(cfg config.Config, resp *assayv1.JoinClusterResponse) (r config.Record, err error) {
 	if cfg.Record.URL != "" {
 		return r, nil
 	}

@@ -21,7 +21,7 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 		Images:    images,
 		Catalog:   n.catalog,
 		Models:    n.models,
-		Worker:    worker.Runner{Config: n.cfg.Teach()},
+		Worker:    worker.Runner{Config: TeachConfig(n.cfg)},
 		Log:       n.log,
 	}
 	if n.cfg.Recipes.ScanEvery > 0 {

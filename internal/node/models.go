@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
@@ -20,7 +21,7 @@ const (
 )
 
 // openModels opens the repository: models.dir, what was pushed into the data directory, and the built-in models.
-func openModels(cfg Config) (*models.Repository, error) {
+func openModels(cfg config.Config) (*models.Repository, error) {
 	own := filepath.Join(cfg.Node.DataDir, pushedModels)
 	w := models.Writable{
 		Dir:      cfg.Models.Dir,
@@ -42,15 +43,15 @@ func openModels(cfg Config) (*models.Repository, error) {
 	return repo, nil
 }
 
-// Teach returns the settings under which package teach runs models as this node would.
-func (c Config) Teach() teach.Config {
-	return teach.Config{Runtime: c.runtime(), Limits: c.imageLimits()}
+// TeachConfig returns the settings under which package teach runs models as this node would.
+func TeachConfig(c config.Config) teach.Config {
+	return teach.Config{Runtime: runtimeConfig(c), Limits: imageLimits(c)}
 }
 
-func (c Config) runtime() ort.Config {
+func runtimeConfig(c config.Config) ort.Config {
 	return ort.Config{Library: c.Models.OnnxRuntime, RefuseFallback: c.Models.OnMissingProvider == "refuse"}
 }
 
-func (c Config) imageLimits() imaging.Limits {
+func imageLimits(c config.Config) imaging.Limits {
 	return imaging.Limits{MaxPixels: c.Limits.FramePixels, MaxBytes: int(c.Limits.FrameBytes)}
 }

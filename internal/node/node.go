@@ -18,6 +18,7 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/catalog"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/export"
 	"github.com/assay-vision/assay/internal/line/arming"
@@ -36,7 +37,7 @@ const drainTime = 30 * time.Second
 
 // Node is one running node. Its components are joined in New and closed in reverse in Close.
 type Node struct {
-	cfg     Config
+	cfg     config.Config
 	version string
 	log     *slog.Logger
 	reg     *prometheus.Registry
@@ -77,11 +78,11 @@ type Node struct {
 
 // New opens the data directory, loads ONNX Runtime and listens. Recipes are loaded by Run; the node answers once their
 // files are read, and frames wait for their models until their deadline. Errors name what to do. Close must be called.
-func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Node, error) {
+func New(ctx context.Context, cfg config.Config, version string, log *slog.Logger) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(cfg.checkDirs(), cfg.server().Validate()); err != nil { // before anything is made
+	if err := errors.Join(cfg.CheckDirs(), serverConfig(cfg).Validate()); err != nil { // before anything is made
 		return nil, err
 	}
 	n := &Node{
@@ -134,7 +135,7 @@ func (n *Node) openStore(ctx context.Context) error {
 		Budget:     int64(c.Budget),
 		MinFree:    int64(c.MinFree),
 		ResultDays: n.cfg.Retention.Days,
-		Bucket:     c.bucket(),
+		Bucket:     c.BucketConfig(),
 	}, st, n.log, n.reg)
 	if err != nil {
 		return err
@@ -149,7 +150,7 @@ func (n *Node) openEngine(context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.runtime, err = ort.New(n.cfg.runtime(), n.log, n.reg)
+	n.runtime, err = ort.New(runtimeConfig(n.cfg), n.log, n.reg)
 	if err != nil {
 		return err
 	}
@@ -164,7 +165,7 @@ func (n *Node) openEngine(context.Context) error {
 			Dir:     filepath.Join(n.cfg.Node.DataDir, "plans"),
 			Library: "onnxruntime " + n.runtime.Version(),
 		},
-		Image: n.cfg.imageLimits(),
+		Image: imageLimits(n.cfg),
 	}, withSleep(n.runtime), repo, n.cfg.Name(), n.log, n.reg)
 	if err != nil {
 		return err
@@ -208,15 +209,15 @@ func (p imageSink) Keep(c pipeline.PendingImage) {
 	p.Images.Keep(store.PendingImage(c))
 }
 
-// server returns the server's configuration, without the admin socket.
-func (c Config) server() server.Config {
+// serverConfig returns the server's configuration, without the admin socket.
+func serverConfig(c config.Config) server.Config {
 	sc := server.Default()
 	l := c.Limits
 	sc.Node = c.Name()
 	sc.GRPCAddress = c.Listen.GRPC
 	sc.Socket = c.Listen.Socket
 	sc.HTTPAddress = c.Listen.HTTP
-	sc.AlwaysAuth = c.Access.always()
+	sc.AlwaysAuth = c.Access.Always()
 	sc.Pprof = c.Listen.Pprof
 	sc.Hosts = c.Listen.Hosts
 	sc.MaxFrameBytes = int(l.FrameBytes)
@@ -236,7 +237,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	if err := n.openAlarms(ctx); err != nil {
 		return err
 	}
-	sc := n.cfg.server()
+	sc := serverConfig(n.cfg)
 	sc.Control = n.controlSocket()
 	deps := server.Deps{
 		Desk:       n.pipeline,
@@ -262,7 +263,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Releases = n.store
 	deps.Alarms = alarmView{n.alarms, n.store}
 	deps.Statistics = n.store
-	if deps.Calendar, err = n.cfg.Stats.calendar(); err != nil {
+	if deps.Calendar, err = n.cfg.Stats.Calendar(); err != nil {
 		return err
 	}
 	deps.Recording = n.recording
@@ -380,7 +381,7 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 // Run runs a node in a dedicated process: New, Run until ctx ends, Close.
-func Run(ctx context.Context, cfg Config, version string, log *slog.Logger) error {
+func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger) error {
 	cfg.Inference.Threads = TuneScheduler(cfg.Inference.Threads, log)
 	n, err := New(ctx, cfg, version, log)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // openLocalCerts gives a node whose gRPC port is plain loopback a certificate for its peers. Its CA is shared by the
 // nodes of one user, so they need no invitation. It is valid on that port only, never on a network.
 func (n *Node) openLocalCerts() (err error) {
-	if n.cfg.requiresAuth(n.cfg.Listen.GRPC) {
+	if n.cfg.RequiresAuth(n.cfg.Listen.GRPC) {
 		return nil
 	}
 	ca := n.cfg.Cluster.LocalCAFile
@@ -34,7 +34,7 @@ func (n *Node) openLocalCerts() (err error) {
 	n.localCerts, err = certs.Open(certs.Config{
 		Dir:      filepath.Join(n.cfg.Node.DataDir, "local-certs"),
 		Node:     n.cfg.Name(),
-		Hosts:    n.cfg.certificateHosts(),
+		Hosts:    n.cfg.CertificateHosts(),
 		SharedCA: ca,
 	}, n.log)
 	return err

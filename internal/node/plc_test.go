@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 )
 
 func TestPLCSettingsAreChecked(t *testing.T) {
@@ -13,7 +13,7 @@ func TestPLCSettingsAreChecked(t *testing.T) {
 		"plc.modbus.listen=:502",
 		"plc.modbus.stations=[{unit: 1, line: l, station: s}]",
 	}
-	if _, err := node.Load("", nil, valid); err != nil {
+	if _, err := config.Load("", nil, valid); err != nil {
 		t.Fatal(err)
 	}
 	for set, want := range map[string]string{
@@ -27,7 +27,7 @@ func TestPLCSettingsAreChecked(t *testing.T) {
 		"plc.modbus.stations=[{unit: 1, line: l, station: a}, {unit: 1, line: l, station: b}]": "twice",
 		"plc.modbus.stations=[{unit: 1, line: l, station: s, byte_order: little}]":             "high_first or low_first",
 	} {
-		if _, err := node.Load("", nil, append(valid, set)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := config.Load("", nil, append(valid, set)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", set, err, want)
 		}
 	}

@@ -9,47 +9,13 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/pipeline"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
-
-// RecordConfig names the shared database.
-type RecordConfig struct {
-	URL          string        `koanf:"url" doc:"PostgreSQL database for results, without a password: postgres://assay@db1/assay?sslmode=verify-full. Verified TLS is required beyond loopback. Empty: SQLite in the data directory."`
-	PasswordFile string        `koanf:"password_file" doc:"File with the password of the database user, read for each new connection. Empty: none."`
-	Lease        time.Duration `koanf:"lease" doc:"How long cameras get the fallback when the database becomes unreachable, until the journal alone confirms frames. A node that stalls for longer stops its stations meanwhile. 0: 2s."`
-	JournalSize  Bytes         `koanf:"journal_size" doc:"Size up to which the node's journal retains shipped results. It must reach back to the database's last backup. 0: 4GiB."`
-}
-
-func (c RecordConfig) database() postgres.Config {
-	return postgres.Config{URL: c.URL, PasswordFile: c.PasswordFile}
-}
-
-func (c Config) validateRecord(p *problems) {
-	if c.Record.URL == "" {
-		p.require(
-			c.Record.PasswordFile == "",
-			"record.password_file",
-			"is set without record.url: set both, or neither",
-		)
-		p.require(c.gossipAddress() == "", "record.url", "is empty, and the nodes of a cluster share one PostgreSQL: "+
-			"set the same record.url on every node (docs/operations.md), or remove cluster.join and listen.cluster")
-		return
-	}
-	p.require(
-		c.Record.Lease == 0 || c.Record.Lease >= time.Second && c.Record.Lease <= 30*time.Second,
-		"record.lease",
-		"is %v: give 1s to 30s",
-		c.Record.Lease,
-	)
-	err := c.Record.database().Validate()
-	p.require(err == nil, "record.url", "%v", err)
-}
 
 // waitForStore opens the store. It waits for a shared database: after a power cut the node may be up first.
 func (n *Node) waitForStore(ctx context.Context) (*store.Store, error) {
 	cfg := store.Config{
 		Dir:      n.cfg.Node.DataDir,
-		Shared:   n.cfg.Record.database(),
+		Shared:   n.cfg.Record.Database(),
 		Node:     n.cfg.Name(),
 		NoRead:   n.cfg.Parts.NoRead,
 		MaxRuns:  n.cfg.Parts.MaxRuns,

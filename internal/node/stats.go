@@ -5,27 +5,10 @@ import (
 	"sync"
 	"time"
 	_ "time/tzdata" // for stats.time_zone on a host without a zone database
-
-	"github.com/assay-vision/assay/inspection/stats"
 )
 
 // saveAnswersEvery is how long answer times stay in memory. A crash loses them.
 const saveAnswersEvery = 5 * time.Second
-
-// StatsConfig configures the statistics.
-type StatsConfig struct {
-	TimeZone string   `koanf:"time_zone" doc:"The plant's time zone, such as Asia/Shanghai, the same on every node. Empty: the host's."`
-	Shifts   []string `koanf:"shifts" doc:"When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty: one shift from midnight."`
-}
-
-func (c StatsConfig) calendar() (stats.Calendar, error) {
-	return stats.NewCalendar(c.TimeZone, c.Shifts)
-}
-
-func (c StatsConfig) validate(p *problems) {
-	_, err := c.calendar()
-	p.require(err == nil, "stats", "%v", err)
-}
 
 // openStats makes a stopping node save its last answer times.
 func (n *Node) openStats(context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/delivery"
 )
 
@@ -29,12 +30,10 @@ func TestAWebhooksCAFile(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{"pem": "", "windows": "", "der": "as PEM", "missing": "ca_file"} {
-		hook, err := WebhookConfig{
+		hook, err := webhookDestination(config.Webhook{
 			SecretFile: filepath.Join(dir, "secret"),
 			CAFile:     filepath.Join(dir, name),
-		}.destination(
-			delivery.Subscription{},
-		)
+		})
 		if err == nil {
 			_, err = cert.Verify(x509.VerifyOptions{Roots: hook.(delivery.Webhook).RootCAs})
 		}

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 )
 
 // TestConfigReferenceIsCurrent compares docs/assayd.yaml with what `assayd config` prints without any setting.
 func TestConfigReferenceIsCurrent(t *testing.T) {
-	cfg, err := node.Load("", nil, nil)
+	cfg, err := config.Load("", nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

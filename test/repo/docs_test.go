@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/capture/agent"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -158,7 +158,7 @@ func readExample(t *testing.T, b block) error {
 		if err := os.WriteFile(file, []byte(b.text), 0o600); err != nil {
 			return err
 		}
-		_, err := node.Load(file, nil, nil)
+		_, err := config.Load(file, nil, nil)
 		return err
 	}
 	return fmt.Errorf(

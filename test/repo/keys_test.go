@@ -11,7 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -133,10 +133,10 @@ func tagged(t reflect.Type, tag, prefix string) []string {
 
 // TestSettingsExist holds what the guides say of the configuration against the keys that there are.
 func TestSettingsExist(t *testing.T) {
-	keys := tagged(reflect.TypeFor[node.Config](), "koanf", "")
+	keys := tagged(reflect.TypeFor[config.Config](), "koanf", "")
 	var sections []string
-	for i := range reflect.TypeFor[node.Config]().NumField() {
-		sections = append(sections, reflect.TypeFor[node.Config]().Field(i).Tag.Get("koanf"))
+	for i := range reflect.TypeFor[config.Config]().NumField() {
+		sections = append(sections, reflect.TypeFor[config.Config]().Field(i).Tag.Get("koanf"))
 	}
 	mention := regexp.MustCompile("`((?:" + strings.Join(sections, "|") + ")\\.[a-z_]+)`|--set ([a-z_.]+)=")
 	mentions := 0

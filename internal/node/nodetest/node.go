@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -25,7 +26,7 @@ const waitTimeout = 10 * time.Minute
 
 // Node is a node that runs in this process. Its methods are called from the test's goroutine.
 type Node struct {
-	Config node.Config // as the running node has it, addresses included
+	Config config.Config // as the running node has it, addresses included
 
 	t      testing.TB
 	log    logBuffer
@@ -36,7 +37,7 @@ type Node struct {
 
 // Start starts a node on free ports, with the built-in models and an empty recipe directory that it scans every 100 ms.
 // change, if not nil, edits the configuration first. The node stops when the test ends.
-func Start(t testing.TB, change func(*node.Config)) *Node {
+func Start(t testing.TB, change func(*config.Config)) *Node {
 	t.Helper()
 	n := Prepare(t, change)
 	n.Start()
@@ -44,10 +45,10 @@ func Start(t testing.TB, change func(*node.Config)) *Node {
 }
 
 // Prepare is Start without starting the node. Its Config may be changed until it starts.
-func Prepare(t testing.TB, change func(*node.Config)) *Node {
+func Prepare(t testing.TB, change func(*config.Config)) *Node {
 	t.Helper()
 	dir := t.TempDir()
-	cfg := node.Default()
+	cfg := config.Default()
 	cfg.Node.Name = "node-under-test"
 	cfg.Node.DataDir = filepath.Join(dir, "data")
 	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
@@ -125,7 +126,7 @@ func (n *Node) Stop() {
 }
 
 // Restart stops the node and starts it on the same data and ports; between may change its files or its configuration.
-func (n *Node) Restart(between func(*node.Config)) {
+func (n *Node) Restart(between func(*config.Config)) {
 	n.t.Helper()
 	n.Stop()
 	if between != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
@@ -21,8 +21,8 @@ func TestAClusterSharesALearnedVersion(t *testing.T) {
 	seed := lis.Addr().String()
 	check(lis.Close())
 	member := func(name, listen string) line {
-		return startLine(t, func(c *node.Config) {
-			c.Record = node.RecordConfig{URL: db.URL, PasswordFile: db.PasswordFile}
+		return startLine(t, func(c *config.Config) {
+			c.Record = config.Record{URL: db.URL, PasswordFile: db.PasswordFile}
 			c.Node.Name = name
 			c.Listen.Cluster = listen
 			c.Cluster.Join = []string{seed}

@@ -19,7 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -61,7 +61,7 @@ type line struct {
 	t *testing.T
 }
 
-func startLine(t *testing.T, change func(*node.Config)) line {
+func startLine(t *testing.T, change func(*config.Config)) line {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("trains models")

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/image/draw"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach"
@@ -32,7 +32,7 @@ func (l line) recipeFile() string { return filepath.Join(l.Config.Recipes.Dir, "
 // teach creates the product with a threshold that lies well between good covers and all others, and returns its recipe.
 func (l line) teach() []byte {
 	text := strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1)
-	l.Restart(func(*node.Config) { check(os.WriteFile(l.recipeFile(), []byte(text), 0o600)) })
+	l.Restart(func(*config.Config) { check(os.WriteFile(l.recipeFile(), []byte(text), 0o600)) })
 	l.WaitReady()
 	return []byte(text)
 }
@@ -234,7 +234,7 @@ func TestAnIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 }
 
 func TestGradeFineLearnsDrawnDefects(t *testing.T) {
-	l := startLine(t, func(c *node.Config) {
+	l := startLine(t, func(c *config.Config) {
 		c.Models.Dir = t.TempDir()
 		check(os.WriteFile(filepath.Join(c.Models.Dir, teach.BackboneFile), taughttest.Backbone(t), 0o600))
 	})

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/proto"
@@ -63,7 +63,7 @@ func TestAnActivationHoldsAtAllNodes(t *testing.T) {
 func TestARevocationOutlivesTheDatabase(t *testing.T) {
 	server, db := pgtest.Server(t)
 	start := func(name string) (*nodetest.Node, assayv1.AccessServiceClient) {
-		n := nodetest.Start(t, func(c *node.Config) {
+		n := nodetest.Start(t, func(c *config.Config) {
 			c.Node.Name = name
 			c.Record = recordIn(db)
 		})

@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -42,7 +43,7 @@ func freeAddress(t *testing.T) string {
 var databases sync.Map
 
 // inCluster names a node of the test's cluster, and the one address at which it looks for the others.
-func inCluster(t *testing.T, name, join string) func(*node.Config) {
+func inCluster(t *testing.T, name, join string) func(*config.Config) {
 	t.Helper()
 	db, ok := databases.Load(t)
 	if !ok {
@@ -50,8 +51,8 @@ func inCluster(t *testing.T, name, join string) func(*node.Config) {
 		databases.Store(t, db)
 		t.Cleanup(func() { databases.Delete(t) })
 	}
-	return func(c *node.Config) {
-		c.Record, _ = db.(node.RecordConfig)
+	return func(c *config.Config) {
+		c.Record, _ = db.(config.Record)
 		c.Node.Name = name
 		c.Listen.Cluster = "127.0.0.1:0"
 		c.Cluster.Join = []string{join}
@@ -89,7 +90,7 @@ func waitMembers(t *testing.T, n *nodetest.Node, want ...string) []*assayv1.Memb
 
 func TestNodesKnowEachOther(t *testing.T) {
 	seed := freeAddress(t)
-	a := nodetest.Start(t, func(c *node.Config) {
+	a := nodetest.Start(t, func(c *config.Config) {
 		inCluster(t, "a", seed)(c)
 		c.Listen.Cluster = seed
 	})
@@ -138,7 +139,7 @@ func TestNodesKnowEachOther(t *testing.T) {
 // A job order that one node was given holds at all, and at one that was away as soon as it takes frames again.
 func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 	seed := freeAddress(t)
-	a := nodetest.Start(t, func(c *node.Config) {
+	a := nodetest.Start(t, func(c *config.Config) {
 		inCluster(t, "a", seed)(c)
 		c.Listen.Cluster = seed
 	})
@@ -191,7 +192,7 @@ func together(t *testing.T, names ...string) []*testNode {
 	seed := freeAddress(t)
 	var all []*testNode
 	for i, name := range names {
-		h := prepare(t, func(c *node.Config) {
+		h := prepare(t, func(c *config.Config) {
 			inCluster(t, name, seed)(c)
 			if i == 0 {
 				c.Listen.Cluster = seed
@@ -277,7 +278,7 @@ func TestImagesAreTheSameAtEveryNode(t *testing.T) {
 		"anomaly",
 		"output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
 		inCluster(t, "a", seed),
-		func(c *node.Config) { c.Listen.Cluster = seed },
+		func(c *config.Config) { c.Listen.Cluster = seed },
 	)
 	b := nodetest.Start(t, inCluster(t, "b", seed))
 	waitMembers(t, b, "a")
@@ -358,7 +359,7 @@ func TestClusterConfiguration(t *testing.T) {
 		"found by others":     {[]string{"listen.cluster=0.0.0.0:7072"}, []string{"cluster.key_file", "listen.grpc"}},
 		"no port":             {[]string{"cluster.join=10.0.0.5"}, []string{"cluster.join", "host:port"}},
 	} {
-		_, err := node.Load("", nil, append(tc.set, "record.url=postgres://assay@localhost/assay"))
+		_, err := config.Load("", nil, append(tc.set, "record.url=postgres://assay@localhost/assay"))
 		if (err == nil) != (tc.want == nil) {
 			t.Errorf("%s: got %v", name, err)
 		}
@@ -385,11 +386,11 @@ func TestClusterConfiguration(t *testing.T) {
 func TestANodeRejoinsUnderAnotherAddress(t *testing.T) {
 	seed := freeAddress(t)
 	old := strings.Replace(freeAddress(t), "127.0.0.1", "127.0.0.2", 1)
-	a := nodetest.Start(t, func(c *node.Config) {
+	a := nodetest.Start(t, func(c *config.Config) {
 		inCluster(t, "a", old)(c)
 		c.Listen.Cluster = seed
 	})
-	b := open(t, func(c *node.Config) {
+	b := open(t, func(c *config.Config) {
 		inCluster(t, "b", seed)(c)
 		c.Listen.Cluster = old
 		c.Listen.GRPC = "127.0.0.2:0"
@@ -400,7 +401,7 @@ func TestANodeRejoinsUnderAnotherAddress(t *testing.T) {
 	good.Serial = "SN-1"
 	b.judge(cam, good)
 	noError(t, cam.Close(b.ctx()))
-	b.Restart(func(c *node.Config) {
+	b.Restart(func(c *config.Config) {
 		c.Listen.Cluster = "127.0.0.3:0"
 		c.Listen.GRPC = "127.0.0.3:0"
 	})

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 )
 
 // The area filter keeps the spot's edges sharp: each pixel of the input is the mean of 4x4 pixels of the image.
@@ -20,11 +20,11 @@ const evidenceInput = "inputs: [{name: x, layout: NCHW, width: 32, height: 16, c
 	"stretch, interpolation: area, scale: 0.00392156862745098}]\nbatch_sizes: [1, 2]\n"
 
 // evidenceNode is a node whose recipe judges by the tiny graph of a task.
-func evidenceNode(t *testing.T, task, output string, changes ...func(*node.Config)) *testNode {
+func evidenceNode(t *testing.T, task, output string, changes ...func(*config.Config)) *testNode {
 	t.Helper()
 	graph := readFile(t, filepath.Join("testdata/evidence", task+".onnx"))
 	manifest := "task: " + task + "\n" + evidenceInput + output + "\n"
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.Models.Dir = writeModel(t, "tiny", graph, []byte(manifest))
 		for _, change := range changes {
 			change(c)

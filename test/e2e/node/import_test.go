@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -16,7 +17,7 @@ import (
 )
 
 func TestANodeImportsItsOwnDirectory(t *testing.T) {
-	cfg := node.Default()
+	cfg := config.Default()
 	ctx := t.Context()
 	db := pgtest.Database(t)
 	cfg.Node.DataDir = t.TempDir()

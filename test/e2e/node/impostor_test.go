@@ -28,7 +28,7 @@ import (
 
 	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/internal/access/certs"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -48,9 +48,9 @@ func noError(t *testing.T, err error) {
 }
 
 // startSeed starts a node that others can join.
-func startSeed(t *testing.T, change func(*node.Config)) *nodetest.Node {
+func startSeed(t *testing.T, change func(*config.Config)) *nodetest.Node {
 	t.Helper()
-	return nodetest.Start(t, func(c *node.Config) {
+	return nodetest.Start(t, func(c *config.Config) {
 		inCluster(t, c.Node.Name, "")(c)
 		c.Listen.Cluster = freeAddress(t)
 		c.Cluster.Join = nil
@@ -114,19 +114,19 @@ func TestImpostor(t *testing.T) {
 	foreign, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "x"}, slog.New(slog.DiscardHandler))
 	noError(t, err)
 	for name, tc := range map[string]struct {
-		change func(*node.Config)
+		change func(*config.Config)
 		creds  credentials.TransportCredentials
 	}{
 		"plant CA": {
-			func(c *node.Config) {
+			func(c *config.Config) {
 				c.Access.Require = "always"
 				c.TLS.ClientCA = plantCA
 			},
 			credentials.NewServerTLSFromCert(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}),
 		},
-		"local plain":  {func(*node.Config) {}, insecure.NewCredentials()},
-		"local own CA": {func(*node.Config) {}, credentials.NewTLS(foreign.Server())},
-		"open gossip":  {func(c *node.Config) { c.Listen.GRPC = "0.0.0.0:0" }, insecure.NewCredentials()},
+		"local plain":  {func(*config.Config) {}, insecure.NewCredentials()},
+		"local own CA": {func(*config.Config) {}, credentials.NewTLS(foreign.Server())},
+		"open gossip":  {func(c *config.Config) { c.Listen.GRPC = "0.0.0.0:0" }, insecure.NewCredentials()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := startSeed(t, tc.change)
@@ -150,7 +150,7 @@ func TestImpostor(t *testing.T) {
 
 // Revoking a node's certificate also closes the connections that are open to it.
 func TestRevokedNode(t *testing.T) {
-	n := startSeed(t, func(c *node.Config) { c.Access.Require = "always" })
+	n := startSeed(t, func(c *config.Config) { c.Access.Require = "always" })
 	p := &pretender{}
 	p.connect(t, n)
 	issuer := assayv1.NewCertificateServiceClient(p.admin)
@@ -177,7 +177,7 @@ func TestRevokedNode(t *testing.T) {
 }
 
 func TestCamerasAreGivenVerifiedNodesOnly(t *testing.T) {
-	a := startSeed(t, func(*node.Config) {})
+	a := startSeed(t, func(*config.Config) {})
 	new(pretender).join(t, a, insecure.NewCredentials())
 	b := nodetest.Start(t, inCluster(t, "b", a.Config.Listen.Cluster))
 	stream, err := assayv1.NewInspectionServiceClient(a.Conn()).Inspect(t.Context())

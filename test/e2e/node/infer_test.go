@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	inferencepb "github.com/assay-vision/assay/proto/inference"
@@ -48,7 +48,7 @@ func postThenRead(addr, path string, body []byte) (code int, _ error) {
 
 // `make test-clients` compares the numbers with ONNX Runtime's own, through the real clients.
 func TestServedModelsRunOnTensors(t *testing.T) {
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.Models.Serve = []string{"pcb-pair"}
 		// bytes that are not given back would soon show
 		c.Limits.FrameBytes = 2 << 20

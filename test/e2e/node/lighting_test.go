@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach"
@@ -39,7 +40,7 @@ func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
 	l, err := teach.Train(
 		t.Context(),
-		node.Default().Teach(),
+		node.TeachConfig(config.Default()),
 		teach.Request{Good: func(yield func(teach.GoodImage, error) bool) {
 			for i := range 5 {
 				if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
@@ -57,7 +58,7 @@ func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := prepare(t, func(c *node.Config) { c.Models.Dir = dir })
+	h := prepare(t, func(c *config.Config) { c.Models.Dir = dir })
 	h.WriteRecipe("boards.yaml", "name: boards\nmodel: cover\nclasses: {anomaly: {review_at: 0.9}}\nbudget: 60s\n")
 	h.Start()
 	h.WaitReady()

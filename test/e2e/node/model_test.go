@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
@@ -86,9 +86,9 @@ func (h *testNode) settle() nodetest.Readiness {
 }
 
 // boardsOn is a node whose recipe boards names a model of its own repository.
-func boardsOn(t *testing.T, dir, model string, change func(*node.Config)) *testNode {
+func boardsOn(t *testing.T, dir, model string, change func(*config.Config)) *testNode {
 	t.Helper()
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.Models.Dir = dir
 		if change != nil {
 			change(c)
@@ -145,7 +145,7 @@ func TestAMissingExecutionProviderFallsBackAndSaysSo(t *testing.T) {
 func TestAMissingExecutionProviderIsRefusedByConfig(t *testing.T) {
 	graph, manifest := shipped(t)
 	dir := writeModel(t, "pcb-gpu", graph, append(manifest, "\nproviders: [{name: cuda}, {name: cpu}]\n"...))
-	h := boardsOn(t, dir, "pcb-gpu", func(c *node.Config) { c.Models.OnMissingProvider = "refuse" })
+	h := boardsOn(t, dir, "pcb-gpu", func(c *config.Config) { c.Models.OnMissingProvider = "refuse" })
 	if r := h.settle(); r.Ready || !mentions(r.Reasons, boards, "pcb-gpu@1", "cuda:0") {
 		t.Errorf("/readyz says %+v, want not ready for want of cuda", r)
 	}
@@ -327,7 +327,7 @@ func foreign(t *testing.T, model string, ref reference) *testNode {
 		t.Fatalf("%s is another graph than the reference was computed with", ref.Graph.Path)
 	}
 	example := filepath.Join(testutil.RepoPath("models/examples"), model)
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.Models.Dir = writeModel(t, model, graph, readFile(t, filepath.Join(example, "1", "model.yaml")))
 	})
 	// A minute instead of half a second: this is about what is found, not about how fast a shared machine is.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -113,7 +114,7 @@ func family(text, line string) string {
 }
 
 func TestTheNodeAnswersToItsNames(t *testing.T) {
-	n := nodetest.Start(t, func(c *node.Config) { c.Listen.Hosts = []string{"node1", "node1.plant"} })
+	n := nodetest.Start(t, func(c *config.Config) { c.Listen.Hosts = []string{"node1", "node1.plant"} })
 	for host, want := range map[string]int{n.HTTPAddr(): 200, "node1": 200, "node1.plant:7071": 200, "evil.example": 421} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.HTTPAddr()+"/healthz", nil)
 		if err != nil {
@@ -166,13 +167,13 @@ func TestReflectionListsTheServices(t *testing.T) {
 func TestADirectoryThatIsNotThereIsNamedBeforeAnythingIsOpened(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		change func(*node.Config)
+		change func(*config.Config)
 		says   []string
 	}{
-		{"models.dir", func(c *node.Config) { c.Models.Dir = "/no/such/models" }, []string{"models.dir", "/no/such/models", "does not exist", "leave the key out"}},
-		{"recipes.dir", func(c *node.Config) { c.Recipes.Dir = "/no/such/recipes" }, []string{"recipes.dir", "/no/such/recipes", "does not exist", "make it"}},
-		{"a file", func(c *node.Config) { c.Recipes.Dir = "main_test.go" }, []string{"recipes.dir", "main_test.go", "not a directory"}},
-		{"both", func(c *node.Config) {
+		{"models.dir", func(c *config.Config) { c.Models.Dir = "/no/such/models" }, []string{"models.dir", "/no/such/models", "does not exist", "leave the key out"}},
+		{"recipes.dir", func(c *config.Config) { c.Recipes.Dir = "/no/such/recipes" }, []string{"recipes.dir", "/no/such/recipes", "does not exist", "make it"}},
+		{"a file", func(c *config.Config) { c.Recipes.Dir = "main_test.go" }, []string{"recipes.dir", "main_test.go", "not a directory"}},
+		{"both", func(c *config.Config) {
 			c.Models.Dir = "/no/a"
 			c.Recipes.Dir = "/no/b"
 		}, []string{"models.dir", "recipes.dir"}},

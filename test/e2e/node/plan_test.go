@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -30,7 +30,7 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	// Batches of one alone, so that the rounds are over before the time is on a busy machine too.
 	manifest = []byte(strings.Replace(string(manifest), "batch_sizes: [1, 2]", "batch_sizes: [1]", 1))
 	dir := writeModel(t, "pcb-pair", graph, manifest)
-	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) {
+	h := boardsOn(t, dir, "pcb-pair", func(c *config.Config) {
 		c.Inference.Measure = patience
 		c.Inference.Threads = 2
 	})
@@ -121,7 +121,7 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) { c.Inference.Measure = patience })
+	h := boardsOn(t, dir, "pcb-pair", func(c *config.Config) { c.Inference.Measure = patience })
 	for _, start := range []string{"first", "second"} {
 		h.WaitReady()
 		says := []string{"pcb-pair@1", "graph int8 is not used", "golden/board-", "default runs instead"}

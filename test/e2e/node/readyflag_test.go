@@ -15,8 +15,8 @@ import (
 	"github.com/simonvetter/modbus"
 
 	"github.com/assay-vision/assay/internal/capture/agent"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/plc"
-	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 )
 
@@ -54,10 +54,10 @@ func (h *testNode) runAgent(view string) (folder string, stop func()) {
 
 func TestTheReadyFlagFollowsTheAgentsCameras(t *testing.T) {
 	address := freeAddress(t)
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.PLC.Allow = []string{"127.0.0.1"}
 		c.PLC.Modbus.Listen = address
-		c.PLC.Modbus.Stations = []node.ModbusStation{{Unit: 1, Line: "line-1", Station: "aoi"}}
+		c.PLC.Modbus.Stations = []config.ModbusStation{{Unit: 1, Line: "line-1", Station: "aoi"}}
 	})
 	h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards)+"views: [top, bottom]\n")
 	h.Start()

@@ -17,7 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -169,7 +169,7 @@ func TestABrokenFileKeepsTheRevisionBeforeAcrossARestart(t *testing.T) {
 	h := open(t, nil)
 	h.WriteRecipe("boards.yaml", edited("0.48"))
 	before := h.inForce(2)
-	h.Restart(func(c *node.Config) {
+	h.Restart(func(c *config.Config) {
 		h.WriteRecipe("boards.yaml", broken)
 		if err := os.RemoveAll(filepath.Join(c.Recipes.Dir, "templates")); err != nil {
 			t.Fatal(err)
@@ -236,7 +236,7 @@ func TestARemovedRecipeIsGoneAfterARestart(t *testing.T) {
 	if status.Code(err) != codes.NotFound || !holds(err.Error(), `"other"`) {
 		t.Errorf("the removed recipe: %v, want NOT_FOUND with what there is", err)
 	}
-	h.Restart(func(*node.Config) { h.WriteRecipe("third.yaml", "name: third\n") })
+	h.Restart(func(*config.Config) { h.WriteRecipe("third.yaml", "name: third\n") })
 	h.WaitReady()
 	if r := h.inForce(1); !holds(r.GetMessage(), "restored", "third.yaml") { // it may have been this one's
 		t.Errorf("beside a faulty file: %q, want it restored because of third.yaml", r.GetMessage())

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -18,7 +18,7 @@ import (
 
 func TestNodeOnPostgreSQL(t *testing.T) {
 	server, db := pgtest.Server(t)
-	h := open(t, func(c *node.Config) { c.Record = recordIn(db) })
+	h := open(t, func(c *config.Config) { c.Record = recordIn(db) })
 	cam := h.camera("cam-1", nil)
 	measure := func(serial string, board int) inspection.ResultID {
 		f := h.board(board, inspection.FormatPNG)
@@ -43,7 +43,7 @@ func TestNodeOnPostgreSQL(t *testing.T) {
 		t.Errorf("the image is on node %q, want %q", got, h.Config.Name())
 	}
 	h.absent(filepath.Join(h.Config.Node.DataDir, "assay.db"))
-	h.Restart(func(*node.Config) {})
+	h.Restart(func(*config.Config) {})
 	h.WaitReady()
 	interlock("SN-1", http.StatusOK)
 	interlock("SN-2", http.StatusConflict)
@@ -68,13 +68,13 @@ func TestNodeOnPostgreSQL(t *testing.T) {
 }
 
 func TestRecordConfigIsChecked(t *testing.T) {
-	for want, change := range map[string]func(*node.Config){
-		"verify-full":                            func(c *node.Config) { c.Record.URL = "postgres://assay@db1/assay" },
-		"without record.url":                     func(c *node.Config) { c.Record.PasswordFile = "password" },
-		"share one PostgreSQL":                   func(c *node.Config) { c.Cluster.Join = []string{"127.0.0.1:7072"} },
-		"remove cluster.join and listen.cluster": func(c *node.Config) { c.Listen.Cluster = "127.0.0.1:7072" },
+	for want, change := range map[string]func(*config.Config){
+		"verify-full":                            func(c *config.Config) { c.Record.URL = "postgres://assay@db1/assay" },
+		"without record.url":                     func(c *config.Config) { c.Record.PasswordFile = "password" },
+		"share one PostgreSQL":                   func(c *config.Config) { c.Cluster.Join = []string{"127.0.0.1:7072"} },
+		"remove cluster.join and listen.cluster": func(c *config.Config) { c.Listen.Cluster = "127.0.0.1:7072" },
 	} {
-		c := node.Default()
+		c := config.Default()
 		change(&c)
 		if err := c.Validate(); !holds(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want it to say %q", err, want)
@@ -83,6 +83,6 @@ func TestRecordConfigIsChecked(t *testing.T) {
 }
 
 // recordIn configures a database, with a lease that no busy machine lets run out.
-func recordIn(db postgres.Config) node.RecordConfig {
-	return node.RecordConfig{URL: db.URL, PasswordFile: db.PasswordFile, Lease: 30 * time.Second}
+func recordIn(db postgres.Config) config.Record {
+	return config.Record{URL: db.URL, PasswordFile: db.PasswordFile, Lease: 30 * time.Second}
 }

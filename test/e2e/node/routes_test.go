@@ -28,7 +28,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/store"
@@ -87,7 +87,7 @@ type routeWalker struct {
 }
 
 func newRouteWalker(t *testing.T, budget time.Duration) *routeWalker {
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.Limits.FrameBytes = largestMessage
 		c.Models.Serve = []string{"pcb-pair"}
 		c.Arming.Stations = []string{"L1/armed"}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 )
 
@@ -26,7 +26,7 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "node")
 	series := nodetest.Series(t)
-	n := nodetest.Prepare(t, func(c *node.Config) { c.Listen.Socket = socket })
+	n := nodetest.Prepare(t, func(c *config.Config) { c.Listen.Socket = socket })
 	n.WriteTemplates(series)
 	n.WriteRecipe("board.yaml", nodetest.BoardRecipe("board"))
 	n.Start()
@@ -79,7 +79,7 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 		case 0:
 			_, _ = ticket.Settled(t.Context()) // checked below
 		case 4:
-			n.Restart(func(*node.Config) {})
+			n.Restart(func(*config.Config) {})
 		}
 	}
 	for ticket, digest := range digests {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -47,14 +47,14 @@ regions: [{name: label, kind: exclude, polygon: [[0, 0], [320, 0], [320, 240], [
 	says("state image.size")
 	send(inspection.Undetermined, "write image: {size: [640, 640]}")
 	says("write image: {size: [640, 640]}")
-	h.Restart(func(*node.Config) {})
+	h.Restart(func(*config.Config) {})
 	h.WaitReady()
 	says("write image: {size: [640, 640]}")
-	h.Restart(func(*node.Config) { h.WriteRecipe("strip.yaml", text+"image: {size: [1280, 1280]}\n") })
+	h.Restart(func(*config.Config) { h.WriteRecipe("strip.yaml", text+"image: {size: [1280, 1280]}\n") })
 	h.WaitReady()
 	says("")
 	send(inspection.Undetermined, "the image is 640 x 640 px, the recipe is for 1280 x 1280 px")
-	h.Restart(func(*node.Config) { h.WriteRecipe("strip.yaml", text+"image: {size: 640}\n") })
+	h.Restart(func(*config.Config) { h.WriteRecipe("strip.yaml", text+"image: {size: 640}\n") })
 	h.WaitReady()
 	send(inspection.Pass, "")
 }

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 )
 
 // A disk that is down to images.min_free is reported by status and log: images are discarded, frames are judged all the
 // same.
 func TestADiskDownToMinFreeIsReported(t *testing.T) {
-	h := open(t, func(c *node.Config) { c.Images.MinFree = 1 << 60 })
+	h := open(t, func(c *config.Config) { c.Images.MinFree = 1 << 60 })
 	if r := h.Readiness(); !r.Ready || !mentions(r.Warnings, "no images are kept", "images.min_free is 1048576TiB") {
 		t.Errorf("/readyz says %+v, want ready with a warning", r)
 	}

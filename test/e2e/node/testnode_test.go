@@ -16,7 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/models/modeltest"
@@ -39,7 +39,7 @@ type testNode struct {
 }
 
 // open starts a node that has the recipe boards, and waits until it judges.
-func open(t testing.TB, change func(*node.Config)) *testNode {
+func open(t testing.TB, change func(*config.Config)) *testNode {
 	t.Helper()
 	h := prepare(t, change)
 	h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards))
@@ -49,9 +49,9 @@ func open(t testing.TB, change func(*node.Config)) *testNode {
 }
 
 // prepare is a node with templates, without a recipe, that was not started.
-func prepare(t testing.TB, change func(*node.Config)) *testNode {
+func prepare(t testing.TB, change func(*config.Config)) *testNode {
 	t.Helper()
-	n := nodetest.Prepare(t, func(c *node.Config) {
+	n := nodetest.Prepare(t, func(c *config.Config) {
 		c.Models.Dir = modeltest.Dir(t)
 		if change != nil {
 			change(c)

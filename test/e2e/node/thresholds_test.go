@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/models/modeltest"
@@ -24,8 +24,8 @@ func TestThresholdsAreSavedOnAllNodes(t *testing.T) {
 	seed := lis.Addr().String()
 	_ = lis.Close()
 	join := func(name, listen string) *nodetest.Node {
-		n := nodetest.Start(t, func(c *node.Config) {
-			c.Record = node.RecordConfig{URL: db.URL, PasswordFile: db.PasswordFile}
+		n := nodetest.Start(t, func(c *config.Config) {
+			c.Record = config.Record{URL: db.URL, PasswordFile: db.PasswordFile}
 			c.Node.Name = name
 			c.Listen.Cluster = listen
 			c.Cluster.Join = []string{seed}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -36,7 +36,7 @@ variants: [{name: int8, file: model.int8.onnx}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := prepare(t, func(c *node.Config) {
+	h := prepare(t, func(c *config.Config) {
 		c.Models.Dir = dir
 		c.Models.Serve = []string{"tiny"}
 		c.Inference.Measure = time.Second

@@ -24,7 +24,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
@@ -131,7 +131,7 @@ func (h *testNode) judging(s *camera.Stream) string {
 }
 
 // withoutModelsDir is the default: the shipped model judges, and pushed versions go into the data directory.
-func withoutModelsDir(c *node.Config) { c.Models.Dir = "" }
+func withoutModelsDir(c *config.Config) { c.Models.Dir = "" }
 
 func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	h := open(t, withoutModelsDir)

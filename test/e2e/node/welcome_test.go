@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -20,7 +21,7 @@ import (
 // A camera that waits for the node while it starts is greeted when the recipes are known, however long that takes.
 func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
 	dir := t.TempDir()
-	cfg := node.Default()
+	cfg := config.Default()
 	cfg.Node.DataDir = filepath.Join(dir, "data")
 	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
 	cfg.Listen.GRPC = "127.0.0.1:0"

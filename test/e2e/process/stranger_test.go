@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -98,7 +98,7 @@ func TestStranger(t *testing.T) {
 	if err := os.WriteFile(printed, out, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := node.Load(printed, nil, nil)
+	cfg, err := config.Load(printed, nil, nil)
 	if err != nil {
 		t.Fatalf("what join printed is no configuration: %v\n%s", err, out)
 	}

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"bytes"
@@ -125,11 +125,15 @@ func TestPrintedConfigurationLoadsBack(t *testing.T) {
 }
 
 func TestEveryFieldIsDocumented(t *testing.T) {
+	docs, err := descriptions()
+	if err != nil {
+		t.Fatal(err)
+	}
 	var check func(reflect.Type, string)
 	check = func(typ reflect.Type, prefix string) {
 		for f := range fields(typ) {
 			key := prefix + f.Tag.Get("koanf")
-			if len(f.Tag.Get("doc")) < 15 || f.Tag.Get("koanf") == "" {
+			if len(docs[typ.Name()+"."+f.Name]) < 15 || f.Tag.Get("koanf") == "" {
 				t.Errorf("%s (%s) has no doc or no key", key, f.Name)
 			}
 			if f.Type.Kind() == reflect.Struct {

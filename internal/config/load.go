@@ -1,11 +1,9 @@
-package node
+package config
 
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
@@ -264,84 +262,4 @@ func editDistance(a, b string) int {
 		}
 	}
 	return row[len(b)]
-}
-
-// Print writes the effective configuration as YAML, each field with its comment; Load can read the output.
-func (c Config) Print(w io.Writer) error {
-	var b strings.Builder
-	b.WriteString("# The effective configuration of assayd. Every key may be left out.\n")
-	fmt.Fprintf(
-		&b,
-		"# The environment overrides it: %sLISTEN__GRPC is listen.grpc; --set listen.grpc=... overrides both.\n",
-		EnvPrefix,
-	)
-	b.WriteString(
-		"# There a list is written as here, and its brackets may be left out: --set plc.allow=10.0.0.20,10.0.0.21.\n",
-	)
-	printFields(&b, reflect.ValueOf(c), "")
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-func printFields(b *strings.Builder, v reflect.Value, indent string) {
-	for f := range fields(v.Type()) {
-		value := v.FieldByIndex(f.Index)
-		if indent == "" {
-			b.WriteByte('\n')
-		}
-		for _, line := range wrap(f.Tag.Get("doc"), 110-len(indent)) {
-			fmt.Fprintf(b, "%s# %s\n", indent, line)
-		}
-		if value.Kind() == reflect.Struct {
-			fmt.Fprintf(b, "%s%s:\n", indent, f.Tag.Get("koanf"))
-			printFields(b, value, indent+"  ")
-			continue
-		}
-		format := "%s%s: %v\n"
-		shown := value.Interface()
-		switch list, ok := shown.([]string); {
-		case ok:
-			shown = formatNames(list)
-		case value.Kind() == reflect.String:
-			format = "%s%s: %q\n"
-		}
-		fmt.Fprintf(b, format, indent, f.Tag.Get("koanf"), shown)
-	}
-}
-
-func wrap(text string, width int) []string {
-	var lines []string
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines = append(lines, line)
-			line = ""
-		}
-		if line != "" {
-			line += " "
-		}
-		line += word
-	}
-	return append(lines, line)
-}
-
-var logLevels = map[string]*slog.Level{
-	"debug": ref(slog.LevelDebug),
-	"info":  ref(slog.LevelInfo),
-	"warn":  ref(slog.LevelWarn),
-	"error": ref(slog.LevelError),
-}
-
-func ref[T any](v T) *T { return &v }
-
-// Logger returns the logger that the configuration asks for, on w.
-func (c LogConfig) Logger(w io.Writer) *slog.Logger {
-	opts := &slog.HandlerOptions{}
-	if l := logLevels[c.Level]; l != nil {
-		opts.Level = *l
-	}
-	if c.Format == "json" {
-		return slog.New(slog.NewJSONHandler(w, opts))
-	}
-	return slog.New(slog.NewTextHandler(w, opts))
 }

@@ -1,0 +1,84 @@
+// Package config defines the settings of a node: their keys, descriptions and defaults. It loads them from a file, the
+// environment and the command line, and validates them. It starts nothing; package node builds a node from them.
+package config
+
+import (
+	"time"
+
+	"github.com/assay-vision/assay/internal/line/plc"
+)
+
+// Default returns the configuration for a single machine.
+func Default() Config {
+	return Config{
+		Node: Node{DataDir: "assay-data"},
+		Listen: Listen{
+			GRPC:  "127.0.0.1:7070",
+			HTTP:  "127.0.0.1:7071",
+			Hosts: []string{},
+		},
+		Access: Access{Require: "network"},
+		TLS:    TLS{MinVersion: "1.3"},
+		Limits: Limits{
+			FrameBytes:        64 << 20,
+			FramePixels:       128 << 20,
+			StreamCredits:     8,
+			InFlightBytes:     256 << 20,
+			Streams:           1024,
+			CredentialStreams: 1024,
+			CredentialBytes:   256 << 20,
+		},
+		Models: Models{
+			OnMissingProvider: "fallback",
+			UploadBytes:       512 << 20,
+			Serve:             []string{},
+		},
+		Recipes:   Recipes{ScanEvery: 2 * time.Second},
+		Inference: Inference{Queue: 1024, Measure: 3 * time.Second},
+		Pipeline: Pipeline{
+			InFlight:       4096,
+			PoisonAttempts: 3,
+			CommitGroup:    256,
+		},
+		Alarms: Alarms{Rules: List[AlarmRule]{}, ClearAfter: 30 * time.Second},
+		Images: Images{
+			Budget:   50 << 30,
+			MinFree:  512 << 20,
+			PassDays: 7,
+			Days:     90,
+		},
+		Arming: Arming{
+			Stations: []string{},
+			Timeout:  5 * time.Second,
+			Settle:   time.Second,
+		},
+		PLC: defaultPLC(),
+		Parts: Parts{
+			NoRead:          []string{},
+			MaxRuns:         8,
+			CarrierStations: []string{},
+			SharedStations:  []string{},
+		},
+		Delivery: Delivery{List[Webhook]{}, List[MQTT]{}, List[CFX]{}, List[Files]{}},
+		Cluster:  Cluster{Join: []string{}, Name: "assay"},
+		Stats:    Stats{Shifts: []string{"06:00", "14:00", "22:00"}},
+		Log:      Log{Level: "info", Format: "text"},
+	}
+}
+
+func defaultPLC() PLC {
+	t := plc.DefaultTemplates()
+	return PLC{
+		Allow:  []string{},
+		Modbus: Modbus{Stations: List[ModbusStation]{}},
+		Text: Text{
+			Stations: List[TextStation]{},
+			Armed:    t.Armed,
+			Result:   t.Result,
+			OK:       t.OK,
+			NG:       t.NG,
+			Error:    t.Error,
+			LineEnd:  t.LineEnd,
+		},
+	}
+}

@@ -1,0 +1,172 @@
+package config
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/alarm"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/store/bucket"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// Always reports whether loopback callers must authenticate too.
+func (c Access) Always() bool { return c.Require == "always" }
+
+// RequiresAuth reports whether a listen address requires TLS and a credential. It must agree with
+// server.Config.RequiresAuth.
+func (c Config) RequiresAuth(address string) bool {
+	return c.Access.Always() || !IsLoopback(address)
+}
+
+// CertificateHosts returns the configured names and addresses for the node's certificate. Package certs adds the
+// machine's own.
+func (c Config) CertificateHosts() []string {
+	hosts := slices.Clone(c.Listen.Hosts)
+	for _, address := range []string{c.Listen.GRPC, c.Listen.HTTP, c.Cluster.Advertise} {
+		host, _, err := net.SplitHostPort(address)
+		if err != nil {
+			host = address // cluster.advertise may have no port
+		}
+		if ip := net.ParseIP(host); host != "" && (ip == nil || !ip.IsUnspecified()) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// ParseRules returns the alarm rules, or the first fault in them.
+func (c Alarms) ParseRules() (rules alarm.Rules, err error) {
+	for i, r := range c.Rules {
+		rule := alarm.Rule{
+			Kind:     inspection.AlarmKind(r.Kind),
+			Line:     r.Line,
+			Station:  r.Station,
+			Disabled: r.Disabled,
+			Count:    r.Count,
+			Of:       r.Of,
+			Radius:   r.Radius,
+			Days:     r.Days,
+		}
+		if r.For != "" {
+			if rule.For, err = time.ParseDuration(r.For); err != nil {
+				return nil, fmt.Errorf(
+					"rule %d (%s): for %q is not a duration: write it with its unit, such as 90s or 5m",
+					i+1,
+					r.Kind,
+					r.For,
+				)
+			}
+		}
+		rules = append(rules, rule)
+	}
+	return rules, rules.Validate()
+}
+
+// ClusterPort is where nodes gossip unless listen.cluster says otherwise.
+const ClusterPort = "7072"
+
+// GossipAddress is empty for a node without a cluster.
+func (c Config) GossipAddress() string {
+	if c.Listen.Cluster != "" || len(c.Cluster.Join) == 0 {
+		return c.Listen.Cluster
+	}
+	host, _, _ := net.SplitHostPort(c.Listen.GRPC)
+	return net.JoinHostPort(host, ClusterPort)
+}
+
+// IsLoopback reports whether only this machine reaches an address. Of host names only localhost counts, because others
+// depend on DNS.
+func IsLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
+}
+
+// The values of ModbusStation.ByteOrder. Empty means HighByteFirst.
+const (
+	HighByteFirst = "high_first"
+	LowByteFirst  = "low_first"
+)
+
+// Templates returns the text interface's messages.
+func (c Text) Templates() plc.Templates {
+	return plc.Templates{
+		Armed:   c.Armed,
+		Result:  c.Result,
+		OK:      c.OK,
+		NG:      c.NG,
+		Error:   c.Error,
+		LineEnd: c.LineEnd,
+	}
+}
+
+// ArmedStations returns the stations of the sections arming and plc. A station may occur twice.
+func (c Config) ArmedStations() (names []arming.Name) {
+	for _, s := range c.Arming.Stations {
+		line, station, _ := strings.Cut(s, "/")
+		names = append(names, arming.Name{Line: line, Station: station})
+	}
+	for _, s := range c.PLC.Modbus.Stations {
+		names = append(names, arming.Name{Line: s.Line, Station: s.Station})
+	}
+	for _, s := range c.PLC.Text.Stations {
+		names = append(names, arming.Name{Line: s.Line, Station: s.Station})
+	}
+	return names
+}
+
+// Database returns the settings of the PostgreSQL connection.
+func (c Record) Database() postgres.Config {
+	return postgres.Config{URL: c.URL, PasswordFile: c.PasswordFile}
+}
+
+// BucketConfig returns the settings of the S3 bucket.
+func (c Images) BucketConfig() bucket.Config {
+	return bucket.Config{URL: c.Bucket, CredentialsFile: c.BucketCredentialsFile}
+}
+
+// Calendar returns the shifts in their time zone.
+func (c Stats) Calendar() (stats.Calendar, error) {
+	return stats.NewCalendar(c.TimeZone, c.Shifts)
+}
+
+// Name returns the node's name: the configured one, or the host's.
+func (c Config) Name() string {
+	if c.Node.Name != "" {
+		return c.Node.Name
+	}
+	if h, err := os.Hostname(); err == nil && h != "" {
+		return h
+	}
+	return "assay"
+}
+
+var logLevels = map[string]*slog.Level{
+	"debug": ref(slog.LevelDebug),
+	"info":  ref(slog.LevelInfo),
+	"warn":  ref(slog.LevelWarn),
+	"error": ref(slog.LevelError),
+}
+
+func ref[T any](v T) *T { return &v }
+
+// Logger returns the logger that the configuration asks for, on w.
+func (c Log) Logger(w io.Writer) *slog.Logger {
+	opts := &slog.HandlerOptions{}
+	if l := logLevels[c.Level]; l != nil {
+		opts.Level = *l
+	}
+	if c.Format == "json" {
+		return slog.New(slog.NewJSONHandler(w, opts))
+	}
+	return slog.New(slog.NewTextHandler(w, opts))
+}

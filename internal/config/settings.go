@@ -1,0 +1,446 @@
+package config
+
+import "time"
+
+// Config is a node's whole configuration. Load applies a file, the environment and --set on top of Default. The
+// comments of the fields in this file are the reference: `assayd config` prints them beside the effective values.
+type Config struct {
+	// The node's name and data directory.
+	Node Node `koanf:"node"`
+	// The shared PostgreSQL database, used instead of SQLite.
+	Record Record `koanf:"record"`
+	// Listen addresses.
+	Listen Listen `koanf:"listen"`
+	// Authentication.
+	Access Access `koanf:"access"`
+	// The node's certificate. By default the node creates a CA and a certificate in the data directory.
+	TLS TLS `koanf:"tls"`
+	// Limits on client requests.
+	Limits Limits `koanf:"limits"`
+	// The model repository and the runtime.
+	Models Models `koanf:"models"`
+	// The products' settings.
+	Recipes Recipes `koanf:"recipes"`
+	// Inference threads, queueing and batching.
+	Inference Inference `koanf:"inference"`
+	// Admission and recording of frames.
+	Pipeline Pipeline `koanf:"pipeline"`
+	// Image retention.
+	Images Images `koanf:"images"`
+	// Result retention.
+	Retention Retention `koanf:"retention"`
+	// Stations at which a PLC or assay hermes announces each part.
+	Arming Arming `koanf:"arming"`
+	// Modbus TCP and text interfaces for PLCs.
+	PLC PLC `koanf:"plc"`
+	// Alarms about stations, disks and consumers.
+	Alarms Alarms `koanf:"alarms"`
+	// How frames are grouped into parts.
+	Parts Parts `koanf:"parts"`
+	// Shifts, for the statistics and the line view.
+	Stats Stats `koanf:"stats"`
+	// Notifications about parts.
+	Delivery Delivery `koanf:"delivery"`
+	// Cluster membership.
+	Cluster Cluster `koanf:"cluster"`
+	// Logging to standard error.
+	Log Log `koanf:"log"`
+}
+
+// Node names the node.
+type Node struct {
+	// Name in results, logs and status. Empty: the host's name.
+	Name string `koanf:"name"`
+	// Directory of the database and the images, created if missing. Use a local disk, never a network share.
+	DataDir string `koanf:"data_dir"`
+}
+
+// Listen says where the node listens.
+type Listen struct {
+	// host:port for cameras, MES and the command line. Port 0: any free one.
+	GRPC string `koanf:"grpc"`
+	// Path of an additional Unix socket for gRPC, the fastest transport for cameras on the same host (address
+	// unix:///path). A caller without a key has the role camera there. Empty: none.
+	Socket string `koanf:"socket"`
+	// host:port for the review page, the REST API, /healthz, /readyz and /metrics. Port 0: any free one.
+	HTTP string `koanf:"http"`
+	// Host names that HTTP clients may use besides localhost and IP addresses: [node1, node1.plant]. Other names get
+	// status 421, to prevent DNS rebinding. Empty: none.
+	Hosts []string `koanf:"hosts"`
+	// host:port for gossip among nodes, UDP and TCP. Port 0: any free one. Empty: port 7072 on the host of listen.grpc
+	// if cluster.join is set; otherwise the node runs standalone.
+	Cluster string `koanf:"cluster"`
+	// Serve Go profiles under /debug/pprof/ on the HTTP port, for go tool pprof.
+	Pprof bool `koanf:"pprof"`
+}
+
+// Access configures authentication.
+type Access struct {
+	// network: ports that other machines can reach require TLS and a credential, loopback ports do not. always:
+	// loopback ports require them too.
+	Require string `koanf:"require"`
+	// File with an admin key, for containers. The key is valid while it is in the file. Create one with openssl rand
+	// -base64 32. Empty: none; the node's own user is an admin through control.sock in the data directory.
+	AdminKeyFile string `koanf:"admin_key_file"`
+}
+
+// TLS names the user's own PEM files. They are reloaded when they change.
+type TLS struct {
+	// The node's certificate, followed by any intermediates (PEM). Empty: the node creates one for its names, its
+	// addresses and listen.hosts.
+	Cert string `koanf:"cert"`
+	// Its private key.
+	Key string `koanf:"key"`
+	// CA certificates that verify the certificates of clients and other nodes. Empty: the node's own CA.
+	ClientCA string `koanf:"client_ca"`
+
+	// Oldest TLS version that clients may use: 1.3, or 1.2 for Windows Server 2019 and older PLCs. 1.2 is limited to
+	// ECDHE with AES-GCM or ChaCha20, and status warns of it.
+	MinVersion string `koanf:"min_version"`
+}
+
+// Limits limits client requests.
+type Limits struct {
+	// Largest message of a camera's stream, in bytes (KiB, MiB and GiB are understood). Announced to the camera, which
+	// does not send more.
+	FrameBytes Bytes `koanf:"frame_bytes"`
+	// Maximum pixels per image, checked from its header before decoding.
+	FramePixels int `koanf:"frame_pixels"`
+	// Frames that one stream may have in flight.
+	StreamCredits int `koanf:"stream_credits"`
+	// Maximum image bytes in flight over all streams; beyond it the node applies back-pressure to the credentials that
+	// hold more than an equal share. Only complete frames count: each stream may buffer up to frame_bytes more.
+	InFlightBytes Bytes `koanf:"in_flight_bytes"`
+	// Streams that one connection may open.
+	Streams int `koanf:"streams"`
+
+	// Calls that one credential may have open, on all connections together. It may have as many again of those that a
+	// line waits for, such as camera streams and the interlock. Local callers without a credential count as one.
+	CredentialStreams int `koanf:"credential_streams"`
+	// Bytes of the requests that one credential may have open, without frames. A further request is refused.
+	CredentialBytes Bytes `koanf:"credential_bytes"`
+}
+
+// Models says where models come from and what runs them.
+type Models struct {
+	// Model repository: <dir>/<name>/<version>/model.onnx and model.yaml. It takes precedence over the built-in
+	// models, and stores pushed versions. Empty: models in the data directory.
+	Dir string `koanf:"dir"`
+	// Largest model version that may be pushed, all its files together.
+	UploadBytes Bytes `koanf:"upload_bytes"`
+	// What to do when a model's execution provider (cuda, tensorrt, openvino) is unavailable. fallback: warn and use
+	// the next one, finally the CPU. refuse: do not load the model.
+	OnMissingProvider string `koanf:"on_missing_provider"`
+	// Path of libonnxruntime. Empty: $ASSAY_ONNXRUNTIME_LIB, then beside the program, then the system's loader.
+	OnnxRuntime string `koanf:"onnxruntime"`
+
+	// Models that Triton and KServe clients may run on tensors, as name or name@version: [pcb-pair]. Empty: none.
+	Serve []string `koanf:"serve"`
+}
+
+// Recipes says where recipes come from.
+type Recipes struct {
+	// Directory of recipe files (*.yaml). Empty: none.
+	Dir string `koanf:"dir"`
+	// How often the directory is scanned for changes. 0: only at start.
+	ScanEvery time.Duration `koanf:"scan_every"`
+}
+
+// Inference configures the inference engine.
+type Inference struct {
+	// Native threads that decode or infer at the same time. 0: one for each core that the process may use.
+	Threads int `koanf:"threads"`
+	// Frames that may wait for a thread; beyond it a frame is answered at once with reason OVERLOADED.
+	Queue int `koanf:"queue"`
+	// How long a batch may wait to be filled. 0: no wait; a batch takes the frames already queued.
+	MaxBatchDelay time.Duration `koanf:"max_batch_delay"`
+	// Time limit for profiling a model when it is first loaded on this machine, to find its fastest configuration. 0:
+	// no profiling; one thread per frame.
+	Measure time.Duration `koanf:"measure"`
+}
+
+// Pipeline limits the admission and recording of frames.
+type Pipeline struct {
+	// Maximum frames being judged or recorded at the same time; beyond it a frame is answered at once with reason
+	// OVERLOADED.
+	InFlight int `koanf:"in_flight"`
+	// The delivery attempt, counted from 1, at which a frame that was never answered is no longer judged (reason
+	// POISON).
+	PoisonAttempts int `koanf:"poison_attempts"`
+	// Maximum frames per commit.
+	CommitGroup int `koanf:"commit_group"`
+}
+
+// Images configures image retention.
+type Images struct {
+	// Disk space for images, in bytes. Beyond it PASS images are deleted first, then unreviewed ones, then reviewed
+	// ones. 0: only min_free applies.
+	Budget Bytes `koanf:"budget"`
+	// Free bytes to leave on the data disk for the database. Below it images are deleted, and new ones are not
+	// written. 0: none.
+	MinFree Bytes `koanf:"min_free"`
+	// Days to keep images of PASS frames (recipes say which are kept at all). 0: until the budget is used.
+	PassDays int `koanf:"pass_days"`
+	// Days to keep all other images. 0: until the budget is used.
+	Days int `koanf:"days"`
+	// Keep images of simulated frames as if they were real. false: discard them.
+	KeepSimulated bool `koanf:"keep_simulated"`
+
+	// S3-compatible bucket that also gets the images of called and undecided parts, and keeps them for images.days:
+	// https://s3.plant/bucket/prefix. Empty: none.
+	Bucket string `koanf:"bucket"`
+	// File with the bucket's access key and secret key, one per line. Empty: none.
+	BucketCredentialsFile string `koanf:"bucket_credentials_file"`
+}
+
+// Parts says how frames become parts.
+type Parts struct {
+	// What your code readers send for a code that they could not read, besides the usual texts such as NoRead, ERROR
+	// and ?. Case and punctuation do not matter. Such a frame has no serial.
+	NoRead []string `koanf:"no_read"`
+	// How many runs a serial may have at one station within 10 minutes. Beyond that it is treated as a reader's error
+	// text: the interlock refuses it, and status warns. 0: any number.
+	MaxRuns int `koanf:"max_runs"`
+	// How many retests may clear a called defect without a recorded repair. Each must be taken at least 10 s after the
+	// run before it. A retest never clears an operator's rejection or a hold. 0: every defect needs a repair or a
+	// false call.
+	MaxRetests int `koanf:"max_retests"`
+	// Stations, each as LINE/STATION, whose serials are the ids of reusable carriers. There each run is a new part, so
+	// a bad part passes if it is measured again until an image is good.
+	CarrierStations []string `koanf:"carrier_stations"`
+	// Stations, each as LINE/STATION, at which several cameras take the same view on purpose. There a PASS of one
+	// camera replaces an earlier FAIL of another.
+	SharedStations []string `koanf:"shared_stations"`
+}
+
+// Cluster configures cluster membership.
+type Cluster struct {
+	// Gossip addresses (listen.cluster) of the nodes, as host:port. Use the same list on every node; it may include
+	// the node itself. Empty: the node contacts no others, but they may contact it.
+	Join []string `koanf:"join"`
+	// Name of the cluster, the same on every node. Nodes of other clusters are ignored.
+	Name string `koanf:"name"`
+	// Host, or host:port of the gossip, under which the other nodes and their cameras reach this one. Empty: the host
+	// that listen.* name, or the machine's private address.
+	Advertise string `koanf:"advertise"`
+	// File with the key that encrypts gossip, the same on every node: create one with openssl rand -base64 32. With
+	// several lines, the first key encrypts and all decrypt. Empty: plain text, which is refused unless all nodes are
+	// on this machine.
+	KeyFile string `koanf:"key_file"`
+
+	// CA by which nodes whose listen.grpc is plain loopback authenticate each other. The first node creates it, with
+	// mode 0600. Empty: assay/local-ca.pem in the user's configuration directory (~/.config).
+	LocalCAFile string `koanf:"local_ca_file"`
+}
+
+// Log says what is logged.
+type Log struct {
+	// debug, info, warn or error.
+	Level string `koanf:"level"`
+	// text: human-readable lines. json: one object per entry, for log collectors.
+	Format string `koanf:"format"`
+}
+
+// Alarms configures alarms.
+type Alarms struct {
+	// The alarms to raise, the same on every node: [{kind: consecutive_defects, count: 5}, {kind: no_frames, line:
+	// line-1, for: 2m}]. Kinds, with their default limits: consecutive_defects (count 3), repeated_location (count 3,
+	// of 10, radius_px 20), late_answers (count 5, of 100), no_frames (for 5m), frozen_camera (count 3), disk_space
+	// (days 7), consumer_failing (for 5m). line and station narrow a rule, and disabled: true exempts them. Empty:
+	// none.
+	Rules List[AlarmRule] `koanf:"rules"`
+	// How long the trouble must be over before its alarm is cleared. 0: no delay.
+	ClearAfter time.Duration `koanf:"clear_after"`
+}
+
+// AlarmRule is an alarm.Rule as it is written.
+type AlarmRule struct {
+	Kind     string  `koanf:"kind" json:"kind"`
+	Line     string  `koanf:"line" json:"line,omitempty"`
+	Station  string  `koanf:"station" json:"station,omitempty"`
+	Disabled bool    `koanf:"disabled" json:"disabled,omitempty"`
+	Count    int     `koanf:"count" json:"count,omitempty"`
+	Of       int     `koanf:"of" json:"of,omitempty"`
+	Radius   float64 `koanf:"radius_px" json:"radius_px,omitempty"`
+	For      string  `koanf:"for" json:"for,omitempty"`
+	Days     float64 `koanf:"days" json:"days,omitempty"`
+}
+
+// Delivery configures notifications about parts and alarms.
+type Delivery struct {
+	// Receivers that get a POST for each part: [{name: mes, url: "http://127.0.0.1:9000/parts", secret_file:
+	// mes.secret}]. The file holds one secret per line (openssl rand -base64 32); with two lines both sign. ca_file
+	// names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line, station, lot,
+	// work_order, product, recipe and verdicts filter what is sent, and alarms: true adds alarms, here and in the
+	// lists below.
+	Webhooks List[Webhook] `koanf:"webhooks"`
+	// MQTT 5 brokers that get each part and the node's retained status: [{name: plant, url: "mqtts://broker:8883",
+	// user: assay, password_file: mqtt.password}]. Further keys: ca_file, allow_plaintext_password, topic
+	// (assay/{line}/{station}/part), alarm_topic (assay/{line}/{station}/alarm), status_topic (assay/nodes/{node}, or
+	// none). See docs/brokers.md.
+	MQTT List[MQTT] `koanf:"mqtt"`
+	// AMQP 1.0 brokers that get IPC-CFX UnitsInspected for each part: [{name: factory, url: "amqps://broker:5671",
+	// address: /exchanges/cfx, user: assay, password_file: cfx.password}]. Further keys: ca_file,
+	// allow_plaintext_password, virtual_host, handle (Assay.{line}.{station}).
+	CFX List[CFX] `koanf:"cfx"`
+	// Existing folders that get files of parts: [{name: drop, folder: /mnt/mes/aoi, format: csv, per: lot}]. format is
+	// csv or ndjson, per is lot or hour. quiet is the time from a lot's last event (10m), or from the end of the hour
+	// (1m), until the file is written.
+	Files List[Files] `koanf:"files"`
+}
+
+// Consumer is what all consumers have in common. The fields after Alarms are filters; empty ones match all.
+type Consumer struct {
+	Name      string   `koanf:"name" json:"name"`
+	Alarms    bool     `koanf:"alarms" json:"alarms,omitempty"`
+	Line      string   `koanf:"line" json:"line,omitempty"`
+	Station   string   `koanf:"station" json:"station,omitempty"`
+	Lot       string   `koanf:"lot" json:"lot,omitempty"`
+	WorkOrder string   `koanf:"work_order" json:"work_order,omitempty"`
+	Product   string   `koanf:"product" json:"product,omitempty"`
+	Recipe    string   `koanf:"recipe" json:"recipe,omitempty"`
+	Verdicts  []string `koanf:"verdicts" json:"verdicts,omitempty"`
+}
+
+// Webhook is a delivery.Webhook.
+type Webhook struct {
+	Consumer   `koanf:",squash"`
+	URL        string `koanf:"url" json:"url"`
+	SecretFile string `koanf:"secret_file" json:"secret_file"`
+	CAFile     string `koanf:"ca_file" json:"ca_file,omitempty"`
+}
+
+// Broker is a delivery.Broker.
+type Broker struct {
+	URL                    string `koanf:"url" json:"url"`
+	User                   string `koanf:"user" json:"user,omitempty"`
+	PasswordFile           string `koanf:"password_file" json:"password_file,omitempty"`
+	CAFile                 string `koanf:"ca_file" json:"ca_file,omitempty"`
+	AllowPlaintextPassword bool   `koanf:"allow_plaintext_password" json:"allow_plaintext_password,omitempty"`
+}
+
+// MQTT is a delivery.MQTT.
+type MQTT struct {
+	Consumer    `koanf:",squash"`
+	Broker      `koanf:",squash"`
+	Topic       string `koanf:"topic" json:"topic,omitempty"`
+	AlarmTopic  string `koanf:"alarm_topic" json:"alarm_topic,omitempty"`
+	StatusTopic string `koanf:"status_topic" json:"status_topic,omitempty"`
+}
+
+// CFX is a delivery.CFX.
+type CFX struct {
+	Consumer    `koanf:",squash"`
+	Broker      `koanf:",squash"`
+	Address     string `koanf:"address" json:"address"`
+	VirtualHost string `koanf:"virtual_host" json:"virtual_host,omitempty"`
+	Handle      string `koanf:"handle" json:"handle,omitempty"`
+}
+
+// Files is a delivery.Files.
+type Files struct {
+	Consumer `koanf:",squash"`
+	Folder   string `koanf:"folder" json:"folder"`
+	Format   string `koanf:"format" json:"format,omitempty"`
+	Per      string `koanf:"per" json:"per,omitempty"`
+	Quiet    string `koanf:"quiet" json:"quiet,omitempty"` // a duration, as text: JSON would print nanoseconds
+}
+
+// Arming configures the stations at which a line controller announces each part.
+type Arming struct {
+	// Armed stations, each as LINE/STATION, besides those under plc. There a frame without a run id belongs to the
+	// armed request, and is UNDETERMINED without one. List them on every node of a cluster.
+	Stations []string `koanf:"stations"`
+	// How long a request waits for its images after it is armed. Give more than the time from armed to the last
+	// image's arrival, and on a moving belt less than the cycle time.
+	Timeout time.Duration `koanf:"timeout"`
+	// How long no image must arrive after a fault, before a request is armed again; after a timeout, that timeout is
+	// added. A request that is made meanwhile expires unarmed. The same limits apply as for timeout.
+	Settle time.Duration `koanf:"settle"`
+}
+
+// PLC configures the PLC interfaces.
+type PLC struct {
+	// Addresses or networks of the PLCs: [10.0.0.20, 10.0.1.0/28]. Required, because these protocols have no login.
+	Allow []string `koanf:"allow"`
+	// The Modbus TCP server.
+	Modbus Modbus `koanf:"modbus"`
+	// Lines of text over TCP.
+	Text Text `koanf:"text"`
+}
+
+// Modbus configures the Modbus TCP server.
+type Modbus struct {
+	// host:port, usually with port 502. Empty: off.
+	Listen string `koanf:"listen"`
+	// One unit id per station: [{unit: 1, line: line-1, station: station-1}]. Add byte_order: low_first if the PLC
+	// keeps the first character of a string in the low byte (default: high_first), and s7_header: true for a Siemens
+	// STRING.
+	Stations List[ModbusStation] `koanf:"stations"`
+}
+
+// ModbusStation gives a station its unit id, and says how its PLC stores strings.
+type ModbusStation struct {
+	Unit    int    `koanf:"unit" json:"unit"`
+	Line    string `koanf:"line" json:"line"`
+	Station string `koanf:"station" json:"station"`
+
+	ByteOrder string `koanf:"byte_order" json:"byte_order,omitempty"`
+	S7Header  bool   `koanf:"s7_header" json:"s7_header,omitempty"`
+}
+
+// Text configures the text interface.
+type Text struct {
+	// One port per station: [{listen: "10.0.0.5:7080", line: line-1, station: station-1}]. Empty: off.
+	Stations List[TextStation] `koanf:"stations"`
+	// First answer to TRIG: trigger the camera now.
+	Armed string `koanf:"armed"`
+	// Second answer to TRIG. Further placeholders: {code} (the verdict's number), {ok} (OK or NG), {defects}.
+	Result string `koanf:"result"`
+	// Answer to ASK if the part may pass.
+	OK string `koanf:"ok"`
+	// Answer to ASK if it may not.
+	NG string `koanf:"ng"`
+	// Answer to an invalid command.
+	Error string `koanf:"error"`
+	// Appended to each answer.
+	LineEnd string `koanf:"line_end"`
+}
+
+// TextStation gives a station its port.
+type TextStation struct {
+	Listen  string `koanf:"listen" json:"listen"`
+	Line    string `koanf:"line" json:"line"`
+	Station string `koanf:"station" json:"station"`
+}
+
+// Record names the shared database.
+type Record struct {
+	// PostgreSQL database for results, without a password: postgres://assay@db1/assay?sslmode=verify-full. Verified
+	// TLS is required beyond loopback. Empty: SQLite in the data directory.
+	URL string `koanf:"url"`
+	// File with the password of the database user, read for each new connection. Empty: none.
+	PasswordFile string `koanf:"password_file"`
+	// How long cameras get the fallback when the database becomes unreachable, until the journal alone confirms
+	// frames. A node that stalls for longer stops its stations meanwhile. 0: 2s.
+	Lease time.Duration `koanf:"lease"`
+	// Size up to which the node's journal retains shipped results. It must reach back to the database's last backup.
+	// 0: 4GiB.
+	JournalSize Bytes `koanf:"journal_size"`
+}
+
+// Retention configures result retention.
+type Retention struct {
+	// Days to keep results, parts and their images in the database of record.url. The shortest setting of all nodes
+	// applies. 0: for ever.
+	Days int `koanf:"days"`
+}
+
+// Stats configures the statistics.
+type Stats struct {
+	// The plant's time zone, such as Asia/Shanghai, the same on every node. Empty: the host's.
+	TimeZone string `koanf:"time_zone"`
+	// When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty: one
+	// shift from midnight.
+	Shifts []string `koanf:"shifts"`
+}

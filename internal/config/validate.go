@@ -1,0 +1,342 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/plc"
+)
+
+func (c Parts) validate(p *problems) {
+	p.require(
+		c.MaxRuns >= 0 && c.MaxRuns <= 1000,
+		"parts.max_runs",
+		"is %d: give 1 to 1000, or 0 for any number",
+		c.MaxRuns,
+	)
+	p.require(c.MaxRetests >= 0 && c.MaxRetests <= 10, "parts.max_retests", "is %d: give 0 to 10", c.MaxRetests)
+	const noLine = "%q names no line: write it like line-1/station-1"
+	for _, s := range c.CarrierStations {
+		p.require(strings.Contains(s, "/"), "parts.carrier_stations", noLine, s)
+	}
+	for _, s := range c.SharedStations {
+		p.require(strings.Contains(s, "/"), "parts.shared_stations", noLine, s)
+	}
+}
+
+// Validate names every field that cannot work, with the remedy.
+func (c Config) Validate() error {
+	var p problems
+	p.require(c.Node.DataDir != "", "node.data_dir", "is empty: name a directory on a local disk")
+	p.require(
+		isHostPort(c.Listen.GRPC),
+		"listen.grpc",
+		"%q is not host:port: write it like 127.0.0.1:7070",
+		c.Listen.GRPC,
+	)
+	p.require(
+		isHostPort(c.Listen.HTTP),
+		"listen.http",
+		"%q is not host:port: write it like 127.0.0.1:7071",
+		c.Listen.HTTP,
+	)
+	p.require(
+		c.Access.Require == "network" || c.Access.Require == "always",
+		"access.require",
+		"%q: give network or always",
+		c.Access.Require,
+	)
+	p.require(
+		c.TLS.MinVersion == "1.2" || c.TLS.MinVersion == "1.3",
+		"tls.min_version",
+		"%q: give 1.3 or 1.2",
+		c.TLS.MinVersion,
+	)
+	p.require(
+		(c.TLS.Cert == "") == (c.TLS.Key == ""),
+		"tls.cert",
+		"and tls.key require each other: set both, or neither",
+	)
+	p.require(
+		c.Limits.FrameBytes >= 1<<10 && c.Limits.FrameBytes <= 1<<30,
+		"limits.frame_bytes",
+		"%v: give 1KiB to 1GiB",
+		c.Limits.FrameBytes,
+	)
+	p.require(c.Limits.FramePixels > 0, "limits.frame_pixels", "%d: give at least 1", c.Limits.FramePixels)
+	p.require(
+		c.Limits.StreamCredits > 0 && c.Limits.StreamCredits <= 1<<16,
+		"limits.stream_credits",
+		"%d: give 1 to 65536",
+		c.Limits.StreamCredits,
+	)
+	p.require(
+		c.Limits.InFlightBytes >= c.Limits.FrameBytes,
+		"limits.in_flight_bytes",
+		"%v is less than limits.frame_bytes %v: one frame must fit",
+		c.Limits.InFlightBytes,
+		c.Limits.FrameBytes,
+	)
+	p.require(c.Limits.Streams > 0, "limits.streams", "%d: give at least 1", c.Limits.Streams)
+	p.require(c.Limits.CredentialStreams > 0, "limits.credential_streams",
+		"%d: give at least 1", c.Limits.CredentialStreams)
+	p.require(c.Limits.CredentialBytes >= 1<<20, "limits.credential_bytes",
+		"%v: give at least 1MiB", c.Limits.CredentialBytes)
+	p.require(
+		c.Models.OnMissingProvider == "fallback" || c.Models.OnMissingProvider == "refuse",
+		"models.on_missing_provider",
+		"%q: give fallback or refuse",
+		c.Models.OnMissingProvider,
+	)
+	p.require(c.Models.UploadBytes >= 1<<10, "models.upload_bytes", "%v: give at least 1KiB", c.Models.UploadBytes)
+	p.require(c.Recipes.ScanEvery >= 0, "recipes.scan_every", "%v is negative: give 0 or more", c.Recipes.ScanEvery)
+	p.require(c.Inference.Threads >= 0, "inference.threads", "%d is negative: give 0 or more", c.Inference.Threads)
+	p.require(c.Inference.Queue > 0, "inference.queue", "%d: give at least 1", c.Inference.Queue)
+	p.require(
+		c.Inference.MaxBatchDelay >= 0,
+		"inference.max_batch_delay",
+		"%v is negative: give 0 or more",
+		c.Inference.MaxBatchDelay,
+	)
+	p.require(c.Inference.Measure >= 0, "inference.measure", "%v is negative: give 0 or more", c.Inference.Measure)
+	p.require(c.Pipeline.InFlight > 0, "pipeline.in_flight", "%d: give at least 1", c.Pipeline.InFlight)
+	p.require(
+		c.Pipeline.PoisonAttempts > 1,
+		"pipeline.poison_attempts",
+		"%d: give at least 2, or a frame would never be judged",
+		c.Pipeline.PoisonAttempts,
+	)
+	p.require(c.Pipeline.CommitGroup > 0, "pipeline.commit_group", "%d: give at least 1", c.Pipeline.CommitGroup)
+	p.require(c.Images.Budget >= 0 && c.Images.MinFree >= 0, "images.budget", "and min_free must not be negative")
+	p.require(c.Images.PassDays >= 0 && c.Images.Days >= 0, "images.days", "and pass_days must not be negative")
+	c.Parts.validate(&p)
+	c.validateArming(&p)
+	c.PLC.validate(&p)
+	c.validateAlarms(&p)
+	c.validateCluster(&p)
+	c.Stats.validate(&p)
+	c.validateRecord(&p)
+	c.validateRetention(&p)
+	p.require(logLevels[c.Log.Level] != nil, "log.level", "%q: give debug, info, warn or error", c.Log.Level)
+	p.require(c.Log.Format == "text" || c.Log.Format == "json", "log.format", "%q: give text or json", c.Log.Format)
+	return p.err()
+}
+
+func isHostPort(s string) bool {
+	_, port, err := net.SplitHostPort(s)
+	return err == nil && port != ""
+}
+
+// CheckDirs reports configured directories that are missing. It runs first, so that a typo leaves no data directory
+// behind.
+func (c Config) CheckDirs() error {
+	var p problems
+	for _, d := range [...]struct{ key, dir, remedy string }{
+		{"models.dir", c.Models.Dir, "name the model repository, or leave the key out to use the built-in models"},
+		{"recipes.dir", c.Recipes.Dir, "make it, or name the directory that holds the recipe files"},
+	} {
+		if d.dir == "" {
+			continue
+		}
+		info, err := os.Stat(d.dir)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			p.require(false, d.key, "%s does not exist: %s", d.dir, d.remedy)
+		case err != nil:
+			p.require(false, d.key, "cannot be accessed: %v: %s", err, d.remedy)
+		default:
+			p.require(info.IsDir(), d.key, "%s is not a directory: %s", d.dir, d.remedy)
+		}
+	}
+	return p.err()
+}
+
+// problems collects configuration errors, so that all are reported at once.
+type problems []string
+
+func (p *problems) require(ok bool, field, format string, args ...any) {
+	if !ok {
+		*p = append(*p, field+" "+fmt.Sprintf(format, args...))
+	}
+}
+
+func (p problems) err() error {
+	if len(p) == 0 {
+		return nil
+	}
+	return fmt.Errorf("configuration: %s", strings.Join(p, "; "))
+}
+
+func (c Config) validateAlarms(p *problems) {
+	_, err := c.Alarms.ParseRules()
+	p.require(err == nil, "alarms.rules", "%v", err)
+	p.require(c.Alarms.ClearAfter >= 0, "alarms.clear_after", "is negative: give 0 or more")
+}
+
+func (c Config) validateCluster(p *problems) {
+	local := true // all nodes are on this machine
+	for _, address := range c.Cluster.Join {
+		p.require(
+			isHostPort(address),
+			"cluster.join",
+			"%q is not host:port: write it like 10.0.0.5:%s",
+			address,
+			ClusterPort,
+		)
+		local = local && IsLoopback(address)
+	}
+	gossip := c.GossipAddress()
+	if gossip == "" {
+		return
+	}
+	p.require(
+		isHostPort(gossip),
+		"listen.cluster",
+		"%q is not host:port: write it like 10.0.0.5:%s",
+		gossip,
+		ClusterPort,
+	)
+	if local = local && IsLoopback(gossip); local {
+		return
+	}
+	p.require(
+		c.Cluster.KeyFile != "",
+		"cluster.key_file",
+		"is empty, and other machines belong to the cluster: create a key with `(umask 077; "+
+			"openssl rand -base64 32 > cluster.key)`, copy the file to every node and name it here",
+	)
+	for _, l := range [...]struct{ key, address string }{{"listen.cluster", gossip}, {"listen.grpc", c.Listen.GRPC}} {
+		p.require(
+			!IsLoopback(l.address),
+			l.key,
+			"%s cannot be reached by the other nodes of cluster.join: give an address of this machine",
+			l.address,
+		)
+	}
+}
+
+func (c Config) validateArming(p *problems) {
+	a := c.Arming
+	p.require(
+		a.Timeout > 0 && a.Timeout <= arming.MaxTimeout,
+		"arming.timeout",
+		"is %v: give more than 0, and at most 24h",
+		a.Timeout,
+	)
+	p.require(a.Settle > 0, "arming.settle", "is %v: give more than 0", a.Settle)
+	valid := func(s string) bool {
+		return s != "" && s == inspection.CleanName(s) && inspection.ValidName("name", s) == nil
+	}
+	for _, name := range c.ArmedStations() {
+		p.require(
+			valid(name.Line) && valid(name.Station),
+			"arming.stations",
+			"or plc has the station %q: name its line and its station",
+			name,
+		)
+	}
+}
+
+func (c PLC) validate(p *problems) {
+	m := c.Modbus
+	_, err := plc.ParseAllow(c.Allow)
+	p.require(err == nil, "plc.allow", "%v", err)
+	p.require(
+		len(c.Allow) > 0 || len(m.Stations)+len(c.Text.Stations) == 0,
+		"plc.allow",
+		"is empty, and these protocols have no login: list the PLCs' addresses",
+	)
+	p.require(
+		(m.Listen == "") == (len(m.Stations) == 0),
+		"plc.modbus.listen",
+		"and plc.modbus.stations require each other: set both, or neither",
+	)
+	fixedPort := func(s string) bool {
+		return isHostPort(s) && !strings.HasSuffix(s, ":0")
+	}
+	p.require(
+		m.Listen == "" || fixedPort(m.Listen),
+		"plc.modbus.listen",
+		"%q names no fixed port: write it like 10.0.0.5:502",
+		m.Listen,
+	)
+	for i, s := range m.Stations {
+		p.require(s.Unit >= 0 && s.Unit <= 255, "plc.modbus.stations", "has unit %d: give 0 to 255", s.Unit)
+		p.require(slices.Contains([]string{"", HighByteFirst, LowByteFirst}, s.ByteOrder), "plc.modbus.stations",
+			"has byte_order %q: give %s or %s", s.ByteOrder, HighByteFirst, LowByteFirst)
+		twice := slices.ContainsFunc(m.Stations[:i], func(o ModbusStation) bool {
+			return o.Unit == s.Unit || o.Line == s.Line && o.Station == s.Station
+		})
+		p.require(
+			!twice,
+			"plc.modbus.stations",
+			"has unit %d or its station twice: give each station one unit id",
+			s.Unit,
+		)
+	}
+	for i, s := range c.Text.Stations {
+		twice := slices.ContainsFunc(c.Text.Stations[:i], func(o TextStation) bool {
+			return o.Listen == s.Listen
+		})
+		p.require(
+			fixedPort(s.Listen) && !twice,
+			"plc.text.stations",
+			"has listen %q: give each station its own fixed host:port",
+			s.Listen,
+		)
+	}
+	err = c.Text.Templates().Validate()
+	p.require(err == nil, "plc.text", "%v", err)
+}
+
+func (c Config) validateRecord(p *problems) {
+	if c.Record.URL == "" {
+		p.require(
+			c.Record.PasswordFile == "",
+			"record.password_file",
+			"is set without record.url: set both, or neither",
+		)
+		p.require(c.GossipAddress() == "", "record.url", "is empty, and the nodes of a cluster share one PostgreSQL: "+
+			"set the same record.url on every node (docs/operations.md), or remove cluster.join and listen.cluster")
+		return
+	}
+	p.require(
+		c.Record.Lease == 0 || c.Record.Lease >= time.Second && c.Record.Lease <= 30*time.Second,
+		"record.lease",
+		"is %v: give 1s to 30s",
+		c.Record.Lease,
+	)
+	err := c.Record.Database().Validate()
+	p.require(err == nil, "record.url", "%v", err)
+}
+
+func (c Config) validateRetention(p *problems) {
+	p.require(c.Retention.Days >= 0, "retention.days", "is negative: give a number of days, or 0 for ever")
+	p.require(
+		c.Retention.Days <= 0 || c.Record.URL != "",
+		"retention.days",
+		"drops partitions, which SQLite does not have: set record.url, or remove it",
+	)
+	p.require(
+		(c.Images.Bucket == "") == (c.Images.BucketCredentialsFile == ""),
+		"images.bucket",
+		"and bucket_credentials_file need each other: set both, or neither",
+	)
+	if c.Images.Bucket != "" {
+		err := c.Images.BucketConfig().Validate()
+		p.require(err == nil, "images.bucket", "%v", err)
+	}
+}
+
+func (c Stats) validate(p *problems) {
+	_, err := c.Calendar()
+	p.require(err == nil, "stats", "%v", err)
+}
