@@ -272,7 +272,7 @@ func commitTimes(b *testing.B, conn *grpc.ClientConn) map[string]time.Time {
 				commits[r.Frame.Serial] = r.Recorded
 			}
 		}
-		if req.Cursor = page.GetNextCursor(); req.Cursor == "" {
+		if req.PageToken = page.GetNextPageToken(); req.PageToken == "" {
 			return commits
 		}
 	}

@@ -71,14 +71,14 @@ func parseCursor(cursor, filter string) (Position, error) {
 	}
 	if err != nil || p.Number == 0 {
 		return Position{}, fmt.Errorf(
-			"%w: cursor %.40q is malformed: pass the previous page's cursor unchanged",
+			"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged",
 			ErrInvalid,
 			cursor,
 		)
 	}
 	if p.Filter != filter {
 		return Position{}, fmt.Errorf(
-			"%w: the cursor belongs to another filter: keep the filter for all pages, or begin without a cursor",
+			"%w: page_token belongs to another filter: keep the filter for all pages, or begin without a token",
 			ErrInvalid,
 		)
 	}

@@ -51,7 +51,7 @@ type Disposition struct {
 // Validate returns an error that wraps ErrInvalid and names the first rule that d breaks by itself, or nil.
 func (d Disposition) Validate() error {
 	for _, f := range [...]struct{ field, value string }{
-		{"operator", d.Operator}, {"id", d.ID}, {"of", d.Of}, {"class", d.Class}, {"code", d.Code}, {"bulk", d.Bulk},
+		{"operator", d.Operator}, {"id", d.ID}, {"withdrawn_id", d.Of}, {"class", d.Class}, {"code", d.Code}, {"bulk", d.Bulk},
 	} {
 		if err := ValidName(f.field, f.value); err != nil {
 			return err
@@ -78,7 +78,7 @@ func (d Disposition) Validate() error {
 		return fmt.Errorf("%w: %s refers to no defect: leave judgement and defect_id out", ErrInvalid, d.Kind)
 	case (d.Kind == Withdrawn) != (d.Of != ""):
 		return fmt.Errorf(
-			"%w: kind %s with of %q: set of, the id of the disposition to cancel, for withdrawn and for no other kind",
+			"%w: kind %s with withdrawn_id %q: set it for withdrawn, and for no other kind",
 			ErrInvalid,
 			d.Kind,
 			d.Of,

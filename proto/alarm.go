@@ -17,7 +17,7 @@ func FromAlarm(a inspection.Alarm) *assayv1.Alarm {
 	return &assayv1.Alarm{
 		Id:        a.ID,
 		Kind:      string(a.Kind),
-		State:     a.State(),
+		State:     enumByName[assayv1.AlarmState](a.State()),
 		Line:      a.Line,
 		Station:   a.Station,
 		Node:      a.Node,

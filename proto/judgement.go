@@ -8,19 +8,19 @@ import (
 // FromJudgement returns the message for a judgement.
 func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 	return &assayv1.Judgement{
-		Role:    FromRole(j.Role),
-		Verdict: FromVerdict(j.Verdict),
-		Source:  FromSource(j.Source),
-		Reason:  string(j.Reason),
-		Detail:  j.Detail,
-		Defects: mapSlice(j.Defects, FromDefect),
-		Facts:   FromFacts(j.Facts),
-		Model:   FromModelRef(j.Model),
-		Recipe:  FromRecipeRef(j.Recipe),
-		Node:    j.Node,
-		Timings: FromTimings(j.Timings),
-		At:      FromTime(j.At),
-		Heatmap: FromHeatmap(j.Heatmap),
+		Role:       FromRole(j.Role),
+		Verdict:    FromVerdict(j.Verdict),
+		Source:     FromSource(j.Source),
+		Reason:     string(j.Reason),
+		Detail:     j.Detail,
+		Defects:    mapSlice(j.Defects, FromDefect),
+		ImageStats: FromFacts(j.Facts),
+		Model:      FromModelRef(j.Model),
+		Recipe:     FromRecipeRef(j.Recipe),
+		Node:       j.Node,
+		Timings:    FromTimings(j.Timings),
+		At:         FromTime(j.At),
+		Heatmap:    FromHeatmap(j.Heatmap),
 	}
 }
 
@@ -33,7 +33,7 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Reason:  inspection.Reason(j.GetReason()),
 		Detail:  j.GetDetail(),
 		Defects: mapSlice(j.GetDefects(), ToDefect),
-		Facts:   ToFacts(j.GetFacts()),
+		Facts:   ToFacts(j.GetImageStats()),
 		Model:   ToModelRef(j.GetModel()),
 		Recipe:  ToRecipeRef(j.GetRecipe()),
 		Node:    j.GetNode(),
@@ -164,11 +164,11 @@ func ToBox(b *assayv1.Box) inspection.Box {
 }
 
 // FromFacts returns the message for image facts, and nil where nothing was measured.
-func FromFacts(f *inspection.ImageFacts) *assayv1.ImageFacts {
+func FromFacts(f *inspection.ImageFacts) *assayv1.ImageStats {
 	if f == nil {
 		return nil
 	}
-	return &assayv1.ImageFacts{
+	return &assayv1.ImageStats{
 		Width:     fromInt(f.Width),
 		Height:    fromInt(f.Height),
 		Mean:      f.Mean,
@@ -182,7 +182,7 @@ func FromFacts(f *inspection.ImageFacts) *assayv1.ImageFacts {
 }
 
 // ToFacts returns the image facts in a message, and nil where nothing was measured.
-func ToFacts(f *assayv1.ImageFacts) *inspection.ImageFacts {
+func ToFacts(f *assayv1.ImageStats) *inspection.ImageFacts {
 	if f == nil {
 		return nil
 	}
@@ -264,8 +264,8 @@ func ToTimings(t *assayv1.Timings) inspection.Timings {
 }
 
 // FromEffect returns the message for an effect.
-func FromEffect(e inspection.Effect) *assayv1.Effect {
-	return &assayv1.Effect{
+func FromEffect(e inspection.Effect) *assayv1.EffectiveVerdict {
+	return &assayv1.EffectiveVerdict{
 		Verdict: FromVerdict(e.Verdict),
 		Source:  FromSource(e.Source),
 		Reason:  string(e.Reason),
@@ -273,7 +273,7 @@ func FromEffect(e inspection.Effect) *assayv1.Effect {
 }
 
 // ToEffect returns the effect in a message.
-func ToEffect(e *assayv1.Effect) inspection.Effect {
+func ToEffect(e *assayv1.EffectiveVerdict) inspection.Effect {
 	return inspection.Effect{
 		Verdict: ToVerdict(e.GetVerdict()),
 		Source:  ToSource(e.GetSource()),

@@ -56,18 +56,18 @@ func FromForecast(f inspection.Forecast) *assayv1.Forecast {
 		return nil
 	}
 	return &assayv1.Forecast{
-		Wait:  FromDuration(f.Wait),
-		Takes: FromDuration(f.Takes),
-		Each:  FromDuration(f.Each),
+		QueueTime:         FromDuration(f.Wait),
+		ProcessingTime:    FromDuration(f.Takes),
+		QueueTimePerFrame: FromDuration(f.Each),
 	}
 }
 
 // ToForecast returns the forecast in a message. One with a negative time, which no node sends, is read as unknown.
 func ToForecast(m *assayv1.Forecast) inspection.Forecast {
 	f := inspection.Forecast{
-		Wait:  ToDuration(m.GetWait()),
-		Takes: ToDuration(m.GetTakes()),
-		Each:  ToDuration(m.GetEach()),
+		Wait:  ToDuration(m.GetQueueTime()),
+		Takes: ToDuration(m.GetProcessingTime()),
+		Each:  ToDuration(m.GetQueueTimePerFrame()),
 	}
 	if min(f.Wait, f.Takes, f.Each) < 0 {
 		return inspection.Forecast{}

@@ -23,7 +23,7 @@ func FromProduct(p inspection.Product) *assayv1.Product {
 // FromLearningReport converts a report to its message.
 func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 	return &assayv1.LearningReport{
-		Outcome:   string(r.Outcome),
+		Outcome:   enumByName[assayv1.LearningOutcome](r.Outcome),
 		Base:      r.Base,
 		Version:   r.Version,
 		Operators: r.Operators,
@@ -44,22 +44,22 @@ func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 // FromTaughtProduct converts the answer to a request for a new product.
 func FromTaughtProduct(p inspection.TaughtProduct) *assayv1.CreateProductResponse {
 	m := &assayv1.CreateProductResponse{
-		Recipe: p.Recipe,
-		Notes:  p.Notes,
-		Hidden: p.Hidden,
+		Recipe:      p.Recipe,
+		Notes:       p.Notes,
+		HiddenShare: p.Hidden,
 	}
 	if p.Model.Name != "" {
 		m.Model = FromModelRef(p.Model)
 	}
 	for _, im := range p.Images {
 		m.Images = append(m.Images, &assayv1.ScreenedImage{
-			Name:      im.Name,
-			Learned:   im.Learned,
-			Score:     im.Score,
-			Warnings:  plainStrings(im.Warnings),
-			Detail:    im.Detail,
-			Heat:      im.Heat,
-			HeatWidth: int32(im.HeatWidth),
+			Name:         im.Name,
+			Learned:      im.Learned,
+			Score:        im.Score,
+			Warnings:     mapSlice(im.Warnings, enumByName[assayv1.ImageWarning, inspection.ImageWarning]),
+			Detail:       im.Detail,
+			Heatmap:      im.Heat,
+			HeatmapWidth: int32(im.HeatWidth),
 		})
 	}
 	return m

@@ -11,7 +11,7 @@ import (
 func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	q, err := ToFilter(r.GetFilter())
 	q.Limit = int(r.GetPageSize())
-	q.Cursor = r.GetCursor()
+	q.Cursor = r.GetPageToken()
 	q.Ascending = r.GetAscending()
 	return q, err
 }

@@ -33,7 +33,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 		Received:     FromTime(r.Received),
 		Recorded:     FromTime(r.Recorded),
 		Revision:     r.Revision,
-		IsSimulated:  f.Simulated,
+		Simulated:    f.Simulated,
 		Node:         r.Node,
 		Number:       r.Number,
 		Superseded:   r.Superseded,
@@ -59,7 +59,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 			Recipe:     f.GetRecipe(),
 			CapturedAt: ToTime(f.GetCapturedAt()),
 			Budget:     ToDuration(f.GetBudget()),
-			Simulated:  m.GetIsSimulated(),
+			Simulated:  m.GetSimulated(),
 			Image: inspection.Image{
 				Format:      image.Format,
 				PixelFormat: image.PixelFormat,
@@ -139,20 +139,20 @@ func toAnnouncement(a *assayv1.Announcement) inspection.Announcement {
 
 func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 	return &assayv1.Disposition{
-		Id:        d.ID,
-		Kind:      string(d.Kind),
-		Judgement: fromInt(d.Judgement),
-		DefectId:  fromInt(d.DefectID),
-		Of:        d.Of,
-		Class:     d.Class,
-		Code:      d.Code,
-		Box:       fromOptionalBox(d.Box),
-		Blind:     d.Blind,
-		Operator:  d.Operator,
-		Comment:   d.Comment,
-		At:        FromTime(d.At),
-		Revision:  d.Revision,
-		Bulk:      d.Bulk,
+		Id:          d.ID,
+		Kind:        FromDispositionKind(d.Kind),
+		Judgement:   fromInt(d.Judgement),
+		DefectId:    fromInt(d.DefectID),
+		WithdrawnId: d.Of,
+		Class:       d.Class,
+		Code:        d.Code,
+		Box:         fromOptionalBox(d.Box),
+		Blind:       d.Blind,
+		Operator:    d.Operator,
+		Comment:     d.Comment,
+		At:          FromTime(d.At),
+		Revision:    d.Revision,
+		BulkId:      d.Bulk,
 	}
 }
 
@@ -167,10 +167,10 @@ func fromOptionalBox(b inspection.Box) *assayv1.Box {
 func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 	return inspection.Disposition{
 		ID:        d.GetId(),
-		Kind:      inspection.DispositionKind(d.GetKind()),
+		Kind:      ToDispositionKind(d.GetKind()),
 		Judgement: int(d.GetJudgement()),
 		DefectID:  int(d.GetDefectId()),
-		Of:        d.GetOf(),
+		Of:        d.GetWithdrawnId(),
 		Class:     d.GetClass(),
 		Code:      d.GetCode(),
 		Box:       ToBox(d.GetBox()),
@@ -179,26 +179,26 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 		Comment:   d.GetComment(),
 		At:        ToTime(d.GetAt()),
 		Revision:  d.GetRevision(),
-		Bulk:      d.GetBulk(),
+		Bulk:      d.GetBulkId(),
 	}
 }
 
 // ToDispositions returns one operator's dispositions, without timestamps.
-func ToDispositions(operator string, words []*assayv1.Word) []inspection.Disposition {
-	return mapSlice(words, func(w *assayv1.Word) inspection.Disposition {
+func ToDispositions(operator string, dispositions []*assayv1.NewDisposition) []inspection.Disposition {
+	return mapSlice(dispositions, func(d *assayv1.NewDisposition) inspection.Disposition {
 		return inspection.Disposition{
-			ID:        w.GetId(),
-			Kind:      inspection.DispositionKind(w.GetKind()),
-			Judgement: int(w.GetJudgement()),
-			DefectID:  int(w.GetDefectId()),
-			Of:        w.GetOf(),
-			Class:     w.GetClass(),
-			Code:      w.GetCode(),
-			Box:       ToBox(w.GetBox()),
-			Blind:     w.GetBlind(),
+			ID:        d.GetId(),
+			Kind:      ToDispositionKind(d.GetKind()),
+			Judgement: int(d.GetJudgement()),
+			DefectID:  int(d.GetDefectId()),
+			Of:        d.GetWithdrawnId(),
+			Class:     d.GetClass(),
+			Code:      d.GetCode(),
+			Box:       ToBox(d.GetBox()),
+			Blind:     d.GetBlind(),
 			Operator:  operator,
-			Comment:   w.GetComment(),
-			Revision:  w.GetRevision(),
+			Comment:   d.GetComment(),
+			Revision:  d.GetRevision(),
 		}
 	})
 }

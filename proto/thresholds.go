@@ -29,7 +29,7 @@ func FromScoreReport(r inspection.ScoreReport) *assayv1.GetScoresResponse {
 			class.Parts = append(class.Parts, &assayv1.ScoredPart{
 				Id:            string(p.ID),
 				Serial:        p.Serial,
-				Truth:         string(p.Truth),
+				Truth:         enumByName[assayv1.Truth](p.Truth),
 				Score:         p.Score,
 				DefectScore:   p.DefectScore,
 				CountScore:    p.CountScore,

@@ -73,7 +73,7 @@ func (c grpcPeer) judge(
 		refusal:  inspection.Reason(answer.GetRefusal().GetReason()),
 		detail:   answer.GetRefusal().GetDetail(),
 		forecast: proto.ToForecast(answer.GetForecast()),
-		took:     proto.ToDuration(answer.GetTook()),
+		took:     proto.ToDuration(answer.GetElapsed()),
 	}
 	switch {
 	case probeOnly || r.refusal != "":

@@ -359,7 +359,7 @@ func listResults(ctx context.Context, n *childnode.Node, session string) (all []
 			return nil, err
 		}
 		all = append(all, resp.GetResults()...)
-		if req.Cursor = resp.GetNextCursor(); req.GetCursor() == "" {
+		if req.PageToken = resp.GetNextPageToken(); req.GetPageToken() == "" {
 			return all, nil
 		}
 	}

@@ -132,17 +132,17 @@ func (s *otherStation) measure(ctx context.Context) error {
 // ask waits for a yes. Refusals count as time, so a slow machine shows in the figure and does not fail the demo.
 func (s *otherStation) ask(ctx context.Context) error {
 	began := time.Now()
-	req := &assayv1.MayPassRequest{
+	req := &assayv1.CheckInterlockRequest{
 		Line:    "demo",
 		Station: s.name,
 		Serial:  *s.serial.Load(),
 	}
 	err := retry(ctx, "a good part may leave station "+s.name, func(ctx context.Context) (bool, error) {
-		resp, err := s.parts.MayPass(ctx, req)
-		if err == nil && !resp.GetYes() {
-			err = errors.New(resp.GetWhy())
+		resp, err := s.parts.CheckInterlock(ctx, req)
+		if err == nil && !resp.GetAllowed() {
+			err = errors.New(resp.GetDetail())
 		}
-		return resp.GetYes(), err
+		return resp.GetAllowed(), err
 	})
 	s.latencies = append(s.latencies, time.Since(began))
 	return err

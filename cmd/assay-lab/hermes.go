@@ -385,13 +385,13 @@ func (l *smtLine) dismissDefects(ctx context.Context) error {
 		return l.Explain("list results", err)
 	}
 	for _, r := range list.GetResults() {
-		request := &assayv1.DisposeRequest{Id: r.GetId(), Operator: "simulated operator"}
+		request := &assayv1.RecordDispositionsRequest{Id: r.GetId(), Operator: "simulated operator"}
 		for i, j := range r.GetJudgements() {
 			for _, d := range j.GetDefects() {
 				if d.GetCalled() {
-					request.Words = append(request.Words, &assayv1.Word{
+					request.Dispositions = append(request.Dispositions, &assayv1.NewDisposition{
 						Id:        fmt.Sprintf("%s-%d-%d", r.GetId(), i, d.GetId()),
-						Kind:      string(inspection.FalseCall),
+						Kind:      assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL,
 						Judgement: int32(i),
 						DefectId:  d.GetId(),
 						Revision:  r.GetRevision(),
@@ -399,7 +399,7 @@ func (l *smtLine) dismissDefects(ctx context.Context) error {
 				}
 			}
 		}
-		if _, err := results.Dispose(ctx, request); err != nil {
+		if _, err := results.RecordDispositions(ctx, request); err != nil {
 			return l.Explain("record false calls", err)
 		}
 	}

@@ -333,7 +333,7 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 	for i, want := range []inspection.Refusal{"", inspection.RefusalNotInspected, inspection.RefusalVerdict} {
 		serial := mesBoards[i].serial
 		resp, err := assayv1.NewPartServiceClient(l.conn).
-			MayPass(ctx, &assayv1.MayPassRequest{
+			CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
 				Serial:  serial,
 				Line:    "demo",
 				Station: plcStation,
@@ -342,12 +342,12 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 			return l.Explain("ask for part "+serial, err)
 		}
 		answer := "yes"
-		if !resp.GetYes() {
+		if !resp.GetAllowed() {
 			answer = "NO, " + resp.GetRefusal()
 		}
 		fmt.Fprintf(l.Out, "  %s: %s\n", serial, answer)
-		if resp.GetYes() != (want == "") || resp.GetRefusal() != string(want) {
-			return fmt.Errorf("the interlock's answer is wrong for %s: %s", serial, resp.GetWhy())
+		if resp.GetAllowed() != (want == "") || resp.GetRefusal() != string(want) {
+			return fmt.Errorf("the interlock's answer is wrong for %s: %s", serial, resp.GetDetail())
 		}
 	}
 	return nil

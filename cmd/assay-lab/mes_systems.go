@@ -25,6 +25,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/demo"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
 	"github.com/assay-vision/assay/internal/sim/rabbitmq"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -63,7 +64,7 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 				}
 				return nil
 			}, func(a *assayv1.Alarm) error {
-				in.addAlarm(a.GetId(), a.GetState())
+				in.addAlarm(a.GetId(), proto.EnumName(a.GetState()))
 				return nil
 			}))
 		})

@@ -113,7 +113,7 @@ func runLearn(ctx context.Context, out io.Writer, cfg config.Config, name string
 }
 
 func printReport(out io.Writer, r *assayv1.LearningReport) {
-	outcome := inspection.LearningOutcome(r.GetOutcome())
+	outcome := inspection.LearningOutcome(proto.EnumName(r.GetOutcome()))
 	if r.GetDisputed()+r.GetUnusable()+r.GetRetracted() > 0 {
 		fmt.Fprintf(out, "Not used: %d disputed, %d without a usable image, %d retracted.\n",
 			r.GetDisputed(), r.GetUnusable(), r.GetRetracted())

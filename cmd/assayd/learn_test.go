@@ -25,7 +25,11 @@ func (*outlierNode) GetStatus(context.Context, *assayv1.GetStatusRequest) (*assa
 
 func (*outlierNode) Learn(context.Context, *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
 	return &assayv1.LearnResponse{
-		Report: &assayv1.LearningReport{Outcome: "better", Version: "2", Outliers: []string{"belt-7"}},
+		Report: &assayv1.LearningReport{
+			Outcome:  assayv1.LearningOutcome_LEARNING_OUTCOME_BETTER,
+			Version:  "2",
+			Outliers: []string{"belt-7"},
+		},
 	}, nil
 }
 

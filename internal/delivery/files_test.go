@@ -168,7 +168,7 @@ func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
 		t,
 		json.Unmarshal(take(t, d, "alarms/"+a.At().UTC().Format("20060102T150405.000Z-")+a.EventID()+".ndjson"), &got),
 	)
-	if got.Serial != "A" || got.State != "cleared" {
+	if got.Serial != "A" || got.State != "ALARM_STATE_CLEARED" {
 		t.Errorf("got %+v, want part A and the alarm", got)
 	}
 }

@@ -11,9 +11,9 @@ import (
 // maxBackoffSteps keeps the pauses of an ordered feed within 8 units: a single attempt is no load on the receiver.
 const maxBackoffSteps = 4
 
-// link chains a message to the one before it. Both fields are cursors of GET /v1/parts?after=. They name the store's
-// history too, because a database that went back in time gives revisions out again. A part that is sent out of turn has
-// the zero link.
+// link chains a message to the one before it. Both fields are cursors of GET /v1/parts/changes?cursor=. They name the
+// store's history too, because a database that went back in time gives revisions out again. A part that is sent out of
+// turn has the zero link.
 type link struct {
 	Cursor   string `json:"cursor"`
 	Previous string `json:"previous"` // empty for the first message, and the first of a replay

@@ -42,7 +42,7 @@ func (g *accessService) CreateKey(
 		Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()),
 		Http:      g.srv.advertisedAddresses(g.srv.HTTPAddr()),
 		Ca:        g.srv.trustedCAs(),
-		Plain:     !g.srv.cfg.RequiresAuth(g.srv.cfg.GRPCAddress),
+		Plaintext: !g.srv.cfg.RequiresAuth(g.srv.cfg.GRPCAddress),
 	}, nil
 }
 

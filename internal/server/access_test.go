@@ -240,10 +240,10 @@ func TestOtherLinesAreHidden(t *testing.T) {
 		if _, err := results.GetResult(ctx, &assayv1.GetResultRequest{Id: string(r.ID)}); status.Code(err) != want {
 			t.Errorf("a result of %s: got %v, want %v", line, err, want)
 		}
-		word := &assayv1.Word{Id: "w", Kind: "judged_good"}
-		if _, err := results.Dispose(
+		word := &assayv1.NewDisposition{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD}
+		if _, err := results.RecordDispositions(
 			ctx,
-			&assayv1.DisposeRequest{Id: string(r.ID), Words: []*assayv1.Word{word}},
+			&assayv1.RecordDispositionsRequest{Id: string(r.ID), Dispositions: []*assayv1.NewDisposition{word}},
 		); status.Code(
 			err,
 		) != want {
@@ -270,7 +270,7 @@ func TestOtherLinesAreHidden(t *testing.T) {
 				t.Errorf("%s of a result of L4: got %d %s, want 404", what, resp.StatusCode, text)
 			}
 		}
-		_, err := parts.MayPass(ctx, &assayv1.MayPassRequest{Serial: "SN1", Line: line, Station: "s"})
+		_, err := parts.CheckInterlock(ctx, &assayv1.CheckInterlockRequest{Serial: "SN1", Line: line, Station: "s"})
 		if denied := status.Code(err) == codes.PermissionDenied; denied != (line == "L4") {
 			t.Errorf("the interlock of %s: got %v", line, err)
 		}

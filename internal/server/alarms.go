@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
@@ -67,13 +66,22 @@ func (s *Server) alarmEvents(
 	r *assayv1.ListAlarmEventsRequest,
 ) (*assayv1.ListAlarmEventsResponse, error) {
 	q := alarmQuery(ctx, r.GetLine(), r.GetStation())
-	q.Before = r.GetBefore()
-	q.Limit = int(r.GetLimit())
+	size, before, err := parsePage(r)
+	if err != nil {
+		return nil, err
+	}
+	q.Before = before
+	q.Limit = size
 	events, err := s.deps.Alarms.AlarmHistory(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("list alarm events: %w", err)
 	}
-	return &assayv1.ListAlarmEventsResponse{Events: proto.FromAlarms(events)}, nil
+
+	resp := &assayv1.ListAlarmEventsResponse{Events: proto.FromAlarms(events)}
+	if len(events) == size {
+		resp.NextPageToken = pageToken(events[size-1].Event)
+	}
+	return resp, nil
 }
 
 // routeAlarms adds the REST endpoints of AlarmService.
@@ -92,15 +100,10 @@ func (s *Server) routeAlarms(mux *router) {
 	mux.HandleFunc("GET /v1/alarms/events", func(w http.ResponseWriter, r *http.Request) {
 		req := &assayv1.ListAlarmEventsRequest{}
 		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"line":    textField(&req.Line),
-			"station": textField(&req.Station),
-			"limit":   numberField(&req.Limit),
-			"before": func(v string) (err error) {
-				if req.Before, err = strconv.ParseUint(v, 10, 64); err != nil {
-					return fmt.Errorf("%w: %q is not the number of an event", inspection.ErrInvalid, v)
-				}
-				return nil
-			},
+			"line":       textField(&req.Line),
+			"station":    textField(&req.Station),
+			"page_size":  numberField(&req.PageSize),
+			"page_token": textField(&req.PageToken),
 		})
 		var resp *assayv1.ListAlarmEventsResponse
 		if err == nil {

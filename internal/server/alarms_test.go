@@ -27,7 +27,7 @@ func (a alarms) AlarmHistory(_ context.Context, q inspection.AlarmQuery) ([]insp
 func TestLineCredentialsSeeOnlyTheirAlarms(t *testing.T) {
 	g := openGuarded(t)
 	key := g.key(t, access.Principal{Name: "mes", Role: access.MES, Lines: []string{"L9"}})
-	for path, own := range map[string]bool{"": true, "/events": true, "?line=L3": false, "/events?line=L3&before=7&limit=5": false} {
+	for path, own := range map[string]bool{"": true, "/events": true, "?line=L3": false, "/events?line=L3&page_token=7&page_size=5": false} {
 		_, body := g.request(t, "GET", "https://"+g.HTTPAddr()+"/v1/alarms"+path, key, "")
 		if strings.Contains(body, "L3") || strings.Contains(body, "L9") != own ||
 			!strings.Contains(body, "disk_space") {

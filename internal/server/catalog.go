@@ -50,23 +50,23 @@ func (g *modelService) ProfileModel(
 		return nil, g.srv.fail(ctx, "ProfileModel", fmt.Errorf("model %q: %w", r.GetName(), err))
 	}
 	out := &assayv1.ProfileModelResponse{
-		Model:      proto.FromModelRef(p.Model),
-		Device:     p.Device,
-		Throughput: fromPoint(p.Throughput),
-		Measured:   proto.FromTime(p.Measured),
-		Took:       durationpb.New(p.Took),
-		Cached:     p.Cached,
-		Complete:   p.Complete,
-		Loaded:     p.Loaded,
-		Waits:      p.Waits,
-		DriftRatio: p.DriftRatio,
-		Drifted:    p.Drifted,
-		Narrow:     fromEstimate(p.Narrow),
-		Wide:       fromEstimate(p.Wide),
-		Refused:    p.Refused,
+		Model:            proto.FromModelRef(p.Model),
+		Device:           p.Device,
+		Throughput:       fromPoint(p.Throughput),
+		Measured:         proto.FromTime(p.Measured),
+		Elapsed:          durationpb.New(p.Took),
+		Cached:           p.Cached,
+		Complete:         p.Complete,
+		Loaded:           p.Loaded,
+		ReloadPending:    p.Waits,
+		DriftRatio:       p.DriftRatio,
+		Drifted:          p.Drifted,
+		SingleThreaded:   fromEstimate(p.Narrow),
+		MultiThreaded:    fromEstimate(p.Wide),
+		RejectedVariants: p.Refused,
 	}
 	for _, q := range p.Surface {
-		out.Surface = append(out.Surface, fromPoint(q))
+		out.Points = append(out.Points, fromPoint(q))
 	}
 	if p.Idle != nil {
 		out.Idle = fromPoint(*p.Idle)
@@ -78,7 +78,7 @@ func fromPoint(p inspection.ProfilePoint) *assayv1.ProfilePoint {
 	return &assayv1.ProfilePoint{
 		Variant:          p.Variant,
 		Threads:          int32(p.Threads),
-		Callers:          int32(p.Callers),
+		Concurrency:      int32(p.Callers),
 		Batch:            int32(p.Batch),
 		Median:           durationpb.New(p.Median),
 		P99:              durationpb.New(p.P99),

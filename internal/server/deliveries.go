@@ -22,7 +22,7 @@ func (g *partService) ListDeliveries(
 		m := &assayv1.Delivery{
 			Name:         d.Name,
 			Url:          d.URL,
-			Behind:       int32(min(d.Behind, 1<<30)),
+			Backlog:      int32(min(d.Behind, 1<<30)),
 			FailingSince: proto.FromTime(d.FailingSince),
 			LastError:    d.LastError,
 			Refused:      int32(min(d.Refused, 1<<30)),

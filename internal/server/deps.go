@@ -120,7 +120,7 @@ type Parts interface {
 	// SetSerial sets the serial of a part that was measured without one. ErrNotFound, or ErrExists where it has another
 	// one.
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
-	// DisposePart applies Results.Dispose to each frame of a part.
+	// RecordPartDispositions applies Results.Dispose to each frame of a part.
 	DisposePart(
 		ctx context.Context,
 		id inspection.ResultID,

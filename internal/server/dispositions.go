@@ -10,21 +10,27 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func (g *resultService) Dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assayv1.DisposeResponse, error) {
+func (g *resultService) Dispose(
+	ctx context.Context,
+	r *assayv1.RecordDispositionsRequest,
+) (*assayv1.RecordDispositionsResponse, error) {
 	resp, err := g.srv.dispose(ctx, r)
 	if err != nil {
-		return nil, g.srv.fail(ctx, "Dispose", err)
+		return nil, g.srv.fail(ctx, "RecordDispositions", err)
 	}
 	return resp, nil
 }
 
 // dispose serves gRPC and HTTP.
-func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assayv1.DisposeResponse, error) {
+func (s *Server) dispose(
+	ctx context.Context,
+	r *assayv1.RecordDispositionsRequest,
+) (*assayv1.RecordDispositionsResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetWords())
+	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())
 	if err != nil {
 		return nil, err
 	}
@@ -32,17 +38,22 @@ func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assay
 	if err != nil {
 		return nil, fmt.Errorf("dispositions on result %s: %w", id, err)
 	}
-	return &assayv1.DisposeResponse{Result: s.result(res)}, nil
+	return &assayv1.RecordDispositionsResponse{Result: s.result(res)}, nil
 }
 
 // parseDispositions converts a request's dispositions and checks their author.
 func parseDispositions(
 	ctx context.Context,
 	operator string,
-	dispositions []*assayv1.Word,
+	dispositions []*assayv1.NewDisposition,
 ) ([]inspection.Disposition, error) {
 	if n := len(dispositions); n == 0 || n > inspection.MaxDispositions {
-		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, inspection.MaxDispositions)
+		return nil, fmt.Errorf(
+			"%w: dispositions holds %d: give 1 to %d",
+			inspection.ErrInvalid,
+			n,
+			inspection.MaxDispositions,
+		)
 	}
 	by, err := operatorOf(ctx, operator)
 	if err != nil {
@@ -68,7 +79,11 @@ func operatorOf(ctx context.Context, operator string) (string, error) {
 	return by, nil
 }
 
-// handleDispose reads {operator, words: [{id, kind, ...}]}, the fields of DisposeRequest without the result's id.
-func (s *Server) handleDispose(r *http.Request, body *assayv1.DisposeRequest) (*assayv1.DisposeResponse, error) {
+// handleDispose reads {operator, dispositions: [{id, kind, ...}]}, the fields of RecordDispositionsRequest without the
+// result's id.
+func (s *Server) handleDispose(
+	r *http.Request,
+	body *assayv1.RecordDispositionsRequest,
+) (*assayv1.RecordDispositionsResponse, error) {
 	return s.dispose(r.Context(), body)
 }

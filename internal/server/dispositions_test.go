@@ -16,11 +16,11 @@ func TestDispositionsOverHTTP(t *testing.T) {
 	d := open(t, nil)
 	d.results.rows = rows(1)
 	path := "/v1/results/" + string(d.results.rows[0].ID) + "/dispositions"
-	code, text := d.do(t, "POST", path, `{"operator": "Li Wei\n", "words": [
-		{"id": "a", "kind": "false_call", "judgement": 1, "defect_id": 2, "comment": "dust", "revision": "7"},
-		{"id": "b", "kind": "escape", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
-		{"id": "c", "kind": "withdrawn", "of": "a"}]}`)
-	var got assayv1.DisposeResponse
+	code, text := d.do(t, "POST", path, `{"operator": "Li Wei\n", "dispositions": [
+		{"id": "a", "kind": "DISPOSITION_KIND_FALSE_CALL", "judgement": 1, "defect_id": 2, "comment": "dust", "revision": "7"},
+		{"id": "b", "kind": "DISPOSITION_KIND_ESCAPE", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
+		{"id": "c", "kind": "DISPOSITION_KIND_WITHDRAWN", "withdrawnId": "a"}]}`)
+	var got assayv1.RecordDispositionsResponse
 	if err := protojson.Unmarshal(
 		[]byte(text),
 		&got,
@@ -31,17 +31,19 @@ func TestDispositionsOverHTTP(t *testing.T) {
 	first := got.Result.Dispositions[0]
 	second := got.Result.Dispositions[1]
 	third := got.Result.Dispositions[2]
-	if first.Id != "a" || first.Kind != "false_call" || first.Judgement != 1 || first.DefectId != 2 ||
+	if first.Id != "a" || first.Kind != assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL || first.Judgement != 1 ||
+		first.DefectId != 2 ||
 		first.Comment != "dust" ||
 		first.Operator != "Li Wei" ||
 		first.At != nil ||
 		first.Revision != 7 {
 		t.Errorf("got %v, want what was sent, by Li Wei, with no time of the client's", first)
 	}
-	if second.Class != "open" || second.Code != "E7" || second.Box.GetY2() != 4.5 || !second.Blind || third.Of != "a" {
+	if second.Class != "open" || second.Code != "E7" || second.Box.GetY2() != 4.5 || !second.Blind ||
+		third.WithdrawnId != "a" {
 		t.Errorf("got %v and %v, want what was sent", second, third)
 	}
-	one := `{"operator":"Li","words":[{"id":"a","kind":"judged_good"}]}`
+	one := `{"operator":"Li","dispositions":[{"id":"a","kind":"DISPOSITION_KIND_JUDGED_GOOD"}]}`
 	for _, c := range []struct {
 		what, path, body string
 		headers          []string
@@ -51,12 +53,12 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"a page of somebody else", path, one, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 		{"an unknown result", "/v1/results/" + nobody + "/dispositions", one, nil, 404, "not found"},
 		{"no id", "/v1/results/x/dispositions", one, nil, 400, "32 hexadecimal digits"},
-		{"no JSON", path, "judged_good", nil, 400, "not a JSON object with operator and words"},
+		{"no JSON", path, "judged_good", nil, 400, "not a JSON object with operator and dispositions"},
 		{"a time of the client's", path, strings.Replace(one, `"kind"`, `"at":"2026-01-01T00:00:00Z","kind"`, 1), nil, 400, "at"},
 		{"two results", path, strings.Replace(one, "{", `{"id":"`+nobody+`",`, 1), nil, 400, "is part of the path"},
-		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "words holds 0"},
-		{"too much said", path, `{"operator":"Li","words":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "words holds 257"},
-		{"another word under an id", path, strings.Replace(one, "judged_good", "known", 1), nil, 409, "exists"},
+		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
+		{"too much said", path, `{"operator":"Li","dispositions":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "dispositions holds 257"},
+		{"another word under an id", path, strings.Replace(one, `"id":"a"`, `"id":"known"`, 1), nil, 409, "exists"},
 	} {
 		if code, text := d.do(
 			t,
@@ -69,7 +71,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		}
 	}
 	_, err := assayv1.NewResultServiceClient(d.conn).
-		Dispose(testContext(t), &assayv1.DisposeRequest{Id: nobody, Operator: "Li", Words: []*assayv1.Word{{Id: "a"}}})
+		RecordDispositions(testContext(t), &assayv1.RecordDispositionsRequest{Id: nobody, Operator: "Li", Dispositions: []*assayv1.NewDisposition{{Id: "a"}}})
 	if status.Code(err) != codes.NotFound {
 		t.Errorf("over gRPC, an unknown result: got %v, want NOT_FOUND", err)
 	}
@@ -83,7 +85,7 @@ func TestWhatIsOpenOverHTTP(t *testing.T) {
 	if err := protojson.Unmarshal(
 		[]byte(text),
 		&page,
-	); err != nil || page.Left != 3 || len(page.Results) != 1 ||
+	); err != nil || page.TotalSize != 3 || len(page.Results) != 1 ||
 		!d.results.last.Open {
 		t.Errorf("got %s, %v; want one result and 3 left", text, err)
 	}
@@ -101,10 +103,12 @@ func TestADispositionOfAnotherAuthorIsRefused(t *testing.T) {
 	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Reviewer}))
 	for operator, want := range map[string]codes.Code{"": codes.OK, "anna": codes.OK, "li": codes.PermissionDenied} {
 		g.results.rows = rows(1)
-		got, err := assayv1.NewResultServiceClient(g.secure).Dispose(ctx, &assayv1.DisposeRequest{
+		got, err := assayv1.NewResultServiceClient(g.secure).RecordDispositions(ctx, &assayv1.RecordDispositionsRequest{
 			Id:       string(g.results.rows[0].ID),
 			Operator: operator,
-			Words:    []*assayv1.Word{{Id: "w", Kind: "judged_good"}},
+			Dispositions: []*assayv1.NewDisposition{
+				{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD},
+			},
 		})
 		if status.Code(err) != want || err == nil && got.GetResult().GetDispositions()[0].GetOperator() != "anna" {
 			t.Errorf("anna sends a disposition by %q: got %v, %v; want %s", operator, got, err, want)

@@ -153,7 +153,7 @@ func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 		Filter: &assayv1.ResultFilter{},
 	}
 	fields := queryFields(&assayv1.ListResultsRequest{Filter: req.Filter})
-	for _, paging := range []string{"cursor", "page_size", "ascending"} {
+	for _, paging := range []string{"page_token", "page_size", "ascending"} {
 		delete(fields, paging)
 	}
 	fields["format"] = textField(&req.Format)

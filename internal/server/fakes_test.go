@@ -310,7 +310,7 @@ func (r *results) List(_ context.Context, q inspection.Query) (inspection.Page, 
 	r.last = q
 	start, err := strconv.Atoi(cmp.Or(q.Cursor, "0"))
 	if err != nil || start > len(r.rows) {
-		return inspection.Page{}, fmt.Errorf("%w: cursor is not of this query", inspection.ErrInvalid)
+		return inspection.Page{}, fmt.Errorf("%w: page_token is not of this query", inspection.ErrInvalid)
 	}
 	end := min(len(r.rows), start+cmp.Or(q.Limit, 100))
 	page := inspection.Page{Results: r.rows[start:end]}
@@ -330,7 +330,7 @@ func (r *results) Dispose(
 ) (inspection.Result, error) {
 	res, err := r.Get(ctx, id)
 	for _, w := range words {
-		if w.Kind == "known" {
+		if w.ID == "known" {
 			return res, inspection.ErrExists
 		}
 	}
@@ -660,7 +660,7 @@ func (c *camera) frame(seq uint64, image []byte, change ...func(*assayv1.FrameHe
 // Recv is the next message that is more than a sign of life.
 func (c *camera) Recv() (*assayv1.InspectResponse, error) {
 	for {
-		if m, err := c.BidiStreamingClient.Recv(); m.GetAlive() == nil {
+		if m, err := c.BidiStreamingClient.Recv(); m.GetHeartbeat() == nil {
 			return m, err
 		}
 	}

@@ -35,7 +35,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/results/{id}", s.handleResult)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
-	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s, "operator and words", s.handleDispose))
+	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s, "operator and dispositions", s.handleDispose))
 	mux.HandleFunc(
 		"GET /v1/members",
 		func(w http.ResponseWriter, r *http.Request) {

@@ -112,7 +112,7 @@ func TestHTTPResults(t *testing.T) {
 		[]byte(body),
 		&page,
 	); err != nil || resp.StatusCode != 200 || len(page.Results) != 2 ||
-		page.NextCursor != "2" {
+		page.NextPageToken != "2" {
 		t.Errorf("got %d %s (%v), want a page of 2", resp.StatusCode, body, err)
 	}
 	q := d.results.last
@@ -136,7 +136,7 @@ func TestHTTPResults(t *testing.T) {
 		"/v1/results?simulated=yes":          {400, "parameter simulated"},
 		"/v1/results?serial=%ff":             {400, "serial is not valid UTF-8"},
 		"/v1/results?serial=%zz":             {400, "not well formed"},
-		"/v1/results?cursor=zzz":             {400, "cursor"},
+		"/v1/results?page_token=zzz":         {400, "page_token"},
 		"/v1/results/nope":                   {400, "32 hexadecimal digits"},
 		"/v1/results/" + nobody:              {404, "not found"},
 		"/v1/results/" + nobody + "/image":   {404, "not found"},

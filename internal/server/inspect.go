@@ -223,14 +223,14 @@ func (st *stream) hello() error {
 func (st *stream) welcome(lastSent sentState) outgoing {
 	s := st.srv
 	w := &assayv1.Welcome{
-		Node:            s.cfg.Node,
-		MaxMessageBytes: uint64(s.cfg.MaxFrameBytes),
-		MaxPixels:       uint64(s.cfg.MaxPixels),
-		Credits:         uint32(s.cfg.Credits),
-		Peers:           lastSent.peers,
-		AliveEvery:      durationpb.New(heartbeatInterval),
-		CannotRecord:    lastSent.recording.DiskFailing,
-		DatabaseAway:    lastSent.recording.DatabaseAway,
+		Node:                s.cfg.Node,
+		MaxMessageBytes:     uint64(s.cfg.MaxFrameBytes),
+		MaxPixels:           uint64(s.cfg.MaxPixels),
+		Credits:             uint32(s.cfg.Credits),
+		Peers:               lastSent.peers,
+		HeartbeatInterval:   durationpb.New(heartbeatInterval),
+		CannotRecord:        lastSent.recording.DiskFailing,
+		DatabaseUnreachable: lastSent.recording.DatabaseAway,
 	}
 	for _, r := range s.deps.Catalog.Recipes() {
 		w.Recipes = append(w.Recipes, termsOf(r))
@@ -238,14 +238,14 @@ func (st *stream) welcome(lastSent sentState) outgoing {
 	if lastSent.orderChanged != nil {
 		w.Assigned = st.assigned(lastSent.recipe)
 	}
-	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeTerms) int {
+	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeSummary) int {
 		return cmp.Compare(a.Name, b.Name)
 	})
 	return outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}}}
 }
 
-func termsOf(r inspection.RecipeStatus) *assayv1.RecipeTerms {
-	return &assayv1.RecipeTerms{
+func termsOf(r inspection.RecipeStatus) *assayv1.RecipeSummary {
+	return &assayv1.RecipeSummary{
 		Name:     r.Recipe.Name,
 		Recipe:   proto.FromRecipeRef(r.Recipe.Ref()),
 		Fallback: proto.FromVerdict(r.Recipe.Fallback),

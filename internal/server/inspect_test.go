@@ -508,12 +508,12 @@ func TestInspectSendsHeartbeats(t *testing.T) {
 		return answer(job, inspection.Pass, inspection.ReasonNone), nil
 	}
 	c := d.dial(t, "cam")
-	if c.welcome.GetAliveEvery().AsDuration() <= 0 {
+	if c.welcome.GetHeartbeatInterval().AsDuration() <= 0 {
 		t.Error("Welcome promises no sign of life")
 	}
 	c.frame(1, []byte("x"))
 	for range 2 {
-		if m, err := c.BidiStreamingClient.Recv(); err != nil || m.GetAlive() == nil {
+		if m, err := c.BidiStreamingClient.Recv(); err != nil || m.GetHeartbeat() == nil {
 			t.Errorf("got %v and %v, want a sign of life", m, err)
 		}
 	}

@@ -169,8 +169,8 @@ func (s *Server) routeJobs(mux *router) {
 }
 
 // assigned returns the message that announces the recipe of the station's job order.
-func (st *stream) assigned(recipe string) *assayv1.Assigned {
-	m := &assayv1.Assigned{}
+func (st *stream) assigned(recipe string) *assayv1.RecipeAssignment {
+	m := &assayv1.RecipeAssignment{}
 	for _, r := range st.srv.deps.Catalog.Recipes() {
 		if recipe != "" && r.Recipe.Name == recipe {
 			m.Recipe = termsOf(r)

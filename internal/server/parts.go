@@ -46,7 +46,7 @@ func (g *partService) WatchParts(
 ) error {
 	ctx, cancel := g.srv.untilDrained(stream.Context())
 	defer cancel()
-	for after := r.GetAfter(); ; {
+	for after := r.GetCursor(); ; {
 		resp, err := g.srv.partsAfter(ctx, r, after, maxWait)
 		switch {
 		case errors.Is(context.Cause(ctx), errDraining):
@@ -63,10 +63,13 @@ func (g *partService) WatchParts(
 	}
 }
 
-func (g *partService) MayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assayv1.MayPassResponse, error) {
+func (g *partService) MayPass(
+	ctx context.Context,
+	r *assayv1.CheckInterlockRequest,
+) (*assayv1.CheckInterlockResponse, error) {
 	resp, err := g.srv.mayPass(ctx, r)
 	if err != nil {
-		return nil, g.srv.fail(ctx, "MayPass", err)
+		return nil, g.srv.fail(ctx, "CheckInterlock", err)
 	}
 	return resp, nil
 }
@@ -84,7 +87,7 @@ func (s *Server) part(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.
 }
 
 func (s *Server) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
-	q, err := partQuery(r.GetFilter(), r.GetPageSize(), r.GetCursor())
+	q, err := partQuery(r.GetFilter(), r.GetPageSize(), r.GetPageToken())
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +95,7 @@ func (s *Server) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*a
 	if err != nil {
 		return nil, fmt.Errorf("list parts: %w", err)
 	}
-	resp := &assayv1.ListPartsResponse{NextCursor: page.Next}
+	resp := &assayv1.ListPartsResponse{NextPageToken: page.Next}
 	for _, p := range page.Parts {
 		resp.Parts = append(resp.Parts, proto.FromPart(p))
 	}
@@ -156,7 +159,10 @@ func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection
 }
 
 // mayPass is the interlock. An error never lets a part pass.
-func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assayv1.MayPassResponse, error) {
+func (s *Server) mayPass(
+	ctx context.Context,
+	r *assayv1.CheckInterlockRequest,
+) (*assayv1.CheckInterlockResponse, error) {
 	q, err := partQuery(
 		&assayv1.PartFilter{
 			Serial:  r.GetSerial(),
@@ -200,12 +206,12 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 	return resp, nil
 }
 
-func fromPassage(p inspection.InterlockResult) *assayv1.MayPassResponse {
-	return &assayv1.MayPassResponse{
-		Yes:      p.Yes,
-		Refusal:  string(p.Refusal),
-		Why:      p.Why,
-		Answered: timestamppb.Now(),
+func fromPassage(p inspection.InterlockResult) *assayv1.CheckInterlockResponse {
+	return &assayv1.CheckInterlockResponse{
+		Allowed:   p.Yes,
+		Refusal:   string(p.Refusal),
+		Detail:    p.Why,
+		CheckedAt: timestamppb.Now(),
 	}
 }
 
@@ -225,8 +231,8 @@ func (s *Server) routeParts(mux *router) {
 		"POST /v1/parts/{id}/dispositions",
 		withBody(
 			s,
-			"operator and words",
-			func(r *http.Request, body *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
+			"operator and dispositions",
+			func(r *http.Request, body *assayv1.RecordPartDispositionsRequest) (*assayv1.RecordPartDispositionsResponse, error) {
 				return s.disposePart(r.Context(), body)
 			},
 		),
@@ -243,6 +249,7 @@ func (s *Server) routeParts(mux *router) {
 		),
 	)
 	mux.HandleFunc("GET /v1/parts", s.handleParts)
+	mux.HandleFunc("GET /v1/parts/changes", s.handlePartChanges)
 	mux.HandleFunc("GET /v1/parts/{id}", func(w http.ResponseWriter, r *http.Request) {
 		resp, err := s.part(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})
 		if err != nil {
@@ -254,68 +261,60 @@ func (s *Server) routeParts(mux *router) {
 	mux.HandleFunc("GET /v1/interlock", s.handleInterlock)
 }
 
-// handleParts lists parts, or with after the changes from there on.
+// partFilterFields maps each parameter of a part filter to a setter on f.
+func partFilterFields(f *assayv1.PartFilter) map[string]func(string) error {
+	return map[string]func(string) error{
+		"serial":     textField(&f.Serial),
+		"line":       textField(&f.Line),
+		"station":    textField(&f.Station),
+		"lot":        textField(&f.Lot),
+		"work_order": textField(&f.WorkOrder),
+		"product":    textField(&f.Product),
+		"recipe":     textField(&f.Recipe),
+		"run_id":     textField(&f.RunId),
+		"verdict":    verdictField(&f.Verdicts),
+		"from":       timeField(&f.From),
+		"to":         timeField(&f.To),
+	}
+}
+
+// handleParts returns a page of parts.
 func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
-	f := &assayv1.PartFilter{}
-	list := &assayv1.ListPartsRequest{}
-	list.Filter = f
-	var after string
-	var wait time.Duration
-	fields := map[string]func(string) error{
-		"verdict":   verdictField(&f.Verdicts),
-		"from":      timeField(&f.From),
-		"to":        timeField(&f.To),
-		"cursor":    textField(&list.Cursor),
-		"page_size": numberField(&list.PageSize),
-		"after":     textField(&after),
-		"wait": func(v string) (err error) {
-			if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxWait {
-				return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxWait)
-			}
-			return nil
-		},
+	req := &assayv1.ListPartsRequest{Filter: &assayv1.PartFilter{}}
+	fields := partFilterFields(req.Filter)
+	fields["page_size"] = numberField(&req.PageSize)
+	fields["page_token"] = textField(&req.PageToken)
+	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+		s.failHTTP(w, r, err)
+		return
 	}
-	for name, field := range map[string]*string{
-		"serial":     &f.Serial,
-		"line":       &f.Line,
-		"station":    &f.Station,
-		"lot":        &f.Lot,
-		"work_order": &f.WorkOrder,
-		"product":    &f.Product,
-		"recipe":     &f.Recipe,
-		"run_id":     &f.RunId,
-	} {
-		fields[name] = textField(field)
-	}
-	err := readQuery(r.URL.RawQuery, fields)
-	changes := r.URL.Query().Has("after")
-	switch {
-	case err != nil:
-	case !changes && wait > 0:
-		err = fmt.Errorf(
-			"%w: wait needs after: give the cursor of the answer before, 0 for the first change, "+
-				"or after= for what comes from now on",
-			inspection.ErrInvalid,
-		)
-	case changes && list.GetCursor() != "":
-		err = fmt.Errorf(
-			"%w: after and cursor exclude each other: one is for changes, one for pages",
-			inspection.ErrInvalid,
-		)
-	}
+
+	resp, err := s.listParts(r.Context(), req)
 	if err != nil {
 		s.failHTTP(w, r, err)
 		return
 	}
-	if !changes {
-		resp, err := s.listParts(r.Context(), list)
-		if err != nil {
-			s.failHTTP(w, r, err)
-			return
+	s.writeMessage(w, r, resp)
+}
+
+// handlePartChanges is the long-polling form of WatchParts: it returns the changes after a cursor.
+func (s *Server) handlePartChanges(w http.ResponseWriter, r *http.Request) {
+	req := &assayv1.WatchPartsRequest{Filter: &assayv1.PartFilter{}}
+	var wait time.Duration
+	fields := partFilterFields(req.Filter)
+	fields["page_size"] = numberField(&req.PageSize)
+	fields["cursor"] = textField(&req.Cursor)
+	fields["wait"] = func(v string) (err error) {
+		if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxWait {
+			return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxWait)
 		}
-		s.writeMessage(w, r, resp)
+		return nil
+	}
+	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+		s.failHTTP(w, r, err)
 		return
 	}
+
 	// The read timeout would cancel the long poll.
 	if err := http.NewResponseController(w).SetReadDeadline(time.Time{}); err != nil {
 		s.failHTTP(w, r, fmt.Errorf("clear the read deadline: %w", err))
@@ -323,7 +322,7 @@ func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := s.untilDrained(r.Context())
 	defer cancel()
-	resp, err := s.partsAfter(ctx, &assayv1.WatchPartsRequest{Filter: f, PageSize: list.GetPageSize()}, after, wait)
+	resp, err := s.partsAfter(ctx, req, req.GetCursor(), wait)
 	if errors.Is(context.Cause(ctx), errDraining) {
 		err = inspection.ErrClosed
 	}
@@ -336,7 +335,7 @@ func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
 
 // handleInterlock answers 200 for yes, and for nothing else.
 func (s *Server) handleInterlock(w http.ResponseWriter, r *http.Request) {
-	req := &assayv1.MayPassRequest{}
+	req := &assayv1.CheckInterlockRequest{}
 	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
 		"serial":  textField(&req.Serial),
 		"line":    textField(&req.Line),
@@ -344,7 +343,7 @@ func (s *Server) handleInterlock(w http.ResponseWriter, r *http.Request) {
 		"recipe":  textField(&req.Recipe),
 		"since":   timeField(&req.Since),
 	})
-	var resp *assayv1.MayPassResponse
+	var resp *assayv1.CheckInterlockResponse
 	if err == nil {
 		resp, err = s.mayPass(r.Context(), req)
 	}
@@ -353,7 +352,7 @@ func (s *Server) handleInterlock(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	httpStatus := http.StatusConflict
-	if resp.GetYes() {
+	if resp.GetAllowed() {
 		httpStatus = http.StatusOK
 	}
 	s.writeMessageAs(w, r, httpStatus, resp)

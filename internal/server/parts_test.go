@@ -121,7 +121,7 @@ func TestDeliveries(t *testing.T) {
 	if err != nil || len(resp.GetDeliveries()) != 1 {
 		t.Fatalf("got %v, %v", resp, err)
 	}
-	if m := resp.GetDeliveries()[0]; m.GetBehind() != 7 || m.GetFailingSince().GetSeconds() != 5 ||
+	if m := resp.GetDeliveries()[0]; m.GetBacklog() != 7 || m.GetFailingSince().GetSeconds() != 5 ||
 		m.GetLatestRefused()[0].GetId() != partID {
 		t.Errorf("got %v", m)
 	}
@@ -189,14 +189,21 @@ func TestInterlock(t *testing.T) {
 		if resp.StatusCode != want.status || !strings.Contains(body, want.word) {
 			t.Errorf("%s: got %d %s, want %d with %s", query, resp.StatusCode, body, want.status, want.word)
 		}
-		var answer struct{ Yes bool }
-		if err := json.Unmarshal([]byte(body), &answer); err != nil || answer.Yes != (want.status == http.StatusOK) {
+		var answer struct{ Allowed bool }
+		if err := json.Unmarshal(
+			[]byte(body),
+			&answer,
+		); err != nil ||
+			answer.Allowed != (want.status == http.StatusOK) {
 			t.Errorf("%s: got %s, %v; want yes only with 200", query, body, err)
 		}
 	}
 	client := assayv1.NewPartServiceClient(d.conn)
-	resp, err := client.MayPass(testContext(t), &assayv1.MayPassRequest{Serial: "BAD", Line: "l", Station: "s"})
-	if err != nil || resp.GetYes() || resp.GetRefusal() != "VERDICT" || resp.GetPart().GetRun() != 2 {
+	resp, err := client.CheckInterlock(
+		testContext(t),
+		&assayv1.CheckInterlockRequest{Serial: "BAD", Line: "l", Station: "s"},
+	)
+	if err != nil || resp.GetAllowed() || resp.GetRefusal() != "VERDICT" || resp.GetPart().GetRun() != 2 {
 		t.Errorf("by gRPC: got %v, %v; want a no that names run 2", resp, err)
 	}
 	d.parts.err = inspection.ErrNotReady
@@ -206,9 +213,9 @@ func TestInterlock(t *testing.T) {
 	); resp.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("without the record: got %d %s, want 503", resp.StatusCode, body)
 	}
-	if _, err := client.MayPass(
+	if _, err := client.CheckInterlock(
 		testContext(t),
-		&assayv1.MayPassRequest{Serial: "GOOD/1", Line: "l", Station: "s"},
+		&assayv1.CheckInterlockRequest{Serial: "GOOD/1", Line: "l", Station: "s"},
 	); status.Code(
 		err,
 	) != codes.Unavailable {
@@ -228,7 +235,7 @@ func TestPartsAreListed(t *testing.T) {
 	if resp.StatusCode != http.StatusOK {
 		t.Fatalf("got %d %s", resp.StatusCode, body)
 	}
-	for _, want := range []string{`"serial":"A"`, `"verdict":"VERDICT_UNDETERMINED"`, `"missing":["bottom"]`, `"resultIds":["` + partID + `"]`, `"nextCursor":"more"`} {
+	for _, want := range []string{`"serial":"A"`, `"verdict":"VERDICT_UNDETERMINED"`, `"missingViews":["bottom"]`, `"resultIds":["` + partID + `"]`, `"nextPageToken":"more"`} {
 		if !strings.Contains(strings.ReplaceAll(body, " ", ""), want) {
 			t.Errorf("got %s, want %s in it", body, want)
 		}
@@ -244,13 +251,13 @@ func TestPartsAreListed(t *testing.T) {
 		t.Errorf("by id: got %d %s", resp.StatusCode, body)
 	}
 	for path, want := range map[string]int{
-		"/v1/parts/A":                        http.StatusBadRequest,
-		"/v1/parts/" + partID[1:] + "0":      http.StatusNotFound,
-		"/v1/parts?seriel=A":                 http.StatusBadRequest,
-		"/v1/parts?wait=1s":                  http.StatusBadRequest,
-		"/v1/parts?after=0&wait=1h":          http.StatusBadRequest,
-		"/v1/parts?after=0&cursor=x":         http.StatusBadRequest,
-		"/v1/parts?after=0&page_size=100000": http.StatusBadRequest,
+		"/v1/parts/A":                                 http.StatusBadRequest,
+		"/v1/parts/" + partID[1:] + "0":               http.StatusNotFound,
+		"/v1/parts?seriel=A":                          http.StatusBadRequest,
+		"/v1/parts?wait=1s":                           http.StatusBadRequest,
+		"/v1/parts/changes?cursor=0&wait=1h":          http.StatusBadRequest,
+		"/v1/parts/changes?cursor=0&page_token=x":     http.StatusBadRequest,
+		"/v1/parts/changes?cursor=0&page_size=100000": http.StatusBadRequest,
 	} {
 		if resp, body := d.get(t, path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, body, want)
@@ -265,7 +272,7 @@ func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	d.parts.rows = []inspection.Part{partOf("A", inspection.Pass)}
 	if resp, body := d.get(
 		t,
-		"/v1/parts?after=0&wait=30s&station=s",
+		"/v1/parts/changes?cursor=0&wait=30s&station=s",
 	); resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) ||
 		!strings.Contains(body, `"cursor"`) {
 		t.Errorf("got %d %s, want the part and a cursor", resp.StatusCode, body)
@@ -276,13 +283,13 @@ func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	}
 	if resp, body := d.get(
 		t,
-		"/v1/parts?after=1&wait=1ms",
+		"/v1/parts/changes?cursor=1&wait=1ms",
 	); resp.StatusCode != http.StatusOK ||
 		strings.Contains(body, partID) {
 		t.Errorf("got %d %s, want no part", resp.StatusCode, body)
 	}
 	stream, err := assayv1.NewPartServiceClient(d.conn).
-		WatchParts(testContext(t), &assayv1.WatchPartsRequest{After: "0"})
+		WatchParts(testContext(t), &assayv1.WatchPartsRequest{Cursor: "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -299,7 +306,7 @@ func TestPartsAreWritten(t *testing.T) {
 	d.parts.rows = []inspection.Part{partOf("", inspection.Pass)}
 	serial := "/v1/parts/" + partID + "/serial"
 	words := "/v1/parts/" + partID + "/dispositions"
-	good := `{"operator":"Li","words":[{"id":"a","kind":"judged_good","code":"FC-7"}]}`
+	good := `{"operator":"Li","dispositions":[{"id":"a","kind":"DISPOSITION_KIND_JUDGED_GOOD","code":"FC-7"}]}`
 	for _, c := range []struct {
 		what, path, body string
 		headers          []string
@@ -314,7 +321,7 @@ func TestPartsAreWritten(t *testing.T) {
 		{"a serial of two parts", serial, `{"serial":"A","id":"` + nobody + `"}`, nil, 400, "is part of the path"},
 		{"an unknown part", "/v1/parts/" + nobody + "/serial", `{"serial":"A"}`, nil, 404, "not found"},
 		{"an unknown part's word", "/v1/parts/" + nobody + "/dispositions", good, nil, 404, "not found"},
-		{"no word", words, `{"operator":"Li"}`, nil, 400, "words holds 0"},
+		{"no word", words, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
 		{"another site's page gives a serial", serial, `{"serial":"A"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 		{"another site's page judges", words, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
@@ -341,9 +348,9 @@ func TestPartsAreWritten(t *testing.T) {
 	) != codes.AlreadyExists {
 		t.Errorf("a part with another serial: got %v, want ALREADY_EXISTS", err)
 	}
-	if _, err := client.DisposePart(
+	if _, err := client.RecordPartDispositions(
 		testContext(t),
-		&assayv1.DisposePartRequest{Id: partID},
+		&assayv1.RecordPartDispositionsRequest{Id: partID},
 	); status.Code(
 		err,
 	) != codes.InvalidArgument {

@@ -19,11 +19,11 @@ func (g *partService) SetSerial(ctx context.Context, r *assayv1.SetSerialRequest
 
 func (g *partService) DisposePart(
 	ctx context.Context,
-	r *assayv1.DisposePartRequest,
-) (*assayv1.DisposePartResponse, error) {
+	r *assayv1.RecordPartDispositionsRequest,
+) (*assayv1.RecordPartDispositionsResponse, error) {
 	resp, err := g.srv.disposePart(ctx, r)
 	if err != nil {
-		return nil, g.srv.fail(ctx, "DisposePart", err)
+		return nil, g.srv.fail(ctx, "RecordPartDispositions", err)
 	}
 	return resp, nil
 }
@@ -52,12 +52,15 @@ func (s *Server) setSerial(
 	return &assayv1.SetSerialResponse{Part: proto.FromPart(p)}, nil
 }
 
-func (s *Server) disposePart(ctx context.Context, r *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
+func (s *Server) disposePart(
+	ctx context.Context,
+	r *assayv1.RecordPartDispositionsRequest,
+) (*assayv1.RecordPartDispositionsResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetWords())
+	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())
 	if err != nil {
 		return nil, err
 	}
@@ -65,5 +68,5 @@ func (s *Server) disposePart(ctx context.Context, r *assayv1.DisposePartRequest)
 	if err != nil {
 		return nil, err // as above
 	}
-	return &assayv1.DisposePartResponse{Part: proto.FromPart(p)}, nil
+	return &assayv1.RecordPartDispositionsResponse{Part: proto.FromPart(p)}, nil
 }

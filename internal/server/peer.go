@@ -21,7 +21,7 @@ type peerService struct {
 }
 
 // Judge reports problems with the frame or this node in the answer. Only protocol errors return a status.
-func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.PeerAnswer]) error {
+func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.JudgeResponse]) error {
 	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
 		return status.Errorf(
 			codes.FailedPrecondition,
@@ -46,7 +46,7 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		)
 	}
 	job := proto.ToJob(frame, image, received)
-	answer := &assayv1.PeerAnswer{}
+	answer := &assayv1.JudgeResponse{}
 	var err error
 	if job.Recipe, job.Model, err = p.srv.deps.Peer.Prepared(
 		frame.GetJob().GetRecipeDigest(),
@@ -56,7 +56,7 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		err = p.judge(rpc.Context(), job, answer)
 	}
 	if err != nil {
-		answer.Outcome = &assayv1.PeerAnswer_Refusal{
+		answer.Outcome = &assayv1.JudgeResponse_Refusal{
 			Refusal: &assayv1.Refusal{Reason: string(inspection.ReasonFor(err)), Detail: toClientError(err).text},
 		}
 	}
@@ -64,12 +64,12 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		p.srv.metrics.forPeer(err)
 	}
 	answer.Forecast = proto.FromForecast(p.forecast(job))
-	answer.Took = proto.FromDuration(time.Since(received))
+	answer.Elapsed = proto.FromDuration(time.Since(received))
 	return rpc.SendAndClose(answer)
 }
 
 // judge runs a frame through the engine, unless the node is draining or over its in-flight byte limit.
-func (p *peerService) judge(ctx context.Context, job inspection.Job, answer *assayv1.PeerAnswer) (err error) {
+func (p *peerService) judge(ctx context.Context, job inspection.Job, answer *assayv1.JudgeResponse) (err error) {
 	s := p.srv
 	if s.isDraining() {
 		return fmt.Errorf("server: %w", inspection.ErrClosed)
@@ -86,7 +86,7 @@ func (p *peerService) judge(ctx context.Context, job inspection.Job, answer *ass
 		return err
 	})
 	if err == nil {
-		answer.Outcome = &assayv1.PeerAnswer_Judgement{Judgement: proto.FromJudgement(j)}
+		answer.Outcome = &assayv1.JudgeResponse_Judgement{Judgement: proto.FromJudgement(j)}
 	}
 	return err
 }

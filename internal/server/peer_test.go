@@ -37,7 +37,7 @@ func (e *engine) Forecast(job inspection.Job) inspection.Forecast {
 	return inspection.Forecast{Wait: time.Until(job.Deadline).Round(time.Hour), Takes: time.Second, Each: time.Second}
 }
 
-func (d *testServer) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.PeerAnswer, error) {
+func (d *testServer) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.JudgeResponse, error) {
 	t.Helper()
 	call, err := assayv1.NewPeerServiceClient(d.asNode).Judge(proto.WithProtocol(testContext(t), inspection.Protocol))
 	if err != nil {
@@ -163,7 +163,7 @@ func TestLocalCallersAreNoNodes(t *testing.T) {
 func TestAPeerOfAnotherProtocolIsRefused(t *testing.T) {
 	d := open(t, nil)
 	for protocol, ctx := range map[int]context.Context{0: testContext(t), 99: proto.WithProtocol(testContext(t), 99)} {
-		err := d.asNode.Invoke(ctx, "/assay.v1.PeerService/Judge", &assayv1.InspectRequest{}, &assayv1.PeerAnswer{})
+		err := d.asNode.Invoke(ctx, "/assay.v1.PeerService/Judge", &assayv1.InspectRequest{}, &assayv1.JudgeResponse{})
 		wantCode(t, "Judge", err, codes.FailedPrecondition, fmt.Sprint("has protocol ", protocol))
 	}
 }

@@ -66,7 +66,7 @@ func (s *Server) listProducts(ctx context.Context) (*assayv1.ListProductsRespons
 		resp.Products = append(resp.Products, proto.FromProduct(p))
 	}
 	if err := s.deps.Products.CanCreate(); err != nil {
-		resp.CannotCreate = err.Error()
+		resp.CreateRefusal = err.Error()
 	}
 	return resp, nil
 }

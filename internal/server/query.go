@@ -75,13 +75,13 @@ func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error 
 			f.Simulated, err = parseSimulated(v)
 			return err
 		},
-		"cursor":    textField(&req.Cursor),
-		"page_size": numberField(&req.PageSize),
-		"ascending": boolField(&req.Ascending),
-		"open":      boolField(&f.Open),
-		"held":      boolField(&f.Held),
-		"decided":   boolField(&f.Decided),
-		"flagged":   boolField(&f.Flagged),
+		"page_token": textField(&req.PageToken),
+		"page_size":  numberField(&req.PageSize),
+		"ascending":  boolField(&req.Ascending),
+		"open":       boolField(&f.Open),
+		"held":       boolField(&f.Held),
+		"decided":    boolField(&f.Decided),
+		"flagged":    boolField(&f.Flagged),
 	}
 	for name, field := range map[string]*string{
 		"serial":        &f.Serial,

@@ -143,7 +143,7 @@ func (s *Server) handleBulk(r *http.Request, body *assayv1.BulkDecisionRequest) 
 	}
 	d := inspection.Disposition{
 		Bulk:     body.GetId(),
-		Kind:     inspection.DispositionKind(body.GetKind()),
+		Kind:     proto.ToDispositionKind(body.GetKind()),
 		Operator: by,
 		Comment:  body.GetComment(),
 	}
@@ -176,7 +176,7 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 		}
 	}
 	switch {
-	case unseen == 0 || body.GetKind() != string(inspection.JudgedGood):
+	case unseen == 0 || body.GetKind() != assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD:
 		return nil
 	case !who.Role.May(access.Manage):
 		return fmt.Errorf(

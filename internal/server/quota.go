@@ -26,10 +26,10 @@ const (
 
 // lineCalls are the calls that a line waits for, beside those with the right Inspect or Assign.
 var lineCalls = map[string]bool{
-	"/assay.v1.PartService/MayPass": true,
-	"GET /v1/interlock":             true,
-	"/assay.v1.JobService/GetJob":   true,
-	"GET /v1/job":                   true,
+	"/assay.v1.PartService/CheckInterlock": true,
+	"GET /v1/interlock":                    true,
+	"/assay.v1.JobService/GetJob":          true,
+	"GET /v1/job":                          true,
 }
 
 // quotaKey names a quota. All local callers without a credential have the same.

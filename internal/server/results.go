@@ -117,7 +117,7 @@ func (s *Server) listResults(ctx context.Context, r *assayv1.ListResultsRequest)
 	if err != nil {
 		return nil, fmt.Errorf("list results: %w", err)
 	}
-	resp := &assayv1.ListResultsResponse{NextCursor: page.Next, Left: int32(page.Left)}
+	resp := &assayv1.ListResultsResponse{NextPageToken: page.Next, TotalSize: int32(page.Left)}
 	for _, res := range page.Results {
 		resp.Results = append(resp.Results, s.result(res))
 	}
@@ -194,7 +194,7 @@ func validQuery(q inspection.Query) error {
 	switch {
 	case len(q.Cursor) > maxCursor:
 		return fmt.Errorf(
-			"%w: cursor has %d bytes: give next_cursor of the page before as it came",
+			"%w: the page token or cursor has %d bytes: pass it on unchanged",
 			inspection.ErrInvalid,
 			len(q.Cursor),
 		)

@@ -114,7 +114,7 @@ func TestListResults(t *testing.T) {
 	for cursor := ""; ; {
 		page, err := client.ListResults(ctx, &assayv1.ListResultsRequest{
 			PageSize:  10,
-			Cursor:    cursor,
+			PageToken: cursor,
 			Ascending: true,
 			Filter: &assayv1.ResultFilter{
 				Serial:      "SN",
@@ -129,7 +129,7 @@ func TestListResults(t *testing.T) {
 		for _, r := range page.Results {
 			ids = append(ids, r.Id)
 		}
-		if cursor = page.NextCursor; cursor == "" {
+		if cursor = page.NextPageToken; cursor == "" {
 			break
 		}
 	}
@@ -150,8 +150,8 @@ func TestListResults(t *testing.T) {
 	}{
 		"page of -1":      {&assayv1.ListResultsRequest{PageSize: -1}, "page_size is -1"},
 		"page of 1001":    {&assayv1.ListResultsRequest{PageSize: 1001}, "page_size is 1001"},
-		"foreign cursor":  {&assayv1.ListResultsRequest{Cursor: "zzz"}, "cursor"},
-		"long cursor":     {&assayv1.ListResultsRequest{Cursor: strings.Repeat("9", 5000)}, "cursor has 5000 bytes"},
+		"foreign cursor":  {&assayv1.ListResultsRequest{PageToken: "zzz"}, "page_token"},
+		"long cursor":     {&assayv1.ListResultsRequest{PageToken: strings.Repeat("9", 5000)}, "cursor has 5000 bytes"},
 		"long serial":     {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: strings.Repeat("x", 300)}}, "serial has 300 bytes"},
 		"unknown verdict": {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Verdicts: []assayv1.Verdict{9}}}, "verdicts holds 9"},
 		"many verdicts":   {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Verdicts: make([]assayv1.Verdict, 99)}}, "verdicts holds 99 entries"},
@@ -235,19 +235,19 @@ func TestCatalogServices(t *testing.T) {
 	wantCode(t, "unknown version", err, codes.NotFound, "unknown model")
 
 	p, err := models.ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: "pcb-pair"})
-	if err != nil || p.Model.GetName() != "pcb-pair" || len(p.Surface) != 2 || p.Throughput.GetCallers() != 2 ||
+	if err != nil || p.Model.GetName() != "pcb-pair" || len(p.Points) != 2 || p.Throughput.GetConcurrency() != 2 ||
 		p.Idle != nil ||
 		!p.Cached ||
-		p.Waits {
+		p.ReloadPending {
 		t.Errorf("got profile %v, %v; want what was kept", p, err)
 	}
-	if p.GetTook().AsDuration() != 2*time.Second || p.GetMeasured().GetSeconds() != 1000 || !p.GetDrifted() ||
+	if p.GetElapsed().AsDuration() != 2*time.Second || p.GetMeasured().GetSeconds() != 1000 || !p.GetDrifted() ||
 		p.GetDriftRatio() != 1.3 ||
-		p.GetNarrow().GetP99().AsDuration() != 40*time.Millisecond {
+		p.GetSingleThreaded().GetP99().AsDuration() != 40*time.Millisecond {
 		t.Errorf("got profile %v, want when it was measured and how its runs differ", p)
 	}
 	p, err = models.ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: "pcb-pair", Version: "1", Measure: true})
-	if err != nil || p.Cached || !p.Waits || p.Idle.GetThreads() != 2 ||
+	if err != nil || p.Cached || !p.ReloadPending || p.Idle.GetThreads() != 2 ||
 		p.Idle.GetMedian().AsDuration() != 11*time.Millisecond ||
 		p.Idle.GetSamplesPerSecond() != 91 ||
 		p.Idle.GetRuns() != 8 {

@@ -40,7 +40,7 @@ func (g *stationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 			Phase:   assayv1.ArmPhase(s.Phase),
 			Ok:      s.OK,
 			Verdict: proto.FromVerdict(s.Verdict),
-			Why:     s.Why,
+			Detail:  s.Why,
 			Defects: uint32(s.Defects),
 			Fault:   s.Fault,
 		}

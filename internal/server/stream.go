@@ -153,7 +153,9 @@ func (st *stream) sendUpdates(lastSent sentState) {
 		case <-tick.C:
 			st.put(
 				outgoing{
-					msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Alive{Alive: &assayv1.Alive{}}},
+					msg: &assayv1.InspectResponse{
+						Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}},
+					},
 				},
 			)
 			if now := st.srv.deps.Recording(); now != lastSent.recording {

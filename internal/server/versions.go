@@ -21,9 +21,6 @@ import (
 // maxNote limits the author and reason in the audit trail, in bytes.
 const maxNote = 1000
 
-// maxHistory limits how many activations are returned.
-const maxHistory = 1000
-
 func (g *modelService) PushModel(
 	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
 ) error {
@@ -209,25 +206,42 @@ func (s *Server) remove(ctx context.Context, name, version string) error {
 }
 
 func (g *modelService) ListActivations(
-	_ context.Context,
+	ctx context.Context,
 	r *assayv1.ListActivationsRequest,
 ) (*assayv1.ListActivationsResponse, error) {
-	return g.srv.activations(r.GetName()), nil
+	resp, err := g.srv.activations(r)
+	if err != nil {
+		return nil, g.srv.fail(ctx, "ListActivations", err)
+	}
+	return resp, nil
 }
 
-func (s *Server) activations(name string) *assayv1.ListActivationsResponse {
+// activations pages by position, counted from the oldest entry, so that new entries do not shift a page.
+func (s *Server) activations(r *assayv1.ListActivationsRequest) (*assayv1.ListActivationsResponse, error) {
+	size, before, err := parsePage(r)
+	if err != nil {
+		return nil, err
+	}
+	rest := s.deps.Versions.Activations(r.GetName())
+	if before > 0 && before < uint64(len(rest)) {
+		rest = rest[len(rest)-int(before):]
+	}
+
 	resp := &assayv1.ListActivationsResponse{}
-	all := s.deps.Versions.Activations(name)
-	for _, a := range all[:min(len(all), maxHistory)] {
+	if len(rest) > size {
+		resp.NextPageToken = pageToken(uint64(len(rest) - size))
+		rest = rest[:size]
+	}
+	for _, a := range rest {
 		resp.Activations = append(resp.Activations, fromActivation(a))
 	}
-	return resp
+	return resp, nil
 }
 
 func fromActivation(a inspection.Activation) *assayv1.Activation {
 	return &assayv1.Activation{
 		Name:   a.Model,
-		Act:    string(a.Act),
+		Action: proto.FromActivationKind(a.Act),
 		From:   a.From,
 		To:     a.To,
 		Digest: a.Digest,
@@ -280,9 +294,18 @@ func (s *Server) routeVersions(mux *router) {
 		resp, _ := models.ListModels(r.Context(), &assayv1.ListModelsRequest{}) // never fails
 		s.writeMessage(w, r, resp)
 	})
-	mux.HandleFunc("GET /v1/activations", func(w http.ResponseWriter, r *http.Request) {
-		s.writeMessage(w, r, s.activations(r.URL.Query().Get("name")))
-	})
+	mux.Handle("GET /v1/activations", withoutBody(s, func(r *http.Request) (*assayv1.ListActivationsResponse, error) {
+		req := &assayv1.ListActivationsRequest{}
+		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+			"name":       textField(&req.Name),
+			"page_size":  numberField(&req.PageSize),
+			"page_token": textField(&req.PageToken),
+		})
+		if err != nil {
+			return nil, err
+		}
+		return s.activations(req)
+	}))
 	mux.HandleFunc("POST /v1/models/{name}/activate", s.handleActivate)
 	mux.HandleFunc("POST /v1/models/{name}/rollback", s.handleRollback)
 	mux.HandleFunc("DELETE /v1/models/{name}/versions/{version}", func(w http.ResponseWriter, r *http.Request) {

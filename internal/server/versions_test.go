@@ -298,7 +298,7 @@ func TestVersionsOverHTTP(t *testing.T) {
 		"/v1/models/pair/rollback",
 		`{"by":"ann"}`,
 	); code != 200 ||
-		!strings.Contains(text, `"act":"rollback"`) {
+		!strings.Contains(text, `"action":"ACTIVATION_ACTION_ROLLBACK"`) {
 		t.Errorf("rollback: got %d %s", code, text)
 	}
 	if code, text := d.do(

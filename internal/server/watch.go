@@ -65,12 +65,14 @@ func (e *resultStream) parse(r *http.Request) (err error) {
 	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
 	fields := queryFields(req)
 	delete(fields, "page_size")
+	delete(fields, "page_token")
+	fields["cursor"] = textField(&e.cursor)
 	delete(fields, "ascending")
 	fields["status"] = boolField(&e.withStatus)
 	if err := readQuery(r.URL.RawQuery, fields); err != nil {
 		return err
 	}
-	e.cursor = cmp.Or(r.Header.Get("Last-Event-ID"), req.GetCursor())
+	e.cursor = cmp.Or(r.Header.Get("Last-Event-ID"), e.cursor)
 	if e.query, err = proto.ToFilter(req.GetFilter()); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ func FromQuery(q inspection.Query) *assayv1.ListResultsRequest {
 	return &assayv1.ListResultsRequest{
 		Filter:    fromFilter(q),
 		PageSize:  int32(q.Limit),
-		Cursor:    q.Cursor,
+		PageToken: q.Cursor,
 		Ascending: q.Ascending,
 	}
 }

@@ -305,14 +305,14 @@ func (l *ledger) due() *question {
 
 // answered checks an answer. A yes must rest on a good run that is newer than each defect confirmed before the
 // question, and on a repair of each defect that the database had.
-func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time) {
+func (l *ledger) answered(q *question, a *assayv1.CheckInterlockResponse, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.row.Questions++
 	p := q.part
 	id, _ := strconv.Atoi(a.GetPart().GetRunId()) // 0 is a false yes
 	switch {
-	case !a.GetYes():
+	case !a.GetAllowed():
 		l.refused(q, a, id)
 	case q.shown > p.repairSent:
 		l.row.FalseYes++
@@ -339,9 +339,9 @@ func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time
 }
 
 // refused follows the remedy that a refusal names for a good part. id is that of the run that it rests on.
-func (l *ledger) refused(q *question, a *assayv1.MayPassResponse, id int) {
+func (l *ledger) refused(q *question, a *assayv1.CheckInterlockResponse, id int) {
 	p := q.part
-	p.refusal = a.GetRefusal() + " " + a.GetWhy()
+	p.refusal = a.GetRefusal() + " " + a.GetDetail()
 	// The verdict does not say so: it may be inherited, while the run's own defect still waits in a journal.
 	own := func(f *assayv1.StandingFinding) bool {
 		return f.GetPartId() == a.GetPart().GetId()
@@ -353,12 +353,12 @@ func (l *ledger) refused(q *question, a *assayv1.MayPassResponse, id int) {
 		return
 	}
 	inspected := id == q.last.id && a.GetPart().GetComplete()
-	if inspected && p.repaired < id && strings.Contains(a.GetWhy(), "assay parts repair") {
+	if inspected && p.repaired < id && strings.Contains(a.GetDetail(), "assay parts repair") {
 		l.bench = append(l.bench, p) // its repair was lost, or was recorded before a journal's FAIL
 		return
 	}
-	p.again = p.again || q.last.spoiled || inspected && strings.Contains(a.GetWhy(), "take a new image") ||
-		a.GetRefusal() == "IN_DOUBT" && strings.Contains(a.GetWhy(), "measured again")
+	p.again = p.again || q.last.spoiled || inspected && strings.Contains(a.GetDetail(), "take a new image") ||
+		a.GetRefusal() == "IN_DOUBT" && strings.Contains(a.GetDetail(), "measured again")
 }
 
 func (l *ledger) endWait(p *part, now time.Time) {

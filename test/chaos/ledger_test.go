@@ -17,8 +17,8 @@ func history(l *ledger, runs string) *part {
 	return p
 }
 
-func yesOn(run int) *assayv1.MayPassResponse {
-	return &assayv1.MayPassResponse{Yes: true, Part: &assayv1.Part{RunId: strconv.Itoa(run)}}
+func yesOn(run int) *assayv1.CheckInterlockResponse {
+	return &assayv1.CheckInterlockResponse{Allowed: true, Part: &assayv1.Part{RunId: strconv.Itoa(run)}}
 }
 
 func TestLedgerKnowsAFalseYes(t *testing.T) {
@@ -45,7 +45,7 @@ func TestLedgerDemandsARepair(t *testing.T) {
 		l := newLedger()
 		p := history(l, "b")
 		failed := &assayv1.Part{Id: "a", RunId: "1", Standing: []*assayv1.StandingFinding{{PartId: "a"}}}
-		l.answered(p.question(), &assayv1.MayPassResponse{Refusal: "VERDICT", Part: failed}, time.Now())
+		l.answered(p.question(), &assayv1.CheckInterlockResponse{Refusal: "VERDICT", Part: failed}, time.Now())
 		if repaired {
 			l.bench = append(l.bench, p)
 			l.repairRecorded(l.nextRepair(time.Now()))
@@ -113,7 +113,7 @@ func TestLedgerTimesAPartFromItsFirstGoodRun(t *testing.T) {
 		l.next(stations[0], began)
 	}
 	q := l.due()
-	l.answered(q, &assayv1.MayPassResponse{Refusal: "IN_DOUBT", Why: "must be measured again"}, began)
+	l.answered(q, &assayv1.CheckInterlockResponse{Refusal: "IN_DOUBT", Detail: "must be measured again"}, began)
 	again := l.next(stations[0], began.Add(yesWithin))
 	l.answered(q, yesOn(again.id), began.Add(yesWithin+time.Second))
 	if r := l.counts(); again.part != q.part || r.SlowestYes != yesWithin+time.Second || r.Failure() == "" {

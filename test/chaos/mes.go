@@ -64,18 +64,18 @@ func (r reply) decode(into protobuf.Message) error {
 // ask puts a question to a node's interlock, and reports whether it said yes or no.
 func (n *node) ask(q *question) bool {
 	r := n.get("/v1/interlock?line="+lineName+"&station="+q.part.station.name+"&serial="+q.part.serial, 5*time.Second)
-	a := &assayv1.MayPassResponse{}
+	a := &assayv1.CheckInterlockResponse{}
 	switch r.status {
 	case 0:
 		return false
 	case http.StatusServiceUnavailable:
-		a.Why = string(r.body)
+		a.Detail = string(r.body)
 	default:
 		if err := r.decode(a); err != nil {
 			n.plant.must(fmt.Errorf("the interlock of node %s: %w", n.name, err))
 		}
 	}
-	a.Yes = r.status == http.StatusOK
+	a.Allowed = r.status == http.StatusOK
 	n.plant.ledger.answered(q, a, time.Now())
 	return r.status != http.StatusServiceUnavailable
 }
@@ -111,7 +111,7 @@ var continueWith = regexp.MustCompile(`continue with cursor \\"([^\\]+)`)
 // follow keeps one cursor, and takes it to the next node whenever one fails.
 func (p *plant) follow() {
 	for cursor, at := "0", victim; syncutil.Sleep(p.ctx, 50*time.Millisecond); {
-		r := p.nodes[at].get("/v1/parts?wait=1s&page_size=1000&after="+url.QueryEscape(cursor), 3*time.Second)
+		r := p.nodes[at].get("/v1/parts/changes?wait=1s&page_size=1000&cursor="+url.QueryEscape(cursor), 3*time.Second)
 		var changes assayv1.WatchPartsResponse
 		if m := continueWith.FindSubmatch(r.body); m != nil && r.status == http.StatusBadRequest {
 			p.log.Info("the MES goes back", "from", cursor, "to", string(m[1]))
@@ -138,15 +138,15 @@ func (p *plant) audit() Row {
 	var parts []*assayv1.Part
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page assayv1.ListResultsResponse
-		p.must(p.a.get("/v1/results?page_size=1000&cursor="+url.QueryEscape(cursor), patience).decode(&page))
+		p.must(p.a.get("/v1/results?page_size=1000&page_token="+url.QueryEscape(cursor), patience).decode(&page))
 		results = append(results, page.GetResults()...)
-		cursor = page.GetNextCursor()
+		cursor = page.GetNextPageToken()
 	}
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page assayv1.ListPartsResponse
-		p.must(p.a.get("/v1/parts?page_size=1000&cursor="+url.QueryEscape(cursor), patience).decode(&page))
+		p.must(p.a.get("/v1/parts?page_size=1000&page_token="+url.QueryEscape(cursor), patience).decode(&page))
 		parts = append(parts, page.GetParts()...)
-		cursor = page.GetNextCursor()
+		cursor = page.GetNextPageToken()
 	}
 	p.mes.mu.Lock()
 	followed := maps.Clone(p.mes.parts)

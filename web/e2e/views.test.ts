@@ -28,7 +28,7 @@ const json = (r: Route, body: unknown, status = 200) => r.fulfill({ status, json
 
 /** The node answers with these boards, wherever it is asked for results. */
 async function answers(page: Page, results: Result[], left = results.length): Promise<void> {
-  await page.route(/\/v1\/results\?/, (r) => json(r, { results, nextCursor: '', left }))
+  await page.route(/\/v1\/results\?/, (r) => json(r, { results, nextPageToken: '', left }))
   await page.route(/\/v1\/results\/\w+$/, (r) =>
     json(r, { result: results.find((b) => r.request().url().endsWith(b.id)) }),
   )

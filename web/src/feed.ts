@@ -187,7 +187,7 @@ export class Feed {
         if (this.overtaking !== overtaking) return
         const all = list.results.map((r) => this.newest(r)),
           boards = all.filter((b) => matches(b, this.scope.filter))
-        cursor = list.nextCursor
+        cursor = list.nextPageToken
         if (cursor && pages < mostPages && !boards.some(wanted)) continue
         if (this.awaySince) this.connection++
         if (this.scope.list !== 'results')

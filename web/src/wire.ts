@@ -152,7 +152,7 @@ export interface Recipe {
 
 export interface ListResults {
   results: Result[]
-  nextCursor: string
+  nextPageToken: string
   left: number
 }
 

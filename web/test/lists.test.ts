@@ -87,7 +87,7 @@ test("the tiles of an image that may be another part's do not show enough", () =
 test('all pages are selected', async () => {
   const list = async (_: unknown, __: number, cursor: string) => ({
     results: [result(cursor || 'a', 1)],
-    nextCursor: cursor ? '' : 'b',
+    nextPageToken: cursor ? '' : 'b',
     left: 2,
   })
   expect([...(await selectAll({ list }, { list: 'queue', filter: {} })).keys()]).toEqual(['a', 'b'])

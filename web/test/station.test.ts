@@ -58,7 +58,7 @@ function fakeNode(boards: Result[]) {
     withdrawBulk: vi.fn<Node['withdrawBulk']>(),
     list: async () => ({
       results: boards.filter((b) => !b.dispositions.length),
-      nextCursor: '',
+      nextPageToken: '',
       left: boards.filter((b) => !b.dispositions.length).length,
     }),
     result: async (id: string) => boards.find((b) => b.id === id)!,

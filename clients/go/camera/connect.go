@@ -169,7 +169,7 @@ func (s *Stream) serve(l *link) (next *link, useful bool) {
 // tend looks after a link until it ends, and puts it away then, or until the way home is found.
 func (s *Stream) tend(l *link, found <-chan *link) (home *link) {
 	every := min(s.cfg.Stall/4, time.Second)
-	if promised := proto.ToDuration(l.welcome.GetAliveEvery()); promised > 0 {
+	if promised := proto.ToDuration(l.welcome.GetHeartbeatInterval()); promised > 0 {
 		every = min(every, promised/2)
 	}
 	every = max(every, time.Millisecond)
@@ -261,7 +261,7 @@ func (s *Stream) lookAfter(l *link, every time.Duration) {
 	// Looks are counted, and no time is measured: a camera that stood still itself heard nothing for that reason.
 	l.quiet++
 	if promised := proto.ToDuration(
-		l.welcome.GetAliveEvery(),
+		l.welcome.GetHeartbeatInterval(),
 	); promised > 0 &&
 		time.Duration(l.quiet)*every > maxQuiet*promised {
 		l.cancel(errSilent)
@@ -348,7 +348,7 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 		if err != nil {
 			continue
 		}
-		if s.warm(l) && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseAway() {
+		if s.warm(l) && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable() {
 			return l
 		}
 		l.close(inspection.ErrNotReady)

@@ -138,24 +138,24 @@ func (n *fakeNode) take(c *call, msg *assayv1.InspectRequest, image string) erro
 				return err
 			}
 		}
-		terms := &assayv1.RecipeTerms{
+		terms := &assayv1.RecipeSummary{
 			Name:     "board",
 			Fallback: assayv1.Verdict_VERDICT_REVIEW,
 			Budget:   durationpb.New(n.budget),
 			Ready:    n.cold == nil || !n.cold(),
 		}
 		w := &assayv1.Welcome{
-			Node:            n.addr,
-			MaxMessageBytes: n.limit,
-			Credits:         n.credits,
-			Peers:           n.peers,
-			AliveEvery:      proto.FromDuration(n.alive),
-			Recipes:         []*assayv1.RecipeTerms{terms},
+			Node:              n.addr,
+			MaxMessageBytes:   n.limit,
+			Credits:           n.credits,
+			Peers:             n.peers,
+			HeartbeatInterval: proto.FromDuration(n.alive),
+			Recipes:           []*assayv1.RecipeSummary{terms},
 		}
 		w.CannotRecord = n.full.Load()
-		w.DatabaseAway = n.away.Load()
+		w.DatabaseUnreachable = n.away.Load()
 		if m.Hello.GetRecipe() == "" {
-			w.Assigned = &assayv1.Assigned{Recipe: terms}
+			w.Assigned = &assayv1.RecipeAssignment{Recipe: terms}
 		}
 		return c.send(&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}})
 	case *assayv1.InspectRequest_Frame:

@@ -274,7 +274,7 @@ func (s *Stream) heard(l *link, resp *assayv1.InspectResponse) {
 	defer s.mu.Unlock()
 	l.quiet = 0
 	switch m := resp.GetMessage().(type) {
-	case *assayv1.InspectResponse_Alive:
+	case *assayv1.InspectResponse_Heartbeat:
 		return
 	case *assayv1.InspectResponse_Answer:
 		seq := m.Answer.GetSeq()
@@ -315,13 +315,13 @@ func (s *Stream) learn(w *assayv1.Welcome) {
 }
 
 // assign takes the terms of frames that nobody names a recipe for.
-func (s *Stream) assign(a *assayv1.Assigned) {
+func (s *Stream) assign(a *assayv1.RecipeAssignment) {
 	if delete(s.terms, ""); a.GetRecipe() != nil {
 		s.terms[""] = s.termsIn(a.GetRecipe())
 	}
 }
 
-func (s *Stream) termsIn(r *assayv1.RecipeTerms) terms {
+func (s *Stream) termsIn(r *assayv1.RecipeSummary) terms {
 	t := terms{fallback: proto.ToVerdict(r.GetFallback()), budget: proto.ToDuration(r.GetBudget())}
 	if !t.fallback.FallbackVerdict() {
 		t.fallback = inspection.Undetermined

@@ -555,8 +555,8 @@ func TestAssignedRecipe(t *testing.T) {
 				<-silent
 				return nil
 			}
-			next := &assayv1.Assigned{
-				Recipe: &assayv1.RecipeTerms{
+			next := &assayv1.RecipeAssignment{
+				Recipe: &assayv1.RecipeSummary{
 					Name:     "pump",
 					Fallback: assayv1.Verdict_VERDICT_FAIL,
 					Budget:   durationpb.New(20 * time.Millisecond),
@@ -693,14 +693,17 @@ func TestHangingNodeIsLeft(t *testing.T) {
 // A node that is busy still says that it lives, and is kept however long its answers take.
 func TestBusyNodeIsKept(t *testing.T) {
 	s := testStream(t, nil, "127.0.0.1:1")
-	l := &link{welcome: &assayv1.Welcome{AliveEvery: durationpb.New(time.Second)}}
+	l := &link{welcome: &assayv1.Welcome{HeartbeatInterval: durationpb.New(time.Second)}}
 	l.ctx, l.cancel = context.WithCancelCause(t.Context())
 	const every = time.Second / 2
 	for range 100 {
 		for range 2 * maxQuiet {
 			s.lookAfter(l, every)
 		}
-		s.heard(l, &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Alive{Alive: &assayv1.Alive{}}})
+		s.heard(
+			l,
+			&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}}},
+		)
 	}
 	if l.ctx.Err() != nil {
 		t.Fatalf("the node was left although it spoke: %v", context.Cause(l.ctx))

@@ -123,7 +123,7 @@ class Camera:
         self._configured, self._max_kept = list(addresses), max_kept
         self._addresses = self._configured  # and the other nodes that one of them named
         self._changed = threading.Condition()  # guards all below
-        self._terms: dict[str, pb.RecipeTerms] = {}  # by recipe; none until a node has answered
+        self._terms: dict[str, pb.RecipeSummary] = {}  # by recipe; none until a node has answered
         self._seq = itertools.count(1)
         self._kept: dict[int, _Frame] = {}  # by seq, the oldest first
         # By "announced" or "dropped" and seq, until recorded.
@@ -386,7 +386,7 @@ class Camera:
                     continue
                 patience = WELCOME
                 if link.welcome:
-                    patience = MAX_QUIET * link.welcome.alive_every.ToNanoseconds() / 1e9
+                    patience = MAX_QUIET * link.welcome.heartbeat_interval.ToNanoseconds() / 1e9
                 link.quiet += 1
                 if 0 < patience < link.quiet * LOOK:
                     link.cancel()
@@ -415,7 +415,7 @@ class Camera:
                 for message in _inspect(channel)(iter([hello]), timeout=WELCOME):
                     welcome = message.welcome
                     cold = any(r.name == self._hello.recipe and not r.ready for r in welcome.recipes)
-                    return not (cold or welcome.cannot_record or welcome.database_away)
+                    return not (cold or welcome.cannot_record or welcome.database_unreachable)
         except grpc.RpcError as e:
             log.debug("%s: %s", address, e)
         return False

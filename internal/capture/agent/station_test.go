@@ -69,9 +69,9 @@ func (s *station) answer(request *assayv1.InspectRequest) *assayv1.InspectRespon
 	response := &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Recorded{Recorded: recorded}}
 	switch m := request.Message.(type) {
 	case *assayv1.InspectRequest_Hello:
-		terms := &assayv1.RecipeTerms{Name: m.Hello.Recipe, Ready: true, Budget: durationpb.New(time.Hour)}
+		terms := &assayv1.RecipeSummary{Name: m.Hello.Recipe, Ready: true, Budget: durationpb.New(time.Hour)}
 		response.Message = &assayv1.InspectResponse_Welcome{
-			Welcome: &assayv1.Welcome{Credits: 4, Recipes: []*assayv1.RecipeTerms{terms}},
+			Welcome: &assayv1.Welcome{Credits: 4, Recipes: []*assayv1.RecipeSummary{terms}},
 		}
 	case *assayv1.InspectRequest_Frame:
 		s.records[m.Frame.Header.Recipe]++

@@ -73,7 +73,7 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 			); err != nil {
 				return err
 			}
-			if resp.GetPlain() {
+			if resp.GetPlaintext() {
 				fmt.Fprintln(
 					os.Stderr,
 					"assay: this node serves gRPC on loopback only, where no key is needed: "+
@@ -93,7 +93,7 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 				HTTP:      resp.GetHttp(),
 				Key:       resp.GetKey(),
 				CA:        resp.GetCa(),
-				Plain:     resp.GetPlain(),
+				Plain:     resp.GetPlaintext(),
 			})
 		},
 	}

@@ -191,7 +191,7 @@ func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 		dropped := up.Msg.GetDropped()
 		resp := &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{
 			Credits: 4,
-			Recipes: []*assayv1.RecipeTerms{
+			Recipes: []*assayv1.RecipeSummary{
 				{
 					Name:     "hasty",
 					Budget:   durationpb.New(n.budget),

@@ -79,7 +79,7 @@ func listDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 		}
 		cells = append(
 			cells,
-			[]string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state},
+			[]string{d.GetName(), fmt.Sprint(d.GetBacklog()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state},
 		)
 	}
 	if err := a.PrintGrid(

@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -103,14 +104,14 @@ func produce(ctx context.Context, a *cli.App, station string, boards synthetic.S
 			return nil
 		}
 		truth, _ := source.Truth(o.Frame.Serial)
-		_, err := results.Dispose(ctx, decideByTruth(o.Answer, truth))
+		_, err := results.RecordDispositions(ctx, decideByTruth(o.Answer, truth))
 		return err
 	})
 }
 
 // decideByTruth plays an operator who knows the planted defects.
-func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1.DisposeRequest {
-	req := &assayv1.DisposeRequest{Id: string(answer.ID), Operator: "simulated operator"}
+func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1.RecordDispositionsRequest {
+	req := &assayv1.RecordDispositionsRequest{Id: string(answer.ID), Operator: "simulated operator"}
 	for _, d := range answer.Judgement.Called() {
 		kind := inspection.FalseCall
 		box := image.Rect(int(d.Box.X1), int(d.Box.Y1), int(d.Box.X2), int(d.Box.Y2))
@@ -119,11 +120,11 @@ func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1
 		}) {
 			kind = inspection.RealDefect
 		}
-		req.Words = append(
-			req.Words,
-			&assayv1.Word{
+		req.Dispositions = append(
+			req.Dispositions,
+			&assayv1.NewDisposition{
 				Id:       fmt.Sprint("demo-", d.ID),
-				Kind:     string(kind),
+				Kind:     proto.FromDispositionKind(kind),
 				DefectId: int32(d.ID),
 			},
 		)

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/results"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -158,12 +159,12 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 		if lot.defective(serial) {
 			kind = inspection.JudgedBad
 		}
-		req := &assayv1.DisposeRequest{
-			Id:       string(id),
-			Operator: "Li Na",
-			Words:    []*assayv1.Word{{Id: "demo", Kind: string(kind)}},
+		req := &assayv1.RecordDispositionsRequest{
+			Id:           string(id),
+			Operator:     "Li Na",
+			Dispositions: []*assayv1.NewDisposition{{Id: "demo", Kind: proto.FromDispositionKind(kind)}},
 		}
-		if _, err := assayv1.NewResultServiceClient(conn).Dispose(ctx, req); err != nil {
+		if _, err := assayv1.NewResultServiceClient(conn).RecordDispositions(ctx, req); err != nil {
 			return a.Explain("record a decision", err)
 		}
 	}

@@ -390,7 +390,7 @@ func (r *evalRun) String() string {
 			t.GetSamplesPerSecond(),
 			r.raw.GetDevice(),
 			t.GetVariant(),
-			t.GetCallers(),
+			t.GetConcurrency(),
 			t.GetThreads(),
 			t.GetBatch(),
 		)
@@ -419,7 +419,7 @@ func (r *evalRun) json(f figures) map[string]any {
 			"device":             r.raw.GetDevice(),
 			"variant":            t.GetVariant(),
 			"threads":            t.GetThreads(),
-			"callers":            t.GetCallers(),
+			"callers":            t.GetConcurrency(),
 			"batch":              t.GetBatch(),
 		}
 	}

@@ -174,7 +174,7 @@ func eachResult(
 				return err
 			}
 		}
-		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
+		if req.PageToken = resp.GetNextPageToken(); req.PageToken == "" {
 			break
 		}
 	}

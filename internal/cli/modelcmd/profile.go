@@ -51,13 +51,13 @@ func profileCommand(a *cli.App) *cobra.Command {
 
 func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 	err := a.Table("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
-		for _, q := range p.GetSurface() {
+		for _, q := range p.GetPoints() {
 			fmt.Fprintf(
 				w,
 				"%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n",
 				q.GetVariant(),
 				q.GetThreads(),
-				q.GetCallers(),
+				q.GetConcurrency(),
 				q.GetBatch(),
 				millis(q.GetMedian()),
 				millis(q.GetP99()),
@@ -81,7 +81,7 @@ func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 		p.GetModel().GetVersion(),
 		p.GetDevice(),
 		cli.Time(p.GetMeasured().AsTime()),
-		p.GetTook().AsDuration().Round(time.Millisecond),
+		p.GetElapsed().AsDuration().Round(time.Millisecond),
 		how,
 	)
 	switch {
@@ -93,7 +93,7 @@ func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 			"idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent",
 		)
 	}
-	for _, refused := range p.GetRefused() {
+	for _, refused := range p.GetRejectedVariants() {
 		fmt.Fprintln(a.Out, "WARNING:", refused)
 	}
 	if !p.GetComplete() {
@@ -107,11 +107,11 @@ func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 	case !p.GetLoaded():
 		fmt.Fprintln(a.Out, "now: not loaded by this plan")
 		return nil
-	case p.GetWaits():
+	case p.GetReloadPending():
 		fmt.Fprintln(a.Out, "now: this plan takes effect when the model is next loaded")
 	}
-	describeRuns(a, "one thread", p.GetNarrow())
-	describeRuns(a, "all threads", p.GetWide())
+	describeRuns(a, "one thread", p.GetSingleThreaded())
+	describeRuns(a, "all threads", p.GetMultiThreaded())
 	if p.GetDrifted() {
 		fmt.Fprintf(a.Out, "DRIFT: its runs take %.2f times what was measured\n", p.GetDriftRatio())
 	}
@@ -135,7 +135,7 @@ func describeRuns(a *cli.App, by string, e *assayv1.RunEstimate) {
 func chosen(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
 	same := func(o *assayv1.ProfilePoint) bool {
 		return o != nil && o.GetVariant() == q.GetVariant() && o.GetThreads() == q.GetThreads() &&
-			o.GetCallers() == q.GetCallers() &&
+			o.GetConcurrency() == q.GetConcurrency() &&
 			o.GetBatch() == q.GetBatch()
 	}
 	var as []string

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -292,7 +293,10 @@ func historyCommand(a *cli.App) *cobra.Command {
 				a,
 				time.Minute,
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					resp, err := c.ListActivations(ctx, &assayv1.ListActivationsRequest{Name: strings.Join(args, "")})
+					resp, err := c.ListActivations(
+						ctx,
+						&assayv1.ListActivationsRequest{Name: strings.Join(args, ""), PageSize: 1000},
+					)
 					if err != nil {
 						return a.Explain("list activations", err)
 					}
@@ -317,7 +321,7 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 				x.GetTime().AsTime(),
 			),
 			cli.Plain(x.GetName()),
-			x.GetAct(),
+			proto.EnumName(x.GetAction()),
 			cli.Dash(x.GetFrom()),
 			cli.Dash(x.GetTo()),
 			fmt.Sprintf("%.12s", x.GetDigest()),

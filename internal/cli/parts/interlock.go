@@ -12,7 +12,7 @@ import (
 
 // InterlockCommand returns "assay interlock".
 func InterlockCommand(a *cli.App) *cobra.Command {
-	req := &assayv1.MayPassRequest{}
+	req := &assayv1.CheckInterlockRequest{}
 	var since string
 	cmd := &cobra.Command{
 		Use:   "interlock SERIAL --line LINE --station STATION",
@@ -39,7 +39,7 @@ func InterlockCommand(a *cli.App) *cobra.Command {
 			defer conn.Close()
 			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
-			resp, err := assayv1.NewPartServiceClient(conn).MayPass(ctx, req)
+			resp, err := assayv1.NewPartServiceClient(conn).CheckInterlock(ctx, req)
 			if err != nil {
 				return a.Explain("ask for part "+req.GetSerial(), err)
 			}
@@ -48,9 +48,14 @@ func InterlockCommand(a *cli.App) *cobra.Command {
 					return err
 				}
 			}
-			if !resp.GetYes() {
+			if !resp.GetAllowed() {
 				return &cli.CheckError{
-					Reason: fmt.Sprintf("%s may not pass: %s: %s", req.GetSerial(), resp.GetRefusal(), resp.GetWhy()),
+					Reason: fmt.Sprintf(
+						"%s may not pass: %s: %s",
+						req.GetSerial(),
+						resp.GetRefusal(),
+						resp.GetDetail(),
+					),
 				}
 			}
 			if !a.JSON {

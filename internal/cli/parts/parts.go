@@ -22,14 +22,14 @@ func Command(a *cli.App) *cobra.Command {
 	var when cli.PeriodFlags
 	var limit int
 	var all, watch bool
-	var cursor, bind string
+	var cursor, pageToken, bind string
 	cmd := &cobra.Command{
 		Use:   "parts [serial]",
 		Short: "List parts, or follow changes (--watch)",
 		Long: "List the newest parts or those of one serial, or follow changes with --watch. A part is one run: the\n" +
 			"frames of one measurement of a serial at one station. Simulated frames create no parts.\n\n" +
-			"--json prints one part per line. If --limit cuts the list, the last line is {\"next_cursor\":\n" +
-			"\"...\"}: pass it to --cursor with the same filter for the next page. --watch prints {\"parts\":\n" +
+			"--json prints one part per line. If --limit cuts the list, the last line is {\"next_page_token\":\n" +
+			"\"...\"}: pass it to --page-token with the same filter for the next page. --watch prints {\"parts\":\n" +
 			"[...], \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the\n" +
 			"first change.\n\n" +
 			"--bind assigns a serial that was read after inspection. It takes the id of any result of the part.\n\n" +
@@ -65,13 +65,13 @@ func Command(a *cli.App) *cobra.Command {
 				)
 			}
 			if watch {
-				return watchParts(cmd.Context(), a, client, &assayv1.WatchPartsRequest{Filter: filter, After: cursor})
+				return watchParts(cmd.Context(), a, client, &assayv1.WatchPartsRequest{Filter: filter, Cursor: cursor})
 			}
 			return listParts(
 				cmd.Context(),
 				a,
 				client,
-				&assayv1.ListPartsRequest{Filter: filter, Cursor: cursor},
+				&assayv1.ListPartsRequest{Filter: filter, PageToken: pageToken},
 				limit,
 				all,
 			)
@@ -84,7 +84,9 @@ func Command(a *cli.App) *cobra.Command {
 	flags.IntVarP(&limit, "limit", "n", 20, "show at most this many")
 	flags.BoolVar(&all, "all", false, "show all that match")
 	flags.BoolVar(&watch, "watch", false, "follow changes until interrupted")
-	flags.StringVar(&cursor, "cursor", "", "resume after this cursor")
+	flags.StringVar(&pageToken, "page-token", "", "continue a list with this token of the previous page")
+	flags.StringVar(&cursor, "cursor", "", "with --watch: resume after this cursor")
+	cmd.MarkFlagsMutuallyExclusive("page-token", "cursor")
 	flags.StringVar(&bind, "bind", "", "assign the serial to the part of this result id")
 	cmd.AddCommand(repairCommand(a))
 	return cmd
@@ -129,7 +131,7 @@ func partRow(p *assayv1.Part) []string {
 		cli.VerdictName(p.GetVerdict()),
 		p.GetLine() + "/" + p.GetStation(),
 		fmt.Sprint(p.GetRun()),
-		cli.Time(p.GetFirst().AsTime()),
+		cli.Time(p.GetFirstFrameAt().AsTime()),
 		cli.Dash(p.GetLot()),
 		p.GetId(),
 		DescribeViews(p),
@@ -142,7 +144,7 @@ func DescribeViews(p *assayv1.Part) string {
 	for _, v := range p.GetViews() {
 		views = append(views, strings.TrimSpace(v.GetView()+" "+cli.VerdictName(v.GetVerdict())))
 	}
-	for _, view := range p.GetMissing() {
+	for _, view := range p.GetMissingViews() {
 		state := " awaited"
 		if p.GetClosed() {
 			state = " missing"
@@ -177,14 +179,14 @@ func listParts(
 			return a.Explain("list parts", err)
 		}
 		rows = append(rows, resp.GetParts()...)
-		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
+		if req.PageToken = resp.GetNextPageToken(); req.PageToken == "" {
 			break
 		}
 	}
-	return printParts(a, rows, req.GetCursor())
+	return printParts(a, rows, req.GetPageToken())
 }
 
-// printParts prints a page, and the cursor of the next one.
+// printParts prints a page, and the token of the next one.
 func printParts(a *cli.App, rows []*assayv1.Part, next string) error {
 	if a.JSON {
 		for _, p := range rows {
@@ -195,7 +197,7 @@ func printParts(a *cli.App, rows []*assayv1.Part, next string) error {
 		if next == "" {
 			return nil
 		}
-		return a.PrintJSON(map[string]string{"next_cursor": next})
+		return a.PrintJSON(map[string]string{"next_page_token": next})
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(a.Out, "No part matches. Simulated frames make none.")
@@ -209,7 +211,7 @@ func printParts(a *cli.App, rows []*assayv1.Part, next string) error {
 		return err
 	}
 	if next != "" {
-		fmt.Fprintf(a.Out, "More match: continue with --cursor %s, or see --all.\n", next)
+		fmt.Fprintf(a.Out, "More match: continue with --page-token %s, or see --all.\n", next)
 	}
 	return nil
 }

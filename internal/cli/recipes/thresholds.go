@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -117,7 +118,7 @@ func scoreRows(w io.Writer, parts []*assayv1.ScoredPart) {
 	}
 	var counts [bins + 1][4]int // the first row is for parts without a score
 	for _, p := range parts {
-		truth := inspection.Truth(p.GetTruth())
+		truth := inspection.Truth(proto.EnumName(p.GetTruth()))
 		score := p.GetScore()
 		row := 0
 		if truth == inspection.TruthDefective {

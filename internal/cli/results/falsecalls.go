@@ -66,7 +66,7 @@ func saveFalseCalls(
 				}
 			}
 		}
-		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
+		if req.PageToken = resp.GetNextPageToken(); req.PageToken == "" {
 			break
 		}
 	}

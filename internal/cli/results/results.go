@@ -24,7 +24,7 @@ func Command(a *cli.App) *cobra.Command {
 	var flags resultFlags
 	var limit int
 	var all, watch, ascending bool
-	var cursor, heatmap, drawn, falseCalls string
+	var cursor, pageToken, heatmap, drawn, falseCalls string
 	cmd := &cobra.Command{
 		Use:   "results [id]",
 		Short: "List results, show one by id, or follow changes (--watch)",
@@ -82,7 +82,7 @@ func Command(a *cli.App) *cobra.Command {
 				client,
 				&assayv1.ListResultsRequest{
 					Filter:    filter,
-					Cursor:    cursor,
+					PageToken: pageToken,
 					Ascending: ascending,
 				},
 				limit,
@@ -95,7 +95,9 @@ func Command(a *cli.App) *cobra.Command {
 	cmd.Flags().BoolVar(&all, "all", false, "show all that match")
 	cmd.Flags().BoolVar(&ascending, "ascending", false, "oldest first")
 	cmd.Flags().BoolVar(&watch, "watch", false, "follow changes until interrupted")
-	cmd.Flags().StringVar(&cursor, "cursor", "", "resume after this cursor")
+	cmd.Flags().StringVar(&pageToken, "page-token", "", "continue a list with this token of the previous page")
+	cmd.Flags().StringVar(&cursor, "cursor", "", "with --watch: resume after this cursor")
+	cmd.MarkFlagsMutuallyExclusive("page-token", "cursor")
 	cmd.Flags().StringVar(&drawn, "picture", "", "write the result's annotated image to this PNG file")
 	cmd.Flags().StringVar(&falseCalls, "false-calls", "", "export the images of false calls to this folder")
 	cmd.Flags().StringVar(&heatmap, "heatmap", "", "write the heatmap of the result with this id to a file, as PNG")
@@ -105,8 +107,8 @@ func Command(a *cli.App) *cobra.Command {
 const resultsHelp = "List the newest results, show one by id, or follow changes with --watch. Simulated frames are\n" +
 	"excluded by default. In a cluster, any node shows the results of all nodes. SCORE is the highest\n" +
 	"recorded score, called or not; \"-\" means that none was recorded.\n\n" +
-	"--json prints one result per line. If --limit cuts the list, the last line is {\"next_cursor\":\n" +
-	"\"...\"}: pass it to --cursor with the same filter for the next page. --watch prints {\"result\":\n" +
+	"--json prints one result per line. If --limit cuts the list, the last line is {\"next_page_token\":\n" +
+	"\"...\"}: pass it to --page-token with the same filter for the next page. --watch prints {\"result\":\n" +
 	"..., \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the first\n" +
 	"result.\n\n" +
 	"--picture FILE writes one result's annotated image. Called defects are red (FAIL) or amber (REVIEW),\n" +
@@ -151,14 +153,14 @@ func listResults(
 			return a.Explain("list results", err)
 		}
 		rows = append(rows, resp.GetResults()...)
-		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
+		if req.PageToken = resp.GetNextPageToken(); req.PageToken == "" {
 			break
 		}
 	}
-	return printResults(a, rows, req.GetCursor(), req.GetFilter().GetHeld())
+	return printResults(a, rows, req.GetPageToken(), req.GetFilter().GetHeld())
 }
 
-// printResults prints a page, and the cursor of the next one.
+// printResults prints a page, and the token of the next one.
 func printResults(a *cli.App, rows []*assayv1.Result, next string, held bool) error {
 	if a.JSON {
 		for _, r := range rows {
@@ -169,7 +171,7 @@ func printResults(a *cli.App, rows []*assayv1.Result, next string, held bool) er
 		if next == "" {
 			return nil
 		}
-		return a.PrintJSON(map[string]string{"next_cursor": next})
+		return a.PrintJSON(map[string]string{"next_page_token": next})
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(a.Out, "No result matches. Simulated ones are shown with --simulated include.")
@@ -183,7 +185,7 @@ func printResults(a *cli.App, rows []*assayv1.Result, next string, held bool) er
 		return err
 	}
 	if next != "" {
-		fmt.Fprintf(a.Out, "More match: continue with --cursor %s, or see --all.\n", next)
+		fmt.Fprintf(a.Out, "More match: continue with --page-token %s, or see --all.\n", next)
 	}
 	return nil
 }
@@ -336,7 +338,7 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 		if r.GetSuperseded() {
 			fmt.Fprintln(w, "superseded\tby a later run: it awaits no review")
 		}
-		if r.GetIsSimulated() {
+		if r.GetSimulated() {
 			fmt.Fprintln(w, "simulated\tyes")
 		}
 	})
@@ -372,7 +374,7 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 		if steps := timingsOf(j.GetTimings()); steps != "" {
 			fmt.Fprintf(a.Out, "  ms: %s\n", steps)
 		}
-		if f := j.GetFacts(); f != nil {
+		if f := j.GetImageStats(); f != nil {
 			fmt.Fprintf(
 				a.Out,
 				"  image: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f",

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -50,7 +51,7 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 	cmd.Flags().BoolVar(&history, "history", false, "show each raise and clear instead of the active alarms")
 	cmd.Flags().StringVar(&req.Line, "line", "", "only alarms that concern this line")
 	cmd.Flags().StringVar(&req.Station, "station", "", "only alarms that concern this station")
-	cmd.Flags().Int32Var(&req.Limit, "limit", 100, "events to show with --history, at most 1000")
+	cmd.Flags().Int32Var(&req.PageSize, "limit", 100, "events to show with --history, at most 1000")
 	return cmd
 }
 
@@ -64,7 +65,7 @@ func listAlarms(a *cli.App, alarms []*assayv1.Alarm, none string) error {
 				a.Out,
 				"%s  %-7s  %s\n",
 				cli.Timestamp(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())),
-				alarm.GetState(),
+				proto.EnumName(alarm.GetState()),
 				describeAlarm(alarm),
 			)
 		} else if err := a.PrintProto(alarm); err != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -126,20 +127,27 @@ func (l line) send(serial string, jpegFile []byte) *inspection.Answer {
 }
 
 // decide inspects a cover, and records anna's decision under the id "first".
-func (l line) decide(number int, kind parts.Defect, decision string) string {
+func (l line) decide(number int, kind parts.Defect, decision inspection.DispositionKind) string {
 	id := string(l.inspect(number, kind).ID)
-	l.dispose(id, &assayv1.Word{Id: "first", Kind: decision})
+	l.dispose(id, &assayv1.NewDisposition{Id: "first", Kind: proto.FromDispositionKind(decision)})
 	return id
 }
 
 func (l line) withdraw(id, of string) {
-	l.dispose(id, &assayv1.Word{Id: "not " + of, Kind: "withdrawn", Of: of})
+	l.dispose(
+		id,
+		&assayv1.NewDisposition{
+			Id:          "not " + of,
+			Kind:        assayv1.DispositionKind_DISPOSITION_KIND_WITHDRAWN,
+			WithdrawnId: of,
+		},
+	)
 }
 
-func (l line) dispose(id string, w *assayv1.Word) {
+func (l line) dispose(id string, w *assayv1.NewDisposition) {
 	nodetest.Until(l.t, "the decision is recorded", func() error { // a journal may not have shipped the frame yet
-		req := &assayv1.DisposeRequest{Id: id, Operator: "anna", Words: []*assayv1.Word{w}}
-		_, err := assayv1.NewResultServiceClient(l.Conn()).Dispose(l.t.Context(), req)
+		req := &assayv1.RecordDispositionsRequest{Id: id, Operator: "anna", Dispositions: []*assayv1.NewDisposition{w}}
+		_, err := assayv1.NewResultServiceClient(l.Conn()).RecordDispositions(l.t.Context(), req)
 		return err
 	})
 }
@@ -158,7 +166,7 @@ var learnCover = &assayv1.LearnRequest{Name: "cover", By: "eve"}
 func (l line) learn(outcome string) *assayv1.LearningReport {
 	l.t.Helper()
 	resp, err := l.client().Learn(l.t.Context(), learnCover)
-	if err != nil || resp.GetReport().GetOutcome() != outcome {
+	if err != nil || proto.EnumName(resp.GetReport().GetOutcome()) != outcome {
 		l.t.Fatalf("got %v, %v; want %s", resp, err, outcome)
 	}
 	return resp.GetReport()

@@ -155,8 +155,8 @@ func TestRegionsThatHideThePartNeedAnOverride(t *testing.T) {
 	wantError(t, err, "set accept_hidden")
 	if made := must(
 		l.create(covers, aroundThePart, "accept_warnings=true", "accept_hidden=true"),
-	); made.GetHidden() <= 0.5 {
-		t.Errorf("the answer says that %g is hidden, want more than half", made.GetHidden())
+	); made.GetHiddenShare() <= 0.5 {
+		t.Errorf("the answer says that %g is hidden, want more than half", made.GetHiddenShare())
 	}
 }
 
@@ -243,7 +243,7 @@ func TestGradeFineLearnsDrawnDefects(t *testing.T) {
 		plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
 		l.dispose(
 			string(l.inspect(100+i, parts.MissingPlate).ID),
-			&assayv1.Word{Id: "drawn", Kind: "escape", Box: plate},
+			&assayv1.NewDisposition{Id: "drawn", Kind: assayv1.DispositionKind_DISPOSITION_KIND_ESCAPE, Box: plate},
 		)
 	}
 	r := l.learn("not_better") // version 1 finds these too

@@ -263,7 +263,7 @@ type Account struct {
 	// The lines that the account is limited to. Empty: all.
 	Lines   []string               `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`
 	Created *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=created,proto3" json:"created,omitempty"`
-	// Who made it.
+	// Who created it.
 	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -599,7 +599,7 @@ type Key struct {
 	// Unset: valid until revoked.
 	Expires *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expires,proto3" json:"expires,omitempty"`
 	Revoked bool                   `protobuf:"varint,8,opt,name=revoked,proto3" json:"revoked,omitempty"`
-	// Who made or revoked it last, and when.
+	// Who created or revoked it last, and when.
 	By            string                 `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`
 	At            *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -762,7 +762,7 @@ type CreateKeyResponse struct {
 	// Certificates to trust, as PEM. Empty: these addresses are loopback, and need neither TLS nor key.
 	Ca string `protobuf:"bytes,4,opt,name=ca,proto3" json:"ca,omitempty"`
 	// The gRPC addresses are loopback and do not use TLS.
-	Plain         bool `protobuf:"varint,5,opt,name=plain,proto3" json:"plain,omitempty"`
+	Plaintext     bool `protobuf:"varint,5,opt,name=plaintext,proto3" json:"plaintext,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -825,9 +825,9 @@ func (x *CreateKeyResponse) GetCa() string {
 	return ""
 }
 
-func (x *CreateKeyResponse) GetPlain() bool {
+func (x *CreateKeyResponse) GetPlaintext() bool {
 	if x != nil {
-		return x.Plain
+		return x.Plaintext
 	}
 	return false
 }
@@ -1041,13 +1041,13 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\x02at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"3\n" +
 	"\x10CreateKeyRequest\x12\x1f\n" +
-	"\x03key\x18\x01 \x01(\v2\r.assay.v1.KeyR\x03key\"}\n" +
+	"\x03key\x18\x01 \x01(\v2\r.assay.v1.KeyR\x03key\"\x85\x01\n" +
 	"\x11CreateKeyResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
 	"\taddresses\x18\x02 \x03(\tR\taddresses\x12\x12\n" +
 	"\x04http\x18\x03 \x03(\tR\x04http\x12\x0e\n" +
-	"\x02ca\x18\x04 \x01(\tR\x02ca\x12\x14\n" +
-	"\x05plain\x18\x05 \x01(\bR\x05plain\"\x11\n" +
+	"\x02ca\x18\x04 \x01(\tR\x02ca\x12\x1c\n" +
+	"\tplaintext\x18\x05 \x01(\bR\tplaintext\"\x11\n" +
 	"\x0fListKeysRequest\"5\n" +
 	"\x10ListKeysResponse\x12!\n" +
 	"\x04keys\x18\x01 \x03(\v2\r.assay.v1.KeyR\x04keys\"&\n" +

@@ -22,6 +22,56 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Whether an alarm is active.
+type AlarmState int32
+
+const (
+	AlarmState_ALARM_STATE_UNSPECIFIED AlarmState = 0
+	AlarmState_ALARM_STATE_RAISED      AlarmState = 1
+	AlarmState_ALARM_STATE_CLEARED     AlarmState = 2
+)
+
+// Enum value maps for AlarmState.
+var (
+	AlarmState_name = map[int32]string{
+		0: "ALARM_STATE_UNSPECIFIED",
+		1: "ALARM_STATE_RAISED",
+		2: "ALARM_STATE_CLEARED",
+	}
+	AlarmState_value = map[string]int32{
+		"ALARM_STATE_UNSPECIFIED": 0,
+		"ALARM_STATE_RAISED":      1,
+		"ALARM_STATE_CLEARED":     2,
+	}
+)
+
+func (x AlarmState) Enum() *AlarmState {
+	p := new(AlarmState)
+	*p = x
+	return p
+}
+
+func (x AlarmState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AlarmState) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_alarms_proto_enumTypes[0].Descriptor()
+}
+
+func (AlarmState) Type() protoreflect.EnumType {
+	return &file_assay_v1_alarms_proto_enumTypes[0]
+}
+
+func (x AlarmState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AlarmState.Descriptor instead.
+func (AlarmState) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{0}
+}
+
 // An alarm as of one of its two events.
 type Alarm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -29,9 +79,8 @@ type Alarm struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space or consumer_failing.
 	// Later versions may add kinds.
-	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	// raised or cleared.
-	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	Kind  string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	State AlarmState `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.AlarmState" json:"state,omitempty"`
 	// Both are empty for disk_space and consumer_failing, which concern all stations.
 	Line    string `protobuf:"bytes,4,opt,name=line,proto3" json:"line,omitempty"`
 	Station string `protobuf:"bytes,5,opt,name=station,proto3" json:"station,omitempty"`
@@ -43,7 +92,7 @@ type Alarm struct {
 	Message string `protobuf:"bytes,8,opt,name=message,proto3" json:"message,omitempty"`
 	// Wall clock. Order events by `event`.
 	RaisedAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=raised_at,json=raisedAt,proto3" json:"raised_at,omitempty"`
-	// Absent in state raised.
+	// Absent while it is raised.
 	ClearedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=cleared_at,json=clearedAt,proto3" json:"cleared_at,omitempty"`
 	// Rises with each event, with gaps. 0: the node could not record it yet.
 	Event         uint64 `protobuf:"varint,11,opt,name=event,proto3" json:"event,omitempty"`
@@ -95,11 +144,11 @@ func (x *Alarm) GetKind() string {
 	return ""
 }
 
-func (x *Alarm) GetState() string {
+func (x *Alarm) GetState() AlarmState {
 	if x != nil {
 		return x.State
 	}
-	return ""
+	return AlarmState_ALARM_STATE_UNSPECIFIED
 }
 
 func (x *Alarm) GetLine() string {
@@ -260,10 +309,10 @@ type ListAlarmEventsRequest struct {
 	// As in ListAlarmsRequest.
 	Line    string `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	Station string `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
-	// For the next page: the `event` of the previous page's last entry. 0: from the latest.
-	Before uint64 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"`
 	// 1 to 1000; 0 means 100.
-	Limit         int32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	PageSize int32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The previous page's next_page_token.
+	PageToken     string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -312,23 +361,25 @@ func (x *ListAlarmEventsRequest) GetStation() string {
 	return ""
 }
 
-func (x *ListAlarmEventsRequest) GetBefore() uint64 {
+func (x *ListAlarmEventsRequest) GetPageSize() int32 {
 	if x != nil {
-		return x.Before
+		return x.PageSize
 	}
 	return 0
 }
 
-func (x *ListAlarmEventsRequest) GetLimit() int32 {
+func (x *ListAlarmEventsRequest) GetPageToken() string {
 	if x != nil {
-		return x.Limit
+		return x.PageToken
 	}
-	return 0
+	return ""
 }
 
 type ListAlarmEventsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Events        []*Alarm               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Events []*Alarm               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -370,15 +421,22 @@ func (x *ListAlarmEventsResponse) GetEvents() []*Alarm {
 	return nil
 }
 
+func (x *ListAlarmEventsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 var File_assay_v1_alarms_proto protoreflect.FileDescriptor
 
 const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/alarms.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\x02\n" +
+	"\x15assay/v1/alarms.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x02\n" +
 	"\x05Alarm\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
-	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
-	"\x05state\x18\x03 \x01(\tR\x05state\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12*\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x14.assay.v1.AlarmStateR\x05state\x12\x12\n" +
 	"\x04line\x18\x04 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x05 \x01(\tR\astation\x12\x12\n" +
 	"\x04node\x18\x06 \x01(\tR\x04node\x12\x18\n" +
@@ -393,14 +451,21 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"=\n" +
 	"\x12ListAlarmsResponse\x12'\n" +
-	"\x06alarms\x18\x01 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\"t\n" +
+	"\x06alarms\x18\x01 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\"\x82\x01\n" +
 	"\x16ListAlarmEventsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
-	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\x05R\x05limit\"B\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x1b\n" +
+	"\tpage_size\x18\x03 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x04 \x01(\tR\tpageToken\"j\n" +
 	"\x17ListAlarmEventsResponse\x12'\n" +
-	"\x06events\x18\x01 \x03(\v2\x0f.assay.v1.AlarmR\x06events2\xaf\x01\n" +
+	"\x06events\x18\x01 \x03(\v2\x0f.assay.v1.AlarmR\x06events\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*Z\n" +
+	"\n" +
+	"AlarmState\x12\x1b\n" +
+	"\x17ALARM_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12ALARM_STATE_RAISED\x10\x01\x12\x17\n" +
+	"\x13ALARM_STATE_CLEARED\x10\x022\xaf\x01\n" +
 	"\fAlarmService\x12G\n" +
 	"\n" +
 	"ListAlarms\x12\x1b.assay.v1.ListAlarmsRequest\x1a\x1c.assay.v1.ListAlarmsResponse\x12V\n" +
@@ -418,29 +483,32 @@ func file_assay_v1_alarms_proto_rawDescGZIP() []byte {
 	return file_assay_v1_alarms_proto_rawDescData
 }
 
+var file_assay_v1_alarms_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_assay_v1_alarms_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_assay_v1_alarms_proto_goTypes = []any{
-	(*Alarm)(nil),                   // 0: assay.v1.Alarm
-	(*ListAlarmsRequest)(nil),       // 1: assay.v1.ListAlarmsRequest
-	(*ListAlarmsResponse)(nil),      // 2: assay.v1.ListAlarmsResponse
-	(*ListAlarmEventsRequest)(nil),  // 3: assay.v1.ListAlarmEventsRequest
-	(*ListAlarmEventsResponse)(nil), // 4: assay.v1.ListAlarmEventsResponse
-	(*timestamppb.Timestamp)(nil),   // 5: google.protobuf.Timestamp
+	(AlarmState)(0),                 // 0: assay.v1.AlarmState
+	(*Alarm)(nil),                   // 1: assay.v1.Alarm
+	(*ListAlarmsRequest)(nil),       // 2: assay.v1.ListAlarmsRequest
+	(*ListAlarmsResponse)(nil),      // 3: assay.v1.ListAlarmsResponse
+	(*ListAlarmEventsRequest)(nil),  // 4: assay.v1.ListAlarmEventsRequest
+	(*ListAlarmEventsResponse)(nil), // 5: assay.v1.ListAlarmEventsResponse
+	(*timestamppb.Timestamp)(nil),   // 6: google.protobuf.Timestamp
 }
 var file_assay_v1_alarms_proto_depIdxs = []int32{
-	5, // 0: assay.v1.Alarm.raised_at:type_name -> google.protobuf.Timestamp
-	5, // 1: assay.v1.Alarm.cleared_at:type_name -> google.protobuf.Timestamp
-	0, // 2: assay.v1.ListAlarmsResponse.alarms:type_name -> assay.v1.Alarm
-	0, // 3: assay.v1.ListAlarmEventsResponse.events:type_name -> assay.v1.Alarm
-	1, // 4: assay.v1.AlarmService.ListAlarms:input_type -> assay.v1.ListAlarmsRequest
-	3, // 5: assay.v1.AlarmService.ListAlarmEvents:input_type -> assay.v1.ListAlarmEventsRequest
-	2, // 6: assay.v1.AlarmService.ListAlarms:output_type -> assay.v1.ListAlarmsResponse
-	4, // 7: assay.v1.AlarmService.ListAlarmEvents:output_type -> assay.v1.ListAlarmEventsResponse
-	6, // [6:8] is the sub-list for method output_type
-	4, // [4:6] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	0, // 0: assay.v1.Alarm.state:type_name -> assay.v1.AlarmState
+	6, // 1: assay.v1.Alarm.raised_at:type_name -> google.protobuf.Timestamp
+	6, // 2: assay.v1.Alarm.cleared_at:type_name -> google.protobuf.Timestamp
+	1, // 3: assay.v1.ListAlarmsResponse.alarms:type_name -> assay.v1.Alarm
+	1, // 4: assay.v1.ListAlarmEventsResponse.events:type_name -> assay.v1.Alarm
+	2, // 5: assay.v1.AlarmService.ListAlarms:input_type -> assay.v1.ListAlarmsRequest
+	4, // 6: assay.v1.AlarmService.ListAlarmEvents:input_type -> assay.v1.ListAlarmEventsRequest
+	3, // 7: assay.v1.AlarmService.ListAlarms:output_type -> assay.v1.ListAlarmsResponse
+	5, // 8: assay.v1.AlarmService.ListAlarmEvents:output_type -> assay.v1.ListAlarmEventsResponse
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_alarms_proto_init() }
@@ -453,13 +521,14 @@ func file_assay_v1_alarms_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_alarms_proto_rawDesc), len(file_assay_v1_alarms_proto_rawDesc)),
-			NumEnums:      0,
+			NumEnums:      1,
 			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_assay_v1_alarms_proto_goTypes,
 		DependencyIndexes: file_assay_v1_alarms_proto_depIdxs,
+		EnumInfos:         file_assay_v1_alarms_proto_enumTypes,
 		MessageInfos:      file_assay_v1_alarms_proto_msgTypes,
 	}.Build()
 	File_assay_v1_alarms_proto = out.File

@@ -450,9 +450,9 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\aproduct\x18\x05 \x01(\tR\aproduct\x12\x16\n" +
 	"\x06recipe\x18\x06 \x01(\tR\x06recipe\x12\x1a\n" +
 	"\bexpected\x18\a \x01(\x05R\bexpected\x12\x0e\n" +
-	"\x02by\x18\b \x01(\tR\x02by\"E\n" +
+	"\x02by\x18\b \x01(\tR\x02by\"6\n" +
 	"\x0eSetJobResponse\x12$\n" +
-	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03jobJ\x04\b\x02\x10\x03R\amissing2\x86\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job2\x86\x01\n" +
 	"\n" +
 	"JobService\x12;\n" +
 	"\x06GetJob\x12\x17.assay.v1.GetJobRequest\x1a\x18.assay.v1.GetJobResponse\x12;\n" +

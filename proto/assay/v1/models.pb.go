@@ -82,6 +82,64 @@ func (ModelState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_models_proto_rawDescGZIP(), []int{0}
 }
 
+// What changed a model's active version.
+type ActivationAction int32
+
+const (
+	ActivationAction_ACTIVATION_ACTION_UNSPECIFIED ActivationAction = 0
+	ActivationAction_ACTIVATION_ACTION_ACTIVATE    ActivationAction = 1
+	ActivationAction_ACTIVATION_ACTION_ROLLBACK    ActivationAction = 2
+	// A model's first push pinned the version that was active by default.
+	ActivationAction_ACTIVATION_ACTION_KEEP ActivationAction = 3
+	// The only version was removed.
+	ActivationAction_ACTIVATION_ACTION_REMOVE ActivationAction = 4
+)
+
+// Enum value maps for ActivationAction.
+var (
+	ActivationAction_name = map[int32]string{
+		0: "ACTIVATION_ACTION_UNSPECIFIED",
+		1: "ACTIVATION_ACTION_ACTIVATE",
+		2: "ACTIVATION_ACTION_ROLLBACK",
+		3: "ACTIVATION_ACTION_KEEP",
+		4: "ACTIVATION_ACTION_REMOVE",
+	}
+	ActivationAction_value = map[string]int32{
+		"ACTIVATION_ACTION_UNSPECIFIED": 0,
+		"ACTIVATION_ACTION_ACTIVATE":    1,
+		"ACTIVATION_ACTION_ROLLBACK":    2,
+		"ACTIVATION_ACTION_KEEP":        3,
+		"ACTIVATION_ACTION_REMOVE":      4,
+	}
+)
+
+func (x ActivationAction) Enum() *ActivationAction {
+	p := new(ActivationAction)
+	*p = x
+	return p
+}
+
+func (x ActivationAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ActivationAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_models_proto_enumTypes[1].Descriptor()
+}
+
+func (ActivationAction) Type() protoreflect.EnumType {
+	return &file_assay_v1_models_proto_enumTypes[1]
+}
+
+func (x ActivationAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ActivationAction.Descriptor instead.
+func (ActivationAction) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{1}
+}
+
 // One version of a model.
 type Model struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -98,9 +156,9 @@ type Model struct {
 	State  ModelState `protobuf:"varint,9,opt,name=state,proto3,enum=assay.v1.ModelState" json:"state,omitempty"`
 	// Why it failed, or which execution provider fell back and why.
 	Message string `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
-	// What it runs on: cpu, cuda:0, ...
+	// The execution provider: cpu, cuda:0, ...
 	Provider string `protobuf:"bytes,11,opt,name=provider,proto3" json:"provider,omitempty"`
-	// What the manifest asked for, in order.
+	// The providers that the manifest asks for, in order.
 	ProvidersWanted []string `protobuf:"bytes,12,rep,name=providers_wanted,json=providersWanted,proto3" json:"providers_wanted,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -558,16 +616,16 @@ func (x *ProfileModelRequest) GetMeasure() bool {
 type ProfileModelResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Model *ModelRef              `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
-	// What it was measured on: cpu, cuda:0, ...
-	Device  string          `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
-	Surface []*ProfilePoint `protobuf:"bytes,3,rep,name=surface,proto3" json:"surface,omitempty"`
+	// The device that it was measured on: cpu, cuda:0, ...
+	Device string          `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
+	Points []*ProfilePoint `protobuf:"bytes,3,rep,name=points,proto3" json:"points,omitempty"`
 	// The configuration used when frames are queued.
 	Throughput *ProfilePoint `protobuf:"bytes,4,opt,name=throughput,proto3" json:"throughput,omitempty"`
 	// The configuration used for a single frame on an idle node. Absent: intra-op parallelism is no faster.
 	Idle     *ProfilePoint          `protobuf:"bytes,5,opt,name=idle,proto3" json:"idle,omitempty"`
 	Measured *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=measured,proto3" json:"measured,omitempty"`
 	// How long measuring took.
-	Took *durationpb.Duration `protobuf:"bytes,7,opt,name=took,proto3" json:"took,omitempty"`
+	Elapsed *durationpb.Duration `protobuf:"bytes,7,opt,name=elapsed,proto3" json:"elapsed,omitempty"`
 	// The figures are from an earlier start of the node.
 	Cached bool `protobuf:"varint,8,opt,name=cached,proto3" json:"cached,omitempty"`
 	// Every configuration was measured. Incomplete profiles are not cached.
@@ -575,19 +633,19 @@ type ProfileModelResponse struct {
 	// The model is loaded with a plan, and the fields below are valid.
 	Loaded bool `protobuf:"varint,10,opt,name=loaded,proto3" json:"loaded,omitempty"`
 	// The chosen plan takes effect only when the model is next loaded.
-	Waits bool `protobuf:"varint,11,opt,name=waits,proto3" json:"waits,omitempty"`
+	ReloadPending bool `protobuf:"varint,11,opt,name=reload_pending,json=reloadPending,proto3" json:"reload_pending,omitempty"`
 	// Running mean of actual over profiled run time. 0: too few runs.
 	DriftRatio float64 `protobuf:"fixed64,12,opt,name=drift_ratio,json=driftRatio,proto3" json:"drift_ratio,omitempty"`
 	// The ratio has been off by more than a fifth for half a minute.
 	Drifted bool `protobuf:"varint,13,opt,name=drifted,proto3" json:"drifted,omitempty"`
 	// Single-threaded runs since loading.
-	Narrow *RunEstimate `protobuf:"bytes,14,opt,name=narrow,proto3" json:"narrow,omitempty"`
+	SingleThreaded *RunEstimate `protobuf:"bytes,14,opt,name=single_threaded,json=singleThreaded,proto3" json:"single_threaded,omitempty"`
 	// Runs with intra-op parallelism since loading.
-	Wide *RunEstimate `protobuf:"bytes,15,opt,name=wide,proto3" json:"wide,omitempty"`
+	MultiThreaded *RunEstimate `protobuf:"bytes,15,opt,name=multi_threaded,json=multiThreaded,proto3" json:"multi_threaded,omitempty"`
 	// Variants that failed the golden check here and were not measured, each with reason and remedy.
-	Refused       []string `protobuf:"bytes,16,rep,name=refused,proto3" json:"refused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RejectedVariants []string `protobuf:"bytes,16,rep,name=rejected_variants,json=rejectedVariants,proto3" json:"rejected_variants,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ProfileModelResponse) Reset() {
@@ -634,9 +692,9 @@ func (x *ProfileModelResponse) GetDevice() string {
 	return ""
 }
 
-func (x *ProfileModelResponse) GetSurface() []*ProfilePoint {
+func (x *ProfileModelResponse) GetPoints() []*ProfilePoint {
 	if x != nil {
-		return x.Surface
+		return x.Points
 	}
 	return nil
 }
@@ -662,9 +720,9 @@ func (x *ProfileModelResponse) GetMeasured() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *ProfileModelResponse) GetTook() *durationpb.Duration {
+func (x *ProfileModelResponse) GetElapsed() *durationpb.Duration {
 	if x != nil {
-		return x.Took
+		return x.Elapsed
 	}
 	return nil
 }
@@ -690,9 +748,9 @@ func (x *ProfileModelResponse) GetLoaded() bool {
 	return false
 }
 
-func (x *ProfileModelResponse) GetWaits() bool {
+func (x *ProfileModelResponse) GetReloadPending() bool {
 	if x != nil {
-		return x.Waits
+		return x.ReloadPending
 	}
 	return false
 }
@@ -711,23 +769,23 @@ func (x *ProfileModelResponse) GetDrifted() bool {
 	return false
 }
 
-func (x *ProfileModelResponse) GetNarrow() *RunEstimate {
+func (x *ProfileModelResponse) GetSingleThreaded() *RunEstimate {
 	if x != nil {
-		return x.Narrow
+		return x.SingleThreaded
 	}
 	return nil
 }
 
-func (x *ProfileModelResponse) GetWide() *RunEstimate {
+func (x *ProfileModelResponse) GetMultiThreaded() *RunEstimate {
 	if x != nil {
-		return x.Wide
+		return x.MultiThreaded
 	}
 	return nil
 }
 
-func (x *ProfileModelResponse) GetRefused() []string {
+func (x *ProfileModelResponse) GetRejectedVariants() []string {
 	if x != nil {
-		return x.Refused
+		return x.RejectedVariants
 	}
 	return nil
 }
@@ -740,12 +798,12 @@ type ProfilePoint struct {
 	// Native threads of one run.
 	Threads int32 `protobuf:"varint,2,opt,name=threads,proto3" json:"threads,omitempty"`
 	// Concurrent runs.
-	Callers int32 `protobuf:"varint,3,opt,name=callers,proto3" json:"callers,omitempty"`
+	Concurrency int32 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
 	// Samples of one run.
 	Batch  int32                `protobuf:"varint,4,opt,name=batch,proto3" json:"batch,omitempty"`
 	Median *durationpb.Duration `protobuf:"bytes,5,opt,name=median,proto3" json:"median,omitempty"`
 	P99    *durationpb.Duration `protobuf:"bytes,6,opt,name=p99,proto3" json:"p99,omitempty"`
-	// Samples per second of all callers together.
+	// Samples per second of all concurrent runs together.
 	SamplesPerSecond float64 `protobuf:"fixed64,7,opt,name=samples_per_second,json=samplesPerSecond,proto3" json:"samples_per_second,omitempty"`
 	// Runs that were timed.
 	Runs          int32 `protobuf:"varint,8,opt,name=runs,proto3" json:"runs,omitempty"`
@@ -797,9 +855,9 @@ func (x *ProfilePoint) GetThreads() int32 {
 	return 0
 }
 
-func (x *ProfilePoint) GetCallers() int32 {
+func (x *ProfilePoint) GetConcurrency() int32 {
 	if x != nil {
-		return x.Callers
+		return x.Concurrency
 	}
 	return 0
 }
@@ -1001,7 +1059,7 @@ func (*PushModelRequest_File) isPushModelRequest_Message() {}
 
 func (*PushModelRequest_Chunk) isPushModelRequest_Message() {}
 
-// What is pushed.
+// The model version to upload.
 type PushHeader struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1123,7 +1181,7 @@ type PushModelResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The version with its digest, as results will name it.
 	Model *ModelRef `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
-	// It was there already, with the same files.
+	// The version existed already, with the same files.
 	Existed       bool `protobuf:"varint,2,opt,name=existed,proto3" json:"existed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1493,7 +1551,11 @@ func (*RemoveModelResponse) Descriptor() ([]byte, []int) {
 type ListActivationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty: of all models.
-	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// 1 to 1000; 0 means 100.
+	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The previous page's next_page_token.
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1535,9 +1597,25 @@ func (x *ListActivationsRequest) GetName() string {
 	return ""
 }
 
+func (x *ListActivationsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListActivationsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
 type ListActivationsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Activations   []*Activation          `protobuf:"bytes,1,rep,name=activations,proto3" json:"activations,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Activations []*Activation          `protobuf:"bytes,1,rep,name=activations,proto3" json:"activations,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1579,13 +1657,18 @@ func (x *ListActivationsResponse) GetActivations() []*Activation {
 	return nil
 }
 
+func (x *ListActivationsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 // One recorded change of a model's active version.
 type Activation struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// activate, rollback, keep (the first push of a model: the version that was active by default stays so) or remove (of
-	// the only version).
-	Act string `protobuf:"bytes,2,opt,name=act,proto3" json:"act,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Action ActivationAction       `protobuf:"varint,2,opt,name=action,proto3,enum=assay.v1.ActivationAction" json:"action,omitempty"`
 	// The version before. Empty: none was active.
 	From string `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
 	// Empty: none is active.
@@ -1639,11 +1722,11 @@ func (x *Activation) GetName() string {
 	return ""
 }
 
-func (x *Activation) GetAct() string {
+func (x *Activation) GetAction() ActivationAction {
 	if x != nil {
-		return x.Act
+		return x.Action
 	}
-	return ""
+	return ActivationAction_ACTIVATION_ACTION_UNSPECIFIED
 }
 
 func (x *Activation) GetFrom() string {
@@ -1735,32 +1818,32 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x13ProfileModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x18\n" +
-	"\ameasure\x18\x03 \x01(\bR\ameasure\"\xe6\x04\n" +
+	"\ameasure\x18\x03 \x01(\bR\ameasure\"\xb2\x05\n" +
 	"\x14ProfileModelResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
-	"\x06device\x18\x02 \x01(\tR\x06device\x120\n" +
-	"\asurface\x18\x03 \x03(\v2\x16.assay.v1.ProfilePointR\asurface\x126\n" +
+	"\x06device\x18\x02 \x01(\tR\x06device\x12.\n" +
+	"\x06points\x18\x03 \x03(\v2\x16.assay.v1.ProfilePointR\x06points\x126\n" +
 	"\n" +
 	"throughput\x18\x04 \x01(\v2\x16.assay.v1.ProfilePointR\n" +
 	"throughput\x12*\n" +
 	"\x04idle\x18\x05 \x01(\v2\x16.assay.v1.ProfilePointR\x04idle\x126\n" +
-	"\bmeasured\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\bmeasured\x12-\n" +
-	"\x04took\x18\a \x01(\v2\x19.google.protobuf.DurationR\x04took\x12\x16\n" +
+	"\bmeasured\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\bmeasured\x123\n" +
+	"\aelapsed\x18\a \x01(\v2\x19.google.protobuf.DurationR\aelapsed\x12\x16\n" +
 	"\x06cached\x18\b \x01(\bR\x06cached\x12\x1a\n" +
 	"\bcomplete\x18\t \x01(\bR\bcomplete\x12\x16\n" +
 	"\x06loaded\x18\n" +
-	" \x01(\bR\x06loaded\x12\x14\n" +
-	"\x05waits\x18\v \x01(\bR\x05waits\x12\x1f\n" +
+	" \x01(\bR\x06loaded\x12%\n" +
+	"\x0ereload_pending\x18\v \x01(\bR\rreloadPending\x12\x1f\n" +
 	"\vdrift_ratio\x18\f \x01(\x01R\n" +
 	"driftRatio\x12\x18\n" +
-	"\adrifted\x18\r \x01(\bR\adrifted\x12-\n" +
-	"\x06narrow\x18\x0e \x01(\v2\x15.assay.v1.RunEstimateR\x06narrow\x12)\n" +
-	"\x04wide\x18\x0f \x01(\v2\x15.assay.v1.RunEstimateR\x04wide\x12\x18\n" +
-	"\arefused\x18\x10 \x03(\tR\arefused\"\x94\x02\n" +
+	"\adrifted\x18\r \x01(\bR\adrifted\x12>\n" +
+	"\x0fsingle_threaded\x18\x0e \x01(\v2\x15.assay.v1.RunEstimateR\x0esingleThreaded\x12<\n" +
+	"\x0emulti_threaded\x18\x0f \x01(\v2\x15.assay.v1.RunEstimateR\rmultiThreaded\x12+\n" +
+	"\x11rejected_variants\x18\x10 \x03(\tR\x10rejectedVariants\"\x9c\x02\n" +
 	"\fProfilePoint\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x18\n" +
-	"\athreads\x18\x02 \x01(\x05R\athreads\x12\x18\n" +
-	"\acallers\x18\x03 \x01(\x05R\acallers\x12\x14\n" +
+	"\athreads\x18\x02 \x01(\x05R\athreads\x12 \n" +
+	"\vconcurrency\x18\x03 \x01(\x05R\vconcurrency\x12\x14\n" +
 	"\x05batch\x18\x04 \x01(\x05R\x05batch\x121\n" +
 	"\x06median\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06median\x12+\n" +
 	"\x03p99\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03p99\x12,\n" +
@@ -1807,15 +1890,19 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x12RemoveModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\"\x15\n" +
-	"\x13RemoveModelResponse\",\n" +
+	"\x13RemoveModelResponse\"h\n" +
 	"\x16ListActivationsRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"Q\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"y\n" +
 	"\x17ListActivationsResponse\x126\n" +
-	"\vactivations\x18\x01 \x03(\v2\x14.assay.v1.ActivationR\vactivations\"\xda\x01\n" +
+	"\vactivations\x18\x01 \x03(\v2\x14.assay.v1.ActivationR\vactivations\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xfc\x01\n" +
 	"\n" +
 	"Activation\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
-	"\x03act\x18\x02 \x01(\tR\x03act\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x122\n" +
+	"\x06action\x18\x02 \x01(\x0e2\x1a.assay.v1.ActivationActionR\x06action\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12\x16\n" +
 	"\x06digest\x18\x05 \x01(\tR\x06digest\x12.\n" +
@@ -1829,7 +1916,13 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x14MODEL_STATE_UNLOADED\x10\x01\x12\x17\n" +
 	"\x13MODEL_STATE_LOADING\x10\x02\x12\x15\n" +
 	"\x11MODEL_STATE_READY\x10\x03\x12\x16\n" +
-	"\x12MODEL_STATE_FAILED\x10\x042\xf9\x04\n" +
+	"\x12MODEL_STATE_FAILED\x10\x04*\xaf\x01\n" +
+	"\x10ActivationAction\x12!\n" +
+	"\x1dACTIVATION_ACTION_UNSPECIFIED\x10\x00\x12\x1e\n" +
+	"\x1aACTIVATION_ACTION_ACTIVATE\x10\x01\x12\x1e\n" +
+	"\x1aACTIVATION_ACTION_ROLLBACK\x10\x02\x12\x1a\n" +
+	"\x16ACTIVATION_ACTION_KEEP\x10\x03\x12\x1c\n" +
+	"\x18ACTIVATION_ACTION_REMOVE\x10\x042\xf9\x04\n" +
 	"\fModelService\x12G\n" +
 	"\n" +
 	"ListModels\x12\x1b.assay.v1.ListModelsRequest\x1a\x1c.assay.v1.ListModelsResponse\x12A\n" +
@@ -1853,83 +1946,85 @@ func file_assay_v1_models_proto_rawDescGZIP() []byte {
 	return file_assay_v1_models_proto_rawDescData
 }
 
-var file_assay_v1_models_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_models_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_models_proto_goTypes = []any{
 	(ModelState)(0),                 // 0: assay.v1.ModelState
-	(*Model)(nil),                   // 1: assay.v1.Model
-	(*ModelInput)(nil),              // 2: assay.v1.ModelInput
-	(*ListModelsRequest)(nil),       // 3: assay.v1.ListModelsRequest
-	(*ListModelsResponse)(nil),      // 4: assay.v1.ListModelsResponse
-	(*GetModelRequest)(nil),         // 5: assay.v1.GetModelRequest
-	(*GetModelResponse)(nil),        // 6: assay.v1.GetModelResponse
-	(*ProfileModelRequest)(nil),     // 7: assay.v1.ProfileModelRequest
-	(*ProfileModelResponse)(nil),    // 8: assay.v1.ProfileModelResponse
-	(*ProfilePoint)(nil),            // 9: assay.v1.ProfilePoint
-	(*RunEstimate)(nil),             // 10: assay.v1.RunEstimate
-	(*PushModelRequest)(nil),        // 11: assay.v1.PushModelRequest
-	(*PushHeader)(nil),              // 12: assay.v1.PushHeader
-	(*PushFile)(nil),                // 13: assay.v1.PushFile
-	(*PushModelResponse)(nil),       // 14: assay.v1.PushModelResponse
-	(*ActivateModelRequest)(nil),    // 15: assay.v1.ActivateModelRequest
-	(*ActivateModelResponse)(nil),   // 16: assay.v1.ActivateModelResponse
-	(*RollbackModelRequest)(nil),    // 17: assay.v1.RollbackModelRequest
-	(*RollbackModelResponse)(nil),   // 18: assay.v1.RollbackModelResponse
-	(*RemoveModelRequest)(nil),      // 19: assay.v1.RemoveModelRequest
-	(*RemoveModelResponse)(nil),     // 20: assay.v1.RemoveModelResponse
-	(*ListActivationsRequest)(nil),  // 21: assay.v1.ListActivationsRequest
-	(*ListActivationsResponse)(nil), // 22: assay.v1.ListActivationsResponse
-	(*Activation)(nil),              // 23: assay.v1.Activation
-	(*ModelRef)(nil),                // 24: assay.v1.ModelRef
-	(*timestamppb.Timestamp)(nil),   // 25: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 26: google.protobuf.Duration
+	(ActivationAction)(0),           // 1: assay.v1.ActivationAction
+	(*Model)(nil),                   // 2: assay.v1.Model
+	(*ModelInput)(nil),              // 3: assay.v1.ModelInput
+	(*ListModelsRequest)(nil),       // 4: assay.v1.ListModelsRequest
+	(*ListModelsResponse)(nil),      // 5: assay.v1.ListModelsResponse
+	(*GetModelRequest)(nil),         // 6: assay.v1.GetModelRequest
+	(*GetModelResponse)(nil),        // 7: assay.v1.GetModelResponse
+	(*ProfileModelRequest)(nil),     // 8: assay.v1.ProfileModelRequest
+	(*ProfileModelResponse)(nil),    // 9: assay.v1.ProfileModelResponse
+	(*ProfilePoint)(nil),            // 10: assay.v1.ProfilePoint
+	(*RunEstimate)(nil),             // 11: assay.v1.RunEstimate
+	(*PushModelRequest)(nil),        // 12: assay.v1.PushModelRequest
+	(*PushHeader)(nil),              // 13: assay.v1.PushHeader
+	(*PushFile)(nil),                // 14: assay.v1.PushFile
+	(*PushModelResponse)(nil),       // 15: assay.v1.PushModelResponse
+	(*ActivateModelRequest)(nil),    // 16: assay.v1.ActivateModelRequest
+	(*ActivateModelResponse)(nil),   // 17: assay.v1.ActivateModelResponse
+	(*RollbackModelRequest)(nil),    // 18: assay.v1.RollbackModelRequest
+	(*RollbackModelResponse)(nil),   // 19: assay.v1.RollbackModelResponse
+	(*RemoveModelRequest)(nil),      // 20: assay.v1.RemoveModelRequest
+	(*RemoveModelResponse)(nil),     // 21: assay.v1.RemoveModelResponse
+	(*ListActivationsRequest)(nil),  // 22: assay.v1.ListActivationsRequest
+	(*ListActivationsResponse)(nil), // 23: assay.v1.ListActivationsResponse
+	(*Activation)(nil),              // 24: assay.v1.Activation
+	(*ModelRef)(nil),                // 25: assay.v1.ModelRef
+	(*timestamppb.Timestamp)(nil),   // 26: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 27: google.protobuf.Duration
 }
 var file_assay_v1_models_proto_depIdxs = []int32{
-	24, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
-	2,  // 1: assay.v1.Model.inputs:type_name -> assay.v1.ModelInput
+	25, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
+	3,  // 1: assay.v1.Model.inputs:type_name -> assay.v1.ModelInput
 	0,  // 2: assay.v1.Model.state:type_name -> assay.v1.ModelState
-	1,  // 3: assay.v1.ListModelsResponse.models:type_name -> assay.v1.Model
-	1,  // 4: assay.v1.GetModelResponse.model:type_name -> assay.v1.Model
-	24, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
-	9,  // 6: assay.v1.ProfileModelResponse.surface:type_name -> assay.v1.ProfilePoint
-	9,  // 7: assay.v1.ProfileModelResponse.throughput:type_name -> assay.v1.ProfilePoint
-	9,  // 8: assay.v1.ProfileModelResponse.idle:type_name -> assay.v1.ProfilePoint
-	25, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
-	26, // 10: assay.v1.ProfileModelResponse.took:type_name -> google.protobuf.Duration
-	10, // 11: assay.v1.ProfileModelResponse.narrow:type_name -> assay.v1.RunEstimate
-	10, // 12: assay.v1.ProfileModelResponse.wide:type_name -> assay.v1.RunEstimate
-	26, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
-	26, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
-	26, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
-	26, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
-	12, // 17: assay.v1.PushModelRequest.header:type_name -> assay.v1.PushHeader
-	13, // 18: assay.v1.PushModelRequest.file:type_name -> assay.v1.PushFile
-	24, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
-	23, // 20: assay.v1.ActivateModelResponse.activation:type_name -> assay.v1.Activation
-	23, // 21: assay.v1.RollbackModelResponse.activation:type_name -> assay.v1.Activation
-	23, // 22: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
-	25, // 23: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
-	3,  // 24: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
-	5,  // 25: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
-	7,  // 26: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
-	11, // 27: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
-	15, // 28: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
-	17, // 29: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
-	19, // 30: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
-	21, // 31: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
-	4,  // 32: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
-	6,  // 33: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
-	8,  // 34: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
-	14, // 35: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
-	16, // 36: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
-	18, // 37: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
-	20, // 38: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
-	22, // 39: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
-	32, // [32:40] is the sub-list for method output_type
-	24, // [24:32] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	2,  // 3: assay.v1.ListModelsResponse.models:type_name -> assay.v1.Model
+	2,  // 4: assay.v1.GetModelResponse.model:type_name -> assay.v1.Model
+	25, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
+	10, // 6: assay.v1.ProfileModelResponse.points:type_name -> assay.v1.ProfilePoint
+	10, // 7: assay.v1.ProfileModelResponse.throughput:type_name -> assay.v1.ProfilePoint
+	10, // 8: assay.v1.ProfileModelResponse.idle:type_name -> assay.v1.ProfilePoint
+	26, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
+	27, // 10: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
+	11, // 11: assay.v1.ProfileModelResponse.single_threaded:type_name -> assay.v1.RunEstimate
+	11, // 12: assay.v1.ProfileModelResponse.multi_threaded:type_name -> assay.v1.RunEstimate
+	27, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
+	27, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
+	27, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
+	27, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
+	13, // 17: assay.v1.PushModelRequest.header:type_name -> assay.v1.PushHeader
+	14, // 18: assay.v1.PushModelRequest.file:type_name -> assay.v1.PushFile
+	25, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
+	24, // 20: assay.v1.ActivateModelResponse.activation:type_name -> assay.v1.Activation
+	24, // 21: assay.v1.RollbackModelResponse.activation:type_name -> assay.v1.Activation
+	24, // 22: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
+	1,  // 23: assay.v1.Activation.action:type_name -> assay.v1.ActivationAction
+	26, // 24: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
+	4,  // 25: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
+	6,  // 26: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
+	8,  // 27: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
+	12, // 28: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
+	16, // 29: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
+	18, // 30: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
+	20, // 31: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
+	22, // 32: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
+	5,  // 33: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
+	7,  // 34: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
+	9,  // 35: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
+	15, // 36: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
+	17, // 37: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
+	19, // 38: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
+	21, // 39: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
+	23, // 40: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
+	33, // [33:41] is the sub-list for method output_type
+	25, // [25:33] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_models_proto_init() }
@@ -1948,7 +2043,7 @@ func file_assay_v1_models_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_models_proto_rawDesc), len(file_assay_v1_models_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,

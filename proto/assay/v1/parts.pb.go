@@ -107,16 +107,16 @@ type Part struct {
 	// Another run of the serial decides: a later one, or a worse one that may be later.
 	Replaced bool `protobuf:"varint,16,opt,name=replaced,proto3" json:"replaced,omitempty"`
 	// Views that the recipe asks for and that are not there.
-	Missing []string `protobuf:"bytes,17,rep,name=missing,proto3" json:"missing,omitempty"`
+	MissingViews []string `protobuf:"bytes,17,rep,name=missing_views,json=missingViews,proto3" json:"missing_views,omitempty"`
 	// The views received, in order of arrival.
 	Views []*PartView `protobuf:"bytes,18,rep,name=views,proto3" json:"views,omitempty"`
 	// When its first and its last frame were received.
-	First *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=first,proto3" json:"first,omitempty"`
-	Last  *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=last,proto3" json:"last,omitempty"`
+	FirstFrameAt *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=first_frame_at,json=firstFrameAt,proto3" json:"first_frame_at,omitempty"`
+	LastFrameAt  *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=last_frame_at,json=lastFrameAt,proto3" json:"last_frame_at,omitempty"`
 	// Grows with every change in the store: of two states of a part the one with the greater revision is the newer one.
 	Revision uint64 `protobuf:"varint,21,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Frames that state no run_id join it until then.
-	Until *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=until,proto3" json:"until,omitempty"`
+	OpenUntil *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=open_until,json=openUntil,proto3" json:"open_until,omitempty"`
 	// Rises in the order of recording.
 	Number int64 `protobuf:"varint,24,opt,name=number,proto3" json:"number,omitempty"`
 	// Many parts had this serial within minutes. The interlock refuses it.
@@ -276,9 +276,9 @@ func (x *Part) GetReplaced() bool {
 	return false
 }
 
-func (x *Part) GetMissing() []string {
+func (x *Part) GetMissingViews() []string {
 	if x != nil {
-		return x.Missing
+		return x.MissingViews
 	}
 	return nil
 }
@@ -290,16 +290,16 @@ func (x *Part) GetViews() []*PartView {
 	return nil
 }
 
-func (x *Part) GetFirst() *timestamppb.Timestamp {
+func (x *Part) GetFirstFrameAt() *timestamppb.Timestamp {
 	if x != nil {
-		return x.First
+		return x.FirstFrameAt
 	}
 	return nil
 }
 
-func (x *Part) GetLast() *timestamppb.Timestamp {
+func (x *Part) GetLastFrameAt() *timestamppb.Timestamp {
 	if x != nil {
-		return x.Last
+		return x.LastFrameAt
 	}
 	return nil
 }
@@ -311,9 +311,9 @@ func (x *Part) GetRevision() uint64 {
 	return 0
 }
 
-func (x *Part) GetUntil() *timestamppb.Timestamp {
+func (x *Part) GetOpenUntil() *timestamppb.Timestamp {
 	if x != nil {
-		return x.Until
+		return x.OpenUntil
 	}
 	return nil
 }
@@ -981,8 +981,8 @@ type ListPartsRequest struct {
 	Filter *PartFilter            `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// 1 to 1000; 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// From the page before. A cursor of another filter is refused with INVALID_ARGUMENT.
-	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The previous page's next_page_token. The filter must stay the same.
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1031,9 +1031,9 @@ func (x *ListPartsRequest) GetPageSize() int32 {
 	return 0
 }
 
-func (x *ListPartsRequest) GetCursor() string {
+func (x *ListPartsRequest) GetPageToken() string {
 	if x != nil {
-		return x.Cursor
+		return x.PageToken
 	}
 	return ""
 }
@@ -1041,8 +1041,8 @@ func (x *ListPartsRequest) GetCursor() string {
 type ListPartsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Parts []*Part                `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
-	// Empty at the end.
-	NextCursor    string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1084,9 +1084,9 @@ func (x *ListPartsResponse) GetParts() []*Part {
 	return nil
 }
 
-func (x *ListPartsResponse) GetNextCursor() string {
+func (x *ListPartsResponse) GetNextPageToken() string {
 	if x != nil {
-		return x.NextCursor
+		return x.NextPageToken
 	}
 	return ""
 }
@@ -1095,8 +1095,8 @@ type WatchPartsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Filter *PartFilter            `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Resume after this cursor. Empty: from now on; "0": from the beginning.
-	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	// Parts in one answer, 1 to 1000; 0 means 100.
+	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Parts in one response, 1 to 1000; 0 means 100.
 	PageSize      int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1139,9 +1139,9 @@ func (x *WatchPartsRequest) GetFilter() *PartFilter {
 	return nil
 }
 
-func (x *WatchPartsRequest) GetAfter() string {
+func (x *WatchPartsRequest) GetCursor() string {
 	if x != nil {
-		return x.After
+		return x.Cursor
 	}
 	return ""
 }
@@ -1157,7 +1157,7 @@ type WatchPartsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order of their changes.
 	Parts []*Part `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
-	// Pass it as `after` to resume after these parts.
+	// Pass it in a new request to resume after these parts.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1304,32 +1304,32 @@ func (x *SetSerialResponse) GetPart() *Part {
 	return nil
 }
 
-type DisposePartRequest struct {
+type RecordPartDispositionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id of any frame of the part.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// Oldest first: judged_good, judged_bad, inconclusive or withdrawn. Their number times the part's frames is 1 to 256.
-	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
+	// Oldest first: JUDGED_GOOD, JUDGED_BAD, INCONCLUSIVE or WITHDRAWN. Their number times the part's frames is 1 to 256.
+	Dispositions  []*NewDisposition `protobuf:"bytes,3,rep,name=dispositions,proto3" json:"dispositions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *DisposePartRequest) Reset() {
-	*x = DisposePartRequest{}
+func (x *RecordPartDispositionsRequest) Reset() {
+	*x = RecordPartDispositionsRequest{}
 	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *DisposePartRequest) String() string {
+func (x *RecordPartDispositionsRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*DisposePartRequest) ProtoMessage() {}
+func (*RecordPartDispositionsRequest) ProtoMessage() {}
 
-func (x *DisposePartRequest) ProtoReflect() protoreflect.Message {
+func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1341,33 +1341,33 @@ func (x *DisposePartRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use DisposePartRequest.ProtoReflect.Descriptor instead.
-func (*DisposePartRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RecordPartDispositionsRequest.ProtoReflect.Descriptor instead.
+func (*RecordPartDispositionsRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
 }
 
-func (x *DisposePartRequest) GetId() string {
+func (x *RecordPartDispositionsRequest) GetId() string {
 	if x != nil {
 		return x.Id
 	}
 	return ""
 }
 
-func (x *DisposePartRequest) GetOperator() string {
+func (x *RecordPartDispositionsRequest) GetOperator() string {
 	if x != nil {
 		return x.Operator
 	}
 	return ""
 }
 
-func (x *DisposePartRequest) GetWords() []*Word {
+func (x *RecordPartDispositionsRequest) GetDispositions() []*NewDisposition {
 	if x != nil {
-		return x.Words
+		return x.Dispositions
 	}
 	return nil
 }
 
-type DisposePartResponse struct {
+type RecordPartDispositionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The updated part.
 	Part          *Part `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
@@ -1375,20 +1375,20 @@ type DisposePartResponse struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *DisposePartResponse) Reset() {
-	*x = DisposePartResponse{}
+func (x *RecordPartDispositionsResponse) Reset() {
+	*x = RecordPartDispositionsResponse{}
 	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *DisposePartResponse) String() string {
+func (x *RecordPartDispositionsResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*DisposePartResponse) ProtoMessage() {}
+func (*RecordPartDispositionsResponse) ProtoMessage() {}
 
-func (x *DisposePartResponse) ProtoReflect() protoreflect.Message {
+func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1400,19 +1400,19 @@ func (x *DisposePartResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use DisposePartResponse.ProtoReflect.Descriptor instead.
-func (*DisposePartResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use RecordPartDispositionsResponse.ProtoReflect.Descriptor instead.
+func (*RecordPartDispositionsResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
 }
 
-func (x *DisposePartResponse) GetPart() *Part {
+func (x *RecordPartDispositionsResponse) GetPart() *Part {
 	if x != nil {
 		return x.Part
 	}
 	return nil
 }
 
-type MayPassRequest struct {
+type CheckInterlockRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All three are required.
 	Serial  string `protobuf:"bytes,1,opt,name=serial,proto3" json:"serial,omitempty"`
@@ -1428,20 +1428,20 @@ type MayPassRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *MayPassRequest) Reset() {
-	*x = MayPassRequest{}
+func (x *CheckInterlockRequest) Reset() {
+	*x = CheckInterlockRequest{}
 	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *MayPassRequest) String() string {
+func (x *CheckInterlockRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*MayPassRequest) ProtoMessage() {}
+func (*CheckInterlockRequest) ProtoMessage() {}
 
-func (x *MayPassRequest) ProtoReflect() protoreflect.Message {
+func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1453,85 +1453,85 @@ func (x *MayPassRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use MayPassRequest.ProtoReflect.Descriptor instead.
-func (*MayPassRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use CheckInterlockRequest.ProtoReflect.Descriptor instead.
+func (*CheckInterlockRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
-func (x *MayPassRequest) GetSerial() string {
+func (x *CheckInterlockRequest) GetSerial() string {
 	if x != nil {
 		return x.Serial
 	}
 	return ""
 }
 
-func (x *MayPassRequest) GetLine() string {
+func (x *CheckInterlockRequest) GetLine() string {
 	if x != nil {
 		return x.Line
 	}
 	return ""
 }
 
-func (x *MayPassRequest) GetStation() string {
+func (x *CheckInterlockRequest) GetStation() string {
 	if x != nil {
 		return x.Station
 	}
 	return ""
 }
 
-func (x *MayPassRequest) GetRecipe() string {
+func (x *CheckInterlockRequest) GetRecipe() string {
 	if x != nil {
 		return x.Recipe
 	}
 	return ""
 }
 
-func (x *MayPassRequest) GetSince() *timestamppb.Timestamp {
+func (x *CheckInterlockRequest) GetSince() *timestamppb.Timestamp {
 	if x != nil {
 		return x.Since
 	}
 	return nil
 }
 
-func (x *MayPassRequest) GetUnits() bool {
+func (x *CheckInterlockRequest) GetUnits() bool {
 	if x != nil {
 		return x.Units
 	}
 	return false
 }
 
-type MayPassResponse struct {
+type CheckInterlockResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The part may pass only if this is true.
-	Yes bool `protobuf:"varint,1,opt,name=yes,proto3" json:"yes,omitempty"`
-	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty with yes.
+	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
+	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The reason and the next step, for a person.
-	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
-	// The run that was looked at; absent where there is none.
+	Detail string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	// The run that was checked; absent where there is none.
 	Part *Part `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
 	// The node's clock.
-	Answered *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=answered,proto3" json:"answered,omitempty"`
+	CheckedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=checked_at,json=checkedAt,proto3" json:"checked_at,omitempty"`
 	// On request, sorted by name. Empty if the recipe names no units.
 	Units         []*UnitResult `protobuf:"bytes,20,rep,name=units,proto3" json:"units,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *MayPassResponse) Reset() {
-	*x = MayPassResponse{}
+func (x *CheckInterlockResponse) Reset() {
+	*x = CheckInterlockResponse{}
 	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *MayPassResponse) String() string {
+func (x *CheckInterlockResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*MayPassResponse) ProtoMessage() {}
+func (*CheckInterlockResponse) ProtoMessage() {}
 
-func (x *MayPassResponse) ProtoReflect() protoreflect.Message {
+func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1543,47 +1543,47 @@ func (x *MayPassResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use MayPassResponse.ProtoReflect.Descriptor instead.
-func (*MayPassResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use CheckInterlockResponse.ProtoReflect.Descriptor instead.
+func (*CheckInterlockResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
-func (x *MayPassResponse) GetYes() bool {
+func (x *CheckInterlockResponse) GetAllowed() bool {
 	if x != nil {
-		return x.Yes
+		return x.Allowed
 	}
 	return false
 }
 
-func (x *MayPassResponse) GetRefusal() string {
+func (x *CheckInterlockResponse) GetRefusal() string {
 	if x != nil {
 		return x.Refusal
 	}
 	return ""
 }
 
-func (x *MayPassResponse) GetWhy() string {
+func (x *CheckInterlockResponse) GetDetail() string {
 	if x != nil {
-		return x.Why
+		return x.Detail
 	}
 	return ""
 }
 
-func (x *MayPassResponse) GetPart() *Part {
+func (x *CheckInterlockResponse) GetPart() *Part {
 	if x != nil {
 		return x.Part
 	}
 	return nil
 }
 
-func (x *MayPassResponse) GetAnswered() *timestamppb.Timestamp {
+func (x *CheckInterlockResponse) GetCheckedAt() *timestamppb.Timestamp {
 	if x != nil {
-		return x.Answered
+		return x.CheckedAt
 	}
 	return nil
 }
 
-func (x *MayPassResponse) GetUnits() []*UnitResult {
+func (x *CheckInterlockResponse) GetUnits() []*UnitResult {
 	if x != nil {
 		return x.Units
 	}
@@ -1594,7 +1594,7 @@ func (x *MayPassResponse) GetUnits() []*UnitResult {
 type UnitResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Unit  string                 `protobuf:"bytes,1,opt,name=unit,proto3" json:"unit,omitempty"`
-	// The part may pass, or every reason against it lies in other units.
+	// The part may pass, or every reason against it is in other units.
 	Good bool `protobuf:"varint,2,opt,name=good,proto3" json:"good,omitempty"`
 	// Of the unit's called defects, without false calls.
 	Classes       []string `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty"`
@@ -1838,11 +1838,11 @@ type Delivery struct {
 	// Scheme, host and port only: path and query may be secret. For a folder, "file:" and its path.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// Parts not yet delivered, including those that its filter will exclude.
-	Behind int32 `protobuf:"varint,3,opt,name=behind,proto3" json:"behind,omitempty"`
+	Backlog int32 `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	// Absent while deliveries succeed.
 	FailingSince *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty"`
 	LastError    string                 `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// How many parts are set aside and tried again, and the latest of them.
+	// How many parts the consumer refused and are being retried, and the latest of them.
 	Refused       int32          `protobuf:"varint,6,opt,name=refused,proto3" json:"refused,omitempty"`
 	LatestRefused []*RefusedPart `protobuf:"bytes,7,rep,name=latest_refused,json=latestRefused,proto3" json:"latest_refused,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1893,9 +1893,9 @@ func (x *Delivery) GetUrl() string {
 	return ""
 }
 
-func (x *Delivery) GetBehind() int32 {
+func (x *Delivery) GetBacklog() int32 {
 	if x != nil {
-		return x.Behind
+		return x.Backlog
 	}
 	return 0
 }
@@ -2089,7 +2089,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\a\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb2\a\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2108,19 +2108,20 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\averdict\x18\r \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x1a\n" +
 	"\bcomplete\x18\x0e \x01(\bR\bcomplete\x12\x16\n" +
 	"\x06closed\x18\x0f \x01(\bR\x06closed\x12\x1a\n" +
-	"\breplaced\x18\x10 \x01(\bR\breplaced\x12\x18\n" +
-	"\amissing\x18\x11 \x03(\tR\amissing\x12(\n" +
-	"\x05views\x18\x12 \x03(\v2\x12.assay.v1.PartViewR\x05views\x120\n" +
-	"\x05first\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\x05first\x12.\n" +
-	"\x04last\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\x04last\x12\x1a\n" +
-	"\brevision\x18\x15 \x01(\x04R\brevision\x120\n" +
-	"\x05until\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x16\n" +
+	"\breplaced\x18\x10 \x01(\bR\breplaced\x12#\n" +
+	"\rmissing_views\x18\x11 \x03(\tR\fmissingViews\x12(\n" +
+	"\x05views\x18\x12 \x03(\v2\x12.assay.v1.PartViewR\x05views\x12@\n" +
+	"\x0efirst_frame_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\ffirstFrameAt\x12>\n" +
+	"\rlast_frame_at\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\vlastFrameAt\x12\x1a\n" +
+	"\brevision\x18\x15 \x01(\x04R\brevision\x129\n" +
+	"\n" +
+	"open_until\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\topenUntil\x12\x16\n" +
 	"\x06number\x18\x18 \x01(\x03R\x06number\x12&\n" +
 	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubt\x125\n" +
 	"\bstanding\x18\x1a \x03(\v2\x19.assay.v1.StandingFindingR\bstanding\x12*\n" +
 	"\arepairs\x18\x1b \x03(\v2\x10.assay.v1.RepairR\arepairs\x12\x1a\n" +
 	"\bretested\x18\x1c \x01(\bR\bretested\x12\x18\n" +
-	"\acarrier\x18\x1d \x01(\bR\acarrierJ\x04\b\x17\x10\x18R\x04node\"\xc4\x01\n" +
+	"\acarrier\x18\x1d \x01(\bR\acarrier\"\xc4\x01\n" +
 	"\x0fStandingFinding\x12\x17\n" +
 	"\apart_id\x18\x01 \x01(\tR\x06partId\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
@@ -2167,51 +2168,52 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x04from\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
-	"\x05lines\x18\x14 \x03(\tR\x05lines\"1\n" +
+	"\x05lines\x18\x14 \x03(\tR\x05lines\" \n" +
 	"\x0eGetPartRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02idJ\x04\b\x02\x10\x03R\tthis_node\"5\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"5\n" +
 	"\x0fGetPartResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\x86\x01\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"|\n" +
 	"\x10ListPartsRequest\x12,\n" +
 	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x1b\n" +
-	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursorJ\x04\b\x04\x10\x05R\tthis_node\"i\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"a\n" +
 	"\x11ListPartsResponse\x12$\n" +
-	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x1f\n" +
-	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursorJ\x04\b\x03\x10\x04R\amissing\"\x85\x01\n" +
+	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"v\n" +
 	"\x11WatchPartsRequest\x12,\n" +
-	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\tR\x05after\x12\x1b\n" +
-	"\tpage_size\x18\x04 \x01(\x05R\bpageSizeJ\x04\b\x03\x10\x04R\tthis_node\"a\n" +
+	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1b\n" +
+	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\"R\n" +
 	"\x12WatchPartsResponse\x12$\n" +
 	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursorJ\x04\b\x03\x10\x04R\amissing\"K\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\":\n" +
 	"\x10SetSerialRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06serial\x18\x02 \x01(\tR\x06serialJ\x04\b\x03\x10\x04R\tthis_node\"7\n" +
+	"\x06serial\x18\x02 \x01(\tR\x06serial\"7\n" +
 	"\x11SetSerialResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"w\n" +
-	"\x12DisposePartRequest\x12\x0e\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\x89\x01\n" +
+	"\x1dRecordPartDispositionsRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\x12$\n" +
-	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05wordsJ\x04\b\x04\x10\x05R\tthis_node\"9\n" +
-	"\x13DisposePartResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xc7\x01\n" +
-	"\x0eMayPassRequest\x12\x16\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\x12<\n" +
+	"\fdispositions\x18\x03 \x03(\v2\x18.assay.v1.NewDispositionR\fdispositions\"D\n" +
+	"\x1eRecordPartDispositionsResponse\x12\"\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xbd\x01\n" +
+	"\x15CheckInterlockRequest\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
-	"\x05units\x18\x14 \x01(\bR\x05unitsJ\x04\b\x06\x10\aR\tthis_node\"\xe8\x01\n" +
-	"\x0fMayPassResponse\x12\x10\n" +
-	"\x03yes\x18\x01 \x01(\bR\x03yes\x12\x18\n" +
-	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x10\n" +
-	"\x03why\x18\x03 \x01(\tR\x03why\x12\"\n" +
-	"\x04part\x18\x04 \x01(\v2\x0e.assay.v1.PartR\x04part\x126\n" +
-	"\banswered\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\banswered\x12*\n" +
-	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05unitsJ\x04\b\x06\x10\aR\tclock_set\"N\n" +
+	"\x05units\x18\x14 \x01(\bR\x05units\"\xef\x01\n" +
+	"\x16CheckInterlockResponse\x12\x18\n" +
+	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x18\n" +
+	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\"\n" +
+	"\x04part\x18\x04 \x01(\v2\x0e.assay.v1.PartR\x04part\x129\n" +
+	"\n" +
+	"checked_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcheckedAt\x12*\n" +
+	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05units\"N\n" +
 	"\n" +
 	"UnitResult\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
@@ -2226,11 +2228,11 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x16ListDeliveriesResponse\x122\n" +
 	"\n" +
 	"deliveries\x18\x01 \x03(\v2\x12.assay.v1.DeliveryR\n" +
-	"deliveries\"\x80\x02\n" +
+	"deliveries\"\x82\x02\n" +
 	"\bDelivery\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
-	"\x03url\x18\x02 \x01(\tR\x03url\x12\x16\n" +
-	"\x06behind\x18\x03 \x01(\x05R\x06behind\x12?\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
+	"\abacklog\x18\x03 \x01(\x05R\abacklog\x12?\n" +
 	"\rfailing_since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\ffailingSince\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\x05 \x01(\tR\tlastError\x12\x18\n" +
@@ -2249,15 +2251,15 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x18FINDING_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
 	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
-	"\x11FINDING_KIND_HELD\x10\x032\xe0\x05\n" +
+	"\x11FINDING_KIND_HELD\x10\x032\x96\x06\n" +
 	"\vPartService\x12>\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\x12D\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\x12I\n" +
 	"\n" +
-	"WatchParts\x12\x1b.assay.v1.WatchPartsRequest\x1a\x1c.assay.v1.WatchPartsResponse0\x01\x12>\n" +
-	"\aMayPass\x12\x18.assay.v1.MayPassRequest\x1a\x19.assay.v1.MayPassResponse\x12D\n" +
-	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\x12J\n" +
-	"\vDisposePart\x12\x1c.assay.v1.DisposePartRequest\x1a\x1d.assay.v1.DisposePartResponse\x12M\n" +
+	"WatchParts\x12\x1b.assay.v1.WatchPartsRequest\x1a\x1c.assay.v1.WatchPartsResponse0\x01\x12S\n" +
+	"\x0eCheckInterlock\x12\x1f.assay.v1.CheckInterlockRequest\x1a .assay.v1.CheckInterlockResponse\x12D\n" +
+	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\x12k\n" +
+	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\x12M\n" +
 	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\x12M\n" +
 	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\x12S\n" +
 	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\x12;\n" +
@@ -2278,45 +2280,45 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_parts_proto_goTypes = []any{
-	(FindingKind)(0),               // 0: assay.v1.FindingKind
-	(*Part)(nil),                   // 1: assay.v1.Part
-	(*StandingFinding)(nil),        // 2: assay.v1.StandingFinding
-	(*Repair)(nil),                 // 3: assay.v1.Repair
-	(*RecordRepairRequest)(nil),    // 4: assay.v1.RecordRepairRequest
-	(*RecordRepairResponse)(nil),   // 5: assay.v1.RecordRepairResponse
-	(*PartView)(nil),               // 6: assay.v1.PartView
-	(*PartFilter)(nil),             // 7: assay.v1.PartFilter
-	(*GetPartRequest)(nil),         // 8: assay.v1.GetPartRequest
-	(*GetPartResponse)(nil),        // 9: assay.v1.GetPartResponse
-	(*ListPartsRequest)(nil),       // 10: assay.v1.ListPartsRequest
-	(*ListPartsResponse)(nil),      // 11: assay.v1.ListPartsResponse
-	(*WatchPartsRequest)(nil),      // 12: assay.v1.WatchPartsRequest
-	(*WatchPartsResponse)(nil),     // 13: assay.v1.WatchPartsResponse
-	(*SetSerialRequest)(nil),       // 14: assay.v1.SetSerialRequest
-	(*SetSerialResponse)(nil),      // 15: assay.v1.SetSerialResponse
-	(*DisposePartRequest)(nil),     // 16: assay.v1.DisposePartRequest
-	(*DisposePartResponse)(nil),    // 17: assay.v1.DisposePartResponse
-	(*MayPassRequest)(nil),         // 18: assay.v1.MayPassRequest
-	(*MayPassResponse)(nil),        // 19: assay.v1.MayPassResponse
-	(*UnitResult)(nil),             // 20: assay.v1.UnitResult
-	(*ReleasePartsRequest)(nil),    // 21: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),   // 22: assay.v1.ReleasePartsResponse
-	(*ListDeliveriesRequest)(nil),  // 23: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 24: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),               // 25: assay.v1.Delivery
-	(*RefusedPart)(nil),            // 26: assay.v1.RefusedPart
-	(*ReplayRequest)(nil),          // 27: assay.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 28: assay.v1.ReplayResponse
-	(Verdict)(0),                   // 29: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),  // 30: google.protobuf.Timestamp
-	(*Word)(nil),                   // 31: assay.v1.Word
+	(FindingKind)(0),                       // 0: assay.v1.FindingKind
+	(*Part)(nil),                           // 1: assay.v1.Part
+	(*StandingFinding)(nil),                // 2: assay.v1.StandingFinding
+	(*Repair)(nil),                         // 3: assay.v1.Repair
+	(*RecordRepairRequest)(nil),            // 4: assay.v1.RecordRepairRequest
+	(*RecordRepairResponse)(nil),           // 5: assay.v1.RecordRepairResponse
+	(*PartView)(nil),                       // 6: assay.v1.PartView
+	(*PartFilter)(nil),                     // 7: assay.v1.PartFilter
+	(*GetPartRequest)(nil),                 // 8: assay.v1.GetPartRequest
+	(*GetPartResponse)(nil),                // 9: assay.v1.GetPartResponse
+	(*ListPartsRequest)(nil),               // 10: assay.v1.ListPartsRequest
+	(*ListPartsResponse)(nil),              // 11: assay.v1.ListPartsResponse
+	(*WatchPartsRequest)(nil),              // 12: assay.v1.WatchPartsRequest
+	(*WatchPartsResponse)(nil),             // 13: assay.v1.WatchPartsResponse
+	(*SetSerialRequest)(nil),               // 14: assay.v1.SetSerialRequest
+	(*SetSerialResponse)(nil),              // 15: assay.v1.SetSerialResponse
+	(*RecordPartDispositionsRequest)(nil),  // 16: assay.v1.RecordPartDispositionsRequest
+	(*RecordPartDispositionsResponse)(nil), // 17: assay.v1.RecordPartDispositionsResponse
+	(*CheckInterlockRequest)(nil),          // 18: assay.v1.CheckInterlockRequest
+	(*CheckInterlockResponse)(nil),         // 19: assay.v1.CheckInterlockResponse
+	(*UnitResult)(nil),                     // 20: assay.v1.UnitResult
+	(*ReleasePartsRequest)(nil),            // 21: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),           // 22: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),          // 23: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil),         // 24: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),                       // 25: assay.v1.Delivery
+	(*RefusedPart)(nil),                    // 26: assay.v1.RefusedPart
+	(*ReplayRequest)(nil),                  // 27: assay.v1.ReplayRequest
+	(*ReplayResponse)(nil),                 // 28: assay.v1.ReplayResponse
+	(Verdict)(0),                           // 29: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 30: google.protobuf.Timestamp
+	(*NewDisposition)(nil),                 // 31: assay.v1.NewDisposition
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
 	29, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	6,  // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	30, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
-	30, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
-	30, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
+	30, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	30, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	30, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
 	2,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
 	3,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	0,  // 7: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
@@ -2333,12 +2335,12 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	7,  // 18: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
 	1,  // 19: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
 	1,  // 20: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	31, // 21: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
-	1,  // 22: assay.v1.DisposePartResponse.part:type_name -> assay.v1.Part
-	30, // 23: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 24: assay.v1.MayPassResponse.part:type_name -> assay.v1.Part
-	30, // 25: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
-	20, // 26: assay.v1.MayPassResponse.units:type_name -> assay.v1.UnitResult
+	31, // 21: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 22: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	30, // 23: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 24: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	30, // 25: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	20, // 26: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
 	25, // 27: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
 	30, // 28: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
 	26, // 29: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
@@ -2347,9 +2349,9 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	8,  // 32: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
 	10, // 33: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
 	12, // 34: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 35: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
+	18, // 35: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
 	14, // 36: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	16, // 37: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
+	16, // 37: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
 	4,  // 38: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
 	21, // 39: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
 	23, // 40: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
@@ -2357,9 +2359,9 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	9,  // 42: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
 	11, // 43: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
 	13, // 44: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 45: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
+	19, // 45: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
 	15, // 46: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	17, // 47: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
+	17, // 47: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
 	5,  // 48: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
 	22, // 49: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
 	24, // 50: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse

@@ -19,16 +19,16 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	PartService_GetPart_FullMethodName        = "/assay.v1.PartService/GetPart"
-	PartService_ListParts_FullMethodName      = "/assay.v1.PartService/ListParts"
-	PartService_WatchParts_FullMethodName     = "/assay.v1.PartService/WatchParts"
-	PartService_MayPass_FullMethodName        = "/assay.v1.PartService/MayPass"
-	PartService_SetSerial_FullMethodName      = "/assay.v1.PartService/SetSerial"
-	PartService_DisposePart_FullMethodName    = "/assay.v1.PartService/DisposePart"
-	PartService_RecordRepair_FullMethodName   = "/assay.v1.PartService/RecordRepair"
-	PartService_ReleaseParts_FullMethodName   = "/assay.v1.PartService/ReleaseParts"
-	PartService_ListDeliveries_FullMethodName = "/assay.v1.PartService/ListDeliveries"
-	PartService_Replay_FullMethodName         = "/assay.v1.PartService/Replay"
+	PartService_GetPart_FullMethodName                = "/assay.v1.PartService/GetPart"
+	PartService_ListParts_FullMethodName              = "/assay.v1.PartService/ListParts"
+	PartService_WatchParts_FullMethodName             = "/assay.v1.PartService/WatchParts"
+	PartService_CheckInterlock_FullMethodName         = "/assay.v1.PartService/CheckInterlock"
+	PartService_SetSerial_FullMethodName              = "/assay.v1.PartService/SetSerial"
+	PartService_RecordPartDispositions_FullMethodName = "/assay.v1.PartService/RecordPartDispositions"
+	PartService_RecordRepair_FullMethodName           = "/assay.v1.PartService/RecordRepair"
+	PartService_ReleaseParts_FullMethodName           = "/assay.v1.PartService/ReleaseParts"
+	PartService_ListDeliveries_FullMethodName         = "/assay.v1.PartService/ListDeliveries"
+	PartService_Replay_FullMethodName                 = "/assay.v1.PartService/Replay"
 )
 
 // PartServiceClient is the client API for PartService service.
@@ -46,13 +46,13 @@ type PartServiceClient interface {
 	// out.
 	WatchParts(ctx context.Context, in *WatchPartsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPartsResponse], error)
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
-	MayPass(ctx context.Context, in *MayPassRequest, opts ...grpc.CallOption) (*MayPassResponse, error)
+	CheckInterlock(ctx context.Context, in *CheckInterlockRequest, opts ...grpc.CallOption) (*CheckInterlockResponse, error)
 	// Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of
 	// its run. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
 	SetSerial(ctx context.Context, in *SetSerialRequest, opts ...grpc.CallOption) (*SetSerialResponse, error)
 	// Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of
-	// ResultService.Dispose, and FAILED_PRECONDITION for a part without any image.
-	DisposePart(ctx context.Context, in *DisposePartRequest, opts ...grpc.CallOption) (*DisposePartResponse, error)
+	// ResultService.RecordDispositions, and FAILED_PRECONDITION for a part without any image.
+	RecordPartDispositions(ctx context.Context, in *RecordPartDispositionsRequest, opts ...grpc.CallOption) (*RecordPartDispositionsResponse, error)
 	// Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the
 	// views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS
 	// where the id is that of a different repair. HTTP: POST /v1/repairs.
@@ -113,10 +113,10 @@ func (c *partServiceClient) WatchParts(ctx context.Context, in *WatchPartsReques
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PartService_WatchPartsClient = grpc.ServerStreamingClient[WatchPartsResponse]
 
-func (c *partServiceClient) MayPass(ctx context.Context, in *MayPassRequest, opts ...grpc.CallOption) (*MayPassResponse, error) {
+func (c *partServiceClient) CheckInterlock(ctx context.Context, in *CheckInterlockRequest, opts ...grpc.CallOption) (*CheckInterlockResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(MayPassResponse)
-	err := c.cc.Invoke(ctx, PartService_MayPass_FullMethodName, in, out, cOpts...)
+	out := new(CheckInterlockResponse)
+	err := c.cc.Invoke(ctx, PartService_CheckInterlock_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -133,10 +133,10 @@ func (c *partServiceClient) SetSerial(ctx context.Context, in *SetSerialRequest,
 	return out, nil
 }
 
-func (c *partServiceClient) DisposePart(ctx context.Context, in *DisposePartRequest, opts ...grpc.CallOption) (*DisposePartResponse, error) {
+func (c *partServiceClient) RecordPartDispositions(ctx context.Context, in *RecordPartDispositionsRequest, opts ...grpc.CallOption) (*RecordPartDispositionsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(DisposePartResponse)
-	err := c.cc.Invoke(ctx, PartService_DisposePart_FullMethodName, in, out, cOpts...)
+	out := new(RecordPartDispositionsResponse)
+	err := c.cc.Invoke(ctx, PartService_RecordPartDispositions_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -198,13 +198,13 @@ type PartServiceServer interface {
 	// out.
 	WatchParts(*WatchPartsRequest, grpc.ServerStreamingServer[WatchPartsResponse]) error
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
-	MayPass(context.Context, *MayPassRequest) (*MayPassResponse, error)
+	CheckInterlock(context.Context, *CheckInterlockRequest) (*CheckInterlockResponse, error)
 	// Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of
 	// its run. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
 	SetSerial(context.Context, *SetSerialRequest) (*SetSerialResponse, error)
 	// Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of
-	// ResultService.Dispose, and FAILED_PRECONDITION for a part without any image.
-	DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error)
+	// ResultService.RecordDispositions, and FAILED_PRECONDITION for a part without any image.
+	RecordPartDispositions(context.Context, *RecordPartDispositionsRequest) (*RecordPartDispositionsResponse, error)
 	// Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the
 	// views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS
 	// where the id is that of a different repair. HTTP: POST /v1/repairs.
@@ -235,14 +235,14 @@ func (UnimplementedPartServiceServer) ListParts(context.Context, *ListPartsReque
 func (UnimplementedPartServiceServer) WatchParts(*WatchPartsRequest, grpc.ServerStreamingServer[WatchPartsResponse]) error {
 	return status.Error(codes.Unimplemented, "method WatchParts not implemented")
 }
-func (UnimplementedPartServiceServer) MayPass(context.Context, *MayPassRequest) (*MayPassResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method MayPass not implemented")
+func (UnimplementedPartServiceServer) CheckInterlock(context.Context, *CheckInterlockRequest) (*CheckInterlockResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckInterlock not implemented")
 }
 func (UnimplementedPartServiceServer) SetSerial(context.Context, *SetSerialRequest) (*SetSerialResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetSerial not implemented")
 }
-func (UnimplementedPartServiceServer) DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method DisposePart not implemented")
+func (UnimplementedPartServiceServer) RecordPartDispositions(context.Context, *RecordPartDispositionsRequest) (*RecordPartDispositionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecordPartDispositions not implemented")
 }
 func (UnimplementedPartServiceServer) RecordRepair(context.Context, *RecordRepairRequest) (*RecordRepairResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordRepair not implemented")
@@ -324,20 +324,20 @@ func _PartService_WatchParts_Handler(srv interface{}, stream grpc.ServerStream) 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PartService_WatchPartsServer = grpc.ServerStreamingServer[WatchPartsResponse]
 
-func _PartService_MayPass_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(MayPassRequest)
+func _PartService_CheckInterlock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckInterlockRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(PartServiceServer).MayPass(ctx, in)
+		return srv.(PartServiceServer).CheckInterlock(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: PartService_MayPass_FullMethodName,
+		FullMethod: PartService_CheckInterlock_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PartServiceServer).MayPass(ctx, req.(*MayPassRequest))
+		return srv.(PartServiceServer).CheckInterlock(ctx, req.(*CheckInterlockRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -360,20 +360,20 @@ func _PartService_SetSerial_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
-func _PartService_DisposePart_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(DisposePartRequest)
+func _PartService_RecordPartDispositions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecordPartDispositionsRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(PartServiceServer).DisposePart(ctx, in)
+		return srv.(PartServiceServer).RecordPartDispositions(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: PartService_DisposePart_FullMethodName,
+		FullMethod: PartService_RecordPartDispositions_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PartServiceServer).DisposePart(ctx, req.(*DisposePartRequest))
+		return srv.(PartServiceServer).RecordPartDispositions(ctx, req.(*RecordPartDispositionsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -466,16 +466,16 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _PartService_ListParts_Handler,
 		},
 		{
-			MethodName: "MayPass",
-			Handler:    _PartService_MayPass_Handler,
+			MethodName: "CheckInterlock",
+			Handler:    _PartService_CheckInterlock_Handler,
 		},
 		{
 			MethodName: "SetSerial",
 			Handler:    _PartService_SetSerial_Handler,
 		},
 		{
-			MethodName: "DisposePart",
-			Handler:    _PartService_DisposePart_Handler,
+			MethodName: "RecordPartDispositions",
+			Handler:    _PartService_RecordPartDispositions_Handler,
 		},
 		{
 			MethodName: "RecordRepair",

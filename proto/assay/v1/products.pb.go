@@ -21,6 +21,136 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// How a candidate compares with the active version. Only BETTER and CORRECTED store and propose it.
+type LearningOutcome int32
+
+const (
+	LearningOutcome_LEARNING_OUTCOME_UNSPECIFIED LearningOutcome = 0
+	LearningOutcome_LEARNING_OUTCOME_BETTER      LearningOutcome = 1
+	// Not better, but free of images whose decision was retracted.
+	LearningOutcome_LEARNING_OUTCOME_CORRECTED  LearningOutcome = 2
+	LearningOutcome_LEARNING_OUTCOME_NOT_BETTER LearningOutcome = 3
+	// It passes defective frames that the active version calls.
+	LearningOutcome_LEARNING_OUTCOME_LOSES_DEFECTS LearningOutcome = 4
+	// There are too few decisions for a comparison.
+	LearningOutcome_LEARNING_OUTCOME_TOO_FEW LearningOutcome = 5
+)
+
+// Enum value maps for LearningOutcome.
+var (
+	LearningOutcome_name = map[int32]string{
+		0: "LEARNING_OUTCOME_UNSPECIFIED",
+		1: "LEARNING_OUTCOME_BETTER",
+		2: "LEARNING_OUTCOME_CORRECTED",
+		3: "LEARNING_OUTCOME_NOT_BETTER",
+		4: "LEARNING_OUTCOME_LOSES_DEFECTS",
+		5: "LEARNING_OUTCOME_TOO_FEW",
+	}
+	LearningOutcome_value = map[string]int32{
+		"LEARNING_OUTCOME_UNSPECIFIED":   0,
+		"LEARNING_OUTCOME_BETTER":        1,
+		"LEARNING_OUTCOME_CORRECTED":     2,
+		"LEARNING_OUTCOME_NOT_BETTER":    3,
+		"LEARNING_OUTCOME_LOSES_DEFECTS": 4,
+		"LEARNING_OUTCOME_TOO_FEW":       5,
+	}
+)
+
+func (x LearningOutcome) Enum() *LearningOutcome {
+	p := new(LearningOutcome)
+	*p = x
+	return p
+}
+
+func (x LearningOutcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LearningOutcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_products_proto_enumTypes[0].Descriptor()
+}
+
+func (LearningOutcome) Type() protoreflect.EnumType {
+	return &file_assay_v1_products_proto_enumTypes[0]
+}
+
+func (x LearningOutcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LearningOutcome.Descriptor instead.
+func (LearningOutcome) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{0}
+}
+
+// A problem with a training image.
+type ImageWarning int32
+
+const (
+	ImageWarning_IMAGE_WARNING_UNSPECIFIED ImageWarning = 0
+	// Unreadable, blank or a duplicate. It is left out.
+	ImageWarning_IMAGE_WARNING_UNUSABLE ImageWarning = 1
+	// Unlike the others, such as an empty fixture. It is left out.
+	ImageWarning_IMAGE_WARNING_OUTLIER ImageWarning = 2
+	// An outlier that the model does not call.
+	ImageWarning_IMAGE_WARNING_WOULD_PASS ImageWarning = 3
+	// It seems to show the same part as another image.
+	ImageWarning_IMAGE_WARNING_SAME_PART ImageWarning = 4
+	// Its brightness or colour differs from most images.
+	ImageWarning_IMAGE_WARNING_OTHER_LIGHT ImageWarning = 5
+	// Its size differs from most images.
+	ImageWarning_IMAGE_WARNING_ANOTHER_SIZE ImageWarning = 6
+)
+
+// Enum value maps for ImageWarning.
+var (
+	ImageWarning_name = map[int32]string{
+		0: "IMAGE_WARNING_UNSPECIFIED",
+		1: "IMAGE_WARNING_UNUSABLE",
+		2: "IMAGE_WARNING_OUTLIER",
+		3: "IMAGE_WARNING_WOULD_PASS",
+		4: "IMAGE_WARNING_SAME_PART",
+		5: "IMAGE_WARNING_OTHER_LIGHT",
+		6: "IMAGE_WARNING_ANOTHER_SIZE",
+	}
+	ImageWarning_value = map[string]int32{
+		"IMAGE_WARNING_UNSPECIFIED":  0,
+		"IMAGE_WARNING_UNUSABLE":     1,
+		"IMAGE_WARNING_OUTLIER":      2,
+		"IMAGE_WARNING_WOULD_PASS":   3,
+		"IMAGE_WARNING_SAME_PART":    4,
+		"IMAGE_WARNING_OTHER_LIGHT":  5,
+		"IMAGE_WARNING_ANOTHER_SIZE": 6,
+	}
+)
+
+func (x ImageWarning) Enum() *ImageWarning {
+	p := new(ImageWarning)
+	*p = x
+	return p
+}
+
+func (x ImageWarning) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ImageWarning) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_products_proto_enumTypes[1].Descriptor()
+}
+
+func (ImageWarning) Type() protoreflect.EnumType {
+	return &file_assay_v1_products_proto_enumTypes[1]
+}
+
+func (x ImageWarning) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ImageWarning.Descriptor instead.
+func (ImageWarning) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{1}
+}
+
 type ListProductsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -61,7 +191,7 @@ type ListProductsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Products []*Product             `protobuf:"bytes,1,rep,name=products,proto3" json:"products,omitempty"`
 	// Why POST /v1/products would be refused on this node; empty if it would not.
-	CannotCreate  string `protobuf:"bytes,2,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`
+	CreateRefusal string `protobuf:"bytes,2,opt,name=create_refusal,json=createRefusal,proto3" json:"create_refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,9 +233,9 @@ func (x *ListProductsResponse) GetProducts() []*Product {
 	return nil
 }
 
-func (x *ListProductsResponse) GetCannotCreate() string {
+func (x *ListProductsResponse) GetCreateRefusal() string {
 	if x != nil {
-		return x.CannotCreate
+		return x.CreateRefusal
 	}
 	return ""
 }
@@ -120,7 +250,7 @@ type Product struct {
 	Images int32 `protobuf:"varint,3,opt,name=images,proto3" json:"images,omitempty"`
 	// Decided frames that the active version was neither trained nor compared on.
 	NewDecisions *FrameCounts `protobuf:"bytes,4,opt,name=new_decisions,json=newDecisions,proto3" json:"new_decisions,omitempty"`
-	// Training images whose decision no longer stands.
+	// Training images whose decision was withdrawn or contradicted.
 	Retracted int32 `protobuf:"varint,5,opt,name=retracted,proto3" json:"retracted,omitempty"`
 	// A version that waits for activation.
 	Proposal      *LearningReport `protobuf:"bytes,6,opt,name=proposal,proto3" json:"proposal,omitempty"`
@@ -253,18 +383,17 @@ func (x *FrameCounts) GetDefective() int32 {
 }
 
 type LearningReport struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// better or corrected: proposed. not_better, loses_defects or too_few: no version was stored.
-	Outcome string `protobuf:"bytes,1,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Outcome LearningOutcome        `protobuf:"varint,1,opt,name=outcome,proto3,enum=assay.v1.LearningOutcome" json:"outcome,omitempty"`
 	// The version that was active.
 	Base string `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
 	// The new version; empty unless it is proposed.
 	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	// Whose decisions were added.
+	// The operators whose decisions were added.
 	Operators []string `protobuf:"bytes,4,rep,name=operators,proto3" json:"operators,omitempty"`
 	// Frames added to the training images.
 	Added *FrameCounts `protobuf:"bytes,5,opt,name=added,proto3" json:"added,omitempty"`
-	// Training images removed because their decision no longer stands.
+	// Training images removed because their decision was withdrawn or contradicted.
 	Retracted int32 `protobuf:"varint,6,opt,name=retracted,proto3" json:"retracted,omitempty"`
 	// Frames not used because a decision on the same part contradicts them.
 	Disputed int32 `protobuf:"varint,7,opt,name=disputed,proto3" json:"disputed,omitempty"`
@@ -317,11 +446,11 @@ func (*LearningReport) Descriptor() ([]byte, []int) {
 	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
 }
 
-func (x *LearningReport) GetOutcome() string {
+func (x *LearningReport) GetOutcome() LearningOutcome {
 	if x != nil {
 		return x.Outcome
 	}
-	return ""
+	return LearningOutcome_LEARNING_OUTCOME_UNSPECIFIED
 }
 
 func (x *LearningReport) GetBase() string {
@@ -506,7 +635,7 @@ func (x *VersionScore) GetCallRate() float64 {
 type LearnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Who asks. With a credential, its name is recorded instead.
+	// The requester's name. With a credential, its name is recorded instead.
 	By            string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -604,7 +733,7 @@ type ActivateProposalRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// Who asks. With a credential, its name is recorded instead.
+	// The requester's name. With a credential, its name is recorded instead.
 	By            string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -714,10 +843,10 @@ type CreateProductResponse struct {
 	Recipe string `protobuf:"bytes,2,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	// In the order of the request, files before results.
 	Images []*ScreenedImage `protobuf:"bytes,3,rep,name=images,proto3" json:"images,omitempty"`
-	// What is left to do.
+	// Remaining steps for the user.
 	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	// The share, 0..1, of the images that the regions to ignore hide, if that needs the field accept_hidden; else 0.
-	Hidden        float64 `protobuf:"fixed64,5,opt,name=hidden,proto3" json:"hidden,omitempty"`
+	HiddenShare   float64 `protobuf:"fixed64,5,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,27 +909,26 @@ func (x *CreateProductResponse) GetNotes() []string {
 	return nil
 }
 
-func (x *CreateProductResponse) GetHidden() float64 {
+func (x *CreateProductResponse) GetHiddenShare() float64 {
 	if x != nil {
-		return x.Hidden
+		return x.HiddenShare
 	}
 	return 0
 }
 
-// A training image held against the others.
+// A training image, compared with the others.
 type ScreenedImage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Learned bool                   `protobuf:"varint,2,opt,name=learned,proto3" json:"learned,omitempty"`
 	// 0..1. From 0.5 the image would be called.
-	Score float64 `protobuf:"fixed64,3,opt,name=score,proto3" json:"score,omitempty"`
-	// unusable, outlier, would_pass, same_part, other_light, another_size.
-	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Score    float64        `protobuf:"fixed64,3,opt,name=score,proto3" json:"score,omitempty"`
+	Warnings []ImageWarning `protobuf:"varint,4,rep,packed,name=warnings,proto3,enum=assay.v1.ImageWarning" json:"warnings,omitempty"`
 	// Why it is unusable.
 	Detail string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
 	// Scores over the whole image, row by row.
-	Heat          []float32 `protobuf:"fixed32,6,rep,packed,name=heat,proto3" json:"heat,omitempty"`
-	HeatWidth     int32     `protobuf:"varint,7,opt,name=heat_width,json=heatWidth,proto3" json:"heat_width,omitempty"`
+	Heatmap       []float32 `protobuf:"fixed32,6,rep,packed,name=heatmap,proto3" json:"heatmap,omitempty"`
+	HeatmapWidth  int32     `protobuf:"varint,7,opt,name=heatmap_width,json=heatmapWidth,proto3" json:"heatmap_width,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -856,7 +984,7 @@ func (x *ScreenedImage) GetScore() float64 {
 	return 0
 }
 
-func (x *ScreenedImage) GetWarnings() []string {
+func (x *ScreenedImage) GetWarnings() []ImageWarning {
 	if x != nil {
 		return x.Warnings
 	}
@@ -870,16 +998,16 @@ func (x *ScreenedImage) GetDetail() string {
 	return ""
 }
 
-func (x *ScreenedImage) GetHeat() []float32 {
+func (x *ScreenedImage) GetHeatmap() []float32 {
 	if x != nil {
-		return x.Heat
+		return x.Heatmap
 	}
 	return nil
 }
 
-func (x *ScreenedImage) GetHeatWidth() int32 {
+func (x *ScreenedImage) GetHeatmapWidth() int32 {
 	if x != nil {
-		return x.HeatWidth
+		return x.HeatmapWidth
 	}
 	return 0
 }
@@ -889,10 +1017,10 @@ var File_assay_v1_products_proto protoreflect.FileDescriptor
 const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
 	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x14assay/v1/types.proto\"\x15\n" +
-	"\x13ListProductsRequest\"j\n" +
+	"\x13ListProductsRequest\"l\n" +
 	"\x14ListProductsResponse\x12-\n" +
-	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\x12#\n" +
-	"\rcannot_create\x18\x02 \x01(\tR\fcannotCreate\"\xf5\x01\n" +
+	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\x12%\n" +
+	"\x0ecreate_refusal\x18\x02 \x01(\tR\rcreateRefusal\"\xf5\x01\n" +
 	"\aProduct\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
 	"\arecipes\x18\x02 \x03(\tR\arecipes\x12\x16\n" +
@@ -902,9 +1030,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\"?\n" +
 	"\vFrameCounts\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xf7\x03\n" +
-	"\x0eLearningReport\x12\x18\n" +
-	"\aoutcome\x18\x01 \x01(\tR\aoutcome\x12\x12\n" +
+	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\x92\x04\n" +
+	"\x0eLearningReport\x123\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2\x19.assay.v1.LearningOutcomeR\aoutcome\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\tR\x04base\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\tR\aversion\x12\x1c\n" +
 	"\toperators\x18\x04 \x03(\tR\toperators\x12+\n" +
@@ -939,22 +1067,36 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18ActivateProposalResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"\xb8\x01\n" +
+	"activation\"\xc3\x01\n" +
 	"\x15CreateProductResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12/\n" +
 	"\x06images\x18\x03 \x03(\v2\x17.assay.v1.ScreenedImageR\x06images\x12\x14\n" +
-	"\x05notes\x18\x04 \x03(\tR\x05notes\x12\x16\n" +
-	"\x06hidden\x18\x05 \x01(\x01R\x06hidden\"\xba\x01\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notes\x12!\n" +
+	"\fhidden_share\x18\x05 \x01(\x01R\vhiddenShare\"\xde\x01\n" +
 	"\rScreenedImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\alearned\x18\x02 \x01(\bR\alearned\x12\x14\n" +
-	"\x05score\x18\x03 \x01(\x01R\x05score\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12\x16\n" +
-	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x12\n" +
-	"\x04heat\x18\x06 \x03(\x02R\x04heat\x12\x1d\n" +
-	"\n" +
-	"heat_width\x18\a \x01(\x05R\theatWidth2\xf4\x01\n" +
+	"\x05score\x18\x03 \x01(\x01R\x05score\x122\n" +
+	"\bwarnings\x18\x04 \x03(\x0e2\x16.assay.v1.ImageWarningR\bwarnings\x12\x16\n" +
+	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x18\n" +
+	"\aheatmap\x18\x06 \x03(\x02R\aheatmap\x12#\n" +
+	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth*\xd3\x01\n" +
+	"\x0fLearningOutcome\x12 \n" +
+	"\x1cLEARNING_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17LEARNING_OUTCOME_BETTER\x10\x01\x12\x1e\n" +
+	"\x1aLEARNING_OUTCOME_CORRECTED\x10\x02\x12\x1f\n" +
+	"\x1bLEARNING_OUTCOME_NOT_BETTER\x10\x03\x12\"\n" +
+	"\x1eLEARNING_OUTCOME_LOSES_DEFECTS\x10\x04\x12\x1c\n" +
+	"\x18LEARNING_OUTCOME_TOO_FEW\x10\x05*\xde\x01\n" +
+	"\fImageWarning\x12\x1d\n" +
+	"\x19IMAGE_WARNING_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16IMAGE_WARNING_UNUSABLE\x10\x01\x12\x19\n" +
+	"\x15IMAGE_WARNING_OUTLIER\x10\x02\x12\x1c\n" +
+	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
+	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
+	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xf4\x01\n" +
 	"\x0eProductService\x12M\n" +
 	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\x128\n" +
 	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\x12Y\n" +
@@ -972,47 +1114,52 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 	return file_assay_v1_products_proto_rawDescData
 }
 
+var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_assay_v1_products_proto_goTypes = []any{
-	(*ListProductsRequest)(nil),      // 0: assay.v1.ListProductsRequest
-	(*ListProductsResponse)(nil),     // 1: assay.v1.ListProductsResponse
-	(*Product)(nil),                  // 2: assay.v1.Product
-	(*FrameCounts)(nil),              // 3: assay.v1.FrameCounts
-	(*LearningReport)(nil),           // 4: assay.v1.LearningReport
-	(*VersionScore)(nil),             // 5: assay.v1.VersionScore
-	(*LearnRequest)(nil),             // 6: assay.v1.LearnRequest
-	(*LearnResponse)(nil),            // 7: assay.v1.LearnResponse
-	(*ActivateProposalRequest)(nil),  // 8: assay.v1.ActivateProposalRequest
-	(*ActivateProposalResponse)(nil), // 9: assay.v1.ActivateProposalResponse
-	(*CreateProductResponse)(nil),    // 10: assay.v1.CreateProductResponse
-	(*ScreenedImage)(nil),            // 11: assay.v1.ScreenedImage
-	(*ModelRef)(nil),                 // 12: assay.v1.ModelRef
-	(*Activation)(nil),               // 13: assay.v1.Activation
+	(LearningOutcome)(0),             // 0: assay.v1.LearningOutcome
+	(ImageWarning)(0),                // 1: assay.v1.ImageWarning
+	(*ListProductsRequest)(nil),      // 2: assay.v1.ListProductsRequest
+	(*ListProductsResponse)(nil),     // 3: assay.v1.ListProductsResponse
+	(*Product)(nil),                  // 4: assay.v1.Product
+	(*FrameCounts)(nil),              // 5: assay.v1.FrameCounts
+	(*LearningReport)(nil),           // 6: assay.v1.LearningReport
+	(*VersionScore)(nil),             // 7: assay.v1.VersionScore
+	(*LearnRequest)(nil),             // 8: assay.v1.LearnRequest
+	(*LearnResponse)(nil),            // 9: assay.v1.LearnResponse
+	(*ActivateProposalRequest)(nil),  // 10: assay.v1.ActivateProposalRequest
+	(*ActivateProposalResponse)(nil), // 11: assay.v1.ActivateProposalResponse
+	(*CreateProductResponse)(nil),    // 12: assay.v1.CreateProductResponse
+	(*ScreenedImage)(nil),            // 13: assay.v1.ScreenedImage
+	(*ModelRef)(nil),                 // 14: assay.v1.ModelRef
+	(*Activation)(nil),               // 15: assay.v1.Activation
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
-	2,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	12, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
-	3,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
-	4,  // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
-	3,  // 4: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
-	3,  // 5: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
-	5,  // 6: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
-	5,  // 7: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
-	4,  // 8: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
-	13, // 9: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	12, // 10: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
-	11, // 11: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
-	0,  // 12: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	6,  // 13: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	8,  // 14: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	1,  // 15: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	7,  // 16: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	9,  // 17: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	15, // [15:18] is the sub-list for method output_type
-	12, // [12:15] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
+	14, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	5,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
+	6,  // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
+	0,  // 4: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
+	5,  // 5: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
+	5,  // 6: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
+	7,  // 7: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
+	7,  // 8: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
+	6,  // 9: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
+	15, // 10: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	14, // 11: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	13, // 12: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
+	1,  // 13: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	2,  // 14: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	8,  // 15: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	10, // 16: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	3,  // 17: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	9,  // 18: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	11, // 19: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	17, // [17:20] is the sub-list for method output_type
+	14, // [14:17] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -1027,13 +1174,14 @@ func file_assay_v1_products_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
-			NumEnums:      0,
+			NumEnums:      2,
 			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_assay_v1_products_proto_goTypes,
 		DependencyIndexes: file_assay_v1_products_proto_depIdxs,
+		EnumInfos:         file_assay_v1_products_proto_enumTypes,
 		MessageInfos:      file_assay_v1_products_proto_msgTypes,
 	}.Build()
 	File_assay_v1_products_proto = out.File

@@ -322,7 +322,7 @@ type Region struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Empty: every view.
 	View string `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
-	// True: what lies wholly inside is not called. False: only what touches an include region is.
+	// True: what is wholly inside is not called. False: only what touches an include region is.
 	Exclude bool `protobuf:"varint,3,opt,name=exclude,proto3" json:"exclude,omitempty"`
 	// The unit in this region, for a multi-unit part such as a panel of boards.
 	Unit          string   `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`

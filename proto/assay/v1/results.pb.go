@@ -23,6 +23,78 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// What an operator decided, and about what.
+type DispositionKind int32
+
+const (
+	DispositionKind_DISPOSITION_KIND_UNSPECIFIED DispositionKind = 0
+	// A called defect is real.
+	DispositionKind_DISPOSITION_KIND_REAL DispositionKind = 1
+	// A called defect is a false call.
+	DispositionKind_DISPOSITION_KIND_FALSE_CALL DispositionKind = 2
+	// The model missed a defect.
+	DispositionKind_DISPOSITION_KIND_ESCAPE DispositionKind = 3
+	// The whole frame is good.
+	DispositionKind_DISPOSITION_KIND_JUDGED_GOOD DispositionKind = 4
+	// The whole frame is bad.
+	DispositionKind_DISPOSITION_KIND_JUDGED_BAD DispositionKind = 5
+	// The whole frame is held for an engineer.
+	DispositionKind_DISPOSITION_KIND_INCONCLUSIVE DispositionKind = 6
+	// Cancels another disposition.
+	DispositionKind_DISPOSITION_KIND_WITHDRAWN DispositionKind = 7
+)
+
+// Enum value maps for DispositionKind.
+var (
+	DispositionKind_name = map[int32]string{
+		0: "DISPOSITION_KIND_UNSPECIFIED",
+		1: "DISPOSITION_KIND_REAL",
+		2: "DISPOSITION_KIND_FALSE_CALL",
+		3: "DISPOSITION_KIND_ESCAPE",
+		4: "DISPOSITION_KIND_JUDGED_GOOD",
+		5: "DISPOSITION_KIND_JUDGED_BAD",
+		6: "DISPOSITION_KIND_INCONCLUSIVE",
+		7: "DISPOSITION_KIND_WITHDRAWN",
+	}
+	DispositionKind_value = map[string]int32{
+		"DISPOSITION_KIND_UNSPECIFIED":  0,
+		"DISPOSITION_KIND_REAL":         1,
+		"DISPOSITION_KIND_FALSE_CALL":   2,
+		"DISPOSITION_KIND_ESCAPE":       3,
+		"DISPOSITION_KIND_JUDGED_GOOD":  4,
+		"DISPOSITION_KIND_JUDGED_BAD":   5,
+		"DISPOSITION_KIND_INCONCLUSIVE": 6,
+		"DISPOSITION_KIND_WITHDRAWN":    7,
+	}
+)
+
+func (x DispositionKind) Enum() *DispositionKind {
+	p := new(DispositionKind)
+	*p = x
+	return p
+}
+
+func (x DispositionKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DispositionKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_results_proto_enumTypes[0].Descriptor()
+}
+
+func (DispositionKind) Type() protoreflect.EnumType {
+	return &file_assay_v1_results_proto_enumTypes[0]
+}
+
+func (x DispositionKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DispositionKind.Descriptor instead.
+func (DispositionKind) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_results_proto_rawDescGZIP(), []int{0}
+}
+
 // Whether a query returns simulated results.
 type Simulated int32
 
@@ -58,11 +130,11 @@ func (x Simulated) String() string {
 }
 
 func (Simulated) Descriptor() protoreflect.EnumDescriptor {
-	return file_assay_v1_results_proto_enumTypes[0].Descriptor()
+	return file_assay_v1_results_proto_enumTypes[1].Descriptor()
 }
 
 func (Simulated) Type() protoreflect.EnumType {
-	return &file_assay_v1_results_proto_enumTypes[0]
+	return &file_assay_v1_results_proto_enumTypes[1]
 }
 
 func (x Simulated) Number() protoreflect.EnumNumber {
@@ -71,7 +143,7 @@ func (x Simulated) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Simulated.Descriptor instead.
 func (Simulated) EnumDescriptor() ([]byte, []int) {
-	return file_assay_v1_results_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_results_proto_rawDescGZIP(), []int{1}
 }
 
 // One frame's result.
@@ -79,7 +151,7 @@ type Result struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Key       *FrameKey              `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Effective *Effect                `protobuf:"bytes,3,opt,name=effective,proto3" json:"effective,omitempty"`
+	Effective *EffectiveVerdict      `protobuf:"bytes,3,opt,name=effective,proto3" json:"effective,omitempty"`
 	Frame     *FrameInfo             `protobuf:"bytes,4,opt,name=frame,proto3" json:"frame,omitempty"`
 	Image     *ImageInfo             `protobuf:"bytes,5,opt,name=image,proto3" json:"image,omitempty"`
 	// In the order of recording.
@@ -89,8 +161,8 @@ type Result struct {
 	Received     *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=received,proto3" json:"received,omitempty"`
 	Recorded     *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=recorded,proto3" json:"recorded,omitempty"`
 	// Grows with every change in the store.
-	Revision    uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
-	IsSimulated bool   `protobuf:"varint,12,opt,name=is_simulated,json=isSimulated,proto3" json:"is_simulated,omitempty"`
+	Revision  uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
+	Simulated bool   `protobuf:"varint,12,opt,name=simulated,proto3" json:"simulated,omitempty"`
 	// Name of the node that recorded the frame and has its image.
 	Node string `protobuf:"bytes,14,opt,name=node,proto3" json:"node,omitempty"`
 	// Rises in the order of recording.
@@ -145,7 +217,7 @@ func (x *Result) GetKey() *FrameKey {
 	return nil
 }
 
-func (x *Result) GetEffective() *Effect {
+func (x *Result) GetEffective() *EffectiveVerdict {
 	if x != nil {
 		return x.Effective
 	}
@@ -208,9 +280,9 @@ func (x *Result) GetRevision() uint64 {
 	return 0
 }
 
-func (x *Result) GetIsSimulated() bool {
+func (x *Result) GetSimulated() bool {
 	if x != nil {
-		return x.IsSimulated
+		return x.Simulated
 	}
 	return false
 }
@@ -563,10 +635,8 @@ func (x *Announcement) GetAt() *timestamppb.Timestamp {
 // An operator's decision on a result. Of two with the same target, the one recorded later applies.
 type Disposition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For a called defect: real, false_call. For a missed defect: escape. For the whole frame: judged_good, judged_bad,
-	// inconclusive. For another disposition: withdrawn, which cancels it.
-	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Index into judgements, for real and false_call.
+	Kind  DispositionKind        `protobuf:"varint,1,opt,name=kind,proto3,enum=assay.v1.DispositionKind" json:"kind,omitempty"`
+	// Index into judgements, for REAL and FALSE_CALL.
 	Judgement int32  `protobuf:"varint,2,opt,name=judgement,proto3" json:"judgement,omitempty"`
 	DefectId  int32  `protobuf:"varint,3,opt,name=defect_id,json=defectId,proto3" json:"defect_id,omitempty"`
 	Operator  string `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
@@ -575,20 +645,20 @@ type Disposition struct {
 	At *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
 	// Chosen by the client; unique within a result.
 	Id string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
-	// For withdrawn: the id of the cancelled disposition.
-	Of string `protobuf:"bytes,8,opt,name=of,proto3" json:"of,omitempty"`
+	// For WITHDRAWN: the id of the cancelled disposition.
+	WithdrawnId string `protobuf:"bytes,8,opt,name=withdrawn_id,json=withdrawnId,proto3" json:"withdrawn_id,omitempty"`
 	// The recipe class that the operator assigned.
 	Class string `protobuf:"bytes,9,opt,name=class,proto3" json:"class,omitempty"`
 	// The plant's code for it.
 	Code string `protobuf:"bytes,10,opt,name=code,proto3" json:"code,omitempty"`
-	// For escape: the defect's location, if the operator marked it.
+	// For ESCAPE: the defect's location, if the operator marked it.
 	Box *Box `protobuf:"bytes,11,opt,name=box,proto3" json:"box,omitempty"`
 	// The operator had not seen the model's verdict.
 	Blind bool `protobuf:"varint,12,opt,name=blind,proto3" json:"blind,omitempty"`
 	// The revision of the result, or of its part, that the author saw; 0 where none was stated.
 	Revision uint64 `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The id of the bulk decision that this is part of, or empty. A bulk decision sets the verdict but is no label.
-	Bulk          string `protobuf:"bytes,14,opt,name=bulk,proto3" json:"bulk,omitempty"`
+	BulkId        string `protobuf:"bytes,14,opt,name=bulk_id,json=bulkId,proto3" json:"bulk_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -623,11 +693,11 @@ func (*Disposition) Descriptor() ([]byte, []int) {
 	return file_assay_v1_results_proto_rawDescGZIP(), []int{4}
 }
 
-func (x *Disposition) GetKind() string {
+func (x *Disposition) GetKind() DispositionKind {
 	if x != nil {
 		return x.Kind
 	}
-	return ""
+	return DispositionKind_DISPOSITION_KIND_UNSPECIFIED
 }
 
 func (x *Disposition) GetJudgement() int32 {
@@ -672,9 +742,9 @@ func (x *Disposition) GetId() string {
 	return ""
 }
 
-func (x *Disposition) GetOf() string {
+func (x *Disposition) GetWithdrawnId() string {
 	if x != nil {
-		return x.Of
+		return x.WithdrawnId
 	}
 	return ""
 }
@@ -714,49 +784,56 @@ func (x *Disposition) GetRevision() uint64 {
 	return 0
 }
 
-func (x *Disposition) GetBulk() string {
+func (x *Disposition) GetBulkId() string {
 	if x != nil {
-		return x.Bulk
+		return x.BulkId
 	}
 	return ""
 }
 
-// A disposition to be recorded. See Disposition for the fields.
-type Word struct {
+// A disposition to be recorded.
+type NewDisposition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required idempotency key of up to 256 bytes, such as a random UUID.
-	Id        string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Kind      string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Judgement int32  `protobuf:"varint,3,opt,name=judgement,proto3" json:"judgement,omitempty"`
-	DefectId  int32  `protobuf:"varint,4,opt,name=defect_id,json=defectId,proto3" json:"defect_id,omitempty"`
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Required.
+	Kind DispositionKind `protobuf:"varint,2,opt,name=kind,proto3,enum=assay.v1.DispositionKind" json:"kind,omitempty"`
+	// For REAL and FALSE_CALL: the index into the result's judgements, and the id of the defect there.
+	Judgement int32 `protobuf:"varint,3,opt,name=judgement,proto3" json:"judgement,omitempty"`
+	DefectId  int32 `protobuf:"varint,4,opt,name=defect_id,json=defectId,proto3" json:"defect_id,omitempty"`
 	// Up to 1000 bytes.
 	Comment string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
-	Of      string `protobuf:"bytes,6,opt,name=of,proto3" json:"of,omitempty"`
-	Class   string `protobuf:"bytes,7,opt,name=class,proto3" json:"class,omitempty"`
-	Code    string `protobuf:"bytes,8,opt,name=code,proto3" json:"code,omitempty"`
-	Box     *Box   `protobuf:"bytes,9,opt,name=box,proto3" json:"box,omitempty"`
-	Blind   bool   `protobuf:"varint,10,opt,name=blind,proto3" json:"blind,omitempty"`
-	// The revision of the result (in DisposePart: of the part) that the person saw. ABORTED unless it is the current one.
+	// For WITHDRAWN: the id of the disposition to cancel.
+	WithdrawnId string `protobuf:"bytes,6,opt,name=withdrawn_id,json=withdrawnId,proto3" json:"withdrawn_id,omitempty"`
+	// The recipe class that the operator assigned.
+	Class string `protobuf:"bytes,7,opt,name=class,proto3" json:"class,omitempty"`
+	// The plant's code for it.
+	Code string `protobuf:"bytes,8,opt,name=code,proto3" json:"code,omitempty"`
+	// For ESCAPE: the defect's location.
+	Box *Box `protobuf:"bytes,9,opt,name=box,proto3" json:"box,omitempty"`
+	// The operator had not seen the model's verdict.
+	Blind bool `protobuf:"varint,10,opt,name=blind,proto3" json:"blind,omitempty"`
+	// The revision of the result (in RecordPartDispositions: of the part) that the person saw. ABORTED unless it is the current one.
 	// Without it the call is ABORTED where it would soften or withdraw another person's disposition.
 	Revision      uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Word) Reset() {
-	*x = Word{}
+func (x *NewDisposition) Reset() {
+	*x = NewDisposition{}
 	mi := &file_assay_v1_results_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Word) String() string {
+func (x *NewDisposition) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Word) ProtoMessage() {}
+func (*NewDisposition) ProtoMessage() {}
 
-func (x *Word) ProtoReflect() protoreflect.Message {
+func (x *NewDisposition) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_results_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -768,114 +845,114 @@ func (x *Word) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Word.ProtoReflect.Descriptor instead.
-func (*Word) Descriptor() ([]byte, []int) {
+// Deprecated: Use NewDisposition.ProtoReflect.Descriptor instead.
+func (*NewDisposition) Descriptor() ([]byte, []int) {
 	return file_assay_v1_results_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *Word) GetId() string {
+func (x *NewDisposition) GetId() string {
 	if x != nil {
 		return x.Id
 	}
 	return ""
 }
 
-func (x *Word) GetKind() string {
+func (x *NewDisposition) GetKind() DispositionKind {
 	if x != nil {
 		return x.Kind
 	}
-	return ""
+	return DispositionKind_DISPOSITION_KIND_UNSPECIFIED
 }
 
-func (x *Word) GetJudgement() int32 {
+func (x *NewDisposition) GetJudgement() int32 {
 	if x != nil {
 		return x.Judgement
 	}
 	return 0
 }
 
-func (x *Word) GetDefectId() int32 {
+func (x *NewDisposition) GetDefectId() int32 {
 	if x != nil {
 		return x.DefectId
 	}
 	return 0
 }
 
-func (x *Word) GetComment() string {
+func (x *NewDisposition) GetComment() string {
 	if x != nil {
 		return x.Comment
 	}
 	return ""
 }
 
-func (x *Word) GetOf() string {
+func (x *NewDisposition) GetWithdrawnId() string {
 	if x != nil {
-		return x.Of
+		return x.WithdrawnId
 	}
 	return ""
 }
 
-func (x *Word) GetClass() string {
+func (x *NewDisposition) GetClass() string {
 	if x != nil {
 		return x.Class
 	}
 	return ""
 }
 
-func (x *Word) GetCode() string {
+func (x *NewDisposition) GetCode() string {
 	if x != nil {
 		return x.Code
 	}
 	return ""
 }
 
-func (x *Word) GetBox() *Box {
+func (x *NewDisposition) GetBox() *Box {
 	if x != nil {
 		return x.Box
 	}
 	return nil
 }
 
-func (x *Word) GetBlind() bool {
+func (x *NewDisposition) GetBlind() bool {
 	if x != nil {
 		return x.Blind
 	}
 	return false
 }
 
-func (x *Word) GetRevision() uint64 {
+func (x *NewDisposition) GetRevision() uint64 {
 	if x != nil {
 		return x.Revision
 	}
 	return 0
 }
 
-type DisposeRequest struct {
+type RecordDispositionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	// 1 to 256 dispositions, oldest first.
-	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
+	Dispositions  []*NewDisposition `protobuf:"bytes,3,rep,name=dispositions,proto3" json:"dispositions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *DisposeRequest) Reset() {
-	*x = DisposeRequest{}
+func (x *RecordDispositionsRequest) Reset() {
+	*x = RecordDispositionsRequest{}
 	mi := &file_assay_v1_results_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *DisposeRequest) String() string {
+func (x *RecordDispositionsRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*DisposeRequest) ProtoMessage() {}
+func (*RecordDispositionsRequest) ProtoMessage() {}
 
-func (x *DisposeRequest) ProtoReflect() protoreflect.Message {
+func (x *RecordDispositionsRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_results_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -887,33 +964,33 @@ func (x *DisposeRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use DisposeRequest.ProtoReflect.Descriptor instead.
-func (*DisposeRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RecordDispositionsRequest.ProtoReflect.Descriptor instead.
+func (*RecordDispositionsRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_results_proto_rawDescGZIP(), []int{6}
 }
 
-func (x *DisposeRequest) GetId() string {
+func (x *RecordDispositionsRequest) GetId() string {
 	if x != nil {
 		return x.Id
 	}
 	return ""
 }
 
-func (x *DisposeRequest) GetOperator() string {
+func (x *RecordDispositionsRequest) GetOperator() string {
 	if x != nil {
 		return x.Operator
 	}
 	return ""
 }
 
-func (x *DisposeRequest) GetWords() []*Word {
+func (x *RecordDispositionsRequest) GetDispositions() []*NewDisposition {
 	if x != nil {
-		return x.Words
+		return x.Dispositions
 	}
 	return nil
 }
 
-type DisposeResponse struct {
+type RecordDispositionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The updated result, without heatmap PNGs.
 	Result        *Result `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
@@ -921,20 +998,20 @@ type DisposeResponse struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *DisposeResponse) Reset() {
-	*x = DisposeResponse{}
+func (x *RecordDispositionsResponse) Reset() {
+	*x = RecordDispositionsResponse{}
 	mi := &file_assay_v1_results_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *DisposeResponse) String() string {
+func (x *RecordDispositionsResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*DisposeResponse) ProtoMessage() {}
+func (*RecordDispositionsResponse) ProtoMessage() {}
 
-func (x *DisposeResponse) ProtoReflect() protoreflect.Message {
+func (x *RecordDispositionsResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_results_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -946,12 +1023,12 @@ func (x *DisposeResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use DisposeResponse.ProtoReflect.Descriptor instead.
-func (*DisposeResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use RecordDispositionsResponse.ProtoReflect.Descriptor instead.
+func (*RecordDispositionsResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_results_proto_rawDescGZIP(), []int{7}
 }
 
-func (x *DisposeResponse) GetResult() *Result {
+func (x *RecordDispositionsResponse) GetResult() *Result {
 	if x != nil {
 		return x.Result
 	}
@@ -963,7 +1040,7 @@ type GetResultRequest struct {
 	// Either the id or the key.
 	Id  string    `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Key *FrameKey `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// Send the image along.
+	// Include the image's bytes.
 	WithImage     bool `protobuf:"varint,3,opt,name=with_image,json=withImage,proto3" json:"with_image,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1302,8 +1379,8 @@ type ListResultsRequest struct {
 	Filter *ResultFilter          `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// 1 to 1000; 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// From the page before. A cursor of another filter is refused with INVALID_ARGUMENT.
-	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The previous page's next_page_token. The filter must stay the same.
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Oldest first; newest first otherwise.
 	Ascending     bool `protobuf:"varint,4,opt,name=ascending,proto3" json:"ascending,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1354,9 +1431,9 @@ func (x *ListResultsRequest) GetPageSize() int32 {
 	return 0
 }
 
-func (x *ListResultsRequest) GetCursor() string {
+func (x *ListResultsRequest) GetPageToken() string {
 	if x != nil {
-		return x.Cursor
+		return x.PageToken
 	}
 	return ""
 }
@@ -1371,10 +1448,10 @@ func (x *ListResultsRequest) GetAscending() bool {
 type ListResultsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Results []*Result              `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
-	// Empty at the end.
-	NextCursor string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// With filter.open or held: how many results pass the filter now, on all pages. Otherwise 0.
-	Left          int32 `protobuf:"varint,3,opt,name=left,proto3" json:"left,omitempty"`
+	TotalSize     int32 `protobuf:"varint,3,opt,name=total_size,json=totalSize,proto3" json:"total_size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1416,16 +1493,16 @@ func (x *ListResultsResponse) GetResults() []*Result {
 	return nil
 }
 
-func (x *ListResultsResponse) GetNextCursor() string {
+func (x *ListResultsResponse) GetNextPageToken() string {
 	if x != nil {
-		return x.NextCursor
+		return x.NextPageToken
 	}
 	return ""
 }
 
-func (x *ListResultsResponse) GetLeft() int32 {
+func (x *ListResultsResponse) GetTotalSize() int32 {
 	if x != nil {
-		return x.Left
+		return x.TotalSize
 	}
 	return 0
 }
@@ -1540,11 +1617,11 @@ var File_assay_v1_results_proto protoreflect.FileDescriptor
 
 const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf7\x04\n" +
+	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xea\x04\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
-	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x12.\n" +
-	"\teffective\x18\x03 \x01(\v2\x10.assay.v1.EffectR\teffective\x12)\n" +
+	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x128\n" +
+	"\teffective\x18\x03 \x01(\v2\x1a.assay.v1.EffectiveVerdictR\teffective\x12)\n" +
 	"\x05frame\x18\x04 \x01(\v2\x13.assay.v1.FrameInfoR\x05frame\x12)\n" +
 	"\x05image\x18\x05 \x01(\v2\x13.assay.v1.ImageInfoR\x05image\x123\n" +
 	"\n" +
@@ -1555,14 +1632,13 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\breceived\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\breceived\x126\n" +
 	"\brecorded\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\brecorded\x12\x1a\n" +
-	"\brevision\x18\v \x01(\x04R\brevision\x12!\n" +
-	"\fis_simulated\x18\f \x01(\bR\visSimulated\x12\x12\n" +
+	"\brevision\x18\v \x01(\x04R\brevision\x12\x1c\n" +
+	"\tsimulated\x18\f \x01(\bR\tsimulated\x12\x12\n" +
 	"\x04node\x18\x0e \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x0f \x01(\x03R\x06number\x12\x1e\n" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
-	"supersededJ\x04\b\r\x10\x0eR\n" +
-	"is_partial\"\x84\x03\n" +
+	"superseded\"\x84\x03\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +
@@ -1597,47 +1673,47 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12*\n" +
-	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xef\x02\n" +
-	"\vDisposition\x12\x12\n" +
-	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
+	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa2\x03\n" +
+	"\vDisposition\x12-\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x19.assay.v1.DispositionKindR\x04kind\x12\x1c\n" +
 	"\tjudgement\x18\x02 \x01(\x05R\tjudgement\x12\x1b\n" +
 	"\tdefect_id\x18\x03 \x01(\x05R\bdefectId\x12\x1a\n" +
 	"\boperator\x18\x04 \x01(\tR\boperator\x12\x18\n" +
 	"\acomment\x18\x05 \x01(\tR\acomment\x12*\n" +
 	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x0e\n" +
-	"\x02id\x18\a \x01(\tR\x02id\x12\x0e\n" +
-	"\x02of\x18\b \x01(\tR\x02of\x12\x14\n" +
+	"\x02id\x18\a \x01(\tR\x02id\x12!\n" +
+	"\fwithdrawn_id\x18\b \x01(\tR\vwithdrawnId\x12\x14\n" +
 	"\x05class\x18\t \x01(\tR\x05class\x12\x12\n" +
 	"\x04code\x18\n" +
 	" \x01(\tR\x04code\x12\x1f\n" +
 	"\x03box\x18\v \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\f \x01(\bR\x05blind\x12\x1a\n" +
-	"\brevision\x18\r \x01(\x04R\brevision\x12\x12\n" +
-	"\x04bulk\x18\x0e \x01(\tR\x04bulk\"\x8c\x02\n" +
-	"\x04Word\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
-	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1c\n" +
+	"\brevision\x18\r \x01(\x04R\brevision\x12\x17\n" +
+	"\abulk_id\x18\x0e \x01(\tR\x06bulkId\"\xc4\x02\n" +
+	"\x0eNewDisposition\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12-\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x19.assay.v1.DispositionKindR\x04kind\x12\x1c\n" +
 	"\tjudgement\x18\x03 \x01(\x05R\tjudgement\x12\x1b\n" +
 	"\tdefect_id\x18\x04 \x01(\x05R\bdefectId\x12\x18\n" +
-	"\acomment\x18\x05 \x01(\tR\acomment\x12\x0e\n" +
-	"\x02of\x18\x06 \x01(\tR\x02of\x12\x14\n" +
+	"\acomment\x18\x05 \x01(\tR\acomment\x12!\n" +
+	"\fwithdrawn_id\x18\x06 \x01(\tR\vwithdrawnId\x12\x14\n" +
 	"\x05class\x18\a \x01(\tR\x05class\x12\x12\n" +
 	"\x04code\x18\b \x01(\tR\x04code\x12\x1f\n" +
 	"\x03box\x18\t \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\n" +
 	" \x01(\bR\x05blind\x12\x1a\n" +
-	"\brevision\x18\v \x01(\x04R\brevision\"s\n" +
-	"\x0eDisposeRequest\x12\x0e\n" +
+	"\brevision\x18\v \x01(\x04R\brevision\"\x85\x01\n" +
+	"\x19RecordDispositionsRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\x12$\n" +
-	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05wordsJ\x04\b\x04\x10\x05R\tthis_node\";\n" +
-	"\x0fDisposeResponse\x12(\n" +
-	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\"x\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\x12<\n" +
+	"\fdispositions\x18\x03 \x03(\v2\x18.assay.v1.NewDispositionR\fdispositions\"F\n" +
+	"\x1aRecordDispositionsResponse\x12(\n" +
+	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\"g\n" +
 	"\x10GetResultRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
 	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x12\x1d\n" +
 	"\n" +
-	"with_image\x18\x03 \x01(\bR\twithImageJ\x04\b\x04\x10\x05R\tthis_node\"S\n" +
+	"with_image\x18\x03 \x01(\bR\twithImage\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
 	"\x05image\x18\x02 \x01(\fR\x05image\"\x8e\x05\n" +
@@ -1665,32 +1741,42 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x05lines\x18\x14 \x03(\tR\x05lines\x12\x12\n" +
 	"\x04held\x18\x15 \x01(\bR\x04held\x12\x18\n" +
 	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
-	"\aflagged\x18\x17 \x01(\bR\aflagged\"\xa8\x01\n" +
+	"\aflagged\x18\x17 \x01(\bR\aflagged\"\x9e\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
-	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1c\n" +
-	"\tascending\x18\x04 \x01(\bR\tascendingJ\x04\b\x05\x10\x06R\tthis_node\"\x85\x01\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x1c\n" +
+	"\tascending\x18\x04 \x01(\bR\tascending\"\x88\x01\n" +
 	"\x13ListResultsResponse\x12*\n" +
-	"\aresults\x18\x01 \x03(\v2\x10.assay.v1.ResultR\aresults\x12\x1f\n" +
-	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\x12\x12\n" +
-	"\x04left\x18\x03 \x01(\x05R\x04leftJ\x04\b\x04\x10\x05R\amissing\"n\n" +
+	"\aresults\x18\x01 \x03(\v2\x10.assay.v1.ResultR\aresults\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1d\n" +
+	"\n" +
+	"total_size\x18\x03 \x01(\x05R\ttotalSize\"]\n" +
 	"\x13WatchResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursorJ\x04\b\x03\x10\x04R\tthis_node\"X\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"X\n" +
 	"\x14WatchResultsResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor*Q\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor*\x92\x02\n" +
+	"\x0fDispositionKind\x12 \n" +
+	"\x1cDISPOSITION_KIND_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15DISPOSITION_KIND_REAL\x10\x01\x12\x1f\n" +
+	"\x1bDISPOSITION_KIND_FALSE_CALL\x10\x02\x12\x1b\n" +
+	"\x17DISPOSITION_KIND_ESCAPE\x10\x03\x12 \n" +
+	"\x1cDISPOSITION_KIND_JUDGED_GOOD\x10\x04\x12\x1f\n" +
+	"\x1bDISPOSITION_KIND_JUDGED_BAD\x10\x05\x12!\n" +
+	"\x1dDISPOSITION_KIND_INCONCLUSIVE\x10\x06\x12\x1e\n" +
+	"\x1aDISPOSITION_KIND_WITHDRAWN\x10\a*Q\n" +
 	"\tSimulated\x12\x19\n" +
 	"\x15SIMULATED_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSIMULATED_ONLY\x10\x01\x12\x15\n" +
-	"\x11SIMULATED_INCLUDE\x10\x022\xb2\x02\n" +
+	"\x11SIMULATED_INCLUDE\x10\x022\xd3\x02\n" +
 	"\rResultService\x12D\n" +
 	"\tGetResult\x12\x1a.assay.v1.GetResultRequest\x1a\x1b.assay.v1.GetResultResponse\x12J\n" +
 	"\vListResults\x12\x1c.assay.v1.ListResultsRequest\x1a\x1d.assay.v1.ListResultsResponse\x12O\n" +
-	"\fWatchResults\x12\x1d.assay.v1.WatchResultsRequest\x1a\x1e.assay.v1.WatchResultsResponse0\x01\x12>\n" +
-	"\aDispose\x12\x18.assay.v1.DisposeRequest\x1a\x19.assay.v1.DisposeResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\fWatchResults\x12\x1d.assay.v1.WatchResultsRequest\x1a\x1e.assay.v1.WatchResultsResponse0\x01\x12_\n" +
+	"\x12RecordDispositions\x12#.assay.v1.RecordDispositionsRequest\x1a$.assay.v1.RecordDispositionsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_results_proto_rawDescOnce sync.Once
@@ -1704,81 +1790,84 @@ func file_assay_v1_results_proto_rawDescGZIP() []byte {
 	return file_assay_v1_results_proto_rawDescData
 }
 
-var file_assay_v1_results_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_results_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_assay_v1_results_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_assay_v1_results_proto_goTypes = []any{
-	(Simulated)(0),                // 0: assay.v1.Simulated
-	(*Result)(nil),                // 1: assay.v1.Result
-	(*FrameInfo)(nil),             // 2: assay.v1.FrameInfo
-	(*ImageInfo)(nil),             // 3: assay.v1.ImageInfo
-	(*Announcement)(nil),          // 4: assay.v1.Announcement
-	(*Disposition)(nil),           // 5: assay.v1.Disposition
-	(*Word)(nil),                  // 6: assay.v1.Word
-	(*DisposeRequest)(nil),        // 7: assay.v1.DisposeRequest
-	(*DisposeResponse)(nil),       // 8: assay.v1.DisposeResponse
-	(*GetResultRequest)(nil),      // 9: assay.v1.GetResultRequest
-	(*GetResultResponse)(nil),     // 10: assay.v1.GetResultResponse
-	(*ResultFilter)(nil),          // 11: assay.v1.ResultFilter
-	(*ListResultsRequest)(nil),    // 12: assay.v1.ListResultsRequest
-	(*ListResultsResponse)(nil),   // 13: assay.v1.ListResultsResponse
-	(*WatchResultsRequest)(nil),   // 14: assay.v1.WatchResultsRequest
-	(*WatchResultsResponse)(nil),  // 15: assay.v1.WatchResultsResponse
-	(*FrameKey)(nil),              // 16: assay.v1.FrameKey
-	(*Effect)(nil),                // 17: assay.v1.Effect
-	(*Judgement)(nil),             // 18: assay.v1.Judgement
-	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 20: google.protobuf.Duration
-	(ImageFormat)(0),              // 21: assay.v1.ImageFormat
-	(ImageState)(0),               // 22: assay.v1.ImageState
-	(Verdict)(0),                  // 23: assay.v1.Verdict
-	(Source)(0),                   // 24: assay.v1.Source
-	(*Box)(nil),                   // 25: assay.v1.Box
+	(DispositionKind)(0),               // 0: assay.v1.DispositionKind
+	(Simulated)(0),                     // 1: assay.v1.Simulated
+	(*Result)(nil),                     // 2: assay.v1.Result
+	(*FrameInfo)(nil),                  // 3: assay.v1.FrameInfo
+	(*ImageInfo)(nil),                  // 4: assay.v1.ImageInfo
+	(*Announcement)(nil),               // 5: assay.v1.Announcement
+	(*Disposition)(nil),                // 6: assay.v1.Disposition
+	(*NewDisposition)(nil),             // 7: assay.v1.NewDisposition
+	(*RecordDispositionsRequest)(nil),  // 8: assay.v1.RecordDispositionsRequest
+	(*RecordDispositionsResponse)(nil), // 9: assay.v1.RecordDispositionsResponse
+	(*GetResultRequest)(nil),           // 10: assay.v1.GetResultRequest
+	(*GetResultResponse)(nil),          // 11: assay.v1.GetResultResponse
+	(*ResultFilter)(nil),               // 12: assay.v1.ResultFilter
+	(*ListResultsRequest)(nil),         // 13: assay.v1.ListResultsRequest
+	(*ListResultsResponse)(nil),        // 14: assay.v1.ListResultsResponse
+	(*WatchResultsRequest)(nil),        // 15: assay.v1.WatchResultsRequest
+	(*WatchResultsResponse)(nil),       // 16: assay.v1.WatchResultsResponse
+	(*FrameKey)(nil),                   // 17: assay.v1.FrameKey
+	(*EffectiveVerdict)(nil),           // 18: assay.v1.EffectiveVerdict
+	(*Judgement)(nil),                  // 19: assay.v1.Judgement
+	(*timestamppb.Timestamp)(nil),      // 20: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 21: google.protobuf.Duration
+	(ImageFormat)(0),                   // 22: assay.v1.ImageFormat
+	(ImageState)(0),                    // 23: assay.v1.ImageState
+	(Verdict)(0),                       // 24: assay.v1.Verdict
+	(Source)(0),                        // 25: assay.v1.Source
+	(*Box)(nil),                        // 26: assay.v1.Box
 }
 var file_assay_v1_results_proto_depIdxs = []int32{
-	16, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
-	17, // 1: assay.v1.Result.effective:type_name -> assay.v1.Effect
-	2,  // 2: assay.v1.Result.frame:type_name -> assay.v1.FrameInfo
-	3,  // 3: assay.v1.Result.image:type_name -> assay.v1.ImageInfo
-	18, // 4: assay.v1.Result.judgements:type_name -> assay.v1.Judgement
-	4,  // 5: assay.v1.Result.announced:type_name -> assay.v1.Announcement
-	5,  // 6: assay.v1.Result.dispositions:type_name -> assay.v1.Disposition
-	19, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
-	19, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
-	19, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
-	20, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
-	21, // 11: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
-	22, // 12: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
-	23, // 13: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
-	24, // 14: assay.v1.Announcement.source:type_name -> assay.v1.Source
-	19, // 15: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
-	19, // 16: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
-	25, // 17: assay.v1.Disposition.box:type_name -> assay.v1.Box
-	25, // 18: assay.v1.Word.box:type_name -> assay.v1.Box
-	6,  // 19: assay.v1.DisposeRequest.words:type_name -> assay.v1.Word
-	1,  // 20: assay.v1.DisposeResponse.result:type_name -> assay.v1.Result
-	16, // 21: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
-	1,  // 22: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
-	23, // 23: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
-	19, // 24: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
-	19, // 25: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
-	0,  // 26: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
-	11, // 27: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	1,  // 28: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
-	11, // 29: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	1,  // 30: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
-	9,  // 31: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
-	12, // 32: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
-	14, // 33: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
-	7,  // 34: assay.v1.ResultService.Dispose:input_type -> assay.v1.DisposeRequest
-	10, // 35: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
-	13, // 36: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
-	15, // 37: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
-	8,  // 38: assay.v1.ResultService.Dispose:output_type -> assay.v1.DisposeResponse
-	35, // [35:39] is the sub-list for method output_type
-	31, // [31:35] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	17, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
+	18, // 1: assay.v1.Result.effective:type_name -> assay.v1.EffectiveVerdict
+	3,  // 2: assay.v1.Result.frame:type_name -> assay.v1.FrameInfo
+	4,  // 3: assay.v1.Result.image:type_name -> assay.v1.ImageInfo
+	19, // 4: assay.v1.Result.judgements:type_name -> assay.v1.Judgement
+	5,  // 5: assay.v1.Result.announced:type_name -> assay.v1.Announcement
+	6,  // 6: assay.v1.Result.dispositions:type_name -> assay.v1.Disposition
+	20, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
+	20, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
+	20, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
+	21, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
+	22, // 11: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
+	23, // 12: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
+	24, // 13: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
+	25, // 14: assay.v1.Announcement.source:type_name -> assay.v1.Source
+	20, // 15: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
+	0,  // 16: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
+	20, // 17: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
+	26, // 18: assay.v1.Disposition.box:type_name -> assay.v1.Box
+	0,  // 19: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
+	26, // 20: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
+	7,  // 21: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	2,  // 22: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
+	17, // 23: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
+	2,  // 24: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
+	24, // 25: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
+	20, // 26: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
+	20, // 27: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 28: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
+	12, // 29: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 30: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
+	12, // 31: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 32: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
+	10, // 33: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
+	13, // 34: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
+	15, // 35: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
+	8,  // 36: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
+	11, // 37: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
+	14, // 38: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
+	16, // 39: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
+	9,  // 40: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
+	37, // [37:41] is the sub-list for method output_type
+	33, // [33:37] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_results_proto_init() }
@@ -1793,7 +1882,7 @@ func file_assay_v1_results_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_results_proto_rawDesc), len(file_assay_v1_results_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,

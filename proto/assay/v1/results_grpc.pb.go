@@ -19,10 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ResultService_GetResult_FullMethodName    = "/assay.v1.ResultService/GetResult"
-	ResultService_ListResults_FullMethodName  = "/assay.v1.ResultService/ListResults"
-	ResultService_WatchResults_FullMethodName = "/assay.v1.ResultService/WatchResults"
-	ResultService_Dispose_FullMethodName      = "/assay.v1.ResultService/Dispose"
+	ResultService_GetResult_FullMethodName          = "/assay.v1.ResultService/GetResult"
+	ResultService_ListResults_FullMethodName        = "/assay.v1.ResultService/ListResults"
+	ResultService_WatchResults_FullMethodName       = "/assay.v1.ResultService/WatchResults"
+	ResultService_RecordDispositions_FullMethodName = "/assay.v1.ResultService/RecordDispositions"
 )
 
 // ResultServiceClient is the client API for ResultService service.
@@ -41,8 +41,8 @@ type ResultServiceClient interface {
 	WatchResults(ctx context.Context, in *WatchResultsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResultsResponse], error)
 	// Records operator dispositions on a result, atomically and idempotently. NOT_FOUND for an unknown result,
 	// INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different
-	// disposition, ABORTED for a stale one (see Word.revision).
-	Dispose(ctx context.Context, in *DisposeRequest, opts ...grpc.CallOption) (*DisposeResponse, error)
+	// disposition, ABORTED for a stale one (see NewDisposition.revision).
+	RecordDispositions(ctx context.Context, in *RecordDispositionsRequest, opts ...grpc.CallOption) (*RecordDispositionsResponse, error)
 }
 
 type resultServiceClient struct {
@@ -92,10 +92,10 @@ func (c *resultServiceClient) WatchResults(ctx context.Context, in *WatchResults
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ResultService_WatchResultsClient = grpc.ServerStreamingClient[WatchResultsResponse]
 
-func (c *resultServiceClient) Dispose(ctx context.Context, in *DisposeRequest, opts ...grpc.CallOption) (*DisposeResponse, error) {
+func (c *resultServiceClient) RecordDispositions(ctx context.Context, in *RecordDispositionsRequest, opts ...grpc.CallOption) (*RecordDispositionsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(DisposeResponse)
-	err := c.cc.Invoke(ctx, ResultService_Dispose_FullMethodName, in, out, cOpts...)
+	out := new(RecordDispositionsResponse)
+	err := c.cc.Invoke(ctx, ResultService_RecordDispositions_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -118,8 +118,8 @@ type ResultServiceServer interface {
 	WatchResults(*WatchResultsRequest, grpc.ServerStreamingServer[WatchResultsResponse]) error
 	// Records operator dispositions on a result, atomically and idempotently. NOT_FOUND for an unknown result,
 	// INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different
-	// disposition, ABORTED for a stale one (see Word.revision).
-	Dispose(context.Context, *DisposeRequest) (*DisposeResponse, error)
+	// disposition, ABORTED for a stale one (see NewDisposition.revision).
+	RecordDispositions(context.Context, *RecordDispositionsRequest) (*RecordDispositionsResponse, error)
 	mustEmbedUnimplementedResultServiceServer()
 }
 
@@ -139,8 +139,8 @@ func (UnimplementedResultServiceServer) ListResults(context.Context, *ListResult
 func (UnimplementedResultServiceServer) WatchResults(*WatchResultsRequest, grpc.ServerStreamingServer[WatchResultsResponse]) error {
 	return status.Error(codes.Unimplemented, "method WatchResults not implemented")
 }
-func (UnimplementedResultServiceServer) Dispose(context.Context, *DisposeRequest) (*DisposeResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Dispose not implemented")
+func (UnimplementedResultServiceServer) RecordDispositions(context.Context, *RecordDispositionsRequest) (*RecordDispositionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecordDispositions not implemented")
 }
 func (UnimplementedResultServiceServer) mustEmbedUnimplementedResultServiceServer() {}
 func (UnimplementedResultServiceServer) testEmbeddedByValue()                       {}
@@ -210,20 +210,20 @@ func _ResultService_WatchResults_Handler(srv interface{}, stream grpc.ServerStre
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ResultService_WatchResultsServer = grpc.ServerStreamingServer[WatchResultsResponse]
 
-func _ResultService_Dispose_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(DisposeRequest)
+func _ResultService_RecordDispositions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecordDispositionsRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(ResultServiceServer).Dispose(ctx, in)
+		return srv.(ResultServiceServer).RecordDispositions(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: ResultService_Dispose_FullMethodName,
+		FullMethod: ResultService_RecordDispositions_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ResultServiceServer).Dispose(ctx, req.(*DisposeRequest))
+		return srv.(ResultServiceServer).RecordDispositions(ctx, req.(*RecordDispositionsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -244,8 +244,8 @@ var ResultService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ResultService_ListResults_Handler,
 		},
 		{
-			MethodName: "Dispose",
-			Handler:    _ResultService_Dispose_Handler,
+			MethodName: "RecordDispositions",
+			Handler:    _ResultService_RecordDispositions_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

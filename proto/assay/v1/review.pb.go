@@ -92,11 +92,11 @@ func (x *Claim) GetExpiresIn() *durationpb.Duration {
 	return nil
 }
 
-// The answer to PUT /v1/results/{id}/claim.
+// The response of PUT /v1/results/{id}/claim.
 type ClaimResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Granted bool                   `protobuf:"varint,1,opt,name=granted,proto3" json:"granted,omitempty"`
-	// The caller's claim, or the one in its way, which may be on another view of the same part.
+	// The caller's claim, or the conflicting one, which may be on another view of the same part.
 	Claim *Claim `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
 	// As it is now: somebody may have decided it since it was listed.
 	Result        *Result `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
@@ -160,11 +160,11 @@ type BulkDecisionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// From the path. Chosen by the client, such as a random UUID. Calls with the same id add to one decision.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// As in DisposeRequest.
+	// As in RecordDispositionsRequest.
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// judged_good, judged_bad or inconclusive.
-	Kind    string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
-	Comment string `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
+	// JUDGED_GOOD, JUDGED_BAD or INCONCLUSIVE.
+	Kind    DispositionKind `protobuf:"varint,3,opt,name=kind,proto3,enum=assay.v1.DispositionKind" json:"kind,omitempty"`
+	Comment string          `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	// 1 to 1000.
 	Results       []*BulkTarget `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -215,11 +215,11 @@ func (x *BulkDecisionRequest) GetOperator() string {
 	return ""
 }
 
-func (x *BulkDecisionRequest) GetKind() string {
+func (x *BulkDecisionRequest) GetKind() DispositionKind {
 	if x != nil {
 		return x.Kind
 	}
-	return ""
+	return DispositionKind_DISPOSITION_KIND_UNSPECIFIED
 }
 
 func (x *BulkDecisionRequest) GetComment() string {
@@ -241,7 +241,7 @@ type BulkTarget struct {
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Required. A result that has changed since is skipped.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The operator was shown every called defect. Without it judged_good needs an engineer and a comment.
+	// The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment.
 	Shown         bool `protobuf:"varint,3,opt,name=shown,proto3" json:"shown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -298,7 +298,7 @@ func (x *BulkTarget) GetShown() bool {
 	return false
 }
 
-// The answer to POST and DELETE /v1/bulk-decisions/{id}.
+// The response of POST and DELETE /v1/bulk-decisions/{id}.
 type BulkDecisionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Results decided or withdrawn, including those of an earlier attempt.
@@ -416,7 +416,7 @@ func (x *QueueStatus) GetClaims() []*Claim {
 	return nil
 }
 
-// The answer to GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none.
+// The response of GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none.
 type GoodImageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The last good result of the same camera, recipe and view.
@@ -485,11 +485,11 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\rClaimResponse\x12\x18\n" +
 	"\agranted\x18\x01 \x01(\bR\agranted\x12%\n" +
 	"\x05claim\x18\x02 \x01(\v2\x0f.assay.v1.ClaimR\x05claim\x12(\n" +
-	"\x06result\x18\x03 \x01(\v2\x10.assay.v1.ResultR\x06result\"\x9f\x01\n" +
+	"\x06result\x18\x03 \x01(\v2\x10.assay.v1.ResultR\x06result\"\xba\x01\n" +
 	"\x13BulkDecisionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\x12\x12\n" +
-	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x18\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\x12-\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x19.assay.v1.DispositionKindR\x04kind\x12\x18\n" +
 	"\acomment\x18\x04 \x01(\tR\acomment\x12.\n" +
 	"\aresults\x18\x05 \x03(\v2\x14.assay.v1.BulkTargetR\aresults\"N\n" +
 	"\n" +
@@ -531,19 +531,21 @@ var file_assay_v1_review_proto_goTypes = []any{
 	(*GoodImageResponse)(nil),    // 6: assay.v1.GoodImageResponse
 	(*durationpb.Duration)(nil),  // 7: google.protobuf.Duration
 	(*Result)(nil),               // 8: assay.v1.Result
+	(DispositionKind)(0),         // 9: assay.v1.DispositionKind
 }
 var file_assay_v1_review_proto_depIdxs = []int32{
 	7, // 0: assay.v1.Claim.expires_in:type_name -> google.protobuf.Duration
 	0, // 1: assay.v1.ClaimResponse.claim:type_name -> assay.v1.Claim
 	8, // 2: assay.v1.ClaimResponse.result:type_name -> assay.v1.Result
-	3, // 3: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
-	0, // 4: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
-	8, // 5: assay.v1.GoodImageResponse.result:type_name -> assay.v1.Result
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	9, // 3: assay.v1.BulkDecisionRequest.kind:type_name -> assay.v1.DispositionKind
+	3, // 4: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
+	0, // 5: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
+	8, // 6: assay.v1.GoodImageResponse.result:type_name -> assay.v1.Result
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_review_proto_init() }

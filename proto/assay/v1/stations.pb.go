@@ -178,7 +178,7 @@ type ArmResponse struct {
 	// PASS only with ok. UNDETERMINED until the request is decided.
 	Verdict Verdict `protobuf:"varint,4,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// Why the part may not pass, in human-readable form.
-	Why string `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`
+	Detail string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
 	// Absent while nothing is recorded.
 	Part *Part `protobuf:"bytes,6,opt,name=part,proto3" json:"part,omitempty"`
 	// Called defects in the part's frames that are not PASS.
@@ -247,9 +247,9 @@ func (x *ArmResponse) GetVerdict() Verdict {
 	return Verdict_VERDICT_UNDETERMINED
 }
 
-func (x *ArmResponse) GetWhy() string {
+func (x *ArmResponse) GetDetail() string {
 	if x != nil {
-		return x.Why
+		return x.Detail
 	}
 	return ""
 }
@@ -287,13 +287,13 @@ const file_assay_v1_stations_proto_rawDesc = "" +
 	"\x06serial\x18\x03 \x01(\tR\x06serial\x123\n" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x15\n" +
 	"\x06run_id\x18\x05 \x01(\tR\x05runId\x12\x1a\n" +
-	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\"\xf1\x01\n" +
+	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\"\xf7\x01\n" +
 	"\vArmResponse\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12(\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x12.assay.v1.ArmPhaseR\x05phase\x12\x0e\n" +
 	"\x02ok\x18\x03 \x01(\bR\x02ok\x12+\n" +
-	"\averdict\x18\x04 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x10\n" +
-	"\x03why\x18\x05 \x01(\tR\x03why\x12\"\n" +
+	"\averdict\x18\x04 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +
+	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\"\n" +
 	"\x04part\x18\x06 \x01(\v2\x0e.assay.v1.PartR\x04part\x12\x18\n" +
 	"\adefects\x18\a \x01(\rR\adefects\x12\x14\n" +
 	"\x05fault\x18\b \x01(\bR\x05fault*g\n" +

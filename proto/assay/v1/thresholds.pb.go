@@ -22,6 +22,63 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// What operators found on a part: the ground truth for one class.
+type Truth int32
+
+const (
+	Truth_TRUTH_UNSPECIFIED Truth = 0
+	Truth_TRUTH_UNDECIDED   Truth = 1
+	Truth_TRUTH_GOOD        Truth = 2
+	Truth_TRUTH_DEFECTIVE   Truth = 3
+	// Defective, but not known to have a defect of this class.
+	Truth_TRUTH_OTHER_DEFECT Truth = 4
+)
+
+// Enum value maps for Truth.
+var (
+	Truth_name = map[int32]string{
+		0: "TRUTH_UNSPECIFIED",
+		1: "TRUTH_UNDECIDED",
+		2: "TRUTH_GOOD",
+		3: "TRUTH_DEFECTIVE",
+		4: "TRUTH_OTHER_DEFECT",
+	}
+	Truth_value = map[string]int32{
+		"TRUTH_UNSPECIFIED":  0,
+		"TRUTH_UNDECIDED":    1,
+		"TRUTH_GOOD":         2,
+		"TRUTH_DEFECTIVE":    3,
+		"TRUTH_OTHER_DEFECT": 4,
+	}
+)
+
+func (x Truth) Enum() *Truth {
+	p := new(Truth)
+	*p = x
+	return p
+}
+
+func (x Truth) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Truth) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_thresholds_proto_enumTypes[0].Descriptor()
+}
+
+func (Truth) Type() protoreflect.EnumType {
+	return &file_assay_v1_thresholds_proto_enumTypes[0]
+}
+
+func (x Truth) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Truth.Descriptor instead.
+func (Truth) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{0}
+}
+
 // Scores, 0 to 1.
 type Thresholds struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -381,8 +438,7 @@ type ScoredPart struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Serial string                 `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
-	// By operators: good, defective, other_defect (not known to be of this class) or undecided.
-	Truth string `protobuf:"bytes,3,opt,name=truth,proto3" json:"truth,omitempty"`
+	Truth  Truth                  `protobuf:"varint,3,opt,name=truth,proto3,enum=assay.v1.Truth" json:"truth,omitempty"`
 	// The highest that the recipe's regions and sizes admit.
 	Score float64 `protobuf:"fixed64,4,opt,name=score,proto3" json:"score,omitempty"`
 	// The highest at a defect that operators found.
@@ -443,11 +499,11 @@ func (x *ScoredPart) GetSerial() string {
 	return ""
 }
 
-func (x *ScoredPart) GetTruth() string {
+func (x *ScoredPart) GetTruth() Truth {
 	if x != nil {
 		return x.Truth
 	}
-	return ""
+	return Truth_TRUTH_UNSPECIFIED
 }
 
 func (x *ScoredPart) GetScore() float64 {
@@ -739,7 +795,7 @@ type SaveThresholdsResponse struct {
 	Written []string `protobuf:"bytes,3,rep,name=written,proto3" json:"written,omitempty"`
 	// Why other nodes lack it, each with its remedy.
 	Problems []string `protobuf:"bytes,4,rep,name=problems,proto3" json:"problems,omitempty"`
-	// That is in force with the change on the called node; 0: none.
+	// The revision with the change, which is now active on the called node; 0: none.
 	Revision      int32 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -931,12 +987,12 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x11weakest_confirmed\x18\x05 \x01(\v2\x19.assay.v1.ConfirmedDefectR\x10weakestConfirmed\"?\n" +
 	"\x0fConfirmedDefect\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x14\n" +
-	"\x05score\x18\x02 \x01(\x01R\x05score\"\x8d\x02\n" +
+	"\x05score\x18\x02 \x01(\x01R\x05score\"\x9e\x02\n" +
 	"\n" +
 	"ScoredPart\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06serial\x18\x02 \x01(\tR\x06serial\x12\x14\n" +
-	"\x05truth\x18\x03 \x01(\tR\x05truth\x12\x14\n" +
+	"\x06serial\x18\x02 \x01(\tR\x06serial\x12%\n" +
+	"\x05truth\x18\x03 \x01(\x0e2\x0f.assay.v1.TruthR\x05truth\x12\x14\n" +
 	"\x05score\x18\x04 \x01(\x01R\x05score\x12!\n" +
 	"\fdefect_score\x18\x05 \x01(\x01R\vdefectScore\x12\x1f\n" +
 	"\vcount_score\x18\x06 \x01(\x01R\n" +
@@ -980,7 +1036,14 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x16ApplyThresholdsRequest\x127\n" +
 	"\x06change\x18\x01 \x01(\v2\x1f.assay.v1.SaveThresholdsRequestR\x06change\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\x19\n" +
-	"\x17ApplyThresholdsResponse2\x85\x02\n" +
+	"\x17ApplyThresholdsResponse*p\n" +
+	"\x05Truth\x12\x15\n" +
+	"\x11TRUTH_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fTRUTH_UNDECIDED\x10\x01\x12\x0e\n" +
+	"\n" +
+	"TRUTH_GOOD\x10\x02\x12\x13\n" +
+	"\x0fTRUTH_DEFECTIVE\x10\x03\x12\x16\n" +
+	"\x12TRUTH_OTHER_DEFECT\x10\x042\x85\x02\n" +
 	"\x10ThresholdService\x12D\n" +
 	"\tGetScores\x12\x1a.assay.v1.GetScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\x12S\n" +
 	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponse\x12V\n" +
@@ -998,48 +1061,51 @@ func file_assay_v1_thresholds_proto_rawDescGZIP() []byte {
 	return file_assay_v1_thresholds_proto_rawDescData
 }
 
+var file_assay_v1_thresholds_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_assay_v1_thresholds_proto_goTypes = []any{
-	(*Thresholds)(nil),              // 0: assay.v1.Thresholds
-	(*GetScoresRequest)(nil),        // 1: assay.v1.GetScoresRequest
-	(*GetScoresResponse)(nil),       // 2: assay.v1.GetScoresResponse
-	(*ClassScores)(nil),             // 3: assay.v1.ClassScores
-	(*ConfirmedDefect)(nil),         // 4: assay.v1.ConfirmedDefect
-	(*ScoredPart)(nil),              // 5: assay.v1.ScoredPart
-	(*ThresholdOutcome)(nil),        // 6: assay.v1.ThresholdOutcome
-	(*SaveThresholdsRequest)(nil),   // 7: assay.v1.SaveThresholdsRequest
-	(*SaveThresholdsResponse)(nil),  // 8: assay.v1.SaveThresholdsResponse
-	(*ApplyThresholdsRequest)(nil),  // 9: assay.v1.ApplyThresholdsRequest
-	(*ApplyThresholdsResponse)(nil), // 10: assay.v1.ApplyThresholdsResponse
-	(*RecipeRef)(nil),               // 11: assay.v1.RecipeRef
-	(*ModelRef)(nil),                // 12: assay.v1.ModelRef
-	(Verdict)(0),                    // 13: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),   // 14: google.protobuf.Timestamp
+	(Truth)(0),                      // 0: assay.v1.Truth
+	(*Thresholds)(nil),              // 1: assay.v1.Thresholds
+	(*GetScoresRequest)(nil),        // 2: assay.v1.GetScoresRequest
+	(*GetScoresResponse)(nil),       // 3: assay.v1.GetScoresResponse
+	(*ClassScores)(nil),             // 4: assay.v1.ClassScores
+	(*ConfirmedDefect)(nil),         // 5: assay.v1.ConfirmedDefect
+	(*ScoredPart)(nil),              // 6: assay.v1.ScoredPart
+	(*ThresholdOutcome)(nil),        // 7: assay.v1.ThresholdOutcome
+	(*SaveThresholdsRequest)(nil),   // 8: assay.v1.SaveThresholdsRequest
+	(*SaveThresholdsResponse)(nil),  // 9: assay.v1.SaveThresholdsResponse
+	(*ApplyThresholdsRequest)(nil),  // 10: assay.v1.ApplyThresholdsRequest
+	(*ApplyThresholdsResponse)(nil), // 11: assay.v1.ApplyThresholdsResponse
+	(*RecipeRef)(nil),               // 12: assay.v1.RecipeRef
+	(*ModelRef)(nil),                // 13: assay.v1.ModelRef
+	(Verdict)(0),                    // 14: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),   // 15: google.protobuf.Timestamp
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
-	11, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
-	12, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
-	3,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
-	5,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
-	6,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
-	6,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
-	4,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
-	13, // 7: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
-	0,  // 8: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
-	0,  // 9: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	7,  // 10: assay.v1.ApplyThresholdsRequest.change:type_name -> assay.v1.SaveThresholdsRequest
-	14, // 11: assay.v1.ApplyThresholdsRequest.at:type_name -> google.protobuf.Timestamp
-	1,  // 12: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	7,  // 13: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	9,  // 14: assay.v1.ThresholdService.ApplyThresholds:input_type -> assay.v1.ApplyThresholdsRequest
-	2,  // 15: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	8,  // 16: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	10, // 17: assay.v1.ThresholdService.ApplyThresholds:output_type -> assay.v1.ApplyThresholdsResponse
-	15, // [15:18] is the sub-list for method output_type
-	12, // [12:15] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	12, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
+	13, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
+	4,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
+	6,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
+	7,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
+	7,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
+	5,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
+	0,  // 7: assay.v1.ScoredPart.truth:type_name -> assay.v1.Truth
+	14, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
+	1,  // 9: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
+	1,  // 10: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
+	8,  // 11: assay.v1.ApplyThresholdsRequest.change:type_name -> assay.v1.SaveThresholdsRequest
+	15, // 12: assay.v1.ApplyThresholdsRequest.at:type_name -> google.protobuf.Timestamp
+	2,  // 13: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
+	8,  // 14: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	10, // 15: assay.v1.ThresholdService.ApplyThresholds:input_type -> assay.v1.ApplyThresholdsRequest
+	3,  // 16: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
+	9,  // 17: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	11, // 18: assay.v1.ThresholdService.ApplyThresholds:output_type -> assay.v1.ApplyThresholdsResponse
+	16, // [16:19] is the sub-list for method output_type
+	13, // [13:16] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_thresholds_proto_init() }
@@ -1053,13 +1119,14 @@ func file_assay_v1_thresholds_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_thresholds_proto_rawDesc), len(file_assay_v1_thresholds_proto_rawDesc)),
-			NumEnums:      0,
+			NumEnums:      1,
 			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_assay_v1_thresholds_proto_goTypes,
 		DependencyIndexes: file_assay_v1_thresholds_proto_depIdxs,
+		EnumInfos:         file_assay_v1_thresholds_proto_enumTypes,
 		MessageInfos:      file_assay_v1_thresholds_proto_msgTypes,
 	}.Build()
 	File_assay_v1_thresholds_proto = out.File

@@ -732,7 +732,7 @@ func (x *Heatmap) GetHigh() float64 {
 }
 
 // Measurements of the decoded image.
-type ImageFacts struct {
+type ImageStats struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Width  int32                  `protobuf:"varint,1,opt,name=width,proto3" json:"width,omitempty"`
 	Height int32                  `protobuf:"varint,2,opt,name=height,proto3" json:"height,omitempty"`
@@ -752,20 +752,20 @@ type ImageFacts struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ImageFacts) Reset() {
-	*x = ImageFacts{}
+func (x *ImageStats) Reset() {
+	*x = ImageStats{}
 	mi := &file_assay_v1_types_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ImageFacts) String() string {
+func (x *ImageStats) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ImageFacts) ProtoMessage() {}
+func (*ImageStats) ProtoMessage() {}
 
-func (x *ImageFacts) ProtoReflect() protoreflect.Message {
+func (x *ImageStats) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_types_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -777,75 +777,75 @@ func (x *ImageFacts) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ImageFacts.ProtoReflect.Descriptor instead.
-func (*ImageFacts) Descriptor() ([]byte, []int) {
+// Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
+func (*ImageStats) Descriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *ImageFacts) GetWidth() int32 {
+func (x *ImageStats) GetWidth() int32 {
 	if x != nil {
 		return x.Width
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetHeight() int32 {
+func (x *ImageStats) GetHeight() int32 {
 	if x != nil {
 		return x.Height
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetMean() float64 {
+func (x *ImageStats) GetMean() float64 {
 	if x != nil {
 		return x.Mean
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetContrast() float64 {
+func (x *ImageStats) GetContrast() float64 {
 	if x != nil {
 		return x.Contrast
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetSharpness() float64 {
+func (x *ImageStats) GetSharpness() float64 {
 	if x != nil {
 		return x.Sharpness
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetAligned() bool {
+func (x *ImageStats) GetAligned() bool {
 	if x != nil {
 		return x.Aligned
 	}
 	return false
 }
 
-func (x *ImageFacts) GetShiftX() float64 {
+func (x *ImageStats) GetShiftX() float64 {
 	if x != nil {
 		return x.ShiftX
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetShiftY() float64 {
+func (x *ImageStats) GetShiftY() float64 {
 	if x != nil {
 		return x.ShiftY
 	}
 	return 0
 }
 
-func (x *ImageFacts) GetRepeated() bool {
+func (x *ImageStats) GetRepeated() bool {
 	if x != nil {
 		return x.Repeated
 	}
 	return false
 }
 
-// Where a frame's time went on the judging node.
+// The time that a frame spent in each stage on the judging node.
 type Timings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Receive       *durationpb.Duration   `protobuf:"bytes,1,opt,name=receive,proto3" json:"receive,omitempty"`
@@ -1081,14 +1081,14 @@ type Judgement struct {
 	// An upper-case code, such as DEFECT or DEADLINE; empty for a plain PASS.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Human-readable.
-	Detail  string                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
-	Defects []*Defect              `protobuf:"bytes,6,rep,name=defects,proto3" json:"defects,omitempty"`
-	Facts   *ImageFacts            `protobuf:"bytes,7,opt,name=facts,proto3" json:"facts,omitempty"`
-	Model   *ModelRef              `protobuf:"bytes,8,opt,name=model,proto3" json:"model,omitempty"`
-	Recipe  *RecipeRef             `protobuf:"bytes,9,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	Node    string                 `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
-	Timings *Timings               `protobuf:"bytes,11,opt,name=timings,proto3" json:"timings,omitempty"`
-	At      *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=at,proto3" json:"at,omitempty"`
+	Detail     string                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
+	Defects    []*Defect              `protobuf:"bytes,6,rep,name=defects,proto3" json:"defects,omitempty"`
+	ImageStats *ImageStats            `protobuf:"bytes,7,opt,name=image_stats,json=imageStats,proto3" json:"image_stats,omitempty"`
+	Model      *ModelRef              `protobuf:"bytes,8,opt,name=model,proto3" json:"model,omitempty"`
+	Recipe     *RecipeRef             `protobuf:"bytes,9,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	Node       string                 `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
+	Timings    *Timings               `protobuf:"bytes,11,opt,name=timings,proto3" json:"timings,omitempty"`
+	At         *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=at,proto3" json:"at,omitempty"`
 	// Absent where the model gives none.
 	Heatmap       *Heatmap `protobuf:"bytes,13,opt,name=heatmap,proto3" json:"heatmap,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1167,9 +1167,9 @@ func (x *Judgement) GetDefects() []*Defect {
 	return nil
 }
 
-func (x *Judgement) GetFacts() *ImageFacts {
+func (x *Judgement) GetImageStats() *ImageStats {
 	if x != nil {
-		return x.Facts
+		return x.ImageStats
 	}
 	return nil
 }
@@ -1217,7 +1217,7 @@ func (x *Judgement) GetHeatmap() *Heatmap {
 }
 
 // The effective verdict and what decided it.
-type Effect struct {
+type EffectiveVerdict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Verdict       Verdict                `protobuf:"varint,1,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	Source        Source                 `protobuf:"varint,2,opt,name=source,proto3,enum=assay.v1.Source" json:"source,omitempty"`
@@ -1226,20 +1226,20 @@ type Effect struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Effect) Reset() {
-	*x = Effect{}
+func (x *EffectiveVerdict) Reset() {
+	*x = EffectiveVerdict{}
 	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Effect) String() string {
+func (x *EffectiveVerdict) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Effect) ProtoMessage() {}
+func (*EffectiveVerdict) ProtoMessage() {}
 
-func (x *Effect) ProtoReflect() protoreflect.Message {
+func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1251,26 +1251,26 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Effect.ProtoReflect.Descriptor instead.
-func (*Effect) Descriptor() ([]byte, []int) {
+// Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
+func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
-func (x *Effect) GetVerdict() Verdict {
+func (x *EffectiveVerdict) GetVerdict() Verdict {
 	if x != nil {
 		return x.Verdict
 	}
 	return Verdict_VERDICT_UNDETERMINED
 }
 
-func (x *Effect) GetSource() Source {
+func (x *EffectiveVerdict) GetSource() Source {
 	if x != nil {
 		return x.Source
 	}
 	return Source_SOURCE_FALLBACK
 }
 
-func (x *Effect) GetReason() string {
+func (x *EffectiveVerdict) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
@@ -1317,7 +1317,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
 	"\x04high\x18\x04 \x01(\x01R\x04high\"\xf0\x01\n" +
 	"\n" +
-	"ImageFacts\x12\x14\n" +
+	"ImageStats\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x05R\x06height\x12\x12\n" +
 	"\x04mean\x18\x03 \x01(\x01R\x04mean\x12\x1a\n" +
@@ -1343,23 +1343,24 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xff\x03\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x8a\x04\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x03 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12*\n" +
-	"\adefects\x18\x06 \x03(\v2\x10.assay.v1.DefectR\adefects\x12*\n" +
-	"\x05facts\x18\a \x01(\v2\x14.assay.v1.ImageFactsR\x05facts\x12(\n" +
+	"\adefects\x18\x06 \x03(\v2\x10.assay.v1.DefectR\adefects\x125\n" +
+	"\vimage_stats\x18\a \x01(\v2\x14.assay.v1.ImageStatsR\n" +
+	"imageStats\x12(\n" +
 	"\x05model\x18\b \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12+\n" +
 	"\x06recipe\x18\t \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12\x12\n" +
 	"\x04node\x18\n" +
 	" \x01(\tR\x04node\x12+\n" +
 	"\atimings\x18\v \x01(\v2\x11.assay.v1.TimingsR\atimings\x12*\n" +
 	"\x02at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12+\n" +
-	"\aheatmap\x18\r \x01(\v2\x11.assay.v1.HeatmapR\aheatmap\"w\n" +
-	"\x06Effect\x12+\n" +
+	"\aheatmap\x18\r \x01(\v2\x11.assay.v1.HeatmapR\aheatmap\"\x81\x01\n" +
+	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason*[\n" +
@@ -1417,12 +1418,12 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*Defect)(nil),                // 7: assay.v1.Defect
 	(*Mask)(nil),                  // 8: assay.v1.Mask
 	(*Heatmap)(nil),               // 9: assay.v1.Heatmap
-	(*ImageFacts)(nil),            // 10: assay.v1.ImageFacts
+	(*ImageStats)(nil),            // 10: assay.v1.ImageStats
 	(*Timings)(nil),               // 11: assay.v1.Timings
 	(*ModelRef)(nil),              // 12: assay.v1.ModelRef
 	(*RecipeRef)(nil),             // 13: assay.v1.RecipeRef
 	(*Judgement)(nil),             // 14: assay.v1.Judgement
-	(*Effect)(nil),                // 15: assay.v1.Effect
+	(*EffectiveVerdict)(nil),      // 15: assay.v1.EffectiveVerdict
 	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
 }
@@ -1444,14 +1445,14 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	0,  // 14: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
 	1,  // 15: assay.v1.Judgement.source:type_name -> assay.v1.Source
 	7,  // 16: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	10, // 17: assay.v1.Judgement.facts:type_name -> assay.v1.ImageFacts
+	10, // 17: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
 	12, // 18: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
 	13, // 19: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
 	11, // 20: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
 	17, // 21: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
 	9,  // 22: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	0,  // 23: assay.v1.Effect.verdict:type_name -> assay.v1.Verdict
-	1,  // 24: assay.v1.Effect.source:type_name -> assay.v1.Source
+	0,  // 23: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 24: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
 	25, // [25:25] is the sub-list for method output_type
 	25, // [25:25] is the sub-list for method input_type
 	25, // [25:25] is the sub-list for extension type_name

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -59,12 +58,14 @@ func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 		t.Fatalf("%d results, %v; want 1", len(list.GetResults()), err)
 	}
 	id := list.GetResults()[0].GetId()
-	if _, err := results.Dispose(
+	if _, err := results.RecordDispositions(
 		t.Context(),
-		&assayv1.DisposeRequest{
+		&assayv1.RecordDispositionsRequest{
 			Id:       id,
 			Operator: "Li",
-			Words:    []*assayv1.Word{{Id: "a", Kind: string(inspection.JudgedGood)}},
+			Dispositions: []*assayv1.NewDisposition{
+				{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD},
+			},
 		},
 	); err != nil {
 		t.Fatal(err)

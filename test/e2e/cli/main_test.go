@@ -310,7 +310,7 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 		{[]string{"models"}, []string{"pcb-pair@1", "ready", "cpu"}},
 		{[]string{"models", "pcb-pair"}, []string{"decoder: peak-grid"}},
 		{[]string{"models", "profile", "pcb-pair@1", "--measure"}, []string{"IMAGES/S", "default", "throughput", "pcb-pair@1 on cpu", "measured now"}},
-		{[]string{"models", "profile", "pcb-pair", "--json"}, []string{`"surface":[{`, `"throughput":{`, `"variant":"default"`}},
+		{[]string{"models", "profile", "pcb-pair", "--json"}, []string{`"points":[{`, `"throughput":{`, `"variant":"default"`}},
 		{[]string{"recipes"}, []string{"demo-board", "pcb-pair -> 1"}},
 		{[]string{"recipes", "demo-board"}, []string{"report_at: 0.05"}},
 		{[]string{"status"}, []string{"ready", "yes", "onnxruntime 1.", "days left"}},

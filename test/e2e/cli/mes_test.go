@@ -303,7 +303,7 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 	}
 	interlock(http.StatusConflict)
 	until(t, "the MES heard that the part failed", func() bool { return len(heard.of("SN9")) > 0 })
-	word := `{"operator": "Li", "words": [{"id": "7f3a", "kind": "judged_good", "code": "FC-7"}]}`
+	word := `{"operator": "Li", "dispositions": [{"id": "7f3a", "kind": "DISPOSITION_KIND_JUDGED_GOOD", "code": "FC-7"}]}`
 	for range 2 { // sent again, it is the same disposition
 		if status := curl(t, n, "POST", "/v1/parts/"+id+"/dispositions", word, nil); status != http.StatusOK {
 			t.Errorf("the word: got %d, want 200", status)
@@ -332,10 +332,10 @@ func TestADefectStandsUntilItsRepair(t *testing.T) {
 	}
 	interlock := func(serial string, want int, step string) {
 		t.Helper()
-		answer := &assayv1.MayPassResponse{}
+		answer := &assayv1.CheckInterlockResponse{}
 		got := curl(t, n, "GET", "/v1/interlock?serial="+serial+"&"+station, "", answer)
-		if got != want || !strings.Contains(answer.GetWhy(), step) {
-			t.Fatalf("the interlock answers %d (%s), want %d and %q", got, answer.GetWhy(), want, step)
+		if got != want || !strings.Contains(answer.GetDetail(), step) {
+			t.Fatalf("the interlock answers %d (%s), want %d and %q", got, answer.GetDetail(), want, step)
 		}
 	}
 	for serial, repair := range map[string]func(serial string){

@@ -92,7 +92,18 @@ func TestResultsArePagedByScripts(t *testing.T) {
 	cursor, pages := "", 0
 	for pages < 5 {
 		pages++
-		out, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "results", "--limit", "2", "--cursor", cursor)
+		out, errs, status := assay(
+			t,
+			nil,
+			"--addr",
+			n.GRPC,
+			"--json",
+			"results",
+			"--limit",
+			"2",
+			"--page-token",
+			cursor,
+		)
 		if status != 0 {
 			t.Fatalf("exit status %d\n%s", status, errs)
 		}
@@ -100,7 +111,7 @@ func TestResultsArePagedByScripts(t *testing.T) {
 		for line := range strings.Lines(out) {
 			var l struct {
 				ID   string `json:"id"`
-				Next string `json:"next_cursor"`
+				Next string `json:"next_page_token"`
 			}
 			if err := json.Unmarshal([]byte(line), &l); err != nil {
 				t.Fatalf("%v in %s", err, line)

@@ -236,7 +236,7 @@ func checkPages(t *testing.T, h *testNode, all []told) {
 		t.Fatal(err)
 	}
 	_, err = h.results().
-		ListResults(h.ctx(), prototest.FromQuery(inspection.Query{Limit: 5, Lot: "lot-1", Cursor: page.GetNextCursor()}))
+		ListResults(h.ctx(), prototest.FromQuery(inspection.Query{Limit: 5, Lot: "lot-1", Cursor: page.GetNextPageToken()}))
 	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a cursor of another filter: %v, want INVALID_ARGUMENT", err)
 	}

@@ -36,7 +36,7 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	})
 	h.WaitReady()
 	first := h.profile(false)
-	if first.GetCached() || !first.GetLoaded() || !first.GetComplete() || len(first.GetSurface()) != 3 ||
+	if first.GetCached() || !first.GetLoaded() || !first.GetComplete() || len(first.GetPoints()) != 3 ||
 		first.GetDevice() != "cpu" ||
 		!holds(first.GetModel().GetVersion(), "1") {
 		t.Fatalf("got the profile %v, want three points, measured at this start", first)
@@ -66,7 +66,7 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 		t.Errorf("a bad board: got %v from %v, want FAIL from the model", o.Verdict, o.Source)
 	}
 	after := h.profile(false)
-	if n := after.GetNarrow().GetRuns() + after.GetWide().GetRuns(); n != 1 {
+	if n := after.GetSingleThreaded().GetRuns() + after.GetMultiThreaded().GetRuns(); n != 1 {
 		t.Errorf("one frame was judged, and the profile tells of %d runs", n)
 	}
 	_, _, metrics := h.Get("/metrics", nil)
@@ -139,8 +139,12 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 				m.GetMessage(),
 			)
 		}
-		if p := h.profile(false); !mentions(p.GetRefused(), "graph int8 was not measured", "golden/board-") {
-			t.Errorf("%s start: the profile says %q of graphs that are left out, want int8", start, p.GetRefused())
+		if p := h.profile(false); !mentions(p.GetRejectedVariants(), "graph int8 was not measured", "golden/board-") {
+			t.Errorf(
+				"%s start: the profile says %q of graphs that are left out, want int8",
+				start,
+				p.GetRejectedVariants(),
+			)
 		}
 		if !holds(h.Log(), "level=WARN", "graph is not used", "graph=int8") {
 			t.Errorf("%s start: the log does not warn of int8", start)

@@ -49,7 +49,7 @@ func withParts(t *testing.T, parts uint64) *nodetest.Node {
 // The loop of docs/mes.md, beside a client that hangs up at every moment of a request.
 func TestAPollingMESGetsAllPartsWhileClientsHangUp(t *testing.T) {
 	const parts, pageSize = 400, 10
-	const whole = "/v1/parts?after=0&wait=30s&page_size=1000"
+	const whole = "/v1/parts/changes?cursor=0&wait=30s&page_size=1000"
 	n := withParts(t, parts)
 	n.Get("/healthz", nil)
 	began := time.Now()
@@ -69,7 +69,7 @@ func TestAPollingMESGetsAllPartsWhileClientsHangUp(t *testing.T) {
 			Parts  []struct{ Serial string }
 			Cursor string
 		}
-		code, _, body := n.Get("/v1/parts?wait=30s&page_size=10&after="+cursor, nil)
+		code, _, body := n.Get("/v1/parts/changes?wait=30s&page_size=10&cursor="+cursor, nil)
 		if err := json.Unmarshal(body, &page); err != nil || code != http.StatusOK {
 			t.Fatalf("got %d %s, %v", code, body, err)
 		}

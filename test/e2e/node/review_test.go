@@ -28,7 +28,7 @@ func (h *testNode) ask(path string, into pb.Message) {
 // say posts dispositions on a result.
 func (h *testNode) say(id string, words ...string) *assayv1.Result {
 	h.t.Helper()
-	body := `{"operator": "Li Wei", "words": [` + strings.Join(words, ", ") + `]}`
+	body := `{"operator": "Li Wei", "dispositions": [` + strings.Join(words, ", ") + `]}`
 	req, err := http.NewRequestWithContext(
 		h.ctx(),
 		http.MethodPost,
@@ -47,7 +47,7 @@ func (h *testNode) say(id string, words ...string) *assayv1.Result {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	var said assayv1.DisposeResponse
+	var said assayv1.RecordDispositionsResponse
 	if err := protojson.Unmarshal(answer, &said); err != nil || resp.StatusCode != 200 {
 		h.t.Fatalf("%s: got %d %s, %v", body, resp.StatusCode, answer, err)
 	}
@@ -63,8 +63,9 @@ func TestABoardIsReviewedOverHTTP(t *testing.T) {
 	h.judge(s, h.board(h.bad(), inspection.FormatPNG))
 	var page assayv1.ListResultsResponse
 	h.ask("/v1/results?open=true", &page)
-	if page.Left != 1 || len(page.Results) != 1 || page.Results[0].Effective.Verdict != assayv1.Verdict_VERDICT_FAIL {
-		t.Fatalf("%d are open, want the board that failed: %v", page.Left, page.Results)
+	if page.TotalSize != 1 || len(page.Results) != 1 ||
+		page.Results[0].Effective.Verdict != assayv1.Verdict_VERDICT_FAIL {
+		t.Fatalf("%d are open, want the board that failed: %v", page.TotalSize, page.Results)
 	}
 	r := page.Results[0]
 
@@ -92,7 +93,10 @@ func TestABoardIsReviewedOverHTTP(t *testing.T) {
 			if first == 0 {
 				first = d.Id
 			}
-			words = append(words, fmt.Sprintf(`{"id": "d%d", "kind": "false_call", "defect_id": %d}`, d.Id, d.Id))
+			words = append(
+				words,
+				fmt.Sprintf(`{"id": "d%d", "kind": "DISPOSITION_KIND_FALSE_CALL", "defect_id": %d}`, d.Id, d.Id),
+			)
 		}
 	}
 	if got := h.say(r.Id, words[1:]...); got.Effective.Verdict != assayv1.Verdict_VERDICT_FAIL {
@@ -111,17 +115,20 @@ func TestABoardIsReviewedOverHTTP(t *testing.T) {
 			)
 		}
 	}
-	if h.ask("/v1/results?open=true", &page); page.Left != 0 || len(page.Results) != 0 {
-		t.Errorf("%d are open, want none", page.Left)
+	if h.ask("/v1/results?open=true", &page); page.TotalSize != 0 || len(page.Results) != 0 {
+		t.Errorf("%d are open, want none", page.TotalSize)
 	}
-	undo := fmt.Sprintf(`{"id": "u", "kind": "withdrawn", "of": "d%d"}`, first)
+	undo := fmt.Sprintf(`{"id": "u", "kind": "DISPOSITION_KIND_WITHDRAWN", "withdrawnId": "d%d"}`, first)
 	if got := h.say(r.Id, undo); got.Effective.Verdict != assayv1.Verdict_VERDICT_FAIL {
 		t.Errorf("a word is taken back: got %v, want FAIL", got.Effective)
 	}
-	if h.ask("/v1/results?open=true", &page); page.Left != 1 {
-		t.Errorf("%d are open, want the board again", page.Left)
+	if h.ask("/v1/results?open=true", &page); page.TotalSize != 1 {
+		t.Errorf("%d are open, want the board again", page.TotalSize)
 	}
-	if got := h.say(r.Id, `{"id": "g", "kind": "judged_good"}`); got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS {
+	if got := h.say(
+		r.Id,
+		`{"id": "g", "kind": "DISPOSITION_KIND_JUDGED_GOOD"}`,
+	); got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS {
 		t.Errorf("the whole board is good: got %v, want PASS", got.Effective)
 	}
 	if status, _, body := h.Get(

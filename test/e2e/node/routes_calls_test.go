@@ -25,7 +25,7 @@ type routeCall struct {
 
 // onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
 var onlyReads = regexp.MustCompile(
-	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/MayPass$`)
+	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/CheckInterlock$`)
 
 // anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
 var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +
@@ -108,15 +108,15 @@ func largestCalls() []routeCall {
 	return append(append(largestDecisions(), largestUploads()...), []routeCall{
 		{route: "GET /v1/results", query: page},
 		{route: "GET /v1/parts", query: page},
-		{route: "GET /v1/parts", query: page + "&after=0"},
+		{route: "GET /v1/parts/changes", query: page + "&cursor=0"},
 		{route: "GET /v1/results/watch", query: "?cursor=0&status=true"},
-		{route: "GET /v1/alarms/events", query: "?limit=1000"},
+		{route: "GET /v1/alarms/events", query: "?page_size=1000"},
 		{route: "GET /v1/recipes/{name}/scores", query: "?last=10000"},
 		{route: "GET /v1/export/{table}", id: "results"},
 		{route: "/assay.v1.ExportService/Export", body: `{"table": "parts", "format": "parquet"}`},
 		{route: "/assay.v1.ThresholdService/GetScores", body: `{"recipe": "boards", "last": 10000}`},
 		{route: "/assay.v1.ResultService/WatchResults", body: `{"cursor": "0"}`},
-		{route: "/assay.v1.PartService/WatchParts", body: `{"after": "0", "pageSize": 1000}`},
+		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
 		{route: "/assay.v1.StationService/Arm", body: arm},
 	}...)
 }
@@ -125,12 +125,17 @@ func largestDecisions() []routeCall {
 	comment := strings.Repeat("c", inspection.MaxComment)
 	wide := seededID(widePart)
 	words := func(n int, prefix string) string {
-		return `"words": [` + repeated(n, ",", func(i int) string {
-			return fmt.Sprintf(`{"id": "%s-%d", "kind": "judged_bad", "comment": %q}`, prefix, i, comment)
+		return `"dispositions": [` + repeated(n, ",", func(i int) string {
+			return fmt.Sprintf(
+				`{"id": "%s-%d", "kind": "DISPOSITION_KIND_JUDGED_BAD", "comment": %q}`,
+				prefix,
+				i,
+				comment,
+			)
 		}) + `]}`
 	}
 	bulk := func(n int) string {
-		return `{"kind": "judged_bad", "results": [` + repeated(n, ",", func(i int) string {
+		return `{"kind": "DISPOSITION_KIND_JUDGED_BAD", "results": [` + repeated(n, ",", func(i int) string {
 			return fmt.Sprintf(`{"id": %q, "revision": %d, "shown": true}`, seededID(i), i)
 		}) + `]}`
 	}
@@ -146,10 +151,10 @@ func largestDecisions() []routeCall {
 		{route: "DELETE /v1/bulk-decisions/{id}"},
 		{route: "POST /v1/results/{id}/dispositions", body: "{" + words(most, "a")},
 		{route: "POST /v1/results/{id}/dispositions", body: "{" + words(most+1, "b"), refusal: "give 1 to 256"},
-		{route: "/assay.v1.ResultService/Dispose", body: of(1) + words(most, "c")},
+		{route: "/assay.v1.ResultService/RecordDispositions", body: of(1) + words(most, "c")},
 		{route: "POST /v1/parts/{id}/dispositions", id: wide, body: "{" + words(1, "d")},
 		{route: "POST /v1/parts/{id}/dispositions", id: wide, body: "{" + words(2, "e"), refusal: "the limit is 256"},
-		{route: "/assay.v1.PartService/DisposePart", body: of(widePart) + words(1, "f")},
+		{route: "/assay.v1.PartService/RecordPartDispositions", body: of(widePart) + words(1, "f")},
 		{route: "POST /v1/parts/{id}/serial", id: seededID(unnamedParts), body: `{"serial": "roll-a"}`},
 		{route: "/assay.v1.PartService/SetSerial", body: of(unnamedParts+1000) + `"serial": "roll-b"}`},
 		{route: "POST /v1/releases", body: release(1000)},

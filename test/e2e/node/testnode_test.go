@@ -177,7 +177,7 @@ func (h *testNode) list(q inspection.Query) []inspection.Result {
 			seen[r.ID] = true
 			all = append(all, r)
 		}
-		if q.Cursor = resp.GetNextCursor(); q.Cursor == "" {
+		if q.Cursor = resp.GetNextPageToken(); q.Cursor == "" {
 			break
 		}
 	}
@@ -275,7 +275,7 @@ func (c *raw) take() *assayv1.InspectResponse {
 // next is the next message that is more than a sign of life.
 func (c *raw) next() (*assayv1.InspectResponse, error) {
 	for {
-		if m, err := c.rpc.Recv(); m.GetAlive() == nil {
+		if m, err := c.rpc.Recv(); m.GetHeartbeat() == nil {
 			return m, err
 		}
 	}

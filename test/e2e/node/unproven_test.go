@@ -57,10 +57,10 @@ func TestStatusWarnsUntilAModelHasCalledAKnownDefect(t *testing.T) {
 	if got := h.status().GetWarnings(); !mentions(got, "model tiny@", never) {
 		t.Errorf("got %q before anybody has confirmed the call, want a warning", got)
 	}
-	_, err := h.results().Dispose(h.ctx(), &assayv1.DisposeRequest{
-		Id:       string(o.Frame.Key.ID()),
-		Operator: "Wang",
-		Words:    []*assayv1.Word{{Id: "1", Kind: string(inspection.JudgedBad)}},
+	_, err := h.results().RecordDispositions(h.ctx(), &assayv1.RecordDispositionsRequest{
+		Id:           string(o.Frame.Key.ID()),
+		Operator:     "Wang",
+		Dispositions: []*assayv1.NewDisposition{{Id: "1", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD}},
 	})
 	if got := h.status().GetWarnings(); err != nil || mentions(got, never) {
 		t.Errorf("got %q, %v after an operator's bad; want no such warning", got, err)

@@ -29,6 +29,7 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/modeltest"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -164,7 +165,17 @@ func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	}
 	var acts []string
 	for _, a := range h.history() {
-		acts = append(acts, fmt.Sprintf("%s %s>%s %s %s", a.GetAct(), a.GetFrom(), a.GetTo(), a.GetBy(), a.GetReason()))
+		acts = append(
+			acts,
+			fmt.Sprintf(
+				"%s %s>%s %s %s",
+				proto.EnumName(a.GetAction()),
+				a.GetFrom(),
+				a.GetTo(),
+				a.GetBy(),
+				a.GetReason(),
+			),
+		)
 	}
 	want := []string{
 		"rollback 2>1 bob worse",

@@ -31,7 +31,7 @@ func (s *site) partsAfter(cursor string) (all []mqttPart) {
 			Cursor string
 		}
 		if code, body := s.get(
-			"/v1/parts?page_size=1000&after=" + cursor,
+			"/v1/parts/changes?page_size=1000&cursor=" + cursor,
 		); code != http.StatusOK ||
 			json.Unmarshal([]byte(body), &page) != nil {
 			s.t.Fatalf("got %d %s", code, body)
@@ -179,7 +179,7 @@ func TestBrokersMosquittoIsKilled(t *testing.T) {
 		last = m.Cursor
 	}
 	t.Logf(
-		"10 x SIGKILL: the broker lost %d of 2000 parts; %d gaps found; %d lacking after GET /v1/parts?after=",
+		"10 x SIGKILL: the broker lost %d of 2000 parts; %d gaps found; %d lacking after GET /v1/parts/changes?cursor=",
 		lost,
 		gaps,
 		s.lacking(got),

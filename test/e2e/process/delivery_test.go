@@ -67,7 +67,7 @@ func TestKilledNodesAndReceiversMissNoPart(t *testing.T) {
 		for _, p := range page.GetParts() {
 			want[p.GetId()] = state{p.GetRevision(), p.GetVerdict().String()}
 		}
-		if req.Cursor = page.GetNextCursor(); req.Cursor == "" {
+		if req.PageToken = page.GetNextPageToken(); req.PageToken == "" {
 			break
 		}
 	}

@@ -182,14 +182,14 @@ func (s *site) list(session string) []*assayv1.Result {
 		page, err := client.ListResults(s.t.Context(), &assayv1.ListResultsRequest{
 			Filter:    &assayv1.ResultFilter{Session: session},
 			PageSize:  64,
-			Cursor:    cursor,
+			PageToken: cursor,
 			Ascending: true,
 		})
 		if err != nil {
 			s.t.Fatal(err)
 		}
 		all = append(all, page.GetResults()...)
-		if cursor = page.GetNextCursor(); cursor == "" {
+		if cursor = page.GetNextPageToken(); cursor == "" {
 			return all
 		}
 	}

@@ -50,7 +50,7 @@ export async function selectAll(node: Pick<Node, 'list'>, scope: Scope): Promise
   do {
     const page = await node.list(queryOf(scope), 1000, cursor)
     for (const b of page.results.map(toBoard)) if (matches(b, scope.filter)) all.set(...entryOf(b))
-    cursor = page.nextCursor
+    cursor = page.nextPageToken
   } while (cursor)
   return all
 }

@@ -33,20 +33,20 @@ class InspectRequest(_message.Message):
     def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., frame: _Optional[_Union[Frame, _Mapping]] = ..., announced: _Optional[_Union[Announced, _Mapping]] = ..., dropped: _Optional[_Union[Dropped, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ...) -> None: ...
 
 class InspectResponse(_message.Message):
-    __slots__ = ("welcome", "answer", "credit", "recorded", "alive", "assigned")
+    __slots__ = ("welcome", "answer", "credit", "recorded", "heartbeat", "assigned")
     WELCOME_FIELD_NUMBER: _ClassVar[int]
     ANSWER_FIELD_NUMBER: _ClassVar[int]
     CREDIT_FIELD_NUMBER: _ClassVar[int]
     RECORDED_FIELD_NUMBER: _ClassVar[int]
-    ALIVE_FIELD_NUMBER: _ClassVar[int]
+    HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     ASSIGNED_FIELD_NUMBER: _ClassVar[int]
     welcome: Welcome
     answer: Answer
     credit: Credit
     recorded: Recorded
-    alive: Alive
-    assigned: Assigned
-    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., recorded: _Optional[_Union[Recorded, _Mapping]] = ..., alive: _Optional[_Union[Alive, _Mapping]] = ..., assigned: _Optional[_Union[Assigned, _Mapping]] = ...) -> None: ...
+    heartbeat: Heartbeat
+    assigned: RecipeAssignment
+    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., recorded: _Optional[_Union[Recorded, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
     __slots__ = ("line", "station", "camera", "session", "recipe", "client", "sent", "state", "view", "simulated")
@@ -87,30 +87,30 @@ class SendTime(_message.Message):
     def __init__(self, monotonic: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., wall: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Welcome(_message.Message):
-    __slots__ = ("node", "max_message_bytes", "max_pixels", "credits", "peers", "recipes", "alive_every", "assigned", "cannot_record", "database_away")
+    __slots__ = ("node", "max_message_bytes", "max_pixels", "credits", "peers", "recipes", "heartbeat_interval", "assigned", "cannot_record", "database_unreachable")
     NODE_FIELD_NUMBER: _ClassVar[int]
     MAX_MESSAGE_BYTES_FIELD_NUMBER: _ClassVar[int]
     MAX_PIXELS_FIELD_NUMBER: _ClassVar[int]
     CREDITS_FIELD_NUMBER: _ClassVar[int]
     PEERS_FIELD_NUMBER: _ClassVar[int]
     RECIPES_FIELD_NUMBER: _ClassVar[int]
-    ALIVE_EVERY_FIELD_NUMBER: _ClassVar[int]
+    HEARTBEAT_INTERVAL_FIELD_NUMBER: _ClassVar[int]
     ASSIGNED_FIELD_NUMBER: _ClassVar[int]
     CANNOT_RECORD_FIELD_NUMBER: _ClassVar[int]
-    DATABASE_AWAY_FIELD_NUMBER: _ClassVar[int]
+    DATABASE_UNREACHABLE_FIELD_NUMBER: _ClassVar[int]
     node: str
     max_message_bytes: int
     max_pixels: int
     credits: int
     peers: _containers.RepeatedScalarFieldContainer[str]
-    recipes: _containers.RepeatedCompositeFieldContainer[RecipeTerms]
-    alive_every: _duration_pb2.Duration
-    assigned: Assigned
+    recipes: _containers.RepeatedCompositeFieldContainer[RecipeSummary]
+    heartbeat_interval: _duration_pb2.Duration
+    assigned: RecipeAssignment
     cannot_record: bool
-    database_away: bool
-    def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeTerms, _Mapping]]] = ..., alive_every: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[Assigned, _Mapping]] = ..., cannot_record: bool = ..., database_away: bool = ...) -> None: ...
+    database_unreachable: bool
+    def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeSummary, _Mapping]]] = ..., heartbeat_interval: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ..., cannot_record: bool = ..., database_unreachable: bool = ...) -> None: ...
 
-class RecipeTerms(_message.Message):
+class RecipeSummary(_message.Message):
     __slots__ = ("name", "recipe", "fallback", "budget", "ready")
     NAME_FIELD_NUMBER: _ClassVar[int]
     RECIPE_FIELD_NUMBER: _ClassVar[int]
@@ -257,19 +257,19 @@ class Answer(_message.Message):
     seq: int
     result_id: str
     verdict: _types_pb2.Verdict
-    effective: _types_pb2.Effect
+    effective: _types_pb2.EffectiveVerdict
     judgement: _types_pb2.Judgement
     recorded: bool
     repeated: bool
-    def __init__(self, seq: _Optional[int] = ..., result_id: _Optional[str] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., effective: _Optional[_Union[_types_pb2.Effect, _Mapping]] = ..., judgement: _Optional[_Union[_types_pb2.Judgement, _Mapping]] = ..., recorded: bool = ..., repeated: bool = ...) -> None: ...
+    def __init__(self, seq: _Optional[int] = ..., result_id: _Optional[str] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., effective: _Optional[_Union[_types_pb2.EffectiveVerdict, _Mapping]] = ..., judgement: _Optional[_Union[_types_pb2.Judgement, _Mapping]] = ..., recorded: bool = ..., repeated: bool = ...) -> None: ...
 
-class Assigned(_message.Message):
+class RecipeAssignment(_message.Message):
     __slots__ = ("recipe",)
     RECIPE_FIELD_NUMBER: _ClassVar[int]
-    recipe: RecipeTerms
-    def __init__(self, recipe: _Optional[_Union[RecipeTerms, _Mapping]] = ...) -> None: ...
+    recipe: RecipeSummary
+    def __init__(self, recipe: _Optional[_Union[RecipeSummary, _Mapping]] = ...) -> None: ...
 
-class Alive(_message.Message):
+class Heartbeat(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 

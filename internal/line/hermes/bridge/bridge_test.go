@@ -44,7 +44,10 @@ func (n *fakeNode) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingServer[
 	return nil
 }
 
-func (n *fakeNode) MayPass(ctx context.Context, _ *assayv1.MayPassRequest) (*assayv1.MayPassResponse, error) {
+func (n *fakeNode) MayPass(
+	ctx context.Context,
+	_ *assayv1.CheckInterlockRequest,
+) (*assayv1.CheckInterlockResponse, error) {
 	if n.hangs.Load() {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -52,9 +55,9 @@ func (n *fakeNode) MayPass(ctx context.Context, _ *assayv1.MayPassRequest) (*ass
 	part := &assayv1.Part{RunId: fmt.Sprint(n.runs.Load())}
 	if n.fails.Load() {
 		part.Verdict = assayv1.Verdict_VERDICT_FAIL
-		return &assayv1.MayPassResponse{Part: part}, nil
+		return &assayv1.CheckInterlockResponse{Part: part}, nil
 	}
-	return &assayv1.MayPassResponse{Yes: true, Part: part}, nil
+	return &assayv1.CheckInterlockResponse{Allowed: true, Part: part}, nil
 }
 
 type line struct {
@@ -212,10 +215,10 @@ func TestAFaultIsInspectedAgain(t *testing.T) {
 }
 
 func TestOnlyTheBoardsOwnRunIsGood(t *testing.T) {
-	yes := &assayv1.MayPassResponse{
-		Yes:   true,
-		Part:  &assayv1.Part{RunId: "1"},
-		Units: []*assayv1.UnitResult{{Good: true}},
+	yes := &assayv1.CheckInterlockResponse{
+		Allowed: true,
+		Part:    &assayv1.Part{RunId: "1"},
+		Units:   []*assayv1.UnitResult{{Good: true}},
 	}
 	for i, s := range []*assayv1.ArmResponse{{RunId: "1", Ok: true}, {RunId: "2", Ok: true}, {RunId: "1"}, {RunId: "1", Ok: true, Fault: true}} {
 		if r := rulingOf(s, yes); (r.Quality == hermes.Good) != (i == 0) || r.Units[0].Good != (i == 0) {

@@ -138,8 +138,8 @@ func (in *inspector) follow(ctx context.Context) error {
 			continue
 		}
 		if in.needsNewImages(state) {
-			in.b.log.Warn("inspecting the board again", "serial", in.job.Serial, "why", state.GetWhy())
-			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoImage, Detail: state.GetWhy()})
+			in.b.log.Warn("inspecting the board again", "serial", in.job.Serial, "why", state.GetDetail())
+			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoImage, Detail: state.GetDetail()})
 			return errFault
 		}
 		ruling, err := in.rule(ctx, state)
@@ -217,7 +217,7 @@ func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.R
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.b.cfg.NodeTimeout)
 	defer cancel()
-	lock, err := assayv1.NewPartServiceClient(in.b.node).MayPass(ctx, &assayv1.MayPassRequest{
+	lock, err := assayv1.NewPartServiceClient(in.b.node).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
 		Line:    in.b.cfg.Line,
 		Station: in.b.cfg.Station,
 		Serial:  in.job.Serial,
@@ -241,17 +241,17 @@ func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.R
 
 // rulingOf combines a decided request with a later answer of the interlock. That answer is about the serial, so it
 // counts for this board only if it names the request's run.
-func rulingOf(s *assayv1.ArmResponse, lock *assayv1.MayPassResponse) hermes.Ruling {
+func rulingOf(s *assayv1.ArmResponse, lock *assayv1.CheckInterlockResponse) hermes.Ruling {
 	own := lock.GetPart().GetRunId() == s.GetRunId() && !s.GetFault()
-	r := hermes.Ruling{Reason: hermes.WaitInterlock, Detail: lock.GetWhy()}
+	r := hermes.Ruling{Reason: hermes.WaitInterlock, Detail: lock.GetDetail()}
 	verdict := lock.GetPart().GetVerdict()
-	if !own || lock.GetYes() && !s.GetOk() {
+	if !own || lock.GetAllowed() && !s.GetOk() {
 		own = false
 		verdict = s.GetVerdict()
-		r.Detail = s.GetWhy()
+		r.Detail = s.GetDetail()
 	}
 	switch {
-	case own && lock.GetYes():
+	case own && lock.GetAllowed():
 		r.Quality = hermes.Good
 		r.Reason = ""
 	case isFail(verdict):

@@ -1,0 +1,57 @@
+package proto
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Package inspection keeps some closed sets as strings, because they are stored as text. On the wire each is an enum
+// whose values have the same names in upper case: "false_call" is DISPOSITION_KIND_FALSE_CALL. An unknown name becomes
+// the UNSPECIFIED value, and that becomes the empty string.
+
+// FromDispositionKind returns the wire's disposition kind.
+func FromDispositionKind(k inspection.DispositionKind) assayv1.DispositionKind {
+	return enumByName[assayv1.DispositionKind](k)
+}
+
+// ToDispositionKind returns the empty kind, which is refused, for an unknown number.
+func ToDispositionKind(k assayv1.DispositionKind) inspection.DispositionKind {
+	return inspection.DispositionKind(EnumName(k))
+}
+
+// FromActivationKind returns the wire's action.
+func FromActivationKind(k inspection.ActivationKind) assayv1.ActivationAction {
+	return enumByName[assayv1.ActivationAction](k)
+}
+
+// EnumName returns the name of an enum value in lower case and without the enum's prefix, such as "false_call". It is
+// for enums whose zero value is UNSPECIFIED, and returns "" for that value and for an unknown number.
+func EnumName(e protoreflect.Enum) string {
+	value := e.Descriptor().Values().ByNumber(e.Number())
+	if value == nil || e.Number() == 0 {
+		return ""
+	}
+	return strings.ToLower(strings.TrimPrefix(string(value.Name()), enumPrefix(e)))
+}
+
+// enumByName is the inverse of EnumName.
+func enumByName[E interface {
+	~int32
+	protoreflect.Enum
+}, S ~string](name S) E {
+	var unspecified E
+	fullName := protoreflect.Name(enumPrefix(unspecified) + strings.ToUpper(string(name)))
+	value := unspecified.Descriptor().Values().ByName(fullName)
+	if value == nil {
+		return unspecified
+	}
+	return E(value.Number())
+}
+
+func enumPrefix(e protoreflect.Enum) string {
+	return strings.TrimSuffix(string(e.Descriptor().Values().ByNumber(0).Name()), "UNSPECIFIED")
+}
