@@ -349,14 +349,14 @@ func (n *child) dialTo(
 	options ...grpc.DialOption,
 ) (*loadgen.Client, error) {
 	return loadgen.Dial(ctx, loadgen.Config{
-		DialOptions: options,
-		Addr:        addr,
-		Recipe:      recipe,
-		Line:        "benchmark",
-		Station:     "load",
-		Camera:      "camera",
-		Streams:     streams,
-		Apart:       true,
+		DialOptions:   options,
+		Addr:          addr,
+		Recipe:        recipe,
+		Line:          "benchmark",
+		Station:       "load",
+		Camera:        "camera",
+		Streams:       streams,
+		SeparateConns: true,
 	})
 }
 

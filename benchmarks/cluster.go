@@ -157,7 +157,7 @@ func (s *suite) startNodes(
 }
 
 func napOptions() loadgen.Options {
-	return loadgen.Options{Pictures: paintedFrames(128, 3), Margin: time.Millisecond}
+	return loadgen.Options{Frames: paintedFrames(128, 3), Margin: time.Millisecond}
 }
 
 // oneDoor: four nodes whose frames all enter at one, beside four times what one judges.
@@ -176,7 +176,7 @@ func oneDoor(ctx context.Context, s *suite) error {
 		o := napOptions()
 		o.Window = 3 * nodeThreads * nodesBusy
 		return measure(ctx, nodes[0], s.Unit, func() ([]loadgen.Outcome, error) {
-			return c.Closed(ctx, s.Unit, o)
+			return c.RunClosedLoop(ctx, s.Unit, o)
 		})
 	}
 	rate := func(r served) float64 { return r.rate }
@@ -230,7 +230,7 @@ func theWay(ctx context.Context, s *suite) error {
 			return err
 		}
 		for at := time.Duration(i) * time.Second / (2 * perSecond); at < length; at += time.Second / perSecond {
-			tables[i] = append(tables[i], loadgen.Arrival{At: at, Picture: len(tables[i])})
+			tables[i] = append(tables[i], loadgen.Arrival{At: at, FrameIndex: len(tables[i])})
 		}
 	}
 	p50 := func() (there, here served, err error) {
@@ -242,7 +242,7 @@ func theWay(ctx context.Context, s *suite) error {
 				nodes[1],
 				length,
 				func() ([]loadgen.Outcome, error) {
-					return cameras[1].Open(ctx, tables[1], napOptions())
+					return cameras[1].RunOpenLoop(ctx, tables[1], napOptions())
 				},
 			)
 		})
@@ -251,7 +251,7 @@ func theWay(ctx context.Context, s *suite) error {
 			nodes[0],
 			length,
 			func() ([]loadgen.Outcome, error) {
-				return cameras[0].Open(ctx, tables[0], napOptions())
+				return cameras[0].RunOpenLoop(ctx, tables[0], napOptions())
 			},
 		)
 		work.Wait()
@@ -487,7 +487,7 @@ func sendInTurn(
 			defer c.Close()
 			o := napOptions()
 			o.Budget = 10 * nap
-			out, runErr := c.Open(ctx, turn, o)
+			out, runErr := c.RunOpenLoop(ctx, turn, o)
 			mu.Lock()
 			defer mu.Unlock()
 			all = append(all, out...)
@@ -522,7 +522,7 @@ func slower(ctx context.Context, s *suite) error {
 		}
 		got := make(chan pair, 1)
 		go func() { got <- slow.slowDown(ctx, changed, settled, s.Unit-settled, can) }()
-		out, err := c.Open(ctx, table, napOptions())
+		out, err := c.RunOpenLoop(ctx, table, napOptions())
 		p := <-got
 		if err != nil {
 			return err

@@ -40,7 +40,7 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 			seed := uint64(400 + i)
 			table := func(capacity float64) (loadgen.Schedule, error) {
 				t, err := loadgen.Bursts(c4.load*capacity, c4.burst, 2*s.Unit, seed)
-				t.Budgets(tightShare, tight, loose, seed+1)
+				t.AssignBudgets(tightShare, tight, loose, seed+1)
 				return t, err
 			}
 			if before, err = s.mixedPair(ctx, w, n, c, before, table, &m); err != nil {
@@ -97,7 +97,7 @@ func (s *suite) mixedPair(
 	var out []loadgen.Outcome
 	r, err := measure(ctx, n, t.Length(), func() ([]loadgen.Outcome, error) {
 		var err error
-		out, err = c.Open(ctx, t, w.options())
+		out, err = c.RunOpenLoop(ctx, t, w.options())
 		return out, err
 	})
 	if err != nil {

@@ -364,7 +364,7 @@ func (r *comparison) round(ctx context.Context, number int) error {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
 		s.InTime = append(s.InTime, l.report.Goodput())
-		if why := l.report.Void(); why != "" {
+		if why := l.report.InvalidReason(); why != "" {
 			s.Late++
 		}
 	}

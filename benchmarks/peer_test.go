@@ -98,7 +98,7 @@ func TestPosterKeepsItsWindowFull(t *testing.T) {
 		t.Fatalf("got %d requests at once, %v; want %d", most.Load(), err, window)
 	}
 	for _, o := range out {
-		if !o.Answered || !o.Judged || o.Correct != (o.Picture == 0) {
+		if !o.Answered || !o.Judged || o.Correct != (o.FrameIndex == 0) {
 			t.Errorf("got %+v; want it answered, and image 1 wrong", o)
 		}
 	}

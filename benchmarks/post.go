@@ -52,7 +52,7 @@ func (p *poster) post(ctx context.Context, picture int) (answered, correct bool,
 // outcome sends an image and says what became of it.
 func (p *poster) outcome(ctx context.Context, start time.Time, o loadgen.Outcome) (loadgen.Outcome, error) {
 	var err error
-	o.Answered, o.Correct, err = p.post(ctx, o.Picture)
+	o.Answered, o.Correct, err = p.post(ctx, o.FrameIndex)
 	o.At = time.Since(start)
 	o.Judged = o.Answered && err == nil
 	return o, err
@@ -68,7 +68,7 @@ func (p *poster) closed(ctx context.Context, length time.Duration) ([]loadgen.Ou
 				p.outcome(
 					ctx,
 					start,
-					loadgen.Outcome{Picture: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)},
+					loadgen.Outcome{FrameIndex: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)},
 				),
 			)
 		}
@@ -82,12 +82,12 @@ func (p *poster) open(ctx context.Context, table loadgen.Schedule, budget time.D
 	due := make(chan loadgen.Outcome, len(table))
 	go func() {
 		defer close(due)
-		table.Follow(ctx, start, func(a loadgen.Arrival, lag time.Duration) {
+		table.Play(ctx, start, func(a loadgen.Arrival, lag time.Duration) {
 			due <- loadgen.Outcome{
-				Picture: a.Picture % len(p.bodies),
-				Due:     a.At,
-				Lag:     lag,
-				Budget:  budget,
+				FrameIndex: a.FrameIndex % len(p.bodies),
+				Due:        a.At,
+				Lag:        lag,
+				Budget:     budget,
 			}
 		})
 	}()

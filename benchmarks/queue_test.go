@@ -38,12 +38,12 @@ func TestQueueKeepsThePolicy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bursts.Budgets(tightShare, tight, loose, 8)
+	bursts.AssignBudgets(tightShare, tight, loose, 8)
 	flood, err := loadgen.Poisson(1.5*2/service.Seconds(), 10*time.Second, 9)
 	if err != nil {
 		t.Fatal(err)
 	}
-	flood.Budgets(tightShare, tight, loose, 10)
+	flood.AssignBudgets(tightShare, tight, loose, 10)
 	for _, p := range policies() {
 		for name, table := range map[string]loadgen.Schedule{"bursts": bursts, "flood": flood} {
 			synctest.Test(t, func(t *testing.T) {

@@ -109,7 +109,7 @@ func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
 		table, err := loadgen.Poisson(200, 3*time.Second, uint64(round))
 		orStop(b, err)
 		for i, c := range cameras {
-			outcomes, err := c.Open(ctx, table, loadgen.Options{Pictures: paintedFrames(64, 1)})
+			outcomes, err := c.RunOpenLoop(ctx, table, loadgen.Options{Frames: paintedFrames(64, 1)})
 			orStop(b, err)
 			for _, o := range outcomes {
 				if !o.Judged || !o.Recorded {

@@ -174,7 +174,7 @@ func newResults(cfg Config) *Results {
 
 // generator says how the generator of load runs here.
 func generator() string {
-	if loadgen.Promoted() {
+	if loadgen.HasRealtimePriority() {
 		return "its thread has real-time priority, as a trigger from outside has"
 	}
 	return "its thread has no priority over the node (that takes root or CAP_SYS_NICE), " +

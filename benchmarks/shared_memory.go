@@ -74,14 +74,14 @@ func measureTransport(
 	length time.Duration,
 ) (cost transportCost, err error) {
 	c, err := loadgen.Dial(ctx, loadgen.Config{
-		Addr:         "unix://" + n.config.socket(),
-		Recipe:       loads[0].network,
-		Line:         "benchmark",
-		Station:      "load",
-		Camera:       "camera",
-		Streams:      2,
-		Apart:        true,
-		SharedMemory: shared,
+		Addr:          "unix://" + n.config.socket(),
+		Recipe:        loads[0].network,
+		Line:          "benchmark",
+		Station:       "load",
+		Camera:        "camera",
+		Streams:       2,
+		SeparateConns: true,
+		SharedMemory:  shared,
 	})
 	if err != nil {
 		return cost, err

@@ -39,9 +39,9 @@ func newOurs(ctx context.Context, n *child, w *steelWork) (*ours, error) {
 		return nil, err
 	}
 	return &ours{n, cameras, loadgen.Options{
-		Pictures: w.frames,
-		Margin:   time.Millisecond,
-		Window:   inFlight,
+		Frames: w.frames,
+		Margin: time.Millisecond,
+		Window: inFlight,
 		Check: func(picture int, a *assayv1.Answer) bool {
 			defects := a.GetJudgement().GetDefects()
 			return len(defects) > 0 && defects[0].GetClass() == w.classes[w.right[picture]]
@@ -50,13 +50,13 @@ func newOurs(ctx context.Context, n *child, w *steelWork) (*ours, error) {
 }
 
 func (o *ours) closed(ctx context.Context, length time.Duration) ([]loadgen.Outcome, error) {
-	return o.cameras.Closed(ctx, length, o.options)
+	return o.cameras.RunClosedLoop(ctx, length, o.options)
 }
 
 func (o *ours) open(ctx context.Context, table loadgen.Schedule, budget time.Duration) ([]loadgen.Outcome, error) {
 	with := o.options
 	with.Budget = budget
-	return o.cameras.Open(ctx, table, with)
+	return o.cameras.RunOpenLoop(ctx, table, with)
 }
 
 func (o *ours) pids() []int { return []int{o.cmd.Process.Pid} }

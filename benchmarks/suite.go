@@ -352,9 +352,9 @@ func (w *workload) choose(
 // options are what a run of the workload sends.
 func (w *workload) options() loadgen.Options {
 	return loadgen.Options{
-		Pictures: w.frames,
-		Check:    w.check.right,
-		Margin:   time.Millisecond,
+		Frames: w.frames,
+		Check:  w.check.right,
+		Margin: time.Millisecond,
 	}
 }
 
@@ -411,7 +411,7 @@ func (r served) void() string {
 	if why := r.flaws(); why != "" && !r.drops {
 		return why
 	}
-	return r.report.Void()
+	return r.report.InvalidReason()
 }
 
 // flaws says how many frames did not get the model's right answer, or "".
@@ -522,7 +522,7 @@ func (w *workload) saturate(
 	o := w.options()
 	o.Window = window
 	return measure(ctx, n, length, func() ([]loadgen.Outcome, error) {
-		return c.Closed(ctx, length, o)
+		return c.RunClosedLoop(ctx, length, o)
 	})
 }
 
@@ -537,7 +537,7 @@ func (w *workload) follow(
 	o := w.options()
 	o.Budget = budget
 	r, err := measure(ctx, n, s.Length(), func() ([]loadgen.Outcome, error) {
-		return c.Open(ctx, s, o)
+		return c.RunOpenLoop(ctx, s, o)
 	})
 	r.drops = budget > 0
 	return r, err

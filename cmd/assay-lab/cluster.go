@@ -23,20 +23,20 @@ import (
 
 // The demo of a cluster: how many nodes there are, how many boards its camera triggers at once, and how often.
 const (
-	clusterNodes  = 3
-	clusterBoards = 198
-	boardsAtOnce  = 6
-	triggerEvery  = 1200 * time.Millisecond
+	clusterNodes     = 3
+	clusterBoards    = 198
+	boardsPerTrigger = 6
+	triggerInterval  = 1200 * time.Millisecond
 )
 
 // runCluster lets three nodes share the work of one camera, and kills the one that holds its stream.
-func runCluster(ctx context.Context, a *cli.App, d demo.Options) error {
-	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, d.Boards))
+func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
+	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, opts.Boards))
 	if err != nil {
 		return fmt.Errorf("--boards: %w", err)
 	}
 	defer source.Close()
-	recipes := filepath.Join(d.Dir, "recipes")
+	recipes := filepath.Join(opts.Dir, "recipes")
 	if err := demo.WriteRecipe(recipes, source.Series()); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func runCluster(ctx context.Context, a *cli.App, d demo.Options) error {
 		return err
 	}
 	defer database.Close()
-	nodes, err := startCluster(ctx, d.Dir, database)
+	nodes, err := startCluster(ctx, opts.Dir, database)
 	defer func() {
 		for _, n := range nodes {
 			n.Stop()
@@ -60,8 +60,8 @@ func runCluster(ctx context.Context, a *cli.App, d demo.Options) error {
 		"%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; "+
 			"each node has one thread.\n\n",
 		clusterNodes,
-		boardsAtOnce,
-		d.Boards,
+		boardsPerTrigger,
+		opts.Boards,
 	)
 	var frames []inspection.FrameKey
 	latencies, err := withOtherStations(ctx, a, nodes[1:], func(ctx context.Context) (err error) {
@@ -71,20 +71,20 @@ func runCluster(ctx context.Context, a *cli.App, d demo.Options) error {
 	if err != nil {
 		return err
 	}
-	sum, err := nodes.settled(ctx, frames)
+	sum, err := nodes.waitForResults(ctx, frames)
 	if err != nil {
 		return err
 	}
-	if err := printClusterSum(a, sum, nodes); err != nil {
+	if err := printClusterSummary(a, sum, nodes); err != nil {
 		return err
 	}
 	fmt.Fprintf(
 		a.Out,
 		"Good parts of the other stations got their yes all %d times; slowest yes %s ms\n",
 		len(latencies),
-		cli.Milliseconds(slices.Max(latencies)),
+		cli.FormatMillis(slices.Max(latencies)),
 	)
-	if d.Stay != 0 {
+	if opts.Stay != 0 {
 		demo.PrintHints(a, "Where to look next, while the nodes are up:", demo.Hints{
 			{assayPath() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
 			{
@@ -92,9 +92,9 @@ func runCluster(ctx context.Context, a *cli.App, d demo.Options) error {
 				"the results of all nodes; 'results ID' names who recorded and who judged",
 			},
 		})
-		demo.Wait(ctx, d.Stay)
+		demo.Wait(ctx, opts.Stay)
 	}
-	return sum.verdict()
+	return sum.check()
 }
 
 // childNodes are the nodes of a cluster, by their names.
@@ -114,8 +114,8 @@ func startCluster(ctx context.Context, dir string, database *pgserver.Server) (n
 	for i, at := range gossip {
 		n, err := childnode.Launch(
 			program,
-			filepath.Join(dir, clusterNode(i)),
-			"node.name="+clusterNode(i),
+			filepath.Join(dir, nodeName(i)),
+			"node.name="+nodeName(i),
 			"recipes.dir="+filepath.Join(dir, "recipes"),
 			"listen.cluster="+at,
 			fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
@@ -132,19 +132,19 @@ func startCluster(ctx context.Context, dir string, database *pgserver.Server) (n
 	}
 	for i, n := range nodes { // all of them first: the others would wait in vain for one that has ended
 		if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
-			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
+			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
 		}
 	}
 	for i, n := range nodes {
 		if err := waitJoined(ctx, n); err != nil {
-			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
+			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
 		}
 	}
 	return nodes, nil
 }
 
-// clusterNode is the name of a node, counted from 0.
-func clusterNode(i int) string { return fmt.Sprintf("node-%d", i+1) }
+// nodeName is the name of a node, counted from 0.
+func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
 
 // waitJoined waits until a node can judge and knows all others.
 func waitJoined(ctx context.Context, n *childnode.Node) error {
@@ -156,19 +156,19 @@ func waitJoined(ctx context.Context, n *childnode.Node) error {
 		return err
 	}
 	defer conn.Close()
-	return retry(ctx, "the nodes know each other", func(ctx context.Context) (bool, error) {
+	return pollUntil(ctx, "the nodes know each other", func(ctx context.Context) (bool, error) {
 		resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
 		return len(resp.GetMembers()) == clusterNodes, err
 	})
 }
 
-// retry polls until a condition holds.
-func retry(ctx context.Context, what string, is func(context.Context) (bool, error)) error {
+// pollUntil polls until a condition holds.
+func pollUntil(ctx context.Context, what string, condition func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, demo.FrameTimeout)
 	defer cancel()
 	for {
 		one, done := cli.CallContext(ctx)
-		ok, err := is(one)
+		ok, err := condition(one)
 		done()
 		if ok && err == nil {
 			return nil
@@ -208,19 +208,19 @@ func sendBoards(
 	rows := a.NewGrid(
 		cli.Column{Name: "BOARDS", Width: 8},
 		cli.Column{Name: "SLOWEST MS", Width: 10},
-		cli.Column{Name: "JUDGED BY", Width: cli.LastColumn},
+		cli.Column{Name: "JUDGED BY", Width: cli.LastColumnWidth},
 	)
-	if err := rows.Header(); err != nil {
+	if err := rows.PrintHeader(); err != nil {
 		return nil, err
 	}
-	away := outage{
+	crash := outage{
 		out:    a.Out,
 		nodes:  nodes,
-		killAt: source.Len() / boardsAtOnce / 3,
+		killAt: source.Len() / boardsPerTrigger / 3,
 	}
 	for trigger := 0; ; trigger++ {
-		next := time.After(triggerEvery)
-		shots, err := take(ctx, source, boardsAtOnce)
+		next := time.After(triggerInterval)
+		shots, err := nextFrames(ctx, source, boardsPerTrigger)
 		if err != nil || len(shots) == 0 {
 			return frames, err
 		}
@@ -234,7 +234,7 @@ func sendBoards(
 			}
 			tickets = append(tickets, t)
 		}
-		if err := away.at(ctx, trigger); err != nil {
+		if err := crash.onTrigger(ctx, trigger); err != nil {
 			return nil, err
 		}
 		by := map[string]int{}
@@ -247,15 +247,15 @@ func sendBoards(
 			frames = append(frames, o.Frame.Key)
 			slowest = max(slowest, o.Latency)
 			who := "nobody"
-			if cli.ByModel(o) {
+			if cli.JudgedByModel(o) {
 				who = o.Answer.Judgement.Node
 			}
 			by[who]++
 		}
-		if err := rows.Row(
+		if err := rows.PrintRow(
 			fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)),
-			cli.Milliseconds(slowest),
-			cli.Counts(by),
+			cli.FormatMillis(slowest),
+			cli.FormatCounts(by),
 		); err != nil {
 			return nil, err
 		}
@@ -267,8 +267,8 @@ func sendBoards(
 	}
 }
 
-// take draws the next n boards, fewer at the end.
-func take(ctx context.Context, source camera.Source, n int) (shots []camera.Shot, err error) {
+// nextFrames draws the next n boards, fewer at the end.
+func nextFrames(ctx context.Context, source camera.Source, n int) (shots []camera.Shot, err error) {
 	for len(shots) < n {
 		shot, err := source.Next(ctx)
 		if errors.Is(err, io.EOF) {
@@ -282,8 +282,8 @@ func take(ctx context.Context, source camera.Source, n int) (shots []camera.Shot
 	return shots, nil
 }
 
-// holder finds the node to which the camera streams.
-func (nodes childNodes) holder(ctx context.Context) (int, error) {
+// findStreamHolder finds the node to which the camera streams.
+func (nodes childNodes) findStreamHolder(ctx context.Context) (int, error) {
 	for i, n := range nodes {
 		conn, err := n.Dial()
 		if err != nil {
@@ -294,7 +294,7 @@ func (nodes childNodes) holder(ctx context.Context) (int, error) {
 		done()
 		_ = conn.Close()
 		if err != nil {
-			return 0, fmt.Errorf("ask %s whether it has the camera: %w", clusterNode(i), err)
+			return 0, fmt.Errorf("ask %s whether it has the camera: %w", nodeName(i), err)
 		}
 		if status.GetStreams() > 0 {
 			return i, nil
@@ -303,9 +303,12 @@ func (nodes childNodes) holder(ctx context.Context) (int, error) {
 	return 0, errors.New("no node has the camera's stream")
 }
 
-// settled waits until the node that was killed is back and each frame is listed once, and sums up. On timeout it
+// waitForResults waits until the node that was killed is back and each frame is listed once, and sums up. On timeout it
 // returns the last state.
-func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKey) (sum clusterSum, err error) {
+func (nodes childNodes) waitForResults(
+	ctx context.Context,
+	frames []inspection.FrameKey,
+) (sum clusterSummary, err error) {
 	for _, n := range nodes {
 		if err := waitJoined(ctx, n); err != nil {
 			return sum, err
@@ -313,21 +316,21 @@ func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKe
 	}
 	waiting, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	_ = retry(waiting, "each frame is listed once, and shown by all", func(ctx context.Context) (bool, error) {
-		sum, err = nodes.sum(ctx, frames)
-		return sum.twice == 0 && sum.lost == 0 && sum.same, err
+	_ = pollUntil(waiting, "each frame is listed once, and shown by all", func(ctx context.Context) (bool, error) {
+		sum, err = nodes.summarize(ctx, frames)
+		return sum.duplicated == 0 && sum.lost == 0 && sum.consistent, err
 	})
 	return sum, err
 }
 
-// sum reads what each node lists of the camera's frames.
-func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (clusterSum, error) {
-	sum := newClusterSum()
+// summarize reads what each node lists of the camera's frames.
+func (nodes childNodes) summarize(ctx context.Context, frames []inspection.FrameKey) (clusterSummary, error) {
+	sum := newClusterSummary()
 	var shown [][]string
 	for i, n := range nodes {
 		all, err := listResults(ctx, n, frames[0].Session)
 		if err != nil {
-			return sum, fmt.Errorf("ask %s for the results of all: %w", clusterNode(i), err)
+			return sum, fmt.Errorf("ask %s for the results of all: %w", nodeName(i), err)
 		}
 		var ids []string
 		for _, r := range all {
@@ -338,7 +341,7 @@ func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (
 		shown = append(shown, ids)
 	}
 	sum.finish(frames)
-	sum.same = len(shown[0]) == len(frames) &&
+	sum.consistent = len(shown[0]) == len(frames) &&
 		!slices.ContainsFunc(shown, func(ids []string) bool {
 			return !slices.Equal(ids, shown[0])
 		})
@@ -365,28 +368,28 @@ func listResults(ctx context.Context, n *childnode.Node, session string) (all []
 	}
 }
 
-// clusterSum summarises the results of one camera's frames.
-type clusterSum struct {
-	listed         map[inspection.FrameKey]int // how often
-	took, judged   map[string]int              // frames, by node
-	frames         int
-	lost, twice    int
-	unjudgedPasses int
-	same           bool // each node shows all of them, in one order
+// clusterSummary summarises the results of one camera's frames.
+type clusterSummary struct {
+	listed           map[inspection.FrameKey]int // how often
+	recorded, judged map[string]int              // frames, by node
+	frames           int
+	lost, duplicated int
+	unjudgedPasses   int
+	consistent       bool // each node shows all of them, in one order
 }
 
-func newClusterSum() clusterSum {
-	return clusterSum{
-		listed: map[inspection.FrameKey]int{},
-		took:   map[string]int{},
-		judged: map[string]int{},
+func newClusterSummary() clusterSummary {
+	return clusterSummary{
+		listed:   map[inspection.FrameKey]int{},
+		recorded: map[string]int{},
+		judged:   map[string]int{},
 	}
 }
 
 // add counts a result that a node recorded.
-func (s *clusterSum) add(node string, r inspection.Result) {
+func (s *clusterSummary) add(node string, r inspection.Result) {
 	s.listed[r.Frame.Key]++
-	s.took[node]++
+	s.recorded[node]++
 	first := slices.IndexFunc(
 		r.Judgements,
 		func(j inspection.Judgement) bool { return j.Source == inspection.SourceModel },
@@ -400,47 +403,47 @@ func (s *clusterSum) add(node string, r inspection.Result) {
 }
 
 // finish compares what is listed with the frames that the camera sent.
-func (s *clusterSum) finish(frames []inspection.FrameKey) {
+func (s *clusterSummary) finish(frames []inspection.FrameKey) {
 	s.frames = len(frames)
 	for _, key := range frames {
 		switch n := s.listed[key]; {
 		case n == 0:
 			s.lost++
 		case n > 1:
-			s.twice++
+			s.duplicated++
 		}
 	}
 }
 
-// verdict returns an error if a check failed.
-func (s *clusterSum) verdict() error {
+// check returns an error if a check failed.
+func (s *clusterSummary) check() error {
 	judged := 0
 	for _, n := range s.judged {
 		judged += n
 	}
-	if s.lost+s.twice+s.unjudgedPasses > 0 || judged < s.frames {
+	if s.lost+s.duplicated+s.unjudgedPasses > 0 || judged < s.frames {
 		return &cli.CheckError{
 			Reason: fmt.Sprintf(
 				"of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one",
 				s.frames,
 				s.lost,
-				s.twice,
+				s.duplicated,
 				judged,
 				s.unjudgedPasses,
 			),
 		}
 	}
-	if !s.same {
+	if !s.consistent {
 		return &cli.CheckError{Reason: "the nodes do not show the same results"}
 	}
 	return nil
 }
 
-func printClusterSum(a *cli.App, sum clusterSum, nodes childNodes) error {
+func printClusterSummary(a *cli.App, sum clusterSummary, nodes childNodes) error {
 	var cells [][]string
 	for i := range nodes {
-		name := clusterNode(i)
-		cells = append(cells, []string{name, fmt.Sprint(sum.took[name]), fmt.Sprint(sum.judged[name])})
+		name := nodeName(i)
+		cells = append(cells, []string{name, fmt.Sprint(sum.recorded[name]), fmt.Sprint(sum.judged[name])})
 	}
 	fmt.Fprintf(a.Out, "\nOf %d frames:\n", sum.frames)
 	if err := a.PrintGrid(
@@ -449,14 +452,14 @@ func printClusterSum(a *cli.App, sum clusterSum, nodes childNodes) error {
 	); err != nil {
 		return err
 	}
-	if sum.same {
+	if sum.consistent {
 		fmt.Fprintf(a.Out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
 	}
 	_, err := fmt.Fprintf(
 		a.Out,
 		"\nlost %d  twice %d  PASS without a model %d\n",
 		sum.lost,
-		sum.twice,
+		sum.duplicated,
 		sum.unjudgedPasses,
 	)
 	return err

@@ -20,8 +20,8 @@ import (
 
 // How often the other stations of the cluster demo ask the interlock, and measure a board.
 const (
-	askEvery     = 50 * time.Millisecond
-	measureEvery = 4 * time.Second
+	interlockInterval  = 50 * time.Millisecond
+	inspectionInterval = 4 * time.Second
 )
 
 // otherStation has its camera at a node that is not killed. It measures good boards, and asks for the last one all the
@@ -73,17 +73,21 @@ func withOtherStations(
 	defer func() {
 		err = errors.Join(err, cli.CloseStream(ctx, s.stream, demo.FrameTimeout))
 	}()
-	if err := s.measure(ctx); err != nil {
+	if err := s.inspectUntilPass(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.ask(ctx); err != nil {
+	if err := s.awaitInterlock(ctx); err != nil {
 		return nil, err
 	}
 	done := make(chan struct{})
 	var work sync.WaitGroup
 	var asked, measured error
-	work.Go(func() { asked = repeatUntil(ctx, done, askEvery, s.ask) })
-	work.Go(func() { measured = repeatUntil(ctx, done, measureEvery, s.measure) })
+	work.Go(func() {
+		asked = repeatUntil(ctx, done, interlockInterval, s.awaitInterlock)
+	})
+	work.Go(func() {
+		measured = repeatUntil(ctx, done, inspectionInterval, s.inspectUntilPass)
+	})
 	latencies, err = withOtherStations(ctx, a, nodes[1:], run)
 	close(done)
 	work.Wait()
@@ -103,8 +107,8 @@ func repeatUntil(ctx context.Context, done <-chan struct{}, pause time.Duration,
 	}
 }
 
-// measure sends boards until one is PASS: the model may make a false call.
-func (s *otherStation) measure(ctx context.Context) error {
+// inspectUntilPass sends boards until one is PASS: the model may make a false call.
+func (s *otherStation) inspectUntilPass(ctx context.Context) error {
 	const tries = 10
 	for range tries {
 		shot, err := s.source.Next(ctx)
@@ -129,15 +133,16 @@ func (s *otherStation) measure(ctx context.Context) error {
 	return &cli.CheckError{Reason: fmt.Sprintf("none of %d good boards passed at station %s", tries, s.name)}
 }
 
-// ask waits for a yes. Refusals count as time, so a slow machine shows in the figure and does not fail the demo.
-func (s *otherStation) ask(ctx context.Context) error {
+// awaitInterlock waits for a yes. Refusals count as time, so a slow machine shows in the figure and does not fail the
+// demo.
+func (s *otherStation) awaitInterlock(ctx context.Context) error {
 	began := time.Now()
 	req := &assayv1.CheckInterlockRequest{
 		Line:    "demo",
 		Station: s.name,
 		Serial:  *s.serial.Load(),
 	}
-	err := retry(ctx, "a good part may leave station "+s.name, func(ctx context.Context) (bool, error) {
+	err := pollUntil(ctx, "a good part may leave station "+s.name, func(ctx context.Context) (bool, error) {
 		resp, err := s.parts.CheckInterlock(ctx, req)
 		if err == nil && !resp.GetAllowed() {
 			err = errors.New(resp.GetDetail())
@@ -155,17 +160,17 @@ type outage struct {
 	killAt, killed int
 }
 
-func (o *outage) at(ctx context.Context, trigger int) (err error) {
+func (o *outage) onTrigger(ctx context.Context, trigger int) (err error) {
 	if trigger == o.killAt {
-		if o.killed, err = o.nodes.holder(ctx); err != nil {
+		if o.killed, err = o.nodes.findStreamHolder(ctx); err != nil {
 			return err
 		}
 		o.nodes[o.killed].Kill()
-		fmt.Fprintf(o.out, "%s holds the camera's stream and has not answered yet: SIGKILL.\n", clusterNode(o.killed))
+		fmt.Fprintf(o.out, "%s holds the camera's stream and has not answered yet: SIGKILL.\n", nodeName(o.killed))
 	}
 	if trigger != 2*o.killAt {
 		return nil
 	}
-	fmt.Fprintf(o.out, "%s is started again.\n", clusterNode(o.killed))
+	fmt.Fprintf(o.out, "%s is started again.\n", nodeName(o.killed))
 	return o.nodes[o.killed].Restart()
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
+func TestClusterSummaryFailsOnLostDuplicateOrUnjudgedFrames(t *testing.T) {
 	frames := []inspection.FrameKey{{Seq: 1}, {Seq: 2}}
 	result := func(seq uint64, source inspection.Source) inspection.Result {
 		return inspection.Result{
@@ -26,15 +26,15 @@ func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {
 		"a PASS without a model":  {[]inspection.Result{result(2, inspection.SourceFallback)}, 0, 0, 1},
 		"one is lost, one double": {[]inspection.Result{good}, 1, 1, 0},
 	} {
-		sum := newClusterSum()
-		sum.same = true
+		sum := newClusterSummary()
+		sum.consistent = true
 		for _, r := range append([]inspection.Result{good}, c.more...) {
 			sum.add("a", r)
 		}
 		sum.finish(frames)
-		if sum.lost != c.lost || sum.twice != c.twice || sum.unjudgedPasses != c.unjudged ||
-			(sum.verdict() == nil) != (name == "all is well") {
-			t.Errorf("%s: got %+v, %v", name, sum, sum.verdict())
+		if sum.lost != c.lost || sum.duplicated != c.twice || sum.unjudgedPasses != c.unjudged ||
+			(sum.check() == nil) != (name == "all is well") {
+			t.Errorf("%s: got %+v, %v", name, sum, sum.check())
 		}
 	}
 }

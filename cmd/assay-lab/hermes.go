@@ -26,58 +26,58 @@ import (
 
 // smtBoard is one board of the Hermes demo.
 type smtBoard struct {
-	serial   string
-	story    string
-	unsound  bool // it looks good, and has a defect on record
-	flaws    synthetic.Flaws
-	upstream hermes.Quality
+	serial      string
+	description string
+	unrepaired  bool // it looks good, and has a defect on record
+	flaws       synthetic.Flaws
+	upstream    hermes.Quality
 	// before and after are what happens while the board waits, before and after its image is taken.
 	before, after func(*smtLine, context.Context) error
 }
 
 func (b smtBoard) bad() bool {
-	return b.flaws.Defects > 0 || b.unsound || b.upstream == hermes.Failed
+	return b.flaws.Defects > 0 || b.unrepaired || b.upstream == hermes.Failed
 }
 
 var smtBoards = []smtBoard{
-	{serial: "SN-1", story: "is good"},
+	{serial: "SN-1", description: "is good"},
 	{
-		serial: "SN-2",
-		story:  "has defects",
-		flaws:  synthetic.Flaws{Defects: 3},
+		serial:      "SN-2",
+		description: "has defects",
+		flaws:       synthetic.Flaws{Defects: 3},
 	},
 	{
-		serial: "SN-3",
-		story:  "is good, but dusty",
-		flaws:  synthetic.Flaws{Marks: 3},
-		after:  (*smtLine).falseCall,
+		serial:      "SN-3",
+		description: "is good, but dusty",
+		flaws:       synthetic.Flaws{Marks: 3},
+		after:       (*smtLine).resolveFalseCall,
 	},
 	{
-		serial:   "SN-4",
-		story:    "has defects, and upstream calls it good",
-		flaws:    synthetic.Flaws{Defects: 3},
-		upstream: hermes.Good,
-		before:   (*smtLine).killBeforeImage,
+		serial:      "SN-4",
+		description: "has defects, and upstream calls it good",
+		flaws:       synthetic.Flaws{Defects: 3},
+		upstream:    hermes.Good,
+		before:      (*smtLine).killBeforeImage,
 	},
 	{
-		serial: "SN-5",
-		story:  "is good",
-		after:  (*smtLine).killAfterOffer,
+		serial:      "SN-5",
+		description: "is good",
+		after:       (*smtLine).killAfterOffer,
 	},
 	{
-		serial:   "SN-6",
-		story:    "looks good, but failed upstream",
-		upstream: hermes.Failed,
+		serial:      "SN-6",
+		description: "looks good, but failed upstream",
+		upstream:    hermes.Failed,
 	},
 	{
-		serial:  "SN-2",
-		story:   "is fed in again and looks good, but nobody has repaired it",
-		unsound: true,
+		serial:      "SN-2",
+		description: "is fed in again and looks good, but nobody has repaired it",
+		unrepaired:  true,
 	},
 	{
-		serial: "SN-2",
-		story:  "comes back from the repair bench",
-		before: (*smtLine).recordRepair,
+		serial:      "SN-2",
+		description: "comes back from the repair bench",
+		before:      (*smtLine).recordRepair,
 	},
 }
 
@@ -96,9 +96,9 @@ type smtLine struct {
 }
 
 // runHermes runs six boards through a hop, and one of them twice more.
-func runHermes(ctx context.Context, a *cli.App, d demo.Options) (err error) {
-	l := &smtLine{App: a, stay: d.Stay, armed: make(chan struct{}, 1)}
-	if err := l.startNode(ctx, d.Dir); err != nil {
+func runHermes(ctx context.Context, a *cli.App, opts demo.Options) (err error) {
+	l := &smtLine{App: a, stay: opts.Stay, armed: make(chan struct{}, 1)}
+	if err := l.startNode(ctx, opts.Dir); err != nil {
 		return err
 	}
 	defer l.node.Stop()
@@ -174,7 +174,7 @@ func (l *smtLine) startNode(ctx context.Context, dir string) (err error) {
 	return nil
 }
 
-func (l *smtLine) say(format string, args ...any) {
+func (l *smtLine) printStep(format string, args ...any) {
 	fmt.Fprintf(l.Out, "  "+format+"\n", args...)
 }
 
@@ -183,7 +183,7 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 	for i, b := range smtBoards {
 		l.serial = b.serial
 		earlier := len(l.unloader.Offers())
-		fmt.Fprintf(l.Out, "\n%s %s.\n", l.serial, b.story)
+		fmt.Fprintf(l.Out, "\n%s %s.\n", l.serial, b.description)
 		var offer hermessim.Offer
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error {
@@ -200,7 +200,7 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 		if offer.Quality() == hermes.Good {
 			magazine = "good"
 		}
-		l.say("It leaves with FailedBoard=%d, into the %s magazine.", offer.Quality(), magazine)
+		l.printStep("It leaves with FailedBoard=%d, into the %s magazine.", offer.Quality(), magazine)
 		magazines[hermes.Failed] = slices.DeleteFunc(
 			magazines[hermes.Failed],
 			func(s string) bool { return s == l.serial },
@@ -213,7 +213,7 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 			},
 		)
 		if b.bad() && cleared || !b.bad() && offer.Quality() != hermes.Good {
-			return &cli.CheckError{Reason: fmt.Sprintf("%s %s, and was offered otherwise", l.serial, b.story)}
+			return &cli.CheckError{Reason: fmt.Sprintf("%s %s, and was offered otherwise", l.serial, b.description)}
 		}
 	}
 	fmt.Fprintf(
@@ -297,11 +297,11 @@ func (l *smtLine) takeImage(ctx context.Context, index int) (err error) {
 		return err
 	}
 	o, err := t.Settled(ctx)
-	if err == nil && !cli.ByModel(o) {
+	if err == nil && !cli.JudgedByModel(o) {
 		err = fmt.Errorf("the model did not judge it: %s", cli.OutcomeDetail(o))
 	}
 	if err == nil {
-		l.say("Its image is %s.", o.Verdict)
+		l.printStep("Its image is %s.", o.Verdict)
 	}
 	return err
 }
@@ -314,13 +314,13 @@ func (l *smtLine) expectOffer(ctx context.Context, want hermes.Quality) error {
 	if offer.Quality() != want {
 		return fmt.Errorf("it is offered with FailedBoard=%d, want %d", offer.Quality(), want)
 	}
-	l.say("It is offered with FailedBoard=%d.", offer.Quality())
+	l.printStep("It is offered with FailedBoard=%d.", offer.Quality())
 	return nil
 }
 
-// until polls, and reports whether the condition came true before ctx ended.
-func (*smtLine) until(ctx context.Context, is func() bool) bool {
-	for ctx.Err() == nil && !is() {
+// waitUntil polls, and reports whether the condition came true before ctx ended.
+func (*smtLine) waitUntil(ctx context.Context, condition func() bool) bool {
+	for ctx.Err() == nil && !condition() {
 		demo.Wait(ctx, 0.1)
 	}
 	return ctx.Err() == nil
@@ -334,37 +334,37 @@ func (l *smtLine) operatorTime() time.Duration {
 	return time.Duration(l.stay * float64(time.Second))
 }
 
-func (l *smtLine) falseCall(ctx context.Context) error {
+func (l *smtLine) resolveFalseCall(ctx context.Context) error {
 	if err := l.expectOffer(ctx, hermes.Failed); err != nil {
 		return err
 	}
 	if err := l.unloader.Ready(ctx, hermes.Good); err != nil {
 		return err
 	}
-	if err := l.unloader.Revoked(ctx); err != nil {
+	if err := l.unloader.AwaitRevocation(ctx); err != nil {
 		return err
 	}
-	l.say("The unloader now asks for good boards only, so the offer is revoked. 'assay status' says:")
-	l.until(ctx, func() bool {
+	l.printStep("The unloader now asks for good boards only, so the offer is revoked. 'assay status' says:")
+	l.waitUntil(ctx, func() bool {
 		status, _ := assayv1.NewNodeServiceClient(l.conn).GetStatus(ctx, &assayv1.GetStatusRequest{}) // asked again
 		for _, b := range status.GetWaiting() {
 			if b.GetReason() == string(hermes.WaitGoodOnly) {
-				l.say("  %s", cli.WaitingLine(b))
+				l.printStep("  %s", cli.WaitingLine(b))
 				return true
 			}
 		}
 		return false
 	})
 	if limit := l.operatorTime(); limit > 0 {
-		l.say(
+		l.printStep(
 			"Open this page within %v, click \"Show board\", and press F for each false call:\n    http://%s/",
 			limit,
 			l.node.HTTP,
 		)
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		if l.until(ctx, func() bool { return l.hop.Waiting().Reason == "" }) {
-			l.say("You have marked its defects as false calls.")
+		if l.waitUntil(ctx, func() bool { return l.hop.Waiting().Reason == "" }) {
+			l.printStep("You have marked its defects as false calls.")
 			return nil
 		}
 	}
@@ -373,7 +373,7 @@ func (l *smtLine) falseCall(ctx context.Context) error {
 	}
 	// The hop learns of the decision some milliseconds later. An unloader that took any board now would get it as
 	// failed.
-	l.until(ctx, func() bool { return l.hop.Waiting().Reason == "" })
+	l.waitUntil(ctx, func() bool { return l.hop.Waiting().Reason == "" })
 	return ctx.Err()
 }
 
@@ -382,7 +382,7 @@ func (l *smtLine) dismissDefects(ctx context.Context) error {
 	results := assayv1.NewResultServiceClient(l.conn)
 	list, err := results.ListResults(ctx, &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: l.serial}})
 	if err != nil {
-		return l.Explain("list results", err)
+		return l.WrapError("list results", err)
 	}
 	for _, r := range list.GetResults() {
 		request := &assayv1.RecordDispositionsRequest{Id: r.GetId(), Operator: "simulated operator"}
@@ -400,15 +400,15 @@ func (l *smtLine) dismissDefects(ctx context.Context) error {
 			}
 		}
 		if _, err := results.RecordDispositions(ctx, request); err != nil {
-			return l.Explain("record false calls", err)
+			return l.WrapError("record false calls", err)
 		}
 	}
-	l.say("A simulated operator marks its defects as false calls.")
+	l.printStep("A simulated operator marks its defects as false calls.")
 	return nil
 }
 
 func (l *smtLine) recordRepair(ctx context.Context) error {
-	l.say("Its repair is recorded: assay parts repair %s --code RESOLDER", l.serial)
+	l.printStep("Its repair is recorded: assay parts repair %s --code RESOLDER", l.serial)
 	return postRepair(ctx, l.App, l.conn, l.serial)
 }
 
@@ -420,7 +420,7 @@ func postRepair(ctx context.Context, a *cli.App, conn *grpc.ClientConn, serial s
 		Code:   "RESOLDER",
 	}
 	if _, err := assayv1.NewPartServiceClient(conn).RecordRepair(ctx, request); err != nil {
-		return a.Explain("record a repair", err)
+		return a.WrapError("record a repair", err)
 	}
 	return nil
 }
@@ -430,12 +430,12 @@ func (l *smtLine) killBeforeImage(ctx context.Context) error {
 		return err
 	}
 	l.node.Kill()
-	if !l.until(ctx, func() bool {
+	if !l.waitUntil(ctx, func() bool {
 		return l.hop.Waiting().Reason == hermes.WaitNoAnswer
 	}) {
 		return ctx.Err()
 	}
-	l.say("The node is killed before the image is taken. The board waits.")
+	l.printStep("The node is killed before the image is taken. The board waits.")
 	return l.restartNode(ctx)
 }
 
@@ -444,10 +444,10 @@ func (l *smtLine) killAfterOffer(ctx context.Context) error {
 		return err
 	}
 	l.node.Kill()
-	if err := l.unloader.Revoked(ctx); err != nil {
+	if err := l.unloader.AwaitRevocation(ctx); err != nil {
 		return err
 	}
-	l.say("The node is killed before the transport. The offer is revoked, and the board waits.")
+	l.printStep("The node is killed before the transport. The offer is revoked, and the board waits.")
 	return l.restartNode(ctx)
 }
 
@@ -455,6 +455,6 @@ func (l *smtLine) restartNode(ctx context.Context) error {
 	if err := l.node.Restart(); err != nil {
 		return err
 	}
-	l.say("The node starts again.")
+	l.printStep("The node starts again.")
 	return l.node.WaitReady(ctx, func(string) {})
 }

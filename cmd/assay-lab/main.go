@@ -82,4 +82,4 @@ func demoCommand(a *cli.App, o *demo.Options, run demo.Func, cmd *cobra.Command)
 }
 
 // assayPath returns the path of assay, for suggested commands.
-func assayPath() string { return cli.SiblingPath(cli.Self(), "assay") }
+func assayPath() string { return cli.SiblingPath(cli.ProgramPath(), "assay") }

@@ -32,10 +32,10 @@ const (
 
 // mesBoard is a board of the MES demo.
 type mesBoard struct {
-	serial  string
-	failsAt string // the station at which its bottom has a defect; empty: none
-	alarm   bool   // is active after it
-	story   string
+	serial      string
+	failsAt     string // the station at which its bottom has a defect; empty: none
+	alarm       bool   // is active after it
+	description string
 }
 
 var mesBoards = []mesBoard{
@@ -66,15 +66,15 @@ type mesLine struct {
 }
 
 // runMES runs boards through a Hermes station and a PLC station, and checks what each system learns of them.
-func runMES(ctx context.Context, a *cli.App, d demo.Options) error {
-	l := &mesLine{App: a, dir: d.Dir}
+func runMES(ctx context.Context, a *cli.App, opts demo.Options) error {
+	l := &mesLine{App: a, dir: opts.Dir}
 	defer func() {
 		for _, f := range slices.Backward(l.cleanup) {
 			f()
 		}
 	}()
-	if _, err := os.Stat(filepath.Join(d.Dir, "data")); err == nil {
-		return fmt.Errorf("%s has the results of an earlier demo: remove it, or name another --dir", d.Dir)
+	if _, err := os.Stat(filepath.Join(opts.Dir, "data")); err == nil {
+		return fmt.Errorf("%s has the results of an earlier demo: remove it, or name another --dir", opts.Dir)
 	}
 	startReceiver, err := l.addWebhook()
 	if err != nil {
@@ -92,7 +92,7 @@ func runMES(ctx context.Context, a *cli.App, d demo.Options) error {
 		a.Out,
 		"\nAs expected: only good boards moved on, and each system has every result and both alarm events.",
 	)
-	if d.Stay != 0 {
+	if opts.Stay != 0 {
 		self := assayPath() + " --addr " + l.node.GRPC
 		demo.PrintHints(a, "Where to look next, while the node is up:", demo.Hints{
 			{self + " parts", "the result of each part"},
@@ -102,16 +102,16 @@ func runMES(ctx context.Context, a *cli.App, d demo.Options) error {
 				"curl -fsS 'http://" + l.node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go",
 				"a whole interlock",
 			},
-			{"ls -R " + filepath.Join(d.Dir, "files"), "the result files"},
+			{"ls -R " + filepath.Join(opts.Dir, "files"), "the result files"},
 		})
-		demo.Wait(ctx, d.Stay)
+		demo.Wait(ctx, opts.Stay)
 	}
 	return nil
 }
 
 func (l *mesLine) onClose(f func()) { l.cleanup = append(l.cleanup, f) }
 
-func (l *mesLine) set(format string, args ...any) {
+func (l *mesLine) addSetting(format string, args ...any) {
 	l.settings = append(l.settings, fmt.Sprintf(format, args...))
 }
 
@@ -197,7 +197,7 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 		By:      "mes",
 	}
 	if _, err := assayv1.NewJobServiceClient(l.conn).SetJob(ctx, job); err != nil {
-		return nil, l.Explain("set the job order", err)
+		return nil, l.WrapError("set the job order", err)
 	}
 	s, err := l.OpenStream(
 		ctx,
@@ -261,7 +261,7 @@ func (l *mesLine) runBoards(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("board %s: %w", b.serial, err)
 		}
-		fmt.Fprintln(l.Out, strings.TrimSpace(fmt.Sprintf(row, b.serial, cells[0], cells[1], cells[2], b.story)))
+		fmt.Fprintln(l.Out, strings.TrimSpace(fmt.Sprintf(row, b.serial, cells[0], cells[1], cells[2], b.description)))
 	}
 	return nil
 }
@@ -339,7 +339,7 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 				Station: plcStation,
 			})
 		if err != nil {
-			return l.Explain("ask for part "+serial, err)
+			return l.WrapError("ask for part "+serial, err)
 		}
 		answer := "yes"
 		if !resp.GetAllowed() {

@@ -92,7 +92,7 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 	defer cancel()
 	history, err := assayv1.NewAlarmServiceClient(l.conn).ListAlarmEvents(ctx, &assayv1.ListAlarmEventsRequest{})
 	if err != nil {
-		return l.Explain("list alarm events", err)
+		return l.WrapError("list alarm events", err)
 	}
 	events := history.GetEvents()
 	if len(events) != 2 {

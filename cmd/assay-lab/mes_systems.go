@@ -41,7 +41,7 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 	); err != nil {
 		return nil, err
 	}
-	l.set("delivery.webhooks=[{name: mes, url: %q, secret_file: %q, alarms: true}]", "http://"+at[0]+"/", file)
+	l.addSetting("delivery.webhooks=[{name: mes, url: %q, secret_file: %q, alarms: true}]", "http://"+at[0]+"/", file)
 	in := l.newInbox("webhook")
 	return func(ctx context.Context) error {
 		lis, err := new(net.ListenConfig).Listen(ctx, "tcp", at[0])
@@ -85,7 +85,7 @@ func (l *mesLine) addMQTT(ctx context.Context) error {
 		return err
 	}
 	l.onClose(broker.Stop)
-	l.set("delivery.mqtt=[{name: broker, url: %q, alarms: true}]", broker.URL())
+	l.addSetting("delivery.mqtt=[{name: broker, url: %q, alarms: true}]", broker.URL())
 	in := l.newInbox("MQTT (mosquitto)")
 	stop, err := mosquitto.Subscribe(ctx, broker.URL(), "assay/demo/+/+", func(topic string, payload []byte) {
 		var m struct {
@@ -148,7 +148,7 @@ func (l *mesLine) addCFX(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.set(
+	l.addSetting(
 		"delivery.cfx=[{name: cfx, url: %q, user: assay, password_file: %q, address: /queues/cfx, alarms: true}]",
 		"amqp://"+at[0],
 		file,
@@ -192,7 +192,7 @@ func (in *inbox) addCFX(data []byte) error {
 
 func (l *mesLine) addFiles(context.Context) error {
 	folder := filepath.Join(l.dir, "files")
-	l.set("delivery.files=[{name: drop, folder: %q, format: csv, per: lot, quiet: 1s, alarms: true}]", folder)
+	l.addSetting("delivery.files=[{name: drop, folder: %q, format: csv, per: lot, quiet: 1s, alarms: true}]", folder)
 	in := l.newInbox("CSV files")
 	in.poll = func(context.Context) error {
 		return errors.Join(

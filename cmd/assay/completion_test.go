@@ -14,24 +14,24 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-type namedNode struct {
+type fakeNode struct {
 	assayv1.UnimplementedModelServiceServer
 	assayv1.UnimplementedRecipeServiceServer
 }
 
-func (namedNode) ListModels(context.Context, *assayv1.ListModelsRequest) (*assayv1.ListModelsResponse, error) {
+func (fakeNode) ListModels(context.Context, *assayv1.ListModelsRequest) (*assayv1.ListModelsResponse, error) {
 	return &assayv1.ListModelsResponse{Models: []*assayv1.Model{
 		{Ref: &assayv1.ModelRef{Name: "net", Version: "1"}}, {Ref: &assayv1.ModelRef{Name: "net", Version: "2"}},
 	}}, nil
 }
 
-func (namedNode) ListRecipes(context.Context, *assayv1.ListRecipesRequest) (*assayv1.ListRecipesResponse, error) {
+func (fakeNode) ListRecipes(context.Context, *assayv1.ListRecipesRequest) (*assayv1.ListRecipesResponse, error) {
 	return &assayv1.ListRecipesResponse{Recipes: []*assayv1.Recipe{
 		{Ref: &assayv1.RecipeRef{Name: "bottle"}}, {Ref: &assayv1.RecipeRef{Name: "cap"}},
 	}}, nil
 }
 
-func TestTheShellCompletesNamesOrNothing(t *testing.T) {
+func TestCompletionListsNamesOrNothing(t *testing.T) {
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -52,8 +52,8 @@ func TestTheShellCompletesNamesOrNothing(t *testing.T) {
 
 	timeout = time.Minute // for a busy machine
 	server := grpc.NewServer()
-	assayv1.RegisterModelServiceServer(server, namedNode{})
-	assayv1.RegisterRecipeServiceServer(server, namedNode{})
+	assayv1.RegisterModelServiceServer(server, fakeNode{})
+	assayv1.RegisterRecipeServiceServer(server, fakeNode{})
 	go func() { _ = server.Serve(listener) }()
 	defer server.Stop()
 	expect("recipes ", "bottle\ncap\n")

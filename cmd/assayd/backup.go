@@ -43,7 +43,7 @@ func backupCommand(load func() (config.Config, error)) *cobra.Command {
 	}
 }
 
-const afterRestore = "Parts that were measured before may have failed since the backup: " +
+const restoreWarning = "Parts that were measured before may have failed since the backup: " +
 	"they need a new measurement, or 'assay release'.\n" +
 	"Job orders, model versions, keys and accounts are those of the backup: repeat later changes and revocations."
 
@@ -51,7 +51,7 @@ func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:     "restore DIRECTORY",
 		Short:   "Copy a backup into an empty node.data_dir",
-		Long:    "Copy a backup into node.data_dir, which must be new or empty. Run it as the node's user.\n\n" + afterRestore,
+		Long:    "Copy a backup into node.data_dir, which must be new or empty. Run it as the node's user.\n\n" + restoreWarning,
 		Example: "  assayd --config assay.yaml restore /backup/assay-2026-11-22",
 		Args:    oneDirectory,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -67,7 +67,7 @@ func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 				"Restored %s to %s. Start the node.\n%s\n",
 				args[0],
 				cfg.Node.DataDir,
-				afterRestore,
+				restoreWarning,
 			)
 			return nil
 		},

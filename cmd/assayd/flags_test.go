@@ -6,4 +6,4 @@ import (
 	"github.com/assay-vision/assay/internal/cli/usage/usagetest"
 )
 
-func TestNoFlagHidesAGlobalOne(t *testing.T) { usagetest.NoShadowedFlags(t, command()) }
+func TestNoFlagHidesAGlobalOne(t *testing.T) { usagetest.NoShadowedFlags(t, newRoot()) }

@@ -19,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// golden holds the command's flags.
-type golden struct {
+// goldenFlags holds the command's flags.
+type goldenFlags struct {
 	images, references []string
 	rendered           int
 	reportAt           float64
@@ -29,7 +29,7 @@ type golden struct {
 
 // goldenCommand records golden sets. load reads the configuration.
 func goldenCommand(load func() (config.Config, error)) *cobra.Command {
-	var g golden
+	var g goldenFlags
 	cmd := &cobra.Command{
 		Use:   "golden folder",
 		Short: "Record a model version's output on sample images as its golden set",
@@ -68,12 +68,12 @@ func goldenCommand(load func() (config.Config, error)) *cobra.Command {
 	return cmd
 }
 
-func (g golden) run(ctx context.Context, out io.Writer, cfg config.Config, dir string) error {
-	pictures, err := g.read()
+func (g goldenFlags) run(ctx context.Context, out io.Writer, cfg config.Config, dir string) error {
+	images, err := g.readImages()
 	if err != nil {
 		return err
 	}
-	set, err := teach.RecordGolden(ctx, node.TeachConfig(cfg), dir, g.reportAt, pictures, slog.New(slog.DiscardHandler))
+	set, err := teach.RecordGolden(ctx, node.TeachConfig(cfg), dir, g.reportAt, images, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("record the golden set: %w", err)
 	}
@@ -84,12 +84,12 @@ func (g golden) run(ctx context.Context, out io.Writer, cfg config.Config, dir s
 	if err := set.Write(dir); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "%s: %d images are in %s now\n", dir, len(pictures), filepath.Join(dir, "model.yaml"))
+	_, err = fmt.Fprintf(out, "%s: %d images are in %s now\n", dir, len(images), filepath.Join(dir, "model.yaml"))
 	return err
 }
 
-// read returns the images that are asked for.
-func (g golden) read() ([]teach.GoldenImage, error) {
+// readImages returns the images that are asked for.
+func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
 	switch {
 	case g.rendered > 0 && len(g.images)+len(g.references) > 0:
 		return nil, fmt.Errorf("%w: --rendered replaces --picture and --reference: leave one out", errUsage)

@@ -22,7 +22,7 @@ var version = "dev"
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	defer stop()
-	switch cmd, err := command().ExecuteContextC(ctx); {
+	switch cmd, err := newRoot().ExecuteContextC(ctx); {
 	case errors.Is(err, errUsage):
 		fmt.Fprintln(os.Stderr, usage.Explain(cmd, err))
 		os.Exit(2)
@@ -53,7 +53,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func command() *cobra.Command {
+func newRoot() *cobra.Command {
 	var path string
 	var set []string
 	load := func() (config.Config, error) {

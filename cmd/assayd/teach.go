@@ -26,8 +26,8 @@ import (
 // goodFolder keeps a taught version's good images, as small as the model saw them, for the version after it.
 const goodFolder = "good"
 
-// fewPictures is below how many good images the threshold is a matter of luck.
-const fewPictures = 20
+// recommendedImages is below how many good images the threshold is a matter of luck.
+const recommendedImages = 20
 
 // teachFlags is what the command is asked for.
 type teachFlags struct {
@@ -124,66 +124,66 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 }
 
 func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, paths []string) error {
-	newest, before, err := t.versionBefore()
+	newest, previous, err := t.findPreviousVersion()
 	if err != nil {
 		return err
 	}
-	req, err := t.request(ctx, out, cfg.Models.Dir, filepath.Dir(before))
+	req, err := t.buildRequest(ctx, out, cfg.Models.Dir, filepath.Dir(previous))
 	if err != nil {
 		return err
 	}
-	if t.base, err = readBase(before); err != nil {
+	if t.base, err = readBase(previous); err != nil {
 		return err
 	}
-	good, err := t.open(before, paths)
+	good, err := t.listImages(previous, paths)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(req.Defects))
 	req.Good = good.all(ctx)
 	start := time.Now()
-	lesson, err := teach.Train(ctx, node.TeachConfig(cfg), t.base.extend(req), slog.New(slog.DiscardHandler))
+	model, err := teach.Train(ctx, node.TeachConfig(cfg), t.base.extend(req), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	if t.add && t.grade == "" && len(lesson.Defects) <= len(t.base.defects) &&
+	if t.add && t.grade == "" && len(model.Defects) <= len(t.base.defects) &&
 		!slices.ContainsFunc(
-			lesson.Pictures,
-			func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before },
+			model.Pictures,
+			func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != previous },
 		) {
-		good.explain(out, lesson)
+		good.printWarnings(out, model)
 		return fmt.Errorf(
 			"%s knows all that these images show, and no version was made: add others",
-			filepath.Dir(before),
+			filepath.Dir(previous),
 		)
 	}
 	version := newest + 1
-	if err := t.write(ctx, cfg, version, lesson); err != nil {
+	if err := t.writeVersion(ctx, cfg, version, model); err != nil {
 		return err
 	}
 	fmt.Fprintf(
 		out,
 		"%s is the model, after %.1f s. It sees images at %d x %d px.\n",
-		filepath.Join(t.home(), strconv.Itoa(version)),
+		filepath.Join(t.modelDir(), strconv.Itoa(version)),
 		time.Since(start).Seconds(),
-		lesson.Size.Width,
-		lesson.Size.Height,
+		model.Size.Width,
+		model.Size.Height,
 	)
-	if err := t.recipe(out, lesson); err != nil {
+	if err := t.writeRecipe(out, model); err != nil {
 		return err
 	}
-	good.explain(out, lesson)
-	if err := t.standOuts(out, version, lesson); err != nil {
+	good.printWarnings(out, model)
+	if err := t.reportOutliers(out, version, model); err != nil {
 		return err
 	}
-	warnOfLesson(out, lesson)
-	t.warnOfMisses(out, lesson)
-	t.next(out, version)
+	warnAboutTrainingSet(out, model)
+	t.warnAboutMissedDefects(out, model)
+	t.printNextSteps(out, version)
 	return nil
 }
 
-// warnOfLesson says what the model cannot know from these images.
-func warnOfLesson(out io.Writer, l *teach.Model) {
+// warnAboutTrainingSet says what the model cannot know from these images.
+func warnAboutTrainingSet(out io.Writer, l *teach.Model) {
 	learned, passing := 0, 0
 	for _, p := range l.Pictures {
 		if !p.Odd {
@@ -208,21 +208,21 @@ func warnOfLesson(out io.Writer, l *teach.Model) {
 				"Take one image each of %d different parts, as the line delivers them, and teach again.\n",
 			l.NearDuplicates,
 			learned,
-			fewPictures,
+			recommendedImages,
 		)
 	}
-	if learned < fewPictures {
+	if learned < recommendedImages {
 		fmt.Fprintf(
 			out,
 			"\nWarning: with %d good images, fewer than %d, many good parts may be called: add more with --add.\n",
 			learned,
-			fewPictures,
+			recommendedImages,
 		)
 	}
 }
 
-// warnOfMisses names the known defects that pass, and says what --add cannot check.
-func (t teachFlags) warnOfMisses(out io.Writer, l *teach.Model) {
+// warnAboutMissedDefects names the known defects that pass, and says what --add cannot check.
+func (t teachFlags) warnAboutMissedDefects(out io.Writer, l *teach.Model) {
 	var missed string
 	for _, d := range l.Defects {
 		if d.Score < 0.5 {
@@ -244,11 +244,11 @@ func (t teachFlags) warnOfMisses(out io.Writer, l *teach.Model) {
 	}
 }
 
-func (t teachFlags) home() string { return filepath.Join(t.models, t.name) }
+func (t teachFlags) modelDir() string { return filepath.Join(t.models, t.name) }
 
-// versionBefore finds the newest version, 0 where there is none, and the folder of its good images where they are to
-// be added to.
-func (t teachFlags) versionBefore() (newest int, good string, err error) {
+// findPreviousVersion finds the newest version, 0 where there is none, and the folder of its good images where they are
+// to be added to.
+func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 	switch {
 	case t.name == "":
 		return 0, "", fmt.Errorf("%w: the product has no name: give one, such as --name bottle", errUsage)
@@ -267,7 +267,7 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 			t.name,
 		)
 	}
-	entries, err := os.ReadDir(t.home())
+	entries, err := os.ReadDir(t.modelDir())
 	if err != nil && !os.IsNotExist(err) {
 		return 0, "", fmt.Errorf("look for versions: %w", err)
 	}
@@ -278,11 +278,11 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	}
 	if newest == 0 {
 		if t.add {
-			return 0, "", fmt.Errorf("%w: --add: %s holds no version yet: leave --add out", errUsage, t.home())
+			return 0, "", fmt.Errorf("%w: --add: %s holds no version yet: leave --add out", errUsage, t.modelDir())
 		}
 		return 0, "", nil
 	}
-	good = filepath.Join(t.home(), strconv.Itoa(newest), goodFolder)
+	good = filepath.Join(t.modelDir(), strconv.Itoa(newest), goodFolder)
 	if _, err := os.Stat(good); err != nil {
 		return 0, "", fmt.Errorf(
 			"%w: %s was not made by teach, for it keeps no good images: choose another --name",
@@ -296,8 +296,8 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	return newest, good, nil
 }
 
-// recipe writes the recipe, or says whether the one that is there will do.
-func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
+// writeRecipe writes the recipe, or says whether the one that is there will do.
+func (t teachFlags) writeRecipe(out io.Writer, l *teach.Model) error {
 	file := filepath.Join(t.recipes, t.name+".yaml")
 	if err := os.MkdirAll(t.recipes, 0o755); err != nil { //nolint:gosec // a recipe is for everybody
 		return fmt.Errorf("write the recipe: %w", err)
@@ -312,8 +312,8 @@ func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 	}
 	if err == nil {
 		_, err = f.WriteString(teach.RecipeText(t.name, l.Limits(), models.Boxes(t.base.training.Ignore)))
-		if closing := f.Close(); err == nil {
-			err = closing
+		if closeErr := f.Close(); err == nil {
+			err = closeErr
 		}
 	}
 	if err != nil {
@@ -327,8 +327,8 @@ func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 	return nil
 }
 
-// next says what to type now.
-func (t teachFlags) next(out io.Writer, version int) {
+// printNextSteps says what to type now.
+func (t teachFlags) printNextSteps(out io.Writer, version int) {
 	self := os.Args[0]
 	assay := filepath.Join(filepath.Dir(self), "assay")
 	if version == 1 {
@@ -338,8 +338,8 @@ func (t teachFlags) next(out io.Writer, version int) {
 				"and, when it says that the recipe is in force, show it new parts from another terminal:\n"+
 				"  %s stream --recipe %s new-pictures/\n",
 			self,
-			shellWord(t.models),
-			shellWord(t.recipes),
+			shellQuote(t.models),
+			shellQuote(t.recipes),
 			assay,
 			t.name,
 		)
@@ -348,27 +348,27 @@ func (t teachFlags) next(out io.Writer, version int) {
 		out,
 		"\nA node that runs already takes the model with:\n  %s models push %s\n  %s models activate %s@%d\n",
 		assay,
-		shellWord(filepath.Join(t.home(), strconv.Itoa(version))),
+		shellQuote(filepath.Join(t.modelDir(), strconv.Itoa(version))),
 		assay,
 		t.name,
 		version,
 	)
 }
 
-// again is the command that adds images.
-func (t teachFlags) again() string {
-	words := []string{os.Args[0], "teach", "--name", t.name}
+// addCommandLine is the command that adds images.
+func (t teachFlags) addCommandLine() string {
+	args := []string{os.Args[0], "teach", "--name", t.name}
 	if t.models != "my-models" {
-		words = append(words, "--models", shellWord(t.models))
+		args = append(args, "--models", shellQuote(t.models))
 	}
 	if t.recipes != "my-recipes" {
-		words = append(words, "--recipes", shellWord(t.recipes))
+		args = append(args, "--recipes", shellQuote(t.recipes))
 	}
-	return strings.Join(append(words, "--add"), " ")
+	return strings.Join(append(args, "--add"), " ")
 }
 
-// shellWord writes a path so that a shell reads it as one word.
-func shellWord(path string) string {
+// shellQuote writes a path so that a shell reads it as one word.
+func shellQuote(path string) string {
 	if path != "" &&
 		!strings.ContainsFunc(
 			path,

@@ -19,12 +19,12 @@ func covers(t *testing.T, first, n int) string {
 	t.Helper()
 	dir := t.TempDir()
 	for i := first; i < first+n; i++ {
-		picture, err := parts.Draw(i, parts.Good)
+		img, err := parts.Draw(i, parts.Good)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var data bytes.Buffer
-		if err := png.Encode(&data, picture); err != nil {
+		if err := png.Encode(&data, img); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("cover-%d.png", i)), data.Bytes(), 0o600); err != nil {
@@ -37,7 +37,7 @@ func covers(t *testing.T, first, n int) string {
 func runCommand(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer
-	cmd := command()
+	cmd := newRoot()
 	cmd.SetArgs(args)
 	cmd.SetOut(&out)
 	err := cmd.ExecuteContext(t.Context())
@@ -87,10 +87,10 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(models, "cover", "3")); err == nil {
 		t.Error("there is a version that learned nothing")
 	}
-	for version, pictures := range map[string]int{"1": 3, "2": 4} {
+	for version, images := range map[string]int{"1": 3, "2": 4} {
 		kept, err := os.ReadDir(filepath.Join(models, "cover", version, goodFolder))
-		if err != nil || len(kept) != pictures {
-			t.Errorf("version %s keeps %d good images, %v; want %d", version, len(kept), err, pictures)
+		if err != nil || len(kept) != images {
+			t.Errorf("version %s keeps %d good images, %v; want %d", version, len(kept), err, images)
 		}
 	}
 	if text, err := os.ReadFile(recipe); err != nil || string(text) != "mine" {
@@ -99,14 +99,14 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 }
 
 // An image that the model does not take for good is named, and is none of those that it learned from.
-func TestTeachLeavesAnOddPictureOut(t *testing.T) {
+func TestTeachExcludesOutlierImage(t *testing.T) {
 	good := covers(t, 0, 8)
-	odd := image.NewGray(image.Rect(0, 0, parts.Side, parts.Side))
-	for i := range odd.Pix {
-		odd.Pix[i] = uint8(i % parts.Side / 16 * 40)
+	outliers := image.NewGray(image.Rect(0, 0, parts.Side, parts.Side))
+	for i := range outliers.Pix {
+		outliers.Pix[i] = uint8(i % parts.Side / 16 * 40)
 	}
 	var data bytes.Buffer
-	if err := png.Encode(&data, odd); err != nil {
+	if err := png.Encode(&data, outliers); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(good, "stripes.png"), data.Bytes(), 0o600); err != nil {
@@ -133,7 +133,7 @@ func TestTeachLeavesAnOddPictureOut(t *testing.T) {
 	}
 }
 
-func TestTeachRefuses(t *testing.T) {
+func TestTeachRejectsBadArguments(t *testing.T) {
 	good := covers(t, 0, 1)
 	for name, c := range map[string]struct {
 		args []string

@@ -43,10 +43,10 @@ type CheckError struct{ Reason string }
 
 func (n *CheckError) Error() string { return n.Reason }
 
-// Args requires least to most arguments; what describes them.
-func Args(least, most int, what string) cobra.PositionalArgs {
+// Args requires minArgs to maxArgs arguments; what describes them.
+func Args(minArgs, maxArgs int, what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) < least || len(args) > most {
+		if len(args) < minArgs || len(args) > maxArgs {
 			if err := usage.Mistyped(cmd, args); err != nil {
 				return err
 			}
@@ -61,25 +61,25 @@ func CallContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, 30*time.Second)
 }
 
-// Explain turns a node's error into one that names the next step.
-func (a *App) Explain(doing string, err error) error {
+// WrapError turns a node's error into one that names the next step.
+func (a *App) WrapError(action string, err error) error {
 	if status.Code(err) == codes.Unavailable {
 		return fmt.Errorf(
 			"%s: no node answers at %s: start one with 'assayd', or name another with --addr (its gRPC port, "+
 				"not that of its page); a node on a network takes --addr unix:DATA_DIR/control.sock on its own "+
 				"machine, and --as FILE elsewhere (%s)",
-			doing,
+			action,
 			a.Addr,
 			status.Convert(err).Message(),
 		)
 	}
 	if s, ok := status.FromError(err); ok {
-		if strings.HasPrefix(s.Message(), doing+" ") { // the message already has the prefix
+		if strings.HasPrefix(s.Message(), action+" ") { // the message already has the prefix
 			return errors.New(s.Message())
 		}
-		return fmt.Errorf("%s: %s", doing, s.Message())
+		return fmt.Errorf("%s: %s", action, s.Message())
 	}
-	return fmt.Errorf("%s: %w", doing, err)
+	return fmt.Errorf("%s: %w", action, err)
 }
 
 // PrintProto writes one message as a line of JSON.
@@ -96,8 +96,8 @@ func (a *App) PrintProto(m proto.Message) error {
 // PrintJSON writes v as a line of JSON.
 func (a *App) PrintJSON(v any) error { return json.NewEncoder(a.Out).Encode(v) }
 
-// Table writes aligned columns.
-func (a *App) Table(header string, rows func(w io.Writer)) error {
+// PrintTable writes aligned columns.
+func (a *App) PrintTable(header string, rows func(w io.Writer)) error {
 	w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, header)
 	rows(w)
@@ -129,8 +129,8 @@ func NoProgress() *progressbar.ProgressBar {
 	return progressbar.NewOptions(-1, progressbar.OptionSetWriter(io.Discard), progressbar.OptionSetVisibility(false))
 }
 
-// Self returns this program's path, relative if it is below the working directory.
-func Self() string {
+// ProgramPath returns this program's path, relative if it is below the working directory.
+func ProgramPath() string {
 	program, err := os.Executable()
 	if err != nil || os.Args[0] == "assay" { // the shell found it on PATH
 		return "assay"
@@ -150,7 +150,7 @@ const ExitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage."
 func Call[Client any](
 	a *App,
 	cmd *cobra.Command,
-	doing string,
+	action string,
 	client func(grpc.ClientConnInterface) Client,
 	call func(context.Context, Client) error,
 ) error {
@@ -162,7 +162,7 @@ func Call[Client any](
 	ctx, cancel := CallContext(cmd.Context())
 	defer cancel()
 	if err := call(ctx, client(conn)); err != nil {
-		return a.Explain(doing, err)
+		return a.WrapError(action, err)
 	}
 	return nil
 }

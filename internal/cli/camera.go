@@ -21,8 +21,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// connectWait is how long a command waits for a node that takes its frames.
-const connectWait = 10 * time.Second
+// defaultConnectTimeout is how long a command waits for a node that takes its frames.
+const defaultConnectTimeout = 10 * time.Second
 
 // CameraFlags identify the command when it acts as a camera.
 type CameraFlags struct {
@@ -32,7 +32,7 @@ type CameraFlags struct {
 	Budget                time.Duration
 	NewProduct            bool // the node need not have the recipe yet
 	verbose               bool
-	ConnectTimeout        time.Duration // how long to wait for a node that takes frames; 0: connectWait
+	ConnectTimeout        time.Duration // how long to wait for a node that takes frames; 0: defaultConnectTimeout
 }
 
 // Register adds the flags to f; station is the default of --station.
@@ -65,7 +65,7 @@ func (c *CameraFlags) Log(level slog.Level) *slog.Logger {
 func (a *App) OpenStream(
 	ctx context.Context,
 	flags CameraFlags,
-	tune func(*camera.StreamConfig),
+	configure func(*camera.StreamConfig),
 ) (*camera.Stream, error) {
 	cfg := camera.DefaultStream()
 	cfg.Addrs = flags.Nodes
@@ -78,15 +78,15 @@ func (a *App) OpenStream(
 	cfg.Camera = flags.Camera
 	cfg.Recipe = flags.Recipe
 	cfg.Client = "assay/" + a.Version
-	if tune != nil {
-		tune(&cfg)
+	if configure != nil {
+		configure(&cfg)
 	}
 	//nolint:contextcheck // a stream lives until it is closed
 	s, err := camera.NewStream(cfg, flags.Log(slog.LevelError))
 	if err != nil {
 		return nil, err
 	}
-	wait := cmp.Or(flags.ConnectTimeout, connectWait)
+	wait := cmp.Or(flags.ConnectTimeout, defaultConnectTimeout)
 	first, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	waiting := time.AfterFunc(time.Second, func() {
@@ -99,21 +99,22 @@ func (a *App) OpenStream(
 	})
 	err = s.Connect(first)
 	waiting.Stop()
-	why := a.notReady(ctx, cfg.Addrs, cfg.Recipe)
+	reason := a.diagnoseRecipe(ctx, cfg.Addrs, cfg.Recipe)
 	// a camera's credential may not ask for recipes
-	if there := s.Recipes(); err == nil && why == nil && cfg.Recipe != "" && !slices.Contains(there, cfg.Recipe) {
-		why = fmt.Errorf(
+	if available := s.Recipes(); err == nil && reason == nil && cfg.Recipe != "" &&
+		!slices.Contains(available, cfg.Recipe) {
+		reason = fmt.Errorf(
 			"%w: the node does not have %q; it has: %s",
 			inspection.ErrUnknownRecipe,
 			cfg.Recipe,
-			Dash(strings.Join(there, ", ")),
+			OrDash(strings.Join(available, ", ")),
 		)
 	}
 	switch {
 	case err == nil && flags.NewProduct:
-	case errors.Is(why, inspection.ErrUnknownRecipe), err != nil && why != nil:
+	case errors.Is(reason, inspection.ErrUnknownRecipe), err != nil && reason != nil:
 		_ = CloseStream(ctx, s, 0)
-		return nil, why
+		return nil, reason
 	case err != nil:
 		_ = CloseStream(ctx, s, 0)
 		var answer interface{ GRPCStatus() *status.Status }
@@ -131,13 +132,14 @@ func (a *App) OpenStream(
 	return s, nil
 }
 
-// notReady asks the nodes why none of them judges a recipe's frames. It returns nil where one does, or none answers.
-func (a *App) notReady(ctx context.Context, addrs []string, recipe string) error {
+// diagnoseRecipe asks the nodes why none of them judges a recipe's frames. It returns nil where one does, or none
+// answers.
+func (a *App) diagnoseRecipe(ctx context.Context, addrs []string, recipe string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	var why error
+	var reason error
 	for _, addr := range addrs {
-		conn, err := a.at(addr).Dial()
+		conn, err := a.withAddr(addr).Dial()
 		if err != nil {
 			continue
 		}
@@ -155,8 +157,8 @@ func (a *App) notReady(ctx context.Context, addrs []string, recipe string) error
 			if r.GetReady() {
 				return nil
 			}
-			if why == nil || errors.Is(why, inspection.ErrUnknownRecipe) {
-				why = fmt.Errorf(
+			if reason == nil || errors.Is(reason, inspection.ErrUnknownRecipe) {
+				reason = fmt.Errorf(
 					"the node at %s is up, but recipe %s cannot judge: %s: see 'assay --addr %s recipes'",
 					addr,
 					recipe,
@@ -165,29 +167,29 @@ func (a *App) notReady(ctx context.Context, addrs []string, recipe string) error
 				)
 			}
 		}
-		if why == nil && recipe != "" && !slices.Contains(names, recipe) {
-			why = fmt.Errorf(
+		if reason == nil && recipe != "" && !slices.Contains(names, recipe) {
+			reason = fmt.Errorf(
 				"%w: the node at %s is up and does not have %q; it has: %s: see 'assay --addr %s recipes'",
 				inspection.ErrUnknownRecipe,
 				addr,
 				recipe,
-				Dash(strings.Join(names, ", ")),
+				OrDash(strings.Join(names, ", ")),
 				addr,
 			)
 		}
 	}
-	return why
+	return reason
 }
 
-// NeedRecipe returns the usage error for frames without a recipe. It lists the available recipes.
-func (a *App) NeedRecipe(ctx context.Context, flags CameraFlags) error {
-	ctx, cancel := context.WithTimeout(ctx, connectWait)
+// MissingRecipeError returns the usage error for frames without a recipe. It lists the available recipes.
+func (a *App) MissingRecipeError(ctx context.Context, flags CameraFlags) error {
+	ctx, cancel := context.WithTimeout(ctx, defaultConnectTimeout)
 	defer cancel()
 	addr := a.Addr
 	if len(flags.Nodes) > 0 {
 		addr = flags.Nodes[0]
 	}
-	conn, err := a.at(addr).Dial()
+	conn, err := a.withAddr(addr).Dial()
 	if err != nil {
 		return err
 	}
@@ -208,17 +210,17 @@ func (a *App) NeedRecipe(ctx context.Context, flags CameraFlags) error {
 		"%w: name the recipe of the images with --recipe; the node at %s has: %s",
 		usage.Err,
 		addr,
-		Dash(strings.Join(names, ", ")),
+		OrDash(strings.Join(names, ", ")),
 	)
 }
 
 // HasJobOrder reports whether the job order of the camera's station names a recipe.
 func (a *App) HasJobOrder(ctx context.Context, flags CameraFlags) bool {
-	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	ctx, cancel := context.WithTimeout(ctx, defaultConnectTimeout)
 	defer cancel()
-	conn, err := a.at(append(slices.Clone(flags.Nodes), a.Addr)[0]).Dial()
+	conn, err := a.withAddr(append(slices.Clone(flags.Nodes), a.Addr)[0]).Dial()
 	if err != nil {
-		return false // NeedRecipe reports the error
+		return false // MissingRecipeError reports the error
 	}
 	defer conn.Close()
 	resp, err := assayv1.NewJobServiceClient(conn).

@@ -70,8 +70,8 @@ func controlSocket() (path string, ok bool) {
 	return "", false // a stale socket, or another user's
 }
 
-// at returns a copy of the app that calls another address.
-func (a *App) at(addr string) *App {
+// withAddr returns a copy of the app that calls another address.
+func (a *App) withAddr(addr string) *App {
 	other := *a
 	other.target = target{Addr: addr, Options: a.Options}
 	return &other

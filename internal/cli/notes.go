@@ -25,9 +25,9 @@ func (a *App) PrintNotes(notes Notes) error {
 			b.WriteString("\n")
 		}
 		lines := strings.Split(strings.TrimSpace(n.text), "\n")
-		fmt.Fprintf(&b, "%s: %s\n", Plain(n.row), Plain(lines[0]))
+		fmt.Fprintf(&b, "%s: %s\n", Sanitize(n.row), Sanitize(lines[0]))
 		for _, line := range lines[1:] {
-			fmt.Fprintf(&b, "    %s\n", Plain(strings.TrimSpace(line)))
+			fmt.Fprintf(&b, "    %s\n", Sanitize(strings.TrimSpace(line)))
 		}
 	}
 	_, err := fmt.Fprint(a.Out, b.String())

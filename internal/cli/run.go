@@ -25,7 +25,7 @@ func NewApp(version string) *App {
 	return &App{
 		Out:     os.Stdout,
 		Width:   TerminalWidth(os.Stdout),
-		Program: Self(),
+		Program: ProgramPath(),
 		Version: version,
 	}
 }

@@ -192,18 +192,20 @@ func (f *SourceFlags) Live() bool {
 	return f.Watch != "" || f.genicam.Device != "" || f.videoCamera.used()
 }
 
-// Unnamed says whether an image may come without a recipe of its own.
-func (f *SourceFlags) Unnamed() bool { return f.Folder == nil || f.Folder.Unnamed() }
+// NeedsRecipe says whether an image may come without a recipe of its own.
+func (f *SourceFlags) NeedsRecipe() bool {
+	return f.Folder == nil || f.Folder.Unnamed()
+}
 
-// Stamped marks the shots of a source before they are sent.
-type Stamped struct {
+// OverrideSource marks the shots of a source before they are sent.
+type OverrideSource struct {
 	camera.Source
 	Budget    time.Duration // 0: as the source says
 	Simulated bool
 }
 
 // Next implements camera.Source.
-func (s Stamped) Next(ctx context.Context) (camera.Shot, error) {
+func (s OverrideSource) Next(ctx context.Context) (camera.Shot, error) {
 	shot, err := s.Source.Next(ctx)
 	if s.Budget > 0 {
 		shot.Frame.Budget = s.Budget
@@ -213,7 +215,7 @@ func (s Stamped) Next(ctx context.Context) (camera.Shot, error) {
 }
 
 // Settle passes the outcome on to the wrapped source.
-func (s Stamped) Settle(shot camera.Shot, recorded bool) error {
+func (s OverrideSource) Settle(shot camera.Shot, recorded bool) error {
 	if settler, ok := s.Source.(camera.Settler); ok {
 		return settler.Settle(shot, recorded)
 	}
@@ -221,13 +223,13 @@ func (s Stamped) Settle(shot camera.Shot, recorded bool) error {
 }
 
 // Len returns the length of the wrapped source.
-func (s Stamped) Len() int {
+func (s OverrideSource) Len() int {
 	if sized, ok := s.Source.(camera.Sized); ok {
 		return sized.Len()
 	}
 	return -1
 }
 
-// NoBudget is the budget of frames that only find the capacity: the longest that a recipe may state. Without one of
+// MaxBudget is the budget of frames that only find the capacity: the longest that a recipe may state. Without one of
 // their own the node would take the recipe's and refuse what waits longer than that.
-const NoBudget = time.Hour
+const MaxBudget = time.Hour

@@ -17,8 +17,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// LastColumn is the minimum width of a table's last column, in characters.
-const LastColumn = 16
+// LastColumnWidth is the minimum width of a table's last column, in characters.
+const LastColumnWidth = 16
 
 // TerminalWidth returns the columns of the terminal that f is, else those that COLUMNS names, else 0: no limit.
 func TerminalWidth(f *os.File) int {
@@ -31,8 +31,9 @@ func TerminalWidth(f *os.File) int {
 	return 0
 }
 
-// Plain quotes text with non-printable characters. Names come from files and cameras, and may contain terminal escapes.
-func Plain(s string) string {
+// Sanitize quotes text with non-printable characters. Names come from files and cameras, and may contain terminal
+// escapes.
+func Sanitize(s string) string {
 	for _, r := range s {
 		if r == utf8.RuneError || !strconv.IsGraphic(r) {
 			return strconv.QuoteToGraphic(s)
@@ -42,10 +43,10 @@ func Plain(s string) string {
 }
 
 // OneLine makes a sentence that may span lines fit for a table's cell.
-func OneLine(s string) string { return Plain(strings.Join(strings.Fields(s), " ")) }
+func OneLine(s string) string { return Sanitize(strings.Join(strings.Fields(s), " ")) }
 
-// Fit shortens s to n characters; 0: no limit.
-func Fit(s string, n int) string {
+// Truncate shortens s to n characters; 0: no limit.
+func Truncate(s string, n int) string {
 	if n <= 0 || utf8.RuneCountInString(s) <= n {
 		return s
 	}
@@ -56,91 +57,91 @@ func Fit(s string, n int) string {
 type Column struct {
 	Name string
 	// in characters; where the rows are known beforehand, the most that it may take on a terminal (0: no limit)
-	Width int
-	Drop  int // on a terminal that is too narrow the column with the highest number goes first; 0 stays
+	Width        int
+	DropPriority int // on a terminal that is too narrow the column with the highest number goes first; 0 stays
 }
 
 // Grid prints aligned rows that fit the terminal. The last column takes the remaining width.
 type Grid struct {
-	out    io.Writer
-	cols   []Column
-	hidden []bool
-	narrow bool // cells are shortened to their column
+	out      io.Writer
+	cols     []Column
+	hidden   []bool
+	truncate bool // cells are shortened to their column
 }
 
 // NewGrid lays out columns of fixed widths, for rows that are printed as they come.
 func (a *App) NewGrid(cols ...Column) *Grid {
 	g := &Grid{
-		out:    a.Out,
-		cols:   cols,
-		hidden: make([]bool, len(cols)),
-		narrow: a.Width > 0,
+		out:      a.Out,
+		cols:     cols,
+		hidden:   make([]bool, len(cols)),
+		truncate: a.Width > 0,
 	}
 	last := len(cols) - 1
-	if !g.narrow {
+	if !g.truncate {
 		return g
 	}
 	for {
-		remaining, victim := a.Width, -1
+		remaining, dropped := a.Width, -1
 		for i, c := range cols[:last] {
 			if g.hidden[i] {
 				continue
 			}
 			remaining -= c.Width + 2
-			if c.Drop > 0 && (victim < 0 || c.Drop > cols[victim].Drop) {
-				victim = i
+			if c.DropPriority > 0 && (dropped < 0 || c.DropPriority > cols[dropped].DropPriority) {
+				dropped = i
 			}
 		}
-		if remaining >= min(LastColumn, max(cols[last].Width, 1)) || victim < 0 {
+		if remaining >= min(LastColumnWidth, max(cols[last].Width, 1)) || dropped < 0 {
 			cols[last].Width = max(remaining, 1)
 			return g
 		}
-		g.hidden[victim] = true
+		g.hidden[dropped] = true
 	}
 }
 
 // PrintGrid lays columns out for rows that are all known, and prints them under their header.
 func (a *App) PrintGrid(cols []Column, rows [][]string) error {
 	for i := range cols {
-		most := cols[i].Width
+		limit := cols[i].Width
 		cols[i].Width = utf8.RuneCountInString(cols[i].Name)
 		for _, r := range rows {
-			r[i] = Plain(r[i])
+			r[i] = Sanitize(r[i])
 			cols[i].Width = max(cols[i].Width, utf8.RuneCountInString(r[i]))
 		}
-		if most > 0 && a.Width > 0 {
-			cols[i].Width = min(cols[i].Width, most)
+		if limit > 0 && a.Width > 0 {
+			cols[i].Width = min(cols[i].Width, limit)
 		}
 	}
 	g := a.NewGrid(cols...)
-	err := g.Header()
+	err := g.PrintHeader()
 	for _, r := range rows {
 		if err == nil {
-			err = g.Row(r...)
+			err = g.PrintRow(r...)
 		}
 	}
 	return err
 }
 
-// Header prints the column names.
-func (g *Grid) Header() error {
+// PrintHeader prints the column names.
+func (g *Grid) PrintHeader() error {
 	names := make([]string, len(g.cols))
 	for i, c := range g.cols {
 		names[i] = c.Name
 	}
-	return g.Row(names...)
+	return g.PrintRow(names...)
 }
 
-// Row prints one cell for each column.
-func (g *Grid) Row(cells ...string) error {
+// PrintRow prints one cell for each column.
+func (g *Grid) PrintRow(cells ...string) error {
 	var b strings.Builder
 	for i, c := range g.cols {
 		if g.hidden[i] {
 			continue
 		}
-		cell := Plain(cells[i])
-		if g.narrow {
-			cell = Fit(cell, c.Width)
+		cell := Sanitize(cells[i])
+		if g.truncate {
+			cell = Truncate(cell, c.Width)
 		}
 		b.WriteString(cell)
 		if i < len(g.cols)-1 {
@@ -151,8 +152,8 @@ func (g *Grid) Row(cells ...string) error {
 	return err
 }
 
-// WhyColumn heads what VerdictSummary gives.
-const WhyColumn = "DEFECTS OR REASON"
+// ReasonColumn heads what VerdictSummary gives.
+const ReasonColumn = "DEFECTS OR REASON"
 
 // VerdictSummary says in short why a frame has its verdict: the called defects where the model decided by them, else
 // the reason and its sentence.
@@ -164,7 +165,7 @@ func VerdictSummary(byModel bool, called []string, reason, detail string) string
 		}
 		return names
 	}
-	parts := []string{Dash(reason)}
+	parts := []string{OrDash(reason)}
 	if detail = strings.TrimPrefix(detail, inspection.ErrImage.Error()+": "); detail != "" { // the reason says so
 		parts = append(parts, OneLine(detail))
 	}
@@ -174,19 +175,19 @@ func VerdictSummary(byModel bool, called []string, reason, detail string) string
 	return strings.Join(parts, ": ")
 }
 
-// count is how often a text came up.
-type count struct {
+// textCount is how often a text came up.
+type textCount struct {
 	text string
 	n    int
 }
 
-// commonest returns at most n texts, the most frequent first.
-func commonest(m map[string]int, n int) []count {
-	var all []count
+// mostFrequent returns at most n texts, the most frequent first.
+func mostFrequent(m map[string]int, n int) []textCount {
+	var all []textCount
 	for text, times := range m {
-		all = append(all, count{text, times})
+		all = append(all, textCount{text, times})
 	}
-	slices.SortFunc(all, func(a, b count) int {
+	slices.SortFunc(all, func(a, b textCount) int {
 		if a.n != b.n {
 			return b.n - a.n
 		}
@@ -195,8 +196,8 @@ func commonest(m map[string]int, n int) []count {
 	return all[:min(n, len(all))]
 }
 
-// Dash returns "-" for an empty cell.
-func Dash(s string) string {
+// OrDash returns "-" for an empty cell.
+func OrDash(s string) string {
 	if s == "" {
 		return "-"
 	}
@@ -221,30 +222,30 @@ func CountNames(names []string) string {
 	return strings.Join(order, ", ")
 }
 
-// Time formats t as RFC 3339 in the local zone, cut to milliseconds. Flags such as --from accept the result.
-func Time(t time.Time) string {
+// FormatTime formats t as RFC 3339 in the local zone, cut to milliseconds. Flags such as --from accept the result.
+func FormatTime(t time.Time) string {
 	return t.Local().Format("2006-01-02T15:04:05.000Z07:00")
 }
 
 // TimeWidth returns the width of a column of times, in characters. It allows for a zone that is UTC only in winter.
 func TimeWidth() int {
 	now := time.Now()
-	return max(len(Time(now)), len(Time(now.AddDate(0, 6, 0))))
+	return max(len(FormatTime(now)), len(FormatTime(now.AddDate(0, 6, 0))))
 }
 
-// Milliseconds formats d with one decimal and no unit.
-func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/1e6) }
+// FormatMillis formats d with one decimal and no unit.
+func FormatMillis(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/1e6) }
 
-// Percent formats a share of 1 with two decimals and no sign; NaN is "-".
-func Percent(x float64) string {
+// FormatPercent formats a share of 1 with two decimals and no sign; NaN is "-".
+func FormatPercent(x float64) string {
 	if math.IsNaN(x) {
 		return "-"
 	}
 	return fmt.Sprintf("%.2f", 100*x)
 }
 
-// Counts lists a map by key: "a 1, b 2".
-func Counts[V any](m map[string]V) string {
+// FormatCounts lists a map by key: "a 1, b 2".
+func FormatCounts[V any](m map[string]V) string {
 	if len(m) == 0 {
 		return "none"
 	}

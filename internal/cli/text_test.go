@@ -10,13 +10,13 @@ import (
 	"github.com/assay-vision/assay/internal/cli/clitest"
 )
 
-func TestTablesFitTheTerminal(t *testing.T) {
+func TestPrintGridFitsTerminalWidth(t *testing.T) {
 	cols := func() []cli.Column {
 		return []cli.Column{
 			{Name: "ID"},
 			{Name: "SERIAL", Width: 12},
-			{Name: "CAMERA", Drop: 2},
-			{Name: "MS", Drop: 1},
+			{Name: "CAMERA", DropPriority: 2},
+			{Name: "MS", DropPriority: 1},
 			{Name: "WHY"},
 		}
 	}
@@ -67,7 +67,7 @@ func TestControlCharactersDoNotReachTheTerminal(t *testing.T) {
 		t.Errorf("got %q, want control characters quoted", out.String())
 	}
 	clitest.Contains(t, out.String(), `"\x1b[2J"`, `"tab\there"`)
-	if got := cli.Plain("Prüfling 7 – ok"); got != "Prüfling 7 – ok" {
+	if got := cli.Sanitize("Prüfling 7 – ok"); got != "Prüfling 7 – ok" {
 		t.Errorf("got %s, want what is printable as it is", got)
 	}
 	if got := cli.OneLine("first\n  second"); got != "first second" {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestVideoCamerasAreLiveAndTakeNoPasswordAsAnArgument(t *testing.T) {
+func TestSourceFlagsOpenVideoCamerasAndRejectPasswordsInURLs(t *testing.T) {
 	for args, refusal := range map[string]string{
 		"--rtsp rtsp://viewer@127.0.0.1:1/live":            "",
 		"--uvc /dev/video-none --rate 5":                   "",

@@ -7,12 +7,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Timestamp formats t as Time does, and nil as "".
-func Timestamp(t *timestamppb.Timestamp) string {
+// FormatTimestamp formats t as Time does, and nil as "".
+func FormatTimestamp(t *timestamppb.Timestamp) string {
 	if t == nil {
 		return ""
 	}
-	return Time(t.AsTime())
+	return FormatTime(t.AsTime())
 }
 
 // VerdictName returns PASS, FAIL, REVIEW or UNDETERMINED.

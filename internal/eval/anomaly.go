@@ -8,16 +8,16 @@ import (
 	"github.com/assay-vision/assay/internal/capture/imagefile"
 )
 
-// Scored is the model's output for one image.
-type Scored struct {
+// ImageScore is the model's output for one image.
+type ImageScore struct {
 	Image   int     // index of Set.Images
 	Score   float64 // the image's: the higher, the less normal
 	Called  bool    // the recipe did not let it pass
 	Heatmap *inspection.Heatmap
 }
 
-// KindReport measures how well one defect type is separated from normal images.
-type KindReport struct {
+// DefectTypeReport measures how well one defect type is separated from normal images.
+type DefectTypeReport struct {
 	Kind   string
 	Images int
 	Called int
@@ -31,23 +31,23 @@ type KindReport struct {
 
 // AnomalyReport is the outcome of EvaluateAnomaly.
 type AnomalyReport struct {
-	Kinds  []KindReport // those that are not normal, in the set's order
-	All    KindReport   // all of them together
-	Normal KindReport   // counts alone
-	Counts              // of images, at the recipe's own thresholds
+	Kinds  []DefectTypeReport // those that are not normal, in the set's order
+	All    DefectTypeReport   // all of them together
+	Normal DefectTypeReport   // counts alone
+	Counts                    // of images, at the recipe's own thresholds
 	// MapWidth and MapHeight are the largest heatmap's, Levels the number of histogram bins between Low and High. All
 	// are 0 without pixel figures.
 	MapWidth, MapHeight int
-	Levels              int
+	Bins                int
 	Low, High           float64
-	NoPixels            string // why there are no pixel figures; empty: there are
+	NoPixelsReason      string // why there are no pixel figures; empty: there are
 	Unjudged            int    // images without a judgement; excluded from all metrics
 }
 
 // EvaluateAnomaly measures how well images' scores and heatmaps separate anomalous from normal. found has an entry
 // for each image of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a
 // heatmap of every one.
-func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error) {
+func EvaluateAnomaly(set Set, found []ImageScore, onProgress func()) (AnomalyReport, error) {
 	if len(found) == 0 {
 		return AnomalyReport{}, fmt.Errorf(
 			"none of %d images was judged by the model: there is nothing to measure",
@@ -56,12 +56,12 @@ func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error
 	}
 	r := AnomalyReport{
 		Unjudged: len(set.Images) - len(found),
-		Normal:   KindReport{Kind: set.Normal},
-		All:      KindReport{Pixel: ROC{Area: math.NaN()}, AUPRO: math.NaN()},
+		Normal:   DefectTypeReport{Kind: set.Normal},
+		All:      DefectTypeReport{Pixel: ROC{AUC: math.NaN()}, AUPRO: math.NaN()},
 	}
 	scores := map[string][]float64{}
-	kinds := map[string]*KindReport{set.Normal: &r.Normal}
-	r.Kinds = make([]KindReport, len(set.Classes))
+	kinds := map[string]*DefectTypeReport{set.Normal: &r.Normal}
+	r.Kinds = make([]DefectTypeReport, len(set.Classes))
 	for i, c := range set.Classes {
 		r.Kinds[i] = r.All
 		r.Kinds[i].Kind, kinds[c] = c, &r.Kinds[i]
@@ -89,18 +89,18 @@ func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error
 	}
 	r.All.Image = NewROC(scores[set.Normal], anomalous)
 	r.Counts = Counts{
-		Right:  r.All.Called,
-		Wrong:  r.Normal.Called,
-		Missed: r.All.Images - r.All.Called,
+		TruePositives:  r.All.Called,
+		FalsePositives: r.Normal.Called,
+		FalseNegatives: r.All.Images - r.All.Called,
 	}
-	if r.NoPixels = noPixels(set, found); r.NoPixels != "" {
+	if r.NoPixelsReason = noPixelsReason(set, found); r.NoPixelsReason != "" {
 		return r, nil
 	}
-	return r, r.pixels(set, found, tick)
+	return r, r.computePixelMetrics(set, found, onProgress)
 }
 
-// noPixels says why pixels cannot be measured.
-func noPixels(set Set, found []Scored) string {
+// noPixelsReason says why pixels cannot be measured.
+func noPixelsReason(set Set, found []ImageScore) string {
 	without := 0
 	for _, f := range found {
 		if f.Heatmap == nil {
@@ -108,7 +108,7 @@ func noPixels(set Set, found []Scored) string {
 		}
 	}
 	switch {
-	case !set.Masked():
+	case !set.HasMasks():
 		return "the set has no masks"
 	case without == len(found):
 		return "the model gives no heatmap"
@@ -118,48 +118,48 @@ func noPixels(set Set, found []Scored) string {
 	return ""
 }
 
-// pixels counts the pixels of every image, and reads their figures off.
-func (r *AnomalyReport) pixels(set Set, found []Scored, tick func()) error {
+// computePixelMetrics counts the pixels of every image, and reads their figures off.
+func (r *AnomalyReport) computePixelMetrics(set Set, found []ImageScore, onProgress func()) error {
 	r.Low = math.Inf(1)
 	r.High = math.Inf(-1)
 	for _, f := range found {
 		r.Low = min(r.Low, f.Heatmap.Low)
 		r.High = max(r.High, f.Heatmap.High)
 	}
-	counted := map[string]*Histogram{set.Normal: NewHistogram(r.Low, r.High)}
+	histograms := map[string]*Histogram{set.Normal: NewHistogram(r.Low, r.High)}
 	for _, c := range set.Classes {
-		counted[c] = NewHistogram(r.Low, r.High)
+		histograms[c] = NewHistogram(r.Low, r.High)
 	}
 	for _, f := range found {
 		im := set.Images[f.Image]
-		if err := r.count(counted[im.Class], set, im, *f.Heatmap); err != nil {
+		if err := r.addImage(histograms[im.Class], set, im, *f.Heatmap); err != nil {
 			return fmt.Errorf("%s: %w", im.File, err)
 		}
-		tick()
+		onProgress()
 	}
 	all := NewHistogram(r.Low, r.High)
-	all.Merge(counted[set.Normal])
+	all.Merge(histograms[set.Normal])
 	for i := range r.Kinds {
-		h := counted[r.Kinds[i].Kind]
+		h := histograms[r.Kinds[i].Kind]
 		all.Merge(h)
-		h.Merge(counted[set.Normal])
-		r.Kinds[i].read(h)
+		h.Merge(histograms[set.Normal])
+		r.Kinds[i].setPixelMetrics(h)
 	}
-	r.All.read(all)
-	r.Levels = all.Levels()
+	r.All.setPixelMetrics(all)
+	r.Bins = all.Bins()
 	if r.All.Defects == 0 {
-		r.NoPixels = "no mask marks a defect"
+		r.NoPixelsReason = "no mask marks a defect"
 	}
 	return nil
 }
 
-func (k *KindReport) read(h *Histogram) {
+func (k *DefectTypeReport) setPixelMetrics(h *Histogram) {
 	k.Pixel, k.PixelError = h.ROC()
 	k.AUPRO = h.AUPRO()
 	k.Defects = h.Defects()
 }
 
-func (r *AnomalyReport) count(into *Histogram, set Set, im Image, heat inspection.Heatmap) error {
+func (r *AnomalyReport) addImage(into *Histogram, set Set, im Image, heat inspection.Heatmap) error {
 	size, err := imagefile.Size(set.Path(im.File))
 	if err != nil {
 		return fmt.Errorf("image of the set: %w", err)

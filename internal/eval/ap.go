@@ -43,19 +43,25 @@ type PRPoint struct{ Score, Recall, Precision float64 }
 
 // Counts are the outcomes of the called detections.
 type Counts struct {
-	Right  int // called and matched
-	Wrong  int // called and not matched
-	Missed int // truths that no called detection matched
+	TruePositives  int // called and matched
+	FalsePositives int // called and not matched
+	FalseNegatives int // truths that no called detection matched
 }
 
 // Precision is the share of called detections that are right, NaN when nothing was called.
-func (c Counts) Precision() float64 { return ratio(c.Right, c.Right+c.Wrong) }
+func (c Counts) Precision() float64 {
+	return ratio(c.TruePositives, c.TruePositives+c.FalsePositives)
+}
 
 // Recall is the share of truths that were called, NaN when there are none.
-func (c Counts) Recall() float64 { return ratio(c.Right, c.Right+c.Missed) }
+func (c Counts) Recall() float64 {
+	return ratio(c.TruePositives, c.TruePositives+c.FalseNegatives)
+}
 
-// F is the harmonic mean of precision and recall, 2PR/(P+R).
-func (c Counts) F() float64 { return ratio(2*c.Right, 2*c.Right+c.Wrong+c.Missed) }
+// F1 is the harmonic mean of precision and recall, 2PR/(P+R).
+func (c Counts) F1() float64 {
+	return ratio(2*c.TruePositives, 2*c.TruePositives+c.FalsePositives+c.FalseNegatives)
+}
 
 func ratio(a, b int) float64 {
 	if b == 0 {
@@ -110,9 +116,9 @@ func Evaluate(classes []string, truths []Truth, detections []Detection, iou floa
 	for _, class := range classes {
 		c := evaluateClass(class, truths, detections, iou)
 		report.Classes = append(report.Classes, c)
-		report.Total.Right += c.Right
-		report.Total.Wrong += c.Wrong
-		report.Total.Missed += c.Missed
+		report.Total.TruePositives += c.TruePositives
+		report.Total.FalsePositives += c.FalsePositives
+		report.Total.FalseNegatives += c.FalseNegatives
 		if c.Truths > 0 {
 			sum, n = sum+c.AP, n+1
 		}
@@ -125,28 +131,28 @@ func Evaluate(classes []string, truths []Truth, detections []Detection, iou floa
 
 func evaluateClass(class string, truths []Truth, detections []Detection, iou float64) ClassReport {
 	report := ClassReport{Class: class, AP: math.NaN()}
-	byImage := map[int][]*candidate{}
+	byImage := map[int][]*matchableTruth{}
 	for _, t := range truths {
 		if t.Class != class {
 			continue
 		}
-		byImage[t.Image] = append(byImage[t.Image], &candidate{Truth: t})
+		byImage[t.Image] = append(byImage[t.Image], &matchableTruth{Truth: t})
 		if !t.Crowd {
 			report.Truths++
 		}
 	}
-	var mine []Detection
+	var ofClass []Detection
 	for _, d := range detections {
 		if d.Class == class {
-			mine = append(mine, d)
+			ofClass = append(ofClass, d)
 		}
 	}
-	slices.SortStableFunc(mine, func(a, b Detection) int {
+	slices.SortStableFunc(ofClass, func(a, b Detection) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Image, b.Image))
 	})
 	var right []bool // of each counted detection, by falling score
 	var scores []float64
-	for _, d := range mine {
+	for _, d := range ofClass {
 		hit, ignored := match(d, byImage[d.Image], iou)
 		if ignored {
 			continue
@@ -155,13 +161,13 @@ func evaluateClass(class string, truths []Truth, detections []Detection, iou flo
 		scores = append(scores, d.Score)
 		switch {
 		case d.Called && hit:
-			report.Right++
+			report.TruePositives++
 		case d.Called:
-			report.Wrong++
+			report.FalsePositives++
 		}
 	}
 	report.Detections = len(right)
-	report.Missed = report.Truths - report.Right
+	report.FalseNegatives = report.Truths - report.TruePositives
 	if report.Truths > 0 {
 		report.AP = averagePrecision(right, report.Truths)
 		report.Curve = prCurve(right, scores, report.Truths)
@@ -184,17 +190,17 @@ func prCurve(right []bool, scores []float64, truths int) []PRPoint {
 	return curve
 }
 
-type candidate struct {
+type matchableTruth struct {
 	Truth
-	taken bool
+	matched bool
 }
 
 // match takes the truth that d overlaps most, and says whether there was one, and whether d lies in a crowd instead.
-func match(d Detection, truths []*candidate, iou float64) (hit, ignored bool) {
-	var best *candidate
+func match(d Detection, truths []*matchableTruth, iou float64) (hit, ignored bool) {
+	var best *matchableTruth
 	most := iou
 	for _, t := range truths {
-		if t.taken || t.Crowd {
+		if t.matched || t.Crowd {
 			continue
 		}
 		if o := IoU(d.Box, t.Box); o > most {
@@ -202,7 +208,7 @@ func match(d Detection, truths []*candidate, iou float64) (hit, ignored bool) {
 		}
 	}
 	if best != nil {
-		best.taken = true
+		best.matched = true
 		return true, false
 	}
 	for _, t := range truths {

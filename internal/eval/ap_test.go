@@ -96,13 +96,13 @@ func TestEvaluateCountsWhatTheRecipeCalled(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := report.Classes[0]
-	if want := (Counts{Right: 1, Wrong: 1, Missed: 2}); got.Counts != want {
+	if want := (Counts{TruePositives: 1, FalsePositives: 1, FalseNegatives: 2}); got.Counts != want {
 		t.Errorf("counts %+v, want %+v", got.Counts, want)
 	}
 	if got.Truths != 3 || got.Detections != 3 {
 		t.Errorf("truths %d, detections %d; want 3 and 3", got.Truths, got.Detections)
 	}
-	if p, r, f := got.Precision(), got.Recall(), got.F(); p != 0.5 || r != 1.0/3 || f != 0.4 {
+	if p, r, f := got.Precision(), got.Recall(), got.F1(); p != 0.5 || r != 1.0/3 || f != 0.4 {
 		t.Errorf("P %v R %v F %v, want 0.5 0.333 0.4", p, r, f)
 	}
 }

@@ -55,20 +55,20 @@ func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 	return c, nil
 }
 
-// Images is how many images a class has.
-func (c Confusion) Images(class int) int { return sum(c.Counts[class]) }
+// Support is how many images a class has.
+func (c Confusion) Support(class int) int { return sum(c.Counts[class]) }
 
-// Of are a class's outcomes: Wrong are images of others that were taken for it.
-func (c Confusion) Of(class int) Counts {
+// ClassCounts are a class's outcomes: Wrong are images of others that were taken for it.
+func (c Confusion) ClassCounts(class int) Counts {
 	taken := 0
 	for t := range c.Counts {
 		taken += c.Counts[t][class]
 	}
 	right := c.Counts[class][class]
 	return Counts{
-		Right:  right,
-		Wrong:  taken - right,
-		Missed: c.Images(class) - right,
+		TruePositives:  right,
+		FalsePositives: taken - right,
+		FalseNegatives: c.Support(class) - right,
 	}
 }
 
@@ -77,7 +77,7 @@ func (c Confusion) Accuracy() float64 {
 	right, all := 0, 0
 	for i := range c.Classes {
 		right = right + c.Counts[i][i]
-		all = all + c.Images(i)
+		all = all + c.Support(i)
 	}
 	return ratio(right, all)
 }
@@ -86,8 +86,9 @@ func (c Confusion) Accuracy() float64 {
 func (c Confusion) MacroF1() float64 {
 	total, n := 0.0, 0
 	for i := range c.Classes {
-		if c.Images(i) > 0 {
-			total, n = total+c.Of(i).F(), n+1
+		if c.Support(i) > 0 {
+			total = total + c.ClassCounts(i).F1()
+			n = n + 1
 		}
 	}
 	if n == 0 {

@@ -35,11 +35,11 @@ type cocoFile struct {
 }
 
 type cocoAnnotation struct {
-	Image    cocoID          `json:"image_id"`
-	Category cocoID          `json:"category_id"`
-	Box      []float64       `json:"bbox"`         // x, y, width, height
-	Outline  json.RawMessage `json:"segmentation"` // polygons, or run lengths
-	Crowd    cocoFlag        `json:"iscrowd"`
+	Image        cocoID          `json:"image_id"`
+	Category     cocoID          `json:"category_id"`
+	Box          []float64       `json:"bbox"`         // x, y, width, height
+	Segmentation json.RawMessage `json:"segmentation"` // polygons, or run lengths
+	Crowd        cocoFlag        `json:"iscrowd"`
 }
 
 // cocoID is an id as text: 7, 7.0 and "7" are one.
@@ -101,26 +101,26 @@ func parseCOCO(r io.Reader) (Set, error) {
 		return Set{}, fmt.Errorf("not a COCO file: %w", err)
 	}
 	set := Set{Task: Detect}
-	categories, err := file.categories(&set)
+	categories, err := file.addCategories(&set)
 	if err != nil {
 		return Set{}, err
 	}
-	images, err := file.images(&set)
+	images, err := file.addImages(&set)
 	if err != nil {
 		return Set{}, err
 	}
-	return set, file.truths(&set, categories, images)
+	return set, file.addTruths(&set, categories, images)
 }
 
-// categories adds the classes and returns their names by id. Two ids may have one name: Roboflow lists a project beside
-// its class.
-func (file cocoFile) categories(set *Set) (map[cocoID]string, error) {
+// addCategories adds the classes and returns their names by id. Two ids may have one name: Roboflow lists a project
+// beside its class.
+func (file cocoFile) addCategories(set *Set) (map[cocoID]string, error) {
 	if len(file.Categories) == 0 {
 		return nil, errors.New("categories is empty: a COCO file lists its classes there")
 	}
 	byID := map[cocoID]string{}
 	for i, c := range file.Categories {
-		if before, twice := byID[c.ID]; c.Name == "" || twice && before != c.Name {
+		if before, duplicate := byID[c.ID]; c.Name == "" || duplicate && before != c.Name {
 			return nil, fmt.Errorf("categories[%d]: id %s, name %q: give each id one name", i, c.ID, c.Name)
 		}
 		if byID[c.ID] = c.Name; !slices.Contains(set.Classes, c.Name) {
@@ -130,14 +130,14 @@ func (file cocoFile) categories(set *Set) (map[cocoID]string, error) {
 	return byID, nil
 }
 
-// images adds the images and returns their places by id.
-func (file cocoFile) images(set *Set) (map[cocoID]int, error) {
+// addImages adds the images and returns their places by id.
+func (file cocoFile) addImages(set *Set) (map[cocoID]int, error) {
 	if len(file.Images) == 0 {
 		return nil, errors.New("images is empty: a COCO file lists its images there")
 	}
 	byID := map[cocoID]int{}
 	for i, im := range file.Images {
-		if _, twice := byID[im.ID]; twice {
+		if _, duplicate := byID[im.ID]; duplicate {
 			return nil, fmt.Errorf("images[%d]: id %s appears twice", i, im.ID)
 		}
 		if im.File == "" {
@@ -155,8 +155,8 @@ func (file cocoFile) images(set *Set) (map[cocoID]int, error) {
 	return byID, nil
 }
 
-// truths adds the annotated boxes. What has no area cannot be found, and is left out.
-func (file cocoFile) truths(set *Set, categories map[cocoID]string, images map[cocoID]int) error {
+// addTruths adds the annotated boxes. What has no area cannot be found, and is left out.
+func (file cocoFile) addTruths(set *Set, categories map[cocoID]string, images map[cocoID]int) error {
 	var empty []string
 	for i, a := range file.Annotations {
 		image, ok := images[a.Image]
@@ -189,7 +189,7 @@ func (file cocoFile) truths(set *Set, categories map[cocoID]string, images map[c
 				"%d of %d annotations have no box with an area and are left out: %s",
 				len(empty),
 				len(file.Annotations),
-				firstFew(empty),
+				listFirst(empty),
 			),
 		)
 	}
@@ -207,7 +207,7 @@ func (a cocoAnnotation) box() inspection.Box {
 		}
 	}
 	var polygons [][]float64
-	if json.Unmarshal(a.Outline, &polygons) != nil {
+	if json.Unmarshal(a.Segmentation, &polygons) != nil {
 		return inspection.Box{}
 	}
 	b := inspection.Box{
@@ -229,8 +229,8 @@ func (a cocoAnnotation) box() inspection.Box {
 	return b
 }
 
-// firstFew lists the first of many.
-func firstFew(list []string) string {
+// listFirst lists the first of many.
+func listFirst(list []string) string {
 	const most = 5
 	if len(list) > most {
 		return strings.Join(list[:most], ", ") + fmt.Sprintf(" and %d more", len(list)-most)
@@ -265,7 +265,7 @@ func (s *Set) resolveImages(file string) error {
 			moved = append(moved, fmt.Sprintf("%s is %s", name, found))
 			im.File = found
 		}
-		if before, twice := written[im.File]; twice && before != name {
+		if before, duplicate := written[im.File]; duplicate && before != name {
 			return fmt.Errorf(
 				"images[%d]: file_name %q and %q would both be %s: put the images where the file says",
 				i,
@@ -283,7 +283,7 @@ func (s *Set) resolveImages(file string) error {
 				"%d of %d images were found under a different path: %s",
 				len(moved),
 				len(s.Images),
-				firstFew(moved),
+				listFirst(moved),
 			),
 		)
 	}

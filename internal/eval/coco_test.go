@@ -44,7 +44,7 @@ func TestParseCOCO(t *testing.T) {
 }
 
 // What labelling tools and their converters write instead, each of them the same truth.
-func TestParseCOCOAsToolsWriteIt(t *testing.T) {
+func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
 	want, err := parseCOCO(strings.NewReader(goodCOCO))
 	if err != nil {
 		t.Fatal(err)
@@ -82,9 +82,9 @@ func TestParseCOCOAsToolsWriteIt(t *testing.T) {
 
 func TestReadCOCOFindsTheImages(t *testing.T) {
 	for _, c := range []struct {
-		name, file, written, lies string
-		want                      string // Image.File; empty: an error
-		notes                     int
+		name, file, written, actual string
+		want                        string // Image.File; empty: an error
+		notes                       int
 	}{
 		{"beside the file", "set.json", "p0.jpg", "p0.jpg", "p0.jpg", 0},
 		{"Windows", "set.json", `images\\p0.jpg`, "images/p0.jpg", "images/p0.jpg", 1},
@@ -95,7 +95,7 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 		{"nowhere", "set.json", "p0.jpg", "other/p0.jpg", "p0.jpg", 0},
 		{"outside", "sub/set.json", "../p0.jpg", "p0.jpg", "", 0},
 	} {
-		dir := folder(t, c.lies)
+		dir := folder(t, c.actual)
 		file := filepath.Join(dir, c.file)
 		write(t, file, []byte(strings.Replace(goodCOCO, "x/a.png", c.written, 1)))
 		set, err := ReadCOCO(file)

@@ -20,13 +20,13 @@ func convert(t *testing.T, program, data string, args ...string) string {
 	cmd := exec.Command(
 		"python3",
 		append([]string{filepath.Join("../../models/training", program), "--data", data, "--out", out}, args...)...)
-	if said, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", program, err, said)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", program, err, output)
 	}
 	return out
 }
 
-func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
+func TestIntegrationXSDDConverterSplitsByClass(t *testing.T) {
 	var files []string
 	for i := range 10 {
 		files = append(files, fmt.Sprintf("X-SDD/datas/red iron/%d.png", i), fmt.Sprintf("X-SDD/datas/slag/1%d.png", i))
@@ -39,7 +39,7 @@ func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	pictures := func(split string) []string {
+	filesOf := func(split string) []string {
 		out := convert(t, "x_sdd.py", data, "--split", split)
 		set, err := Read(filepath.Join(out, "images"), "", "")
 		if err != nil {
@@ -60,9 +60,9 @@ func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
 		}
 		return names
 	}
-	train := pictures("train")
-	val := pictures("val")
-	all := pictures("all")
+	train := filesOf("train")
+	val := filesOf("val")
+	all := filesOf("all")
 	if len(val) != 4 || len(train) != 16 {
 		t.Errorf("%d for validation and %d for training, want 2 of each 10", len(val), len(train))
 	}
@@ -71,12 +71,12 @@ func TestXSDDIsSplitByClassAndReadByEval(t *testing.T) {
 	if slices.Sort(all); !slices.Equal(both, all) {
 		t.Errorf("train and val are %q, want %q", both, all)
 	}
-	if again := pictures("val"); !slices.Equal(again, val) {
+	if again := filesOf("val"); !slices.Equal(again, val) {
 		t.Errorf("val is drawn as %q, then as %q", val, again)
 	}
 }
 
-func TestMagneticTilesAreReadByEval(t *testing.T) {
+func TestIntegrationMagneticTileConverterWritesAnomalySet(t *testing.T) {
 	files := []string{"MT_Break/Imgs/a.jpg", "MT_Free/Imgs/b.jpg"}
 	data := folder(t, append(files, "MT_Break/Imgs/a.png", "MT_Break/Imgs/other.jpg")...)
 	if err := os.WriteFile(filepath.Join(data, "test.txt"), []byte(strings.Join(files, "\n")+"\n"), 0o600); err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestCheckFilesSaysWhatIsWrongBeforeAnythingIsSent(t *testing.T) {
+func TestCheckFilesReportsAllProblems(t *testing.T) {
 	dir := folder(t, "scratch/broken.jpg")
 	set := Set{Task: Anomaly, Dir: dir, Normal: "good", Classes: []string{"scratch"}}
 	for name, size := range map[string][2]int{

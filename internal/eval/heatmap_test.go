@@ -23,7 +23,7 @@ func pngOf(width, height int, grey []byte) []byte {
 	return b.Bytes()
 }
 
-func TestHeatmapLaidOverAFrame(t *testing.T) {
+func TestHeatmapScoresInterpolateBilinearly(t *testing.T) {
 	box := func(x1, y1, x2, y2 float64) inspection.Box { return inspection.Box{X1: x1, Y1: y1, X2: x2, Y2: y2} }
 	for _, c := range []struct {
 		name          string
@@ -129,9 +129,9 @@ func TestEvaluateAnomaly(t *testing.T) {
 	heat := func(grey ...byte) *inspection.Heatmap {
 		return &inspection.Heatmap{PNG: pngOf(4, 1, grey), Area: inspection.Box{X2: 4, Y2: 2}, High: 1}
 	}
-	var found []Scored
+	var found []ImageScore
 	for i, im := range set.Images {
-		s := Scored{Image: i, Score: 0.1, Heatmap: heat(0, 0, 0, 0)}
+		s := ImageScore{Image: i, Score: 0.1, Heatmap: heat(0, 0, 0, 0)}
 		switch {
 		case im.Class == "cut":
 			s.Score, s.Called, s.Heatmap = 0.9, true, heat(255, 255, 0, 0) // seen where it is
@@ -152,14 +152,14 @@ func TestEvaluateAnomaly(t *testing.T) {
 		what      string
 		got, want float64
 	}{
-		{"image AUROC of cut", r.Kinds[0].Image.Area, 1},
-		{"image AUROC of dent", r.Kinds[1].Image.Area, 0.5},
-		{"image AUROC", r.All.Image.Area, 0.75},
-		{"pixel AUROC of cut", r.Kinds[0].Pixel.Area, 1},
+		{"image AUROC of cut", r.Kinds[0].Image.AUC, 1},
+		{"image AUROC of dent", r.Kinds[1].Image.AUC, 0.5},
+		{"image AUROC", r.All.Image.AUC, 0.75},
+		{"pixel AUROC of cut", r.Kinds[0].Pixel.AUC, 1},
 		// 4 defect pixels at 0; of 20 normal ones 4 are above and 16 the same.
-		{"pixel AUROC of dent", r.Kinds[1].Pixel.Area, 0.4},
+		{"pixel AUROC of dent", r.Kinds[1].Pixel.AUC, 0.4},
 		// 8 defect pixels, 4 at 1 and 4 at 0; of 24 normal ones 4 at 1 and 20 at 0.
-		{"pixel AUROC", r.All.Pixel.Area, (0.5*(4.0/24) + 20.0/24 + 0.5*(20.0/24)) / 2},
+		{"pixel AUROC", r.All.Pixel.AUC, (0.5*(4.0/24) + 20.0/24 + 0.5*(20.0/24)) / 2},
 		{"precision", r.Precision(), 0.5},
 		{"recall", r.Recall(), 0.5},
 	} {
@@ -170,22 +170,22 @@ func TestEvaluateAnomaly(t *testing.T) {
 		r.Normal.Called != 1 {
 		t.Errorf("counts: %+v", r)
 	}
-	if ticks != 4 || r.MapWidth != 4 || r.MapHeight != 1 || r.NoPixels != "" {
-		t.Errorf("%d ticks, maps of %dx%d, %q; want 4, 4x1 and none", ticks, r.MapWidth, r.MapHeight, r.NoPixels)
+	if ticks != 4 || r.MapWidth != 4 || r.MapHeight != 1 || r.NoPixelsReason != "" {
+		t.Errorf("%d ticks, maps of %dx%d, %q; want 4, 4x1 and none", ticks, r.MapWidth, r.MapHeight, r.NoPixelsReason)
 	}
 }
 
-func TestEvaluateAnomalySaysWhyPixelsAreLeftOut(t *testing.T) {
+func TestEvaluateAnomalyExplainsMissingPixelMetrics(t *testing.T) {
 	set := anomalySet(t)
-	found := make([]Scored, len(set.Images))
+	found := make([]ImageScore, len(set.Images))
 	for i := range found {
-		found[i] = Scored{Image: i}
+		found[i] = ImageScore{Image: i}
 	}
 	none := func() {}
 	r, err := EvaluateAnomaly(set, found, none)
-	if err != nil || r.NoPixels != "the model gives no heatmap" || !math.IsNaN(r.All.Pixel.Area) ||
-		r.All.Image.Area != 0.5 {
-		t.Errorf("no heatmap: %v, %q, pixel %v, image %v", err, r.NoPixels, r.All.Pixel.Area, r.All.Image.Area)
+	if err != nil || r.NoPixelsReason != "the model gives no heatmap" || !math.IsNaN(r.All.Pixel.AUC) ||
+		r.All.Image.AUC != 0.5 {
+		t.Errorf("no heatmap: %v, %q, pixel %v, image %v", err, r.NoPixelsReason, r.All.Pixel.AUC, r.All.Image.AUC)
 	}
 	if r, err = EvaluateAnomaly(
 		set,
@@ -202,8 +202,8 @@ func TestEvaluateAnomalySaysWhyPixelsAreLeftOut(t *testing.T) {
 		)
 	}
 	found[1].Heatmap = &inspection.Heatmap{}
-	if r, err = EvaluateAnomaly(set, found, none); err != nil || r.NoPixels != "3 of 4 results have no heatmap" {
-		t.Errorf("one heatmap: %v, %q", err, r.NoPixels)
+	if r, err = EvaluateAnomaly(set, found, none); err != nil || r.NoPixelsReason != "3 of 4 results have no heatmap" {
+		t.Errorf("one heatmap: %v, %q", err, r.NoPixelsReason)
 	}
 	for i := range found {
 		found[i].Heatmap = &inspection.Heatmap{PNG: pngOf(1, 1, []byte{1}), Area: inspection.Box{X2: 4, Y2: 2}, High: 1}

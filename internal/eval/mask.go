@@ -30,7 +30,7 @@ func ReadMask(file string, width, height int) ([]bool, error) {
 			height,
 		)
 	}
-	values, coloured := greys(p)
+	values, coloured := maxChannelValues(p)
 	mask, why := binarize(values, coloured, lossy)
 	if why != "" {
 		return nil, fmt.Errorf(
@@ -42,8 +42,8 @@ func ReadMask(file string, width, height int) ([]bool, error) {
 	return mask, nil
 }
 
-// greys returns the strongest component of each pixel in 16 bits, and whether any pixel has a colour.
-func greys(p image.Image) (values []uint16, coloured bool) {
+// maxChannelValues returns the strongest component of each pixel in 16 bits, and whether any pixel has a colour.
+func maxChannelValues(p image.Image) (values []uint16, coloured bool) {
 	level := func(c color.Color) uint16 {
 		r, g, b, _ := c.RGBA()
 		coloured = coloured || r != g || g != b

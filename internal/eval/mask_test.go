@@ -28,12 +28,12 @@ func TestReadMaskOfEveryForm(t *testing.T) {
 		}
 		return to
 	}
-	half := func(defect, sound color.Color) func(x, y int) color.Color {
+	half := func(defect, background color.Color) func(x, y int) color.Color {
 		return func(x, _ int) color.Color {
 			if x < 8 {
 				return defect
 			}
-			return sound
+			return background
 		}
 	}
 	black := color.Gray{}

@@ -87,7 +87,7 @@ func TestConfusionAgreesWithScikitLearn(t *testing.T) {
 			near(
 				t,
 				fmt.Sprintf("case %d: F1 of %s", i, class),
-				got.Of(slices.Index(got.Classes, class)).F(),
+				got.ClassCounts(slices.Index(got.Classes, class)).F1(),
 				c.F1[j],
 				1e-12,
 			)
@@ -98,14 +98,14 @@ func TestConfusionAgreesWithScikitLearn(t *testing.T) {
 func TestROCAgreesWithScikitLearn(t *testing.T) {
 	for i, c := range readReference(t).ROC {
 		got := NewROC(c.Normal, c.Anomalous)
-		near(t, fmt.Sprintf("case %d: area", i), got.Area, c.Area, 1e-12)
+		near(t, fmt.Sprintf("case %d: area", i), got.AUC, c.Area, 1e-12)
 		if len(got.Points) != len(c.FPR) {
 			t.Errorf("case %d: %d points, want %d", i, len(got.Points), len(c.FPR))
 			continue
 		}
 		for j, p := range got.Points {
-			near(t, fmt.Sprintf("case %d, point %d: false rate", i, j), p.FalseRate, c.FPR[j], 1e-12)
-			near(t, fmt.Sprintf("case %d, point %d: true rate", i, j), p.TrueRate, c.TPR[j], 1e-12)
+			near(t, fmt.Sprintf("case %d, point %d: false rate", i, j), p.FPR, c.FPR[j], 1e-12)
+			near(t, fmt.Sprintf("case %d, point %d: true rate", i, j), p.TPR, c.TPR[j], 1e-12)
 			if j > 0 && p.Score != c.Scores[j-1] {
 				t.Errorf("case %d, point %d: score %v, want %v", i, j, p.Score, c.Scores[j-1])
 			}
@@ -144,7 +144,7 @@ func TestAPAgreesWithPycocotools(t *testing.T) {
 	}
 }
 
-func TestPixelFiguresAgreeWithScikitLearnAndScipy(t *testing.T) {
+func TestPixelMetricsAgreeWithScikitLearnAndScipy(t *testing.T) {
 	for i, c := range readReference(t).Pixels {
 		low := math.Inf(1)
 		high := math.Inf(-1)
@@ -182,7 +182,7 @@ func TestPixelFiguresAgreeWithScikitLearnAndScipy(t *testing.T) {
 		if !(within < 1e-3) {
 			t.Errorf("case %d: the area is known within %v only", i, within)
 		}
-		near(t, fmt.Sprintf("case %d: pixel AUROC", i), roc.Area, c.AUROC, within+1e-12)
+		near(t, fmt.Sprintf("case %d: pixel AUROC", i), roc.AUC, c.AUROC, within+1e-12)
 		near(t, fmt.Sprintf("case %d: AUPRO", i), h.AUPRO(), c.AUPRO, 2e-3)
 	}
 }

@@ -6,19 +6,19 @@ import (
 )
 
 // ROCPoint is the share of normal and of anomalous things at or above Score.
-type ROCPoint struct{ Score, FalseRate, TrueRate float64 }
+type ROCPoint struct{ Score, FPR, TPR float64 }
 
 // ROC is a receiver operating characteristic: points by falling score, the first at 0, 0 (score +Inf).
 type ROC struct {
 	Points []ROCPoint
-	Area   float64 // the probability that an anomalous thing scores above a normal one, equal scores counted half
+	AUC    float64 // the probability that an anomalous thing scores above a normal one, equal scores counted half
 }
 
 // NewROC makes the curve of scores, which hold no NaN. Its area is NaN where one side is empty.
 func NewROC(normal, anomalous []float64) ROC {
 	n := slices.Sorted(slices.Values(normal))
 	a := slices.Sorted(slices.Values(anomalous))
-	r := ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, Area: math.NaN()}
+	r := ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, AUC: math.NaN()}
 	if len(n) == 0 || len(a) == 0 {
 		return r
 	}
@@ -33,25 +33,26 @@ func NewROC(normal, anomalous []float64) ROC {
 		if j > 0 {
 			score = max(score, a[j-1])
 		}
-		before, aboves := i, len(a)-j
+		before := i
+		positivesAbove := len(a) - j
 		for i > 0 && n[i-1] == score {
 			i--
 		}
 		for j > 0 && a[j-1] == score {
 			j--
 		}
-		area += float64(before-i) * float64(aboves+len(a)-j) / 2
+		area += float64(before-i) * float64(positivesAbove+len(a)-j) / 2
 		r.Points = append(
 			r.Points,
 			ROCPoint{score, float64(len(n)-i) / float64(len(n)), float64(len(a)-j) / float64(len(a))},
 		)
 	}
-	r.Area = area / float64(len(n)) / float64(len(a))
+	r.AUC = area / float64(len(n)) / float64(len(a))
 	return r
 }
 
-// levels is the number of bins of a Histogram.
-const levels = 1 << 16
+// histogramBins is the number of bins of a Histogram.
+const histogramBins = 1 << 16
 
 // Histogram counts the pixels of a set by score, in equal steps from the lowest to the highest score there is, so that
 // a set of any size takes the same memory.
@@ -68,17 +69,17 @@ func NewHistogram(low, high float64) *Histogram {
 	return &Histogram{
 		low:       low,
 		high:      high,
-		normal:    make([]uint64, levels),
-		anomalous: make([]uint64, levels),
-		regions:   make([]float64, levels),
+		normal:    make([]uint64, histogramBins),
+		anomalous: make([]uint64, histogramBins),
+		regions:   make([]float64, histogramBins),
 	}
 }
 
-func (h *Histogram) level(score float64) int {
+func (h *Histogram) bin(score float64) int {
 	if h.high <= h.low {
 		return 0
 	}
-	return int(min(max((score-h.low)/(h.high-h.low)*levels, 0), levels-1))
+	return int(min(max((score-h.low)/(h.high-h.low)*histogramBins, 0), histogramBins-1))
 }
 
 // Add counts one image's pixels: scores row by row, and which of them are anomalous (nil: none). width is the length
@@ -87,11 +88,11 @@ func (h *Histogram) Add(scores []float64, mask []bool, width int) {
 	var region []int32
 	var sizes []int
 	if mask != nil {
-		region, sizes = regions(mask, width)
+		region, sizes = connectedComponents(mask, width)
 		h.defects += len(sizes)
 	}
 	for i, s := range scores {
-		l := h.level(s)
+		l := h.bin(s)
 		if mask == nil || !mask[i] {
 			h.normal[l]++
 			continue
@@ -111,8 +112,8 @@ func (h *Histogram) Merge(o *Histogram) {
 	h.defects += o.defects
 }
 
-// Levels returns the number of bins.
-func (h *Histogram) Levels() int { return len(h.normal) }
+// Bins returns the number of bins.
+func (h *Histogram) Bins() int { return len(h.normal) }
 
 // Defects is how many separate defects the masks show, pixels that touch at an edge or corner being one.
 func (h *Histogram) Defects() int { return h.defects }
@@ -120,7 +121,7 @@ func (h *Histogram) Defects() int { return h.defects }
 // ROC is the pixels' curve. Scores within one step count as equal: the area of the exact scores lies within err of
 // Area.
 func (h *Histogram) ROC() (r ROC, err float64) {
-	r = ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, Area: math.NaN()}
+	r = ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, AUC: math.NaN()}
 	n := float64(total(h.normal))
 	a := float64(total(h.anomalous))
 	if n == 0 || a == 0 {
@@ -141,12 +142,12 @@ func (h *Histogram) ROC() (r ROC, err float64) {
 		score := h.low + (h.high-h.low)*float64(l)/float64(len(h.normal))
 		r.Points = append(r.Points, ROCPoint{score, seenN / n, seenA / a})
 	}
-	r.Area = area / n / a
+	r.AUC = area / n / a
 	return r, err / n / a
 }
 
-// proLimit is the share of normal pixels up to which AUPRO looks, as MVTec AD's own evaluation does.
-const proLimit = 0.3
+// auproMaxFPR is the share of normal pixels up to which AUPRO looks, as MVTec AD's own evaluation does.
+const auproMaxFPR = 0.3
 
 // AUPRO is the mean over all defects of the share of the defect that is found, averaged over the shares of normal
 // pixels from 0 to 0.3 that are taken for defects: small defects count as much as large ones. NaN without defects or
@@ -160,18 +161,18 @@ func (h *Histogram) AUPRO() float64 {
 	x := 0.0
 	y := 0.0
 	seen := 0.0
-	for l := len(h.normal) - 1; l >= 0 && x < proLimit; l-- {
+	for l := len(h.normal) - 1; l >= 0 && x < auproMaxFPR; l-- {
 		seen += float64(h.normal[l])
 		nextX := seen / n
 		nextY := y + h.regions[l]/float64(h.defects)
-		if nextX > proLimit {
-			nextY = y + (nextY-y)*(proLimit-x)/(nextX-x)
-			nextX = proLimit
+		if nextX > auproMaxFPR {
+			nextY = y + (nextY-y)*(auproMaxFPR-x)/(nextX-x)
+			nextX = auproMaxFPR
 		}
 		area += (nextX - x) * (y + nextY) / 2
 		x, y = nextX, nextY
 	}
-	return area / proLimit
+	return area / auproMaxFPR
 }
 
 func total(xs []uint64) uint64 {

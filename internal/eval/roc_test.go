@@ -12,7 +12,7 @@ func scoresOf(t *rapid.T, name string, least int) []float64 {
 		Draw(t, name)
 }
 
-func TestROCAreaIsTheChanceOfScoringHigher(t *testing.T) {
+func TestROCAreaEqualsMannWhitneyStatistic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		normal := scoresOf(t, "normal", 1)
 		anomalous := scoresOf(t, "anomalous", 1)
@@ -29,18 +29,18 @@ func TestROCAreaIsTheChanceOfScoringHigher(t *testing.T) {
 		}
 		want /= float64(len(normal) * len(anomalous))
 		r := NewROC(normal, anomalous)
-		if math.Abs(r.Area-want) > 1e-12 {
-			t.Fatalf("area %v, want %v", r.Area, want)
+		if math.Abs(r.AUC-want) > 1e-12 {
+			t.Fatalf("area %v, want %v", r.AUC, want)
 		}
 		trapezoids := 0.0
 		for i, p := range r.Points[1:] {
 			before := r.Points[i]
-			if p.FalseRate < before.FalseRate || p.TrueRate < before.TrueRate || p.Score >= before.Score {
+			if p.FPR < before.FPR || p.TPR < before.TPR || p.Score >= before.Score {
 				t.Fatalf("point %+v after %+v: rates must rise and scores fall", p, before)
 			}
-			trapezoids += (p.FalseRate - before.FalseRate) * (p.TrueRate + before.TrueRate) / 2
+			trapezoids += (p.FPR - before.FPR) * (p.TPR + before.TPR) / 2
 		}
-		if last := r.Points[len(r.Points)-1]; last.FalseRate != 1 || last.TrueRate != 1 {
+		if last := r.Points[len(r.Points)-1]; last.FPR != 1 || last.TPR != 1 {
 			t.Fatalf("the curve ends at %+v", last)
 		}
 		if math.Abs(trapezoids-want) > 1e-12 {
@@ -55,22 +55,22 @@ func TestROCAreaIsTheChanceOfScoringHigher(t *testing.T) {
 		h.Add(normal, nil, 1)
 		h.Add(anomalous, mask, 1)
 		binned, within := h.ROC()
-		if math.Abs(binned.Area-want) > within+1e-12 {
-			t.Fatalf("area by histogram %v within %v, want %v", binned.Area, within, want)
+		if math.Abs(binned.AUC-want) > within+1e-12 {
+			t.Fatalf("area by histogram %v within %v, want %v", binned.AUC, within, want)
 		}
 	})
 }
 
-func TestROCOfOneSideIsUnknown(t *testing.T) {
+func TestROCWithOneClassIsNaN(t *testing.T) {
 	for _, r := range []ROC{NewROC(nil, []float64{1}), NewROC([]float64{1}, nil)} {
-		if !math.IsNaN(r.Area) {
-			t.Errorf("area %v, want NaN", r.Area)
+		if !math.IsNaN(r.AUC) {
+			t.Errorf("area %v, want NaN", r.AUC)
 		}
 	}
 	h := NewHistogram(0, 1)
 	h.Add([]float64{0.5}, nil, 1)
-	if r, _ := h.ROC(); !math.IsNaN(r.Area) || !math.IsNaN(h.AUPRO()) {
-		t.Errorf("without a defect: area %v, AUPRO %v, want NaN", r.Area, h.AUPRO())
+	if r, _ := h.ROC(); !math.IsNaN(r.AUC) || !math.IsNaN(h.AUPRO()) {
+		t.Errorf("without a defect: area %v, AUPRO %v, want NaN", r.AUC, h.AUPRO())
 	}
 }
 
@@ -93,7 +93,7 @@ func TestAUPROCountsSmallDefectsAsMuchAsLargeOnes(t *testing.T) {
 	}
 }
 
-func TestAUPROEndsWithinAStep(t *testing.T) {
+func TestAUPROInterpolatesAtItsLimit(t *testing.T) {
 	// Half of the defect is found before all, the rest with every normal pixel: from 0.5 at 0 straight to 1 at 1, so
 	// 0.65 at 0.3.
 	h := NewHistogram(0, 1)
@@ -103,8 +103,8 @@ func TestAUPROEndsWithinAStep(t *testing.T) {
 	}
 }
 
-func TestRegionsDoNotWrapAround(t *testing.T) {
-	_, sizes := regions([]bool{
+func TestConnectedComponentsDoNotWrapAroundRows(t *testing.T) {
+	_, sizes := connectedComponents([]bool{
 		false, false, true,
 		true, false, false,
 		false, true, false,
@@ -131,11 +131,11 @@ func TestConfusionCountsEveryImageOnce(t *testing.T) {
 		}
 		found := 0
 		for i := range c.Classes {
-			of := c.Of(i)
-			all = all + c.Images(i)
-			found = found + of.Right
-			if of.Right+of.Missed != c.Images(i) || of.Wrong < 0 {
-				t.Fatalf("class %s: %+v of %d images", c.Classes[i], of, c.Images(i))
+			of := c.ClassCounts(i)
+			all = all + c.Support(i)
+			found = found + of.TruePositives
+			if of.TruePositives+of.FalseNegatives != c.Support(i) || of.FalsePositives < 0 {
+				t.Fatalf("class %s: %+v of %d images", c.Classes[i], of, c.Support(i))
 			}
 		}
 		if all != len(truth) || found != right {

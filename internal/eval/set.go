@@ -49,8 +49,8 @@ type Image struct {
 // DefaultNormal lists the folder names that are normal by default: MVTec AD's, and that of the magnetic tiles.
 func DefaultNormal() []string { return []string{"good", "MT_Free"} }
 
-// Masked reports whether the set has masks, which pixel metrics require.
-func (s Set) Masked() bool {
+// HasMasks reports whether the set has masks, which pixel metrics require.
+func (s Set) HasMasks() bool {
 	return slices.ContainsFunc(s.Images, func(im Image) bool { return im.Mask != "" })
 }
 
@@ -84,8 +84,8 @@ func Read(name string, task Task, normal string) (Set, error) {
 	return set, nil
 }
 
-// kind is one folder of a set with its image files and masks, as paths in the set.
-type kind struct {
+// imageFolder is one folder of a set with its image files and masks, as paths in the set.
+type imageFolder struct {
 	name   string
 	images []string
 	masks  map[string]string // by image
@@ -98,16 +98,16 @@ func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 		truth = "ground_truth"
 		task = Anomaly
 	}
-	kinds, err := readKinds(dir, root, truth)
+	kinds, err := readImageFolders(dir, root, truth)
 	if err != nil {
 		return Set{}, err
 	}
-	isNormal := func(k kind) bool {
+	isNormal := func(k imageFolder) bool {
 		return k.name == normal || normal == "" && slices.Contains(DefaultNormal(), k.name)
 	}
 	if task == "" {
 		task = Classify
-		if slices.ContainsFunc(kinds, func(k kind) bool {
+		if slices.ContainsFunc(kinds, func(k imageFolder) bool {
 			return isNormal(k) || len(k.masks) > 0
 		}) {
 			task = Anomaly
@@ -132,11 +132,11 @@ func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 			set.Images = append(set.Images, Image{File: p, Class: k.name, Mask: k.masks[p]})
 		}
 	}
-	return set, set.checkKinds(kinds, normal)
+	return set, set.validateFolders(kinds, normal)
 }
 
-// checkKinds refuses what cannot be measured.
-func (s Set) checkKinds(kinds []kind, normal string) error {
+// validateFolders refuses what cannot be measured.
+func (s Set) validateFolders(kinds []imageFolder, normal string) error {
 	var names []string
 	for _, k := range kinds {
 		names = append(names, k.name)
@@ -156,7 +156,7 @@ func (s Set) checkKinds(kinds []kind, normal string) error {
 		return fmt.Errorf("it has the normal kind %s alone: add a folder of defective images", s.Normal)
 	}
 	for _, im := range s.Images {
-		if s.Masked() && im.Class != s.Normal && im.Mask == "" {
+		if s.HasMasks() && im.Class != s.Normal && im.Mask == "" {
 			return fmt.Errorf(
 				"%s has no mask, and others have: add it, or take all masks away to measure images alone",
 				im.File,
@@ -166,24 +166,24 @@ func (s Set) checkKinds(kinds []kind, normal string) error {
 	return nil
 }
 
-// readKinds lists the folders below root with their images. truth is the folder that has the masks, empty: they lie
-// beside the images. Hidden folders and those without an image are left out.
-func readKinds(dir fs.FS, root, truth string) ([]kind, error) {
+// readImageFolders lists the folders below root with their images. truth is the folder that has the masks, empty: they
+// lie beside the images. Hidden folders and those without an image are left out.
+func readImageFolders(dir fs.FS, root, truth string) ([]imageFolder, error) {
 	entries, err := fs.ReadDir(dir, root)
 	if err != nil {
 		return nil, fmt.Errorf("list its folders: %w", err)
 	}
-	var kinds []kind
+	var kinds []imageFolder
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), ".") || !isDir(dir, path.Join(root, e.Name())) {
 			continue
 		}
-		k, err := readKind(dir, path.Join(root, e.Name()))
+		k, err := readImageFolder(dir, path.Join(root, e.Name()))
 		if err != nil {
 			return nil, err
 		}
 		if truth != "" {
-			if k.masks, err = readTruth(dir, path.Join(truth, k.name), k.images); err != nil {
+			if k.masks, err = readMaskFolder(dir, path.Join(truth, k.name), k.images); err != nil {
 				return nil, err
 			}
 		}
@@ -194,8 +194,8 @@ func readKinds(dir fs.FS, root, truth string) ([]kind, error) {
 	return kinds, nil
 }
 
-// maskOf returns the stem of the image that a mask's stem names, as in 1_mask, 1_GT and 1_label.
-func maskOf(name string) (of string, ok bool) {
+// imageStemOfMask returns the stem of the image that a mask's stem names, as in 1_mask, 1_GT and 1_label.
+func imageStemOfMask(name string) (of string, ok bool) {
 	i := strings.LastIndexByte(name, '_')
 	if i <= 0 || !slices.Contains([]string{"mask", "gt", "label"}, strings.ToLower(name[i+1:])) {
 		return name, false
@@ -203,9 +203,9 @@ func maskOf(name string) (of string, ok bool) {
 	return name[:i], true
 }
 
-// readTruth finds the images' masks in a folder of their own, named as the images or as maskOf reads. The folder
-// may be missing, but a mask without an image is an error: its image would count as one without a defect.
-func readTruth(dir fs.FS, folder string, images []string) (map[string]string, error) {
+// readMaskFolder finds the images' masks in a folder of their own, named as the images or as imageStemOfMask reads. The
+// folder may be missing, but a mask without an image is an error: its image would count as one without a defect.
+func readMaskFolder(dir fs.FS, folder string, images []string) (map[string]string, error) {
 	masks := map[string]string{}
 	byStem := map[string]string{}
 	for _, p := range images {
@@ -220,7 +220,7 @@ func readTruth(dir fs.FS, folder string, images []string) (map[string]string, er
 			continue
 		}
 		p, ok := byStem[stem(e.Name())]
-		if of, named := maskOf(stem(e.Name())); !ok && named {
+		if of, named := imageStemOfMask(stem(e.Name())); !ok && named {
 			p, ok = byStem[of]
 		}
 		if !ok {
@@ -234,20 +234,20 @@ func readTruth(dir fs.FS, folder string, images []string) (map[string]string, er
 	return masks, nil
 }
 
-// readKind lists one folder. A mask is x_mask.png (or as maskOf reads) beside the image x.png or x.jpg, or x.png
-// beside x.jpg.
-func readKind(dir fs.FS, folder string) (kind, error) {
-	k := kind{name: path.Base(folder), masks: map[string]string{}}
+// readImageFolder lists one folder. A mask is x_mask.png (or as imageStemOfMask reads) beside the image x.png or x.jpg,
+// or x.png beside x.jpg.
+func readImageFolder(dir fs.FS, folder string) (imageFolder, error) {
+	k := imageFolder{name: path.Base(folder), masks: map[string]string{}}
 	entries, err := fs.ReadDir(dir, folder)
 	if err != nil {
 		return k, fmt.Errorf("list the folder %s: %w", folder, err)
 	}
-	jpegs := map[string]bool{}
+	hasNonPNG := map[string]bool{}
 	all := map[string]bool{}
 	for _, e := range entries {
 		if isImage(e.Name()) {
 			all[stem(e.Name())] = true
-			jpegs[stem(e.Name())] = jpegs[stem(e.Name())] || strings.ToLower(path.Ext(e.Name())) != ".png"
+			hasNonPNG[stem(e.Name())] = hasNonPNG[stem(e.Name())] || strings.ToLower(path.Ext(e.Name())) != ".png"
 		}
 	}
 	masks := map[string]string{} // by the image's stem
@@ -257,11 +257,11 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 		}
 		name := stem(e.Name())
 		file := path.Join(folder, e.Name())
-		of, named := maskOf(name)
+		of, named := imageStemOfMask(name)
 		switch png := strings.ToLower(path.Ext(e.Name())) == ".png"; {
 		case named && all[of]:
 			masks[of] = file
-		case png && jpegs[name]:
+		case png && hasNonPNG[name]:
 			masks[name] = file
 		default:
 			k.images = append(k.images, file)

@@ -116,7 +116,7 @@ func TestReadDetectsTheLayout(t *testing.T) {
 	}
 }
 
-func TestReadRefusesWhatCannotBeMeasured(t *testing.T) {
+func TestReadRejectsInvalidSets(t *testing.T) {
 	for _, c := range []struct {
 		files  []string
 		task   Task

@@ -26,8 +26,9 @@ type Config struct {
 	Line, Station, Camera string
 	// Streams is how many cameras there are. Each has the credits that the node gives it.
 	Streams int
-	// Apart gives every camera a connection of its own, as cameras have that are not in one box. False: one for all.
-	Apart bool
+	// SeparateConns gives every camera a connection of its own, as cameras have that are not in one box. False: one for
+	// all.
+	SeparateConns bool
 	// SharedMemory passes large raw images as camera.Stream does, if Addr is a Unix socket. False: all go by gRPC.
 	SharedMemory bool
 	// DialOptions are gRPC's. Without transport credentials among them: plaintext.
@@ -43,24 +44,24 @@ type Client struct {
 	work    sync.WaitGroup
 
 	mu      sync.Mutex
-	backlog []*shot // due, for any stream, and none had a credit
-	run     *run    // the one under way
-	err     error   // why a stream ended
+	backlog []*request // due, for any stream, and none had a credit
+	run     *run       // the one under way
+	err     error      // why a stream ended
 }
 
 // stream is one camera. Its numbers are guarded by the client's mu.
 type stream struct {
-	client  *Client
-	session string
-	rpc     grpc.BidiStreamingClient[assayv1.InspectRequest, assayv1.InspectResponse]
-	wake    chan struct{} // something is in queue
-	credits int
-	flying  int              // given to the sender and not answered
-	queue   []*shot          // to be sent now, each with a credit
-	backlog []*shot          // due, for this stream, without a credit
-	sent    map[uint64]*shot // by seq
-	seq     uint64
-	picture int // of the frame before
+	client         *Client
+	session        string
+	rpc            grpc.BidiStreamingClient[assayv1.InspectRequest, assayv1.InspectResponse]
+	wake           chan struct{} // something is in queue
+	credits        int
+	inFlight       int                 // given to the sender and not answered
+	queue          []*request          // to be sent now, each with a credit
+	backlog        []*request          // due, for this stream, without a credit
+	sent           map[uint64]*request // by seq
+	seq            uint64
+	lastFrameIndex int // of the frame before
 }
 
 // Dial opens the streams and waits for every Welcome. ctx bounds that and the streams' life. Close must be called.
@@ -71,7 +72,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := &Client{cfg: cfg, cancel: cancel}
 	for i := range cfg.Streams {
-		if err := c.open(ctx, i); err != nil {
+		if err := c.openStream(ctx, i); err != nil {
 			return nil, errors.Join(
 				fmt.Errorf("open stream %d of %d to %s: %w", i+1, cfg.Streams, cfg.Addr, err),
 				c.Close(),
@@ -85,8 +86,8 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	return c, nil
 }
 
-func (c *Client) open(ctx context.Context, i int) error {
-	if c.cfg.Apart || i == 0 {
+func (c *Client) openStream(ctx context.Context, i int) error {
+	if c.cfg.SeparateConns || i == 0 {
 		conn, err := proto.Connect(c.cfg.Addr, append(proto.DialOptions(), c.cfg.DialOptions...)...)
 		if err != nil {
 			return err
@@ -121,7 +122,7 @@ func (c *Client) open(ctx context.Context, i int) error {
 		rpc:     rpc,
 		wake:    make(chan struct{}, 1),
 		credits: int(resp.GetWelcome().GetCredits()),
-		sent:    map[uint64]*shot{},
+		sent:    map[uint64]*request{},
 	})
 	return nil
 }
@@ -132,7 +133,7 @@ func (c *Client) Credits() int {
 	defer c.mu.Unlock()
 	n := 0
 	for _, s := range c.streams {
-		n += s.credits + s.flying
+		n += s.credits + s.inFlight
 	}
 	return n
 }
@@ -161,12 +162,12 @@ func (c *Client) fail(err error) {
 	}
 }
 
-// place gives a shot to a stream that has a credit, or lets it wait for one. The client's mu is held.
-func (c *Client) place(s *shot) {
+// dispatch gives a shot to a stream that has a credit, or lets it wait for one. The client's mu is held.
+func (c *Client) dispatch(s *request) {
 	if s.arrival.Stream >= 0 {
 		st := c.streams[s.arrival.Stream%len(c.streams)]
 		if st.credits > 0 {
-			st.take(s)
+			st.enqueue(s)
 		} else {
 			st.backlog = append(st.backlog, s)
 		}
@@ -174,7 +175,7 @@ func (c *Client) place(s *shot) {
 	}
 	var best *stream
 	for _, st := range c.streams {
-		if st.credits > 0 && (best == nil || st.flying < best.flying) {
+		if st.credits > 0 && (best == nil || st.inFlight < best.inFlight) {
 			best = st
 		}
 	}
@@ -182,22 +183,22 @@ func (c *Client) place(s *shot) {
 		c.backlog = append(c.backlog, s)
 		return
 	}
-	best.take(s)
+	best.enqueue(s)
 }
 
-// take puts a shot before the sender and takes the credit for it. The client's mu is held.
-func (s *stream) take(sh *shot) {
+// enqueue puts a shot before the sender and takes the credit for it. The client's mu is held.
+func (s *stream) enqueue(req *request) {
 	s.credits--
-	s.flying++
-	s.queue = append(s.queue, sh)
+	s.inFlight++
+	s.queue = append(s.queue, req)
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
-// give gives credits back and lets the next in line have them. The client's mu is held.
-func (s *stream) give(n int) {
+// returnCredits gives credits back and lets the next in line have them. The client's mu is held.
+func (s *stream) returnCredits(n int) {
 	s.credits += n
 	for s.credits > 0 {
 		from := &s.backlog
@@ -207,9 +208,9 @@ func (s *stream) give(n int) {
 		if len(*from) == 0 {
 			return
 		}
-		sh := (*from)[0]
+		req := (*from)[0]
 		*from = (*from)[1:]
-		s.take(sh)
+		s.enqueue(req)
 	}
 }
 
@@ -220,8 +221,8 @@ func (s *stream) send() {
 	frame := &assayv1.Frame{}
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: frame}}
 	for {
-		sh, seq := s.next()
-		if sh == nil {
+		req, seq := s.next()
+		if req == nil {
 			select {
 			case <-s.wake:
 				continue
@@ -229,16 +230,16 @@ func (s *stream) send() {
 				return
 			}
 		}
-		picture := sh.run.options.Pictures[sh.outcome.Picture]
+		picture := req.run.options.Frames[req.outcome.FrameIndex]
 		header := proto.FromFrame(picture)
 		header.Seq = seq
 		header.Attempt = 1
-		header.Simulated = sh.run.options.Simulated
+		header.Simulated = req.run.options.Simulated
 		if picture.Serial == "" { // every frame is of a part of its own, as on a line
 			header.Serial = s.session + "-" + strconv.FormatUint(seq, 10)
 		}
-		if sh.outcome.Budget > 0 {
-			header.Budget = durationpb.New(sh.left())
+		if req.outcome.Budget > 0 {
+			header.Budget = durationpb.New(req.remainingBudget())
 		}
 		frame.Header = header
 		frame.Shared = nil
@@ -256,32 +257,33 @@ func (s *stream) send() {
 }
 
 // next returns what to send now, or nil. What has no time left is not sent: its credit is the next one's.
-func (s *stream) next() (*shot, uint64) {
+func (s *stream) next() (*request, uint64) {
 	c := s.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(s.queue) > 0 {
-		sh := s.queue[0]
+		req := s.queue[0]
 		s.queue = s.queue[1:]
-		if sh.settled { // by the end of its run
-			s.flying--
-			s.give(1)
+		if req.finished { // by the end of its run
+			s.inFlight--
+			s.returnCredits(1)
 			continue
 		}
-		if sh.outcome.Budget > 0 && sh.left() <= 0 {
-			s.flying--
-			sh.outcome.Unsent = true
-			sh.settle(time.Now())
-			s.give(1)
+		if req.outcome.Budget > 0 && req.remainingBudget() <= 0 {
+			s.inFlight--
+			req.outcome.Unsent = true
+			req.finish(time.Now())
+			s.returnCredits(1)
 			continue
 		}
-		if n := len(sh.run.options.Pictures); s.seq > 0 && sh.outcome.Picture == s.picture && n > 1 {
-			sh.outcome.Picture = (s.picture + 1) % n // a camera that sends an image again is frozen to a node
+		if n := len(req.run.options.Frames); s.seq > 0 && req.outcome.FrameIndex == s.lastFrameIndex && n > 1 {
+			// a camera that sends an image again is frozen to a node
+			req.outcome.FrameIndex = (s.lastFrameIndex + 1) % n
 		}
-		s.picture = sh.outcome.Picture
+		s.lastFrameIndex = req.outcome.FrameIndex
 		s.seq++
-		s.sent[s.seq] = sh
-		return sh, s.seq
+		s.sent[s.seq] = req
+		return req, s.seq
 	}
 	return nil, 0
 }
@@ -297,26 +299,26 @@ func (s *stream) receive() {
 		now := time.Now()
 		switch m := resp.GetMessage().(type) {
 		case *assayv1.InspectResponse_Answer:
-			s.answered(m.Answer, now)
+			s.handleAnswer(m.Answer, now)
 		case *assayv1.InspectResponse_Credit:
 			s.client.mu.Lock()
-			s.give(int(m.Credit.GetFrames()))
+			s.returnCredits(int(m.Credit.GetFrames()))
 			s.client.mu.Unlock()
 		}
 	}
 }
 
-func (s *stream) answered(a *assayv1.Answer, now time.Time) {
+func (s *stream) handleAnswer(a *assayv1.Answer, now time.Time) {
 	c := s.client
 	c.mu.Lock()
-	sh := s.sent[a.GetSeq()]
+	req := s.sent[a.GetSeq()]
 	delete(s.sent, a.GetSeq())
-	if sh != nil {
-		s.flying--
+	if req != nil {
+		s.inFlight--
 	}
-	s.give(1)
+	s.returnCredits(1)
 	c.mu.Unlock()
-	if sh == nil {
+	if req == nil {
 		return
 	}
 	o := Outcome{
@@ -325,8 +327,8 @@ func (s *stream) answered(a *assayv1.Answer, now time.Time) {
 		Reason:   a.GetJudgement().GetReason(),
 	}
 	o.Judged = proto.ToSource(a.GetJudgement().GetSource()) == inspection.SourceModel
-	o.Correct = o.Judged && (sh.run.options.Check == nil || sh.run.options.Check(sh.outcome.Picture, a))
+	o.Correct = o.Judged && (req.run.options.Check == nil || req.run.options.Check(req.outcome.FrameIndex, a))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sh.answered(o, now)
+	req.recordAnswer(o, now)
 }

@@ -71,8 +71,8 @@ func (r Report) Goodput() float64 {
 	return float64(r.Good) / float64(r.Frames)
 }
 
-// Void says why the run is worth nothing, or "".
-func (r Report) Void() string {
+// InvalidReason says why the run is worth nothing, or "".
+func (r Report) InvalidReason() string {
 	switch {
 	case r.Frames == 0:
 		return "no frame was due"

@@ -12,10 +12,10 @@ import (
 
 // Options say what is sent.
 type Options struct {
-	// Pictures are sent round and round, none by one camera twice in a row unless there is no other. Key, attempt,
+	// Frames are sent round and round, none by one camera twice in a row unless there is no other. Key, attempt,
 	// budget and Simulated of each are set by the run; their images are the caller's and must stay for as long as the
 	// client is open.
-	Pictures []inspection.Frame
+	Frames []inspection.Frame
 	// Simulated marks the frames: recorded apart from the line's.
 	Simulated bool
 	// Budget is from when a frame is due to its verdict, for frames whose arrival states none. 0: the recipe's, which
@@ -26,25 +26,25 @@ type Options struct {
 	// Check reports whether the answer of a model is the right one for an image. Several goroutines call it. Nil: any
 	// is.
 	Check func(picture int, a *assayv1.Answer) bool
-	// Patience is how long to wait for answers after the last frame was due. 0: ten seconds.
-	Patience time.Duration
+	// DrainTimeout is how long to wait for answers after the last frame was due. 0: ten seconds.
+	DrainTimeout time.Duration
 	// Window bounds the frames in flight of a closed loop, over all streams. 0: by the node's credits alone.
 	Window int
 }
 
 // Outcome is what became of one frame. Times count from the start of the run.
 type Outcome struct {
-	Picture  int
-	Budget   time.Duration // 0: none of its own
-	Due      time.Duration
-	Lag      time.Duration // how late the generator itself was; of an open loop
-	At       time.Duration // when it was answered, or given up
-	Answered bool
-	Judged   bool // by the model
-	Correct  bool // and Check agrees
-	Recorded bool
-	Unsent   bool // no stream had a credit for it before its time was over
-	Reason   string
+	FrameIndex int
+	Budget     time.Duration // 0: none of its own
+	Due        time.Duration
+	Lag        time.Duration // how late the generator itself was; of an open loop
+	At         time.Duration // when it was answered, or given up
+	Answered   bool
+	Judged     bool // by the model
+	Correct    bool // and Check agrees
+	Recorded   bool
+	Unsent     bool // no stream had a credit for it before its time was over
+	Reason     string
 }
 
 // Latency counts from when the frame was due.
@@ -55,23 +55,23 @@ func (o Outcome) Good() bool {
 	return o.Correct && (o.Budget <= 0 || o.Latency() <= o.Budget)
 }
 
-// shot is a frame on its way.
-type shot struct {
-	run     *run
-	arrival Arrival
-	due     time.Time
-	outcome *Outcome
-	settled bool
+// request is a frame on its way.
+type request struct {
+	run      *run
+	arrival  Arrival
+	due      time.Time
+	outcome  *Outcome
+	finished bool
 }
 
-// left returns what a frame that is sent now has left of its budget.
-func (s *shot) left() time.Duration {
+// remainingBudget returns what a frame that is sent now has left of its budget.
+func (s *request) remainingBudget() time.Duration {
 	return s.outcome.Budget - time.Since(s.due) - s.run.options.Margin
 }
 
-// answered ends a shot by an answer. The client's mu is held.
-func (s *shot) answered(o Outcome, now time.Time) {
-	if s.settled { // the run gave it up
+// recordAnswer ends a shot by an answer. The client's mu is held.
+func (s *request) recordAnswer(o Outcome, now time.Time) {
+	if s.finished { // the run gave it up
 		return
 	}
 	p := s.outcome
@@ -80,44 +80,44 @@ func (s *shot) answered(o Outcome, now time.Time) {
 	p.Correct = o.Correct
 	p.Recorded = o.Recorded
 	p.Reason = o.Reason
-	s.settle(now)
+	s.finish(now)
 }
 
-// settle ends a shot. The client's mu is held.
-func (s *shot) settle(now time.Time) {
-	if s.settled {
+// finish ends a shot. The client's mu is held.
+func (s *request) finish(now time.Time) {
+	if s.finished {
 		return
 	}
-	s.settled = true
+	s.finished = true
 	s.outcome.At = now.Sub(s.run.start)
-	s.run.one()
+	s.run.onRequestFinished()
 }
 
 // run is one run under way. The client's mu guards it.
 type run struct {
-	client  *Client
-	options Options
-	start   time.Time
-	shots   []*shot
-	open    int // not settled
-	last    bool
-	until   time.Time // of a closed loop
-	ended   bool
-	done    chan struct{}
+	client       *Client
+	options      Options
+	start        time.Time
+	requests     []*request
+	pending      int // not settled
+	allScheduled bool
+	until        time.Time // of a closed loop
+	ended        bool
+	done         chan struct{}
 }
 
-// one counts a settled shot; a closed loop sends the next.
-func (r *run) one() {
-	r.open--
+// onRequestFinished counts a settled shot; a closed loop sends the next.
+func (r *run) onRequestFinished() {
+	r.pending--
 	switch {
 	case r.ended:
 	case !r.until.IsZero() && time.Now().Before(r.until):
-		r.more(Arrival{
-			At:      time.Since(r.start),
-			Stream:  -1,
-			Picture: len(r.shots),
+		r.addRequest(Arrival{
+			At:         time.Since(r.start),
+			Stream:     -1,
+			FrameIndex: len(r.requests),
 		}, 0)
-	case r.open == 0 && (r.last || !r.until.IsZero()):
+	case r.pending == 0 && (r.allScheduled || !r.until.IsZero()):
 		r.end()
 	}
 }
@@ -129,30 +129,30 @@ func (r *run) end() {
 	}
 }
 
-// more puts one more frame on its way.
-func (r *run) more(a Arrival, lag time.Duration) {
+// addRequest puts one more frame on its way.
+func (r *run) addRequest(a Arrival, lag time.Duration) {
 	budget := a.Budget
 	if budget == 0 {
 		budget = r.options.Budget
 	}
-	s := &shot{
+	s := &request{
 		run:     r,
 		arrival: a,
 		due:     r.start.Add(a.At),
 		outcome: &Outcome{
-			Picture: a.Picture % len(r.options.Pictures),
-			Budget:  budget,
-			Due:     a.At,
-			Lag:     lag,
+			FrameIndex: a.FrameIndex % len(r.options.Frames),
+			Budget:     budget,
+			Due:        a.At,
+			Lag:        lag,
 		},
 	}
-	r.shots = append(r.shots, s)
-	r.open++
-	r.client.place(s)
+	r.requests = append(r.requests, s)
+	r.pending++
+	r.client.dispatch(s)
 }
 
-// Open sends the frames of a timetable, each when it is due, and returns what became of them in that order.
-func (c *Client) Open(ctx context.Context, s Schedule, o Options) ([]Outcome, error) {
+// RunOpenLoop sends the frames of a timetable, each when it is due, and returns what became of them in that order.
+func (c *Client) RunOpenLoop(ctx context.Context, s Schedule, o Options) ([]Outcome, error) {
 	r, err := c.begin(o, time.Time{})
 	if err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (c *Client) Open(ctx context.Context, s Schedule, o Options) ([]Outcome, er
 	fed := make(chan struct{})
 	go func() {
 		defer close(fed)
-		r.feed(ctx, s, newPrecise())
+		r.feed(ctx, s, newThreadSleeper())
 	}()
 	<-fed
 	return c.finish(ctx, r, s.Length())
@@ -168,13 +168,13 @@ func (c *Client) Open(ctx context.Context, s Schedule, o Options) ([]Outcome, er
 
 // feed hands out frames when they are due.
 func (r *run) feed(ctx context.Context, s Schedule, sleep sleeper) {
-	sent := s.follow(ctx, r.start, sleep, func(a Arrival, lag time.Duration) bool {
+	sent := s.play(ctx, r.start, sleep, func(a Arrival, lag time.Duration) bool {
 		r.client.mu.Lock()
 		defer r.client.mu.Unlock()
 		if r.ended {
 			return false
 		}
-		r.more(a, lag)
+		r.addRequest(a, lag)
 		return true
 	})
 	if !sent {
@@ -182,14 +182,14 @@ func (r *run) feed(ctx context.Context, s Schedule, sleep sleeper) {
 	}
 	r.client.mu.Lock()
 	defer r.client.mu.Unlock()
-	r.last = true
-	if r.open == 0 {
+	r.allScheduled = true
+	if r.pending == 0 {
 		r.end()
 	}
 }
 
-// Closed keeps every credit in use for length, and returns what became of the frames in the order of sending.
-func (c *Client) Closed(ctx context.Context, length time.Duration, o Options) ([]Outcome, error) {
+// RunClosedLoop keeps every credit in use for length, and returns what became of the frames in the order of sending.
+func (c *Client) RunClosedLoop(ctx context.Context, length time.Duration, o Options) ([]Outcome, error) {
 	n := c.Credits()
 	if o.Window > 0 {
 		n = min(n, o.Window)
@@ -200,10 +200,10 @@ func (c *Client) Closed(ctx context.Context, length time.Duration, o Options) ([
 	}
 	c.mu.Lock()
 	for range n {
-		r.more(Arrival{
-			At:      time.Since(r.start),
-			Stream:  -1,
-			Picture: len(r.shots),
+		r.addRequest(Arrival{
+			At:         time.Since(r.start),
+			Stream:     -1,
+			FrameIndex: len(r.requests),
 		}, 0)
 	}
 	c.mu.Unlock()
@@ -211,11 +211,11 @@ func (c *Client) Closed(ctx context.Context, length time.Duration, o Options) ([
 }
 
 func (c *Client) begin(o Options, until time.Time) (*run, error) {
-	if len(o.Pictures) == 0 {
+	if len(o.Frames) == 0 {
 		return nil, fmt.Errorf("%w: there is no image to send", inspection.ErrInvalid)
 	}
-	if o.Patience == 0 {
-		o.Patience = 10 * time.Second
+	if o.DrainTimeout == 0 {
+		o.DrainTimeout = 10 * time.Second
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -237,7 +237,7 @@ func (c *Client) begin(o Options, until time.Time) (*run, error) {
 
 // finish waits for what is outstanding and gives up the rest.
 func (c *Client) finish(ctx context.Context, r *run, length time.Duration) ([]Outcome, error) {
-	timer := time.NewTimer(time.Until(r.start.Add(length + r.options.Patience)))
+	timer := time.NewTimer(time.Until(r.start.Add(length + r.options.DrainTimeout)))
 	defer timer.Stop()
 	select {
 	case <-r.done:
@@ -247,10 +247,10 @@ func (c *Client) finish(ctx context.Context, r *run, length time.Duration) ([]Ou
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r.end()
-	out := make([]Outcome, len(r.shots))
+	out := make([]Outcome, len(r.requests))
 	now := time.Now()
-	for i, s := range r.shots {
-		s.settle(now)
+	for i, s := range r.requests {
+		s.finish(now)
 		out[i] = *s.outcome
 	}
 	c.backlog = nil

@@ -10,38 +10,40 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// bare is a client whose streams are not connected: what is given to one stays in its queue.
-func bare(streams, credits int) *Client {
+// unconnectedClient is a client whose streams are not connected: what is given to one stays in its queue.
+func unconnectedClient(streams, credits int) *Client {
 	c := &Client{}
 	for range streams {
 		c.streams = append(
 			c.streams,
-			&stream{client: c, credits: credits, wake: make(chan struct{}, 1), sent: map[uint64]*shot{}},
+			&stream{client: c, credits: credits, wake: make(chan struct{}, 1), sent: map[uint64]*request{}},
 		)
 	}
 	return c
 }
 
-func pictures() Options { return Options{Pictures: make([]inspection.Frame, 3)} }
+func threeFrames() Options { return Options{Frames: make([]inspection.Frame, 3)} }
 
-// late is a sleeper that wakes up late.
-type late struct{ by time.Duration }
+// lateSleeper is a sleeper that wakes up late.
+type lateSleeper struct{ by time.Duration }
 
-func (l late) until(ctx context.Context, t time.Time) { timers{}.until(ctx, t.Add(l.by)) }
+func (l lateSleeper) sleepUntil(ctx context.Context, t time.Time) {
+	timerSleeper{}.sleepUntil(ctx, t.Add(l.by))
+}
 
-func TestLagIsTheGeneratorsOwnAndLatencyCountsFromWhenAFrameWasDue(t *testing.T) {
+func TestLatencyCountsFromScheduledTimeAndLagIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := bare(1, 10)
-		r, err := c.begin(pictures(), time.Time{})
+		c := unconnectedClient(1, 10)
+		r, err := c.begin(threeFrames(), time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := Schedule{{At: 10 * time.Millisecond, Stream: -1}, {At: 40 * time.Millisecond, Stream: -1, Picture: 4}}
-		r.feed(t.Context(), s, late{3 * time.Millisecond})
+		s := Schedule{{At: 10 * time.Millisecond, Stream: -1}, {At: 40 * time.Millisecond, Stream: -1, FrameIndex: 4}}
+		r.feed(t.Context(), s, lateSleeper{3 * time.Millisecond})
 		time.Sleep(7 * time.Millisecond)
 		c.mu.Lock()
-		for _, sh := range r.shots {
-			sh.answered(Outcome{Answered: true, Judged: true, Correct: true}, time.Now())
+		for _, req := range r.requests {
+			req.recordAnswer(Outcome{Answered: true, Judged: true, Correct: true}, time.Now())
 		}
 		c.mu.Unlock()
 		out, err := c.finish(t.Context(), r, s.Length())
@@ -61,88 +63,88 @@ func TestLagIsTheGeneratorsOwnAndLatencyCountsFromWhenAFrameWasDue(t *testing.T)
 				)
 			}
 		}
-		if out[1].Picture != 1 {
-			t.Errorf("image %d of 3, want 1: round and round", out[1].Picture)
+		if out[1].FrameIndex != 1 {
+			t.Errorf("image %d of 3, want 1: round and round", out[1].FrameIndex)
 		}
 		report := NewReport(out)
-		if report.LagP99 != 3*time.Millisecond || report.Void() == "" {
-			t.Errorf("lag p99 %v, void %q: want 3ms and void", report.LagP99, report.Void())
+		if report.LagP99 != 3*time.Millisecond || report.InvalidReason() == "" {
+			t.Errorf("lag p99 %v, void %q: want 3ms and void", report.LagP99, report.InvalidReason())
 		}
 	})
 }
 
-func TestAFrameWaitsForACreditAndIsHeldBackWhenItsTimeIsOver(t *testing.T) {
+func TestFrameWithoutCreditExpiresUnsent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := bare(1, 1)
-		o := pictures()
+		c := unconnectedClient(1, 1)
+		o := threeFrames()
 		o.Budget = 50 * time.Millisecond
 		r, err := c.begin(o, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		s := Schedule{{Stream: -1}, {Stream: -1}, {At: 20 * time.Millisecond, Stream: -1}}
-		r.feed(t.Context(), s, timers{})
+		r.feed(t.Context(), s, timerSleeper{})
 		st := c.streams[0]
 		first, seq := st.next()
-		if first != r.shots[0] || seq != 1 {
+		if first != r.requests[0] || seq != 1 {
 			t.Fatalf("the first frame is not the first to be sent, or its seq is %d", seq)
 		}
-		if sh, _ := st.next(); sh != nil {
+		if req, _ := st.next(); req != nil {
 			t.Fatal("a frame was sent without a credit")
 		}
 		time.Sleep(35 * time.Millisecond) // 55 ms: the second frame's time is over, the third has 15 ms left
-		st.give(1)
-		sh, seq := st.next()
-		if sh != r.shots[2] || seq != 2 {
+		st.returnCredits(1)
+		req, seq := st.next()
+		if req != r.requests[2] || seq != 2 {
 			t.Fatalf(
 				"the frame that has time left is not sent next, or its seq is %d: the numbers must have no gap",
 				seq,
 			)
 		}
-		if left := sh.left(); left != 15*time.Millisecond {
+		if left := req.remainingBudget(); left != 15*time.Millisecond {
 			t.Errorf("it is sent with %v left, want 15ms", left)
 		}
-		if held := r.shots[1].outcome; !held.Unsent || held.Answered || held.Good() {
+		if held := r.requests[1].outcome; !held.Unsent || held.Answered || held.Good() {
 			t.Errorf("the second frame: %+v, want it held back", held)
 		}
 	})
 }
 
-func TestFramesGoToTheStreamWithLeastInFlightOrToTheirOwn(t *testing.T) {
-	c := bare(3, 2)
-	r, err := c.begin(pictures(), time.Time{})
+func TestDispatchPicksLeastLoadedOrPinnedStream(t *testing.T) {
+	c := unconnectedClient(3, 2)
+	r, err := c.begin(threeFrames(), time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {
-		r.more(Arrival{Stream: -1}, 0)
+		r.addRequest(Arrival{Stream: -1}, 0)
 	}
 	for i, s := range c.streams {
-		if s.flying != 1 {
-			t.Errorf("stream %d has %d frames, want 1", i, s.flying)
+		if s.inFlight != 1 {
+			t.Errorf("stream %d has %d frames, want 1", i, s.inFlight)
 		}
 	}
 	for range 3 {
-		r.more(Arrival{Stream: 1}, 0)
+		r.addRequest(Arrival{Stream: 1}, 0)
 	}
-	if s := c.streams[1]; s.flying != 2 || len(s.backlog) != 2 {
-		t.Errorf("stream 1 has %d in flight and %d waiting, want 2 and 2", s.flying, len(s.backlog))
+	if s := c.streams[1]; s.inFlight != 2 || len(s.backlog) != 2 {
+		t.Errorf("stream 1 has %d in flight and %d waiting, want 2 and 2", s.inFlight, len(s.backlog))
 	}
 }
 
-func TestNoCameraSendsThePictureBeforeAgain(t *testing.T) {
-	c := bare(2, 10)
-	r, err := c.begin(pictures(), time.Time{})
+func TestStreamNeverRepeatsConsecutiveImages(t *testing.T) {
+	c := unconnectedClient(2, 10)
+	r, err := c.begin(threeFrames(), time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, picture := range []int{0, 3, 1, 1, 4} { // of 3: 0, 0, 1, 1, 1
-		r.more(Arrival{Stream: 1, Picture: picture}, 0)
+		r.addRequest(Arrival{Stream: 1, FrameIndex: picture}, 0)
 	}
 	last := -1
 	for range 5 {
-		sh, _ := c.streams[1].next()
-		if got := sh.outcome.Picture; got == last || got > 2 {
+		req, _ := c.streams[1].next()
+		if got := req.outcome.FrameIndex; got == last || got > 2 {
 			t.Errorf("image %d after image %d of 3", got, last)
 		} else {
 			last = got
@@ -150,18 +152,18 @@ func TestNoCameraSendsThePictureBeforeAgain(t *testing.T) {
 	}
 }
 
-func TestAClosedLoopKeepsItsWindowUntilItsTimeIsOver(t *testing.T) {
+func TestClosedLoopKeepsItsWindowFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := bare(1, 4)
+		c := unconnectedClient(1, 4)
 		go func() { // a node that takes 10 ms for each frame
 			for range 25 {
 				time.Sleep(10 * time.Millisecond)
 				c.mu.Lock()
-				sh := c.streams[0].queue[0]
+				req := c.streams[0].queue[0]
 				c.streams[0].queue = c.streams[0].queue[1:]
-				c.streams[0].flying--
-				c.streams[0].give(1)
-				sh.answered(Outcome{Answered: true, Judged: true, Correct: true}, time.Now())
+				c.streams[0].inFlight--
+				c.streams[0].returnCredits(1)
+				req.recordAnswer(Outcome{Answered: true, Judged: true, Correct: true}, time.Now())
 				if n := len(c.streams[0].queue); time.Since(c.run.start) < 200*time.Millisecond && n != 3 {
 					t.Errorf("%d frames in flight, want 3", n)
 				}
@@ -172,9 +174,9 @@ func TestAClosedLoopKeepsItsWindowUntilItsTimeIsOver(t *testing.T) {
 				}
 			}
 		}()
-		o := pictures()
+		o := threeFrames()
 		o.Window = 3
-		out, err := c.Closed(t.Context(), 200*time.Millisecond, o)
+		out, err := c.RunClosedLoop(t.Context(), 200*time.Millisecond, o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -187,14 +189,14 @@ func TestAClosedLoopKeepsItsWindowUntilItsTimeIsOver(t *testing.T) {
 	})
 }
 
-func TestAnswersThatNeverComeAreMissing(t *testing.T) {
+func TestUnansweredFramesCountAsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := bare(1, 4)
-		r, err := c.begin(Options{Pictures: make([]inspection.Frame, 1), Patience: time.Second}, time.Time{})
+		c := unconnectedClient(1, 4)
+		r, err := c.begin(Options{Frames: make([]inspection.Frame, 1), DrainTimeout: time.Second}, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.feed(t.Context(), Schedule{{Stream: -1}}, timers{})
+		r.feed(t.Context(), Schedule{{Stream: -1}}, timerSleeper{})
 		out, err := c.finish(t.Context(), r, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -205,24 +207,24 @@ func TestAnswersThatNeverComeAreMissing(t *testing.T) {
 	})
 }
 
-func TestAStreamThatEndsEndsTheRun(t *testing.T) {
+func TestStreamFailureEndsTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := bare(1, 4)
+		c := unconnectedClient(1, 4)
 		gone := errors.New("gone")
 		go func() {
 			time.Sleep(time.Millisecond)
 			c.fail(gone)
 		}()
-		if _, err := c.Closed(t.Context(), time.Minute, pictures()); !errors.Is(err, gone) {
+		if _, err := c.RunClosedLoop(t.Context(), time.Minute, threeFrames()); !errors.Is(err, gone) {
 			t.Errorf("the run ended with %v, want that a stream is gone", err)
 		}
-		if _, err := c.Closed(t.Context(), time.Minute, pictures()); !errors.Is(err, gone) {
+		if _, err := c.RunClosedLoop(t.Context(), time.Minute, threeFrames()); !errors.Is(err, gone) {
 			t.Errorf("the next run began, or ended with %v", err)
 		}
 	})
 }
 
-func TestReports(t *testing.T) {
+func TestNewReport(t *testing.T) {
 	var out []Outcome
 	for i := range 1000 {
 		at := time.Duration(i+1) * time.Millisecond
@@ -258,21 +260,21 @@ func TestReports(t *testing.T) {
 	if r != want {
 		t.Errorf("got  %+v\nwant %+v", r, want)
 	}
-	if r.Void() != "" {
-		t.Errorf("void: %s", r.Void())
+	if r.InvalidReason() != "" {
+		t.Errorf("void: %s", r.InvalidReason())
 	}
 	if got, want := r.Goodput(), 899.0/1003; got != want {
 		t.Errorf("goodput %v, want %v", got, want)
 	}
-	if NewReport(nil).Void() == "" {
+	if NewReport(nil).InvalidReason() == "" {
 		t.Error("a run without frames is not void")
 	}
 }
 
-// timers sleeps by Go's timers, which testing/synctest can turn.
-type timers struct{}
+// timerSleeper sleeps by Go's timers, which testing/synctest can turn.
+type timerSleeper struct{}
 
-func (timers) until(ctx context.Context, t time.Time) {
+func (timerSleeper) sleepUntil(ctx context.Context, t time.Time) {
 	timer := time.NewTimer(time.Until(t))
 	defer timer.Stop()
 	select {

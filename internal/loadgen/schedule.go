@@ -13,10 +13,10 @@ import (
 
 // Arrival is one frame of a timetable.
 type Arrival struct {
-	At      time.Duration // from the start of the run
-	Stream  int           // the stream that must send it; negative: any
-	Picture int           // index into the images, taken round and round
-	Budget  time.Duration // from when it is due to its verdict; 0: as the run says
+	At         time.Duration // from the start of the run
+	Stream     int           // the stream that must send it; negative: any
+	FrameIndex int           // index into the images, taken round and round
+	Budget     time.Duration // from when it is due to its verdict; 0: as the run says
 }
 
 // Schedule is a timetable, ascending by At.
@@ -30,14 +30,14 @@ func (s Schedule) Length() time.Duration {
 	return s[len(s)-1].At
 }
 
-// Follow calls send for each arrival when it is due, counted from start, and returns when all were sent or ctx has
+// Play calls send for each arrival when it is due, counted from start, and returns when all were sent or ctx has
 // ended. lag is how late the call is. send must not wait. It is for whoever loads something else than a node by the
 // same timetable, see Client.Open.
-func (s Schedule) Follow(ctx context.Context, start time.Time, send func(a Arrival, lag time.Duration)) {
+func (s Schedule) Play(ctx context.Context, start time.Time, send func(a Arrival, lag time.Duration)) {
 	sent := make(chan struct{})
 	go func() { // the thread's priority ends with it
 		defer close(sent)
-		s.follow(ctx, start, newPrecise(), func(a Arrival, lag time.Duration) bool {
+		s.play(ctx, start, newThreadSleeper(), func(a Arrival, lag time.Duration) bool {
 			send(a, lag)
 			return true
 		})
@@ -45,25 +45,25 @@ func (s Schedule) Follow(ctx context.Context, start time.Time, send func(a Arriv
 	<-sent
 }
 
-// follow hands out arrivals when they are due, until hand returns false or ctx has ended: then it returns false.
-func (s Schedule) follow(
+// play hands out arrivals when they are due, until hand returns false or ctx has ended: then it returns false.
+func (s Schedule) play(
 	ctx context.Context,
 	start time.Time,
 	sleep sleeper,
-	hand func(a Arrival, lag time.Duration) bool,
+	send func(a Arrival, lag time.Duration) bool,
 ) bool {
 	for _, a := range s {
 		due := start.Add(a.At)
-		sleep.until(ctx, due)
-		if ctx.Err() != nil || !hand(a, time.Since(due)) {
+		sleep.sleepUntil(ctx, due)
+		if ctx.Err() != nil || !send(a, time.Since(due)) {
 			return false
 		}
 	}
 	return true
 }
 
-// random returns the generator of a seed. The same seed gives the same timetable on every machine.
-func random(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x6c6f6164)) }
+// newRand returns the generator of a seed. The same seed gives the same timetable on every machine.
+func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x6c6f6164)) }
 
 // Poisson returns the frames of length at rate frames a second, each due independently of all others.
 func Poisson(rate float64, length time.Duration, seed uint64) (Schedule, error) {
@@ -81,12 +81,12 @@ func Bursts(rate float64, size int, length time.Duration, seed uint64) (Schedule
 			length,
 		)
 	}
-	r := random(seed)
+	r := newRand(seed)
 	mean := float64(size) / rate * float64(time.Second)
 	var s Schedule
 	for at := r.ExpFloat64() * mean; at < float64(length); at += r.ExpFloat64() * mean {
 		for range size {
-			s = append(s, Arrival{At: time.Duration(at), Stream: -1, Picture: len(s)})
+			s = append(s, Arrival{At: time.Duration(at), Stream: -1, FrameIndex: len(s)})
 		}
 	}
 	return s, nil
@@ -104,7 +104,7 @@ func Cameras(cameras int, perSecond float64, together bool, length time.Duration
 			length,
 		)
 	}
-	r := random(seed)
+	r := newRand(seed)
 	period := float64(time.Second) / perSecond
 	var s Schedule
 	for c := range cameras {
@@ -122,14 +122,14 @@ func Cameras(cameras int, perSecond float64, together bool, length time.Duration
 	}
 	slices.SortStableFunc(s, func(a, b Arrival) int { return int(a.At - b.At) })
 	for i := range s {
-		s[i].Picture = i
+		s[i].FrameIndex = i
 	}
 	return s, nil
 }
 
-// Budgets gives a share of the frames, drawn from seed, the budget tight and all others loose.
-func (s Schedule) Budgets(share float64, tight, loose time.Duration, seed uint64) {
-	r := random(seed)
+// AssignBudgets gives a share of the frames, drawn from seed, the budget tight and all others loose.
+func (s Schedule) AssignBudgets(share float64, tight, loose time.Duration, seed uint64) {
+	r := newRand(seed)
 	for i := range s {
 		s[i].Budget = loose
 		if r.Float64() < share {

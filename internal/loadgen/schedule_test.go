@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-func TestTimetablesComeFromTheirSeedAlone(t *testing.T) {
+func TestSchedulesAreDeterministicBySeed(t *testing.T) {
 	make := func(seed uint64) Schedule {
 		s, err := Poisson(200, 10*time.Second, seed)
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.Budgets(0.3, 25*time.Millisecond, 150*time.Millisecond, seed)
+		s.AssignBudgets(0.3, 25*time.Millisecond, 150*time.Millisecond, seed)
 		return s
 	}
 	if a, b := make(7), make(7); !slices.Equal(a, b) {
@@ -24,7 +24,7 @@ func TestTimetablesComeFromTheirSeedAlone(t *testing.T) {
 	}
 }
 
-func TestPoissonHasItsRateAndItsSpread(t *testing.T) {
+func TestPoissonHasExpectedRateAndVariance(t *testing.T) {
 	s, err := Poisson(500, 100*time.Second, 1)
 	if err != nil {
 		t.Fatal(err)
@@ -54,8 +54,8 @@ func TestBurstsComeTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range s {
-		if s[i].At != s[i-i%6].At || s[i].Picture != i {
-			t.Fatalf("frame %d: due at %v with image %d, its burst at %v", i, s[i].At, s[i].Picture, s[i-i%6].At)
+		if s[i].At != s[i-i%6].At || s[i].FrameIndex != i {
+			t.Fatalf("frame %d: due at %v with image %d, its burst at %v", i, s[i].At, s[i].FrameIndex, s[i-i%6].At)
 		}
 	}
 	if got := len(s); got < 5400 || got > 6600 {
@@ -93,12 +93,12 @@ func TestCamerasKeepTheirPeriod(t *testing.T) {
 	}
 }
 
-func TestBudgetsAreSharedOut(t *testing.T) {
+func TestAssignBudgetsFollowsTheShare(t *testing.T) {
 	s, err := Poisson(1000, 10*time.Second, 5)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Budgets(0.3, time.Millisecond, time.Second, 6)
+	s.AssignBudgets(0.3, time.Millisecond, time.Second, 6)
 	n := 0
 	for _, a := range s {
 		switch a.Budget {
@@ -114,7 +114,7 @@ func TestBudgetsAreSharedOut(t *testing.T) {
 	}
 }
 
-func TestTimetablesThatCannotBeAreRefused(t *testing.T) {
+func TestInvalidSchedulesAreRejected(t *testing.T) {
 	for _, err := range []error{
 		second(Poisson(0, time.Second, 1)), second(Poisson(math.NaN(), time.Second, 1)), second(Poisson(1, 0, 1)), second(Bursts(1, 0, time.Second, 1)),
 		second(Cameras(0, 1, true, time.Second, 1)), second(Cameras(1, math.Inf(1), true, time.Second, 1)), second(Cameras(1, 1, true, -1, 1)),

@@ -24,7 +24,7 @@ func newCanvas(width, height, border int) *canvas {
 func (c *canvas) origin() point { return point{-c.border * unit, -c.border * unit} }
 
 func (c *canvas) fill(s shape, grow int, v byte) {
-	s.rows(grow, unit, c.origin(), c.width, c.height, func(y, x0, x1 int) {
+	s.scanlines(grow, unit, c.origin(), c.width, c.height, func(y, x0, x1 int) {
 		row := c.pix[y*c.width+x0 : y*c.width+x1]
 		for i := range row {
 			row[i] = v
@@ -41,14 +41,14 @@ func (c *canvas) at(x, y int) byte {
 	return c.pix[y*c.width+x]
 }
 
-// tidy clears copper that is narrower than copper pixels along a row or column, then fills ground that is narrower than
-// ground: an etcher would leave neither, and at the width of the scan's box they would flicker between one image and
-// the next.
-func (c *canvas) tidy(copper, ground int) {
+// removeSlivers clears copper that is narrower than copper pixels along a row or column, then fills ground that is
+// narrower than ground: an etcher would leave neither, and at the width of the scan's box they would flicker between
+// one image and the next.
+func (c *canvas) removeSlivers(copper, substrate int) {
 	for range 2 {
 		c.replaceShortRuns(1, copper)
 	}
-	c.replaceShortRuns(0, ground)
+	c.replaceShortRuns(0, substrate)
 }
 
 // replaceShortRuns flips the runs of v that are shorter than limit, along rows and then along columns. A run at the

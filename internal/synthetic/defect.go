@@ -26,19 +26,19 @@ type Defect struct {
 }
 
 const (
-	boxMargin  = 10 // as annotators of real boards leave it
-	minChanged = 36 // pixels in the master; the scan's rounding may take some of them
-	edgeRoom   = 4  // pixels between a change and the image's edge
-	tries      = 400
+	boxMargin         = 10 // as annotators of real boards leave it
+	minChanged        = 36 // pixels in the master; the scan's rounding may take some of them
+	edgeMargin        = 4  // pixels between a change and the image's edge
+	maxPlacementTries = 400
 )
 
 // board is one tested image in the making: the master that gets the defects.
 type board struct {
 	random
-	layout  *layout
-	master  *canvas
-	picture image.Rectangle
-	taken   []image.Rectangle // boxes in unshifted coordinates
+	layout *layout
+	master *canvas
+	bounds image.Rectangle
+	taken  []image.Rectangle // boxes in unshifted coordinates
 }
 
 // plant draws one defect of the class if a place for it is found; the box is in unshifted coordinates.
@@ -48,7 +48,7 @@ func (b *board) plant(class int) bool {
 	if c := Classes()[class]; c == Short || c == Spur || c == Copper {
 		value = 1
 	}
-	for range tries {
+	for range maxPlacementTries {
 		stroke := propose()
 		if stroke == nil {
 			continue
@@ -68,25 +68,25 @@ func (b *board) plant(class int) bool {
 
 // accept says whether the stroke makes a clear defect of its class, and gives its box.
 func (b *board) accept(class string, value byte, stroke []shape) (image.Rectangle, bool) {
-	var reach image.Rectangle
+	var extent image.Rectangle
 	for _, s := range stroke {
 		lo, hi := s.bounds()
-		reach = reach.Union(
+		extent = extent.Union(
 			image.Rect(floorDiv(lo.x, unit), floorDiv(lo.y, unit), floorDiv(hi.x, unit)+1, floorDiv(hi.y, unit)+1),
 		)
 	}
-	area := reach.Inset(-12).Intersect(b.picture)
-	if area.Empty() || b.overlaps(reach) {
-		return reach, false
+	area := extent.Inset(-12).Intersect(b.bounds)
+	if area.Empty() || b.overlaps(extent) {
+		return extent, false
 	}
-	before := b.master.cut(area)
+	before := b.master.crop(area)
 	after := before.draw(value, 0, stroke)
-	count, changed := before.changed(after)
-	if count < minChanged || !changed.In(b.picture.Inset(edgeRoom)) {
+	count, changed := before.diff(after)
+	if count < minChanged || !changed.In(b.bounds.Inset(edgeMargin)) {
 		return changed, false
 	}
-	box := changed.Inset(-boxMargin).Intersect(b.picture)
-	if b.overlaps(box) || !b.effect(class, before, after, stroke) {
+	box := changed.Inset(-boxMargin).Intersect(b.bounds)
+	if b.overlaps(box) || !b.matchesClass(class, before, after, stroke) {
 		return box, false
 	}
 	return box, true

@@ -1,29 +1,29 @@
 package synthetic
 
-// one is 1.0 in the fixed-point unit vectors.
-const one = 1 << 16
+// fixedOne is 1.0 in the fixed-point unit vectors.
+const fixedOne = 1 << 16
 
-// compass holds the cosines of a quarter turn in steps of 22.5 degrees; direction k of 16 points k*22.5 degrees
+// cosineTable holds the cosines of a quarter turn in steps of 22.5 degrees; direction k of 16 points k*22.5 degrees
 // clockwise from east (y grows downwards). Traces use the even ones (multiples of 45 degrees), defects all.
-var compass = [5]int{65536, 60547, 46341, 25080, 0}
+var cosineTable = [5]int{65536, 60547, 46341, 25080, 0}
 
 func cosine(k int) int {
 	k = ((k % 16) + 16) % 16
 	switch {
 	case k <= 4:
-		return compass[k]
+		return cosineTable[k]
 	case k <= 8:
-		return -compass[8-k]
+		return -cosineTable[8-k]
 	case k <= 12:
-		return -compass[k-8]
+		return -cosineTable[k-8]
 	default:
-		return compass[16-k]
+		return cosineTable[16-k]
 	}
 }
 
 // step is the vector of the given length (in sixteenths) in direction k of 16.
 func step(k, length int) point {
-	return point{cosine(k) * length / one, cosine(k-4) * length / one}
+	return point{cosine(k) * length / fixedOne, cosine(k-4) * length / fixedOne}
 }
 
 // path is a line of traces: vertices, and the direction (of 16, even) of each leg between them.
@@ -65,7 +65,7 @@ func (p path) offset(d int) path {
 			continue
 		}
 		a, b := p.dirs[i-1]+4, p.dirs[i]+4
-		scale := one + cosine(a-b)
+		scale := fixedOne + cosine(a-b)
 		out.pts[i] = v.add(point{(cosine(a) + cosine(b)) * d / scale, (cosine(a-4) + cosine(b-4)) * d / scale})
 	}
 	return out

@@ -24,19 +24,19 @@ func (p Pair) JPEG(quality int) ([]byte, error) {
 }
 
 // PNG encodes one of this package's images without loss: one bit a pixel where there is no grey in it, else eight.
-func PNG(picture *image.Gray) ([]byte, error) {
+func PNG(img *image.Gray) ([]byte, error) {
 	var out bytes.Buffer
-	if slices.ContainsFunc(picture.Pix, func(v byte) bool {
+	if slices.ContainsFunc(img.Pix, func(v byte) bool {
 		return v != 0 && v != 255
 	}) {
-		if err := png.Encode(&out, picture); err != nil {
+		if err := png.Encode(&out, img); err != nil {
 			return nil, fmt.Errorf("encode an image as PNG: %w", err)
 		}
 		return out.Bytes(), nil
 	}
-	bits := image.NewPaletted(picture.Rect, color.Palette{color.Gray{Y: 0}, color.Gray{Y: 255}})
-	for y := range picture.Rect.Dy() {
-		from := picture.Pix[y*picture.Stride:][:picture.Rect.Dx()]
+	bits := image.NewPaletted(img.Rect, color.Palette{color.Gray{Y: 0}, color.Gray{Y: 255}})
+	for y := range img.Rect.Dy() {
+		from := img.Pix[y*img.Stride:][:img.Rect.Dx()]
 		to := bits.Pix[y*bits.Stride:]
 		for x, v := range from {
 			to[x] = v >> 7

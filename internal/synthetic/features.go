@@ -5,28 +5,28 @@ func (l *layout) compose() {
 	area := l.width * l.height
 	times := func(per int) int { return max(1, (per*area+320*640)/(640*640)) }
 	for range times(l.large) {
-		l.largePad()
+		l.addLargePad()
 	}
 	for range times(l.rows) {
-		l.padRow()
+		l.addPadRow()
 	}
 	for range times(l.buses) {
-		l.bus()
+		l.addBus()
 	}
 	for range times(l.links) {
-		l.link()
+		l.addLink()
 	}
 	for range times(l.small) {
 		if l.chance(40) {
-			l.chip()
+			l.addChip()
 		} else {
-			l.via()
+			l.addVia()
 		}
 	}
 	switch l.pour {
 	case 1:
 		for range times(l.between(1, 3)) {
-			a := l.place()
+			a := l.randomPoint()
 			w := l.px(100, 240)
 			h := l.px(100, 240)
 			l.pours = append(l.pours, chamfered(a, w, h, l.px(0, 60)))
@@ -64,9 +64,9 @@ func chamfered(c point, w, h, cut int) shape {
 	}}
 }
 
-// tilted turns a shape around c by an angle with rational sine and cosine (a Pythagorean triple), exactly the same
+// rotated turns a shape around c by an angle with rational sine and cosine (a Pythagorean triple), exactly the same
 // everywhere.
-func tilted(s shape, c point, sin, cos, hyp int) shape {
+func rotated(s shape, c point, sin, cos, hyp int) shape {
 	out := s
 	out.pts = make([]point, len(s.pts))
 	for i, p := range s.pts {
@@ -91,7 +91,7 @@ func (l *layout) pad(c point, r int) shape {
 	}
 	if l.chance(6) {
 		triple := [][3]int{{5, 12, 13}, {8, 15, 17}, {20, 21, 29}, {-5, 12, 13}, {-8, 15, 17}}[l.below(5)]
-		s = tilted(s, c, triple[0], triple[1], triple[2])
+		s = rotated(s, c, triple[0], triple[1], triple[2])
 	}
 	return s
 }
@@ -112,9 +112,10 @@ func withNet(net int32, shapes ...shape) []shape {
 	return shapes
 }
 
-// largePad is a mounting pad, a connector land or a solid area.
-func (l *layout) largePad() {
-	c, r := l.place(), l.px(34, 110)
+// addLargePad is a mounting pad, a connector land or a solid area.
+func (l *layout) addLargePad() {
+	c := l.randomPoint()
+	r := l.px(34, 110)
 	if l.traceMin < 9*unit {
 		r = r * 2 / 3
 	}
@@ -134,7 +135,7 @@ func (l *layout) largePad() {
 		high = r / 2
 		s = rectangle(c, wide, high, r/2)
 	}
-	if !l.claim(0, withNet(l.newNet(0), s)...) {
+	if !l.tryPlace(0, withNet(l.newNet(0), s)...) {
 		return
 	}
 	small := min(wide, high, 80*unit)
@@ -148,14 +149,14 @@ func (l *layout) largePad() {
 	}
 }
 
-// padRow is a row of a component's lands, or two that face each other, with a trace to a via out of some.
-func (l *layout) padRow() {
+// addPadRow is a row of a component's lands, or two that face each other, with a trace to a via out of some.
+func (l *layout) addPadRow() {
 	half := min(l.traceWidth()*l.between(50, 90)/100, 14*unit)
 	length := half * l.between(200, 450) / 100
 	pitch := 2*half + l.gap + l.px(0, 8)
 	n := l.between(4, 11)
 	dir := 4 * l.below(4)
-	start := l.place()
+	start := l.randomPoint()
 	rounding := half * l.below(3) / 2
 	sides := l.between(1, 2)
 	apart := 2*length + l.px(30, 90)
@@ -168,18 +169,18 @@ func (l *layout) padRow() {
 				w, h = h, w
 			}
 			net := l.newNet(0)
-			if !l.claim(0, withNet(net, rectangle(c, w, h, rounding))...) {
+			if !l.tryPlace(0, withNet(net, rectangle(c, w, h, rounding))...) {
 				continue
 			}
 			if l.chance(55) {
-				l.lead(c.add(step(out, length-half)), out, min(half, l.traceMin/2), net)
+				l.addLead(c.add(step(out, length-half)), out, min(half, l.traceMin/2), net)
 			}
 		}
 	}
 }
 
-// bus is a bundle of parallel traces that turns together; its ends leave the image or stop in pads.
-func (l *layout) bus() {
+// addBus is a bundle of parallel traces that turns together; its ends leave the image or stop in pads.
+func (l *layout) addBus() {
 	n := l.between(2, 8)
 	w := l.traceWidth()
 	radius := w / 2
@@ -189,7 +190,7 @@ func (l *layout) bus() {
 	if padded {
 		pitch = radius + l.gap + pad + unit
 	}
-	start := l.place()
+	start := l.randomPoint()
 	dir := 2 * l.below(8)
 	if l.chance(65) {
 		start, dir = l.fromEdge(n * pitch)
@@ -212,7 +213,7 @@ func (l *layout) bus() {
 			}
 			lines = append(lines, line)
 		}
-		if !l.claim(0, shapes...) {
+		if !l.tryPlace(0, shapes...) {
 			continue
 		}
 		for _, line := range lines {
@@ -227,7 +228,8 @@ func (l *layout) bus() {
 
 // fromEdge is a start just outside the image and a direction into it.
 func (l *layout) fromEdge(out int) (point, int) {
-	p, d := l.place(), min(out, 30*unit)
+	p := l.randomPoint()
+	d := min(out, 30*unit)
 	switch l.below(4) {
 	case 0:
 		return point{-d, p.y}, 0
@@ -240,30 +242,30 @@ func (l *layout) fromEdge(out int) (point, int) {
 	}
 }
 
-// link is a pad, a trace and a pad.
-func (l *layout) link() {
+// addLink is a pad, a trace and a pad.
+func (l *layout) addLink() {
 	w := l.traceWidth()
-	c := l.place()
+	c := l.randomPoint()
 	r := max(l.padRadius(), w/2+2*unit)
 	net := l.newNet(0)
-	if !l.claim(0, withNet(net, l.pad(c, r))...) {
+	if !l.tryPlace(0, withNet(net, l.pad(c, r))...) {
 		return
 	}
 	l.drill(c, r)
 	first := 2 * l.below(8)
 	for k := range l.between(1, 3) {
-		l.lead(c, first+4*k, w/2, net)
+		l.addLead(c, first+4*k, w/2, net)
 	}
 }
 
-// lead is a trace out of a conductor that ends in a pad or a via; if no room is found it is left out.
-func (l *layout) lead(from point, dir, radius int, net int32) {
+// addLead is a trace out of a conductor that ends in a pad or a via; if no room is found it is left out.
+func (l *layout) addLead(from point, dir, radius int, net int32) {
 	own := l.newNet(net)
 	for legs := l.between(2, 5); legs > 0; legs-- {
 		line := route(l.random, from, dir, legs, 20*unit+2*radius, 20*unit+l.px(20, 140))
 		r := max(l.padRadius()*3/4, radius+2*unit)
 		shapes := append(line.shapes(radius, own), withNet(own, l.pad(line.end(), r))...)
-		if !l.claim(net, shapes...) {
+		if !l.tryPlace(net, shapes...) {
 			continue
 		}
 		l.traces = append(l.traces, line.shapes(radius, own)...)
@@ -272,9 +274,10 @@ func (l *layout) lead(from point, dir, radius int, net int32) {
 	}
 }
 
-// chip is the two lands of a small component.
-func (l *layout) chip() {
-	c, w := l.place(), l.padRadius()
+// addChip is the two lands of a small component.
+func (l *layout) addChip() {
+	c := l.randomPoint()
+	w := l.padRadius()
 	h := w * l.between(70, 130) / 100
 	apart := w + l.gap + l.px(2, 12)
 	dir := 4 * l.below(2)
@@ -282,16 +285,17 @@ func (l *layout) chip() {
 	for _, side := range []int{dir, dir + 8} {
 		at := c.add(step(side, apart))
 		net := l.newNet(0)
-		if l.claim(0, withNet(net, rectangle(at, w*3/4, h, rounding))...) && l.chance(60) {
-			l.lead(at, side, l.traceWidth()/2, net)
+		if l.tryPlace(0, withNet(net, rectangle(at, w*3/4, h, rounding))...) && l.chance(60) {
+			l.addLead(at, side, l.traceWidth()/2, net)
 		}
 	}
 }
 
-// via is a pad of its own.
-func (l *layout) via() {
-	c, r := l.place(), l.padRadius()
-	if l.claim(0, withNet(l.newNet(0), l.pad(c, r))...) {
+// addVia is a pad of its own.
+func (l *layout) addVia() {
+	c := l.randomPoint()
+	r := l.padRadius()
+	if l.tryPlace(0, withNet(l.newNet(0), l.pad(c, r))...) {
 		l.drill(c, r)
 	}
 }

@@ -26,8 +26,8 @@ type layout struct {
 	pours  []shape
 	roots  []int32 // conductor per net: a lead is a net of its own for keeping apart, but one conductor with its pad
 
-	across, down int
-	owner        []int32 // net per keep-out cell, 0 where free
+	gridWidth, gridHeight int
+	owner                 []int32 // net per keep-out cell, 0 where free
 }
 
 // newLayout draws a product's layout from its seed.
@@ -38,10 +38,10 @@ func newLayout(seed uint64, width, height int) *layout {
 		height: height,
 		roots:  []int32{0},
 	}
-	l.across = width/2 + 2*margin
-	l.down = height/2 + 2*margin
-	l.owner = make([]int32, l.across*l.down)
-	l.style = drawStyle(l.random)
+	l.gridWidth = width/2 + 2*margin
+	l.gridHeight = height/2 + 2*margin
+	l.owner = make([]int32, l.gridWidth*l.gridHeight)
+	l.style = randomStyle(l.random)
 	l.compose()
 	return l
 }
@@ -53,7 +53,7 @@ const margin = 20
 func (l *layout) cellOrigin() point { return point{-margin * cell, -margin * cell} }
 
 // styles runs from coarse power boards to fine-pitch logic, as line-scan cameras of one resolution see them.
-func drawStyle(r random) style {
+func randomStyle(r random) style {
 	var s style
 	kind := r.below(100)
 	switch {
@@ -125,11 +125,11 @@ func (l *layout) traceWidth() int { return l.between(l.traceMin, l.traceMax) }
 
 func (l *layout) padRadius() int { return l.between(l.padMin, l.padMax) }
 
-// place is a random point of the image.
-func (l *layout) place() point { return l.placeBy(l.random) }
+// randomPoint is a random point of the image.
+func (l *layout) randomPoint() point { return l.randomPointFrom(l.random) }
 
-// placeBy draws the point from another generator: a board's choices must not touch those of its layout.
-func (l *layout) placeBy(r random) point {
+// randomPointFrom draws the point from another generator: a board's choices must not touch those of its layout.
+func (l *layout) randomPointFrom(r random) point {
 	return point{r.px(0, l.width), r.px(0, l.height)}
 }
 
@@ -138,16 +138,16 @@ func (l *layout) inside(p point, room int) bool {
 	return p.x >= room && p.y >= room && p.x < l.width*unit-room && p.y < l.height*unit-room
 }
 
-// claim adds the shapes if all of them keep the gap from every net but the one they start from (0: none); the parts of
-// one feature keep apart by themselves. The copper stays free of loops: an open always splits a conductor in two.
-func (l *layout) claim(from int32, shapes ...shape) bool {
+// tryPlace adds the shapes if all of them keep the gap from every net but the one they start from (0: none); the parts
+// of one feature keep apart by themselves. The copper stays free of loops: an open always splits a conductor in two.
+func (l *layout) tryPlace(from int32, shapes ...shape) bool {
 	for _, s := range shapes {
 		free := true
-		s.rows(l.gap+cell, cell, l.cellOrigin(), l.across, l.down, func(y, x0, x1 int) {
+		s.scanlines(l.gap+cell, cell, l.cellOrigin(), l.gridWidth, l.gridHeight, func(y, x0, x1 int) {
 			if !free {
 				return
 			}
-			for _, owner := range l.owner[y*l.across+x0 : y*l.across+x1] {
+			for _, owner := range l.owner[y*l.gridWidth+x0 : y*l.gridWidth+x1] {
 				if owner != 0 && owner != from {
 					free = false
 					return
@@ -159,8 +159,8 @@ func (l *layout) claim(from int32, shapes ...shape) bool {
 		}
 	}
 	for _, s := range shapes {
-		s.rows(cell, cell, l.cellOrigin(), l.across, l.down, func(y, x0, x1 int) {
-			row := l.owner[y*l.across+x0 : y*l.across+x1]
+		s.scanlines(cell, cell, l.cellOrigin(), l.gridWidth, l.gridHeight, func(y, x0, x1 int) {
+			row := l.owner[y*l.gridWidth+x0 : y*l.gridWidth+x1]
 			for i := range row {
 				if row[i] == 0 { // a lead that starts in a pad leaves the pad its place
 					row[i] = s.net
@@ -175,10 +175,10 @@ func (l *layout) claim(from int32, shapes ...shape) bool {
 // conductorAt names the conductor at a pixel of copper; 0 is a pour.
 func (l *layout) conductorAt(x, y int) int32 {
 	cx, cy := x>>1+margin, y>>1+margin
-	if cx < 0 || cy < 0 || cx >= l.across || cy >= l.down {
+	if cx < 0 || cy < 0 || cx >= l.gridWidth || cy >= l.gridHeight {
 		return 0
 	}
-	return l.roots[l.owner[cy*l.across+cx]]
+	return l.roots[l.owner[cy*l.gridWidth+cx]]
 }
 
 // draw puts the layout on a fresh master.
@@ -191,7 +191,7 @@ func (l *layout) draw(border int) *canvas {
 		for _, s := range l.copper {
 			c.fill(s, l.gap, 0)
 		}
-		c.tidy(9, 7)
+		c.removeSlivers(9, 7)
 	}
 	for _, s := range l.copper {
 		c.fill(s, 0, 1)

@@ -21,8 +21,8 @@ const (
 	scratchGrey = 165
 )
 
-// mark draws the Spec's marks into a scanned image, clear of the boxes of its defects.
-func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
+// drawMarks draws the Spec's marks into a scanned image, clear of the boxes of its defects.
+func drawMarks(img *image.Gray, defects []Defect, s Spec) []Mark {
 	r := newRandom(s.Seed, streamMarks)
 	if s.Marks == 0 || !s.exactMarks && r.chance(50) {
 		return nil
@@ -36,11 +36,11 @@ func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
 	if !s.exactMarks {
 		want = r.between(1, s.Marks)
 	}
-	for range tries {
+	for range maxPlacementTries {
 		if len(marks) == want {
 			break
 		}
-		size := picture.Rect.Size()
+		size := img.Rect.Size()
 		at := point{r.below(size.X * unit), r.below(size.Y * unit)}
 		m := Mark{Kind: Dust}
 		var stroke []shape
@@ -50,11 +50,11 @@ func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
 			m.Kind = Scratch
 			stroke = r.line(at, at.add(step(r.below(16), r.px(30, 80))), 3*unit/2)
 		}
-		box, ok := m.fits(picture, stroke, taken)
+		box, ok := m.fits(img, stroke, taken)
 		if !ok {
 			continue
 		}
-		m.draw(picture, stroke, s.Seed)
+		m.draw(img, stroke, s.Seed)
 		m.Box = box
 		marks = append(marks, m)
 		taken = append(taken, box)
@@ -63,46 +63,46 @@ func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
 }
 
 // fits gives the box of a mark, and says whether it is clear of others and lies on what it can be seen on.
-func (m Mark) fits(picture *image.Gray, stroke []shape, taken []image.Rectangle) (image.Rectangle, bool) {
-	var reach image.Rectangle
+func (m Mark) fits(img *image.Gray, stroke []shape, taken []image.Rectangle) (image.Rectangle, bool) {
+	var extent image.Rectangle
 	for _, s := range stroke {
 		lo, hi := s.bounds()
-		reach = reach.Union(
+		extent = extent.Union(
 			image.Rect(floorDiv(lo.x, unit), floorDiv(lo.y, unit), floorDiv(hi.x, unit)+1, floorDiv(hi.y, unit)+1),
 		)
 	}
-	if !reach.In(picture.Rect.Inset(edgeRoom)) {
-		return reach, false
+	if !extent.In(img.Rect.Inset(edgeMargin)) {
+		return extent, false
 	}
-	box := reach.Inset(-boxMargin).Intersect(picture.Rect)
+	box := extent.Inset(-boxMargin).Intersect(img.Rect)
 	for _, t := range taken {
 		if box.Overlaps(t) {
 			return box, false
 		}
 	}
 	copper := 0
-	ground := 0
+	substrate := 0
 	grow := 0
 	if m.Kind == Dust {
 		grow = 4 * unit // it touches no conductor
 	}
-	m.pixels(picture, stroke, grow, func(_, _ int, p *uint8) {
+	m.forEachPixel(img, stroke, grow, func(_, _ int, p *uint8) {
 		if *p == 0 {
 			copper++
 		} else {
-			ground++
+			substrate++
 		}
 	})
 	if m.Kind == Dust {
 		return box, copper == 0
 	}
-	return box, copper > ground
+	return box, copper > substrate
 }
 
 // draw lays the mark over the image. Its grey is uneven, as neither dust nor a scratch is flat.
-func (m Mark) draw(picture *image.Gray, stroke []shape, seed uint64) {
-	m.pixels(picture, stroke, 0, func(x, y int, p *uint8) {
-		uneven := int(mix(seed, x/2, y/2)>>58) - 32 // -32 to 31
+func (m Mark) draw(img *image.Gray, stroke []shape, seed uint64) {
+	m.forEachPixel(img, stroke, 0, func(x, y int, p *uint8) {
+		uneven := int(hashCell(seed, x/2, y/2)>>58) - 32 // -32 to 31
 		switch {
 		case m.Kind == Dust:
 			*p = uint8(dustGrey + uneven)
@@ -112,12 +112,12 @@ func (m Mark) draw(picture *image.Gray, stroke []shape, seed uint64) {
 	})
 }
 
-// pixels calls f for every pixel of the stroke widened by grow; some come twice.
-func (m Mark) pixels(picture *image.Gray, stroke []shape, grow int, f func(x, y int, p *uint8)) {
+// forEachPixel calls f for every pixel of the stroke widened by grow; some come twice.
+func (m Mark) forEachPixel(img *image.Gray, stroke []shape, grow int, f func(x, y int, p *uint8)) {
 	for _, s := range stroke {
-		s.rows(grow, unit, point{}, picture.Rect.Dx(), picture.Rect.Dy(), func(y, x0, x1 int) {
+		s.scanlines(grow, unit, point{}, img.Rect.Dx(), img.Rect.Dy(), func(y, x0, x1 int) {
 			for x := x0; x < x1; x++ {
-				f(x, y, &picture.Pix[y*picture.Stride+x])
+				f(x, y, &img.Pix[y*img.Stride+x])
 			}
 		})
 	}

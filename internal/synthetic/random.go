@@ -40,9 +40,9 @@ func (r random) px(lo, hi int) int { return r.between(lo*unit, hi*unit) }
 
 func (r random) chance(percent int) bool { return r.below(100) < percent }
 
-// mix hashes a cell's place to 64 even bits: the noise of a pixel must not depend on the order in which pixels are
+// hashCell hashes a cell's place to 64 even bits: the noise of a pixel must not depend on the order in which pixels are
 // visited.
-func mix(seed uint64, x, y int) uint64 {
+func hashCell(seed uint64, x, y int) uint64 {
 	z := seed ^ uint64(uint32(x))<<32 ^ uint64(uint32(y))
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb

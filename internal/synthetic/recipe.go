@@ -56,11 +56,11 @@ func (s *Series) WriteTemplates(dir string) error {
 		return fmt.Errorf("write templates: %w", err)
 	}
 	for p := range s.Products() {
-		key, picture, err := s.Template(p)
+		key, img, err := s.Template(p)
 		if err != nil {
 			return fmt.Errorf("draw template %d: %w", p, err)
 		}
-		data, err := PNG(picture)
+		data, err := PNG(img)
 		if err != nil {
 			return fmt.Errorf("encode template %s: %w", key, err)
 		}

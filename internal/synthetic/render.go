@@ -97,15 +97,15 @@ func Render(s Spec) (Pair, error) {
 		width:  s.Width,
 		height: s.Height,
 		noise:  noise,
-		seed:   mix(s.Product, 0, int(streamTemplateNoise)),
+		seed:   hashCell(s.Product, 0, int(streamTemplateNoise)),
 	}
 	pair := Pair{Template: scan.scan(master)}
 
 	b := &board{
-		random:  newRandom(s.Seed, streamBoard),
-		layout:  layout,
-		master:  master,
-		picture: image.Rect(0, 0, s.Width, s.Height),
+		random: newRandom(s.Seed, streamBoard),
+		layout: layout,
+		master: master,
+		bounds: image.Rect(0, 0, s.Width, s.Height),
 	}
 	scan.shiftX = b.between(-align, align)
 	scan.shiftY = b.between(-align, align)
@@ -113,15 +113,15 @@ func Render(s Spec) (Pair, error) {
 	if err != nil {
 		return Pair{}, err
 	}
-	scan.seed = mix(s.Seed, 1, int(streamBoardNoise))
+	scan.seed = hashCell(s.Seed, 1, int(streamBoardNoise))
 	pair.Test = scan.scan(master)
 	pair.ShiftX = float64(scan.shiftX) / unit
 	pair.ShiftY = float64(scan.shiftY) / unit
 	shift := image.Pt(floorDiv(scan.shiftX+unit/2, unit), floorDiv(scan.shiftY+unit/2, unit))
 	for i, class := range classes {
-		pair.Defects = append(pair.Defects, Defect{Class: class, Box: b.taken[i].Add(shift).Intersect(b.picture)})
+		pair.Defects = append(pair.Defects, Defect{Class: class, Box: b.taken[i].Add(shift).Intersect(b.bounds)})
 	}
-	pair.Marks = mark(pair.Test, pair.Defects, s)
+	pair.Marks = drawMarks(pair.Test, pair.Defects, s)
 	return pair, nil
 }
 
@@ -136,7 +136,7 @@ func Template(s Spec) (*image.Gray, error) {
 		width:  s.Width,
 		height: s.Height,
 		noise:  int(math.Round(s.EdgeNoise * perPx)),
-		seed:   mix(s.Product, 0, int(streamTemplateNoise)),
+		seed:   hashCell(s.Product, 0, int(streamTemplateNoise)),
 	}
 	return scan.scan(newLayout(s.Product, s.Width, s.Height).draw(boxSide)), nil
 }

@@ -97,7 +97,7 @@ func TestBoardsOfOneProductShareTheirTemplate(t *testing.T) {
 }
 
 // Away from the boxes and from edges, the tested image is the shifted template; each box holds a visible difference.
-func TestDifferencesLieInBoxes(t *testing.T) {
+func TestDifferencesAreInsideBoxes(t *testing.T) {
 	for seed := range uint64(16) {
 		s := Default()
 		s.Product = 100 + seed
@@ -148,9 +148,9 @@ func boxAt(defects []Defect, x, y int) int {
 }
 
 // nearEdge says whether not all pixels within reach are alike.
-func nearEdge(p *image.Gray, x, y, reach int) bool {
-	for dy := -reach; dy <= reach; dy++ {
-		for dx := -reach; dx <= reach; dx++ {
+func nearEdge(p *image.Gray, x, y, extent int) bool {
+	for dy := -extent; dy <= extent; dy++ {
+		for dx := -extent; dx <= extent; dx++ {
 			if p.GrayAt(x+dx, y+dy) != p.GrayAt(x, y) {
 				return true
 			}
@@ -191,7 +191,7 @@ func TestBoxes(t *testing.T) {
 	}
 }
 
-func TestAskedNumberOfDefects(t *testing.T) {
+func TestRenderPlantsRequestedNumberOfDefects(t *testing.T) {
 	for _, want := range []int{0, 1, 6, 20} {
 		s := Default()
 		s.Product = 2
@@ -210,7 +210,7 @@ func TestAskedNumberOfDefects(t *testing.T) {
 	}
 }
 
-func TestLargePicture(t *testing.T) {
+func TestRenderLargeImage(t *testing.T) {
 	s := Default()
 	s.Width = 2600
 	s.Height = 1500

@@ -56,7 +56,7 @@ func sumColumns(sums, pix []byte, stride int, fy uint64) {
 // threshold writes one row, which starts out black: it stays so where the box holds more copper than the noisy half.
 func (s scanner) threshold(sums []byte, fx int32, y int, row []byte) {
 	const allCopper = 0x0101010101010101 * boxSide * unit
-	reach := 5*s.noise/4 + 1 // no disturbance is larger
+	extent := 5*s.noise/4 + 1 // no disturbance is larger
 	for next := 0; next < len(row); next += 8 {
 		from := min(next, len(row)-8)
 		// Most runs of eight pixels are far from any edge.
@@ -73,8 +73,8 @@ func (s scanner) threshold(sums []byte, fx int32, y int, row []byte) {
 			box := sums[x : x+boxSide+1]
 			inner := int32(box[1]) + int32(box[2]) + int32(box[3]) + int32(box[4])
 			excess := int(fx*int32(box[0])+unit*inner+(unit-fx)*int32(box[5])) - boxFull/2
-			if -reach <= excess && excess <= reach {
-				excess -= s.disturbance(x, y)
+			if -extent <= excess && excess <= extent {
+				excess -= s.noiseAt(x, y)
 			}
 			if excess <= 0 {
 				row[x] = 255
@@ -83,21 +83,21 @@ func (s scanner) threshold(sums []byte, fx int32, y int, row []byte) {
 	}
 }
 
-// wanderShift: edges wander over stretches of 32 px, as etching and the camera's line clock make them.
-const wanderShift = 5
+// driftShift: edges wander over stretches of 32 px, as etching and the camera's line clock make them.
+const driftShift = 5
 
-// disturbance is how far the threshold of a pixel is off: a slow wander, and a quarter as much from pixel to pixel,
+// noiseAt is how far the threshold of a pixel is off: a slow wander, and a quarter as much from pixel to pixel,
 // which makes the comb-like edges wherever the wander brings an edge near a pixel's middle.
-func (s scanner) disturbance(x, y int) int {
-	const side = 1 << wanderShift
-	lx := x >> wanderShift
-	ly := y >> wanderShift
+func (s scanner) noiseAt(x, y int) int {
+	const side = 1 << driftShift
+	lx := x >> driftShift
+	ly := y >> driftShift
 	tx := x & (side - 1)
 	ty := y & (side - 1)
-	node := func(i, j int) int { return int(mix(s.seed, i, j)>>48) - 1<<15 }
+	node := func(i, j int) int { return int(hashCell(s.seed, i, j)>>48) - 1<<15 }
 	top := node(lx, ly)*(side-tx) + node(lx+1, ly)*tx
 	bottom := node(lx, ly+1)*(side-tx) + node(lx+1, ly+1)*tx
-	wander := (top*(side-ty) + bottom*ty) >> (2 * wanderShift)
-	fray := int(mix(s.seed^0x9e3779b97f4a7c15, x, y)>>48) - 1<<15
-	return (4*wander + fray) * s.noise >> 17
+	drift := (top*(side-ty) + bottom*ty) >> (2 * driftShift)
+	jitter := int(hashCell(s.seed^0x9e3779b97f4a7c15, x, y)>>48) - 1<<15
+	return (4*drift + jitter) * s.noise >> 17
 }

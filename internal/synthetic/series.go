@@ -147,14 +147,14 @@ func (s *Series) Products() int { return s.config.Products }
 
 // Template draws the template of the p-th product, counted from 0, and gives its key: what a recipe's reference set
 // holds.
-func (s *Series) Template(p int) (key string, picture *image.Gray, err error) {
+func (s *Series) Template(p int) (key string, img *image.Gray, err error) {
 	if p < 0 || p >= s.config.Products {
 		return "", nil, fmt.Errorf("synthetic: product index is %d; this series has 0 to %d", p, s.config.Products-1)
 	}
 	spec := s.config.Spec
 	spec.Product = s.config.Set.productSeed(p)
-	picture, err = Template(spec)
-	return s.key(p), picture, err
+	img, err = Template(spec)
+	return s.key(p), img, err
 }
 
 func (s *Series) key(product int) string {

@@ -45,11 +45,11 @@ func TestSeries(t *testing.T) {
 	}
 	templates := map[string][]byte{}
 	for p := range series.Products() {
-		key, picture, err := series.Template(p)
+		key, img, err := series.Template(p)
 		if err != nil {
 			t.Fatal(err)
 		}
-		templates[key] = picture.Pix
+		templates[key] = img.Pix
 	}
 	if len(templates) != 3 {
 		t.Fatalf("template keys: got %d different ones, want 3", len(templates))

@@ -53,9 +53,9 @@ func (s *span) edge(a, b point, y int) {
 	s.cover(x, x)
 }
 
-// at is the shape's span at height y with its radius widened by grow. The figure is convex, so the outermost of its
+// spanAt is the shape's span at height y with its radius widened by grow. The figure is convex, so the outermost of its
 // parts (discs at the corners, a band along each side) are its ends.
-func (s shape) at(y, grow int) span {
+func (s shape) spanAt(y, grow int) span {
 	r := s.r + grow
 	out := span{math.MaxInt, math.MinInt}
 	if r < 0 {
@@ -84,14 +84,14 @@ func (s shape) at(y, grow int) span {
 	return out
 }
 
-// rows calls f with the stretch [x0, x1) of cells of the given size (in sixteenths) whose centres the grown shape
+// scanlines calls f with the stretch [x0, x1) of cells of the given size (in sixteenths) whose centres the grown shape
 // covers, for each row in [0, height); origin is the upper left corner of cell (0,0).
-func (s shape) rows(grow, cell int, origin point, width, height int, f func(y, x0, x1 int)) {
+func (s shape) scanlines(grow, cell int, origin point, width, height int, f func(y, x0, x1 int)) {
 	lo, hi := s.bounds()
 	first := max(0, floorDiv(lo.y-grow-origin.y, cell)-1)
 	last := min(height-1, floorDiv(hi.y+grow-origin.y, cell)+1)
 	for y := first; y <= last; y++ {
-		sp := s.at(origin.y+y*cell+cell/2, grow)
+		sp := s.spanAt(origin.y+y*cell+cell/2, grow)
 		if sp.lo > sp.hi {
 			continue
 		}

@@ -16,11 +16,11 @@ func TestShapeRows(t *testing.T) {
 			capsule(c, c.add(step(r.below(16), r.px(0, 20))), r.px(1, 8)),
 			rectangle(c, r.px(3, 15), r.px(3, 15), r.px(0, 5)),
 			chamfered(c, r.px(5, 15), r.px(5, 15), r.px(0, 6)),
-			tilted(rectangle(c, r.px(3, 15), r.px(3, 15), r.px(0, 3)), c, 8, 15, 17),
+			rotated(rectangle(c, r.px(3, 15), r.px(3, 15), r.px(0, 3)), c, 8, 15, 17),
 		}[n%5]
 		grow := r.px(0, 4)
 		var got [64][64]bool
-		s.rows(grow, unit, point{}, 64, 64, func(y, x0, x1 int) {
+		s.scanlines(grow, unit, point{}, 64, 64, func(y, x0, x1 int) {
 			for x := x0; x < x1; x++ {
 				got[y][x] = true
 			}

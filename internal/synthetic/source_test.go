@@ -60,7 +60,7 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 			if err := f.Image.Validate(); err != nil {
 				t.Errorf("frame %d: %v", i, err)
 			}
-			if off := farthest(t, f.Image, board.Test); off > 64 { // half-way between copper and ground is 127
+			if off := maxPixelError(t, f.Image, board.Test); off > 64 { // half-way between copper and ground is 127
 				t.Errorf("frame %d, %s: a pixel is %d off the board's", i, format, off)
 			}
 			if got, known := source.Truth(board.Serial); !known || !slices.Equal(got, board.Defects) {
@@ -81,8 +81,8 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 	}
 }
 
-// farthest decodes an image and gives the largest difference of a pixel.
-func farthest(t *testing.T, im inspection.Image, want *image.Gray) int {
+// maxPixelError decodes an image and gives the largest difference of a pixel.
+func maxPixelError(t *testing.T, im inspection.Image, want *image.Gray) int {
 	t.Helper()
 	decode := map[inspection.ImageFormat]func(io.Reader) (image.Image, error){inspection.FormatJPEG: jpeg.Decode, inspection.FormatPNG: png.Decode}[im.Format]
 	got, err := decode(bytes.NewReader(im.Data.Bytes()))
@@ -124,8 +124,8 @@ func TestSourceStopsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestSourceNamesTheFieldThatIsWrong(t *testing.T) {
-	for field, spoil := range map[string]func(*SourceConfig){
+func TestSourceConfigErrorsNameTheField(t *testing.T) {
+	for field, mutate := range map[string]func(*SourceConfig){
 		"First":    func(c *SourceConfig) { c.First = -1 },
 		"Boards":   func(c *SourceConfig) { c.Boards = 0 },
 		"Format":   func(c *SourceConfig) { c.Format = inspection.FormatRaw },
@@ -133,7 +133,7 @@ func TestSourceNamesTheFieldThatIsWrong(t *testing.T) {
 		"Products": func(c *SourceConfig) { c.Series.Products = 0 },
 	} {
 		config := DefaultSource(SetDemo, 1)
-		spoil(&config)
+		mutate(&config)
 		if _, err := NewSource(config); err == nil || !strings.Contains(err.Error(), field+" is ") {
 			t.Errorf("with a bad %s the error is %v", field, err)
 		}

@@ -27,10 +27,10 @@ func (r random) line(a, b point, radius int) []shape {
 	return []shape{capsule(a, mid, radius), capsule(mid, b, max(2*unit, radius+r.px(-1, 1)))}
 }
 
-// edge walks from a random place in a random direction to where copper ends (or, with inward, begins) and gives the
+// findEdge walks from a random place in a random direction to where copper ends (or, with inward, begins) and gives the
 // place and the direction (of 16) in which the walk crosses the edge.
-func (b *board) edge(inward bool) (at point, dir int, ok bool) {
-	at = b.layout.placeBy(b.random)
+func (b *board) findEdge(inward bool) (at point, dir int, ok bool) {
+	at = b.layout.randomPointFrom(b.random)
 	dir = b.below(16)
 	want := byte(1)
 	if inward {
@@ -87,7 +87,7 @@ func (b *board) proposeOpen() []shape {
 }
 
 func (b *board) proposeShort() []shape {
-	start, dir, ok := b.edge(false)
+	start, dir, ok := b.findEdge(false)
 	if !ok {
 		return nil
 	}
@@ -106,7 +106,7 @@ func (b *board) proposeShort() []shape {
 }
 
 func (b *board) proposeMousebite() []shape {
-	at, dir, ok := b.edge(true)
+	at, dir, ok := b.findEdge(true)
 	if !ok {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (b *board) proposeMousebite() []shape {
 }
 
 func (b *board) proposeSpur() []shape {
-	at, dir, ok := b.edge(false)
+	at, dir, ok := b.findEdge(false)
 	if !ok {
 		return nil
 	}
@@ -135,9 +135,9 @@ func (b *board) proposeSpur() []shape {
 }
 
 func (b *board) proposeCopper() []shape {
-	return b.blob(b.layout.placeBy(b.random), 3*unit, 8*unit)
+	return b.blob(b.layout.randomPointFrom(b.random), 3*unit, 8*unit)
 }
 
 func (b *board) proposePinHole() []shape {
-	return b.blob(b.layout.placeBy(b.random), 3*unit, 7*unit)
+	return b.blob(b.layout.randomPointFrom(b.random), 3*unit, 7*unit)
 }

@@ -7,16 +7,16 @@ import (
 
 // areaMap is the connected areas of a whole image, found by a flood fill of its own.
 type areaMap struct {
-	picture        *image.Gray
-	labels         []int
-	sizes          []int             // per label
-	extents        []image.Rectangle // per label
-	copper, ground int
+	img               *image.Gray
+	labels            []int
+	sizes             []int             // per label
+	extents           []image.Rectangle // per label
+	copper, substrate int
 }
 
 func mapAreas(p *image.Gray) areaMap {
 	w := p.Rect.Dx()
-	m := areaMap{picture: p, labels: make([]int, len(p.Pix)), sizes: []int{0}, extents: []image.Rectangle{{}}}
+	m := areaMap{img: p, labels: make([]int, len(p.Pix)), sizes: []int{0}, extents: []image.Rectangle{{}}}
 	for start := range m.labels {
 		if m.labels[start] != 0 {
 			continue
@@ -43,24 +43,24 @@ func mapAreas(p *image.Gray) areaMap {
 		if p.Pix[start] == 0 {
 			m.copper++
 		} else {
-			m.ground++
+			m.substrate++
 		}
 	}
 	return m
 }
 
-// fringe is how many pixels an area needs to be more than a fleck of a ragged edge.
-const fringe = 12
+// minComponentSize is how many pixels an area needs to be more than a fleck of a ragged edge.
+const minComponentSize = 12
 
-// torn says whether a copper area of whole that meets the box is more than one area in pieces.
-func torn(whole, pieces areaMap, box image.Rectangle) bool {
+// isSplit says whether a copper area of whole that meets the box is more than one area in pieces.
+func isSplit(whole, pieces areaMap, box image.Rectangle) bool {
 	found := map[int]int{}
 	for y := box.Min.Y; y < box.Max.Y; y++ {
 		for x := box.Min.X; x < box.Max.X; x++ {
-			i := y*whole.picture.Stride + x
+			i := y*whole.img.Stride + x
 			a := whole.labels[i]
 			b := pieces.labels[i]
-			if whole.picture.Pix[i] != 0 || pieces.picture.Pix[i] != 0 || pieces.sizes[b] < fringe {
+			if whole.img.Pix[i] != 0 || pieces.img.Pix[i] != 0 || pieces.sizes[b] < minComponentSize {
 				continue
 			}
 			if other, ok := found[a]; ok && other != b {
@@ -77,8 +77,9 @@ func (m areaMap) islands(value byte, box image.Rectangle) int {
 	seen := map[int]bool{}
 	for y := box.Min.Y; y < box.Max.Y; y++ {
 		for x := box.Min.X; x < box.Max.X; x++ {
-			i := y*m.picture.Stride + x
-			if l := m.labels[i]; m.picture.Pix[i] == value && m.sizes[l] >= fringe && m.extents[l].In(box.Inset(2)) {
+			i := y*m.img.Stride + x
+			if l := m.labels[i]; m.img.Pix[i] == value && m.sizes[l] >= minComponentSize &&
+				m.extents[l].In(box.Inset(2)) {
 				seen[l] = true
 			}
 		}
@@ -88,7 +89,7 @@ func (m areaMap) islands(value byte, box image.Rectangle) int {
 
 // Each class does to the conductors what its name says: counted over the whole board where edges are clean, and around
 // the box where they are ragged (at the image's border, raggedness alone cuts and joins slivers).
-func TestDefectsDoWhatTheirClassSays(t *testing.T) {
+func TestDefectsChangeConnectivityAsTheirClassRequires(t *testing.T) {
 	if testing.Short() {
 		t.Skip("renders 90 boards")
 	}
@@ -123,7 +124,7 @@ func TestDefectsDoWhatTheirClassSays(t *testing.T) {
 			if d.Class == PinHole {
 				want = 1
 			}
-			if got := after.ground - before.ground; got != want && d.Class != Open && d.Class != Short {
+			if got := after.substrate - before.substrate; got != want && d.Class != Open && d.Class != Short {
 				t.Errorf(
 					"seed %d: %s at %v changes the number of ground areas by %d, want %d",
 					seed,
@@ -135,8 +136,8 @@ func TestDefectsDoWhatTheirClassSays(t *testing.T) {
 			}
 		}
 		for what, c := range map[string]struct{ got, want bool }{
-			"a conductor is in two pieces":      {torn(before, after, d.Box), d.Class == Open},
-			"two conductors are one":            {torn(after, before, d.Box), d.Class == Short},
+			"a conductor is in two pieces":      {isSplit(before, after, d.Box), d.Class == Open},
+			"two conductors are one":            {isSplit(after, before, d.Box), d.Class == Short},
 			"there is a new island of copper":   {after.islands(0, d.Box) > before.islands(0, d.Box), d.Class == Copper},
 			"there is a new hole in the copper": {after.islands(255, d.Box) > before.islands(255, d.Box), d.Class == PinHole},
 		} {

@@ -11,7 +11,7 @@ type window struct {
 	copper []byte          // 1 copper, 0 ground
 }
 
-func (c *canvas) cut(area image.Rectangle) window {
+func (c *canvas) crop(area image.Rectangle) window {
 	w := window{area: area, copper: make([]byte, 0, area.Dx()*area.Dy())}
 	for y := area.Min.Y; y < area.Max.Y; y++ {
 		start := (y+c.border)*c.width + area.Min.X + c.border
@@ -25,7 +25,7 @@ func (w window) draw(v byte, grow int, shapes []shape) window {
 	out := window{w.area, append([]byte(nil), w.copper...)}
 	origin := point{w.area.Min.X * unit, w.area.Min.Y * unit}
 	for _, s := range shapes {
-		s.rows(grow, unit, origin, w.area.Dx(), w.area.Dy(), func(y, x0, x1 int) {
+		s.scanlines(grow, unit, origin, w.area.Dx(), w.area.Dy(), func(y, x0, x1 int) {
 			for x := x0; x < x1; x++ {
 				out.copper[y*w.area.Dx()+x] = v
 			}
@@ -34,8 +34,8 @@ func (w window) draw(v byte, grow int, shapes []shape) window {
 	return out
 }
 
-// changed counts the pixels that differ between two cut-outs of one area, and bounds them in image coordinates.
-func (w window) changed(other window) (count int, bounds image.Rectangle) {
+// diff counts the pixels that differ between two cut-outs of one area, and bounds them in image coordinates.
+func (w window) diff(other window) (count int, bounds image.Rectangle) {
 	for i, v := range w.copper {
 		if v != other.copper[i] {
 			count++
@@ -46,9 +46,9 @@ func (w window) changed(other window) (count int, bounds image.Rectangle) {
 	return count, bounds.Add(w.area.Min)
 }
 
-// pieces labels the connected areas of one value (copper or ground; pixels touch along sides): a label from 1 on per
-// pixel, and the size of each area.
-func (w window) pieces(v byte) (labels []int32, sizes []int) {
+// connectedComponents labels the connected areas of one value (copper or ground; pixels touch along sides): a label
+// from 1 on per pixel, and the size of each area.
+func (w window) connectedComponents(v byte) (labels []int32, sizes []int) {
 	labels = make([]int32, len(w.copper))
 	width := w.area.Dx()
 	var stack []int
@@ -109,9 +109,9 @@ func (w window) appendRuns(pixels []int, v byte, from, to int) []int {
 	}
 }
 
-// count is the number of connected areas of copper and of ground.
-func (w window) count() (copper, ground int) {
-	_, c := w.pieces(1)
-	_, g := w.pieces(0)
+// countComponents is the number of connected areas of copper and of ground.
+func (w window) countComponents() (copper, substrate int) {
+	_, c := w.connectedComponents(1)
+	_, g := w.connectedComponents(0)
 	return len(c), len(g)
 }

@@ -45,10 +45,10 @@ func CertsCommand(a *cli.App) *cobra.Command {
 func withCertificates(
 	a *cli.App,
 	cmd *cobra.Command,
-	doing string,
+	action string,
 	call func(context.Context, assayv1.CertificateServiceClient) error,
 ) error {
-	return cli.Call(a, cmd, doing, assayv1.NewCertificateServiceClient, call)
+	return cli.Call(a, cmd, action, assayv1.NewCertificateServiceClient, call)
 }
 
 func showCertsCommand(a *cli.App) *cobra.Command {
@@ -69,17 +69,17 @@ func showCertsCommand(a *cli.App) *cobra.Command {
 					if a.JSON {
 						return a.PrintProto(resp)
 					}
-					return showCerts(a, resp)
+					return printCertificates(a, resp)
 				},
 			)
 		},
 	}
 }
 
-func showCerts(a *cli.App, r *assayv1.ListCertificatesResponse) error {
-	err := a.Table("WHAT\tNAME\tEXPIRES\tSHA-256", func(w io.Writer) {
+func printCertificates(a *cli.App, r *assayv1.ListCertificatesResponse) error {
+	err := a.PrintTable("WHAT\tNAME\tEXPIRES\tSHA-256", func(w io.Writer) {
 		for _, part := range []struct{ what, text string }{{"trust", r.GetCa()}, {"node", r.GetNode()}} {
-			for _, c := range certificates(part.text) {
+			for _, c := range parseCertificates(part.text) {
 				fmt.Fprintf(
 					w,
 					"%s\t%s\t%s\t%x\n",
@@ -94,7 +94,7 @@ func showCerts(a *cli.App, r *assayv1.ListCertificatesResponse) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range certificates(r.GetNode()) {
+	for _, c := range parseCertificates(r.GetNode()) {
 		names := c.DNSNames
 		for _, ip := range c.IPAddresses {
 			names = append(names, ip.String())
@@ -106,7 +106,7 @@ func showCerts(a *cli.App, r *assayv1.ListCertificatesResponse) error {
 		return nil
 	}
 	fmt.Fprintln(a.Out)
-	return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tSERIAL", func(w io.Writer) {
+	return a.PrintTable("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tSERIAL", func(w io.Writer) {
 		for _, c := range r.GetIssued() {
 			end := formatExpiry(c.GetExpires().AsTime())
 			if c.GetRevoked() != nil {
@@ -117,10 +117,10 @@ func showCerts(a *cli.App, r *assayv1.ListCertificatesResponse) error {
 				"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
 				c.GetName(),
 				c.GetRole(),
-				cli.Dash(strings.Join(c.GetLines(), ", ")),
-				cli.Dash(c.GetStation()),
-				cli.Dash(c.GetCamera()),
-				cli.Time(c.GetCreated().AsTime()),
+				cli.OrDash(strings.Join(c.GetLines(), ", ")),
+				cli.OrDash(c.GetStation()),
+				cli.OrDash(c.GetCamera()),
+				cli.FormatTime(c.GetCreated().AsTime()),
 				end,
 				c.GetSerial(),
 			)
@@ -133,11 +133,11 @@ func formatExpiry(at time.Time) string {
 	if at.Year() == 9999 {
 		return "never"
 	}
-	return cli.Time(at)
+	return cli.FormatTime(at)
 }
 
-// certificates reads what a node sent as PEM.
-func certificates(text string) (certs []*x509.Certificate) {
+// parseCertificates reads what a node sent as PEM.
+func parseCertificates(text string) (certs []*x509.Certificate) {
 	for rest := []byte(text); ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
@@ -297,7 +297,7 @@ func replaceCACommand(a *cli.App) *cobra.Command {
 						fmt.Fprintf(
 							a.Out,
 							"The CA was replaced. The old one stays valid until %s.\n",
-							cli.Time(time.Now().Add(overlap)),
+							cli.FormatTime(time.Now().Add(overlap)),
 						)
 					}
 					return err

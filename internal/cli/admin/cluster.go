@@ -37,12 +37,12 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 			defer cancel()
 			resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
 			if err != nil {
-				return a.Explain("list the cluster's members", err)
+				return a.WrapError("list the cluster's members", err)
 			}
 			if a.JSON {
 				err = a.PrintProto(resp)
 			} else {
-				err = describeCluster(a, resp)
+				err = printCluster(a, resp)
 			}
 			if err != nil {
 				return err
@@ -112,15 +112,15 @@ func forgetCommand(a *cli.App) *cobra.Command {
 	}
 }
 
-func describeCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
+func printCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
 	cols := []cli.Column{
 		{Name: "NODE", Width: 30},
 		{Name: "ADDRESS"},
-		{Name: "VERSION", Drop: 2},
+		{Name: "VERSION", DropPriority: 2},
 		{Name: "STATE"},
 		{Name: "WAITING"},
-		{Name: "IN FLIGHT", Drop: 1},
-		{Name: "THREADS", Drop: 3},
+		{Name: "IN FLIGHT", DropPriority: 1},
+		{Name: "THREADS", DropPriority: 3},
 		{Name: "WAIT"},
 	}
 	var rows [][]string
@@ -147,7 +147,7 @@ func describeCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
 	fmt.Fprintln(a.Out)
 	rows = nil
 	for _, m := range resp.GetMembers() {
-		rows = append(rows, []string{m.GetName(), cli.Dash(strings.Join(m.GetReady(), ", "))})
+		rows = append(rows, []string{m.GetName(), cli.OrDash(strings.Join(m.GetReady(), ", "))})
 	}
 	if err := a.PrintGrid([]cli.Column{{Name: "NODE", Width: 30}, {Name: "READY"}}, rows); err != nil {
 		return err

@@ -24,7 +24,7 @@ func TestClusterTable(t *testing.T) {
 	}
 	b := &assayv1.Member{Name: "line3-node2", Grpc: "10.0.0.6:7070", Version: "0.2.0", Draining: true}
 	var out bytes.Buffer
-	if err := describeCluster(
+	if err := printCluster(
 		&cli.App{Out: &out},
 		&assayv1.ListMembersResponse{Members: []*assayv1.Member{a, b}},
 	); err != nil {
@@ -42,7 +42,7 @@ line3-node2  -
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	out.Reset()
-	if err := describeCluster(
+	if err := printCluster(
 		&cli.App{Out: &out},
 		&assayv1.ListMembersResponse{Members: []*assayv1.Member{a}},
 	); err != nil ||

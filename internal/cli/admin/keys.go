@@ -36,10 +36,10 @@ func KeysCommand(a *cli.App) *cobra.Command {
 func withAccess(
 	a *cli.App,
 	cmd *cobra.Command,
-	doing string,
+	action string,
 	call func(context.Context, assayv1.AccessServiceClient) error,
 ) error {
-	return cli.Call(a, cmd, doing, assayv1.NewAccessServiceClient, call)
+	return cli.Call(a, cmd, action, assayv1.NewAccessServiceClient, call)
 }
 
 func createKeyCommand(a *cli.App) *cobra.Command {
@@ -159,24 +159,24 @@ func listKeysCommand(a *cli.App) *cobra.Command {
 				fmt.Fprintln(a.Out, "There are no keys: create one with 'assay keys create NAME --role ROLE'.")
 				return nil
 			}
-			return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tBY", func(w io.Writer) {
+			return a.PrintTable("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tBY", func(w io.Writer) {
 				for _, k := range resp.GetKeys() {
 					ends := "never"
 					switch {
 					case k.GetRevoked():
 						ends = "revoked"
 					case k.GetExpires() != nil:
-						ends = cli.Time(k.GetExpires().AsTime())
+						ends = cli.FormatTime(k.GetExpires().AsTime())
 					}
 					fmt.Fprintf(
 						w,
 						"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
 						k.GetName(),
 						k.GetRole(),
-						cli.Dash(strings.Join(k.GetLines(), ", ")),
-						cli.Dash(k.GetStation()),
-						cli.Dash(k.GetCamera()),
-						cli.Time(k.GetCreated().AsTime()),
+						cli.OrDash(strings.Join(k.GetLines(), ", ")),
+						cli.OrDash(k.GetStation()),
+						cli.OrDash(k.GetCamera()),
+						cli.FormatTime(k.GetCreated().AsTime()),
 						ends,
 						k.GetBy(),
 					)

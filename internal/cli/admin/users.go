@@ -38,7 +38,7 @@ func UsersCommand(a *cli.App) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return listAccounts(a, resp.GetAccounts())
+				return printAccounts(a, resp.GetAccounts())
 			})
 		},
 	}
@@ -92,7 +92,7 @@ func addUserCommand(a *cli.App) *cobra.Command {
 	return add
 }
 
-func listAccounts(a *cli.App, accounts []*assayv1.Account) error {
+func printAccounts(a *cli.App, accounts []*assayv1.Account) error {
 	if a.JSON {
 		for _, account := range accounts {
 			if err := a.PrintProto(account); err != nil {
@@ -105,15 +105,15 @@ func listAccounts(a *cli.App, accounts []*assayv1.Account) error {
 		fmt.Fprintln(a.Out, "There are no accounts: add one with 'assay users add NAME --role ROLE'.")
 		return nil
 	}
-	return a.Table("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
+	return a.PrintTable("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
 		for _, u := range accounts {
 			fmt.Fprintf(
 				w,
 				"%s\t%s\t%s\t%s\t%s\n",
 				u.GetName(),
 				u.GetRole(),
-				cli.Dash(strings.Join(u.GetLines(), ", ")),
-				cli.Time(u.GetCreated().AsTime()),
+				cli.OrDash(strings.Join(u.GetLines(), ", ")),
+				cli.FormatTime(u.GetCreated().AsTime()),
 				u.GetBy(),
 			)
 		}

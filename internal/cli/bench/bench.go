@@ -54,18 +54,18 @@ func Command(shared *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			shots, err := loadShots(cmd.Context(), source, benchFrames)
+			frames, err := loadFrames(cmd.Context(), source, benchFrames)
 			if err := errors.Join(err, source.Close()); err != nil {
 				return err
 			}
-			if cam.Recipe == "" && src.Unnamed() {
-				return a.NeedRecipe(cmd.Context(), cam)
+			if cam.Recipe == "" && src.NeedsRecipe() {
+				return a.MissingRecipeError(cmd.Context(), cam)
 			}
-			length := time.Duration(seconds * float64(time.Second))
+			duration := time.Duration(seconds * float64(time.Second))
 			if len(sweep.loads) > 0 || sweep.pattern != "" {
-				return a.sweep(cmd.Context(), cam, shots, streams, length, sweep)
+				return a.sweep(cmd.Context(), cam, frames, streams, duration, sweep)
 			}
-			return a.bench(cmd.Context(), cam, shots, streams, rate, length)
+			return a.bench(cmd.Context(), cam, frames, streams, rate, duration)
 		},
 	}
 	f := cmd.Flags()
@@ -106,10 +106,10 @@ const benchHelp = "Send simulated frames from memory, and report throughput and 
 	"Exit status: 0 every frame was judged by the model and recorded, 1 an error, 2 wrong usage, 3 some\n" +
 	"frames were not judged or recorded."
 
-// loadShots reads at most n shots into memory.
-func loadShots(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
-	var shots []camera.Shot
-	for len(shots) < n {
+// loadFrames reads at most n shots into memory.
+func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
+	var frames []camera.Shot
+	for len(frames) < n {
 		shot, err := src.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			break
@@ -117,31 +117,31 @@ func loadShots(ctx context.Context, src camera.Source, n int) ([]camera.Shot, er
 		if err != nil {
 			return nil, fmt.Errorf("read images: %w", err)
 		}
-		shots = append(shots, shot)
+		frames = append(frames, shot)
 	}
-	if len(shots) == 0 {
+	if len(frames) == 0 {
 		return nil, errors.New("there is no image to send")
 	}
-	return shots, nil
+	return frames, nil
 }
 
 // memorySource yields shots in a loop for a time. The time starts with the first shot, not with connecting.
 type memorySource struct {
-	shots  []camera.Shot
-	next   int
-	length time.Duration
-	until  time.Time
+	frames   []camera.Shot
+	next     int
+	duration time.Duration
+	until    time.Time
 }
 
 func (m *memorySource) Close() error { return nil }
 
 func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
 	if m.until.IsZero() {
-		m.until = time.Now().Add(m.length)
+		m.until = time.Now().Add(m.duration)
 	} else if time.Now().After(m.until) {
 		return camera.Shot{}, io.EOF
 	}
-	shot := m.shots[m.next%len(m.shots)]
+	shot := m.frames[m.next%len(m.frames)]
 	m.next++
 	shot.Frame.Simulated = true
 	shot.Frame.Image.Data.Ref()
@@ -151,15 +151,15 @@ func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
 func (a *app) bench(
 	ctx context.Context,
 	cam cli.CameraFlags,
-	shots []camera.Shot,
+	frames []camera.Shot,
 	streams int,
 	rate float64,
-	length time.Duration,
+	duration time.Duration,
 ) error {
 	if rate == 0 && cam.Budget == 0 {
-		cam.Budget = cli.NoBudget
+		cam.Budget = cli.MaxBudget
 	}
-	sum := cli.NewTally()
+	sum := cli.NewSummary()
 	var mu sync.Mutex
 	bar := cli.Progress(-1, "bench")
 	group, ctx := errgroup.WithContext(ctx)
@@ -175,9 +175,9 @@ func (a *app) bench(
 			}
 			// Streams begin at different images, so that no two send the same one at the same time.
 			var src camera.Source = &memorySource{
-				shots:  shots,
-				next:   i * len(shots) / streams,
-				length: length,
+				frames:   frames,
+				next:     i * len(frames) / streams,
+				duration: duration,
 			}
 			if rate > 0 {
 				if src, err = camera.NewPaced(src, rate/float64(streams)); err != nil {
@@ -186,7 +186,11 @@ func (a *app) bench(
 			}
 			err = s.Run(
 				ctx,
-				cli.Stamped{Source: src, Budget: cam.Budget, Simulated: true},
+				cli.OverrideSource{
+					Source:    src,
+					Budget:    cam.Budget,
+					Simulated: true,
+				},
 				func(_ camera.Shot, o camera.Outcome) error {
 					mu.Lock()
 					defer mu.Unlock()
@@ -205,7 +209,7 @@ func (a *app) bench(
 	}
 	sum.Finish()
 	size := int64(0)
-	for _, s := range shots {
+	for _, s := range frames {
 		size += int64(s.Frame.Image.Data.Len())
 	}
 	if a.JSON {
@@ -213,7 +217,7 @@ func (a *app) bench(
 			"streams":           streams,
 			"rate":              rate,
 			"frames_per_second": float64(sum.Frames) / sum.Seconds,
-			"picture_bytes":     size / int64(len(shots)),
+			"picture_bytes":     size / int64(len(frames)),
 			"summary":           sum,
 		})
 	} else {
@@ -221,8 +225,8 @@ func (a *app) bench(
 			a.Out,
 			"%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n",
 			streams,
-			len(shots),
-			size/int64(len(shots)),
+			len(frames),
+			size/int64(len(frames)),
 			float64(sum.Frames)/sum.Seconds,
 			sum,
 		)

@@ -20,9 +20,9 @@ type plotLine struct {
 }
 
 type plotPoint struct {
-	X, Y  float64
-	Title string
-	Void  bool
+	X, Y    float64
+	Title   string
+	Invalid bool
 }
 
 // plotTick is one line of the grid.
@@ -105,7 +105,7 @@ func plotPage(w io.Writer, r Report) error {
 			line.Path += fmt.Sprintf("%s%.1f %.1f ", verb, px, py)
 			line.Points = append(
 				line.Points,
-				plotPoint{px, py, fmt.Sprintf("load %.2f: %s %.1f ms", p.Load, l.name, l.of(p)), p.Void != ""},
+				plotPoint{px, py, fmt.Sprintf("load %.2f: %s %.1f ms", p.Load, l.name, l.of(p)), p.Invalid != ""},
 			)
 		}
 		d.Lines = append(d.Lines, line)

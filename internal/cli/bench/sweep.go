@@ -64,29 +64,29 @@ func (f sweepFlags) validate(streams int) error {
 // pattern is an arrival pattern.
 type pattern struct {
 	description string
-	schedule    func(rate float64, cameras int, length time.Duration, seed uint64) (loadgen.Schedule, error)
+	schedule    func(rate float64, cameras int, duration time.Duration, seed uint64) (loadgen.Schedule, error)
 }
 
 // patterns are those of --pattern.
 func patterns() map[string]pattern {
 	each := func(together bool) func(float64, int, time.Duration, uint64) (loadgen.Schedule, error) {
-		return func(rate float64, cameras int, length time.Duration, seed uint64) (loadgen.Schedule, error) {
-			return loadgen.Cameras(cameras, rate/float64(cameras), together, length, seed)
+		return func(rate float64, cameras int, duration time.Duration, seed uint64) (loadgen.Schedule, error) {
+			return loadgen.Cameras(cameras, rate/float64(cameras), together, duration, seed)
 		}
 	}
 	return map[string]pattern{
 		"poisson": {
 			"each at random (Poisson)",
-			func(rate float64, _ int, length time.Duration, seed uint64) (loadgen.Schedule, error) {
-				return loadgen.Poisson(rate, length, seed)
+			func(rate float64, _ int, duration time.Duration, seed uint64) (loadgen.Schedule, error) {
+				return loadgen.Poisson(rate, duration, seed)
 			},
 		},
 		"cameras":  {"each camera with a period and a phase of its own", each(false)},
 		"together": {"all cameras triggered at once, with one period", each(true)},
 		"bursts": {
 			"as many at once as there are cameras, at random (Poisson)",
-			func(rate float64, cameras int, length time.Duration, seed uint64) (loadgen.Schedule, error) {
-				return loadgen.Bursts(rate, cameras, length, seed)
+			func(rate float64, cameras int, duration time.Duration, seed uint64) (loadgen.Schedule, error) {
+				return loadgen.Bursts(rate, cameras, duration, seed)
 			},
 		},
 	}
@@ -104,7 +104,7 @@ type Point struct {
 	P999     float64 `json:"p999_ms"`
 	Max      float64 `json:"max_ms"`
 	LagP99   float64 `json:"generator_lag_p99_ms"`
-	Void     string  `json:"void,omitempty"` // why the point is invalid
+	Invalid  string  `json:"void,omitempty"` // why the point is invalid
 }
 
 // Report is a whole sweep.
@@ -123,9 +123,9 @@ type Report struct {
 func (a *app) sweep(
 	ctx context.Context,
 	cam cli.CameraFlags,
-	shots []camera.Shot,
+	frames []camera.Shot,
 	streams int,
-	length time.Duration,
+	duration time.Duration,
 	f sweepFlags,
 ) error {
 	addr := a.Addr
@@ -133,14 +133,14 @@ func (a *app) sweep(
 		addr = cam.Nodes[0]
 	}
 	c, err := loadgen.Dial(ctx, loadgen.Config{
-		Addr:        addr,
-		Recipe:      cam.Recipe,
-		Line:        cam.Line,
-		Station:     cam.Station,
-		Camera:      cam.Camera,
-		Streams:     streams,
-		Apart:       true,
-		DialOptions: a.Options,
+		Addr:          addr,
+		Recipe:        cam.Recipe,
+		Line:          cam.Line,
+		Station:       cam.Station,
+		Camera:        cam.Camera,
+		Streams:       streams,
+		SeparateConns: true,
+		DialOptions:   a.Options,
 	})
 	if err != nil {
 		return fmt.Errorf(
@@ -158,15 +158,15 @@ func (a *app) sweep(
 		Budget:  loadgen.Milliseconds(cam.Budget),
 	}
 	options := loadgen.Options{Simulated: true, Budget: cam.Budget}
-	for _, s := range shots {
-		options.Pictures = append(options.Pictures, s.Frame)
-		report.Bytes += int64(s.Frame.Image.Data.Len()) / int64(len(shots))
+	for _, s := range frames {
+		options.Frames = append(options.Frames, s.Frame)
+		report.Bytes += int64(s.Frame.Image.Data.Len()) / int64(len(frames))
 	}
 	bar := cli.Progress(1+len(f.loads), "bench")
 	shares := []float64{0} // the rate as it was given
 	if len(f.loads) > 0 {
 		shares = f.loads
-		if report.Capacity, report.Warning, err = capacity(ctx, c, length, options); err != nil {
+		if report.Capacity, report.Warning, err = measureCapacity(ctx, c, duration, options); err != nil {
 			return err
 		}
 		_ = bar.Add(1)
@@ -176,15 +176,15 @@ func (a *app) sweep(
 		if share > 0 {
 			rate = share * report.Capacity
 		}
-		table, err := patterns()[report.Pattern].schedule(rate, streams, length, f.seed+uint64(i))
+		schedule, err := patterns()[report.Pattern].schedule(rate, streams, duration, f.seed+uint64(i))
 		if err != nil {
 			return err
 		}
-		out, err := c.Open(ctx, table, options)
+		out, err := c.RunOpenLoop(ctx, schedule, options)
 		if err != nil {
 			return err
 		}
-		report.Points = append(report.Points, pointOf(share, rate, out))
+		report.Points = append(report.Points, newPoint(share, rate, out))
 		_ = bar.Add(1)
 	}
 	_ = bar.Finish()
@@ -196,26 +196,26 @@ func (a *app) sweep(
 	if err := a.printSweep(report, f.plot); err != nil {
 		return err
 	}
-	return report.verdict()
+	return report.check()
 }
 
 // maxUnjudgedShare is the share of frames that the model may leave unjudged in a run that is to find the capacity.
 const maxUnjudgedShare = 0.02
 
-// capacity measures model answers per second with every credit in use. It warns if answers by rules or the fallback
-// made the figure too low.
-func capacity(
+// measureCapacity measures model answers per second with every credit in use. It warns if answers by rules or the
+// fallback made the figure too low.
+func measureCapacity(
 	ctx context.Context,
 	c *loadgen.Client,
-	length time.Duration,
+	duration time.Duration,
 	o loadgen.Options,
 ) (rate float64, warning string, err error) {
-	o.Budget = cli.NoBudget                               // in a closed loop frames wait for each other
-	o.Patience = 2 * time.Minute                          // drain the queue before the next step
-	if _, err := c.Closed(ctx, length/4, o); err != nil { // warm
+	o.Budget = cli.MaxBudget                                       // in a closed loop frames wait for each other
+	o.DrainTimeout = 2 * time.Minute                               // drain the queue before the next step
+	if _, err := c.RunClosedLoop(ctx, duration/4, o); err != nil { // warm
 		return 0, "", err
 	}
-	out, err := c.Closed(ctx, length, o)
+	out, err := c.RunClosedLoop(ctx, duration, o)
 	if err != nil {
 		return 0, "", err
 	}
@@ -225,10 +225,10 @@ func capacity(
 			"%d of %d frames were not judged by the model (%s)",
 			refused,
 			r.Frames,
-			cli.CountNames(reasons(out)),
+			cli.CountNames(unjudgedReasons(out)),
 		)
 	}
-	if rate = loadgen.Throughput(out, length/10, length); rate == 0 {
+	if rate = loadgen.Throughput(out, duration/10, duration); rate == 0 {
 		return 0, "", fmt.Errorf(
 			"%w: the capacity cannot be measured: %s: give more --seconds, or see 'assay recipes' and 'assay status'",
 			inspection.ErrNotReady,
@@ -238,8 +238,8 @@ func capacity(
 	return rate, warning, nil
 }
 
-// reasons are those of frames that no model judged.
-func reasons(out []loadgen.Outcome) (all []string) {
+// unjudgedReasons are those of frames that no model judged.
+func unjudgedReasons(out []loadgen.Outcome) (all []string) {
 	for _, o := range out {
 		switch {
 		case !o.Answered:
@@ -259,14 +259,14 @@ func (p Point) name() string {
 	return fmt.Sprintf("load %.2f", p.Load)
 }
 
-func pointOf(share, rate float64, out []loadgen.Outcome) Point {
+func newPoint(share, rate float64, out []loadgen.Outcome) Point {
 	r := loadgen.NewReport(out)
 	p := Point{
 		Load:    share,
 		Offered: rate,
 		Frames:  r.Frames,
 		Goodput: r.Goodput(),
-		Void:    r.Void(),
+		Invalid: r.InvalidReason(),
 		P50:     loadgen.Milliseconds(r.P50),
 		P99:     loadgen.Milliseconds(r.P99),
 		P999:    loadgen.Milliseconds(r.P999),
@@ -290,13 +290,13 @@ func (a *app) printSweep(r Report, plot string) error {
 		a.Out,
 		"%d cameras, recipe %s, images of %d bytes on average.\n\n",
 		r.Streams,
-		cli.Dash(r.Recipe),
+		cli.OrDash(r.Recipe),
 		r.Bytes,
 	)
 	if r.Warning != "" {
 		fmt.Fprintf(a.Out, "The capacity is too low, and so is every load: %s.\n\n", r.Warning)
 	}
-	err := a.Table(
+	err := a.PrintTable(
 		"LOAD\tFRAMES/S\tFRAMES\tJUDGED IN TIME\tP50 MS\tP99 MS\tP99.9 MS\tMAX MS\tLAG P99 MS\t",
 		func(w io.Writer) {
 			for _, p := range r.Points {
@@ -304,7 +304,7 @@ func (a *app) printSweep(r Report, plot string) error {
 				if p.Load > 0 {
 					share = fmt.Sprintf("%.2f", p.Load)
 				}
-				if p.Void != "" {
+				if p.Invalid != "" {
 					note = "VOID"
 				}
 				fmt.Fprintf(
@@ -330,8 +330,8 @@ func (a *app) printSweep(r Report, plot string) error {
 		patterns()[r.Pattern].description,
 	)
 	for _, p := range r.Points {
-		if p.Void != "" {
-			fmt.Fprintf(a.Out, "%s is void: %s\n", p.name(), p.Void)
+		if p.Invalid != "" {
+			fmt.Fprintf(a.Out, "%s is void: %s\n", p.name(), p.Invalid)
 		}
 	}
 	if plot != "" {
@@ -340,16 +340,16 @@ func (a *app) printSweep(r Report, plot string) error {
 	return err
 }
 
-// verdict fails if the capacity is too low, a point is void, over 1 % of frames were late at up to half load, or any
+// check fails if the capacity is too low, a point is void, over 1 % of frames were late at up to half load, or any
 // frame was late at a fixed rate.
-func (r Report) verdict() error {
+func (r Report) check() error {
 	var bad []string
 	if r.Warning != "" {
 		bad = append(bad, "the capacity is too low: "+r.Warning)
 	}
 	for _, p := range r.Points {
 		switch {
-		case p.Void != "":
+		case p.Invalid != "":
 			bad = append(bad, p.name()+" is void")
 		case p.Load == 0 && p.Goodput < 1, p.Load <= 0.5 && p.Goodput < 0.99:
 			bad = append(bad, fmt.Sprintf("at %s only %.4f of the frames were judged in time", p.name(), p.Goodput))

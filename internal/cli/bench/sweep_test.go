@@ -22,13 +22,13 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
-	const rate, cameras, length = 60.0, 6, 20 * time.Second
+func TestPatternsProduceTheirSchedules(t *testing.T) {
+	const rate, cameras, duration = 60.0, 6, 20 * time.Second
 	for name, want := range map[string]struct {
 		most    int  // frames due at one time
 		streams bool // each camera has its own
 	}{"poisson": {1, false}, "cameras": {1, true}, "together": {6, true}, "bursts": {6, false}} {
-		s, err := patterns()[name].schedule(rate, cameras, length, 1)
+		s, err := patterns()[name].schedule(rate, cameras, duration, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,13 +56,13 @@ func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 	}
 }
 
-func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
+func TestPlotIsSelfContainedAndShowsEveryPoint(t *testing.T) {
 	var page strings.Builder
 	r := Report{
 		Recipe:   "<casting>",
 		Capacity: 100,
 		Points: []Point{
-			{Load: 0.1, P50: 9, P99: 20}, {Load: 0.9, P50: 15, P99: 300, Void: "late"}, {Load: 1, P50: 0, P99: 0},
+			{Load: 0.1, P50: 9, P99: 20}, {Load: 0.9, P50: 15, P99: 300, Invalid: "late"}, {Load: 1, P50: 0, P99: 0},
 		},
 	}
 	if err := plotPage(&page, r); err != nil {
@@ -101,24 +101,24 @@ func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
 		!strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
 		t.Errorf("a sweep without points and with a warning: %v\n%s", err, page.String())
 	}
-	if err := (Report{Warning: "3 refused"}).verdict(); err == nil || !strings.Contains(err.Error(), "3 refused") {
+	if err := (Report{Warning: "3 refused"}).check(); err == nil || !strings.Contains(err.Error(), "3 refused") {
 		t.Errorf("a capacity that is too low ends with %v", err)
 	}
 }
 
-func TestReasonsAreOfFramesThatNoModelJudged(t *testing.T) {
+func TestUnjudgedReasons(t *testing.T) {
 	out := []loadgen.Outcome{
 		{Answered: true, Judged: true},
 		{Answered: true, Reason: "DEADLINE"},
 		{},
 		{Answered: true, Reason: "DEADLINE"},
 	}
-	if got, want := cli.CountNames(reasons(out)), "2 DEADLINE, 1 without an answer"; got != want {
+	if got, want := cli.CountNames(unjudgedReasons(out)), "2 DEADLINE, 1 without an answer"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestSweepPointCountsWhatCameInTime(t *testing.T) {
+func TestNewPointCountsAnswersWithinBudget(t *testing.T) {
 	out := []loadgen.Outcome{
 		{
 			Budget:   50 * time.Millisecond,
@@ -136,31 +136,31 @@ func TestSweepPointCountsWhatCameInTime(t *testing.T) {
 			Correct:  true,
 		},
 	}
-	p := pointOf(0.5, 2, out)
+	p := newPoint(0.5, 2, out)
 	if p.Goodput != 0.5 || p.Frames != 2 || p.Answered != 2 || p.P50 != 10 || p.Max != 100 {
 		t.Errorf("%+v: want half in time, 2 judged a second, 10 and 100 ms", p)
 	}
-	if err := (Report{Points: []Point{p}}).verdict(); err == nil {
+	if err := (Report{Points: []Point{p}}).check(); err == nil {
 		t.Error("a node that misses half of its frames at half its capacity is well")
 	}
-	for goodput, well := range map[float64]bool{1: true, 0.995: false} {
-		if err := (Report{Points: []Point{{Offered: 20, Goodput: goodput}}}).verdict(); (err == nil) != well {
-			t.Errorf("goodput %v at a rate that was asked for: %v, want well %v", goodput, err, well)
+	for goodput, ok := range map[float64]bool{1: true, 0.995: false} {
+		if err := (Report{Points: []Point{{Offered: 20, Goodput: goodput}}}).check(); (err == nil) != ok {
+			t.Errorf("goodput %v at a rate that was asked for: %v, want well %v", goodput, err, ok)
 		}
 	}
 }
 
-// refusing is a node that answers each frame at once: by the model where the frame's budget is at least enough and its
+// fakeNode is a node that answers each frame at once: by the model where the frame's budget is at least enough and its
 // seq is no multiple of every, else by the fallback.
-type refusing struct {
+type fakeNode struct {
 	assayv1.UnimplementedInspectionServiceServer
-	enough time.Duration
-	every  uint64
-	budget time.Duration // of its recipe "hasty"
+	minBudget   time.Duration
+	rejectEvery uint64
+	budget      time.Duration // of its recipe "hasty"
 }
 
 // serve starts it and returns its address.
-func (n refusing) serve(t *testing.T) string {
+func (n fakeNode) serve(t *testing.T) string {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -177,7 +177,7 @@ func (n refusing) serve(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]) error {
+func (n fakeNode) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]) error {
 	for {
 		var up proto.Upstream
 		if err := rpc.RecvMsg(&up); err != nil {
@@ -211,7 +211,7 @@ func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 			}
 		case header != nil:
 			j := inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel}
-			if header.GetBudget().AsDuration() < n.enough || header.GetSeq()%n.every == 0 {
+			if header.GetBudget().AsDuration() < n.minBudget || header.GetSeq()%n.rejectEvery == 0 {
 				j = inspection.Judgement{
 					Verdict: inspection.Review,
 					Source:  inspection.SourceFallback,
@@ -230,16 +230,16 @@ func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 
 // The capacity is what the model judges: frames are given all the time they need, and where a node refuses some all the
 // same the report says so.
-func TestCapacityIsOfFramesThatTheModelJudged(t *testing.T) {
+func TestMeasureCapacityCountsOnlyModelAnswers(t *testing.T) {
 	for _, c := range []struct {
 		name          string
-		node          refusing
+		node          fakeNode
 		warning, want string // parts of the warning and of the error; "": none
 	}{
-		{"a recipe with a short budget", refusing{enough: time.Minute, every: math.MaxUint64}, "", ""},
-		{"one of 100 refused", refusing{every: 100}, "", ""},
-		{"one of 10 refused", refusing{every: 10}, "DEADLINE", ""},
-		{"all refused", refusing{every: 1}, "", "DEADLINE"},
+		{"a recipe with a short budget", fakeNode{minBudget: time.Minute, rejectEvery: math.MaxUint64}, "", ""},
+		{"one of 100 refused", fakeNode{rejectEvery: 100}, "", ""},
+		{"one of 10 refused", fakeNode{rejectEvery: 10}, "DEADLINE", ""},
+		{"all refused", fakeNode{rejectEvery: 1}, "", "DEADLINE"},
 	} {
 		client, err := loadgen.Dial(
 			t.Context(),
@@ -248,14 +248,14 @@ func TestCapacityIsOfFramesThatTheModelJudged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		picture := inspection.Frame{
+		frame := inspection.Frame{
 			Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("x"))},
 		}
-		rate, warning, err := capacity(
+		rate, warning, err := measureCapacity(
 			t.Context(),
 			client,
 			100*time.Millisecond,
-			loadgen.Options{Pictures: []inspection.Frame{picture}},
+			loadgen.Options{Frames: []inspection.Frame{frame}},
 		)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) ||
 			err == nil && rate <= 0 {
@@ -272,8 +272,8 @@ func TestCapacityIsOfFramesThatTheModelJudged(t *testing.T) {
 
 // Frames that wait for each other in a closed loop have the time for it, whatever the recipe's budget; a budget that
 // was asked for, and the recipe's at a rate, hold.
-func TestBenchWithoutARateHasNoHurry(t *testing.T) {
-	addr := refusing{enough: time.Minute, every: math.MaxUint64, budget: 30 * time.Millisecond}.serve(t)
+func TestClosedLoopBenchIgnoresRecipeBudget(t *testing.T) {
+	addr := fakeNode{minBudget: time.Minute, rejectEvery: math.MaxUint64, budget: 30 * time.Millisecond}.serve(t)
 	for _, c := range []struct {
 		flags  []string
 		status int
@@ -297,7 +297,7 @@ func TestBenchWithoutARateHasNoHurry(t *testing.T) {
 		} else if errs != nil {
 			t.Fatal(errs)
 		}
-		var r struct{ Summary cli.Tally }
+		var r struct{ Summary cli.Summary }
 		if err := json.Unmarshal([]byte(out.String()), &r); err != nil {
 			t.Fatalf("%v: %v in %s", c.flags, err, &out)
 		}

@@ -51,7 +51,7 @@ func Command(app *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows := configured(cmd.Context(), cfg)
+			rows := configuredCameras(cmd.Context(), cfg)
 			if !noDiscovery {
 				rows = merge(rows, cfg, discover())
 			}
@@ -89,19 +89,19 @@ func discover() []agent.Found {
 	return found
 }
 
-// running returns the status of the agent that runs cfg's file. Without a file, any agent counts.
-func running(ctx context.Context, cfg *agent.Config) (agent.Status, bool) {
+// agentStatus returns the status of the agent that runs cfg's file. Without a file, any agent counts.
+func agentStatus(ctx context.Context, cfg *agent.Config) (agent.Status, bool) {
 	status, err := livepage.FetchStatus(ctx, cfg.Listen)
-	ours, _ := os.Stat(cfg.File)
-	its, _ := os.Stat(status.File)
-	if err != nil || cfg.File != "" && !os.SameFile(ours, its) {
+	configFile, _ := os.Stat(cfg.File)
+	agentFile, _ := os.Stat(status.File)
+	if err != nil || cfg.File != "" && !os.SameFile(configFile, agentFile) {
 		return agent.Status{}, false
 	}
 	return status, true
 }
 
-func configured(ctx context.Context, cfg *agent.Config) (rows []agent.CameraStatus) {
-	if status, ok := running(ctx, cfg); ok {
+func configuredCameras(ctx context.Context, cfg *agent.Config) (rows []agent.CameraStatus) {
+	if status, ok := agentStatus(ctx, cfg); ok {
 		if status.Problem != "" {
 			fmt.Fprintln(os.Stderr, "assay:", cli.OneLine(status.Problem))
 		}
@@ -147,7 +147,7 @@ func (c *command) printList(rows []agent.CameraStatus) error {
 		)
 		return nil
 	}
-	err := c.Table("NAME\tMODEL\tSERIAL\tADDRESS\tSTATE\tFRAMES/S\tLOST", func(w io.Writer) {
+	err := c.PrintTable("NAME\tMODEL\tSERIAL\tADDRESS\tSTATE\tFRAMES/S\tLOST", func(w io.Writer) {
 		for _, r := range rows {
 			rate, lost := "", ""
 			if r.Session != "" {
@@ -171,7 +171,7 @@ func (c *command) printList(rows []agent.CameraStatus) error {
 
 func printRow(w io.Writer, cells ...string) {
 	for i, cell := range cells {
-		cells[i] = cli.Dash(cli.OneLine(cell))
+		cells[i] = cli.OrDash(cli.OneLine(cell))
 	}
 	fmt.Fprintln(w, strings.Join(cells, "\t"))
 }
@@ -214,14 +214,14 @@ func (c *command) showCommand() *cobra.Command {
 	}
 }
 
-func (c *command) show(device, word string) error {
+func (c *command) show(device, filter string) error {
 	features, err := genicam.Features(device)
 	if err != nil {
 		return err
 	}
 	var rows []map[string]string
 	for _, f := range features {
-		if strings.Contains(strings.ToLower(f.Category+" "+f.Name), strings.ToLower(word)) {
+		if strings.Contains(strings.ToLower(f.Category+" "+f.Name), strings.ToLower(filter)) {
 			rows = append(rows, map[string]string{
 				"category": f.Category,
 				"name":     f.Name,
@@ -236,7 +236,7 @@ func (c *command) show(device, word string) error {
 	if c.JSON {
 		return printJSON(c.App, rows)
 	}
-	return c.Table("FEATURE\tVALUE\tUNIT\tACCESS\tRANGE", func(w io.Writer) {
+	return c.PrintTable("FEATURE\tVALUE\tUNIT\tACCESS\tRANGE", func(w io.Writer) {
 		for _, f := range rows {
 			printRow(w, f["name"], f["value"], f["unit"], f["access"], f["range"])
 		}

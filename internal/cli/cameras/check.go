@@ -33,7 +33,7 @@ func (c *command) checkCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if wait <= 0 || wait > cli.NoBudget {
+			if wait <= 0 || wait > cli.MaxBudget {
 				return fmt.Errorf("%w: --wait is %v: give a positive time of up to 1h", usage.Err, wait)
 			}
 			for _, name := range names {
@@ -54,7 +54,7 @@ func (c *command) checkCommand() *cobra.Command {
 
 // check tries all cameras at once, as they will run: they share the network.
 func (c *command) check(ctx context.Context, cfg *agent.Config, wait time.Duration) []agent.Finding {
-	status, _ := running(ctx, cfg)
+	status, _ := agentStatus(ctx, cfg)
 	findings := make([][]agent.Finding, len(cfg.Cameras))
 	var work sync.WaitGroup
 	for i, cam := range cfg.Cameras {
@@ -78,7 +78,7 @@ func (c *command) report(findings []agent.Finding) (err error) {
 	if c.JSON {
 		err = printJSON(c.App, findings)
 	} else {
-		err = c.Table("CAMERA\tRESULT\tDETAIL", func(w io.Writer) {
+		err = c.PrintTable("CAMERA\tRESULT\tDETAIL", func(w io.Writer) {
 			for _, f := range findings {
 				for line := range strings.SplitSeq(f.Text, "\n") {
 					printRow(w, f.Camera, string(f.Level), line)

@@ -30,18 +30,18 @@ func defocus(im inspection.Image) (inspection.Image, error) {
 			data = append(data, []byte{byte(c.R >> 8), byte(c.G >> 8), byte(c.B >> 8)}[:channels]...)
 		}
 		for c := range channels {
-			smooth(data[y*out.Stride+c:], out.Width, channels, radius)
+			boxBlur(data[y*out.Stride+c:], out.Width, channels, radius)
 		}
 	}
 	for column := range out.Stride {
-		smooth(data[column:], out.Height, out.Stride, radius)
+		boxBlur(data[column:], out.Height, out.Stride, radius)
 	}
 	out.Data = inspection.NewBuffer(nil, data)
 	return out, nil
 }
 
-// smooth replaces n samples, step bytes apart, by their moving average.
-func smooth(data []byte, n, step, radius int) {
+// boxBlur replaces n samples, step bytes apart, by their moving average.
+func boxBlur(data []byte, n, step, radius int) {
 	sums := make([]int, n+1)
 	for i := range n {
 		sums[i+1] = sums[i] + int(data[i*step])

@@ -19,14 +19,14 @@ import (
 //go:embed cameras.yaml.tmpl
 var fileTemplate string
 
-// draft is what goes into a new file.
-type draft struct {
+// newConfig is what goes into a new file.
+type newConfig struct {
 	Credential, Node, Line, Station, Recipe string
 	Cameras                                 []agent.Found
 }
 
 func (c *command) initCommand() *cobra.Command {
-	var d draft
+	var d newConfig
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "init",
@@ -57,7 +57,7 @@ func (c *command) initCommand() *cobra.Command {
 	return cmd
 }
 
-func (d *draft) chooseNode(cmd *cobra.Command) error {
+func (d *newConfig) chooseNode(cmd *cobra.Command) error {
 	file := cmp.Or(cmd.Flag("as").Value.String(), os.Getenv("ASSAY_CREDENTIAL"))
 	if addr := cmd.Flag("addr"); addr.Changed || file == "" {
 		d.Node = addr.DefValue // not the admin's socket, which a service may not open
@@ -83,7 +83,7 @@ func (d *draft) chooseNode(cmd *cobra.Command) error {
 
 // add names the cameras. One that is in use probably belongs to another station, which would lose it at its next
 // restart.
-func (d *draft) add(found []agent.Found) {
+func (d *newConfig) add(found []agent.Found) {
 	taken := map[string]bool{}
 	for _, f := range found {
 		if f.Model = cli.OneLine(f.Model); f.Busy {
@@ -98,7 +98,7 @@ func (d *draft) add(found []agent.Found) {
 	}
 }
 
-func (c *command) write(d draft) error {
+func (c *command) write(d newConfig) error {
 	var text bytes.Buffer
 	if err := template.Must(template.New("").Parse(fileTemplate)).Execute(&text, d); err != nil {
 		return err

@@ -54,8 +54,8 @@ func (c *command) run(ctx context.Context, log *slog.Logger) error {
 		return err
 	}
 	a := agent.New(cfg, c.client(), log)
-	unhook := onHangup(a.Reload)
-	defer unhook()
+	stopReloads := onHangup(a.Reload)
+	defer stopReloads()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(a)
 	metrics := http.NewServeMux()

@@ -29,8 +29,8 @@ func Register(a *cli.App, root *cobra.Command, timeout time.Duration) {
 	completer{a, timeout}.register(root)
 }
 
-// A nameSource asks a node for the names that may be typed.
-type nameSource func(context.Context, grpc.ClientConnInterface) ([]string, error)
+// A nameLister asks a node for the names that may be typed.
+type nameLister func(context.Context, grpc.ClientConnInterface) ([]string, error)
 
 func recipeNames(ctx context.Context, conn grpc.ClientConnInterface) (names []string, _ error) {
 	list, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
@@ -40,7 +40,7 @@ func recipeNames(ctx context.Context, conn grpc.ClientConnInterface) (names []st
 	return names, err
 }
 
-func modelNames(forms ...func(*assayv1.ModelRef) string) nameSource {
+func modelNames(forms ...func(*assayv1.ModelRef) string) nameLister {
 	return func(ctx context.Context, conn grpc.ClientConnInterface) (names []string, _ error) {
 		list, err := assayv1.NewModelServiceClient(conn).ListModels(ctx, &assayv1.ListModelsRequest{})
 		for _, m := range list.GetModels() {
@@ -57,15 +57,15 @@ func (c completer) register(cmd *cobra.Command) {
 	name := (*assayv1.ModelRef).GetName
 	version := (*assayv1.ModelRef).GetVersion
 	both := func(m *assayv1.ModelRef) string { return name(m) + "@" + version(m) }
-	flags := map[string]nameSource{
+	flags := map[string]nameLister{
 		"recipe":        recipeNames,
 		"model":         modelNames(name),
 		"model-version": modelNames(version),
 	}
 	for flag, source := range flags {
-		_ = cmd.RegisterFlagCompletionFunc(flag, c.completion(source)) // fails if cmd has no such flag
+		_ = cmd.RegisterFlagCompletionFunc(flag, c.completionFunc(source)) // fails if cmd has no such flag
 	}
-	arguments := map[string]nameSource{
+	arguments := map[string]nameLister{
 		"assay recipes":         recipeNames,
 		"assay thresholds":      recipeNames,
 		"assay models":          modelNames(name, both),
@@ -76,11 +76,11 @@ func (c completer) register(cmd *cobra.Command) {
 		"assay models history":  modelNames(name),
 	}
 	if source, ok := arguments[cmd.CommandPath()]; ok {
-		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) > 0 {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
-			return c.completion(source)(cmd, args, typed)
+			return c.completionFunc(source)(cmd, args, prefix)
 		}
 	}
 	for _, sub := range cmd.Commands() {
@@ -88,21 +88,21 @@ func (c completer) register(cmd *cobra.Command) {
 	}
 }
 
-func (c completer) completion(source nameSource) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+func (c completer) completionFunc(source nameLister) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		names, err := c.fetchNames(cmd, source)
 		if err != nil {
 			cobra.CompDebugln(err.Error(), false)
 		}
 		names = slices.DeleteFunc(names, func(name string) bool {
-			return !strings.HasPrefix(name, typed)
+			return !strings.HasPrefix(name, prefix)
 		})
 		slices.Sort(names)
 		return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-func (c completer) fetchNames(cmd *cobra.Command, source nameSource) ([]string, error) {
+func (c completer) fetchNames(cmd *cobra.Command, source nameLister) ([]string, error) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), c.timeout)
 	defer cancel()
 	// Cobra parses --addr and --as only after the hook that chooses the node.

@@ -38,16 +38,16 @@ func Command(a *cli.App) *cobra.Command {
 					return err
 				}
 				if _, err := client.Replay(ctx, &assayv1.ReplayRequest{Name: replay, From: at}); err != nil {
-					return a.Explain("send again", err)
+					return a.WrapError("send again", err)
 				}
 				fmt.Fprintf(a.Out, "Parts since %s are sent to %s again.\n", from, replay)
 				return nil
 			}
 			resp, err := client.ListDeliveries(ctx, &assayv1.ListDeliveriesRequest{})
 			if err != nil {
-				return a.Explain("list deliveries", err)
+				return a.WrapError("list deliveries", err)
 			}
-			return listDeliveries(a, resp)
+			return printDeliveries(a, resp)
 		},
 	}
 	cmd.Flags().StringVar(&replay, "replay", "", "send parts to this consumer again")
@@ -55,7 +55,7 @@ func Command(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-func listDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
+func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	if a.JSON {
 		for _, d := range resp.GetDeliveries() {
 			if err := a.PrintProto(d); err != nil {
@@ -75,7 +75,7 @@ func listDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	for _, d := range resp.GetDeliveries() {
 		state := "ok"
 		if d.GetFailingSince() != nil {
-			state = fmt.Sprintf("failing since %s: %s", cli.Timestamp(d.GetFailingSince()), d.GetLastError())
+			state = fmt.Sprintf("failing since %s: %s", cli.FormatTimestamp(d.GetFailingSince()), d.GetLastError())
 		}
 		cells = append(
 			cells,
@@ -88,7 +88,7 @@ func listDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 			{Name: "BEHIND"},
 			{Name: "REFUSED"},
 			{Name: "URL"},
-			{Name: "STATE", Width: cli.LastColumn},
+			{Name: "STATE", Width: cli.LastColumnWidth},
 		},
 		cells,
 	); err != nil {
@@ -102,8 +102,8 @@ func listDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 				d.GetName(),
 				r.GetId(),
 				r.GetRevision(),
-				cli.Timestamp(r.GetAt()),
-				cli.Plain(r.GetError()),
+				cli.FormatTimestamp(r.GetAt()),
+				cli.Sanitize(r.GetError()),
 			)
 		}
 	}

@@ -20,8 +20,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxEvent bounds what a receiver reads of one message.
-const maxEvent = 4 << 20
+// maxMessageBytes bounds what a receiver reads of one message.
+const maxMessageBytes = 4 << 20
 
 // ReceiveCommand returns "assay receive".
 func ReceiveCommand(a *cli.App) *cobra.Command {
@@ -73,7 +73,7 @@ func printPart(a *cli.App, id string, p *assayv1.Part) error {
 		a.Out,
 		"%s  %s %s  %s/%s run %d: %s\n",
 		id,
-		cli.Dash(cli.Plain(p.GetSerial())),
+		cli.OrDash(cli.Sanitize(p.GetSerial())),
 		cli.VerdictName(p.GetVerdict()),
 		p.GetLine(),
 		p.GetStation(),
@@ -94,9 +94,9 @@ func printAlarm(a *cli.App, m *assayv1.Alarm) error {
 		m.GetId(),
 		m.GetKind(),
 		m.GetState(),
-		cli.Dash(m.GetLine()),
-		cli.Dash(m.GetStation()),
-		cli.Plain(m.GetMessage()),
+		cli.OrDash(m.GetLine()),
+		cli.OrDash(m.GetStation()),
+		cli.Sanitize(m.GetMessage()),
 	)
 	return err
 }
@@ -106,14 +106,14 @@ func Receive(
 	ctx context.Context,
 	lis net.Listener,
 	secrets [][]byte,
-	take func(id string, p *assayv1.Part) error,
-	alarm func(*assayv1.Alarm) error,
+	onPart func(id string, p *assayv1.Part) error,
+	onAlarm func(*assayv1.Alarm) error,
 ) error {
 	srv := &http.Server{
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       time.Minute,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxEvent))
+			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxMessageBytes))
 			if err == nil {
 				err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)
 			}
@@ -126,9 +126,9 @@ func Receive(
 			read := protojson.UnmarshalOptions{DiscardUnknown: true}
 			p := &assayv1.Part{}
 			m := &assayv1.Alarm{}
-			handle := func() error { return take(r.Header.Get(proto.WebhookID), p) }
+			handle := func() error { return onPart(r.Header.Get(proto.WebhookID), p) }
 			if r.Header.Get("Assay-Event") == "alarm" {
-				handle = func() error { return alarm(m) }
+				handle = func() error { return onAlarm(m) }
 				err = read.Unmarshal(body, m)
 			} else {
 				err = read.Unmarshal(body, p)

@@ -32,11 +32,11 @@ const (
 	FrameTimeout = 5 * time.Minute
 )
 
-// demoFound is the share of planted defects that must be found for the demo to succeed.
-const demoFound = 0.8
+// minRecall is the share of planted defects that must be found for the demo to succeed.
+const minRecall = 0.8
 
-// demoIoU is the overlap above which a defect counts as found, as for the real data that the model was trained on.
-const demoIoU = 0.33
+// matchIoU is the overlap above which a defect counts as found, as for the real data that the model was trained on.
+const matchIoU = 0.33
 
 // Command returns "assay demo".
 func Command(a *cli.App) *cobra.Command {
@@ -79,20 +79,20 @@ func Command(a *cli.App) *cobra.Command {
 }
 
 // runLine sends boards to one node.
-func runLine(ctx context.Context, a *cli.App, d Options) error {
-	source, err := synthetic.NewSource(demoSource(d))
+func runLine(ctx context.Context, a *cli.App, opts Options) error {
+	source, err := synthetic.NewSource(demoSource(opts))
 	if err != nil {
 		return fmt.Errorf("--boards: %w", err)
 	}
 	defer source.Close()
-	if err := WriteRecipe(filepath.Join(d.Dir, "recipes"), source.Series()); err != nil {
+	if err := WriteRecipe(filepath.Join(opts.Dir, "recipes"), source.Series()); err != nil {
 		return err
 	}
 	program, err := childnode.Program()
 	if err != nil {
 		return err
 	}
-	node, err := childnode.Start(ctx, program, d.Dir, ReportWaiting)
+	node, err := childnode.Start(ctx, program, opts.Dir, ReportWaiting)
 	if err != nil {
 		return err
 	}
@@ -102,29 +102,29 @@ func runLine(ctx context.Context, a *cli.App, d Options) error {
 		a.Out,
 		"A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n",
 		node.GRPC,
-		d.Boards,
+		opts.Boards,
 		source.Series().Products(),
 	)
 	verdict, err := streamBoards(ctx, a, source)
 	if err != nil {
 		return err
 	}
-	if d.Stay == 0 {
-		printFinalHints(a, "demo", d.Dir, d.keepDir)
+	if opts.Stay == 0 {
+		printFinalHints(a, "demo", opts.Dir, opts.keepDir)
 		return verdict
 	}
-	printLiveHints(a, node, d.Dir, "demo-board")
-	if !d.faulty {
+	printLiveHints(a, node, opts.Dir, "demo-board")
+	if !opts.faulty {
 		fmt.Fprintf(
 			a.Out,
 			"Two stations go on, and a simulated operator reviews three of four called boards. The line's figures:\n"+
 				"  http://%s/#line\n",
 			node.HTTP,
 		)
-		stopProducing := keepProducing(ctx, a, d)
+		stopProducing := startProduction(ctx, a, opts)
 		defer stopProducing()
 	}
-	Wait(ctx, d.Stay)
+	Wait(ctx, opts.Stay)
 	return verdict
 }
 
@@ -151,42 +151,46 @@ func streamBoards(ctx context.Context, a *cli.App, source *synthetic.Source) (fa
 		cli.Column{Name: "SERIAL", Width: 11},
 		cli.Column{Name: "VERDICT", Width: 12},
 		cli.Column{Name: "MS", Width: 8},
-		cli.Column{Name: cli.WhyColumn, Width: called},
-		cli.Column{Name: "TRUTH", Width: cli.LastColumn},
+		cli.Column{Name: cli.ReasonColumn, Width: called},
+		cli.Column{Name: "TRUTH", Width: cli.LastColumnWidth},
 	)
-	if err := rows.Header(); err != nil {
+	if err := rows.PrintHeader(); err != nil {
 		return nil, err
 	}
-	sum := cli.NewTally()
-	score := demoScore{}
-	err = s.Run(ctx, cli.Stamped{Source: source, Budget: FrameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
-		truth, _ := source.Truth(o.Frame.Serial)
-		marks := source.Marks(o.Frame.Serial)
-		sum.Add(o)
-		score.add(truth, marks, o)
-		names := make([]string, len(truth))
-		for i, d := range truth {
-			names[i] = d.Class
-		}
-		var found []string
-		if o.Answer != nil {
-			found = cli.Classes(o.Answer.Judgement.Called())
-		}
-		return rows.Row(
-			o.Frame.Serial,
-			o.Verdict.String(),
-			cli.Milliseconds(o.Latency),
-			cli.VerdictSummary(cli.ByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)),
-			truthText(names, len(marks)),
-		)
-	})
+	sum := cli.NewSummary()
+	score := groundTruthScore{}
+	err = s.Run(
+		ctx,
+		cli.OverrideSource{Source: source, Budget: FrameTimeout},
+		func(_ camera.Shot, o camera.Outcome) error {
+			truth, _ := source.Truth(o.Frame.Serial)
+			marks := source.Marks(o.Frame.Serial)
+			sum.Add(o)
+			score.add(truth, marks, o)
+			names := make([]string, len(truth))
+			for i, d := range truth {
+				names[i] = d.Class
+			}
+			var found []string
+			if o.Answer != nil {
+				found = cli.Classes(o.Answer.Judgement.Called())
+			}
+			return rows.PrintRow(
+				o.Frame.Serial,
+				o.Verdict.String(),
+				cli.FormatMillis(o.Latency),
+				cli.VerdictSummary(cli.JudgedByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)),
+				truthText(names, len(marks)),
+			)
+		},
+	)
 	if err := errors.Join(err, cli.CloseStream(ctx, s, FrameTimeout)); err != nil {
 		return nil, err
 	}
 	sum.Finish()
 	fmt.Fprintf(a.Out, "\n%s\n", sum)
 	a.PrintUnjudged(sum)
-	return score.verdict(a.Out, sum)
+	return score.report(a.Out, sum)
 }
 
 // truthText says what was planted on a board: "2 short, 1 open, 1 harmless".
@@ -200,9 +204,9 @@ func truthText(defects []string, harmless int) string {
 	return fmt.Sprintf("%s, %d harmless", cli.CountNames(defects), harmless)
 }
 
-// demoScore compares what was called with the truth, on the boards that the model judged. A defect on another one was
-// not missed: nobody looked for it.
-type demoScore struct {
+// groundTruthScore compares what was called with the truth, on the boards that the model judged. A defect on another
+// one was not missed: nobody looked for it.
+type groundTruthScore struct {
 	boards   int // judged
 	truths   []eval.Truth
 	found    []eval.Detection
@@ -210,8 +214,8 @@ type demoScore struct {
 	harmless int // marks that were called
 }
 
-func (g *demoScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o camera.Outcome) {
-	if !cli.ByModel(o) {
+func (g *groundTruthScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o camera.Outcome) {
+	if !cli.JudgedByModel(o) {
 		g.unjudged += len(truth)
 		return
 	}
@@ -248,12 +252,12 @@ func (g *demoScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o came
 	g.boards++
 }
 
-// verdict prints the comparison and returns any failed check.
-func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err error) {
+// report prints the comparison and returns any failed check.
+func (g *groundTruthScore) report(out io.Writer, sum *cli.Summary) (failedCheck, err error) {
 	if g.boards == 0 {
 		return sum.Check(), nil
 	}
-	report, err := eval.Evaluate(synthetic.Classes(), g.truths, g.found, demoIoU)
+	report, err := eval.Evaluate(synthetic.Classes(), g.truths, g.found, matchIoU)
 	if err != nil {
 		return nil, fmt.Errorf("compare with the truth: %w", err)
 	}
@@ -261,10 +265,10 @@ func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err err
 	fmt.Fprintf(
 		out,
 		"Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n",
-		c.Right,
-		c.Right+c.Missed,
-		cli.Percent(c.Recall()),
-		c.Wrong,
+		c.TruePositives,
+		c.TruePositives+c.FalseNegatives,
+		cli.FormatPercent(c.Recall()),
+		c.FalsePositives,
 	)
 	if g.harmless > 0 {
 		fmt.Fprintf(
@@ -276,12 +280,12 @@ func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err err
 	if g.unjudged > 0 {
 		fmt.Fprintf(out, "%d more defects are on boards that were not judged.\n", g.unjudged)
 	}
-	if c.Right+c.Missed > 0 && !(c.Recall() >= demoFound) {
+	if c.TruePositives+c.FalseNegatives > 0 && !(c.Recall() >= minRecall) {
 		return &cli.CheckError{
 			Reason: fmt.Sprintf(
 				"only %s %% of the planted defects were found, want at least %.0f %%",
-				cli.Percent(c.Recall()),
-				100*demoFound,
+				cli.FormatPercent(c.Recall()),
+				100*minRecall,
 			),
 		}, nil
 	}
@@ -290,7 +294,7 @@ func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err err
 
 // printLiveHints says what can be looked at while the node is up.
 func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
-	node := cli.Self() + " --addr " + n.GRPC
+	node := cli.ProgramPath() + " --addr " + n.GRPC
 	PrintHints(a, "Where to look next, while the node is up:", Hints{
 		{node + " results --verdict FAIL,REVIEW", "what was recorded; 'results ID' shows one with its evidence"},
 		{node + " status", "the node's health"},
@@ -307,9 +311,9 @@ func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
 // printFinalHints says what can be done once the node of a demo has ended. settings are those that it had beside its
 // data and recipes.
 func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string) {
-	next := Hints{{cli.Self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes"}}
+	next := Hints{{cli.ProgramPath() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes"}}
 	if kept {
-		node := filepath.Join(filepath.Dir(cli.Self()), "assayd")
+		node := filepath.Join(filepath.Dir(cli.ProgramPath()), "assayd")
 		if !strings.Contains(node, string(filepath.Separator)) {
 			node = "." + string(filepath.Separator) + node
 		}
@@ -320,7 +324,7 @@ func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string
 	} else {
 		next = append(
 			next,
-			[2]string{cli.Self() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"},
+			[2]string{cli.ProgramPath() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"},
 		)
 	}
 	PrintHints(a, "The node has done its work and ends now. Where to look next:", next)

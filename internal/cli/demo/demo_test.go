@@ -14,7 +14,7 @@ import (
 )
 
 // A board that was not judged in time says nothing about what the model finds.
-func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
+func TestScoreIgnoresDefectsOnUnjudgedBoards(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -36,8 +36,8 @@ func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
 		{"none found", func(int) bool { return true }, false, []string{"only 0", "want at least 80 %"}, "more defects are on boards"},
 	} {
 		var out strings.Builder
-		sum := cli.NewTally()
-		score := demoScore{}
+		sum := cli.NewSummary()
+		score := groundTruthScore{}
 		for i := range source.Len() {
 			board, err := source.Series().Board(i)
 			if err != nil {
@@ -70,7 +70,7 @@ func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
 			sum.Add(o)
 			score.add(board.Defects, nil, o)
 		}
-		bad, err := score.verdict(&out, sum)
+		bad, err := score.report(&out, sum)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
 }
 
 // Dust that is called is a false call, and no defect that was found.
-func TestACalledMarkIsAFalseCall(t *testing.T) {
+func TestScoreCountsCalledMarksAsFalseCalls(t *testing.T) {
 	series := synthetic.DefaultSeries(synthetic.SetDemo)
 	series.Spec.Marks = demoMarks
 	series.GoodPercent = 100
@@ -94,8 +94,8 @@ func TestACalledMarkIsAFalseCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	sum := cli.NewTally()
-	score := demoScore{}
+	sum := cli.NewSummary()
+	score := groundTruthScore{}
 	marks := 0
 	for i := range 20 {
 		board, err := boards.Board(i)
@@ -120,7 +120,7 @@ func TestACalledMarkIsAFalseCall(t *testing.T) {
 		sum.Add(o)
 		score.add(board.Defects, board.Marks, o)
 	}
-	if _, err := score.verdict(&out, sum); err != nil || marks == 0 {
+	if _, err := score.report(&out, sum); err != nil || marks == 0 {
 		t.Fatalf("got %v with %d marks", err, marks)
 	}
 	clitest.Contains(

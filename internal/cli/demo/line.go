@@ -6,9 +6,9 @@ import "github.com/assay-vision/assay/internal/synthetic"
 const demoMarks = 3
 
 // demoSource returns the boards of the demo's line. They follow a schedule, so that a short demo shows each kind too.
-func demoSource(d Options) synthetic.SourceConfig {
-	line := synthetic.DefaultSource(synthetic.SetDemo, d.Boards)
-	if d.faulty {
+func demoSource(opts Options) synthetic.SourceConfig {
+	line := synthetic.DefaultSource(synthetic.SetDemo, opts.Boards)
+	if opts.faulty {
 		line.Series.Spec.Marks = demoMarks
 		return line
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/internal/synthetic"
 )
 
-func TestMostBoardsOfTheDemoAreGood(t *testing.T) {
+func TestDemoSourceHasMostlyGoodBoards(t *testing.T) {
 	series, err := synthetic.NewSeries(demoSource(Options{Boards: 60}).Series)
 	if err != nil {
 		t.Fatal(err)

@@ -19,9 +19,9 @@ import (
 
 // The production that fills the line view. It ends by itself, so that a forgotten demo does not fill the disk.
 const (
-	productionBoards = 2000 // of each station
-	productionTakt   = 400 * time.Millisecond
-	lotBoards        = 12 // of each station
+	productionBoards    = 2000 // of each station
+	productionCycleTime = 400 * time.Millisecond
+	lotBoards           = 12 // of each station
 )
 
 // productionSchedule is 20 lots. The fourth has a process fault, for the control chart to find.
@@ -40,15 +40,15 @@ func productionSchedule() []synthetic.Flaws {
 	return boards
 }
 
-// keepProducing runs two stations until stop is called.
-func keepProducing(ctx context.Context, a *cli.App, d Options) (stop func()) {
+// startProduction runs two stations until stop is called.
+func startProduction(ctx context.Context, a *cli.App, opts Options) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var stations sync.WaitGroup
 	for i, name := range []string{"aoi", "aoi-2"} {
 		boards := synthetic.DefaultSource(synthetic.SetDemo, productionBoards)
 		boards.Series.Schedule = productionSchedule()
 		period := len(boards.Series.Schedule)
-		boards.First = (i + 1) * ((d.Boards+productionBoards)/period + 1) * period // no serial comes twice
+		boards.First = (i + 1) * ((opts.Boards+productionBoards)/period + 1) * period // no serial comes twice
 		stations.Go(func() {
 			if err := produce(ctx, a, name, boards); err != nil && ctx.Err() == nil {
 				ReportWaiting(fmt.Sprintf("station %s of the demo has stopped: %v", name, err))
@@ -93,7 +93,7 @@ func produce(ctx context.Context, a *cli.App, station string, boards synthetic.S
 	called := 0
 	belt := &conveyor{Source: source}
 	return s.Run(ctx, belt, func(_ camera.Shot, o camera.Outcome) error {
-		if !cli.ByModel(o) {
+		if !cli.JudgedByModel(o) {
 			belt.unjudged.Add(1)
 			return nil
 		}
@@ -143,7 +143,7 @@ type conveyor struct {
 // Next implements camera.Source.
 func (c *conveyor) Next(ctx context.Context) (camera.Shot, error) {
 	Wait(ctx, max(0, time.Until(c.due).Seconds()))
-	c.due = time.Now().Add(productionTakt)
+	c.due = time.Now().Add(productionCycleTime)
 	shot, err := c.Source.Next(ctx)
 	shot.Frame.Lot = fmt.Sprintf("L%03d", 1+c.sent/lotBoards)
 	shot.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), FrameTimeout)

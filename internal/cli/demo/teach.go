@@ -21,7 +21,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-const coversToLearn = 20
+const trainingCovers = 20
 
 // coverLot is 40 covers: 12 defective and 28 good, of which 8 have a stamp that the first 20 lack.
 type coverLot struct {
@@ -29,7 +29,7 @@ type coverLot struct {
 	truth map[string]parts.Defect // by serial
 }
 
-func drawLot(dir string, first int) (coverLot, error) {
+func renderLot(dir string, first int) (coverLot, error) {
 	kinds := slices.Concat(
 		slices.Repeat([]parts.Defect{parts.Good}, 20),
 		slices.Repeat([]parts.Defect{parts.Stamped}, 8),
@@ -53,11 +53,11 @@ type lotScore struct {
 }
 
 // runTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
-func runTeach(ctx context.Context, a *cli.App, d Options) error {
-	good := filepath.Join(d.Dir, "good-covers")
-	models := filepath.Join(d.Dir, "models")
-	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", d.Dir)
-	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, coversToLearn)); err != nil {
+func runTeach(ctx context.Context, a *cli.App, opts Options) error {
+	good := filepath.Join(opts.Dir, "good-covers")
+	models := filepath.Join(opts.Dir, "models")
+	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", opts.Dir)
+	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, trainingCovers)); err != nil {
 		return err
 	}
 	program, err := childnode.Program()
@@ -76,45 +76,45 @@ func runTeach(ctx context.Context, a *cli.App, d Options) error {
 		"--models",
 		models,
 		"--recipes",
-		filepath.Join(d.Dir, "recipes"),
+		filepath.Join(opts.Dir, "recipes"),
 		good,
 	); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
-	node, err := childnode.Start(ctx, program, d.Dir, ReportWaiting, "models.dir="+models, "inference.measure=0s")
+	node, err := childnode.Start(ctx, program, opts.Dir, ReportWaiting, "models.dir="+models, "inference.measure=0s")
 	if err != nil {
 		return err
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
 	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
-	if err := improveCovers(ctx, a, d.Dir, func() error {
+	if err := improveCovers(ctx, a, opts.Dir, func() error {
 		return assayd("learn cover --activate --accept-outliers", // the stamp is new to the model
-			"--set", "node.data_dir="+filepath.Join(d.Dir, "data"), "--set", "listen.grpc="+node.GRPC)
+			"--set", "node.data_dir="+filepath.Join(opts.Dir, "data"), "--set", "listen.grpc="+node.GRPC)
 	}); err != nil {
 		return err
 	}
-	if d.keepDir {
-		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(d.Dir, "called-covers"))
+	if opts.keepDir {
+		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(opts.Dir, "called-covers"))
 	}
-	if d.Stay == 0 {
-		printFinalHints(a, "demo --teach", d.Dir, d.keepDir, "models.dir="+models)
+	if opts.Stay == 0 {
+		printFinalHints(a, "demo --teach", opts.Dir, opts.keepDir, "models.dir="+models)
 		return nil
 	}
-	printLiveHints(a, node, d.Dir, "cover")
-	Wait(ctx, d.Stay)
+	printLiveHints(a, node, opts.Dir, "cover")
+	Wait(ctx, opts.Stay)
 	return nil
 }
 
 func improveCovers(ctx context.Context, a *cli.App, dir string, learn func() error) error {
-	first, err := drawLot(filepath.Join(dir, "lot-1"), 100)
+	first, err := renderLot(filepath.Join(dir, "lot-1"), 100)
 	if err != nil {
 		return err
 	}
 	if err := reviewCovers(ctx, a, first); err != nil {
 		return err
 	}
-	second, err := drawLot(filepath.Join(dir, "lot-2"), 200)
+	second, err := renderLot(filepath.Join(dir, "lot-2"), 200)
 	if err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 			Dispositions: []*assayv1.NewDisposition{{Id: "demo", Kind: proto.FromDispositionKind(kind)}},
 		}
 		if _, err := assayv1.NewResultServiceClient(conn).RecordDispositions(ctx, req); err != nil {
-			return a.Explain("record a decision", err)
+			return a.WrapError("record a decision", err)
 		}
 	}
 	fmt.Fprintf(
@@ -203,13 +203,13 @@ func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool)
 	}
 	err = s.Run(
 		ctx,
-		cli.Stamped{
+		cli.OverrideSource{
 			Source:    source,
 			Budget:    FrameTimeout,
 			Simulated: simulated,
 		},
 		func(_ camera.Shot, o camera.Outcome) error {
-			if !cli.ByModel(o) {
+			if !cli.JudgedByModel(o) {
 				return &cli.CheckError{Reason: "no model judged " + o.Frame.Serial}
 			}
 			all := &score.good

@@ -12,22 +12,22 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// anomalyFigures are the metrics of an anomaly model.
-type anomalyFigures struct{ eval.AnomalyReport }
+// anomalyMetrics are the metrics of an anomaly model.
+type anomalyMetrics struct{ eval.AnomalyReport }
 
-func evalAnomaly(ctx context.Context, a *cli.App, rec *recorded, run *evalRun, floor float64) (figures, error) {
-	var found []eval.Scored
+func evalAnomaly(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun, minScore float64) (metrics, error) {
+	var found []eval.ImageScore
 	bar := cli.Progress(len(run.set.Images), "read")
 	err := eachResult(ctx, a, rec, run, func(image int, r *assayv1.Result, j *assayv1.Judgement) (err error) {
 		_ = bar.Add(1)
 		if j == nil {
 			return nil // unjudged does not mean normal
 		}
-		f := eval.Scored{Image: image, Called: j.GetVerdict() != assayv1.Verdict_VERDICT_PASS}
-		if s := strongest(j).GetScore(); s >= floor {
+		f := eval.ImageScore{Image: image, Called: j.GetVerdict() != assayv1.Verdict_VERDICT_PASS}
+		if s := topCandidate(j).GetScore(); s >= minScore {
 			f.Score = s
 		}
-		if run.set.Masked() {
+		if run.set.HasMasks() {
 			f.Heatmap, err = fetchHeatmap(ctx, a, rec.client, r)
 		}
 		found = append(found, f)
@@ -40,7 +40,7 @@ func evalAnomaly(ctx context.Context, a *cli.App, rec *recorded, run *evalRun, f
 	pixels := cli.Progress(len(found), "pixels")
 	report, err := eval.EvaluateAnomaly(run.set, found, func() { _ = pixels.Add(1) })
 	_ = pixels.Finish()
-	return anomalyFigures{report}, err
+	return anomalyMetrics{report}, err
 }
 
 // fetchHeatmap reads one result in full, because a list may leave heatmaps out. It is nil where the model gave none.
@@ -54,7 +54,7 @@ func fetchHeatmap(
 	defer cancel()
 	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: r.GetId()})
 	if err != nil {
-		return nil, a.Explain("read result "+r.GetId(), err)
+		return nil, a.WrapError("read result "+r.GetId(), err)
 	}
 	h := cli.ModelJudgement(resp.GetResult()).GetHeatmap()
 	if h == nil {
@@ -74,15 +74,15 @@ func fetchHeatmap(
 	}, nil
 }
 
-func (f anomalyFigures) print(a *cli.App) error {
-	err := a.Table("KIND\tIMAGES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
+func (f anomalyMetrics) print(a *cli.App) error {
+	err := a.PrintTable("KIND\tIMAGES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
 		for _, k := range append(f.Kinds[:len(f.Kinds):len(f.Kinds)], f.All) {
-			name := cli.Plain(k.Kind)
+			name := cli.Sanitize(k.Kind)
 			if k.Kind == "" {
 				name = "all"
 			}
 			defects := "-"
-			if f.NoPixels == "" {
+			if f.NoPixelsReason == "" {
 				defects = fmt.Sprint(k.Defects)
 			}
 			fmt.Fprintf(
@@ -90,28 +90,28 @@ func (f anomalyFigures) print(a *cli.App) error {
 				"%s\t%d\t%s\t%s\t%s\t%s\t%d\n",
 				name,
 				k.Images,
-				cli.Percent(k.Image.Area),
-				cli.Percent(k.Pixel.Area),
-				cli.Percent(k.AUPRO),
+				cli.FormatPercent(k.Image.AUC),
+				cli.FormatPercent(k.Pixel.AUC),
+				cli.FormatPercent(k.AUPRO),
 				defects,
 				k.Called,
 			)
 		}
-		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Plain(f.Normal.Kind), f.Normal.Images, f.Normal.Called)
+		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Sanitize(f.Normal.Kind), f.Normal.Images, f.Normal.Called)
 	})
 	fmt.Fprintf(
 		a.Out,
 		"Each kind is compared with the normal images. What the recipe did not let pass is called: "+
 			"precision %s, recall %s, F %s.\n",
-		cli.Percent(f.Precision()),
-		cli.Percent(f.Recall()),
-		cli.Percent(f.F()),
+		cli.FormatPercent(f.Precision()),
+		cli.FormatPercent(f.Recall()),
+		cli.FormatPercent(f.F1()),
 	)
 	if f.Unjudged > 0 {
 		fmt.Fprintf(a.Out, "%d images were not judged by the model and are in none of these figures.\n", f.Unjudged)
 	}
-	if f.NoPixels != "" {
-		fmt.Fprintf(a.Out, "Pixels are not measured: %s.\n", f.NoPixels)
+	if f.NoPixelsReason != "" {
+		fmt.Fprintf(a.Out, "Pixels are not measured: %s.\n", f.NoPixelsReason)
 		return err
 	}
 	fmt.Fprintf(
@@ -120,7 +120,7 @@ func (f anomalyFigures) print(a *cli.App) error {
 			"AUROC is exact to %.1g. AUPRO is up to 30 %% false pixels.\n",
 		f.MapWidth,
 		f.MapHeight,
-		f.Levels,
+		f.Bins,
 		f.Low,
 		f.High,
 		f.All.PixelError,
@@ -128,19 +128,19 @@ func (f anomalyFigures) print(a *cli.App) error {
 	return err
 }
 
-func (f anomalyFigures) json() map[string]any {
-	of := func(k eval.KindReport) map[string]any {
+func (f anomalyMetrics) json() map[string]any {
+	of := func(k eval.DefectTypeReport) map[string]any {
 		m := map[string]any{
 			"kind":        k.Kind,
 			"pictures":    k.Images,
 			"called":      k.Called,
-			"image_auroc": number(k.Image.Area),
+			"image_auroc": jsonNumber(k.Image.AUC),
 		}
-		if f.NoPixels == "" {
-			m["pixel_auroc"] = number(k.Pixel.Area)
-			m["aupro"] = number(k.AUPRO)
+		if f.NoPixelsReason == "" {
+			m["pixel_auroc"] = jsonNumber(k.Pixel.AUC)
+			m["aupro"] = jsonNumber(k.AUPRO)
 			m["defects"] = k.Defects
-			m["pixel_auroc_within"] = number(k.PixelError)
+			m["pixel_auroc_within"] = jsonNumber(k.PixelError)
 		}
 		return m
 	}
@@ -157,17 +157,17 @@ func (f anomalyFigures) json() map[string]any {
 			"called":   f.Normal.Called,
 		},
 		"unjudged":  f.Unjudged,
-		"precision": number(f.Precision()),
-		"recall":    number(f.Recall()),
-		"f":         number(f.F()),
+		"precision": jsonNumber(f.Precision()),
+		"recall":    jsonNumber(f.Recall()),
+		"f":         jsonNumber(f.F1()),
 	}
-	if f.NoPixels != "" {
-		out["no_pixels"] = f.NoPixels
+	if f.NoPixelsReason != "" {
+		out["no_pixels"] = f.NoPixelsReason
 	} else {
 		out["resolution"] = map[string]any{
 			"map_width":  f.MapWidth,
 			"map_height": f.MapHeight,
-			"levels":     f.Levels,
+			"levels":     f.Bins,
 			"low":        f.Low,
 			"high":       f.High,
 		}
@@ -175,19 +175,19 @@ func (f anomalyFigures) json() map[string]any {
 	return out
 }
 
-func (f anomalyFigures) plot(w io.Writer, title string) error {
+func (f anomalyMetrics) plot(w io.Writer, title string) error {
 	var lines []chart.Line
 	add := func(name string, r eval.ROC) {
-		l := chart.Line{Name: fmt.Sprintf("%s, AUROC %s", name, cli.Percent(r.Area))}
-		for _, p := range thinned(r.Points) {
-			l.X = append(l.X, p.FalseRate)
-			l.Y = append(l.Y, p.TrueRate)
+		l := chart.Line{Name: fmt.Sprintf("%s, AUROC %s", name, cli.FormatPercent(r.AUC))}
+		for _, p := range downsampleCurve(r.Points) {
+			l.X = append(l.X, p.FPR)
+			l.Y = append(l.Y, p.TPR)
 		}
 		lines = append(lines, l)
 	}
 	add("all", f.All.Image)
 	lines[0].Mark = &chart.Mark{X: float64(f.Normal.Called) / max(float64(f.Normal.Images), 1), Y: f.Recall()}
-	if f.NoPixels == "" {
+	if f.NoPixelsReason == "" {
 		add("all pixels", f.All.Pixel)
 	}
 	for _, k := range f.Kinds {
@@ -202,13 +202,13 @@ func (f anomalyFigures) plot(w io.Writer, title string) error {
 	)
 }
 
-// thinned leaves out points that lie closer than a plot can show.
-func thinned(points []eval.ROCPoint) []eval.ROCPoint {
+// downsampleCurve leaves out points that lie closer than a plot can show.
+func downsampleCurve(points []eval.ROCPoint) []eval.ROCPoint {
 	const step = 1.0 / 2000
 	var out []eval.ROCPoint
 	for i, p := range points {
-		if i == 0 || i == len(points)-1 || p.FalseRate-out[len(out)-1].FalseRate >= step ||
-			p.TrueRate-out[len(out)-1].TrueRate >= step {
+		if i == 0 || i == len(points)-1 || p.FPR-out[len(out)-1].FPR >= step ||
+			p.TPR-out[len(out)-1].TPR >= step {
 			out = append(out, p)
 		}
 	}

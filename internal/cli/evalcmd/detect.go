@@ -12,13 +12,13 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// boxFigures are a detector's: one report for each IoU.
-type boxFigures struct {
-	reports []eval.Report
-	from    float64 // the lowest score that counts
+// detectionMetrics are a detector's: one report for each IoU.
+type detectionMetrics struct {
+	reports  []eval.Report
+	minScore float64 // the lowest score that counts
 }
 
-func evalBoxes(ctx context.Context, a *cli.App, rec *recorded, run *evalRun, o evalOptions) (figures, error) {
+func evalDetection(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun, o evalOptions) (metrics, error) {
 	var detections []eval.Detection
 	err := eachResult(ctx, a, rec, run, func(image int, _ *assayv1.Result, j *assayv1.Judgement) error {
 		detections = append(detections, candidates(j, image, o.reportAt)...)
@@ -27,7 +27,7 @@ func evalBoxes(ctx context.Context, a *cli.App, rec *recorded, run *evalRun, o e
 	if err != nil {
 		return nil, err
 	}
-	f := boxFigures{from: o.reportAt}
+	f := detectionMetrics{minScore: o.reportAt}
 	for _, iou := range o.ious {
 		report, err := eval.Evaluate(run.set.Classes, run.set.Truths, detections, iou)
 		if err != nil {
@@ -38,11 +38,11 @@ func evalBoxes(ctx context.Context, a *cli.App, rec *recorded, run *evalRun, o e
 	return f, nil
 }
 
-func candidates(j *assayv1.Judgement, image int, floor float64) []eval.Detection {
+func candidates(j *assayv1.Judgement, image int, minScore float64) []eval.Detection {
 	var out []eval.Detection
 	for _, d := range j.GetDefects() {
 		b := d.GetBox()
-		if d.GetScore() >= floor {
+		if d.GetScore() >= minScore {
 			out = append(out, eval.Detection{
 				Image:  image,
 				Class:  d.GetClass(),
@@ -60,32 +60,32 @@ func candidates(j *assayv1.Judgement, image int, floor float64) []eval.Detection
 	return out
 }
 
-func (f boxFigures) print(a *cli.App) error {
+func (f detectionMetrics) print(a *cli.App) error {
 	head := "CLASS"
 	for _, r := range f.reports {
 		head += fmt.Sprintf("\tAP@%g", r.IoU)
 	}
 	first := f.reports[0]
-	err := a.Table(head+"\tTRUTHS\tPRECISION\tRECALL\tF\tFOUND\tFALSE\tMISSED", func(w io.Writer) {
+	err := a.PrintTable(head+"\tTRUTHS\tPRECISION\tRECALL\tF\tFOUND\tFALSE\tMISSED", func(w io.Writer) {
 		row := func(name string, ap func(eval.Report) float64, truths int, c eval.Counts) {
 			fmt.Fprint(w, name)
 			for _, r := range f.reports {
-				fmt.Fprint(w, "\t", cli.Percent(ap(r)))
+				fmt.Fprint(w, "\t", cli.FormatPercent(ap(r)))
 			}
 			fmt.Fprintf(
 				w,
 				"\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n",
 				truths,
-				cli.Percent(c.Precision()),
-				cli.Percent(c.Recall()),
-				cli.Percent(c.F()),
-				c.Right,
-				c.Wrong,
-				c.Missed,
+				cli.FormatPercent(c.Precision()),
+				cli.FormatPercent(c.Recall()),
+				cli.FormatPercent(c.F1()),
+				c.TruePositives,
+				c.FalsePositives,
+				c.FalseNegatives,
 			)
 		}
 		for i, c := range first.Classes {
-			row(cli.Plain(c.Class), func(r eval.Report) float64 {
+			row(cli.Sanitize(c.Class), func(r eval.Report) float64 {
 				return r.Classes[i].AP
 			}, c.Truths, c.Counts)
 		}
@@ -98,13 +98,13 @@ func (f boxFigures) print(a *cli.App) error {
 		"Precision, recall and F are at the recipe's reject_at, with an overlap above %g. "+
 			"AP counts candidates from a score of %g on.\n",
 		first.IoU,
-		f.from,
+		f.minScore,
 	)
 	return err
 }
 
-// figuresJSON are the figures of one class, or of all.
-type figuresJSON struct {
+// classMetricsJSON are the figures of one class, or of all.
+type classMetricsJSON struct {
 	Class     string   `json:"class"`
 	AP        *float64 `json:"ap"`
 	Truths    int      `json:"truths"`
@@ -116,23 +116,23 @@ type figuresJSON struct {
 	Missed    int      `json:"missed"`
 }
 
-func (f boxFigures) json() map[string]any {
-	of := func(class string, ap float64, truths int, c eval.Counts) figuresJSON {
-		return figuresJSON{
+func (f detectionMetrics) json() map[string]any {
+	of := func(class string, ap float64, truths int, c eval.Counts) classMetricsJSON {
+		return classMetricsJSON{
 			class,
-			number(ap),
+			jsonNumber(ap),
 			truths,
-			number(c.Precision()),
-			number(c.Recall()),
-			number(c.F()),
-			c.Right,
-			c.Wrong,
-			c.Missed,
+			jsonNumber(c.Precision()),
+			jsonNumber(c.Recall()),
+			jsonNumber(c.F1()),
+			c.TruePositives,
+			c.FalsePositives,
+			c.FalseNegatives,
 		}
 	}
 	var all []map[string]any
 	for _, r := range f.reports {
-		var classes []figuresJSON
+		var classes []classMetricsJSON
 		for _, c := range r.Classes {
 			classes = append(classes, of(c.Class, c.AP, c.Truths, c.Counts))
 		}
@@ -154,19 +154,19 @@ func (f boxFigures) json() map[string]any {
 	}
 }
 
-func (f boxFigures) plot(w io.Writer, title string) error {
+func (f detectionMetrics) plot(w io.Writer, title string) error {
 	first := f.reports[0]
 	var lines []chart.Line
 	for _, c := range first.Classes {
 		if c.Truths == 0 {
 			continue
 		}
-		l := chart.Line{Name: fmt.Sprintf("%s, AP %s", c.Class, cli.Percent(c.AP))}
+		l := chart.Line{Name: fmt.Sprintf("%s, AP %s", c.Class, cli.FormatPercent(c.AP))}
 		for _, p := range c.Curve {
 			l.X = append(l.X, p.Recall)
 			l.Y = append(l.Y, p.Precision)
 		}
-		if c.Right+c.Wrong > 0 {
+		if c.TruePositives+c.FalsePositives > 0 {
 			l.Mark = &chart.Mark{X: c.Recall(), Y: c.Precision()}
 		}
 		lines = append(lines, l)
@@ -176,7 +176,7 @@ func (f boxFigures) plot(w io.Writer, title string) error {
 		fmt.Sprintf(
 			"%smean AP %s at IoU %g; dots: the recipe's reject_at",
 			title,
-			cli.Percent(first.MeanAP),
+			cli.FormatPercent(first.MeanAP),
 			first.IoU,
 		),
 		"recall",

@@ -24,14 +24,14 @@ import (
 
 // evalOptions are eval's flags.
 type evalOptions struct {
-	camera          cli.CameraFlags
-	task, normal    string
-	view, reference string // of images that state none
-	ious            []float64
-	reportAt        float64
-	ownFloor        bool          // reportAt was not given: the recipe's applies
-	wait            time.Duration // in which an image must be judged
-	report, plot    string        // files; empty: none
+	camera            cli.CameraFlags
+	task, normal      string
+	view, reference   string // of images that state none
+	ious              []float64
+	reportAt          float64
+	useRecipeReportAt bool          // reportAt was not given: the recipe's applies
+	timeout           time.Duration // in which an image must be judged
+	report, plot      string        // files; empty: none
 }
 
 // Command returns "assay eval".
@@ -61,7 +61,7 @@ func Command(a *cli.App) *cobra.Command {
 			"  assay eval --recipe my-product --report-at 0.05 --json my-set/annotations.json",
 		Args: cli.Args(1, 1, "the set: a JSON file or a folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.ownFloor = !cmd.Flags().Changed("report-at")
+			o.useRecipeReportAt = !cmd.Flags().Changed("report-at")
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ func Command(a *cli.App) *cobra.Command {
 		0,
 		"detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)",
 	)
-	f.DurationVar(&o.wait, "wait", time.Minute, "time limit per image; overrides the recipe's budget")
+	f.DurationVar(&o.timeout, "wait", time.Minute, "time limit per image; overrides the recipe's budget")
 	f.StringVar(&o.report, "report", "", "also write the report to this file as JSON")
 	f.StringVar(&o.plot, "plot", "", "file for a PNG: precision-recall curves, the confusion matrix, or ROC curves")
 	_ = f.MarkHidden("budget")
@@ -121,26 +121,26 @@ func (o evalOptions) check() error {
 		return fmt.Errorf("%w: --report-at %g: give a score from 0 to 1", usage.Err, o.reportAt)
 	case o.plot != "" && strings.ToLower(filepath.Ext(o.plot)) != ".png":
 		return fmt.Errorf("%w: --plot %s: name a .png file", usage.Err, o.plot)
-	case o.wait <= 0:
-		return fmt.Errorf("%w: --wait %v: give a time above 0", usage.Err, o.wait)
+	case o.timeout <= 0:
+		return fmt.Errorf("%w: --wait %v: give a time above 0", usage.Err, o.timeout)
 	}
 	return nil
 }
 
 // evalRun is the state of one evaluation.
 type evalRun struct {
-	path   string // of the set
-	set    eval.Set
-	labels []string // the model's
-	floor  float64  // the recipe's report_at
-	model  *assayv1.ModelRef
-	recipe *assayv1.RecipeRef
-	raw    *assayv1.ProfileModelResponse // nil: unavailable
-	sum    *cli.Tally
+	path     string // of the set
+	set      eval.Set
+	labels   []string // the model's
+	minScore float64  // the recipe's report_at
+	model    *assayv1.ModelRef
+	recipe   *assayv1.RecipeRef
+	profile  *assayv1.ProfileModelResponse // nil: unavailable
+	summary  *cli.Summary
 }
 
-// figures are what one task measures.
-type figures interface {
+// metrics are what one task measures.
+type metrics interface {
 	print(a *cli.App) error
 	json() map[string]any
 	plot(w io.Writer, title string) error
@@ -161,11 +161,11 @@ func evaluate(ctx context.Context, a *cli.App, o evalOptions, path string) error
 	if err := prepareEval(ctx, a, conn, o, run); err != nil {
 		return err
 	}
-	if o.ownFloor {
-		o.reportAt = run.floor
+	if o.useRecipeReportAt {
+		o.reportAt = run.minScore
 	}
 	for _, note := range run.set.Notes {
-		fmt.Fprintln(os.Stderr, "assay:", cli.Plain(note))
+		fmt.Fprintln(os.Stderr, "assay:", cli.Sanitize(note))
 	}
 	s, err := a.OpenStream(ctx, o.camera, func(c *camera.StreamConfig) {
 		c.Simulated = true
@@ -177,25 +177,25 @@ func evaluate(ctx context.Context, a *cli.App, o evalOptions, path string) error
 	if err := errors.Join(err, cli.CloseStream(ctx, s, 30*time.Second)); err != nil {
 		return err
 	}
-	run.sum = sum
-	results := &recorded{
+	run.summary = sum
+	results := &recordedSet{
 		client:  assayv1.NewResultServiceClient(conn),
 		session: s.Session(),
 		sent:    sent,
 	}
-	var f figures
+	var f metrics
 	switch run.set.Task {
 	case eval.Classify:
-		f, err = evalClasses(ctx, a, results, run)
+		f, err = evalClassification(ctx, a, results, run)
 	case eval.Anomaly:
 		f, err = evalAnomaly(ctx, a, results, run, o.reportAt)
 	case eval.Detect:
-		f, err = evalBoxes(ctx, a, results, run, o)
+		f, err = evalDetection(ctx, a, results, run, o)
 	}
 	if err != nil {
 		return err
 	}
-	rawRate(ctx, a, conn, run)
+	fetchProfile(ctx, a, conn, run)
 	return errors.Join(reportEval(a, o, run, f), sum.Check())
 }
 
@@ -204,7 +204,7 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	if err := checkRecipe(ctx, a, conn, o, run); err != nil {
 		return err
 	}
-	m, err := modelOf(ctx, a, conn, run)
+	m, err := fetchModel(ctx, a, conn, run)
 	if err != nil {
 		return err
 	}
@@ -223,8 +223,8 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 			)
 		}
 	}
-	if !o.ownFloor {
-		if err := run.checkFloor(o.reportAt); err != nil {
+	if !o.useRecipeReportAt {
+		if err := run.checkReportAt(o.reportAt); err != nil {
 			return err
 		}
 	}
@@ -241,7 +241,7 @@ func checkRecipe(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	recipe := o.camera.Recipe
 	resp, err := assayv1.NewRecipeServiceClient(conn).GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: recipe})
 	if err != nil {
-		return a.Explain("get recipe "+recipe, err)
+		return a.WrapError("get recipe "+recipe, err)
 	}
 	r := resp.GetRecipe()
 	if !r.GetReady() {
@@ -249,32 +249,32 @@ func checkRecipe(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	}
 	run.model = r.GetModel()
 	run.recipe = r.GetRef()
-	run.floor = r.GetReportAt()
+	run.minScore = r.GetReportAt()
 	return nil
 }
 
-// checkFloor refuses a recipe that keeps fewer candidates than the figures need: they would be cut short.
-func (r *evalRun) checkFloor(reportAt float64) error {
-	if r.set.Task != eval.Classify && r.floor > reportAt+1e-9 {
+// checkReportAt refuses a recipe that keeps fewer candidates than the figures need: they would be cut short.
+func (r *evalRun) checkReportAt(reportAt float64) error {
+	if r.set.Task != eval.Classify && r.minScore > reportAt+1e-9 {
 		return fmt.Errorf(
 			"recipe %s keeps candidates from %g on, and the figures are to count them from %g: "+
 				"lower the recipe's report_at, or raise --report-at",
 			r.recipe.GetName(),
-			r.floor,
+			r.minScore,
 			reportAt,
 		)
 	}
 	return nil
 }
 
-// modelOf reads the model that the run's recipe names.
-func modelOf(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) (*assayv1.Model, error) {
+// fetchModel reads the model that the run's recipe names.
+func fetchModel(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) (*assayv1.Model, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := assayv1.NewModelServiceClient(conn).
 		GetModel(ctx, &assayv1.GetModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {
-		return nil, a.Explain("get model "+run.model.GetName(), err)
+		return nil, a.WrapError("get model "+run.model.GetName(), err)
 	}
 	return resp.GetModel(), nil
 }
@@ -314,8 +314,8 @@ func (r *evalRun) checkClasses(labels []string) error {
 	return nil
 }
 
-// rawRate fetches the model's profiled throughput on the node.
-func rawRate(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) {
+// fetchProfile fetches the model's profiled throughput on the node.
+func fetchProfile(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // where it is not known yet the node measures it now
 	defer cancel()
 	p, err := assayv1.NewModelServiceClient(conn).
@@ -324,22 +324,22 @@ func rawRate(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRu
 		fmt.Fprintln(
 			os.Stderr,
 			"assay: the rate of ONNX Runtime alone is not known:",
-			a.Explain("profile model "+run.model.GetName(), err),
+			a.WrapError("profile model "+run.model.GetName(), err),
 		)
 		return
 	}
-	run.raw = p
+	run.profile = p
 }
 
 // reportEval prints the figures and writes the files that are wanted.
-func reportEval(a *cli.App, o evalOptions, run *evalRun, f figures) error {
+func reportEval(a *cli.App, o evalOptions, run *evalRun, f metrics) error {
 	var errs []error
 	if a.JSON {
 		errs = append(errs, a.PrintJSON(run.json(f)))
 	} else {
 		errs = append(errs, f.print(a))
 		fmt.Fprintln(a.Out, run)
-		fmt.Fprintln(a.Out, run.sum)
+		fmt.Fprintln(a.Out, run.summary)
 	}
 	if o.report != "" {
 		errs = append(
@@ -366,10 +366,10 @@ func reportEval(a *cli.App, o evalOptions, run *evalRun, f figures) error {
 
 // rate is the frames a second that were served, from the first one's sending to the last one's record.
 func (r *evalRun) rate() float64 {
-	if r.sum.Seconds == 0 {
+	if r.summary.Seconds == 0 {
 		return math.NaN()
 	}
-	return float64(r.sum.Frames) / r.sum.Seconds
+	return float64(r.summary.Frames) / r.summary.Seconds
 }
 
 // String says what was measured, and how fast it was beside the graph alone.
@@ -384,11 +384,11 @@ func (r *evalRun) String() string {
 		r.recipe.GetDigest(),
 		r.rate(),
 	)
-	if t := r.raw.GetThroughput(); t != nil {
+	if t := r.profile.GetThroughput(); t != nil {
 		s += fmt.Sprintf(
 			"; ONNX Runtime alone was measured at %.1f samples/s (%s, graph %s, callers %d, threads of each %d, batch %d)",
 			t.GetSamplesPerSecond(),
-			r.raw.GetDevice(),
+			r.profile.GetDevice(),
 			t.GetVariant(),
 			t.GetConcurrency(),
 			t.GetThreads(),
@@ -398,11 +398,11 @@ func (r *evalRun) String() string {
 	return s + "."
 }
 
-func (r *evalRun) json(f figures) map[string]any {
+func (r *evalRun) json(f metrics) map[string]any {
 	out := f.json()
 	out["task"] = r.set.Task
-	out["summary"] = r.sum
-	out["frames_per_second"] = number(r.rate())
+	out["summary"] = r.summary
+	out["frames_per_second"] = jsonNumber(r.rate())
 	out["model"] = map[string]any{
 		"name":    r.model.GetName(),
 		"version": r.model.GetVersion(),
@@ -413,10 +413,10 @@ func (r *evalRun) json(f figures) map[string]any {
 		"revision": r.recipe.GetRevision(),
 		"digest":   r.recipe.GetDigest(),
 	}
-	if t := r.raw.GetThroughput(); t != nil {
+	if t := r.profile.GetThroughput(); t != nil {
 		out["raw"] = map[string]any{
 			"samples_per_second": t.GetSamplesPerSecond(),
-			"device":             r.raw.GetDevice(),
+			"device":             r.profile.GetDevice(),
 			"variant":            t.GetVariant(),
 			"threads":            t.GetThreads(),
 			"callers":            t.GetConcurrency(),
@@ -426,8 +426,8 @@ func (r *evalRun) json(f figures) map[string]any {
 	return out
 }
 
-// number returns nil for NaN, which JSON cannot represent.
-func number(x float64) *float64 {
+// jsonNumber returns nil for NaN, which JSON cannot represent.
+func jsonNumber(x float64) *float64 {
 	if math.IsNaN(x) {
 		return nil
 	}

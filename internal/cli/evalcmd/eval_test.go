@@ -19,7 +19,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestEvalTakesClassesThatOnlyOneSideKnows(t *testing.T) {
+func TestCheckClassesReconcilesSetAndModel(t *testing.T) {
 	set := eval.Set{
 		Task:    eval.Detect,
 		Classes: []string{"my-project", "scratch"},
@@ -85,9 +85,9 @@ func (f fakeResults) GetResult(
 	return nil, os.ErrNotExist
 }
 
-// heatSet is a set of one normal and one defective image, 8x8 px, the defect being the right half, and what a model
-// that sees it is on record with.
-func heatSet(t *testing.T) (eval.Set, *recorded) {
+// anomalyFixture is a set of one normal and one defective image, 8x8 px, the defect being the right half, and what a
+// model that sees it is on record with.
+func anomalyFixture(t *testing.T) (eval.Set, *recordedSet) {
 	t.Helper()
 	dir := t.TempDir()
 	right := func(x, _ int) uint8 { return uint8(x / 4 * 255) }
@@ -105,7 +105,7 @@ func heatSet(t *testing.T) (eval.Set, *recorded) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec := &recorded{sent: map[uint64]int{}}
+	rec := &recordedSet{sent: map[uint64]int{}}
 	var results []*assayv1.Result
 	for i, im := range set.Images {
 		j := &assayv1.Judgement{
@@ -135,7 +135,7 @@ func heatSet(t *testing.T) (eval.Set, *recorded) {
 }
 
 func TestEvalAnomalyReadsHeatmaps(t *testing.T) {
-	set, rec := heatSet(t)
+	set, rec := anomalyFixture(t)
 	var out bytes.Buffer
 	a := &cli.App{Out: &out}
 	run := &evalRun{set: set}
@@ -162,7 +162,7 @@ func TestEvalAnomalyReadsHeatmaps(t *testing.T) {
 }
 
 func TestEvalRefusesTwoModelsInOneRun(t *testing.T) {
-	set, rec := heatSet(t)
+	set, rec := anomalyFixture(t)
 	rec.client.(fakeResults).results[1].Judgements[0].Model = &assayv1.ModelRef{
 		Name:    "m",
 		Version: "3",
@@ -186,14 +186,14 @@ func TestEvalRefusesTwoModelsInOneRun(t *testing.T) {
 	}
 }
 
-func TestStrongestTakesTheFirstOfEqualScores(t *testing.T) {
+func TestTopCandidateTakesFirstOfEqualScores(t *testing.T) {
 	j := &assayv1.Judgement{
 		Defects: []*assayv1.Defect{{Class: "a", Score: 0.2}, {Class: "b", Score: 0.7}, {Class: "c", Score: 0.7}},
 	}
-	if got := strongest(j).GetClass(); got != "b" {
+	if got := topCandidate(j).GetClass(); got != "b" {
 		t.Errorf("got %q, want b", got)
 	}
-	if got := strongest(nil).GetClass(); got != "" {
+	if got := topCandidate(nil).GetClass(); got != "" {
 		t.Errorf("no candidate: got %q", got)
 	}
 }

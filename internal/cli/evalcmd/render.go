@@ -69,7 +69,7 @@ func RenderCommand(a *cli.App) *cobra.Command {
 			if err := r.write(boards); err != nil {
 				return err
 			}
-			fmt.Fprintf(a.Out, "%s: %d boards and the recipe %s\n", args[0], boards, r.recipe())
+			fmt.Fprintf(a.Out, "%s: %d boards and the recipe %s\n", args[0], boards, r.recipeName())
 			return nil
 		},
 	}
@@ -127,7 +127,7 @@ type cocoCategory struct {
 	Name string `json:"name"`
 }
 
-func (r *renderer) recipe() string { return "rendered-" + string(r.task) }
+func (r *renderer) recipeName() string { return "rendered-" + string(r.task) }
 
 func (r *renderer) write(boards int) error {
 	config := r.series
@@ -142,7 +142,7 @@ func (r *renderer) write(boards int) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", usage.Err, err)
 	}
-	if err := series.WriteRecipe(filepath.Join(r.dir, "recipes"), r.recipe(), renderBudget); err != nil {
+	if err := series.WriteRecipe(filepath.Join(r.dir, "recipes"), r.recipeName(), renderBudget); err != nil {
 		return err
 	}
 	bar := cli.Progress(boards, "render")
@@ -151,7 +151,7 @@ func (r *renderer) write(boards int) error {
 		if err != nil {
 			return err
 		}
-		if err := r.board(board); err != nil {
+		if err := r.writeBoard(board); err != nil {
 			return err
 		}
 		_ = bar.Add(1)
@@ -167,11 +167,11 @@ func (r *renderer) write(boards int) error {
 	if err != nil {
 		return fmt.Errorf("write the set: %w", err)
 	}
-	return r.file(text, "coco.json")
+	return r.writeFile(text, "coco.json")
 }
 
-// board writes one board, and its truth where that lies in files of its own.
-func (r *renderer) board(b synthetic.Board) error {
+// writeBoard writes one board, and its truth where that lies in files of its own.
+func (r *renderer) writeBoard(b synthetic.Board) error {
 	name := b.Serial + ".jpg"
 	kind := "good"
 	encoded, err := b.JPEG(95)
@@ -187,9 +187,9 @@ func (r *renderer) board(b synthetic.Board) error {
 	}
 	switch r.task {
 	case eval.Classify:
-		return r.file(encoded, kind, name)
+		return r.writeFile(encoded, kind, name)
 	case eval.Anomaly:
-		if err := r.file(encoded, "test", kind, name); err != nil || kind == "good" {
+		if err := r.writeFile(encoded, "test", kind, name); err != nil || kind == "good" {
 			return err
 		}
 		mask := image.NewGray(b.Test.Rect)
@@ -200,11 +200,11 @@ func (r *renderer) board(b synthetic.Board) error {
 		if err != nil {
 			return fmt.Errorf("encode the mask of board %s: %w", b.Serial, err)
 		}
-		return r.file(data, "ground_truth", kind, b.Serial+"_mask.png")
+		return r.writeFile(data, "ground_truth", kind, b.Serial+"_mask.png")
 	case eval.Detect:
 		r.annotate(b, name)
 	}
-	return r.file(encoded, name)
+	return r.writeFile(encoded, name)
 }
 
 // annotate adds a board's boxes to the COCO file.
@@ -230,8 +230,8 @@ func (r *renderer) annotate(b synthetic.Board, name string) {
 	}
 }
 
-// file writes a file below the set's folder images.
-func (r *renderer) file(data []byte, parts ...string) error {
+// writeFile writes a file below the set's folder images.
+func (r *renderer) writeFile(data []byte, parts ...string) error {
 	name := filepath.Join(append([]string{r.dir, "images"}, parts...)...)
 	err := os.MkdirAll(filepath.Dir(name), 0o750)
 	if err == nil {

@@ -20,7 +20,7 @@ import (
 type setSource struct {
 	set             eval.Set
 	view, reference string // of images that state none
-	wait            time.Duration
+	budget          time.Duration
 	next            int
 }
 
@@ -63,7 +63,7 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 		Serial:    fmt.Sprintf("eval-%d", s.next-1),
 		View:      cmp.Or(im.View, s.view),
 		Reference: cmp.Or(im.Reference, s.reference),
-		Budget:    s.wait,
+		Budget:    s.budget,
 		Simulated: true,
 		Image:     image,
 	}
@@ -77,9 +77,9 @@ func sendSet(
 	s *camera.Stream,
 	set eval.Set,
 	o evalOptions,
-) (map[uint64]int, *cli.Tally, error) {
+) (map[uint64]int, *cli.Summary, error) {
 	sent := map[uint64]int{}
-	sum := cli.NewTally()
+	sum := cli.NewSummary()
 	bar := cli.Progress(len(set.Images), "eval")
 	err := s.Run(
 		ctx,
@@ -87,7 +87,7 @@ func sendSet(
 			set:       set,
 			view:      o.view,
 			reference: o.reference,
-			wait:      o.wait,
+			budget:    o.timeout,
 		},
 		func(shot camera.Shot, o camera.Outcome) error {
 			_ = bar.Add(1)
@@ -102,7 +102,7 @@ func sendSet(
 				fmt.Fprintf(
 					os.Stderr,
 					"assay: %s was not judged by the model: %s %s\n",
-					cli.Plain(shot.Name),
+					cli.Sanitize(shot.Name),
 					o.Verdict,
 					cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)),
 				)
@@ -115,8 +115,8 @@ func sendSet(
 	return sent, sum, err
 }
 
-// recorded is what the node has on record of a set.
-type recorded struct {
+// recordedSet is what the node has on record of a set.
+type recordedSet struct {
 	client  assayv1.ResultServiceClient
 	session string
 	sent    map[uint64]int // image index by seq
@@ -127,7 +127,7 @@ type recorded struct {
 func eachResult(
 	ctx context.Context,
 	a *cli.App,
-	rec *recorded,
+	rec *recordedSet,
 	run *evalRun,
 	each func(image int, r *assayv1.Result, j *assayv1.Judgement) error,
 ) error {
@@ -143,7 +143,7 @@ func eachResult(
 		resp, err := rec.client.ListResults(page, req)
 		cancel()
 		if err != nil {
-			return a.Explain("read results", err)
+			return a.WrapError("read results", err)
 		}
 		for _, r := range resp.GetResults() {
 			image, ok := rec.sent[r.GetKey().GetSeq()]
@@ -184,8 +184,8 @@ func eachResult(
 	return nil
 }
 
-// strongest is the candidate with the highest score, the first of several, nil where there is none.
-func strongest(j *assayv1.Judgement) *assayv1.Defect {
+// topCandidate is the candidate with the highest score, the first of several, nil where there is none.
+func topCandidate(j *assayv1.Judgement) *assayv1.Defect {
 	var best *assayv1.Defect
 	for _, d := range j.GetDefects() {
 		if best == nil || d.GetScore() > best.GetScore() {

@@ -20,8 +20,8 @@ type file struct {
 }
 
 var (
-	// neutral matches transformations that change nothing.
-	neutral = regexp.MustCompile(`^%(LMN|LS0*1(\.0*)?|(LR|IR)[-+]?(0*|360)(\.0*)?|IPPOS|ASAXBY|` +
+	// identityTransform matches transformations that change nothing.
+	identityTransform = regexp.MustCompile(`^%(LMN|LS0*1(\.0*)?|(LR|IR)[-+]?(0*|360)(\.0*)?|IPPOS|ASAXBY|` +
 		`(MI|OF)([AB][-+]?[0.]+)*|SF([AB]0*1(\.0*)?)*)$`)
 	apertureDefinition = regexp.MustCompile(`^%ADD0*(\d+)([^,]+),?(.*)$`)
 	apertureSelection  = regexp.MustCompile(`^(?:G54)?D0*([1-9]\d+)$`)
@@ -43,7 +43,7 @@ func readFile(path string) (*file, error) {
 }
 
 func parse(text string) (*file, error) {
-	commands, err := untilEnd(split(text))
+	commands, err := commandsUntilEnd(split(text))
 	if err != nil {
 		return nil, err
 	}
@@ -75,8 +75,8 @@ func parse(text string) (*file, error) {
 	return f, nil
 }
 
-// untilEnd returns the commands of a whole file, with one M02 as the last in whichever way the file ends.
-func untilEnd(all []string) (commands []string, _ error) {
+// commandsUntilEnd returns the commands of a whole file, with one M02 as the last in whichever way the file ends.
+func commandsUntilEnd(all []string) (commands []string, _ error) {
 	hasFormat := false
 	for i, c := range all {
 		hasFormat = hasFormat || strings.HasPrefix(c, "%FS")
@@ -102,11 +102,11 @@ func checkCommand(code, command string, apertures map[string]bool) error {
 	case "%AB":
 		return errors.New("gerbv draws block apertures (%AB) wrongly: export the layer flattened")
 	case "%LM", "%LR", "%LS":
-		if !neutral.MatchString(command) {
+		if !identityTransform.MatchString(command) {
 			return fmt.Errorf("gerbv draws aperture transformations (%s) wrongly: export the layer flattened", command)
 		}
 	case "%IP", "%IR", "%MI", "%OF", "%SF", "%AS", "%IF":
-		if !neutral.MatchString(command) {
+		if !identityTransform.MatchString(command) {
 			return fmt.Errorf(
 				"%s is deprecated, and changes the layer against its outline: export it as Gerber X2",
 				command,
@@ -148,7 +148,7 @@ var macroComment = regexp.MustCompile(`\*0[^*]*`)
 func (f *file) geometry() (text []byte) {
 	for _, c := range f.commands {
 		switch {
-		case c == "", strings.HasPrefix(c, "%T"), strings.HasPrefix(c, "G04"), neutral.MatchString(c):
+		case c == "", strings.HasPrefix(c, "%T"), strings.HasPrefix(c, "G04"), identityTransform.MatchString(c):
 		case strings.HasPrefix(c, "%AM"):
 			text = append(text, strings.ReplaceAll(macroComment.ReplaceAllString(c, ""), "*", "*\n")+"%\n"...)
 		case c[0] == '%':

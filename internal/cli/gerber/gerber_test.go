@@ -25,7 +25,7 @@ func write(t *testing.T, body string) string {
 	return path
 }
 
-func TestWhatGerbvDrawsWronglyIsRefusedByName(t *testing.T) {
+func TestParseRejectsFeaturesThatGerbvDrawsWrongly(t *testing.T) {
 	const circle = "%AMP*$3=($1-10)x2*1,1,0.5,$2,0,$3*%"
 	for body, want := range map[string]string{
 		"%ABD12*%X0Y0D03*%AB*%": "%AB",
@@ -85,7 +85,7 @@ const (
 		"D11* X30400Y-26250D03*"
 )
 
-func TestRenderPlacesCopperToThePixel(t *testing.T) {
+func TestIntegrationRenderPlacesCopperToThePixel(t *testing.T) {
 	for name, c := range map[string]struct {
 		Options
 		attribute string
@@ -115,7 +115,7 @@ func TestRenderPlacesCopperToThePixel(t *testing.T) {
 	}
 }
 
-func TestEveryWayToEndAFile(t *testing.T) {
+func TestParseAcceptsEveryEndOfFileCommand(t *testing.T) {
 	body := strings.TrimSuffix(source("X0Y0D03*"), "M02*\n")
 	for end, want := range map[string]string{
 		"M02*":             "M02*",
@@ -149,7 +149,7 @@ func strokes(width, pitch, slant int) string {
 	return text
 }
 
-func TestStrokesThatTouchLeaveNoSlit(t *testing.T) {
+func TestIntegrationRenderClosesGapsBetweenTouchingStrokes(t *testing.T) {
 	outline := write(t, "X0Y0D02* X600D01* Y600D01* X0D01* Y0D01*")
 	const cleared = "%ADD11R,9X9*% D11* X300Y300D03* %LPC*% "
 	for name, c := range map[string]struct {
@@ -183,7 +183,7 @@ func TestStrokesThatTouchLeaveNoSlit(t *testing.T) {
 	}
 }
 
-func TestTilesJoinWithoutASeam(t *testing.T) {
+func TestIntegrationRenderJoinsTilesWithoutSeams(t *testing.T) {
 	for name, c := range map[string]struct {
 		edge, pad string
 		want      image.Rectangle
@@ -204,7 +204,7 @@ func TestTilesJoinWithoutASeam(t *testing.T) {
 	}
 }
 
-func TestRenderErrors(t *testing.T) {
+func TestIntegrationRenderErrors(t *testing.T) {
 	layer := write(t, pad)
 	outline := write(t, edge)
 	refused := func(o Options, want string) {

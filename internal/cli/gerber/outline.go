@@ -24,12 +24,12 @@ var (
 // numbers in mm.
 type plotter struct {
 	bounds
-	unit              float64 // mm
-	integers, decimal int     // digits of a coordinate
-	trailingOmitted   bool
-	mode, operation   int // G01 to G03; D01 to D03
-	singleQuadrant    bool
-	at, lastRepeat    complex128
+	unit                       float64 // mm
+	integers, decimal          int     // digits of a coordinate
+	trailingOmitted            bool
+	mode, operation            int // G01 to G03; D01 to D03
+	singleQuadrant             bool
+	position, lastRepeatOffset complex128
 }
 
 // outline returns the bounds of all lines and arcs. Flashes are no part of an edge.
@@ -55,7 +55,7 @@ func (f *file) outline() (bounds, error) {
 			for _, m := range field.FindAllStringSubmatch(c, -1) {
 				v[m[1]], _ = strconv.ParseFloat(m[2], 64)
 			}
-			p.lastRepeat = complex((v["X"]-1)*v["I"]*p.unit, (v["Y"]-1)*v["J"]*p.unit)
+			p.lastRepeatOffset = complex((v["X"]-1)*v["I"]*p.unit, (v["Y"]-1)*v["J"]*p.unit)
 		case !strings.HasPrefix(c, "%") && !strings.HasPrefix(c, "G04"):
 			p.plot(c)
 		}
@@ -69,7 +69,7 @@ func (f *file) outline() (bounds, error) {
 }
 
 func (p *plotter) plot(command string) {
-	v := map[string]float64{"X": real(p.at), "Y": imag(p.at)}
+	v := map[string]float64{"X": real(p.position), "Y": imag(p.position)}
 	moves := false
 	for _, m := range field.FindAllStringSubmatch(command, -1) {
 		code, _ := strconv.Atoi(m[2])
@@ -88,13 +88,13 @@ func (p *plotter) plot(command string) {
 	}
 	to := complex(v["X"], v["Y"])
 	if moves && p.operation == 1 {
-		p.include(p.at)
+		p.include(p.position)
 		p.include(to)
 		if p.mode != 1 {
 			p.arc(to, complex(v["I"], v["J"]))
 		}
 	}
-	p.at = to
+	p.position = to
 }
 
 func (p *plotter) setMode(code int) {
@@ -124,15 +124,15 @@ func (p *plotter) arc(to, offset complex128) {
 		best := math.Inf(1)
 		for _, o := range []complex128{offset, -offset, cmplx.Conj(offset), -cmplx.Conj(offset)} {
 			if miss := math.Abs(
-				cmplx.Abs(to-p.at-o) - cmplx.Abs(o),
+				cmplx.Abs(to-p.position-o) - cmplx.Abs(o),
 			); miss < best &&
-				p.sweep(-o, to-p.at-o) < 0.51*math.Pi {
+				p.sweep(-o, to-p.position-o) < 0.51*math.Pi {
 				best, offset = miss, o
 			}
 		}
 	}
-	centre := p.at + offset
-	full := to == p.at && !p.singleQuadrant
+	centre := p.position + offset
+	full := to == p.position && !p.singleQuadrant
 	for _, axis := range []complex128{1, 1i, -1, -1i} {
 		if full || p.sweep(-offset, axis) < p.sweep(-offset, to-centre) {
 			p.include(centre + axis*complex(cmplx.Abs(offset), 0))
@@ -149,7 +149,7 @@ func (p *plotter) sweep(from, to complex128) float64 {
 }
 
 func (p *plotter) include(point complex128) {
-	for _, q := range []complex128{point, point + p.lastRepeat} {
+	for _, q := range []complex128{point, point + p.lastRepeatOffset} {
 		p.bounds = bounds{min(p.left, real(q)), min(p.bottom, imag(q)), max(p.right, real(q)), max(p.top, imag(q))}
 	}
 }

@@ -81,8 +81,8 @@ func (r rasterizer) runGerbv(ctx context.Context, area image.Rectangle) (_ *imag
 	const spare = 0.1 // samples; gerbv rounds the size down
 	cmd := exec.CommandContext(ctx, "gerbv", "--export=png", "--output="+r.out, fmt.Sprintf("--dpi=%.4f", dpi),
 		"--border=0", "--foreground=#000000ff", "--background=#ffffff",
-		"--origin="+pair(left/mmPerInch, bottom/mmPerInch),
-		"--window_inch="+pair((float64(size.X)+spare)/dpi, (float64(size.Y)+spare)/dpi), r.in)
+		"--origin="+formatPair(left/mmPerInch, bottom/mmPerInch),
+		"--window_inch="+formatPair((float64(size.X)+spare)/dpi, (float64(size.Y)+spare)/dpi), r.in)
 	cmd.Env = append(os.Environ(), "LC_ALL=C") // the numbers above have decimal points
 	printed, err := cmd.CombinedOutput()
 	printed = bytes.TrimSpace(printed)
@@ -104,8 +104,8 @@ func (r rasterizer) runGerbv(ctx context.Context, area image.Rectangle) (_ *imag
 	return samples, printed, nil
 }
 
-// pair formats two numbers for gerbv, which refuses more than 20 characters.
-func pair(x, y float64) string {
+// formatPair formats two numbers for gerbv, which refuses more than 20 characters.
+func formatPair(x, y float64) string {
 	return fmt.Sprintf("%.9sx%.9s", fmt.Sprintf("%.7f", x), fmt.Sprintf("%.7f", y))
 }
 

@@ -75,7 +75,7 @@ func laneCommand(a *cli.App, machine bool, cmd *cobra.Command) *cobra.Command {
 		if a.JSON {
 			log = slog.New(slog.NewJSONHandler(a.Out, options))
 		}
-		if err := flags.complete(log); err != nil {
+		if err := flags.finishConfig(log); err != nil {
 			return fmt.Errorf("%w: %w", usage.Err, err)
 		}
 		conn, err := a.Dial()
@@ -118,8 +118,8 @@ func (l *laneFlags) register(f *pflag.FlagSet) {
 	}
 }
 
-// complete derives the rest of the configuration from the flags, and validates it.
-func (l *laneFlags) complete(log *slog.Logger) error {
+// finishConfig derives the rest of the configuration from the flags, and validates it.
+func (l *laneFlags) finishConfig(log *slog.Logger) error {
 	if l.Reject = l.onTimeout == "reject"; !l.Reject && l.onTimeout != "wait" {
 		return fmt.Errorf("--on-timeout is %q: give wait or reject", l.onTimeout)
 	}

@@ -25,7 +25,7 @@ import (
 // importFlags are the flags of assay models import.
 type importFlags struct {
 	name, out, decoder, labels, labelsFile, task, size string
-	again                                              bool
+	force                                              bool
 	samples                                            sampleFlags
 }
 
@@ -62,13 +62,13 @@ func importCommand(a *cli.App) *cobra.Command {
 	fs.StringVar(&f.labelsFile, "labels-file", "", "a file of class names, one per line")
 	fs.StringVar(&f.task, "task", "", "detect, classify, anomaly or segment, if it cannot be detected")
 	fs.StringVar(&f.size, "input-size", "", "WIDTHxHEIGHT of the image input, if the graph's is dynamic")
-	fs.BoolVar(&f.again, "force", false, "create a new version even if the newest has the same graph")
+	fs.BoolVar(&f.force, "force", false, "create a new version even if the newest has the same graph")
 	f.samples.register(fs)
 	return cmd
 }
 
-// imported is what an import made, as --json prints it.
-type imported struct {
+// importResult is what an import made, as --json prints it.
+type importResult struct {
 	Dir string `json:"dir"`
 	*modelimport.Proposal
 	Complete bool `json:"complete"`
@@ -97,27 +97,34 @@ func importModel(ctx context.Context, a *cli.App, file string, f importFlags) er
 		return fmt.Errorf("import %s: %w", file, err)
 	}
 	text := p.Manifest(filepath.Base(file))
-	dir, err := writeVersion(filepath.Join(f.out, name), graph, text, f.again)
+	dir, err := writeVersion(filepath.Join(f.out, name), graph, text, f.force)
 	var same *sameGraphError
 	if errors.As(err, &same) && f.samples.bad != "" {
-		return retrySamples(ctx, a, same.dir, graph, m, options.Labels, f.samples)
+		return rerunSamples(ctx, a, same.dir, graph, m, options.Labels, f.samples)
 	}
 	if err != nil {
 		return fmt.Errorf("import %s: %w", file, err)
 	}
-	return finishImport(ctx, a, imported{Dir: dir, Proposal: p}, text, m, f.samples)
+	return finishImport(ctx, a, importResult{Dir: dir, Proposal: p}, text, m, f.samples)
 }
 
 // finishImport checks a version that was just written, tries it if it is complete, and reports.
-func finishImport(ctx context.Context, a *cli.App, result imported, text []byte, m *onnx.Model, f sampleFlags) error {
+func finishImport(
+	ctx context.Context,
+	a *cli.App,
+	result importResult,
+	text []byte,
+	m *onnx.Model,
+	f sampleFlags,
+) error {
 	dir := result.Dir
 	manifest := filepath.Join(dir, models.ManifestFile)
-	_, faults := checkManifest(manifest, text, m)
-	result.Complete = faults == nil
+	_, manifestErr := checkManifest(manifest, text, m)
+	result.Complete = manifestErr == nil
 	if result.Complete && f.bad != "" {
 		var err error
-		if result.Samples, err = trySamples(ctx, a, dir, f); err == nil {
-			err = result.Samples.keepAsGolden(ctx, dir)
+		if result.Samples, err = runSamples(ctx, a, dir, f); err == nil {
+			err = result.Samples.saveGolden(ctx, dir)
 		}
 		if err != nil {
 			return fmt.Errorf("%s is written, but not tried: %w", dir, err)
@@ -131,16 +138,16 @@ func finishImport(ctx context.Context, a *cli.App, result imported, text []byte,
 		return &cli.CheckError{Reason: fmt.Sprintf("1 value is left to state in %s", manifest)}
 	case left > 1:
 		return &cli.CheckError{Reason: fmt.Sprintf("%d values are left to state in %s", left, manifest)}
-	case faults != nil:
-		return &cli.CheckError{Reason: fmt.Sprintf("%s needs a correction: %v", manifest, faults)}
+	case manifestErr != nil:
+		return &cli.CheckError{Reason: fmt.Sprintf("%s needs a correction: %v", manifest, manifestErr)}
 	}
-	return result.Samples.verdict(manifest)
+	return result.Samples.check(manifest)
 }
 
-// retrySamples tries a version that was imported before, with its manifest as a person has left it. A node may have
+// rerunSamples tries a version that was imported before, with its manifest as a person has left it. A node may have
 // that version, so its files do not change: the golden set goes into a new one.
 // labels are those of the flags, nil if there are none.
-func retrySamples(
+func rerunSamples(
 	ctx context.Context,
 	a *cli.App, dir string, graph []byte, m *onnx.Model, labels []string, f sampleFlags,
 ) error {
@@ -156,7 +163,7 @@ func retrySamples(
 	if labels != nil && !slices.Equal(labels, manifest.Labels) {
 		return fmt.Errorf("%s has other labels than the flags: edit it, or give --force for a further version", file)
 	}
-	report, err := trySamples(ctx, a, dir, f)
+	report, err := runSamples(ctx, a, dir, f)
 	if err != nil {
 		return err
 	}
@@ -164,12 +171,12 @@ func retrySamples(
 		if dir, err = writeVersion(filepath.Dir(dir), graph, text, true); err != nil {
 			return err
 		}
-		if err := report.keepAsGolden(ctx, dir); err != nil {
+		if err := report.saveGolden(ctx, dir); err != nil {
 			return err
 		}
 	}
 	p := &modelimport.Proposal{Family: "tried with " + file}
-	if err := printImport(a, imported{
+	if err := printImport(a, importResult{
 		Dir:      dir,
 		Proposal: p,
 		Complete: true,
@@ -177,7 +184,7 @@ func retrySamples(
 	}); err != nil {
 		return err
 	}
-	return report.verdict(file)
+	return report.check(file)
 }
 
 // checkManifest validates a manifest against its graph, as a node does.
@@ -273,7 +280,7 @@ func (f importFlags) modelName(file string) (string, error) {
 }
 
 // printImport says what was recognised, what is assumed and left, and what comes next.
-func printImport(a *cli.App, result imported) error {
+func printImport(a *cli.App, result importResult) error {
 	if a.JSON {
 		return a.PrintJSON(result)
 	}
@@ -285,9 +292,9 @@ func printImport(a *cli.App, result imported) error {
 	if family == "" {
 		family = "not recognised"
 	}
-	fmt.Fprintf(a.Out, "%s: %s\n", cli.Plain(dir), cli.Plain(family))
+	fmt.Fprintf(a.Out, "%s: %s\n", cli.Sanitize(dir), cli.Sanitize(family))
 	for _, r := range p.Reasons {
-		fmt.Fprintf(a.Out, "  %s\n", cli.Plain(r))
+		fmt.Fprintf(a.Out, "  %s\n", cli.Sanitize(r))
 	}
 	for _, s := range []struct {
 		standing modelimport.Standing
@@ -302,7 +309,7 @@ func printImport(a *cli.App, result imported) error {
 		}
 	}
 	for _, w := range p.Warnings {
-		fmt.Fprintf(a.Out, "\nWARNING: %s\n", cli.Plain(w))
+		fmt.Fprintf(a.Out, "\nWARNING: %s\n", cli.Sanitize(w))
 	}
 	if isBuiltIn(name) {
 		fmt.Fprintf(
@@ -315,14 +322,19 @@ func printImport(a *cli.App, result imported) error {
 	manifest := filepath.Join(dir, models.ManifestFile)
 	if result.Samples != nil {
 		result.Samples.print(a.Out)
-		if result.Samples.verdict(manifest) != nil {
+		if result.Samples.check(manifest) != nil {
 			return nil
 		}
 	} else {
 		fmt.Fprintln(a.Out, "\nNext:")
 	}
 	if !result.Complete {
-		fmt.Fprintf(a.Out, "  edit %s: it is refused until nothing in it is %s\n", cli.Plain(manifest), models.Unstated)
+		fmt.Fprintf(
+			a.Out,
+			"  edit %s: it is refused until nothing in it is %s\n",
+			cli.Sanitize(manifest),
+			models.Unstated,
+		)
 	}
 	if result.Samples == nil {
 		fmt.Fprintln(a.Out, "  repeat this command with --good DIR --bad DIR: "+
@@ -333,9 +345,9 @@ func printImport(a *cli.App, result imported) error {
 		a.Out,
 		"  %s --set models.dir=%s --set recipes.dir=my-recipes\n",
 		cli.SiblingPath(a.Program, "assayd"),
-		cli.Plain(repository),
+		cli.Sanitize(repository),
 	)
-	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Plain(dir))
+	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Sanitize(dir))
 	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
 	return err
 }
@@ -366,7 +378,7 @@ func printFields(a *cli.App, title string, fields []modelimport.Field, s modelim
 		}
 		switch s {
 		case modelimport.Known:
-			notes = cli.Fit(cli.OneLine(f.Value), 60)
+			notes = cli.Truncate(cli.OneLine(f.Value), 60)
 		case modelimport.Assumed:
 			notes = fmt.Sprintf("%s: %s", cli.OneLine(f.Value), strings.TrimSuffix(notes, ", check"))
 		case modelimport.Unknown:
@@ -388,17 +400,17 @@ func (e *sameGraphError) Error() string {
 
 // writeVersion writes a version's two files into the next free number below home, and returns the folder. The write is
 // atomic and durable. A graph equal to the newest version's is refused unless again is set.
-func writeVersion(home string, graph, manifest []byte, again bool) (string, error) {
-	out := filepath.Dir(home)
-	if err := os.MkdirAll(home, 0o750); err != nil {
+func writeVersion(modelDir string, graph, manifest []byte, force bool) (string, error) {
+	out := filepath.Dir(modelDir)
+	if err := os.MkdirAll(modelDir, 0o750); err != nil {
 		return "", fmt.Errorf("write the model: %w: name another folder with --out", err)
 	}
-	newest, err := newestVersion(home)
+	newest, err := newestVersion(modelDir)
 	if err != nil {
 		return "", fmt.Errorf("write the model: %w", err)
 	}
-	if newest > 0 && !again {
-		at := filepath.Join(home, strconv.Itoa(newest))
+	if newest > 0 && !force {
+		at := filepath.Join(modelDir, strconv.Itoa(newest))
 		same, err := fileEquals(filepath.Join(at, models.GraphFile), graph)
 		switch {
 		case err != nil && !errors.Is(err, os.ErrNotExist):
@@ -414,31 +426,31 @@ func writeVersion(home string, graph, manifest []byte, again bool) (string, erro
 	defer os.RemoveAll(tmp)
 	err = errors.Join(
 		os.Chmod(tmp, 0o750), //nolint:gosec // a folder is entered
-		writeOnDisk(
+		writeFileSync(
 			filepath.Join(tmp, models.GraphFile),
 			graph,
 		),
-		writeOnDisk(filepath.Join(tmp, models.ManifestFile), manifest),
+		writeFileSync(filepath.Join(tmp, models.ManifestFile), manifest),
 		atomicfile.SyncDir(tmp),
 	)
 	if err != nil {
 		return "", fmt.Errorf("write the model: %w", err)
 	}
 	for version := newest + 1; ; version++ {
-		dir := filepath.Join(home, strconv.Itoa(version))
+		dir := filepath.Join(modelDir, strconv.Itoa(version))
 		switch err := os.Rename(tmp, dir); {
 		case errors.Is(err, os.ErrExist): // another import was faster; a folder with files is never replaced
 			continue
 		case err != nil:
 			return "", fmt.Errorf("write the model: %w", err)
 		}
-		return dir, errors.Join(atomicfile.SyncDir(home), atomicfile.SyncDir(out))
+		return dir, errors.Join(atomicfile.SyncDir(modelDir), atomicfile.SyncDir(out))
 	}
 }
 
 // newestVersion returns the highest number that is taken below home, 0 for none.
-func newestVersion(home string) (int, error) {
-	entries, err := os.ReadDir(home)
+func newestVersion(modelDir string) (int, error) {
+	entries, err := os.ReadDir(modelDir)
 	newest := 0
 	for _, e := range entries {
 		if n, err := strconv.Atoi(e.Name()); err == nil {
@@ -471,8 +483,8 @@ func fileEquals(file string, want []byte) (bool, error) {
 	}
 }
 
-// writeOnDisk writes a file and waits until it is on disk.
-func writeOnDisk(file string, data []byte) error {
+// writeFileSync writes a file and waits until it is on disk.
+func writeFileSync(file string, data []byte) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
 		return err

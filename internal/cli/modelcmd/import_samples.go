@@ -88,16 +88,16 @@ func sampleImages(dir string) (eval.Set, error) {
 
 // sampleReport is what a model made of sample images.
 type sampleReport struct {
-	Threshold float64     `json:"threshold"`
-	Ignored   []string    `json:"ignored"` // classes
-	Good      sampleTally `json:"good"`
-	Bad       sampleTally `json:"bad"`
+	Threshold float64      `json:"threshold"`
+	Ignored   []string     `json:"ignored"` // classes
+	Good      sampleCounts `json:"good"`
+	Bad       sampleCounts `json:"bad"`
 
 	golden []byte // a called bad image, PNG or JPEG, if the model passed and its version can take a golden set
 }
 
-// sampleTally is the outcome for one folder. Files are named with their folder.
-type sampleTally struct {
+// sampleCounts is the outcome for one folder. Files are named with their folder.
+type sampleCounts struct {
 	Called   []string `json:"called"`
 	Passed   []string `json:"passed"`
 	Unjudged []string `json:"unjudged"`  // each with the reason
@@ -106,14 +106,14 @@ type sampleTally struct {
 	top string // the file with that score
 }
 
-// trySamples judges the images with the version in dir. A node of its own does that, so the path is the line's.
-func trySamples(ctx context.Context, a *cli.App, dir string, f sampleFlags) (*sampleReport, error) {
-	home := filepath.Dir(dir)
-	repo, err := models.Open(models.Dir(filepath.Dir(home)))
+// runSamples judges the images with the version in dir. A node of its own does that, so the path is the line's.
+func runSamples(ctx context.Context, a *cli.App, dir string, f sampleFlags) (*sampleReport, error) {
+	modelDir := filepath.Dir(dir)
+	repo, err := models.Open(models.Dir(filepath.Dir(modelDir)))
 	if err != nil {
 		return nil, err
 	}
-	m, err := repo.Get(filepath.Base(home), filepath.Base(dir))
+	m, err := repo.Get(filepath.Base(modelDir), filepath.Base(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func trySamples(ctx context.Context, a *cli.App, dir string, f sampleFlags) (*sa
 		return nil, err
 	}
 	onlyGraphAndManifest := len(m.Manifest.Files()) == 2
-	if report.verdict("") == nil && onlyGraphAndManifest {
+	if report.check("") == nil && onlyGraphAndManifest {
 		report.golden, err = goldenImage(report.Bad.top)
 	}
 	return report, err
@@ -198,9 +198,9 @@ func (r *sampleReport) recipe(m models.Manifest) map[string]any {
 	}
 }
 
-// privateNode returns the path of assayd, and takes the settings of a plant's node out of the environment that a child
-// inherits: it must not join their cluster, write to their database or deliver parts. The library's path stays.
-func privateNode() (string, error) {
+// isolatedNodeProgram returns the path of assayd, and takes the settings of a plant's node out of the environment that
+// a child inherits: it must not join their cluster, write to their database or deliver parts. The library's path stays.
+func isolatedNodeProgram() (string, error) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		if !strings.HasPrefix(name, "ASSAYD_") || name == "ASSAYD_MODELS__ONNXRUNTIME" {
@@ -222,7 +222,7 @@ func privateNode() (string, error) {
 
 // startSampleNode starts a node in the empty folder work, with a copy of the version in dir and one recipe.
 func startSampleNode(ctx context.Context, work, dir string, recipe map[string]any) (*childnode.Node, error) {
-	program, err := privateNode()
+	program, err := isolatedNodeProgram()
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +243,7 @@ func startSampleNode(ctx context.Context, work, dir string, recipe map[string]an
 }
 
 // judge sends the images of a folder one by one, so that a slow model misses no deadline.
-func (r *sampleReport) judge(ctx context.Context, s *camera.Stream, dir string, tally *sampleTally) error {
+func (r *sampleReport) judge(ctx context.Context, s *camera.Stream, dir string, counts *sampleCounts) error {
 	set, err := sampleImages(dir)
 	if err != nil {
 		return err
@@ -253,7 +253,7 @@ func (r *sampleReport) judge(ctx context.Context, s *camera.Stream, dir string, 
 	for _, im := range set.Images {
 		one := evalcmd.NewSetSource(eval.Set{Dir: dir, Images: []eval.Image{im}})
 		err := s.Run(ctx, one, func(_ camera.Shot, o camera.Outcome) error {
-			r.count(tally, set.Path(im.File), o)
+			r.count(counts, set.Path(im.File), o)
 			return nil
 		})
 		if err != nil {
@@ -264,7 +264,7 @@ func (r *sampleReport) judge(ctx context.Context, s *camera.Stream, dir string, 
 	return nil
 }
 
-func (r *sampleReport) count(t *sampleTally, file string, o camera.Outcome) {
+func (r *sampleReport) count(t *sampleCounts, file string, o camera.Outcome) {
 	if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
 		t.Unjudged = append(t.Unjudged, fmt.Sprintf("%s: %s %s", file, o.Reason, cli.OutcomeDetail(o)))
 		return
@@ -285,8 +285,8 @@ func (r *sampleReport) count(t *sampleTally, file string, o camera.Outcome) {
 	}
 }
 
-// verdict returns a *cli.CheckError if the model has failed on its samples. r may be nil: there were none.
-func (r *sampleReport) verdict(manifest string) error {
+// check returns a *cli.CheckError if the model has failed on its samples. r may be nil: there were none.
+func (r *sampleReport) check(manifest string) error {
 	if r == nil {
 		return nil
 	}
@@ -307,16 +307,16 @@ func (r *sampleReport) verdict(manifest string) error {
 
 func (r *sampleReport) print(w io.Writer) {
 	fmt.Fprintf(w, "\nSample images, called from a score of %g; ignored classes: %s\n",
-		r.Threshold, cli.Dash(cli.Plain(strings.Join(r.Ignored, ", "))))
+		r.Threshold, cli.OrDash(cli.Sanitize(strings.Join(r.Ignored, ", "))))
 	r.Bad.print(w, "bad", "missed", r.Bad.Passed)
 	r.Good.print(w, "good", "false call", r.Good.Called)
 	if r.golden != nil {
-		fmt.Fprintf(w, "  %s is now the golden set: a node checks it at each load\n", cli.Plain(r.Bad.top))
+		fmt.Fprintf(w, "  %s is now the golden set: a node checks it at each load\n", cli.Sanitize(r.Bad.top))
 	}
 }
 
 // print writes the counts, and the first files of those that the model got wrong.
-func (t sampleTally) print(w io.Writer, kind, mistake string, wrong []string) {
+func (t sampleCounts) print(w io.Writer, kind, mistake string, wrong []string) {
 	const listed = 5
 	total := len(t.Called) + len(t.Passed) + len(t.Unjudged)
 	if total == 0 {
@@ -324,7 +324,7 @@ func (t sampleTally) print(w io.Writer, kind, mistake string, wrong []string) {
 	}
 	fmt.Fprintf(w, "  %-4s  %d of %d called, highest score %.2f\n", kind, len(t.Called), total, t.TopScore)
 	for _, file := range wrong[:min(len(wrong), listed)] {
-		fmt.Fprintf(w, "        %s: %s\n", mistake, cli.Plain(file))
+		fmt.Fprintf(w, "        %s: %s\n", mistake, cli.Sanitize(file))
 	}
 	if more := len(wrong) - listed; more > 0 {
 		fmt.Fprintf(w, "        and %d more, which --json lists\n", more)
@@ -359,12 +359,12 @@ func goldenImage(file string) ([]byte, error) {
 	return data, nil
 }
 
-// keepAsGolden records the called bad image as the golden set of the version in dir, if there is one to keep.
-func (r *sampleReport) keepAsGolden(ctx context.Context, dir string) error {
+// saveGolden records the called bad image as the golden set of the version in dir, if there is one to keep.
+func (r *sampleReport) saveGolden(ctx context.Context, dir string) error {
 	if r.golden == nil {
 		return nil
 	}
-	program, err := privateNode()
+	program, err := isolatedNodeProgram()
 	if err != nil {
 		return err
 	}

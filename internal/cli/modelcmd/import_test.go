@@ -17,15 +17,15 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// TestImportsAtOnceGetVersionsOfTheirOwn: none replaces another's.
-func TestImportsAtOnceGetVersionsOfTheirOwn(t *testing.T) {
-	home := filepath.Join(t.TempDir(), "m")
+// TestConcurrentImportsGetDistinctVersions: none replaces another's.
+func TestConcurrentImportsGetDistinctVersions(t *testing.T) {
+	modelDir := filepath.Join(t.TempDir(), "m")
 	const n = 16
 	dirs := make([]string, n)
 	errs := make([]error, n)
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Go(func() { dirs[i], errs[i] = writeVersion(home, []byte("graph"), []byte(strconv.Itoa(i)), true) })
+		wg.Go(func() { dirs[i], errs[i] = writeVersion(modelDir, []byte("graph"), []byte(strconv.Itoa(i)), true) })
 	}
 	wg.Wait()
 	for i := range n {
@@ -40,7 +40,7 @@ func TestImportsAtOnceGetVersionsOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestHoldsComparesEveryByte(t *testing.T) {
+func TestFileEqualsComparesEveryByte(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "g")
 	graph := bytes.Repeat([]byte("0123456789abcdef"), 1<<13) // two buffers
 	for name, c := range map[string]struct {
@@ -119,7 +119,7 @@ func TestGuideShowsWhatImportPrints(t *testing.T) {
 }
 
 // The graph names t.onnx.data, which is there. Under another name only its own neighbour counts.
-func TestImportReadsOnlyTheNeighbour(t *testing.T) {
+func TestImportReadsOnlyTheAdjacentDataFile(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "u.onnx")
 	named := filepath.Join(dir, "t.onnx.data")

@@ -33,12 +33,12 @@ func Command(a *cli.App) *cobra.Command {
 				name, ver, _ := strings.Cut(args[0], "@")
 				resp, err := client.GetModel(ctx, &assayv1.GetModelRequest{Name: name, Version: ver})
 				if err != nil {
-					return a.Explain("get model "+args[0], err)
+					return a.WrapError("get model "+args[0], err)
 				}
 				if a.JSON {
 					return a.PrintProto(resp)
 				}
-				if err := modelTable(a, []*assayv1.Model{resp.GetModel()}); err != nil {
+				if err := printModelTable(a, []*assayv1.Model{resp.GetModel()}); err != nil {
 					return err
 				}
 				fmt.Fprintf(a.Out, "\n%s", resp.GetManifest())
@@ -46,7 +46,7 @@ func Command(a *cli.App) *cobra.Command {
 			}
 			resp, err := client.ListModels(ctx, &assayv1.ListModelsRequest{})
 			if err != nil {
-				return a.Explain("list models", err)
+				return a.WrapError("list models", err)
 			}
 			if a.JSON {
 				for _, m := range resp.GetModels() {
@@ -56,7 +56,7 @@ func Command(a *cli.App) *cobra.Command {
 				}
 				return nil
 			}
-			return modelTable(a, resp.GetModels())
+			return printModelTable(a, resp.GetModels())
 		},
 	}
 	cmd.AddCommand(
@@ -71,7 +71,7 @@ func Command(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-func modelTable(a *cli.App, models []*assayv1.Model) error {
+func printModelTable(a *cli.App, models []*assayv1.Model) error {
 	var rows [][]string
 	var notes cli.Notes
 	for _, m := range models {
@@ -92,7 +92,7 @@ func modelTable(a *cli.App, models []*assayv1.Model) error {
 			active,
 			strings.ToLower(strings.TrimPrefix(m.GetState().String(), "MODEL_STATE_")),
 			m.GetTask(),
-			cli.Dash(m.GetProvider()),
+			cli.OrDash(m.GetProvider()),
 			fmt.Sprintf(
 				"%.12s",
 				m.GetRef().GetDigest(),
@@ -109,10 +109,10 @@ func modelTable(a *cli.App, models []*assayv1.Model) error {
 		{Name: "MODEL", Width: 32},
 		{Name: "ACTIVE"},
 		{Name: "STATE"},
-		{Name: "TASK", Drop: 1},
+		{Name: "TASK", DropPriority: 1},
 		{Name: "RUNS ON"},
-		{Name: "DIGEST", Drop: 2},
-		{Name: "BATCHES", Drop: 3},
+		{Name: "DIGEST", DropPriority: 2},
+		{Name: "BATCHES", DropPriority: 3},
 		{Name: "INPUT"},
 	}, rows)
 	return errors.Join(err, a.PrintNotes(notes))

@@ -27,7 +27,8 @@ func profileCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			defer conn.Close()
-			ctx, cancel := context.WithTimeout(cmd.Context(), activationTime) // the node may load and measure the model
+			// the node may load and measure the model
+			ctx, cancel := context.WithTimeout(cmd.Context(), activationTimeout)
 			defer cancel()
 			name, ver, _ := strings.Cut(args[0], "@")
 			p, err := assayv1.NewModelServiceClient(conn).
@@ -37,20 +38,20 @@ func profileCommand(a *cli.App) *cobra.Command {
 					Measure: measure,
 				})
 			if err != nil {
-				return a.Explain("profile model "+args[0], err)
+				return a.WrapError("profile model "+args[0], err)
 			}
 			if a.JSON {
 				return a.PrintProto(p)
 			}
-			return describeProfile(a, p)
+			return printProfile(a, p)
 		},
 	}
 	cmd.Flags().BoolVar(&measure, "measure", false, "measure again even if a profile exists")
 	return cmd
 }
 
-func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
-	err := a.Table("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
+func printProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
+	err := a.PrintTable("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
 		for _, q := range p.GetPoints() {
 			fmt.Fprintf(
 				w,
@@ -59,11 +60,11 @@ func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 				q.GetThreads(),
 				q.GetConcurrency(),
 				q.GetBatch(),
-				millis(q.GetMedian()),
-				millis(q.GetP99()),
+				formatMillis(q.GetMedian()),
+				formatMillis(q.GetP99()),
 				q.GetSamplesPerSecond(),
 				q.GetRuns(),
-				chosen(p, q),
+				selectedFor(p, q),
 			)
 		}
 	})
@@ -80,7 +81,7 @@ func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 		p.GetModel().GetName(),
 		p.GetModel().GetVersion(),
 		p.GetDevice(),
-		cli.Time(p.GetMeasured().AsTime()),
+		cli.FormatTime(p.GetMeasured().AsTime()),
 		p.GetElapsed().AsDuration().Round(time.Millisecond),
 		how,
 	)
@@ -110,29 +111,29 @@ func describeProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 	case p.GetReloadPending():
 		fmt.Fprintln(a.Out, "now: this plan takes effect when the model is next loaded")
 	}
-	describeRuns(a, "one thread", p.GetSingleThreaded())
-	describeRuns(a, "all threads", p.GetMultiThreaded())
+	printRunEstimate(a, "one thread", p.GetSingleThreaded())
+	printRunEstimate(a, "all threads", p.GetMultiThreaded())
 	if p.GetDrifted() {
 		fmt.Fprintf(a.Out, "DRIFT: its runs take %.2f times what was measured\n", p.GetDriftRatio())
 	}
 	return nil
 }
 
-func describeRuns(a *cli.App, by string, e *assayv1.RunEstimate) {
+func printRunEstimate(a *cli.App, by string, e *assayv1.RunEstimate) {
 	if e.GetRuns() > 0 {
 		fmt.Fprintf(
 			a.Out,
 			"now by %s: %d runs, mean %s, p99 %s\n",
 			by,
 			e.GetRuns(),
-			millis(e.GetMean()),
-			millis(e.GetP99()),
+			formatMillis(e.GetMean()),
+			formatMillis(e.GetP99()),
 		)
 	}
 }
 
-// chosen says what a point of the surface was chosen for.
-func chosen(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
+// selectedFor says what a point of the surface was chosen for.
+func selectedFor(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
 	same := func(o *assayv1.ProfilePoint) bool {
 		return o != nil && o.GetVariant() == q.GetVariant() && o.GetThreads() == q.GetThreads() &&
 			o.GetConcurrency() == q.GetConcurrency() &&
@@ -145,9 +146,9 @@ func chosen(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
 	if same(p.GetIdle()) {
 		as = append(as, "idle")
 	}
-	return cli.Dash(strings.Join(as, ", "))
+	return cli.OrDash(strings.Join(as, ", "))
 }
 
-func millis(d *durationpb.Duration) string {
+func formatMillis(d *durationpb.Duration) string {
 	return fmt.Sprintf("%.2f ms", d.AsDuration().Seconds()*1e3)
 }

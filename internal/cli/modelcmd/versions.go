@@ -21,11 +21,11 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// pushChunk is how many bytes of a file go into one message.
-const pushChunk = 1 << 20
+// pushChunkBytes is how many bytes of a file go into one message.
+const pushChunkBytes = 1 << 20
 
-// activationTime bounds the loading, measuring and checking of a version.
-const activationTime = 10 * time.Minute
+// activationTimeout bounds the loading, measuring and checking of a version.
+const activationTimeout = 10 * time.Minute
 
 func pushCommand(a *cli.App) *cobra.Command {
 	named := ""
@@ -45,7 +45,7 @@ func pushCommand(a *cli.App) *cobra.Command {
 			name := filepath.Base(filepath.Dir(dir))
 			version := filepath.Base(dir)
 			if named != "" {
-				if name, version, err = nameAndVersion(named); err != nil {
+				if name, version, err = splitNameVersion(named); err != nil {
 					return err
 				}
 			}
@@ -71,12 +71,12 @@ func push(ctx context.Context, a *cli.App, dir, name, version string) error {
 		return err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, activationTime)
+	ctx, cancel := context.WithTimeout(ctx, activationTimeout)
 	defer cancel()
-	doing := fmt.Sprintf("push model %s@%s", name, version)
+	action := fmt.Sprintf("push model %s@%s", name, version)
 	stream, err := assayv1.NewModelServiceClient(conn).PushModel(ctx)
 	if err != nil {
-		return a.Explain(doing, err)
+		return a.WrapError(action, err)
 	}
 	send := func(m *assayv1.PushModelRequest) error { return stream.Send(m) }
 	err = send(
@@ -90,11 +90,11 @@ func push(ctx context.Context, a *cli.App, dir, name, version string) error {
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) { // EOF: the node has ended the stream, and says why below
-		return fmt.Errorf("%s: %w", doing, err)
+		return fmt.Errorf("%s: %w", action, err)
 	}
 	resp, err := stream.CloseAndRecv()
 	if err != nil {
-		return a.Explain(doing, err)
+		return a.WrapError(action, err)
 	}
 	if a.JSON {
 		return a.PrintProto(resp)
@@ -141,7 +141,7 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 		return err
 	}
 	for {
-		chunk := make([]byte, pushChunk) // which the message keeps
+		chunk := make([]byte, pushChunkBytes) // which the message keeps
 		n, err := f.Read(chunk)
 		if n > 0 {
 			if err := send(
@@ -162,7 +162,7 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 // auditFlags holds the author and reason of a change.
 type auditFlags struct{ by, reason string }
 
-func (s *auditFlags) flags(cmd *cobra.Command) {
+func (s *auditFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.by, "by", cli.CurrentUser(), "your name, for the audit trail")
 	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit trail")
 }
@@ -178,14 +178,14 @@ func activateCommand(a *cli.App) *cobra.Command {
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
 		Args:    cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, version, err := nameAndVersion(args[0])
+			name, version, err := splitNameVersion(args[0])
 			if err != nil {
 				return err
 			}
 			return withModels(
 				cmd.Context(),
 				a,
-				activationTime,
+				activationTimeout,
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
 					resp, err := c.ActivateModel(
 						ctx,
@@ -197,7 +197,7 @@ func activateCommand(a *cli.App) *cobra.Command {
 						},
 					)
 					if err != nil {
-						return a.Explain("activate", err)
+						return a.WrapError("activate", err)
 					}
 					if a.JSON {
 						return a.PrintProto(resp)
@@ -206,12 +206,12 @@ func activateCommand(a *cli.App) *cobra.Command {
 						_, err = fmt.Fprintf(a.Out, "%s@%s is active already\n", name, version)
 						return err
 					}
-					return printSwitch(a, resp.GetActivation())
+					return printActivation(a, resp.GetActivation())
 				},
 			)
 		},
 	}
-	s.flags(cmd)
+	s.register(cmd)
 	return cmd
 }
 
@@ -227,7 +227,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 			return withModels(
 				cmd.Context(),
 				a,
-				activationTime,
+				activationTimeout,
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
 					resp, err := c.RollbackModel(
 						ctx,
@@ -238,17 +238,17 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 						},
 					)
 					if err != nil {
-						return a.Explain("roll back", err)
+						return a.WrapError("roll back", err)
 					}
 					if a.JSON {
 						return a.PrintProto(resp)
 					}
-					return printSwitch(a, resp.GetActivation())
+					return printActivation(a, resp.GetActivation())
 				},
 			)
 		},
 	}
-	s.flags(cmd)
+	s.register(cmd)
 	return cmd
 }
 
@@ -259,7 +259,7 @@ func removeCommand(a *cli.App) *cobra.Command {
 		Long:  "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" + cli.ExitStatusHelp,
 		Args:  cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, version, err := nameAndVersion(args[0])
+			name, version, err := splitNameVersion(args[0])
 			if err != nil {
 				return err
 			}
@@ -272,7 +272,7 @@ func removeCommand(a *cli.App) *cobra.Command {
 						ctx,
 						&assayv1.RemoveModelRequest{Name: name, Version: version},
 					); err != nil {
-						return a.Explain("remove", err)
+						return a.WrapError("remove", err)
 					}
 					return nil
 				},
@@ -298,7 +298,7 @@ func historyCommand(a *cli.App) *cobra.Command {
 						&assayv1.ListActivationsRequest{Name: strings.Join(args, ""), PageSize: 1000},
 					)
 					if err != nil {
-						return a.Explain("list activations", err)
+						return a.WrapError("list activations", err)
 					}
 					return printHistory(a, resp.GetActivations())
 				},
@@ -317,17 +317,17 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 			continue
 		}
 		rows = append(rows, []string{
-			cli.Time(
+			cli.FormatTime(
 				x.GetTime().AsTime(),
 			),
-			cli.Plain(x.GetName()),
+			cli.Sanitize(x.GetName()),
 			proto.EnumName(x.GetAction()),
-			cli.Dash(x.GetFrom()),
-			cli.Dash(x.GetTo()),
+			cli.OrDash(x.GetFrom()),
+			cli.OrDash(x.GetTo()),
 			fmt.Sprintf("%.12s", x.GetDigest()),
-			cli.Plain(x.GetBy()),
-			cli.Plain(x.GetPeer()),
-			cli.Plain(x.GetReason()),
+			cli.Sanitize(x.GetBy()),
+			cli.Sanitize(x.GetPeer()),
+			cli.Sanitize(x.GetReason()),
 		})
 	}
 	if a.JSON {
@@ -343,20 +343,20 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 		{Name: "ACT"},
 		{Name: "FROM"},
 		{Name: "TO"},
-		{Name: "DIGEST", Drop: 1},
+		{Name: "DIGEST", DropPriority: 1},
 		{Name: "BY", Width: 32},
-		{Name: "PEER", Drop: 2},
+		{Name: "PEER", DropPriority: 2},
 		{Name: "REASON"},
 	}, rows)
 }
 
-func printSwitch(a *cli.App, x *assayv1.Activation) error {
+func printActivation(a *cli.App, x *assayv1.Activation) error {
 	_, err := fmt.Fprintf(
 		a.Out,
 		"%s: version %s is active, %s was before\n",
 		x.GetName(),
 		x.GetTo(),
-		cli.Dash(x.GetFrom()),
+		cli.OrDash(x.GetFrom()),
 	)
 	return err
 }
@@ -378,8 +378,8 @@ func withModels(
 	return do(ctx, assayv1.NewModelServiceClient(conn))
 }
 
-// nameAndVersion splits name@version; both must be there.
-func nameAndVersion(s string) (name, version string, err error) {
+// splitNameVersion splits name@version; both must be there.
+func splitNameVersion(s string) (name, version string, err error) {
 	name, version, _ = strings.Cut(s, "@")
 	if name == "" || version == "" {
 		return "", "", fmt.Errorf("%w: %q: write name@version, such as pcb-pair@2", usage.Err, s)

@@ -41,7 +41,7 @@ func InterlockCommand(a *cli.App) *cobra.Command {
 			defer cancel()
 			resp, err := assayv1.NewPartServiceClient(conn).CheckInterlock(ctx, req)
 			if err != nil {
-				return a.Explain("ask for part "+req.GetSerial(), err)
+				return a.WrapError("ask for part "+req.GetSerial(), err)
 			}
 			if a.JSON {
 				if err := a.PrintProto(resp); err != nil {

@@ -70,48 +70,48 @@ func showOrSetJob(ctx context.Context, a *cli.App, next *assayv1.SetJobRequest, 
 	if !set {
 		resp, err := client.GetJob(ctx, &assayv1.GetJobRequest{Line: next.GetLine(), Station: next.GetStation()})
 		if err != nil {
-			return a.Explain("get the job order", err)
+			return a.WrapError("get the job order", err)
 		}
 		if a.JSON {
 			return a.PrintProto(resp)
 		}
-		return printOrders(a, resp)
+		return printJobOrders(a, resp)
 	}
 	resp, err := client.SetJob(ctx, next)
 	if err != nil {
-		return a.Explain("set the job order", err)
+		return a.WrapError("set the job order", err)
 	}
 	if a.JSON {
 		return a.PrintProto(resp)
 	}
-	if err := printOrders(a, &assayv1.GetJobResponse{Job: resp.GetJob()}); err != nil {
+	if err := printJobOrders(a, &assayv1.GetJobResponse{Job: resp.GetJob()}); err != nil {
 		return err
 	}
 	return nil
 }
 
-// printOrders shows job orders, the latest first.
-func printOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
+// printJobOrders shows job orders, the latest first.
+func printJobOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
 	if resp.GetJob() == nil {
 		fmt.Fprintln(a.Out, "The station never had a job order: its cameras supply all fields.")
 		return nil
 	}
-	return a.Table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
+	return a.PrintTable("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
 		for _, o := range append([]*assayv1.JobOrder{resp.GetJob()}, resp.GetEarlier()...) {
-			recipe := cli.Dash(o.GetRecipe())
+			recipe := cli.OrDash(o.GetRecipe())
 			if o.GetRecipeKept() {
 				recipe += " (kept)"
 			}
 			fmt.Fprintf(
 				w,
 				"%s\t%s\t%s\t%s\t%s\t%d\t%s\n",
-				cli.Time(o.GetTime().AsTime()),
-				cli.Dash(o.GetLot()),
-				cli.Dash(o.GetWorkOrder()),
-				cli.Dash(o.GetProduct()),
+				cli.FormatTime(o.GetTime().AsTime()),
+				cli.OrDash(o.GetLot()),
+				cli.OrDash(o.GetWorkOrder()),
+				cli.OrDash(o.GetProduct()),
 				recipe,
 				o.GetExpected(),
-				cli.Plain(o.GetBy()),
+				cli.Sanitize(o.GetBy()),
 			)
 		}
 	})

@@ -19,7 +19,7 @@ import (
 func Command(a *cli.App) *cobra.Command {
 	filter := &assayv1.PartFilter{}
 	var verdicts []string
-	var when cli.PeriodFlags
+	var period cli.PeriodFlags
 	var limit int
 	var all, watch bool
 	var cursor, pageToken, bind string
@@ -47,7 +47,7 @@ func Command(a *cli.App) *cobra.Command {
 			if filter.Verdicts, err = cli.ParseVerdicts(verdicts); err != nil {
 				return err
 			}
-			if filter.From, filter.To, err = when.Times(); err != nil {
+			if filter.From, filter.To, err = period.Times(); err != nil {
 				return err
 			}
 			conn, err := a.Dial()
@@ -80,7 +80,7 @@ func Command(a *cli.App) *cobra.Command {
 	flags := cmd.Flags()
 	registerPartFilter(flags, filter)
 	flags.StringSliceVar(&verdicts, "verdict", nil, "only these verdicts: PASS, FAIL, REVIEW, UNDETERMINED")
-	when.Register(flags)
+	period.Register(flags)
 	flags.IntVarP(&limit, "limit", "n", 20, "show at most this many")
 	flags.BoolVar(&all, "all", false, "show all that match")
 	flags.BoolVar(&watch, "watch", false, "follow changes until interrupted")
@@ -115,24 +115,24 @@ func partColumns() []cli.Column {
 		{Name: "SERIAL", Width: 20},
 		{Name: "VERDICT", Width: 12},
 		{Name: "LINE/STATION", Width: 20},
-		{Name: "RUN", Width: 4, Drop: 3},
-		{Name: "FIRST FRAME", Width: cli.TimeWidth(), Drop: 2},
-		{Name: "LOT", Width: 12, Drop: 4},
-		{Name: "ID", Width: 32, Drop: 1},
-		{Name: "VIEWS", Width: cli.LastColumn},
+		{Name: "RUN", Width: 4, DropPriority: 3},
+		{Name: "FIRST FRAME", Width: cli.TimeWidth(), DropPriority: 2},
+		{Name: "LOT", Width: 12, DropPriority: 4},
+		{Name: "ID", Width: 32, DropPriority: 1},
+		{Name: "VIEWS", Width: cli.LastColumnWidth},
 	}
 }
 
 func partRow(p *assayv1.Part) []string {
 	return []string{
-		cli.Dash(
+		cli.OrDash(
 			p.GetSerial(),
 		),
 		cli.VerdictName(p.GetVerdict()),
 		p.GetLine() + "/" + p.GetStation(),
 		fmt.Sprint(p.GetRun()),
-		cli.Time(p.GetFirstFrameAt().AsTime()),
-		cli.Dash(p.GetLot()),
+		cli.FormatTime(p.GetFirstFrameAt().AsTime()),
+		cli.OrDash(p.GetLot()),
 		p.GetId(),
 		DescribeViews(p),
 	}
@@ -151,7 +151,7 @@ func DescribeViews(p *assayv1.Part) string {
 		}
 		views = append(views, view+state)
 	}
-	text := strings.Join(views, ", ") + reworkOf(p)
+	text := strings.Join(views, ", ") + describeRework(p)
 	if p.GetReplaced() {
 		text += "; another run decides"
 	}
@@ -176,7 +176,7 @@ func listParts(
 		resp, err := client.ListParts(page, req)
 		cancel()
 		if err != nil {
-			return a.Explain("list parts", err)
+			return a.WrapError("list parts", err)
 		}
 		rows = append(rows, resp.GetParts()...)
 		if req.PageToken = resp.GetNextPageToken(); req.PageToken == "" {
@@ -226,7 +226,7 @@ func bindSerial(
 	defer cancel()
 	resp, err := client.SetSerial(ctx, req)
 	if err != nil {
-		return a.Explain("bind a serial", err)
+		return a.WrapError("bind a serial", err)
 	}
 	return printParts(a, []*assayv1.Part{resp.GetPart()}, "")
 }
@@ -239,11 +239,11 @@ func watchParts(
 ) error {
 	stream, err := client.WatchParts(ctx, req)
 	if err != nil {
-		return a.Explain("watch parts", err)
+		return a.WrapError("watch parts", err)
 	}
 	rows := a.NewGrid(partColumns()...)
 	if !a.JSON {
-		if err := rows.Header(); err != nil {
+		if err := rows.PrintHeader(); err != nil {
 			return err
 		}
 	}
@@ -253,7 +253,7 @@ func watchParts(
 			return nil
 		}
 		if err != nil {
-			return a.Explain("watch parts", err)
+			return a.WrapError("watch parts", err)
 		}
 		if a.JSON {
 			if err := a.PrintProto(resp); err != nil {
@@ -262,7 +262,7 @@ func watchParts(
 			continue
 		}
 		for _, p := range resp.GetParts() {
-			if err := rows.Row(partRow(p)...); err != nil {
+			if err := rows.PrintRow(partRow(p)...); err != nil {
 				return err
 			}
 		}

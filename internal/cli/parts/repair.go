@@ -31,14 +31,14 @@ func repairCommand(a *cli.App) *cobra.Command {
 			defer cancel()
 			resp, err := assayv1.NewPartServiceClient(conn).RecordRepair(ctx, req)
 			if err != nil {
-				return a.Explain("record a repair", err)
+				return a.WrapError("record a repair", err)
 			}
 			if a.JSON {
 				return a.PrintProto(resp)
 			}
 			for _, p := range resp.GetParts() {
 				fmt.Fprintf(a.Out, "The repair of %s is recorded at %s/%s. %s\n",
-					p.GetSerial(), p.GetLine(), p.GetStation(), stepAfterRepair(p))
+					p.GetSerial(), p.GetLine(), p.GetStation(), nextStepAfterRepair(p))
 			}
 			return nil
 		},
@@ -53,7 +53,7 @@ func repairCommand(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-func stepAfterRepair(p *assayv1.Part) string {
+func nextStepAfterRepair(p *assayv1.Part) string {
 	for _, f := range p.GetStanding() {
 		if f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD {
 			return fmt.Sprintf("Run %d is still on hold: decide it on the review page.", f.GetRun())
@@ -71,8 +71,8 @@ var findingNames = map[assayv1.FindingKind]string{
 	assayv1.FindingKind_FINDING_KIND_HELD:   "hold",
 }
 
-// reworkOf says what a part's own views do not: "; inherits the defect of run 1; repaired by Li".
-func reworkOf(p *assayv1.Part) (text string) {
+// describeRework says what a part's own views do not: "; inherits the defect of run 1; repaired by Li".
+func describeRework(p *assayv1.Part) (text string) {
 	for _, f := range p.GetStanding() {
 		if f.GetPartId() != p.GetId() {
 			text = fmt.Sprintf("; inherits the %s of run %d", findingNames[f.GetKind()], f.GetRun())

@@ -31,12 +31,12 @@ func Command(a *cli.App) *cobra.Command {
 			if len(args) == 1 {
 				resp, err := client.GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: args[0]})
 				if err != nil {
-					return a.Explain("get recipe "+args[0], err)
+					return a.WrapError("get recipe "+args[0], err)
 				}
 				if a.JSON {
 					return a.PrintProto(resp)
 				}
-				if err := recipeTable(a, []*assayv1.Recipe{resp.GetRecipe()}); err != nil {
+				if err := printRecipeTable(a, []*assayv1.Recipe{resp.GetRecipe()}); err != nil {
 					return err
 				}
 				fmt.Fprintf(a.Out, "\n%s", resp.GetYaml())
@@ -44,15 +44,15 @@ func Command(a *cli.App) *cobra.Command {
 			}
 			resp, err := client.ListRecipes(ctx, &assayv1.ListRecipesRequest{})
 			if err != nil {
-				return a.Explain("list recipes", err)
+				return a.WrapError("list recipes", err)
 			}
-			return listRecipes(a, resp)
+			return printRecipes(a, resp)
 		},
 	}
 }
 
-// listRecipes prints the recipes, then the rejected files.
-func listRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
+// printRecipes prints the recipes, then the rejected files.
+func printRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
 	if a.JSON {
 		for _, r := range resp.GetRecipes() {
 			if err := a.PrintProto(r); err != nil {
@@ -67,7 +67,7 @@ func listRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
 	var err error
 	switch {
 	case len(resp.GetRecipes()) > 0:
-		err = recipeTable(a, resp.GetRecipes())
+		err = printRecipeTable(a, resp.GetRecipes())
 	case len(resp.GetProblems()) > 0:
 		fmt.Fprintln(a.Out, "No recipe is active.")
 	default:
@@ -79,7 +79,7 @@ func listRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
 	return err
 }
 
-func recipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
+func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 	var rows [][]string
 	var notes cli.Notes
 	for _, r := range recipes {
@@ -98,18 +98,18 @@ func recipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 				len(r.GetReferences()),
 			),
 			fmt.Sprintf("%.12s", r.GetRef().GetDigest()),
-			r.GetModelSelector() + " -> " + cli.Dash(r.GetModel().GetVersion()),
+			r.GetModelSelector() + " -> " + cli.OrDash(r.GetModel().GetVersion()),
 		})
 		notes.Add(name, r.GetMessage())
 	}
 	err := a.PrintGrid([]cli.Column{
 		{Name: "RECIPE", Width: 32},
-		{Name: "REVISION", Drop: 1},
+		{Name: "REVISION", DropPriority: 1},
 		{Name: "READY"},
 		{Name: "BUDGET"},
 		{Name: "FALLBACK"},
-		{Name: "REFERENCES", Drop: 2},
-		{Name: "DIGEST", Drop: 3},
+		{Name: "REFERENCES", DropPriority: 2},
+		{Name: "DIGEST", DropPriority: 3},
 		{Name: "MODEL"},
 	}, rows)
 	return errors.Join(err, a.PrintNotes(notes))

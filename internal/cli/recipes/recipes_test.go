@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 )
 
-func TestRecipesNamesFilesThatWereNotTaken(t *testing.T) {
+func TestPrintRecipesListsRejectedFiles(t *testing.T) {
 	for _, c := range []struct {
 		problems []string
 		json     bool
@@ -21,7 +21,7 @@ func TestRecipesNamesFilesThatWereNotTaken(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		a := &cli.App{Out: &out, JSON: c.json}
-		if err := listRecipes(a, &assayv1.ListRecipesResponse{Problems: c.problems}); err != nil {
+		if err := printRecipes(a, &assayv1.ListRecipesResponse{Problems: c.problems}); err != nil {
 			t.Fatal(err)
 		}
 		if out.String() != c.want {

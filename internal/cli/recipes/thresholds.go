@@ -54,8 +54,15 @@ func ThresholdsCommand(a *cli.App) *cobra.Command {
 }
 
 func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
-	fmt.Fprintf(a.Out, "Recipe %s revision %d, model %s@%s: the last %d parts.\n", cli.Plain(r.GetRecipe().GetName()),
-		r.GetRecipe().GetRevision(), r.GetModel().GetName(), r.GetModel().GetVersion(), r.GetParts())
+	fmt.Fprintf(
+		a.Out,
+		"Recipe %s revision %d, model %s@%s: the last %d parts.\n",
+		cli.Sanitize(r.GetRecipe().GetName()),
+		r.GetRecipe().GetRevision(),
+		r.GetModel().GetName(),
+		r.GetModel().GetVersion(),
+		r.GetParts(),
+	)
 	if r.GetNotJudged()+r.GetOtherModel()+r.GetOtherSettings() > 0 {
 		fmt.Fprintf(
 			a.Out,
@@ -66,19 +73,19 @@ func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
 		)
 	}
 	for _, c := range r.GetClasses() {
-		fmt.Fprintf(a.Out, "\nClass %s\n", cli.Plain(c.GetClass()))
-		if err := a.Table(
+		fmt.Fprintf(a.Out, "\nClass %s\n", cli.Sanitize(c.GetClass()))
+		if err := a.PrintTable(
 			"SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED",
-			func(w io.Writer) { scoreRows(w, c.GetParts()) },
+			func(w io.Writer) { writeScoreHistogram(w, c.GetParts()) },
 		); err != nil {
 			return err
 		}
 		fmt.Fprintln(a.Out)
-		if err := a.Table(
+		if err := a.PrintTable(
 			"\tREVIEW_AT\tREJECT_AT\tPASS\tREVIEW\tFAIL\tUNKNOWN\tMISSED\tFALSE CALLS\tFALSE REJECTS\tSAVED",
 			func(w io.Writer) {
-				outcomeRow(w, "current", c.GetCurrent())
-				outcomeRow(w, "proposed", c.GetProposal())
+				writeOutcomeRow(w, "current", c.GetCurrent())
+				writeOutcomeRow(w, "proposed", c.GetProposal())
 			},
 		); err != nil {
 			return err
@@ -97,18 +104,18 @@ func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
 		}
 		if d := c.GetWeakestConfirmed(); d != nil {
 			fmt.Fprintf(a.Out, "A review_at above %.3f would pass the confirmed defect of result %s.\n",
-				d.GetScore(), cli.Plain(d.GetResult()))
+				d.GetScore(), cli.Sanitize(d.GetResult()))
 		}
 	}
 	fmt.Fprintln(a.Out, "\nMISSED counts only defects that operators found. Undecided parts may have more.")
 	for _, change := range r.GetHistory()[:min(len(r.GetHistory()), 5)] {
-		fmt.Fprintln(a.Out, "Changed:", cli.Plain(change))
+		fmt.Fprintln(a.Out, "Changed:", cli.Sanitize(change))
 	}
 	return nil
 }
 
-// scoreRows writes a histogram without its empty bins.
-func scoreRows(w io.Writer, parts []*assayv1.ScoredPart) {
+// writeScoreHistogram writes a histogram without its empty bins.
+func writeScoreHistogram(w io.Writer, parts []*assayv1.ScoredPart) {
 	const bins = 20
 	truths := []inspection.Truth{
 		inspection.TruthGood,
@@ -142,7 +149,7 @@ func scoreRows(w io.Writer, parts []*assayv1.ScoredPart) {
 	}
 }
 
-func outcomeRow(w io.Writer, name string, o *assayv1.ThresholdOutcome) {
+func writeOutcomeRow(w io.Writer, name string, o *assayv1.ThresholdOutcome) {
 	if o == nil {
 		return
 	}

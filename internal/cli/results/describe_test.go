@@ -12,10 +12,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestAResultShowsNoImageForAGapAndNoVerdictForWhatIsNotCalled(t *testing.T) {
+func TestPrintResultOmitsMissingImageAndUncalledVerdicts(t *testing.T) {
 	var out bytes.Buffer
 	a := &cli.App{Out: &out}
-	err := describeResult(a, &assayv1.Result{
+	err := printResult(a, &assayv1.Result{
 		Id: "x",
 		Judgements: []*assayv1.Judgement{
 			{
@@ -40,7 +40,7 @@ func TestAResultShowsNoImageForAGapAndNoVerdictForWhatIsNotCalled(t *testing.T) 
 	}
 }
 
-func TestAnImageShowsTheChecksumsThatItHas(t *testing.T) {
+func TestDescribeImageListsChecksums(t *testing.T) {
 	for want, im := range map[string]*assayv1.ImageInfo{
 		"none came": {},
 		"jpeg, 7 bytes, xxh128 aa, sha256 bb, kept": {
@@ -53,14 +53,14 @@ func TestAnImageShowsTheChecksumsThatItHas(t *testing.T) {
 		"png, 7 bytes, xxh128 aa, shed": {Format: assayv1.ImageFormat_IMAGE_FORMAT_PNG, Size: 7, Xxh128: "aa", State: assayv1.ImageState_IMAGE_STATE_SHED},
 		"raw, 7 bytes, sha256 bb, shed": {Format: assayv1.ImageFormat_IMAGE_FORMAT_RAW, Size: 7, Sha256: "bb", State: assayv1.ImageState_IMAGE_STATE_SHED},
 	} {
-		if got := imageOf(im); got != want {
+		if got := describeImage(im); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
 // A result with a heatmap says so, and its first image is written where --heatmap says.
-func TestAHeatmapIsShownAndWritten(t *testing.T) {
+func TestHeatmapIsPrintedAndWritten(t *testing.T) {
 	with := func(png string) *assayv1.Judgement {
 		return &assayv1.Judgement{
 			Heatmap: &assayv1.Heatmap{Png: []byte(png), Area: &assayv1.Box{X2: 640, Y2: 480}, Low: -3.25, High: 17},
@@ -69,7 +69,7 @@ func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	r := &assayv1.Result{Id: "r-1", Judgements: []*assayv1.Judgement{{}, with("the image"), with("another")}}
 	var out bytes.Buffer
 	a := &cli.App{Out: &out}
-	if err := describeResult(a, r); err != nil {
+	if err := printResult(a, r); err != nil {
 		t.Fatal(err)
 	}
 	clitest.Contains(t, out.String(), "heatmap: over 0.0, 0.0 - 640.0, 480.0 px, scores -3.25 to 17; --heatmap FILE")

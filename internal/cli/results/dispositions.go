@@ -10,41 +10,41 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// dispositionTable prints a result's dispositions in order, and marks withdrawn ones.
-func dispositionTable(a *cli.App, result *assayv1.Result) error {
+// printDispositions prints a result's dispositions in order, and marks withdrawn ones.
+func printDispositions(a *cli.App, result *assayv1.Result) error {
 	r := proto.ToResult(result)
 	if len(r.Dispositions) == 0 {
 		return nil
 	}
-	standing := map[string]bool{}
+	active := map[string]bool{}
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
-		standing[d.ID] = true
+		active[d.ID] = true
 	}
 	fmt.Fprintln(a.Out, "\nDispositions:")
-	return a.Table("  AT\tBY\tDISPOSITION\tTARGET\tCOMMENT", func(w io.Writer) {
+	return a.PrintTable("  AT\tBY\tDISPOSITION\tTARGET\tCOMMENT", func(w io.Writer) {
 		for _, d := range r.Dispositions {
 			kind := string(d.Kind)
 			if d.Bulk != "" {
 				kind += " (bulk)"
 			}
-			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
+			if d.Kind != inspection.Withdrawn && !active[d.ID] {
 				kind += " (withdrawn)"
 			}
 			fmt.Fprintf(
 				w,
 				"  %s\t%s\t%s\t%s\t%s\n",
-				cli.Time(d.At),
-				cli.Plain(d.Operator),
-				cli.Plain(kind),
-				cli.Plain(targetOf(r, d)),
-				cli.OneLine(cli.Dash(d.Comment)),
+				cli.FormatTime(d.At),
+				cli.Sanitize(d.Operator),
+				cli.Sanitize(kind),
+				cli.Sanitize(describeTarget(r, d)),
+				cli.OneLine(cli.OrDash(d.Comment)),
 			)
 		}
 	})
 }
 
-// targetOf describes the target of a disposition.
-func targetOf(r inspection.Result, d inspection.Disposition) string {
+// describeTarget describes the target of a disposition.
+func describeTarget(r inspection.Result, d inspection.Disposition) string {
 	switch d.Kind {
 	case inspection.RealDefect, inspection.FalseCall:
 		class := d.Class
@@ -55,16 +55,16 @@ func targetOf(r inspection.Result, d inspection.Disposition) string {
 				}
 			}
 		}
-		return fmt.Sprintf("defect %d of judgement %d, %s", d.DefectID, d.Judgement, cli.Dash(class))
+		return fmt.Sprintf("defect %d of judgement %d, %s", d.DefectID, d.Judgement, cli.OrDash(class))
 	case inspection.Escape:
 		if d.Box == (inspection.Box{}) {
-			return "a missed defect, " + cli.Dash(d.Class)
+			return "a missed defect, " + cli.OrDash(d.Class)
 		}
-		return fmt.Sprintf("a missed defect, %s at %s px", cli.Dash(d.Class), boxOf(proto.FromBox(d.Box), 1))
+		return fmt.Sprintf("a missed defect, %s at %s px", cli.OrDash(d.Class), formatBox(proto.FromBox(d.Box), 1))
 	case inspection.Withdrawn:
 		for _, w := range r.Dispositions {
 			if w.ID == d.Of {
-				return string(w.Kind) + ", " + targetOf(r, w)
+				return string(w.Kind) + ", " + describeTarget(r, w)
 			}
 		}
 	case inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:

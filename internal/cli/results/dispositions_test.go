@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/proto"
 )
 
-func TestDispositionsAreShown(t *testing.T) {
+func TestPrintResultListsDispositions(t *testing.T) {
 	at := time.Date(2026, 11, 22, 8, 0, 0, 0, time.Local)
 	r := inspection.Result{
 		Judgements: []inspection.Judgement{
@@ -39,25 +39,25 @@ func TestDispositionsAreShown(t *testing.T) {
 		},
 	}
 	var out bytes.Buffer
-	if err := describeResult(&cli.App{Out: &out}, proto.FromResult(r)); err != nil {
+	if err := printResult(&cli.App{Out: &out}, proto.FromResult(r)); err != nil {
 		t.Fatal(err)
 	}
-	_, words, _ := strings.Cut(out.String(), "Dispositions:\n")
+	_, table, _ := strings.Cut(out.String(), "Dispositions:\n")
 	var got []string
-	for line := range strings.Lines(words) {
+	for line := range strings.Lines(table) {
 		got = append(got, strings.Join(strings.Fields(line), " "))
 	}
 	want := []string{
 		"AT BY DISPOSITION TARGET COMMENT",
-		cli.Time(at) + " Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
-		cli.Time(at) + " Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
-		cli.Time(
+		cli.FormatTime(at) + " Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
+		cli.FormatTime(at) + " Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
+		cli.FormatTime(
 			at,
-		) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + boxOf(
+		) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + formatBox(
 			proto.FromBox(r.Dispositions[2].Box),
 			1,
 		) + " px -",
-		cli.Time(at) + " Ann judged_bad the frame -",
+		cli.FormatTime(at) + " Ann judged_bad the frame -",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -21,7 +21,7 @@ import (
 
 // Draw reads a result's image and writes it to a file, with what the model found.
 func Draw(ctx context.Context, a *cli.App, client assayv1.ResultServiceClient, id, file string) error {
-	r, im, err := frameOf(ctx, a, client, id)
+	r, im, err := fetchResultAndImage(ctx, a, client, id)
 	if err != nil {
 		return err
 	}
@@ -40,17 +40,18 @@ func Draw(ctx context.Context, a *cli.App, client assayv1.ResultServiceClient, i
 	var heat []float64
 	if h := j.GetHeatmap(); h != nil {
 		size := frame.Bounds().Size()
-		if heat, err = heatOver(h, size.X, size.Y); err != nil {
+		if heat, err = resampleHeatmap(h, size.X, size.Y); err != nil {
 			return err
 		}
 	}
 	return cli.WriteFile(file, func(w io.Writer) error {
-		return chart.Frame(w, frame, foundBy(j), heat)
+		return chart.Frame(w, frame, annotations(j), heat)
 	})
 }
 
-// frameOf fetches a result and its original image, which is empty if it was not kept. It waits for a pending image.
-func frameOf(
+// fetchResultAndImage fetches a result and its original image, which is empty if it was not kept. It waits for a
+// pending image.
+func fetchResultAndImage(
 	ctx context.Context,
 	a *cli.App,
 	client assayv1.ResultServiceClient,
@@ -59,7 +60,7 @@ func frameOf(
 	var resp *assayv1.GetResultResponse
 	for end := time.Now().Add(time.Minute); ; {
 		var err error
-		if resp, err = withImage(ctx, a, client, id); err != nil {
+		if resp, err = getResultWithImage(ctx, a, client, id); err != nil {
 			return nil, inspection.Image{}, err
 		}
 		if !imagePending(resp) {
@@ -84,7 +85,7 @@ func frameOf(
 	}, nil
 }
 
-func withImage(
+func getResultWithImage(
 	ctx context.Context,
 	a *cli.App,
 	client assayv1.ResultServiceClient,
@@ -98,7 +99,7 @@ func withImage(
 		grpc.MaxCallRecvMsgSize(math.MaxInt32),
 	)
 	if err != nil {
-		return nil, a.Explain("get the image of result "+id, err)
+		return nil, a.WrapError("get the image of result "+id, err)
 	}
 	return resp, nil
 }
@@ -109,13 +110,13 @@ func imagePending(resp *assayv1.GetResultResponse) bool {
 	return len(resp.GetImage()) == 0 && im.GetSize() > 0 && im.GetState() == assayv1.ImageState_IMAGE_STATE_PENDING
 }
 
-// foundBy returns a judgement's annotations. They include the defect number, because the font may lack a class's
+// annotations returns a judgement's annotations. They include the defect number, because the font may lack a class's
 // characters.
-func foundBy(j *assayv1.Judgement) []chart.Found {
-	var found []chart.Found
+func annotations(j *assayv1.Judgement) []chart.Annotation {
+	var found []chart.Annotation
 	for _, d := range j.GetDefects() {
 		b := d.GetBox()
-		f := chart.Found{
+		f := chart.Annotation{
 			Box: inspection.Box{
 				X1: b.GetX1(),
 				Y1: b.GetY1(),
@@ -138,8 +139,8 @@ func foundBy(j *assayv1.Judgement) []chart.Found {
 	return found
 }
 
-// heatOver lays a heatmap over a frame, from 0 at its lowest score to 1 at its highest.
-func heatOver(h *assayv1.Heatmap, width, height int) ([]float64, error) {
+// resampleHeatmap lays a heatmap over a frame, from 0 at its lowest score to 1 at its highest.
+func resampleHeatmap(h *assayv1.Heatmap, width, height int) ([]float64, error) {
 	b := h.GetArea()
 	m, err := eval.DecodeHeatmap(
 		inspection.Heatmap{

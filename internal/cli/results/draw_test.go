@@ -22,13 +22,13 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// oneResult is a node's record of one result and its image.
-type oneResult struct {
+// fakeResultClient is a node's record of one result and its image.
+type fakeResultClient struct {
 	assayv1.ResultServiceClient
 	*assayv1.GetResultResponse
 }
 
-func (o oneResult) GetResult(
+func (o fakeResultClient) GetResult(
 	_ context.Context,
 	req *assayv1.GetResultRequest,
 	_ ...grpc.CallOption,
@@ -39,7 +39,7 @@ func (o oneResult) GetResult(
 	return o.GetResultResponse, nil
 }
 
-func TestResultsDrawsTheFrameInEveryFormat(t *testing.T) {
+func TestDrawReadsEveryImageFormat(t *testing.T) {
 	frame := image.NewGray(image.Rect(0, 0, 640, 400))
 	for i := range frame.Pix {
 		frame.Pix[i] = 90
@@ -85,7 +85,7 @@ func TestResultsDrawsTheFrameInEveryFormat(t *testing.T) {
 		"png":  {inspection.ImageInfo{Format: inspection.FormatPNG}, clitest.GrayPNG(t, 640, 400, func(int, int) uint8 { return 90 })},
 		"raw":  {raw, frame.Pix},
 	} {
-		client := oneResult{
+		client := fakeResultClient{
 			GetResultResponse: &assayv1.GetResultResponse{
 				Image:  c.data,
 				Result: &assayv1.Result{Id: "r", Image: proto.FromImageInfo(c.info), Judgements: judged},
@@ -99,11 +99,11 @@ func TestResultsDrawsTheFrameInEveryFormat(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		picture, err := png.Decode(bytes.NewReader(data))
-		if err != nil || picture.Bounds().Size() != image.Pt(640, 400) {
-			t.Fatalf("%s: got %v, %v", name, picture, err)
+		drawn, err := png.Decode(bytes.NewReader(data))
+		if err != nil || drawn.Bounds().Size() != image.Pt(640, 400) {
+			t.Fatalf("%s: got %v, %v", name, drawn, err)
 		}
-		at := func(x, y int) color.RGBA { return color.RGBAModel.Convert(picture.At(x, y)).(color.RGBA) }
+		at := func(x, y int) color.RGBA { return color.RGBAModel.Convert(drawn.At(x, y)).(color.RGBA) }
 		if line, cold, hot := at(
 			99,
 			120,
@@ -124,7 +124,7 @@ func TestResultsDrawsTheFrameInEveryFormat(t *testing.T) {
 			)
 		}
 	}
-	gone := oneResult{
+	missing := fakeResultClient{
 		GetResultResponse: &assayv1.GetResultResponse{
 			Result: &assayv1.Result{
 				Id:    "r",
@@ -135,7 +135,7 @@ func TestResultsDrawsTheFrameInEveryFormat(t *testing.T) {
 	if err := Draw(
 		t.Context(),
 		&cli.App{},
-		gone,
+		missing,
 		"r",
 		file,
 	); err == nil ||
@@ -144,13 +144,13 @@ func TestResultsDrawsTheFrameInEveryFormat(t *testing.T) {
 	}
 }
 
-// late is a node that writes the image while it is asked for it.
-type late struct {
-	oneResult
+// pendingImageClient is a node that writes the image while it is asked for it.
+type pendingImageClient struct {
+	fakeResultClient
 	asked *int // how often; the image is there at the third time
 }
 
-func (l late) GetResult(
+func (l pendingImageClient) GetResult(
 	ctx context.Context,
 	req *assayv1.GetResultRequest,
 	_ ...grpc.CallOption,
@@ -163,15 +163,15 @@ func (l late) GetResult(
 			},
 		}, nil
 	}
-	return l.oneResult.GetResult(ctx, req)
+	return l.fakeResultClient.GetResult(ctx, req)
 }
 
-func TestAnImageThatIsBeingWrittenIsWaitedFor(t *testing.T) {
+func TestFetchResultAndImageWaitsForPendingImage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kept := inspection.ImageInfo{Format: inspection.FormatPNG, Size: 7, State: inspection.ImageKept}
 		asked := 0
-		client := late{
-			oneResult{
+		client := pendingImageClient{
+			fakeResultClient{
 				GetResultResponse: &assayv1.GetResultResponse{
 					Image:  []byte("picture"),
 					Result: &assayv1.Result{Id: "r", Image: proto.FromImageInfo(kept)},
@@ -179,7 +179,7 @@ func TestAnImageThatIsBeingWrittenIsWaitedFor(t *testing.T) {
 			},
 			&asked,
 		}
-		if _, im, err := frameOf(
+		if _, im, err := fetchResultAndImage(
 			t.Context(),
 			&cli.App{},
 			client,
@@ -189,7 +189,7 @@ func TestAnImageThatIsBeingWrittenIsWaitedFor(t *testing.T) {
 			t.Errorf("got %q, %v after %d requests; want the image", im.Data.Bytes(), err, asked)
 		}
 		asked = -1 << 20
-		if _, _, err := frameOf(
+		if _, _, err := fetchResultAndImage(
 			t.Context(),
 			&cli.App{},
 			client,

@@ -121,7 +121,7 @@ func exportFile(ctx context.Context, a *cli.App, req *assayv1.ExportRequest, nam
 		name,
 	)
 	for _, reason := range slices.Sorted(maps.Keys(sum.GetLeftOut())) {
-		fmt.Fprintf(a.Out, "Left out (%s): %d\n", cli.Plain(reason), sum.GetLeftOut()[reason])
+		fmt.Fprintf(a.Out, "Left out (%s): %d\n", cli.Sanitize(reason), sum.GetLeftOut()[reason])
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func download(
 	defer conn.Close()
 	stream, err := assayv1.NewExportServiceClient(conn).Export(ctx, req)
 	if err != nil {
-		return nil, a.Explain("export", err)
+		return nil, a.WrapError("export", err)
 	}
 	for {
 		m, err := stream.Recv()

@@ -37,17 +37,17 @@ func saveFalseCalls(
 	filter.Verdicts = []assayv1.Verdict{assayv1.Verdict_VERDICT_PASS}
 	req := &assayv1.ListResultsRequest{Filter: filter, PageSize: 1000}
 	saved := 0
-	gone := 0
+	missing := 0
 	recipes := map[string]bool{}
 	for {
 		page, cancel := cli.CallContext(ctx)
 		resp, err := client.ListResults(page, req)
 		cancel()
 		if err != nil {
-			return a.Explain("list results", err)
+			return a.WrapError("list results", err)
 		}
 		for _, r := range resp.GetResults() {
-			if !falselyCalled(r) {
+			if !isFalseCall(r) {
 				continue
 			}
 			file, err := saveFrame(ctx, a, client, r.GetId(), dir)
@@ -55,7 +55,7 @@ func saveFalseCalls(
 				return err
 			}
 			if file == "" {
-				gone++
+				missing++
 				continue
 			}
 			saved++
@@ -73,7 +73,7 @@ func saveFalseCalls(
 	if a.JSON {
 		return nil
 	}
-	if saved+gone == 0 {
+	if saved+missing == 0 {
 		fmt.Fprintln(
 			a.Out,
 			"No false calls were found. Mark them on the review page, and check the filters, such as --recipe.",
@@ -81,8 +81,8 @@ func saveFalseCalls(
 		return nil
 	}
 	fmt.Fprintf(a.Out, "%d false calls were saved in %s.\n", saved, dir)
-	if gone > 0 {
-		fmt.Fprintf(a.Out, "%d more have no image any more.\n", gone)
+	if missing > 0 {
+		fmt.Fprintf(a.Out, "%d more have no image any more.\n", missing)
 	}
 	switch {
 	case len(recipes) > 1:
@@ -97,8 +97,8 @@ func saveFalseCalls(
 	return nil
 }
 
-// falselyCalled reports whether a model called a frame that is PASS now: only a disposition does that.
-func falselyCalled(r *assayv1.Result) bool {
+// isFalseCall reports whether a model called a frame that is PASS now: only a disposition does that.
+func isFalseCall(r *assayv1.Result) bool {
 	if r.GetEffective().GetVerdict() != assayv1.Verdict_VERDICT_PASS {
 		return false
 	}
@@ -119,7 +119,7 @@ func falselyCalled(r *assayv1.Result) bool {
 // saveFrame writes a result's image as its camera sent it, raw pixels as PNG, and returns the file's name: empty where
 // there is no image any more.
 func saveFrame(ctx context.Context, a *cli.App, client assayv1.ResultServiceClient, id, dir string) (string, error) {
-	_, im, err := frameOf(ctx, a, client, id)
+	_, im, err := fetchResultAndImage(ctx, a, client, id)
 	if err != nil || len(im.Data.Bytes()) == 0 {
 		return "", err
 	}

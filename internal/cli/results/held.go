@@ -10,9 +10,9 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// heldTable prints held results with who held them and why. Notes are never cut.
-func heldTable(a *cli.App, rows []*assayv1.Result) error {
-	return a.Table("ID\tSERIAL\tLINE/STATION\tHELD SINCE\tBY\tNOTE", func(w io.Writer) {
+// printHeldTable prints held results with who held them and why. Notes are never cut.
+func printHeldTable(a *cli.App, rows []*assayv1.Result) error {
+	return a.PrintTable("ID\tSERIAL\tLINE/STATION\tHELD SINCE\tBY\tNOTE", func(w io.Writer) {
 		for _, row := range rows {
 			r := proto.ToResult(row)
 			var hold inspection.Disposition
@@ -25,11 +25,11 @@ func heldTable(a *cli.App, rows []*assayv1.Result) error {
 				w,
 				"%s\t%s\t%s\t%s\t%s\t%s\n",
 				r.ID,
-				cli.Plain(cli.Dash(r.Frame.Serial)),
-				cli.Plain(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
-				cli.Time(hold.At),
-				cli.Plain(hold.Operator),
-				cli.OneLine(cli.Dash(hold.Comment)),
+				cli.Sanitize(cli.OrDash(r.Frame.Serial)),
+				cli.Sanitize(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
+				cli.FormatTime(hold.At),
+				cli.Sanitize(hold.Operator),
+				cli.OneLine(cli.OrDash(hold.Comment)),
 			)
 		}
 	})

@@ -24,7 +24,7 @@ func Command(a *cli.App) *cobra.Command {
 	var flags resultFlags
 	var limit int
 	var all, watch, ascending bool
-	var cursor, pageToken, heatmap, drawn, falseCalls string
+	var cursor, pageToken, heatmap, imageFile, falseCalls string
 	cmd := &cobra.Command{
 		Use:   "results [id]",
 		Short: "List results, show one by id, or follow changes (--watch)",
@@ -44,21 +44,21 @@ func Command(a *cli.App) *cobra.Command {
 			defer conn.Close()
 			client := assayv1.NewResultServiceClient(conn)
 			if falseCalls != "" &&
-				(len(args) == 1 || watch || heatmap != "" || drawn != "" || cmd.Flags().Changed("limit")) {
+				(len(args) == 1 || watch || heatmap != "" || imageFile != "" || cmd.Flags().Changed("limit")) {
 				return fmt.Errorf(
 					"%w: --false-calls writes all that match: give it filters alone, such as --recipe and --since",
 					usage.Err,
 				)
 			}
 			if len(args) == 1 {
-				if drawn != "" {
-					if err := Draw(cmd.Context(), a, client, args[0], drawn); err != nil {
+				if imageFile != "" {
+					if err := Draw(cmd.Context(), a, client, args[0], imageFile); err != nil {
 						return err
 					}
 				}
 				return showResult(cmd.Context(), a, client, args[0], heatmap)
 			}
-			if heatmap != "" || drawn != "" {
+			if heatmap != "" || imageFile != "" {
 				return fmt.Errorf("%w: --heatmap and --picture need the id of one result", usage.Err)
 			}
 			filter, err := flags.build()
@@ -98,7 +98,7 @@ func Command(a *cli.App) *cobra.Command {
 	cmd.Flags().StringVar(&pageToken, "page-token", "", "continue a list with this token of the previous page")
 	cmd.Flags().StringVar(&cursor, "cursor", "", "with --watch: resume after this cursor")
 	cmd.MarkFlagsMutuallyExclusive("page-token", "cursor")
-	cmd.Flags().StringVar(&drawn, "picture", "", "write the result's annotated image to this PNG file")
+	cmd.Flags().StringVar(&imageFile, "picture", "", "write the result's annotated image to this PNG file")
 	cmd.Flags().StringVar(&falseCalls, "false-calls", "", "export the images of false calls to this folder")
 	cmd.Flags().StringVar(&heatmap, "heatmap", "", "write the heatmap of the result with this id to a file, as PNG")
 	return cmd
@@ -123,12 +123,12 @@ func resultColumns() []cli.Column {
 		{Name: "ID", Width: 32},
 		{Name: "SERIAL", Width: 20},
 		{Name: "VERDICT", Width: 12},
-		{Name: "SCORE", Width: 5, Drop: 1},
-		{Name: "RECEIVED", Width: cli.TimeWidth(), Drop: 2},
-		{Name: "INFER MS", Width: 8, Drop: 4},
-		{Name: "LINE/STATION/CAMERA", Width: 24, Drop: 5},
-		{Name: "IMAGE", Width: 7, Drop: 3},
-		{Name: cli.WhyColumn, Width: cli.LastColumn},
+		{Name: "SCORE", Width: 5, DropPriority: 1},
+		{Name: "RECEIVED", Width: cli.TimeWidth(), DropPriority: 2},
+		{Name: "INFER MS", Width: 8, DropPriority: 4},
+		{Name: "LINE/STATION/CAMERA", Width: 24, DropPriority: 5},
+		{Name: "IMAGE", Width: 7, DropPriority: 3},
+		{Name: cli.ReasonColumn, Width: cli.LastColumnWidth},
 	}
 }
 
@@ -150,7 +150,7 @@ func listResults(
 		resp, err := client.ListResults(page, req)
 		cancel()
 		if err != nil {
-			return a.Explain("list results", err)
+			return a.WrapError("list results", err)
 		}
 		rows = append(rows, resp.GetResults()...)
 		if req.PageToken = resp.GetNextPageToken(); req.PageToken == "" {
@@ -177,9 +177,9 @@ func printResults(a *cli.App, rows []*assayv1.Result, next string, held bool) er
 		fmt.Fprintln(a.Out, "No result matches. Simulated ones are shown with --simulated include.")
 		return nil
 	}
-	table := resultTable
+	table := printResultTable
 	if held {
-		table = heldTable
+		table = printHeldTable
 	}
 	if err := table(a, rows); err != nil {
 		return err
@@ -190,7 +190,7 @@ func printResults(a *cli.App, rows []*assayv1.Result, next string, held bool) er
 	return nil
 }
 
-func resultTable(a *cli.App, rows []*assayv1.Result) error {
+func printResultTable(a *cli.App, rows []*assayv1.Result) error {
 	cells := make([][]string, len(rows))
 	for i, r := range rows {
 		cells[i] = resultRow(r)
@@ -206,11 +206,11 @@ func watchResults(
 ) error {
 	stream, err := client.WatchResults(ctx, req)
 	if err != nil {
-		return a.Explain("watch results", err)
+		return a.WrapError("watch results", err)
 	}
 	rows := a.NewGrid(resultColumns()...)
 	if !a.JSON {
-		if err := rows.Header(); err != nil {
+		if err := rows.PrintHeader(); err != nil {
 			return err
 		}
 	}
@@ -220,12 +220,12 @@ func watchResults(
 			return nil
 		}
 		if err != nil {
-			return a.Explain("watch results", err)
+			return a.WrapError("watch results", err)
 		}
 		if a.JSON {
 			err = a.PrintProto(resp)
 		} else {
-			err = rows.Row(resultRow(resp.GetResult())...)
+			err = rows.PrintRow(resultRow(resp.GetResult())...)
 		}
 		if err != nil {
 			return err
@@ -234,18 +234,18 @@ func watchResults(
 }
 
 func resultRow(r *assayv1.Result) []string {
-	j := deciding(r)
+	j := decidingJudgement(r)
 	key := r.GetKey()
 	infer := "-"
 	if t := j.GetTimings().GetComputeInfer(); t != nil {
-		infer = cli.Milliseconds(t.AsDuration())
+		infer = cli.FormatMillis(t.AsDuration())
 	}
 	return []string{
 		r.GetId(),
-		cli.Dash(r.GetFrame().GetSerial()),
+		cli.OrDash(r.GetFrame().GetSerial()),
 		cli.VerdictName(r.GetEffective().GetVerdict()),
 		scoreColumn(r),
-		cli.Time(r.GetReceived().AsTime()),
+		cli.FormatTime(r.GetReceived().AsTime()),
 		infer,
 		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(),
 		imageColumn(r.GetImage()),
@@ -266,8 +266,9 @@ func imageColumn(im *assayv1.ImageInfo) string {
 	return imageState(im.GetState())
 }
 
-// deciding returns the judgement that represents the result in a table: the last one with its effective verdict.
-func deciding(r *assayv1.Result) *assayv1.Judgement {
+// decidingJudgement returns the judgement that represents the result in a table: the last one with its effective
+// verdict.
+func decidingJudgement(r *assayv1.Result) *assayv1.Judgement {
 	js := r.GetJudgements()
 	for i := len(js) - 1; i >= 0; i-- {
 		if js[i].GetVerdict() == r.GetEffective().GetVerdict() {
@@ -286,7 +287,7 @@ func showResult(ctx context.Context, a *cli.App, client assayv1.ResultServiceCli
 	defer cancel()
 	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: id})
 	if err != nil {
-		return a.Explain("get result "+id, err)
+		return a.WrapError("get result "+id, err)
 	}
 	if heatmap != "" {
 		if err := writeHeatmap(resp.GetResult(), heatmap); err != nil {
@@ -296,7 +297,7 @@ func showResult(ctx context.Context, a *cli.App, client assayv1.ResultServiceCli
 	if a.JSON {
 		return a.PrintProto(resp.GetResult())
 	}
-	return describeResult(a, resp.GetResult())
+	return printResult(a, resp.GetResult())
 }
 
 // writeHeatmap writes the image of a result's first heatmap to a file.
@@ -309,11 +310,11 @@ func writeHeatmap(r *assayv1.Result, file string) error {
 	return fmt.Errorf("result %s has no heatmap: only anomaly models give one", r.GetId())
 }
 
-func describeResult(a *cli.App, r *assayv1.Result) error {
+func printResult(a *cli.App, r *assayv1.Result) error {
 	k := r.GetKey()
 	f := r.GetFrame()
 	im := r.GetImage()
-	err := a.Table("RESULT\t"+r.GetId(), func(w io.Writer) {
+	err := a.PrintTable("RESULT\t"+r.GetId(), func(w io.Writer) {
 		for _, row := range [][2]string{
 			{"frame", fmt.Sprintf("%s/%s/%s, session %s, seq %d", k.GetLine(), k.GetStation(), k.GetCamera(), k.GetSession(), k.GetSeq())},
 			{"effective", strings.TrimSpace(cli.VerdictName(r.GetEffective().GetVerdict()) + " " + r.GetEffective().GetReason())},
@@ -324,15 +325,15 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 			{"work order", f.GetWorkOrder()},
 			{"product", f.GetProduct()},
 			{"recipe", f.GetRecipe()},
-			{"captured", cli.Timestamp(f.GetCapturedAt())},
-			{"encoder", encoderOf(f)},
-			{"received", cli.Timestamp(r.GetReceived())},
-			{"recorded", cli.Timestamp(r.GetRecorded())},
-			{"image", imageOf(im)},
+			{"captured", cli.FormatTimestamp(f.GetCapturedAt())},
+			{"encoder", formatEncoder(f)},
+			{"received", cli.FormatTimestamp(r.GetReceived())},
+			{"recorded", cli.FormatTimestamp(r.GetRecorded())},
+			{"image", describeImage(im)},
 			{"node", r.GetNode()},
 		} {
 			if row[1] != "" {
-				fmt.Fprintf(w, "%s\t%s\n", row[0], cli.Plain(row[1]))
+				fmt.Fprintf(w, "%s\t%s\n", row[0], cli.Sanitize(row[1]))
 			}
 		}
 		if r.GetSuperseded() {
@@ -357,7 +358,7 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 		)
 		if j.GetDetail() != "" {
 			for line := range strings.Lines(j.GetDetail()) {
-				fmt.Fprintf(a.Out, "  %s\n", cli.Plain(strings.TrimSpace(line)))
+				fmt.Fprintf(a.Out, "  %s\n", cli.Sanitize(strings.TrimSpace(line)))
 			}
 		}
 		fmt.Fprintf(
@@ -371,7 +372,7 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 			j.GetRecipe().GetDigest(),
 			j.GetNode(),
 		)
-		if steps := timingsOf(j.GetTimings()); steps != "" {
+		if steps := formatTimings(j.GetTimings()); steps != "" {
 			fmt.Fprintf(a.Out, "  ms: %s\n", steps)
 		}
 		if f := j.GetImageStats(); f != nil {
@@ -393,12 +394,12 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 			fmt.Fprintf(
 				a.Out,
 				"  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its image\n",
-				boxOf(h.GetArea(), 1),
+				formatBox(h.GetArea(), 1),
 				h.GetLow(),
 				h.GetHigh(),
 			)
 		}
-		if err := defectTable(a, j.GetDefects()); err != nil {
+		if err := printDefects(a, j.GetDefects()); err != nil {
 			return err
 		}
 	}
@@ -409,13 +410,13 @@ func describeResult(a *cli.App, r *assayv1.Result) error {
 			cli.VerdictName(n.GetVerdict()),
 			strings.ToLower(strings.TrimPrefix(n.GetSource().String(), "SOURCE_")),
 			n.GetReason(),
-			cli.Time(n.GetAt().AsTime()),
+			cli.FormatTime(n.GetAt().AsTime()),
 		)
 	}
-	return dispositionTable(a, r)
+	return printDispositions(a, r)
 }
 
-func defectTable(a *cli.App, defects []*assayv1.Defect) error {
+func printDefects(a *cli.App, defects []*assayv1.Defect) error {
 	if len(defects) == 0 {
 		return nil
 	}
@@ -426,7 +427,7 @@ func defectTable(a *cli.App, defects []*assayv1.Defect) error {
 	if inMM {
 		header += "\tBOX (mm)"
 	}
-	return a.Table(header, func(w io.Writer) {
+	return a.PrintTable(header, func(w io.Writer) {
 		for _, d := range defects {
 			called, verdict := "no", "-" // an uncalled candidate has no verdict
 			if d.GetCalled() {
@@ -437,22 +438,22 @@ func defectTable(a *cli.App, defects []*assayv1.Defect) error {
 				w,
 				"  %d\t%s\t%.3f\t%s\t%s\t%s\t%s",
 				d.GetId(),
-				cli.Plain(d.GetClass()),
+				cli.Sanitize(d.GetClass()),
 				d.GetScore(),
 				called,
 				verdict,
-				cli.Plain(cli.Dash(d.GetCode())),
-				boxOf(d.GetBox(), 1),
+				cli.Sanitize(cli.OrDash(d.GetCode())),
+				formatBox(d.GetBox(), 1),
 			)
 			if inMM {
-				fmt.Fprintf(w, "\t%s", boxOf(d.GetBoxMm(), 3))
+				fmt.Fprintf(w, "\t%s", formatBox(d.GetBoxMm(), 3))
 			}
 			fmt.Fprintln(w)
 		}
 	})
 }
 
-func boxOf(b *assayv1.Box, digits int) string {
+func formatBox(b *assayv1.Box, digits int) string {
 	if b == nil {
 		return "-"
 	}
@@ -469,14 +470,14 @@ func boxOf(b *assayv1.Box, digits int) string {
 	)
 }
 
-func encoderOf(f *assayv1.FrameInfo) string {
+func formatEncoder(f *assayv1.FrameInfo) string {
 	if f == nil || f.Encoder == nil {
 		return ""
 	}
 	return strconv.FormatInt(f.GetEncoder(), 10)
 }
 
-func imageOf(im *assayv1.ImageInfo) string {
+func describeImage(im *assayv1.ImageInfo) string {
 	if im.GetSize() == 0 {
 		return "none came"
 	}
@@ -492,13 +493,13 @@ func imageOf(im *assayv1.ImageInfo) string {
 	return strings.Join(append(fields, imageState(im.GetState())), ", ")
 }
 
-// timingsOf lists the steps that were measured. The commit is not among them in the record: it ends after the row is
-// written.
-func timingsOf(t *assayv1.Timings) string {
+// formatTimings lists the steps that were measured. The commit is not among them in the record: it ends after the row
+// is written.
+func formatTimings(t *assayv1.Timings) string {
 	var steps []string
 	for _, s := range []struct {
-		name string
-		took *durationpb.Duration
+		name     string
+		duration *durationpb.Duration
 	}{
 		{"receive", t.GetReceive()},
 		{"queue", t.GetQueue()},
@@ -509,8 +510,8 @@ func timingsOf(t *assayv1.Timings) string {
 		{"forward", t.GetForward()},
 		{"commit", t.GetCommit()},
 	} {
-		if s.took.AsDuration() > 0 {
-			steps = append(steps, s.name+" "+cli.Milliseconds(s.took.AsDuration()))
+		if s.duration.AsDuration() > 0 {
+			steps = append(steps, s.name+" "+cli.FormatMillis(s.duration.AsDuration()))
 		}
 	}
 	return strings.Join(steps, ", ")

@@ -34,18 +34,18 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 			if history {
 				resp, err := client.ListAlarmEvents(ctx, req)
 				if err != nil {
-					return a.Explain("list alarm events", err)
+					return a.WrapError("list alarm events", err)
 				}
-				return listAlarms(a, resp.GetEvents(), "No alarm was recorded.")
+				return printAlarms(a, resp.GetEvents(), "No alarm was recorded.")
 			}
 			resp, err := client.ListAlarms(
 				ctx,
 				&assayv1.ListAlarmsRequest{Line: req.GetLine(), Station: req.GetStation()},
 			)
 			if err != nil {
-				return a.Explain("list alarms", err)
+				return a.WrapError("list alarms", err)
 			}
-			return listAlarms(a, resp.GetAlarms(), "No alarm is active.")
+			return printAlarms(a, resp.GetAlarms(), "No alarm is active.")
 		},
 	}
 	cmd.Flags().BoolVar(&history, "history", false, "show each raise and clear instead of the active alarms")
@@ -55,16 +55,16 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-func listAlarms(a *cli.App, alarms []*assayv1.Alarm, none string) error {
+func printAlarms(a *cli.App, alarms []*assayv1.Alarm, emptyText string) error {
 	if len(alarms) == 0 && !a.JSON {
-		fmt.Fprintln(a.Out, none)
+		fmt.Fprintln(a.Out, emptyText)
 	}
 	for _, alarm := range alarms {
 		if !a.JSON {
 			fmt.Fprintf(
 				a.Out,
 				"%s  %-7s  %s\n",
-				cli.Timestamp(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())),
+				cli.FormatTimestamp(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())),
 				proto.EnumName(alarm.GetState()),
 				describeAlarm(alarm),
 			)
@@ -80,5 +80,5 @@ func describeAlarm(a *assayv1.Alarm) string {
 	if a.GetStation() != "" {
 		where = " at " + a.GetLine() + "/" + a.GetStation()
 	}
-	return cli.Plain(a.GetKind() + where + ": " + a.GetMessage())
+	return cli.Sanitize(a.GetKind() + where + ": " + a.GetMessage())
 }

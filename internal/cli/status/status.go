@@ -32,12 +32,12 @@ func Command(a *cli.App) *cobra.Command {
 			defer cancel()
 			s, err := assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
 			if err != nil {
-				return a.Explain("get status", err)
+				return a.WrapError("get status", err)
 			}
 			if a.JSON {
 				err = a.PrintProto(s)
 			} else {
-				err = describeStatus(a, s)
+				err = printStatus(a, s)
 			}
 			if err != nil {
 				return err
@@ -50,22 +50,22 @@ func Command(a *cli.App) *cobra.Command {
 	}
 }
 
-func describeStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
+func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 	ready := "yes"
 	if !s.GetReady() {
 		ready = "NO"
 	}
-	err := a.Table("NODE\t"+s.GetNode(), func(w io.Writer) {
+	err := a.PrintTable("NODE\t"+s.GetNode(), func(w io.Writer) {
 		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(1e9))
 		fmt.Fprintf(w, "ready\t%s\n", ready)
 		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
 		fmt.Fprintf(
 			w,
 			"frames\t%s; %d answered after their deadline\n",
-			cli.Counts(s.GetFrames()),
+			cli.FormatCounts(s.GetFrames()),
 			s.GetDeadlineMisses(),
 		)
-		fmt.Fprintf(w, "libraries\t%s\n", cli.Counts(s.GetLibraries()))
+		fmt.Fprintf(w, "libraries\t%s\n", cli.FormatCounts(s.GetLibraries()))
 		st := s.GetStorage()
 		if st.GetUsedBytes() == 0 && st.GetFreeBytes() == 0 { // the node could not read them
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
@@ -84,7 +84,7 @@ func describeStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 			"images\t%s of %s; %s\n",
 			humanize.IBytes(st.GetImageBytes()),
 			humanize.IBytes(st.GetImageBudgetBytes()),
-			cli.Counts(st.GetImages()),
+			cli.FormatCounts(st.GetImages()),
 		)
 		days := "not known yet: too little was recorded to estimate the rate"
 		if st.DaysLeft != nil {
@@ -106,7 +106,7 @@ func describeStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 		fmt.Fprintln(a.Out, "NOT READY:", reason)
 	}
 	for _, alarm := range s.GetAlarms() {
-		fmt.Fprintf(a.Out, "ALARM since %s: %s\n", cli.Timestamp(alarm.GetRaisedAt()), describeAlarm(alarm))
+		fmt.Fprintf(a.Out, "ALARM since %s: %s\n", cli.FormatTimestamp(alarm.GetRaisedAt()), describeAlarm(alarm))
 	}
 	for _, warning := range s.GetWarnings() {
 		fmt.Fprintln(a.Out, "WARNING:", warning)

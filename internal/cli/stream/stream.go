@@ -33,7 +33,7 @@ func Command(a *cli.App) *cobra.Command {
 			"/var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !src.Live() && src.Rate == 0 {
-				src.Labels.Budget = cli.NoBudget
+				src.Labels.Budget = cli.MaxBudget
 			}
 			source, err := src.Open(args, cam.Log(slog.LevelWarn))
 			if err != nil {
@@ -44,8 +44,8 @@ func Command(a *cli.App) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("%w: --policy: %w", usage.Err, err)
 			}
-			if cam.Recipe == "" && src.Unnamed() && !a.HasJobOrder(cmd.Context(), cam) {
-				return a.NeedRecipe(cmd.Context(), cam)
+			if cam.Recipe == "" && src.NeedsRecipe() && !a.HasJobOrder(cmd.Context(), cam) {
+				return a.MissingRecipeError(cmd.Context(), cam)
 			}
 			s, err := a.OpenStream(cmd.Context(), cam, func(c *camera.StreamConfig) {
 				c.Policy = drop
@@ -61,7 +61,7 @@ func Command(a *cli.App) *cobra.Command {
 				cmd.Context(),
 				a,
 				s,
-				cli.Stamped{
+				cli.OverrideSource{
 					Source:    source,
 					Budget:    cam.Budget,
 					Simulated: simulated,
@@ -70,7 +70,7 @@ func Command(a *cli.App) *cobra.Command {
 			)
 			printCameraStats(src.Camera)
 			if src.Folder != nil {
-				printLeftOut(a, src.Folder.LeftOut())
+				printSkippedFiles(a, src.Folder.LeftOut())
 			}
 			if errors.Is(err, cli.ErrNoFrame) && src.Live() {
 				return nil // it ends when it is interrupted, and there need not have been an image by then
@@ -110,17 +110,17 @@ const streamHelp = "Send images to a node as a camera does. The source is a fold
 	"frames were not judged or recorded."
 
 // runSource runs a source to its end and shows each outcome.
-func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Stamped, quiet bool) error {
+func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.OverrideSource, quiet bool) error {
 	bar := cli.Progress(src.Len(), "stream")
 	if !quiet && term.IsTerminal(int(os.Stdout.Fd())) {
 		bar = cli.NoProgress() // the rows show the progress
 	}
-	sum := cli.NewTally()
-	stopNotices := stillWaiting(s)
+	sum := cli.NewSummary()
+	stopNotices := startStallNotices(s)
 	defer stopNotices()
-	rows := outcomeGrid(a)
+	rows := newOutcomeGrid(a)
 	if !quiet && !a.JSON {
-		if err := rows.Header(); err != nil {
+		if err := rows.PrintHeader(); err != nil {
 			return err
 		}
 	}
@@ -136,7 +136,7 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Stampe
 	interrupted := errors.Is(err, context.Canceled)
 	err = errors.Join(err, cli.CloseStream(ctx, s, 10*time.Second))
 	if s.Stats().Forgotten == 0 {
-		sum.GapsRecorded()
+		sum.MarkGapsRecorded()
 	}
 	sum.Finish()
 	if a.JSON {
@@ -153,8 +153,8 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Stampe
 	return sum.Check()
 }
 
-// stillWaiting prints a notice while no answers arrive, until stop is called.
-func stillWaiting(s *camera.Stream) (stop func()) {
+// startStallNotices prints a notice while no answers arrive, until stop is called.
+func startStallNotices(s *camera.Stream) (stop func()) {
 	tick := time.NewTicker(15 * time.Second)
 	done := make(chan struct{})
 	go func() {
@@ -178,8 +178,8 @@ func stillWaiting(s *camera.Stream) (stop func()) {
 	}
 }
 
-// outcomeGrid is the table of frames as they are judged.
-func outcomeGrid(a *cli.App) *cli.Grid {
+// newOutcomeGrid is the table of frames as they are judged.
+func newOutcomeGrid(a *cli.App) *cli.Grid {
 	serial := 24
 	if a.Width > 0 && a.Width < 100 {
 		serial = 16
@@ -188,7 +188,7 @@ func outcomeGrid(a *cli.App) *cli.Grid {
 		cli.Column{Name: "SERIAL", Width: serial},
 		cli.Column{Name: "VERDICT", Width: 12},
 		cli.Column{Name: "MS", Width: 8},
-		cli.Column{Name: cli.WhyColumn, Width: cli.LastColumn},
+		cli.Column{Name: cli.ReasonColumn, Width: cli.LastColumnWidth},
 	)
 }
 
@@ -204,11 +204,11 @@ func printOutcome(a *cli.App, rows *cli.Grid, shot camera.Shot, o camera.Outcome
 	if serial == "" && o.Err != nil {
 		serial = shot.Name
 	}
-	return rows.Row(
-		cli.Dash(serial),
+	return rows.PrintRow(
+		cli.OrDash(serial),
 		o.Verdict.String(),
-		cli.Milliseconds(o.Latency),
-		cli.VerdictSummary(cli.ByModel(o), called, string(o.Reason), cli.OutcomeDetail(o)),
+		cli.FormatMillis(o.Latency),
+		cli.VerdictSummary(cli.JudgedByModel(o), called, string(o.Reason), cli.OutcomeDetail(o)),
 	)
 }
 
@@ -254,13 +254,13 @@ func printCameraStats(live camera.Live) {
 	}
 }
 
-// printLeftOut lists the skipped files of a folder.
-func printLeftOut(a *cli.App, left []camera.LeftOut) {
+// printSkippedFiles lists the skipped files of a folder.
+func printSkippedFiles(a *cli.App, left []camera.LeftOut) {
 	names := map[string][]string{}
 	for _, l := range left {
 		names[l.Why] = append(names[l.Why], l.Name)
 	}
 	for _, why := range slices.Sorted(maps.Keys(names)) {
-		fmt.Fprintf(os.Stderr, "assay: not sent (%s): %s\n", why, cli.Few(names[why], len(names[why])))
+		fmt.Fprintf(os.Stderr, "assay: not sent (%s): %s\n", why, cli.ListFirst(names[why], len(names[why])))
 	}
 }

@@ -35,7 +35,7 @@ func program() *cobra.Command {
 	return root
 }
 
-func TestAMistypedCommandIsNamedBeforeItsFlags(t *testing.T) {
+func TestMistypedCommandIsReportedBeforeUnknownFlags(t *testing.T) {
 	for _, c := range []struct{ typed, want string }{
 		{"prts", `line: usage: unknown command "prts": did you mean "parts"?` + "\nSee 'line --help'."},
 		{"prts --from x", `line: usage: unknown command "prts": did you mean "parts"?` + "\nSee 'line --help'."},

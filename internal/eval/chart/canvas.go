@@ -24,8 +24,8 @@ const (
 	charHeight = 13
 )
 
-// colours returns those of lines, in order. They differ in lightness too.
-func colours() []color.RGBA {
+// palette returns those of lines, in order. They differ in lightness too.
+func palette() []color.RGBA {
 	return []color.RGBA{
 		{0x1f, 0x6f, 0xeb, 255},
 		{0xcf, 0x22, 0x2e, 255},
@@ -40,8 +40,8 @@ func colours() []color.RGBA {
 }
 
 var (
-	ink  = color.RGBA{0x24, 0x29, 0x2f, 255}
-	grid = color.RGBA{0xdd, 0xdd, 0xdd, 255}
+	textColor = color.RGBA{0x24, 0x29, 0x2f, 255}
+	gridColor = color.RGBA{0xdd, 0xdd, 0xdd, 255}
 )
 
 type canvas struct {
@@ -67,12 +67,12 @@ func (c *canvas) write(w io.Writer) error {
 	return nil
 }
 
-func (c *canvas) fill(r image.Rectangle, with color.RGBA) {
-	draw.Draw(c, r, image.NewUniform(with), image.Point{}, draw.Src)
+func (c *canvas) fill(r image.Rectangle, col color.RGBA) {
+	draw.Draw(c, r, image.NewUniform(col), image.Point{}, draw.Src)
 }
 
-// text writes s with its upper left corner at x, y; what the font lacks becomes '?'.
-func (c *canvas) text(x, y int, s string, with color.RGBA) {
+// drawText writes s with its upper left corner at x, y; what the font lacks becomes '?'.
+func (c *canvas) drawText(x, y int, s string, col color.RGBA) {
 	for _, r := range s {
 		if r < ' ' || r > '~' {
 			r = '?'
@@ -82,7 +82,7 @@ func (c *canvas) text(x, y int, s string, with color.RGBA) {
 			for dx := range charWidth {
 				if red, _, _, _ := c.font.At(from+dx, dy).RGBA(); red == 0 {
 					at := image.Pt(x+dx*c.zoom, y+dy*c.zoom)
-					c.fill(image.Rectangle{at, at.Add(image.Pt(c.zoom, c.zoom))}, with)
+					c.fill(image.Rectangle{at, at.Add(image.Pt(c.zoom, c.zoom))}, col)
 				}
 			}
 		}
@@ -96,8 +96,8 @@ func textWidth(s string) int { return utf8.RuneCountInString(s) * charWidth }
 // point is a place in px; whole numbers are the corners of pixels.
 type point struct{ x, y float64 }
 
-// line draws through the points, width px wide, its edges smoothed, within clip.
-func (c *canvas) line(points []point, width float64, with color.RGBA, clip image.Rectangle) {
+// drawLine draws through the points, width px wide, its edges smoothed, within clip.
+func (c *canvas) drawLine(points []point, width float64, col color.RGBA, clip image.Rectangle) {
 	cover := image.NewAlpha(clip)
 	for i := 1; i < len(points); i++ {
 		a, b := points[i-1], points[i]
@@ -114,7 +114,7 @@ func (c *canvas) line(points []point, width float64, with color.RGBA, clip image
 			}
 		}
 	}
-	draw.DrawMask(c, clip, image.NewUniform(with), image.Point{}, cover, clip.Min, draw.Over)
+	draw.DrawMask(c, clip, image.NewUniform(col), image.Point{}, cover, clip.Min, draw.Over)
 }
 
 // distance is that of p from the segment a b.

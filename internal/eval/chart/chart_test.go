@@ -14,11 +14,11 @@ func decode(t *testing.T, b *bytes.Buffer, err error) image.Image {
 	if err != nil {
 		t.Fatal(err)
 	}
-	picture, err := png.Decode(b)
+	img, err := png.Decode(b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return picture
+	return img
 }
 
 // isColour reports whether a pixel has a colour of its own, no grey.
@@ -27,15 +27,15 @@ func isColour(c color.Color) bool {
 	return r != g || g != b
 }
 
-func TestCurvesDrawEachLineWhereItIs(t *testing.T) {
+func TestCurvesDrawLinesAtTheirCoordinates(t *testing.T) {
 	var b bytes.Buffer
 	lines := []Line{
 		{Name: "diagonal", X: []float64{0, 1}, Y: []float64{0, 1}},
 		{Name: "step", X: []float64{0, 0, 1}, Y: []float64{0, 0.75, 0.75}, Mark: &Mark{0.5, 0.25}},
 	}
-	picture := decode(t, &b, Curves(&b, "title", "x", "y", lines))
-	at := func(x, y float64) color.Color { return picture.At(margin+int(side*x), header+side-int(side*y)) }
-	c := colours()
+	img := decode(t, &b, Curves(&b, "title", "x", "y", lines))
+	at := func(x, y float64) color.Color { return img.At(margin+int(side*x), header+side-int(side*y)) }
+	c := palette()
 	for _, p := range []struct {
 		x, y float64
 		want color.RGBA
@@ -62,7 +62,7 @@ func TestTextIsWritten(t *testing.T) {
 	}
 	dark := func(s string) int {
 		c.fill(c.Rect, color.RGBA{255, 255, 255, 255})
-		c.text(2, 2, s, ink)
+		c.drawText(2, 2, s, textColor)
 		n := 0
 		for i := 0; i < len(c.Pix); i += 4 {
 			if c.Pix[i] != 255 {
@@ -84,7 +84,7 @@ func TestTextIsWritten(t *testing.T) {
 
 func TestMatrixShadesByShareOfTheRow(t *testing.T) {
 	var b bytes.Buffer
-	picture := decode(
+	img := decode(
 		t,
 		&b,
 		Matrix(&b, "title", []string{"a", "b"}, []string{"a", "b", "none"}, [][]int{{10, 0, 0}, {1, 1, 2}}),
@@ -92,7 +92,7 @@ func TestMatrixShadesByShareOfTheRow(t *testing.T) {
 	left := textWidth("predicted:") + 20
 	// a corner of a cell, where no digit stands
 	shade := func(row, column int) uint32 {
-		r, _, _, _ := picture.At(left+column*44+4, 70+row*44+4).RGBA()
+		r, _, _, _ := img.At(left+column*44+4, 70+row*44+4).RGBA()
 		return r >> 8
 	}
 	if shade(0, 0) != 0x0b || shade(0, 1) != 255 || !(shade(1, 2) < shade(1, 0)) || shade(1, 0) != shade(1, 1) {
@@ -100,7 +100,7 @@ func TestMatrixShadesByShareOfTheRow(t *testing.T) {
 	}
 }
 
-func TestRefuses(t *testing.T) {
+func TestChartsRejectMismatchedLengths(t *testing.T) {
 	var b bytes.Buffer
 	for want, err := range map[string]error{
 		"1 x and 0 y": Curves(&b, "", "", "", []Line{{Name: "l", X: []float64{1}}}),
@@ -115,17 +115,17 @@ func TestRefuses(t *testing.T) {
 
 // There are fewer colours than a set may have kinds: curves of one colour differ in width.
 func TestCurvesWithOneColourDifferInWidth(t *testing.T) {
-	lines := make([]Line, len(colours())+1)
+	lines := make([]Line, len(palette())+1)
 	for i := range lines {
 		y := 0.05 + 0.09*float64(i)
 		lines[i] = Line{Name: "line", X: []float64{0, 1}, Y: []float64{y, y}}
 	}
 	var b bytes.Buffer
-	picture := decode(t, &b, Curves(&b, "title", "x", "y", lines))
+	img := decode(t, &b, Curves(&b, "title", "x", "y", lines))
 	weight := func(l Line) (n int) {
 		middle := header + side - int(side*l.Y[0])
 		for y := middle - 4; y <= middle+4; y++ {
-			if at := picture.At(margin+side/2+7, y); isColour(at) {
+			if at := img.At(margin+side/2+7, y); isColour(at) {
 				r, g, b, _ := at.RGBA()
 				n += 255 - int(min(r, g, b)>>8)
 			}

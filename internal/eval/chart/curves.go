@@ -39,13 +39,13 @@ func Curves(w io.Writer, title, xName, yName string, lines []Line) error {
 		return err
 	}
 	area := image.Rect(margin, header, margin+side, header+side)
-	c.axes(area, title, xName, yName)
-	colours := colours()
+	c.drawAxes(area, title, xName, yName)
+	colours := palette()
 	at := func(x, y float64) point {
 		return point{float64(area.Min.X) + side*x, float64(area.Max.Y) - side*y}
 	}
 	for i, l := range lines {
-		with := colours[i%len(colours)]
+		col := colours[i%len(colours)]
 		width := 2
 		if i >= len(colours) {
 			width = 1 // thinner once the colours repeat
@@ -54,32 +54,32 @@ func Curves(w io.Writer, title, xName, yName string, lines []Line) error {
 		for j := range points {
 			points[j] = at(l.X[j], l.Y[j])
 		}
-		c.line(points, float64(width), with, area.Inset(-2))
+		c.drawLine(points, float64(width), col, area.Inset(-2))
 		if l.Mark != nil {
 			p := at(l.Mark.X, l.Mark.Y)
-			c.line([]point{p, p}, 9, with, area.Inset(-5))
+			c.drawLine([]point{p, p}, 9, col, area.Inset(-5))
 		}
 		y := header + i*(charHeight+5)
-		c.fill(image.Rect(area.Max.X+16, y+6, area.Max.X+32, y+6+3*width/2), with)
-		c.text(area.Max.X+40, y, l.Name, ink)
+		c.fill(image.Rect(area.Max.X+16, y+6, area.Max.X+32, y+6+3*width/2), col)
+		c.drawText(area.Max.X+40, y, l.Name, textColor)
 	}
 	return c.write(w)
 }
 
-func (c *canvas) axes(area image.Rectangle, title, xName, yName string) {
+func (c *canvas) drawAxes(area image.Rectangle, title, xName, yName string) {
 	const steps = 5
 	for i := range steps + 1 {
 		x := area.Min.X + side*i/steps
 		y := area.Max.Y - side*i/steps
-		c.fill(image.Rect(x, area.Min.Y, x+1, area.Max.Y+1), grid)
-		c.fill(image.Rect(area.Min.X, y, area.Max.X+1, y+1), grid)
+		c.fill(image.Rect(x, area.Min.Y, x+1, area.Max.Y+1), gridColor)
+		c.fill(image.Rect(area.Min.X, y, area.Max.X+1, y+1), gridColor)
 		tick := fmt.Sprintf("%.1f", float64(i)/steps)
-		c.text(x-textWidth(tick)/2, area.Max.Y+6, tick, ink)
-		c.text(area.Min.X-textWidth(tick)-6, y-charHeight/2, tick, ink)
+		c.drawText(x-textWidth(tick)/2, area.Max.Y+6, tick, textColor)
+		c.drawText(area.Min.X-textWidth(tick)-6, y-charHeight/2, tick, textColor)
 	}
-	c.text(area.Min.X, 6, title, ink)
-	c.text(area.Min.X-textWidth("1.0")-6, 23, yName, ink)
-	c.text(area.Max.X-textWidth(xName), area.Max.Y+24, xName, ink)
+	c.drawText(area.Min.X, 6, title, textColor)
+	c.drawText(area.Min.X-textWidth("1.0")-6, 23, yName, textColor)
+	c.drawText(area.Max.X-textWidth(xName), area.Max.Y+24, xName, textColor)
 }
 
 // Matrix writes a PNG of counts: a row for each of rows, a column for each of columns, each cell the darker the larger
@@ -100,14 +100,14 @@ func Matrix(w io.Writer, title string, rows, columns []string, counts [][]int) e
 	if err != nil {
 		return err
 	}
-	c.text(10, 8, title, ink)
-	c.text(left-textWidth("predicted:")-8, 50, "predicted:", ink)
+	c.drawText(10, 8, title, textColor)
+	c.drawText(left-textWidth("predicted:")-8, 50, "predicted:", textColor)
 	for j, name := range columns {
 		head := name
 		if j < len(rows) {
 			head = fmt.Sprint(j + 1)
 		}
-		c.text(left+j*cell+(cell-textWidth(head))/2, 50, head, ink)
+		c.drawText(left+j*cell+(cell-textWidth(head))/2, 50, head, textColor)
 	}
 	for i, row := range counts {
 		if len(row) != len(columns) {
@@ -117,22 +117,22 @@ func Matrix(w io.Writer, title string, rows, columns []string, counts [][]int) e
 		for _, n := range row {
 			all += n
 		}
-		c.text(left-textWidth(names[i])-8, y+(cell-charHeight)/2, names[i], ink)
+		c.drawText(left-textWidth(names[i])-8, y+(cell-charHeight)/2, names[i], textColor)
 		for j, n := range row {
-			c.cell(image.Rect(left+j*cell, y, left+(j+1)*cell, y+cell), n, all)
+			c.drawCell(image.Rect(left+j*cell, y, left+(j+1)*cell, y+cell), n, all)
 		}
 	}
 	return c.write(w)
 }
 
-// cell draws a count as a share of all.
-func (c *canvas) cell(r image.Rectangle, n, all int) {
+// drawCell draws a count as a share of all.
+func (c *canvas) drawCell(r image.Rectangle, n, all int) {
 	share := 0.0
 	if all > 0 {
 		share = float64(n) / float64(all)
 	}
 	mix := func(from, to float64) uint8 { return uint8(from + share*(to-from)) }
-	c.fill(r, grid)
+	c.fill(r, gridColor)
 	c.fill(
 		image.Rect(r.Min.X+1, r.Min.Y+1, r.Max.X, r.Max.Y),
 		color.RGBA{mix(255, 0x0b), mix(255, 0x3d), mix(255, 0x91), 255},
@@ -140,9 +140,10 @@ func (c *canvas) cell(r image.Rectangle, n, all int) {
 	if n == 0 {
 		return
 	}
-	text, with := fmt.Sprint(n), ink
+	text := fmt.Sprint(n)
+	col := textColor
 	if share > 0.5 {
-		with = color.RGBA{255, 255, 255, 255}
+		col = color.RGBA{255, 255, 255, 255}
 	}
-	c.text(r.Min.X+(r.Dx()-textWidth(text))/2, r.Min.Y+(r.Dy()-charHeight)/2, text, with)
+	c.drawText(r.Min.X+(r.Dx()-textWidth(text))/2, r.Min.Y+(r.Dy()-charHeight)/2, text, col)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Found is one defect of a frame.
-type Found struct {
+// Annotation is one defect of a frame.
+type Annotation struct {
 	Box    inspection.Box // px of the frame
 	Text   string         // the label beside the box
 	Called bool           // drawn thick, with its text; the others are thin and grey
@@ -21,10 +21,10 @@ type Found struct {
 
 // The colours of a frame's defects.
 var (
-	failed   = color.RGBA{0xe5, 0x1c, 0x23, 255}
-	reviewed = color.RGBA{0xff, 0xa0, 0x00, 255}
-	kept     = color.RGBA{0xa0, 0xa8, 0xb0, 255}
-	hot      = color.RGBA{0xff, 0x2d, 0x00, 255}
+	failColor     = color.RGBA{0xe5, 0x1c, 0x23, 255}
+	reviewColor   = color.RGBA{0xff, 0xa0, 0x00, 255}
+	uncalledColor = color.RGBA{0xa0, 0xa8, 0xb0, 255}
+	heatColor     = color.RGBA{0xff, 0x2d, 0x00, 255}
 )
 
 // minFrameSide is the minimum length of the output's longer side, in px. Smaller frames are enlarged so that labels do
@@ -33,45 +33,45 @@ const minFrameSide = 640
 
 // Frame writes a frame with what was found on it as PNG. heat, from 0 to 1 for each pixel, lies over it where it is not
 // nil. A frame of less than 640 px is enlarged by a whole number.
-func Frame(w io.Writer, frame image.Image, found []Found, heat []float64) error {
+func Frame(w io.Writer, frame image.Image, annotations []Annotation, heat []float64) error {
 	b := frame.Bounds()
 	long := max(b.Dx(), b.Dy())
 	if long == 0 {
 		return fmt.Errorf("draw a frame of %d x %d px: it has no pixels", b.Dx(), b.Dy())
 	}
-	enlarged := max((minFrameSide+long-1)/long, 1)
-	c, err := newCanvas(b.Dx()*enlarged, b.Dy()*enlarged)
+	scale := max((minFrameSide+long-1)/long, 1)
+	c, err := newCanvas(b.Dx()*scale, b.Dy()*scale)
 	if err != nil {
 		return err
 	}
-	c.zoom = max(int(math.Round(float64(long*enlarged)/1000)), 1)
+	c.zoom = max(int(math.Round(float64(long*scale)/1000)), 1)
 	for y := range c.Rect.Dy() {
 		for x := range c.Rect.Dx() {
-			at := y/enlarged*b.Dx() + x/enlarged
-			p := color.RGBAModel.Convert(frame.At(b.Min.X+x/enlarged, b.Min.Y+y/enlarged)).(color.RGBA)
+			at := y/scale*b.Dx() + x/scale
+			p := color.RGBAModel.Convert(frame.At(b.Min.X+x/scale, b.Min.Y+y/scale)).(color.RGBA)
 			if heat != nil {
-				p = blend(p, hot, 0.6*heat[at])
+				p = blend(p, heatColor, 0.6*heat[at])
 			}
 			c.SetRGBA(x, y, p)
 		}
 	}
-	for _, f := range found {
-		if err := c.tint(f, b.Dx(), b.Dy(), enlarged); err != nil {
+	for _, f := range annotations {
+		if err := c.drawMask(f, b.Dx(), b.Dy(), scale); err != nil {
 			return err
 		}
 	}
 	for _, called := range []bool{false, true} { // the called ones on top
-		for _, f := range found {
+		for _, f := range annotations {
 			if f.Called == called {
-				c.found(f, float64(enlarged))
+				c.drawAnnotation(f, float64(scale))
 			}
 		}
 	}
 	return c.write(w)
 }
 
-// tint colours a defect's pixels.
-func (c *canvas) tint(f Found, width, height, enlarged int) error {
+// drawMask colours a defect's pixels.
+func (c *canvas) drawMask(f Annotation, width, height, scale int) error {
 	if f.Mask == nil {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (c *canvas) tint(f Found, width, height, enlarged int) error {
 	}
 	for y := range c.Rect.Dy() {
 		for x := range c.Rect.Dx() {
-			if bits[y/enlarged*width+x/enlarged] {
+			if bits[y/scale*width+x/scale] {
 				c.SetRGBA(x, y, blend(c.RGBAAt(x, y), f.colour(), 0.4))
 			}
 		}
@@ -99,35 +99,35 @@ func (c *canvas) tint(f Found, width, height, enlarged int) error {
 	return nil
 }
 
-func (f Found) colour() color.RGBA {
+func (f Annotation) colour() color.RGBA {
 	switch {
 	case f.Called && f.Fails:
-		return failed
+		return failColor
 	case f.Called:
-		return reviewed
+		return reviewColor
 	}
-	return kept
+	return uncalledColor
 }
 
 // blend blends a fraction, 0 to 1, of with into p.
-func blend(p, with color.RGBA, part float64) color.RGBA {
+func blend(p, col color.RGBA, alpha float64) color.RGBA {
 	of := func(a, b uint8) uint8 {
-		return uint8(math.Round(float64(a) + part*(float64(b)-float64(a))))
+		return uint8(math.Round(float64(a) + alpha*(float64(b)-float64(a))))
 	}
-	return color.RGBA{of(p.R, with.R), of(p.G, with.G), of(p.B, with.B), 255}
+	return color.RGBA{of(p.R, col.R), of(p.G, col.G), of(p.B, col.B), 255}
 }
 
-// found draws a box around a defect, its line outside, and its text above, or inside where there is no room.
-func (c *canvas) found(f Found, enlarged float64) {
+// drawAnnotation draws a box around a defect, its line outside, and its text above, or inside where there is no room.
+func (c *canvas) drawAnnotation(f Annotation, scale float64) {
 	width := c.zoom
 	if f.Called {
 		width *= 3
 	}
 	in := image.Rect(
-		int(math.Floor(f.Box.X1*enlarged)),
-		int(math.Floor(f.Box.Y1*enlarged)),
-		int(math.Ceil(f.Box.X2*enlarged)),
-		int(math.Ceil(f.Box.Y2*enlarged)),
+		int(math.Floor(f.Box.X1*scale)),
+		int(math.Floor(f.Box.Y1*scale)),
+		int(math.Ceil(f.Box.X2*scale)),
+		int(math.Ceil(f.Box.Y2*scale)),
 	)
 	out := in.Inset(-width).Intersect(c.Rect)
 	in = in.Intersect(out.Inset(width)) // a box that reaches the frame's edge keeps its line
@@ -148,5 +148,5 @@ func (c *canvas) found(f Found, enlarged float64) {
 		at.Y = out.Min.Y
 	}
 	c.fill(image.Rectangle{at, at.Add(size)}, f.colour())
-	c.text(at.X+2*c.zoom, at.Y+c.zoom, f.Text, color.RGBA{255, 255, 255, 255})
+	c.drawText(at.X+2*c.zoom, at.Y+c.zoom, f.Text, color.RGBA{255, 255, 255, 255})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestFrameShowsWhatWasFound(t *testing.T) {
+func TestFrameDrawsAnnotations(t *testing.T) {
 	frame := image.NewGray(image.Rect(0, 0, 160, 80))
 	for i := range frame.Pix {
 		frame.Pix[i] = 100
@@ -20,7 +20,7 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 	heat := make([]float64, 160*80)
 	heat[5*160+150] = 1
 	var b bytes.Buffer
-	err := Frame(&b, frame, []Found{
+	err := Frame(&b, frame, []Annotation{
 		{Box: inspection.Box{X1: 20, Y1: 30, X2: 60, Y2: 50}, Text: "1 scratch 0.90", Called: true, Fails: true},
 		{
 			Box:    inspection.Box{X1: 90, Y1: 40, X2: 110, Y2: 60},
@@ -34,9 +34,9 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 		},
 		{Box: inspection.Box{X1: 120, Y1: 10, X2: 130, Y2: 20}, Text: "3 dust 0.10"},
 	}, heat)
-	picture := decode(t, &b, err)
-	const enlarged = 4 // to 640 px
-	if size := picture.Bounds().Size(); size != image.Pt(160*enlarged, 80*enlarged) {
+	img := decode(t, &b, err)
+	const scale = 4 // to 640 px
+	if size := img.Bounds().Size(); size != image.Pt(160*scale, 80*scale) {
 		t.Fatalf("got %v", size)
 	}
 	grey := color.RGBA{100, 100, 100, 255}
@@ -45,25 +45,25 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 		x, y int
 		want color.RGBA
 	}{
-		{"left of a box that fails", 20*enlarged - 1, 40 * enlarged, failed},
-		{"below it", 40 * enlarged, 50 * enlarged, failed},
-		{"in it", 40 * enlarged, 40 * enlarged, grey},
-		{"its text's ground", 20*enlarged - 3, 30*enlarged - 4, failed},
-		{"right of one to look at", 110 * enlarged, 50 * enlarged, reviewed},
-		{"in its mask", 100*enlarged + 1, 50*enlarged + 1, blend(grey, reviewed, 0.4)},
-		{"beside its mask", 99 * enlarged, 50 * enlarged, grey},
-		{"at one that is not called", 130 * enlarged, 15 * enlarged, kept},
-		{"its line is thin", 130*enlarged + 1, 15 * enlarged, grey},
-		{"where it is hot", 150 * enlarged, 5 * enlarged, blend(grey, hot, 0.6)},
+		{"left of a box that fails", 20*scale - 1, 40 * scale, failColor},
+		{"below it", 40 * scale, 50 * scale, failColor},
+		{"in it", 40 * scale, 40 * scale, grey},
+		{"its text's ground", 20*scale - 3, 30*scale - 4, failColor},
+		{"right of one to look at", 110 * scale, 50 * scale, reviewColor},
+		{"in its mask", 100*scale + 1, 50*scale + 1, blend(grey, reviewColor, 0.4)},
+		{"beside its mask", 99 * scale, 50 * scale, grey},
+		{"at one that is not called", 130 * scale, 15 * scale, uncalledColor},
+		{"its line is thin", 130*scale + 1, 15 * scale, grey},
+		{"where it is hot", 150 * scale, 5 * scale, blend(grey, heatColor, 0.6)},
 	} {
-		if got := color.RGBAModel.Convert(picture.At(c.x, c.y)); got != c.want {
+		if got := color.RGBAModel.Convert(img.At(c.x, c.y)); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
 		}
 	}
 	err = Frame(
 		&b,
 		frame,
-		[]Found{
+		[]Annotation{
 			{
 				Text: "4",
 				Mask: &inspection.Mask{
@@ -84,19 +84,19 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 func TestFrameShowsABoxAlongItsEdge(t *testing.T) {
 	var b bytes.Buffer
 	frame := image.NewGray(image.Rect(0, 0, 700, 500))
-	picture := decode(
+	img := decode(
 		t,
 		&b,
 		Frame(
 			&b,
 			frame,
-			[]Found{{Box: inspection.Box{X2: 700, Y2: 500}, Text: "1 rust 0.98", Called: true, Fails: true}},
+			[]Annotation{{Box: inspection.Box{X2: 700, Y2: 500}, Text: "1 rust 0.98", Called: true, Fails: true}},
 			nil,
 		),
 	)
 	for _, p := range []image.Point{{0, 250}, {699, 250}, {350, 0}, {350, 499}} {
-		if got := color.RGBAModel.Convert(picture.At(p.X, p.Y)); got != failed {
-			t.Errorf("at %v: got %v, want %v", p, got, failed)
+		if got := color.RGBAModel.Convert(img.At(p.X, p.Y)); got != failColor {
+			t.Errorf("at %v: got %v, want %v", p, got, failColor)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (d *Downstream) Ready(ctx context.Context, takes hermes.Quality) error {
 			return err
 		}
 		d.conn = newConn(socket, hermes.Downstream)
-		if err := d.conn.describe(); err != nil {
+		if err := d.conn.sendServiceDescription(); err != nil {
 			return err
 		}
 		if _, err := d.conn.await(ctx, hermes.ServiceDescription); err != nil {
@@ -66,8 +66,8 @@ func (d *Downstream) Offer(ctx context.Context, takes hermes.Quality) (Offer, er
 	return d.offers[len(d.offers)-1], nil
 }
 
-// Revoked waits until the result of Offer is revoked.
-func (d *Downstream) Revoked(ctx context.Context) error {
+// AwaitRevocation waits until the result of Offer is revoked.
+func (d *Downstream) AwaitRevocation(ctx context.Context) error {
 	_, err := d.conn.await(ctx, hermes.RevokeBoardAvailable)
 	return err
 }

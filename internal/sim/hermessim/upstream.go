@@ -81,7 +81,7 @@ func (u *Upstream) offer(ctx context.Context, board hermes.Message) (left bool, 
 		if _, err := c.await(ctx, hermes.ServiceDescription); err != nil {
 			return false, err
 		}
-		if err := c.describe(); err != nil {
+		if err := c.sendServiceDescription(); err != nil {
 			return false, err
 		}
 	}

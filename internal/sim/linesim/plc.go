@@ -13,13 +13,13 @@ import (
 
 // The register map, as a PLC programmer copies it from the guide.
 const (
-	serialWords = 32 // holding registers, followed by the request number
-	inAlarms    = 2
-	inArmed     = 3
-	inSlots     = 16
-	slots       = 8
-	slotWords   = 4 // number, verdict, flags, defects
-	flagOK      = 1
+	serialWords       = 32 // holding registers, followed by the request number
+	alarmsRegister    = 2
+	armedRegister     = 3
+	firstSlotRegister = 16
+	slots             = 8
+	slotWords         = 4 // number, verdict, flags, defects
+	flagOK            = 1
 )
 
 // scanPause is the pause between two reads of the input registers.
@@ -72,30 +72,37 @@ func (p *PLC) request(ctx context.Context, serial string) (armed bool, err error
 		return false, fmt.Errorf("request part %s: %w", serial, err)
 	}
 	in, err := p.await(ctx, "the station to be armed for "+serial, func(in []uint16) bool {
-		return in[inArmed] == p.number || in[p.slot()] == p.number
+		return in[armedRegister] == p.number || in[p.slot()] == p.number
 	})
-	return err == nil && in[inArmed] == p.number, err
+	return err == nil && in[armedRegister] == p.number, err
 }
 
 // slot returns the first input register of the last request's slot.
-func (p *PLC) slot() int { return inSlots + slotWords*int(p.number%slots) }
+func (p *PLC) slot() int { return firstSlotRegister + slotWords*int(p.number%slots) }
 
 // AwaitAlarms waits until the alarm register has exactly these bits.
 func (p *PLC) AwaitAlarms(ctx context.Context, bits uint16) error {
 	what := fmt.Sprintf("the alarm bits %b", bits)
-	_, err := p.await(ctx, what, func(in []uint16) bool { return in[inAlarms] == bits })
+	_, err := p.await(ctx, what, func(in []uint16) bool {
+		return in[alarmsRegister] == bits
+	})
 	return err
 }
 
 // await returns all input registers as soon as they meet a condition. what names it in an error.
 func (p *PLC) await(ctx context.Context, what string, done func(in []uint16) bool) ([]uint16, error) {
 	for {
-		in, err := p.client.ReadRegisters(0, inSlots+slots*slotWords, modbus.INPUT_REGISTER)
+		in, err := p.client.ReadRegisters(0, firstSlotRegister+slots*slotWords, modbus.INPUT_REGISTER)
 		if err != nil || done(in) {
 			return in, err
 		}
 		if !syncutil.Sleep(ctx, scanPause) {
-			return nil, fmt.Errorf("wait for %s, with the input registers %v: %w", what, in[:inSlots], ctx.Err())
+			return nil, fmt.Errorf(
+				"wait for %s, with the input registers %v: %w",
+				what,
+				in[:firstSlotRegister],
+				ctx.Err(),
+			)
 		}
 	}
 }

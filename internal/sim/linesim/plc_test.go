@@ -42,7 +42,7 @@ func serveModbus(t *testing.T, line *armingtest.Line) string {
 	}
 }
 
-func TestThePLCRepeatsARequestThatExpired(t *testing.T) {
+func TestPLCRepeatsExpiredRequest(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	line := armingtest.New(t)

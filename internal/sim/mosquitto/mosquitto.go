@@ -137,7 +137,7 @@ func (b *Broker) Kill() {
 func Subscribe(
 	ctx context.Context,
 	broker, filter string,
-	take func(topic string, payload []byte),
+	onMessage func(topic string, payload []byte),
 ) (stop func(), err error) {
 	u, err := url.Parse(broker)
 	if err != nil {
@@ -173,7 +173,7 @@ func Subscribe(
 	cfg.ClientID = fmt.Sprint("subscriber-", rand.Uint32())
 	cfg.PacketTimeout = time.Minute
 	cfg.OnPublishReceived = append(cfg.OnPublishReceived, func(r paho.PublishReceived) (bool, error) {
-		take(r.Packet.Topic, r.Packet.Payload)
+		onMessage(r.Packet.Topic, r.Packet.Payload)
 		return true, nil
 	})
 	m, err := autopaho.NewConnection(ctx, cfg)

@@ -215,7 +215,7 @@ func (s *Server) Restart(ctx context.Context) error {
 			return nil
 		}
 		if reap(s.process) {
-			s.stopped()
+			s.markStopped()
 			out, _ := os.ReadFile(s.logFile())
 			return fmt.Errorf("the server exited:\n%s", out[max(0, len(out)-2000):])
 		}
@@ -230,7 +230,7 @@ func (s *Server) Kill() error {
 	if s.process == nil {
 		return nil
 	}
-	defer s.stopped()
+	defer s.markStopped()
 	if err := s.process.Signal(syscall.SIGQUIT); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("kill PostgreSQL: %w", err)
 	}
@@ -238,7 +238,7 @@ func (s *Server) Kill() error {
 	return err
 }
 
-func (s *Server) stopped() {
+func (s *Server) markStopped() {
 	s.process = nil
 	fmt.Fprintln(s.pids)
 }

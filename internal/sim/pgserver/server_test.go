@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestServerDiesWithItsParent(t *testing.T) {
+func TestIntegrationServerDiesWithItsParent(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs PostgreSQL")
 	}

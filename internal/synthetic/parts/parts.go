@@ -43,12 +43,12 @@ func Defects() []Defect {
 func Draw(number int, d Defect) (*image.NRGBA, error) {
 	r := rand.New(rand.NewPCG(uint64(number), 0x636f766572)) //nolint:gosec // a drawing, no secret
 	c := cover{
-		x:       Side/2 + r.Float64()*4 - 2,
-		y:       Side/2 + r.Float64()*4 - 2,
-		turn:    (r.Float64() - 0.5) * 0.02,
-		light:   0.94 + 0.12*r.Float64(),
-		missing: -1,
-		chip:    -1,
+		x:        Side/2 + r.Float64()*4 - 2,
+		y:        Side/2 + r.Float64()*4 - 2,
+		rotation: (r.Float64() - 0.5) * 0.02,
+		light:    0.94 + 0.12*r.Float64(),
+		missing:  -1,
+		chip:     -1,
 	}
 	for i := range c.bolts {
 		c.bolts[i] = r.Float64() * math.Pi / 3
@@ -63,7 +63,7 @@ func Draw(number int, d Defect) (*image.NRGBA, error) {
 	case MissingBolt:
 		c.missing = where
 	case MissingPlate:
-		c.bare = true
+		c.noPlate = true
 	case BrokenRim:
 		c.chip = (float64(where) + 0.5) * math.Pi / 3
 	case BlockedBore:
@@ -74,15 +74,15 @@ func Draw(number int, d Defect) (*image.NRGBA, error) {
 	out := image.NewNRGBA(image.Rect(0, 0, Side, Side))
 	for y := range Side {
 		for x := range Side {
-			v := c.at(float64(x), float64(y))
-			grain := 6 * (r.Float64() + r.Float64() - 1)
+			v := c.colorAt(float64(x), float64(y))
+			noise := 6 * (r.Float64() + r.Float64() - 1)
 			out.SetNRGBA(
 				x,
 				y,
 				color.NRGBA{
-					R: level(v.r, c.light, grain),
-					G: level(v.g, c.light, grain),
-					B: level(v.b, c.light, grain),
+					R: level(v.r, c.light, noise),
+					G: level(v.g, c.light, noise),
+					B: level(v.b, c.light, noise),
 					A: 255,
 				},
 			)
@@ -91,18 +91,18 @@ func Draw(number int, d Defect) (*image.NRGBA, error) {
 	return out, nil
 }
 
-func level(v, light, grain float64) uint8 {
-	return uint8(min(max(v*light+grain, 0), 255))
+func level(v, light, noise float64) uint8 {
+	return uint8(min(max(v*light+noise, 0), 255))
 }
 
 // cover is one cover as it lies on the belt. Lengths are px, angles radians.
 type cover struct {
-	x, y, turn, light float64
-	bolts             [6]float64 // how far each is turned
-	missing           int        // bolt; -1: none
-	chip              float64    // where the rim is broken off; -1: nowhere
-	bare, blocked     bool
-	stamped           bool
+	x, y, rotation, light float64
+	bolts                 [6]float64 // how far each is turned
+	missing               int        // bolt; -1: none
+	chip                  float64    // where the rim is broken off; -1: nowhere
+	noPlate, blocked      bool
+	stamped               bool
 }
 
 type rgb struct{ r, g, b float64 }
@@ -126,39 +126,39 @@ const (
 	head     = 15
 )
 
-// at is the colour at a pixel.
-func (c cover) at(px, py float64) rgb {
-	sin, cos := math.Sincos(c.turn)
+// colorAt is the colour at a pixel.
+func (c cover) colorAt(px, py float64) rgb {
+	sin, cos := math.Sincos(c.rotation)
 	x, y := px-c.x, py-c.y
 	x, y = x*cos+y*sin, y*cos-x*sin
 	belt := rgb{46, 58, 62}
 	if (int(px)+1000)%24 < 2 {
 		belt = rgb{38, 49, 53}
 	}
-	far := math.Hypot(x, y)
-	if far > rim+1 {
+	radius := math.Hypot(x, y)
+	if radius > rim+1 {
 		return belt
 	}
 	angle := math.Atan2(y, x)
 	// the marks of the lathe, and how they shine
-	turned := 168 + 10*math.Sin(far/2.2) + 14*math.Cos(2*angle-0.8)
-	v := belt.over(grey(110), rim-far).over(grey(turned), rim-8-far)
-	v = v.over(grey(90), bore+6-far)
+	turned := 168 + 10*math.Sin(radius/2.2) + 14*math.Cos(2*angle-0.8)
+	v := belt.over(grey(110), rim-radius).over(grey(turned), rim-8-radius)
+	v = v.over(grey(90), bore+6-radius)
 	if c.blocked {
-		v = v.over(rgb{150, 120, 70}, bore-far)
+		v = v.over(rgb{150, 120, 70}, bore-radius)
 	} else {
-		v = v.over(grey(22), bore-far)
+		v = v.over(grey(22), bore-radius)
 	}
-	if !c.bare {
+	if !c.noPlate {
 		v = v.over(rgb{214, 178, 52}, min(44-math.Abs(x), 13-math.Abs(y-82)))
 		v = v.over(rgb{40, 36, 30}, min(34-math.Abs(x), 2-math.Abs(math.Abs(y-82)-5)))
 	}
 	if c.stamped {
 		v = v.over(rgb{60, 90, 170}, 3-math.Abs(math.Hypot(x, y+88)-16))
 	}
-	if math.Abs(far-boltRing) <= washer+1 {
+	if math.Abs(radius-boltRing) <= washer+1 {
 		nearest := int(math.Round(angle/(math.Pi/3))+6) % 6
-		v = c.bolt(v, x, y, nearest, c.bolts[nearest])
+		v = c.drawBolt(v, x, y, nearest, c.bolts[nearest])
 	}
 	if c.chip >= 0 {
 		s, k := math.Sincos(c.chip)
@@ -167,19 +167,19 @@ func (c cover) at(px, py float64) rgb {
 	return v
 }
 
-// bolt draws one bolt, or its hole.
-func (c cover) bolt(v rgb, x, y float64, i int, turn float64) rgb {
+// drawBolt draws one bolt, or its hole.
+func (c cover) drawBolt(v rgb, x, y float64, i int, rotation float64) rgb {
 	s, k := math.Sincos(float64(i) * math.Pi / 3)
 	dx, dy := x-k*boltRing, y-s*boltRing
-	far := math.Hypot(dx, dy)
-	if far > washer+1 { // nothing of it is here, and angles take their time
+	radius := math.Hypot(dx, dy)
+	if radius > washer+1 { // nothing of it is here, and angles take their time
 		return v
 	}
 	if i == c.missing {
-		return v.over(grey(28), 11-far)
+		return v.over(grey(28), 11-radius)
 	}
-	side := math.Mod(math.Atan2(dy, dx)-turn+4*math.Pi, math.Pi/3) - math.Pi/6
-	v = v.over(grey(205), washer-far).over(grey(120), washer-18-far)
-	v = v.over(grey(96+24*math.Cos(math.Atan2(dy, dx)-0.8)), head*math.Cos(math.Pi/6)-far*math.Cos(side))
-	return v.over(grey(150), 7-far)
+	side := math.Mod(math.Atan2(dy, dx)-rotation+4*math.Pi, math.Pi/3) - math.Pi/6
+	v = v.over(grey(205), washer-radius).over(grey(120), washer-18-radius)
+	v = v.over(grey(96+24*math.Cos(math.Atan2(dy, dx)-0.8)), head*math.Cos(math.Pi/6)-radius*math.Cos(side))
+	return v.over(grey(150), 7-radius)
 }

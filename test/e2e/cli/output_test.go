@@ -46,7 +46,7 @@ func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 	if status != 3 {
 		t.Errorf("exit status %d, want 3\n%s", status, errs)
 	}
-	contains(t, out, cli.WhyColumn, "REFERENCE: ", "nobody", "Not judged by the model, 2: REFERENCE: ")
+	contains(t, out, cli.ReasonColumn, "REFERENCE: ", "nobody", "Not judged by the model, 2: REFERENCE: ")
 
 	out, _, _ = assay(t, nil, append([]string{"--json"}, send...)...)
 	var row struct{ Reason, Detail string }

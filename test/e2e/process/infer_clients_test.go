@@ -75,9 +75,9 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 	defer line.Close()
 	options := loadgen.Options{Margin: time.Millisecond}
 	for _, shot := range newParts(t, 0).shots {
-		options.Pictures = append(options.Pictures, shot.Frame)
+		options.Frames = append(options.Frames, shot.Frame)
 	}
-	capacity := loadgen.Throughput(must(line.Closed(t.Context(), length/2, options)), time.Second, length/2)
+	capacity := loadgen.Throughput(must(line.RunClosedLoop(t.Context(), length/2, options)), time.Second, length/2)
 	options.Budget = time.Duration(budgetInFrames * float64(runtime.GOMAXPROCS(0)) / capacity * float64(time.Second))
 	t.Logf("capacity %.1f frames/s, budget %v", capacity, options.Budget.Round(time.Millisecond))
 	samples := func() int {
@@ -87,7 +87,7 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 	var ratios []float64
 	for round := range uint64(rounds) {
 		arrivals := must(loadgen.Poisson(0.6*capacity, length, round+1))
-		alone := loadgen.NewReport(must(line.Open(t.Context(), arrivals, options)))
+		alone := loadgen.NewReport(must(line.RunOpenLoop(t.Context(), arrivals, options)))
 		argv := perfAnalyzer(
 			"-i",
 			"grpc",
@@ -105,7 +105,7 @@ func TestClientsLeaveALineItsTime(t *testing.T) {
 		}
 		s.until("perf_analyzer sends", func() bool { return samples() > before+4 })
 		before = samples()
-		beside := loadgen.NewReport(must(line.Open(t.Context(), arrivals, options)))
+		beside := loadgen.NewReport(must(line.RunOpenLoop(t.Context(), arrivals, options)))
 		tensors := samples() - before - beside.Judged
 		_ = perf.Process.Kill()
 		_ = perf.Wait()

@@ -161,7 +161,7 @@ func TestANodeThatHangsLosesItsOffer(t *testing.T) {
 	l.start()
 	l.expect(l.down.Offer, "SN-1", hermes.Good)
 	l.fake.hangs.Store(true)
-	if err := l.down.Revoked(t.Context()); err != nil {
+	if err := l.down.AwaitRevocation(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	l.fake.hangs.Store(false)

@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-// handMade is a board with a U-shaped conductor, a straight trace below it and a large pad.
-func handMade(t *testing.T) *board {
+// testBoard is a board with a U-shaped conductor, a straight trace below it and a large pad.
+func testBoard(t *testing.T) *board {
 	t.Helper()
 	l := &layout{style: style{gap: 8 * unit}, width: 200, height: 200, roots: []int32{0}}
-	l.across = 100 + 2*margin
-	l.down = 100 + 2*margin
-	l.owner = make([]int32, l.across*l.down)
+	l.gridWidth = 100 + 2*margin
+	l.gridHeight = 100 + 2*margin
+	l.owner = make([]int32, l.gridWidth*l.gridHeight)
 	at := func(x, y int) point { return point{x * unit, y * unit} }
 	u := l.newNet(0)
 	line := l.newNet(0)
@@ -21,14 +21,14 @@ func handMade(t *testing.T) *board {
 		withNet(line, capsule(at(20, 90), at(180, 90), 5*unit)),
 		withNet(pad, rectangle(at(60, 140), 30*unit, 25*unit, 0)),
 	} {
-		if !l.claim(0, s...) {
+		if !l.tryPlace(0, s...) {
 			t.Fatal("the hand-made conductors are in each other's way")
 		}
 	}
-	return &board{layout: l, master: l.draw(8), picture: image.Rect(0, 0, 200, 200)}
+	return &board{layout: l, master: l.draw(8), bounds: image.Rect(0, 0, 200, 200)}
 }
 
-func TestAcceptOnlyWhatTheClassMeans(t *testing.T) {
+func TestAcceptChecksTheDefectClass(t *testing.T) {
 	at := func(x, y int) point { return point{x * unit, y * unit} }
 	from := func(x0, y0, x1, y1 int) []shape { return []shape{capsule(at(x0, y0), at(x1, y1), 3*unit)} }
 	for name, c := range map[string]struct {
@@ -64,7 +64,7 @@ func TestAcceptOnlyWhatTheClassMeans(t *testing.T) {
 		"defect over the image's edges":  {Copper, 1, from(250, 140, 260, 150), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := handMade(t)
+			b := testBoard(t)
 			box, got := b.accept(c.class, c.value, c.stroke)
 			if got != c.want {
 				t.Errorf("accepted: got %v, want %v (box %v)", got, c.want, box)

@@ -12,9 +12,9 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// shots writes n noisy images of one cover, some shifted by a pixel. Its first rows are repeated to fill the image:
-// up to 40 show only the belt.
-func shots(t *testing.T, n int, d parts.Defect, rows int) string {
+// noisyCopies writes n noisy images of one cover, some shifted by a pixel. Its first rows are repeated to fill the
+// image: up to 40 show only the belt.
+func noisyCopies(t *testing.T, n int, d parts.Defect, rows int) string {
 	t.Helper()
 	cover, err := parts.Draw(50, d)
 	if err != nil {
@@ -47,10 +47,10 @@ func teachIn(t *testing.T, home string, args ...string) string {
 	return out
 }
 
-func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
+func TestTeachExcludesClustersOfOutliers(t *testing.T) {
 	home := t.TempDir()
-	empty := shots(t, 3, parts.Good, 40)
-	out := teachIn(t, home, "--size=256", covers(t, 0, 10), empty, shots(t, 2, parts.MissingBolt, parts.Side))
+	empty := noisyCopies(t, 3, parts.Good, 40)
+	out := teachIn(t, home, "--size=256", covers(t, 0, 10), empty, noisyCopies(t, 2, parts.MissingBolt, parts.Side))
 	_, named, _ := strings.Cut(out, "were left out:")
 	named, _, _ = strings.Cut(named, "If the parts are good")
 	if strings.Count(named, "shot-") != 5 || !strings.Contains(out, "with 10 good images") ||
@@ -67,8 +67,8 @@ func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
 	}
 }
 
-func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
-	out := teachIn(t, t.TempDir(), "--size=256", shots(t, 6, parts.Good, parts.Side))
+func TestTeachWarnsAboutNearDuplicates(t *testing.T) {
+	out := teachIn(t, t.TempDir(), "--size=256", noisyCopies(t, 6, parts.Good, parts.Side))
 	if !strings.Contains(out, "the same part again and again (6 of 6)") {
 		t.Errorf("teach says %q, want a warning", out)
 	}
@@ -76,7 +76,7 @@ func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
 
 func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 	var out strings.Builder
-	warnOfLesson(
+	warnAboutTrainingSet(
 		&out,
 		&teach.Model{Pictures: []teach.ScoredImage{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}},
 	)

@@ -13,24 +13,24 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Tally sums up the outcomes of a run.
-type Tally struct {
-	Frames     int            `json:"frames"`
-	ByVerdict  map[string]int `json:"verdicts"`
-	Judged     int            `json:"judged_by_model"`
-	FellBack   int            `json:"fell_back"`
-	Unrecorded int            `json:"not_recorded"`
-	Dropped    int            `json:"dropped"`
-	Gaps       int            `json:"dropped_and_recorded"`
-	Repeated   int            `json:"answered_from_record"`
-	OtherLight int            `json:"lighting_differs"`
-	Seconds    float64        `json:"seconds"`
-	P50        float64        `json:"p50_ms"`
-	P99        float64        `json:"p99_ms"`
-	Max        float64        `json:"max_ms"`
+// Summary sums up the outcomes of a run.
+type Summary struct {
+	Frames          int            `json:"frames"`
+	ByVerdict       map[string]int `json:"verdicts"`
+	Judged          int            `json:"judged_by_model"`
+	FellBack        int            `json:"fell_back"`
+	Unrecorded      int            `json:"not_recorded"`
+	Dropped         int            `json:"dropped"`
+	Gaps            int            `json:"dropped_and_recorded"`
+	Repeated        int            `json:"answered_from_record"`
+	LightingDiffers int            `json:"lighting_differs"`
+	Seconds         float64        `json:"seconds"`
+	P50             float64        `json:"p50_ms"`
+	P99             float64        `json:"p99_ms"`
+	Max             float64        `json:"max_ms"`
 
 	start     time.Time
-	latencies sample
+	latencies reservoir
 	unjudged  map[string]int      // frames that no model judged, by why; at most maxReasons
 	files     map[string][]string // the first of their files, where the fault is the file's
 }
@@ -38,9 +38,9 @@ type Tally struct {
 // maxReasons bounds the reasons that a tally tracks: texts that name a measured value differ from frame to frame.
 const maxReasons = 256
 
-// NewTally starts the clock of a run.
-func NewTally() *Tally {
-	return &Tally{
+// NewSummary starts the clock of a run.
+func NewSummary() *Summary {
+	return &Summary{
 		ByVerdict: map[string]int{},
 		unjudged:  map[string]int{},
 		files:     map[string][]string{},
@@ -49,19 +49,19 @@ func NewTally() *Tally {
 }
 
 // Add counts one outcome.
-func (t *Tally) Add(o camera.Outcome) {
+func (t *Summary) Add(o camera.Outcome) {
 	t.Frames++
 	t.ByVerdict[o.Verdict.String()]++
-	if ByModel(o) {
+	if JudgedByModel(o) {
 		t.Judged++
 		if inspection.LightingNote(o.Answer.Judgement.Detail) != "" {
-			t.OtherLight++
+			t.LightingDiffers++
 		}
 	} else {
-		why := VerdictSummary(false, nil, string(o.Reason), OutcomeDetail(o))
-		t.countUnjudged(why)
-		if bad := (*camera.BadShot)(nil); errors.As(o.Err, &bad) && len(t.files[why]) < maxNamed {
-			t.files[why] = append(t.files[why], filepath.Base(bad.Place))
+		reason := VerdictSummary(false, nil, string(o.Reason), OutcomeDetail(o))
+		t.countUnjudged(reason)
+		if bad := (*camera.BadShot)(nil); errors.As(o.Err, &bad) && len(t.files[reason]) < maxListedNames {
+			t.files[reason] = append(t.files[reason], filepath.Base(bad.Place))
 		}
 	}
 	for _, c := range []struct {
@@ -78,30 +78,30 @@ func (t *Tally) Add(o camera.Outcome) {
 }
 
 // countUnjudged counts a frame that no model judged. Where there are too many reasons the rarest are forgotten.
-func (t *Tally) countUnjudged(why string) {
-	if _, known := t.unjudged[why]; !known && len(t.unjudged) == maxReasons {
+func (t *Summary) countUnjudged(reason string) {
+	if _, known := t.unjudged[reason]; !known && len(t.unjudged) == maxReasons {
 		rarest := slices.Min(slices.Collect(maps.Values(t.unjudged)))
 		maps.DeleteFunc(t.unjudged, func(_ string, n int) bool { return n == rarest })
-		maps.DeleteFunc(t.files, func(why string, _ []string) bool {
-			return t.unjudged[why] == 0
+		maps.DeleteFunc(t.files, func(reason string, _ []string) bool {
+			return t.unjudged[reason] == 0
 		})
 	}
-	t.unjudged[why]++
+	t.unjudged[reason]++
 }
 
-// ByModel reports whether a model judged the frame, in time or not.
-func ByModel(o camera.Outcome) bool {
+// JudgedByModel reports whether a model judged the frame, in time or not.
+func JudgedByModel(o camera.Outcome) bool {
 	return o.Answer != nil && o.Answer.Judgement.Source == inspection.SourceModel
 }
 
-// GapsRecorded notes that a node has a row for each dropped frame.
-func (t *Tally) GapsRecorded() {
+// MarkGapsRecorded notes that a node has a row for each dropped frame.
+func (t *Summary) MarkGapsRecorded() {
 	t.Gaps = t.Dropped
 	t.Unrecorded -= t.Dropped
 }
 
 // Finish computes the figures that need all outcomes.
-func (t *Tally) Finish() {
+func (t *Summary) Finish() {
 	t.Seconds = time.Since(t.start).Seconds()
 	t.P50, t.P99, t.Max = t.latencies.quantile(
 		0.5,
@@ -114,7 +114,7 @@ func (t *Tally) Finish() {
 	)
 }
 
-func (t *Tally) String() string {
+func (t *Summary) String() string {
 	var verdicts []string
 	for _, v := range []inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail, inspection.Undetermined} {
 		if n := t.ByVerdict[v.String()]; n > 0 {
@@ -122,8 +122,8 @@ func (t *Tally) String() string {
 		}
 	}
 	light := ""
-	if t.OtherLight > 0 {
-		light = fmt.Sprintf(", %d in other light than it was taught", t.OtherLight)
+	if t.LightingDiffers > 0 {
+		light = fmt.Sprintf(", %d in other light than it was taught", t.LightingDiffers)
 	}
 	s := fmt.Sprintf("%d frames in %.1f s: %s; %d judged by the model%s; verdict after p50 %.1f, p99 %.1f, max %.1f ms",
 		t.Frames, t.Seconds, strings.Join(verdicts, ", "), t.Judged, light, t.P50, t.P99, t.Max)
@@ -142,7 +142,7 @@ func (t *Tally) String() string {
 var ErrNoFrame = errors.New("there was no frame")
 
 // Check says whether the run as a whole went well.
-func (t *Tally) Check() error {
+func (t *Summary) Check() error {
 	if t.Frames == 0 {
 		return ErrNoFrame
 	}
@@ -186,13 +186,13 @@ func OutcomeDetail(o camera.Outcome) string {
 }
 
 // PrintUnjudged says in full why frames were not judged by the model.
-func (a *App) PrintUnjudged(sum *Tally) {
-	const most = 5
+func (a *App) PrintUnjudged(sum *Summary) {
+	const limit = 5
 	rest := sum.Frames - sum.Judged
-	for _, c := range commonest(sum.unjudged, most) {
+	for _, c := range mostFrequent(sum.unjudged, limit) {
 		files := ""
 		if names := sum.files[c.text]; len(names) > 0 {
-			files = " (" + Few(names, c.n) + ")"
+			files = " (" + ListFirst(names, c.n) + ")"
 		}
 		fmt.Fprintf(a.Out, "Not judged by the model, %d: %s%s\n", c.n, c.text, files)
 		rest -= c.n
@@ -206,13 +206,13 @@ func (a *App) PrintUnjudged(sum *Tally) {
 	}
 }
 
-// maxNamed is how many names stand for a group.
-const maxNamed = 5
+// maxListedNames is how many names stand for a group.
+const maxListedNames = 5
 
-// Few lists the first few names out of a total.
-func Few(names []string, of int) string {
-	names = names[:min(len(names), maxNamed)]
-	text := Plain(strings.Join(names, ", "))
+// ListFirst lists the first few names out of a total.
+func ListFirst(names []string, of int) string {
+	names = names[:min(len(names), maxListedNames)]
+	text := Sanitize(strings.Join(names, ", "))
 	if more := of - len(names); more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}

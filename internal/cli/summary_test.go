@@ -23,12 +23,12 @@ func judgedAfter(d time.Duration) camera.Outcome {
 }
 
 // A watch runs for months: its sum takes no more memory than that of a day, and is still right.
-func TestTallyOfALongRunIsBounded(t *testing.T) {
+func TestSummaryOfLongRunIsBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	const frames, common = 6 * maxSample, 7
-	sum := NewTally()
+	const frames, common = 6 * reservoirSize, 7
+	sum := NewSummary()
 	for i := range frames {
 		d := time.Duration(i) * time.Microsecond // it slows down: neither the first nor the last frames tell how it was
 		if i == frames/2 {
@@ -51,12 +51,12 @@ func TestTallyOfALongRunIsBounded(t *testing.T) {
 	if want := float64(time.Hour / time.Millisecond); sum.Max != want {
 		t.Errorf("the longest is %v ms, want %v", sum.Max, want)
 	}
-	if len(sum.latencies.kept) > maxSample || len(sum.unjudged) > maxReasons {
+	if len(sum.latencies.values) > reservoirSize || len(sum.unjudged) > maxReasons {
 		t.Errorf(
 			"%d times and %d reasons are kept, want at most %d and %d",
-			len(sum.latencies.kept),
+			len(sum.latencies.values),
 			len(sum.unjudged),
-			maxSample,
+			reservoirSize,
 			maxReasons,
 		)
 	}
@@ -74,8 +74,8 @@ func TestTallyOfALongRunIsBounded(t *testing.T) {
 	}
 }
 
-func TestTallyOfAShortRunIsExact(t *testing.T) {
-	sum := NewTally()
+func TestSummaryOfShortRunIsExact(t *testing.T) {
+	sum := NewSummary()
 	for _, i := range rand.Perm(1000) {
 		sum.Add(judgedAfter(time.Duration(i+1) * 100 * time.Microsecond))
 	}

@@ -13,27 +13,27 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// mostPictures is how many good images a lesson takes. More would fill the memory and take minutes, for the model
+// maxTrainingImages is how many good images a lesson takes. More would fill the memory and take minutes, for the model
 // remembers a few thousand patches however many there are.
-const mostPictures = 1000
+const maxTrainingImages = 1000
 
-// goodPictures are the images that the command names, those of the version before first.
-type goodPictures struct {
-	folders []camera.FolderConfig
-	before  bool // the first folder is that of the version before
-	count   int
-	leftOut []camera.LeftOut
+// goodImages are the images that the command names, those of the version before first.
+type goodImages struct {
+	folders  []camera.FolderConfig
+	previous bool // the first folder is that of the version before
+	count    int
+	skipped  []camera.LeftOut
 }
 
-// open looks what there is. before is empty where there is nothing to add to.
-func (t teachFlags) open(before string, paths []string) (goodPictures, error) {
-	g := goodPictures{before: before != ""}
+// listImages looks what there is. before is empty where there is nothing to add to.
+func (t teachFlags) listImages(previous string, paths []string) (goodImages, error) {
+	g := goodImages{previous: previous != ""}
 	levels, err := t.parseLevels()
 	if err != nil {
 		return g, err
 	}
-	if g.before {
-		paths = append([]string{before}, paths...)
+	if g.previous {
+		paths = append([]string{previous}, paths...)
 	}
 	for _, path := range paths {
 		cfg := camera.FolderConfig{
@@ -53,25 +53,25 @@ func (t teachFlags) open(before string, paths []string) (goodPictures, error) {
 		g.folders = append(g.folders, cfg)
 		g.count += folder.Len()
 		for _, l := range folder.LeftOut() {
-			g.leftOut = append(g.leftOut, camera.LeftOut{Name: filepath.Join(cfg.Dir, l.Name), Why: l.Why})
+			g.skipped = append(g.skipped, camera.LeftOut{Name: filepath.Join(cfg.Dir, l.Name), Why: l.Why})
 		}
 		if err := folder.Close(); err != nil {
 			return g, err
 		}
 	}
-	if g.count > mostPictures {
+	if g.count > maxTrainingImages {
 		return g, fmt.Errorf(
 			"%w: %d images: give at most %d: some hundred that differ teach as much",
 			errUsage,
 			g.count,
-			mostPictures,
+			maxTrainingImages,
 		)
 	}
 	return g, nil
 }
 
 // all yields each image, or why it cannot be read. It may be ranged over again.
-func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
+func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 	return func(yield func(teach.GoodImage, error) bool) {
 		for i, cfg := range g.folders {
 			folder, err := camera.NewFolder(cfg)
@@ -91,7 +91,7 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error]
 				p := teach.GoodImage{
 					Name:   filepath.Join(cfg.Dir, shot.Name),
 					Image:  shot.Frame.Image,
-					Before: g.before && i == 0,
+					Before: g.previous && i == 0,
 				}
 				if !yield(p, err) || ctx.Err() != nil {
 					return
@@ -102,8 +102,8 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error]
 	}
 }
 
-// explain names what nothing was learned from, and images of more than one size.
-func (g goodPictures) explain(out io.Writer, l *teach.Model) {
+// printWarnings names what nothing was learned from, and images of more than one size.
+func (g goodImages) printWarnings(out io.Writer, l *teach.Model) {
 	if n := len(l.Frames); n > 1 {
 		fmt.Fprintf(
 			out,
@@ -115,11 +115,11 @@ func (g goodPictures) explain(out io.Writer, l *teach.Model) {
 			l.Frames[1],
 		)
 	}
-	if len(g.leftOut)+len(l.Skipped) == 0 {
+	if len(g.skipped)+len(l.Skipped) == 0 {
 		return
 	}
 	fmt.Fprintln(out, "\nNothing was learned from these:")
-	for _, o := range g.leftOut {
+	for _, o := range g.skipped {
 		fmt.Fprintf(out, "  %s: %s\n", o.Name, o.Why)
 	}
 	for _, u := range l.Skipped {

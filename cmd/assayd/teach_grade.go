@@ -16,9 +16,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// request returns all of a training request but its good images. previous is the folder of the version that --add
+// buildRequest returns all of a training request but its good images. previous is the folder of the version that --add
 // builds on.
-func (t teachFlags) request(
+func (t teachFlags) buildRequest(
 	ctx context.Context,
 	out io.Writer,
 	modelsDir, previous string,
@@ -66,12 +66,12 @@ func (t teachFlags) readDefects(ctx context.Context, out io.Writer) (defects []t
 	if err != nil {
 		return nil, fmt.Errorf("--defects: %w", err)
 	}
-	if len(set.Images) > mostPictures {
+	if len(set.Images) > maxTrainingImages {
 		return nil, fmt.Errorf(
 			"%w: --defects lists %d images: give at most %d",
 			errUsage,
 			len(set.Images),
-			mostPictures,
+			maxTrainingImages,
 		)
 	}
 	for _, note := range set.Notes {
@@ -83,7 +83,7 @@ func (t teachFlags) readDefects(ctx context.Context, out io.Writer) (defects []t
 	}
 	for i, im := range set.Images {
 		name := filepath.Join(set.Dir, im.File)
-		file, err := t.open("", []string{name})
+		file, err := t.listImages("", []string{name})
 		if err != nil {
 			return nil, fmt.Errorf("--defects: %w", err)
 		}

@@ -15,7 +15,7 @@ import (
 func TestTeachGrades(t *testing.T) {
 	home := t.TempDir()
 	modelsDir := t.TempDir()
-	coco := filepath.Join(shots(t, 1, parts.MissingPlate, parts.Side), "defects.json")
+	coco := filepath.Join(noisyCopies(t, 1, parts.MissingPlate, parts.Side), "defects.json")
 	err := errors.Join(
 		os.WriteFile(filepath.Join(modelsDir, teach.BackboneFile), taughttest.Backbone(t), 0o600),
 		os.WriteFile(
@@ -78,7 +78,7 @@ func TestTeachRemembersWhichImagesWereAdded(t *testing.T) {
 
 func TestTeachNamesKnownDefectsThatPass(t *testing.T) {
 	var out strings.Builder
-	teachFlags{}.warnOfMisses(
+	teachFlags{}.warnAboutMissedDefects(
 		&out,
 		&teach.Model{Defects: []teach.LearnedDefect{{Name: "faint", Score: 0.49}, {Name: "deep", Score: 0.5}}},
 	)

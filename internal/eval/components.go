@@ -1,8 +1,8 @@
 package eval
 
-// regions labels the 8-connected components of a mask. It returns each pixel's component (undefined where the mask is
-// false) and each component's size in pixels.
-func regions(mask []bool, width int) (of []int32, sizes []int) {
+// connectedComponents labels the 8-connected components of a mask. It returns each pixel's component (undefined where
+// the mask is false) and each component's size in pixels.
+func connectedComponents(mask []bool, width int) (of []int32, sizes []int) {
 	of = make([]int32, len(mask))
 	for i := range of {
 		of[i] = -1

@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// drawHeat draws a good image beside itself, with the places red that are unlike the other images.
-func drawHeat(p teach.ScoredImage) image.Image {
+// drawHeatmap draws a good image beside itself, with the places red that are unlike the other images.
+func drawHeatmap(p teach.ScoredImage) image.Image {
 	w := p.Seen.Rect.Dx()
 	h := p.Seen.Rect.Dy()
 	out := image.NewNRGBA(image.Rect(0, 0, 2*w+8, h))

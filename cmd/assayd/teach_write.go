@@ -19,9 +19,9 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// write makes the version's folder. It gets its name when it is whole: a node takes every version that it finds.
-func (t teachFlags) write(ctx context.Context, cfg config.Config, version int, l *teach.Model) error {
-	if err := os.MkdirAll(t.home(), 0o755); err != nil { //nolint:gosec // a model is for everybody
+// writeVersion makes the version's folder. It gets its name when it is whole: a node takes every version that it finds.
+func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version int, l *teach.Model) error {
+	if err := os.MkdirAll(t.modelDir(), 0o755); err != nil { //nolint:gosec // a model is for everybody
 		return fmt.Errorf("write the model: %w", err)
 	}
 	temp, err := os.MkdirTemp(t.models, ".teach-") // hidden: no model
@@ -37,7 +37,7 @@ func (t teachFlags) write(ctx context.Context, cfg config.Config, version int, l
 	if err != nil {
 		return fmt.Errorf("write the model: %w", err)
 	}
-	if err := os.Rename(dir, filepath.Join(t.home(), strconv.Itoa(version))); err != nil {
+	if err := os.Rename(dir, filepath.Join(t.modelDir(), strconv.Itoa(version))); err != nil {
 		return fmt.Errorf("write the model: %w", err)
 	}
 	return nil
@@ -57,9 +57,9 @@ func writePNG(name string, im image.Image) error {
 	return writeFile(name, data.Bytes())
 }
 
-// standOuts names the good images that would be called, and draws where they are unlike the others.
-func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error {
-	dir := filepath.Join(t.home(), "look-at")
+// reportOutliers names the good images that would be called, and draws where they are unlike the others.
+func (t teachFlags) reportOutliers(out io.Writer, version int, l *teach.Model) error {
+	dir := filepath.Join(t.modelDir(), "look-at")
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
@@ -76,42 +76,42 @@ func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error 
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images beside a model
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
-	var odd, usual []string
+	var outliers, suspects []string
 	var names []string // of the odd ones, to be typed
 	for i, p := range called {
 		name := fmt.Sprintf("%02d-%s.png", i+1, strings.TrimSuffix(filepath.Base(p.Name), filepath.Ext(p.Name)))
-		if err := writePNG(filepath.Join(dir, name), drawHeat(p)); err != nil {
+		if err := writePNG(filepath.Join(dir, name), drawHeatmap(p)); err != nil {
 			return fmt.Errorf("draw what stands out: %w", err)
 		}
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)
 		if p.Odd {
-			odd = append(odd, line)
-			names = append(names, shellWord(p.Name))
+			outliers = append(outliers, line)
+			names = append(names, shellQuote(p.Name))
 		} else {
-			usual = append(usual, line)
+			suspects = append(suspects, line)
 		}
 	}
-	if len(odd) > 0 {
+	if len(outliers) > 0 {
 		fmt.Fprintf(
 			out,
 			"\nThese are unlike the rest (an empty fixture, a bad part, another product?) and were left out:\n"+
 				"%sIf the parts are good after all, add them:\n  %s %s\n",
-			strings.Join(odd, ""),
-			t.again(),
+			strings.Join(outliers, ""),
+			t.addCommandLine(),
 			strings.Join(names, " "),
 		)
 	}
-	if len(usual) > 0 {
+	if len(suspects) > 0 {
 		undo := ""
 		if t.add { // the next version would learn from this one's images
-			undo = fmt.Sprintf(", delete %s", shellWord(filepath.Join(t.home(), strconv.Itoa(version))))
+			undo = fmt.Sprintf(", delete %s", shellQuote(filepath.Join(t.modelDir(), strconv.Itoa(version))))
 		}
 		fmt.Fprintf(
 			out,
 			"\nThese differ most from the others. If a part is not good, take its image out%s and teach again, "+
 				"or parts like it will pass:\n%s",
 			undo,
-			strings.Join(usual, ""),
+			strings.Join(suspects, ""),
 		)
 	}
 	fmt.Fprintf(out, "%s shows where they differ.\n", dir)

@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+// reservoirSize bounds the times that a sample keeps: 2 MiB. Of that many the quantiles are exact; of more, a p99 lies
+// between the true p98.96 and p99.04, 19 times of 20.
+const reservoirSize = 1 << 18
+
+// reservoir is a reservoir sample of latencies (Vitter's algorithm R). The maximum is always exact.
+type reservoir struct {
+	values []time.Duration
+	seen   int64
+	max    time.Duration
+}
+
+func (s *reservoir) add(d time.Duration) {
+	s.seen++
+	s.max = max(s.max, d)
+	if len(s.values) < reservoirSize {
+		s.values = append(s.values, d)
+	} else if i := rand.Int64N(s.seen); i < reservoirSize {
+		s.values[i] = d
+	}
+}
+
+// quantile returns the smallest time that a share q of the kept ones does not exceed, in milliseconds. It sorts them.
+func (s *reservoir) quantile(q float64) float64 {
+	slices.Sort(s.values)
+	return float64(stats.Quantile(s.values, q)) / float64(time.Millisecond)
+}

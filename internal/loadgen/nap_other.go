@@ -1,9 +1,0 @@
-//go:build !linux
-
-package loadgen
-
-import "time"
-
-func nap(d time.Duration) { time.Sleep(d) }
-
-func promote() bool { return false }
