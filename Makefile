@@ -80,7 +80,7 @@ test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through Rabb
 
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx
-	@. scripts/env.sh; go test -race -timeout=90m -skip TestABoardOf128Megapixels ./...
+	@. scripts/env.sh; go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...
 
 .PHONY: lint
 lint: setup ## golangci-lint on the Go, buf's lint and format on proto/

@@ -13,74 +13,72 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// BatcherConfig bounds a Batcher.
+// BatcherConfig configures a Batcher.
 type BatcherConfig struct {
-	// Workers is the number of native threads that decode or infer at the same time; at least 1. A worker brings a
-	// sample all the way, so this is the one bound on runnable native threads.
+	// Workers is the number of native threads that decode or infer at the same time; at least 1. One worker takes a
+	// sample through all stages, so this is the only bound on runnable native threads.
 	Workers int
 	// Queue is how many samples of each class may wait; at least 1.
 	Queue int
-	// MaxDelay is how long a batch that could be larger waits to be filled. 0: never, a batch is what is queued.
+	// MaxDelay is how long a partial batch may wait for more samples. 0 disables waiting.
 	MaxDelay time.Duration
-	// Yield gives each worker a thread of its own that yields to the rest of the process, see yield.
+	// Yield locks each worker to an OS thread with a lower priority; see imaging.Yield.
 	Yield bool
 }
 
-// Task is one sample's way through a worker. The batcher calls Fill, then Read, each at most once and never at the same
-// time, and Release exactly once, after which it does not touch the task any more.
+// Task is the work for one sample. The batcher calls Fill and then Read, each at most once and never concurrently. It
+// then calls Release exactly once, and does not use the task afterwards.
 type Task interface {
-	// Fill writes the sample into slots, its place in each of the batch's inputs. worker numbers the calling worker
-	// from 0.
+	// Fill writes the sample into its slot of each input tensor. worker is the index of the calling worker.
 	Fill(worker int, slots [][]byte) error
-	// Read takes the sample's answer out of the outputs, where it is the sample numbered at. The run took from start to
-	// end.
+	// Read extracts the result of the sample with index at from the outputs. The run lasted from start to end.
 	Read(outs []decode.Output, at int, start, end time.Time) error
-	// Release gives back what the task holds.
+	// Release frees the task's resources.
 	Release()
 }
 
-// Order says which samples go first, and which go no more.
-type Order struct {
+// TaskOptions tells the scheduler a task's priority, deadline and cost.
+type TaskOptions struct {
 	Class    inspection.Class
-	Deadline time.Time // when the answer must be there; zero means never
-	// Source and Bytes tell what Fill has to decode, so that its time can be predicted; 0 bytes: it takes none.
+	Deadline time.Time // zero for none
+	// Source and Bytes predict the decoding time of Fill. 0 bytes means no decoding.
 	Source schedule.Source
 	Bytes  int
-	// Follow is how many samples of the session will be added later without which this one's answer is worth nothing.
-	Follow int
-	// Pledge is what the sample was counted in before it came; nil: nothing.
-	Pledge *schedule.Pledge[Session]
+	// Following is the number of samples of the same frame that will be added later.
+	Following int
+	// Reservation is the reservation that counted this sample before it was queued, or nil.
+	Reservation *schedule.Reservation[Session]
 }
 
-// Batcher queues samples, forms batches of those that share a session, and gives every caller its own answer. What runs
-// next is schedule.Queue's to say. A sample whose context ended, or that can no longer be in time, is not begun; one
-// that has begun is finished.
+// Batcher implements dynamic batching: it queues samples, batches those that share a session, and returns each result
+// to its caller. schedule.Queue decides what runs next. A cancelled or infeasible sample is never started, and a
+// started one is always finished.
 type Batcher struct {
 	config  BatcherConfig
 	log     *slog.Logger
 	metrics *metrics
-	wake    chan struct{} // a token for each worker at most: look at the queue
+	wake    chan struct{} // wakes idle workers; one token per worker at most
 	quit    chan struct{}
 	workers sync.WaitGroup
-	threads *threads
-	timers  sync.Pool // of timers that are stopped
+	threads *threadSemaphore
+	timers  sync.Pool // of stopped timers
 
 	mu     sync.Mutex
-	queue  *schedule.Queue[Session, *item]
+	queue  *schedule.Queue[Session, *request]
 	closed bool
 }
 
-// item is a task in the queue or in a worker's hands.
-type item struct {
-	ctx     context.Context
-	session Session
-	task    Task
-	order   Order
-	since   time.Time
-	waits   schedule.Sample[Session, *item]
-	filling time.Duration // how long Fill took; the worker's
-	reply   chan error    // has room for its one answer
-	done    bool          // answered and released; the worker's
+// request is a queued or running task.
+type request struct {
+	ctx      context.Context
+	session  Session
+	task     Task
+	opts     TaskOptions
+	enqueued time.Time
+	queued   schedule.Sample[Session, *request]
+	fillTime time.Duration // duration of Fill; owned by the worker
+	reply    chan error    // buffered for the one reply
+	done     bool          // answered and released; owned by the worker
 }
 
 // newBatcher starts the workers; Close stops them.
@@ -88,7 +86,7 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 	if config.Workers < 1 {
 		return nil, fmt.Errorf("%w: %d workers: give at least 1", inspection.ErrInvalid, config.Workers)
 	}
-	queue, err := schedule.New[Session, *item](
+	queue, err := schedule.New[Session, *request](
 		schedule.Config{
 			Executors: config.Workers,
 			Depth:     config.Queue,
@@ -106,36 +104,36 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 		queue:   queue,
 		wake:    make(chan struct{}, config.Workers),
 		quit:    make(chan struct{}),
-		threads: newThreads(config.Workers),
+		threads: newThreadSemaphore(config.Workers),
 	}
 	for i := range config.Workers {
-		w := &worker{batcher: b, number: i}
+		w := &worker{batcher: b, id: i}
 		b.workers.Go(w.run)
 	}
 	return b, nil
 }
 
-// Do runs task on session and returns when its answer is there, or with an error: inspection.ErrOverloaded at once
-// where the queue is full, inspection.ErrDeadline as soon as it cannot be in time any more, ctx's error,
-// inspection.ErrClosed, or what Fill, the run or Read said. Only after a nil error may the caller look at the task:
-// after any other a worker may still be at it.
-func (b *Batcher) Do(ctx context.Context, session Session, order Order, task Task) error {
-	it := &item{
-		ctx:     ctx,
-		session: session,
-		task:    task,
-		order:   order,
-		since:   time.Now(),
-		reply:   make(chan error, 1),
+// Do runs task on session and waits for the result. It returns inspection.ErrOverloaded at once if the queue is full,
+// and inspection.ErrDeadline as soon as the deadline cannot be met. Other errors are ctx's, inspection.ErrClosed, or
+// those of Fill, the run and Read. After an error the caller must not touch the task, because a worker may still use
+// it.
+func (b *Batcher) Do(ctx context.Context, session Session, opts TaskOptions, task Task) error {
+	req := &request{
+		ctx:      ctx,
+		session:  session,
+		task:     task,
+		opts:     opts,
+		enqueued: time.Now(),
+		reply:    make(chan error, 1),
 	}
-	it.waits = order.sample(session, it.since)
-	it.waits.Value = it
-	last, err := b.push(it)
+	req.queued = opts.toSample(session, req.enqueued)
+	req.queued.Value = req
+	last, err := b.push(req)
 	if err != nil {
 		task.Release()
 		return err
 	}
-	var late <-chan time.Time
+	var expiry <-chan time.Time
 	var timer *time.Timer
 	if !last.IsZero() {
 		timer = b.timerAt(last)
@@ -143,79 +141,83 @@ func (b *Batcher) Do(ctx context.Context, session Session, order Order, task Tas
 			timer.Stop()
 			b.timers.Put(timer)
 		}()
-		late = timer.C
+		expiry = timer.C
 	}
 	for {
 		select {
-		case err := <-it.reply:
+		case err := <-req.reply:
 			return err
 		case <-ctx.Done():
-			if b.withdraw(it) {
+			if b.remove(req) {
 				task.Release()
 			}
 			return ctx.Err()
-		case <-late:
+		case <-expiry:
 			now := time.Now()
-			again, err := b.expire(it, now)
+			retryAt, err := b.expire(req, now)
 			if err != nil {
 				task.Release()
 				return err
 			}
-			if again.IsZero() {
-				late = nil // it has begun, and its late answer is evidence
+			if retryAt.IsZero() {
+				expiry = nil // already running; a late result is still evidence
 			} else {
-				timer.Reset(again.Sub(now))
+				timer.Reset(retryAt.Sub(now))
 			}
 		}
 	}
 }
 
-// sample is what the queue knows of a sample of a session that came at a time.
-func (o Order) sample(session Session, came time.Time) schedule.Sample[Session, *item] {
-	return schedule.Sample[Session, *item]{
-		Session:  session,
-		Class:    o.Class,
-		Deadline: o.Deadline,
-		Arrival:  came,
-		Source:   o.Source,
-		Bytes:    o.Bytes,
-		Follow:   o.Follow,
+// toSample builds the queue entry for a task.
+func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sample[Session, *request] {
+	return schedule.Sample[Session, *request]{
+		Session:   session,
+		Class:     o.Class,
+		Deadline:  o.Deadline,
+		Arrival:   arrival,
+		Source:    o.Source,
+		Bytes:     o.Bytes,
+		Following: o.Following,
 	}
 }
 
-// Latest returns until when a sample that is not queued could still be in time if it were, and false where there is no
-// such time. It moves as run times are measured: ask again then.
-func (b *Batcher) Latest(session Session, order Order) (time.Time, bool) {
+// LatestAdmission returns the last time at which a task could be queued and still meet its deadline, or false if it
+// has none. The time changes as runs are measured.
+func (b *Batcher) LatestAdmission(session Session, opts TaskOptions) (time.Time, bool) {
 	now := time.Now()
-	s := order.sample(session, now)
+	s := opts.toSample(session, now)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.queue.Latest(&s, now)
+	return b.queue.LatestAdmission(&s, now)
 }
 
-// Forecast says when a sample that is not queued would be done if it were; rest are those that must follow it. The zero
-// value: no run of the session was measured yet.
-func (b *Batcher) Forecast(session Session, order Order, rest schedule.Pledge[Session]) inspection.Forecast {
+// Forecast estimates when a task and the samples that follow it would finish if they were queued now. The result is
+// zero until a run of the session has been measured.
+func (b *Batcher) Forecast(
+	session Session,
+	opts TaskOptions,
+	following schedule.Reservation[Session],
+) inspection.Forecast {
 	now := time.Now()
-	s := order.sample(session, now)
+	s := opts.toSample(session, now)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.queue.Forecast(&s, rest, now)
+	return b.queue.Forecast(&s, following, now)
 }
 
-// Pledge makes forecasts count samples that will be queued later. redeem forgets those that did not come.
-func (b *Batcher) Pledge(p *schedule.Pledge[Session]) (redeem func()) {
+// Reserve makes forecasts count samples that will be queued later, until release is called.
+func (b *Batcher) Reserve(p *schedule.Reservation[Session]) (release func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.queue.Pledge(p)
+	b.queue.Reserve(p)
 	return func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.queue.Redeem(p)
+		b.queue.Release(p)
 	}
 }
 
-// timerAt returns a timer that rings at a time, a used one where there is one.
+// timerAt returns a pooled timer that fires at t.
 func (b *Batcher) timerAt(t time.Time) *time.Timer {
 	timer, ok := b.timers.Get().(*time.Timer)
 	if !ok {
@@ -230,9 +232,9 @@ var (
 	errDropped = fmt.Errorf("too late to be judged in time: %w", inspection.ErrDeadline)
 )
 
-// push queues an item or says why not. last is when it will be too late to begin with it, zero where it never will.
-func (b *Batcher) push(it *item) (last time.Time, err error) {
-	if err := it.ctx.Err(); err != nil {
+// push queues a request. last is the latest time at which it can start, or zero if it has no deadline.
+func (b *Batcher) push(req *request) (last time.Time, err error) {
+	if err := req.ctx.Err(); err != nil {
 		return last, err
 	}
 	b.mu.Lock()
@@ -240,16 +242,16 @@ func (b *Batcher) push(it *item) (last time.Time, err error) {
 	if b.closed {
 		return last, fmt.Errorf("inference: %w", inspection.ErrClosed)
 	}
-	if it.order.Pledge != nil {
-		it.order.Pledge.Left--
+	if req.opts.Reservation != nil {
+		req.opts.Reservation.Remaining--
 	}
-	if !b.queue.Introduced(it.session) {
-		b.queue.Introduce(it.session, shapeOf(it.session))
+	if !b.queue.Registered(req.session) {
+		b.queue.Register(req.session, priorCurve(req.session))
 	}
-	err = b.queue.Add(&it.waits, it.since)
+	err = b.queue.Add(&req.queued, req.enqueued)
 	switch {
 	case errors.Is(err, inspection.ErrDeadline):
-		return last, b.tooLate(it, it.since)
+		return last, b.deadlineError(req, req.enqueued)
 	case err != nil:
 		b.metrics.refused.Inc()
 		return last, err
@@ -257,109 +259,108 @@ func (b *Batcher) push(it *item) (last time.Time, err error) {
 	b.metrics.depth.Inc()
 	select {
 	case b.wake <- struct{}{}:
-	default: // as many tokens as workers lie there: each will look
+	default: // every worker has a wake-up pending
 	}
-	last, _ = b.queue.LastStart(&it.waits, it.since)
+	last, _ = b.queue.LastStart(&req.queued, req.enqueued)
 	return last, nil
 }
 
-// shapeOf guesses at a session of which nothing was measured yet. On a CPU a batch gains little (measured, 22.7 ms a
-// frame in a batch of 1, 23.1 in one of 4) and every member waits for all; elsewhere most of a small batch is overhead.
-func shapeOf(s Session) schedule.Curve {
+// priorCurve returns the latency curve to assume for an unmeasured session. On a CPU batching gains little (measured:
+// 22.7 ms per frame at batch size 1, 23.1 ms at 4). On other devices a fixed overhead dominates small batches.
+func priorCurve(s Session) schedule.Curve {
 	if s.Device() == CPU {
-		return schedule.Proportional(s.BatchSizes())
+		return schedule.ProportionalCurve(s.BatchSizes())
 	}
-	return schedule.Overhead(s.BatchSizes())
+	return schedule.OverheadCurve(s.BatchSizes())
 }
 
-// tooLate counts an item that cannot be in time and returns what its caller is told.
-func (b *Batcher) tooLate(it *item, now time.Time) error {
-	if it.expired(now) {
+// deadlineError counts a request that cannot meet its deadline, and returns its error.
+func (b *Batcher) deadlineError(req *request, now time.Time) error {
+	if req.expired(now) {
 		b.metrics.expired.Inc()
 		return errExpired
 	}
-	b.metrics.dropped.WithLabelValues(it.order.Class.String()).Inc()
+	b.metrics.dropped.WithLabelValues(req.opts.Class.String()).Inc()
 	return errDropped
 }
 
-func (it *item) expired(now time.Time) bool {
-	return !it.order.Deadline.IsZero() && !now.Before(it.order.Deadline)
+func (req *request) expired(now time.Time) bool {
+	return !req.opts.Deadline.IsZero() && !now.Before(req.opts.Deadline)
 }
 
-// dead returns why an item is not to be begun, or nil.
-func (it *item) dead(now time.Time) error {
-	if err := it.ctx.Err(); err != nil {
+// cancelReason returns why a request must not start, or nil.
+func (req *request) cancelReason(now time.Time) error {
+	if err := req.ctx.Err(); err != nil {
 		return err
 	}
-	if it.expired(now) {
+	if req.expired(now) {
 		return errExpired
 	}
 	return nil
 }
 
-// withdraw takes an item out of the queue; false means that a worker has it.
-func (b *Batcher) withdraw(it *item) bool {
+// remove takes a request out of the queue. It returns false if a worker already has it.
+func (b *Batcher) remove(req *request) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.queue.Remove(&it.waits) {
+	if !b.queue.Remove(&req.queued) {
 		return false
 	}
 	b.metrics.depth.Dec()
 	return true
 }
 
-// expire takes an item that is too late out of the queue and returns what its caller is told. Without an error it
-// returns when to ask again: run times may have changed since the last time; zero where a worker has it.
-func (b *Batcher) expire(it *item, now time.Time) (again time.Time, err error) {
+// expire removes an infeasible request and returns its error. If the request is still feasible it returns when to
+// check retryAt, or zero if a worker has it.
+func (b *Batcher) expire(req *request, now time.Time) (retryAt time.Time, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.queue.Expire(&it.waits, now) {
+	if b.queue.Expire(&req.queued, now) {
 		b.metrics.depth.Dec()
-		return again, b.tooLate(it, now)
+		return retryAt, b.deadlineError(req, now)
 	}
-	if b.queue.Waits(&it.waits) {
-		again, _ = b.queue.LastStart(&it.waits, now)
+	if b.queue.Contains(&req.queued) {
+		retryAt, _ = b.queue.LastStart(&req.queued, now)
 	}
-	return again, nil
+	return retryAt, nil
 }
 
-// pick takes a worker's next batch out of the queue. Where there is one but it may still grow, it returns how long to
-// wait; a duration of 0 and no batch mean that nothing is queued. Those that were dropped are the worker's to answer.
-func (b *Batcher) pick(worker int, now time.Time) (batch, dropped []*item, wait time.Duration) {
+// nextBatch dequeues a worker's next batch. If the batch should wait for more samples it returns the delay instead. No
+// batch and no delay mean an empty queue. The worker must answer the dropped requests.
+func (b *Batcher) nextBatch(worker int, now time.Time) (batch, dropped []*request, wait time.Duration) {
 	b.mu.Lock()
 	d := b.queue.Next(worker, now)
 	b.metrics.depth.Sub(float64(len(d.Batch) + len(d.Dropped)))
 	b.mu.Unlock()
-	return itemsOf(d.Batch), itemsOf(d.Dropped), d.Wait
+	return requestsOf(d.Batch), requestsOf(d.Dropped), d.Wait
 }
 
-func itemsOf(samples []*schedule.Sample[Session, *item]) (items []*item) {
+func requestsOf(samples []*schedule.Sample[Session, *request]) (requests []*request) {
 	for _, s := range samples {
-		items = append(items, s.Value)
+		requests = append(requests, s.Value)
 	}
-	return items
+	return requests
 }
 
-// waiting reports whether anything is queued.
-func (b *Batcher) waiting() bool {
+// hasQueued reports whether anything is queued.
+func (b *Batcher) hasQueued() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.queue.Len() > 0
 }
 
-// SetCurve says how long a session's batches take, as was measured; what workers measure corrects it from here on. The
-// error wraps inspection.ErrInvalid.
+// SetCurve sets a session's profiled latency curve, which later runs correct. The error wraps inspection.ErrInvalid.
 func (b *Batcher) SetCurve(session Session, c schedule.Curve) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.queue.SetCurve(session, c, time.Now())
 }
 
-// SetAlone says how long one sample takes that has all threads, where a session can run so.
-func (b *Batcher) SetAlone(session Session, took time.Duration) {
+// SetParallelTime sets a session's latency for one sample with intra-op parallelism.
+func (b *Batcher) SetParallelTime(session Session, took time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.queue.ObserveAlone(session, took, time.Now())
+	b.queue.ObserveParallel(session, took, time.Now())
 }
 
 // Curve returns a session's curve as it is now, and false where nothing was measured yet.
@@ -369,40 +370,39 @@ func (b *Batcher) Curve(session Session) (schedule.Curve, bool) {
 	return b.queue.Curve(session)
 }
 
-// Forget drops what is known of a session that is no longer used.
-func (b *Batcher) Forget(session Session) {
+// Unregister drops the estimates of a session that is no longer used.
+func (b *Batcher) Unregister(session Session) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.queue.Forget(session)
+	b.queue.Unregister(session)
 }
 
-// beginAlone notes that a run by all threads begins.
-func (b *Batcher) beginAlone(session Session) {
+// beginParallel tells the queue that a run with intra-op parallelism starts.
+func (b *Batcher) beginParallel(session Session) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.queue.BeginAlone(session, time.Now())
+	b.queue.BeginParallel(session, time.Now())
 }
 
-// observe notes how long a run took, and the filling before it. wide says that it was one by all threads.
-func (b *Batcher) observe(items []*item, size int, wide bool, took time.Duration) {
+// observe reports a batch's fill and run times to the queue.
+func (b *Batcher) observe(requests []*request, size int, parallel bool, took time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
-	for _, it := range items {
-		b.queue.ObserveFill(it.order.Source, it.order.Bytes, it.filling, now)
+	for _, req := range requests {
+		b.queue.ObserveFill(req.opts.Source, req.opts.Bytes, req.fillTime, now)
 	}
-	switch session := items[0].session; {
-	case session == chores{}: // what it does is done where others fill in
-		b.queue.Observe(session, size, items[0].filling+took, now)
-	case !wide:
+	switch session := requests[0].session; {
+	case session == backgroundSession{}: // a background task does its work in Fill
+		b.queue.Observe(session, size, requests[0].fillTime+took, now)
+	case !parallel:
 		b.queue.Observe(session, size, took, now)
 	case size == 1:
-		b.queue.ObserveAlone(session, took, now)
+		b.queue.ObserveParallel(session, took, now)
 	}
 }
 
-// Close refuses new samples, answers those that wait, as far as they are still in time, and returns when the workers
-// are done. It may be called twice.
+// Close refuses new tasks, runs the queued ones that are still feasible, and waits for the workers. It is idempotent.
 func (b *Batcher) Close() {
 	b.mu.Lock()
 	if !b.closed {

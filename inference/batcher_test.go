@@ -23,8 +23,8 @@ func startBatcher(c BatcherConfig) (*Batcher, error) {
 	return newBatcher(c, slog.New(slog.DiscardHandler), newMetrics(prometheus.NewRegistry()))
 }
 
-// history is one drawn history: who comes when, and what befalls them.
-type history struct {
+// workload is one generated scenario of callers and their outcomes.
+type workload struct {
 	config  BatcherConfig
 	sizes   []int
 	takes   time.Duration
@@ -39,16 +39,16 @@ type caller struct {
 	deadline time.Duration // after at; 0: none
 	cancel   time.Duration // after at; 0: never
 	fill     time.Duration
-	fate     string
+	outcome  string
 }
 
-var fates = []string{"good", "good", "good", "good", "refused", "bad", "exploding", "panicking"}
+var outcomes = []string{"good", "good", "good", "good", "refused", "bad", "exploding", "panicking"}
 
-func drawHistory(t *rapid.T) history {
+func drawWorkload(t *rapid.T) workload {
 	ms := func(name string, from, to int) time.Duration {
 		return time.Duration(rapid.IntRange(from, to).Draw(t, name)) * time.Millisecond
 	}
-	p := history{
+	p := workload{
 		config: BatcherConfig{
 			Workers:  rapid.IntRange(1, 4).Draw(t, "workers"),
 			Queue:    rapid.IntRange(1, 40).Draw(t, "queue"),
@@ -66,7 +66,7 @@ func drawHistory(t *rapid.T) history {
 			class:   inspection.Class(rapid.IntRange(0, 2).Draw(t, "class")),
 			session: rapid.IntRange(0, 1).Draw(t, "session"),
 			fill:    ms("fill", 0, 3),
-			fate:    rapid.SampledFrom(fates).Draw(t, "fate"),
+			outcome: rapid.SampledFrom(outcomes).Draw(t, "fate"),
 		}
 		if rapid.Bool().Draw(t, "hurries") {
 			c.deadline = ms("deadline", -1, 80)
@@ -79,10 +79,10 @@ func drawHistory(t *rapid.T) history {
 	return p
 }
 
-// Whatever is cancelled, expires, fails or explodes: every caller gets its own answer, once, and nobody else's fault.
-func TestEveryCallerGetsItsOwnAnswerOnce(t *testing.T) {
+// Every caller gets its own result exactly once, whatever is cancelled, expires, fails or panics.
+func TestBatcherRepliesToEachCallerOnce(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		p := drawHistory(rt)
+		p := drawWorkload(rt)
 		var err error
 		synctest.Test(t, func(*testing.T) { err = p.play() })
 		if err != nil {
@@ -91,17 +91,17 @@ func TestEveryCallerGetsItsOwnAnswerOnce(t *testing.T) {
 	})
 }
 
-func (p history) play() error {
+func (p workload) play() error {
 	b, err := startBatcher(p.config)
 	if err != nil {
 		return err
 	}
 	fate := func(kind string) func(uint32) bool {
-		return func(n uint32) bool { return n > 0 && n <= uint32(len(p.callers)) && p.callers[n-1].fate == kind }
+		return func(n uint32) bool { return n > 0 && n <= uint32(len(p.callers)) && p.callers[n-1].outcome == kind }
 	}
 	sessions := make([]*fakeSession, 2)
 	for i := range sessions {
-		sessions[i] = &fakeSession{sizes: p.sizes, takes: p.takes, bad: fate("bad"), explodes: fate("exploding")}
+		sessions[i] = &fakeSession{sizes: p.sizes, takes: p.takes, bad: fate("bad"), panics: fate("exploding")}
 	}
 	tasks := make([]*fakeTask, len(p.callers))
 	errs := make([]error, len(p.callers))
@@ -114,7 +114,7 @@ func (p history) play() error {
 			if c.cancel > 0 {
 				defer time.AfterFunc(c.cancel, cancel).Stop()
 			}
-			o := Order{Class: c.class}
+			o := TaskOptions{Class: c.class}
 			if c.deadline != 0 {
 				o.Deadline = time.Now().Add(c.deadline)
 			}
@@ -122,9 +122,9 @@ func (p history) play() error {
 				number:   uint32(i + 1),
 				deadline: o.Deadline,
 				takes:    c.fill,
-				panics:   c.fate == "panicking",
+				panics:   c.outcome == "panicking",
 			}
-			if c.fate == "refused" {
+			if c.outcome == "refused" {
 				tasks[i].refuse = inspection.ErrImage
 			}
 			errs[i] = b.Do(ctx, sessions[c.session], o, tasks[i])
@@ -145,15 +145,15 @@ func (p history) play() error {
 	return p.checkRuns(sessions)
 }
 
-// expected says whether an answer is one that the caller's own fate explains.
-func (p history) expected(c caller, err error) error {
+// expected checks that a caller's error follows from its own outcome.
+func (p workload) expected(c caller, err error) error {
 	own := map[string]bool{
 		"good":      err == nil,
 		"refused":   errors.Is(err, inspection.ErrImage),
 		"bad":       errors.Is(err, errBad),
 		"exploding": isPanic(err),
 		"panicking": isPanic(err),
-	}[c.fate]
+	}[c.outcome]
 	switch {
 	case own,
 		errors.Is(err, inspection.ErrOverloaded) && len(p.callers) > p.config.Queue,
@@ -162,14 +162,14 @@ func (p history) expected(c caller, err error) error {
 		errors.Is(err, inspection.ErrClosed) && p.closeAt > 0:
 		return nil
 	}
-	return fmt.Errorf("a %s one got another's fate: %w", c.fate, err)
+	return fmt.Errorf("a %s one got another's fate: %w", c.outcome, err)
 }
 
 func isPanic(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "panic while judging")
 }
 
-func (p history) checkRuns(sessions []*fakeSession) error {
+func (p workload) checkRuns(sessions []*fakeSession) error {
 	for i, s := range sessions {
 		if s.leased != 0 {
 			return fmt.Errorf("%d leases were never released", s.leased)
@@ -197,27 +197,29 @@ func (p history) checkRuns(sessions []*fakeSession) error {
 	return nil
 }
 
-// hold occupies a batcher's only worker until release is called.
-func hold(b *Batcher, s *fakeSession, wg *sync.WaitGroup) {
-	wg.Go(func() { _ = b.Do(context.Background(), s, Order{}, &fakeTask{number: 9999}) })
+// occupyWorker keeps the batcher's only worker busy with one sample.
+func occupyWorker(b *Batcher, s *fakeSession, wg *sync.WaitGroup) {
+	wg.Go(func() { _ = b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 9999}) })
 	synctest.Wait()
 }
 
-func TestBatchesAreFormedFromWhatIsQueued(t *testing.T) {
+func TestBatcherFormsBatchesFromQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 100})
-		quiet(t, err)
+		mustSucceed(t, err)
 		s := &fakeSession{sizes: []int{1, 2, 4, 8}, takes: 500 * ms, each: 500 * ms}
 		var c schedule.Curve
 		for _, size := range s.sizes {
 			d := s.takes + time.Duration(size)*s.each
 			c = append(c, schedule.Point{Size: size, Expected: d, P99: d})
 		}
-		quiet(t, b.SetCurve(s, c))
+		mustSucceed(t, b.SetCurve(s, c))
 		var wg sync.WaitGroup
-		hold(b, s, &wg)
+		occupyWorker(b, s, &wg)
 		for i := range 11 {
-			wg.Go(func() { quiet(t, b.Do(context.Background(), s, Order{}, &fakeTask{number: uint32(i + 1)})) })
+			wg.Go(
+				func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: uint32(i + 1)})) },
+			)
 		}
 		wg.Wait()
 		b.Close()
@@ -231,15 +233,17 @@ func TestBatchesAreFormedFromWhatIsQueued(t *testing.T) {
 	})
 }
 
-func TestOnACPUSamplesGoOneByOne(t *testing.T) {
+func TestBatcherRunsSingleSamplesOnCPU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100, MaxDelay: time.Second})
-		quiet(t, err)
+		mustSucceed(t, err)
 		s := &fakeSession{sizes: []int{1, 2, 4}, takes: 10 * time.Millisecond, device: CPU}
 		start := time.Now()
 		var wg sync.WaitGroup
 		for i := range 8 {
-			wg.Go(func() { quiet(t, b.Do(context.Background(), s, Order{}, &fakeTask{number: uint32(i + 1)})) })
+			wg.Go(
+				func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: uint32(i + 1)})) },
+			)
 		}
 		wg.Wait()
 		if took := time.Since(start); len(s.ran) != 8 || took != 40*time.Millisecond {
@@ -249,21 +253,21 @@ func TestOnACPUSamplesGoOneByOne(t *testing.T) {
 	})
 }
 
-func TestHeavierClassGoesFirstAndQueuesAreApart(t *testing.T) {
+func TestBatcherPrioritizesClasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 3})
-		quiet(t, err)
+		mustSucceed(t, err)
 		s := &fakeSession{sizes: []int{1}, takes: time.Second}
 		var wg sync.WaitGroup
-		hold(b, s, &wg)
+		occupyWorker(b, s, &wg)
 		do := func(n uint32, c inspection.Class) {
-			wg.Go(func() { quiet(t, b.Do(context.Background(), s, Order{Class: c}, &fakeTask{number: n})) })
+			wg.Go(func() { mustSucceed(t, b.Do(context.Background(), s, TaskOptions{Class: c}, &fakeTask{number: n})) })
 			synctest.Wait()
 		}
 		for n := range uint32(3) {
 			do(21+n, inspection.ClassBulk)
 		}
-		err = b.Do(context.Background(), s, Order{Class: inspection.ClassBulk}, &fakeTask{number: 24})
+		err = b.Do(context.Background(), s, TaskOptions{Class: inspection.ClassBulk}, &fakeTask{number: 24})
 		if !errors.Is(err, inspection.ErrOverloaded) {
 			t.Errorf("a fourth in a queue of three: got %v, want ErrOverloaded", err)
 		}
@@ -276,26 +280,26 @@ func TestHeavierClassGoesFirstAndQueuesAreApart(t *testing.T) {
 	})
 }
 
-func TestExpiredAndCancelledNeverBegin(t *testing.T) {
+func TestBatcherSkipsExpiredAndCancelledTasks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 1})
-		quiet(t, err)
+		mustSucceed(t, err)
 		s := &fakeSession{sizes: []int{1}, takes: time.Hour}
 		var wg sync.WaitGroup
-		hold(b, s, &wg)
+		occupyWorker(b, s, &wg)
 		start := time.Now()
 		past := &fakeTask{number: 1}
 		if err := b.Do(
 			context.Background(),
 			s,
-			Order{Deadline: start},
+			TaskOptions{Deadline: start},
 			past,
 		); !errors.Is(err, inspection.ErrDeadline) ||
 			past.fills > 0 {
 			t.Errorf("a deadline that is now: got %v after %d fills, want ErrDeadline", err, past.fills)
 		}
 		soon := &fakeTask{number: 2}
-		err = b.Do(context.Background(), s, Order{Deadline: start.Add(time.Second)}, soon)
+		err = b.Do(context.Background(), s, TaskOptions{Deadline: start.Add(time.Second)}, soon)
 		if took := time.Since(start); !errors.Is(err, inspection.ErrDeadline) || took != time.Second || soon.fills > 0 {
 			t.Errorf(
 				"a deadline in the queue: got %v after %v and %d fills, want ErrDeadline after 1 s",
@@ -308,12 +312,12 @@ func TestExpiredAndCancelledNeverBegin(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		gone := &fakeTask{number: 3}
-		if err := b.Do(ctx, s, Order{}, gone); !errors.Is(err, context.DeadlineExceeded) || gone.fills > 0 {
+		if err := b.Do(ctx, s, TaskOptions{}, gone); !errors.Is(err, context.DeadlineExceeded) || gone.fills > 0 {
 			t.Errorf("a context that ends in the queue: got %v after %d fills", err, gone.fills)
 		}
 		ended, end := context.WithCancel(context.Background())
 		end()
-		if err := b.Do(ended, s, Order{}, &fakeTask{number: 4}); !errors.Is(err, context.Canceled) {
+		if err := b.Do(ended, s, TaskOptions{}, &fakeTask{number: 4}); !errors.Is(err, context.Canceled) {
 			t.Errorf("a context that had ended: got %v, want context.Canceled", err)
 		}
 		wg.Wait()
@@ -324,24 +328,24 @@ func TestExpiredAndCancelledNeverBegin(t *testing.T) {
 	})
 }
 
-func TestADelayFillsBatches(t *testing.T) {
+func TestBatcherMaxDelayFillsBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 10, MaxDelay: 10 * time.Millisecond})
-		quiet(t, err)
+		mustSucceed(t, err)
 		s := &fakeSession{sizes: []int{1, 2, 4}}
 		var wg sync.WaitGroup
 		start := time.Now()
 		for i := range 4 {
 			wg.Go(func() {
 				time.Sleep(time.Duration(i) * 2 * time.Millisecond)
-				quiet(t, b.Do(context.Background(), s, Order{}, &fakeTask{number: uint32(i + 1)}))
+				mustSucceed(t, b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: uint32(i + 1)}))
 			})
 		}
 		wg.Wait()
 		if took := time.Since(start); len(s.ran) != 1 || took != 6*time.Millisecond {
 			t.Errorf("got runs %v after %v, want one of 4 as soon as it is full, after 6 ms", s.ran, took)
 		}
-		quiet(t, b.Do(context.Background(), s, Order{}, &fakeTask{number: 5}))
+		mustSucceed(t, b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 5}))
 		if took := time.Since(start); took != 16*time.Millisecond {
 			t.Errorf("a lonely one took until %v, want 16 ms: it waits for the delay and no longer", took)
 		}
@@ -349,7 +353,7 @@ func TestADelayFillsBatches(t *testing.T) {
 	})
 }
 
-func TestBatcherConfigIsChecked(t *testing.T) {
+func TestBatcherConfigValidation(t *testing.T) {
 	for _, c := range []BatcherConfig{{Queue: 1}, {Workers: 1}, {Workers: 1, Queue: 1, MaxDelay: -1}} {
 		if _, err := startBatcher(c); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%+v: got %v, want ErrInvalid", c, err)

@@ -19,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// exported is a repository with a graph of package ort's tests, under the name "export".
-func exported(t *testing.T, graph, manifest string) *models.Repository {
+// ortFixtureRepo is a repository with a graph of package ort's tests, under the name "export".
+func ortFixtureRepo(t *testing.T, graph, manifest string) *models.Repository {
 	t.Helper()
 	b, err := os.ReadFile("ort/testdata/" + graph + ".onnx")
 	if err != nil {
@@ -38,10 +38,9 @@ func exported(t *testing.T, graph, manifest string) *models.Repository {
 	return repo
 }
 
-// A graph without batches, and with another number of detections for each image, judges frames side by side, each
-// with its own answer; the engine says that batches cannot be had, and is heard.
-func TestAGraphWithoutBatchesJudgesFramesSideBySide(t *testing.T) {
-	repo := exported(t, "found", `task: detect
+// A graph without batch support runs frames concurrently, and the engine reports the fallback.
+func TestEngineRunsUnbatchedGraphConcurrently(t *testing.T) {
+	repo := ortFixtureRepo(t, "found", `task: detect
 inputs: [{name: image, layout: NCHW, width: 4, height: 4, color: gray, resize: none, scale: 0.00392156862745098}]
 output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel, label_offset: 1}
 labels: [a, b]
@@ -50,7 +49,7 @@ batch_sizes: [1, 2, 4]
 	var log bytes.Buffer
 	rt := newLoggedORT(t, slog.New(slog.NewTextHandler(&log, nil)))
 	e := newEngine(t, rt, repo)
-	judge := ready(t, e, openRecipe("export", 0.4))
+	judge := prepareRecipe(t, e, openRecipe("export", 0.4))
 
 	status := e.Models()
 	if len(status) != 1 || status[0].State != inference.StateReady || !slices.Equal(status[0].BatchSizes, []int{1}) ||

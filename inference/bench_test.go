@@ -53,7 +53,7 @@ func BenchmarkEngine(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	s, err := rt.Open(context.Background(), m, inference.Opening{Leases: 2})
+	s, err := rt.Open(context.Background(), m, inference.OpenOptions{MaxLeases: 2})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func BenchmarkEngine(b *testing.B) {
 		e := newEngine(b, rt, repo)
 		r := openRecipe("pcb-pair", 0.05)
 		r.Reference = inspection.ReferenceSpec{Templates: templates, Align: align, MaxShiftPx: 10}
-		job := ready(b, e, r)
+		job := prepareRecipe(b, e, r)
 		for _, callers := range []int{2, 3, 16} {
 			b.Run(fmt.Sprintf("inspect-align-%s-callers-%d", align, callers), func(b *testing.B) {
 				concurrently(b, callers, 1, func(i int) {

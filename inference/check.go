@@ -11,24 +11,24 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Check compares a recipe with the model that it names. The error wraps inspection.ErrInvalid and lists every
+// CheckRecipe compares a recipe with the model that it names. The error wraps inspection.ErrInvalid and lists every
 // disagreement, one per line, with its remedy.
-func Check(r *inspection.Recipe, m *models.Model) error {
+func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 	var errs []error
 	fail := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf(format, args...))
 	}
 	labels := m.Manifest.Labels
-	var unruled []string
+	var withoutRule []string
 	for _, label := range labels {
 		if _, ok := r.Rule(label); !ok {
-			unruled = append(unruled, label)
+			withoutRule = append(withoutRule, label)
 		}
 	}
-	if len(unruled) > 0 {
+	if len(withoutRule) > 0 {
 		fail(
 			"classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others",
-			strings.Join(unruled, ", "),
+			strings.Join(withoutRule, ", "),
 		)
 	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
@@ -104,7 +104,7 @@ func checkTiling(t inspection.Tiling, m models.Manifest) (errs []error) {
 	return errs
 }
 
-// tileProblem says why an input cannot take tiles of a size, with the remedy; empty where it can.
+// tileProblem returns why an input cannot take tiles of this size, with the remedy, or "" if it can.
 func tileProblem(t inspection.Tiling, in models.Input) string {
 	switch {
 	case in.Resize == models.ResizeNone && (t.Width != in.Width || t.Height != in.Height):

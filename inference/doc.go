@@ -1,6 +1,5 @@
-// Package inference judges frames on this node. Its Engine is an inspection.Inspector: it decodes a frame, lays it over
-// its template, runs the recipe's model on it in a batch with others, and lets the recipe rule on what the model saw.
+// Package inference judges frames on this node. Engine decodes a frame, aligns it with its template, runs the recipe's
+// model with dynamic batching, and applies the recipe's rules to the detections.
 //
-// It does not know that other nodes exist, where a frame came from, what becomes of a judgement, or which library runs
-// the network: that is a Runtime, such as inference/ort.
+// It does not know about other nodes, cameras or the record. A Runtime, such as inference/ort, executes the network.
 package inference

@@ -14,8 +14,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The runs of a planned session are held against its plan, and the model's status says when they are off.
-func TestAModelThatRunsSlowerThanMeasuredSaysSo(t *testing.T) {
+// A monitored session compares its runs with the plan, and the model's status shows the drift.
+func TestStatusReportsDrift(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one := plan.Point{
 			Setting: plan.Setting{Variant: "default", Threads: 1, Callers: 1, Batch: 1},
@@ -30,11 +30,11 @@ func TestAModelThatRunsSlowerThanMeasuredSaysSo(t *testing.T) {
 			Runs:    9,
 		}
 		p := plan.Plan{Surface: plan.Surface{one, all}, Choice: plan.Choice{Throughput: one, Idle: &all}}
-		device := newWide(10*ms, 6*ms)
-		s := &planned{
+		device := newParallelFake(10*ms, 6*ms)
+		s := &monitoredSession{
 			Session: device,
 			plan:    p,
-			watch: plan.NewWatch(
+			monitor: plan.NewDriftMonitor(
 				p,
 				slog.New(slog.DiscardHandler),
 				prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"}),
@@ -42,17 +42,17 @@ func TestAModelThatRunsSlowerThanMeasuredSaysSo(t *testing.T) {
 		}
 		ref := inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}
 		e := &Engine{
-			loaded: map[string]*loaded{"d": {ref: ref, session: s, skips: new(skips)}},
+			loaded: map[string]*loadedModel{"d": {ref: ref, session: s, aliasing: new(aliasingMonitor)}},
 			states: map[string]*Status{"d": {Model: ref, State: StateReady}},
 		}
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 4})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
 		synctest.Wait() // a frame gets all threads only where every worker waits already
 		frames := func(n int) {
 			t.Helper()
 			for range n {
-				if err := b.Do(context.Background(), s, Order{}, &fakeTask{number: 1}); err != nil {
+				if err := b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 1}); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(2 * ms) // with long pauses runs are not compared
@@ -62,10 +62,10 @@ func TestAModelThatRunsSlowerThanMeasuredSaysSo(t *testing.T) {
 		if got := e.Models()[0].Drift; got != "" {
 			t.Errorf("as measured: says %q, want nothing", got)
 		}
-		if r := s.watch.Reality(); r.Wide.Runs != 5000 || r.Wide.P99 != 6*ms {
+		if r := s.monitor.Report(); r.Parallel.Runs != 5000 || r.Parallel.P99 != 6*ms {
 			t.Errorf("got %+v, want 5000 runs by all threads of 6 ms", r)
 		}
-		device.wideTakes = 9 * ms
+		device.parallelTakes = 9 * ms
 		frames(5000)
 		if got := e.Models()[0].Drift; !strings.Contains(got, "1.50 times what was measured") ||
 			!strings.Contains(got, "assay models profile") {

@@ -19,14 +19,14 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Config says how this node judges.
+// Config configures an Engine.
 type Config struct {
-	// native threads that decode or infer at the same time; 0: one for each that Go runs on
+	// Threads is the number of native threads that decode or infer at the same time. 0 means GOMAXPROCS.
 	Threads       int
 	Queue         int            // frames of each class that may wait for a thread; 0: 1024
-	MaxBatchDelay time.Duration  // how long a batch may wait to be filled; 0: never, a batch is what is queued
-	Image         imaging.Limits // what an image may ask for; zero fields: imaging.DefaultLimits
-	Planning      Planning       // how models are measured; zero: they are not
+	MaxBatchDelay time.Duration  // how long a partial batch may wait for more samples; 0: no waiting
+	Image         imaging.Limits // image size limits; zero fields use imaging.DefaultLimits
+	Planning      PlanningConfig // model profiling; the zero value disables it
 }
 
 func (c Config) orDefault() Config {
@@ -39,37 +39,37 @@ func (c Config) orDefault() Config {
 	return c
 }
 
-// Engine judges frames on this node. It serves the (recipe, model) pairs that Prepare made ready; each stays until it
-// was released as often as it was prepared and its last frame is done, so that a switch is a matter of pointers.
+// Engine judges frames with the (recipe, model) pairs that Prepare has made ready. Pairs are reference counted: each
+// lives until its last Release and its last frame, so switching versions interrupts nothing.
 type Engine struct {
-	node    string
-	runtime Runtime
-	models  *models.Repository
-	log     *slog.Logger
-	metrics *metrics
-	batcher *Batcher
-	threads []*thread
-	limits  imaging.Limits
-	gate    *gate
+	node         string
+	runtime      Runtime
+	models       *models.Repository
+	log          *slog.Logger
+	metrics      *metrics
+	batcher      *Batcher
+	workerStates []*workerState
+	limits       imaging.Limits
+	tileSlots    *tileSemaphore
 
-	planning Planning
+	planning PlanningConfig
 	planner  *plan.Planner
 
-	loading sync.Mutex // one model is loaded at a time; held over I/O, and nothing on a frame's way takes it
+	loadMu sync.Mutex // serializes model loading; held over I/O and never taken by frames
 
 	mu        sync.Mutex
-	instances map[pair]*instance
-	loaded    map[string]*loaded // by model digest
-	states    map[string]*Status // by model digest
+	instances map[instanceKey]*instance
+	loaded    map[string]*loadedModel // by model digest
+	states    map[string]*Status      // by model digest
 	closed    bool
 }
 
 var _ inspection.Inspector = (*Engine)(nil)
 
-// thread is what one of the batcher's workers works with.
-type thread struct {
+// workerState holds one worker's reusable image buffers.
+type workerState struct {
 	imaging *imaging.Worker
-	picture *imaging.Picture
+	image   *imaging.Picture
 }
 
 // New returns an engine without any recipe; see Prepare. node names this node in judgements. The error wraps
@@ -91,17 +91,17 @@ func New(
 		metrics:   newMetrics(reg),
 		limits:    config.Image,
 		planning:  config.Planning,
-		gate:      newGate(config.Threads, config.Queue),
-		instances: map[pair]*instance{},
-		loaded:    map[string]*loaded{},
+		tileSlots: newTileSemaphore(config.Threads, config.Queue),
+		instances: map[instanceKey]*instance{},
+		loaded:    map[string]*loadedModel{},
 		states:    map[string]*Status{},
 	}
 	var err error
 	if e.planner, err = plan.New(
 		plan.Config{
-			Dir:       config.Planning.Dir,
-			Budget:    config.Planning.Measure,
-			Processor: plan.ProcessorTime,
+			Dir:     config.Planning.Dir,
+			Budget:  config.Planning.Budget,
+			CPUTime: plan.ProcessCPUTime,
 		},
 		log,
 	); err != nil {
@@ -110,10 +110,10 @@ func New(
 	for range config.Threads {
 		w, err := imaging.NewWorker(config.Image)
 		if err != nil {
-			e.closeThreads()
+			e.closeWorkerStates()
 			return nil, err
 		}
-		e.threads = append(e.threads, &thread{imaging: w, picture: imaging.NewPicture()})
+		e.workerStates = append(e.workerStates, &workerState{imaging: w, image: imaging.NewPicture()})
 	}
 	e.batcher, err = newBatcher(
 		BatcherConfig{
@@ -126,19 +126,19 @@ func New(
 		e.metrics,
 	)
 	if err != nil {
-		e.closeThreads()
+		e.closeWorkerStates()
 		return nil, err
 	}
 	return e, nil
 }
 
-// Inspect implements inspection.Inspector. The frame waits for a worker until job.Deadline; what has begun by then is
+// Inspect implements inspection.Inspector. The frame waits for a worker until job.Deadline; once started, it is
 // finished. Errors wrap inspection.ErrImage, ErrModelOutput, ErrNotReady (see Prepare), ErrOverloaded, ErrDeadline,
-// ErrClosed or ctx's error. A frame whose reference key has no template is no error but a judgement by rule.
+// ErrClosed or ctx's error. A missing template gives a judgement by rule, not an error.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	j, err := e.inspect(ctx, job)
 	if err != nil {
-		return inspection.Judgement{}, err // the record names the frame beside it: the text begins with the reason
+		return inspection.Judgement{}, err // not wrapped: the record already names the frame
 	}
 	return j, nil
 }
@@ -147,66 +147,66 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	if job.Recipe == nil {
 		return inspection.Judgement{}, fmt.Errorf("%w: %q", inspection.ErrUnknownRecipe, job.Frame.Recipe)
 	}
-	in, err := e.enter(job.Recipe, job.Model)
+	in, err := e.acquireInstance(job.Recipe, job.Model)
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
 	templates, ok := in.templates[job.Frame.ReferenceKey()]
-	if !ok && in.compares {
-		e.leave(in)
+	if !ok && in.usesReference {
+		e.releaseInstance(in)
 		return inspection.RuleJudgement(job, inspection.ReasonReference, missingTemplate(job), e.node, time.Now()), nil
 	}
-	grid, err := e.cut(in, job.Frame.Image)
+	grid, err := e.tileGrid(in, job.Frame.Image)
 	if err != nil {
-		e.leave(in)
+		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
-	s := newSample(e, in, &job.Frame, templates)
-	order := orderOf(&job)
+	s := newFrameTask(e, in, &job.Frame, templates)
+	opts := taskOptionsOf(&job)
 	if len(grid.Tiles) > 1 {
-		err = e.doTiles(ctx, order, s, grid)
+		err = e.inspectTiled(ctx, opts, s, grid)
 	} else {
-		err = e.batcher.Do(ctx, in.model.session, order, s)
+		err = e.batcher.Do(ctx, in.model.session, opts, s)
 	}
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
 	start := time.Now()
-	heatmap, err := heatmapOf(s.answer.Heatmap)
+	heatmap, err := encodeHeatmap(s.answer.Heatmap)
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
-	facts := s.facts // a copy: a judgement lives longer than the sample, which holds the frame
+	facts := s.facts // copied, so that the judgement does not keep the frame alive
 	facts.Repeated = job.Repeated
 	ruling := job.Recipe.Judge(inspection.Observation{
 		Completed:     true,
 		View:          job.Frame.View,
 		Facts:         &facts,
-		Compared:      in.compares,
-		Unlike:        s.unlike,
+		Compared:      in.usesReference,
+		Unlike:        s.outOfDomain,
 		Candidates:    s.answer.Candidates,
-		OnePerPlace:   in.model.onePer,
+		OnePerPlace:   in.model.agnosticIoU,
 		Unlisted:      s.answer.Unlisted,
 		Heatmap:       heatmap,
 		Lighting:      s.lighting,
 		Distributions: s.distributions,
 	})
 	if in.model.lighting.Stated() {
-		in.model.lamps.observe(&job.Frame, s.lighting, start)
+		in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
 	}
 	s.timings.ComputeOutput += time.Since(start)
 	e.observe(s.timings)
 	return ruling.Judgement(job, e.node, &facts, s.timings, time.Now()), nil
 }
 
-// orderOf is a frame's place in the queue.
-func orderOf(job *inspection.Job) Order {
+// taskOptionsOf returns the scheduling options of a frame.
+func taskOptionsOf(job *inspection.Job) TaskOptions {
 	source := schedule.Source{
 		Recipe: job.Recipe.Name,
 		View:   job.Frame.View,
 		Format: job.Frame.Image.Format,
 	}
-	return Order{
+	return TaskOptions{
 		Class:    job.Class,
 		Deadline: job.Deadline,
 		Source:   source,
@@ -214,8 +214,8 @@ func orderOf(job *inspection.Job) Order {
 	}
 }
 
-// heatmapOf makes evidence of a map, and nothing of none.
-func heatmapOf(m *decode.Map) (*inspection.Heatmap, error) {
+// encodeHeatmap converts an anomaly map to a recordable heatmap. It returns nil for nil.
+func encodeHeatmap(m *decode.Map) (*inspection.Heatmap, error) {
 	if m == nil {
 		return nil, nil //nolint:nilnil // no map is no fault
 	}
@@ -241,28 +241,28 @@ func (e *Engine) observe(t inspection.Timings) {
 
 // Close refuses new frames, finishes or fails those that wait, and frees every model. It may be called twice.
 func (e *Engine) Close() error {
-	e.loading.Lock()
-	defer e.loading.Unlock()
+	e.loadMu.Lock()
+	defer e.loadMu.Unlock()
 	e.mu.Lock()
 	e.closed = true
 	e.mu.Unlock()
 	e.batcher.Close()
 	e.mu.Lock()
 	instances := e.instances
-	e.instances = map[pair]*instance{}
+	e.instances = map[instanceKey]*instance{}
 	e.mu.Unlock()
 	var errs []error
 	for _, in := range instances {
-		errs = append(errs, e.free(in))
+		errs = append(errs, e.freeInstance(in))
 	}
-	e.closeThreads()
+	e.closeWorkerStates()
 	return errors.Join(errs...)
 }
 
-func (e *Engine) closeThreads() {
-	for _, t := range e.threads {
+func (e *Engine) closeWorkerStates() {
+	for _, t := range e.workerStates {
 		t.imaging.Close()
-		t.picture.Close()
+		t.image.Close()
 	}
-	e.threads = nil
+	e.workerStates = nil
 }

@@ -108,7 +108,7 @@ func board(open bool) *image.Gray {
 	return im
 }
 
-func moved(im *image.Gray, dx, dy int) *image.Gray {
+func shifted(im *image.Gray, dx, dy int) *image.Gray {
 	out := image.NewGray(im.Rect)
 	for y := range 640 {
 		for x := range 640 {
@@ -157,8 +157,8 @@ func jobOf(seq uint64, jpegBytes []byte) inspection.Job {
 	}
 }
 
-// ready prepares a recipe for as long as the test runs.
-func ready(t testing.TB, e *inference.Engine, r *inspection.Recipe) func(inspection.Job) inspection.Job {
+// prepareRecipe prepares a recipe for as long as the test runs.
+func prepareRecipe(t testing.TB, e *inference.Engine, r *inspection.Recipe) func(inspection.Job) inspection.Job {
 	t.Helper()
 	ref, err := e.Prepare(context.Background(), r)
 	if err != nil {
@@ -171,9 +171,9 @@ func ready(t testing.TB, e *inference.Engine, r *inspection.Recipe) func(inspect
 	}
 }
 
-func TestEngineFindsTheOpenTrace(t *testing.T) {
+func TestEngineDetectsOpenTrace(t *testing.T) {
 	e := newEngine(t, newORT(t), shippedModels(t))
-	job := ready(t, e, pairRecipe(t))
+	job := prepareRecipe(t, e, pairRecipe(t))
 	good, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, board(false)))))
 	if err != nil || good.Verdict != inspection.Pass || good.Source != inspection.SourceModel {
 		t.Fatalf(
@@ -189,7 +189,7 @@ func TestEngineFindsTheOpenTrace(t *testing.T) {
 		t.Fatalf("a cut trace: got %s (%s), %v; want FAIL", bad.Verdict, bad.Detail, err)
 	}
 	if b := bad.Called()[0].Box; b.X1 > 215 || b.X2 < 190 || b.Y1 > 245 || b.Y2 < 220 {
-		t.Errorf("the defect lies at %+v, want around (202, 232)", b)
+		t.Errorf("the defect is at %+v, want around (202, 232)", b)
 	}
 	if bad.Node != "node-a" || bad.Model.Name != "pcb-pair" || bad.Model.Digest == "" || bad.Recipe.Name != "open" {
 		t.Errorf("got node %q, model %+v, recipe %+v", bad.Node, bad.Model, bad.Recipe)
@@ -205,7 +205,7 @@ func TestEngineFindsTheOpenTrace(t *testing.T) {
 	}
 }
 
-func TestEngineAlignsTheTemplate(t *testing.T) {
+func TestEngineAlignsTemplate(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -213,39 +213,39 @@ func TestEngineAlignsTheTemplate(t *testing.T) {
 	r := pairRecipe(t)
 	r.Reference.Align = inspection.AlignTranslation
 	r.Reference.MaxShiftPx = 8
-	job := ready(t, e, r)
-	near, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, moved(board(false), 5, -4)))))
+	job := prepareRecipe(t, e, r)
+	near, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, shifted(board(false), 5, -4)))))
 	if err != nil || near.Verdict != inspection.Pass || !near.Facts.Aligned {
 		t.Fatalf("moved by (5, -4): got %s (%s), facts %+v, %v; want PASS", near.Verdict, near.Detail, near.Facts, err)
 	}
 	if dx, dy := near.Facts.ShiftX-5, near.Facts.ShiftY+4; dx*dx+dy*dy > 0.25 {
 		t.Errorf("got shift (%.2f, %.2f), want (5, -4)", near.Facts.ShiftX, near.Facts.ShiftY)
 	}
-	bad, err := e.Inspect(context.Background(), job(jobOf(2, asJPEG(t, moved(board(true), 5, -4)))))
+	bad, err := e.Inspect(context.Background(), job(jobOf(2, asJPEG(t, shifted(board(true), 5, -4)))))
 	if err != nil || bad.Verdict != inspection.Fail {
 		t.Fatalf("a moved board with a cut trace: got %s (%s), %v; want FAIL", bad.Verdict, bad.Detail, err)
 	}
 	if b := bad.Called()[0].Box; b.X1 > 220 || b.X2 < 195 || b.Y1 > 241 || b.Y2 < 216 {
-		t.Errorf("the defect lies at %+v, want around (207, 228): boxes are in the frame's pixels", b)
+		t.Errorf("the defect is at %+v, want around (207, 228): boxes are in the frame's pixels", b)
 	}
-	far, err := e.Inspect(context.Background(), job(jobOf(3, asJPEG(t, moved(board(false), 0, 20)))))
-	if err != nil || far.Verdict == inspection.Pass || far.Source != inspection.SourceRule {
+	distancePx, err := e.Inspect(context.Background(), job(jobOf(3, asJPEG(t, shifted(board(false), 0, 20)))))
+	if err != nil || distancePx.Verdict == inspection.Pass || distancePx.Source != inspection.SourceRule {
 		t.Errorf(
 			"moved beyond the limit: got %s by %s (%s), %v; want no PASS",
-			far.Verdict,
-			far.Source,
-			far.Detail,
+			distancePx.Verdict,
+			distancePx.Source,
+			distancePx.Detail,
 			err,
 		)
 	}
 }
 
-func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
+func TestEngineRejectsInvalidJobs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	e := newEngine(t, newORT(t), quickModels(t))
-	job := ready(t, e, pairRecipe(t))
+	job := prepareRecipe(t, e, pairRecipe(t))
 	good := asJPEG(t, board(false))
 	another := job(jobOf(1, good))
 	another.Frame.Reference = "bottom"
@@ -263,8 +263,8 @@ func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 	small := asJPEG(t, board(false).SubImage(image.Rect(0, 0, 600, 640)))
 	stated := job(jobOf(1, good))
 	stated.Frame.Image.Width = 641
-	late := job(jobOf(1, good))
-	late.Deadline = time.Now().Add(-time.Millisecond)
+	expiry := job(jobOf(1, good))
+	expiry.Deadline = time.Now().Add(-time.Millisecond)
 	unknown := job(jobOf(1, good))
 	unknown.Model.Digest = "0"
 	for _, c := range []struct {
@@ -277,7 +277,7 @@ func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 		{"another size than stated", stated, inspection.ErrImage},
 		{"no recipe", jobOf(1, good), inspection.ErrUnknownRecipe},
 		{"another model", unknown, inspection.ErrNotReady},
-		{"too late", late, inspection.ErrDeadline},
+		{"too late", expiry, inspection.ErrDeadline},
 	} {
 		j, err := e.Inspect(context.Background(), c.job)
 		if !errors.Is(err, c.want) || j.Verdict == inspection.Pass {
@@ -286,7 +286,7 @@ func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 	}
 }
 
-func TestPrepareSaysWhatDoesNotFit(t *testing.T) {
+func TestPrepareReportsMismatches(t *testing.T) {
 	e := newEngine(t, newORT(t), quickModels(t))
 	for _, c := range []struct {
 		name   string
@@ -318,7 +318,7 @@ func TestPrepareSaysWhatDoesNotFit(t *testing.T) {
 	}
 }
 
-func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
+func TestInstancesAreReferenceCounted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -327,9 +327,9 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 	second := pairRecipe(t)
 	second.Digest = "another"
 	second.Name = "second"
-	job := ready(t, e, first)
-	jobTwo := ready(t, e, second)
-	ready(t, e, first) // once more
+	job := prepareRecipe(t, e, first)
+	jobTwo := prepareRecipe(t, e, second)
+	prepareRecipe(t, e, first) // once more
 	states := e.Models()
 	if len(states) != 1 || states[0].State != inference.StateReady || states[0].Device != "cpu" ||
 		len(states[0].Recipes) != 2 ||
@@ -358,7 +358,7 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 	if got := e.Models(); len(got) != 0 {
 		t.Errorf("nobody needs the model any more: got %+v", got)
 	}
-	if err := inspect(ready(t, e, first)(jobOf(4, picture))); err != nil {
+	if err := inspect(prepareRecipe(t, e, first)(jobOf(4, picture))); err != nil {
 		t.Errorf("prepared again: %v", err)
 	}
 	if err := e.Close(); err != nil {
@@ -374,13 +374,13 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 
 // Frames of many callers, some of which leave, some broken: each gets the verdict of its own image, and every
 // reference to a frame's bytes is given back.
-func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
+func TestConcurrentCallersGetOwnVerdicts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	e := newEngine(t, newORT(t), shippedModels(t))
 	r := pairRecipe(t)
-	job := ready(t, e, r)
+	job := prepareRecipe(t, e, r)
 	good := asJPEG(t, board(false))
 	bad := asJPEG(t, board(true))
 	var wg sync.WaitGroup
@@ -424,7 +424,7 @@ func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
 	}
 }
 
-func TestWithoutRuntimeNothingIsReady(t *testing.T) {
+func TestPrepareFailsWithClosedRuntime(t *testing.T) {
 	rt := newORT(t)
 	_ = rt.Close()
 	e := newEngine(t, rt, quickModels(t))

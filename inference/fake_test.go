@@ -11,20 +11,20 @@ import (
 	"github.com/assay-vision/assay/inference/decode"
 )
 
-// fakeSession stands in for a device: it echoes each sample's number, takes time, and fails or panics over samples that
-// it cannot bear.
+// fakeSession simulates a device. It echoes each sample's number after a delay, and can fail or panic on chosen
+// samples.
 type fakeSession struct {
-	sizes    []int
-	takes    time.Duration // a batch
-	each     time.Duration // and so much more for each sample of it
-	device   string
-	bad      func(number uint32) bool // the whole batch fails
-	explodes func(number uint32) bool // Run panics
+	sizes  []int
+	takes  time.Duration // a batch
+	each   time.Duration // and so much more for each sample of it
+	device string
+	bad    func(number uint32) bool // the whole batch fails
+	panics func(number uint32) bool // Run panics
 
 	mu      sync.Mutex
 	leased  int
 	ran     [][]uint32 // samples of each run, padding as 0
-	outside int        // runs at the same time, and the most there were
+	running int        // runs at the same time, and the most there were
 	most    int
 }
 
@@ -71,15 +71,15 @@ func (b *fakeBatch) Run() ([]decode.Output, error) {
 	}
 	s.mu.Lock()
 	s.ran = append(s.ran, members)
-	s.outside++
-	s.most = max(s.most, s.outside)
+	s.running++
+	s.most = max(s.most, s.running)
 	s.mu.Unlock()
 	time.Sleep(s.takes + time.Duration(b.size)*s.each)
 	s.mu.Lock()
-	s.outside--
+	s.running--
 	s.mu.Unlock()
 	for _, n := range members {
-		if s.explodes != nil && s.explodes(n) {
+		if s.panics != nil && s.panics(n) {
 			panic("the device exploded")
 		}
 		if s.bad != nil && s.bad(n) {
@@ -102,7 +102,7 @@ type fakeTask struct {
 	fills    int
 	reads    int
 	releases int
-	late     bool // Fill was called at or after the deadline
+	expiry   bool // Fill was called at or after the deadline
 	after    bool // something was called after Release
 }
 
@@ -110,7 +110,7 @@ func (t *fakeTask) Fill(_ int, slots [][]byte) error {
 	t.mu.Lock()
 	t.fills++
 	t.after = t.after || t.releases > 0
-	t.late = !t.deadline.IsZero() && !time.Now().Before(t.deadline)
+	t.expiry = !t.deadline.IsZero() && !time.Now().Before(t.deadline)
 	t.mu.Unlock()
 	time.Sleep(t.takes)
 	if t.panics {
@@ -149,7 +149,7 @@ func (t *fakeTask) check(err error) error {
 		return fmt.Errorf("task %d was filled %d and read %d times", t.number, t.fills, t.reads)
 	case t.after:
 		return fmt.Errorf("task %d was touched after its release", t.number)
-	case t.late:
+	case t.expiry:
 		return fmt.Errorf("task %d was begun after its deadline", t.number)
 	case err == nil && (t.reads != 1 || t.got != float32(t.number)):
 		return fmt.Errorf("task %d got the answer %v in %d reads", t.number, t.got, t.reads)
@@ -157,7 +157,7 @@ func (t *fakeTask) check(err error) error {
 	return nil
 }
 
-func quiet(t testing.TB, err error) {
+func mustSucceed(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

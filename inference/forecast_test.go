@@ -16,29 +16,29 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// foretell asks for a forecast before each arrival of a trace and returns by how much each was wrong, either way,
-// ascending. What was not judged is left out.
-func foretell(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.Duration) {
+// forecastErrors takes a forecast before each arrival of a trace, and returns the absolute errors in ascending order.
+// Dropped samples are left out.
+func forecastErrors(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: d.Executors, Queue: 1024})
-		quiet(t, err)
-		s := &sleeper{device: d, kind: d.Name}
-		quiet(t, b.SetCurve(s, curveOf(d)))
+		mustSucceed(t, err)
+		s := &simulatedSession{device: d, kind: d.Name}
+		mustSucceed(t, b.SetCurve(s, curveOf(d)))
 		start := time.Now()
 		var mu sync.Mutex
 		var callers sync.WaitGroup
 		for _, a := range trace {
 			time.Sleep(a.At - time.Since(start))
 			synctest.Wait()
-			order := Order{Deadline: start.Add(a.Due())}
-			f := b.Forecast(s, order, schedule.Pledge[Session]{})
+			opts := TaskOptions{Deadline: start.Add(a.Due())}
+			f := b.Forecast(s, opts, schedule.Reservation[Session]{})
 			callers.Go(func() {
-				came := time.Now()
-				if b.Do(context.Background(), s, order, noTask{}) == nil {
+				arrival := time.Now()
+				if b.Do(context.Background(), s, opts, noTask{}) == nil {
 					mu.Lock()
 					defer mu.Unlock()
-					errs = append(errs, (time.Since(came) - f.Done()).Abs())
+					errs = append(errs, (time.Since(arrival) - f.Done()).Abs())
 				}
 			})
 		}
@@ -49,16 +49,16 @@ func foretell(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.Durati
 	return errs
 }
 
-// The router goes by forecasts, so they are held to what then happens. Time is virtual.
-func TestForecastsComeTrue(t *testing.T) {
+// The router relies on forecasts, so their error is bounded. Time is virtual.
+func TestForecastAccuracy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	for _, d := range []st.Device{st.CPU().Slowed(slower), st.GPU().Slowed(slower)} {
+	for _, d := range []st.Device{st.CPU().Slowed(timeScale), st.GPU().Slowed(timeScale)} {
 		for _, load := range []float64{0.3, 0.6, 0.9, 1.2} {
 			for _, burst := range []int{1, 6} {
 				rng := rand.New(rand.NewPCG(7, uint64(load*100)))
-				errs := foretell(t, d, st.Poisson(rng, load*d.Capacity(), 100*time.Second, burst, deadline))
+				errs := forecastErrors(t, d, st.Poisson(rng, load*d.Capacity(), 100*time.Second, burst, deadline))
 				frame := d.Takes(1)
 				median := errs[len(errs)/2]
 				p90 := errs[len(errs)*9/10]
@@ -88,11 +88,11 @@ func TestForecastsComeTrue(t *testing.T) {
 	}
 }
 
-// A frame in tiles is as long as all its tiles, and others wait for those that are not queued yet.
-func TestForecastsCountAllTiles(t *testing.T) {
+// A tiled frame's forecast covers all its tiles, and other forecasts count the tiles not yet queued.
+func TestForecastCountsAllTiles(t *testing.T) {
 	for _, threads := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
-			e, job := tiledEngine(t, &spots{takes: 10 * ms}, threads)
+			e, job := tiledEngine(t, &spotRuntime{takes: 10 * ms}, threads)
 			come := func(w, h int, left time.Duration) (j inspection.Job) {
 				j = job(grey(w, h, image.Rectangle{}, 0, nil))
 				j.Deadline = time.Now().Add(left)
@@ -104,7 +104,7 @@ func TestForecastsCountAllTiles(t *testing.T) {
 			}
 			for range 3 {
 				_, err := e.Inspect(context.Background(), small(time.Second))
-				quiet(t, err)
+				mustSucceed(t, err)
 			}
 			var all sync.WaitGroup
 			for _, c := range []struct {
@@ -137,7 +137,7 @@ func TestForecastsCountAllTiles(t *testing.T) {
 			if f := e.Forecast(other); f.Known() {
 				t.Errorf("got %+v for a model that is not prepared, want nothing", f)
 			}
-			quiet(t, e.Close())
+			mustSucceed(t, e.Close())
 		})
 	}
 }
@@ -146,10 +146,10 @@ func TestForecastsCountAllTiles(t *testing.T) {
 func BenchmarkForecast(b *testing.B) {
 	now := time.Now()
 	q, err := schedule.New[int, int](schedule.Config{Executors: 16, Depth: 1024}, now)
-	quiet(b, err)
-	quiet(b, q.SetCurve(0, curveOf(st.CPU()), now))
+	mustSucceed(b, err)
+	mustSucceed(b, q.SetCurve(0, curveOf(st.CPU()), now))
 	for i := range 1000 {
-		quiet(
+		mustSucceed(
 			b,
 			q.Add(
 				&schedule.Sample[int, int]{
@@ -162,6 +162,6 @@ func BenchmarkForecast(b *testing.B) {
 	}
 	s := &schedule.Sample[int, int]{Arrival: now, Deadline: now.Add(time.Minute)}
 	for b.Loop() {
-		q.Forecast(s, schedule.Pledge[int]{}, now)
+		q.Forecast(s, schedule.Reservation[int]{}, now)
 	}
 }

@@ -2,6 +2,7 @@ package inference
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,22 +20,20 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// GoldenInput is an image that a model is asked about, and its template where the model compares with one.
+// GoldenInput is one image of a golden set, with its template if the model needs one.
 type GoldenInput struct {
 	Name             string // for errors
 	Image, Reference []byte // PNG or JPEG
 }
 
-// checkGolden asks an opened model about the images of its golden set, in every way in which it runs here: each
-// image in the smallest batch, and, if full, the largest batch full of them, by one thread and, where it does that,
-// by all. Each run is a chore that waits for its turn. The error is a wrongAnswers that says by how much each answer is
-// off, or wraps inspection.ErrInvalid for a set that cannot be read.
-func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loaded, full bool) error {
+// checkGolden runs a model's golden set in the smallest batch and, if full, in the largest one, with and without
+// intra-op parallelism. The error is a *goldenMismatchError, or wraps inspection.ErrInvalid if the set cannot be read.
+func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loadedModel, full bool) error {
 	set := m.Manifest.Golden
 	if len(set.Pictures) == 0 {
 		return nil
 	}
-	expected, inputs, err := goldenSet(m)
+	expected, inputs, err := readGoldenSet(m)
 	if err != nil {
 		return err
 	}
@@ -43,94 +42,100 @@ func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loaded, fu
 		return fmt.Errorf("%w: model %s@%s: golden set: %w", inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, err)
 	}
 	for _, p := range prepared {
-		e.foresee(l, image.Pt(p.place.Width, p.place.Height))
+		e.warnAliasing(l, image.Pt(p.place.Width, p.place.Height))
 	}
-	var off []string
-	err = e.goldenRuns(ctx, l, prepared, full, func(picture int, a decode.Answer) {
-		for _, miss := range expected[picture].compare(set, a) {
-			if !slices.Contains(off, miss) {
-				off = append(off, miss)
+	var mismatches []string
+	err = e.runGoldenSet(ctx, l, prepared, full, func(index int, a decode.Answer) {
+		for _, miss := range expected[index].compare(set, a) {
+			if !slices.Contains(mismatches, miss) {
+				mismatches = append(mismatches, miss)
 			}
 		}
 	})
-	if errors.Is(err, inspection.ErrModelOutput) { // no number, or none that can be one
-		off = append(off, err.Error())
+	if errors.Is(err, inspection.ErrModelOutput) { // NaN or out of range
+		mismatches = append(mismatches, err.Error())
 		err = nil
 	}
 	if err != nil {
 		return fmt.Errorf("model %s@%s: golden set: %w", m.Ref.Name, m.Ref.Version, err)
 	}
-	if len(off) > 0 {
-		return &wrongAnswers{
-			graph: fmt.Sprintf("model %s@%s, graph %s on %s", m.Ref.Name, m.Ref.Version, l.graph, l.session.Device()),
-			off:   off,
+	if len(mismatches) > 0 {
+		return &goldenMismatchError{
+			graph: fmt.Sprintf(
+				"model %s@%s, graph %s on %s",
+				m.Ref.Name,
+				m.Ref.Version,
+				l.graph,
+				l.session.Device(),
+			),
+			mismatches: mismatches,
 		}
 	}
 	return nil
 }
 
-// wrongAnswers says that a graph does not give the answers of its golden set here. It wraps inspection.ErrGolden.
-type wrongAnswers struct {
-	graph string   // with its model and device
-	off   []string // each answer that is off, with both values; at least one
+// goldenMismatchError reports that a graph fails its golden set here. It wraps inspection.ErrGolden.
+type goldenMismatchError struct {
+	graph      string   // with its model and device
+	mismatches []string // each with the actual and the expected value; never empty
 }
 
-func (w *wrongAnswers) Error() string {
+func (w *goldenMismatchError) Error() string {
 	return fmt.Sprintf(
 		"%v: %s: %s: correct the graph, the library or the driver, or the golden set in a version of its own",
 		inspection.ErrGolden,
 		w.graph,
-		strings.Join(w.off, "; "),
+		strings.Join(w.mismatches, "; "),
 	)
 }
 
-func (w *wrongAnswers) Unwrap() error { return inspection.ErrGolden }
+func (w *goldenMismatchError) Unwrap() error { return inspection.ErrGolden }
 
-// first is the first answer that is off, and how many more are.
-func (w *wrongAnswers) first() string {
-	if more := len(w.off) - 1; more > 0 {
-		return fmt.Sprintf("%s (and %d more)", w.off[0], more)
+// summary returns the first mismatch and the number of others.
+func (w *goldenMismatchError) summary() string {
+	if more := len(w.mismatches) - 1; more > 0 {
+		return fmt.Sprintf("%s (and %d more)", w.mismatches[0], more)
 	}
-	return w.off[0]
+	return w.mismatches[0]
 }
 
-// goldenRuns runs each image in the smallest batch, then, if full, the largest batch full of them.
-func (e *Engine) goldenRuns(
+// runGoldenSet runs each image in the smallest batch, then, if full, the largest batch full of them.
+func (e *Engine) runGoldenSet(
 	ctx context.Context,
-	l *loaded,
-	pictures []goldenTensor,
+	l *loadedModel,
+	images []goldenTensor,
 	full bool,
-	see func(picture int, a decode.Answer),
+	visit func(index int, a decode.Answer),
 ) error {
 	sizes := l.session.BatchSizes()
 	smallest := sizes[0]
 	largest := sizes[len(sizes)-1]
-	for at := 0; at < len(pictures); at += smallest {
-		if err := e.goldenRun(ctx, l, pictures, smallest, at, see); err != nil {
+	for at := 0; at < len(images); at += smallest {
+		if err := e.runGoldenBatch(ctx, l, images, smallest, at, visit); err != nil {
 			return err
 		}
 	}
 	if !full || largest == smallest {
 		return nil
 	}
-	return e.goldenRun(ctx, l, pictures, largest, 0, see)
+	return e.runGoldenBatch(ctx, l, images, largest, 0, visit)
 }
 
-// goldenTensor is an image as the graph takes it.
+// goldenTensor is a preprocessed golden image.
 type goldenTensor struct {
 	inputs [][]byte // one for each image input
 	place  inspection.Placement
 }
 
-// goldenTensors decodes images for a model. It takes a thread beyond the engine's own, as loading does.
+// goldenTensors preprocesses golden images. Like loading, it runs outside the worker pool.
 func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []GoldenInput) ([]goldenTensor, error) {
 	w, err := imaging.NewWorker(e.limits)
 	if err != nil {
 		return nil, err
 	}
 	defer w.Close()
-	picture := imaging.NewPicture()
-	defer picture.Close()
+	img := imaging.NewPicture()
+	defer img.Close()
 	smallest := session.BatchSizes()[0]
 	batch, err := session.Lease(smallest)
 	if err != nil {
@@ -140,7 +145,7 @@ func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []G
 	slots := slotsOf(batch, smallest, 0)
 	var out []goldenTensor
 	for _, in := range inputs {
-		t, err := goldenFill(w, picture, specs, in, slots)
+		t, err := prepareGoldenTensor(w, img, specs, in, slots)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", in.Name, err)
 		}
@@ -149,22 +154,22 @@ func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []G
 	return out, nil
 }
 
-// goldenFill fills an image into slots, as a sample does, and keeps what they hold.
-func goldenFill(
+// prepareGoldenTensor preprocesses one image into slots, as a frame would be, and returns a copy of them.
+func prepareGoldenTensor(
 	w *imaging.Worker,
-	picture *imaging.Picture,
+	img *imaging.Picture,
 	specs []imaging.Spec,
 	in GoldenInput,
 	slots [][]byte,
 ) (goldenTensor, error) {
-	defer picture.Forget() // it may have borrowed the bytes
+	defer img.Forget() // it may have borrowed the bytes
 	var out goldenTensor
 	im := inspection.Image{Format: goldenFormat(in.Image), Data: inspection.NewBuffer(nil, in.Image)}
-	if err := w.DecodeFor(im, specs, false, picture); err != nil {
+	if err := w.DecodeFor(im, specs, false, img); err != nil {
 		return out, err
 	}
 	for i, spec := range specs {
-		place, err := goldenSlot(w, picture, spec, in, slots[i])
+		place, err := fillGoldenSlot(w, img, spec, in, slots[i])
 		if err != nil {
 			return out, err
 		}
@@ -176,9 +181,9 @@ func goldenFill(
 	return out, nil
 }
 
-func goldenSlot(
+func fillGoldenSlot(
 	w *imaging.Worker,
-	picture *imaging.Picture,
+	img *imaging.Picture,
 	spec imaging.Spec,
 	in GoldenInput,
 	slot []byte,
@@ -206,85 +211,88 @@ func goldenSlot(
 		}
 		defer template.Close()
 	}
-	return w.Fill(slot, spec, picture, template, imaging.Shift{})
+	return w.Fill(slot, spec, img, template, imaging.Shift{})
 }
 
+// pngMagic is the start of the PNG signature.
+const pngMagic = "\x89PNG"
+
 func goldenFormat(data []byte) inspection.ImageFormat {
-	if bytes.HasPrefix(data, []byte("\x89PNG")) {
+	if bytes.HasPrefix(data, []byte(pngMagic)) {
 		return inspection.FormatPNG
 	}
 	return inspection.FormatJPEG
 }
 
-// fillGolden fills a batch with the images from the one numbered from on, over again where there are fewer.
-func fillGolden(batch Batch, size int, pictures []goldenTensor, from int) {
+// fillGoldenBatch fills a batch by cycling through the images, starting at from.
+func fillGoldenBatch(batch Batch, size int, images []goldenTensor, from int) {
 	for at := range size {
 		for i, slot := range slotsOf(batch, size, at) {
-			copy(slot, pictures[(from+at)%len(pictures)].inputs[i])
+			copy(slot, images[(from+at)%len(images)].inputs[i])
 		}
 	}
 }
 
-// goldenRun runs one batch full of the images from the one numbered from on, over again where there are fewer, by one
-// thread and, where the session has such runs, by all. see gets each answer.
-func (e *Engine) goldenRun(
+// runGoldenBatch runs one batch of golden images, starting at from: single-threaded and, if the session supports it,
+// with intra-op parallelism. It calls visit with each answer.
+func (e *Engine) runGoldenBatch(
 	ctx context.Context,
-	l *loaded,
-	pictures []goldenTensor,
+	l *loadedModel,
+	images []goldenTensor,
 	size, from int,
-	see func(picture int, a decode.Answer),
+	visit func(index int, a decode.Answer),
 ) error {
 	batch, err := l.session.Lease(size)
 	if err != nil {
 		return err
 	}
 	defer batch.Release()
-	fillGolden(batch, size, pictures, from)
-	ways := []func() ([]decode.Output, error){batch.Run}
-	if w, ok := batch.(WideBatch); ok {
-		ways = append(ways, w.RunWide)
+	fillGoldenBatch(batch, size, images, from)
+	modes := []func() ([]decode.Output, error){batch.Run}
+	if w, ok := batch.(ParallelBatch); ok {
+		modes = append(modes, w.RunParallel)
 	}
-	for i, run := range ways {
+	for i, run := range modes {
 		var outs []decode.Output
 		threads := 1
 		if i > 0 {
-			threads = len(e.threads)
+			threads = len(e.workerStates)
 		}
-		if err := e.warmInTurn(ctx, threads, func() error {
+		if err := e.runWarmUp(ctx, threads, func() error {
 			outs, err = run()
 			return err
 		}); err != nil {
 			return err
 		}
 		for at := range size {
-			picture := (from + at) % len(pictures)
-			a, err := l.decoder.Decode(outs, at, pictures[picture].place)
+			index := (from + at) % len(images)
+			a, err := l.decoder.Decode(outs, at, images[index].place)
 			if err != nil {
 				return err
 			}
 			a.Candidates = a.Best()
 			a.Second = nil
-			see(picture, a)
+			visit(index, a)
 		}
 	}
 	return nil
 }
 
-// expectation is what a golden image must give.
-type expectation struct {
+// goldenExpectation is the expected answer for a golden image.
+type goldenExpectation struct {
 	models.GoldenPicture
 	heatmap *image.Gray // nil: not compared
 }
 
-// goldenSet reads the images of a golden set.
-func goldenSet(m *models.Model) ([]expectation, []GoldenInput, error) {
+// readGoldenSet reads the images of a golden set.
+func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) {
 	var (
-		all    []expectation
+		all    []goldenExpectation
 		inputs []GoldenInput
 	)
 	for _, p := range m.Manifest.Golden.Pictures {
 		in := GoldenInput{Name: p.Image}
-		x := expectation{GoldenPicture: p}
+		x := goldenExpectation{GoldenPicture: p}
 		var err error
 		if in.Image, err = m.File(p.Image); err != nil {
 			return nil, nil, err
@@ -315,16 +323,17 @@ func goldenSet(m *models.Model) ([]expectation, []GoldenInput, error) {
 	return all, inputs, nil
 }
 
-// maxHeatmap bounds the sides of an expected heatmap, px.
-const maxHeatmap = 8192
+// maxHeatmapSide bounds the sides of an expected heatmap, px.
+const maxHeatmapSide = 8192
 
 func readHeatmap(data []byte) (*image.Gray, error) {
 	header, err := png.DecodeConfig(bytes.NewReader(data))
-	if err != nil || header.ColorModel != color.GrayModel || header.Width > maxHeatmap || header.Height > maxHeatmap {
+	if err != nil || header.ColorModel != color.GrayModel || header.Width > maxHeatmapSide ||
+		header.Height > maxHeatmapSide {
 		return nil, fmt.Errorf(
 			"%w: want an 8-bit grey PNG of at most %d px a side: record the golden set again",
 			inspection.ErrInvalid,
-			maxHeatmap,
+			maxHeatmapSide,
 		)
 	}
 	decoded, err := png.Decode(bytes.NewReader(data))
@@ -338,24 +347,25 @@ func readHeatmap(data []byte) (*image.Gray, error) {
 	return gray, nil
 }
 
-// compare says how an answer differs from what is expected, each difference beyond the tolerance with both values.
-func (x expectation) compare(set models.Golden, a decode.Answer) []string {
-	var off []string
-	say := func(format string, args ...any) {
-		off = append(off, x.Image+": "+fmt.Sprintf(format, args...))
+// compare matches expected and actual candidates greedily by score, and describes each difference beyond the
+// tolerance.
+func (x goldenExpectation) compare(set models.Golden, a decode.Answer) []string {
+	var mismatches []string
+	report := func(format string, args ...any) {
+		mismatches = append(mismatches, x.Image+": "+fmt.Sprintf(format, args...))
 	}
 	taken := make([]bool, len(a.Candidates))
-	for _, i := range byScore(x.Expect) {
+	for _, i := range indicesByScore(x.Expect) {
 		want := x.Expect[i]
-		at, far := nearestCandidate(want, a.Candidates, taken)
-		if at < 0 || far > max(10*set.Tolerance.BoxPx, 10) {
-			say("no %s at %s, want one of score %.3f", want.Class, boxText(want.Box), want.Score)
+		at, distancePx := nearestCandidate(want, a.Candidates, taken)
+		if at < 0 || distancePx > max(10*set.Tolerance.BoxPx, 10) {
+			report("no %s at %s, want one of score %.3f", want.Class, boxText(want.Box), want.Score)
 			continue
 		}
 		taken[at] = true
 		got := a.Candidates[at]
 		if d := math.Abs(got.Score - want.Score); !(d <= set.Tolerance.Score) {
-			say(
+			report(
 				"%s at %s score %.3f, want %.3f +- %g",
 				want.Class,
 				boxText(want.Box),
@@ -364,21 +374,21 @@ func (x expectation) compare(set models.Golden, a decode.Answer) []string {
 				set.Tolerance.Score,
 			)
 		}
-		if far > set.Tolerance.BoxPx {
-			say(
+		if distancePx > set.Tolerance.BoxPx {
+			report(
 				"%s at %s, want %s +- %g px: off by %.1f",
 				want.Class,
-				boxText(sides(got.Box)),
+				boxText(boxCoordinates(got.Box)),
 				boxText(want.Box),
 				set.Tolerance.BoxPx,
-				far,
+				distancePx,
 			)
 		}
 		if want.Mask != "" {
 			if iou, err := maskIoU(want.Mask, got.Mask); err != nil {
-				say("mask of %s at %s: %v", want.Class, boxText(want.Box), err)
+				report("mask of %s at %s: %v", want.Class, boxText(want.Box), err)
 			} else if iou < set.Tolerance.MaskIoU {
-				say(
+				report(
 					"mask of %s at %s overlaps the expected one by %.3f, want %g or more",
 					want.Class,
 					boxText(want.Box),
@@ -389,63 +399,63 @@ func (x expectation) compare(set models.Golden, a decode.Answer) []string {
 		}
 	}
 	for i, c := range a.Candidates {
-		// below, the tolerance alone may have lifted it over report_at
+		// A lower score may have crossed report_at within the tolerance.
 		if !taken[i] && c.Score >= set.ReportAt+set.Tolerance.Score {
-			say("%s at %s score %.3f is not expected", c.Class, boxText(sides(c.Box)), c.Score)
+			report("%s at %s score %.3f is not expected", c.Class, boxText(boxCoordinates(c.Box)), c.Score)
 		}
 	}
 	if x.heatmap != nil {
 		if text := compareHeatmap(x, set.Tolerance.Heatmap, a.Heatmap); text != "" {
-			say("%s", text)
+			report("%s", text)
 		}
 	}
-	return off
+	return mismatches
 }
 
-// byScore returns the indices of candidates by falling score, so that the surest one takes its match first.
-func byScore(all []models.GoldenCandidate) []int {
-	order := make([]int, len(all))
-	for i := range order {
-		order[i] = i
+// indicesByScore returns the candidates' indices by descending score.
+func indicesByScore(all []models.GoldenCandidate) []int {
+	opts := make([]int, len(all))
+	for i := range opts {
+		opts[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int {
-		switch {
-		case all[a].Score > all[b].Score:
-			return -1
-		case all[a].Score < all[b].Score:
-			return 1
-		}
-		return 0
+	slices.SortStableFunc(opts, func(a, b int) int {
+		return cmp.Compare(all[b].Score, all[a].Score)
 	})
-	return order
+	return opts
 }
 
-// nearestCandidate returns the candidate of a class whose box is nearest, and by how many px its worst side is off; -1
-// where there is none.
-func nearestCandidate(want models.GoldenCandidate, all []inspection.Candidate, taken []bool) (at int, far float64) {
-	at, far = -1, math.Inf(1)
+// nearestCandidate returns the unmatched candidate of the same class whose box has the smallest Chebyshev distance,
+// and that distance. The index is -1 if there is none.
+func nearestCandidate(
+	want models.GoldenCandidate,
+	all []inspection.Candidate,
+	taken []bool,
+) (at int, distancePx float64) {
+	at, distancePx = -1, math.Inf(1)
 	for i, c := range all {
 		if taken[i] || c.Class != want.Class {
 			continue
 		}
 		d := 0.0
-		for side, v := range sides(c.Box) {
+		for side, v := range boxCoordinates(c.Box) {
 			d = max(d, math.Abs(v-want.Box[side]))
 		}
-		if d < far {
-			at, far = i, d
+		if d < distancePx {
+			at, distancePx = i, d
 		}
 	}
-	return at, far
+	return at, distancePx
 }
 
-func sides(b inspection.Box) []float64 { return []float64{b.X1, b.Y1, b.X2, b.Y2} }
+func boxCoordinates(b inspection.Box) []float64 {
+	return []float64{b.X1, b.Y1, b.X2, b.Y2}
+}
 
 func boxText(b []float64) string {
 	return fmt.Sprintf("[%.1f %.1f %.1f %.1f]", b[0], b[1], b[2], b[3])
 }
 
-// maskIoU is the overlap of two masks over their union.
+// maskIoU returns the intersection over union of two masks.
 func maskIoU(want string, got *inspection.Mask) (float64, error) {
 	if got == nil {
 		return 0, errors.New("there is none")
@@ -462,23 +472,23 @@ func maskIoU(want string, got *inspection.Mask) (float64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("the expected one is none for an image of %dx%d: %w", got.Width, got.Height, err)
 	}
-	both, either := 0, 0
+	intersection, union := 0, 0
 	for i := range g {
 		if g[i] && w[i] {
-			both++
+			intersection++
 		}
 		if g[i] || w[i] {
-			either++
+			union++
 		}
 	}
-	if either == 0 {
+	if union == 0 {
 		return 1, nil
 	}
-	return float64(both) / float64(either), nil
+	return float64(intersection) / float64(union), nil
 }
 
 // compareHeatmap says how a heatmap differs from the expected one; empty: it does not.
-func compareHeatmap(x expectation, tolerance float64, got *decode.Map) string {
+func compareHeatmap(x goldenExpectation, tolerance float64, got *decode.Map) string {
 	size := x.heatmap.Rect.Size()
 	switch {
 	case got == nil:
@@ -495,8 +505,10 @@ func compareHeatmap(x expectation, tolerance float64, got *decode.Map) string {
 	}
 	sum := 0.0
 	for i, v := range got.Values {
-		g := float64(x.heatmap.Pix[i/size.X*x.heatmap.Stride+i%size.X])
-		sum += math.Abs(float64(v) - x.Heatmap.Low - g/255*(x.Heatmap.High-x.Heatmap.Low))
+		row, column := i/size.X, i%size.X
+		gray := float64(x.heatmap.Pix[row*x.heatmap.Stride+column])
+		aboveLow := gray / 255 * (x.Heatmap.High - x.Heatmap.Low)
+		sum += math.Abs(float64(v) - x.Heatmap.Low - aboveLow)
 	}
 	if mean := sum / float64(len(got.Values)); !(mean <= tolerance) {
 		return fmt.Sprintf("the heatmap is off by %.4f on average, want %g at most", mean, tolerance)
@@ -504,55 +516,55 @@ func compareHeatmap(x expectation, tolerance float64, got *decode.Map) string {
 	return ""
 }
 
-// GoldenPicture is what a model says of an image, as a manifest's golden set states it; the files are named by the
-// caller.
-type GoldenPicture struct {
+// GoldenRecord is a model's answer for one image, in the form of a manifest's golden set. The caller names the files.
+type GoldenRecord struct {
 	Expect    []models.GoldenCandidate
 	Heatmap   []byte // an 8-bit grey PNG; nil where the model gives none
 	Low, High float64
 }
 
-// RecordGolden returns what a model says of images on this device now, as its first graph runs by one thread:
-// candidates from reportAt on (0: as a golden set without one). It loads the model beside others and checks no golden
-// set. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable or ErrClosed.
+// RecordGolden runs a model's default graph on the images, single-threaded, and returns the candidates that reach
+// reportAt. It opens its own session and checks no golden set. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
+// ErrUnavailable or ErrClosed.
 func (e *Engine) RecordGolden(
 	ctx context.Context,
 	name, version string,
 	reportAt float64,
 	inputs []GoldenInput,
-) ([]GoldenPicture, error) {
+) ([]GoldenRecord, error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {
 		return nil, err
 	}
-	e.loading.Lock()
-	defer e.loading.Unlock()
-	l, err := unopened(m)
+	e.loadMu.Lock()
+	defer e.loadMu.Unlock()
+	l, err := newLoadedModel(m)
 	if err != nil {
 		return nil, err
 	}
 	if l.session, err = e.openGraph(ctx, m, models.DefaultVariant, false); err != nil {
 		return nil, err
 	}
-	out := make([]GoldenPicture, len(inputs))
+	out := make([]GoldenRecord, len(inputs))
 	prepared, err := e.goldenTensors(l.session, l.specs, inputs)
-	for at, size := 0, l.session.BatchSizes()[0]; err == nil && at < len(prepared); at += size {
-		err = e.goldenRun(ctx, l, prepared, size, at, func(picture int, a decode.Answer) {
-			out[picture] = recorded(a, reportAt)
+	size := l.session.BatchSizes()[0]
+	for at := 0; err == nil && at < len(prepared); at += size {
+		err = e.runGoldenBatch(ctx, l, prepared, size, at, func(index int, a decode.Answer) {
+			out[index] = toGoldenRecord(a, reportAt)
 		})
 	}
 	return out, errors.Join(err, l.session.Close())
 }
 
-// recorded writes an answer as a golden set does: scores to a ten thousandth, boxes to a hundredth of a px.
-func recorded(a decode.Answer, reportAt float64) GoldenPicture {
-	out := GoldenPicture{Expect: []models.GoldenCandidate{}}
+// toGoldenRecord rounds an answer for a manifest: scores to 0.0001 and boxes to 0.01 px.
+func toGoldenRecord(a decode.Answer, reportAt float64) GoldenRecord {
+	out := GoldenRecord{Expect: []models.GoldenCandidate{}}
 	for _, c := range a.Candidates {
 		if c.Score < reportAt {
 			continue
 		}
 		x := models.GoldenCandidate{Class: c.Class, Score: math.Max(math.Round(c.Score*1e4)/1e4, reportAt)}
-		for _, v := range sides(c.Box) {
+		for _, v := range boxCoordinates(c.Box) {
 			x.Box = append(x.Box, math.Round(v*100)/100)
 		}
 		if c.Mask != nil {
@@ -561,12 +573,12 @@ func recorded(a decode.Answer, reportAt float64) GoldenPicture {
 		out.Expect = append(out.Expect, x)
 	}
 	if h := a.Heatmap; h != nil {
-		out.Heatmap, out.Low, out.High = drawHeatmap(h)
+		out.Heatmap, out.Low, out.High = quantizeHeatmap(h)
 	}
 	return out
 }
 
-func drawHeatmap(h *decode.Map) (data []byte, low, high float64) {
+func quantizeHeatmap(h *decode.Map) (data []byte, low, high float64) {
 	low = math.Inf(1)
 	high = math.Inf(-1)
 	for _, v := range h.Values {
@@ -585,11 +597,11 @@ func drawHeatmap(h *decode.Map) (data []byte, low, high float64) {
 	return b.Bytes(), low, high
 }
 
-// GoldenFile is the name under which an image lies in a version's folder.
+// GoldenFile returns the path of a golden image within a version's folder.
 func GoldenFile(name string, data []byte) string {
-	ending := ".jpg"
+	ext := ".jpg"
 	if goldenFormat(data) == inspection.FormatPNG {
-		ending = ".png"
+		ext = ".png"
 	}
-	return path.Join("golden", name+ending)
+	return path.Join("golden", name+ext)
 }

@@ -23,9 +23,10 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// oracle is a device whose model finds one thing of score 0.9 in every image, but for the way to run that is off.
-type oracle struct {
-	off   func(size int, wide bool) bool
+// goldenRuntime is a fake Runtime whose model detects one spot with score 0.9, except in the modes and graphs that a
+// test makes wrong.
+type goldenRuntime struct {
+	off   func(size int, parallel bool) bool
 	wrong []string // graphs that are off in every way, or as in "int8 4" in batches of a size alone
 
 	mu           sync.Mutex
@@ -34,59 +35,64 @@ type oracle struct {
 	opened       []string // graphs, in the order of their opening
 }
 
-func (o *oracle) Open(_ context.Context, _ *models.Model, opening Opening) (Session, error) {
+func (o *goldenRuntime) Open(_ context.Context, _ *models.Model, opening OpenOptions) (Session, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.open++
 	o.opened = append(o.opened, opening.Variant)
-	return &oracleSession{o, opening.Variant}, nil
+	return &goldenSession{o, opening.Variant}, nil
 }
 
-type oracleSession struct {
-	*oracle
+type goldenSession struct {
+	*goldenRuntime
 	graph string
 }
 
-func (s *oracleSession) BatchSizes() []int   { return []int{1, 4} }
-func (s *oracleSession) Device() string      { return CPU }
-func (s *oracleSession) Fallbacks() []string { return nil }
+func (s *goldenSession) BatchSizes() []int   { return []int{1, 4} }
+func (s *goldenSession) Device() string      { return CPU }
+func (s *goldenSession) Fallbacks() []string { return nil }
 
-func (s *oracleSession) Close() error {
+func (s *goldenSession) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.open--
 	return nil
 }
 
-func (s *oracleSession) Lease(size int) (Batch, error) {
+func (s *goldenSession) Lease(size int) (Batch, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leased++
-	return &oracleBatch{oracle: s.oracle, graph: s.graph, size: size, input: make([]byte, size*8*8*4)}, nil
+	return &goldenBatch{
+		goldenRuntime: s.goldenRuntime,
+		graph:         s.graph,
+		size:          size,
+		input:         make([]byte, size*8*8*4),
+	}, nil
 }
 
-type oracleBatch struct {
-	*oracle
+type goldenBatch struct {
+	*goldenRuntime
 	graph string
 	size  int
 	input []byte
 }
 
-func (b *oracleBatch) Inputs() [][]byte                  { return [][]byte{b.input} }
-func (b *oracleBatch) Run() ([]decode.Output, error)     { return b.run(false) }
-func (b *oracleBatch) RunWide() ([]decode.Output, error) { return b.run(true) }
+func (b *goldenBatch) Inputs() [][]byte                      { return [][]byte{b.input} }
+func (b *goldenBatch) Run() ([]decode.Output, error)         { return b.run(false) }
+func (b *goldenBatch) RunParallel() ([]decode.Output, error) { return b.run(true) }
 
-func (b *oracleBatch) Release() {
+func (b *goldenBatch) Release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.leased--
 }
 
-func (b *oracleBatch) run(wide bool) ([]decode.Output, error) {
+func (b *goldenBatch) run(parallel bool) ([]decode.Output, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	way := map[int]string{1: "1", 4: "4"}[b.size]
-	if wide {
+	if parallel {
 		way += " wide"
 	}
 	b.ran[way]++
@@ -94,7 +100,7 @@ func (b *oracleBatch) run(wide bool) ([]decode.Output, error) {
 	boxes := decode.Output{Name: "b", Shape: []int64{int64(b.size), 1, 4}}
 	for at := range b.size {
 		score := float32(0.9)
-		if b.off != nil && b.off(b.size, wide) && at == b.size-1 { // the last sample alone
+		if b.off != nil && b.off(b.size, parallel) && at == b.size-1 { // the last sample alone
 			score = 0.8
 		}
 		if slices.Contains(b.wrong, b.graph) || slices.Contains(b.wrong, fmt.Sprint(b.graph, " ", b.size)) {
@@ -106,8 +112,8 @@ func (b *oracleBatch) run(wide bool) ([]decode.Output, error) {
 	return []decode.Output{scores, boxes}, nil
 }
 
-// oracleModels is a repository of a model with two golden images, and with further graphs.
-func oracleModels(t *testing.T, variants ...string) *models.Repository {
+// goldenModels is a repository of a model with two golden images, and with further graphs.
+func goldenModels(t *testing.T, variants ...string) *models.Repository {
 	t.Helper()
 	var picture bytes.Buffer
 	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 8))); err != nil {
@@ -143,9 +149,8 @@ golden:
 	return repo
 }
 
-// A version that gives other answers in any of the ways in which it would run does not become ready, and says by how
-// much.
-func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
+// A version that fails its golden set in any run mode does not become ready, and the error gives the deviation.
+func TestPrepareChecksGoldenSetInEveryMode(t *testing.T) {
 	r := &inspection.Recipe{
 		Name:     "r",
 		Digest:   "d",
@@ -156,21 +161,21 @@ func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name string
-		off  func(size int, wide bool) bool
+		off  func(size int, parallel bool) bool
 		want bool
 	}{
 		{"as expected", nil, true},
-		{"off in the smallest batch", func(size int, wide bool) bool { return size == 1 && !wide }, false},
-		{"off in the largest batch", func(size int, wide bool) bool { return size == 4 && !wide }, false},
-		{"off with all threads", func(size int, wide bool) bool { return size == 1 && wide }, false},
-		{"off with all threads in the largest batch", func(size int, wide bool) bool { return size == 4 && wide }, false},
+		{"off in the smallest batch", func(size int, parallel bool) bool { return size == 1 && !parallel }, false},
+		{"off in the largest batch", func(size int, parallel bool) bool { return size == 4 && !parallel }, false},
+		{"off with all threads", func(size int, parallel bool) bool { return size == 1 && parallel }, false},
+		{"off with all threads in the largest batch", func(size int, parallel bool) bool { return size == 4 && parallel }, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := &oracle{off: c.off, ran: map[string]int{}}
+			o := &goldenRuntime{off: c.off, ran: map[string]int{}}
 			e, err := New(
 				Config{Threads: 2},
 				o,
-				oracleModels(t),
+				goldenModels(t),
 				"n",
 				slog.New(slog.DiscardHandler),
 				prometheus.NewRegistry(),
@@ -217,10 +222,10 @@ func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 	}
 }
 
-// A model that is held for nobody is checked as one for a recipe is, and shared with the recipes that come for it.
-func TestAHeldVersionIsCheckedAndShared(t *testing.T) {
-	o := &oracle{ran: map[string]int{}}
-	e, err := New(Config{Threads: 1}, o, oracleModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+// Hold checks the golden set as Prepare does, and shares the session with recipes.
+func TestHoldChecksAndSharesModel(t *testing.T) {
+	o := &goldenRuntime{ran: map[string]int{}}
+	e, err := New(Config{Threads: 1}, o, goldenModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}

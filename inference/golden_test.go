@@ -18,9 +18,9 @@ func candidate(class string, score float64, box ...float64) inspection.Candidate
 	}
 }
 
-func TestAnAnswerIsHeldAgainstTheExpectedOne(t *testing.T) {
+func TestGoldenCompareCandidates(t *testing.T) {
 	set := models.Golden{ReportAt: 0.3, Tolerance: models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.9, Heatmap: 0.02}}
-	x := expectation{GoldenPicture: models.GoldenPicture{
+	x := goldenExpectation{GoldenPicture: models.GoldenPicture{
 		Image: "golden/a.png",
 		Expect: []models.GoldenCandidate{
 			{Class: "open", Score: 0.97, Box: []float64{10, 10, 20, 20}},
@@ -71,7 +71,7 @@ func TestAnAnswerIsHeldAgainstTheExpectedOne(t *testing.T) {
 	}
 }
 
-func TestMasksAndHeatmapsAreHeldAgainstTheExpectedOnes(t *testing.T) {
+func TestGoldenCompareMasksAndHeatmaps(t *testing.T) {
 	square := func(x int) *inspection.Mask {
 		bits := make([]bool, 100)
 		for i := range bits {
@@ -82,7 +82,7 @@ func TestMasksAndHeatmapsAreHeldAgainstTheExpectedOnes(t *testing.T) {
 	heat := image.NewGray(image.Rect(0, 0, 2, 1))
 	heat.Pix = []byte{0, 255}
 	set := models.Golden{ReportAt: 0.3, Tolerance: models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.8, Heatmap: 0.05}}
-	x := expectation{
+	x := goldenExpectation{
 		heatmap: heat,
 		GoldenPicture: models.GoldenPicture{
 			Image:   "a.png",
@@ -121,8 +121,8 @@ func TestMasksAndHeatmapsAreHeldAgainstTheExpectedOnes(t *testing.T) {
 	}
 }
 
-// What is recorded of an answer holds against that answer.
-func TestWhatIsRecordedIsExpected(t *testing.T) {
+// A recorded answer passes the comparison with itself.
+func TestGoldenRecordRoundTrip(t *testing.T) {
 	a := decode.Answer{
 		Candidates: []inspection.Candidate{
 			candidate("open", 0.912345, 10.123456, 10, 20, 20),
@@ -131,7 +131,7 @@ func TestWhatIsRecordedIsExpected(t *testing.T) {
 		},
 		Heatmap: &decode.Map{Width: 2, Height: 2, Values: []float32{-0.5, 0.1, 0.2, 7}},
 	}
-	p := recorded(a, 0.3)
+	p := toGoldenRecord(a, 0.3)
 	if len(p.Expect) != 2 || p.Expect[0].Score != 0.9123 || p.Expect[0].Box[0] != 10.12 || p.Expect[1].Score != 0.3 ||
 		p.Low != -0.5 ||
 		p.High != 7 {
@@ -141,7 +141,7 @@ func TestWhatIsRecordedIsExpected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := expectation{
+	x := goldenExpectation{
 		heatmap: heat,
 		GoldenPicture: models.GoldenPicture{
 			Image:   "a.png",

@@ -15,26 +15,26 @@ import (
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 )
 
-// sleeper is a device that takes its time and does nothing.
-type sleeper struct {
+// simulatedSession only sleeps for its device's latency.
+type simulatedSession struct {
 	device st.Device
 	kind   string
 }
 
-func (s *sleeper) BatchSizes() []int             { return s.device.Sizes }
-func (s *sleeper) Device() string                { return s.kind }
-func (s *sleeper) Fallbacks() []string           { return nil }
-func (s *sleeper) Close() error                  { return nil }
-func (s *sleeper) Lease(size int) (Batch, error) { return sleep{s, size}, nil }
+func (s *simulatedSession) BatchSizes() []int             { return s.device.Sizes }
+func (s *simulatedSession) Device() string                { return s.kind }
+func (s *simulatedSession) Fallbacks() []string           { return nil }
+func (s *simulatedSession) Close() error                  { return nil }
+func (s *simulatedSession) Lease(size int) (Batch, error) { return simulatedBatch{s, size}, nil }
 
-type sleep struct {
-	*sleeper
+type simulatedBatch struct {
+	*simulatedSession
 	size int
 }
 
-func (sleep) Inputs() [][]byte { return nil }
-func (sleep) Release()         {}
-func (s sleep) Run() ([]decode.Output, error) {
+func (simulatedBatch) Inputs() [][]byte { return nil }
+func (simulatedBatch) Release()         {}
+func (s simulatedBatch) Run() ([]decode.Output, error) {
 	time.Sleep(s.device.Takes(s.size))
 	return nil, nil
 }
@@ -56,12 +56,12 @@ func curveOf(d st.Device) (c schedule.Curve) {
 func serve(t *testing.T, d st.Device, curve schedule.Curve, trace []st.Arrival) (res st.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		play(t, &sleeper{device: d, kind: d.Name}, d.Executors, curve, trace, res.Add)
+		play(t, &simulatedSession{device: d, kind: d.Name}, d.Executors, curve, trace, res.Add)
 	})
 	return res
 }
 
-// play is serve in a bubble, with any session; note is told of each arrival whether it was in time, one after another.
+// play is serve for any session, inside a synctest bubble. It calls note serially with each arrival's outcome.
 func play(
 	t *testing.T,
 	s Session,
@@ -72,9 +72,9 @@ func play(
 ) {
 	t.Helper()
 	b, err := startBatcher(BatcherConfig{Workers: workers, Queue: 1024})
-	quiet(t, err)
+	mustSucceed(t, err)
 	if curve != nil {
-		quiet(t, b.SetCurve(s, curve))
+		mustSucceed(t, b.SetCurve(s, curve))
 	}
 	start := time.Now()
 	var mu sync.Mutex
@@ -83,7 +83,7 @@ func play(
 		time.Sleep(a.At - time.Since(start))
 		callers.Go(func() {
 			due := start.Add(a.Due())
-			err := b.Do(context.Background(), s, Order{Deadline: due}, noTask{})
+			err := b.Do(context.Background(), s, TaskOptions{Deadline: due}, noTask{})
 			now := time.Now()
 			mu.Lock()
 			defer mu.Unlock()
@@ -97,11 +97,10 @@ func play(
 	b.Close()
 }
 
-// slower is by how many times everything here is slower than the devices that were measured, so that many simulated
-// seconds cost few events.
-const slower = 10
+// timeScale slows all devices down, so that many simulated seconds cost few events.
+const timeScale = 10
 
-const tight, deadline, loose = slower * 25 * ms, slower * 50 * ms, slower * 150 * ms
+const tight, deadline, loose = timeScale * 25 * ms, timeScale * 50 * ms, timeScale * 150 * ms
 
 // scenario is one device at one load, and what is asked of the batcher there.
 type scenario struct {
@@ -115,8 +114,8 @@ type scenario struct {
 }
 
 func scenarios() (all []scenario) {
-	cpu := st.CPU().Slowed(slower)
-	gpu := st.GPU().Slowed(slower)
+	cpu := st.CPU().Slowed(timeScale)
+	gpu := st.GPU().Slowed(timeScale)
 	const long, short = 850 * time.Second, 260 * time.Second
 	for _, p := range []struct{ load, cpu, gpu float64 }{
 		{0.8, 0.99, 0.99}, {0.9, 0.95, 0.99}, {1.0, 0.95, 0.93}, {1.25, 0.97, 0.97}, {1.5, 0.98, 0.97}, {2.0, 0.98, 0.98},
@@ -161,9 +160,8 @@ func (s scenario) trace() []st.Arrival {
 	return trace
 }
 
-// The same batcher that a node runs is held against the usual ways of serving, each with the batch limit that suits it
-// best on this very trace, and against what nothing can exceed. Time is virtual: the figures do not depend on the
-// machine.
+// The real batcher is compared with baseline policies, each at its best batch limit for the trace, and with the ideal.
+// Time is virtual, so the figures do not depend on the machine.
 func TestGoodputUnderDeadlines(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates hours of load")
@@ -174,8 +172,8 @@ func TestGoodputUnderDeadlines(t *testing.T) {
 		simulated += s.lasts
 		name := fmt.Sprintf("%s load %.2f bursts of %d", s.device.Name, s.load, s.burst)
 		ours := serve(t, s.device, curveOf(s.device), trace)
-		if ours.All != len(trace) {
-			t.Fatalf("%s: %d samples were answered, want %d", name, ours.All, len(trace))
+		if ours.Total != len(trace) {
+			t.Fatalf("%s: %d samples were answered, want %d", name, ours.Total, len(trace))
 		}
 		if s.mixed {
 			s.checkMixed(t, name, ours, trace)
@@ -190,13 +188,13 @@ func TestGoodputUnderDeadlines(t *testing.T) {
 }
 
 func (s scenario) checkUniform(t *testing.T, name string, ours st.Result, trace []st.Arrival) {
-	ideal := st.Ideal(s.load)
+	ideal := st.IdealGoodput(s.load)
 	share := func(r st.Result) float64 { return r.Goodput() / ideal }
-	fifo, _ := st.Best(s.device, st.FIFO, trace)
-	reject, _ := st.Best(s.device, st.FIFOReject, trace)
-	timeout, _ := st.Best(s.device, st.Timeout, trace)
-	edf, _ := st.Best(s.device, st.EDF, trace)
-	drop, _ := st.Best(s.device, st.EarlyDrop, trace)
+	fifo, _ := st.SimulateBest(s.device, st.FIFO, trace)
+	reject, _ := st.SimulateBest(s.device, st.FIFOReject, trace)
+	timeout, _ := st.SimulateBest(s.device, st.Timeout, trace)
+	edf, _ := st.SimulateBest(s.device, st.EDF, trace)
+	drop, _ := st.SimulateBest(s.device, st.EarlyDrop, trace)
 	t.Logf(
 		"%-28s of ideal: ours %.3f | FIFO %.3f, reject %.3f, tuned timeout %.3f, naive EDF %.3f, EDF+drop %.3f | n %d",
 		name,
@@ -206,7 +204,7 @@ func (s scenario) checkUniform(t *testing.T, name string, ours st.Result, trace 
 		share(timeout),
 		share(edf),
 		share(drop),
-		ours.All,
+		ours.Total,
 	)
 	if share(ours) < s.floor {
 		t.Errorf("%s: got %.3f of the ideal goodput, want %.3f", name, share(ours), s.floor)
@@ -239,34 +237,43 @@ func (s scenario) checkMixed(t *testing.T, name string, ours st.Result, trace []
 		name   string
 		policy st.Policy
 	}{{"FIFO", st.FIFO}, {"reject", st.FIFOReject}, {"priorities", st.Priorities}, {"naive EDF", st.EDF}, {"EDF+drop", st.EarlyDrop}} {
-		r, _ := st.Best(s.device, p.policy, trace)
-		text += fmt.Sprintf(" %s %.3f (%.3f)", p.name, r.Goodput(), r.Tight())
+		r, _ := st.SimulateBest(s.device, p.policy, trace)
+		text += fmt.Sprintf(" %s %.3f (%.3f)", p.name, r.Goodput(), r.TightGoodput())
 		best = max(best, r.Goodput())
 	}
-	t.Logf("%-28s mixed, all (tight): ours %.3f (%.3f) |%s | n %d", name, ours.Goodput(), ours.Tight(), text, ours.All)
+	t.Logf(
+		"%-28s mixed, all (tight): ours %.3f (%.3f) |%s | n %d",
+		name,
+		ours.Goodput(),
+		ours.TightGoodput(),
+		text,
+		ours.Total,
+	)
 	if ours.Goodput() < s.floor*best {
 		t.Errorf("%s: got goodput %.3f, want %.2f of the best simulated, %.3f", name, ours.Goodput(), s.floor, best)
 	}
-	if ours.Tight() < s.tight {
-		t.Errorf("%s: got %.3f of the tight ones in time, want %.3f", name, ours.Tight(), s.tight)
+	if ours.TightGoodput() < s.tight {
+		t.Errorf("%s: got %.3f of the tight ones in time, want %.3f", name, ours.TightGoodput(), s.tight)
 	}
 }
 
-// varying is a device whose runs take longer and shorter than they should, as on a machine that has other guests.
-type varying struct {
-	*sleeper
+// noisySession has log-normally distributed run times, as on a shared machine.
+type noisySession struct {
+	*simulatedSession
 	mu  sync.Mutex
 	rng *rand.Rand
 }
 
-func (v *varying) Lease(size int) (Batch, error) { return vary{sleep{v.sleeper, size}, v}, nil }
-
-type vary struct {
-	sleep
-	of *varying
+func (v *noisySession) Lease(size int) (Batch, error) {
+	return noisyBatch{simulatedBatch{v.simulatedSession, size}, v}, nil
 }
 
-func (v vary) Run() ([]decode.Output, error) {
+type noisyBatch struct {
+	simulatedBatch
+	of *noisySession
+}
+
+func (v noisyBatch) Run() ([]decode.Output, error) {
 	const sigma = 0.25 // of the logarithm; the mean stays
 	v.of.mu.Lock()
 	factor := math.Exp(sigma*v.of.rng.NormFloat64() - sigma*sigma/2)
@@ -275,14 +282,14 @@ func (v vary) Run() ([]decode.Output, error) {
 	return nil, nil
 }
 
-// Where it cannot be foretold what a run takes, who has little time must still be tried while others can wait, and must
-// not be the first to be given up when somebody must be.
-func TestGoodputWhereRunsVary(t *testing.T) {
+// With unpredictable run times, tight deadlines must still run first while others have slack, and must not be the
+// first to be dropped.
+func TestGoodputWithNoisyRunTimes(t *testing.T) {
 	d := st.Device{
 		Name:      "varying",
 		Executors: 2,
 		Sizes:     []int{1},
-		Takes:     func(size int) time.Duration { return slower * 118 * ms / 10 * time.Duration(size) },
+		Takes:     func(size int) time.Duration { return timeScale * 118 * ms / 10 * time.Duration(size) },
 	}
 	curve := schedule.Curve{{Size: 1, Expected: d.Takes(1), P99: d.Takes(1) * 3 / 2}}
 	for _, c := range []struct{ load, all, tight float64 }{{0.7, 0.96, 0.88}, {0.9, 0.935, 0.79}, {1.1, 0.85, 0.68}, {1.5, 0.64, 0.57}} {
@@ -291,27 +298,30 @@ func TestGoodputWhereRunsVary(t *testing.T) {
 			rng,
 			st.Poisson(rng, c.load*d.Capacity(), 400*time.Second, 1, 0),
 			0.3,
-			slower*21*ms,
-			slower*146*ms,
+			timeScale*21*ms,
+			timeScale*146*ms,
 		)
 		var r st.Result
 		synctest.Test(t, func(t *testing.T) {
 			play(
 				t,
-				&varying{sleeper: &sleeper{device: d, kind: d.Name}, rng: rand.New(rand.NewPCG(1, 2))},
+				&noisySession{
+					simulatedSession: &simulatedSession{device: d, kind: d.Name},
+					rng:              rand.New(rand.NewPCG(1, 2)),
+				},
 				d.Executors,
 				curve,
 				trace,
 				r.Add,
 			)
 		})
-		t.Logf("load %.1f, all (tight): %.3f (%.3f) | n %d", c.load, r.Goodput(), r.Tight(), r.All)
-		if r.Goodput() < c.all || r.Tight() < c.tight {
+		t.Logf("load %.1f, all (tight): %.3f (%.3f) | n %d", c.load, r.Goodput(), r.TightGoodput(), r.Total)
+		if r.Goodput() < c.all || r.TightGoodput() < c.tight {
 			t.Errorf(
 				"load %.1f: got %.3f of all and %.3f of the tight ones in time, want %.3f and %.3f",
 				c.load,
 				r.Goodput(),
-				r.Tight(),
+				r.TightGoodput(),
 				c.all,
 				c.tight,
 			)
@@ -320,13 +330,13 @@ func TestGoodputWhereRunsVary(t *testing.T) {
 }
 
 // A node whose planner is not done yet, or that has none, learns run times from the runs.
-func TestGoodputWhileLearning(t *testing.T) {
-	for _, d := range []st.Device{st.CPU().Slowed(slower), st.GPU().Slowed(slower)} {
+func TestGoodputWithoutProfile(t *testing.T) {
+	for _, d := range []st.Device{st.CPU().Slowed(timeScale), st.GPU().Slowed(timeScale)} {
 		for _, load := range []float64{0.8, 1.25} {
 			s := scenario{device: d, load: load, burst: 1, lasts: 100 * time.Second}
 			r := serve(t, d, nil, s.trace())
-			t.Logf("%s load %.2f, nothing known: %.3f of ideal", d.Name, load, r.Goodput()/st.Ideal(load))
-			if got := r.Goodput() / st.Ideal(load); got < 0.9 {
+			t.Logf("%s load %.2f, nothing known: %.3f of ideal", d.Name, load, r.Goodput()/st.IdealGoodput(load))
+			if got := r.Goodput() / st.IdealGoodput(load); got < 0.9 {
 				t.Errorf("%s load %.2f: got %.3f of the ideal goodput, want 0.9", d.Name, load, got)
 			}
 		}

@@ -25,7 +25,7 @@ func BenchmarkIdleMode(b *testing.B) {
 	for _, callers := range []int{1, 2, 8} {
 		for _, measure := range []time.Duration{0, 3 * time.Second} {
 			e, err := inference.New(
-				inference.Config{Threads: 2, Queue: 64, Planning: inference.Planning{Measure: measure}},
+				inference.Config{Threads: 2, Queue: 64, Planning: inference.PlanningConfig{Budget: measure}},
 				rt,
 				repo,
 				"n",
@@ -35,7 +35,7 @@ func BenchmarkIdleMode(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			job := ready(b, e, pairRecipe(b))
+			job := prepareRecipe(b, e, pairRecipe(b))
 			b.Run(fmt.Sprintf("callers-%d/planned-%v", callers, measure > 0), func(b *testing.B) {
 				var mu sync.Mutex
 				var took []time.Duration
@@ -60,8 +60,8 @@ func BenchmarkIdleMode(b *testing.B) {
 				b.Logf(
 					"all threads on one frame: %v; runs by one thread %+v, by all %+v",
 					p.Plan.Choice.Idle != nil,
-					p.Reality.Narrow,
-					p.Reality.Wide,
+					p.Drift.SingleThread,
+					p.Drift.Parallel,
 				)
 			}
 			if err := e.Close(); err != nil {

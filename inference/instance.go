@@ -10,59 +10,59 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// pair is what an instance is pinned by: the digests of a recipe and of a model.
-type pair struct{ recipe, model string }
+// instanceKey identifies an instance by the digests of its recipe and model.
+type instanceKey struct{ recipe, model string }
 
-// instance is a recipe made ready on its model. It is read-only but for its counts, which belong to Engine.mu.
+// instance is a recipe prepared on its model. It is immutable except for its counters, which Engine.mu guards.
 type instance struct {
-	key       pair
-	recipe    *inspection.Recipe
-	model     *loaded
-	templates map[string][]*imaging.Template // by reference key, one for each input of the model
-	compares  bool                           // a frame cannot be judged without a template
+	key           instanceKey
+	recipe        *inspection.Recipe
+	model         *loadedModel
+	templates     map[string][]*imaging.Template // by reference key, one for each input of the model
+	usesReference bool                           // a frame cannot be judged without a template
 
-	pins int // Prepare less Release
-	jobs int // frames under way
+	pins int // Prepare calls minus Release calls
+	jobs int // frames in flight
 }
 
-// loaded is a model on its device, shared by the instances of all recipes that name it.
-type loaded struct {
-	ref     inspection.ModelRef
-	session Session
-	graph   string // by its name in the manifest
-	decoder decode.Decoder
-	specs   []imaging.Spec
-	onePer  float64 // overlap from which candidates of different classes are one thing; 0: never
-	skips   *skips  // shared by all of its graphs
-	madeFor models.MadeFor
-	refused []plan.Refusal // graphs that are not used
-	users   int            // instances; belongs to Engine.mu
+// loadedModel is a model on its device, shared by all instances that use it.
+type loadedModel struct {
+	ref         inspection.ModelRef
+	session     Session
+	graph       string // variant name
+	decoder     decode.Decoder
+	specs       []imaging.Spec
+	agnosticIoU float64          // IoU threshold of class-agnostic non-maximum suppression; 0 disables it
+	aliasing    *aliasingMonitor // shared by all of its graphs
+	madeFor     models.MadeFor
+	rejected    []plan.RejectedVariant // variants that must not run here
+	refs        int                    // guarded by Engine.mu
 
-	lighting models.Lighting
-	lamps    lightingMonitor
+	lighting        models.Lighting
+	lightingMonitor lightingMonitor
 }
 
-// on is the model on a graph's session.
-func (l *loaded) on(graph string, s Session) *loaded {
-	return &loaded{
-		ref:     l.ref,
-		session: s,
-		graph:   graph,
-		decoder: l.decoder,
-		specs:   l.specs,
-		onePer:  l.onePer,
-		skips:   l.skips,
+// withSession returns a copy of the model that uses another variant's session.
+func (l *loadedModel) withSession(graph string, s Session) *loadedModel {
+	return &loadedModel{
+		ref:         l.ref,
+		session:     s,
+		graph:       graph,
+		decoder:     l.decoder,
+		specs:       l.specs,
+		agnosticIoU: l.agnosticIoU,
+		aliasing:    l.aliasing,
 	}
 }
 
-// enter finds the instance for a job and counts the job in.
-func (e *Engine) enter(r *inspection.Recipe, m inspection.ModelRef) (*instance, error) {
+// acquireInstance finds a job's instance and counts the job as in flight.
+func (e *Engine) acquireInstance(r *inspection.Recipe, m inspection.ModelRef) (*instance, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
 		return nil, fmt.Errorf("engine: %w", inspection.ErrClosed)
 	}
-	in := e.instances[pair{r.Digest, m.Digest}]
+	in := e.instances[instanceKey{r.Digest, m.Digest}]
 	if in == nil || in.pins == 0 {
 		return nil, fmt.Errorf(
 			"%w: recipe %s (%.12s…) with model %s@%s (%.12s…) was not prepared on this node",
@@ -78,12 +78,12 @@ func (e *Engine) enter(r *inspection.Recipe, m inspection.ModelRef) (*instance, 
 	return in, nil
 }
 
-// Prepared returns the recipe and the model that are ready here under two digests, however another node numbers them.
-// The error wraps inspection.ErrNotReady.
+// Prepared looks up a prepared recipe and model by their digests, which are the same on all nodes. The error wraps
+// inspection.ErrNotReady.
 func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	in := e.instances[pair{recipe, model}]
+	in := e.instances[instanceKey{recipe, model}]
 	if in == nil || in.pins == 0 {
 		return nil, inspection.ModelRef{}, fmt.Errorf(
 			"%w: the recipe %.12s… with the model %.12s… was not prepared on this node",
@@ -95,19 +95,19 @@ func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 	return in.recipe, in.model.ref, nil
 }
 
-// leave counts a job out.
-func (e *Engine) leave(in *instance) {
+// releaseInstance ends a job, and frees its instance if that is now unused.
+func (e *Engine) releaseInstance(in *instance) {
 	e.mu.Lock()
 	in.jobs--
-	idle := e.takeIdle(in)
+	idle := e.removeIfUnused(in)
 	e.mu.Unlock()
 	if idle {
 		e.freeLogged(in)
 	}
 }
 
-// takeIdle removes an instance that nobody needs any more and reports whether it did. Engine.mu is held.
-func (e *Engine) takeIdle(in *instance) bool {
+// removeIfUnused removes an instance without pins and jobs, and reports whether it did. Engine.mu must be held.
+func (e *Engine) removeIfUnused(in *instance) bool {
 	if in.pins > 0 || in.jobs > 0 || e.instances[in.key] != in {
 		return false
 	}
@@ -115,17 +115,17 @@ func (e *Engine) takeIdle(in *instance) bool {
 	return true
 }
 
-// free frees an instance that was taken out of the map, and its model with it when it was the last.
-func (e *Engine) free(in *instance) error {
+// freeInstance frees a removed instance and releases its model.
+func (e *Engine) freeInstance(in *instance) error {
 	closeTemplates(in.templates)
-	return e.drop(in.model)
+	return e.releaseModel(in.model)
 }
 
-// drop takes back one use of a model, and unloads it with the last.
-func (e *Engine) drop(l *loaded) error {
+// releaseModel drops one reference to a model, and unloads it with the last.
+func (e *Engine) releaseModel(l *loadedModel) error {
 	e.mu.Lock()
-	l.users--
-	last := l.users == 0
+	l.refs--
+	last := l.refs == 0
 	if last {
 		delete(e.loaded, l.ref.Digest)
 		delete(e.states, l.ref.Digest)
@@ -142,17 +142,17 @@ func (e *Engine) drop(l *loaded) error {
 }
 
 // closeSession frees a model's session, and forgets what was measured of it.
-func (e *Engine) closeSession(l *loaded) error {
-	e.batcher.Forget(l.session)
+func (e *Engine) closeSession(l *loadedModel) error {
+	e.batcher.Unregister(l.session)
 	if err := l.session.Close(); err != nil {
 		return fmt.Errorf("unload model %s@%s: %w", l.ref.Name, l.ref.Version, err)
 	}
-	e.forgetPlan(l.ref)
+	e.deleteDriftMetric(l.ref)
 	return nil
 }
 
 func (e *Engine) freeLogged(in *instance) {
-	if err := e.free(in); err != nil {
+	if err := e.freeInstance(in); err != nil {
 		e.log.Error("free recipe", "recipe", in.recipe.Name, "error", err)
 	}
 }

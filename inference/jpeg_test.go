@@ -16,7 +16,7 @@ import (
 )
 
 // The camera was mounted on its side and says so in each file. Two of three have what USB cameras put before a marker.
-func TestEngineJudgesJPEGsAsPeopleSeeThem(t *testing.T) {
+func TestEngineAppliesEXIFOrientation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -33,7 +33,7 @@ func TestEngineJudgesJPEGsAsPeopleSeeThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = e.Close() })
-	job := ready(t, e, pairRecipe(t))
+	job := prepareRecipe(t, e, pairRecipe(t))
 	upright := board(true)
 	stored := image.NewGray(upright.Rect)
 	for y := range upright.Rect.Dy() {
@@ -57,7 +57,7 @@ func TestEngineJudgesJPEGsAsPeopleSeeThem(t *testing.T) {
 			t.Fatalf("frame %d: got %s (%s), %v; want FAIL", i, got.Verdict, got.Detail, err)
 		}
 		if b := got.Called()[0].Box; b.X1 > 215 || b.X2 < 190 || b.Y1 > 245 || b.Y2 < 220 {
-			t.Errorf("frame %d: the defect lies at %+v, want around (202, 232)", i, b)
+			t.Errorf("frame %d: the defect is at %+v, want around (202, 232)", i, b)
 		}
 	}
 	families, err := reg.Gather()

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestLightingWarningsComeAndGo(t *testing.T) {
+func TestLightingMonitorWarnsAndRecovers(t *testing.T) {
 	var m lightingMonitor
 	now := time.Now()
 	for _, step := range []struct {

@@ -18,8 +18,8 @@ func (e *Engine) Load() inspection.Load {
 	}
 	e.mu.Unlock()
 	l.Waiting = e.batcher.depth()
-	for _, s := range sessions { // all share the threads: they differ in how they batch
-		l.Wait = max(l.Wait, e.batcher.Forecast(s, Order{}, schedule.Pledge[Session]{}).Wait)
+	for _, s := range sessions { // the sessions share the threads but batch differently
+		l.Wait = max(l.Wait, e.batcher.Forecast(s, TaskOptions{}, schedule.Reservation[Session]{}).Wait)
 	}
 	return l
 }

@@ -11,13 +11,13 @@ import (
 )
 
 // The other nodes are told what waits here, and for how long a further frame would. Time is virtual.
-func TestLoadSaysWhatWaits(t *testing.T) {
+func TestLoadReportsQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, job := tiledEngine(t, &spots{takes: 10 * ms}, 2)
+		e, job := tiledEngine(t, &spotRuntime{takes: 10 * ms}, 2)
 		one := func() inspection.Job { return job(grey(32, 32, image.Rectangle{}, 0, nil)) }
 		for range 3 {
 			_, err := e.Inspect(context.Background(), one())
-			quiet(t, err)
+			mustSucceed(t, err)
 		}
 		if got, want := e.Load(), (inspection.Load{Threads: 2}); got != want {
 			t.Errorf("without work: got %+v, want %+v", got, want)
@@ -26,7 +26,7 @@ func TestLoadSaysWhatWaits(t *testing.T) {
 		for range 12 {
 			all.Go(func() {
 				_, err := e.Inspect(context.Background(), one())
-				quiet(t, err)
+				mustSucceed(t, err)
 			})
 		}
 		synctest.Wait()
@@ -38,6 +38,6 @@ func TestLoadSaysWhatWaits(t *testing.T) {
 		if got := e.Load(); got.InFlight != 0 || got.Wait != 0 {
 			t.Errorf("afterwards: got %+v", got)
 		}
-		quiet(t, e.Close())
+		mustSucceed(t, e.Close())
 	})
 }

@@ -15,27 +15,26 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Planning says how models are measured, see package plan.
-type Planning struct {
-	// Measure is how long a model without a plan may be measured when it is loaded. 0: it is not measured; its first
-	// graph runs, by one thread a frame.
-	Measure time.Duration
-	// Dir is where plans are kept. Empty: nowhere.
+// PlanningConfig configures model profiling; see package plan.
+type PlanningConfig struct {
+	// Budget is the time for profiling a model that has no cached plan. With 0, the first graph runs with one thread
+	// per frame.
+	Budget time.Duration
+	// Dir is the plan cache. Empty disables caching.
 	Dir string
-	// Library names what runs models, with its version: plans are kept for it.
+	// Library is the runtime's name and version, part of the cache key.
 	Library string
 }
 
-// warmPatience is how long a warm-up waits for its turn. Then it takes a thread beyond, as loading does: a node that is
-// busy for good must still be able to bring a new model into force.
-const warmPatience = 2 * time.Second
+// warmUpWaitTimeout is how long a warm-up run waits for a worker. After that it runs outside the pool, so that a
+// permanently busy node can still activate a model.
+const warmUpWaitTimeout = 2 * time.Second
 
-// openPlanned opens a model as its plan says, and measures it where there is none and Planning asks for it. What it
-// opens gives the answers of the golden set; the error wraps inspection.ErrGolden where no graph does. That measuring
-// fails does not fail a model.
-func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loaded) error {
-	if e.planning.Measure == 0 {
-		return e.openFirst(ctx, m, l)
+// openPlanned opens a model with its cached plan, or profiles it first if that is enabled. The opened graph passes the
+// golden set; if none does, the error wraps inspection.ErrGolden. If profiling fails, the first valid graph runs.
+func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loadedModel) error {
+	if e.planning.Budget == 0 {
+		return e.openFirstValid(ctx, m, l)
 	}
 	log := e.log.With("model", m.Ref.Name, "version", m.Ref.Version)
 	device, err := e.deviceOf(ctx, m)
@@ -43,7 +42,7 @@ func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loaded) er
 		return err
 	}
 	if p, ok := e.planner.Lookup(e.planKey(m, device)); ok {
-		err := e.openBy(ctx, m, l, p)
+		err := e.openWithPlan(ctx, m, l, p)
 		if !errors.Is(err, inspection.ErrGolden) {
 			return err
 		}
@@ -53,23 +52,24 @@ func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loaded) er
 			err,
 		)
 	}
-	p, err := e.measure(ctx, m, l, device)
+	p, err := e.profileVariants(ctx, m, l, device)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, inspection.ErrGolden):
 		return err
 	case err != nil:
-		log.Warn("model is not measured; its first graph runs, by one thread a frame", "error", err)
-		return e.openFirst(ctx, m, l)
+		log.Warn("model is not profiled; its first graph runs with one thread per frame", "error", err)
+		return e.openFirstValid(ctx, m, l)
 	}
-	if err := e.openBy(ctx, m, l, p); !errors.Is(err, inspection.ErrGolden) {
+	if err := e.openWithPlan(ctx, m, l, p); !errors.Is(err, inspection.ErrGolden) {
 		return err
 	}
-	return e.openFirst(ctx, m, l) // wrong in the largest batch alone, which is not asked about before measuring
+	return e.openFirstValid(ctx, m, l) // it failed in the largest batch, which is only checked after profiling
 }
 
-// deviceOf says what runs a model here. Where the manifest prefers another device than the CPU, only opening it tells.
+// deviceOf returns the device that a model runs on here. For providers other than the CPU it must open the model to
+// find out.
 func (e *Engine) deviceOf(ctx context.Context, m *models.Model) (string, error) {
 	if m.Manifest.Providers[0].Name == models.ProviderCPU {
 		return CPU, nil
@@ -81,27 +81,27 @@ func (e *Engine) deviceOf(ctx context.Context, m *models.Model) (string, error) 
 	return s.Device(), s.Close()
 }
 
-// openBy opens a model as its plan says.
-func (e *Engine) openBy(ctx context.Context, m *models.Model, l *loaded, p plan.Plan) error {
-	s, err := e.openGood(ctx, m, l, p.Choice.Throughput.Variant, p.Choice.Idle != nil, true)
+// openWithPlan opens a model as its plan says.
+func (e *Engine) openWithPlan(ctx context.Context, m *models.Model, l *loadedModel, p plan.Plan) error {
+	s, err := e.openVerified(ctx, m, l, p.Choice.Throughput.Variant, p.Choice.Idle != nil, true)
 	if err != nil {
 		return err
 	}
-	l.session = e.watched(m, p, s)
+	l.session = e.withDriftMonitor(m, p, s)
 	l.graph = p.Choice.Throughput.Variant
-	l.refused = p.Refused
+	l.rejected = p.Refused
 	return nil
 }
 
-// openFirst opens the first graph of the manifest that gives the golden answers, to run by one thread a frame.
-func (e *Engine) openFirst(ctx context.Context, m *models.Model, l *loaded) error {
-	var refused refusals
+// openFirstValid opens the first variant that passes the golden set, without intra-op parallelism.
+func (e *Engine) openFirstValid(ctx context.Context, m *models.Model, l *loadedModel) error {
+	var refused variantRejections
 	for _, variant := range m.Manifest.VariantNames() {
-		s, err := e.openGood(ctx, m, l, variant, false, true)
+		s, err := e.openVerified(ctx, m, l, variant, false, true)
 		if err == nil {
 			l.session = s
 			l.graph = variant
-			l.refused = refused.list
+			l.rejected = refused.list
 			return nil
 		}
 		if !refused.add(variant, err) {
@@ -111,42 +111,42 @@ func (e *Engine) openFirst(ctx context.Context, m *models.Model, l *loaded) erro
 	return refused.err
 }
 
-// openGood opens a graph and holds it against the golden set, in the largest batch too if full. Nothing stays open
-// where that fails.
-func (e *Engine) openGood(
+// openVerified opens a variant and checks its golden set, in the largest batch too if full. It closes the session on
+// failure.
+func (e *Engine) openVerified(
 	ctx context.Context,
 	m *models.Model,
-	l *loaded,
+	l *loadedModel,
 	variant string,
-	wide, full bool,
+	parallel, full bool,
 ) (Session, error) {
-	s, err := e.openGraph(ctx, m, variant, wide)
+	s, err := e.openGraph(ctx, m, variant, parallel)
 	if err != nil {
 		return nil, err
 	}
-	e.step(m, "it is asked about images whose answers are known")
-	if err := e.checkGolden(ctx, m, l.on(variant, s), full); err != nil {
+	e.setLoadStep(m, "its golden set is being checked")
+	if err := e.checkGolden(ctx, m, l.withSession(variant, s), full); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-// refusals are the graphs of a model that do not give its golden answers here, or cannot give scores.
-type refusals struct {
-	list []plan.Refusal
+// variantRejections collects the variants that fail the golden set or whose scores are too coarsely quantized.
+type variantRejections struct {
+	list []plan.RejectedVariant
 	err  error // of all of them
 }
 
-// add reports whether err is such a refusal.
-func (r *refusals) add(variant string, err error) bool {
-	var wrong *wrongAnswers
+// add records err if it is such a rejection, and reports whether it is.
+func (r *variantRejections) add(variant string, err error) bool {
+	var wrong *goldenMismatchError
 	var coarse *models.ScoreStepError
 	switch {
 	case errors.As(err, &wrong):
-		reason := "its answers are not those of the golden set: " + wrong.first()
-		r.list = append(r.list, plan.Refusal{Variant: variant, Reason: reason})
+		reason := "its answers are not those of the golden set: " + wrong.summary()
+		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: reason})
 	case errors.As(err, &coarse):
-		r.list = append(r.list, plan.Refusal{Variant: variant, Reason: coarse.Error()})
+		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: coarse.Error()})
 	default:
 		return false
 	}
@@ -154,75 +154,81 @@ func (r *refusals) add(variant string, err error) bool {
 	return true
 }
 
-func (e *Engine) watched(m *models.Model, p plan.Plan, s Session) Session {
+func (e *Engine) withDriftMonitor(m *models.Model, p plan.Plan, s Session) Session {
 	log := e.log.With("model", m.Ref.Name, "version", m.Ref.Version)
 	c := p.Choice
 	log.Info(
-		"model runs as it was measured",
+		"model runs with its profiled settings",
 		"graph",
 		c.Throughput.Variant,
-		"threads_a_frame",
+		"threads_per_frame",
 		1,
 		"batch",
 		c.Throughput.Batch,
 		"per_second",
 		c.Throughput.Rate(),
-		"all_threads_on_one_frame",
+		"intra_op_when_idle",
 		c.Idle != nil,
 		"cached",
 		p.Cached,
 		"measured",
 		p.Measured,
 	)
-	out := &planned{
+	out := &monitoredSession{
 		Session: s,
 		plan:    p,
-		watch:   plan.NewWatch(p, log, e.metrics.drift.WithLabelValues(m.Ref.Name, m.Ref.Version)),
+		monitor: plan.NewDriftMonitor(p, log, e.metrics.drift.WithLabelValues(m.Ref.Name, m.Ref.Version)),
 	}
-	if err := out.teach(e.batcher); err != nil {
-		log.Warn("the scheduler learns run times by itself; what was measured is of no use to it", "error", err)
+	if err := out.seedScheduler(e.batcher); err != nil {
+		log.Warn("the scheduler cannot use the profile and learns run times from frames", "error", err)
 	}
 	return out
 }
 
-// openGraph opens a graph, wide for runs by all threads too.
-func (e *Engine) openGraph(ctx context.Context, m *models.Model, variant string, wide bool) (Session, error) {
-	o := Opening{
-		Variant: variant,
-		Leases:  len(e.threads),
-		Warm:    e.warmInTurn,
+// openGraph opens a variant, with support for intra-op parallelism if parallel.
+func (e *Engine) openGraph(ctx context.Context, m *models.Model, variant string, parallel bool) (Session, error) {
+	o := OpenOptions{
+		Variant:   variant,
+		MaxLeases: len(e.workerStates),
+		Warm:      e.runWarmUp,
 	}
-	if wide {
-		o.Wide = len(e.threads)
+	if parallel {
+		o.IntraOpThreads = len(e.workerStates)
 	}
 	return e.runtime.Open(ctx, m, o)
 }
 
-// warmInTurn makes a warm-up run when no frame needs the thread.
-func (e *Engine) warmInTurn(ctx context.Context, threads int, run func() error) error {
-	patient, cancel := context.WithTimeout(ctx, warmPatience)
+// runWarmUp runs a warm-up as a background task, or outside the pool if no worker becomes free.
+func (e *Engine) runWarmUp(ctx context.Context, threads int, run func() error) error {
+	waitCtx, cancel := context.WithTimeout(ctx, warmUpWaitTimeout)
 	defer cancel()
 	begun := false
-	err := e.batcher.Background(patient, threads > 1, func() error {
+	err := e.batcher.RunBackground(waitCtx, threads > 1, func() error {
 		begun = true
 		return run()
 	})
-	if begun || ctx.Err() != nil || !errors.Is(err, plan.ErrBusy) && !errors.Is(err, context.DeadlineExceeded) {
+	noFreeWorker := errors.Is(err, plan.ErrBusy) || errors.Is(err, context.DeadlineExceeded)
+	if begun || ctx.Err() != nil || !noFreeWorker {
 		return err
 	}
 	return run()
 }
 
-// measure measures those graphs of a model that give its golden answers here, and chooses. It leaves nothing open. The
-// error wraps inspection.ErrGolden where there is no such graph.
-func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device string) (plan.Plan, error) {
+// profileVariants profiles the variants that pass the golden set and returns the plan. It closes all sessions that it
+// opens. If no variant passes, the error wraps inspection.ErrGolden.
+func (e *Engine) profileVariants(
+	ctx context.Context,
+	m *models.Model,
+	l *loadedModel,
+	device string,
+) (plan.Plan, error) {
 	cpu := device == CPU
-	space := plan.Space{
-		Cores:   len(e.threads),
+	space := plan.SearchSpace{
+		Cores:   len(e.workerStates),
 		Batches: m.Manifest.BatchSizes,
 		CPU:     cpu,
 	}
-	x := bench{batcher: e.batcher, graphs: map[string]Session{}}
+	x := profileRunner{batcher: e.batcher, graphs: map[string]Session{}}
 	defer func() {
 		for _, s := range x.graphs {
 			if err := s.Close(); err != nil {
@@ -238,9 +244,9 @@ func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device
 			}
 		}
 	}()
-	var refused refusals
+	var refused variantRejections
 	for _, variant := range m.Manifest.VariantNames() {
-		s, err := e.openGood(ctx, m, l, variant, cpu, false)
+		s, err := e.openVerified(ctx, m, l, variant, cpu, false)
 		if refused.add(variant, err) {
 			continue
 		}
@@ -258,7 +264,7 @@ func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device
 				device,
 			)
 		}
-		space.Batches = common(space.Batches, s.BatchSizes())
+		space.Batches = intersectSizes(space.Batches, s.BatchSizes())
 	}
 	space.Refused = refused.list
 	if len(space.Variants) == 0 {
@@ -271,16 +277,16 @@ func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device
 		)
 	}
 	var err error
-	if x.picture, err = e.measuredOn(m, l, x.graphs[space.Variants[0]]); err != nil {
+	if x.input, err = e.profilingInput(m, l, x.graphs[space.Variants[0]]); err != nil {
 		return plan.Plan{}, err
 	}
-	e.step(m, "it is measured once, to run in the way that is fastest on this machine")
+	e.setLoadStep(m, "it is being profiled once, to find its fastest settings on this machine")
 	return e.planner.Measure(ctx, e.planKey(m, device), space, x)
 }
 
-// measuredOn returns the image that a model is measured on: the first of its golden set, empty where it has none.
-func (e *Engine) measuredOn(m *models.Model, l *loaded, s Session) ([]goldenTensor, error) {
-	_, inputs, err := goldenSet(m)
+// profilingInput returns the first golden image, or nothing if the model has no golden set.
+func (e *Engine) profilingInput(m *models.Model, l *loadedModel, s Session) ([]goldenTensor, error) {
+	_, inputs, err := readGoldenSet(m)
 	if err != nil || len(inputs) == 0 {
 		return nil, err
 	}
@@ -292,8 +298,8 @@ func (e *Engine) measuredOn(m *models.Model, l *loaded, s Session) ([]goldenTens
 	return out, nil
 }
 
-// common returns the batch sizes that are in both; a graph may take fewer than its manifest asks for.
-func common(a, b []int) []int {
+// intersectSizes returns the batch sizes in both lists. A graph may support fewer than its manifest lists.
+func intersectSizes(a, b []int) []int {
 	var out []int
 	for _, n := range a {
 		if slices.Contains(b, n) {
@@ -309,12 +315,12 @@ func (e *Engine) planKey(m *models.Model, device string) plan.Key {
 		Device:  device,
 		CPU:     plan.CPUName(),
 		Cores:   runtime.NumCPU(),
-		Threads: len(e.threads),
+		Threads: len(e.workerStates),
 		Library: e.planning.Library,
 	}
 }
 
-// forgetPlan takes a model that is unloaded out of the metrics.
-func (e *Engine) forgetPlan(ref inspection.ModelRef) {
+// deleteDriftMetric takes a model that is unloaded out of the metrics.
+func (e *Engine) deleteDriftMetric(ref inspection.ModelRef) {
 	e.metrics.drift.Delete(prometheus.Labels{"model": ref.Name, "version": ref.Version})
 }

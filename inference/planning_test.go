@@ -25,10 +25,10 @@ import (
 // counting counts what an engine opens.
 type counting struct {
 	inference.Runtime
-	opened []inference.Opening
+	opened []inference.OpenOptions
 }
 
-func (c *counting) Open(ctx context.Context, m *models.Model, o inference.Opening) (inference.Session, error) {
+func (c *counting) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
 	c.opened = append(c.opened, o)
 	return c.Runtime.Open(ctx, m, o)
 }
@@ -38,7 +38,7 @@ func planningEngine(t *testing.T, rt inference.Runtime, repo *models.Repository,
 	e, err := inference.New(inference.Config{
 		Threads:  2,
 		Queue:    64,
-		Planning: inference.Planning{Measure: 5 * time.Minute, Dir: dir, Library: "test 1"},
+		Planning: inference.PlanningConfig{Budget: 5 * time.Minute, Dir: dir, Library: "test 1"},
 	}, rt, repo, "node-a", slog.New(slog.NewTextHandler(t.Output(), nil)), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "plans")
 	rt := &counting{Runtime: newORT(t)}
 	e := planningEngine(t, rt, shippedModels(t), dir)
-	judge := ready(t, e, pairRecipe(t))
+	judge := prepareRecipe(t, e, pairRecipe(t))
 	for seq := range uint64(4) {
 		if _, err := e.Inspect(t.Context(), judge(jobOf(seq+1, asJPEG(t, board(true))))); err != nil {
 			t.Fatal(err)
@@ -69,13 +69,13 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 	if len(p.Plan.Surface) == 0 || p.Plan.Key.Device != inference.CPU || p.Plan.Key.Library != "test 1" ||
 		p.Plan.Cached ||
 		!p.Loaded ||
-		p.Waits {
+		p.NeedsReload {
 		t.Errorf("got %+v, want a plan that was measured now, on the CPU, and runs", p)
 	}
-	if n := p.Reality.Narrow.Runs + p.Reality.Wide.Runs; n != 4 {
+	if n := p.Drift.SingleThread.Runs + p.Drift.Parallel.Runs; n != 4 {
 		t.Errorf("the watch saw %d runs, want the 4 frames", n)
 	}
-	if p.Plan.Choice.Idle == nil && p.Reality.Wide.Runs > 0 {
+	if p.Plan.Choice.Idle == nil && p.Drift.Parallel.Runs > 0 {
 		t.Error("frames were run by all threads, though that is not planned")
 	}
 	for _, q := range p.Plan.Surface {
@@ -98,9 +98,9 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 	}
 
 	rt.opened = nil
-	again := planningEngine(t, rt, shippedModels(t), dir)
-	ready(t, again, pairRecipe(t))
-	q, err := again.Profile(t.Context(), "pcb-pair", "", false)
+	remeasure := planningEngine(t, rt, shippedModels(t), dir)
+	prepareRecipe(t, remeasure, pairRecipe(t))
+	q, err := remeasure.Profile(t.Context(), "pcb-pair", "", false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,10 +112,10 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 			p.Plan.Measured,
 		)
 	}
-	if len(rt.opened) != 1 || (rt.opened[0].Wide == 2) != (p.Plan.Choice.Idle != nil) {
+	if len(rt.opened) != 1 || (rt.opened[0].IntraOpThreads == 2) != (p.Plan.Choice.Idle != nil) {
 		t.Errorf("the second start opened %+v, want the model once, as chosen: %+v", rt.opened, p.Plan.Choice)
 	}
-	fresh, err := again.Profile(t.Context(), "pcb-pair", "1", true)
+	fresh, err := remeasure.Profile(t.Context(), "pcb-pair", "1", true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ type looking struct {
 	blank, drawn atomic.Int64
 }
 
-func (l *looking) Open(ctx context.Context, m *models.Model, o inference.Opening) (inference.Session, error) {
+func (l *looking) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
 	s, err := l.Runtime.Open(ctx, m, o)
 	return lookingSession{s, l}, err
 }
@@ -142,11 +142,11 @@ type lookingSession struct {
 
 func (s lookingSession) Lease(size int) (inference.Batch, error) {
 	b, err := s.Session.Lease(size)
-	return lookingBatch{b.(inference.WideBatch), s.look}, err
+	return lookingBatch{b.(inference.ParallelBatch), s.look}, err
 }
 
 type lookingBatch struct {
-	inference.WideBatch
+	inference.ParallelBatch
 	look *looking
 }
 
@@ -160,12 +160,12 @@ func (b lookingBatch) see() {
 
 func (b lookingBatch) Run() ([]decode.Output, error) {
 	b.see()
-	return b.WideBatch.Run()
+	return b.ParallelBatch.Run()
 }
 
-func (b lookingBatch) RunWide() ([]decode.Output, error) {
+func (b lookingBatch) RunParallel() ([]decode.Output, error) {
 	b.see()
-	return b.WideBatch.RunWide()
+	return b.ParallelBatch.RunParallel()
 }
 
 func TestAModelIsMeasuredOnItsGoldenSet(t *testing.T) {
@@ -239,7 +239,7 @@ func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
 	}
 	var log strings.Builder
 	e, err := inference.New(
-		inference.Config{Threads: 1, Planning: inference.Planning{Measure: time.Second}},
+		inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: time.Second}},
 		newORT(t),
 		repo,
 		"n",
@@ -249,14 +249,14 @@ func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	judge := ready(t, e, pairRecipe(t))
+	judge := prepareRecipe(t, e, pairRecipe(t))
 	if _, err := e.Inspect(t.Context(), judge(jobOf(1, asJPEG(t, board(true))))); err != nil {
 		t.Error(err)
 	}
 	if err := e.Close(); err != nil {
 		t.Error(err)
 	}
-	if !strings.Contains(log.String(), "is not measured") || !strings.Contains(log.String(), "graph int8") {
+	if !strings.Contains(log.String(), "is not profiled") || !strings.Contains(log.String(), "graph int8") {
 		t.Errorf("the log does not name the bad graph:\n%s", &log)
 	}
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Prepare makes a recipe ready: it finds the model that the recipe names, checks the two against each other, loads and
-// warms the model unless it is loaded already, holds its answers against its golden set, and decodes the templates.
-// From then on Inspect takes jobs that carry the recipe and the returned ModelRef, until Release was called as often as
-// Prepare. Loading takes a thread beyond the engine's own, so that a load stops no line. Errors wrap
-// inspection.ErrUnknownModel, ErrInvalid, ErrGolden, ErrUnavailable or ErrClosed and say what to do; nothing stays
-// behind.
+// Prepare makes a recipe ready. It checks the recipe against its model, loads and warms the model if needed, checks
+// its golden set, and decodes the templates. Inspect then accepts jobs with this recipe and the returned ModelRef,
+// until each Prepare is matched by a Release.
+//
+// Loading runs outside the worker pool, so it stops no line. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
+// ErrGolden, ErrUnavailable or ErrClosed, and leave nothing loaded.
 func (e *Engine) Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
 	ref, err := e.prepare(ctx, r, r.Model.Version)
 	if err != nil {
@@ -44,8 +44,8 @@ func (e *Engine) Hold(ctx context.Context, name, version string) (ref inspection
 	if err != nil {
 		return ref, nil, err
 	}
-	e.loading.Lock()
-	defer e.loading.Unlock()
+	e.loadMu.Lock()
+	defer e.loadMu.Unlock()
 	e.mu.Lock()
 	closed := e.closed
 	e.mu.Unlock()
@@ -57,7 +57,7 @@ func (e *Engine) Hold(ctx context.Context, name, version string) (ref inspection
 		return ref, nil, err
 	}
 	return m.Ref, func() {
-		if err := e.drop(l); err != nil {
+		if err := e.releaseModel(l); err != nil {
 			e.log.Error("free model", "error", err)
 		}
 	}, nil
@@ -68,12 +68,12 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	if err := Check(r, m); err != nil {
+	if err := CheckRecipe(r, m); err != nil {
 		return inspection.ModelRef{}, err
 	}
-	e.loading.Lock()
-	defer e.loading.Unlock()
-	key := pair{r.Digest, m.Ref.Digest}
+	e.loadMu.Lock()
+	defer e.loadMu.Unlock()
+	key := instanceKey{r.Digest, m.Ref.Digest}
 	if ready, err := e.pin(key); ready || err != nil {
 		return m.Ref, err
 	}
@@ -82,23 +82,23 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 		return inspection.ModelRef{}, err
 	}
 	in := &instance{
-		key:      key,
-		recipe:   r,
-		model:    model,
-		pins:     1,
-		compares: needsReference(model.specs) || r.Reference.Align != inspection.AlignNone,
+		key:           key,
+		recipe:        r,
+		model:         model,
+		pins:          1,
+		usesReference: needsReference(model.specs) || r.Reference.Align != inspection.AlignNone,
 	}
-	if in.compares {
-		in.templates, err = e.templates(r, model.specs)
+	if in.usesReference {
+		in.templates, err = e.decodeTemplates(r, model.specs)
 		if err == nil {
-			err = unlike(in.templates, m)
+			err = checkTemplateContrast(in.templates, m)
 		}
 	}
 	if err != nil {
 		e.freeLogged(in)
 		return inspection.ModelRef{}, err
 	}
-	e.foreseeAll(in)
+	e.warnAliasingForRecipe(in)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.instances[key] = in
@@ -106,7 +106,7 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 }
 
 // pin counts one more use of an instance that is ready already.
-func (e *Engine) pin(key pair) (bool, error) {
+func (e *Engine) pin(key instanceKey) (bool, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
@@ -120,15 +120,14 @@ func (e *Engine) pin(key pair) (bool, error) {
 	return true, nil
 }
 
-// Release takes back one Prepare. Frames that are under way are finished first; then what nobody needs any more is
-// freed.
+// Release undoes one Prepare. Unused resources are freed when the frames in flight have finished.
 func (e *Engine) Release(r *inspection.Recipe, m inspection.ModelRef) {
 	e.mu.Lock()
-	in := e.instances[pair{r.Digest, m.Digest}]
+	in := e.instances[instanceKey{r.Digest, m.Digest}]
 	idle := false
 	if in != nil && in.pins > 0 {
 		in.pins--
-		idle = e.takeIdle(in)
+		idle = e.removeIfUnused(in)
 	}
 	e.mu.Unlock()
 	if idle {
@@ -136,11 +135,11 @@ func (e *Engine) Release(r *inspection.Recipe, m inspection.ModelRef) {
 	}
 }
 
-// load returns the model on its device, counted as used once more. Engine.loading is held.
-func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
+// load returns a new reference to a model, and loads it if needed. Engine.loadMu must be held.
+func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error) {
 	e.mu.Lock()
 	if l := e.loaded[m.Ref.Digest]; l != nil {
-		l.users++
+		l.refs++
 		e.mu.Unlock()
 		return l, nil
 	}
@@ -166,9 +165,9 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
 	state.Device = l.session.Device()
 	state.Fallbacks = l.session.Fallbacks()
 	state.BatchSizes = l.session.BatchSizes()
-	for _, r := range l.refused {
-		state.Refused = append(
-			state.Refused,
+	for _, r := range l.rejected {
+		state.RejectedVariants = append(
+			state.RejectedVariants,
 			fmt.Sprintf(
 				"graph %s is not used, because %s; %s runs instead: correct %[1]s, or take it out of the manifest",
 				r.Variant,
@@ -201,7 +200,7 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
 		state.Device,
 		"batch_sizes",
 		state.BatchSizes,
-		"golden_pictures",
+		"golden_images",
 		len(m.Manifest.Golden.Pictures),
 		"took",
 		time.Since(start),
@@ -209,8 +208,8 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
 	return l, nil
 }
 
-func (e *Engine) open(ctx context.Context, m *models.Model) (*loaded, error) {
-	l, err := unopened(m)
+func (e *Engine) open(ctx context.Context, m *models.Model) (*loadedModel, error) {
+	l, err := newLoadedModel(m)
 	if err != nil {
 		return nil, err
 	}
@@ -220,8 +219,8 @@ func (e *Engine) open(ctx context.Context, m *models.Model) (*loaded, error) {
 	return l, nil
 }
 
-// step notes what loading a model has come to, for people who wait.
-func (e *Engine) step(m *models.Model, what string) {
+// setLoadStep publishes the current loading step in the model's status.
+func (e *Engine) setLoadStep(m *models.Model, what string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s := e.states[m.Ref.Digest]; s != nil && s.State == StateLoading {
@@ -229,12 +228,12 @@ func (e *Engine) step(m *models.Model, what string) {
 	}
 }
 
-// unopened makes ready what a model needs beside its session.
-func unopened(m *models.Model) (*loaded, error) {
-	l := &loaded{
+// newLoadedModel builds everything of a loadedModel except its session.
+func newLoadedModel(m *models.Model) (*loadedModel, error) {
+	l := &loadedModel{
 		ref:      m.Ref,
-		users:    1,
-		skips:    new(skips),
+		refs:     1,
+		aliasing: new(aliasingMonitor),
 		madeFor:  m.Manifest.MadeFor,
 		lighting: m.Manifest.Lighting,
 	}
@@ -246,13 +245,13 @@ func unopened(m *models.Model) (*loaded, error) {
 		return nil, fmt.Errorf("model %s@%s: %w", m.Ref.Name, m.Ref.Version, err)
 	}
 	if m.Manifest.NMS.ClassAgnostic {
-		l.onePer = m.Manifest.NMS.IoU
+		l.agnosticIoU = m.Manifest.NMS.IoU
 	}
 	return l, nil
 }
 
-// templates decodes a recipe's templates for every input of a model.
-func (e *Engine) templates(r *inspection.Recipe, specs []imaging.Spec) (map[string][]*imaging.Template, error) {
+// decodeTemplates decodes a recipe's templates for every input of a model.
+func (e *Engine) decodeTemplates(r *inspection.Recipe, specs []imaging.Spec) (map[string][]*imaging.Template, error) {
 	w, err := imaging.NewWorker(e.limits)
 	if err != nil {
 		return nil, err
@@ -273,9 +272,9 @@ func (e *Engine) templates(r *inspection.Recipe, specs []imaging.Spec) (map[stri
 	return out, nil
 }
 
-// unlike says which template is nothing like the images that the model was made for. The error wraps
-// inspection.ErrInvalid.
-func unlike(templates map[string][]*imaging.Template, m *models.Model) error {
+// checkTemplateContrast rejects templates with less contrast than the model's made_for section requires. The error
+// wraps inspection.ErrInvalid.
+func checkTemplateContrast(templates map[string][]*imaging.Template, m *models.Model) error {
 	for _, key := range slices.Sorted(maps.Keys(templates)) {
 		if has, want := templates[key][0].Contrast(), m.Manifest.MadeFor.MinContrast; has < want {
 			return fmt.Errorf(

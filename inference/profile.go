@@ -9,37 +9,36 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Profile is how a model was measured on this node, and how it runs.
+// Profile is a model's plan on this node and, if it is loaded, its drift from that plan.
 type Profile struct {
 	Model  inspection.ModelRef
 	Plan   plan.Plan
-	Loaded bool // by this or an earlier plan; Reality is known
-	// Waits: the model is loaded and runs in another way than the plan chose. It will run as chosen when it is loaded
-	// next.
-	Waits   bool
-	Reality plan.Reality
+	Loaded bool // loaded with this or an earlier plan; Drift is valid
+	// NeedsReload is true if the loaded model uses other settings than Plan. They apply at its next load.
+	NeedsReload bool
+	Drift       plan.DriftReport
 }
 
-// Profile returns a model's plan; the version "" means the active one. A model without one, or with again any, is
-// measured now: as work of the lowest class, and not more than one model at a time. Errors wrap
-// inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable, ErrOverloaded or ErrClosed.
-func (e *Engine) Profile(ctx context.Context, name, version string, again bool) (Profile, error) {
+// Profile returns a model's plan; version "" means the active one. If there is no plan or remeasure is set, it
+// profiles the model now, at background priority and one model at a time. Errors wrap inspection.ErrUnknownModel,
+// ErrInvalid, ErrUnavailable, ErrOverloaded or ErrClosed.
+func (e *Engine) Profile(ctx context.Context, name, version string, remeasure bool) (Profile, error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {
 		return Profile{}, err
 	}
-	e.loading.Lock()
-	defer e.loading.Unlock()
-	running, err := e.running(m.Ref)
+	e.loadMu.Lock()
+	defer e.loadMu.Unlock()
+	running, err := e.monitoredSessionOf(m.Ref)
 	if err != nil {
 		return Profile{}, err
 	}
 	out := Profile{Model: m.Ref}
 	switch {
-	case running != nil && !again:
+	case running != nil && !remeasure:
 		out.Plan = running.plan
 	default:
-		if out.Plan, err = e.planOf(ctx, m, again); err != nil {
+		if out.Plan, err = e.lookupOrProfile(ctx, m, remeasure); err != nil {
 			return Profile{}, fmt.Errorf("profile model %s@%s: %w", m.Ref.Name, m.Ref.Version, err)
 		}
 	}
@@ -47,18 +46,18 @@ func (e *Engine) Profile(ctx context.Context, name, version string, again bool) 
 		was := running.plan.Choice
 		is := out.Plan.Choice
 		out.Loaded = true
-		out.Waits = was.Throughput.Variant != is.Throughput.Variant || (was.Idle == nil) != (is.Idle == nil)
-		if again && !out.Waits {
+		out.NeedsReload = was.Throughput.Variant != is.Throughput.Variant || (was.Idle == nil) != (is.Idle == nil)
+		if remeasure && !out.NeedsReload {
 			running.plan = out.Plan
-			running.watch.Replan(out.Plan)
+			running.monitor.SetPlan(out.Plan)
 		}
-		out.Reality = running.watch.Reality()
+		out.Drift = running.monitor.Report()
 	}
 	return out, nil
 }
 
-// running returns the session of a model that is loaded by a plan, or nil.
-func (e *Engine) running(ref inspection.ModelRef) (*planned, error) {
+// monitoredSessionOf returns the session of a model that is loaded by a plan, or nil.
+func (e *Engine) monitoredSessionOf(ref inspection.ModelRef) (*monitoredSession, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
@@ -68,13 +67,13 @@ func (e *Engine) running(ref inspection.ModelRef) (*planned, error) {
 	if l == nil {
 		return nil, nil //nolint:nilnil // it is not loaded, and that is no error
 	}
-	p, _ := l.session.(*planned)
+	p, _ := l.session.(*monitoredSession)
 	return p, nil
 }
 
-// planOf looks a plan up, or measures. Engine.loading is held.
-func (e *Engine) planOf(ctx context.Context, m *models.Model, again bool) (plan.Plan, error) {
-	l, err := unopened(m)
+// lookupOrProfile looks a plan up, or measures. Engine.loading is held.
+func (e *Engine) lookupOrProfile(ctx context.Context, m *models.Model, remeasure bool) (plan.Plan, error) {
+	l, err := newLoadedModel(m)
 	if err != nil {
 		return plan.Plan{}, err
 	}
@@ -82,8 +81,8 @@ func (e *Engine) planOf(ctx context.Context, m *models.Model, again bool) (plan.
 	if err != nil {
 		return plan.Plan{}, err
 	}
-	if p, ok := e.planner.Lookup(e.planKey(m, device)); ok && !again {
+	if p, ok := e.planner.Lookup(e.planKey(m, device)); ok && !remeasure {
 		return p, nil
 	}
-	return e.measure(ctx, m, l, device)
+	return e.profileVariants(ctx, m, l, device)
 }

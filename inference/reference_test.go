@@ -60,7 +60,7 @@ func dataRoot() string {
 // with ours. What differs is the image's way to the tensor: OpenCV's and Pillow's decoders are one library, but a
 // bilinear resize is rounded in another fixed point, by one step of 255 here and there (measured: scores 0.010, boxes
 // 1.4 px at most). Halving by area is exact, and so are the board layers.
-func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
+func TestDetectionsMatchPythonReference(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -88,7 +88,7 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 			if ref.Model == "pcb-pair" {
 				held.Reference.Templates = template(t, "top")
 			}
-			ready(t, e, held)
+			prepareRecipe(t, e, held)
 			worstScore := 0.0
 			worstBox := 0.0
 			compared := 0
@@ -110,11 +110,11 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 						continue
 					}
 					box := inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]}
-					got, far := nearest(j.Defects, want.Class, box)
+					got, distancePx := nearest(j.Defects, want.Class, box)
 					worstScore = max(worstScore, math.Abs(got.Score-want.Score))
-					worstBox = max(worstBox, far)
+					worstBox = max(worstBox, distancePx)
 					compared = compared + 1
-					if math.Abs(got.Score-want.Score) > c.score || far > c.box {
+					if math.Abs(got.Score-want.Score) > c.score || distancePx > c.box {
 						t.Errorf(
 							"%s: want %s %.4f at %v, the nearest is %.4f at %v",
 							p.Path,
@@ -192,14 +192,15 @@ func referenceModels(t *testing.T, ref reference) *models.Repository {
 	return repo
 }
 
-func nearest(ds []inspection.Defect, class string, b inspection.Box) (best inspection.Defect, far float64) {
-	far = math.Inf(1)
+func nearest(ds []inspection.Defect, class string, b inspection.Box) (best inspection.Defect, distancePx float64) {
+	distancePx = math.Inf(1)
 	for _, d := range ds {
-		if d.Class == class && distance(d.Box, b) < far {
-			best, far = d, distance(d.Box, b)
+		if d.Class == class && distance(d.Box, b) < distancePx {
+			best = d
+			distancePx = distance(d.Box, b)
 		}
 	}
-	return best, far
+	return best, distancePx
 }
 
 // distance is how far the farthest side lies off, in px.

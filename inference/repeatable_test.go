@@ -31,7 +31,11 @@ type cachingRuntime struct {
 	outputs sync.Map // []decode.Output by the hash of the input
 }
 
-func (r *cachingRuntime) Open(ctx context.Context, m *models.Model, o inference.Opening) (inference.Session, error) {
+func (r *cachingRuntime) Open(
+	ctx context.Context,
+	m *models.Model,
+	o inference.OpenOptions,
+) (inference.Session, error) {
 	single := *m
 	single.Manifest.BatchSizes = []int{1}
 	s, err := r.Runtime.Open(ctx, &single, o)
@@ -113,7 +117,7 @@ func optionJobs(t *testing.T, e *inference.Engine, model string) map[string]insp
 		if name == "tiled" {
 			r.Tiling = inspection.Tiling{Width: 256, Height: 256, Overlap: 32}
 		}
-		jobs[name] = ready(t, e, r)(jobOf(1, asJPEG(t, pads(width, 256, image.Pt(20, 12)))))
+		jobs[name] = prepareRecipe(t, e, r)(jobOf(1, asJPEG(t, pads(width, 256, image.Pt(20, 12)))))
 	}
 	return jobs
 }
@@ -127,7 +131,7 @@ func answerOf(e *inference.Engine, job inspection.Job) (inspection.Judgement, er
 }
 
 // Two senders for each option share two workers, so that every scratch image serves other sizes in between.
-func TestThe500thEqualFrameGetsTheAnswerOfTheFirst(t *testing.T) {
+func TestRepeatedFramesGetIdenticalJudgements(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -173,7 +177,7 @@ func TestThe500thEqualFrameGetsTheAnswerOfTheFirst(t *testing.T) {
 	}
 }
 
-func TestAClassifierOfUnclearKindIsReviewedWholeAndInTiles(t *testing.T) {
+func TestUncertainClassificationIsReviewed(t *testing.T) {
 	e := newEngine(t, &cachingRuntime{Runtime: newORT(t)}, shippedModels(t))
 	for _, tiling := range []inspection.Tiling{{}, {Width: 256, Height: 256, Overlap: 32}} {
 		r := openRecipe("steel", 0.05)
@@ -182,7 +186,7 @@ func TestAClassifierOfUnclearKindIsReviewedWholeAndInTiles(t *testing.T) {
 		r.Image.Size = map[string]inspection.Size{"*": {}}
 		r.MinIgnoredScore = 1
 		r.Classes = map[string]inspection.ClassRule{"*": {ReviewAt: 1, RejectAt: 1}, "slag inclusion": {Ignore: true}}
-		j, err := answerOf(e, ready(t, e, r)(jobOf(1, asJPEG(t, pads(320, 256, image.Point{})))))
+		j, err := answerOf(e, prepareRecipe(t, e, r)(jobOf(1, asJPEG(t, pads(320, 256, image.Point{})))))
 		if err != nil || j.Verdict != inspection.Review {
 			t.Fatalf("tiling %v: got %s (%s), %v; want REVIEW", tiling, j.Verdict, j.Detail, err)
 		}

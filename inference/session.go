@@ -13,20 +13,20 @@ type Runtime interface {
 	// that the session is as fast at its first frame as later. Errors wrap inspection.ErrUnavailable (no library, or no
 	// provider while falling back is refused) or inspection.ErrInvalid (a graph is damaged or disagrees with its
 	// manifest).
-	Open(ctx context.Context, m *models.Model, o Opening) (Session, error)
+	Open(ctx context.Context, m *models.Model, o OpenOptions) (Session, error)
 }
 
-// Opening says how a model is opened.
-type Opening struct {
+// OpenOptions says how a model is opened.
+type OpenOptions struct {
 	// Variant is the graph, by its name in the manifest. Empty: models.DefaultVariant.
 	Variant string
-	// Leases is how many batches of a size will be held at the same time: so much tensor memory is made ready.
-	Leases int
-	// Wide is the number of native threads of a run by all of them. The session's batches are then WideBatches, at the
-	// price of a second copy of the weights. Below 2, or on another device than the CPU: there is no such run.
-	Wide int
-	// Warm makes a warm-up run of so many threads (1 or Wide) when it is its turn, and returns what the run did. nil:
-	// at once.
+	// MaxLeases is the number of concurrent leases per batch size for which tensors are preallocated.
+	MaxLeases int
+	// IntraOpThreads, if at least 2, makes a CPU session's batches ParallelBatches with this many threads. It costs a
+	// second copy of the weights.
+	IntraOpThreads int
+	// Warm schedules a warm-up run that uses 1 or IntraOpThreads threads, and returns its error. If it is nil,
+	// warm-ups run at once.
 	Warm func(ctx context.Context, threads int, run func() error) error
 }
 
@@ -38,7 +38,7 @@ type Session interface {
 	// BatchSizes returns the batch sizes that were warmed, ascending: those of the manifest, or [1] where the graph
 	// takes no batches. The caller must not change it.
 	BatchSizes() []int
-	// Lease returns the tensors of one batch of a warmed size, the holder's alone until Release. It never waits.
+	// Lease returns the tensors for one batch of a warmed size, for exclusive use until Release. It never blocks.
 	Lease(size int) (Batch, error)
 	// Device says what runs the network: CPU, cuda:0, tensorrt:0, openvino:GPU.
 	Device() string
@@ -51,20 +51,19 @@ type Session interface {
 
 // Batch is the tensors of one run.
 type Batch interface {
-	// Inputs returns the memory of each of the manifest's inputs, in their order: the batch's samples one after
-	// another, at addresses that are multiples of 64. It is C memory, good until Release.
+	// Inputs returns the memory of each input in manifest order, with the samples stored consecutively. It is 64-byte
+	// aligned C memory, valid until Release.
 	Inputs() [][]byte
-	// Run runs the network over the whole batch and returns the outputs that the manifest names. They are good until
-	// the next Run or Release.
+	// Run runs the network and returns the outputs that the manifest names. They are valid until the next Run or
+	// Release.
 	Run() ([]decode.Output, error)
 	// Release gives the tensors back; the holder must not touch them any more.
 	Release()
 }
 
-// WideBatch is a Batch that several native threads can compute together. Whoever runs it so must know that they are
-// free.
-type WideBatch interface {
+// ParallelBatch is a Batch that can run with intra-op parallelism. The caller must ensure that the threads are free.
+type ParallelBatch interface {
 	Batch
-	// RunWide is Run by Opening.Wide threads.
-	RunWide() ([]decode.Output, error)
+	// RunParallel is Run with OpenOptions.IntraOpThreads threads.
+	RunParallel() ([]decode.Output, error)
 }

@@ -8,32 +8,33 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// State is where a model is on its way to being ready.
+// State is a model's loading state.
 type State string
 
 // The states.
 const (
-	StateLoading State = "loading" // Message says with what, empty: its graph is being opened
+	StateLoading State = "loading" // Message names the step; empty while the graph is opened
 	StateReady   State = "ready"   // loaded, and warm for every batch size
 	StateFailed  State = "failed"  // Message says why; the next Prepare tries again
 )
 
-// Status is what the engine says of one model.
+// Status describes one model of the engine.
 type Status struct {
 	Model  inspection.ModelRef
 	State  State
 	Device string // what runs it: cpu, cuda:0, tensorrt:0, openvino:GPU
-	// what was asked for and cannot be had here, execution providers and batches, each with the reason
+	// Fallbacks lists the requested execution providers and batch sizes that are unavailable, with reasons.
 	Fallbacks []string
-	// graphs that are not used because their answers are wrong here, each with the reason and the remedy
-	Refused    []string
-	Message    string
-	BatchSizes []int                  // prepared; [1] where the graph takes no batches, whatever its manifest asks for
+	// RejectedVariants lists the graphs whose answers are wrong here, with reason and remedy.
+	RejectedVariants []string
+	Message          string
+	// prepared; [1] where the graph takes no batches, whatever its manifest asks for
+	BatchSizes []int
 	Recipes    []inspection.RecipeRef // prepared with it
-	// how its runs differ from what was measured, with the next step; empty: they do not
+	// Drift warns if run times differ from the plan; otherwise it is empty.
 	Drift string
-	// of which images it does not see every pixel, with the next step; empty: of none so far
-	Skips    string
+	// Aliasing warns if resizing has skipped pixels; otherwise it is empty.
+	Aliasing string
 	Lighting []string // cameras whose lighting is not that of its training images
 }
 
@@ -45,10 +46,10 @@ func (e *Engine) Models() []Status {
 	for digest, s := range e.states {
 		c := *s
 		if l := e.loaded[digest]; l != nil {
-			c.Skips = l.skips.warning()
-			c.Lighting = l.lamps.warnings(time.Now())
-			if p, ok := l.session.(*planned); ok {
-				c.Drift = p.watch.Reality().Warning()
+			c.Aliasing = l.aliasing.warning()
+			c.Lighting = l.lightingMonitor.warnings(time.Now())
+			if p, ok := l.session.(*monitoredSession); ok {
+				c.Drift = p.monitor.Report().Warning()
 			}
 		}
 		for _, in := range e.instances {

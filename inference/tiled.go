@@ -16,24 +16,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// tiled is one frame on its way through the workers in tiles. The worker that has the first tile decodes, measures and
-// aligns; only then are the others queued, which read the same pixels. It lives until the last tile is released, also
-// where its frame's caller is gone.
-type tiled struct {
-	*sample
-	grid     tiling.Grid
-	order    Order
-	shift    imaging.Shift
-	heat     *tiling.Heat
-	said     [][]inspection.Candidate // by tile
-	parts    [][]decode.Part          // by tile, see decode.Answer
-	unlisted []float64                // the same
-	spent    []inspection.Timings     // by tile
-	refs     atomic.Int64             // tiles that are not released, and its caller
+// tiledFrame is a frame that runs as many tiles. The worker with the first tile decodes, measures and aligns the
+// image; only then are the other tiles queued. It is reference counted, and can outlive its caller.
+type tiledFrame struct {
+	*frameTask
+	grid        tiling.Grid
+	opts        TaskOptions
+	shift       imaging.Shift
+	stitcher    *tiling.Heat
+	logs        [][]inspection.Candidate // by tile
+	parts       [][]decode.Part          // by tile, see decode.Answer
+	unlisted    []float64                // the same
+	tileTimings []inspection.Timings     // by tile
+	refs        atomic.Int64             // unreleased tiles, plus the caller
 }
 
-// cut returns the tiles of an image, none where it goes whole. Errors wrap inspection.ErrImage.
-func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
+// tileGrid returns an image's tiles, or an empty grid if it runs whole. Errors wrap inspection.ErrImage.
+func (e *Engine) tileGrid(in *instance, im inspection.Image) (tiling.Grid, error) {
 	t := in.recipe.Tiling
 	if t == (inspection.Tiling{}) {
 		return tiling.Grid{}, nil
@@ -59,99 +58,100 @@ func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
 	return tiling.Cut(t, h.Width, h.Height)
 }
 
-// doTiles is Batcher.Do for a frame that is cut into the tiles of g: it runs them, at most two for each worker at the
-// same time, and leaves in s what s would have read by itself. The first tile that fails fails the frame: what was not
-// begun of the others is not begun any more. order is the frame's. It releases s.
-func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.Grid) error {
-	order.Follow, order.Pledge = len(g.Tiles)-1, pledgeOf(order, s.in, g, len(g.Tiles))
-	withdraw := e.batcher.Pledge(order.Pledge)
-	defer withdraw()
-	err := e.gate.enter(
+// inspectTiled is Batcher.Do for a tiled frame. It keeps at most two tiles per worker in flight and stores the merged
+// result in s. The first error cancels the tiles that have not started. It releases s.
+func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTask, g tiling.Grid) error {
+	opts.Following = len(g.Tiles) - 1
+	opts.Reservation = tileReservation(opts, s.in, g, len(g.Tiles))
+	cancelReservation := e.batcher.Reserve(opts.Reservation)
+	defer cancelReservation()
+	err := e.tileSlots.acquire(
 		ctx,
-		order.Class,
-		func() (time.Time, bool) { return e.batcher.Latest(s.in.model.session, order) },
+		opts.Class,
+		func() (time.Time, bool) {
+			return e.batcher.LatestAdmission(s.in.model.session, opts)
+		},
 	)
 	if err != nil {
-		e.gateRefused(order, err)
+		e.countRejection(opts, err)
 		s.Release()
 		return err
 	}
-	f := newTiled(s, order, g)
+	f := newTiledFrame(s, opts, g)
 	defer f.release()
-	if err := f.do(ctx, 0); err != nil {
+	if err := f.runTile(ctx, 0); err != nil {
 		return err
 	}
-	if err := f.rest(ctx); err != nil {
+	if err := f.runRemainingTiles(ctx); err != nil {
 		return err
 	}
-	return f.sum()
+	return f.mergeTiles()
 }
 
-// pledgeOf stands for left tiles of a frame with an order. A tile is filled from pixels, as a raw image of its size
-// is.
-func pledgeOf(order Order, in *instance, g tiling.Grid, left int) *schedule.Pledge[Session] {
+// tileReservation reserves left tiles. Filling a tile costs as much as a raw image of its size.
+func tileReservation(opts TaskOptions, in *instance, g tiling.Grid, left int) *schedule.Reservation[Session] {
 	r := g.Tiles[len(g.Tiles)-1]
-	source := order.Source
+	source := opts.Source
 	source.Format = inspection.FormatRaw
 	source.Tile = true
-	return &schedule.Pledge[Session]{
-		Session:  in.model.session,
-		Class:    order.Class,
-		Deadline: order.Deadline,
-		Source:   source,
-		Bytes:    r.Dx() * r.Dy() * in.model.specs[0].Colour.Components(),
-		Left:     left,
+	return &schedule.Reservation[Session]{
+		Session:   in.model.session,
+		Class:     opts.Class,
+		Deadline:  opts.Deadline,
+		Source:    source,
+		Bytes:     r.Dx() * r.Dy() * in.model.specs[0].Colour.Components(),
+		Remaining: left,
 	}
 }
 
-// newTiled returns a frame that is let in and held once.
-func newTiled(s *sample, order Order, g tiling.Grid) *tiled {
+// newTiledFrame returns a frame with one reference. The caller holds a tileSemaphore slot for it.
+func newTiledFrame(s *frameTask, opts TaskOptions, g tiling.Grid) *tiledFrame {
 	n := len(g.Tiles)
-	s.shared = imaging.NewPicture()
-	f := &tiled{
-		sample:   s,
-		grid:     g,
-		order:    order,
-		heat:     tiling.NewHeat(g),
-		said:     make([][]inspection.Candidate, n),
-		parts:    make([][]decode.Part, n),
-		unlisted: make([]float64, n),
-		spent:    make([]inspection.Timings, n),
+	s.sharedImage = imaging.NewPicture()
+	f := &tiledFrame{
+		frameTask:   s,
+		grid:        g,
+		opts:        opts,
+		stitcher:    tiling.NewHeat(g),
+		logs:        make([][]inspection.Candidate, n),
+		parts:       make([][]decode.Part, n),
+		unlisted:    make([]float64, n),
+		tileTimings: make([]inspection.Timings, n),
 	}
 	s.distributions = make([][]inspection.Candidate, n)
 	f.refs.Store(1)
 	return f
 }
 
-// gateRefused counts a frame that the gate turned away.
-func (e *Engine) gateRefused(order Order, err error) {
+// countRejection counts a frame that the tileSemaphore rejected.
+func (e *Engine) countRejection(opts TaskOptions, err error) {
 	switch {
 	case errors.Is(err, inspection.ErrOverloaded):
 		e.metrics.refused.Inc()
 	case errors.Is(err, inspection.ErrDeadline):
-		e.metrics.dropped.WithLabelValues(order.Class.String()).Inc()
+		e.metrics.dropped.WithLabelValues(opts.Class.String()).Inc()
 	}
 }
 
-// rest runs all tiles but the first.
-func (f *tiled) rest(ctx context.Context) error {
+// runRemainingTiles runs all tiles but the first.
+func (f *tiledFrame) runRemainingTiles(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var (
-		hands  sync.WaitGroup
-		last   atomic.Int64 // tile that was taken; the first is done
+		wg     sync.WaitGroup
+		last   atomic.Int64 // index of the tile claimed last
 		once   sync.Once
 		failed error
 	)
 	for range 2 * f.engine.batcher.config.Workers {
-		hands.Go(func() {
+		wg.Go(func() {
 			for ctx.Err() == nil {
 				at := int(last.Add(1))
 				if at >= len(f.grid.Tiles) {
 					return
 				}
 				if err := inspection.Guard(func() error {
-					return f.do(ctx, at)
+					return f.runTile(ctx, at)
 				}); err != nil {
 					once.Do(func() { failed = err })
 					cancel()
@@ -159,42 +159,47 @@ func (f *tiled) rest(ctx context.Context) error {
 			}
 		})
 	}
-	hands.Wait()
+	wg.Wait()
 	if failed == nil {
 		failed = ctx.Err()
 	}
 	return failed
 }
 
-// do queues the tile numbered at and returns when its answer is there.
-func (f *tiled) do(ctx context.Context, at int) error {
-	order := f.order
-	order.Follow = len(f.grid.Tiles) - 1 - at
+// runTile queues one tile and waits for its result.
+func (f *tiledFrame) runTile(ctx context.Context, at int) error {
+	opts := f.opts
+	opts.Following = len(f.grid.Tiles) - 1 - at
 	if at > 0 {
-		order.Source = order.Pledge.Source
-		order.Bytes = order.Pledge.Bytes
+		opts.Source = opts.Reservation.Source
+		opts.Bytes = opts.Reservation.Bytes
 	}
 	f.refs.Add(1)
-	if err := f.engine.batcher.Do(ctx, f.in.model.session, order, &tile{of: f, at: at, since: time.Now()}); err != nil {
+	if err := f.engine.batcher.Do(
+		ctx,
+		f.in.model.session,
+		opts,
+		&tileTask{frame: f, index: at, enqueued: time.Now()},
+	); err != nil {
 		return fmt.Errorf("tile %d of %d at %v: %w", at+1, len(f.grid.Tiles), f.grid.Tiles[at], err)
 	}
 	return nil
 }
 
-// sum makes the frame's answer of the tiles'. Steps are summed over the tiles, though workers took them side by side;
-// the queue is the first tile's.
-func (f *tiled) sum() (err error) {
+// mergeTiles merges the tiles' results. Step timings are summed although tiles ran in parallel; the queue time is the
+// first tile's.
+func (f *tiledFrame) mergeTiles() (err error) {
 	start := time.Now()
-	if f.answer.Candidates, err = tiling.Merge(f.grid, f.said, f.parts); err != nil {
+	if f.answer.Candidates, err = tiling.Merge(f.grid, f.logs, f.parts); err != nil {
 		return err
 	}
 	f.answer.Unlisted = slices.Max(f.unlisted)
-	if f.answer.Heatmap, err = f.heat.Map(); err != nil {
+	if f.answer.Heatmap, err = f.stitcher.Map(); err != nil {
 		return err
 	}
 	total := &f.timings
-	*total = inspection.Timings{Queue: f.spent[0].Queue, ComputeOutput: time.Since(start)}
-	for _, t := range f.spent {
+	*total = inspection.Timings{Queue: f.tileTimings[0].Queue, ComputeOutput: time.Since(start)}
+	for _, t := range f.tileTimings {
 		total.Decode += t.Decode
 		total.ComputeInput += t.ComputeInput
 		total.ComputeInfer += t.ComputeInfer
@@ -203,40 +208,41 @@ func (f *tiled) sum() (err error) {
 	return nil
 }
 
-// release gives back one reference; with the last one the decoded image and the frame's bytes go.
-func (f *tiled) release() {
+// release drops one reference. The last one frees the decoded image and the frame's bytes.
+func (f *tiledFrame) release() {
 	if f.refs.Add(-1) > 0 {
 		return
 	}
-	f.shared.Close()
-	f.engine.gate.leave(f.order.Class)
+	f.sharedImage.Close()
+	f.engine.tileSlots.release(f.opts.Class)
 	f.Release()
 }
 
-// tile is one tile on its way through a worker.
-type tile struct {
-	of     *tiled
-	at     int
-	since  time.Time            // when it was queued
-	filled time.Time            // when its slot was full
-	place  inspection.Placement // of the tile, in the first input
+// tileTask is the Task of one tile.
+type tileTask struct {
+	frame    *tiledFrame
+	index    int
+	enqueued time.Time            // when it was queued
+	filled   time.Time            // when Fill ended
+	place    inspection.Placement // of the tile, in the first input
 }
 
-var _ Task = (*tile)(nil)
+var _ Task = (*tileTask)(nil)
 
 // Fill implements Task. The first tile decodes, measures and aligns the frame.
-func (t *tile) Fill(worker int, slots [][]byte) error {
-	f, start := t.of, time.Now()
-	spent := &f.spent[t.at]
-	th := f.engine.threads[worker]
-	spent.Queue = start.Sub(t.since)
-	if t.at == 0 {
-		spent.Queue = start.Sub(f.since)
+func (t *tileTask) Fill(worker int, slots [][]byte) error {
+	f := t.frame
+	start := time.Now()
+	spent := &f.tileTimings[t.index]
+	th := f.engine.workerStates[worker]
+	spent.Queue = start.Sub(t.enqueued)
+	if t.index == 0 {
+		spent.Queue = start.Sub(f.enqueued)
 		if err := f.decode(th); err != nil {
 			return err
 		}
 		size := f.grid.Tiles[0].Size()
-		f.engine.watchPixels(f.in.model, size, size)
+		f.engine.recordAliasing(f.in.model, size, size)
 		now := time.Now()
 		spent.Decode = now.Sub(start)
 		start = now
@@ -250,7 +256,7 @@ func (t *tile) Fill(worker int, slots [][]byte) error {
 		if f.templates != nil {
 			template = f.templates[i]
 		}
-		place, err := th.imaging.FillTile(slots[i], spec, f.shared, f.grid.Tiles[t.at], template, f.shift)
+		place, err := th.imaging.FillTile(slots[i], spec, f.sharedImage, f.grid.Tiles[t.index], template, f.shift)
 		if err != nil {
 			return err
 		}
@@ -263,11 +269,10 @@ func (t *tile) Fill(worker int, slots [][]byte) error {
 	return nil
 }
 
-// Read implements Task. What the recipe does not report is forgotten here: it may be much, and would be united with
-// nothing that matters.
-func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
-	f := t.of
-	spent := &f.spent[t.at]
+// Read implements Task. It drops candidates below report_at before merging, because there can be many.
+func (t *tileTask) Read(outs []decode.Output, at int, start, end time.Time) error {
+	f := t.frame
+	spent := &f.tileTimings[t.index]
 	spent.ComputeInfer = end.Sub(start)
 	from := time.Now()
 	answer, err := f.in.model.decoder.Decode(outs, at, t.place)
@@ -275,11 +280,11 @@ func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
 		return fmt.Errorf("read the model's answer: %w", err)
 	}
 	if answer.Heatmap != nil {
-		if err := f.heat.Add(t.at, answer.Heatmap); err != nil {
+		if err := f.stitcher.Add(t.index, answer.Heatmap); err != nil {
 			return err
 		}
 	}
-	tile := f.grid.Tiles[t.at]
+	tile := f.grid.Tiles[t.index]
 	for i := range answer.Distribution {
 		answer.Distribution[i].Box = inspection.Box{
 			X1: float64(tile.Min.X),
@@ -288,13 +293,13 @@ func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
 			Y2: float64(tile.Max.Y),
 		}
 	}
-	f.distributions[t.at] = answer.Distribution
-	f.unlisted[t.at] = answer.Unlisted
-	f.said[t.at] = slices.DeleteFunc(
+	f.distributions[t.index] = answer.Distribution
+	f.unlisted[t.index] = answer.Unlisted
+	f.logs[t.index] = slices.DeleteFunc(
 		answer.Candidates,
 		func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt },
 	)
-	f.parts[t.at] = slices.DeleteFunc(answer.Parts, func(p decode.Part) bool {
+	f.parts[t.index] = slices.DeleteFunc(answer.Parts, func(p decode.Part) bool {
 		return p.Score < f.in.recipe.ReportAt
 	})
 	spent.ComputeOutput = time.Since(from)
@@ -302,4 +307,4 @@ func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
 }
 
 // Release implements Task.
-func (t *tile) Release() { t.of.release() }
+func (t *tileTask) Release() { t.frame.release() }

@@ -24,8 +24,8 @@ import (
 // tiles is how the shipped model looks at a large board: at the scale of its training, 640 px to a sample.
 var tiles = inspection.Tiling{Width: 640, Height: 640, Overlap: 128}
 
-// sure is the score from which a defect counts as found: where the demo's recipe begins to call.
-const sure = 0.3
+// callThreshold is the score from which a defect counts as found: where the demo's recipe begins to call.
+const callThreshold = 0.3
 
 // bigBoard draws a board with so many defects.
 func bigBoard(t testing.TB, w, h, defects int) synthetic.Pair {
@@ -104,15 +104,16 @@ func crop(im *image.Gray, r image.Rectangle) *image.Gray {
 	return out
 }
 
-// around returns the tile-sized part of an image in whose middle a box lies, as far as the image's borders allow.
-func around(b image.Rectangle, of image.Rectangle) image.Rectangle {
+// cropAround returns the tile-sized part of an image in whose middle a box lies, as far as the image's borders allow.
+func cropAround(b image.Rectangle, of image.Rectangle) image.Rectangle {
 	x := min(max((b.Min.X+b.Max.X-tiles.Width)/2, 0), of.Dx()-tiles.Width)
 	y := min(max((b.Min.Y+b.Max.Y-tiles.Height)/2, 0), of.Dy()-tiles.Height)
 	return image.Rect(x, y, x+tiles.Width, y+tiles.Height)
 }
 
-// hits counts the defects of a judgement that are a planted one: its class, a score that is called, IoU of 0.5 or more.
-func hits(ds []inspection.Defect, planted synthetic.Defect, at image.Point) int {
+// countMatches counts the defects of a judgement that are a planted one: its class, a score that is called, IoU of 0.5
+// or more.
+func countMatches(ds []inspection.Defect, planted synthetic.Defect, at image.Point) int {
 	n := 0
 	for _, d := range ds {
 		b := inspection.Box{
@@ -123,7 +124,7 @@ func hits(ds []inspection.Defect, planted synthetic.Defect, at image.Point) int 
 		}
 		w := min(d.Box.X2, b.X2) - max(d.Box.X1, b.X1)
 		h := min(d.Box.Y2, b.Y2) - max(d.Box.Y1, b.Y1)
-		if d.Class != planted.Class || d.Score < sure || w <= 0 || h <= 0 {
+		if d.Class != planted.Class || d.Score < callThreshold || w <= 0 || h <= 0 {
 			continue
 		}
 		if shared := w * h; shared >= 0.5*(d.Box.W()*d.Box.H()+b.W()*b.H()-shared) {
@@ -138,16 +139,16 @@ func acrossSeam(g tiling.Grid, b image.Rectangle) bool {
 	return slices.ContainsFunc(g.Tiles, func(r image.Rectangle) bool { return b.Overlaps(r) && !b.In(r) })
 }
 
-// boardFigures compares a board in tiles with single crops around its defects. A defect whose crop was not judged
+// boardStats compares a board in tiles with single crops around its defects. A defect whose crop was not judged
 // counts as found in it.
-type boardFigures struct {
+type boardStats struct {
 	planted, across           int
 	found, twice, acrossFound int
 	inCrops, acrossInCrops    int
 	crops, falseCalls         int
 }
 
-func (f boardFigures) String() string {
+func (f boardStats) String() string {
 	return fmt.Sprintf(
 		"%d defects, %d across a seam; found in tiles %d (%d across), of them twice %d, "+
 			"in single crops at most %d (%d across, %d judged); %d false calls",
@@ -163,9 +164,9 @@ func (f boardFigures) String() string {
 	)
 }
 
-// lookAtBoard compares the judgement of a board with the truth. Crops can find more than tiles only if the tiles missed
-// a defect, so only then is each crop judged, and otherwise a sample.
-func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole inspection.Judgement) boardFigures {
+// evaluateBoard compares the judgement of a board with the truth. Crops can find more than tiles only if the tiles
+// missed a defect, so only then is each crop judged, and otherwise a sample.
+func evaluateBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole inspection.Judgement) boardStats {
 	t.Helper()
 	g, err := tiling.Cut(tiles, pair.Test.Rect.Dx(), pair.Test.Rect.Dy())
 	if err != nil {
@@ -173,17 +174,17 @@ func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole i
 	}
 	missed := slices.ContainsFunc(
 		pair.Defects,
-		func(d synthetic.Defect) bool { return hits(whole.Defects, d, image.Point{}) == 0 },
+		func(d synthetic.Defect) bool { return countMatches(whole.Defects, d, image.Point{}) == 0 },
 	)
-	f := boardFigures{planted: len(pair.Defects)}
+	f := boardStats{planted: len(pair.Defects)}
 	for i, d := range pair.Defects {
-		n := hits(whole.Defects, d, image.Point{})
+		n := countMatches(whole.Defects, d, image.Point{})
 		one := 1
 		if missed || i < 5 {
-			at := around(d.Box, pair.Test.Rect)
+			at := cropAround(d.Box, pair.Test.Rect)
 			r := boardRecipe(templateOf(t, "top", crop(pair.Template, at)))
 			r.Digest += strconv.Itoa(i)
-			one = min(hits(judge(t, e, r, rawJob(uint64(i+1), crop(pair.Test, at))).Defects, d, at.Min), 1)
+			one = min(countMatches(judge(t, e, r, rawJob(uint64(i+1), crop(pair.Test, at))).Defects, d, at.Min), 1)
 			f.crops++
 		}
 		f.found = f.found + min(n, 1)
@@ -202,10 +203,10 @@ func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole i
 		}
 	}
 	for _, d := range whole.Defects {
-		if d.Score >= sure &&
+		if d.Score >= callThreshold &&
 			!slices.ContainsFunc(
 				pair.Defects,
-				func(p synthetic.Defect) bool { return hits([]inspection.Defect{d}, p, image.Point{}) > 0 },
+				func(p synthetic.Defect) bool { return countMatches([]inspection.Defect{d}, p, image.Point{}) > 0 },
 			) {
 			f.falseCalls++
 			t.Logf("false call: %s %.2f at %v", d.Class, d.Score, d.Box)
@@ -215,7 +216,7 @@ func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole i
 }
 
 // check holds a board in tiles against its crops: nothing twice, and a recall that is less by half a point at most.
-func (f boardFigures) check(t testing.TB) {
+func (f boardStats) check(t testing.TB) {
 	t.Helper()
 	t.Log(f)
 	if f.twice > 0 {
@@ -240,13 +241,13 @@ func (f boardFigures) check(t testing.TB) {
 
 // A drawn board of 18 tiles, with 200 defects of which each is half a point: as many are found in tiles as in images
 // of their own.
-func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
+func TestTiledRecallMatchesCrops(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	e := newEngine(t, newORT(t), shippedModels(t))
 	pair := bigBoard(t, 3200, 1600, 200)
-	job := ready(t, e, boardRecipe(templateOf(t, "top", pair.Template)))
+	job := prepareRecipe(t, e, boardRecipe(templateOf(t, "top", pair.Template)))
 	whole, err := e.Inspect(context.Background(), job(pngJob(t, 1, pair.Test)))
 	if err != nil {
 		t.Fatal(err)
@@ -259,12 +260,12 @@ func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 		tm.ComputeOutput <= 0 {
 		t.Errorf("got timings %+v, want every step measured", tm)
 	}
-	lookAtBoard(t, e, pair, whole).check(t)
-	again, err := e.Inspect(context.Background(), job(rawJob(2, pair.Test)))
-	if err != nil || !reflect.DeepEqual(again.Defects, whole.Defects) {
+	evaluateBoard(t, e, pair, whole).check(t)
+	remeasure, err := e.Inspect(context.Background(), job(rawJob(2, pair.Test)))
+	if err != nil || !reflect.DeepEqual(remeasure.Defects, whole.Defects) {
 		t.Errorf(
 			"the same pixels as raw bytes, in another order of tiles: got %d defects, %v; want the same %d",
-			len(again.Defects),
+			len(remeasure.Defects),
 			err,
 			len(whole.Defects),
 		)
@@ -277,45 +278,45 @@ func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 const besideBoard = 30
 
 // The board of 16000 x 8000 px: recall in tiles and in crops, and how much longer small frames take beside it.
-func TestABoardOf128Megapixels(t *testing.T) {
+func TestTiledRecallAt128Megapixels(t *testing.T) {
 	if testing.Short() {
 		t.Skip("judges 500 tiles")
 	}
 	e := newEngine(t, newORT(t), shippedModels(t))
 	pair := bigBoard(t, 16000, 8000, 1000)
 	template := templateOf(t, "top", pair.Template)
-	job := ready(t, e, boardRecipe(template))
+	job := prepareRecipe(t, e, boardRecipe(template))
 	// The PNG is about one long decode beside small frames. Fewer, larger tiles spare a second 500 runs.
 	coarse := boardRecipe(template)
 	coarse.Digest = "coarse"
 	coarse.Tiling.Width = 2560
 	coarse.Tiling.Height = 2560
-	small := ready(t, e, pairRecipe(t))
+	small := prepareRecipe(t, e, pairRecipe(t))
 	picture := asJPEG(t, board(true))
-	frames := func(done <-chan struct{}) (took []time.Duration, late int) {
+	frames := func(done <-chan struct{}) (took []time.Duration, expiry int) {
 		for i := 0; i < 30 || done != nil; i++ {
 			select {
 			case <-done:
-				return took, late
+				return took, expiry
 			default:
 			}
 			j := small(jobOf(uint64(i+1), picture))
 			start := time.Now()
 			j.Deadline = start.Add(time.Second)
 			if _, err := e.Inspect(context.Background(), j); err != nil {
-				late++
+				expiry++
 			}
 			took = append(took, time.Since(start))
 			if done != nil {
 				time.Sleep(3 * time.Since(start)) // the board takes the free thread, so the next frame finds none
 			}
 		}
-		return took, late
+		return took, expiry
 	}
 	for _, c := range []struct {
 		name string
 		job  inspection.Job
-	}{{"raw", job(rawJob(1, pair.Test))}, {"png", ready(t, e, coarse)(pngJob(t, 2, pair.Test))}} {
+	}{{"raw", job(rawJob(1, pair.Test))}, {"png", prepareRecipe(t, e, coarse)(pngJob(t, 2, pair.Test))}} {
 		alone, _ := frames(nil)
 		done := make(chan struct{})
 		var whole inspection.Judgement
@@ -326,7 +327,7 @@ func TestABoardOf128Megapixels(t *testing.T) {
 			defer close(done)
 			whole, err = e.Inspect(context.Background(), c.job)
 		}()
-		beside, late := frames(done)
+		beside, expiry := frames(done)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -340,7 +341,7 @@ func TestABoardOf128Megapixels(t *testing.T) {
 			len(alone),
 			b,
 			len(beside),
-			late,
+			expiry,
 			ratio,
 		)
 		if ratio > besideBoard || len(beside) == 0 {
@@ -353,7 +354,7 @@ func TestABoardOf128Megapixels(t *testing.T) {
 			)
 		}
 		if c.name == "raw" {
-			lookAtBoard(t, e, pair, whole).check(t)
+			evaluateBoard(t, e, pair, whole).check(t)
 		}
 	}
 }

@@ -38,13 +38,13 @@ batch_sizes: [1, 2]
 const (
 	spot     = 255 // the box around all of these is what it finds
 	poison   = 254 // a batch with one fails
-	nonsense = 253 // its score is no number
+	nanScore = 253 // its score is no number
 )
 
-// spots is a runtime, and its one session: a model that finds what is white.
-type spots struct {
+// spotRuntime is a runtime, and its one session: a model that finds what is white.
+type spotRuntime struct {
 	takes time.Duration
-	look  func() // called in every run
+	onRun func() // called in every run
 
 	mu   sync.Mutex
 	ran  int // samples that were run, padding left out
@@ -52,17 +52,19 @@ type spots struct {
 	now  int
 }
 
-func (s *spots) Open(context.Context, *models.Model, Opening) (Session, error) { return s, nil }
-func (s *spots) BatchSizes() []int                                             { return []int{1, 2} }
-func (s *spots) Device() string                                                { return CPU }
-func (s *spots) Fallbacks() []string                                           { return nil }
-func (s *spots) Close() error                                                  { return nil }
-func (s *spots) Lease(size int) (Batch, error) {
+func (s *spotRuntime) Open(context.Context, *models.Model, OpenOptions) (Session, error) {
+	return s, nil
+}
+func (s *spotRuntime) BatchSizes() []int   { return []int{1, 2} }
+func (s *spotRuntime) Device() string      { return CPU }
+func (s *spotRuntime) Fallbacks() []string { return nil }
+func (s *spotRuntime) Close() error        { return nil }
+func (s *spotRuntime) Lease(size int) (Batch, error) {
 	return &spotBatch{s, make([]byte, size*32*32)}, nil
 }
 
 type spotBatch struct {
-	*spots
+	*spotRuntime
 	input []byte
 }
 
@@ -75,8 +77,8 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 	b.now += n
 	b.most = max(b.most, b.now)
 	b.mu.Unlock()
-	if b.look != nil {
-		b.look()
+	if b.onRun != nil {
+		b.onRun()
 	}
 	time.Sleep(b.takes)
 	b.mu.Lock()
@@ -98,7 +100,7 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 			switch v {
 			case spot:
 				around = around.Union(image.Rect(i%32, i/32, i%32+1, i/32+1))
-			case nonsense:
+			case nanScore:
 				scores.Data[at*16] = float32(math.NaN())
 			}
 		}
@@ -116,7 +118,7 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 
 // tiledEngine returns an engine with the model and a recipe that cuts into tiles of 32 px, and a function that makes
 // jobs.
-func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspection.Image) inspection.Job) {
+func tiledEngine(t *testing.T, s *spotRuntime, threads int) (*Engine, func(im inspection.Image) inspection.Job) {
 	t.Helper()
 	repo, err := models.Open(
 		models.Root{
@@ -127,7 +129,7 @@ func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspecti
 			},
 		},
 	)
-	quiet(t, err)
+	mustSucceed(t, err)
 	e, err := New(
 		Config{Threads: threads, Queue: 20},
 		s,
@@ -136,7 +138,7 @@ func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspecti
 		slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry(),
 	)
-	quiet(t, err)
+	mustSucceed(t, err)
 	r := &inspection.Recipe{
 		Name:          "r",
 		Digest:        "r",
@@ -148,7 +150,7 @@ func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspecti
 		MaxCandidates: 100,
 	}
 	ref, err := e.Prepare(context.Background(), r)
-	quiet(t, err)
+	mustSucceed(t, err)
 	var seq atomic.Uint64
 	return e, func(im inspection.Image) inspection.Job {
 		return inspection.Job{
@@ -197,7 +199,7 @@ func grey(w, h int, mark image.Rectangle, v byte, freed *int) inspection.Image {
 func asPNG(t *testing.T, im inspection.Image) inspection.Image {
 	t.Helper()
 	var b bytes.Buffer
-	quiet(
+	mustSucceed(
 		t,
 		png.Encode(
 			&b,
@@ -207,27 +209,27 @@ func asPNG(t *testing.T, im inspection.Image) inspection.Image {
 	return inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, b.Bytes())}
 }
 
-// idle reports what an engine still holds of frames that are done.
-func (e *Engine) idle(t *testing.T) {
+// checkIdle reports what an engine still holds of frames that are done.
+func (e *Engine) checkIdle(t *testing.T) {
 	t.Helper()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, in := range e.instances {
 		if in.jobs != 0 {
-			t.Errorf("%d frames are still counted as under way", in.jobs)
+			t.Errorf("%d frames are still counted as in flight", in.jobs)
 		}
 	}
-	for _, slot := range e.gate.slots {
+	for _, slot := range e.tileSlots.slots {
 		if len(slot) != 0 {
 			t.Errorf("%d decoded images are still held", len(slot))
 		}
 	}
 }
 
-func TestAFrameInTilesGetsOneAnswer(t *testing.T) {
-	s := &spots{}
+func TestTiledFrameMergesDetections(t *testing.T) {
+	s := &spotRuntime{}
 	e, job := tiledEngine(t, s, 2)
-	defer func() { quiet(t, e.Close()) }()
+	defer func() { mustSucceed(t, e.Close()) }()
 	freed := 0
 	mark := image.Rect(20, 10, 75, 60) // 6 tiles and more
 	im := grey(100, 80, mark, spot, &freed)
@@ -247,13 +249,13 @@ func TestAFrameInTilesGetsOneAnswer(t *testing.T) {
 	if freed != 1 {
 		t.Errorf("the frame's bytes were given back %d times", freed)
 	}
-	e.idle(t)
+	e.checkIdle(t)
 }
 
-func TestASmallFrameOfATilingRecipeGoesWhole(t *testing.T) {
-	s := &spots{}
+func TestSmallFrameIsNotTiled(t *testing.T) {
+	s := &spotRuntime{}
 	e, job := tiledEngine(t, s, 1)
-	defer func() { quiet(t, e.Close()) }()
+	defer func() { mustSucceed(t, e.Close()) }()
 	j, err := e.Inspect(context.Background(), job(asPNG(t, grey(32, 32, image.Rect(0, 0, 4, 4), spot, nil))))
 	if err != nil || len(j.Defects) != 1 || s.ran != 1 {
 		t.Errorf("got %+v, %v in %d runs; want one in one", j.Defects, err, s.ran)
@@ -262,26 +264,25 @@ func TestASmallFrameOfATilingRecipeGoesWhole(t *testing.T) {
 	if !errors.Is(err, inspection.ErrImage) || s.ran != 1 {
 		t.Errorf("lower than a tile, which the model takes in no other shape: got %v", err)
 	}
-	e.idle(t)
+	e.checkIdle(t)
 }
 
-// heating is a decoder that gives a heatmap beside what another one gives: 1 in every cell.
-type heating struct{ decode.Decoder }
+// heatmapDecoder is a decoder that gives a heatmap beside what another one gives: 1 in every cell.
+type heatmapDecoder struct{ decode.Decoder }
 
-func (h heating) Decode(outs []decode.Output, sample int, p inspection.Placement) (decode.Answer, error) {
+func (h heatmapDecoder) Decode(outs []decode.Output, sample int, p inspection.Placement) (decode.Answer, error) {
 	a, err := h.Decoder.Decode(outs, sample, p)
-	a.Heatmap = &decode.Map{Width: 16, Height: 16, Values: bytesOf(1, 256), Area: inspection.Box{X2: 32, Y2: 32}}
+	a.Heatmap = &decode.Map{Width: 16, Height: 16, Values: repeatFloat(1, 256), Area: inspection.Box{X2: 32, Y2: 32}}
 	return a, err
 }
 
-// crumbling is a decoder to which all that another one finds is a part of 100 cells, of the least that a region must
-// have.
-type crumbling struct {
+// fragmentDecoder turns every candidate into a region fragment of 100 cells.
+type fragmentDecoder struct {
 	decode.Decoder
 	least int
 }
 
-func (c crumbling) Decode(outs []decode.Output, sample int, p inspection.Placement) (decode.Answer, error) {
+func (c fragmentDecoder) Decode(outs []decode.Output, sample int, p inspection.Placement) (decode.Answer, error) {
 	a, err := c.Decoder.Decode(outs, sample, p)
 	for _, found := range a.Candidates {
 		a.Parts = append(a.Parts, decode.Part{Candidate: found, Cells: 100, Least: c.least})
@@ -290,21 +291,21 @@ func (c crumbling) Decode(outs []decode.Output, sample int, p inspection.Placeme
 	return a, err
 }
 
-func TestSmallPartsInTilesAreJudgedTogether(t *testing.T) {
+func TestFragmentsAreSummedAcrossTiles(t *testing.T) {
 	for least, want := range map[int]int{101: 1, 200: 1, 300: 0} {
-		e, job := tiledEngine(t, &spots{}, 2)
+		e, job := tiledEngine(t, &spotRuntime{}, 2)
 		j := job(grey(56, 32, image.Rect(20, 10, 40, 12), spot, nil)) // over both tiles
-		in := e.instances[pair{j.Recipe.Digest, j.Model.Digest}]
-		in.model.decoder = crumbling{in.model.decoder, least}
+		in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
+		in.model.decoder = fragmentDecoder{in.model.decoder, least}
 		got, err := e.Inspect(context.Background(), j)
 		if err != nil || len(got.Defects) != want {
 			t.Errorf("two parts of 100 cells, at least %d: got %+v, %v; want %d", least, got.Defects, err, want)
 		}
-		quiet(t, e.Close())
+		mustSucceed(t, e.Close())
 	}
 }
 
-func bytesOf(v float32, n int) []float32 {
+func repeatFloat(v float32, n int) []float32 {
 	out := make([]float32, n)
 	for i := range out {
 		out[i] = v
@@ -312,19 +313,19 @@ func bytesOf(v float32, n int) []float32 {
 	return out
 }
 
-func TestHeatmapsOfTilesBecomeOne(t *testing.T) {
-	s := &spots{}
+func TestTileHeatmapsAreStitched(t *testing.T) {
+	s := &spotRuntime{}
 	e, job := tiledEngine(t, s, 2)
-	defer func() { quiet(t, e.Close()) }()
+	defer func() { mustSucceed(t, e.Close()) }()
 	j := job(grey(100, 80, image.Rectangle{}, 0, nil))
-	in := e.instances[pair{j.Recipe.Digest, j.Model.Digest}]
-	in.model.decoder = heating{in.model.decoder}
+	in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
+	in.model.decoder = heatmapDecoder{in.model.decoder}
 	in.jobs++
-	smp := newSample(e, in, &j.Frame, nil)
-	g, err := e.cut(in, j.Frame.Image)
-	quiet(t, err)
-	quiet(t, e.doTiles(context.Background(), Order{}, smp, g))
-	want := &decode.Map{Width: 50, Height: 40, Values: bytesOf(1, 2000), Area: inspection.Box{X2: 100, Y2: 80}}
+	smp := newFrameTask(e, in, &j.Frame, nil)
+	g, err := e.tileGrid(in, j.Frame.Image)
+	mustSucceed(t, err)
+	mustSucceed(t, e.inspectTiled(context.Background(), TaskOptions{}, smp, g))
+	want := &decode.Map{Width: 50, Height: 40, Values: repeatFloat(1, 2000), Area: inspection.Box{X2: 100, Y2: 80}}
 	if !reflect.DeepEqual(smp.answer.Heatmap, want) {
 		t.Errorf(
 			"got a map of %d x %d over %v, want 50 x 40 of ones over the frame",
@@ -333,51 +334,51 @@ func TestHeatmapsOfTilesBecomeOne(t *testing.T) {
 			smp.answer.Heatmap.Area,
 		)
 	}
-	e.idle(t)
+	e.checkIdle(t)
 }
 
-// inTiles begins with a frame as doTiles does.
-func inTiles(t *testing.T, e *Engine, j inspection.Job) *tiled {
+// startTiledFrame begins with a frame as inspectTiled does.
+func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	t.Helper()
-	in, err := e.enter(j.Recipe, j.Model)
-	quiet(t, err)
-	g, err := e.cut(in, j.Frame.Image)
-	quiet(t, err)
-	quiet(t, e.gate.enter(t.Context(), j.Class, nil))
-	f := newTiled(newSample(e, in, &j.Frame, nil), Order{}, g)
+	in, err := e.acquireInstance(j.Recipe, j.Model)
+	mustSucceed(t, err)
+	g, err := e.tileGrid(in, j.Frame.Image)
+	mustSucceed(t, err)
+	mustSucceed(t, e.tileSlots.acquire(t.Context(), j.Class, nil))
+	f := newTiledFrame(newFrameTask(e, in, &j.Frame, nil), TaskOptions{}, g)
 	return f
 }
 
-func TestAFrameIsDecodedByItsFirstTileAlone(t *testing.T) {
-	e, job := tiledEngine(t, &spots{}, 1)
-	defer func() { quiet(t, e.Close()) }()
-	f := inTiles(t, e, job(asPNG(t, grey(100, 80, image.Rect(0, 0, 100, 80), 9, nil))))
+func TestFirstTileDecodesFrame(t *testing.T) {
+	e, job := tiledEngine(t, &spotRuntime{}, 1)
+	defer func() { mustSucceed(t, e.Close()) }()
+	f := startTiledFrame(t, e, job(asPNG(t, grey(100, 80, image.Rect(0, 0, 100, 80), 9, nil))))
 	slot := make([]byte, 32*32)
-	quiet(t, (&tile{of: f, at: 0}).Fill(0, [][]byte{slot}))
+	mustSucceed(t, (&tileTask{frame: f, index: 0}).Fill(0, [][]byte{slot}))
 	f.image = inspection.Image{Data: f.image.Data} // nothing is left to decode
 	clear(slot)
-	last := &tile{of: f, at: len(f.grid.Tiles) - 1}
+	last := &tileTask{frame: f, index: len(f.grid.Tiles) - 1}
 	if err := last.Fill(0, [][]byte{slot}); err != nil || !bytes.Equal(slot, bytes.Repeat([]byte{9}, 32*32)) {
 		t.Errorf("the last tile: got %v, want it filled from what the first one decoded", err)
 	}
 	f.release()
-	e.idle(t)
+	e.checkIdle(t)
 }
 
-func TestTilesThatNeverBeganAreNoAnswer(t *testing.T) {
-	e, job := tiledEngine(t, &spots{}, 1)
-	defer func() { quiet(t, e.Close()) }()
-	f := inTiles(t, e, job(grey(100, 80, image.Rectangle{}, 0, nil)))
+func TestCancellationBetweenTilesFailsFrame(t *testing.T) {
+	e, job := tiledEngine(t, &spotRuntime{}, 1)
+	defer func() { mustSucceed(t, e.Close()) }()
+	f := startTiledFrame(t, e, job(grey(100, 80, image.Rectangle{}, 0, nil)))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := f.rest(ctx); !errors.Is(err, context.Canceled) {
+	if err := f.runRemainingTiles(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("a caller that left between two tiles: got %v, want Canceled", err)
 	}
 	f.release()
-	e.idle(t)
+	e.checkIdle(t)
 }
 
-func TestATileThatFailsFailsItsFrameOnce(t *testing.T) {
+func TestTileErrorFailsFrame(t *testing.T) {
 	truncated := asPNG(t, grey(100, 80, image.Rect(0, 0, 99, 70), spot, nil))
 	data := truncated.Data.Bytes()
 	truncated.Data = inspection.NewBuffer(nil, data[:len(data)-30])
@@ -387,16 +388,16 @@ func TestATileThatFailsFailsItsFrameOnce(t *testing.T) {
 		want  error
 		most  int // samples that may be run
 	}{
-		{"the last tile's output", grey(100, 80, image.Rect(98, 78, 100, 80), nonsense, nil), inspection.ErrModelOutput, 1000},
-		{"the first tile's output", grey(1000, 80, image.Rect(0, 0, 2, 2), nonsense, nil), inspection.ErrModelOutput, 8},
-		{"an early tile's output", grey(4000, 80, image.Rect(40, 0, 42, 2), nonsense, nil), inspection.ErrModelOutput, 16},
+		{"the last tile's output", grey(100, 80, image.Rect(98, 78, 100, 80), nanScore, nil), inspection.ErrModelOutput, 1000},
+		{"the first tile's output", grey(1000, 80, image.Rect(0, 0, 2, 2), nanScore, nil), inspection.ErrModelOutput, 8},
+		{"an early tile's output", grey(4000, 80, image.Rect(40, 0, 42, 2), nanScore, nil), inspection.ErrModelOutput, 16},
 		{"an early tile's run", grey(4000, 80, image.Rect(40, 0, 42, 2), poison, nil), errBad, 16},
 		{"half an image", truncated, inspection.ErrImage, 0},
 		{"no header", inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("PNG"))}, inspection.ErrImage, 0},
 		{"too many tiles", grey(100_000, 100, image.Rectangle{}, 0, nil), inspection.ErrImageTooLarge, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) { // whoever is told of a fault acts on it before the next run ends
-			s := &spots{takes: 10 * ms}
+		synctest.Test(t, func(t *testing.T) { // virtual time: an error is handled before the next run ends
+			s := &spotRuntime{takes: 10 * ms}
 			e, job := tiledEngine(t, s, 2)
 			j, err := e.Inspect(context.Background(), job(c.image))
 			s.mu.Lock() // a run may outlast its frame
@@ -416,19 +417,19 @@ func TestATileThatFailsFailsItsFrameOnce(t *testing.T) {
 			if err != nil && errors.Is(err, context.Canceled) {
 				t.Errorf("%s: got %v, want the fault itself and not what it ended", c.name, err)
 			}
-			quiet(t, e.Close())
-			e.idle(t)
+			mustSucceed(t, e.Close())
+			e.checkIdle(t)
 		})
 	}
 }
 
-// At most two tiles for each worker are on their way at the same time, and as many as that.
-func TestTilesOfAFrameComeAFewAtATime(t *testing.T) {
+// Exactly two tiles per worker are in flight.
+func TestTilesInFlightAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &spots{takes: 10 * ms}
+		s := &spotRuntime{takes: 10 * ms}
 		e, job := tiledEngine(t, s, 2)
 		most := 0
-		s.look = func() {
+		s.onRun = func() {
 			time.Sleep(ms) // until those whose tile has ended have queued the next
 			e.batcher.mu.Lock()
 			waiting := e.batcher.queue.Len()
@@ -438,21 +439,21 @@ func TestTilesOfAFrameComeAFewAtATime(t *testing.T) {
 			s.mu.Unlock()
 		}
 		_, err := e.Inspect(context.Background(), job(grey(400, 80, image.Rectangle{}, 0, nil)))
-		quiet(t, err)
+		mustSucceed(t, err)
 		if most != 4 {
 			t.Errorf("%d tiles were on their way at the same time, want 4", most)
 		}
-		quiet(t, e.Close())
-		e.idle(t)
+		mustSucceed(t, e.Close())
+		e.checkIdle(t)
 	})
 }
 
-func TestAFrameThatCannotBeInTimeIsNotDecoded(t *testing.T) {
+func TestInfeasibleTiledFrameIsNotDecoded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &spots{takes: 10 * ms}
+		s := &spotRuntime{takes: 10 * ms}
 		e, job := tiledEngine(t, s, 2)
 		learn := func() {
-			quiet(
+			mustSucceed(
 				t,
 				e.batcher.SetCurve(
 					s,
@@ -499,19 +500,19 @@ func TestAFrameThatCannotBeInTimeIsNotDecoded(t *testing.T) {
 				s.ran,
 			)
 		}
-		quiet(t, e.Close())
-		e.idle(t)
+		mustSucceed(t, e.Close())
+		e.checkIdle(t)
 	})
 }
 
 // Frames that are small wait for a few tiles of a large one, not for all: whether or not there are deadlines.
-func TestSmallFramesDoNotStarveBesideALargeOne(t *testing.T) {
+func TestSmallFramesDoNotStarveBesideTiledFrame(t *testing.T) {
 	for _, c := range []struct{ large, small, within time.Duration }{
 		{0, 0, 40 * ms},
 		{3 * time.Second, 100 * ms, 20 * ms}, // it is due sooner, and waits for the one tile that has begun
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &spots{takes: 10 * ms}
+			s := &spotRuntime{takes: 10 * ms}
 			e, job := tiledEngine(t, s, 1)
 			due := func(j inspection.Job, left time.Duration) inspection.Job {
 				if left > 0 {
@@ -544,15 +545,15 @@ func TestSmallFramesDoNotStarveBesideALargeOne(t *testing.T) {
 				time.Sleep(33 * ms)
 			}
 			large.Wait()
-			quiet(t, e.Close())
-			e.idle(t)
+			mustSucceed(t, e.Close())
+			e.checkIdle(t)
 		})
 	}
 }
 
-func TestACallerThatLeavesTakesItsTilesAlong(t *testing.T) {
+func TestCancelledFrameDropsItsTiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &spots{takes: 10 * ms}
+		s := &spotRuntime{takes: 10 * ms}
 		e, job := tiledEngine(t, s, 2)
 		for _, after := range []time.Duration{0, 5 * ms, 42 * ms} {
 			s.ran = 0
@@ -577,21 +578,21 @@ func TestACallerThatLeavesTakesItsTilesAlong(t *testing.T) {
 					freed,
 				)
 			}
-			e.idle(t)
+			e.checkIdle(t)
 		}
-		quiet(t, e.Close())
+		mustSucceed(t, e.Close())
 	})
 }
 
-func TestDecodedPicturesAreBounded(t *testing.T) {
+func TestDecodedImagesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &spots{takes: 10 * ms}
+		s := &spotRuntime{takes: 10 * ms}
 		e, job := tiledEngine(t, s, 2)
 		most := 0
-		s.look = func() {
+		s.onRun = func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			most = max(most, len(e.gate.slots[inspection.ClassLine]))
+			most = max(most, len(e.tileSlots.slots[inspection.ClassLine]))
 		}
 		var all sync.WaitGroup
 		errs := make([]error, 25)
@@ -612,22 +613,22 @@ func TestDecodedPicturesAreBounded(t *testing.T) {
 				t.Errorf("frame %d: got %v", i, err)
 			}
 		}
-		if most != 2 || refused != 2 { // 2 under way, 20 wait
+		if most != 2 || refused != 2 { // 2 in flight, 20 wait
 			t.Errorf("%d decoded images at the same time, %d frames refused; want 2 and 2 of 24", most, refused)
 		}
-		quiet(t, e.Close())
-		e.idle(t)
+		mustSucceed(t, e.Close())
+		e.checkIdle(t)
 	})
 }
 
-func TestWhoWaitsAtTheGateIsToldWhenItIsTooLate(t *testing.T) {
+func TestTileSemaphoreHonoursDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGate(1, 10)
+		g := newTileSemaphore(1, 10)
 		never := func() (time.Time, bool) { return time.Time{}, false }
-		quiet(t, g.enter(t.Context(), inspection.ClassLine, never))
+		mustSucceed(t, g.acquire(t.Context(), inspection.ClassLine, never))
 		start := time.Now()
 		last := start.Add(20 * ms)
-		err := g.enter(t.Context(), inspection.ClassLine, func() (time.Time, bool) {
+		err := g.acquire(t.Context(), inspection.ClassLine, func() (time.Time, bool) {
 			if time.Since(start) >= 20*ms {
 				last = start.Add(30 * ms) // it was measured meanwhile that there is more time
 			}
@@ -638,19 +639,19 @@ func TestWhoWaitsAtTheGateIsToldWhenItIsTooLate(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*ms)
 		defer cancel()
-		if err := g.enter(ctx, inspection.ClassLine, never); !errors.Is(err, context.DeadlineExceeded) {
+		if err := g.acquire(ctx, inspection.ClassLine, never); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a caller that left: got %v", err)
 		}
-		quiet(t, g.enter(t.Context(), inspection.ClassBulk, never)) // classes do not wait for each other
-		g.leave(inspection.ClassLine)
-		quiet(t, g.enter(t.Context(), inspection.ClassLine, never))
+		mustSucceed(t, g.acquire(t.Context(), inspection.ClassBulk, never)) // classes do not wait for each other
+		g.release(inspection.ClassLine)
+		mustSucceed(t, g.acquire(t.Context(), inspection.ClassLine, never))
 		if n := g.waiting.Load(); n != 0 {
 			t.Errorf("%d are counted as waiting", n)
 		}
 	})
 }
 
-func TestTilesFitTheModel(t *testing.T) {
+func TestTileProblem(t *testing.T) {
 	in := func(w, h int, r models.Resize) models.Input { return models.Input{Width: w, Height: h, Resize: r} }
 	for _, c := range []struct {
 		w, h int

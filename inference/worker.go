@@ -9,11 +9,11 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 )
 
-// worker is one native thread's work: it takes a batch, fills it, runs it and answers.
+// worker takes batches from the queue, fills and runs them, and replies.
 type worker struct {
-	batcher *Batcher
-	number  int
-	single  bool // nobody else worked when this one began with its batch
+	batcher      *Batcher
+	id           int
+	startedAlone bool // no other worker was busy when this batch was taken
 }
 
 // run works until the batcher is closed and its queue empty.
@@ -22,7 +22,7 @@ func (w *worker) run() {
 	if b.config.Yield {
 		if err := imaging.Yield(); err != nil {
 			b.log.Warn(
-				"threads that compute have the priority of those that answer, which may be late under load",
+				"cannot lower the priority of inference threads; replies may be late under load",
 				"error",
 				err,
 			)
@@ -30,56 +30,56 @@ func (w *worker) run() {
 	}
 	quit := b.quit
 	for {
-		w.single = b.threads.take()
+		w.startedAlone = b.threads.acquire()
 		now := time.Now()
-		batch, dropped, wait := b.pick(w.number, now)
-		for _, it := range dropped {
+		batch, dropped, wait := b.nextBatch(w.id, now)
+		for _, req := range dropped {
 			_ = w.guard(func() error {
-				it.finish(b.tooLate(it, now))
+				req.finish(b.deadlineError(req, now))
 				return nil
 			})
 		}
 		if batch != nil {
 			w.serve(batch)
 		}
-		b.threads.give()
+		b.threads.release()
 		if batch != nil {
 			continue
 		}
 		if quit == nil && wait == 0 {
 			return
 		}
-		var ripe <-chan time.Time
+		var delayElapsed <-chan time.Time
 		if wait > 0 {
-			ripe = time.After(wait)
+			delayElapsed = time.After(wait)
 		}
 		select {
 		case <-b.wake:
-		case <-ripe:
+		case <-delayElapsed:
 		case <-quit:
-			quit = nil // once more around: what is queued gets its answer
+			quit = nil // drain the queue before returning
 		}
 	}
 }
 
-// serve brings a batch all the way. Whatever happens, each of its items is answered and released once.
-func (w *worker) serve(items []*item) {
+// serve processes a batch. Each request is answered and released exactly once, even after a panic.
+func (w *worker) serve(requests []*request) {
 	defer func() {
 		if r := recover(); r != nil {
-			err := w.caught(r)
-			for _, it := range items {
-				it.finish(err)
+			err := w.reportPanic(r)
+			for _, req := range requests {
+				req.finish(err)
 			}
 		}
 	}()
 	now := time.Now()
-	live := items[:0:0]
-	for _, it := range items {
-		if it.session != (chores{}) {
-			w.batcher.metrics.queueWait.Observe(now.Sub(it.since).Seconds())
+	live := requests[:0:0]
+	for _, req := range requests {
+		if req.session != (backgroundSession{}) {
+			w.batcher.metrics.queueWait.Observe(now.Sub(req.enqueued).Seconds())
 		}
-		if !w.drop(it, now) {
-			live = append(live, it)
+		if !w.dropIfCancelled(req, now) {
+			live = append(live, req)
 		}
 	}
 	if len(live) > 0 {
@@ -87,34 +87,34 @@ func (w *worker) serve(items []*item) {
 	}
 }
 
-// drop answers an item that is not to be begun any more.
-func (w *worker) drop(it *item, now time.Time) bool {
-	err := it.dead(now)
+// dropIfCancelled fails a cancelled or expired request, and reports whether it did.
+func (w *worker) dropIfCancelled(req *request, now time.Time) bool {
+	err := req.cancelReason(now)
 	if err == errExpired { //nolint:errorlint // our own value, never wrapped
 		w.batcher.metrics.expired.Inc()
 	}
 	if err != nil {
-		it.finish(err)
+		req.finish(err)
 	}
 	return err != nil
 }
 
-func (w *worker) serveBatch(items []*item) {
-	size := sizeFor(len(items), items[0].session.BatchSizes())
-	batch, err := items[0].session.Lease(size)
+func (w *worker) serveBatch(requests []*request) {
+	size := batchSizeFor(len(requests), requests[0].session.BatchSizes())
+	batch, err := requests[0].session.Lease(size)
 	if err != nil {
-		for _, it := range items {
-			it.finish(err)
+		for _, req := range requests {
+			req.finish(err)
 		}
 		return
 	}
 	defer batch.Release()
-	filled := w.fill(batch, size, items)
+	filled := w.fill(batch, size, requests)
 	if len(filled) == 0 {
 		return
 	}
 	clearSlots(batch, size, len(filled))
-	if items[0].session != (chores{}) {
+	if requests[0].session != (backgroundSession{}) {
 		w.batcher.metrics.batchSize.Observe(float64(len(filled)))
 	}
 	start := time.Now()
@@ -122,9 +122,9 @@ func (w *worker) serveBatch(items []*item) {
 	end := time.Now()
 	switch {
 	case err == nil:
-		for at, it := range filled {
-			it.finish(w.guard(func() error {
-				return it.task.Read(outs, at, start, end)
+		for at, req := range filled {
+			req.finish(w.guard(func() error {
+				return req.task.Read(outs, at, start, end)
 			}))
 		}
 	case len(filled) == 1:
@@ -136,45 +136,44 @@ func (w *worker) serveBatch(items []*item) {
 	}
 }
 
-// fill lets each item fill the next free slot and returns those that did; an item that cannot is answered, and its slot
-// is the next one's.
-func (w *worker) fill(batch Batch, size int, items []*item) []*item {
-	var filled []*item
-	for _, it := range items {
-		if w.drop(it, time.Now()) {
+// fill fills consecutive slots and returns the requests that succeeded. A failed request is answered, and its slot is
+// reused.
+func (w *worker) fill(batch Batch, size int, requests []*request) []*request {
+	var filled []*request
+	for _, req := range requests {
+		if w.dropIfCancelled(req, time.Now()) {
 			continue
 		}
 		slots := slotsOf(batch, size, len(filled))
 		start := time.Now()
 		if err := w.guard(func() error {
-			return it.task.Fill(w.number, slots)
+			return req.task.Fill(w.id, slots)
 		}); err != nil {
-			it.finish(err)
+			req.finish(err)
 			continue
 		}
-		it.filling = time.Since(start)
-		filled = append(filled, it)
+		req.fillTime = time.Since(start)
+		filled = append(filled, req)
 	}
 	return filled
 }
 
-// retry runs each sample of a failed batch by itself, so that one that the network cannot bear does not fail the
-// others.
-func (w *worker) retry(batch Batch, size int, items []*item) {
-	for at, it := range items {
-		if w.drop(it, time.Now()) {
+// retry reruns a failed batch sample by sample, so that one bad sample does not fail the others.
+func (w *worker) retry(batch Batch, size int, requests []*request) {
+	for at, req := range requests {
+		if w.dropIfCancelled(req, time.Now()) {
 			continue
 		}
-		it.finish(w.guard(func() error {
-			return w.alone(it, slotsOf(batch, size, at))
+		req.finish(w.guard(func() error {
+			return w.runSingle(req, slotsOf(batch, size, at))
 		}))
 	}
 }
 
-// alone runs one sample in the smallest batch.
-func (w *worker) alone(it *item, sample [][]byte) error {
-	size := it.session.BatchSizes()[0]
-	batch, err := it.session.Lease(size)
+// runSingle runs one sample in the smallest batch.
+func (w *worker) runSingle(req *request, sample [][]byte) error {
+	size := req.session.BatchSizes()[0]
+	batch, err := req.session.Lease(size)
 	if err != nil {
 		return err
 	}
@@ -184,63 +183,63 @@ func (w *worker) alone(it *item, sample [][]byte) error {
 	}
 	clearSlots(batch, size, 1)
 	start := time.Now()
-	outs, err := w.runBatch(batch, size, []*item{it})
+	outs, err := w.runBatch(batch, size, []*request{req})
 	if err != nil {
 		return err
 	}
-	return it.task.Read(outs, 0, start, time.Now())
+	return req.task.Read(outs, 0, start, time.Now())
 }
 
-// runBatch runs a batch, by all threads where it came alone and still is: then nobody else has a use for them. How long
-// it took tells the queue what to expect of the next one.
-func (w *worker) runBatch(batch Batch, size int, items []*item) (outs []decode.Output, err error) {
-	start, isWide := time.Now(), false
+// runBatch runs a batch and reports its time to the queue. It uses intra-op parallelism if the node was idle when the
+// batch was taken and still is.
+func (w *worker) runBatch(batch Batch, size int, requests []*request) (outs []decode.Output, err error) {
+	start := time.Now()
+	ranParallel := false
 	err = w.guard(func() error {
-		if wide, ok := batch.(WideBatch); ok && w.single && w.batcher.widen() {
-			isWide = true
-			defer w.batcher.threads.giveRest()
-			w.batcher.beginAlone(items[0].session)
-			outs, err = wide.RunWide()
+		if parallel, ok := batch.(ParallelBatch); ok && w.startedAlone && w.batcher.tryAcquireAllThreads() {
+			ranParallel = true
+			defer w.batcher.threads.releaseRest()
+			w.batcher.beginParallel(requests[0].session)
+			outs, err = parallel.RunParallel()
 			return err
 		}
 		outs, err = batch.Run()
 		return err
 	})
 	if err == nil {
-		w.batcher.observe(items, size, isWide, time.Since(start))
+		w.batcher.observe(requests, size, ranParallel, time.Since(start))
 	}
 	return outs, err
 }
 
-// guard turns a panic into an error, so that a fault in one sample's way stays that sample's.
+// guard turns a panic into an error, so that it affects only one sample.
 func (w *worker) guard(f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = w.caught(r)
+			err = w.reportPanic(r)
 		}
 	}()
 	return f()
 }
 
-func (w *worker) caught(r any) error {
+func (w *worker) reportPanic(r any) error {
 	w.batcher.metrics.panics.Inc()
 	w.batcher.log.Error("panic while judging; please report it", "panic", r, "stack", string(debug.Stack()))
 	return fmt.Errorf("panic while judging: %v", r)
 }
 
-// finish releases an item's task and answers its caller, once. The task goes first: after the answer it is the
-// caller's.
-func (it *item) finish(err error) {
-	if it.done {
+// finish releases a request's task and then replies, once. After the reply the task belongs to the caller.
+func (req *request) finish(err error) {
+	if req.done {
 		return
 	}
-	it.done = true
-	defer func() { it.reply <- err }()
-	it.task.Release()
+	req.done = true
+	defer func() { req.reply <- err }()
+	req.task.Release()
 }
 
-// sizeFor returns the smallest batch size that holds n samples.
-func sizeFor(n int, sizes []int) int {
+// batchSizeFor returns the smallest batch size that holds n samples.
+func batchSizeFor(n int, sizes []int) int {
 	for _, size := range sizes {
 		if size >= n {
 			return size
@@ -260,7 +259,7 @@ func slotsOf(batch Batch, size, at int) [][]byte {
 	return slots
 }
 
-// clearSlots empties the slots from the one numbered from, so that no earlier image is run again as padding.
+// clearSlots zeroes the padding slots, so that no earlier image runs again.
 func clearSlots(batch Batch, size, from int) {
 	for at := from; at < size; at++ {
 		for _, slot := range slotsOf(batch, size, at) {

@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 )
 
-// The threads that compute must give way to those that receive, record and answer.
-func TestAThreadThatComputesGivesWay(t *testing.T) {
+// Inference threads must have a lower priority than the threads that receive, record and reply.
+func TestWorkersRunAtLowerPriority(t *testing.T) {
 	nice := func() int { // the system call gives 20 less the nice value
 		value, err := syscall.Getpriority(syscall.PRIO_PROCESS, syscall.Gettid())
 		if err != nil {
@@ -30,19 +30,19 @@ func TestAThreadThatComputesGivesWay(t *testing.T) {
 	if was, is := <-before, <-after; is != was+imaging.Politeness && is != 19 {
 		t.Errorf("the thread's nice value went from %d to %d, want %d more", was, is, imaging.Politeness)
 	}
-	longer(t)
+	checkTimeSlice(t)
 	b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 1, Yield: true})
-	quiet(t, err)
+	mustSucceed(t, err)
 	defer b.Close()
 	got := make(chan int, 1)
-	quiet(t, b.Do(t.Context(), &fakeSession{sizes: []int{1}}, Order{}, &niceTask{got: got, nice: nice}))
+	mustSucceed(t, b.Do(t.Context(), &fakeSession{sizes: []int{1}}, TaskOptions{}, &niceTask{got: got, nice: nice}))
 	if is := <-got; is < imaging.Politeness {
 		t.Errorf("a worker runs at nice %d, want at least %d", is, imaging.Politeness)
 	}
 }
 
-// longer holds the thread to slices that are longer than others have. A kernel before 6.12 knows none and says 0.
-func longer(t *testing.T) {
+// checkTimeSlice checks that a yielding thread has longer time slices than others. Kernels before 6.12 report 0.
+func checkTimeSlice(t *testing.T) {
 	t.Helper()
 	slice := func() uint64 {
 		attr, err := unix.SchedGetAttr(0, 0)

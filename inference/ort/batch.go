@@ -13,7 +13,7 @@ import (
 // tryBatch finds out whether the graph takes batches, where the manifest asks for any: what a graph declares of its
 // outputs need not be so. One that does not is prepared for single samples, which then run side by side, and Fallbacks
 // says why. The error is that of a warm-up that did not get its turn.
-func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inference.Opening) error {
+func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inference.OpenOptions) error {
 	if s.sizes[len(s.sizes)-1] == 1 {
 		return nil
 	}
@@ -76,7 +76,7 @@ func isConstant(m models.Manifest, input string) bool {
 
 // runTwo runs a batch of 2 and returns why the graph takes none, or "". Both samples are the same image, which is
 // then run alone.
-func (s *Session) runTwo(ctx context.Context, o inference.Opening) (reason string, err error) {
+func (s *Session) runTwo(ctx context.Context, o inference.OpenOptions) (reason string, err error) {
 	two, err := newTensors(s, 2, nil)
 	if err != nil {
 		return "", err
@@ -105,7 +105,7 @@ func (s *Session) runTwo(ctx context.Context, o inference.Opening) (reason strin
 }
 
 // try runs a batch of the made-up image when it is its turn. failed is what the run said, err why there was none.
-func (t *tensors) try(ctx context.Context, o inference.Opening) (outs []decode.Output, failed, err error) {
+func (t *tensors) try(ctx context.Context, o inference.OpenOptions) (outs []decode.Output, failed, err error) {
 	t.fillNoise()
 	ran := false
 	err = turns(o)(ctx, 1, func() error {
@@ -139,7 +139,7 @@ func (s *Session) fault(outs []decode.Output, size int) string {
 }
 
 // turns returns what makes a warm-up run when it is its turn.
-func turns(o inference.Opening) func(ctx context.Context, threads int, run func() error) error {
+func turns(o inference.OpenOptions) func(ctx context.Context, threads int, run func() error) error {
 	if o.Warm != nil {
 		return o.Warm
 	}

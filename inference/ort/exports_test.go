@@ -110,7 +110,7 @@ func TestAnOutputWithoutAxesIsRefused(t *testing.T) {
 		if s, err := newRuntime(
 			t,
 			Config{},
-		).Open(t.Context(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrInvalid) ||
+		).Open(t.Context(), m, inference.OpenOptions{MaxLeases: 1}); !errors.Is(err, inspection.ErrInvalid) ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid with %s", graph, s, err, want)
 		}
@@ -365,7 +365,7 @@ func TestTheModelThatShipsTakesBatches(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	for _, variant := range shipped(t).Manifest.VariantNames() {
-		s, err := newRuntime(t, Config{}).Open(t.Context(), shipped(t), inference.Opening{Variant: variant})
+		s, err := newRuntime(t, Config{}).Open(t.Context(), shipped(t), inference.OpenOptions{Variant: variant})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -398,8 +398,8 @@ func TestATrialWithoutATurn(t *testing.T) {
 	m := export(t, "columns", "x", 2, 6, "output: {decoder: yolov8, tensors: {output: output}}", "batch_sizes: [1, 2]")
 	busy := errors.New("no turn")
 	turns := 0
-	o := inference.Opening{
-		Leases: 1,
+	o := inference.OpenOptions{
+		MaxLeases: 1,
 		Warm: func(_ context.Context, _ int, run func() error) error {
 			if turns++; turns == 1 {
 				return busy

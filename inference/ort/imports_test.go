@@ -168,11 +168,11 @@ func TestAManifestThatHidesACropIsRefused(t *testing.T) {
 	}
 	m := modelOf(t, &g, manifest)
 	tiled := &inspection.Recipe{Tiling: inspection.Tiling{Width: 32, Height: 32}}
-	if err := inference.Check(tiled, m); err == nil || !strings.Contains(err.Error(), "the rim of each tile") {
+	if err := inference.CheckRecipe(tiled, m); err == nil || !strings.Contains(err.Error(), "the rim of each tile") {
 		t.Errorf("with tiles: got %v, want a refusal", err)
 	}
 	m = altered(m, func(m *models.Manifest) { m.Output.MapArea = nil })
-	_, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.Opening{})
+	_, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{})
 	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "write [2, 2, 30, 30]") {
 		t.Errorf("without map_area: got %v, want ErrInvalid with the area", err)
 	}
@@ -181,7 +181,7 @@ func TestAManifestThatHidesACropIsRefused(t *testing.T) {
 func TestAGraphThatCannotScoreIsRefused(t *testing.T) {
 	m := modelOf(t, onnxtest.YOLO(2.86), proposed(t, onnxtest.YOLO(0), modelimport.Options{}))
 	var coarse *models.ScoreStepError
-	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.Opening{}); !errors.As(err, &coarse) {
+	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{}); !errors.As(err, &coarse) {
 		t.Errorf("got %v, want the step refused", err)
 	}
 }

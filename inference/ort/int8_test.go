@@ -54,7 +54,10 @@ func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
 		for _, v := range e.Model.Manifest.Variants {
 			held++
 			t.Run(e.Name+" "+v.Name, func(t *testing.T) {
-				opened, err := newRuntime(t, Config{}).Open(t.Context(), e.Model, inference.Opening{Variant: v.Name})
+				opened, err := newRuntime(
+					t,
+					Config{},
+				).Open(t.Context(), e.Model, inference.OpenOptions{Variant: v.Name})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -51,7 +51,7 @@ func TestModelsKnowWhatTheLibraryLoads(t *testing.T) {
 	} {
 		for more, want := range []bool{true, false} {
 			graph := c.graph(uint64(more))
-			_, err := r.Open(t.Context(), withGraph(t, shipped(t), graph), inference.Opening{Leases: 1})
+			_, err := r.Open(t.Context(), withGraph(t, shipped(t), graph), inference.OpenOptions{MaxLeases: 1})
 			if err == nil {
 				t.Fatalf("%s: the manifest of another graph was taken", c.name)
 			}

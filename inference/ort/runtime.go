@@ -119,11 +119,11 @@ func (r *Runtime) Close() error {
 }
 
 // Open implements inference.Runtime.
-func (r *Runtime) Open(ctx context.Context, m *models.Model, o inference.Opening) (inference.Session, error) {
+func (r *Runtime) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
 	if o.Variant == "" {
 		o.Variant = models.DefaultVariant
 	}
-	o.Leases = max(o.Leases, 1)
+	o.MaxLeases = max(o.MaxLeases, 1)
 	s, err := r.open(ctx, m, o)
 	if err != nil {
 		return nil, fmt.Errorf("load model %s@%s, graph %s: %w", m.Ref.Name, m.Ref.Version, o.Variant, err)
@@ -131,7 +131,7 @@ func (r *Runtime) Open(ctx context.Context, m *models.Model, o inference.Opening
 	return s, nil
 }
 
-func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.Opening) (*Session, error) {
+func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.OpenOptions) (*Session, error) {
 	if r.closed.Load() {
 		return nil, fmt.Errorf("ONNX Runtime: %w", inspection.ErrClosed)
 	}
@@ -232,7 +232,7 @@ func (r *Runtime) openOnFirst(
 	ctx context.Context,
 	m *models.Model,
 	graph loadedGraph,
-	o inference.Opening,
+	o inference.OpenOptions,
 ) (*Session, error) {
 	var fallbacks []string
 	for _, p := range providers(m.Manifest.Providers) {

@@ -46,14 +46,14 @@ func newSession(
 	m *models.Model,
 	graph loadedGraph,
 	p models.Provider,
-	o inference.Opening,
+	o inference.OpenOptions,
 ) (*Session, error) {
 	s := &Session{
 		manifest: m.Manifest,
 		sizes:    m.Manifest.BatchSizes,
 		ranks:    graph.ranks(),
 		device:   device(p),
-		keep:     o.Leases,
+		keep:     o.MaxLeases,
 		declared: graph.declared(),
 		varies:   graph.varies(m.Manifest),
 		shapes:   map[int][]onnx.Shape{},
@@ -64,9 +64,9 @@ func newSession(
 	if s.inner, err = s.load(graph, p, 1, nil); err != nil {
 		return nil, err
 	}
-	if o.Wide > 1 && p.Name == models.ProviderCPU {
-		s.apart = placesFor(o.Wide)
-		if s.wide, err = s.load(graph, p, o.Wide, s.apart); err != nil {
+	if o.IntraOpThreads > 1 && p.Name == models.ProviderCPU {
+		s.apart = placesFor(o.IntraOpThreads)
+		if s.wide, err = s.load(graph, p, o.IntraOpThreads, s.apart); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
 	}
@@ -107,7 +107,7 @@ func (s *Session) load(
 
 // warm runs a batch size once, which lets the runtime lay out its memory for it and shows the outputs' real shapes:
 // what a graph declares of them need not be so. Then it makes ready the tensors that callers will lease.
-func (s *Session) warm(ctx context.Context, size int, o inference.Opening) error {
+func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) error {
 	first, err := newTensors(s, size, nil)
 	if err != nil {
 		return err
@@ -124,9 +124,9 @@ func (s *Session) warm(ctx context.Context, size int, o inference.Opening) error
 		}
 	}
 	shapes := first.fixedShapes()
-	if s.wide != nil && size == s.sizes[0] { // all threads are for one sample; see WideBatch
-		if err := inTurn(ctx, o.Wide, func() error {
-			_, err := wideTensors{first}.RunWide()
+	if s.wide != nil && size == s.sizes[0] { // all threads are for one sample; see ParallelBatch
+		if err := inTurn(ctx, o.IntraOpThreads, func() error {
+			_, err := wideTensors{first}.RunParallel()
 			return err
 		}); err != nil {
 			return err

@@ -72,7 +72,7 @@ func withGraph(t testing.TB, m *models.Model, graph []byte) *models.Model {
 
 func open(t testing.TB, r *Runtime, m *models.Model) *Session {
 	t.Helper()
-	s, err := r.Open(context.Background(), m, inference.Opening{Leases: 2})
+	s, err := r.Open(context.Background(), m, inference.OpenOptions{MaxLeases: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func floatsEqual(a, b []float32) bool {
 
 func TestCloseWaitsForTheLastLease(t *testing.T) {
 	r := newRuntime(t, Config{})
-	s, err := r.Open(context.Background(), shipped(t), inference.Opening{Leases: 1})
+	s, err := r.Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 	if _, err := r.Open(
 		context.Background(),
 		shipped(t),
-		inference.Opening{Leases: 1},
+		inference.OpenOptions{MaxLeases: 1},
 	); !errors.Is(
 		err,
 		inspection.ErrClosed,
@@ -270,7 +270,7 @@ func TestMissingProviderFallsBack(t *testing.T) {
 	if _, err := newRuntime(
 		t,
 		Config{RefuseFallback: true},
-	).Open(context.Background(), m, inference.Opening{Leases: 1}); !errors.Is(err, inspection.ErrUnavailable) ||
+	).Open(context.Background(), m, inference.OpenOptions{MaxLeases: 1}); !errors.Is(err, inspection.ErrUnavailable) ||
 		!strings.Contains(err.Error(), "tensorrt:0") {
 		t.Errorf("with fallbacks refused: got %v, want ErrUnavailable that names tensorrt:0", err)
 	}
@@ -298,7 +298,7 @@ func TestOpenRefuses(t *testing.T) {
 		if s, err := r.Open(
 			context.Background(),
 			m,
-			inference.Opening{Leases: 1},
+			inference.OpenOptions{MaxLeases: 1},
 		); !errors.Is(
 			err,
 			inspection.ErrInvalid,
@@ -308,7 +308,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := r.Open(ctx, good, inference.Opening{Leases: 1}); !errors.Is(err, context.Canceled) {
+	if _, err := r.Open(ctx, good, inference.OpenOptions{MaxLeases: 1}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: got %v, want context.Canceled", err)
 	}
 }

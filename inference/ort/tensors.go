@@ -132,10 +132,10 @@ func (t *tensors) Run() ([]decode.Output, error) { return t.run(t.session.inner)
 // wideTensors is the memory of a batch of a session with a wide network too. Both run on the same memory.
 type wideTensors struct{ *tensors }
 
-var _ inference.WideBatch = wideTensors{}
+var _ inference.ParallelBatch = wideTensors{}
 
-// RunWide implements inference.WideBatch.
-func (t wideTensors) RunWide() ([]decode.Output, error) {
+// RunParallel implements inference.ParallelBatch.
+func (t wideTensors) RunParallel() ([]decode.Output, error) {
 	back := t.session.apart.take()
 	defer back()
 	return t.run(t.session.wide)

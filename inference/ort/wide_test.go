@@ -16,13 +16,16 @@ import (
 )
 
 func TestAllThreadsGiveTheAnswerOfOne(t *testing.T) {
-	s, err := newRuntime(t, Config{}).Open(context.Background(), shipped(t), inference.Opening{Leases: 1, Wide: 2})
+	s, err := newRuntime(
+		t,
+		Config{},
+	).Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	for _, size := range []int{1, 2} {
-		b, ok := lease(t, s, size).(inference.WideBatch)
+		b, ok := lease(t, s, size).(inference.ParallelBatch)
 		if !ok {
 			t.Fatal("a session that was opened with Wide leases no WideBatch")
 		}
@@ -38,7 +41,7 @@ func TestAllThreadsGiveTheAnswerOfOne(t *testing.T) {
 			narrow = append(narrow, append([]float32(nil), o.Data...))
 			clear(outs[i].Data) // so that what the other run leaves undone is seen
 		}
-		if outs, err = b.RunWide(); err != nil {
+		if outs, err = b.RunParallel(); err != nil {
 			t.Fatal(err)
 		}
 		for i, o := range outs {
@@ -53,7 +56,7 @@ func TestAllThreadsGiveTheAnswerOfOne(t *testing.T) {
 func TestWithoutWideThereIsNoWideBatch(t *testing.T) {
 	b := lease(t, open(t, newRuntime(t, Config{}), shipped(t)), 1)
 	defer b.Release()
-	if _, ok := b.(inference.WideBatch); ok {
+	if _, ok := b.(inference.ParallelBatch); ok {
 		t.Error("got a WideBatch from a session that has no second network")
 	}
 }
@@ -63,9 +66,9 @@ func TestWarmUpsTakeTheirTurn(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	var turns []int
-	o := inference.Opening{
-		Leases: 1,
-		Wide:   2,
+	o := inference.OpenOptions{
+		MaxLeases:      1,
+		IntraOpThreads: 2,
 		Warm: func(_ context.Context, threads int, run func() error) error {
 			turns = append(turns, threads)
 			return run()
@@ -118,7 +121,7 @@ func TestAVariantIsAnotherGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := newRuntime(t, Config{})
-	s, err := r.Open(context.Background(), m, inference.Opening{Variant: "again"})
+	s, err := r.Open(context.Background(), m, inference.OpenOptions{Variant: "again"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +130,7 @@ func TestAVariantIsAnotherGraph(t *testing.T) {
 		if _, err := r.Open(
 			context.Background(),
 			m,
-			inference.Opening{Variant: variant},
+			inference.OpenOptions{Variant: variant},
 		); !errors.Is(err, inspection.ErrInvalid) ||
 			!strings.Contains(err.Error(), "graph "+variant) {
 			t.Errorf("variant %s: got %v, want ErrInvalid that names the graph", variant, err)
@@ -137,17 +140,20 @@ func TestAVariantIsAnotherGraph(t *testing.T) {
 
 // Threads that spin on after a run by all take a core from the runs that come next.
 func TestNobodySpinsAfterAWideRun(t *testing.T) {
-	s, err := newRuntime(t, Config{}).Open(context.Background(), shipped(t), inference.Opening{Leases: 1, Wide: 2})
+	s, err := newRuntime(
+		t,
+		Config{},
+	).Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	b := lease(t, s, 1).(inference.WideBatch)
+	b := lease(t, s, 1).(inference.ParallelBatch)
 	defer b.Release()
 	const pause = 10 * time.Millisecond
 	least := time.Hour
 	for range 10 { // whatever else the process does, it does not do it each time
-		if _, err := b.RunWide(); err != nil {
+		if _, err := b.RunParallel(); err != nil {
 			t.Fatal(err)
 		}
 		before := cpuTime(t)

@@ -16,33 +16,33 @@ import (
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// format is the version of the files. It changes with what they hold and with how it is measured.
-const format = 1
+// cacheFormat is the version of the cache files. Increase it when their content or the method of measurement changes.
+const cacheFormat = 1
 
-// believed is for how long figures are that were measured beside other programs.
-const believed = 24 * time.Hour
+// contendedPlanTTL is how long a plan is valid that was measured under CPU contention.
+const contendedPlanTTL = 24 * time.Hour
 
-// file is a plan on disk.
-type file struct {
+// cacheFile is a plan on disk.
+type cacheFile struct {
 	Format int `json:"format"`
 	Plan
 }
 
-// Lookup returns the plan that was kept for key. A file that cannot be read, or is not this key's, is logged and passed
-// over: measuring again costs seconds, a wrong plan costs all day.
+// Lookup returns the cached plan for key. An unreadable or mismatched file is logged and ignored, because profiling
+// again takes only seconds.
 func (p *Planner) Lookup(key Key) (Plan, bool) {
 	if p.config.Dir == "" {
 		return Plan{}, false
 	}
 	path := p.path(key)
-	found, err := read(path, key)
+	found, err := readCacheFile(path, key)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Plan{}, false
 	case err != nil:
 		p.log.Warn("cached plan is ignored; the model is profiled again", "file", path, "error", err)
 		return Plan{}, false
-	case found.Contended && time.Since(found.Measured) > believed:
+	case found.Contended && time.Since(found.Measured) > contendedPlanTTL:
 		p.log.Info(
 			"cached plan was measured while other programs had the processor; the model is profiled again",
 			"measured",
@@ -53,18 +53,18 @@ func (p *Planner) Lookup(key Key) (Plan, bool) {
 	return found, true
 }
 
-func read(path string, key Key) (Plan, error) {
+func readCacheFile(path string, key Key) (Plan, error) {
 	b, err := os.ReadFile(path) //nolint:gosec // the name is a hash of our own in our own directory
 	if err != nil {
 		return Plan{}, err
 	}
-	var f file
+	var f cacheFile
 	if err := json.Unmarshal(b, &f); err != nil {
 		return Plan{}, fmt.Errorf("not a plan: %w", err)
 	}
 	switch t := f.Choice.Throughput; {
-	case f.Format != format:
-		return Plan{}, fmt.Errorf("format %d, this program writes %d", f.Format, format)
+	case f.Format != cacheFormat:
+		return Plan{}, fmt.Errorf("format %d, this program writes %d", f.Format, cacheFormat)
 	case f.Key != key:
 		return Plan{}, fmt.Errorf("it is for %+v, wanted is %+v", f.Key, key)
 	case t.Runs < 1 || t.Median <= 0 || t.Batch < 1 || t.Threads < 1 || t.Callers < 1:
@@ -75,12 +75,12 @@ func read(path string, key Key) (Plan, error) {
 	return f.Plan, nil
 }
 
-// keep writes a plan so that a reader sees all of it or none.
-func (p *Planner) keep(plan Plan) error {
+// save writes a plan so that a reader sees all of it or none.
+func (p *Planner) save(plan Plan) error {
 	if err := os.MkdirAll(p.config.Dir, 0o750); err != nil {
 		return err
 	}
-	b, err := json.MarshalIndent(file{Format: format, Plan: plan}, "", "  ")
+	b, err := json.MarshalIndent(cacheFile{Format: cacheFormat, Plan: plan}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (p *Planner) path(key Key) string {
 		fmt.Appendf(
 			nil,
 			"%d %+q",
-			format,
+			cacheFormat,
 			[]string{key.Model, key.Device, key.CPU, fmt.Sprint(key.Cores), fmt.Sprint(key.Threads), key.Library},
 		),
 	)
@@ -113,8 +113,8 @@ func CPUName() string {
 	return ""
 }
 
-// ProcessorTime returns the processor time that this process has used, 0 where the system does not say.
-func ProcessorTime() time.Duration {
+// ProcessCPUTime returns the CPU time used by this process, or 0 if it is unavailable.
+func ProcessCPUTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		return 0

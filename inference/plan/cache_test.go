@@ -20,24 +20,24 @@ var someKey = Key{
 	Library: "onnxruntime 1.24.3",
 }
 
-// keepOne measures a made-up model into dir.
-func keepOne(t *testing.T, dir string) (p Plan) {
+// measureInto measures a made-up model into dir.
+func measureInto(t *testing.T, dir string) (p Plan) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var err error
 		if p, err = planner(
 			t,
 			dir,
-		).Measure(t.Context(), someKey, twoCores(), &bench{law: perSample(20*ms, 11*ms)}); err != nil {
+		).Measure(t.Context(), someKey, twoCores(), &fakeRunner{law: perSample(20*ms, 11*ms)}); err != nil {
 			t.Fatal(err)
 		}
 	})
 	return p
 }
 
-func TestAPlanIsFoundAgain(t *testing.T) {
+func TestPlanCacheRoundTrip(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "plans")
-	want := keepOne(t, dir)
+	want := measureInto(t, dir)
 	got, ok := planner(t, dir).Lookup(someKey)
 	if !ok || !got.Cached || want.Cached {
 		t.Fatalf("found %v, cached %v; want it found, and cached only now", ok, got.Cached)
@@ -69,9 +69,9 @@ func TestAPlanIsFoundAgain(t *testing.T) {
 	}
 }
 
-func TestABadFileIsPassedOverAndReplaced(t *testing.T) {
+func TestInvalidCacheFileIsIgnoredAndReplaced(t *testing.T) {
 	dir := t.TempDir()
-	keepOne(t, dir)
+	measureInto(t, dir)
 	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("got files %v, %v; want one", files, err)
@@ -109,14 +109,14 @@ func TestABadFileIsPassedOverAndReplaced(t *testing.T) {
 			t.Errorf("%s: logged %q, want one line that it is passed over", name, &log)
 		}
 	}
-	keepOne(t, dir)
+	measureInto(t, dir)
 	if _, ok := planner(t, dir).Lookup(someKey); !ok {
 		t.Error("a bad file was not replaced by the next measurement")
 	}
 }
 
-func TestNoDirectoryKeepsNothing(t *testing.T) {
-	keepOne(t, "")
+func TestPlannerWorksWithoutCache(t *testing.T) {
+	measureInto(t, "")
 	if _, ok := planner(t, "").Lookup(someKey); ok {
 		t.Error("found a plan though there is no directory")
 	}
@@ -124,7 +124,7 @@ func TestNoDirectoryKeepsNothing(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if p := keepOne(t, file); p.Choice.Throughput.Runs == 0 { // cannot be kept there, but is a plan
+	if p := measureInto(t, file); p.Choice.Throughput.Runs == 0 { // cannot be kept there, but is a plan
 		t.Errorf("got %+v, want a plan", p)
 	}
 }

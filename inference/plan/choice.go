@@ -2,28 +2,27 @@ package plan
 
 import "slices"
 
-// What a gain must be to be taken.
+// Minimum relative gains for choosing a setting.
 const (
 	minGain     = 0.03 // of throughput, by a larger batch or another graph
-	minIdleGain = 0.10 // of latency, by all threads on one run
+	minIdleGain = 0.10 // of latency, by intra-op parallelism
 )
 
 // Choice is how a model is to be run.
 type Choice struct {
-	// Throughput is for when work waits: each native thread has a run of its own.
+	// Throughput is the setting under load: one single-threaded run per core.
 	Throughput Point `json:"throughput"`
-	// Idle is for a sample that comes alone: all threads on its one run. nil where that is not faster by a tenth. Its
-	// graph is Throughput's, so that no verdict depends on the load.
+	// Idle is the setting for a lone sample: one run with intra-op parallelism. It is nil unless that saves
+	// minIdleGain. It uses Throughput's graph, so that verdicts do not depend on the load.
 	Idle *Point `json:"idle,omitempty"`
 }
 
-// Choose returns how to run a model of which so much was measured; false where too little was: not one point with every
-// thread at work.
-func Choose(s Surface, space Space) (Choice, bool) {
+// Choose selects the settings from a measured surface. It returns false if no point with all cores busy was measured.
+func Choose(s Surface, space SearchSpace) (Choice, bool) {
 	var c Choice
 	for _, v := range space.Variants {
-		best, ok := s.fastest(v, space.Cores)
-		if ok && (c.Throughput.Runs == 0 || gains(best, c.Throughput)) {
+		best, ok := s.bestBatch(v, space.Cores)
+		if ok && (c.Throughput.Runs == 0 || isFaster(best, c.Throughput)) {
 			c.Throughput = best
 		}
 	}
@@ -38,27 +37,30 @@ func Choose(s Surface, space Space) (Choice, bool) {
 	}
 	all := one
 	all.Threads = space.Cores
-	narrow, narrowOK := s.find(one)
-	wide, wideOK := s.find(all)
-	if space.Cores > 1 && narrowOK && wideOK && float64(wide.Median) <= (1-minIdleGain)*float64(narrow.Median) {
-		c.Idle = &wide
+	single, hasSingle := s.find(one)
+	parallel, hasParallel := s.find(all)
+	fastEnough := float64(parallel.Median) <= (1-minIdleGain)*float64(single.Median)
+	if space.Cores > 1 && hasSingle && hasParallel && fastEnough {
+		c.Idle = &parallel
 	}
 	return c, true
 }
 
-// fastest returns a variant's best batch with one thread a run and all threads at work. A larger batch makes every
-// member wait for all, so it must earn that.
-func (s Surface) fastest(variant string, cores int) (best Point, ok bool) {
+// bestBatch returns a variant's best batch size with one single-threaded run per core. A larger batch adds latency, so
+// it must gain minGain.
+func (s Surface) bestBatch(variant string, cores int) (best Point, ok bool) {
 	for _, p := range s {
 		if p.Variant != variant || p.Threads != 1 || p.Callers != cores {
 			continue
 		}
-		if !ok || p.Batch > best.Batch && gains(p, best) || p.Batch < best.Batch && !gains(best, p) {
+		largerAndFaster := p.Batch > best.Batch && isFaster(p, best)
+		smallerAndAsFast := p.Batch < best.Batch && !isFaster(best, p)
+		if !ok || largerAndFaster || smallerAndAsFast {
 			best, ok = p, true
 		}
 	}
 	return best, ok
 }
 
-// gains reports whether a is faster than b by enough to matter.
-func gains(a, b Point) bool { return a.Rate() >= (1+minGain)*b.Rate() }
+// isFaster reports whether a is faster than b by enough to matter.
+func isFaster(a, b Point) bool { return a.Rate() >= (1+minGain)*b.Rate() }

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-func TestFiguresTakenBesideOtherProgramsAreBelievedForADay(t *testing.T) {
+func TestContendedPlanExpiresAfterADay(t *testing.T) {
 	for _, c := range []struct {
 		share     float64 // of its time in which a run has the processor
 		contended bool
 	}{{1, false}, {0.9, false}, {0.8, true}, {0.5, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			var used time.Duration
-			b := &bench{law: perSample(20*ms, 11*ms)}
+			b := &fakeRunner{law: perSample(20*ms, 11*ms)}
 			law := b.law
 			b.law = func(s Setting) time.Duration {
 				d := law(s)
@@ -26,7 +26,7 @@ func TestFiguresTakenBesideOtherProgramsAreBelievedForADay(t *testing.T) {
 				return d
 			}
 			p, err := New(
-				Config{Dir: t.TempDir(), Processor: func() time.Duration { return used }},
+				Config{Dir: t.TempDir(), CPUTime: func() time.Duration { return used }},
 				slog.New(slog.NewTextHandler(t.Output(), nil)),
 			)
 			if err != nil {
@@ -56,11 +56,11 @@ func TestFiguresTakenBesideOtherProgramsAreBelievedForADay(t *testing.T) {
 	}
 }
 
-func TestProcessorTimeGrows(t *testing.T) {
-	before := ProcessorTime()
-	for deadline := time.Now().Add(10 * time.Minute); ProcessorTime() == before; {
+func TestProcessCPUTimeIncreases(t *testing.T) {
+	before := ProcessCPUTime()
+	for deadline := time.Now().Add(2 * time.Minute); ProcessCPUTime() == before; {
 		if time.Now().After(deadline) {
-			t.Fatalf("after 10 minutes of work it still says %v", before)
+			t.Fatalf("after 2 minutes of work it still says %v", before)
 		}
 	}
 }

@@ -1,7 +1,7 @@
-// Package plan finds out how a model runs best on this machine. It measures the model's latency surface (graph variant,
-// native threads a run, runs at the same time, samples a batch) within a bounded time, chooses by what it measured,
-// keeps the answer on disk for the next start, and watches whether reality stays near it.
+// Package plan profiles a model and chooses how to run it on this machine. Within a time budget it measures latency by
+// graph variant, threads per run, concurrent runs and batch size. It caches the resulting plan on disk, and monitors
+// production runs for drift from it.
 //
-// It does not know sessions, queues, frames or which library runs a model: whoever asks for a plan hands in a Bench. It
-// says nothing about accuracy: whoever asks leaves out graphs whose answers are wrong, and the plan remembers which.
+// It knows nothing of sessions, queues or frames: the caller supplies a Runner. The caller also checks accuracy, and
+// the plan only records the rejected variants.
 package plan

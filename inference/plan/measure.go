@@ -6,54 +6,54 @@ import (
 	"time"
 )
 
-// Bench runs the model that is to be measured.
-type Bench interface {
-	// Run runs a setting once by each of its callers, all at the same time, and returns how long each run took, without
-	// what it waited to begin. The error wraps ErrBusy where others need the threads now.
+// Runner runs the model that is being profiled.
+type Runner interface {
+	// Run executes one run per caller of the setting, concurrently, and returns the run times without queueing time.
+	// The error wraps ErrBusy if the threads are in use.
 	Run(ctx context.Context, s Setting) ([]time.Duration, error)
 }
 
-// ErrBusy says that a setting cannot be run now, because it needs threads that others have.
+// ErrBusy means that a setting needs threads that are in use.
 var ErrBusy = errors.New("others need the threads")
 
 // How often a setting is run.
 const (
-	minRuns   = 3  // fewer say nothing
-	minRounds = 7  // besides the first, which warms
-	maxRounds = 50 // for models so fast that seven runs are no time at all
-	roundsFor = 200 * time.Millisecond
+	minRuns           = 3  // per point
+	minRounds         = 7  // after one warm-up round
+	maxRounds         = 50 // for very fast models
+	minRoundsDuration = 200 * time.Millisecond
 )
 
-// measure takes a model's surface: batches grow until that gains less than minGain. Settings take turns, run by run, so
-// that a noisy moment of the machine hits all of them. It ends when the budget is used; complete is false where
-// something could not be measured, for time or because others had the threads.
-func measure(ctx context.Context, c Config, space Space, b Bench) (s Surface, complete bool, err error) {
-	within, cancel := context.WithTimeout(ctx, c.Budget)
+// measure profiles each series with growing batch sizes until the gain falls below minGain. Settings are interleaved
+// run by run, so that machine noise affects them equally. complete is false if a point is missing because the budget
+// ran out or the threads were in use.
+func measure(ctx context.Context, c Config, space SearchSpace, b Runner) (s Surface, complete bool, err error) {
+	budgetCtx, cancel := context.WithTimeout(ctx, c.Budget)
 	defer cancel()
 	complete = true
-	growing := space.lanes()
-	last := map[Setting]Point{} // by lane: its largest batch so far
+	growing := space.series()
+	last := map[Setting]Point{} // largest measured batch of each series
 	for _, size := range space.Batches {
-		growing = thatFit(growing, last, size, c.LongestRun)
-		times, err := takeTurns(within, growing, size, b)
+		growing = withinRunLimit(growing, last, size, c.LongestRun)
+		times, err := runInterleaved(budgetCtx, growing, size, b)
 		if ctx.Err() != nil {
 			return nil, false, ctx.Err()
 		}
-		if err != nil && within.Err() == nil {
+		if err != nil && budgetCtx.Err() == nil {
 			return nil, false, err
 		}
 		var next []Setting
-		for i, lane := range growing {
+		for i, setting := range growing {
 			if len(times[i]) < minRuns {
 				complete = false
 				continue
 			}
-			before, grown := last[lane]
-			p := pointOf(atBatch(lane, size), times[i])
+			before, grown := last[setting]
+			p := summarize(withBatch(setting, size), times[i])
 			s = append(s, p)
-			last[lane] = p
-			if !grown || gains(p, before) {
-				next = append(next, lane)
+			last[setting] = p
+			if !grown || isFaster(p, before) {
+				next = append(next, setting)
 			}
 		}
 		growing = next
@@ -62,38 +62,37 @@ func measure(ctx context.Context, c Config, space Space, b Bench) (s Surface, co
 	return s, complete, nil
 }
 
-func atBatch(lane Setting, size int) Setting {
-	lane.Batch = size
-	return lane
+func withBatch(setting Setting, size int) Setting {
+	setting.Batch = size
+	return setting
 }
 
-// thatFit leaves out lanes whose runs of this size would hold a thread for longer than longest, going by the size
-// before: a frame that comes meanwhile waits for such a run.
-func thatFit(lanes []Setting, last map[Setting]Point, size int, longest time.Duration) []Setting {
+// withinRunLimit drops the series whose run time at this size, extrapolated linearly, exceeds longest. A frame may
+// have to wait for such a run.
+func withinRunLimit(series []Setting, last map[Setting]Point, size int, longest time.Duration) []Setting {
 	var out []Setting
-	for _, lane := range lanes {
-		if p, ok := last[lane]; ok && p.Median*time.Duration(size)/time.Duration(p.Batch) > longest {
+	for _, setting := range series {
+		if p, ok := last[setting]; ok && p.Median*time.Duration(size)/time.Duration(p.Batch) > longest {
 			continue
 		}
-		out = append(out, lane)
+		out = append(out, setting)
 	}
 	return out
 }
 
-// takeTurns runs all lanes at one batch size, in turns, and returns the times by lane. What was timed until an error is
-// returned with it.
-func takeTurns(ctx context.Context, lanes []Setting, size int, b Bench) ([][]time.Duration, error) {
-	times := make([][]time.Duration, len(lanes))
-	if len(lanes) == 0 {
+// runInterleaved runs all series round-robin at one batch size and returns their times, also on error.
+func runInterleaved(ctx context.Context, series []Setting, size int, b Runner) ([][]time.Duration, error) {
+	times := make([][]time.Duration, len(series))
+	if len(series) == 0 {
 		return nil, nil
 	}
 	start := time.Now()
 	for round := range maxRounds {
-		if round > minRounds && time.Since(start) > roundsFor {
+		if round > minRounds && time.Since(start) > minRoundsDuration {
 			break
 		}
-		for i, lane := range lanes {
-			took, err := b.Run(ctx, atBatch(lane, size))
+		for i, setting := range series {
+			took, err := b.Run(ctx, withBatch(setting, size))
 			switch {
 			case err == nil && round > 0:
 				times[i] = append(times[i], took...)

@@ -13,18 +13,18 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// law is a made-up model: how long a run of a setting takes.
-type law func(Setting) time.Duration
+// latencyModel gives the run time of each setting.
+type latencyModel func(Setting) time.Duration
 
-// bench runs a law by sleeping, under synctest's clock.
-type bench struct {
-	law  law
+// fakeRunner sleeps for the modelled time, under synctest's clock.
+type fakeRunner struct {
+	law  latencyModel
 	err  func(s Setting, run int) error
 	ran  []Setting
 	runs map[Setting]int
 }
 
-func (b *bench) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
+func (b *fakeRunner) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
 	if b.runs == nil {
 		b.runs = map[Setting]int{}
 	}
@@ -50,7 +50,7 @@ func (b *bench) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
 const ms = time.Millisecond
 
 // perSample is a model on which a batch gains nothing, and two threads need a share more than half the time.
-func perSample(narrow, wide time.Duration) law {
+func perSample(narrow, wide time.Duration) latencyModel {
 	return func(s Setting) time.Duration {
 		if s.Threads > 1 {
 			return wide * time.Duration(s.Batch)
@@ -59,11 +59,11 @@ func perSample(narrow, wide time.Duration) law {
 	}
 }
 
-func twoCores(variants ...string) Space {
+func twoCores(variants ...string) SearchSpace {
 	if len(variants) == 0 {
 		variants = []string{"default"}
 	}
-	return Space{Variants: variants, Cores: 2, Batches: []int{1, 2, 4, 8}, CPU: true}
+	return SearchSpace{Variants: variants, Cores: 2, Batches: []int{1, 2, 4, 8}, CPU: true}
 }
 
 func planner(t *testing.T, dir string) *Planner {
@@ -75,21 +75,21 @@ func planner(t *testing.T, dir string) *Planner {
 	return p
 }
 
-func TestChoosesByWhatItMeasured(t *testing.T) {
+func TestMeasureChoosesFastestSetting(t *testing.T) {
 	at := func(variant string, threads, callers, batch int) Setting {
 		return Setting{Variant: variant, Threads: threads, Callers: callers, Batch: batch}
 	}
 	for name, c := range map[string]struct {
-		space      Space
-		law        law
+		space      SearchSpace
+		law        latencyModel
 		throughput Setting
 		idle       bool
 	}{
 		"all threads on one frame are faster": {twoCores(), perSample(20*ms, 11*ms), at("default", 1, 2, 1), true},
 		"all threads gain less than a tenth":  {twoCores(), perSample(1000*time.Microsecond, 910*time.Microsecond), at("default", 1, 2, 1), false},
 		"all threads are slower":              {twoCores(), perSample(9*ms/10, ms), at("default", 1, 2, 1), false},
-		"one core":                            {Space{Variants: []string{"default"}, Cores: 1, Batches: []int{1}, CPU: true}, perSample(5*ms, ms), at("default", 1, 1, 1), false},
-		"a batch gains until 4":               {Space{Variants: []string{"default"}, Cores: 2, Batches: []int{1, 2, 4, 8}}, func(s Setting) time.Duration { return 5*ms + time.Duration(min(s.Batch, 4)+10*max(s.Batch-4, 0))*ms }, at("default", 1, 2, 4), false},
+		"one core":                            {SearchSpace{Variants: []string{"default"}, Cores: 1, Batches: []int{1}, CPU: true}, perSample(5*ms, ms), at("default", 1, 1, 1), false},
+		"a batch gains until 4":               {SearchSpace{Variants: []string{"default"}, Cores: 2, Batches: []int{1, 2, 4, 8}}, func(s Setting) time.Duration { return 5*ms + time.Duration(min(s.Batch, 4)+10*max(s.Batch-4, 0))*ms }, at("default", 1, 2, 4), false},
 		"int8 is faster": {twoCores("default", "int8"), func(s Setting) time.Duration {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 30 * ms, "int8": 9 * ms}[s.Variant]
 		}, at("int8", 1, 2, 1), false},
@@ -100,12 +100,12 @@ func TestChoosesByWhatItMeasured(t *testing.T) {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 100 * ms, "int8": 98 * ms}[s.Variant] / 10
 		}, at("default", 1, 2, 1), false},
 		"the idle graph is that of the throughput": {twoCores("default", "int8"), func(s Setting) time.Duration {
-			return time.Duration(s.Batch)*map[Setting]time.Duration{at("default", 2, 1, 1): ms}[atBatch(s, 1)] + time.Duration(s.Batch)*map[string]time.Duration{"default": 20 * ms, "int8": 9 * ms}[s.Variant]
+			return time.Duration(s.Batch)*map[Setting]time.Duration{at("default", 2, 1, 1): ms}[withBatch(s, 1)] + time.Duration(s.Batch)*map[string]time.Duration{"default": 20 * ms, "int8": 9 * ms}[s.Variant]
 		}, at("int8", 1, 2, 1), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p, err := planner(t, "").Measure(t.Context(), Key{}, c.space, &bench{law: c.law})
+				p, err := planner(t, "").Measure(t.Context(), Key{}, c.space, &fakeRunner{law: c.law})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -130,10 +130,10 @@ func TestChoosesByWhatItMeasured(t *testing.T) {
 	}
 }
 
-func TestABatchGrowsOnlyWhileThatGains(t *testing.T) {
+func TestMeasureStopsWhenBatchGainEnds(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		law  law
+		law  latencyModel
 		want []int
 	}{
 		{"nothing gained", perSample(10*ms, 6*ms), []int{1, 2}},
@@ -147,7 +147,7 @@ func TestABatchGrowsOnlyWhileThatGains(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), &bench{law: c.law})
+				p, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), &fakeRunner{law: c.law})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -172,10 +172,10 @@ func pow(x float64, batch int) float64 {
 	return out
 }
 
-func TestMeasuringIsBounded(t *testing.T) {
+func TestMeasureRespectsBudgetAndRunLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		b := &bench{law: func(Setting) time.Duration { return 50 * ms }}
+		b := &fakeRunner{law: func(Setting) time.Duration { return 50 * ms }}
 		p, err := planner(t, "").Measure(t.Context(), Key{}, twoCores("default", "int8", "int4"), b)
 		if err != nil {
 			t.Fatal(err)
@@ -188,7 +188,7 @@ func TestMeasuringIsBounded(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		b := &bench{law: perSample(60*ms, 35*ms)}
+		b := &fakeRunner{law: perSample(60*ms, 35*ms)}
 		if _, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), b); err != nil {
 			t.Fatal(err)
 		}
@@ -202,16 +202,16 @@ func TestMeasuringIsBounded(t *testing.T) {
 		_, err := planner(
 			t,
 			"",
-		).Measure(t.Context(), Key{}, twoCores(), &bench{law: func(Setting) time.Duration { return 2 * time.Second }})
+		).Measure(t.Context(), Key{}, twoCores(), &fakeRunner{law: func(Setting) time.Duration { return 2 * time.Second }})
 		if !errors.Is(err, inspection.ErrOverloaded) {
 			t.Errorf("a model too slow to measure: got %v, want ErrOverloaded", err)
 		}
 	})
 }
 
-func TestSettingsTakeTurns(t *testing.T) {
+func TestMeasureInterleavesSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &bench{law: perSample(10*ms, 6*ms)}
+		b := &fakeRunner{law: perSample(10*ms, 6*ms)}
 		if _, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), b); err != nil {
 			t.Fatal(err)
 		}
@@ -223,9 +223,9 @@ func TestSettingsTakeTurns(t *testing.T) {
 	})
 }
 
-func TestTheColdRunIsNotCounted(t *testing.T) {
+func TestMeasureDiscardsWarmUpRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), &bench{law: perSample(10*ms, 6*ms)})
+		p, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), &fakeRunner{law: perSample(10*ms, 6*ms)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -235,10 +235,10 @@ func TestTheColdRunIsNotCounted(t *testing.T) {
 	})
 }
 
-func TestWhatOthersHoldIsLeftOutAndNotKept(t *testing.T) {
+func TestIncompletePlanIsNotCached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		b := &bench{
+		b := &fakeRunner{
 			law: perSample(10*ms, 6*ms),
 			err: func(s Setting, _ int) error {
 				if s.Threads > 1 {
@@ -262,10 +262,10 @@ func TestWhatOthersHoldIsLeftOutAndNotKept(t *testing.T) {
 	})
 }
 
-func TestMeasuringEndsWithItsError(t *testing.T) {
+func TestMeasureReturnsErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broken := errors.New("the device is gone")
-		b := &bench{
+		b := &fakeRunner{
 			law: perSample(ms, ms),
 			err: func(_ Setting, run int) error {
 				if run == 3 {
@@ -282,7 +282,7 @@ func TestMeasuringEndsWithItsError(t *testing.T) {
 		if _, err := planner(
 			t,
 			"",
-		).Measure(ctx, Key{}, twoCores(), &bench{law: perSample(10*ms, ms)}); !errors.Is(
+		).Measure(ctx, Key{}, twoCores(), &fakeRunner{law: perSample(10*ms, ms)}); !errors.Is(
 			err,
 			context.DeadlineExceeded,
 		) {
@@ -292,7 +292,7 @@ func TestMeasuringEndsWithItsError(t *testing.T) {
 	if _, err := planner(
 		t,
 		"",
-	).Measure(t.Context(), Key{}, Space{Cores: 1}, nil); !errors.Is(
+	).Measure(t.Context(), Key{}, SearchSpace{Cores: 1}, nil); !errors.Is(
 		err,
 		inspection.ErrInvalid,
 	) {

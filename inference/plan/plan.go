@@ -11,15 +11,15 @@ import (
 
 // Config bounds a Planner.
 type Config struct {
-	// Dir is where plans are kept; it is made when the first one is. Empty: nowhere.
+	// Dir is the plan cache, created on first use. Empty disables caching.
 	Dir string
 	// Budget is how long a model may be measured. 0: 3 s.
 	Budget time.Duration
-	// LongestRun bounds a single run that is measured, besides those of the smallest batch. 0: 100 ms.
+	// LongestRun bounds the duration of one profiling run, except at the smallest batch size. 0: 100 ms.
 	LongestRun time.Duration
-	// Processor returns the processor time that this process has used, so that a plan shows whether other programs had
-	// the processor while it was measured; see ProcessorTime. nil: that is not asked.
-	Processor func() time.Duration
+	// CPUTime returns this process's CPU time, to detect contention during profiling; see ProcessCPUTime. nil disables
+	// the detection.
+	CPUTime func() time.Duration
 }
 
 func (c Config) orDefault() Config {
@@ -32,40 +32,38 @@ func (c Config) orDefault() Config {
 	return c
 }
 
-// Key is what a plan is true for. When any of it changes, the model is profiled again.
+// Key identifies the model and machine that a plan is valid for.
 type Key struct {
 	Model   string `json:"model"`   // digest of the model version
 	Device  string `json:"device"`  // what runs it: cpu, cuda:0, ...
 	CPU     string `json:"cpu"`     // processor's name; see CPUName
 	Cores   int    `json:"cores"`   // of the machine
 	Threads int    `json:"threads"` // native threads that may run at the same time
-	Library string `json:"library"` // what runs models, with its version
+	Library string `json:"library"` // runtime library and version
 }
 
-// Plan is a model's surface on this machine and what follows from it.
+// Plan is a model's measured latency surface and the settings chosen from it.
 type Plan struct {
 	Key      Key           `json:"key"`
 	Surface  Surface       `json:"surface"`
 	Choice   Choice        `json:"choice"`
 	Measured time.Time     `json:"measured"` // when
 	Took     time.Duration `json:"took_ns"`
-	// Refused: graphs that were not measured, because their answers are wrong here.
-	Refused []Refusal `json:"refused,omitempty"`
-	// Contended: runs got less processor time than they took, so other programs had it. Such figures are believed for a
-	// day.
+	// Refused lists the variants that were not profiled because their answers are wrong here.
+	Refused []RejectedVariant `json:"refused,omitempty"`
+	// Contended is true if other programs took CPU time from the runs. Such a plan expires after a day.
 	Contended bool `json:"contended,omitempty"`
-	Complete  bool `json:"-"` // all was measured; what was not complete is not kept
+	Complete  bool `json:"-"` // every point was measured; only complete plans are cached
 	Cached    bool `json:"-"` // it was read from disk
 }
 
-// Refusal is a graph that must not run here.
-type Refusal struct {
+// RejectedVariant is a graph variant that must not run here, with the reason.
+type RejectedVariant struct {
 	Variant string `json:"variant"`
 	Reason  string `json:"reason"`
 }
 
-// Curve returns the points of the operating point for throughput: its graph with one thread a run and every thread at
-// work, by batch.
+// Curve returns the points of the throughput setting, by batch size.
 func (p Plan) Curve() []Point {
 	var out []Point
 	for _, q := range p.Surface {
@@ -76,8 +74,8 @@ func (p Plan) Curve() []Point {
 	return out
 }
 
-// Planner makes plans and keeps them. It may be shared by goroutines; two that measure at the same time disturb each
-// other's figures.
+// Planner profiles models and caches their plans. It is safe for concurrent use, but concurrent measurements distort
+// each other.
 type Planner struct {
 	config Config
 	log    *slog.Logger
@@ -96,14 +94,14 @@ func New(c Config, log *slog.Logger) (*Planner, error) {
 	return &Planner{config: c.orDefault(), log: log}, nil
 }
 
-// Measure measures a model, chooses, and keeps the plan where all could be measured. The error wraps
-// inspection.ErrOverloaded where too little could be measured in the time, or is the bench's or ctx's.
-func (p *Planner) Measure(ctx context.Context, key Key, space Space, b Bench) (Plan, error) {
+// Measure profiles a model, chooses its settings, and caches the plan if it is complete. The error wraps
+// inspection.ErrOverloaded if too little could be measured within the budget.
+func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Runner) (Plan, error) {
 	if space.Cores < 1 || len(space.Variants) == 0 || len(space.Batches) == 0 {
 		return Plan{}, fmt.Errorf("%w: plan: nothing to measure in %+v", inspection.ErrInvalid, space)
 	}
 	start := time.Now()
-	t := &totalled{Bench: b, processor: p.processor}
+	t := &timingRunner{Runner: b, cpuTime: p.cpuTime}
 	surface, complete, err := measure(ctx, p.config, space, t)
 	if err != nil {
 		return Plan{}, fmt.Errorf("measure model: %w", err)
@@ -125,21 +123,21 @@ func (p *Planner) Measure(ctx context.Context, key Key, space Space, b Bench) (P
 		Took:     time.Since(start),
 		Complete: complete,
 	}
-	if space.CPU && p.config.Processor != nil && float64(t.used) < uncontended*float64(t.took) {
+	if space.CPU && p.config.CPUTime != nil && float64(t.cpu) < minCPUShare*float64(t.wall) {
 		out.Contended = true
 		p.log.Warn(
 			"model was measured while other programs had the processor; "+
 				"it is measured again when it is loaded after a day, or by assay models profile NAME --measure",
 			"processor_time",
-			t.used,
+			t.cpu,
 			"runs_took",
-			t.took,
+			t.wall,
 		)
 	}
 	if complete && p.config.Dir != "" {
-		if err := p.keep(out); err != nil {
+		if err := p.save(out); err != nil {
 			p.log.Warn(
-				"plan is not kept; the model is measured again at the next start",
+				"plan cannot be cached;the model is measured again at the next start",
 				"dir",
 				p.config.Dir,
 				"error",
@@ -150,34 +148,33 @@ func (p *Planner) Measure(ctx context.Context, key Key, space Space, b Bench) (P
 	return out, nil
 }
 
-// uncontended is the share of their time that measured runs must have had the processor.
-const uncontended = 0.85
+// minCPUShare is the ratio of CPU time to wall time below which a measurement counts as contended.
+const minCPUShare = 0.85
 
-func (p *Planner) processor() time.Duration {
-	if p.config.Processor == nil {
+func (p *Planner) cpuTime() time.Duration {
+	if p.config.CPUTime == nil {
 		return 0
 	}
-	return p.config.Processor()
+	return p.config.CPUTime()
 }
 
-// totalled adds up how long the runs of a bench took, and the processor time that the process used meanwhile: of runs
-// by one thread, which use as much as they take where nobody else has the processor.
-type totalled struct {
-	Bench
-	processor  func() time.Duration
-	took, used time.Duration
+// timingRunner sums the wall time and the CPU time of single-threaded runs. Without contention the two are equal.
+type timingRunner struct {
+	Runner
+	cpuTime   func() time.Duration
+	wall, cpu time.Duration
 }
 
 // Run implements Bench.
-func (t *totalled) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
-	before := t.processor()
-	all, err := t.Bench.Run(ctx, s)
+func (t *timingRunner) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
+	before := t.cpuTime()
+	all, err := t.Runner.Run(ctx, s)
 	if s.Threads > 1 {
 		return all, err
 	}
-	t.used += t.processor() - before
+	t.cpu += t.cpuTime() - before
 	for _, took := range all {
-		t.took += took
+		t.wall += took
 	}
 	return all, err
 }

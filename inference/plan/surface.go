@@ -20,7 +20,7 @@ type Setting struct {
 type Point struct {
 	Setting
 	Median time.Duration `json:"median_ns"`
-	P99    time.Duration `json:"p99_ns"` // with few runs: the longest
+	P99    time.Duration `json:"p99_ns"` // the maximum, if there are few runs
 	Runs   int           `json:"runs"`   // that were timed
 }
 
@@ -32,8 +32,8 @@ func (p Point) Rate() float64 {
 	return float64(p.Callers*p.Batch) / p.Median.Seconds()
 }
 
-// pointOf sums up the times of a setting's runs; there is at least one.
-func pointOf(s Setting, times []time.Duration) Point {
+// summarize reduces one or more run times to a Point.
+func summarize(s Setting, times []time.Duration) Point {
 	times = slices.Sorted(slices.Values(times))
 	return Point{
 		Setting: s,
@@ -65,19 +65,19 @@ func (s Surface) sort(variants []string) {
 	})
 }
 
-// Space is what there is to measure.
-type Space struct {
-	Variants []string  // the graphs; the first is what stays where none is faster
-	Refused  []Refusal // the graphs that are left out; the plan remembers them
-	Cores    int       // native threads that may run at the same time; at least 1
-	Batches  []int     // sizes that the model can run, ascending
-	// CPU: a run is computed by native threads of this machine, and may have more than one of them.
+// SearchSpace lists the settings to profile.
+type SearchSpace struct {
+	Variants []string          // graph variants; the first wins a tie
+	Refused  []RejectedVariant // excluded variants, recorded in the plan
+	Cores    int               // native threads that may run at the same time; at least 1
+	Batches  []int             // sizes that the model can run, ascending
+	// CPU is true if the model runs on this machine's cores and can use intra-op parallelism.
 	CPU bool
 }
 
-// lanes returns the settings from which batches grow. More threads than cores is never one: it is slower whatever the
-// model (measured: 1.6 to 2.2 times), and would break the bound on runnable threads while it is found out again.
-func (s Space) lanes() []Setting {
+// series returns the settings to profile, without their batch size. It never uses more threads than cores: that
+// measured 1.6 to 2.2 times slower, and would exceed the bound on runnable threads.
+func (s SearchSpace) series() []Setting {
 	var out []Setting
 	for _, v := range s.Variants {
 		out = append(out, Setting{Variant: v, Threads: 1, Callers: 1})

@@ -8,21 +8,21 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// worthwhile is by how much a larger batch must raise the samples per second to be of any use.
-const worthwhile = 1.03
+// minBatchGain is the throughput ratio that a larger batch size must reach to be used.
+const minBatchGain = 1.03
 
 // Point says how long one batch takes.
 type Point struct {
 	Size     int           // samples in the batch, padding included
 	Expected time.Duration // the mean of a run
-	P99      time.Duration // 99 of 100 runs end by then; at least Expected
+	P99      time.Duration // 99th percentile; at least Expected
 }
 
-// Curve says how long a session's batches take on one executor while the others are at work too: one Point for each
-// size that was warmed, ascending. Decoding is not in it.
+// Curve is a session's latency by batch size, on one executor while the others are busy. It has one Point per warmed
+// size, ascending, and excludes decoding.
 type Curve []Point
 
-// Validate names the first point that cannot be; the error wraps inspection.ErrInvalid.
+// Validate reports every invalid point. The error wraps inspection.ErrInvalid.
 func (c Curve) Validate() error {
 	if len(c) == 0 {
 		return fmt.Errorf("%w: a curve without points: give one for each warmed batch size", inspection.ErrInvalid)
@@ -69,15 +69,14 @@ func (c Curve) Validate() error {
 }
 
 // BatchFriendly reports whether some larger batch gives at least 3 % more samples per second than the smallest one.
-func (c Curve) BatchFriendly() bool { return len(c.useful()) > 1 }
+func (c Curve) BatchFriendly() bool { return len(c.efficientSizes()) > 1 }
 
-// useful returns the positions of the sizes that are worth running: the smallest, and each that gives at least 3 % more
-// samples per second than those before it.
-func (c Curve) useful() []int {
+// efficientSizes returns the indices of the smallest size and of each size that raises throughput by minBatchGain.
+func (c Curve) efficientSizes() []int {
 	var at []int
 	best := 0.0
 	for i, p := range c {
-		if rate := float64(p.Size) / float64(p.Expected); i == 0 || rate >= best*worthwhile {
+		if rate := float64(p.Size) / float64(p.Expected); i == 0 || rate >= best*minBatchGain {
 			at = append(at, i)
 			best = rate
 		}
@@ -85,19 +84,19 @@ func (c Curve) useful() []int {
 	return at
 }
 
-// Proportional is the curve's shape where a batch takes as long as its samples one by one, as on a CPU: a prior, whose
-// scale the first measured run sets.
-func Proportional(sizes []int) Curve {
-	return shape(sizes, func(size int) float64 { return float64(size) })
+// ProportionalCurve is the prior for a device such as a CPU, where latency is proportional to batch size. The first
+// measured run sets its scale.
+func ProportionalCurve(sizes []int) Curve {
+	return priorCurve(sizes, func(size int) float64 { return float64(size) })
 }
 
-// Overhead is the curve's shape where most of a small batch's time is spent on starting it, as on a GPU: a prior, whose
-// scale the first measured run sets.
-func Overhead(sizes []int) Curve {
-	return shape(sizes, func(size int) float64 { return 1 + 0.1*float64(size) })
+// OverheadCurve is the prior for a device such as a GPU, where a fixed overhead dominates small batches. The first
+// measured run sets its scale.
+func OverheadCurve(sizes []int) Curve {
+	return priorCurve(sizes, func(size int) float64 { return 1 + 0.1*float64(size) })
 }
 
-func shape(sizes []int, of func(size int) float64) Curve {
+func priorCurve(sizes []int, of func(size int) float64) Curve {
 	c := make(Curve, len(sizes))
 	for i, size := range sizes {
 		d := time.Duration(of(size) * float64(time.Millisecond))

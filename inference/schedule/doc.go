@@ -1,7 +1,7 @@
-// Package schedule decides which samples run next: it holds the samples that wait, knows how long a batch of each size
-// takes, and answers an executor that is free with a batch, with samples that can no longer be in time, or with how
-// long to wait. It is pure and synchronous: it starts no goroutine, reads no clock and takes no lock; whoever owns a
-// Queue brings the time and keeps two callers apart.
+// Package schedule is a deadline-aware batching queue. It shares executors between priority classes by stride
+// scheduling, orders each class earliest deadline first (EDF), sizes batches from measured latency curves, and drops
+// samples that can no longer meet their deadline.
 //
-// It does not know what a sample is, what runs it, or how anybody is told.
+// It is pure and synchronous: it starts no goroutine, reads no clock and takes no lock. The owner of a Queue passes in
+// the time and serializes the calls.
 package schedule

@@ -8,196 +8,208 @@ import (
 )
 
 const (
-	// gain is the weight of one measured run in the moving averages.
-	gain = 1.0 / 16
-	// outlier caps a measured run at so many times the expected time: a stall of the machine says little about the next
-	// run.
-	outlier = 4.0
-	// The 99th percentile is taken over the last recent runs, once there are enough.
-	recent = 256
-	enough = 64
-	// An estimate that no run confirms is trusted for stale, or for retried times its own length if that is longer.
-	stale   = 250 * time.Millisecond
-	retried = 4
+	// ewmaWeight is the weight of one run in the exponentially weighted moving averages (EWMA).
+	ewmaWeight = 1.0 / 16
+	// outlierFactor caps a measured run at this multiple of the expected time, so that one stall has little effect.
+	outlierFactor = 4.0
+	// Percentiles are taken over the last ratioWindow runs. The 99th needs at least minRatios of them.
+	ratioWindow = 256
+	minRatios   = 64
+	// An unconfirmed estimate stays fresh for minTrustPeriod, or trustPeriodFactor times its own value if that is
+	// longer.
+	minTrustPeriod    = 250 * time.Millisecond
+	trustPeriodFactor = 4
 )
 
-// trust says whether an estimate may refuse samples. One that is far too long would refuse all of them, and then no run
-// could correct it. So trust expires without new measurements. The next sample is let through, and if it is faster than
-// the estimate, its time replaces the estimate.
-type trust struct {
-	until   time.Duration // trusted until then
-	doubted bool          // since then a sample was let through that the estimate would have refused
+// freshness decides whether an estimate may reject samples. An estimate that is far too high would reject every
+// sample, and no run could correct it. So it goes stale without measurements, like a circuit breaker that becomes
+// half-open: the next sample is admitted as a probe, and replaces the estimate if it is faster.
+type freshness struct {
+	freshUntil time.Duration
+	probing    bool // a sample was admitted only because the estimate is stale
 }
 
-func (b *trust) believed(now time.Duration) bool { return now <= b.until }
+func (b *freshness) isFresh(now time.Duration) bool { return now <= b.freshUntil }
 
-// believe renews the trust in an estimate of the length says.
-func (b *trust) believe(says, now time.Duration) {
-	b.until = now + max(stale, retried*says)
+// refresh marks an estimate of the given duration as confirmed.
+func (b *freshness) refresh(duration, now time.Duration) {
+	b.freshUntil = now + max(minTrustPeriod, trustPeriodFactor*duration)
 }
 
-// refuted reports whether a measured time replaces the estimate: the estimate was in doubt, and is longer.
-func (b *trust) refuted(took, expected time.Duration) bool {
-	doubted := b.doubted
-	b.doubted = false
+// finishProbe ends a probe, if there is one, and reports whether its measured time should replace the estimate.
+func (b *freshness) finishProbe(took, expected time.Duration) bool {
+	doubted := b.probing
+	b.probing = false
 	return doubted && took < expected
 }
 
-// estimate holds one session's run times: a curve, and corrections from measured runs.
-type estimate struct {
-	curve  Curve
-	guess  bool          // only the curve's shape is known, until the first run gives its scale
-	runs   int           // measured runs
-	drift  float64       // moving average of measured / curve over all sizes
-	drifts []float64     // the same of each size; 0 where none was measured
-	ratios []float64     // measured / expected of the last runs, a ring
-	spread float64       // p99 / expected
-	likely float64       // p90 / expected
-	alone  time.Duration // moving average of one sample run by all threads; 0 where that is unknown
-	trust
+// runEstimate holds one session's latency curve and its corrections from measured runs.
+type runEstimate struct {
+	baseline  Curve
+	priorOnly bool          // only the curve's shape is known, until the first run gives its scale
+	runs      int           // measured runs
+	scale     float64       // EWMA of measured / baseline over all sizes
+	scales    []float64     // the same for each size; 0 if not measured
+	ratios    []float64     // ring buffer of measured / expected
+	p99Ratio  float64       // p99 / expected
+	p90Ratio  float64       // p90 / expected
+	parallel  time.Duration // EWMA of one sample with intra-op parallelism; 0 if unknown
+	freshness
 
-	now    Curve // the curve as corrected, kept so that a decision costs no arithmetic
-	useful []int // see Curve.useful, of now
+	current   Curve // baseline with the corrections applied
+	efficient []int // current.efficientSizes(), cached
 }
 
-func newEstimate(c Curve, guess bool, now time.Duration) *estimate {
-	e := &estimate{
-		curve:  slices.Clone(c),
-		guess:  guess,
-		drift:  1,
-		drifts: make([]float64, len(c)),
-		spread: 1,
-		likely: 1,
+func newRunEstimate(c Curve, guess bool, now time.Duration) *runEstimate {
+	e := &runEstimate{
+		baseline:  slices.Clone(c),
+		priorOnly: guess,
+		scale:     1,
+		scales:    make([]float64, len(c)),
+		p99Ratio:  1,
+		p90Ratio:  1,
 	}
 	for _, p := range c {
-		e.spread = max(e.spread, float64(p.P99)/float64(p.Expected))
+		e.p99Ratio = max(e.p99Ratio, float64(p.P99)/float64(p.Expected))
 	}
-	e.likely = (1 + e.spread) / 2 // until runs were measured
-	e.correct()
-	e.believe(e.now[0].Expected, now)
+	e.p90Ratio = (1 + e.p99Ratio) / 2 // until runs were measured
+	e.updateCurve()
+	e.refresh(e.current[0].Expected, now)
 	return e
 }
 
-// known reports whether the estimate may refuse samples: it was measured, and it is trusted.
-func (e *estimate) known(now time.Duration) bool { return !e.guess && e.believed(now) }
+// isTrusted reports whether the estimate may reject samples: it is measured and fresh.
+func (e *runEstimate) isTrusted(now time.Duration) bool {
+	return !e.priorOnly && e.isFresh(now)
+}
 
-// begin extends the trust while a batch runs, because nothing can confirm the estimate until it ends.
-func (e *estimate) begin(takes, now time.Duration) {
-	e.until = max(e.until, now+retried*takes)
+// extendTrust keeps the estimate fresh while a batch runs, because nothing can confirm it until the batch ends.
+func (e *runEstimate) extendTrust(takes, now time.Duration) {
+	e.freshUntil = max(e.freshUntil, now+trustPeriodFactor*takes)
 }
 
 // observe corrects the estimate by a measured run.
-func (e *estimate) observe(size int, took, now time.Duration) {
-	i := slices.IndexFunc(e.curve, func(p Point) bool { return p.Size == size })
+func (e *runEstimate) observe(size int, took, now time.Duration) {
+	i := slices.IndexFunc(e.baseline, func(p Point) bool { return p.Size == size })
 	if i < 0 {
 		return
 	}
 	took = max(took, time.Microsecond)
-	e.ratio(float64(took)/float64(e.now[i].Expected), e.guess)
-	if e.refuted(took, e.now[i].Expected) {
-		e.rescale(float64(took) / float64(e.now[i].Expected))
+	e.recordRatio(float64(took)/float64(e.current[i].Expected), e.priorOnly)
+	if e.finishProbe(took, e.current[i].Expected) {
+		e.rescale(float64(took) / float64(e.current[i].Expected))
 	}
-	ratio := float64(took) / float64(e.curve[i].Expected)
-	if e.guess {
-		e.guess = false
-		e.drift = ratio
+	ratio := float64(took) / float64(e.baseline[i].Expected)
+	if e.priorOnly {
+		e.priorOnly = false
+		e.scale = ratio
 	} else {
-		ratio = min(ratio, outlier*float64(e.now[i].Expected)/float64(e.curve[i].Expected))
-		e.drift += gain * (ratio - e.drift)
+		ratio = min(ratio, outlierFactor*float64(e.current[i].Expected)/float64(e.baseline[i].Expected))
+		e.scale += ewmaWeight * (ratio - e.scale)
 	}
-	if e.drifts[i] == 0 {
-		e.drifts[i] = ratio
+	if e.scales[i] == 0 {
+		e.scales[i] = ratio
 	} else {
-		e.drifts[i] += gain * (ratio - e.drifts[i])
+		e.scales[i] += ewmaWeight * (ratio - e.scales[i])
 	}
-	e.correct()
-	e.believe(e.now[0].Expected, now)
+	e.updateCurve()
+	e.refresh(e.current[0].Expected, now)
 }
 
 // rescale multiplies the expected times of all batch sizes by a factor.
-func (e *estimate) rescale(by float64) {
-	e.drift *= by
-	for i := range e.drifts {
-		e.drifts[i] *= by
+func (e *runEstimate) rescale(by float64) {
+	e.scale *= by
+	for i := range e.scales {
+		e.scales[i] *= by
 	}
-	e.alone = time.Duration(by * float64(e.alone))
-	e.correct()
+	e.parallel = time.Duration(by * float64(e.parallel))
+	e.updateCurve()
 }
 
-// ratio records a measured time over the expected one.
-func (e *estimate) ratio(r float64, first bool) {
+// recordRatio records a measured time over the expected one.
+func (e *runEstimate) recordRatio(r float64, first bool) {
 	if first {
 		return // the expected time was a guess
 	}
-	if len(e.ratios) < recent {
+	if len(e.ratios) < ratioWindow {
 		e.ratios = append(e.ratios, r)
 	} else {
-		e.ratios[e.runs%recent] = r
+		e.ratios[e.runs%ratioWindow] = r
 	}
 	e.runs++
-	if e.runs < enough {
-		e.spread = max(e.spread, min(r, outlier))
+	if e.runs < minRatios {
+		e.p99Ratio = max(e.p99Ratio, min(r, outlierFactor))
 	}
 	if e.runs%16 == 0 {
 		sorted := slices.Sorted(slices.Values(e.ratios))
-		e.likely = max(1, stats.Quantile(sorted, 0.9))
-		if e.runs >= enough {
-			e.spread = max(1, stats.Quantile(sorted, 0.99))
+		e.p90Ratio = max(1, stats.Quantile(sorted, 0.9))
+		if e.runs >= minRatios {
+			e.p99Ratio = max(1, stats.Quantile(sorted, 0.99))
 		}
 	}
 }
 
-// observeAlone records a run of one sample with intra-op parallelism, on all threads.
-func (e *estimate) observeAlone(took, now time.Duration) {
+// observeParallel records a run of one sample with intra-op parallelism, on all threads.
+func (e *runEstimate) observeParallel(took, now time.Duration) {
 	took = max(took, time.Microsecond)
-	if e.alone == 0 {
-		e.alone = took
+	if e.parallel == 0 {
+		e.parallel = took
 	}
-	if e.refuted(took, e.alone) {
-		e.rescale(float64(took) / float64(e.alone))
+	if e.finishProbe(took, e.parallel) {
+		e.rescale(float64(took) / float64(e.parallel))
 	}
-	e.alone += time.Duration(gain * float64(min(took, outlier*e.alone)-e.alone))
-	e.believe(e.now[0].Expected, now)
+	e.parallel += time.Duration(ewmaWeight * float64(min(took, outlierFactor*e.parallel)-e.parallel))
+	e.refresh(e.current[0].Expected, now)
 }
 
-// least returns the shortest time in which one sample can run.
-func (e *estimate) least() time.Duration {
-	if e.alone > 0 {
-		return min(e.alone, e.now[0].Expected)
+// minRunTime returns the shortest time in which one sample can run.
+func (e *runEstimate) minRunTime() time.Duration {
+	if e.parallel > 0 {
+		return min(e.parallel, e.current[0].Expected)
 	}
-	return e.now[0].Expected
+	return e.current[0].Expected
 }
 
-// fastest returns the nanoseconds per sample at the best throughput of all executors together.
-func (e *estimate) fastest(executors int) float64 {
-	best := float64(e.least())
-	for _, p := range e.now {
+// minTimePerSample returns the nanoseconds per sample at the best throughput of all executors together.
+func (e *runEstimate) minTimePerSample(executors int) float64 {
+	best := float64(e.minRunTime())
+	for _, p := range e.current {
 		best = min(best, float64(p.Expected)/float64(p.Size*executors))
 	}
 	return best
 }
 
-// correct applies the corrections to the curve.
-func (e *estimate) correct() {
-	if e.now == nil {
-		e.now = slices.Clone(e.curve)
+// updateCurve applies the corrections to the curve.
+func (e *runEstimate) updateCurve() {
+	if e.current == nil {
+		e.current = slices.Clone(e.baseline)
 	}
-	for i, p := range e.curve {
-		drift := e.drifts[i]
+	for i, p := range e.baseline {
+		drift := e.scales[i]
 		if drift == 0 {
-			drift = e.drift
+			drift = e.scale
 		}
 		expected := max(float64(p.Expected)*drift, float64(time.Microsecond))
-		e.now[i].Expected, e.now[i].P99 = time.Duration(expected), time.Duration(expected*e.spread)
+		e.current[i].Expected = time.Duration(expected)
+		e.current[i].P99 = time.Duration(expected * e.p99Ratio)
 	}
-	e.useful = e.now.useful()
+	e.efficient = e.current.efficientSizes()
 }
 
-// quickens reports whether the batch size at index i lets n waiting samples end sooner on average than single runs do.
-// Its members all end together, later than the first would alone; the samples behind them end sooner.
-func (e *estimate) quickens(i, n int) bool {
-	k := float64(e.now[i].Size) / float64(e.now[0].Size)
-	alone := float64(e.now[0].Expected)
-	behind := max(float64(n)/float64(e.now[0].Size), k)
-	return i == 0 || behind*float64(e.now[i].Expected) <= alone*k*(2*behind-k+1)/2
+// lowersMeanLatency reports whether the batch size at index i gives n waiting samples a lower mean completion time
+// than the smallest size. Batching delays the first samples and speeds up those behind them.
+func (e *runEstimate) lowersMeanLatency(i, n int) bool {
+	if i == 0 {
+		return true
+	}
+
+	// Count in units of the smallest batch: k units fit the larger batch, and m units wait.
+	smallest := e.current[0]
+	k := float64(e.current[i].Size) / float64(smallest.Size)
+	m := max(float64(n)/float64(smallest.Size), k)
+
+	// Compare the total delay that the first k units cause to all m.
+	batched := m * float64(e.current[i].Expected)
+	oneByOne := float64(smallest.Expected) * k * (2*m - k + 1) / 2
+	return batched <= oneByOne
 }

@@ -11,7 +11,7 @@ import (
 
 const ms = time.Millisecond
 
-func open(t *testing.T, executors int) *queue {
+func newQueue(t *testing.T, executors int) *queue {
 	t.Helper()
 	q, err := schedule.New[int, *event](schedule.Config{Executors: executors, Depth: 100}, epoch)
 	if err != nil {
@@ -26,9 +26,9 @@ func offer(q *queue, at, left time.Duration) (*sample, error) {
 	return s, q.Add(s, epoch.Add(at))
 }
 
-func TestWhatIsUnknownRefusesNobody(t *testing.T) {
-	q := open(t, 1)
-	q.Introduce(0, schedule.Proportional([]int{1, 2}))
+func TestUnmeasuredEstimateRejectsNothing(t *testing.T) {
+	q := newQueue(t, 1)
+	q.Register(0, schedule.ProportionalCurve([]int{1, 2}))
 	if _, err := offer(q, 0, ms/1000); err != nil {
 		t.Errorf("nothing measured yet: got %v", err)
 	}
@@ -44,9 +44,9 @@ func TestWhatIsUnknownRefusesNobody(t *testing.T) {
 	}
 }
 
-func TestAnEstimateThatNobodyConfirmsRefusesNobodyForLong(t *testing.T) {
-	q := open(t, 1)
-	q.Introduce(0, schedule.Proportional([]int{1}))
+func TestStaleEstimateAdmitsProbe(t *testing.T) {
+	q := newQueue(t, 1)
+	q.Register(0, schedule.ProportionalCurve([]int{1}))
 	q.Observe(0, 1, 100*ms, epoch) // a stall, and the first run of all
 	if _, err := offer(q, 390*ms, 50*ms); !errors.Is(err, inspection.ErrDeadline) {
 		t.Errorf("a fresh estimate: got %v, want ErrDeadline", err)
@@ -56,10 +56,9 @@ func TestAnEstimateThatNobodyConfirmsRefusesNobodyForLong(t *testing.T) {
 	}
 }
 
-// What needs many samples is refused by what all of them take on all executors, in the fastest batches that there are,
-// and one that waits is dropped when what is left of them can no longer be in time.
-func TestWhatFollowsCounts(t *testing.T) {
-	q := open(t, 2)
+// Admission and expiry count all following samples, at the best throughput of all executors.
+func TestAdmissionCountsFollowingSamples(t *testing.T) {
+	q := newQueue(t, 2)
 	if err := q.SetCurve(
 		0,
 		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 24 * ms, P99: 24 * ms}},
@@ -68,7 +67,7 @@ func TestWhatFollowsCounts(t *testing.T) {
 		t.Fatal(err)
 	}
 	tile := func(left time.Duration, follow int) *sample {
-		return &sample{Arrival: epoch, Deadline: epoch.Add(left), Follow: follow}
+		return &sample{Arrival: epoch, Deadline: epoch.Add(left), Following: follow}
 	}
 	for _, c := range []struct {
 		left   time.Duration
@@ -85,11 +84,11 @@ func TestWhatFollowsCounts(t *testing.T) {
 			t.Errorf("%v left for %d samples: got %v, want %v", c.left, c.follow+1, err, c.want)
 		}
 	}
-	if err := q.Add(&sample{Arrival: epoch, Follow: 1 << 40}, epoch); err != nil {
+	if err := q.Add(&sample{Arrival: epoch, Following: 1 << 40}, epoch); err != nil {
 		t.Errorf("no deadline: got %v", err)
 	}
 	s := tile(400*ms, 99)
-	if last, ok := q.Latest(s, epoch); !ok || last.Sub(epoch) != 100*ms+1 || q.Waits(s) {
+	if last, ok := q.LatestAdmission(s, epoch); !ok || last.Sub(epoch) != 100*ms+1 || q.Contains(s) {
 		t.Errorf("Latest: got %v, %t, want that it is too late after 100 ms", last.Sub(epoch), ok)
 	}
 	if err := q.Add(s, epoch); err != nil {
@@ -98,14 +97,14 @@ func TestWhatFollowsCounts(t *testing.T) {
 	if q.Expire(s, epoch.Add(100*ms)) || !q.Expire(s, epoch.Add(100*ms+1)) {
 		t.Error("a hundred samples that take 300 ms wait for an answer in 400: want them dropped right after 100 ms")
 	}
-	q.ObserveAlone(0, 2*ms, epoch) // by all threads at once a sample is faster than any batch
+	q.ObserveParallel(0, 2*ms, epoch) // by all threads at once a sample is faster than any batch
 	if err := q.Add(tile(200*ms, 99), epoch); err != nil {
 		t.Errorf("200 ms for a hundred of 2 ms each: got %v", err)
 	}
 }
 
-func TestAStallMovesTheEstimateLittleAndALastingChangeAllTheWay(t *testing.T) {
-	q := open(t, 1)
+func TestEstimateResistsOutliersAndFollowsTrend(t *testing.T) {
+	q := newQueue(t, 1)
 	if err := q.SetCurve(
 		0,
 		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 2, Expected: 15 * ms, P99: 15 * ms}},
@@ -131,9 +130,9 @@ func TestAStallMovesTheEstimateLittleAndALastingChangeAllTheWay(t *testing.T) {
 	}
 }
 
-func TestP99IsMeasured(t *testing.T) {
-	q := open(t, 1)
-	q.Introduce(0, schedule.Proportional([]int{1}))
+func TestEstimateTracksP99(t *testing.T) {
+	q := newQueue(t, 1)
+	q.Register(0, schedule.ProportionalCurve([]int{1}))
 	for i := range 512 {
 		took := 10 * ms
 		if i%50 == 0 {
@@ -146,8 +145,8 @@ func TestP99IsMeasured(t *testing.T) {
 	}
 }
 
-func TestDecodingIsPredictedFromBytes(t *testing.T) {
-	q := open(t, 1)
+func TestFillTimeIsPredictedFromBytes(t *testing.T) {
+	q := newQueue(t, 1)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}}, epoch); err != nil {
 		t.Fatal(err)
 	}
@@ -176,10 +175,9 @@ func TestDecodingIsPredictedFromBytes(t *testing.T) {
 	}
 }
 
-// An image that is slow to decode says nothing of another camera's, and while the machine stood still nothing of
-// itself: who is refused for it too long is let pass, and what that one takes is believed.
-func TestADecodeTimeRefusesOnlyItsOwnAndNotForLong(t *testing.T) {
-	q := open(t, 1)
+// A slow source does not affect other sources, and its own stale estimate is replaced by a probe.
+func TestFillRateIsPerSourceAndGoesStale(t *testing.T) {
+	q := newQueue(t, 1)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}}, epoch); err != nil {
 		t.Fatal(err)
 	}
@@ -210,9 +208,9 @@ func TestADecodeTimeRefusesOnlyItsOwnAndNotForLong(t *testing.T) {
 	}
 }
 
-// A run that takes longer than expected while that was doubted is one more slow run, not the truth.
-func TestOnlyAFasterTryIsBelieved(t *testing.T) {
-	q := open(t, 1)
+// A probe that is slower than the estimate only moves the average.
+func TestOnlyFasterProbeReplacesEstimate(t *testing.T) {
+	q := newQueue(t, 1)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 60 * ms, P99: 60 * ms}}, epoch); err != nil {
 		t.Fatal(err)
 	}
@@ -248,10 +246,9 @@ func TestOnlyAFasterTryIsBelieved(t *testing.T) {
 	}
 }
 
-// The first image of a process is decoded by code and into memory that nobody touched yet. Those after it must not
-// pay.
-func TestOneSlowPictureIsNotBelieved(t *testing.T) {
-	q := open(t, 1)
+// The first image of a process is decoded with cold caches. It must not get later images rejected.
+func TestFillRateResistsSlowFirstImage(t *testing.T) {
+	q := newQueue(t, 1)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}}, epoch); err != nil {
 		t.Fatal(err)
 	}
@@ -270,12 +267,12 @@ func TestOneSlowPictureIsNotBelieved(t *testing.T) {
 	}
 }
 
-func TestAnIdleDeviceMayBeFasterThanOneExecutor(t *testing.T) {
-	q := open(t, 2)
+func TestAdmissionUsesParallelTimeWhenIdle(t *testing.T) {
+	q := newQueue(t, 2)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 20 * ms, P99: 20 * ms}}, epoch); err != nil {
 		t.Fatal(err)
 	}
-	q.ObserveAlone(0, 11*ms, epoch)
+	q.ObserveParallel(0, 11*ms, epoch)
 	if _, err := offer(q, 0, 11*ms); err != nil {
 		t.Errorf("11 ms left where all threads take 11: got %v", err)
 	}
@@ -293,8 +290,8 @@ func TestAnIdleDeviceMayBeFasterThanOneExecutor(t *testing.T) {
 	}
 }
 
-func TestCurvesAreChecked(t *testing.T) {
-	q := open(t, 1)
+func TestCurveValidation(t *testing.T) {
+	q := newQueue(t, 1)
 	for _, c := range []schedule.Curve{
 		nil,
 		{{Size: 0, Expected: 1, P99: 1}},
@@ -306,14 +303,14 @@ func TestCurvesAreChecked(t *testing.T) {
 			t.Errorf("%v: got %v, want ErrInvalid", c, err)
 		}
 	}
-	if schedule.Proportional([]int{1, 2, 4}).BatchFriendly() || !schedule.Overhead([]int{1, 2, 4}).BatchFriendly() {
+	if schedule.ProportionalCurve([]int{1, 2, 4}).BatchFriendly() ||
+		!schedule.OverheadCurve([]int{1, 2, 4}).BatchFriendly() {
 		t.Error("a batch pays where it costs less than its samples one by one, and only there")
 	}
 }
 
-// Where run times vary so much that nobody can be sure of them, a sample with time to spare goes before one that would
-// most likely end late.
-func TestWhoHasAChanceGoesFirstWhereNobodyIsSafe(t *testing.T) {
+// If run times vary too much for any sample to be safe, one with slack goes before one that is probably late.
+func TestQueueRunsFeasibleSamplesFirst(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		took    func(run int) time.Duration
@@ -328,8 +325,8 @@ func TestWhoHasAChanceGoesFirstWhereNobodyIsSafe(t *testing.T) {
 		}, []time.Duration{12 * ms, 20 * ms, 30 * ms}, 0},
 		{"one of two takes twice as long", func(run int) time.Duration { return 10*ms + time.Duration(run%2)*20*ms }, []time.Duration{21 * ms, 24 * ms, 28 * ms}, 2},
 	} {
-		q := open(t, 1)
-		q.Introduce(0, schedule.Proportional([]int{1}))
+		q := newQueue(t, 1)
+		q.Register(0, schedule.ProportionalCurve([]int{1}))
 		for run := range 512 {
 			q.Observe(0, 1, c.took(run), epoch)
 		}

@@ -10,36 +10,35 @@ import (
 type Source struct {
 	Recipe, View string
 	Format       inspection.ImageFormat
-	Tile         bool // a part of an image that is decoded already
+	Tile         bool // a tile of an image that is already decoded
 }
 
-// fillRate predicts this time for one source.
+// fillRate is an EWMA of the time per byte to decode an image and fill the tensor, for one Source.
 type fillRate struct {
 	perByte float64 // nanoseconds
-	seen    int     // images that were measured
-	trust
+	samples int
+	freshness
 }
 
-// fillRates are those of the sources that were seen.
+// fillRates holds the rate of each known Source.
 type fillRates map[Source]*fillRate
 
-// mostSources bounds fillRates: cameras name their views.
-const mostSources = 4096
+// maxSources bounds fillRates, because clients choose the view names.
+const maxSources = 4096
 
-// of returns a source's rate. It starts at 100 MB a second for compressed images and 1 GB for raw pixels, what one
-// core does. This guess counts as one measurement, because the first images of a process take many times as long as
-// later ones.
-func (f fillRates) of(s Source, now time.Duration) *fillRate {
+// get returns a source's rate. The prior is 100 MB/s for compressed images and 1 GB/s for raw pixels. It counts as one
+// measurement, because the first images of a process are much slower than later ones.
+func (f fillRates) get(s Source, now time.Duration) *fillRate {
 	r := f[s]
 	if r == nil {
-		if len(f) >= mostSources {
+		if len(f) >= maxSources {
 			clear(f)
 		}
 		r = &fillRate{perByte: 10}
 		if s.Format == inspection.FormatRaw {
 			r.perByte = 1
 		}
-		r.believe(0, now)
+		r.refresh(0, now)
 		f[s] = r
 	}
 	return r
@@ -50,13 +49,13 @@ func (r *fillRate) predict(bytes int) time.Duration {
 }
 
 func (r *fillRate) observe(bytes int, took, now time.Duration) {
-	r.seen++
+	r.samples++
 	expected := r.predict(bytes)
 	measured := float64(took) / float64(bytes)
-	if r.refuted(took, expected) {
+	if r.finishProbe(took, expected) {
 		r.perByte = measured
 	}
-	measured = min(measured, outlier*max(r.perByte, 0.1))
-	r.perByte += max(gain, 1/float64(r.seen+1)) * (measured - r.perByte)
-	r.believe(r.predict(bytes), now)
+	measured = min(measured, outlierFactor*max(r.perByte, 0.1))
+	r.perByte += max(ewmaWeight, 1/float64(r.samples+1)) * (measured - r.perByte)
+	r.refresh(r.predict(bytes), now)
 }

@@ -5,42 +5,48 @@ import (
 	"time"
 )
 
-// Next says what an executor that is free should do now. A batch that it returns counts as running there until
-// Next is called for it again.
+// Next decides what an idle executor does now. The returned batch counts as running until the next call for that
+// executor.
 //
-// A batch holds samples of one session with neighbouring deadlines. While all can be in time, the order is earliest
-// deadline first. Under overload the batch with the most samples per second goes first; samples that it passes over
-// stay in the queue. The batch size never follows the earliest deadline: see docs/adr/0009.
+// A batch holds samples of one session with adjacent deadlines. While all deadlines can be met, the order is earliest
+// deadline first (EDF). Under overload the batch with the highest throughput goes first, and skipped samples stay
+// queued. The earliest deadline never sets the batch size: see docs/adr/0009.
 func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	t := q.clock(now)
-	q.settle(executor, t)
+	q.finishBatch(executor, t)
 	var d Decision[K, V]
 	var waiting []int
 	longest := time.Duration(0)
 	for class := range q.lanes {
-		d.Dropped = append(d.Dropped, q.drop(class, t)...)
+		d.Dropped = append(d.Dropped, q.dropInfeasible(class, t)...)
 		if q.depth[class] > 0 {
 			waiting = append(waiting, class)
 		}
 		for _, l := range q.lanes[class] {
-			longest = max(longest, l.curve.now[0].Expected)
+			longest = max(longest, l.estimate.current[0].Expected)
 		}
 	}
 	for len(waiting) > 0 {
 		class := q.shares.next(waiting, longest)
-		l := q.first(class)
-		w := q.choose(l, t)
-		if wait := q.delay(l, w, t); wait > 0 {
+		l := q.earliestLane(class)
+		w := q.chooseBatch(l, t)
+		if wait := q.batchDelay(l, w, t); wait > 0 {
 			if d.Wait == 0 || wait < d.Wait {
 				d.Wait = wait
 			}
 			waiting = slices.DeleteFunc(waiting, func(c int) bool { return c == class })
 			continue // other classes need not wait too
 		}
-		q.shares.serve(class, w.takes)
-		q.ends[executor] = t + w.takes
-		q.runs[executor] = running{class, t, w.takes, l.curve, w.count}
-		l.curve.begin(w.takes, t)
+		q.shares.charge(class, w.duration)
+		q.busyUntil[executor] = t + w.duration
+		q.batches[executor] = runningBatch{
+			class:    class,
+			start:    t,
+			expected: w.duration,
+			estimate: l.estimate,
+			count:    w.count,
+		}
+		l.estimate.extendTrust(w.duration, t)
 		d.Batch = q.take(class, l, w.from, w.from+w.count)
 		d.Size = w.size
 		d.Wait = 0
@@ -49,31 +55,32 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	return d
 }
 
-// running is the batch that an executor was given.
-type running struct {
-	class int
-	since time.Duration
-	takes time.Duration
-	curve *estimate // of its session
-	count int       // samples
+// runningBatch is the batch that an executor was given.
+type runningBatch struct {
+	class    int
+	start    time.Duration
+	expected time.Duration
+	estimate *runEstimate // of its session
+	count    int          // samples
 }
 
-// settle ends an executor's batch and charges its class for the time that it really took.
-func (q *Queue[K, V]) settle(executor int, t time.Duration) {
-	if q.ends[executor] == idle {
+// finishBatch ends an executor's batch and charges its class for the actual duration.
+func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
+	if q.busyUntil[executor] == idle {
 		return
 	}
-	q.ends[executor] = idle
-	r := q.runs[executor]
-	q.shares.correct(r.class, t-r.since-r.takes)
+	q.busyUntil[executor] = idle
+	r := q.batches[executor]
+	q.shares.adjust(r.class, t-r.start-r.expected)
 }
 
-// drop removes the samples at the head of a class's lanes that can no longer be in time.
-func (q *Queue[K, V]) drop(class int, t time.Duration) []*Sample[K, V] {
+// dropInfeasible removes the samples at the head of a class's lanes that can no longer meet their deadline.
+func (q *Queue[K, V]) dropInfeasible(class int, t time.Duration) []*Sample[K, V] {
 	var out []*Sample[K, V]
 	for i := len(q.lanes[class]) - 1; i >= 0; i-- {
-		l, n := q.lanes[class][i], 0
-		for n < len(l.samples) && q.hopeless(l.samples[n], l.curve, t) {
+		l := q.lanes[class][i]
+		n := 0
+		for n < len(l.samples) && q.infeasible(l.samples[n], l.estimate, t) {
 			n++
 		}
 		if n > 0 {
@@ -83,37 +90,36 @@ func (q *Queue[K, V]) drop(class int, t time.Duration) []*Sample[K, V] {
 	return out
 }
 
-// first returns the lane of a class with the earliest deadline.
-func (q *Queue[K, V]) first(class int) *lane[K, V] {
+// earliestLane returns the lane of a class with the earliest deadline.
+func (q *Queue[K, V]) earliestLane(class int) *lane[K, V] {
 	return slices.MinFunc(q.lanes[class], func(a, b *lane[K, V]) int {
-		x, y := a.samples[0], b.samples[0]
-		if x.due < y.due || x.due == y.due && x.since <= y.since {
-			return -1
-		}
-		return 1
+		return compareDeadlines(a.samples[0], b.samples[0])
 	})
 }
 
-// delay returns how long a batch should still wait for more samples. It is 0 where a larger batch is no quicker or this
-// one is full, and never endangers the first deadline.
-func (q *Queue[K, V]) delay(l *lane[K, V], w window, t time.Duration) time.Duration {
-	largest := l.curve.useful[len(l.curve.useful)-1]
-	if q.config.MaxDelay == 0 || q.closed || !l.curve.quickens(largest, l.curve.now[largest].Size) || w.from > 0 ||
-		len(l.samples) >= l.curve.now[largest].Size {
+// batchDelay returns how long a batch should wait for more samples. It is 0 if the batch is full or a larger one does
+// not pay, and it never endangers the first deadline.
+func (q *Queue[K, V]) batchDelay(l *lane[K, V], w window, t time.Duration) time.Duration {
+	largest := l.estimate.efficient[len(l.estimate.efficient)-1]
+	if q.config.MaxDelay == 0 || q.closed || w.from > 0 {
+		return 0
+	}
+	largestSize := l.estimate.current[largest].Size
+	if len(l.samples) >= largestSize || !l.estimate.lowersMeanLatency(largest, largestSize) {
 		return 0
 	}
 	first := l.samples[0]
-	wait := q.config.MaxDelay - (t - first.since)
-	if first.due != never {
-		wait = min(wait, first.due-t-first.fill-l.curve.now[largest].P99-q.config.MaxDelay)
+	wait := q.config.MaxDelay - (t - first.arrived)
+	if first.due != noDeadline {
+		wait = min(wait, first.due-t-first.fill-l.estimate.current[largest].P99-q.config.MaxDelay)
 	}
 	return max(wait, 0)
 }
 
-// idlers returns the number of idle executors, including the one that asks.
-func (q *Queue[K, V]) idlers() int {
+// idleExecutors returns the number of idle executors, including the one that asks.
+func (q *Queue[K, V]) idleExecutors() int {
 	n := 0
-	for _, end := range q.ends {
+	for _, end := range q.busyUntil {
 		if end == idle {
 			n++
 		}

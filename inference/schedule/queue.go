@@ -16,36 +16,36 @@ type Config struct {
 	MaxDelay  time.Duration // how long a batch that could be larger may wait to be filled; 0: never
 }
 
-// Sample is one sample that waits. K names the session that runs it, V is the caller's own. Times are monotonic. A
-// Sample belongs to one Queue from Add until Next returned it or Remove took it out.
+// Sample is one queued sample. K identifies its session, and V is the caller's payload. Times are monotonic. The Queue
+// owns a Sample from Add until Next returns it or Remove removes it.
 type Sample[K comparable, V any] struct {
-	Value    V
-	Session  K
-	Class    inspection.Class
-	Deadline time.Time // when its answer must be there; zero: never
-	Arrival  time.Time // when it came
-	Source   Source    // with Bytes: what it takes to decode it
-	Bytes    int       // encoded size; 0: nothing is decoded
-	Follow   int       // samples still to be added that the same answer needs, as the other tiles of an image
+	Value     V
+	Session   K
+	Class     inspection.Class
+	Deadline  time.Time // zero for none
+	Arrival   time.Time
+	Source    Source // with Bytes, predicts the decoding time
+	Bytes     int    // encoded size; 0: nothing is decoded
+	Following int    // samples of the same frame that will be added later, such as tiles
 
-	due, since time.Duration // Deadline and Arrival on the queue's clock; due is never where there is no deadline
-	rate       *fillRate     // of its source; nil where nothing is decoded
-	fill       time.Duration // predicted time to decode it
-	queued     bool
+	due, arrived time.Duration // Deadline (or noDeadline) and Arrival on the queue's clock
+	rate         *fillRate     // of its source; nil where nothing is decoded
+	fill         time.Duration // predicted time to decode it
+	queued       bool
 }
 
-// budget is the time that a sample had when it came.
+// budget returns the time from a sample's arrival to its deadline.
 func (s *Sample[K, V]) budget() time.Duration {
-	if s.due == never {
-		return never
+	if s.due == noDeadline {
+		return noDeadline
 	}
-	return s.due - s.since
+	return s.due - s.arrived
 }
 
-// never is the due time of a sample without a deadline.
-const never = time.Duration(math.MaxInt64)
+// noDeadline is the due time of a sample without a deadline.
+const noDeadline = time.Duration(math.MaxInt64)
 
-const classes = int(inspection.ClassBackground) + 1
+const numClasses = int(inspection.ClassBackground) + 1
 
 // Decision says what an idle executor should do: run Batch in a batch of Size. If Batch is empty it should ask again
 // after Wait, or if that is 0, when a sample was added. Dropped samples have left the queue because they can no longer
@@ -59,29 +59,29 @@ type Decision[K comparable, V any] struct {
 
 // Queue holds the samples that wait and decides which run next. It must not be used by two goroutines at the same time.
 type Queue[K comparable, V any] struct {
-	config Config
-	epoch  time.Time
-	ends   []time.Duration // by executor: when its batch should end; idle where it has none
-	runs   []running       // by executor: the batch that ends then
-	curves map[K]*estimate
-	fills  fillRates
-	shares shares
-	lanes  [classes][]*lane[K, V]
-	depth  [classes]int
-	wide   time.Duration // until then one run has all executors
-	closed bool
+	config        Config
+	epoch         time.Time
+	busyUntil     []time.Duration // by executor: expected end of its batch, or idle
+	batches       []runningBatch  // by executor
+	estimates     map[K]*runEstimate
+	fills         fillRates
+	shares        strideScheduler
+	lanes         [numClasses][]*lane[K, V]
+	depth         [numClasses]int
+	parallelUntil time.Duration // expected end of a run that uses all executors
+	closed        bool
 
-	pledges []*Pledge[K]
+	reservations []*Reservation[K]
 }
 
-// idle is the end of no batch.
+// idle is the value of busyUntil for an executor without a batch.
 const idle = time.Duration(math.MinInt64)
 
 // lane holds the samples of one class and session, by deadline, then by arrival.
 type lane[K comparable, V any] struct {
-	session K
-	curve   *estimate
-	samples []*Sample[K, V]
+	session  K
+	estimate *runEstimate
+	samples  []*Sample[K, V]
 }
 
 // New returns an empty queue; the error wraps inspection.ErrInvalid. now starts its clock.
@@ -95,44 +95,43 @@ func New[K comparable, V any](config Config, now time.Time) (*Queue[K, V], error
 		return nil, fmt.Errorf("%w: max delay %v is negative", inspection.ErrInvalid, config.MaxDelay)
 	}
 	return &Queue[K, V]{
-		config: config,
-		epoch:  now,
-		curves: map[K]*estimate{},
-		fills:  fillRates{},
-		ends:   slices.Repeat([]time.Duration{idle}, config.Executors),
-		runs:   make([]running, config.Executors),
+		config:    config,
+		epoch:     now,
+		estimates: map[K]*runEstimate{},
+		fills:     fillRates{},
+		busyUntil: slices.Repeat([]time.Duration{idle}, config.Executors),
+		batches:   make([]runningBatch, config.Executors),
 	}, nil
 }
 
 func (q *Queue[K, V]) clock(t time.Time) time.Duration { return t.Sub(q.epoch) }
 
-// SetCurve says how long a session's batches take; measured runs correct it from here on. The error wraps
-// inspection.ErrInvalid.
+// SetCurve sets a session's latency curve, which measured runs then correct. The error wraps inspection.ErrInvalid.
 func (q *Queue[K, V]) SetCurve(session K, c Curve, now time.Time) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	q.learn(session, newEstimate(c, false, q.clock(now)))
+	q.setEstimate(session, newRunEstimate(c, false, q.clock(now)))
 	return nil
 }
 
-// Introduced reports whether a session has a curve or the shape of one.
-func (q *Queue[K, V]) Introduced(session K) bool { return q.curves[session] != nil }
+// Registered reports whether a session has a curve or a prior.
+func (q *Queue[K, V]) Registered(session K) bool { return q.estimates[session] != nil }
 
-// Introduce gives a new session the shape of its curve. The first measured run sets the scale. Until then only samples
-// past their deadline are refused or dropped.
-func (q *Queue[K, V]) Introduce(session K, shape Curve) {
-	if !q.Introduced(session) {
-		q.learn(session, newEstimate(shape, true, 0))
+// Register gives a new session a prior curve. Until the first measured run sets its scale, only samples past their
+// deadline are rejected.
+func (q *Queue[K, V]) Register(session K, shape Curve) {
+	if !q.Registered(session) {
+		q.setEstimate(session, newRunEstimate(shape, true, 0))
 	}
 }
 
-func (q *Queue[K, V]) learn(session K, e *estimate) {
-	q.curves[session] = e
+func (q *Queue[K, V]) setEstimate(session K, e *runEstimate) {
+	q.estimates[session] = e
 	for _, lanes := range q.lanes {
 		for _, l := range lanes {
 			if l.session == session {
-				l.curve = e
+				l.estimate = e
 			}
 		}
 	}
@@ -140,64 +139,64 @@ func (q *Queue[K, V]) learn(session K, e *estimate) {
 
 // Curve returns a session's curve as measured runs have corrected it, and false where nothing was measured or given.
 func (q *Queue[K, V]) Curve(session K) (Curve, bool) {
-	e := q.curves[session]
-	if e == nil || e.guess {
+	e := q.estimates[session]
+	if e == nil || e.priorOnly {
 		return nil, false
 	}
-	return slices.Clone(e.now), true
+	return slices.Clone(e.current), true
 }
 
-// Forget drops what is known of a session that ended. Samples of it that wait are kept.
-func (q *Queue[K, V]) Forget(session K) { delete(q.curves, session) }
+// Unregister drops a closed session's estimate. Its queued samples stay.
+func (q *Queue[K, V]) Unregister(session K) { delete(q.estimates, session) }
 
-// Observe notes that a batch of a size ran for took, decoding left out.
+// Observe records the run time of a batch, without decoding.
 func (q *Queue[K, V]) Observe(session K, size int, took time.Duration, now time.Time) {
-	if e := q.curves[session]; e != nil {
+	if e := q.estimates[session]; e != nil {
 		e.observe(size, took, q.clock(now))
 	}
 }
 
-// ObserveAlone records a run of one sample with intra-op parallelism, on a device that was idle. A sample that finds
+// ObserveParallel records a run of one sample with intra-op parallelism, on a device that was idle. A sample that finds
 // the device idle may be in time though a run on one executor would be late.
-func (q *Queue[K, V]) ObserveAlone(session K, took time.Duration, now time.Time) {
-	if e := q.curves[session]; e != nil {
-		e.observeAlone(took, q.clock(now))
-		q.wide = 0
+func (q *Queue[K, V]) ObserveParallel(session K, took time.Duration, now time.Time) {
+	if e := q.estimates[session]; e != nil {
+		e.observeParallel(took, q.clock(now))
+		q.parallelUntil = 0
 	}
 }
 
-// BeginAlone notes that a run of one sample with intra-op parallelism begins: no executor is free before it ends.
-func (q *Queue[K, V]) BeginAlone(session K, now time.Time) {
-	if e := q.curves[session]; e != nil && !e.guess {
-		q.wide = q.clock(now) + e.least()
+// BeginParallel notes that a run of one sample with intra-op parallelism begins: no executor is free before it ends.
+func (q *Queue[K, V]) BeginParallel(session K, now time.Time) {
+	if e := q.estimates[session]; e != nil && !e.priorOnly {
+		q.parallelUntil = q.clock(now) + e.minRunTime()
 	}
 }
 
-// ObserveFill notes how long it took to decode a sample of so many bytes.
+// ObserveFill records the time to decode a sample and fill its tensor.
 func (q *Queue[K, V]) ObserveFill(source Source, bytes int, took time.Duration, now time.Time) {
 	if bytes > 0 {
 		t := q.clock(now)
-		q.fills.of(source, t).observe(bytes, took, t)
+		q.fills.get(source, t).observe(bytes, took, t)
 	}
 }
 
-// Add queues a sample whose session was introduced. It refuses it with inspection.ErrDeadline where it would be too
-// late even if it ran right now, and with inspection.ErrOverloaded where its class is full.
+// Add queues a sample of a registered session. It returns inspection.ErrDeadline if the sample would be late even if
+// it ran now, and inspection.ErrOverloaded if its class is full.
 func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	t := q.clock(now)
-	e := q.curves[s.Session]
+	e := q.estimates[s.Session]
 	if e == nil {
-		return fmt.Errorf("%w: a sample of a session that was not introduced", inspection.ErrInvalid)
+		return fmt.Errorf("%w: a sample of a session that is not registered", inspection.ErrInvalid)
 	}
-	q.place(s, t)
+	q.initSample(s, t)
 	class := classOf(s)
 	switch {
-	case q.hopeless(s, e, t):
+	case q.infeasible(s, e, t):
 		return fmt.Errorf(
 			"%w: %v are left, decoding and running take %v",
 			inspection.ErrDeadline,
 			s.due-t,
-			q.needs(s, e, t),
+			q.minLatency(s, e, t),
 		)
 	case q.depth[class] >= q.config.Depth:
 		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Class)
@@ -207,26 +206,28 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	}
 	q.depth[class]++
 	s.queued = true
-	l := q.lane(class, s.Session, e)
-	at, _ := slices.BinarySearchFunc(l.samples, s, later)
+	l := q.ensureLane(class, s.Session, e)
+	at, _ := slices.BinarySearchFunc(l.samples, s, compareDeadlines)
 	l.samples = slices.Insert(l.samples, at, s)
 	return nil
 }
 
-// later orders a lane: by deadline, then by arrival.
-func later[K comparable, V any](a, b *Sample[K, V]) int {
-	if a.due < b.due || a.due == b.due && a.since <= b.since {
+// compareDeadlines orders a lane: by deadline, then by arrival.
+func compareDeadlines[K comparable, V any](a, b *Sample[K, V]) int {
+	if a.due < b.due || a.due == b.due && a.arrived <= b.arrived {
 		return -1
 	}
 	return 1
 }
 
-// place puts a sample's times on the queue's clock.
-func (q *Queue[K, V]) place(s *Sample[K, V], t time.Duration) {
-	s.due = never
-	s.since = q.clock(s.Arrival)
-	if s.rate, s.fill = nil, 0; s.Bytes > 0 {
-		s.rate = q.fills.of(s.Source, t)
+// initSample converts a sample's times to the queue's clock and predicts its decoding time.
+func (q *Queue[K, V]) initSample(s *Sample[K, V], t time.Duration) {
+	s.due = noDeadline
+	s.arrived = q.clock(s.Arrival)
+	s.rate = nil
+	s.fill = 0
+	if s.Bytes > 0 {
+		s.rate = q.fills.get(s.Source, t)
 		s.fill = s.rate.predict(s.Bytes)
 	}
 	if !s.Deadline.IsZero() {
@@ -235,26 +236,26 @@ func (q *Queue[K, V]) place(s *Sample[K, V], t time.Duration) {
 }
 
 func classOf[K comparable, V any](s *Sample[K, V]) int {
-	return min(int(s.Class), classes-1)
+	return min(int(s.Class), numClasses-1)
 }
 
-func (q *Queue[K, V]) lane(class int, session K, e *estimate) *lane[K, V] {
+func (q *Queue[K, V]) ensureLane(class int, session K, e *runEstimate) *lane[K, V] {
 	for _, l := range q.lanes[class] {
 		if l.session == session {
 			return l
 		}
 	}
-	l := &lane[K, V]{session: session, curve: e}
+	l := &lane[K, V]{session: session, estimate: e}
 	q.lanes[class] = append(q.lanes[class], l)
 	return l
 }
 
-// needs returns the shortest time from decoding a sample to its answer, by the estimates that are trusted.
-func (q *Queue[K, V]) needs(s *Sample[K, V], e *estimate, t time.Duration) (need time.Duration) {
-	if s.rate != nil && s.rate.believed(t) {
+// minLatency returns the shortest time to decode and run a sample, counting only trusted estimates.
+func (q *Queue[K, V]) minLatency(s *Sample[K, V], e *runEstimate, t time.Duration) (need time.Duration) {
+	if s.rate != nil && s.rate.isFresh(t) {
 		need = s.fill
 	}
-	if e.known(t) {
+	if e.isTrusted(t) {
 		need += q.runTime(s, e)
 	}
 	return need
@@ -262,51 +263,50 @@ func (q *Queue[K, V]) needs(s *Sample[K, V], e *estimate, t time.Duration) (need
 
 // runTime returns the shortest time in which a sample and those that follow it can run. Runs on all threads count only
 // while all executors are idle.
-func (q *Queue[K, V]) runTime(s *Sample[K, V], e *estimate) time.Duration {
-	least := e.now[0].Expected
-	if q.idlers() == len(q.ends) {
-		least = e.least()
+func (q *Queue[K, V]) runTime(s *Sample[K, V], e *runEstimate) time.Duration {
+	least := e.current[0].Expected
+	if q.idleExecutors() == len(q.busyUntil) {
+		least = e.minRunTime()
 	}
-	if s.Follow == 0 {
+	if s.Following == 0 {
 		return least
 	}
-	return max(least, time.Duration(float64(s.Follow+1)*e.fastest(q.config.Executors)))
+	return max(least, time.Duration(float64(s.Following+1)*e.minTimePerSample(q.config.Executors)))
 }
 
-// hopeless reports whether a sample would be late even if it ran alone right now. An estimate that says so but is no
-// longer trusted is marked as doubted.
-func (q *Queue[K, V]) hopeless(s *Sample[K, V], e *estimate, t time.Duration) bool {
+// infeasible reports whether a sample would be late even if it ran alone now. If only a stale estimate says so, the
+// sample is feasible and becomes that estimate's probe.
+func (q *Queue[K, V]) infeasible(s *Sample[K, V], e *runEstimate, t time.Duration) bool {
 	left := s.due - t
 	switch {
-	case s.due == never:
+	case s.due == noDeadline:
 		return false
-	case left <= 0, left < q.needs(s, e, t):
+	case left <= 0, left < q.minLatency(s, e, t):
 		return true
 	case left < s.fill+q.runTime(s, e):
-		e.doubted = e.doubted || !e.known(t)
+		e.probing = e.probing || !e.isTrusted(t)
 		if s.rate != nil {
-			s.rate.doubted = s.rate.doubted || !s.rate.believed(t)
+			s.rate.probing = s.rate.probing || !s.rate.isFresh(t)
 		}
 	}
 	return false
 }
 
-// Latest returns until when it makes sense to add a sample: LastStart for one that is not in the queue.
-func (q *Queue[K, V]) Latest(s *Sample[K, V], now time.Time) (time.Time, bool) {
-	q.place(s, q.clock(now))
+// LatestAdmission is LastStart for a sample that is not queued yet.
+func (q *Queue[K, V]) LatestAdmission(s *Sample[K, V], now time.Time) (time.Time, bool) {
+	q.initSample(s, q.clock(now))
 	return q.LastStart(s, now)
 }
 
-// LastStart returns when a waiting sample can no longer be in time; false if it has no deadline. The answer changes
-// when run times are measured and when executors begin or end a batch, so ask again then. After that time Expire
-// removes the sample.
+// LastStart returns the time from which Expire removes a queued sample, or false if it has no deadline. The time
+// changes with new measurements and executor states, so call it again when it is reached.
 func (q *Queue[K, V]) LastStart(s *Sample[K, V], now time.Time) (time.Time, bool) {
-	e := q.curves[s.Session]
-	if s.due == never {
+	e := q.estimates[s.Session]
+	if s.due == noDeadline {
 		return time.Time{}, false
 	}
 	if e != nil {
-		if need := q.needs(s, e, q.clock(now)); need > 0 {
+		if need := q.minLatency(s, e, q.clock(now)); need > 0 {
 			return s.Deadline.Add(1 - need), true
 		}
 	}
@@ -315,16 +315,16 @@ func (q *Queue[K, V]) LastStart(s *Sample[K, V], now time.Time) (time.Time, bool
 
 // Expire removes a waiting sample that can no longer be in time, and reports whether it did.
 func (q *Queue[K, V]) Expire(s *Sample[K, V], now time.Time) bool {
-	l := q.find(s)
-	return l != nil && q.hopeless(s, l.curve, q.clock(now)) && q.Remove(s)
+	l := q.laneOf(s)
+	return l != nil && q.infeasible(s, l.estimate, q.clock(now)) && q.Remove(s)
 }
 
-// Waits reports whether a sample is in the queue.
-func (q *Queue[K, V]) Waits(s *Sample[K, V]) bool { return s.queued }
+// Contains reports whether a sample is in the queue.
+func (q *Queue[K, V]) Contains(s *Sample[K, V]) bool { return s.queued }
 
 // Remove takes a sample out of the queue; false means that it is not there.
 func (q *Queue[K, V]) Remove(s *Sample[K, V]) bool {
-	l := q.find(s)
+	l := q.laneOf(s)
 	if l == nil {
 		return false
 	}
@@ -333,7 +333,7 @@ func (q *Queue[K, V]) Remove(s *Sample[K, V]) bool {
 	return true
 }
 
-func (q *Queue[K, V]) find(s *Sample[K, V]) *lane[K, V] {
+func (q *Queue[K, V]) laneOf(s *Sample[K, V]) *lane[K, V] {
 	if !s.queued {
 		return nil
 	}

@@ -5,39 +5,41 @@ import (
 	"time"
 )
 
-// window is a possible batch: count samples of a lane, beginning at from, in a batch of size.
+// window is a candidate batch: count consecutive samples of a lane, starting at from, padded to size.
 type window struct {
 	from, count, size int
-	takes             time.Duration // decoding and running, as expected
+	duration          time.Duration // decoding and running, as expected
 	rate              float64       // samples per nanosecond
 }
 
-// horizon is the number of samples that a plan looks at.
-const horizon = 256
+// lookahead is the number of queued samples that batch selection considers.
+const lookahead = 256
 
-// care is how certain a plan must be that the first sample of each batch is in time.
-type care int
+// safetyMargin is how certainly the first sample of each batch must meet its deadline.
+type safetyMargin int
 
 const (
-	gently  care = iota // 90 % of runs would end within the calm share of the remaining time
-	likely              // 90 % of runs would meet the deadline
-	hopeful             // a run of average length meets the deadline
+	marginSlack safetyMargin = iota // p90 run time fits slackFraction of the remaining time
+	marginP90                       // p90 run time meets the deadline
+	marginMean                      // mean run time meets the deadline
 )
 
-// calm is the share of the remaining time within which all waiting samples must end for latency to decide the batch
-// size. Otherwise throughput decides. In simulation 1 switches too late, and loses 3 % of the frames at full load.
-const calm = 0.5
+// slackFraction selects the batch policy. If all queued samples finish within this fraction of their remaining time,
+// batches are sized for latency; otherwise for throughput. In simulation a value of 1 switches too late and loses 3 %
+// of the frames at full load.
+const slackFraction = 0.5
 
-// choose returns the batch of a lane for an executor that is free at t. The lane is not empty.
-func (q *Queue[K, V]) choose(l *lane[K, V], t time.Duration) window {
+// chooseBatch selects a batch from a non-empty lane. It tries EDF with decreasing safety margins, and under overload
+// falls back to the feasible batch with the highest throughput.
+func (q *Queue[K, V]) chooseBatch(l *lane[K, V], t time.Duration) window {
 	n := len(l.samples)
-	mine := (n + q.idlers() - 1) / q.idlers() // leave some for the idle executors
-	for _, c := range []care{gently, likely, hopeful} {
-		if w, ok := q.plan(l, c, mine, t); ok {
+	perExecutor := (n + q.idleExecutors() - 1) / q.idleExecutors() // leave some for the idle executors
+	for _, c := range []safetyMargin{marginSlack, marginP90, marginMean} {
+		if w, ok := q.simulateEDF(l, c, perExecutor, t); ok {
 			return w
 		}
 	}
-	if w, ok := fastest(l, t); ok {
+	if w, ok := maxThroughputBatch(l, t); ok {
 		return w
 	}
 	// No sample is likely to be in time. The one with the latest deadline has the best chance.
@@ -46,43 +48,43 @@ func (q *Queue[K, V]) choose(l *lane[K, V], t time.Duration) window {
 
 // window returns the batch of count samples beginning at from. size is an index into the curve.
 func (l *lane[K, V]) window(from, count, size int) window {
-	p := l.curve.now[size]
+	p := l.estimate.current[size]
 	w := window{
-		from:  from,
-		count: count,
-		size:  p.Size,
-		takes: p.Expected,
+		from:     from,
+		count:    count,
+		size:     p.Size,
+		duration: p.Expected,
 	}
 	for _, s := range l.samples[from : from+count] {
-		w.takes += s.fill
+		w.duration += s.fill
 	}
-	w.rate = float64(count) / float64(w.takes)
+	w.rate = float64(count) / float64(w.duration)
 	return w
 }
 
-// safe reports whether the first sample of a window, which has its earliest deadline, is in time if the run begins at
-// begin. The 90th percentile counts: by the 99th, samples with short deadlines would never be safe, and always passed
-// over.
-func (l *lane[K, V]) safe(w window, size int, t, begin time.Duration, c care) bool {
+// meetsDeadline reports whether a window's earliest deadline holds if the run starts at begin. It uses the 90th
+// percentile: with the 99th, samples with short deadlines would always be skipped.
+func (l *lane[K, V]) meetsDeadline(w window, size int, t, begin time.Duration, c safetyMargin) bool {
 	due := l.samples[w.from].due
-	if due == never {
+	if due == noDeadline {
 		return true
 	}
-	ends := begin + w.takes
-	if c != hopeful {
-		ends += time.Duration(float64(l.curve.now[size].Expected) * (l.curve.likely - 1))
+	ends := begin + w.duration
+	if c != marginMean {
+		ends += time.Duration(float64(l.estimate.current[size].Expected) * (l.estimate.p90Ratio - 1))
 	}
-	if c == gently {
-		due = t + time.Duration(calm*float64(due-t))
+	if c == marginSlack {
+		due = t + time.Duration(slackFraction*float64(due-t))
 	}
 	return ends <= due
 }
 
-// fastest returns the batch with the most samples per second, wherever in the lane it begins; false if none is safe.
-func fastest[K comparable, V any](l *lane[K, V], t time.Duration) (best window, ok bool) {
-	n := min(len(l.samples), horizon)
-	for _, i := range l.curve.useful {
-		w, found := l.hurried(i, n, t)
+// maxThroughputBatch returns the feasible batch with the highest throughput anywhere in the lane, or false if there is
+// none.
+func maxThroughputBatch[K comparable, V any](l *lane[K, V], t time.Duration) (best window, ok bool) {
+	n := min(len(l.samples), lookahead)
+	for _, i := range l.estimate.efficient {
+		w, found := l.firstFeasible(i, n, t)
 		if found && (!ok || w.rate > best.rate) {
 			best, ok = w, true
 		}
@@ -90,35 +92,35 @@ func fastest[K comparable, V any](l *lane[K, V], t time.Duration) (best window, 
 	return best, ok
 }
 
-// hurried returns the first safe batch of a size among the first n samples. A later one of equal length goes before it
-// if its first sample came with at most half of the time: one of the two is probably lost, and the other has had more
-// chances.
-func (l *lane[K, V]) hurried(size, n int, t time.Duration) (best window, ok bool) {
+// firstFeasible returns the first feasible batch of a size among the first n samples. A later batch of equal length
+// wins if its budget is at most half as long: one of the two is probably lost, and the sample with the longer budget
+// has had more chances.
+func (l *lane[K, V]) firstFeasible(size, n int, t time.Duration) (best window, ok bool) {
 	for from := range n {
 		if ok && l.samples[from].budget() > l.samples[best.from].budget()/2 {
 			continue
 		}
-		w := l.window(from, min(l.curve.now[size].Size, n-from), size)
+		w := l.window(from, min(l.estimate.current[size].Size, n-from), size)
 		if ok && w.count < best.count {
 			break
 		}
-		if l.safe(w, size, t, t, likely) {
+		if l.meetsDeadline(w, size, t, t, marginP90) {
 			best, ok = w, true
 		}
 	}
 	return best, ok
 }
 
-// plan runs all waiting samples in order of their deadlines on all executors, in the fastest batches that are safe. ok
-// is false if some cannot be in time. start is the first batch, of at most first samples.
-func (q *Queue[K, V]) plan(l *lane[K, V], c care, first int, t time.Duration) (start window, ok bool) {
-	ends := make([]time.Duration, len(q.ends))
-	for i, end := range q.ends {
+// simulateEDF simulates running the lane in deadline order on all executors. It returns the first batch, of at most
+// first samples, or false if a deadline would be missed.
+func (q *Queue[K, V]) simulateEDF(l *lane[K, V], c safetyMargin, first int, t time.Duration) (start window, ok bool) {
+	ends := make([]time.Duration, len(q.busyUntil))
+	for i, end := range q.busyUntil {
 		ends[i] = max(end, t)
 	}
-	n := min(len(l.samples), horizon)
+	n := min(len(l.samples), lookahead)
 	for from := 0; from < n; {
-		if from > 0 && l.samples[from].due == never {
+		if from > 0 && l.samples[from].due == noDeadline {
 			return start, true
 		}
 		at := 0
@@ -127,35 +129,42 @@ func (q *Queue[K, V]) plan(l *lane[K, V], c care, first int, t time.Duration) (s
 				at = i
 			}
 		}
-		begin, limit := ends[at], n-from
+		begin := ends[at]
+		limit := n - from
 		if from == 0 {
-			begin, limit = t, min(first, n)
+			begin = t
+			limit = min(first, n)
 		}
-		w, ok := l.step(c, (n-from+len(ends)-1)/len(ends), from, limit, t, begin)
+		perExecutor := (n - from + len(ends) - 1) / len(ends)
+		w, ok := l.bestBatchFrom(c, perExecutor, from, limit, t, begin)
 		if !ok {
 			return start, false
 		}
 		if from == 0 {
 			start = w
-			at = slices.IndexFunc(q.ends, func(end time.Duration) bool {
+			at = slices.IndexFunc(q.busyUntil, func(end time.Duration) bool {
 				return end == idle
 			})
 		}
-		ends[at] = begin + w.takes
+		ends[at] = begin + w.duration
 		from += w.count
 	}
 	return start, true
 }
 
-// step returns the fastest safe batch of at most limit samples that begins with sample from. With care gently only
-// sizes count that quicken the mine samples which this executor will run.
-func (l *lane[K, V]) step(c care, mine, from, limit int, t, begin time.Duration) (best window, ok bool) {
-	for _, i := range l.curve.useful {
-		if c == gently && !l.curve.quickens(i, mine) {
+// bestBatchFrom returns the feasible batch with the highest throughput that starts at from and has at most limit
+// samples. With marginSlack it only considers sizes that lower the mean latency of this executor's samples.
+func (l *lane[K, V]) bestBatchFrom(
+	c safetyMargin,
+	perExecutor, from, limit int,
+	t, begin time.Duration,
+) (best window, ok bool) {
+	for _, i := range l.estimate.efficient {
+		if c == marginSlack && !l.estimate.lowersMeanLatency(i, perExecutor) {
 			continue
 		}
-		w := l.window(from, min(l.curve.now[i].Size, limit), i)
-		if l.safe(w, i, t, begin, c) && (!ok || w.rate > best.rate) {
+		w := l.window(from, min(l.estimate.current[i].Size, limit), i)
+		if l.meetsDeadline(w, i, t, begin, c) && (!ok || w.rate > best.rate) {
 			best, ok = w, true
 		}
 	}

@@ -34,7 +34,7 @@ type servedSlot struct {
 // servedVersion is a loaded model, or the reason why there is none.
 type servedVersion struct {
 	ref      inspection.ModelRef
-	model    *inference.Served
+	model    *inference.TensorModel
 	err      error
 	since    time.Time
 	inFlight sync.WaitGroup

@@ -299,7 +299,12 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 	if l, ok := loaded[s.Ref]; ok {
 		s.State = modelStates[l.State]
 		s.Provider = l.Device
-		messages := slices.Concat([]string{l.Message}, l.Refused, l.Fallbacks, []string{l.Skips, m.UnseenRim(), e.Note})
+		messages := slices.Concat(
+			[]string{l.Message},
+			l.RejectedVariants,
+			l.Fallbacks,
+			[]string{l.Aliasing, m.UnseenRim(), e.Note},
+		)
 		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool {
 			return text == ""
 		}), "; ")
@@ -352,11 +357,11 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 		Cached:     p.Plan.Cached,
 		Complete:   p.Plan.Complete,
 		Loaded:     p.Loaded,
-		Waits:      p.Waits,
-		DriftRatio: p.Reality.Ratio,
-		Drifted:    p.Reality.Drifted,
-		Narrow:     inspection.RunEstimate(p.Reality.Narrow),
-		Wide:       inspection.RunEstimate(p.Reality.Wide),
+		Waits:      p.NeedsReload,
+		DriftRatio: p.Drift.Ratio,
+		Drifted:    p.Drift.Drifted,
+		Narrow:     inspection.RunEstimate(p.Drift.SingleThread),
+		Wide:       inspection.RunEstimate(p.Drift.Parallel),
 	}
 	for _, q := range p.Plan.Surface {
 		out.Surface = append(out.Surface, profilePoint(q))

@@ -160,8 +160,8 @@ func (n *Node) openEngine(context.Context) error {
 		Threads:       c.Threads,
 		Queue:         c.Queue,
 		MaxBatchDelay: c.MaxBatchDelay,
-		Planning: inference.Planning{
-			Measure: c.Measure,
+		Planning: inference.PlanningConfig{
+			Budget:  c.Measure,
 			Dir:     filepath.Join(n.cfg.Node.DataDir, "plans"),
 			Library: "onnxruntime " + n.runtime.Version(),
 		},

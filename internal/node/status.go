@@ -31,11 +31,11 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		if m.Drift != "" {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Drift))
 		}
-		for _, r := range slices.Concat(m.Refused, m.Lighting) {
+		for _, r := range slices.Concat(m.RejectedVariants, m.Lighting) {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, r))
 		}
-		if m.Skips != "" {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Skips))
+		if m.Aliasing != "" {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Aliasing))
 		}
 		for _, f := range m.Fallbacks {
 			s.Warnings = append(

@@ -179,7 +179,7 @@ func (v versionFolder) infer(
 	reportAt float64,
 	pictures []GoldenImage,
 	log *slog.Logger,
-) (answers []inference.GoldenPicture, err error) {
+) (answers []inference.GoldenRecord, err error) {
 	repo, err := models.Open(models.Dir(v.copy))
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func (g tensorGraph) run(
 	if err != nil {
 		return err
 	}
-	session, err := rt.Open(ctx, m, inference.Opening{Leases: 1})
+	session, err := rt.Open(ctx, m, inference.OpenOptions{MaxLeases: 1})
 	if err != nil {
 		return err
 	}

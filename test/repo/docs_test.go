@@ -188,7 +188,7 @@ func readRecipe(t *testing.T, b block) error {
 	if r.Model.Name != shippedModel {
 		return nil
 	}
-	return inference.Check(r, shipped(t))
+	return inference.CheckRecipe(r, shipped(t))
 }
 
 // shippedModel is the model that is part of the program.

@@ -203,7 +203,7 @@ budget: 150ms
 		"text recipe-error":   {recipeErr},
 		"text manifest-error": {keyErr, valueErr},
 		"text graph-error":    {graphErr},
-		"text check-error":    {inference.Check(misfit, shipped(t))},
+		"text check-error":    {inference.CheckRecipe(misfit, shipped(t))},
 	}
 	for _, file := range guides(t) {
 		for _, b := range blocks(t, file) {

@@ -1,3 +1,3 @@
-// Package scheduletest makes traces of arrivals and says what the usual ways of serving them would reach: a small
-// discrete-event simulator that shares no code with the scheduler, to hold the scheduler against.
+// Package scheduletest generates arrival traces and simulates baseline scheduling policies on them. Its discrete-event
+// simulator shares no code with package schedule, so that tests can compare the two.
 package scheduletest

@@ -5,15 +5,13 @@ import (
 	"time"
 )
 
-// A Policy chooses from the arrivals that wait those that a free executor runs now, and the size of their batch. keep
-// are those that go on waiting, later arrivals are put behind them; the others are given up.
+// A Policy chooses the batch that a free executor runs now. keep stays queued, and all other arrivals are dropped.
 type Policy func(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int)
 
-// waiting is how many arrivals may wait in a simulation; the next is refused.
-const waiting = 1024
+// maxQueue is the queue limit of a simulation.
+const maxQueue = 1024
 
-// Simulate serves a trace by a policy, batches up to maxBatch. What a policy gives up is not in time, and neither is
-// what finishes after it is due.
+// Simulate serves a trace with a policy and a batch limit. Dropped and late arrivals both count as missed.
 func Simulate(d Device, p Policy, maxBatch int, trace []Arrival) Result {
 	var res Result
 	for _, a := range trace {
@@ -34,7 +32,7 @@ func Simulate(d Device, p Policy, maxBatch int, trace []Arrival) Result {
 			now = max(now, trace[next].At)
 		}
 		for ; next < len(trace) && trace[next].At <= now; next++ {
-			if len(queue) < waiting {
+			if len(queue) < maxQueue {
 				queue = append(queue, trace[next])
 			}
 		}
@@ -42,7 +40,7 @@ func Simulate(d Device, p Policy, maxBatch int, trace []Arrival) Result {
 		if len(run) > 0 {
 			ends[at] = now + d.Takes(size)
 			for _, a := range run {
-				res.settle(a, ends[at] <= a.Due())
+				res.countOnTime(a, ends[at] <= a.Due())
 			}
 		}
 		queue = keep
@@ -50,20 +48,20 @@ func Simulate(d Device, p Policy, maxBatch int, trace []Arrival) Result {
 	return res
 }
 
-// Best is the best of a policy over all batch limits: tuned as nobody tunes it.
-func Best(d Device, p Policy, trace []Arrival) (Result, int) {
+// SimulateBest returns a policy's best result over all batch limits, and that limit.
+func SimulateBest(d Device, p Policy, trace []Arrival) (Result, int) {
 	var best Result
 	at := 0
 	for _, size := range d.Sizes {
-		if r := Simulate(d, p, size, trace); at == 0 || r.Good > best.Good {
+		if r := Simulate(d, p, size, trace); at == 0 || r.OnTime > best.OnTime {
 			best, at = r, size
 		}
 	}
 	return best, at
 }
 
-// cut returns how many of n to run, in which size: the faster of a full batch and of one with empty places.
-func (d Device) cut(n, maxBatch int) (count, size int) {
+// bestBatch returns the sample count and batch size with the highest throughput for n queued samples.
+func (d Device) bestBatch(n, maxBatch int) (count, size int) {
 	rate := 0.0
 	for _, s := range d.Sizes {
 		if s > maxBatch && s > d.Sizes[0] {
@@ -78,32 +76,30 @@ func (d Device) cut(n, maxBatch int) (count, size int) {
 	return count, size
 }
 
-// alive returns those that are not late yet when something that takes so long begins now.
-// It reuses the queue's memory.
-func alive(queue []Arrival, now, takes time.Duration) []Arrival {
+// dropLate removes in place the arrivals that a run starting now would finish too late.
+func dropLate(queue []Arrival, now, takes time.Duration) []Arrival {
 	return slices.DeleteFunc(queue, func(a Arrival) bool { return now+takes > a.Due() })
 }
 
-// FIFO runs who came first, late or not.
+// FIFO runs arrivals in order, even if they are late.
 func FIFO(d Device, maxBatch int, queue []Arrival, _ time.Duration) (run, keep []Arrival, size int) {
-	n, size := d.cut(len(queue), maxBatch)
+	n, size := d.bestBatch(len(queue), maxBatch)
 	return queue[:n], queue[n:], size
 }
 
 // FIFOReject is FIFO without those whose deadline has passed.
 func FIFOReject(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int) {
-	return FIFO(d, maxBatch, alive(queue, now, 1), now)
+	return FIFO(d, maxBatch, dropLate(queue, now, 1), now)
 }
 
-// Timeout is FIFO that gives up whom it could not finish any more in a batch of its largest size: a queue timeout tuned
-// to the deadline.
+// Timeout is FIFO with a queue timeout: it drops arrivals that a batch of the largest size would finish too late.
 func Timeout(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int) {
-	return FIFO(d, maxBatch, alive(queue, now, d.Takes(maxBatch)), now)
+	return FIFO(d, maxBatch, dropLate(queue, now, d.Takes(maxBatch)), now)
 }
 
-// Priorities runs the tight ones first, in the order in which they came, without those whose deadline has passed.
+// Priorities is FIFOReject with strict priority for tight deadlines.
 func Priorities(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int) {
-	live := alive(queue, now, 1)
+	live := dropLate(queue, now, 1)
 	slices.SortStableFunc(live, func(a, b Arrival) int {
 		switch {
 		case a.Tight == b.Tight:
@@ -116,19 +112,20 @@ func Priorities(d Device, maxBatch int, queue []Arrival, now time.Duration) (run
 	return FIFO(d, maxBatch, live, now)
 }
 
-func byDue(queue []Arrival) {
+func sortByDeadline(queue []Arrival) {
 	slices.SortStableFunc(queue, func(a, b Arrival) int {
 		return int(a.Due() - b.Due())
 	})
 }
 
-// EDF runs who is due first, in the largest batch that the first can bear: the trap.
+// EDF is naive earliest deadline first: it runs the largest batch that the earliest deadline allows. Under load its
+// batches shrink and goodput collapses.
 func EDF(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int) {
-	live := alive(queue, now, d.Takes(d.Sizes[0]))
+	live := dropLate(queue, now, d.Takes(d.Sizes[0]))
 	if len(live) == 0 {
 		return nil, nil, 0
 	}
-	byDue(live)
+	sortByDeadline(live)
 	rate := 0.0
 	n := 0
 	for _, s := range d.Sizes {
@@ -144,10 +141,10 @@ func EDF(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep 
 	return live[:n], live[n:], size
 }
 
-// EarlyDrop runs who is due first, dropping from the front as many as must go for the fastest batch.
+// EarlyDrop is EDF that drops as many of the earliest arrivals as the fastest batch requires.
 func EarlyDrop(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int) {
-	live := alive(queue, now, d.Takes(d.Sizes[0]))
-	byDue(live)
+	live := dropLate(queue, now, d.Takes(d.Sizes[0]))
+	sortByDeadline(live)
 	rate := 0.0
 	from := 0
 	n := 0

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Device is so many executors, each of which runs a batch of a warmed size in a fixed time.
+// Device is a set of executors with a fixed latency for each batch size.
 type Device struct {
 	Name      string
 	Executors int
@@ -43,7 +43,7 @@ func GPU() Device {
 	}
 }
 
-// Slowed is the device with everything so many times slower: the same problem with fewer events a second.
+// Slowed returns the device with all latencies multiplied by times.
 func (d Device) Slowed(times int) Device {
 	takes := d.Takes
 	d.Takes = func(size int) time.Duration { return time.Duration(times) * takes(size) }
@@ -59,25 +59,25 @@ func (d Device) Capacity() float64 {
 	return best
 }
 
-// Ideal returns the goodput that nothing can exceed at a load.
-func Ideal(load float64) float64 { return min(1, 1/load) }
+// IdealGoodput returns the upper bound on goodput at a load.
+func IdealGoodput(load float64) float64 { return min(1, 1/load) }
 
-// Arrival is one sample: when it comes after the start, and how long it has from then.
+// Arrival is one sample's arrival time and time budget.
 type Arrival struct {
 	At     time.Duration
 	Budget time.Duration
 	Tight  bool
 }
 
-// Due is when an arrival's answer must be there.
+// Due returns the arrival's deadline.
 func (a Arrival) Due() time.Duration { return a.At + a.Budget }
 
 // Poisson draws arrivals at a rate (1/s) for a time, in groups of burst at the same moment; every budget is the same.
-func Poisson(rng *rand.Rand, rate float64, lasts time.Duration, burst int, budget time.Duration) []Arrival {
+func Poisson(rng *rand.Rand, rate float64, duration time.Duration, burst int, budget time.Duration) []Arrival {
 	var out []Arrival
 	for at := 0.0; ; {
 		at += rng.ExpFloat64() * float64(burst) / rate
-		if at >= lasts.Seconds() {
+		if at >= duration.Seconds() {
 			return out
 		}
 		for range burst {
@@ -101,33 +101,35 @@ func Mix(rng *rand.Rand, trace []Arrival, share float64, tight, loose time.Durat
 
 // Result counts the arrivals of a trace and those that were answered in time.
 type Result struct {
-	All, Good           int
-	TightAll, TightGood int
+	Total, OnTime           int
+	TightTotal, TightOnTime int
 }
 
 // Add counts one arrival.
 func (r *Result) Add(a Arrival, inTime bool) {
-	r.All++
+	r.Total++
 	if a.Tight {
-		r.TightAll++
+		r.TightTotal++
 	}
-	r.settle(a, inTime)
+	r.countOnTime(a, inTime)
 }
 
-func (r *Result) settle(a Arrival, inTime bool) {
+func (r *Result) countOnTime(a Arrival, inTime bool) {
 	if !inTime {
 		return
 	}
-	r.Good++
+	r.OnTime++
 	if a.Tight {
-		r.TightGood++
+		r.TightOnTime++
 	}
 }
 
 // Goodput is the share in time.
-func (r Result) Goodput() float64 { return float64(r.Good) / float64(max(1, r.All)) }
+func (r Result) Goodput() float64 {
+	return float64(r.OnTime) / float64(max(1, r.Total))
+}
 
-// Tight is the share in time of those with a tight budget.
-func (r Result) Tight() float64 {
-	return float64(r.TightGood) / float64(max(1, r.TightAll))
+// TightGoodput is the share in time of those with a tight budget.
+func (r Result) TightGoodput() float64 {
+	return float64(r.TightOnTime) / float64(max(1, r.TightTotal))
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A recipe that aligns needs the frame in the template's size, whatever the model allows.
-func TestARecipeThatAlignsDecodesInFull(t *testing.T) {
+func TestAlignmentDisablesScaledDecoding(t *testing.T) {
 	var b bytes.Buffer
 	if err := jpeg.Encode(&b, image.NewGray(image.Rect(0, 0, 640, 480)), nil); err != nil {
 		t.Fatal(err)
@@ -23,8 +23,8 @@ func TestARecipeThatAlignsDecodesInFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	th := &thread{imaging: w, picture: imaging.NewPicture()}
-	defer th.picture.Close()
+	th := &workerState{imaging: w, image: imaging.NewPicture()}
+	defer th.image.Close()
 	spec := imaging.Spec{
 		Width:   64,
 		Height:  64,
@@ -36,21 +36,21 @@ func TestARecipeThatAlignsDecodesInFull(t *testing.T) {
 		Std:     []float64{1},
 	}
 	for align, want := range map[inspection.Align]int{inspection.AlignNone: 80, inspection.AlignTranslation: 640} {
-		s := &sample{
+		s := &frameTask{
 			in: &instance{
 				recipe: &inspection.Recipe{Reference: inspection.ReferenceSpec{Align: align}},
-				model:  &loaded{specs: []imaging.Spec{spec}},
+				model:  &loadedModel{specs: []imaging.Spec{spec}},
 			},
 			image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())},
 		}
 		if err := s.decode(th); err != nil {
 			t.Fatal(err)
 		}
-		if th.picture.Width() != want || s.facts.Width != 640 || s.facts.Height != 480 {
+		if th.image.Width() != want || s.facts.Width != 640 || s.facts.Height != 480 {
 			t.Errorf(
 				"align %v: decoded %d px wide, facts %+v; want %d px, and the frame's 640 x 480",
 				align,
-				th.picture.Width(),
+				th.image.Width(),
 				s.facts,
 				want,
 			)

@@ -10,56 +10,56 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sample is one frame on its way through a worker, and what came of it.
-type sample struct {
-	engine    *Engine
-	in        *instance
-	templates []*imaging.Template  // one for each input; nil where nothing is compared
-	image     inspection.Image     // holds a reference to its bytes
-	since     time.Time            // when it was queued
-	filled    time.Time            // when its slot was full
-	place     inspection.Placement // in the first input, which is the one that boxes refer to
-	shared    *imaging.Picture     // where its tiles are filled from; nil: it goes whole, in the worker's own image
+// frameTask is the Task of one frame, and holds its results.
+type frameTask struct {
+	engine      *Engine
+	in          *instance
+	templates   []*imaging.Template  // one for each input; nil where nothing is compared
+	image       inspection.Image     // holds a reference to its bytes
+	enqueued    time.Time            // when it was queued
+	filled      time.Time            // when Fill ended
+	place       inspection.Placement // in the first input, which is the one that boxes refer to
+	sharedImage *imaging.Picture     // decoded image shared by all tiles; nil for an untiled frame
 
-	facts    inspection.ImageFacts
-	unlike   string // why the image is not one that the model was made for; empty: it is
-	lighting string // as Observation.Lighting
-	answer   decode.Answer
-	timings  inspection.Timings
+	facts       inspection.ImageFacts
+	outOfDomain string // why the image is outside the model's domain, if it is
+	lighting    string // as Observation.Lighting
+	answer      decode.Answer
+	timings     inspection.Timings
 
 	distributions [][]inspection.Candidate // as Observation.Distributions
 }
 
-var _ Task = (*sample)(nil)
+var _ Task = (*frameTask)(nil)
 
-// newSample makes the sample of a frame, with references to its bytes and to in that Release gives back.
-func newSample(e *Engine, in *instance, f *inspection.Frame, templates []*imaging.Template) *sample {
-	s := &sample{
+// newFrameTask returns a frame's task. Release drops its references to the frame's bytes and to in.
+func newFrameTask(e *Engine, in *instance, f *inspection.Frame, templates []*imaging.Template) *frameTask {
+	s := &frameTask{
 		engine:    e,
 		in:        in,
 		image:     f.Image,
 		templates: templates,
-		since:     time.Now(),
+		enqueued:  time.Now(),
 	}
 	s.image.Data.Ref()
 	return s
 }
 
 // Fill implements Task: decode, measure, align, fill.
-func (s *sample) Fill(worker int, slots [][]byte) error {
+func (s *frameTask) Fill(worker int, slots [][]byte) error {
 	start := time.Now()
-	s.timings.Queue = start.Sub(s.since)
-	t := s.engine.threads[worker]
-	defer t.picture.Forget() // it may have borrowed the frame's bytes
+	s.timings.Queue = start.Sub(s.enqueued)
+	t := s.engine.workerStates[worker]
+	defer t.image.Forget() // it may have borrowed the frame's bytes
 	if err := s.decode(t); err != nil {
 		return err
 	}
 	decoded := time.Now()
 	s.timings.Decode = decoded.Sub(start)
-	s.engine.watchPixels(
+	s.engine.recordAliasing(
 		s.in.model,
 		image.Pt(s.facts.Width, s.facts.Height),
-		image.Pt(t.picture.Width(), t.picture.Height()),
+		image.Pt(t.image.Width(), t.image.Height()),
 	)
 	shift, err := s.align(t)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *sample) Fill(worker int, slots [][]byte) error {
 		if s.templates != nil {
 			template = s.templates[i]
 		}
-		place, err := t.imaging.Fill(slots[i], spec, t.picture, template, shift)
+		place, err := t.imaging.Fill(slots[i], spec, t.image, template, shift)
 		if err != nil {
 			return err
 		}
@@ -83,18 +83,18 @@ func (s *sample) Fill(worker int, slots [][]byte) error {
 	return nil
 }
 
-// picture returns where the frame's pixels are while worker t is at it.
-func (s *sample) picture(t *thread) *imaging.Picture {
-	if s.shared != nil {
-		return s.shared
+// imageFor returns the buffer that holds the decoded frame on worker t.
+func (s *frameTask) imageFor(t *workerState) *imaging.Picture {
+	if s.sharedImage != nil {
+		return s.sharedImage
 	}
-	return t.picture
+	return t.image
 }
 
 // decode turns the bytes into pixels and measures them.
-func (s *sample) decode(t *thread) error {
-	full := s.shared != nil || s.in.recipe.Reference.Align == inspection.AlignTranslation
-	p := s.picture(t)
+func (s *frameTask) decode(t *workerState) error {
+	full := s.sharedImage != nil || s.in.recipe.Reference.Align == inspection.AlignTranslation
+	p := s.imageFor(t)
 	err := t.imaging.DecodeFor(s.image, s.in.model.specs, full, p)
 	if err != nil {
 		return err
@@ -111,15 +111,14 @@ func (s *sample) decode(t *thread) error {
 	return nil
 }
 
-// align measures the shift against the template, where the recipe asks for it, and how much differs from it. A shift
-// beyond the recipe's limit is undone like any other: the recipe refuses the frame all the same, and what the model
-// sees remains worth keeping.
-func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
+// align estimates the shift against the template, if the recipe asks for it, and compares the two images. A shift
+// beyond the recipe's limit is still corrected: the recipe rejects the frame, but the detections are kept as evidence.
+func (s *frameTask) align(t *workerState) (shift imaging.Shift, err error) {
 	if s.templates == nil {
 		return shift, nil
 	}
 	template := s.templates[0]
-	p := s.picture(t)
+	p := s.imageFor(t)
 	if s.in.recipe.Reference.Align == inspection.AlignTranslation {
 		if shift, s.facts.Aligned, err = t.imaging.Align(template, p); err != nil {
 			return imaging.Shift{}, err
@@ -136,10 +135,10 @@ func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 	switch {
 	case err != nil:
 	case match.Difference > limits.MaxDifference:
-		s.unlike = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
+		s.outOfDomain = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
 			100*match.Difference, template.Key(), 100*limits.MaxDifference, s.in.model.ref.Name)
 	case match.Similarity < limits.MinSimilarity:
-		s.unlike = fmt.Sprintf(
+		s.outOfDomain = fmt.Sprintf(
 			"the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
 			template.Key(),
 			match.Similarity,
@@ -151,7 +150,7 @@ func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 }
 
 // Read implements Task. Waiting for the rest of the batch counts as queueing.
-func (s *sample) Read(outs []decode.Output, at int, start, end time.Time) (err error) {
+func (s *frameTask) Read(outs []decode.Output, at int, start, end time.Time) (err error) {
 	s.timings.Queue += start.Sub(s.filled)
 	s.timings.ComputeInfer = end.Sub(start)
 	from := time.Now()
@@ -166,7 +165,7 @@ func (s *sample) Read(outs []decode.Output, at int, start, end time.Time) (err e
 }
 
 // Release implements Task.
-func (s *sample) Release() {
+func (s *frameTask) Release() {
 	s.image.Data.Release()
-	s.engine.leave(s.in)
+	s.engine.releaseInstance(s.in)
 }

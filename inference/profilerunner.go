@@ -11,26 +11,26 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// bench runs the graphs of a model for a planner, run by run as chores, so that the node's own frames go first.
-type bench struct {
+// profileRunner runs a model's graphs for the planner. Each run is a background task, so that frames go first.
+type profileRunner struct {
 	batcher *Batcher
 	graphs  map[string]Session // by variant
-	// picture fills every batch, because what a graph costs may depend on what it sees; empty: what the tensors happen
-	// to hold.
-	picture []goldenTensor
+	// input fills every batch, because run time can depend on the data. If it is empty the tensors are left as they
+	// are.
+	input []goldenTensor
 }
 
-var _ plan.Bench = bench{}
+var _ plan.Runner = profileRunner{}
 
-// Run implements plan.Bench.
-func (x bench) Run(ctx context.Context, s plan.Setting) ([]time.Duration, error) {
+// Run implements plan.Runner.
+func (x profileRunner) Run(ctx context.Context, s plan.Setting) ([]time.Duration, error) {
 	took := make([]time.Duration, s.Callers)
 	errs := make([]error, s.Callers)
 	var callers sync.WaitGroup
 	for i := range s.Callers {
 		callers.Go(func() {
 			errs[i] = inspection.Guard(func() (err error) {
-				took[i], err = x.once(ctx, s)
+				took[i], err = x.runOnce(ctx, s)
 				return err
 			})
 		})
@@ -39,20 +39,20 @@ func (x bench) Run(ctx context.Context, s plan.Setting) ([]time.Duration, error)
 	return took, errors.Join(errs...)
 }
 
-// once is one caller's run.
-func (x bench) once(ctx context.Context, s plan.Setting) (took time.Duration, err error) {
+// runOnce times one run.
+func (x profileRunner) runOnce(ctx context.Context, s plan.Setting) (took time.Duration, err error) {
 	batch, err := x.graphs[s.Variant].Lease(s.Batch)
 	if err != nil {
 		return 0, err
 	}
 	defer batch.Release()
-	if len(x.picture) > 0 {
-		fillGolden(batch, s.Batch, x.picture, 0)
+	if len(x.input) > 0 {
+		fillGoldenBatch(batch, s.Batch, x.input, 0)
 	}
 	run := batch.Run
-	wide := s.Threads > 1
-	if wide {
-		w, ok := batch.(WideBatch)
+	parallel := s.Threads > 1
+	if parallel {
+		w, ok := batch.(ParallelBatch)
 		if !ok {
 			return 0, fmt.Errorf(
 				"%w: the session of graph %s has no run by %d threads",
@@ -61,9 +61,9 @@ func (x bench) once(ctx context.Context, s plan.Setting) (took time.Duration, er
 				s.Threads,
 			)
 		}
-		run = w.RunWide
+		run = w.RunParallel
 	}
-	err = x.batcher.Background(ctx, wide, func() error {
+	err = x.batcher.RunBackground(ctx, parallel, func() error {
 		start := time.Now()
 		_, err := run()
 		took = time.Since(start)

@@ -14,8 +14,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// watched is a watch over a model that takes 10 ms alone and 12 among others, and 6 by all threads.
-func watched() (w *Watch, log *bytes.Buffer, gauge prometheus.Gauge) {
+// newTestMonitor is a watch over a model that takes 10 ms alone and 12 among others, and 6 by all threads.
+func newTestMonitor() (w *DriftMonitor, log *bytes.Buffer, gauge prometheus.Gauge) {
 	surface := Surface{
 		{Setting{"default", 1, 1, 1}, 10 * ms, 11 * ms, 9},
 		{Setting{"default", 1, 2, 1}, 12 * ms, 13 * ms, 9},
@@ -25,25 +25,25 @@ func watched() (w *Watch, log *bytes.Buffer, gauge prometheus.Gauge) {
 	log = &bytes.Buffer{}
 	gauge = prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"})
 	p := Plan{Surface: surface, Choice: Choice{Throughput: surface[1], Idle: &surface[2]}}
-	w = NewWatch(p, slog.New(slog.NewTextHandler(log, nil)), gauge)
-	w.others.counters = func() (all, own time.Duration, ok bool) { return 0, 0, true }
+	w = NewDriftMonitor(p, slog.New(slog.NewTextHandler(log, nil)), gauge)
+	w.externalLoad.counters = func() (all, own time.Duration, ok bool) { return 0, 0, true }
 	return w, log, gauge
 }
 
 // runs lets runs of a kind take place for a while, each after the other.
-func (w *Watch) runs(during time.Duration, wide bool, took time.Duration) {
+func (w *DriftMonitor) runs(during time.Duration, wide bool, took time.Duration) {
 	for end := time.Now().Add(during); time.Now().Before(end); {
 		time.Sleep(took)
-		w.See(wide, 1, took)
+		w.Observe(wide, 1, took)
 	}
 }
 
-func TestDriftIsSaidOnceWhenItLasts(t *testing.T) {
+func TestDriftMonitorWarnsOnceAfterSustainedDrift(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, log, gauge := watched()
-		says := func(when string, drifted bool, lines int) {
+		w, log, gauge := newTestMonitor()
+		expect := func(when string, drifted bool, lines int) {
 			t.Helper()
-			if r := w.Reality(); r.Drifted != drifted || drifted == (r.Warning() == "") {
+			if r := w.Report(); r.Drifted != drifted || drifted == (r.Warning() == "") {
 				t.Errorf("%s: got drifted %v, warning %q; want %v", when, r.Drifted, r.Warning(), drifted)
 			}
 			if n := strings.Count(log.String(), "\n"); n != lines {
@@ -52,72 +52,72 @@ func TestDriftIsSaidOnceWhenItLasts(t *testing.T) {
 		}
 		w.runs(time.Minute, false, 11*ms)
 		w.runs(time.Minute, true, 6*ms)
-		says("as planned", false, 0)
+		expect("as planned", false, 0)
 		if got := value(t, gauge); got != 1 {
 			t.Errorf("as planned: the gauge says %v, want 1", got)
 		}
 		w.runs(time.Minute, false, 14*ms)
-		says("a sixth slower", false, 0)
+		expect("a sixth slower", false, 0)
 		w.runs(20*time.Second, false, 18*ms)
-		says("half slower for 20 s", false, 0)
+		expect("half slower for 20 s", false, 0)
 		w.runs(10*time.Second, false, 12*ms)
 		w.runs(20*time.Second, false, 18*ms)
-		says("and again", false, 0)
+		expect("and again", false, 0)
 		w.runs(15*time.Second, false, 18*ms)
-		says("half slower for 35 s", true, 1)
+		expect("half slower for 35 s", true, 1)
 		if got := value(t, gauge); math.Abs(got-1.5) > 0.01 {
 			t.Errorf("half slower: the gauge says %v, want 1.5", got)
 		}
 		w.runs(time.Minute, false, 20*ms)
-		says("slower still", true, 1)
+		expect("slower still", true, 1)
 		w.runs(20*time.Second, false, 12*ms)
-		says("as planned for 20 s", true, 1)
+		expect("as planned for 20 s", true, 1)
 		w.runs(15*time.Second, false, 12*ms)
-		says("as planned for 35 s", false, 2)
+		expect("as planned for 35 s", false, 2)
 		w.runs(40*time.Second, true, 3*ms)
-		says("twice as fast", true, 3)
-		w.Replan(w.plan)
-		says("profiled again", false, 3)
+		expect("twice as fast", true, 3)
+		w.SetPlan(w.plan)
+		expect("profiled again", false, 3)
 	})
 }
 
 // Between runs with long pauses processors clock down. Other programs are a reason to warn all the same.
-func TestSlowRunsWithPausesAreNoDriftUnlessOthersCauseIt(t *testing.T) {
+func TestDriftMonitorIgnoresIdleNodeUnlessContended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, log, gauge := watched()
+		w, log, gauge := newTestMonitor()
 		begun, foreign := time.Now(), 0.0
-		w.others.counters = func() (all, own time.Duration, ok bool) {
+		w.externalLoad.counters = func() (all, own time.Duration, ok bool) {
 			return time.Duration(foreign * float64(time.Since(begun)) * float64(runtime.NumCPU())), 0, true
 		}
 		paced := func() {
 			for range 600 {
 				time.Sleep(100 * ms)
-				w.See(false, 1, 30*ms)
+				w.Observe(false, 1, 30*ms)
 			}
 		}
 		paced()
-		if r := w.Reality(); r.Drifted || r.Ratio != 0 || log.Len() > 0 {
+		if r := w.Report(); r.Drifted || r.Ratio != 0 || log.Len() > 0 {
 			t.Errorf("nobody else at work: got %+v and log %q, want no drift", r, log)
 		}
 		foreign = 0.5
 		paced()
-		if !w.Reality().Drifted {
+		if !w.Report().Drifted {
 			t.Errorf("others take half of the machine: got no drift, want one")
 		}
 		foreign, begun = 0, time.Now()
 		paced()
-		if r := w.Reality(); r.Drifted || value(t, gauge) != 1 {
+		if r := w.Report(); r.Drifted || value(t, gauge) != 1 {
 			t.Errorf("others are gone: got %+v, want no drift", r)
 		}
 	})
 }
 
-func TestAHiccupIsNoDrift(t *testing.T) {
+func TestDriftMonitorIgnoresSingleStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, log, _ := watched()
+		w, log, _ := newTestMonitor()
 		for range 20 {
 			w.runs(10*time.Second, false, 11*ms)
-			w.See(false, 1, 10*time.Second)
+			w.Observe(false, 1, 10*time.Second)
 		}
 		for i := range 200 { // a slow line needs minutes to forget
 			time.Sleep(time.Second)
@@ -125,31 +125,32 @@ func TestAHiccupIsNoDrift(t *testing.T) {
 			if i == 50 {
 				took = 10 * time.Second
 			}
-			w.See(false, 1, took)
+			w.Observe(false, 1, took)
 		}
-		if r := w.Reality(); r.Drifted || log.Len() > 0 {
+		if r := w.Report(); r.Drifted || log.Len() > 0 {
 			t.Errorf("got drifted %v and %q, want neither", r.Drifted, log)
 		}
 	})
 }
 
-func TestRealityTellsMeanAndP99(t *testing.T) {
-	w, _, _ := watched()
+func TestDriftReportHasMeanAndP99(t *testing.T) {
+	w, _, _ := newTestMonitor()
 	for i := range 300 {
 		took := 10 * ms
 		if i%50 == 0 {
 			took = 40 * ms
 		}
-		w.See(false, 1, took)
+		w.Observe(false, 1, took)
 	}
-	w.See(true, 1, 6*ms)
-	w.See(true, 4, 60*ms) // was not measured: counted, not compared
-	r := w.Reality()
-	if r.Narrow.Runs != 300 || r.Narrow.P99 != 40*ms || r.Narrow.Mean < 10*ms || r.Narrow.Mean > 13*ms {
-		t.Errorf("by one thread got %+v, want 300 runs, p99 40 ms and a mean just above 10 ms", r.Narrow)
+	w.Observe(true, 1, 6*ms)
+	w.Observe(true, 4, 60*ms) // was not measured: counted, not compared
+	r := w.Report()
+	if r.SingleThread.Runs != 300 || r.SingleThread.P99 != 40*ms || r.SingleThread.Mean < 10*ms ||
+		r.SingleThread.Mean > 13*ms {
+		t.Errorf("by one thread got %+v, want 300 runs, p99 40 ms and a mean just above 10 ms", r.SingleThread)
 	}
-	if r.Wide.Runs != 2 || r.Wide.P99 != 60*ms {
-		t.Errorf("by all threads got %+v, want 2 runs and p99 60 ms", r.Wide)
+	if r.Parallel.Runs != 2 || r.Parallel.P99 != 60*ms {
+		t.Errorf("by all threads got %+v, want 2 runs and p99 60 ms", r.Parallel)
 	}
 	if r.Ratio < 1 || r.Ratio > 1.2 {
 		t.Errorf("got ratio %v, want near 1", r.Ratio)

@@ -15,18 +15,18 @@ import (
 
 var epoch = time.Unix(1000, 0)
 
-// event is one drawn sample: when it comes, what it is, and what the queue made of it.
+// event is one generated sample and its outcome.
 type event struct {
 	at, budget time.Duration // budget 0: none
 	class      inspection.Class
 	session    int
 	bytes      int
 
-	refused error
-	dropped bool
-	ends    []time.Duration // one for each time that it ran
-	began   time.Duration
-	gone    time.Duration // when it was dropped
+	refused   error
+	dropped   bool
+	ends      []time.Duration // one for each time that it ran
+	began     time.Duration
+	droppedAt time.Duration // when it was dropped
 }
 
 type (
@@ -34,8 +34,8 @@ type (
 	sample = schedule.Sample[int, *event]
 )
 
-// machine drives a queue in simulated time, with executors that take what the curve says.
-type machine struct {
+// simulator drives a queue in simulated time, with executors that take what the curve says.
+type simulator struct {
 	queue *queue
 	curve schedule.Curve
 	slow  map[inspection.Class]time.Duration // by how much more a batch of a class takes than the queue knows
@@ -49,7 +49,7 @@ type run struct {
 	events    []*event
 }
 
-func newMachine(config schedule.Config, curve schedule.Curve, sessions int) (*machine, error) {
+func newSimulator(config schedule.Config, curve schedule.Curve, sessions int) (*simulator, error) {
 	q, err := schedule.New[int, *event](config, epoch)
 	if err != nil {
 		return nil, err
@@ -59,15 +59,15 @@ func newMachine(config schedule.Config, curve schedule.Curve, sessions int) (*ma
 			return nil, err
 		}
 	}
-	return &machine{queue: q, curve: curve, ends: make([]time.Duration, config.Executors)}, nil
+	return &simulator{queue: q, curve: curve, ends: make([]time.Duration, config.Executors)}, nil
 }
 
-func (m *machine) takes(size int) time.Duration {
+func (m *simulator) takes(size int) time.Duration {
 	return m.curve[slices.IndexFunc(m.curve, func(p schedule.Point) bool { return p.Size == size })].Expected
 }
 
 // play serves events, which are in order of time, until all have left.
-func (m *machine) play(events []*event) error {
+func (m *simulator) play(events []*event) error {
 	var again time.Duration
 	for next := 0; ; {
 		t := time.Duration(-1)
@@ -96,7 +96,7 @@ func (m *machine) play(events []*event) error {
 		}
 		for ; next < len(events) && events[next].at == t; next++ {
 			e := events[next]
-			// Somebody confirms the curve all along: an estimate that is old refuses nobody, which is another test's.
+			// Keep the estimates fresh. Stale estimates have their own tests.
 			source := schedule.Source{Format: inspection.FormatJPEG}
 			m.queue.Observe(e.session, m.curve[0].Size, m.curve[0].Expected, epoch.Add(t))
 			m.queue.ObserveFill(source, e.bytes, time.Duration(e.bytes)*10, epoch.Add(t))
@@ -118,7 +118,7 @@ func (m *machine) play(events []*event) error {
 }
 
 // serve gives every idle executor what the queue decides; it returns when to look again.
-func (m *machine) serve(t time.Duration) (again time.Duration) {
+func (m *simulator) serve(t time.Duration) (again time.Duration) {
 	for i := range m.ends {
 		if m.ends[i] != 0 {
 			continue
@@ -126,7 +126,7 @@ func (m *machine) serve(t time.Duration) (again time.Duration) {
 		d := m.queue.Next(i, epoch.Add(t))
 		for _, s := range d.Dropped {
 			s.Value.dropped = true
-			s.Value.gone = t
+			s.Value.droppedAt = t
 		}
 		if d.Wait > 0 {
 			again = t + d.Wait
@@ -181,16 +181,16 @@ func drawEvents(t *rapid.T) []*event {
 	return out
 }
 
-// Every sample is refused, dropped or run, once. Who runs could be in time when it began; who is dropped could not have
-// been in time any more, even alone on an idle machine; and who is refused for its deadline never could.
-func TestNobodyIsDroppedWhoCouldBeInTime(t *testing.T) {
+// Every sample is rejected, dropped or run exactly once. A sample runs only if it is feasible, and is dropped or
+// rejected for its deadline only if it is not.
+func TestQueueDropsOnlyInfeasibleSamples(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		config := schedule.Config{
 			Executors: rapid.IntRange(1, 3).Draw(rt, "executors"),
 			Depth:     rapid.IntRange(1, 60).Draw(rt, "depth"),
 			MaxDelay:  rapid.SampledFrom([]time.Duration{0, 3 * time.Millisecond}).Draw(rt, "delay"),
 		}
-		m, err := newMachine(config, drawCurve(rt), 2)
+		m, err := newSimulator(config, drawCurve(rt), 2)
 		if err != nil {
 			rt.Fatal(err)
 		}
@@ -213,17 +213,17 @@ func TestNobodyIsDroppedWhoCouldBeInTime(t *testing.T) {
 	})
 }
 
-func (m *machine) check(e *event) error {
+func (m *simulator) check(e *event) error {
 	alone := m.curve[0].Expected + time.Duration(e.bytes)*10
-	fates := len(e.ends)
+	outcomes := len(e.ends)
 	if e.dropped {
-		fates++
+		outcomes++
 	}
 	if e.refused != nil {
-		fates++
+		outcomes++
 	}
 	switch {
-	case fates != 1:
+	case outcomes != 1:
 		return fmt.Errorf(
 			"refused %t, dropped %t, run %d times: want one of them",
 			e.refused != nil,
@@ -232,8 +232,8 @@ func (m *machine) check(e *event) error {
 		)
 	case errors.Is(e.refused, inspection.ErrDeadline) && (e.budget == 0 || alone <= e.budget):
 		return fmt.Errorf("refused with %v to go, and alone it takes %v", e.budget, alone)
-	case e.dropped && (e.budget == 0 || e.gone+alone <= e.at+e.budget):
-		return fmt.Errorf("dropped at %v, due at %v, and alone it takes %v", e.gone, e.at+e.budget, alone)
+	case e.dropped && (e.budget == 0 || e.droppedAt+alone <= e.at+e.budget):
+		return fmt.Errorf("dropped at %v, due at %v, and alone it takes %v", e.droppedAt, e.at+e.budget, alone)
 	case len(e.ends) == 1 && e.budget > 0 && e.began+alone > e.at+e.budget:
 		return fmt.Errorf("begun at %v, due at %v, and alone it takes %v", e.began, e.at+e.budget, alone)
 	}
@@ -241,9 +241,9 @@ func (m *machine) check(e *event) error {
 }
 
 // With the executor never idle the classes share its time 64 : 8 : 1, and a line waits for one bulk batch at most.
-func TestClassesShareByWeightAndALineWaitsForOneBatch(t *testing.T) {
-	curve := schedule.Proportional([]int{1})
-	m, err := newMachine(schedule.Config{Executors: 1, Depth: 10_000}, curve, 3)
+func TestQueueSharesTimeByClassWeight(t *testing.T) {
+	curve := schedule.ProportionalCurve([]int{1})
+	m, err := newSimulator(schedule.Config{Executors: 1, Depth: 10_000}, curve, 3)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -276,9 +276,9 @@ func TestClassesShareByWeightAndALineWaitsForOneBatch(t *testing.T) {
 	}
 }
 
-// Time that nobody could foresee counts too: work that is no sample has no curve.
-func TestClassesShareTheTimeThatTheyTook(t *testing.T) {
-	m, err := newMachine(schedule.Config{Executors: 1, Depth: 10_000}, schedule.Proportional([]int{1}), 3)
+// Classes are charged for actual time, because background tasks have no latency curve.
+func TestQueueChargesActualRunTime(t *testing.T) {
+	m, err := newSimulator(schedule.Config{Executors: 1, Depth: 10_000}, schedule.ProportionalCurve([]int{1}), 3)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,8 +305,8 @@ func TestClassesShareTheTimeThatTheyTook(t *testing.T) {
 	}
 }
 
-// A batch waits to be filled only where a larger one is worth it, and while its first can bear that.
-func TestABatchWaitsOnlyWhereThatPays(t *testing.T) {
+// A batch waits for more samples only if a larger batch pays and the first deadline allows it.
+func TestQueueDelaysBatchOnlyWhenItPays(t *testing.T) {
 	friendly := schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 13 * ms, P99: 13 * ms}}
 	for _, c := range []struct {
 		name  string
@@ -318,7 +318,7 @@ func TestABatchWaitsOnlyWhereThatPays(t *testing.T) {
 		{"enough time", friendly, 100 * ms, 5 * ms},
 		{"time for a part of it", friendly, 20 * ms, 2 * ms},
 		{"no time", friendly, 15 * ms, 0},
-		{"a batch gains nothing", schedule.Proportional([]int{1, 4}), 0, 0},
+		{"a batch gains nothing", schedule.ProportionalCurve([]int{1, 4}), 0, 0},
 	} {
 		q, err := schedule.New[int, *event](schedule.Config{Executors: 1, Depth: 10, MaxDelay: 5 * ms}, epoch)
 		if err != nil {

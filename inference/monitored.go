@@ -11,15 +11,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// planned is a session whose runs are held against the plan that it was opened by.
-type planned struct {
+// monitoredSession is a Session that reports its run times to a drift monitor.
+type monitoredSession struct {
 	Session
-	plan  plan.Plan
-	watch *plan.Watch
+	plan    plan.Plan
+	monitor *plan.DriftMonitor
 }
 
-// teach tells a batcher what was measured, so that it need not learn it from late frames.
-func (p *planned) teach(b *Batcher) error {
+// seedScheduler gives the batcher the profiled latencies, so that it need not learn them from late frames.
+func (p *monitoredSession) seedScheduler(b *Batcher) error {
 	var c schedule.Curve
 	for _, q := range p.plan.Curve() {
 		c = append(c, schedule.Point{
@@ -36,29 +36,29 @@ func (p *planned) teach(b *Batcher) error {
 		return err
 	}
 	if idle := p.plan.Choice.Idle; idle != nil {
-		b.SetAlone(p, idle.Median)
+		b.SetParallelTime(p, idle.Median)
 	}
 	return nil
 }
 
 // Lease implements Session.
-func (p *planned) Lease(size int) (Batch, error) {
+func (p *monitoredSession) Lease(size int) (Batch, error) {
 	b, err := p.Session.Lease(size)
 	if err != nil {
 		return nil, err
 	}
-	t := timedBatch{Batch: b, watch: p.watch, size: size}
-	if w, ok := b.(WideBatch); ok {
-		return &timedWideBatch{t, w}, nil
+	t := timedBatch{Batch: b, monitor: p.monitor, size: size}
+	if w, ok := b.(ParallelBatch); ok {
+		return &timedParallelBatch{t, w}, nil
 	}
 	return &t, nil
 }
 
-// timedBatch tells the watch how long its runs take.
+// timedBatch reports its run times to the drift monitor.
 type timedBatch struct {
 	Batch
-	watch *plan.Watch
-	size  int
+	monitor *plan.DriftMonitor
+	size    int
 }
 
 // Run implements Batch.
@@ -66,24 +66,24 @@ func (b *timedBatch) Run() ([]decode.Output, error) {
 	return b.timed(false, b.Batch.Run)
 }
 
-func (b *timedBatch) timed(wide bool, run func() ([]decode.Output, error)) ([]decode.Output, error) {
+func (b *timedBatch) timed(parallel bool, run func() ([]decode.Output, error)) ([]decode.Output, error) {
 	start := time.Now()
 	outs, err := run()
 	if err == nil {
-		b.watch.See(wide, b.size, time.Since(start))
+		b.monitor.Observe(parallel, b.size, time.Since(start))
 	}
 	return outs, err
 }
 
-// timedWideBatch is a timedBatch that all threads can run.
-type timedWideBatch struct {
+// timedParallelBatch is a timedBatch that supports intra-op parallelism.
+type timedParallelBatch struct {
 	timedBatch
-	wide WideBatch
+	parallel ParallelBatch
 }
 
-var _ WideBatch = (*timedWideBatch)(nil)
+var _ ParallelBatch = (*timedParallelBatch)(nil)
 
-// RunWide implements WideBatch.
-func (b *timedWideBatch) RunWide() ([]decode.Output, error) {
-	return b.timed(true, b.wide.RunWide)
+// RunParallel implements ParallelBatch.
+func (b *timedParallelBatch) RunParallel() ([]decode.Output, error) {
+	return b.timed(true, b.parallel.RunParallel)
 }

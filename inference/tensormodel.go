@@ -15,13 +15,13 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Served is a model that runs on tensors. It has its own session of model.onnx: that of a recipe may run a variant,
-// whose numbers are not the ones that a tensor client expects.
-type Served struct {
+// TensorModel is a model loaded for tensor clients. It has its own session of model.onnx, because a recipe's session
+// may run a variant with different numbers.
+type TensorModel struct {
 	inspection.Signature
 	session Session
 	batcher *Batcher
-	turns   chan struct{} // bounds the queued samples, so that simulated frames find room in the same class
+	slots   chan struct{} // bounds the queued samples, to leave room for simulated frames in the same class
 }
 
 // smallestBatch keeps runs short. On a CPU a batch gains nothing, and a line's frame would wait for all of it.
@@ -31,20 +31,20 @@ func (s smallestBatch) BatchSizes() []int { return s.Session.BatchSizes()[:1] }
 
 // Serve loads and warms a model for Infer, and checks its golden set. Close it before the engine. Errors are those of
 // Prepare.
-func (e *Engine) Serve(ctx context.Context, m *models.Model) (*Served, error) {
-	l, err := unopened(m)
+func (e *Engine) Serve(ctx context.Context, m *models.Model) (*TensorModel, error) {
+	l, err := newLoadedModel(m)
 	if err != nil {
 		return nil, err
 	}
-	session, err := e.openGood(ctx, m, l, models.DefaultVariant, false, false)
+	session, err := e.openVerified(ctx, m, l, models.DefaultVariant, false, false)
 	if err != nil {
 		return nil, err
 	}
 	if session.Device() == CPU {
 		session = smallestBatch{session}
 	}
-	s := &Served{session: session, batcher: e.batcher}
-	s.turns = make(chan struct{}, 2*len(e.threads)*slices.Max(session.BatchSizes()))
+	s := &TensorModel{session: session, batcher: e.batcher}
+	s.slots = make(chan struct{}, 2*len(e.workerStates)*slices.Max(session.BatchSizes()))
 	if err := s.describe(ctx, m); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -52,11 +52,11 @@ func (e *Engine) Serve(ctx context.Context, m *models.Model) (*Served, error) {
 }
 
 // describe runs a sample of zeros, because the shapes that a graph declares need not be the real ones.
-func (s *Served) describe(ctx context.Context, m *models.Model) error {
+func (s *TensorModel) describe(ctx context.Context, m *models.Model) error {
 	s.Model = m.Ref
 	s.MaxBatch = slices.Max(m.Manifest.BatchSizes)
 	s.describeClasses(m.Manifest)
-	trial := &tensorTask{}
+	probe := &tensorTask{}
 	for _, in := range m.Manifest.Inputs {
 		c := int64(in.Channels())
 		h := int64(in.Height)
@@ -73,13 +73,13 @@ func (s *Served) describe(ctx context.Context, m *models.Model) error {
 			t.Type = inspection.TensorUint8
 		}
 		s.Inputs = append(s.Inputs, t)
-		trial.inputs = append(trial.inputs, make([]byte, t.Size()))
+		probe.inputs = append(probe.inputs, make([]byte, t.Size()))
 	}
-	if err := s.run(ctx, trial); err != nil {
+	if err := s.run(ctx, probe); err != nil {
 		return err
 	}
-	for _, out := range trial.outputs {
-		if out.Open && listsFindings(m.Manifest) {
+	for _, out := range probe.outputs {
+		if out.Open && hasDetectionRows(m.Manifest) {
 			out.Shape = slices.Repeat([]int64{-1}, len(out.Shape))
 		}
 		if len(out.Shape) == 0 || out.Shape[0] != 1 {
@@ -100,7 +100,7 @@ func (s *Served) describe(ctx context.Context, m *models.Model) error {
 }
 
 // describeClasses fills in what a client needs to prepare images and to name what the model finds.
-func (s *Served) describeClasses(m models.Manifest) {
+func (s *TensorModel) describeClasses(m models.Manifest) {
 	s.Task = string(m.Task)
 	if m.Output.Decoder == models.DecoderSegmentation {
 		s.Task = "semantic"
@@ -118,8 +118,8 @@ func (s *Served) describeClasses(m models.Manifest) {
 	s.EndToEnd = m.Output.Decoder == models.DecoderEnd2End
 }
 
-// listsFindings reports whether outputs have a row for each detection. Other open axes follow from the input's size.
-func listsFindings(m models.Manifest) bool {
+// hasDetectionRows reports whether an output has one row per detection. Other dynamic axes follow from the input size.
+func hasDetectionRows(m models.Manifest) bool {
 	for _, axes := range m.OutputAxes() {
 		if slices.ContainsFunc(axes, func(a models.Axis) bool { return a.Empty }) {
 			return true
@@ -129,15 +129,15 @@ func listsFindings(m models.Manifest) bool {
 }
 
 // Close frees the model.
-func (s *Served) Close() error {
-	s.batcher.Forget(s.session)
+func (s *TensorModel) Close() error {
+	s.batcher.Unregister(s.session)
 	return s.session.Close()
 }
 
 // Infer runs a model on tensors that fit its Signature, and returns the outputs that its manifest names, as FP32. Each
 // sample is one task of class bulk, so a line goes first. Nothing is recorded. Errors wrap inspection.ErrInvalid,
 // ErrOverloaded, ErrClosed or ctx's error; after one, a worker may still read the inputs.
-func (*Engine) Infer(ctx context.Context, s *Served, inputs []inspection.Tensor) ([]inspection.Tensor, error) {
+func (*Engine) Infer(ctx context.Context, s *TensorModel, inputs []inspection.Tensor) ([]inspection.Tensor, error) {
 	if err := s.Check(inputs); err != nil {
 		return nil, err
 	}
@@ -148,7 +148,8 @@ func (*Engine) Infer(ctx context.Context, s *Served, inputs []inspection.Tensor)
 			return nil, fmt.Errorf("%w: input %q has %d bytes: %s %v needs %d",
 				inspection.ErrInvalid, in.Name, len(in.Data), in.Type, in.Shape, in.Size())
 		}
-		for i, n := 0, len(in.Data)/len(tasks); i < len(tasks); i++ {
+		n := len(in.Data) / len(tasks)
+		for i := range tasks {
 			tasks[i].inputs = append(tasks[i].inputs, in.Data[i*n:(i+1)*n])
 		}
 	}
@@ -165,11 +166,12 @@ func (*Engine) Infer(ctx context.Context, s *Served, inputs []inspection.Tensor)
 }
 
 // stack joins the outputs of samples along the batch axis.
-func (s *Served) stack(tasks []tensorTask) ([]inspection.Tensor, error) {
+func (s *TensorModel) stack(tasks []tensorTask) ([]inspection.Tensor, error) {
 	outputs := slices.Clone(s.Outputs)
 	for k := range outputs {
 		out := &outputs[k]
-		if out.Shape = slices.Clone(tasks[0].outputs[k].Shape); s.MaxBatch > 0 {
+		out.Shape = slices.Clone(tasks[0].outputs[k].Shape)
+		if s.MaxBatch > 0 {
 			out.Shape[0] = int64(len(tasks))
 		}
 		out.Data = make([]byte, 0, out.Size())
@@ -187,15 +189,15 @@ func (s *Served) stack(tasks []tensorTask) ([]inspection.Tensor, error) {
 	return outputs, nil
 }
 
-func (s *Served) run(ctx context.Context, task *tensorTask) error {
+func (s *TensorModel) run(ctx context.Context, task *tensorTask) error {
 	select {
-	case s.turns <- struct{}{}:
-		defer func() { <-s.turns }()
+	case s.slots <- struct{}{}:
+		defer func() { <-s.slots }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	task.batched = slices.Max(s.session.BatchSizes()) > 1
-	return s.batcher.Do(ctx, s.session, Order{Class: inspection.ClassBulk}, task)
+	return s.batcher.Do(ctx, s.session, TaskOptions{Class: inspection.ClassBulk}, task)
 }
 
 // tensorTask is one sample of Infer.
@@ -217,7 +219,8 @@ func (t *tensorTask) Read(outs []decode.Output, at int, _, _ time.Time) error {
 		out.Shape = slices.Clone(out.Shape)
 		if t.batched {
 			n := len(out.Data) / int(out.Shape[0])
-			out.Shape[0], out.Data = 1, out.Data[at*n:(at+1)*n]
+			out.Shape[0] = 1
+			out.Data = out.Data[at*n : (at+1)*n]
 		}
 		out.Data = slices.Clone(out.Data)
 		t.outputs = append(t.outputs, out)

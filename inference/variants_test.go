@@ -18,14 +18,19 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// heldOracle is an engine that holds the oracle's model, and what it logged.
-func heldOracle(t *testing.T, o *oracle, p Planning, variants ...string) (*Engine, *strings.Builder, error) {
+// holdGoldenModel is an engine that holds the oracle's model, and what it logged.
+func holdGoldenModel(
+	t *testing.T,
+	o *goldenRuntime,
+	p PlanningConfig,
+	variants ...string,
+) (*Engine, *strings.Builder, error) {
 	t.Helper()
 	log := &strings.Builder{}
 	e, err := New(
 		Config{Threads: 1, Planning: p},
 		o,
-		oracleModels(t, variants...),
+		goldenModels(t, variants...),
 		"n",
 		slog.New(slog.NewTextHandler(log, nil)),
 		prometheus.NewRegistry(),
@@ -48,8 +53,8 @@ func heldOracle(t *testing.T, o *oracle, p Planning, variants ...string) (*Engin
 	return e, log, err
 }
 
-// Whichever graph gives wrong answers, one that gives the golden ones judges, measured or not, and the model says so.
-func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
+// A variant that passes the golden set replaces one that fails, with or without profiling, and the status says so.
+func TestVariantFailingGoldenSetIsSkipped(t *testing.T) {
 	for _, c := range []struct {
 		wrong []string
 		runs  string // empty: either
@@ -60,8 +65,8 @@ func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
 	} {
 		for _, measure := range []time.Duration{0, time.Minute} {
 			t.Run(fmt.Sprintf("wrong %v, measured for %v", c.wrong, measure), func(t *testing.T) {
-				o := &oracle{wrong: c.wrong, ran: map[string]int{}}
-				e, log, err := heldOracle(t, o, Planning{Measure: measure}, "int8")
+				o := &goldenRuntime{wrong: c.wrong, ran: map[string]int{}}
+				e, log, err := holdGoldenModel(t, o, PlanningConfig{Budget: measure}, "int8")
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -76,17 +81,18 @@ func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
 				// int8 is not looked at where the first graph runs unmeasured
 				tried := measure > 0 || slices.Contains(c.wrong, models.DefaultVariant)
 				if len(c.wrong) == 0 || !tried {
-					if len(s.Refused) != 0 {
-						t.Errorf("refused are %q, want none", s.Refused)
+					if len(s.RejectedVariants) != 0 {
+						t.Errorf("refused are %q, want none", s.RejectedVariants)
 					}
 					return
 				}
-				if len(s.Refused) != 1 || !strings.Contains(s.Refused[0], "graph "+c.wrong[0]+" is not used") ||
+				if len(s.RejectedVariants) != 1 ||
+					!strings.Contains(s.RejectedVariants[0], "graph "+c.wrong[0]+" is not used") ||
 					!strings.Contains(
-						s.Refused[0],
+						s.RejectedVariants[0],
 						"score 0.700, want 0.900 +- 0.02 (and 1 more); "+runs+" runs instead",
 					) {
-					t.Errorf("refused are %q, want %s with the reason", s.Refused, c.wrong)
+					t.Errorf("refused are %q, want %s with the reason", s.RejectedVariants, c.wrong)
 				}
 				if !strings.Contains(log.String(), "level=WARN msg=\"graph is not used") ||
 					!strings.Contains(log.String(), "graph="+c.wrong[0]) {
@@ -98,12 +104,12 @@ func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
 }
 
 // What is wrong in the largest batch alone is found out after measuring.
-func TestAGraphWithWrongBatchesIsPassedOver(t *testing.T) {
-	o := &oracle{wrong: []string{"default 4"}, ran: map[string]int{}}
-	if _, _, err := heldOracle(
+func TestVariantFailingInLargestBatchIsSkipped(t *testing.T) {
+	o := &goldenRuntime{wrong: []string{"default 4"}, ran: map[string]int{}}
+	if _, _, err := holdGoldenModel(
 		t,
 		o,
-		Planning{Measure: time.Minute},
+		PlanningConfig{Budget: time.Minute},
 		"int8",
 	); err != nil ||
 		o.opened[len(o.opened)-1] != "int8" {
@@ -111,10 +117,10 @@ func TestAGraphWithWrongBatchesIsPassedOver(t *testing.T) {
 	}
 }
 
-func TestAModelIsRefusedWhereNoGraphIsRight(t *testing.T) {
+func TestModelFailsWhenAllVariantsFail(t *testing.T) {
 	for _, measure := range []time.Duration{0, time.Minute} {
-		o := &oracle{wrong: []string{"default", "int8", "half"}, ran: map[string]int{}}
-		e, _, err := heldOracle(t, o, Planning{Measure: measure}, "int8", "half")
+		o := &goldenRuntime{wrong: []string{"default", "int8", "half"}, ran: map[string]int{}}
+		e, _, err := holdGoldenModel(t, o, PlanningConfig{Budget: measure}, "int8", "half")
 		if !errors.Is(err, inspection.ErrGolden) {
 			t.Fatalf("got %v, want ErrGolden", err)
 		}
@@ -129,25 +135,26 @@ func TestAModelIsRefusedWhereNoGraphIsRight(t *testing.T) {
 	}
 }
 
-// The plan on disk remembers which graph is wrong, and is not believed where its own one has become so.
-func TestAPlanRemembersTheGraphsThatAreWrong(t *testing.T) {
-	kept := Planning{Measure: time.Minute, Dir: filepath.Join(t.TempDir(), "plans")}
-	o := &oracle{wrong: []string{"int8"}, ran: map[string]int{}}
-	if _, _, err := heldOracle(t, o, kept, "int8", "half"); err != nil {
+// The cached plan records rejected variants, and is discarded when its own variant fails.
+func TestCachedPlanRecordsRejectedVariants(t *testing.T) {
+	kept := PlanningConfig{Budget: time.Minute, Dir: filepath.Join(t.TempDir(), "plans")}
+	o := &goldenRuntime{wrong: []string{"int8"}, ran: map[string]int{}}
+	if _, _, err := holdGoldenModel(t, o, kept, "int8", "half"); err != nil {
 		t.Fatal(err)
 	}
 	runs := o.opened[len(o.opened)-1]
 
-	again := &oracle{wrong: []string{"int8"}, ran: map[string]int{}}
-	e, _, err := heldOracle(t, again, kept, "int8", "half")
+	remeasure := &goldenRuntime{wrong: []string{"int8"}, ran: map[string]int{}}
+	e, _, err := holdGoldenModel(t, remeasure, kept, "int8", "half")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(again.opened, []string{runs}) {
-		t.Errorf("the second start opened %v, want %s alone", again.opened, runs)
+	if !slices.Equal(remeasure.opened, []string{runs}) {
+		t.Errorf("the second start opened %v, want %s alone", remeasure.opened, runs)
 	}
-	if s := e.Models()[0]; len(s.Refused) != 1 || !strings.Contains(s.Refused[0], "graph int8 is not used") {
-		t.Errorf("the second start says %q of its graphs, want that int8 is not used", s.Refused)
+	if s := e.Models()[0]; len(s.RejectedVariants) != 1 ||
+		!strings.Contains(s.RejectedVariants[0], "graph int8 is not used") {
+		t.Errorf("the second start says %q of its graphs, want that int8 is not used", s.RejectedVariants)
 	}
 	if p, err := e.Profile(
 		t.Context(),
@@ -159,8 +166,8 @@ func TestAPlanRemembersTheGraphsThatAreWrong(t *testing.T) {
 		t.Errorf("measured again: got %+v, %v; want int8 left out", p.Plan, err)
 	}
 
-	other := &oracle{wrong: []string{"default", "half"}, ran: map[string]int{}}
-	if _, log, err := heldOracle(
+	other := &goldenRuntime{wrong: []string{"default", "half"}, ran: map[string]int{}}
+	if _, log, err := holdGoldenModel(
 		t,
 		other,
 		kept,

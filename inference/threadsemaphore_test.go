@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// However workers come and go: no more threads than there are, a run by all has them all, and each gets its turn.
-func TestThreadsAreNeverMoreThanThereAre(t *testing.T) {
+// No more threads run than exist, a parallel run holds all of them, and no worker starves.
+func TestThreadSemaphoreBoundsThreads(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		total := rapid.IntRange(1, 5).Draw(rt, "total")
-		type turn struct{ idle, narrow, wide time.Duration }
+		type turn struct{ idle, narrow, parallel time.Duration }
 		turns := make([][]turn, total) // of each worker
 		for w := range turns {
 			for range rapid.IntRange(1, 8).Draw(rt, "turns") {
@@ -26,14 +26,14 @@ func TestThreadsAreNeverMoreThanThereAre(t *testing.T) {
 		}
 		var err error
 		synctest.Test(t, func(*testing.T) {
-			threads := newThreads(total)
+			threads := newThreadSemaphore(total)
 			var mu sync.Mutex
 			running, wides := 0, 0
-			change := func(n, wide int) {
+			change := func(n, parallel int) {
 				mu.Lock()
 				defer mu.Unlock()
 				running = running + n
-				wides = wides + wide
+				wides = wides + parallel
 				if running > total || wides > 0 && running != total {
 					err = fmt.Errorf("%d threads run of %d, with %d runs by all", running, total, wides)
 				}
@@ -43,17 +43,17 @@ func TestThreadsAreNeverMoreThanThereAre(t *testing.T) {
 				workers.Go(func() {
 					for _, u := range mine {
 						time.Sleep(u.idle)
-						threads.take()
+						threads.acquire()
 						change(1, 0)
 						time.Sleep(u.narrow)
-						if threads.takeRest() {
+						if threads.tryAcquireRest() {
 							change(total-1, 1)
-							time.Sleep(u.wide)
+							time.Sleep(u.parallel)
 							change(1-total, -1)
-							threads.giveRest()
+							threads.releaseRest()
 						}
 						change(-1, 0)
-						threads.give()
+						threads.release()
 					}
 				})
 			}
@@ -68,18 +68,18 @@ func TestThreadsAreNeverMoreThanThereAre(t *testing.T) {
 	})
 }
 
-func TestTheFirstToTakeAThreadIsAlone(t *testing.T) {
-	threads := newThreads(2)
-	if !threads.take() || threads.take() {
+func TestThreadSemaphoreReportsFirstHolder(t *testing.T) {
+	threads := newThreadSemaphore(2)
+	if !threads.acquire() || threads.acquire() {
 		t.Error("want the first to be alone and the second not")
 	}
-	threads.give()
-	if !threads.takeRest() {
+	threads.release()
+	if !threads.tryAcquireRest() {
 		t.Error("the rest was free and not given")
 	}
-	threads.giveRest()
-	threads.give()
-	if !threads.take() {
+	threads.releaseRest()
+	threads.release()
+	if !threads.acquire() {
 		t.Error("want whoever comes when all have gone to be alone")
 	}
 }

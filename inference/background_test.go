@@ -15,40 +15,43 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// wideSession is a fakeSession that all threads can run together.
-type wideSession struct {
+// parallelFakeSession is a fakeSession that supports intra-op parallelism.
+type parallelFakeSession struct {
 	fakeSession
-	wideTakes time.Duration
-	wideRuns  int
+	parallelTakes time.Duration
+	parallelRuns  int
 }
 
-func (s *wideSession) Lease(size int) (Batch, error) {
+func (s *parallelFakeSession) Lease(size int) (Batch, error) {
 	b, err := s.fakeSession.Lease(size)
-	return &wideFakeBatch{b.(*fakeBatch), s}, err
+	return &parallelFakeBatch{b.(*fakeBatch), s}, err
 }
 
-type wideFakeBatch struct {
+type parallelFakeBatch struct {
 	*fakeBatch
-	wide *wideSession
+	parallel *parallelFakeSession
 }
 
-func (b *wideFakeBatch) RunWide() ([]decode.Output, error) {
-	s := b.wide
+func (b *parallelFakeBatch) RunParallel() ([]decode.Output, error) {
+	s := b.parallel
 	s.mu.Lock()
-	s.wideRuns++
-	others := s.outside
+	s.parallelRuns++
+	others := s.running
 	s.mu.Unlock()
 	if others > 0 {
 		return nil, errors.New("a run by all threads began beside another")
 	}
 	narrow := s.takes
-	s.takes = s.wideTakes
+	s.takes = s.parallelTakes
 	defer func() { s.takes = narrow }()
 	return b.Run()
 }
 
-func newWide(takes, wide time.Duration) *wideSession {
-	return &wideSession{fakeSession: fakeSession{sizes: []int{1, 2, 4}, takes: takes, device: CPU}, wideTakes: wide}
+func newParallelFake(takes, parallel time.Duration) *parallelFakeSession {
+	return &parallelFakeSession{
+		fakeSession:   fakeSession{sizes: []int{1, 2, 4}, takes: takes, device: CPU},
+		parallelTakes: parallel,
+	}
 }
 
 // idleBatcher starts a batcher in a synctest bubble and waits until its workers are idle. One that is still starting
@@ -60,16 +63,16 @@ func idleBatcher(c BatcherConfig) (*Batcher, error) {
 
 const ms = time.Millisecond
 
-func TestAFrameThatComesAloneGetsAllThreads(t *testing.T) {
+func TestLoneFrameRunsWithAllThreads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
-		s := newWide(20*ms, 11*ms)
+		s := newParallelFake(20*ms, 11*ms)
 		frame := func() time.Duration {
 			start := time.Now()
 			task := &fakeTask{number: 7, takes: 2 * ms}
-			if err := task.check(b.Do(context.Background(), s, Order{}, task)); err != nil {
+			if err := task.check(b.Do(context.Background(), s, TaskOptions{}, task)); err != nil {
 				t.Error(err)
 			}
 			return time.Since(start)
@@ -80,96 +83,102 @@ func TestAFrameThatComesAloneGetsAllThreads(t *testing.T) {
 			}
 			time.Sleep(ms)
 		}
-		if s.wideRuns != 3 {
-			t.Errorf("got %d runs by all threads, want 3", s.wideRuns)
+		if s.parallelRuns != 3 {
+			t.Errorf("got %d runs by all threads, want 3", s.parallelRuns)
 		}
-		var both sync.WaitGroup
+		var intersection sync.WaitGroup
 		for i := range 2 {
-			both.Go(func() {
+			intersection.Go(func() {
 				time.Sleep(time.Duration(i) * ms) // while the first is filled
 				if got := frame(); got != 22*ms {
 					t.Errorf("two at a time: took %v, want 22 ms, one thread each", got)
 				}
 			})
 		}
-		both.Wait()
-		if s.wideRuns != 3 {
+		intersection.Wait()
+		if s.parallelRuns != 3 {
 			t.Errorf("a frame beside another was run by all threads")
 		}
 	})
 }
 
-func TestAFrameBesideOneThatWaitsGetsOneThread(t *testing.T) {
+func TestFrameUsesOneThreadWhileOthersAreQueued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8, MaxDelay: 100 * ms})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
 		var waits sync.WaitGroup
 		waits.Go(func() {
-			ripening := &fakeSession{sizes: []int{1, 8}, takes: ms, device: "cuda:0"}
+			delayed := &fakeSession{sizes: []int{1, 8}, takes: ms, device: "cuda:0"}
 			if err := b.Do(
 				context.Background(),
-				ripening,
-				Order{Class: inspection.ClassBulk},
+				delayed,
+				TaskOptions{Class: inspection.ClassBulk},
 				&fakeTask{number: 1},
 			); err != nil {
 				t.Error(err)
 			}
 		})
 		synctest.Wait()
-		s := newWide(20*ms, 11*ms)
-		if err := b.Do(context.Background(), s, Order{}, &fakeTask{number: 2}); err != nil || s.wideRuns != 0 {
-			t.Errorf("got %v and %d runs by all threads, want none while another sample waits", err, s.wideRuns)
+		s := newParallelFake(20*ms, 11*ms)
+		if err := b.Do(
+			context.Background(),
+			s,
+			TaskOptions{},
+			&fakeTask{number: 2},
+		); err != nil ||
+			s.parallelRuns != 0 {
+			t.Errorf("got %v and %d runs by all threads, want none while another sample waits", err, s.parallelRuns)
 		}
 		waits.Wait()
 	})
 }
 
-func TestUnderLoadEveryThreadHasItsOwnFrame(t *testing.T) {
+func TestFramesUseOneThreadEachUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 100})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
-		s := newWide(20*ms, 18*ms)
+		s := newParallelFake(20*ms, 18*ms)
 		start := time.Now()
 		var frames sync.WaitGroup
 		for range 50 {
 			frames.Go(func() {
-				if err := b.Do(context.Background(), s, Order{}, &fakeTask{number: 1}); err != nil {
+				if err := b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 1}); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		frames.Wait()
-		if got := time.Since(start); got > 518*ms || s.wideRuns > 1 {
+		if got := time.Since(start); got > 518*ms || s.parallelRuns > 1 {
 			t.Errorf(
 				"50 frames of 20 ms on two threads took %v with %d runs by all, want 518 ms and one at most: "+
 					"the first, if it came alone",
 				got,
-				s.wideRuns,
+				s.parallelRuns,
 			)
 		}
 	})
 }
 
-func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
+func TestRunBackgroundReturnsTaskError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
-		quiet(t, err)
-		for _, wide := range []bool{false, true} {
+		mustSucceed(t, err)
+		for _, parallel := range []bool{false, true} {
 			ran := 0
-			if err := b.Background(t.Context(), wide, func() error {
+			if err := b.RunBackground(t.Context(), parallel, func() error {
 				ran++
 				return errBad
 			}); !errors.Is(err, errBad) || ran != 1 {
-				t.Errorf("wide %v: ran %d times and got %v, want once and its error", wide, ran, err)
+				t.Errorf("wide %v: ran %d times and got %v, want once and its error", parallel, ran, err)
 			}
-			if err := b.Background(t.Context(), wide, func() error { panic("oh") }); err == nil {
+			if err := b.RunBackground(t.Context(), parallel, func() error { panic("oh") }); err == nil {
 				t.Error("a panic was no error")
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*ms)
 			ended := false
-			err := b.Background(ctx, wide, func() error {
+			err := b.RunBackground(ctx, parallel, func() error {
 				time.Sleep(20 * ms)
 				ended = true
 				return nil
@@ -177,17 +186,17 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 			if err != nil || !ended {
 				t.Errorf(
 					"wide %v: given up while it ran: got %v, ended %v; want its own end and no error",
-					wide,
+					parallel,
 					err,
 					ended,
 				)
 			}
 			cancel()
-			if err := b.Background(ctx, wide, func() error {
+			if err := b.RunBackground(ctx, parallel, func() error {
 				t.Error("ran")
 				return nil
 			}); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("wide %v: given up before: got %v, want the context's error", wide, err)
+				t.Errorf("wide %v: given up before: got %v, want the context's error", parallel, err)
 			}
 		}
 		synctest.Wait()
@@ -196,13 +205,13 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 		}
 		held := make(chan struct{})
 		go func() {
-			_ = b.Background(context.Background(), false, func() error {
+			_ = b.RunBackground(context.Background(), false, func() error {
 				<-held
 				return nil
 			})
 		}()
 		synctest.Wait()
-		if err := b.Background(t.Context(), true, func() error {
+		if err := b.RunBackground(t.Context(), true, func() error {
 			t.Error("ran beside another")
 			return nil
 		}); !errors.Is(err, plan.ErrBusy) {
@@ -210,20 +219,27 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 		}
 		close(held)
 		b.Close()
-		if err := b.Background(t.Context(), false, func() error { return nil }); !errors.Is(err, inspection.ErrClosed) {
+		if err := b.RunBackground(
+			t.Context(),
+			false,
+			func() error { return nil },
+		); !errors.Is(
+			err,
+			inspection.ErrClosed,
+		) {
 			t.Errorf("closed: got %v, want ErrClosed", err)
 		}
 	})
 }
 
-func TestAChoreWaitsForEveryFrame(t *testing.T) {
+func TestRunBackgroundYieldsToFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 1, Queue: 8})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
 		var all sync.WaitGroup
 		var mu sync.Mutex
-		var order []string
+		var opts []string
 		at := func(after time.Duration, who string, do func() error) {
 			all.Go(func() {
 				time.Sleep(after)
@@ -232,35 +248,35 @@ func TestAChoreWaitsForEveryFrame(t *testing.T) {
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				order = append(order, who)
+				opts = append(opts, who)
 			})
 		}
 		s := &fakeSession{sizes: []int{1}, takes: 10 * ms, device: CPU}
-		frame := func() error { return b.Do(context.Background(), s, Order{}, &fakeTask{number: 1}) }
+		frame := func() error { return b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 1}) }
 		at(0, "frame", frame)
-		at(ms, "chore", func() error {
-			return b.Background(context.Background(), false, func() error {
+		at(ms, "background", func() error {
+			return b.RunBackground(context.Background(), false, func() error {
 				time.Sleep(ms)
 				return nil
 			})
 		})
 		at(2*ms, "second frame", frame)
 		all.Wait()
-		if want := []string{"frame", "second frame", "chore"}; !slices.Equal(order, want) {
-			t.Errorf("got %v, want %v", order, want)
+		if want := []string{"frame", "second frame", "background"}; !slices.Equal(opts, want) {
+			t.Errorf("got %v, want %v", opts, want)
 		}
 	})
 }
 
 // A line runs while another model is measured: each of its frames waits for one measured run at most.
-func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
+func TestProfilingDelaysFramesByOneRunAtMost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 100})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
 		planner, err := plan.New(plan.Config{}, slog.New(slog.DiscardHandler))
-		quiet(t, err)
-		measured := newWide(30*ms, 16*ms)
+		mustSucceed(t, err)
+		measured := newParallelFake(30*ms, 16*ms)
 		measured.sizes = []int{1, 2, 4}
 		ctx, cancel := context.WithCancel(t.Context())
 		var delays []time.Duration
@@ -275,7 +291,7 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 					if err := b.Do(
 						context.Background(),
 						s,
-						Order{Class: inspection.Class(i % 2)},
+						TaskOptions{Class: inspection.Class(i % 2)},
 						&fakeTask{number: 1},
 					); err != nil {
 						t.Error(err)
@@ -290,12 +306,12 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 		p, err := planner.Measure(
 			ctx,
 			plan.Key{},
-			plan.Space{Variants: []string{"default"}, Cores: 2, Batches: measured.sizes, CPU: true},
-			bench{batcher: b, graphs: map[string]Session{"default": measured}},
+			plan.SearchSpace{Variants: []string{"default"}, Cores: 2, Batches: measured.sizes, CPU: true},
+			profileRunner{batcher: b, graphs: map[string]Session{"default": measured}},
 		)
 		cancel()
 		line.Wait()
-		quiet(t, err)
+		mustSucceed(t, err)
 		longest := time.Duration(0)
 		for _, q := range p.Surface {
 			longest = max(longest, q.Median)
@@ -315,18 +331,17 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 	})
 }
 
-// What a graph costs may depend on what it sees: it is measured on an image of its golden set, in every place of a
-// batch.
-func TestAGraphIsMeasuredOnItsGoldenPicture(t *testing.T) {
+// Run time can depend on the data, so every slot of a profiled batch holds the golden image.
+func TestProfileRunnerFillsBatchWithGoldenImage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
-		s := newWide(8*ms, 5*ms)
-		x := bench{
+		s := newParallelFake(8*ms, 5*ms)
+		x := profileRunner{
 			batcher: b,
 			graphs:  map[string]Session{"a": s},
-			picture: []goldenTensor{{inputs: [][]byte{{7, 0, 0, 0}}}},
+			input:   []goldenTensor{{inputs: [][]byte{{7, 0, 0, 0}}}},
 		}
 		for _, threads := range []int{1, 2} {
 			if _, err := x.Run(
@@ -342,20 +357,20 @@ func TestAGraphIsMeasuredOnItsGoldenPicture(t *testing.T) {
 	})
 }
 
-// A chore holds a worker for as long as it lasts, and the queue must know that to plan the frames beside it.
-func TestTheQueueLearnsHowLongChoresTake(t *testing.T) {
+// The queue needs the duration of background tasks to schedule the frames beside them.
+func TestQueueLearnsBackgroundTaskDuration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 1, Queue: 8})
-		quiet(t, err)
+		mustSucceed(t, err)
 		defer b.Close()
 		for range 20 {
-			quiet(t, b.Background(t.Context(), false, func() error {
+			mustSucceed(t, b.RunBackground(t.Context(), false, func() error {
 				time.Sleep(80 * ms)
 				return nil
 			}))
 		}
-		if c, ok := b.Curve(chores{}); !ok || c[0].Expected != 80*ms {
-			t.Errorf("got %v, %v; want that a chore takes 80 ms", c, ok)
+		if c, ok := b.Curve(backgroundSession{}); !ok || c[0].Expected != 80*ms {
+			t.Errorf("got %v, %v; want that a background task takes 80 ms", c, ok)
 		}
 	})
 }

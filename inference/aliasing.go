@@ -1,0 +1,95 @@
+package inference
+
+import (
+	"fmt"
+	"image"
+	"sync"
+
+	"github.com/assay-vision/assay/inference/imaging"
+)
+
+// maxAliasedSizes bounds the image sizes that are tracked per model.
+const maxAliasedSizes = 16
+
+// aliasingMonitor tracks the image sizes at which a model's resize filter skips source pixels, so that a thin defect
+// can be missed.
+type aliasingMonitor struct {
+	mu          sync.Mutex
+	sizes       map[image.Point]bool // already reported
+	worst       string               // warning for the largest shrink factor
+	worstFactor float64
+}
+
+// observe checks an image size, of which decoded is the size after scaled decoding. It reports whether pixels are
+// skipped, and returns a warning the first time for each size.
+func (s *aliasingMonitor) observe(specs []imaging.Spec, size, decoded image.Point) (text string, skipped bool) {
+	most := 0.0
+	for _, spec := range specs {
+		most = max(most, spec.Skips(decoded.X, decoded.Y))
+	}
+	if most == 0 {
+		return "", false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sizes[size] || len(s.sizes) >= maxAliasedSizes {
+		return "", true
+	}
+	if s.sizes == nil {
+		s.sizes = map[image.Point]bool{}
+	}
+	s.sizes[size] = true
+	text = fmt.Sprintf(
+		"images of %d x %d px are shrunk %.3g times by interpolation: linear, which reads 2 of every %.3g px: "+
+			"a thin defect between them is not seen: "+
+			"write interpolation: antialias in a new version of the model and measure that, "+
+			"or cut the images into tiles by the recipe",
+		size.X,
+		size.Y,
+		most,
+		most,
+	)
+	if most > s.worstFactor {
+		s.worst = text
+		s.worstFactor = most
+	}
+	return text, true
+}
+
+// warning returns the warning for the worst size so far, or "".
+func (s *aliasingMonitor) warning() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.worst
+}
+
+// warnAliasing warns in advance if images of this size would alias.
+func (e *Engine) warnAliasing(l *loadedModel, size image.Point) {
+	if text, _ := l.aliasing.observe(l.specs, size, size); text != "" {
+		e.log.Warn("model does not see every pixel", "model", l.ref.Name, "version", l.ref.Version, "why", text)
+	}
+}
+
+// warnAliasingForRecipe checks a recipe's tile size and template sizes.
+func (e *Engine) warnAliasingForRecipe(in *instance) {
+	tile := image.Pt(in.recipe.Tiling.Width, in.recipe.Tiling.Height)
+	if tile != (image.Point{}) {
+		e.warnAliasing(in.model, tile)
+	}
+	for _, ts := range in.templates {
+		if size := ts[0].Size(); tile == (image.Point{}) || size.X <= tile.X && size.Y <= tile.Y {
+			e.warnAliasing(in.model, size)
+		}
+	}
+}
+
+// recordAliasing counts an aliased frame, and warns once per size.
+func (e *Engine) recordAliasing(l *loadedModel, size, decoded image.Point) {
+	text, skipped := l.aliasing.observe(l.specs, size, decoded)
+	if skipped {
+		e.metrics.skipped.WithLabelValues(l.ref.Name, l.ref.Version).Inc()
+	}
+	if text != "" {
+		e.log.Warn("model does not see every pixel", "model", l.ref.Name, "version", l.ref.Version, "why", text)
+	}
+}

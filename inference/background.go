@@ -1,0 +1,91 @@
+package inference
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/plan"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// RunBackground runs f on a worker in the lowest priority class, so a frame waits for at most one f. With parallel,
+// the worker holds all threads, or the call fails with plan.ErrBusy if there is other work. If f started, it returns
+// f's error after f has ended; otherwise the error of Do.
+func (b *Batcher) RunBackground(ctx context.Context, parallel bool, f func() error) error {
+	c := &backgroundTask{
+		batcher:  b,
+		parallel: parallel,
+		work:     f,
+		done:     make(chan struct{}),
+	}
+	err := b.Do(ctx, backgroundSession{}, TaskOptions{Class: inspection.ClassBackground}, c)
+	<-c.done // a worker may still be running f
+	if c.started && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		return c.err
+	}
+	return err
+}
+
+// tryAcquireAllThreads gives the calling worker all threads if the queue is empty and no other worker is busy.
+func (b *Batcher) tryAcquireAllThreads() bool {
+	return !b.hasQueued() && b.threads.tryAcquireRest()
+}
+
+// backgroundTask adapts a function to Task. The function runs in Fill.
+type backgroundTask struct {
+	batcher  *Batcher
+	parallel bool
+	work     func() error
+	started  bool
+	err      error
+	done     chan struct{} // closed by Release
+}
+
+var errUnfinished = errors.New("background task panicked")
+
+// Fill implements Task.
+func (c *backgroundTask) Fill(int, [][]byte) error {
+	// The error stays set if work panics.
+	c.started = true
+	c.err = errUnfinished
+	if c.parallel {
+		if !c.batcher.tryAcquireAllThreads() {
+			c.err = plan.ErrBusy
+			return c.err
+		}
+		defer c.batcher.threads.releaseRest()
+	}
+	c.err = c.work()
+	return c.err
+}
+
+// Read implements Task.
+func (c *backgroundTask) Read([]decode.Output, int, time.Time, time.Time) error {
+	return nil
+}
+
+// Release implements Task.
+func (c *backgroundTask) Release() { close(c.done) }
+
+// backgroundSession is the no-op session under which background tasks are queued.
+type backgroundSession struct{}
+
+var (
+	_ Session = backgroundSession{}
+	_ Batch   = backgroundSession{}
+)
+
+var backgroundBatchSizes = []int{1}
+
+func (backgroundSession) BatchSizes() []int { return backgroundBatchSizes }
+func (backgroundSession) Lease(int) (Batch, error) {
+	return backgroundSession{}, nil
+}
+func (backgroundSession) Device() string                { return CPU }
+func (backgroundSession) Fallbacks() []string           { return nil }
+func (backgroundSession) Close() error                  { return nil }
+func (backgroundSession) Inputs() [][]byte              { return nil }
+func (backgroundSession) Run() ([]decode.Output, error) { return nil, nil }
+func (backgroundSession) Release()                      {}

@@ -1,0 +1,50 @@
+package schedule
+
+import "time"
+
+// classWeights are the classes' shares of executor time while all of them have work.
+var classWeights = [numClasses]float64{64, 8, 1}
+
+// strideScheduler divides executor time among classes by stride scheduling. A class's pass value advances by its
+// service time divided by its weight, and the class with the lowest pass after one more batch goes next. An idle class
+// earns no credit: it rejoins at the global pass.
+type strideScheduler struct {
+	pass       [numClasses]float64
+	globalPass float64 // pass of the class served last, before its charge
+	last       int     // the class that was served last
+}
+
+// join is called when a class has work again.
+func (s *strideScheduler) join(class int) {
+	s.pass[class] = max(s.pass[class], s.globalPass)
+}
+
+// next returns the class to serve. waiting lists the classes with work, the heaviest first; batch is the length of a
+// typical run. A lighter class goes at most once before a heavier one that waits.
+func (s *strideScheduler) next(waiting []int, batch time.Duration) int {
+	best := waiting[0]
+	if s.last > best {
+		return best
+	}
+	after := func(class int) float64 {
+		return s.pass[class] + float64(batch)/classWeights[class]
+	}
+	for _, class := range waiting[1:] {
+		if after(class) < after(best) {
+			best = class
+		}
+	}
+	return best
+}
+
+// charge charges a class for the expected time of a batch.
+func (s *strideScheduler) charge(class int, served time.Duration) {
+	s.globalPass = max(s.globalPass, s.pass[class])
+	s.pass[class] += float64(max(served, time.Microsecond)) / classWeights[class]
+	s.last = class
+}
+
+// adjust adjusts the charge when the real time is known.
+func (s *strideScheduler) adjust(class int, by time.Duration) {
+	s.pass[class] += float64(by) / classWeights[class]
+}
