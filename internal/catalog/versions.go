@@ -47,7 +47,7 @@ func (c *Catalog) withShutdown(ctx context.Context) (context.Context, context.Ca
 	}
 }
 
-// BeginUpload implements server.Versions.
+// BeginUpload implements api.Versions.
 func (c *Catalog) BeginUpload(name, version string) (inspection.ModelUpload, error) {
 	u, err := c.models.Begin(name, version)
 	if err != nil {
@@ -56,7 +56,7 @@ func (c *Catalog) BeginUpload(name, version string) (inspection.ModelUpload, err
 	return u, nil
 }
 
-// Activate implements server.Versions.
+// Activate implements api.Versions.
 func (c *Catalog) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *Catalog) Activate(ctx context.Context, by inspection.Activation) (inspe
 	})
 }
 
-// Rollback implements server.Versions.
+// Rollback implements api.Versions.
 func (c *Catalog) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error) {
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
@@ -234,7 +234,7 @@ func (c *Catalog) installAll(next []*binding) {
 	}
 }
 
-// RemoveModel implements server.Versions.
+// RemoveModel implements api.Versions.
 func (c *Catalog) RemoveModel(ctx context.Context, name, version string) error {
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
@@ -296,7 +296,7 @@ func (c *Catalog) checkUnused(name, version string) error {
 	return nil
 }
 
-// Activations implements server.Versions.
+// Activations implements api.Versions.
 func (c *Catalog) Activations(name string) []inspection.Activation {
 	return c.models.History(name)
 }

@@ -46,7 +46,7 @@ func (n *Node) alarmBits(line, station string) uint16 {
 	return n.alarms.Bits(line, station)
 }
 
-// alarmView implements server.Alarms.
+// alarmView implements api.Alarms.
 type alarmView struct {
 	*alarm.Monitor
 	*store.Store

@@ -13,6 +13,8 @@ import (
 	"github.com/assay-vision/assay/cluster/routing"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/ingest"
 )
 
 // openCluster starts the gossip listener, if one is configured. joinCluster announces the node.
@@ -72,7 +74,7 @@ func (n *Node) inspector() inspection.Inspector {
 }
 
 // imageSource returns this node's images, or in a cluster those of all nodes.
-func (n *Node) imageSource() server.Images {
+func (n *Node) imageSource() api.Images {
 	if n.members == nil {
 		return n.images
 	}
@@ -82,7 +84,7 @@ func (n *Node) imageSource() server.Images {
 }
 
 // peer serves other nodes.
-func (n *Node) peer() server.Peer {
+func (n *Node) peer() ingest.Engine {
 	if n.members == nil {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 )
 
 // resendTime is how long a camera is given to send an unrecorded frame again. After it, a new run counts without it.
@@ -13,7 +13,7 @@ const resendTime = 30 * time.Second
 
 // receivedParts lets the interlock know of frames that the node has received and the store lacks.
 type receivedParts struct {
-	server.Parts
+	api.Parts
 	node *Node
 }
 

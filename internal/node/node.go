@@ -240,7 +240,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	sc := serverConfig(n.cfg)
 	sc.Control = n.controlSocket()
 	deps := server.Deps{
-		Desk:       n.pipeline,
+		Pipeline:   n.pipeline,
 		Catalog:    n.catalog,
 		Versions:   n.catalog,
 		Deliveries: n.outbox,
@@ -250,7 +250,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Page:       web.Handler(),
 		Cameras:    n.cameras,
 		Leases:     leases{n},
-		Peer:       n.peer(),
+		PeerEngine: n.peer(),
 		Log:        n.log,
 		Registerer: n.reg,
 		Gatherer:   n.reg,

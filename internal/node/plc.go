@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
-	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 )
 
 func (n *Node) openArming(context.Context) error {
@@ -23,7 +23,7 @@ func (n *Node) openArming(context.Context) error {
 
 // armedParts lets the interlock know of requests and faults that are not in the store yet.
 type armedParts struct {
-	server.Parts
+	api.Parts
 	stations *arming.Stations
 }
 

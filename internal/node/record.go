@@ -65,7 +65,7 @@ func (n *Node) recorder() pipeline.Store {
 	return n.store
 }
 
-// leases implements server.Leases.
+// leases implements api.Leases.
 type leases struct{ n *Node }
 
 func (l leases) Forget(ctx context.Context, name, by string) error {

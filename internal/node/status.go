@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// Status implements server.Status.
+// Status implements api.Status.
 func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s := inspection.NodeStatus{
 		Version:   n.version,

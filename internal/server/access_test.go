@@ -27,6 +27,7 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 	realcatalog "github.com/assay-vision/assay/internal/catalog"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -422,7 +423,7 @@ func TestNetworkNeedsCertificates(t *testing.T) {
 // noProducts is a node on which nothing was taught.
 type noProducts struct{ unusedProducts }
 
-type unusedProducts = server.Products
+type unusedProducts = api.Products
 
 func (noProducts) Products(context.Context) ([]inspection.Product, error) { return nil, nil }
 func (noProducts) CanCreate() error                                       { return nil }

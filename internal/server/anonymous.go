@@ -4,16 +4,15 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"log/slog"
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
 const (
@@ -35,6 +34,16 @@ type anonymousBudget struct {
 
 	mu    sync.Mutex
 	conns []*meteredConn // oldest first
+}
+
+func newAnonymousBudget(reg prometheus.Registerer) *anonymousBudget {
+	with := promauto.With(reg)
+	return &anonymousBudget{
+		evicted: with.NewCounter(prometheus.CounterOpts{
+			Name: "assay_server_anonymous_evictions_total",
+			Help: "Connections without a credential that were closed for exceeding the budget.",
+		}),
+	}
 }
 
 // meteredListener charges its connections to the budget.
@@ -204,10 +213,10 @@ func withConn(ctx context.Context, conn net.Conn) context.Context {
 }
 
 // meterHTTP charges requests without a credential to the budget, whether or not a route matches.
-func (s *Server) meterHTTP(next http.Handler) http.Handler {
+func (a *authenticator) meterHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if conn, _ := r.Context().Value(connKey{}).(*meteredConn); conn.anonymous() {
-			if _, valid, err := s.identifyRequest(r); err == nil && valid != nil {
+			if _, valid, err := a.identifyRequest(r); err == nil && valid != nil {
 				conn.promote(valid) //nolint:contextcheck // the credential outlives the request
 			} else {
 				end := conn.beginCall()
@@ -216,23 +225,4 @@ func (s *Server) meterHTTP(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-// sampledLog passes on one of net/http's error lines a second. Anybody can cause one, by a failed handshake.
-type sampledLog struct {
-	log     *slog.Logger
-	last    time.Time
-	skipped int
-}
-
-// Write is serialised by the log.Logger that calls it.
-func (l *sampledLog) Write(line []byte) (int, error) {
-	if time.Since(l.last) < time.Second {
-		l.skipped++
-		return len(line), nil
-	}
-	l.log.Warn("an HTTP connection failed", "err", strings.TrimSpace(string(line)), "skipped_before", l.skipped)
-	l.last = time.Now()
-	l.skipped = 0
-	return len(line), nil
 }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"os/user"
 	"strconv"
@@ -16,7 +18,36 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
+	"github.com/assay-vision/assay/internal/server/apierror"
 )
+
+// Identities authenticates keys and sessions; see package access.
+type Identities interface {
+	// Identify returns a key's principal, and a context that is cancelled with a cause when the key expires or is
+	// revoked. ErrUnauthenticated for an unknown key.
+	Identify(key string) (access.Principal, context.Context, error)
+	// LogIn returns the token of a session and its principal, or ErrUnauthenticated. LogOut ends it.
+	LogIn(ctx context.Context, from, name, password string) (token string, who access.Principal, err error)
+	LogOut(token string)
+	// Session is Identify for a session token.
+	Session(token string) (access.Principal, context.Context, error)
+}
+
+// TLSProvider provides the node's TLS identity; see package certs.
+type TLSProvider interface {
+	// Server returns a TLS configuration that always uses the current certificates.
+	Server() *tls.Config
+	// Valid returns a context that is cancelled with a cause when the client's certificate expires or is revoked.
+	Valid(state tls.ConnectionState) context.Context
+}
+
+// authenticator finds out who makes a call.
+type authenticator struct {
+	identities Identities
+	tls        TLSProvider // nil: the node has no TLS
+	errs       *apierror.Reporter
+	log        *slog.Logger
+}
 
 // listenerKind decides whether a connection must authenticate. The remote address never does: behind a proxy or a
 // container's NAT, every client is 127.0.0.1.
@@ -65,7 +96,7 @@ func (connIdentity) AuthType() string { return "assay" }
 // handshaker picks the handshake by listener kind, because one gRPC server serves all listeners.
 type handshaker struct {
 	credentials.TransportCredentials // TLS, and the unused client methods
-	certificates                     Certificates
+	certificates                     TLSProvider
 }
 
 // ServerHandshake implements credentials.TransportCredentials.
@@ -127,7 +158,7 @@ func (d handshaker) Clone() credentials.TransportCredentials {
 }
 
 // certIdentity returns the identity in the client certificate, or an anonymous one if there is none.
-func certIdentity(by Certificates, state tls.ConnectionState) (connIdentity, error) {
+func certIdentity(by TLSProvider, state tls.ConnectionState) (connIdentity, error) {
 	who, found, err := certs.Identity(state)
 	if err != nil || !found {
 		return connIdentity{}, err
@@ -156,7 +187,7 @@ func userOf(conn net.Conn) (access.Principal, error) {
 
 // identify authenticates a call by its key, or else by its connection. The context ends with the credential, and is nil
 // if that never expires.
-func (s *Server) identify(by connIdentity, authorization string) (access.Principal, context.Context, error) {
+func (a *authenticator) identify(by connIdentity, authorization string) (access.Principal, context.Context, error) {
 	if authorization == "" {
 		return by.Principal, by.valid, nil
 	}
@@ -167,34 +198,17 @@ func (s *Server) identify(by connIdentity, authorization string) (access.Princip
 			inspection.ErrUnauthenticated,
 		)
 	}
-	return s.deps.Access.Identify(key)
+	return a.identities.Identify(key)
 }
 
-// authorize checks the result of identify against a rule, and returns a context that carries the principal.
-func authorize(ctx context.Context, r rule, who access.Principal, err error) (context.Context, error) {
-	if r.right != access.Anybody { // public calls ignore an invalid key
-		if err == nil {
-			err = r.check(who)
-		}
-		if err != nil {
-			return ctx, err
-		}
+// connIdentityOf returns the identity that a request's connection proves.
+func (a *authenticator) connIdentityOf(r *http.Request) connIdentity {
+	if r.TLS == nil {
+		return connIdentity{Principal: access.Principal{Role: access.Local}}
 	}
-	return access.With(ctx, who), nil
-}
-
-// cancelWith returns a child of ctx that is also cancelled with valid, with the same cause.
-func cancelWith(ctx, valid context.Context) context.Context {
-	ctx, end := context.WithCancelCause(ctx)
-	forget := context.AfterFunc(valid, func() { end(context.Cause(valid)) })
-	context.AfterFunc(ctx, func() { forget() })
-	return ctx
-}
-
-// credentialError returns the cause if the call's credential expired or was revoked, and nil otherwise.
-func credentialError(ctx context.Context) error {
-	if cause := context.Cause(ctx); errors.Is(cause, inspection.ErrUnauthenticated) {
-		return cause
+	who, err := certIdentity(a.tls, *r.TLS)
+	if err != nil {
+		a.log.DebugContext(r.Context(), "a client certificate has no valid identity", "error", err)
 	}
-	return nil
+	return who
 }

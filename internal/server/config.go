@@ -1,12 +1,9 @@
 package server
 
 import (
-	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -107,52 +104,4 @@ func (c Config) Validate() error {
 func (c Config) RequiresAuth(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return c.AlwaysAuth || host != "localhost" && !net.ParseIP(host).IsLoopback()
-}
-
-// listenSocket opens a Unix socket. field names the setting for errors. A stale socket file is replaced, a live one is
-// not.
-func listenSocket(field, path string, mode os.FileMode) (net.Listener, error) {
-	lis, err := net.Listen("unix", path)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		if conn, dialErr := net.Dial("unix", path); dialErr == nil {
-			_ = conn.Close()
-			return nil, fmt.Errorf(
-				"listen on socket %s: it is in use: is another node running? Stop it, or give another path in %s",
-				path,
-				field,
-			)
-		}
-		info, statErr := os.Lstat(path)
-		if statErr != nil || info.Mode().Type() != os.ModeSocket {
-			return nil, fmt.Errorf(
-				"listen on socket %s: the file is not a socket: remove it, or give another path in %s",
-				path,
-				field,
-			)
-		}
-		if err := os.Remove(path); err != nil {
-			return nil, fmt.Errorf("remove the stale socket: %w", err)
-		}
-		lis, err = net.Listen("unix", path)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("listen on the socket of %s: %w", field, err)
-	}
-	if err := os.Chmod(path, mode); err != nil {
-		return nil, errors.Join(fmt.Errorf("set the socket's permissions: %w", err), lis.Close())
-	}
-	return lis, nil
-}
-
-// listen opens a TCP port; the error of a port in use says what to do.
-func listen(what, address string) (net.Listener, error) {
-	lis, err := net.Listen("tcp", address)
-	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("listen for %s on %s: the port is in use: is another node running? "+
-			"Stop it (`ss -ltnp` shows which program has the port), or give another port in listen.%s", what, address, what)
-	case err != nil:
-		return nil, fmt.Errorf("listen for %s: %w", what, err)
-	}
-	return lis, nil
 }

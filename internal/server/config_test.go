@@ -66,7 +66,7 @@ func TestNewNeedsDeps(t *testing.T) {
 		cfg,
 		server.Deps{},
 	); !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "Deps.Desk") {
+		!strings.Contains(err.Error(), "Deps.Pipeline") {
 		t.Errorf("got %v, want ErrInvalid that names what is missing", err)
 	}
 }

@@ -1,13 +1,15 @@
 package server
 
-import "github.com/assay-vision/assay/internal/access"
+import (
+	"github.com/assay-vision/assay/internal/access"
+)
 
 // Calls returns the right of each gRPC method and each HTTP pattern that the server answers.
 func (s *Server) Calls() map[string]access.Right {
-	_, patterns := s.routes()
+	all := rules.rights()
 	calls := map[string]access.Right{}
-	for _, call := range append(patterns, s.methods()...) {
-		calls[call] = s.rights[call].right
+	for _, call := range s.routes {
+		calls[call] = all[call].right
 	}
 	return calls
 }

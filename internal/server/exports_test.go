@@ -12,11 +12,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // echoLines is an exporter and a threshold service that repeats what the server gave it.
-type echoLines struct{ server.Thresholds }
+type echoLines struct{ api.Thresholds }
 
 func (echoLines) Export(
 	_ context.Context,

@@ -478,7 +478,7 @@ func open(t *testing.T, tweak func(*server.Config)) *testServer {
 // idle is what a server needs to start, with nothing to do.
 func idle() server.Deps {
 	return server.Deps{
-		Desk:       &desk{},
+		Pipeline:   &desk{},
 		Catalog:    &catalog{},
 		Versions:   &versions{},
 		Results:    &results{},
@@ -517,7 +517,7 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 		tweak(&cfg)
 	}
 	deps := server.Deps{
-		Desk:       d.desk,
+		Pipeline:   d.desk,
 		Catalog:    d.catalog,
 		Versions:   d.versions,
 		Results:    d.results,
@@ -527,7 +527,7 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 		JobOrders:  d.orders,
 		Images:     d.images,
 		Status:     d.status,
-		Peer:       &d.peer,
+		PeerEngine: &d.peer,
 		Cluster:    d.members,
 		Access:     keyless{},
 		Registerer: d.reg,

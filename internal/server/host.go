@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/codes"
+
+	"github.com/assay-vision/assay/internal/server/apierror"
 )
 
 // onlyKnownHosts rejects unknown Host headers to prevent DNS rebinding: a web page can point its own name at this node,
@@ -16,13 +18,14 @@ import (
 func onlyKnownHosts(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !knownHost(hosts, r.Host) {
-			writeError(w, r, http.StatusMisdirectedRequest, clientError{
-				code: codes.PermissionDenied,
-				text: fmt.Sprintf(
+			apierror.Response{
+				HTTPStatus: http.StatusMisdirectedRequest,
+				Code:       codes.PermissionDenied,
+				Message: fmt.Sprintf(
 					"unknown host name %q: use the node's address or localhost, or add the name to listen.hosts",
 					r.Host,
 				),
-			})
+			}.WriteHTTP(w, r)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -24,10 +24,7 @@ func checkDirect(header map[string][]string) error {
 }
 
 // refuseProxied refuses what a reverse proxy forwards to a plain loopback port, as far as that can be recognised.
-func (s *Server) refuseProxied(next http.Handler) http.Handler {
-	if s.cfg.RequiresAuth(s.cfg.HTTPAddress) {
-		return next
-	}
+func (a *authorizer) refuseProxied(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		err := checkDirect(r.Header)
 		// A bare proxy_pass of nginx adds no header, but speaks HTTP/1.0. An old local client can still send a key: it
@@ -37,8 +34,8 @@ func (s *Server) refuseProxied(next http.Handler) http.Handler {
 				inspection.ErrForbidden, proxyRemedy)
 		}
 		if err != nil {
-			s.metrics.refused.Inc()
-			s.failHTTP(w, r, err)
+			a.refused.Inc()
+			a.errs.WriteHTTP(w, r, err)
 			return
 		}
 		next.ServeHTTP(w, r)

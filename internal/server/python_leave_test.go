@@ -18,7 +18,7 @@ func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 	var filled atomic.Bool
 	full := openWith(t, nil, func(d *server.Deps) {
 		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }
-		d.Desk = &desk{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+		d.Pipeline = &desk{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 			filled.Store(true)
 			a := answer(job, inspection.Review, inspection.ReasonNotRecorded)
 			a.Recorded = false

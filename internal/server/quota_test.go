@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	realcatalog "github.com/assay-vision/assay/internal/catalog"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -51,7 +52,7 @@ func TestSocketGivesOnlyTheRoleCamera(t *testing.T) {
 
 // countedQueue is a store in which nothing happens. It counts the reads of event streams.
 type countedQueue struct {
-	server.Queue
+	api.Queue
 	changes, claims atomic.Int64
 }
 
@@ -230,7 +231,7 @@ func TestGRPCRequestsAreChargedUntilTheirCallEnds(t *testing.T) {
 }
 
 // endlessWatch sends one result, and then nothing.
-type endlessWatch struct{ server.Results }
+type endlessWatch struct{ api.Results }
 
 func (endlessWatch) Watch(
 	ctx context.Context, _ string, _ inspection.Query, send func(inspection.Result, string) error,

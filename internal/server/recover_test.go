@@ -8,13 +8,14 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func TestAPanicEndsOneCall(t *testing.T) {
 	d := openWith(t, nil, func(d *server.Deps) { // every method of these panics
-		d.Results = struct{ server.Results }{}
-		d.Images = struct{ server.Images }{}
+		d.Results = struct{ api.Results }{}
+		d.Images = struct{ api.Images }{}
 		d.Access = struct{ server.Access }{}
 	})
 	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {

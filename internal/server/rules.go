@@ -1,22 +1,13 @@
 package server
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/tap"
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
 
 // rules gives each call's required right and scope. The server does not start if a call is missing or listed twice.
@@ -221,9 +212,10 @@ func (b ruleTable) rights() map[string]rule {
 func Routes() []string { return slices.Sorted(maps.Keys(rules.rights())) }
 
 // checkRules returns an error that names the calls without a rule.
-func (s *Server) checkRules(patterns []string) error {
-	calls := slices.DeleteFunc(append(s.methods(), patterns...), func(call string) bool {
-		_, ok := s.rights[call]
+func checkRules(routes []string) error {
+	known := rules.rights()
+	calls := slices.DeleteFunc(slices.Clone(routes), func(call string) bool {
+		_, ok := known[call]
 		return ok
 	})
 	if len(calls) == 0 {
@@ -235,123 +227,4 @@ func (s *Server) checkRules(patterns []string) error {
 		inspection.ErrInvalid,
 		strings.Join(calls, ", "),
 	)
-}
-
-// methods returns the full name of every gRPC method.
-func (s *Server) methods() (names []string) {
-	for service, info := range s.grpc.GetServiceInfo() {
-		for _, method := range info.Methods {
-			names = append(names, "/"+service+"/"+method.Name)
-		}
-	}
-	return names
-}
-
-// admit authorizes a gRPC call from its headers. An interceptor would run only after a unary message was buffered, even
-// for an unauthenticated caller.
-func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
-	right, ok := s.rights[call.FullMethodName]
-	if !ok {
-		return ctx, nil // gRPC reports the unknown method
-	}
-	var by connIdentity
-	if p, ok := peer.FromContext(ctx); ok {
-		by, _ = p.AuthInfo.(connIdentity)
-	}
-	var authorization string
-	if values := call.Header["authorization"]; len(values) > 0 {
-		authorization = values[0]
-	}
-	who, valid, err := s.identify(by, authorization)
-	if err == nil {
-		by.conn.promote(valid)
-	}
-	admitted, err := authorize(ctx, right, who, err)
-	if by.Role == access.Local || by.Name == cameraSocketName {
-		err = cmp.Or(checkDirect(call.Header), err)
-	}
-	if valid != nil {
-		admitted = context.WithValue(admitted, validKey{}, valid)
-	}
-	if err != nil {
-		s.metrics.refused.Inc()
-		o := toClientError(err)
-		return ctx, status.Error(o.code, o.text)
-	}
-	if call.FullMethodName == inferencepb.GRPCInferenceService_ModelInfer_FullMethodName {
-		if err := s.admitInfer(ctx); err != nil {
-			o := toClientError(err)
-			return ctx, status.Error(o.code, o.text)
-		}
-	}
-	if by.conn.anonymous() {
-		context.AfterFunc(ctx, by.conn.beginCall())
-	}
-	return admitted, nil
-}
-
-// endsWithCredential ends a stream when its credential expires or is revoked. It leaves the transport's context alone,
-// or gRPC would report CANCELLED instead of the reason.
-func endsWithCredential(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	valid, ok := stream.Context().Value(validKey{}).(context.Context)
-	if !ok {
-		return handle(srv, stream)
-	}
-	ctx := cancelWith(stream.Context(), valid)
-	err := handle(srv, endingStream{stream, ctx})
-	if cause := credentialError(ctx); err != nil && cause != nil {
-		o := toClientError(cause)
-		return status.Error(o.code, o.text)
-	}
-	return err
-}
-
-type endingStream struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-func (s endingStream) Context() context.Context { return s.ctx }
-
-type validKey struct{}
-
-// router registers HTTP's calls. Each is guarded by the right that rules gives its pattern.
-type router struct {
-	srv      *Server
-	mux      *http.ServeMux
-	patterns []string
-}
-
-func (r *router) HandleFunc(pattern string, handle http.HandlerFunc) {
-	r.Handle(pattern, handle)
-}
-
-func (r *router) Handle(pattern string, next http.Handler) {
-	r.patterns = append(r.patterns, pattern)
-	right := r.srv.rights[pattern] // without a rule the server does not start
-	r.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
-		who, valid, err := r.srv.identifyRequest(req)
-		ctx, err := authorize(req.Context(), right, who, err)
-		if err != nil {
-			r.srv.metrics.refused.Inc()
-			r.srv.failHTTP(w, req, err)
-			return
-		}
-		if valid != nil {
-			ctx = cancelWith(ctx, valid)
-		}
-		r.srv.serveWithQuota(w, req.WithContext(ctx), pattern, next)
-	})
-}
-
-// connIdentityOf returns the identity that a request's connection proves.
-func (s *Server) connIdentityOf(r *http.Request) connIdentity {
-	if r.TLS == nil {
-		return connIdentity{Principal: access.Principal{Role: access.Local}}
-	}
-	who, err := certIdentity(s.deps.Certificates, *r.TLS)
-	if err != nil {
-		s.log.DebugContext(r.Context(), "a client certificate has no valid identity", "error", err)
-	}
-	return who
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/transport"
 )
 
 // sessionCookie holds a session's token. Browsers take a cookie of that prefix only over TLS and from this host itself,
@@ -15,21 +16,21 @@ import (
 const sessionCookie = "__Host-assay"
 
 // identifyRequest is identify for HTTP, where a session cookie also counts.
-func (s *Server) identifyRequest(r *http.Request) (access.Principal, context.Context, error) {
+func (a *authenticator) identifyRequest(r *http.Request) (access.Principal, context.Context, error) {
 	authorization := r.Header.Get("Authorization")
 	// Browsers send cookies to every port of a host, so a port without login ignores them.
 	if cookie, err := r.Cookie(sessionCookie); err == nil && authorization == "" && r.TLS != nil {
-		return s.deps.Access.Session(cookie.Value)
+		return a.identities.Session(cookie.Value)
 	}
-	return s.identify(s.connIdentityOf(r), authorization)
+	return a.identify(a.connIdentityOf(r), authorization)
 }
 
 // routeSessions adds login, logout and the caller's identity.
-func (s *Server) routeSessions(mux *router) {
-	mux.HandleFunc("POST /v1/login", s.handleLogin)
+func (a *authenticator) routeSessions(mux *router) {
+	mux.HandleFunc("POST /v1/login", a.handleLogin)
 	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie(sessionCookie); err == nil {
-			s.deps.Access.LogOut(cookie.Value)
+			a.identities.LogOut(cookie.Value)
 		}
 		setSession(w, "", -1)
 		// Not "storage": it holds dispositions that are still to be sent.
@@ -37,24 +38,28 @@ func (s *Server) routeSessions(mux *router) {
 		w.WriteHeader(http.StatusNoContent)
 	})
 	mux.HandleFunc("GET /v1/me", func(w http.ResponseWriter, r *http.Request) {
-		writeJSON(w, http.StatusOK, identityOf(access.Caller(r.Context())))
+		transport.WriteJSON(w, http.StatusOK, identityOf(access.Caller(r.Context())))
 	})
 }
 
-func (s *Server) handleLogin(w http.ResponseWriter, r *http.Request) {
+func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
 	var given struct{ Name, Password string }
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&given); err != nil {
-		s.failHTTP(w, r, fmt.Errorf("%w: the body is not a JSON object with name and password", inspection.ErrInvalid))
+		a.errs.WriteHTTP(
+			w,
+			r,
+			fmt.Errorf("%w: the body is not a JSON object with name and password", inspection.ErrInvalid),
+		)
 		return
 	}
-	token, who, err := s.deps.Access.LogIn(r.Context(), hostOf(r.RemoteAddr), given.Name, given.Password)
+	token, who, err := a.identities.LogIn(r.Context(), hostOf(r.RemoteAddr), given.Name, given.Password)
 	if err != nil {
-		s.failHTTP(w, r, err)
+		a.errs.WriteHTTP(w, r, err)
 		return
 	}
 	setSession(w, token, 0)
 	w.Header().Set("Clear-Site-Data", `"cache"`) // the previous user may not have logged out, and may see other lines
-	writeJSON(w, http.StatusOK, identityOf(who))
+	transport.WriteJSON(w, http.StatusOK, identityOf(who))
 }
 
 // setSession sets the session cookie. A negative maxAge deletes it.
@@ -78,5 +83,5 @@ type identityResponse struct {
 }
 
 func identityOf(who access.Principal) identityResponse {
-	return identityResponse{who.Name, who.Role, orEmpty(who.Lines)}
+	return identityResponse{who.Name, who.Role, append([]string{}, who.Lines...)}
 }

@@ -1,5 +1,3 @@
-// Package oip converts the Open Inference Protocol (KServe v2), in its gRPC and REST forms, to and from tensors. Shapes
-// and lengths are checked before memory is allocated for them. Errors wrap inspection.ErrInvalid. It does no I/O.
 package oip
 
 import (

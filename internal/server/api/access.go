@@ -1,0 +1,252 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Credentials manages keys, accounts and invitations; see package access.
+type Credentials interface {
+	// Create makes a key and returns it. ErrExists where its name has one, ErrInvalid.
+	Create(ctx context.Context, by string, p access.Principal, expires time.Time) (string, error)
+	// Revoke revokes a key and cancels the calls that use it. ErrNotFound.
+	Revoke(ctx context.Context, by, name string) error
+	// Keys returns all keys by name, without their secrets.
+	Keys() []access.Key
+	// AddAccount creates a login. ErrExists where the name has an account, ErrInvalid.
+	AddAccount(ctx context.Context, by string, who access.Principal, password string) error
+	// RemoveAccount removes an account and ends its sessions. ErrNotFound.
+	RemoveAccount(ctx context.Context, by, name string) error
+	// Accounts returns all accounts by name, without their secrets.
+	Accounts() []access.Account
+	// Invite returns a single-use join key and its expiry. Redeem consumes it by principal name, and reports whether it
+	// was unused.
+	Invite() (key string, expires time.Time)
+	Redeem(name string) bool
+}
+
+// JoinSecrets provides the secrets of a cluster.
+type JoinSecrets interface {
+	// Admission returns what a new node needs to join. ErrRefused on a standalone node.
+	Admission() (inspection.JoinSecrets, error)
+}
+
+// Endpoints says how clients reach this node.
+type Endpoints struct {
+	GRPC, HTTP string        // the addresses of the listeners
+	Hosts      []string      // the node's host names
+	PlainGRPC  bool          // gRPC is served without TLS
+	TrustedCAs func() []byte // the CA certificates that verify this node, as PEM; nil: it has no TLS
+}
+
+// AccessService manages credentials, and admits invited nodes to the cluster.
+type AccessService struct {
+	assayv1.UnimplementedAccessServiceServer
+	Credentials Credentials
+	Cluster     JoinSecrets
+	Endpoints   Endpoints
+	Errors      *apierror.Reporter
+	Log         *slog.Logger
+}
+
+// Register adds the service.
+func (s *AccessService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
+	assayv1.RegisterAccessServiceServer(server, s)
+}
+
+// CreateKey implements assayv1.AccessServiceServer.
+func (s *AccessService) CreateKey(
+	ctx context.Context,
+	r *assayv1.CreateKeyRequest,
+) (*assayv1.CreateKeyResponse, error) {
+	k := r.GetKey()
+	err := proto.ValidTime("expires", k.GetExpires())
+	var key string
+	if err == nil {
+		key, err = s.Credentials.Create(ctx, access.Caller(ctx).Name, access.Principal{
+			Name:    k.GetName(),
+			Role:    access.Role(k.GetRole()),
+			Lines:   k.GetLines(),
+			Station: k.GetStation(),
+			Camera:  k.GetCamera(),
+		}, proto.ToTime(k.GetExpires()))
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "CreateKey", err)
+	}
+	return &assayv1.CreateKeyResponse{
+		Key:       key,
+		Addresses: s.advertisedAddresses(s.Endpoints.GRPC),
+		Http:      s.advertisedAddresses(s.Endpoints.HTTP),
+		Ca:        s.trustedCAs(),
+		Plaintext: s.Endpoints.PlainGRPC,
+	}, nil
+}
+
+// ListKeys implements assayv1.AccessServiceServer.
+func (s *AccessService) ListKeys(context.Context, *assayv1.ListKeysRequest) (*assayv1.ListKeysResponse, error) {
+	resp := &assayv1.ListKeysResponse{}
+	for _, k := range s.Credentials.Keys() {
+		resp.Keys = append(resp.Keys, &assayv1.Key{
+			Name:    k.Name,
+			Role:    string(k.Role),
+			Lines:   k.Lines,
+			Station: k.Station,
+			Camera:  k.Camera,
+			Created: proto.FromTime(k.Created),
+			Expires: proto.FromTime(k.Expires),
+			Revoked: k.Revoked,
+			By:      k.By,
+			At:      proto.FromTime(k.At),
+		})
+	}
+	return resp, nil
+}
+
+// RevokeKey implements assayv1.AccessServiceServer.
+func (s *AccessService) RevokeKey(
+	ctx context.Context,
+	r *assayv1.RevokeKeyRequest,
+) (*assayv1.RevokeKeyResponse, error) {
+	if err := s.Credentials.Revoke(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
+		return nil, s.Errors.Status(ctx, "RevokeKey", err)
+	}
+	return &assayv1.RevokeKeyResponse{}, nil
+}
+
+// advertisedAddresses returns a listener's addresses for clients, in order of preference. For a wildcard listener these
+// are listen.hosts, then the machine's IPv4 addresses, or its IPv6 addresses if it has none.
+func (s *AccessService) advertisedAddresses(address string) []string {
+	host, port, _ := net.SplitHostPort(address)
+	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsUnspecified() {
+		return []string{address}
+	}
+	hosts := slices.Clone(s.Endpoints.Hosts)
+	all, _ := net.InterfaceAddrs() // on error, fall back to the names or the address itself
+	var ips, ipv6 []string
+	for _, a := range all {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil && prefix.Addr().IsGlobalUnicast() {
+			if ip := prefix.Addr().Unmap(); ip.Is4() {
+				ips = append(ips, ip.String())
+			} else {
+				ipv6 = append(ipv6, ip.String())
+			}
+		}
+	}
+	if len(ips) == 0 {
+		ips = ipv6
+	}
+	hosts = append(hosts, ips...)
+	if len(hosts) == 0 {
+		return []string{address}
+	}
+	for i := range hosts {
+		hosts[i] = net.JoinHostPort(hosts[i], port)
+	}
+	return hosts
+}
+
+// CreateAccount implements assayv1.AccessServiceServer.
+func (s *AccessService) CreateAccount(
+	ctx context.Context,
+	r *assayv1.CreateAccountRequest,
+) (*assayv1.CreateAccountResponse, error) {
+	a := r.GetAccount()
+	who := access.Principal{
+		Name:  a.GetName(),
+		Role:  access.Role(a.GetRole()),
+		Lines: a.GetLines(),
+	}
+	if err := s.Credentials.AddAccount(ctx, access.Caller(ctx).Name, who, r.GetPassword()); err != nil {
+		return nil, s.Errors.Status(ctx, "CreateAccount", err)
+	}
+	return &assayv1.CreateAccountResponse{}, nil
+}
+
+// ListAccounts implements assayv1.AccessServiceServer.
+func (s *AccessService) ListAccounts(
+	context.Context,
+	*assayv1.ListAccountsRequest,
+) (*assayv1.ListAccountsResponse, error) {
+	resp := &assayv1.ListAccountsResponse{}
+	for _, a := range s.Credentials.Accounts() {
+		resp.Accounts = append(resp.Accounts, &assayv1.Account{
+			Name:    a.Name,
+			Role:    string(a.Role),
+			Lines:   a.Lines,
+			Created: proto.FromTime(a.Created),
+			By:      a.By,
+		})
+	}
+	return resp, nil
+}
+
+// RemoveAccount implements assayv1.AccessServiceServer.
+func (s *AccessService) RemoveAccount(
+	ctx context.Context,
+	r *assayv1.RemoveAccountRequest,
+) (*assayv1.RemoveAccountResponse, error) {
+	if err := s.Credentials.RemoveAccount(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
+		return nil, s.Errors.Status(ctx, "RemoveAccount", err)
+	}
+	return &assayv1.RemoveAccountResponse{}, nil
+}
+
+// Invite implements assayv1.AccessServiceServer.
+func (s *AccessService) Invite(ctx context.Context, _ *assayv1.InviteRequest) (*assayv1.InviteResponse, error) {
+	if _, err := s.Cluster.Admission(); err != nil {
+		return nil, s.Errors.Status(ctx, "Invite", err)
+	}
+	key, expires := s.Credentials.Invite()
+	return &assayv1.InviteResponse{
+		Key:       key,
+		Expires:   proto.FromTime(expires),
+		Addresses: s.advertisedAddresses(s.Endpoints.GRPC),
+		Ca:        s.trustedCAs(),
+	}, nil
+}
+
+// JoinCluster implements assayv1.AccessServiceServer.
+func (s *AccessService) JoinCluster(
+	ctx context.Context,
+	_ *assayv1.JoinClusterRequest,
+) (*assayv1.JoinClusterResponse, error) {
+	a, err := s.Cluster.Admission()
+	if who := access.Caller(ctx); err == nil && who.Role == access.Invited && !s.Credentials.Redeem(who.Name) {
+		err = fmt.Errorf("%w: the invitation was used: ask for another one", inspection.ErrUnauthenticated)
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "JoinCluster", err)
+	}
+	s.Log.InfoContext(ctx, "an invited node received the cluster's secrets", "peer", transport.PeerAddress(ctx))
+	return &assayv1.JoinClusterResponse{
+		Ca:             a.CA,
+		Keys:           a.Keys,
+		Cluster:        a.Cluster,
+		Join:           a.Join,
+		RecordUrl:      a.RecordURL,
+		RecordPassword: a.RecordPassword,
+	}, nil
+}
+
+// trustedCAs returns the CA certificates that verify this node, as PEM. It is empty for a node without TLS.
+func (s *AccessService) trustedCAs() string {
+	if s.Endpoints.TrustedCAs == nil {
+		return ""
+	}
+	return string(s.Endpoints.TrustedCAs())
+}

@@ -1,0 +1,137 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Alarms provides the alarms of all nodes.
+type Alarms interface {
+	// Active returns a copy of the active alarms, the oldest first. It must not wait.
+	Active() []inspection.Alarm
+	// AlarmHistory returns a page of events, the latest first.
+	AlarmHistory(ctx context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error)
+}
+
+// AlarmService lists active alarms and their history.
+type AlarmService struct {
+	assayv1.UnimplementedAlarmServiceServer
+	Alarms Alarms
+	Errors *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *AlarmService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterAlarmServiceServer(server, s)
+	s.routeAlarms(mux)
+}
+
+// ListAlarms implements assayv1.AlarmServiceServer.
+func (s *AlarmService) ListAlarms(
+	ctx context.Context,
+	r *assayv1.ListAlarmsRequest,
+) (*assayv1.ListAlarmsResponse, error) {
+	return &assayv1.ListAlarmsResponse{Alarms: activeAlarms(ctx, s.Alarms, r.GetLine(), r.GetStation())}, nil
+}
+
+// ListAlarmEvents implements assayv1.AlarmServiceServer.
+func (s *AlarmService) ListAlarmEvents(
+	ctx context.Context,
+	r *assayv1.ListAlarmEventsRequest,
+) (*assayv1.ListAlarmEventsResponse, error) {
+	resp, err := s.alarmEvents(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListAlarmEvents", err)
+	}
+	return resp, nil
+}
+
+// alarmQuery confines a request to the caller's lines.
+func alarmQuery(ctx context.Context, line, station string) inspection.AlarmQuery {
+	return inspection.AlarmQuery{
+		Line:    inspection.CleanName(line),
+		Station: inspection.CleanName(station),
+		Lines:   access.Caller(ctx).Lines,
+	}
+}
+
+func activeAlarms(ctx context.Context, alarms Alarms, line, station string) []*assayv1.Alarm {
+	q := alarmQuery(ctx, line, station)
+	return proto.FromAlarms(
+		slices.DeleteFunc(alarms.Active(), func(a inspection.Alarm) bool {
+			return !q.Matches(a.AlarmKey)
+		}),
+	)
+}
+
+func (s *AlarmService) alarmEvents(
+	ctx context.Context,
+	r *assayv1.ListAlarmEventsRequest,
+) (*assayv1.ListAlarmEventsResponse, error) {
+	q := alarmQuery(ctx, r.GetLine(), r.GetStation())
+	size, before, err := parsePage(r)
+	if err != nil {
+		return nil, err
+	}
+	q.Before = before
+	q.Limit = size
+	events, err := s.Alarms.AlarmHistory(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("list alarm events: %w", err)
+	}
+
+	resp := &assayv1.ListAlarmEventsResponse{Events: proto.FromAlarms(events)}
+	if len(events) == size {
+		resp.NextPageToken = pageToken(events[size-1].Event)
+	}
+	return resp, nil
+}
+
+// routeAlarms adds the REST endpoints of AlarmService.
+func (s *AlarmService) routeAlarms(mux transport.Router) {
+	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
+		var line, station string
+		if err := readQuery(
+			r.URL.RawQuery,
+			map[string]func(string) error{"line": textField(&line), "station": textField(&station)},
+		); err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(
+			s.Errors,
+			w,
+			r,
+			&assayv1.ListAlarmsResponse{Alarms: activeAlarms(r.Context(), s.Alarms, line, station)},
+		)
+	})
+	mux.HandleFunc("GET /v1/alarms/events", func(w http.ResponseWriter, r *http.Request) {
+		req := &assayv1.ListAlarmEventsRequest{}
+		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+			"line":       textField(&req.Line),
+			"station":    textField(&req.Station),
+			"page_size":  numberField(&req.PageSize),
+			"page_token": textField(&req.PageToken),
+		})
+		var resp *assayv1.ListAlarmEventsResponse
+		if err == nil {
+			resp, err = s.alarmEvents(r.Context(), req)
+		}
+		if err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(s.Errors, w, r, resp)
+	})
+}

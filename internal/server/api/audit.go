@@ -1,0 +1,41 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// maxNote limits the author and reason in the audit trail, in bytes.
+const maxNote = 1000
+
+// author returns the name for the audit trail: that of the credential, or the stated one for local callers and peers.
+func author(ctx context.Context, stated string) string {
+	switch who := access.Caller(ctx); who.Role {
+	case "", access.Local, access.Node:
+		return stated
+	default:
+		return who.Name
+	}
+}
+
+// validateAuthor validates the author and reason for the audit trail.
+func validateAuthor(by, reason string) error {
+	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
+		if len(f.text) > maxNote {
+			return fmt.Errorf(
+				"%w: %s has %d bytes: write at most %d",
+				inspection.ErrInvalid,
+				f.field,
+				len(f.text),
+				maxNote,
+			)
+		}
+	}
+	if by == "" {
+		return fmt.Errorf("%w: by is empty: name the requester for the audit trail", inspection.ErrInvalid)
+	}
+	return nil
+}

@@ -1,0 +1,174 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Issuer issues client certificates and rotates the CA. See package certs for details.
+type Issuer interface {
+	// Trust returns the CA certificates that verify this node, as PEM.
+	Trust() []byte
+	// Shown returns the node's server certificate, as PEM.
+	Shown() []byte
+	// Issue makes a certificate and its private key, as PEM. A life of 0 means 50 years. ErrInvalid.
+	Issue(who access.Principal, life time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error)
+	// Issued lists the issued certificates, oldest first.
+	Issued() []certs.Issued
+	// Revoke revokes the certificate with a serial number, or all of a name. ErrNotFound.
+	Revoke(which string) error
+	// ReplaceCA makes a new CA. The old one stays valid for overlap.
+	ReplaceCA(overlap time.Duration) error
+}
+
+// CertificateService manages client certificates and the CA.
+type CertificateService struct {
+	assayv1.UnimplementedCertificateServiceServer
+	Issuer Issuer // nil: the node has no TLS
+	Errors *apierror.Reporter
+	Log    *slog.Logger
+}
+
+// Register adds the service.
+func (s *CertificateService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
+	assayv1.RegisterCertificateServiceServer(server, s)
+}
+
+// certificates returns ErrRefused where the node has none.
+func (s *CertificateService) certificates() (Issuer, error) {
+	if s.Issuer == nil {
+		return nil, fmt.Errorf(
+			"%w: this node listens on loopback only and uses no certificates: "+
+				"set listen.grpc to an address that others reach",
+			inspection.ErrRefused,
+		)
+	}
+	return s.Issuer, nil
+}
+
+// ListCertificates implements assayv1.CertificateServiceServer.
+func (s *CertificateService) ListCertificates(
+	ctx context.Context,
+	_ *assayv1.ListCertificatesRequest,
+) (*assayv1.ListCertificatesResponse, error) {
+	c, err := s.certificates()
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListCertificates", err)
+	}
+	resp := &assayv1.ListCertificatesResponse{Ca: string(c.Trust()), Node: string(c.Shown())}
+	for _, i := range c.Issued() {
+		resp.Issued = append(resp.Issued, &assayv1.Certificate{
+			Name:    i.Name,
+			Role:    string(i.Role),
+			Lines:   i.Lines,
+			Station: i.Station,
+			Camera:  i.Camera,
+			Serial:  i.Serial,
+			Created: proto.FromTime(i.Created),
+			Expires: proto.FromTime(i.Expires),
+			Revoked: proto.FromTime(i.Revoked),
+		})
+	}
+	return resp, nil
+}
+
+// IssueCertificate implements assayv1.CertificateServiceServer.
+func (s *CertificateService) IssueCertificate(
+	ctx context.Context,
+	r *assayv1.IssueCertificateRequest,
+) (*assayv1.IssueCertificateResponse, error) {
+	resp, err := s.issue(ctx, r.GetCertificate(), r.GetHosts())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "IssueCertificate", err)
+	}
+	return resp, nil
+}
+
+func (s *CertificateService) issue(
+	ctx context.Context,
+	c *assayv1.Certificate,
+	hosts []string,
+) (*assayv1.IssueCertificateResponse, error) {
+	by, err := s.certificates()
+	if err != nil {
+		return nil, err
+	}
+	if err := proto.ValidTime("expires", c.GetExpires()); err != nil {
+		return nil, err
+	}
+	var life time.Duration
+	if expires := proto.ToTime(c.GetExpires()); !expires.IsZero() {
+		if life = time.Until(expires); life <= 0 {
+			return nil, fmt.Errorf(
+				"%w: the certificate would expire at %s, which is past",
+				inspection.ErrInvalid,
+				expires.UTC().Format(time.RFC3339),
+			)
+		}
+	}
+	who := access.Principal{
+		Name:    c.GetName(),
+		Role:    access.Role(c.GetRole()),
+		Lines:   c.GetLines(),
+		Station: c.GetStation(),
+		Camera:  c.GetCamera(),
+	}
+	certPEM, keyPEM, err := by.Issue(who, life, hosts...)
+	if err != nil {
+		return nil, err
+	}
+	s.Log.Info("a certificate was issued", "for", who.Name, "role", who.Role, "by", access.Caller(ctx).Name)
+	return &assayv1.IssueCertificateResponse{
+		Certificate: string(certPEM),
+		Key:         string(keyPEM),
+		Ca:          string(by.Trust()),
+	}, nil
+}
+
+// RevokeCertificate implements assayv1.CertificateServiceServer.
+func (s *CertificateService) RevokeCertificate(
+	ctx context.Context,
+	r *assayv1.RevokeCertificateRequest,
+) (*assayv1.RevokeCertificateResponse, error) {
+	c, err := s.certificates()
+	if err == nil {
+		err = c.Revoke(r.GetCertificate())
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "RevokeCertificate", err)
+	}
+	s.Log.Info("a certificate was revoked", "certificate", r.GetCertificate(), "by", access.Caller(ctx).Name)
+	return &assayv1.RevokeCertificateResponse{}, nil
+}
+
+// ReplaceCA implements assayv1.CertificateServiceServer.
+func (s *CertificateService) ReplaceCA(
+	ctx context.Context,
+	r *assayv1.ReplaceCARequest,
+) (*assayv1.ReplaceCAResponse, error) {
+	c, err := s.certificates()
+	switch {
+	case err != nil:
+	case r.GetOverlap() == nil: // an empty request must not lock everybody out
+		err = fmt.Errorf("%w: overlap is not set: set how long the old CA stays valid, or 0", inspection.ErrInvalid)
+	default:
+		err = c.ReplaceCA(r.GetOverlap().AsDuration())
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ReplaceCA", err)
+	}
+	s.Log.Info("the CA was replaced", "overlap", r.GetOverlap().AsDuration(), "by", access.Caller(ctx).Name)
+	return &assayv1.ReplaceCAResponse{}, nil
+}

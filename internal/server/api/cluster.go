@@ -1,0 +1,105 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Cluster reports cluster membership.
+type Cluster interface {
+	// Members returns this node, then the others that are alive, by name.
+	Members() []inspection.MemberStatus
+	// Warnings lists membership problems, each with its remedy.
+	Warnings() []string
+	// Compare returns each member's ready recipes, such as "board by pcb-pair@2", and the differences between members,
+	// each with its remedy.
+	Compare(ctx context.Context) (ready map[string][]string, differences []string)
+}
+
+// Leases knows which nodes the interlock waits for.
+type Leases interface {
+	// Warnings names them, each with the remedy.
+	Warnings(ctx context.Context) []string
+	// Forget stops waiting for a node, or a camera written as LINE/STATION/CAMERA.
+	Forget(ctx context.Context, name, by string) error
+}
+
+// ClusterService lists the members of the cluster, and forgets those that are gone.
+type ClusterService struct {
+	assayv1.UnimplementedClusterServiceServer
+	Cluster Cluster
+	Leases  Leases // nil: the interlock waits for no node
+	Errors  *apierror.Reporter
+	Log     *slog.Logger
+}
+
+// Register adds the service and its REST route.
+func (s *ClusterService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterClusterServiceServer(server, s)
+	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) {
+		writeMessage(s.Errors, w, r, s.members(r.Context()))
+	})
+}
+
+// ListMembers implements assayv1.ClusterServiceServer.
+func (s *ClusterService) ListMembers(
+	ctx context.Context,
+	_ *assayv1.ListMembersRequest,
+) (*assayv1.ListMembersResponse, error) {
+	return s.members(ctx), nil
+}
+
+func (s *ClusterService) members(ctx context.Context) *assayv1.ListMembersResponse {
+	ready, differences := s.Cluster.Compare(ctx)
+	resp := &assayv1.ListMembersResponse{Warnings: s.Cluster.Warnings(), Differences: differences}
+	if s.Leases != nil {
+		resp.Warnings = append(resp.Warnings, s.Leases.Warnings(ctx)...)
+	}
+	for _, m := range s.Cluster.Members() {
+		out := &assayv1.Member{
+			Name:     m.Name,
+			Grpc:     m.GRPC,
+			Http:     m.HTTP,
+			Version:  m.Version,
+			Draining: m.Draining,
+			Ready:    ready[m.Name],
+		}
+		if !m.Heard.IsZero() {
+			out.LoadAge = durationpb.New(time.Since(m.Heard))
+			out.Load = &assayv1.Load{
+				Waiting:  uint32(m.Load.Waiting),
+				InFlight: uint32(m.Load.InFlight),
+				Threads:  uint32(m.Load.Threads),
+				Wait:     durationpb.New(m.Load.Wait),
+			}
+		}
+		resp.Members = append(resp.Members, out)
+	}
+	return resp
+}
+
+// Forget implements assayv1.ClusterServiceServer.
+func (s *ClusterService) Forget(ctx context.Context, r *assayv1.ForgetRequest) (*assayv1.ForgetResponse, error) {
+	by := access.Caller(ctx).Name
+	err := fmt.Errorf("%w: this node waits for no other", inspection.ErrRefused)
+	if s.Leases != nil {
+		err = s.Leases.Forget(ctx, r.GetName(), by)
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "Forget", err)
+	}
+	s.Log.WarnContext(ctx, "the interlock no longer waits for a node or camera", "name", r.GetName(), "by", by)
+	return &assayv1.ForgetResponse{}, nil
+}

@@ -1,0 +1,68 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Deliveries reports on consumers and replays them.
+type Deliveries interface {
+	Deliveries(ctx context.Context) ([]inspection.DeliveryStatus, error)
+	// Replay resends the parts with a frame at or after from. ErrNotFound for an unknown consumer.
+	Replay(ctx context.Context, name string, from time.Time) error
+}
+
+// ListDeliveries implements assayv1.PartServiceServer.
+func (s *PartService) ListDeliveries(
+	ctx context.Context,
+	_ *assayv1.ListDeliveriesRequest,
+) (*assayv1.ListDeliveriesResponse, error) {
+	all, err := s.Deliveries.Deliveries(ctx)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListDeliveries", fmt.Errorf("list deliveries: %w", err))
+	}
+	resp := &assayv1.ListDeliveriesResponse{}
+	for _, d := range all {
+		m := &assayv1.Delivery{
+			Name:         d.Name,
+			Url:          d.URL,
+			Backlog:      int32(min(d.Behind, 1<<30)),
+			FailingSince: proto.FromTime(d.FailingSince),
+			LastError:    d.LastError,
+			Refused:      int32(min(d.Refused, 1<<30)),
+		}
+		for _, r := range d.Latest {
+			m.LatestRefused = append(
+				m.LatestRefused,
+				&assayv1.RefusedPart{
+					Id:       string(r.Part),
+					Revision: r.Revision,
+					Error:    r.Error,
+					At:       proto.FromTime(r.At),
+				},
+			)
+		}
+		resp.Deliveries = append(resp.Deliveries, m)
+	}
+	return resp, nil
+}
+
+// Replay implements assayv1.PartServiceServer.
+func (s *PartService) Replay(ctx context.Context, r *assayv1.ReplayRequest) (*assayv1.ReplayResponse, error) {
+	err := proto.ValidTime("from", r.GetFrom())
+	if err == nil && r.GetFrom() == nil {
+		err = fmt.Errorf("%w: from is missing: give the start time of the replay", inspection.ErrInvalid)
+	}
+	if err == nil {
+		err = s.Deliveries.Replay(ctx, r.GetName(), proto.ToTime(r.GetFrom()))
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "Replay", err)
+	}
+	return &assayv1.ReplayResponse{}, nil
+}

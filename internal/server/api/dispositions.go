@@ -1,0 +1,90 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// RecordDispositions implements assayv1.ResultServiceServer.
+func (s *ResultService) RecordDispositions(
+	ctx context.Context,
+	r *assayv1.RecordDispositionsRequest,
+) (*assayv1.RecordDispositionsResponse, error) {
+	resp, err := s.dispose(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "RecordDispositions", err)
+	}
+	return resp, nil
+}
+
+// dispose serves gRPC and HTTP.
+func (s *ResultService) dispose(
+	ctx context.Context,
+	r *assayv1.RecordDispositionsRequest,
+) (*assayv1.RecordDispositionsResponse, error) {
+	id := inspection.ResultID(r.GetId())
+	if err := validID(id); err != nil {
+		return nil, err
+	}
+	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())
+	if err != nil {
+		return nil, err
+	}
+	res, err := s.Results.Dispose(ctx, id, dispositions...)
+	if err != nil {
+		return nil, fmt.Errorf("dispositions on result %s: %w", id, err)
+	}
+	return &assayv1.RecordDispositionsResponse{Result: fromResult(s.Node, res)}, nil
+}
+
+// parseDispositions converts a request's dispositions and checks their author.
+func parseDispositions(
+	ctx context.Context,
+	operator string,
+	dispositions []*assayv1.NewDisposition,
+) ([]inspection.Disposition, error) {
+	if n := len(dispositions); n == 0 || n > inspection.MaxDispositions {
+		return nil, fmt.Errorf(
+			"%w: dispositions holds %d: give 1 to %d",
+			inspection.ErrInvalid,
+			n,
+			inspection.MaxDispositions,
+		)
+	}
+	by, err := operatorOf(ctx, operator)
+	if err != nil {
+		return nil, err
+	}
+	return proto.ToDispositions(by, dispositions), nil
+}
+
+// operatorOf returns the caller's name, or the stated one where the caller has none.
+func operatorOf(ctx context.Context, operator string) (string, error) {
+	stated := inspection.CleanName(operator) // a badge is scanned like a serial
+	by := inspection.CleanName(author(ctx, stated))
+	if stated != "" && stated != by {
+		// A browser may hold one person's unsent dispositions when the next one logs in.
+		return "", fmt.Errorf(
+			"%w: operator is %q, but the credential is that of %q: "+
+				"let the author send it, or leave operator out to decide as %[3]q",
+			inspection.ErrForbidden,
+			stated,
+			by,
+		)
+	}
+	return by, nil
+}
+
+// handleDispose reads {operator, dispositions: [{id, kind, ...}]}, the fields of RecordDispositionsRequest without the
+// result's id.
+func (s *ResultService) handleDispose(
+	r *http.Request,
+	body *assayv1.RecordDispositionsRequest,
+) (*assayv1.RecordDispositionsResponse, error) {
+	return s.dispose(r.Context(), body)
+}

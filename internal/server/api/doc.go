@@ -1,0 +1,7 @@
+// Package api implements the services of assay.v1 that the MES, the command line and the review station call, each
+// with its REST routes. A service is a struct of its dependencies, which are required unless their comment says what
+// nil means. Its Register method adds it to a server.
+//
+// The services validate requests and confine them to the caller's lines. They do not authenticate or limit calls:
+// package server has done that before.
+package api

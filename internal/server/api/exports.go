@@ -1,0 +1,188 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	exportChunk = 256 << 10
+	// exportStall is how long a client may take for one chunk. Few exports run at once, so a stalled one must end.
+	exportStall = 2 * time.Minute
+)
+
+// Exporter writes records as a file. export.Exporter implements it, and documents the errors.
+type Exporter interface {
+	Export(ctx context.Context, req inspection.ExportRequest, w io.Writer) (inspection.ExportSummary, error)
+}
+
+// ExportService streams records as a file.
+type ExportService struct {
+	assayv1.UnimplementedExportServiceServer
+	Exporter Exporter
+	Drain    *transport.Drain
+	Errors   *apierror.Reporter
+}
+
+// Register adds the service and its REST route.
+func (s *ExportService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterExportServiceServer(server, s)
+	mux.HandleFunc("GET /v1/export/{table}", s.handleExport)
+}
+
+// chunkWriter splits what is written into chunks of at most exportChunk.
+type chunkWriter func(chunk []byte) error
+
+func (send chunkWriter) Write(p []byte) (n int, _ error) {
+	for chunk := range slices.Chunk(p, exportChunk) {
+		if err := send(chunk); err != nil {
+			return n, err
+		}
+		n += len(chunk)
+	}
+	return n, nil
+}
+
+// export serves gRPC and HTTP.
+func (s *ExportService) export(
+	ctx context.Context,
+	r *assayv1.ExportRequest,
+	w chunkWriter,
+) (none inspection.ExportSummary, _ error) {
+	q, err := proto.ToFilter(r.GetFilter())
+	q.CleanNames()
+	if err := cmp.Or(err, validQuery(q)); err != nil {
+		return none, err
+	}
+	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+		return none, err
+	}
+	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.ExportSummary, error) {
+		return s.Exporter.Export(
+			ctx,
+			inspection.ExportRequest{
+				Table:  r.GetTable(),
+				Format: r.GetFormat(),
+				Query:  q,
+			},
+			w,
+		)
+	})
+}
+
+// Export implements assayv1.ExportServiceServer.
+func (s *ExportService) Export(
+	r *assayv1.ExportRequest,
+	stream grpc.ServerStreamingServer[assayv1.ExportResponse],
+) error {
+	ctx := stream.Context()
+	sum, err := s.export(ctx, r, func(chunk []byte) error {
+		// Send has no deadline. It returns when this handler has.
+		m := &assayv1.ExportResponse{Message: &assayv1.ExportResponse_Chunk{Chunk: slices.Clone(chunk)}}
+		sent := make(chan error, 1)
+		s.Drain.Go(func() {
+			sent <- inspection.Guard(func() error { return stream.Send(m) })
+		})
+		select {
+		case err := <-sent:
+			return cmp.Or(ctx.Err(), err)
+		case <-s.Drain.Started():
+			return inspection.ErrClosed
+		case <-time.After(exportStall):
+			return fmt.Errorf(
+				"%w: the client read nothing for %v: export to a file",
+				inspection.ErrDeadline,
+				exportStall,
+			)
+		}
+	})
+	if err != nil {
+		return s.Errors.Status(ctx, "Export", err)
+	}
+	summary := &assayv1.ExportSummary{Rows: sum.Rows, LeftOut: sum.LeftOut}
+	return stream.Send(&assayv1.ExportResponse{Message: &assayv1.ExportResponse_Summary{Summary: summary}})
+}
+
+// handleExport streams a download. HEAD runs it up to the first chunk, so that a page can show why it would fail.
+func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
+	req, err := parseExport(r)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	c := http.NewResponseController(w)
+	begun := false
+	_ = c.SetReadDeadline(time.Time{})
+	_ = c.SetWriteDeadline(time.Time{})
+	send := func(chunk []byte) error {
+		if !begun {
+			downloadHeader(w.Header(), req)
+			begun = true
+		}
+		_ = c.SetWriteDeadline(time.Now().Add(exportStall))
+		defer func() {
+			_ = c.SetWriteDeadline(time.Time{})
+		}() // in HTTP/2 it would also run between writes
+		if _, err := w.Write(chunk); err != nil || r.Method == http.MethodHead || c.Flush() != nil {
+			return context.Canceled
+		}
+		return nil
+	}
+	switch _, err = s.export(r.Context(), req, send); {
+	case !begun && err != nil:
+		s.Errors.WriteHTTP(w, r, err)
+	case !begun: // NDJSON without a row
+		downloadHeader(w.Header(), req)
+	case err != nil && r.Method != http.MethodHead:
+		s.Errors.Log(r.Context(), "GET "+r.URL.Path, err)
+		panic(http.ErrAbortHandler) // the body gets no end, so that the client reports a failure
+	}
+}
+
+func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
+	if !r.ProtoAtLeast(1, 1) {
+		return nil, fmt.Errorf(
+			"%w: in HTTP/1.0 an export that broke off would look complete: use HTTP/1.1 (nginx: proxy_http_version 1.1)",
+			inspection.ErrInvalid,
+		)
+	}
+	req := &assayv1.ExportRequest{
+		Table:  r.PathValue("table"),
+		Format: "csv",
+		Filter: &assayv1.ResultFilter{},
+	}
+	fields := queryFields(&assayv1.ListResultsRequest{Filter: req.Filter})
+	for _, paging := range []string{"page_token", "page_size", "ascending"} {
+		delete(fields, paging)
+	}
+	fields["format"] = textField(&req.Format)
+	return req, readQuery(r.URL.RawQuery, fields)
+}
+
+func downloadHeader(h http.Header, req *assayv1.ExportRequest) {
+	name := fmt.Sprintf("assay-%s-%s.%s", req.GetTable(), time.Now().UTC().Format("20060102T150405Z"), req.GetFormat())
+	contentType, ok := map[string]string{
+		"csv":     "text/csv; charset=utf-8",
+		"ndjson":  "application/x-ndjson",
+		"parquet": "application/vnd.apache.parquet",
+	}[req.GetFormat()]
+	if !ok {
+		name = name + ".zip"
+		contentType = "application/zip"
+	}
+	h.Set("Content-Type", contentType)
+	h.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", name))
+}

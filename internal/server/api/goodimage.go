@@ -1,0 +1,66 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// TypicalImage returns the most typical good image of a taught model, or ErrNotFound.
+type TypicalImage func(inspection.ModelRef) (inspection.Template, error)
+
+// handleGoodImage names an image to show beside a result whose recipe has no template.
+func (s *QueueService) handleGoodImage(r *http.Request) (*assayv1.GoodImageResponse, error) {
+	res, err := s.resultOfPath(r)
+	if err != nil {
+		return nil, err
+	}
+	good, err := s.Queue.LastGood(r.Context(), res)
+	if !errors.Is(err, inspection.ErrNotFound) {
+		return &assayv1.GoodImageResponse{Result: fromResult(s.Node, good)}, err
+	}
+	if _, err := s.typicalImage(res); !errors.Is(err, inspection.ErrNotFound) {
+		return &assayv1.GoodImageResponse{Typical: true}, err
+	}
+	return &assayv1.GoodImageResponse{}, nil
+}
+
+func (s *QueueService) resultOfPath(r *http.Request) (inspection.Result, error) {
+	id := inspection.ResultID(r.PathValue("id"))
+	if err := validID(id); err != nil {
+		return inspection.Result{}, err
+	}
+	return s.Results.Get(r.Context(), id)
+}
+
+// typicalImage returns the most typical training image of the model that judged a result, or ErrNotFound.
+func (s *QueueService) typicalImage(res inspection.Result) (inspection.Template, error) {
+	for _, j := range res.Judgements {
+		if j.Model.Name != "" && j.Role != inspection.RoleShadow && s.TypicalImage != nil {
+			return s.TypicalImage(j.Model)
+		}
+	}
+	return inspection.Template{}, fmt.Errorf("%w: no taught model judged result %s", inspection.ErrNotFound, res.ID)
+}
+
+func (s *QueueService) typicalSource(r *http.Request) (imageSource, error) {
+	res, err := s.resultOfPath(r)
+	if err != nil {
+		return imageSource{}, err
+	}
+	t, err := s.typicalImage(res)
+	return templateSource(t), err
+}
+
+func templateSource(t inspection.Template) imageSource {
+	return imageSource{
+		key: t.Digest,
+		open: func(context.Context) (inspection.Image, error) {
+			return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, nil
+		},
+	}
+}

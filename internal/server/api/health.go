@@ -1,0 +1,151 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	healthgrpc "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+)
+
+// healthRecipe is the prefix of a recipe's health service name.
+const healthRecipe = "recipe/"
+
+// RecipeLister lists recipes. Returned values are read-only.
+type RecipeLister interface {
+	// Recipes returns every recipe at its current revision, by name.
+	Recipes() []inspection.RecipeStatus
+}
+
+// HealthService answers the HTTP probes and grpc.health.v1. There the service "" is the node, and "recipe/<name>" is
+// SERVING only while that recipe's model is warm.
+type HealthService struct {
+	healthgrpc.UnimplementedHealthServer
+	Readiness    *Readiness
+	Catalog      RecipeLister
+	PollInterval time.Duration // of a health watch
+	Drain        *transport.Drain
+	Errors       *apierror.Reporter
+}
+
+// Register adds the service and the probes.
+func (s *HealthService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	healthgrpc.RegisterHealthServer(server, s)
+	mux.HandleFunc("GET /healthz", s.handleHealthz)
+	mux.HandleFunc("GET /readyz", s.handleReadyz)
+}
+
+// Check implements healthgrpc.HealthServer.
+func (s *HealthService) Check(
+	ctx context.Context,
+	r *healthgrpc.HealthCheckRequest,
+) (*healthgrpc.HealthCheckResponse, error) {
+	if err := authorizeHealth(ctx, r.GetService()); err != nil {
+		return nil, s.Errors.Status(ctx, "Check", err)
+	}
+	st := s.health(ctx, r.GetService())
+	if st == healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN {
+		return nil, status.Errorf(
+			codes.NotFound,
+			`unknown service: ask for "" or for %q and a recipe's name`,
+			healthRecipe,
+		)
+	}
+	return &healthgrpc.HealthCheckResponse{Status: st}, nil
+}
+
+// List implements healthgrpc.HealthServer.
+func (s *HealthService) List(
+	ctx context.Context,
+	_ *healthgrpc.HealthListRequest,
+) (*healthgrpc.HealthListResponse, error) {
+	all := map[string]*healthgrpc.HealthCheckResponse{"": {Status: s.health(ctx, "")}}
+	for _, r := range s.Catalog.Recipes() {
+		name := healthRecipe + r.Recipe.Name
+		all[name] = &healthgrpc.HealthCheckResponse{Status: s.health(ctx, name)}
+	}
+	return &healthgrpc.HealthListResponse{Statuses: all}, nil
+}
+
+// Watch sends the state now and each time that it changes.
+func (s *HealthService) Watch(
+	r *healthgrpc.HealthCheckRequest,
+	stream grpc.ServerStreamingServer[healthgrpc.HealthCheckResponse],
+) error {
+	if err := authorizeHealth(stream.Context(), r.GetService()); err != nil {
+		return s.Errors.Status(stream.Context(), "Watch", err)
+	}
+	tick := time.NewTicker(s.PollInterval)
+	defer tick.Stop()
+	last := healthgrpc.HealthCheckResponse_ServingStatus(-1)
+	for {
+		drained := s.Drain.Draining()
+		if now := s.health(stream.Context(), r.GetService()); now != last {
+			if err := stream.Send(&healthgrpc.HealthCheckResponse{Status: now}); err != nil {
+				return err
+			}
+			last = now
+		}
+		if drained {
+			return transport.ErrDraining
+		}
+		select {
+		case <-tick.C:
+		case <-s.Drain.Started():
+		case <-stream.Context().Done():
+			return status.FromContextError(stream.Context().Err()).Err()
+		}
+	}
+}
+
+// authorizeHealth lets anybody query the node's health. Recipe health requires the Observe right.
+func authorizeHealth(ctx context.Context, service string) error {
+	if service == "" {
+		return nil
+	}
+	return access.Caller(ctx).Check(access.Observe)
+}
+
+func (s *HealthService) health(ctx context.Context, service string) healthgrpc.HealthCheckResponse_ServingStatus {
+	serving := map[bool]healthgrpc.HealthCheckResponse_ServingStatus{
+		true:  healthgrpc.HealthCheckResponse_SERVING,
+		false: healthgrpc.HealthCheckResponse_NOT_SERVING,
+	}
+	if service == "" {
+		return serving[s.Readiness.ready(ctx)]
+	}
+	if name, ok := strings.CutPrefix(service, healthRecipe); ok {
+		for _, r := range s.Catalog.Recipes() {
+			if r.Recipe.Name == name {
+				return serving[r.Ready && !s.Drain.Draining()]
+			}
+		}
+	}
+	return healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN
+}
+
+// handleHealthz is the liveness probe.
+func (s *HealthService) handleHealthz(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = w.Write([]byte("ok\n"))
+}
+
+// handleReadyz is the readiness probe: 200 while frames are judged and recorded, else 503. Callers with the Observe
+// right also get reasons and warnings.
+func (s *HealthService) handleReadyz(w http.ResponseWriter, r *http.Request) {
+	st := s.Readiness.readyz(r.Context())
+	httpStatus := http.StatusOK
+	if !st.Ready {
+		httpStatus = http.StatusServiceUnavailable
+	}
+	transport.WriteJSON(w, httpStatus, st)
+}

@@ -1,0 +1,163 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+)
+
+// Images opens the images of results.
+type Images interface {
+	// Open returns the bytes as received. ErrNotFound when there are none: for a known result, the info's State then
+	// shows whether the image is pending or gone.
+	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
+}
+
+// handleImage sends an image's bytes as the camera sent them.
+func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
+	id := inspection.ResultID(r.PathValue("id"))
+	content, info, err := s.openImage(r.Context(), id)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	defer func() { _ = content.Close() }()
+	w.Header().Set("Vary", "Sec-Fetch-Dest")
+	if err := s.checkForBrowser(r, content, info); err != nil {
+		s.Errors.WriteHTTP(w, r, fmt.Errorf("image of result %s: %w", id, err))
+		return
+	}
+	imageHeader(w.Header(), string(id), info)
+	http.ServeContent(w, r, "", time.Time{}, content)
+}
+
+// checkForBrowser checks signature and size of an image that a browser is about to decode: it picks its decoder by the
+// bytes, whatever Content-Type says. Other clients get the bytes unchecked, as evidence.
+func (s *ResultService) checkForBrowser(r *http.Request, content io.Reader, info inspection.ImageInfo) error {
+	dest := r.Header.Get("Sec-Fetch-Dest")
+	download := dest != "image" && info.Format != inspection.FormatJPEG && info.Format != inspection.FormatPNG
+	if dest == "" || download {
+		return nil
+	}
+	data, err := io.ReadAll(content) // http.ServeContent seeks back
+	if err != nil {
+		return err
+	}
+	return imaging.CheckEncoded(data, imaging.Limits{MaxPixels: int(s.MaxPixels)})
+}
+
+func (s *ResultService) openImage(
+	ctx context.Context,
+	id inspection.ResultID,
+) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	if err := validID(id); err != nil {
+		return nil, inspection.ImageInfo{}, err
+	}
+	content, info, err := s.Images.Open(ctx, id)
+	if errors.Is(err, inspection.ErrNotFound) && info.State == inspection.ImageShed {
+		err = apierror.ErrImageDiscarded
+	}
+	if err != nil {
+		return nil, info, fmt.Errorf("image of result %s: %w", id, err)
+	}
+	return content, info, nil
+}
+
+func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
+	contentType := "application/octet-stream"
+	extension := "raw"
+	switch info.Format {
+	case inspection.FormatJPEG:
+		contentType = "image/jpeg"
+		extension = "jpg"
+	case inspection.FormatPNG:
+		contentType = "image/png"
+		extension = "png"
+	case inspection.FormatUnknown: // an image that could not be read, kept all the same
+	case inspection.FormatRaw:
+		h.Set("X-Image-Width", strconv.Itoa(info.Width))
+		h.Set("X-Image-Height", strconv.Itoa(info.Height))
+		h.Set("X-Image-Stride", strconv.Itoa(info.Stride))
+		h.Set("X-Image-Pixel-Format", fmt.Sprintf("0x%08X", uint32(info.PixelFormat))) // PFNC
+	}
+	h.Set("Content-Type", contentType)
+	h.Set("Content-Disposition", fmt.Sprintf("inline; filename=%q", name+"."+extension))
+	if info.SHA256 != "" {
+		h.Set("ETag", `"`+strings.ToLower(info.SHA256)+`"`)
+	}
+	h.Set("Cache-Control", "private, max-age=31536000, immutable") // a name always means the same bytes
+}
+
+// handleHeatmap sends a result's first heatmap as PNG, with its area and score range in headers.
+func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
+	id := inspection.ResultID(r.PathValue("id"))
+	if err := validID(id); err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	res, err := s.Results.Get(r.Context(), id)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, fmt.Errorf("heatmap of result %s: %w", id, err))
+		return
+	}
+	i := slices.IndexFunc(res.Judgements, func(j inspection.Judgement) bool {
+		return j.Heatmap != nil
+	})
+	if i < 0 {
+		s.Errors.WriteHTTP(
+			w,
+			r,
+			fmt.Errorf("heatmap of result %s: %w: its model gave none", id, inspection.ErrNotFound),
+		)
+		return
+	}
+	m := res.Judgements[i].Heatmap
+	h := w.Header()
+	h.Set("X-Heatmap-Area", fmt.Sprintf("%g %g %g %g", m.Area.X1, m.Area.Y1, m.Area.X2, m.Area.Y2))
+	h.Set("X-Heatmap-Low", strconv.FormatFloat(m.Low, 'g', -1, 64))
+	h.Set("X-Heatmap-High", strconv.FormatFloat(m.High, 'g', -1, 64))
+	h.Set("Content-Type", "image/png")
+	h.Set("Content-Disposition", fmt.Sprintf("inline; filename=%q", string(id)+".heatmap.png"))
+	h.Set("Cache-Control", "private, max-age=31536000, immutable") // judgements are append-only
+	_, _ = w.Write(m.PNG)
+}
+
+func (s *ResultService) resultSource(r *http.Request) (imageSource, error) {
+	id := inspection.ResultID(r.PathValue("id"))
+	err := validID(id)
+	if err == nil { // another caller may have put the image in the cache
+		err = checkVisible(r.Context(), s.Results, id)
+	}
+	return imageSource{
+		key: string(id),
+		open: func(ctx context.Context) (inspection.Image, error) {
+			content, info, err := s.openImage(ctx, id)
+			if err != nil {
+				return inspection.Image{}, err
+			}
+			defer func() { _ = content.Close() }()
+			data, err := io.ReadAll(content)
+			if err != nil {
+				return inspection.Image{}, fmt.Errorf("read image of result %s: %w", id, err)
+			}
+			return inspection.Image{
+				Format:      info.Format,
+				PixelFormat: info.PixelFormat,
+				Width:       info.Width,
+				Height:      info.Height,
+				Stride:      info.Stride,
+				Data:        inspection.NewBuffer(nil, data),
+			}, nil
+		},
+	}, err
+}

@@ -1,0 +1,212 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// maxOrders limits how many earlier job orders are returned.
+const maxOrders = 100
+
+// JobOrders tracks each station's job order.
+type JobOrders interface {
+	// Order returns a station's current job order, or the zero value.
+	Order(line, station string) inspection.JobOrder
+	// SetOrder records a job order and applies it.
+	SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error)
+	// OrdersOf returns the job orders of a station, the latest first, at most limit.
+	OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error)
+}
+
+// RecipeResolver finds a recipe by its name.
+type RecipeResolver interface {
+	// Resolve returns a recipe's current revision and its model, from memory. The recipe is nil if there is none, and
+	// comes with an error if its model is not ready.
+	Resolve(recipe string) (*inspection.Recipe, inspection.ModelRef, error)
+}
+
+// StationCameras lists the connected cameras of a station.
+type StationCameras interface {
+	OfStation(line, station string) inspection.StationCameras
+}
+
+// JobService reads and sets the job orders of stations.
+type JobService struct {
+	assayv1.UnimplementedJobServiceServer
+	JobOrders JobOrders
+	Catalog   RecipeResolver
+	Cameras   StationCameras
+	Errors    *apierror.Reporter
+	Log       *slog.Logger
+}
+
+// Register adds the service and its REST routes.
+func (s *JobService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterJobServiceServer(server, s)
+	s.routeJobs(mux)
+}
+
+// GetJob implements assayv1.JobServiceServer.
+func (s *JobService) GetJob(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
+	resp, err := s.job(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetJob", err)
+	}
+	return resp, nil
+}
+
+// SetJob implements assayv1.JobServiceServer.
+func (s *JobService) SetJob(ctx context.Context, r *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
+	resp, err := s.setJob(ctx, r, transport.PeerAddress(ctx))
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "SetJob", err)
+	}
+	return resp, nil
+}
+
+func (s *JobService) job(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
+	at := inspection.JobOrder{Line: r.GetLine(), Station: r.GetStation()}
+	at.CleanNames()
+	if err := at.Validate(); err != nil {
+		return nil, err
+	}
+	if _, err := allowedLines(ctx, []string{at.Line}); err != nil {
+		return nil, err
+	}
+	all, err := s.JobOrders.OrdersOf(ctx, at.Line, at.Station, maxOrders+1)
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.GetJobResponse{}
+	if len(all) > 0 {
+		resp.Job = proto.FromJobOrder(all[0])
+		resp.Earlier = proto.FromJobOrders(all[1:])
+	}
+	return resp, nil
+}
+
+func (s *JobService) setJob(
+	ctx context.Context,
+	r *assayv1.SetJobRequest,
+	from string,
+) (*assayv1.SetJobResponse, error) {
+	o := inspection.JobOrder{
+		Line:      r.GetLine(),
+		Station:   r.GetStation(),
+		Lot:       r.GetLot(),
+		WorkOrder: r.GetWorkOrder(),
+		Product:   r.GetProduct(),
+		Recipe:    r.GetRecipe(),
+		Expected:  int(r.GetExpected()),
+		By:        author(ctx, r.GetBy()),
+		Peer:      from,
+	}
+	o.CleanNames()
+	err := o.Validate()
+	if err == nil {
+		err = validateAuthor(o.By, "")
+	}
+	if err == nil {
+		_, err = allowedLines(ctx, []string{o.Line})
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.Recipe != "" {
+		if recipe, _, err := s.Catalog.Resolve(o.Recipe); recipe == nil {
+			return nil, fmt.Errorf("job order of %s/%s: recipe %q: %w", o.Line, o.Station, o.Recipe, err)
+		}
+	}
+	if err := s.checkCameras(o); err != nil {
+		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
+	}
+	o, err = s.JobOrders.SetOrder(ctx, o)
+	if err != nil {
+		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
+	}
+	s.Log.InfoContext(
+		ctx,
+		"a station has a new job order",
+		"line",
+		o.Line,
+		"station",
+		o.Station,
+		"lot",
+		o.Lot,
+		"work_order",
+		o.WorkOrder,
+		"product",
+		o.Product,
+		"recipe",
+		o.Recipe,
+		"by",
+		o.By,
+		"peer",
+		o.Peer,
+	)
+	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
+}
+
+// checkCameras refuses an order under which all frames of a connected camera would be UNDETERMINED.
+func (s *JobService) checkCameras(o inspection.JobOrder) error {
+	for _, c := range s.Cameras.OfStation(o.Line, o.Station).All() {
+		if o.Contradicts(c.Recipe) {
+			return fmt.Errorf("%w: camera %s names recipe %q, and would not change to %q: "+
+				"remove the recipe from the camera's settings, so that it follows the job order",
+				inspection.ErrRefused, c.Key.Camera, c.Recipe, o.Recipe)
+		}
+	}
+	return nil
+}
+
+// routeJobs adds the REST endpoints of JobService. Line and station are parameters, because a name may hold any
+// character.
+func (s *JobService) routeJobs(mux transport.Router) {
+	mux.HandleFunc("GET /v1/job", func(w http.ResponseWriter, r *http.Request) {
+		req := &assayv1.GetJobRequest{}
+		err := readQuery(
+			r.URL.RawQuery,
+			map[string]func(string) error{"line": textField(&req.Line), "station": textField(&req.Station)},
+		)
+		var resp *assayv1.GetJobResponse
+		if err == nil {
+			resp, err = s.job(r.Context(), req)
+		}
+		if err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(s.Errors, w, r, resp)
+	})
+	mux.Handle(
+		"PUT /v1/job",
+		withBody(s.Errors,
+			"lot, work_order, product, recipe, expected and by",
+			func(r *http.Request, body *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
+				if body.GetLine() != "" || body.GetStation() != "" {
+					return nil, fmt.Errorf(
+						"%w: line and station are query parameters: leave them out of the body",
+						inspection.ErrInvalid,
+					)
+				}
+				if err := readQuery(
+					r.URL.RawQuery,
+					map[string]func(string) error{"line": textField(&body.Line), "station": textField(&body.Station)},
+				); err != nil {
+					return nil, err
+				}
+				return s.setJob(r.Context(), body, r.RemoteAddr)
+			},
+		),
+	)
+}

@@ -1,0 +1,184 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// ModelCatalog provides the node's models. Returned values are read-only.
+type ModelCatalog interface {
+	// Models returns every version of every model, by name and version.
+	Models() []inspection.ModelStatus
+	// Model returns one version and its manifest's text; an empty version is the active one. ErrNotFound or
+	// ErrUnknownModel.
+	Model(name, version string) (inspection.ModelStatus, string, error)
+	// ProfileModel returns a version's performance profile; an empty version is the active one. It measures now if
+	// there is no profile or again is set. ErrNotFound, ErrUnknownModel, or ErrOverloaded if the node is busy.
+	ProfileModel(ctx context.Context, name, version string, again bool) (inspection.ModelProfile, error)
+}
+
+// Versions uploads, activates and removes model versions. by.Model and by.To name the target; By, Peer and Reason go
+// into the audit trail. For errors see proto/assay/v1/models.proto.
+type Versions interface {
+	// BeginUpload starts the upload of a version.
+	BeginUpload(name, version string) (inspection.ModelUpload, error)
+	// Activate makes by.To the active version; changed is false if it had already been activated. ctx ends the attempt.
+	Activate(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
+	// Rollback activates the version that was active before.
+	Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error)
+	// RemoveModel removes an unused version.
+	RemoveModel(ctx context.Context, name, version string) error
+	// Activations returns the history of a model, or of all models for "", newest first.
+	Activations(name string) []inspection.Activation
+}
+
+// ModelService lists, profiles, uploads and activates models.
+type ModelService struct {
+	assayv1.UnimplementedModelServiceServer
+	Catalog  ModelCatalog
+	Versions Versions
+	Errors   *apierror.Reporter
+	Log      *slog.Logger
+}
+
+// Register adds the service and its REST routes.
+func (s *ModelService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterModelServiceServer(server, s)
+	s.routeVersions(mux)
+}
+
+// ListModels implements assayv1.ModelServiceServer.
+func (s *ModelService) ListModels(context.Context, *assayv1.ListModelsRequest) (*assayv1.ListModelsResponse, error) {
+	resp := &assayv1.ListModelsResponse{}
+	for _, m := range s.Catalog.Models() {
+		resp.Models = append(resp.Models, fromModel(m))
+	}
+	return resp, nil
+}
+
+// GetModel implements assayv1.ModelServiceServer.
+func (s *ModelService) GetModel(ctx context.Context, r *assayv1.GetModelRequest) (*assayv1.GetModelResponse, error) {
+	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
+		return nil, s.Errors.Status(ctx, "GetModel", err)
+	}
+	m, manifest, err := s.Catalog.Model(r.GetName(), r.GetVersion())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetModel", fmt.Errorf("model %q: %w", r.GetName(), err))
+	}
+	return &assayv1.GetModelResponse{Model: fromModel(m), Manifest: manifest}, nil
+}
+
+// ProfileModel implements assayv1.ModelServiceServer.
+func (s *ModelService) ProfileModel(
+	ctx context.Context,
+	r *assayv1.ProfileModelRequest,
+) (*assayv1.ProfileModelResponse, error) {
+	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
+		return nil, s.Errors.Status(ctx, "ProfileModel", err)
+	}
+	p, err := s.Catalog.ProfileModel(ctx, r.GetName(), r.GetVersion(), r.GetMeasure())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ProfileModel", fmt.Errorf("model %q: %w", r.GetName(), err))
+	}
+	out := &assayv1.ProfileModelResponse{
+		Model:            proto.FromModelRef(p.Model),
+		Device:           p.Device,
+		Throughput:       fromPoint(p.Throughput),
+		Measured:         proto.FromTime(p.Measured),
+		Elapsed:          durationpb.New(p.Took),
+		Cached:           p.Cached,
+		Complete:         p.Complete,
+		Loaded:           p.Loaded,
+		ReloadPending:    p.Waits,
+		DriftRatio:       p.DriftRatio,
+		Drifted:          p.Drifted,
+		SingleThreaded:   fromEstimate(p.Narrow),
+		MultiThreaded:    fromEstimate(p.Wide),
+		RejectedVariants: p.Refused,
+	}
+	for _, q := range p.Surface {
+		out.Points = append(out.Points, fromPoint(q))
+	}
+	if p.Idle != nil {
+		out.Idle = fromPoint(*p.Idle)
+	}
+	return out, nil
+}
+
+func fromPoint(p inspection.ProfilePoint) *assayv1.ProfilePoint {
+	return &assayv1.ProfilePoint{
+		Variant:          p.Variant,
+		Threads:          int32(p.Threads),
+		Concurrency:      int32(p.Callers),
+		Batch:            int32(p.Batch),
+		Median:           durationpb.New(p.Median),
+		P99:              durationpb.New(p.P99),
+		SamplesPerSecond: p.Rate,
+		Runs:             int32(p.Runs),
+	}
+}
+
+func fromEstimate(e inspection.RunEstimate) *assayv1.RunEstimate {
+	return &assayv1.RunEstimate{
+		Runs: int64(e.Runs),
+		Mean: durationpb.New(e.Mean),
+		P99:  durationpb.New(e.P99),
+	}
+}
+
+// validateName checks the name of a recipe or a model, and its version.
+func validateName(name, version string) error {
+	if name == "" {
+		return fmt.Errorf("%w: name is empty", inspection.ErrInvalid)
+	}
+	if err := inspection.ValidName("name", name); err != nil {
+		return err
+	}
+	return inspection.ValidName("version", version)
+}
+
+func fromModel(m inspection.ModelStatus) *assayv1.Model {
+	out := &assayv1.Model{
+		Ref:             proto.FromModelRef(m.Ref),
+		Task:            m.Task,
+		Description:     m.Description,
+		Labels:          m.Labels,
+		Decoder:         m.Decoder,
+		Active:          m.Active,
+		State:           fromModelState(m.State),
+		Message:         m.Message,
+		Provider:        m.Provider,
+		ProvidersWanted: m.ProvidersWanted,
+	}
+	for _, n := range m.BatchSizes {
+		out.BatchSizes = append(out.BatchSizes, int32(n))
+	}
+	for _, in := range m.Inputs {
+		out.Inputs = append(out.Inputs, &assayv1.ModelInput{
+			Name:     in.Name,
+			Layout:   in.Layout,
+			Type:     in.Type,
+			Width:    int32(in.Width),
+			Height:   int32(in.Height),
+			Channels: int32(in.Channels),
+		})
+	}
+	return out
+}
+
+func fromModelState(s inspection.ModelState) assayv1.ModelState {
+	if _, ok := assayv1.ModelState_name[int32(s)]; !ok {
+		return assayv1.ModelState_MODEL_STATE_UNSPECIFIED
+	}
+	return assayv1.ModelState(s)
+}

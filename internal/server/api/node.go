@@ -1,0 +1,66 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/transport"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// CameraLoad reports the load that cameras put on the node.
+type CameraLoad interface {
+	OpenStreams() int64
+	FramesInFlight() int64
+}
+
+// NodeService reports the node's status.
+type NodeService struct {
+	assayv1.UnimplementedNodeServiceServer
+	Node      string
+	Started   time.Time
+	Readiness *Readiness
+	Load      CameraLoad
+	Alarms    Alarms
+}
+
+// Register adds the service.
+func (s *NodeService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
+	assayv1.RegisterNodeServiceServer(server, s)
+}
+
+// GetStatus implements assayv1.NodeServiceServer.
+func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest) (*assayv1.GetStatusResponse, error) {
+	st := s.Readiness.Status(ctx)
+	return &assayv1.GetStatusResponse{
+		Node:           s.Node,
+		Version:        st.Version,
+		Uptime:         durationpb.New(time.Since(s.Started)),
+		Ready:          st.Ready,
+		Reasons:        st.Reasons,
+		Warnings:       st.Warnings,
+		Frames:         st.Frames,
+		DeadlineMisses: st.DeadlineMisses,
+		Libraries:      st.Libraries,
+		Streams:        uint32(max(s.Load.OpenStreams(), 0)),
+		InFlight:       uint32(max(s.Load.FramesInFlight(), 0)),
+		Alarms:         activeAlarms(ctx, s.Alarms, "", ""),
+		Storage: &assayv1.Storage{
+			Directory:        st.Storage.Directory,
+			FreeBytes:        st.Storage.Free,
+			UsedBytes:        st.Storage.Used,
+			ImageBudgetBytes: st.Storage.ImageBudget,
+			ImageBytes:       st.Storage.ImageBytes,
+			Images:           st.Storage.Images,
+			Results:          st.Storage.Results,
+			DaysLeft:         st.Storage.DaysLeft,
+			Full:             st.Storage.Full,
+		},
+		Waiting:  s.Readiness.waiting.list(access.Caller(ctx)),
+		Stations: s.Readiness.readyFlags(ctx),
+	}, nil
+}

@@ -1,0 +1,41 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// defaultPage is the size of a page where the request states none.
+const defaultPage = 100
+
+// pageRequest is a list request that is paged as in AIP-158.
+type pageRequest interface {
+	GetPageSize() int32
+	GetPageToken() string
+}
+
+// parsePage reads the paging of a list that is ordered by a descending number. The page holds the entries below
+// before; 0 means from the newest.
+func parsePage(r pageRequest) (size int, before uint64, err error) {
+	size = int(r.GetPageSize())
+	if size < 0 || size > maxPage {
+		return 0, 0, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, size, maxPage)
+	}
+	if token := r.GetPageToken(); token != "" {
+		before, err = strconv.ParseUint(token, 10, 64)
+		if err != nil || before == 0 {
+			return 0, 0, fmt.Errorf(
+				"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged",
+				inspection.ErrInvalid,
+				token,
+			)
+		}
+	}
+	return cmp.Or(size, defaultPage), before, nil
+}
+
+// pageToken returns the token that parsePage reads as before.
+func pageToken(before uint64) string { return strconv.FormatUint(before, 10) }

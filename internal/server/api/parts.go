@@ -1,0 +1,412 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// maxWait bounds how long an answer may wait for a change. It must end before http.Server.WriteTimeout does.
+const maxWait = time.Minute
+
+// Parts queries parts, and records late serials and dispositions.
+type Parts interface {
+	// Part returns the part that a frame belongs to, by the frame's result id, or ErrNotFound.
+	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
+	// LatestRun returns the run of a serial at a station that counts, as it is committed now, or ErrNotFound.
+	// ErrNotReady where another node may know a later one and does not answer.
+	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
+	// ListParts returns a page. A cursor that is not of this query is ErrInvalid.
+	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
+	// PartsAfter returns the parts that changed after a cursor, in the order of their changes, and the cursor to resume
+	// from. It waits up to c.Wait for the first change.
+	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
+	// SetSerial sets the serial of a part that was measured without one. ErrNotFound, or ErrExists where it has another
+	// one.
+	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
+	// RecordPartDispositions applies Results.Dispose to each frame of a part.
+	DisposePart(
+		ctx context.Context,
+		id inspection.ResultID,
+		dispositions ...inspection.Disposition,
+	) (inspection.Part, error)
+	// Repair records a repair on the given lines, or on all, and returns the runs that decide at the stations
+	// concerned. ErrInvalid, ErrNotFound for a serial without a run, or ErrExists if its id belongs to a different
+	// repair.
+	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
+}
+
+// RecipeRevisions finds the recipe that judged a part.
+type RecipeRevisions interface {
+	RecipeResolver
+	// Recipe returns one revision and its text as imported; revision 0 is the current one. ErrNotFound or
+	// ErrUnknownRecipe.
+	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
+}
+
+// PartService queries and updates parts, answers the interlock, and reports on deliveries to the MES.
+type PartService struct {
+	assayv1.UnimplementedPartServiceServer
+	Parts      Parts        // see ScopeParts
+	Results    ResultGetter // see ScopeResults
+	Catalog    RecipeRevisions
+	Deliveries Deliveries
+	Releases   Releases // nil: no part is ever held
+	Drain      *transport.Drain
+	Errors     *apierror.Reporter
+	Log        *slog.Logger
+}
+
+// Register adds the service and its REST routes.
+func (s *PartService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterPartServiceServer(server, s)
+	s.routeParts(mux)
+}
+
+// GetPart implements assayv1.PartServiceServer.
+func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
+	resp, err := s.part(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetPart", err)
+	}
+	return resp, nil
+}
+
+// ListParts implements assayv1.PartServiceServer.
+func (s *PartService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
+	resp, err := s.listParts(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListParts", err)
+	}
+	return resp, nil
+}
+
+// WatchParts sends changes until the watcher disconnects or the node shuts down.
+func (s *PartService) WatchParts(
+	r *assayv1.WatchPartsRequest,
+	stream grpc.ServerStreamingServer[assayv1.WatchPartsResponse],
+) error {
+	ctx, cancel := s.Drain.Context(stream.Context())
+	defer cancel()
+	for after := r.GetCursor(); ; {
+		resp, err := s.partsAfter(ctx, r, after, maxWait)
+		switch {
+		case errors.Is(context.Cause(ctx), transport.ErrDraining):
+			return transport.ErrDraining
+		case err != nil:
+			return s.Errors.Status(stream.Context(), "WatchParts", err)
+		}
+		if len(resp.GetParts()) > 0 || after == "" { // a new watch gets its starting cursor
+			if err := stream.Send(resp); err != nil {
+				return err
+			}
+		}
+		after = resp.GetCursor()
+	}
+}
+
+// CheckInterlock implements assayv1.PartServiceServer.
+func (s *PartService) CheckInterlock(
+	ctx context.Context,
+	r *assayv1.CheckInterlockRequest,
+) (*assayv1.CheckInterlockResponse, error) {
+	resp, err := s.mayPass(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "CheckInterlock", err)
+	}
+	return resp, nil
+}
+
+func (s *PartService) part(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
+	id := inspection.ResultID(r.GetId())
+	if err := validID(id); err != nil {
+		return nil, err
+	}
+	p, err := s.Parts.Part(ctx, id)
+	if err != nil {
+		return nil, fmt.Errorf("part of result %s: %w", id, err)
+	}
+	return &assayv1.GetPartResponse{Part: proto.FromPart(p)}, nil
+}
+
+func (s *PartService) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
+	q, err := partQuery(r.GetFilter(), r.GetPageSize(), r.GetPageToken())
+	if err != nil {
+		return nil, err
+	}
+	page, err := s.Parts.ListParts(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("list parts: %w", err)
+	}
+	resp := &assayv1.ListPartsResponse{NextPageToken: page.Next}
+	for _, p := range page.Parts {
+		resp.Parts = append(resp.Parts, proto.FromPart(p))
+	}
+	return resp, nil
+}
+
+// partsAfter returns the next page of a watch.
+func (s *PartService) partsAfter(
+	ctx context.Context,
+	r *assayv1.WatchPartsRequest,
+	after string,
+	wait time.Duration,
+) (*assayv1.WatchPartsResponse, error) {
+	q, err := partQuery(r.GetFilter(), r.GetPageSize(), after)
+	if err != nil {
+		return nil, err
+	}
+	q.Cursor = ""
+	page, err := s.Parts.PartsAfter(ctx, inspection.PartChanges{After: after, Wait: wait}, q)
+	if err != nil {
+		return nil, fmt.Errorf("changes of parts: %w", err)
+	}
+	resp := &assayv1.WatchPartsResponse{Cursor: page.Next}
+	for _, p := range page.Parts {
+		resp.Parts = append(resp.Parts, proto.FromPart(p))
+	}
+	return resp, nil
+}
+
+// partQuery parses and validates a filter.
+func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
+	if pageSize < 0 || pageSize > maxPage {
+		return inspection.PartQuery{}, fmt.Errorf(
+			"%w: page_size is %d: give 1 to %d, or 0 for 100",
+			inspection.ErrInvalid,
+			pageSize,
+			maxPage,
+		)
+	}
+	q, err := proto.ToPartQuery(f)
+	if err != nil {
+		return q, err
+	}
+	q.CleanNames()
+	q.Limit = int(pageSize)
+	q.Cursor = cursor
+	return q, validQuery(inspection.Query{
+		Serial:    q.Serial,
+		Line:      q.Line,
+		Station:   q.Station,
+		Lot:       q.Lot,
+		WorkOrder: q.WorkOrder,
+		Product:   q.Product,
+		Recipe:    q.Recipe,
+		RunID:     q.RunID,
+		Verdicts:  q.Verdicts,
+		From:      q.From,
+		To:        q.To,
+		Cursor:    q.Cursor,
+	})
+}
+
+// mayPass is the interlock. An error never lets a part pass.
+func (s *PartService) mayPass(
+	ctx context.Context,
+	r *assayv1.CheckInterlockRequest,
+) (*assayv1.CheckInterlockResponse, error) {
+	q, err := partQuery(
+		&assayv1.PartFilter{
+			Serial:  r.GetSerial(),
+			Line:    r.GetLine(),
+			Station: r.GetStation(),
+			Recipe:  r.GetRecipe(),
+		},
+		0,
+		"",
+	)
+	if err == nil {
+		err = proto.ValidTime("since", r.GetSince())
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range [...]struct{ name, value string }{{"serial", q.Serial}, {"line", q.Line}, {"station", q.Station}} {
+		if f.value == "" {
+			return nil, fmt.Errorf(
+				"%w: %s is empty: name the part and the station that it leaves",
+				inspection.ErrInvalid,
+				f.name,
+			)
+		}
+	}
+	terms := inspection.InterlockTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
+	latest, err := s.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
+	switch {
+	case errors.Is(err, inspection.ErrNotFound):
+		return fromPassage(inspection.MayPass(nil, terms)), nil
+	case err != nil:
+		return nil, fmt.Errorf("may part %q pass: %w", q.Serial, err)
+	}
+	resp := fromPassage(inspection.MayPass(&latest, terms))
+	resp.Part = proto.FromPart(latest)
+	if r.GetUnits() {
+		if resp.Units, err = s.units(ctx, &latest, terms); err != nil {
+			return nil, err
+		}
+	}
+	return resp, nil
+}
+
+func fromPassage(p inspection.InterlockResult) *assayv1.CheckInterlockResponse {
+	return &assayv1.CheckInterlockResponse{
+		Allowed:   p.Yes,
+		Refusal:   string(p.Refusal),
+		Detail:    p.Why,
+		CheckedAt: timestamppb.Now(),
+	}
+}
+
+// routeParts adds the REST endpoints of PartService.
+func (s *PartService) routeParts(mux transport.Router) {
+	mux.Handle(
+		"POST /v1/parts/{id}/serial",
+		withBody(s.Errors,
+			"serial",
+			func(r *http.Request, body *assayv1.SetSerialRequest) (*assayv1.SetSerialResponse, error) {
+				return s.setSerial(r.Context(), body, r.RemoteAddr)
+			},
+		),
+	)
+	mux.Handle(
+		"POST /v1/parts/{id}/dispositions",
+		withBody(
+			s.Errors,
+			"operator and dispositions",
+			func(r *http.Request, body *assayv1.RecordPartDispositionsRequest) (*assayv1.RecordPartDispositionsResponse, error) {
+				return s.disposePart(r.Context(), body)
+			},
+		),
+	)
+	mux.Handle("POST /v1/repairs", withBody(s.Errors, "serial, by, code and note", s.handleRepair))
+	mux.Handle(
+		"POST /v1/releases",
+		withBody(s.Errors,
+			"reason, and serials or all",
+			func(r *http.Request, body *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
+				return s.releaseParts(r.Context(), body)
+			},
+		),
+	)
+	mux.HandleFunc("GET /v1/parts", s.handleParts)
+	mux.HandleFunc("GET /v1/parts/changes", s.handlePartChanges)
+	mux.HandleFunc("GET /v1/parts/{id}", func(w http.ResponseWriter, r *http.Request) {
+		resp, err := s.part(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})
+		if err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(s.Errors, w, r, resp)
+	})
+	mux.HandleFunc("GET /v1/interlock", s.handleInterlock)
+}
+
+// partFilterFields maps each parameter of a part filter to a setter on f.
+func partFilterFields(f *assayv1.PartFilter) map[string]func(string) error {
+	return map[string]func(string) error{
+		"serial":     textField(&f.Serial),
+		"line":       textField(&f.Line),
+		"station":    textField(&f.Station),
+		"lot":        textField(&f.Lot),
+		"work_order": textField(&f.WorkOrder),
+		"product":    textField(&f.Product),
+		"recipe":     textField(&f.Recipe),
+		"run_id":     textField(&f.RunId),
+		"verdict":    verdictField(&f.Verdicts),
+		"from":       timeField(&f.From),
+		"to":         timeField(&f.To),
+	}
+}
+
+// handleParts returns a page of parts.
+func (s *PartService) handleParts(w http.ResponseWriter, r *http.Request) {
+	req := &assayv1.ListPartsRequest{Filter: &assayv1.PartFilter{}}
+	fields := partFilterFields(req.Filter)
+	fields["page_size"] = numberField(&req.PageSize)
+	fields["page_token"] = textField(&req.PageToken)
+	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+
+	resp, err := s.listParts(r.Context(), req)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
+}
+
+// handlePartChanges is the long-polling form of WatchParts: it returns the changes after a cursor.
+func (s *PartService) handlePartChanges(w http.ResponseWriter, r *http.Request) {
+	req := &assayv1.WatchPartsRequest{Filter: &assayv1.PartFilter{}}
+	var wait time.Duration
+	fields := partFilterFields(req.Filter)
+	fields["page_size"] = numberField(&req.PageSize)
+	fields["cursor"] = textField(&req.Cursor)
+	fields["wait"] = func(v string) (err error) {
+		if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxWait {
+			return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxWait)
+		}
+		return nil
+	}
+	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+
+	// The read timeout would cancel the long poll.
+	if err := http.NewResponseController(w).SetReadDeadline(time.Time{}); err != nil {
+		s.Errors.WriteHTTP(w, r, fmt.Errorf("clear the read deadline: %w", err))
+		return
+	}
+	ctx, cancel := s.Drain.Context(r.Context())
+	defer cancel()
+	resp, err := s.partsAfter(ctx, req, req.GetCursor(), wait)
+	if errors.Is(context.Cause(ctx), transport.ErrDraining) {
+		err = inspection.ErrClosed
+	}
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
+}
+
+// handleInterlock answers 200 for yes, and for nothing else.
+func (s *PartService) handleInterlock(w http.ResponseWriter, r *http.Request) {
+	req := &assayv1.CheckInterlockRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"serial":  textField(&req.Serial),
+		"line":    textField(&req.Line),
+		"station": textField(&req.Station),
+		"recipe":  textField(&req.Recipe),
+		"since":   timeField(&req.Since),
+	})
+	var resp *assayv1.CheckInterlockResponse
+	if err == nil {
+		resp, err = s.mayPass(r.Context(), req)
+	}
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	httpStatus := http.StatusConflict
+	if resp.GetAllowed() {
+		httpStatus = http.StatusOK
+	}
+	writeMessageAs(s.Errors, w, r, httpStatus, resp)
+}

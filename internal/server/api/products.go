@@ -1,0 +1,151 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Products teaches products and improves them. learn.Service implements it, and documents the errors.
+type Products interface {
+	Products(ctx context.Context) ([]inspection.Product, error)
+	CanCreate() error
+	Create(ctx context.Context, req inspection.NewProduct) (inspection.TaughtProduct, error)
+	Learn(ctx context.Context, name, by string) (inspection.LearningReport, error)
+	Activate(ctx context.Context, a inspection.Activation) (inspection.Activation, error)
+}
+
+// ProductService teaches products, and improves their models from dispositions.
+type ProductService struct {
+	assayv1.UnimplementedProductServiceServer
+	Products      Products
+	Jobs          *JobService // assigns a new product to its station
+	MaxImageBytes int64       // of an uploaded image
+	Drain         *transport.Drain
+	Errors        *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *ProductService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterProductServiceServer(server, s)
+	s.routeProducts(mux)
+}
+
+// ListProducts implements assayv1.ProductServiceServer.
+func (s *ProductService) ListProducts(
+	ctx context.Context,
+	_ *assayv1.ListProductsRequest,
+) (*assayv1.ListProductsResponse, error) {
+	resp, err := s.listProducts(ctx)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListProducts", err)
+	}
+	return resp, nil
+}
+
+// Learn implements assayv1.ProductServiceServer.
+func (s *ProductService) Learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
+	resp, err := s.learn(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "Learn", err)
+	}
+	return resp, nil
+}
+
+// ActivateProposal implements assayv1.ProductServiceServer.
+func (s *ProductService) ActivateProposal(
+	ctx context.Context,
+	r *assayv1.ActivateProposalRequest,
+) (*assayv1.ActivateProposalResponse, error) {
+	resp, err := s.activateProposal(ctx, r, transport.PeerAddress(ctx))
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ActivateProposal", err)
+	}
+	return resp, nil
+}
+
+func (s *ProductService) listProducts(ctx context.Context) (*assayv1.ListProductsResponse, error) {
+	all, err := s.Products.Products(ctx)
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.ListProductsResponse{}
+	for _, p := range all {
+		resp.Products = append(resp.Products, proto.FromProduct(p))
+	}
+	if err := s.Products.CanCreate(); err != nil {
+		resp.CreateRefusal = err.Error()
+	}
+	return resp, nil
+}
+
+func (s *ProductService) learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
+	by := author(ctx, r.GetBy())
+	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, "")); err != nil {
+		return nil, err
+	}
+	report, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.LearningReport, error) {
+		return s.Products.Learn(ctx, r.GetName(), by)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("learn %s: %w", r.GetName(), err)
+	}
+	return &assayv1.LearnResponse{Report: proto.FromLearningReport(report)}, nil
+}
+
+func (s *ProductService) activateProposal(
+	ctx context.Context,
+	r *assayv1.ActivateProposalRequest,
+	from string,
+) (*assayv1.ActivateProposalResponse, error) {
+	by := author(ctx, r.GetBy())
+	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, "")); err != nil {
+		return nil, err
+	}
+	a, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.Activation, error) {
+		return s.Products.Activate(
+			ctx,
+			inspection.Activation{
+				Model: r.GetName(),
+				To:    r.GetVersion(),
+				By:    by,
+				Peer:  from,
+			},
+		)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("activate %s@%s: %w", r.GetName(), r.GetVersion(), err)
+	}
+	return &assayv1.ActivateProposalResponse{Activation: fromActivation(a)}, nil
+}
+
+func (s *ProductService) routeProducts(mux transport.Router) {
+	mux.HandleFunc("GET /v1/products", func(w http.ResponseWriter, r *http.Request) {
+		resp, err := s.listProducts(r.Context())
+		if err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(s.Errors, w, r, resp)
+	})
+	mux.Handle("POST /v1/products", longRunning(s.Errors, http.HandlerFunc(s.handleCreateProduct)))
+	mux.Handle("POST /v1/products/{name}/learn", longRunning(s.Errors, withBody(s.Errors, "by",
+		func(r *http.Request, body *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
+			body.Name = r.PathValue("name")
+			return s.learn(r.Context(), body)
+		})))
+	mux.Handle("POST /v1/products/{name}/activate", longRunning(s.Errors, withBody(s.Errors, "version and by",
+		func(r *http.Request, body *assayv1.ActivateProposalRequest) (*assayv1.ActivateProposalResponse, error) {
+			body.Name = r.PathValue("name")
+			return s.activateProposal(r.Context(), body, r.RemoteAddr)
+		})))
+}

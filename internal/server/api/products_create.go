@@ -1,0 +1,165 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"strconv"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	maxProductForm    = 1 << 30
+	productFormMemory = 16 << 20 // the rest waits in temporary files
+)
+
+// productForm is the body of POST /v1/products.
+type productForm struct {
+	inspection.NewProduct
+	station inspection.JobOrder // only Line and Station; zero: none
+}
+
+func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxProductForm)
+	if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
+		s.Errors.WriteHTTP(
+			w,
+			r,
+			fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err),
+		)
+		return
+	}
+	defer func() { _ = r.MultipartForm.RemoveAll() }()
+	form, err := readProductForm(r.MultipartForm, s.MaxImageBytes)
+	form.By = author(r.Context(), form.By)
+	form.Peer = r.RemoteAddr
+	if err == nil {
+		err = validateAuthor(form.By, "")
+	}
+	if err == nil && r.URL.RawQuery != "" { // an ignored ?dry_run=true would create the product
+		err = fmt.Errorf("%w: the URL has parameters: send them as fields of the form", inspection.ErrInvalid)
+	}
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	made, err := abortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (inspection.TaughtProduct, error) {
+		return s.Products.Create(ctx, form.NewProduct)
+	})
+	switch {
+	case err != nil:
+		s.Errors.WriteHTTP(w, r, err)
+	case form.DryRun:
+		writeMessage(s.Errors, w, r, proto.FromTaughtProduct(made))
+	default:
+		if err := s.assignStation(r.Context(), form); err != nil {
+			made.Notes = append(made.Notes, "The station was not changed: "+apierror.From(err).Message)
+		}
+		writeMessageAs(s.Errors, w, r, http.StatusCreated, proto.FromTaughtProduct(made))
+	}
+}
+
+// assignStation gives the new recipe to a station whose job order names none. A changeover remains the MES's right.
+func (s *ProductService) assignStation(ctx context.Context, f productForm) error {
+	if f.station.Line == "" {
+		return nil
+	}
+	o := s.Jobs.JobOrders.Order(f.station.Line, f.station.Station)
+	if o.Recipe != "" && o.Recipe != f.Name {
+		return fmt.Errorf("%w: its job order names the recipe %s: change over in the MES, or with 'assay job'",
+			inspection.ErrRefused, o.Recipe)
+	}
+	_, err := s.Jobs.setJob(ctx, &assayv1.SetJobRequest{
+		Line:      f.station.Line,
+		Station:   f.station.Station,
+		Recipe:    f.Name,
+		By:        f.By,
+		Lot:       o.Lot,
+		WorkOrder: o.WorkOrder,
+		Product:   o.Product,
+		Expected:  int32(o.Expected),
+	}, f.Peer)
+	return err
+}
+
+func readProductForm(m *multipart.Form, maxImage int64) (f productForm, err error) {
+	for key, values := range m.Value {
+		for _, v := range values {
+			if err := f.set(key, v); err != nil {
+				return f, fmt.Errorf("%w: field %.40q: %w", inspection.ErrInvalid, key, err)
+			}
+		}
+	}
+	for key, files := range m.File {
+		for _, h := range files {
+			if key != "image" || h.Size > maxImage {
+				return f, fmt.Errorf("%w: file %.80q: send it in the field image, with at most %d bytes",
+					inspection.ErrInvalid, h.Filename, maxImage)
+			}
+			f.Files = append(f.Files, inspection.ImageFile{
+				Name: inspection.TruncateDetail(h.Filename),
+				Read: func() ([]byte, error) {
+					file, err := h.Open()
+					if err != nil {
+						return nil, err
+					}
+					data, err := io.ReadAll(file)
+					return data, errors.Join(err, file.Close())
+				},
+			})
+		}
+	}
+	if f.station.CleanNames(); f.station.Line+f.station.Station != "" {
+		err = f.station.Validate()
+	}
+	return f, err
+}
+
+func (f *productForm) set(key, value string) (err error) {
+	switch key {
+	case "name":
+		f.Name = value
+	case "grade":
+		f.Grade = value
+	case "size":
+		f.Size, err = strconv.Atoi(value)
+	case "by":
+		f.By = value
+		err = inspection.ValidName("by", value)
+	case "line":
+		f.station.Line = value
+	case "station":
+		f.station.Station = value
+	case "dry_run":
+		f.DryRun, err = strconv.ParseBool(value)
+	case "accept_warnings":
+		f.AcceptWarnings, err = strconv.ParseBool(value)
+	case "accept_hidden":
+		f.AcceptHidden, err = strconv.ParseBool(value)
+	case "result":
+		f.Results = append(f.Results, inspection.ResultID(value))
+		err = validID(inspection.ResultID(value))
+	case "ignore":
+		var x1, y1, x2, y2 uint32
+		if _, err := fmt.Sscanf(value+"\n", "%d,%d,%d,%d\n", &x1, &y1, &x2, &y2); err != nil || x1 >= x2 || y1 >= y2 {
+			return errors.New("want left,top,right,bottom in whole px, with left < right and top < bottom")
+		}
+		f.Ignore = append(f.Ignore, inspection.Box{
+			X1: float64(x1),
+			Y1: float64(y1),
+			X2: float64(x2),
+			Y2: float64(y2),
+		})
+	default:
+		err = errors.New("use name, grade, size, by, line, station, result, ignore, dry_run, accept_warnings, " +
+			"accept_hidden, or image for files")
+	}
+	return err
+}

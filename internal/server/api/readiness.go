@@ -1,0 +1,107 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/cached"
+	"github.com/assay-vision/assay/internal/server/transport"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Status reports the node's health.
+type Status interface {
+	Status(ctx context.Context) inspection.NodeStatus
+}
+
+// Readiness combines the node's status with what the server knows, and hides what a caller may not see. Probes, the
+// status call and event streams share it.
+type Readiness struct {
+	node     Status
+	stations func() []inspection.StationStatus
+	waiting  *WaitingBoards
+	drain    *transport.Drain
+
+	nodeStatus *cached.Value[inspection.NodeStatus] // it reads the database and all metrics
+	flags      flagsCache
+}
+
+// NewReadiness returns a Readiness whose probes share one status for maxAge. stations must not wait.
+func NewReadiness(
+	node Status,
+	stations func() []inspection.StationStatus,
+	waiting *WaitingBoards,
+	drain *transport.Drain,
+	maxAge time.Duration,
+) *Readiness {
+	return &Readiness{
+		node:       node,
+		stations:   stations,
+		waiting:    waiting,
+		drain:      drain,
+		nodeStatus: cached.New[inspection.NodeStatus](maxAge),
+	}
+}
+
+// Status returns the node's status, which is not ready while the server drains.
+func (r *Readiness) Status(ctx context.Context) inspection.NodeStatus {
+	return r.statusFor(ctx, r.node.Status(ctx))
+}
+
+// statusFor adds what the server knows to the node's status, and hides what the caller may not see.
+func (r *Readiness) statusFor(ctx context.Context, st inspection.NodeStatus) inspection.NodeStatus {
+	if r.drain.Draining() {
+		st.Ready = false
+		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")
+	}
+	if len(access.Caller(ctx).Lines) > 0 && len(st.Warnings) > 0 { // they name stations and serials of any line
+		st.Warnings = []string{
+			fmt.Sprintf("warnings of this node: %d; a credential without --line can read them", len(st.Warnings)),
+		}
+	}
+	return st
+}
+
+// sharedStatus is status for probes and watches. It is computed once per PollInterval for all of them.
+func (r *Readiness) sharedStatus(ctx context.Context) inspection.NodeStatus {
+	st, _ := r.nodeStatus.Get(ctx, func(ctx context.Context) (inspection.NodeStatus, error) {
+		return r.node.Status(ctx), nil
+	}) // the zero status of a cancelled call is not ready
+	return r.statusFor(ctx, st)
+}
+
+func (r *Readiness) ready(ctx context.Context) bool { return r.sharedStatus(ctx).Ready }
+
+type readyzBody struct {
+	Ready    bool     `json:"ready"`
+	Reasons  []string `json:"reasons"`
+	Warnings []string `json:"warnings"`
+
+	Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
+	// Stations do not affect Ready: a load balancer must not drop a node for one camera.
+	Stations []*assayv1.StationStatus `json:"stoppedStations,omitempty"`
+}
+
+func (r *Readiness) readyz(ctx context.Context) readyzBody {
+	var st inspection.NodeStatus
+	if access.Caller(ctx).Role.May(access.Observe) {
+		st = r.Status(ctx)
+	} else {
+		st.Ready = r.ready(ctx)
+	}
+	return r.readyzOf(ctx, st)
+}
+
+func (r *Readiness) readyzOf(ctx context.Context, st inspection.NodeStatus) readyzBody {
+	return readyzBody{
+		Ready:    st.Ready,
+		Reasons:  orEmpty(st.Reasons),
+		Warnings: orEmpty(st.Warnings),
+		Waiting:  r.waiting.list(access.Caller(ctx)),
+		Stations: r.stoppedStations(ctx),
+	}
+}

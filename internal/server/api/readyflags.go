@@ -1,0 +1,64 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// flagsMaxAge is how long all event streams share one reading of the stations' ready flags.
+const flagsMaxAge = 250 * time.Millisecond
+
+// flagsCache keeps the cost of the ready flags independent of the number of pages. The zero value is ready for use.
+type flagsCache struct {
+	mu      sync.Mutex
+	readAt  time.Time
+	flags   []inspection.StationStatus
+	version uint64
+}
+
+// readyFlagsVersion returns a number that changes with any station's ready flag or its reason.
+func (r *Readiness) readyFlagsVersion() uint64 {
+	c := &r.flags
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.readAt) >= flagsMaxAge {
+		flags := slices.DeleteFunc(r.stations(), inspection.StationStatus.Ready)
+		if !slices.Equal(flags, c.flags) {
+			c.version++
+		}
+		c.flags = flags
+		c.readAt = time.Now()
+	}
+	return c.version
+}
+
+// readyFlags returns the stations in use that the caller may see.
+func (r *Readiness) readyFlags(ctx context.Context) (stations []*assayv1.StationStatus) {
+	who := access.Caller(ctx)
+	if !who.Role.May(access.Observe) {
+		return nil
+	}
+	for _, st := range r.stations() {
+		if who.Sees(st.Line) {
+			stations = append(stations, &assayv1.StationStatus{
+				Line:    st.Line,
+				Station: st.Station,
+				Ready:   st.Ready(),
+				Cause:   string(st.Cause),
+				Reason:  st.Reason,
+			})
+		}
+	}
+	return stations
+}
+
+// stoppedStations returns those of readyFlags that are not ready.
+func (r *Readiness) stoppedStations(ctx context.Context) []*assayv1.StationStatus {
+	return slices.DeleteFunc(r.readyFlags(ctx), (*assayv1.StationStatus).GetReady)
+}

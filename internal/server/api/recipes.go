@@ -1,0 +1,214 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// RecipeCatalog provides the node's recipes. Returned values are read-only.
+type RecipeCatalog interface {
+	RecipeLister
+	// Problems lists the rejected files in the recipe directory, each with the reason.
+	Problems() []string
+	// Recipe returns one revision and its text as imported; revision 0 is the current one. ErrNotFound or
+	// ErrUnknownRecipe.
+	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
+	// Template returns the image under a reference key of a revision; revision 0 is the current one. ErrNotFound or
+	// ErrUnknownRecipe.
+	Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error)
+}
+
+// RecipeService serves recipes and their reference images.
+type RecipeService struct {
+	assayv1.UnimplementedRecipeServiceServer
+	Catalog RecipeCatalog
+	Viewer  *Viewer
+	Errors  *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *RecipeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterRecipeServiceServer(server, s)
+	s.routeRecipes(mux)
+	s.Viewer.route(mux, "GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.referenceSource)
+}
+
+// ListRecipes implements assayv1.RecipeServiceServer.
+func (s *RecipeService) ListRecipes(
+	context.Context,
+	*assayv1.ListRecipesRequest,
+) (*assayv1.ListRecipesResponse, error) {
+	resp := &assayv1.ListRecipesResponse{Problems: s.Catalog.Problems()}
+	for _, r := range s.Catalog.Recipes() {
+		resp.Recipes = append(resp.Recipes, fromRecipe(r))
+	}
+	return resp, nil
+}
+
+// GetRecipe implements assayv1.RecipeServiceServer.
+func (s *RecipeService) GetRecipe(
+	ctx context.Context,
+	r *assayv1.GetRecipeRequest,
+) (*assayv1.GetRecipeResponse, error) {
+	resp, err := s.recipe(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetRecipe", err)
+	}
+	return resp, nil
+}
+
+// recipe serves gRPC and HTTP.
+func (s *RecipeService) recipe(ctx context.Context, r *assayv1.GetRecipeRequest) (*assayv1.GetRecipeResponse, error) {
+	if err := validateRevision(r.GetName(), int(r.GetRevision())); err != nil {
+		return nil, err
+	}
+	st, text, err := s.Catalog.Recipe(ctx, r.GetName(), int(r.GetRevision()))
+	if err != nil {
+		return nil, fmt.Errorf("recipe %q: %w", r.GetName(), err)
+	}
+	return &assayv1.GetRecipeResponse{Recipe: fromRecipe(st), Yaml: text}, nil
+}
+
+// validateRevision checks the name of a recipe and its revision.
+func validateRevision(name string, revision int) error {
+	if revision < 0 {
+		return fmt.Errorf(
+			"%w: revision is %d: count from 1, or give 0 for the current one",
+			inspection.ErrInvalid,
+			revision,
+		)
+	}
+	return validateName(name, "")
+}
+
+func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
+	r := st.Recipe
+	out := &assayv1.Recipe{
+		Ref:           proto.FromRecipeRef(r.Ref()),
+		ModelSelector: r.Model.String(),
+		Model:         proto.FromModelRef(st.Model),
+		Fallback:      proto.FromVerdict(r.Fallback),
+		Budget:        proto.FromDuration(r.Budget),
+		Views:         r.Views,
+		ReportAt:      r.ReportAt,
+		References:    slices.Sorted(maps.Keys(r.Reference.Templates)),
+		Ready:         st.Ready,
+		Loading:       st.Loading,
+		Message:       st.Message,
+		Imported:      proto.FromTime(st.Imported),
+		PxPerMm:       r.PxPerMM,
+		Noun:          r.Noun,
+		Classes:       map[string]*assayv1.ClassRule{},
+	}
+	for class, c := range r.Classes {
+		out.Classes[class] = &assayv1.ClassRule{
+			Ignore:    c.Ignore,
+			ReviewAt:  c.ReviewAt,
+			RejectAt:  c.RejectAt,
+			MinSizePx: c.MinSizePx,
+			MinSizeMm: c.MinSizeMM,
+			MaxCount:  int32(c.MaxCount),
+			Severity:  int32(c.Severity),
+			Code:      c.Code,
+			Labels:    c.Labels,
+		}
+	}
+	for _, g := range r.Regions {
+		region := &assayv1.Region{
+			Name:    g.Name,
+			View:    g.View,
+			Exclude: g.Exclude,
+			Unit:    g.Unit,
+		}
+		for _, p := range g.Polygon {
+			region.Polygon = append(region.Polygon, &assayv1.Point{X: p.X, Y: p.Y})
+		}
+		out.Regions = append(out.Regions, region)
+	}
+	return out
+}
+
+// routeRecipes adds the REST endpoints of RecipeService, and the templates.
+func (s *RecipeService) routeRecipes(mux transport.Router) {
+	mux.HandleFunc("GET /v1/recipes", func(w http.ResponseWriter, r *http.Request) {
+		resp, _ := s.ListRecipes(r.Context(), &assayv1.ListRecipesRequest{}) // never fails
+		writeMessage(s.Errors, w, r, resp)
+	})
+	mux.HandleFunc("GET /v1/recipes/{name}/revisions/{revision}", func(w http.ResponseWriter, r *http.Request) {
+		revision, err := revisionOf(r)
+		var resp *assayv1.GetRecipeResponse
+		if err == nil {
+			resp, err = s.recipe(r.Context(), &assayv1.GetRecipeRequest{Name: r.PathValue("name"), Revision: revision})
+		}
+		if err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(s.Errors, w, r, resp)
+	})
+	mux.HandleFunc("GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.handleReference)
+}
+
+func revisionOf(r *http.Request) (int32, error) {
+	text := r.PathValue("revision")
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return 0, fmt.Errorf(
+			"%w: revision %q is not a number: count from 1, or give 0 for the current one",
+			inspection.ErrInvalid,
+			text,
+		)
+	}
+	return int32(n), nil
+}
+
+// handleReference sends the image that frames were compared with under a recipe revision.
+func (s *RecipeService) handleReference(w http.ResponseWriter, r *http.Request) {
+	t, revision, err := s.template(r)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	imageHeader(w.Header(), t.Digest, inspection.ImageInfo{Format: t.Format, SHA256: t.Digest})
+	if revision == 0 {
+		w.Header().Set("Cache-Control", "private, no-cache") // the current revision may change
+	}
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(t.Data))
+}
+
+// template returns the image that a request's path names, and the revision of the recipe: 0 is the current one.
+func (s *RecipeService) template(r *http.Request) (inspection.Template, int32, error) {
+	name := r.PathValue("name")
+	key := r.PathValue("key")
+	revision, err := revisionOf(r)
+	if err == nil {
+		err = validateRevision(name, int(revision))
+	}
+	if err != nil {
+		return inspection.Template{}, 0, err
+	}
+	t, err := s.Catalog.Template(r.Context(), name, int(revision), key)
+	if err != nil {
+		return t, 0, fmt.Errorf("reference %q of recipe %q revision %d: %w", key, name, revision, err)
+	}
+	return t, revision, nil
+}
+
+func (s *RecipeService) referenceSource(r *http.Request) (imageSource, error) {
+	t, _, err := s.template(r)
+	return templateSource(t), err
+}

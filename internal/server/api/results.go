@@ -1,0 +1,294 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// ResultGetter reads one result.
+type ResultGetter interface {
+	// Get returns one result, or ErrNotFound.
+	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
+}
+
+// Results queries results and records operator dispositions.
+type Results interface {
+	ResultLister
+	// Dispose timestamps and records dispositions, atomically and idempotently, and returns the updated result.
+	// ErrNotFound, ErrInvalid, or ErrExists if an id belongs to a different disposition.
+	Dispose(
+		ctx context.Context,
+		id inspection.ResultID,
+		dispositions ...inspection.Disposition,
+	) (inspection.Result, error)
+	// Watch calls send for every change after a cursor ("": from now on, "0": from the beginning) until ctx ends or
+	// send fails. A watcher that lags too far ends with ErrOverloaded, a cursor that cannot be read with ErrInvalid.
+	// The query's page and order do not matter.
+	Watch(
+		ctx context.Context,
+		after string,
+		q inspection.Query,
+		send func(r inspection.Result, cursor string) error,
+	) error
+}
+
+// ResultService serves results with their images, and records dispositions.
+type ResultService struct {
+	assayv1.UnimplementedResultServiceServer
+	Node      string
+	Results   Results // see ScopeResults
+	Images    Images  // see ScopeImages
+	MaxPixels int64   // of an image that a browser is given to decode
+	Viewer    *Viewer
+	Drain     *transport.Drain
+	Errors    *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterResultServiceServer(server, s)
+	mux.HandleFunc("GET /v1/results", s.handleResults)
+	mux.HandleFunc("GET /v1/results/{id}", s.handleResult)
+	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
+	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
+	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s.Errors, "operator and dispositions", s.handleDispose))
+	s.Viewer.route(mux, "GET /v1/results/{id}", s.resultSource)
+}
+
+func (s *ResultService) handleResults(w http.ResponseWriter, r *http.Request) {
+	req, err := parseQuery(r.URL.RawQuery)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	resp, err := s.listResults(r.Context(), req)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
+}
+
+func (s *ResultService) handleResult(w http.ResponseWriter, r *http.Request) {
+	resp, err := s.getResult(r.Context(), &assayv1.GetResultRequest{Id: r.PathValue("id")})
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
+}
+
+// maxPage is the largest page, maxCursor the longest cursor in bytes.
+const (
+	maxPage   = 1000
+	maxCursor = 1 << 10
+)
+
+// GetResult implements assayv1.ResultServiceServer.
+func (s *ResultService) GetResult(
+	ctx context.Context,
+	r *assayv1.GetResultRequest,
+) (*assayv1.GetResultResponse, error) {
+	resp, err := s.getResult(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetResult", err)
+	}
+	return resp, nil
+}
+
+// ListResults implements assayv1.ResultServiceServer.
+func (s *ResultService) ListResults(
+	ctx context.Context,
+	r *assayv1.ListResultsRequest,
+) (*assayv1.ListResultsResponse, error) {
+	resp, err := s.listResults(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListResults", err)
+	}
+	return resp, nil
+}
+
+// getResult serves gRPC and HTTP.
+func (s *ResultService) getResult(
+	ctx context.Context,
+	r *assayv1.GetResultRequest,
+) (*assayv1.GetResultResponse, error) {
+	id := inspection.ResultID(r.GetId())
+	switch {
+	case (id == "") == (r.GetKey() == nil):
+		return nil, fmt.Errorf("%w: give either id or key", inspection.ErrInvalid)
+	case id != "":
+		if err := validID(id); err != nil {
+			return nil, err
+		}
+	default:
+		key := proto.ToKey(r.GetKey())
+		key.CleanNames()
+		if err := key.Validate(); err != nil {
+			return nil, fmt.Errorf("key: %w", err)
+		}
+		id = key.ID()
+	}
+	res, err := s.Results.Get(ctx, id)
+	if err != nil {
+		return nil, fmt.Errorf("result %s: %w", id, err)
+	}
+	resp := &assayv1.GetResultResponse{Result: fromResult(s.Node, res)}
+	if r.GetWithImage() {
+		if resp.Image, err = imageOf(ctx, s.Images, id); err != nil {
+			return nil, fmt.Errorf("image of result %s: %w", id, err)
+		}
+	}
+	return resp, nil
+}
+
+// fromResult converts a result. node is this node, which has the image unless the result names another.
+func fromResult(node string, r inspection.Result) *assayv1.Result {
+	r.Node = cmp.Or(r.Image.Node, node)
+	return proto.FromResult(r)
+}
+
+// imageOf reads a result's image, nil where there is none.
+func imageOf(ctx context.Context, images Images, id inspection.ResultID) ([]byte, error) {
+	content, _, err := images.Open(ctx, id)
+	if errors.Is(err, inspection.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = content.Close() }()
+	return io.ReadAll(content)
+}
+
+// listResults serves gRPC and HTTP.
+func (s *ResultService) listResults(
+	ctx context.Context,
+	r *assayv1.ListResultsRequest,
+) (*assayv1.ListResultsResponse, error) {
+	if n := r.GetPageSize(); n < 0 || n > maxPage {
+		return nil, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, n, maxPage)
+	}
+	q, err := proto.ToQuery(r)
+	q.CleanNames()
+	if err == nil {
+		err = validQuery(q)
+	}
+	if err != nil {
+		return nil, err
+	}
+	page, err := s.Results.List(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("list results: %w", err)
+	}
+	resp := &assayv1.ListResultsResponse{NextPageToken: page.Next, TotalSize: int32(page.Left)}
+	for _, res := range page.Results {
+		resp.Results = append(resp.Results, fromResult(s.Node, res))
+	}
+	return resp, nil
+}
+
+// WatchResults sends changes until the watcher disconnects, lags too far (ABORTED), or the node shuts down.
+func (s *ResultService) WatchResults(
+	r *assayv1.WatchResultsRequest,
+	stream grpc.ServerStreamingServer[assayv1.WatchResultsResponse],
+) error {
+	q, err := proto.ToFilter(r.GetFilter())
+	q.CleanNames()
+	q.Cursor = r.GetCursor()
+	if err == nil {
+		err = validQuery(q)
+	}
+	if err != nil {
+		return s.Errors.Status(stream.Context(), "WatchResults", err)
+	}
+	q.Cursor = ""
+	ctx, cancel := s.Drain.Context(stream.Context())
+	defer cancel()
+	err = s.Results.Watch(ctx, r.GetCursor(), q, func(res inspection.Result, cursor string) error {
+		return stream.Send(&assayv1.WatchResultsResponse{Result: fromResult(s.Node, res), Cursor: cursor})
+	})
+	switch {
+	case errors.Is(context.Cause(ctx), transport.ErrDraining):
+		return transport.ErrDraining
+	case errors.Is(err, inspection.ErrOverloaded):
+		return status.Error(
+			codes.Aborted,
+			"the watch lagged too far behind: resume with the last cursor that you have seen",
+		)
+	case err != nil:
+		return s.Errors.Status(stream.Context(), "WatchResults", fmt.Errorf("watch results: %w", err))
+	}
+	return nil
+}
+
+// validID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
+func validID(id inspection.ResultID) error {
+	if len(id) != 32 || strings.Trim(string(id), "0123456789abcdef") != "" {
+		return fmt.Errorf(
+			"%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
+			inspection.ErrInvalid,
+		)
+	}
+	return nil
+}
+
+// validQuery bounds what a filter may hold.
+func validQuery(q inspection.Query) error {
+	for _, f := range [...]struct{ name, value string }{
+		{"serial", q.Serial},
+		{"run_id", q.RunID},
+		{"lot", q.Lot},
+		{"work_order", q.WorkOrder},
+		{"line", q.Line},
+		{"station", q.Station},
+		{"camera", q.Camera},
+		{"session", q.Session},
+		{"product", q.Product},
+		{"recipe", q.Recipe},
+		{"model", q.Model},
+		{"model_version", q.ModelVersion},
+		{"defect_class", q.DefectClass},
+	} {
+		if err := inspection.ValidName(f.name, f.value); err != nil {
+			return err
+		}
+	}
+	switch {
+	case len(q.Cursor) > maxCursor:
+		return fmt.Errorf(
+			"%w: the page token or cursor has %d bytes: pass it on unchanged",
+			inspection.ErrInvalid,
+			len(q.Cursor),
+		)
+	case len(q.Verdicts) > 16:
+		return fmt.Errorf(
+			"%w: verdicts holds %d entries: there are four verdicts",
+			inspection.ErrInvalid,
+			len(q.Verdicts),
+		)
+	case !q.From.IsZero() && !q.To.IsZero() && !q.From.Before(q.To):
+		return fmt.Errorf(
+			"%w: from %s is not before to %s",
+			inspection.ErrInvalid,
+			q.From.Format(timeFormat),
+			q.To.Format(timeFormat),
+		)
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// ScopeResults confines each call to its caller's lines. A record of another line is reported as not found, because a
+// refusal would reveal that it exists.
+func ScopeResults(all Results) Results { return scopedResults{all} }
+
+// ScopeImages is ScopeResults for images.
+func ScopeImages(all Images, results Results) Images {
+	return scopedImages{all, scopedResults{results}}
+}
+
+// ScopeParts is ScopeResults for parts.
+func ScopeParts(all Parts) Parts { return scopedParts{all} }
+
+// checkVisible returns ErrNotFound for a result of another line than the caller's. Unrestricted callers need no lookup.
+func checkVisible(ctx context.Context, scoped ResultGetter, id inspection.ResultID) error {
+	if len(access.Caller(ctx).Lines) == 0 {
+		return nil
+	}
+	_, err := scoped.Get(ctx, id)
+	return err
+}
+
+type scopedResults struct{ Results }
+
+func (l scopedResults) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
+	r, err := l.Results.Get(ctx, id)
+	if err == nil && !access.Caller(ctx).Sees(r.Frame.Key.Line) {
+		return inspection.Result{}, inspection.ErrNotFound
+	}
+	return r, err
+}
+
+func (l scopedResults) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
+	var err error
+	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+		return inspection.Page{}, err
+	}
+	return l.Results.List(ctx, q)
+}
+
+func (l scopedResults) Dispose(
+	ctx context.Context,
+	id inspection.ResultID,
+	dispositions ...inspection.Disposition,
+) (inspection.Result, error) {
+	if err := checkVisible(ctx, l, id); err != nil {
+		return inspection.Result{}, err
+	}
+	return l.Results.Dispose(ctx, id, dispositions...)
+}
+
+func (l scopedResults) Watch(
+	ctx context.Context,
+	after string,
+	q inspection.Query,
+	send func(r inspection.Result, cursor string) error,
+) error {
+	var err error
+	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+		return err
+	}
+	return l.Results.Watch(ctx, after, q, send)
+}
+
+type scopedImages struct {
+	Images
+	results scopedResults
+}
+
+func (l scopedImages) Open(
+	ctx context.Context,
+	id inspection.ResultID,
+) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	if err := checkVisible(ctx, l.results, id); err != nil {
+		return nil, inspection.ImageInfo{}, err
+	}
+	return l.Images.Open(ctx, id)
+}
+
+type scopedParts struct{ Parts }
+
+func (l scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
+	p, err := l.Parts.Part(ctx, id)
+	if err == nil && !access.Caller(ctx).Sees(p.Line) {
+		return inspection.Part{}, inspection.ErrNotFound
+	}
+	return p, err
+}
+
+// LatestRun returns ErrForbidden instead: the caller names the line, and "not inspected" would be untrue.
+func (l scopedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
+	if _, err := allowedLines(ctx, []string{line}); err != nil {
+		return inspection.Part{}, err
+	}
+	return l.Parts.LatestRun(ctx, line, station, serial)
+}
+
+func (l scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
+	var err error
+	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+		return inspection.PartPage{}, err
+	}
+	return l.Parts.ListParts(ctx, q)
+}
+
+func (l scopedParts) PartsAfter(
+	ctx context.Context,
+	c inspection.PartChanges,
+	q inspection.PartQuery,
+) (inspection.PartPage, error) {
+	var err error
+	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+		return inspection.PartPage{}, err
+	}
+	return l.Parts.PartsAfter(ctx, c, q)
+}
+
+func (l scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
+	if err := l.visible(ctx, id); err != nil {
+		return inspection.Part{}, err
+	}
+	return l.Parts.SetSerial(ctx, id, serial)
+}
+
+func (l scopedParts) DisposePart(
+	ctx context.Context,
+	id inspection.ResultID,
+	dispositions ...inspection.Disposition,
+) (inspection.Part, error) {
+	if err := l.visible(ctx, id); err != nil {
+		return inspection.Part{}, err
+	}
+	return l.Parts.DisposePart(ctx, id, dispositions...)
+}
+
+func (l scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error) {
+	if r.Line != "" {
+		lines = []string{r.Line}
+	}
+	lines, err := allowedLines(ctx, lines)
+	if err != nil {
+		return nil, err
+	}
+	return l.Parts.Repair(ctx, r, lines...)
+}
+
+func (l scopedParts) visible(ctx context.Context, id inspection.ResultID) error {
+	if len(access.Caller(ctx).Lines) == 0 {
+		return nil
+	}
+	_, err := l.Part(ctx, id)
+	return err
+}
+
+// allowedLines intersects the requested lines with the caller's; an empty list means all. An empty intersection is
+// therefore ErrForbidden.
+func allowedLines(ctx context.Context, asked []string) ([]string, error) {
+	who := access.Caller(ctx)
+	switch {
+	case len(who.Lines) == 0:
+		return asked, nil
+	case len(asked) == 0:
+		return who.Lines, nil
+	}
+	own := slices.DeleteFunc(slices.Clone(asked), func(line string) bool {
+		return !who.Sees(line)
+	})
+	if len(own) == 0 {
+		return nil, fmt.Errorf(
+			"%w: the credential of %s is for line %s and not for %q",
+			inspection.ErrForbidden,
+			who.Name,
+			strings.Join(who.Lines, ", "),
+			strings.Join(asked, ", "),
+		)
+	}
+	return own, nil
+}

@@ -1,0 +1,27 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+// A query is either refused as invalid, or has a report that can be written.
+func FuzzStatsQuery(f *testing.F) {
+	f.Add("by=hour&from=2026-01-31T08:00:00Z&to=9999-12-31T23:59:00Z&line=a")
+	f.Add("period=last_week&at=2026-01-31T08:00:00Z")
+	f.Fuzz(func(t *testing.T, raw string) {
+		var calendar stats.Calendar
+		q, err := parseStatsQuery(raw, calendar, time.Now())
+		if err == nil {
+			_, err = json.Marshal(calendar.Report(q, stats.Sums{}, time.Now()))
+		}
+		if err != nil && !errors.Is(err, inspection.ErrInvalid) {
+			t.Fatal(err)
+		}
+	})
+}

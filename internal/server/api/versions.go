@@ -1,0 +1,374 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// PushModel implements assayv1.ModelServiceServer.
+func (s *ModelService) PushModel(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+) error {
+	resp, err := s.push(stream)
+	switch _, ended := status.FromError(err); {
+	case err != nil && ended: // already a gRPC status from the stream
+		return err
+	case err != nil:
+		return s.Errors.Status(stream.Context(), "PushModel", err)
+	}
+	return stream.SendAndClose(resp)
+}
+
+func (s *ModelService) push(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+) (resp *assayv1.PushModelResponse, err error) {
+	first, err := stream.Recv()
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	header := first.GetHeader()
+	if header == nil {
+		return nil, fmt.Errorf(
+			"%w: the first message must be the header, which names the version",
+			inspection.ErrInvalid,
+		)
+	}
+	if err := validateVersion(header.GetName(), header.GetVersion()); err != nil {
+		return nil, err
+	}
+	what := fmt.Sprintf("push model %s@%s", header.GetName(), header.GetVersion())
+	up, err := s.Versions.BeginUpload(header.GetName(), header.GetVersion())
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	defer func() {
+		if cerr := up.Close(); cerr != nil {
+			s.Log.WarnContext(
+				stream.Context(),
+				"cannot clean up an upload; the next start removes it",
+				"error",
+				cerr,
+			)
+		}
+	}()
+	if err := receive(stream, up); err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	ref, existed, err := up.Commit()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	s.Log.InfoContext(
+		stream.Context(),
+		"model version is pushed",
+		"model",
+		ref.Name,
+		"version",
+		ref.Version,
+		"digest",
+		ref.Digest,
+		"existed",
+		existed,
+		"peer",
+		transport.PeerAddress(stream.Context()),
+	)
+	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
+}
+
+// receive reads the files of an upload until the stream ends.
+func receive(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+	up inspection.ModelUpload,
+) error {
+	for {
+		m, err := stream.Recv()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		}
+		switch m := m.GetMessage().(type) {
+		case *assayv1.PushModelRequest_File:
+			err = up.File(m.File.GetName(), m.File.GetSize(), m.File.GetSha256())
+		case *assayv1.PushModelRequest_Chunk:
+			_, err = up.Write(m.Chunk)
+		default:
+			err = fmt.Errorf("%w: after the header come files and their bytes", inspection.ErrInvalid)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// ActivateModel implements assayv1.ModelServiceServer.
+func (s *ModelService) ActivateModel(
+	ctx context.Context,
+	r *assayv1.ActivateModelRequest,
+) (*assayv1.ActivateModelResponse, error) {
+	resp, err := s.activate(ctx, r, transport.PeerAddress(ctx))
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ActivateModel", err)
+	}
+	return resp, nil
+}
+
+func (s *ModelService) activate(
+	ctx context.Context,
+	r *assayv1.ActivateModelRequest,
+	from string,
+) (*assayv1.ActivateModelResponse, error) {
+	by := author(ctx, r.GetBy())
+	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
+		return nil, err
+	}
+	a, changed, err := s.Versions.Activate(ctx, inspection.Activation{
+		Model:  r.GetName(),
+		To:     r.GetVersion(),
+		By:     by,
+		Peer:   from,
+		Reason: r.GetReason(),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
+	}
+	return &assayv1.ActivateModelResponse{Activation: fromActivation(a), Changed: changed}, nil
+}
+
+// RollbackModel implements assayv1.ModelServiceServer.
+func (s *ModelService) RollbackModel(
+	ctx context.Context,
+	r *assayv1.RollbackModelRequest,
+) (*assayv1.RollbackModelResponse, error) {
+	resp, err := s.rollback(ctx, r, transport.PeerAddress(ctx))
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "RollbackModel", err)
+	}
+	return resp, nil
+}
+
+func (s *ModelService) rollback(
+	ctx context.Context,
+	r *assayv1.RollbackModelRequest,
+	from string,
+) (*assayv1.RollbackModelResponse, error) {
+	by := author(ctx, r.GetBy())
+	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
+		return nil, err
+	}
+	a, err := s.Versions.Rollback(
+		ctx,
+		inspection.Activation{
+			Model:  r.GetName(),
+			By:     by,
+			Peer:   from,
+			Reason: r.GetReason(),
+		},
+	)
+	if err != nil {
+		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
+	}
+	return &assayv1.RollbackModelResponse{Activation: fromActivation(a)}, nil
+}
+
+// RemoveModel implements assayv1.ModelServiceServer.
+func (s *ModelService) RemoveModel(
+	ctx context.Context,
+	r *assayv1.RemoveModelRequest,
+) (*assayv1.RemoveModelResponse, error) {
+	if err := s.remove(ctx, r.GetName(), r.GetVersion()); err != nil {
+		return nil, s.Errors.Status(ctx, "RemoveModel", err)
+	}
+	return &assayv1.RemoveModelResponse{}, nil
+}
+
+func (s *ModelService) remove(ctx context.Context, name, version string) error {
+	if err := validateVersion(name, version); err != nil {
+		return err
+	}
+	if err := s.Versions.RemoveModel(ctx, name, version); err != nil {
+		return fmt.Errorf("remove model %s@%s: %w", name, version, err)
+	}
+	return nil
+}
+
+// ListActivations implements assayv1.ModelServiceServer.
+func (s *ModelService) ListActivations(
+	ctx context.Context,
+	r *assayv1.ListActivationsRequest,
+) (*assayv1.ListActivationsResponse, error) {
+	resp, err := s.activations(r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListActivations", err)
+	}
+	return resp, nil
+}
+
+// activations pages by position, counted from the oldest entry, so that new entries do not shift a page.
+func (s *ModelService) activations(r *assayv1.ListActivationsRequest) (*assayv1.ListActivationsResponse, error) {
+	size, before, err := parsePage(r)
+	if err != nil {
+		return nil, err
+	}
+	rest := s.Versions.Activations(r.GetName())
+	if before > 0 && before < uint64(len(rest)) {
+		rest = rest[len(rest)-int(before):]
+	}
+
+	resp := &assayv1.ListActivationsResponse{}
+	if len(rest) > size {
+		resp.NextPageToken = pageToken(uint64(len(rest) - size))
+		rest = rest[:size]
+	}
+	for _, a := range rest {
+		resp.Activations = append(resp.Activations, fromActivation(a))
+	}
+	return resp, nil
+}
+
+func fromActivation(a inspection.Activation) *assayv1.Activation {
+	return &assayv1.Activation{
+		Name:   a.Model,
+		Action: proto.FromActivationKind(a.Act),
+		From:   a.From,
+		To:     a.To,
+		Digest: a.Digest,
+		Time:   proto.FromTime(a.At),
+		By:     a.By,
+		Peer:   a.Peer,
+		Reason: a.Reason,
+	}
+}
+
+// validateVersion checks the name of a model and a version that must be given.
+func validateVersion(name, version string) error {
+	if version == "" {
+		return fmt.Errorf("%w: version is empty: write NAME@VERSION", inspection.ErrInvalid)
+	}
+	return validateName(name, version)
+}
+
+// routeVersions adds the REST endpoints of ModelService, except the upload and the profile.
+func (s *ModelService) routeVersions(mux transport.Router) {
+	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, r *http.Request) {
+		resp, _ := s.ListModels(r.Context(), &assayv1.ListModelsRequest{}) // never fails
+		writeMessage(s.Errors, w, r, resp)
+	})
+	mux.Handle(
+		"GET /v1/activations",
+		withoutBody(s.Errors, func(r *http.Request) (*assayv1.ListActivationsResponse, error) {
+			req := &assayv1.ListActivationsRequest{}
+			err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+				"name":       textField(&req.Name),
+				"page_size":  numberField(&req.PageSize),
+				"page_token": textField(&req.PageToken),
+			})
+			if err != nil {
+				return nil, err
+			}
+			return s.activations(req)
+		}),
+	)
+	mux.HandleFunc("POST /v1/models/{name}/activate", s.handleActivate)
+	mux.HandleFunc("POST /v1/models/{name}/rollback", s.handleRollback)
+	mux.HandleFunc("DELETE /v1/models/{name}/versions/{version}", func(w http.ResponseWriter, r *http.Request) {
+		if err := s.remove(r.Context(), r.PathValue("name"), r.PathValue("version")); err != nil {
+			s.Errors.WriteHTTP(w, r, err)
+			return
+		}
+		writeMessage(s.Errors, w, r, &assayv1.RemoveModelResponse{})
+	})
+}
+
+// activationBody is the body of an activation or a rollback.
+type activationBody struct {
+	Version string `json:"version"`
+	By      string `json:"by"`
+	Reason  string `json:"reason"`
+}
+
+// readActivationBody reads the body and clears the deadlines, because loading a model takes long.
+func readActivationBody(w http.ResponseWriter, r *http.Request) (activationBody, error) {
+	var a activationBody
+	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&a); err != nil {
+		//nolint:errorlint // only the message is wanted
+		return a, fmt.Errorf(
+			"%w: the body is not a JSON object with version, by and reason: %v",
+			inspection.ErrInvalid,
+			err,
+		)
+	}
+	// The read timeout would also cancel the request's context.
+	c := http.NewResponseController(w)
+	if err := errors.Join(c.SetReadDeadline(time.Time{}), c.SetWriteDeadline(time.Time{})); err != nil {
+		return a, fmt.Errorf("clear the request's deadlines: %w", err)
+	}
+	return a, nil
+}
+
+func (s *ModelService) handleActivate(w http.ResponseWriter, r *http.Request) {
+	a, err := readActivationBody(w, r)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	resp, err := s.activate(
+		r.Context(),
+		&assayv1.ActivateModelRequest{
+			Name:    r.PathValue("name"),
+			Version: a.Version,
+			By:      a.By,
+			Reason:  a.Reason,
+		},
+		r.RemoteAddr,
+	)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
+}
+
+func (s *ModelService) handleRollback(w http.ResponseWriter, r *http.Request) {
+	a, err := readActivationBody(w, r)
+	if err == nil && a.Version != "" {
+		err = fmt.Errorf(
+			"%w: version has no effect: a rollback goes to the version before: remove it, or activate that version",
+			inspection.ErrInvalid,
+		)
+	}
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	resp, err := s.rollback(
+		r.Context(),
+		&assayv1.RollbackModelRequest{
+			Name:   r.PathValue("name"),
+			By:     a.By,
+			Reason: a.Reason,
+		},
+		r.RemoteAddr,
+	)
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
+}

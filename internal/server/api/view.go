@@ -1,0 +1,318 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"log/slog"
+	"math"
+	"math/bits"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+)
+
+// Browsers get crops as JPEG, so they can show raw and very large images too.
+const (
+	tileSize       = 512              // px a side
+	maxViewSize    = 4096             // px a side
+	maxQueuedViews = 256              // requests, then ErrOverloaded
+	cacheBytes     = 256 << 20        // decoded images; the last two always stay
+	cacheTTL       = 30 * time.Second // after the last request
+)
+
+// imageSource is an image that can be shown. Its key always means the same pixels.
+type imageSource struct {
+	key  string
+	open func(context.Context) (inspection.Image, error)
+}
+
+// cropFunc maps an image's size to the requested box, in image pixels, and the output size.
+type cropFunc func(full image.Point) (box image.Rectangle, size image.Point, err error)
+
+// route adds the crops of the image at a path: a box, or Deep Zoom tiles.
+func (v *Viewer) route(mux transport.Router, path string, find func(*http.Request) (imageSource, error)) {
+	mux.HandleFunc(path+"/view", v.handleView(find, boxOf))
+	mux.HandleFunc(path+"/tiles/{level}/{place}", v.handleView(find, tileOf))
+}
+
+func (v *Viewer) handleView(
+	find func(*http.Request) (imageSource, error),
+	read func(*http.Request) (cropFunc, error),
+) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		wanted, err := read(r)
+		var from imageSource
+		if err == nil {
+			from, err = find(r)
+		}
+		var jpeg []byte
+		if err == nil {
+			jpeg, err = v.view(r.Context(), from, wanted)
+		}
+		if err != nil {
+			v.errs.WriteHTTP(w, r, err)
+			return
+		}
+		w.Header().Set("Content-Type", "image/jpeg")
+		w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")
+		if r.PathValue("revision") == "0" {
+			w.Header().Set("Cache-Control", "private, no-cache") // the current revision may change
+		}
+		_, _ = w.Write(jpeg)
+	}
+}
+
+// boxOf parses width and box=x1,y1,x2,y2 in px. The box defaults to the whole image and is clipped to it.
+func boxOf(r *http.Request) (cropFunc, error) {
+	q := r.URL.Query()
+	width := maxViewSize
+	if text := q.Get("width"); text != "" {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 || n > maxViewSize {
+			return nil, fmt.Errorf("%w: width %q: give 1 to %d px", inspection.ErrInvalid, text, maxViewSize)
+		}
+		width = n
+	}
+	text := q.Get("box")
+	if text == "" {
+		return func(full image.Point) (image.Rectangle, image.Point, error) {
+			return image.Rectangle{Max: full}, fitWithin(full, width), nil
+		}, nil
+	}
+	var at [4]float64
+	numbers := strings.Split(text, ",")
+	for i := range min(len(numbers), len(at)) {
+		var err error
+		if at[i], err = strconv.ParseFloat(numbers[i], 64); err != nil || !(math.Abs(at[i]) < math.MaxInt32) {
+			numbers = nil
+			break
+		}
+	}
+	if len(numbers) != len(at) {
+		return nil, fmt.Errorf("%w: box %q: give x1,y1,x2,y2 in pixels of the image", inspection.ErrInvalid, text)
+	}
+	box := image.Rectangle{
+		Min: image.Pt(int(math.Floor(at[0])), int(math.Floor(at[1]))),
+		Max: image.Pt(int(math.Ceil(at[2])), int(math.Ceil(at[3]))),
+	}
+	return func(full image.Point) (image.Rectangle, image.Point, error) {
+		inside := box.Intersect(image.Rectangle{Max: full})
+		if inside.Empty() {
+			return inside, image.Point{}, fmt.Errorf(
+				"%w: box %q is outside an image of %d x %d px",
+				inspection.ErrInvalid,
+				text,
+				full.X,
+				full.Y,
+			)
+		}
+		return inside, fitWithin(inside.Size(), width), nil
+	}, nil
+}
+
+// fitWithin returns a size of the same shape that is no wider than width and no higher than maxViewSize.
+func fitWithin(size image.Point, width int) image.Point {
+	scale := min(1, float64(width)/float64(size.X), maxViewSize/float64(size.Y))
+	side := func(px int) int { return max(1, int(math.Round(scale*float64(px)))) }
+	return image.Pt(side(size.X), side(size.Y))
+}
+
+// tileOf reads a tile's level, column and row. The highest level has the image's own pixels, each lower one half as
+// many a side, and level 0 is one pixel.
+func tileOf(r *http.Request) (cropFunc, error) {
+	level, err := strconv.Atoi(r.PathValue("level"))
+	x, y, _ := strings.Cut(r.PathValue("place"), "_")
+	column, errX := strconv.Atoi(x)
+	row, errY := strconv.Atoi(y)
+	if errors.Join(err, errX, errY) != nil || min(level, column, row) < 0 || max(level, column, row) > 1<<16 {
+		return nil, fmt.Errorf(
+			"%w: tile %s/%s: ask for tiles/LEVEL/COLUMN_ROW, counted from 0",
+			inspection.ErrInvalid,
+			r.PathValue("level"),
+			r.PathValue("place"),
+		)
+	}
+	return func(full image.Point) (image.Rectangle, image.Point, error) {
+		down := bits.Len(uint(max(full.X, full.Y)-1)) - level // halvings
+		if down >= 0 {
+			side := tileSize << down
+			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).
+				Intersect(image.Rectangle{Max: full})
+			if !box.Empty() {
+				up := 1<<down - 1
+				return box, image.Pt((box.Dx()+up)>>down, (box.Dy()+up)>>down), nil
+			}
+		}
+		return image.Rectangle{}, image.Point{}, fmt.Errorf(
+			"%w: an image of %d x %d px has no tile %d/%d_%d",
+			inspection.ErrNotFound,
+			full.X,
+			full.Y,
+			level,
+			column,
+			row,
+		)
+	}, nil
+}
+
+// Viewer decodes and crops on one low-priority thread (ADR 0012). It caches decoded images, because an image's tiles
+// are requested together.
+type Viewer struct {
+	limits  imaging.Limits
+	errs    *apierror.Reporter
+	log     *slog.Logger
+	jobs    chan viewJob
+	closing <-chan struct{}
+	start   sync.Once
+	running sync.WaitGroup
+}
+
+type viewJob struct {
+	ctx   context.Context
+	from  imageSource
+	crop  cropFunc
+	reply chan<- viewResult // buffered
+}
+
+type viewResult struct {
+	jpeg []byte
+	err  error
+}
+
+// NewViewer returns a viewer for images of at most maxPixels. It stops when closing is closed.
+func NewViewer(maxPixels int64, closing <-chan struct{}, errs *apierror.Reporter, log *slog.Logger) *Viewer {
+	return &Viewer{
+		limits:  imaging.Limits{MaxPixels: int(maxPixels)},
+		errs:    errs,
+		log:     log,
+		jobs:    make(chan viewJob, maxQueuedViews),
+		closing: closing,
+	}
+}
+
+// view returns a part of an image as JPEG. ErrOverloaded where too many wait.
+func (v *Viewer) view(ctx context.Context, from imageSource, wanted cropFunc) ([]byte, error) {
+	v.start.Do(func() {
+		v.running.Go(v.run)
+	}) // most nodes of a line never show anything
+	reply := make(chan viewResult, 1)
+	select {
+	case v.jobs <- viewJob{ctx, from, wanted, reply}:
+	default:
+		return nil, fmt.Errorf("%w: %d views are queued: try again", inspection.ErrOverloaded, maxQueuedViews)
+	}
+	select {
+	case got := <-reply:
+		return got.jpeg, got.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-v.closing:
+		return nil, inspection.ErrClosed
+	}
+}
+
+// Wait returns when the thread has ended, after closing was closed.
+func (v *Viewer) Wait() {
+	v.start.Do(func() {})
+	v.running.Wait()
+}
+
+func (v *Viewer) run() {
+	if err := imaging.Yield(); err != nil {
+		v.log.Warn("cannot lower the priority of the image viewer's thread", "err", err)
+	}
+	worker, missing := imaging.NewWorker(v.limits)
+	if missing == nil {
+		defer worker.Close()
+	}
+	var held imageCache
+	defer func() { held.evict(0, 0) }()
+	idle := time.NewTimer(cacheTTL)
+	defer idle.Stop()
+	for {
+		select {
+		case <-v.closing:
+			return
+		case <-idle.C:
+			held.evict(0, 0)
+		case j := <-v.jobs:
+			got := viewResult{err: j.ctx.Err()} // skip requests that the browser has cancelled
+			if got.err == nil {
+				got.err = missing
+			}
+			if got.err == nil {
+				got.err = inspection.Guard(func() error {
+					got = held.crop(worker, j)
+					return got.err
+				})
+			}
+			j.reply <- got
+			idle.Reset(cacheTTL)
+		}
+	}
+}
+
+// imageCache holds decoded images, most recently used first.
+type imageCache []cachedImage
+
+type cachedImage struct {
+	key   string
+	image *imaging.Picture
+}
+
+func (s *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
+	p, err := s.get(worker, j)
+	if err != nil {
+		return viewResult{err: err}
+	}
+	box, size, err := j.crop(image.Pt(p.Width(), p.Height()))
+	if err != nil {
+		return viewResult{err: err}
+	}
+	jpeg, err := worker.JPEG(p, box, size)
+	return viewResult{jpeg, err}
+}
+
+func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, error) {
+	for i, d := range *s {
+		if d.key == j.from.key {
+			copy((*s)[1:i+1], (*s)[:i])
+			(*s)[0] = d
+			return d.image, nil
+		}
+	}
+	im, err := j.from.open(j.ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := imaging.NewPicture()
+	if err := worker.Show(im, p); err != nil {
+		p.Close()
+		return nil, fmt.Errorf("show image: %w", err)
+	}
+	*s = append(imageCache{{j.from.key, p}}, *s...)
+	s.evict(2, cacheBytes)
+	return p, nil
+}
+
+// evict frees the least recently used images until they fit in most bytes, but always keeps the first few.
+func (s *imageCache) evict(few, most int) {
+	for i, d := range *s {
+		if most -= len(d.image.Bytes()); i >= few && most < 0 {
+			for _, d := range (*s)[i:] {
+				d.image.Close()
+			}
+			*s = (*s)[:i]
+			return
+		}
+	}
+}

@@ -1,0 +1,44 @@
+//go:build gocv_specific_modules
+
+package api
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestDecodedImagesAreBounded(t *testing.T) {
+	worker, err := imaging.NewWorker(imaging.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer worker.Close()
+	fill := func() (s imageCache) {
+		for _, key := range []string{"a", "b", "c", "d"} { // 100 bytes each
+			p := imaging.NewPicture()
+			im := inspection.Image{
+				Format:      inspection.FormatRaw,
+				PixelFormat: inspection.Mono8,
+				Width:       10,
+				Height:      10,
+				Stride:      10,
+				Data:        inspection.NewBuffer(nil, make([]byte, 100)),
+			}
+			if err := worker.Show(im, p); err != nil {
+				t.Fatal(err)
+			}
+			s = append(s, cachedImage{key, p})
+		}
+		return s
+	}
+	for _, c := range []struct{ few, most, want int }{{0, 0, 0}, {2, 0, 2}, {2, 300, 3}, {2, 1000, 4}} {
+		s := fill()
+		s.evict(c.few, c.most)
+		if len(s) != c.want {
+			t.Errorf("drop(%d, %d) left %d images, want %d", c.few, c.most, len(s), c.want)
+		}
+		s.evict(0, 0)
+	}
+}

@@ -1,0 +1,236 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/quota"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// WatchInterval is the time between two reads of an event stream, so that it costs the same at any frame rate.
+	WatchInterval  = 250 * time.Millisecond
+	statusEvery    = time.Second
+	heartbeatEvery = 3 * time.Second
+	watchStall     = 30 * time.Second // a client that reads nothing for this long is dropped, and can resume
+)
+
+// resultStream is one answer to GET /v1/results/watch: server-sent events.
+type resultStream struct {
+	svc        *QueueService
+	w          http.ResponseWriter
+	query      inspection.Query
+	cursor     string
+	withStatus bool
+
+	begun            bool // the header is written
+	counted          bool // no result has changed since the last count
+	mayHaveLeft      bool // a result may have left the filter since the last heartbeat
+	open, held       int
+	claims           []inspection.Claim
+	statusAt, beatAt time.Time
+	flags            uint64 // the version of the stations' ready flags in the last heartbeat
+}
+
+// handleWatch streams until the client leaves, its credential ends, or the node shuts down.
+func (s *QueueService) handleWatch(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := s.Drain.Context(r.Context())
+	defer cancel()
+	stream := &resultStream{svc: s, w: w}
+	err := stream.parse(r)
+	if err == nil {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's is for requests that end
+		err = stream.run(ctx)
+	}
+	if s.Drain.Draining() {
+		err = inspection.ErrClosed
+	}
+	if !stream.begun {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	s.Log.DebugContext(ctx, "a watch has ended", "error", err) // a fault that lasts is the answer to the reconnect
+}
+
+func (e *resultStream) parse(r *http.Request) (err error) {
+	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
+	fields := queryFields(req)
+	delete(fields, "page_size")
+	delete(fields, "page_token")
+	fields["cursor"] = textField(&e.cursor)
+	delete(fields, "ascending")
+	fields["status"] = boolField(&e.withStatus)
+	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+		return err
+	}
+	e.cursor = cmp.Or(r.Header.Get("Last-Event-ID"), e.cursor)
+	if e.query, err = proto.ToFilter(req.GetFilter()); err != nil {
+		return err
+	}
+	e.query.CleanNames()
+	if e.query.Lines, err = allowedLines(r.Context(), nil); err != nil {
+		return err
+	}
+	return validQuery(e.query)
+}
+
+func (e *resultStream) run(ctx context.Context) error {
+	for {
+		changed := e.svc.Queue.Changed() // before reading, so that no commit falls in between
+		// A result that no longer has the verdict asked for is in no event.
+		e.mayHaveLeft = len(e.query.Verdicts) > 0
+		next, more, err := e.svc.Queue.Changes(
+			ctx,
+			e.cursor,
+			e.query,
+			func(r inspection.Result, cursor string) error {
+				e.cursor = cursor
+				e.counted = false
+				return e.sendMessage("result", fromResult(e.svc.Node, r))
+			},
+		)
+		if err != nil {
+			return err
+		}
+		e.cursor = next
+		if err := e.sendDue(ctx); err != nil {
+			return err
+		}
+		if more {
+			continue
+		}
+		if err := e.awaitChange(ctx, changed); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitChange sends the periodic events until there was a commit and it is this stream's turn to read it.
+func (e *resultStream) awaitChange(ctx context.Context, changed <-chan struct{}) error {
+	earliest := time.Now().Add(WatchInterval)
+	var turn <-chan time.Time
+	for {
+		due := time.Until(e.beatAt.Add(heartbeatEvery))
+		if e.withStatus {
+			due = min(due, time.Until(e.statusAt.Add(statusEvery)))
+		}
+		select {
+		case <-changed:
+			changed = nil
+			wait := time.Until(earliest)
+			if q := quota.FromContext(ctx); q != nil {
+				wait = max(wait, q.ReserveRead())
+			}
+			turn = time.After(wait)
+		case <-turn:
+			return nil
+		case <-time.After(due):
+			if err := e.sendDue(ctx); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// sendDue sends the periodic events and flushes. The first heartbeat gives a new client a cursor to resume from.
+func (e *resultStream) sendDue(ctx context.Context) error {
+	if flags := e.svc.Readiness.readyFlagsVersion(); flags != e.flags || time.Since(e.beatAt) >= heartbeatEvery {
+		e.flags = flags
+		e.beatAt = time.Now()
+		data, err := json.Marshal(e.svc.Readiness.readyzOf(ctx, e.svc.Readiness.sharedStatus(ctx)))
+		if err == nil {
+			err = e.send("health", data)
+		}
+		if err != nil {
+			return err
+		}
+		e.counted = e.counted && !e.mayHaveLeft
+		e.mayHaveLeft = false
+	}
+	if e.withStatus && time.Since(e.statusAt) >= statusEvery {
+		e.statusAt = time.Now()
+		if err := e.sendStatus(ctx); err != nil {
+			return err
+		}
+	}
+	return http.NewResponseController(e.w).Flush()
+}
+
+// sendStatus sends the counts and claims if they may have changed.
+func (e *resultStream) sendStatus(ctx context.Context) error {
+	claims, err := e.readClaims(ctx)
+	same := slices.EqualFunc(claims, e.claims, func(a, b inspection.Claim) bool {
+		a.Left = b.Left
+		return a == b
+	})
+	if err != nil || same && e.counted {
+		return err
+	}
+	if !e.counted {
+		for count, held := range map[*int]bool{&e.open: false, &e.held: true} {
+			q := e.query
+			q.Open = !held
+			q.Held = held
+			q.Flagged = false
+			q.Limit = 1
+			page, err := e.svc.Results.List(ctx, q)
+			if err != nil {
+				return err
+			}
+			*count = page.Left
+		}
+	}
+	e.claims = claims
+	e.counted = true
+	status := &assayv1.QueueStatus{Open: int32(e.open), Held: int32(e.held)}
+	for _, c := range claims {
+		status.Claims = append(status.Claims, fromClaim(c))
+	}
+	return e.sendMessage("status", status)
+}
+
+// readClaims shares one read among the streams of a credential, which all see the same lines.
+func (e *resultStream) readClaims(ctx context.Context) ([]inspection.Claim, error) {
+	read := func(ctx context.Context) ([]inspection.Claim, error) {
+		return e.svc.Queue.Claims(ctx, e.query.Lines)
+	}
+	if q := quota.FromContext(ctx); q != nil {
+		return q.Claims.Get(ctx, read)
+	}
+	return read(ctx)
+}
+
+func (e *resultStream) sendMessage(event string, m pb.Message) error {
+	data, err := protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return e.send(event, data)
+}
+
+// send writes one event. data is JSON on one line.
+func (e *resultStream) send(event string, data []byte) error {
+	if !e.begun {
+		e.begun = true
+		e.w.Header().Set("Content-Type", "text/event-stream")
+		e.w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
+	}
+	if err := http.NewResponseController(e.w).SetWriteDeadline(time.Now().Add(watchStall)); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(e.w, "id: %s\nevent: %s\ndata: %s\n\n", e.cursor, event, data)
+	return err
+}

@@ -1,0 +1,143 @@
+package apierror
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// statusClientClosedRequest is nginx's HTTP status for a request that the client cancelled.
+const statusClientClosedRequest = 499
+
+// Errors of the API that are no domain errors.
+var (
+	// ErrImageDiscarded reports an image that the retention policy removed.
+	ErrImageDiscarded = errors.New("the image was discarded by the retention policy")
+	// ErrBodyTooLarge reports a tensor request over the size limit.
+	ErrBodyTooLarge = errors.New(
+		"the request is larger than limits.frame_bytes: send a smaller batch, or binary tensors",
+	)
+)
+
+// Response is the client-facing form of an error.
+type Response struct {
+	Code       codes.Code
+	HTTPStatus int
+	Message    string
+}
+
+// mappings is searched in order, so specific errors precede general ones. An empty Message means that the error's own
+// is meant for clients.
+var mappings = [...]struct {
+	err error
+	Response
+}{
+	{inspection.ErrFrameConflict, Response{codes.AlreadyExists, http.StatusConflict, ""}},
+	{inspection.ErrExists, Response{codes.AlreadyExists, http.StatusConflict, ""}},
+	{inspection.ErrRefused, Response{codes.FailedPrecondition, http.StatusConflict, ""}},
+	{inspection.ErrStale, Response{codes.Aborted, http.StatusPreconditionFailed, ""}},
+	{inspection.ErrUnauthenticated, Response{codes.Unauthenticated, http.StatusUnauthorized, ""}},
+	{inspection.ErrForbidden, Response{codes.PermissionDenied, http.StatusForbidden, ""}},
+	{inspection.ErrGolden, Response{codes.FailedPrecondition, http.StatusConflict, ""}},
+	{inspection.ErrImage, Response{codes.InvalidArgument, http.StatusUnprocessableEntity, ""}},
+	{inspection.ErrInvalid, Response{codes.InvalidArgument, http.StatusBadRequest, ""}},
+	{inspection.ErrUnknownRecipe, Response{codes.NotFound, http.StatusNotFound, ""}},
+	{inspection.ErrUnknownModel, Response{codes.NotFound, http.StatusNotFound, ""}},
+	{ErrBodyTooLarge, Response{codes.ResourceExhausted, http.StatusRequestEntityTooLarge, ""}},
+	{ErrImageDiscarded, Response{codes.NotFound, http.StatusGone, ""}},
+	{inspection.ErrNotFound, Response{codes.NotFound, http.StatusNotFound, ""}},
+	{inspection.ErrNotReady, Response{codes.Unavailable, http.StatusServiceUnavailable, ""}},
+	{inspection.ErrOverloaded, Response{codes.ResourceExhausted, http.StatusServiceUnavailable, ""}},
+	{inspection.ErrDeadline, Response{codes.DeadlineExceeded, http.StatusGatewayTimeout, ""}},
+	{
+		inspection.ErrModelOutput,
+		Response{
+			codes.Internal,
+			http.StatusInternalServerError,
+			"the model's output cannot be used: see the node's log",
+		},
+	},
+	{
+		inspection.ErrDiskFull,
+		Response{
+			codes.ResourceExhausted,
+			http.StatusInsufficientStorage,
+			"the node's disk is full: nothing is recorded until space is back",
+		},
+	},
+	{
+		inspection.ErrUnavailable,
+		Response{
+			codes.Unimplemented,
+			http.StatusNotImplemented,
+			"this node was built or installed without what that needs: see its log",
+		},
+	},
+	{
+		inspection.ErrClosed,
+		Response{codes.Unavailable, http.StatusServiceUnavailable, "the node is shutting down: use another one"},
+	},
+	{context.Canceled, Response{codes.Canceled, statusClientClosedRequest, "the request was cancelled"}},
+	{
+		context.DeadlineExceeded,
+		Response{codes.DeadlineExceeded, http.StatusGatewayTimeout, "the request ran out of time"},
+	},
+}
+
+// isSystemError reports whether an error of the operating system, which names paths or addresses, is in the chain.
+func isSystemError(err error) bool {
+	var (
+		path    *fs.PathError
+		link    *os.LinkError
+		syscall *os.SyscallError
+		network *net.OpError
+	)
+	return errors.As(err, &path) || errors.As(err, &link) || errors.As(err, &syscall) || errors.As(err, &network)
+}
+
+// From is the one place that maps sentinel errors to gRPC and HTTP codes. It hides paths, addresses and the messages of
+// unknown errors.
+func From(err error) Response {
+	for _, m := range mappings {
+		if !errors.Is(err, m.err) {
+			continue
+		}
+		resp := m.Response
+		switch {
+		case resp.Message != "":
+		case isSystemError(err):
+			resp.Message = m.err.Error()
+		default:
+			resp.Message = err.Error()
+		}
+		return resp
+	}
+	return Response{codes.Internal, http.StatusInternalServerError, "internal error in the node: see its log"}
+}
+
+// Status returns the response as a gRPC status error.
+func (resp Response) Status() error { return status.Error(resp.Code, resp.Message) }
+
+// WriteHTTP writes the response as google.rpc.Status in JSON, or under /v2 as the Open Inference Protocol wants it.
+func (resp Response) WriteHTTP(w http.ResponseWriter, r *http.Request) {
+	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
+	if strings.HasPrefix(r.URL.Path, "/v2") {
+		body = map[string]any{"error": resp.Message}
+	}
+	if resp.HTTPStatus == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(resp.HTTPStatus)
+	_ = json.NewEncoder(w).Encode(body) // to a client that may be gone
+}

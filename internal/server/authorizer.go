@@ -1,0 +1,144 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// authorizer admits or refuses each call by its rule.
+type authorizer struct {
+	authn      *authenticator
+	rules      map[string]rule             // by the call
+	admitInfer func(context.Context) error // limits tensor requests; nil: they are not served
+	errs       *apierror.Reporter
+	refused    prometheus.Counter
+}
+
+func newAuthorizer(authn *authenticator, errs *apierror.Reporter, reg prometheus.Registerer) *authorizer {
+	with := promauto.With(reg)
+	return &authorizer{
+		authn: authn,
+		rules: rules.rights(),
+		errs:  errs,
+		refused: with.NewCounter(prometheus.CounterOpts{
+			Name: "assay_server_refused_calls_total",
+			Help: "Calls refused for a missing or insufficient credential.",
+		}),
+	}
+}
+
+// admit authorizes a gRPC call from its headers. An interceptor would run only after a unary message was buffered, even
+// for an unauthenticated caller.
+func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
+	right, ok := a.rules[call.FullMethodName]
+	if !ok {
+		return ctx, nil // gRPC reports the unknown method
+	}
+	var by connIdentity
+	if p, ok := peer.FromContext(ctx); ok {
+		by, _ = p.AuthInfo.(connIdentity)
+	}
+	var authorization string
+	if values := call.Header["authorization"]; len(values) > 0 {
+		authorization = values[0]
+	}
+	who, valid, err := a.authn.identify(by, authorization)
+	if err == nil {
+		by.conn.promote(valid)
+	}
+	admitted, err := authorize(ctx, right, who, err)
+	if by.Role == access.Local || by.Name == cameraSocketName {
+		err = cmp.Or(checkDirect(call.Header), err)
+	}
+	if valid != nil {
+		admitted = context.WithValue(admitted, validKey{}, valid)
+	}
+	if err != nil {
+		a.refused.Inc()
+		return ctx, apierror.From(err).Status()
+	}
+	if a.admitInfer != nil && call.FullMethodName == inferencepb.GRPCInferenceService_ModelInfer_FullMethodName {
+		if err := a.admitInfer(ctx); err != nil {
+			return ctx, apierror.From(err).Status()
+		}
+	}
+	if by.conn.anonymous() {
+		context.AfterFunc(ctx, by.conn.beginCall())
+	}
+	return admitted, nil
+}
+
+// wrapHTTP authorizes the requests of a pattern.
+func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
+	rule := a.rules[pattern] // without a rule the server does not start
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		who, valid, err := a.authn.identifyRequest(r)
+		ctx, err := authorize(r.Context(), rule, who, err)
+		if err != nil {
+			a.refused.Inc()
+			a.errs.WriteHTTP(w, r, err)
+			return
+		}
+		if valid != nil {
+			ctx = cancelWith(ctx, valid)
+		}
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
+}
+
+// authorize checks the result of identify against a rule, and returns a context that carries the principal.
+func authorize(ctx context.Context, r rule, who access.Principal, err error) (context.Context, error) {
+	if r.right != access.Anybody { // public calls ignore an invalid key
+		if err == nil {
+			err = r.check(who)
+		}
+		if err != nil {
+			return ctx, err
+		}
+	}
+	return access.With(ctx, who), nil
+}
+
+// cancelWith returns a child of ctx that is also cancelled with valid, with the same cause.
+func cancelWith(ctx, valid context.Context) context.Context {
+	ctx, end := context.WithCancelCause(ctx)
+	forget := context.AfterFunc(valid, func() { end(context.Cause(valid)) })
+	context.AfterFunc(ctx, func() { forget() })
+	return ctx
+}
+
+// endsWithCredential ends a stream when its credential expires or is revoked. It leaves the transport's context alone,
+// or gRPC would report CANCELLED instead of the reason.
+func endsWithCredential(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	valid, ok := stream.Context().Value(validKey{}).(context.Context)
+	if !ok {
+		return handle(srv, stream)
+	}
+	ctx := cancelWith(stream.Context(), valid)
+	err := handle(srv, endingStream{stream, ctx})
+	if cause := transport.CredentialError(ctx); err != nil && cause != nil {
+		return apierror.From(cause).Status()
+	}
+	return err
+}
+
+type endingStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s endingStream) Context() context.Context { return s.ctx }
+
+type validKey struct{}

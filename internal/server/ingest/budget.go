@@ -1,0 +1,108 @@
+package ingest
+
+import (
+	"context"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/quota"
+)
+
+// Budget counts image bytes in flight over all streams. Received bytes count at once, so each stream may exceed the
+// limit by one message, and then stops reading until there is capacity. Partial messages inside gRPC are not counted.
+//
+// While the limit is exceeded, only credentials that hold more than an equal share wait. So one of them can use the
+// whole budget, but cannot stop the cameras of another.
+type Budget struct {
+	limit int64
+
+	mu      sync.Mutex
+	used    int64
+	byOwner map[quota.Key]int64 // without zeros
+	freed   chan struct{}       // closed by the next sub; nil: nobody waits
+}
+
+// NewBudget returns a budget of limit bytes, with a gauge in reg.
+func NewBudget(limit int64, reg prometheus.Registerer) *Budget {
+	b := &Budget{limit: limit, byOwner: map[quota.Key]int64{}}
+	promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "assay_server_image_bytes_in_flight",
+		Help: "Bytes of images that were received whole and are not released yet.",
+	}, func() float64 { return float64(b.inUse()) })
+	return b
+}
+
+// track counts an image's bytes as in flight until the last reference is released, even if its stream has ended. All
+// other nodes count as one owner.
+func (b *Budget) track(owner quota.Key, image *inspection.Buffer) *inspection.Buffer {
+	if image == nil {
+		return nil
+	}
+	n := int64(image.Len())
+	b.add(owner, n)
+	return inspection.NewBuffer(func() {
+		image.Release()
+		b.sub(owner, n)
+	}, image.Bytes())
+}
+
+func (b *Budget) add(owner quota.Key, n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used += n
+	b.byOwner[owner] += n
+}
+
+func (b *Budget) sub(owner quota.Key, n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used -= n
+	if b.byOwner[owner] -= n; b.byOwner[owner] == 0 {
+		delete(b.byOwner, owner)
+	}
+	if b.freed != nil {
+		close(b.freed)
+		b.freed = nil
+	}
+}
+
+// inUse returns the bytes that are counted now.
+func (b *Budget) inUse() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used
+}
+
+// over reports whether more is in flight than the limit.
+func (b *Budget) over() bool { return b.inUse() > b.limit }
+
+// wait returns when an owner may receive another message, or with an error when ctx ends.
+func (b *Budget) wait(ctx context.Context, owner quota.Key) error {
+	for {
+		freed := b.blocked(owner)
+		if freed == nil {
+			return nil
+		}
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// blocked returns nil if an owner need not wait, and else a channel that is closed when that may have changed.
+func (b *Budget) blocked(owner quota.Key) <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.used <= b.limit || b.byOwner[owner] <= b.limit/int64(len(b.byOwner)) {
+		return nil
+	}
+	if b.freed == nil {
+		b.freed = make(chan struct{})
+	}
+	return b.freed
+}

@@ -1,0 +1,375 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/quota"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Inspect serves one camera. The handler's goroutine sends; another one receives and starts one for each frame.
+func (s *InspectionService) Inspect(
+	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse],
+) error {
+	st := &stream{
+		svc:      s,
+		rpc:      rpc,
+		ctx:      rpc.Context(),
+		out:      make(chan outgoing, s.cfg.Credits),
+		notes:    make(chan struct{}, maxNotes),
+		panicked: make(chan error, 1),
+	}
+	ended := make(chan error, 1)
+	s.deps.Drain.Go(func() {
+		ended <- s.deps.Errors.Recover(st.ctx, "Inspect", st.receive)
+	})
+	err := st.send(ended)
+	var who inspection.FrameKey
+	if st.gotHello.Load() { // before that the receiver may still be writing it
+		who = st.key
+	}
+	switch c := status.Code(err); c {
+	case codes.InvalidArgument, codes.FailedPrecondition, codes.ResourceExhausted, codes.Internal:
+		s.metrics.protocols.WithLabelValues(c.String()).Inc()
+		s.deps.Log.Warn(
+			"camera stream ended with a protocol error",
+			"line",
+			who.Line,
+			"station",
+			who.Station,
+			"camera",
+			who.Camera,
+			"err",
+			err,
+		)
+	default:
+		s.deps.Log.Info(
+			"camera stream closed",
+			"line",
+			who.Line,
+			"station",
+			who.Station,
+			"camera",
+			who.Camera,
+			"code",
+			c.String(),
+		)
+	}
+	return err
+}
+
+// receive reads until the camera is done (nil), the stream breaks, or the camera breaks the protocol (a status).
+func (st *stream) receive() error {
+	if err := st.hello(); err != nil || st.camera == nil { // nil: closed before Hello
+		return err
+	}
+	st.svc.streams.Add(1)
+	defer st.svc.streams.Add(-1)
+	st.svc.metrics.streams.Inc()
+	defer st.svc.metrics.streams.Dec()
+	defer st.camera.Close()
+	for {
+		var up proto.Upstream
+		if err := st.rpc.RecvMsg(&up); err != nil {
+			return receiveError(err)
+		}
+		received := time.Now()
+		st.camera.Heard()
+		var err error
+		switch m := up.Msg.GetMessage().(type) {
+		case *assayv1.InspectRequest_Frame:
+			err = st.receiveFrame(m.Frame, up.Image, received)
+		case *assayv1.InspectRequest_Announced:
+			err = st.announced(m.Announced)
+		case *assayv1.InspectRequest_Dropped:
+			err = st.dropped(m.Dropped)
+		case *assayv1.InspectRequest_State:
+			st.camera.SetFault(sanitizeText(m.State.GetFault()))
+			continue // it holds no bytes, and an idle camera must be heard while others use up the budget
+		case *assayv1.InspectRequest_Hello:
+			err = status.Error(
+				codes.InvalidArgument,
+				"hello was sent a second time: open a new stream for another camera or session",
+			)
+		default:
+			err = status.Error(codes.InvalidArgument,
+				"an InspectRequest holds no message that this node knows: send frame, announced, dropped or state")
+		}
+		if err != nil {
+			return err
+		}
+		// Too many bytes are in flight: not reading on closes the HTTP/2 window, and the camera waits.
+		if err := st.svc.deps.Budget.wait(st.ctx, quota.KeyFromContext(st.ctx)); err != nil {
+			return status.FromContextError(err).Err()
+		}
+	}
+}
+
+// receiveError is nil when the camera is done. gRPC has already reported other errors to it: RESOURCE_EXHAUSTED for a
+// message over the limit, INTERNAL for one that cannot be read.
+func receiveError(err error) error {
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// hello reads the first message and replies with Welcome.
+func (st *stream) hello() error {
+	var up proto.Upstream
+	if err := st.rpc.RecvMsg(&up); err != nil {
+		return receiveError(err)
+	}
+	up.Image.Release()
+	h := up.Msg.GetHello()
+	if h == nil {
+		return status.Error(codes.InvalidArgument, "the first message is not hello: send it before any frame")
+	}
+	st.key = proto.HelloKey(h)
+	st.recipe = inspection.CleanName(h.GetRecipe())
+	st.key.CleanNames()
+	first := st.key
+	first.Seq = 1
+	report := inspection.CameraReport{
+		Recipe:    st.recipe,
+		View:      inspection.CleanName(h.GetView()),
+		Fault:     sanitizeText(h.GetState().GetFault()),
+		Simulated: h.GetSimulated(),
+	}
+	err := cmp.Or(
+		first.Validate(),
+		inspection.ValidName("recipe", st.recipe),
+		inspection.ValidName("view", report.View),
+		inspection.ValidName("client", h.GetClient()),
+	)
+	if err != nil {
+		return status.Error(codes.InvalidArgument, "hello: "+err.Error())
+	}
+	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
+		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
+	}
+	st.gotHello.Store(true)
+	st.svc.deps.Log.Info(
+		"camera stream opened",
+		"line",
+		h.Line,
+		"station",
+		h.Station,
+		"camera",
+		h.Camera,
+		"session",
+		h.Session,
+		"client",
+		h.Client,
+	)
+	host, _, _ := net.SplitHostPort(transport.PeerAddress(st.ctx)) // a Unix socket has none
+	st.camera = st.svc.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
+	st.camera.Declare(report, h.GetState() != nil)
+	if session, host := st.camera.Duplicate(); session != "" {
+		st.svc.deps.Log.Warn(
+			"two clients are connected under one camera's name: give each camera its own, "+
+				"and stop a client that was left behind",
+			"line",
+			h.Line,
+			"station",
+			h.Station,
+			"camera",
+			h.Camera,
+			"session",
+			h.Session,
+			"peer",
+			transport.PeerAddress(st.ctx),
+			"other_session",
+			session,
+			"other_peer",
+			host,
+		)
+	}
+	lastSent := sentState{
+		peersChanged: st.svc.deps.Cluster.Changed(),
+		peers:        st.peers(),
+		recording:    st.svc.deps.Recording(),
+	}
+	if st.recipe == "" {
+		lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
+		lastSent.recipe = st.order().Recipe
+	}
+	st.put(st.welcome(lastSent))
+	st.svc.deps.Drain.Go(func() { st.guard(func() { st.sendUpdates(lastSent) }) })
+	return nil
+}
+
+// welcome returns the node's current limits, recipes and failover addresses.
+func (st *stream) welcome(lastSent sentState) outgoing {
+	s := st.svc
+	w := &assayv1.Welcome{
+		Node:                s.cfg.Node,
+		MaxMessageBytes:     uint64(s.cfg.MaxFrameBytes),
+		MaxPixels:           uint64(s.cfg.MaxPixels),
+		Credits:             uint32(s.cfg.Credits),
+		Peers:               lastSent.peers,
+		HeartbeatInterval:   durationpb.New(heartbeatInterval),
+		CannotRecord:        lastSent.recording.DiskFailing,
+		DatabaseUnreachable: lastSent.recording.DatabaseAway,
+	}
+	for _, r := range s.deps.Catalog.Recipes() {
+		w.Recipes = append(w.Recipes, termsOf(r))
+	}
+	if lastSent.orderChanged != nil {
+		w.Assigned = st.assigned(lastSent.recipe)
+	}
+	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeSummary) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
+	return outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}}}
+}
+
+func termsOf(r inspection.RecipeStatus) *assayv1.RecipeSummary {
+	return &assayv1.RecipeSummary{
+		Name:     r.Recipe.Name,
+		Recipe:   proto.FromRecipeRef(r.Recipe.Ref()),
+		Fallback: proto.FromVerdict(r.Recipe.Fallback),
+		Budget:   proto.FromDuration(r.Recipe.Budget),
+		Ready:    r.Ready,
+	}
+}
+
+// resolve makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,
+// so that a camera's frames are seen in their order. An error refuses the frame.
+func (st *stream) resolve(
+	h *assayv1.FrameHeader,
+	image *inspection.Buffer,
+	received time.Time,
+) (job inspection.Job, err error) {
+	job = inspection.Job{Frame: proto.ToFrame(st.key, h, image), Received: received}
+	f := &job.Frame
+	f.CleanNames()
+	f.Capture = st.camera.Capture(f, proto.ToSendTime(h.GetSent()), received)
+	f.Recipe = cmp.Or(f.Recipe, st.recipe)
+	order, doubt := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
+	if !f.Simulated || f.Recipe == "" { // a trial may use any recipe
+		job.OrderDoubt = doubt
+		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
+	}
+	order.Fill(f)
+	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
+		return job, err
+	}
+	job.Recipe, job.Model, err = st.svc.deps.Catalog.Resolve(f.Recipe)
+	if err != nil && job.Recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
+		return job, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)
+	}
+	if err := checkSegments(f, job.Recipe); err != nil {
+		return job, err
+	}
+	if job.RefusesRepeats() {
+		job.Repeated = st.svc.repeats.Observe(f.Key, frozen.FingerprintOf(f.Image))
+	}
+	stated := f.View
+	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
+		f.View = views[0]
+	}
+	if !f.Simulated {
+		f.Capture.Conflict = st.camera.Claim(f.View)
+		// two stations on the default name state no view, and their recipes may name different ones
+		if stated != f.View {
+			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.Claim(stated))
+		}
+	}
+	return job, nil
+}
+
+// inspect returns the answer to a job, or a refusal. It returns false if the stream has ended.
+func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer, bool) {
+	f, recipe := &job.Frame, job.Recipe
+	if refused != nil {
+		return st.svc.refusal(f.Key, nil, refused), true
+	}
+	f.Image = st.svc.withHeaderSize(f.Image)
+	if f.Simulated {
+		job.Class = inspection.ClassBulk
+	}
+	budget := f.Budget
+	if budget == 0 && recipe != nil {
+		budget = recipe.Budget
+	}
+	if budget > 0 {
+		job.Deadline = job.Received.Add(budget)
+	}
+	answer, err := st.svc.deps.Pipeline.Inspect(st.ctx, job)
+	switch {
+	case err == nil:
+		if sums := st.svc.deps.Statistics; sums != nil {
+			sums.ObserveAnswer(job, answer)
+		}
+		return answer, true
+	case st.ctx.Err() != nil:
+		return inspection.Answer{}, false
+	}
+	return st.svc.refusal(f.Key, recipe, err), true
+}
+
+// refusal is the answer to a frame that was not accepted: nothing was recorded, and the verdict is the recipe's
+// fallback where there is a recipe.
+func (s *InspectionService) refusal(key inspection.FrameKey, recipe *inspection.Recipe, err error) inspection.Answer {
+	o := apierror.From(err)
+	if o.Code == codes.Internal {
+		s.deps.Errors.Log(context.Background(), "frame "+key.String(), err)
+	}
+	j := inspection.Judgement{
+		Reason: inspection.ReasonFor(err),
+		Detail: o.Message,
+		Recipe: recipe.Ref(),
+		Node:   s.cfg.Node,
+		At:     time.Now().UTC(),
+	}
+	if j.Reason == inspection.ReasonInvalid {
+		j.Source = inspection.SourceRule
+	} else if recipe != nil && recipe.Fallback.FallbackVerdict() {
+		j.Verdict = recipe.Fallback
+	}
+	effect := inspection.Effect{
+		Verdict: j.Verdict,
+		Source:  j.Source,
+		Reason:  j.Reason,
+	}
+	return inspection.Answer{
+		ID:        key.ID(),
+		Key:       key,
+		Verdict:   j.Verdict,
+		Effect:    effect,
+		Judgement: j,
+	}
+}
+
+// checkSegments refuses a segment of a cut image unless the recipe requires all segments. Otherwise the first good
+// segment would complete the part, and the interlock would pass it before the others are judged.
+func checkSegments(f *inspection.Frame, recipe *inspection.Recipe) error {
+	prefix := strings.TrimRight(f.View, "0123456789")
+	for i := uint32(1); recipe != nil && i <= f.Segments; i++ {
+		if !slices.Contains(recipe.Views, fmt.Sprint(prefix, i)) {
+			return fmt.Errorf("%w: the image is cut into %d views, and recipe %s does not require all: "+
+				"list %s1 to %s%d in its views", inspection.ErrInvalid, f.Segments, recipe.Name, prefix, prefix, f.Segments)
+		}
+	}
+	return nil
+}

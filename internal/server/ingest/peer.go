@@ -1,0 +1,165 @@
+package ingest
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/quota"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Engine judges frames forwarded by other nodes. It neither records them nor forwards them again.
+type Engine interface {
+	inspection.Inspector
+	// Prepared returns the recipe and the model that are ready here under two digests, or ErrNotReady.
+	Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error)
+	// Forecast estimates the latency of a frame that arrives now.
+	Forecast(job inspection.Job) inspection.Forecast
+}
+
+// ModelReceiver takes the upload of a model version.
+type ModelReceiver interface {
+	PushModel(grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) error
+}
+
+// PeerDeps are the dependencies of a PeerService.
+type PeerDeps struct {
+	Engine Engine
+	Models ModelReceiver
+	Budget *Budget
+	Drain  *transport.Drain
+	Errors *apierror.Reporter
+}
+
+// PeerService judges frames for other nodes.
+type PeerService struct {
+	assayv1.UnimplementedPeerServiceServer
+	node   string
+	deps   PeerDeps
+	frames *prometheus.CounterVec
+}
+
+// NewPeerService returns the service of a node, with its metric in reg.
+func NewPeerService(node string, deps PeerDeps, reg prometheus.Registerer) *PeerService {
+	with := promauto.With(reg)
+	return &PeerService{
+		node: node,
+		deps: deps,
+		frames: with.NewCounterVec(prometheus.CounterOpts{
+			Name: "assay_server_peer_frames_total",
+			Help: "Frames that other nodes sent, by whether they were judged or refused here.",
+		}, []string{"outcome"}),
+	}
+}
+
+// Register adds the service.
+func (s *PeerService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
+	assayv1.RegisterPeerServiceServer(server, s)
+}
+
+// Judge reports problems with the frame or this node in the answer. Only protocol errors return a status.
+func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.JudgeResponse]) error {
+	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
+		return status.Errorf(
+			codes.FailedPrecondition,
+			"the caller has protocol %d and node %s has %d: upgrade the older one",
+			theirs,
+			s.node,
+			inspection.Protocol,
+		)
+	}
+	var up proto.Upstream
+	if err := rpc.RecvMsg(&up); err != nil {
+		return receiveError(err)
+	}
+	received := time.Now()
+	image := s.deps.Budget.track(quota.KeyFromContext(rpc.Context()), up.Image)
+	defer image.Release()
+	frame := up.Msg.GetFrame()
+	if frame.GetJob() == nil {
+		return status.Error(
+			codes.InvalidArgument,
+			"the message is not a frame with a job: cameras call InspectionService.Inspect",
+		)
+	}
+	job := proto.ToJob(frame, image, received)
+	answer := &assayv1.JudgeResponse{}
+	var err error
+	if job.Recipe, job.Model, err = s.deps.Engine.Prepared(
+		frame.GetJob().GetRecipeDigest(),
+		frame.GetJob().GetModelDigest(),
+	); err == nil &&
+		image != nil {
+		err = s.judge(rpc.Context(), job, answer)
+	}
+	if err != nil {
+		answer.Outcome = &assayv1.JudgeResponse_Refusal{
+			Refusal: &assayv1.Refusal{Reason: string(inspection.ReasonFor(err)), Detail: apierror.From(err).Message},
+		}
+	}
+	if image != nil {
+		s.countFrame(err)
+	}
+	answer.Forecast = proto.FromForecast(s.forecast(job))
+	answer.Elapsed = proto.FromDuration(time.Since(received))
+	return rpc.SendAndClose(answer)
+}
+
+// judge runs a frame through the engine, unless the node is draining or over its in-flight byte limit.
+func (s *PeerService) judge(ctx context.Context, job inspection.Job, answer *assayv1.JudgeResponse) (err error) {
+	if s.deps.Drain.Draining() {
+		return fmt.Errorf("server: %w", inspection.ErrClosed)
+	}
+	if s.deps.Budget.over() {
+		return fmt.Errorf("%w: more image bytes are in flight than this node may hold", inspection.ErrOverloaded)
+	}
+	if err := job.Frame.Validate(); err != nil {
+		return err
+	}
+	var j inspection.Judgement
+	err = s.deps.Errors.Recover(ctx, "Judge "+job.Frame.Key.String(), func() (err error) {
+		j, err = s.deps.Engine.Inspect(ctx, job)
+		return err
+	})
+	if err == nil {
+		answer.Outcome = &assayv1.JudgeResponse_Judgement{Judgement: proto.FromJudgement(j)}
+	}
+	return err
+}
+
+// forecast is the forecast of another frame like this one that comes now.
+func (s *PeerService) forecast(job inspection.Job) inspection.Forecast {
+	if job.Recipe == nil {
+		return inspection.Forecast{}
+	}
+	if !job.Deadline.IsZero() {
+		job.Deadline = time.Now().Add(job.Deadline.Sub(job.Received))
+	}
+	return s.deps.Engine.Forecast(job)
+}
+
+// CopyModel takes a version that another node has learned.
+func (s *PeerService) CopyModel(
+	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
+) error {
+	return s.deps.Models.PushModel(stream)
+}
+
+func (s *PeerService) countFrame(err error) {
+	outcome := "judged"
+	if err != nil {
+		outcome = "refused"
+	}
+	s.frames.WithLabelValues(outcome).Inc()
+}

@@ -1,0 +1,56 @@
+package ingest
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// assigned returns the message that announces the recipe of the station's job order.
+func (st *stream) assigned(recipe string) *assayv1.RecipeAssignment {
+	m := &assayv1.RecipeAssignment{}
+	for _, r := range st.svc.deps.Catalog.Recipes() {
+		if recipe != "" && r.Recipe.Name == recipe {
+			m.Recipe = termsOf(r)
+		}
+	}
+	return m
+}
+
+// order is the job order of the stream's station.
+func (st *stream) order() inspection.JobOrder {
+	return st.svc.deps.JobOrders.Order(st.key.Line, st.key.Station)
+}
+
+// station returns the camera's station if it is an armed one, else nil.
+func (st *stream) station() *arming.Station {
+	return st.svc.deps.Stations.Station(st.key.Line, st.key.Station)
+}
+
+// peers returns the nodes that the camera may fail over to. No other node knows the requests of an armed station.
+func (st *stream) peers() []string {
+	if st.station() != nil {
+		return nil
+	}
+	return st.svc.peers()
+}
+
+// peers returns a camera's failover addresses. They are shuffled to spread the cameras of a failed node.
+func (s *InspectionService) peers() []string {
+	var peers []string
+	for _, m := range s.deps.Cluster.Members()[1:] {
+		if m.Verified && !m.Draining {
+			peers = append(peers, m.GRPC)
+		}
+	}
+	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	return peers
+}
+
+// sameSet reports whether two lists have the same elements in any order.
+func sameSet(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}

@@ -1,0 +1,384 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/server/quota"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// maxNotes bounds the Announced and Dropped messages of one stream that are being recorded.
+const maxNotes = 64
+
+// maxNodeNotes bounds those of all streams that are at the store. They share its queue with the frames of all lines.
+const maxNodeNotes = 128
+
+// heartbeatInterval is the time between heartbeats. A camera fails over after four silent intervals.
+const heartbeatInterval = time.Second
+
+// stream is one camera's stream.
+type stream struct {
+	svc *InspectionService
+	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]
+	ctx context.Context // ends with the stream
+
+	key      inspection.FrameKey // of its frames, without Seq; set by Hello
+	recipe   string              // the default for its frames
+	camera   *cameras.Conn       // set by Hello; owned by the receiving goroutine
+	gotHello atomic.Bool         // Hello was accepted
+
+	out      chan outgoing // to the sender
+	open     atomic.Int64  // frames without an answer
+	notes    chan struct{} // semaphore for Announced and Dropped messages being recorded
+	panicked chan error    // the status after a panic in one of its goroutines
+
+	mu      sync.Mutex
+	closing bool           // no more work is accepted
+	work    sync.WaitGroup // accepted frames and notes
+}
+
+// outgoing is a message to the camera; an answer gives a credit back.
+type outgoing struct {
+	msg    *assayv1.InspectResponse
+	answer bool
+}
+
+// send writes to the camera until the stream ends, and returns the status to end it with.
+func (st *stream) send(ended <-chan error) error {
+	hello := time.NewTimer(st.svc.cfg.HelloTimeout)
+	defer hello.Stop()
+	for {
+		select {
+		case m := <-st.out:
+			hello.Stop()
+			if err := st.write(m); err != nil {
+				return cmp.Or(<-ended, err) // the receiver has the more precise error
+			}
+		case err := <-ended:
+			if err != nil {
+				return err
+			}
+			return st.finish(nil)
+		case err := <-st.panicked:
+			return st.finish(err) // frames beside the one that panicked still get their answers
+		case <-st.svc.deps.Drain.Started():
+			return st.finish(transport.ErrDraining)
+		case <-st.ctx.Done():
+			if err := transport.CredentialError(st.ctx); err != nil {
+				return err // the receiver ends with the call
+			}
+			return cmp.Or(<-ended, st.ctx.Err())
+		case <-hello.C:
+			if !st.gotHello.Load() {
+				return status.Errorf(
+					codes.InvalidArgument,
+					"no hello within %v: send it as the first message",
+					st.svc.cfg.HelloTimeout,
+				)
+			}
+		}
+	}
+}
+
+// finish stops accepting work, sends the outstanding answers, and returns end.
+func (st *stream) finish(end error) error {
+	st.mu.Lock()
+	st.closing = true
+	st.mu.Unlock()
+	idle := make(chan struct{})
+	st.svc.deps.Drain.Go(func() {
+		st.work.Wait()
+		close(idle)
+	})
+	for {
+		select {
+		case m := <-st.out:
+			if err := st.write(m); err != nil {
+				return err
+			}
+		case <-st.ctx.Done():
+			return status.FromContextError(st.ctx.Err()).Err()
+		case <-idle:
+			for len(st.out) > 0 {
+				if err := st.write(<-st.out); err != nil {
+					return err
+				}
+			}
+			if len(st.panicked) > 0 {
+				return <-st.panicked
+			}
+			return end
+		}
+	}
+}
+
+// write sends one message. An answer's credit is free from here on: the camera may use it as soon as it has the answer.
+func (st *stream) write(m outgoing) error {
+	if m.answer {
+		st.open.Add(-1)
+	}
+	return st.rpc.SendMsg(m.msg)
+}
+
+// sentState is the state last sent to a camera, with the channels that signal changes to it.
+type sentState struct {
+	peersChanged <-chan struct{}
+	peers        []string
+	recording    inspection.RecordingStatus
+	orderChanged <-chan struct{} // nil: the camera names its recipe itself
+	recipe       string          // of the station's job order
+}
+
+// sendUpdates sends heartbeats until the stream ends, independently of models and disk. It also sends a new Welcome
+// when the peers or the recording state change, and the recipe of a new job order.
+func (st *stream) sendUpdates(lastSent sentState) {
+	tick := time.NewTicker(heartbeatInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			st.put(
+				outgoing{
+					msg: &assayv1.InspectResponse{
+						Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}},
+					},
+				},
+			)
+			if now := st.svc.deps.Recording(); now != lastSent.recording {
+				lastSent.recording = now
+				st.put(st.welcome(lastSent))
+			}
+		case <-lastSent.peersChanged:
+			lastSent.peersChanged = st.svc.deps.Cluster.Changed()
+			if peers := st.peers(); !sameSet(peers, lastSent.peers) {
+				lastSent.peers = peers
+				st.put(st.welcome(lastSent))
+			}
+		case <-lastSent.orderChanged:
+			lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
+			if recipe := st.order().Recipe; recipe != lastSent.recipe {
+				lastSent.recipe = recipe
+				st.put(
+					outgoing{
+						msg: &assayv1.InspectResponse{
+							Message: &assayv1.InspectResponse_Assigned{Assigned: st.assigned(recipe)},
+						},
+					},
+				)
+			}
+		case <-st.ctx.Done():
+			return
+		}
+	}
+}
+
+// put hands a message to the sender, unless the stream is over.
+func (st *stream) put(m outgoing) {
+	select {
+	case st.out <- m:
+	case <-st.ctx.Done():
+	}
+}
+
+// start runs f in a new goroutine. It returns false if the stream is closing.
+func (st *stream) start(f func()) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.closing || st.svc.deps.Drain.Draining() { // finish may not have begun yet
+		return false
+	}
+	st.work.Add(1)
+	st.svc.deps.Drain.Go(func() {
+		defer st.work.Done()
+		st.guard(f)
+	})
+	return true
+}
+
+// frame accepts one frame. An error ends the stream; problems with the frame itself go into its answer.
+func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
+	s := st.svc
+	if n := st.open.Add(1); n > int64(s.cfg.Credits) {
+		image.Release()
+		return status.Errorf(
+			codes.FailedPrecondition,
+			"frame %d was sent without a credit: at most %d frames may be without an answer",
+			h.GetSeq(),
+			s.cfg.Credits,
+		)
+	}
+	size := image.Len()
+	held := s.deps.Budget.track(quota.KeyFromContext(st.ctx), image)
+	job, refused := st.resolve(h, held, received)
+	var armed arming.Delivery
+	if refused == nil {
+		armed = st.station().Assign(st.ctx, &job)
+	}
+	taken := st.start(func() {
+		defer held.Release()
+		defer armed.Done()
+		s.metrics.frames.Inc() // before the answer, so that the metric never lags behind it
+		s.metrics.bytes.Add(float64(size))
+		s.inFlight.Add(1)
+		defer s.inFlight.Add(-1)
+		if answer, ok := st.inspect(job, cmp.Or(refused, armed.Prepare(st.ctx))); ok {
+			s.metrics.answered(answer)
+			// Keep the answer small: the line waits for it, and reviewers fetch the heatmap later.
+			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG()
+			st.put(outgoing{
+				answer: true,
+				msg: &assayv1.InspectResponse{
+					Message: &assayv1.InspectResponse_Answer{Answer: proto.FromAnswer(answer)},
+				},
+			})
+		}
+	})
+	if !taken { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
+		armed.Done()
+		held.Release()
+		return nil
+	}
+	return nil
+}
+
+// withHeaderSize fills in a missing size from the image header, so that it is recorded even for an unjudged frame.
+// Invalid images are left for the engine to report.
+func (s *InspectionService) withHeaderSize(im inspection.Image) inspection.Image {
+	if im.Width == 0 && im.Height == 0 {
+		if h, err := imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)}); err == nil {
+			im.Width = h.Width
+			im.Height = h.Height
+		}
+	}
+	return im
+}
+
+// announced records a fallback verdict that the camera signalled.
+func (st *stream) announced(m *assayv1.Announced) error {
+	a := proto.ToAnnounced(m)
+	a.Reason = inspection.Reason(sanitizeText(string(a.Reason)))
+	key := st.key
+	key.Seq = m.GetSeq()
+	switch {
+	case key.Seq == 0:
+		return status.Error(codes.InvalidArgument, "announced.seq is 0: name the frame")
+	case !a.Verdict.FallbackVerdict():
+		return status.Errorf(
+			codes.InvalidArgument,
+			"announced.verdict of frame %d is %v: a camera's own verdict is FAIL, REVIEW or UNDETERMINED",
+			key.Seq,
+			a.Verdict,
+		)
+	}
+	return st.note("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
+		return st.inSlot(st.svc.noteSlots, func(ctx context.Context) error {
+			return st.svc.deps.Pipeline.Announce(ctx, key, a, m.GetSimulated())
+		})
+	})
+}
+
+// dropped records frames that the camera dropped.
+func (st *stream) dropped(m *assayv1.Dropped) error {
+	d := proto.ToDrop(st.key, m)
+	d.Serial = inspection.CleanName(d.Serial)
+	d.RunID = inspection.CleanName(d.RunID)
+	d.Recipe = inspection.CleanName(d.Recipe)
+	d.Reason = sanitizeText(d.Reason)
+	d.Detail = inspection.TruncateDetail(d.Detail)
+	if d.Recipe == "" && st.recipe == "" {
+		d.Recipe = st.order().Recipe
+	}
+	if err := d.Validate(); err != nil {
+		return status.Error(codes.InvalidArgument, "dropped: "+err.Error())
+	}
+	// it may have changed or been removed since
+	if recipe, _, _ := st.svc.deps.Catalog.Resolve(d.Recipe); recipe != nil {
+		spec := recipe.PartSpec()
+		d.Part = &spec
+	}
+	armed := st.station().Lose(st.ctx, d)
+	slots := st.svc.noteSlots
+	if d.First != d.Last { // its commit may read thousands of results, so no group gets two of them
+		slots = st.svc.rangeSlot
+	}
+	return st.note("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
+		if err := armed.Prepare(st.ctx); err != nil {
+			return err
+		}
+		return st.inSlot(slots, func(ctx context.Context) error {
+			return st.svc.deps.Pipeline.Drop(ctx, d)
+		})
+	})
+}
+
+// inSlot runs record when a semaphore has room.
+func (st *stream) inSlot(slots chan struct{}, record func(context.Context) error) error {
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+		return record(st.ctx)
+	case <-st.ctx.Done():
+		return context.Cause(st.ctx)
+	}
+}
+
+// note records an Announced or Dropped message asynchronously and acknowledges it. Without an acknowledgement the
+// camera sends it again.
+func (st *stream) note(kind string, recorded *assayv1.Recorded, record func() error) error {
+	select {
+	case st.notes <- struct{}{}:
+	case <-st.ctx.Done():
+		return status.FromContextError(st.ctx.Err()).Err()
+	}
+	st.start(func() {
+		defer func() { <-st.notes }()
+		err := record()
+		st.svc.metrics.noted(kind, err)
+		if err != nil {
+			st.svc.deps.Log.Debug("not recorded", "kind", kind, "camera", st.key.Camera, "err", err)
+			return
+		}
+		st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Recorded{Recorded: recorded}}})
+	})
+	return nil
+}
+
+// sanitizeText reduces text from a camera to one bounded line of printable characters.
+func sanitizeText(s string) string {
+	s = strings.ToValidUTF8(s[:min(len(s), inspection.MaxName)], "")
+	return strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, s)
+}
+
+// guard runs f for a camera's stream. A panic ends the stream, and the camera sends its unanswered frames again.
+func (st *stream) guard(f func()) {
+	if err := st.svc.deps.Errors.Recover(st.ctx, "Inspect", func() error {
+		f()
+		return nil
+	}); err != nil {
+		select {
+		case st.panicked <- err:
+		default: // an earlier panic ends it
+		}
+	}
+}

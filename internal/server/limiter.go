@@ -1,0 +1,185 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/quota"
+	"github.com/assay-vision/assay/internal/server/transport"
+)
+
+// lineCalls are the calls that a line waits for, beside those with the right Inspect or Assign.
+var lineCalls = map[string]bool{
+	"/assay.v1.PartService/CheckInterlock": true,
+	"GET /v1/interlock":                    true,
+	"/assay.v1.JobService/GetJob":          true,
+	"GET /v1/job":                          true,
+}
+
+// limiter charges each call to the quota of its credential.
+type limiter struct {
+	quotas         *quota.Registry
+	rules          map[string]rule // by the call
+	maxTensorBytes int64           // of a request of the Open Inference Protocol
+	errs           *apierror.Reporter
+}
+
+func newLimiter(cfg Config, errs *apierror.Reporter, reg prometheus.Registerer) *limiter {
+	limits := quota.Config{
+		MaxCalls:     cfg.CredentialStreams,
+		MaxBytes:     cfg.CredentialBytes,
+		ClaimsMaxAge: min(api.WatchInterval, cfg.PollInterval),
+	}
+	return &limiter{
+		quotas:         quota.NewRegistry(limits, reg),
+		rules:          rules.rights(),
+		maxTensorBytes: int64(cfg.MaxFrameBytes),
+		errs:           errs,
+	}
+}
+
+// beginCall counts a call against its caller's quota until end is called, or fails with ErrOverloaded. Public calls
+// have no quota (see anonymousBudget), nor have those of other nodes.
+func (l *limiter) beginCall(ctx context.Context, call string) (_ context.Context, end func(), _ error) {
+	who := access.Caller(ctx)
+	right := l.rules[call].right
+	if right == access.Anybody || who.Role == access.Node {
+		return ctx, func() {}, nil
+	}
+	return l.quotas.BeginCall(ctx, quota.Key{
+		Role:         who.Role,
+		Name:         who.Name,
+		Lines:        strings.Join(who.Lines, "\n"),
+		LineCritical: right == access.Inspect || right == access.Assign || lineCalls[call],
+	})
+}
+
+// wrapHTTP charges the requests of a pattern before their bodies are read.
+func (l *limiter) wrapHTTP(pattern string, next http.Handler) http.Handler {
+	largest := int64(api.MaxBodyMemory)
+	if l.rules[pattern].right == access.RunModels {
+		largest = l.maxTensorBytes
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, end, err := l.beginCall(r.Context(), pattern)
+		if err != nil {
+			l.errs.RejectUnread(w, r, err)
+			return
+		}
+		defer end()
+
+		release, err := quota.FromContext(ctx).ChargeBytes(transport.BodySize(r, largest))
+		if err != nil {
+			l.errs.RejectUnread(w, r, err)
+			return
+		}
+		defer release()
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
+}
+
+// quotaServer is a gRPC server that charges each call to its caller's quota. A unary interceptor cannot do that: it
+// runs after the request was read.
+type quotaServer struct {
+	*grpc.Server
+	limits *limiter
+}
+
+// RegisterService implements grpc.ServiceRegistrar.
+func (g quotaServer) RegisterService(service *grpc.ServiceDesc, impl any) {
+	charged := *service
+	charged.Methods = slices.Clone(service.Methods)
+	charged.Streams = slices.Clone(service.Streams)
+	for i, m := range service.Methods {
+		charged.Methods[i].Handler = g.limits.chargeUnary("/"+service.ServiceName+"/"+m.MethodName, m.Handler)
+	}
+	for i, m := range service.Streams {
+		charged.Streams[i].Handler = g.limits.chargeStream("/"+service.ServiceName+"/"+m.StreamName, m)
+	}
+	g.Server.RegisterService(&charged, impl)
+}
+
+func (l *limiter) chargeUnary(call string, handle grpc.MethodHandler) grpc.MethodHandler {
+	return func(impl any, ctx context.Context, receive func(any) error, next grpc.UnaryServerInterceptor) (any, error) {
+		ctx, end, err := l.beginCall(ctx, call)
+		if err != nil {
+			return nil, l.errs.Status(ctx, call, err)
+		}
+		defer end()
+		request := &chargedRequest{errs: l.errs, call: call}
+		defer request.release()
+		return handle(impl, ctx, func(m any) error {
+			return request.receive(ctx, m, receive)
+		}, next)
+	}
+}
+
+func (l *limiter) chargeStream(call string, method grpc.StreamDesc) grpc.StreamHandler {
+	return func(impl any, stream grpc.ServerStream) error {
+		ctx, end, err := l.beginCall(stream.Context(), call)
+		if err != nil {
+			return l.errs.Status(ctx, call, err)
+		}
+		defer end()
+		stream = endingStream{stream, ctx}
+		if method.ClientStreams { // it may wait for its next message for hours; for cameras see ingest.Budget
+			return method.Handler(impl, stream)
+		}
+		request := &chargedRequest{errs: l.errs, call: call}
+		defer request.release()
+		return method.Handler(impl, chargedStream{stream, request})
+	}
+}
+
+// chargedRequest is the one request of a gRPC call.
+type chargedRequest struct {
+	errs     *apierror.Reporter
+	call     string
+	uncharge func() // nil: nothing is charged
+}
+
+// receive reads the request into m when it is the call's turn, and charges its size.
+func (r *chargedRequest) receive(ctx context.Context, m any, read func(any) error) (err error) {
+	q := quota.FromContext(ctx)
+	message, ok := m.(pb.Message)
+	if q == nil || !ok {
+		return read(m)
+	}
+	done, err := q.AwaitReceive(ctx)
+	if err != nil {
+		return r.errs.Status(ctx, r.call, err)
+	}
+	defer done()
+
+	if err := read(m); err != nil {
+		return err
+	}
+	if r.uncharge, err = q.ChargeBytes(int64(pb.Size(message))); err != nil {
+		return r.errs.Status(ctx, r.call, err)
+	}
+	return nil
+}
+
+func (r *chargedRequest) release() {
+	if r.uncharge != nil {
+		r.uncharge()
+	}
+}
+
+type chargedStream struct {
+	grpc.ServerStream
+	request *chargedRequest
+}
+
+func (s chargedStream) RecvMsg(m any) error {
+	return s.request.receive(s.Context(), m, s.ServerStream.RecvMsg)
+}

@@ -1,0 +1,183 @@
+package oip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/quota"
+	"github.com/assay-vision/assay/internal/server/transport"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// Models runs the models of models.serve on tensors; see catalog.Served.
+type Models interface {
+	Signature(name, version string) (inspection.Signature, error)
+	Infer(
+		ctx context.Context,
+		name, version string,
+		in []inspection.Tensor,
+	) (ran string, out []inspection.Tensor, _ error)
+	NotReadyReasons() []string
+}
+
+// Service is the Open Inference Protocol over gRPC and REST.
+type Service struct {
+	inferencepb.UnimplementedGRPCInferenceServiceServer
+	Models           Models
+	Version          func(context.Context) string // of the node
+	MaxRequestBytes  int64                        // of one REST request
+	MaxInFlightBytes int64                        // of all requests
+	Drain            *transport.Drain
+	Errors           *apierror.Reporter
+
+	inferCalls atomic.Int64      // see Admit
+	inferBytes quota.ByteCounter // see chargeInfer
+}
+
+// Register adds the service and its REST routes.
+func (s *Service) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	inferencepb.RegisterGRPCInferenceServiceServer(server, s)
+	s.routeInference(mux)
+}
+
+// maxInferCalls bounds the memory of tensor requests, apart from that of frames: they must never make a camera wait.
+const maxInferCalls = 64
+
+// Admit counts a request until ctx ends. It is called before the message is read.
+func (s *Service) Admit(ctx context.Context) error {
+	if s.inferCalls.Add(1) > maxInferCalls {
+		s.inferCalls.Add(-1)
+		return fmt.Errorf(
+			"%w: %d inference requests are under way: lower the concurrency",
+			inspection.ErrOverloaded,
+			maxInferCalls,
+		)
+	}
+	context.AfterFunc(ctx, func() { s.inferCalls.Add(-1) })
+	return nil
+}
+
+// chargeInfer counts the bytes of a tensor request until release is called.
+func (s *Service) chargeInfer(size int64) (release func(), _ error) {
+	if !s.inferBytes.TryAdd(size, s.MaxInFlightBytes) {
+		return nil, fmt.Errorf("%w: tensor requests fill limits.in_flight_bytes: lower the concurrency",
+			inspection.ErrOverloaded)
+	}
+	return func() { s.inferBytes.Add(-size) }, nil
+}
+
+func (s *Service) infer(
+	ctx context.Context,
+	name, version string,
+	r Request,
+) (*inferencepb.ModelInferResponse, error) {
+	ran, outputs, err := s.Models.Infer(ctx, name, version, r.Inputs)
+	if err != nil {
+		return nil, err
+	}
+	return r.Response(name, ran, outputs)
+}
+
+func (s *Service) servesAll() bool {
+	return !s.Drain.Draining() && len(s.Models.NotReadyReasons()) == 0
+}
+
+func (s *Service) serverMetadata(ctx context.Context) *inferencepb.ServerMetadataResponse {
+	return &inferencepb.ServerMetadataResponse{
+		Name:       "assay",
+		Version:    s.Version(ctx),
+		Extensions: []string{"binary_tensor_data", "model_configuration"},
+	}
+}
+
+// ServerLive implements inferencepb.GRPCInferenceServiceServer.
+func (*Service) ServerLive(
+	context.Context,
+	*inferencepb.ServerLiveRequest,
+) (*inferencepb.ServerLiveResponse, error) {
+	return &inferencepb.ServerLiveResponse{Live: true}, nil
+}
+
+// ServerReady implements inferencepb.GRPCInferenceServiceServer.
+func (s *Service) ServerReady(
+	context.Context,
+	*inferencepb.ServerReadyRequest,
+) (*inferencepb.ServerReadyResponse, error) {
+	return &inferencepb.ServerReadyResponse{Ready: s.servesAll()}, nil
+}
+
+// ServerMetadata implements inferencepb.GRPCInferenceServiceServer.
+func (s *Service) ServerMetadata(
+	ctx context.Context,
+	_ *inferencepb.ServerMetadataRequest,
+) (*inferencepb.ServerMetadataResponse, error) {
+	return s.serverMetadata(ctx), nil
+}
+
+// ModelReady implements inferencepb.GRPCInferenceServiceServer.
+func (s *Service) ModelReady(
+	ctx context.Context,
+	m *inferencepb.ModelReadyRequest,
+) (*inferencepb.ModelReadyResponse, error) {
+	_, err := s.Models.Signature(m.GetName(), m.GetVersion())
+	if errors.Is(err, inspection.ErrUnknownModel) { // a client that polls would wait for ever
+		return nil, s.Errors.Status(ctx, "ModelReady", err)
+	}
+	return &inferencepb.ModelReadyResponse{Ready: err == nil}, nil
+}
+
+// ModelMetadata implements inferencepb.GRPCInferenceServiceServer.
+func (s *Service) ModelMetadata(
+	ctx context.Context,
+	m *inferencepb.ModelMetadataRequest,
+) (*inferencepb.ModelMetadataResponse, error) {
+	signature, err := s.Models.Signature(m.GetName(), m.GetVersion())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ModelMetadata", err)
+	}
+	return Metadata(signature), nil
+}
+
+// ModelConfig implements inferencepb.GRPCInferenceServiceServer.
+func (s *Service) ModelConfig(
+	ctx context.Context,
+	m *inferencepb.ModelConfigRequest,
+) (*inferencepb.ModelConfigResponse, error) {
+	signature, err := s.Models.Signature(m.GetName(), m.GetVersion())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ModelConfig", err)
+	}
+	return &inferencepb.ModelConfigResponse{Config: Config(signature)}, nil
+}
+
+// ModelInfer implements inferencepb.GRPCInferenceServiceServer.
+func (s *Service) ModelInfer(
+	ctx context.Context,
+	m *inferencepb.ModelInferRequest,
+) (*inferencepb.ModelInferResponse, error) {
+	signature, err := s.Models.Signature(m.GetModelName(), m.GetModelVersion())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ModelInfer", err)
+	}
+	release, err := s.chargeInfer(int64(pb.Size(m)))
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ModelInfer", err)
+	}
+	defer release()
+	request, err := FromGRPC(m, signature)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ModelInfer", err)
+	}
+	response, err := s.infer(ctx, m.GetModelName(), m.GetModelVersion(), request)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ModelInfer", err)
+	}
+	return response, nil
+}

@@ -1,0 +1,258 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"net/http/pprof"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/ingest"
+	"github.com/assay-vision/assay/internal/server/oip"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto/shm"
+)
+
+// service is a gRPC service with its HTTP routes. Either may be missing.
+type service interface {
+	Register(grpc.ServiceRegistrar, transport.Router)
+}
+
+// wiring builds the services, and gives each what it needs. It lives only while New runs.
+type wiring struct {
+	cfg       Config
+	deps      Deps
+	endpoints api.Endpoints
+	shared    *shm.Server
+	drain     *transport.Drain
+	errs      *apierror.Reporter
+	viewer    *api.Viewer
+	waiting   *api.WaitingBoards
+	readiness *api.Readiness
+}
+
+// services returns all services but the Open Inference Protocol.
+func (w *wiring) services() []service {
+	budget := ingest.NewBudget(w.cfg.InFlightBytes, w.deps.Registerer)
+	frames := w.inspectionService(budget)
+	models := &api.ModelService{
+		Catalog:  w.deps.Catalog,
+		Versions: w.deps.Versions,
+		Errors:   w.errs,
+		Log:      w.deps.Log,
+	}
+	jobs := &api.JobService{
+		JobOrders: w.deps.JobOrders,
+		Catalog:   w.deps.Catalog,
+		Cameras:   w.deps.Cameras,
+		Errors:    w.errs,
+		Log:       w.deps.Log,
+	}
+
+	all := []service{
+		frames,
+		models,
+		jobs,
+		&api.StationService{
+			Stations: w.deps.Stations,
+			Drain:    w.drain,
+			Errors:   w.errs,
+		},
+		&api.ConveyorService{Waiting: w.waiting, Errors: w.errs},
+	}
+	if w.deps.PeerEngine != nil {
+		deps := ingest.PeerDeps{
+			Engine: w.deps.PeerEngine,
+			Models: models,
+			Budget: budget,
+			Drain:  w.drain,
+			Errors: w.errs,
+		}
+		all = append(all, ingest.NewPeerService(w.cfg.Node, deps, w.deps.Registerer))
+	}
+	return slices.Concat(all, w.recipeServices(jobs), w.recordServices(), w.adminServices(frames))
+}
+
+func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionService {
+	cfg := ingest.Config{
+		Node:          w.cfg.Node,
+		MaxFrameBytes: w.cfg.MaxFrameBytes,
+		MaxPixels:     w.cfg.MaxPixels,
+		Credits:       w.cfg.Credits,
+		HelloTimeout:  w.cfg.HelloTimeout,
+	}
+	deps := ingest.Deps{
+		Pipeline:     w.deps.Pipeline,
+		Catalog:      w.deps.Catalog,
+		JobOrders:    w.deps.JobOrders,
+		Cluster:      w.deps.Cluster,
+		Statistics:   w.deps.Statistics,
+		Recording:    w.deps.Recording,
+		Cameras:      w.deps.Cameras,
+		Stations:     w.deps.Stations,
+		SharedMemory: w.shared,
+		Budget:       budget,
+		Drain:        w.drain,
+		Errors:       w.errs,
+		Log:          w.deps.Log,
+	}
+	return ingest.NewInspectionService(cfg, deps, w.deps.Registerer)
+}
+
+// recipeServices show, teach and tune recipes.
+func (w *wiring) recipeServices(jobs *api.JobService) []service {
+	all := []service{
+		&api.RecipeService{
+			Catalog: w.deps.Catalog,
+			Viewer:  w.viewer,
+			Errors:  w.errs,
+		},
+	}
+	if w.deps.Products != nil {
+		all = append(all, &api.ProductService{
+			Products:      w.deps.Products,
+			Jobs:          jobs,
+			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
+			Drain:         w.drain,
+			Errors:        w.errs,
+		})
+	}
+	if w.deps.Thresholds != nil {
+		all = append(all, &api.ThresholdService{
+			Thresholds: w.deps.Thresholds,
+			Drain:      w.drain,
+			Errors:     w.errs,
+		})
+	}
+	return all
+}
+
+// recordServices serve results and parts.
+func (w *wiring) recordServices() []service {
+	all := []service{
+		&api.ResultService{
+			Node:      w.cfg.Node,
+			Results:   w.deps.Results,
+			Images:    w.deps.Images,
+			MaxPixels: w.cfg.MaxPixels,
+			Viewer:    w.viewer,
+			Drain:     w.drain,
+			Errors:    w.errs,
+		},
+		&api.PartService{
+			Parts:      w.deps.Parts,
+			Results:    w.deps.Results,
+			Catalog:    w.deps.Catalog,
+			Deliveries: w.deps.Deliveries,
+			Releases:   w.deps.Releases,
+			Drain:      w.drain,
+			Errors:     w.errs,
+			Log:        w.deps.Log,
+		},
+		&api.QueueService{
+			Node:         w.cfg.Node,
+			Queue:        w.deps.Queue,
+			Results:      w.deps.Results,
+			TypicalImage: w.deps.TypicalImage,
+			Viewer:       w.viewer,
+			Readiness:    w.readiness,
+			Drain:        w.drain,
+			Errors:       w.errs,
+			Log:          w.deps.Log,
+		},
+		&api.StatsService{
+			Statistics: w.deps.Statistics,
+			Calendar:   w.deps.Calendar,
+			Errors:     w.errs,
+		},
+	}
+	if w.deps.Exporter != nil {
+		all = append(all, &api.ExportService{
+			Exporter: w.deps.Exporter,
+			Drain:    w.drain,
+			Errors:   w.errs,
+		})
+	}
+	return all
+}
+
+// adminServices monitor and administer the node.
+func (w *wiring) adminServices(load api.CameraLoad) []service {
+	return []service{
+		&api.HealthService{
+			Readiness:    w.readiness,
+			Catalog:      w.deps.Catalog,
+			PollInterval: w.cfg.PollInterval,
+			Drain:        w.drain,
+			Errors:       w.errs,
+		},
+		&api.NodeService{
+			Node:      w.cfg.Node,
+			Started:   time.Now(),
+			Readiness: w.readiness,
+			Load:      load,
+			Alarms:    w.deps.Alarms,
+		},
+		&api.AlarmService{Alarms: w.deps.Alarms, Errors: w.errs},
+		&api.ClusterService{
+			Cluster: w.deps.Cluster,
+			Leases:  w.deps.Leases,
+			Errors:  w.errs,
+			Log:     w.deps.Log,
+		},
+		&api.AccessService{
+			Credentials: w.deps.Access,
+			Cluster:     w.deps.Cluster,
+			Endpoints:   w.endpoints,
+			Errors:      w.errs,
+			Log:         w.deps.Log,
+		},
+		&api.CertificateService{
+			Issuer: w.deps.Certificates,
+			Errors: w.errs,
+			Log:    w.deps.Log,
+		},
+	}
+}
+
+func (w *wiring) inferenceService() *oip.Service {
+	readiness := w.readiness
+	return &oip.Service{
+		Models: w.deps.Served,
+		Version: func(ctx context.Context) string {
+			return readiness.Status(ctx).Version
+		},
+		MaxRequestBytes:  int64(w.cfg.MaxFrameBytes),
+		MaxInFlightBytes: w.cfg.InFlightBytes,
+		Drain:            w.drain,
+		Errors:           w.errs,
+	}
+}
+
+// routeBuiltins adds the routes that belong to no service: metrics, the page and the profiler.
+func (w *wiring) routeBuiltins(mux *router) {
+	readiness := prometheus.NewRegistry()
+	readiness.MustRegister(api.ReadinessCollector{Readiness: w.readiness, Catalog: w.deps.Catalog})
+	mux.Handle(
+		"GET /metrics",
+		promhttp.HandlerFor(prometheus.Gatherers{w.deps.Gatherer, readiness}, promhttp.HandlerOpts{
+			ErrorHandling: promhttp.ContinueOnError, // a broken disk must not hide the metrics that report it
+		}),
+	)
+
+	if w.deps.Page != nil {
+		mux.Handle("GET /", withPagePolicy(w.deps.Page))
+		mux.Handle("GET /v1/", http.NotFoundHandler()) // unknown API paths must not serve the page
+	}
+	if w.cfg.Pprof {
+		mux.HandleFunc("GET /debug/pprof/", pprof.Index) // and every profile that has a name
+		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	}
+}

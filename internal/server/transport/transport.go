@@ -1,0 +1,49 @@
+package transport
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	"google.golang.org/grpc/peer"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Router registers HTTP handlers by their http.ServeMux pattern. The server's router authorizes each request.
+type Router interface {
+	Handle(pattern string, handler http.Handler)
+	HandleFunc(pattern string, handler http.HandlerFunc)
+}
+
+// WriteJSON answers a request with v as JSON.
+func WriteJSON(w http.ResponseWriter, httpStatus int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(httpStatus)
+	_ = json.NewEncoder(w).Encode(v) // to a client that may be gone
+}
+
+// BodySize returns the stated size of a body, or largest if it is unknown or greater.
+func BodySize(r *http.Request, largest int64) int64 {
+	if r.ContentLength < 0 {
+		return largest
+	}
+	return min(r.ContentLength, largest)
+}
+
+// PeerAddress returns the address that a call came from.
+func PeerAddress(ctx context.Context) string {
+	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
+		return p.Addr.String()
+	}
+	return ""
+}
+
+// CredentialError returns the cause if the call's credential expired or was revoked, and nil otherwise.
+func CredentialError(ctx context.Context) error {
+	if cause := context.Cause(ctx); errors.Is(cause, inspection.ErrUnauthenticated) {
+		return cause
+	}
+	return nil
+}
