@@ -52,8 +52,6 @@ func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
 			"the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
 				"measure it again in a new run, or ask an admin for 'assay release'",
 		)
-	case latest.Order.held():
-		return refuse(RefusalRestored, "%s", latest.Order.Imported.Held)
 	case latest.SerialInDoubt:
 		return refuse(RefusalSerial, "%s", SerialDoubt(latest.Serial))
 	case latest.Replaced:

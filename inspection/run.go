@@ -18,8 +18,6 @@ type RunOrder struct {
 	LastBad Instant     `json:"bad,omitempty"` // receipt of the last frame that was not PASS; 0: none
 	Sources []RunSource `json:"sources,omitempty"`
 	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
-
-	Imported *Imported `json:"imported,omitempty"` // nil: the run began in this database
 }
 
 // RunSource is the newest image of one view that one camera session gave to a run.
@@ -141,8 +139,6 @@ func (o *RunOrder) delay() time.Duration {
 func (p *Part) Supersedes(old *Part) bool {
 	taken, received := p.Order.Began()
 	switch {
-	case p.importedAfter(old) && !old.importedAfter(p):
-		return true
 	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
 		return false
 	case received <= old.Order.LastBad: // a late bad frame still counts, whatever age it states
@@ -187,9 +183,6 @@ func (o *RunOrder) mayReplace(old RunSource) bool {
 func (p *Part) Outranks(other *Part) bool {
 	if mine, theirs := p.OwnVerdict(), other.OwnVerdict(); mine != theirs {
 		return mine.StricterThan(theirs)
-	}
-	if p.Order.held() != other.Order.held() {
-		return p.Order.held()
 	}
 	mine, _ := p.Order.Began()
 	theirs, _ := other.Order.Began()

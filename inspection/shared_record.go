@@ -7,7 +7,7 @@ import (
 )
 
 // SharedRecord is the latest version of an administrative record that all nodes of a cluster share: an API key, a user
-// account or a certificate. It is a row of the table acts.
+// account or a certificate. It is a row of the table shared_records.
 type SharedRecord struct {
 	Kind  string // record type; determines the format of Body
 	Name  string // unique within Kind
@@ -28,13 +28,13 @@ func (a SharedRecord) Supersedes(b SharedRecord) bool {
 	) > 0
 }
 
-// NewerSharedRecords returns those of acts that known lacks, or has only in a superseded state.
-func NewerSharedRecords(acts, known []SharedRecord) (newer []SharedRecord) {
+// NewerSharedRecords returns those of records that known lacks, or has only in a superseded state.
+func NewerSharedRecords(records, known []SharedRecord) (newer []SharedRecord) {
 	last := make(map[[2]string]SharedRecord, len(known))
 	for _, a := range known {
 		last[[2]string{a.Kind, a.Name}] = a
 	}
-	for _, a := range acts {
+	for _, a := range records {
 		if b, ok := last[[2]string{a.Kind, a.Name}]; !ok || a.Supersedes(b) {
 			newer = append(newer, a)
 		}

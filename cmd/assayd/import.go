@@ -10,28 +10,26 @@ import (
 )
 
 func recordCommand(load func() (config.Config, error)) *cobra.Command {
-	var without []string
 	imp := &cobra.Command{
-		Use:   "import DIRECTORY...",
-		Short: "Merge SQLite data directories into the database of record.url",
-		Long: "Merge SQLite data directories into the database of record.url: " +
-			"results, dispositions, recipe revisions, job orders\n" +
-			"and keys. Images are copied into node.data_dir, so stop this node first, and run the command as its user.\n" +
-			"The directories stay as they are. The command may be repeated.",
+		Use:   "import DIRECTORY",
+		Short: "Copy a SQLite data directory into the empty database of record.url",
+		Long: "Copy the whole record of a SQLite data directory into the database of record.url. " +
+			"No node may have used that\n" +
+			"database yet. Images are copied into node.data_dir, so stop this node first, " +
+			"and run the command as its user.\n" +
+			"The directory stays as it is. After an error nothing is imported, and the command may be repeated.",
 		Example: "  assayd --config assay.yaml record import /var/lib/assay-old",
 		RunE: func(cmd *cobra.Command, dirs []string) error {
-			if len(dirs)+len(without) == 0 {
-				return fmt.Errorf("%w: got no argument: name the old data directory", errUsage)
+			if len(dirs) != 1 {
+				return fmt.Errorf("%w: got %d arguments: name the one old data directory", errUsage, len(dirs))
 			}
 			cfg, err := load()
 			if err != nil {
 				return err
 			}
-			return node.Import(cmd.Context(), cfg, dirs, without, cmd.OutOrStdout())
+			return node.Import(cmd.Context(), cfg, dirs[0], cmd.OutOrStdout())
 		},
 	}
-	imp.Flags().StringArrayVar(&without, "without", nil,
-		"a former `NODE` whose directory is lost: imported parts may then pass, although it may have failed them")
 	record := &cobra.Command{
 		Use:   "record",
 		Short: "Work with the shared database",

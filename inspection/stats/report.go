@@ -79,8 +79,7 @@ type Sum struct {
 
 // Sums are a store's answer to a Query.
 type Sums struct {
-	Rows     []Sum
-	Counting bool // results from before an upgrade are not all counted yet
+	Rows []Sum
 }
 
 // Figures describe a group or the total. A share is from 0 to 1, or nil where it has no denominator.
@@ -138,12 +137,11 @@ type Group struct {
 
 // Report is the answer of GET /v1/stats. Its times are in the plant's zone.
 type Report struct {
-	From     time.Time `json:"from"`
-	To       time.Time `json:"to"`
-	Now      time.Time `json:"now"`
-	Counting bool      `json:"counting"`
-	Total    Figures   `json:"total"`
-	Groups   []*Group  `json:"groups"`
+	From   time.Time `json:"from"`
+	To     time.Time `json:"to"`
+	Now    time.Time `json:"now"`
+	Total  Figures   `json:"total"`
+	Groups []*Group  `json:"groups"`
 }
 
 // Report groups the sums that answer q. Hours and lots are in order of time, classes and locations by falling count,
@@ -151,11 +149,10 @@ type Report struct {
 func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 	from, to := q.Range()
 	r := Report{
-		From:     c.local(from),
-		To:       c.local(to),
-		Now:      c.local(now),
-		Counting: sums.Counting,
-		Groups:   []*Group{},
+		From:   c.local(from),
+		To:     c.local(to),
+		Now:    c.local(now),
+		Groups: []*Group{},
 	}
 	type identity struct {
 		Key

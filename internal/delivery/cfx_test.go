@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/sim/rabbitmq"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 const rabbitDefinitions = `{
@@ -185,7 +185,7 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	record(t, s, "released", inspection.Pass)
 	commit(t, s, entry(inspection.Frame{Serial: "again", RunID: "1"}, inspection.Pass))
 	backup := t.TempDir()
-	must(t, store.Copy(t.Context(), dir, backup))
+	must(t, datadir.Copy(t.Context(), dir, backup))
 	s = open(t, backup)
 	o, stop = run(t, s, d)
 	record(t, s, "new", inspection.Undetermined)

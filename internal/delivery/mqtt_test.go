@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -150,7 +150,7 @@ func TestMQTTChainBreaksAtARestore(t *testing.T) {
 	kept := follows(t, got, published{}, "kept")
 	heard(t, o)
 	stop()
-	must(t, store.Copy(t.Context(), dir, backup))
+	must(t, datadir.Copy(t.Context(), dir, backup))
 	_, stop = run(t, s, d)
 	record(t, s, "lost", inspection.Fail)
 	lost := follows(t, got, kept, "lost")

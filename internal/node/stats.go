@@ -25,7 +25,4 @@ func (n *Node) followStats(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {
 		n.every(ctx, saveAnswersEvery, "answer times are not saved", n.store.FlushAnswerTimes)
 	})
-	work.Go(func() {
-		n.every(ctx, time.Minute, "older results are not counted in the statistics", n.store.Backfill)
-	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Activity is what the lines recorded or changed in a range of revisions, without simulated and imported results.
+// Activity is what the lines recorded or changed in a range of revisions, without simulated results.
 type Activity struct {
 	Results []inspection.Result // by Number
 	Parts   []PartResults       // the complete parts of those results, by Number
@@ -65,7 +65,6 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 	slices.SortFunc(rs, func(a, b *row) int { return cmp.Compare(a.n, b.n) })
 	var numbers []int64
 	changed := map[int64][]*row{}
-	imported := map[int64]bool{}
 	for _, r := range rs {
 		if numbers = append(numbers, r.part); !r.duplicate {
 			changed[r.part] = append(changed[r.part], r)
@@ -85,7 +84,7 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 		return err
 	}
 	for _, p := range parts {
-		if imported[p.n] = p.Order.Imported != nil; imported[p.n] || !p.Complete {
+		if !p.Complete {
 			continue
 		}
 		results, err := p.allResults(ctx, q, changed[p.n])
@@ -95,9 +94,7 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 		a.Parts = append(a.Parts, PartResults{p.Part, results})
 	}
 	for _, r := range rs {
-		if !imported[r.part] {
-			a.Results = append(a.Results, r.Result)
-		}
+		a.Results = append(a.Results, r.Result)
 	}
 	return nil
 }

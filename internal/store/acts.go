@@ -35,9 +35,16 @@ func (s *Store) SaveSharedRecords(
 			if len(existing) > 0 && !a.Supersedes(existing[0]) {
 				continue
 			}
-			if _, err := t.exec(`INSERT INTO acts (kind, name, count, by, at, body) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-				ON CONFLICT (kind, name) DO UPDATE SET count = ?3, by = ?4, at = ?5, body = ?6`,
-				a.Kind, a.Name, a.Count, a.By, a.At.UnixMicro(), a.Body); err != nil {
+			if _, err := t.exec(
+				`INSERT INTO shared_records (kind, name, version, author, at, body) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+				ON CONFLICT (kind, name) DO UPDATE SET version = ?3, author = ?4, at = ?5, body = ?6`,
+				a.Kind,
+				a.Name,
+				a.Count,
+				a.By,
+				a.At.UnixMicro(),
+				a.Body,
+			); err != nil {
 				return fmt.Errorf("%s %s: %w", a.Kind, a.Name, err)
 			}
 			kept = append(kept, a)
@@ -54,5 +61,5 @@ func readActs(ctx context.Context, q querier, where string, args ...any) ([]insp
 	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.SharedRecord, err error) {
 		err = rows.Scan(&a.Kind, &a.Name, &a.Count, &a.By, timeColumn{&a.At}, &a.Body)
 		return a, err
-	}, "SELECT kind, name, count, by, at, body FROM acts "+where+" ORDER BY kind, name", args...)
+	}, "SELECT kind, name, version, author, at, body FROM shared_records "+where+" ORDER BY kind, name", args...)
 }

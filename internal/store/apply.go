@@ -511,7 +511,7 @@ type tallyKey struct {
 // origin separates production results from simulated ones.
 type origin int64
 
-// The origins, as stored in tallies.simulated.
+// The origins, as stored in result_counts.simulated.
 const (
 	originLine origin = iota
 	originSimulated

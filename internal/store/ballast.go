@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // ballast is a file that reserves disk space. On a full disk the database cannot even record an eviction, so the
@@ -27,7 +28,7 @@ func (b *ballast) allocate(dir string, reserve int64) error {
 		return nil
 	}
 	if info, err := os.Stat(b.path); err != nil || info.Size() != b.size {
-		free, err := diskFree(dir)
+		free, err := datadir.FreeBytes(dir)
 		if err != nil || free < 2*b.size+reserve { // retention frees that space, see bytesToFree
 			return err
 		}
@@ -75,7 +76,7 @@ func (im *Images) mark(ctx context.Context, marks []mark) error {
 // can evict images or raise an alarm.
 func (s *Store) makeSpaceToOpen() {
 	const needed = 1 << 20
-	if free, err := diskFree(s.cfg.Dir); err == nil && free < needed && newBallast(s.cfg.Dir, 0).release() {
+	if free, err := datadir.FreeBytes(s.cfg.Dir); err == nil && free < needed && newBallast(s.cfg.Dir, 0).release() {
 		s.log.Warn(
 			"the data disk is full: the ballast file was removed so that the database can be opened; free disk space",
 		)
@@ -90,5 +91,5 @@ func (im *Images) restoreBallast() {
 }
 
 func newBallast(dataDir string, size int64) *ballast {
-	return &ballast{path: filepath.Join(dataDir, ballastFile), size: size}
+	return &ballast{path: filepath.Join(dataDir, datadir.ReserveFile), size: size}
 }

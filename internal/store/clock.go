@@ -78,8 +78,9 @@ func (s *Store) lastRecorded(ctx context.Context) (last time.Time, err error) {
 func (s *Store) clockMoved(ctx context.Context, by time.Duration) error {
 	return s.w.transact(ctx, func(t *tx) error {
 		_, err := t.exec(
-			"INSERT INTO clock_sets (n, moved) SELECT revision, ?1 FROM changes WHERE one = 1 ON CONFLICT (n) DO "+
-				"UPDATE SET moved = clock_sets.moved + excluded.moved",
+			"INSERT INTO clock_steps (n, step_us) SELECT revision, "+
+				"?1 FROM revision_counter WHERE one = 1 ON CONFLICT (n) DO "+
+				"UPDATE SET step_us = clock_steps.step_us + excluded.step_us",
 			by.Microseconds(),
 		)
 		return err
@@ -88,7 +89,7 @@ func (s *Store) clockMoved(ctx context.Context, by time.Duration) error {
 
 // clockSetSince returns the sum of all clock steps since result n was recorded.
 func clockSetSince(ctx context.Context, q querier, n int64) (time.Duration, error) {
-	rows, err := q.QueryContext(ctx, "SELECT coalesce(sum(moved), 0) FROM clock_sets WHERE n >= ?1", n)
+	rows, err := q.QueryContext(ctx, "SELECT coalesce(sum(step_us), 0) FROM clock_steps WHERE n >= ?1", n)
 	if err != nil {
 		return 0, err
 	}

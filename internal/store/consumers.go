@@ -84,7 +84,7 @@ func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) err
 			return err
 		}
 		_, err := t.exec(
-			"INSERT INTO set_aside (consumer, part, revision, error, at) VALUES (?1, ?2, ?3, ?4, "+
+			"INSERT INTO dead_letters (consumer, part, revision, error, at) VALUES (?1, ?2, ?3, ?4, "+
 				"?5) ON CONFLICT DO NOTHING",
 			a.Consumer,
 			string(a.Part),
@@ -112,7 +112,7 @@ func (s *Store) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) 
 
 func (t *tx) clearSetAside(a inspection.RefusedPart) error {
 	_, err := t.exec(
-		"DELETE FROM set_aside WHERE consumer = ?1 AND part = ?2 AND revision <= ?3",
+		"DELETE FROM dead_letters WHERE consumer = ?1 AND part = ?2 AND revision <= ?3",
 		a.Consumer,
 		string(a.Part),
 		int64(a.Revision),
@@ -141,13 +141,13 @@ func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]
 	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.RefusedPart, err error) {
 		err = rows.Scan(&a.Consumer, &a.Part, &a.Revision, &a.Error, timeColumn{&a.At})
 		return a, err
-	}, "SELECT consumer, part, revision, error, at FROM set_aside WHERE consumer = ?1 "+terms, args...)
+	}, "SELECT consumer, part, revision, error, at FROM dead_letters WHERE consumer = ?1 "+terms, args...)
 }
 
 // DeadLetters returns the number of a consumer's set-aside parts, and the latest of them.
 func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM set_aside WHERE consumer = ?1", consumer)
+		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM dead_letters WHERE consumer = ?1", consumer)
 		if err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest
 func (s *Store) EventsAfter(ctx context.Context, cursor uint64) (n int, err error) {
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT (SELECT count(*) FROM parts NOT INDEXED WHERE n > ?1 AND event = n)
-			+ (SELECT count(*) FROM parts INDEXED BY parts_told WHERE event > ?1 AND event > n)`, int64(cursor))
+			+ (SELECT count(*) FROM parts INDEXED BY parts_event WHERE event > ?1 AND event > n)`, int64(cursor))
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -275,7 +276,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !c.ballast {
-				if err := os.Remove(filepath.Join(dir, "BALLAST")); err != nil {
+				if err := os.Remove(filepath.Join(dir, datadir.ReserveFile)); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -11,7 +11,6 @@ type item struct {
 	*inspection.Entry
 	id        inspection.ResultID
 	inferred  bool          // see member
-	imported  bool          // see member
 	judgement *judgementRow // of a frame or alone
 }
 

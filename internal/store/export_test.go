@@ -45,9 +45,6 @@ func seqs(ps []PendingImage) []uint64 {
 	return out
 }
 
-// FileIDForTest is empty on a file system that cannot tell a file from its copy.
-func FileIDForTest(path string) string { return fileID(path) }
-
 // BetweenRetentionsForTest runs fn while retention does not look at the clocks.
 func (im *Images) BetweenRetentionsForTest(fn func()) {
 	im.retaining <- struct{}{}

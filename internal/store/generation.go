@@ -31,7 +31,7 @@ func (r serverRow) now() inspection.Instant {
 func readServer(ctx context.Context, q querier) (r serverRow, err error) {
 	rows, err := q.QueryContext(
 		ctx,
-		"SELECT protocol, generation, incarnation = "+incarnation+`, since, recalled, orders,
+		"SELECT protocol, generation, incarnation = "+incarnation+`, since, data_loss, orders,
 		(extract(epoch FROM clock_timestamp()) * 1000000)::bigint, clock_offset FROM server WHERE one = 1`,
 	)
 	if err != nil {
@@ -100,12 +100,12 @@ func (t *tx) recallJournals() error {
 	}
 	now := int64(t.w.timeline.now())
 	if _, err := t.exec(
-		"UPDATE journals SET recalled = ?2 WHERE generation <> ?1",
+		"UPDATE journals SET data_loss = ?2 WHERE generation <> ?1",
 		t.server.generation,
 		now,
 	); err != nil {
 		return err
 	}
-	_, err := t.exec("UPDATE server SET recalled = ?1", now)
+	_, err := t.exec("UPDATE server SET data_loss = ?1", now)
 	return err
 }

@@ -22,8 +22,11 @@ type history struct {
 // beginHistory puts all further revisions into a new history. Call it whenever the database may have gone back in time.
 // A needless call does no harm: cursors of revisions that are still there stay valid.
 func (t *tx) beginHistory() error {
-	_, err := t.exec(`INSERT INTO histories (first_revision, id) SELECT revision + 1, ?1 FROM changes WHERE one = 1
-		ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id`, rand.Text()[:12])
+	_, err := t.exec(
+		`INSERT INTO histories (first_revision, id) SELECT revision + 1, ?1 FROM revision_counter WHERE one = 1
+		ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id`,
+		newHistoryID(),
+	)
 	return err
 }
 
@@ -101,4 +104,9 @@ func (s *Store) cursorOf(ctx context.Context, revision uint64) (c changeCursor, 
 		return err
 	})
 	return c, err
+}
+
+func newHistoryID() string {
+	const length = 12
+	return rand.Text()[:length]
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store/bucket"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // ImagesConfig configures image storage and retention. The zero value keeps everything until the disk is full.
@@ -141,9 +142,6 @@ type Images struct {
 	wg   sync.WaitGroup
 }
 
-// tmpDir holds files that are being written, inside the images folder and so on the same file system.
-const tmpDir = "tmp"
-
 // NewImages opens the image files in the data directory of s. It resolves images that were pending at the last stop to
 // kept or lost, and checks the other files in the background. Close it before s.
 func NewImages(
@@ -160,7 +158,7 @@ func NewImages(
 		cfg:       cfg.withDefaults(),
 		store:     s,
 		log:       log,
-		dir:       filepath.Join(s.cfg.Dir, imagesDir),
+		dir:       filepath.Join(s.cfg.Dir, datadir.ImagesDir),
 		work:      make(chan struct{}, 1),
 		retainNow: make(chan struct{}, 1),
 		retaining: make(chan struct{}, 1),

@@ -89,7 +89,7 @@ func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
 	}
 	err := im.store.w.transact(ctx, func(t *tx) error {
 		_, err := t.exec(
-			`INSERT INTO age_checkpoints (node, elapsed, wall, revision) VALUES (?1, ?2, ?3, (SELECT revision FROM changes))
+			`INSERT INTO age_checkpoints (node, elapsed, wall, revision) VALUES (?1, ?2, ?3, (SELECT revision FROM revision_counter))
 			ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`,
 			node,
 			c.elapsed.Microseconds(),

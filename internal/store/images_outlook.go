@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // DiskForecast is what a forecast of the data disk needs. Sizes are in bytes.
@@ -20,7 +21,7 @@ type DiskForecast struct {
 
 // Forecast returns the state of the data disk. It also works without the database.
 func (im *Images) Forecast(ctx context.Context) (DiskForecast, error) {
-	free, err := diskFree(im.dir)
+	free, err := datadir.FreeBytes(im.dir)
 	if err != nil {
 		return DiskForecast{}, fmt.Errorf("images: read free disk space: %w", err)
 	}

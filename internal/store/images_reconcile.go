@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // reconcileBatch is how many rows or files are checked at a time.
@@ -20,10 +21,10 @@ const reconcileBatch = 500
 // reconcilePending is crash recovery. It removes temporary files, and marks each pending image as kept if its file is
 // intact and as lost otherwise. No frames are recorded while it runs.
 func (im *Images) reconcilePending(ctx context.Context) error {
-	if err := im.root.RemoveAll(tmpDir); err != nil {
+	if err := im.root.RemoveAll(datadir.ImagesTempDir); err != nil {
 		return fmt.Errorf("remove unfinished files: %w", err)
 	}
-	if err := im.root.Mkdir(tmpDir, 0o750); err != nil {
+	if err := im.root.Mkdir(datadir.ImagesTempDir, 0o750); err != nil {
 		return fmt.Errorf("make folder for unfinished files: %w", err)
 	}
 	kept, lost := 0, 0
@@ -163,7 +164,7 @@ func (im *Images) checkOrphans(ctx context.Context, started time.Time) (removed 
 			return err
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case d.IsDir() && name == tmpDir:
+		case d.IsDir() && name == datadir.ImagesTempDir:
 			return fs.SkipDir
 		case d.IsDir():
 			return nil

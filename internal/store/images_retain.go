@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // shedBatch is how many images are evicted in one transaction.
@@ -24,7 +25,7 @@ const (
 )
 
 // evictionRank must equal the expression of the index results_kept.
-const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE shed_rank END)"
+const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE base_rank END)"
 
 // evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
 func (r *row) evictedLast() bool {
@@ -119,7 +120,7 @@ func (im *Images) bytesToFree(ctx context.Context, wanted int64) (int64, string,
 		}
 	}
 	if reserve := im.reserve(); reserve > 0 {
-		free, err := diskFree(im.dir)
+		free, err := datadir.FreeBytes(im.dir)
 		if err != nil {
 			return 0, "", fmt.Errorf("read free disk space: %w", err)
 		}

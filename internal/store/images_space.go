@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // spaceState tracks images refused for lack of disk space, for retention and the status.
@@ -96,7 +97,7 @@ func (g *writeGroup) refuse(p PendingImage, cause string, refusing bool) {
 	im := g.im
 	g.discard(p, inspection.ImageShed, cause)
 	if im.space.refuse(p.Info.Size, refusing) {
-		free, _ := diskFree(im.dir)
+		free, _ := datadir.FreeBytes(im.dir)
 		im.log.Warn(
 			"no images are kept",
 			"cause",

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 const (
@@ -122,7 +123,7 @@ func (g *writeGroup) discard(p PendingImage, to inspection.ImageState, cause str
 // put writes an image's bytes into a temporary file.
 func (g *writeGroup) put(p PendingImage) {
 	im := g.im
-	free, err := diskFree(im.dir)
+	free, err := datadir.FreeBytes(im.dir)
 	if err != nil {
 		free = math.MaxInt64 // try the write anyway
 	}
@@ -165,7 +166,7 @@ var errDigest = errors.New("size or XXH128 differ")
 
 // writeFile writes an image, verifies its size and XXH128, and computes its SHA-256. The caller owns the open file.
 func (im *Images) writeFile(p PendingImage) (_ unsyncedFile, err error) {
-	w := unsyncedFile{image: p, tmp: path.Join(tmpDir, fmt.Sprintf("%s.%d", p.ID, im.serial.Add(1)))}
+	w := unsyncedFile{image: p, tmp: path.Join(datadir.ImagesTempDir, fmt.Sprintf("%s.%d", p.ID, im.serial.Add(1)))}
 	w.file, err = im.root.OpenFile(w.tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return w, err

@@ -1,343 +1,348 @@
 package store
 
 import (
-	"bytes"
-	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
-	"math"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-// importBatch is how many frames share a transaction, for which the other nodes wait.
-const importBatch = 16
+const (
+	// importScratchDir, in the data directory, holds the copy of the database that is being imported.
+	importScratchDir = "import.tmp"
+	// importBatchRows and importBatchBytes bound one round trip of an import.
+	importBatchRows  = 500
+	importBatchBytes = 8 << 20
+	// importedGeneration marks a database as no longer empty. The first node begins a real generation.
+	importedGeneration = "import"
+)
 
-// ImportReport counts what an import added.
+// notImported are the tables that describe the SQLite file and not the record.
+var notImported = []string{versionTable, "database_file"}
+
+// nodeColumns name the column of a table that is empty in SQLite, and has the node's name in a shared database.
+var nodeColumns = map[string]string{
+	"results":         "image_node",
+	"result_counts":   "image_node",
+	"age_checkpoints": "node",
+	"stats_parts":     "node",
+	"stats_defects":   "node",
+	"stats_locations": "node",
+	"stats_answers":   "node",
+}
+
+// ImportReport says what an import copied.
 type ImportReport struct {
-	Results, Known                   int // Known were there already; their evidence is merged
-	Images, Recipes, JobOrders, Acts int
-	Warnings                         []string // what was left out, and why
+	Rows map[string]int // by table
+	// RestoreEvidence says why the source may lack later results, so that its parts are held. Empty: it is complete.
+	RestoreEvidence string
 }
 
-// importer brings one source into a store.
+// importer copies a SQLite database into a shared one.
 type importer struct {
-	ImportReport
-	s         *Store
-	src       *source
-	revisions map[inspection.RecipeRef]int // of the source's recipes here, by name and revision
-	serial    [3]string                    // with line and station, of the last run
-	siblings  map[int64]bool               // the runs here that the source's runs of that serial have become
-	badImages int
+	cfg    Config
+	dir    string // of the source
+	source *sql.DB
+	target pipeline
+	report ImportReport
 }
 
-// Import merges the SQLite data directory dir into the store, and leaves dir as it is. It may be repeated, also after
-// an error. No imported part passes while an import is incomplete: see AwaitedImports. No Images may be open on the
-// store.
-func (s *Store) Import(ctx context.Context, dir string) (ImportReport, error) {
-	dir, err := filepath.Abs(dir)
+// Import copies the record in the SQLite data directory dir into the shared database of cfg, and its images into
+// cfg.Dir. It copies every table as it is, in one transaction, so it may be repeated after an error. dir stays
+// unchanged, and may be cfg.Dir. No node may run on either directory.
+//
+// ErrRefused: a node or an import has used the shared database before.
+func Import(ctx context.Context, cfg Config, dir string) (ImportReport, error) {
+	if err := errors.Join(cfg.Validate(), datadir.CheckDatabase(dir)); err != nil {
+		return ImportReport{}, err
+	}
+	lock, err := datadir.Lock(cfg.Dir)
 	if err != nil {
 		return ImportReport{}, err
 	}
-	im := importer{
-		s:         s,
-		src:       &source{dir: dir, scratch: filepath.Join(s.cfg.Dir, importDir)},
-		revisions: map[inspection.RecipeRef]int{},
+	defer lock.Close()
+	unlock, err := datadir.LockSource(dir, cfg.Dir)
+	if err != nil {
+		return ImportReport{}, err
 	}
-	err = im.src.open(ctx, s.cfg)
-	for _, step := range [...]func(context.Context) error{im.begin, im.recipes, im.results, im.jobOrders, im.acts, im.finish} {
-		if err == nil {
-			err = step(ctx)
-		}
+	defer unlock()
+
+	im := importer{cfg: cfg.withDefaults(), dir: dir}
+	im.report.Rows = map[string]int{}
+	if err := im.run(ctx); err != nil {
+		return ImportReport{}, fmt.Errorf("import %s: %w", dir, err)
 	}
-	if err = errors.Join(err, im.src.close()); err != nil {
-		return im.ImportReport, fmt.Errorf("import %s: %w", dir, err)
-	}
-	return im.ImportReport, nil
+	return im.report, nil
 }
 
-func (im *importer) warn(format string, args ...any) {
-	im.Warnings = append(im.Warnings, fmt.Sprintf(format, args...))
-}
-
-func (im *importer) begin(ctx context.Context) error {
-	return im.s.w.transact(ctx, func(t *tx) error {
-		for _, p := range im.src.peers {
-			if _, err := t.exec(
-				"INSERT INTO imports (id, name, done) VALUES (?1, ?2, 0) ON CONFLICT DO NOTHING",
-				p.id,
-				p.name,
-			); err != nil {
-				return err
-			}
-		}
-		_, err := t.exec(
-			"INSERT INTO imports (id, name, done) VALUES (?1, ?2, 0) ON CONFLICT (id) DO UPDATE SET done = 0",
-			im.src.id,
-			im.src.dir,
-		)
-		return err
-	})
-}
-
-func (im *importer) finish(ctx context.Context) error {
-	if im.badImages > 0 {
-		im.warn(
-			"%d image files are missing or damaged, and count as lost: restore them, and import again",
-			im.badImages,
-		)
-	}
-	return im.s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec("UPDATE imports SET done = 1 WHERE id = ?1", im.src.id)
-		return err
-	})
-}
-
-func awaitedImports(ctx context.Context, q querier) ([]string, error) {
-	return readAll(ctx, q, scanValue[string], "SELECT name FROM imports WHERE done = 0 ORDER BY name")
-}
-
-// AwaitedImports names the directories whose import was interrupted, and the nodes that were in a cluster with an
-// imported one and have not been imported. Any of them may have a FAIL of an imported part.
-func (s *Store) AwaitedImports(ctx context.Context) ([]string, error) {
-	return awaitedImports(ctx, s.nodePool.db)
-}
-
-// WaiveImport lets imported parts pass without one of AwaitedImports. ErrNotFound for a name that was never awaited.
-func (s *Store) WaiveImport(ctx context.Context, name string) error {
-	return s.w.transact(ctx, func(t *tx) error {
-		n, err := t.changed("UPDATE imports SET done = 1 WHERE name = ?1", name)
-		if err == nil && n == 0 {
-			return fmt.Errorf("no import of %q is awaited: %w: check its spelling", name, inspection.ErrNotFound)
-		}
-		return err
-	})
-}
-
-// holdImported holds an imported run while an import is awaited.
-func holdImported(ctx context.Context, q querier, p *inspection.Part) error {
-	if p.Order.Imported == nil {
-		return nil
-	}
-	names, err := awaitedImports(ctx, q)
-	if len(names) > 0 {
-		p.Order.Imported.Held = "the part was imported, and " + strings.Join(names, ", ") +
-			" may have a later FAIL of it: finish 'assayd record import', or measure it again"
-	}
-	return err
-}
-
-// recipes imports the recipes' revisions. One keeps its number unless another recipe text has it.
-func (im *importer) recipes(ctx context.Context) error {
-	all, err := im.src.RecipeRevisions(ctx, "")
+func (im *importer) run(ctx context.Context) error {
+	scratch, err := filepath.Abs(filepath.Join(im.cfg.Dir, importScratchDir))
 	if err != nil {
 		return err
 	}
-	for _, listed := range slices.Backward(all) {
-		r, err := im.src.RecipeRevision(ctx, listed.Name, listed.Revision)
-		if err != nil {
+	if err := errors.Join(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+
+	// The source is read from a copy, because it may need a migration.
+	path := filepath.Join(scratch, datadir.DatabaseFile)
+	if err := datadir.CopyDatabase(ctx, filepath.Join(im.dir, datadir.DatabaseFile), path); err != nil {
+		return err
+	}
+	if im.source, err = openPool(path, im.cfg, 1, false); err != nil {
+		return err
+	}
+	defer im.source.Close()
+	files, err := sqliteMigrations()
+	if err != nil {
+		return err
+	}
+	quiet := slog.New(slog.DiscardHandler)
+	if err := migrateSQLite(ctx, im.source, files, quiet); err != nil {
+		return err
+	}
+
+	// Nodes that start meanwhile wait for the migration lock.
+	return postgres.Migrate(ctx, im.cfg.Shared, func(db *sql.DB) error {
+		if err := migrateShared(ctx, db, quiet); err != nil {
 			return err
 		}
-		if err := im.s.w.transact(ctx, func(t *tx) error {
-			return im.recipe(t, &r)
-		}); err != nil {
-			return fmt.Errorf("recipe %s: %w", r.Name, err)
+		return im.transact(ctx)
+	})
+}
+
+// transact runs the steps of the import in one transaction of the shared database.
+func (im *importer) transact(ctx context.Context) error {
+	db := postgres.Open(im.cfg.Shared, 1, roundTripTimeout)
+	defer db.Close()
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	im.target = pipeline{conn}
+	defer im.target.reset(context.WithoutCancel(ctx))
+
+	for _, step := range [...]func(context.Context) error{
+		im.begin,
+		im.copyImages,
+		im.addPartitions,
+		im.copyTables,
+		im.continueTimeline,
+		im.holdIfRestored,
+	} {
+		if err := step(ctx); err != nil {
+			return err
 		}
-		im.revisions[inspection.RecipeRef{Name: r.Name, Revision: listed.Revision}] = r.Revision
+	}
+	return im.exec(ctx,
+		"SELECT setval(pg_get_serial_sequence('announced', 'n'), max(n)) FROM announced",
+		"SELECT setval(pg_get_serial_sequence('dispositions', 'n'), max(n)) FROM dispositions",
+		"UPDATE server SET generation = '"+importedGeneration+"'",
+		"COMMIT",
+	)
+}
+
+func (im *importer) exec(ctx context.Context, statements ...string) error {
+	for _, s := range statements {
+		if _, err := im.target.ExecContext(ctx, s); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (im *importer) recipe(t *tx, r *RecipeRevision) error {
-	digests, err := readAll(
-		t.ctx,
-		t,
-		scanValue[string],
-		"SELECT digest FROM recipe_revisions WHERE name = ?1 ORDER BY revision",
-		r.Name,
+// begin takes the write lock, and checks that the database is new. A node's first write begins a generation.
+func (im *importer) begin(ctx context.Context) error {
+	err := im.exec(
+		ctx,
+		"BEGIN ISOLATION LEVEL READ COMMITTED",
+		"SET LOCAL idle_in_transaction_session_timeout = 0",
+		lockRevision,
 	)
 	if err != nil {
 		return err
 	}
-	if r.Revision <= len(digests) && digests[r.Revision-1] == r.Digest {
-		return nil
+	server, err := readServer(ctx, im.target)
+	if err == nil && server.generation != "" {
+		return fmt.Errorf("%w: the shared database is not empty, because a node or an import has used it: "+
+			"name a new database in record.url, and import before any node starts", inspection.ErrRefused)
 	}
-	if i := slices.Index(digests, r.Digest); i >= 0 && r.Revision != len(digests)+1 {
-		r.Revision = i + 1
-		return nil
-	}
-	r.Revision = len(digests) + 1
-	im.Recipes++
-	return t.insertRecipe(*r)
+	return err
 }
 
-// jobOrders continues each station's orders where the source knows the one in effect here. So none undoes a newer one.
-func (im *importer) jobOrders(ctx context.Context) error {
-	all, err := im.src.JobOrders(ctx, math.MaxInt32)
+// copyImages copies the files. The node's first start marks the images that are missing or cut short as lost.
+func (im *importer) copyImages(ctx context.Context) error {
+	return datadir.CopyImages(ctx, im.dir, im.cfg.Dir)
+}
+
+// addPartitions creates partitions for all row numbers of the source, which jump at each restore.
+func (im *importer) addPartitions(ctx context.Context) error {
+	var last int64
+	if err := im.source.QueryRowContext(ctx, "SELECT instant FROM revision_counter").Scan(&last); err != nil {
+		return err
+	}
+
+	for {
+		var b bounds
+		if err := im.target.QueryRowContext(ctx, selectBounds).Scan(&b.next, &b.horizon); err != nil {
+			return err
+		}
+		var beyond sql.NullInt64
+		err := im.source.QueryRowContext(ctx, "SELECT min(n) FROM results WHERE n >= $1", int64(b.next)).Scan(&beyond)
+		if err != nil || !beyond.Valid {
+			return err
+		}
+		if err := im.target.queue(addPartition, beyond.Int64, im.cfg.Now().UnixMicro(), last); err != nil {
+			return err
+		}
+	}
+}
+
+// copyTables copies the tables that the source has, in the order of their creation, which satisfies the foreign keys.
+func (im *importer) copyTables(ctx context.Context) error {
+	const listTables = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY rowid"
+	tables, err := readAll(ctx, im.source, scanValue[string], listTables)
 	if err != nil {
 		return err
 	}
-	stations := map[[2]string][]inspection.JobOrder{}
-	for _, o := range all {
-		stations[[2]string{o.Line, o.Station}] = append(stations[[2]string{o.Line, o.Station}], o)
-	}
-	like := func(a inspection.JobOrder) func(inspection.JobOrder) bool {
-		return func(b inspection.JobOrder) bool {
-			return a.At.Equal(b.At) && a.By == b.By && a.Peer == b.Peer
-		}
-	}
-	for station, theirs := range stations {
-		ours, err := im.s.JobOrdersOf(ctx, station[0], station[1], math.MaxInt32)
-		if err != nil {
-			return err
-		}
-		continues := len(ours) == 0 || slices.ContainsFunc(theirs, like(ours[0]))
-		theirs = slices.DeleteFunc(
-			theirs,
-			func(o inspection.JobOrder) bool {
-				return slices.ContainsFunc(ours, like(o))
-			},
-		)
-		if len(theirs) == 0 {
+	for _, table := range tables {
+		if slices.Contains(notImported, table) {
 			continue
 		}
-		if !continues {
-			im.warn(
-				"%s/%s has another job order here, which stays active: %d of its orders are left out",
-				station[0],
-				station[1],
-				len(theirs),
-			)
-			continue
+		if err := im.copyTable(ctx, table); err != nil {
+			return fmt.Errorf("copy table %s: %w", table, err)
 		}
-		now := im.s.Now()
-		for i := range theirs { // Since orders them, so no two may get the same
-			theirs[i].Since = min(theirs[i].Since, now-inspection.Instant(len(theirs)-i))
-		}
-		if err := im.s.RecordJobOrders(ctx, theirs...); err != nil {
-			return err
-		}
-		im.JobOrders += len(theirs)
 	}
 	return nil
 }
 
-// acts imports keys, accounts and certificates. One that is here changes only by a decision that is later by count and
-// by time, so an old directory does not undo a revocation.
-func (im *importer) acts(ctx context.Context) error {
-	theirs, err1 := im.src.SharedRecords(ctx)
-	ours, err2 := im.s.SharedRecords(ctx)
-	if err := errors.Join(err1, err2); err != nil {
+func (im *importer) copyTable(ctx context.Context, table string) error {
+	// Generated columns are not listed.
+	names, err := readAll(ctx, im.source, scanValue[string], "SELECT name FROM pragma_table_info($1)", table)
+	if err != nil {
 		return err
 	}
-	theirs = slices.DeleteFunc(theirs, func(a inspection.SharedRecord) bool {
-		i := slices.IndexFunc(ours, func(o inspection.SharedRecord) bool {
-			return o.Kind == a.Kind && o.Name == a.Name
-		})
-		if i < 0 || a.Count > ours[i].Count && a.At.After(ours[i].At) {
-			return false
+	if err := im.exec(ctx, "DELETE FROM "+table); err != nil { // the schema gives some tables a first row
+		return err
+	}
+	list := strings.Join(names, ", ")
+	rows, err := im.source.QueryContext(ctx, "SELECT "+list+" FROM "+table)
+	if err != nil {
+		return err
+	}
+
+	values := make([]any, len(names))
+	into := make([]any, len(names))
+	for i := range values {
+		into[i] = &values[i]
+	}
+	insert := insertInto(table, list)
+	node := slices.Index(names, nodeColumns[table])
+	queuedBytes := 0
+	err = each(rows, func() error {
+		if err := rows.Scan(into...); err != nil {
+			return err
 		}
-		if !bytes.Equal(a.Body, ours[i].Body) {
-			im.warn("%s %q differs from the one here, which stays: check that it is the right one", a.Kind, a.Name)
+		if node >= 0 && values[node] == "" {
+			values[node] = im.cfg.Node
 		}
-		return true
+		queuedBytes += normalizeBlobs(values)
+		if err := im.target.queue(insert, values...); err != nil {
+			return err
+		}
+
+		im.report.Rows[table]++
+		if im.report.Rows[table]%importBatchRows != 0 && queuedBytes < importBatchBytes {
+			return nil
+		}
+		queuedBytes = 0
+		return im.flush(ctx)
 	})
-	kept, err := im.s.SaveSharedRecords(ctx, theirs...)
-	im.Acts = len(kept)
-	return err
-}
-
-func (im *importer) results(ctx context.Context) error {
-	var batch []sourceRun
-	frames := 0
-	if err := im.src.runs(ctx, func(run sourceRun) (err error) {
-		if batch, frames = append(batch, run), frames+len(run.frames); frames >= importBatch {
-			err = im.commit(ctx, batch)
-			batch, frames = nil, 0
-		}
-		return err
-	}); err != nil {
+	if err != nil {
 		return err
 	}
-	return im.commit(ctx, batch)
+	return im.flush(ctx)
 }
 
-// commit imports runs in one transaction, and then their images.
-func (im *importer) commit(ctx context.Context, batch []sourceRun) error {
-	var theirs, ours []*row
-	if err := im.s.w.transact(ctx, func(t *tx) error {
-		for _, run := range batch {
-			rs, err := im.run(t, run)
-			if err != nil {
-				return fmt.Errorf("the part of frame %s: %w", run.frames[0].Frame.Key, err)
+// flush sends what is queued.
+func (im *importer) flush(ctx context.Context) error { return im.exec(ctx, "SELECT 1") }
+
+// normalizeBlobs keeps an empty blob, which the SQLite driver reads as nil, from becoming NULL. It returns the size of
+// all blobs.
+func normalizeBlobs(values []any) (size int) {
+	for i, v := range values {
+		if blob, ok := v.([]byte); ok {
+			size += len(blob)
+			if blob == nil {
+				values[i] = []byte{}
 			}
-			theirs = append(theirs, run.frames...)
-			ours = append(ours, rs...)
 		}
-		return nil
-	}); err != nil {
-		return err
 	}
-	var marks []mark
-	for i, r := range ours {
-		if !hasFile(theirs[i].Image) || r.Image.State == inspection.ImageKept ||
-			r.Image.XXH128 != theirs[i].Image.XXH128 {
-			continue
-		}
-		m, err := im.copyImage(theirs[i])
-		if err != nil {
-			return fmt.Errorf("the image of result %s: %w", r.ID, err)
-		}
-		m.from = r.Image.State
-		marks = append(marks, m)
-	}
-	if len(marks) == 0 {
-		return nil
-	}
-	if err := syncFileSystem(filepath.Join(im.s.cfg.Dir, imagesDir)); err != nil {
-		return err
-	}
-	return im.s.mark(ctx, marks)
+	return size
 }
 
-func hasFile(im inspection.ImageInfo) bool {
-	return im.State == inspection.ImageKept || im.State == inspection.ImagePending
+// continueTimeline makes the server's timeline go on after the source's, whatever the two clocks show. As after any
+// restart, it begins an epoch.
+func (im *importer) continueTimeline(ctx context.Context) error {
+	var last inspection.Instant
+	err := im.source.QueryRowContext(ctx, "SELECT instant FROM revision_counter").Scan(&last)
+	if err != nil || last == 0 {
+		return err
+	}
+	server, err := readServer(ctx, im.target)
+	if err != nil {
+		return err
+	}
+
+	start := max(server.now(), last+1)
+	return errors.Join(
+		im.target.queue("UPDATE server SET clock_offset = clock_offset + $1", int64(start-server.now())),
+		im.target.queue(insertEpoch, int64(start), int64(start.Sub(last))),
+	)
 }
 
-// copyImage checks an image of the source and copies it, without a sync. The mark says kept or lost.
-func (im *importer) copyImage(r *row) (mark, error) {
-	ref := cmp.Or(r.Image.Ref, imagePath(r.ID, r.Received, r.Image.Format))
-	if !filepath.IsLocal(ref) {
-		return mark{}, fmt.Errorf("its file %q is outside the images folder: %s", ref, damagedRemedy)
+// holdIfRestored holds the imported parts where a node that starts on the source would hold them.
+func (im *importer) holdIfRestored(ctx context.Context) error {
+	recorded, revision, err := readLastStart(ctx, im.source)
+	if err != nil {
+		return err
 	}
-	data, err := os.ReadFile(filepath.Join(im.src.dir, imagesDir, ref))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return mark{}, err
+	evidence, err := datadir.SourceEvidence(im.dir, recorded)
+	if err != nil || evidence == "" || revision == 0 {
+		return err
 	}
-	sums := newChecksums()
-	_, _ = sums.Write(data) // never fails
-	if sums.sha256() != r.Image.SHA256 && (r.Image.SHA256 != "" || sums.xxh128() != r.Image.XXH128) {
-		im.badImages++
-		return mark{id: r.ID, to: inspection.ImageLost}, nil
+	server, err := readServer(ctx, im.target)
+	if err != nil {
+		return err
 	}
-	to := filepath.Join(im.s.cfg.Dir, imagesDir, ref)
-	// it is there when a node imports its own directory
-	if existing, _ := os.ReadFile(to); !bytes.Equal(existing, data) {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o750), os.WriteFile(to, data, 0o640)); err != nil {
-			return mark{}, err
-		}
-	}
-	im.Images++
-	return mark{
-		id:     r.ID,
-		to:     inspection.ImageKept,
-		ref:    ref,
-		sha256: sums.sha256(),
-		xxh128: r.Image.XXH128,
-	}, nil
+
+	im.report.RestoreEvidence = evidence
+	revision++
+	return errors.Join(
+		im.target.queue(
+			"INSERT INTO histories (first_revision, id) VALUES ($1, "+
+				"$2) ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id",
+			int64(revision),
+			newHistoryID(),
+		),
+		im.target.queue(
+			"INSERT INTO restores (revision, at, evidence, instant) VALUES ($1, $2, $3, $4)",
+			int64(revision),
+			server.clock.UnixMicro(),
+			evidence,
+			int64(server.now()),
+		),
+		im.target.queue("UPDATE revision_counter SET revision = $1", int64(revision+restoreGap)),
+	)
 }

@@ -1,51 +1,261 @@
 package store_test
 
 import (
-	"bytes"
 	"database/sql"
-	"os"
-	"path/filepath"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
-	"github.com/pressly/goose/v3"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-func oldNode(t *testing.T) *agingNode {
-	return newAgingNode(t, postgres.Config{}, "", store.ImagesConfig{})
+// importInto imports a directory as node a, and opens that node's store.
+func importInto(t *testing.T, db postgres.Config, from, to string) *store.Store {
+	t.Helper()
+	_, err := store.Import(t.Context(), store.Config{Dir: to, Node: "a", Shared: db}, from)
+	noError(t, err)
+	s, err := tryShared(t, db, "a", to)
+	noError(t, err)
+	return s
 }
 
-func importAll(t *testing.T, s *store.Store, dirs ...string) (last store.ImportReport) {
-	t.Helper()
-	for _, dir := range dirs {
-		var err error
-		last, err = s.Import(t.Context(), dir)
+// fillEveryTable returns a data directory that was restored once, with rows in all tables.
+func fillEveryTable(t *testing.T) string {
+	ctx := t.Context()
+	lost := t.TempDir()
+	s := open(t, lost)
+	record(t, s, shot(1, "BEFORE", "1", good))
+	dir := t.TempDir()
+	noError(t, datadir.Copy(ctx, lost, dir))
+	s = open(t, dir)
+	noError(t, s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "checked"}))
+
+	fail := shot(2, "odd\x00\xff", "1", bad)
+	unread := shot(3, "", "2", good)
+	gap := inspection.Drop{Key: storetest.Key(0), First: 10, Last: 19, Reason: "buffer_full"}
+	announcement := inspection.Announcement{Verdict: bad, Source: inspection.SourceModel}
+	record(t, s, fail, unread, requestAt("S1", "BEFORE", "1"),
+		inspection.Entry{Key: gap.Key, Drop: &gap},
+		inspection.Entry{Key: fail.Key, Announcement: &announcement},
+	)
+	var many []inspection.Entry // more than one batch
+	for seq := range uint64(510) {
+		many = append(many, storetest.Entry(100+seq, good))
+	}
+	record(t, s, many...)
+	decide(t, s, 2, inspection.JudgedBad)
+
+	succeeds := func(_ any, err error) {
+		t.Helper()
 		noError(t, err)
 	}
-	return last
+	template := inspection.Template{Key: "top", Data: []byte{0, 1}, Digest: sha256Of([]byte{0, 1})}
+	succeeds(s.ImportRecipe(ctx, "board", "digest", []byte("a: 1"), []inspection.Template{template}))
+	succeeds(s.SetSerial(ctx, unread.Key.ID(), "BOUND"))
+	succeeds(s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "S1", Lot: "lot"}))
+	succeeds(s.SaveSharedRecords(ctx, inspection.SharedRecord{Kind: "key", Name: "empty", Count: 1, Body: []byte{}}))
+	succeeds(s.Consumer(ctx, "mes"))
+	succeeds(s.ReserveFile(ctx, "mes", "lot", "digest", 1))
+	alarm := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
+	succeeds(s.SaveAlarmState(ctx, store.AlarmCheckpoint{Scope: "lines"}, []inspection.Alarm{alarm}))
+	_, _, err := s.Claim(ctx, inspection.Claim{Result: fail.Key.ID(), Operator: "Li"})
+	noError(t, err)
+	noError(t, s.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
+	noError(t, s.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{fail.Key.CameraName(): time.Second}))
+	s.ObserveAnswer(inspection.Job{Frame: *fail.Frame, Received: time.Now()}, inspection.Answer{})
+	noError(t, s.FlushAnswerTimes(ctx))
+	noError(t, s.ExecForTest(ctx,
+		"INSERT INTO clock_steps VALUES (1, 2)",
+		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
+		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",
+		"UPDATE bucket_cursor SET revision = 1",
+		"INSERT INTO consumer_leases VALUES ('mes', 'a', 'b', 'c', 1, 2)",
+	))
+	noError(t, s.Close())
+	return dir
 }
 
-// importTwice checks that the second import changes nothing.
-func importTwice(t *testing.T, s *store.Store, dirs ...string) store.ImportReport {
+// dump returns the rows of a query as sorted text.
+func dump(t *testing.T, db *sql.DB, query string) (lines []string) {
 	t.Helper()
-	report := importAll(t, s, dirs...)
-	revision, err := s.NumberForTest(t.Context(), "SELECT revision FROM changes")
+	rows, err := db.QueryContext(t.Context(), query)
 	noError(t, err)
-	if r := importAll(t, s, dirs...); r.Results+r.Images+r.Recipes+r.JobOrders+r.Acts != 0 {
-		t.Errorf("the second import added %+v", r)
+	defer rows.Close()
+	for rows.Next() {
+		names, err := rows.Columns()
+		noError(t, err)
+		values := make([]any, len(names))
+		for i := range values {
+			values[i] = new(sql.NullString)
+		}
+		noError(t, rows.Scan(values...))
+		var fields []string
+		for _, v := range values {
+			field := "NULL"
+			if text := v.(*sql.NullString); text.Valid {
+				field = text.String
+			}
+			fields = append(fields, field)
+		}
+		lines = append(lines, strings.Join(fields, "|"))
 	}
-	wantNumber(t, s, revision, "revision FROM changes")
-	wantNumber(t, s, 0, "CAST(sum(results) AS BIGINT) - (SELECT count(*) FROM results) FROM tallies")
-	wantRecount(t.Context(), t, s, "")
-	return report
+	noError(t, rows.Err())
+	slices.Sort(lines)
+	return lines
+}
+
+// A new table fails this test until fillEveryTable gives it a row, and the import copies it.
+func TestImportCopiesEveryTable(t *testing.T) {
+	dir := fillEveryTable(t)
+	cfg := store.Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
+	_, err := store.Import(t.Context(), cfg, dir)
+	noError(t, err)
+
+	target := postgres.Open(cfg.Shared, 1, time.Minute)
+	defer target.Close()
+	withDB(t, dir, func(source *sql.DB) {
+		// database_file identifies the database itself.
+		const tables = `SELECT name FROM sqlite_schema
+			WHERE type = 'table' AND name NOT IN ('sqlite_sequence', 'schema_versions', 'database_file')`
+		for _, table := range dump(t, source, tables) {
+			columns := dump(t, source, "SELECT name FROM pragma_table_info('"+table+"')")
+			got := dump(t, target, "SELECT "+strings.Join(columns, ", ")+" FROM "+table)
+
+			for i, c := range columns {
+				if c == "image_node" || c == "node" && table != "alarms" && table != "judgements" {
+					columns[i] = "'a'"
+				}
+			}
+			want := dump(t, source, "SELECT "+strings.Join(columns, ", ")+" FROM "+table)
+			if table == "epochs" && len(got) > 0 {
+				got = got[:len(got)-1] // the import begins one
+			}
+
+			if len(want) == 0 {
+				t.Errorf("table %s is empty in the source: give it a row in fillEveryTable", table)
+			}
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("table %s (-source +imported):\n%s", table, diff)
+			}
+		}
+	})
+
+	s, err := tryShared(t, cfg.Shared, "a", cfg.Dir)
+	noError(t, err)
+	wantPassage(t, s, false, "BEFORE") // its request is open
+	if r, err := s.Get(
+		t.Context(),
+		storetest.Key(15).ID(),
+	); err != nil ||
+		r.Effective.Reason != inspection.ReasonSourceGap {
+		t.Errorf("a frame inside the gap: got %+v, %v; want SOURCE_GAP", r.Effective, err)
+	}
+	decideFrame(t, s, 2, inspection.Escape, "") // its row number follows the imported ones
+	wantNumber(t, s, 2, "max(n) FROM dispositions")
+}
+
+func TestImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T) {
+	for _, skew := range []time.Duration{-24 * time.Hour, 0, 24 * time.Hour} {
+		cfg := store.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Now().Add(skew) }}
+		old, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		noError(t, err)
+		early := shot(1, "LATE", "0", good) // taken before the fallback, and delivered after the import
+		early.Key.Session = "other"
+		early.Frame.Key = early.Key
+		record(t, old, shot(2, "GOOD", "1", good), shot(3, "BAD", "1", bad), shot(4, "LATE", "1", notJudged))
+		noError(t, old.Close())
+
+		s := importInto(t, pgtest.Database(t), cfg.Dir, t.TempDir())
+		wantPassage(t, s, true, "GOOD")
+		wantPassage(t, s, false, "BAD")
+
+		early.Frame.Capture = inspection.Capture{Received: time.Now(), Age: time.Since(early.Frame.Capture.Received)}
+		record(t, s, early)
+		repair(t, s, "BAD")
+		record(t, s, storetest.TakenNow(shot(5, "BAD", "2", good), s), shot(6, "GOOD", "2", bad))
+		wantPassage(t, s, true, "BAD")
+		wantPassage(t, s, false, "GOOD", "LATE")
+	}
+}
+
+func TestImportBringsTheImages(t *testing.T) {
+	for _, inPlace := range []bool{false, true} {
+		from := t.TempDir()
+		old := open(t, from)
+		im := openImages(t, old, store.ImagesConfig{})
+		im.Keep(withImage(t, old, 1, bad, 1000, nil))
+		noError(t, errors.Join(im.Close(), old.Close()))
+
+		to := from
+		if !inPlace {
+			to = t.TempDir()
+		}
+		s := importInto(t, pgtest.Database(t), from, to)
+		if got := state(t, s, 1); got != inspection.ImageKept || len(files(t, from)) != 1 {
+			t.Errorf("in place %v: the image is %s, and the source has %v", inPlace, got, files(t, from))
+		}
+		noKeptWithoutBytes(t, s, openImages(t, s, store.ImagesConfig{}))
+	}
+}
+
+func TestImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
+	dir := t.TempDir()
+	old := open(t, dir)
+	record(t, old, shot(1, "A", "1", good))
+	backup := t.TempDir()
+	noError(t, errors.Join(old.Close(), datadir.Copy(t.Context(), dir, backup)))
+	noError(t, importInto(t, pgtest.Database(t), dir, dir).Close()) // dir goes on with another database
+
+	for _, source := range []string{backup, dir} {
+		s := importInto(t, pgtest.Database(t), source, t.TempDir())
+		wantRefusal(t, s, "A", inspection.RefusalRestored)
+		record(t, s, storetest.TakenNow(shot(2, "A", "2", good), s))
+		wantRefusal(t, s, "A", "")
+	}
+}
+
+func TestImportNeedsAStoppedSourceAndAnEmptyTarget(t *testing.T) {
+	ctx := t.Context()
+	dir := t.TempDir()
+	old := open(t, dir)
+	record(t, old, shot(1, "A", "1", good))
+	cfg := store.Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
+	if _, err := store.Import(ctx, cfg, dir); !strings.Contains(fmt.Sprint(err), "stop that node") {
+		t.Errorf("from a running node: got %v, want it refused", err)
+	}
+
+	noError(t, old.ExecForTest(ctx, "CREATE TABLE unknown (n INTEGER)")) // fails after all others are copied
+	noError(t, old.Close())
+	if _, err := store.Import(ctx, cfg, dir); !strings.Contains(fmt.Sprint(err), "copy table unknown") {
+		t.Errorf("a table that the target lacks: got %v, want an error", err)
+	}
+	withDB(t, dir, func(db *sql.DB) {
+		_, err := db.ExecContext(ctx, "DROP TABLE unknown")
+		noError(t, err)
+	})
+	_, err := store.Import(ctx, cfg, dir)
+	noError(t, err)
+
+	used := pgtest.Database(t)
+	openShared(t, used, "b")
+	for _, db := range []postgres.Config{cfg.Shared, used} {
+		cfg.Shared = db
+		if _, err := store.Import(ctx, cfg, dir); !errors.Is(err, inspection.ErrRefused) {
+			t.Errorf("into a database that is not empty: got %v, want ErrRefused", err)
+		}
+	}
 }
 
 func decide(t *testing.T, s *store.Store, seq uint64, kind inspection.DispositionKind) {
@@ -56,243 +266,4 @@ func decide(t *testing.T, s *store.Store, seq uint64, kind inspection.Dispositio
 		inspection.Disposition{ID: "d", Kind: kind, Operator: "ann"},
 	)
 	noError(t, err)
-}
-
-func TestImportBringsEverything(t *testing.T) {
-	old := oldNode(t)
-	s := openShared(t, pgtest.Database(t), "a")
-	ctx := t.Context()
-	for _, digest := range []string{"1", "2", "1"} {
-		_, err := old.s.ImportRecipe(ctx, "board", digest, []byte(digest), nil)
-		noError(t, err)
-	}
-	old.keep(1, "FALSE-CALL", inspection.Fail)
-	old.keep(2, "BAD", inspection.Fail)
-	noError(t, os.WriteFile(filepath.Join(old.dir, "images", old.ref(2)), []byte("damaged"), 0o600))
-	decide(t, old.s, 1, inspection.JudgedGood)
-	record(
-		t,
-		old.s,
-		inspection.Entry{
-			Key:  storetest.Key(3),
-			Drop: &inspection.Drop{Key: storetest.Key(3), First: 3, Last: 3, Reason: "buffer_full"},
-		},
-		inspection.Entry{
-			Key: storetest.Key(2),
-			Announcement: &inspection.Announcement{
-				Verdict: inspection.Fail,
-				Source:  inspection.SourceModel,
-				At:      trueDate,
-			},
-		},
-	)
-	for i, at := range []*store.Store{old.s, s} {
-		day := trueDate.AddDate(0, 0, i)
-		_, err := at.SaveSharedRecords(
-			ctx,
-			inspection.SharedRecord{
-				Kind:  "key",
-				Name:  "both",
-				Count: 5 - i,
-				At:    day,
-				Body:  []byte{byte(i)},
-			},
-			inspection.SharedRecord{
-				Kind:  "key",
-				Name:  day.String(),
-				Count: 1,
-				At:    day,
-				Body:  []byte("1"),
-			},
-		)
-		noError(t, err)
-		noError(t, at.RecordJobOrders(ctx, inspection.JobOrder{Line: "L1", Station: "both", Count: 5 - i, At: day},
-			inspection.JobOrder{Line: "L1", Station: day.Weekday().String(), Count: 1, At: day}))
-	}
-	r := importTwice(t, s, old.dir)
-	if want := (store.ImportReport{
-		Results:   3,
-		Images:    1,
-		Recipes:   3,
-		JobOrders: 1,
-		Acts:      1,
-		Warnings:  r.Warnings,
-	}); !cmp.Equal(r, want) || len(r.Warnings) != 3 {
-		t.Errorf("got %+v, want %+v with warnings of an image, a key and a job order", r, want)
-	}
-	for seq := uint64(1); seq <= 3; seq++ {
-		want, err := old.s.Get(ctx, storetest.Key(seq).ID())
-		noError(t, err)
-		if want.Image.Node = "a"; seq == 2 {
-			want.Image.State = inspection.ImageLost
-			want.Image.Ref = ""
-		}
-		got, err := s.Get(ctx, want.ID)
-		if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(got, "Number", "Revision")); err != nil || diff != "" {
-			t.Errorf("result %d: %v (-source +imported):\n%s", seq, err, diff)
-		}
-	}
-	wantPassage(t, s, true, "FALSE-CALL")
-	wantPassage(t, s, false, "BAD")
-	(&agingNode{agingPC: agingPC{t: t, im: openImages(t, s, store.ImagesConfig{})}}).serves(1, true)
-	old.serves(1, true)
-}
-
-func TestImportedPassHidesNoFail(t *testing.T) {
-	const pass, fail = inspection.Pass, inspection.Fail
-	a, b := oldNode(t), oldNode(t)
-	ahead := func(e inspection.Entry) inspection.Entry { // by a wrong clock
-		e.Received = time.Now().Add(aDay)
-		return e
-	}
-	from := func(session string, e inspection.Entry) inspection.Entry {
-		e.Key.Session = session
-		e.Frame.Key.Session = session
-		return e
-	}
-	view := func(name string, e inspection.Entry) inspection.Entry {
-		e.Frame.View = name
-		e.Part.Views = []string{"top", "bottom"}
-		return from(name, e)
-	}
-	late := shot(21, "LATE", "2", pass)
-	record(
-		t,
-		a.s,
-		shot(1, "GOOD", "1", pass),
-		shot(2, "REPAIRED", "1", fail),
-		shot(3, "OVERLAP", "1", pass),
-		shot(4, "CLOCK", "1", fail),
-		shot(
-			5,
-			"MOVED",
-			"1",
-			fail,
-		),
-		shot(6, "DISPUTED", "1", fail),
-		shot(7, "DOUBLE", "", fail),
-		ahead(shot(9, "FAILED-HERE", "1", pass)),
-		view(
-			"top",
-			shot(1, "SPLIT", "1", pass),
-		),
-		view("top", shot(2, "SPLIT-BAD", "1", pass)),
-		view("top", shot(3, "HALF", "1", pass)),
-		ahead(shot(10, "FAILED-THERE", "1", fail)),
-		shot(11, "NAMED", "n", pass),
-		shot(20, "LATE", "1", fail),
-		late,
-		inspection.Entry{
-			Key:          storetest.Key(13),
-			Announcement: &inspection.Announcement{Verdict: pass, Source: inspection.SourceModel},
-		},
-	)
-	repair(t, a.s, "REPAIRED")
-	record(t, a.s, storetest.TakenNow(from("next", shot(1, "REPAIRED", "2", pass)), a.s))
-	record(
-		t,
-		b.s,
-		shot(1, "GOOD", "1", pass),
-		shot(2, "REPAIRED", "1", fail),
-		shot(3, "OVERLAP", "1", fail),
-		ahead(
-			from("other", shot(99, "CLOCK", "2", pass)),
-		),
-		shot(50, "MOVED", "2", pass),
-		shot(6, "DISPUTED", "1", fail),
-		ahead(
-			shot(8, "DOUBLE", "", pass),
-		),
-		view("bottom", shot(1, "SPLIT", "1", pass)),
-		view("bottom", shot(2, "SPLIT-BAD", "1", fail)),
-		shot(11, "", "n", pass),
-		shot(12, "", "n", fail),
-		shot(13, "ANNOUNCED", "1", pass),
-	)
-	gap := inspection.Drop{
-		Key:    storetest.Key(14),
-		First:  14,
-		Last:   14,
-		Serial: "UNSEEN",
-		Reason: "buffer_full",
-	}
-	record(t, a.s, inspection.Entry{Key: gap.Key, Drop: &gap})
-	decide(t, a.s, 14, inspection.JudgedGood)
-	record(t, b.s, shot(14, "UNSEEN", "", fail))
-	decide(t, a.s, 6, inspection.JudgedBad)
-	decide(t, b.s, 6, inspection.JudgedGood)
-	for _, dirs := range [][]string{{a.dir, b.dir}, {b.dir, a.dir}} {
-		s := openShared(t, pgtest.Database(t), "a")
-		record(t, s, from("here", shot(1, "FAILED-HERE", "7", fail)), from("here", shot(2, "FAILED-THERE", "7", pass)))
-		importTwice(t, s, dirs...)
-		wantPassage(t, s, true, "GOOD", "REPAIRED", "SPLIT", "ANNOUNCED")
-		wantPassage(
-			t,
-			s,
-			false,
-			"MOVED",
-			"OVERLAP",
-			"CLOCK",
-			"DISPUTED",
-			"DOUBLE",
-			"SPLIT-BAD",
-			"HALF",
-			"FAILED-HERE",
-			"FAILED-THERE",
-			"LATE",
-			"NAMED",
-			"UNSEEN",
-		)
-		repair(t, s, "FAILED-THERE", "CLOCK")
-		record(t, s, storetest.TakenNow(shot(100, "FAILED-THERE", "8", pass), s),
-			storetest.TakenNow(shot(101, "CLOCK", "", pass), s), shot(102, "GOOD", "8", fail))
-		importAll(t, s, dirs...)
-		wantPassage(t, s, true, "FAILED-THERE", "CLOCK")
-		wantPassage(t, s, false, "GOOD")
-	}
-}
-
-// formerMember returns the empty directory of a cluster node of schema 17, which knew the given other nodes.
-func formerMember(t *testing.T, name string, others ...string) string {
-	dir := t.TempDir()
-	db, err := sql.Open("sqlite", filepath.Join(dir, "assay.db")+"?_synchronous=OFF")
-	noError(t, err)
-	defer db.Close()
-	p, err := goose.NewProvider(goose.DialectSQLite3, db, os.DirFS("migrations/sqlite"))
-	noError(t, err)
-	_, err = p.UpTo(t.Context(), 17)
-	noError(t, err)
-	for _, other := range others {
-		_, err = db.ExecContext(t.Context(), "INSERT INTO stores (node, id) VALUES (?1, 'id-' || ?1)", other)
-		noError(t, err)
-	}
-	noError(t, os.WriteFile(filepath.Join(dir, "ID"), []byte("id-"+name+"\n"), 0o600))
-	noError(t, os.WriteFile(filepath.Join(dir, "FORMAT"), []byte("assay-data 1\n"), 0o600))
-	return dir
-}
-
-func TestImportedPartsWaitForWhatMayBeMissing(t *testing.T) {
-	old := oldNode(t)
-	s := openShared(t, pgtest.Database(t), "a")
-	ctx := t.Context()
-	record(t, old.s, shot(1, "IMPORTED", "1", inspection.Pass))
-	record(t, s, shot(2, "NEW", "1", inspection.Pass))
-	backup := t.TempDir()
-	a := formerMember(t, "a", "b", "c")
-	noError(t, store.Copy(ctx, old.dir, backup))
-	before, err := os.ReadFile(filepath.Join(a, "assay.db"))
-	noError(t, err)
-	for _, step := range []struct {
-		dir    string
-		passes bool
-	}{{backup, false}, {old.dir, true}, {a, false}, {formerMember(t, "b", "a", "c"), false}} {
-		importAll(t, s, step.dir)
-		wantPassage(t, s, step.passes, "IMPORTED")
-		wantPassage(t, s, true, "NEW")
-	}
-	noError(t, s.WaiveImport(ctx, "c"))
-	wantPassage(t, s, true, "IMPORTED")
-	if after, _ := os.ReadFile(filepath.Join(a, "assay.db")); !bytes.Equal(before, after) {
-		t.Error("the import changed its source")
-	}
 }

@@ -149,8 +149,6 @@ func (s *Store) readRun(
 		}
 		return doubtRequested(ctx, q, &p.Part)
 	}, func(q querier) error {
-		return holdImported(ctx, q, &p.Part)
-	}, func(q querier) error {
 		return p.readResults(ctx, q)
 	})
 }

@@ -55,11 +55,6 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 	return o, refused
 }
 
-// RecordJobOrders keeps job orders as they are, all or none, each once. It is for imports.
-func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrder) error {
-	return s.w.transact(ctx, func(t *tx) error { return t.insertJobOrders(orders...) })
-}
-
 // insertJobOrders writes those that are not there yet.
 func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 	for _, o := range orders {

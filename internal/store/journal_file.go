@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-)
 
-const journalFileName = "journal.db"
+	"github.com/assay-vision/assay/internal/store/datadir"
+)
 
 // journalFile is the journal's SQLite file: numbered records, and who wrote them.
 type journalFile struct {
@@ -27,11 +27,11 @@ CREATE TABLE IF NOT EXISTS records (position INTEGER PRIMARY KEY, shipped INTEGE
 
 // openJournalFile returns the file with its last position, and the last one that is known to have been shipped.
 func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shipped int64, err error) {
-	path := filepath.Join(cfg.Dir, journalFileName)
-	if err := restrictToOwner(path); err != nil {
+	path := filepath.Join(cfg.Dir, datadir.JournalFile)
+	if err := datadir.RestrictToOwner(path); err != nil {
 		return nil, 0, 0, classify(err)
 	}
-	f = &journalFile{fileID: fileID(path)}
+	f = &journalFile{fileID: datadir.FileID(path)}
 	if f.db, err = openPool(path, cfg, 1, false); err != nil {
 		return nil, 0, 0, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 const (
@@ -44,7 +45,7 @@ func readJournals(ctx context.Context, q querier, terms string, args ...any) ([]
 			&r.recalled,
 		)
 		return r, err
-	}, "SELECT id, node, process, generation, starts, position, renewed, expires, recalled FROM journals WHERE "+terms, args...)
+	}, "SELECT id, node, process, generation, starts, position, renewed, expires, data_loss FROM journals WHERE "+terms, args...)
 }
 
 // readRow returns the zero row where the database does not know the journal.
@@ -131,7 +132,7 @@ func (j *Journal) shipSome(ctx context.Context) error {
 				"record %d of the journal cannot be read: %w: start the version that wrote it, or move %s away",
 				s.position,
 				err,
-				journalFileName,
+				datadir.JournalFile,
 			)
 		}
 		b.records = append(b.records, r)

@@ -161,7 +161,7 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 	}
 	r, err := p.ExecContext(
 		ctx,
-		`UPDATE journals SET generation = ?2, renewed = ?3, expires = ?4, recalled = 0, forgotten = ''
+		`UPDATE journals SET generation = ?2, renewed = ?3, expires = ?4, data_loss = 0, forgotten = ''
 		WHERE id = ?1 AND process = ?5 AND position >= ?6 AND EXISTS (SELECT 1 FROM server WHERE generation = ?2 AND incarnation = `+incarnation+")",
 		j.file.id,
 		l.generation,

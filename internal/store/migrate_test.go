@@ -11,16 +11,20 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // nextSchemas are the migrations of a program that is ahead of this one by those that are given.
 func nextSchemas(t *testing.T, more ...string) (dir fs.FS, newest int) {
 	t.Helper()
-	ours, err := migrations()
+	ours, err := sqliteMigrations()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +86,7 @@ func recordedHere(t *testing.T) (dir string) {
 // withWriter runs fn with the database of a data directory that no store has open.
 func withWriter(t *testing.T, dir string, fn func(db *sql.DB)) {
 	t.Helper()
-	db, err := openPool(filepath.Join(dir, databaseFile), Config{}.withDefaults(), 1, false)
+	db, err := openPool(filepath.Join(dir, datadir.DatabaseFile), Config{}.withDefaults(), 1, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +105,7 @@ func TestMigrateBringsTheSchemaForward(t *testing.T) {
 		var log bytes.Buffer
 		for _, want := range []string{fmt.Sprintf("from=%d to=%d\n", newest-1, newest), ""} {
 			log.Reset()
-			if err := migrate(t.Context(), db, next, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+			if err := migrateSQLite(t.Context(), db, next, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 				t.Fatal(err)
 			}
 			if got := log.String(); !strings.HasSuffix(got, want) || want == "" && got != "" {
@@ -122,7 +126,7 @@ func TestMigrateFailsWhole(t *testing.T) {
 	dir := recordedHere(t)
 	next, newest := nextSchemas(t, addColumns(1)[0]+"\nINSERT INTO nowhere VALUES (1);")
 	withWriter(t, dir, func(db *sql.DB) {
-		err := migrate(t.Context(), db, next, slog.New(slog.DiscardHandler))
+		err := migrateSQLite(t.Context(), db, next, slog.New(slog.DiscardHandler))
 		for _, want := range []string{fmt.Sprintf("from version %d to %d", newest-1, newest), "nowhere", damagedRemedy} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want it to say %q", err, want)
@@ -149,7 +153,7 @@ func TestMigrateFailsWhole(t *testing.T) {
 // SQLite counts the times that it was written: the pragmas of a connection are counted there too.
 func database(t *testing.T, dir string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(dir, databaseFile))
+	data, err := os.ReadFile(filepath.Join(dir, datadir.DatabaseFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,13 +162,12 @@ func database(t *testing.T, dir string) []byte {
 	return data
 }
 
-// TestOpenRefusesOtherSchemas: a database of another program is refused with the ways out, and stays as it is: one that
-// has come to versions that this program does not know, and those from before the first release, at versions 1 to 6.
-func TestOpenRefusesOtherSchemas(t *testing.T) {
-	ours, newest := nextSchemas(t)
+// The database of a later version is refused with the remedies, and stays unchanged.
+func TestOpenRefusesANewerSchema(t *testing.T) {
+	_, newest := nextSchemas(t)
 	refuse := func(version int, theirs fs.FS, dir string) {
 		withWriter(t, dir, func(db *sql.DB) {
-			if err := migrate(t.Context(), db, theirs, slog.New(slog.DiscardHandler)); err != nil {
+			if err := migrateSQLite(t.Context(), db, theirs, slog.New(slog.DiscardHandler)); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -194,17 +197,38 @@ func TestOpenRefusesOtherSchemas(t *testing.T) {
 		later, version := nextSchemas(t, addColumns(ahead)...)
 		refuse(version, later, recordedHere(t))
 	}
-	old := fstest.MapFS{}
-	for version := 1; version <= 6; version++ {
-		statements := "-- +goose Up\nCREATE TABLE old%d (n INTEGER);\n-- +goose Down\nSELECT 'no way back';\n"
-		old[fmt.Sprintf("%05d_old.sql", version)] = &fstest.MapFile{Data: fmt.Appendf(nil, statements, version)}
-		dir := recordedHere(t)
-		if err := os.Remove(filepath.Join(dir, databaseFile)); err != nil {
-			t.Fatal(err)
-		}
-		refuse(version, old, dir)
+}
+
+// developmentSchema is what matters of a database from before 0.1.0. Its version may equal a released one.
+const developmentSchema = "CREATE TABLE goose_db_version AS SELECT 1 AS version_id"
+
+func TestOpenRefusesADevelopmentDatabase(t *testing.T) {
+	dir := recordedHere(t)
+	succeed(t, os.Remove(filepath.Join(dir, datadir.DatabaseFile)))
+	withWriter(t, dir, func(db *sql.DB) {
+		_, err := db.ExecContext(t.Context(), developmentSchema)
+		succeed(t, err)
+	})
+	before := database(t, dir)
+
+	_, err := openHere(t, dir)
+	if got := fmt.Sprint(err); !strings.Contains(got, "development build") || strings.Contains(got, "damaged") {
+		t.Errorf("got %q, want it to name a development build", got)
 	}
-	if _, err := fs.Stat(ours, "00007_results.sql"); err != nil {
-		t.Errorf("%v: the first schema must not take a number that older programs used", err)
+	if !bytes.Equal(before, database(t, dir)) {
+		t.Error("the refused database was changed")
+	}
+}
+
+func TestOpenRefusesASharedDevelopmentDatabase(t *testing.T) {
+	cfg := Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
+	db := postgres.Open(cfg.Shared, 1, time.Minute)
+	defer db.Close()
+	_, err := db.ExecContext(t.Context(), developmentSchema)
+	succeed(t, err)
+
+	_, err = Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if !strings.Contains(fmt.Sprint(err), "development build") {
+		t.Errorf("got %v, want it to name a development build", err)
 	}
 }

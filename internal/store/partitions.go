@@ -14,7 +14,7 @@ import (
 )
 
 // The shared database is partitioned by periods of recording. See ADR 0035 and
-// migrations/postgres/00002_partitions.sql.
+// the functions in migrations/postgres.
 
 const (
 	// partitionsKept is how many periods retention spans. Each partition adds an index search to every lookup.
@@ -35,6 +35,8 @@ type bounds struct {
 	horizon inspection.Instant // results from before it may have been deleted; 0: none were
 }
 
+const addPartition = "SELECT add_partition(?1, ?2, ?3)"
+
 const selectBounds = "SELECT max(next), coalesce(max(closed_instant) FILTER (WHERE first = 0), 0) FROM partitions"
 
 func (t *tx) readBounds() error {
@@ -47,7 +49,7 @@ func (t *tx) ensurePartition() error {
 		return nil
 	}
 	if _, err := t.exec(
-		"SELECT add_partition(?1, ?2, ?3)",
+		addPartition,
 		t.revision,
 		t.w.wall().UnixMicro(),
 		int64(t.w.timeline.now()),
@@ -131,7 +133,7 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 		); err == nil &&
 			upTo == 0 {
 			last = true
-			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM changes WHERE one = 1")
+			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM revision_counter WHERE one = 1")
 		}
 		if err != nil {
 			return nil, 0, err

@@ -17,7 +17,7 @@ func TestPartitionsBesideOtherWork(t *testing.T) {
 	succeed(t, other.Commit(ctx, newParts(1, 8)))
 	bound, err := s.queryInt(ctx, "SELECT next FROM partitions")
 	succeed(t, err)
-	column(t, s.queryPool.db, fmt.Sprint("UPDATE changes SET revision = ", bound-2))
+	column(t, s.queryPool.db, fmt.Sprint("UPDATE revision_counter SET revision = ", bound-2))
 	succeed(t, s.snapshot(ctx, s.queryPool, func(backup querier) error {
 		column(t, backup, "SELECT n FROM results")
 		succeed(t, s.Commit(ctx, newParts(9, 2))) // the partition fills up within the group

@@ -71,7 +71,7 @@ func (n *agingNode) left(results int64) {
 		"count(*) FROM results",
 		"count(*) FROM frame_keys",
 		"count(DISTINCT result) FROM judgements",
-		"CAST(sum(results) AS BIGINT) FROM tallies",
+		"CAST(sum(results) AS BIGINT) FROM result_counts",
 	)
 }
 
@@ -147,5 +147,5 @@ func TestRetentionDropsWholeParts(t *testing.T) {
 
 	a.age(10, 18)
 	a.age(81, 0) // what was carried over goes with what held it
-	wantNumber(t, a.s, 0, "count(*) FROM parts", "CAST(sum(bytes) AS BIGINT) FROM tallies")
+	wantNumber(t, a.s, 0, "count(*) FROM parts", "CAST(sum(bytes) AS BIGINT) FROM result_counts")
 }

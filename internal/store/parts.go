@@ -345,7 +345,7 @@ func (s *selection) partChanges(column string, after uint64, limit int) (string,
 		return "SELECT " + strings.Replace(partColumns, "p."+column, by+" AS "+column, 1) + " FROM parts p " + from +
 			" AND " + by + " > " + since + " AND " + rowByRow(terms...)
 	}
-	later := map[string]string{"revision": "parts_changed WHERE p.revision <> p.n", "event": "parts_told WHERE p.event > p.n"}[column]
+	later := map[string]string{"revision": "parts_changed WHERE p.revision <> p.n", "event": "parts_event WHERE p.event > p.n"}[column]
 	return scan(
 		"p.n",
 		"NOT INDEXED WHERE p."+column+" = p.n",

@@ -27,7 +27,7 @@ type partRow struct {
 
 // partColumns are read by scanPart, in this order.
 const partColumns = `p.n, (SELECT id FROM results WHERE n = p.n) AS id, p.line, p.station, p.serial, p.run_id, p.run, p.lot, p.work_order,
-	p.product, p.recipe, p.recipe_revision, p.other_recipe, p.verdict, p.complete, p.closed, p.replaced, p.asked, p.views, p.began, p.first,
+	p.product, p.recipe, p.recipe_revision, p.other_recipe, p.verdict, p.complete, p.closed, p.replaced, p.expected_views, p.views, p.began, p.first,
 	p.last, p.until, p.revision, p.event, p.run_order, p.deadline, p.superseded_by, p.serial_in_doubt, p.overruled,
 	p.carrier, p.rework`
 
@@ -276,7 +276,7 @@ func (t *tx) assignPart(r *row, m member) error {
 var insertPart = insertInto(
 	"parts",
 	"n, line, station, serial, run_id, run, lot, work_order, product, recipe, recipe_revision",
-	"other_recipe, verdict, complete, closed, replaced, asked, views, began, first, last, until, revision, event",
+	"other_recipe, verdict, complete, closed, replaced, expected_views, views, began, first, last, until, revision, event",
 	"run_order, deadline, superseded_by, serial_in_doubt, rework, standing, carrier",
 )
 
@@ -352,7 +352,7 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 	} else {
 		_, err = t.exec(
 			`UPDATE parts SET run = ?2, lot = ?3, work_order = ?4, product = ?5, other_recipe = ?6, verdict = ?7, complete = ?8,
-				closed = ?9, replaced = ?10, asked = ?11, views = ?12, first = ?13, last = ?14, revision = ?15, event = ?16,
+				closed = ?9, replaced = ?10, expected_views = ?11, views = ?12, first = ?13, last = ?14, revision = ?15, event = ?16,
 				run_order = ?17, superseded_by = ?18, serial_in_doubt = ?19, rework = ?20, standing = ?21, until = ?22,
 				recipe = ?23, recipe_revision = ?24 WHERE n = ?1`+postgres.OfExistingRow,
 			p.n,

@@ -52,7 +52,7 @@ func sharedSnapshot(ctx context.Context, db *sql.DB, fn func(q querier) error) e
 	return fn(p)
 }
 
-const lockRevision = "SELECT revision, counted, uncounted FROM changes WHERE one = 1 FOR UPDATE"
+const lockRevision = "SELECT revision FROM revision_counter WHERE one = 1 FOR UPDATE"
 
 // runShared is a write transaction on PostgreSQL. It first locks the row of the last revision. That makes it the only
 // writer of all nodes, and the order of revisions that of commits. Each later statement sees all earlier commits.
@@ -72,7 +72,7 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 	if prefetch != nil {
 		prefetch(t)
 	}
-	if err := t.lockChanges(); err != nil {
+	if err := t.w.conn.QueryRowContext(t.ctx, lockRevision).Scan(&t.revision); err != nil {
 		return fmt.Errorf("begin: %w", err)
 	}
 	if err := t.readBounds(); err != nil {
@@ -94,15 +94,6 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 		t.w.metrics.committed(&t.sums)
 		return nil
 	})
-}
-
-func (t *tx) lockChanges() error {
-	var counted uint64
-	err := t.w.conn.QueryRowContext(t.ctx, lockRevision).Scan(&t.revision, &counted, &t.sums.uncounted)
-	if err != nil || counted == t.revision {
-		return err
-	}
-	return t.resetSums()
 }
 
 // prefetcher is a querier that prefetches a query and fails, so that a function that reads can also prefetch its first

@@ -283,7 +283,7 @@ func checkPlans(t *testing.T, s *Store) {
 		succeed(t, err)
 		query, args := sel.page(nil, false, 100)
 		check(materialized(query), args, index, "results_pkey")
-		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_told"} {
+		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_event"} {
 			query, args := sel.partChanges(column, 5, 100)
 			check(query, args, "parts_pkey", index)
 		}
@@ -317,13 +317,16 @@ func TestSharedBookkeeping(t *testing.T) {
 	succeed(t, errors.Join(
 		s.SaveConsumer(ctx, c),
 		s.Commit(ctx, entries),
-		s.WatchClock(ctx),
+		s.WatchClock(ctx)))
+	succeed(
+		t,
 		s.AddDeadLetter(
 			ctx,
 			inspection.RefusedPart{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now},
 		),
-		s.RecordJobOrders(ctx, inspection.JobOrder{Line: "l", Station: "s", Count: 1, At: now}),
-	))
+	)
+	_, err = s.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})
+	succeed(t, err)
 	acts, err1 := s.SaveSharedRecords(
 		ctx,
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},

@@ -115,7 +115,7 @@ func TestListsWalkAnIndex(t *testing.T) {
 			strings.Contains(plan, "SCAN p") {
 			t.Errorf("parts, %s: got plan\n%swant one walk of %s", name, plan, c.index)
 		}
-		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_told (event>?)"} {
+		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
 			query, args := sel.partChanges(column, 5, 100)
 			if plan := explain(
 				t,
@@ -185,7 +185,7 @@ func recount(ctx context.Context, s *Store) (wrong string, err error) {
 		//nolint:sqlclosecheck // each closes it
 		rows, err := q.QueryContext(ctx, `
 			WITH counted AS (SELECT simulated, effective_verdict AS verdict, image_state, count(*) AS results, sum(image_size) AS bytes FROM results GROUP BY 1, 2, 3),
-			kept AS (SELECT simulated, verdict, image_state, results, bytes FROM tallies WHERE results <> 0 OR bytes <> 0)
+			kept AS (SELECT simulated, verdict, image_state, results, bytes FROM result_counts WHERE results <> 0 OR bytes <> 0)
 			SELECT 'counted and not in tallies', * FROM (SELECT * FROM counted EXCEPT SELECT * FROM kept)
 			UNION ALL SELECT 'in tallies and not counted', * FROM (SELECT * FROM kept EXCEPT SELECT * FROM counted)`)
 		if err != nil {

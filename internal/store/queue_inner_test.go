@@ -3,9 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -80,38 +77,6 @@ func (f *reviewFixture) add(
 	r, err := f.Dispose(f.t.Context(), key.ID(), ds...)
 	f.must(err)
 	return r
-}
-
-func TestQueueMigrationFindsHeldAndSuperseded(t *testing.T) {
-	withReviewFixture(t, func(f *reviewFixture) {
-		f.add("a", inspection.Fail, "inconclusive")
-		f.add("b", inspection.Fail, "inconclusive", "withdrawn")
-		f.add("c", inspection.Fail, "inconclusive", "withdrawn", "withdrawn")
-		f.add("d", inspection.Fail, "inconclusive", "judged_bad")
-		f.add("e", inspection.Fail, "inconclusive", "judged_good", "withdrawn")
-		f.add("f", inspection.Fail)
-		f.add("f", inspection.Pass)
-		f.exec("UPDATE results SET held = 0, open = open + superseded, superseded = 0")
-		files, err := filepath.Glob("migrations/" + f.engine + "/*_review_queue.sql")
-		f.must(err)
-		text, err := os.ReadFile(files[0])
-		f.must(err)
-		for _, update := range regexp.MustCompile(`UPDATE[^;]*`).FindAllString(string(text), -1) {
-			f.exec(update)
-		}
-		for flag, want := range map[string][]string{"held": {"a", "c", "e"}, "open": {"b"}, "superseded": {"f"}} {
-			if got := column(
-				f.t,
-				f.queryPool.db,
-				"SELECT serial FROM results WHERE "+flag+" = 1 ORDER BY n",
-			); !slices.Equal(
-				got,
-				want,
-			) {
-				f.t.Errorf("%s: got %v, want %v", flag, got, want)
-			}
-		}
-	})
 }
 
 func TestQueueLastGood(t *testing.T) {

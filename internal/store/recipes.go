@@ -94,7 +94,7 @@ func (t *tx) insertRecipe(r RecipeRevision) error {
 	}
 	for _, p := range r.Templates {
 		if _, err := t.exec(
-			"INSERT INTO template_pictures (digest, data) VALUES (?1, ?2) ON CONFLICT DO NOTHING",
+			"INSERT INTO template_images (digest, data) VALUES (?1, ?2) ON CONFLICT DO NOTHING",
 			p.Digest,
 			p.Data,
 		); err != nil {
@@ -132,7 +132,7 @@ func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (
 			return err
 		}
 		rows, err = q.QueryContext(ctx, `SELECT t.key, t.path, t.format, t.digest, p.data FROM recipe_templates t
-			JOIN template_pictures p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 ORDER BY t.key`, name, r.Revision)
+			JOIN template_images p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 ORDER BY t.key`, name, r.Revision)
 		if err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (s *Store) RecipeTemplate(
 	p := inspection.Template{Key: key}
 	err := s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT t.path, t.format, t.digest, p.data FROM recipe_templates t
-			JOIN template_pictures p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 AND t.key = ?3`, name, revision, key)
+			JOIN template_images p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 AND t.key = ?3`, name, revision, key)
 		if err != nil {
 			return err
 		}

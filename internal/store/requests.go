@@ -14,7 +14,7 @@ import (
 func (t *tx) openRequest(it *item, now time.Time) error {
 	r := it.Request
 	at := t.w.timeline.Load().placeEntry(it.Entry)
-	insert := insertInto("open_requests", "run_id, line, station, serial, recipe, received, made, deadline")
+	insert := insertInto("open_requests", "run_id, line, station, serial, recipe, received, requested, deadline")
 	_, err := t.exec(insert+" ON CONFLICT DO NOTHING", r.RunID, r.Line, r.Station, r.Serial, r.Recipe,
 		receivedAt(it.Received, now), int64(at.Latest), int64(at.Received.Add(r.Lifetime)))
 	if err == nil && r.Number != 0 {
@@ -46,7 +46,7 @@ func doubtRequested(ctx context.Context, q querier, p *inspection.Part) error {
 	}
 	began, _ := p.Order.Began()
 	newer, err := readAll(ctx, q, scanValue[string], `SELECT run_id FROM open_requests
-		WHERE serial = ?1 AND line = ?2 AND station = ?3 AND made >= ?4 AND run_id <> ?5 LIMIT 1`,
+		WHERE serial = ?1 AND line = ?2 AND station = ?3 AND requested >= ?4 AND run_id <> ?5 LIMIT 1`,
 		p.Serial, p.Line, p.Station, int64(began), p.RunID)
 	if len(newer) > 0 {
 		p.InDoubt = "the part was requested again, and no image of that is recorded yet: ask again, or inspect it again"
@@ -89,7 +89,7 @@ func readOverdueRequests(ctx context.Context, q querier, now inspection.Instant)
 			Received: made,
 		}
 		return gap, err
-	}, "SELECT run_id, line, station, serial, recipe, received, made FROM open_requests WHERE deadline <= ?1 LIMIT ?2",
+	}, "SELECT run_id, line, station, serial, recipe, received, requested FROM open_requests WHERE deadline <= ?1 LIMIT ?2",
 		int64(now), closeBatch)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 const (
@@ -132,4 +133,66 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 	}
 	return []string{fmt.Sprintf("the store was restored at %s (%s), so parts that were measured before are held: "+
 		"measure them again, or see 'assay release --help'", at.Format(time.RFC3339), evidence)}
+}
+
+// recordStart begins a history, and holds earlier parts where the database is a copy. Every start begins a history, so
+// that cursors also notice a restore that leaves no sign, such as that of a disk image.
+func (s *Store) recordStart(ctx context.Context) error {
+	if s.cfg.shared() { // the data directory says nothing of that database
+		return s.w.transact(ctx, (*tx).beginHistory)
+	}
+	found, err := datadir.ReadMarkers(s.cfg.Dir)
+	if err != nil {
+		return err
+	}
+	var recorded datadir.Start
+	var revision uint64
+	if err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+		recorded, revision, err = readLastStart(ctx, q)
+		return err
+	}); err != nil {
+		return err
+	}
+	evidence := found.RestoreEvidence(recorded)
+	starts := max(found.Count, recorded.Count) + 1
+	restored := evidence != "" && revision > 0
+	err = s.w.transact(ctx, func(t *tx) error {
+		if err := t.beginHistory(); err != nil {
+			return err
+		}
+		if _, err := t.exec(
+			"UPDATE database_file SET file_id = ?1, starts = ?2",
+			found.FileID,
+			starts,
+		); err != nil ||
+			!restored {
+			return err
+		}
+		return t.recordRestore(evidence, s.cfg.Now())
+	})
+	if err == nil {
+		err = classify(found.Replace(starts))
+	}
+	switch {
+	case err == nil && restored:
+		s.log.Warn(
+			"the store was restored: earlier parts need a new measurement or 'assay release'",
+			"evidence",
+			evidence,
+		)
+	case errors.Is(err, inspection.ErrDiskFull) && !restored: // the node must start to make space
+		s.log.Warn("this start is not recorded", "error", err)
+		return nil
+	}
+	return err
+}
+
+// readLastStart returns the start that a SQLite database recorded last, and its last revision.
+func readLastStart(ctx context.Context, q querier) (start datadir.Start, revision uint64, err error) {
+	rows, err := q.QueryContext(ctx, "SELECT file_id, starts, revision FROM database_file, revision_counter")
+	if err != nil {
+		return start, 0, err
+	}
+	err = one(rows, &start.FileID, &start.Count, &revision)
+	return start, revision, err
 }

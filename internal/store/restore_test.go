@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -57,12 +58,12 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 		backup, restore  func(ctx context.Context, from, to string) error
 		stopped, inPlace bool
 	}{
-		"by the commands":           {backup: store.Copy, restore: store.Copy},
-		"of a stopped node":         {backup: store.Copy, restore: copyByHand, stopped: true},
+		"by the commands":           {backup: datadir.Copy, restore: datadir.Copy},
+		"of a stopped node":         {backup: datadir.Copy, restore: copyByHand, stopped: true},
 		"VACUUM INTO, copied over":  {backup: vacuumByHand, restore: copyByHand, inPlace: true},
 		"a folder":                  {backup: copyByHand, restore: copyByHand, stopped: true},
 		"a folder, copied over":     {backup: copyByHand, restore: copyByHand, stopped: true, inPlace: true},
-		"a folder with its journal": {backup: copyByHand, restore: store.Copy},
+		"a folder with its journal": {backup: copyByHand, restore: datadir.Copy},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -86,7 +87,7 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 			}
 			noError(t, c.restore(t.Context(), backup, dir))
 			// this file system cannot tell: the documented step
-			if name == "a folder" && store.FileIDForTest(dir) == "" {
+			if name == "a folder" && datadir.FileID(dir) == "" {
 				noError(t, os.WriteFile(filepath.Join(dir, "RESTORED"), nil, 0o600))
 			}
 			noError(t, open(t, dir).Close())
@@ -127,7 +128,7 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	measureRun(t, s, 1, "A", inspection.Pass)
 	measureRun(t, s, 2, "B", inspection.Pass)
 	measureRun(t, s, 3, "BAD", inspection.Fail)
-	noError(t, store.Copy(t.Context(), first, second))
+	noError(t, datadir.Copy(t.Context(), first, second))
 	s = open(t, second)
 	for _, r := range []inspection.Release{
 		{All: true, By: "root", Reason: " "},
@@ -150,7 +151,7 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	if after := s.RestoreWarnings(t.Context()); len(before) != 1 || len(after) != 0 {
 		t.Errorf("warnings are %q, then %q; want one, then none", before, after)
 	}
-	noError(t, store.Copy(t.Context(), second, third))
+	noError(t, datadir.Copy(t.Context(), second, third))
 	wantRefusal(t, open(t, third), "A", inspection.RefusalRestored)
 }
 
@@ -172,7 +173,7 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	}
 	measureRun(t, s, 1, "A", inspection.Pass)
 	fork := poll("0", "A")
-	noError(t, store.Copy(t.Context(), dir, backup))
+	noError(t, datadir.Copy(t.Context(), dir, backup))
 	measureRun(t, s, 2, "B", inspection.Pass)
 	lost := poll(fork, "B")
 	noError(t, s.Close())
@@ -211,7 +212,7 @@ func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
 		store.ImagesConfig{SyncEvery: time.Millisecond},
 	).Keep(withImage(t, s, 1, inspection.Fail, 100, nil))
 	until(t, "the image is kept", func() bool { return state(t, s, 1) == inspection.ImageKept })
-	noError(t, store.Copy(t.Context(), dir, backup))
+	noError(t, datadir.Copy(t.Context(), dir, backup))
 	if info, err := os.Stat(
 		filepath.Join(backup, "assay.db"),
 	); err != nil || info.Mode().Perm() != 0o600 ||
@@ -221,9 +222,9 @@ func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
 	noError(t, os.Truncate(filepath.Join(backup, "assay.db"), 0))
 	inside := filepath.Join(dir, "inside")
 	for _, c := range [][3]string{
-		{backup, dir, "not empty"}, {dir, inside, "lies inside"}, {inside, t.TempDir(), "complete backup"}, {backup, t.TempDir(), "copy database"},
+		{backup, dir, "not empty"}, {dir, inside, "is inside"}, {inside, t.TempDir(), "complete backup"}, {backup, t.TempDir(), "copy database"},
 	} {
-		if err := store.Copy(t.Context(), c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
+		if err := datadir.Copy(t.Context(), c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("got %v, want %q", err, c[2])
 		}
 	}

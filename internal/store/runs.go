@@ -21,19 +21,10 @@ type member struct {
 	received int64 // as its result has it
 	at       inspection.CaptureTime
 	inferred bool // the frame did not state its serial: its run id did
-	imported bool // the importer finds its part, and its capture time is unknown
 }
 
 // member describes an entry's frame.
 func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
-	if it.imported {
-		return member{
-			frame:    f,
-			received: receivedAt(it.Received, now),
-			imported: true,
-			at:       inspection.CaptureTime{Latest: t.w.timeline.now()},
-		}
-	}
 	return member{
 		frame:    f,
 		spec:     it.Part,
@@ -70,7 +61,7 @@ func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) 
 // good part of an image that no camera took, and none for a gap of which nothing is known but its number.
 func (t *tx) runOf(m member) (to placement, err error) {
 	f, fresh := m.frame, t.newRun(m)
-	if m.imported || f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
+	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
 		return to, nil
 	}
 	if to.others, err = t.runsOf(&fresh.Part, 0); err != nil {

@@ -74,7 +74,7 @@ func openScale(b *testing.B, cfg store.Config, days int) scaleStore {
 	s, err := store.Open(b.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	check(b, err)
 	b.Cleanup(func() { _ = s.Close() })
-	have, err := s.NumberForTest(b.Context(), "SELECT revision FROM changes")
+	have, err := s.NumberForTest(b.Context(), "SELECT revision FROM revision_counter")
 	check(b, err)
 	for i := int(have); i < dayResults; {
 		var group []inspection.Entry
@@ -104,7 +104,7 @@ func copyFirstDay(b *testing.B, s *store.Store, day int) {
 			changed[c] = strings.ReplaceAll(expression, "#", c)
 		}
 	}
-	statements := []string{fmt.Sprintf("UPDATE changes SET revision = %[1]d, counted = %[1]d", n+dayResults)}
+	statements := []string{fmt.Sprintf("UPDATE revision_counter SET revision = %d", n+dayResults)}
 	rows := fmt.Sprint("n <= ", dayResults)
 	steps := fmt.Sprint("step < ", scaleDay(1).Unix())
 	for _, t := range [][2]string{

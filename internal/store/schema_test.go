@@ -42,14 +42,14 @@ func TestSchemasMatch(t *testing.T) {
 	lite := column(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')
 		FROM sqlite_schema m, pragma_table_xinfo(m.name) c
-		WHERE m.type = 'table' AND m.name NOT IN ('goose_db_version', 'sqlite_sequence')
+		WHERE m.type = 'table' AND m.name NOT IN ('schema_versions', 'sqlite_sequence')
 			AND (m.name, c.name) <> ('results', 'changed')
 		UNION ALL SELECT 'index ' || name FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL`)
 	shared := column(t, openOn(t, pgtest.Database(t)).queryPool.db, `SELECT table_name || '.' || column_name || ' ' ||
 			CASE concat(data_type, collation_name) WHEN 'bigint' THEN 'INTEGER' WHEN 'textC' THEN 'TEXT'
 				WHEN 'bytea' THEN 'BLOB' WHEN 'double precision' THEN 'REAL' ELSE data_type END
 		FROM information_schema.columns
-		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('goose_db_version', `+onlyShared+`)
+		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('schema_versions', `+onlyShared+`)
 		UNION ALL SELECT 'index ' || indexname FROM pg_indexes
 		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$'
 			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`)

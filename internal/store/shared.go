@@ -3,25 +3,17 @@ package store
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/pressly/goose/v3"
-
-	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 const (
-	// sharedFile marks a data directory whose results are in a shared database. It lists the node's names so far.
-	sharedFile = "SHARED"
 	// pollEvery is how soon watchers learn of other nodes' commits. Unlike NOTIFY, polling adds nothing to a commit
 	// and misses nothing over a reconnect.
 	pollEvery = 50 * time.Millisecond
@@ -45,14 +37,14 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 	if err := postgres.Migrate(
 		ctx,
 		cfg.Shared,
-		func(db *sql.DB) error { return s.migrateShared(ctx, db) },
+		func(db *sql.DB) error { return migrateShared(ctx, db, s.log) },
 	); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
-	if s.names, err = markShared(cfg.Dir, cfg.Node); err != nil {
+	if s.names, err = datadir.MarkShared(cfg.Dir, cfg.Node); err != nil {
 		return fmt.Errorf("store: mark the data directory as shared: %w", classify(err))
 	}
-	if _, err := os.Stat(filepath.Join(cfg.Dir, databaseFile)); err == nil {
+	if _, err := os.Stat(filepath.Join(cfg.Dir, datadir.DatabaseFile)); err == nil {
 		s.log.Warn(
 			"record.url is set: results, keys and users in the node's SQLite file count only after 'assayd record import'",
 			"dir",
@@ -83,52 +75,9 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *Store) migrateShared(ctx context.Context, db *sql.DB) error {
-	dir, err := fs.Sub(embedded, "migrations/postgres")
-	if err != nil {
-		return err
-	}
-	p, err := goose.NewProvider(goose.DialectPostgres, db, dir, goose.WithDisableGlobalRegistry(true))
-	if err != nil {
-		return fmt.Errorf("prepare migrations: %w", err)
-	}
-	have, newest, err := p.GetVersions(ctx)
-	if err == nil && have < newest {
-		if _, err = p.Up(ctx); err == nil {
-			s.log.Info("schema migrated", "from", have, "to", newest)
-		}
-	}
-	switch {
-	case err != nil:
-		return fmt.Errorf("migrate the shared database: %w: give assayd a database of its own, owned by its user", err)
-	case have > newest:
-		return fmt.Errorf(
-			"the shared database has schema version %d and this program %d: upgrade this node",
-			have,
-			newest,
-		)
-	}
-	return nil
-}
-
-// markShared adds a name to the directory's sharedFile and returns all names in it.
-func markShared(dir, node string) ([]string, error) {
-	path := filepath.Join(dir, sharedFile)
-	b, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	names := strings.FieldsFunc(string(b), func(r rune) bool { return r == '\n' })
-	if slices.Contains(names, node) {
-		return names, nil
-	}
-	names = append(names, node)
-	return names, atomicfile.Write(path, []byte(strings.Join(names, "\n")+"\n"), 0o640)
-}
-
 // refuseShared keeps a node that lost its record.url from answering the interlock out of an outdated SQLite file.
 func refuseShared(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, sharedFile)); err == nil {
+	if datadir.IsShared(dir) {
 		return fmt.Errorf("store: the results of data directory %s are in a shared database, and record.url is empty: "+
 			"set it again, or name an empty directory in node.data_dir", dir)
 	}

@@ -190,7 +190,7 @@ func TestSharedDatabaseRestarts(t *testing.T) {
 
 	noError(
 		t,
-		server.Exec(ctx, "postgres", "INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)"),
+		server.Exec(ctx, "postgres", "INSERT INTO schema_versions (version_id, is_applied) VALUES (9999, true)"),
 	)
 	if _, err := tryShared(t, db, "b", t.TempDir()); !strings.Contains(fmt.Sprint(err), "upgrade this node") {
 		t.Errorf("a newer schema: got %v, want it refused", err)

@@ -4,28 +4,18 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"embed"
 	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
 	"net/url"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"github.com/pressly/goose/v3"
 	"modernc.org/sqlite"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
-
-//go:embed migrations/sqlite/*.sql migrations/postgres/*.sql
-var embedded embed.FS
-
-// migrations are this program's: one file for each version of the schema.
-func migrations() (fs.FS, error) { return fs.Sub(embedded, "migrations/sqlite") }
 
 // damagedRemedy ends the error of a database that cannot be read or written.
 const damagedRemedy = "where the file is damaged, put the last backup of node.data_dir in its place, " +
@@ -71,37 +61,6 @@ func openPool(path string, cfg Config, conns int, readOnly bool) (*sql.DB, error
 	return db, nil
 }
 
-// migrate upgrades the schema to the last version in dir. A newer or pre-release schema is refused and left unchanged.
-func migrate(ctx context.Context, db *sql.DB, dir fs.FS, log *slog.Logger) error {
-	p, err := goose.NewProvider(goose.DialectSQLite3, db, dir, goose.WithDisableGlobalRegistry(true))
-	if err != nil {
-		return fmt.Errorf("prepare migrations: %w", err)
-	}
-	sources := p.ListSources()
-	newest := sources[len(sources)-1].Version
-	have, err := p.GetDBVersion(ctx)
-	if err != nil {
-		return fmt.Errorf("read the schema's version: %w: %s", classify(err), damagedRemedy)
-	}
-	if oldest := sources[0].Version; have > newest || have != 0 && have < oldest {
-		return fmt.Errorf(
-			"another version of assayd wrote the database: its schema has version %d and this program's is %d: "+
-				"start the assayd that wrote it, or restore the backup made before the upgrade, "+
-				"or move the data directory away and begin with an empty one",
-			have,
-			newest,
-		)
-	}
-	applied, err := p.Up(ctx)
-	if err != nil {
-		return fmt.Errorf("bring the schema from version %d to %d: %w: %s", have, newest, classify(err), damagedRemedy)
-	}
-	if len(applied) > 0 {
-		log.Info("schema migrated", "from", have, "to", newest)
-	}
-	return nil
-}
-
 // SQLite's primary result codes for a failed write to disk.
 const (
 	codeReadOnly = 8
@@ -122,11 +81,7 @@ func classify(err error) error {
 		}
 		return err
 	}
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EIO) ||
-		errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w: %w", inspection.ErrDiskFull, err)
-	}
-	return err
+	return datadir.Classify(err)
 }
 
 // writer is the only connection that writes, with its prepared statements.
@@ -438,7 +393,7 @@ func (t *tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.
 // nextRevision assigns the next revision.
 func (t *tx) nextRevision() (uint64, error) {
 	if t.revision == 0 {
-		rows, err := t.QueryContext(t.ctx, "SELECT revision FROM changes WHERE one = 1")
+		rows, err := t.QueryContext(t.ctx, "SELECT revision FROM revision_counter WHERE one = 1")
 		if err != nil {
 			return 0, err
 		}
@@ -461,7 +416,7 @@ func (t *tx) flushCounters() error {
 			return fmt.Errorf("write the epoch: %w", err)
 		}
 		if _, err := t.exec(
-			"UPDATE changes SET revision = ?1, counted = ?1, instant = ?2, wall = ?3 WHERE one = 1",
+			"UPDATE revision_counter SET revision = ?1, instant = ?2, wall = ?3 WHERE one = 1",
 			t.revision,
 			int64(t.w.timeline.now()),
 			t.w.wall().UnixMicro(),
@@ -474,8 +429,8 @@ func (t *tx) flushCounters() error {
 			continue
 		}
 		if _, err := t.exec(
-			`INSERT INTO tallies (simulated, verdict, image_state, results, bytes, image_node) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-			ON CONFLICT (image_node, simulated, verdict, image_state) DO UPDATE SET results = tallies.results + ?4, bytes = tallies.bytes + ?5`,
+			`INSERT INTO result_counts (simulated, verdict, image_state, results, bytes, image_node) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+			ON CONFLICT (image_node, simulated, verdict, image_state) DO UPDATE SET results = result_counts.results + ?4, bytes = result_counts.bytes + ?5`,
 			int64(k.origin),
 			k.verdict,
 			k.state,

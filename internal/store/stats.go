@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // Amount is a number of images and their bytes.
@@ -38,7 +39,7 @@ func (s *Store) sums(ctx context.Context) (Stats, error) {
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(
 			ctx,
-			"SELECT image_node, simulated, verdict, image_state, results, bytes FROM tallies",
+			"SELECT image_node, simulated, verdict, image_state, results, bytes FROM result_counts",
 		)
 		if err != nil {
 			return err
@@ -81,7 +82,7 @@ func (s *Store) sums(ctx context.Context) (Stats, error) {
 // databaseBytes is the size of the database's files.
 func (s *Store) databaseBytes() int64 {
 	var n int64
-	for _, name := range [...]string{databaseFile, databaseFile + "-wal"} {
+	for _, name := range [...]string{datadir.DatabaseFile, datadir.DatabaseFile + "-wal"} {
 		if info, err := os.Stat(filepath.Join(s.cfg.Dir, name)); err == nil {
 			n += info.Size()
 		}
@@ -99,7 +100,7 @@ func (im *Images) Stats(ctx context.Context) (Stats, error) {
 	st.QueueBytes = im.queue.bytes
 	im.mu.Unlock()
 	st.DatabaseBytes = im.store.databaseBytes()
-	if st.FreeBytes, err = diskFree(im.dir); err != nil {
+	if st.FreeBytes, err = datadir.FreeBytes(im.dir); err != nil {
 		return Stats{}, fmt.Errorf("images: read free disk space: %w", err)
 	}
 	st.NotKept = im.notKept(st.FreeBytes)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // Store keeps results in the node's own SQLite file, or in a PostgreSQL database that other Stores write to as well.
@@ -58,11 +59,11 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regi
 	if cfg.Dir, err = filepath.Abs(cfg.Dir); err != nil {
 		return nil, fmt.Errorf("store: data directory: %w", err)
 	}
-	lock, err := layout(cfg.Dir)
+	lock, err := datadir.Lock(cfg.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("store: %w", classify(err))
 	}
-	if name := networkFS(cfg.Dir); name != "" {
+	if name := datadir.NetworkFileSystem(cfg.Dir); name != "" {
 		log.Warn(
 			"the data directory is on a network file system: SQLite's locks do not hold there and results can be "+
 				"lost; move node.data_dir to a local disk",
@@ -110,11 +111,11 @@ func (s *Store) openSQLite(ctx context.Context) error {
 	if err := refuseShared(cfg.Dir); err != nil {
 		return err
 	}
-	path := filepath.Join(cfg.Dir, databaseFile)
-	if err := restrictToOwner(path); err != nil {
+	path := filepath.Join(cfg.Dir, datadir.DatabaseFile)
+	if err := datadir.RestrictToOwner(path); err != nil {
 		return fmt.Errorf("store: restrict access to the database: %w", classify(err))
 	}
-	if err := markVacuumCopy(cfg.Dir); err != nil {
+	if err := datadir.MarkVacuumCopy(cfg.Dir); err != nil {
 		return fmt.Errorf("store: check whether the database is a backup: %w", classify(err))
 	}
 	s.makeSpaceToOpen()
@@ -123,11 +124,11 @@ func (s *Store) openSQLite(ctx context.Context) error {
 		return err
 	}
 	s.w = newWriter(db, cfg)
-	sources, err := migrations()
+	sources, err := sqliteMigrations()
 	if err != nil {
 		return fmt.Errorf("store: read the embedded migrations: %w", err)
 	}
-	if err := migrate(ctx, db, sources, s.log); err != nil {
+	if err := migrateSQLite(ctx, db, sources, s.log); err != nil {
 		return fmt.Errorf("store: open database %s: %w", path, err)
 	}
 	// Never reuse a released writer connection, so that an error state cannot persist.
@@ -178,3 +179,9 @@ func (s *Store) closed(err error) error {
 	}
 	return err
 }
+
+// ID returns the store's unique id. A copy of the data directory has the same id.
+func (s *Store) ID() (string, error) { return datadir.ID(s.cfg.Dir) }
+
+// DiskFree returns the free bytes on the disk of the data directory.
+func (s *Store) DiskFree() (int64, error) { return datadir.FreeBytes(s.cfg.Dir) }

@@ -24,8 +24,3 @@ func (s *Store) ColumnsForTest(ctx context.Context, table string) ([]string, err
 	}
 	return readAll(ctx, s.queryPool.db, scanValue[string], query, table)
 }
-
-// BackfillSomeForTest counts the next n older results.
-func (s *Store) BackfillSomeForTest(ctx context.Context, n int) error {
-	return s.w.transact(ctx, func(t *tx) error { return t.backfill(n) })
-}

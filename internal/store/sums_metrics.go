@@ -96,7 +96,7 @@ func (m *lineMetrics) transacted(statements int) {
 }
 
 func (m *lineMetrics) committed(s *sumTracker) {
-	if m == nil || s.backfill {
+	if m == nil {
 		return
 	}
 	for _, c := range s.parts {

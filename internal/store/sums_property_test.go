@@ -199,7 +199,7 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 	late.Role = inspection.RoleLate
 	late.Defects[0].Class = []string{"short", "open"}[step%2]
 	switch what := oneOf(rt, "what", "judged_good", "serial", "frame", "false_call", "judged_bad", "late", "part", "withdrawn",
-		"escape", "real", "inconclusive", "announce", "drop", "close", "backfill"); what {
+		"escape", "real", "inconclusive", "announce", "drop", "close"); what {
 	case "frame":
 		return s.Commit(ctx, []inspection.Entry{e})
 	case "late":
@@ -216,8 +216,6 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 			Simulated: e.Simulated,
 		}
 		return s.Commit(ctx, []inspection.Entry{{Key: e.Key, Received: e.Received, Drop: &drop}})
-	case "backfill":
-		return s.BackfillSomeForTest(ctx, 1)
 	case "close":
 		_, err = s.CloseParts(ctx)
 	case "serial":
@@ -236,13 +234,7 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 	return err
 }
 
-// asAfterUpgrade leaves the sums as their migration does.
-var asAfterUpgrade = []string{
-	"DELETE FROM stats_parts", "DELETE FROM stats_defects", "DELETE FROM stats_locations",
-	"UPDATE parts SET overruled = 0", "UPDATE changes SET uncounted = revision",
-}
-
-// sumsMatchRecount gives each round a line. In some rounds the program is upgraded halfway.
+// sumsMatchRecount gives each round a line.
 func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
 	ctx := t.Context()
 	round := 0
@@ -255,18 +247,12 @@ func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
 			frames = append(frames, randomFrame(rt, line, seq+1))
 		}
 		check(rt, s.Commit(ctx, frames[:3]))
-		upgradeAt := oneOf(rt, "upgrade", -1, -1, 3, 7)
 		for step := range 10 {
-			if step == upgradeAt {
-				check(rt, s.ExecForTest(ctx, asAfterUpgrade...))
-			}
 			check(rt, randomChange(ctx, rt, nodes[step%len(nodes)], frames[oneOf(rt, "frame", 0, 3, 1, 2)], step),
 				inspection.ErrNotFound, inspection.ErrInvalid, inspection.ErrRefused)
 		}
-		check(rt, s.BackfillSomeForTest(ctx, len(frames))) // the newest results are this round's
 		wantRecount(ctx, rt, s, line)
 	})
-	noError(t, s.Backfill(ctx))
 	wantRecount(ctx, t, s, "")
 }
 

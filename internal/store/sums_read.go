@@ -55,11 +55,6 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 				return err
 			})
 		}
-		reads = append(reads, func(qr querier) error {
-			left, err := readAll(ctx, qr, scanValue[int64], isCounting)
-			sums.Counting = slices.Contains(left, 1)
-			return err
-		})
 		return s.snapshot(ctx, s.queryPool, func(qr querier) error {
 			return readPipelined(qr, reads...)
 		})

@@ -2,11 +2,8 @@ package store_test
 
 import (
 	"crypto/rand"
-	"database/sql"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -46,52 +43,16 @@ func wantShift(t *testing.T, s *store.Store) {
 		Escaped:   1,
 	}
 	defects := stats.Outcomes{Undecided: 1, FalseCalls: 1, Real: 1, Missed: 1}
-	if f := r.Total; r.Counting || f.Parts != parts || f.Defects != defects || *f.FirstPassYield != 2./6 ||
+	if f := r.Total; f.Parts != parts || f.Defects != defects || *f.FirstPassYield != 2./6 ||
 		*f.YieldAfterReview != 0.5 {
 		t.Fatalf("got %+v, want %+v and %+v", r, parts, defects)
 	}
 }
 
-func wantBackfill(t *testing.T, s *store.Store) {
-	t.Helper()
-	if !report(t.Context(), t, s, stats.Query{}).Counting {
-		t.Error("incomplete sums are not marked")
-	}
-	noError(t, s.Backfill(t.Context()))
-	wantShift(t, s)
-}
-
-func TestSumsIncludeResultsFromBeforeTheirMigration(t *testing.T) {
-	dir := t.TempDir()
-	s := open(t, dir)
+func TestStatisticsOfAShift(t *testing.T) {
+	s := open(t, t.TempDir())
 	recordShift(t, s)
 	wantShift(t, s)
-	noError(t, s.Close())
-	files, err := filepath.Glob("migrations/sqlite/*_stats.sql")
-	noError(t, err)
-	migration, err := os.ReadFile(files[0])
-	noError(t, err)
-	db, err := sql.Open("sqlite", filepath.Join(dir, "assay.db"))
-	noError(t, err)
-	_, err = db.ExecContext(
-		t.Context(),
-		`DROP TABLE stats_parts; DROP TABLE stats_defects; DROP TABLE stats_locations; DROP TABLE stats_answers;
-		ALTER TABLE parts DROP overruled; ALTER TABLE changes DROP counted; ALTER TABLE changes DROP uncounted;`+string(migration)+
-			"ALTER TABLE stats_parts ADD COLUMN retested INTEGER NOT NULL DEFAULT 0",
-	)
-	noError(t, err)
-	noError(t, db.Close())
-	wantBackfill(t, open(t, dir))
-}
-
-func TestSumsRecoverFromAnOlderNode(t *testing.T) {
-	s := openShared(t, pgtest.Database(t), "a")
-	recordShift(t, s)
-	noError(
-		t,
-		s.ExecForTest(t.Context(), "UPDATE stats_parts SET pass = 1", "UPDATE changes SET revision = revision + 1"),
-	)
-	wantBackfill(t, s)
 }
 
 func TestReviewedFrameThatJoinsARunIsNoFirstPass(t *testing.T) {
@@ -173,8 +134,6 @@ func TestLineMetricsAreBounded(t *testing.T) {
 	noError(t, err)
 	defer func() { noError(t, s.Close()) }()
 	recordShift(t, s)
-	noError(t, s.ExecForTest(t.Context(), asAfterUpgrade...))
-	wantBackfill(t, s) // it must not count again
 	var entries []inspection.Entry
 	for seq := range uint64(1100) {
 		e := storetest.Entry(1000+seq, inspection.Fail)

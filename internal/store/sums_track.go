@@ -17,10 +17,6 @@ type sumTracker struct {
 	results map[int64]sumDeltas
 	parts   map[int64]partChange
 	recheck []int64 // parts whose column overruled may be out of date
-
-	uncounted int64 // see the column of changes; on SQLite it is read only if hasOld
-	hasOld    bool  // a row from before the transaction is tracked
-	backfill  bool  // the rows are not news, and stay out of the metrics
 }
 
 // partCount is what a part counts as, and where.
@@ -74,7 +70,7 @@ func (s *sumTracker) trackResult(r *row) {
 	}
 	var before sumDeltas
 	before.addDefects(r)
-	s.results[r.n], s.hasOld = before, true
+	s.results[r.n] = before
 }
 
 // trackPart must see a part each time that it is written.
@@ -85,7 +81,6 @@ func (s *sumTracker) trackPart(p *partRow) {
 	c, known := s.parts[p.n]
 	if !known {
 		c.before = p.stored
-		s.hasOld = s.hasOld || p.stored != partCount{}
 	}
 	c.after = p.count()
 	s.parts[p.n] = c
@@ -94,11 +89,6 @@ func (s *sumTracker) trackPart(p *partRow) {
 // flushSums brings the statistics up to date with the transaction.
 func (t *tx) flushSums() error {
 	s := &t.sums
-	if s.hasOld && !t.w.shared {
-		if err := t.readUncounted(); err != nil {
-			return err
-		}
-	}
 	if err := t.recountResults(); err != nil {
 		return err
 	}
@@ -108,21 +98,11 @@ func (t *tx) flushSums() error {
 			return err
 		}
 	}
-	for n, c := range s.parts {
-		if n > s.uncounted {
-			s.deltas.addPart(c.before, -1)
-			s.deltas.addPart(c.after, +1)
-		}
+	for _, c := range s.parts {
+		s.deltas.addPart(c.before, -1)
+		s.deltas.addPart(c.after, +1)
 	}
 	return t.writeSums(s.deltas)
-}
-
-func (t *tx) readUncounted() error {
-	rows, err := t.QueryContext(t.ctx, "SELECT uncounted FROM changes WHERE one = 1")
-	if err != nil {
-		return err
-	}
-	return one(rows, &t.sums.uncounted)
 }
 
 // readLoaded reads the results of a FROM clause with their evidence.
@@ -145,10 +125,8 @@ func (t *tx) recountResults() error {
 		return err
 	}
 	for _, r := range rs {
-		if r.n > s.uncounted {
-			s.deltas.merge(s.results[r.n], -1)
-			s.deltas.addDefects(r)
-		}
+		s.deltas.merge(s.results[r.n], -1)
+		s.deltas.addDefects(r)
 		if r.part != 0 && len(r.Dispositions) > 0 {
 			s.recheck = append(s.recheck, r.part)
 		}

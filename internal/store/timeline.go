@@ -107,7 +107,7 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		var last inspection.Instant
 		var lastWall time.Time
-		rows, err := q.QueryContext(ctx, "SELECT instant, wall FROM changes WHERE one = 1")
+		rows, err := q.QueryContext(ctx, "SELECT instant, wall FROM revision_counter WHERE one = 1")
 		if err != nil {
 			return err
 		}

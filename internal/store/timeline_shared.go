@@ -47,7 +47,7 @@ func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
 			rows, err := q.QueryContext(
 				ctx,
 				"SELECT greatest(instant, (SELECT max(renewed) FROM journals), "+
-					"(SELECT max(start) FROM epochs)) FROM changes",
+					"(SELECT max(start) FROM epochs)) FROM revision_counter",
 			)
 			if err != nil {
 				return err

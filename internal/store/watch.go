@@ -105,7 +105,7 @@ func (s *Store) watchStart(ctx context.Context, cursor string) (changeCursor, er
 }
 
 func readRevision(ctx context.Context, q querier) (last uint64, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT revision FROM changes WHERE one = 1")
+	rows, err := q.QueryContext(ctx, "SELECT revision FROM revision_counter WHERE one = 1")
 	if err != nil {
 		return 0, err
 	}

@@ -87,14 +87,17 @@ func TestARevocationOutlivesTheDatabase(t *testing.T) {
 	_, err := atA.CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "anna", Role: "viewer"}})
 	noError(t, err)
 	knows(atB, false)
-	noError(t, server.Exec(t.Context(), "postgres", "CREATE TABLE backup AS TABLE acts"))
+	noError(t, server.Exec(t.Context(), "postgres", "CREATE TABLE backup AS TABLE shared_records"))
 	b.Stop()
 	_, err = atA.RevokeKey(t.Context(), &assayv1.RevokeKeyRequest{Name: "anna"})
 	noError(t, errors.Join(err, server.Kill()))
 	knows(atA, true)
 	a.Stop()
 	noError(t, server.Restart(t.Context()))
-	noError(t, server.Exec(t.Context(), "postgres", "DELETE FROM acts; INSERT INTO acts TABLE backup"))
+	noError(
+		t,
+		server.Exec(t.Context(), "postgres", "DELETE FROM shared_records; INSERT INTO shared_records TABLE backup"),
+	)
 	b.Start()
 	knows(atB, false)
 	a.Start()

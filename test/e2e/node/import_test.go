@@ -36,7 +36,7 @@ func TestANodeImportsItsOwnDirectory(t *testing.T) {
 	says := func(dir, want string) {
 		t.Helper()
 		var out strings.Builder
-		err := node.Import(ctx, cfg, []string{dir}, nil, &out)
+		err := node.Import(ctx, cfg, dir, &out)
 		if got := fmt.Sprint(out.String(), err); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -44,9 +44,9 @@ func TestANodeImportsItsOwnDirectory(t *testing.T) {
 	says(cfg.Node.DataDir, "record.url is empty")
 	cfg.Record.URL = db.URL
 	cfg.Record.PasswordFile = db.PasswordFile
-	says(t.TempDir(), "is not a data directory")
+	says(t.TempDir(), "is neither a data directory")
 	says(cfg.Node.DataDir, "stop that node")
 	_ = old.Close()
-	says(cfg.Node.DataDir, "1 new results (0 were there)")
-	says(cfg.Node.DataDir, "0 new results (1 were there)")
+	says(cfg.Node.DataDir, "Imported 1 results")
+	says(cfg.Node.DataDir, "is not empty")
 }

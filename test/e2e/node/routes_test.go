@@ -32,6 +32,7 @@ import (
 	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -133,7 +134,7 @@ func restoreRecords(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = errors.Join(s.Commit(t.Context(), seededRecords()), s.Close(), store.Copy(t.Context(), backup, dir))
+	err = errors.Join(s.Commit(t.Context(), seededRecords()), s.Close(), datadir.Copy(t.Context(), backup, dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,11 +32,6 @@ export function Line({ route: { params }, who }: ViewProps) {
           {l.stale(error)}
         </p>
       )}
-      {data?.samples.counting && (
-        <p className="ln-note" role="status">
-          {l.counting}
-        </p>
-      )}
       {data && (
         <>
           <Stations data={data} />

@@ -49,7 +49,6 @@ export interface Report {
   from: string
   to: string
   now: string
-  counting: boolean
   total: Figures
   groups: Group[]
 }

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	_ "modernc.org/sqlite" // the driver for CopyDatabase
+
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
@@ -23,22 +25,17 @@ const lostAndFound = "lost+found"
 // target must be empty or missing. The copy is durable when Copy returns nil, and a node that starts on it knows that
 // it was restored. Both Copy and Open refuse an interrupted copy.
 func Copy(ctx context.Context, from, to string) error {
-	if refuseShared(from) != nil {
+	if IsShared(from) {
 		return fmt.Errorf(
 			"the results of %s are in a shared database: back that up with PostgreSQL's tools, "+
 				"and copy the directory as files",
 			from,
 		)
 	}
-	for _, name := range [...]string{formatFile, databaseFile} {
-		if _, err := os.Stat(filepath.Join(from, name)); err != nil {
-			return fmt.Errorf("%s is neither a data directory nor a complete backup: %w: check the path", from, err)
-		}
-	}
-	if err := checkFormat(from); err != nil {
+	if err := CheckDatabase(from); err != nil {
 		return err
 	}
-	target, err := emptyDir(to)
+	target, err := makeEmptyDir(to)
 	if err != nil {
 		return err
 	}
@@ -46,7 +43,7 @@ func Copy(ctx context.Context, from, to string) error {
 	// loss. FORMAT goes last and says that the copy is complete.
 	for _, step := range [...]func() error{
 		func() error {
-			return copyDatabase(ctx, filepath.Join(from, databaseFile), filepath.Join(to, databaseFile))
+			return CopyDatabase(ctx, filepath.Join(from, DatabaseFile), filepath.Join(to, DatabaseFile))
 		},
 		func() error { return treeCopy{from, to, target}.copy(ctx, ".") },
 		func() error { return syncFileSystem(to) },
@@ -54,7 +51,7 @@ func Copy(ctx context.Context, from, to string) error {
 			return atomicfile.Write(filepath.Join(to, restoredFile), nil, 0o640)
 		},
 		func() error {
-			return atomicfile.Write(filepath.Join(to, formatFile), []byte(formatWanted+"\n"), 0o640)
+			return atomicfile.Write(filepath.Join(to, formatFile), []byte(currentFormat+"\n"), 0o640)
 		},
 	} {
 		if err := step(); err != nil {
@@ -64,7 +61,7 @@ func Copy(ctx context.Context, from, to string) error {
 	return nil
 }
 
-func emptyDir(dir string) (fs.FileInfo, error) {
+func makeEmptyDir(dir string) (fs.FileInfo, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -84,9 +81,9 @@ func emptyDir(dir string) (fs.FileInfo, error) {
 	return os.Stat(dir)
 }
 
-// copyDatabase copies a consistent snapshot. SQLite's backup API would restart at each commit of a running node.
-func copyDatabase(ctx context.Context, from, to string) error {
-	if err := restrictToOwner(to); err != nil {
+// CopyDatabase copies a consistent snapshot. SQLite's backup API would restart at each commit of a running node.
+func CopyDatabase(ctx context.Context, from, to string) error {
+	if err := RestrictToOwner(to); err != nil {
 		return err
 	}
 	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: from}).EscapedPath()+"?mode=ro&_busy_timeout=5000")
@@ -95,7 +92,11 @@ func copyDatabase(ctx context.Context, from, to string) error {
 	}
 	defer db.Close()
 	// A file that was cut to nothing is a valid, empty database.
-	if _, err = readRevision(ctx, db); err == nil {
+	err = db.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema LIMIT 1").Scan(new(int))
+	if errors.Is(err, sql.ErrNoRows) {
+		err = errors.New("the file is empty")
+	}
+	if err == nil {
 		_, err = db.ExecContext(ctx, "VACUUM INTO ?1", to)
 	}
 	if err != nil {
@@ -110,26 +111,27 @@ type treeCopy struct {
 	target   fs.FileInfo // of to
 }
 
-func notCopied(name string) bool {
-	return strings.HasPrefix(name, databaseFile) || strings.HasPrefix(name, startPrefix) ||
-		slices.Contains(
-			[]string{formatFile, lockFile, ballastFile, lostAndFound, filepath.Join(imagesDir, tmpDir)},
-			name,
-		)
+// isExcluded reports whether an entry is left out of a tree copy: it is copied separately, or belongs to one run.
+func isExcluded(name string) bool {
+	excluded := []string{formatFile, lockFile, ReserveFile, lostAndFound, filepath.Join(ImagesDir, ImagesTempDir)}
+	return slices.Contains(excluded, name) || strings.HasPrefix(name, DatabaseFile) ||
+		strings.HasPrefix(name, startPrefix)
 }
 
 func (c treeCopy) copy(ctx context.Context, name string) error {
-	if err := ctx.Err(); err != nil || notCopied(name) {
+	if err := ctx.Err(); err != nil || isExcluded(name) {
 		return err
 	}
 	from := filepath.Join(c.from, name)
 	to := filepath.Join(c.to, name)
-	info, err := os.Stat(from) // follows links: images may lie on another disk
+	info, err := os.Stat(from) // follows links: images may be on another disk
 	switch {
 	case err != nil:
 		return err
 	case os.SameFile(info, c.target):
-		return fmt.Errorf("%s lies inside %s: name a directory on another disk", c.to, c.from)
+		return fmt.Errorf("%s is inside %s: name a directory on another disk", c.to, c.from)
+	case isSame(to, info):
+		return nil // both directories link to one images folder
 	case info.Mode().IsRegular():
 		return copyFile(from, to, info.Mode().Perm())
 	case !info.IsDir():
@@ -159,10 +161,41 @@ func copyFile(from, to string, mode fs.FileMode) error {
 		return err
 	}
 	defer src.Close()
-	dst, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode|0o600)
+	dst, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode|0o600)
 	if err != nil {
 		return err
 	}
 	_, err = io.Copy(dst, src)
 	return errors.Join(err, dst.Close())
+}
+
+// CheckDatabase returns an error unless dir is a data directory, or a complete backup, with a SQLite database.
+func CheckDatabase(dir string) error {
+	for _, name := range [...]string{formatFile, DatabaseFile} {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			return fmt.Errorf("%s is neither a data directory nor a complete backup: %w: check the path", dir, err)
+		}
+	}
+	return checkFormat(dir)
+}
+
+// CopyImages copies the image files of one data directory to another, durably. It overwrites files of the same name, so
+// it can be repeated.
+func CopyImages(ctx context.Context, from, to string) error {
+	target, err := os.Stat(to)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(from, ImagesDir)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := (treeCopy{from, to, target}).copy(ctx, ImagesDir); err != nil {
+		return err
+	}
+	return syncFileSystem(to)
+}
+
+func isSame(path string, info fs.FileInfo) bool {
+	other, err := os.Stat(path)
+	return err == nil && os.SameFile(info, other)
 }

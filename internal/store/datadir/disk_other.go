@@ -1,6 +1,6 @@
 //go:build !linux
 
-package store
+package datadir
 
 import (
 	"fmt"
@@ -15,13 +15,16 @@ func lockExclusive(*os.File) error {
 	return fmt.Errorf("%w: the store runs on Linux only", inspection.ErrUnavailable)
 }
 
-func diskFree(string) (int64, error) {
+// FreeBytes is not available here.
+func FreeBytes(string) (int64, error) {
 	return 0, fmt.Errorf("%w: free disk space is read on Linux only", inspection.ErrUnavailable)
 }
 
-func networkFS(string) string { return "" }
+// NetworkFileSystem cannot tell here.
+func NetworkFileSystem(string) string { return "" }
 
-func fileID(string) string { return "" }
+// FileID cannot tell here.
+func FileID(string) string { return "" }
 
 func syncFileSystem(string) error {
 	return fmt.Errorf("%w: the store runs on Linux only", inspection.ErrUnavailable)

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"fmt"
@@ -12,8 +12,8 @@ func lockExclusive(f *os.File) error {
 	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 }
 
-// diskFree returns the bytes that an ordinary user may still write on path's file system.
-func diskFree(path string) (int64, error) {
+// FreeBytes returns the bytes that an ordinary user may still write on path's file system.
+func FreeBytes(path string) (int64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return 0, err
@@ -21,9 +21,9 @@ func diskFree(path string) (int64, error) {
 	return int64(st.Bavail) * st.Bsize, nil
 }
 
-// networkFS returns the name of the network file system that path lies on, and "" on a local one. SQLite's locks and
-// shared memory do not hold over a network.
-func networkFS(path string) string {
+// NetworkFileSystem returns the name of the network file system that path is on, and "" on a local one. SQLite's locks
+// and shared memory do not hold over a network.
+func NetworkFileSystem(path string) string {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return ""
@@ -31,11 +31,11 @@ func networkFS(path string) string {
 	switch uint32(st.Type) { // the magic numbers are 32 bits wide, st.Type is as wide as the machine's word
 	case unix.NFS_SUPER_MAGIC:
 		return "nfs"
-	case 0xff534d42, 0xfe534d42: // CIFS, SMB2
+	case unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC:
 		return "smb"
 	case unix.CEPH_SUPER_MAGIC:
 		return "ceph"
-	case unix.AFS_SUPER_MAGIC, 0x6b414653:
+	case unix.AFS_SUPER_MAGIC, unix.AFS_FS_MAGIC:
 		return "afs"
 	case unix.V9FS_MAGIC:
 		return "9p"
@@ -43,9 +43,9 @@ func networkFS(path string) string {
 	return ""
 }
 
-// fileID returns inode and birth time, which distinguish a file from its copies. Both survive a rename, chown, reboot
+// FileID returns inode and birth time, which distinguish a file from its copies. Both survive a rename, chown, reboot
 // and remount. It is empty on file systems that are not known to preserve them.
-func fileID(path string) string {
+func FileID(path string) string {
 	var fs unix.Statfs_t
 	var st unix.Statx_t
 	const wanted, zfsMagic = unix.STATX_INO | unix.STATX_BTIME, 0x2fc12fc1

@@ -1,0 +1,192 @@
+// Package datadir manages a node's data directory: its layout, lock, marker files and backups. It knows no table of the
+// database.
+package datadir
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
+)
+
+// The entries of a data directory.
+const (
+	// DatabaseFile is the SQLite database.
+	DatabaseFile = "assay.db"
+	// JournalFile is the write-ahead log in front of a shared database.
+	JournalFile = "journal.db"
+	// ImagesDir holds the images, as YYYY/MM/DD/<result id>.<format>.
+	ImagesDir = "images"
+	// ImagesTempDir holds the images that are being written. It is inside ImagesDir, and so on the same file system.
+	ImagesTempDir = "tmp"
+	// ReserveFile occupies space that is given back when the disk is full.
+	ReserveFile = "RESERVE"
+
+	formatFile = "FORMAT" // names the layout
+	lockFile   = "LOCK"   // locked while a node uses the directory
+	idFile     = "ID"     // identifies the store; created on demand
+	sharedFile = "SHARED" // the results are in a shared database; lists the node's names so far
+)
+
+// currentFormat is the content of formatFile.
+const currentFormat = "assay-data 1"
+
+// Lock creates or checks the data directory and locks it. Closing the returned file releases the lock.
+func Lock(dir string) (lock *os.File, err error) {
+	if err := os.MkdirAll(filepath.Join(dir, ImagesDir), 0o750); err != nil {
+		return nil, fmt.Errorf(
+			"make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir",
+			dir,
+			err,
+		)
+	}
+	lock, err = os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o640)
+	if err != nil {
+		return nil, fmt.Errorf("open lock of data directory %s: %w", dir, err)
+	}
+	if err := lockExclusive(lock); err != nil {
+		_ = lock.Close()
+		return nil, fmt.Errorf(
+			"data directory %s is in use by another node (%w): stop that node, or give this one its own node.data_dir",
+			dir,
+			err,
+		)
+	}
+	if err := checkFormat(dir); err != nil {
+		_ = lock.Close()
+		return nil, err
+	}
+	return lock, nil
+}
+
+// checkFormat reads FORMAT and writes it into a directory that has no data yet.
+func checkFormat(dir string) error {
+	path := filepath.Join(dir, formatFile)
+	b, err := os.ReadFile(path)
+	switch {
+	case err == nil:
+		if got := strings.TrimSpace(string(b)); got != currentFormat {
+			return fmt.Errorf(
+				"data directory %s has format %q and this program reads %q: "+
+					"start the version of assayd that wrote it, or name an empty directory in node.data_dir",
+				dir,
+				got,
+				currentFormat,
+			)
+		}
+		return nil
+	case !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, DatabaseFile)); err == nil {
+		return fmt.Errorf(
+			"data directory %s has a database and no %s file: restore the file from the backup that the directory "+
+				"came from, or name an empty directory in node.data_dir",
+			dir,
+			formatFile,
+		)
+	}
+	if err := atomicfile.Write(path, []byte(currentFormat+"\n"), 0o640); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
+// RestrictToOwner sets the database files to mode 0600, because they contain credential hashes. SQLite's side files
+// inherit that mode.
+func RestrictToOwner(database string) error {
+	f, err := os.OpenFile(database, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := f.Close(); err != nil {
+		return err
+	}
+	for _, path := range []string{database, database + "-wal", database + "-shm"} {
+		if err := os.Chmod(path, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// ID returns the directory's unique id, and creates it on first use. A copy of the directory has the same id.
+func ID(dir string) (string, error) {
+	path := filepath.Join(dir, idFile)
+	b, err := os.ReadFile(path)
+	if id := strings.TrimSpace(string(b)); id != "" {
+		return id, nil
+	}
+	id := rand.Text()
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = atomicfile.Write(path, []byte(id+"\n"), 0o640)
+	}
+	if err != nil {
+		return "", fmt.Errorf("store: its ID in %s: %w", path, Classify(err))
+	}
+	return id, nil
+}
+
+// MarkShared adds a name to the directory's sharedFile and returns all names in it.
+func MarkShared(dir, node string) ([]string, error) {
+	path := filepath.Join(dir, sharedFile)
+	b, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	names := strings.FieldsFunc(string(b), func(r rune) bool { return r == '\n' })
+	if slices.Contains(names, node) {
+		return names, nil
+	}
+	names = append(names, node)
+	return names, atomicfile.Write(path, []byte(strings.Join(names, "\n")+"\n"), 0o640)
+}
+
+// IsShared reports whether the directory has been used with a shared database.
+func IsShared(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, sharedFile))
+	return err == nil
+}
+
+// Classify wraps a failed write to a file in inspection.ErrDiskFull, and returns other errors unchanged.
+func Classify(err error) error {
+	if errors.Is(err, inspection.ErrDiskFull) {
+		return err
+	}
+	for _, errno := range [...]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS} {
+		if errors.Is(err, errno) {
+			return fmt.Errorf("%w: %w", inspection.ErrDiskFull, err)
+		}
+	}
+	return err
+}
+
+// LockSource keeps nodes away from a directory that is read while the caller holds the Lock of own, which may be the
+// same directory. Unlike Lock it changes nothing. Call unlock when done.
+func LockSource(dir, own string) (unlock func(), err error) {
+	lock, err := os.Open(filepath.Join(dir, lockFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return func() {}, nil // a backup
+	}
+	if err != nil {
+		return nil, err
+	}
+	unlock = func() { _ = lock.Close() }
+
+	if info, err := lock.Stat(); err == nil && isSame(filepath.Join(own, lockFile), info) {
+		return unlock, nil
+	}
+	if err := lockExclusive(lock); err != nil {
+		unlock()
+		return nil, fmt.Errorf("data directory %s is in use by a node (%w): stop that node", dir, err)
+	}
+	return unlock, nil
+}

@@ -1,0 +1,125 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+
+	"github.com/pressly/goose/v3"
+)
+
+//go:embed migrations/sqlite/*.sql migrations/postgres/*.sql
+var embedded embed.FS
+
+const (
+	// versionTable lists the migrations that a database has run.
+	versionTable = "schema_versions"
+	// developmentVersionTable is where the builds before 0.1.0 listed theirs. Their numbers mean other schemas.
+	developmentVersionTable = "goose_db_version"
+)
+
+// sqliteMigrations returns one file for each version of the SQLite schema.
+func sqliteMigrations() (fs.FS, error) { return fs.Sub(embedded, "migrations/sqlite") }
+
+func newMigrator(dialect goose.Dialect, db *sql.DB, files fs.FS) (*goose.Provider, error) {
+	p, err := goose.NewProvider(
+		dialect,
+		db,
+		files,
+		goose.WithTableName(versionTable),
+		goose.WithDisableGlobalRegistry(true),
+	)
+	if err != nil {
+		return nil, fmt.Errorf("prepare migrations: %w", err)
+	}
+	return p, nil
+}
+
+// migrateSQLite upgrades the schema to the last version in files. A newer schema, or that of a development build, is
+// refused and left unchanged.
+func migrateSQLite(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logger) error {
+	var isDevelopment bool
+	const hasTable = "SELECT count(*) FROM sqlite_schema WHERE name = $1"
+	if err := db.QueryRowContext(ctx, hasTable, developmentVersionTable).Scan(&isDevelopment); err != nil {
+		return fmt.Errorf("read the schema: %w: %s", classify(err), damagedRemedy)
+	}
+	if isDevelopment {
+		return errors.New("a development build from before 0.1.0 wrote the database, and it cannot be upgraded: " +
+			"move the data directory away and begin with an empty one")
+	}
+
+	p, err := newMigrator(goose.DialectSQLite3, db, files)
+	if err != nil {
+		return err
+	}
+	have, newest, err := p.GetVersions(ctx)
+	switch {
+	case err != nil:
+		return fmt.Errorf("read the schema's version: %w: %s", classify(err), damagedRemedy)
+	case have > newest:
+		return fmt.Errorf(
+			"another version of assayd wrote the database: its schema has version %d and this program's is %d: "+
+				"start the assayd that wrote it, or restore the backup made before the upgrade, "+
+				"or move the data directory away and begin with an empty one",
+			have,
+			newest,
+		)
+	case have == newest:
+		return nil
+	}
+
+	if _, err := p.Up(ctx); err != nil {
+		return fmt.Errorf("bring the schema from version %d to %d: %w: %s", have, newest, classify(err), damagedRemedy)
+	}
+	log.Info("schema migrated", "from", have, "to", newest)
+	return nil
+}
+
+// migrateShared is migrateSQLite for PostgreSQL. The caller holds the lock of postgres.Migrate.
+func migrateShared(ctx context.Context, db *sql.DB, log *slog.Logger) error {
+	failed := func(err error) error {
+		return fmt.Errorf("migrate the shared database: %w: give assayd a database of its own, owned by its user", err)
+	}
+
+	var isDevelopment bool
+	const hasTable = "SELECT to_regclass($1) IS NOT NULL"
+	if err := db.QueryRowContext(ctx, hasTable, developmentVersionTable).Scan(&isDevelopment); err != nil {
+		return failed(err)
+	}
+	if isDevelopment {
+		return errors.New("a development build from before 0.1.0, or another program, wrote the shared database: " +
+			"name an empty database in record.url")
+	}
+
+	files, err := fs.Sub(embedded, "migrations/postgres")
+	if err != nil {
+		return err
+	}
+	p, err := newMigrator(goose.DialectPostgres, db, files)
+	if err != nil {
+		return err
+	}
+	have, newest, err := p.GetVersions(ctx)
+	switch {
+	case err != nil:
+		return failed(err)
+	case have > newest:
+		return fmt.Errorf(
+			"the shared database has schema version %d and this program %d: upgrade this node",
+			have,
+			newest,
+		)
+	case have == newest:
+		return nil
+	}
+
+	if _, err := p.Up(ctx); err != nil {
+		return failed(err)
+	}
+	log.Info("schema migrated", "from", have, "to", newest)
+	return nil
+}
