@@ -1,6 +1,5 @@
-# golangci-lint v2, run by `make lint` and `make test`.
-# Few linters, each for a fault that we would really make; what a reviewer sees at
-# once (line length, naming taste) is not here.
+# golangci-lint v2. `make fmt` runs its formatters; `make lint` and `make test` check them and run its linters.
+# There are few linters, each for a fault that we would really make.
 version: "2"
 
 linters:
@@ -21,7 +20,7 @@ linters:
     - sqlclosecheck
     # A response body left open holds its connection: the outbox and the metrics port live long.
     - bodyclose
-    # A context replaced half-way down no longer aborts; pipeline.Desk detaches on purpose and says so with nolint.
+    # A context replaced half-way down no longer aborts; code that detaches on purpose says so with nolint.
     - contextcheck
     # A nolint without its linter and reason hides the next fault on the same line.
     - nolintlint
@@ -29,12 +28,144 @@ linters:
     - exhaustive
     # Read by people whose first language is not English; a misspelt word is not found by search.
     - misspell
-    # Habit 29: functions under 60 lines, one decision at a time.
+    # Functions of at most 80 lines. A longer function is better than a packed one.
     - funlen
     - gocyclo
-    # Habit 1: a package says what it does and must not know, exported names say units, shapes and errors.
+    # golines cannot break every line.
+    - lll
+    # The architecture: see the rules below.
+    - depguard
+    # A package says what it does and must not know, exported names say units, shapes and errors.
     - revive
   settings:
+    # Change these rules only together with docs/adr/0001. Tests and their helper packages may import what they need.
+    depguard:
+      rules:
+        # The domain types and rules need only the standard library.
+        domain:
+          files:
+            - "${base-path}/inspection/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          allow:
+            - $gostd
+            - github.com/assay-vision/assay/inspection
+            - go.yaml.in/yaml/v3
+          deny:
+            - pkg: database/sql
+            - pkg: log/slog
+            - pkg: net/http
+        # The public packages do not depend on the service.
+        public:
+          files:
+            - "${base-path}/cluster/**"
+            - "${base-path}/inference/**"
+            - "${base-path}/models/**"
+            - "${base-path}/proto/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/internal
+            - pkg: github.com/assay-vision/assay/clients
+        # Inference does not know that other nodes exist.
+        inference:
+          files:
+            - "${base-path}/inference/**"
+            - "${base-path}/models/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/cluster
+            - pkg: github.com/assay-vision/assay/proto
+        # The cluster runs no model.
+        cluster:
+          files:
+            - "${base-path}/cluster/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/inference
+            - pkg: github.com/assay-vision/assay/models
+        # These packages get the engine and the store as interfaces.
+        pipeline:
+          files:
+            - "${base-path}/internal/pipeline/**"
+            - "${base-path}/internal/line/**"
+            - "${base-path}/internal/access/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/cluster
+            - pkg: github.com/assay-vision/assay/inference
+            - pkg: github.com/assay-vision/assay/internal/server
+            - pkg: github.com/assay-vision/assay/internal/store
+        # The handlers get their dependencies as interfaces.
+        server:
+          files:
+            - "${base-path}/internal/server/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/cluster
+            - pkg: github.com/assay-vision/assay/inference$
+            - pkg: github.com/assay-vision/assay/internal/pipeline
+            - pkg: github.com/assay-vision/assay/internal/store
+        # The camera side needs no C library, and sees a node only through its API.
+        camera:
+          files:
+            - "${base-path}/clients/**"
+            - "${base-path}/internal/capture/**"
+            - "${base-path}/internal/cli/**"
+            - "${base-path}/cmd/assay/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/inference
+            - pkg: github.com/assay-vision/assay/internal/node
+            - pkg: github.com/assay-vision/assay/internal/server
+            - pkg: github.com/assay-vision/assay/internal/store
+        # OpenCV has one home.
+        opencv:
+          files:
+            - "$all"
+            - "!${base-path}/inference/imaging/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: gocv.io/x/gocv
+        # ONNX Runtime has one home.
+        onnxruntime:
+          files:
+            - "$all"
+            - "!${base-path}/inference/ort/**"
+            - "!${base-path}/benchmarks/raw/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/yalue/onnxruntime_go
+        # memberlist has one home.
+        memberlist:
+          files:
+            - "$all"
+            - "!${base-path}/cluster/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/hashicorp/memberlist
+        # SQL has one home.
+        sql:
+          files:
+            - "$all"
+            - "!${base-path}/internal/store/**"
+            - "!${base-path}/internal/sim/pgserver/**"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: database/sql
+            - pkg: github.com/jackc/pgx
+            - pkg: modernc.org/sqlite
+    lll:
+      line-length: 160
     errcheck:
       exclude-functions:
         # Writes to a terminal or a buffer; what matters is flushed and checked.
@@ -52,8 +183,8 @@ linters:
       require-explanation: true
       require-specific: true
     funlen:
-      lines: 60
-      statements: 45
+      lines: 80
+      statements: -1
       ignore-comments: true
     gocyclo:
       min-complexity: 18
@@ -87,12 +218,20 @@ linters:
       - std-error-handling
     rules:
       # A table or a scenario is longest where it is clearest.
+      - path: test/[^/]*\.go$
+        linters: [funlen]
       - path: _test\.go
         linters: [funlen, gocyclo, errcheck, contextcheck, exhaustive]
 
 formatters:
   enable:
-    - gofmt
+    - gofumpt
+    - golines
+  settings:
+    golines:
+      max-len: 120
+      tab-len: 4
+      reformat-tags: false
 
 run:
   # Those of scripts/env.sh, which this list replaces, and the tests of `make test-cameras`.

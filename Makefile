@@ -7,8 +7,11 @@ SHELL         := /bin/bash
 .NOTPARALLEL:
 
 .PHONY: help
-help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+help:
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } \
+	  /^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Build
 
 .PHONY: setup
 setup: ## Install what is missing: Debian packages, ONNX Runtime
@@ -19,9 +22,15 @@ build: setup ## Build bin/assayd and bin/assay, with the operator's page in it a
 	@scripts/web.sh
 	@scripts/build.sh
 
-.PHONY: test-review
-test-review: setup ## Two browsers clear 200 parts; a shift with a product that has no template
-	@scripts/web.sh e2e people plant
+.PHONY: fine
+fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade fine` (MODELS=my-models)
+	@scripts/fine.sh "$(or $(MODELS),my-models)"
+
+.PHONY: clean
+clean: ## Remove what was built; .tools with its downloads stays
+	rm -rf bin build web/dist
+
+##@ Demos
 
 .PHONY: demo
 demo: build ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)
@@ -32,18 +41,14 @@ demo-teach: build ## Teach a product from 20 good images, learn from an operator
 	@rm -rf build/demo-teach
 	@bin/assay demo --teach --dir build/demo-teach
 
-.PHONY: fine
-fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade fine` (MODELS=my-models)
-	@scripts/fine.sh "$(or $(MODELS),my-models)"
-
-.PHONY: demo-line
-demo-line: build ## Six boards in an SMT line with Hermes: bad ones are diverted, even when the node is killed
-	@bin/assay-lab hermes
-
 .PHONY: demo-cluster
 demo-cluster: build ## Three nodes share the work of one camera, and one of them is killed (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres
 	@bin/assay-lab cluster
+
+.PHONY: demo-line
+demo-line: build ## Six boards in an SMT line with Hermes: bad ones are diverted, even when the node is killed
+	@bin/assay-lab hermes
 
 .PHONY: demo-mes
 demo-mes: build ## One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm (DEMO_SECONDS=5 ends it early)
@@ -51,9 +56,56 @@ demo-mes: build ## One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook 
 	@scripts/setup.sh brokers || echo "The demo goes on without IPC-CFX."
 	@. scripts/env.sh; bin/assay-lab mes
 
+##@ Develop
+
 .PHONY: test
-test: ## Format, vet, lint, build and all tests, with the seconds of each stage
-	@scripts/test.sh
+test: ## Lint, then unit, end-to-end and browser tests (TIER=unit runs one tier)
+	@scripts/test.sh $(TIER)
+
+.PHONY: test-short
+test-short: ## The quick unit tests, within two minutes
+	@scripts/test.sh short
+
+.PHONY: fmt
+fmt: ## Format Go, TypeScript, Python and Protocol Buffers
+	@scripts/setup.sh lint
+	@scripts/fmt.sh
+
+.PHONY: lint
+lint: ## Check the format, and run the linters
+	@scripts/setup.sh lint
+	@scripts/lint.sh
+
+.PHONY: generate
+generate: ## Generate the Go in proto/ from its .proto files
+	@scripts/buf.sh generate
+
+.PHONY: check-generate
+check-generate: ## Fail if the Go in proto/ is not what would be generated
+	@scripts/check-generate.sh
+
+.PHONY: golden
+golden: setup ## Record the golden set of the model that ships, of rendered boards (MODEL=models/pcb-pair/1)
+	@. scripts/env.sh; go run ./cmd/assayd golden $(or $(MODEL),models/pcb-pair/1) --rendered 2 --write
+
+##@ Further tests
+
+.PHONY: chaos
+chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 8 minutes
+	@scripts/setup.sh chaos
+	@scripts/chaos.sh
+
+.PHONY: race
+race: setup ## All tests under the race detector, but the board of 128 Mpx
+	@. scripts/env.sh; go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...
+
+.PHONY: fuzz
+fuzz: setup ## Run every fuzz target for FUZZTIME (20s), and the property tests with new cases
+	@scripts/fuzz.sh
+
+.PHONY: test-review
+test-review: setup ## Two browsers clear 200 parts; a shift with a product that has no template
+	@scripts/web.sh e2e people plant
 
 .PHONY: test-cameras
 test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Station); needs root, over 10 minutes
@@ -65,10 +117,6 @@ test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection
 	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./test/e2e/process
 	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./internal/line/plc -rapid.checks=300
 
-.PHONY: test-short
-test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreSQL or end-to-end tests
-	@scripts/test.sh short
-
 .PHONY: test-callers
 test-callers: setup ## Call each route at its maximum beside a line with a budget of 1 s; needs an idle machine
 	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./test/e2e/node
@@ -78,31 +126,40 @@ test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through Rabb
 	@scripts/setup.sh brokers
 	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./internal/delivery ./test/e2e/process
 
-.PHONY: race
-race: setup ## All tests under the race detector, but the board of 128 Mpx
-	@. scripts/env.sh; go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...
+.PHONY: test-package
+test-package: package ## Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root
+	@scripts/test-package.sh
 
-.PHONY: lint
-lint: setup ## golangci-lint on the Go, buf's lint and format on proto/
-	@scripts/golangci-lint.sh run ./...
-	@scripts/buf.sh lint
-	@scripts/buf.sh format --diff --exit-code
+.PHONY: test-containers
+test-containers: build ## Lint the Dockerfile and the Helm chart, and read the chart's objects with Kubernetes' own types
+	@scripts/test-containers.sh
 
-.PHONY: generate
-generate: ## Generate the Go in proto/ from its .proto files
-	@scripts/buf.sh generate
+.PHONY: test-dashboard
+test-dashboard: setup ## Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
+	@scripts/setup.sh dashboard
+	@. scripts/env.sh; PATH=$$PATH:$$PWD/.tools/prometheus/usr/bin \
+	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./test/e2e/process
 
-.PHONY: golden
-golden: setup ## Record the golden set of the model that ships, of rendered boards (MODEL=models/pcb-pair/1)
-	@. scripts/env.sh; go run ./cmd/assayd golden $(or $(MODEL),models/pcb-pair/1) --rendered 2 --write
+.PHONY: test-clients
+test-clients: setup ## Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line
+	@scripts/test-clients.sh
 
-.PHONY: check-generate
-check-generate: ## Fail if the Go in proto/ is not what would be generated
-	@scripts/check-generate.sh
+.PHONY: test-python
+test-python: setup ## The camera wheel on the oldest and newest protobuf: 1,000 frames while the node is killed twice
+	@scripts/test-python.sh
 
-.PHONY: fuzz
-fuzz: setup ## Run every fuzz target for FUZZTIME (20s)
-	@scripts/fuzz.sh
+##@ Measure
+
+.PHONY: eval
+eval: setup ## Measure the models through a node: a table for each of three tasks (INSPECTION_DATA=DIR, EVAL_ONLY=detect)
+	@scripts/eval.sh
+
+.PHONY: eval-taught
+eval-taught: build ## Accuracy and speed of taught models; fails where a bar is missed (ARGS="--sets speed toys --draws 1")
+	@scripts/fine.sh build/eval-taught
+	@test -x build/eval-taught/venv/bin/pip || python3 -m venv build/eval-taught/venv
+	@build/eval-taught/venv/bin/pip install --quiet numpy pillow
+	@build/eval-taught/venv/bin/python models/training/eval_taught.py $(if $(INSPECTION_DATA),--data "$(INSPECTION_DATA)") $(ARGS)
 
 .PHONY: bench
 bench: setup ## Measure a node against ONNX Runtime alone (BENCH=P1,P3, BENCH_QUICK=1), 35 minutes
@@ -131,25 +188,11 @@ bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT 
 bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoML (BENCH_PEERS=mosec, BENCH_QUICK=1), 6 minutes
 	@scripts/bench-peers.sh
 
-.PHONY: chaos
-chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 8 minutes
-	@scripts/setup.sh chaos
-	@scripts/chaos.sh
-
-.PHONY: eval
-eval: setup ## Measure the models through a node: a table for each of three tasks (INSPECTION_DATA=DIR, EVAL_ONLY=detect)
-	@scripts/eval.sh
-
-.PHONY: eval-taught
-eval-taught: build ## Accuracy and speed of taught models; fails where a bar is missed (ARGS="--sets speed toys --draws 1")
-	@scripts/fine.sh build/eval-taught
-	@test -x build/eval-taught/venv/bin/pip || python3 -m venv build/eval-taught/venv
-	@build/eval-taught/venv/bin/pip install --quiet numpy pillow
-	@build/eval-taught/venv/bin/python models/training/eval_taught.py $(if $(INSPECTION_DATA),--data "$(INSPECTION_DATA)") $(ARGS)
-
 .PHONY: microbench
 microbench: setup ## Run the Go benchmarks (BENCH=regexp, BENCH_COUNT=6), kept for benchstat
 	@scripts/microbench.sh
+
+##@ Release
 
 .PHONY: package
 package: ## Build the Debian packages, client archives, SBOMs and checksums into build/package
@@ -159,29 +202,3 @@ package: ## Build the Debian packages, client archives, SBOMs and checksums into
 release: ## Check that version, changelog and schemas agree, then build that version's packages
 	@scripts/check-release.sh
 	@VERSION=$$(cat deploy/VERSION) scripts/package.sh
-
-.PHONY: test-package
-test-package: package ## Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root
-	@scripts/test-package.sh
-
-.PHONY: test-containers
-test-containers: build ## Lint the Dockerfile and the Helm chart, and read the chart's objects with Kubernetes' own types
-	@scripts/test-containers.sh
-
-.PHONY: test-dashboard
-test-dashboard: setup ## Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
-	@scripts/setup.sh dashboard
-	@. scripts/env.sh; PATH=$$PATH:$$PWD/.tools/prometheus/usr/bin \
-	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./test/e2e/process
-
-.PHONY: test-clients
-test-clients: setup ## Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line
-	@scripts/test-clients.sh
-
-.PHONY: test-python
-test-python: setup ## The camera wheel on the oldest and newest protobuf: 1,000 frames while the node is killed twice
-	@scripts/test-python.sh
-
-.PHONY: clean
-clean: ## Remove what was built; .tools with its downloads stays
-	rm -rf bin build web/dist

@@ -80,7 +80,7 @@ prepare_classify() {
   fi
   note[classify]="steel strip: X-SDD, a fifth of train.txt. A model that was trained on all of it has SEEN these pictures"
   if [ -e "$data/x_sdd/test.txt" ]; then
-    split=test
+    split='test'
     note[classify]="steel strip: X-SDD, test.txt"
   fi
   models/training/x_sdd.py --data "$data/x_sdd" --split $split --out "$out/x-sdd" || return 1

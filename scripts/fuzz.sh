@@ -19,5 +19,10 @@ for target in "${targets[@]}"; do
   go test -run '^$' -fuzz "^$name\$" -fuzztime "$fuzztime" -fuzzminimizetime 10x "$package" || failed+=("$target")
 done
 
+# `make test` fixes the seed of the property tests. Here they draw new cases.
+printf '\n== property tests\n'
+mapfile -t packages < <(grep -rl --include='*_test.go' 'rapid\.Check(' . | xargs -n1 dirname | sort -u)
+go test -count=1 -vet=off -timeout=60m "${packages[@]}" || failed+=("property tests")
+
 printf '\n== %d targets, %d failed\n' ${#targets[@]} ${#failed[@]}
 [ ${#failed[@]} -eq 0 ] || { printf '  %s\n' "${failed[@]}"; exit 1; }

@@ -1,29 +1,46 @@
 #!/usr/bin/env bash
-# Everything that must hold before a change goes in, in stages, the quick ones first. The first stage that fails ends
-# it. The seconds of each stage and their total are printed at the end, also after a failure. See docs/testing.md.
+# Everything that must hold before a change goes in. See docs/testing.md.
 #
-#     test.sh        all checks
-#     test.sh short  the quick ones
+#     test.sh                         static checks, then the three tiers of tests, one after the other
+#     test.sh static|unit|e2e|browser one of these
+#     test.sh short                   the quick unit tests
+#
+# The first stage that fails ends the run. Nothing is tried twice.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
-# stage NAME COMMAND...
+# Packages with goroutines that share state. Their unit tests run under the race detector.
+concurrent=(
+  ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/access/... ./internal/alarm
+  ./internal/capture/agent ./internal/catalog ./internal/delivery/... ./internal/line/arming/...
+  ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./proto/shm
+)
+# These compute too much for that. They run in full without the race detector, and with -short under it.
+concurrent_short=(./inference ./internal/line/plc ./internal/store/...)
+
+# Property tests draw the same cases in each run, so a failure belongs to the change. `make fuzz` draws new ones.
+export RAPID_SEED=${RAPID_SEED:-1}
+
+results=build/test-results
+rm -rf "$results"
+mkdir -p "$results"
+
 report=()
 current=
 since=0
-browser= # the process group of the browser tests, while they run
-stage() {
-  current=$1 since=$SECONDS
-  shift
+stage() { # NAME COMMAND...
+  current=$1
+  since=$SECONDS
   printf '\n== %s\n' "$current"
-  "$@"
+  "${@:2}"
   report+=("$(printf '%6d s  %s' $((SECONDS - since)) "$current")")
   current=
 }
+
+# A CI service may show only the end of a log, so the times and the names of failed tests come last.
 finish() {
   local status=$?
-  [ -z "$browser" ] || kill -- "-$browser" 2>/dev/null || true
   printf '\n== stages\n'
   [ ${#report[@]} -eq 0 ] || printf '%s\n' "${report[@]}"
   [ -z "$current" ] || printf '%6d s  %s FAILED\n' $((SECONDS - since)) "$current"
@@ -33,78 +50,101 @@ finish() {
 }
 trap finish EXIT
 
-# A CI service may show only the end of a log, so the names come last. A browser test has its error and line with it.
-export GOTESTSUM_JSONFILE=${GOTESTSUM_JSONFILE:-build/tests.json}
-browser_log=build/browser-tests.log
-rm -f "$GOTESTSUM_JSONFILE" "$browser_log"
 name_failed_tests() {
-  {
-    sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$GOTESTSUM_JSONFILE"
-    sed -nE 's/\x1b\[[0-9;]*m//g; /^ FAIL /{N; s/\x1b\[[0-9;]*m//g; p}; /^ ❯ .*e2e\//p' "$browser_log"
-  } 2>/dev/null | sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
+  sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$results"/go-*.json 2>/dev/null |
+    sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
 }
-
-check_format() {
-  local unformatted
-  unformatted=$(gofmt -l .)
-  [ -z "$unformatted" ] || { printf 'not formatted, run gofmt -w on:\n%s\n' "$unformatted"; return 1; }
-}
-
-# Compiles every package and links the programs into build/DIR, where an unchanged one need not be linked again.
-build_into() { # DIR
-  go list -export ./... >/dev/null
-  go build -ldflags='-s -w' -o "build/$1/" ./...
-}
-
-# Without our tags gocv is not compiled: this is what somebody gets who types `go build ./...` without OpenCV at hand.
-build_untagged() { GOFLAGS=-buildvcs=false build_into untagged; }
 
 # gotestsum shows one line a package, the output of what failed, and every skipped test with its reason.
 #   -count=1  the test cache does not see the data sets, ONNX Runtime and the programs that tests open and start
-#   -vet=off  vet has its own stage
-#   -p        more packages than cores, because many tests wait for a timer, a disk or another process
-#   -timeout  for tests that hang: a busy machine makes them slow, never red
-run_tests() { # flags of go test, then packages
-  go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg --hide-summary="${hide:-none}" -- \
-    -count=1 -vet=off -p $(($(nproc) + 2)) -timeout=60m "$@"
+#   -vet=off  lint includes vet
+go_test() { # NAME, flags of go test, packages
+  go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg \
+    --hide-summary="${hide:-none}" --jsonfile "$results/go-$1.json" -- -count=1 -vet=off -timeout=30m "${@:2}"
 }
 
-# Packages start in the order given. The longest go first, so that no core is idle at the end.
-test_all() { run_tests ./internal/store ./cmd/assay ./cmd/assayd ./internal/node ./inference ./benchmarks ./internal/server ./...; }
+# Tier 1 starts no child process. The empty PATH makes most attempts fail.
+go_unit() {
+  go_test "$1" -exec 'env PATH=/nonexistent' -skip '^TestIntegration' "${@:2}"
+}
 
-test_short() {
+# Prints the packages of tier 1, without those that the arguments name. The longest come first.
+unit_packages() {
+  local others
+  others=$(go list ./test/e2e/... "$@")
+  go list ./inference ./internal/store ./... | grep -vxF "$others"
+}
+
+# Prints the packages that have a test named TestIntegration...
+integration_packages() {
+  local dir
+  go list -f '{{.Dir}}' ./... | grep -v /test/e2e/ | while read -r dir; do
+    if grep -qs '^func TestIntegration' "$dir"/*_test.go; then echo "$dir"; fi
+  done
+}
+
+# Links the programs into build/DIR, where an unchanged one need not be linked again.
+build_into() { # DIR
+  go list -export ./... >/dev/null
+  go build -ldflags='-s -w' -o "build/$1/" ./cmd/...
+}
+
+# Without our tags gocv is not compiled: this is what somebody gets who types `go build ./...` without OpenCV.
+build_untagged() {
+  GOFLAGS=-buildvcs=false build_into untagged
+}
+
+static() {
+  stage lint scripts/lint.sh
+  stage "generated code" scripts/check-generate.sh
+  stage "build without OpenCV" build_untagged
+  stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false \
+    go build -o build/assay.exe ./cmd/assay
+}
+
+unit() {
   local packages
-  packages=$(go list ./... | grep -vE '/(internal/node|cmd/assayd?|benchmarks)$')
-  # shellcheck disable=SC2086 # one word for each package
-  hide=skipped run_tests -short ./internal/store ./inference ./internal/server $packages
+  stage "unit tests: page" scripts/web.sh test
+  mapfile -t packages < <(unit_packages "${concurrent[@]}")
+  stage "unit tests: Go" go_unit unit "${packages[@]}"
+  stage "unit tests: Go, -race" go_unit race -race "${concurrent[@]}"
+  hide=skipped stage "unit tests: Go, -race -short" go_unit race-short -race -short "${concurrent_short[@]}"
 }
 
-# The browser tests wait much of their time, so they run beside the Go tests. Their output is shown afterwards.
-start_browser_tests() {
-  # Linux shares the CPU between sessions first. In ours, the Go tests would starve the nodes' low-priority threads.
-  setsid scripts/web.sh e2e </dev/null >"$browser_log" 2>&1 &
-  browser=$!
-}
-await_browser_tests() {
-  local status=0
-  wait "$browser" || status=$?
-  browser=
-  cat "$browser_log"
-  return "$status"
+short() {
+  local packages
+  stage "unit tests: page" scripts/web.sh test
+  mapfile -t packages < <(unit_packages)
+  hide=skipped stage "unit tests: Go, -short" go_unit short -short "${packages[@]}"
 }
 
+e2e() {
+  local packages
+  stage page scripts/web.sh
+  stage programs build_into test-programs # internal/testutil finds them there
+  mapfile -t packages < <(integration_packages)
+  stage "integration tests" go_test integration -run '^TestIntegration' "${packages[@]}"
+  stage "end-to-end tests" go_test e2e ./test/e2e/...
+}
+
+browser() {
+  stage "browser tests" scripts/web.sh e2e
+}
+
+all() {
+  static
+  unit
+  e2e
+  browser
+}
+
+case "${1:-all}" in
+  all | static | unit | e2e | browser | short) ;;
+  *)
+    trap - EXIT
+    echo "test: there is no tier '$1'. Give static, unit, e2e, browser or short." >&2
+    exit 2
+    ;;
+esac
 stage setup scripts/setup.sh tests
-stage format check_format
-stage page scripts/web.sh test
-if [ "${1:-}" = short ]; then
-  stage "packages, short" test_short
-  exit
-fi
-stage compile build_into test-programs # internal/testutil/programtest finds them there
-start_browser_tests
-stage vet go vet ./...
-stage lint make --no-print-directory lint
-stage "plain build" build_untagged
-stage "windows build" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false go build -o build/assay.exe ./cmd/assay
-stage packages test_all
-stage "rest of the browser tests" await_browser_tests
+"${1:-all}"

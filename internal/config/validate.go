@@ -36,87 +36,36 @@ func (c Parts) validate(p *problems) {
 func (c Config) Validate() error {
 	var p problems
 	p.require(c.Node.DataDir != "", "node.data_dir", "is empty: name a directory on a local disk")
+
+	const noHostPort = "%q is not host:port: write it like %s"
+	p.require(isHostPort(c.Listen.GRPC), "listen.grpc", noHostPort, c.Listen.GRPC, "127.0.0.1:7070")
+	p.require(isHostPort(c.Listen.HTTP), "listen.http", noHostPort, c.Listen.HTTP, "127.0.0.1:7071")
+	p.oneOf("access.require", c.Access.Require, "network", "always")
+	p.oneOf("tls.min_version", c.TLS.MinVersion, "1.3", "1.2")
+	paired := (c.TLS.Cert == "") == (c.TLS.Key == "")
+	p.require(paired, "tls.cert", "and tls.key require each other: set both, or neither")
+	c.Limits.validate(&p)
+
+	p.oneOf("models.on_missing_provider", c.Models.OnMissingProvider, "fallback", "refuse")
+	atLeast(&p, "models.upload_bytes", c.Models.UploadBytes, 1<<10)
+	notNegative(&p, "recipes.scan_every", c.Recipes.ScanEvery)
+	notNegative(&p, "inference.threads", c.Inference.Threads)
+	atLeast(&p, "inference.queue", c.Inference.Queue, 1)
+	notNegative(&p, "inference.max_batch_delay", c.Inference.MaxBatchDelay)
+	notNegative(&p, "inference.measure", c.Inference.Measure)
+
+	atLeast(&p, "pipeline.in_flight", c.Pipeline.InFlight, 1)
+	attempts := c.Pipeline.PoisonAttempts
 	p.require(
-		isHostPort(c.Listen.GRPC),
-		"listen.grpc",
-		"%q is not host:port: write it like 127.0.0.1:7070",
-		c.Listen.GRPC,
-	)
-	p.require(
-		isHostPort(c.Listen.HTTP),
-		"listen.http",
-		"%q is not host:port: write it like 127.0.0.1:7071",
-		c.Listen.HTTP,
-	)
-	p.require(
-		c.Access.Require == "network" || c.Access.Require == "always",
-		"access.require",
-		"%q: give network or always",
-		c.Access.Require,
-	)
-	p.require(
-		c.TLS.MinVersion == "1.2" || c.TLS.MinVersion == "1.3",
-		"tls.min_version",
-		"%q: give 1.3 or 1.2",
-		c.TLS.MinVersion,
-	)
-	p.require(
-		(c.TLS.Cert == "") == (c.TLS.Key == ""),
-		"tls.cert",
-		"and tls.key require each other: set both, or neither",
-	)
-	p.require(
-		c.Limits.FrameBytes >= 1<<10 && c.Limits.FrameBytes <= 1<<30,
-		"limits.frame_bytes",
-		"%v: give 1KiB to 1GiB",
-		c.Limits.FrameBytes,
-	)
-	p.require(c.Limits.FramePixels > 0, "limits.frame_pixels", "%d: give at least 1", c.Limits.FramePixels)
-	p.require(
-		c.Limits.StreamCredits > 0 && c.Limits.StreamCredits <= 1<<16,
-		"limits.stream_credits",
-		"%d: give 1 to 65536",
-		c.Limits.StreamCredits,
-	)
-	p.require(
-		c.Limits.InFlightBytes >= c.Limits.FrameBytes,
-		"limits.in_flight_bytes",
-		"%v is less than limits.frame_bytes %v: one frame must fit",
-		c.Limits.InFlightBytes,
-		c.Limits.FrameBytes,
-	)
-	p.require(c.Limits.Streams > 0, "limits.streams", "%d: give at least 1", c.Limits.Streams)
-	p.require(c.Limits.CredentialStreams > 0, "limits.credential_streams",
-		"%d: give at least 1", c.Limits.CredentialStreams)
-	p.require(c.Limits.CredentialBytes >= 1<<20, "limits.credential_bytes",
-		"%v: give at least 1MiB", c.Limits.CredentialBytes)
-	p.require(
-		c.Models.OnMissingProvider == "fallback" || c.Models.OnMissingProvider == "refuse",
-		"models.on_missing_provider",
-		"%q: give fallback or refuse",
-		c.Models.OnMissingProvider,
-	)
-	p.require(c.Models.UploadBytes >= 1<<10, "models.upload_bytes", "%v: give at least 1KiB", c.Models.UploadBytes)
-	p.require(c.Recipes.ScanEvery >= 0, "recipes.scan_every", "%v is negative: give 0 or more", c.Recipes.ScanEvery)
-	p.require(c.Inference.Threads >= 0, "inference.threads", "%d is negative: give 0 or more", c.Inference.Threads)
-	p.require(c.Inference.Queue > 0, "inference.queue", "%d: give at least 1", c.Inference.Queue)
-	p.require(
-		c.Inference.MaxBatchDelay >= 0,
-		"inference.max_batch_delay",
-		"%v is negative: give 0 or more",
-		c.Inference.MaxBatchDelay,
-	)
-	p.require(c.Inference.Measure >= 0, "inference.measure", "%v is negative: give 0 or more", c.Inference.Measure)
-	p.require(c.Pipeline.InFlight > 0, "pipeline.in_flight", "%d: give at least 1", c.Pipeline.InFlight)
-	p.require(
-		c.Pipeline.PoisonAttempts > 1,
+		attempts > 1,
 		"pipeline.poison_attempts",
 		"%d: give at least 2, or a frame would never be judged",
-		c.Pipeline.PoisonAttempts,
+		attempts,
 	)
-	p.require(c.Pipeline.CommitGroup > 0, "pipeline.commit_group", "%d: give at least 1", c.Pipeline.CommitGroup)
+	atLeast(&p, "pipeline.commit_group", c.Pipeline.CommitGroup, 1)
 	p.require(c.Images.Budget >= 0 && c.Images.MinFree >= 0, "images.budget", "and min_free must not be negative")
 	p.require(c.Images.PassDays >= 0 && c.Images.Days >= 0, "images.days", "and pass_days must not be negative")
+
 	c.Parts.validate(&p)
 	c.validateArming(&p)
 	c.PLC.validate(&p)
@@ -125,9 +74,45 @@ func (c Config) Validate() error {
 	c.Stats.validate(&p)
 	c.validateRecord(&p)
 	c.validateRetention(&p)
-	p.require(logLevels[c.Log.Level] != nil, "log.level", "%q: give debug, info, warn or error", c.Log.Level)
-	p.require(c.Log.Format == "text" || c.Log.Format == "json", "log.format", "%q: give text or json", c.Log.Format)
+	p.oneOf("log.level", c.Log.Level, "debug", "info", "warn", "error")
+	p.oneOf("log.format", c.Log.Format, "text", "json")
 	return p.err()
+}
+
+func (l Limits) validate(p *problems) {
+	p.require(
+		l.FrameBytes >= 1<<10 && l.FrameBytes <= 1<<30,
+		"limits.frame_bytes",
+		"%v: give 1KiB to 1GiB",
+		l.FrameBytes,
+	)
+	atLeast(p, "limits.frame_pixels", l.FramePixels, 1)
+	credits := l.StreamCredits
+	p.require(credits > 0 && credits <= 1<<16, "limits.stream_credits", "%d: give 1 to 65536", credits)
+	p.require(
+		l.InFlightBytes >= l.FrameBytes,
+		"limits.in_flight_bytes",
+		"%v is less than limits.frame_bytes %v: one frame must fit",
+		l.InFlightBytes,
+		l.FrameBytes,
+	)
+	atLeast(p, "limits.streams", l.Streams, 1)
+	atLeast(p, "limits.credential_streams", l.CredentialStreams, 1)
+	atLeast(p, "limits.credential_bytes", l.CredentialBytes, 1<<20)
+}
+
+func atLeast[T ~int | ~int64](p *problems, field string, value, least T) {
+	p.require(value >= least, field, "%v: give at least %v", value, least)
+}
+
+func notNegative[T ~int | ~int64](p *problems, field string, value T) {
+	p.require(value >= 0, field, "%v is negative: give 0 or more", value)
+}
+
+func (p *problems) oneOf(field, value string, choices ...string) {
+	last := len(choices) - 1
+	list := strings.Join(choices[:last], ", ") + " or " + choices[last]
+	p.require(slices.Contains(choices, value), field, "%q: give %s", value, list)
 }
 
 func isHostPort(s string) bool {
