@@ -25,7 +25,7 @@ type aliasingMonitor struct {
 func (s *aliasingMonitor) observe(specs []imaging.Spec, size, decoded image.Point) (text string, skipped bool) {
 	most := 0.0
 	for _, spec := range specs {
-		most = max(most, spec.Skips(decoded.X, decoded.Y))
+		most = max(most, spec.AliasingFactor(decoded.X, decoded.Y))
 	}
 	if most == 0 {
 		return "", false

@@ -69,7 +69,7 @@ var _ inspection.Inspector = (*Engine)(nil)
 // workerState holds one worker's reusable image buffers.
 type workerState struct {
 	imaging *imaging.Worker
-	image   *imaging.Picture
+	image   *imaging.Image
 }
 
 // New returns an engine without any recipe; see Prepare. node names this node in judgements. The error wraps
@@ -113,7 +113,7 @@ func New(
 			e.closeWorkerStates()
 			return nil, err
 		}
-		e.workerStates = append(e.workerStates, &workerState{imaging: w, image: imaging.NewPicture()})
+		e.workerStates = append(e.workerStates, &workerState{imaging: w, image: imaging.NewImage()})
 	}
 	e.batcher, err = newBatcher(
 		BatcherConfig{
@@ -186,7 +186,7 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		Unlike:        s.outOfDomain,
 		Candidates:    s.answer.Candidates,
 		OnePerPlace:   in.model.agnosticIoU,
-		Unlisted:      s.answer.Unlisted,
+		Unlisted:      s.answer.TruncatedAt,
 		Heatmap:       heatmap,
 		Lighting:      s.lighting,
 		Distributions: s.distributions,

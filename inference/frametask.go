@@ -19,7 +19,7 @@ type frameTask struct {
 	enqueued    time.Time            // when it was queued
 	filled      time.Time            // when Fill ended
 	place       inspection.Placement // in the first input, which is the one that boxes refer to
-	sharedImage *imaging.Picture     // decoded image shared by all tiles; nil for an untiled frame
+	sharedImage *imaging.Image       // decoded image shared by all tiles; nil for an untiled frame
 
 	facts       inspection.ImageFacts
 	outOfDomain string // why the image is outside the model's domain, if it is
@@ -50,7 +50,7 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 	start := time.Now()
 	s.timings.Queue = start.Sub(s.enqueued)
 	t := s.engine.workerStates[worker]
-	defer t.image.Forget() // it may have borrowed the frame's bytes
+	defer t.image.Clear() // it may have borrowed the frame's bytes
 	if err := s.decode(t); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 }
 
 // imageFor returns the buffer that holds the decoded frame on worker t.
-func (s *frameTask) imageFor(t *workerState) *imaging.Picture {
+func (s *frameTask) imageFor(t *workerState) *imaging.Image {
 	if s.sharedImage != nil {
 		return s.sharedImage
 	}

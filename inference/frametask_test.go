@@ -23,7 +23,7 @@ func TestAlignmentDisablesScaledDecoding(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	th := &workerState{imaging: w, image: imaging.NewPicture()}
+	th := &workerState{imaging: w, image: imaging.NewImage()}
 	defer th.image.Close()
 	spec := imaging.Spec{
 		Width:   64,

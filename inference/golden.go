@@ -134,7 +134,7 @@ func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []G
 		return nil, err
 	}
 	defer w.Close()
-	img := imaging.NewPicture()
+	img := imaging.NewImage()
 	defer img.Close()
 	smallest := session.BatchSizes()[0]
 	batch, err := session.Lease(smallest)
@@ -157,12 +157,12 @@ func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []G
 // prepareGoldenTensor preprocesses one image into slots, as a frame would be, and returns a copy of them.
 func prepareGoldenTensor(
 	w *imaging.Worker,
-	img *imaging.Picture,
+	img *imaging.Image,
 	specs []imaging.Spec,
 	in GoldenInput,
 	slots [][]byte,
 ) (goldenTensor, error) {
-	defer img.Forget() // it may have borrowed the bytes
+	defer img.Clear() // it may have borrowed the bytes
 	var out goldenTensor
 	im := inspection.Image{Format: goldenFormat(in.Image), Data: inspection.NewBuffer(nil, in.Image)}
 	if err := w.DecodeFor(im, specs, false, img); err != nil {
@@ -183,7 +183,7 @@ func prepareGoldenTensor(
 
 func fillGoldenSlot(
 	w *imaging.Worker,
-	img *imaging.Picture,
+	img *imaging.Image,
 	spec imaging.Spec,
 	in GoldenInput,
 	slot []byte,
@@ -271,7 +271,7 @@ func (e *Engine) runGoldenBatch(
 				return err
 			}
 			a.Candidates = a.Best()
-			a.Second = nil
+			a.Suppressed = nil
 			visit(index, a)
 		}
 	}

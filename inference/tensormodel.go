@@ -79,7 +79,7 @@ func (s *TensorModel) describe(ctx context.Context, m *models.Model) error {
 		return err
 	}
 	for _, out := range probe.outputs {
-		if out.Open && hasDetectionRows(m.Manifest) {
+		if out.DynamicRows && hasDetectionRows(m.Manifest) {
 			out.Shape = slices.Repeat([]int64{-1}, len(out.Shape))
 		}
 		if len(out.Shape) == 0 || out.Shape[0] != 1 {

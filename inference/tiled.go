@@ -23,9 +23,9 @@ type tiledFrame struct {
 	grid        tiling.Grid
 	opts        TaskOptions
 	shift       imaging.Shift
-	stitcher    *tiling.Heat
+	stitcher    *tiling.Stitcher
 	logs        [][]inspection.Candidate // by tile
-	parts       [][]decode.Part          // by tile, see decode.Answer
+	parts       [][]decode.Fragment      // by tile, see decode.Answer
 	unlisted    []float64                // the same
 	tileTimings []inspection.Timings     // by tile
 	refs        atomic.Int64             // unreleased tiles, plus the caller
@@ -55,7 +55,7 @@ func (e *Engine) tileGrid(in *instance, im inspection.Image) (tiling.Grid, error
 			t.Height,
 		)
 	}
-	return tiling.Cut(t, h.Width, h.Height)
+	return tiling.NewGrid(t, h.Width, h.Height)
 }
 
 // inspectTiled is Batcher.Do for a tiled frame. It keeps at most two tiles per worker in flight and stores the merged
@@ -107,14 +107,14 @@ func tileReservation(opts TaskOptions, in *instance, g tiling.Grid, left int) *s
 // newTiledFrame returns a frame with one reference. The caller holds a tileSemaphore slot for it.
 func newTiledFrame(s *frameTask, opts TaskOptions, g tiling.Grid) *tiledFrame {
 	n := len(g.Tiles)
-	s.sharedImage = imaging.NewPicture()
+	s.sharedImage = imaging.NewImage()
 	f := &tiledFrame{
 		frameTask:   s,
 		grid:        g,
 		opts:        opts,
-		stitcher:    tiling.NewHeat(g),
+		stitcher:    tiling.NewStitcher(g),
 		logs:        make([][]inspection.Candidate, n),
-		parts:       make([][]decode.Part, n),
+		parts:       make([][]decode.Fragment, n),
 		unlisted:    make([]float64, n),
 		tileTimings: make([]inspection.Timings, n),
 	}
@@ -193,7 +193,7 @@ func (f *tiledFrame) mergeTiles() (err error) {
 	if f.answer.Candidates, err = tiling.Merge(f.grid, f.logs, f.parts); err != nil {
 		return err
 	}
-	f.answer.Unlisted = slices.Max(f.unlisted)
+	f.answer.TruncatedAt = slices.Max(f.unlisted)
 	if f.answer.Heatmap, err = f.stitcher.Map(); err != nil {
 		return err
 	}
@@ -294,12 +294,12 @@ func (t *tileTask) Read(outs []decode.Output, at int, start, end time.Time) erro
 		}
 	}
 	f.distributions[t.index] = answer.Distribution
-	f.unlisted[t.index] = answer.Unlisted
+	f.unlisted[t.index] = answer.TruncatedAt
 	f.logs[t.index] = slices.DeleteFunc(
 		answer.Candidates,
 		func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt },
 	)
-	f.parts[t.index] = slices.DeleteFunc(answer.Parts, func(p decode.Part) bool {
+	f.parts[t.index] = slices.DeleteFunc(answer.Fragments, func(p decode.Fragment) bool {
 		return p.Score < f.in.recipe.ReportAt
 	})
 	spent.ComputeOutput = time.Since(from)

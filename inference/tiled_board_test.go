@@ -168,7 +168,7 @@ func (f boardStats) String() string {
 // missed a defect, so only then is each crop judged, and otherwise a sample.
 func evaluateBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole inspection.Judgement) boardStats {
 	t.Helper()
-	g, err := tiling.Cut(tiles, pair.Test.Rect.Dx(), pair.Test.Rect.Dy())
+	g, err := tiling.NewGrid(tiles, pair.Test.Rect.Dx(), pair.Test.Rect.Dy())
 	if err != nil {
 		t.Fatal(err)
 	}

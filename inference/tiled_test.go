@@ -285,7 +285,7 @@ type fragmentDecoder struct {
 func (c fragmentDecoder) Decode(outs []decode.Output, sample int, p inspection.Placement) (decode.Answer, error) {
 	a, err := c.Decoder.Decode(outs, sample, p)
 	for _, found := range a.Candidates {
-		a.Parts = append(a.Parts, decode.Part{Candidate: found, Cells: 100, Least: c.least})
+		a.Fragments = append(a.Fragments, decode.Fragment{Candidate: found, Cells: 100, MinCells: c.least})
 	}
 	a.Candidates = nil
 	return a, err

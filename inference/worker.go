@@ -20,7 +20,7 @@ type worker struct {
 func (w *worker) run() {
 	b := w.batcher
 	if b.config.Yield {
-		if err := imaging.Yield(); err != nil {
+		if err := imaging.LowerThreadPriority(); err != nil {
 			b.log.Warn(
 				"cannot lower the priority of inference threads; replies may be late under load",
 				"error",

@@ -22,13 +22,13 @@ func TestWorkersRunAtLowerPriority(t *testing.T) {
 	after := make(chan int)
 	go func() {
 		before <- nice()
-		if err := imaging.Yield(); err != nil {
+		if err := imaging.LowerThreadPriority(); err != nil {
 			t.Errorf("Yield: %v", err)
 		}
 		after <- nice()
 	}()
-	if was, is := <-before, <-after; is != was+imaging.Politeness && is != 19 {
-		t.Errorf("the thread's nice value went from %d to %d, want %d more", was, is, imaging.Politeness)
+	if was, is := <-before, <-after; is != was+imaging.NiceIncrement && is != 19 {
+		t.Errorf("the thread's nice value went from %d to %d, want %d more", was, is, imaging.NiceIncrement)
 	}
 	checkTimeSlice(t)
 	b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 1, Yield: true})
@@ -36,8 +36,8 @@ func TestWorkersRunAtLowerPriority(t *testing.T) {
 	defer b.Close()
 	got := make(chan int, 1)
 	mustSucceed(t, b.Do(t.Context(), &fakeSession{sizes: []int{1}}, TaskOptions{}, &niceTask{got: got, nice: nice}))
-	if is := <-got; is < imaging.Politeness {
-		t.Errorf("a worker runs at nice %d, want at least %d", is, imaging.Politeness)
+	if is := <-got; is < imaging.NiceIncrement {
+		t.Errorf("a worker runs at nice %d, want at least %d", is, imaging.NiceIncrement)
 	}
 }
 
@@ -54,7 +54,7 @@ func checkTimeSlice(t *testing.T) {
 	slices := make(chan uint64)
 	go func() {
 		slices <- slice()
-		if err := imaging.Yield(); err != nil {
+		if err := imaging.LowerThreadPriority(); err != nil {
 			t.Errorf("Yield: %v", err)
 		}
 		slices <- slice()

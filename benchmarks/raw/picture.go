@@ -56,7 +56,7 @@ func (m *Model) spec() imaging.Spec {
 // hand does the pixels' part of one caller.
 type hand struct {
 	worker    *imaging.Worker
-	picture   *imaging.Picture
+	picture   *imaging.Image
 	spec      imaging.Spec
 	templates map[string]*imaging.Template
 }
@@ -68,7 +68,7 @@ func (m *Model) hand(templates []inspection.Template) (*hand, error) {
 	}
 	h := &hand{
 		worker:    w,
-		picture:   imaging.NewPicture(),
+		picture:   imaging.NewImage(),
 		spec:      m.spec(),
 		templates: map[string]*imaging.Template{},
 	}
@@ -93,7 +93,7 @@ func (h *hand) close() {
 
 // fill decodes a frame and writes its sample, without aligning it.
 func (h *hand) fill(dst []byte, f inspection.Frame) (inspection.Placement, error) {
-	defer h.picture.Forget()
+	defer h.picture.Clear()
 	if err := h.worker.DecodeFor(f.Image, []imaging.Spec{h.spec}, false, h.picture); err != nil {
 		return inspection.Placement{}, err
 	}

@@ -76,7 +76,7 @@ func check() error {
 		return err
 	}
 	defer worker.Close()
-	pixels := imaging.NewPicture()
+	pixels := imaging.NewImage()
 	defer pixels.Close()
 	send(child.Message{Kind: child.Ready})
 	if err := worker.Decode(receive().Image(), imaging.BGR, pixels); err != nil {

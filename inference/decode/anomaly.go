@@ -7,23 +7,22 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// anomaly reads how unlike normal images one is: a score for the whole, a map that says where, or both, as anomalib
-// exports them.
+// anomaly decodes anomalib's outputs: an image score, an anomaly map, or both.
 type anomaly struct {
-	mapped
-	picture, places *minMax // how raw scores become scores; nil: they are scores already
+	mapDecoder
+	imageNorm, pixelNorm *minMax // nil if the outputs are already normalized
 }
 
-// minMax is anomalib's normalisation: the threshold becomes 0.5.
+// minMax is anomalib's min-max normalization, which maps the threshold to 0.5.
 type minMax struct{ threshold, spread float64 }
 
 var _ Decoder = (*anomaly)(nil)
 
-func newAnomaly(b base, m models.Manifest) *anomaly {
-	d := &anomaly{mapped: newMapped(b, m)}
+func newAnomaly(b baseDecoder, m models.Manifest) *anomaly {
+	d := &anomaly{mapDecoder: newMapDecoder(b, m)}
 	if n := m.Output.Normalization; n != nil {
-		d.picture = &minMax{n.ImageThreshold, n.PredScoresMax - n.PredScoresMin}
-		d.places = &minMax{n.PixelThreshold, n.MapsMax - n.MapsMin}
+		d.imageNorm = &minMax{n.ImageThreshold, n.PredScoresMax - n.PredScoresMin}
+		d.pixelNorm = &minMax{n.PixelThreshold, n.MapsMax - n.MapsMin}
 	}
 	return d
 }
@@ -37,16 +36,16 @@ func (d *anomaly) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 	if err != nil {
 		return Answer{}, err
 	}
-	where := in.places
+	locationMap := in.anomalyMap
 	if in.mask != nil {
-		where = in.mask
+		locationMap = in.mask
 	}
-	if where == nil {
-		s, err := d.pictureScore(in, nil)
-		return Answer{Candidates: d.whole(s, p)}, err
+	if locationMap == nil {
+		s, err := d.readImageScore(in, nil)
+		return Answer{Candidates: d.wholeImageCandidate(s, p)}, err
 	}
-	w, h := d.sides(*where)
-	s, err := d.scratch(w, h, p)
+	w, h := d.mapSize(*locationMap)
+	s, err := d.getScratch(w, h, p)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -54,36 +53,42 @@ func (d *anomaly) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 	return d.answer(s, in)
 }
 
-// answers are the outputs of one sample; nil for those that the manifest does not name.
-type answers struct{ score, places, label, mask *tensor }
+// anomalyOutputs holds one sample's outputs. Those that the manifest does not name are nil.
+type anomalyOutputs struct{ score, anomalyMap, label, mask *tensor }
 
-// read finds the outputs and checks what can be said of each alone, and that map and mask are of one size.
-func (d *anomaly) read(outs []Output, sample int) (in answers, err error) {
-	for _, o := range [...]struct {
+// read finds and validates the outputs. The map and the mask must have the same size.
+func (d *anomaly) read(outs []Output, sample int) (in anomalyOutputs, err error) {
+	roles := [...]struct {
 		role string
-		into **tensor
-	}{{models.RoleScore, &in.score}, {models.RoleMap, &in.places}, {models.RoleLabel, &in.label}, {models.RoleMask, &in.mask}} {
+		dst  **tensor
+	}{
+		{models.RoleScore, &in.score},
+		{models.RoleMap, &in.anomalyMap},
+		{models.RoleLabel, &in.label},
+		{models.RoleMask, &in.mask},
+	}
+	for _, o := range roles {
 		if d.names[o.role] == "" {
 			continue
 		}
 		t, err := d.tensor(outs, o.role, sample)
 		if err != nil {
-			return answers{}, err
+			return anomalyOutputs{}, err
 		}
-		*o.into = &t
+		*o.dst = &t
 	}
 	for _, t := range [...]*tensor{in.label, in.mask} {
-		if err := t.checkBits(); err != nil {
-			return answers{}, err
+		if err := t.checkBinary(); err != nil {
+			return anomalyOutputs{}, err
 		}
 	}
-	if in.places != nil && in.mask != nil {
-		w, h := d.sides(*in.places)
-		if mw, mh := d.sides(*in.mask); mw != w || mh != h {
-			return answers{}, fmt.Errorf(
+	if in.anomalyMap != nil && in.mask != nil {
+		w, h := d.mapSize(*in.anomalyMap)
+		if mw, mh := d.mapSize(*in.mask); mw != w || mh != h {
+			return anomalyOutputs{}, fmt.Errorf(
 				"%w: output %q is a map of %dx%d, output %q a mask of %dx%d",
 				inspection.ErrModelOutput,
-				in.places.name,
+				in.anomalyMap.name,
 				w,
 				h,
 				in.mask.name,
@@ -95,8 +100,8 @@ func (d *anomaly) read(outs []Output, sample int) (in answers, err error) {
 	return in, nil
 }
 
-// checkBits checks that every value is 0 or 1.
-func (t *tensor) checkBits() error {
+// checkBinary checks that every value is 0 or 1.
+func (t *tensor) checkBinary() error {
 	if t == nil {
 		return nil
 	}
@@ -108,115 +113,122 @@ func (t *tensor) checkBits() error {
 	return nil
 }
 
-// answer finds the regions of a map or mask. The strongest gets the image's score and none a higher one; where there
-// is none, the image as a whole gets it.
-func (d *anomaly) answer(s *scratch, in answers) (Answer, error) {
+// answer extracts the regions of a map or mask. The strongest region gets the image score, and no region exceeds it.
+// Without a region, the whole image is the candidate.
+func (d *anomaly) answer(s *mapScratch, in anomalyOutputs) (Answer, error) {
 	value := []float32(nil)
-	if in.places != nil {
+	if in.anomalyMap != nil {
 		value = s.value
-		for i, v := range in.places.data {
-			normal, ok := d.places.score(v)
+		for i, v := range in.anomalyMap.data {
+			normal, ok := d.pixelNorm.normalize(v)
 			if !ok {
-				return Answer{}, in.places.rawScore(i)
+				return Answer{}, in.anomalyMap.rawScoreError(i)
 			}
 			value[i] = float32(normal)
 		}
 	}
 	for i := range s.class {
 		s.class[i] = -1
-		if (in.mask != nil && in.mask.data[i] == 1 || in.mask == nil && float64(value[i]) >= d.regionAt) && s.shows(i) {
+		var anomalous bool
+		if in.mask != nil {
+			anomalous = in.mask.data[i] == 1
+		} else {
+			anomalous = float64(value[i]) >= d.regionAt
+		}
+		if anomalous && s.inFrame(i) {
 			s.class[i] = 0
 		}
 	}
-	picture, err := d.pictureScore(in, s)
+	imageScore, err := d.readImageScore(in, s)
 	if err != nil {
 		return Answer{}, err
 	}
-	answer, err := d.regions(s, value, picture)
+	answer, err := d.regions(s, value, imageScore)
 	if err != nil {
 		return Answer{}, err
 	}
-	answer.Heatmap = s.heatmap(in.places, d.area.W(), d.area.H())
+	answer.Heatmap = s.heatmap(in.anomalyMap, d.area.W(), d.area.H())
 	return answer, nil
 }
 
-func (d *anomaly) regions(s *scratch, value []float32, picture float64) (Answer, error) {
+func (d *anomaly) regions(s *mapScratch, value []float32, imageScore float64) (Answer, error) {
 	regions := s.labeller.find(s.w, s.h, s.class, value)
-	var seen, small []scored
+	var accepted, undersized []scoredRegion
 	for i, r := range regions {
 		if r.cells >= d.minRegion {
-			seen = append(seen, scored{number: i, score: r.top})
-		} else if score := min(r.top, picture); score >= d.floor && s.endsAtBorder(r) {
-			small = append(small, scored{number: i, score: score})
+			accepted = append(accepted, scoredRegion{number: i, score: r.peak})
+		} else if score := min(r.peak, imageScore); score >= d.floor && s.touchesBorder(r) {
+			undersized = append(undersized, scoredRegion{number: i, score: score})
 		}
 	}
-	parts := d.parts(s, regions, small)
-	if len(seen) == 0 {
-		return Answer{Candidates: d.whole(picture, s.place), Parts: parts}, nil
+	parts := d.fragments(s, regions, undersized)
+	if len(accepted) == 0 {
+		return Answer{Candidates: d.wholeImageCandidate(imageScore, s.place), Fragments: parts}, nil
 	}
-	strongest(seen)
-	seen[0].score = picture
-	kept := seen[:0]
-	for _, f := range seen {
-		if f.score = min(f.score, picture); f.score >= d.floor {
+	sortByScore(accepted)
+	accepted[0].score = imageScore
+	kept := accepted[:0]
+	for _, f := range accepted {
+		f.score = min(f.score, imageScore)
+		if f.score >= d.floor {
 			kept = append(kept, f)
 		}
 	}
 	candidates, err := d.candidates(s, regions, kept)
-	return Answer{Candidates: candidates, Parts: parts}, err
+	return Answer{Candidates: candidates, Fragments: parts}, err
 }
 
-// whole is the answer that speaks of no place.
-func (d *anomaly) whole(picture float64, p inspection.Placement) []inspection.Candidate {
-	if picture < d.floor {
+// wholeImageCandidate returns a candidate that covers the frame, if the score reaches the floor.
+func (d *anomaly) wholeImageCandidate(imageScore float64, p inspection.Placement) []inspection.Candidate {
+	if imageScore < d.floor {
 		return nil
 	}
 	return []inspection.Candidate{{
 		Class: d.labels[0],
-		Score: decimal(picture),
+		Score: roundScoreUp(imageScore),
 		Box:   wholeFrame(p),
 	}}
 }
 
-// pictureScore is the graph's score of the whole image, or the highest of its map where that shows the frame.
-func (d *anomaly) pictureScore(in answers, s *scratch) (float64, error) {
+// readImageScore returns the graph's image score or, if it has none, the maximum of the map inside the frame.
+func (d *anomaly) readImageScore(in anomalyOutputs, s *mapScratch) (float64, error) {
 	t, at := in.score, 0
 	if t == nil {
-		t, at = in.places, s.y1*s.w+s.x1
+		t, at = in.anomalyMap, s.y1*s.w+s.x1
 		for i, v := range t.data {
-			if v > t.data[at] && s.shows(i) {
+			if v > t.data[at] && s.inFrame(i) {
 				at = i
 			}
 		}
 	}
-	v, ok := d.picture.score(t.data[at])
+	v, ok := d.imageNorm.normalize(t.data[at])
 	if !ok {
-		return 0, t.rawScore(at)
+		return 0, t.rawScoreError(at)
 	}
 	return v, nil
 }
 
-// score makes a score of a raw one, or reports that it is none. Without a normalisation it must be one already.
-func (m *minMax) score(v float32) (float64, bool) {
+// normalize maps a raw value to a score. With a nil receiver it only checks that the value is a score.
+func (m *minMax) normalize(v float32) (float64, bool) {
 	if m == nil {
-		return score(v)
+		return clampScore(v)
 	}
 	return min(max((float64(v)-m.threshold)/m.spread+0.5, 0), 1), true
 }
 
-// rawScore is badScore with the usual cause.
-func (t *tensor) rawScore(i int) error {
+// rawScoreError is scoreRangeError with a hint at the usual cause.
+func (t *tensor) rawScoreError(i int) error {
 	return fmt.Errorf(
 		"%w: an anomalib 2 model that was exported without a validation run has no minimum and maximum, "+
 			"and gives raw scores: "+
 			"run engine.test or engine.validate and export it again; "+
 			"for anomalib 1, copy metadata.json into output.normalization",
-		t.badScore(i),
+		t.scoreRangeError(i),
 	)
 }
 
 // heatmap copies the part of a map that shows the frame.
-func (s *scratch) heatmap(t *tensor, width, height float64) *Map {
+func (s *mapScratch) heatmap(t *tensor, width, height float64) *Map {
 	if t == nil {
 		return nil
 	}

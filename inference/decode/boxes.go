@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// boxReader reads boxes that are written as a manifest says.
+// boxReader reads boxes in the manifest's format and unit.
 type boxReader struct {
 	corners        func(b []float32) inspection.Box
 	scaleX, scaleY float64 // box unit to pixels of the input
@@ -21,7 +21,7 @@ func newBoxReader(m models.Manifest) (boxReader, error) {
 	}
 	switch m.Output.BoxFormat {
 	case models.BoxXYXY:
-		r.corners = corners
+		r.corners = boxFromCorners
 	case models.BoxYXYX:
 		r.corners = func(b []float32) inspection.Box {
 			return inspection.Box{
@@ -33,7 +33,7 @@ func newBoxReader(m models.Manifest) (boxReader, error) {
 		}
 	case models.BoxCXCYWH:
 		r.corners = func(b []float32) inspection.Box {
-			return centred(b[0], b[1], b[2], b[3])
+			return boxFromCenter(b[0], b[1], b[2], b[3])
 		}
 	default:
 		return boxReader{}, fmt.Errorf(
@@ -47,11 +47,11 @@ func newBoxReader(m models.Manifest) (boxReader, error) {
 
 // box returns the box of four numbers in pixels of the input.
 func (r boxReader) box(b []float32) inspection.Box {
-	return scaled(r.corners(b), r.scaleX, r.scaleY)
+	return scaleBox(r.corners(b), r.scaleX, r.scaleY)
 }
 
-// corners reads x1 y1 x2 y2.
-func corners(b []float32) inspection.Box {
+// boxFromCorners reads x1 y1 x2 y2.
+func boxFromCorners(b []float32) inspection.Box {
 	return inspection.Box{
 		X1: float64(b[0]),
 		Y1: float64(b[1]),
@@ -60,8 +60,8 @@ func corners(b []float32) inspection.Box {
 	}
 }
 
-// centred returns the box about a point.
-func centred(cx, cy, w, h float32) inspection.Box {
+// boxFromCenter converts centre and size to corners.
+func boxFromCenter(cx, cy, w, h float32) inspection.Box {
 	x := float64(cx)
 	y := float64(cy)
 	halfW := float64(w) / 2
@@ -74,7 +74,7 @@ func centred(cx, cy, w, h float32) inspection.Box {
 	}
 }
 
-func scaled(b inspection.Box, x, y float64) inspection.Box {
+func scaleBox(b inspection.Box, x, y float64) inspection.Box {
 	return inspection.Box{
 		X1: b.X1 * x,
 		Y1: b.Y1 * y,

@@ -11,8 +11,8 @@ import (
 
 // classifier reads one score for each class of the whole image.
 type classifier struct {
-	base
-	binary bool // the graph has the score of the second label alone
+	baseDecoder
+	binary bool // the graph outputs only the second label's score
 }
 
 var _ Decoder = (*classifier)(nil)
@@ -38,7 +38,7 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 	for class, s := range scores {
 		candidate := inspection.Candidate{
 			Class: d.labels[class],
-			Score: decimal(s),
+			Score: roundScoreUp(s),
 			Box:   wholeFrame(p),
 		}
 		if s >= d.floor {

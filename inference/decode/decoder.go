@@ -14,63 +14,65 @@ import (
 
 // Output is one output of a graph for a whole batch. Data is row-major; axis 0 of Shape is the batch.
 type Output struct {
-	Name  string
-	Shape []int64
-	Data  []float32
-	Open  bool // another run may give another number of rows
+	Name        string
+	Shape       []int64
+	Data        []float32
+	DynamicRows bool // the number of rows can differ between runs
 }
 
 // Decoder turns the outputs of one sample into candidates. A Decoder may be shared by goroutines.
 type Decoder interface {
-	// Decode reads the sample at index sample of the batch and returns what the model says in pixels of the frame that
-	// p describes; what lies wholly outside the frame is left out. An output that is missing, empty, misshapen, or
-	// holds a value that cannot be right (not finite, a score outside 0..1, a box without area) is an error that wraps
-	// inspection.ErrModelOutput: never a candidate, and never silently left out. A placement that is none wraps
-	// inspection.ErrInvalid. Decode keeps none of outs.
+	// Decode returns the detections of one sample of the batch, in pixels of the frame that p describes. It leaves out
+	// boxes that are entirely outside the frame, and does not retain outs.
+	//
+	// A missing or misshapen output, or an invalid value (not finite, a score outside 0..1, a box without area), is an
+	// error that wraps inspection.ErrModelOutput. An invalid placement wraps inspection.ErrInvalid.
 	Decode(outs []Output, sample int, p inspection.Placement) (Answer, error)
 }
 
-// Answer is what a model says of one sample, in pixels of the frame.
+// Answer is a model's decoded result for one sample, in frame pixels.
 type Answer struct {
-	Candidates []inspection.Candidate // by falling score
-	Parts      []Part                 // nothing by themselves; where the image is a tile, parts of something larger
-	// by candidate: nms.class_agnostic keeps it for the recipe alone, behind a surer one of another class; may be nil
-	Second []bool
-	// the score up to which the model may have seen more than it has rows for; 0: there was room left
-	Unlisted float64
-	Heatmap  *Map // nil where the model gives none
+	Candidates []inspection.Candidate // by descending score
+	Fragments  []Fragment             // undersized regions at the border, for merging tiles
+	// Suppressed marks the candidates that class-agnostic non-maximum suppression would drop. They are kept because
+	// the recipe may ignore the stronger class. It can be nil.
+	Suppressed []bool
+	// TruncatedAt is the lowest listed score if all output rows were used, so that weaker detections may be missing.
+	// Otherwise it is 0.
+	TruncatedAt float64
+	Heatmap     *Map // nil where the model gives none
 	// Distribution has every class of a softmax classifier, also below the score floor; nil for other models.
 	Distribution []inspection.Candidate
 }
 
-// Best returns the candidates that stay where no recipe rules.
+// Best returns the candidates that survive class-agnostic non-maximum suppression.
 func (a Answer) Best() []inspection.Candidate {
 	var out []inspection.Candidate
 	for i, c := range a.Candidates {
-		if a.Second == nil || !a.Second[i] {
+		if a.Suppressed == nil || !a.Suppressed[i] {
 			out = append(out, c)
 		}
 	}
 	return out
 }
 
-// Part is a region below output.min_region that ends at the image's border. If the image is a tile, the region may
-// go on behind it and be large enough as a whole.
-type Part struct {
+// Fragment is a region below output.min_region that touches the image border. In a tile it may be part of a larger
+// region.
+type Fragment struct {
 	inspection.Candidate
-	Cells int // of the map
-	Least int // output.min_region
+	Cells    int // of the map
+	MinCells int // output.min_region
 }
 
-// Border is within which part of a tile's side its border counts as reached: models place the sides of what is cut off
-// no more exactly than that.
-const Border = 1.0 / 64
+// BorderFraction is the distance from a tile's border, as a fraction of its side, within which a box counts as
+// touching it. Models locate a cut edge no more precisely.
+const BorderFraction = 1.0 / 64
 
 // Map is a raw anomaly map: Values row by row, Width of them a row, spread evenly over Area.
 type Map struct {
 	Width, Height int
 	Values        []float32
-	Area          inspection.Box // px of the frame; it may reach over the frame's edge by part of a value
+	Area          inspection.Box // in frame pixels; can extend beyond the frame by less than one cell
 }
 
 // New returns the decoder that m.Output names. m must come from models.ParseManifest. The error wraps
@@ -81,9 +83,9 @@ func New(m models.Manifest) (Decoder, error) {
 		return nil, fmt.Errorf("%w: output.decoder: no decoder is called %q", inspection.ErrInvalid, m.Output.Decoder)
 	}
 	in := m.Inputs[0]
-	b := base{
+	b := baseDecoder{
 		labels:     m.Labels,
-		floor:      floor(m.Output.ScoreFloor),
+		floor:      float32Threshold(m.Output.ScoreFloor),
 		nms:        m.NMS,
 		activation: m.Output.Activation,
 		names:      m.Output.Tensors,
@@ -94,37 +96,36 @@ func New(m models.Manifest) (Decoder, error) {
 	}
 	switch m.Output.Decoder {
 	case models.DecoderPeakGrid:
-		return &peakGrid{base: b}, nil
+		return &peakGrid{baseDecoder: b}, nil
 	case models.DecoderYOLOX:
 		return newYOLOX(b, m), nil
 	case models.DecoderSSD:
 		return newSSD(b, m)
 	case models.DecoderYOLOv5:
-		return &yolov5{base: b}, nil
+		return &yolov5{baseDecoder: b}, nil
 	case models.DecoderYOLOv8:
-		return &yolov8{base: b}, nil
+		return &yolov8{baseDecoder: b}, nil
 	case models.DecoderEnd2End:
 		return newEnd2End(b, m)
 	case models.DecoderRTDETR:
-		return &rtdetr{base: b}, nil
+		return &rtdetr{baseDecoder: b}, nil
 	case models.DecoderRFDETR:
 		return newRFDETR(b, m), nil
 	case models.DecoderDetections:
 		return newDetections(b, m)
 	case models.DecoderClassifier:
-		return &classifier{base: b, binary: m.Output.Binary}, nil
+		return &classifier{baseDecoder: b, binary: m.Output.Binary}, nil
 	case models.DecoderSegmentation:
 		return newSegmentation(b, m), nil
 	case models.DecoderAnomaly:
 		return newAnomaly(b, m), nil
 	default:
-		return &mmdeploy{base: b}, nil
+		return &mmdeploy{baseDecoder: b}, nil
 	}
 }
 
-// base is what all decoders share: where outputs are found, what they must look like, and the list that takes what is
-// seen. Lists are used again, so that a frame allocates little beyond its candidates.
-type base struct {
+// baseDecoder holds what all decoders share: output names, expected shapes, and a pool of detection lists.
+type baseDecoder struct {
 	labels        []string
 	floor         float64
 	nms           models.NMS
@@ -137,14 +138,14 @@ type base struct {
 
 // tensor is one sample's part of an output.
 type tensor struct {
-	name  string
-	shape []int64 // without the batch
-	data  []float32
-	open  bool // see Output
+	name        string
+	shape       []int64 // without the batch
+	data        []float32
+	dynamicRows bool // see Output
 }
 
 // tensor finds the output with a role, checks its shape and that every value of the sample is finite.
-func (b *base) tensor(outs []Output, role string, sample int) (tensor, error) {
+func (b *baseDecoder) tensor(outs []Output, role string, sample int) (tensor, error) {
 	name := b.names[role]
 	i := slices.IndexFunc(outs, func(o Output) bool { return o.Name == name })
 	if i < 0 {
@@ -190,11 +191,15 @@ func (b *base) tensor(outs []Output, role string, sample int) (tensor, error) {
 			)
 		}
 	}
-	return tensor{name: name, shape: shape, data: data, open: o.Open}, nil
+	return tensor{
+		name:        name,
+		shape:       shape,
+		data:        data,
+		dynamicRows: o.DynamicRows,
+	}, nil
 }
 
-// fits reports whether an output has the axes asked for, none of length 0 that may not be, and as many values as its
-// shape says.
+// fits reports whether an output's shape matches the expected axes and its number of values.
 func (o Output) fits(axes []models.Axis) bool {
 	left := int64(len(o.Data))
 	empty := false
@@ -211,8 +216,8 @@ func (o Output) fits(axes []models.Axis) bool {
 	return left == 1 && !empty || empty && len(o.Data) == 0
 }
 
-// alike checks that two outputs have as many rows.
-func alike(a, b tensor, rows string) error {
+// checkSameRows checks that two outputs have as many rows.
+func checkSameRows(a, b tensor, rows string) error {
 	if a.shape[0] != b.shape[0] {
 		return fmt.Errorf(
 			"%w: output %q speaks of %d %s, output %q of %d",
@@ -227,19 +232,20 @@ func alike(a, b tensor, rows string) error {
 	return nil
 }
 
-// rows finds a sample's scores and boxes, which speak of the same rows; what says of which.
-func (b *base) rows(outs []Output, sample int, what string) (scores, boxes tensor, err error) {
+// scoresAndBoxes finds a sample's scores and boxes and checks that they have the same number of rows. what names a row
+// in errors.
+func (b *baseDecoder) scoresAndBoxes(outs []Output, sample int, what string) (scores, boxes tensor, err error) {
 	if scores, err = b.tensor(outs, models.RoleScores, sample); err != nil {
 		return tensor{}, tensor{}, err
 	}
 	if boxes, err = b.tensor(outs, models.RoleBoxes, sample); err != nil {
 		return tensor{}, tensor{}, err
 	}
-	return scores, boxes, alike(scores, boxes, what)
+	return scores, boxes, checkSameRows(scores, boxes, what)
 }
 
 // label reads value i of an output as a class number. first is the number of the first label.
-func (b *base) label(t tensor, i, first int) (int, error) {
+func (b *baseDecoder) label(t tensor, i, first int) (int, error) {
 	v := float64(t.data[i]) - float64(first)
 	if v != math.Trunc(v) || v < 0 || v >= float64(len(b.labels)) {
 		return 0, fmt.Errorf(
@@ -256,11 +262,11 @@ func (b *base) label(t tensor, i, first int) (int, error) {
 	return int(v), nil
 }
 
-// scoreSlack is how far a score may lie outside 0..1: what is left of a rounding in the graph's last layers.
+// scoreSlack is the rounding error by which a score may be outside 0..1.
 const scoreSlack = 1e-4
 
-// score brings a value into 0..1, or reports that it is no score.
-func score(v float32) (float64, bool) {
+// clampScore clamps a value to 0..1. It reports false if the value is more than scoreSlack outside.
+func clampScore(v float32) (float64, bool) {
 	s := float64(v)
 	if !(s >= -scoreSlack && s <= 1+scoreSlack) {
 		return 0, false
@@ -268,17 +274,17 @@ func score(v float32) (float64, bool) {
 	return min(max(s, 0), 1), true
 }
 
-// floor returns the threshold that a manifest states as float32 may hold it: graphs speak in float32, and the one
-// nearest to 0.9 is below it. Their 0.9 reaches a threshold of 0.9.
-func floor(threshold float64) float64 {
+// float32Threshold lowers a threshold to its float32 value if that is smaller, so that a graph's float32 0.9 reaches a
+// threshold of 0.9.
+func float32Threshold(threshold float64) float64 {
 	return min(threshold, float64(float32(threshold)))
 }
 
-// decimal returns the score that a candidate gets: s, or the number of seven decimals that is nearest to it where that
-// is higher. So a graph's 0.9 reaches a recipe's 0.9 too, and no score is ever less than the graph's.
-func decimal(s float64) float64 { return max(s, math.Round(s*1e7)/1e7) }
+// roundScoreUp rounds s to seven decimals if that raises it, so that a graph's float32 0.9 also reaches a recipe's
+// 0.9.
+func roundScoreUp(s float64) float64 { return max(s, math.Round(s*1e7)/1e7) }
 
-func (t tensor) badScore(i int) error {
+func (t tensor) scoreRangeError(i int) error {
 	return fmt.Errorf(
 		"%w: output %q: value %d is %v, want a score of 0..1",
 		inspection.ErrModelOutput,

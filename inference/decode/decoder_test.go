@@ -30,19 +30,19 @@ labels: [%s]
 	return m
 }
 
-func decoder(t testing.TB, m models.Manifest) boxes {
+func decoder(t testing.TB, m models.Manifest) bestOnlyDecoder {
 	t.Helper()
 	d, err := New(m)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return boxes{d}
+	return bestOnlyDecoder{d}
 }
 
-// boxes is a decoder of which only the best candidates are looked at.
-type boxes struct{ all Decoder }
+// bestOnlyDecoder is a decoder of which only the best candidates are looked at.
+type bestOnlyDecoder struct{ all Decoder }
 
-func (b boxes) Decode(outs []Output, sample int, p inspection.Placement) ([]inspection.Candidate, error) {
+func (b bestOnlyDecoder) Decode(outs []Output, sample int, p inspection.Placement) ([]inspection.Candidate, error) {
 	answer, err := b.all.Decode(outs, sample, p)
 	return answer.Best(), err
 }
@@ -68,8 +68,8 @@ const (
 // prototypesOfBlank is how many prototypes the outputs of blank have, of 4x8 values each.
 const prototypesOfBlank = 3
 
-// asIs is the placement of a frame that has the input's size.
-var asIs = inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 32}
+// identityPlacement is the placement of a frame that has the input's size.
+var identityPlacement = inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 32}
 
 // blank returns outputs in which nothing is seen: scores 0, boxes of 8x8 px where they are an output of their own. m
 // has a batch of n; axes that it leaves open are as long as anchors says, but for those of prototypes.
@@ -165,7 +165,7 @@ func TestPeakGrid(t *testing.T) {
 	for k, v := range []float32{20.5, 14, 80, 24} { // to the right of the frame at its end
 		output(outs, "b").Data[128+k*32+2*8+3] = v
 	}
-	got, err := decoder(t, m).Decode(outs, 1, asIs)
+	got, err := decoder(t, m).Decode(outs, 1, identityPlacement)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func TestYOLOX(t *testing.T) {
 	set(5, 0.5, 0.25, 0, float32(math.Log(2)), 0.5, 1, 0.75)
 	set(9, 0, 0.5, 0, 0, 1, 0, 0.25)    // stride 32, cell 1,0: centre 32,16, size 32x32
 	set(2, 0, 0, 0, 0, 0.5, 0.25, 0.25) // 0.125: below the floor
-	got, err := decoder(t, m).Decode(outs, 0, asIs)
+	got, err := decoder(t, m).Decode(outs, 0, identityPlacement)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +223,7 @@ func TestSSD(t *testing.T) {
 		s := output(outs, "s")
 		s.Data[1*int(s.Shape[2])+c.class] = 0.5
 		copy(output(outs, "b").Data[4:], c.box)
-		got, err := decoder(t, m).Decode(outs, 0, asIs)
+		got, err := decoder(t, m).Decode(outs, 0, identityPlacement)
 		if err != nil {
 			t.Fatalf("%s: %v", c.fields, err)
 		}
@@ -235,8 +235,8 @@ func TestSSD(t *testing.T) {
 	}
 }
 
-// TestDecodeRefuses damages blank outputs in one way and wants ErrModelOutput that says what is wrong.
-func TestDecodeRefuses(t *testing.T) {
+// TestDecodeRejectsInvalidImages damages blank outputs in one way and wants ErrModelOutput that says what is wrong.
+func TestDecodeRejectsInvalidOutputs(t *testing.T) {
 	nan := float32(math.NaN())
 	inf := float32(math.Inf(1))
 	for _, c := range []struct {
@@ -461,7 +461,9 @@ func TestDecodeRefuses(t *testing.T) {
 			return o
 		}, "value 0 is 0, which is none of the 3 labels, numbered from 1"},
 		{"detections class too high", detectionsOutput, func(o []Output) []Output {
-			output(o, "s").Data[5], output(o, "l").Data[5], output(o, "n").Data[1] = 0.5, 4, 5
+			output(o, "s").Data[5] = 0.5
+			output(o, "l").Data[5] = 4
+			output(o, "n").Data[1] = 5
 			return o
 		}, "value 0 is 4"},
 		{"detections score", detectionsOutput, func(o []Output) []Output {
@@ -469,7 +471,10 @@ func TestDecodeRefuses(t *testing.T) {
 			return o
 		}, "value 4 is 1.5, want a score"},
 		{"detections box", detectionsOutput, func(o []Output) []Output {
-			output(o, "s").Data[5], output(o, "l").Data[5], output(o, "n").Data[1], output(o, "b").Data[20] = 0.5, 1, 5, 0.5
+			output(o, "s").Data[5] = 0.5
+			output(o, "l").Data[5] = 1
+			output(o, "n").Data[1] = 5
+			output(o, "b").Data[20] = 0.5
 			return o
 		}, "box without area"},
 		{"detections count too high", detectionsOutput, func(o []Output) []Output {
@@ -516,10 +521,10 @@ func TestDecodeRefuses(t *testing.T) {
 			m := manifest(t, c.output, "{iou: 0.5}", "a", "b", "c")
 			d := decoder(t, m)
 			outs := blank(m, 2, 5)
-			if got, err := d.Decode(outs, 1, asIs); err != nil || len(got) != 0 {
+			if got, err := d.Decode(outs, 1, identityPlacement); err != nil || len(got) != 0 {
 				t.Fatalf("undamaged: got %v, %v, want nothing seen", got, err)
 			}
-			got, err := d.Decode(c.damage(outs), 1, asIs)
+			got, err := d.Decode(c.damage(outs), 1, identityPlacement)
 			if !errors.Is(err, inspection.ErrModelOutput) || !strings.Contains(err.Error(), c.want) || got != nil {
 				t.Errorf("got %v, error %v\nwant ErrModelOutput with %s", got, err, c.want)
 			}
@@ -527,12 +532,12 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-func TestDecodeRefusesSampleAndPlacement(t *testing.T) {
+func TestDecodeRejectsInvalidSampleAndPlacement(t *testing.T) {
 	m := manifest(t, peakOutput, "{}", "a")
 	d := decoder(t, m)
 	outs := blank(m, 2, 0)
 	for _, sample := range []int{-1, 2} {
-		if _, err := d.Decode(outs, sample, asIs); !errors.Is(err, inspection.ErrModelOutput) {
+		if _, err := d.Decode(outs, sample, identityPlacement); !errors.Is(err, inspection.ErrModelOutput) {
 			t.Errorf("sample %d: got %v, want ErrModelOutput", sample, err)
 		}
 	}
@@ -554,14 +559,14 @@ func TestScoreSlackIsClamped(t *testing.T) {
 	m := manifest(t, peakOutput, "{}", "a")
 	outs := blank(m, 1, 0)
 	output(outs, "s").Data[0], output(outs, "s").Data[1] = 1.00005, -0.00005
-	got, err := decoder(t, m).Decode(outs, 0, asIs)
+	got, err := decoder(t, m).Decode(outs, 0, identityPlacement)
 	if err != nil || len(got) != 1 || got[0].Score != 1 {
 		t.Errorf("got %v, %v, want one candidate with score 1", got, err)
 	}
 }
 
 // A score reaches the threshold that is written as it is, though the float32 of 0.9 is below 0.9.
-func TestAScoreReachesTheThresholdOfItsOwnValue(t *testing.T) {
+func TestFloat32ScoreReachesEqualThreshold(t *testing.T) {
 	for _, at := range []float64{0.01, 0.05, 0.07, 0.3, 0.35, 0.65, 0.7, 0.9, 0.97, 0.999, 0.8125463} {
 		v := float32(at)
 		rows := make([]float32, 2*6)
@@ -577,8 +582,8 @@ func TestAScoreReachesTheThresholdOfItsOwnValue(t *testing.T) {
 			{"anomaly", "{decoder: anomaly, tensors: {map: m}, score_floor: %[1]v, region_at: %[1]v}", []Output{{Name: "m", Shape: []int64{1, 1, 3}, Data: []float32{0, v, 0}}}},
 			{"anomaly", "{decoder: anomaly, tensors: {score: m}, score_floor: %[1]v}", []Output{{Name: "m", Shape: []int64{1}, Data: []float32{v}}}},
 		} {
-			_, d := evidenceModel(t, c.task, fmt.Sprintf(c.output, at), "a")
-			got, err := d.Decode(c.outs, 0, asIs)
+			_, d := newTaskDecoder(t, c.task, fmt.Sprintf(c.output, at), "a")
+			got, err := d.Decode(c.outs, 0, identityPlacement)
 			if err != nil || len(got.Candidates) != 1 {
 				t.Errorf("%s, floor %v: got %v, %v, want a candidate of that score", c.task, at, got.Candidates, err)
 				continue
@@ -593,17 +598,23 @@ func TestAScoreReachesTheThresholdOfItsOwnValue(t *testing.T) {
 	}
 }
 
-// TestPaddingIsNoError: what rows hold that do not reach the floor, or lie beyond the count, does not matter if it is
-// finite.
-func TestPaddingIsNoError(t *testing.T) {
+// TestDecodeIgnoresPaddingRows: what rows hold that do not reach the floor, or lie beyond the count, does not matter if
+// it is finite.
+func TestDecodeIgnoresPaddingRows(t *testing.T) {
 	for _, c := range []struct {
 		output string
 		pad    func(outs []Output)
 	}{
 		{end2endOutput, func(o []Output) { copy(output(o, "o").Data[6:], []float32{9, 9, 2, 2, 0.2, -1}) }},
-		{detectionsOutput, func(o []Output) { output(o, "l").Data[1], output(o, "s").Data[1], output(o, "n").Data[0] = 99, 0.2, 7 }},
+		{detectionsOutput, func(o []Output) {
+			output(o, "l").Data[1] = 99
+			output(o, "s").Data[1] = 0.2
+			output(o, "n").Data[0] = 7
+		}},
 		{detectionsOutput, func(o []Output) { // beyond the count not even the score
-			output(o, "l").Data[1], output(o, "s").Data[1], output(o, "n").Data[0] = 99, 7, 1
+			output(o, "l").Data[1] = 99
+			output(o, "s").Data[1] = 7
+			output(o, "n").Data[0] = 1
 		}},
 		{mmdeployOutput, func(o []Output) { output(o, "l").Data[1] = -1 }},
 		{rtdetrOutput, func(o []Output) { copy(output(o, "o").Data[6:], []float32{0, 0, -1, -1, 0.2}) }},
@@ -612,7 +623,7 @@ func TestPaddingIsNoError(t *testing.T) {
 		outs := blank(m, 1, 7)
 		layouts[m.Output.Decoder].put(outs, 0, 0, 1, 0.5, box(8, 4, 24, 12))
 		c.pad(outs)
-		got, err := decoder(t, m).Decode(outs, 0, asIs)
+		got, err := decoder(t, m).Decode(outs, 0, identityPlacement)
 		if err != nil {
 			t.Errorf("%s: got %v, want no error", c.output, err)
 			continue
@@ -621,8 +632,8 @@ func TestPaddingIsNoError(t *testing.T) {
 	}
 }
 
-// TestWithoutABatch: outputs without a batch axis are those of one sample, and may have no rows at all.
-func TestWithoutABatch(t *testing.T) {
+// TestDecodeWithoutBatchAxis: outputs without a batch axis are those of one sample, and may have no rows at all.
+func TestDecodeWithoutBatchAxis(t *testing.T) {
 	m := manifest(
 		t,
 		"{decoder: detections, tensors: {scores: s, boxes: b, labels: l}, box_unit: pixel}",
@@ -636,7 +647,7 @@ func TestWithoutABatch(t *testing.T) {
 		{Name: "b", Shape: []int64{2, 4}, Data: []float32{1, 2, 3, 4, 5, 6, 7, 8}},
 		{Name: "l", Shape: []int64{1, 2}, Data: []float32{1, 0}},
 	}
-	got, err := d.Decode(outs, 0, asIs)
+	got, err := d.Decode(outs, 0, identityPlacement)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -650,7 +661,7 @@ func TestWithoutABatch(t *testing.T) {
 		0,
 		0,
 	)
-	if _, err := d.Decode(outs, 1, asIs); !errors.Is(err, inspection.ErrModelOutput) {
+	if _, err := d.Decode(outs, 1, identityPlacement); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("second sample: got %v, want ErrModelOutput", err)
 	}
 	none := []Output{
@@ -658,33 +669,33 @@ func TestWithoutABatch(t *testing.T) {
 		{Name: "b", Shape: []int64{0, 4}, Data: nil},
 		{Name: "l", Shape: []int64{0}, Data: nil},
 	}
-	if got, err := d.Decode(none, 0, asIs); err != nil || len(got) != 0 {
+	if got, err := d.Decode(none, 0, identityPlacement); err != nil || len(got) != 0 {
 		t.Errorf("nothing found: got %v, %v, want no candidate", got, err)
 	}
 	none[1].Shape[1] = 5
-	if _, err := d.Decode(none, 0, asIs); !errors.Is(err, inspection.ErrModelOutput) {
+	if _, err := d.Decode(none, 0, identityPlacement); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("nothing found, boxes of 5 numbers: got %v, want ErrModelOutput", err)
 	}
 }
 
 func TestTooManyCandidatesIsAnError(t *testing.T) {
 	m := manifest(t, "{decoder: ssd, tensors: {scores: s, boxes: b}}", "{}", "a")
-	for _, n := range []int64{maxFound, maxFound + 1} {
+	for _, n := range []int64{maxDetections, maxDetections + 1} {
 		outs := blank(m, 1, n)
 		for i := range output(outs, "s").Data {
 			output(outs, "s").Data[i] = 0.5
 		}
-		got, err := decoder(t, m).Decode(outs, 0, asIs)
-		if n <= maxFound && (err != nil || len(got) != int(n)) {
+		got, err := decoder(t, m).Decode(outs, 0, identityPlacement)
+		if n <= maxDetections && (err != nil || len(got) != int(n)) {
 			t.Errorf("%d: got %d candidates, %v, want all", n, len(got), err)
 		}
-		if n > maxFound && !errors.Is(err, inspection.ErrModelOutput) {
+		if n > maxDetections && !errors.Is(err, inspection.ErrModelOutput) {
 			t.Errorf("%d: got %d candidates, %v, want ErrModelOutput", n, len(got), err)
 		}
 	}
 }
 
-func TestNewRefuses(t *testing.T) {
+func TestNewRejectsInvalidManifest(t *testing.T) {
 	for _, m := range []models.Manifest{{}, {Output: models.Output{Decoder: "ssd"}}} {
 		if d, err := New(m); !errors.Is(err, inspection.ErrInvalid) || d != nil {
 			t.Errorf("%+v: got %v, %v, want ErrInvalid", m, d, err)
@@ -692,9 +703,9 @@ func TestNewRefuses(t *testing.T) {
 	}
 }
 
-// TestDecodeAsPythonDoes compares with what numpy made of the same made-up outputs, in code that shares nothing with
-// ours (inference/testdata/reference/reference.py).
-func TestDecodeAsPythonDoes(t *testing.T) {
+// TestDecodeMatchesPythonReference compares with what numpy made of the same made-up outputs, in code that shares
+// nothing with ours (inference/testdata/reference/reference.py).
+func TestDecodeMatchesPythonReference(t *testing.T) {
 	b, err := os.ReadFile("testdata/reference_decode.json")
 	if err != nil {
 		t.Fatal(err)
@@ -761,9 +772,8 @@ func TestDecodeAsPythonDoes(t *testing.T) {
 	}
 }
 
-// A list whose every row is a detection may lack others. One with padding, with an open number of rows, or of one row
-// lacks none.
-func TestAFullListSaysSo(t *testing.T) {
+// A fixed-size list without padding may be truncated. A padded, dynamic or single-row list is not.
+func TestDecodeReportsTruncatedList(t *testing.T) {
 	rows := func(scores ...float32) Output {
 		o := Output{Name: "o", Shape: []int64{1, int64(len(scores)), 6}}
 		for _, s := range scores {
@@ -772,7 +782,7 @@ func TestAFullListSaysSo(t *testing.T) {
 		return o
 	}
 	open := rows(0.9, 0.6)
-	open.Open = true
+	open.DynamicRows = true
 	for _, c := range []struct {
 		name string
 		out  Output
@@ -786,8 +796,8 @@ func TestAFullListSaysSo(t *testing.T) {
 			0,
 			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 32},
 		)
-		if err != nil || got.Unlisted != c.want {
-			t.Errorf("%s: got %v, %v, want %v", c.name, got.Unlisted, err, c.want)
+		if err != nil || got.TruncatedAt != c.want {
+			t.Errorf("%s: got %v, %v, want %v", c.name, got.TruncatedAt, err, c.want)
 		}
 	}
 }

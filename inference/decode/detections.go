@@ -7,28 +7,32 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// detections reads graphs that suppress by themselves and name the class of each box: RT-DETR and D-FINE as their
-// authors export them, TensorFlow's Object Detection API, the SSD of the ONNX model zoo, torchvision. The number of
-// rows may differ from run to run. What a row below the score floor holds besides is padding.
+// detections decodes graphs with built-in non-maximum suppression and a label per box: the original RT-DETR and D-FINE
+// exports, TensorFlow's Object Detection API, the ONNX model zoo's SSD, and torchvision. The number of rows can vary.
+// Rows below the score floor are padding.
 type detections struct {
-	base
+	baseDecoder
 	boxes boxReader
 	first int // number of the first label
 }
 
 var _ Decoder = (*detections)(nil)
 
-func newDetections(b base, m models.Manifest) (*detections, error) {
+func newDetections(b baseDecoder, m models.Manifest) (*detections, error) {
 	boxes, err := newBoxReader(m)
 	if err != nil {
 		return nil, err
 	}
-	return &detections{base: b, boxes: boxes, first: m.Output.LabelOffset}, nil
+	return &detections{
+		baseDecoder: b,
+		boxes:       boxes,
+		first:       m.Output.LabelOffset,
+	}, nil
 }
 
 // Decode implements Decoder.
 func (d *detections) Decode(outs []Output, sample int, p inspection.Placement) (Answer, error) {
-	scores, boxes, err := d.rows(outs, sample, "detections")
+	scores, boxes, err := d.scoresAndBoxes(outs, sample, "detections")
 	if err != nil {
 		return Answer{}, err
 	}
@@ -36,24 +40,24 @@ func (d *detections) Decode(outs []Output, sample int, p inspection.Placement) (
 	if err != nil {
 		return Answer{}, err
 	}
-	if err := alike(scores, labels, "detections"); err != nil {
+	if err := checkSameRows(scores, labels, "detections"); err != nil {
 		return Answer{}, err
 	}
 	n, err := d.count(outs, sample, len(scores.data))
 	if err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer l.release()
 	for r, v := range scores.data[:n] {
-		s, ok := score(v)
+		s, ok := clampScore(v)
 		if !ok {
-			return Answer{}, scores.badScore(r)
+			return Answer{}, scores.scoreRangeError(r)
 		}
-		if !l.listed(s) {
+		if !l.observeRow(s) {
 			continue
 		}
 		class, err := d.label(labels, r, d.first)
@@ -65,9 +69,9 @@ func (d *detections) Decode(outs []Output, sample int, p inspection.Placement) (
 		}
 	}
 	if n < len(scores.data) {
-		l.listed(0) // there was room left
+		l.observeRow(0) // unused rows: the list is not truncated
 	}
-	return l.answerOf(scores), nil
+	return l.finishRows(scores), nil
 }
 
 // count returns how many of the rows count.

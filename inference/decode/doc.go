@@ -1,6 +1,5 @@
-// Package decode turns a graph's outputs into candidates in pixels of the frame: one decoder for each output layout
-// that a manifest can name.
+// Package decode converts a graph's output tensors into candidates in frame pixels. It has one decoder for each output
+// layout that a manifest can name, with non-maximum suppression and connected-component labelling.
 //
-// It knows tensors, manifests and placements. It does not know how a graph was run, how an image came into its input,
-// or what a recipe makes of a candidate.
+// It does not run graphs, preprocess images or apply recipes.
 package decode

@@ -5,20 +5,19 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// end2end reads YOLOv10, YOLO26, RT-DETR of Ultralytics from 8.4.48 on and other graphs of theirs that give each object
-// once: each row holds a box, the score, the class, and mask coefficients where the graph has prototypes. What a row
-// below the score floor holds besides is padding.
+// end2end decodes Ultralytics' NMS-free exports: YOLOv10, YOLO26, and RT-DETR from 8.4.48 on. Each row holds a box, a
+// score, a class and optional mask coefficients. Rows below the score floor are padding.
 type end2end struct {
-	base
+	baseDecoder
 	boxes boxReader
 }
 
-func newEnd2End(b base, m models.Manifest) (*end2end, error) {
+func newEnd2End(b baseDecoder, m models.Manifest) (*end2end, error) {
 	boxes, err := newBoxReader(m)
 	if err != nil {
 		return nil, err
 	}
-	return &end2end{base: b, boxes: boxes}, nil
+	return &end2end{baseDecoder: b, boxes: boxes}, nil
 }
 
 var _ Decoder = (*end2end)(nil)
@@ -31,21 +30,21 @@ func (d *end2end) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 		return Answer{}, err
 	}
 	width := int(out.shape[1])
-	if err := protos.fit(out, width, size); err != nil {
+	if err := protos.checkRowWidth(out, width, size); err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer l.release()
 	for r := range int(out.shape[0]) {
 		row := out.data[r*width : (r+1)*width]
-		s, ok := score(row[4])
+		s, ok := clampScore(row[4])
 		if !ok {
-			return Answer{}, out.badScore(r*width + 4)
+			return Answer{}, out.scoreRangeError(r*width + 4)
 		}
-		if !l.listed(s) {
+		if !l.observeRow(s) {
 			continue
 		}
 		class, err := d.label(out, r*width+5, 0)
@@ -56,11 +55,11 @@ func (d *end2end) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 			return Answer{}, err
 		}
 	}
-	answer := l.answerOf(out)
+	answer := l.finishRows(out)
 	l.addMasks(
 		answer.Candidates,
 		protos,
-		func(r int, into []float32) { copy(into, out.data[r*width+size:(r+1)*width]) },
+		func(r int, dst []float32) { copy(dst, out.data[r*width+size:(r+1)*width]) },
 	)
 	return answer, nil
 }

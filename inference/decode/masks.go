@@ -7,15 +7,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Bounds of the masks of one sample. The strongest candidates get theirs; those beyond the bounds are candidates like
-// any other, without a mask: no evidence is lost, and no frame takes its worker for seconds.
+// Limits on the masks of one sample, which bound its decoding time. Weaker candidates beyond them are kept without a
+// mask.
 const (
 	maxMasks    = 300
-	maxMaskArea = 1 << 25 // px of the frame that their boxes cover together; the first has its mask whatever it covers
+	maxMaskArea = 1 << 25 // total box area in frame pixels; the first candidate is exempt
 )
 
-// prototypes are the maps that a candidate's coefficients are multiplied with: M of them, spread over the whole input.
-// The zero value has none.
+// prototypes are the prototype masks of YOLACT-style instance segmentation. They cover the whole input. The zero value
+// has none.
 type prototypes struct{ tensor }
 
 // count returns the number of prototypes.
@@ -26,8 +26,9 @@ func (p prototypes) count() int {
 	return int(p.shape[0])
 }
 
-// fit checks that the rows of an output, width numbers each, hold size numbers and a coefficient for each prototype.
-func (p prototypes) fit(out tensor, width, size int) error {
+// checkRowWidth checks that the rows of an output, width numbers each, hold size numbers and a coefficient for each
+// prototype.
+func (p prototypes) checkRowWidth(out tensor, width, size int) error {
 	if want := size + p.count(); width != want {
 		return fmt.Errorf(
 			"%w: output %q has %d numbers for each box, want %d and one for each of %d prototypes: correct labels",
@@ -49,16 +50,15 @@ type maskScratch struct {
 	bits         []bool
 }
 
-// tap says between which two values of a line a pixel lies: at and at+1, the second counting for part of 1.
+// tap is a linear interpolation between the values at and at+1; weight belongs to the second.
 type tap struct {
-	at   int
-	part float32
+	at     int
+	weight float32
 }
 
-// addMasks gives each of the list's candidates its mask: the pixels of its box whose coefficients and prototypes,
-// multiplied, added up and read between the prototypes' values as bilinear interpolation does, are 0 or more. That is
-// where their sigmoid is 0.5 or more. coefficients reads those of a row.
-func (l *list) addMasks(out []inspection.Candidate, p prototypes, coefficients func(row int, into []float32)) {
+// addMasks computes each candidate's mask: the linear combination of the prototypes, upsampled bilinearly, thresholded
+// at logit 0 and cropped to the box. coefficients reads a row's coefficients.
+func (l *detectionList) addMasks(out []inspection.Candidate, p prototypes, coefficients func(row int, dst []float32)) {
 	if p.count() == 0 {
 		return
 	}
@@ -67,15 +67,16 @@ func (l *list) addMasks(out []inspection.Candidate, p prototypes, coefficients f
 	area := 0
 	for i := range out[:min(len(out), maxMasks)] {
 		w := windowOf(out[i].Box)
-		if area += w.width() * w.height(); i > 0 && area > maxMaskArea {
+		area += w.width() * w.height()
+		if i > 0 && area > maxMaskArea {
 			return
 		}
-		coefficients(l.found[i].row, s.coefficients)
+		coefficients(l.detections[i].row, s.coefficients)
 		out[i].Mask = l.mask(w, p)
 	}
 }
 
-// window is a rectangle of whole pixels of the frame: x1, y1 belong to it, x2, y2 do not.
+// window is a half-open rectangle of frame pixels.
 type window struct{ x1, y1, x2, y2 int }
 
 // windowOf returns the pixels whose centres lie in a box. There may be none.
@@ -88,8 +89,9 @@ func (w window) width() int  { return w.x2 - w.x1 }
 func (w window) height() int { return w.y2 - w.y1 }
 
 // mask makes the mask of a window from the coefficients in the scratch.
-func (l *list) mask(w window, p prototypes) *inspection.Mask {
-	s, place := &l.masks, l.place
+func (l *detectionList) mask(w window, p prototypes) *inspection.Mask {
+	s := &l.masks
+	place := l.place
 	s.bits = resized(s.bits, w.width()*w.height())
 	if len(s.bits) > 0 {
 		across := axis{place.ScaleX, place.OffsetX, float64(p.shape[2]) / l.base.width, int(p.shape[2])}
@@ -106,20 +108,20 @@ func (l *list) mask(w window, p prototypes) *inspection.Mask {
 		}
 		for y := range w.height() {
 			t := down.tap(w.y1 + y)
-			s.readLine(t.at-top, t.part, right+1-left, s.bits[y*w.width():(y+1)*w.width()])
+			s.readLine(t.at-top, t.weight, right+1-left, s.bits[y*w.width():(y+1)*w.width()])
 		}
 	}
 	return inspection.EncodeMask(place.Width, place.Height, w.x1, w.y1, w.width(), w.height(), s.bits)
 }
 
-// axis says how pixels of the frame lie among the prototypes' values along one axis.
+// axis maps frame pixels to prototype coordinates along one axis.
 type axis struct {
 	scale, offset float64 // frame to input
 	shrink        float64 // input to prototypes
 	n             int     // values
 }
 
-// tap returns where a pixel's centre lies. Beyond the outermost values' centres the outermost count.
+// tap returns the interpolation tap of a pixel's centre, clamped to the edge.
 func (a axis) tap(pixel int) tap {
 	at := ((float64(pixel)+0.5)*a.scale+a.offset)*a.shrink - 0.5
 	at = min(max(at, 0), float64(a.n-1))
@@ -127,8 +129,8 @@ func (a axis) tap(pixel int) tap {
 	return tap{low, float32(at - float64(low))}
 }
 
-// multiply fills logits with the coefficients times the prototypes, over a rectangle of their values. What of it lies
-// beyond the last row or column, as a map of one row or column needs, is 0, and counts for nothing there.
+// multiply computes the linear combination of the prototypes over a rectangle. Positions beyond the last row or
+// column, which a map of size 1 needs, are 0 and have no weight.
 func (s *maskScratch) multiply(p prototypes, x1, y1, x2, y2 int) {
 	h := int(p.shape[1])
 	w := int(p.shape[2])
@@ -139,16 +141,15 @@ func (s *maskScratch) multiply(p prototypes, x1, y1, x2, y2 int) {
 	for k, c := range s.coefficients {
 		for y := y1; y < min(y2, h); y++ {
 			from := (k*h+y)*w + x1
-			into := s.logits[(y-y1)*width:]
+			dst := s.logits[(y-y1)*width:]
 			for x, v := range p.data[from : from+inside] {
-				into[x] += c * v
+				dst[x] += c * v
 			}
 		}
 	}
 }
 
-// readLine says which pixels of a line of the frame belong. The line lies part of the way from row at of the logits to
-// the next.
+// readLine interpolates one frame row between the logit rows at and at+1, and thresholds it.
 func (s *maskScratch) readLine(at int, part float32, width int, bits []bool) {
 	s.line = resized(s.line, width)
 	upper := s.logits[at*width : (at+1)*width]
@@ -158,11 +159,11 @@ func (s *maskScratch) readLine(at int, part float32, width int, bits []bool) {
 	}
 	for x, c := range s.columns {
 		a, b := s.line[c.at], s.line[c.at+1]
-		bits[x] = a+c.part*(b-a) >= 0
+		bits[x] = a+c.weight*(b-a) >= 0
 	}
 }
 
-// resized returns a slice of length n that uses the memory of s where that is enough. What it holds is anything.
+// resized returns a slice of length n with undefined content, reusing s if it is large enough.
 func resized[T any](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n)

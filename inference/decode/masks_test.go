@@ -11,9 +11,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// plainLogit is the value at a pixel's centre as bilinear interpolation is defined: each value of the map counts by how
-// near it lies on both axes, and beyond the outermost centres those count.
-func plainLogit(p prototypes, coefficients []float32, place inspection.Placement, x, y int) float64 {
+// referenceLogit is the value at a pixel's centre as bilinear interpolation is defined: each value of the map counts by
+// how near it lies on both axes, and beyond the outermost centres those count.
+func referenceLogit(p prototypes, coefficients []float32, place inspection.Placement, x, y int) float64 {
 	h := int(p.shape[1])
 	w := int(p.shape[2])
 	at := func(pixel int, scale, offset, input float64, n int) float64 {
@@ -33,9 +33,9 @@ func plainLogit(p prototypes, coefficients []float32, place inspection.Placement
 	return sum
 }
 
-// TestMaskIsTheDefinition draws prototypes of any size, 1x1 among them, and a frame that lies anyhow in the input. Only
-// a pixel whose value is 0 to within the rounding may differ.
-func TestMaskIsTheDefinition(t *testing.T) {
+// TestMaskMatchesBilinearReference draws prototypes of any size, 1x1 among them, and a frame that lies anyhow in the
+// input. Only a pixel whose value is 0 to within the rounding may differ.
+func TestMaskMatchesBilinearReference(t *testing.T) {
 	m := manifest(t, yolov5SegOutput, "{}", "a")
 	d := decoder(t, m)
 	rapid.Check(t, func(t *rapid.T) {
@@ -83,7 +83,7 @@ func TestMaskIsTheDefinition(t *testing.T) {
 				cx := float64(column) + 0.5
 				cy := float64(line) + 0.5
 				inside := cx >= c.Box.X1 && cx < c.Box.X2 && cy >= c.Box.Y1 && cy < c.Box.Y2
-				v := plainLogit(p, coefficients, place, column, line)
+				v := referenceLogit(p, coefficients, place, column, line)
 				if want := inside && v >= 0; bit != want && !(inside && math.Abs(v) < 1e-5) {
 					t.Fatalf(
 						"pixel %d, %d: got %v, want %v: value %v, inside the box: %v",
@@ -178,7 +178,7 @@ func TestMasksFollowSuppression(t *testing.T) {
 			}
 			write(part(outs, "o", 0), at, stride, sign, sign, sign)
 		}
-		got, err := decoder(t, m).Decode(outs, 0, asIs)
+		got, err := decoder(t, m).Decode(outs, 0, identityPlacement)
 		if err != nil || len(got) != 2 {
 			t.Fatalf("%s: got %v, %v, want two candidates", name, got, err)
 		}

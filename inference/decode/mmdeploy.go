@@ -5,10 +5,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// mmdeploy reads detectors that MMDeploy exported: each row holds a box in pixels of the input and its score, another
-// output the class. The number of rows may differ from run to run. What a row below the score floor holds besides is
-// padding.
-type mmdeploy struct{ base }
+// mmdeploy decodes MMDeploy detectors: rows of box and score in one output, classes in another. The number of rows can
+// vary. Rows below the score floor are padding.
+type mmdeploy struct{ baseDecoder }
 
 var _ Decoder = (*mmdeploy)(nil)
 
@@ -22,30 +21,30 @@ func (d *mmdeploy) Decode(outs []Output, sample int, p inspection.Placement) (An
 	if err != nil {
 		return Answer{}, err
 	}
-	if err := alike(dets, labels, "detections"); err != nil {
+	if err := checkSameRows(dets, labels, "detections"); err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer l.release()
 	for r := range labels.data {
 		row := dets.data[5*r : 5*r+5]
-		s, ok := score(row[4])
+		s, ok := clampScore(row[4])
 		if !ok {
-			return Answer{}, dets.badScore(5*r + 4)
+			return Answer{}, dets.scoreRangeError(5*r + 4)
 		}
-		if !l.listed(s) {
+		if !l.observeRow(s) {
 			continue
 		}
 		class, err := d.label(labels, r, 0)
 		if err != nil {
 			return Answer{}, err
 		}
-		if err := l.add(class, s, corners(row)); err != nil {
+		if err := l.add(class, s, boxFromCorners(row)); err != nil {
 			return Answer{}, err
 		}
 	}
-	return l.answerOf(labels), nil
+	return l.finishRows(labels), nil
 }

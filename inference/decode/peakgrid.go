@@ -5,8 +5,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// peakGrid reads score maps that are zero but for peaks, and the box of every cell in pixels of the input.
-type peakGrid struct{ base }
+// peakGrid decodes CenterNet-style outputs: score maps that are zero except at peaks, and a box per cell in input
+// pixels.
+type peakGrid struct{ baseDecoder }
 
 var _ Decoder = (*peakGrid)(nil)
 
@@ -20,7 +21,7 @@ func (d *peakGrid) Decode(outs []Output, sample int, p inspection.Placement) (An
 	if err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -31,9 +32,9 @@ func (d *peakGrid) Decode(outs []Output, sample int, p inspection.Placement) (An
 	x2 := boxes.data[2*cells : 3*cells]
 	y2 := boxes.data[3*cells:]
 	for i, v := range scores.data {
-		s, ok := score(v)
+		s, ok := clampScore(v)
 		if !ok {
-			return Answer{}, scores.badScore(i)
+			return Answer{}, scores.scoreRangeError(i)
 		}
 		if s < d.floor {
 			continue
@@ -49,5 +50,5 @@ func (d *peakGrid) Decode(outs []Output, sample int, p inspection.Placement) (An
 			return Answer{}, err
 		}
 	}
-	return l.answer(), nil
+	return l.finish(), nil
 }

@@ -13,11 +13,10 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// layout is a way to write a sighting into the outputs of a decoder: at row of the sample, a class with its score and
-// its box in pixels of the input of 64x32.
+// layout writes a detection into a decoder's outputs. Boxes are in pixels of the 64x32 input.
 type layout struct {
 	output string  // the manifest's output
-	rows   int     // sightings that a sample has room for
+	rows   int     // detections per sample
 	ulps   float64 // what a box may be off by, in the last places of a float32 of 64 px
 	put    func(outs []Output, sample, row, class int, score float64, b inspection.Box)
 }
@@ -30,9 +29,9 @@ func part(outs []Output, name string, sample int) []float32 {
 }
 
 // write writes numbers from at on, every stride values.
-func write(into []float32, at, stride int, values ...float64) {
+func write(dst []float32, at, stride int, values ...float64) {
 	for i, v := range values {
-		into[at+i*stride] = float32(v)
+		dst[at+i*stride] = float32(v)
 	}
 }
 
@@ -120,8 +119,8 @@ func putYOLOv8(outs []Output, sample, row, class int, score float64, b inspectio
 	write(part(outs, "o", sample), (4+class)*7+row, 7, score)
 }
 
-// seen draws outputs of two samples in which something is seen, some of it outside the input.
-func seen(t *rapid.T, m models.Manifest, l layout) []Output {
+// drawOutputs draws outputs of two samples in which something is seen, some of it outside the input.
+func drawOutputs(t *rapid.T, m models.Manifest, l layout) []Output {
 	outs := blank(m, 2, int64(l.rows))
 	fraction := rapid.Float64Range(0, 1)
 	phase := rapid.Float64Range(0, 9).Draw(t, "phase of the masks")
@@ -162,14 +161,14 @@ func placement(t *rapid.T) inspection.Placement {
 	}
 }
 
-func TestEveryCandidateLiesInTheFrame(t *testing.T) {
+func TestCandidatesAreInsideFrame(t *testing.T) {
 	for name, l := range layouts {
 		m := manifest(t, l.output, "{iou: 0.5}", "a", "b")
 		d := decoder(t, m)
 		some := false
 		rapid.Check(t, func(t *rapid.T) {
 			p := placement(t)
-			got, err := d.Decode(seen(t, m, l), 1, p)
+			got, err := d.Decode(drawOutputs(t, m, l), 1, p)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -214,22 +213,27 @@ func inBox(t *rapid.T, c inspection.Candidate, p inspection.Placement) {
 	}
 }
 
-// TestWhatIsNotFiniteIsNeverACandidate puts one such value anywhere into the sample. The other sample must not care.
-func TestWhatIsNotFiniteIsNeverACandidate(t *testing.T) {
+// TestDecodersRejectNonFiniteValues puts one such value anywhere into the sample. The other sample must not care.
+func TestDecodersRejectNonFiniteValues(t *testing.T) {
 	for _, l := range layouts {
 		m := manifest(t, l.output, "{}", "a", "b")
 		d := decoder(t, m)
 		rapid.Check(t, func(t *rapid.T) {
-			outs := seen(t, m, l)
+			outs := drawOutputs(t, m, l)
 			o := &outs[rapid.IntRange(0, len(outs)-1).Draw(t, "output")]
 			half := len(o.Data) / 2
 			o.Data[half+rapid.IntRange(0, half-1).Draw(t, "value")] = float32(
 				rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"),
 			)
-			if got, err := d.Decode(outs, 1, asIs); !errors.Is(err, inspection.ErrModelOutput) || got != nil {
+			if got, err := d.Decode(
+				outs,
+				1,
+				identityPlacement,
+			); !errors.Is(err, inspection.ErrModelOutput) ||
+				got != nil {
 				t.Fatalf("got %v, %v, want ErrModelOutput", got, err)
 			}
-			if _, err := d.Decode(outs, 0, asIs); err != nil {
+			if _, err := d.Decode(outs, 0, identityPlacement); err != nil {
 				t.Fatalf("the sample beside it: got %v, want no error", err)
 			}
 		})
@@ -279,9 +283,8 @@ func TestLetterboxIsUndone(t *testing.T) {
 	}
 }
 
-// TestBorderCannotSuppress: a stronger sighting in a letterbox's border lies outside the frame and must take nothing
-// with it.
-func TestBorderCannotSuppress(t *testing.T) {
+// A stronger detection in the letterbox padding must not suppress one inside the frame.
+func TestPaddingDetectionSuppressesNothing(t *testing.T) {
 	m := manifest(t, "{decoder: ssd, tensors: {scores: s, boxes: b}, box_unit: pixel}", "{iou: 0.3}", "a")
 	outs := blank(m, 1, 2)
 	copy(output(outs, "s").Data, []float32{0.9, 0.4})
@@ -296,9 +299,8 @@ func TestBorderCannotSuppress(t *testing.T) {
 	compare(t, got, []inspection.Candidate{{Class: "a", Score: 0.4, Box: box(0, 0, 10, 4)}}, 1e-6, 0)
 }
 
-// plainSuppress is suppression as its definition reads: again and again take the strongest that is left, and strike
-// what overlaps it.
-func plainSuppress(fs []found, limit float64, agnostic bool) (kept []found) {
+// referenceNMS is the textbook form of greedy non-maximum suppression.
+func referenceNMS(fs []detection, limit float64, agnostic bool) (kept []detection) {
 	left := slices.Clone(fs)
 	for len(left) > 0 {
 		best := 0
@@ -310,7 +312,7 @@ func plainSuppress(fs []found, limit float64, agnostic bool) (kept []found) {
 		k := left[best]
 		kept = append(kept, k)
 		left = slices.Delete(left, best, best+1)
-		left = slices.DeleteFunc(left, func(f found) bool {
+		left = slices.DeleteFunc(left, func(f detection) bool {
 			ix := math.Max(0, math.Min(k.box.X2, f.box.X2)-math.Max(k.box.X1, f.box.X1))
 			iy := math.Max(0, math.Min(k.box.Y2, f.box.Y2)-math.Max(k.box.Y1, f.box.Y1))
 			union := (k.box.X2-k.box.X1)*(k.box.Y2-k.box.Y1) + (f.box.X2-f.box.X1)*(f.box.Y2-f.box.Y1) - ix*iy
@@ -320,38 +322,38 @@ func plainSuppress(fs []found, limit float64, agnostic bool) (kept []found) {
 	return kept
 }
 
-func TestSuppressIsTheDefinition(t *testing.T) {
+func TestNMSMatchesReference(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]float64{0.1, 0.3, 0.5, 0.9}).Draw(t, "limit")
 		agnostic := rapid.Bool().Draw(t, "agnostic")
-		fs := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) found {
+		fs := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) detection {
 			x := rapid.Float64Range(0, 50).Draw(t, "x")
 			y := rapid.Float64Range(0, 50).Draw(t, "y")
-			return found{
+			return detection{
 				class: rapid.IntRange(0, 2).Draw(t, "class"),
 				score: rapid.Float64Range(0, 1).Draw(t, "score"),
 				box:   box(x, y, x+rapid.Float64Range(1, 40).Draw(t, "w"), y+rapid.Float64Range(1, 40).Draw(t, "h")),
 			}
 		}), 0, 40).Draw(t, "found")
-		slices.SortStableFunc(fs, func(a, b found) int { return cmp.Compare(b.score, a.score) })
-		want := plainSuppress(fs, limit, false)
+		slices.SortStableFunc(fs, func(a, b detection) int { return cmp.Compare(b.score, a.score) })
+		want := referenceNMS(fs, limit, false)
 		if agnostic { // the rules hear the best of each class too
-			for _, f := range plainSuppress(fs, limit, true) {
+			for _, f := range referenceNMS(fs, limit, true) {
 				if !slices.Contains(want, f) {
 					want = append(want, f)
 				}
 			}
-			slices.SortStableFunc(want, func(a, b found) int { return cmp.Compare(b.score, a.score) })
+			slices.SortStableFunc(want, func(a, b detection) int { return cmp.Compare(b.score, a.score) })
 		}
-		got := suppress(slices.Clone(fs), limit, agnostic)
+		got := nonMaxSuppression(slices.Clone(fs), limit, agnostic)
 		for i := range got {
-			got[i].ofClass = false
-			got[i].best = false
+			got[i].keptInClass = false
+			got[i].keptOverall = false
 		}
 		if !slices.Equal(got, want) {
 			t.Fatalf("limit %v, agnostic %v:\ngot  %v\nwant %v", limit, agnostic, got, want)
 		}
-		if got := suppress(slices.Clone(fs), 0, agnostic); !slices.Equal(got, fs) {
+		if got := nonMaxSuppression(slices.Clone(fs), 0, agnostic); !slices.Equal(got, fs) {
 			t.Fatalf("limit 0: got %v, want all of %v", got, fs)
 		}
 	})
@@ -369,7 +371,7 @@ func TestTiesAreDeterministic(t *testing.T) {
 	for i := range 40 {
 		output(outs, "b").Data[4*i] = float32(i) / 1000
 	}
-	got, err := d.Decode(outs, 0, asIs)
+	got, err := d.Decode(outs, 0, identityPlacement)
 	if err != nil || len(got) != 80 {
 		t.Fatalf("got %d candidates, %v, want 80", len(got), err)
 	}
@@ -384,14 +386,14 @@ func TestTiesAreDeterministic(t *testing.T) {
 			t.Fatalf("candidate %d: got %s at %v, want %s at %v", i, c.Class, c.Box.X1, want, x)
 		}
 	}
-	again, err := d.Decode(outs, 0, asIs)
+	again, err := d.Decode(outs, 0, identityPlacement)
 	if err != nil || !slices.Equal(got, again) {
 		t.Errorf("second time: got %v, %v, want the same as the first", again, err)
 	}
 }
 
-// TestDecodersAreShared runs one decoder from several goroutines, each on outputs of its own.
-func TestDecodersAreShared(t *testing.T) {
+// TestDecodersAreSafeForConcurrentUse runs one decoder from several goroutines, each on outputs of its own.
+func TestDecodersAreSafeForConcurrentUse(t *testing.T) {
 	m := manifest(t, peakOutput, "{iou: 0.5}", "a")
 	d := decoder(t, m)
 	errs := make(chan error, 4)
@@ -401,7 +403,7 @@ func TestDecodersAreShared(t *testing.T) {
 			want := 0.3 + float64(g)/8
 			output(outs, "s").Data[g] = float32(want)
 			for range 200 {
-				got, err := d.Decode(outs, 0, asIs)
+				got, err := d.Decode(outs, 0, identityPlacement)
 				if err == nil && (len(got) != 1 || !near(got[0].Score, want, 1e-6)) {
 					err = errors.New("got another goroutine's candidates")
 				}

@@ -1,37 +1,37 @@
 package decode
 
-// region is a set of cells of one class that hang together, corners included.
+// region is an 8-connected component of cells of one class.
 type region struct {
 	class          int
 	cells          int
 	x1, y1, x2, y2 int     // its bounds in cells, the second ones exclusive
-	sum, top       float64 // sum and maximum of its cells' values
+	sum, peak      float64 // sum and maximum of its cells' values
 }
 
-// labeller finds regions. Its memory is used again from map to map.
-type labeller struct {
-	of      []int32  // for each cell the number of its region, -1 for none
-	parent  []int32  // of a provisional number: an earlier one of the same region, or itself
-	number  []int32  // of a provisional number that is its own parent: that of its region, -1 before it has one
+// componentLabeller does two-pass connected-component labelling with union-find. It reuses its memory.
+type componentLabeller struct {
+	labels  []int32  // region index of each cell, or -1
+	parent  []int32  // union-find parent of each provisional label
+	number  []int32  // region index of each root label, or -1
 	regions []region // by their first cell, row by row
 }
 
-// find returns the regions of a map of w x h cells, of which class says what each is, negative for nothing, and value
-// what it counts; without values each counts 1. What it returns, and of, are good until the next find.
-func (l *labeller) find(w, h int, class []int32, value []float32) []region {
-	l.join(w, h, class)
+// find returns the regions of a w x h map. A negative class is background. A nil value counts each cell as 1. The
+// result and l.labels are valid until the next call.
+func (l *componentLabeller) find(w, h int, class []int32, value []float32) []region {
+	l.firstPass(w, h, class)
 	l.number = l.number[:0]
 	l.regions = l.regions[:0]
 	for range l.parent {
 		l.number = append(l.number, -1)
 	}
-	for i, provisional := range l.of {
+	for i, provisional := range l.labels {
 		if provisional < 0 {
 			continue
 		}
 		x := i % w
 		y := i / w
-		root := l.root(provisional)
+		root := l.findRoot(provisional)
 		if l.number[root] < 0 {
 			l.number[root] = int32(len(l.regions))
 			l.regions = append(l.regions, region{
@@ -42,12 +42,12 @@ func (l *labeller) find(w, h int, class []int32, value []float32) []region {
 				y2:    y + 1,
 			})
 		}
-		l.of[i] = l.number[root]
+		l.labels[i] = l.number[root]
 		v := 1.0
 		if value != nil {
 			v = float64(value[i])
 		}
-		l.regions[l.of[i]].add(x, y, v)
+		l.regions[l.labels[i]].add(x, y, v)
 	}
 	return l.regions
 }
@@ -57,53 +57,52 @@ func (r *region) add(x, y int, value float64) {
 	r.x2 = max(r.x2, x+1)
 	r.y1 = min(r.y1, y)
 	r.y2 = max(r.y2, y+1)
-	if r.cells == 0 || value > r.top {
-		r.top = value
+	if r.cells == 0 || value > r.peak {
+		r.peak = value
 	}
 	r.cells++
 	r.sum += value
 }
 
-// join gives every cell a provisional number and notes which of them are of one region. A cell's neighbours that were
-// seen before it are the one to its left and the three above.
-func (l *labeller) join(w, h int, class []int32) {
-	l.of = resized(l.of, w*h)
+// firstPass assigns provisional labels and records their equivalences with the left and the three upper neighbours.
+func (l *componentLabeller) firstPass(w, h int, class []int32) {
+	l.labels = resized(l.labels, w*h)
 	l.parent = l.parent[:0]
-	for i := range l.of {
-		l.of[i] = -1
-		if class[i] < 0 { // most are: what follows divides
+	for i := range l.labels {
+		l.labels[i] = -1
+		if class[i] < 0 { // the common case; skips the divisions below
 			continue
 		}
 		x, y := i%w, i/w
 		if x > 0 {
-			l.unite(i, i-1, class)
+			l.union(i, i-1, class)
 		}
 		for at := max(x-1, 0); y > 0 && at < min(x+2, w); at++ {
-			l.unite(i, i-w+at-x, class)
+			l.union(i, i-w+at-x, class)
 		}
-		if l.of[i] < 0 {
-			l.of[i] = int32(len(l.parent))
-			l.parent = append(l.parent, l.of[i])
+		if l.labels[i] < 0 {
+			l.labels[i] = int32(len(l.parent))
+			l.parent = append(l.parent, l.labels[i])
 		}
 	}
 }
 
-// unite makes a cell one with a neighbour of its class.
-func (l *labeller) unite(i, neighbour int, class []int32) {
+// union merges a cell's label with that of a neighbour of the same class.
+func (l *componentLabeller) union(i, neighbour int, class []int32) {
 	if class[i] != class[neighbour] {
 		return
 	}
-	there := l.root(l.of[neighbour])
-	if l.of[i] >= 0 {
-		here := l.root(l.of[i])
+	there := l.findRoot(l.labels[neighbour])
+	if l.labels[i] >= 0 {
+		here := l.findRoot(l.labels[i])
 		there, here = min(here, there), max(here, there)
 		l.parent[here] = there
 	}
-	l.of[i] = there
+	l.labels[i] = there
 }
 
-// root returns the earliest number of a region, and shortens the way to it.
-func (l *labeller) root(n int32) int32 {
+// findRoot returns a label's root, with path halving.
+func (l *componentLabeller) findRoot(n int32) int32 {
 	for l.parent[n] != n {
 		l.parent[n] = l.parent[l.parent[n]]
 		n = l.parent[n]

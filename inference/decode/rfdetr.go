@@ -5,26 +5,25 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// rfdetr reads RF-DETR: a box about its centre in parts of the input, and a row of class scores before their
-// activation. A row may speak of several classes.
+// rfdetr decodes RF-DETR: a normalized centre-size box and class logits per row. One row can yield several classes.
 type rfdetr struct {
-	base
-	background int // class that means nothing; -1 where the graph has none
+	baseDecoder
+	background int // background class, or -1
 }
 
 var _ Decoder = (*rfdetr)(nil)
 
-func newRFDETR(b base, m models.Manifest) *rfdetr {
-	return &rfdetr{base: b, background: background(m)}
+func newRFDETR(b baseDecoder, m models.Manifest) *rfdetr {
+	return &rfdetr{baseDecoder: b, background: background(m)}
 }
 
 // Decode implements Decoder.
 func (d *rfdetr) Decode(outs []Output, sample int, p inspection.Placement) (Answer, error) {
-	scores, boxes, err := d.rows(outs, sample, "boxes")
+	scores, boxes, err := d.scoresAndBoxes(outs, sample, "boxes")
 	if err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -40,17 +39,18 @@ func (d *rfdetr) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 			if class == d.background {
 				continue
 			}
-			if strongest = max(strongest, s); s < d.floor {
+			strongest = max(strongest, s)
+			if s < d.floor {
 				continue
 			}
 			if d.background >= 0 && class > d.background {
 				class--
 			}
-			if err := l.add(class, s, scaled(centred(b[0], b[1], b[2], b[3]), d.width, d.height)); err != nil {
+			if err := l.add(class, s, scaleBox(boxFromCenter(b[0], b[1], b[2], b[3]), d.width, d.height)); err != nil {
 				return Answer{}, err
 			}
 		}
-		l.listed(strongest)
+		l.observeRow(strongest)
 	}
-	return l.answerOf(scores), nil
+	return l.finishRows(scores), nil
 }

@@ -5,9 +5,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// rtdetr reads RT-DETR as Ultralytics exports it: each row holds a box about its centre, in parts of the input, and a
-// score per class. A row may speak of several classes.
-type rtdetr struct{ base }
+// rtdetr decodes Ultralytics' RT-DETR export: a normalized centre-size box and class scores per row. One row can yield
+// several classes.
+type rtdetr struct{ baseDecoder }
 
 var _ Decoder = (*rtdetr)(nil)
 
@@ -17,7 +17,7 @@ func (d *rtdetr) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 	if err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -27,19 +27,23 @@ func (d *rtdetr) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 		row := out.data[r*width : (r+1)*width]
 		strongest := 0.0
 		for class, v := range row[4:] {
-			s, ok := score(v)
+			s, ok := clampScore(v)
 			if !ok {
-				return Answer{}, out.badScore(r*width + 4 + class)
+				return Answer{}, out.scoreRangeError(r*width + 4 + class)
 			}
 			strongest = max(strongest, s)
 			if s < d.floor {
 				continue
 			}
-			if err := l.add(class, s, scaled(centred(row[0], row[1], row[2], row[3]), d.width, d.height)); err != nil {
+			if err := l.add(
+				class,
+				s,
+				scaleBox(boxFromCenter(row[0], row[1], row[2], row[3]), d.width, d.height),
+			); err != nil {
 				return Answer{}, err
 			}
 		}
-		l.listed(strongest)
+		l.observeRow(strongest)
 	}
-	return l.answerOf(out), nil
+	return l.finishRows(out), nil
 }

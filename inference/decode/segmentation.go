@@ -10,19 +10,18 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// segmentation reads which class each place of the image is of. Regions of one class that hang together are
-// candidates.
+// segmentation decodes semantic segmentation. Each connected component of one class is a candidate.
 type segmentation struct {
-	mapped
-	background int // class that means nothing; -1 where the graph has none
+	mapDecoder
+	background int // background class, or -1
 	classes    int // of the graph
 }
 
 var _ Decoder = (*segmentation)(nil)
 
-func newSegmentation(b base, m models.Manifest) *segmentation {
+func newSegmentation(b baseDecoder, m models.Manifest) *segmentation {
 	d := &segmentation{
-		mapped:     newMapped(b, m),
+		mapDecoder: newMapDecoder(b, m),
 		background: -1,
 		classes:    len(m.Labels),
 	}
@@ -45,8 +44,8 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 	if err != nil {
 		return Answer{}, err
 	}
-	w, h := d.sides(out)
-	s, err := d.scratch(w, h, p)
+	w, h := d.mapSize(out)
+	s, err := d.getScratch(w, h, p)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -55,10 +54,10 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 	if err := read(s, out); err != nil {
 		return Answer{}, err
 	}
-	weaker := d.weaker(s, out)
+	weaker := d.occludedLabels(s, out)
 	for i, class := range s.class {
 		if slices.Contains(weaker, class) {
-			s.class[i] = -1 // its regions reach under others: they are found by themselves
+			s.class[i] = -1 // labelled separately below, including its occluded cells
 		}
 	}
 	answer, err := d.find(s)
@@ -66,11 +65,11 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 		if err != nil {
 			return Answer{}, err
 		}
-		d.only(s, out, class)
+		d.isolateLabel(s, out, class)
 		var more Answer
 		more, err = d.find(s)
 		answer.Candidates = append(answer.Candidates, more.Candidates...)
-		answer.Parts = append(answer.Parts, more.Parts...)
+		answer.Fragments = append(answer.Fragments, more.Fragments...)
 	}
 	if len(weaker) > 0 {
 		slices.SortStableFunc(
@@ -83,33 +82,33 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 	return answer, err
 }
 
-// find answers with the regions that the scratch holds.
-func (d *segmentation) find(s *scratch) (Answer, error) {
+// find extracts the regions of the class map in the scratch.
+func (d *segmentation) find(s *mapScratch) (Answer, error) {
 	regions := s.labeller.find(s.w, s.h, s.class, s.value)
-	var seen, small []scored
+	var accepted, undersized []scoredRegion
 	for i, r := range regions {
 		mean := r.sum / float64(r.cells)
 		if mean < d.floor {
 			continue
 		}
-		one := scored{number: i, class: r.class, score: min(mean, 1)}
+		one := scoredRegion{number: i, class: r.class, score: min(mean, 1)}
 		if r.cells >= d.minRegion {
-			seen = append(seen, one)
-		} else if s.endsAtBorder(r) {
-			small = append(small, one)
+			accepted = append(accepted, one)
+		} else if s.touchesBorder(r) {
+			undersized = append(undersized, one)
 		}
 	}
-	strongest(seen)
-	candidates, err := d.candidates(s, regions, seen)
+	sortByScore(accepted)
+	candidates, err := d.candidates(s, regions, accepted)
 	if err != nil {
 		return Answer{}, err
 	}
-	return Answer{Candidates: candidates, Parts: d.parts(s, regions, small)}, nil
+	return Answer{Candidates: candidates, Fragments: d.fragments(s, regions, undersized)}, nil
 }
 
-// weaker returns the labels that reach region_at where another one is stronger. Where classes do not share one total
-// both are there, and a recipe may ignore the stronger one.
-func (d *segmentation) weaker(s *scratch, out tensor) (labels []int32) {
+// occludedLabels returns the labels that reach region_at in a cell where another label is stronger. Without a softmax
+// both are present, and the recipe may ignore the stronger one.
+func (d *segmentation) occludedLabels(s *mapScratch, out tensor) (labels []int32) {
 	if d.names[models.RoleLabels] != "" || d.activation == models.ActivationSoftmax || d.regionAt == 0 {
 		return nil
 	}
@@ -117,7 +116,7 @@ func (d *segmentation) weaker(s *scratch, out tensor) (labels []int32) {
 	for class := range d.classes {
 		label := d.labelOf(int32(class))
 		for i, v := range out.data[class*cells : (class+1)*cells] {
-			if label >= 0 && s.class[i] >= 0 && s.class[i] != label && d.strength(out, i, float64(v)) >= d.regionAt {
+			if label >= 0 && s.class[i] >= 0 && s.class[i] != label && d.cellScore(out, i, float64(v)) >= d.regionAt {
 				labels = append(labels, label)
 				break
 			}
@@ -126,32 +125,33 @@ func (d *segmentation) weaker(s *scratch, out tensor) (labels []int32) {
 	return labels
 }
 
-// only fills the scratch with the cells of one label, whatever else is there but a stronger background.
-func (d *segmentation) only(s *scratch, out tensor, label int32) {
-	cells, class := s.w*s.h, int(label)
+// isolateLabel fills the scratch with the cells where one label reaches region_at and beats the background.
+func (d *segmentation) isolateLabel(s *mapScratch, out tensor, label int32) {
+	cells := s.w * s.h
+	class := int(label)
 	if d.background >= 0 && class >= d.background {
 		class++
 	}
 	for i, v := range out.data[class*cells : (class+1)*cells] {
 		s.class[i] = -1
-		if !s.shows(i) || d.background >= 0 && out.data[d.background*cells+i] >= v {
+		if !s.inFrame(i) || d.background >= 0 && out.data[d.background*cells+i] >= v {
 			continue
 		}
-		s.value[i] = float32(d.strength(out, i, float64(v)))
+		s.value[i] = float32(d.cellScore(out, i, float64(v)))
 		if float64(s.value[i]) >= d.regionAt {
 			s.class[i] = label
 		}
 	}
 }
 
-// readScores gives every cell the class that is strongest there, the first of equals, and its score.
-func (d *segmentation) readScores(s *scratch, out tensor) error {
+// readScores takes the argmax over classes for each cell; the first class wins a tie.
+func (d *segmentation) readScores(s *mapScratch, out tensor) error {
 	cells := s.w * s.h
 	copy(s.value, out.data)
 	clear(s.class)
 	for i, v := range out.data {
-		if _, ok := score(v); !ok && d.activation == models.ActivationNone {
-			return out.badScore(i)
+		if _, ok := clampScore(v); !ok && d.activation == models.ActivationNone {
+			return out.scoreRangeError(i)
 		}
 	}
 	for class := 1; class < d.classes; class++ {
@@ -167,16 +167,17 @@ func (d *segmentation) readScores(s *scratch, out tensor) error {
 		if s.class[i] < 0 {
 			continue
 		}
-		v := d.strength(out, i, float64(s.value[i]))
-		if s.value[i] = float32(v); v < d.regionAt {
+		v := d.cellScore(out, i, float64(s.value[i]))
+		s.value[i] = float32(v)
+		if v < d.regionAt {
 			s.class[i] = -1
 		}
 	}
 	return nil
 }
 
-// strength is the score of the class that is strongest at one cell, of which top is the graph's number.
-func (d *segmentation) strength(out tensor, cell int, top float64) float64 {
+// cellScore applies the activation to a cell's raw value top.
+func (d *segmentation) cellScore(out tensor, cell int, top float64) float64 {
 	switch d.activation {
 	case models.ActivationSoftmax:
 		sum := 0.0
@@ -192,7 +193,7 @@ func (d *segmentation) strength(out tensor, cell int, top float64) float64 {
 }
 
 // readLabels gives every cell the class that the graph names, with score 1.
-func (d *segmentation) readLabels(s *scratch, out tensor) error {
+func (d *segmentation) readLabels(s *mapScratch, out tensor) error {
 	for i, v := range out.data {
 		class := int32(v)
 		if float32(class) != v || class < 0 || int(class) >= d.classes {
@@ -211,9 +212,9 @@ func (d *segmentation) readLabels(s *scratch, out tensor) error {
 	return nil
 }
 
-// label turns the graph's class into the index of a label, -1 where a cell shows nothing.
-func (d *segmentation) label(s *scratch, cell int, class int32) int32 {
-	if !s.shows(cell) {
+// label converts the graph's class to a label index, or -1 for background and padding.
+func (d *segmentation) label(s *mapScratch, cell int, class int32) int32 {
+	if !s.inFrame(cell) {
 		return -1
 	}
 	return d.labelOf(class)

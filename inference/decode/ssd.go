@@ -7,22 +7,22 @@ import (
 
 // ssd reads one row of class scores and one box per anchor, the boxes already decoded by the graph.
 type ssd struct {
-	base
-	background int // class that means nothing; -1 where the graph has none
+	baseDecoder
+	background int // background class, or -1
 	boxes      boxReader
 }
 
 var _ Decoder = (*ssd)(nil)
 
-func newSSD(b base, m models.Manifest) (*ssd, error) {
+func newSSD(b baseDecoder, m models.Manifest) (*ssd, error) {
 	boxes, err := newBoxReader(m)
 	if err != nil {
 		return nil, err
 	}
-	return &ssd{base: b, background: background(m), boxes: boxes}, nil
+	return &ssd{baseDecoder: b, background: background(m), boxes: boxes}, nil
 }
 
-// background returns the class that means nothing, -1 where the graph has none.
+// background returns the manifest's background class, or -1.
 func background(m models.Manifest) int {
 	if m.Output.Background == nil {
 		return -1
@@ -32,20 +32,20 @@ func background(m models.Manifest) int {
 
 // Decode implements Decoder.
 func (d *ssd) Decode(outs []Output, sample int, p inspection.Placement) (Answer, error) {
-	scores, boxes, err := d.rows(outs, sample, "anchors")
+	scores, boxes, err := d.scoresAndBoxes(outs, sample, "anchors")
 	if err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer l.release()
 	classes := int(scores.shape[1])
 	for i, v := range scores.data {
-		s, ok := score(v)
+		s, ok := clampScore(v)
 		if !ok {
-			return Answer{}, scores.badScore(i)
+			return Answer{}, scores.scoreRangeError(i)
 		}
 		anchor := i / classes
 		class := i % classes
@@ -59,5 +59,5 @@ func (d *ssd) Decode(outs []Output, sample int, p inspection.Placement) (Answer,
 			return Answer{}, err
 		}
 	}
-	return l.answer(), nil
+	return l.finish(), nil
 }

@@ -5,9 +5,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// yolov5 reads YOLOv5, and YOLOX with its decoding step: each row holds a box in pixels of the input, the objectness, a
-// score per class, and mask coefficients where the graph has prototypes. A row may speak of several classes.
-type yolov5 struct{ base }
+// yolov5 decodes YOLOv5, and YOLOX with its decoding step. Each row holds a box in input pixels, the objectness, class
+// scores and optional mask coefficients. One row can yield several classes.
+type yolov5 struct{ baseDecoder }
 
 var _ Decoder = (*yolov5)(nil)
 
@@ -19,44 +19,44 @@ func (d *yolov5) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 	}
 	width := int(out.shape[1])
 	size := 5 + len(d.labels)
-	if err := protos.fit(out, width, size); err != nil {
+	if err := protos.checkRowWidth(out, width, size); err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer l.release()
 	for a := range int(out.shape[0]) {
 		row := out.data[a*width : (a+1)*width]
-		if err := l.addObject(out, a, a*width, row[:size], centred(row[0], row[1], row[2], row[3])); err != nil {
+		if err := l.addObject(out, a, a*width, row[:size], boxFromCenter(row[0], row[1], row[2], row[3])); err != nil {
 			return Answer{}, err
 		}
 	}
-	answer := l.answer()
+	answer := l.finish()
 	l.addMasks(
 		answer.Candidates,
 		protos,
-		func(row int, into []float32) {
-			copy(into, out.data[row*width+size:(row+1)*width])
+		func(row int, dst []float32) {
+			copy(dst, out.data[row*width+size:(row+1)*width])
 		},
 	)
 	return answer, nil
 }
 
-// addObject takes what a row says whose fifth number is the objectness and whose others from there on are class scores.
-// at is the row's place among the values of the output.
-func (l *list) addObject(out tensor, row, at int, values []float32, box inspection.Box) error {
-	object, ok := score(values[4])
+// addObject adds the classes of one row, scored as objectness times class score. at is the row's offset in the output.
+func (l *detectionList) addObject(out tensor, row, at int, values []float32, box inspection.Box) error {
+	object, ok := clampScore(values[4])
 	if !ok {
-		return out.badScore(at + 4)
+		return out.scoreRangeError(at + 4)
 	}
 	for class, v := range values[5:] {
-		s, ok := score(v)
+		s, ok := clampScore(v)
 		if !ok {
-			return out.badScore(at + 5 + class)
+			return out.scoreRangeError(at + 5 + class)
 		}
-		if s *= object; s < l.base.floor {
+		s *= object
+		if s < l.base.floor {
 			continue
 		}
 		if err := l.addRow(row, class, s, box); err != nil {
@@ -67,7 +67,7 @@ func (l *list) addObject(out tensor, row, at int, values []float32, box inspecti
 }
 
 // withPrototypes finds the output, and the prototypes where the manifest names them.
-func (b *base) withPrototypes(outs []Output, sample int) (out tensor, p prototypes, err error) {
+func (b *baseDecoder) withPrototypes(outs []Output, sample int) (out tensor, p prototypes, err error) {
 	if out, err = b.tensor(outs, models.RoleOutput, sample); err != nil {
 		return tensor{}, prototypes{}, err
 	}

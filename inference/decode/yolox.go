@@ -7,11 +7,10 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// yolox reads YOLOX's raw grid. Row a of the output belongs to one cell: the levels follow each other in the order of
-// the strides, each row by row. A row holds the centre's offset from the cell's corner and the logarithm of the size,
-// both in cells, the objectness, and a score per class. A cell may speak of several classes.
+// yolox decodes YOLOX's raw grid. There is one row per cell, level by level in stride order. A row holds the centre
+// offset and the log size in cells, the objectness, and class scores. One cell can yield several classes.
 type yolox struct {
-	base
+	baseDecoder
 	cells []cell
 }
 
@@ -20,8 +19,8 @@ var _ Decoder = (*yolox)(nil)
 // cell is where one row of the output stands: its corner in cells, and the cell's size in input pixels.
 type cell struct{ x, y, stride float64 }
 
-func newYOLOX(b base, m models.Manifest) *yolox {
-	d := &yolox{base: b}
+func newYOLOX(b baseDecoder, m models.Manifest) *yolox {
+	d := &yolox{baseDecoder: b}
 	for _, stride := range m.Output.Strides {
 		for y := range m.Inputs[0].Height / stride {
 			for x := range m.Inputs[0].Width / stride {
@@ -38,7 +37,7 @@ func (d *yolox) Decode(outs []Output, sample int, p inspection.Placement) (Answe
 	if err != nil {
 		return Answer{}, err
 	}
-	l, err := d.list(p)
+	l, err := d.newList(p)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -54,7 +53,7 @@ func (d *yolox) Decode(outs []Output, sample int, p inspection.Placement) (Answe
 			return Answer{}, err
 		}
 	}
-	return l.answer(), nil
+	return l.finish(), nil
 }
 
 func (c cell) box(row []float32) inspection.Box {

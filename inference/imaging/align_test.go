@@ -56,11 +56,11 @@ func board(w, h int, seed uint64) *image.Gray {
 	return im
 }
 
-// moved returns p moved by dx, dy px, which need not be whole, with noise on it.
-func moved(t *testing.T, p *Picture, dx, dy float64, seed uint64) *Picture {
+// shiftedCopy returns p moved by dx, dy px, which need not be whole, with noise on it.
+func shiftedCopy(t *testing.T, p *Image, dx, dy float64, seed uint64) *Image {
 	t.Helper()
-	out := newTestPicture(t)
-	if err := out.reset(p.w, p.h, p.c); err != nil {
+	out := newTestImage(t)
+	if err := out.allocate(p.w, p.h, p.c); err != nil {
 		t.Fatal(err)
 	}
 	m := gocv.NewMatWithSize(2, 3, gocv.MatTypeCV64F)
@@ -68,7 +68,7 @@ func moved(t *testing.T, p *Picture, dx, dy float64, seed uint64) *Picture {
 	for i, v := range []float64{1, 0, dx, 0, 1, dy} {
 		m.SetDoubleAt(i/3, i%3, v)
 	}
-	err := out.from(p, func(s gocv.Mat, d *gocv.Mat) error {
+	err := out.applyOpenCV(p, func(s gocv.Mat, d *gocv.Mat) error {
 		return gocv.WarpAffineWithParams(
 			s,
 			d,
@@ -101,7 +101,7 @@ func moved(t *testing.T, p *Picture, dx, dy float64, seed uint64) *Picture {
 
 func checkAlign(t *testing.T, w *Worker, tpl *Template, name string, dx, dy float64, seed uint64) {
 	t.Helper()
-	p := moved(t, &tpl.full, dx, dy, seed)
+	p := shiftedCopy(t, &tpl.full, dx, dy, seed)
 	s, ok, err := w.Align(tpl, p)
 	if err != nil || !ok {
 		t.Errorf("%s moved by (%.2f, %.2f): got ok %v, %v", name, dx, dy, ok, err)
@@ -155,7 +155,7 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 		t.Skipf("deeppcb is not here (%v): set INSPECTION_DATA", err)
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	rng := rand.New(rand.NewPCG(5, 6))
 	for i, line := range strings.Fields(string(list)) {
 		if i%7 != 0 {
@@ -182,14 +182,14 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 			t.Fatal(err)
 		}
 		own, ok, err := w.Align(tpl, p) // the set's own misalignment, a few px at most
-		if err != nil || !ok || own.Beyond(5) {
+		if err != nil || !ok || own.Exceeds(5) {
 			t.Errorf("%s: got shift %+v, %v, %v; want a small one", line, own, ok, err)
 		}
 		checkAlign(t, w, tpl, line, rng.Float64()*30-15, rng.Float64()*30-15, 1)
 		dx := rng.IntN(31) - 15
 		dy := rng.IntN(31) - 15
-		both := newTestPicture(t)
-		if err := both.reset(p.w, p.h, 1); err != nil {
+		both := newTestImage(t)
+		if err := both.allocate(p.w, p.h, 1); err != nil {
 			t.Fatal(err)
 		}
 		shiftInto(both, p, dx, dy)
@@ -204,7 +204,7 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 // Drawn boards know their own shift, to a sixteenth of a px, and have ragged edges and defects.
 func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	worst := 0.0
 	for seed := range uint64(24) {
 		spec := synthetic.Default()
@@ -247,9 +247,9 @@ func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
 	t.Logf("off by at most %.3f px", worst)
 }
 
-func TestAlignOfNothing(t *testing.T) {
+func TestAlignRejectsFlatImageAndWrongSize(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	tpl, err := w.NewTemplate(
 		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(200, 200, 1))},
 		pairSpec,
@@ -275,12 +275,12 @@ func TestAlignOfNothing(t *testing.T) {
 
 func TestShiftInto(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
-	q := newTestPicture(t)
+	p := newTestImage(t)
+	q := newTestImage(t)
 	if err := w.Decode(pngImage(encodePNG(t, colourScene(9, 7))), BGR, p); err != nil {
 		t.Fatal(err)
 	}
-	if err := q.reset(9, 7, 3); err != nil {
+	if err := q.allocate(9, 7, 3); err != nil {
 		t.Fatal(err)
 	}
 	for _, d := range []image.Point{{}, {X: 3, Y: -2}, {X: -4, Y: 5}, {X: 20, Y: 0}, {X: -20, Y: -20}} {

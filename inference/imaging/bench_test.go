@@ -14,7 +14,7 @@ import (
 
 func BenchmarkPair(b *testing.B) {
 	w := newTestWorker(b)
-	p := newTestPicture(b)
+	p := newTestImage(b)
 	im := jpegImage(encodeJPEG(b, board(640, 640, 1), 90))
 	tpl, err := w.NewTemplate(
 		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(b, board(640, 640, 1))},
@@ -77,7 +77,7 @@ func rawFrame(f inspection.PixelFormat, w, h int) inspection.Image {
 // BenchmarkRaw: pixels of a raw frame of 20 Mpx.
 func BenchmarkRaw(b *testing.B) {
 	w := newTestWorker(b)
-	p := newTestPicture(b)
+	p := newTestImage(b)
 	for _, c := range []struct {
 		name   string
 		f      inspection.PixelFormat
@@ -109,12 +109,12 @@ func BenchmarkRaw(b *testing.B) {
 // BenchmarkMeasure: the facts of images of several sizes.
 func BenchmarkMeasure(b *testing.B) {
 	w := newTestWorker(b)
-	p := newTestPicture(b)
+	p := newTestImage(b)
 	for _, c := range []struct {
 		name    string
 		w, h, c int
 	}{{"gray-0.4M", 640, 640, 1}, {"gray-5M", 2592, 1944, 1}, {"gray-20M", 5472, 3648, 1}, {"bgr-0.05M", 224, 224, 3}, {"bgr-5M", 2592, 1944, 3}} {
-		if err := p.reset(c.w, c.h, c.c); err != nil {
+		if err := p.allocate(c.w, c.h, c.c); err != nil {
 			b.Fatal(err)
 		}
 		for i := range p.buf {
@@ -134,7 +134,7 @@ func BenchmarkMeasure(b *testing.B) {
 // BenchmarkFill: one image that has the input's size, and one that is letterboxed.
 func BenchmarkFill(b *testing.B) {
 	w := newTestWorker(b)
-	p := newTestPicture(b)
+	p := newTestImage(b)
 	for _, c := range []struct {
 		name  string
 		w, h  int
@@ -153,7 +153,7 @@ func BenchmarkFill(b *testing.B) {
 			Mean:         []float64{0, 0, 0},
 			Std:          []float64{1, 1, 1},
 		}
-		if err := p.reset(c.w, c.h, 3); err != nil {
+		if err := p.allocate(c.w, c.h, 3); err != nil {
 			b.Fatal(err)
 		}
 		b.Run(c.name, func(b *testing.B) {
@@ -171,7 +171,7 @@ func BenchmarkFill(b *testing.B) {
 // BenchmarkJPEG: a frame of 5 Mpx at quality 80 for an input of 224 x 224 px.
 func BenchmarkJPEG(b *testing.B) {
 	w := newTestWorker(b)
-	p := newTestPicture(b)
+	p := newTestImage(b)
 	im := jpegImage(encodeJPEG(b, photo(2592, 1944), 80))
 	spec := Spec{
 		Width:        224,

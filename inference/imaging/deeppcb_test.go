@@ -38,23 +38,23 @@ func countRefusals(b *testing.B, dir string, names []string) {
 	w, err := NewWorker(Limits{})
 	check(err)
 	defer w.Close()
-	load := func(name string, format inspection.ImageFormat, p *Picture) {
+	load := func(name string, format inspection.ImageFormat, p *Image) {
 		data, err := os.ReadFile(filepath.Join(dir, name))
 		check(err)
 		check(w.Decode(inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)}, Gray, p))
 	}
 	template := &Template{contrast: 255}
-	own := NewPicture()
-	other := NewPicture()
+	own := NewImage()
+	other := NewImage()
 	defer func() {
 		template.Close()
 		own.Close()
 		other.Close()
 	}()
-	white := &Picture{buf: bytes.Repeat([]byte{255}, 640*640), w: 640, h: 640, c: 1}
+	white := &Image{buf: bytes.Repeat([]byte{255}, 640*640), w: 640, h: 640, c: 1}
 	cases := []struct {
 		name                     string
-		frame                    *Picture
+		frame                    *Image
 		shift, refused, byPixels int
 		difference, dissimilar   float64 // the worst
 	}{{name: "own", frame: own}, {name: "own, 3 px off", frame: own, shift: 3}, {name: "other", frame: other}, {name: "white", frame: white}}

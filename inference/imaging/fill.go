@@ -15,7 +15,7 @@ import (
 // where spec needs a reference, is moved by shift, rounded to whole px, so that boxes stay in pixels of the frame. p
 // must have been decoded in spec's colour; RGB and BGR serve each other. Every byte of dst is written, or the call is
 // an error; one that wraps inspection.ErrImage when the sizes do not fit.
-func (w *Worker) Fill(dst []byte, spec Spec, p *Picture, t *Template, shift Shift) (inspection.Placement, error) {
+func (w *Worker) Fill(dst []byte, spec Spec, p *Image, t *Template, shift Shift) (inspection.Placement, error) {
 	if len(dst) != spec.SampleBytes() || p.c != spec.Colour.Components() {
 		return inspection.Placement{}, fmt.Errorf(
 			"fill sample: slot of %d bytes and %d channels, want %d and %d",
@@ -33,7 +33,7 @@ func (w *Worker) Fill(dst []byte, spec Spec, p *Picture, t *Template, shift Shif
 	if err != nil {
 		return place, fmt.Errorf("fill sample: %w", err)
 	}
-	var reference *Picture
+	var reference *Image
 	if spec.NeedsReference() {
 		if reference, err = w.reference(t, spec, p, shift); err != nil {
 			return place, err
@@ -44,11 +44,11 @@ func (w *Worker) Fill(dst []byte, spec Spec, p *Picture, t *Template, shift Shif
 }
 
 // reference returns the template at the input's size, moved by shift.
-func (w *Worker) reference(t *Template, spec Spec, p *Picture, shift Shift) (*Picture, error) {
+func (w *Worker) reference(t *Template, spec Spec, p *Image, shift Shift) (*Image, error) {
 	if t == nil {
 		return nil, fmt.Errorf("%w: the model compares with a template, and none was given", inspection.ErrInvalid)
 	}
-	if err := t.sameSize(p); err != nil {
+	if err := t.checkSize(p); err != nil {
 		return nil, err
 	}
 	dx := int(math.Round(shift.X))
@@ -56,7 +56,7 @@ func (w *Worker) reference(t *Template, spec Spec, p *Picture, shift Shift) (*Pi
 	if dx == 0 && dy == 0 {
 		return &t.fitted, nil
 	}
-	if err := w.shifted.reset(t.full.w, t.full.h, t.full.c); err != nil {
+	if err := w.shifted.allocate(t.full.w, t.full.h, t.full.c); err != nil {
 		return nil, err
 	}
 	w.shifted.rgb = t.full.rgb
@@ -68,41 +68,41 @@ func (w *Worker) reference(t *Template, spec Spec, p *Picture, shift Shift) (*Pi
 	return out, nil
 }
 
-// fit returns p at the input's size: p itself where nothing is to be done, else dst. scratch is overwritten.
-func (w *Worker) fit(dst, scratch *Picture, spec Spec, p *Picture) (*Picture, error) {
+// fit returns p at the input's size: p itself if it has that size, otherwise dst. It overwrites scratch.
+func (w *Worker) fit(dst, scratch *Image, spec Spec, p *Image) (*Image, error) {
 	if p.w == spec.Width && p.h == spec.Height {
 		return p, nil
 	}
 	return dst, w.fitInto(dst, scratch, spec, p)
 }
 
-// fitInto writes p at the input's size into dst, with a border where it is letterboxed, without one where it is cut.
-func (w *Worker) fitInto(dst, scratch *Picture, spec Spec, p *Picture) error {
+// fitInto resizes p into dst, and letterboxes or crops it to the input's size.
+func (w *Worker) fitInto(dst, scratch *Image, spec Spec, p *Image) error {
 	place, err := spec.Place(p.frameW, p.frameH)
 	if err != nil {
 		return err
 	}
-	iw, ih := spec.inner(p.frameW, p.frameH)
+	iw, ih := spec.resizedSize(p.frameW, p.frameH)
 	if iw == spec.Width && ih == spec.Height {
 		return w.resize(dst, p, iw, ih, spec.Filter)
 	}
 	if err := w.resize(scratch, p, iw, ih, spec.Filter); err != nil {
 		return err
 	}
-	if err := dst.reset(spec.Width, spec.Height, p.c); err != nil {
+	if err := dst.allocate(spec.Width, spec.Height, p.c); err != nil {
 		return err
 	}
 	dst.rgb = p.rgb
 	if spec.Resize == Crop {
-		cutOut(dst, scratch, -int(place.OffsetX), -int(place.OffsetY))
+		cropInto(dst, scratch, -int(place.OffsetX), -int(place.OffsetY))
 		return nil
 	}
-	frameIn(dst, scratch, int(place.OffsetX), int(place.OffsetY), byte(math.Round(spec.Pad)))
+	padInto(dst, scratch, int(place.OffsetX), int(place.OffsetY), byte(math.Round(spec.Pad)))
 	return nil
 }
 
 // resize writes src into dst at width x height px.
-func (w *Worker) resize(dst, src *Picture, width, height int, f Filter) error {
+func (w *Worker) resize(dst, src *Image, width, height int, f Filter) error {
 	switch f {
 	case Linear:
 		return dst.resize(src, width, height, gocv.InterpolationLinear)
@@ -113,34 +113,34 @@ func (w *Worker) resize(dst, src *Picture, width, height int, f Filter) error {
 	}
 }
 
-// cutOut fills dst with the part of a larger image that begins at x, y.
-func cutOut(dst, from *Picture, x, y int) {
+// cropInto fills dst with the part of a larger image that begins at x, y.
+func cropInto(dst, from *Image, x, y int) {
 	row := dst.w * dst.c
 	for i := range dst.h {
 		copy(dst.buf[i*row:(i+1)*row], from.buf[((y+i)*from.w+x)*from.c:])
 	}
 }
 
-// frameIn writes inner into dst at x, y, and the border around it.
-func frameIn(dst, inner *Picture, x, y int, border byte) {
+// padInto copies inner into dst at x, y and fills the rest with border.
+func padInto(dst, inner *Image, x, y int, border byte) {
 	row := inner.w * dst.c
 	line := dst.w * dst.c
 	left := x * dst.c
 	at := y*line + left
-	set(dst.buf[:at], border)
+	fillBytes(dst.buf[:at], border)
 	for i := range inner.h {
 		copy(dst.buf[at:at+row], inner.buf[i*row:])
 		next := at + line // the border at the right, and that at the left of the next row
 		if i == inner.h-1 {
 			next = len(dst.buf)
 		}
-		set(dst.buf[at+row:next], border)
+		fillBytes(dst.buf[at+row:next], border)
 		at = next
 	}
 }
 
-// set fills b with v, by doubling what is filled.
-func set(b []byte, v byte) {
+// fillBytes fills b with v, by doubling what is filled.
+func fillBytes(b []byte, v byte) {
 	if len(b) == 0 {
 		return
 	}
@@ -151,7 +151,7 @@ func set(b []byte, v byte) {
 }
 
 // fillSample writes the channels: for each source, for each component of the colour.
-func fillSample(dst []byte, spec Spec, frame, reference *Picture) {
+func fillSample(dst []byte, spec Spec, frame, reference *Image) {
 	if spec.Uint8 && len(spec.Sources) == 1 && (spec.ChannelsLast || spec.Colour == Gray) {
 		src := frame
 		if spec.Sources[0] == FromReference {
@@ -192,7 +192,7 @@ func fillSample(dst []byte, spec Spec, frame, reference *Picture) {
 }
 
 // component returns the pixels from the first value of component c of the input's colour on.
-func (p *Picture) component(spec Spec, c int) []byte {
+func (p *Image) component(spec Spec, c int) []byte {
 	if p.c == 3 && p.rgb != (spec.Colour == RGB) {
 		c = 2 - c
 	}
@@ -200,7 +200,7 @@ func (p *Picture) component(spec Spec, c int) []byte {
 }
 
 // copyPixels writes an input that holds whole pixels, as bytes.
-func copyPixels(dst []byte, spec Spec, p *Picture) {
+func copyPixels(dst []byte, spec Spec, p *Image) {
 	if p.c == 3 && p.rgb != (spec.Colour == RGB) {
 		swap3(dst, p.buf, p.w*p.h, false)
 		return

@@ -20,7 +20,7 @@ func floats(b []byte) []float32 {
 
 func TestMeasureAgreesWithOpenCV(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	for _, size := range []image.Point{{640, 480}, {2049, 3}, {4100, 2}, {1, 50}, {50, 1}, {2, 2}, {1, 1}} {
 		if err := w.Decode(pngImage(encodePNG(t, scene(size.X, size.Y))), Gray, p); err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func TestMeasureAgreesWithOpenCV(t *testing.T) {
 
 func TestFillPair(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	tpl, err := w.NewTemplate(
 		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(640, 640, 1))},
 		pairSpec,
@@ -99,7 +99,7 @@ func TestFillPair(t *testing.T) {
 			t.Errorf("got placement %+v, want %+v", place, want)
 		}
 		got, n := floats(dst), 320*320
-		area := func(p *Picture, x, y int) float64 {
+		area := func(p *Image, x, y int) float64 {
 			sum := 0
 			for _, d := range [...]image.Point{{}, {X: 1}, {Y: 1}, {X: 1, Y: 1}} {
 				sx := min(max(2*x+d.X, 0), 639)
@@ -139,7 +139,7 @@ func TestFillPair(t *testing.T) {
 
 func TestFillOrdersChannels(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	// One pixel of R 10, G 20, B 30.
 	raw := inspection.Image{
 		Format:      inspection.FormatRaw,
@@ -194,7 +194,7 @@ func TestFillOrdersChannels(t *testing.T) {
 
 func TestFillLetterboxes(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	if err := w.Decode(pngImage(encodePNG(t, scene(200, 100))), Gray, p); err != nil {
 		t.Fatal(err)
 	}
@@ -241,11 +241,11 @@ func TestFillLetterboxes(t *testing.T) {
 	}
 }
 
-// TestFillCuts: the shorter side comes to the input's, and the middle of the longer one is taken; sizes and offsets are
-// what torchvision's Resize(64) and CenterCrop(64) give.
-func TestFillCuts(t *testing.T) {
+// TestFillCentreCrops: the shorter side comes to the input's, and the middle of the longer one is taken; sizes and
+// offsets are what torchvision's Resize(64) and CenterCrop(64) give.
+func TestFillCentreCrops(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	spec := Spec{
 		Width:   64,
 		Height:  64,
@@ -308,10 +308,10 @@ func TestCropHasTorchvisionsSize(t *testing.T) {
 			for long := short; long < 1600; long++ {
 				s := Spec{Width: size, Height: size, Resize: Crop}
 				want := size * long / short
-				if w, h := s.inner(long, short); w != want || h != size {
+				if w, h := s.resizedSize(long, short); w != want || h != size {
 					t.Fatalf("%d x %d px for %d: got %d x %d, want %d x %d", long, short, size, w, h, want, size)
 				}
-				if w, h := s.inner(short, long); h != want || w != size {
+				if w, h := s.resizedSize(short, long); h != want || w != size {
 					t.Fatalf("%d x %d px for %d: got %d x %d, want %d x %d", short, long, size, w, h, size, want)
 				}
 			}
@@ -319,14 +319,14 @@ func TestCropHasTorchvisionsSize(t *testing.T) {
 	}
 	// An input that is no square is covered, and no more than that.
 	for _, c := range [][6]int{{200, 100, 400, 100, 400, 100}, {200, 100, 300, 300, 200, 200}, {100, 200, 300, 301, 199, 200}, {100, 200, 100, 500, 100, 500}} {
-		if w, h := (Spec{Width: c[0], Height: c[1], Resize: Crop}).inner(c[2], c[3]); w != c[4] || h != c[5] {
+		if w, h := (Spec{Width: c[0], Height: c[1], Resize: Crop}).resizedSize(c[2], c[3]); w != c[4] || h != c[5] {
 			t.Errorf("%d x %d px for %d x %d: got %d x %d, want %d x %d", c[2], c[3], c[0], c[1], w, h, c[4], c[5])
 		}
 	}
 }
 
 // An image that is hardly more than a line is not enlarged to gigabytes.
-func TestCropRefusesALine(t *testing.T) {
+func TestCropRejectsExtremeAspectRatio(t *testing.T) {
 	spec := Spec{
 		Width:   64,
 		Height:  64,
@@ -346,7 +346,7 @@ func TestCropRefusesALine(t *testing.T) {
 		}
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	if err := w.Decode(pngImage(encodePNG(t, scene(4000, 1))), Gray, p); err != nil {
 		t.Fatal(err)
 	}
@@ -357,9 +357,9 @@ func TestCropRefusesALine(t *testing.T) {
 	}
 }
 
-func TestFillRefuses(t *testing.T) {
+func TestFillRejectsInvalidArguments(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	if err := w.Decode(pngImage(encodePNG(t, scene(100, 100))), Gray, p); err != nil {
 		t.Fatal(err)
 	}

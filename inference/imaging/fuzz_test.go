@@ -29,7 +29,7 @@ func FuzzDecode(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer w.Close()
-		p := newTestPicture(t)
+		p := newTestImage(t)
 		im := inspection.Image{
 			Format:      inspection.ImageFormat(format),
 			PixelFormat: inspection.PixelFormat(pixels),

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Limits bound what an image may ask for, judged by its header before anything is decoded.
+// Limits bound an image's size. They are checked against the header, before decoding.
 type Limits struct {
 	// width times height; 0 means the default. A progressive JPEG may have a quarter of it: it needs more memory for
 	// each pixel
@@ -41,8 +41,8 @@ type Header struct {
 	Orientation inspection.Orientation
 }
 
-// ReadHeader reads what im's bytes declare, without decoding, and holds it against limits and against the width and
-// height that im states. Errors wrap inspection.ErrImage or inspection.ErrImageTooLarge.
+// ReadHeader parses an image's header and checks it against limits and against the size that im states. Errors wrap
+// inspection.ErrImage or inspection.ErrImageTooLarge.
 func ReadHeader(im inspection.Image, limits Limits) (Header, error) {
 	limits = limits.orDefault()
 	data := im.Data.Bytes()
@@ -139,7 +139,7 @@ func CheckEncoded(data []byte, limits Limits) error {
 	readConfig := png.DecodeConfig
 	switch {
 	case bytes.HasPrefix(data, []byte(pngSignature)):
-	case bytes.HasPrefix(data, []byte{0xFF, 0xD8, 0xFF}):
+	case bytes.HasPrefix(data, []byte{markerPrefix, markerSOI, markerPrefix}):
 		format = inspection.FormatJPEG
 		readConfig = jpeg.DecodeConfig
 	default:
@@ -157,12 +157,10 @@ func CheckEncoded(data []byte, limits Limits) error {
 		return fmt.Errorf("%w: its size cannot be read: %w", inspection.ErrImage, err)
 	}
 	// Whether such a JPEG is progressive is unknown, so the stricter limit applies.
-	return Header{
+	header := Header{
 		Width:       c.Width,
 		Height:      c.Height,
 		Progressive: format == inspection.FormatJPEG,
-	}.check(
-		im,
-		limits.orDefault(),
-	)
+	}
+	return header.check(im, limits.orDefault())
 }

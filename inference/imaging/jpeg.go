@@ -12,21 +12,47 @@ import (
 // which costs a pass over the whole image.
 const maxScans = 64
 
-// JPEG marker codes, the byte after 0xFF.
+// JPEG marker codes (ITU-T T.81, table B.1).
 const (
-	markerSOI = 0xD8
-	markerEOI = 0xD9
-	markerSOS = 0xDA
-	markerLS  = 0xF7
+	markerTEM   = 0x01 // temporary use in arithmetic coding
+	markerSOF0  = 0xC0 // start of frame, baseline
+	markerSOF2  = 0xC2 // start of frame, progressive
+	markerDHT   = 0xC4 // Huffman tables
+	markerJPG   = 0xC8 // reserved for extensions
+	markerDAC   = 0xCC // arithmetic coding conditioning
+	markerSOF15 = 0xCF // the last start-of-frame marker
+	markerRST0  = 0xD0 // the first restart marker
+	markerSOI   = 0xD8 // start of image
+	markerEOI   = 0xD9 // end of image
+	markerSOS   = 0xDA // start of scan
+	markerSOF55 = 0xF7 // start of frame, JPEG-LS
 )
 
-// isSOF tells the markers that begin a frame header, which carries the dimensions.
+const (
+	markerPrefix      = 0xFF // precedes every marker code
+	stuffedByte       = 0x00 // after markerPrefix: a data byte 0xFF
+	blockCoefficients = 64   // DCT coefficients of an 8x8 block
+)
+
+// Byte offsets in a start-of-frame segment.
+const (
+	sofPrecision      = 0
+	sofHeight         = 1
+	sofWidth          = 3
+	sofComponentCount = 5
+	sofComponents     = 6
+	sofComponentSize  = 3
+)
+
+// isSOF reports whether a marker starts a frame header.
 func isSOF(m byte) bool {
-	return m >= 0xC0 && m <= 0xCF && m != 0xC4 && m != 0xC8 && m != 0xCC
+	return m >= markerSOF0 && m <= markerSOF15 && m != markerDHT && m != markerJPG && m != markerDAC
 }
 
-// isBare tells the markers that no length follows.
-func isBare(m byte) bool { return m == 0x01 || m >= 0xD0 && m <= 0xD9 }
+// isStandalone reports whether a marker has no segment.
+func isStandalone(m byte) bool {
+	return m == markerTEM || m >= markerRST0 && m <= markerEOI
+}
 
 // readJPEGHeader looks for the frame header among the segments before the first scan.
 func readJPEGHeader(data []byte) (Header, error) {
@@ -38,7 +64,7 @@ func readJPEGHeader(data []byte) (Header, error) {
 			return Header{}, err
 		case isSOF(m):
 			return parseSOF(m, body)
-		case m == markerLS:
+		case m == markerSOF55:
 			return Header{}, fmt.Errorf(
 				"%w: JPEG-LS is not read: send baseline JPEG, or PNG where nothing may be lost",
 				inspection.ErrImage,
@@ -50,24 +76,24 @@ func readJPEGHeader(data []byte) (Header, error) {
 }
 
 func parseSOF(m byte, body []byte) (Header, error) {
-	if len(body) < 6 {
+	if len(body) < sofComponents {
 		return Header{}, fmt.Errorf("%w: JPEG frame header has %d bytes", inspection.ErrImage, len(body))
 	}
-	if m > 0xC2 {
+	if m > markerSOF2 {
 		return Header{}, fmt.Errorf(
 			"%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive",
 			inspection.ErrImage,
-			m-0xC0,
+			m-markerSOF0,
 		)
 	}
-	if body[0] != 8 {
-		return Header{}, fmt.Errorf("%w: JPEG has %d bits a sample: send 8", inspection.ErrImage, body[0])
+	if body[sofPrecision] != 8 {
+		return Header{}, fmt.Errorf("%w: JPEG has %d bits a sample: send 8", inspection.ErrImage, body[sofPrecision])
 	}
 	h := Header{
-		Height:      int(binary.BigEndian.Uint16(body[1:])),
-		Width:       int(binary.BigEndian.Uint16(body[3:])),
-		Channels:    int(body[5]),
-		Progressive: m == 0xC2,
+		Height:      int(binary.BigEndian.Uint16(body[sofHeight:])),
+		Width:       int(binary.BigEndian.Uint16(body[sofWidth:])),
+		Channels:    int(body[sofComponentCount]),
+		Progressive: m == markerSOF2,
 	}
 	if h.Channels != 1 && h.Channels != 3 {
 		return Header{}, fmt.Errorf(
@@ -79,11 +105,11 @@ func parseSOF(m byte, body []byte) (Header, error) {
 	return h, nil
 }
 
-// checkScans refuses a JPEG with more than maxScans scans, and one that ends before its scans have sent all, without
-// decoding one: it follows the markers and leaps over what lies between. The decoder takes what was never sent for
-// zeros, and an image that lost its last scans for a whole one. padding is the number of bytes that stand right before
-// a marker as the data 0xFF does, which is written 0xFF00. Many USB cameras write one too many where the data fill
-// their last byte. The decoder may skip so many, and more of them are damage.
+// checkScans walks a JPEG's markers without decoding. It rejects more than maxScans scans, and a file whose scans are
+// incomplete, which libjpeg would fill with zeros.
+//
+// padding counts the stuffed bytes (0xFF00) directly before markers. Many USB cameras write one too many when the data
+// end on a byte boundary. The decoder may skip that many bytes; more is corruption.
 func checkScans(data []byte) (padding int, err error) {
 	segments := jpegSegments{data: data}
 	progress := scanProgress{}
@@ -91,13 +117,14 @@ func checkScans(data []byte) (padding int, err error) {
 		m, body, err := segments.next()
 		switch {
 		case err != nil:
-			return segments.padding, nil // that the end is missing is the decoder's to say
+			return segments.padding, nil // the decoder reports the truncation
 		case m == markerEOI:
 			return segments.padding, progress.check()
 		case isSOF(m):
 			progress.begin(m, body)
 		case m == markerSOS:
-			if scans++; scans > maxScans {
+			scans++
+			if scans > maxScans {
 				return 0, fmt.Errorf("%w: JPEG has more than %d scans", inspection.ErrImageTooLarge, maxScans)
 			}
 			progress.add(body)
@@ -105,8 +132,7 @@ func checkScans(data []byte) (padding int, err error) {
 	}
 }
 
-// scanProgress is how much of each component a JPEG's scans have sent. Scans that cannot be read are the decoder's to
-// refuse.
+// scanProgress tracks which coefficient bits a JPEG's scans have sent. It leaves malformed scans to the decoder.
 type scanProgress struct {
 	progressive bool
 	components  []componentProgress
@@ -115,32 +141,32 @@ type scanProgress struct {
 // componentProgress holds for each coefficient the lowest bit that was sent, plus 1; 0 where nothing was.
 type componentProgress struct {
 	id   byte
-	sent [64]byte
+	sent [blockCoefficients]byte
 }
 
 // begin reads the components from a frame header.
 func (p *scanProgress) begin(marker byte, body []byte) {
-	p.progressive = marker == 0xC2
+	p.progressive = marker == markerSOF2
 	p.components = nil
-	for at := 6; at+2 < len(body); at += 3 {
+	for at := sofComponents; at+sofComponentSize <= len(body); at += sofComponentSize {
 		p.components = append(p.components, componentProgress{id: body[at]})
 	}
 }
 
-// add notes what a scan sends. Every component of a name gets it, for some encoders give one name to all.
+// add records one scan header. It applies to all components with a matching ID, because some encoders reuse IDs.
 func (p *scanProgress) add(body []byte) {
 	if len(body) == 0 || len(body) < 4+2*int(body[0]) {
 		return
 	}
 	names := body[1 : 1+2*int(body[0])]
 	rest := body[1+len(names):]
-	from := rest[0]
-	to := rest[1]
-	before := rest[2] >> 4
-	bit := rest[2] & 15
+	from := rest[0]        // Ss: start of spectral selection
+	to := rest[1]          // Se: its end
+	before := rest[2] >> 4 // Ah: previous successive-approximation bit
+	bit := rest[2] & 15    // Al: the bit that this scan sends
 	if !p.progressive {
 		from = 0
-		to = 63
+		to = blockCoefficients - 1
 		before = 0
 		bit = 0
 	}
@@ -154,9 +180,9 @@ func (p *scanProgress) add(body []byte) {
 	}
 }
 
-// add notes a first pass (before is 0), or one that refines what was sent down to the bit before.
+// add records a first pass (before is 0) or a successive-approximation refinement.
 func (c *componentProgress) add(from, to, before, bit byte) {
-	for k := from; k <= to && k < 64; k++ {
+	for k := from; k <= to && k < blockCoefficients; k++ {
 		if before == 0 || c.sent[k] == before+1 {
 			c.sent[k] = bit + 1
 		}
@@ -185,7 +211,7 @@ type jpegSegments struct {
 	data    []byte
 	at      int
 	padding int // see checkScans
-	run     int // data bytes 0xFF that end at after, one beside the other
+	run     int // consecutive stuffed bytes that end at after
 	after   int
 }
 
@@ -193,13 +219,13 @@ type jpegSegments struct {
 // data.
 func (s *jpegSegments) next() (marker byte, body []byte, err error) {
 	if s.at == 0 {
-		if len(s.data) < 2 || s.data[0] != 0xFF || s.data[1] != markerSOI {
+		if len(s.data) < 2 || s.data[0] != markerPrefix || s.data[1] != markerSOI {
 			return 0, nil, fmt.Errorf("%w: no JPEG begins with these bytes", inspection.ErrImage)
 		}
 		s.at = 2
 	}
 	for {
-		i := bytes.IndexByte(s.data[s.at:], 0xFF)
+		i := bytes.IndexByte(s.data[s.at:], markerPrefix)
 		if i < 0 || s.at+i+1 >= len(s.data) {
 			return 0, nil, fmt.Errorf("%w: JPEG ends before its end marker", inspection.ErrImage)
 		}
@@ -209,18 +235,19 @@ func (s *jpegSegments) next() (marker byte, body []byte, err error) {
 		}
 		s.at += i + 1
 		// 0xFF00 is a stuffed byte of a scan, 0xFFFF a fill byte, and restart markers belong to the scan.
-		if marker == 0xFF {
+		if marker == markerPrefix {
 			s.after = s.at
 			continue
 		}
 		s.at++
-		if s.after = s.at; marker == 0 {
+		s.after = s.at
+		if marker == stuffedByte {
 			s.run++
 			continue
 		}
 		s.padding = s.padding + 2*s.run
 		s.run = 0
-		if isBare(marker) && marker != markerEOI {
+		if isStandalone(marker) && marker != markerEOI {
 			continue
 		}
 		break

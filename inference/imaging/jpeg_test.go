@@ -23,7 +23,7 @@ import (
 // others than the usual four, and whoever looks at the file sees it.
 func TestDecodeTakesEveryChromaSampling(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	files, err := filepath.Glob("testdata/sampling/*.jpg")
 	if err != nil || len(files) != 13 {
 		t.Fatalf("got %d files, %v; want 13", len(files), err)
@@ -46,7 +46,7 @@ func TestDecodeTakesEveryChromaSampling(t *testing.T) {
 		for _, colour := range []Colour{Gray, BGR} {
 			if err := w.Decode(jpegImage(data), colour, p); err != nil {
 				t.Errorf("%s: %v", file, err)
-			} else if far := farthest(p, written); far > 16 {
+			} else if far := maxPixelError(p, written); far > 16 {
 				t.Errorf(
 					"%s in %d channels: a pixel is %d off what was written, want at most 16",
 					file,
@@ -72,10 +72,10 @@ func beforeRestarts(data []byte, every int, put ...byte) []byte {
 	return out
 }
 
-func TestDecodeTakesWhatUSBCamerasPutBeforeRestartMarkers(t *testing.T) {
+func TestDecodeToleratesUSBCameraPadding(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
-	q := newTestPicture(t)
+	p := newTestImage(t)
+	q := newTestImage(t)
 	data := encodeWith(t, colourScene(133, 79), gocv.IMWriteJpegRstInterval, 4)
 	if err := w.Decode(jpegImage(data), BGR, q); err != nil || q.Padded() || bytes.Count(data, []byte{0xFF, 0xD0}) < 2 {
 		t.Fatalf("as written: %v, padded %v, want restart markers and none", err, q.Padded())
@@ -144,8 +144,8 @@ func tagged(im inspection.Image, o inspection.Orientation) inspection.Image {
 // Every size and pixel is that of the upright image, in full and at a smaller scale.
 func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
-	q := newTestPicture(t)
+	p := newTestImage(t)
+	q := newTestImage(t)
 	const width, height = 96, 64
 	small := func(colour Colour) []Spec { return []Spec{bytesSpec(24, 24, colour, Letterbox)} }
 	for name, im := range map[string]inspection.Image{
@@ -158,10 +158,10 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 			upright := tagged(im, o)
 			upright.Width, upright.Height = o.Size(width, height)
 			for _, colour := range []Colour{Gray, BGR, RGB} {
-				for _, whole := range []bool{true, false} {
+				for _, full := range []bool{true, false} {
 					if err := errors.Join(
-						w.DecodeFor(im, small(colour), whole, q),
-						w.DecodeFor(upright, small(colour), whole, p),
+						w.DecodeFor(im, small(colour), full, q),
+						w.DecodeFor(upright, small(colour), full, p),
 					); err != nil {
 						t.Fatalf("%s, orientation %d: %v", name, o, err)
 					}
@@ -185,7 +185,7 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 							name,
 							o,
 							colour,
-							whole,
+							full,
 							p.Width(),
 							p.Height(),
 							at,
@@ -213,7 +213,7 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 }
 
 // firstMisplaced compares an upright image with the stored one.
-func firstMisplaced(upright, stored *Picture, o inspection.Orientation) (image.Point, bool) {
+func firstMisplaced(upright, stored *Image, o inspection.Orientation) (image.Point, bool) {
 	if w, h := o.Size(
 		stored.w,
 		stored.h,

@@ -8,7 +8,7 @@ package imaging
 #include <stdlib.h>
 #include <string.h>
 
-// One build for plain and for wide vector units; the loader picks at start.
+// Function multiversioning: the loader picks the best vector unit at startup.
 #if defined(__x86_64__) && defined(__GNUC__) && !defined(__clang__)
 #define WIDE __attribute__((target_clones("avx512f", "avx2", "default")))
 #else
@@ -151,7 +151,7 @@ func copyStrided(dst, src []byte, n, ds, ss int) {
 
 // shiftedDistance returns the mean squared difference of two grey images of one size, the frame shifted by dx, dy
 // against the reference, over every step-th row; -1 where they do not overlap.
-func shiftedDistance(frame, reference *Picture, dx, dy, step int) float64 {
+func shiftedDistance(frame, reference *Image, dx, dy, step int) float64 {
 	return float64(
 		C.shifted_distance(
 			cBytes(frame.buf),
@@ -167,7 +167,7 @@ func shiftedDistance(frame, reference *Picture, dx, dy, step int) float64 {
 
 // addBlockMoments is block_moments for n blocks from x, y of the frame, which is shifted by dx, dy against the
 // reference.
-func addBlockMoments(sums *[3][5]float64, frame, reference *Picture, x, y, dx, dy, n int) {
+func addBlockMoments(sums *[3][5]float64, frame, reference *Image, x, y, dx, dy, n int) {
 	w, c := frame.w, frame.c
 	p := frame.buf[(y*w+x)*c:]
 	q := reference.buf[((y-dy)*w+x-dx)*c:]
@@ -175,7 +175,7 @@ func addBlockMoments(sums *[3][5]float64, frame, reference *Picture, x, y, dx, d
 }
 
 // shiftInto writes src moved by dx, dy px into dst, its border repeated outwards.
-func shiftInto(dst, src *Picture, dx, dy int) {
+func shiftInto(dst, src *Image, dx, dy int) {
 	C.shift_u8(cBytes(dst.buf), cBytes(src.buf), C.int(src.w), C.int(src.h), C.int(src.c), C.int(dx), C.int(dy))
 }
 

@@ -13,24 +13,24 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// plainFit is how images were brought to the input's size before: a border, and the image copied on it.
-func plainFit(t *testing.T, spec Spec, p *Picture) *Picture {
+// referenceFit letterboxes naively: it fills the border and copies the image onto it.
+func referenceFit(t *testing.T, spec Spec, p *Image) *Image {
 	t.Helper()
 	place, err := spec.Place(p.w, p.h)
 	if err != nil {
 		t.Fatal(err)
 	}
-	iw, ih := spec.inner(p.w, p.h)
-	inner := newTestPicture(t)
-	out := newTestPicture(t)
-	resize := func() error { return new(triangle).resize(inner, p, iw, ih) }
+	iw, ih := spec.resizedSize(p.w, p.h)
+	inner := newTestImage(t)
+	out := newTestImage(t)
+	resize := func() error { return new(triangleFilter).resize(inner, p, iw, ih) }
 	if filter, ok := map[Filter]gocv.InterpolationFlags{Linear: gocv.InterpolationLinear, Area: gocv.InterpolationArea}[spec.Filter]; ok {
 		resize = func() error { return inner.resize(p, iw, ih, filter) }
 	}
 	if err := resize(); err != nil {
 		t.Fatal(err)
 	}
-	if err := out.reset(spec.Width, spec.Height, p.c); err != nil {
+	if err := out.allocate(spec.Width, spec.Height, p.c); err != nil {
 		t.Fatal(err)
 	}
 	for i := range out.buf {
@@ -42,8 +42,8 @@ func plainFit(t *testing.T, spec Spec, p *Picture) *Picture {
 	return out
 }
 
-// plainFill is how samples were filled before, value by value from grey or BGR.
-func plainFill(dst []byte, spec Spec, frame, reference *Picture) {
+// referenceFill fills a sample value by value from grey or BGR.
+func referenceFill(dst []byte, spec Spec, frame, reference *Image) {
 	n := spec.Width * spec.Height
 	comps := spec.Colour.Components()
 	size := 4
@@ -79,11 +79,11 @@ func plainFill(dst []byte, spec Spec, frame, reference *Picture) {
 	}
 }
 
-// Samples are bit for bit what they were when every colour image was BGR: for each layout, type, order and source.
-func TestSamplesAreTheSameBits(t *testing.T) {
+// The optimized paths match the reference bit for bit, for each layout, type, order and source.
+func TestFillMatchesReference(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
-	q := newTestPicture(t)
+	p := newTestImage(t)
+	q := newTestImage(t)
 	rng := rand.New(rand.NewPCG(31, 32))
 	kinds := map[bool]int{}
 	for i := range 600 {
@@ -149,19 +149,19 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 		if err := w.Decode(im, old, p); err != nil {
 			t.Fatal(err)
 		}
-		reference := newTestPicture(t)
+		reference := newTestImage(t)
 		if err := w.Decode(jpegImage(encodeJPEG(t, colourScene(fw, fh), 85)), old, q); err != nil {
 			t.Fatal(err)
 		}
-		if err := reference.reset(fw, fh, q.c); err != nil {
+		if err := reference.allocate(fw, fh, q.c); err != nil {
 			t.Fatal(err)
 		}
 		shiftInto(reference, q, int(shift.X), 0)
 		want := cAlloc(spec.SampleBytes())
 		got := cAlloc(spec.SampleBytes())
-		set(want, 0xA5)
-		set(got, 0x5A)
-		plainFill(want, spec, plainFit(t, spec, p), plainFit(t, spec, reference))
+		fillBytes(want, 0xA5)
+		fillBytes(got, 0x5A)
+		referenceFill(want, spec, referenceFit(t, spec, p), referenceFit(t, spec, reference))
 		if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
 			t.Fatal(err)
 		}
@@ -190,7 +190,7 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 }
 
 // A plane out of three is filled by another loop than values at a distance. Both give the same bits.
-func TestPlanesAreTheSameBits(t *testing.T) {
+func TestPlanarKernelMatchesStridedKernel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(41, 42))
 	for range 200 {
 		n := 1 + rng.IntN(300)
@@ -202,15 +202,15 @@ func TestPlanesAreTheSameBits(t *testing.T) {
 		a := float32(rng.NormFloat64())
 		b := float32(100 * rng.NormFloat64())
 		plane := cAlloc(4 * n)
-		apart := cAlloc(8 * n)
+		separation := cAlloc(8 * n)
 		affine(plane, src[from:], n, 1, 3, a, b)
-		affine(apart, src[from:], n, 2, 3, a, b)
+		affine(separation, src[from:], n, 2, 3, a, b)
 		bytesPlane := bytes.Repeat([]byte{0xA5}, n+1)
 		bytesApart := make([]byte, 2*n)
 		copyStrided(bytesPlane, src[from:], n, 1, 3)
 		copyStrided(bytesApart, src[from:], n, 2, 3)
 		for i := range n {
-			if got, want := math.Float32bits(floats(plane)[i]), math.Float32bits(floats(apart)[2*i]); got != want {
+			if got, want := math.Float32bits(floats(plane)[i]), math.Float32bits(floats(separation)[2*i]); got != want {
 				t.Fatalf("%v * %d + %v: got bits %#x in a plane, want %#x", a, src[from+3*i], b, got, want)
 			}
 			if want := src[from+3*i]; bytesPlane[i] != want || bytesApart[2*i] != want || bytesPlane[n] != 0xA5 {
@@ -225,6 +225,6 @@ func TestPlanesAreTheSameBits(t *testing.T) {
 			}
 		}
 		cFree(plane)
-		cFree(apart)
+		cFree(separation)
 	}
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// decodeJPEG writes data's pixels into dst, which has the size that the header declares, or an eighth, quarter or half
-// of it, and 1 (grey: libjpeg then leaves the colours out) or 3 channels, in its order. Every coefficient is read at
-// every scale, and what is missing or damaged is found alike. padding is how many bytes the scans may have too many,
-// see checkScans. libjpeg, unlike OpenCV, can be told to stop where data are missing or damaged. Each image gets a
-// decoder of its own (some microseconds): a reused one remembers the tables of the image before, lends them to an
-// image that lost its own, and after some damaged images refuses good ones.
-func decodeJPEG(data []byte, padding int, dst *Picture) error {
+// decodeJPEG decodes into dst, which has 1, 1/2, 1/4 or 1/8 of the declared size and 1 or 3 channels. Missing or
+// corrupt data are an error at every scale; OpenCV cannot be made this strict. padding is the number of surplus bytes
+// to tolerate; see checkScans.
+//
+// Each image gets a new decoder, which costs microseconds. A reused one applies the previous image's tables to an
+// image that lacks its own, and rejects good images after some damaged ones.
+func decodeJPEG(data []byte, padding int, dst *Image) error {
 	space := C.int(C.JCS_GRAYSCALE)
 	switch {
 	case dst.c == 3 && dst.rgb:
@@ -54,7 +54,7 @@ func decodeJPEG(data []byte, padding int, dst *Picture) error {
 const tolerateDamage = C.ASSAY_TOLERATE_DAMAGE
 
 // writeJPEG encodes a part of p, which is grey or BGR.
-func writeJPEG(p *Picture, part image.Rectangle) ([]byte, error) {
+func writeJPEG(p *Image, part image.Rectangle) ([]byte, error) {
 	const quality = 95 // fine lines stay as they are
 	var (
 		out     *C.char

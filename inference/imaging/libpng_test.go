@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestGreyPicturesComeBackAsTheyWere(t *testing.T) {
+func TestGreyPNGRoundTrip(t *testing.T) {
 	for _, size := range []image.Point{{1, 1}, {1, 9}, {256, 1}, {67, 43}} {
 		want := image.NewGray(image.Rectangle{Max: size})
 		for i := range want.Pix {

@@ -17,7 +17,7 @@ import (
 )
 
 // The renderer measures its boards without OpenCV. Its limits must hold for what a node measures.
-func TestTheLimitsOfARenderedRecipeRefuseOnlyBlurredBoards(t *testing.T) {
+func TestSyntheticRecipeRejectsOnlyBlurredBoards(t *testing.T) {
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetTest))
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func TestTheLimitsOfARenderedRecipeRefuseOnlyBlurredBoards(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	violation := func(b synthetic.Board) string {
 		file, err := b.JPEG(95)
 		if err == nil {

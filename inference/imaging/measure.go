@@ -11,21 +11,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// An image of up to wholePixels is measured whole; of a larger one about measuredPixels are looked at.
+// An image of up to maxFullScanPixels is measured whole; of a larger one about sampledPixels are looked at.
 const (
-	wholePixels    = 1 << 20
-	measuredPixels = 1 << 18
+	maxFullScanPixels = 1 << 20
+	sampledPixels     = 1 << 18
 )
 
-// Measure returns the facts of a decoded image: the size of its frame, and mean, contrast and sharpness of its grey
-// form. Those of an image of more than 2^20 px are estimates over rows that hold about 2^18 px, each with both
-// neighbours for the Laplacian: one row of each of as many strips of equal height. So the facts of a frame of 20 Mpx
-// cost no more than those of a frame of 1.
-func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
+// Measure returns the frame size and the mean, contrast (standard deviation) and sharpness (variance of the Laplacian)
+// of the grey image. Above 2^20 px it uses a stratified sample of rows with about 2^18 px, so the cost is bounded.
+func (w *Worker) Measure(p *Image) (inspection.ImageFacts, error) {
 	if len(p.buf) == 0 {
 		return inspection.ImageFacts{}, fmt.Errorf("measure image: %w: it is empty", inspection.ErrImage)
 	}
-	w.rows = measuredRows(w.rows[:0], p.w, p.h)
+	w.rows = sampledRows(w.rows[:0], p.w, p.h)
 	if n := 3 * p.w; p.c == 3 && len(w.line) < n {
 		w.line = make([]byte, n)
 	}
@@ -41,8 +39,8 @@ func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
 
 // MeanColour returns the means of red, green and blue, 0..255, of a decoded image, over the rows that Measure looks
 // at. They are equal for a grey image.
-func (w *Worker) MeanColour(p *Picture) (rgb [3]float64) {
-	w.rows = measuredRows(w.rows[:0], p.w, p.h)
+func (w *Worker) MeanColour(p *Image) (rgb [3]float64) {
+	w.rows = sampledRows(w.rows[:0], p.w, p.h)
 	var b, g, r int
 	for _, y := range w.rows {
 		row := p.buf[int(y)*p.w*p.c:][:p.w*p.c]
@@ -59,12 +57,12 @@ func (w *Worker) MeanColour(p *Picture) (rgb [3]float64) {
 	return [3]float64{float64(r) / n, float64(g) / n, float64(b) / n}
 }
 
-// measuredRows appends the rows to look at. Where in its strip a row lies follows the golden ratio, so that an image's
-// own period (pads, a mesh, the lines of a mosaic) never falls in step with the rows.
-func measuredRows(rows []int32, w, h int) []int32 {
+// sampledRows appends one row per strip. The offsets follow the golden-ratio sequence, so that they do not alias with
+// periodic patterns such as pads.
+func sampledRows(rows []int32, w, h int) []int32 {
 	n := h
-	if w > wholePixels/h {
-		n = min(max(measuredPixels/w, 1), h)
+	if w > maxFullScanPixels/h {
+		n = min(max(sampledPixels/w, 1), h)
 	}
 	for i := range n {
 		y := i
@@ -79,7 +77,7 @@ func measuredRows(rows []int32, w, h int) []int32 {
 }
 
 // grayOf returns p itself when it is grey, else its grey form in the worker's scratch, good until the next call.
-func (w *Worker) grayOf(p *Picture) (*Picture, error) {
+func (w *Worker) grayOf(p *Image) (*Image, error) {
 	if p.c == 1 {
 		return p, nil
 	}
@@ -90,7 +88,7 @@ func (w *Worker) grayOf(p *Picture) (*Picture, error) {
 }
 
 // toGray is OpenCV's name for making a colour image grey.
-func (p *Picture) toGray() gocv.ColorConversionCode {
+func (p *Image) toGray() gocv.ColorConversionCode {
 	if p.rgb {
 		return gocv.ColorRGBToGray
 	}

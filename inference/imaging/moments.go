@@ -123,16 +123,16 @@ import "C"
 
 import "unsafe"
 
-// moments returns mean and variance of an image's grey form and the variance of its Laplacian: over the rows listed,
-// or all where rows is nil. scratch holds three rows of grey, for an image in colour. plain: without vector
-// instructions, to the same result.
-func moments(p *Picture, rows []int32, scratch []byte, plain bool) (mean, variance, sharpness float64) {
+// moments returns the mean and variance of the grey image and the variance of its Laplacian, over the given rows or
+// all if rows is nil. scratch holds three grey rows for a colour image. scalar disables vector instructions, with the
+// same result.
+func moments(p *Image, rows []int32, scratch []byte, scalar bool) (mean, variance, sharpness float64) {
 	n := len(rows)
 	if rows == nil {
 		n = p.h
 	}
 	m := C.picture_moments(cBytes(p.buf), C.int(p.w), C.int(p.h), C.int(p.c), cBool(p.rgb),
-		(*C.int32_t)(unsafe.SliceData(rows)), C.int(n), cBytes(scratch), wideUnless(plain))
+		(*C.int32_t)(unsafe.SliceData(rows)), C.int(n), cBytes(scratch), useAVX2(scalar))
 	px := float64(p.w) * float64(n)
 	mean = float64(m.sum) / px
 	lap := float64(m.lap) / px

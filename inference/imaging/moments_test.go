@@ -15,11 +15,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// randomPicture has noise, and now and then the values at which sums grow fastest.
-func randomPicture(t testing.TB, rng *rand.Rand, w, h, c int, rgb bool) *Picture {
+// randomImage has noise, and now and then the values at which sums grow fastest.
+func randomImage(t testing.TB, rng *rand.Rand, w, h, c int, rgb bool) *Image {
 	t.Helper()
-	p := newTestPicture(t)
-	if err := p.reset(w, h, c); err != nil {
+	p := newTestImage(t)
+	if err := p.allocate(w, h, c); err != nil {
 		t.Fatal(err)
 	}
 	p.rgb = rgb
@@ -37,8 +37,8 @@ func randomPicture(t testing.TB, rng *rand.Rand, w, h, c int, rgb bool) *Picture
 	return p
 }
 
-// plainGray is the grey form by the definition, in Go.
-func plainGray(p *Picture) []byte {
+// referenceGray is the grey form by the definition, in Go.
+func referenceGray(p *Image) []byte {
 	if p.c == 1 {
 		return p.buf
 	}
@@ -54,8 +54,8 @@ func plainGray(p *Picture) []byte {
 	return out
 }
 
-// plainMoments is what moments promises, in Go, over the rows given.
-func plainMoments(gray []byte, w, h int, rows []int32) (mean, variance, sharpness float64) {
+// referenceMoments is what moments promises, in Go, over the rows given.
+func referenceMoments(gray []byte, w, h int, rows []int32) (mean, variance, sharpness float64) {
 	reflect := func(i, n int) int {
 		if n == 1 {
 			return 0
@@ -80,7 +80,7 @@ func plainMoments(gray []byte, w, h int, rows []int32) (mean, variance, sharpnes
 	return mean, max(float64(sumsq)/n-mean*mean, 0), max(float64(lapsq)/n-m*m, 0)
 }
 
-func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
+func TestMomentsMatchReference(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for i := range 400 {
 		w := 1 + rng.IntN(200)
@@ -89,7 +89,7 @@ func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
 		if i%10 == 0 {
 			w = 1 + rng.IntN(40_000) // longer than what 16 and 32 bits hold in a row
 		}
-		p := randomPicture(t, rng, w, h, c, rng.IntN(2) == 0)
+		p := randomImage(t, rng, w, h, c, rng.IntN(2) == 0)
 		var all, some []int32
 		for y := range int32(h) {
 			all = append(all, y)
@@ -103,16 +103,16 @@ func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
 			if rows == nil {
 				want = all
 			}
-			wm, wv, ws := plainMoments(plainGray(p), w, h, want)
-			for _, plain := range []bool{false, true} {
-				if m, v, s := moments(p, rows, scratch, plain); m != wm || v != wv || s != ws {
+			wm, wv, ws := referenceMoments(referenceGray(p), w, h, want)
+			for _, scalar := range []bool{false, true} {
+				if m, v, s := moments(p, rows, scratch, scalar); m != wm || v != wv || s != ws {
 					t.Fatalf(
 						"%d x %d x %d px, rows %v, plain %v: got %v, %v, %v; want %v, %v, %v",
 						w,
 						h,
 						c,
 						rows,
-						plain,
+						scalar,
 						m,
 						v,
 						s,
@@ -127,27 +127,27 @@ func TestMomentsAreThoseOfTheDefinition(t *testing.T) {
 	}
 }
 
-func TestGrayIsThatOfOpenCV(t *testing.T) {
+func TestLumaMatchesOpenCV(t *testing.T) {
 	w := newTestWorker(t)
 	rng := rand.New(rand.NewPCG(5, 6))
 	for range 200 {
-		p := randomPicture(t, rng, 1+rng.IntN(150), 1+rng.IntN(3), 3, rng.IntN(2) == 0)
+		p := randomImage(t, rng, 1+rng.IntN(150), 1+rng.IntN(3), 3, rng.IntN(2) == 0)
 		want, err := w.grayOf(p)
 		if err != nil {
 			t.Fatal(err)
 		}
 		n := p.w * p.h
-		for _, plain := range []bool{false, true} {
+		for _, scalar := range []bool{false, true} {
 			got := bytes.Repeat([]byte{0xA5}, n+1)
-			luma(got, p.buf, n, p.rgb, plain)
+			luma(got, p.buf, n, p.rgb, scalar)
 			if !bytes.Equal(got[:n], want.buf) || got[n] != 0xA5 {
-				t.Fatalf("%d px, rgb %v, plain %v: got %v, want %v and nothing beyond", n, p.rgb, plain, got, want.buf)
+				t.Fatalf("%d px, rgb %v, plain %v: got %v, want %v and nothing beyond", n, p.rgb, scalar, got, want.buf)
 			}
 		}
 	}
 	// Every colour, at a distance of 5 in each component.
-	p := newTestPicture(t)
-	if err := p.reset(52*52*52, 1, 3); err != nil {
+	p := newTestImage(t)
+	if err := p.allocate(52*52*52, 1, 3); err != nil {
 		t.Fatal(err)
 	}
 	for i := range p.w {
@@ -169,11 +169,11 @@ func TestGrayIsThatOfOpenCV(t *testing.T) {
 	}
 }
 
-func TestMeasureOfColourIsThatOfItsGray(t *testing.T) {
+func TestMeasureColourMatchesGray(t *testing.T) {
 	w := newTestWorker(t)
 	rng := rand.New(rand.NewPCG(7, 8))
 	for range 50 {
-		p := randomPicture(t, rng, 1+rng.IntN(90), 1+rng.IntN(40), 3, rng.IntN(2) == 0)
+		p := randomImage(t, rng, 1+rng.IntN(90), 1+rng.IntN(40), 3, rng.IntN(2) == 0)
 		got, err := w.Measure(p)
 		if err != nil {
 			t.Fatal(err)
@@ -188,7 +188,7 @@ func TestMeasureOfColourIsThatOfItsGray(t *testing.T) {
 	}
 }
 
-func TestMeasuredRows(t *testing.T) {
+func TestSampledRows(t *testing.T) {
 	for _, c := range []struct{ w, h, want int }{
 		{1, 1, 1},
 		{1024, 1024, 1024},
@@ -201,7 +201,7 @@ func TestMeasuredRows(t *testing.T) {
 		{4096, 2048, 64},
 		{20, 60_000, 13107},
 	} {
-		rows := measuredRows(nil, c.w, c.h)
+		rows := sampledRows(nil, c.w, c.h)
 		if len(rows) != c.want {
 			t.Errorf("%d x %d: got %d rows, want %d", c.w, c.h, len(rows), c.want)
 		}
@@ -215,12 +215,12 @@ func TestMeasuredRows(t *testing.T) {
 
 // The facts of a large image are estimates. They are near, also where the image has a period that divides the
 // distance of the rows.
-func TestMeasureEstimatesLargePictures(t *testing.T) {
+func TestMeasureEstimatesLargeImages(t *testing.T) {
 	w := newTestWorker(t)
 	rng := rand.New(rand.NewPCG(9, 10))
 	for _, c := range []int{1, 3} {
-		p := newTestPicture(t)
-		if err := p.reset(2048, 2048, c); err != nil { // every sixteenth row
+		p := newTestImage(t)
+		if err := p.allocate(2048, 2048, c); err != nil { // every sixteenth row
 			t.Fatal(err)
 		}
 		for i := range p.buf {
@@ -247,9 +247,9 @@ func TestMeasureEstimatesLargePictures(t *testing.T) {
 	}
 }
 
-func TestMeasureRefusesAnEmptyPicture(t *testing.T) {
+func TestMeasureRejectsEmptyImage(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	if facts, err := w.Measure(p); err == nil {
 		t.Errorf("got %+v of an empty image, want an error", facts)
 	}
@@ -258,25 +258,32 @@ func TestMeasureRefusesAnEmptyPicture(t *testing.T) {
 func TestSwapAndSpread(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 12))
 	for n := 1; n < 120; n++ {
-		p := randomPicture(t, rng, n, 1, 3, false)
-		for _, plain := range []bool{false, true} {
+		p := randomImage(t, rng, n, 1, 3, false)
+		for _, scalar := range []bool{false, true} {
 			got := bytes.Repeat([]byte{0xA5}, 3*n+1)
-			swap3(got, p.buf, n, plain)
+			swap3(got, p.buf, n, scalar)
 			for i, v := range got[:3*n] {
 				if want := p.buf[i/3*3+2-i%3]; v != want || got[3*n] != 0xA5 {
-					t.Fatalf("swap of %d px, plain %v: byte %d is %d, want %d and nothing beyond", n, plain, i, v, want)
+					t.Fatalf(
+						"swap of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
+						n,
+						scalar,
+						i,
+						v,
+						want,
+					)
 				}
 			}
 		}
-		for _, plain := range []bool{false, true} {
+		for _, scalar := range []bool{false, true} {
 			got := bytes.Repeat([]byte{0xA5}, 3*n+1)
-			spread3(got, p.buf, n, plain)
+			spread3(got, p.buf, n, scalar)
 			for i, v := range got[:3*n] {
 				if v != p.buf[i/3] || got[3*n] != 0xA5 {
 					t.Fatalf(
 						"spread of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
 						n,
-						plain,
+						scalar,
 						i,
 						v,
 						p.buf[i/3],
@@ -292,11 +299,11 @@ func TestSwapAndSpread(t *testing.T) {
 func guarded(t *testing.T, n int) []byte {
 	t.Helper()
 	page := os.Getpagesize()
-	whole := (n + page - 1) / page * page
+	full := (n + page - 1) / page * page
 	m, err := syscall.Mmap(
 		-1,
 		0,
-		whole+page,
+		full+page,
 		syscall.PROT_READ|syscall.PROT_WRITE,
 		syscall.MAP_ANON|syscall.MAP_PRIVATE,
 	)
@@ -304,10 +311,10 @@ func guarded(t *testing.T, n int) []byte {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = syscall.Munmap(m) })
-	if err := syscall.Mprotect(m[whole:], syscall.PROT_NONE); err != nil {
+	if err := syscall.Mprotect(m[full:], syscall.PROT_NONE); err != nil {
 		t.Fatal(err)
 	}
-	return m[whole-n : whole]
+	return m[full-n : full]
 }
 
 // Rows may end where the memory ends: a kernel that touches more than its pixels ends the test's process.
@@ -317,38 +324,38 @@ func TestKernelsStayInTheirRows(t *testing.T) {
 		colour := guarded(t, 3*n)
 		out := guarded(t, n)
 		wide := guarded(t, 3*n)
-		for _, plain := range []bool{false, true} {
-			luma(out, colour, n, false, plain)
-			swap3(wide, colour, n, plain)
-			spread3(wide, gray, n, plain)
-			p := Picture{buf: gray, w: n, h: 1, c: 1}
-			moments(&p, nil, nil, plain)
-			p = Picture{buf: colour, w: n, h: 1, c: 3}
-			moments(&p, nil, wide, plain)
+		for _, scalar := range []bool{false, true} {
+			luma(out, colour, n, false, scalar)
+			swap3(wide, colour, n, scalar)
+			spread3(wide, gray, n, scalar)
+			p := Image{buf: gray, w: n, h: 1, c: 1}
+			moments(&p, nil, nil, scalar)
+			p = Image{buf: colour, w: n, h: 1, c: 3}
+			moments(&p, nil, wide, scalar)
 		}
 	}
 }
 
-func TestResetNeverGivesOutWhatWasLent(t *testing.T) {
-	p := newTestPicture(t)
+func TestAllocateNeverReusesBorrowedBytes(t *testing.T) {
+	p := newTestImage(t)
 	data := make([]byte, 64)
 	for range 2 { // without memory of its own, and with
 		p.borrow(data, 8, 8, 1)
-		if err := p.reset(8, 8, 1); err != nil || &p.buf[0] == &data[0] {
+		if err := p.allocate(8, 8, 1); err != nil || &p.buf[0] == &data[0] {
 			t.Fatalf("reset: got %v and the bytes that were lent, want others", err)
 		}
 	}
 }
 
-// plainRaw is how raw pixels would be decoded without kernels of our own: packed, and converted as a whole by OpenCV.
-// In colour it gives BGR.
-func plainRaw(t *testing.T, im inspection.Image, colour Colour) *Picture {
+// referenceRaw is how raw pixels would be decoded without kernels of our own: packed, and converted as a whole by
+// OpenCV. In colour it gives BGR.
+func referenceRaw(t *testing.T, im inspection.Image, colour Colour) *Image {
 	t.Helper()
 	data := im.Data.Bytes()
-	packed := newTestPicture(t)
-	out := newTestPicture(t)
+	packed := newTestImage(t)
+	out := newTestImage(t)
 	bpp := im.PixelFormat.BytesPerPixel()
-	if err := packed.reset(im.Width, im.Height, bpp); err != nil {
+	if err := packed.allocate(im.Width, im.Height, bpp); err != nil {
 		t.Fatal(err)
 	}
 	for y := range im.Height {
@@ -377,7 +384,7 @@ func plainRaw(t *testing.T, im inspection.Image, colour Colour) *Picture {
 }
 
 // asBGR returns p's pixels in the order BGR.
-func asBGR(p *Picture) []byte {
+func asBGR(p *Image) []byte {
 	out := bytes.Clone(p.buf)
 	for i := 0; p.rgb && i < len(out); i += 3 {
 		out[i], out[i+2] = out[i+2], out[i]
@@ -395,11 +402,11 @@ var rawFormats = []inspection.PixelFormat{
 	inspection.BayerBG8,
 }
 
-func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
+func TestDecodeRawMatchesOpenCV(t *testing.T) {
 	w := newTestWorker(t)
 	rng := rand.New(rand.NewPCG(13, 14))
 	borrowed := 0
-	lend := func(im inspection.Image, colour Colour, p *Picture) error {
+	lend := func(im inspection.Image, colour Colour, p *Image) error {
 		return w.DecodeFor(im, []Spec{{Colour: colour}}, rng.IntN(2) == 0, p)
 	}
 	for range 3000 {
@@ -418,9 +425,9 @@ func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
 		sent := bytes.Clone(data)
 		im.Data = inspection.NewBuffer(nil, data)
 		colour := []Colour{Gray, BGR, RGB}[rng.IntN(3)]
-		want := plainRaw(t, im, colour)
-		for name, decode := range map[string]func(inspection.Image, Colour, *Picture) error{"Decode": w.Decode, "DecodeFor": lend} {
-			p := newTestPicture(t)
+		want := referenceRaw(t, im, colour)
+		for name, decode := range map[string]func(inspection.Image, Colour, *Image) error{"Decode": w.Decode, "DecodeFor": lend} {
+			p := newTestImage(t)
 			if err := decode(im, colour, p); err != nil {
 				t.Fatal(err)
 			}
@@ -458,9 +465,9 @@ func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
 }
 
 // What an image borrowed is gone with Forget, and never written by what comes next.
-func TestBorrowedBytesAreLeftAlone(t *testing.T) {
+func TestBorrowedBytesAreNeverWritten(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	data := bytes.Repeat([]byte{7, 8, 9, 10}, 60*80/4)
 	im := inspection.Image{
 		Format:      inspection.FormatRaw,
@@ -498,7 +505,7 @@ func TestBorrowedBytesAreLeftAlone(t *testing.T) {
 	if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
 		t.Fatal(err)
 	}
-	if p.Forget(); len(p.Bytes()) != 0 || p.Width() != 0 {
+	if p.Clear(); len(p.Bytes()) != 0 || p.Width() != 0 {
 		t.Errorf("after Forget the image has %d bytes, want none", len(p.Bytes()))
 	}
 	if _, err := w.NewTemplate(

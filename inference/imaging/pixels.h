@@ -1,5 +1,5 @@
-// Conversions between the orders of a pixel's bytes, for packed rows. Each is written twice: for AVX2, with the shuffles
-// that no compiler finds, and plainly. Both give the same bytes; the plain ones run where wide is 0 or there is no AVX2.
+// Colour conversions for packed rows. Each has an AVX2 and a scalar version with identical results. The scalar one
+// runs if wide is 0 or the CPU has no AVX2.
 
 #ifndef ASSAY_PIXELS_H
 #define ASSAY_PIXELS_H

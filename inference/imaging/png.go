@@ -20,22 +20,55 @@ const (
 )
 
 // pngHeaderSize is the signature and the whole IHDR chunk.
-const pngHeaderSize = 8 + 8 + 13 + 4
+const pngHeaderSize = pngIHDRCRC + pngCRCSize
+
+// A chunk is its length, type, data and CRC.
+const (
+	pngLengthSize    = 4
+	pngTypeSize      = 4
+	pngCRCSize       = 4
+	pngChunkOverhead = pngLengthSize + pngTypeSize + pngCRCSize
+)
+
+// Chunk types.
+const (
+	pngChunkHeader       = "IHDR"
+	pngChunkTransparency = "tRNS"
+	pngChunkEnd          = "IEND"
+)
+
+// File offsets of the IHDR chunk, which always comes first.
+const (
+	pngIHDRLength     = len(pngSignature)
+	pngIHDRType       = pngIHDRLength + pngLengthSize
+	pngIHDRWidth      = pngIHDRType + pngTypeSize
+	pngIHDRHeight     = pngIHDRWidth + 4
+	pngIHDRBitDepth   = pngIHDRHeight + 4
+	pngIHDRColourType = pngIHDRBitDepth + 1
+	pngIHDRCRC        = pngIHDRWidth + pngIHDRDataSize
+
+	pngIHDRDataSize = 13
+)
+
+// pngMaxSide is the largest width or height that the specification allows.
+const pngMaxSide = 1<<31 - 1
 
 func readPNGHeader(data []byte) (Header, error) {
-	if len(data) < 8 || string(data[:8]) != pngSignature {
+	if len(data) < len(pngSignature) || string(data[:len(pngSignature)]) != pngSignature {
 		return Header{}, fmt.Errorf("%w: no PNG begins with these bytes", inspection.ErrImage)
 	}
-	if len(data) < pngHeaderSize || binary.BigEndian.Uint32(data[8:]) != 13 || string(data[12:16]) != "IHDR" {
+	if len(data) < pngHeaderSize || binary.BigEndian.Uint32(data[pngIHDRLength:]) != pngIHDRDataSize ||
+		string(data[pngIHDRType:pngIHDRWidth]) != pngChunkHeader {
 		return Header{}, fmt.Errorf("%w: PNG has no header chunk", inspection.ErrImage)
 	}
-	if crc32.ChecksumIEEE(data[12:29]) != binary.BigEndian.Uint32(data[29:]) {
+	if crc32.ChecksumIEEE(data[pngIHDRType:pngIHDRCRC]) != binary.BigEndian.Uint32(data[pngIHDRCRC:]) {
 		return Header{}, fmt.Errorf("%w: PNG header is damaged (CRC)", inspection.ErrImage)
 	}
-	w := binary.BigEndian.Uint32(data[16:])
-	h := binary.BigEndian.Uint32(data[20:])
-	depth, colour := data[24], data[25]
-	if w > 1<<31-1 || h > 1<<31-1 {
+	w := binary.BigEndian.Uint32(data[pngIHDRWidth:])
+	h := binary.BigEndian.Uint32(data[pngIHDRHeight:])
+	depth := data[pngIHDRBitDepth]
+	colour := data[pngIHDRColourType]
+	if w > pngMaxSide || h > pngMaxSide {
 		return Header{}, fmt.Errorf("%w: PNG declares %d x %d px", inspection.ErrImage, w, h)
 	}
 	if depth == 16 {
@@ -57,28 +90,30 @@ func readPNGHeader(data []byte) (Header, error) {
 	return header, nil
 }
 
-// checkPNG walks over all chunks: each CRC must hold and an end chunk must close the file, which the decoder alone does
-// not insist on. That the compressed data is complete is the decoder's to say. Bytes after the end chunk are ignored.
+// checkPNG verifies every chunk's CRC and requires an IEND chunk, which libpng alone does not. The decoder checks the
+// compressed data. Bytes after IEND are ignored.
 func checkPNG(data []byte) error {
 	for at := len(pngSignature); ; {
-		if len(data)-at < 12 {
+		if len(data)-at < pngChunkOverhead {
 			return fmt.Errorf("%w: PNG ends before its end chunk", inspection.ErrImage)
 		}
 		n := int64(binary.BigEndian.Uint32(data[at:]))
-		if n > int64(len(data)-at-12) {
+		if n > int64(len(data)-at-pngChunkOverhead) {
 			return fmt.Errorf("%w: PNG ends inside a chunk", inspection.ErrImage)
 		}
-		kind := string(data[at+4 : at+8])
-		end := at + 8 + int(n)
-		if crc32.ChecksumIEEE(data[at+4:end]) != binary.BigEndian.Uint32(data[end:]) {
+		typeAt := at + pngLengthSize
+		dataAt := typeAt + pngTypeSize
+		kind := string(data[typeAt:dataAt])
+		end := dataAt + int(n)
+		if crc32.ChecksumIEEE(data[typeAt:end]) != binary.BigEndian.Uint32(data[end:]) {
 			return fmt.Errorf("%w: PNG chunk %q is damaged (CRC)", inspection.ErrImage, kind)
 		}
 		switch kind {
-		case "tRNS":
+		case pngChunkTransparency:
 			return fmt.Errorf("%w: PNG has a transparent colour: send grey or RGB without one", inspection.ErrImage)
-		case "IEND":
+		case pngChunkEnd:
 			return nil
 		}
-		at = end + 4
+		at = end + pngCRCSize
 	}
 }

@@ -29,21 +29,20 @@ func bayer(p inspection.PixelFormat) (gray, bgr gocv.ColorConversionCode, ok boo
 	}
 }
 
-// decodeRaw brings raw pixels into dst in one pass; only a Bayer pattern, which OpenCV reads, is packed first where
-// there are gaps between its rows. im is valid: its bytes are enough. lent: dst may read the frame's bytes where they
-// need no change.
-func (w *Worker) decodeRaw(im inspection.Image, colour Colour, lent bool, dst *Picture) error {
+// decodeRaw converts validated raw pixels into dst in one pass. With mayBorrow, dst points at the frame's bytes if
+// they need no conversion.
+func (w *Worker) decodeRaw(im inspection.Image, colour Colour, mayBorrow bool, dst *Image) error {
 	if gray, bgr, ok := bayer(im.PixelFormat); ok {
 		return w.decodeBayer(im, colour, gray, bgr, dst)
 	}
 	bpp := im.PixelFormat.BytesPerPixel()
 	channels := colour.Components()
 	if bpp == channels && (bpp == 1 || colour == RGB || im.PixelFormat == inspection.BGR8) {
-		err := pack(im, lent, dst)
+		err := packRows(im, mayBorrow, dst)
 		dst.rgb = im.PixelFormat == inspection.RGB8
 		return err
 	}
-	if err := dst.reset(im.Width, im.Height, channels); err != nil {
+	if err := dst.allocate(im.Width, im.Height, channels); err != nil {
 		return err
 	}
 	data := im.Data.Bytes()
@@ -66,7 +65,7 @@ func (w *Worker) decodeBayer(
 	im inspection.Image,
 	colour Colour,
 	gray, bgr gocv.ColorConversionCode,
-	dst *Picture,
+	dst *Image,
 ) error {
 	if im.Width < 3 || im.Height < 3 {
 		return fmt.Errorf(
@@ -80,8 +79,8 @@ func (w *Worker) decodeBayer(
 	if colour == Gray {
 		code = gray
 	}
-	defer w.raw.Forget()
-	if err := pack(im, true, &w.raw); err != nil {
+	defer w.raw.Clear()
+	if err := packRows(im, true, &w.raw); err != nil {
 		return err
 	}
 	if err := dst.convert(&w.raw, colour.Components(), code); err != nil {
@@ -90,17 +89,16 @@ func (w *Worker) decodeBayer(
 	return nil
 }
 
-// pack makes dst im's rows without the gaps between them. Where there are none and im may be lent, dst reads it where
-// it lies.
-func pack(im inspection.Image, lent bool, dst *Picture) error {
+// packRows removes the row padding. If there is none and mayBorrow is set, it does not copy.
+func packRows(im inspection.Image, mayBorrow bool, dst *Image) error {
 	bpp := im.PixelFormat.BytesPerPixel()
 	row := im.Width * bpp
 	data := im.Data.Bytes()
-	if lent && im.Stride == row {
+	if mayBorrow && im.Stride == row {
 		dst.borrow(data[:row*im.Height:row*im.Height], im.Width, im.Height, bpp)
 		return nil
 	}
-	if err := dst.reset(im.Width, im.Height, bpp); err != nil {
+	if err := dst.allocate(im.Width, im.Height, bpp); err != nil {
 		return err
 	}
 	for y := range im.Height {
@@ -109,28 +107,28 @@ func pack(im inspection.Image, lent bool, dst *Picture) error {
 	return nil
 }
 
-// wideUnless says whether to use vector instructions: where there are any, unless plain.
-func wideUnless(plain bool) C.int {
-	if plain {
+// useAVX2 returns the C flag for vector instructions: set if the CPU has them and scalar is false.
+func useAVX2(scalar bool) C.int {
+	if scalar {
 		return 0
 	}
 	return C.have_avx2()
 }
 
 // luma writes the grey values of n px of three bytes, in the order BGR or RGB, as OpenCV computes them.
-func luma(dst, src []byte, n int, rgb, plain bool) {
+func luma(dst, src []byte, n int, rgb, scalar bool) {
 	_, _ = dst[n-1], src[3*n-1]
-	C.luma_u8(cBytes(dst), cBytes(src), C.size_t(n), cBool(rgb), wideUnless(plain))
+	C.luma_u8(cBytes(dst), cBytes(src), C.size_t(n), cBool(rgb), useAVX2(scalar))
 }
 
 // swap3 copies n px of three bytes, the first and the third exchanged.
-func swap3(dst, src []byte, n int, plain bool) {
+func swap3(dst, src []byte, n int, scalar bool) {
 	_, _ = dst[3*n-1], src[3*n-1]
-	C.swap3_u8(cBytes(dst), cBytes(src), C.size_t(n), wideUnless(plain))
+	C.swap3_u8(cBytes(dst), cBytes(src), C.size_t(n), useAVX2(scalar))
 }
 
 // spread3 copies n grey px into three bytes each.
-func spread3(dst, src []byte, n int, plain bool) {
+func spread3(dst, src []byte, n int, scalar bool) {
 	_, _ = dst[3*n-1], src[n-1]
-	C.spread3_u8(cBytes(dst), cBytes(src), C.size_t(n), wideUnless(plain))
+	C.spread3_u8(cBytes(dst), cBytes(src), C.size_t(n), useAVX2(scalar))
 }

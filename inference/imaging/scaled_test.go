@@ -84,7 +84,7 @@ func TestScaleFor(t *testing.T) {
 // A frame beside a template is decoded as that is: the template's own image differs from it nowhere.
 func TestFrameAndTemplateAreDecodedAlike(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	data := encodeJPEG(t, scene(640, 640), 95)
 	for _, filter := range []Filter{Antialias, Linear, Area} {
 		spec := Spec{
@@ -152,12 +152,12 @@ func centre(sample []byte, w, channels int) (x, y float64) {
 }
 
 // A spot is found at its place in the frame, decoded in full or smaller, near every edge, for every way to resize.
-func TestScaledDecodeKeepsPlaces(t *testing.T) {
+func TestScaledDecodeKeepsPositions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	type size struct{ w, h, scale int }
 	for _, s := range []size{{1296, 968, 8}, {964, 1292, 4}, {1290, 970, 2}, {1293, 971, 1}} {
 		for _, spot := range [][2]float64{{0.1, 0.12}, {0.9, 0.88}, {0.52, 0.47}} {
@@ -174,12 +174,12 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 					spec.Center = at.center
 					dst := make([]byte, spec.SampleBytes())
 					var places [2]inspection.Placement
-					for i, whole := range []bool{true, false} {
-						if err := w.DecodeFor(jpegImage(data), []Spec{spec}, whole, p); err != nil {
+					for i, full := range []bool{true, false} {
+						if err := w.DecodeFor(jpegImage(data), []Spec{spec}, full, p); err != nil {
 							t.Fatal(err)
 						}
-						if want := s.w / s.scale; !whole && p.Width() != want || whole && p.Width() != s.w {
-							t.Fatalf("%v, whole %v: decoded %d px wide", s, whole, p.Width())
+						if want := s.w / s.scale; !full && p.Width() != want || full && p.Width() != s.w {
+							t.Fatalf("%v, whole %v: decoded %d px wide", s, full, p.Width())
 						}
 						place, err := w.Fill(dst, spec, p, nil, Shift{})
 						if err != nil {
@@ -192,7 +192,7 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 							t.Errorf(
 								"%v, whole %v, resize %d, %+v: the spot at (%.1f, %.1f) was found at (%.2f, %.2f)",
 								s,
-								whole,
+								full,
 								resize,
 								at,
 								cx,
@@ -216,9 +216,9 @@ func TestScaledDecodeKeepsPlaces(t *testing.T) {
 	}
 }
 
-func TestFactsOfAScaledPictureHaveTheFramesSize(t *testing.T) {
+func TestScaledDecodeReportsFrameSize(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	im := jpegImage(encodeJPEG(t, photo(640, 480), 80))
 	spec := bytesSpec(64, 48, RGB, Stretch)
 	if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
@@ -267,7 +267,7 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	for name, im := range samples(t) {
 		if im.Format != inspection.FormatJPEG {
 			continue
@@ -316,14 +316,14 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 		t.Skip("decodes thousands of damaged images")
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
-	q := newTestPicture(t)
+	p := newTestImage(t)
+	q := newTestImage(t)
 	rng := rand.New(rand.NewPCG(21, 22))
-	over := func(im inspection.Image, specs []Spec, p *Picture, mark byte) error {
-		if err := p.reset(320, 240, 3); err != nil {
+	over := func(im inspection.Image, specs []Spec, p *Image, mark byte) error {
+		if err := p.allocate(320, 240, 3); err != nil {
 			t.Fatal(err)
 		}
-		set(p.buf, mark)
+		fillBytes(p.buf, mark)
 		return w.DecodeFor(im, specs, false, p)
 	}
 	for name, im := range samples(t) {
@@ -365,10 +365,10 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 	}
 }
 
-func TestRGBIsBGRTurnedRound(t *testing.T) {
+func TestDecodeRGBMatchesSwappedBGR(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
-	q := newTestPicture(t)
+	p := newTestImage(t)
+	q := newTestImage(t)
 	for name, im := range samples(t) {
 		if err := errors.Join(w.Decode(im, BGR, p), w.Decode(im, RGB, q)); err != nil {
 			t.Fatal(err)

@@ -2,9 +2,9 @@ package imaging
 
 import "math"
 
-// Shift is how far a frame lies from its template, in px of the frame: what is at (x, y) in the template is at
-// (x+X, y+Y) in the frame.
+// Shift is a frame's translation against its template, in frame pixels: the template's (x, y) is the frame's (x+X,
+// y+Y).
 type Shift struct{ X, Y float64 }
 
-// Beyond reports whether the shift is longer than limit px.
-func (s Shift) Beyond(limit float64) bool { return !(math.Hypot(s.X, s.Y) <= limit) }
+// Exceeds reports whether the shift is longer than limit px.
+func (s Shift) Exceeds(limit float64) bool { return !(math.Hypot(s.X, s.Y) <= limit) }

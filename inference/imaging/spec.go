@@ -47,17 +47,16 @@ const (
 	ResizeNone               // the image must have the input's size
 )
 
-// Filter says how pixels are made of others where an image is resized.
+// Filter is the interpolation used for resizing.
 type Filter uint8
 
 // The filters. Where an image grows they are all the same but for rounding.
 const (
-	// every pixel counts by its distance: a triangle as wide as the image shrinks, as of Pillow and torchvision
+	// Antialias is a triangle filter whose support grows with the shrink factor, as in Pillow and torchvision.
 	Antialias Filter = iota
-	// the two nearest on each axis, as of OpenCV: what lies between them is not seen where an image shrinks by more
-	// than 2
+	// Linear is OpenCV's bilinear interpolation. It skips source pixels when shrinking by more than 2.
 	Linear
-	Area // the mean of those that an output pixel covers
+	Area // box filter
 )
 
 // Spec says how an image becomes one sample of a model's input. A pixel value v (0..255, after the resize) becomes
@@ -158,22 +157,22 @@ func (s Spec) affine(c int) (a, b float32) {
 	return float32(s.Scale / s.Std[c]), float32(-s.Mean[c] / s.Std[c])
 }
 
-// Skips returns how many px of an image of w x h px become one px of the input, on the axis that shrinks more, where
-// the filter leaves some of them out; 0 where every pixel counts.
-func (s Spec) Skips(w, h int) float64 {
+// AliasingFactor returns the larger shrink factor for an image of w x h px if the filter then skips source pixels, and
+// 0 otherwise.
+func (s Spec) AliasingFactor(w, h int) float64 {
 	if s.Filter != Linear || s.Resize == ResizeNone || w < 1 || h < 1 {
 		return 0
 	}
-	iw, ih := s.inner(w, h)
+	iw, ih := s.resizedSize(w, h)
 	if r := max(float64(w)/float64(iw), float64(h)/float64(ih)); r > 2 {
 		return r
 	}
 	return 0
 }
 
-// mostCut is how many times as long as the input an image that is cut may be once its shorter side fits: it is resized
-// whole, and one of 65535 x 1 px would fill the memory.
-const mostCut = 16
+// maxCropRatio bounds the resized long side of a centre-cropped image, in input sizes. The image is resized before
+// cropping, so one of 65535 x 1 px would exhaust memory.
+const maxCropRatio = 16
 
 // Place says where an image of w x h px lies in the input. The error wraps inspection.ErrImage: ResizeNone and another
 // size, or Crop of which next to nothing would be left.
@@ -195,8 +194,8 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 			)
 		}
 	default:
-		iw, ih := s.inner(w, h)
-		if s.Resize == Crop && (iw > mostCut*s.Width || ih > mostCut*s.Height) {
+		iw, ih := s.resizedSize(w, h)
+		if s.Resize == Crop && (iw > maxCropRatio*s.Width || ih > maxCropRatio*s.Height) {
 			return p, fmt.Errorf(
 				"%w: image is %d x %d px, and the model, which looks at the middle, would see less than a sixteenth of it",
 				inspection.ErrImage,
@@ -219,15 +218,14 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 	return p, nil
 }
 
-// scaleFor returns by how much smaller than its w x h px, 1, 2, 4 or 8 times, a JPEG may be decoded for inputs of
-// specs: all allow it and none is compared with a template, which is decoded in full, both sides remain at least what
-// they are then resized to, and both are divided without a rest, so that the smaller image shows the frame from edge
-// to edge, no more and no less.
+// scaleFor returns the largest JPEG DCT scale divisor (1, 2, 4 or 8) that all specs allow. No spec may use a template,
+// both sides must stay at least their resized length, and both must divide evenly so that the result covers exactly
+// the frame.
 func scaleFor(specs []Spec, w, h int) int {
 	for scale := 8; scale > 1; scale /= 2 {
 		enough := len(specs) > 0 && w%scale == 0 && h%scale == 0
 		for _, s := range specs {
-			iw, ih := s.inner(w, h)
+			iw, ih := s.resizedSize(w, h)
 			enough = enough && s.Scaled && !s.NeedsReference() && s.Resize != ResizeNone && w/scale >= iw &&
 				h/scale >= ih
 		}
@@ -238,13 +236,12 @@ func scaleFor(specs []Spec, w, h int) int {
 	return 1
 }
 
-// inner returns the size in px that an image of w x h px has inside the input, or beyond it where it is cut.
-func (s Spec) inner(w, h int) (int, int) {
+// resizedSize returns an image's size after resizing, before padding or cropping.
+func (s Spec) resizedSize(w, h int) (int, int) {
 	switch s.Resize {
 	case Letterbox:
 	case Crop:
-		// As torchvision's Resize: whole numbers, for a ratio in floats is a pixel short where the division has no
-		// rest.
+		// Integer arithmetic, as in torchvision's Resize: a float ratio can be one pixel short.
 		if s.Width*h > s.Height*w {
 			return s.Width, s.Width * h / w
 		}

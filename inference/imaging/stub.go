@@ -27,26 +27,26 @@ func NewWorker(Limits) (*Worker, error) { return nil, errMissing }
 func (w *Worker) Close() {}
 
 // Decode fails.
-func (w *Worker) Decode(inspection.Image, Colour, *Picture) error { return errMissing }
+func (w *Worker) Decode(inspection.Image, Colour, *Image) error { return errMissing }
 
 // DecodeFor fails.
-func (w *Worker) DecodeFor(inspection.Image, []Spec, bool, *Picture) error {
+func (w *Worker) DecodeFor(inspection.Image, []Spec, bool, *Image) error {
 	return errMissing
 }
 
 // GreyPNG fails.
 func GreyPNG(*image.Gray) ([]byte, error) { return nil, errMissing }
 
-// Show fails.
-func (w *Worker) Show(inspection.Image, *Picture) error { return errMissing }
+// DecodeForDisplay fails.
+func (w *Worker) DecodeForDisplay(inspection.Image, *Image) error { return errMissing }
 
-// JPEG fails.
-func (w *Worker) JPEG(*Picture, image.Rectangle, image.Point) ([]byte, error) {
+// EncodeJPEG fails.
+func (w *Worker) EncodeJPEG(*Image, image.Rectangle, image.Point) ([]byte, error) {
 	return nil, errMissing
 }
 
 // Measure fails.
-func (w *Worker) Measure(*Picture) (inspection.ImageFacts, error) {
+func (w *Worker) Measure(*Image) (inspection.ImageFacts, error) {
 	return inspection.ImageFacts{}, errMissing
 }
 
@@ -56,17 +56,17 @@ func (w *Worker) NewTemplate(inspection.Template, Spec, bool) (*Template, error)
 }
 
 // Align fails.
-func (w *Worker) Align(*Template, *Picture) (Shift, bool, error) {
+func (w *Worker) Align(*Template, *Image) (Shift, bool, error) {
 	return Shift{}, false, errMissing
 }
 
 // Fill fails.
-func (w *Worker) Fill([]byte, Spec, *Picture, *Template, Shift) (inspection.Placement, error) {
+func (w *Worker) Fill([]byte, Spec, *Image, *Template, Shift) (inspection.Placement, error) {
 	return inspection.Placement{}, errMissing
 }
 
 // FillTile fails.
-func (w *Worker) FillTile([]byte, Spec, *Picture, image.Rectangle, *Template, Shift) (inspection.Placement, error) {
+func (w *Worker) FillTile([]byte, Spec, *Image, image.Rectangle, *Template, Shift) (inspection.Placement, error) {
 	return inspection.Placement{}, errMissing
 }
 
@@ -76,39 +76,39 @@ func (w *Worker) NewTiledTemplate(inspection.Template, Spec, bool, image.Point) 
 }
 
 // Compare fails.
-func (w *Worker) Compare(*Template, *Picture, Shift) (Match, error) {
+func (w *Worker) Compare(*Template, *Image, Shift) (Match, error) {
 	return Match{}, errMissing
 }
 
 // MeanColour is black.
-func (w *Worker) MeanColour(*Picture) (rgb [3]float64) { return rgb }
+func (w *Worker) MeanColour(*Image) (rgb [3]float64) { return rgb }
 
-// Picture is 8-bit pixels.
-type Picture struct{}
+// Image is 8-bit pixels.
+type Image struct{}
 
-// NewPicture returns an empty image.
-func NewPicture() *Picture { return &Picture{} }
+// NewImage returns an empty image.
+func NewImage() *Image { return &Image{} }
 
 // Width returns 0.
-func (p *Picture) Width() int { return 0 }
+func (p *Image) Width() int { return 0 }
 
 // Height returns 0.
-func (p *Picture) Height() int { return 0 }
+func (p *Image) Height() int { return 0 }
 
 // Channels returns 0.
-func (p *Picture) Channels() int { return 0 }
+func (p *Image) Channels() int { return 0 }
 
 // Padded returns false.
-func (p *Picture) Padded() bool { return false }
+func (p *Image) Padded() bool { return false }
 
 // Bytes returns nil.
-func (p *Picture) Bytes() []byte { return nil }
+func (p *Image) Bytes() []byte { return nil }
 
-// Forget does nothing.
-func (p *Picture) Forget() {}
+// Clear does nothing.
+func (p *Image) Clear() {}
 
 // Close does nothing.
-func (p *Picture) Close() {}
+func (p *Image) Close() {}
 
 // Template is a decoded defect-free image.
 type Template struct{}

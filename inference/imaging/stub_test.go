@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestWithoutOpenCVTheErrorSaysWhatToDo(t *testing.T) {
+func TestNewWorkerFailsWithoutOpenCV(t *testing.T) {
 	_, err := NewWorker(Limits{})
 	if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), "make setup") {
 		t.Errorf("got %v, want ErrUnavailable with the remedy", err)

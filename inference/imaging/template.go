@@ -15,9 +15,9 @@ import (
 // in floats for alignment. It is read-only and may be shared by workers.
 type Template struct {
 	key    string
-	full   Picture
-	gray   Picture // empty where full is grey already
-	fitted Picture // at the input's size, the shift being zero; empty where it is only cut into tiles
+	full   Image
+	gray   Image // empty where full is grey already
+	fitted Image // at the input's size, the shift being zero; empty where it is only cut into tiles
 	small  gocv.Mat
 	window gocv.Mat
 	aligns bool
@@ -42,13 +42,8 @@ func (w *Worker) newTemplate(t inspection.Template, spec Spec, aligns bool, tile
 	out := &Template{key: t.Key}
 	if err := w.fillTemplate(out, t, spec, aligns, tile); err != nil {
 		out.Close()
-		return nil, fmt.Errorf(
-			"%w: template %q (%s): %v",
-			inspection.ErrInvalid,
-			t.Key,
-			t.Path,
-			err,
-		) //nolint:errorlint // err may be an ErrImage, which this must not be
+		//nolint:errorlint // err may be an ErrImage, which this must not be
+		return nil, fmt.Errorf("%w: template %q (%s): %v", inspection.ErrInvalid, t.Key, t.Path, err)
 	}
 	return out, nil
 }
@@ -59,7 +54,7 @@ func (w *Worker) fillTemplate(out *Template, t inspection.Template, spec Spec, a
 	if err != nil {
 		return err
 	}
-	if whole := tile == (image.Point{}) || out.full.w <= tile.X && out.full.h <= tile.Y; whole {
+	if full := tile == (image.Point{}) || out.full.w <= tile.X && out.full.h <= tile.Y; full {
 		if err := w.fitInto(&out.fitted, &w.fitted, spec, &out.full); err != nil {
 			return err
 		}
@@ -77,10 +72,10 @@ func (w *Worker) fillTemplate(out *Template, t inspection.Template, spec Spec, a
 	out.small = gocv.NewMat()
 	out.window = gocv.NewMat()
 	out.aligns = true
-	if err := w.shrink(gray, &out.small); err != nil {
+	if err := w.downsample(gray, &out.small); err != nil {
 		return err
 	}
-	size, _ := coarse(gray.w, gray.h)
+	size, _ := coarseSize(gray.w, gray.h)
 	return gocv.CreateHanningWindow(&out.window, size, gocv.MatTypeCV32F)
 }
 
@@ -102,9 +97,8 @@ func (t *Template) Close() {
 	}
 }
 
-// sameSize refuses a frame that cannot be laid over the template pixel by pixel. One that was decoded smaller cannot:
-// it was brought to its size by another filter.
-func (t *Template) sameSize(p *Picture) error {
+// checkSize rejects a frame whose decoded size differs from the template's.
+func (t *Template) checkSize(p *Image) error {
 	if p.w != t.full.w || p.h != t.full.h {
 		return fmt.Errorf(
 			"%w: image is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, "+

@@ -18,7 +18,7 @@ import (
 func (w *Worker) FillTile(
 	dst []byte,
 	spec Spec,
-	p *Picture,
+	p *Image,
 	tile image.Rectangle,
 	t *Template,
 	shift Shift,
@@ -51,7 +51,7 @@ func (w *Worker) FillTile(
 	if err != nil {
 		return place, fmt.Errorf("fill tile: %w", err)
 	}
-	var reference *Picture
+	var reference *Image
 	if spec.NeedsReference() {
 		if t == nil {
 			return place, fmt.Errorf(
@@ -59,7 +59,7 @@ func (w *Worker) FillTile(
 				inspection.ErrInvalid,
 			)
 		}
-		if err := t.sameSize(p); err != nil {
+		if err := t.checkSize(p); err != nil {
 			return place, err
 		}
 		if reference, err = w.fitTile(&w.tileRef, &w.fittedRef, spec, &t.full, tile, shift); err != nil {
@@ -72,27 +72,28 @@ func (w *Worker) FillTile(
 
 // fitTile returns a tile of p, moved by shift, at the input's size. It lies in cut or in fitted.
 func (w *Worker) fitTile(
-	cut, fitted *Picture,
+	cut, fitted *Image,
 	spec Spec,
-	p *Picture,
+	p *Image,
 	tile image.Rectangle,
 	shift Shift,
-) (*Picture, error) {
-	if err := cut.reset(tile.Dx(), tile.Dy(), p.c); err != nil {
+) (*Image, error) {
+	if err := cut.allocate(tile.Dx(), tile.Dy(), p.c); err != nil {
 		return nil, err
 	}
 	cut.rgb = p.rgb
-	cutInto(cut, p, tile.Min.Sub(image.Pt(int(math.Round(shift.X)), int(math.Round(shift.Y)))))
+	cropReplicate(cut, p, tile.Min.Sub(image.Pt(int(math.Round(shift.X)), int(math.Round(shift.Y)))))
 	return w.fit(fitted, &w.fitted, spec, cut)
 }
 
-// cutInto writes the part of src from a corner on that is as large as dst; where it leaves src the border is repeated.
-func cutInto(dst, src *Picture, from image.Point) {
+// cropReplicate copies the dst-sized rectangle of src that starts at from, replicating the border where it leaves src.
+func cropReplicate(dst, src *Image, from image.Point) {
 	left := min(max(-from.X, 0), dst.w)                // px left of src
 	right := max(min(src.w-from.X, dst.w), left)       // the first one right of it
 	first := min(max(from.X+left, 0), src.w-1) * src.c // byte of the row
 	for y := range dst.h {
-		line := src.buf[min(max(from.Y+y, 0), src.h-1)*src.w*src.c:][:src.w*src.c]
+		srcY := min(max(from.Y+y, 0), src.h-1)
+		line := src.buf[srcY*src.w*src.c:][:src.w*src.c]
 		out := dst.buf[y*dst.w*dst.c:][:dst.w*dst.c]
 		copy(out[left*src.c:right*src.c], line[first:])
 		for x := range left {

@@ -12,11 +12,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// plainCut returns the part of p from a corner on, the border of p repeated, as an image of its own.
-func plainCut(t *testing.T, p *Picture, from image.Point, w, h int) *Picture {
+// referenceCrop returns the part of p from a corner on, the border of p repeated, as an image of its own.
+func referenceCrop(t *testing.T, p *Image, from image.Point, w, h int) *Image {
 	t.Helper()
-	out := newTestPicture(t)
-	if err := out.reset(w, h, p.c); err != nil {
+	out := newTestImage(t)
+	if err := out.allocate(w, h, p.c); err != nil {
 		t.Fatal(err)
 	}
 	out.rgb = p.rgb
@@ -32,7 +32,7 @@ func plainCut(t *testing.T, p *Picture, from image.Point, w, h int) *Picture {
 
 // A tile is filled as an image is that was cut out there, whatever the input looks like and however far the template
 // moves.
-func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
+func TestFillTileMatchesCroppedImage(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	w := newTestWorker(t)
 	one := func(c Colour) (mean, std []float64) {
@@ -72,8 +72,8 @@ func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 			spec.Resize = Letterbox
 		}
 		at := image.Pt(rng.IntN(fw-tw+1), rng.IntN(fh-th+1))
-		frame := randomPicture(t, rng, fw, fh, colour.Components(), colour == RGB)
-		full := randomPicture(t, rng, fw, fh, colour.Components(), colour == RGB)
+		frame := randomImage(t, rng, fw, fh, colour.Components(), colour == RGB)
+		full := randomImage(t, rng, fw, fh, colour.Components(), colour == RGB)
 		before := bytes.Clone(frame.buf)
 		tpl := &Template{full: *full}
 		shift := Shift{X: rng.Float64()*20 - 10, Y: rng.Float64()*20 - 10}
@@ -87,8 +87,8 @@ func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 		}
 
 		moved := image.Pt(int(roundHalfAway(shift.X)), int(roundHalfAway(shift.Y)))
-		own := plainCut(t, frame, at, tw, th)
-		ownRef := plainCut(t, full, at.Sub(moved), tw, th)
+		own := referenceCrop(t, frame, at, tw, th)
+		ownRef := referenceCrop(t, full, at.Sub(moved), tw, th)
 		ref := &Template{full: *ownRef}
 		if err := w.fitInto(&ref.fitted, &w.fitted, spec, &ref.full); err != nil {
 			t.Fatal(err)
@@ -127,9 +127,9 @@ func roundHalfAway(v float64) float64 {
 	return float64(int(v + 0.5))
 }
 
-func TestATemplateThatIsOnlyCutIsNotFitted(t *testing.T) {
+func TestTiledTemplateIsNotResized(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	spec := pairSpec
 	spec.Resize = ResizeNone
 	data := encodePNG(t, board(spec.Width*2, spec.Height, 1))
@@ -175,9 +175,9 @@ func TestATemplateThatIsOnlyCutIsNotFitted(t *testing.T) {
 	}
 }
 
-func TestTilesThatCannotBeFilled(t *testing.T) {
+func TestFillTileRejectsInvalidArguments(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	spec := pairSpec
 	data := encodePNG(t, board(spec.Width*2, spec.Height, 1))
 	if err := w.Decode(pngImage(data), Gray, p); err != nil {

@@ -8,7 +8,7 @@ package imaging
 #include <stdint.h>
 #include "pixels.h"
 
-// One build for plain and for wide vector units; the loader picks at start. All compute the same whole numbers.
+// Function multiversioning: the loader picks the best vector unit at startup. All versions give the same integers.
 #if defined(__x86_64__) && defined(__GNUC__) && !defined(__clang__)
 #define WIDE __attribute__((target_clones("avx512f", "avx2", "default")))
 #else
@@ -118,44 +118,44 @@ import (
 	"unsafe"
 )
 
-// triangle resizes with the filter that Pillow calls BILINEAR and torchvision bilinear with antialias. OpenCV has none
-// like it. It keeps the weights of the sizes that it has seen last, and memory to write over.
-type triangle struct {
-	known       map[[2]int]*weights
+// triangleFilter is a separable antialiased bilinear resize, as Pillow's BILINEAR; OpenCV has no equivalent. It caches
+// weights and scratch memory.
+type triangleFilter struct {
+	cache       map[[2]int]*filterWeights
 	row, planes []int16
 }
 
-// weights say of which pixels of an axis each new one is made: `taps` of them from first on, with weights that add up
-// to 1 << bits. Those beyond the axis' end are 0.
-type weights struct {
+// filterWeights holds the fixed-point taps of one axis. Output pixel i reads taps inputs from first[i], with weights
+// that sum to 1 << bits. Weights beyond the axis are 0.
+type filterWeights struct {
 	first []int32
 	w     []int16
 	taps  int // a multiple of 8
 	bits  int
 }
 
-// maxKnown is of how many axes the weights are kept: cameras have few sizes.
-const maxKnown = 16
+// maxCachedWeights bounds the weight cache; cameras have few sizes.
+const maxCachedWeights = 16
 
-func (t *triangle) weights(from, to int) *weights {
+func (t *triangleFilter) weights(from, to int) *filterWeights {
 	key := [2]int{from, to}
-	w := t.known[key]
+	w := t.cache[key]
 	if w == nil {
-		if t.known == nil || len(t.known) >= maxKnown {
-			t.known = map[[2]int]*weights{}
+		if t.cache == nil || len(t.cache) >= maxCachedWeights {
+			t.cache = map[[2]int]*filterWeights{}
 		}
 		w = triangleWeights(from, to)
-		t.known[key] = w
+		t.cache[key] = w
 	}
 	return w
 }
 
 // triangleWeights makes the weights as Pillow does (precompute_coeffs in its Resample.c), in whole numbers, so that
 // every processor gives the same image.
-func triangleWeights(from, to int) *weights {
+func triangleWeights(from, to int) *filterWeights {
 	scale := float64(from) / float64(to)
 	width := max(scale, 1) // half of the triangle's base
-	out := &weights{
+	out := &filterWeights{
 		first: make([]int32, to),
 		taps:  (int(math.Ceil(width))*2 + 1 + 7) / 8 * 8,
 		bits:  14,
@@ -175,13 +175,13 @@ func triangleWeights(from, to int) *weights {
 			at[j] = max(1-math.Abs((float64(first+j)-centre+0.5)/width), 0)
 			sum += at[j]
 		}
-		// Rounded so that they add up to the whole, and a flat image stays as it is.
-		whole := float64(int(1) << out.bits)
+		// Round the cumulative sum, so that the weights add up exactly and a flat image stays flat.
+		full := float64(int(1) << out.bits)
 		done := 0
-		so := 0.0
+		cumulative := 0.0
 		for j := range end - first {
-			so += at[j]
-			upto := int(math.Round(so / sum * whole))
+			cumulative += at[j]
+			upto := int(math.Round(cumulative / sum * full))
 			out.w[i*out.taps+j] = int16(upto - done)
 			done = upto
 		}
@@ -191,8 +191,8 @@ func triangleWeights(from, to int) *weights {
 }
 
 // resize writes src into dst at width x height px.
-func (t *triangle) resize(dst, src *Picture, width, height int) error {
-	if err := dst.reset(width, height, src.c); err != nil {
+func (t *triangleFilter) resize(dst, src *Image, width, height int) error {
+	if err := dst.allocate(width, height, src.c); err != nil {
 		return err
 	}
 	dst.rgb = src.rgb

@@ -11,16 +11,16 @@ import (
 // Every vector path must give the plain sums, so that all processors see the same image.
 func TestTriangleRowsAreExact(t *testing.T) {
 	const height = 3
-	src := NewPicture()
-	dst := NewPicture()
+	src := NewImage()
+	dst := NewImage()
 	defer src.Close()
 	defer dst.Close()
 	for _, size := range [][2]int{{15, 90}, {64, 9}, {80, 25}, {333, 31}, {4096, 47}, {8219, 200}} {
 		width := size[0]
 		rows := triangleWeights(size[1], height)
-		err := src.reset(width, size[1], 1)
+		err := src.allocate(width, size[1], 1)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(src.buf)
-		if err := errors.Join(err, new(triangle).resize(dst, src, width, height)); err != nil {
+		if err := errors.Join(err, new(triangleFilter).resize(dst, src, width, height)); err != nil {
 			t.Fatal(err)
 		}
 		for i, got := range dst.buf {

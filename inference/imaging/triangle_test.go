@@ -17,7 +17,7 @@ import (
 var triangleReference []byte
 
 // The filter gives what Pillow and torchvision give, within one grey value.
-func TestAntialiasIsPillowsAndTorchvisions(t *testing.T) {
+func TestAntialiasMatchesPillowAndTorchvision(t *testing.T) {
 	var reference struct {
 		Cases []struct {
 			Resize                       string
@@ -31,7 +31,7 @@ func TestAntialiasIsPillowsAndTorchvisions(t *testing.T) {
 		t.Fatalf("%d cases, %v", len(reference.Cases), err)
 	}
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	for _, c := range reference.Cases {
 		colour := Gray
 		pixels := inspection.Mono8
@@ -71,15 +71,15 @@ func TestAntialiasIsPillowsAndTorchvisions(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		for by, want := range map[string][]byte{"Pillow": c.Pillow, "torchvision": c.Torchvision} {
-			if off := furthest(got, want); off > 1 {
+			if off := maxByteError(got, want); off > 1 {
 				t.Errorf("%s: %d grey values from %s's, want 1 at most", name, off, by)
 			}
 		}
 	}
 }
 
-// furthest is the greatest difference between two images, 256 where their sizes differ.
-func furthest(a, b []byte) int {
+// maxByteError is the greatest difference between two images, 256 where their sizes differ.
+func maxByteError(a, b []byte) int {
 	if len(a) != len(b) {
 		return 256
 	}
@@ -91,7 +91,7 @@ func furthest(a, b []byte) int {
 }
 
 // Whatever the sizes, a flat image stays flat, and every pixel of the frame counts for something.
-func TestAntialiasLeavesNothingOut(t *testing.T) {
+func TestAntialiasWeightsCoverEveryPixel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(51, 52))
 	for range 2000 {
 		from := 1 + rng.IntN(3000)
@@ -123,15 +123,15 @@ func TestAntialiasLeavesNothingOut(t *testing.T) {
 }
 
 // A scratch of few pixels is as dark in the input wherever it lies; by the linear filter it comes and goes.
-func TestAScratchIsSeenWhereverItLies(t *testing.T) {
+func TestAntialiasKeepsThinScratch(t *testing.T) {
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	const width, height = 2400, 90
 	depth := func(f Filter, at int) int {
 		data := make([]byte, width*height)
-		set(data, 200)
+		fillBytes(data, 200)
 		for y := range height {
-			set(data[y*width+at:][:5], 0)
+			fillBytes(data[y*width+at:][:5], 0)
 		}
 		im := inspection.Image{
 			Format:      inspection.FormatRaw,
@@ -167,7 +167,7 @@ func TestAScratchIsSeenWhereverItLies(t *testing.T) {
 	}
 }
 
-func TestSkipsSaysWhatTheLinearFilterLeavesOut(t *testing.T) {
+func TestAliasingFactor(t *testing.T) {
 	for _, c := range []struct {
 		resize Resize
 		filter Filter
@@ -189,7 +189,7 @@ func TestSkipsSaysWhatTheLinearFilterLeavesOut(t *testing.T) {
 		if c.want == 2 {
 			c.want = 0
 		}
-		if got := spec.Skips(c.w, c.h); got != c.want {
+		if got := spec.AliasingFactor(c.w, c.h); got != c.want {
 			t.Errorf("resize %d by filter %d of %d x %d px: got %v, want %v", c.resize, c.filter, c.w, c.h, got, c.want)
 		}
 	}
@@ -198,10 +198,10 @@ func TestSkipsSaysWhatTheLinearFilterLeavesOut(t *testing.T) {
 // BenchmarkResize compares the filters, for a camera's image of 5 Mpx.
 func BenchmarkResize(b *testing.B) {
 	w := newTestWorker(b)
-	p := newTestPicture(b)
-	out := newTestPicture(b)
+	p := newTestImage(b)
+	out := newTestImage(b)
 	for _, channels := range []int{1, 3} {
-		if err := p.reset(2592, 1944, channels); err != nil {
+		if err := p.allocate(2592, 1944, channels); err != nil {
 			b.Fatal(err)
 		}
 		for i := range p.buf {

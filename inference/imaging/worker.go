@@ -10,16 +10,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Worker does the imaging of one native thread: it owns the scratch images, and is used by one goroutine at
-// a time. Nothing in it carries from one frame to the next but memory to write over.
+// Worker owns the scratch images of one thread. It is not safe for concurrent use, and keeps no state between frames.
 type Worker struct {
 	limits Limits
 	line   []byte  // three grey rows to measure
 	rows   []int32 // which rows to measure
 
-	triangle triangle
+	triangle triangleFilter
 
-	raw, stored, gray, small, fitted, boxed, shifted, fittedRef, tile, tileRef Picture
+	raw, stored, gray, small, fitted, boxed, shifted, fittedRef, tile, tileRef Image
 }
 
 // NewWorker returns a worker; Close frees it. It keeps OpenCV, for the whole process, from starting threads of its own.
@@ -30,50 +29,49 @@ func NewWorker(limits Limits) (*Worker, error) {
 
 // Close frees the worker's memory. It may be called twice.
 func (w *Worker) Close() {
-	for _, p := range []*Picture{&w.raw, &w.stored, &w.gray, &w.small, &w.fitted, &w.boxed, &w.shifted, &w.fittedRef, &w.tile, &w.tileRef} {
+	for _, p := range []*Image{&w.raw, &w.stored, &w.gray, &w.small, &w.fitted, &w.boxed, &w.shifted, &w.fittedRef, &w.tile, &w.tileRef} {
 		p.Close()
 	}
 }
 
-// Decode writes im's pixels into dst: as grey (Gray), as BGR (BGR), or as whichever of RGB and BGR is less work (RGB),
-// which dst then knows. Grey and colour images become either. Nothing is decoded in doubt: a truncated or damaged
-// image, one with another size than the frame states, or one beyond the limits is an error that wraps
-// inspection.ErrImage (or ErrImageTooLarge), and dst is then empty. dst stands upright as the image's orientation tag
-// says. Bytes after the image's end mark are ignored.
-func (w *Worker) Decode(im inspection.Image, colour Colour, dst *Picture) error {
+// Decode decodes im into dst and applies its EXIF orientation. With RGB it may produce BGR if that is cheaper; dst
+// records the order. Decoding is strict: a truncated, corrupt or oversized image, or one of another size than the
+// frame states, leaves dst empty and returns an error that wraps inspection.ErrImage or ErrImageTooLarge. Bytes after
+// the end marker are ignored.
+func (w *Worker) Decode(im inspection.Image, colour Colour, dst *Image) error {
 	return w.decode(im, colour, nil, false, dst)
 }
 
-// DecodeFor is Decode for the inputs of specs, with no more work than they need. A JPEG is decoded at a smaller scale
-// where they allow it (Spec.Scaled) and whole does not forbid it. Raw pixels that lie as they are wanted are not
-// copied: dst then reads im's own bytes, so the caller holds a reference to im.Data until it has called dst.Forget.
-func (w *Worker) DecodeFor(im inspection.Image, specs []Spec, whole bool, dst *Picture) error {
+// DecodeFor is Decode with the least work that specs need. A JPEG is decoded at a reduced scale if Spec.Scaled allows
+// it and full is false. Raw pixels in the right format are borrowed, so the caller must hold a reference to im.Data
+// until dst.Clear.
+func (w *Worker) DecodeFor(im inspection.Image, specs []Spec, full bool, dst *Image) error {
 	if len(specs) == 0 {
 		return fmt.Errorf("%w: decode for no input", inspection.ErrInvalid)
 	}
 	colour := specs[0].Colour
-	if whole {
+	if full {
 		specs = nil
 	}
 	return w.decode(im, colour, specs, true, dst)
 }
 
-func (w *Worker) decode(im inspection.Image, colour Colour, specs []Spec, lent bool, dst *Picture) error {
-	dst.Forget()
-	if err := w.decodeInto(im, colour, specs, lent, dst); err != nil {
-		dst.Forget()
+func (w *Worker) decode(im inspection.Image, colour Colour, specs []Spec, mayBorrow bool, dst *Image) error {
+	dst.Clear()
+	if err := w.decodeInto(im, colour, specs, mayBorrow, dst); err != nil {
+		dst.Clear()
 		return err
 	}
 	return nil
 }
 
-func (w *Worker) decodeInto(im inspection.Image, colour Colour, specs []Spec, lent bool, dst *Picture) error {
+func (w *Worker) decodeInto(im inspection.Image, colour Colour, specs []Spec, mayBorrow bool, dst *Image) error {
 	h, err := ReadHeader(im, w.limits)
 	if err != nil {
 		return err
 	}
 	if im.Format == inspection.FormatRaw {
-		return w.decodeRaw(im, colour, lent, dst)
+		return w.decodeRaw(im, colour, mayBorrow, dst)
 	}
 	data, scale := im.Data.Bytes(), 1
 	if im.Format == inspection.FormatJPEG {
@@ -82,17 +80,17 @@ func (w *Worker) decodeInto(im inspection.Image, colour Colour, specs []Spec, le
 	if !h.Orientation.Turned() {
 		return decodeStored(im.Format, data, h, scale, colour, dst)
 	}
-	defer w.stored.Forget()
+	defer w.stored.Clear()
 	if err := decodeStored(im.Format, data, h, scale, colour, &w.stored); err != nil {
 		return err
 	}
-	return dst.turn(&w.stored, h.Orientation)
+	return dst.orient(&w.stored, h.Orientation)
 }
 
-// decodeStored decodes an image as its pixels lie, 1/scale of its size.
-func decodeStored(format inspection.ImageFormat, data []byte, h Header, scale int, colour Colour, dst *Picture) error {
+// decodeStored decodes an image without applying its orientation, at 1/scale of its size.
+func decodeStored(format inspection.ImageFormat, data []byte, h Header, scale int, colour Colour, dst *Image) error {
 	width, height := h.Orientation.Size(h.Width, h.Height)
-	if err := dst.reset(width/scale, height/scale, colour.Components()); err != nil {
+	if err := dst.allocate(width/scale, height/scale, colour.Components()); err != nil {
 		return err
 	}
 	if format == inspection.FormatPNG {
@@ -113,7 +111,7 @@ func decodeStored(format inspection.ImageFormat, data []byte, h Header, scale in
 
 // decodePNG decodes in place with libpng, which is strict about the compressed data but not about what frames
 // it: that is checkPNG's part.
-func decodePNG(data []byte, dst *Picture) error {
+func decodePNG(data []byte, dst *Image) error {
 	if err := checkPNG(data); err != nil {
 		return err
 	}
@@ -122,10 +120,10 @@ func decodePNG(data []byte, dst *Picture) error {
 
 // decodePNGAsGray decodes a colour PNG and makes it grey as raw pixels are. libpng would do so in linear light where
 // the file states its gamma, and the same pixels would be another image.
-func decodePNGAsGray(data []byte, dst *Picture) error {
-	colours := NewPicture()
+func decodePNGAsGray(data []byte, dst *Image) error {
+	colours := NewImage()
 	defer colours.Close()
-	if err := colours.reset(dst.w, dst.h, 3); err != nil {
+	if err := colours.allocate(dst.w, dst.h, 3); err != nil {
 		return err
 	}
 	if err := decodePNG(data, colours); err != nil {

@@ -8,15 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// places keeps the threads of a run by all apart: its caller on the first processor, the others on one each. Left
-// alone, the kernel wakes the second thread on the first one's processor, to which what they share is near, and leaves
-// it there until its next balancing: a run of 5 ms takes 12 (measured, 2 cores, 20 runs a second).
-type places struct{ all, first unix.CPUSet }
+// cpuAffinity pins the threads of a parallel run: the caller to the first CPU, and each other thread to its own.
+// Otherwise the kernel wakes the second thread on the first one's CPU until it next rebalances, and a 5 ms run takes
+// 12 ms (measured on 2 cores at 20 runs a second).
+type cpuAffinity struct{ all, first unix.CPUSet }
 
-// placesFor returns the places of so many threads, or nil where the process may not use just as many processors: which
-// ones are free is then for the kernel to say.
-func placesFor(threads int) *places {
-	var p places
+// newCPUAffinity returns nil unless the process may use exactly as many CPUs as threads. With more, the kernel knows
+// better which are free.
+func newCPUAffinity(threads int) *cpuAffinity {
+	var p cpuAffinity
 	if err := unix.SchedGetaffinity(0, &p.all); err != nil || threads < 2 || p.all.Count() != threads {
 		return nil
 	}
@@ -28,8 +28,8 @@ func placesFor(threads int) *places {
 	return &p
 }
 
-// others names the processors of the threads besides the caller's as ONNX Runtime wants it: counted from 1.
-func (p *places) others() string {
+// workerCPUs lists the CPUs of the non-calling threads in ONNX Runtime's format, numbered from 1.
+func (p *cpuAffinity) workerCPUs() string {
 	var names []string
 	for cpu := 0; len(names) < p.all.Count()-1; cpu++ {
 		if p.all.IsSet(cpu) && !p.first.IsSet(cpu) {
@@ -39,9 +39,8 @@ func (p *places) others() string {
 	return strings.Join(names, ";")
 }
 
-// take brings the calling goroutine to the caller's place, until back. Where the kernel does not let it, the run is
-// slower and nothing else.
-func (p *places) take() (back func()) {
+// pinCaller pins the calling goroutine to the first CPU until restore. A failure only makes the run slower.
+func (p *cpuAffinity) pinCaller() (restore func()) {
 	if p == nil {
 		return func() {}
 	}

@@ -2,11 +2,11 @@
 
 package ort
 
-// places keeps the threads of a run by all apart. Here that is for the system to do.
-type places struct{}
+// cpuAffinity does nothing on this system.
+type cpuAffinity struct{}
 
-func placesFor(int) *places { return nil }
+func newCPUAffinity(int) *cpuAffinity { return nil }
 
-func (*places) others() string { return "" }
+func (*cpuAffinity) workerCPUs() string { return "" }
 
-func (*places) take() (back func()) { return func() {} }
+func (*cpuAffinity) pinCaller() (restore func()) { return func() {} }

@@ -50,9 +50,9 @@ func plain(t *testing.T, graph []byte, m *onnx.Model, all []replaced) (both []by
 	return both, names
 }
 
-// TestProductsThatShipAreTheAveragesThatTheyReplace holds every model whose wide averages are computed as products
+// TestBandMatrixPoolsMatchAveragePool holds every model whose wide averages are computed as products
 // against ONNX Runtime's own AveragePool, of a batch of two images that differ.
-func TestProductsThatShipAreTheAveragesThatTheyReplace(t *testing.T) {
+func TestBandMatrixPoolsMatchAveragePool(t *testing.T) {
 	newRuntime(t, Config{})
 	repo, err := models.Open(models.Shipped())
 	if err != nil {
@@ -80,8 +80,8 @@ func TestProductsThatShipAreTheAveragesThatTheyReplace(t *testing.T) {
 		outs := runOnce(t, both, m.Inputs[0], names)
 		for i, r := range all {
 			held++
-			if off := furthest(outs[i], outs[i+len(all)]); !(off <= 1e-6) {
-				t.Errorf("%s: the product %s is off its average of %v px by %g", e.Name, r.Output, r.Window, off)
+			if mismatched := furthest(outs[i], outs[i+len(all)]); !(mismatched <= 1e-6) {
+				t.Errorf("%s: the product %s is off its average of %v px by %g", e.Name, r.Output, r.Window, mismatched)
 			}
 		}
 	}

@@ -10,27 +10,26 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// tryBatch finds out whether the graph takes batches, where the manifest asks for any: what a graph declares of its
-// outputs need not be so. One that does not is prepared for single samples, which then run side by side, and Fallbacks
-// says why. The error is that of a warm-up that did not get its turn.
-func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inference.OpenOptions) error {
+// probeBatchSupport tests whether the graph really supports batches, because declared shapes can be wrong. If not, the
+// session runs single samples and Fallbacks gives the reason. An error means that the probe could not be scheduled.
+func (s *Session) probeBatchSupport(ctx context.Context, info models.GraphInfo, o inference.OpenOptions) error {
 	if s.sizes[len(s.sizes)-1] == 1 {
 		return nil
 	}
 	name, n := fixedBatch(s.manifest, info)
-	if n > 1 { // as Manifest.Check saw, the manifest asks for just that
+	if n > 1 { // Manifest.Check has verified that batch_sizes matches
 		return nil
 	}
 	reason := fmt.Sprintf("the graph's input %q has a fixed batch of 1", name)
 	remedy := "export the graph with an open batch"
 	switch {
-	case info.OneScale: // two of the same image would not show it
+	case info.OneScale: // a probe with two equal images would not reveal this
 		reason = "one scale is made for all images of a batch (DynamicQuantizeLinear), " +
 			"so that what one shows depends on the others"
 		remedy = "use quantize_static"
 	case n != 1:
 		var err error
-		if reason, err = s.runTwo(ctx, o); reason == "" || err != nil {
+		if reason, err = s.probeBatchOfTwo(ctx, o); reason == "" || err != nil {
 			return err
 		}
 	}
@@ -74,22 +73,21 @@ func isConstant(m models.Manifest, input string) bool {
 	return false
 }
 
-// runTwo runs a batch of 2 and returns why the graph takes none, or "". Both samples are the same image, which is
-// then run alone.
-func (s *Session) runTwo(ctx context.Context, o inference.OpenOptions) (reason string, err error) {
+// probeBatchOfTwo runs one image twice in a batch and once alone. It returns why the graph cannot batch, or "".
+func (s *Session) probeBatchOfTwo(ctx context.Context, o inference.OpenOptions) (reason string, err error) {
 	two, err := newTensors(s, 2, nil)
 	if err != nil {
 		return "", err
 	}
 	defer two.destroy()
-	outs, failed, err := two.try(ctx, o)
+	outs, failed, err := two.probeRun(ctx, o)
 	switch {
 	case err != nil:
 		return "", err
 	case failed != nil:
 		return fmt.Sprintf("a batch of 2 does not run (%v)", failed), nil
 	}
-	if reason := s.fault(outs, 2); reason != "" {
+	if reason := s.batchShapeProblem(outs, 2); reason != "" {
 		return reason, nil
 	}
 	one, err := newTensors(s, 1, nil)
@@ -97,18 +95,18 @@ func (s *Session) runTwo(ctx context.Context, o inference.OpenOptions) (reason s
 		return "", err
 	}
 	defer one.destroy()
-	alone, _, err := one.try(ctx, o) // nil where that does not run: then there is no way but in batches
+	alone, _, err := one.probeRun(ctx, o) // nil if a single sample fails; then batching is the only option
 	if err != nil {
 		return "", err
 	}
-	return s.unlike(outs, alone), nil
+	return s.batchInconsistency(outs, alone), nil
 }
 
-// try runs a batch of the made-up image when it is its turn. failed is what the run said, err why there was none.
-func (t *tensors) try(ctx context.Context, o inference.OpenOptions) (outs []decode.Output, failed, err error) {
+// probeRun runs a batch of noise as a warm-up. failed is the run's error, and err the scheduler's.
+func (t *tensors) probeRun(ctx context.Context, o inference.OpenOptions) (outs []decode.Output, failed, err error) {
 	t.fillNoise()
 	ran := false
-	err = turns(o)(ctx, 1, func() error {
+	err = warmUpScheduler(o)(ctx, 1, func() error {
 		ran = true
 		outs, failed = t.Run()
 		return failed
@@ -122,8 +120,8 @@ func (t *tensors) try(ctx context.Context, o inference.OpenOptions) (outs []deco
 	return outs, failed, err
 }
 
-// fault says which output of a batch is not that of so many samples, or "".
-func (s *Session) fault(outs []decode.Output, size int) string {
+// batchShapeProblem describes the first output whose batch axis is not size, or returns "".
+func (s *Session) batchShapeProblem(outs []decode.Output, size int) string {
 	axes := s.manifest.OutputAxes()
 	for role, name := range s.manifest.Output.Tensors {
 		for _, o := range outs {
@@ -138,20 +136,20 @@ func (s *Session) fault(outs []decode.Output, size int) string {
 	return ""
 }
 
-// turns returns what makes a warm-up run when it is its turn.
-func turns(o inference.OpenOptions) func(ctx context.Context, threads int, run func() error) error {
+// warmUpScheduler returns o.Warm, or a function that runs at once.
+func warmUpScheduler(o inference.OpenOptions) func(ctx context.Context, threads int, run func() error) error {
 	if o.Warm != nil {
 		return o.Warm
 	}
 	return func(_ context.Context, _ int, run func() error) error { return run() }
 }
 
-// runInTurn runs a warm-up by one thread.
-func (t *tensors) runInTurn(
+// runScheduled runs a single-threaded warm-up.
+func (t *tensors) runScheduled(
 	ctx context.Context,
-	inTurn func(context.Context, int, func() error) error,
+	schedule func(context.Context, int, func() error) error,
 ) (outs []decode.Output, err error) {
-	err = inTurn(ctx, 1, func() error {
+	err = schedule(ctx, 1, func() error {
 		outs, err = t.Run()
 		return err
 	})

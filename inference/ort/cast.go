@@ -1,9 +1,10 @@
 package ort
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -14,7 +15,7 @@ import (
 type loadedGraph struct {
 	bytes []byte
 	info  models.GraphInfo
-	casts map[string]string // outputs that are not float32 to those that hold the same as float32
+	casts map[string]string // maps each output that is not float32 to its Cast
 	// images are the names under which it takes the manifest's image inputs, in their order.
 	images []string
 }
@@ -36,8 +37,8 @@ func adapt(graph []byte, info models.GraphInfo, m models.Manifest) (loadedGraph,
 	return g, nil
 }
 
-// asFloats returns the name under which an output is had as float32.
-func (g loadedGraph) asFloats(output string) string {
+// float32Name returns the name under which an output is had as float32.
+func (g loadedGraph) float32Name(output string) string {
 	if name, ok := g.casts[output]; ok {
 		return name
 	}
@@ -55,7 +56,7 @@ func castOutputs(graph []byte, info models.GraphInfo, m models.Manifest) loadedG
 	}
 	var more []byte
 	for _, t := range info.Outputs {
-		if t.Type == string(models.Float32) || !names(m, t.Name) {
+		if t.Type == string(models.Float32) || !isManifestOutput(m, t.Name) {
 			continue
 		}
 		cast := "assay/float32/" + t.Name
@@ -67,13 +68,13 @@ func castOutputs(graph []byte, info models.GraphInfo, m models.Manifest) loadedG
 		)
 	}
 	if more != nil {
-		// Of a message that is given twice protobuf appends the lists, so this adds to the graph's nodes and outputs.
+		// Protobuf merges a repeated message, so this appends to the graph's nodes and outputs.
 		g.bytes = slices.Concat(graph, lenField(modelGraph, more))
 	}
 	return g
 }
 
-func names(m models.Manifest, output string) bool {
+func isManifestOutput(m models.Manifest, output string) bool {
 	for _, name := range m.Output.Tensors {
 		if name == output {
 			return true
@@ -91,37 +92,34 @@ const (
 	nodeInput     = 1
 	nodeOutput    = 2
 	nodeName      = 3
-	nodeOp        = 4
+	nodeOpType    = 4
 	nodeAttribute = 5
 
 	attributeName = 1
-	attributeInt  = 3
+	attributeI    = 3
 	attributeType = 20
 
-	infoName   = 1
-	infoType   = 2
-	typeTensor = 1
-	tensorElem = 1
+	valueInfoName      = 1
+	valueInfoType      = 2
+	typeTensorType     = 1
+	tensorTypeElemType = 1
 
-	elemFloat    = 1 // TensorProto.FLOAT
-	attributeOfI = 2 // AttributeProto.INT
+	elemFloat        = 1 // TensorProto.FLOAT
+	attributeTypeInt = 2 // AttributeProto.INT
 )
 
 // castNode is a NodeProto.
 func castNode(from, to string) []byte {
 	attribute := slices.Concat(
 		lenField(attributeName, []byte("to")),
-		intField(attributeInt, elemFloat),
-		intField(attributeType, attributeOfI),
+		intField(attributeI, elemFloat),
+		intField(attributeType, attributeTypeInt),
 	)
 	return slices.Concat(
-		lenField(
-			nodeInput,
-			[]byte(from),
-		),
+		lenField(nodeInput, []byte(from)),
 		lenField(nodeOutput, []byte(to)),
 		lenField(nodeName, []byte(to)),
-		lenField(nodeOp, []byte("Cast")),
+		lenField(nodeOpType, []byte("Cast")),
 		lenField(nodeAttribute, attribute),
 	)
 }
@@ -129,19 +127,19 @@ func castNode(from, to string) []byte {
 // floatOutput is a ValueInfoProto of a float32 tensor of any shape.
 func floatOutput(name string) []byte {
 	return slices.Concat(
-		lenField(infoName, []byte(name)),
-		lenField(infoType, lenField(typeTensor, intField(tensorElem, elemFloat))),
+		lenField(valueInfoName, []byte(name)),
+		lenField(valueInfoType, lenField(typeTensorType, intField(tensorTypeElemType, elemFloat))),
 	)
 }
 
 // lenField writes a protobuf field of bytes: a text or another message.
-func lenField(field uint64, body []byte) []byte {
-	return append(binary.AppendUvarint(binary.AppendUvarint(nil, field<<3|2), uint64(len(body))), body...)
+func lenField(field protowire.Number, body []byte) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), body)
 }
 
 // intField writes a protobuf field of a whole number.
-func intField(field, value uint64) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(nil, field<<3), value)
+func intField(field protowire.Number, value uint64) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.VarintType), value)
 }
 
 // ranks returns how many axes each input has.
@@ -153,8 +151,8 @@ func (g loadedGraph) ranks() map[string]int {
 	return out
 }
 
-// declared returns the shapes of the outputs.
-func (g loadedGraph) declared() map[string][]int64 {
+// declaredShapes returns the shapes of the outputs.
+func (g loadedGraph) declaredShapes() map[string][]int64 {
 	out := map[string][]int64{}
 	for _, t := range g.info.Outputs {
 		out[t.Name] = t.Shape
@@ -162,8 +160,8 @@ func (g loadedGraph) declared() map[string][]int64 {
 	return out
 }
 
-// varies returns the outputs that declare an open axis besides the batch's, or nothing of their axes.
-func (g loadedGraph) varies(m models.Manifest) map[string]bool {
+// dynamicOutputs returns the outputs with a dynamic axis other than the batch, or with an unknown shape.
+func (g loadedGraph) dynamicOutputs(m models.Manifest) map[string]bool {
 	out := map[string]bool{}
 	axes := m.OutputAxes()
 	for role, name := range m.Output.Tensors {

@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// addConstant adds an input that is no image and fills it, once for as long as the memory is used: for every sample
-// where the graph's input has two axes, else for all of them together.
+// addConstant adds a constant input and fills it once: per sample if the graph's input has two axes, otherwise once
+// for the batch.
 func (t *tensors) addConstant(k models.Constant) error {
 	times := 1
 	shape := onnx.NewShape(int64(len(k.Values)))
@@ -20,7 +20,7 @@ func (t *tensors) addConstant(k models.Constant) error {
 		times = t.size
 		shape = onnx.NewShape(int64(t.size), int64(len(k.Values)))
 	}
-	elem, values, err := encode(k)
+	elem, values, err := encodeConstant(k)
 	if err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (t *tensors) addConstant(k models.Constant) error {
 	return nil
 }
 
-// encode returns a constant's values as the runtime wants them in memory.
-func encode(k models.Constant) (elem onnx.TensorElementDataType, b []byte, err error) {
+// encodeConstant returns a constant's values as the runtime wants them in memory.
+func encodeConstant(k models.Constant) (elem onnx.TensorElementDataType, b []byte, err error) {
 	e := binary.NativeEndian
 	for _, v := range k.Values {
 		switch k.Type {

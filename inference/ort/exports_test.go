@@ -66,9 +66,9 @@ func run(t *testing.T, b inference.Batch, samples ...[]float32) []decode.Output 
 const foundOutput = "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: " +
 	"labels}, box_unit: pixel, label_offset: 1}"
 
-// TestRowsThatVary: one session, whose graph finds another number of things in each image: 16 when it is warmed, none
-// in some. It has no batch axis at all, so what batch_sizes asks for beyond 1 cannot be had.
-func TestRowsThatVary(t *testing.T) {
+// TestDynamicRowCount: one session, whose graph finds another number of things in each image: 16 when it is warmed,
+// none in some. It has no batch axis at all, so what batch_sizes asks for beyond 1 cannot be had.
+func TestDynamicRowCount(t *testing.T) {
 	m := export(t, "found", "image", 4, 4, foundOutput, "batch_sizes: [1, 2]")
 	d, err := decode.New(m.Manifest)
 	if err != nil {
@@ -78,11 +78,11 @@ func TestRowsThatVary(t *testing.T) {
 	b := lease(t, s, 1)
 	defer b.Release()
 	for _, dark := range [][]int{{5}, {}, {0, 1, 15}, {2}, {}} {
-		picture := slices.Repeat([]float32{1}, 16)
+		pixels := slices.Repeat([]float32{1}, 16)
 		for i, at := range dark {
-			picture[at] = float32(i) / 8
+			pixels[at] = float32(i) / 8
 		}
-		got, err := d.Decode(run(t, b, picture), 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 4, Height: 4})
+		got, err := d.Decode(run(t, b, pixels), 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 4, Height: 4})
 		if err != nil || len(got.Candidates) != len(dark) {
 			t.Fatalf("%v: got %v, %v", dark, got.Candidates, err)
 		}
@@ -90,7 +90,7 @@ func TestRowsThatVary(t *testing.T) {
 			x, y := float64(at%4), float64(at/4)
 			want := inspection.Candidate{
 				Class: []string{"a", "b"}[at%2],
-				Score: 1 - float64(picture[at]),
+				Score: 1 - float64(pixels[at]),
 				Box:   inspection.Box{X1: x, Y1: y, X2: x + 1, Y2: y + 1},
 			}
 			if got.Candidates[i] != want {
@@ -100,8 +100,8 @@ func TestRowsThatVary(t *testing.T) {
 	}
 }
 
-// TestAnOutputWithoutAxesIsRefused: whether the graph declares that, or says nothing of the output's axes.
-func TestAnOutputWithoutAxesIsRefused(t *testing.T) {
+// TestScalarOutputIsRejected: whether the graph declares that, or says nothing of the output's axes.
+func TestScalarOutputIsRejected(t *testing.T) {
 	for graph, want := range map[string]string{
 		"scalar":        `output.tensors.output: the manifest asks for 3 axes, the graph's output "a_score" has 0: []`,
 		"scalar-unsaid": `output "a_score" has 0 axes, the decoder yolov8 asks for 3 (output.tensors.output): export the graph so`,
@@ -117,12 +117,12 @@ func TestAnOutputWithoutAxesIsRefused(t *testing.T) {
 	}
 }
 
-// TestAnOutputThatLosesItsAxes: as soon as there is one row only, as in a graph that squeezes whatever is 1 long. That
-// frame fails, and nothing of its run stays behind.
-func TestAnOutputThatLosesItsAxes(t *testing.T) {
+// TestSqueezedOutputFailsOnlyThatRun: as soon as there is one row only, as in a graph that squeezes whatever is 1 long.
+// That frame fails, and nothing of its run stays behind.
+func TestSqueezedOutputFailsOnlyThatRun(t *testing.T) {
 	m := export(t, "found-squeezed", "image", 4, 4, foundOutput)
 	s := open(t, newRuntime(t, Config{}), m)
-	picture := slices.Repeat([]float32{1}, 16)
+	pixels := slices.Repeat([]float32{1}, 16)
 	for _, dark := range []int{2, 1, 3, 1, 1, 2} {
 		func() {
 			b := lease(t, s, 1)
@@ -130,7 +130,7 @@ func TestAnOutputThatLosesItsAxes(t *testing.T) {
 			slab := b.Inputs()[0]
 			copy(
 				unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), 16),
-				slices.Concat(make([]float32, dark), picture[dark:]),
+				slices.Concat(make([]float32, dark), pixels[dark:]),
 			)
 			outs, err := b.Run()
 			switch {
@@ -146,8 +146,8 @@ func TestAnOutputThatLosesItsAxes(t *testing.T) {
 	}
 }
 
-// TestOutputsOfEveryType: each becomes float32, whole numbers exact below 2^24.
-func TestOutputsOfEveryType(t *testing.T) {
+// TestOutputsAreCastToFloat32: each becomes float32, whole numbers exact below 2^24.
+func TestOutputsAreCastToFloat32(t *testing.T) {
 	for graph, samples := range map[string][][]float32{
 		// 0.333251953125 has half precision
 		"types":       {{0.333251953125, 1<<24 - 1, 7, -2}, {0.5, -3, 1 << 20, 65536}},
@@ -194,8 +194,8 @@ func TestOutputsOfEveryType(t *testing.T) {
 	}
 }
 
-// TestWhoTakesBatches: what the graph does with a batch of 2 decides, not what it declares.
-func TestWhoTakesBatches(t *testing.T) {
+// TestBatchSupportProbe: what the graph does with a batch of 2 decides, not what it declares.
+func TestBatchSupportProbe(t *testing.T) {
 	const output = "output: {decoder: yolov8, tensors: {output: output}}"
 	for _, c := range []struct {
 		graph, sizes string
@@ -249,20 +249,20 @@ func TestWhoTakesBatches(t *testing.T) {
 
 func TestFixedBatch(t *testing.T) {
 	m := models.Manifest{Constants: []models.Constant{{Name: "size"}}}
-	picture := func(shape ...int64) models.TensorInfo { return models.TensorInfo{Name: "x", Shape: shape} }
+	pixels := func(shape ...int64) models.TensorInfo { return models.TensorInfo{Name: "x", Shape: shape} }
 	size := func(shape ...int64) models.TensorInfo { return models.TensorInfo{Name: "size", Shape: shape} }
 	for _, c := range []struct {
 		inputs []models.TensorInfo
 		name   string
 		want   int64
 	}{
-		{[]models.TensorInfo{picture(-1, 3, 8, 8)}, "", 0},
-		{[]models.TensorInfo{picture(1, 3, 8, 8)}, "x", 1},
-		{[]models.TensorInfo{picture(4, 3, 8, 8)}, "x", 4},
-		{[]models.TensorInfo{picture(3, 8, 8)}, "x", 1},
-		{[]models.TensorInfo{picture(-1, 3, 8, 8), size(2)}, "", 0},
-		{[]models.TensorInfo{picture(-1, 3, 8, 8), size(-1, 2)}, "", 0},
-		{[]models.TensorInfo{picture(-1, 3, 8, 8), size(1, 2)}, "size", 1},
+		{[]models.TensorInfo{pixels(-1, 3, 8, 8)}, "", 0},
+		{[]models.TensorInfo{pixels(1, 3, 8, 8)}, "x", 1},
+		{[]models.TensorInfo{pixels(4, 3, 8, 8)}, "x", 4},
+		{[]models.TensorInfo{pixels(3, 8, 8)}, "x", 1},
+		{[]models.TensorInfo{pixels(-1, 3, 8, 8), size(2)}, "", 0},
+		{[]models.TensorInfo{pixels(-1, 3, 8, 8), size(-1, 2)}, "", 0},
+		{[]models.TensorInfo{pixels(-1, 3, 8, 8), size(1, 2)}, "size", 1},
 	} {
 		if name, got := fixedBatch(m, models.GraphInfo{Inputs: c.inputs}); name != c.name || got != c.want {
 			t.Errorf("%v: got %q, %d, want %q, %d", c.inputs, name, got, c.name, c.want)
@@ -270,8 +270,8 @@ func TestFixedBatch(t *testing.T) {
 	}
 }
 
-// TestNoBatchIsNoBatchOfTwo: that a graph without batches happens to find two things does not make them two samples.
-func TestNoBatchIsNoBatchOfTwo(t *testing.T) {
+// TestBatchShapeProblem: that a graph without batches happens to find two things does not make them two samples.
+func TestBatchShapeProblem(t *testing.T) {
 	s := &Session{manifest: export(t, "found", "image", 4, 4, foundOutput).Manifest}
 	outs := func(batch ...int64) []decode.Output {
 		return []decode.Output{
@@ -280,19 +280,19 @@ func TestNoBatchIsNoBatchOfTwo(t *testing.T) {
 			{Name: "boxes", Shape: append(slices.Clone(batch), 4)},
 		}
 	}
-	if got := s.fault(outs(2, 7), 2); got != "" {
+	if got := s.batchShapeProblem(outs(2, 7), 2); got != "" {
 		t.Errorf("two samples of seven: got %q, want no fault", got)
 	}
 	for _, shape := range [][]int64{{2}, {3, 2}, {1, 2}} {
-		if got := s.fault(outs(shape...), 2); got == "" {
+		if got := s.batchShapeProblem(outs(shape...), 2); got == "" {
 			t.Errorf("scores of %v: got no fault", shape)
 		}
 	}
 }
 
-// TestUnlike: rows that were found may come in another order, and in another number, alone; any other output is
-// compared number by number.
-func TestUnlike(t *testing.T) {
+// TestBatchInconsistency: rows that were found may come in another order, and in another number, alone; any other
+// output is compared number by number.
+func TestBatchInconsistency(t *testing.T) {
 	rows := &Session{
 		manifest: export(t, "found", "image", 4, 4, foundOutput).Manifest,
 		outputs:  []string{"boxes", "labels", "scores"},
@@ -322,13 +322,17 @@ func TestUnlike(t *testing.T) {
 		"none in the second": {found(2, slices.Concat(a, b, none, none), []float32{0, 1, 0, 0}, []float32{0.9, 0.9, 0, 0}), nil, `output "boxes" of a batch of 2 is not the same for both`},
 		"labels differ":      {found(2, slices.Concat(a, b, a, b), []float32{0, 1, 1, 1}, []float32{0.9, 0.9, 0.9, 0.9}), nil, `output "labels"`},
 	} {
-		if got := rows.unlike(c.two, c.alone); (got == "") != (c.want == "") || !strings.HasPrefix(got, c.want) {
+		if got := rows.batchInconsistency(
+			c.two,
+			c.alone,
+		); (got == "") != (c.want == "") ||
+			!strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-func TestDiffer(t *testing.T) {
+func TestOutputsDiffer(t *testing.T) {
 	nan := float32(math.NaN())
 	inf := float32(math.Inf(1))
 	many := func(v float32, others ...float32) []float32 {
@@ -352,15 +356,15 @@ func TestDiffer(t *testing.T) {
 		{"no number and one", []float32{nan}, []float32{1}, true},
 		{"infinite and not", []float32{inf, 1}, []float32{2, 1}, true},
 	} {
-		if got := differ(c.a, c.b); got != c.want {
+		if got := outputsDiffer(c.a, c.b); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
 }
 
-// TestTheModelThatShipsTakesBatches, as float32 and as int8: the trial's noise is no image, and its kernels no
+// TestShippedModelSupportsBatches, as float32 and as int8: the trial's noise is no image, and its kernels no
 // reference.
-func TestTheModelThatShipsTakesBatches(t *testing.T) {
+func TestShippedModelSupportsBatches(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -376,8 +380,8 @@ func TestTheModelThatShipsTakesBatches(t *testing.T) {
 	}
 }
 
-// TestNoiseIsThePictureOfEverySample, in the range that the manifest's pixels have.
-func TestNoiseIsThePictureOfEverySample(t *testing.T) {
+// The noise is equal for all samples and within the input's normalized range.
+func TestFillNoise(t *testing.T) {
 	m := export(t, "columns", "x", 2, 6, "output: {decoder: yolov8, tensors: {output: output}}", "batch_sizes: [1, 2]")
 	m.Manifest.Inputs[0].Scale = 1. / 255
 	m.Manifest.Inputs[0].Mean = []float64{0.5}
@@ -393,8 +397,8 @@ func TestNoiseIsThePictureOfEverySample(t *testing.T) {
 	}
 }
 
-// TestATrialWithoutATurn: that a warm-up got no turn says nothing of the graph.
-func TestATrialWithoutATurn(t *testing.T) {
+// A probe that cannot be scheduled fails the load, and does not disable batching.
+func TestBatchProbeReturnsSchedulerError(t *testing.T) {
 	m := export(t, "columns", "x", 2, 6, "output: {decoder: yolov8, tensors: {output: output}}", "batch_sizes: [1, 2]")
 	busy := errors.New("no turn")
 	turns := 0
@@ -456,13 +460,13 @@ func TestEncodeConstants(t *testing.T) {
 		models.Uint8:   "0100",
 		models.Bool:    "0100",
 	} {
-		_, b, err := encode(models.Constant{Type: kind, Values: []float64{1, 0}})
+		_, b, err := encodeConstant(models.Constant{Type: kind, Values: []float64{1, 0}})
 		// on a little-endian machine, as all are that we build for
 		if got := fmt.Sprintf("%x", b); err != nil || got != want {
 			t.Errorf("%s: got %s, %v, want %s", kind, got, err, want)
 		}
 	}
-	if _, _, err := encode(
+	if _, _, err := encodeConstant(
 		models.Constant{Type: "string", Values: []float64{1}},
 	); !errors.Is(
 		err,

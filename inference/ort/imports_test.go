@@ -159,7 +159,7 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 	}
 }
 
-func TestAManifestThatHidesACropIsRefused(t *testing.T) {
+func TestManifestWithoutCropAreaIsRejected(t *testing.T) {
 	var g onnxtest.Graph
 	g.Anomalib(g.Crop(g.Input("input", "float32", -1, 3, 32, 32), 2, 30), 28)
 	manifest := proposed(t, &g, modelimport.Options{})
@@ -171,14 +171,14 @@ func TestAManifestThatHidesACropIsRefused(t *testing.T) {
 	if err := inference.CheckRecipe(tiled, m); err == nil || !strings.Contains(err.Error(), "the rim of each tile") {
 		t.Errorf("with tiles: got %v, want a refusal", err)
 	}
-	m = altered(m, func(m *models.Manifest) { m.Output.MapArea = nil })
+	m = withManifest(m, func(m *models.Manifest) { m.Output.MapArea = nil })
 	_, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{})
 	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "write [2, 2, 30, 30]") {
 		t.Errorf("without map_area: got %v, want ErrInvalid with the area", err)
 	}
 }
 
-func TestAGraphThatCannotScoreIsRefused(t *testing.T) {
+func TestCoarselyQuantizedScoresAreRejected(t *testing.T) {
 	m := modelOf(t, onnxtest.YOLO(2.86), proposed(t, onnxtest.YOLO(0), modelimport.Options{}))
 	var coarse *models.ScoreStepError
 	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{}); !errors.As(err, &coarse) {

@@ -19,11 +19,11 @@ import (
 func eightBits(t *testing.T, graph string) *models.Model {
 	t.Helper()
 	m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: output}}")
-	return altered(m, func(m *models.Manifest) { m.Output.Activation = models.ActivationSigmoid })
+	return withManifest(m, func(m *models.Manifest) { m.Output.Activation = models.ActivationSigmoid })
 }
 
 // Without VNNI the faster kernels cut each sum of two products off at 16 bits: this graph then says 65532.
-func TestProductsOfEightBitsAreAddedExactly(t *testing.T) {
+func TestInt8AccumulationIsExact(t *testing.T) {
 	s := open(t, newRuntime(t, Config{}), eightBits(t, "eight-bits"))
 	b := lease(t, s, 1)
 	defer b.Release()
@@ -39,9 +39,9 @@ func TestProductsOfEightBitsAreAddedExactly(t *testing.T) {
 // rounded the other way.
 var roundings = map[string]float64{"scores": 0.01, "boxes": 2} // boxes in px
 
-// TestTheQuantisedGraphsThatShipAreExact, also with the kernels that are exact for weights of 7 bits alone, which are
+// TestShippedInt8GraphsAreExact, also with the kernels that are exact for weights of 7 bits alone, which are
 // the fast ones without VNNI. The yardstick has all optimisations off: float32 holds these integers.
-func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
+func TestShippedInt8GraphsAreExact(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -65,20 +65,20 @@ func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
 				s := opened.(*Session)
 				b := lease(t, s, 1).(*tensors)
 				defer b.Release()
-				exact := bare(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelDisableAll)
-				fast := bare(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelEnableAll)
+				exact := rawSession(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelDisableAll)
+				fast := rawSession(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelEnableAll)
 				for _, p := range e.Model.Manifest.Golden.Pictures {
 					fillGrey(t, b, e.Model, p)
 					want := answers(t, b, exact)
-					for name, network := range map[string]*onnx.DynamicAdvancedSession{"as the node runs it": s.inner, "by the fast kernels": fast} {
+					for name, network := range map[string]*onnx.DynamicAdvancedSession{"as the node runs it": s.singleThread, "by the fast kernels": fast} {
 						for i, got := range answers(t, b, network) {
-							if off := furthest(got.Data, want[i].Data); !(off <= roundings[got.Name]) {
+							if mismatched := furthest(got.Data, want[i].Data); !(mismatched <= roundings[got.Name]) {
 								t.Errorf(
 									"%s, %s: %s are off by %g, want %g at most",
 									p.Image,
 									name,
 									got.Name,
-									off,
+									mismatched,
 									roundings[got.Name],
 								)
 							}
@@ -93,8 +93,8 @@ func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
 	}
 }
 
-// bare is a graph as the library runs it by itself.
-func bare(
+// rawSession is a graph as the library runs it by itself.
+func rawSession(
 	t *testing.T,
 	s *Session,
 	m *models.Model,
@@ -135,23 +135,23 @@ func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenPicture)
 		if err != nil {
 			t.Fatal(err)
 		}
-		picture, err := png.Decode(bytes.NewReader(data))
+		img, err := png.Decode(bytes.NewReader(data))
 		if err != nil {
 			t.Fatal(err)
 		}
 		side := m.Manifest.Inputs[0].Width
-		step := picture.Bounds().Dx() / side
-		if picture.Bounds() != image.Rect(0, 0, step*side, step*side) {
+		step := img.Bounds().Dx() / side
+		if img.Bounds() != image.Rect(0, 0, step*side, step*side) {
 			t.Fatalf(
 				"%s is of %v: this test fills in squares of the input's size, or of a multiple of it",
 				name,
-				picture.Bounds(),
+				img.Bounds(),
 			)
 		}
 		grey := image.NewGray(image.Rect(0, 0, side, side))
 		for y := range side {
 			for x := range side {
-				grey.Set(x, y, picture.At(x*step, y*step))
+				grey.Set(x, y, img.At(x*step, y*step))
 			}
 		}
 		rest = rest[copy(rest, grey.Pix):]
@@ -179,9 +179,9 @@ func furthest(a, b []float32) float64 {
 	if len(a) != len(b) {
 		return math.Inf(1)
 	}
-	off := 0.0
+	mismatched := 0.0
 	for i := range a {
-		off = max(off, math.Abs(float64(a[i])-float64(b[i])))
+		mismatched = max(mismatched, math.Abs(float64(a[i])-float64(b[i])))
 	}
-	return off
+	return mismatched
 }

@@ -47,12 +47,12 @@ const LibraryEnv = "ASSAY_ONNXRUNTIME_LIB"
 // The oldest ONNX Runtime that will do: the Go binding speaks API 24.
 const minMajor, minMinor = 1, 24
 
-const remedy = "run `make setup`, or install ONNX Runtime 1.24 or newer and name its libonnxruntime.so in " +
+const installRemedy = "run `make setup`, or install ONNX Runtime 1.24 or newer and name its libonnxruntime.so in " +
 	"models.onnxruntime or " + LibraryEnv
 
-// candidates returns where the library may be, in the order of preference. A place that somebody named is the only one:
-// to go on with another library would hide the mistake.
-func candidates(configured string) []string {
+// libraryCandidates returns the library paths to try, in order. A configured path is the only candidate, because
+// falling back would hide the mistake.
+func libraryCandidates(configured string) []string {
 	if configured != "" {
 		return []string{configured}
 	}
@@ -80,7 +80,7 @@ func isFile(path string) bool {
 // what was tried and what to do.
 func findLibrary(configured string) (path, version string, err error) {
 	var tried []string
-	for _, p := range candidates(configured) {
+	for _, p := range libraryCandidates(configured) {
 		v, err := libraryVersion(p)
 		if err != nil {
 			tried = append(tried, err.Error())
@@ -94,7 +94,7 @@ func findLibrary(configured string) (path, version string, err error) {
 				p,
 				minMajor,
 				minMinor,
-				remedy,
+				installRemedy,
 			)
 		}
 		return p, v, nil
@@ -103,7 +103,7 @@ func findLibrary(configured string) (path, version string, err error) {
 		"%w: ONNX Runtime was not found (%s): %s",
 		inspection.ErrUnavailable,
 		strings.Join(tried, "; "),
-		remedy,
+		installRemedy,
 	)
 }
 

@@ -29,7 +29,7 @@ func fakeLibrary(t *testing.T, source string) string {
 	return out
 }
 
-func TestFindLibrarySaysWhatIsWrong(t *testing.T) {
+func TestIntegrationFindLibraryErrors(t *testing.T) {
 	old := fakeLibrary(t, `
 		static const char *version(void) { return "1.23.2"; }
 		static const void *api(unsigned v) { return 0; }

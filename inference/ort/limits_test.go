@@ -35,9 +35,9 @@ func identity(ir uint64, domain string, version uint64) []byte {
 	return bytes.Join(append(parts, field(8, append(field(1, []byte(domain)), number(2, version)...))), nil)
 }
 
-// TestModelsKnowWhatTheLibraryLoads holds the limits of models.CheckGraph against the installed ONNX Runtime: what it
+// TestGraphVersionLimitsMatchRuntime holds the limits of models.CheckGraph against the installed ONNX Runtime: what it
 // takes is loaded, and then only disagrees with the manifest, and one version more is not.
-func TestModelsKnowWhatTheLibraryLoads(t *testing.T) {
+func TestGraphVersionLimitsMatchRuntime(t *testing.T) {
 	r := newRuntime(t, Config{})
 	defer func() { _ = r.Close() }()
 	for _, c := range []struct {

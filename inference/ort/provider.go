@@ -36,15 +36,16 @@ func device(p models.Provider) string {
 	}
 }
 
-// sessionOptions returns the options for one execution provider: so many threads for each run, its caller's among them.
-// None spins where each run has one, because the engine's workers are the only threads that shall run. Those that share
-// a run spin for each other, for a run of 5 ms takes 9 ms where the second thread has to be woken for each of its parts
-// (measured, 2 cores of a virtual machine), and stop with the run: they would spin on for the next one for many
-// milliseconds, and take a core from the runs that come first. Products of 8 by 8 bits are added exactly
-// (x64quantprecision): x86 processors without VNNI have a faster way for weights of 8 bits, 1.4 times, which cuts sums
-// off. Weights of 7 bits run that way and stay exact. apart, which may be nil, says where they run. The caller destroys
-// the options.
-func sessionOptions(p models.Provider, threads int, apart *places) (*onnx.SessionOptions, error) {
+// sessionOptions returns the options for one execution provider and a number of intra-op threads. affinity may be nil.
+// The caller destroys the options.
+//
+// Single-threaded sessions never spin. Parallel ones spin during a run, because waking the second thread for each
+// operator makes a 5 ms run take 9 ms (measured on 2 virtual cores). They stop spinning when the run ends, to free the
+// cores for other runs.
+//
+// x64quantprecision makes int8 accumulation exact. Without VNNI the default kernels are 1.4 times faster but saturate
+// with 8-bit weights. 7-bit weights stay exact with the fast kernels.
+func sessionOptions(p models.Provider, threads int, affinity *cpuAffinity) (*onnx.SessionOptions, error) {
 	o, err := onnx.NewSessionOptions()
 	if err != nil {
 		return nil, err
@@ -62,8 +63,8 @@ func sessionOptions(p models.Provider, threads int, apart *places) (*onnx.Sessio
 		o.SetGraphOptimizationLevel(onnx.GraphOptimizationLevelEnableAll),
 		o.AddSessionConfigEntry("session.x64quantprecision", "1"),
 	)
-	if apart != nil {
-		err = errors.Join(err, o.AddSessionConfigEntry("session.intra_op_thread_affinities", apart.others()))
+	if affinity != nil {
+		err = errors.Join(err, o.AddSessionConfigEntry("session.intra_op_thread_affinities", affinity.workerCPUs()))
 	}
 	if err == nil {
 		err = appendProvider(o, p)

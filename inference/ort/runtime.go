@@ -40,8 +40,8 @@ type Runtime struct {
 
 var _ inference.Runtime = (*Runtime)(nil)
 
-// environment is ONNX Runtime's, of which there is one per process whatever we would like. Once loaded it stays:
-// unloading a library that has started threads and claimed devices gains nothing and can crash.
+// environment is ONNX Runtime's process-wide state. It is never unloaded: unloading a library that owns threads and
+// devices can crash.
 var environment struct {
 	mu      sync.Mutex
 	path    string
@@ -98,7 +98,7 @@ func loadEnvironment(configured string) (path, version string, err error) {
 			version,
 			path,
 			err,
-			remedy,
+			installRemedy,
 		)
 	}
 	environment.path = path
@@ -143,12 +143,12 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.OpenOpt
 	if err != nil {
 		return nil, err
 	}
-	info, err := inspect(graph)
+	info, err := readGraphInfo(graph)
 	if err != nil {
 		return nil, err
 	}
 	declared := models.InfoOf(file)
-	takeUnsaid(info.Outputs, declared.Outputs)
+	fillUnknownShapes(info.Outputs, declared.Outputs)
 	declared.Inputs = info.Inputs
 	declared.Outputs = info.Outputs
 	if err := m.Manifest.Check(declared); err != nil {
@@ -158,11 +158,11 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.OpenOpt
 	if err != nil {
 		return nil, err
 	}
-	return r.openOnFirst(ctx, m, loaded, o)
+	return r.openWithFallback(ctx, m, loaded, o)
 }
 
-// inspect asks the runtime what the graph says of its inputs and outputs.
-func inspect(graph []byte) (models.GraphInfo, error) {
+// readGraphInfo asks the runtime what the graph says of its inputs and outputs.
+func readGraphInfo(graph []byte) (models.GraphInfo, error) {
 	inputs, outputs, err := onnx.GetInputOutputInfoWithONNXData(graph)
 	if err != nil {
 		return models.GraphInfo{}, fmt.Errorf(
@@ -186,9 +186,9 @@ func tensorInfos(all []onnx.InputOutputInfo) []models.TensorInfo {
 	return out
 }
 
-// takeUnsaid gives outputs of which the runtime knows no axes the shape that the file declares: the runtime calls one
-// without axes and one of which nothing is said the same.
-func takeUnsaid(outputs, declared []models.TensorInfo) {
+// fillUnknownShapes takes the file's declared shape for outputs that the runtime reports without axes. The runtime
+// does not distinguish a scalar from an unknown rank.
+func fillUnknownShapes(outputs, declared []models.TensorInfo) {
 	for i, o := range outputs {
 		if len(o.Shape) > 0 {
 			continue
@@ -227,8 +227,8 @@ func typeName(t onnx.InputOutputInfo) string {
 	return t.DataType.String()
 }
 
-// openOnFirst tries the manifest's execution providers in their order, and at last the CPU.
-func (r *Runtime) openOnFirst(
+// openWithFallback tries the manifest's execution providers in order, and finally the CPU.
+func (r *Runtime) openWithFallback(
 	ctx context.Context,
 	m *models.Model,
 	graph loadedGraph,
@@ -242,7 +242,7 @@ func (r *Runtime) openOnFirst(
 				r.log.Warn("model takes no batches", "model", m.Ref.Name, "version", m.Ref.Version, "reason", reason)
 			}
 			s.fallbacks = append(fallbacks, s.fallbacks...)
-			for _, gone := range fallbacks {
+			for _, reason := range fallbacks {
 				r.log.Warn(
 					"execution provider cannot be used here",
 					"model",
@@ -250,12 +250,12 @@ func (r *Runtime) openOnFirst(
 					"version",
 					m.Ref.Version,
 					"reason",
-					gone,
+					reason,
 					"instead",
 					s.device,
 				)
 			}
-			s.onClose = func() { r.forget(m) }
+			s.onClose = func() { r.deleteFallbackMetrics(m) }
 			return s, nil
 		}
 		if ctx.Err() != nil {
@@ -278,7 +278,7 @@ func (r *Runtime) openOnFirst(
 	return nil, fmt.Errorf("%w: no execution provider", inspection.ErrUnavailable)
 }
 
-// forget takes the model's warnings out of the metrics.
-func (r *Runtime) forget(m *models.Model) {
+// deleteFallbackMetrics takes the model's warnings out of the metrics.
+func (r *Runtime) deleteFallbackMetrics(m *models.Model) {
 	r.fallbacks.DeletePartialMatch(prometheus.Labels{"model": m.Ref.Name, "version": m.Ref.Version})
 }

@@ -17,19 +17,19 @@ import (
 
 // Session is one model on one device. All callers share it; each has the tensors that it leased.
 type Session struct {
-	inner     *onnx.DynamicAdvancedSession
-	wide      *onnx.DynamicAdvancedSession // the same graph with several threads for each run; nil: none
-	apart     *places                      // of wide's threads; nil: anywhere
-	manifest  models.Manifest
-	sizes     []int          // batches that are prepared
-	ranks     map[string]int // axes of the graph's inputs
-	outputs   []string       // the manifest's names, in the order of Run's answer
-	device    string
-	fallbacks []string
-	declared  map[string][]int64 // shapes of the graph's outputs
-	varies    map[string]bool    // outputs with more open axes than the batch's
-	keep      int                // tensors kept for each batch size
-	onClose   func()
+	singleThread *onnx.DynamicAdvancedSession
+	parallel     *onnx.DynamicAdvancedSession // the same graph with intra-op parallelism, or nil
+	affinity     *cpuAffinity                 // of parallel's threads, or nil
+	manifest     models.Manifest
+	sizes        []int          // batches that are prepared
+	ranks        map[string]int // axes of the graph's inputs
+	outputs      []string       // the manifest's names, in the order of Run's answer
+	device       string
+	fallbacks    []string
+	declared     map[string][]int64 // shapes of the graph's outputs
+	dynamic      map[string]bool    // outputs with more open axes than the batch's
+	poolSize     int                // pooled tensors per batch size
+	onClose      func()
 
 	mu     sync.Mutex
 	shapes map[int][]onnx.Shape // outputs' shapes by batch size, seen while warming; nil for one that varies
@@ -53,24 +53,24 @@ func newSession(
 		sizes:    m.Manifest.BatchSizes,
 		ranks:    graph.ranks(),
 		device:   device(p),
-		keep:     o.MaxLeases,
-		declared: graph.declared(),
-		varies:   graph.varies(m.Manifest),
+		poolSize: o.MaxLeases,
+		declared: graph.declaredShapes(),
+		dynamic:  graph.dynamicOutputs(m.Manifest),
 		shapes:   map[int][]onnx.Shape{},
 		free:     map[int][]*tensors{},
 		outputs:  slices.Sorted(maps.Values(m.Manifest.Output.Tensors)),
 	}
 	var err error
-	if s.inner, err = s.load(graph, p, 1, nil); err != nil {
+	if s.singleThread, err = s.load(graph, p, 1, nil); err != nil {
 		return nil, err
 	}
 	if o.IntraOpThreads > 1 && p.Name == models.ProviderCPU {
-		s.apart = placesFor(o.IntraOpThreads)
-		if s.wide, err = s.load(graph, p, o.IntraOpThreads, s.apart); err != nil {
+		s.affinity = newCPUAffinity(o.IntraOpThreads)
+		if s.parallel, err = s.load(graph, p, o.IntraOpThreads, s.affinity); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
 	}
-	if err := s.tryBatch(ctx, graph.info, o); err != nil {
+	if err := s.probeBatchSupport(ctx, graph.info, o); err != nil {
 		return nil, errors.Join(fmt.Errorf("try a batch of 2: %w", err), s.Close())
 	}
 	for _, size := range s.sizes {
@@ -87,9 +87,9 @@ func (s *Session) load(
 	graph loadedGraph,
 	p models.Provider,
 	threads int,
-	apart *places,
+	affinity *cpuAffinity,
 ) (*onnx.DynamicAdvancedSession, error) {
-	options, err := sessionOptions(p, threads, apart)
+	options, err := sessionOptions(p, threads, affinity)
 	if err != nil {
 		return nil, err
 	}
@@ -100,33 +100,33 @@ func (s *Session) load(
 	}
 	var outputs []string
 	for _, name := range s.outputs {
-		outputs = append(outputs, graph.asFloats(name))
+		outputs = append(outputs, graph.float32Name(name))
 	}
 	return onnx.NewDynamicAdvancedSessionWithONNXData(graph.bytes, inputs, outputs, options)
 }
 
-// warm runs a batch size once, which lets the runtime lay out its memory for it and shows the outputs' real shapes:
-// what a graph declares of them need not be so. Then it makes ready the tensors that callers will lease.
+// warm runs a batch size once, so that the runtime plans its memory and the real output shapes are known. It then
+// preallocates the tensors to lease.
 func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) error {
 	first, err := newTensors(s, size, nil)
 	if err != nil {
 		return err
 	}
 	defer first.destroy()
-	inTurn := turns(o)
-	outs, err := first.runInTurn(ctx, inTurn)
+	schedule := warmUpScheduler(o)
+	outs, err := first.runScheduled(ctx, schedule)
 	if err != nil {
 		return err
 	}
 	if size > 1 {
-		if fault := s.fault(outs, size); fault != "" {
+		if fault := s.batchShapeProblem(outs, size); fault != "" {
 			return fmt.Errorf("%w: %s: take %d out of batch_sizes", inspection.ErrInvalid, fault, size)
 		}
 	}
 	shapes := first.fixedShapes()
-	if s.wide != nil && size == s.sizes[0] { // all threads are for one sample; see ParallelBatch
-		if err := inTurn(ctx, o.IntraOpThreads, func() error {
-			_, err := wideTensors{first}.RunParallel()
+	if s.parallel != nil && size == s.sizes[0] { // all threads are for one sample; see ParallelBatch
+		if err := schedule(ctx, o.IntraOpThreads, func() error {
+			_, err := parallelTensors{first}.RunParallel()
 			return err
 		}); err != nil {
 			return err
@@ -135,7 +135,7 @@ func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shapes[size] = shapes
-	for range s.keep {
+	for range s.poolSize {
 		t, err := newTensors(s, size, shapes)
 		if err != nil {
 			return err
@@ -156,24 +156,24 @@ func (s *Session) Fallbacks() []string { return slices.Clone(s.fallbacks) }
 
 // Lease implements inference.Session.
 func (s *Session) Lease(size int) (inference.Batch, error) {
-	t, shapes, err := s.take(size)
+	t, shapes, err := s.beginLease(size)
 	if err != nil {
 		return nil, err
 	}
 	if t == nil {
 		if t, err = newTensors(s, size, shapes); err != nil {
-			s.returned(nil)
+			s.endLease(nil)
 			return nil, err
 		}
 	}
-	if s.wide != nil {
-		return wideTensors{t}, nil
+	if s.parallel != nil {
+		return parallelTensors{t}, nil
 	}
 	return t, nil
 }
 
-// take counts a lease and returns free tensors, or nil where there are none.
-func (s *Session) take(size int) (*tensors, []onnx.Shape, error) {
+// beginLease counts a lease and returns pooled tensors, or nil if the pool is empty.
+func (s *Session) beginLease(size int) (*tensors, []onnx.Shape, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -198,11 +198,11 @@ func (s *Session) take(size int) (*tensors, []onnx.Shape, error) {
 	return t, shapes, nil
 }
 
-// returned ends a lease; t is kept for the next one where there is room. The last lease of a closed session frees it.
-func (s *Session) returned(t *tensors) {
+// endLease returns t to the pool if there is room. The last lease of a closed session frees the session.
+func (s *Session) endLease(t *tensors) {
 	s.mu.Lock()
 	s.leased--
-	if t != nil && !s.closed && len(s.free[t.size]) < s.keep {
+	if t != nil && !s.closed && len(s.free[t.size]) < s.poolSize {
 		s.free[t.size] = append(s.free[t.size], t)
 		t = nil
 	}
@@ -218,9 +218,9 @@ func (s *Session) returned(t *tensors) {
 
 // destroy frees the network, once.
 func (s *Session) destroy() error {
-	err := s.inner.Destroy()
-	if s.wide != nil {
-		err = errors.Join(err, s.wide.Destroy())
+	err := s.singleThread.Destroy()
+	if s.parallel != nil {
+		err = errors.Join(err, s.parallel.Destroy())
 	}
 	return err
 }
@@ -233,7 +233,8 @@ func (s *Session) Close() error {
 		return nil
 	}
 	s.closed = true
-	free, last := s.free, s.leased == 0
+	free := s.free
+	last := s.leased == 0
 	s.free = nil
 	s.mu.Unlock()
 	for _, ts := range free {

@@ -43,8 +43,8 @@ func shipped(t testing.TB) *models.Model {
 	return m
 }
 
-// altered is a model like m with another manifest.
-func altered(m *models.Model, change func(*models.Manifest)) *models.Model {
+// withManifest is a model like m with another manifest.
+func withManifest(m *models.Model, change func(*models.Manifest)) *models.Model {
 	c := *m
 	change(&c.Manifest)
 	return &c
@@ -106,7 +106,7 @@ func part(o decode.Output, at int) []float32 {
 	return o.Data[at*n : (at+1)*n]
 }
 
-func TestEveryPlaceOfABatchAnswersAlike(t *testing.T) {
+func TestBatchPositionDoesNotChangeResult(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -230,14 +230,18 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 }
 
 func TestLeaseOfAnUnknownSize(t *testing.T) {
-	s := open(t, newRuntime(t, Config{}), altered(shipped(t), func(m *models.Manifest) { m.BatchSizes = []int{1} }))
+	s := open(
+		t,
+		newRuntime(t, Config{}),
+		withManifest(shipped(t), func(m *models.Manifest) { m.BatchSizes = []int{1} }),
+	)
 	if _, err := s.Lease(3); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 }
 
 func TestMissingProviderFallsBack(t *testing.T) {
-	m := altered(shipped(t), func(m *models.Manifest) {
+	m := withManifest(shipped(t), func(m *models.Manifest) {
 		m.BatchSizes = []int{1}
 		m.Providers = []models.Provider{
 			{Name: "tensorrt"},
@@ -276,7 +280,7 @@ func TestMissingProviderFallsBack(t *testing.T) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRejectsInvalidModels(t *testing.T) {
 	r := newRuntime(t, Config{})
 	good := shipped(t)
 	graph, err := good.Graph()
@@ -290,7 +294,7 @@ func TestOpenRefuses(t *testing.T) {
 		// its metadata, and the manifest has batches
 		"a loop over one image": withGraph(t, good, append(append([]byte(nil), graph...),
 			field(14, append(field(1, []byte("args")), field(2, []byte("{'nms': True}"))...))...)),
-		"another input": altered(good, func(m *models.Manifest) {
+		"another input": withManifest(good, func(m *models.Manifest) {
 			m.Inputs = append([]models.Input(nil), m.Inputs...)
 			m.Inputs[0].Width = 320
 		}),

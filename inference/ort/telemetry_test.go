@@ -8,14 +8,14 @@ import (
 
 // With telemetry on, ONNX Runtime stores a device ID and an event queue in the home directory as it starts. The library
 // starts once per process, so the test runs itself again.
-func TestTelemetryIsOff(t *testing.T) {
+func TestIntegrationTelemetryIsOff(t *testing.T) {
 	const child = "ASSAY_TEST_TELEMETRY"
 	if os.Getenv(child) != "" {
 		_ = newRuntime(t, Config{}).Close()
 		return
 	}
 	home := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestTelemetryIsOff$")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestIntegrationTelemetryIsOff$")
 	cmd.Env = []string{child + "=1", "HOME=" + home, LibraryEnv + "=" + os.Getenv(LibraryEnv)}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -25,8 +25,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// tensors is the memory of one batch. It lies in C: the runtime keeps the addresses between runs, which it may not do
-// with memory of Go's.
+// tensors is the memory of one batch. It is C memory, because the runtime keeps the addresses between runs.
 type tensors struct {
 	session *Session
 	size    int
@@ -127,18 +126,20 @@ func asFloats(b []byte) []float32 {
 func (t *tensors) Inputs() [][]byte { return t.slabs }
 
 // Run implements inference.Batch.
-func (t *tensors) Run() ([]decode.Output, error) { return t.run(t.session.inner) }
+func (t *tensors) Run() ([]decode.Output, error) {
+	return t.run(t.session.singleThread)
+}
 
-// wideTensors is the memory of a batch of a session with a wide network too. Both run on the same memory.
-type wideTensors struct{ *tensors }
+// parallelTensors is a batch of a session that also has a parallel network. Both networks use the same memory.
+type parallelTensors struct{ *tensors }
 
-var _ inference.ParallelBatch = wideTensors{}
+var _ inference.ParallelBatch = parallelTensors{}
 
 // RunParallel implements inference.ParallelBatch.
-func (t wideTensors) RunParallel() ([]decode.Output, error) {
-	back := t.session.apart.take()
-	defer back()
-	return t.run(t.session.wide)
+func (t parallelTensors) RunParallel() ([]decode.Output, error) {
+	restore := t.session.affinity.pinCaller()
+	defer restore()
+	return t.run(t.session.parallel)
 }
 
 func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, error) {
@@ -168,22 +169,21 @@ func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, er
 			)
 		}
 		t.outputs[i] = decode.Output{
-			Name:  t.session.outputs[i],
-			Shape: floats.GetShape(),
-			Data:  floats.GetData(),
-			Open:  t.session.varies[t.session.outputs[i]],
+			Name:        t.session.outputs[i],
+			Shape:       floats.GetShape(),
+			Data:        floats.GetData(),
+			DynamicRows: t.session.dynamic[t.session.outputs[i]],
 		}
 	}
 	return t.outputs, nil
 }
 
-// fixedShapes returns, after a run, the outputs' shapes, nil for those that may vary from run to run, where more than
-// the batch axis is open in what the graph declares, and for those that declare another shape: the runtime then refuses
-// memory of ours.
+// fixedShapes returns the output shapes of the last run, for preallocation. It returns nil for dynamic outputs, and
+// for those that contradict their declaration, because the runtime would reject preallocated memory.
 func (t *tensors) fixedShapes() []onnx.Shape {
 	shapes := make([]onnx.Shape, len(t.outputs))
 	for i, o := range t.outputs {
-		if t.session.varies[o.Name] || !allows(t.session.declared[o.Name], o.Shape) ||
+		if t.session.dynamic[o.Name] || !shapeMatches(t.session.declared[o.Name], o.Shape) ||
 			onnx.Shape(o.Shape).FlattenedSize() <= 0 {
 			continue
 		}
@@ -192,8 +192,8 @@ func (t *tensors) fixedShapes() []onnx.Shape {
 	return shapes
 }
 
-// allows reports whether a declared shape has a place for one that was seen.
-func allows(declared, seen []int64) bool {
+// shapeMatches reports whether an actual shape satisfies a declared one.
+func shapeMatches(declared, seen []int64) bool {
 	if len(declared) != len(seen) {
 		return false
 	}
@@ -215,7 +215,7 @@ func (t *tensors) dropOwned() {
 // Release implements inference.Batch.
 func (t *tensors) Release() {
 	t.dropOwned()
-	t.session.returned(t)
+	t.session.endLease(t)
 }
 
 // destroy frees everything; the memory goes after the tensors that point to it.

@@ -61,13 +61,13 @@ func BenchmarkMergingACrowd(b *testing.B) {
 	for name, draw := range crowds {
 		b.Run(name, func(b *testing.B) {
 			r := rand.New(rand.NewPCG(1, 2))
-			said := make([][]inspection.Candidate, 2)
+			candidates := make([][]inspection.Candidate, 2)
 			for range 1000 {
 				left, right := draw(r)
-				said[0], said[1] = append(said[0], left), append(said[1], right)
+				candidates[0], candidates[1] = append(candidates[0], left), append(candidates[1], right)
 			}
 			for b.Loop() {
-				if _, err := Merge(pair, said, nil); err != nil {
+				if _, err := Merge(twoTiles, candidates, nil); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -1,4 +1,3 @@
-// Package tiling cuts a large image into tiles and makes one answer of what a model says of each. It is pure: it
-// knows rectangles, candidates and maps, and neither pixels, models nor threads. Why its rules are what they are is
-// said in ../DESIGN.md.
+// Package tiling splits a large image into overlapping tiles, merges the tiles' detections and stitches their anomaly
+// maps. It is pure geometry, without pixels, models or threads. ../DESIGN.md explains the merging rules.
 package tiling

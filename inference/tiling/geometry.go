@@ -16,7 +16,7 @@ func box(r image.Rectangle) inspection.Box {
 	}
 }
 
-// intersect returns what two boxes share; its sides are of no length where that is nothing.
+// intersect returns the intersection of two boxes, which has no area if they are disjoint.
 func intersect(a, b inspection.Box) inspection.Box {
 	out := inspection.Box{
 		X1: max(a.X1, b.X1),
@@ -31,17 +31,17 @@ func intersect(a, b inspection.Box) inspection.Box {
 
 func area(b inspection.Box) float64 { return b.W() * b.H() }
 
-// shared is the area that two boxes share.
-func shared(a, b inspection.Box) float64 { return area(intersect(a, b)) }
+// intersectionArea returns the area that two boxes share.
+func intersectionArea(a, b inspection.Box) float64 { return area(intersect(a, b)) }
 
-// overUnion is that over the area that they cover together.
-func overUnion(a, b inspection.Box) float64 {
-	s := shared(a, b)
+// iou returns the intersection over union of two boxes.
+func iou(a, b inspection.Box) float64 {
+	s := intersectionArea(a, b)
 	return s / math.Max(area(a)+area(b)-s, math.SmallestNonzeroFloat64)
 }
 
-// hull is the smallest box around two.
-func hull(a, b inspection.Box) inspection.Box {
+// boundingBox is the smallest box around two.
+func boundingBox(a, b inspection.Box) inspection.Box {
 	return inspection.Box{
 		X1: min(a.X1, b.X1),
 		Y1: min(a.Y1, b.Y1),
@@ -50,10 +50,10 @@ func hull(a, b inspection.Box) inspection.Box {
 	}
 }
 
-// within reports whether a box lies in a tile, as exactly as models place boxes.
-func within(b inspection.Box, tile image.Rectangle) bool {
+// insideTile reports whether a box is inside a tile, with a tolerance of borderFraction.
+func insideTile(b inspection.Box, tile image.Rectangle) bool {
 	t := box(tile)
-	nearX := t.W() * border
-	nearY := t.H() * border
+	nearX := t.W() * borderFraction
+	nearY := t.H() * borderFraction
 	return b.X1 >= t.X1-nearX && b.Y1 >= t.Y1-nearY && b.X2 <= t.X2+nearX && b.Y2 <= t.Y2+nearY
 }

@@ -21,13 +21,12 @@ func Fits(t inspection.Tiling, w, h int) bool {
 	return t == (inspection.Tiling{}) || w <= t.Width && h <= t.Height
 }
 
-// Cut lays tiles over an image of w x h px, as few as there can be where neighbours share t.Overlap px. They are
-// spread evenly, so that what is to spare widens the overlaps instead of crowding the last two tiles. A side on which
-// the image is shorter than a tile has one, as long as the image. The error wraps inspection.ErrImageTooLarge: more
-// than MaxTiles.
-func Cut(t inspection.Tiling, w, h int) (Grid, error) {
-	across := count(w, t.Width, t.Overlap)
-	down := count(h, t.Height, t.Overlap)
+// NewGrid covers an image of w x h px with the fewest tiles that overlap by at least t.Overlap px. They are spread
+// evenly, so spare room widens all overlaps. A side shorter than a tile gets one tile of that length. The error wraps
+// inspection.ErrImageTooLarge if more than MaxTiles are needed.
+func NewGrid(t inspection.Tiling, w, h int) (Grid, error) {
+	across := tileCount(w, t.Width, t.Overlap)
+	down := tileCount(h, t.Height, t.Overlap)
 	if across > MaxTiles/down {
 		return Grid{}, fmt.Errorf(
 			"%w: %d x %d px in tiles of %d x %d that share %d px make %d x %d of them, at most %d are taken: "+
@@ -49,26 +48,26 @@ func Cut(t inspection.Tiling, w, h int) (Grid, error) {
 		Tiles:  make([]image.Rectangle, 0, across*down),
 	}
 	for j := range down {
-		y0, y1 := interval(j, down, h, t.Height)
+		y0, y1 := tileSpan(j, down, h, t.Height)
 		for i := range across {
-			x0, x1 := interval(i, across, w, t.Width)
+			x0, x1 := tileSpan(i, across, w, t.Width)
 			g.Tiles = append(g.Tiles, image.Rect(x0, y0, x1, y1))
 		}
 	}
 	return g, nil
 }
 
-// count returns how many tiles of a size cover a length.
-func count(length, size, overlap int) int {
+// tileCount returns how many tiles of a size cover a length.
+func tileCount(length, size, overlap int) int {
 	if length <= size {
 		return 1
 	}
 	return (length - overlap + size - overlap - 1) / (size - overlap)
 }
 
-// interval returns where the i-th of n tiles lies. Whole pixels cost no overlap: the distance between two tiles is at
-// most the even one rounded up, and that is no more than size less overlap, which is whole.
-func interval(i, n, length, size int) (from, to int) {
+// tileSpan returns the range of the i-th of n tiles. Rounding to whole pixels never reduces the overlap below the
+// minimum, because size minus overlap is a whole number.
+func tileSpan(i, n, length, size int) (from, to int) {
 	if n == 1 {
 		return 0, length
 	}

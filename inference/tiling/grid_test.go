@@ -21,17 +21,17 @@ func drawTiling(t *rapid.T) (inspection.Tiling, int, int) {
 
 func drawGrid(t *rapid.T) Grid {
 	tl, w, h := drawTiling(t)
-	g, err := Cut(tl, w, h)
+	g, err := NewGrid(tl, w, h)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return g
 }
 
-func TestTilesCoverThePictureAndShareTheOverlap(t *testing.T) {
+func TestGridCoversImageWithOverlap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tl, w, h := drawTiling(t)
-		g, err := Cut(tl, w, h)
+		g, err := NewGrid(tl, w, h)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,12 +74,12 @@ func TestTilesCoverThePictureAndShareTheOverlap(t *testing.T) {
 	})
 }
 
-func TestTheBoardOfTheIssueAndOneThatIsTooLarge(t *testing.T) {
-	g, err := Cut(inspection.Tiling{Width: 1280, Height: 1280, Overlap: 128}, 16000, 8000)
+func TestGridTileCountAndLimit(t *testing.T) {
+	g, err := NewGrid(inspection.Tiling{Width: 1280, Height: 1280, Overlap: 128}, 16000, 8000)
 	if err != nil || len(g.Tiles) != 14*7 {
 		t.Errorf("16000 x 8000 in tiles of 1280: got %d, %v; want 98", len(g.Tiles), err)
 	}
-	if _, err := Cut(
+	if _, err := NewGrid(
 		inspection.Tiling{Width: 64, Height: 64, Overlap: 32},
 		16000,
 		8000,

@@ -50,19 +50,19 @@ func (l line) in(r image.Rectangle) (inspection.Box, bool) {
 	}
 	b := inspection.Box{X1: math.Inf(1), Y1: math.Inf(1), X2: math.Inf(-1), Y2: math.Inf(-1)}
 	for _, q := range p {
-		b = hull(b, inspection.Box{X1: q.X, Y1: q.Y, X2: q.X, Y2: q.Y})
+		b = boundingBox(b, inspection.Box{X1: q.X, Y1: q.Y, X2: q.X, Y2: q.Y})
 	}
 	return b, len(p) > 0 && area(b) > 1e-6
 }
 
-// linesSeen returns what an ideal detector says of lines: in each tile the box of each line's part there.
-func linesSeen(g Grid, lines ...line) [][]inspection.Candidate {
-	said := make([][]inspection.Candidate, len(g.Tiles))
+// lineBoxes returns what an ideal detector says of lines: in each tile the box of each line's part there.
+func lineBoxes(g Grid, lines ...line) [][]inspection.Candidate {
+	candidates := make([][]inspection.Candidate, len(g.Tiles))
 	for i, tile := range g.Tiles {
 		for k, l := range lines {
 			if b, ok := l.in(tile); ok {
-				said[i] = append(
-					said[i],
+				candidates[i] = append(
+					candidates[i],
 					at(
 						0.9-float64(k)/100,
 						b.X1-float64(tile.Min.X),
@@ -74,7 +74,7 @@ func linesSeen(g Grid, lines ...line) [][]inspection.Candidate {
 			}
 		}
 	}
-	return said
+	return candidates
 }
 
 func drawLine(t *rapid.T, g Grid) line {
@@ -107,7 +107,7 @@ func drawLine(t *rapid.T, g Grid) line {
 }
 
 // A scratch of any length and angle is one defect with its own box, whichever tiles it crosses.
-func TestALineIsOneDefect(t *testing.T) {
+func TestMergeJoinsLineAcrossTiles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
 		l := drawLine(t, g)
@@ -115,8 +115,8 @@ func TestALineIsOneDefect(t *testing.T) {
 		if !ok {
 			t.Skip("outside")
 		}
-		got, err := Merge(g, linesSeen(g, l), nil)
-		if err != nil || len(got) != 1 || farthest(got[0].Box, want) > 1e-6 {
+		got, err := Merge(g, lineBoxes(g, l), nil)
+		if err != nil || len(got) != 1 || maxSideDistance(got[0].Box, want) > 1e-6 {
 			t.Fatalf("%+v over %v: got %v, %v; want one at %v", l, g.Tiles, got, err, want)
 		}
 	})
@@ -124,9 +124,9 @@ func TestALineIsOneDefect(t *testing.T) {
 
 // Scratches side by side stay two. Boxes alone cannot always tell, where four tiles meet: of 100 pairs one may be
 // miscounted.
-func TestLinesSideBySideStayTwo(t *testing.T) {
+func TestMergeKeepsParallelLinesApart(t *testing.T) {
 	const pairs = 3000
-	g, err := Cut(inspection.Tiling{Width: 128, Height: 128, Overlap: 32}, 384, 256)
+	g, err := NewGrid(inspection.Tiling{Width: 128, Height: 128, Overlap: 32}, 384, 256)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestLinesSideBySideStayTwo(t *testing.T) {
 				want++
 			}
 		}
-		got, err := Merge(g, linesSeen(g, lines...), nil)
+		got, err := Merge(g, lineBoxes(g, lines...), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,9 +161,9 @@ func TestLinesSideBySideStayTwo(t *testing.T) {
 	t.Logf("%d of %d pairs were miscounted", wrong, pairs)
 }
 
-// linesMasked returns what an ideal segmentation says of lines: the pixels whose centres lie on each, in each tile.
-func linesMasked(g Grid, lines ...line) [][]inspection.Candidate {
-	said := make([][]inspection.Candidate, len(g.Tiles))
+// lineMasks returns what an ideal segmentation says of lines: the pixels whose centres lie on each, in each tile.
+func lineMasks(g Grid, lines ...line) [][]inspection.Candidate {
+	candidates := make([][]inspection.Candidate, len(g.Tiles))
 	for i, tile := range g.Tiles {
 		for k, l := range lines {
 			bits := make([]bool, tile.Dx()*tile.Dy())
@@ -177,11 +177,11 @@ func linesMasked(g Grid, lines ...line) [][]inspection.Candidate {
 			if !bounds.Empty() {
 				c := inspection.Candidate{Class: "a", Score: 0.9 - float64(k)/100, Box: box(bounds)}
 				c.Mask = inspection.EncodeMask(tile.Dx(), tile.Dy(), 0, 0, tile.Dx(), tile.Dy(), bits)
-				said[i] = append(said[i], c)
+				candidates[i] = append(candidates[i], c)
 			}
 		}
 	}
-	return said
+	return candidates
 }
 
 func (l line) covers(x, y float64) bool {
@@ -193,9 +193,9 @@ func (l line) covers(x, y float64) bool {
 }
 
 // With masks there is no doubt: as many scratches as there are, slanted, crossing a seam or beside each other.
-func TestMasksTellScratchesApart(t *testing.T) {
+func TestMergeSeparatesLinesByMask(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g, err := Cut(inspection.Tiling{Width: 64, Height: 64, Overlap: 16}, 150, 100)
+		g, err := NewGrid(inspection.Tiling{Width: 64, Height: 64, Overlap: 16}, 150, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -207,8 +207,8 @@ func TestMasksTellScratchesApart(t *testing.T) {
 		dy := (l.x2 - l.x1) / long * gap
 		lines := []line{l, {l.x1 + dx, l.y1 + dy, l.x2 + dx, l.y2 + dy, l.wide}}
 		whole := Grid{Width: g.Width, Height: g.Height, Tiles: []image.Rectangle{image.Rect(0, 0, g.Width, g.Height)}}
-		want := linesMasked(whole, lines...)[0]
-		got, err := Merge(g, linesMasked(g, lines...), nil)
+		want := lineMasks(whole, lines...)[0]
+		got, err := Merge(g, lineMasks(g, lines...), nil)
 		if err != nil ||
 			!reflect.DeepEqual(append([]inspection.Candidate{}, got...), append([]inspection.Candidate{}, want...)) {
 			t.Fatalf("%+v:\n got %v, %v\nwant %v", lines, got, err, want)

@@ -8,16 +8,16 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// window is a part of the frame and which of its pixels belong, row by row.
-type window struct {
-	at   image.Rectangle // px of the frame
-	bits []bool
+// maskWindow is a row-major binary mask over a rectangle of the frame.
+type maskWindow struct {
+	bounds image.Rectangle // px of the frame
+	bits   []bool
 }
 
-// cutOut takes the pixels of a tile's mask that lie in the box, in pixels of the tile, and what else the mask holds.
-func cutOut(m *inspection.Mask, tile image.Rectangle, b inspection.Box) (window, error) {
+// cropMask decodes a tile's mask and crops it to the union of b and the set pixels.
+func cropMask(m *inspection.Mask, tile image.Rectangle, b inspection.Box) (maskWindow, error) {
 	if m.Width != tile.Dx() || m.Height != tile.Dy() {
-		return window{}, fmt.Errorf(
+		return maskWindow{}, fmt.Errorf(
 			"%w: a mask of %d x %d px for a tile of %d x %d",
 			inspection.ErrModelOutput,
 			m.Width,
@@ -28,52 +28,60 @@ func cutOut(m *inspection.Mask, tile image.Rectangle, b inspection.Box) (window,
 	}
 	all, err := m.Decode()
 	if err != nil {
-		return window{}, fmt.Errorf("%w: %w", inspection.ErrModelOutput, err)
+		return maskWindow{}, fmt.Errorf("%w: %w", inspection.ErrModelOutput, err)
 	}
-	w := window{
-		at: image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2))),
+	w := maskWindow{
+		bounds: image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2))),
 	}
 	for i, set := range all {
 		if set {
 			x, y := i%m.Width, i/m.Width
-			w.at = w.at.Union(image.Rect(x, y, x+1, y+1))
+			w.bounds = w.bounds.Union(image.Rect(x, y, x+1, y+1))
 		}
 	}
-	w.at = w.at.Intersect(image.Rect(0, 0, m.Width, m.Height))
-	w.bits = make([]bool, 0, w.at.Dx()*w.at.Dy())
-	for y := w.at.Min.Y; y < w.at.Max.Y; y++ {
-		w.bits = append(w.bits, all[y*m.Width+w.at.Min.X:y*m.Width+w.at.Max.X]...)
+	w.bounds = w.bounds.Intersect(image.Rect(0, 0, m.Width, m.Height))
+	w.bits = make([]bool, 0, w.bounds.Dx()*w.bounds.Dy())
+	for y := w.bounds.Min.Y; y < w.bounds.Max.Y; y++ {
+		w.bits = append(w.bits, all[y*m.Width+w.bounds.Min.X:y*m.Width+w.bounds.Max.X]...)
 	}
-	w.at = w.at.Add(tile.Min)
+	w.bounds = w.bounds.Add(tile.Min)
 	return w, nil
 }
 
-// join makes the frame's mask of what belongs to any of the windows.
-func (g Grid) join(ws []window) *inspection.Mask {
-	w := united(ws)
-	return inspection.EncodeMask(g.Width, g.Height, w.at.Min.X, w.at.Min.Y, w.at.Dx(), w.at.Dy(), w.bits)
+// encodeUnion encodes the union of the windows as a mask of the frame.
+func (g Grid) encodeUnion(ws []maskWindow) *inspection.Mask {
+	w := unionMasks(ws)
+	return inspection.EncodeMask(
+		g.Width,
+		g.Height,
+		w.bounds.Min.X,
+		w.bounds.Min.Y,
+		w.bounds.Dx(),
+		w.bounds.Dy(),
+		w.bits,
+	)
 }
 
-// united returns what belongs to any of the windows.
-func united(ws []window) window {
+// unionMasks returns the union of the windows.
+func unionMasks(ws []maskWindow) maskWindow {
 	var all image.Rectangle
 	for _, w := range ws {
-		all = all.Union(w.at)
+		all = all.Union(w.bounds)
 	}
 	bits := make([]bool, all.Dx()*all.Dy())
 	for _, w := range ws {
-		for y := range w.at.Dy() {
-			to := bits[(w.at.Min.Y+y-all.Min.Y)*all.Dx()+w.at.Min.X-all.Min.X:]
-			for x, set := range w.bits[y*w.at.Dx() : (y+1)*w.at.Dx()] {
+		for y := range w.bounds.Dy() {
+			to := bits[(w.bounds.Min.Y+y-all.Min.Y)*all.Dx()+w.bounds.Min.X-all.Min.X:]
+			for x, set := range w.bits[y*w.bounds.Dx() : (y+1)*w.bounds.Dx()] {
 				to[x] = to[x] || set
 			}
 		}
 	}
-	return window{all, bits}
+	return maskWindow{all, bits}
 }
 
-// pixels counts those that belong.
-func (w window) pixels() (n int) {
+// pixels counts the set pixels.
+func (w maskWindow) pixels() (n int) {
 	for _, set := range w.bits {
 		if set {
 			n++
@@ -82,23 +90,25 @@ func (w window) pixels() (n int) {
 	return n
 }
 
-// masksMeet reports whether the masks of two sightings show one thing: of the smaller one, half or more lies on the
-// other or touches it. Only what both tiles saw counts; told is false where neither has a pixel there.
-func masksMeet(a, b sighting) (one, told bool) {
+// compareMasks reports whether two detections' masks show the same object: inside the tiles' overlap, at least half of
+// the smaller mask touches the other. conclusive is false if neither has a pixel there.
+func compareMasks(a, b detection) (same, conclusive bool) {
 	if a.Mask == nil || b.Mask == nil {
 		return false, false
 	}
 	seen := a.tile.Intersect(b.tile)
-	ofA, onB := a.packed.touching(b.packed, seen)
-	ofB, onA := b.packed.touching(a.packed, seen)
-	if ofA > ofB {
-		ofA, onB, ofB = ofB, onA, ofA
+	smaller, touching := a.bitMask.touching(b.bitMask, seen)
+	larger, touchingOfB := b.bitMask.touching(a.bitMask, seen)
+	if smaller > larger {
+		smaller, larger = larger, smaller
+		touching = touchingOfB
 	}
-	return ofA > 0 && float64(onB) >= partFrom*float64(ofA), ofB > 0
+	same = smaller > 0 && float64(touching) >= minContainment*float64(smaller)
+	return same, larger > 0
 }
 
-// apart reports whether masks say of two sightings that they are not one thing.
-func apart(a, b sighting) bool {
-	one, told := masksMeet(a, b)
-	return told && !one
+// masksDiffer reports whether the masks prove that two detections are different objects.
+func masksDiffer(a, b detection) bool {
+	same, conclusive := compareMasks(a, b)
+	return conclusive && !same
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sees returns what an ideal model says of things in a tile: the part of each that lies in it, in pixels of the tile.
-func sees(things []inspection.Candidate, tile image.Rectangle) []inspection.Candidate {
+// idealDetections returns the part of each object that is inside a tile, in tile pixels.
+func idealDetections(objects []inspection.Candidate, tile image.Rectangle) []inspection.Candidate {
 	var out []inspection.Candidate
-	for _, c := range things {
+	for _, c := range objects {
 		b := intersect(c.Box, box(tile))
 		if area(b) == 0 {
 			continue
@@ -31,16 +31,16 @@ func sees(things []inspection.Candidate, tile image.Rectangle) []inspection.Cand
 	return out
 }
 
-func allSee(g Grid, things []inspection.Candidate) [][]inspection.Candidate {
-	said := make([][]inspection.Candidate, len(g.Tiles))
+func idealTileDetections(g Grid, objects []inspection.Candidate) [][]inspection.Candidate {
+	candidates := make([][]inspection.Candidate, len(g.Tiles))
 	for i, tile := range g.Tiles {
-		said[i] = sees(things, tile)
+		candidates[i] = idealDetections(objects, tile)
 	}
-	return said
+	return candidates
 }
 
-// drawThings draws things of whole pixels that do not touch each other.
-func drawThings(t *rapid.T, g Grid) []inspection.Candidate {
+// drawObjects generates disjoint objects on whole pixels.
+func drawObjects(t *rapid.T, g Grid) []inspection.Candidate {
 	var out []inspection.Candidate
 	for i := range rapid.IntRange(0, 12).Draw(t, "things") {
 		x := rapid.IntRange(0, g.Width-1).Draw(t, "x")
@@ -51,7 +51,7 @@ func drawThings(t *rapid.T, g Grid) []inspection.Candidate {
 			X2: float64(min(x+rapid.IntRange(1, 400).Draw(t, "w"), g.Width)),
 			Y2: float64(min(y+rapid.IntRange(1, 400).Draw(t, "h"), g.Height)),
 		}
-		if !slices.ContainsFunc(out, func(c inspection.Candidate) bool { return shared(c.Box, b) > 0 }) {
+		if !slices.ContainsFunc(out, func(c inspection.Candidate) bool { return intersectionArea(c.Box, b) > 0 }) {
 			out = append(
 				out,
 				inspection.Candidate{
@@ -65,24 +65,24 @@ func drawThings(t *rapid.T, g Grid) []inspection.Candidate {
 	return out
 }
 
-// Whatever the size of a thing, smaller than the overlap or larger than a tile: it is found once, with its box.
-func TestEveryThingIsFoundOnce(t *testing.T) {
+// Each object is found once with its own box, whether it is smaller than the overlap or larger than a tile.
+func TestMergeFindsEachObjectOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
-		things := drawThings(t, g)
-		got, err := Merge(g, allSee(g, things), nil)
+		objects := drawObjects(t, g)
+		got, err := Merge(g, idealTileDetections(g, objects), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !reflect.DeepEqual(append([]inspection.Candidate{}, got...), append([]inspection.Candidate{}, things...)) {
-			t.Fatalf("\n got %v\nwant %v", got, things)
+		if !reflect.DeepEqual(append([]inspection.Candidate{}, got...), append([]inspection.Candidate{}, objects...)) {
+			t.Fatalf("\n got %v\nwant %v", got, objects)
 		}
 	})
 }
 
-// drawSaid draws anything that a model may say of tiles.
-func drawSaid(t *rapid.T, g Grid) [][]inspection.Candidate {
-	said := make([][]inspection.Candidate, len(g.Tiles))
+// drawCandidates generates arbitrary candidates for each tile.
+func drawCandidates(t *rapid.T, g Grid) [][]inspection.Candidate {
+	candidates := make([][]inspection.Candidate, len(g.Tiles))
 	for i, tile := range g.Tiles {
 		for range rapid.IntRange(0, 6).Draw(t, "candidates") {
 			w := float64(tile.Dx())
@@ -99,8 +99,8 @@ func drawSaid(t *rapid.T, g Grid) [][]inspection.Candidate {
 				X2: min(w, x1+rapid.Float64Range(0.5, w).Draw(t, "w")),
 				Y2: min(h, y1+rapid.Float64Range(0.5, h).Draw(t, "h")),
 			}
-			said[i] = append(
-				said[i],
+			candidates[i] = append(
+				candidates[i],
 				inspection.Candidate{
 					Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
 					Score: rapid.Float64Range(0, 1).Draw(t, "score"),
@@ -109,14 +109,14 @@ func drawSaid(t *rapid.T, g Grid) [][]inspection.Candidate {
 			)
 		}
 	}
-	return said
+	return candidates
 }
 
-func TestMergingKeepsItsPromises(t *testing.T) {
+func TestMergeInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
-		said := drawSaid(t, g)
-		got, err := Merge(g, said, nil)
+		candidates := drawCandidates(t, g)
+		got, err := Merge(g, candidates, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +129,7 @@ func TestMergingKeepsItsPromises(t *testing.T) {
 			}
 		}
 		for i, tile := range g.Tiles {
-			for _, c := range said[i] {
+			for _, c := range candidates[i] {
 				c.Box = inspection.Box{
 					X1: c.Box.X1 + float64(tile.Min.X),
 					Y1: c.Box.Y1 + float64(tile.Min.Y),
@@ -145,7 +145,7 @@ func TestMergingKeepsItsPromises(t *testing.T) {
 					t.Fatalf("%v lies in one tile alone, and is not among %v", c, got)
 				}
 				if !slices.ContainsFunc(got, func(k inspection.Candidate) bool {
-					return k.Class == c.Class && k.Score >= c.Score && shared(k.Box, c.Box) > 0
+					return k.Class == c.Class && k.Score >= c.Score && intersectionArea(k.Box, c.Box) > 0
 				}) {
 					t.Fatalf("nothing stands for %v among %v", c, got)
 				}
@@ -154,19 +154,20 @@ func TestMergingKeepsItsPromises(t *testing.T) {
 	})
 }
 
-func TestTheOrderOfTilesDoesNotMatter(t *testing.T) {
+func TestMergeIgnoresTileOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
-		said := drawSaid(t, g)
-		want, err := Merge(g, said, nil)
+		candidates := drawCandidates(t, g)
+		want, err := Merge(g, candidates, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		other := Grid{Width: g.Width, Height: g.Height, Tiles: slices.Clone(g.Tiles)}
-		mixed := slices.Clone(said)
+		mixed := slices.Clone(candidates)
 		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		random.Shuffle(len(mixed), func(i, j int) {
-			other.Tiles[i], other.Tiles[j], mixed[i], mixed[j] = other.Tiles[j], other.Tiles[i], mixed[j], mixed[i]
+			other.Tiles[i], other.Tiles[j] = other.Tiles[j], other.Tiles[i]
+			mixed[i], mixed[j] = mixed[j], mixed[i]
 		})
 		for i := range mixed {
 			mixed[i] = slices.Clone(mixed[i])
@@ -180,7 +181,7 @@ func TestTheOrderOfTilesDoesNotMatter(t *testing.T) {
 }
 
 // Two tiles of 100 x 100 px that share the columns from 80 to 100.
-var pair = Grid{
+var twoTiles = Grid{
 	Width:  180,
 	Height: 100,
 	Tiles:  []image.Rectangle{image.Rect(0, 0, 100, 100), image.Rect(80, 0, 180, 100)},
@@ -190,7 +191,7 @@ func at(score, x1, y1, x2, y2 float64) inspection.Candidate {
 	return inspection.Candidate{Class: "a", Score: score, Box: inspection.Box{X1: x1, Y1: y1, X2: x2, Y2: y2}}
 }
 
-func TestWhatIsSeenTwice(t *testing.T) {
+func TestMergeTwoTiles(t *testing.T) {
 	of := func(class string, c inspection.Candidate) inspection.Candidate {
 		c.Class = class
 		return c
@@ -219,7 +220,7 @@ func TestWhatIsSeenTwice(t *testing.T) {
 		{"continues one that ends short of the border", []inspection.Candidate{at(0.6, 20, 10, 97, 20)}, []inspection.Candidate{at(0.8, 0, 10, 70, 20)}, []inspection.Candidate{at(0.8, 20, 10, 150, 20)}},
 		{"twice in one tile", []inspection.Candidate{at(0.6, 84, 10, 96, 20), at(0.5, 84, 11, 96, 21)}, nil, []inspection.Candidate{at(0.6, 84, 10, 96, 20), at(0.5, 84, 11, 96, 21)}},
 	} {
-		got, err := Merge(pair, [][]inspection.Candidate{c.left, c.right}, nil)
+		got, err := Merge(twoTiles, [][]inspection.Candidate{c.left, c.right}, nil)
 		if err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s:\n got %v, %v\nwant %v", c.name, got, err, c.want)
 		}
@@ -242,16 +243,16 @@ func masked(width, height, dx, dy int, cs []inspection.Candidate) []inspection.C
 	return cs
 }
 
-func TestMasksAreUnited(t *testing.T) {
+func TestMergeUnitesMasks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
-		things := drawThings(t, g)
-		said := allSee(g, things)
+		objects := drawObjects(t, g)
+		candidates := idealTileDetections(g, objects)
 		for i, tile := range g.Tiles {
-			said[i] = masked(tile.Dx(), tile.Dy(), tile.Min.X, tile.Min.Y, said[i])
+			candidates[i] = masked(tile.Dx(), tile.Dy(), tile.Min.X, tile.Min.Y, candidates[i])
 		}
-		want := masked(g.Width, g.Height, 0, 0, things)
-		got, err := Merge(g, said, nil)
+		want := masked(g.Width, g.Height, 0, 0, objects)
+		got, err := Merge(g, candidates, nil)
 		if err != nil || len(got) != len(want) {
 			t.Fatalf("got %d, %v; want %d", len(got), err, len(want))
 		}
@@ -263,7 +264,7 @@ func TestMasksAreUnited(t *testing.T) {
 	})
 }
 
-func TestWhatOneTileMarksTheOtherDoesNotErase(t *testing.T) {
+func TestMergeKeepsMaskPixelsOfBothTiles(t *testing.T) {
 	left := at(0.6, 20, 10, 100, 12)
 	right := at(0.8, 0, 10, 70, 12)
 	upper := make([]bool, 130*2)
@@ -278,34 +279,48 @@ func TestWhatOneTileMarksTheOtherDoesNotErase(t *testing.T) {
 		lower[i] = i >= 70
 	}
 	right.Mask = inspection.EncodeMask(100, 100, 0, 10, 70, 2, lower)
-	got, err := Merge(pair, [][]inspection.Candidate{{left}, {right}}, nil)
+	got, err := Merge(twoTiles, [][]inspection.Candidate{{left}, {right}}, nil)
 	want := inspection.EncodeMask(180, 100, 20, 10, 130, 2, both)
 	if err != nil || len(got) != 1 || got[0].Mask == nil || *got[0].Mask != *want {
 		t.Errorf("got %v, %v; want one with what either tile marked", got, err)
 	}
 }
 
-func TestAUnitedMaskClaimsNothingThatNobodyLookedAt(t *testing.T) {
+func TestMergeWithMissingOrInvalidMask(t *testing.T) {
 	left := []inspection.Candidate{at(0.6, 20, 10, 100, 20)}
 	right := []inspection.Candidate{at(0.8, 0, 10, 70, 20)}
 	left = masked(100, 100, 0, 0, left)
-	got, err := Merge(pair, [][]inspection.Candidate{left, right}, nil)
+	got, err := Merge(twoTiles, [][]inspection.Candidate{left, right}, nil)
 	if err != nil || len(got) != 1 || got[0].Mask != nil {
 		t.Errorf("a part has no mask: got %v, %v; want one without", got, err)
 	}
 	right = masked(100, 99, 0, 0, right)
-	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); !errors.Is(err, inspection.ErrModelOutput) {
+	if _, err := Merge(
+		twoTiles,
+		[][]inspection.Candidate{left, right},
+		nil,
+	); !errors.Is(
+		err,
+		inspection.ErrModelOutput,
+	) {
 		t.Errorf("a mask of another size than the tile: got %v, want ErrModelOutput", err)
 	}
 	right[0].Mask = &inspection.Mask{Width: 100, Height: 100, Counts: "1"}
-	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); !errors.Is(err, inspection.ErrModelOutput) {
+	if _, err := Merge(
+		twoTiles,
+		[][]inspection.Candidate{left, right},
+		nil,
+	); !errors.Is(
+		err,
+		inspection.ErrModelOutput,
+	) {
 		t.Errorf("a mask that covers one pixel of the tile: got %v, want ErrModelOutput", err)
 	}
 }
 
-func TestARegionKeepsItsPlaceBesideATileThatHoldsSomething(t *testing.T) {
+func TestMergeKeepsRegionBesideWholeTileDetection(t *testing.T) {
 	region := masked(100, 100, 0, 0, []inspection.Candidate{at(0.9, 80, 10, 100, 20)})
-	three := Grid{Width: 260, Height: 100, Tiles: append(slices.Clone(pair.Tiles), image.Rect(160, 0, 260, 100))}
+	three := Grid{Width: 260, Height: 100, Tiles: append(slices.Clone(twoTiles.Tiles), image.Rect(160, 0, 260, 100))}
 	got, err := Merge(
 		three,
 		[][]inspection.Candidate{region, {at(0.2, 0, 0, 100, 100)}, {at(0.3, 0, 0, 100, 100)}},
@@ -319,19 +334,26 @@ func TestARegionKeepsItsPlaceBesideATileThatHoldsSomething(t *testing.T) {
 
 func TestTooManyCandidates(t *testing.T) {
 	many := slices.Repeat([]inspection.Candidate{at(0.5, 1, 1, 2, 2)}, MaxCandidates)
-	if got, err := Merge(pair, [][]inspection.Candidate{many, nil}, nil); err != nil || len(got) != MaxCandidates {
+	if got, err := Merge(twoTiles, [][]inspection.Candidate{many, nil}, nil); err != nil || len(got) != MaxCandidates {
 		t.Errorf("as many as there may be: got %d, %v", len(got), err)
 	}
-	_, err := Merge(pair, [][]inspection.Candidate{many, many[:1]}, nil)
+	_, err := Merge(twoTiles, [][]inspection.Candidate{many, many[:1]}, nil)
 	if !errors.Is(err, inspection.ErrModelOutput) {
 		t.Error(fmt.Errorf("one more: got %w, want ErrModelOutput", err))
 	}
 }
 
-func TestTooManyOverlap(t *testing.T) {
+func TestTooManyOverlappingPairs(t *testing.T) {
 	left := slices.Repeat([]inspection.Candidate{at(0.5, 81, 1, 99, 50)}, 1001)
 	right := slices.Repeat([]inspection.Candidate{at(0.5, 1, 1, 19, 50)}, 1000)
-	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); !errors.Is(err, inspection.ErrModelOutput) {
+	if _, err := Merge(
+		twoTiles,
+		[][]inspection.Candidate{left, right},
+		nil,
+	); !errors.Is(
+		err,
+		inspection.ErrModelOutput,
+	) {
 		t.Errorf("%d pairs: got %v, want ErrModelOutput", len(left)*len(right), err)
 	}
 	left = left[:800]
@@ -339,12 +361,19 @@ func TestTooManyOverlap(t *testing.T) {
 	for i := range 400 {
 		left[i].Class, right[i].Class = "b", "b"
 	}
-	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); err != nil {
+	if _, err := Merge(twoTiles, [][]inspection.Candidate{left, right}, nil); err != nil {
 		t.Errorf("two classes of 160,000 pairs: got %v", err)
 	}
 	left = slices.Repeat(left, 2)
 	right = slices.Repeat(right, 2)
-	if _, err := Merge(pair, [][]inspection.Candidate{left, right}, nil); !errors.Is(err, inspection.ErrModelOutput) {
+	if _, err := Merge(
+		twoTiles,
+		[][]inspection.Candidate{left, right},
+		nil,
+	); !errors.Is(
+		err,
+		inspection.ErrModelOutput,
+	) {
 		t.Errorf("two classes of 640,000 pairs: got %v, want ErrModelOutput", err)
 	}
 }

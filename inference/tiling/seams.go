@@ -9,110 +9,121 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// bend is by which part of its length a thing may bend and still go on across a seam as a straight one does.
-const bend = 1.0 / 16
+// maxBend is the deviation from a straight line, as a fraction of length, that still counts as straight.
+const maxBend = 1.0 / 16
 
-// maxTried bounds how many sightings are moved about to find one a partner.
-const maxTried = 64
+// maxAugmentVisits bounds the detections visited in one search for an augmenting path.
+const maxAugmentVisits = 64
 
-// link says that two sightings of tiles that share a part of the image may be one thing.
-type link struct {
+// matchEdge connects two detections of overlapping tiles that may be the same object.
+type matchEdge struct {
 	a, b int     // the earlier one first
-	off  float64 // px, see offStraight
+	cost float64 // px, see lineFitError
 }
 
-// place is where a sighting goes on: in which other tile, by number.
-type place struct{ of, in int }
+// endpointKey is a vertex of the matching: a detection, and the other tile in which it may continue.
+type endpointKey struct{ detection, tile int }
 
-// side is what is known of a place.
-type side struct {
-	in      int
-	partner int    // -1: none
-	links   []link // the likeliest first, maxTried at most
-	settled bool   // a partner was looked for
+// endpoint is the matching state of one endpointKey.
+type endpoint struct {
+	tile     int
+	partner  int         // -1: none
+	edges    []matchEdge // cheapest first, at most maxAugmentVisits
+	searched bool        // an augmenting path was searched from here
 }
 
-// seams finds the partners of sightings that a seam cuts, and makes groups of them. Where both have masks, the masks
-// tell. Else two are partners if their boxes are what the tiles show of one straight thing, however slanted. Each has
-// one in a tile at most, and as many have one as can be: so scratches side by side stay as many as they are. A cut one
-// that is left alone, as one that bends may be, goes with what is most like it where both tiles looked.
-type seams struct {
-	all     []sighting
-	near    [][]int
-	gone    []bool
-	known   map[place]bool // where that it goes on, or is seen again, is known already
-	groups  groups
-	members [][]int  // of each group, by its least one
-	sides   [][]side // of each sighting; few, for a tile has few neighbours
-	tried   []int    // in which search a sighting was tried last
-	search  int      // number of the present one
-	left    int      // sightings that it may still try
+// seamMatcher groups the detections that tile borders cut. If both have masks, the masks decide. Otherwise two boxes
+// are connected if one straight line explains both, and are paired by maximum bipartite matching (Kuhn's algorithm),
+// so parallel scratches keep their count. An unmatched cut detection, such as a curved one, joins the detection with
+// the highest IoU in the tiles' overlap.
+type seamMatcher struct {
+	all        []detection
+	overlaps   [][]int
+	dropped    []bool
+	resolved   map[endpointKey]bool // already explained by a duplicate or a partial view
+	groups     unionFind
+	members    [][]int      // by group root
+	endpoints  [][]endpoint // by detection; short, because a tile has few neighbours
+	visited    []int        // number of the search that last visited each detection
+	search     int          // number of the current search
+	visitsLeft int          // in the current search
 }
 
-func joinSeams(all []sighting, near [][]int, gone []bool, known map[place]bool) groups {
+func joinSeams(all []detection, overlaps [][]int, dropped []bool, resolved map[endpointKey]bool) unionFind {
 	n := len(all)
-	s := &seams{
-		all:     all,
-		near:    near,
-		gone:    gone,
-		known:   known,
-		groups:  newGroups(n),
-		members: make([][]int, n),
-		sides:   make([][]side, n),
-		tried:   make([]int, n),
+	s := &seamMatcher{
+		all:       all,
+		overlaps:  overlaps,
+		dropped:   dropped,
+		resolved:  resolved,
+		groups:    newUnionFind(n),
+		members:   make([][]int, n),
+		endpoints: make([][]endpoint, n),
+		visited:   make([]int, n),
 	}
 	for i := range all {
 		s.members[i] = []int{i}
 	}
-	links := s.findLinks()
-	for _, l := range links {
-		ab := s.side(l.a, all[l.b].in)
-		ba := s.side(l.b, all[l.a].in)
-		for _, at := range [...]*side{ab, ba} {
-			if len(at.links) < maxTried {
-				at.links = append(at.links, l)
+	edges := s.findEdges()
+
+	// Start with a greedy matching, cheapest edge first.
+	for _, l := range edges {
+		ab := s.endpoint(l.a, all[l.b].tileIndex)
+		ba := s.endpoint(l.b, all[l.a].tileIndex)
+		for _, at := range [...]*endpoint{ab, ba} {
+			if len(at.edges) < maxAugmentVisits {
+				at.edges = append(at.edges, l)
 			}
 		}
 		if ab.partner < 0 && ba.partner < 0 {
 			ab.partner, ba.partner = l.b, l.a
 		}
 	}
-	for _, l := range links {
-		for _, p := range [...]place{{l.a, all[l.b].in}, {l.b, all[l.a].in}} {
-			if at := s.side(p.of, p.in); all[p.of].cut != 0 && at.partner < 0 && !at.settled {
-				at.settled = true
-				s.search = s.search + 1
-				s.left = maxTried
-				s.settle(p)
+
+	// Extend it along augmenting paths.
+	for _, l := range edges {
+		for _, p := range [...]endpointKey{{l.a, all[l.b].tileIndex}, {l.b, all[l.a].tileIndex}} {
+			if at := s.endpoint(
+				p.detection,
+				p.tile,
+			); all[p.detection].cutBorders != 0 && at.partner < 0 &&
+				!at.searched {
+				at.searched = true
+				s.search++
+				s.visitsLeft = maxAugmentVisits
+				s.augment(p)
 			}
 		}
 	}
-	for _, l := range links {
-		if s.side(l.a, all[l.b].in).partner == l.b && !s.shareTile(l.a, l.b) {
+
+	// Join the matched pairs, then the cut detections that are left.
+	for _, l := range edges {
+		if s.endpoint(l.a, all[l.b].tileIndex).partner == l.b && !s.shareTile(l.a, l.b) {
 			s.join(l.a, l.b)
 		}
 	}
 	for i := range all {
-		s.joinLikest(i)
+		s.joinBestOverlap(i)
 	}
 	return s.groups
 }
 
 // join makes one group of two sightings' groups.
-func (s *seams) join(i, j int) {
-	i = s.groups.of(i)
-	j = s.groups.of(j)
+func (s *seamMatcher) join(i, j int) {
+	i = s.groups.find(i)
+	j = s.groups.find(j)
 	if i != j {
-		s.groups.join(i, j)
+		s.groups.union(i, j)
 		s.members[min(i, j)] = append(s.members[min(i, j)], s.members[max(i, j)]...)
 	}
 }
 
-// shareTile reports whether one tile has sightings in both of two sightings' groups: it saw two things.
-func (s *seams) shareTile(i, j int) bool {
-	for _, a := range s.members[s.groups.of(i)] {
-		for _, b := range s.members[s.groups.of(j)] {
-			if s.all[a].in == s.all[b].in {
+// shareTile reports whether the groups of two detections both have a member in one tile, which makes them different
+// objects.
+func (s *seamMatcher) shareTile(i, j int) bool {
+	for _, a := range s.members[s.groups.find(i)] {
+		for _, b := range s.members[s.groups.find(j)] {
+			if s.all[a].tileIndex == s.all[b].tileIndex {
 				return true
 			}
 		}
@@ -120,92 +131,94 @@ func (s *seams) shareTile(i, j int) bool {
 	return false
 }
 
-// side returns what is known of a place.
-func (s *seams) side(of, in int) *side {
-	for i := range s.sides[of] {
-		if at := &s.sides[of][i]; at.in == in {
+// endpoint returns the state of a detection towards a tile, and creates it if needed.
+func (s *seamMatcher) endpoint(of, in int) *endpoint {
+	for i := range s.endpoints[of] {
+		if at := &s.endpoints[of][i]; at.tile == in {
 			return at
 		}
 	}
-	s.sides[of] = append(s.sides[of], side{in: in, partner: -1})
-	return &s.sides[of][len(s.sides[of])-1]
+	s.endpoints[of] = append(s.endpoints[of], endpoint{tile: in, partner: -1})
+	return &s.endpoints[of][len(s.endpoints[of])-1]
 }
 
-// open reports whether two sightings may be parts of one thing for all that is known.
-func (s *seams) open(i, j int) bool {
-	return !s.gone[i] && !s.gone[j] && !s.known[place{i, s.all[j].in}] && !s.known[place{j, s.all[i].in}]
+// canMatch reports whether two detections are both still unexplained towards each other's tile.
+func (s *seamMatcher) canMatch(i, j int) bool {
+	return !s.dropped[i] && !s.dropped[j] && !s.resolved[endpointKey{i, s.all[j].tileIndex}] &&
+		!s.resolved[endpointKey{j, s.all[i].tileIndex}]
 }
 
-// findLinks joins what masks say is one, and returns what boxes say may be, the likeliest first.
-func (s *seams) findLinks() []link {
-	var links []link
+// findEdges joins the detections whose masks match, and returns the edges between the other boxes, cheapest first.
+func (s *seamMatcher) findEdges() []matchEdge {
+	var edges []matchEdge
 	for b := range s.all {
-		for _, a := range s.near[b] {
-			if a > b || !s.open(a, b) {
+		for _, a := range s.overlaps[b] {
+			if a > b || !s.canMatch(a, b) {
 				continue
 			}
-			if one, told := masksMeet(s.all[a], s.all[b]); one {
+			if same, conclusive := compareMasks(s.all[a], s.all[b]); same {
 				s.join(a, b)
-			} else if off := offStraight(s.all[a], s.all[b]); !told && off < math.Inf(1) {
-				links = append(links, link{a, b, off})
+			} else if off := lineFitError(s.all[a], s.all[b]); !conclusive && off < math.Inf(1) {
+				edges = append(edges, matchEdge{a, b, off})
 			}
 		}
 	}
-	slices.SortFunc(links, func(k, l link) int {
-		if k.off != l.off {
-			return cmp.Compare(k.off, l.off)
+	slices.SortFunc(edges, func(k, l matchEdge) int {
+		if k.cost != l.cost {
+			return cmp.Compare(k.cost, l.cost)
 		}
 		return cmp.Or(cmp.Compare(k.a, l.a), cmp.Compare(k.b, l.b))
 	})
-	return links
+	return edges
 }
 
-// settle finds a partner for a sighting that has none in a tile. One that is taken is set free if its own partner finds
-// another.
-func (s *seams) settle(p place) bool {
-	at := s.side(p.of, p.in)
-	for _, l := range at.links {
-		other := l.a + l.b - p.of
-		if s.left == 0 {
+// augment searches depth-first for an augmenting path from an unmatched endpoint, and applies it.
+func (s *seamMatcher) augment(p endpointKey) bool {
+	at := s.endpoint(p.detection, p.tile)
+	for _, l := range at.edges {
+		other := l.a + l.b - p.detection
+		if s.visitsLeft == 0 {
 			return false
 		}
-		if s.tried[other] == s.search {
+		if s.visited[other] == s.search {
 			continue
 		}
-		s.tried[other], s.left = s.search, s.left-1
-		back := s.side(other, s.all[p.of].in)
-		if back.partner >= 0 && !s.settle(place{back.partner, p.in}) {
+		s.visited[other] = s.search
+		s.visitsLeft--
+		back := s.endpoint(other, s.all[p.detection].tileIndex)
+		if back.partner >= 0 && !s.augment(endpointKey{back.partner, p.tile}) {
 			continue
 		}
-		at.partner, back.partner = other, p.of
+		at.partner, back.partner = other, p.detection
 		return true
 	}
 	return false
 }
 
-// joinLikest joins a sighting that is cut at a border behind which nothing of its group lies with what continues it
-// there: in each tile what is most like it.
-func (s *seams) joinLikest(i int) {
-	loose := s.all[i].cut
-	for _, j := range s.members[s.groups.of(i)] {
+// joinBestOverlap handles a detection with a cut border that its group does not cross. In each neighbouring tile it
+// joins the continuation with the highest IoU.
+func (s *seamMatcher) joinBestOverlap(i int) {
+	unmatchedBorders := s.all[i].cutBorders
+	for _, j := range s.members[s.groups.find(i)] {
 		if s.all[j].tile != s.all[i].tile {
-			loose &^= reaches(s.all[i].tile, s.all[j].Box)
+			unmatchedBorders &^= touchedBorders(s.all[i].tile, s.all[j].Box)
 		}
 	}
-	if loose == 0 || s.gone[i] {
+	if unmatchedBorders == 0 || s.dropped[i] {
 		return
 	}
 	best := map[image.Rectangle]int{}
 	most := map[image.Rectangle]float64{}
-	for _, j := range s.near[i] {
-		if !s.open(i, j) || loose&reaches(s.all[i].tile, s.all[j].Box) == 0 || !continues(s.all[i], s.all[j]) {
+	for _, j := range s.overlaps[i] {
+		if !s.canMatch(i, j) || unmatchedBorders&touchedBorders(s.all[i].tile, s.all[j].Box) == 0 ||
+			!continues(s.all[i], s.all[j]) {
 			continue
 		}
 		tile := s.all[j].tile
-		like := overUnion(inBoth(s.all[i], s.all[j]))
-		if before, ok := best[tile]; !ok || like > most[tile] || like == most[tile] && j < before {
+		overlap := iou(clipToOverlap(s.all[i], s.all[j]))
+		if before, ok := best[tile]; !ok || overlap > most[tile] || overlap == most[tile] && j < before {
 			best[tile] = j
-			most[tile] = like
+			most[tile] = overlap
 		}
 	}
 	for _, j := range best {
@@ -213,55 +226,56 @@ func (s *seams) joinLikest(i int) {
 	}
 }
 
-// inBoth returns what two sightings' boxes cover of the part that both tiles saw.
-func inBoth(a, b sighting) (x, y inspection.Box) {
+// clipToOverlap clips two detections' boxes to the overlap of their tiles.
+func clipToOverlap(a, b detection) (x, y inspection.Box) {
 	seen := box(a.tile.Intersect(b.tile))
 	return intersect(a.Box, seen), intersect(b.Box, seen)
 }
 
-// continues reports whether what both tiles saw of two sightings is the same, one of which at least is cut.
-func continues(a, b sighting) bool {
-	if _, told := masksMeet(a, b); told || losesPlace(a, b) {
+// continues reports whether two detections, at least one of them cut, agree inside the overlap of their tiles.
+func continues(a, b detection) bool {
+	if _, conclusive := compareMasks(a, b); conclusive || wouldLoseLocation(a, b) {
 		return false
 	}
-	x, y := inBoth(a, b)
-	if a.cut != 0 && b.cut != 0 {
-		return shared(x, y) > 0 && shared(x, y) >= partFrom*min(area(x), area(y))
+	x, y := clipToOverlap(a, b)
+	if a.cutBorders != 0 && b.cutBorders != 0 {
+		return intersectionArea(x, y) > 0 && intersectionArea(x, y) >= minContainment*min(area(x), area(y))
 	}
-	return a.cut|b.cut != 0 && overUnion(x, y) >= partFrom
+	return a.cutBorders|b.cutBorders != 0 && iou(x, y) >= minContainment
 }
 
-// losesPlace reports whether one of two has a mask and the other only says that a tile holds something, as an anomaly
-// model does of a tile without a region. United, they would say no more than that.
-func losesPlace(a, b sighting) bool {
-	return a.wide && b.Mask != nil || b.wide && a.Mask != nil
+// wouldLoseLocation reports whether one detection has a mask and the other is a whole-tile anomaly. Merging them would
+// lose the mask.
+func wouldLoseLocation(a, b detection) bool {
+	return a.wholeTile && b.Mask != nil || b.wholeTile && a.Mask != nil
 }
 
-// offStraight returns by how many px, at the worst side, two boxes differ from what their tiles would show of one
-// straight thing that fills both. It is infinite where that is more than a straight thing may bend, and where one tile
-// saw all that the other did and neither sighting is cut.
-func offStraight(a, b sighting) float64 {
-	if losesPlace(a, b) || a.cut|b.cut == 0 && (within(a.Box, b.tile) || within(b.Box, a.tile)) {
+// lineFitError fits a straight thick line through two boxes, and returns the largest side error in px after clipping
+// it to each tile. The result is infinite if it exceeds the maxBend tolerance, or if neither detection is cut and one
+// tile saw both.
+func lineFitError(a, b detection) float64 {
+	if wouldLoseLocation(a, b) ||
+		a.cutBorders|b.cutBorders == 0 && (insideTile(a.Box, b.tile) || insideTile(b.Box, a.tile)) {
 		return math.Inf(1)
 	}
-	all := hull(a.Box, b.Box)
+	all := boundingBox(a.Box, b.Box)
 	tileA := box(a.tile)
 	tileB := box(b.tile)
-	most := border*max(tileA.W(), tileA.H()) + bend*max(all.W(), all.H())
+	most := borderFraction*max(tileA.W(), tileA.H()) + maxBend*max(all.W(), all.H())
 	best := math.Inf(1)
 	const steps = 8 // from a line without width to one that fills the box
 	for k := range steps + 1 {
 		wide := min(all.W(), all.H()) * float64(k*k) / (steps * steps)
-		extra := wide / 8 // the thinner one is the likelier
+		extra := wide / 8 // prefer thinner lines
 		if extra >= best {
 			break
 		}
 		for _, rising := range [...]bool{false, true} {
-			off := farthest(a.Box, shown(all, wide, rising, tileA))
+			off := maxSideDistance(a.Box, clipLineToTile(all, wide, rising, tileA))
 			if off > most || off+extra >= best {
 				continue
 			}
-			if off = max(off, farthest(b.Box, shown(all, wide, rising, tileB))); off <= most {
+			if off = max(off, maxSideDistance(b.Box, clipLineToTile(all, wide, rising, tileB))); off <= most {
 				best = min(best, off+extra)
 			}
 		}
@@ -269,13 +283,13 @@ func offStraight(a, b sighting) float64 {
 	return best
 }
 
-// shown returns the box that a tile shows of a line: it is so wide, fills a box from corner to corner, and rises or
-// falls. It has no area where the tile shows none of it.
-func shown(b inspection.Box, wide float64, rising bool, tile inspection.Box) inspection.Box {
+// clipLineToTile returns the bounding box of the part of a thick diagonal of b that is inside a tile (Liang-Barsky
+// clipping). The box is empty if the line misses the tile.
+func clipLineToTile(b inspection.Box, wide float64, rising bool, tile inspection.Box) inspection.Box {
 	half := wide / 2
 	top := tile.Y1
 	bottom := tile.Y2
-	if rising { // as one that falls, upside down
+	if rising { // mirror vertically, to treat it as falling
 		top, bottom = b.Y1+b.Y2-bottom, b.Y1+b.Y2-top
 	}
 	// the line's middle, from left to right
@@ -284,8 +298,8 @@ func shown(b inspection.Box, wide float64, rising bool, tile inspection.Box) ins
 	dx := b.W() - wide
 	dy := b.H() - wide
 	// the part of it that comes within half its width of the tile
-	fromX, toX := passes(x, dx, tile.X1-half, tile.X2+half)
-	fromY, toY := passes(y, dy, top-half, bottom+half)
+	fromX, toX := clipInterval(x, dx, tile.X1-half, tile.X2+half)
+	fromY, toY := clipInterval(y, dy, top-half, bottom+half)
 	from := max(fromX, fromY)
 	to := min(toX, toY)
 	if from > to {
@@ -303,9 +317,9 @@ func shown(b inspection.Box, wide float64, rising bool, tile inspection.Box) ins
 	return out
 }
 
-// passes returns the part, of 0 to 1, of a way from a place on that lies between two others; from is above to where
-// none does.
-func passes(at, way, lo, hi float64) (from, to float64) {
+// clipInterval returns the range of t in 0..1 for which at + t*way is between lo and hi. from exceeds to if there is
+// none.
+func clipInterval(at, way, lo, hi float64) (from, to float64) {
 	if way > 0 {
 		return max(0, (lo-at)/way), min(1, (hi-at)/way)
 	}
@@ -315,23 +329,23 @@ func passes(at, way, lo, hi float64) (from, to float64) {
 	return 0, 1
 }
 
-// farthest returns how far the sides of two boxes lie apart at most.
-func farthest(a, b inspection.Box) float64 {
+// maxSideDistance returns the largest distance between corresponding sides of two boxes.
+func maxSideDistance(a, b inspection.Box) float64 {
 	return max(math.Abs(a.X1-b.X1), math.Abs(a.Y1-b.Y1), math.Abs(a.X2-b.X2), math.Abs(a.Y2-b.Y2))
 }
 
-// groups are sets of sightings; each is known by its least member.
-type groups []int
+// unionFind is a disjoint-set forest over detections. Each set's root is its smallest member.
+type unionFind []int
 
-func newGroups(n int) groups {
-	g := make(groups, n)
+func newUnionFind(n int) unionFind {
+	g := make(unionFind, n)
 	for i := range g {
 		g[i] = i
 	}
 	return g
 }
 
-func (g groups) of(i int) int {
+func (g unionFind) find(i int) int {
 	for g[i] != i {
 		g[i] = g[g[i]]
 		i = g[i]
@@ -339,7 +353,7 @@ func (g groups) of(i int) int {
 	return i
 }
 
-func (g groups) join(i, j int) {
-	i, j = g.of(i), g.of(j)
+func (g unionFind) union(i, j int) {
+	i, j = g.find(i), g.find(j)
 	g[max(i, j)] = min(i, j)
 }

@@ -190,9 +190,9 @@ func writePNG(w io.Writer, im inspection.Image) error {
 		return err
 	}
 	defer worker.Close()
-	p := imaging.NewPicture()
+	p := imaging.NewImage()
 	defer p.Close()
-	if err := worker.Show(im, p); err != nil {
+	if err := worker.DecodeForDisplay(im, p); err != nil {
 		return err
 	}
 	enc := png.Encoder{CompressionLevel: png.BestSpeed}

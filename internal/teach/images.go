@@ -113,7 +113,7 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 	defer w.Close()
 	l := &loader{
 		worker: w,
-		whole:  imaging.NewPicture(),
+		whole:  imaging.NewImage(),
 		size:   m.Size,
 		names:  map[[sha256.Size]byte]string{},
 	}
@@ -127,7 +127,7 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 // loader resizes images as a node does for the model.
 type loader struct {
 	worker *imaging.Worker
-	whole  *imaging.Picture
+	whole  *imaging.Image
 	size   taught.Size
 	names  map[[sha256.Size]byte]string // of the claimed images, by their pixels
 }
@@ -139,7 +139,7 @@ type loadedImage struct {
 }
 
 func (l *loader) load(im inspection.Image) (loadedImage, error) {
-	defer l.whole.Forget() // it may have borrowed the bytes
+	defer l.whole.Clear() // it may have borrowed the bytes
 	spec := imaging.Spec{
 		Width:        l.size.Width,
 		Height:       l.size.Height,

@@ -16,7 +16,7 @@ func TestViewEqualsWhatANodeDecodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer worker.Close()
-	var decoded imaging.Picture
+	var decoded imaging.Image
 	defer decoded.Close()
 	for _, format := range []inspection.PixelFormat{
 		inspection.Mono8, inspection.RGB8, inspection.BGR8,

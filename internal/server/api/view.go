@@ -227,7 +227,7 @@ func (v *Viewer) Wait() {
 }
 
 func (v *Viewer) run() {
-	if err := imaging.Yield(); err != nil {
+	if err := imaging.LowerThreadPriority(); err != nil {
 		v.log.Warn("cannot lower the priority of the image viewer's thread", "err", err)
 	}
 	worker, missing := imaging.NewWorker(v.limits)
@@ -266,7 +266,7 @@ type imageCache []cachedImage
 
 type cachedImage struct {
 	key   string
-	image *imaging.Picture
+	image *imaging.Image
 }
 
 func (s *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
@@ -278,11 +278,11 @@ func (s *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
 	if err != nil {
 		return viewResult{err: err}
 	}
-	jpeg, err := worker.JPEG(p, box, size)
+	jpeg, err := worker.EncodeJPEG(p, box, size)
 	return viewResult{jpeg, err}
 }
 
-func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, error) {
+func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, error) {
 	for i, d := range *s {
 		if d.key == j.from.key {
 			copy((*s)[1:i+1], (*s)[:i])
@@ -294,8 +294,8 @@ func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, e
 	if err != nil {
 		return nil, err
 	}
-	p := imaging.NewPicture()
-	if err := worker.Show(im, p); err != nil {
+	p := imaging.NewImage()
+	if err := worker.DecodeForDisplay(im, p); err != nil {
 		p.Close()
 		return nil, fmt.Errorf("show image: %w", err)
 	}

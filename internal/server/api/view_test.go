@@ -17,7 +17,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 	defer worker.Close()
 	fill := func() (s imageCache) {
 		for _, key := range []string{"a", "b", "c", "d"} { // 100 bytes each
-			p := imaging.NewPicture()
+			p := imaging.NewImage()
 			im := inspection.Image{
 				Format:      inspection.FormatRaw,
 				PixelFormat: inspection.Mono8,
@@ -26,7 +26,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 				Stride:      10,
 				Data:        inspection.NewBuffer(nil, make([]byte, 100)),
 			}
-			if err := worker.Show(im, p); err != nil {
+			if err := worker.DecodeForDisplay(im, p); err != nil {
 				t.Fatal(err)
 			}
 			s = append(s, cachedImage{key, p})

@@ -14,7 +14,7 @@ import (
 )
 
 // OpenCV's codecs, which a node no longer links, are the independent reference.
-func TestRefusedImagesAreShownAsOpenCVShowsThem(t *testing.T) {
+func TestDecodeForDisplayMatchesOpenCV(t *testing.T) {
 	colours := colourScene(96, 64)
 	transparent := &image.NRGBA{Pix: bytes.Clone(colours.Pix), Stride: colours.Stride, Rect: colours.Rect}
 	for i := 3; i < len(transparent.Pix); i += 4 {
@@ -22,8 +22,8 @@ func TestRefusedImagesAreShownAsOpenCVShowsThem(t *testing.T) {
 	}
 	deep := image.NewRGBA64(colours.Rect)
 	draw.Draw(deep, deep.Rect, colours, image.Point{}, draw.Src)
-	whole := encodeJPEG(t, colours, 95)
-	cut := jpegImage(whole[:len(whole)*4/5])
+	full := encodeJPEG(t, colours, 95)
+	cut := jpegImage(full[:len(full)*4/5])
 	for name, im := range map[string]inspection.Image{
 		"alpha":   pngImage(encodePNG(t, transparent)),
 		"16 bits": pngImage(encodePNG(t, deep)),
@@ -32,11 +32,11 @@ func TestRefusedImagesAreShownAsOpenCVShowsThem(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newTestWorker(t)
-			p := newTestPicture(t)
+			p := newTestImage(t)
 			if w.Decode(im, BGR, p) == nil {
 				t.Fatal("Decode accepts it")
 			}
-			if err := w.Show(im, p); err != nil {
+			if err := w.DecodeForDisplay(im, p); err != nil {
 				t.Fatal(err)
 			}
 			want, err := gocv.IMDecode(im.Data.Bytes(), gocv.IMReadColor)
@@ -56,13 +56,13 @@ func TestRefusedImagesAreShownAsOpenCVShowsThem(t *testing.T) {
 	}
 }
 
-func TestAnInterlacedPNGGivesEveryPixel(t *testing.T) {
+func TestDecodeInterlacedPNG(t *testing.T) {
 	// Of Adam7's passes, 2 x 2 px have the first, sixth and seventh.
-	plain := rawPNG(2, 2, 8, 0, []byte{0, 10, 0, 20, 0, 30, 40})
-	header := append(bytes.Clone(plain[16:28]), 1)
-	data := append([]byte(pngSignature), withChunk(plain, "IHDR", header...)[pngHeaderSize:]...)
+	scalar := rawPNG(2, 2, 8, 0, []byte{0, 10, 0, 20, 0, 30, 40})
+	header := append(bytes.Clone(scalar[16:28]), 1)
+	data := append([]byte(pngSignature), withChunk(scalar, "IHDR", header...)[pngHeaderSize:]...)
 	w := newTestWorker(t)
-	p := newTestPicture(t)
+	p := newTestImage(t)
 	if err := w.Decode(pngImage(data), Gray, p); err != nil || !bytes.Equal(p.Bytes(), []byte{10, 20, 30, 40}) {
 		t.Errorf("got %v, %v", p.Bytes(), err)
 	}

@@ -12,9 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestDiffers: of a template whose left half is dark, the share that another image differs by, and the grey values
-// between.
-func TestDiffers(t *testing.T) {
+// The templates have a dark left half. The cases check Match.Difference and Template.Contrast.
+func TestCompareDifference(t *testing.T) {
 	halves := func(left, right uint8, edge int) []byte {
 		m := image.NewGray(image.Rect(0, 0, 100, 80))
 		for i := range m.Pix {
@@ -67,7 +66,7 @@ func TestDiffers(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { template.Close() })
-			p := NewPicture()
+			p := NewImage()
 			t.Cleanup(func() { p.Close() })
 			if err := w.Decode(
 				inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)},

@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-func TestAllThreadsGiveTheAnswerOfOne(t *testing.T) {
+func TestParallelRunMatchesSingleThread(t *testing.T) {
 	s, err := newRuntime(
 		t,
 		Config{},
@@ -53,7 +53,7 @@ func TestAllThreadsGiveTheAnswerOfOne(t *testing.T) {
 	}
 }
 
-func TestWithoutWideThereIsNoWideBatch(t *testing.T) {
+func TestNoParallelBatchWithoutIntraOpThreads(t *testing.T) {
 	b := lease(t, open(t, newRuntime(t, Config{}), shipped(t)), 1)
 	defer b.Release()
 	if _, ok := b.(inference.ParallelBatch); ok {
@@ -61,7 +61,7 @@ func TestWithoutWideThereIsNoWideBatch(t *testing.T) {
 	}
 }
 
-func TestWarmUpsTakeTheirTurn(t *testing.T) {
+func TestWarmUpsAreScheduled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -93,7 +93,7 @@ func TestWarmUpsTakeTheirTurn(t *testing.T) {
 	}
 }
 
-func TestAVariantIsAnotherGraph(t *testing.T) {
+func TestOpenVariant(t *testing.T) {
 	good := shipped(t)
 	graph, err := good.Graph()
 	if err != nil {

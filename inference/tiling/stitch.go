@@ -12,33 +12,32 @@ import (
 // MaxMapSide bounds the sides of an image's blended map, in cells.
 const MaxMapSide = 2048
 
-// Heat blends the anomaly maps of an image's tiles into one. Where tiles overlap, the weight of each rises linearly
-// from 0 at its border to 1 where the overlap ends, so that no seam is seen; at the image's own borders it is 1. The
-// blended map has as many cells for each pixel as the tiles' maps, or fewer: at most MaxMapSide a side, of which each
-// then is the mean over its area. A tile's map is brought to that size when it comes, so that what is held does not
-// grow with the models' maps.
-type Heat struct {
+// Stitcher blends the anomaly maps of an image's tiles by linear feathering: in an overlap, a tile's weight rises from
+// 0 at its border to 1. The result has the resolution of the tiles' maps, reduced by area averaging to at most
+// MaxMapSide. Each map is resampled when it is added, which bounds memory.
+type Stitcher struct {
 	grid  Grid
-	parts []part
+	tiles []tileMap
 }
 
-// part is a tile's share of the blended map.
-type part struct {
-	scale  scale
-	at     image.Rectangle // cells of the blended map
+// tileMap is one tile's map, resampled to the stitched map's cells.
+type tileMap struct {
+	size   mapSize
+	bounds image.Rectangle // cells of the blended map
 	values []float32       // row by row
 }
 
-// scale is the size of the blended map, cells.
-type scale struct{ width, height int }
+// mapSize is the size of the blended map, cells.
+type mapSize struct{ width, height int }
 
-// NewHeat returns an empty one for the tiles of g.
-func NewHeat(g Grid) *Heat { return &Heat{grid: g, parts: make([]part, len(g.Tiles))} }
+// NewStitcher returns an empty Stitcher for the tiles of g.
+func NewStitcher(g Grid) *Stitcher {
+	return &Stitcher{grid: g, tiles: make([]tileMap, len(g.Tiles))}
+}
 
-// Add takes the map of the tile numbered at, whose area is in pixels of the tile. Different tiles may be added at the
-// same time. What of a map lies outside its tile, in the border of a letterbox, is left out. The error wraps
-// inspection.ErrModelOutput: the map is empty or misshapen.
-func (h *Heat) Add(at int, m *decode.Map) error {
+// Add stores the map of the tile with index at. m.Area is in tile pixels, and letterbox padding is ignored. Different
+// tiles can be added concurrently. The error wraps inspection.ErrModelOutput if the map is empty or misshapen.
+func (h *Stitcher) Add(at int, m *decode.Map) error {
 	tile := h.grid.Tiles[at]
 	b := m.Area
 	if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || !(b.W() > 0 && b.H() > 0) ||
@@ -54,35 +53,37 @@ func (h *Heat) Add(at int, m *decode.Map) error {
 			tile.Dy(),
 		)
 	}
-	s := scale{
-		width:  min(max(int(math.Round(float64(m.Width)/b.W()*float64(h.grid.Width))), 1), MaxMapSide),
-		height: min(max(int(math.Round(float64(m.Height)/b.H()*float64(h.grid.Height))), 1), MaxMapSide),
+	cellsAcross := int(math.Round(float64(m.Width) / b.W() * float64(h.grid.Width)))
+	cellsDown := int(math.Round(float64(m.Height) / b.H() * float64(h.grid.Height)))
+	s := mapSize{
+		width:  min(max(cellsAcross, 1), MaxMapSide),
+		height: min(max(cellsDown, 1), MaxMapSide),
 	}
-	across := cover(axis{b.X1, b.X2, m.Width}, tile.Min.X, tile.Max.X, float64(h.grid.Width)/float64(s.width))
-	down := cover(axis{b.Y1, b.Y2, m.Height}, tile.Min.Y, tile.Max.Y, float64(h.grid.Height)/float64(s.height))
-	p := part{
-		scale: s,
-		at:    image.Rect(across.from, down.from, across.from+len(across.cells), down.from+len(down.cells)),
+	across := newResampler(axis{b.X1, b.X2, m.Width}, tile.Min.X, tile.Max.X, float64(h.grid.Width)/float64(s.width))
+	down := newResampler(axis{b.Y1, b.Y2, m.Height}, tile.Min.Y, tile.Max.Y, float64(h.grid.Height)/float64(s.height))
+	p := tileMap{
+		size:   s,
+		bounds: image.Rect(across.from, down.from, across.from+len(across.taps), down.from+len(down.taps)),
 	}
-	rows := make([]float32, m.Height*len(across.cells))
+	rows := make([]float32, m.Height*len(across.taps))
 	for y := range m.Height {
-		across.average(rows[y*len(across.cells):], m.Values[y*m.Width:], 1, 1)
+		across.average(rows[y*len(across.taps):], m.Values[y*m.Width:], 1, 1)
 	}
-	p.values = make([]float32, p.at.Dx()*p.at.Dy())
-	for x := range across.cells {
-		down.average(p.values[x:], rows[x:], len(across.cells), len(across.cells))
+	p.values = make([]float32, p.bounds.Dx()*p.bounds.Dy())
+	for x := range across.taps {
+		down.average(p.values[x:], rows[x:], len(across.taps), len(across.taps))
 	}
-	h.parts[at] = p
+	h.tiles[at] = p
 	return nil
 }
 
-// cells says, along one axis, which cells of a tile's map each cell of the blended one covers, from one on.
-type cells struct {
-	from  int
-	cells [][]weighted
+// resampler holds the area-averaging weights of one axis, for the stitched map's cells starting at from.
+type resampler struct {
+	from int
+	taps [][]tap
 }
 
-type weighted struct {
+type tap struct {
 	at     int
 	weight float64
 }
@@ -93,32 +94,32 @@ type axis struct {
 	n      int
 }
 
-// cover lays a tile's map, as far as it lies in the tile, over cells of the blended one, each wide px of the frame.
-func cover(a axis, from, to int, wide float64) cells {
-	const slack = 1e-9 // of a cell: what is left of a rounding is no cell
+// newResampler maps the part of a tile's map inside [from, to) to output cells that are wide frame pixels each.
+func newResampler(a axis, from, to int, wide float64) resampler {
+	const slack = 1e-9 // in cells; absorbs rounding errors
 	start := float64(from) + a.lo
 	size := (a.hi - a.lo) / float64(a.n)
 	lo := max(start, float64(from))
 	hi := min(float64(from)+a.hi, float64(to))
-	out := cells{from: int(math.Floor(lo/wide + slack))}
+	out := resampler{from: int(math.Floor(lo/wide + slack))}
 	for c := out.from; c < int(math.Ceil(hi/wide-slack)); c++ {
 		// in the map's cells
 		first := (max(float64(c)*wide, lo) - start) / size
 		last := (min(float64(c+1)*wide, hi) - start) / size
-		var ws []weighted
+		var ws []tap
 		for i := int(first); i < a.n && float64(i) < last; i++ {
 			if w := min(last, float64(i+1)) - max(first, float64(i)); w > 0 {
-				ws = append(ws, weighted{i, w / (last - first)})
+				ws = append(ws, tap{i, w / (last - first)})
 			}
 		}
-		out.cells = append(out.cells, ws)
+		out.taps = append(out.taps, ws)
 	}
 	return out
 }
 
-// average writes the mean of what each cell covers; values lie step and stride apart.
-func (c cells) average(dst, src []float32, step, stride int) {
-	for i, ws := range c.cells {
+// average resamples one row or column. step and stride are the element distances in src and dst.
+func (c resampler) average(dst, src []float32, step, stride int) {
+	for i, ws := range c.taps {
 		sum := 0.0
 		for _, w := range ws {
 			sum += w.weight * float64(src[w.at*step])
@@ -127,34 +128,34 @@ func (c cells) average(dst, src []float32, step, stride int) {
 	}
 }
 
-// Map returns the blended map, nil where no tile had one. The error wraps inspection.ErrModelOutput: some tiles had one
-// and others none, or theirs are of different density.
-func (h *Heat) Map() (*decode.Map, error) {
-	s := h.parts[0].scale
-	for i, p := range h.parts {
-		if p.scale != s {
+// Map returns the stitched map, or nil if no tile had one. The error wraps inspection.ErrModelOutput if only some
+// tiles had a map or their resolutions differ.
+func (h *Stitcher) Map() (*decode.Map, error) {
+	s := h.tiles[0].size
+	for i, p := range h.tiles {
+		if p.size != s {
 			return nil, fmt.Errorf(
 				"%w: tile 0 makes a map of %d x %d cells, tile %d one of %d x %d: want the same of all",
 				inspection.ErrModelOutput,
 				s.width,
 				s.height,
 				i,
-				p.scale.width,
-				p.scale.height,
+				p.size.width,
+				p.size.height,
 			)
 		}
 	}
-	if s == (scale{}) {
+	if s == (mapSize{}) {
 		return nil, nil //nolint:nilnil // the model makes none, and that is no error
 	}
 	sums := make([]float64, s.width*s.height)
 	weights := make([]float64, s.width*s.height)
-	for i, p := range h.parts {
+	for i, p := range h.tiles {
 		across, down := h.ramps(i, s)
-		for y := p.at.Min.Y; y < p.at.Max.Y; y++ {
-			for x := p.at.Min.X; x < p.at.Max.X; x++ {
-				w := across[x-p.at.Min.X] * down[y-p.at.Min.Y]
-				sums[y*s.width+x] += w * float64(p.values[(y-p.at.Min.Y)*p.at.Dx()+x-p.at.Min.X])
+		for y := p.bounds.Min.Y; y < p.bounds.Max.Y; y++ {
+			for x := p.bounds.Min.X; x < p.bounds.Max.X; x++ {
+				w := across[x-p.bounds.Min.X] * down[y-p.bounds.Min.Y]
+				sums[y*s.width+x] += w * float64(p.values[(y-p.bounds.Min.Y)*p.bounds.Dx()+x-p.bounds.Min.X])
 				weights[y*s.width+x] += w
 			}
 		}
@@ -180,10 +181,10 @@ func (h *Heat) Map() (*decode.Map, error) {
 	return out, nil
 }
 
-// ramps returns the weights of a tile's cells along both axes.
-func (h *Heat) ramps(at int, s scale) (across, down []float64) {
+// ramps returns a tile's feathering weights along both axes.
+func (h *Stitcher) ramps(at int, s mapSize) (across, down []float64) {
 	tile := h.grid.Tiles[at]
-	p := h.parts[at]
+	p := h.tiles[at]
 	left, right, above, below := h.grid.overlaps(at)
 	weights := func(from, to int, wide float64, lo, hi int, before, after int) []float64 {
 		out := make([]float64, to-from)
@@ -202,8 +203,8 @@ func (h *Heat) ramps(at int, s scale) (across, down []float64) {
 		return out
 	}
 	across = weights(
-		p.at.Min.X,
-		p.at.Max.X,
+		p.bounds.Min.X,
+		p.bounds.Max.X,
 		float64(h.grid.Width)/float64(s.width),
 		tile.Min.X,
 		tile.Max.X,
@@ -211,8 +212,8 @@ func (h *Heat) ramps(at int, s scale) (across, down []float64) {
 		right,
 	)
 	down = weights(
-		p.at.Min.Y,
-		p.at.Max.Y,
+		p.bounds.Min.Y,
+		p.bounds.Max.Y,
 		float64(h.grid.Height)/float64(s.height),
 		tile.Min.Y,
 		tile.Max.Y,

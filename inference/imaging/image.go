@@ -13,12 +13,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Picture is 8-bit pixels: rows without gaps, one byte a pixel (grey) or three (BGR or RGB, as it knows). They lie in C
-// memory that grows as needed and is reused, or in the bytes that a frame lent to Borrow, where nobody writes. It
-// belongs to one goroutine at a time.
-type Picture struct {
-	buf     []byte // len is w*h*c: the beginning of own, or what was lent
-	own     []byte // the C memory
+// Image holds packed 8-bit pixels: grey, BGR or RGB. They are in reusable C memory, or borrowed read-only from a raw
+// frame. It is not safe for concurrent modification.
+type Image struct {
+	buf     []byte // w*h*c bytes: a prefix of owned, or borrowed
+	owned   []byte // the C memory
 	w, h, c int
 	rgb     bool // three bytes are R, G, B instead of B, G, R
 
@@ -27,27 +26,27 @@ type Picture struct {
 	frameW, frameH int // the frame's size: w and h, or a multiple of them where it was decoded at a smaller scale
 }
 
-// NewPicture returns an empty image; Close frees it.
-func NewPicture() *Picture { return &Picture{} }
+// NewImage returns an empty image; Close frees it.
+func NewImage() *Image { return &Image{} }
 
 // Width returns the width in px, which is less than the frame's where that was decoded at a smaller scale.
-func (p *Picture) Width() int { return p.w }
+func (p *Image) Width() int { return p.w }
 
 // Height returns the height in px, as Width does.
-func (p *Picture) Height() int { return p.h }
+func (p *Image) Height() int { return p.h }
 
 // Channels returns 1 for grey and 3 for colour.
-func (p *Picture) Channels() int { return p.c }
+func (p *Image) Channels() int { return p.c }
 
 // Padded reports whether the image came from a JPEG with bytes too many before its markers, as many USB cameras write
 // them.
-func (p *Picture) Padded() bool { return p.padded }
+func (p *Image) Padded() bool { return p.padded }
 
 // Bytes returns the pixels, to be read only. They live in the image until its next use.
-func (p *Picture) Bytes() []byte { return p.buf }
+func (p *Image) Bytes() []byte { return p.buf }
 
-// Forget makes the image empty and gives back what it borrowed.
-func (p *Picture) Forget() {
+// Clear empties the image and drops borrowed bytes. It keeps its own memory.
+func (p *Image) Clear() {
 	p.buf = nil
 	p.w = 0
 	p.h = 0
@@ -59,10 +58,10 @@ func (p *Picture) Forget() {
 }
 
 // Close frees the pixels. It may be called twice.
-func (p *Picture) Close() {
+func (p *Image) Close() {
 	if p != nil {
-		cFree(p.own)
-		*p = Picture{}
+		cFree(p.owned)
+		*p = Image{}
 	}
 }
 
@@ -70,24 +69,34 @@ func (p *Picture) Close() {
 // not hold its memory for ever.
 const shrinkAbove = 32 << 20
 
-// reset gives the image a new size, in memory of its own. What its pixels hold then is undefined: the caller writes
-// all of them or calls Forget.
-func (p *Picture) reset(w, h, c int) error {
+// Values of the EXIF Orientation tag, named by the transform that makes the image upright.
+const (
+	exifMirrorHorizontal = 2
+	exifRotate180        = 3
+	exifMirrorVertical   = 4
+	exifTranspose        = 5
+	exifRotate90         = 6
+	exifRotate270        = 8
+)
+
+// allocate resizes the image in its own memory. The content is undefined: the caller must write every pixel or call
+// Clear.
+func (p *Image) allocate(w, h, c int) error {
 	n := w * h * c
-	if len(p.own) < n || len(p.own) > shrinkAbove && len(p.own) > 4*n {
+	if len(p.owned) < n || len(p.owned) > shrinkAbove && len(p.owned) > 4*n {
 		p.Close()
-		if p.own = cAlloc(max(n, 64)); p.own == nil {
+		if p.owned = cAlloc(max(n, 64)); p.owned == nil {
 			return fmt.Errorf("%w: no memory for an image of %d x %d px", inspection.ErrOverloaded, w, h)
 		}
 	}
-	p.set(p.own[:n], w, h, c)
+	p.setPixels(p.owned[:n], w, h, c)
 	return nil
 }
 
-// borrow makes the image one of bytes that are not its own. They are never written.
-func (p *Picture) borrow(pixels []byte, w, h, c int) { p.set(pixels, w, h, c) }
+// borrow points the image at foreign bytes, which it never writes.
+func (p *Image) borrow(pixels []byte, w, h, c int) { p.setPixels(pixels, w, h, c) }
 
-func (p *Picture) set(pixels []byte, w, h, c int) {
+func (p *Image) setPixels(pixels []byte, w, h, c int) {
 	p.buf = pixels
 	p.w = w
 	p.h = h
@@ -99,7 +108,7 @@ func (p *Picture) set(pixels []byte, w, h, c int) {
 }
 
 // mat returns an OpenCV header over the pixels; the caller closes it.
-func (p *Picture) mat() (gocv.Mat, error) {
+func (p *Image) mat() (gocv.Mat, error) {
 	t := gocv.MatTypeCV8UC1
 	if p.c == 3 {
 		t = gocv.MatTypeCV8UC3
@@ -107,10 +116,9 @@ func (p *Picture) mat() (gocv.Mat, error) {
 	return gocv.NewMatFromBytes(p.h, p.w, t, p.buf)
 }
 
-// from runs an OpenCV function from src into p, which has its final size already, and makes sure that the function
-// wrote there and not into memory of its own. The matrix holds src's address beyond one call into C, so what was lent
-// is pinned.
-func (p *Picture) from(src *Picture, op func(src gocv.Mat, dst *gocv.Mat) error) error {
+// applyOpenCV runs an OpenCV function from src into the allocated p, and checks that it wrote in place. It pins src,
+// because the matrix keeps its address across cgo calls.
+func (p *Image) applyOpenCV(src *Image, op func(src gocv.Mat, dst *gocv.Mat) error) error {
 	var pin runtime.Pinner
 	pin.Pin(unsafe.SliceData(src.buf))
 	defer pin.Unpin()
@@ -122,7 +130,7 @@ func (p *Picture) from(src *Picture, op func(src gocv.Mat, dst *gocv.Mat) error)
 	return p.write(func(dst *gocv.Mat) error { return op(s, dst) })
 }
 
-func (p *Picture) write(op func(dst *gocv.Mat) error) error {
+func (p *Image) write(op func(dst *gocv.Mat) error) error {
 	d, err := p.mat()
 	if err != nil {
 		return err
@@ -139,52 +147,52 @@ func (p *Picture) write(op func(dst *gocv.Mat) error) error {
 }
 
 // convert writes src into p in another colour order: grey or BGR.
-func (p *Picture) convert(src *Picture, channels int, code gocv.ColorConversionCode) error {
-	if err := p.reset(src.w, src.h, channels); err != nil {
+func (p *Image) convert(src *Image, channels int, code gocv.ColorConversionCode) error {
+	if err := p.allocate(src.w, src.h, channels); err != nil {
 		return err
 	}
-	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error {
+	return p.applyOpenCV(src, func(s gocv.Mat, d *gocv.Mat) error {
 		return gocv.CvtColor(s, d, code)
 	})
 }
 
 // resize writes src into p at w x h px.
-func (p *Picture) resize(src *Picture, w, h int, filter gocv.InterpolationFlags) error {
-	if err := p.reset(w, h, src.c); err != nil {
+func (p *Image) resize(src *Image, w, h int, filter gocv.InterpolationFlags) error {
+	if err := p.allocate(w, h, src.c); err != nil {
 		return err
 	}
 	p.rgb = src.rgb
-	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error {
+	return p.applyOpenCV(src, func(s gocv.Mat, d *gocv.Mat) error {
 		return gocv.Resize(s, d, image.Pt(w, h), 0, 0, filter)
 	})
 }
 
-// turn writes src into p as it stands upright.
-func (p *Picture) turn(src *Picture, o inspection.Orientation) error {
+// orient writes src into p, transformed by its EXIF orientation.
+func (p *Image) orient(src *Image, o inspection.Orientation) error {
 	w, h := o.Size(src.w, src.h)
-	if err := p.reset(w, h, src.c); err != nil {
+	if err := p.allocate(w, h, src.c); err != nil {
 		return err
 	}
 	p.frameW, p.frameH = o.Size(src.frameW, src.frameH)
 	p.rgb = src.rgb
 	p.padded = src.padded
 	const upsideDown, mirrored, both = 0, 1, -1 // OpenCV's flip codes
-	return p.from(src, func(s gocv.Mat, d *gocv.Mat) error {
+	return p.applyOpenCV(src, func(s gocv.Mat, d *gocv.Mat) error {
 		switch o {
-		case 2:
+		case exifMirrorHorizontal:
 			return gocv.Flip(s, d, mirrored)
-		case 3:
+		case exifRotate180:
 			return gocv.Flip(s, d, both)
-		case 4:
+		case exifMirrorVertical:
 			return gocv.Flip(s, d, upsideDown)
-		case 6:
+		case exifRotate90:
 			return gocv.Rotate(s, d, gocv.Rotate90Clockwise)
-		case 8:
+		case exifRotate270:
 			return gocv.Rotate(s, d, gocv.Rotate90CounterClockwise)
 		}
-		if err := gocv.Transpose(s, d); err != nil || o == 5 {
+		if err := gocv.Transpose(s, d); err != nil || o == exifTranspose {
 			return err
 		}
-		return gocv.Flip(*d, d, both) // 7
+		return gocv.Flip(*d, d, both) // orientation 7, transverse
 	})
 }

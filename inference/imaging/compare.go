@@ -4,12 +4,12 @@ package imaging
 
 import "math"
 
-// leastContrast is the least contrast, in grey values, by which a difference is measured: on an even surface the lamp's
-// drift and noise are no other image.
-const leastContrast = 64
+// minContrast, in grey values, is the floor of the contrast that normalizes differences. Without it, lamp drift and
+// noise on a uniform surface would count as a different image.
+const minContrast = 64
 
-// Contrast returns how many grey values lie between the dark and the bright parts of the template: the means of the two
-// classes that Otsu's threshold makes. A template of one grey value has 255, for whatever lies on it differs.
+// Contrast returns the distance between the means of the two classes of Otsu's threshold, in grey values. It is 255
+// for a uniform template.
 func (t *Template) Contrast() float64 { return t.contrast }
 
 // Limits of Compare, chosen on DeepPCB's training boards: see models/pcb-pair/README.md.
@@ -24,13 +24,13 @@ const (
 
 // Compare measures how well p matches the template moved by shift. Of large images some rows are looked at. An error
 // wraps inspection.ErrImage when the sizes differ.
-func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
-	if err := t.sameSize(p); err != nil {
+func (w *Worker) Compare(t *Template, p *Image, shift Shift) (Match, error) {
+	if err := t.checkSize(p); err != nil {
 		return Match{}, err
 	}
 	// components count as pixels
-	flat := func(p *Picture) *Picture {
-		return &Picture{buf: p.buf, w: p.w * p.c, h: p.h, c: 1}
+	flat := func(p *Image) *Image {
+		return &Image{buf: p.buf, w: p.w * p.c, h: p.h, c: 1}
 	}
 	dx := int(math.Round(shift.X))
 	dy := int(math.Round(shift.Y))
@@ -38,7 +38,7 @@ func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 	if d < 0 { // they do not overlap
 		return Match{Difference: 1}, nil
 	}
-	c := max(t.contrast, leastContrast)
+	c := max(t.contrast, minContrast)
 	m := Match{Difference: min(d/(c*c), 1), Similarity: 1}
 	b, ok := compareBlocks(p, &t.full, dx, dy)
 	if !ok {
@@ -55,11 +55,11 @@ func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 type blockStats struct{ squaredError, frameVariance, templateVariance, covariance float64 }
 
 // compareBlocks looks at the whole blocks where the images overlap; ok is false if there is none.
-func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool) {
+func compareBlocks(frame, template *Image, dx, dy int) (b blockStats, ok bool) {
 	x, top := max(dx, 0), max(dy, 0)
 	across := (frame.w - max(dx, -dx)) / blockSide
 	bottom := frame.h + min(dy, 0)
-	step := blockSide * max(frame.w*frame.h/wholePixels, 1)
+	step := blockSide * max(frame.w*frame.h/maxFullScanPixels, 1)
 	var sums [3][5]float64
 	n := 0.0
 	for y := top; y+blockSide <= bottom; y += step {
@@ -85,7 +85,7 @@ func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool)
 }
 
 // contrastOf is Contrast for an image.
-func (w *Worker) contrastOf(p *Picture) (float64, error) {
+func (w *Worker) contrastOf(p *Image) (float64, error) {
 	gray, err := w.grayOf(p)
 	if err != nil {
 		return 0, err
@@ -100,7 +100,7 @@ func (w *Worker) contrastOf(p *Picture) (float64, error) {
 		sum += n * float64(v)
 	}
 	best := 0.0
-	apart := 255.0
+	separation := 255.0
 	dark := 0.0
 	darkSum := 0.0
 	for v, n := range counts {
@@ -109,9 +109,9 @@ func (w *Worker) contrastOf(p *Picture) (float64, error) {
 		if bright := total - dark; dark > 0 && bright > 0 {
 			d := (sum-darkSum)/bright - darkSum/dark
 			if between := dark * bright * d * d; between > best {
-				best, apart = between, d
+				best, separation = between, d
 			}
 		}
 	}
-	return apart, nil
+	return separation, nil
 }

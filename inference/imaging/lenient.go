@@ -13,29 +13,29 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// salvage writes into dst what can be read of an image that Decode refuses. It is for people only.
-func (w *Worker) salvage(data []byte, dst *Picture) error {
+// decodeLenient decodes as much as possible of an image that Decode rejects. It is for display only.
+func (w *Worker) decodeLenient(data []byte, dst *Image) error {
 	if err := CheckEncoded(data, w.limits); err != nil {
 		return err
 	}
-	read := salvageJPEG
+	read := decodeJPEGLenient
 	if bytes.HasPrefix(data, []byte(pngSignature)) {
-		read = salvagePNG
+		read = decodePNGLenient
 	}
 	orientation := inspection.OrientationOf(data)
 	if !orientation.Turned() {
 		return read(data, dst)
 	}
-	defer w.stored.Forget()
+	defer w.stored.Clear()
 	if err := read(data, &w.stored); err != nil {
 		return err
 	}
-	return dst.turn(&w.stored, orientation)
+	return dst.orient(&w.stored, orientation)
 }
 
-func salvageJPEG(data []byte, dst *Picture) error {
+func decodeJPEGLenient(data []byte, dst *Image) error {
 	if h, err := readJPEGHeader(data); err == nil {
-		if err := dst.reset(h.Width, h.Height, h.Channels); err != nil {
+		if err := dst.allocate(h.Width, h.Height, h.Channels); err != nil {
 			return err
 		}
 		return decodeJPEG(data, tolerateDamage, dst)
@@ -44,7 +44,7 @@ func salvageJPEG(data []byte, dst *Picture) error {
 	if err != nil {
 		return err
 	}
-	if err := dst.reset(im.Bounds().Dx(), im.Bounds().Dy(), 3); err != nil {
+	if err := dst.allocate(im.Bounds().Dx(), im.Bounds().Dy(), 3); err != nil {
 		return err
 	}
 	for i := range dst.w * dst.h {
@@ -56,18 +56,18 @@ func salvageJPEG(data []byte, dst *Picture) error {
 	return nil
 }
 
-func salvagePNG(data []byte, dst *Picture) error {
+func decodePNGLenient(data []byte, dst *Image) error {
 	size, err := png.DecodeConfig(bytes.NewReader(data))
 	if err != nil {
 		return err
 	}
-	depth := data[24]
-	colour := data[25]
+	depth := data[pngIHDRBitDepth]
+	colour := data[pngIHDRColourType]
 	channels := 3
 	if colour == pngGray || colour == pngGrayAlpha {
 		channels = 1
 	}
-	if err := dst.reset(size.Width, size.Height, channels); err != nil {
+	if err := dst.allocate(size.Width, size.Height, channels); err != nil {
 		return err
 	}
 	if depth != 16 {

@@ -7,26 +7,26 @@ import (
 )
 
 // What touches what is counted as its definition reads, pixel by pixel.
-func TestTouchingIsTheDefinition(t *testing.T) {
+func TestBitMaskTouchingMatchesReference(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	one := func(of ...int) int { return of[random.IntN(len(of))] }
-	draw := func() window {
+	draw := func() maskWindow {
 		x := one(0, 55, 60, 63, 64, 120)
 		y := random.IntN(4)
-		w := window{at: image.Rect(x, y, x+one(1, 4, 9, 80), y+one(1, 2, 3, 4))}
+		w := maskWindow{bounds: image.Rect(x, y, x+one(1, 4, 9, 80), y+one(1, 2, 3, 4))}
 		of := 1 + random.IntN(20)
-		for range w.at.Dx() * w.at.Dy() {
+		for range w.bounds.Dx() * w.bounds.Dy() {
 			w.bits = append(w.bits, random.IntN(of) == 0)
 		}
 		return w
 	}
-	has := func(w window, p image.Point) bool {
-		return p.In(w.at) && w.bits[(p.Y-w.at.Min.Y)*w.at.Dx()+p.X-w.at.Min.X]
+	has := func(w maskWindow, p image.Point) bool {
+		return p.In(w.bounds) && w.bits[(p.Y-w.bounds.Min.Y)*w.bounds.Dx()+p.X-w.bounds.Min.X]
 	}
 	for range 5000 {
 		a := draw()
 		b := draw()
-		in := draw().at
+		in := draw().bounds
 		if random.IntN(2) == 0 {
 			in = image.Rect(0, 0, 200, 10)
 		}
@@ -46,7 +46,7 @@ func TestTouchingIsTheDefinition(t *testing.T) {
 				}
 			}
 		}
-		if p, n := pack(a).touching(pack(b), in); p != pixels || n != touching {
+		if p, n := packMask(a).touching(packMask(b), in); p != pixels || n != touching {
 			t.Fatalf("got %d pixels, %d touching; want %d and %d", p, n, pixels, touching)
 		}
 	}

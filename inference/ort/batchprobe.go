@@ -11,17 +11,15 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// How far the answers to one image may be apart. What the trial is to find is gross, such as nothing at all for the
-// second sample. What it must bear is that a kernel adds up in another order for two samples, rounds to half precision,
-// or comes out at the next step of int8, which is 1/255 of the range.
+// Tolerances of the batch probe. It looks for gross errors, such as an empty second sample. It must tolerate another
+// summation order, float16 rounding, and one int8 step (1/255 of the range).
 const (
-	ofLargest = 1e-2 // of the output's largest number
-	ofNumber  = 1e-2 // of the smaller of the two numbers, on top
-	ofAll     = 0.1  // of the numbers that are not 0 may differ more: a choice among near equals fell the other way
+	absoluteTolerance   = 1e-2 // relative to the output's largest value
+	relativeTolerance   = 1e-2 // relative to the smaller of the two values
+	maxMismatchFraction = 0.1  // of the non-zero values; near-ties can flip
 )
 
-// fillNoise fills every sample of a batch with the same made-up image: noise, the same at each load, in the range
-// that pixels have in the tensor.
+// fillNoise fills every sample with the same deterministic noise, in the input's normalized range.
 func (t *tensors) fillNoise() {
 	for i, in := range t.session.manifest.Inputs {
 		slab := t.slabs[i]
@@ -43,10 +41,10 @@ func (t *tensors) fillNoise() {
 	}
 }
 
-// unlike says which output of a batch of 2 is not the same for both samples, which are the same image, or not as that
-// of the image alone; "" where all are. alone is nil where the image alone does not run. Of outputs whose rows are
-// what was found, the order of rows does not count, and their number may depend on the batch.
-func (s *Session) unlike(two, alone []decode.Output) string {
+// batchInconsistency describes the first output that differs between two equal samples of a batch, or from the sample
+// run alone. It returns "" if none does. alone is nil if a single sample does not run. For detection lists the row
+// order is ignored, and the row count may depend on the batch.
+func (s *Session) batchInconsistency(two, alone []decode.Output) string {
 	axes := s.manifest.OutputAxes()
 	for _, role := range slices.Sorted(maps.Keys(axes)) {
 		name := s.manifest.Output.Tensors[role]
@@ -71,12 +69,12 @@ func (s *Session) unlike(two, alone []decode.Output) string {
 			}
 		}
 		switch {
-		case differ(parts[0], parts[1]):
+		case outputsDiffer(parts[0], parts[1]):
 			return fmt.Sprintf(
 				"output %q of a batch of 2 is not the same for both samples when they are the same image",
 				name,
 			)
-		case len(parts) > 2 && differ(parts[0], parts[2]):
+		case len(parts) > 2 && outputsDiffer(parts[0], parts[2]):
 			return fmt.Sprintf("output %q of an image is not the same in a batch of 2 as alone", name)
 		}
 	}
@@ -96,9 +94,8 @@ func sortedColumns(rows []float32, width int) []float32 {
 	return out
 }
 
-// differ reports whether two answers to one image are further apart than kernels make them. No number is like no
-// number.
-func differ(a, b []float32) bool {
+// outputsDiffer reports whether two outputs differ beyond the tolerances. NaN equals NaN.
+func outputsDiffer(a, b []float32) bool {
 	if len(a) != len(b) {
 		return true
 	}
@@ -108,18 +105,18 @@ func differ(a, b []float32) bool {
 			largest = max(largest, v)
 		}
 	}
-	told, off := 0, 0
+	compared, mismatched := 0, 0
 	for i := range a {
 		x, y := float64(a[i]), float64(b[i])
 		if x == 0 && y == 0 {
 			continue
 		}
-		told++
+		compared++
 		alike := x == y || math.IsNaN(x) && math.IsNaN(y) ||
-			math.Abs(x-y) <= ofLargest*largest+ofNumber*min(math.Abs(x), math.Abs(y))
+			math.Abs(x-y) <= absoluteTolerance*largest+relativeTolerance*min(math.Abs(x), math.Abs(y))
 		if !alike {
-			off++
+			mismatched++
 		}
 	}
-	return float64(off) > ofAll*float64(told)
+	return float64(mismatched) > maxMismatchFraction*float64(compared)
 }

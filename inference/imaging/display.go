@@ -12,10 +12,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Show decodes im for people: grey or BGR as the camera saw it. What Decode refuses is shown as far as it can be read,
-// for somebody must see why nobody judged it: a JPEG that was cut short, or 16 bits a sample, spread from black to
-// white. Errors are those of Decode.
-func (w *Worker) Show(im inspection.Image, dst *Picture) error {
+// DecodeForDisplay decodes im as grey or BGR for a person to look at. It also shows what Decode rejects, such as a
+// truncated JPEG or a 16-bit PNG, so that the cause is visible. Errors are those of Decode.
+func (w *Worker) DecodeForDisplay(im inspection.Image, dst *Image) error {
 	colour := Gray
 	h, err := ReadHeader(im, w.limits)
 	if _, _, mosaic := bayer(im.PixelFormat); h.Channels == 3 || mosaic && im.Format == inspection.FormatRaw {
@@ -27,16 +26,16 @@ func (w *Worker) Show(im inspection.Image, dst *Picture) error {
 	if err == nil || im.Format == inspection.FormatRaw || errors.Is(err, inspection.ErrImageTooLarge) {
 		return err
 	}
-	if w.salvage(im.Data.Bytes(), dst) != nil {
-		dst.Forget()
+	if w.decodeLenient(im.Data.Bytes(), dst) != nil {
+		dst.Clear()
 		return err
 	}
 	return nil
 }
 
-// JPEG returns a part of p, which Show decoded, as a JPEG for people. It is made smaller where it is larger than size,
-// and never larger. ErrInvalid where the part does not lie in p.
-func (w *Worker) JPEG(p *Picture, part image.Rectangle, size image.Point) ([]byte, error) {
+// EncodeJPEG encodes a part of an image from DecodeForDisplay, downscaled to at most size. It returns ErrInvalid if
+// the part is outside p.
+func (w *Worker) EncodeJPEG(p *Image, part image.Rectangle, size image.Point) ([]byte, error) {
 	if part.Empty() || !part.In(image.Rect(0, 0, p.w, p.h)) || min(size.X, size.Y) < 1 {
 		return nil, fmt.Errorf(
 			"%w: part %v at %v px of an image of %d x %d px",
@@ -50,13 +49,13 @@ func (w *Worker) JPEG(p *Picture, part image.Rectangle, size image.Point) ([]byt
 	if size = image.Pt(min(size.X, part.Dx()), min(size.Y, part.Dy())); size == part.Size() {
 		return writeJPEG(p, part)
 	}
-	small := NewPicture()
+	small := NewImage()
 	defer small.Close()
-	if err := small.reset(size.X, size.Y, p.c); err != nil {
+	if err := small.allocate(size.X, size.Y, p.c); err != nil {
 		return nil, err
 	}
-	err := small.from(p, func(whole gocv.Mat, dst *gocv.Mat) error {
-		cut := whole.Region(part)
+	err := small.applyOpenCV(p, func(full gocv.Mat, dst *gocv.Mat) error {
+		cut := full.Region(part)
 		defer cut.Close()
 		return gocv.Resize(cut, dst, size, 0, 0, gocv.InterpolationArea)
 	})

@@ -25,7 +25,7 @@ func mapOf(tile image.Rectangle, w, h int, value func(x, y float64) float64) *de
 }
 
 func blend(t interface{ Fatal(...any) }, g Grid, of func(i int) *decode.Map) *decode.Map {
-	h := NewHeat(g)
+	h := NewStitcher(g)
 	for i := range g.Tiles {
 		if err := h.Add(i, of(i)); err != nil {
 			t.Fatal(err)
@@ -39,7 +39,7 @@ func blend(t interface{ Fatal(...any) }, g Grid, of func(i int) *decode.Map) *de
 }
 
 // A plane is a plane again, whatever the tiles: within what one cell of either map spans.
-func TestBlendingShowsNoSeams(t *testing.T) {
+func TestStitcherShowsNoSeams(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGrid(t)
 		w := rapid.IntRange(1, 60).Draw(t, "cells across")
@@ -67,9 +67,9 @@ func TestBlendingShowsNoSeams(t *testing.T) {
 	})
 }
 
-func TestTheRampIsLinear(t *testing.T) {
-	m := blend(t, pair, func(i int) *decode.Map {
-		return mapOf(pair.Tiles[i], 100, 100, func(float64, float64) float64 { return float64(i) })
+func TestStitcherFeathersLinearly(t *testing.T) {
+	m := blend(t, twoTiles, func(i int) *decode.Map {
+		return mapOf(twoTiles.Tiles[i], 100, 100, func(float64, float64) float64 { return float64(i) })
 	})
 	if m.Width != 180 || m.Height != 100 {
 		t.Fatalf("got a map of %d x %d, want a cell a pixel", m.Width, m.Height)
@@ -82,8 +82,8 @@ func TestTheRampIsLinear(t *testing.T) {
 	}
 }
 
-func TestALargeMapIsBoundedAndKeepsItsMean(t *testing.T) {
-	g, err := Cut(inspection.Tiling{Width: 640, Height: 640, Overlap: 128}, 5000, 1000)
+func TestStitcherBoundsSizeAndKeepsMean(t *testing.T) {
+	g, err := NewGrid(inspection.Tiling{Width: 640, Height: 640, Overlap: 128}, 5000, 1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestALargeMapIsBoundedAndKeepsItsMean(t *testing.T) {
 	}
 }
 
-func TestALetterboxesBorderIsNoPartOfTheMap(t *testing.T) {
+func TestStitcherIgnoresLetterboxPadding(t *testing.T) {
 	g := Grid{Width: 180, Height: 50, Tiles: []image.Rectangle{image.Rect(0, 0, 100, 50), image.Rect(80, 0, 180, 50)}}
 	m := blend(t, g, func(int) *decode.Map {
 		out := mapOf(image.Rect(0, 0, 100, 100), 100, 100, func(_, y float64) float64 {
@@ -124,27 +124,27 @@ func TestALetterboxesBorderIsNoPartOfTheMap(t *testing.T) {
 	}
 }
 
-func TestMapsThatCannotBeBlended(t *testing.T) {
+func TestStitcherRejectsInconsistentMaps(t *testing.T) {
 	one := func(float64, float64) float64 { return 1 }
-	if m, err := NewHeat(pair).Map(); m != nil || err != nil {
+	if m, err := NewStitcher(twoTiles).Map(); m != nil || err != nil {
 		t.Errorf("no maps: got %v, %v", m, err)
 	}
-	h := NewHeat(pair)
-	if err := h.Add(0, mapOf(pair.Tiles[0], 10, 10, one)); err != nil {
+	h := NewStitcher(twoTiles)
+	if err := h.Add(0, mapOf(twoTiles.Tiles[0], 10, 10, one)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := h.Map(); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("one tile without: got %v, want ErrModelOutput", err)
 	}
-	if err := h.Add(1, mapOf(pair.Tiles[1], 20, 10, one)); err != nil {
+	if err := h.Add(1, mapOf(twoTiles.Tiles[1], 20, 10, one)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := h.Map(); !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("two densities: got %v, want ErrModelOutput", err)
 	}
-	short := mapOf(pair.Tiles[0], 10, 10, one)
-	flat := mapOf(pair.Tiles[0], 10, 10, one)
-	far := mapOf(pair.Tiles[0], 10, 10, one)
+	short := mapOf(twoTiles.Tiles[0], 10, 10, one)
+	flat := mapOf(twoTiles.Tiles[0], 10, 10, one)
+	far := mapOf(twoTiles.Tiles[0], 10, 10, one)
 	short.Values = short.Values[1:]
 	flat.Area.X2 = 0
 	far.Area.X1 = 100

@@ -19,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// evidenceModel is a decoder of a task, with an input of 64x32 px.
-func evidenceModel(t testing.TB, task, output string, labels ...string) (models.Manifest, Decoder) {
+// newTaskDecoder is a decoder of a task, with an input of 64x32 px.
+func newTaskDecoder(t testing.TB, task, output string, labels ...string) (models.Manifest, Decoder) {
 	t.Helper()
 	m, err := models.ParseManifest("m.yaml", fmt.Appendf(nil, `
 task: %s
@@ -60,9 +60,9 @@ func maskRuns(t interface{ Fatalf(string, ...any) }, m *inspection.Mask) []int {
 	return append(out, n)
 }
 
-// TestEvidenceAsPythonDoes compares with what numpy and scipy made of the same outputs
+// TestMapDecodersMatchPythonReference compares with what numpy and scipy made of the same outputs
 // (testdata/reference_evidence.py).
-func TestEvidenceAsPythonDoes(t *testing.T) {
+func TestMapDecodersMatchPythonReference(t *testing.T) {
 	b, err := os.ReadFile("testdata/reference_evidence.json")
 	if err != nil {
 		t.Fatal(err)
@@ -157,7 +157,7 @@ const (
 	anomalyOutput    = "{decoder: anomaly, tensors: {map: m, score: s, label: l, mask: k}}"
 )
 
-func TestEvidenceRefuses(t *testing.T) {
+func TestMapDecodersRejectInvalidOutputs(t *testing.T) {
 	nan := float32(math.NaN())
 	anomalib := func() []Output {
 		return []Output{
@@ -193,12 +193,12 @@ func TestEvidenceRefuses(t *testing.T) {
 			if c.task == "anomaly" {
 				labels = labels[:1]
 			}
-			_, d := evidenceModel(t, c.task, c.output, labels...)
-			if _, err := d.Decode(c.outs, 0, asIs); err != nil {
+			_, d := newTaskDecoder(t, c.task, c.output, labels...)
+			if _, err := d.Decode(c.outs, 0, identityPlacement); err != nil {
 				t.Fatalf("undamaged: %v", err)
 			}
 			c.damage(c.outs)
-			got, err := d.Decode(c.outs, 0, asIs)
+			got, err := d.Decode(c.outs, 0, identityPlacement)
 			if !errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil {
 				t.Fatalf("got %+v, %v, want ErrModelOutput alone", got, err)
 			}
@@ -216,32 +216,31 @@ func TestEvidenceRefuses(t *testing.T) {
 	}
 }
 
-// TestTheFirstOfEqualClassesWins: outputs that say nothing are background where that comes first, and in any case the
-// same class each time.
-func TestTheFirstOfEqualClassesWins(t *testing.T) {
+// Ties go to the first class, so that the result is deterministic.
+func TestFirstClassWinsTies(t *testing.T) {
 	even := []Output{{Name: "s", Shape: []int64{1, 3, 1, 2}, Data: []float32{0.25, 0.25, 0.25, 0.25, 0.25, 0.25}}}
 	for background, want := range []int{0, 1, 1} {
-		_, d := evidenceModel(
+		_, d := newTaskDecoder(
 			t,
 			"segment",
 			fmt.Sprintf("{decoder: segmentation, tensors: {scores: s}, activation: none, background: %d}", background),
 			"a",
 			"b",
 		)
-		got, err := d.Decode(even, 0, asIs)
+		got, err := d.Decode(even, 0, identityPlacement)
 		if err != nil || len(got.Candidates) != want || want == 1 && got.Candidates[0].Class != "a" {
 			t.Errorf("background %d: got %v, %v, want %d of class a", background, got.Candidates, err, want)
 		}
 	}
-	_, d := evidenceModel(t, "classify", classifierOutput, "b", "a")
-	got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, 2}, Data: []float32{0.5, 0.5}}}, 0, asIs)
+	_, d := newTaskDecoder(t, "classify", classifierOutput, "b", "a")
+	got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, 2}, Data: []float32{0.5, 0.5}}}, 0, identityPlacement)
 	if err != nil || len(got.Candidates) != 2 || got.Candidates[0].Class != "b" {
 		t.Errorf("got %v, %v, want both classes in the order of the labels", got.Candidates, err)
 	}
 }
 
 func TestTooManyRegionsIsAnError(t *testing.T) {
-	_, d := evidenceModel(t, "segment", labelsOutput, "a")
+	_, d := newTaskDecoder(t, "segment", labelsOutput, "a")
 	const side = 202 // 101 x 101 single cells
 	outs := []Output{{Name: "l", Shape: []int64{1, side, side}, Data: make([]float32, side*side)}}
 	for i := range outs[0].Data {
@@ -265,8 +264,8 @@ func TestTooManyRegionsIsAnError(t *testing.T) {
 	}
 }
 
-// flood is regions as their definition reads: from each cell on, go to every neighbour of its class.
-func flood(w, h int, class []int32) []int {
+// floodFill is the reference implementation of connected-component labelling.
+func floodFill(w, h int, class []int32) []int {
 	of, next := make([]int, w*h), 0
 	for i := range of {
 		of[i] = -1
@@ -296,8 +295,8 @@ func flood(w, h int, class []int32) []int {
 	return of
 }
 
-func TestRegionsAreTheDefinition(t *testing.T) {
-	var l labeller // one for all: what it kept from a map before must not matter
+func TestLabellerMatchesFloodFill(t *testing.T) {
+	var l componentLabeller // one for all: what it kept from a map before must not matter
 	rapid.Check(t, func(t *rapid.T) {
 		w := rapid.IntRange(1, 12).Draw(t, "w")
 		h := rapid.IntRange(1, 12).Draw(t, "h")
@@ -306,18 +305,18 @@ func TestRegionsAreTheDefinition(t *testing.T) {
 		for i := range value {
 			value[i] = float32(i * 31 % 17)
 		}
-		want := flood(w, h, class)
+		want := floodFill(w, h, class)
 		got := l.find(w, h, class, value)
 		for i, n := range want {
-			if int(l.of[i]) != n {
-				t.Fatalf("cell %d of %dx%d is of region %d, want %d:\n%v", i, w, h, l.of[i], n, class)
+			if int(l.labels[i]) != n {
+				t.Fatalf("cell %d of %dx%d is of region %d, want %d:\n%v", i, w, h, l.labels[i], n, class)
 			}
 		}
 		if len(got) != slices.Max(want)+1 {
 			t.Fatalf("got %d regions, want %d", len(got), slices.Max(want)+1)
 		}
 		for n, r := range got {
-			check := region{class: r.class, x1: w, y1: h, top: -1}
+			check := region{class: r.class, x1: w, y1: h, peak: -1}
 			for i, of := range want {
 				if of != n {
 					continue
@@ -327,7 +326,7 @@ func TestRegionsAreTheDefinition(t *testing.T) {
 				}
 				check.cells++
 				check.sum += float64(value[i])
-				check.top = max(check.top, float64(value[i]))
+				check.peak = max(check.peak, float64(value[i]))
 				check.x1 = min(check.x1, i%w)
 				check.x2 = max(check.x2, i%w+1)
 				check.y1 = min(check.y1, i/w)
@@ -340,8 +339,8 @@ func TestRegionsAreTheDefinition(t *testing.T) {
 	})
 }
 
-// evidence draws an answer of one of the decoders, from a batch of two.
-func evidence(t *rapid.T, task, output string, labels []string, damaged bool) ([]Output, *Output) {
+// drawMapOutputs draws an answer of one of the decoders, from a batch of two.
+func drawMapOutputs(t *rapid.T, task, output string, labels []string, damaged bool) ([]Output, *Output) {
 	w := rapid.IntRange(1, 24).Draw(t, "map width")
 	h := rapid.IntRange(1, 24).Draw(t, "map height")
 	fill := func(name string, shape []int64, of *rapid.Generator[float32]) Output {
@@ -391,7 +390,7 @@ func evidence(t *rapid.T, task, output string, labels []string, damaged bool) ([
 	return outs, o
 }
 
-var evidenceLayouts = []struct {
+var mapLayouts = []struct {
 	task, output string
 	labels       []string
 }{
@@ -409,14 +408,13 @@ var evidenceLayouts = []struct {
 	{"anomaly", "{decoder: anomaly, tensors: {map: m}}", []string{"a"}},
 }
 
-// TestEvidenceLiesInTheFrame: boxes and masks lie in the frame and fit each other, a word on the whole image has the
-// whole frame, scores fall, and no two regions of an answer share a pixel where the frame is finer than the map.
-func TestEvidenceLiesInTheFrame(t *testing.T) {
-	for _, layout := range evidenceLayouts {
-		m, d := evidenceModel(t, layout.task, layout.output, layout.labels...)
+// Boxes and masks are inside the frame and agree, whole-image candidates cover the frame, and scores descend.
+func TestMapCandidatesAreInsideFrame(t *testing.T) {
+	for _, layout := range mapLayouts {
+		m, d := newTaskDecoder(t, layout.task, layout.output, layout.labels...)
 		some := false
 		rapid.Check(t, func(t *rapid.T) {
-			outs, _ := evidence(t, layout.task, layout.output, layout.labels, false)
+			outs, _ := drawMapOutputs(t, layout.task, layout.output, layout.labels, false)
 			p := placement(t)
 			p.Width = min(p.Width, 120)
 			p.Height = min(p.Height, 120)
@@ -508,11 +506,11 @@ func bounds(t *rapid.T, m *inspection.Mask) inspection.Box {
 	return b
 }
 
-func TestEvidenceThatIsNotFiniteIsNeverACandidate(t *testing.T) {
-	for _, layout := range evidenceLayouts {
-		m, d := evidenceModel(t, layout.task, layout.output, layout.labels...)
+func TestMapDecodersRejectNonFiniteValues(t *testing.T) {
+	for _, layout := range mapLayouts {
+		m, d := newTaskDecoder(t, layout.task, layout.output, layout.labels...)
 		rapid.Check(t, func(t *rapid.T) {
-			outs, damaged := evidence(t, layout.task, layout.output, layout.labels, true)
+			outs, damaged := drawMapOutputs(t, layout.task, layout.output, layout.labels, true)
 			read := false
 			for _, name := range m.Output.Tensors {
 				read = read || name == damaged.Name
@@ -520,12 +518,12 @@ func TestEvidenceThatIsNotFiniteIsNeverACandidate(t *testing.T) {
 			if got, err := d.Decode(
 				outs,
 				1,
-				asIs,
+				identityPlacement,
 			); read &&
 				(!errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil) {
 				t.Fatalf("got %+v, %v, want ErrModelOutput", got, err)
 			}
-			if _, err := d.Decode(outs, 0, asIs); err != nil {
+			if _, err := d.Decode(outs, 0, identityPlacement); err != nil {
 				t.Fatalf("the sample beside it: got %v, want no error", err)
 			}
 		})
@@ -534,7 +532,7 @@ func TestEvidenceThatIsNotFiniteIsNeverACandidate(t *testing.T) {
 
 // TestMapLetterboxIsUndone paints a box of the frame into a fine map, and wants it back as box and mask.
 func TestMapLetterboxIsUndone(t *testing.T) {
-	_, d := evidenceModel(t, "segment", labelsOutput, "a")
+	_, d := newTaskDecoder(t, "segment", labelsOutput, "a")
 	rapid.Check(t, func(t *rapid.T) {
 		w := rapid.IntRange(8, 300).Draw(t, "width")
 		h := rapid.IntRange(8, 300).Draw(t, "height")
@@ -584,9 +582,9 @@ func TestMapLetterboxIsUndone(t *testing.T) {
 	})
 }
 
-// TestBorderShowsNothing: what a map says of a letterbox's border is no region, no maximum and no part of the heatmap.
-func TestBorderShowsNothing(t *testing.T) {
-	_, d := evidenceModel(t, "anomaly", "{decoder: anomaly, tensors: {map: m}}", "odd")
+// Letterbox padding contributes no region, no maximum and nothing to the heatmap.
+func TestAnomalyIgnoresLetterboxPadding(t *testing.T) {
+	_, d := newTaskDecoder(t, "anomaly", "{decoder: anomaly, tensors: {map: m}}", "odd")
 	outs := []Output{
 		{Name: "m", Shape: []int64{1, 4, 4}, Data: []float32{1, 1, 1, 1, 0.125, 0.25, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1}},
 	}
@@ -603,10 +601,10 @@ func TestBorderShowsNothing(t *testing.T) {
 
 // TestMapsAllocateNothingByThePixel: a map that shows nothing costs what a small one does.
 func TestMapsAllocateNothingByThePixel(t *testing.T) {
-	_, d := evidenceModel(t, "segment", segmentOutput, "a", "b")
+	_, d := newTaskDecoder(t, "segment", segmentOutput, "a", "b")
 	out := Output{Name: "s", Shape: []int64{1, 3, 128, 256}, Data: make([]float32, 3*128*256)}
 	decode := func() {
-		if got, err := d.Decode([]Output{out}, 0, asIs); err != nil || len(got.Candidates) != 0 {
+		if got, err := d.Decode([]Output{out}, 0, identityPlacement); err != nil || len(got.Candidates) != 0 {
 			t.Fatalf("got %v, %v, want nothing seen", got.Candidates, err)
 		}
 	}
@@ -616,8 +614,8 @@ func TestMapsAllocateNothingByThePixel(t *testing.T) {
 	}
 }
 
-func TestEvidenceDecodersAreShared(t *testing.T) {
-	_, d := evidenceModel(t, "anomaly", "{decoder: anomaly, tensors: {map: m}}", "odd")
+func TestMapDecodersAreSafeForConcurrentUse(t *testing.T) {
+	_, d := newTaskDecoder(t, "anomaly", "{decoder: anomaly, tensors: {map: m}}", "odd")
 	errs := make(chan error, 4)
 	for g := range 4 {
 		go func() {
@@ -625,7 +623,7 @@ func TestEvidenceDecodersAreShared(t *testing.T) {
 			outs[0].Data[5*g] = 0.75
 			want := box(float64(16*g), float64(8*g), float64(16*g+16), float64(8*g+8))
 			for range 200 {
-				got, err := d.Decode(outs, 0, asIs)
+				got, err := d.Decode(outs, 0, identityPlacement)
 				if err == nil && (len(got.Candidates) != 1 || got.Candidates[0].Box != want) {
 					err = fmt.Errorf("got %v, want %v", got.Candidates, want)
 				}
@@ -645,7 +643,7 @@ func TestEvidenceDecodersAreShared(t *testing.T) {
 }
 
 // A scratch that runs under a surer logo is one region with its whole length: a recipe may ignore logos.
-func TestAClassHidesNoOtherWhereTheyShareNoTotal(t *testing.T) {
+func TestSegmentationKeepsOccludedClassWithoutSoftmax(t *testing.T) {
 	logo := []float32{0, 0, 0.9, 0.9, 0.9, 0, 0, 0}
 	scratch := []float32{0, 0.8, 0.8, 0.8, 0.8, 0.8, 0, 0}
 	for _, c := range []struct {
@@ -655,7 +653,7 @@ func TestAClassHidesNoOtherWhereTheyShareNoTotal(t *testing.T) {
 		{"{decoder: segmentation, tensors: {scores: s}, activation: none, region_at: 0.5}", slices.Concat(logo, scratch)},
 		{"{decoder: segmentation, tensors: {scores: s}, activation: none, region_at: 0.5, background: 0}", slices.Concat(make([]float32, 8), logo, scratch)},
 	} {
-		_, d := evidenceModel(t, "segment", c.output, "logo", "scratch")
+		_, d := newTaskDecoder(t, "segment", c.output, "logo", "scratch")
 		got, err := d.Decode(
 			[]Output{{Name: "s", Shape: []int64{1, int64(len(c.data) / 8), 1, 8}, Data: c.data}},
 			0,
@@ -677,7 +675,7 @@ func TestAClassHidesNoOtherWhereTheyShareNoTotal(t *testing.T) {
 	}
 }
 
-func TestOnlyASoftmaxHasADistribution(t *testing.T) {
+func TestDistributionRequiresSoftmax(t *testing.T) {
 	for _, c := range []struct {
 		name, activation string
 		output           []float32
@@ -690,8 +688,8 @@ func TestOnlyASoftmaxHasADistribution(t *testing.T) {
 		{"sigmoids that happen to sum to 1", "sigmoid", []float32{-30, 0, 0}, 0},
 	} {
 		output := "{decoder: classifier, tensors: {scores: s}, activation: " + c.activation + "}"
-		_, d := evidenceModel(t, "classify", output, "a", "b", "c")
-		got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, 3}, Data: c.output}}, 0, asIs)
+		_, d := newTaskDecoder(t, "classify", output, "a", "b", "c")
+		got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, 3}, Data: c.output}}, 0, identityPlacement)
 		if err != nil || len(got.Distribution) != c.classes {
 			t.Errorf("%s: got %v, %v, want %d classes", c.name, got.Distribution, err, c.classes)
 		}

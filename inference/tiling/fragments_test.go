@@ -21,16 +21,16 @@ const (
 	anomalies = "task: anomaly\noutput: {decoder: anomaly, tensors: {map: o}, min_region: %d}"
 )
 
-// mapSeen returns what a model's decoder makes of maps that show each tile of g as it is: a cell for each pixel, v on a
-// line.
-func mapSeen(
+// decodeLineMaps returns what a model's decoder makes of maps that show each tile of g as it is: a cell for each pixel,
+// v on a line.
+func decodeLineMaps(
 	t interface{ Fatal(...any) },
 	g Grid,
 	output string,
 	least int,
 	v float32,
 	lines ...line,
-) (said [][]inspection.Candidate, parts [][]decode.Part) {
+) (candidates [][]inspection.Candidate, parts [][]decode.Fragment) {
 	for _, tile := range g.Tiles {
 		text := fmt.Sprintf(
 			output+"\nlabels: [a]\ninputs: [{name: x, layout: NCHW, width: %d, height: %d, color: gray, resize: none}]\n",
@@ -66,10 +66,10 @@ func mapSeen(
 		if err != nil {
 			t.Fatal(err)
 		}
-		said = append(said, a.Candidates)
-		parts = append(parts, a.Parts)
+		candidates = append(candidates, a.Candidates)
+		parts = append(parts, a.Fragments)
 	}
-	return said, parts
+	return candidates, parts
 }
 
 func byPlace(all []inspection.Candidate) []inspection.Candidate {
@@ -82,7 +82,7 @@ func byPlace(all []inspection.Candidate) []inspection.Candidate {
 
 // Tiles of 64 px that share 16, and the same image in one.
 func tiledAndWhole(t interface{ Fatal(...any) }) (tiles, whole Grid) {
-	tiles, err := Cut(inspection.Tiling{Width: 64, Height: 64, Overlap: 16}, 150, 100)
+	tiles, err := NewGrid(inspection.Tiling{Width: 64, Height: 64, Overlap: 16}, 150, 100)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func tiledAndWhole(t interface{ Fatal(...any) }) (tiles, whole Grid) {
 }
 
 // output.min_region holds for a region as a whole, however many tiles it lies in.
-func TestTilesLeaveOutTheRegionsThatAWholePictureLeavesOut(t *testing.T) {
+func TestMinRegionAppliesAcrossTiles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, whole := tiledAndWhole(t)
 		scratch := drawLine(t, g)
@@ -100,36 +100,35 @@ func TestTilesLeaveOutTheRegionsThatAWholePictureLeavesOut(t *testing.T) {
 		speck.y2 = speck.y1 + 3
 		size := math.Hypot(scratch.x2-scratch.x1, scratch.y2-scratch.y1) * scratch.wide
 		least := int(rapid.Float64Range(0.3, 1.1).Draw(t, "min_region")*size) + 1
-		want, _ := mapSeen(t, whole, segments, least, 1, scratch, speck)
-		said, parts := mapSeen(t, g, segments, least, 1, scratch, speck)
-		got, err := Merge(g, said, parts)
+		want, _ := decodeLineMaps(t, whole, segments, least, 1, scratch, speck)
+		candidates, parts := decodeLineMaps(t, g, segments, least, 1, scratch, speck)
+		got, err := Merge(g, candidates, parts)
 		if err != nil || !reflect.DeepEqual(byPlace(got), byPlace(want[0])) {
 			t.Fatalf("%+v, %+v:\n got %v, %v\nwant %v", scratch, speck, got, err, want[0])
 		}
 	})
 }
 
-// An anomaly model says of a tile without a region that it holds something. That is said of the region, once there is
-// one.
-func TestAnAnomalyInSmallPartsHasItsPlace(t *testing.T) {
+// A whole-tile anomaly score moves to the region that its fragments form.
+func TestAnomalyFragmentsFormRegion(t *testing.T) {
 	g, whole := tiledAndWhole(t)
 	scratch := line{20, 50, 130, 50, 2} // over all of the tiles, 128 px in each at the most
-	want, _ := mapSeen(t, whole, anomalies, 200, 0.75, scratch)
-	said, parts := mapSeen(t, g, anomalies, 200, 0.75, scratch)
-	got, err := Merge(g, said, parts)
+	want, _ := decodeLineMaps(t, whole, anomalies, 200, 0.75, scratch)
+	candidates, parts := decodeLineMaps(t, g, anomalies, 200, 0.75, scratch)
+	got, err := Merge(g, candidates, parts)
 	if err != nil || !reflect.DeepEqual(got, want[0]) || len(got) != 1 || got[0].Mask == nil {
 		t.Errorf("a scratch: got %v, %v; want %v", got, err, want[0])
 	}
-	said, parts = mapSeen(t, g, anomalies, 200, 0.75, line{40, 50, 60, 50, 2})
-	got, err = Merge(g, said, parts)
+	candidates, parts = decodeLineMaps(t, g, anomalies, 200, 0.75, line{40, 50, 60, 50, 2})
+	got, err = Merge(g, candidates, parts)
 	if err != nil || len(got) != 1 || got[0].Mask != nil || got[0].Score != 0.75 {
 		t.Errorf("a speck: got %v, %v; want the image's score without a place", got, err)
 	}
 }
 
-func TestWhatCountsInOneTileIsNotLostToASurerPartInAnother(t *testing.T) {
-	part := []decode.Part{{Candidate: at(0.9, 84, 10, 96, 20), Cells: 10, Least: 12}}
-	got, err := Merge(pair, [][]inspection.Candidate{nil, {at(0.5, 5, 11, 17, 21)}}, [][]decode.Part{part, nil})
+func TestFragmentInheritsSizeOfSuppressedDuplicate(t *testing.T) {
+	part := []decode.Fragment{{Candidate: at(0.9, 84, 10, 96, 20), Cells: 10, MinCells: 12}}
+	got, err := Merge(twoTiles, [][]inspection.Candidate{nil, {at(0.5, 5, 11, 17, 21)}}, [][]decode.Fragment{part, nil})
 	if err != nil || len(got) != 1 || got[0].Score != 0.9 {
 		t.Errorf("got %v, %v; want one", got, err)
 	}

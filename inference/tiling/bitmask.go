@@ -1,0 +1,74 @@
+package tiling
+
+import (
+	"image"
+	"math/bits"
+)
+
+// bitMask is a mask packed 64 pixels to a word. Comparing all neighbouring masks pixel by pixel would take minutes.
+type bitMask struct {
+	bounds  image.Rectangle // rows in px, columns in words
+	pixels  []uint64
+	dilated []uint64 // pixels after a 3x3 dilation
+}
+
+// packMask packs and dilates a window. Its coordinates must not be negative.
+func packMask(w maskWindow) bitMask {
+	if w.bounds.Empty() {
+		return bitMask{}
+	}
+	p := bitMask{
+		bounds: image.Rect(max(w.bounds.Min.X-1, 0)>>6, w.bounds.Min.Y-1, w.bounds.Max.X>>6+1, w.bounds.Max.Y+1),
+	}
+	wide := p.bounds.Dx()
+	high := p.bounds.Dy()
+	p.pixels = make([]uint64, wide*high)
+	p.dilated = make([]uint64, wide*high)
+	for i, set := range w.bits {
+		if set {
+			x := w.bounds.Min.X + i%w.bounds.Dx()
+			y := i/w.bounds.Dx() + 1
+			p.pixels[y*wide+x>>6-p.bounds.Min.X] |= 1 << (x & 63)
+		}
+	}
+	rows := make([]uint64, wide+2) // OR of three rows, with a zero word at each end
+	for y := range high {
+		for x := range wide {
+			rows[x+1] = p.pixels[y*wide+x]
+			if y > 0 {
+				rows[x+1] |= p.pixels[(y-1)*wide+x]
+			}
+			if y < high-1 {
+				rows[x+1] |= p.pixels[(y+1)*wide+x]
+			}
+		}
+		for x := range wide {
+			v := rows[x+1]
+			p.dilated[y*wide+x] = v | v<<1 | v>>1 | rows[x]>>63 | rows[x+2]<<63
+		}
+	}
+	return p
+}
+
+// touching counts the mask's pixels inside a rectangle, and those of them that are on or next to other's pixels.
+func (p bitMask) touching(other bitMask, in image.Rectangle) (pixels, touching int) {
+	if in.Empty() {
+		return 0, 0
+	}
+	words := image.Rect(in.Min.X>>6, in.Min.Y, (in.Max.X-1)>>6+1, in.Max.Y).Intersect(p.bounds)
+	for x := words.Min.X; x < words.Max.X; x++ {
+		fromLeft := ^uint64(0) << max(in.Min.X-x<<6, 0)
+		toRight := ^uint64(0) >> max((x+1)<<6-in.Max.X, 0)
+		inside := fromLeft & toRight
+		for y := words.Min.Y; y < words.Max.Y; y++ {
+			v := p.pixels[(y-p.bounds.Min.Y)*p.bounds.Dx()+x-p.bounds.Min.X] & inside
+			pixels += bits.OnesCount64(v)
+			if v != 0 && image.Pt(x, y).In(other.bounds) {
+				touching += bits.OnesCount64(
+					v & other.dilated[(y-other.bounds.Min.Y)*other.bounds.Dx()+x-other.bounds.Min.X],
+				)
+			}
+		}
+	}
+	return pixels, touching
+}
