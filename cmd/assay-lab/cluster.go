@@ -237,34 +237,47 @@ func sendBoards(
 		if err := crash.onTrigger(ctx, trigger); err != nil {
 			return nil, err
 		}
-		by := map[string]int{}
-		slowest := time.Duration(0)
-		for _, t := range tickets {
-			o, err := t.Settled(ctx)
-			if err != nil {
-				return nil, err
-			}
-			frames = append(frames, o.Frame.Key)
-			slowest = max(slowest, o.Latency)
-			who := "nobody"
-			if cli.JudgedByModel(o) {
-				who = o.Answer.Judgement.Node
-			}
-			by[who]++
-		}
-		if err := rows.PrintRow(
-			fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)),
-			cli.FormatMillis(slowest),
-			cli.FormatCounts(by),
-		); err != nil {
+		keys, err := printTrigger(ctx, rows, len(frames)+1, tickets)
+		if err != nil {
 			return nil, err
 		}
+		frames = append(frames, keys...)
+
 		select {
 		case <-next:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// printTrigger waits for the frames of one trigger, prints their row and returns their keys. first is the number of the
+// first board.
+func printTrigger(
+	ctx context.Context,
+	rows *cli.Grid,
+	first int,
+	tickets []*camera.Ticket,
+) ([]inspection.FrameKey, error) {
+	var keys []inspection.FrameKey
+	var slowest time.Duration
+	judgedBy := map[string]int{}
+	for _, t := range tickets {
+		o, err := t.Settled(ctx)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, o.Frame.Key)
+		slowest = max(slowest, o.Latency)
+		node := "nobody"
+		if cli.JudgedByModel(o) {
+			node = o.Answer.Judgement.Node
+		}
+		judgedBy[node]++
+	}
+
+	boards := fmt.Sprintf("%d-%d", first, first+len(tickets)-1)
+	return keys, rows.PrintRow(boards, cli.FormatMillis(slowest), cli.FormatCounts(judgedBy))
 }
 
 // nextFrames draws the next n boards, fewer at the end.
@@ -446,16 +459,14 @@ func printClusterSummary(a *cli.App, sum clusterSummary, nodes childNodes) error
 		cells = append(cells, []string{name, fmt.Sprint(sum.recorded[name]), fmt.Sprint(sum.judged[name])})
 	}
 	fmt.Fprintf(a.Out, "\nOf %d frames:\n", sum.frames)
-	if err := a.PrintGrid(
-		[]cli.Column{{Name: "NODE"}, {Name: "TOOK AND RECORDED"}, {Name: "JUDGED"}},
-		cells,
-	); err != nil {
+	err := a.PrintGrid([]cli.Column{{Name: "NODE"}, {Name: "RECORDED"}, {Name: "JUDGED"}}, cells)
+	if err != nil {
 		return err
 	}
 	if sum.consistent {
 		fmt.Fprintf(a.Out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
 	}
-	_, err := fmt.Fprintf(
+	_, err = fmt.Fprintf(
 		a.Out,
 		"\nlost %d  twice %d  PASS without a model %d\n",
 		sum.lost,

@@ -160,14 +160,15 @@ func (l *smtLine) startNode(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	// Six boards do not repay measuring the model at three starts.
-	if l.node, err = childnode.Start(
+	l.node, err = childnode.Start(
 		ctx,
 		program,
 		dir,
 		demo.ReportWaiting,
 		"arming.stations=demo/aoi",
 		"inference.measure=0s",
-	); err != nil {
+	)
+	if err != nil {
 		return err
 	}
 	l.UseLocalNode(l.node.GRPC)
@@ -220,10 +221,7 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 		l.Out,
 		"\nGood magazine:   %s\nReject magazine: %s\nNone of the %d offers announced a bad board as good. "+
 			"Your own line: docs/hermes.md.\n",
-		strings.Join(
-			magazines[hermes.Good],
-			", ",
-		),
+		strings.Join(magazines[hermes.Good], ", "),
 		strings.Join(magazines[hermes.Failed], ", "),
 		len(l.unloader.Offers()),
 	)

@@ -235,7 +235,7 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 				return err
 			}
 			image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
-			if _, err := s.Send(
+			_, err = s.Send(
 				ctx,
 				inspection.Frame{
 					View:      view,
@@ -243,7 +243,8 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 					Budget:    demo.FrameTimeout,
 					Image:     image,
 				},
-			); err != nil {
+			)
+			if err != nil {
 				return err
 			}
 		}
@@ -252,8 +253,10 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 }
 
 func (l *mesLine) runBoards(ctx context.Context) error {
-	fmt.Fprintf(l.Out, "A node is up at %s. Station %s sits between two Hermes machines, and a\n"+
-		"Modbus PLC controls station %s. The MES's webhook receiver is still down.\n\n", l.node.GRPC, hermesStation, plcStation)
+	fmt.Fprintf(l.Out, "A node is up at %s. Station %s sits "+
+		"between two Hermes machines, and a\n", l.node.GRPC, hermesStation)
+	fmt.Fprintf(l.Out, "Modbus PLC controls station %s. The MES's webhook receiver is still down.\n\n", plcStation)
+
 	const row = "%-7s%-15s%-10s%-16s%s"
 	fmt.Fprintf(l.Out, row+"\n", "BOARD", "HERMES", "PLC SLOT", "ALARM REGISTER", "NOTE")
 	for _, b := range mesBoards {

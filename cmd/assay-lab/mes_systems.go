@@ -34,11 +34,12 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 	secret := []byte(rand.Text())
 	file := filepath.Join(l.dir, "mes.secret")
 	at, err := childnode.FreeAddrs(1)
-	if err := errors.Join(
+	err = errors.Join(
 		err,
 		os.MkdirAll(l.dir, 0o750),
 		os.WriteFile(file, base64.StdEncoding.AppendEncode(nil, secret), 0o600),
-	); err != nil {
+	)
+	if err != nil {
 		return nil, err
 	}
 	l.addSetting("delivery.webhooks=[{name: mes, url: %q, secret_file: %q, alarms: true}]", "http://"+at[0]+"/", file)

@@ -37,7 +37,7 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 			"a node, boards, verdicts, a recipe to copy\n\n" +
 			"  assayd --set recipes.dir=my-recipes &                     # 1. start a node\n" +
 			"  assay status && assay recipes                             # 2. see that it is ready\n" +
-			"  assay stream --recipe my-product my-pictures/             # 3. send images to it\n" +
+			"  assay stream --recipe my-product my-images/               # 3. send images to it\n" +
 			"  assay results --verdict FAIL,REVIEW,UNDETERMINED          # 4. see what is not good, and why\n" +
 			"  assay results 208f21b5ff2d93c47320dc96cf64a647            # 5. one result with its evidence",
 		Version:       version,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/synthetic"
@@ -38,11 +39,11 @@ func goldenCommand(load func() (config.Config, error)) *cobra.Command {
 			"one in model.yaml, and the images are copied into golden/.\n\n" +
 			"Do not change a version that a node already has: give it a new number. Check the recorded output,\n" +
 			"because it includes the model's mistakes.",
-		Example: "  assayd golden my-models/scratch-net/2 --picture a.png --picture b.png --write\n" +
-			"  assayd golden my-models/pair-net/1 --picture a.png --reference a-template.png",
+		Example: "  assayd golden my-models/scratch-net/2 --image a.png --image b.png --write\n" +
+			"  assayd golden my-models/pair-net/1 --image a.png --reference a-template.png",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return fmt.Errorf("%w: %d arguments given, want one folder", errUsage, len(args))
+				return fmt.Errorf("%w: %d arguments given, want one folder", usage.Err, len(args))
 			}
 			return nil
 		},
@@ -55,12 +56,12 @@ func goldenCommand(load func() (config.Config, error)) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringArrayVar(&g.images, "picture", nil, "a PNG or JPEG; may be repeated")
+	f.StringArrayVar(&g.images, "image", nil, "a PNG or JPEG; may be repeated")
 	f.StringArrayVar(
 		&g.references,
 		"reference",
 		nil,
-		"template for the corresponding --picture, if the model needs one; may be repeated",
+		"template for the corresponding --image, if the model needs one; may be repeated",
 	)
 	f.IntVar(&g.rendered, "rendered", 0, "use this many rendered boards and their templates instead of image files")
 	f.Float64Var(&g.reportAt, "report-at", 0.3, "minimum score of an expected candidate")
@@ -92,15 +93,15 @@ func (g goldenFlags) run(ctx context.Context, out io.Writer, cfg config.Config, 
 func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
 	switch {
 	case g.rendered > 0 && len(g.images)+len(g.references) > 0:
-		return nil, fmt.Errorf("%w: --rendered replaces --picture and --reference: leave one out", errUsage)
+		return nil, fmt.Errorf("%w: --rendered replaces --image and --reference: leave one out", usage.Err)
 	case g.rendered > 0:
 		return renderedBoards(g.rendered)
 	case len(g.images) == 0:
-		return nil, fmt.Errorf("%w: no image: give --picture FILE, once for each", errUsage)
+		return nil, fmt.Errorf("%w: no image: give --image FILE, once for each", usage.Err)
 	case len(g.references) != 0 && len(g.references) != len(g.images):
 		return nil, fmt.Errorf(
-			"%w: %d --reference for %d --picture: give one for each, or none",
-			errUsage,
+			"%w: %d --reference for %d --image: give one for each, or none",
+			usage.Err,
 			len(g.references),
 			len(g.images),
 		)
@@ -111,7 +112,7 @@ func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
 		if slices.ContainsFunc(out, func(o teach.GoldenImage) bool {
 			return o.Name == p.Name
 		}) {
-			return nil, fmt.Errorf("%w: two images are called %s: rename one", errUsage, p.Name)
+			return nil, fmt.Errorf("%w: two images are called %s: rename one", usage.Err, p.Name)
 		}
 		var err error
 		if p.Image, err = readImage(file); err != nil {

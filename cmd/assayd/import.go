@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 )
@@ -21,7 +22,7 @@ func recordCommand(load func() (config.Config, error)) *cobra.Command {
 		Example: "  assayd --config assay.yaml record import /var/lib/assay-old",
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			if len(dirs) != 1 {
-				return fmt.Errorf("%w: got %d arguments: name the one old data directory", errUsage, len(dirs))
+				return fmt.Errorf("%w: got %d arguments: name the one old data directory", usage.Err, len(dirs))
 			}
 			cfg, err := load()
 			if err != nil {
@@ -34,7 +35,7 @@ func recordCommand(load func() (config.Config, error)) *cobra.Command {
 		Use:   "record",
 		Short: "Work with the shared database",
 		RunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: use 'record import DIRECTORY'", errUsage)
+			return fmt.Errorf("%w: use 'record import DIRECTORY'", usage.Err)
 		},
 	}
 	record.AddCommand(imp)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 )
@@ -21,7 +22,7 @@ func joinCommand(load func() (config.Config, error)) *cobra.Command {
 			"  assayd join node2.invite >> assay.yaml             # on the new one",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return fmt.Errorf("%w: give the file that 'assay cluster invite' printed", errUsage)
+				return fmt.Errorf("%w: give the file that 'assay cluster invite' printed", usage.Err)
 			}
 			return nil
 		},

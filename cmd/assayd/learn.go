@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/proto"
@@ -26,14 +27,15 @@ func learnCommand(load func() (config.Config, error)) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "learn NAME",
 		Short: "Make the next version of a taught model from operator decisions",
-		Long: "Ask the running node to make the next version of a taught model from operator decisions, and to compare\n" +
-			"it with the active one on held-out decisions. It is proposed only if it is better and passes no confirmed\n" +
-			"defect that is found today. Run this as the node's user, with the node's configuration.\n\n" +
+		Long: "Ask the running node to make the next version of a taught model from operator decisions, and to\n" +
+			"compare it with the active one on held-out decisions. It is proposed only if it is better and passes\n" +
+			"no confirmed defect that is found today. Run this as the node's user, with the node's configuration.\n\n" +
 			"Exit status: 0 whether or not a version is proposed, 1 an error, 2 wrong usage.",
-		Example: "  assayd learn bottle\n  assayd --config assay.yaml learn bottle --activate",
+		Example: "  assayd learn bottle\n" +
+			"  assayd --config assay.yaml learn bottle --activate",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return fmt.Errorf("%w: got %d arguments: give the name of a taught model", errUsage, len(args))
+				return fmt.Errorf("%w: got %d arguments: give the name of a taught model", usage.Err, len(args))
 			}
 			return nil
 		},

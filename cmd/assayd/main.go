@@ -23,7 +23,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	defer stop()
 	switch cmd, err := newRoot().ExecuteContextC(ctx); {
-	case errors.Is(err, errUsage):
+	case errors.Is(err, usage.Err):
 		fmt.Fprintln(os.Stderr, usage.Explain(cmd, err))
 		os.Exit(2)
 	case err != nil:
@@ -41,14 +41,12 @@ func stopSignals() []os.Signal {
 	return signals
 }
 
-var errUsage = usage.Err
-
 func noArgs(cmd *cobra.Command, args []string) error {
 	if err := usage.Mistyped(cmd, args); err != nil {
 		return err
 	}
 	if len(args) > 0 {
-		return fmt.Errorf("%w: unknown argument %q", errUsage, args[0])
+		return fmt.Errorf("%w: unknown argument %q", usage.Err, args[0])
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
@@ -23,13 +24,16 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// goodFolder keeps a taught version's good images, as small as the model saw them, for the version after it.
+// goodFolder holds a taught version's good images at the model's input size, for training the next version.
 const goodFolder = "good"
 
-// recommendedImages is below how many good images the threshold is a matter of luck.
+// recommendedImages is the number of good images below which the threshold is unreliable.
 const recommendedImages = 20
 
-// teachFlags is what the command is asked for.
+// reviewScore is the score from which a taught recipe gives REVIEW.
+const reviewScore = 0.5
+
+// teachFlags are the flags of "assayd teach".
 type teachFlags struct {
 	name      string
 	add       bool
@@ -49,22 +53,19 @@ type teachFlags struct {
 func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	var t teachFlags
 	cmd := &cobra.Command{
-		Use:   "teach folder-or-picture...",
+		Use:   "teach folder-or-image...",
 		Short: "Make a model and a recipe for a new product from images of good parts",
-		Long: "Make a model and a recipe for a new product from images of good parts alone: " +
-			"20 or more, of one view, with the part in the\n" +
-			"same place. It takes seconds, and no node is needed. Whatever is unlike all of them is called, " +
-			"for a person to look at: missing and\n" +
-			"broken parts are found, fine cracks and small pits are not. " +
-			"Pictures that stand out are named: take them out if the part is not\n" +
-			"good, and teach again.\n\n" +
-			"With --add the model knows the images of its version before too, and takes every new one for good, " +
-			"however unlike the others.",
+		Long: "Make a model and a recipe for a new product from images of good parts alone. Give 20 or more, of\n" +
+			"one view, with the part in the same place. It takes seconds, and no node is needed.\n\n" +
+			"The model calls whatever is unlike all of them, for a person to review. It finds missing and broken\n" +
+			"parts, but not fine cracks or small pits. Outliers among the images are listed: if one shows a bad\n" +
+			"part, remove it and teach again.\n\n" +
+			"--add extends the previous version. Each new image then counts as good, even if it is an outlier.",
 		Example: "  assayd teach --name bottle good-bottles/\n" +
 			"  assayd teach --name bottle --add more-good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 && (!t.add || t.defects == "" && t.grade == "") {
-				return fmt.Errorf("%w: no images: name a folder of images of good parts", errUsage)
+				return fmt.Errorf("%w: no images: name a folder of images of good parts", usage.Err)
 			}
 			return nil
 		},
@@ -97,7 +98,8 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 		&t.grade,
 		"grade",
 		"",
-		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard; --add keeps the grade)",
+		"standard, or fine, which is slower and needs the file of 'make fine' (default: "+
+			"standard; --add keeps the grade)",
 	)
 	f.StringVar(&t.defects, "defects", "", "COCO file with boxes around real defects to learn from; needs grade fine")
 	f.IntVar(
@@ -146,11 +148,12 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	if t.add && t.grade == "" && len(model.Defects) <= len(t.base.defects) &&
-		!slices.ContainsFunc(
-			model.Pictures,
-			func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != previous },
-		) {
+
+	hasNewDefects := len(model.Defects) > len(t.base.defects)
+	hasNewImages := slices.ContainsFunc(model.Pictures, func(p teach.ScoredImage) bool {
+		return filepath.Dir(p.Name) != previous
+	})
+	if t.add && t.grade == "" && !hasNewDefects && !hasNewImages {
 		good.printWarnings(out, model)
 		return fmt.Errorf(
 			"%s knows all that these images show, and no version was made: add others",
@@ -182,13 +185,14 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	return nil
 }
 
-// warnAboutTrainingSet says what the model cannot know from these images.
-func warnAboutTrainingSet(out io.Writer, l *teach.Model) {
-	learned, passing := 0, 0
-	for _, p := range l.Pictures {
+// warnAboutTrainingSet warns about outliers that would pass, near-duplicates, and too few images.
+func warnAboutTrainingSet(out io.Writer, model *teach.Model) {
+	learned := 0
+	passing := 0
+	for _, p := range model.Pictures {
 		if !p.Odd {
 			learned++
-		} else if p.Score < 0.5 {
+		} else if p.Score < reviewScore {
 			passing++
 		}
 	}
@@ -201,12 +205,13 @@ func warnAboutTrainingSet(out io.Writer, l *teach.Model) {
 			passing,
 		)
 	}
-	if 2*l.NearDuplicates > learned {
+	if 2*model.NearDuplicates > learned {
 		fmt.Fprintf(
 			out,
-			"\nThese images seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
+			"\nThese images seem to show the same part again and again (%d of %d): "+
+				"other good parts may all be called.\n"+
 				"Take one image each of %d different parts, as the line delivers them, and teach again.\n",
-			l.NearDuplicates,
+			model.NearDuplicates,
 			learned,
 			recommendedImages,
 		)
@@ -222,10 +227,10 @@ func warnAboutTrainingSet(out io.Writer, l *teach.Model) {
 }
 
 // warnAboutMissedDefects names the known defects that pass, and says what --add cannot check.
-func (t teachFlags) warnAboutMissedDefects(out io.Writer, l *teach.Model) {
+func (t teachFlags) warnAboutMissedDefects(out io.Writer, model *teach.Model) {
 	var missed string
-	for _, d := range l.Defects {
-		if d.Score < 0.5 {
+	for _, d := range model.Defects {
+		if d.Score < reviewScore {
 			missed += fmt.Sprintf("  %.2f  %s\n", d.Score, d.Name)
 		}
 	}
@@ -246,16 +251,15 @@ func (t teachFlags) warnAboutMissedDefects(out io.Writer, l *teach.Model) {
 
 func (t teachFlags) modelDir() string { return filepath.Join(t.models, t.name) }
 
-// findPreviousVersion finds the newest version, 0 where there is none, and the folder of its good images where they are
-// to be added to.
+// findPreviousVersion returns the newest version, or 0. With --add it also returns the folder of its good images.
 func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 	switch {
 	case t.name == "":
-		return 0, "", fmt.Errorf("%w: the product has no name: give one, such as --name bottle", errUsage)
+		return 0, "", fmt.Errorf("%w: the product has no name: give one, such as --name bottle", usage.Err)
 	case !models.ValidName(t.name):
 		return 0, "", fmt.Errorf(
 			"%w: --name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
-			errUsage,
+			usage.Err,
 			t.name,
 		)
 	}
@@ -263,7 +267,7 @@ func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 		return 0, "", fmt.Errorf(
 			"%w: --name %q: a model of this name comes with every node, and this one would take its place: "+
 				"choose another name",
-			errUsage,
+			usage.Err,
 			t.name,
 		)
 	}
@@ -278,7 +282,7 @@ func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 	}
 	if newest == 0 {
 		if t.add {
-			return 0, "", fmt.Errorf("%w: --add: %s holds no version yet: leave --add out", errUsage, t.modelDir())
+			return 0, "", fmt.Errorf("%w: --add: %s holds no version yet: leave --add out", usage.Err, t.modelDir())
 		}
 		return 0, "", nil
 	}
@@ -286,7 +290,7 @@ func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 	if _, err := os.Stat(good); err != nil {
 		return 0, "", fmt.Errorf(
 			"%w: %s was not made by teach, for it keeps no good images: choose another --name",
-			errUsage,
+			usage.Err,
 			filepath.Dir(good),
 		)
 	}
@@ -296,8 +300,8 @@ func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 	return newest, good, nil
 }
 
-// writeRecipe writes the recipe, or says whether the one that is there will do.
-func (t teachFlags) writeRecipe(out io.Writer, l *teach.Model) error {
+// writeRecipe writes a new recipe. An existing one is kept, and checked against the model.
+func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model) error {
 	file := filepath.Join(t.recipes, t.name+".yaml")
 	if err := os.MkdirAll(t.recipes, 0o755); err != nil { //nolint:gosec // a recipe is for everybody
 		return fmt.Errorf("write the recipe: %w", err)
@@ -305,13 +309,13 @@ func (t teachFlags) writeRecipe(out io.Writer, l *teach.Model) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) //nolint:gosec // as above
 	if os.IsExist(err) {
 		fmt.Fprintf(out, "%s is the recipe, and stays as it is.\n", file)
-		if err := l.CheckRecipe(file, t.name); err != nil {
+		if err := model.CheckRecipe(file, t.name); err != nil {
 			fmt.Fprintf(out, "Warning: it will not judge these parts: %v\n", err)
 		}
 		return nil
 	}
 	if err == nil {
-		_, err = f.WriteString(teach.RecipeText(t.name, l.Limits(), models.Boxes(t.base.training.Ignore)))
+		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), models.Boxes(t.base.training.Ignore)))
 		if closeErr := f.Close(); err == nil {
 			err = closeErr
 		}
@@ -327,7 +331,7 @@ func (t teachFlags) writeRecipe(out io.Writer, l *teach.Model) error {
 	return nil
 }
 
-// printNextSteps says what to type now.
+// printNextSteps prints the commands that put the version to use.
 func (t teachFlags) printNextSteps(out io.Writer, version int) {
 	self := os.Args[0]
 	assay := filepath.Join(filepath.Dir(self), "assay")
@@ -335,8 +339,8 @@ func (t teachFlags) printNextSteps(out io.Writer, version int) {
 		fmt.Fprintf(
 			out,
 			"\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n"+
-				"and, when it says that the recipe is in force, show it new parts from another terminal:\n"+
-				"  %s stream --recipe %s new-pictures/\n",
+				"and, when it says that the recipe is active, show it new parts from another terminal:\n"+
+				"  %s stream --recipe %s new-images/\n",
 			self,
 			shellQuote(t.models),
 			shellQuote(t.recipes),
@@ -355,7 +359,7 @@ func (t teachFlags) printNextSteps(out io.Writer, version int) {
 	)
 }
 
-// addCommandLine is the command that adds images.
+// addCommandLine returns the command that adds images to this model.
 func (t teachFlags) addCommandLine() string {
 	args := []string{os.Args[0], "teach", "--name", t.name}
 	if t.models != "my-models" {
@@ -367,15 +371,10 @@ func (t teachFlags) addCommandLine() string {
 	return strings.Join(append(args, "--add"), " ")
 }
 
-// shellQuote writes a path so that a shell reads it as one word.
+// shellQuote quotes a path for a POSIX shell, if it needs that.
 func shellQuote(path string) string {
-	if path != "" &&
-		!strings.ContainsFunc(
-			path,
-			func(r rune) bool {
-				return strings.ContainsRune(" \t\n'\"\\$`&|;<>()*?[]{}!#~", r)
-			},
-		) {
+	const special = " \t\n'\"\\$`&|;<>()*?[]{}!#~"
+	if path != "" && !strings.ContainsAny(path, special) {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
@@ -388,7 +387,7 @@ func (t teachFlags) parseLevels() (formats.Levels, error) {
 	}
 	l, err := formats.ParseLevels(t.levels)
 	if err != nil {
-		return l, fmt.Errorf("%w: --levels: %w", errUsage, err)
+		return l, fmt.Errorf("%w: --levels: %w", usage.Err, err)
 	}
 	return l, nil
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -25,14 +26,14 @@ func (t teachFlags) buildRequest(
 ) (req teach.Request, err error) {
 	if t.add && t.size != 0 {
 		return req, fmt.Errorf("%w: --size with --add: a version keeps its images only at its own size: "+
-			"teach again from the original images", errUsage)
+			"teach again from the original images", usage.Err)
 	}
 	req = teach.Request{Side: t.size, RandomBank: t.randomBank}
 	if req.Grade, req.Backbone, err = t.chooseGrade(out, modelsDir, previous); err != nil || t.defects == "" {
 		return req, err
 	}
 	if req.Grade != taught.Fine {
-		return req, fmt.Errorf("%w: --defects needs grade fine: run `make fine`, and give --grade fine", errUsage)
+		return req, fmt.Errorf("%w: --defects needs grade fine: run `make fine`, and give --grade fine", usage.Err)
 	}
 	req.Defects, err = t.readDefects(ctx, out)
 	return req, err
@@ -41,7 +42,7 @@ func (t teachFlags) buildRequest(
 func (t teachFlags) chooseGrade(out io.Writer, modelsDir, previous string) (taught.Grade, []byte, error) {
 	grade := taught.Grade(t.grade)
 	if grade != "" && grade != taught.Standard && grade != taught.Fine {
-		return "", nil, fmt.Errorf("%w: --grade %q: want standard or fine", errUsage, grade)
+		return "", nil, fmt.Errorf("%w: --grade %q: want standard or fine", usage.Err, grade)
 	}
 	if t.add && grade != taught.Standard {
 		graph, err := os.ReadFile(filepath.Join(previous, models.GraphFile))
@@ -69,7 +70,7 @@ func (t teachFlags) readDefects(ctx context.Context, out io.Writer) (defects []t
 	if len(set.Images) > maxTrainingImages {
 		return nil, fmt.Errorf(
 			"%w: --defects lists %d images: give at most %d",
-			errUsage,
+			usage.Err,
 			len(set.Images),
 			maxTrainingImages,
 		)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
@@ -20,7 +21,7 @@ func TestTeachGrades(t *testing.T) {
 		os.WriteFile(filepath.Join(modelsDir, teach.BackboneFile), taughttest.Backbone(t), 0o600),
 		os.WriteFile(
 			coco,
-			[]byte(`{"images": [{"id": 1, "file_name": "shot-0.png"}], "categories": [{"id": 1, "name": "x"}],
+			[]byte(`{"images": [{"id": 1, "file_name": "copy-0.png"}], "categories": [{"id": 1, "name": "x"}],
 			"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [100, 100, 90, 90]}]}`),
 			0o600,
 		),
@@ -31,33 +32,19 @@ func TestTeachGrades(t *testing.T) {
 	step := func(version, want string, args ...string) string {
 		t.Helper()
 		out := teachIn(t, home, args...)
-		if manifest, _ := os.ReadFile(
-			filepath.Join(home, "cover", version, "model.yaml"),
-		); !strings.Contains(
-			string(manifest),
-			want,
-		) {
+		manifest, _ := os.ReadFile(filepath.Join(home, "cover", version, "model.yaml"))
+		if !strings.Contains(string(manifest), want) {
 			t.Errorf("version %s does not say %q:\n%s", version, want, manifest)
 		}
 		return out
 	}
-	if out := step(
-		"1",
-		`3 good images"`,
-		"--grade",
-		"fine",
-		"--size",
-		"128",
-		covers(t, 0, 3),
-	); !strings.Contains(
-		out,
-		teach.FineHint,
-	) {
+	out := step("1", `3 good images"`, "--grade", "fine", "--size", "128", covers(t, 0, 3))
+	if !strings.Contains(out, teach.FineHint) {
 		t.Errorf("without the backbone, teach says %q", out)
 	}
 	for _, flag := range []string{"--defects=" + coco, "--size=320", "--grade=finest"} {
 		_, err := runCommand(t, "teach", "--name", "cover", "--models", home, "--add", flag, home)
-		if name, _, _ := strings.Cut(flag, "="); !errors.Is(err, errUsage) || !strings.Contains(err.Error(), name) {
+		if name, _, _ := strings.Cut(flag, "="); !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v, want a usage error", flag, err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// drawHeatmap draws a good image beside itself, with the places red that are unlike the other images.
+// drawHeatmap draws a good image, and beside it a grey copy in which anomalous regions are red.
 func drawHeatmap(p teach.ScoredImage) image.Image {
 	w := p.Seen.Rect.Dx()
 	h := p.Seen.Rect.Dy()

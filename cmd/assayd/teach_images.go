@@ -10,22 +10,23 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// maxTrainingImages is how many good images a lesson takes. More would fill the memory and take minutes, for the model
-// remembers a few thousand patches however many there are.
+// maxTrainingImages bounds the time and memory of a training run. More images would not help, because the memory bank
+// holds a few thousand patches in any case.
 const maxTrainingImages = 1000
 
-// goodImages are the images that the command names, those of the version before first.
+// goodImages are the training images: those of the previous version, then those on the command line.
 type goodImages struct {
 	folders  []camera.FolderConfig
-	previous bool // the first folder is that of the version before
+	previous bool // the first folder is the previous version's
 	count    int
 	skipped  []camera.LeftOut
 }
 
-// listImages looks what there is. before is empty where there is nothing to add to.
+// listImages counts the images without reading them. previous is the previous version's folder of images, or empty.
 func (t teachFlags) listImages(previous string, paths []string) (goodImages, error) {
 	g := goodImages{previous: previous != ""}
 	levels, err := t.parseLevels()
@@ -62,7 +63,7 @@ func (t teachFlags) listImages(previous string, paths []string) (goodImages, err
 	if g.count > maxTrainingImages {
 		return g, fmt.Errorf(
 			"%w: %d images: give at most %d: some hundred that differ teach as much",
-			errUsage,
+			usage.Err,
 			g.count,
 			maxTrainingImages,
 		)
@@ -102,14 +103,14 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 	}
 }
 
-// printWarnings names what nothing was learned from, and images of more than one size.
+// printWarnings lists the skipped files, and warns about images of different sizes.
 func (g goodImages) printWarnings(out io.Writer, l *teach.Model) {
 	if n := len(l.Frames); n > 1 {
 		fmt.Fprintf(
 			out,
 			"\nThe images have %d sizes, such as %s and %s: each is stretched to what the model sees, "+
 				"and frames of every size are judged.\n"+
-				"Pictures of one camera, uncut, teach better.\n",
+				"Images of one camera, uncut, teach better.\n",
 			n,
 			l.Frames[0],
 			l.Frames[1],

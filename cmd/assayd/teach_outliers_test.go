@@ -23,13 +23,13 @@ func noisyCopies(t *testing.T, n int, d parts.Defect, rows int) string {
 	dir := t.TempDir()
 	noise := rand.New(rand.NewPCG(1, 2))
 	for i := range n {
-		shot := image.NewNRGBA(cover.Rect)
-		for k := range shot.Pix {
-			if shot.Pix[k] = cover.Pix[(k+i%2*4)%(rows*cover.Stride)]; k%4 < 3 {
-				shot.Pix[k] += uint8(noise.IntN(7))
+		noisy := image.NewNRGBA(cover.Rect)
+		for k := range noisy.Pix {
+			if noisy.Pix[k] = cover.Pix[(k+i%2*4)%(rows*cover.Stride)]; k%4 < 3 {
+				noisy.Pix[k] += uint8(noise.IntN(7))
 			}
 		}
-		if err := writePNG(filepath.Join(dir, fmt.Sprintf("shot-%d.png", i)), shot); err != nil {
+		if err := writePNG(filepath.Join(dir, fmt.Sprintf("copy-%d.png", i)), noisy); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,17 +53,17 @@ func TestTeachExcludesClustersOfOutliers(t *testing.T) {
 	out := teachIn(t, home, "--size=256", covers(t, 0, 10), empty, noisyCopies(t, 2, parts.MissingBolt, parts.Side))
 	_, named, _ := strings.Cut(out, "were left out:")
 	named, _, _ = strings.Cut(named, "If the parts are good")
-	if strings.Count(named, "shot-") != 5 || !strings.Contains(out, "with 10 good images") ||
+	if strings.Count(named, "copy-") != 5 || !strings.Contains(out, "with 10 good images") ||
 		strings.Contains(out, "will PASS") || strings.Contains(out, "same part") {
-		t.Errorf("teach says %q, want the 5 shots left out and called, and 10 different parts learned", out)
+		t.Errorf("teach says %q, want the 5 copies left out and called, and 10 different parts learned", out)
 	}
 	out = teachIn(t, home, "--add", empty)
 	warning, named, _ := strings.Cut(out, "These differ most")
-	if strings.Count(named, "shot-") != 3 || !strings.Contains(out, "with 13 good") {
-		t.Errorf("teach --add says %q, want the 3 shots learned, and named", out)
+	if strings.Count(named, "copy-") != 3 || !strings.Contains(out, "with 13 good") {
+		t.Errorf("teach --add says %q, want the 3 copies learned, and named", out)
 	}
 	if !strings.Contains(warning, "below min_contrast") {
-		t.Errorf("teach --add says %q, want a warning that the recipe's limits refuse the shots", out)
+		t.Errorf("teach --add says %q, want a warning that the recipe's limits refuse the copies", out)
 	}
 }
 

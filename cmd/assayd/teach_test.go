@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 )
 
@@ -44,7 +45,7 @@ func runCommand(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-// The second lesson knows the images of the first, and leaves alone what the user made of the recipe.
+// The second version keeps the images of the first, and the user's edits of the recipe stay.
 func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	home := t.TempDir()
 	models := filepath.Join(home, "models")
@@ -59,7 +60,12 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		return out
 	}
 	out := teach("--size=128", covers(t, 0, 3))
-	for _, want := range []string{"3 good images", "fewer than 20", "assay stream --recipe cover", "models.dir=" + models} {
+	for _, want := range []string{
+		"3 good images",
+		"fewer than 20",
+		"assay stream --recipe cover",
+		"models.dir=" + models,
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("teach says %q, want it to say %q", out, want)
 		}
@@ -69,7 +75,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	teach("--add", covers(t, 3, 1))
-	if _, err := runCommand(
+	_, err := runCommand(
 		t,
 		"teach",
 		"--name",
@@ -80,8 +86,8 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		recipes,
 		"--add",
 		covers(t, 3, 1),
-	); err == nil ||
-		!strings.Contains(err.Error(), "add others") {
+	)
+	if err == nil || !strings.Contains(err.Error(), "add others") {
 		t.Errorf("the same image again: %v, want to be asked for others", err)
 	}
 	if _, err := os.Stat(filepath.Join(models, "cover", "3")); err == nil {
@@ -146,22 +152,12 @@ func TestTeachRejectsBadArguments(t *testing.T) {
 		"add to nothing": {[]string{"--name", "x", "--models", t.TempDir(), "--add", good}, "leave --add out"},
 	} {
 		_, err := runCommand(t, append([]string{"teach"}, c.args...)...)
-		if !errors.Is(err, errUsage) || !strings.Contains(err.Error(), c.want) {
+		if !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want a usage error that says %q", name, err, c.want)
 		}
 	}
-	if _, err := runCommand(
-		t,
-		"teach",
-		"--name",
-		"x",
-		"--models",
-		t.TempDir(),
-		"--recipes",
-		t.TempDir(),
-		good,
-	); err == nil ||
-		!strings.Contains(err.Error(), "at least 3") {
+	_, err := runCommand(t, "teach", "--name", "x", "--models", t.TempDir(), "--recipes", t.TempDir(), good)
+	if err == nil || !strings.Contains(err.Error(), "at least 3") {
 		t.Errorf("one image: %v, want to be told how many are needed", err)
 	}
 }

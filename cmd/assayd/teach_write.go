@@ -19,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 )
 
-// writeVersion makes the version's folder. It gets its name when it is whole: a node takes every version that it finds.
-func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version int, l *teach.Model) error {
+// writeVersion fills a temporary folder and then renames it, so that a node never loads half a version.
+func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version int, model *teach.Model) error {
 	if err := os.MkdirAll(t.modelDir(), 0o755); err != nil { //nolint:gosec // a model is for everybody
 		return fmt.Errorf("write the model: %w", err)
 	}
@@ -30,7 +30,7 @@ func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
 	dir := filepath.Join(temp, t.name, strconv.Itoa(version))
-	files, _, err := l.Version(ctx, node.TeachConfig(cfg), t.base.training, t.base.origins)
+	files, _, err := model.Version(ctx, node.TeachConfig(cfg), t.base.training, t.base.origins)
 	if err == nil {
 		err = teach.WriteFiles(dir, files)
 	}
@@ -49,7 +49,7 @@ func writeFile(name string, data []byte) error {
 
 func writePNG(name string, im image.Image) error {
 	var data bytes.Buffer
-	// the default takes as long as the model's look at the image
+	// the default compression takes as long as inference
 	quick := png.Encoder{CompressionLevel: png.BestSpeed}
 	if err := quick.Encode(&data, im); err != nil {
 		return err
@@ -57,15 +57,17 @@ func writePNG(name string, im image.Image) error {
 	return writeFile(name, data.Bytes())
 }
 
-// reportOutliers names the good images that would be called, and draws where they are unlike the others.
-func (t teachFlags) reportOutliers(out io.Writer, version int, l *teach.Model) error {
-	dir := filepath.Join(t.modelDir(), "look-at")
+// reportOutliers lists the good images that would be called, and writes a heatmap of each.
+func (t teachFlags) reportOutliers(out io.Writer, version int, model *teach.Model) error {
+	dir := filepath.Join(t.modelDir(), "outliers")
 	if err := os.RemoveAll(dir); err != nil {
-		return fmt.Errorf("draw what stands out: %w", err)
+		return fmt.Errorf("draw the outliers: %w", err)
 	}
 	called := slices.DeleteFunc(
-		slices.Clone(l.Pictures),
-		func(p teach.ScoredImage) bool { return p.Score < 0.5 && !p.Odd && !p.Suspect },
+		slices.Clone(model.Pictures),
+		func(p teach.ScoredImage) bool {
+			return p.Score < reviewScore && !p.Odd && !p.Suspect
+		},
 	)
 	if len(called) == 0 {
 		return nil
@@ -74,14 +76,14 @@ func (t teachFlags) reportOutliers(out io.Writer, version int, l *teach.Model) e
 		return cmp.Compare(b.Score, a.Score)
 	})
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images beside a model
-		return fmt.Errorf("draw what stands out: %w", err)
+		return fmt.Errorf("draw the outliers: %w", err)
 	}
 	var outliers, suspects []string
-	var names []string // of the odd ones, to be typed
+	var names []string // of the outliers, for the suggested command
 	for i, p := range called {
 		name := fmt.Sprintf("%02d-%s.png", i+1, strings.TrimSuffix(filepath.Base(p.Name), filepath.Ext(p.Name)))
 		if err := writePNG(filepath.Join(dir, name), drawHeatmap(p)); err != nil {
-			return fmt.Errorf("draw what stands out: %w", err)
+			return fmt.Errorf("draw the outliers: %w", err)
 		}
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)
 		if p.Odd {

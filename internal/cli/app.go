@@ -41,7 +41,7 @@ type App struct {
 // CheckError ends a command that ran to its end with exit status 3.
 type CheckError struct{ Reason string }
 
-func (n *CheckError) Error() string { return n.Reason }
+func (e *CheckError) Error() string { return e.Reason }
 
 // Args requires minArgs to maxArgs arguments; what describes them.
 func Args(minArgs, maxArgs int, what string) cobra.PositionalArgs {
@@ -61,7 +61,7 @@ func CallContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, 30*time.Second)
 }
 
-// WrapError turns a node's error into one that names the next step.
+// WrapError prefixes a node's error with the action that failed. If no node answered, it adds the remedy.
 func (a *App) WrapError(action string, err error) error {
 	if status.Code(err) == codes.Unavailable {
 		return fmt.Errorf(
@@ -146,7 +146,7 @@ func ProgramPath() string {
 // ExitStatusHelp documents the exit status of commands without a check.
 const ExitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage."
 
-// Call calls one service of the node; doing prefixes its errors.
+// Call calls one service of the node; action prefixes its errors.
 func Call[Client any](
 	a *App,
 	cmd *cobra.Command,
@@ -167,7 +167,7 @@ func Call[Client any](
 	return nil
 }
 
-// WriteFile writes a file of this name, and removes it again where that fails.
+// WriteFile creates a file and passes it to write. On an error it removes the file.
 func WriteFile(name string, write func(w io.Writer) error) error {
 	f, err := os.Create(name)
 	if err != nil {

@@ -132,8 +132,7 @@ func (a *App) OpenStream(
 	return s, nil
 }
 
-// diagnoseRecipe asks the nodes why none of them judges a recipe's frames. It returns nil where one does, or none
-// answers.
+// diagnoseRecipe asks the nodes why none can judge a recipe's frames. It returns nil if one can, or none answers.
 func (a *App) diagnoseRecipe(ctx context.Context, addrs []string, recipe string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()

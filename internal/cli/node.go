@@ -58,11 +58,8 @@ func controlSocket() (path string, ok bool) {
 	}
 	for _, dir := range dirs {
 		path = filepath.Join(dir, "control.sock")
-		if conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(
-			context.Background(),
-			"unix",
-			path,
-		); err == nil {
+		dialer := net.Dialer{Timeout: time.Second}
+		if conn, err := dialer.DialContext(context.Background(), "unix", path); err == nil {
 			_ = conn.Close()
 			return path, true
 		}
@@ -80,11 +77,11 @@ func (a *App) withAddr(addr string) *App {
 // UseLocalNode targets a node that this command started, without a credential.
 func (a *App) UseLocalNode(addr string) { a.target = target{Addr: addr} }
 
-// Dial connects to the node for the calls of MES and command line.
+// Dial connects to the node.
 func (a *App) Dial() (*grpc.ClientConn, error) {
-	return wire.Connect(
-		a.Addr,
-		append([]grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20))}, a.Options...)...)
+	const maxResponseBytes = 64 << 20
+	options := []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes))}
+	return wire.Connect(a.Addr, append(options, a.Options...)...)
 }
 
 // Addresses are the addresses of the node, the best first.

@@ -8,11 +8,11 @@ import (
 	"github.com/assay-vision/assay/inspection/stats"
 )
 
-// reservoirSize bounds the times that a sample keeps: 2 MiB. Of that many the quantiles are exact; of more, a p99 lies
-// between the true p98.96 and p99.04, 19 times of 20.
+// reservoirSize bounds a reservoir to 2 MiB. Up to that many values the quantiles are exact. Beyond it, the p99 is
+// between the true p98.96 and p99.04 with 95 % confidence.
 const reservoirSize = 1 << 18
 
-// reservoir is a reservoir sample of latencies (Vitter's algorithm R). The maximum is always exact.
+// reservoir is a uniform sample of latencies (Vitter's algorithm R). The maximum is always exact.
 type reservoir struct {
 	values []time.Duration
 	seen   int64
@@ -29,7 +29,7 @@ func (s *reservoir) add(d time.Duration) {
 	}
 }
 
-// quantile returns the smallest time that a share q of the kept ones does not exceed, in milliseconds. It sorts them.
+// quantile returns the nearest-rank q-quantile in milliseconds. It sorts the values.
 func (s *reservoir) quantile(q float64) float64 {
 	slices.Sort(s.values)
 	return float64(stats.Quantile(s.values, q)) / float64(time.Millisecond)

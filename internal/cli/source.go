@@ -33,10 +33,10 @@ type SourceFlags struct {
 	videoCamera  videoCameraFlags
 	Labels       camera.Labels
 
-	Camera camera.Live    // that was opened last; nil for other sources
-	Folder *camera.Folder // that was opened last; nil where the images come from elsewhere
+	Camera camera.Live    // the last one opened; nil for other sources
+	Folder *camera.Folder // the last one opened; nil for other sources
 
-	watch atomic.Pointer[camera.Watch] // that was opened last
+	watch atomic.Pointer[camera.Watch] // the last one opened
 }
 
 // RegisterSourceFlags adds all source flags to cmd.
@@ -85,11 +85,11 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 // Open returns the source that the flags and arguments name; exactly one.
 func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, error) {
 	named := 0
-	for _, is := range []bool{
+	for _, given := range []bool{
 		len(args) > 0, f.Watch != "", f.video != "", f.Boards > 0, f.genicam.Device != "",
 		f.videoCamera.rtsp.URL != "", f.videoCamera.uvc.Device != "",
 	} {
-		if is {
+		if given {
 			named++
 		}
 	}
@@ -118,7 +118,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
 		}
 	}
-	once := func() (camera.Source, error) {
+	openOnce := func() (camera.Source, error) {
 		switch {
 		case f.Watch != "":
 			watch, err := camera.NewWatch(camera.WatchConfig{
@@ -154,13 +154,13 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 		f.Folder, err = camera.NewFolder(cfg)
 		return f.Folder, err
 	}
-	src, err := once()
+	src, err := openOnce()
 	if f.Loop != 1 {
 		if err == nil {
-			err = src.Close() // opened to see its faults; each round opens it anew
+			err = src.Close() // opened only to report errors early; each round opens it again
 		}
 		if err == nil {
-			src, err = camera.NewLoop(f.Loop, once)
+			src, err = camera.NewLoop(f.Loop, openOnce)
 		}
 	}
 	if err != nil {
@@ -192,12 +192,12 @@ func (f *SourceFlags) Live() bool {
 	return f.Watch != "" || f.genicam.Device != "" || f.videoCamera.used()
 }
 
-// NeedsRecipe says whether an image may come without a recipe of its own.
+// NeedsRecipe reports whether some images may name no recipe of their own.
 func (f *SourceFlags) NeedsRecipe() bool {
 	return f.Folder == nil || f.Folder.Unnamed()
 }
 
-// OverrideSource marks the shots of a source before they are sent.
+// OverrideSource wraps a source, and overrides the budget and the simulated flag of its frames.
 type OverrideSource struct {
 	camera.Source
 	Budget    time.Duration // 0: as the source says
@@ -230,6 +230,6 @@ func (s OverrideSource) Len() int {
 	return -1
 }
 
-// MaxBudget is the budget of frames that only find the capacity: the longest that a recipe may state. Without one of
-// their own the node would take the recipe's and refuse what waits longer than that.
+// MaxBudget is the longest budget that a recipe may state. Frames that are not in a hurry carry it, because the node
+// would otherwise apply the recipe's budget and refuse those that wait longer.
 const MaxBudget = time.Hour

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Summary sums up the outcomes of a run.
+// Summary counts the outcomes of a run.
 type Summary struct {
 	Frames          int            `json:"frames"`
 	ByVerdict       map[string]int `json:"verdicts"`
@@ -31,11 +31,11 @@ type Summary struct {
 
 	start     time.Time
 	latencies reservoir
-	unjudged  map[string]int      // frames that no model judged, by why; at most maxReasons
-	files     map[string][]string // the first of their files, where the fault is the file's
+	unjudged  map[string]int      // frames that no model judged, by reason; at most maxReasons
+	files     map[string][]string // by reason: the first few files that could not be read
 }
 
-// maxReasons bounds the reasons that a tally tracks: texts that name a measured value differ from frame to frame.
+// maxReasons bounds the reasons that a Summary tracks: texts that name a measured value differ from frame to frame.
 const maxReasons = 256
 
 // NewSummary starts the clock of a run.
@@ -49,44 +49,50 @@ func NewSummary() *Summary {
 }
 
 // Add counts one outcome.
-func (t *Summary) Add(o camera.Outcome) {
-	t.Frames++
-	t.ByVerdict[o.Verdict.String()]++
+func (s *Summary) Add(o camera.Outcome) {
+	s.Frames++
+	s.ByVerdict[o.Verdict.String()]++
+
 	if JudgedByModel(o) {
-		t.Judged++
+		s.Judged++
 		if inspection.LightingNote(o.Answer.Judgement.Detail) != "" {
-			t.LightingDiffers++
+			s.LightingDiffers++
 		}
 	} else {
 		reason := VerdictSummary(false, nil, string(o.Reason), OutcomeDetail(o))
-		t.countUnjudged(reason)
-		if bad := (*camera.BadShot)(nil); errors.As(o.Err, &bad) && len(t.files[reason]) < maxListedNames {
-			t.files[reason] = append(t.files[reason], filepath.Base(bad.Place))
+		s.countUnjudged(reason)
+		var bad *camera.BadShot
+		if errors.As(o.Err, &bad) && len(s.files[reason]) < maxListedNames {
+			s.files[reason] = append(s.files[reason], filepath.Base(bad.Place))
 		}
 	}
-	for _, c := range []struct {
-		is bool
-		n  *int
-	}{{o.FellBack, &t.FellBack}, {!o.Recorded, &t.Unrecorded}, {o.Dropped, &t.Dropped}, {o.Answer != nil && o.Answer.Repeated, &t.Repeated}} {
-		if c.is {
-			*c.n++
-		}
+
+	if o.FellBack {
+		s.FellBack++
 	}
-	if !o.Dropped {
-		t.latencies.add(o.Latency)
+	if !o.Recorded {
+		s.Unrecorded++
+	}
+	if o.Answer != nil && o.Answer.Repeated {
+		s.Repeated++
+	}
+	if o.Dropped {
+		s.Dropped++
+	} else {
+		s.latencies.add(o.Latency)
 	}
 }
 
 // countUnjudged counts a frame that no model judged. Where there are too many reasons the rarest are forgotten.
-func (t *Summary) countUnjudged(reason string) {
-	if _, known := t.unjudged[reason]; !known && len(t.unjudged) == maxReasons {
-		rarest := slices.Min(slices.Collect(maps.Values(t.unjudged)))
-		maps.DeleteFunc(t.unjudged, func(_ string, n int) bool { return n == rarest })
-		maps.DeleteFunc(t.files, func(reason string, _ []string) bool {
-			return t.unjudged[reason] == 0
+func (s *Summary) countUnjudged(reason string) {
+	if _, known := s.unjudged[reason]; !known && len(s.unjudged) == maxReasons {
+		rarest := slices.Min(slices.Collect(maps.Values(s.unjudged)))
+		maps.DeleteFunc(s.unjudged, func(_ string, n int) bool { return n == rarest })
+		maps.DeleteFunc(s.files, func(reason string, _ []string) bool {
+			return s.unjudged[reason] == 0
 		})
 	}
-	t.unjudged[reason]++
+	s.unjudged[reason]++
 }
 
 // JudgedByModel reports whether a model judged the frame, in time or not.
@@ -95,64 +101,64 @@ func JudgedByModel(o camera.Outcome) bool {
 }
 
 // MarkGapsRecorded notes that a node has a row for each dropped frame.
-func (t *Summary) MarkGapsRecorded() {
-	t.Gaps = t.Dropped
-	t.Unrecorded -= t.Dropped
+func (s *Summary) MarkGapsRecorded() {
+	s.Gaps = s.Dropped
+	s.Unrecorded -= s.Dropped
 }
 
-// Finish computes the figures that need all outcomes.
-func (t *Summary) Finish() {
-	t.Seconds = time.Since(t.start).Seconds()
-	t.P50, t.P99, t.Max = t.latencies.quantile(
-		0.5,
-	), t.latencies.quantile(
-		0.99,
-	), float64(
-		t.latencies.max,
-	)/float64(
-		time.Millisecond,
-	)
+// Finish computes the duration and the latency quantiles.
+func (s *Summary) Finish() {
+	s.Seconds = time.Since(s.start).Seconds()
+	s.P50 = s.latencies.quantile(0.5)
+	s.P99 = s.latencies.quantile(0.99)
+	s.Max = float64(s.latencies.max) / float64(time.Millisecond)
 }
 
-func (t *Summary) String() string {
+func (s *Summary) String() string {
 	var verdicts []string
-	for _, v := range []inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail, inspection.Undetermined} {
-		if n := t.ByVerdict[v.String()]; n > 0 {
+	order := []inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail, inspection.Undetermined}
+	for _, v := range order {
+		if n := s.ByVerdict[v.String()]; n > 0 {
 			verdicts = append(verdicts, fmt.Sprintf("%d %s", n, v))
 		}
 	}
-	light := ""
-	if t.LightingDiffers > 0 {
-		light = fmt.Sprintf(", %d in other light than it was taught", t.LightingDiffers)
+
+	var b strings.Builder
+	fmt.Fprintf(&b, "%d frames in %.1f s: %s", s.Frames, s.Seconds, strings.Join(verdicts, ", "))
+	fmt.Fprintf(&b, "; %d judged by the model", s.Judged)
+	if s.LightingDiffers > 0 {
+		fmt.Fprintf(&b, ", %d in other light than it was taught", s.LightingDiffers)
 	}
-	s := fmt.Sprintf("%d frames in %.1f s: %s; %d judged by the model%s; verdict after p50 %.1f, p99 %.1f, max %.1f ms",
-		t.Frames, t.Seconds, strings.Join(verdicts, ", "), t.Judged, light, t.P50, t.P99, t.Max)
-	for _, c := range []struct {
-		n    int
-		what string
-	}{{t.FellBack, "decided by the camera's own fallback"}, {t.Repeated, "answered from the record"}, {t.Dropped - t.Gaps, "dropped"}, {t.Gaps, "dropped, recorded as gaps"}, {t.Unrecorded, "NOT RECORDED"}} {
-		if c.n > 0 {
-			s += fmt.Sprintf("; %d %s", c.n, c.what)
+	fmt.Fprintf(&b, "; verdict after p50 %.1f, p99 %.1f, max %.1f ms", s.P50, s.P99, s.Max)
+
+	addCount := func(n int, what string) {
+		if n > 0 {
+			fmt.Fprintf(&b, "; %d %s", n, what)
 		}
 	}
-	return s
+	addCount(s.FellBack, "decided by the camera's own fallback")
+	addCount(s.Repeated, "answered from the record")
+	addCount(s.Dropped-s.Gaps, "dropped")
+	addCount(s.Gaps, "dropped, recorded as gaps")
+	addCount(s.Unrecorded, "NOT RECORDED")
+	return b.String()
 }
 
 // ErrNoFrame ends a run whose source was empty.
 var ErrNoFrame = errors.New("there was no frame")
 
-// Check says whether the run as a whole went well.
-func (t *Summary) Check() error {
-	if t.Frames == 0 {
+// Check returns a *CheckError unless every frame was judged by the model and recorded.
+func (s *Summary) Check() error {
+	if s.Frames == 0 {
 		return ErrNoFrame
 	}
-	if t.Unrecorded > 0 || t.Judged < t.Frames {
+	if s.Unrecorded > 0 || s.Judged < s.Frames {
 		return &CheckError{
 			Reason: fmt.Sprintf(
 				"%d of %d frames were judged by the model, %d are not recorded",
-				t.Judged,
-				t.Frames,
-				t.Unrecorded,
+				s.Judged,
+				s.Frames,
+				s.Unrecorded,
 			),
 		}
 	}
@@ -168,8 +174,7 @@ func Classes(defects []inspection.Defect) []string {
 	return names
 }
 
-// OutcomeDetail is the sentence that says why a frame has its verdict; it may span lines, and is empty where a model
-// decided and there is no more to say.
+// OutcomeDetail explains a verdict. The text may span lines, and may be empty if a model judged the frame.
 func OutcomeDetail(o camera.Outcome) string {
 	var bad *camera.BadShot
 	switch {
@@ -206,7 +211,7 @@ func (a *App) PrintUnjudged(sum *Summary) {
 	}
 }
 
-// maxListedNames is how many names stand for a group.
+// maxListedNames is how many names ListFirst prints.
 const maxListedNames = 5
 
 // ListFirst lists the first few names out of a total.

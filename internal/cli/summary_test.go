@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli/clitest"
 )
 
 // judgedAfter is the outcome of a frame that the model judged.
@@ -22,7 +22,7 @@ func judgedAfter(d time.Duration) camera.Outcome {
 	}
 }
 
-// A watch runs for months: its sum takes no more memory than that of a day, and is still right.
+// A watched folder streams for months, so the summary must keep a bounded sample and stay accurate.
 func TestSummaryOfLongRunIsBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -62,7 +62,7 @@ func TestSummaryOfLongRunIsBounded(t *testing.T) {
 	}
 	var out bytes.Buffer
 	(&App{Out: &out}).PrintUnjudged(sum)
-	contains(
+	clitest.Contains(
 		t,
 		out.String(),
 		fmt.Sprintf("Not judged by the model, %d: -: no such reference\n", sum.unjudged["-: no such reference"]),
@@ -88,20 +88,11 @@ func TestSummaryOfShortRunIsExact(t *testing.T) {
 	}
 	var out bytes.Buffer
 	(&App{Out: &out}).PrintUnjudged(sum)
-	contains(
+	clitest.Contains(
 		t,
 		out.String(),
 		"Not judged by the model, 2: -: reason 0\n",
 		"reason 4\n",
 		"... and 2 for other reasons: ",
 	)
-}
-
-func contains(t *testing.T, text string, wants ...string) {
-	t.Helper()
-	for _, w := range wants {
-		if !strings.Contains(text, w) {
-			t.Errorf("got\n%s\nwhich does not say %q", text, w)
-		}
-	}
 }

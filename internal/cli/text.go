@@ -56,9 +56,10 @@ func Truncate(s string, n int) string {
 // Column is one column of a grid.
 type Column struct {
 	Name string
-	// in characters; where the rows are known beforehand, the most that it may take on a terminal (0: no limit)
-	Width        int
-	DropPriority int // on a terminal that is too narrow the column with the highest number goes first; 0 stays
+	// Width is in characters. For PrintGrid it is the maximum on a terminal; 0: no limit.
+	Width int
+	// DropPriority orders the columns that a narrow terminal hides: the highest goes first, 0 always stays.
+	DropPriority int
 }
 
 // Grid prints aligned rows that fit the terminal. The last column takes the remaining width.
@@ -82,7 +83,8 @@ func (a *App) NewGrid(cols ...Column) *Grid {
 		return g
 	}
 	for {
-		remaining, dropped := a.Width, -1
+		remaining := a.Width
+		dropped := -1
 		for i, c := range cols[:last] {
 			if g.hidden[i] {
 				continue
@@ -152,7 +154,7 @@ func (g *Grid) PrintRow(cells ...string) error {
 	return err
 }
 
-// ReasonColumn heads what VerdictSummary gives.
+// ReasonColumn is the header of a column of VerdictSummary.
 const ReasonColumn = "DEFECTS OR REASON"
 
 // VerdictSummary says in short why a frame has its verdict: the called defects where the model decided by them, else

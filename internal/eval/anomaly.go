@@ -22,9 +22,9 @@ type DefectTypeReport struct {
 	Images int
 	Called int
 	Image  ROC // of the images' scores
-	// Of the pixels of this kind's and the normal images; Area is NaN without heatmaps or masks.
+	// Of the pixels of this kind's and the normal images; AUC is NaN without heatmaps or masks.
 	Pixel      ROC
-	PixelError float64 // the exact area lies within this of Pixel.Area
+	PixelError float64 // the exact area is within this of Pixel.AUC
 	AUPRO      float64
 	Defects    int // in the masks
 }
@@ -35,17 +35,17 @@ type AnomalyReport struct {
 	All    DefectTypeReport   // all of them together
 	Normal DefectTypeReport   // counts alone
 	Counts                    // of images, at the recipe's own thresholds
-	// MapWidth and MapHeight are the largest heatmap's, Levels the number of histogram bins between Low and High. All
-	// are 0 without pixel figures.
+	// MapWidth and MapHeight are the largest heatmap's, Bins the number of histogram bins between Low and High. All
+	// are 0 without pixel metrics.
 	MapWidth, MapHeight int
 	Bins                int
 	Low, High           float64
-	NoPixelsReason      string // why there are no pixel figures; empty: there are
+	NoPixelsReason      string // why there are no pixel metrics; empty: there are
 	Unjudged            int    // images without a judgement; excluded from all metrics
 }
 
 // EvaluateAnomaly measures how well images' scores and heatmaps separate anomalous from normal. found has an entry
-// for each image of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a
+// for each image of the set that was judged; onProgress is called after each heatmap. Pixel metrics need masks, and a
 // heatmap of every one.
 func EvaluateAnomaly(set Set, found []ImageScore, onProgress func()) (AnomalyReport, error) {
 	if len(found) == 0 {
@@ -64,7 +64,8 @@ func EvaluateAnomaly(set Set, found []ImageScore, onProgress func()) (AnomalyRep
 	r.Kinds = make([]DefectTypeReport, len(set.Classes))
 	for i, c := range set.Classes {
 		r.Kinds[i] = r.All
-		r.Kinds[i].Kind, kinds[c] = c, &r.Kinds[i]
+		r.Kinds[i].Kind = c
+		kinds[c] = &r.Kinds[i]
 	}
 	var anomalous []float64
 	for _, f := range found {
@@ -85,7 +86,8 @@ func EvaluateAnomaly(set Set, found []ImageScore, onProgress func()) (AnomalyRep
 	for i := range r.Kinds {
 		k := &r.Kinds[i]
 		k.Image = NewROC(scores[set.Normal], scores[k.Kind])
-		r.All.Images, r.All.Called = r.All.Images+k.Images, r.All.Called+k.Called
+		r.All.Images = r.All.Images + k.Images
+		r.All.Called = r.All.Called + k.Called
 	}
 	r.All.Image = NewROC(scores[set.Normal], anomalous)
 	r.Counts = Counts{
@@ -118,7 +120,7 @@ func noPixelsReason(set Set, found []ImageScore) string {
 	return ""
 }
 
-// computePixelMetrics counts the pixels of every image, and reads their figures off.
+// computePixelMetrics counts the pixels of every image, and computes the metrics from the histograms.
 func (r *AnomalyReport) computePixelMetrics(set Set, found []ImageScore, onProgress func()) error {
 	r.Low = math.Inf(1)
 	r.High = math.Inf(-1)

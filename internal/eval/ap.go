@@ -17,8 +17,7 @@ type Truth struct {
 	Crowd bool
 }
 
-// Detection is one thing that was found. Called says that the recipe called it a defect, and is used for Called counts
-// alone.
+// Detection is one predicted box. Called means that the recipe called it a defect; only Counts uses that.
 type Detection struct {
 	Image  int
 	Class  string
@@ -27,7 +26,7 @@ type Detection struct {
 	Called bool
 }
 
-// ClassReport is one class's figures. AP is NaN when the set holds no truth of the class.
+// ClassReport is one class's metrics. AP is NaN when the set holds no truth of the class.
 type ClassReport struct {
 	Class      string
 	AP         float64
@@ -48,12 +47,12 @@ type Counts struct {
 	FalseNegatives int // truths that no called detection matched
 }
 
-// Precision is the share of called detections that are right, NaN when nothing was called.
+// Precision is TP / (TP + FP), or NaN if nothing was called.
 func (c Counts) Precision() float64 {
 	return ratio(c.TruePositives, c.TruePositives+c.FalsePositives)
 }
 
-// Recall is the share of truths that were called, NaN when there are none.
+// Recall is TP / (TP + FN), or NaN if there are no truths.
 func (c Counts) Recall() float64 {
 	return ratio(c.TruePositives, c.TruePositives+c.FalseNegatives)
 }
@@ -93,7 +92,7 @@ func (r Report) Truths() int {
 // detection is right if its IoU with a not yet matched truth of its class and image exceeds iou; of several it takes
 // the one that it overlaps most. One that overlaps a crowd region by more than iou of its own area, and no truth, is
 // left out. AP is the area under the precision envelope over recall at every recall that was reached (no 11- or
-// 101-point sampling). iou lies in (0, 1). Detections or truths of a class that is not in classes are an error.
+// 101-point sampling). iou is in (0, 1). Detections or truths of a class that is not in classes are an error.
 func Evaluate(classes []string, truths []Truth, detections []Detection, iou float64) (Report, error) {
 	if !(iou > 0 && iou < 1) {
 		return Report{}, fmt.Errorf("iou %v: give more than 0 and less than 1", iou)
@@ -112,7 +111,8 @@ func Evaluate(classes []string, truths []Truth, detections []Detection, iou floa
 		}
 	}
 	report := Report{IoU: iou, MeanAP: math.NaN()}
-	sum, n := 0.0, 0
+	sum := 0.0
+	n := 0
 	for _, class := range classes {
 		c := evaluateClass(class, truths, detections, iou)
 		report.Classes = append(report.Classes, c)
@@ -120,7 +120,8 @@ func Evaluate(classes []string, truths []Truth, detections []Detection, iou floa
 		report.Total.FalsePositives += c.FalsePositives
 		report.Total.FalseNegatives += c.FalseNegatives
 		if c.Truths > 0 {
-			sum, n = sum+c.AP, n+1
+			sum = sum + c.AP
+			n = n + 1
 		}
 	}
 	if n > 0 {
@@ -150,14 +151,14 @@ func evaluateClass(class string, truths []Truth, detections []Detection, iou flo
 	slices.SortStableFunc(ofClass, func(a, b Detection) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Image, b.Image))
 	})
-	var right []bool // of each counted detection, by falling score
+	var isMatch []bool // of each counted detection, by falling score
 	var scores []float64
 	for _, d := range ofClass {
 		hit, ignored := match(d, byImage[d.Image], iou)
 		if ignored {
 			continue
 		}
-		right = append(right, hit)
+		isMatch = append(isMatch, hit)
 		scores = append(scores, d.Score)
 		switch {
 		case d.Called && hit:
@@ -166,24 +167,24 @@ func evaluateClass(class string, truths []Truth, detections []Detection, iou flo
 			report.FalsePositives++
 		}
 	}
-	report.Detections = len(right)
+	report.Detections = len(isMatch)
 	report.FalseNegatives = report.Truths - report.TruePositives
 	if report.Truths > 0 {
-		report.AP = averagePrecision(right, report.Truths)
-		report.Curve = prCurve(right, scores, report.Truths)
+		report.AP = averagePrecision(isMatch, report.Truths)
+		report.Curve = prCurve(isMatch, scores, report.Truths)
 	}
 	return report
 }
 
 // prCurve has one point for each different score; detections of one score are called together.
-func prCurve(right []bool, scores []float64, truths int) []PRPoint {
+func prCurve(isMatch []bool, scores []float64, truths int) []PRPoint {
 	var curve []PRPoint
 	hits := 0
-	for i, r := range right {
+	for i, r := range isMatch {
 		if r {
 			hits++
 		}
-		if i+1 == len(right) || scores[i+1] != scores[i] {
+		if i+1 == len(isMatch) || scores[i+1] != scores[i] {
 			curve = append(curve, PRPoint{scores[i], float64(hits) / float64(truths), float64(hits) / float64(i+1)})
 		}
 	}
@@ -195,7 +196,7 @@ type matchableTruth struct {
 	matched bool
 }
 
-// match takes the truth that d overlaps most, and says whether there was one, and whether d lies in a crowd instead.
+// match greedily assigns d to the unmatched truth with the highest IoU. ignored means that d is in a crowd region.
 func match(d Detection, truths []*matchableTruth, iou float64) (hit, ignored bool) {
 	var best *matchableTruth
 	most := iou
@@ -204,7 +205,8 @@ func match(d Detection, truths []*matchableTruth, iou float64) (hit, ignored boo
 			continue
 		}
 		if o := IoU(d.Box, t.Box); o > most {
-			best, most = t, o
+			best = t
+			most = o
 		}
 	}
 	if best != nil {
@@ -219,21 +221,21 @@ func match(d Detection, truths []*matchableTruth, iou float64) (hit, ignored boo
 	return false, false
 }
 
-// averagePrecision is the area under the precision envelope: at each newly reached recall, the best precision from
-// there on.
-func averagePrecision(right []bool, truths int) float64 {
-	precision := make([]float64, len(right))
+// averagePrecision is the all-point interpolated AP of PASCAL VOC: the area under the precision envelope.
+func averagePrecision(isMatch []bool, truths int) float64 {
+	precision := make([]float64, len(isMatch))
 	hits := 0
-	for i, r := range right {
+	for i, r := range isMatch {
 		if r {
 			hits++
 		}
 		precision[i] = float64(hits) / float64(i+1)
 	}
-	sum, best := 0.0, 0.0
-	for i := len(right) - 1; i >= 0; i-- {
+	sum := 0.0
+	best := 0.0
+	for i := len(isMatch) - 1; i >= 0; i-- {
 		best = max(best, precision[i])
-		if right[i] {
+		if isMatch[i] {
 			sum += best
 		}
 	}

@@ -143,13 +143,8 @@ func TestEvaluateRefuses(t *testing.T) {
 		{[]string{"a"}, a, []Detection{{Class: "x"}}, 0.5, `"x"`},
 		{[]string{"a"}, a, []Detection{{Class: "a", Score: math.NaN()}}, 0.5, "score"},
 	} {
-		if _, err := Evaluate(
-			c.classes,
-			c.truths,
-			c.detections,
-			c.iou,
-		); err == nil ||
-			!strings.Contains(err.Error(), c.want) {
+		_, err := Evaluate(c.classes, c.truths, c.detections, c.iou)
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("Evaluate: %v, want an error that says %q", err, c.want)
 		}
 	}

@@ -58,7 +58,7 @@ func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 // Support is how many images a class has.
 func (c Confusion) Support(class int) int { return sum(c.Counts[class]) }
 
-// ClassCounts are a class's outcomes: Wrong are images of others that were taken for it.
+// ClassCounts returns the one-versus-rest counts of a class.
 func (c Confusion) ClassCounts(class int) Counts {
 	taken := 0
 	for t := range c.Counts {
@@ -74,21 +74,23 @@ func (c Confusion) ClassCounts(class int) Counts {
 
 // Accuracy is the share of images whose class was predicted, NaN without images.
 func (c Confusion) Accuracy() float64 {
-	right, all := 0, 0
+	right := 0
+	all := 0
 	for i := range c.Classes {
-		right = right + c.Counts[i][i]
-		all = all + c.Support(i)
+		right += c.Counts[i][i]
+		all += c.Support(i)
 	}
 	return ratio(right, all)
 }
 
 // MacroF1 is the mean F of the classes that have images, NaN when none has. A class that is never predicted has F 0.
 func (c Confusion) MacroF1() float64 {
-	total, n := 0.0, 0
+	total := 0.0
+	n := 0
 	for i := range c.Classes {
 		if c.Support(i) > 0 {
-			total = total + c.ClassCounts(i).F1()
-			n = n + 1
+			total += c.ClassCounts(i).F1()
+			n += 1
 		}
 	}
 	if n == 0 {

@@ -9,7 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-const goodCOCO = `{"images":[{"id":7,"file_name":"x/a.png","width":3,"height":4,"reference":"t1","view":"top"}],"categories":[{"id":2,"name":"scratch"}],
+const goodCOCO = `{"images":[{"id":7,"file_name":"x/a.png","width":3,"height":4,"reference":"t1","view":"top"}],
+"categories":[{"id":2,"name":"scratch"}],
 	"annotations":[{"image_id":7,"category_id":2,"bbox":[1,2,3,4],"iscrowd":1}]}`
 
 func TestParseCOCO(t *testing.T) {
@@ -20,7 +21,8 @@ func TestParseCOCO(t *testing.T) {
 	if want := (Image{File: "x/a.png", Width: 3, Height: 4, Reference: "t1", View: "top"}); set.Images[0] != want {
 		t.Errorf("image %+v, want %+v", set.Images[0], want)
 	}
-	if want := (Truth{Class: "scratch", Box: inspection.Box{X1: 1, Y1: 2, X2: 4, Y2: 6}, Crowd: true}); set.Truths[0] != want {
+	want := Truth{Class: "scratch", Box: inspection.Box{X1: 1, Y1: 2, X2: 4, Y2: 6}, Crowd: true}
+	if set.Truths[0] != want {
 		t.Errorf("truth %+v, want %+v", set.Truths[0], want)
 	}
 	for _, c := range []struct{ old, new, want string }{
@@ -30,14 +32,12 @@ func TestParseCOCO(t *testing.T) {
 		{`"name":"scratch"`, `"name":""`, "categories[0]"},
 		{`{"id":2,"name":"scratch"}`, `{"id":2,"name":"scratch"},{"id":2,"name":"dent"}`, "categories[1]"},
 		{`"file_name":"x/a.png"`, `"file_name":""`, "images[0]"},
-		{`"images":[`, `"pictures":[`, "images is empty"},
+		{`"images":[`, `"other":[`, "images is empty"},
 		{`{"images"`, `images`, "COCO"},
 		{`"iscrowd":1`, `"iscrowd":"some"`, "iscrowd"},
 	} {
-		if _, err := parseCOCO(
-			strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1)),
-		); err == nil ||
-			!strings.Contains(err.Error(), c.want) {
+		_, err := parseCOCO(strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1)))
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want one that says %q", c.new, err, c.want)
 		}
 	}
@@ -50,11 +50,23 @@ func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string][]string{
-		"a byte-order mark":              {`{"images"`, "\ufeff" + `{"images"`},
-		"ids as text":                    {`"id":7`, `"id":"7"`, `"image_id":7`, `"image_id":"7"`, `"category_id":2`, `"category_id":"2"`},
-		"ids as text in one place":       {`"image_id":7`, `"image_id":"7"`},
-		"ids as floats":                  {`"image_id":7`, `"image_id":7.0`},
-		"ids of 18 digits":               {`"id":7`, `"id":123456789012345678`, `"image_id":7`, `"image_id":123456789012345678`},
+		"a byte-order mark": {`{"images"`, "\ufeff" + `{"images"`},
+		"ids as text": {
+			`"id":7`,
+			`"id":"7"`,
+			`"image_id":7`,
+			`"image_id":"7"`,
+			`"category_id":2`,
+			`"category_id":"2"`,
+		},
+		"ids as text in one place": {`"image_id":7`, `"image_id":"7"`},
+		"ids as floats":            {`"image_id":7`, `"image_id":7.0`},
+		"ids of 18 digits": {
+			`"id":7`,
+			`"id":123456789012345678`,
+			`"image_id":7`,
+			`"image_id":123456789012345678`,
+		},
 		"iscrowd as a word":              {`"iscrowd":1`, `"iscrowd":true`},
 		"sizes as floats":                {`"width":3`, `"width":3.0`},
 		"a name twice, as Roboflow does": {`{"id":2`, `{"id":0,"name":"scratch","supercategory":"none"},{"id":2`},
@@ -88,9 +100,23 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 	}{
 		{"beside the file", "set.json", "p0.jpg", "p0.jpg", "p0.jpg", 0},
 		{"Windows", "set.json", `images\\p0.jpg`, "images/p0.jpg", "images/p0.jpg", 1},
-		{"Label Studio on Windows", "result.json", `..\\..\\media\\upload\\4\\p0.jpg`, "images/p0.jpg", "images/p0.jpg", 1},
+		{
+			"Label Studio on Windows",
+			"result.json",
+			`..\\..\\media\\upload\\4\\p0.jpg`,
+			"images/p0.jpg",
+			"images/p0.jpg",
+			1,
+		},
 		{"another machine's path", "set.json", "/data/upload/p0.jpg", "p0.jpg", "p0.jpg", 1},
-		{"CVAT", "annotations/instances_default.json", "p0.jpg", "images/default/p0.jpg", "../images/default/p0.jpg", 1},
+		{
+			"CVAT",
+			"annotations/instances_default.json",
+			"p0.jpg",
+			"images/default/p0.jpg",
+			"../images/default/p0.jpg",
+			1,
+		},
 		{"COCO", "annotations/instances_val2017.json", "p0.jpg", "val2017/p0.jpg", "../val2017/p0.jpg", 1},
 		{"nowhere", "set.json", "p0.jpg", "other/p0.jpg", "p0.jpg", 0},
 		{"outside", "sub/set.json", "../p0.jpg", "p0.jpg", "", 0},
@@ -110,13 +136,12 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 		t,
 		filepath.Join(dir, "set.json"),
 		[]byte(
-			`{"images":[{"id":1,"file_name":"a/p0.jpg"},{"id":2,"file_name":"b/p0.jpg"}],"categories":[{"id":1,"name":"x"}]}`,
+			`{"images":[{"id":1,"file_name":"a/p0.jpg"},{"id":2,"file_name":"b/p0.jpg"}],
+"categories":[{"id":1,"name":"x"}]}`,
 		),
 	)
-	if _, err := ReadCOCO(
-		filepath.Join(dir, "set.json"),
-	); err == nil ||
-		!strings.Contains(err.Error(), "would both be p0.jpg") {
+	_, err := ReadCOCO(filepath.Join(dir, "set.json"))
+	if err == nil || !strings.Contains(err.Error(), "would both be p0.jpg") {
 		t.Errorf("two images of one name: got %v", err)
 	}
 }

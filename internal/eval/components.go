@@ -22,7 +22,8 @@ func connectedComponents(mask []bool, width int) (of []int32, sizes []int) {
 			sizes[id]++
 			for dy := -1; dy <= 1; dy++ {
 				for dx := -1; dx <= 1; dx++ {
-					x, q := p%width+dx, p+dy*width+dx
+					x := p%width + dx
+					q := p + dy*width + dx
 					if x >= 0 && x < width && q >= 0 && q < len(mask) && mask[q] && of[q] < 0 {
 						of[q] = id
 						stack = append(stack, q)

@@ -13,9 +13,7 @@ import (
 // convert runs one of models/training's converters on made-up data in the form of its set.
 func convert(t *testing.T, program, data string, args ...string) string {
 	t.Helper()
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("there is no python3 to run the converter with")
-	}
+
 	out := filepath.Join(t.TempDir(), "out")
 	cmd := exec.Command(
 		"python3",
@@ -32,11 +30,8 @@ func TestIntegrationXSDDConverterSplitsByClass(t *testing.T) {
 		files = append(files, fmt.Sprintf("X-SDD/datas/red iron/%d.png", i), fmt.Sprintf("X-SDD/datas/slag/1%d.png", i))
 	}
 	data := folder(t, files...)
-	if err := os.WriteFile(
-		filepath.Join(data, "train.txt"),
-		[]byte(strings.Join(files, "\n")+"\n"),
-		0o600,
-	); err != nil {
+	err := os.WriteFile(filepath.Join(data, "train.txt"), []byte(strings.Join(files, "\n")+"\n"), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	filesOf := func(split string) []string {
@@ -48,10 +43,8 @@ func TestIntegrationXSDDConverterSplitsByClass(t *testing.T) {
 		if set.Task != Classify || !slices.Equal(set.Classes, []string{"red iron", "slag"}) {
 			t.Errorf("%s: task %s, classes %q", split, set.Task, set.Classes)
 		}
-		if recipe, err := os.ReadFile(
-			filepath.Join(out, "recipes/x-sdd.yaml"),
-		); err != nil ||
-			!strings.Contains(string(recipe), "model: steel") {
+		recipe, err := os.ReadFile(filepath.Join(out, "recipes/x-sdd.yaml"))
+		if err != nil || !strings.Contains(string(recipe), "model: steel") {
 			t.Errorf("%s: recipe %v %s", split, err, recipe)
 		}
 		var names []string

@@ -52,9 +52,8 @@ func DecodeHeatmap(h inspection.Heatmap) (*Heatmap, error) {
 // Size is the map's own, in pixels.
 func (m *Heatmap) Size() (width, height int) { return m.width, m.height }
 
-// Scores lays the map over a frame of width x height px: the score at each pixel's centre, row by row, linear between
-// the centres of the map's pixels and constant beyond the outermost. Outside the map's area it is the map's lowest
-// score.
+// Scores resamples the map bilinearly to a frame of width x height px, row by row. Edges are clamped, and pixels
+// outside the map's area get its lowest score.
 func (m *Heatmap) Scores(width, height int) []float64 {
 	scores := make([]float64, width*height)
 	xs := m.taps(width, m.area.X1, m.area.X2, m.width)
@@ -77,7 +76,7 @@ func (m *Heatmap) Scores(width, height int) []float64 {
 	return scores
 }
 
-// tap says between which two pixels of the map one of the frame lies, and how far along.
+// tap is the bilinear sampling position on one axis: between heatmap pixels a and b, at fraction t.
 type tap struct {
 	a, b    int
 	t       float64

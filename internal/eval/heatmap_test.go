@@ -134,9 +134,12 @@ func TestEvaluateAnomaly(t *testing.T) {
 		s := ImageScore{Image: i, Score: 0.1, Heatmap: heat(0, 0, 0, 0)}
 		switch {
 		case im.Class == "cut":
-			s.Score, s.Called, s.Heatmap = 0.9, true, heat(255, 255, 0, 0) // seen where it is
+			s.Score = 0.9
+			s.Called = true
+			s.Heatmap = heat(255, 255, 0, 0) // seen where it is
 		case im.Class == "dent":
-			s.Score, s.Heatmap = 0.3, heat(0, 0, 255, 255) // seen where it is not
+			s.Score = 0.3
+			s.Heatmap = heat(0, 0, 255, 255) // seen where it is not
 		case im.File == "good/2.png":
 			s.Score = 0.5
 			s.Called = true
@@ -187,12 +190,8 @@ func TestEvaluateAnomalyExplainsMissingPixelMetrics(t *testing.T) {
 		r.All.Image.AUC != 0.5 {
 		t.Errorf("no heatmap: %v, %q, pixel %v, image %v", err, r.NoPixelsReason, r.All.Pixel.AUC, r.All.Image.AUC)
 	}
-	if r, err = EvaluateAnomaly(
-		set,
-		found[1:],
-		none,
-	); err != nil || r.Unjudged != 1 ||
-		r.All.Images+r.Normal.Images != 3 {
+	r, err = EvaluateAnomaly(set, found[1:], none)
+	if err != nil || r.Unjudged != 1 || r.All.Images+r.Normal.Images != 3 {
 		t.Errorf(
 			"three of four judged: %v, %d left out, %d + %d counted; want 1 and 3",
 			err,

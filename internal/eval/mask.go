@@ -10,7 +10,7 @@ import (
 )
 
 // ReadMask reads a mask, which must be width x height px: row by row, true where it marks a defect. Masks come as black
-// and white, as class numbers and in a palette's colours, so what marks a defect follows from the file, see marked.
+// and white, as class numbers and in a palette's colours, so what marks a defect follows from the file: see binarize.
 func ReadMask(file string, width, height int) ([]bool, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -65,38 +65,46 @@ func maxChannelValues(p image.Image) (values []uint16, coloured bool) {
 	return values, coloured
 }
 
-// binarize binarises a mask, or returns why it is ambiguous. In colour masks (VOC) and dark ones (class numbers), every
-// non-black pixel is a defect. Other masks, and all JPEGs, are thresholded at mid-grey.
+// Grey levels of a mask, in 16 bits.
+const (
+	maxJPEGBlack   = 0x1000 // compression lifts black up to this
+	maxClassNumber = 0x3FFF // non-zero values up to this are taken for class numbers
+	midGrey        = 0x7F7F // 127 in 8 bits
+	minJPEGWhite   = 0xC000 // compression lowers white down to this
+	white          = 0xFFFF
+)
+
+// binarize thresholds a mask, or returns why it is ambiguous. In colour masks (VOC) and dark ones (class numbers),
+// every non-black pixel is a defect. Other masks, and all JPEGs, are thresholded at mid-grey.
 func binarize(values []uint16, coloured, lossy bool) (mask []bool, why string) {
-	const middle, black = 0x7F7F, 0x1000 // 127 of 8 bits; as dark as a JPEG's black may be
-	var most uint16
-	white := 0
-	numbers := 0
-	others := 0
+	var brightest uint16
+	var whites, classNumbers, others int
 	for _, v := range values {
-		most = max(most, v)
+		brightest = max(brightest, v)
 		switch {
-		case v == 0xFFFF:
-			white++
-		case v >= 0x4000:
+		case v == white:
+			whites++
+		case v > maxClassNumber:
 			others++
 		case v > 0:
-			numbers++
+			classNumbers++
 		}
 	}
-	above := uint16(middle)
+
+	threshold := uint16(midGrey)
 	switch {
-	case lossy && most > black && most < 0xC000:
+	case lossy && brightest > maxJPEGBlack && brightest < minJPEGWhite:
 		return nil, "is a JPEG without white, so that its values are not exact"
 	case lossy:
-	case coloured || most <= middle:
-		above = 0
-	case others == 0 && 10*numbers > white:
+	case coloured || brightest <= midGrey:
+		threshold = 0
+	case others == 0 && 10*classNumbers > whites:
 		return nil, "has class numbers beside 255, which may mean a defect or what nobody labelled"
 	}
+
 	mask = make([]bool, len(values))
 	for i, v := range values {
-		mask[i] = v > above
+		mask[i] = v > threshold
 	}
 	return mask, ""
 }

@@ -59,7 +59,12 @@ func TestReadMaskOfEveryForm(t *testing.T) {
 		{"ones", draw(image.NewGray(rect), half(color.Gray{Y: 1}, black)), false, ""},
 		{"class numbers", draw(image.NewGray(rect), classes), false, ""},
 		{"class numbers in 16 bits", draw(image.NewGray16(rect), half(color.Gray16{Y: 2}, black)), false, ""},
-		{"VOC's palette", draw(image.NewPaletted(rect, color.Palette{color.RGBA{A: 255}, voc}), half(voc, black)), false, ""},
+		{
+			"VOC's palette",
+			draw(image.NewPaletted(rect, color.Palette{color.RGBA{A: 255}, voc}), half(voc, black)),
+			false,
+			"",
+		},
 		{"VOC's colours", draw(image.NewRGBA(rect), half(voc, black)), false, ""},
 		{"white on nothing", draw(image.NewNRGBA(rect), half(color.White, color.Transparent)), false, ""},
 		{"soft edges", draw(image.NewGray(rect), half(color.Gray{Y: 200}, color.Gray{Y: 90})), false, ""},

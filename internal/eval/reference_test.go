@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// reference holds what testdata/figures_reference.py got from scikit-learn, pycocotools and scipy.
+// reference holds what testdata/metrics_reference.py got from scikit-learn, pycocotools and scipy.
 type reference struct {
 	Classify []struct {
 		Classes, Truth, Guess, Used, Present []string
@@ -36,7 +36,7 @@ type reference struct {
 		AP map[string]float64
 	}
 	Pixels []struct {
-		Pictures []struct {
+		Images []struct {
 			PNG           []byte
 			Low, High     float64
 			Width, Height int
@@ -50,7 +50,7 @@ type reference struct {
 
 func readReference(t *testing.T) reference {
 	t.Helper()
-	raw, err := os.ReadFile("testdata/figures_reference.json")
+	raw, err := os.ReadFile("testdata/metrics_reference.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,12 +148,12 @@ func TestPixelMetricsAgreeWithScikitLearnAndScipy(t *testing.T) {
 	for i, c := range readReference(t).Pixels {
 		low := math.Inf(1)
 		high := math.Inf(-1)
-		for _, p := range c.Pictures {
+		for _, p := range c.Images {
 			low = min(low, p.Low)
 			high = max(high, p.High)
 		}
 		h := NewHistogram(low, high)
-		for j, p := range c.Pictures {
+		for j, p := range c.Images {
 			m, err := DecodeHeatmap(
 				inspection.Heatmap{
 					PNG:  p.PNG,

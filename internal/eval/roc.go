@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// ROCPoint is the share of normal and of anomalous things at or above Score.
+// ROCPoint is the false and the true positive rate at the threshold Score.
 type ROCPoint struct{ Score, FPR, TPR float64 }
 
 // ROC is a receiver operating characteristic: points by falling score, the first at 0, 0 (score +Inf).
 type ROC struct {
 	Points []ROCPoint
-	AUC    float64 // the probability that an anomalous thing scores above a normal one, equal scores counted half
+	AUC    float64 // the probability that an anomalous sample scores above a normal one, equal scores counted half
 }
 
-// NewROC makes the curve of scores, which hold no NaN. Its area is NaN where one side is empty.
+// NewROC computes the curve, and its area by the trapezoidal rule. No score may be NaN. AUC is NaN if a class is empty.
 func NewROC(normal, anomalous []float64) ROC {
 	n := slices.Sorted(slices.Values(normal))
 	a := slices.Sorted(slices.Values(anomalous))
@@ -64,7 +64,7 @@ type Histogram struct {
 	defects int
 }
 
-// NewHistogram makes one for scores from low to high; what lies outside is counted at its end.
+// NewHistogram returns a histogram for scores from low to high. Other scores are clamped.
 func NewHistogram(low, high float64) *Histogram {
 	return &Histogram{
 		low:       low,
@@ -118,9 +118,8 @@ func (h *Histogram) Bins() int { return len(h.normal) }
 // Defects is how many separate defects the masks show, pixels that touch at an edge or corner being one.
 func (h *Histogram) Defects() int { return h.defects }
 
-// ROC is the pixels' curve. Scores within one step count as equal: the area of the exact scores lies within err of
-// Area.
-func (h *Histogram) ROC() (r ROC, err float64) {
+// ROC returns the pixel-level curve. Scores in one bin count as ties, so the exact AUC is within maxError of r.AUC.
+func (h *Histogram) ROC() (r ROC, maxError float64) {
 	r = ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, AUC: math.NaN()}
 	n := float64(total(h.normal))
 	a := float64(total(h.anomalous))
@@ -137,21 +136,21 @@ func (h *Histogram) ROC() (r ROC, err float64) {
 			continue
 		}
 		area += hn * (seenA + ha/2)
-		err += hn * ha / 2
-		seenN, seenA = seenN+hn, seenA+ha
+		maxError += hn * ha / 2
+		seenN = seenN + hn
+		seenA = seenA + ha
 		score := h.low + (h.high-h.low)*float64(l)/float64(len(h.normal))
 		r.Points = append(r.Points, ROCPoint{score, seenN / n, seenA / a})
 	}
 	r.AUC = area / n / a
-	return r, err / n / a
+	return r, maxError / n / a
 }
 
-// auproMaxFPR is the share of normal pixels up to which AUPRO looks, as MVTec AD's own evaluation does.
+// auproMaxFPR is the false positive rate up to which AUPRO integrates, as in MVTec AD's own evaluation.
 const auproMaxFPR = 0.3
 
-// AUPRO is the mean over all defects of the share of the defect that is found, averaged over the shares of normal
-// pixels from 0 to 0.3 that are taken for defects: small defects count as much as large ones. NaN without defects or
-// normal pixels.
+// AUPRO is the normalised area under the per-region overlap curve, for false positive rates from 0 to 0.3. Small
+// defects count as much as large ones. It is NaN without defects or normal pixels.
 func (h *Histogram) AUPRO() float64 {
 	n := float64(total(h.normal))
 	if n == 0 || h.defects == 0 {
@@ -170,7 +169,8 @@ func (h *Histogram) AUPRO() float64 {
 			nextX = auproMaxFPR
 		}
 		area += (nextX - x) * (y + nextY) / 2
-		x, y = nextX, nextY
+		x = nextX
+		y = nextY
 	}
 	return area / auproMaxFPR
 }

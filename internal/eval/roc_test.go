@@ -123,7 +123,8 @@ func TestConfusionCountsEveryImageOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		right, all := 0, 0
+		right := 0
+		all := 0
 		for i := range truth {
 			if truth[i] == guess[i] {
 				right++
@@ -132,8 +133,8 @@ func TestConfusionCountsEveryImageOnce(t *testing.T) {
 		found := 0
 		for i := range c.Classes {
 			of := c.ClassCounts(i)
-			all = all + c.Support(i)
-			found = found + of.TruePositives
+			all += c.Support(i)
+			found += of.TruePositives
 			if of.TruePositives+of.FalseNegatives != c.Support(i) || of.FalsePositives < 0 {
 				t.Fatalf("class %s: %+v of %d images", c.Classes[i], of, c.Support(i))
 			}
@@ -149,7 +150,10 @@ func TestConfusionCountsEveryImageOnce(t *testing.T) {
 
 func TestConfusionRefuses(t *testing.T) {
 	for _, c := range []struct{ truths, guesses []string }{
-		{[]string{"x"}, []string{"a"}}, {[]string{"a"}, []string{"x"}}, {[]string{""}, []string{"a"}}, {[]string{"a"}, nil},
+		{[]string{"x"}, []string{"a"}},
+		{[]string{"a"}, []string{"x"}},
+		{[]string{""}, []string{"a"}},
+		{[]string{"a"}, nil},
 	} {
 		if _, err := NewConfusion([]string{"a"}, c.truths, c.guesses); err == nil {
 			t.Errorf("truths %q, predictions %q: no error", c.truths, c.guesses)

@@ -92,7 +92,8 @@ type imageFolder struct {
 }
 
 func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
-	root, truth := ".", ""
+	root := "."
+	truth := ""
 	if isDir(dir, "test") && task != Classify {
 		root = "test"
 		truth = "ground_truth"
@@ -167,7 +168,7 @@ func (s Set) validateFolders(kinds []imageFolder, normal string) error {
 }
 
 // readImageFolders lists the folders below root with their images. truth is the folder that has the masks, empty: they
-// lie beside the images. Hidden folders and those without an image are left out.
+// are beside the images. Hidden folders and those without an image are left out.
 func readImageFolders(dir fs.FS, root, truth string) ([]imageFolder, error) {
 	entries, err := fs.ReadDir(dir, root)
 	if err != nil {

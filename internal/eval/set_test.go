@@ -35,8 +35,16 @@ func TestReadDetectsTheLayout(t *testing.T) {
 		images  []string // file, class, mask
 	}{
 		{
-			name:    "a folder for each class",
-			files:   []string{"b/1.png", "a/1.JPG", "a/2.png", "a/notes.txt", ".hidden/1.png", "empty/readme.md", "1.png"},
+			name: "a folder for each class",
+			files: []string{
+				"b/1.png",
+				"a/1.JPG",
+				"a/2.png",
+				"a/notes.txt",
+				".hidden/1.png",
+				"empty/readme.md",
+				"1.png",
+			},
 			want:    Classify,
 			classes: []string{"a", "b"},
 			images:  []string{"a/1.JPG a ", "a/2.png a ", "b/1.png b "},
@@ -64,18 +72,41 @@ func TestReadDetectsTheLayout(t *testing.T) {
 			images:  []string{"dent/1.png dent dent/1_mask.png", "fine/1.png fine "},
 		},
 		{
-			name:    "JPEG masks, and other words for them",
-			files:   []string{"dent/1.jpg", "dent/1_mask.jpg", "dent/2.png", "dent/2_GT.png", "dent/3.jpg", "dent/3_label.png", "good/1.jpg"},
+			name: "JPEG masks, and other words for them",
+			files: []string{
+				"dent/1.jpg",
+				"dent/1_mask.jpg",
+				"dent/2.png",
+				"dent/2_GT.png",
+				"dent/3.jpg",
+				"dent/3_label.png",
+				"good/1.jpg",
+			},
 			want:    Anomaly,
 			classes: []string{"dent"},
-			images:  []string{"dent/1.jpg dent dent/1_mask.jpg", "dent/2.png dent dent/2_GT.png", "dent/3.jpg dent dent/3_label.png", "good/1.jpg good "},
+			images: []string{
+				"dent/1.jpg dent dent/1_mask.jpg",
+				"dent/2.png dent dent/2_GT.png",
+				"dent/3.jpg dent dent/3_label.png",
+				"good/1.jpg good ",
+			},
 		},
 		{
-			name:    "masks named as their images, in a folder of their own",
-			files:   []string{"test/good/0.png", "test/cut/0.png", "test/cut/1.png", "ground_truth/cut/0.png", "ground_truth/cut/1_mask.jpg"},
+			name: "masks named as their images, in a folder of their own",
+			files: []string{
+				"test/good/0.png",
+				"test/cut/0.png",
+				"test/cut/1.png",
+				"ground_truth/cut/0.png",
+				"ground_truth/cut/1_mask.jpg",
+			},
 			want:    Anomaly,
 			classes: []string{"cut"},
-			images:  []string{"test/cut/0.png cut ground_truth/cut/0.png", "test/cut/1.png cut ground_truth/cut/1_mask.jpg", "test/good/0.png good "},
+			images: []string{
+				"test/cut/0.png cut ground_truth/cut/0.png",
+				"test/cut/1.png cut ground_truth/cut/1_mask.jpg",
+				"test/good/0.png good ",
+			},
 		},
 		{
 			name:    "what vision PCs write",
@@ -131,24 +162,21 @@ func TestReadRejectsInvalidSets(t *testing.T) {
 		{[]string{"good/1.png", "MT_Free/1.png", "a/1.png"}, Anomaly, "", "say which"},
 		{[]string{"good/1.png", "a/1.jpg", "a/1.png", "a/2.jpg"}, "", "", "a/2.jpg has no mask"},
 		{[]string{"a/1.png"}, Detect, "", "COCO file"},
-		{[]string{"test/good/0.png", "test/cut/0.png", "ground_truth/cut/0.png", "ground_truth/cut/7_mask.png"}, "", "", "7_mask.png has no image"},
+		{
+			[]string{"test/good/0.png", "test/cut/0.png", "ground_truth/cut/0.png", "ground_truth/cut/7_mask.png"},
+			"",
+			"",
+			"7_mask.png has no image",
+		},
 	} {
-		if _, err := Read(
-			folder(t, c.files...),
-			c.task,
-			c.normal,
-		); err == nil ||
-			!strings.Contains(err.Error(), c.want) {
+		_, err := Read(folder(t, c.files...), c.task, c.normal)
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: error %v, want one that says %q", c.files, err, c.want)
 		}
 	}
 	dir := folder(t, "a.json")
-	if _, err := Read(
-		filepath.Join(dir, "a.json"),
-		Classify,
-		"",
-	); err == nil ||
-		!strings.Contains(err.Error(), "name a folder") {
+	_, err := Read(filepath.Join(dir, "a.json"), Classify, "")
+	if err == nil || !strings.Contains(err.Error(), "name a folder") {
 		t.Errorf("a file for classes: %v", err)
 	}
 	if _, err := Read(filepath.Join(dir, "none"), "", ""); err == nil {

@@ -45,7 +45,7 @@ type Client struct {
 
 	mu      sync.Mutex
 	backlog []*request // due, for any stream, and none had a credit
-	run     *run       // the one under way
+	run     *run       // the current one
 	err     error      // why a stream ended
 }
 
@@ -127,7 +127,7 @@ func (c *Client) openStream(ctx context.Context, i int) error {
 	return nil
 }
 
-// Credits returns how many frames may be without an answer at once, over all streams, when nothing is under way.
+// Credits returns how many frames may be without an answer at once, over all streams, when none is in flight.
 func (c *Client) Credits() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,7 +150,7 @@ func (c *Client) Close() error {
 	return errors.Join(errs...)
 }
 
-// fail ends the run under way, if any: a stream is gone.
+// fail ends the current run, if any: a stream is gone.
 func (c *Client) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,7 +162,7 @@ func (c *Client) fail(err error) {
 	}
 }
 
-// dispatch gives a shot to a stream that has a credit, or lets it wait for one. The client's mu is held.
+// dispatch gives a request to a stream that has a credit, or lets it wait for one. The client's mu is held.
 func (c *Client) dispatch(s *request) {
 	if s.arrival.Stream >= 0 {
 		st := c.streams[s.arrival.Stream%len(c.streams)]
@@ -186,7 +186,7 @@ func (c *Client) dispatch(s *request) {
 	best.enqueue(s)
 }
 
-// enqueue puts a shot before the sender and takes the credit for it. The client's mu is held.
+// enqueue takes a credit and queues a request for sending. The client's mu is held.
 func (s *stream) enqueue(req *request) {
 	s.credits--
 	s.inFlight++
@@ -197,7 +197,7 @@ func (s *stream) enqueue(req *request) {
 	}
 }
 
-// returnCredits gives credits back and lets the next in line have them. The client's mu is held.
+// returnCredits adds n credits and spends them on the backlog. The client's mu is held.
 func (s *stream) returnCredits(n int) {
 	s.credits += n
 	for s.credits > 0 {
@@ -214,7 +214,7 @@ func (s *stream) returnCredits(n int) {
 	}
 }
 
-// send sends what is put before it until the stream ends.
+// send sends queued requests until the stream ends.
 func (s *stream) send() {
 	pool := shm.NewPool(s.client.cfg.Addr)
 	defer pool.Close()
@@ -230,12 +230,12 @@ func (s *stream) send() {
 				return
 			}
 		}
-		picture := req.run.options.Frames[req.outcome.FrameIndex]
-		header := proto.FromFrame(picture)
+		source := req.run.options.Frames[req.outcome.FrameIndex]
+		header := proto.FromFrame(source)
 		header.Seq = seq
 		header.Attempt = 1
 		header.Simulated = req.run.options.Simulated
-		if picture.Serial == "" { // every frame is of a part of its own, as on a line
+		if source.Serial == "" { // every frame is of a part of its own, as on a line
 			header.Serial = s.session + "-" + strconv.FormatUint(seq, 10)
 		}
 		if req.outcome.Budget > 0 {
@@ -243,7 +243,7 @@ func (s *stream) send() {
 		}
 		frame.Header = header
 		frame.Shared = nil
-		inline := picture.Image.Data
+		inline := source.Image.Data
 		if s.client.cfg.SharedMemory {
 			var err error
 			if inline, err = pool.Put(s.rpc.Context(), frame, inline); err != nil {
@@ -256,7 +256,7 @@ func (s *stream) send() {
 	}
 }
 
-// next returns what to send now, or nil. What has no time left is not sent: its credit is the next one's.
+// next returns the next request to send, or nil. It skips expired requests and returns their credits.
 func (s *stream) next() (*request, uint64) {
 	c := s.client
 	c.mu.Lock()
@@ -277,7 +277,7 @@ func (s *stream) next() (*request, uint64) {
 			continue
 		}
 		if n := len(req.run.options.Frames); s.seq > 0 && req.outcome.FrameIndex == s.lastFrameIndex && n > 1 {
-			// a camera that sends an image again is frozen to a node
+			// a node takes a repeated image for a frozen camera
 			req.outcome.FrameIndex = (s.lastFrameIndex + 1) % n
 		}
 		s.lastFrameIndex = req.outcome.FrameIndex

@@ -1,7 +1,5 @@
-// Package loadgen sends frames to a node by a timetable that is fixed beforehand, whatever the node does, and says when
-// each was answered, counted from when it was due. It is a lean client: streams and credits, and no copy of a frame is
-// kept.
+// Package loadgen is a load generator for a node. In an open loop it sends frames on a fixed schedule, and counts each
+// latency from the scheduled time, which avoids coordinated omission. In a closed loop it keeps every credit in use.
 //
-// It must not judge what a figure means, keep a frame for another attempt, or know where images come from. Whoever
-// needs a camera that loses nothing takes camera.Stream.
+// It does not interpret the results, retry frames or load images. For a camera that loses nothing, use camera.Stream.
 package loadgen

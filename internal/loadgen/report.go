@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection/stats"
 )
 
-// LagLimit is the 99th percentile of the generator's own lag beyond which a run says nothing about the node.
+// LagLimit bounds the p99 of the generator's own lag. A run above it is invalid.
 const LagLimit = time.Millisecond
 
 // Report sums up what became of the frames of a run. Latencies are of answered frames, from when they were due.
@@ -71,7 +71,7 @@ func (r Report) Goodput() float64 {
 	return float64(r.Good) / float64(r.Frames)
 }
 
-// InvalidReason says why the run is worth nothing, or "".
+// InvalidReason says why the run is invalid, or returns "".
 func (r Report) InvalidReason() string {
 	switch {
 	case r.Frames == 0:
@@ -86,7 +86,7 @@ func (r Report) InvalidReason() string {
 	return ""
 }
 
-// Throughput returns right answers a second between from and to, without the ends of a run.
+// Throughput returns correct answers per second between from and to, which exclude ramp-up and drain.
 func Throughput(outcomes []Outcome, from, to time.Duration) float64 {
 	n := 0
 	for _, o := range outcomes {
@@ -97,7 +97,7 @@ func Throughput(outcomes []Outcome, from, to time.Duration) float64 {
 	return float64(n) / (to - from).Seconds()
 }
 
-// Milliseconds is a duration for people.
+// Milliseconds converts d to fractional milliseconds.
 func Milliseconds(d time.Duration) float64 {
 	return float64(d) / float64(time.Millisecond)
 }

@@ -12,7 +12,7 @@ import (
 
 // Options say what is sent.
 type Options struct {
-	// Frames are sent round and round, none by one camera twice in a row unless there is no other. Key, attempt,
+	// Frames are sent cyclically, none by one camera twice in a row unless there is no other. Key, attempt,
 	// budget and Simulated of each are set by the run; their images are the caller's and must stay for as long as the
 	// client is open.
 	Frames []inspection.Frame
@@ -25,14 +25,14 @@ type Options struct {
 	Margin time.Duration
 	// Check reports whether the answer of a model is the right one for an image. Several goroutines call it. Nil: any
 	// is.
-	Check func(picture int, a *assayv1.Answer) bool
+	Check func(frameIndex int, a *assayv1.Answer) bool
 	// DrainTimeout is how long to wait for answers after the last frame was due. 0: ten seconds.
 	DrainTimeout time.Duration
 	// Window bounds the frames in flight of a closed loop, over all streams. 0: by the node's credits alone.
 	Window int
 }
 
-// Outcome is what became of one frame. Times count from the start of the run.
+// Outcome is the result of one frame. Times count from the start of the run.
 type Outcome struct {
 	FrameIndex int
 	Budget     time.Duration // 0: none of its own
@@ -55,7 +55,7 @@ func (o Outcome) Good() bool {
 	return o.Correct && (o.Budget <= 0 || o.Latency() <= o.Budget)
 }
 
-// request is a frame on its way.
+// request is one frame of a run, from its arrival to its outcome.
 type request struct {
 	run      *run
 	arrival  Arrival
@@ -69,7 +69,7 @@ func (s *request) remainingBudget() time.Duration {
 	return s.outcome.Budget - time.Since(s.due) - s.run.options.Margin
 }
 
-// recordAnswer ends a shot by an answer. The client's mu is held.
+// recordAnswer ends a request by an answer. The client's mu is held.
 func (s *request) recordAnswer(o Outcome, now time.Time) {
 	if s.finished { // the run gave it up
 		return
@@ -83,7 +83,7 @@ func (s *request) recordAnswer(o Outcome, now time.Time) {
 	s.finish(now)
 }
 
-// finish ends a shot. The client's mu is held.
+// finish ends a request. The client's mu is held.
 func (s *request) finish(now time.Time) {
 	if s.finished {
 		return
@@ -93,7 +93,7 @@ func (s *request) finish(now time.Time) {
 	s.run.onRequestFinished()
 }
 
-// run is one run under way. The client's mu guards it.
+// run is one open-loop or closed-loop run. The client's mu guards it.
 type run struct {
 	client       *Client
 	options      Options
@@ -106,7 +106,7 @@ type run struct {
 	done         chan struct{}
 }
 
-// onRequestFinished counts a settled shot; a closed loop sends the next.
+// onRequestFinished counts a finished request; a closed loop sends the next.
 func (r *run) onRequestFinished() {
 	r.pending--
 	switch {
@@ -129,7 +129,7 @@ func (r *run) end() {
 	}
 }
 
-// addRequest puts one more frame on its way.
+// addRequest dispatches one more frame.
 func (r *run) addRequest(a Arrival, lag time.Duration) {
 	budget := a.Budget
 	if budget == 0 {
@@ -151,7 +151,7 @@ func (r *run) addRequest(a Arrival, lag time.Duration) {
 	r.client.dispatch(s)
 }
 
-// RunOpenLoop sends the frames of a timetable, each when it is due, and returns what became of them in that order.
+// RunOpenLoop sends the frames of a schedule, each when it is due, and returns what became of them in that order.
 func (c *Client) RunOpenLoop(ctx context.Context, s Schedule, o Options) ([]Outcome, error) {
 	r, err := c.begin(o, time.Time{})
 	if err != nil {
@@ -223,7 +223,7 @@ func (c *Client) begin(o Options, until time.Time) (*run, error) {
 	case c.err != nil:
 		return nil, c.err
 	case c.run != nil && !c.run.ended:
-		return nil, errors.New("a run is under way on these streams")
+		return nil, errors.New("a run is in progress on these streams")
 	}
 	c.run = &run{
 		client:  c,

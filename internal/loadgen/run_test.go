@@ -64,11 +64,11 @@ func TestLatencyCountsFromScheduledTimeAndLagIsReported(t *testing.T) {
 			}
 		}
 		if out[1].FrameIndex != 1 {
-			t.Errorf("image %d of 3, want 1: round and round", out[1].FrameIndex)
+			t.Errorf("image %d of 3, want 1: cyclically", out[1].FrameIndex)
 		}
 		report := NewReport(out)
 		if report.LagP99 != 3*time.Millisecond || report.InvalidReason() == "" {
-			t.Errorf("lag p99 %v, void %q: want 3ms and void", report.LagP99, report.InvalidReason())
+			t.Errorf("lag p99 %v, invalid %q: want 3ms and invalid", report.LagP99, report.InvalidReason())
 		}
 	})
 }
@@ -138,8 +138,8 @@ func TestStreamNeverRepeatsConsecutiveImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, picture := range []int{0, 3, 1, 1, 4} { // of 3: 0, 0, 1, 1, 1
-		r.addRequest(Arrival{Stream: 1, FrameIndex: picture}, 0)
+	for _, index := range []int{0, 3, 1, 1, 4} { // of 3: 0, 0, 1, 1, 1
+		r.addRequest(Arrival{Stream: 1, FrameIndex: index}, 0)
 	}
 	last := -1
 	for range 5 {
@@ -261,13 +261,13 @@ func TestNewReport(t *testing.T) {
 		t.Errorf("got  %+v\nwant %+v", r, want)
 	}
 	if r.InvalidReason() != "" {
-		t.Errorf("void: %s", r.InvalidReason())
+		t.Errorf("invalid: %s", r.InvalidReason())
 	}
 	if got, want := r.Goodput(), 899.0/1003; got != want {
 		t.Errorf("goodput %v, want %v", got, want)
 	}
 	if NewReport(nil).InvalidReason() == "" {
-		t.Error("a run without frames is not void")
+		t.Error("a run without frames is not invalid")
 	}
 }
 

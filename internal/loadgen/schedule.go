@@ -11,15 +11,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Arrival is one frame of a timetable.
+// Arrival is one frame of a schedule.
 type Arrival struct {
 	At         time.Duration // from the start of the run
 	Stream     int           // the stream that must send it; negative: any
-	FrameIndex int           // index into the images, taken round and round
+	FrameIndex int           // index into the images, taken cyclically
 	Budget     time.Duration // from when it is due to its verdict; 0: as the run says
 }
 
-// Schedule is a timetable, ascending by At.
+// Schedule lists the arrivals of a run, ascending by At.
 type Schedule []Arrival
 
 // Length returns when the last frame is due.
@@ -30,9 +30,8 @@ func (s Schedule) Length() time.Duration {
 	return s[len(s)-1].At
 }
 
-// Play calls send for each arrival when it is due, counted from start, and returns when all were sent or ctx has
-// ended. lag is how late the call is. send must not wait. It is for whoever loads something else than a node by the
-// same timetable, see Client.Open.
+// Play calls send for each arrival at its time after start, until all are sent or ctx ends. lag is how late the call
+// is. send must not block. Use it to load other systems with the schedule of Client.RunOpenLoop.
 func (s Schedule) Play(ctx context.Context, start time.Time, send func(a Arrival, lag time.Duration)) {
 	sent := make(chan struct{})
 	go func() { // the thread's priority ends with it
@@ -45,7 +44,7 @@ func (s Schedule) Play(ctx context.Context, start time.Time, send func(a Arrival
 	<-sent
 }
 
-// play hands out arrivals when they are due, until hand returns false or ctx has ended: then it returns false.
+// play calls send for each arrival when it is due. It returns false if send does, or if ctx ends.
 func (s Schedule) play(
 	ctx context.Context,
 	start time.Time,
@@ -62,19 +61,20 @@ func (s Schedule) play(
 	return true
 }
 
-// newRand returns the generator of a seed. The same seed gives the same timetable on every machine.
+// newRand returns the generator of a seed. The same seed gives the same schedule on every machine.
 func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x6c6f6164)) }
 
-// Poisson returns the frames of length at rate frames a second, each due independently of all others.
+// Poisson returns a Poisson process of rate frames per second.
 func Poisson(rate float64, length time.Duration, seed uint64) (Schedule, error) {
 	return Bursts(rate, 1, length, seed)
 }
 
-// Bursts returns the frames of length at rate frames a second that come size at once; the bursts are Poisson.
+// Bursts returns a compound Poisson process: bursts of size frames, at rate frames per second in all.
 func Bursts(rate float64, size int, length time.Duration, seed uint64) (Schedule, error) {
 	if !(rate > 0) || math.IsInf(rate, 0) || size < 1 || length <= 0 {
 		return nil, fmt.Errorf(
-			"%w: a rate of %v frames/s in bursts of %d for %v: give a rate and a length above 0 and bursts of 1 or more",
+			"%w: a rate of %v frames/s in bursts of %d for %v: "+
+				"give a rate and a length above 0 and bursts of 1 or more",
 			inspection.ErrInvalid,
 			rate,
 			size,
@@ -92,8 +92,8 @@ func Bursts(rate float64, size int, length time.Duration, seed uint64) (Schedule
 	return s, nil
 }
 
-// Cameras returns the frames of length of so many cameras that each take perSecond images a second, every camera on a
-// stream of its own. Together: all are triggered at the same time; else each has a phase of its own, drawn from seed.
+// Cameras returns periodic arrivals of perSecond frames for each camera, each on its own stream. With together, all
+// are triggered at once; otherwise each has a random phase.
 func Cameras(cameras int, perSecond float64, together bool, length time.Duration, seed uint64) (Schedule, error) {
 	if cameras < 1 || !(perSecond > 0) || math.IsInf(perSecond, 0) || length <= 0 {
 		return nil, fmt.Errorf(

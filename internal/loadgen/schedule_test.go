@@ -17,10 +17,10 @@ func TestSchedulesAreDeterministicBySeed(t *testing.T) {
 		return s
 	}
 	if a, b := make(7), make(7); !slices.Equal(a, b) {
-		t.Error("the same seed gave two timetables")
+		t.Error("the same seed gave two schedules")
 	}
 	if a, b := make(7), make(8); slices.Equal(a, b) {
-		t.Error("two seeds gave one timetable")
+		t.Error("two seeds gave one schedule")
 	}
 }
 
@@ -38,13 +38,13 @@ func TestPoissonHasExpectedRateAndVariance(t *testing.T) {
 		if gap < 0 {
 			t.Fatalf("frame %d is due before frame %d", i, i-1)
 		}
-		sum = sum + gap
-		squares = squares + gap*gap
+		sum += gap
+		squares += gap * gap
 	}
 	mean := sum / float64(len(s)-1)
 	deviation := math.Sqrt(squares/float64(len(s)-1) - mean*mean)
 	if deviation < 0.95*mean || deviation > 1.05*mean {
-		t.Errorf("gaps of %.6f s vary by %.6f s: a Poisson timetable's vary by their mean", mean, deviation)
+		t.Errorf("gaps of %.6f s vary by %.6f s: a Poisson schedule's vary by their mean", mean, deviation)
 	}
 }
 
@@ -116,11 +116,16 @@ func TestAssignBudgetsFollowsTheShare(t *testing.T) {
 
 func TestInvalidSchedulesAreRejected(t *testing.T) {
 	for _, err := range []error{
-		second(Poisson(0, time.Second, 1)), second(Poisson(math.NaN(), time.Second, 1)), second(Poisson(1, 0, 1)), second(Bursts(1, 0, time.Second, 1)),
-		second(Cameras(0, 1, true, time.Second, 1)), second(Cameras(1, math.Inf(1), true, time.Second, 1)), second(Cameras(1, 1, true, -1, 1)),
+		second(Poisson(0, time.Second, 1)),
+		second(Poisson(math.NaN(), time.Second, 1)),
+		second(Poisson(1, 0, 1)),
+		second(Bursts(1, 0, time.Second, 1)),
+		second(Cameras(0, 1, true, time.Second, 1)),
+		second(Cameras(1, math.Inf(1), true, time.Second, 1)),
+		second(Cameras(1, 1, true, -1, 1)),
 	} {
 		if err == nil {
-			t.Error("a timetable was made that has no rate or no length")
+			t.Error("a schedule was made that has no rate or no length")
 		}
 	}
 }

@@ -16,8 +16,8 @@ type sleeper interface {
 // maxThreadSleep bounds one sleep of a thread that cannot be woken.
 const maxThreadSleep = 20 * time.Millisecond
 
-// threadSleeper sleeps on an operating system's thread of its own: Go's timers are as coarse as a millisecond where all
-// else in the process is idle. The thread ends with its goroutine, because nobody else should have its priority.
+// threadSleeper sleeps on a dedicated OS thread, because Go's timers may be a millisecond late in an idle process. The
+// thread ends with its goroutine, so that no other goroutine inherits its priority.
 type threadSleeper struct{}
 
 func newThreadSleeper() threadSleeper {

@@ -16,12 +16,15 @@ func sleepThread(d time.Duration) {
 // the node and this client use every core: on a line, the trigger comes from outside. It needs the right to (root, or
 // CAP_SYS_NICE).
 func setRealtimePriority() bool {
-	const roundRobin, resetOnFork = 2, 0x40000000
+	const (
+		schedRR          = 2          // SCHED_RR
+		schedResetOnFork = 0x40000000 // SCHED_RESET_ON_FORK
+	)
 	priority := struct{ value int32 }{2} // above nodes that were started with 1
 	_, _, errno := syscall.RawSyscall(
 		syscall.SYS_SCHED_SETSCHEDULER,
 		0,
-		roundRobin|resetOnFork,
+		schedRR|schedResetOnFork,
 		uintptr(unsafe.Pointer(&priority)),
 	)
 	return errno == 0

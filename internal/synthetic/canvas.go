@@ -2,6 +2,12 @@ package synthetic
 
 import "bytes"
 
+// The pixel values of a canvas.
+const (
+	substratePixel byte = 0
+	copperPixel    byte = 1
+)
+
 // canvas is the master: one byte a pixel, 1 for copper, with a border on every side so that a shifted scan still finds
 // copper.
 type canvas struct {
@@ -32,23 +38,23 @@ func (c *canvas) fill(s shape, grow int, v byte) {
 	})
 }
 
-// at is the pixel at image coordinates; outside the border it is ground.
+// at is the pixel at image coordinates; outside the border it is substrate.
 func (c *canvas) at(x, y int) byte {
-	x, y = x+c.border, y+c.border
+	x = x + c.border
+	y = y + c.border
 	if x < 0 || y < 0 || x >= c.width || y >= c.height {
 		return 0
 	}
 	return c.pix[y*c.width+x]
 }
 
-// removeSlivers clears copper that is narrower than copper pixels along a row or column, then fills ground that is
-// narrower than ground: an etcher would leave neither, and at the width of the scan's box they would flicker between
-// one image and the next.
+// removeSlivers clears copper runs shorter than copper pixels, then fills substrate runs shorter than substrate pixels.
+// Etching leaves neither, and they would flicker between scans.
 func (c *canvas) removeSlivers(copper, substrate int) {
 	for range 2 {
-		c.replaceShortRuns(1, copper)
+		c.replaceShortRuns(copperPixel, copper)
 	}
-	c.replaceShortRuns(0, substrate)
+	c.replaceShortRuns(substratePixel, substrate)
 }
 
 // replaceShortRuns flips the runs of v that are shorter than limit, along rows and then along columns. A run at the

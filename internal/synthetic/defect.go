@@ -8,7 +8,7 @@ const (
 	Short     = "short"     // two conductors bridged
 	Mousebite = "mousebite" // a bite out of an edge of copper
 	Spur      = "spur"      // a protrusion at an edge of copper
-	Copper    = "copper"    // a spot of copper on bare ground
+	Copper    = "copper"    // a spot of copper on bare substrate
 	PinHole   = "pin-hole"  // a hole inside copper
 )
 
@@ -43,10 +43,18 @@ type board struct {
 
 // plant draws one defect of the class if a place for it is found; the box is in unshifted coordinates.
 func (b *board) plant(class int) bool {
-	propose := []func() []shape{b.proposeOpen, b.proposeShort, b.proposeMousebite, b.proposeSpur, b.proposeCopper, b.proposePinHole}[class]
-	value := byte(0)
+	proposers := []func() []shape{
+		b.proposeOpen,
+		b.proposeShort,
+		b.proposeMousebite,
+		b.proposeSpur,
+		b.proposeCopper,
+		b.proposePinHole,
+	}
+	propose := proposers[class]
+	value := substratePixel
 	if c := Classes()[class]; c == Short || c == Spur || c == Copper {
-		value = 1
+		value = copperPixel
 	}
 	for range maxPlacementTries {
 		stroke := propose()

@@ -64,7 +64,8 @@ func (p path) offset(d int) path {
 			out.pts[i] = v.add(step(p.dirs[min(i, len(p.dirs)-1)]+4, d))
 			continue
 		}
-		a, b := p.dirs[i-1]+4, p.dirs[i]+4
+		a := p.dirs[i-1] + 4
+		b := p.dirs[i] + 4
 		scale := fixedOne + cosine(a-b)
 		out.pts[i] = v.add(point{(cosine(a) + cosine(b)) * d / scale, (cosine(a-4) + cosine(b-4)) * d / scale})
 	}

@@ -3,11 +3,11 @@
 //
 // A product is a layout of traces, pads, vias, copper pours and mounting pads with one template image. A board of
 // that product is a tested image: the same layout, moved a little, with its own ragged edges and its own defects,
-// each with its class and box. Copper is black (0), ground is white (255). The look follows bare boards from a
+// each with its class and box. Copper is black (0), substrate is white (255). The look follows bare boards from a
 // line-scan camera: binary images with edges that fray by about a pixel.
 //
 // Where it is asked for, a board also gets harmless marks, dust and scratches: they change no copper and are no
-// defects, and are what people at a review station wave through.
+// defects, so a reviewer marks them as false calls.
 //
 // The same Spec gives the same pixels on every machine. All geometry is integer arithmetic in sixteenths of a pixel and
 // all randomness comes from PCG, whose sequence is fixed; floating point only carries two settings, each rounded once.

@@ -24,14 +24,14 @@ func (l *layout) compose() {
 		}
 	}
 	switch l.pour {
-	case 1:
+	case pourPatches:
 		for range times(l.between(1, 3)) {
 			a := l.randomPoint()
 			w := l.px(100, 240)
 			h := l.px(100, 240)
 			l.pours = append(l.pours, chamfered(a, w, h, l.px(0, 60)))
 		}
-	case 2:
+	case pourFull:
 		edge := l.px(-20, 60) // negative: the pour runs out of the image
 		w := l.width * unit / 2
 		h := l.height * unit / 2
@@ -42,7 +42,8 @@ func (l *layout) compose() {
 // rectangle is a pad of half sizes w and h with corners rounded by r.
 func rectangle(c point, w, h, r int) shape {
 	r = min(r, w, h)
-	w, h = w-r, h-r
+	w = w - r
+	h = h - r
 	return shape{pts: []point{{c.x - w, c.y - h}, {c.x + w, c.y - h}, {c.x + w, c.y + h}, {c.x - w, c.y + h}}, r: r}
 }
 
@@ -70,7 +71,8 @@ func rotated(s shape, c point, sin, cos, hyp int) shape {
 	out := s
 	out.pts = make([]point, len(s.pts))
 	for i, p := range s.pts {
-		x, y := p.x-c.x, p.y-c.y
+		x := p.x - c.x
+		y := p.y - c.y
 		out.pts[i] = point{c.x + (x*cos-y*sin)/hyp, c.y + (x*sin+y*cos)/hyp}
 	}
 	return out
@@ -112,14 +114,15 @@ func withNet(net int32, shapes ...shape) []shape {
 	return shapes
 }
 
-// addLargePad is a mounting pad, a connector land or a solid area.
+// addLargePad adds a mounting pad, a connector land or a solid area.
 func (l *layout) addLargePad() {
 	c := l.randomPoint()
 	r := l.px(34, 110)
 	if l.traceMin < 9*unit {
 		r = r * 2 / 3
 	}
-	wide, high := r, r
+	wide := r
+	high := r
 	var s shape
 	switch l.below(4) {
 	case 0:
@@ -149,7 +152,7 @@ func (l *layout) addLargePad() {
 	}
 }
 
-// addPadRow is a row of a component's lands, or two that face each other, with a trace to a via out of some.
+// addPadRow adds a row of a component's lands, or two that face each other, with a trace to a via out of some.
 func (l *layout) addPadRow() {
 	half := min(l.traceWidth()*l.between(50, 90)/100, 14*unit)
 	length := half * l.between(200, 450) / 100
@@ -164,7 +167,8 @@ func (l *layout) addPadRow() {
 		out := dir + 8*side
 		for i := range n {
 			c := start.add(step(dir+4, i*pitch)).add(step(out, apart/2))
-			w, h := length, half
+			w := length
+			h := half
 			if dir%8 == 4 {
 				w, h = h, w
 			}
@@ -179,7 +183,7 @@ func (l *layout) addPadRow() {
 	}
 }
 
-// addBus is a bundle of parallel traces that turns together; its ends leave the image or stop in pads.
+// addBus adds a bundle of parallel traces that turns together; its ends leave the image or stop in pads.
 func (l *layout) addBus() {
 	n := l.between(2, 8)
 	w := l.traceWidth()
@@ -242,7 +246,7 @@ func (l *layout) fromEdge(out int) (point, int) {
 	}
 }
 
-// addLink is a pad, a trace and a pad.
+// addLink adds a pad, a trace and a pad.
 func (l *layout) addLink() {
 	w := l.traceWidth()
 	c := l.randomPoint()
@@ -258,7 +262,7 @@ func (l *layout) addLink() {
 	}
 }
 
-// addLead is a trace out of a conductor that ends in a pad or a via; if no room is found it is left out.
+// addLead adds a trace out of a conductor that ends in a pad or a via; if no room is found it is left out.
 func (l *layout) addLead(from point, dir, radius int, net int32) {
 	own := l.newNet(net)
 	for legs := l.between(2, 5); legs > 0; legs-- {
@@ -274,7 +278,7 @@ func (l *layout) addLead(from point, dir, radius int, net int32) {
 	}
 }
 
-// addChip is the two lands of a small component.
+// addChip adds the two lands of a small component.
 func (l *layout) addChip() {
 	c := l.randomPoint()
 	w := l.padRadius()
@@ -291,7 +295,7 @@ func (l *layout) addChip() {
 	}
 }
 
-// addVia is a pad of its own.
+// addVia adds a pad of its own.
 func (l *layout) addVia() {
 	c := l.randomPoint()
 	r := l.padRadius()

@@ -3,13 +3,20 @@ package synthetic
 // cell is the side of a keep-out cell, in sixteenths: fine enough for tight spacing, a quarter of the pixels' number.
 const cell = 2 * unit
 
+// How much of a layout is covered by copper pours.
+const (
+	pourNone = iota
+	pourPatches
+	pourFull
+)
+
 // style is what a product's whole layout has in common.
 type style struct {
 	traceMin, traceMax int // width of traces
 	gap                int // least distance between conductors
 	padMin, padMax     int // half size of pads
 	holes              int // percent of round pads that are drilled
-	pour               int // 0 no pour, 1 patches, 2 nearly everywhere
+	pour               int // pourNone, pourPatches or pourFull
 	// attempts per 640x640 px
 	large, rows, buses, links, small int
 }
@@ -52,7 +59,7 @@ const margin = 20
 
 func (l *layout) cellOrigin() point { return point{-margin * cell, -margin * cell} }
 
-// styles runs from coarse power boards to fine-pitch logic, as line-scan cameras of one resolution see them.
+// randomStyle ranges from coarse power boards to fine-pitch logic, as line-scan cameras of one resolution see them.
 func randomStyle(r random) style {
 	var s style
 	kind := r.below(100)
@@ -101,18 +108,18 @@ func randomStyle(r random) style {
 		}
 	}
 	s.holes = []int{0, 25, 60, 90}[r.below(4)]
-	s.pour = []int{0, 0, 1, 1, 2}[r.below(5)]
-	s.traceMin = s.traceMin * unit
-	s.traceMax = s.traceMax * unit
-	s.gap = s.gap * unit
-	s.padMin = s.padMin * unit
-	s.padMax = s.padMax * unit
+	s.pour = []int{pourNone, pourNone, pourPatches, pourPatches, pourFull}[r.below(5)]
+	s.traceMin *= unit
+	s.traceMax *= unit
+	s.gap *= unit
+	s.padMin *= unit
+	s.padMax *= unit
 	return s
 }
 
 // newNet is a net that belongs to the conductor of another, or, given 0, is a conductor of its own.
 func (l *layout) newNet(of int32) int32 {
-	net := int32(len(l.roots)) // 0 is nobody's
+	net := int32(len(l.roots)) // 0 means no net
 	root := net
 	if of != 0 {
 		root = l.roots[of]
@@ -174,7 +181,8 @@ func (l *layout) tryPlace(from int32, shapes ...shape) bool {
 
 // conductorAt names the conductor at a pixel of copper; 0 is a pour.
 func (l *layout) conductorAt(x, y int) int32 {
-	cx, cy := x>>1+margin, y>>1+margin
+	cx := x>>1 + margin
+	cy := y>>1 + margin
 	if cx < 0 || cy < 0 || cx >= l.gridWidth || cy >= l.gridHeight {
 		return 0
 	}
@@ -185,19 +193,19 @@ func (l *layout) conductorAt(x, y int) int32 {
 func (l *layout) draw(border int) *canvas {
 	c := newCanvas(l.width, l.height, border)
 	for _, s := range l.pours {
-		c.fill(s, 0, 1)
+		c.fill(s, 0, copperPixel)
 	}
 	if len(l.pours) > 0 {
 		for _, s := range l.copper {
-			c.fill(s, l.gap, 0)
+			c.fill(s, l.gap, substratePixel)
 		}
 		c.removeSlivers(9, 7)
 	}
 	for _, s := range l.copper {
-		c.fill(s, 0, 1)
+		c.fill(s, 0, copperPixel)
 	}
 	for _, s := range l.holes {
-		c.fill(s, 0, 0)
+		c.fill(s, 0, substratePixel)
 	}
 	return c
 }

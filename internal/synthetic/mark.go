@@ -2,9 +2,9 @@ package synthetic
 
 import "image"
 
-// The kinds of harmless marks: what lies on a board or scrapes it, and does nothing to its copper.
+// The kinds of harmless marks: they are visible, but leave the copper intact.
 const (
-	Dust    = "dust"    // a grey speck on bare ground
+	Dust    = "dust"    // a grey speck on bare substrate
 	Scratch = "scratch" // a thin pale line across the copper
 )
 
@@ -14,7 +14,7 @@ type Mark struct {
 	Box  image.Rectangle // as that of a Defect; it overlaps none
 }
 
-// The greys that marks have on average. Both are far enough from what lies under them that the model that ships calls
+// The greys that marks have on average. Both are far enough from their background that the built-in model calls
 // them.
 const (
 	dustGrey    = 105
@@ -62,7 +62,7 @@ func drawMarks(img *image.Gray, defects []Defect, s Spec) []Mark {
 	return marks
 }
 
-// fits gives the box of a mark, and says whether it is clear of others and lies on what it can be seen on.
+// fits returns the box of a mark, and whether it is clear of other boxes and on a background that shows it.
 func (m Mark) fits(img *image.Gray, stroke []shape, taken []image.Rectangle) (image.Rectangle, bool) {
 	var extent image.Rectangle
 	for _, s := range stroke {

@@ -13,7 +13,8 @@ func TestMarksAreHarmless(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	kinds, clean := map[string]int{}, 0
+	kinds := map[string]int{}
+	clean := 0
 	for seed := range uint64(60) {
 		s := Default()
 		s.Product = seed % 4
@@ -45,7 +46,8 @@ func TestMarksAreHarmless(t *testing.T) {
 					if v := with.Test.GrayAt(x, y).Y; v != without.Test.GrayAt(x, y).Y {
 						if v < 64 || v > 224 {
 							t.Fatalf(
-								"seed %d: %s has a pixel of %d, want grey that a person tells from copper and ground",
+								"seed %d: %s has a pixel of %d, want grey that a "+
+									"person tells from copper and substrate",
 								seed,
 								m.Kind,
 								v,

@@ -40,8 +40,8 @@ func (r random) px(lo, hi int) int { return r.between(lo*unit, hi*unit) }
 
 func (r random) chance(percent int) bool { return r.below(100) < percent }
 
-// hashCell hashes a cell's place to 64 even bits: the noise of a pixel must not depend on the order in which pixels are
-// visited.
+// hashCell hashes a position with the SplitMix64 finaliser, so that a pixel's noise does not depend on the order in
+// which pixels are visited.
 func hashCell(seed uint64, x, y int) uint64 {
 	z := seed ^ uint64(uint32(x))<<32 ^ uint64(uint32(y))
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

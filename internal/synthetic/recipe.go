@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// recipeText judges drawn boards with the model that ships. Every image is kept, so that a person can look at each
+// recipeText judges rendered boards with the built-in model. Every image is kept, so that a person can look at each
 // verdict.
-const recipeText = `# Judges drawn boards, each compared with its product's template.
+const recipeText = `# Judges rendered boards, each compared with its product's template.
 name: %[1]s
 model: pcb-pair
 reference: {folder: %[1]s, align: translation, max_shift_px: 6}

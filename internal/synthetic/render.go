@@ -76,10 +76,10 @@ func (s Spec) Validate() error {
 
 // Pair is a tested image, its template and the truth about them. The caller owns the images.
 type Pair struct {
-	Test, Template *image.Gray // 0 copper, 255 ground, grey where a mark is
+	Test, Template *image.Gray // 0 copper, 255 substrate, grey where a mark is
 	Defects        []Defect    // in the order in which they were planted
 	Marks          []Mark      // harmless
-	// ShiftX and ShiftY say how far, in pixels, the tested image lies right of and below its template, in sixteenths.
+	// ShiftX and ShiftY say how far, in pixels, the tested image is right of and below its template, in sixteenths.
 	ShiftX, ShiftY float64
 }
 

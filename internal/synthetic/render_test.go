@@ -82,7 +82,11 @@ func TestBoardsOfOneProductShareTheirTemplate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, p := range map[string]*image.Gray{"second board": two.Template, "good board": three.Template, "Template": alone} {
+	for name, p := range map[string]*image.Gray{
+		"second board": two.Template,
+		"good board":   three.Template,
+		"Template":     alone,
+	} {
 		if !bytes.Equal(one.Template.Pix, p.Pix) {
 			t.Errorf("%s has another template than the first board", name)
 		}

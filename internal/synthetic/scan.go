@@ -83,11 +83,11 @@ func (s scanner) threshold(sums []byte, fx int32, y int, row []byte) {
 	}
 }
 
-// driftShift: edges wander over stretches of 32 px, as etching and the camera's line clock make them.
+// driftShift is log2 of the length over which edges drift, as etching and a line-scan camera's clock make them.
 const driftShift = 5
 
-// noiseAt is how far the threshold of a pixel is off: a slow wander, and a quarter as much from pixel to pixel,
-// which makes the comb-like edges wherever the wander brings an edge near a pixel's middle.
+// noiseAt returns the offset of a pixel's threshold: bilinear value noise, plus white noise of a quarter of its
+// amplitude. The latter gives the ragged edges of real scans.
 func (s scanner) noiseAt(x, y int) int {
 	const side = 1 << driftShift
 	lx := x >> driftShift

@@ -26,8 +26,14 @@ func TestSeedsOfSetsAreDisjoint(t *testing.T) {
 		for p := range maxProducts {
 			claim(s.productSeed(p), s.String()+" products")
 		}
-		// All seeds of a set, also those not tried above, lie between these two, which no other set reaches.
-		for _, seed := range []uint64{s.boardSeed(0), s.boardSeed(maxBoards - 1), s.productSeed(0), s.productSeed(maxProducts - 1)} {
+		// All seeds of a set, also those not tried above, are between these two, which no other set reaches.
+		extremes := []uint64{
+			s.boardSeed(0),
+			s.boardSeed(maxBoards - 1),
+			s.productSeed(0),
+			s.productSeed(maxProducts - 1),
+		}
+		for _, seed := range extremes {
 			if got := Set(seed >> setShift); got != s {
 				t.Errorf("seed %#x of %s carries the number of %s", seed, s, got)
 			}

@@ -24,7 +24,8 @@ func capsule(a, b point, r int) shape { return shape{pts: []point{a, b}, r: r} }
 
 // bounds are the shape's outer limits in sixteenths.
 func (s shape) bounds() (lo, hi point) {
-	lo, hi = s.pts[0], s.pts[0]
+	lo = s.pts[0]
+	hi = s.pts[0]
 	for _, p := range s.pts[1:] {
 		lo = point{min(lo.x, p.x), min(lo.y, p.y)}
 		hi = point{max(hi.x, p.x), max(hi.y, p.y)}

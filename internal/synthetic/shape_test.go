@@ -85,26 +85,28 @@ func TestOffsetKeepsDistance(t *testing.T) {
 		d := r.px(-30, 30)
 		o := p.offset(d)
 		for i := range p.dirs {
-			a, b := p.pts[i], p.pts[i+1]
+			a := p.pts[i]
+			b := p.pts[i+1]
 			dx := float64(b.x - a.x)
 			dy := float64(b.y - a.y)
 			for _, v := range []point{o.pts[i], o.pts[i+1]} {
 				got := (dx*float64(v.y-a.y) - dy*float64(v.x-a.x)) / math.Hypot(dx, dy)
 				if math.Abs(got-float64(d)) > 3 {
-					t.Fatalf("leg %d of %+v moved by %d: its line lies at %.1f", i, p, d, got)
+					t.Fatalf("leg %d of %+v moved by %d: its line is at %.1f", i, p, d, got)
 				}
 			}
 		}
 	}
 }
 
-// A shift by whole pixels moves the image; half a pixel on a straight edge lies between.
+// A shift by whole pixels moves the image; half a pixel on a straight edge is between.
 func TestScanShifts(t *testing.T) {
 	c := newCanvas(64, 64, 10)
 	c.fill(rectangle(point{32 * unit, 32 * unit}, 10*unit, 8*unit, 0), 0, 1)
 	count := func(sx, sy int) (n, left, top int) {
 		p := scanner{width: 64, height: 64, shiftX: sx, shiftY: sy}.scan(c)
-		left, top = 64, 64
+		left = 64
+		top = 64
 		for i, v := range p.Pix {
 			if v == 0 {
 				n++

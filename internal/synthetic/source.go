@@ -55,7 +55,7 @@ func (c SourceConfig) Validate() error {
 	return c.Series.Validate()
 }
 
-// Source is a camera.Source of drawn boards, with serial, view and reference, that keeps the truth about each board
+// Source is a camera.Source of rendered boards, with serial, view and reference, that keeps the truth about each board
 // that it has yielded.
 type Source struct {
 	config SourceConfig

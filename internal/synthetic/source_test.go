@@ -60,7 +60,7 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 			if err := f.Image.Validate(); err != nil {
 				t.Errorf("frame %d: %v", i, err)
 			}
-			if off := maxPixelError(t, f.Image, board.Test); off > 64 { // half-way between copper and ground is 127
+			if off := maxPixelError(t, f.Image, board.Test); off > 64 { // half-way between copper and substrate is 127
 				t.Errorf("frame %d, %s: a pixel is %d off the board's", i, format, off)
 			}
 			if got, known := source.Truth(board.Serial); !known || !slices.Equal(got, board.Defects) {
@@ -84,7 +84,10 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 // maxPixelError decodes an image and gives the largest difference of a pixel.
 func maxPixelError(t *testing.T, im inspection.Image, want *image.Gray) int {
 	t.Helper()
-	decode := map[inspection.ImageFormat]func(io.Reader) (image.Image, error){inspection.FormatJPEG: jpeg.Decode, inspection.FormatPNG: png.Decode}[im.Format]
+	decode := jpeg.Decode
+	if im.Format == inspection.FormatPNG {
+		decode = png.Decode
+	}
 	got, err := decode(bytes.NewReader(im.Data.Bytes()))
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,6 @@
 package synthetic
 
-// A stroke is what a defect draws: rounded lines in one value. The propose functions only suggest; judge.go decides.
+// A stroke is what a defect draws: rounded lines in one value. The propose functions only suggest; validate.go decides.
 // Sizes follow the marks of real boards: strokes 4 to 20 px wide, 6 to 50 px long.
 
 // blob is an irregular spot of one to three rounded pieces about c.
@@ -11,12 +11,14 @@ func (r random) blob(c point, thin, thick int) []shape {
 	case 1:
 		return []shape{capsule(c, c.add(step(r.below(16), r.px(4, 12))), r.between(thin, thick))}
 	}
-	a, dir := c, r.below(16)
+	a := c
+	dir := r.below(16)
 	var out []shape
 	for range r.between(2, 3) {
 		b := a.add(step(dir, r.px(4, 10)))
 		out = append(out, capsule(a, b, r.between(thin, thick*3/4)))
-		a, dir = b, dir+r.between(-4, 4)
+		a = b
+		dir = dir + r.between(-4, 4)
 	}
 	return out
 }
@@ -32,9 +34,9 @@ func (r random) line(a, b point, radius int) []shape {
 func (b *board) findEdge(inward bool) (at point, dir int, ok bool) {
 	at = b.layout.randomPointFrom(b.random)
 	dir = b.below(16)
-	want := byte(1)
+	want := copperPixel
 	if inward {
-		want = 0
+		want = substratePixel
 	}
 	if b.master.at(at.x/unit, at.y/unit) != want {
 		dir += 8 // try the other way round: walk until the wanted value begins, then on
@@ -59,8 +61,10 @@ func (b *board) proposeOpen() []shape {
 		return nil
 	}
 	t := b.layout.traces[b.below(len(b.layout.traces))]
-	p, q := t.pts[0], t.pts[1]
-	dx, dy := q.x-p.x, q.y-p.y
+	p := t.pts[0]
+	q := t.pts[1]
+	dx := q.x - p.x
+	dy := q.y - p.y
 	length := isqrt(dx*dx + dy*dy)
 	if length < 12*unit {
 		return nil
@@ -94,7 +98,7 @@ func (b *board) proposeShort() []shape {
 	dir += b.between(-2, 2)
 	at := start.add(step(dir, 3*unit))
 	for n := range 55 {
-		if b.master.at(floorDiv(at.x, unit), floorDiv(at.y, unit)) == 1 {
+		if b.master.at(floorDiv(at.x, unit), floorDiv(at.y, unit)) == copperPixel {
 			if n < 3 {
 				return nil
 			}

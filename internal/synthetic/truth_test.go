@@ -28,7 +28,8 @@ func mapAreas(p *image.Gray) areaMap {
 		for todo := []int{start}; len(todo) > 0; {
 			i := todo[len(todo)-1]
 			todo = todo[:len(todo)-1]
-			x, y := i%w, i/w
+			x := i % w
+			y := i / w
 			size++
 			extent = extent.Union(image.Rect(x, y, x+1, y+1))
 			for _, n := range []image.Point{{X: x - 1, Y: y}, {X: x + 1, Y: y}, {X: x, Y: y - 1}, {X: x, Y: y + 1}} {
@@ -72,7 +73,7 @@ func isSplit(whole, pieces areaMap, box image.Rectangle) bool {
 	return false
 }
 
-// islands counts the areas of one value that lie wholly inside the box.
+// islands counts the areas of one value that are wholly inside the box.
 func (m areaMap) islands(value byte, box image.Rectangle) int {
 	seen := map[int]bool{}
 	for y := box.Min.Y; y < box.Max.Y; y++ {
@@ -126,7 +127,7 @@ func TestDefectsChangeConnectivityAsTheirClassRequires(t *testing.T) {
 			}
 			if got := after.substrate - before.substrate; got != want && d.Class != Open && d.Class != Short {
 				t.Errorf(
-					"seed %d: %s at %v changes the number of ground areas by %d, want %d",
+					"seed %d: %s at %v changes the number of substrate areas by %d, want %d",
 					seed,
 					d.Class,
 					d.Box,
@@ -136,10 +137,16 @@ func TestDefectsChangeConnectivityAsTheirClassRequires(t *testing.T) {
 			}
 		}
 		for what, c := range map[string]struct{ got, want bool }{
-			"a conductor is in two pieces":      {isSplit(before, after, d.Box), d.Class == Open},
-			"two conductors are one":            {isSplit(after, before, d.Box), d.Class == Short},
-			"there is a new island of copper":   {after.islands(0, d.Box) > before.islands(0, d.Box), d.Class == Copper},
-			"there is a new hole in the copper": {after.islands(255, d.Box) > before.islands(255, d.Box), d.Class == PinHole},
+			"a conductor is in two pieces": {isSplit(before, after, d.Box), d.Class == Open},
+			"two conductors are one":       {isSplit(after, before, d.Box), d.Class == Short},
+			"there is a new island of copper": {
+				after.islands(0, d.Box) > before.islands(0, d.Box),
+				d.Class == Copper,
+			},
+			"there is a new hole in the copper": {
+				after.islands(255, d.Box) > before.islands(255, d.Box),
+				d.Class == PinHole,
+			},
 		} {
 			// An open may cut off a small end, and a short may close a ring: other truths than theirs are not asked of
 			// them.
@@ -159,7 +166,8 @@ func TestDefectsChangeConnectivityAsTheirClassRequires(t *testing.T) {
 // checkPolarity: opens, bites and holes take copper away, the others add it.
 func checkPolarity(t *testing.T, p Pair, d Defect) {
 	t.Helper()
-	added, removed := 0, 0
+	added := 0
+	removed := 0
 	for y := d.Box.Min.Y; y < d.Box.Max.Y; y++ {
 		for x := d.Box.Min.X; x < d.Box.Max.X; x++ {
 			was := p.Template.GrayAt(x, y).Y

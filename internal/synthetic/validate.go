@@ -1,8 +1,7 @@
 package synthetic
 
-// matchesClass says whether a stroke does to the copper what its class means, judged by the connected areas in the
-// window around it. Each class is also judged with the stroke a little thinner or thicker, so that the rounding and
-// fraying of the scan cannot turn it into another class.
+// matchesClass reports whether a stroke changes the connected components of a window as its class requires. It also
+// tries the stroke a little thinner or thicker, so that the scan's rounding and noise cannot change the class.
 func (b *board) matchesClass(class string, before, after window, stroke []shape) bool {
 	copper, substrate := before.countComponents()
 	same := func(w window) bool {
@@ -15,26 +14,25 @@ func (b *board) matchesClass(class string, before, after window, stroke []shape)
 	case Short:
 		return b.joinsConductors(before, after, copper, stroke)
 	case Mousebite:
-		return same(after) && same(before.draw(0, 2*unit, stroke)) && hasRelief(before, after)
+		return same(after) && same(before.draw(substratePixel, 2*unit, stroke)) && hasRelief(before, after)
 	case Spur:
-		return same(after) && same(before.draw(1, 4*unit, stroke)) && hasRelief(before, after)
+		return same(after) && same(before.draw(copperPixel, 4*unit, stroke)) && hasRelief(before, after)
 	case Copper:
-		c, g := before.draw(1, 5*unit, stroke).countComponents()
-		return c == copper+1 && g == substrate && coversOnly(before, 0, 5*unit, stroke)
+		c, g := before.draw(copperPixel, 5*unit, stroke).countComponents()
+		return c == copper+1 && g == substrate && coversOnly(before, substratePixel, 5*unit, stroke)
 	case PinHole:
-		c, g := before.draw(0, 4*unit, stroke).countComponents()
-		return c == copper && g == substrate+1 && coversOnly(before, 1, 4*unit, stroke)
+		c, g := before.draw(substratePixel, 4*unit, stroke).countComponents()
+		return c == copper && g == substrate+1 && coversOnly(before, copperPixel, 4*unit, stroke)
 	}
 	return false
 }
 
-// splitsConductor: the stroke cuts one piece of copper into two, both of them large enough to be seen, and leaves all
-// others alone.
+// splitsConductor reports whether the stroke cuts exactly one copper component into two of a visible size.
 func (b *board) splitsConductor(before, after window, copper int, stroke []shape) bool {
-	if c, _ := before.draw(0, -unit*3/2, stroke).countComponents(); c != copper+1 {
+	if c, _ := before.draw(substratePixel, -unit*3/2, stroke).countComponents(); c != copper+1 {
 		return false
 	}
-	labels, _ := before.connectedComponents(1)
+	labels, _ := before.connectedComponents(copperPixel)
 	piece := int32(0)
 	for i, v := range before.copper {
 		if v == after.copper[i] {
@@ -45,7 +43,7 @@ func (b *board) splitsConductor(before, after window, copper int, stroke []shape
 		}
 		piece = labels[i]
 	}
-	left, sizes := after.connectedComponents(1)
+	left, sizes := after.connectedComponents(copperPixel)
 	if len(sizes) != copper+1 {
 		return false
 	}
@@ -57,16 +55,15 @@ func (b *board) splitsConductor(before, after window, copper int, stroke []shape
 	return true
 }
 
-// joinsConductors: the stroke makes one piece of copper out of two that belong to different conductors, and would with
-// a thinner stroke.
+// joinsConductors reports whether the stroke, even if thinner, connects two different conductors.
 func (b *board) joinsConductors(before, after window, copper int, stroke []shape) bool {
 	if c, _ := after.countComponents(); c != copper-1 {
 		return false
 	}
-	if c, _ := before.draw(1, -unit*3/2, stroke).countComponents(); c != copper-1 {
+	if c, _ := before.draw(copperPixel, -unit*3/2, stroke).countComponents(); c != copper-1 {
 		return false
 	}
-	// The ends of the stroke lie in the two conductors.
+	// The ends of the stroke are in the two conductors.
 	from := stroke[0].pts[0]
 	to := stroke[len(stroke)-1].pts[1]
 	return b.conductor(from) != b.conductor(to)
@@ -76,18 +73,18 @@ func (b *board) conductor(p point) int32 {
 	return b.layout.conductorAt(floorDiv(p.x, unit), floorDiv(p.y, unit))
 }
 
-// coversOnly: everything that the grown stroke covers had the one value before.
+// coversOnly reports whether all pixels under the grown stroke have the value.
 func coversOnly(before window, value byte, grow int, stroke []shape) bool {
 	count, _ := before.diff(before.draw(value, grow, stroke))
 	return count == 0
 }
 
-// hasRelief: the change stands out from the edge it sits on. Its sides that face what stayed must be clearly longer
-// than its opening to where the edge was: a notch or a bump, and not a rounded corner, a shorter end or a slightly
-// wider trace, which people would not mark either.
+// hasRelief reports whether the change is a notch or a bump: its walls are at least 1.6 times as long as its opening.
+// That excludes a rounded corner or a slightly wider trace, which an annotator would not mark.
 func hasRelief(before, after window) bool {
 	width := before.area.Dx()
-	walls, opening := 0, 0
+	walls := 0
+	opening := 0
 	for i := width; i < len(before.copper)-width; i++ {
 		if before.copper[i] == after.copper[i] {
 			continue

@@ -17,7 +17,11 @@ func testBoard(t *testing.T) *board {
 	line := l.newNet(0)
 	pad := l.newNet(0)
 	for _, s := range [][]shape{
-		withNet(u, capsule(at(30, 30), at(120, 30), 5*unit), capsule(at(120, 30), at(120, 60), 5*unit), capsule(at(120, 60), at(30, 60), 5*unit)),
+		withNet(u,
+			capsule(at(30, 30), at(120, 30), 5*unit),
+			capsule(at(120, 30), at(120, 60), 5*unit),
+			capsule(at(120, 60), at(30, 60), 5*unit),
+		),
 		withNet(line, capsule(at(20, 90), at(180, 90), 5*unit)),
 		withNet(pad, rectangle(at(60, 140), 30*unit, 25*unit, 0)),
 	} {
@@ -53,12 +57,12 @@ func TestAcceptChecksTheDefectClass(t *testing.T) {
 		"spur from the trace":            {Spur, 1, from(150, 88, 150, 76), true},
 		"spur that nearly touches":       {Spur, 1, from(70, 88, 70, 72), false},
 		"spur that widens the trace":     {Spur, 1, from(140, 85, 170, 85), false},
-		"spot on bare ground":            {Copper, 1, from(150, 140, 156, 140), true},
+		"spot on bare substrate":         {Copper, 1, from(150, 140, 156, 140), true},
 		"spot beside the trace":          {Copper, 1, from(150, 102, 156, 102), false},
 		"spot on the trace":              {Copper, 1, from(150, 92, 156, 99), false},
 		"hole in the pad":                {PinHole, 0, from(60, 140, 64, 140), true},
 		"hole that opens the pad's edge": {PinHole, 0, from(60, 118, 64, 118), false},
-		"hole on bare ground":            {PinHole, 0, from(150, 140, 156, 140), false},
+		"hole on bare substrate":         {PinHole, 0, from(150, 140, 156, 140), false},
 		"defect too small to be seen":    {PinHole, 0, []shape{disc(at(60, 140), 2*unit)}, false},
 		"defect at the image's edge":     {Copper, 1, from(198, 140, 198, 150), false},
 		"defect over the image's edges":  {Copper, 1, from(250, 140, 260, 150), false},

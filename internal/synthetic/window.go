@@ -8,7 +8,7 @@ import (
 // window is a cut-out of the master around one possible defect, where its effect on the copper is tried out.
 type window struct {
 	area   image.Rectangle // in image coordinates
-	copper []byte          // 1 copper, 0 ground
+	copper []byte          // 1 copper, 0 substrate
 }
 
 func (c *canvas) crop(area image.Rectangle) window {
@@ -39,15 +39,15 @@ func (w window) diff(other window) (count int, bounds image.Rectangle) {
 	for i, v := range w.copper {
 		if v != other.copper[i] {
 			count++
-			x, y := i%w.area.Dx(), i/w.area.Dx()
+			x := i % w.area.Dx()
+			y := i / w.area.Dx()
 			bounds = bounds.Union(image.Rect(x, y, x+1, y+1))
 		}
 	}
 	return count, bounds.Add(w.area.Min)
 }
 
-// connectedComponents labels the connected areas of one value (copper or ground; pixels touch along sides): a label
-// from 1 on per pixel, and the size of each area.
+// connectedComponents labels the 4-connected components of value v by scanline flood fill. Labels begin at 1.
 func (w window) connectedComponents(v byte) (labels []int32, sizes []int) {
 	labels = make([]int32, len(w.copper))
 	width := w.area.Dx()
@@ -109,9 +109,9 @@ func (w window) appendRuns(pixels []int, v byte, from, to int) []int {
 	}
 }
 
-// countComponents is the number of connected areas of copper and of ground.
+// countComponents is the number of connected areas of copper and of substrate.
 func (w window) countComponents() (copper, substrate int) {
-	_, c := w.connectedComponents(1)
-	_, g := w.connectedComponents(0)
+	_, c := w.connectedComponents(copperPixel)
+	_, g := w.connectedComponents(substratePixel)
 	return len(c), len(g)
 }

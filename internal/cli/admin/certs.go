@@ -128,15 +128,17 @@ func printCertificates(a *cli.App, r *assayv1.ListCertificatesResponse) error {
 	})
 }
 
-// formatExpiry formats a certificate's expiry. X.509 uses the year 9999 for "never".
+// noExpiryYear is the year that X.509 uses for a certificate that never expires (RFC 5280, 4.1.2.5).
+const noExpiryYear = 9999
+
 func formatExpiry(at time.Time) string {
-	if at.Year() == 9999 {
+	if at.Year() == noExpiryYear {
 		return "never"
 	}
 	return cli.FormatTime(at)
 }
 
-// parseCertificates reads what a node sent as PEM.
+// parseCertificates returns the certificates in a PEM text, and skips other blocks.
 func parseCertificates(text string) (certs []*x509.Certificate) {
 	for rest := []byte(text); ; {
 		var block *pem.Block
@@ -150,7 +152,7 @@ func parseCertificates(text string) (certs []*x509.Certificate) {
 }
 
 func issueCertCommand(a *cli.App) *cobra.Command {
-	want := &assayv1.Certificate{}
+	cert := &assayv1.Certificate{}
 	var expires, out string
 	var hosts []string
 	cmd := &cobra.Command{
@@ -162,65 +164,29 @@ func issueCertCommand(a *cli.App) *cobra.Command {
 			"  assay certs issue node2 --role node --host 10.0.0.6",
 		Args: cli.Args(1, 1, "the holder's name"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			want.Name = args[0]
+			cert.Name = args[0]
 			if expires != "" {
-				if want.Expires, err = cli.ParseTime("expires", expires); err != nil {
+				if cert.Expires, err = cli.ParseTime("expires", expires); err != nil {
 					return err
 				}
 			}
 			if out == "" {
-				out = want.GetName()
+				out = cert.GetName()
 			}
-			files := []string{out + ".crt", out + ".key", out + ".ca.crt"}
-			for _, name := range files { // check first: the key is returned only once
-				if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
-					return fmt.Errorf(
-						"%s already exists, or cannot be written: remove it, or name other files with --out",
-						name,
-					)
-				}
-			}
-			return withCertificates(
-				a,
-				cmd,
-				"make a certificate",
-				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-					resp, err := c.IssueCertificate(
-						ctx,
-						&assayv1.IssueCertificateRequest{Certificate: want, Hosts: hosts},
-					)
-					if err != nil {
-						return err
-					}
-					for i, text := range []string{resp.GetCertificate(), resp.GetKey(), resp.GetCa()} {
-						if err := os.WriteFile(files[i], []byte(text), 0o600); err != nil {
-							return fmt.Errorf(
-								"%w: revoke the certificate with 'assay certs revoke %s', and make another",
-								err,
-								want.GetName(),
-							)
-						}
-					}
-					fmt.Fprintf(
-						a.Out,
-						"Wrote %s. The key is a secret: move it to its holder, and keep no copy.\n",
-						strings.Join(files, ", "),
-					)
-					return nil
-				},
-			)
+			return issueCertificate(cmd, a, &assayv1.IssueCertificateRequest{Certificate: cert, Hosts: hosts}, out)
 		},
 	}
+
 	f := cmd.Flags()
 	f.StringVar(
-		&want.Role,
+		&cert.Role,
 		"role",
 		"",
 		"role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)",
 	)
-	f.StringSliceVar(&want.Lines, "line", nil, "limit access to these lines (default: all)")
-	f.StringVar(&want.Station, "station", "", "for a camera: the station name that it must use (default: any)")
-	f.StringVar(&want.Camera, "camera", "", "for a camera: its name (default: any)")
+	f.StringSliceVar(&cert.Lines, "line", nil, "limit access to these lines (default: all)")
+	f.StringVar(&cert.Station, "station", "", "for a camera: the station name that it must use (default: any)")
+	f.StringVar(&cert.Camera, "camera", "", "for a camera: its name (default: any)")
 	f.StringSliceVar(&hosts, "host", nil, "for a node: its host names and addresses")
 	f.StringVar(
 		&expires,
@@ -231,6 +197,35 @@ func issueCertCommand(a *cli.App) *cobra.Command {
 	)
 	f.StringVar(&out, "out", "", "prefix of the file names (default: NAME)")
 	return cmd
+}
+
+// issueCertificate writes the new certificate, its key and the CA to files that begin with prefix.
+func issueCertificate(cmd *cobra.Command, a *cli.App, req *assayv1.IssueCertificateRequest, prefix string) error {
+	files := []string{prefix + ".crt", prefix + ".key", prefix + ".ca.crt"}
+	for _, name := range files { // check first: the key is returned only once
+		if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s already exists, or cannot be written: "+
+				"remove it, or name other files with --out", name)
+		}
+	}
+
+	issue := func(ctx context.Context, c assayv1.CertificateServiceClient) error {
+		resp, err := c.IssueCertificate(ctx, req)
+		if err != nil {
+			return err
+		}
+		for i, text := range []string{resp.GetCertificate(), resp.GetKey(), resp.GetCa()} {
+			if err := os.WriteFile(files[i], []byte(text), 0o600); err != nil {
+				holder := req.GetCertificate().GetName()
+				return fmt.Errorf("%w: revoke the certificate with 'assay "+
+					"certs revoke %s', and make another", err, holder)
+			}
+		}
+		fmt.Fprintf(a.Out, "Wrote %s. The key is a secret: "+
+			"move it to its holder, and keep no copy.\n", strings.Join(files, ", "))
+		return nil
+	}
+	return withCertificates(a, cmd, "make a certificate", issue)
 }
 
 func revokeCertCommand(a *cli.App) *cobra.Command {
@@ -305,8 +300,7 @@ func replaceCACommand(a *cli.App) *cobra.Command {
 			)
 		},
 	}
-	cmd.Flags().
-		DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA stays valid (0: "+
-			"refuse all callers until they have new credentials)")
+	cmd.Flags().DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA stays valid (0: "+
+		"refuse all callers until they have new credentials)")
 	return cmd
 }

@@ -25,8 +25,9 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 			"recipe and model.\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 membership problems or differences between\n" +
 			"nodes.",
-		Example: "  assay cluster\n  assay --addr 10.0.0.5:7070 cluster --json",
-		Args:    cli.Args(0, 0, "none"),
+		Example: "  assay cluster\n" +
+			"  assay --addr 10.0.0.5:7070 cluster --json",
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			conn, err := a.Dial()
 			if err != nil {
@@ -83,13 +84,13 @@ func forgetCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "forget {NODE | LINE/STATION/CAMERA}",
 		Short: "Stop waiting for a node or a camera that is permanently gone",
-		Long: "A node that died may have results that the shared database lacks, " +
-			"so earlier parts of its stations are IN_DOUBT.\n" +
-			"Starting it again is the safe remedy. This command accepts the loss: " +
-			"a part whose FAIL was only on that node passes\n" +
-			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay cluster forget node-b\n  assay cluster forget line-1/aoi/top",
-		Args:    cli.Args(1, 1, "a node or a camera"),
+		Long: "A node that died may have results that the shared database lacks, so earlier parts of its stations\n" +
+			"are IN_DOUBT. Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL\n" +
+			"was only on that node passes by its earlier PASS. Make sure that the node is off, and not just cut\n" +
+			"off. This is for admins.\n\n\n" + cli.ExitStatusHelp,
+		Example: "  assay cluster forget node-b\n" +
+			"  assay cluster forget line-1/aoi/top",
+		Args: cli.Args(1, 1, "a node or a camera"),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return cli.Call(
 				a,

@@ -24,10 +24,8 @@ func TestClusterTable(t *testing.T) {
 	}
 	b := &assayv1.Member{Name: "line3-node2", Grpc: "10.0.0.6:7070", Version: "0.2.0", Draining: true}
 	var out bytes.Buffer
-	if err := printCluster(
-		&cli.App{Out: &out},
-		&assayv1.ListMembersResponse{Members: []*assayv1.Member{a, b}},
-	); err != nil {
+	err := printCluster(&cli.App{Out: &out}, &assayv1.ListMembersResponse{Members: []*assayv1.Member{a, b}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	want := `NODE         ADDRESS        VERSION  STATE     WAITING  IN FLIGHT  THREADS  WAIT
@@ -42,11 +40,8 @@ line3-node2  -
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	out.Reset()
-	if err := printCluster(
-		&cli.App{Out: &out},
-		&assayv1.ListMembersResponse{Members: []*assayv1.Member{a}},
-	); err != nil ||
-		!strings.Contains(out.String(), "cluster.join") {
+	err = printCluster(&cli.App{Out: &out}, &assayv1.ListMembersResponse{Members: []*assayv1.Member{a}})
+	if err != nil || !strings.Contains(out.String(), "cluster.join") {
 		t.Errorf("a node alone: got %v\n%s", err, out.String())
 	}
 }

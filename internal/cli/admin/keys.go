@@ -50,7 +50,8 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 		Use:   "create NAME",
 		Short: "Create a key and print its credential file",
 		Long: "Create a key and print its credential file: the node's addresses, the key and the CA certificate.\n" +
-			"The key is shown only once. Use the file with 'assay --as FILE' or $ASSAY_CREDENTIAL.\n\n" + cli.ExitStatusHelp,
+			"The key is shown only once. Use the file with 'assay --as FILE' or $ASSAY_CREDENTIAL.\n\n" +
+			cli.ExitStatusHelp,
 		Example: "  assay keys create top --role camera --line L3 --out top.assay\n" +
 			"  assay keys create mes --role mes --out mes.assay",
 		Args: cli.Args(1, 1, "the holder's name"),
@@ -62,7 +63,7 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 				}
 			}
 			var resp *assayv1.CreateKeyResponse
-			if err := withAccess(
+			err = withAccess(
 				a,
 				cmd,
 				"create a key",
@@ -70,7 +71,8 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 					resp, err = c.CreateKey(ctx, &assayv1.CreateKeyRequest{Key: key})
 					return err
 				},
-			); err != nil {
+			)
+			if err != nil {
 				return err
 			}
 			if resp.GetPlaintext() {
@@ -136,7 +138,7 @@ func listKeysCommand(a *cli.App) *cobra.Command {
 		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var resp *assayv1.ListKeysResponse
-			if err := withAccess(
+			err := withAccess(
 				a,
 				cmd,
 				"list keys",
@@ -144,7 +146,8 @@ func listKeysCommand(a *cli.App) *cobra.Command {
 					resp, err = c.ListKeys(ctx, &assayv1.ListKeysRequest{})
 					return err
 				},
-			); err != nil {
+			)
+			if err != nil {
 				return err
 			}
 			if a.JSON {

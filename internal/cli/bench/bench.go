@@ -21,11 +21,8 @@ import (
 // benchFrames is how many different images a benchmark holds in memory and sends in a loop.
 const benchFrames = 64
 
-type app struct{ *cli.App }
-
 // Command returns "assay bench".
-func Command(shared *cli.App) *cobra.Command {
-	a := &app{shared}
+func Command(a *cli.App) *cobra.Command {
 	var src cli.SourceFlags
 	var cam cli.CameraFlags
 	var streams int
@@ -35,9 +32,9 @@ func Command(shared *cli.App) *cobra.Command {
 		Use:   "bench [folder]",
 		Short: "Measure a node's throughput and latency with simulated frames",
 		Long:  benchHelp,
-		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n" +
+		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-images/\n" +
 			"  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
-			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-pictures/",
+			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-images/",
 		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if streams < 1 || seconds <= 0 || src.Rate < 0 {
@@ -63,9 +60,9 @@ func Command(shared *cli.App) *cobra.Command {
 			}
 			duration := time.Duration(seconds * float64(time.Second))
 			if len(sweep.loads) > 0 || sweep.pattern != "" {
-				return a.sweep(cmd.Context(), cam, frames, streams, duration, sweep)
+				return runSweep(cmd.Context(), a, cam, frames, streams, duration, sweep)
 			}
-			return a.bench(cmd.Context(), cam, frames, streams, rate, duration)
+			return runBench(cmd.Context(), a, cam, frames, streams, rate, duration)
 		},
 	}
 	f := cmd.Flags()
@@ -106,7 +103,7 @@ const benchHelp = "Send simulated frames from memory, and report throughput and 
 	"Exit status: 0 every frame was judged by the model and recorded, 1 an error, 2 wrong usage, 3 some\n" +
 	"frames were not judged or recorded."
 
-// loadFrames reads at most n shots into memory.
+// loadFrames reads at most n frames into memory.
 func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
 	var frames []camera.Shot
 	for len(frames) < n {
@@ -125,7 +122,7 @@ func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Shot, e
 	return frames, nil
 }
 
-// memorySource yields shots in a loop for a time. The time starts with the first shot, not with connecting.
+// memorySource yields frames in a loop for a duration. That starts with the first frame, not with connecting.
 type memorySource struct {
 	frames   []camera.Shot
 	next     int
@@ -148,8 +145,9 @@ func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
 	return shot, ctx.Err()
 }
 
-func (a *app) bench(
+func runBench(
 	ctx context.Context,
+	a *cli.App,
 	cam cli.CameraFlags,
 	frames []camera.Shot,
 	streams int,
@@ -208,28 +206,27 @@ func (a *app) bench(
 		return err
 	}
 	sum.Finish()
+	return errors.Join(printBench(a, sum, frames, streams, rate), sum.Check())
+}
+
+func printBench(a *cli.App, sum *cli.Summary, frames []camera.Shot, streams int, rate float64) error {
 	size := int64(0)
 	for _, s := range frames {
 		size += int64(s.Frame.Image.Data.Len())
 	}
+	meanBytes := size / int64(len(frames))
+	throughput := float64(sum.Frames) / sum.Seconds
+
 	if a.JSON {
-		err = a.PrintJSON(map[string]any{
+		return a.PrintJSON(map[string]any{
 			"streams":           streams,
 			"rate":              rate,
-			"frames_per_second": float64(sum.Frames) / sum.Seconds,
-			"picture_bytes":     size / int64(len(frames)),
+			"frames_per_second": throughput,
+			"image_bytes":       meanBytes,
 			"summary":           sum,
 		})
-	} else {
-		_, err = fmt.Fprintf(
-			a.Out,
-			"%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n",
-			streams,
-			len(frames),
-			size/int64(len(frames)),
-			float64(sum.Frames)/sum.Seconds,
-			sum,
-		)
 	}
-	return errors.Join(err, sum.Check())
+	_, err := fmt.Fprintf(a.Out, "%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n",
+		streams, len(frames), meanBytes, throughput, sum)
+	return err
 }

@@ -104,7 +104,7 @@ type Point struct {
 	P999     float64 `json:"p999_ms"`
 	Max      float64 `json:"max_ms"`
 	LagP99   float64 `json:"generator_lag_p99_ms"`
-	Invalid  string  `json:"void,omitempty"` // why the point is invalid
+	Invalid  string  `json:"invalid,omitempty"` // why the point is invalid
 }
 
 // Report is a whole sweep.
@@ -114,14 +114,15 @@ type Report struct {
 	Pattern  string  `json:"pattern"`
 	Capacity float64 `json:"capacity_per_second,omitempty"` // of a closed loop; none where the rate was given
 	Warning  string  `json:"capacity_warning,omitempty"`    // why it, and so every load, is too low
-	Bytes    int64   `json:"picture_bytes"`
+	Bytes    int64   `json:"image_bytes"`
 	Budget   float64 `json:"budget_ms,omitempty"`
 	Points   []Point `json:"points"`
 }
 
-// sweep finds the node's capacity in a closed loop and then offers fractions of it, or offers one fixed rate.
-func (a *app) sweep(
+// runSweep finds the node's capacity in a closed loop and then offers fractions of it, or offers one fixed rate.
+func runSweep(
 	ctx context.Context,
+	a *cli.App,
 	cam cli.CameraFlags,
 	frames []camera.Shot,
 	streams int,
@@ -193,7 +194,7 @@ func (a *app) sweep(
 			return err
 		}
 	}
-	if err := a.printSweep(report, f.plot); err != nil {
+	if err := printSweep(a, report, f.plot); err != nil {
 		return err
 	}
 	return report.check()
@@ -279,7 +280,7 @@ func newPoint(share, rate float64, out []loadgen.Outcome) Point {
 	return p
 }
 
-func (a *app) printSweep(r Report, plot string) error {
+func printSweep(a *cli.App, r Report, plot string) error {
 	if a.JSON {
 		return a.PrintJSON(r)
 	}
@@ -300,12 +301,13 @@ func (a *app) printSweep(r Report, plot string) error {
 		"LOAD\tFRAMES/S\tFRAMES\tJUDGED IN TIME\tP50 MS\tP99 MS\tP99.9 MS\tMAX MS\tLAG P99 MS\t",
 		func(w io.Writer) {
 			for _, p := range r.Points {
-				share, note := "-", ""
+				share := "-"
+				note := ""
 				if p.Load > 0 {
 					share = fmt.Sprintf("%.2f", p.Load)
 				}
 				if p.Invalid != "" {
-					note = "VOID"
+					note = "INVALID"
 				}
 				fmt.Fprintf(
 					w,
@@ -331,7 +333,7 @@ func (a *app) printSweep(r Report, plot string) error {
 	)
 	for _, p := range r.Points {
 		if p.Invalid != "" {
-			fmt.Fprintf(a.Out, "%s is void: %s\n", p.name(), p.Invalid)
+			fmt.Fprintf(a.Out, "%s is invalid: %s\n", p.name(), p.Invalid)
 		}
 	}
 	if plot != "" {
@@ -340,7 +342,7 @@ func (a *app) printSweep(r Report, plot string) error {
 	return err
 }
 
-// check fails if the capacity is too low, a point is void, over 1 % of frames were late at up to half load, or any
+// check fails if the capacity is too low, a point is invalid, over 1 % of frames were late at up to half load, or any
 // frame was late at a fixed rate.
 func (r Report) check() error {
 	var bad []string
@@ -350,7 +352,7 @@ func (r Report) check() error {
 	for _, p := range r.Points {
 		switch {
 		case p.Invalid != "":
-			bad = append(bad, p.name()+" is void")
+			bad = append(bad, p.name()+" is invalid")
 		case p.Load == 0 && p.Goodput < 1, p.Load <= 0.5 && p.Goodput < 0.99:
 			bad = append(bad, fmt.Sprintf("at %s only %.4f of the frames were judged in time", p.name(), p.Goodput))
 		}

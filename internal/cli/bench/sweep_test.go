@@ -73,7 +73,7 @@ func TestPlotIsSelfContainedAndShowsEveryPoint(t *testing.T) {
 		t.Errorf("%d points, want 6", n)
 	}
 	if n := strings.Count(text, `fill="#fff"`); n != 2 {
-		t.Errorf("%d hollow points, want the two that are void", n)
+		t.Errorf("%d hollow points, want the two that are invalid", n)
 	}
 	for _, foreign := range []string{"http:", "https:", "src=", "<casting>", "NaN", "Inf"} {
 		if strings.Contains(text, foreign) {
@@ -88,17 +88,14 @@ func TestPlotIsSelfContainedAndShowsEveryPoint(t *testing.T) {
 		at = append(at, [2]float64{x, y})
 	}
 	if !(len(at) == 6 && at[0][0] < at[1][0] && at[4][1] < at[3][1]) {
-		t.Errorf("the points lie at %v", at)
+		t.Errorf("the points are at %v", at)
 	}
 	if strings.Contains(text, "too low") {
 		t.Error("the page warns of a capacity that was judged")
 	}
 	page.Reset()
-	if err := plotPage(
-		&page,
-		Report{Warning: "3 <refused>"},
-	); err != nil ||
-		!strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
+	err := plotPage(&page, Report{Warning: "3 <refused>"})
+	if err != nil || !strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
 		t.Errorf("a sweep without points and with a warning: %v\n%s", err, page.String())
 	}
 	if err := (Report{Warning: "3 refused"}).check(); err == nil || !strings.Contains(err.Error(), "3 refused") {
@@ -150,8 +147,8 @@ func TestNewPointCountsAnswersWithinBudget(t *testing.T) {
 	}
 }
 
-// fakeNode is a node that answers each frame at once: by the model where the frame's budget is at least enough and its
-// seq is no multiple of every, else by the fallback.
+// fakeNode answers each frame at once. The fallback answers if the frame's budget is below minBudget or its seq is a
+// multiple of rejectEvery, and otherwise the model.
 type fakeNode struct {
 	assayv1.UnimplementedInspectionServiceServer
 	minBudget   time.Duration

@@ -149,7 +149,8 @@ func (c *command) printList(rows []agent.CameraStatus) error {
 	}
 	err := c.PrintTable("NAME\tMODEL\tSERIAL\tADDRESS\tSTATE\tFRAMES/S\tLOST", func(w io.Writer) {
 		for _, r := range rows {
-			rate, lost := "", ""
+			rate := ""
+			lost := ""
 			if r.Session != "" {
 				rate = fmt.Sprintf("%.1f", r.Rate)
 				lost = fmt.Sprint(r.Lost)
@@ -189,7 +190,8 @@ func (c *command) showCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show NAME [WORD]",
 		Short: "Show a camera's features with value, unit and range",
-		Long: "Show the features of a GigE Vision or USB3 Vision camera, or those whose name or category contains WORD.\n" +
+		Long: "Show the features of a GigE Vision or USB3 Vision camera, " +
+			"or those whose name or category contains WORD.\n" +
 			"NAME is a configured camera, a serial number or an address. Nothing is changed.\n\n" +
 			"Exit status: 0 shown, 1 an error, 2 wrong usage.",
 		Example: "  assay cameras show top exposure",

@@ -26,8 +26,8 @@ func (c *command) checkCommand() *cobra.Command {
 			"which counts for no\n" +
 			"part. Files in a watched folder stay where they are.\n\n" +
 			"Exit status: 0 no camera would fail, 3 one would, 1 an error, 2 wrong usage.",
-		Example: "  assay cameras check\n  assay cameras check top --wait 1m   # time to pass a part through the " +
-			"light barrier",
+		Example: "  assay cameras check\n" +
+			"  assay cameras check top --wait 1m   # time to pass a part through the light barrier",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			cfg, err := agent.Load(c.file)
 			if err != nil {

@@ -57,14 +57,14 @@ func Program() (string, error) {
 	return filepath.Join(filepath.Dir(self), "assayd"), nil
 }
 
-// Start starts an assayd on free ports and waits until it judges; say receives progress messages. settings are extra
+// Start starts an assayd on free ports and waits until it judges; progress receives status messages. settings are extra
 // key=value pairs.
-func Start(ctx context.Context, program, dir string, say func(string), settings ...string) (*Node, error) {
+func Start(ctx context.Context, program, dir string, progress func(string), settings ...string) (*Node, error) {
 	n, err := Launch(program, dir, settings...)
 	if err != nil {
 		return nil, err
 	}
-	if err := n.WaitReady(ctx, say); err != nil {
+	if err := n.WaitReady(ctx, progress); err != nil {
 		n.Stop()
 		if !errors.Is(err, errEnded) {
 			err = fmt.Errorf("%w\n%s", err, n.log)
@@ -137,7 +137,7 @@ func (n *Node) Dial() (*grpc.ClientConn, error) {
 }
 
 // WaitReady waits until the node is ready, or will not be without help.
-func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
+func (n *Node) WaitReady(ctx context.Context, progress func(string)) error {
 	conn, err := n.Dial()
 	if err != nil {
 		return err
@@ -156,11 +156,12 @@ func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
 			return fmt.Errorf("the node cannot judge: %s", strings.Join(reasons, "; "))
 		case err == nil:
 			if now := strings.Join(reasons, "; "); now != why {
-				why, reportedAt = now, time.Time{}
+				why = now
+				reportedAt = time.Time{}
 			}
 		}
 		if time.Since(reportedAt) >= reportInterval {
-			say(fmt.Sprintf("waiting for the node, %.0f s so far: %s", time.Since(start).Seconds(), why))
+			progress(fmt.Sprintf("waiting for the node, %.0f s so far: %s", time.Since(start).Seconds(), why))
 			reportedAt = time.Now()
 		}
 		select {
@@ -220,7 +221,7 @@ func (n *Node) Stop() {
 	}
 }
 
-// These ports lie below the ephemeral ranges of Linux (from 32768) and of other systems (from 49152). An ephemeral port
+// These ports are below the ephemeral ranges of Linux (from 32768) and of other systems (from 49152). An ephemeral port
 // could go to any connection or listener on the machine before the child binds it.
 const firstPort, endPort = 15000, 30000
 

@@ -34,11 +34,8 @@ func TestANodeThatEndsSaysWhy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := n.WaitReady(
-		t.Context(),
-		func(string) {},
-	); err == nil ||
-		!strings.Contains(err.Error(), "address in use") {
+	err = n.WaitReady(t.Context(), func(string) {})
+	if err == nil || !strings.Contains(err.Error(), "address in use") {
 		t.Errorf("got %v, want what the node wrote", err)
 	}
 }

@@ -76,12 +76,7 @@ func (c completer) register(cmd *cobra.Command) {
 		"assay models history":  modelNames(name),
 	}
 	if source, ok := arguments[cmd.CommandPath()]; ok {
-		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			if len(args) > 0 {
-				return nil, cobra.ShellCompDirectiveNoFileComp
-			}
-			return c.completionFunc(source)(cmd, args, prefix)
-		}
+		cmd.ValidArgsFunction = firstArgOnly(c.completionFunc(source))
 	}
 	for _, sub := range cmd.Commands() {
 		c.register(sub)
@@ -115,4 +110,14 @@ func (c completer) fetchNames(cmd *cobra.Command, source nameLister) ([]string, 
 	}
 	defer conn.Close()
 	return source(ctx, conn)
+}
+
+// firstArgOnly completes the first argument with complete, and offers nothing for later ones.
+func firstArgOnly(complete cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return complete(cmd, args, prefix)
+	}
 }

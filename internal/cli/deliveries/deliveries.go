@@ -17,9 +17,11 @@ func Command(a *cli.App) *cobra.Command {
 		Use:   "deliveries",
 		Short: "Show webhooks, brokers and folders, or resend parts (--replay)",
 		Long: "Show each webhook, broker and folder with its backlog and rejected parts. --replay NAME --from\n" +
-			"TIME resends the parts that had a frame at or after that time; NAME/alarms resends alarms.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay deliveries\n  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
-		Args:    cli.Args(0, 0, "none"),
+			"TIME resends the parts that had a frame at or after that time; NAME/alarms resends alarms.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay deliveries\n" +
+			"  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (replay == "") != (from == "") {
 				return fmt.Errorf("%w: --replay and --from require each other: give both", usage.Err)
@@ -82,7 +84,7 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 			[]string{d.GetName(), fmt.Sprint(d.GetBacklog()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state},
 		)
 	}
-	if err := a.PrintGrid(
+	err := a.PrintGrid(
 		[]cli.Column{
 			{Name: "CONSUMER"},
 			{Name: "BEHIND"},
@@ -91,7 +93,8 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 			{Name: "STATE", Width: cli.LastColumnWidth},
 		},
 		cells,
-	); err != nil {
+	)
+	if err != nil {
 		return err
 	}
 	for _, d := range resp.GetDeliveries() {

@@ -33,7 +33,8 @@ func ReceiveCommand(a *cli.App) *cobra.Command {
 			"the secret file, and prints one line per message.",
 		Example: "  (umask 077; openssl rand -base64 32 > mes.secret)\n" +
 			"  assay receive --secret-file mes.secret &\n" +
-			"  assayd --set 'delivery.webhooks=[{name: mes, url: \"http://127.0.0.1:7073/\", secret_file: mes.secret}]'",
+			"  assayd --set 'delivery.webhooks=[{name: mes, url: " +
+			"\"http://127.0.0.1:7073/\", secret_file: mes.secret}]'",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {

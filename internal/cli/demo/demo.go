@@ -52,8 +52,9 @@ func Command(a *cli.App) *cobra.Command {
 			"The demos of a cluster, of an SMT line and of an MES are in assay-lab, in the source tree.\n\n" +
 			"Exit status: 0 all frames were judged and at least 80 % of the defects found, 1 an error, 3\n" +
 			"otherwise.",
-		Example: "  assay demo --stay 600\n  assay demo --dir my-demo --boards 20",
-		Args:    cli.Args(0, 0, "none"),
+		Example: "  assay demo --stay 600\n" +
+			"  assay demo --dir my-demo --boards 20",
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.JSON {
 				return fmt.Errorf(
@@ -273,7 +274,8 @@ func (g *groundTruthScore) report(out io.Writer, sum *cli.Summary) (failedCheck,
 	if g.harmless > 0 {
 		fmt.Fprintf(
 			out,
-			"%d of these false calls are dust and scratches, planted as harmless marks: an operator has to dismiss them.\n",
+			"%d of these false calls are dust and scratches, planted as harmless marks: "+
+				"an operator has to dismiss them.\n",
 			g.harmless,
 		)
 	}
@@ -303,7 +305,8 @@ func printLiveHints(a *cli.App, n *childnode.Node, dir, recipe string) {
 	})
 	fmt.Fprintf(
 		a.Out,
-		"\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n  http://%s/\n",
+		"\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n"+
+			"  http://%s/\n",
 		n.HTTP,
 	)
 }
@@ -317,7 +320,8 @@ func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string
 		if !strings.Contains(node, string(filepath.Separator)) {
 			node = "." + string(filepath.Separator) + node
 		}
-		for _, s := range append([]string{"node.data_dir=" + filepath.Join(dir, "data"), "recipes.dir=" + filepath.Join(dir, "recipes")}, settings...) {
+		dirs := []string{"node.data_dir=" + filepath.Join(dir, "data"), "recipes.dir=" + filepath.Join(dir, "recipes")}
+		for _, s := range append(dirs, settings...) {
 			node += " --set " + s
 		}
 		next = append(next, [2]string{node, "a node with the demo's recipe and what was recorded"})

@@ -31,9 +31,21 @@ func TestScoreIgnoresDefectsOnUnjudgedBoards(t *testing.T) {
 		not    string
 	}{
 		{"all found", func(int) bool { return true }, true, []string{"(100.00 %)"}, "more defects are on boards"},
-		{"half not judged", func(i int) bool { return i%2 == 0 }, true, []string{"(100.00 %)", "more defects are on boards", "10 of 20 frames were judged"}, "were found, want"},
+		{
+			"half not judged",
+			func(i int) bool { return i%2 == 0 },
+			true,
+			[]string{"(100.00 %)", "more defects are on boards", "10 of 20 frames were judged"},
+			"were found, want",
+		},
 		{"none judged", func(int) bool { return false }, true, []string{"0 of 20 frames were judged"}, "Agreement"},
-		{"none found", func(int) bool { return true }, false, []string{"only 0", "want at least 80 %"}, "more defects are on boards"},
+		{
+			"none found",
+			func(int) bool { return true },
+			false,
+			[]string{"only 0", "want at least 80 %"},
+			"more defects are on boards",
+		},
 	} {
 		var out strings.Builder
 		sum := cli.NewSummary()

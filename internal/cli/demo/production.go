@@ -132,7 +132,7 @@ func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1
 	return req
 }
 
-// conveyor yields one board per takt, in lots.
+// conveyor yields one board per cycle, in lots.
 type conveyor struct {
 	camera.Source
 	sent     int

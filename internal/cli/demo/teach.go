@@ -71,14 +71,15 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 		cmd.Stderr = os.Stderr
 		return cmd.Run()
 	}
-	if err := assayd(
+	err = assayd(
 		"teach --name cover --size 256",
 		"--models",
 		models,
 		"--recipes",
 		filepath.Join(opts.Dir, "recipes"),
 		good,
-	); err != nil {
+	)
+	if err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
 	node, err := childnode.Start(ctx, program, opts.Dir, ReportWaiting, "models.dir="+models, "inference.measure=0s")
@@ -228,7 +229,7 @@ func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool)
 	return score, errors.Join(err, cli.CloseStream(ctx, s, FrameTimeout))
 }
 
-// drawCalled draws what was called on each cover, as `results --picture` does.
+// drawCalled draws what was called on each cover, as `results --image` does.
 func drawCalled(ctx context.Context, a *cli.App, called map[string]inspection.ResultID, dir string) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("draw what was called: %w", err)
@@ -239,13 +240,14 @@ func drawCalled(ctx context.Context, a *cli.App, called map[string]inspection.Re
 	}
 	defer conn.Close()
 	for serial, id := range called {
-		if err := results.Draw(
+		err := results.Draw(
 			ctx,
 			a,
 			assayv1.NewResultServiceClient(conn),
 			string(id),
 			filepath.Join(dir, serial+".png"),
-		); err != nil {
+		)
+		if err != nil {
 			return err
 		}
 	}

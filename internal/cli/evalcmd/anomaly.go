@@ -132,7 +132,7 @@ func (f anomalyMetrics) json() map[string]any {
 	of := func(k eval.DefectTypeReport) map[string]any {
 		m := map[string]any{
 			"kind":        k.Kind,
-			"pictures":    k.Images,
+			"images":      k.Images,
 			"called":      k.Called,
 			"image_auroc": jsonNumber(k.Image.AUC),
 		}
@@ -152,9 +152,9 @@ func (f anomalyMetrics) json() map[string]any {
 		"kinds": kinds,
 		"all":   of(f.All),
 		"normal": map[string]any{
-			"kind":     f.Normal.Kind,
-			"pictures": f.Normal.Images,
-			"called":   f.Normal.Called,
+			"kind":   f.Normal.Kind,
+			"images": f.Normal.Images,
+			"called": f.Normal.Called,
 		},
 		"unjudged":  f.Unjudged,
 		"precision": jsonNumber(f.Precision()),
@@ -202,13 +202,12 @@ func (f anomalyMetrics) plot(w io.Writer, title string) error {
 	)
 }
 
-// downsampleCurve leaves out points that lie closer than a plot can show.
+// downsampleCurve leaves out points that are closer than a plot can show.
 func downsampleCurve(points []eval.ROCPoint) []eval.ROCPoint {
 	const step = 1.0 / 2000
 	var out []eval.ROCPoint
 	for i, p := range points {
-		if i == 0 || i == len(points)-1 || p.FPR-out[len(out)-1].FPR >= step ||
-			p.TPR-out[len(out)-1].TPR >= step {
+		if i == 0 || i == len(points)-1 || p.FPR-out[len(out)-1].FPR >= step || p.TPR-out[len(out)-1].TPR >= step {
 			out = append(out, p)
 		}
 	}

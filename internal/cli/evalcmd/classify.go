@@ -11,7 +11,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// classMetrics are a classifier's.
+// classMetrics are the metrics of a classifier.
 type classMetrics struct{ eval.Confusion }
 
 // noClass heads the column of images for which nothing was predicted.
@@ -104,7 +104,7 @@ func (f classMetrics) json() map[string]any {
 		c := f.ClassCounts(i)
 		classes = append(classes, map[string]any{
 			"class":     class,
-			"pictures":  f.Support(i),
+			"images":    f.Support(i),
 			"precision": jsonNumber(c.Precision()),
 			"recall":    jsonNumber(c.Recall()),
 			"f1":        jsonNumber(c.F1()),
@@ -117,7 +117,7 @@ func (f classMetrics) json() map[string]any {
 		"classes":  classes,
 		"accuracy": jsonNumber(f.Accuracy()),
 		"macro_f1": jsonNumber(f.MacroF1()),
-		"pictures": f.images(),
+		"images":   f.images(),
 		"confusion": map[string]any{
 			"true":      f.Classes,
 			"predicted": append(append([]string{}, f.Classes...), noClass),

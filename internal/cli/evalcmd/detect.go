@@ -12,7 +12,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// detectionMetrics are a detector's: one report for each IoU.
+// detectionMetrics are the metrics of a detector: one report for each IoU threshold.
 type detectionMetrics struct {
 	reports  []eval.Report
 	minScore float64 // the lowest score that counts
@@ -103,7 +103,7 @@ func (f detectionMetrics) print(a *cli.App) error {
 	return err
 }
 
-// classMetricsJSON are the figures of one class, or of all.
+// classMetricsJSON are the metrics of one class, or of all.
 type classMetricsJSON struct {
 	Class     string   `json:"class"`
 	AP        *float64 `json:"ap"`
@@ -145,7 +145,7 @@ func (f detectionMetrics) json() map[string]any {
 			},
 		)
 	}
-	// The first report is repeated at the top level for backward compatibility.
+	// The first report is repeated at the top level, because most runs have one IoU threshold.
 	return map[string]any{
 		"iou":     all[0]["iou"],
 		"classes": all[0]["classes"],

@@ -139,7 +139,7 @@ type evalRun struct {
 	summary  *cli.Summary
 }
 
-// metrics are what one task measures.
+// metrics are the results of one task, in each output format.
 type metrics interface {
 	print(a *cli.App) error
 	json() map[string]any
@@ -208,10 +208,10 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	if err != nil {
 		return err
 	}
-	if task := eval.Task(
-		m.GetTask(),
-	); o.task == "" && task != run.set.Task &&
-		(task == eval.Classify || task == eval.Anomaly) {
+
+	task := eval.Task(m.GetTask())
+	readsFolders := task == eval.Classify || task == eval.Anomaly
+	if o.task == "" && task != run.set.Task && readsFolders {
 		// A folder's layout is ambiguous: a classifier may have a class "good".
 		if run.set, err = eval.Read(run.path, task, o.normal); err != nil {
 			return fmt.Errorf(
@@ -234,7 +234,7 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	return run.set.CheckFiles()
 }
 
-// checkRecipe refuses a recipe that is not ready. The run gets the recipe's model and floor.
+// checkRecipe refuses a recipe that is not ready. The run gets the recipe's model and report_at.
 func checkRecipe(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalOptions, run *evalRun) error {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
@@ -253,7 +253,7 @@ func checkRecipe(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	return nil
 }
 
-// checkReportAt refuses a recipe that keeps fewer candidates than the figures need: they would be cut short.
+// checkReportAt refuses a recipe whose report_at is above reportAt, because that would truncate the curves.
 func (r *evalRun) checkReportAt(reportAt float64) error {
 	if r.set.Task != eval.Classify && r.minScore > reportAt+1e-9 {
 		return fmt.Errorf(
@@ -279,15 +279,18 @@ func fetchModel(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *eva
 	return resp.GetModel(), nil
 }
 
-// checkClasses refuses a set that was annotated with other classes than the model calls, before an image is sent. Of a
-// detector's set a class that no box has is left out, and one that only the model knows is added: it may call it
-// falsely.
+// checkClasses refuses a set with classes that the model does not have. In a detection set, it drops classes without
+// boxes and adds those that only the model has, because the model may call them falsely.
 func (r *evalRun) checkClasses(labels []string) error {
 	r.labels = labels
 	if len(labels) == 0 || r.set.Task == eval.Anomaly {
 		return nil
 	}
-	remedy := map[eval.Task]string{eval.Detect: "name the set's categories as the model's labels", eval.Classify: "name the set's folders as the model's labels"}[r.set.Task]
+	remedy := "name the set's folders as the model's labels"
+	if r.set.Task == eval.Detect {
+		remedy = "name the set's categories as the model's labels"
+	}
+
 	var classes []string
 	for _, class := range r.set.Classes {
 		switch {
@@ -316,7 +319,7 @@ func (r *evalRun) checkClasses(labels []string) error {
 
 // fetchProfile fetches the model's profiled throughput on the node.
 func fetchProfile(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // where it is not known yet the node measures it now
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // the node may have to measure it first
 	defer cancel()
 	p, err := assayv1.NewModelServiceClient(conn).
 		ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
@@ -331,7 +334,7 @@ func fetchProfile(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *e
 	run.profile = p
 }
 
-// reportEval prints the figures and writes the files that are wanted.
+// reportEval prints the metrics, and writes the report and the plot if they were asked for.
 func reportEval(a *cli.App, o evalOptions, run *evalRun, f metrics) error {
 	var errs []error
 	if a.JSON {
@@ -364,7 +367,7 @@ func reportEval(a *cli.App, o evalOptions, run *evalRun, f metrics) error {
 	return errors.Join(errs...)
 }
 
-// rate is the frames a second that were served, from the first one's sending to the last one's record.
+// rate returns frames per second, from sending the first frame to recording the last.
 func (r *evalRun) rate() float64 {
 	if r.summary.Seconds == 0 {
 		return math.NaN()
@@ -372,7 +375,7 @@ func (r *evalRun) rate() float64 {
 	return float64(r.summary.Frames) / r.summary.Seconds
 }
 
-// String says what was measured, and how fast it was beside the graph alone.
+// String names the model and the recipe, and compares the throughput with that of ONNX Runtime alone.
 func (r *evalRun) String() string {
 	s := fmt.Sprintf(
 		"Model %s@%s (digest %.12s), recipe %s revision %d (digest %.12s).\nServed %.1f frames/s",
@@ -386,7 +389,8 @@ func (r *evalRun) String() string {
 	)
 	if t := r.profile.GetThroughput(); t != nil {
 		s += fmt.Sprintf(
-			"; ONNX Runtime alone was measured at %.1f samples/s (%s, graph %s, callers %d, threads of each %d, batch %d)",
+			"; ONNX Runtime alone was measured at %.1f samples/s (%s, "+
+				"graph %s, callers %d, threads of each %d, batch %d)",
 			t.GetSamplesPerSecond(),
 			r.profile.GetDevice(),
 			t.GetVariant(),

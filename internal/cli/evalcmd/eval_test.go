@@ -26,10 +26,8 @@ func TestCheckClassesReconcilesSetAndModel(t *testing.T) {
 		Truths:  []eval.Truth{{Class: "scratch"}},
 	}
 	run := &evalRun{set: set}
-	if err := run.checkClasses(
-		[]string{"dent", "scratch"},
-	); err != nil || !slices.Equal(run.set.Classes, []string{"scratch", "dent"}) ||
-		len(run.set.Notes) != 1 {
+	err := run.checkClasses([]string{"dent", "scratch"})
+	if err != nil || !slices.Equal(run.set.Classes, []string{"scratch", "dent"}) || len(run.set.Notes) != 1 {
 		t.Errorf(
 			"got classes %q, notes %q, %v; want scratch and dent, and a word of my-project",
 			run.set.Classes,
@@ -43,7 +41,7 @@ func TestCheckClassesReconcilesSetAndModel(t *testing.T) {
 	}
 }
 
-// fakeResults is a node's record in which a list has no heatmaps, as the whole results have.
+// fakeResults serves results as a node does: GetResult includes heatmaps, and ListResults does not.
 type fakeResults struct {
 	assayv1.ResultServiceClient
 	results []*assayv1.Result
@@ -85,14 +83,18 @@ func (f fakeResults) GetResult(
 	return nil, os.ErrNotExist
 }
 
-// anomalyFixture is a set of one normal and one defective image, 8x8 px, the defect being the right half, and what a
-// model that sees it is on record with.
+// anomalyFixture returns a set of one normal and one defective image of 8x8 px, and the results of a perfect model.
+// The defect is the right half.
 func anomalyFixture(t *testing.T) (eval.Set, *recordedSet) {
 	t.Helper()
 	dir := t.TempDir()
 	right := func(x, _ int) uint8 { return uint8(x / 4 * 255) }
 	black := func(int, int) uint8 { return 0 }
-	for name, data := range map[string][]byte{"good/1.png": clitest.GrayPNG(t, 8, 8, black), "bad/1.png": clitest.GrayPNG(t, 8, 8, black), "bad/1_mask.png": clitest.GrayPNG(t, 8, 8, right)} {
+	for name, data := range map[string][]byte{
+		"good/1.png":     clitest.GrayPNG(t, 8, 8, black),
+		"bad/1.png":      clitest.GrayPNG(t, 8, 8, black),
+		"bad/1_mask.png": clitest.GrayPNG(t, 8, 8, right),
+	} {
 		name = filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
 			t.Fatal(err)
@@ -173,15 +175,10 @@ func TestEvalRefusesTwoModelsInOneRun(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	rec.sent[9] = 0
-	rec.client.(fakeResults).results[1].Judgements[0].Model = rec.client.(fakeResults).results[0].Judgements[0].GetModel()
-	if _, err = evalAnomaly(
-		t.Context(),
-		&cli.App{},
-		rec,
-		&evalRun{set: set},
-		0,
-	); err == nil ||
-		!strings.Contains(err.Error(), "3 frames were sent and 2") {
+	results := rec.client.(fakeResults).results
+	results[1].Judgements[0].Model = results[0].Judgements[0].GetModel()
+	_, err = evalAnomaly(t.Context(), &cli.App{}, rec, &evalRun{set: set}, 0)
+	if err == nil || !strings.Contains(err.Error(), "3 frames were sent and 2") {
 		t.Errorf("a result is missing: got %v", err)
 	}
 }

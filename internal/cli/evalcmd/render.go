@@ -29,13 +29,14 @@ func RenderCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "render folder",
 		Short: "Generate a labelled set of synthetic boards and a recipe for it",
-		Long: "Generate a labelled set of synthetic boards for 'assay eval', and a recipe for the built-in " +
-			"model.\nThe layout depends on the task:\n\n  detect    FOLDER/images/coco.json and the images, of " +
-			"four products\n  classify  FOLDER/images/CLASS/: boards with one defect, of one product\n  anomaly   " +
-			"FOLDER/images/test/KIND/, boards with one defect and good ones, of one product, and masks: the " +
-			"defects' boxes\n\nThe recipe is FOLDER/recipes/rendered-TASK.yaml. The training, test and demo sets " +
-			"are disjoint.\nThe same flags give the same pixels everywhere.\n\nExit status: 0 success, 1 an " +
-			"error, 2 wrong usage.",
+		Long: "Generate a labelled set of synthetic boards for 'assay eval', and a recipe for the built-in model.\n" +
+			"The layout depends on the task:\n\n" +
+			"  detect    FOLDER/images/coco.json and the images, of four products\n" +
+			"  classify  FOLDER/images/CLASS/: boards with one defect, of one product\n" +
+			"  anomaly   FOLDER/images/test/KIND/: good boards and boards with one defect, of one product,\n" +
+			"            with the defects' boxes as masks\n\n" +
+			"The recipe is FOLDER/recipes/rendered-TASK.yaml. The training, test and demo sets are disjoint.\n" +
+			"The same flags give the same pixels everywhere.\n\n\n" + cli.ExitStatusHelp,
 		Example: "  assay render my-set --boards 100 && assayd --set recipes.dir=my-set/recipes &\n" +
 			"  assay eval --recipe rendered-detect --report-at 0.05 my-set/images/coco.json",
 		Args: cli.Args(1, 1, "the folder to write"),
@@ -170,7 +171,7 @@ func (r *renderer) write(boards int) error {
 	return r.writeFile(text, "coco.json")
 }
 
-// writeBoard writes one board, and its truth where that lies in files of its own.
+// writeBoard writes one board, and its mask or its annotations.
 func (r *renderer) writeBoard(b synthetic.Board) error {
 	name := b.Serial + ".jpg"
 	kind := "good"

@@ -115,7 +115,7 @@ func sendSet(
 	return sent, sum, err
 }
 
-// recordedSet is what the node has on record of a set.
+// recordedSet finds the results of a set that was sent.
 type recordedSet struct {
 	client  assayv1.ResultServiceClient
 	session string
@@ -137,7 +137,8 @@ func eachResult(
 		Ascending: true,
 		Filter:    &assayv1.ResultFilter{Session: rec.session, Simulated: assayv1.Simulated_SIMULATED_ONLY},
 	}
-	seen, first := 0, true
+	seen := 0
+	first := true
 	for {
 		page, cancel := cli.CallContext(ctx)
 		resp, err := rec.client.ListResults(page, req)
@@ -157,8 +158,9 @@ func eachResult(
 				run.recipe = j.GetRecipe()
 				first = false
 			}
-			if j != nil &&
-				(j.GetModel().GetDigest() != run.model.GetDigest() || j.GetRecipe().GetDigest() != run.recipe.GetDigest()) {
+			sameModel := j.GetModel().GetDigest() == run.model.GetDigest()
+			sameRecipe := j.GetRecipe().GetDigest() == run.recipe.GetDigest()
+			if j != nil && (!sameModel || !sameRecipe) {
 				return fmt.Errorf(
 					"the model or the recipe changed during the run, from %s@%s and revision %d to %s@%s and "+
 						"revision %d: run eval again",

@@ -44,10 +44,8 @@ func TestParseRejectsFeaturesThatGerbvDrawsWrongly(t *testing.T) {
 		"%AMQ*7,1,0,2,1,0.2,45*%%ADD11Q*%":                   "primitive 7",
 		"%AMQ*7,0,0,2,1,0.2,45*21,1,1,2,3,4,30*%%ADD11Q*%":   "",
 	} {
-		if _, err := parse(
-			source(body),
-		); (err == nil) != (want == "") ||
-			err != nil && !strings.Contains(err.Error(), want) {
+		_, err := parse(source(body))
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", body, err, want)
 		}
 	}

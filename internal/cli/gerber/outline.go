@@ -12,6 +12,20 @@ import (
 
 const mmPerInch = 25.4
 
+// G and D codes of the Gerber format.
+const (
+	gLinear           = 1
+	gClockwise        = 2
+	gCounterclockwise = 3
+	gUnitInch         = 70
+	gUnitMM           = 71
+	gSingleQuadrant   = 74
+	gMultiQuadrant    = 75
+
+	dPlot  = 1
+	dFlash = 3 // the last operation; higher codes select an aperture
+)
+
 // bounds is a rectangle in mm, with y upwards.
 type bounds struct{ left, bottom, right, top float64 }
 
@@ -35,7 +49,7 @@ type plotter struct {
 // outline returns the bounds of all lines and arcs. Flashes are no part of an edge.
 func (f *file) outline() (bounds, error) {
 	inf := math.Inf(1)
-	p := plotter{bounds: bounds{inf, inf, -inf, -inf}, mode: 1}
+	p := plotter{bounds: bounds{inf, inf, -inf, -inf}, mode: gLinear}
 	for _, c := range f.commands {
 		switch {
 		case c == "%MOMM":
@@ -77,7 +91,7 @@ func (p *plotter) plot(command string) {
 		case "G":
 			p.setMode(code)
 		case "D":
-			if code <= 3 {
+			if code <= dFlash {
 				p.operation = code
 				moves = true
 			}
@@ -87,10 +101,10 @@ func (p *plotter) plot(command string) {
 		}
 	}
 	to := complex(v["X"], v["Y"])
-	if moves && p.operation == 1 {
+	if moves && p.operation == dPlot {
 		p.include(p.position)
 		p.include(to)
-		if p.mode != 1 {
+		if p.mode != gLinear {
 			p.arc(to, complex(v["I"], v["J"]))
 		}
 	}
@@ -99,14 +113,14 @@ func (p *plotter) plot(command string) {
 
 func (p *plotter) setMode(code int) {
 	switch code {
-	case 1, 2, 3:
+	case gLinear, gClockwise, gCounterclockwise:
 		p.mode = code
-	case 70:
+	case gUnitInch:
 		p.unit = mmPerInch
-	case 71:
+	case gUnitMM:
 		p.unit = 1
-	case 74, 75:
-		p.singleQuadrant = code == 74
+	case gSingleQuadrant, gMultiQuadrant:
+		p.singleQuadrant = code == gSingleQuadrant
 	}
 }
 
@@ -123,11 +137,10 @@ func (p *plotter) arc(to, offset complex128) {
 	if p.singleQuadrant { // the offset has no signs: take the centre of the best arc of at most 90 degrees
 		best := math.Inf(1)
 		for _, o := range []complex128{offset, -offset, cmplx.Conj(offset), -cmplx.Conj(offset)} {
-			if miss := math.Abs(
-				cmplx.Abs(to-p.position-o) - cmplx.Abs(o),
-			); miss < best &&
-				p.sweep(-o, to-p.position-o) < 0.51*math.Pi {
-				best, offset = miss, o
+			miss := math.Abs(cmplx.Abs(to-p.position-o) - cmplx.Abs(o))
+			if miss < best && p.sweep(-o, to-p.position-o) < 0.51*math.Pi {
+				best = miss
+				offset = o
 			}
 		}
 	}
@@ -142,7 +155,7 @@ func (p *plotter) arc(to, offset complex128) {
 
 // sweep returns the angle between two directions in the sense of the current arc, from 0 to 2 pi.
 func (p *plotter) sweep(from, to complex128) float64 {
-	if p.mode == 2 {
+	if p.mode == gClockwise {
 		from, to = to, from
 	}
 	return math.Mod(cmplx.Phase(to)-cmplx.Phase(from)+2*math.Pi, 2*math.Pi)

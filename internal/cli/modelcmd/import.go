@@ -135,9 +135,9 @@ func finishImport(
 	}
 	switch left := len(result.Left()); {
 	case left == 1:
-		return &cli.CheckError{Reason: fmt.Sprintf("1 value is left to state in %s", manifest)}
+		return &cli.CheckError{Reason: fmt.Sprintf("1 value must be filled in: edit %s", manifest)}
 	case left > 1:
-		return &cli.CheckError{Reason: fmt.Sprintf("%d values are left to state in %s", left, manifest)}
+		return &cli.CheckError{Reason: fmt.Sprintf("%d values must be filled in: edit %s", left, manifest)}
 	case manifestErr != nil:
 		return &cli.CheckError{Reason: fmt.Sprintf("%s needs a correction: %v", manifest, manifestErr)}
 	}
@@ -302,7 +302,7 @@ func printImport(a *cli.App, result importResult) error {
 	}{
 		{modelimport.Known, "Known from the file, or from you:"},
 		{modelimport.Assumed, "Assumed, check them:"},
-		{modelimport.Unknown, "Left to state:"},
+		{modelimport.Unknown, "Unknown, fill them in:"},
 	} {
 		if err := printFields(a, s.title, p.With(s.standing), s.standing, p.Reasons); err != nil {
 			return err
@@ -398,8 +398,8 @@ func (e *sameGraphError) Error() string {
 		e.dir, models.ManifestFile)
 }
 
-// writeVersion writes a version's two files into the next free number below home, and returns the folder. The write is
-// atomic and durable. A graph equal to the newest version's is refused unless again is set.
+// writeVersion writes a version's two files into the next free number below modelDir, and returns the folder. The write
+// is atomic and durable. A graph equal to the newest version's is refused unless force is set.
 func writeVersion(modelDir string, graph, manifest []byte, force bool) (string, error) {
 	out := filepath.Dir(modelDir)
 	if err := os.MkdirAll(modelDir, 0o750); err != nil {
@@ -426,10 +426,7 @@ func writeVersion(modelDir string, graph, manifest []byte, force bool) (string, 
 	defer os.RemoveAll(tmp)
 	err = errors.Join(
 		os.Chmod(tmp, 0o750), //nolint:gosec // a folder is entered
-		writeFileSync(
-			filepath.Join(tmp, models.GraphFile),
-			graph,
-		),
+		writeFileSync(filepath.Join(tmp, models.GraphFile), graph),
 		writeFileSync(filepath.Join(tmp, models.ManifestFile), manifest),
 		atomicfile.SyncDir(tmp),
 	)
@@ -448,7 +445,7 @@ func writeVersion(modelDir string, graph, manifest []byte, force bool) (string, 
 	}
 }
 
-// newestVersion returns the highest number that is taken below home, 0 for none.
+// newestVersion returns the highest number that is taken below modelDir, 0 for none.
 func newestVersion(modelDir string) (int, error) {
 	entries, err := os.ReadDir(modelDir)
 	newest := 0

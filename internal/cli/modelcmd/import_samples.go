@@ -86,7 +86,7 @@ func sampleImages(dir string) (eval.Set, error) {
 	return set, nil
 }
 
-// sampleReport is what a model made of sample images.
+// sampleReport is how a model judged the sample images.
 type sampleReport struct {
 	Threshold float64      `json:"threshold"`
 	Ignored   []string     `json:"ignored"` // classes
@@ -106,7 +106,8 @@ type sampleCounts struct {
 	top string // the file with that score
 }
 
-// runSamples judges the images with the version in dir. A node of its own does that, so the path is the line's.
+// runSamples judges the images with the version in dir. It starts a temporary node, so that they take the same path as
+// in production.
 func runSamples(ctx context.Context, a *cli.App, dir string, f sampleFlags) (*sampleReport, error) {
 	modelDir := filepath.Dir(dir)
 	repo, err := models.Open(models.Dir(filepath.Dir(modelDir)))
@@ -377,7 +378,7 @@ func (r *sampleReport) saveGolden(ctx context.Context, dir string) error {
 	if err := os.WriteFile(file, r.golden, 0o600); err != nil {
 		return err
 	}
-	record := exec.CommandContext(ctx, program, "golden", "--picture", file, "--write",
+	record := exec.CommandContext(ctx, program, "golden", "--image", file, "--write",
 		"--report-at", fmt.Sprint(min(r.Threshold, r.Bad.TopScore)*0.8), "--", dir)
 	if out, err := record.CombinedOutput(); err != nil {
 		return fmt.Errorf("record the golden set: %w: %s", err, bytes.TrimSpace(out))

@@ -96,16 +96,9 @@ func TestGuideShowsWhatImportPrints(t *testing.T) {
 	var out bytes.Buffer
 	var left *cli.CheckError
 	a := &cli.App{Out: &out, Program: "bin/assay"}
-	if err := importModel(
-		t.Context(),
-		a,
-		"yolox_nano.onnx",
-		importFlags{name: "yolox-nano", out: "my-models"},
-	); !errors.As(
-		err,
-		&left,
-	) {
-		t.Errorf("got %v, want labels left to state", err)
+	err = importModel(t.Context(), a, "yolox_nano.onnx", importFlags{name: "yolox-nano", out: "my-models"})
+	if !errors.As(err, &left) {
+		t.Errorf("got %v, want the labels to be unknown", err)
 	}
 	_, shown, ok := strings.Cut(string(guide), "```text import\n")
 	shown, _, ok2 := strings.Cut(shown, "   ```\n")

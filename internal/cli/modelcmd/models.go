@@ -15,11 +15,12 @@ import (
 // Command returns "assay models".
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "models [name[@version]]",
-		Short:   "List the node's models, or show one with its manifest",
-		Long:    "List the node's models and their state, or show one with its manifest.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay models\n  assay models pcb-pair@1",
-		Args:    cli.Args(0, 1, "at most one"),
+		Use:   "models [name[@version]]",
+		Short: "List the node's models, or show one with its manifest",
+		Long:  "List the node's models and their state, or show one with its manifest.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay models\n" +
+			"  assay models pcb-pair@1",
+		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			conn, err := a.Dial()
 			if err != nil {
@@ -93,10 +94,7 @@ func printModelTable(a *cli.App, models []*assayv1.Model) error {
 			strings.ToLower(strings.TrimPrefix(m.GetState().String(), "MODEL_STATE_")),
 			m.GetTask(),
 			cli.OrDash(m.GetProvider()),
-			fmt.Sprintf(
-				"%.12s",
-				m.GetRef().GetDigest(),
-			),
+			fmt.Sprintf("%.12s", m.GetRef().GetDigest()),
 			strings.Trim(fmt.Sprint(m.GetBatchSizes()), "[]"),
 			strings.Join(inputs, ", "),
 		})

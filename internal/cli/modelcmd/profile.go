@@ -132,7 +132,7 @@ func printRunEstimate(a *cli.App, by string, e *assayv1.RunEstimate) {
 	}
 }
 
-// selectedFor says what a point of the surface was chosen for.
+// selectedFor lists the modes for which the execution plan selected a profile point.
 func selectedFor(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
 	same := func(o *assayv1.ProfilePoint) bool {
 		return o != nil && o.GetVariant() == q.GetVariant() && o.GetThreads() == q.GetThreads() &&

@@ -35,8 +35,9 @@ func pushCommand(a *cli.App) *cobra.Command {
 		Long: "Upload a model version without activating it. The folder's path ends in NAME/VERSION, as in a model\n" +
 			"repository. Versions are immutable: pushing the same files again has no effect, and different files\n" +
 			"are rejected.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay models push my-models/scratch-net/2\n  assay models push export/ --name scratch-net@3",
-		Args:    cli.Args(1, 1, "one folder"),
+		Example: "  assay models push my-models/scratch-net/2\n" +
+			"  assay models push export/ --name scratch-net@3",
+		Args: cli.Args(1, 1, "one folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(args[0])
 			if err != nil {
@@ -144,9 +145,8 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 		chunk := make([]byte, pushChunkBytes) // which the message keeps
 		n, err := f.Read(chunk)
 		if n > 0 {
-			if err := send(
-				&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk[:n]}},
-			); err != nil {
+			msg := &assayv1.PushModelRequest_Chunk{Chunk: chunk[:n]}
+			if err := send(&assayv1.PushModelRequest{Message: msg}); err != nil {
 				return err
 			}
 		}
@@ -256,8 +256,9 @@ func removeCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "rm name@version",
 		Short: "Remove a model version that was pushed",
-		Long:  "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" + cli.ExitStatusHelp,
-		Args:  cli.Args(1, 1, "name@version"),
+		Long: "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" +
+			cli.ExitStatusHelp,
+		Args: cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, version, err := splitNameVersion(args[0])
 			if err != nil {
@@ -268,10 +269,8 @@ func removeCommand(a *cli.App) *cobra.Command {
 				a,
 				time.Minute,
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					if _, err := c.RemoveModel(
-						ctx,
-						&assayv1.RemoveModelRequest{Name: name, Version: version},
-					); err != nil {
+					_, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{Name: name, Version: version})
+					if err != nil {
 						return a.WrapError("remove", err)
 					}
 					return nil
@@ -285,8 +284,9 @@ func historyCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "history [name]",
 		Short: "Show which model version became active when, by whom and why",
-		Long:  "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" + cli.ExitStatusHelp,
-		Args:  cli.Args(0, 1, "at most one"),
+		Long: "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" +
+			cli.ExitStatusHelp,
+		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withModels(
 				cmd.Context(),
@@ -317,9 +317,7 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 			continue
 		}
 		rows = append(rows, []string{
-			cli.FormatTime(
-				x.GetTime().AsTime(),
-			),
+			cli.FormatTime(x.GetTime().AsTime()),
 			cli.Sanitize(x.GetName()),
 			proto.EnumName(x.GetAction()),
 			cli.OrDash(x.GetFrom()),
@@ -340,7 +338,7 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 	return a.PrintGrid([]cli.Column{
 		{Name: "TIME"},
 		{Name: "MODEL", Width: 32},
-		{Name: "ACT"},
+		{Name: "ACTION"},
 		{Name: "FROM"},
 		{Name: "TO"},
 		{Name: "DIGEST", DropPriority: 1},

@@ -32,8 +32,8 @@ func JobCommand(a *cli.App) *cobra.Command {
 			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
 			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" +
 			cli.ExitStatusHelp,
-		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 " +
-			"--lot LOT-8 --recipe pump",
+		Example: "  assay job --line line-1 --station station-1\n" +
+			"  assay job --line line-1 --station station-1 --lot LOT-8 --recipe pump",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if next.GetLine() == "" || next.GetStation() == "" {

@@ -34,8 +34,10 @@ func Command(a *cli.App) *cobra.Command {
 			"first change.\n\n" +
 			"--bind assigns a serial that was read after inspection. It takes the id of any result of the part.\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage.",
-		Example: "  assay parts SN1\n  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n" +
-			"  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n  assay parts --watch --json --cursor 0",
+		Example: "  assay parts SN1\n" +
+			"  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n" +
+			"  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n" +
+			"  assay parts --watch --json --cursor 0",
 		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if limit < 1 {
@@ -125,9 +127,7 @@ func partColumns() []cli.Column {
 
 func partRow(p *assayv1.Part) []string {
 	return []string{
-		cli.OrDash(
-			p.GetSerial(),
-		),
+		cli.OrDash(p.GetSerial()),
 		cli.VerdictName(p.GetVerdict()),
 		p.GetLine() + "/" + p.GetStation(),
 		fmt.Sprint(p.GetRun()),

@@ -20,7 +20,8 @@ func ReleaseCommand(a *cli.App) *cobra.Command {
 		Short: "Release parts that the interlock holds after a restore",
 		Long: "After a restore the interlock holds all earlier parts, because a FAIL after the backup would be\n" +
 			"lost. Release parts that you know from another source did not fail. Their verdicts do not change;\n" +
-			"your name and reason are recorded. Requires the admin role: see 'assay keys --help'.\n\n" + cli.ExitStatusHelp,
+			"your name and reason are recorded. Requires the admin role: see 'assay keys --help'.\n\n" +
+			cli.ExitStatusHelp,
 		Example: "  assay release SN1 SN2 --reason 'the MES has no later result'\n" +
 			"  assay release --all --reason 'moved to a new disk while the node was stopped'",
 		Args: cobra.ArbitraryArgs,

@@ -17,8 +17,9 @@ func Command(a *cli.App) *cobra.Command {
 		Short: "List the node's recipes, or show one with its YAML",
 		Long: "List the node's recipes at their current revision, or show one with its YAML. Errors in recipes and\n" +
 			"rejected files are listed below the table.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay recipes\n  assay recipes my-product",
-		Args:    cli.Args(0, 1, "at most one"),
+		Example: "  assay recipes\n" +
+			"  assay recipes my-product",
+		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			conn, err := a.Dial()
 			if err != nil {
@@ -94,9 +95,7 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 			ready,
 			r.GetBudget().AsDuration().String(),
 			cli.VerdictName(r.GetFallback()),
-			fmt.Sprint(
-				len(r.GetReferences()),
-			),
+			fmt.Sprint(len(r.GetReferences())),
 			fmt.Sprintf("%.12s", r.GetRef().GetDigest()),
 			r.GetModelSelector() + " -> " + cli.OrDash(r.GetModel().GetVersion()),
 		})

@@ -26,8 +26,9 @@ func ThresholdsCommand(a *cli.App) *cobra.Command {
 			"MISSED: defective, and no defect is called. FALSE CALLS: good, and REVIEW or FAIL. FALSE REJECTS:\n" +
 			"good, and FAIL. SAVED: false calls that would pass. UNKNOWN: depends on scores that were not\n" +
 			"recorded. See docs/thresholds.md.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay thresholds bottle\n  assay thresholds board-top --class short --last 5000",
-		Args:    cli.Args(1, 1, "the name of a recipe"),
+		Example: "  assay thresholds bottle\n" +
+			"  assay thresholds board-top --class short --last 5000",
+		Args: cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Recipe = args[0]
 			return cli.Call(
@@ -74,20 +75,22 @@ func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
 	}
 	for _, c := range r.GetClasses() {
 		fmt.Fprintf(a.Out, "\nClass %s\n", cli.Sanitize(c.GetClass()))
-		if err := a.PrintTable(
+		err := a.PrintTable(
 			"SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED",
 			func(w io.Writer) { writeScoreHistogram(w, c.GetParts()) },
-		); err != nil {
+		)
+		if err != nil {
 			return err
 		}
 		fmt.Fprintln(a.Out)
-		if err := a.PrintTable(
+		err = a.PrintTable(
 			"\tREVIEW_AT\tREJECT_AT\tPASS\tREVIEW\tFAIL\tUNKNOWN\tMISSED\tFALSE CALLS\tFALSE REJECTS\tSAVED",
 			func(w io.Writer) {
 				writeOutcomeRow(w, "current", c.GetCurrent())
 				writeOutcomeRow(w, "proposed", c.GetProposal())
 			},
-		); err != nil {
+		)
+		if err != nil {
 			return err
 		}
 		if c.GetProposal() == nil {

@@ -47,16 +47,12 @@ func TestPrintResultListsDispositions(t *testing.T) {
 	for line := range strings.Lines(table) {
 		got = append(got, strings.Join(strings.Fields(line), " "))
 	}
+	missedBox := formatBox(proto.FromBox(r.Dispositions[2].Box), 1)
 	want := []string{
 		"AT BY DISPOSITION TARGET COMMENT",
 		cli.FormatTime(at) + " Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
 		cli.FormatTime(at) + " Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
-		cli.FormatTime(
-			at,
-		) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + formatBox(
-			proto.FromBox(r.Dispositions[2].Box),
-			1,
-		) + " px -",
+		cli.FormatTime(at) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + missedBox + " px -",
 		cli.FormatTime(at) + " Ann judged_bad the frame -",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {

@@ -139,7 +139,7 @@ func annotations(j *assayv1.Judgement) []chart.Annotation {
 	return found
 }
 
-// resampleHeatmap lays a heatmap over a frame, from 0 at its lowest score to 1 at its highest.
+// resampleHeatmap returns a score for each pixel of a frame, scaled from 0 at the heatmap's lowest to 1 at its highest.
 func resampleHeatmap(h *assayv1.Heatmap, width, height int) ([]float64, error) {
 	b := h.GetArea()
 	m, err := eval.DecodeHeatmap(

@@ -82,8 +82,11 @@ func TestDrawReadsEveryImageFormat(t *testing.T) {
 		data []byte
 	}{
 		"jpeg": {inspection.ImageInfo{Format: inspection.FormatJPEG}, asJPEG.Bytes()},
-		"png":  {inspection.ImageInfo{Format: inspection.FormatPNG}, clitest.GrayPNG(t, 640, 400, func(int, int) uint8 { return 90 })},
-		"raw":  {raw, frame.Pix},
+		"png": {
+			inspection.ImageInfo{Format: inspection.FormatPNG},
+			clitest.GrayPNG(t, 640, 400, func(int, int) uint8 { return 90 }),
+		},
+		"raw": {raw, frame.Pix},
 	} {
 		client := fakeResultClient{
 			GetResultResponse: &assayv1.GetResultResponse{
@@ -104,16 +107,10 @@ func TestDrawReadsEveryImageFormat(t *testing.T) {
 			t.Fatalf("%s: got %v, %v", name, drawn, err)
 		}
 		at := func(x, y int) color.RGBA { return color.RGBAModel.Convert(drawn.At(x, y)).(color.RGBA) }
-		if line, cold, hot := at(
-			99,
-			120,
-		), at(
-			20,
-			300,
-		), at(
-			620,
-			300,
-		); line.R < 200 || line.G > 60 || cold != (color.RGBA{90, 90, 90, 255}) || hot.R < 180 ||
+		line := at(99, 120)
+		cold := at(20, 300)
+		hot := at(620, 300)
+		if line.R < 200 || line.G > 60 || cold != (color.RGBA{90, 90, 90, 255}) || hot.R < 180 ||
 			hot.G > 80 {
 			t.Errorf(
 				"%s: got %v at the defect's edge, %v where the map is cold and %v where it is hot",
@@ -132,14 +129,8 @@ func TestDrawReadsEveryImageFormat(t *testing.T) {
 			},
 		},
 	}
-	if err := Draw(
-		t.Context(),
-		&cli.App{},
-		missing,
-		"r",
-		file,
-	); err == nil ||
-		!strings.Contains(err.Error(), "no image to draw on (shed)") {
+	err := Draw(t.Context(), &cli.App{}, missing, "r", file)
+	if err == nil || !strings.Contains(err.Error(), "no image to draw on (shed)") {
 		t.Errorf("an image that was given up: got %v", err)
 	}
 }
@@ -173,29 +164,19 @@ func TestFetchResultAndImageWaitsForPendingImage(t *testing.T) {
 		client := pendingImageClient{
 			fakeResultClient{
 				GetResultResponse: &assayv1.GetResultResponse{
-					Image:  []byte("picture"),
+					Image:  []byte("pixels"),
 					Result: &assayv1.Result{Id: "r", Image: proto.FromImageInfo(kept)},
 				},
 			},
 			&asked,
 		}
-		if _, im, err := fetchResultAndImage(
-			t.Context(),
-			&cli.App{},
-			client,
-			"r",
-		); err != nil ||
-			string(im.Data.Bytes()) != "picture" {
+		_, im, err := fetchResultAndImage(t.Context(), &cli.App{}, client, "r")
+		if err != nil || string(im.Data.Bytes()) != "pixels" {
 			t.Errorf("got %q, %v after %d requests; want the image", im.Data.Bytes(), err, asked)
 		}
 		asked = -1 << 20
-		if _, _, err := fetchResultAndImage(
-			t.Context(),
-			&cli.App{},
-			client,
-			"r",
-		); err == nil ||
-			!strings.Contains(err.Error(), "not written yet") {
+		_, _, err = fetchResultAndImage(t.Context(), &cli.App{}, client, "r")
+		if err == nil || !strings.Contains(err.Error(), "not written yet") {
 			t.Errorf("an image that never comes: got %v", err)
 		}
 	})

@@ -33,7 +33,8 @@ func ExportCommand(a *cli.App) *cobra.Command {
 			"--labels writes a ZIP archive of the images that operators decided completely, with their defects.\n\n" +
 			"The file gets its name only when it is complete. With --out - check the exit status instead.\n" +
 			"docs/export.md describes the columns.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay export parts --lot LOT-7 --format parquet\n  assay export defects --since 8h --out shift.csv\n" +
+		Example: "  assay export parts --lot LOT-7 --format parquet\n" +
+			"  assay export defects --since 8h --out shift.csv\n" +
 			"  assay export --labels coco --recipe bottle",
 		Args: cli.Args(0, 1, "parts, results or defects"),
 		RunE: func(cmd *cobra.Command, args []string) error {

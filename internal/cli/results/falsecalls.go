@@ -31,7 +31,7 @@ func saveFalseCalls(
 			usage.Err,
 		)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images for whoever may read the folder
+	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images for all who may read the folder
 		return fmt.Errorf("save false calls: %w", err)
 	}
 	filter.Verdicts = []assayv1.Verdict{assayv1.Verdict_VERDICT_PASS}

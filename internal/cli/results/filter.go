@@ -58,15 +58,15 @@ func (f *resultFlags) build() (*assayv1.ResultFilter, error) {
 	if f.filter.Verdicts, err = cli.ParseVerdicts(f.verdicts); err != nil {
 		return nil, err
 	}
-	side, ok := map[string]assayv1.Simulated{
-		"exclude": 0,
+	simulated, ok := map[string]assayv1.Simulated{
+		"exclude": assayv1.Simulated(0), // the default of the API
 		"only":    assayv1.Simulated_SIMULATED_ONLY,
 		"include": assayv1.Simulated_SIMULATED_INCLUDE,
 	}[f.simulated]
 	if !ok {
 		return nil, fmt.Errorf("%w: --simulated %q: give exclude, only or include", usage.Err, f.simulated)
 	}
-	f.filter.Simulated = side
+	f.filter.Simulated = simulated
 	f.filter.From, f.filter.To, err = f.period.Times()
 	return f.filter, err
 }

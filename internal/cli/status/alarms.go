@@ -20,8 +20,9 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 		Short: "Show the active alarms, or past ones (--history)",
 		Long: "Show the active alarms. --history shows when alarms were raised and cleared, the latest first.\n" +
 			"A node raises only the alarms that its setting alarms.rules lists.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay alarms\n  assay alarms --history --line line-1",
-		Args:    cli.Args(0, 0, "none"),
+		Example: "  assay alarms\n" +
+			"  assay alarms --history --line line-1",
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			conn, err := a.Dial()
 			if err != nil {

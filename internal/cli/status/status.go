@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-
 	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // Command returns "assay status".
@@ -20,8 +20,9 @@ func Command(a *cli.App) *cobra.Command {
 		Short: "Show the node's readiness, storage and frame counts",
 		Long: "Show the node's readiness, alarms, warnings, storage and frame counts.\n\n" +
 			"Exit status: 0 ready, 1 an error, 2 wrong usage, 3 not ready.",
-		Example: "  assay status\n  assay --addr 10.0.0.5:7070 status --json",
-		Args:    cli.Args(0, 0, "none"),
+		Example: "  assay status\n" +
+			"  assay --addr 10.0.0.5:7070 status --json",
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			conn, err := a.Dial()
 			if err != nil {
@@ -56,7 +57,7 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 		ready = "NO"
 	}
 	err := a.PrintTable("NODE\t"+s.GetNode(), func(w io.Writer) {
-		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(1e9))
+		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(time.Second))
 		fmt.Fprintf(w, "ready\t%s\n", ready)
 		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
 		fmt.Fprintf(

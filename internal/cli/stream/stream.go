@@ -29,8 +29,9 @@ func Command(a *cli.App) *cobra.Command {
 		Use:   "stream [folder | image ...]",
 		Short: "Send images to a node as a camera does, and show each verdict",
 		Long:  streamHelp,
-		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch " +
-			"/var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
+		Example: "  assay stream --recipe my-product my-images/\n" +
+			"  assay stream --recipe my-product --watch /var/spool/camera --view top\n" +
+			"  assay stream --recipe my-product --json my-images/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !src.Live() && src.Rate == 0 {
 				src.Labels.Budget = cli.MaxBudget

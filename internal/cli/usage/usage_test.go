@@ -40,7 +40,10 @@ func TestMistypedCommandIsReportedBeforeUnknownFlags(t *testing.T) {
 		{"prts", `line: usage: unknown command "prts": did you mean "parts"?` + "\nSee 'line --help'."},
 		{"prts --from x", `line: usage: unknown command "prts": did you mean "parts"?` + "\nSee 'line --help'."},
 		{"frobnicate --from x", `line: usage: unknown command "frobnicate"` + "\nSee 'line --help'."},
-		{"parts cuont --from x", `line: usage: unknown command "cuont": did you mean "count"?` + "\nSee 'line parts --help'."},
+		{
+			"parts cuont --from x",
+			`line: usage: unknown command "cuont": did you mean "count"?` + "\nSee 'line parts --help'.",
+		},
 		{"parts cuont x", `line: usage: unknown command "cuont": did you mean "count"?` + "\nSee 'line parts --help'."},
 		{"parts SN1 --from x", "line: usage: unknown flag: --from\nSee 'line parts --help'."},
 		{"parts count --form x", "line: usage: unknown flag: --form\nSee 'line parts count --help'."},

@@ -96,14 +96,19 @@ func textWidth(s string) int { return utf8.RuneCountInString(s) * charWidth }
 // point is a place in px; whole numbers are the corners of pixels.
 type point struct{ x, y float64 }
 
-// drawLine draws through the points, width px wide, its edges smoothed, within clip.
+// drawLine draws an anti-aliased polyline of width px, within clip.
 func (c *canvas) drawLine(points []point, width float64, col color.RGBA, clip image.Rectangle) {
 	cover := image.NewAlpha(clip)
 	for i := 1; i < len(points); i++ {
-		a, b := points[i-1], points[i]
+		a := points[i-1]
+		b := points[i]
 		reach := width/2 + 1
-		box := image.Rect(int(math.Floor(min(a.x, b.x)-reach)), int(math.Floor(min(a.y, b.y)-reach)), int(math.Ceil(max(a.x, b.x)+reach)), int(math.Ceil(max(a.y, b.y)+reach))).
-			Intersect(clip)
+		left := int(math.Floor(min(a.x, b.x) - reach))
+		top := int(math.Floor(min(a.y, b.y) - reach))
+		right := int(math.Ceil(max(a.x, b.x) + reach))
+		bottom := int(math.Ceil(max(a.y, b.y) + reach))
+		box := image.Rect(left, top, right, bottom).Intersect(clip)
+
 		for y := box.Min.Y; y < box.Max.Y; y++ {
 			for x := box.Min.X; x < box.Max.X; x++ {
 				d := distance(point{float64(x) + 0.5, float64(y) + 0.5}, a, b)
@@ -119,7 +124,8 @@ func (c *canvas) drawLine(points []point, width float64, col color.RGBA, clip im
 
 // distance is that of p from the segment a b.
 func distance(p, a, b point) float64 {
-	dx, dy := b.x-a.x, b.y-a.y
+	dx := b.x - a.x
+	dy := b.y - a.y
 	t := 0.0
 	if l := dx*dx + dy*dy; l > 0 {
 		t = min(max(((p.x-a.x)*dx+(p.y-a.y)*dy)/l, 0), 1)

@@ -113,7 +113,8 @@ func Matrix(w io.Writer, title string, rows, columns []string, counts [][]int) e
 		if len(row) != len(columns) {
 			return fmt.Errorf("row %s has %d counts for %d columns", rows[i], len(row), len(columns))
 		}
-		y, all := 70+i*cell, 0
+		y := 70 + i*cell
+		all := 0
 		for _, n := range row {
 			all += n
 		}

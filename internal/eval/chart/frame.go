@@ -31,8 +31,8 @@ var (
 // not cover them.
 const minFrameSide = 640
 
-// Frame writes a frame with what was found on it as PNG. heat, from 0 to 1 for each pixel, lies over it where it is not
-// nil. A frame of less than 640 px is enlarged by a whole number.
+// Frame writes a frame with its annotations as PNG. heat, if not nil, is an overlay from 0 to 1 for each pixel. A frame
+// of less than 640 px is enlarged by an integer factor.
 func Frame(w io.Writer, frame image.Image, annotations []Annotation, heat []float64) error {
 	b := frame.Bounds()
 	long := max(b.Dx(), b.Dy())
@@ -109,7 +109,7 @@ func (f Annotation) colour() color.RGBA {
 	return uncalledColor
 }
 
-// blend blends a fraction, 0 to 1, of with into p.
+// blend mixes col into p with a weight alpha from 0 to 1.
 func blend(p, col color.RGBA, alpha float64) color.RGBA {
 	of := func(a, b uint8) uint8 {
 		return uint8(math.Round(float64(a) + alpha*(float64(b)-float64(a))))

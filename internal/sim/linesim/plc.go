@@ -19,6 +19,7 @@ const (
 	firstSlotRegister = 16
 	slots             = 8
 	slotWords         = 4 // number, verdict, flags, defects
+	flagsWord         = 2 // offset of the flags in a slot
 	flagOK            = 1
 )
 
@@ -60,7 +61,7 @@ func (p *PLC) Inspect(ctx context.Context, serial string) (Outcome, error) {
 	in, err := p.await(ctx, "the verdict on "+serial, func(in []uint16) bool {
 		return in[p.slot()] == p.number
 	})
-	return Outcome{Good: err == nil && in[p.slot()+2] == flagOK, At: time.Now()}, err
+	return Outcome{Good: err == nil && in[p.slot()+flagsWord] == flagOK, At: time.Now()}, err
 }
 
 // request makes the next request, and waits until it is armed or has expired.

@@ -58,11 +58,8 @@ func Start(ctx context.Context, dir string, conf ...string) (*Broker, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(
-		filepath.Join(dir, "mosquitto.conf"),
-		[]byte(strings.Join(lines, "\n")+"\n"),
-		0o600,
-	); err != nil {
+	err = os.WriteFile(filepath.Join(dir, "mosquitto.conf"), []byte(strings.Join(lines, "\n")+"\n"), 0o600)
+	if err != nil {
 		return nil, err
 	}
 	return b, b.Restart(ctx)

@@ -44,23 +44,20 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := strings.Join(
-		conf,
-		"\n",
-	) + "\ndistribution.listener.interface = 127.0.0.1\nload_definitions = " + dir + "/definitions.json\n"
+	text := strings.Join(conf, "\n") + "\n"
+	text += "distribution.listener.interface = 127.0.0.1\n"
+	text += "load_definitions = " + dir + "/definitions.json\n"
+
 	epmd, err1 := freePort()
 	dist, err2 := freePort()
-	if err := errors.Join(
+	err = errors.Join(
 		err1,
 		err2,
 		os.MkdirAll(dir, 0o700),
-		os.WriteFile(
-			dir+"/rabbitmq.conf",
-			[]byte(text),
-			0o600,
-		),
+		os.WriteFile(dir+"/rabbitmq.conf", []byte(text), 0o600),
 		os.WriteFile(dir+"/definitions.json", []byte(definitions), 0o600),
-	); err != nil {
+	)
+	if err != nil {
 		return nil, err
 	}
 	b := &Broker{exited: make(chan struct{})}

@@ -95,7 +95,7 @@ func level(v, light, noise float64) uint8 {
 	return uint8(min(max(v*light+noise, 0), 255))
 }
 
-// cover is one cover as it lies on the belt. Lengths are px, angles radians.
+// cover is one cover on the belt. Lengths are px, angles radians.
 type cover struct {
 	x, y, rotation, light float64
 	bolts                 [6]float64 // how far each is turned
@@ -129,7 +129,8 @@ const (
 // colorAt is the colour at a pixel.
 func (c cover) colorAt(px, py float64) rgb {
 	sin, cos := math.Sincos(c.rotation)
-	x, y := px-c.x, py-c.y
+	x := px - c.x
+	y := py - c.y
 	x, y = x*cos+y*sin, y*cos-x*sin
 	belt := rgb{46, 58, 62}
 	if (int(px)+1000)%24 < 2 {
@@ -170,7 +171,8 @@ func (c cover) colorAt(px, py float64) rgb {
 // drawBolt draws one bolt, or its hole.
 func (c cover) drawBolt(v rgb, x, y float64, i int, rotation float64) rgb {
 	s, k := math.Sincos(float64(i) * math.Pi / 3)
-	dx, dy := x-k*boltRing, y-s*boltRing
+	dx := x - k*boltRing
+	dy := y - s*boltRing
 	radius := math.Hypot(dx, dy)
 	if radius > washer+1 { // nothing of it is here, and angles take their time
 		return v

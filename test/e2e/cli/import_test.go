@@ -100,8 +100,8 @@ func TestImportLeavesOpenWhatItCannotKnow(t *testing.T) {
 	if status != 3 {
 		t.Errorf("exit status %d, want 3", status)
 	}
-	contains(t, out, "Left to state:", "inputs[0].sources", "it is refused until nothing in it is UNKNOWN")
-	contains(t, errs, "3 values are left to state in "+filepath.Join(dir, "peak-grid", "1", models.ManifestFile))
+	contains(t, out, "Unknown, fill them in:", "inputs[0].sources", "it is refused until nothing in it is UNKNOWN")
+	contains(t, errs, "3 values must be filled in: edit "+filepath.Join(dir, "peak-grid", "1", models.ManifestFile))
 	repo, err := models.Open(models.Dir(dir))
 	if err != nil {
 		t.Fatal(err)

@@ -50,8 +50,18 @@ func TestDescribeImageListsChecksums(t *testing.T) {
 			Sha256: "bb",
 			State:  assayv1.ImageState_IMAGE_STATE_KEPT,
 		},
-		"png, 7 bytes, xxh128 aa, shed": {Format: assayv1.ImageFormat_IMAGE_FORMAT_PNG, Size: 7, Xxh128: "aa", State: assayv1.ImageState_IMAGE_STATE_SHED},
-		"raw, 7 bytes, sha256 bb, shed": {Format: assayv1.ImageFormat_IMAGE_FORMAT_RAW, Size: 7, Sha256: "bb", State: assayv1.ImageState_IMAGE_STATE_SHED},
+		"png, 7 bytes, xxh128 aa, shed": {
+			Format: assayv1.ImageFormat_IMAGE_FORMAT_PNG,
+			Size:   7,
+			Xxh128: "aa",
+			State:  assayv1.ImageState_IMAGE_STATE_SHED,
+		},
+		"raw, 7 bytes, sha256 bb, shed": {
+			Format: assayv1.ImageFormat_IMAGE_FORMAT_RAW,
+			Size:   7,
+			Sha256: "bb",
+			State:  assayv1.ImageState_IMAGE_STATE_SHED,
+		},
 	} {
 		if got := describeImage(im); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -2,7 +2,7 @@
 """Reference figures for eval's tests from scikit-learn, pycocotools and scipy, on seeded made-up data:
 
     pip install numpy scipy scikit-learn pycocotools
-    python3 figures_reference.py > figures_reference.json
+    python3 metrics_reference.py > metrics_reference.json
 
 classify: accuracy, macro F1 and confusion of scikit-learn. roc: scikit-learn's area and curve, with many ties. boxes:
 average precision of pycocotools, its precision read at every recall that can be reached in place of 101 of them, crowds
@@ -179,7 +179,7 @@ def aupro(scores, masks, limit=0.3):
 
 def pixels(seed):
     rng = np.random.default_rng(seed)
-    pictures, scores, masks = [], [], []
+    images, scores, masks = [], [], []
     for i in range(4):
         width, height = int(rng.integers(12, 24)), int(rng.integers(12, 24))
         w, h = int(rng.integers(3, 8)), int(rng.integers(3, 8))
@@ -189,7 +189,7 @@ def pixels(seed):
         mask = np.zeros((height, width), bool)
         if i > 0:  # the first is normal
             mask = (s + rng.normal(0, 0.4, s.shape) > 1) | (rng.random(s.shape) < 0.02)
-        pictures.append(
+        images.append(
             {
                 "png": base64.b64encode(png(grey)).decode(),
                 "low": low,
@@ -204,7 +204,7 @@ def pixels(seed):
         masks.append(mask)
     y, s = np.concatenate([m.ravel() for m in masks]), np.concatenate([v.ravel() for v in scores])
     pro, parts = aupro(scores, masks)
-    return {"pictures": pictures, "auroc": metrics.roc_auc_score(y, s), "aupro": pro, "defects": parts}
+    return {"images": images, "auroc": metrics.roc_auc_score(y, s), "aupro": pro, "defects": parts}
 
 
 if __name__ == "__main__":
