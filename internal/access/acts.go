@@ -12,45 +12,45 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// actTable holds the latest version of each record of one kind.
-type actTable struct {
+// recordTable holds the latest version of each record of one kind.
+type recordTable struct {
 	kind  string
 	store Store
 	apply func(inspection.SharedRecord) // called serially for each new version
 
 	writeMu sync.Mutex // serialises changes, from the read until the write is durable
 
-	mu   sync.Mutex
-	acts map[string]inspection.SharedRecord // by name
+	mu      sync.Mutex
+	records map[string]inspection.SharedRecord // by name
 }
 
 // load applies acts that are already stored.
-func (r *actTable) load(acts []inspection.SharedRecord) {
+func (r *recordTable) load(records []inspection.SharedRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, a := range acts {
+	for _, a := range records {
 		if r.isNewer(a) {
-			r.acts[a.Name] = a
+			r.records[a.Name] = a
 			r.apply(a)
 		}
 	}
 }
 
 // isNewer reports whether an act is of this kind and supersedes what is known. mu is held.
-func (r *actTable) isNewer(a inspection.SharedRecord) bool {
-	existing, ok := r.acts[a.Name]
+func (r *recordTable) isNewer(a inspection.SharedRecord) bool {
+	existing, ok := r.records[a.Name]
 	return a.Kind == r.kind && (!ok || a.Supersedes(existing))
 }
 
-func (r *actTable) all() []inspection.SharedRecord {
+func (r *recordTable) all() []inspection.SharedRecord {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Collect(maps.Values(r.acts))
+	return slices.Collect(maps.Values(r.records))
 }
 
-// record stores and applies a new version of a record. The caller holds writeMu.
-func (r *actTable) record(ctx context.Context, by, name string, what any) error {
-	body, err := json.Marshal(what)
+// save stores and applies a new version of a record. The caller holds writeMu.
+func (r *recordTable) save(ctx context.Context, by, name string, value any) error {
+	body, err := json.Marshal(value)
 	if err != nil {
 		return fmt.Errorf("write %s %s: %w", r.kind, name, err)
 	}
@@ -59,16 +59,16 @@ func (r *actTable) record(ctx context.Context, by, name string, what any) error 
 		return fmt.Errorf("read %s %s: %w", r.kind, name, err)
 	}
 	r.mu.Lock()
-	count := r.acts[name].Count + 1
+	count := r.records[name].Count + 1
 	stale := slices.ContainsFunc(stored, func(a inspection.SharedRecord) bool {
 		return a.Name == name && r.isNewer(a)
 	})
 	r.mu.Unlock()
 	if stale { // do not overwrite a change by another node that this one has not seen
 		r.load(stored)
-		return r.conflict(name)
+		return r.conflictError(name)
 	}
-	kept, err := r.store.SaveSharedRecords(
+	saved, err := r.store.SaveSharedRecords(
 		ctx,
 		inspection.SharedRecord{
 			Kind:  r.kind,
@@ -82,14 +82,14 @@ func (r *actTable) record(ctx context.Context, by, name string, what any) error 
 	if err != nil {
 		return fmt.Errorf("record %s %s: %w", r.kind, name, err)
 	}
-	if len(kept) == 0 {
-		return r.conflict(name)
+	if len(saved) == 0 {
+		return r.conflictError(name)
 	}
-	r.load(kept)
+	r.load(saved)
 	return nil
 }
 
-func (r *actTable) conflict(name string) error {
+func (r *recordTable) conflictError(name string) error {
 	return fmt.Errorf(
 		"%w: somebody else changed %s %s at the same time: check its current state",
 		inspection.ErrRefused,
@@ -99,10 +99,10 @@ func (r *actTable) conflict(name string) error {
 }
 
 // merge applies acts that other nodes recorded.
-func (r *actTable) merge(acts []inspection.SharedRecord) {
+func (r *recordTable) merge(records []inspection.SharedRecord) {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
-	r.load(acts)
+	r.load(records)
 }
 
 // now returns the current time at the database's precision.

@@ -42,8 +42,8 @@ func newKey() string {
 	return keyPrefix + base64.RawURLEncoding.EncodeToString(bits[:])
 }
 
-// digest hashes a key for storage. Keys have 256 random bits, so a slow hash is not needed.
-func digest(key string) string {
+// hashSecret hashes a key for storage. Keys have 256 random bits, so a slow hash is not needed.
+func hashSecret(key string) string {
 	sum := sha256.Sum256([]byte(strings.TrimSpace(key)))
 	return hex.EncodeToString(sum[:])
 }
@@ -64,7 +64,7 @@ func ParseAuthorization(authorization string) (key string, ok bool) {
 	return "", false
 }
 
-func keyOf(a inspection.SharedRecord) (Key, error) {
+func decodeKey(a inspection.SharedRecord) (Key, error) {
 	var k Key
 	if err := json.Unmarshal(a.Body, &k); err != nil {
 		return k, fmt.Errorf("the record of key %s cannot be read: %w", a.Name, err)

@@ -9,7 +9,7 @@ import (
 
 func TestKeyFileFromWindows(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "admin.key")
-	want := strings.Repeat("k", minFileKey)
+	want := strings.Repeat("k", minFileKeyLength)
 	if err := os.WriteFile(path, []byte("\ufeff"+want+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -20,14 +20,14 @@ type Principal struct {
 	Camera  string `json:"camera,omitempty"`
 }
 
-// Sees reports whether p may access a line.
-func (p Principal) Sees(line string) bool {
+// CanAccessLine reports whether p may access a line.
+func (p Principal) CanAccessLine(line string) bool {
 	return len(p.Lines) == 0 || slices.Contains(p.Lines, line)
 }
 
 // Check returns ErrForbidden if p lacks a right, or ErrUnauthenticated if p is also anonymous.
 func (p Principal) Check(right Right) error {
-	if p.Role.May(right) {
+	if p.Role.Grants(right) {
 		return nil
 	}
 	if p.Role == "" {
@@ -55,14 +55,14 @@ func (p Principal) Check(right Right) error {
 		inspection.ErrForbidden,
 		p.Name,
 		p.Role,
-		join(RolesWith(right)),
+		joinRoles(RolesWith(right)),
 	)
 }
 
 // CheckCamera returns ErrForbidden if p may not send frames for the line, station and camera of k.
 func (p Principal) CheckCamera(k inspection.FrameKey) error {
 	switch {
-	case !p.Sees(k.Line):
+	case !p.CanAccessLine(k.Line):
 		return fmt.Errorf(
 			"%w: the credential of %s is for line %s and not for %q: "+
 				"give the one that it names, or ask an admin for another credential",
@@ -123,8 +123,8 @@ func (p Principal) Validate() error {
 
 type callerKey struct{}
 
-// With returns a context that carries p as the caller.
-func With(ctx context.Context, p Principal) context.Context {
+// WithCaller returns a context that carries p as the caller.
+func WithCaller(ctx context.Context, p Principal) context.Context {
 	return context.WithValue(ctx, callerKey{}, p)
 }
 

@@ -18,14 +18,14 @@ type Store interface {
 	// SharedRecords returns the latest version of each record.
 	SharedRecords(ctx context.Context) ([]inspection.SharedRecord, error)
 	// SaveSharedRecords stores each act that supersedes the stored one, and returns those that it stored.
-	SaveSharedRecords(ctx context.Context, acts ...inspection.SharedRecord) ([]inspection.SharedRecord, error)
+	SaveSharedRecords(ctx context.Context, records ...inspection.SharedRecord) ([]inspection.SharedRecord, error)
 }
 
 // Registry holds API keys, user accounts and login sessions. It is safe for concurrent use.
 type Registry struct {
-	log      *slog.Logger
-	actTable // of keys
-	users    *userTable
+	log         *slog.Logger
+	recordTable // of keys
+	users       *userTable
 
 	mu       sync.Mutex
 	keys     map[string]*keyEntry // by name
@@ -41,77 +41,77 @@ type keyEntry struct {
 
 // Open loads the keys and accounts. Close must be called.
 func Open(ctx context.Context, store Store, log *slog.Logger) (*Registry, error) {
-	b := &Registry{
+	reg := &Registry{
 		log:      log,
 		keys:     map[string]*keyEntry{},
 		byDigest: map[string]*keyEntry{},
 		users:    newUserTable(store, log),
 	}
-	b.actTable = actTable{
-		kind:  keyKind,
-		store: store,
-		apply: b.applyKey,
-		acts:  map[string]inspection.SharedRecord{},
+	reg.recordTable = recordTable{
+		kind:    keyKind,
+		store:   store,
+		apply:   reg.applyKey,
+		records: map[string]inspection.SharedRecord{},
 	}
-	acts, err := store.SharedRecords(ctx)
+	records, err := store.SharedRecords(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read keys and accounts: %w", err)
 	}
-	b.load(acts)
-	b.users.load(acts)
-	return b, nil
+	reg.load(records)
+	reg.users.load(records)
+	return reg, nil
 }
 
 // Close stops the expiry timers and ends all sessions.
-func (b *Registry) Close() error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, e := range b.byDigest {
+func (reg *Registry) Close() error {
+	reg.mu.Lock()
+	defer reg.mu.Unlock()
+	for _, e := range reg.byDigest {
 		e.cancel(inspection.ErrClosed)
 	}
-	b.users.close()
+	reg.users.close()
 	return nil
 }
 
 // SharedRecords returns the records of all keys and accounts, for synchronisation with other nodes.
-func (b *Registry) SharedRecords() []inspection.SharedRecord {
-	return append(b.all(), b.users.all()...)
+func (reg *Registry) SharedRecords() []inspection.SharedRecord {
+	return append(reg.all(), reg.users.all()...)
 }
 
 // Merge applies the records from other nodes that supersede the local ones.
-func (b *Registry) Merge(acts []inspection.SharedRecord) {
-	b.merge(acts)
-	b.users.merge(acts)
+func (reg *Registry) Merge(records []inspection.SharedRecord) {
+	reg.merge(records)
+	reg.users.merge(records)
 }
 
 // applyKey activates a new version of a key and cancels the calls that use the old one.
-func (b *Registry) applyKey(a inspection.SharedRecord) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	old := b.keys[a.Name]
-	delete(b.keys, a.Name)
-	k, err := keyOf(a)
+func (reg *Registry) applyKey(a inspection.SharedRecord) {
+	reg.mu.Lock()
+	defer reg.mu.Unlock()
+	old := reg.keys[a.Name]
+	delete(reg.keys, a.Name)
+	k, err := decodeKey(a)
 	if err != nil {
-		b.log.Error("a key is refused, because its record cannot be read", "key", a.Name, "err", err)
+		reg.log.Error("a key is refused, because its record cannot be read", "key", a.Name, "err", err)
 	} else {
-		e := newEntry(k)
-		b.keys[a.Name] = e
-		b.byDigest[k.SHA256] = e
+		e := newKeyEntry(k)
+		reg.keys[a.Name] = e
+		reg.byDigest[k.SHA256] = e
 	}
 	if old != nil {
 		if old.SHA256 != k.SHA256 {
-			delete(b.byDigest, old.SHA256)
+			delete(reg.byDigest, old.SHA256)
 		}
 		old.cancel(fmt.Errorf("%w: the key of %s was revoked or replaced", inspection.ErrUnauthenticated, a.Name))
 	}
 }
 
-func newEntry(k Key) *keyEntry {
+func newKeyEntry(k Key) *keyEntry {
 	valid, end := context.WithCancelCause(context.Background())
 	if k.Expires.IsZero() {
 		return &keyEntry{Key: k, valid: valid, cancel: end}
 	}
-	valid, stop := context.WithDeadlineCause(valid, k.Expires, expired(k))
+	valid, stop := context.WithDeadlineCause(valid, k.Expires, expiryError(k))
 	return &keyEntry{
 		Key:   k,
 		valid: valid,
@@ -122,7 +122,7 @@ func newEntry(k Key) *keyEntry {
 	}
 }
 
-func expired(k Key) error {
+func expiryError(k Key) error {
 	return fmt.Errorf(
 		"%w: the key of %s expired at %s: an admin makes a new one with 'assay keys create'",
 		inspection.ErrUnauthenticated,
@@ -131,26 +131,26 @@ func expired(k Key) error {
 	)
 }
 
-// Identify returns a key's principal, and a context that is cancelled with a cause when the key becomes invalid.
+// IdentifyKey returns a key's principal, and a context that is cancelled with a cause when the key becomes invalid.
 // Surrounding white space is ignored. It returns ErrUnauthenticated for an unknown, expired or revoked key.
-func (b *Registry) Identify(key string) (Principal, context.Context, error) {
-	b.mu.Lock()
-	e := b.byDigest[digest(key)]
-	b.mu.Unlock()
+func (reg *Registry) IdentifyKey(key string) (Principal, context.Context, error) {
+	reg.mu.Lock()
+	e := reg.byDigest[hashSecret(key)]
+	reg.mu.Unlock()
 	switch {
 	case e == nil:
 		return Principal{}, nil, fmt.Errorf("%w: this node does not know the key", inspection.ErrUnauthenticated)
 	case e.Revoked:
 		return Principal{}, nil, fmt.Errorf("%w: the key of %s was revoked", inspection.ErrUnauthenticated, e.Name)
 	case e.expired():
-		return Principal{}, nil, expired(e.Key)
+		return Principal{}, nil, expiryError(e.Key)
 	}
 	return e.Principal, e.valid, nil
 }
 
-// Create generates a key for p. The key cannot be retrieved later. A zero expires means no expiry. It returns ErrExists
-// if p already has a valid key.
-func (b *Registry) Create(ctx context.Context, by string, p Principal, expires time.Time) (string, error) {
+// CreateKey generates a key for p. The key cannot be retrieved later. A zero expires means no expiry. It returns
+// ErrExists if p already has a valid key.
+func (reg *Registry) CreateKey(ctx context.Context, by string, p Principal, expires time.Time) (string, error) {
 	if err := p.Validate(); err != nil {
 		return "", err
 	}
@@ -167,9 +167,9 @@ func (b *Registry) Create(ctx context.Context, by string, p Principal, expires t
 			expires.UTC().Format(time.RFC3339),
 		)
 	}
-	b.writeMu.Lock()
-	defer b.writeMu.Unlock()
-	if k, ok := b.find(p.Name); ok && !k.Revoked && !k.expired() {
+	reg.writeMu.Lock()
+	defer reg.writeMu.Unlock()
+	if k, ok := reg.findKey(p.Name); ok && !k.Revoked && !k.expired() {
 		return "", fmt.Errorf(
 			"%w: %s has a key: choose another name, or revoke that one first with 'assay keys revoke %s'",
 			inspection.ErrExists,
@@ -178,7 +178,7 @@ func (b *Registry) Create(ctx context.Context, by string, p Principal, expires t
 		)
 	}
 	key := newKey()
-	if err := b.record(
+	if err := reg.save(
 		ctx,
 		by,
 		p.Name,
@@ -186,7 +186,7 @@ func (b *Registry) Create(ctx context.Context, by string, p Principal, expires t
 			Principal: p,
 			Created:   now(),
 			Expires:   expires.UTC(),
-			SHA256:    digest(key),
+			SHA256:    hashSecret(key),
 		},
 	); err != nil {
 		return "", err
@@ -194,12 +194,12 @@ func (b *Registry) Create(ctx context.Context, by string, p Principal, expires t
 	return key, nil
 }
 
-// Revoke invalidates a key and cancels the calls that use it. It is idempotent, and returns ErrNotFound for an unknown
-// name.
-func (b *Registry) Revoke(ctx context.Context, by, name string) error {
-	b.writeMu.Lock()
-	defer b.writeMu.Unlock()
-	k, ok := b.find(name)
+// RevokeKey invalidates a key and cancels the calls that use it. It is idempotent, and returns ErrNotFound for an
+// unknown name.
+func (reg *Registry) RevokeKey(ctx context.Context, by, name string) error {
+	reg.writeMu.Lock()
+	defer reg.writeMu.Unlock()
+	k, ok := reg.findKey(name)
 	if !ok {
 		return fmt.Errorf("key %q: %w: 'assay keys list' shows the existing ones", name, inspection.ErrNotFound)
 	}
@@ -207,28 +207,28 @@ func (b *Registry) Revoke(ctx context.Context, by, name string) error {
 		return nil
 	}
 	k.Revoked = true
-	return b.record(ctx, by, name, k)
+	return reg.save(ctx, by, name, k)
 }
 
 // Keys returns all keys sorted by name, including revoked ones.
-func (b *Registry) Keys() []Key {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	keys := make([]Key, 0, len(b.keys))
-	for _, e := range b.keys {
+func (reg *Registry) Keys() []Key {
+	reg.mu.Lock()
+	defer reg.mu.Unlock()
+	keys := make([]Key, 0, len(reg.keys))
+	for _, e := range reg.keys {
 		keys = append(keys, e.Key)
 	}
 	slices.SortFunc(keys, func(x, y Key) int { return cmp.Compare(x.Name, y.Name) })
 	return keys
 }
 
-// warnBefore is the notice period for key expiry. It suits a plant that stops only on holidays.
-const warnBefore = 60 * 24 * time.Hour
+// expiryWarningPeriod is the notice period for key expiry. It suits a plant that stops only on holidays.
+const expiryWarningPeriod = 60 * 24 * time.Hour
 
 // Warnings lists the keys that expire soon or have expired, which would stop a line.
-func (b *Registry) Warnings() (warnings []string) {
-	for _, k := range b.Keys() {
-		if !k.Revoked && !k.Expires.IsZero() && time.Until(k.Expires) < warnBefore {
+func (reg *Registry) Warnings() (warnings []string) {
+	for _, k := range reg.Keys() {
+		if !k.Revoked && !k.Expires.IsZero() && time.Until(k.Expires) < expiryWarningPeriod {
 			warnings = append(
 				warnings,
 				fmt.Sprintf(
@@ -244,10 +244,10 @@ func (b *Registry) Warnings() (warnings []string) {
 	return warnings
 }
 
-func (b *Registry) find(name string) (Key, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if e := b.keys[name]; e != nil {
+func (reg *Registry) findKey(name string) (Key, bool) {
+	reg.mu.Lock()
+	defer reg.mu.Unlock()
+	if e := reg.keys[name]; e != nil {
 		return e.Key, true
 	}
 	return Key{}, false

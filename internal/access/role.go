@@ -37,20 +37,20 @@ type Right uint8
 
 // The rights.
 const (
-	Administer Right = iota // manage credentials
-	Maintain                // use profiling and reflection
-	Inspect                 // send frames
-	Observe                 // read the status of the node and its recipes
-	Read                    // results, images, recipes, models
-	Decide                  // record dispositions
-	Repair                  // record repairs
-	Assign                  // set job orders and serials, replay webhooks
-	Manage                  // upload, activate, measure and remove models
-	RunModels               // the Open Inference Protocol
-	Peer                    // forward frames from another node
-	Join                    // fetch the secrets for joining the cluster
-	Known                   // any authenticated caller
-	Anybody                 // no credential is needed
+	Administer    Right = iota // manage credentials
+	Maintain                   // use profiling and reflection
+	Inspect                    // send frames
+	Observe                    // read the status of the node and its recipes
+	Read                       // results, images, recipes, models
+	Decide                     // record dispositions
+	Repair                     // record repairs
+	Assign                     // set job orders and serials, replay webhooks
+	Manage                     // upload, activate, measure and remove models
+	RunModels                  // the Open Inference Protocol
+	Peer                       // forward frames from another node
+	Join                       // fetch the secrets for joining the cluster
+	Authenticated              // any authenticated caller
+	Public                     // no credential is needed
 )
 
 // rights are what each role has. An admin has all but those that are for nodes only.
@@ -72,9 +72,9 @@ func Roles() []Role {
 	return []Role{Infer, Camera, Monitor, Viewer, MES, Reviewer, Engineer, Admin}
 }
 
-// May reports whether a role has a right. The zero Role has none but Anybody.
-func (r Role) May(right Right) bool {
-	return right == Anybody || right == Known && r != "" || r == Admin && !right.nodesOnly() ||
+// Grants reports whether a role has a right. The zero Role has none but Anybody.
+func (r Role) Grants(right Right) bool {
+	return right == Public || right == Authenticated && r != "" || r == Admin && !right.nodesOnly() ||
 		slices.Contains(rights[r], right)
 }
 
@@ -83,18 +83,18 @@ func (r Right) nodesOnly() bool { return r == Peer }
 
 // RolesWith returns the roles of keys that have a right.
 func RolesWith(right Right) []Role {
-	return slices.DeleteFunc(Roles(), func(r Role) bool { return !r.May(right) })
+	return slices.DeleteFunc(Roles(), func(r Role) bool { return !r.Grants(right) })
 }
 
 // ParseRole parses the role of a key. The error wraps ErrInvalid and lists the valid roles.
 func ParseRole(s string) (Role, error) {
 	if !slices.Contains(Roles(), Role(s)) {
-		return "", fmt.Errorf("%w: role %q: give one of %s", inspection.ErrInvalid, s, join(Roles()))
+		return "", fmt.Errorf("%w: role %q: give one of %s", inspection.ErrInvalid, s, joinRoles(Roles()))
 	}
 	return Role(s), nil
 }
 
-func join(roles []Role) string {
+func joinRoles(roles []Role) string {
 	names := make([]string, len(roles))
 	for i, r := range roles {
 		names[i] = string(r)

@@ -23,20 +23,20 @@ func TestRights(t *testing.T) {
 		access.RunModels,
 		access.Peer,
 		access.Join,
-		access.Known,
+		access.Authenticated,
 	}
 	for role, may := range map[access.Role][]access.Right{
 		"":              nil,
-		"unknown":       {access.Known},
-		access.Camera:   {access.Inspect, access.Known},
-		access.Infer:    {access.RunModels, access.Known},
-		access.Monitor:  {access.Observe, access.Known},
-		access.Viewer:   {access.Observe, access.Read, access.Known},
-		access.MES:      {access.Observe, access.Read, access.Repair, access.Assign, access.Known},
-		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Repair, access.Known},
-		access.Engineer: {access.Observe, access.Read, access.Decide, access.Repair, access.Manage, access.Known},
-		access.Node:     {access.Observe, access.Read, access.Peer, access.Known},
-		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Repair, access.Assign, access.Manage, access.RunModels, access.Known},
+		"unknown":       {access.Authenticated},
+		access.Camera:   {access.Inspect, access.Authenticated},
+		access.Infer:    {access.RunModels, access.Authenticated},
+		access.Monitor:  {access.Observe, access.Authenticated},
+		access.Viewer:   {access.Observe, access.Read, access.Authenticated},
+		access.MES:      {access.Observe, access.Read, access.Repair, access.Assign, access.Authenticated},
+		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Repair, access.Authenticated},
+		access.Engineer: {access.Observe, access.Read, access.Decide, access.Repair, access.Manage, access.Authenticated},
+		access.Node:     {access.Observe, access.Read, access.Peer, access.Authenticated},
+		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Repair, access.Assign, access.Manage, access.RunModels, access.Authenticated},
 		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer }),
 	} {
 		refused := inspection.ErrForbidden
@@ -45,7 +45,7 @@ func TestRights(t *testing.T) {
 		}
 		for _, right := range all {
 			want := slices.Contains(may, right)
-			if role.May(right) != want {
+			if role.Grants(right) != want {
 				t.Errorf("role %q, right %d: got %v, want %v", role, right, !want, want)
 			}
 			if err := (access.Principal{Name: "x", Role: role}).Check(
@@ -55,7 +55,7 @@ func TestRights(t *testing.T) {
 				t.Errorf("role %q, right %d: Check says %v, want %v", role, right, err, refused)
 			}
 		}
-		if !role.May(access.Anybody) {
+		if !role.Grants(access.Public) {
 			t.Errorf("role %q may not do what anybody may", role)
 		}
 	}

@@ -11,37 +11,37 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// forgetFailures is how long failed logins count. Each costs a password hash, which bounds how many are remembered.
-const forgetFailures = 15 * time.Minute
+// failureTTL is how long failed logins count. Each costs a password hash, which bounds how many are remembered.
+const failureTTL = 15 * time.Minute
 
 // throttle admits one login attempt per key at a time, in order of arrival, with exponential backoff after failures.
 type throttle struct {
 	maxDelay time.Duration
 
-	mu     sync.Mutex
-	queues map[string]*attempts
-	swept  time.Time
+	mu        sync.Mutex
+	queues    map[string]*loginQueue
+	lastSweep time.Time
 }
 
-// attempts is the queue of one key.
-type attempts struct {
-	turn     chan struct{} // held by the running attempt, which alone may use failures and next
-	users    int           // running and waiting; guarded by throttle.mu
+// loginQueue is the queue of one key.
+type loginQueue struct {
+	lock     chan struct{} // held by the running attempt, which alone may use failures and next
+	waiters  int           // running and waiting; guarded by throttle.mu
 	failures int           // in a row
 	next     time.Time     // when the next attempt may run
 }
 
 func newThrottle(maxDelay time.Duration) *throttle {
-	return &throttle{maxDelay: maxDelay, queues: map[string]*attempts{}}
+	return &throttle{maxDelay: maxDelay, queues: map[string]*loginQueue{}}
 }
 
-// do runs attempt when it is its turn, or returns the cause of ctx. ErrUnauthenticated from it counts as a failure.
-func (t *throttle) do(ctx context.Context, key string, attempt func() error) error {
+// run runs attempt when it is its turn, or returns the cause of ctx. ErrUnauthenticated from it counts as a failure.
+func (t *throttle) run(ctx context.Context, key string, attempt func() error) error {
 	q := t.join(key)
 	defer t.leave(key, q)
 	select {
-	case q.turn <- struct{}{}:
-		defer func() { <-q.turn }()
+	case q.lock <- struct{}{}:
+		defer func() { <-q.lock }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -58,31 +58,31 @@ func (t *throttle) do(ctx context.Context, key string, attempt func() error) err
 	return err
 }
 
-func (t *throttle) join(key string) *attempts {
+func (t *throttle) join(key string) *loginQueue {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Since(t.swept) > time.Minute {
-		t.swept = time.Now()
+	if time.Since(t.lastSweep) > time.Minute {
+		t.lastSweep = time.Now()
 		maps.DeleteFunc(
 			t.queues,
-			func(_ string, q *attempts) bool {
-				return q.users == 0 && time.Since(q.next) > forgetFailures
+			func(_ string, q *loginQueue) bool {
+				return q.waiters == 0 && time.Since(q.next) > failureTTL
 			},
 		)
 	}
 	q := t.queues[key]
 	if q == nil {
-		q = &attempts{turn: make(chan struct{}, 1)}
+		q = &loginQueue{lock: make(chan struct{}, 1)}
 		t.queues[key] = q
 	}
-	q.users++
+	q.waiters++
 	return q
 }
 
-func (t *throttle) leave(key string, q *attempts) {
+func (t *throttle) leave(key string, q *loginQueue) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if q.users--; q.users == 0 && q.failures == 0 {
+	if q.waiters--; q.waiters == 0 && q.failures == 0 {
 		delete(t.queues, key)
 	}
 }

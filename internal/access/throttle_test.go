@@ -13,31 +13,31 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// withAnna runs a test in virtual time, in which a hash takes none.
-func withAnna(t *testing.T, test func(t *testing.T, b *access.Registry)) {
+// withAccount runs a test in virtual time, in which a hash takes none.
+func withAccount(t *testing.T, test func(t *testing.T, reg *access.Registry)) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := access.Open(t.Context(), &acts{}, quiet)
+		reg, err := access.Open(t.Context(), &records{}, discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer b.Close()
-		if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
+		defer reg.Close()
+		if err := reg.AddAccount(t.Context(), "root", anna, password); err != nil {
 			t.Fatal(err)
 		}
-		test(t, b)
+		test(t, reg)
 	})
 }
 
-func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
+func TestLoginBackoffIsEqualForUnknownNames(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	withAnna(t, func(t *testing.T, b *access.Registry) {
+	withAccount(t, func(t *testing.T, reg *access.Registry) {
 		for _, name := range []string{"anna", "nobody"} {
 			began := time.Now()
 			var tries sync.WaitGroup
 			for i := range 3 {
-				tries.Go(func() { b.LogIn(t.Context(), fmt.Sprint(name, i), name, "wrong horse") })
+				tries.Go(func() { reg.LogIn(t.Context(), fmt.Sprint(name, i), name, "wrong horse") })
 			}
 			tries.Wait()
 			if took := time.Since(began); took != 600*time.Millisecond {
@@ -47,16 +47,16 @@ func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
 	})
 }
 
-func TestALoginFloodWaitsInItsOwnQueue(t *testing.T) {
+func TestLoginFloodDoesNotBlockOtherAddresses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("hashes many passwords")
 	}
-	withAnna(t, func(t *testing.T, b *access.Registry) {
+	withAccount(t, func(t *testing.T, reg *access.Registry) {
 		var flood sync.WaitGroup
 		var refused atomic.Int64
 		for range 50 {
 			flood.Go(func() {
-				if _, _, err := b.LogIn(
+				if _, _, err := reg.LogIn(
 					t.Context(),
 					"10.0.0.66",
 					"anna",
@@ -71,7 +71,7 @@ func TestALoginFloodWaitsInItsOwnQueue(t *testing.T) {
 		}
 		time.Sleep(8 * time.Second) // until the backoff is at its longest
 		began := time.Now()
-		if _, _, err := b.LogIn(
+		if _, _, err := reg.LogIn(
 			t.Context(),
 			"10.0.0.1",
 			"anna",

@@ -34,25 +34,26 @@ type Account struct {
 
 const (
 	accountKind = "account"
-	// idleLimit is how long a session lasts after its last call. The page calls every few seconds while it is open.
-	idleLimit = 30 * time.Minute
-	// minPassword and maxPassword are in characters and bytes. NIST SP 800-63B asks for 8 at least, and for no rules
-	// beside it.
-	minPassword = 8
-	maxPassword = 1000
+	// sessionIdleTimeout is how long a session lasts after its last call. The page calls every few seconds while it is
+	// open.
+	sessionIdleTimeout = 30 * time.Minute
+	// minPasswordChars and maxPasswordBytes are in characters and bytes. NIST SP 800-63B asks for 8 at least, and for
+	// no rules beside it.
+	minPasswordChars = 8
+	maxPasswordBytes = 1000
 	// maxNameDelay caps the backoff after wrong passwords for one name. There is no lockout, because an operator must
 	// be able to reach the station.
 	maxNameDelay = 5 * time.Second
 	// maxAddressDelay caps the backoff for one address, which limits the CPU that a login flood takes. It is short
 	// because users behind a proxy share it.
 	maxAddressDelay = time.Second
-	// addressQueueLimit is how long an attempt waits behind others from its address.
-	addressQueueLimit = 10 * time.Second
+	// addressQueueTimeout is how long an attempt waits behind others from its address.
+	addressQueueTimeout = 10 * time.Second
 )
 
 // userTable holds accounts and sessions.
 type userTable struct {
-	actTable
+	recordTable
 	log     *slog.Logger
 	hashing chan struct{} // semaphore of one: a hash takes a core and 64 MiB for 0.1 s, which inference needs
 
@@ -72,76 +73,80 @@ type session struct {
 }
 
 func newUserTable(store Store, log *slog.Logger) *userTable {
-	p := &userTable{
+	users := &userTable{
 		log:      log,
 		hashing:  make(chan struct{}, 1),
 		accounts: map[string]Account{},
 		sessions: map[string]*session{},
 	}
-	p.byName = newThrottle(maxNameDelay)
-	p.byAddress = newThrottle(maxAddressDelay)
-	p.actTable = actTable{
-		kind:  accountKind,
-		store: store,
-		apply: p.applyAccount,
-		acts:  map[string]inspection.SharedRecord{},
+	users.byName = newThrottle(maxNameDelay)
+	users.byAddress = newThrottle(maxAddressDelay)
+	users.recordTable = recordTable{
+		kind:    accountKind,
+		store:   store,
+		apply:   users.applyAccount,
+		records: map[string]inspection.SharedRecord{},
 	}
-	return p
+	return users
 }
 
-func (p *userTable) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for token := range p.sessions {
-		p.endSession(token, inspection.ErrClosed)
+func (users *userTable) close() {
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	for token := range users.sessions {
+		users.endSession(token, inspection.ErrClosed)
 	}
 }
 
 // applyAccount activates a new version of an account and ends its sessions.
-func (p *userTable) applyAccount(act inspection.SharedRecord) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.accounts, act.Name)
+func (users *userTable) applyAccount(record inspection.SharedRecord) {
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	delete(users.accounts, record.Name)
 	a := Account{}
-	if err := json.Unmarshal(act.Body, &a); err != nil {
-		p.log.Error(
+	if err := json.Unmarshal(record.Body, &a); err != nil {
+		users.log.Error(
 			"nobody can log in to an account, because its record cannot be read",
 			"account",
-			act.Name,
+			record.Name,
 			"err",
 			err,
 		)
 	} else {
-		a.Name = act.Name
-		a.By = act.By
-		a.At = act.At
-		p.accounts[act.Name] = a
+		a.Name = record.Name
+		a.By = record.By
+		a.At = record.At
+		users.accounts[record.Name] = a
 	}
-	for token, s := range p.sessions {
-		if s.principal.Name == act.Name {
-			p.endSession(
+	for token, s := range users.sessions {
+		if s.principal.Name == record.Name {
+			users.endSession(
 				token,
-				fmt.Errorf("%w: the account of %s was changed: log in again", inspection.ErrUnauthenticated, act.Name),
+				fmt.Errorf(
+					"%w: the account of %s was changed: log in again",
+					inspection.ErrUnauthenticated,
+					record.Name,
+				),
 			)
 		}
 	}
 }
 
 // endSession ends a session. mu is held.
-func (p *userTable) endSession(token string, why error) {
-	if s := p.sessions[token]; s != nil {
-		delete(p.sessions, token)
+func (users *userTable) endSession(token string, cause error) {
+	if s := users.sessions[token]; s != nil {
+		delete(users.sessions, token)
 		s.idle.Stop()
-		s.cancel(why)
+		s.cancel(cause)
 	}
 }
 
 // hashPassword computes argon2id with 64 MiB and three passes, as RFC 9106 recommends where memory is short, but by one
 // thread instead of four: they would take cores from a line.
-func (p *userTable) hashPassword(ctx context.Context, password string, salt []byte) ([]byte, error) {
+func (users *userTable) hashPassword(ctx context.Context, password string, salt []byte) ([]byte, error) {
 	select {
-	case p.hashing <- struct{}{}:
-		defer func() { <-p.hashing }()
+	case users.hashing <- struct{}{}:
+		defer func() { <-users.hashing }()
 		return argon2.IDKey([]byte(password), salt, 3, 64<<10, 1, 32), nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -149,8 +154,8 @@ func (p *userTable) hashPassword(ctx context.Context, password string, salt []by
 }
 
 // AddAccount creates a password account. It returns ErrExists if the name is in use, or ErrInvalid.
-func (b *Registry) AddAccount(ctx context.Context, by string, who Principal, password string) error {
-	p := b.users
+func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, password string) error {
+	users := reg.users
 	if err := who.Validate(); err != nil {
 		return err
 	}
@@ -161,17 +166,17 @@ func (b *Registry) AddAccount(ctx context.Context, by string, who Principal, pas
 			who.Role,
 		)
 	}
-	if utf8.RuneCountInString(password) < minPassword || len(password) > maxPassword {
+	if utf8.RuneCountInString(password) < minPasswordChars || len(password) > maxPasswordBytes {
 		return fmt.Errorf(
 			"%w: the password has %d characters: choose one of %d or more",
 			inspection.ErrInvalid,
 			utf8.RuneCountInString(password),
-			minPassword,
+			minPasswordChars,
 		)
 	}
-	p.writeMu.Lock()
-	defer p.writeMu.Unlock()
-	if a, ok := p.find(who.Name); ok && !a.Removed {
+	users.writeMu.Lock()
+	defer users.writeMu.Unlock()
+	if a, ok := users.find(who.Name); ok && !a.Removed {
 		return fmt.Errorf(
 			"%w: %s has an account: remove it first with 'assay users remove %s'",
 			inspection.ErrExists,
@@ -182,34 +187,34 @@ func (b *Registry) AddAccount(ctx context.Context, by string, who Principal, pas
 	a := Account{Principal: who, Created: now(), Salt: make([]byte, 16)}
 	_, _ = rand.Read(a.Salt) // never fails
 	var err error
-	if a.Hash, err = p.hashPassword(ctx, password, a.Salt); err != nil {
+	if a.Hash, err = users.hashPassword(ctx, password, a.Salt); err != nil {
 		return err
 	}
-	return p.record(ctx, by, who.Name, a)
+	return users.save(ctx, by, who.Name, a)
 }
 
 // RemoveAccount removes an account and ends its sessions. It returns ErrNotFound for an unknown name.
-func (b *Registry) RemoveAccount(ctx context.Context, by, name string) error {
-	p := b.users
-	p.writeMu.Lock()
-	defer p.writeMu.Unlock()
-	a, ok := p.find(name)
+func (reg *Registry) RemoveAccount(ctx context.Context, by, name string) error {
+	users := reg.users
+	users.writeMu.Lock()
+	defer users.writeMu.Unlock()
+	a, ok := users.find(name)
 	if !ok || a.Removed {
 		return fmt.Errorf("account %q: %w: 'assay users list' shows the existing ones", name, inspection.ErrNotFound)
 	}
 	a.Removed = true
 	a.Salt = nil
 	a.Hash = nil
-	return p.record(ctx, by, name, a)
+	return users.save(ctx, by, name, a)
 }
 
 // Accounts returns the accounts by name, without those that were removed, and without their hashes.
-func (b *Registry) Accounts() []Account {
-	p := b.users
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (reg *Registry) Accounts() []Account {
+	users := reg.users
+	users.mu.Lock()
+	defer users.mu.Unlock()
 	var all []Account
-	for _, a := range p.accounts {
+	for _, a := range users.accounts {
 		if !a.Removed {
 			a.Salt = nil
 			a.Hash = nil
@@ -220,10 +225,10 @@ func (b *Registry) Accounts() []Account {
 	return all
 }
 
-func (p *userTable) find(name string) (Account, bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	a, ok := p.accounts[name]
+func (users *userTable) find(name string) (Account, bool) {
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	a, ok := users.accounts[name]
 	return a, ok
 }
 
@@ -236,33 +241,33 @@ var errLoginQueue = fmt.Errorf("%w: too many logins from your address are waitin
 // last call. from is the client's address without its port. Each address and each name, known or not, gets one attempt
 // at a time, so a flood from one address is at most one attempt ahead of anybody else. ErrUnauthenticated;
 // ErrOverloaded after 10 s in the queue of the address.
-func (b *Registry) LogIn(ctx context.Context, from, name, password string) (token string, who Principal, err error) {
-	p := b.users
+func (reg *Registry) LogIn(ctx context.Context, from, name, password string) (token string, who Principal, err error) {
+	users := reg.users
 	name = inspection.CleanName(name)
-	queued, cancel := context.WithTimeoutCause(ctx, addressQueueLimit, errLoginQueue)
+	queued, cancel := context.WithTimeoutCause(ctx, addressQueueTimeout, errLoginQueue)
 	defer cancel()
 	var a Account
-	err = p.byAddress.do(queued, from, func() error {
-		return p.byName.do(ctx, digest(name), func() (err error) { // a digest, because a name may be long
-			a, err = p.checkPassword(ctx, name, password)
+	err = users.byAddress.run(queued, from, func() error {
+		return users.byName.run(ctx, hashSecret(name), func() (err error) { // a digest, because a name may be long
+			a, err = users.checkPassword(ctx, name, password)
 			return err
 		})
 	})
 	if err != nil {
 		return "", Principal{}, err
 	}
-	return p.startSession(a)
+	return users.startSession(a)
 }
 
-func (p *userTable) checkPassword(ctx context.Context, name, password string) (Account, error) {
-	a, ok := p.find(name)
+func (users *userTable) checkPassword(ctx context.Context, name, password string) (Account, error) {
+	a, ok := users.find(name)
 	salt := a.Salt
-	if !ok || a.Removed || len(password) > maxPassword {
+	if !ok || a.Removed || len(password) > maxPasswordBytes {
 		// hash anyway, so that timing does not reveal which accounts exist
 		password = ""
 		salt = make([]byte, 16)
 	}
-	hash, err := p.hashPassword(ctx, password, salt)
+	hash, err := users.hashPassword(ctx, password, salt)
 	if err != nil {
 		return Account{}, err
 	}
@@ -272,55 +277,55 @@ func (p *userTable) checkPassword(ctx context.Context, name, password string) (A
 	return a, nil
 }
 
-func (p *userTable) startSession(a Account) (string, Principal, error) {
+func (users *userTable) startSession(a Account) (string, Principal, error) {
 	var bits [32]byte
 	_, _ = rand.Read(bits[:]) // never fails
 	token := base64.RawURLEncoding.EncodeToString(bits[:])
 	s := &session{principal: a.Principal}
 	s.valid, s.cancel = context.WithCancelCause(context.Background())
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if now := p.accounts[a.Name]; now.Removed || !now.At.Equal(a.At) {
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	if now := users.accounts[a.Name]; now.Removed || !now.At.Equal(a.At) {
 		return "", Principal{}, errBadLogin // the account changed during the password check
 	}
-	s.idle = time.AfterFunc(idleLimit, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.endSession(
-			digest(token),
+	s.idle = time.AfterFunc(sessionIdleTimeout, func() {
+		users.mu.Lock()
+		defer users.mu.Unlock()
+		users.endSession(
+			hashSecret(token),
 			fmt.Errorf(
 				"%w: the session of %s was idle for %v: log in again",
 				inspection.ErrUnauthenticated,
 				a.Name,
-				idleLimit,
+				sessionIdleTimeout,
 			),
 		)
 	})
-	p.sessions[digest(token)] = s
+	users.sessions[hashSecret(token)] = s
 	return token, a.Principal, nil
 }
 
-// Session returns the principal of a session token, and a context that is cancelled with a cause when the session ends.
-// It returns ErrUnauthenticated for an unknown token.
-func (b *Registry) Session(token string) (Principal, context.Context, error) {
-	p := b.users
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := p.sessions[digest(token)]
+// IdentifySession returns the principal of a session token, and a context that is cancelled with a cause when the
+// session ends. It returns ErrUnauthenticated for an unknown token.
+func (reg *Registry) IdentifySession(token string) (Principal, context.Context, error) {
+	users := reg.users
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	s := users.sessions[hashSecret(token)]
 	if s == nil {
 		return Principal{}, nil, fmt.Errorf(
 			"%w: you are not logged in any more: log in again",
 			inspection.ErrUnauthenticated,
 		)
 	}
-	s.idle.Reset(idleLimit)
+	s.idle.Reset(sessionIdleTimeout)
 	return s.principal, s.valid, nil
 }
 
 // LogOut ends a session. It is idempotent.
-func (b *Registry) LogOut(token string) {
-	p := b.users
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.endSession(digest(token), errors.New("logged out"))
+func (reg *Registry) LogOut(token string) {
+	users := reg.users
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	users.endSession(hashSecret(token), errors.New("logged out"))
 }

@@ -17,30 +17,30 @@ var anna = access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string
 
 const password = "correct horse"
 
-var quiet = slog.New(slog.DiscardHandler)
+var discardLog = slog.New(slog.DiscardHandler)
 
-func TestAccountOutlivesARestartAndItsSessionDoesNot(t *testing.T) {
+func TestAccountSurvivesRestartButSessionDoesNot(t *testing.T) {
 	dir := t.TempDir()
-	b, done := open(t, dir)
-	if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
+	reg, done := openRegistry(t, dir)
+	if err := reg.AddAccount(t.Context(), "root", anna, password); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.AddAccount(t.Context(), "root", anna, password); !errors.Is(err, inspection.ErrExists) {
+	if err := reg.AddAccount(t.Context(), "root", anna, password); !errors.Is(err, inspection.ErrExists) {
 		t.Errorf("a second account of that name: got %v, want ErrExists", err)
 	}
-	token, who, err := b.LogIn(t.Context(), "10.0.0.1", "anna ", password) // a scanner's blank
-	if err != nil || who.Role != access.Reviewer || !who.Sees("L3") || who.Sees("L4") {
+	token, who, err := reg.LogIn(t.Context(), "10.0.0.1", "anna ", password) // a scanner's blank
+	if err != nil || who.Role != access.Reviewer || !who.CanAccessLine("L3") || who.CanAccessLine("L4") {
 		t.Fatalf("got %+v, %v, want anna with her line", who, err)
 	}
 	done()
-	b, _ = open(t, dir)
-	if _, _, err := b.Session(token); !errors.Is(err, inspection.ErrUnauthenticated) {
+	reg, _ = openRegistry(t, dir)
+	if _, _, err := reg.IdentifySession(token); !errors.Is(err, inspection.ErrUnauthenticated) {
 		t.Errorf("a session of before the restart: got %v, want ErrUnauthenticated", err)
 	}
-	if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
+	if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("after a restart: got %v", err)
 	}
-	if all := b.Accounts(); len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil ||
+	if all := reg.Accounts(); len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil ||
 		all[0].Salt != nil {
 		t.Errorf("got %+v, want anna without her secrets", all)
 	}
@@ -48,26 +48,26 @@ func TestAccountOutlivesARestartAndItsSessionDoesNot(t *testing.T) {
 
 // An unknown name and a wrong password give the same error: nobody learns who has an account.
 func TestFailedLoginsRevealNothing(t *testing.T) {
-	b, _ := open(t, t.TempDir())
-	if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
+	reg, _ := openRegistry(t, t.TempDir())
+	if err := reg.AddAccount(t.Context(), "root", anna, password); err != nil {
 		t.Fatal(err)
 	}
-	var told []string
+	var messages []string
 	for _, name := range []string{"anna", "nobody", ""} {
-		_, _, err := b.LogIn(t.Context(), "10.0.0.1", name, "wrong horse")
+		_, _, err := reg.LogIn(t.Context(), "10.0.0.1", name, "wrong horse")
 		if !errors.Is(err, inspection.ErrUnauthenticated) {
 			t.Fatalf("%q: got %v, want ErrUnauthenticated", name, err)
 		}
-		told = append(told, err.Error())
+		messages = append(messages, err.Error())
 	}
-	if told[0] != told[1] || told[0] != told[2] {
-		t.Errorf("got %q, want the same for all", told)
+	if messages[0] != messages[1] || messages[0] != messages[2] {
+		t.Errorf("got %q, want the same for all", messages)
 	}
 }
 
-func TestAccountsAreForPeople(t *testing.T) {
-	b, _ := open(t, t.TempDir())
-	for what, tc := range map[string]struct {
+func TestAddAccountRejectsInvalidRequests(t *testing.T) {
+	reg, _ := openRegistry(t, t.TempDir())
+	for value, tc := range map[string]struct {
 		who      access.Principal
 		password string
 		says     string
@@ -81,23 +81,23 @@ func TestAccountsAreForPeople(t *testing.T) {
 		"who has no key":     {access.Principal{Name: "x", Role: access.Local}, password, "reviewer"},
 		"Chinese, too short": {anna, "正确的马", "4 characters"},
 	} {
-		if err := b.AddAccount(
+		if err := reg.AddAccount(
 			t.Context(),
 			"root",
 			tc.who,
 			tc.password,
 		); !errors.Is(err, inspection.ErrInvalid) ||
 			!strings.Contains(err.Error(), tc.says) {
-			t.Errorf("%s: got %v, want ErrInvalid that says %q", what, err, tc.says)
+			t.Errorf("%s: got %v, want ErrInvalid that says %q", value, err, tc.says)
 		}
 	}
-	if err := b.RemoveAccount(t.Context(), "root", "anna"); !errors.Is(err, inspection.ErrNotFound) {
+	if err := reg.RemoveAccount(t.Context(), "root", "anna"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("remove an account that there is not: got %v, want ErrNotFound", err)
 	}
 }
 
-// ended waits for the end of a session and returns why.
-func ended(valid context.Context, t *testing.T) error {
+// sessionEndCause waits for the end of a session and returns why.
+func sessionEndCause(valid context.Context, t *testing.T) error {
 	t.Helper()
 	select {
 	case <-valid.Done():
@@ -112,45 +112,47 @@ func TestSessionsEnd(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	for how, end := range map[string]func(b *access.Registry, token string) error{
-		"log out": func(b *access.Registry, token string) error {
-			b.LogOut(token)
+	for how, end := range map[string]func(reg *access.Registry, token string) error{
+		"log out": func(reg *access.Registry, token string) error {
+			reg.LogOut(token)
 			return nil
 		},
-		"the account removed": func(b *access.Registry, _ string) error { return b.RemoveAccount(t.Context(), "root", "anna") },
+		"the account removed": func(reg *access.Registry, _ string) error { return reg.RemoveAccount(t.Context(), "root", "anna") },
 	} {
-		b, _ := open(t, t.TempDir())
-		if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
+		reg, _ := openRegistry(t, t.TempDir())
+		if err := reg.AddAccount(t.Context(), "root", anna, password); err != nil {
 			t.Fatal(err)
 		}
-		token, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password)
+		token, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, valid, err := b.Session(token)
+		_, valid, err := reg.IdentifySession(token)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := end(b, token); err != nil {
+		if err := end(reg, token); err != nil {
 			t.Fatal(err)
 		}
-		_ = ended(valid, t)
-		if _, _, err := b.Session(token); !errors.Is(err, inspection.ErrUnauthenticated) {
+		_ = sessionEndCause(valid, t)
+		if _, _, err := reg.IdentifySession(token); !errors.Is(err, inspection.ErrUnauthenticated) {
 			t.Errorf("after %s: got %v, want ErrUnauthenticated", how, err)
 		}
 	}
 }
 
-// acts keeps acts in memory: nothing of a database may run in a bubble of time.
-type acts struct{ kept []inspection.SharedRecord }
+// records keeps acts in memory: nothing of a database may run in a bubble of time.
+type records struct{ saved []inspection.SharedRecord }
 
-func (a *acts) SharedRecords(context.Context) ([]inspection.SharedRecord, error) { return a.kept, nil }
+func (a *records) SharedRecords(context.Context) ([]inspection.SharedRecord, error) {
+	return a.saved, nil
+}
 
-func (a *acts) SaveSharedRecords(
+func (a *records) SaveSharedRecords(
 	_ context.Context,
 	more ...inspection.SharedRecord,
 ) ([]inspection.SharedRecord, error) {
-	a.kept = append(a.kept, more...)
+	a.saved = append(a.saved, more...)
 	return more, nil
 }
 
@@ -160,21 +162,21 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 		t.Skip("hashes many passwords")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		b, err := access.Open(t.Context(), &acts{}, quiet)
+		reg, err := access.Open(t.Context(), &records{}, discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer b.Close()
-		if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
+		defer reg.Close()
+		if err := reg.AddAccount(t.Context(), "root", anna, password); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
 		for range 12 {
-			if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", "wrong horse"); err == nil {
+			if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", "wrong horse"); err == nil {
 				t.Fatal("a wrong password is taken")
 			}
 		}
-		token, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password)
+		token, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password)
 		if took := time.Since(began); err != nil || took < 20*time.Second || took > time.Minute {
 			t.Errorf(
 				"after 12 wrong passwords: got %v after %v, want the right one taken after 20 s to a minute",
@@ -183,56 +185,56 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 			)
 		}
 		began = time.Now()
-		if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil || time.Since(began) > 0 {
+		if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil || time.Since(began) > 0 {
 			t.Errorf("after a right one: got %v after %v, want no waiting", err, time.Since(began))
 		}
-		_, valid, err := b.Session(token)
+		_, valid, err := reg.IdentifySession(token)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 10 {
 			time.Sleep(20 * time.Minute)
-			if _, _, err = b.Session(token); err != nil {
+			if _, _, err = reg.IdentifySession(token); err != nil {
 				t.Fatalf("a session that is used: got %v", err)
 			}
 		}
 		time.Sleep(31 * time.Minute)
 		synctest.Wait()
-		if why := ended(
+		if cause := sessionEndCause(
 			valid,
 			t,
-		); !errors.Is(why, inspection.ErrUnauthenticated) ||
-			!strings.Contains(why.Error(), "30m") {
-			t.Errorf("after half an hour without a call: got %v, want that it says so", why)
+		); !errors.Is(cause, inspection.ErrUnauthenticated) ||
+			!strings.Contains(cause.Error(), "30m") {
+			t.Errorf("after half an hour without a call: got %v, want that it says so", cause)
 		}
 	})
 }
 
 // Nodes learn of accounts as of keys.
 func TestAccountsAreMerged(t *testing.T) {
-	here, _ := open(t, t.TempDir())
-	there, _ := open(t, t.TempDir())
-	if err := here.AddAccount(t.Context(), "root", anna, password); err != nil {
+	first, _ := openRegistry(t, t.TempDir())
+	second, _ := openRegistry(t, t.TempDir())
+	if err := first.AddAccount(t.Context(), "root", anna, password); err != nil {
 		t.Fatal(err)
 	}
-	key := create(t, here, top, time.Time{})
-	there.Merge(here.SharedRecords())
-	if _, _, err := there.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
+	key := createKey(t, first, topCamera, time.Time{})
+	second.Merge(first.SharedRecords())
+	if _, _, err := second.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("an account of another node: got %v", err)
 	}
-	_, valid, err := there.Identify(key)
+	_, valid, err := second.IdentifyKey(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := here.Revoke(t.Context(), "root", "top"); err != nil {
+	if err := first.RevokeKey(t.Context(), "root", "top"); err != nil {
 		t.Fatal(err)
 	}
-	there.Merge(here.SharedRecords())
-	_ = ended(valid, t)
+	second.Merge(first.SharedRecords())
+	_ = sessionEndCause(valid, t)
 	if len(
-		inspection.NewerSharedRecords(here.SharedRecords(), there.SharedRecords()),
+		inspection.NewerSharedRecords(first.SharedRecords(), second.SharedRecords()),
 	)+len(
-		inspection.NewerSharedRecords(there.SharedRecords(), here.SharedRecords()),
+		inspection.NewerSharedRecords(second.SharedRecords(), first.SharedRecords()),
 	) > 0 {
 		t.Error("two nodes that know the same have another digest")
 	}
@@ -240,37 +242,45 @@ func TestAccountsAreMerged(t *testing.T) {
 
 // An invitation is for one node.
 func TestInvitationIsUsedOnce(t *testing.T) {
-	b, _ := open(t, t.TempDir())
-	key, expires := b.Invite()
-	who, _, err := b.Identify(key)
+	reg, _ := openRegistry(t, t.TempDir())
+	key, expires := reg.Invite()
+	who, _, err := reg.IdentifyKey(key)
 	if err != nil || who.Role != access.Invited || time.Until(expires) > time.Hour {
 		t.Fatalf("got %+v until %v, %v", who, expires, err)
 	}
-	if !b.Redeem(who.Name) || b.Redeem(who.Name) {
+	if !reg.RedeemInvitation(who.Name) || reg.RedeemInvitation(who.Name) {
 		t.Error("want it to be redeemed once")
 	}
-	if _, _, err := b.Identify(key); !errors.Is(err, inspection.ErrUnauthenticated) {
+	if _, _, err := reg.IdentifyKey(key); !errors.Is(err, inspection.ErrUnauthenticated) {
 		t.Errorf("after it was used: got %v, want ErrUnauthenticated", err)
 	}
 }
 
-func TestADecisionDoesNotReplaceOneThatItsNodeHasNotSeen(t *testing.T) {
-	shared := &acts{}
+func TestStaleNodeCannotOverwriteKey(t *testing.T) {
+	shared := &records{}
 	anna := access.Principal{Name: "anna", Role: access.Viewer}
-	var books [2]*access.Registry
-	for i := range books {
-		b, err := access.Open(t.Context(), shared, slog.New(slog.DiscardHandler))
+	var registries [2]*access.Registry
+	for i := range registries {
+		reg, err := access.Open(t.Context(), shared, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = b.Close() })
-		books[i] = b
+		t.Cleanup(func() { _ = reg.Close() })
+		registries[i] = reg
 	}
-	key := create(t, books[0], anna, time.Time{})
-	if _, err := books[1].Create(t.Context(), "admin", anna, time.Time{}); !errors.Is(err, inspection.ErrRefused) {
+	key := createKey(t, registries[0], anna, time.Time{})
+	if _, err := registries[1].CreateKey(
+		t.Context(),
+		"admin",
+		anna,
+		time.Time{},
+	); !errors.Is(
+		err,
+		inspection.ErrRefused,
+	) {
 		t.Errorf("got %v, want ErrRefused", err)
 	}
-	if _, _, err := books[1].Identify(key); err != nil {
+	if _, _, err := registries[1].IdentifyKey(key); err != nil {
 		t.Errorf("the first key: got %v, want it to hold", err)
 	}
 }

@@ -49,7 +49,7 @@ func (n *Node) followAccess(ctx context.Context, work *sync.WaitGroup) {
 		work.Go(func() { n.localCerts.Run(ctx) })
 	}
 	if file := n.cfg.Access.AdminKeyFile; file != "" {
-		work.Go(func() { n.access.FollowKeyFile(ctx, file) })
+		work.Go(func() { n.access.WatchKeyFile(ctx, file) })
 	}
 }
 

@@ -19,7 +19,7 @@ func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 	}
 	r := delivery.Readiness{Ready: len(reasons) == 0}
 	for _, at := range n.knownStations() {
-		cameras := n.cameras.OfStation(at.line, at.name)
+		cameras := n.cameras.ListByStation(at.line, at.name)
 		var connected time.Time
 		if len(cameras.Local) > 0 {
 			connected = cameras.Local[0].Since

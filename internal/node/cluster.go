@@ -194,7 +194,7 @@ func (o clusterView) Admission() (inspection.JoinSecrets, error) {
 		Join:    append([]string{n.members.Addr()}, n.cfg.Cluster.Join...),
 	}
 	var err error
-	if a.CA, err = n.certs.Authority(); err != nil {
+	if a.CA, err = n.certs.ExportCA(); err != nil {
 		return a, err
 	}
 	if n.cfg.Cluster.KeyFile != "" {

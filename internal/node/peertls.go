@@ -44,7 +44,7 @@ func (n *Node) openLocalCerts() (err error) {
 func (n *Node) transport(to cluster.Member) credentials.TransportCredentials {
 	manager := cmp.Or(n.localCerts, n.certs)
 	host, _, _ := net.SplitHostPort(to.GRPC)
-	return peerCredentials{credentials.NewTLS(manager.Client(to.Name, host)), manager}
+	return peerCredentials{credentials.NewTLS(manager.ClientTLSConfig(to.Name, host)), manager}
 }
 
 // peerCredentials close a connection to another node when that node's certificate expires or is revoked.
@@ -64,7 +64,7 @@ func (p peerCredentials) ClientHandshake(
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
 	//nolint:contextcheck // it outlives the handshake
-	stop := context.AfterFunc(p.manager.Valid(tlsInfo.State), func() {
+	stop := context.AfterFunc(p.manager.WatchValidity(tlsInfo.State), func() {
 		_ = raw.Close()
 	})
 	return peerConn{conn, stop}, info, nil

@@ -16,7 +16,7 @@ func (n *Node) knownStations() (all []station) {
 	for _, order := range n.jobs.current() {
 		all = append(all, station{order.Line, order.Station})
 	}
-	for _, camera := range n.cameras.Names() {
+	for _, camera := range n.cameras.ListNames() {
 		all = append(all, station{camera.Line, camera.Station})
 	}
 	slices.SortFunc(all, func(a, b station) int {
@@ -40,14 +40,14 @@ func (n *Node) stationStatus(at station, cameras inspection.StationCameras) insp
 
 // readyForPart reports whether a good part that is requested now can pass.
 func (n *Node) readyForPart(line, name string) bool {
-	return n.stationStatus(station{line, name}, n.cameras.OfStation(line, name)).Ready()
+	return n.stationStatus(station{line, name}, n.cameras.ListByStation(line, name)).Ready()
 }
 
 // stationsInUse returns the ready flags that people are shown. A station that only has an old job order, or works at
 // another node, would be a false alarm for ever.
 func (n *Node) stationsInUse() (all []inspection.StationStatus) {
 	for _, at := range n.knownStations() {
-		if status := n.stationStatus(at, n.cameras.OfStation(at.line, at.name)); !status.Unused {
+		if status := n.stationStatus(at, n.cameras.ListByStation(at.line, at.name)); !status.Unused {
 			all = append(all, status)
 		}
 	}
@@ -61,7 +61,7 @@ func (n *Node) keptRecipeWarnings() (warnings []string) {
 		if !order.RecipeKept {
 			continue
 		}
-		for _, c := range n.cameras.OfStation(order.Line, order.Station).All() {
+		for _, c := range n.cameras.ListByStation(order.Line, order.Station).All() {
 			if c.Recipe != "" && c.Recipe != order.Recipe {
 				warnings = append(warnings, fmt.Sprintf("camera %s inspects by recipe %q, and the last job order that "+
 					"named one said %q: name the right recipe in the order, or clear it with an empty order",

@@ -33,92 +33,94 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// keyless is a node without keys.
-type keyless struct{ server.Access }
+// noKeys is a node without keys.
+type noKeys struct{ server.Access }
 
-func (keyless) Identify(string) (access.Principal, context.Context, error) {
+func (noKeys) IdentifyKey(string) (access.Principal, context.Context, error) {
 	return access.Principal{}, nil, inspection.ErrUnauthenticated
 }
 
-// ledger keeps acts in memory.
-type ledger struct {
-	mu   sync.Mutex
-	acts []inspection.SharedRecord
+// memoryRecords keeps acts in memory.
+type memoryRecords struct {
+	mu      sync.Mutex
+	records []inspection.SharedRecord
 }
 
-func (l *ledger) SharedRecords(context.Context) ([]inspection.SharedRecord, error) { return nil, nil }
+func (l *memoryRecords) SharedRecords(context.Context) ([]inspection.SharedRecord, error) {
+	return nil, nil
+}
 
-func (l *ledger) SaveSharedRecords(
+func (l *memoryRecords) SaveSharedRecords(
 	_ context.Context,
 	acts ...inspection.SharedRecord,
 ) ([]inspection.SharedRecord, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.acts = append(l.acts, acts...)
+	l.records = append(l.records, acts...)
 	return acts, nil
 }
 
-// guarded is a server that asks who calls, with its keys.
-type guarded struct {
+// secureServer is a server that asks who calls, with its keys.
+type secureServer struct {
 	*testServer
-	book   *access.Registry
-	keeper *certs.Manager
-	client *http.Client
-	secure *grpc.ClientConn
+	registry *access.Registry
+	certs    *certs.Manager
+	client   *http.Client
+	tlsConn  *grpc.ClientConn
 }
 
-func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
+func startSecureServer(t *testing.T, replace ...func(*server.Deps)) *secureServer {
 	t.Helper()
-	return openGuardedWith(t, func(*server.Config) {}, replace...)
+	return startSecureServerWith(t, func(*server.Config) {}, replace...)
 }
 
-func openGuardedWith(t *testing.T, tweak func(*server.Config), replace ...func(*server.Deps)) *guarded {
+func startSecureServerWith(t *testing.T, configure func(*server.Config), replace ...func(*server.Deps)) *secureServer {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	g := &guarded{}
+	secure := &secureServer{}
 	var err error
-	if g.book, err = access.Open(t.Context(), &ledger{}, log); err != nil {
+	if secure.registry, err = access.Open(t.Context(), &memoryRecords{}, log); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = g.book.Close() })
-	if g.keeper, err = certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, log); err != nil {
+	t.Cleanup(func() { _ = secure.registry.Close() })
+	if secure.certs, err = certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, log); err != nil {
 		t.Fatal(err)
 	}
-	configure := func(c *server.Config) {
+	secureConfig := func(c *server.Config) {
 		c.AlwaysAuth = true
 		c.Pprof = true
-		tweak(c)
+		configure(c)
 	}
-	g.testServer = openWith(t, configure, func(d *server.Deps) {
-		d.Access = g.book
-		d.Certificates = g.keeper
-		d.Page = http.NotFoundHandler()
-		d.Served = realcatalog.NewServedModels(nil, nil, nil, log)
-		d.Products = noProducts{}
-		d.Statistics = echoedSums{}
-		d.Exporter = echoLines{}
-		d.Thresholds = echoLines{}
+	secure.testServer = startServerWith(t, secureConfig, func(deps *server.Deps) {
+		deps.Access = secure.registry
+		deps.Certificates = secure.certs
+		deps.Page = http.NotFoundHandler()
+		deps.Served = realcatalog.NewServedModels(nil, nil, nil, log)
+		deps.Products = noProducts{}
+		deps.Statistics = echoStatistics{}
+		deps.Exporter = echoService{}
+		deps.Thresholds = echoService{}
 		for _, f := range replace {
-			f(d)
+			f(deps)
 		}
 	})
 	trusted := x509.NewCertPool()
-	trusted.AppendCertsFromPEM(g.keeper.Trust())
+	trusted.AppendCertsFromPEM(secure.certs.TrustAnchors())
 	config := &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13}
-	g.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
-	t.Cleanup(g.client.CloseIdleConnections)
-	if g.secure, err = proto.Connect(
-		g.GRPCAddr(),
+	secure.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
+	t.Cleanup(secure.client.CloseIdleConnections)
+	if secure.tlsConn, err = proto.Connect(
+		secure.GRPCAddr(),
 		append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = g.secure.Close() })
-	return g
+	t.Cleanup(func() { _ = secure.tlsConn.Close() })
+	return secure
 }
 
-func (g *guarded) key(t *testing.T, p access.Principal) string {
+func (secure *secureServer) createKey(t *testing.T, p access.Principal) string {
 	t.Helper()
-	key, err := g.book.Create(t.Context(), "test", p, time.Time{})
+	key, err := secure.registry.CreateKey(t.Context(), "test", p, time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,11 +134,11 @@ func withKey(ctx context.Context, key string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+key)
 }
 
-// try makes a call with nothing in it, and returns the code that it was refused with: OK where it was let in.
-func (g *guarded) try(t *testing.T, call, key string) codes.Code {
+// probe makes a call with nothing in it, and returns the code that it was refused with: OK where it was let in.
+func (secure *secureServer) probe(t *testing.T, call, key string) codes.Code {
 	t.Helper()
 	if strings.HasPrefix(call, "/") {
-		stream, err := g.secure.NewStream(
+		stream, err := secure.tlsConn.NewStream(
 			withKey(testContext(t), key),
 			&grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
 			call,
@@ -153,14 +155,14 @@ func (g *guarded) try(t *testing.T, call, key string) codes.Code {
 	method, path, _ := strings.Cut(call, " ")
 	path = strings.NewReplacer("{id}", strings.Repeat("a", 32), "{level}", "0", "{place}", "0_0", "{revision}", "1").
 		Replace(path)
-	req, err := http.NewRequestWithContext(testContext(t), method, "https://"+g.HTTPAddr()+path, nil)
+	req, err := http.NewRequestWithContext(testContext(t), method, "https://"+secure.HTTPAddr()+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if key != "" {
 		req.Header.Set("Authorization", "Bearer "+key)
 	}
-	resp, err := g.client.Do(req)
+	resp, err := secure.client.Do(req)
 	if err != nil {
 		t.Fatalf("%s: %v", call, err)
 	}
@@ -175,18 +177,18 @@ func (g *guarded) try(t *testing.T, call, key string) codes.Code {
 	}
 }
 
-// TestAccess asks the server itself which calls there are, so that none is forgotten.
-func TestAccess(t *testing.T) {
-	g := openGuarded(t)
+// TestEveryRouteEnforcesItsRight asks the server itself which calls there are, so that none is forgotten.
+func TestEveryRouteEnforcesItsRight(t *testing.T) {
+	secure := startSecureServer(t)
 	keys := map[access.Role]string{}
 	for _, role := range access.Roles() {
-		keys[role] = g.key(t, access.Principal{Name: string(role), Role: role})
+		keys[role] = secure.createKey(t, access.Principal{Name: string(role), Role: role})
 	}
-	revoked := g.key(t, access.Principal{Name: "gone", Role: access.Admin})
-	if err := g.book.Revoke(t.Context(), "test", "gone"); err != nil {
+	revoked := secure.createKey(t, access.Principal{Name: "gone", Role: access.Admin})
+	if err := secure.registry.RevokeKey(t.Context(), "test", "gone"); err != nil {
 		t.Fatal(err)
 	}
-	expired, err := g.book.Create(
+	expired, err := secure.registry.CreateKey(
 		t.Context(),
 		"test",
 		access.Principal{Name: "late", Role: access.Admin},
@@ -196,9 +198,9 @@ func TestAccess(t *testing.T) {
 		t.Fatal(err)
 	}
 	for err == nil {
-		_, _, err = g.book.Identify(expired)
+		_, _, err = secure.registry.IdentifyKey(expired)
 	}
-	calls := g.Calls()
+	calls := secure.Calls()
 	if len(calls) != server.Rules() {
 		t.Errorf("%d calls, and rules for %d: one is of a call that is gone", len(calls), server.Rules())
 	}
@@ -207,20 +209,20 @@ func TestAccess(t *testing.T) {
 			continue // takes half a minute
 		}
 		refused := codes.Unauthenticated
-		if right == access.Anybody {
+		if right == access.Public {
 			refused = codes.OK
 		}
 		for what, key := range map[string]string{"no key": "", "a revoked key": revoked, "an expired key": expired, "an unknown key": "assay_x"} {
-			if got := g.try(t, call, key); got != refused {
+			if got := secure.probe(t, call, key); got != refused {
 				t.Errorf("%s with %s: got %v, want %v", call, what, got, refused)
 			}
 		}
 		for role, key := range keys {
 			want := codes.PermissionDenied
-			if role.May(right) {
+			if role.Grants(right) {
 				want = codes.OK
 			}
-			if got := g.try(t, call, key); got != want {
+			if got := secure.probe(t, call, key); got != want {
 				t.Errorf("%s as %s: got %v, want %v", call, role, got, want)
 			}
 		}
@@ -229,15 +231,15 @@ func TestAccess(t *testing.T) {
 
 // TestOtherLinesAreHidden: a caller limited to line L3 learns nothing of L4 from any call.
 func TestOtherLinesAreHidden(t *testing.T) {
-	g := openGuarded(t)
-	viewer := g.key(t, access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string{"L3"}})
+	secure := startSecureServer(t)
+	viewer := secure.createKey(t, access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string{"L3"}})
 	ctx := withKey(testContext(t), viewer)
-	results := assayv1.NewResultServiceClient(g.secure)
-	parts := assayv1.NewPartServiceClient(g.secure)
+	results := assayv1.NewResultServiceClient(secure.tlsConn)
+	parts := assayv1.NewPartServiceClient(secure.tlsConn)
 	for line, want := range map[string]codes.Code{"L3": codes.OK, "L4": codes.NotFound} {
 		r := inspection.Result{ID: inspection.ResultID(strings.Repeat("a", 32))}
 		r.Frame.Key.Line = line
-		g.results.rows = []inspection.Result{r}
+		secure.results.rows = []inspection.Result{r}
 		if _, err := results.GetResult(ctx, &assayv1.GetResultRequest{Id: string(r.ID)}); status.Code(err) != want {
 			t.Errorf("a result of %s: got %v, want %v", line, err, want)
 		}
@@ -254,14 +256,14 @@ func TestOtherLinesAreHidden(t *testing.T) {
 			req, err := http.NewRequestWithContext(
 				testContext(t),
 				http.MethodGet,
-				"https://"+g.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what,
+				"https://"+secure.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what,
 				nil,
 			)
 			if err != nil {
 				t.Fatal(err)
 			}
 			req.SetBasicAuth("anna", viewer)
-			resp, err := g.client.Do(req)
+			resp, err := secure.client.Do(req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -279,7 +281,7 @@ func TestOtherLinesAreHidden(t *testing.T) {
 	if _, err := results.ListResults(ctx, &assayv1.ListResultsRequest{}); err != nil {
 		t.Error(err)
 	}
-	if got := g.results.last.Lines; len(got) != 1 || got[0] != "L3" {
+	if got := secure.results.lastQuery.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
 	if _, err := results.ListResults(
@@ -294,13 +296,13 @@ func TestOtherLinesAreHidden(t *testing.T) {
 
 // TestCameraMustMatchItsKey: a camera cannot send frames in the name of another line's.
 func TestCameraMustMatchItsKey(t *testing.T) {
-	g := openGuarded(t)
-	key := g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}, Camera: "top"})
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}, Camera: "top"})
 	for _, tc := range []struct {
 		line, camera string
 		want         codes.Code
 	}{{"L3", "top", codes.OK}, {"L4", "top", codes.PermissionDenied}, {"L3", "side", codes.PermissionDenied}} {
-		stream, err := assayv1.NewInspectionServiceClient(g.secure).Inspect(withKey(testContext(t), key))
+		stream, err := assayv1.NewInspectionServiceClient(secure.tlsConn).Inspect(withKey(testContext(t), key))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -317,15 +319,15 @@ func TestCameraMustMatchItsKey(t *testing.T) {
 	}
 }
 
-// TestPythonClientAuthenticates: a credential file is all that a camera's PC needs.
-func TestPythonClientAuthenticates(t *testing.T) {
-	g := openGuarded(t)
+// TestIntegrationPythonClientAuthenticates: a credential file is all that a camera's PC needs.
+func TestIntegrationPythonClientAuthenticates(t *testing.T) {
+	secure := startSecureServer(t)
 	text, err := json.Marshal(proto.Credential{
 		Name:      "top",
 		Role:      "camera",
-		Addresses: []string{g.GRPCAddr()},
-		CA:        string(g.keeper.Trust()),
-		Key:       g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"l"}}),
+		Addresses: []string{secure.GRPCAddr()},
+		CA:        string(secure.certs.TrustAnchors()),
+		Key:       secure.createKey(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"l"}}),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -346,11 +348,11 @@ with assay_camera.connect(credential=sys.argv[1], line="l", station="s", camera=
 	}
 }
 
-// TestRevokingEndsAStream that would go on for months, and tells why.
-func TestRevokingEndsAStream(t *testing.T) {
-	g := openGuarded(t)
-	key := g.key(t, access.Principal{Name: "top", Role: access.Camera})
-	stream, err := assayv1.NewInspectionServiceClient(g.secure).Inspect(withKey(testContext(t), key))
+// TestRevokingAKeyEndsItsStream that would go on for months, and tells why.
+func TestRevokingAKeyEndsItsStream(t *testing.T) {
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "top", Role: access.Camera})
+	stream, err := assayv1.NewInspectionServiceClient(secure.tlsConn).Inspect(withKey(testContext(t), key))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -363,7 +365,7 @@ func TestRevokingEndsAStream(t *testing.T) {
 	if _, err := stream.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	if err := g.book.Revoke(t.Context(), "test", "top"); err != nil {
+	if err := secure.registry.RevokeKey(t.Context(), "test", "top"); err != nil {
 		t.Fatal(err)
 	}
 	for err == nil {
@@ -374,29 +376,29 @@ func TestRevokingEndsAStream(t *testing.T) {
 	}
 }
 
-// TestTheAuthorIsTheKeyHolder, not the name that the request states.
-func TestTheAuthorIsTheKeyHolder(t *testing.T) {
-	g := openGuarded(t)
-	key := g.key(t, access.Principal{Name: "anna", Role: access.Engineer})
-	_, err := assayv1.NewModelServiceClient(g.secure).
+// TestAuditTrailNamesTheKeyHolder, not the name that the request states.
+func TestAuditTrailNamesTheKeyHolder(t *testing.T) {
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Engineer})
+	_, err := assayv1.NewModelServiceClient(secure.tlsConn).
 		ActivateModel(withKey(testContext(t), key), &assayv1.ActivateModelRequest{Name: "m", Version: "1", By: "bert"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if by := g.versions.acts[0].By; by != "anna" {
+	if by := secure.versions.activations[0].By; by != "anna" {
 		t.Errorf("the record says %q, want anna", by)
 	}
 }
 
-func TestPlainTextIsRefusedWhereTLSIsSpoken(t *testing.T) {
-	g := openGuarded(t)
+func TestTLSPortRefusesPlaintext(t *testing.T) {
+	secure := startSecureServer(t)
 	ctx, cancel := context.WithTimeout(testContext(t), 2*time.Second)
 	defer cancel()
-	if _, err := assayv1.NewNodeServiceClient(g.conn).GetStatus(ctx, &assayv1.GetStatusRequest{}); err == nil {
+	if _, err := assayv1.NewNodeServiceClient(secure.conn).GetStatus(ctx, &assayv1.GetStatusRequest{}); err == nil {
 		t.Error("a call in plain text was answered")
 	}
 	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := plain.Get("http://" + g.HTTPAddr() + "/healthz")
+	resp, err := plain.Get("http://" + secure.HTTPAddr() + "/healthz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -406,14 +408,14 @@ func TestPlainTextIsRefusedWhereTLSIsSpoken(t *testing.T) {
 	}
 }
 
-func TestNetworkNeedsCertificates(t *testing.T) {
+func TestNetworkListenerNeedsCertificates(t *testing.T) {
 	cfg := server.Default()
 	cfg.Node = "n"
 	cfg.GRPCAddress = "0.0.0.0:0"
 	cfg.HTTPAddress = "127.0.0.1:0"
 	if _, err := server.New(
 		cfg,
-		idle(),
+		minimalDeps(),
 	); !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "Certificates") {
 		t.Errorf("got %v, want ErrInvalid that names the certificates", err)

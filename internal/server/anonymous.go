@@ -60,15 +60,15 @@ func (l meteredListener) Accept() (net.Conn, error) {
 	c := &meteredConn{
 		Conn:   conn,
 		budget: l.budget,
-		host:   hostOf(conn.RemoteAddr().String()),
+		host:   stripPort(conn.RemoteAddr().String()),
 		wake:   make(chan struct{}, 1),
 	}
 	c.demote()
 	return c, nil
 }
 
-// hostOf returns an address without its port.
-func hostOf(address string) string {
+// stripPort returns an address without its port.
+func stripPort(address string) string {
 	host, _, _ := net.SplitHostPort(address)
 	return host
 }
@@ -77,7 +77,7 @@ func hostOf(address string) string {
 func (b *anonymousBudget) charge(change func()) {
 	b.mu.Lock()
 	change()
-	victim := b.victim()
+	victim := b.pickVictim()
 	b.remove(victim)
 	b.mu.Unlock()
 	if victim != nil {
@@ -86,8 +86,8 @@ func (b *anonymousBudget) charge(change func()) {
 	}
 }
 
-// victim returns nil while the budget holds. mu is held.
-func (b *anonymousBudget) victim() *meteredConn {
+// pickVictim returns nil while the budget holds. mu is held.
+func (b *anonymousBudget) pickVictim() *meteredConn {
 	total, byHost := 0, map[string]int{}
 	for _, c := range b.conns {
 		total += 1 + c.calls
@@ -124,12 +124,12 @@ type meteredConn struct {
 	unwatch func() bool // stops waiting for the end of its credential; nil: it showed none
 }
 
-// anonymous reports whether a connection counts against the budget. A local one, which is nil, does not.
-func (c *meteredConn) anonymous() bool { return c != nil && !c.trusted.Load() }
+// isAnonymous reports whether a connection counts against the budget. A local one, which is nil, does not.
+func (c *meteredConn) isAnonymous() bool { return c != nil && !c.trusted.Load() }
 
 // promote takes the connection out of the budget until valid ends.
 func (c *meteredConn) promote(valid context.Context) {
-	if !c.anonymous() || valid == nil {
+	if !c.isAnonymous() || valid == nil {
 		return
 	}
 	c.budget.mu.Lock()
@@ -174,7 +174,7 @@ func (c *meteredConn) signal() {
 }
 
 func (c *meteredConn) Read(p []byte) (int, error) {
-	for c.anonymous() && !c.closed.Load() {
+	for c.isAnonymous() && !c.closed.Load() {
 		if left := c.allowance.Load(); left > 0 {
 			n, err := c.Conn.Read(p[:min(int64(len(p)), left)])
 			c.allowance.Add(-int64(n))
@@ -215,7 +215,7 @@ func withConn(ctx context.Context, conn net.Conn) context.Context {
 // meterHTTP charges requests without a credential to the budget, whether or not a route matches.
 func (a *authenticator) meterHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if conn, _ := r.Context().Value(connKey{}).(*meteredConn); conn.anonymous() {
+		if conn, _ := r.Context().Value(connKey{}).(*meteredConn); conn.isAnonymous() {
 			if _, valid, err := a.identifyRequest(r); err == nil && valid != nil {
 				conn.promote(valid) //nolint:contextcheck // the credential outlives the request
 			} else {

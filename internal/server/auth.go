@@ -21,32 +21,33 @@ import (
 	"github.com/assay-vision/assay/internal/server/apierror"
 )
 
-// Identities authenticates keys and sessions; see package access.
-type Identities interface {
-	// Identify returns a key's principal, and a context that is cancelled with a cause when the key expires or is
+// Authenticator authenticates keys and sessions; see package access.
+type Authenticator interface {
+	// IdentifyKey returns a key's principal, and a context that is cancelled with a cause when the key expires or is
 	// revoked. ErrUnauthenticated for an unknown key.
-	Identify(key string) (access.Principal, context.Context, error)
+	IdentifyKey(key string) (access.Principal, context.Context, error)
 	// LogIn returns the token of a session and its principal, or ErrUnauthenticated. LogOut ends it.
 	LogIn(ctx context.Context, from, name, password string) (token string, who access.Principal, err error)
 	LogOut(token string)
-	// Session is Identify for a session token.
-	Session(token string) (access.Principal, context.Context, error)
+	// IdentifySession is Identify for a session token.
+	IdentifySession(token string) (access.Principal, context.Context, error)
 }
 
 // TLSProvider provides the node's TLS identity; see package certs.
 type TLSProvider interface {
-	// Server returns a TLS configuration that always uses the current certificates.
-	Server() *tls.Config
-	// Valid returns a context that is cancelled with a cause when the client's certificate expires or is revoked.
-	Valid(state tls.ConnectionState) context.Context
+	// ServerTLSConfig returns a TLS configuration that always uses the current certificates.
+	ServerTLSConfig() *tls.Config
+	// WatchValidity returns a context that is cancelled with a cause when the client's certificate expires or is
+	// revoked.
+	WatchValidity(state tls.ConnectionState) context.Context
 }
 
 // authenticator finds out who makes a call.
 type authenticator struct {
-	identities Identities
-	tls        TLSProvider // nil: the node has no TLS
-	errs       *apierror.Reporter
-	log        *slog.Logger
+	credentials Authenticator
+	tls         TLSProvider // nil: the node has no TLS
+	errs        *apierror.Reporter
+	log         *slog.Logger
 }
 
 // listenerKind decides whether a connection must authenticate. The remote address never does: behind a proxy or a
@@ -54,11 +55,13 @@ type authenticator struct {
 type listenerKind uint8
 
 const (
-	network      listenerKind = iota // TLS, and a credential for each call
-	local                            // a loopback port: callers on this machine
-	cameraSocket                     // listen.socket: its group may send frames, and needs a key for anything else
-	control                          // control.sock, which only the node's own user and root can open
-	localOrPeer                      // the loopback port of a node in a cluster: local in plain text, network over TLS
+	networkListener  listenerKind = iota // TLS, and a credential for each call
+	loopbackListener                     // a loopback port: callers on this machine
+	// listen.socket: its group may send frames, and needs a key for anything else
+	cameraSocketListener
+	controlSocketListener // control.sock, which only the node's own user and root can open
+	// the loopback port of a node in a cluster: local in plain text, network over TLS
+	loopbackOrPeerListener
 )
 
 // cameraSocketName names the callers of listen.socket that show no key.
@@ -75,12 +78,12 @@ type taggedConn struct {
 	kind listenerKind
 }
 
-func (g taggedListener) Accept() (net.Conn, error) {
-	conn, err := g.Listener.Accept()
+func (l taggedListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return taggedConn{conn, g.kind}, nil
+	return taggedConn{conn, l.kind}, nil
 }
 
 // connIdentity is the identity that the connection itself proves. It is anonymous if the caller still needs a key.
@@ -100,20 +103,20 @@ type handshaker struct {
 }
 
 // ServerHandshake implements credentials.TransportCredentials.
-func (d handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (h handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	v, ok := conn.(taggedConn)
 	if !ok {
 		return nil, nil, errors.New("a connection came from an unknown listener")
 	}
 	switch v.kind {
-	case local:
+	case loopbackListener:
 		return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
-	case cameraSocket:
+	case cameraSocketListener:
 		return v.Conn, connIdentity{Principal: access.Principal{Name: cameraSocketName, Role: access.Camera}}, nil
-	case control:
-		who, err := userOf(v.Conn)
+	case controlSocketListener:
+		who, err := identifySocketUser(v.Conn)
 		return v.Conn, connIdentity{Principal: who}, err
-	case localOrPeer:
+	case loopbackOrPeerListener:
 		first := make([]byte, 1)
 		if _, err := io.ReadFull(v.Conn, first); err != nil {
 			return nil, nil, err
@@ -121,14 +124,14 @@ func (d handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 		if v.Conn = (&peekedConn{v.Conn, first}); first[0] != tlsHandshakeRecord {
 			return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
 		}
-	case network:
+	case networkListener:
 	}
-	secured, info, err := d.TransportCredentials.ServerHandshake(v.Conn)
+	secured, info, err := h.TransportCredentials.ServerHandshake(v.Conn)
 	if err != nil {
 		return nil, nil, err
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
-	who, err := certIdentity(d.certificates, tlsInfo.State)
+	who, err := certIdentity(h.certificates, tlsInfo.State)
 	who.conn, _ = v.Conn.(*meteredConn)
 	who.conn.promote(who.valid)
 	return secured, who, err
@@ -153,8 +156,8 @@ func (c *peekedConn) Read(p []byte) (int, error) {
 }
 
 // Clone implements credentials.TransportCredentials.
-func (d handshaker) Clone() credentials.TransportCredentials {
-	return handshaker{d.TransportCredentials.Clone(), d.certificates}
+func (h handshaker) Clone() credentials.TransportCredentials {
+	return handshaker{h.TransportCredentials.Clone(), h.certificates}
 }
 
 // certIdentity returns the identity in the client certificate, or an anonymous one if there is none.
@@ -163,11 +166,12 @@ func certIdentity(by TLSProvider, state tls.ConnectionState) (connIdentity, erro
 	if err != nil || !found {
 		return connIdentity{}, err
 	}
-	return connIdentity{Principal: who, valid: by.Valid(state)}, nil
+	return connIdentity{Principal: who, valid: by.WatchValidity(state)}, nil
 }
 
-// userOf returns the user at the other end of control.sock. Permission to open the socket makes them an admin.
-func userOf(conn net.Conn) (access.Principal, error) {
+// identifySocketUser returns the user at the other end of control.sock. Permission to open the socket makes them an
+// admin.
+func identifySocketUser(conn net.Conn) (access.Principal, error) {
 	uid, err := peerUID(conn)
 	if err != nil {
 		return access.Principal{}, fmt.Errorf("control.sock: cannot identify the caller: %w", err)
@@ -198,11 +202,11 @@ func (a *authenticator) identify(by connIdentity, authorization string) (access.
 			inspection.ErrUnauthenticated,
 		)
 	}
-	return a.identities.Identify(key)
+	return a.credentials.IdentifyKey(key)
 }
 
-// connIdentityOf returns the identity that a request's connection proves.
-func (a *authenticator) connIdentityOf(r *http.Request) connIdentity {
+// identifyConn returns the identity that a request's connection proves.
+func (a *authenticator) identifyConn(r *http.Request) connIdentity {
 	if r.TLS == nil {
 		return connIdentity{Principal: access.Principal{Role: access.Local}}
 	}

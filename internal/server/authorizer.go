@@ -30,7 +30,7 @@ func newAuthorizer(authn *authenticator, errs *apierror.Reporter, reg prometheus
 	with := promauto.With(reg)
 	return &authorizer{
 		authn: authn,
-		rules: rules.rights(),
+		rules: rules.byCall(),
 		errs:  errs,
 		refused: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_refused_calls_total",
@@ -60,10 +60,10 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 	}
 	admitted, err := authorize(ctx, right, who, err)
 	if by.Role == access.Local || by.Name == cameraSocketName {
-		err = cmp.Or(checkDirect(call.Header), err)
+		err = cmp.Or(checkNotProxied(call.Header), err)
 	}
 	if valid != nil {
-		admitted = context.WithValue(admitted, validKey{}, valid)
+		admitted = context.WithValue(admitted, validityKey{}, valid)
 	}
 	if err != nil {
 		a.refused.Inc()
@@ -74,7 +74,7 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 			return ctx, apierror.From(err).Status()
 		}
 	}
-	if by.conn.anonymous() {
+	if by.conn.isAnonymous() {
 		context.AfterFunc(ctx, by.conn.beginCall())
 	}
 	return admitted, nil
@@ -100,7 +100,7 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 
 // authorize checks the result of identify against a rule, and returns a context that carries the principal.
 func authorize(ctx context.Context, r rule, who access.Principal, err error) (context.Context, error) {
-	if r.right != access.Anybody { // public calls ignore an invalid key
+	if r.right != access.Public { // public calls ignore an invalid key
 		if err == nil {
 			err = r.check(who)
 		}
@@ -108,7 +108,7 @@ func authorize(ctx context.Context, r rule, who access.Principal, err error) (co
 			return ctx, err
 		}
 	}
-	return access.With(ctx, who), nil
+	return access.WithCaller(ctx, who), nil
 }
 
 // cancelWith returns a child of ctx that is also cancelled with valid, with the same cause.
@@ -119,26 +119,31 @@ func cancelWith(ctx, valid context.Context) context.Context {
 	return ctx
 }
 
-// endsWithCredential ends a stream when its credential expires or is revoked. It leaves the transport's context alone,
-// or gRPC would report CANCELLED instead of the reason.
-func endsWithCredential(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	valid, ok := stream.Context().Value(validKey{}).(context.Context)
+// cancelWithCredential ends a stream when its credential expires or is revoked. It leaves the transport's context
+// alone, or gRPC would report CANCELLED instead of the reason.
+func cancelWithCredential(
+	srv any,
+	stream grpc.ServerStream,
+	_ *grpc.StreamServerInfo,
+	handle grpc.StreamHandler,
+) error {
+	valid, ok := stream.Context().Value(validityKey{}).(context.Context)
 	if !ok {
 		return handle(srv, stream)
 	}
 	ctx := cancelWith(stream.Context(), valid)
-	err := handle(srv, endingStream{stream, ctx})
+	err := handle(srv, contextStream{stream, ctx})
 	if cause := transport.CredentialError(ctx); err != nil && cause != nil {
 		return apierror.From(cause).Status()
 	}
 	return err
 }
 
-type endingStream struct {
+type contextStream struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
-func (s endingStream) Context() context.Context { return s.ctx }
+func (s contextStream) Context() context.Context { return s.ctx }
 
-type validKey struct{}
+type validityKey struct{}

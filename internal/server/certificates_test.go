@@ -21,9 +21,9 @@ import (
 // TestCertificateAuthenticatesTheCaller: an admin makes a certificate, its holder has its role's rights until it is
 // revoked.
 func TestCertificateAuthenticatesTheCaller(t *testing.T) {
-	g := openGuarded(t)
-	admin := assayv1.NewCertificateServiceClient(g.secure)
-	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Admin}))
+	secure := startSecureServer(t)
+	admin := assayv1.NewCertificateServiceClient(secure.tlsConn)
+	ctx := withKey(testContext(t), secure.createKey(t, access.Principal{Name: "anna", Role: access.Admin}))
 	made, err := admin.IssueCertificate(ctx, &assayv1.IssueCertificateRequest{Certificate: &assayv1.Certificate{
 		Name:    "ben",
 		Role:    "viewer",
@@ -42,7 +42,7 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	connect := func() *grpc.ClientConn {
 		config := &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}}
 		conn, err := proto.Connect(
-			g.GRPCAddr(),
+			secure.GRPCAddr(),
 			append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...)
 		if err != nil {
 			t.Fatal(err)
@@ -55,7 +55,7 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 		ListResults(testContext(t), &assayv1.ListResultsRequest{}); err != nil {
 		t.Errorf("a viewer lists results: %v", err)
 	}
-	if got := g.results.last.Lines; len(got) != 1 || got[0] != "L3" {
+	if got := secure.results.lastQuery.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
 	if _, err := assayv1.NewCertificateServiceClient(ben).
@@ -93,11 +93,11 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	}
 }
 
-func TestCertificatesRefuse(t *testing.T) {
-	g := openGuarded(t)
-	c := assayv1.NewCertificateServiceClient(g.secure)
-	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Admin}))
-	before := string(g.keeper.Trust())
+func TestCertificateServiceRejectsInvalidRequests(t *testing.T) {
+	secure := startSecureServer(t)
+	c := assayv1.NewCertificateServiceClient(secure.tlsConn)
+	ctx := withKey(testContext(t), secure.createKey(t, access.Principal{Name: "anna", Role: access.Admin}))
+	before := string(secure.certs.TrustAnchors())
 	_, past := c.IssueCertificate(
 		ctx,
 		&assayv1.IssueCertificateRequest{
@@ -111,7 +111,7 @@ func TestCertificatesRefuse(t *testing.T) {
 	_, nobody := c.IssueCertificate(ctx, &assayv1.IssueCertificateRequest{})
 	_, unknown := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: "x"})
 	_, empty := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{})
-	alone := openWith(t, nil, func(d *server.Deps) { d.Access = g.book })
+	alone := startServerWith(t, nil, func(deps *server.Deps) { deps.Access = secure.registry })
 	_, none := assayv1.NewCertificateServiceClient(alone.conn).ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
 	for what, tc := range map[string]struct {
 		err  error
@@ -127,14 +127,14 @@ func TestCertificatesRefuse(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", what, tc.err, tc.want)
 		}
 	}
-	if string(g.keeper.Trust()) != before {
+	if string(secure.certs.TrustAnchors()) != before {
 		t.Error("the CA was replaced")
 	}
 	if _, err := c.ReplaceCA(
 		ctx,
 		&assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)},
 	); err != nil ||
-		string(g.keeper.Trust()) == before {
+		string(secure.certs.TrustAnchors()) == before {
 		t.Errorf("replace the CA: got %v, want a new one", err)
 	}
 }

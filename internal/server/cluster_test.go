@@ -11,11 +11,11 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestCamerasLearnOfOtherNodesOnTheirOpenStream: a node that comes, drains or goes changes where a camera may turn to,
+// TestOpenStreamReceivesPeerUpdates: a node that comes, drains or goes changes where a camera may turn to,
 // and nothing else does.
-func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
-	d := open(t, nil)
-	c := d.dial(t, "cam")
+func TestOpenStreamReceivesPeerUpdates(t *testing.T) {
+	ts := startServer(t, nil)
+	c := ts.dial(t, "cam")
 	if got := c.welcome.GetPeers(); len(got) != 0 {
 		t.Fatalf("got peers %q of a node alone", got)
 	}
@@ -33,8 +33,8 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 		{[]inspection.MemberStatus{self, draining, e}, []string{"c:1"}},
 		{[]inspection.MemberStatus{self}, nil},
 	} {
-		d.members.set(step.members...)
-		d.members.set(step.members...) // says nothing new
+		ts.members.set(step.members...)
+		ts.members.set(step.members...) // says nothing new
 		m := c.recv()
 		got := slices.Sorted(slices.Values(m.GetWelcome().GetPeers()))
 		if m.GetWelcome() == nil || !slices.Equal(got, step.want) {
@@ -44,8 +44,8 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 }
 
 func TestListMembers(t *testing.T) {
-	d := open(t, nil)
-	d.members.set(inspection.MemberStatus{
+	ts := startServer(t, nil)
+	ts.members.set(inspection.MemberStatus{
 		Name:    "node-1",
 		GRPC:    "a:1",
 		HTTP:    "a:2",
@@ -54,7 +54,7 @@ func TestListMembers(t *testing.T) {
 		Load:    inspection.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4 * time.Second},
 	},
 		inspection.MemberStatus{Name: "b", Draining: true})
-	resp, err := assayv1.NewClusterServiceClient(d.conn).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
+	resp, err := assayv1.NewClusterServiceClient(ts.conn).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
 	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 || len(resp.Differences) != 1 ||
 		len(resp.Members[0].GetReady()) != 1 {
 		t.Fatalf("got %v, %v, want two members and a warning", resp, err)
@@ -71,7 +71,7 @@ func TestListMembers(t *testing.T) {
 	if !b.Draining || b.Load != nil || b.LoadAge != nil {
 		t.Errorf("got %v, want one that drains and has said nothing of its load", b)
 	}
-	if r, text := d.get(t, "/v1/members"); r.StatusCode != 200 || !strings.Contains(text, `"node-1"`) {
+	if r, text := ts.get(t, "/v1/members"); r.StatusCode != 200 || !strings.Contains(text, `"node-1"`) {
 		t.Errorf("GET /v1/members: %d %s", r.StatusCode, text)
 	}
 }

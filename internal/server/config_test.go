@@ -77,7 +77,7 @@ func TestPortInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = taken.Close() }()
-	deps := idle()
+	deps := minimalDeps()
 	for _, what := range []string{"grpc", "http"} {
 		cfg := server.Default()
 		cfg.Node = "n"
@@ -102,7 +102,7 @@ func TestCloseWithoutServe(t *testing.T) {
 	cfg.Node = "n"
 	cfg.GRPCAddress = "127.0.0.1:0"
 	cfg.HTTPAddress = "127.0.0.1:0"
-	srv, err := server.New(cfg, idle())
+	srv, err := server.New(cfg, minimalDeps())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ type Statistics interface {
 
 // Access authenticates callers and manages their credentials.
 type Access interface {
-	Identities
+	Authenticator
 	api.Credentials
 }
 

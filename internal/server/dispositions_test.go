@@ -13,10 +13,10 @@ import (
 )
 
 func TestDispositionsOverHTTP(t *testing.T) {
-	d := open(t, nil)
-	d.results.rows = rows(1)
-	path := "/v1/results/" + string(d.results.rows[0].ID) + "/dispositions"
-	code, text := d.do(t, "POST", path, `{"operator": "Li Wei\n", "dispositions": [
+	ts := startServer(t, nil)
+	ts.results.rows = newResults(1)
+	path := "/v1/results/" + string(ts.results.rows[0].ID) + "/dispositions"
+	code, text := ts.do(t, "POST", path, `{"operator": "Li Wei\n", "dispositions": [
 		{"id": "a", "kind": "DISPOSITION_KIND_FALSE_CALL", "judgement": 1, "defect_id": 2, "comment": "dust", "revision": "7"},
 		{"id": "b", "kind": "DISPOSITION_KIND_ESCAPE", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
 		{"id": "c", "kind": "DISPOSITION_KIND_WITHDRAWN", "withdrawnId": "a"}]}`)
@@ -48,48 +48,48 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		what, path, body string
 		headers          []string
 		want             int
-		says             string
+		wantText         string
 	}{
 		{"a page of somebody else", path, one, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
-		{"an unknown result", "/v1/results/" + nobody + "/dispositions", one, nil, 404, "not found"},
+		{"an unknown result", "/v1/results/" + unknownID + "/dispositions", one, nil, 404, "not found"},
 		{"no id", "/v1/results/x/dispositions", one, nil, 400, "32 hexadecimal digits"},
 		{"no JSON", path, "judged_good", nil, 400, "not a JSON object with operator and dispositions"},
 		{"a time of the client's", path, strings.Replace(one, `"kind"`, `"at":"2026-01-01T00:00:00Z","kind"`, 1), nil, 400, "at"},
-		{"two results", path, strings.Replace(one, "{", `{"id":"`+nobody+`",`, 1), nil, 400, "is part of the path"},
+		{"two results", path, strings.Replace(one, "{", `{"id":"`+unknownID+`",`, 1), nil, 400, "is part of the path"},
 		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
 		{"too much said", path, `{"operator":"Li","dispositions":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "dispositions holds 257"},
 		{"another word under an id", path, strings.Replace(one, `"id":"a"`, `"id":"known"`, 1), nil, 409, "exists"},
 	} {
-		if code, text := d.do(
+		if code, text := ts.do(
 			t,
 			"POST",
 			c.path,
 			c.body,
 			c.headers...); code != c.want ||
-			!strings.Contains(text, c.says) {
-			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
+			!strings.Contains(text, c.wantText) {
+			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.wantText)
 		}
 	}
-	_, err := assayv1.NewResultServiceClient(d.conn).
-		RecordDispositions(testContext(t), &assayv1.RecordDispositionsRequest{Id: nobody, Operator: "Li", Dispositions: []*assayv1.NewDisposition{{Id: "a"}}})
+	_, err := assayv1.NewResultServiceClient(ts.conn).
+		RecordDispositions(testContext(t), &assayv1.RecordDispositionsRequest{Id: unknownID, Operator: "Li", Dispositions: []*assayv1.NewDisposition{{Id: "a"}}})
 	if status.Code(err) != codes.NotFound {
 		t.Errorf("over gRPC, an unknown result: got %v, want NOT_FOUND", err)
 	}
 }
 
-func TestWhatIsOpenOverHTTP(t *testing.T) {
-	d := open(t, nil)
-	d.results.rows = rows(3)
-	_, text := d.get(t, "/v1/results?open=true&page_size=1")
+func TestOpenFilterOverHTTP(t *testing.T) {
+	ts := startServer(t, nil)
+	ts.results.rows = newResults(3)
+	_, text := ts.get(t, "/v1/results?open=true&page_size=1")
 	var page assayv1.ListResultsResponse
 	if err := protojson.Unmarshal(
 		[]byte(text),
 		&page,
 	); err != nil || page.TotalSize != 3 || len(page.Results) != 1 ||
-		!d.results.last.Open {
+		!ts.results.lastQuery.Open {
 		t.Errorf("got %s, %v; want one result and 3 left", text, err)
 	}
-	if resp, text := d.get(
+	if resp, text := ts.get(
 		t,
 		"/v1/results?open=maybe",
 	); resp.StatusCode != 400 ||
@@ -98,18 +98,19 @@ func TestWhatIsOpenOverHTTP(t *testing.T) {
 	}
 }
 
-func TestADispositionOfAnotherAuthorIsRefused(t *testing.T) {
-	g := openGuarded(t)
-	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Reviewer}))
+func TestDispositionOfAnotherOperatorIsRefused(t *testing.T) {
+	secure := startSecureServer(t)
+	ctx := withKey(testContext(t), secure.createKey(t, access.Principal{Name: "anna", Role: access.Reviewer}))
 	for operator, want := range map[string]codes.Code{"": codes.OK, "anna": codes.OK, "li": codes.PermissionDenied} {
-		g.results.rows = rows(1)
-		got, err := assayv1.NewResultServiceClient(g.secure).RecordDispositions(ctx, &assayv1.RecordDispositionsRequest{
-			Id:       string(g.results.rows[0].ID),
-			Operator: operator,
-			Dispositions: []*assayv1.NewDisposition{
-				{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD},
-			},
-		})
+		secure.results.rows = newResults(1)
+		got, err := assayv1.NewResultServiceClient(secure.tlsConn).
+			RecordDispositions(ctx, &assayv1.RecordDispositionsRequest{
+				Id:       string(secure.results.rows[0].ID),
+				Operator: operator,
+				Dispositions: []*assayv1.NewDisposition{
+					{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD},
+				},
+			})
 		if status.Code(err) != want || err == nil && got.GetResult().GetDispositions()[0].GetOperator() != "anna" {
 			t.Errorf("anna sends a disposition by %q: got %v, %v; want %s", operator, got, err, want)
 		}

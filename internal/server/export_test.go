@@ -6,7 +6,7 @@ import (
 
 // Calls returns the right of each gRPC method and each HTTP pattern that the server answers.
 func (s *Server) Calls() map[string]access.Right {
-	all := rules.rights()
+	all := rules.byCall()
 	calls := map[string]access.Right{}
 	for _, call := range s.routes {
 		calls[call] = all[call].right
@@ -15,7 +15,7 @@ func (s *Server) Calls() map[string]access.Right {
 }
 
 // Rules returns how many rules there are.
-func Rules() int { return len(rules.rights()) }
+func Rules() int { return len(rules.byCall()) }
 
 // The budget of callers without a credential.
 const AnonymousSlots, AnonymousBytes = anonymousSlots, anonymousBytes

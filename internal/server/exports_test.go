@@ -16,10 +16,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// echoLines is an exporter and a threshold service that repeats what the server gave it.
-type echoLines struct{ api.Thresholds }
+// echoService is an exporter and a threshold service that repeats what the server gave it.
+type echoService struct{ api.Thresholds }
 
-func (echoLines) Export(
+func (echoService) Export(
 	_ context.Context,
 	req inspection.ExportRequest,
 	w io.Writer,
@@ -31,25 +31,25 @@ func (echoLines) Export(
 	return inspection.ExportSummary{}, err
 }
 
-func (echoLines) Scores(_ context.Context, q inspection.PartQuery, _ string) (inspection.ScoreReport, error) {
+func (echoService) Scores(_ context.Context, q inspection.PartQuery, _ string) (inspection.ScoreReport, error) {
 	return inspection.ScoreReport{History: q.Lines}, nil
 }
 
-func (echoLines) Save(_ context.Context, c inspection.ThresholdChange) (inspection.ThresholdsSaved, error) {
+func (echoService) Save(_ context.Context, c inspection.ThresholdChange) (inspection.ThresholdsSaved, error) {
 	return inspection.ThresholdsSaved{Lines: c.By}, nil
 }
 
 func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
-	g := openGuarded(t)
-	base := "https://" + g.HTTPAddr() + "/v1/"
-	key := g.key(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L3"}})
+	secure := startSecureServer(t)
+	base := "https://" + secure.HTTPAddr() + "/v1/"
+	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L3"}})
 	for _, path := range []string{"export/parts", "export/labels?line=L4", "recipes/r/scores"} {
-		if _, body := g.request(t, "GET", base+path, key, ""); !strings.Contains(body, "L3") {
+		if _, body := secure.request(t, "GET", base+path, key, ""); !strings.Contains(body, "L3") {
 			t.Errorf("%s is not limited to L3: %s", path, body)
 		}
 	}
-	key = g.key(t, access.Principal{Name: "eve", Role: access.Engineer})
-	if _, body := g.request(
+	key = secure.createKey(t, access.Principal{Name: "eve", Role: access.Engineer})
+	if _, body := secure.request(
 		t,
 		"POST",
 		base+"recipes/r/thresholds",
@@ -63,17 +63,17 @@ func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
 	}
 }
 
-func TestExportThatBrokeOffIsAnError(t *testing.T) {
-	g := openGuarded(t)
-	plain := openWith(t, nil, func(d *server.Deps) { d.Exporter = echoLines{} })
-	key := g.key(t, access.Principal{Name: "anna", Role: access.Viewer})
+func TestTruncatedExportIsAnError(t *testing.T) {
+	secure := startSecureServer(t)
+	plain := startServerWith(t, nil, func(deps *server.Deps) { deps.Exporter = echoService{} })
+	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Viewer})
 	for table, complete := range map[string]bool{"parts": true, "broken": false} {
-		for _, base := range []string{"http://" + plain.HTTPAddr(), "https://" + g.HTTPAddr()} { // HTTP/1.1 and 2
+		for _, base := range []string{"http://" + plain.HTTPAddr(), "https://" + secure.HTTPAddr()} { // HTTP/1.1 and 2
 			req, _ := http.NewRequestWithContext(testContext(t), http.MethodGet, base+"/v1/export/"+table, nil)
 			if req.URL.Scheme == "https" {
 				req.Header.Set("Authorization", "Bearer "+key)
 			}
-			resp, err := g.client.Do(req)
+			resp, err := secure.client.Do(req)
 			if err == nil {
 				_, err = io.ReadAll(resp.Body)
 				_ = resp.Body.Close()
@@ -82,7 +82,7 @@ func TestExportThatBrokeOffIsAnError(t *testing.T) {
 				t.Errorf("%s: got %v", req.URL, err)
 			}
 		}
-		stream, err := assayv1.NewExportServiceClient(g.secure).
+		stream, err := assayv1.NewExportServiceClient(secure.tlsConn).
 			Export(withKey(testContext(t), key), &assayv1.ExportRequest{Table: table})
 		var m *assayv1.ExportResponse
 		for err == nil && m.GetSummary() == nil {
@@ -92,16 +92,16 @@ func TestExportThatBrokeOffIsAnError(t *testing.T) {
 			t.Errorf("%s by gRPC: got %v", table, err)
 		}
 	}
-	if n := metric(t, plain, "assay_server_panics_total"); n != 0 {
+	if n := metricValue(t, plain, "assay_server_panics_total"); n != 0 {
 		t.Errorf("%v panics are counted", n)
 	}
 }
 
 func TestExportRefusesHTTP10(t *testing.T) {
-	g := openGuarded(t)
-	plain := openWith(t, nil, func(d *server.Deps) {
-		d.Exporter = echoLines{}
-		d.Access = g.book
+	secure := startSecureServer(t)
+	plain := startServerWith(t, nil, func(deps *server.Deps) {
+		deps.Exporter = echoService{}
+		deps.Access = secure.registry
 	})
 	conn, err := net.Dial("tcp", plain.HTTPAddr())
 	if err != nil {
@@ -111,7 +111,7 @@ func TestExportRefusesHTTP10(t *testing.T) {
 	fmt.Fprintf(
 		conn,
 		"GET /v1/export/parts HTTP/1.0\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n",
-		g.key(t, access.Principal{Name: "a", Role: access.Viewer}),
+		secure.createKey(t, access.Principal{Name: "a", Role: access.Viewer}),
 	)
 	if got, _ := io.ReadAll(conn); !strings.Contains(string(got), "would look complete") {
 		t.Errorf("got %s", got)

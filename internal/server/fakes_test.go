@@ -32,9 +32,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// desk answers from memory. hook, when set, says what becomes of a job; else frames are recorded as PASS by a model,
-// those without a recipe or with a bad image as UNDETERMINED.
-type desk struct {
+// fakePipeline answers from memory. hook, when set, says what becomes of a job; else frames are recorded as PASS by a
+// model, those without a recipe or with a bad image as UNDETERMINED.
+type fakePipeline struct {
 	hook func(ctx context.Context, job inspection.Job) (inspection.Answer, error)
 	fail func() error // of Announce and Drop
 
@@ -46,13 +46,13 @@ type desk struct {
 }
 
 // setHook is for a client in another process: the race detector does not see that its calls come later.
-func (d *desk) setHook(hook func(context.Context, inspection.Job) (inspection.Answer, error)) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.hook = hook
+func (p *fakePipeline) setHook(hook func(context.Context, inspection.Job) (inspection.Answer, error)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hook = hook
 }
 
-func answer(job inspection.Job, v inspection.Verdict, reason inspection.Reason) inspection.Answer {
+func newAnswer(job inspection.Job, v inspection.Verdict, reason inspection.Reason) inspection.Answer {
 	source := inspection.SourceModel
 	if v != inspection.Pass && reason != inspection.ReasonDefect {
 		source = inspection.SourceRule
@@ -76,70 +76,70 @@ func answer(job inspection.Job, v inspection.Verdict, reason inspection.Reason) 
 	}
 }
 
-func (d *desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+func (p *fakePipeline) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 	image := job.Frame.Image.Data.Bytes()
 	imageErr := job.Frame.Image.Validate()
 	kept := job
 	kept.Frame.Image.Data = nil
-	d.mu.Lock()
-	d.jobs = append(d.jobs, kept)
-	d.images = append(d.images, image)
-	d.mu.Unlock()
+	p.mu.Lock()
+	p.jobs = append(p.jobs, kept)
+	p.images = append(p.images, image)
+	p.mu.Unlock()
 	switch {
-	case d.hook != nil:
-		return d.hook(ctx, job)
+	case p.hook != nil:
+		return p.hook(ctx, job)
 	case job.Recipe == nil:
-		return answer(job, inspection.Undetermined, inspection.ReasonUnknownRecipe), nil
+		return newAnswer(job, inspection.Undetermined, inspection.ReasonUnknownRecipe), nil
 	case imageErr != nil:
-		return answer(job, inspection.Undetermined, inspection.ReasonImage), nil
+		return newAnswer(job, inspection.Undetermined, inspection.ReasonImage), nil
 	}
-	return answer(job, inspection.Pass, inspection.ReasonNone), nil
+	return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 }
 
-func (d *desk) Announce(_ context.Context, key inspection.FrameKey, a inspection.Announcement, _ bool) error {
-	if d.fail != nil {
-		if err := d.fail(); err != nil {
+func (p *fakePipeline) Announce(_ context.Context, key inspection.FrameKey, a inspection.Announcement, _ bool) error {
+	if p.fail != nil {
+		if err := p.fail(); err != nil {
 			return err
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.announced == nil {
-		d.announced = map[inspection.FrameKey][]inspection.Announcement{}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.announced == nil {
+		p.announced = map[inspection.FrameKey][]inspection.Announcement{}
 	}
-	d.announced[key] = append(d.announced[key], a)
+	p.announced[key] = append(p.announced[key], a)
 	return nil
 }
 
-func (d *desk) Drop(_ context.Context, drop inspection.Drop) error {
-	if d.fail != nil {
-		if err := d.fail(); err != nil {
+func (p *fakePipeline) Drop(_ context.Context, drop inspection.Drop) error {
+	if p.fail != nil {
+		if err := p.fail(); err != nil {
 			return err
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.drops = append(d.drops, drop)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.drops = append(p.drops, drop)
 	return nil
 }
 
-// seen returns the jobs that came, by seq.
-func (d *desk) seen() []inspection.Job {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	out := slices.Clone(d.jobs)
+// receivedJobs returns the jobs that came, by seq.
+func (p *fakePipeline) receivedJobs() []inspection.Job {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	out := slices.Clone(p.jobs)
 	slices.SortFunc(out, func(a, b inspection.Job) int { return cmp.Compare(a.Frame.Key.Seq, b.Frame.Key.Seq) })
 	return out
 }
 
-// catalog has the recipe pcb, whose model is ready, and cold, whose model is not.
-type catalog struct {
+// fakeCatalog has the recipe pcb, whose model is ready, and cold, whose model is not.
+type fakeCatalog struct {
 	mu       sync.Mutex
 	ready    bool
 	template []byte // of pcb; nil: no image at all
 }
 
-func (c *catalog) recipes() []inspection.RecipeStatus {
+func (c *fakeCatalog) recipes() []inspection.RecipeStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	recipe := func(name string) *inspection.Recipe {
@@ -170,17 +170,17 @@ func (c *catalog) recipes() []inspection.RecipeStatus {
 	}
 }
 
-func (c *catalog) setReady(ready bool) {
+func (c *fakeCatalog) setReady(ready bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ready = ready
 }
 
-func (c *catalog) Problems() []string { return []string{"y.yaml: not taken"} }
+func (c *fakeCatalog) Problems() []string { return []string{"y.yaml: not taken"} }
 
-func (c *catalog) Recipes() []inspection.RecipeStatus { return c.recipes() }
+func (c *fakeCatalog) Recipes() []inspection.RecipeStatus { return c.recipes() }
 
-func (c *catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
+func (c *fakeCatalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
 	for _, r := range c.recipes() {
 		if r.Recipe.Name == name {
 			if name == "cold" {
@@ -192,7 +192,7 @@ func (c *catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 	return nil, inspection.ModelRef{}, fmt.Errorf("%w %q", inspection.ErrUnknownRecipe, name)
 }
 
-func (c *catalog) Recipe(_ context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
+func (c *fakeCatalog) Recipe(_ context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
 	for _, r := range c.recipes() {
 		if r.Recipe.Name == name && (revision == 0 || revision == 3) {
 			return r, "name: " + name + "\n", nil
@@ -201,7 +201,7 @@ func (c *catalog) Recipe(_ context.Context, name string, revision int) (inspecti
 	return inspection.RecipeStatus{}, "", inspection.ErrNotFound
 }
 
-func (c *catalog) Template(_ context.Context, name string, revision int, key string) (inspection.Template, error) {
+func (c *fakeCatalog) Template(_ context.Context, name string, revision int, key string) (inspection.Template, error) {
 	if name != "pcb" || revision == 7 || key != "a/b" {
 		return inspection.Template{}, inspection.ErrNotFound
 	}
@@ -213,7 +213,7 @@ func (c *catalog) Template(_ context.Context, name string, revision int, key str
 	}, nil
 }
 
-func (c *catalog) Models() []inspection.ModelStatus {
+func (c *fakeCatalog) Models() []inspection.ModelStatus {
 	return []inspection.ModelStatus{
 		{
 			Ref:    inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"},
@@ -231,14 +231,18 @@ func (c *catalog) Models() []inspection.ModelStatus {
 	}
 }
 
-func (c *catalog) Model(name, version string) (inspection.ModelStatus, string, error) {
+func (c *fakeCatalog) Model(name, version string) (inspection.ModelStatus, string, error) {
 	if m := c.Models()[0]; name == m.Ref.Name && (version == "" || version == m.Ref.Version) {
 		return m, "task: detect\n", nil
 	}
 	return inspection.ModelStatus{}, "", inspection.ErrUnknownModel
 }
 
-func (c *catalog) ProfileModel(_ context.Context, name, version string, again bool) (inspection.ModelProfile, error) {
+func (c *fakeCatalog) ProfileModel(
+	_ context.Context,
+	name, version string,
+	again bool,
+) (inspection.ModelProfile, error) {
 	m, _, err := c.Model(name, version)
 	if err != nil {
 		return inspection.ModelProfile{}, err
@@ -284,14 +288,14 @@ func (c *catalog) ProfileModel(_ context.Context, name, version string, again bo
 	return p, nil
 }
 
-// results holds rows in their order; a cursor is the index of the next one.
-type results struct {
-	rows []inspection.Result
-	err  error
-	last inspection.Query
+// fakeResults holds rows in their order; a cursor is the index of the next one.
+type fakeResults struct {
+	rows      []inspection.Result
+	err       error
+	lastQuery inspection.Query
 }
 
-func (r *results) Get(_ context.Context, id inspection.ResultID) (inspection.Result, error) {
+func (r *fakeResults) Get(_ context.Context, id inspection.ResultID) (inspection.Result, error) {
 	if r.err != nil {
 		return inspection.Result{}, r.err
 	}
@@ -303,11 +307,11 @@ func (r *results) Get(_ context.Context, id inspection.ResultID) (inspection.Res
 	return inspection.Result{}, inspection.ErrNotFound
 }
 
-func (r *results) List(_ context.Context, q inspection.Query) (inspection.Page, error) {
+func (r *fakeResults) List(_ context.Context, q inspection.Query) (inspection.Page, error) {
 	if r.err != nil {
 		return inspection.Page{}, r.err
 	}
-	r.last = q
+	r.lastQuery = q
 	start, err := strconv.Atoi(cmp.Or(q.Cursor, "0"))
 	if err != nil || start > len(r.rows) {
 		return inspection.Page{}, fmt.Errorf("%w: page_token is not of this query", inspection.ErrInvalid)
@@ -323,22 +327,22 @@ func (r *results) List(_ context.Context, q inspection.Query) (inspection.Page, 
 	return page, nil
 }
 
-func (r *results) Dispose(
+func (r *fakeResults) Dispose(
 	ctx context.Context,
 	id inspection.ResultID,
-	words ...inspection.Disposition,
+	dispositions ...inspection.Disposition,
 ) (inspection.Result, error) {
 	res, err := r.Get(ctx, id)
-	for _, w := range words {
+	for _, w := range dispositions {
 		if w.ID == "known" {
 			return res, inspection.ErrExists
 		}
 	}
-	res.Dispositions = words
+	res.Dispositions = dispositions
 	return res, err
 }
 
-func (r *results) Watch(
+func (r *fakeResults) Watch(
 	ctx context.Context,
 	after string,
 	_ inspection.Query,
@@ -360,10 +364,10 @@ func (r *results) Watch(
 	return ctx.Err()
 }
 
-// pictures opens images from memory.
-type pictures map[inspection.ResultID]picture
+// fakeImages opens images from memory.
+type fakeImages map[inspection.ResultID]storedImage
 
-type picture struct {
+type storedImage struct {
 	data []byte
 	info inspection.ImageInfo
 	err  error
@@ -373,54 +377,54 @@ type nopSeekCloser struct{ io.ReadSeeker }
 
 func (nopSeekCloser) Close() error { return nil }
 
-func (p pictures) Open(_ context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
-	pic, ok := p[id]
+func (p fakeImages) Open(_ context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	stored, ok := p[id]
 	switch {
 	case !ok:
 		return nil, inspection.ImageInfo{}, inspection.ErrNotFound
-	case pic.err != nil:
-		return nil, pic.info, pic.err
+	case stored.err != nil:
+		return nil, stored.info, stored.err
 	}
-	sum := sha256.Sum256(pic.data)
-	pic.info.SHA256 = hex.EncodeToString(sum[:])
-	return nopSeekCloser{bytes.NewReader(pic.data)}, pic.info, nil
+	sum := sha256.Sum256(stored.data)
+	stored.info.SHA256 = hex.EncodeToString(sum[:])
+	return nopSeekCloser{bytes.NewReader(stored.data)}, stored.info, nil
 }
 
-// nodeStatus is what the node would say.
-type nodeStatus struct{ inspection.NodeStatus }
+// fakeStatus is what the node would say.
+type fakeStatus struct{ inspection.NodeStatus }
 
-func (s *nodeStatus) Status(context.Context) inspection.NodeStatus { return s.NodeStatus }
+func (s *fakeStatus) Status(context.Context) inspection.NodeStatus { return s.NodeStatus }
 
-// members are the nodes of a cluster, of which the first is the server's.
-type members struct {
+// fakeCluster are the nodes of a cluster, of which the first is the server's.
+type fakeCluster struct {
 	mu      sync.Mutex
 	all     []inspection.MemberStatus
 	changed chan struct{}
 }
 
-func (m *members) Members() []inspection.MemberStatus {
+func (m *fakeCluster) Members() []inspection.MemberStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.all
 }
 
-func (m *members) Compare(context.Context) (map[string][]string, []string) {
+func (m *fakeCluster) Compare(context.Context) (map[string][]string, []string) {
 	return map[string][]string{"node-1": {"board by m@1"}}, []string{"they differ"}
 }
 
-func (m *members) Changed() <-chan struct{} {
+func (m *fakeCluster) Changed() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.changed
 }
 
-func (m *members) Warnings() []string { return []string{"nobody answers"} }
-func (m *members) Admission() (inspection.JoinSecrets, error) {
+func (m *fakeCluster) Warnings() []string { return []string{"nobody answers"} }
+func (m *fakeCluster) Admission() (inspection.JoinSecrets, error) {
 	return inspection.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Join: []string{"127.0.0.1:7072"}}, nil
 }
 
 // set changes who is there.
-func (m *members) set(all ...inspection.MemberStatus) {
+func (m *fakeCluster) set(all ...inspection.MemberStatus) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.all = all
@@ -431,36 +435,36 @@ func (m *members) set(all ...inspection.MemberStatus) {
 // testServer is a server with fakes behind it.
 type testServer struct {
 	*server.Server
-	desk     *desk
-	catalog  *catalog
-	versions *versions
-	results  *results
-	parts    parts
-	orders   *orders
-	images   pictures
-	status   *nodeStatus
-	peer     engine
-	members  *members
+	pipeline *fakePipeline
+	catalog  *fakeCatalog
+	versions *fakeVersions
+	results  *fakeResults
+	parts    fakeParts
+	orders   *fakeJobOrders
+	images   fakeImages
+	status   *fakeStatus
+	peer     fakeEngine
+	members  *fakeCluster
 	reg      *prometheus.Registry
 	conn     *grpc.ClientConn
-	asNode   *grpc.ClientConn // with the certificate of a node
-	log      *logged
+	nodeConn *grpc.ClientConn // with the certificate of a node
+	log      *logBuffer
 }
 
-// logged is what the server logged, as text.
-type logged struct {
+// logBuffer is what the server logged, as text.
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (l *logged) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(p)
 }
 
 // lines returns the log's lines that hold what is wanted.
-func (l *logged) lines(what string) []string {
+func (l *logBuffer) lines(what string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.DeleteFunc(
@@ -469,70 +473,70 @@ func (l *logged) lines(what string) []string {
 	)
 }
 
-// open starts a server on loopback; tweak may change its config. It is closed with the test.
-func open(t *testing.T, tweak func(*server.Config)) *testServer {
+// startServer starts a server on loopback; tweak may change its config. It is closed with the test.
+func startServer(t *testing.T, configure func(*server.Config)) *testServer {
 	t.Helper()
-	return openWith(t, tweak, nil)
+	return startServerWith(t, configure, nil)
 }
 
-// idle is what a server needs to start, with nothing to do.
-func idle() server.Deps {
+// minimalDeps is what a server needs to start, with nothing to do.
+func minimalDeps() server.Deps {
 	return server.Deps{
-		Pipeline:   &desk{},
-		Catalog:    &catalog{},
-		Versions:   &versions{},
-		Results:    &results{},
-		Parts:      &parts{},
-		Deliveries: deliveries{},
-		Alarms:     alarms{},
-		JobOrders:  &orders{},
-		Images:     pictures{},
-		Status:     &nodeStatus{},
-		Cluster:    &members{},
-		Access:     keyless{},
+		Pipeline:   &fakePipeline{},
+		Catalog:    &fakeCatalog{},
+		Versions:   &fakeVersions{},
+		Results:    &fakeResults{},
+		Parts:      &fakeParts{},
+		Deliveries: fakeDeliveries{},
+		Alarms:     fakeAlarms{},
+		JobOrders:  &fakeJobOrders{},
+		Images:     fakeImages{},
+		Status:     &fakeStatus{},
+		Cluster:    &fakeCluster{},
+		Access:     noKeys{},
 	}
 }
 
-// openWith is open with other dependencies than the fakes, if replace is not nil.
-func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Deps)) *testServer {
+// startServerWith is open with other dependencies than the fakes, if replace is not nil.
+func startServerWith(t *testing.T, configure func(*server.Config), replace func(*server.Deps)) *testServer {
 	t.Helper()
-	d := &testServer{
-		desk:     &desk{},
-		catalog:  &catalog{ready: true},
-		versions: &versions{},
-		results:  &results{},
-		images:   pictures{},
+	ts := &testServer{
+		pipeline: &fakePipeline{},
+		catalog:  &fakeCatalog{ready: true},
+		versions: &fakeVersions{},
+		results:  &fakeResults{},
+		images:   fakeImages{},
 		reg:      prometheus.NewRegistry(),
-		log:      &logged{},
-		status:   &nodeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
-		members:  &members{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})},
-		orders:   &orders{changed: make(chan struct{})},
+		log:      &logBuffer{},
+		status:   &fakeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
+		members:  &fakeCluster{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})},
+		orders:   &fakeJobOrders{changed: make(chan struct{})},
 	}
 	cfg := server.Default()
 	cfg.Node = "node-1"
 	cfg.GRPCAddress = "127.0.0.1:0"
 	cfg.HTTPAddress = "127.0.0.1:0"
 	cfg.PollInterval = time.Millisecond
-	if tweak != nil {
-		tweak(&cfg)
+	if configure != nil {
+		configure(&cfg)
 	}
 	deps := server.Deps{
-		Pipeline:   d.desk,
-		Catalog:    d.catalog,
-		Versions:   d.versions,
-		Results:    d.results,
-		Parts:      &d.parts,
-		Deliveries: deliveries{},
-		Alarms:     alarms{},
-		JobOrders:  d.orders,
-		Images:     d.images,
-		Status:     d.status,
-		PeerEngine: &d.peer,
-		Cluster:    d.members,
-		Access:     keyless{},
-		Registerer: d.reg,
-		Gatherer:   d.reg,
-		Log:        slog.New(slog.NewTextHandler(d.log, nil)),
+		Pipeline:   ts.pipeline,
+		Catalog:    ts.catalog,
+		Versions:   ts.versions,
+		Results:    ts.results,
+		Parts:      &ts.parts,
+		Deliveries: fakeDeliveries{},
+		Alarms:     fakeAlarms{},
+		JobOrders:  ts.orders,
+		Images:     ts.images,
+		Status:     ts.status,
+		PeerEngine: &ts.peer,
+		Cluster:    ts.members,
+		Access:     noKeys{},
+		Registerer: ts.reg,
+		Gatherer:   ts.reg,
+		Log:        slog.New(slog.NewTextHandler(ts.log, nil)),
 	}
 	peers, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -546,24 +550,24 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.Server = srv
+	ts.Server = srv
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve() }()
 	options := proto.DialOptions()
-	d.conn, err = grpc.NewClient(
+	ts.conn, err = grpc.NewClient(
 		srv.GRPCAddr(),
 		append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	mutual := grpc.WithTransportCredentials(credentials.NewTLS(peers.Client("node-1", "127.0.0.1")))
-	if d.asNode, err = proto.Connect(srv.GRPCAddr(), append(proto.DialOptions(), mutual)...); err != nil {
+	mutual := grpc.WithTransportCredentials(credentials.NewTLS(peers.ClientTLSConfig("node-1", "127.0.0.1")))
+	if ts.nodeConn, err = proto.Connect(srv.GRPCAddr(), append(proto.DialOptions(), mutual)...); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = d.asNode.Close()
-		_ = d.conn.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		_ = ts.nodeConn.Close()
+		_ = ts.conn.Close()
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		if err := srv.Close(ctx); err != nil {
 			t.Errorf("Close: %v", err)
@@ -572,36 +576,36 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 			t.Errorf("Serve: %v", err)
 		}
 	})
-	return d
+	return ts
 }
 
-// camera is a client's stream.
-type camera struct {
+// cameraClient is a client's stream.
+type cameraClient struct {
 	t *testing.T
 	grpc.BidiStreamingClient[assayv1.InspectRequest, assayv1.InspectResponse]
 	welcome *assayv1.Welcome
 }
 
-// patience is how long a test waits for what must come. It is long because a machine may be busy, and no test measures
-// by it.
-const patience = 10 * time.Minute
+// waitTimeout is how long a test waits for what must come. It is long because a machine may be busy, and no test
+// measures by it.
+const waitTimeout = 10 * time.Minute
 
 func testContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
 // dial opens a stream and says Hello.
-func (d *testServer) dial(t *testing.T, name string) *camera {
+func (ts *testServer) dial(t *testing.T, name string) *cameraClient {
 	t.Helper()
-	return d.greet(t, hello(name))
+	return ts.dialWithHello(t, newHello(name))
 }
 
-// greet opens a stream and says this Hello.
-func (d *testServer) greet(t *testing.T, h *assayv1.Hello) *camera {
+// dialWithHello opens a stream and says this Hello.
+func (ts *testServer) dialWithHello(t *testing.T, h *assayv1.Hello) *cameraClient {
 	t.Helper()
-	c := d.dialSilent(t)
+	c := ts.dialWithoutHello(t)
 	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: h}})
 	c.welcome = c.recv().GetWelcome()
 	if c.welcome == nil {
@@ -610,16 +614,16 @@ func (d *testServer) greet(t *testing.T, h *assayv1.Hello) *camera {
 	return c
 }
 
-func (d *testServer) dialSilent(t *testing.T) *camera {
+func (ts *testServer) dialWithoutHello(t *testing.T) *cameraClient {
 	t.Helper()
-	stream, err := assayv1.NewInspectionServiceClient(d.conn).Inspect(testContext(t))
+	stream, err := assayv1.NewInspectionServiceClient(ts.conn).Inspect(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &camera{t: t, BidiStreamingClient: stream}
+	return &cameraClient{t: t, BidiStreamingClient: stream}
 }
 
-func hello(camera string) *assayv1.Hello {
+func newHello(camera string) *assayv1.Hello {
 	return &assayv1.Hello{
 		Line:    "l1",
 		Station: "s1",
@@ -630,15 +634,15 @@ func hello(camera string) *assayv1.Hello {
 	}
 }
 
-func (c *camera) send(m *assayv1.InspectRequest) {
+func (c *cameraClient) send(m *assayv1.InspectRequest) {
 	c.t.Helper()
 	if err := c.Send(m); err != nil {
 		c.t.Fatalf("send: %v", err)
 	}
 }
 
-// frame sends a JPEG-like frame whose header change may alter.
-func (c *camera) frame(seq uint64, image []byte, change ...func(*assayv1.FrameHeader)) {
+// sendFrame sends a JPEG-like frame whose header change may alter.
+func (c *cameraClient) sendFrame(seq uint64, image []byte, change ...func(*assayv1.FrameHeader)) {
 	c.t.Helper()
 	h := &assayv1.FrameHeader{
 		Seq:     seq,
@@ -658,7 +662,7 @@ func (c *camera) frame(seq uint64, image []byte, change ...func(*assayv1.FrameHe
 }
 
 // Recv is the next message that is more than a sign of life.
-func (c *camera) Recv() (*assayv1.InspectResponse, error) {
+func (c *cameraClient) Recv() (*assayv1.InspectResponse, error) {
 	for {
 		if m, err := c.BidiStreamingClient.Recv(); m.GetHeartbeat() == nil {
 			return m, err
@@ -666,7 +670,7 @@ func (c *camera) Recv() (*assayv1.InspectResponse, error) {
 	}
 }
 
-func (c *camera) recv() *assayv1.InspectResponse {
+func (c *cameraClient) recv() *assayv1.InspectResponse {
 	c.t.Helper()
 	m, err := c.Recv()
 	if err != nil {
@@ -675,7 +679,7 @@ func (c *camera) recv() *assayv1.InspectResponse {
 	return m
 }
 
-func (c *camera) answer() *assayv1.Answer {
+func (c *cameraClient) recvAnswer() *assayv1.Answer {
 	c.t.Helper()
 	a := c.recv().GetAnswer()
 	if a == nil {
@@ -684,8 +688,8 @@ func (c *camera) answer() *assayv1.Answer {
 	return a
 }
 
-// end reads on until the stream ends and returns its error.
-func (c *camera) end() error {
+// awaitEnd reads on until the stream ends and returns its error.
+func (c *cameraClient) awaitEnd() error {
 	for {
 		if _, err := c.Recv(); err != nil {
 			return err
@@ -693,10 +697,10 @@ func (c *camera) end() error {
 	}
 }
 
-// metric adds up what a metric says under all the labels given as name=value.
-func metric(t *testing.T, d *testServer, name string, labels ...string) float64 {
+// metricValue adds up what a metric says under all the labels given as name=value.
+func metricValue(t *testing.T, ts *testServer, name string, labels ...string) float64 {
 	t.Helper()
-	families, err := d.reg.Gather()
+	families, err := ts.reg.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -716,10 +720,10 @@ func metric(t *testing.T, d *testServer, name string, labels ...string) float64 
 	return sum
 }
 
-// poll waits until ok holds.
-func poll(t *testing.T, what string, ok func() bool) {
+// waitFor waits until ok holds.
+func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for !ok() {
@@ -731,6 +735,6 @@ func poll(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-func (*parts) Repair(context.Context, inspection.Repair, ...string) ([]inspection.Part, error) {
+func (*fakeParts) Repair(context.Context, inspection.Repair, ...string) ([]inspection.Part, error) {
 	return nil, inspection.ErrNotFound
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/assay-vision/assay/internal/server/apierror"
 )
 
-// onlyKnownHosts rejects unknown Host headers to prevent DNS rebinding: a web page can point its own name at this node,
+// withHostCheck rejects unknown Host headers to prevent DNS rebinding: a web page can point its own name at this node,
 // and the browser then treats the node as same-origin.
-func onlyKnownHosts(hosts []string, next http.Handler) http.Handler {
+func withHostCheck(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !knownHost(hosts, r.Host) {
+		if !isKnownHost(hosts, r.Host) {
 			apierror.Response{
 				HTTPStatus: http.StatusMisdirectedRequest,
 				Code:       codes.PermissionDenied,
@@ -32,9 +32,9 @@ func onlyKnownHosts(hosts []string, next http.Handler) http.Handler {
 	})
 }
 
-// knownHost accepts IP addresses, which cannot be rebound, localhost, and the names in hosts. A request without the
+// isKnownHost accepts IP addresses, which cannot be rebound, localhost, and the names in hosts. A request without the
 // header (HTTP/1.0) is not from a browser.
-func knownHost(hosts []string, header string) bool {
+func isKnownHost(hosts []string, header string) bool {
 	if header == "" {
 		return true
 	}

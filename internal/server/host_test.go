@@ -13,11 +13,11 @@ import (
 	"github.com/assay-vision/assay/internal/server"
 )
 
-// ask sends a request under a Host header of its own, none where it is empty, as a browser sends one of a page from
-// there.
-func (d *testServer) ask(t *testing.T, method, path, host, body string) (status int, header http.Header) {
+// requestWithHost sends a request under a Host header of its own, none where it is empty, as a browser sends one of a
+// page from there.
+func (ts *testServer) requestWithHost(t *testing.T, method, path, host, body string) (status int, header http.Header) {
 	t.Helper()
-	conn, err := (&net.Dialer{}).DialContext(testContext(t), "tcp", d.HTTPAddr())
+	conn, err := (&net.Dialer{}).DialContext(testContext(t), "tcp", ts.HTTPAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func (d *testServer) ask(t *testing.T, method, path, host, body string) (status 
 }
 
 func TestOnlyKnownHostsAreServed(t *testing.T) {
-	d := open(t, func(c *server.Config) { c.Hosts = []string{"node1.plant", "Node1"} })
+	ts := startServer(t, func(c *server.Config) { c.Hosts = []string{"node1.plant", "Node1"} })
 	for host, want := range map[string]int{
 		"127.0.0.1:7071":         200,
 		"127.0.0.1":              200,
@@ -62,12 +62,12 @@ func TestOnlyKnownHostsAreServed(t *testing.T) {
 		"127.1":                  421,
 		"[::1].evil.example":     421,
 	} {
-		if got, _ := d.ask(t, "GET", "/healthz", host, ""); got != want {
+		if got, _ := ts.requestWithHost(t, "GET", "/healthz", host, ""); got != want {
 			t.Errorf("Host %q: got %d, want %d", host, got, want)
 		}
 	}
 	for _, path := range []string{"/readyz", "/metrics", "/v1/results", "/v1/models", "/v1/activations", "/nowhere"} {
-		got, header := d.ask(t, "GET", path, "evil.example", "")
+		got, header := ts.requestWithHost(t, "GET", path, "evil.example", "")
 		if got != 421 || header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf(
 				"%s of a foreign host: got %d with %v, want 421 and the headers of every answer",
@@ -78,29 +78,29 @@ func TestOnlyKnownHostsAreServed(t *testing.T) {
 		}
 	}
 	const act = `{"version":"2","by":"ann"}`
-	if got, _ := d.ask(
+	if got, _ := ts.requestWithHost(
 		t,
 		"POST",
 		"/v1/models/pair/activate",
 		"evil.example",
 		act,
 	); got != 421 ||
-		len(d.versions.acts) != 0 {
-		t.Errorf("activate for a foreign host: got %d and acts %v, want 421 and none", got, d.versions.acts)
+		len(ts.versions.activations) != 0 {
+		t.Errorf("activate for a foreign host: got %d and acts %v, want 421 and none", got, ts.versions.activations)
 	}
-	if got, _ := d.ask(
+	if got, _ := ts.requestWithHost(
 		t,
 		"POST",
 		"/v1/models/pair/activate",
 		"node1.plant",
 		act,
 	); got != 200 ||
-		len(d.versions.acts) != 1 {
-		t.Errorf("activate for the node's own name: got %d and acts %v, want 200 and one", got, d.versions.acts)
+		len(ts.versions.activations) != 1 {
+		t.Errorf("activate for the node's own name: got %d and acts %v, want 200 and one", got, ts.versions.activations)
 	}
 }
 
-func TestHostsAreNames(t *testing.T) {
+func TestConfigRejectsInvalidHostNames(t *testing.T) {
 	c := server.Default()
 	c.Node = "n"
 	for _, name := range []string{"", "node1:7071", "http://node1", "node1/", "*", "node 1"} {

@@ -12,7 +12,7 @@ import (
 func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *http.Server {
 	// CSRF protection: foreign pages must not act on a reachable node, or use a session.
 	handler := http.NewCrossOriginProtection().Handler(routes.mux)
-	handler = onlyKnownHosts(cfg.Hosts, handler)
+	handler = withHostCheck(cfg.Hosts, handler)
 	if !cfg.RequiresAuth(cfg.HTTPAddress) {
 		handler = routes.authz.refuseProxied(handler)
 	}
@@ -33,7 +33,7 @@ func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *ht
 		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10},
 	}
 	if cfg.RequiresAuth(cfg.HTTPAddress) {
-		server.TLSConfig = deps.Certificates.Server()
+		server.TLSConfig = deps.Certificates.ServerTLSConfig()
 	}
 	return server
 }

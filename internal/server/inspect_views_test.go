@@ -17,19 +17,19 @@ func (c viewPerRecipe) Resolve(name string) (*inspection.Recipe, inspection.Mode
 	return r, model, err
 }
 
-func TestCamerasThatStateNoViewConflictWhateverTheirRecipes(t *testing.T) {
+func TestCamerasWithoutAViewConflictAcrossRecipes(t *testing.T) {
 	for stated, want := range map[bool]inspection.Conflict{false: inspection.ConflictCamera, true: inspection.NoConflict} {
-		d := openWith(t, nil, func(d *server.Deps) { d.Catalog = viewPerRecipe{d.Catalog} })
+		ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Catalog = viewPerRecipe{deps.Catalog} })
 		for _, recipe := range []string{"cold", "pcb"} {
-			c := d.dial(t, recipe)
-			c.frame(1, []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
+			c := ts.dial(t, recipe)
+			c.sendFrame(1, []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
 				if h.Recipe, h.View = recipe, ""; stated {
 					h.View = recipe
 				}
 			})
-			c.answer()
+			c.recvAnswer()
 		}
-		jobs := d.desk.seen()
+		jobs := ts.pipeline.receivedJobs()
 		if got := max(jobs[0].Frame.Capture.Conflict, jobs[1].Frame.Capture.Conflict); got != want {
 			t.Errorf("views stated %v: got conflict %d, want %d", stated, got, want)
 		}
@@ -44,16 +44,16 @@ func (c twoSegments) Resolve(name string) (*inspection.Recipe, inspection.ModelR
 	return r, model, err
 }
 
-func TestASegmentIsRefusedUnlessItsRecipeRequiresAll(t *testing.T) {
-	d := openWith(t, nil, func(d *server.Deps) { d.Catalog = twoSegments{d.Catalog} })
-	c := d.dial(t, "line-scan")
+func TestSegmentIsRefusedUnlessRecipeRequiresAll(t *testing.T) {
+	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Catalog = twoSegments{deps.Catalog} })
+	c := ts.dial(t, "line-scan")
 	for segments, want := range map[uint32]bool{0: true, 2: true, 3: false} {
-		c.frame(uint64(segments+1), []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
+		c.sendFrame(uint64(segments+1), []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
 			h.Recipe = "pcb"
 			h.View = "top-1"
 			h.Segments = segments
 		})
-		if a := c.answer(); a.GetRecorded() != want || !want && a.GetVerdict() == assayv1.Verdict_VERDICT_PASS {
+		if a := c.recvAnswer(); a.GetRecorded() != want || !want && a.GetVerdict() == assayv1.Verdict_VERDICT_PASS {
 			t.Errorf("%d segments: got %v, want it accepted: %v", segments, a, want)
 		}
 	}

@@ -14,14 +14,14 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// orders are the job orders of one station, the latest last.
-type orders struct {
+// fakeJobOrders are the job orders of one station, the latest last.
+type fakeJobOrders struct {
 	mu      sync.Mutex
 	all     []inspection.JobOrder
 	changed chan struct{}
 }
 
-func (o *orders) Order(line, station string) inspection.JobOrder {
+func (o *fakeJobOrders) Order(line, station string) inspection.JobOrder {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if n := len(o.all); n > 0 && o.all[n-1].Line == line && o.all[n-1].Station == station {
@@ -30,13 +30,13 @@ func (o *orders) Order(line, station string) inspection.JobOrder {
 	return inspection.JobOrder{}
 }
 
-func (o *orders) Changed() <-chan struct{} {
+func (o *fakeJobOrders) Changed() <-chan struct{} {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.changed
 }
 
-func (o *orders) SetOrder(_ context.Context, order inspection.JobOrder) (inspection.JobOrder, error) {
+func (o *fakeJobOrders) SetOrder(_ context.Context, order inspection.JobOrder) (inspection.JobOrder, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	order.Count = len(o.all) + 1
@@ -46,7 +46,7 @@ func (o *orders) SetOrder(_ context.Context, order inspection.JobOrder) (inspect
 	return order, nil
 }
 
-func (o *orders) OrdersOf(_ context.Context, _, _ string, limit int) ([]inspection.JobOrder, error) {
+func (o *fakeJobOrders) OrdersOf(_ context.Context, _, _ string, limit int) ([]inspection.JobOrder, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	all := slices.Clone(o.all)
@@ -55,9 +55,9 @@ func (o *orders) OrdersOf(_ context.Context, _, _ string, limit int) ([]inspecti
 }
 
 func TestJobOrdersOverHTTP(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	const path = "/v1/job?line=l1&station=s1"
-	if _, text := d.get(t, path); !strings.Contains(strings.ReplaceAll(text, " ", ""), `"job":null`) {
+	if _, text := ts.get(t, path); !strings.Contains(strings.ReplaceAll(text, " ", ""), `"job":null`) {
 		t.Errorf("got %s, want that there is none", text)
 	}
 	good := `{"lot":"L8 ","work_order":"W1","product":"pump","recipe":"pcb","expected":500,"by":"mes"}`
@@ -65,7 +65,7 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		what, path, body string
 		headers          []string
 		want             int
-		says             string
+		wantText         string
 	}{
 		{"an order", path, good, nil, 200, `"lot":"L8"`},
 		{"no station", "/v1/job?line=l1", good, nil, 400, "name both"},
@@ -76,21 +76,21 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		{"fewer than none", path, `{"expected":-1,"by":"mes"}`, nil, 400, "expected is -1"},
 		{"a page of somebody else", path, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
-		if code, text := d.do(
+		if code, text := ts.do(
 			t,
 			"PUT",
 			c.path,
 			c.body,
 			c.headers...); code != c.want ||
-			!strings.Contains(strings.ReplaceAll(text, `": `, `":`), c.says) {
-			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
+			!strings.Contains(strings.ReplaceAll(text, `": `, `":`), c.wantText) {
+			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.wantText)
 		}
 	}
-	if len(d.orders.all) != 1 || d.orders.all[0].Lot != "L8" || d.orders.all[0].Expected != 500 ||
-		d.orders.all[0].Peer == "" {
-		t.Fatalf("the record has %+v, want the one good order with its peer", d.orders.all)
+	if len(ts.orders.all) != 1 || ts.orders.all[0].Lot != "L8" || ts.orders.all[0].Expected != 500 ||
+		ts.orders.all[0].Peer == "" {
+		t.Fatalf("the record has %+v, want the one good order with its peer", ts.orders.all)
 	}
-	client := assayv1.NewJobServiceClient(d.conn)
+	client := assayv1.NewJobServiceClient(ts.conn)
 	if _, err := client.SetJob(
 		testContext(t),
 		&assayv1.SetJobRequest{Line: "l1", Station: "s1", Lot: "L9", By: "mes"},
@@ -115,49 +115,49 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 // TestFramesFollowTheJobOrder: it fills in what camera and frame leave empty, from the next frame on, and a camera that
 // names no recipe is sent the terms.
 func TestFramesFollowTheJobOrder(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	set := func(o inspection.JobOrder) {
 		t.Helper()
 		o.Line = "l1"
 		o.Station = "s1"
-		if _, err := d.orders.SetOrder(t.Context(), o); err != nil {
+		if _, err := ts.orders.SetOrder(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 	}
 	set(inspection.JobOrder{Lot: "L1", Recipe: "pcb"})
-	h := hello("cam")
+	h := newHello("cam")
 	h.Recipe = ""
-	c := d.greet(t, h)
+	c := ts.dialWithHello(t, h)
 	if a := c.welcome.GetAssigned(); a.GetRecipe().GetName() != "pcb" || a.GetRecipe().GetBudget().GetSeconds() != 2 ||
 		a.GetRecipe().GetFallback() != assayv1.Verdict_VERDICT_REVIEW {
 		t.Fatalf("got %v, want the terms of pcb", a)
 	}
-	c.frame(1, []byte("x"))
-	if a := c.answer(); a.GetVerdict() != assayv1.Verdict_VERDICT_PASS {
+	c.sendFrame(1, []byte("x"))
+	if a := c.recvAnswer(); a.GetVerdict() != assayv1.Verdict_VERDICT_PASS {
 		t.Errorf("got %v, want it judged by the order's recipe", a)
 	}
 	set(inspection.JobOrder{Lot: "L2", WorkOrder: "W2", Recipe: "cold"})
 	if a := c.recv().GetAssigned(); a.GetRecipe().GetName() != "cold" {
 		t.Errorf("got %v, want the terms of the new recipe", a)
 	}
-	c.frame(2, []byte("x"), func(h *assayv1.FrameHeader) { h.Recipe = "pcb" })
-	c.answer()
-	c.frame(3, []byte("x"), func(h *assayv1.FrameHeader) {
+	c.sendFrame(2, []byte("x"), func(h *assayv1.FrameHeader) { h.Recipe = "pcb" })
+	c.recvAnswer()
+	c.sendFrame(3, []byte("x"), func(h *assayv1.FrameHeader) {
 		h.Lot = "own"
 		h.Recipe = "pcb"
 	})
-	c.answer()
+	c.recvAnswer()
 	set(inspection.JobOrder{})
 	if a := c.recv().GetAssigned(); a == nil || a.GetRecipe() != nil {
 		t.Errorf("got %v, want that there is none", a)
 	}
-	c.frame(4, []byte("x"))
-	if a := c.answer(); a.GetRecorded() || a.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED ||
+	c.sendFrame(4, []byte("x"))
+	if a := c.recvAnswer(); a.GetRecorded() || a.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED ||
 		!strings.Contains(a.GetJudgement().GetDetail(), "job order") {
 		t.Errorf("got %v, want a frame without any recipe refused", a)
 	}
 	var got []string
-	for _, job := range d.desk.seen() {
+	for _, job := range ts.pipeline.receivedJobs() {
 		got = append(got, job.Frame.Lot+"/"+job.Frame.WorkOrder+"/"+job.Frame.Recipe)
 	}
 	if want := []string{"L1//pcb", "L2/W2/pcb", "own/W2/pcb"}; !slices.Equal(got, want) {
@@ -165,14 +165,14 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	}
 	// A camera that names its recipe is sent none.
 	set(inspection.JobOrder{Recipe: "pcb"})
-	other := d.dial(t, "other")
+	other := ts.dial(t, "other")
 	if a := other.welcome.GetAssigned(); a != nil {
 		t.Errorf("got %v, want nothing assigned to a camera with a recipe of its own", a)
 	}
-	other.frame(1, []byte("x"))
-	other.answer()
+	other.sendFrame(1, []byte("x"))
+	other.recvAnswer()
 }
 
-func (o *orders) OrderAt(line, station string, _ inspection.Capture, _ string) (inspection.JobOrder, string) {
+func (o *fakeJobOrders) OrderAt(line, station string, _ inspection.Capture, _ string) (inspection.JobOrder, string) {
 	return o.Order(line, station), ""
 }

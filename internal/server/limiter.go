@@ -17,8 +17,8 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// lineCalls are the calls that a line waits for, beside those with the right Inspect or Assign.
-var lineCalls = map[string]bool{
+// lineCriticalCalls are the calls that a line waits for, beside those with the right Inspect or Assign.
+var lineCriticalCalls = map[string]bool{
 	"/assay.v1.PartService/CheckInterlock": true,
 	"GET /v1/interlock":                    true,
 	"/assay.v1.JobService/GetJob":          true,
@@ -41,7 +41,7 @@ func newLimiter(cfg Config, errs *apierror.Reporter, reg prometheus.Registerer) 
 	}
 	return &limiter{
 		quotas:         quota.NewRegistry(limits, reg),
-		rules:          rules.rights(),
+		rules:          rules.byCall(),
 		maxTensorBytes: int64(cfg.MaxFrameBytes),
 		errs:           errs,
 	}
@@ -52,14 +52,14 @@ func newLimiter(cfg Config, errs *apierror.Reporter, reg prometheus.Registerer) 
 func (l *limiter) beginCall(ctx context.Context, call string) (_ context.Context, end func(), _ error) {
 	who := access.Caller(ctx)
 	right := l.rules[call].right
-	if right == access.Anybody || who.Role == access.Node {
+	if right == access.Public || who.Role == access.Node {
 		return ctx, func() {}, nil
 	}
 	return l.quotas.BeginCall(ctx, quota.Key{
 		Role:         who.Role,
 		Name:         who.Name,
 		Lines:        strings.Join(who.Lines, "\n"),
-		LineCritical: right == access.Inspect || right == access.Assign || lineCalls[call],
+		LineCritical: right == access.Inspect || right == access.Assign || lineCriticalCalls[call],
 	})
 }
 
@@ -95,17 +95,17 @@ type quotaServer struct {
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
-func (g quotaServer) RegisterService(service *grpc.ServiceDesc, impl any) {
+func (s quotaServer) RegisterService(service *grpc.ServiceDesc, impl any) {
 	charged := *service
 	charged.Methods = slices.Clone(service.Methods)
 	charged.Streams = slices.Clone(service.Streams)
 	for i, m := range service.Methods {
-		charged.Methods[i].Handler = g.limits.chargeUnary("/"+service.ServiceName+"/"+m.MethodName, m.Handler)
+		charged.Methods[i].Handler = s.limits.chargeUnary("/"+service.ServiceName+"/"+m.MethodName, m.Handler)
 	}
 	for i, m := range service.Streams {
-		charged.Streams[i].Handler = g.limits.chargeStream("/"+service.ServiceName+"/"+m.StreamName, m)
+		charged.Streams[i].Handler = s.limits.chargeStream("/"+service.ServiceName+"/"+m.StreamName, m)
 	}
-	g.Server.RegisterService(&charged, impl)
+	s.Server.RegisterService(&charged, impl)
 }
 
 func (l *limiter) chargeUnary(call string, handle grpc.MethodHandler) grpc.MethodHandler {
@@ -130,7 +130,7 @@ func (l *limiter) chargeStream(call string, method grpc.StreamDesc) grpc.StreamH
 			return l.errs.Status(ctx, call, err)
 		}
 		defer end()
-		stream = endingStream{stream, ctx}
+		stream = contextStream{stream, ctx}
 		if method.ClientStreams { // it may wait for its next message for hours; for cameras see ingest.Budget
 			return method.Handler(impl, stream)
 		}

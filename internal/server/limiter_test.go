@@ -20,10 +20,10 @@ func newTestLimiter() *limiter {
 	return newLimiter(Default(), apierror.NewReporter(slog.New(slog.DiscardHandler), nil), nil)
 }
 
-// callOf opens a call of a viewer, and returns its context.
-func callOf(t *testing.T, l *limiter, name string) context.Context {
+// beginViewerCall opens a call of a viewer, and returns its context.
+func beginViewerCall(t *testing.T, l *limiter, name string) context.Context {
 	t.Helper()
-	ctx := access.With(t.Context(), access.Principal{Name: name, Role: access.Viewer})
+	ctx := access.WithCaller(t.Context(), access.Principal{Name: name, Role: access.Viewer})
 	ctx, end, err := l.beginCall(ctx, "GET /v1/results")
 	if err != nil {
 		t.Fatal(err)
@@ -32,14 +32,14 @@ func callOf(t *testing.T, l *limiter, name string) context.Context {
 	return ctx
 }
 
-func TestFewRequestsOfUnknownSizeAreReadAtOnce(t *testing.T) {
+func TestQuotaLimitsConcurrentReceives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestLimiter()
 		var reading atomic.Int64
 		var all sync.WaitGroup
 		arrived := make(chan struct{})
 		for i := range 21 {
-			ctx := callOf(t, l, []string{"greedy", "other"}[i/20])
+			ctx := beginViewerCall(t, l, []string{"greedy", "other"}[i/20])
 			all.Go(func() {
 				request := &chargedRequest{errs: l.errs}
 				defer request.release()
@@ -65,7 +65,7 @@ func TestFewRequestsOfUnknownSizeAreReadAtOnce(t *testing.T) {
 	})
 }
 
-func TestWatchesOfOneCredentialShareOnePace(t *testing.T) {
+func TestQuotaLimitsReadRateOfWatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestLimiter()
 		// readsIn10s wakes each watch again as soon as it has read, as a fast line does.
@@ -73,7 +73,7 @@ func TestWatchesOfOneCredentialShareOnePace(t *testing.T) {
 			var reads atomic.Int64
 			var all sync.WaitGroup
 			for range watches {
-				ctx, cancel := context.WithTimeout(callOf(t, l, name), 10*time.Second)
+				ctx, cancel := context.WithTimeout(beginViewerCall(t, l, name), 10*time.Second)
 				all.Go(func() {
 					defer cancel()
 					throttle := inspection.ThrottleOf(ctx)
@@ -95,11 +95,11 @@ func TestWatchesOfOneCredentialShareOnePace(t *testing.T) {
 	})
 }
 
-func TestCredentialHasOnePlaceAtTheWriter(t *testing.T) {
+func TestQuotaSerialisesWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestLimiter()
 		await := func(name string) (func(), error) {
-			ctx, cancel := context.WithTimeout(callOf(t, l, name), time.Minute)
+			ctx, cancel := context.WithTimeout(beginViewerCall(t, l, name), time.Minute)
 			defer cancel()
 			return inspection.ThrottleOf(ctx).AwaitWrite(ctx)
 		}

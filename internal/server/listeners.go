@@ -41,11 +41,11 @@ func openListeners(cfg Config, deps Deps) (*listeners, error) {
 	anonymous := newAnonymousBudget(deps.Registerer)
 	switch {
 	case cfg.RequiresAuth(cfg.GRPCAddress):
-		l.grpc = taggedListener{meteredListener{l.grpc, anonymous}, network}
+		l.grpc = taggedListener{meteredListener{l.grpc, anonymous}, networkListener}
 	case deps.LocalPeers != nil:
-		l.grpc = taggedListener{l.grpc, localOrPeer}
+		l.grpc = taggedListener{l.grpc, loopbackOrPeerListener}
 	default:
-		l.grpc = taggedListener{l.grpc, local}
+		l.grpc = taggedListener{l.grpc, loopbackListener}
 	}
 	if cfg.RequiresAuth(cfg.HTTPAddress) {
 		l.http = meteredListener{l.http, anonymous}
@@ -66,8 +66,8 @@ func (l *listeners) open(cfg Config) (err error) {
 		mode          os.FileMode
 		kind          listenerKind
 	}{
-		{"listen.socket", cfg.Socket, 0o660, cameraSocket},
-		{"node.data_dir", cfg.Control, 0o600, control},
+		{"listen.socket", cfg.Socket, 0o660, cameraSocketListener},
+		{"node.data_dir", cfg.Control, 0o600, controlSocketListener},
 	}
 	for _, socket := range sockets {
 		if socket.path == "" {

@@ -9,15 +9,15 @@ import (
 )
 
 // A scanner's code must be found by the same scanner: what a frame, a drop and a query say of it is kept in one form.
-func TestSerialsOfScannersAreOneEverywhere(t *testing.T) {
+func TestScannedSerialsAreNormalisedEverywhere(t *testing.T) {
 	const scanned, kept = "[)>\x1e06\x1d1P5Q0907379\x1dS0042\x1e\x04\r\n", "[)>␞06␝1P5Q0907379␝S0042␞␄"
-	d := open(t, nil)
-	c := d.dial(t, "cam")
-	c.frame(1, []byte("x"), func(h *assayv1.FrameHeader) { h.Serial = scanned })
-	if a := c.answer(); a.Verdict != assayv1.Verdict_VERDICT_PASS {
+	ts := startServer(t, nil)
+	c := ts.dial(t, "cam")
+	c.sendFrame(1, []byte("x"), func(h *assayv1.FrameHeader) { h.Serial = scanned })
+	if a := c.recvAnswer(); a.Verdict != assayv1.Verdict_VERDICT_PASS {
 		t.Fatalf("got %v, want the frame to be judged", a)
 	}
-	if got := d.desk.seen()[0].Frame.Serial; got != kept {
+	if got := ts.pipeline.receivedJobs()[0].Frame.Serial; got != kept {
 		t.Errorf("the frame's serial is %q, want %q", got, kept)
 	}
 	c.send(
@@ -30,24 +30,24 @@ func TestSerialsOfScannersAreOneEverywhere(t *testing.T) {
 	if got := c.recv().GetRecorded(); len(got.GetDropped()) != 1 {
 		t.Fatalf("got %v, want frame 2 recorded as dropped", got)
 	}
-	if got := d.desk.drops[0].Serial; got != kept {
+	if got := ts.pipeline.drops[0].Serial; got != kept {
 		t.Errorf("the drop's serial is %q, want %q", got, kept)
 	}
-	client := assayv1.NewResultServiceClient(d.conn)
+	client := assayv1.NewResultServiceClient(ts.conn)
 	if _, err := client.ListResults(
 		testContext(t),
 		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: scanned}},
 	); err != nil {
 		t.Fatal(err)
 	}
-	if got := d.results.last.Serial; got != kept {
+	if got := ts.results.lastQuery.Serial; got != kept {
 		t.Errorf("by gRPC the store was asked for %q, want %q", got, kept)
 	}
-	d.results.last = inspection.Query{}
-	if resp, body := d.get(t, "/v1/results?serial="+url.QueryEscape(scanned)); resp.StatusCode != 200 {
+	ts.results.lastQuery = inspection.Query{}
+	if resp, body := ts.get(t, "/v1/results?serial="+url.QueryEscape(scanned)); resp.StatusCode != 200 {
 		t.Fatalf("got %d %s", resp.StatusCode, body)
 	}
-	if got := d.results.last.Serial; got != kept {
+	if got := ts.results.lastQuery.Serial; got != kept {
 		t.Errorf("by HTTP the store was asked for %q, want %q", got, kept)
 	}
 }

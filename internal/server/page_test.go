@@ -9,15 +9,15 @@ import (
 	"github.com/assay-vision/assay/internal/server"
 )
 
-// TestThePageHasAPolicyOfItsOwn: the page may load and ask for what the node serves. What cameras and people sent stays
-// in the sandbox, and the page takes no path from the API.
-func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
+// TestPageHasItsOwnContentSecurityPolicy: the page may load and ask for what the node serves. What cameras and people
+// sent stays in the sandbox, and the page takes no path from the API.
+func TestPageHasItsOwnContentSecurityPolicy(t *testing.T) {
 	page := http.HandlerFunc(
 		func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "page of "+r.URL.Path) },
 	)
-	d := openWith(t, nil, func(d *server.Deps) { d.Page = page })
+	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Page = page })
 	for _, path := range []string{"/", "/assets/a.js"} {
-		resp, text := d.get(t, path)
+		resp, text := ts.get(t, path)
 		policy := resp.Header.Get("Content-Security-Policy")
 		if text != "page of "+path || strings.Contains(policy, "sandbox") || strings.Contains(policy, "unsafe") {
 			t.Errorf("%s: got %q under %q, want the page, no sandbox and nothing inline", path, text, policy)
@@ -28,8 +28,8 @@ func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
 			}
 		}
 	}
-	for path, want := range map[string]int{"/v1/results": 200, "/v1/nothing": 404, "/healthz": 200, "/v1/results/" + nobody + "/image": 404} {
-		resp, text := d.get(t, path)
+	for path, want := range map[string]int{"/v1/results": 200, "/v1/nothing": 404, "/healthz": 200, "/v1/results/" + unknownID + "/image": 404} {
+		resp, text := ts.get(t, path)
 		if policy := resp.Header.Get(
 			"Content-Security-Policy",
 		); resp.StatusCode != want || !strings.Contains(policy, "sandbox") ||
@@ -44,10 +44,10 @@ func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
 			)
 		}
 	}
-	if code, _ := d.do(t, "POST", "/", ""); code != http.StatusMethodNotAllowed {
+	if code, _ := ts.do(t, "POST", "/", ""); code != http.StatusMethodNotAllowed {
 		t.Errorf("POST /: got %d, want 405", code)
 	}
-	if resp, _ := open(t, nil).get(t, "/"); resp.StatusCode != 404 {
+	if resp, _ := startServer(t, nil).get(t, "/"); resp.StatusCode != 404 {
 		t.Errorf("without a page: got %d, want 404", resp.StatusCode)
 	}
 }

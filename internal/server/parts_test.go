@@ -18,16 +18,16 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// parts holds the latest run of each part, at one station. A cursor counts them.
-type parts struct {
-	rows  []inspection.Part
-	err   error
-	query inspection.PartQuery
-	asked inspection.PartChanges
-	words []inspection.Disposition
+// fakeParts holds the latest run of each part, at one station. A cursor counts them.
+type fakeParts struct {
+	rows         []inspection.Part
+	err          error
+	query        inspection.PartQuery
+	lastChanges  inspection.PartChanges
+	dispositions []inspection.Disposition
 }
 
-func (p *parts) Part(_ context.Context, id inspection.ResultID) (inspection.Part, error) {
+func (p *fakeParts) Part(_ context.Context, id inspection.ResultID) (inspection.Part, error) {
 	for _, row := range p.rows {
 		if row.ID == id {
 			return row, p.err
@@ -36,7 +36,7 @@ func (p *parts) Part(_ context.Context, id inspection.ResultID) (inspection.Part
 	return inspection.Part{}, errors.Join(p.err, inspection.ErrNotFound)
 }
 
-func (p *parts) LatestRun(_ context.Context, line, station, serial string) (inspection.Part, error) {
+func (p *fakeParts) LatestRun(_ context.Context, line, station, serial string) (inspection.Part, error) {
 	for _, row := range p.rows {
 		if row.Line == line && row.Station == station && row.Serial == serial {
 			return row, p.err
@@ -48,18 +48,18 @@ func (p *parts) LatestRun(_ context.Context, line, station, serial string) (insp
 	return inspection.Part{}, inspection.ErrNotFound
 }
 
-func (p *parts) ListParts(_ context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
+func (p *fakeParts) ListParts(_ context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
 	p.query = q
 	return inspection.PartPage{Parts: p.rows, Next: "more"}, p.err
 }
 
-func (p *parts) PartsAfter(
+func (p *fakeParts) PartsAfter(
 	ctx context.Context,
 	c inspection.PartChanges,
 	q inspection.PartQuery,
 ) (inspection.PartPage, error) {
 	p.query = q
-	p.asked = c
+	p.lastChanges = c
 	if c.After == "1" {
 		select {
 		case <-ctx.Done():
@@ -71,7 +71,7 @@ func (p *parts) PartsAfter(
 	return inspection.PartPage{Parts: p.rows, Next: "1"}, p.err
 }
 
-func (p *parts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
+func (p *fakeParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
 	row, err := p.Part(ctx, id)
 	if err == nil && row.Serial != "" && row.Serial != serial {
 		return inspection.Part{}, inspection.ErrExists
@@ -80,22 +80,22 @@ func (p *parts) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 	return row, err
 }
 
-func (p *parts) DisposePart(
+func (p *fakeParts) DisposePart(
 	ctx context.Context,
 	id inspection.ResultID,
-	words ...inspection.Disposition,
+	dispositions ...inspection.Disposition,
 ) (inspection.Part, error) {
 	row, err := p.Part(ctx, id)
 	if err == nil {
-		p.words = append(p.words, words...)
+		p.dispositions = append(p.dispositions, dispositions...)
 	}
 	return row, err
 }
 
-// deliveries is one webhook, called mes.
-type deliveries struct{}
+// fakeDeliveries is one webhook, called mes.
+type fakeDeliveries struct{}
 
-func (deliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, error) {
+func (fakeDeliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, error) {
 	return []inspection.DeliveryStatus{{
 		Name:         "mes",
 		URL:          "http://mes/",
@@ -107,7 +107,7 @@ func (deliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, erro
 	}}, nil
 }
 
-func (deliveries) Replay(_ context.Context, name string, _ time.Time) error {
+func (fakeDeliveries) Replay(_ context.Context, name string, _ time.Time) error {
 	if name != "mes" {
 		return inspection.ErrNotFound
 	}
@@ -115,8 +115,8 @@ func (deliveries) Replay(_ context.Context, name string, _ time.Time) error {
 }
 
 func TestDeliveries(t *testing.T) {
-	d := open(t, nil)
-	client := assayv1.NewPartServiceClient(d.conn)
+	ts := startServer(t, nil)
+	client := assayv1.NewPartServiceClient(ts.conn)
 	resp, err := client.ListDeliveries(testContext(t), &assayv1.ListDeliveriesRequest{})
 	if err != nil || len(resp.GetDeliveries()) != 1 {
 		t.Fatalf("got %v, %v", resp, err)
@@ -138,7 +138,7 @@ func TestDeliveries(t *testing.T) {
 
 const partID = "208f21b5ff2d93c47320dc96cf64a647"
 
-func partOf(serial string, v inspection.Verdict, asked ...string) inspection.Part {
+func newPart(serial string, v inspection.Verdict, asked ...string) inspection.Part {
 	p := inspection.Part{
 		ID:      partID,
 		Line:    "l",
@@ -155,14 +155,14 @@ func partOf(serial string, v inspection.Verdict, asked ...string) inspection.Par
 
 // TestInterlock: 200 means yes, and nothing else does.
 func TestInterlock(t *testing.T) {
-	d := open(t, nil)
-	d.parts.rows = []inspection.Part{
-		partOf(
+	ts := startServer(t, nil)
+	ts.parts.rows = []inspection.Part{
+		newPart(
 			"GOOD/1",
 			inspection.Pass,
 		),
-		partOf("BAD", inspection.Fail),
-		partOf("HALF", inspection.Pass, "top", "bottom"),
+		newPart("BAD", inspection.Fail),
+		newPart("HALF", inspection.Pass, "top", "bottom"),
 	}
 	for query, want := range map[string]struct {
 		status int
@@ -185,7 +185,7 @@ func TestInterlock(t *testing.T) {
 		"serial=GOOD%2F1&serial=BAD&line=l&station=s":                         {http.StatusBadRequest, "2 times"},
 		"serial=GOOD%2F1&line=l&station=s&recipe=" + strings.Repeat("x", 999): {http.StatusBadRequest, "recipe"},
 	} {
-		resp, body := d.get(t, "/v1/interlock?"+query)
+		resp, body := ts.get(t, "/v1/interlock?"+query)
 		if resp.StatusCode != want.status || !strings.Contains(body, want.word) {
 			t.Errorf("%s: got %d %s, want %d with %s", query, resp.StatusCode, body, want.status, want.word)
 		}
@@ -198,7 +198,7 @@ func TestInterlock(t *testing.T) {
 			t.Errorf("%s: got %s, %v; want yes only with 200", query, body, err)
 		}
 	}
-	client := assayv1.NewPartServiceClient(d.conn)
+	client := assayv1.NewPartServiceClient(ts.conn)
 	resp, err := client.CheckInterlock(
 		testContext(t),
 		&assayv1.CheckInterlockRequest{Serial: "BAD", Line: "l", Station: "s"},
@@ -206,8 +206,8 @@ func TestInterlock(t *testing.T) {
 	if err != nil || resp.GetAllowed() || resp.GetRefusal() != "VERDICT" || resp.GetPart().GetRun() != 2 {
 		t.Errorf("by gRPC: got %v, %v; want a no that names run 2", resp, err)
 	}
-	d.parts.err = inspection.ErrNotReady
-	if resp, body := d.get(
+	ts.parts.err = inspection.ErrNotReady
+	if resp, body := ts.get(
 		t,
 		"/v1/interlock?serial=GOOD%2F1&line=l&station=s",
 	); resp.StatusCode != http.StatusServiceUnavailable {
@@ -224,9 +224,9 @@ func TestInterlock(t *testing.T) {
 }
 
 func TestPartsAreListed(t *testing.T) {
-	d := open(t, nil)
-	d.parts.rows = []inspection.Part{partOf("A", inspection.Pass, "top", "bottom")}
-	resp, body := d.get(
+	ts := startServer(t, nil)
+	ts.parts.rows = []inspection.Part{newPart("A", inspection.Pass, "top", "bottom")}
+	resp, body := ts.get(
 		t,
 		"/v1/parts?serial="+url.QueryEscape(
 			"A \n",
@@ -240,10 +240,11 @@ func TestPartsAreListed(t *testing.T) {
 			t.Errorf("got %s, want %s in it", body, want)
 		}
 	}
-	if q := d.parts.query; q.Serial != "A" || q.Lot != "L7" || q.Limit != 5 || len(q.Verdicts) != 2 || q.From.IsZero() {
+	if q := ts.parts.query; q.Serial != "A" || q.Lot != "L7" || q.Limit != 5 || len(q.Verdicts) != 2 ||
+		q.From.IsZero() {
 		t.Errorf("the store was asked for %+v", q)
 	}
-	if resp, body := d.get(
+	if resp, body := ts.get(
 		t,
 		"/v1/parts/"+partID,
 	); resp.StatusCode != http.StatusOK ||
@@ -259,36 +260,37 @@ func TestPartsAreListed(t *testing.T) {
 		"/v1/parts/changes?cursor=0&page_token=x":     http.StatusBadRequest,
 		"/v1/parts/changes?cursor=0&page_size=100000": http.StatusBadRequest,
 	} {
-		if resp, body := d.get(t, path); resp.StatusCode != want {
+		if resp, body := ts.get(t, path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, body, want)
 		}
 	}
 }
 
-// TestChangesOfPartsAreWaitedFor: an answer waits until there is a change, and no longer than requested; a watch goes
+// TestPartChangesLongPoll: an answer waits until there is a change, and no longer than requested; a watch goes
 // on.
-func TestChangesOfPartsAreWaitedFor(t *testing.T) {
-	d := open(t, nil)
-	d.parts.rows = []inspection.Part{partOf("A", inspection.Pass)}
-	if resp, body := d.get(
+func TestPartChangesLongPoll(t *testing.T) {
+	ts := startServer(t, nil)
+	ts.parts.rows = []inspection.Part{newPart("A", inspection.Pass)}
+	if resp, body := ts.get(
 		t,
 		"/v1/parts/changes?cursor=0&wait=30s&station=s",
 	); resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) ||
 		!strings.Contains(body, `"cursor"`) {
 		t.Errorf("got %d %s, want the part and a cursor", resp.StatusCode, body)
 	}
-	if d.parts.asked != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) || d.parts.query.Station != "s" ||
-		d.parts.query.Cursor != "" {
-		t.Errorf("the store was asked for %+v, %+v", d.parts.asked, d.parts.query)
+	if ts.parts.lastChanges != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) ||
+		ts.parts.query.Station != "s" ||
+		ts.parts.query.Cursor != "" {
+		t.Errorf("the store was asked for %+v, %+v", ts.parts.lastChanges, ts.parts.query)
 	}
-	if resp, body := d.get(
+	if resp, body := ts.get(
 		t,
 		"/v1/parts/changes?cursor=1&wait=1ms",
 	); resp.StatusCode != http.StatusOK ||
 		strings.Contains(body, partID) {
 		t.Errorf("got %d %s, want no part", resp.StatusCode, body)
 	}
-	stream, err := assayv1.NewPartServiceClient(d.conn).
+	stream, err := assayv1.NewPartServiceClient(ts.conn).
 		WatchParts(testContext(t), &assayv1.WatchPartsRequest{Cursor: "0"})
 	if err != nil {
 		t.Fatal(err)
@@ -299,47 +301,47 @@ func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	// The watch waits now; closing the server ends it.
 }
 
-// TestPartsAreWritten: a serial that was read later and a disposition come by HTTP as by gRPC, and from no other
-// site's page.
-func TestPartsAreWritten(t *testing.T) {
-	d := open(t, nil)
-	d.parts.rows = []inspection.Part{partOf("", inspection.Pass)}
+// TestPartSerialAndDispositionUpdates: a serial that was read later and a disposition come by HTTP as by gRPC, and from
+// no other site's page.
+func TestPartSerialAndDispositionUpdates(t *testing.T) {
+	ts := startServer(t, nil)
+	ts.parts.rows = []inspection.Part{newPart("", inspection.Pass)}
 	serial := "/v1/parts/" + partID + "/serial"
-	words := "/v1/parts/" + partID + "/dispositions"
+	dispositions := "/v1/parts/" + partID + "/dispositions"
 	good := `{"operator":"Li","dispositions":[{"id":"a","kind":"DISPOSITION_KIND_JUDGED_GOOD","code":"FC-7"}]}`
 	for _, c := range []struct {
 		what, path, body string
 		headers          []string
 		want             int
-		says             string
+		wantText         string
 	}{
 		{"a serial", serial, `{"serial":"A/1\r\n"}`, nil, 200, `"serial":"A/1"`},
-		{"a word", words, good, nil, 200, partID},
+		{"a word", dispositions, good, nil, 200, partID},
 		{"no serial", serial, `{"serial":" "}`, nil, 400, "serial is empty"},
 		{"a serial that is too long", serial, `{"serial":"` + strings.Repeat("x", 999) + `"}`, nil, 400, "serial has 999 bytes"},
 		{"something else", serial, `{"seriel":"A"}`, nil, 400, "not a JSON object with serial"},
-		{"a serial of two parts", serial, `{"serial":"A","id":"` + nobody + `"}`, nil, 400, "is part of the path"},
-		{"an unknown part", "/v1/parts/" + nobody + "/serial", `{"serial":"A"}`, nil, 404, "not found"},
-		{"an unknown part's word", "/v1/parts/" + nobody + "/dispositions", good, nil, 404, "not found"},
-		{"no word", words, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
+		{"a serial of two parts", serial, `{"serial":"A","id":"` + unknownID + `"}`, nil, 400, "is part of the path"},
+		{"an unknown part", "/v1/parts/" + unknownID + "/serial", `{"serial":"A"}`, nil, 404, "not found"},
+		{"an unknown part's word", "/v1/parts/" + unknownID + "/dispositions", good, nil, 404, "not found"},
+		{"no word", dispositions, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
 		{"another site's page gives a serial", serial, `{"serial":"A"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
-		{"another site's page judges", words, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
+		{"another site's page judges", dispositions, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
-		if code, text := d.do(
+		if code, text := ts.do(
 			t,
 			"POST",
 			c.path,
 			c.body,
 			c.headers...); code != c.want ||
-			!strings.Contains(strings.ReplaceAll(text, `": "`, `":"`), c.says) {
-			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.says)
+			!strings.Contains(strings.ReplaceAll(text, `": "`, `":"`), c.wantText) {
+			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.wantText)
 		}
 	}
-	if w := d.parts.words; len(w) != 1 || w[0].Code != "FC-7" || w[0].Operator != "Li" {
+	if w := ts.parts.dispositions; len(w) != 1 || w[0].Code != "FC-7" || w[0].Operator != "Li" {
 		t.Errorf("the record heard %+v, want the one word with its code", w)
 	}
-	d.parts.rows[0].Serial = "B"
-	client := assayv1.NewPartServiceClient(d.conn)
+	ts.parts.rows[0].Serial = "B"
+	client := assayv1.NewPartServiceClient(ts.conn)
 	if _, err := client.SetSerial(
 		testContext(t),
 		&assayv1.SetSerialRequest{Id: partID, Serial: "A"},

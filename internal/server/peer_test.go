@@ -16,30 +16,31 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// engine judges for other nodes. It has one recipe with one model ready.
-type engine struct {
+// fakeEngine judges for other nodes. It has one recipe with one model ready.
+type fakeEngine struct {
 	inspect func(job inspection.Job) (inspection.Judgement, error)
 }
 
-func (e *engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error) {
+func (e *fakeEngine) Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error) {
 	if recipe != "r" || model != "m" {
 		return nil, inspection.ModelRef{}, fmt.Errorf("%w: not prepared", inspection.ErrNotReady)
 	}
 	return &inspection.Recipe{Name: "here", Digest: "r"}, inspection.ModelRef{Name: "m", Digest: "m"}, nil
 }
 
-func (e *engine) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
+func (e *fakeEngine) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
 	return e.inspect(job)
 }
 
 // Forecast says how long the next frame like this one has.
-func (e *engine) Forecast(job inspection.Job) inspection.Forecast {
+func (e *fakeEngine) Forecast(job inspection.Job) inspection.Forecast {
 	return inspection.Forecast{Wait: time.Until(job.Deadline).Round(time.Hour), Takes: time.Second, Each: time.Second}
 }
 
-func (d *testServer) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.JudgeResponse, error) {
+func (ts *testServer) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.JudgeResponse, error) {
 	t.Helper()
-	call, err := assayv1.NewPeerServiceClient(d.asNode).Judge(proto.WithProtocol(testContext(t), inspection.Protocol))
+	call, err := assayv1.NewPeerServiceClient(ts.nodeConn).
+		Judge(proto.WithProtocol(testContext(t), inspection.Protocol))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,8 +54,8 @@ func (d *testServer) judge(t *testing.T, m *assayv1.InspectRequest, image string
 	return call.CloseAndRecv()
 }
 
-func TestANodeJudgesForAnother(t *testing.T) {
-	d := open(t, nil)
+func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
+	ts := startServer(t, nil)
 	var got inspection.Job
 	judged := func(v inspection.Verdict, err error) func(job inspection.Job) (inspection.Judgement, error) {
 		return func(job inspection.Job) (inspection.Judgement, error) {
@@ -85,7 +86,7 @@ func TestANodeJudgesForAnother(t *testing.T) {
 		{"a panic", "r", "jpeg", func(inspection.Job) (inspection.Judgement, error) { panic("bug") }, 0, inspection.ReasonInternal},
 		{"a question", "r", "", nil, 0, ""},
 	} {
-		d.peer.inspect = c.inspect
+		ts.peer.inspect = c.inspect
 		job := inspection.Job{
 			Frame: inspection.Frame{
 				Key:     key,
@@ -98,7 +99,7 @@ func TestANodeJudgesForAnother(t *testing.T) {
 			Model:    inspection.ModelRef{Digest: "m"},
 			Deadline: time.Now().Add(5 * time.Hour),
 		}
-		answer, err := d.judge(
+		answer, err := ts.judge(
 			t,
 			&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, 0)}},
 			c.image,
@@ -121,24 +122,24 @@ func TestANodeJudgesForAnother(t *testing.T) {
 		got.Recipe.Name != "here" {
 		t.Errorf("the engine got %+v, want the frame with the recipe that is ready here", got)
 	}
-	if judged, refused := metric(
+	if judged, refused := metricValue(
 		t,
-		d,
+		ts,
 		"assay_server_peer_frames_total",
 		"outcome=judged",
-	), metric(
+	), metricValue(
 		t,
-		d,
+		ts,
 		"assay_server_peer_frames_total",
 		"outcome=refused",
 	); judged != 1 ||
 		refused != 4 {
 		t.Errorf("got %v judged and %v refused counted, want 1 and 4", judged, refused)
 	}
-	if n := len(d.desk.seen()); n > 0 {
+	if n := len(ts.pipeline.receivedJobs()); n > 0 {
 		t.Errorf("the desk got %d frames of another node, want none: they are recorded there", n)
 	}
-	if _, err := d.judge(
+	if _, err := ts.judge(
 		t,
 		&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
 		"jpeg",
@@ -150,20 +151,25 @@ func TestANodeJudgesForAnother(t *testing.T) {
 }
 
 // Every user of the machine can reach a loopback port.
-func TestLocalCallersAreNoNodes(t *testing.T) {
-	d := open(t, nil)
-	for call := range d.Calls() {
+func TestPeerServiceRefusesLocalCallers(t *testing.T) {
+	ts := startServer(t, nil)
+	for call := range ts.Calls() {
 		if strings.HasPrefix(call, "/assay.v1.PeerService/") {
-			err := d.conn.Invoke(testContext(t), call, &assayv1.GetStatusRequest{}, &assayv1.GetStatusResponse{})
+			err := ts.conn.Invoke(testContext(t), call, &assayv1.GetStatusRequest{}, &assayv1.GetStatusResponse{})
 			wantCode(t, call, err, codes.PermissionDenied, "assay://node/NAME")
 		}
 	}
 }
 
-func TestAPeerOfAnotherProtocolIsRefused(t *testing.T) {
-	d := open(t, nil)
+func TestPeerServiceRefusesOtherProtocolVersions(t *testing.T) {
+	ts := startServer(t, nil)
 	for protocol, ctx := range map[int]context.Context{0: testContext(t), 99: proto.WithProtocol(testContext(t), 99)} {
-		err := d.asNode.Invoke(ctx, "/assay.v1.PeerService/Judge", &assayv1.InspectRequest{}, &assayv1.JudgeResponse{})
+		err := ts.nodeConn.Invoke(
+			ctx,
+			"/assay.v1.PeerService/Judge",
+			&assayv1.InspectRequest{},
+			&assayv1.JudgeResponse{},
+		)
 		wantCode(t, "Judge", err, codes.FailedPrecondition, fmt.Sprint("has protocol ", protocol))
 	}
 }

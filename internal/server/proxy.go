@@ -12,8 +12,8 @@ import (
 const proxyRemedy = "this port trusts every caller as local: set access.require to always (docs/security.md, " +
 	"Behind a reverse proxy)"
 
-// checkDirect returns ErrForbidden if HTTP headers or gRPC metadata show that a proxy forwarded the call.
-func checkDirect(header map[string][]string) error {
+// checkNotProxied returns ErrForbidden if HTTP headers or gRPC metadata show that a proxy forwarded the call.
+func checkNotProxied(header map[string][]string) error {
 	for name := range header {
 		name = strings.ToLower(name)
 		if name == "forwarded" || name == "via" || name == "x-real-ip" || strings.HasPrefix(name, "x-forwarded-") {
@@ -26,7 +26,7 @@ func checkDirect(header map[string][]string) error {
 // refuseProxied refuses what a reverse proxy forwards to a plain loopback port, as far as that can be recognised.
 func (a *authorizer) refuseProxied(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := checkDirect(r.Header)
+		err := checkNotProxied(r.Header)
 		// A bare proxy_pass of nginx adds no header, but speaks HTTP/1.0. An old local client can still send a key: it
 		// then has the rights of that key, not those of a local caller.
 		if err == nil && !r.ProtoAtLeast(1, 1) && r.Header.Get("Authorization") == "" && r.URL.Path != "/healthz" {

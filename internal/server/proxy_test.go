@@ -18,9 +18,9 @@ import (
 )
 
 func TestForwardedCallsAreNotLocal(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	for _, header := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP", "Via"} {
-		if resp, body := d.get(
+		if resp, body := ts.get(
 			t,
 			"/v1/results",
 			header,
@@ -30,10 +30,10 @@ func TestForwardedCallsAreNotLocal(t *testing.T) {
 			t.Errorf("%s: got %d %s, want 403 with the remedy", header, resp.StatusCode, body)
 		}
 		ctx := metadata.AppendToOutgoingContext(testContext(t), header, "x")
-		_, err := assayv1.NewNodeServiceClient(d.conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
+		_, err := assayv1.NewNodeServiceClient(ts.conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
 		wantCode(t, header, err, codes.PermissionDenied, "access.require")
 	}
-	if resp, body := d.get(t, "/v1/results"); resp.StatusCode != 200 {
+	if resp, body := ts.get(t, "/v1/results"); resp.StatusCode != 200 {
 		t.Errorf("a direct request: got %d %s", resp.StatusCode, body)
 	}
 }
@@ -70,22 +70,22 @@ func startNginx(t *testing.T, block string, files map[string][]byte) string {
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	t.Cleanup(func() { <-ended })
-	poll(t, "nginx listens", func() bool {
+	waitFor(t, "nginx listens", func() bool {
 		conn, err := net.Dial("tcp", address)
 		return len(ended) > 0 || err == nil && conn.Close() == nil
 	})
 	return address
 }
 
-func TestBareNginxIsNotLocal(t *testing.T) {
-	g := openGuarded(t) // for its keys and its client
-	d := openWith(t, nil, func(d *server.Deps) { d.Access = g.book })
+func TestIntegrationNginxProxyIsNotLocal(t *testing.T) {
+	secure := startSecureServer(t) // for its keys and its client
+	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Access = secure.registry })
 	at := "http://" + startNginx(
 		t,
-		"server { listen LISTEN; location / { proxy_pass http://"+d.HTTPAddr()+"; } }",
+		"server { listen LISTEN; location / { proxy_pass http://"+ts.HTTPAddr()+"; } }",
 		map[string][]byte{},
 	)
-	if resp, body := g.request(
+	if resp, body := secure.request(
 		t,
 		"GET",
 		at+"/v1/results",
@@ -95,31 +95,31 @@ func TestBareNginxIsNotLocal(t *testing.T) {
 		!strings.Contains(body, "access.require") {
 		t.Errorf("got %d %s, want 403 with the remedy", resp.StatusCode, body)
 	}
-	for key, want := range map[string]int{"unknown": 401, g.key(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
-		if resp, body := g.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
+	for key, want := range map[string]int{"unknown": 401, secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
+		if resp, body := secure.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
 			t.Errorf("HTTP/1.0 with a key: got %d %s, want %d", resp.StatusCode, body, want)
 		}
 	}
 }
 
-func TestTheNginxExampleOfTheDocs(t *testing.T) {
-	g := openGuarded(t)
+func TestIntegrationNginxExampleFromDocs(t *testing.T) {
+	secure := startSecureServer(t)
 	doc, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	block := regexp.MustCompile(`(?s)\n    server \{.*?\n    \}`).FindString(string(doc))
-	cert, private, err := g.keeper.Issue(access.Principal{Name: "proxy", Role: access.Node}, 0, "127.0.0.1")
+	cert, private, err := secure.certs.Issue(access.Principal{Name: "proxy", Role: access.Node}, 0, "127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	at := "https://" + startNginx(
 		t,
-		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", g.HTTPAddr()).Replace(block),
-		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": g.keeper.Trust()},
+		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", secure.HTTPAddr()).Replace(block),
+		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": secure.certs.TrustAnchors()},
 	)
-	for key, want := range map[string]int{"": 401, g.key(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
-		if resp, body := g.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
+	for key, want := range map[string]int{"": 401, secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
+		if resp, body := secure.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
 			t.Errorf("got %d %s, want %d", resp.StatusCode, body, want)
 		}
 	}

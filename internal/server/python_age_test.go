@@ -10,14 +10,14 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 )
 
-func TestPythonClientStatesAnImagesAge(t *testing.T) {
-	d := open(t, nil)
+func TestIntegrationPythonClientReportsImageAge(t *testing.T) {
+	ts := startServer(t, nil)
 	var refused atomic.Bool
-	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	ts.pipeline.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Serial == "kept" && !refused.Swap(true) {
 			return inspection.Answer{}, inspection.ErrOverloaded
 		}
-		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+		return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 	})
 	const script = `
 import sys, time, assay_camera
@@ -29,12 +29,12 @@ say("file", captured_at=time.time() - 7200)
 say("kept", age=3600)
 camera.close(300)
 `
-	if out, err := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr()).CombinedOutput(); err != nil {
+	if out, err := pythontest.Command(t.Context(), t, "-c", script, ts.GRPCAddr()).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	d.desk.mu.Lock()
-	defer d.desk.mu.Unlock()
-	jobs := d.desk.jobs
+	ts.pipeline.mu.Lock()
+	defer ts.pipeline.mu.Unlock()
+	jobs := ts.pipeline.jobs
 	wants := []inspection.Capture{{}, {Doubt: 2 * time.Hour}, {Age: time.Hour}, {Age: time.Hour}}
 	if len(jobs) != len(wants) {
 		t.Fatalf("got %d frames, want three and one repeat", len(jobs))

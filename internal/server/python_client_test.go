@@ -29,25 +29,25 @@ import (
 // The Python client for camera integrators, by its command line against real servers: every image gets a verdict in
 // time, every frame and every fallback verdict of the camera ends up recorded once under its key, also when a node
 // dies.
-func TestPythonClient(t *testing.T) {
+func TestIntegrationPythonClientFailsOver(t *testing.T) {
 	limit := func(c *server.Config) {
 		c.MaxFrameBytes = 64 << 10
 		c.Credits = 3
 	}
-	first := open(t, limit)
-	second := open(t, func(c *server.Config) {
+	first := startServer(t, limit)
+	second := startServer(t, func(c *server.Config) {
 		limit(c)
 		c.Node = "node-2"
 	})
-	scene := newScene()
-	second.desk.setHook(scene.judge)
+	scene := newFailoverScenario()
+	second.pipeline.setHook(scene.judge)
 	// the first answers wait until all credits are used: a client that ignores them is found out
 	var full sync.WaitGroup
 	full.Add(3)
 	var arrived atomic.Int64
-	first.desk.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+	first.pipeline.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Serial == "killer" { // the node dies with this frame, and maybe others, unanswered
-			scene.dying.Do(func() {
+			scene.crashOnce.Do(func() {
 				gone, cancel := context.WithCancel(context.Background())
 				cancel()
 				go func() { _ = first.Close(gone) }()
@@ -92,79 +92,79 @@ func TestPythonClient(t *testing.T) {
 		serials = append(serials, fmt.Sprintf("between-%d", i))
 	}
 	serials = append(serials, "killer", "after-1", "after-2")
-	args = append(args, pictureFiles(t, serials, 80<<10)...)
-	got := run(t, 3, args...) // for the three that no model judged
+	args = append(args, writeImageFiles(t, serials, 80<<10)...)
+	got := runClient(t, 3, args...) // for the three that no model judged
 	for _, serial := range serials {
-		want := line{Verdict: "PASS", By: "node"}
+		want := clientOutput{Verdict: "PASS", By: "node"}
 		switch serial {
 		case "unrecorded":
 			want.Verdict = "REVIEW"
 		case "invalid":
 			want.Verdict = "UNDETERMINED"
 		case "toobig":
-			want = line{Verdict: "REVIEW", By: "camera"}
+			want = clientOutput{Verdict: "REVIEW", By: "camera"}
 		}
 		if l := got[serial+".jpg"]; l.Verdict != want.Verdict || l.By != want.By {
 			t.Errorf("%s: got %s by the %s, want %s by the %s", serial, l.Verdict, l.By, want.Verdict, want.By)
 		}
 	}
-	scene.check(t, first.desk, second.desk)
-	for i, d := range []*testServer{first, second} {
-		if n := metric(t, d, "assay_server_protocol_errors_total"); n != 0 {
+	scene.check(t, first.pipeline, second.pipeline)
+	for i, ts := range []*testServer{first, second} {
+		if n := metricValue(t, ts, "assay_server_protocol_errors_total"); n != 0 {
 			t.Errorf("node %d ended %v streams for what the client sent, want none", i+1, n)
 		}
 	}
 }
 
 // A node that is too slow: the camera's own verdict is there at the deadline, and the node hears of it.
-func TestPythonClientDeadline(t *testing.T) {
+func TestIntegrationPythonClientFallsBackAtDeadline(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for real time-outs")
 	}
-	d := open(t, nil)
-	told := make(chan struct{})
-	d.desk.fail = func() error { // the first time it is not recorded, and has to be sent again
+	ts := startServer(t, nil)
+	announcedOnce := make(chan struct{})
+	ts.pipeline.fail = func() error { // the first time it is not recorded, and has to be sent again
 		select {
-		case <-told:
+		case <-announcedOnce:
 			return nil
 		default:
-			close(told)
+			close(announcedOnce)
 			return inspection.ErrDiskFull
 		}
 	}
-	d.desk.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+	ts.pipeline.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		select {
-		case <-told: // the model's answer comes only after the camera signalled its fallback
-			return answer(job, inspection.Pass, inspection.ReasonNone), nil
+		case <-announcedOnce: // the model's answer comes only after the camera signalled its fallback
+			return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, ctx.Err()
 		}
 	})
 	args := append(
-		[]string{"--address", d.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
-		pictureFiles(t, []string{"slow"}, 0)...)
-	got := run(t, 3, args...)["slow.jpg"]
+		[]string{"--address", ts.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
+		writeImageFiles(t, []string{"slow"}, 0)...)
+	got := runClient(t, 3, args...)["slow.jpg"]
 	if got.Verdict != "REVIEW" || got.By != "camera" || got.MS < 450 {
 		t.Errorf("got %+v, want the recipe's fallback REVIEW by the camera at the deadline of 500 ms", got)
 	}
-	d.desk.mu.Lock()
-	defer d.desk.mu.Unlock()
-	if len(d.desk.announced) != 1 {
-		t.Fatalf("got announcements %v, want one", d.desk.announced)
+	ts.pipeline.mu.Lock()
+	defer ts.pipeline.mu.Unlock()
+	if len(ts.pipeline.announced) != 1 {
+		t.Fatalf("got announcements %v, want one", ts.pipeline.announced)
 	}
-	for _, as := range d.desk.announced {
+	for _, as := range ts.pipeline.announced {
 		if len(as) != 1 || as[0].Verdict != inspection.Review || as[0].Reason != inspection.ReasonDeadline {
 			t.Errorf("got %v, want REVIEW for DEADLINE, once", as)
 		}
 	}
-	if job := d.desk.jobs[0]; job.Deadline.Sub(job.Received) > 500*time.Millisecond {
+	if job := ts.pipeline.jobs[0]; job.Deadline.Sub(job.Received) > 500*time.Millisecond {
 		t.Errorf("the frame came with %v left, want at most its budget", job.Deadline.Sub(job.Received))
 	}
 }
 
-// scene is what happens to the frames of TestPythonClient, by serial.
-type scene struct {
-	dying sync.Once
+// failoverScenario is what happens to the frames of TestIntegrationPythonClientFailsOver, by serial.
+type failoverScenario struct {
+	crashOnce sync.Once
 
 	mu       sync.Mutex
 	recorded map[inspection.FrameKey]string // serial
@@ -172,15 +172,15 @@ type scene struct {
 	attempts map[string][]int
 }
 
-func newScene() *scene {
-	return &scene{
+func newFailoverScenario() *failoverScenario {
+	return &failoverScenario{
 		recorded: map[inspection.FrameKey]string{},
 		serials:  map[string]inspection.FrameKey{},
 		attempts: map[string][]int{},
 	}
 }
 
-func (s *scene) judge(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+func (s *failoverScenario) judge(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := job.Frame.Key
@@ -197,11 +197,11 @@ func (s *scene) judge(_ context.Context, job inspection.Job) (inspection.Answer,
 		return inspection.Answer{}, inspection.ErrOverloaded
 	}
 	s.recorded[key] = serial
-	return answer(job, inspection.Pass, inspection.ReasonNone), nil
+	return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 }
 
 // check looks at what the desks received, after all.
-func (s *scene) check(t *testing.T, desks ...*desk) {
+func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,14 +232,14 @@ func (s *scene) check(t *testing.T, desks ...*desk) {
 	}
 }
 
-// line is one line that the client prints.
-type line struct {
+// clientOutput is one line that the client prints.
+type clientOutput struct {
 	Picture, Verdict, By string
 	MS                   float64
 }
 
-// run runs the client's command line, wants an exit status, and returns its lines by image.
-func run(t *testing.T, status int, args ...string) map[string]line {
+// runClient runs the client's command line, wants an exit status, and returns its lines by image.
+func runClient(t *testing.T, status int, args ...string) map[string]clientOutput {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
@@ -250,9 +250,9 @@ func run(t *testing.T, status int, args ...string) map[string]line {
 	if got := cmd.ProcessState.ExitCode(); got != status {
 		t.Fatalf("the client ended with status %d (%v), want %d\n%s\n%s", got, err, status, out, stderr.String())
 	}
-	got := map[string]line{}
+	got := map[string]clientOutput{}
 	for sc := bufio.NewScanner(bytes.NewReader(out)); sc.Scan(); {
-		var l line
+		var l clientOutput
 		if err := json.Unmarshal(sc.Bytes(), &l); err != nil {
 			t.Fatalf("the client printed %q: %v", sc.Text(), err)
 		}
@@ -261,8 +261,8 @@ func run(t *testing.T, status int, args ...string) map[string]line {
 	return got
 }
 
-// pictureFiles writes a file for each serial and returns the paths; the one called toobig has size bytes.
-func pictureFiles(t *testing.T, serials []string, size int) []string {
+// writeImageFiles writes a file for each serial and returns the paths; the one called toobig has size bytes.
+func writeImageFiles(t *testing.T, serials []string, size int) []string {
 	t.Helper()
 	dir := t.TempDir()
 	var paths []string
@@ -281,7 +281,7 @@ func pictureFiles(t *testing.T, serials []string, size int) []string {
 }
 
 // What the Python client takes for the wire is what the .proto files say.
-func TestPythonClientSpeaksTheProtocol(t *testing.T) {
+func TestIntegrationPythonClientMatchesProtoFiles(t *testing.T) {
 	for module, want := range map[string]protoreflect.FileDescriptor{
 		"types_pb2":      assayv1.File_assay_v1_types_proto,
 		"inspection_pb2": assayv1.File_assay_v1_inspection_proto,
@@ -316,28 +316,28 @@ func withoutJSONNames(file *descriptorpb.FileDescriptorProto) *descriptorpb.File
 }
 
 // A recipe that no node has would have every part undetermined: the client does not begin.
-func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
+func TestIntegrationPythonClientRefusesUnknownRecipe(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	args := append(
-		[]string{"-m", "assay_camera", "--address", d.GRPCAddr(), "--recipe", "pbc"},
-		pictureFiles(t, []string{"a"}, 0)...)
+		[]string{"-m", "assay_camera", "--address", ts.GRPCAddr(), "--recipe", "pbc"},
+		writeImageFiles(t, []string{"a"}, 0)...)
 	cmd := pythontest.Command(t.Context(), t, args...)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "no recipe 'pbc'; it has: cold, pcb") {
 		t.Errorf("got %v and %s, want status 1 and the recipes that there are", err, out)
 	}
-	if n := len(d.desk.seen()); n != 0 {
+	if n := len(ts.pipeline.receivedJobs()); n != 0 {
 		t.Errorf("%d frames were sent, want none", n)
 	}
 }
 
 // The first bytes say what an image is, whatever its name; arrays of pixels go as they are; the rest is for the node
 // to record. And a verdict is a string, true for PASS alone.
-func TestPythonClientTakesImagesAsTheyCome(t *testing.T) {
-	d := open(t, nil)
+func TestIntegrationPythonClientDetectsImageFormats(t *testing.T) {
+	ts := startServer(t, nil)
 	const script = `
 import sys, assay_camera
 with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
@@ -352,7 +352,7 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
     except ValueError as e: print(e)
 print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 `
-	cmd := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr())
+	cmd := pythontest.Command(t.Context(), t, "-c", script, ts.GRPCAddr())
 	// Frames go to the node and to no proxy; 127.0.0.1 is no exception for this gRPC.
 	cmd.Env = append(
 		cmd.Env,
@@ -368,7 +368,7 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 		t.Fatalf("got %v and\n%s\nwant\n%s", err, out, want)
 	}
 	var got []inspection.Image
-	for _, job := range d.desk.seen() {
+	for _, job := range ts.pipeline.receivedJobs() {
 		im := job.Frame.Image
 		im.Data = nil
 		got = append(got, im)
@@ -398,12 +398,12 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 }
 
 // A frame whose verdict came too late waits for those whose parts still wait.
-func TestPythonClientSendsLateFramesLast(t *testing.T) {
+func TestIntegrationPythonClientSendsLateFramesLast(t *testing.T) {
 	gate := make(chan struct{})
-	d := open(t, func(c *server.Config) { c.Credits = 1 })
-	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	ts := startServer(t, func(c *server.Config) { c.Credits = 1 })
+	ts.pipeline.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		<-gate
-		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+		return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 	})
 	const script = `
 import sys, threading, time, assay_camera
@@ -419,7 +419,7 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
     until(lambda: len(camera._kept) == 3)
     print("ready", flush=True)
 `
-	cmd := pythontest.Command(testContext(t), t, "-c", script, d.GRPCAddr())
+	cmd := pythontest.Command(testContext(t), t, "-c", script, ts.GRPCAddr())
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -434,9 +434,9 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
 		t.Fatalf("the client: %v", err)
 	}
 	var got []string
-	d.desk.mu.Lock()
-	defer d.desk.mu.Unlock()
-	for _, job := range d.desk.jobs { // as they came
+	ts.pipeline.mu.Lock()
+	defer ts.pipeline.mu.Unlock()
+	for _, job := range ts.pipeline.jobs { // as they came
 		got = append(got, job.Frame.Serial)
 	}
 	if want := []string{"first", "new", "late"}; !slices.Equal(got, want) {
@@ -445,14 +445,14 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
 }
 
 // Three hours of a full disk are over 1,024 refusals. A pause computed from 2**1024 would overflow a float.
-func TestPythonClientOutlastsALongOutage(t *testing.T) {
-	d := open(t, nil)
+func TestIntegrationPythonClientSurvivesLongOutage(t *testing.T) {
+	ts := startServer(t, nil)
 	var deliveries atomic.Int64
-	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	ts.pipeline.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		if deliveries.Add(1) <= 1100 {
 			return inspection.Answer{}, inspection.ErrDiskFull
 		}
-		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+		return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 	})
 	const script = `
 import os, sys, threading, assay_camera
@@ -462,7 +462,7 @@ camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", re
 camera.inspect(b"\xff\xd8\xff", budget=300)
 print("lost", camera.close(300))
 `
-	out, err := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr()).Output()
+	out, err := pythontest.Command(t.Context(), t, "-c", script, ts.GRPCAddr()).Output()
 	if err != nil || string(out) != "lost 0\n" || deliveries.Load() <= 1100 {
 		t.Errorf("after %d deliveries: %v, %s; want the frame recorded at the 1,101st", deliveries.Load(), err, out)
 	}

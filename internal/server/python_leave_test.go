@@ -11,24 +11,24 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 )
 
-func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
+func TestIntegrationPythonClientFailsOverOnlyToRecordingNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for real time-outs")
 	}
 	var filled atomic.Bool
-	full := openWith(t, nil, func(d *server.Deps) {
-		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }
-		d.Pipeline = &desk{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	full := startServerWith(t, nil, func(deps *server.Deps) {
+		deps.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }
+		deps.Pipeline = &fakePipeline{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 			filled.Store(true)
-			a := answer(job, inspection.Review, inspection.ReasonNotRecorded)
+			a := newAnswer(job, inspection.Review, inspection.ReasonNotRecorded)
 			a.Recorded = false
 			return a, nil
 		}}
 	})
-	away := openWith(t, nil, func(d *server.Deps) {
-		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DatabaseAway: true} }
+	away := startServerWith(t, nil, func(deps *server.Deps) {
+		deps.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DatabaseAway: true} }
 	})
-	healthy := open(t, nil)
+	healthy := startServer(t, nil)
 	const script = `
 import sys, assay_camera
 assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
@@ -38,13 +38,13 @@ camera.close(120)
 `
 	out, err := pythontest.Command(t.Context(), t, "-c", script, full.GRPCAddr(), away.GRPCAddr(), healthy.GRPCAddr()).
 		CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.desk.seen()) != 0 ||
-		len(healthy.desk.seen()) != 1 {
+	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.pipeline.receivedJobs()) != 0 ||
+		len(healthy.pipeline.receivedJobs()) != 1 {
 		t.Errorf(
 			"got %v, %d frames at the node without a database and %d at the healthy one; want the fallback, 0 and 1:\n%s",
 			err,
-			len(away.desk.seen()),
-			len(healthy.desk.seen()),
+			len(away.pipeline.receivedJobs()),
+			len(healthy.pipeline.receivedJobs()),
 			out,
 		)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 )
 
-func TestPythonClientHasTheAgentsPixelFormatNames(t *testing.T) {
+func TestIntegrationPythonClientPixelFormatsMatchGo(t *testing.T) {
 	const script = "import json; from assay_camera._image import PIXELS; print(json.dumps(PIXELS))"
 	out, err := pythontest.Command(t.Context(), t, "-c", script).Output()
 	if err != nil {

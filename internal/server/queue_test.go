@@ -22,12 +22,12 @@ import (
 
 // reviewServer is a server on a real store. Li and Anna review line L1, Otto reviews L2, and Eva is an engineer.
 type reviewServer struct {
-	*guarded
+	*secureServer
 	store *store.Store
 	keys  map[string]string
 }
 
-func openReviewServer(t *testing.T) reviewServer {
+func startReviewServer(t *testing.T) reviewServer {
 	s, err := store.Open(
 		t.Context(),
 		store.Config{Dir: t.TempDir()},
@@ -38,15 +38,15 @@ func openReviewServer(t *testing.T) reviewServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	g := openGuarded(t, func(d *server.Deps) {
-		d.Results = s
-		d.Queue = s
+	secure := startSecureServer(t, func(deps *server.Deps) {
+		deps.Results = s
+		deps.Queue = s
 	})
-	keys := map[string]string{"eva": g.key(t, access.Principal{Name: "eva", Role: access.Engineer})}
+	keys := map[string]string{"eva": secure.createKey(t, access.Principal{Name: "eva", Role: access.Engineer})}
 	for name, line := range map[string]string{"li": "L1", "anna": "L1", "otto": "L2"} {
-		keys[name] = g.key(t, access.Principal{Name: name, Role: access.Reviewer, Lines: []string{line}})
+		keys[name] = secure.createKey(t, access.Principal{Name: name, Role: access.Reviewer, Lines: []string{line}})
 	}
-	return reviewServer{g, s, keys}
+	return reviewServer{secure, s, keys}
 }
 
 func (r reviewServer) record(t *testing.T, seq uint64, v inspection.Verdict) inspection.Result {
@@ -82,7 +82,7 @@ func (r reviewServer) request(t *testing.T, who, call, body, lastEvent string) (
 }
 
 func TestQueueCalls(t *testing.T) {
-	r := openReviewServer(t)
+	r := startReviewServer(t)
 	first := r.record(t, 1, inspection.Review)
 	second := r.record(t, 2, inspection.Review)
 	claim := " /v1/results/" + string(first.ID) + "/claim"
@@ -100,7 +100,7 @@ func TestQueueCalls(t *testing.T) {
 	for _, c := range []struct {
 		who, call, body string
 		status          int
-		says            string
+		wantText        string
 	}{
 		{"li", "PUT" + claim, "", 200, `"granted":true`},
 		{"anna", "DELETE" + claim, "", 200, ""},
@@ -126,7 +126,7 @@ func TestQueueCalls(t *testing.T) {
 		if text, err := io.ReadAll(
 			answer,
 		); err != nil || status != c.status ||
-			!strings.Contains(string(text), c.says) {
+			!strings.Contains(string(text), c.wantText) {
 			t.Errorf(
 				"%s by %s %s: got %d %.200s, %v; want %d with %s",
 				c.call,
@@ -136,14 +136,14 @@ func TestQueueCalls(t *testing.T) {
 				text,
 				err,
 				c.status,
-				c.says,
+				c.wantText,
 			)
 		}
 	}
 }
 
 func TestQueueStream(t *testing.T) {
-	r := openReviewServer(t)
+	r := startReviewServer(t)
 	watch := func(who, lastEvent string) *bufio.Scanner {
 		_, body := r.request(t, who, "GET /v1/results/watch?flagged=true&status=true", "", lastEvent)
 		return bufio.NewScanner(body)
@@ -179,7 +179,7 @@ func TestQueueStream(t *testing.T) {
 		t.Errorf("got %q, want no result of another line", other.Text())
 	}
 
-	if err := r.book.Revoke(t.Context(), "test", "li"); err != nil {
+	if err := r.registry.RevokeKey(t.Context(), "test", "li"); err != nil {
 		t.Fatal(err)
 	}
 	for more := true; more; {
@@ -191,7 +191,7 @@ func TestQueueStream(t *testing.T) {
 }
 
 func TestQueueBulkGoodRespectsHolds(t *testing.T) {
-	r := openReviewServer(t)
+	r := startReviewServer(t)
 	for i, c := range []struct {
 		holders, who, comment string
 		recorded              int

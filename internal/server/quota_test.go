@@ -26,10 +26,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestSocketGivesOnlyTheRoleCamera(t *testing.T) {
+func TestSocketGrantsOnlyCameraRole(t *testing.T) {
 	for _, always := range []bool{true, false} {
 		path := filepath.Join(t.TempDir(), "s")
-		g := openGuardedWith(t, func(c *server.Config) {
+		secure := startSecureServerWith(t, func(c *server.Config) {
 			c.Socket = path
 			c.AlwaysAuth = always
 		})
@@ -38,48 +38,48 @@ func TestSocketGivesOnlyTheRoleCamera(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = conn.Close() })
-		bySocket := &guarded{secure: conn}
-		for call, right := range g.Calls() {
+		bySocket := &secureServer{tlsConn: conn}
+		for call, right := range secure.Calls() {
 			if !strings.HasPrefix(call, "/") {
 				continue // it serves no HTTP
 			}
-			if got := bySocket.try(t, call, ""); (got == codes.OK) != access.Camera.May(right) {
+			if got := bySocket.probe(t, call, ""); (got == codes.OK) != access.Camera.Grants(right) {
 				t.Errorf("%s through listen.socket without a key: got %v", call, got)
 			}
 		}
 	}
 }
 
-// countedQueue is a store in which nothing happens. It counts the reads of event streams.
-type countedQueue struct {
+// countingQueue is a store in which nothing happens. It counts the reads of event streams.
+type countingQueue struct {
 	api.Queue
 	changes, claims atomic.Int64
 }
 
-func (q *countedQueue) Changed() <-chan struct{} { return nil }
+func (q *countingQueue) Changed() <-chan struct{} { return nil }
 
-func (q *countedQueue) Changes(
+func (q *countingQueue) Changes(
 	context.Context, string, inspection.Query, func(inspection.Result, string) error,
 ) (string, bool, error) {
 	q.changes.Add(1)
 	return "1", false, nil
 }
 
-func (q *countedQueue) Claims(context.Context, []string) ([]inspection.Claim, error) {
+func (q *countingQueue) Claims(context.Context, []string) ([]inspection.Claim, error) {
 	q.claims.Add(1)
 	return nil, nil
 }
 
 // watch opens an event stream with a key. It ends with the test, or when its body is closed.
-func (g *guarded) watch(t *testing.T, key string) io.ReadCloser {
+func (secure *secureServer) watch(t *testing.T, key string) io.ReadCloser {
 	t.Helper()
-	url := "https://" + g.HTTPAddr() + "/v1/results/watch?status=true"
+	url := "https://" + secure.HTTPAddr() + "/v1/results/watch?status=true"
 	req, err := http.NewRequestWithContext(testContext(t), http.MethodGet, url, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("Authorization", "Bearer "+key)
-	resp, err := g.client.Do(req)
+	resp, err := secure.client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,17 +89,17 @@ func (g *guarded) watch(t *testing.T, key string) io.ReadCloser {
 
 func TestIdleEventStreamsReadNothing(t *testing.T) {
 	const streams = 100
-	queue := &countedQueue{}
-	statuses := &countedStatus{}
-	g := openGuardedWith(t, func(c *server.Config) { c.PollInterval = time.Hour }, func(d *server.Deps) {
-		d.Queue = queue
-		d.Status = statuses
+	queue := &countingQueue{}
+	statuses := &countingStatus{}
+	secure := startSecureServerWith(t, func(c *server.Config) { c.PollInterval = time.Hour }, func(deps *server.Deps) {
+		deps.Queue = queue
+		deps.Status = statuses
 	})
-	key := g.key(t, access.Principal{Name: "wall", Role: access.Viewer})
+	key := secure.createKey(t, access.Principal{Name: "wall", Role: access.Viewer})
 	began := time.Now()
 	var all []*bufio.Scanner
 	for range streams {
-		all = append(all, bufio.NewScanner(g.watch(t, key)))
+		all = append(all, bufio.NewScanner(secure.watch(t, key)))
 	}
 	for _, lines := range all {
 		for beats := 0; beats < 2; {
@@ -119,22 +119,22 @@ func TestIdleEventStreamsReadNothing(t *testing.T) {
 	}
 }
 
-func TestCredentialHasABudgetOfStreams(t *testing.T) {
-	g := openGuardedWith(t, func(c *server.Config) { c.CredentialStreams = 2 },
-		func(d *server.Deps) { d.Queue = &countedQueue{} })
-	greedy := g.key(t, access.Principal{Name: "greedy", Role: access.Admin})
-	other := g.key(t, access.Principal{Name: "other", Role: access.Viewer})
-	first := g.watch(t, greedy)
-	g.watch(t, greedy)
+func TestQuotaLimitsOpenCalls(t *testing.T) {
+	secure := startSecureServerWith(t, func(c *server.Config) { c.CredentialStreams = 2 },
+		func(deps *server.Deps) { deps.Queue = &countingQueue{} })
+	greedy := secure.createKey(t, access.Principal{Name: "greedy", Role: access.Admin})
+	other := secure.createKey(t, access.Principal{Name: "other", Role: access.Viewer})
+	first := secure.watch(t, greedy)
+	secure.watch(t, greedy)
 	get := func(path, key string) (int, string) {
-		got, text := g.request(t, http.MethodGet, "https://"+g.HTTPAddr()+path, key, "")
+		got, text := secure.request(t, http.MethodGet, "https://"+secure.HTTPAddr()+path, key, "")
 		return got.StatusCode, text
 	}
 	code, text := get("/v1/me", greedy)
 	if code != http.StatusServiceUnavailable || !strings.Contains(text, "limits.credential_streams") {
 		t.Errorf("a third call: got %d %s, want 503 and the setting", code, text)
 	}
-	results := assayv1.NewResultServiceClient(g.secure)
+	results := assayv1.NewResultServiceClient(secure.tlsConn)
 	_, err := results.ListResults(withKey(testContext(t), greedy), &assayv1.ListResultsRequest{})
 	watch, _ := results.WatchResults(withKey(testContext(t), greedy), &assayv1.WatchResultsRequest{})
 	_, ofStream := watch.Recv()
@@ -147,16 +147,16 @@ func TestCredentialHasABudgetOfStreams(t *testing.T) {
 	if code, text := get("/v1/interlock?serial=a&line=b&station=c", greedy); code == http.StatusServiceUnavailable {
 		t.Errorf("the interlock is refused for open watches: %s", text)
 	}
-	stream, err := assayv1.NewInspectionServiceClient(g.secure).Inspect(withKey(testContext(t), greedy))
+	stream, err := assayv1.NewInspectionServiceClient(secure.tlsConn).Inspect(withKey(testContext(t), greedy))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &camera{t: t, BidiStreamingClient: stream}
-	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello("cam")}})
+	c := &cameraClient{t: t, BidiStreamingClient: stream}
+	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: newHello("cam")}})
 	c.recv() // a camera is let in too
 
 	_ = first.Close()
-	poll(t, "a closed stream is given back", func() bool {
+	waitFor(t, "a closed stream is given back", func() bool {
 		code, _ := get("/v1/me", greedy)
 		return code == http.StatusOK
 	})
@@ -164,9 +164,9 @@ func TestCredentialHasABudgetOfStreams(t *testing.T) {
 
 // post states a body of a size, and returns the first status. Without sendBody that is 100 if the node begins to read.
 // The request then stays open until the connection is closed.
-func post(t *testing.T, d *testServer, path string, size int, sendBody bool) (net.Conn, int) {
+func post(t *testing.T, ts *testServer, path string, size int, sendBody bool) (net.Conn, int) {
 	t.Helper()
-	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", d.HTTPAddr())
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", ts.HTTPAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,27 +197,27 @@ func TestBodiesAreChargedBeforeTheyAreRead(t *testing.T) {
 			c.InFlightBytes = budget
 		},
 	} {
-		d := openWith(t, limit, func(d *server.Deps) {
-			d.Served = realcatalog.NewServedModels(nil, nil, nil, slog.New(slog.DiscardHandler))
+		ts := startServerWith(t, limit, func(deps *server.Deps) {
+			deps.Served = realcatalog.NewServedModels(nil, nil, nil, slog.New(slog.DiscardHandler))
 		})
 		// The node gives up on a body after 10 s, which may pass on a busy machine.
-		poll(t, path+" is refused beside an open request", func() bool {
-			open, first := post(t, d, path, budget-100, false)
+		waitFor(t, path+" is refused beside an open request", func() bool {
+			open, first := post(t, ts, path, budget-100, false)
 			defer open.Close()
-			_, second := post(t, d, path, 1000, true)
+			_, second := post(t, ts, path, 1000, true)
 			return first == http.StatusContinue && second == http.StatusServiceUnavailable
 		})
-		poll(t, "the bytes are given back", func() bool {
-			_, code := post(t, d, path, 1000, true)
+		waitFor(t, "the bytes are given back", func() bool {
+			_, code := post(t, ts, path, 1000, true)
 			return code != http.StatusServiceUnavailable
 		})
 	}
 }
 
 func TestGRPCRequestsAreChargedUntilTheirCallEnds(t *testing.T) {
-	d := openWith(t, func(c *server.Config) { c.CredentialBytes = 1000 },
-		func(d *server.Deps) { d.Results = endlessWatch{d.Results} })
-	results := assayv1.NewResultServiceClient(d.conn)
+	ts := startServerWith(t, func(c *server.Config) { c.CredentialBytes = 1000 },
+		func(deps *server.Deps) { deps.Results = endlessWatch{deps.Results} })
+	results := assayv1.NewResultServiceClient(ts.conn)
 	request := &assayv1.WatchResultsRequest{Cursor: strings.Repeat("1", 600)}
 	for _, want := range []codes.Code{codes.OK, codes.ResourceExhausted} {
 		watch, err := results.WatchResults(testContext(t), request)

@@ -9,9 +9,9 @@ import (
 )
 
 func TestRecipesOverHTTP(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	var list assayv1.ListRecipesResponse
-	if _, text := d.get(
+	if _, text := ts.get(
 		t,
 		"/v1/recipes",
 	); protojson.Unmarshal([]byte(text), &list) != nil || len(list.Recipes) != 2 ||
@@ -20,7 +20,7 @@ func TestRecipesOverHTTP(t *testing.T) {
 	}
 	for _, revision := range []string{"3", "0"} {
 		var one assayv1.GetRecipeResponse
-		_, text := d.get(t, "/v1/recipes/pcb/revisions/"+revision)
+		_, text := ts.get(t, "/v1/recipes/pcb/revisions/"+revision)
 		if err := protojson.Unmarshal([]byte(text), &one); err != nil || one.Yaml == "" {
 			t.Fatalf("got %s, %v; want revision 3 with its text", text, err)
 		}
@@ -46,17 +46,17 @@ func TestRecipesOverHTTP(t *testing.T) {
 		"/v1/recipes/pcb/revisions/7/references/a%2Fb":  404,
 		"/v1/recipes/cold/revisions/3/references/a%2Fb": 404,
 	} {
-		if resp, text := d.get(t, path); resp.StatusCode != want {
+		if resp, text := ts.get(t, path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, text, want)
 		}
 	}
 }
 
 func TestReferencesOverHTTP(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	for revision, cached := range map[string]string{"3": "private, max-age=31536000, immutable", "0": "private, no-cache"} {
 		path := "/v1/recipes/pcb/revisions/" + revision + "/references/a%2Fb"
-		resp, text := d.get(t, path)
+		resp, text := ts.get(t, path)
 		if h := resp.Header; resp.StatusCode != 200 || text != "picture" || h.Get("Content-Type") != "image/png" ||
 			h.Get("Cache-Control") != cached {
 			t.Errorf(
@@ -68,7 +68,7 @@ func TestReferencesOverHTTP(t *testing.T) {
 				cached,
 			)
 		}
-		if resp, _ := d.get(t, path, "If-None-Match", resp.Header.Get("ETag")); resp.StatusCode != 304 {
+		if resp, _ := ts.get(t, path, "If-None-Match", resp.Header.Get("ETag")); resp.StatusCode != 304 {
 			t.Errorf("revision %s again: got %d, want 304", revision, resp.StatusCode)
 		}
 	}

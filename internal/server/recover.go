@@ -63,7 +63,7 @@ func (rec recovery) wrapHTTP(next http.Handler) http.Handler {
 		case !panicked:
 		case p.Value == http.ErrAbortHandler: //nolint:errorlint // a handler's way to abort; it is never wrapped
 			panic(p.Value)
-		case tracked.begun:
+		case tracked.headerSent:
 			rec.errs.Log(r.Context(), r.Method+" "+r.URL.Path, err)
 			panic(http.ErrAbortHandler)
 		default:
@@ -75,16 +75,16 @@ func (rec recovery) wrapHTTP(next http.Handler) http.Handler {
 
 type trackedResponse struct {
 	http.ResponseWriter
-	begun bool
+	headerSent bool
 }
 
 func (w *trackedResponse) WriteHeader(status int) {
-	w.begun = true
+	w.headerSent = true
 	w.ResponseWriter.WriteHeader(status)
 }
 
 func (w *trackedResponse) Write(p []byte) (int, error) {
-	w.begun = true
+	w.headerSent = true
 	return w.ResponseWriter.Write(p)
 }
 

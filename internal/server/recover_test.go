@@ -12,21 +12,21 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestAPanicEndsOneCall(t *testing.T) {
-	d := openWith(t, nil, func(d *server.Deps) { // every method of these panics
-		d.Results = struct{ api.Results }{}
-		d.Images = struct{ api.Images }{}
-		d.Access = struct{ server.Access }{}
+func TestPanicEndsOnlyItsCall(t *testing.T) {
+	ts := startServerWith(t, nil, func(deps *server.Deps) { // every method of these panics
+		deps.Results = struct{ api.Results }{}
+		deps.Images = struct{ api.Images }{}
+		deps.Access = struct{ server.Access }{}
 	})
-	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	ts.pipeline.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Key.Camera == "faulty" {
 			panic("boom")
 		}
-		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+		return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 	}
-	healthy := d.dial(t, "healthy")
-	faulty := d.dial(t, "faulty")
-	results := assayv1.NewResultServiceClient(d.conn)
+	healthy := ts.dial(t, "healthy")
+	faulty := ts.dial(t, "faulty")
+	results := assayv1.NewResultServiceClient(ts.conn)
 	ctx := testContext(t)
 
 	_, err := results.ListResults(ctx, &assayv1.ListResultsRequest{})
@@ -38,29 +38,29 @@ func TestAPanicEndsOneCall(t *testing.T) {
 		_, err = watch.Recv()
 	}
 	wantCode(t, "a stream", err, codes.Internal, "see its log")
-	faulty.frame(1, []byte("image"))
+	faulty.sendFrame(1, []byte("image"))
 	_, err = faulty.Recv()
 	wantCode(t, "the goroutine of a frame", err, codes.Internal, "see its log")
-	if resp, body := d.get(t, "/v1/results"); resp.StatusCode != 500 {
+	if resp, body := ts.get(t, "/v1/results"); resp.StatusCode != 500 {
 		t.Errorf("HTTP: got %d %s, want 500", resp.StatusCode, body)
 	}
-	if counted, logged := metric(
+	if counted, logged := metricValue(
 		t,
-		d,
+		ts,
 		"assay_server_panics_total",
 	), len(
-		d.log.lines("stack="),
+		ts.log.lines("stack="),
 	); counted != 5 ||
 		logged != 5 {
 		t.Errorf("%v panics are counted and %d logged, want 5", counted, logged)
 	}
 	for range 2 { // the viewer's one thread survives
-		if resp, body := d.get(t, "/v1/results/"+nobody+"/view"); resp.StatusCode < 500 {
+		if resp, body := ts.get(t, "/v1/results/"+unknownID+"/view"); resp.StatusCode < 500 {
 			t.Errorf("a view: got %d %s, want a server error", resp.StatusCode, body)
 		}
 	}
-	healthy.frame(1, []byte("image"))
-	if a := healthy.answer(); !a.GetRecorded() {
+	healthy.sendFrame(1, []byte("image"))
+	if a := healthy.recvAnswer(); !a.GetRecorded() {
 		t.Errorf("the other camera got %v, want a recorded answer", a)
 	}
 }

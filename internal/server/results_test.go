@@ -19,7 +19,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func rows(n int) []inspection.Result {
+func newResults(n int) []inspection.Result {
 	var out []inspection.Result
 	for i := range n {
 		key := inspection.FrameKey{
@@ -52,11 +52,11 @@ func wantCode(t *testing.T, what string, err error, code codes.Code, text string
 }
 
 func TestGetResult(t *testing.T) {
-	d := open(t, nil)
-	d.results.rows = rows(3)
-	client := assayv1.NewResultServiceClient(d.conn)
+	ts := startServer(t, nil)
+	ts.results.rows = newResults(3)
+	client := assayv1.NewResultServiceClient(ts.conn)
 	ctx := testContext(t)
-	want := d.results.rows[1]
+	want := ts.results.rows[1]
 	key := &assayv1.FrameKey{Line: "l1", Station: "s1", Camera: "cam", Session: "S", Seq: 2}
 	for _, req := range []*assayv1.GetResultRequest{{Id: string(want.ID)}, {Key: key}} {
 		resp, err := client.GetResult(ctx, req)
@@ -65,7 +65,7 @@ func TestGetResult(t *testing.T) {
 			t.Errorf("%v: got %v, %v; want result %s", req, resp, err, want.ID)
 		}
 	}
-	d.images[want.ID] = picture{data: []byte("pixels")}
+	ts.images[want.ID] = storedImage{data: []byte("pixels")}
 	if resp, err := client.GetResult(
 		ctx,
 		&assayv1.GetResultRequest{Id: string(want.ID), WithImage: true},
@@ -75,7 +75,7 @@ func TestGetResult(t *testing.T) {
 	}
 	if resp, err := client.GetResult(
 		ctx,
-		&assayv1.GetResultRequest{Id: string(d.results.rows[0].ID), WithImage: true},
+		&assayv1.GetResultRequest{Id: string(ts.results.rows[0].ID), WithImage: true},
 	); err != nil ||
 		len(resp.Image) != 0 {
 		t.Errorf("with an image that is not there: got %q, %v", resp.GetImage(), err)
@@ -101,14 +101,14 @@ func TestGetResult(t *testing.T) {
 		"station is empty",
 	)
 	wantCode(t, "unknown", get(&assayv1.GetResultRequest{Id: strings.Repeat("0", 32)}), codes.NotFound, "not found")
-	d.results.err = fmt.Errorf("open /var/lib/assay: %w", inspection.ErrClosed)
+	ts.results.err = fmt.Errorf("open /var/lib/assay: %w", inspection.ErrClosed)
 	wantCode(t, "closed store", get(&assayv1.GetResultRequest{Id: string(want.ID)}), codes.Unavailable, "shutting down")
 }
 
 func TestListResults(t *testing.T) {
-	d := open(t, nil)
-	d.results.rows = rows(25)
-	client := assayv1.NewResultServiceClient(d.conn)
+	ts := startServer(t, nil)
+	ts.results.rows = newResults(25)
+	client := assayv1.NewResultServiceClient(ts.conn)
 	ctx := testContext(t)
 	var ids []string
 	for cursor := ""; ; {
@@ -136,7 +136,7 @@ func TestListResults(t *testing.T) {
 	if slices.Sort(ids); len(slices.Compact(ids)) != 25 {
 		t.Errorf("got %d different results over all pages, want 25", len(ids))
 	}
-	q := d.results.last
+	q := ts.results.lastQuery
 	if q.Serial != "SN" || q.DefectClass != "open" ||
 		!slices.Equal(q.Verdicts, []inspection.Verdict{inspection.Fail}) ||
 		q.Simulated != inspection.SimulatedOnly ||
@@ -166,16 +166,16 @@ func TestListResults(t *testing.T) {
 }
 
 func TestWatchResults(t *testing.T) {
-	d := open(t, nil)
-	d.results.rows = rows(5)
-	client := assayv1.NewResultServiceClient(d.conn)
+	ts := startServer(t, nil)
+	ts.results.rows = newResults(5)
+	client := assayv1.NewResultServiceClient(ts.conn)
 	watch, err := client.WatchResults(testContext(t), &assayv1.WatchResultsRequest{Cursor: "2"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := 2; i < 5; i++ {
 		m, err := watch.Recv()
-		if err != nil || m.Result.Id != string(d.results.rows[i].ID) || m.Cursor != fmt.Sprint(i+1) {
+		if err != nil || m.Result.Id != string(ts.results.rows[i].ID) || m.Cursor != fmt.Sprint(i+1) {
 			t.Fatalf("got %v, %v; want result %d with the cursor after it", m, err, i+1)
 		}
 	}
@@ -194,15 +194,15 @@ func TestWatchResults(t *testing.T) {
 		codes.InvalidArgument,
 		"lot",
 	)
-	go func() { _ = d.Close(testContext(t)) }()
+	go func() { _ = ts.Close(testContext(t)) }()
 	_, err = watch.Recv()
 	wantCode(t, "shutdown", err, codes.Unavailable, "shutting down")
 }
 
 func TestWatchResultsLags(t *testing.T) {
-	d := open(t, nil)
-	d.results.err = inspection.ErrOverloaded
-	w, err := assayv1.NewResultServiceClient(d.conn).WatchResults(testContext(t), &assayv1.WatchResultsRequest{})
+	ts := startServer(t, nil)
+	ts.results.err = inspection.ErrOverloaded
+	w, err := assayv1.NewResultServiceClient(ts.conn).WatchResults(testContext(t), &assayv1.WatchResultsRequest{})
 	if err == nil {
 		_, err = w.Recv()
 	}
@@ -210,10 +210,10 @@ func TestWatchResultsLags(t *testing.T) {
 }
 
 func TestCatalogServices(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	ctx := testContext(t)
-	models := assayv1.NewModelServiceClient(d.conn)
-	recipes := assayv1.NewRecipeServiceClient(d.conn)
+	models := assayv1.NewModelServiceClient(ts.conn)
+	recipes := assayv1.NewRecipeServiceClient(ts.conn)
 	list, err := models.ListModels(ctx, &assayv1.ListModelsRequest{})
 	if err != nil || len(list.Models) != 1 {
 		t.Fatalf("got %v, %v; want one model", list, err)
@@ -285,9 +285,9 @@ func TestCatalogServices(t *testing.T) {
 }
 
 func TestNodeStatus(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	days := 12.5
-	d.status.NodeStatus = inspection.NodeStatus{
+	ts.status.NodeStatus = inspection.NodeStatus{
 		Version:        "v1",
 		Ready:          false,
 		Reasons:        []string{"recipe cold"},
@@ -307,8 +307,8 @@ func TestNodeStatus(t *testing.T) {
 			Full:        true,
 		},
 	}
-	d.dial(t, "cam")
-	st, err := assayv1.NewNodeServiceClient(d.conn).GetStatus(testContext(t), &assayv1.GetStatusRequest{})
+	ts.dial(t, "cam")
+	st, err := assayv1.NewNodeServiceClient(ts.conn).GetStatus(testContext(t), &assayv1.GetStatusRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -333,8 +333,8 @@ func TestNodeStatus(t *testing.T) {
 }
 
 func TestHealth(t *testing.T) {
-	d := open(t, nil)
-	client := healthgrpc.NewHealthClient(d.conn)
+	ts := startServer(t, nil)
+	client := healthgrpc.NewHealthClient(ts.conn)
 	ctx := testContext(t)
 	for service, want := range map[string]healthgrpc.HealthCheckResponse_ServingStatus{
 		"":            healthgrpc.HealthCheckResponse_SERVING,
@@ -366,11 +366,11 @@ func TestHealth(t *testing.T) {
 		}
 	}
 	next(healthgrpc.HealthCheckResponse_SERVING)
-	d.catalog.setReady(false)
+	ts.catalog.setReady(false)
 	next(healthgrpc.HealthCheckResponse_NOT_SERVING)
-	d.catalog.setReady(true)
+	ts.catalog.setReady(true)
 	next(healthgrpc.HealthCheckResponse_SERVING)
-	go func() { _ = d.Close(context.Background()) }()
+	go func() { _ = ts.Close(context.Background()) }()
 	next(healthgrpc.HealthCheckResponse_NOT_SERVING)
 	_, err = watch.Recv()
 	wantCode(t, "shutdown", err, codes.Unavailable, "shutting down")
@@ -378,8 +378,8 @@ func TestHealth(t *testing.T) {
 
 // Every service can be found by tools that know none of our .proto files.
 func TestReflection(t *testing.T) {
-	d := open(t, nil)
-	stream, err := reflectiongrpc.NewServerReflectionClient(d.conn).ServerReflectionInfo(testContext(t))
+	ts := startServer(t, nil)
+	stream, err := reflectiongrpc.NewServerReflectionClient(ts.conn).ServerReflectionInfo(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 // rules gives each call's required right and scope. The server does not start if a call is missing or listed twice.
 var rules = ruleTable{
-	{access.Anybody, shared}: {
+	{access.Public, scopeShared}: {
 		// the node's own health; for recipes see healthService
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
 		"GET /healthz", "GET /readyz", // without reasons
@@ -21,22 +21,22 @@ var rules = ruleTable{
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",
 	},
-	{access.Inspect, ofLine}: {"/assay.v1.InspectionService/Inspect"},
-	{access.Observe, ofLine}: {
+	{access.Inspect, scopeLine}: {"/assay.v1.InspectionService/Inspect"},
+	{access.Observe, scopeLine}: {
 		"/assay.v1.AlarmService/ListAlarms",
 		"/assay.v1.AlarmService/ListAlarmEvents",
 		"GET /v1/alarms",
 		"GET /v1/alarms/events",
 	},
-	{access.Observe, shared}: {
+	{access.Observe, scopeShared}: {
 		"/grpc.health.v1.Health/List",
 		"/assay.v1.NodeService/GetStatus", "/assay.v1.ClusterService/ListMembers",
 		"GET /v1/members",
 	},
-	{access.Observe, ofNode}: {"GET /metrics"},
-	{access.Known, shared}:   {"GET /v1/me"},
-	{access.Known, ofLine}:   {"GET /v1/job", "/assay.v1.JobService/GetJob"},
-	{access.Read, ofLine}: {
+	{access.Observe, scopeNode}:         {"GET /metrics"},
+	{access.Authenticated, scopeShared}: {"GET /v1/me"},
+	{access.Authenticated, scopeLine}:   {"GET /v1/job", "/assay.v1.JobService/GetJob"},
+	{access.Read, scopeLine}: {
 		"/assay.v1.ExportService/Export",
 		"GET /v1/export/{table}",
 		"/assay.v1.ThresholdService/GetScores",
@@ -63,8 +63,8 @@ var rules = ruleTable{
 		"GET /v1/interlock",
 		"GET /v1/stats",
 	},
-	{access.Read, ofNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
-	{access.Read, shared}: {
+	{access.Read, scopeNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
+	{access.Read, scopeShared}: {
 		"/assay.v1.RecipeService/ListRecipes",
 		"/assay.v1.RecipeService/GetRecipe",
 		"/assay.v1.ModelService/ListModels",
@@ -78,21 +78,21 @@ var rules = ruleTable{
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/view",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/tiles/{level}/{place}",
 	},
-	{access.Decide, ofLine}: {
+	{access.Decide, scopeLine}: {
 		"/assay.v1.ResultService/RecordDispositions", "POST /v1/results/{id}/dispositions",
 		"/assay.v1.PartService/RecordPartDispositions", "POST /v1/parts/{id}/dispositions",
 		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
 		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
 	},
-	{access.Repair, ofLine}: {"/assay.v1.PartService/RecordRepair", "POST /v1/repairs"},
-	{access.Assign, ofLine}: {
+	{access.Repair, scopeLine}: {"/assay.v1.PartService/RecordRepair", "POST /v1/repairs"},
+	{access.Assign, scopeLine}: {
 		"/assay.v1.ConveyorService/ReportWaiting",
 		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial",
 		"/assay.v1.JobService/SetJob", "PUT /v1/job",
 		"/assay.v1.StationService/Arm",
 	},
-	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
-	{access.Manage, ofNode}: {
+	{access.Assign, scopeNode}: {"/assay.v1.PartService/Replay"},
+	{access.Manage, scopeNode}: {
 		"/assay.v1.ThresholdService/SaveThresholds",
 		"POST /v1/recipes/{name}/thresholds",
 		"/assay.v1.ProductService/ListProducts",
@@ -111,12 +111,12 @@ var rules = ruleTable{
 		"POST /v1/models/{name}/rollback",
 		"DELETE /v1/models/{name}/versions/{version}",
 	},
-	{access.Peer, ofNode}: {
+	{access.Peer, scopeNode}: {
 		"/assay.v1.PeerService/Judge",
 		"/assay.v1.PeerService/CopyModel",
 		"/assay.v1.ThresholdService/ApplyThresholds",
 	},
-	{access.RunModels, ofNode}: {
+	{access.RunModels, scopeNode}: {
 		"/inference.GRPCInferenceService/ServerMetadata",
 		"/inference.GRPCInferenceService/ModelReady",
 		"/inference.GRPCInferenceService/ModelMetadata",
@@ -134,14 +134,14 @@ var rules = ruleTable{
 		"GET /v2/models/{name}/versions/{version}/ready",
 		"POST /v2/models/{name}/versions/{version}/infer",
 	},
-	{access.Maintain, ofNode}: {
+	{access.Maintain, scopeNode}: {
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 		"GET /debug/pprof/",
 		"GET /debug/pprof/profile",
 		"GET /debug/pprof/trace",
 	},
-	{access.Administer, ofNode}: {
+	{access.Administer, scopeNode}: {
 		"/assay.v1.AccessService/CreateKey",
 		"/assay.v1.AccessService/ListKeys",
 		"/assay.v1.AccessService/RevokeKey",
@@ -157,16 +157,16 @@ var rules = ruleTable{
 		"/assay.v1.CertificateService/RevokeCertificate",
 		"/assay.v1.CertificateService/ReplaceCA",
 	},
-	{access.Join, ofNode}: {"/assay.v1.AccessService/JoinCluster"},
+	{access.Join, scopeNode}: {"/assay.v1.AccessService/JoinCluster"},
 }
 
 // scope says what a call means to a credential that is limited to lines.
 type scope uint8
 
 const (
-	ofNode scope = iota // it affects or shows all lines, and is refused
-	ofLine              // its handler confines it to the caller's lines, see scope.go
-	shared              // node-wide, but only reads what every line needs, such as recipes
+	scopeNode   scope = iota // it affects or shows all lines, and is refused
+	scopeLine                // its handler confines it to the caller's lines, see scope.go
+	scopeShared              // node-wide, but only reads what every line needs, such as recipes
 )
 
 type rule struct {
@@ -179,7 +179,7 @@ func (r rule) check(who access.Principal) error {
 	if err := who.Check(r.right); err != nil {
 		return err
 	}
-	if r.scope == ofNode && len(who.Lines) > 0 {
+	if r.scope == scopeNode && len(who.Lines) > 0 {
 		return fmt.Errorf(
 			"%w: this call concerns all lines of the node, and the credential of %s is limited to %s: "+
 				"use one made without --line",
@@ -194,8 +194,8 @@ func (r rule) check(who access.Principal) error {
 // ruleTable lists calls by their rule: gRPC's by their full name, HTTP's by their pattern.
 type ruleTable map[rule][]string
 
-// rights returns the rule of each call.
-func (b ruleTable) rights() map[string]rule {
+// byCall returns the rule of each call.
+func (b ruleTable) byCall() map[string]rule {
 	rights := map[string]rule{}
 	for right, calls := range b {
 		for _, call := range calls {
@@ -209,11 +209,11 @@ func (b ruleTable) rights() map[string]rule {
 }
 
 // Routes returns every call that a server can answer, sorted: gRPC's by their full name, HTTP's by their pattern.
-func Routes() []string { return slices.Sorted(maps.Keys(rules.rights())) }
+func Routes() []string { return slices.Sorted(maps.Keys(rules.byCall())) }
 
 // checkRules returns an error that names the calls without a rule.
 func checkRules(routes []string) error {
-	known := rules.rights()
+	known := rules.byCall()
 	calls := slices.DeleteFunc(slices.Clone(routes), func(call string) bool {
 		_, ok := known[call]
 		return ok

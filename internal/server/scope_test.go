@@ -10,25 +10,34 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
-	g := openGuarded(t)
-	g.status.Warnings = []string{"station L3/aoi"}
+func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
+	secure := startSecureServer(t)
+	secure.status.Warnings = []string{"station L3/aoi"}
 	for _, role := range []access.Role{access.Engineer, access.MES} {
-		key := g.key(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
-		for call, right := range g.Calls() {
+		key := secure.createKey(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
+		for call, right := range secure.Calls() {
 			want := codes.OK
-			if !role.May(right) || right == access.Manage ||
+			if !role.Grants(right) || right == access.Manage ||
 				slices.Contains(
 					[]string{"/assay.v1.PartService/Replay", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
 					call,
 				) {
 				want = codes.PermissionDenied
 			}
-			if got := g.try(t, call, key); got != want {
+			if got := secure.probe(t, call, key); got != want {
 				t.Errorf("%s as %s of L9: got %v, want %v", call, role, got, want)
 			}
 		}
-		if _, body := g.request(t, "GET", "https://"+g.HTTPAddr()+"/readyz", key, ""); strings.Contains(body, "L3") {
+		if _, body := secure.request(
+			t,
+			"GET",
+			"https://"+secure.HTTPAddr()+"/readyz",
+			key,
+			"",
+		); strings.Contains(
+			body,
+			"L3",
+		) {
 			t.Errorf("%s of L9 reads %s", role, body)
 		}
 	}
@@ -36,8 +45,8 @@ func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
 
 // The cache may hold images of another user's lines.
 func TestLoginClearsCachedImages(t *testing.T) {
-	g := openGuarded(t)
-	if err := g.book.AddAccount(
+	secure := startSecureServer(t)
+	if err := secure.registry.AddAccount(
 		t.Context(),
 		"test",
 		access.Principal{Name: "anna", Role: access.Viewer},
@@ -45,10 +54,10 @@ func TestLoginClearsCachedImages(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	resp, _ := g.request(
+	resp, _ := secure.request(
 		t,
 		"POST",
-		"https://"+g.HTTPAddr()+"/v1/login",
+		"https://"+secure.HTTPAddr()+"/v1/login",
 		"",
 		`{"name":"anna","password":"correct horse"}`,
 	)

@@ -69,10 +69,10 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 	}
 
 	authn := &authenticator{
-		identities: deps.Access,
-		tls:        deps.Certificates,
-		errs:       errs,
-		log:        deps.Log,
+		credentials: deps.Access,
+		tls:         deps.Certificates,
+		errs:        errs,
+		log:         deps.Log,
 	}
 	authz := newAuthorizer(authn, errs, deps.Registerer)
 	limits := newLimiter(cfg, errs, deps.Registerer)
@@ -111,7 +111,7 @@ func endpoints(cfg Config, issuer api.Issuer, lis *listeners) api.Endpoints {
 		PlainGRPC: !cfg.RequiresAuth(cfg.GRPCAddress),
 	}
 	if cfg.RequiresAuth(cfg.GRPCAddress) || cfg.RequiresAuth(cfg.HTTPAddress) {
-		e.TrustedCAs = issuer.Trust
+		e.TrustedCAs = issuer.TrustAnchors
 	}
 	return e
 }
@@ -123,14 +123,14 @@ func newGRPCServer(cfg Config, deps Deps, authz *authorizer, recovery recovery) 
 		creds.certificates = deps.Certificates
 	}
 	if creds.certificates != nil {
-		creds.TransportCredentials = credentials.NewTLS(creds.certificates.Server())
+		creds.TransportCredentials = credentials.NewTLS(creds.certificates.ServerTLSConfig())
 	}
 
 	options := []grpc.ServerOption{
 		grpc.Creds(creds),
 		grpc.InTapHandle(recovery.wrapTap(authz.admit)),
 		grpc.UnaryInterceptor(recovery.interceptUnary),
-		grpc.ChainStreamInterceptor(recovery.interceptStream, endsWithCredential),
+		grpc.ChainStreamInterceptor(recovery.interceptStream, cancelWithCredential),
 		grpc.MaxConcurrentStreams(uint32(cfg.MaxStreams)),
 		grpc.MaxHeaderListSize(16 << 10),
 		grpc.ConnectionTimeout(10 * time.Second),

@@ -20,9 +20,9 @@ func (a *authenticator) identifyRequest(r *http.Request) (access.Principal, cont
 	authorization := r.Header.Get("Authorization")
 	// Browsers send cookies to every port of a host, so a port without login ignores them.
 	if cookie, err := r.Cookie(sessionCookie); err == nil && authorization == "" && r.TLS != nil {
-		return a.identities.Session(cookie.Value)
+		return a.credentials.IdentifySession(cookie.Value)
 	}
-	return a.identify(a.connIdentityOf(r), authorization)
+	return a.identify(a.identifyConn(r), authorization)
 }
 
 // routeSessions adds login, logout and the caller's identity.
@@ -30,21 +30,21 @@ func (a *authenticator) routeSessions(mux *router) {
 	mux.HandleFunc("POST /v1/login", a.handleLogin)
 	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie(sessionCookie); err == nil {
-			a.identities.LogOut(cookie.Value)
+			a.credentials.LogOut(cookie.Value)
 		}
-		setSession(w, "", -1)
+		setSessionCookie(w, "", -1)
 		// Not "storage": it holds dispositions that are still to be sent.
 		w.Header().Set("Clear-Site-Data", `"cache"`) // images are cached for a year, and a station is shared
 		w.WriteHeader(http.StatusNoContent)
 	})
 	mux.HandleFunc("GET /v1/me", func(w http.ResponseWriter, r *http.Request) {
-		transport.WriteJSON(w, http.StatusOK, identityOf(access.Caller(r.Context())))
+		transport.WriteJSON(w, http.StatusOK, newIdentityResponse(access.Caller(r.Context())))
 	})
 }
 
 func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
-	var given struct{ Name, Password string }
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&given); err != nil {
+	var login struct{ Name, Password string }
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&login); err != nil {
 		a.errs.WriteHTTP(
 			w,
 			r,
@@ -52,18 +52,18 @@ func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
 		)
 		return
 	}
-	token, who, err := a.identities.LogIn(r.Context(), hostOf(r.RemoteAddr), given.Name, given.Password)
+	token, who, err := a.credentials.LogIn(r.Context(), stripPort(r.RemoteAddr), login.Name, login.Password)
 	if err != nil {
 		a.errs.WriteHTTP(w, r, err)
 		return
 	}
-	setSession(w, token, 0)
+	setSessionCookie(w, token, 0)
 	w.Header().Set("Clear-Site-Data", `"cache"`) // the previous user may not have logged out, and may see other lines
-	transport.WriteJSON(w, http.StatusOK, identityOf(who))
+	transport.WriteJSON(w, http.StatusOK, newIdentityResponse(who))
 }
 
-// setSession sets the session cookie. A negative maxAge deletes it.
-func setSession(w http.ResponseWriter, token string, maxAge int) {
+// setSessionCookie sets the session cookie. A negative maxAge deletes it.
+func setSessionCookie(w http.ResponseWriter, token string, maxAge int) {
 	http.SetCookie(w, &http.Cookie{
 		Name:     sessionCookie,
 		Value:    token,
@@ -82,6 +82,6 @@ type identityResponse struct {
 	Lines []string    `json:"lines"`
 }
 
-func identityOf(who access.Principal) identityResponse {
+func newIdentityResponse(who access.Principal) identityResponse {
 	return identityResponse{who.Name, who.Role, append([]string{}, who.Lines...)}
 }

@@ -34,15 +34,15 @@ func TestImagesAreCheckedBeforeTheyAreDecoded(t *testing.T) {
 		if err := tc.encode(&file, tc.pixels); err != nil {
 			t.Fatal(err)
 		}
-		d := open(t, func(c *server.Config) { c.MaxPixels = 1000 })
-		d.images[nobody] = picture{data: file.Bytes(), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
+		ts := startServer(t, func(c *server.Config) { c.MaxPixels = 1000 })
+		ts.images[unknownID] = storedImage{data: file.Bytes(), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
 		for _, path := range []string{"/image", "/view"} {
-			resp, body := d.get(t, "/v1/results/"+nobody+path, "Sec-Fetch-Dest", "image")
+			resp, body := ts.get(t, "/v1/results/"+unknownID+path, "Sec-Fetch-Dest", "image")
 			if resp.StatusCode != tc.want || tc.want == 200 && path == "/image" && body != file.String() {
 				t.Errorf("%s, %s: got %d %.60q, want %d", name, path, resp.StatusCode, body, tc.want)
 			}
 		}
-		if _, body := d.get(t, "/v1/results/"+nobody+"/image"); body != file.String() {
+		if _, body := ts.get(t, "/v1/results/"+unknownID+"/image"); body != file.String() {
 			t.Errorf("%s: the original cannot be downloaded", name)
 		}
 	}

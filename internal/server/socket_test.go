@@ -20,7 +20,7 @@ func socketServer(path string) (*server.Server, error) {
 	cfg.GRPCAddress = "127.0.0.1:0"
 	cfg.HTTPAddress = "127.0.0.1:0"
 	cfg.Socket = path
-	return server.New(cfg, idle())
+	return server.New(cfg, minimalDeps())
 }
 
 func TestSocketServesBesideTheAddress(t *testing.T) {

@@ -11,20 +11,20 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// echoedSums has one group, whose line names the lines that the query allows.
-type echoedSums struct{}
+// echoStatistics has one group, whose line names the lines that the query allows.
+type echoStatistics struct{}
 
-func (echoedSums) ObserveAnswer(inspection.Job, inspection.Answer) {}
+func (echoStatistics) ObserveAnswer(inspection.Job, inspection.Answer) {}
 
-func (echoedSums) WallClock() time.Time { return time.Date(2026, 12, 25, 10, 20, 0, 0, time.UTC) }
+func (echoStatistics) WallClock() time.Time { return time.Date(2026, 12, 25, 10, 20, 0, 0, time.UTC) }
 
-func (echoedSums) ReadStatistics(_ context.Context, q stats.Query) (stats.Sums, error) {
+func (echoStatistics) ReadStatistics(_ context.Context, q stats.Query) (stats.Sums, error) {
 	return stats.Sums{Rows: []stats.Sum{{Key: stats.Key{Line: strings.Join(q.Lines, "+")}}}}, nil
 }
 
 func TestStats(t *testing.T) {
-	g := openGuarded(t)
-	key := g.key(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L2", "L3"}})
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L2", "L3"}})
 	for query, want := range map[string]struct {
 		status int
 		text   string
@@ -43,7 +43,7 @@ func TestStats(t *testing.T) {
 		"by=node":                                 {400, "use hour"},
 		"period=year":                             {400, "use shift"},
 	} {
-		resp, body := g.request(t, "GET", "https://"+g.HTTPAddr()+"/v1/stats?"+query, key, "")
+		resp, body := secure.request(t, "GET", "https://"+secure.HTTPAddr()+"/v1/stats?"+query, key, "")
 		if resp.StatusCode != want.status || !strings.Contains(body, want.text) {
 			t.Errorf("%s: got %d %s, want %v", query, resp.StatusCode, body, want)
 		}

@@ -19,16 +19,16 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// versions remembers what it was asked, and refuses with err.
-type versions struct {
-	mu      sync.Mutex
-	err     error
-	acts    []inspection.Activation
-	removed []string
-	uploads []*upload
+// fakeVersions remembers what it was asked, and refuses with err.
+type fakeVersions struct {
+	mu          sync.Mutex
+	err         error
+	activations []inspection.Activation
+	removed     []string
+	uploads     []*fakeUpload
 }
 
-type upload struct {
+type fakeUpload struct {
 	bytes.Buffer
 	name, version string
 	files         []string
@@ -37,53 +37,53 @@ type upload struct {
 	closed        int
 }
 
-func (u *upload) File(name string, size int64, sha string) error {
+func (u *fakeUpload) File(name string, size int64, sha string) error {
 	u.files = append(u.files, fmt.Sprintf("%s %d %s", name, size, sha))
 	return nil
 }
 
-func (u *upload) Commit() (inspection.ModelRef, bool, error) {
+func (u *fakeUpload) Commit() (inspection.ModelRef, bool, error) {
 	u.committed = u.fail == nil
 	return inspection.ModelRef{Name: u.name, Version: u.version, Digest: "abc"}, true, u.fail
 }
 
-func (u *upload) Close() error {
+func (u *fakeUpload) Close() error {
 	u.closed++
 	return nil
 }
 
-func (v *versions) BeginUpload(name, version string) (inspection.ModelUpload, error) {
+func (v *fakeVersions) BeginUpload(name, version string) (inspection.ModelUpload, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	u := &upload{name: name, version: version, fail: v.err}
+	u := &fakeUpload{name: name, version: version, fail: v.err}
 	v.uploads = append(v.uploads, u)
 	return u, nil
 }
 
-func (v *versions) Activate(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
+func (v *fakeVersions) Activate(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	by.Act = "activate"
 	by.From = "1"
-	v.acts = append(v.acts, by)
+	v.activations = append(v.activations, by)
 	return by, true, v.err
 }
 
-func (v *versions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, error) {
+func (v *fakeVersions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, error) {
 	by.Act = "rollback"
 	by.To = "1"
-	v.acts = append(v.acts, by)
+	v.activations = append(v.activations, by)
 	return by, v.err
 }
 
-func (v *versions) RemoveModel(_ context.Context, name, version string) error {
+func (v *fakeVersions) RemoveModel(_ context.Context, name, version string) error {
 	v.removed = append(v.removed, name+"@"+version)
 	return v.err
 }
 
-func (v *versions) Activations(name string) []inspection.Activation {
+func (v *fakeVersions) Activations(name string) []inspection.Activation {
 	var out []inspection.Activation
-	for _, a := range v.acts {
+	for _, a := range v.activations {
 		if name == "" || a.Model == name {
 			out = append(out, a)
 		}
@@ -91,23 +91,23 @@ func (v *versions) Activations(name string) []inspection.Activation {
 	return out
 }
 
-func header(name, version string) *assayv1.PushModelRequest {
+func pushHeader(name, version string) *assayv1.PushModelRequest {
 	return &assayv1.PushModelRequest{
 		Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}},
 	}
 }
 
-func fileOf(name string, size int64) *assayv1.PushModelRequest {
+func pushFile(name string, size int64) *assayv1.PushModelRequest {
 	return &assayv1.PushModelRequest{
 		Message: &assayv1.PushModelRequest_File{File: &assayv1.PushFile{Name: name, Size: size, Sha256: "aa"}},
 	}
 }
 
-func chunk(text string) *assayv1.PushModelRequest {
+func pushChunk(text string) *assayv1.PushModelRequest {
 	return &assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: []byte(text)}}
 }
 
-func TestAPushHandsOnWhatComes(t *testing.T) {
+func TestPushModelForwardsFiles(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		messages []*assayv1.PushModelRequest
@@ -115,17 +115,17 @@ func TestAPushHandsOnWhatComes(t *testing.T) {
 		want     codes.Code
 		uploads  int
 	}{
-		{"whole", []*assayv1.PushModelRequest{header("pair", "2"), fileOf("model.yaml", 2), chunk("a"), chunk("b"), fileOf("model.onnx", 1), chunk("c")}, nil, codes.OK, 1},
-		{"refused", []*assayv1.PushModelRequest{header("pair", "2")}, inspection.ErrExists, codes.AlreadyExists, 1},
+		{"whole", []*assayv1.PushModelRequest{pushHeader("pair", "2"), pushFile("model.yaml", 2), pushChunk("a"), pushChunk("b"), pushFile("model.onnx", 1), pushChunk("c")}, nil, codes.OK, 1},
+		{"refused", []*assayv1.PushModelRequest{pushHeader("pair", "2")}, inspection.ErrExists, codes.AlreadyExists, 1},
 		{"nothing", nil, nil, codes.InvalidArgument, 0},
-		{"no header", []*assayv1.PushModelRequest{chunk("a")}, nil, codes.InvalidArgument, 0},
-		{"no version", []*assayv1.PushModelRequest{header("pair", "")}, nil, codes.InvalidArgument, 0},
-		{"two headers", []*assayv1.PushModelRequest{header("pair", "2"), header("pair", "3")}, nil, codes.InvalidArgument, 1},
+		{"no header", []*assayv1.PushModelRequest{pushChunk("a")}, nil, codes.InvalidArgument, 0},
+		{"no version", []*assayv1.PushModelRequest{pushHeader("pair", "")}, nil, codes.InvalidArgument, 0},
+		{"two headers", []*assayv1.PushModelRequest{pushHeader("pair", "2"), pushHeader("pair", "3")}, nil, codes.InvalidArgument, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := open(t, nil)
-			d.versions.err = c.fail
-			stream, err := assayv1.NewModelServiceClient(d.conn).PushModel(testContext(t))
+			ts := startServer(t, nil)
+			ts.versions.err = c.fail
+			stream, err := assayv1.NewModelServiceClient(ts.conn).PushModel(testContext(t))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -135,10 +135,10 @@ func TestAPushHandsOnWhatComes(t *testing.T) {
 				}
 			}
 			resp, err := stream.CloseAndRecv()
-			if status.Code(err) != c.want || len(d.versions.uploads) != c.uploads {
-				t.Fatalf("got %v and %d uploads, want %v and %d", err, len(d.versions.uploads), c.want, c.uploads)
+			if status.Code(err) != c.want || len(ts.versions.uploads) != c.uploads {
+				t.Fatalf("got %v and %d uploads, want %v and %d", err, len(ts.versions.uploads), c.want, c.uploads)
 			}
-			for _, u := range d.versions.uploads {
+			for _, u := range ts.versions.uploads {
 				if u.closed != 1 || u.committed != (c.want == codes.OK) {
 					t.Errorf(
 						"closed %d times, committed %v; want once, and committed only a whole one",
@@ -150,7 +150,7 @@ func TestAPushHandsOnWhatComes(t *testing.T) {
 			if c.want != codes.OK {
 				return
 			}
-			u := d.versions.uploads[0]
+			u := ts.versions.uploads[0]
 			if got := strings.Join(
 				u.files,
 				"|",
@@ -166,36 +166,36 @@ func TestAPushHandsOnWhatComes(t *testing.T) {
 }
 
 // An upload whose client goes away is closed and not committed.
-func TestAnUploadThatIsCutOffIsClosed(t *testing.T) {
-	d := open(t, nil)
+func TestInterruptedUploadIsClosed(t *testing.T) {
+	ts := startServer(t, nil)
 	ctx, cancel := context.WithCancel(testContext(t))
-	stream, err := assayv1.NewModelServiceClient(d.conn).PushModel(ctx)
+	stream, err := assayv1.NewModelServiceClient(ts.conn).PushModel(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range []*assayv1.PushModelRequest{header("pair", "2"), fileOf("model.yaml", 2)} {
+	for _, m := range []*assayv1.PushModelRequest{pushHeader("pair", "2"), pushFile("model.yaml", 2)} {
 		if err := stream.Send(m); err != nil {
 			t.Fatal(err)
 		}
 	}
-	poll(t, "the upload has begun", func() bool {
-		d.versions.mu.Lock()
-		defer d.versions.mu.Unlock()
-		return len(d.versions.uploads) == 1
+	waitFor(t, "the upload has begun", func() bool {
+		ts.versions.mu.Lock()
+		defer ts.versions.mu.Unlock()
+		return len(ts.versions.uploads) == 1
 	})
 	cancel()
 	closeCtx := testContext(t)
-	if err := d.Close(closeCtx); err != nil { // waits for handlers
+	if err := ts.Close(closeCtx); err != nil { // waits for handlers
 		t.Fatal(err)
 	}
-	if u := d.versions.uploads[0]; u.closed != 1 || u.committed {
+	if u := ts.versions.uploads[0]; u.closed != 1 || u.committed {
 		t.Errorf("closed %d times, committed %v; want once, and not committed", u.closed, u.committed)
 	}
 }
 
 func TestActivationsCarryAuthorAndReason(t *testing.T) {
-	d := open(t, nil)
-	client := assayv1.NewModelServiceClient(d.conn)
+	ts := startServer(t, nil)
+	client := assayv1.NewModelServiceClient(ts.conn)
 	if resp, err := client.ActivateModel(
 		testContext(t),
 		&assayv1.ActivateModelRequest{Name: "pair", Version: "2", By: "ann", Reason: "new lot"},
@@ -210,7 +210,7 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, want := range []inspection.Activation{{Model: "pair", To: "2", By: "ann", Reason: "new lot"}, {Model: "pair", To: "1", By: "bob", Reason: "worse"}} {
-		got := d.versions.acts[i]
+		got := ts.versions.activations[i]
 		if got.Model != want.Model || got.To != want.To || got.By != want.By || got.Reason != want.Reason ||
 			!strings.HasPrefix(got.Peer, "127.0.0.1:") {
 			t.Errorf("act %d: got %+v, want %+v from this machine", i, got, want)
@@ -220,7 +220,7 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 	if err != nil || len(resp.GetActivations()) != 2 || resp.GetActivations()[1].GetBy() != "bob" {
 		t.Errorf("got %v, %v", resp, err)
 	}
-	d.versions.acts = append(d.versions.acts, make([]inspection.Activation, 1000)...)
+	ts.versions.activations = append(ts.versions.activations, make([]inspection.Activation, 1000)...)
 	if resp, err := client.ListActivations(
 		testContext(t),
 		&assayv1.ListActivationsRequest{},
@@ -228,7 +228,7 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 		resp.GetActivations()[0].GetBy() != "ann" {
 		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)
 	}
-	d.versions.acts = d.versions.acts[:2]
+	ts.versions.activations = ts.versions.activations[:2]
 	for name, call := range map[string]func() error{
 		"by nobody": func() error {
 			_, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{Name: "pair", Version: "2"})
@@ -251,15 +251,20 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 			t.Errorf("%s: got %v, want INVALID_ARGUMENT", name, err)
 		}
 	}
-	if len(d.versions.acts) != 2 || len(d.versions.removed) != 0 {
-		t.Errorf("what was refused was done: %v, %v", d.versions.acts, d.versions.removed)
+	if len(ts.versions.activations) != 2 || len(ts.versions.removed) != 0 {
+		t.Errorf("what was refused was done: %v, %v", ts.versions.activations, ts.versions.removed)
 	}
 }
 
 // do sends a request with a JSON body to the HTTP side.
-func (d *testServer) do(t *testing.T, method, path, body string, headers ...string) (int, string) {
+func (ts *testServer) do(t *testing.T, method, path, body string, headers ...string) (int, string) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(testContext(t), method, "http://"+d.HTTPAddr()+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(
+		testContext(t),
+		method,
+		"http://"+ts.HTTPAddr()+path,
+		strings.NewReader(body),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,8 +284,8 @@ func (d *testServer) do(t *testing.T, method, path, body string, headers ...stri
 }
 
 func TestVersionsOverHTTP(t *testing.T) {
-	d := open(t, nil)
-	code, text := d.do(t, "POST", "/v1/models/pair/activate", `{"version":"2","by":"ann","reason":"new lot"}`)
+	ts := startServer(t, nil)
+	code, text := ts.do(t, "POST", "/v1/models/pair/activate", `{"version":"2","by":"ann","reason":"new lot"}`)
 	var got struct {
 		Changed    bool
 		Activation struct{ From, To, By, Reason string }
@@ -292,7 +297,7 @@ func TestVersionsOverHTTP(t *testing.T) {
 		got.Activation.Reason != "new lot" {
 		t.Errorf("activate: got %d %s", code, text)
 	}
-	if code, text := d.do(
+	if code, text := ts.do(
 		t,
 		"POST",
 		"/v1/models/pair/rollback",
@@ -301,16 +306,16 @@ func TestVersionsOverHTTP(t *testing.T) {
 		!strings.Contains(text, `"action":"ACTIVATION_ACTION_ROLLBACK"`) {
 		t.Errorf("rollback: got %d %s", code, text)
 	}
-	if code, text := d.do(
+	if code, text := ts.do(
 		t,
 		"DELETE",
 		"/v1/models/pair/versions/1",
 		"",
 	); code != 200 ||
-		d.versions.removed[0] != "pair@1" {
+		ts.versions.removed[0] != "pair@1" {
 		t.Errorf("remove: got %d %s", code, text)
 	}
-	if code, text := d.do(
+	if code, text := ts.do(
 		t,
 		"GET",
 		"/v1/activations?name=pair",
@@ -319,7 +324,7 @@ func TestVersionsOverHTTP(t *testing.T) {
 		strings.Count(text, `"name":"pair"`) != 2 {
 		t.Errorf("history: got %d %s", code, text)
 	}
-	if code, text := d.do(t, "GET", "/v1/models", ""); code != 200 || !strings.Contains(text, `"models":[`) {
+	if code, text := ts.do(t, "GET", "/v1/models", ""); code != 200 || !strings.Contains(text, `"models":[`) {
 		t.Errorf("models: got %d %s", code, text)
 	}
 	for _, c := range []struct {
@@ -332,12 +337,12 @@ func TestVersionsOverHTTP(t *testing.T) {
 		{"a rollback to a version", "/v1/models/pair/rollback", `{"version":"2","by":"ann"}`, nil, 400},
 		{"a page of somebody else", "/v1/models/pair/activate", `{"version":"2","by":"ann"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403},
 	} {
-		if code, text := d.do(t, "POST", c.path, c.body, c.headers...); code != c.want {
+		if code, text := ts.do(t, "POST", c.path, c.body, c.headers...); code != c.want {
 			t.Errorf("%s: got %d %s, want %d", c.what, code, text, c.want)
 		}
 	}
-	d.versions.err = fmt.Errorf("%w: golden/a.png: open score 0.9, want 0.97 +- 0.02", inspection.ErrGolden)
-	if code, text := d.do(
+	ts.versions.err = fmt.Errorf("%w: golden/a.png: open score 0.9, want 0.97 +- 0.02", inspection.ErrGolden)
+	if code, text := ts.do(
 		t,
 		"POST",
 		"/v1/models/pair/activate",

@@ -17,8 +17,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// field is an image whose colour tells the place: red grows to the right, green downwards.
-func field(w, h int) *image.RGBA {
+// newGradient is an image whose colour tells the place: red grows to the right, green downwards.
+func newGradient(w, h int) *image.RGBA {
 	im := image.NewRGBA(image.Rect(0, 0, w, h))
 	for y := range h {
 		for x := range w {
@@ -28,7 +28,7 @@ func field(w, h int) *image.RGBA {
 	return im
 }
 
-func asPNG(t *testing.T, im image.Image) []byte {
+func encodePNG(t *testing.T, im image.Image) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	if err := png.Encode(&b, im); err != nil {
@@ -37,10 +37,10 @@ func asPNG(t *testing.T, im image.Image) []byte {
 	return b.Bytes()
 }
 
-// seen gets a JPEG from the node.
-func (d *testServer) seen(t *testing.T, path string) image.Image {
+// getJPEG gets a JPEG from the node.
+func (ts *testServer) getJPEG(t *testing.T, path string) image.Image {
 	t.Helper()
-	resp, body := d.get(t, path)
+	resp, body := ts.get(t, path)
 	im, err := jpeg.Decode(bytes.NewReader([]byte(body)))
 	if err != nil || resp.StatusCode != 200 || resp.Header.Get("Content-Type") != "image/jpeg" {
 		t.Fatalf("%s: got %d %v %.200q, want a JPEG: %v", path, resp.StatusCode, resp.Header, body, err)
@@ -59,13 +59,13 @@ func near(im image.Image, x, y, red, green int) bool {
 }
 
 func TestImageCrop(t *testing.T) {
-	d := open(t, nil)
+	ts := startServer(t, nil)
 	id := fmt.Sprintf("%032x", 1)
-	d.images[inspection.ResultID(id)] = picture{
-		data: asPNG(t, field(1000, 500)),
+	ts.images[inspection.ResultID(id)] = storedImage{
+		data: encodePNG(t, newGradient(1000, 500)),
 		info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 1000, Height: 500},
 	}
-	d.images["00000000000000000000000000000002"] = picture{
+	ts.images["00000000000000000000000000000002"] = storedImage{
 		info: inspection.ImageInfo{State: inspection.ImageShed},
 		err:  inspection.ErrNotFound,
 	}
@@ -77,7 +77,7 @@ func TestImageCrop(t *testing.T) {
 		"?box=500,250,600,300&width=999": {100, 50, 127, 127}, // never enlarged
 		"?box=-50,-50,99.5,50":           {100, 50, 0, 0},     // cut off at the border
 	} {
-		im := d.seen(t, "/v1/results/"+id+"/view"+query)
+		im := ts.getJPEG(t, "/v1/results/"+id+"/view"+query)
 		if got := im.Bounds().Size(); got != image.Pt(want.w, want.h) || !near(im, 1, 1, want.red, want.green) {
 			t.Errorf("%q: got %v, first colour %v; want %+v", query, got, im.At(1, 1), want)
 		}
@@ -89,26 +89,29 @@ func TestImageCrop(t *testing.T) {
 		id + "/view?box=1000,0,1100,9":          400,
 		id + "/view?width=0":                    400,
 		id + "/view?width=5000":                 400,
-		nobody + "/view":                        404,
+		unknownID + "/view":                     404,
 		"00000000000000000000000000000002/view": 410,
 		"x/view":                                400,
 	} {
-		if resp, body := d.get(t, "/v1/results/"+path); resp.StatusCode != want {
+		if resp, body := ts.get(t, "/v1/results/"+path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, body, want)
 		}
 	}
 }
 
-func TestTilesMakeTheImage(t *testing.T) {
-	d := open(t, nil)
+func TestTilesCoverTheImage(t *testing.T) {
+	ts := startServer(t, nil)
 	const w, h, tileSize = 1300, 600, 512
-	d.images[nobody] = picture{data: asPNG(t, field(w, h)), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
+	ts.images[unknownID] = storedImage{
+		data: encodePNG(t, newGradient(w, h)),
+		info: inspection.ImageInfo{Format: inspection.FormatPNG},
+	}
 	for level, down := 11, 0; level >= 0; level, down = level-1, down+1 {
 		width := (w + 1<<down - 1) >> down
 		height := (h + 1<<down - 1) >> down
 		for row := range (height + tileSize - 1) / tileSize {
 			for column := range (width + tileSize - 1) / tileSize {
-				im := d.seen(t, fmt.Sprintf("/v1/results/%s/tiles/%d/%d_%d", nobody, level, column, row))
+				im := ts.getJPEG(t, fmt.Sprintf("/v1/results/%s/tiles/%d/%d_%d", unknownID, level, column, row))
 				want := image.Pt(min(tileSize, width-column*tileSize), min(tileSize, height-row*tileSize))
 				// the middle of the first pixel
 				x := (column*tileSize)<<down + 1<<down/2
@@ -138,15 +141,15 @@ func TestTilesMakeTheImage(t *testing.T) {
 		"11/-1_0":          400,
 		"11/99999999999_0": 400,
 	} {
-		if resp, body := d.get(t, "/v1/results/"+nobody+"/tiles/"+path); resp.StatusCode != want {
+		if resp, body := ts.get(t, "/v1/results/"+unknownID+"/tiles/"+path); resp.StatusCode != want {
 			t.Errorf("%s: got %d %s, want %d", path, resp.StatusCode, body, want)
 		}
 	}
 }
 
 // What a browser cannot show, and what no model could read, people see all the same.
-func TestEveryImageCanBeSeen(t *testing.T) {
-	d := open(t, nil)
+func TestViewRendersRawAndDamagedImages(t *testing.T) {
+	ts := startServer(t, nil)
 	mosaic := make([]byte, 64*64) // red alone: every second pixel of every second row
 	for i := range mosaic {
 		if i%2 == 0 && i/64%2 == 0 {
@@ -158,7 +161,7 @@ func TestEveryImageCanBeSeen(t *testing.T) {
 		deep.SetGray16(i%64, i/64, color.Gray16{Y: uint16(i % 64 * 64)})
 	}
 	var whole bytes.Buffer
-	if err := jpeg.Encode(&whole, field(64, 64), nil); err != nil {
+	if err := jpeg.Encode(&whole, newGradient(64, 64), nil); err != nil {
 		t.Fatal(err)
 	}
 	raw := inspection.ImageInfo{
@@ -169,17 +172,17 @@ func TestEveryImageCanBeSeen(t *testing.T) {
 		PixelFormat: inspection.BayerRG8,
 	}
 	for name, c := range map[string]struct {
-		picture
+		storedImage
 		red, green int // at 60, 4
 	}{
-		"a Bayer mosaic":     {picture{data: mosaic, info: raw}, 200, 0},
-		"16 bits":            {picture{data: asPNG(t, deep), info: inspection.ImageInfo{Format: inspection.FormatPNG}}, 243, 243},
-		"a JPEG cut short":   {picture{data: whole.Bytes()[:whole.Len()*3/4], info: inspection.ImageInfo{Format: inspection.FormatJPEG}}, 239, 16},
-		"a wrong size given": {picture{data: asPNG(t, field(64, 64)), info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 99, Height: 99}}, 239, 16},
+		"a Bayer mosaic":     {storedImage{data: mosaic, info: raw}, 200, 0},
+		"16 bits":            {storedImage{data: encodePNG(t, deep), info: inspection.ImageInfo{Format: inspection.FormatPNG}}, 243, 243},
+		"a JPEG cut short":   {storedImage{data: whole.Bytes()[:whole.Len()*3/4], info: inspection.ImageInfo{Format: inspection.FormatJPEG}}, 239, 16},
+		"a wrong size given": {storedImage{data: encodePNG(t, newGradient(64, 64)), info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 99, Height: 99}}, 239, 16},
 	} {
-		id := fmt.Sprintf("%032x", len(d.images)+1)
-		d.images[inspection.ResultID(id)] = c.picture
-		if im := d.seen(
+		id := fmt.Sprintf("%032x", len(ts.images)+1)
+		ts.images[inspection.ResultID(id)] = c.storedImage
+		if im := ts.getJPEG(
 			t,
 			"/v1/results/"+id+"/view",
 		); im.Bounds().Size() != image.Pt(64, 64) ||
@@ -194,46 +197,56 @@ func TestEveryImageCanBeSeen(t *testing.T) {
 			)
 		}
 	}
-	d.images[nobody] = picture{data: []byte("no image"), info: inspection.ImageInfo{Format: inspection.FormatJPEG}}
-	if resp, body := d.get(t, "/v1/results/"+nobody+"/view"); resp.StatusCode != 422 {
+	ts.images[unknownID] = storedImage{
+		data: []byte("no image"),
+		info: inspection.ImageInfo{Format: inspection.FormatJPEG},
+	}
+	if resp, body := ts.get(t, "/v1/results/"+unknownID+"/view"); resp.StatusCode != 422 {
 		t.Errorf("no image: got %d %s, want 422", resp.StatusCode, body)
 	}
 }
 
-func TestAReferenceIsSeenAsAResultIs(t *testing.T) {
-	d := open(t, nil)
-	d.catalog.template = asPNG(t, field(100, 50))
+func TestViewRendersReferenceImages(t *testing.T) {
+	ts := startServer(t, nil)
+	ts.catalog.template = encodePNG(t, newGradient(100, 50))
 	at := "/v1/recipes/pcb/revisions/3/references/" + url.PathEscape("a/b")
-	if im := d.seen(t, at+"/view?box=50,25,60,30"); im.Bounds().Size() != image.Pt(10, 5) || !near(im, 1, 1, 130, 130) {
+	if im := ts.getJPEG(
+		t,
+		at+"/view?box=50,25,60,30",
+	); im.Bounds().Size() != image.Pt(10, 5) ||
+		!near(im, 1, 1, 130, 130) {
 		t.Errorf("got %v, colour %v; want the middle of the template", im.Bounds().Size(), im.At(1, 1))
 	}
-	if im := d.seen(t, at+"/tiles/7/0_0"); im.Bounds().Size() != image.Pt(100, 50) {
+	if im := ts.getJPEG(t, at+"/tiles/7/0_0"); im.Bounds().Size() != image.Pt(100, 50) {
 		t.Errorf("got a tile of %v, want all of the template", im.Bounds().Size())
 	}
 }
 
-func TestAnImageIsDecodedOnceForItsTiles(t *testing.T) {
-	d := open(t, nil)
-	d.images[nobody] = picture{data: asPNG(t, field(10, 10)), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
-	d.seen(t, "/v1/results/"+nobody+"/view")
-	d.images[nobody] = picture{err: inspection.ErrNotFound}
-	d.seen(t, "/v1/results/"+nobody+"/view")
+func TestViewCachesDecodedImages(t *testing.T) {
+	ts := startServer(t, nil)
+	ts.images[unknownID] = storedImage{
+		data: encodePNG(t, newGradient(10, 10)),
+		info: inspection.ImageInfo{Format: inspection.FormatPNG},
+	}
+	ts.getJPEG(t, "/v1/results/"+unknownID+"/view")
+	ts.images[unknownID] = storedImage{err: inspection.ErrNotFound}
+	ts.getJPEG(t, "/v1/results/"+unknownID+"/view")
 }
 
 // Most cameras state no size, and the page must know where on the image a defect lies.
-func TestTheSizeOfAnImageIsReadFromIt(t *testing.T) {
-	d := open(t, nil)
-	c := d.dial(t, "cam")
-	c.frame(
+func TestImageSizeIsReadFromHeader(t *testing.T) {
+	ts := startServer(t, nil)
+	c := ts.dial(t, "cam")
+	c.sendFrame(
 		1,
-		asPNG(t, field(30, 20)),
+		encodePNG(t, newGradient(30, 20)),
 		func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG },
 	)
-	c.answer()
-	c.frame(2, []byte("no image"))
-	c.answer()
+	c.recvAnswer()
+	c.sendFrame(2, []byte("no image"))
+	c.recvAnswer()
 	var got []image.Point
-	for _, job := range d.desk.seen() {
+	for _, job := range ts.pipeline.receivedJobs() {
 		got = append(got, image.Pt(job.Frame.Image.Width, job.Frame.Image.Height))
 	}
 	if want := []image.Point{{X: 30, Y: 20}, {}}; !slices.Equal(got, want) {

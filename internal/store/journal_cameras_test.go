@@ -22,7 +22,7 @@ func (n *journalNode) connectNamesake(host, session string) *namesake {
 	c := &namesake{node: n, key: cameraOf("A"), host: host}
 	c.key.Session = session
 	c.conn = n.cameras.Connect(c.key, host, nil)
-	c.conn.Claim("top")
+	c.conn.ClaimView("top")
 	n.eventually("the camera is registered", func() error { return n.journal.RegisteredForTest(c.key) })
 	return c
 }
@@ -32,7 +32,7 @@ func (c *namesake) measure(v inspection.Verdict) {
 	e := entryAt("A", "SN", v)
 	e.Key.Session, e.Frame.Key.Session, e.Frame.View = c.key.Session, c.key.Session, "top"
 	e.Frame.Capture.Host = c.host
-	e.Frame.Capture.Conflict = c.conn.Claim("top")
+	e.Frame.Capture.Conflict = c.conn.ClaimView("top")
 	c.node.commit(e)
 }
 

@@ -81,7 +81,7 @@ func cameraOf(station string) inspection.FrameKey {
 // connect brings the camera of a station to the node, and waits until it is registered.
 func (n *journalNode) connect(station string) {
 	n.t.Helper()
-	n.cameras.Connect(cameraOf(station), "", nil).Claim("top")
+	n.cameras.Connect(cameraOf(station), "", nil).ClaimView("top")
 	n.eventually("the camera is registered", func() error { return n.journal.RegisteredForTest(cameraOf(station)) })
 }
 

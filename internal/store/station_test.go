@@ -153,8 +153,8 @@ func (s *station) send(im image, how dated) inspection.ResultID {
 		s.conns[im.session] = s.registry.Connect(e.Key, cmp.Or(im.host, "10.0.0.9"), nil)
 	}
 	sent := &inspection.SendTime{Monotonic: time.Duration(time.Now().UnixNano()), Wall: time.Now()}
-	f.Capture = s.conns[im.session].Capture(f, sent, time.Now())
-	f.Capture.Conflict = s.conns[im.session].Claim(f.View)
+	f.Capture = s.conns[im.session].EstimateCapture(f, sent, time.Now())
+	f.Capture.Conflict = s.conns[im.session].ClaimView(f.View)
 	e.Received = time.Now().Add(s.nodeSkew)
 	e.Image.XXH128 = fmt.Sprintf("%032x", im.pixels)
 	e.Part = inspection.PartSpec{Views: s.views}

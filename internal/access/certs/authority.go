@@ -102,8 +102,8 @@ func (a *authority) save(path string) error {
 	return writePair(path, a.key, append([]*x509.Certificate{a.cert}, a.crossCerts...))
 }
 
-// successor returns a new CA that is cross-signed with this one for the duration of overlap.
-func (a *authority) successor(node string, overlap time.Duration) (*authority, error) {
+// newSuccessor returns a new CA that is cross-signed with this one for the duration of overlap.
+func (a *authority) newSuccessor(node string, overlap time.Duration) (*authority, error) {
 	next, err := newAuthority(node)
 	if err != nil || overlap <= 0 {
 		return next, err
@@ -167,7 +167,7 @@ func (a *authority) issue(
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,
-		URIs:                  uris(p),
+		URIs:                  principalURIs(p),
 	}
 	if len(hosts) > 0 {
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
@@ -226,20 +226,20 @@ func (c Config) caFile() string     { return filepath.Join(c.Dir, "ca.pem") }
 func (c Config) nodeFile() string   { return filepath.Join(c.Dir, "node.pem") }
 func (c Config) issuedFile() string { return filepath.Join(c.Dir, "issued.json") }
 
-// Authority returns the CA with its private key, as PEM: what the other nodes of a cluster put in their Dir as ca.pem,
+// ExportCA returns the CA with its private key, as PEM: what the other nodes of a cluster put in their Dir as ca.pem,
 // before they start.
-func (k *Manager) Authority() ([]byte, error) {
-	k.changing.Lock()
-	defer k.changing.Unlock()
-	text, err := os.ReadFile(k.cfg.caFile())
+func (m *Manager) ExportCA() ([]byte, error) {
+	m.changeMu.Lock()
+	defer m.changeMu.Unlock()
+	text, err := os.ReadFile(m.cfg.caFile())
 	if err != nil {
 		return nil, fmt.Errorf("read the CA: %w", err)
 	}
 	return text, nil
 }
 
-// mkdir creates Dir with access for its owner only.
-func (c Config) mkdir() error {
+// makeDir creates Dir with access for its owner only.
+func (c Config) makeDir() error {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return fmt.Errorf(
 			"make the folder for certificates: %w: let the node's user write there, or set another data_dir",

@@ -1,4 +1,4 @@
 package certs
 
-// Look does what Run does at each of its steps.
-func (k *Manager) Look() { k.poll() }
+// Poll does what Run does at each of its steps.
+func (m *Manager) Poll() { m.poll() }

@@ -16,8 +16,8 @@ import (
 // pemFiles holds the contents of the plant's files. Those that are not configured are empty.
 type pemFiles struct{ cert, key, clientCA string }
 
-// read reads the plant's files. It follows symbolic links, which Kubernetes swaps on renewal.
-func (c Config) read() (t pemFiles, err error) {
+// readExternalFiles reads the plant's files. It follows symbolic links, which Kubernetes swaps on renewal.
+func (c Config) readExternalFiles() (t pemFiles, err error) {
 	for _, f := range []struct {
 		setting, path string
 		text          *string
@@ -34,8 +34,8 @@ func (c Config) read() (t pemFiles, err error) {
 	return t, nil
 }
 
-// pair returns the node's certificate with its key. It fails if they do not match, as between two writes.
-func (t pemFiles) pair() (*tls.Certificate, error) {
+// keyPair returns the node's certificate with its key. It fails if they do not match, as between two writes.
+func (t pemFiles) keyPair() (*tls.Certificate, error) {
 	if strings.Contains(t.key, "ENCRYPTED") {
 		return nil, fmt.Errorf(
 			"%w: tls.key has a password, which nobody could give when the node starts: "+
@@ -56,7 +56,7 @@ func (t pemFiles) pair() (*tls.Certificate, error) {
 
 // chain returns the certificates of tls.cert.
 func (t pemFiles) chain() ([]*x509.Certificate, error) {
-	chain, err := decode([]byte(t.cert))
+	chain, err := decodeCertificates([]byte(t.cert))
 	if err != nil {
 		return nil, fmt.Errorf("%w: tls.cert: %w", inspection.ErrInvalid, err)
 	}
@@ -68,7 +68,7 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 	if t.clientCA == "" {
 		return nil, nil, nil
 	}
-	if cas, err = decode([]byte(t.clientCA)); err == nil && len(cas) == 0 {
+	if cas, err = decodeCertificates([]byte(t.clientCA)); err == nil && len(cas) == 0 {
 		err = errors.New("there is no certificate in it")
 	}
 	if err != nil {
@@ -103,23 +103,23 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 	}
 }
 
-// roots returns the trust anchors of a chain, from the chain itself, more, or the system pool. If there are none, it
-// returns the chain's last certificate and false.
-func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete bool) {
+// findTrustAnchors returns the trust anchors of a chain, from the chain itself, more, or the system pool. If there are
+// none, it returns the chain's last certificate and false.
+func findTrustAnchors(chain, more []*x509.Certificate) (found []*x509.Certificate, complete bool) {
 	anchors := x509.NewCertPool()
-	between := x509.NewCertPool()
+	intermediate := x509.NewCertPool()
 	for _, c := range slices.Concat(chain, more) {
 		if selfSigned(c) {
 			anchors.AddCert(c)
 		} else {
-			between.AddCert(c)
+			intermediate.AddCert(c)
 		}
 	}
 	for _, pool := range []*x509.CertPool{anchors, nil} { // nil: the system pool
 		paths, err := chain[0].Verify(
 			x509.VerifyOptions{
 				Roots:         pool,
-				Intermediates: between,
+				Intermediates: intermediate,
 				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 			},
 		)

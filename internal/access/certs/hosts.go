@@ -15,8 +15,8 @@ import (
 // hostName is a name as DNS and Windows have it: letters, digits, -, _ and dots.
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*$`)
 
-// hosts returns this machine's names and addresses together with more, sorted.
-func hosts(more []string) ([]string, error) {
+// localHosts returns this machine's names and addresses together with more, sorted.
+func localHosts(more []string) ([]string, error) {
 	all := []string{"localhost", "127.0.0.1", "::1"}
 	if name, err := os.Hostname(); err == nil && hostName.MatchString(name) {
 		all = append(all, strings.ToLower(name))

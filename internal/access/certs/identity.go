@@ -15,8 +15,8 @@ import (
 // assay://ROLE/NAME?line=LINE&station=STATION&camera=CAMERA.
 const scheme = "assay"
 
-// uris encodes a principal as a URI SAN.
-func uris(p access.Principal) []*url.URL {
+// principalURIs encodes a principal as a URI SAN.
+func principalURIs(p access.Principal) []*url.URL {
 	limits := url.Values{}
 	for _, line := range p.Lines {
 		limits.Add("line", line)
@@ -34,8 +34,8 @@ func uris(p access.Principal) []*url.URL {
 	}}
 }
 
-// principal is the inverse of uris. An unknown parameter is an error, because it may be a restriction.
-func principal(u *url.URL) (access.Principal, error) {
+// parsePrincipalURI is the inverse of uris. An unknown parameter is an error, because it may be a restriction.
+func parsePrincipalURI(u *url.URL) (access.Principal, error) {
 	p := access.Principal{Name: strings.TrimPrefix(u.Path, "/"), Role: access.Role(u.Host)}
 	limits, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
@@ -83,7 +83,7 @@ func identify(cert *x509.Certificate) (who access.Principal, found bool, err err
 				inspection.ErrUnauthenticated,
 			)
 		}
-		if who, err = principal(u); err != nil {
+		if who, err = parsePrincipalURI(u); err != nil {
 			return access.Principal{}, false, fmt.Errorf(
 				"%w: the certificate's name %s: %w",
 				inspection.ErrUnauthenticated,

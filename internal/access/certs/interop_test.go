@@ -24,20 +24,20 @@ import (
 )
 
 // gRPC and HTTP copy the configuration and add to the copy: what is chosen by connection must have it too.
-func TestGRPCAndHTTPTakeTheConfiguration(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
+func TestTLSConfigWorksWithGRPCAndHTTP(t *testing.T) {
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rpc := grpc.NewServer(grpc.Creds(credentials.NewTLS(k.Server())))
+	rpc := grpc.NewServer(grpc.Creds(credentials.NewTLS(m.ServerTLSConfig())))
 	grpc_health_v1.RegisterHealthServer(rpc, health.NewServer())
 	go func() { _ = rpc.Serve(l) }()
 	defer rpc.Stop()
 	// The name is gRPC's to find, from the address.
 	conn, err := grpc.NewClient(
 		"dns:///localhost:"+port(l),
-		grpc.WithTransportCredentials(credentials.NewTLS(k.Client("n1", ""))),
+		grpc.WithTransportCredentials(credentials.NewTLS(m.ClientTLSConfig("n1", ""))),
 	)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +52,7 @@ func TestGRPCAndHTTPTakeTheConfiguration(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := &http.Server{
-		TLSConfig: k.Server(),
+		TLSConfig: m.ServerTLSConfig(),
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			who, _, _ := certs.Identity(*r.TLS)
 			_, _ = io.WriteString(w, r.Proto+" "+who.Name)
@@ -62,7 +62,11 @@ func TestGRPCAndHTTPTakeTheConfiguration(t *testing.T) {
 	defer page.Close()
 	for proto, http2 := range map[string]bool{"HTTP/2.0": true, "HTTP/1.1": false} {
 		transport := &http.Transport{
-			TLSClientConfig:   knowing(t, k.Trust(), issue(t, k, access.Principal{Name: "mes", Role: access.MES})),
+			TLSClientConfig: clientConfig(
+				t,
+				m.TrustAnchors(),
+				issue(t, m, access.Principal{Name: "mes", Role: access.MES}),
+			),
 			ForceAttemptHTTP2: http2,
 		}
 		answer, err := (&http.Client{Transport: transport}).Get("https://127.0.0.1:" + port(l))
@@ -86,15 +90,15 @@ func port(l net.Listener) string {
 // credential is what a client of another kind has on disk: CAs to trust, its own certificate, its key.
 type credential struct{ ca, cert, key string }
 
-func save(t *testing.T, k *certs.Manager) credential {
+func writeCredential(t *testing.T, m *certs.Manager) credential {
 	t.Helper()
 	dir := t.TempDir()
-	certPEM, keyPEM, err := k.Issue(access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}}, 0)
+	certPEM, keyPEM, err := m.Issue(access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := credential{filepath.Join(dir, "ca.crt"), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")}
-	for path, text := range map[string][]byte{c.ca: k.Trust(), c.cert: certPEM, c.key: keyPEM} {
+	for path, text := range map[string][]byte{c.ca: m.TrustAnchors(), c.cert: certPEM, c.key: keyPEM} {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -102,10 +106,10 @@ func save(t *testing.T, k *certs.Manager) credential {
 	return c
 }
 
-// serve answers each connection with "hello NAME" until the test ends.
-func serve(t *testing.T, k *certs.Manager) (address string) {
+// serveGreeting answers each connection with "hello NAME" until the test ends.
+func serveGreeting(t *testing.T, m *certs.Manager) (address string) {
 	t.Helper()
-	l, err := tls.Listen("tcp", "127.0.0.1:0", k.Server())
+	l, err := tls.Listen("tcp", "127.0.0.1:0", m.ServerTLSConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,8 +135,8 @@ func serve(t *testing.T, k *certs.Manager) (address string) {
 	return l.Addr().String()
 }
 
-// run returns what a program printed. It is skipped where the program is not installed.
-func run(t *testing.T, name string, args ...string) string {
+// runProgram returns what a program printed. It is skipped where the program is not installed.
+func runProgram(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
 		t.Skipf("%s is not installed", name)
@@ -145,17 +149,18 @@ func run(t *testing.T, name string, args ...string) string {
 }
 
 // Programs in other languages follow the certificates too, also from a CA that was replaced twice.
-func TestOpenSSLInterop(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
-	first := save(t, k)
+func TestIntegrationOpenSSLInterop(t *testing.T) {
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
+	first := writeCredential(t, m)
 	for range 2 {
-		if err := k.ReplaceCA(24 * time.Hour); err != nil {
+		if err := m.ReplaceCA(24 * time.Hour); err != nil {
 			t.Fatal(err)
 		}
 	}
-	at, last := serve(t, k), save(t, k)
+	at := serveGreeting(t, m)
+	last := writeCredential(t, m)
 	for name, c := range map[string]credential{"the first CA": first, "the last CA": last} {
-		out := run(
+		out := runProgram(
 			t,
 			"openssl",
 			"s_client",
@@ -180,7 +185,7 @@ func TestOpenSSLInterop(t *testing.T) {
 	}
 	// Whoever checks a certificate by itself: its purpose, and clocks that stand in 1980 or far ahead.
 	for _, when := range []time.Time{time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2070, 1, 1, 0, 0, 0, 0, time.UTC)} {
-		run(
+		runProgram(
 			t,
 			"openssl",
 			"verify",
@@ -196,7 +201,7 @@ func TestOpenSSLInterop(t *testing.T) {
 	}
 }
 
-func TestJavaInterop(t *testing.T) {
+func TestIntegrationJavaInterop(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a Java compiler")
 	}
@@ -205,16 +210,16 @@ func TestJavaInterop(t *testing.T) {
 		!bytes.Contains(out, []byte("jdk.compiler")) {
 		t.Skip("no JDK is installed")
 	}
-	k := open(t, certs.Config{Dir: t.TempDir()})
-	first := save(t, k)
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
+	first := writeCredential(t, m)
 	for range 2 {
-		if err := k.ReplaceCA(24 * time.Hour); err != nil {
+		if err := m.ReplaceCA(24 * time.Hour); err != nil {
 			t.Fatal(err)
 		}
 	}
-	host, port, _ := net.SplitHostPort(serve(t, k))
-	last := save(t, k)
-	out := run(
+	host, port, _ := net.SplitHostPort(serveGreeting(t, m))
+	last := writeCredential(t, m)
+	out := runProgram(
 		t,
 		"java",
 		"testdata/Client.java",

@@ -16,8 +16,8 @@ import (
 // defaultLifetime applies if none is given. It exceeds the service life of any machine.
 const defaultLifetime = 50 * 365 * 24 * time.Hour
 
-// Issued describes a certificate issued by this node's CA.
-type Issued struct {
+// IssuedCertificate describes a certificate issued by this node's CA.
+type IssuedCertificate struct {
 	access.Principal
 	Serial  string // hexadecimal
 	Created time.Time
@@ -25,11 +25,12 @@ type Issued struct {
 	Revoked time.Time // zero: not revoked
 }
 
-// kind is the kind of acts on certificates. An act is named after the serial number; its body is a record as JSON.
-const kind = "certificate"
+// recordKind is the kind of acts on certificates. An act is named after the serial number; its body is a record as
+// JSON.
+const recordKind = "certificate"
 
-// record is the stored form of Issued.
-type record struct {
+// storedCertificate is the stored form of Issued.
+type storedCertificate struct {
 	Name    string    `json:"name"` // assay://ROLE/NAME
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
@@ -38,25 +39,25 @@ type record struct {
 
 // entry is an Issued with its versioned record.
 type entry struct {
-	Issued
-	act inspection.SharedRecord
+	IssuedCertificate
+	record inspection.SharedRecord
 }
 
 func newEntry(a inspection.SharedRecord) (entry, error) {
-	var r record
+	var r storedCertificate
 	err := json.Unmarshal(a.Body, &r)
 	var name *url.URL
 	if err == nil {
 		name, err = url.Parse(r.Name)
 	}
-	e := entry{Issued{
+	e := entry{IssuedCertificate{
 		Serial:  a.Name,
 		Created: r.Created,
 		Expires: r.Expires,
 		Revoked: r.Revoked,
 	}, a}
 	if err == nil {
-		e.Principal, err = principal(name)
+		e.Principal, err = parsePrincipalURI(name)
 	}
 	if err != nil {
 		return e, fmt.Errorf("the record of certificate %s: %w", a.Name, err)
@@ -65,10 +66,10 @@ func newEntry(a inspection.SharedRecord) (entry, error) {
 }
 
 // nextEntry returns the next version of a certificate's entry.
-func (k *Manager) nextEntry(before entry, now Issued) (entry, error) {
+func (m *Manager) nextEntry(before entry, now IssuedCertificate) (entry, error) {
 	body, err := json.Marshal(
-		record{
-			Name:    uris(now.Principal)[0].String(),
+		storedCertificate{
+			Name:    principalURIs(now.Principal)[0].String(),
 			Created: now.Created,
 			Expires: now.Expires,
 			Revoked: now.Revoked,
@@ -78,10 +79,10 @@ func (k *Manager) nextEntry(before entry, now Issued) (entry, error) {
 		return entry{}, fmt.Errorf("record certificate %s: %w", now.Serial, err)
 	}
 	return entry{now, inspection.SharedRecord{
-		Kind:  kind,
+		Kind:  recordKind,
 		Name:  now.Serial,
-		Count: before.act.Count + 1,
-		By:    k.cfg.Node,
+		Count: before.record.Count + 1,
+		By:    m.cfg.Node,
 		At:    time.Now().UTC().Truncate(time.Microsecond),
 		Body:  body,
 	}}, nil
@@ -90,7 +91,7 @@ func (k *Manager) nextEntry(before entry, now Issued) (entry, error) {
 // Issue creates a certificate for a principal and its private key, both as PEM. The key cannot be retrieved later. A
 // lifetime of 0 means 50 years. hosts are server names and addresses, allowed only for a node. A principal may have
 // several certificates, so that it can rotate them.
-func (k *Manager) Issue(
+func (m *Manager) Issue(
 	name access.Principal,
 	lifetime time.Duration,
 	hosts ...string,
@@ -117,21 +118,21 @@ func (k *Manager) Issue(
 	if lifetime == 0 {
 		lifetime = defaultLifetime
 	}
-	k.changing.Lock()
-	defer k.changing.Unlock()
+	m.changeMu.Lock()
+	defer m.changeMu.Unlock()
 	created := now()
-	key, cert, err := k.ca.issue(name, hosts, created.Add(lifetime))
+	key, cert, err := m.ca.issue(name, hosts, created.Add(lifetime))
 	if err != nil {
 		return nil, nil, err
 	}
 	if certPEM, keyPEM, err = encodePair(key, cert); err != nil {
 		return nil, nil, err
 	}
-	fresh, err := k.nextEntry(
+	fresh, err := m.nextEntry(
 		entry{},
-		Issued{
+		IssuedCertificate{
 			Principal: name,
-			Serial:    serial(cert),
+			Serial:    formatSerial(cert),
 			Created:   created,
 			Expires:   cert.NotAfter,
 		},
@@ -139,36 +140,36 @@ func (k *Manager) Issue(
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := k.saveIssued(append(k.entries(), fresh)); err != nil { // an unrecorded one could not be revoked
+	if err := m.saveIssued(append(m.entries(), fresh)); err != nil { // an unrecorded one could not be revoked
 		return nil, nil, err
 	}
 	return certPEM, keyPEM, nil
 }
 
-// Issued returns the certificates that this node's CA made, the oldest first.
-func (k *Manager) Issued() []Issued {
-	entries := k.entries()
-	issued := make([]Issued, len(entries))
+// ListIssued returns the certificates that this node's CA made, the oldest first.
+func (m *Manager) ListIssued() []IssuedCertificate {
+	entries := m.entries()
+	issued := make([]IssuedCertificate, len(entries))
 	for i, e := range entries {
-		issued[i] = e.Issued
+		issued[i] = e.IssuedCertificate
 	}
 	return issued
 }
 
-func (k *Manager) entries() []entry {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return slices.Clone(k.issued)
+func (m *Manager) entries() []entry {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.issued)
 }
 
 // Revoke revokes the certificate with the given serial number, or all certificates of the principal with that name, and
 // cancels their calls. It returns ErrNotFound if this node's CA issued none.
-func (k *Manager) Revoke(which string) error {
-	k.changing.Lock()
-	defer k.changing.Unlock()
+func (m *Manager) Revoke(serialOrName string) error {
+	m.changeMu.Lock()
+	defer m.changeMu.Unlock()
 	found := false
-	err := k.change(func(c *Issued) {
-		if strings.EqualFold(c.Serial, which) || c.Name == which {
+	err := m.updateIssued(func(c *IssuedCertificate) {
+		if strings.EqualFold(c.Serial, serialOrName) || c.Name == serialOrName {
 			if found = true; c.Revoked.IsZero() {
 				c.Revoked = now()
 			}
@@ -178,34 +179,34 @@ func (k *Manager) Revoke(which string) error {
 		return fmt.Errorf(
 			"certificate %q: %w: 'assay certs show' lists those that this node made; "+
 				"those of another CA are revoked there, by a list in tls.client_ca",
-			which,
+			serialOrName,
 			inspection.ErrNotFound,
 		)
 	}
-	k.sweep()
+	m.cancelInvalidClients()
 	return err
 }
 
 // capExpiry records that all issued certificates expire no later than at.
-func (k *Manager) capExpiry(at time.Time) error {
-	return k.change(func(c *Issued) {
+func (m *Manager) capExpiry(at time.Time) error {
+	return m.updateIssued(func(c *IssuedCertificate) {
 		if at.Before(c.Expires) {
 			c.Expires = at
 		}
 	})
 }
 
-// change applies do to each certificate and saves the changes. The caller holds changing.
-func (k *Manager) change(do func(*Issued)) error {
-	entries := k.entries()
+// updateIssued applies do to each certificate and saves the changes. The caller holds changing.
+func (m *Manager) updateIssued(do func(*IssuedCertificate)) error {
+	entries := m.entries()
 	changed := false
 	for i, before := range entries {
-		now := before.Issued
+		now := before.IssuedCertificate
 		do(&now)
 		if now.Expires.Equal(before.Expires) && now.Revoked.Equal(before.Revoked) {
 			continue
 		}
-		after, err := k.nextEntry(before, now)
+		after, err := m.nextEntry(before, now)
 		if err != nil {
 			return err
 		}
@@ -215,30 +216,30 @@ func (k *Manager) change(do func(*Issued)) error {
 	if !changed {
 		return nil
 	}
-	return k.saveIssued(entries)
+	return m.saveIssued(entries)
 }
 
 // SharedRecords returns the certificate records, for synchronisation with nodes that share the CA.
-func (k *Manager) SharedRecords() []inspection.SharedRecord {
-	entries := k.entries()
-	acts := make([]inspection.SharedRecord, len(entries))
+func (m *Manager) SharedRecords() []inspection.SharedRecord {
+	entries := m.entries()
+	records := make([]inspection.SharedRecord, len(entries))
 	for i, e := range entries {
-		acts[i] = e.act
+		records[i] = e.record
 	}
-	return acts
+	return records
 }
 
 // Merge applies the certificate records from other nodes that supersede the local ones. It ignores other kinds.
-func (k *Manager) Merge(_ context.Context, acts []inspection.SharedRecord) error {
-	k.changing.Lock()
-	defer k.changing.Unlock()
-	entries := k.entries()
+func (m *Manager) Merge(_ context.Context, records []inspection.SharedRecord) error {
+	m.changeMu.Lock()
+	defer m.changeMu.Unlock()
+	entries := m.entries()
 	changed := false
-	for _, a := range acts {
+	for _, a := range records {
 		i := slices.IndexFunc(entries, func(e entry) bool {
-			return e.act.Name == a.Name
+			return e.record.Name == a.Name
 		})
-		if a.Kind != kind || i >= 0 && !a.Supersedes(entries[i].act) {
+		if a.Kind != recordKind || i >= 0 && !a.Supersedes(entries[i].record) {
 			continue
 		}
 		e, err := newEntry(a)
@@ -254,6 +255,6 @@ func (k *Manager) Merge(_ context.Context, acts []inspection.SharedRecord) error
 	if !changed {
 		return nil
 	}
-	defer k.sweep()
-	return k.saveIssued(entries)
+	defer m.cancelInvalidClients()
+	return m.saveIssued(entries)
 }

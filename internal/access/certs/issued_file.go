@@ -38,7 +38,7 @@ func readIssued(path string) ([]entry, error) {
 			break
 		}
 		if entries[i], err = newEntry(inspection.SharedRecord{
-			Kind:  kind,
+			Kind:  recordKind,
 			Name:  l.Serial,
 			Count: l.Count,
 			By:    l.By,
@@ -60,20 +60,20 @@ func readIssued(path string) ([]entry, error) {
 }
 
 // saveIssued writes issued.json. The caller holds changing.
-func (k *Manager) saveIssued(entries []entry) error {
+func (m *Manager) saveIssued(entries []entry) error {
 	lines := make([]issuedRow, len(entries))
 	for i, e := range entries {
-		lines[i] = issuedRow{e.act.Name, e.act.Count, e.act.By, e.act.At, e.act.Body}
+		lines[i] = issuedRow{e.record.Name, e.record.Count, e.record.By, e.record.At, e.record.Body}
 	}
 	text, err := json.MarshalIndent(lines, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write the issued certificates: %w", err)
 	}
-	if err := writeFile(k.cfg.issuedFile(), text); err != nil {
+	if err := writeFile(m.cfg.issuedFile(), text); err != nil {
 		return err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.issued = entries
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.issued = entries
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 )
 
 func TestCertificateIdentifiesTheCaller(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	for _, want := range []access.Principal{
 		{Name: "top", Role: access.Camera, Lines: []string{"L3"}, Station: "S1", Camera: "cam-1"},
 		{Name: "anna", Role: access.Admin},
@@ -27,7 +27,11 @@ func TestCertificateIdentifiesTheCaller(t *testing.T) {
 		{Name: "/Prüfstand 3/?line=L4&100%#x", Role: access.Viewer, Lines: []string{"L 3&line=L4", "4号线"}},
 		{Name: strings.Repeat("long ", 20) + "x", Role: access.MES},
 	} {
-		state, serverErr, clientErr := shake(t, k.Server(), knowing(t, k.Trust(), issue(t, k, want)))
+		state, serverErr, clientErr := handshake(
+			t,
+			m.ServerTLSConfig(),
+			clientConfig(t, m.TrustAnchors(), issue(t, m, want)),
+		)
 		if serverErr != nil || clientErr != nil {
 			t.Errorf("%s: the handshake failed: %v, %v", want.Name, serverErr, clientErr)
 			continue
@@ -37,7 +41,7 @@ func TestCertificateIdentifiesTheCaller(t *testing.T) {
 			t.Errorf("got %v, %v, who (-want +got):\n%s", found, err, d)
 		}
 	}
-	state, _, err := shake(t, k.Server(), knowing(t, k.Trust(), nil))
+	state, _, err := handshake(t, m.ServerTLSConfig(), clientConfig(t, m.TrustAnchors(), nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,22 +51,22 @@ func TestCertificateIdentifiesTheCaller(t *testing.T) {
 }
 
 func TestUntrustedCertificatesAreRefused(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
-	other := open(t, certs.Config{Dir: t.TempDir()})
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
+	other := openManager(t, certs.Config{Dir: t.TempDir()})
 	admin := access.Principal{Name: "anna", Role: access.Admin}
-	if _, serverErr, clientErr := shake(
+	if _, serverErr, clientErr := handshake(
 		t,
-		k.Server(),
-		knowing(t, k.Trust(), issue(t, other, admin)),
+		m.ServerTLSConfig(),
+		clientConfig(t, m.TrustAnchors(), issue(t, other, admin)),
 	); serverErr == nil ||
 		clientErr == nil {
 		t.Errorf("a certificate of another CA: got %v, %v; want both sides to fail", serverErr, clientErr)
 	}
 	// Who only showed a certificate that nobody verified is nobody.
-	lax := k.Server()
+	lax := m.ServerTLSConfig()
 	lax.GetConfigForClient = nil
 	lax.ClientAuth = tls.RequireAnyClientCert
-	state, _, err := shake(t, lax, knowing(t, k.Trust(), issue(t, other, admin)))
+	state, _, err := handshake(t, lax, clientConfig(t, m.TrustAnchors(), issue(t, other, admin)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,18 +75,18 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 	}
 }
 
-func TestNodesKnowEachOther(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
-	if _, serverErr, clientErr := shake(
+func TestNodesAuthenticateMutually(t *testing.T) {
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
+	if _, serverErr, clientErr := handshake(
 		t,
-		k.Server(),
-		k.Client("n1", "127.0.0.1"),
+		m.ServerTLSConfig(),
+		m.ClientTLSConfig("n1", "127.0.0.1"),
 	); serverErr != nil ||
 		clientErr != nil {
 		t.Errorf("a node calls itself: %v, %v", serverErr, clientErr)
 	}
 	serve := func(own *tls.Certificate) *tls.Config { return &tls.Config{Certificates: []tls.Certificate{*own}} }
-	n2 := issue(t, k, access.Principal{Name: "n2", Role: access.Node}, "127.0.0.1", "n2.plant")
+	n2 := issue(t, m, access.Principal{Name: "n2", Role: access.Node}, "127.0.0.1", "n2.plant")
 	for name, want := range map[string]string{
 		"127.0.0.1": "",
 		"n2.plant":  "",
@@ -90,19 +94,23 @@ func TestNodesKnowEachOther(t *testing.T) {
 		"127.0.0.2": "127.0.0.2",
 		"":          "name or address",
 	} {
-		_, _, err := shake(t, serve(n2), k.Client("n2", name))
+		_, _, err := handshake(t, serve(n2), m.ClientTLSConfig("n2", name))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("node 2 called as %q: got %v, want an error with %q", name, err, want)
 		}
 	}
-	f := ownFiles(t)
-	certPEM, keyPEM := pair(t, k)
+	f := newExternalFiles(t)
+	certPEM, keyPEM := issueNodePEM(t, m)
 	f.write("tls.crt", certPEM)
 	f.write("tls.key", keyPEM)
-	f.write("ca.crt", k.Trust())
-	k3 := open(t, f.want) // has the first one's certificate, and not the key of its CA
-	for _, call := range [][2]*certs.Manager{{k, k3}, {k3, k}} {
-		state, serverErr, clientErr := shake(t, call[0].Server(), call[1].Client("n1", "127.0.0.1"))
+	f.write("ca.crt", m.TrustAnchors())
+	k3 := openManager(t, f.config) // has the first one's certificate, and not the key of its CA
+	for _, call := range [][2]*certs.Manager{{m, k3}, {k3, m}} {
+		state, serverErr, clientErr := handshake(
+			t,
+			call[0].ServerTLSConfig(),
+			call[1].ClientTLSConfig("n1", "127.0.0.1"),
+		)
 		if who, found, err := certs.Identity(
 			state,
 		); serverErr != nil || clientErr != nil || err != nil || !found ||
@@ -110,32 +118,32 @@ func TestNodesKnowEachOther(t *testing.T) {
 			t.Errorf("got %+v, %v, %v, %v; want a node that knows a node", who, serverErr, clientErr, err)
 		}
 	}
-	camera := issue(t, k, access.Principal{Name: "top", Role: access.Camera})
-	if _, _, err := shake(t, serve(camera), k.Client("n1", "127.0.0.1")); err == nil {
+	camera := issue(t, m, access.Principal{Name: "top", Role: access.Camera})
+	if _, _, err := handshake(t, serve(camera), m.ClientTLSConfig("n1", "127.0.0.1")); err == nil {
 		t.Error("a camera's certificate passed for a node's")
 	}
-	other := open(t, certs.Config{Dir: t.TempDir()})
-	if _, _, err := shake(t, other.Server(), k.Client("n1", "127.0.0.1")); err == nil {
+	other := openManager(t, certs.Config{Dir: t.TempDir()})
+	if _, _, err := handshake(t, other.ServerTLSConfig(), m.ClientTLSConfig("n1", "127.0.0.1")); err == nil {
 		t.Error("a node of another CA passed for one of this plant")
 	}
 }
 
 func TestRevokedCertificateIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	k := open(t, certs.Config{Dir: dir})
+	m := openManager(t, certs.Config{Dir: dir})
 	top := access.Principal{Name: "top", Role: access.Camera}
-	client := knowing(t, k.Trust(), issue(t, k, top))
+	client := clientConfig(t, m.TrustAnchors(), issue(t, m, top))
 	client.ClientSessionCache = tls.NewLRUClientSessionCache(1) // a resumed session may not slip through
-	state, _, err := shake(t, k.Server(), client)
+	state, _, err := handshake(t, m.ServerTLSConfig(), client)
 	if err != nil {
 		t.Fatal(err)
 	}
-	valid := k.Valid(state)
-	if k.Look(); valid.Err() != nil {
+	valid := m.WatchValidity(state)
+	if m.Poll(); valid.Err() != nil {
 		t.Fatalf("a valid certificate ended: %v", context.Cause(valid))
 	}
-	second := issue(t, k, top)
-	if err := k.Revoke(strings.ToUpper(k.Issued()[0].Serial)); err != nil {
+	second := issue(t, m, top)
+	if err := m.Revoke(strings.ToUpper(m.ListIssued()[0].Serial)); err != nil {
 		t.Fatal(err)
 	}
 	if cause := context.Cause(
@@ -144,38 +152,46 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 		!strings.Contains(cause.Error(), "revoked") {
 		t.Errorf("the calls of a revoked certificate end with %v, want ErrUnauthenticated that says why", cause)
 	}
-	if k.Valid(state).Err() == nil {
+	if m.WatchValidity(state).Err() == nil {
 		t.Error("a call that begins on an old connection is let in after its certificate was revoked")
 	}
-	for when, k := range map[string]*certs.Manager{"at once": k, "after a restart": open(t, certs.Config{Dir: dir})} {
-		if _, serverErr, _ := shake(
+	for when, m := range map[string]*certs.Manager{"at once": m, "after a restart": openManager(t, certs.Config{Dir: dir})} {
+		if _, serverErr, _ := handshake(
 			t,
-			k.Server(),
+			m.ServerTLSConfig(),
 			client,
 		); serverErr == nil ||
 			!strings.Contains(serverErr.Error(), "revoked") {
 			t.Errorf("%s: got %v, want an error that says that it was revoked", when, serverErr)
 		}
-		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k.Trust(), second)); serverErr != nil {
+		if _, serverErr, _ := handshake(
+			t,
+			m.ServerTLSConfig(),
+			clientConfig(t, m.TrustAnchors(), second),
+		); serverErr != nil {
 			t.Errorf("%s, the second certificate of the same name: %v", when, serverErr)
 		}
 	}
-	if err := k.Revoke("top"); err != nil {
+	if err := m.Revoke("top"); err != nil {
 		t.Fatal(err)
 	}
-	if _, serverErr, _ := shake(t, k.Server(), knowing(t, k.Trust(), second)); serverErr == nil {
+	if _, serverErr, _ := handshake(
+		t,
+		m.ServerTLSConfig(),
+		clientConfig(t, m.TrustAnchors(), second),
+	); serverErr == nil {
 		t.Error("after all certificates of the name were revoked, one is let in")
 	}
-	if err := k.Revoke("nobody"); !errors.Is(err, inspection.ErrNotFound) {
+	if err := m.Revoke("nobody"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("revoke an unknown one: got %v, want ErrNotFound", err)
 	}
 }
 
 // Nodes that share a CA tell each other who has certificates, and which were revoked.
-func TestNodesLearnOfRevocations(t *testing.T) {
+func TestMergePropagatesRevocations(t *testing.T) {
 	first := t.TempDir()
 	dir := t.TempDir()
-	k1 := open(t, certs.Config{Dir: first})
+	k1 := openManager(t, certs.Config{Dir: first})
 	top := issue(t, k1, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3", "L4"}})
 	side := issue(t, k1, access.Principal{Name: "side", Role: access.Camera})
 	ca, err := os.ReadFile(filepath.Join(first, "ca.pem"))
@@ -185,12 +201,12 @@ func TestNodesLearnOfRevocations(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "ca.pem"), ca, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	k2 := open(t, certs.Config{Dir: dir, Node: "n2"})
-	state, serverErr, _ := shake(t, k2.Server(), knowing(t, k1.Trust(), top))
+	k2 := openManager(t, certs.Config{Dir: dir, Node: "n2"})
+	state, serverErr, _ := handshake(t, k2.ServerTLSConfig(), clientConfig(t, k1.TrustAnchors(), top))
 	if serverErr != nil {
 		t.Fatal(serverErr)
 	}
-	valid := k2.Valid(state)
+	valid := k2.WatchValidity(state)
 	old := k1.SharedRecords()
 	if err := k1.Revoke("top"); err != nil {
 		t.Fatal(err)
@@ -207,26 +223,34 @@ func TestNodesLearnOfRevocations(t *testing.T) {
 	if err := k2.Merge(t.Context(), old); err != nil { // what is older changes nothing
 		t.Fatal(err)
 	}
-	for when, k := range map[string]*certs.Manager{"at once": k2, "after a restart": open(t, certs.Config{Dir: dir, Node: "n2"})} {
-		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k1.Trust(), top)); serverErr == nil {
+	for when, m := range map[string]*certs.Manager{"at once": k2, "after a restart": openManager(t, certs.Config{Dir: dir, Node: "n2"})} {
+		if _, serverErr, _ := handshake(
+			t,
+			m.ServerTLSConfig(),
+			clientConfig(t, k1.TrustAnchors(), top),
+		); serverErr == nil {
 			t.Errorf("%s: a certificate that another node revoked is let in", when)
 		}
-		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k1.Trust(), side)); serverErr != nil {
+		if _, serverErr, _ := handshake(
+			t,
+			m.ServerTLSConfig(),
+			clientConfig(t, k1.TrustAnchors(), side),
+		); serverErr != nil {
 			t.Errorf("%s: another certificate is refused: %v", when, serverErr)
 		}
-		if d := cmp.Diff(k1.SharedRecords(), k.SharedRecords()); d != "" { // they would ask each other for ever
+		if d := cmp.Diff(k1.SharedRecords(), m.SharedRecords()); d != "" { // they would ask each other for ever
 			t.Errorf("%s: the nodes know different acts (-first +second):\n%s", when, d)
 		}
 	}
 }
 
-func TestCertificateThatExpiresIsWarnedOf(t *testing.T) {
+func TestExpiringCertificateCausesWarning(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
-		k := open(t, certs.Config{Dir: dir})
+		m := openManager(t, certs.Config{Dir: dir})
 		top := access.Principal{Name: "top", Role: access.Camera}
-		certPEM, keyPEM, err := k.Issue(top, 365*24*time.Hour)
+		certPEM, keyPEM, err := m.Issue(top, 365*24*time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -234,52 +258,56 @@ func TestCertificateThatExpiresIsWarnedOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		state, _, err := shake(t, k.Server(), knowing(t, k.Trust(), &pair))
+		state, _, err := handshake(t, m.ServerTLSConfig(), clientConfig(t, m.TrustAnchors(), &pair))
 		if err != nil {
 			t.Fatal(err)
 		}
-		valid := k.Valid(state)
+		valid := m.WatchValidity(state)
 		for _, tc := range []struct {
 			days int // since the step before
 			warn bool
 		}{{300, false}, {10, true}, {60, true}} {
 			time.Sleep(time.Duration(tc.days) * 24 * time.Hour)
-			if w := k.Warnings(); (len(w) == 1 && strings.Contains(w[0], "top")) != tc.warn {
+			if w := m.Warnings(); (len(w) == 1 && strings.Contains(w[0], "top")) != tc.warn {
 				t.Errorf("%s before the end: got warnings %q, want one: %v", time.Until(pair.Leaf.NotAfter), w, tc.warn)
 			}
 		}
-		if k.Look(); !errors.Is(context.Cause(valid), inspection.ErrUnauthenticated) {
+		if m.Poll(); !errors.Is(context.Cause(valid), inspection.ErrUnauthenticated) {
 			t.Errorf("calls by an expired certificate end with %v, want ErrUnauthenticated", context.Cause(valid))
 		}
-		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k.Trust(), &pair)); serverErr == nil {
+		if _, serverErr, _ := handshake(
+			t,
+			m.ServerTLSConfig(),
+			clientConfig(t, m.TrustAnchors(), &pair),
+		); serverErr == nil {
 			t.Error("an expired certificate is let in")
 		}
-		issue(t, k, top)
-		if w := k.Warnings(); len(w) != 0 {
+		issue(t, m, top)
+		if w := m.Warnings(); len(w) != 0 {
 			t.Errorf("got warnings %q, want none when a new certificate took its place", w)
 		}
 	})
 }
 
-func TestIssueRefuses(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
+func TestIssueRejectsInvalidRequests(t *testing.T) {
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	for name, tc := range map[string]struct {
-		p     access.Principal
-		life  time.Duration
-		hosts []string
+		p        access.Principal
+		lifetime time.Duration
+		hosts    []string
 	}{
 		"no name":                {p: access.Principal{Role: access.Viewer}},
 		"the role of loopback":   {p: access.Principal{Name: "x", Role: access.Local}},
 		"a node with a line":     {p: access.Principal{Name: "x", Role: access.Node, Lines: []string{"L3"}}},
-		"a life that is past":    {p: access.Principal{Name: "x", Role: access.Viewer}, life: -1},
+		"a life that is past":    {p: access.Principal{Name: "x", Role: access.Viewer}, lifetime: -1},
 		"a camera that serves":   {p: access.Principal{Name: "x", Role: access.Camera}, hosts: []string{"x.plant"}},
 		"a host that is no name": {p: access.Principal{Name: "x", Role: access.Node}, hosts: []string{"https://x"}},
 	} {
-		if _, _, err := k.Issue(tc.p, tc.life, tc.hosts...); !errors.Is(err, inspection.ErrInvalid) {
+		if _, _, err := m.Issue(tc.p, tc.lifetime, tc.hosts...); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: got %v, want ErrInvalid", name, err)
 		}
 	}
-	if got := k.Issued(); len(got) != 0 {
+	if got := m.ListIssued(); len(got) != 0 {
 		t.Errorf("got %+v, want nothing issued", got)
 	}
 }

@@ -16,22 +16,22 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func open(t *testing.T, cfg certs.Config) *certs.Manager {
+func openManager(t *testing.T, cfg certs.Config) *certs.Manager {
 	t.Helper()
 	if cfg.Node == "" {
 		cfg.Node = "n1"
 	}
-	k, err := certs.Open(cfg, slog.New(slog.DiscardHandler))
+	m, err := certs.Open(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return k
+	return m
 }
 
 // issue returns a certificate of p as a client shows it.
-func issue(t *testing.T, k *certs.Manager, p access.Principal, hosts ...string) *tls.Certificate {
+func issue(t *testing.T, m *certs.Manager, p access.Principal, hosts ...string) *tls.Certificate {
 	t.Helper()
-	certPEM, keyPEM, err := k.Issue(p, 0, hosts...)
+	certPEM, keyPEM, err := m.Issue(p, 0, hosts...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,9 +42,9 @@ func issue(t *testing.T, k *certs.Manager, p access.Principal, hosts ...string) 
 	return &pair
 }
 
-// knowing returns a client that trusts the certificates in a PEM text, calls for 127.0.0.1, and shows own, which may be
-// nil.
-func knowing(t *testing.T, trust []byte, own *tls.Certificate) *tls.Config {
+// clientConfig returns a client that trusts the certificates in a PEM text, calls for 127.0.0.1, and shows own, which
+// may be nil.
+func clientConfig(t *testing.T, trust []byte, own *tls.Certificate) *tls.Config {
 	t.Helper()
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(trust) {
@@ -57,9 +57,9 @@ func knowing(t *testing.T, trust []byte, own *tls.Certificate) *tls.Config {
 	return c
 }
 
-// shake lets a client call a server over loopback. Each side returns what its handshake said; the client's is only
+// handshake lets a client call a server over loopback. Each side returns what its handshake said; the client's is only
 // known when it has read something, because TLS 1.3 lets the server refuse a certificate after the client is done.
-func shake(t *testing.T, server, client *tls.Config) (state tls.ConnectionState, serverErr, clientErr error) {
+func handshake(t *testing.T, server, client *tls.Config) (state tls.ConnectionState, serverErr, clientErr error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

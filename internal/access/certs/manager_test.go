@@ -19,18 +19,18 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 )
 
-// shown returns the certificate that a node shows now.
-func shown(t *testing.T, k *certs.Manager) *x509.Certificate {
+// servedCertificate returns the certificate that a node shows now.
+func servedCertificate(t *testing.T, m *certs.Manager) *x509.Certificate {
 	t.Helper()
-	pair, err := k.Server().GetCertificate(nil)
+	pair, err := m.ServerTLSConfig().GetCertificate(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return pair.Leaf
 }
 
-func TestCallersKnowTheNodeByItsHosts(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir(), Hosts: []string{"Node1.plant.", "10.1.2.3"}})
+func TestNodeCertificateCoversItsHosts(t *testing.T) {
+	m := openManager(t, certs.Config{Dir: t.TempDir(), Hosts: []string{"Node1.plant.", "10.1.2.3"}})
 	own, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -45,28 +45,28 @@ func TestCallersKnowTheNodeByItsHosts(t *testing.T) {
 		"node2.plant": false,
 		"10.1.2.4":    false,
 	} {
-		client := knowing(t, k.Trust(), nil)
+		client := clientConfig(t, m.TrustAnchors(), nil)
 		client.ServerName = name
-		if _, _, err := shake(t, k.Server(), client); (err == nil) != known {
+		if _, _, err := handshake(t, m.ServerTLSConfig(), client); (err == nil) != known {
 			t.Errorf("called as %s: got %v, want known: %v", name, err, known)
 		}
 	}
-	stranger := open(t, certs.Config{Dir: t.TempDir()})
-	if _, _, err := shake(t, k.Server(), knowing(t, stranger.Trust(), nil)); err == nil {
+	otherCA := openManager(t, certs.Config{Dir: t.TempDir()})
+	if _, _, err := handshake(t, m.ServerTLSConfig(), clientConfig(t, otherCA.TrustAnchors(), nil)); err == nil {
 		t.Error("a caller who trusts another CA took the node for a trusted one")
 	}
-	old := knowing(t, k.Trust(), nil)
+	old := clientConfig(t, m.TrustAnchors(), nil)
 	old.MaxVersion = tls.VersionTLS12
-	if _, _, err := shake(t, k.Server(), old); err == nil {
+	if _, _, err := handshake(t, m.ServerTLSConfig(), old); err == nil {
 		t.Error("the node spoke TLS 1.2")
 	}
 }
 
-func TestCertificatesOutliveARestart(t *testing.T) {
+func TestCertificatesSurviveRestart(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data", "certs")
-	k := open(t, certs.Config{Dir: dir})
-	first := shown(t, k)
-	issue(t, k, access.Principal{Name: "top", Role: access.Camera})
+	m := openManager(t, certs.Config{Dir: dir})
+	first := servedCertificate(t, m)
+	issue(t, m, access.Principal{Name: "top", Role: access.Camera})
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -81,19 +81,25 @@ func TestCertificatesOutliveARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	again := open(t, certs.Config{Dir: dir})
-	if !bytes.Equal(again.Trust(), k.Trust()) || !shown(t, again).Equal(first) || len(again.Issued()) != 1 {
+	again := openManager(t, certs.Config{Dir: dir})
+	if !bytes.Equal(again.TrustAnchors(), m.TrustAnchors()) || !servedCertificate(t, again).Equal(first) ||
+		len(again.ListIssued()) != 1 {
 		t.Error("after a restart the node has another CA, another certificate, or forgot whom it gave one")
 	}
-	moved := open(t, certs.Config{Dir: dir, Hosts: []string{"new.plant"}})
-	if !bytes.Equal(moved.Trust(), k.Trust()) || shown(t, moved).VerifyHostname("new.plant") != nil {
+	moved := openManager(t, certs.Config{Dir: dir, Hosts: []string{"new.plant"}})
+	if !bytes.Equal(moved.TrustAnchors(), m.TrustAnchors()) ||
+		servedCertificate(t, moved).VerifyHostname("new.plant") != nil {
 		t.Error("with another name the node has another CA, or no certificate for the name")
 	}
 
 	if err := os.WriteFile(filepath.Join(dir, "node.pem"), []byte("torn"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := shake(t, open(t, certs.Config{Dir: dir}).Server(), knowing(t, k.Trust(), nil)); err != nil {
+	if _, _, err := handshake(
+		t,
+		openManager(t, certs.Config{Dir: dir}).ServerTLSConfig(),
+		clientConfig(t, m.TrustAnchors(), nil),
+	); err != nil {
 		t.Errorf("with a damaged certificate of the node: got %v, want a new one", err)
 	}
 	for _, file := range []string{"ca.pem", "issued.json"} { // nothing may take their place in silence
@@ -118,44 +124,52 @@ func TestCertificatesOutliveARestart(t *testing.T) {
 }
 
 // The clock of the test starts in the year 2000, as that of a PC without a battery may.
-func TestNodeRenewsItsCertificateAtHalfOfItsLife(t *testing.T) {
+func TestNodeCertificateRenewsAtHalfLifetime(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		k := open(t, certs.Config{Dir: dir})
-		first := shown(t, k)
+		m := openManager(t, certs.Config{Dir: dir})
+		first := servedCertificate(t, m)
 		if first.NotAfter.Before(time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)) {
 			t.Errorf("made in %d, it ends at %s: before the clock is set right", time.Now().Year(), first.NotAfter)
 		}
 		const year = 365 * 24 * time.Hour
 		time.Sleep(time.Until(first.NotAfter) - year - time.Hour)
-		if k.Look(); !shown(t, k).Equal(first) {
+		if m.Poll(); !servedCertificate(t, m).Equal(first) {
 			t.Error("the certificate was renewed before half of its life")
 		}
 		time.Sleep(2 * time.Hour)
-		k.Look()
-		if renewed := shown(t, k); renewed.Equal(first) || time.Until(renewed.NotAfter) < 2*year-time.Minute {
+		m.Poll()
+		if renewed := servedCertificate(
+			t,
+			m,
+		); renewed.Equal(first) ||
+			time.Until(renewed.NotAfter) < 2*year-time.Minute {
 			t.Errorf("after half of its life the certificate ends at %s, want two years from now", renewed.NotAfter)
 		}
-		if w := k.Warnings(); len(w) != 0 {
+		if w := m.Warnings(); len(w) != 0 {
 			t.Errorf("got warnings %q, want none of what is renewed by itself", w)
 		}
 	})
 }
 
-func TestReplacedCAIsTrustedForAWhile(t *testing.T) {
-	k := open(t, certs.Config{Dir: t.TempDir()})
+func TestReplacedCAIsTrustedDuringOverlap(t *testing.T) {
+	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	type credential struct {
 		trust []byte
 		own   *tls.Certificate
 	}
 	var all []credential
 	add := func() {
-		all = append(all, credential{k.Trust(), issue(t, k, access.Principal{Name: "top", Role: access.Camera})})
+		all = append(all, credential{m.TrustAnchors(), issue(t, m, access.Principal{Name: "top", Role: access.Camera})})
 	}
 	check := func(when string, in ...bool) {
 		t.Helper()
 		for i, c := range all {
-			if _, serverErr, clientErr := shake(t, k.Server(), knowing(t, c.trust, nil)); (clientErr == nil) != in[i] {
+			if _, serverErr, clientErr := handshake(
+				t,
+				m.ServerTLSConfig(),
+				clientConfig(t, c.trust, nil),
+			); (clientErr == nil) != in[i] {
 				t.Errorf(
 					"%s, credential %d without a certificate: got %v, %v; want in: %v",
 					when,
@@ -165,48 +179,48 @@ func TestReplacedCAIsTrustedForAWhile(t *testing.T) {
 					in[i],
 				)
 			}
-			anyone := knowing(t, c.trust, c.own)
+			anyone := clientConfig(t, c.trust, c.own)
 			anyone.InsecureSkipVerify = true // so that the server's check alone counts
-			if _, serverErr, _ := shake(t, k.Server(), anyone); (serverErr == nil) != in[i] {
+			if _, serverErr, _ := handshake(t, m.ServerTLSConfig(), anyone); (serverErr == nil) != in[i] {
 				t.Errorf("%s, the certificate of credential %d: got %v, want in: %v", when, i, serverErr, in[i])
 			}
 		}
 	}
 	add()
 	for range 2 {
-		if err := k.ReplaceCA(24 * time.Hour); err != nil {
+		if err := m.ReplaceCA(24 * time.Hour); err != nil {
 			t.Fatal(err)
 		}
 		add()
 	}
 	check("after two new CAs", true, true, true)
-	if w := strings.Join(k.Warnings(), "\n"); w != "" {
+	if w := strings.Join(m.Warnings(), "\n"); w != "" {
 		t.Errorf("got warnings %s, want none: each has a certificate of the last CA", w)
 	}
-	if err := k.ReplaceCA(0); err != nil {
+	if err := m.ReplaceCA(0); err != nil {
 		t.Fatal(err)
 	}
 	add()
 	check("after a CA that was replaced at once", false, false, false, true)
 }
 
-func TestOverlapOfCAsEnds(t *testing.T) {
+func TestCAOverlapExpires(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
-		k := open(t, certs.Config{Dir: dir})
-		issue(t, k, access.Principal{Name: "top", Role: access.Camera})
-		if err := k.ReplaceCA(30 * 24 * time.Hour); err != nil {
+		m := openManager(t, certs.Config{Dir: dir})
+		issue(t, m, access.Principal{Name: "top", Role: access.Camera})
+		if err := m.ReplaceCA(30 * 24 * time.Hour); err != nil {
 			t.Fatal(err)
 		}
 		chain := func() int {
-			pair, err := k.Server().GetCertificate(nil)
+			pair, err := m.ServerTLSConfig().GetCertificate(nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return len(pair.Certificate)
 		}
-		if w := k.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") || chain() != 2 {
+		if w := m.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") || chain() != 2 {
 			t.Errorf(
 				"got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA",
 				w,
@@ -214,13 +228,13 @@ func TestOverlapOfCAsEnds(t *testing.T) {
 			)
 		}
 		time.Sleep(31 * 24 * time.Hour)
-		if k.Look(); chain() != 1 {
+		if m.Poll(); chain() != 1 {
 			t.Errorf("after the overlap the node shows %d certificates, want its own alone", chain())
 		}
 	})
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRejectsInvalidConfig(t *testing.T) {
 	for name, cfg := range map[string]certs.Config{
 		"a certificate without its key": {Cert: "x"},
 		"a host with a port":            {Hosts: []string{"node1:7070"}},

@@ -19,10 +19,10 @@ func encodePair(key *ecdsa.PrivateKey, certs ...*x509.Certificate) (certPEM, key
 	if err != nil {
 		return nil, nil, fmt.Errorf("write a private key: %w", err)
 	}
-	return encode(certs...), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
+	return encodeCertificates(certs...), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
-func encode(certs ...*x509.Certificate) (text []byte) {
+func encodeCertificates(certs ...*x509.Certificate) (text []byte) {
 	for _, c := range certs {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
 	}
@@ -52,14 +52,14 @@ func readPair(path string) (*ecdsa.PrivateKey, []*x509.Certificate, error) {
 			break
 		}
 		if block.Type == "PRIVATE KEY" {
-			any, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+			parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 			if err != nil {
 				return nil, nil, err
 			}
-			key, _ = any.(*ecdsa.PrivateKey)
+			key, _ = parsed.(*ecdsa.PrivateKey)
 		}
 	}
-	certs, err := decode(text)
+	certs, err := decodeCertificates(text)
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -71,8 +71,8 @@ func readPair(path string) (*ecdsa.PrivateKey, []*x509.Certificate, error) {
 	return key, certs, nil
 }
 
-// decode returns the certificates in a PEM text.
-func decode(text []byte) (certs []*x509.Certificate, err error) {
+// decodeCertificates returns the certificates in a PEM text.
+func decodeCertificates(text []byte) (certs []*x509.Certificate, err error) {
 	for rest := text; ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {

@@ -11,30 +11,30 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// Client returns the configuration for calling the node of that name at host, a name or an address without a port.
-// This node presents its own certificate. The handshake fails with ErrUnauthenticated unless the other side's is valid
-// for host, names assay://node/NAME, and would also be accepted from a caller.
-func (k *Manager) Client(node, host string) *tls.Config {
+// ClientTLSConfig returns the configuration for calling the node of that name at host, a name or an address without a
+// port. This node presents its own certificate. The handshake fails with ErrUnauthenticated unless the other side's is
+// valid for host, names assay://node/NAME, and would also be accepted from a caller.
+func (m *Manager) ClientTLSConfig(node, host string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		ServerName: host,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return k.state.Load().cert, nil
+			return m.state.Load().cert, nil
 		},
 		// The built-in verification has a fixed list of CAs. VerifyConnection uses the current ones.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
-			return k.verifyNode(state.PeerCertificates, node, cmp.Or(host, state.ServerName))
+			return m.verifyNode(state.PeerCertificates, node, cmp.Or(host, state.ServerName))
 		},
 	}
 }
 
-func (k *Manager) verifyNode(chain []*x509.Certificate, node, host string) error {
+func (m *Manager) verifyNode(chain []*x509.Certificate, node, host string) error {
 	if host == "" {
 		return errors.New("call another node by its name or address: its certificate is checked for it")
 	}
-	f := k.state.Load()
-	if err := f.verify(chain, x509.VerifyOptions{Roots: f.clientCAs, DNSName: host}); err != nil {
+	active := m.state.Load()
+	if err := active.verify(chain, x509.VerifyOptions{Roots: active.clientCAs, DNSName: host}); err != nil {
 		return err
 	}
 	// A plant's CA also signs for printers and web servers. Only this name makes a node.
@@ -50,5 +50,5 @@ func (k *Manager) verifyNode(chain []*x509.Certificate, node, host string) error
 			node,
 		)
 	}
-	return k.verifyClient(chain)
+	return m.verifyClient(chain)
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 )
 
-func TestCalledNodeProvesItsName(t *testing.T) {
+func TestClientVerifiesNodeName(t *testing.T) {
 	plant := newCA(t, "plant", nil)
-	f := ownFiles(t)
+	f := newExternalFiles(t)
 	certPEM, keyPEM := plant.sign(t, 1, "assay://node/n1")
 	f.write("tls.crt", certPEM)
 	f.write("tls.key", keyPEM)
 	f.write("ca.crt", plant.pem())
-	k := open(t, f.want)
+	m := openManager(t, f.config)
 	for uri, want := range map[string]error{
 		"assay://node/n2":       nil,
 		"assay://node/n3":       inspection.ErrUnauthenticated,
@@ -34,10 +34,10 @@ func TestCalledNodeProvesItsName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := shake(
+		if _, _, err := handshake(
 			t,
 			&tls.Config{Certificates: []tls.Certificate{cert}},
-			k.Client("n2", "127.0.0.1"),
+			m.ClientTLSConfig("n2", "127.0.0.1"),
 		); !errors.Is(
 			err,
 			want,
@@ -62,11 +62,11 @@ func TestSharedCA(t *testing.T) {
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
-	for _, k := range nodes {
-		if _, serverErr, clientErr := shake(
+	for _, m := range nodes {
+		if _, serverErr, clientErr := handshake(
 			t,
-			k.Server(),
-			nodes[0].Client("n", "127.0.0.1"),
+			m.ServerTLSConfig(),
+			nodes[0].ClientTLSConfig("n", "127.0.0.1"),
 		); serverErr != nil ||
 			clientErr != nil {
 			t.Errorf("nodes that started together: got %v and %v", serverErr, clientErr)
@@ -80,10 +80,10 @@ func TestSharedCA(t *testing.T) {
 	}
 }
 
-func TestMissingCAStopsTheStart(t *testing.T) {
+func TestOpenFailsIfCAIsLost(t *testing.T) {
 	for _, alsoLost := range []string{"node.pem", "issued.json"} {
 		cfg := certs.Config{Dir: t.TempDir(), Node: "n1"}
-		issue(t, open(t, cfg), access.Principal{Name: "top", Role: access.Camera})
+		issue(t, openManager(t, cfg), access.Principal{Name: "top", Role: access.Camera})
 		ca := filepath.Join(cfg.Dir, "ca.pem")
 		if err := errors.Join(os.Rename(ca, ca+".backup"), os.Remove(filepath.Join(cfg.Dir, alsoLost))); err != nil {
 			t.Fatal(err)
@@ -94,25 +94,25 @@ func TestMissingCAStopsTheStart(t *testing.T) {
 		if err := os.Rename(ca+".backup", ca); err != nil {
 			t.Fatal(err)
 		}
-		open(t, cfg)
+		openManager(t, cfg)
 	}
 }
 
 func TestTLS12IsOptIn(t *testing.T) {
 	for _, allow := range []bool{false, true} {
-		k := open(t, certs.Config{Dir: t.TempDir(), AllowTLS12: allow})
+		m := openManager(t, certs.Config{Dir: t.TempDir(), AllowTLS12: allow})
 		for suite, good := range map[uint16]bool{
 			tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: true,
 			tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA:    false,
 		} {
-			client := knowing(t, k.Trust(), nil)
+			client := clientConfig(t, m.TrustAnchors(), nil)
 			client.MaxVersion = tls.VersionTLS12
 			client.CipherSuites = []uint16{suite}
-			if _, _, err := shake(t, k.Server(), client); (err == nil) != (allow && good) {
+			if _, _, err := handshake(t, m.ServerTLSConfig(), client); (err == nil) != (allow && good) {
 				t.Errorf("AllowTLS12 %v, %s: got %v", allow, tls.CipherSuiteName(suite), err)
 			}
 		}
-		if got := k.Warnings(); strings.Contains(fmt.Sprint(got), "tls.min_version") != allow {
+		if got := m.Warnings(); strings.Contains(fmt.Sprint(got), "tls.min_version") != allow {
 			t.Errorf("AllowTLS12 %v: got warnings %q", allow, got)
 		}
 	}

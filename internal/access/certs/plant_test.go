@@ -14,14 +14,14 @@ import (
 	"time"
 )
 
-// plantCA is a CA as a plant runs one: with a root, and another CA below it that signs.
-type plantCA struct {
+// externalCA is a CA as a plant runs one: with a root, and another CA below it that signs.
+type externalCA struct {
 	key  *ecdsa.PrivateKey
 	cert *x509.Certificate
 }
 
 // newCA makes a CA that another one signed; nil: a root.
-func newCA(t *testing.T, name string, by *plantCA) *plantCA {
+func newCA(t *testing.T, name string, by *externalCA) *externalCA {
 	t.Helper()
 	return certify(t, by, &x509.Certificate{
 		Subject:               pkix.Name{CommonName: name},
@@ -32,7 +32,7 @@ func newCA(t *testing.T, name string, by *plantCA) *plantCA {
 }
 
 // sign makes a certificate for 127.0.0.1 with a URI name, and its key, as PEM.
-func (ca *plantCA) sign(t *testing.T, serial int64, name string) (certPEM, keyPEM []byte) {
+func (ca *externalCA) sign(t *testing.T, serial int64, name string) (certPEM, keyPEM []byte) {
 	t.Helper()
 	u, err := url.Parse(name)
 	if err != nil {
@@ -55,7 +55,7 @@ func (ca *plantCA) sign(t *testing.T, serial int64, name string) (certPEM, keyPE
 }
 
 // revoke returns the CA's revocation list as PEM.
-func (ca *plantCA) revoke(t *testing.T, serial int64) []byte {
+func (ca *externalCA) revoke(t *testing.T, serial int64) []byte {
 	t.Helper()
 	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 		Number:     big.NewInt(1),
@@ -71,18 +71,18 @@ func (ca *plantCA) revoke(t *testing.T, serial int64) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der})
 }
 
-func (ca *plantCA) pem() []byte {
+func (ca *externalCA) pem() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw})
 }
 
-func certify(t *testing.T, by *plantCA, template *x509.Certificate) *plantCA {
+func certify(t *testing.T, by *externalCA, template *x509.Certificate) *externalCA {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if by == nil {
-		by = &plantCA{key, template}
+		by = &externalCA{key, template}
 	}
 	template.NotBefore = time.Now().Add(-time.Hour)
 	template.NotAfter = time.Now().Add(365 * 24 * time.Hour)
@@ -94,5 +94,5 @@ func certify(t *testing.T, by *plantCA, template *x509.Certificate) *plantCA {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &plantCA{key, cert}
+	return &externalCA{key, cert}
 }

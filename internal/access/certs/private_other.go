@@ -4,5 +4,5 @@ package certs
 
 import "io/fs"
 
-// private relies on the access list of the user's profile: this system has no Unix modes.
-func private(fs.FileInfo) bool { return true }
+// isPrivate relies on the access list of the user's profile: this system has no Unix modes.
+func isPrivate(fs.FileInfo) bool { return true }

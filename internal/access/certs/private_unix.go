@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// private reports whether a file belongs to this process's user and no other user has access to it.
-func private(info fs.FileInfo) bool {
+// isPrivate reports whether a file belongs to this process's user and no other user has access to it.
+func isPrivate(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(stat.Uid) == os.Geteuid() && info.Mode().Perm()&0o077 == 0
 }

@@ -21,7 +21,7 @@ func openSharedAuthority(path string) (*authority, error) {
 			)
 		}
 	}
-	if info, err := os.Stat(path); err == nil && !private(info) {
+	if info, err := os.Stat(path); err == nil && !isPrivate(info) {
 		return nil, fmt.Errorf("%w: another user owns %s or has access to it, and could pass for a node: "+
 			"remove it, or name another file in cluster.local_ca_file", inspection.ErrRefused, path)
 	}
@@ -40,13 +40,13 @@ func createSharedAuthority(path string) error {
 	if err != nil {
 		return err
 	}
-	draft := path + "." + serial(a.cert)
-	defer os.Remove(draft)
-	if err := a.save(draft); err != nil {
+	tempPath := path + "." + formatSerial(a.cert)
+	defer os.Remove(tempPath)
+	if err := a.save(tempPath); err != nil {
 		return err
 	}
 	// Unlike a rename, a link never replaces the CA of a node that started at the same moment.
-	if err := os.Link(draft, path); !errors.Is(err, fs.ErrExist) {
+	if err := os.Link(tempPath, path); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil

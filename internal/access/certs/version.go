@@ -20,19 +20,19 @@ func (c Config) minVersion() uint16 {
 	return tls.VersionTLS13
 }
 
-// explainOldTLS logs the remedy for a client without TLS 1.3, at most once a minute. The client sees only an alert.
-func (k *Manager) explainOldTLS(hello *tls.ClientHelloInfo) {
-	if k.cfg.AllowTLS12 || slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
+// logOldTLSClient logs the remedy for a client without TLS 1.3, at most once a minute. The client sees only an alert.
+func (m *Manager) logOldTLSClient(hello *tls.ClientHelloInfo) {
+	if m.cfg.AllowTLS12 || slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
 		return
 	}
-	k.mu.Lock()
-	due := time.Since(k.oldTLSLogged) >= time.Minute
+	m.mu.Lock()
+	due := time.Since(m.oldTLSLogged) >= time.Minute
 	if due {
-		k.oldTLSLogged = time.Now()
+		m.oldTLSLogged = time.Now()
 	}
-	k.mu.Unlock()
+	m.mu.Unlock()
 	if due {
-		k.log.Warn("a client without TLS 1.3 was refused: set tls.min_version to 1.2 if it cannot be updated",
+		m.log.Warn("a client without TLS 1.3 was refused: set tls.min_version to 1.2 if it cannot be updated",
 			"client", hello.Conn.RemoteAddr().String())
 	}
 }

@@ -9,44 +9,44 @@ import (
 	"time"
 )
 
-// warnBefore is the notice period for certificate expiry. It suits a plant that stops only on holidays.
-const warnBefore = 60 * 24 * time.Hour
+// expiryWarningPeriod is the notice period for certificate expiry. It suits a plant that stops only on holidays.
+const expiryWarningPeriod = 60 * 24 * time.Hour
 
 // expiresSoon reports whether to warn of a certificate's expiry. One with a lifetime below half a year is assumed to
 // renew automatically: step-ca and cert-manager do so at 2/3 of the lifetime, Vault at 9/10. It is reported only after
 // that.
 func expiresSoon(c *x509.Certificate) bool {
-	before := warnBefore
+	before := expiryWarningPeriod
 	lifetime := c.NotAfter.Sub(c.NotBefore)
-	if lifetime < 3*warnBefore {
+	if lifetime < 3*expiryWarningPeriod {
 		before = lifetime / 20
 	}
 	return time.Until(c.NotAfter) < before
 }
 
 // Warnings lists expiring and expired certificates, and problems with files.
-func (k *Manager) Warnings() (warnings []string) {
-	k.mu.Lock()
-	reloadErr := k.reloadErr
-	k.mu.Unlock()
-	f := k.state.Load()
+func (m *Manager) Warnings() (warnings []string) {
+	m.mu.Lock()
+	reloadErr := m.reloadErr
+	m.mu.Unlock()
+	active := m.state.Load()
 	if reloadErr != nil {
 		warnings = append(
 			warnings,
 			fmt.Sprintf(
 				"%v. The certificate that expires at %s stays active",
 				reloadErr,
-				f.cert.Leaf.NotAfter.Format(time.RFC3339),
+				active.cert.Leaf.NotAfter.Format(time.RFC3339),
 			),
 		)
 	}
-	warnings = append(warnings, f.warnings...)
-	if k.cfg.AllowTLS12 {
+	warnings = append(warnings, active.warnings...)
+	if m.cfg.AllowTLS12 {
 		warnings = append(warnings, "tls.min_version is 1.2, which sends certificates unencrypted: "+
 			"set it to 1.3 when every client supports that")
 	}
-	for _, what := range slices.Sorted(maps.Keys(f.expiring)) {
-		if c := f.expiring[what]; expiresSoon(c) {
+	for _, what := range slices.Sorted(maps.Keys(active.expiring)) {
+		if c := active.expiring[what]; expiresSoon(c) {
 			warnings = append(
 				warnings,
 				fmt.Sprintf(
@@ -57,8 +57,8 @@ func (k *Manager) Warnings() (warnings []string) {
 			)
 		}
 	}
-	for _, c := range latestPerPrincipal(k.Issued()) {
-		if time.Until(c.Expires) < warnBefore {
+	for _, c := range latestPerPrincipal(m.ListIssued()) {
+		if time.Until(c.Expires) < expiryWarningPeriod {
 			warnings = append(
 				warnings,
 				fmt.Sprintf(
@@ -72,16 +72,16 @@ func (k *Manager) Warnings() (warnings []string) {
 			)
 		}
 	}
-	return append(warnings, k.keyModeWarnings()...)
+	return append(warnings, m.keyModeWarnings()...)
 }
 
 // latestPerPrincipal returns each principal's unrevoked certificate with the latest expiry.
-func latestPerPrincipal(issued []Issued) (last []Issued) {
+func latestPerPrincipal(issued []IssuedCertificate) (last []IssuedCertificate) {
 	for _, c := range issued {
 		if !c.Revoked.IsZero() {
 			continue
 		}
-		i := slices.IndexFunc(last, func(l Issued) bool {
+		i := slices.IndexFunc(last, func(l IssuedCertificate) bool {
 			return l.Role == c.Role && l.Name == c.Name
 		})
 		switch {
@@ -96,8 +96,8 @@ func latestPerPrincipal(issued []Issued) (last []Issued) {
 
 // keyModeWarnings lists world-readable private keys. They are still used, because Kubernetes mounts them that way by
 // default.
-func (k *Manager) keyModeWarnings() (warnings []string) {
-	for _, path := range []string{k.cfg.Key, k.cfg.nodeFile(), k.cfg.caFile()} {
+func (m *Manager) keyModeWarnings() (warnings []string) {
+	for _, path := range []string{m.cfg.Key, m.cfg.nodeFile(), m.cfg.caFile()} {
 		if at, err := os.Stat(path); err == nil && at.Mode().Perm()&0o007 != 0 {
 			warnings = append(
 				warnings,

@@ -10,9 +10,9 @@ import (
 func TestExpiresSoon(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, tc := range []struct {
-		name       string
-		life, left time.Duration
-		soon       bool
+		name           string
+		lifetime, left time.Duration
+		soon           bool
 	}{
 		{"a year, by hand", 365 * day, 61 * day, false},
 		{"a year, by hand", 365 * day, 59 * day, true},
@@ -24,7 +24,7 @@ func TestExpiresSoon(t *testing.T) {
 		{"ended", day, -time.Hour, true},
 	} {
 		end := time.Now().Add(tc.left)
-		if got := expiresSoon(&x509.Certificate{NotBefore: end.Add(-tc.life), NotAfter: end}); got != tc.soon {
+		if got := expiresSoon(&x509.Certificate{NotBefore: end.Add(-tc.lifetime), NotAfter: end}); got != tc.soon {
 			t.Errorf("%s, %v before its end: got %v, want %v", tc.name, tc.left, got, tc.soon)
 		}
 	}

@@ -21,10 +21,10 @@ import (
 
 // Credentials manages keys, accounts and invitations; see package access.
 type Credentials interface {
-	// Create makes a key and returns it. ErrExists where its name has one, ErrInvalid.
-	Create(ctx context.Context, by string, p access.Principal, expires time.Time) (string, error)
-	// Revoke revokes a key and cancels the calls that use it. ErrNotFound.
-	Revoke(ctx context.Context, by, name string) error
+	// CreateKey makes a key and returns it. ErrExists where its name has one, ErrInvalid.
+	CreateKey(ctx context.Context, by string, p access.Principal, expires time.Time) (string, error)
+	// RevokeKey revokes a key and cancels the calls that use it. ErrNotFound.
+	RevokeKey(ctx context.Context, by, name string) error
 	// Keys returns all keys by name, without their secrets.
 	Keys() []access.Key
 	// AddAccount creates a login. ErrExists where the name has an account, ErrInvalid.
@@ -36,7 +36,7 @@ type Credentials interface {
 	// Invite returns a single-use join key and its expiry. Redeem consumes it by principal name, and reports whether it
 	// was unused.
 	Invite() (key string, expires time.Time)
-	Redeem(name string) bool
+	RedeemInvitation(name string) bool
 }
 
 // JoinSecrets provides the secrets of a cluster.
@@ -77,7 +77,7 @@ func (s *AccessService) CreateKey(
 	err := proto.ValidTime("expires", k.GetExpires())
 	var key string
 	if err == nil {
-		key, err = s.Credentials.Create(ctx, access.Caller(ctx).Name, access.Principal{
+		key, err = s.Credentials.CreateKey(ctx, access.Caller(ctx).Name, access.Principal{
 			Name:    k.GetName(),
 			Role:    access.Role(k.GetRole()),
 			Lines:   k.GetLines(),
@@ -122,7 +122,7 @@ func (s *AccessService) RevokeKey(
 	ctx context.Context,
 	r *assayv1.RevokeKeyRequest,
 ) (*assayv1.RevokeKeyResponse, error) {
-	if err := s.Credentials.Revoke(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
+	if err := s.Credentials.RevokeKey(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
 		return nil, s.Errors.Status(ctx, "RevokeKey", err)
 	}
 	return &assayv1.RevokeKeyResponse{}, nil
@@ -226,7 +226,10 @@ func (s *AccessService) JoinCluster(
 	_ *assayv1.JoinClusterRequest,
 ) (*assayv1.JoinClusterResponse, error) {
 	a, err := s.Cluster.Admission()
-	if who := access.Caller(ctx); err == nil && who.Role == access.Invited && !s.Credentials.Redeem(who.Name) {
+	if who := access.Caller(
+		ctx,
+	); err == nil && who.Role == access.Invited &&
+		!s.Credentials.RedeemInvitation(who.Name) {
 		err = fmt.Errorf("%w: the invitation was used: ask for another one", inspection.ErrUnauthenticated)
 	}
 	if err != nil {

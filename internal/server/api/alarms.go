@@ -34,7 +34,7 @@ type AlarmService struct {
 // Register adds the service and its REST routes.
 func (s *AlarmService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterAlarmServiceServer(server, s)
-	s.routeAlarms(mux)
+	s.registerRoutes(mux)
 }
 
 // ListAlarms implements assayv1.AlarmServiceServer.
@@ -50,7 +50,7 @@ func (s *AlarmService) ListAlarmEvents(
 	ctx context.Context,
 	r *assayv1.ListAlarmEventsRequest,
 ) (*assayv1.ListAlarmEventsResponse, error) {
-	resp, err := s.alarmEvents(ctx, r)
+	resp, err := s.listAlarmEvents(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ListAlarmEvents", err)
 	}
@@ -75,7 +75,7 @@ func activeAlarms(ctx context.Context, alarms Alarms, line, station string) []*a
 	)
 }
 
-func (s *AlarmService) alarmEvents(
+func (s *AlarmService) listAlarmEvents(
 	ctx context.Context,
 	r *assayv1.ListAlarmEventsRequest,
 ) (*assayv1.ListAlarmEventsResponse, error) {
@@ -98,8 +98,8 @@ func (s *AlarmService) alarmEvents(
 	return resp, nil
 }
 
-// routeAlarms adds the REST endpoints of AlarmService.
-func (s *AlarmService) routeAlarms(mux transport.Router) {
+// registerRoutes adds the REST endpoints of AlarmService.
+func (s *AlarmService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
 		var line, station string
 		if err := readQuery(
@@ -126,7 +126,7 @@ func (s *AlarmService) routeAlarms(mux transport.Router) {
 		})
 		var resp *assayv1.ListAlarmEventsResponse
 		if err == nil {
-			resp, err = s.alarmEvents(r.Context(), req)
+			resp, err = s.listAlarmEvents(r.Context(), req)
 		}
 		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)

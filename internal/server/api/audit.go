@@ -8,11 +8,12 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// maxNote limits the author and reason in the audit trail, in bytes.
-const maxNote = 1000
+// maxAuditText limits the author and reason in the audit trail, in bytes.
+const maxAuditText = 1000
 
-// author returns the name for the audit trail: that of the credential, or the stated one for local callers and peers.
-func author(ctx context.Context, stated string) string {
+// auditName returns the name for the audit trail: that of the credential, or the stated one for local callers and
+// peers.
+func auditName(ctx context.Context, stated string) string {
 	switch who := access.Caller(ctx); who.Role {
 	case "", access.Local, access.Node:
 		return stated
@@ -24,13 +25,13 @@ func author(ctx context.Context, stated string) string {
 // validateAuthor validates the author and reason for the audit trail.
 func validateAuthor(by, reason string) error {
 	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
-		if len(f.text) > maxNote {
+		if len(f.text) > maxAuditText {
 			return fmt.Errorf(
 				"%w: %s has %d bytes: write at most %d",
 				inspection.ErrInvalid,
 				f.field,
 				len(f.text),
-				maxNote,
+				maxAuditText,
 			)
 		}
 	}

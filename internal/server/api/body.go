@@ -17,11 +17,11 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// maxBody limits a JSON request body, in bytes.
-const maxBody = 4 << 20
+// maxBodyBytes limits a JSON request body, in bytes.
+const maxBodyBytes = 4 << 20
 
 // MaxBodyMemory is the most that a handler holds of a request body, in bytes.
-const MaxBodyMemory = max(maxBody, productFormMemory)
+const MaxBodyMemory = max(maxBodyBytes, productFormMemory)
 
 // withBody serves a call with a JSON body and an optional id in the path. fields lists the required fields for the
 // error message.
@@ -57,7 +57,7 @@ func withoutBody[A pb.Message](errs *apierror.Reporter, call func(r *http.Reques
 }
 
 func readBody(w http.ResponseWriter, r *http.Request, m pb.Message, fields string) error {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	if err == nil {
 		err = protojson.Unmarshal(body, m)
 	}

@@ -19,14 +19,14 @@ import (
 
 // Issuer issues client certificates and rotates the CA. See package certs for details.
 type Issuer interface {
-	// Trust returns the CA certificates that verify this node, as PEM.
-	Trust() []byte
-	// Shown returns the node's server certificate, as PEM.
-	Shown() []byte
+	// TrustAnchors returns the CA certificates that verify this node, as PEM.
+	TrustAnchors() []byte
+	// CertificatePEM returns the node's server certificate, as PEM.
+	CertificatePEM() []byte
 	// Issue makes a certificate and its private key, as PEM. A life of 0 means 50 years. ErrInvalid.
-	Issue(who access.Principal, life time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error)
-	// Issued lists the issued certificates, oldest first.
-	Issued() []certs.Issued
+	Issue(who access.Principal, lifetime time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error)
+	// ListIssued lists the issued certificates, oldest first.
+	ListIssued() []certs.IssuedCertificate
 	// Revoke revokes the certificate with a serial number, or all of a name. ErrNotFound.
 	Revoke(which string) error
 	// ReplaceCA makes a new CA. The old one stays valid for overlap.
@@ -46,8 +46,8 @@ func (s *CertificateService) Register(server grpc.ServiceRegistrar, _ transport.
 	assayv1.RegisterCertificateServiceServer(server, s)
 }
 
-// certificates returns ErrRefused where the node has none.
-func (s *CertificateService) certificates() (Issuer, error) {
+// requireIssuer returns ErrRefused where the node has none.
+func (s *CertificateService) requireIssuer() (Issuer, error) {
 	if s.Issuer == nil {
 		return nil, fmt.Errorf(
 			"%w: this node listens on loopback only and uses no certificates: "+
@@ -63,12 +63,12 @@ func (s *CertificateService) ListCertificates(
 	ctx context.Context,
 	_ *assayv1.ListCertificatesRequest,
 ) (*assayv1.ListCertificatesResponse, error) {
-	c, err := s.certificates()
+	issuer, err := s.requireIssuer()
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ListCertificates", err)
 	}
-	resp := &assayv1.ListCertificatesResponse{Ca: string(c.Trust()), Node: string(c.Shown())}
-	for _, i := range c.Issued() {
+	resp := &assayv1.ListCertificatesResponse{Ca: string(issuer.TrustAnchors()), Node: string(issuer.CertificatePEM())}
+	for _, i := range issuer.ListIssued() {
 		resp.Issued = append(resp.Issued, &assayv1.Certificate{
 			Name:    i.Name,
 			Role:    string(i.Role),
@@ -101,16 +101,16 @@ func (s *CertificateService) issue(
 	c *assayv1.Certificate,
 	hosts []string,
 ) (*assayv1.IssueCertificateResponse, error) {
-	by, err := s.certificates()
+	issuer, err := s.requireIssuer()
 	if err != nil {
 		return nil, err
 	}
 	if err := proto.ValidTime("expires", c.GetExpires()); err != nil {
 		return nil, err
 	}
-	var life time.Duration
+	var lifetime time.Duration
 	if expires := proto.ToTime(c.GetExpires()); !expires.IsZero() {
-		if life = time.Until(expires); life <= 0 {
+		if lifetime = time.Until(expires); lifetime <= 0 {
 			return nil, fmt.Errorf(
 				"%w: the certificate would expire at %s, which is past",
 				inspection.ErrInvalid,
@@ -125,7 +125,7 @@ func (s *CertificateService) issue(
 		Station: c.GetStation(),
 		Camera:  c.GetCamera(),
 	}
-	certPEM, keyPEM, err := by.Issue(who, life, hosts...)
+	certPEM, keyPEM, err := issuer.Issue(who, lifetime, hosts...)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func (s *CertificateService) issue(
 	return &assayv1.IssueCertificateResponse{
 		Certificate: string(certPEM),
 		Key:         string(keyPEM),
-		Ca:          string(by.Trust()),
+		Ca:          string(issuer.TrustAnchors()),
 	}, nil
 }
 
@@ -142,9 +142,9 @@ func (s *CertificateService) RevokeCertificate(
 	ctx context.Context,
 	r *assayv1.RevokeCertificateRequest,
 ) (*assayv1.RevokeCertificateResponse, error) {
-	c, err := s.certificates()
+	issuer, err := s.requireIssuer()
 	if err == nil {
-		err = c.Revoke(r.GetCertificate())
+		err = issuer.Revoke(r.GetCertificate())
 	}
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "RevokeCertificate", err)
@@ -158,13 +158,13 @@ func (s *CertificateService) ReplaceCA(
 	ctx context.Context,
 	r *assayv1.ReplaceCARequest,
 ) (*assayv1.ReplaceCAResponse, error) {
-	c, err := s.certificates()
+	issuer, err := s.requireIssuer()
 	switch {
 	case err != nil:
 	case r.GetOverlap() == nil: // an empty request must not lock everybody out
 		err = fmt.Errorf("%w: overlap is not set: set how long the old CA stays valid, or 0", inspection.ErrInvalid)
 	default:
-		err = c.ReplaceCA(r.GetOverlap().AsDuration())
+		err = issuer.ReplaceCA(r.GetOverlap().AsDuration())
 	}
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ReplaceCA", err)

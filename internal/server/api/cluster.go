@@ -49,7 +49,7 @@ type ClusterService struct {
 func (s *ClusterService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterClusterServiceServer(server, s)
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) {
-		writeMessage(s.Errors, w, r, s.members(r.Context()))
+		writeMessage(s.Errors, w, r, s.listMembers(r.Context()))
 	})
 }
 
@@ -58,10 +58,10 @@ func (s *ClusterService) ListMembers(
 	ctx context.Context,
 	_ *assayv1.ListMembersRequest,
 ) (*assayv1.ListMembersResponse, error) {
-	return s.members(ctx), nil
+	return s.listMembers(ctx), nil
 }
 
-func (s *ClusterService) members(ctx context.Context) *assayv1.ListMembersResponse {
+func (s *ClusterService) listMembers(ctx context.Context) *assayv1.ListMembersResponse {
 	ready, differences := s.Cluster.Compare(ctx)
 	resp := &assayv1.ListMembersResponse{Warnings: s.Cluster.Warnings(), Differences: differences}
 	if s.Leases != nil {

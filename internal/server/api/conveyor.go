@@ -62,7 +62,7 @@ func (w *WaitingBoards) list(who access.Principal) (boards []*assayv1.WaitingBoa
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range w.reports {
-		if time.Since(r.at) < waitingTTL && who.Role.May(access.Observe) && who.Sees(r.board.GetLine()) {
+		if time.Since(r.at) < waitingTTL && who.Role.Grants(access.Observe) && who.CanAccessLine(r.board.GetLine()) {
 			boards = append(boards, r.board)
 		}
 	}

@@ -15,20 +15,20 @@ func (s *ResultService) RecordDispositions(
 	ctx context.Context,
 	r *assayv1.RecordDispositionsRequest,
 ) (*assayv1.RecordDispositionsResponse, error) {
-	resp, err := s.dispose(ctx, r)
+	resp, err := s.recordDispositions(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "RecordDispositions", err)
 	}
 	return resp, nil
 }
 
-// dispose serves gRPC and HTTP.
-func (s *ResultService) dispose(
+// recordDispositions serves gRPC and HTTP.
+func (s *ResultService) recordDispositions(
 	ctx context.Context,
 	r *assayv1.RecordDispositionsRequest,
 ) (*assayv1.RecordDispositionsResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		return nil, err
 	}
 	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())
@@ -56,17 +56,17 @@ func parseDispositions(
 			inspection.MaxDispositions,
 		)
 	}
-	by, err := operatorOf(ctx, operator)
+	by, err := resolveOperator(ctx, operator)
 	if err != nil {
 		return nil, err
 	}
 	return proto.ToDispositions(by, dispositions), nil
 }
 
-// operatorOf returns the caller's name, or the stated one where the caller has none.
-func operatorOf(ctx context.Context, operator string) (string, error) {
+// resolveOperator returns the caller's name, or the stated one where the caller has none.
+func resolveOperator(ctx context.Context, operator string) (string, error) {
 	stated := inspection.CleanName(operator) // a badge is scanned like a serial
-	by := inspection.CleanName(author(ctx, stated))
+	by := inspection.CleanName(auditName(ctx, stated))
 	if stated != "" && stated != by {
 		// A browser may hold one person's unsent dispositions when the next one logs in.
 		return "", fmt.Errorf(
@@ -80,11 +80,11 @@ func operatorOf(ctx context.Context, operator string) (string, error) {
 	return by, nil
 }
 
-// handleDispose reads {operator, dispositions: [{id, kind, ...}]}, the fields of RecordDispositionsRequest without the
-// result's id.
-func (s *ResultService) handleDispose(
+// handleRecordDispositions reads {operator, dispositions: [{id, kind, ...}]}, the fields of RecordDispositionsRequest
+// without the result's id.
+func (s *ResultService) handleRecordDispositions(
 	r *http.Request,
 	body *assayv1.RecordDispositionsRequest,
 ) (*assayv1.RecordDispositionsResponse, error) {
-	return s.dispose(r.Context(), body)
+	return s.recordDispositions(r.Context(), body)
 }

@@ -19,9 +19,10 @@ import (
 )
 
 const (
-	exportChunk = 256 << 10
-	// exportStall is how long a client may take for one chunk. Few exports run at once, so a stalled one must end.
-	exportStall = 2 * time.Minute
+	exportChunkBytes = 256 << 10
+	// exportWriteTimeout is how long a client may take for one chunk. Few exports run at once, so a stalled one must
+	// end.
+	exportWriteTimeout = 2 * time.Minute
 )
 
 // Exporter writes records as a file. export.Exporter implements it, and documents the errors.
@@ -43,11 +44,11 @@ func (s *ExportService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/export/{table}", s.handleExport)
 }
 
-// chunkWriter splits what is written into chunks of at most exportChunk.
+// chunkWriter splits what is written into chunks of at most exportChunkBytes.
 type chunkWriter func(chunk []byte) error
 
 func (send chunkWriter) Write(p []byte) (n int, _ error) {
-	for chunk := range slices.Chunk(p, exportChunk) {
+	for chunk := range slices.Chunk(p, exportChunkBytes) {
 		if err := send(chunk); err != nil {
 			return n, err
 		}
@@ -64,7 +65,7 @@ func (s *ExportService) export(
 ) (none inspection.ExportSummary, _ error) {
 	q, err := proto.ToFilter(r.GetFilter())
 	q.CleanNames()
-	if err := cmp.Or(err, validQuery(q)); err != nil {
+	if err := cmp.Or(err, validateQuery(q)); err != nil {
 		return none, err
 	}
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
@@ -101,11 +102,11 @@ func (s *ExportService) Export(
 			return cmp.Or(ctx.Err(), err)
 		case <-s.Drain.Started():
 			return inspection.ErrClosed
-		case <-time.After(exportStall):
+		case <-time.After(exportWriteTimeout):
 			return fmt.Errorf(
 				"%w: the client read nothing for %v: export to a file",
 				inspection.ErrDeadline,
-				exportStall,
+				exportWriteTimeout,
 			)
 		}
 	})
@@ -124,15 +125,15 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c := http.NewResponseController(w)
-	begun := false
+	headerSent := false
 	_ = c.SetReadDeadline(time.Time{})
 	_ = c.SetWriteDeadline(time.Time{})
 	send := func(chunk []byte) error {
-		if !begun {
-			downloadHeader(w.Header(), req)
-			begun = true
+		if !headerSent {
+			setDownloadHeaders(w.Header(), req)
+			headerSent = true
 		}
-		_ = c.SetWriteDeadline(time.Now().Add(exportStall))
+		_ = c.SetWriteDeadline(time.Now().Add(exportWriteTimeout))
 		defer func() {
 			_ = c.SetWriteDeadline(time.Time{})
 		}() // in HTTP/2 it would also run between writes
@@ -142,10 +143,10 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 		return nil
 	}
 	switch _, err = s.export(r.Context(), req, send); {
-	case !begun && err != nil:
+	case !headerSent && err != nil:
 		s.Errors.WriteHTTP(w, r, err)
-	case !begun: // NDJSON without a row
-		downloadHeader(w.Header(), req)
+	case !headerSent: // NDJSON without a row
+		setDownloadHeaders(w.Header(), req)
 	case err != nil && r.Method != http.MethodHead:
 		s.Errors.Log(r.Context(), "GET "+r.URL.Path, err)
 		panic(http.ErrAbortHandler) // the body gets no end, so that the client reports a failure
@@ -172,7 +173,7 @@ func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 	return req, readQuery(r.URL.RawQuery, fields)
 }
 
-func downloadHeader(h http.Header, req *assayv1.ExportRequest) {
+func setDownloadHeaders(h http.Header, req *assayv1.ExportRequest) {
 	name := fmt.Sprintf("assay-%s-%s.%s", req.GetTable(), time.Now().UTC().Format("20060102T150405Z"), req.GetFormat())
 	contentType, ok := map[string]string{
 		"csv":     "text/csv; charset=utf-8",

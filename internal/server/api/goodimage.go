@@ -15,7 +15,7 @@ type TypicalImage func(inspection.ModelRef) (inspection.Template, error)
 
 // handleGoodImage names an image to show beside a result whose recipe has no template.
 func (s *QueueService) handleGoodImage(r *http.Request) (*assayv1.GoodImageResponse, error) {
-	res, err := s.resultOfPath(r)
+	res, err := s.resultFromPath(r)
 	if err != nil {
 		return nil, err
 	}
@@ -23,22 +23,22 @@ func (s *QueueService) handleGoodImage(r *http.Request) (*assayv1.GoodImageRespo
 	if !errors.Is(err, inspection.ErrNotFound) {
 		return &assayv1.GoodImageResponse{Result: fromResult(s.Node, good)}, err
 	}
-	if _, err := s.typicalImage(res); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := s.findTypicalImage(res); !errors.Is(err, inspection.ErrNotFound) {
 		return &assayv1.GoodImageResponse{Typical: true}, err
 	}
 	return &assayv1.GoodImageResponse{}, nil
 }
 
-func (s *QueueService) resultOfPath(r *http.Request) (inspection.Result, error) {
+func (s *QueueService) resultFromPath(r *http.Request) (inspection.Result, error) {
 	id := inspection.ResultID(r.PathValue("id"))
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		return inspection.Result{}, err
 	}
 	return s.Results.Get(r.Context(), id)
 }
 
-// typicalImage returns the most typical training image of the model that judged a result, or ErrNotFound.
-func (s *QueueService) typicalImage(res inspection.Result) (inspection.Template, error) {
+// findTypicalImage returns the most typical training image of the model that judged a result, or ErrNotFound.
+func (s *QueueService) findTypicalImage(res inspection.Result) (inspection.Template, error) {
 	for _, j := range res.Judgements {
 		if j.Model.Name != "" && j.Role != inspection.RoleShadow && s.TypicalImage != nil {
 			return s.TypicalImage(j.Model)
@@ -48,11 +48,11 @@ func (s *QueueService) typicalImage(res inspection.Result) (inspection.Template,
 }
 
 func (s *QueueService) typicalSource(r *http.Request) (imageSource, error) {
-	res, err := s.resultOfPath(r)
+	res, err := s.resultFromPath(r)
 	if err != nil {
 		return imageSource{}, err
 	}
-	t, err := s.typicalImage(res)
+	t, err := s.findTypicalImage(res)
 	return templateSource(t), err
 }
 

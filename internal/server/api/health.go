@@ -17,8 +17,8 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// healthRecipe is the prefix of a recipe's health service name.
-const healthRecipe = "recipe/"
+// recipeServicePrefix is the prefix of a recipe's health service name.
+const recipeServicePrefix = "recipe/"
 
 // RecipeLister lists recipes. Returned values are read-only.
 type RecipeLister interface {
@@ -52,12 +52,12 @@ func (s *HealthService) Check(
 	if err := authorizeHealth(ctx, r.GetService()); err != nil {
 		return nil, s.Errors.Status(ctx, "Check", err)
 	}
-	st := s.health(ctx, r.GetService())
+	st := s.servingStatus(ctx, r.GetService())
 	if st == healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN {
 		return nil, status.Errorf(
 			codes.NotFound,
 			`unknown service: ask for "" or for %q and a recipe's name`,
-			healthRecipe,
+			recipeServicePrefix,
 		)
 	}
 	return &healthgrpc.HealthCheckResponse{Status: st}, nil
@@ -68,10 +68,10 @@ func (s *HealthService) List(
 	ctx context.Context,
 	_ *healthgrpc.HealthListRequest,
 ) (*healthgrpc.HealthListResponse, error) {
-	all := map[string]*healthgrpc.HealthCheckResponse{"": {Status: s.health(ctx, "")}}
+	all := map[string]*healthgrpc.HealthCheckResponse{"": {Status: s.servingStatus(ctx, "")}}
 	for _, r := range s.Catalog.Recipes() {
-		name := healthRecipe + r.Recipe.Name
-		all[name] = &healthgrpc.HealthCheckResponse{Status: s.health(ctx, name)}
+		name := recipeServicePrefix + r.Recipe.Name
+		all[name] = &healthgrpc.HealthCheckResponse{Status: s.servingStatus(ctx, name)}
 	}
 	return &healthgrpc.HealthListResponse{Statuses: all}, nil
 }
@@ -89,7 +89,7 @@ func (s *HealthService) Watch(
 	last := healthgrpc.HealthCheckResponse_ServingStatus(-1)
 	for {
 		drained := s.Drain.Draining()
-		if now := s.health(stream.Context(), r.GetService()); now != last {
+		if now := s.servingStatus(stream.Context(), r.GetService()); now != last {
 			if err := stream.Send(&healthgrpc.HealthCheckResponse{Status: now}); err != nil {
 				return err
 			}
@@ -115,15 +115,18 @@ func authorizeHealth(ctx context.Context, service string) error {
 	return access.Caller(ctx).Check(access.Observe)
 }
 
-func (s *HealthService) health(ctx context.Context, service string) healthgrpc.HealthCheckResponse_ServingStatus {
+func (s *HealthService) servingStatus(
+	ctx context.Context,
+	service string,
+) healthgrpc.HealthCheckResponse_ServingStatus {
 	serving := map[bool]healthgrpc.HealthCheckResponse_ServingStatus{
 		true:  healthgrpc.HealthCheckResponse_SERVING,
 		false: healthgrpc.HealthCheckResponse_NOT_SERVING,
 	}
 	if service == "" {
-		return serving[s.Readiness.ready(ctx)]
+		return serving[s.Readiness.isReady(ctx)]
 	}
-	if name, ok := strings.CutPrefix(service, healthRecipe); ok {
+	if name, ok := strings.CutPrefix(service, recipeServicePrefix); ok {
 		for _, r := range s.Catalog.Recipes() {
 			if r.Recipe.Name == name {
 				return serving[r.Ready && !s.Drain.Draining()]
@@ -142,7 +145,7 @@ func (s *HealthService) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 // handleReadyz is the readiness probe: 200 while frames are judged and recorded, else 503. Callers with the Observe
 // right also get reasons and warnings.
 func (s *HealthService) handleReadyz(w http.ResponseWriter, r *http.Request) {
-	st := s.Readiness.readyz(r.Context())
+	st := s.Readiness.readyzReport(r.Context())
 	httpStatus := http.StatusOK
 	if !st.Ready {
 		httpStatus = http.StatusServiceUnavailable

@@ -37,7 +37,7 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 		s.Errors.WriteHTTP(w, r, fmt.Errorf("image of result %s: %w", id, err))
 		return
 	}
-	imageHeader(w.Header(), string(id), info)
+	setImageHeaders(w.Header(), string(id), info)
 	http.ServeContent(w, r, "", time.Time{}, content)
 }
 
@@ -60,7 +60,7 @@ func (s *ResultService) openImage(
 	ctx context.Context,
 	id inspection.ResultID,
 ) (io.ReadSeekCloser, inspection.ImageInfo, error) {
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		return nil, inspection.ImageInfo{}, err
 	}
 	content, info, err := s.Images.Open(ctx, id)
@@ -73,7 +73,7 @@ func (s *ResultService) openImage(
 	return content, info, nil
 }
 
-func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
+func setImageHeaders(h http.Header, name string, info inspection.ImageInfo) {
 	contentType := "application/octet-stream"
 	extension := "raw"
 	switch info.Format {
@@ -101,7 +101,7 @@ func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
 // handleHeatmap sends a result's first heatmap as PNG, with its area and score range in headers.
 func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 	id := inspection.ResultID(r.PathValue("id"))
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
@@ -134,7 +134,7 @@ func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 
 func (s *ResultService) resultSource(r *http.Request) (imageSource, error) {
 	id := inspection.ResultID(r.PathValue("id"))
-	err := validID(id)
+	err := validateID(id)
 	if err == nil { // another caller may have put the image in the cache
 		err = checkVisible(r.Context(), s.Results, id)
 	}

@@ -37,7 +37,7 @@ type RecipeResolver interface {
 
 // StationCameras lists the connected cameras of a station.
 type StationCameras interface {
-	OfStation(line, station string) inspection.StationCameras
+	ListByStation(line, station string) inspection.StationCameras
 }
 
 // JobService reads and sets the job orders of stations.
@@ -53,12 +53,12 @@ type JobService struct {
 // Register adds the service and its REST routes.
 func (s *JobService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterJobServiceServer(server, s)
-	s.routeJobs(mux)
+	s.registerRoutes(mux)
 }
 
 // GetJob implements assayv1.JobServiceServer.
 func (s *JobService) GetJob(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
-	resp, err := s.job(ctx, r)
+	resp, err := s.getJob(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "GetJob", err)
 	}
@@ -74,7 +74,7 @@ func (s *JobService) SetJob(ctx context.Context, r *assayv1.SetJobRequest) (*ass
 	return resp, nil
 }
 
-func (s *JobService) job(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
+func (s *JobService) getJob(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
 	at := inspection.JobOrder{Line: r.GetLine(), Station: r.GetStation()}
 	at.CleanNames()
 	if err := at.Validate(); err != nil {
@@ -108,7 +108,7 @@ func (s *JobService) setJob(
 		Product:   r.GetProduct(),
 		Recipe:    r.GetRecipe(),
 		Expected:  int(r.GetExpected()),
-		By:        author(ctx, r.GetBy()),
+		By:        auditName(ctx, r.GetBy()),
 		Peer:      from,
 	}
 	o.CleanNames()
@@ -159,7 +159,7 @@ func (s *JobService) setJob(
 
 // checkCameras refuses an order under which all frames of a connected camera would be UNDETERMINED.
 func (s *JobService) checkCameras(o inspection.JobOrder) error {
-	for _, c := range s.Cameras.OfStation(o.Line, o.Station).All() {
+	for _, c := range s.Cameras.ListByStation(o.Line, o.Station).All() {
 		if o.Contradicts(c.Recipe) {
 			return fmt.Errorf("%w: camera %s names recipe %q, and would not change to %q: "+
 				"remove the recipe from the camera's settings, so that it follows the job order",
@@ -169,9 +169,9 @@ func (s *JobService) checkCameras(o inspection.JobOrder) error {
 	return nil
 }
 
-// routeJobs adds the REST endpoints of JobService. Line and station are parameters, because a name may hold any
+// registerRoutes adds the REST endpoints of JobService. Line and station are parameters, because a name may hold any
 // character.
-func (s *JobService) routeJobs(mux transport.Router) {
+func (s *JobService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/job", func(w http.ResponseWriter, r *http.Request) {
 		req := &assayv1.GetJobRequest{}
 		err := readQuery(
@@ -180,7 +180,7 @@ func (s *JobService) routeJobs(mux transport.Router) {
 		)
 		var resp *assayv1.GetJobResponse
 		if err == nil {
-			resp, err = s.job(r.Context(), req)
+			resp, err = s.getJob(r.Context(), req)
 		}
 		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)

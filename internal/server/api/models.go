@@ -54,7 +54,7 @@ type ModelService struct {
 // Register adds the service and its REST routes.
 func (s *ModelService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterModelServiceServer(server, s)
-	s.routeVersions(mux)
+	s.registerRoutes(mux)
 }
 
 // ListModels implements assayv1.ModelServiceServer.
@@ -93,7 +93,7 @@ func (s *ModelService) ProfileModel(
 	out := &assayv1.ProfileModelResponse{
 		Model:            proto.FromModelRef(p.Model),
 		Device:           p.Device,
-		Throughput:       fromPoint(p.Throughput),
+		Throughput:       fromProfilePoint(p.Throughput),
 		Measured:         proto.FromTime(p.Measured),
 		Elapsed:          durationpb.New(p.Took),
 		Cached:           p.Cached,
@@ -102,20 +102,20 @@ func (s *ModelService) ProfileModel(
 		ReloadPending:    p.Waits,
 		DriftRatio:       p.DriftRatio,
 		Drifted:          p.Drifted,
-		SingleThreaded:   fromEstimate(p.Narrow),
-		MultiThreaded:    fromEstimate(p.Wide),
+		SingleThreaded:   fromRunEstimate(p.Narrow),
+		MultiThreaded:    fromRunEstimate(p.Wide),
 		RejectedVariants: p.Refused,
 	}
 	for _, q := range p.Surface {
-		out.Points = append(out.Points, fromPoint(q))
+		out.Points = append(out.Points, fromProfilePoint(q))
 	}
 	if p.Idle != nil {
-		out.Idle = fromPoint(*p.Idle)
+		out.Idle = fromProfilePoint(*p.Idle)
 	}
 	return out, nil
 }
 
-func fromPoint(p inspection.ProfilePoint) *assayv1.ProfilePoint {
+func fromProfilePoint(p inspection.ProfilePoint) *assayv1.ProfilePoint {
 	return &assayv1.ProfilePoint{
 		Variant:          p.Variant,
 		Threads:          int32(p.Threads),
@@ -128,7 +128,7 @@ func fromPoint(p inspection.ProfilePoint) *assayv1.ProfilePoint {
 	}
 }
 
-func fromEstimate(e inspection.RunEstimate) *assayv1.RunEstimate {
+func fromRunEstimate(e inspection.RunEstimate) *assayv1.RunEstimate {
 	return &assayv1.RunEstimate{
 		Runs: int64(e.Runs),
 		Mean: durationpb.New(e.Mean),

@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// defaultPage is the size of a page where the request states none.
-const defaultPage = 100
+// defaultPageSize is the size of a page where the request states none.
+const defaultPageSize = 100
 
 // pageRequest is a list request that is paged as in AIP-158.
 type pageRequest interface {
@@ -21,8 +21,13 @@ type pageRequest interface {
 // before; 0 means from the newest.
 func parsePage(r pageRequest) (size int, before uint64, err error) {
 	size = int(r.GetPageSize())
-	if size < 0 || size > maxPage {
-		return 0, 0, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, size, maxPage)
+	if size < 0 || size > maxPageSize {
+		return 0, 0, fmt.Errorf(
+			"%w: page_size is %d: give 1 to %d, or 0 for 100",
+			inspection.ErrInvalid,
+			size,
+			maxPageSize,
+		)
 	}
 	if token := r.GetPageToken(); token != "" {
 		before, err = strconv.ParseUint(token, 10, 64)
@@ -34,7 +39,7 @@ func parsePage(r pageRequest) (size int, before uint64, err error) {
 			)
 		}
 	}
-	return cmp.Or(size, defaultPage), before, nil
+	return cmp.Or(size, defaultPageSize), before, nil
 }
 
 // pageToken returns the token that parsePage reads as before.

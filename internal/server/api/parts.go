@@ -18,8 +18,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxWait bounds how long an answer may wait for a change. It must end before http.Server.WriteTimeout does.
-const maxWait = time.Minute
+// maxLongPoll bounds how long an answer may wait for a change. It must end before http.Server.WriteTimeout does.
+const maxLongPoll = time.Minute
 
 // Parts queries parts, and records late serials and dispositions.
 type Parts interface {
@@ -72,12 +72,12 @@ type PartService struct {
 // Register adds the service and its REST routes.
 func (s *PartService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterPartServiceServer(server, s)
-	s.routeParts(mux)
+	s.registerRoutes(mux)
 }
 
 // GetPart implements assayv1.PartServiceServer.
 func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
-	resp, err := s.part(ctx, r)
+	resp, err := s.getPart(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "GetPart", err)
 	}
@@ -101,7 +101,7 @@ func (s *PartService) WatchParts(
 	ctx, cancel := s.Drain.Context(stream.Context())
 	defer cancel()
 	for after := r.GetCursor(); ; {
-		resp, err := s.partsAfter(ctx, r, after, maxWait)
+		resp, err := s.listPartChanges(ctx, r, after, maxLongPoll)
 		switch {
 		case errors.Is(context.Cause(ctx), transport.ErrDraining):
 			return transport.ErrDraining
@@ -122,16 +122,16 @@ func (s *PartService) CheckInterlock(
 	ctx context.Context,
 	r *assayv1.CheckInterlockRequest,
 ) (*assayv1.CheckInterlockResponse, error) {
-	resp, err := s.mayPass(ctx, r)
+	resp, err := s.checkInterlock(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "CheckInterlock", err)
 	}
 	return resp, nil
 }
 
-func (s *PartService) part(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
+func (s *PartService) getPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		return nil, err
 	}
 	p, err := s.Parts.Part(ctx, id)
@@ -142,7 +142,7 @@ func (s *PartService) part(ctx context.Context, r *assayv1.GetPartRequest) (*ass
 }
 
 func (s *PartService) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
-	q, err := partQuery(r.GetFilter(), r.GetPageSize(), r.GetPageToken())
+	q, err := parsePartQuery(r.GetFilter(), r.GetPageSize(), r.GetPageToken())
 	if err != nil {
 		return nil, err
 	}
@@ -157,14 +157,14 @@ func (s *PartService) listParts(ctx context.Context, r *assayv1.ListPartsRequest
 	return resp, nil
 }
 
-// partsAfter returns the next page of a watch.
-func (s *PartService) partsAfter(
+// listPartChanges returns the next page of a watch.
+func (s *PartService) listPartChanges(
 	ctx context.Context,
 	r *assayv1.WatchPartsRequest,
 	after string,
 	wait time.Duration,
 ) (*assayv1.WatchPartsResponse, error) {
-	q, err := partQuery(r.GetFilter(), r.GetPageSize(), after)
+	q, err := parsePartQuery(r.GetFilter(), r.GetPageSize(), after)
 	if err != nil {
 		return nil, err
 	}
@@ -180,14 +180,14 @@ func (s *PartService) partsAfter(
 	return resp, nil
 }
 
-// partQuery parses and validates a filter.
-func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
-	if pageSize < 0 || pageSize > maxPage {
+// parsePartQuery parses and validates a filter.
+func parsePartQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
+	if pageSize < 0 || pageSize > maxPageSize {
 		return inspection.PartQuery{}, fmt.Errorf(
 			"%w: page_size is %d: give 1 to %d, or 0 for 100",
 			inspection.ErrInvalid,
 			pageSize,
-			maxPage,
+			maxPageSize,
 		)
 	}
 	q, err := proto.ToPartQuery(f)
@@ -197,7 +197,7 @@ func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection
 	q.CleanNames()
 	q.Limit = int(pageSize)
 	q.Cursor = cursor
-	return q, validQuery(inspection.Query{
+	return q, validateQuery(inspection.Query{
 		Serial:    q.Serial,
 		Line:      q.Line,
 		Station:   q.Station,
@@ -213,12 +213,12 @@ func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection
 	})
 }
 
-// mayPass is the interlock. An error never lets a part pass.
-func (s *PartService) mayPass(
+// checkInterlock is the interlock. An error never lets a part pass.
+func (s *PartService) checkInterlock(
 	ctx context.Context,
 	r *assayv1.CheckInterlockRequest,
 ) (*assayv1.CheckInterlockResponse, error) {
-	q, err := partQuery(
+	q, err := parsePartQuery(
 		&assayv1.PartFilter{
 			Serial:  r.GetSerial(),
 			Line:    r.GetLine(),
@@ -247,21 +247,21 @@ func (s *PartService) mayPass(
 	latest, err := s.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):
-		return fromPassage(inspection.MayPass(nil, terms)), nil
+		return fromInterlockResult(inspection.MayPass(nil, terms)), nil
 	case err != nil:
 		return nil, fmt.Errorf("may part %q pass: %w", q.Serial, err)
 	}
-	resp := fromPassage(inspection.MayPass(&latest, terms))
+	resp := fromInterlockResult(inspection.MayPass(&latest, terms))
 	resp.Part = proto.FromPart(latest)
 	if r.GetUnits() {
-		if resp.Units, err = s.units(ctx, &latest, terms); err != nil {
+		if resp.Units, err = s.checkUnits(ctx, &latest, terms); err != nil {
 			return nil, err
 		}
 	}
 	return resp, nil
 }
 
-func fromPassage(p inspection.InterlockResult) *assayv1.CheckInterlockResponse {
+func fromInterlockResult(p inspection.InterlockResult) *assayv1.CheckInterlockResponse {
 	return &assayv1.CheckInterlockResponse{
 		Allowed:   p.Yes,
 		Refusal:   string(p.Refusal),
@@ -270,8 +270,8 @@ func fromPassage(p inspection.InterlockResult) *assayv1.CheckInterlockResponse {
 	}
 }
 
-// routeParts adds the REST endpoints of PartService.
-func (s *PartService) routeParts(mux transport.Router) {
+// registerRoutes adds the REST endpoints of PartService.
+func (s *PartService) registerRoutes(mux transport.Router) {
 	mux.Handle(
 		"POST /v1/parts/{id}/serial",
 		withBody(s.Errors,
@@ -287,7 +287,7 @@ func (s *PartService) routeParts(mux transport.Router) {
 			s.Errors,
 			"operator and dispositions",
 			func(r *http.Request, body *assayv1.RecordPartDispositionsRequest) (*assayv1.RecordPartDispositionsResponse, error) {
-				return s.disposePart(r.Context(), body)
+				return s.recordPartDispositions(r.Context(), body)
 			},
 		),
 	)
@@ -301,10 +301,10 @@ func (s *PartService) routeParts(mux transport.Router) {
 			},
 		),
 	)
-	mux.HandleFunc("GET /v1/parts", s.handleParts)
+	mux.HandleFunc("GET /v1/parts", s.handleListParts)
 	mux.HandleFunc("GET /v1/parts/changes", s.handlePartChanges)
 	mux.HandleFunc("GET /v1/parts/{id}", func(w http.ResponseWriter, r *http.Request) {
-		resp, err := s.part(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})
+		resp, err := s.getPart(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})
 		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)
 			return
@@ -331,8 +331,8 @@ func partFilterFields(f *assayv1.PartFilter) map[string]func(string) error {
 	}
 }
 
-// handleParts returns a page of parts.
-func (s *PartService) handleParts(w http.ResponseWriter, r *http.Request) {
+// handleListParts returns a page of parts.
+func (s *PartService) handleListParts(w http.ResponseWriter, r *http.Request) {
 	req := &assayv1.ListPartsRequest{Filter: &assayv1.PartFilter{}}
 	fields := partFilterFields(req.Filter)
 	fields["page_size"] = numberField(&req.PageSize)
@@ -358,8 +358,8 @@ func (s *PartService) handlePartChanges(w http.ResponseWriter, r *http.Request) 
 	fields["page_size"] = numberField(&req.PageSize)
 	fields["cursor"] = textField(&req.Cursor)
 	fields["wait"] = func(v string) (err error) {
-		if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxWait {
-			return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxWait)
+		if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxLongPoll {
+			return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxLongPoll)
 		}
 		return nil
 	}
@@ -375,7 +375,7 @@ func (s *PartService) handlePartChanges(w http.ResponseWriter, r *http.Request) 
 	}
 	ctx, cancel := s.Drain.Context(r.Context())
 	defer cancel()
-	resp, err := s.partsAfter(ctx, req, req.GetCursor(), wait)
+	resp, err := s.listPartChanges(ctx, req, req.GetCursor(), wait)
 	if errors.Is(context.Cause(ctx), transport.ErrDraining) {
 		err = inspection.ErrClosed
 	}
@@ -398,7 +398,7 @@ func (s *PartService) handleInterlock(w http.ResponseWriter, r *http.Request) {
 	})
 	var resp *assayv1.CheckInterlockResponse
 	if err == nil {
-		resp, err = s.mayPass(r.Context(), req)
+		resp, err = s.checkInterlock(r.Context(), req)
 	}
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)

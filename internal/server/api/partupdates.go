@@ -24,7 +24,7 @@ func (s *PartService) RecordPartDispositions(
 	ctx context.Context,
 	r *assayv1.RecordPartDispositionsRequest,
 ) (*assayv1.RecordPartDispositionsResponse, error) {
-	resp, err := s.disposePart(ctx, r)
+	resp, err := s.recordPartDispositions(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "RecordPartDispositions", err)
 	}
@@ -38,7 +38,7 @@ func (s *PartService) setSerial(
 ) (*assayv1.SetSerialResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	serial := inspection.CleanName(r.GetSerial())
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		return nil, err
 	}
 	if serial == "" {
@@ -55,12 +55,12 @@ func (s *PartService) setSerial(
 	return &assayv1.SetSerialResponse{Part: proto.FromPart(p)}, nil
 }
 
-func (s *PartService) disposePart(
+func (s *PartService) recordPartDispositions(
 	ctx context.Context,
 	r *assayv1.RecordPartDispositionsRequest,
 ) (*assayv1.RecordPartDispositionsResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	if err := validID(id); err != nil {
+	if err := validateID(id); err != nil {
 		return nil, err
 	}
 	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())

@@ -37,7 +37,7 @@ type ProductService struct {
 // Register adds the service and its REST routes.
 func (s *ProductService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterProductServiceServer(server, s)
-	s.routeProducts(mux)
+	s.registerRoutes(mux)
 }
 
 // ListProducts implements assayv1.ProductServiceServer.
@@ -89,7 +89,7 @@ func (s *ProductService) listProducts(ctx context.Context) (*assayv1.ListProduct
 }
 
 func (s *ProductService) learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
-	by := author(ctx, r.GetBy())
+	by := auditName(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, "")); err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (s *ProductService) activateProposal(
 	r *assayv1.ActivateProposalRequest,
 	from string,
 ) (*assayv1.ActivateProposalResponse, error) {
-	by := author(ctx, r.GetBy())
+	by := auditName(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, "")); err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (s *ProductService) activateProposal(
 	return &assayv1.ActivateProposalResponse{Activation: fromActivation(a)}, nil
 }
 
-func (s *ProductService) routeProducts(mux transport.Router) {
+func (s *ProductService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/products", func(w http.ResponseWriter, r *http.Request) {
 		resp, err := s.listProducts(r.Context())
 		if err != nil {

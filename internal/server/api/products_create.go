@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	maxProductForm    = 1 << 30
-	productFormMemory = 16 << 20 // the rest waits in temporary files
+	maxProductFormBytes = 1 << 30
+	productFormMemory   = 16 << 20 // the rest waits in temporary files
 )
 
 // productForm is the body of POST /v1/products.
@@ -27,7 +27,7 @@ type productForm struct {
 }
 
 func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxProductForm)
+	r.Body = http.MaxBytesReader(w, r.Body, maxProductFormBytes)
 	if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
 		s.Errors.WriteHTTP(
 			w,
@@ -38,7 +38,7 @@ func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Requ
 	}
 	defer func() { _ = r.MultipartForm.RemoveAll() }()
 	form, err := readProductForm(r.MultipartForm, s.MaxImageBytes)
-	form.By = author(r.Context(), form.By)
+	form.By = auditName(r.Context(), form.By)
 	form.Peer = r.RemoteAddr
 	if err == nil {
 		err = validateAuthor(form.By, "")
@@ -50,19 +50,19 @@ func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Requ
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
-	made, err := abortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (inspection.TaughtProduct, error) {
+	created, err := abortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (inspection.TaughtProduct, error) {
 		return s.Products.Create(ctx, form.NewProduct)
 	})
 	switch {
 	case err != nil:
 		s.Errors.WriteHTTP(w, r, err)
 	case form.DryRun:
-		writeMessage(s.Errors, w, r, proto.FromTaughtProduct(made))
+		writeMessage(s.Errors, w, r, proto.FromTaughtProduct(created))
 	default:
 		if err := s.assignStation(r.Context(), form); err != nil {
-			made.Notes = append(made.Notes, "The station was not changed: "+apierror.From(err).Message)
+			created.Notes = append(created.Notes, "The station was not changed: "+apierror.From(err).Message)
 		}
-		writeMessageAs(s.Errors, w, r, http.StatusCreated, proto.FromTaughtProduct(made))
+		writeMessageAs(s.Errors, w, r, http.StatusCreated, proto.FromTaughtProduct(created))
 	}
 }
 
@@ -145,7 +145,7 @@ func (f *productForm) set(key, value string) (err error) {
 		f.AcceptHidden, err = strconv.ParseBool(value)
 	case "result":
 		f.Results = append(f.Results, inspection.ResultID(value))
-		err = validID(inspection.ResultID(value))
+		err = validateID(inspection.ResultID(value))
 	case "ignore":
 		var x1, y1, x2, y2 uint32
 		if _, err := fmt.Sscanf(value+"\n", "%d,%d,%d,%d\n", &x1, &y1, &x2, &y2); err != nil || x1 >= x2 || y1 >= y2 {

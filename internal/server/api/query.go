@@ -17,8 +17,8 @@ import (
 
 const timeFormat = time.RFC3339Nano
 
-// maxQuery bounds a query string in bytes: every parameter at its longest, percent-encoded, fits.
-const maxQuery = 8 << 10
+// maxQueryBytes bounds a query string in bytes: every parameter at its longest, percent-encoded, fits.
+const maxQueryBytes = 8 << 10
 
 // parseQuery reads the query string of GET /v1/results: the fields of ResultFilter and ListResultsRequest under their
 // own names, verdict as often as there are verdicts to look for, times as RFC 3339, simulated as exclude, only or
@@ -30,12 +30,12 @@ func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
 
 // readQuery parses a query string with one setter per parameter. The error is ErrInvalid and names the parameter.
 func readQuery(raw string, fields map[string]func(string) error) error {
-	if len(raw) > maxQuery {
+	if len(raw) > maxQueryBytes {
 		return fmt.Errorf(
 			"%w: the query has %d bytes: at most %d are allowed",
 			inspection.ErrInvalid,
 			len(raw),
-			maxQuery,
+			maxQueryBytes,
 		)
 	}
 	values, err := url.ParseQuery(raw)

@@ -14,8 +14,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// format writes a request as a query string; parseQuery must read it back.
-func format(req *assayv1.ListResultsRequest) string {
+// formatQuery writes a request as a query string; parseQuery must read it back.
+func formatQuery(req *assayv1.ListResultsRequest) string {
 	v, f := url.Values{}, req.Filter
 	for name, value := range map[string]string{
 		"serial":        f.Serial,
@@ -71,7 +71,7 @@ func FuzzQuery(f *testing.F) {
 		} else if err != nil {
 			return
 		}
-		again, err := parseQuery(format(req))
+		again, err := parseQuery(formatQuery(req))
 		if err != nil || !pb.Equal(req, again) {
 			t.Fatalf("%q: read as %v, and again as %v (%v)", raw, req, again, err)
 		}

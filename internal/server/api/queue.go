@@ -67,11 +67,11 @@ type QueueService struct {
 
 // Register adds the REST routes.
 func (s *QueueService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
-	s.routeQueue(mux)
+	s.registerRoutes(mux)
 }
 
-// routeQueue adds the calls of docs/review-api.md.
-func (s *QueueService) routeQueue(mux transport.Router) {
+// registerRoutes adds the calls of docs/review-api.md.
+func (s *QueueService) registerRoutes(mux transport.Router) {
 	for pattern, handler := range map[string]http.Handler{
 		"GET /v1/results/watch":             http.HandlerFunc(s.handleWatch),
 		"PUT /v1/results/{id}/claim":        withoutBody(s.Errors, s.handleClaim),
@@ -79,7 +79,7 @@ func (s *QueueService) routeQueue(mux transport.Router) {
 		"POST /v1/bulk-decisions/{id}":      withBody(s.Errors, "kind and results", s.handleBulk),
 		"DELETE /v1/bulk-decisions/{id}":    withoutBody(s.Errors, s.handleWithdrawBulk),
 		"GET /v1/results/{id}/good":         withoutBody(s.Errors, s.handleGoodImage),
-		"GET /v1/results/{id}/typical/view": s.Viewer.handleView(s.typicalSource, boxOf),
+		"GET /v1/results/{id}/typical/view": s.Viewer.handleView(s.typicalSource, parseBoxCrop),
 	} {
 		if s.Queue == nil {
 			handler = http.NotFoundHandler()
@@ -88,25 +88,25 @@ func (s *QueueService) routeQueue(mux transport.Router) {
 	}
 }
 
-// claimOf reads the result from the path, and operator and client from the query.
-func (s *QueueService) claimOf(r *http.Request) (c inspection.Claim, err error) {
+// parseClaim reads the result from the path, and operator and client from the query.
+func (s *QueueService) parseClaim(r *http.Request) (c inspection.Claim, err error) {
 	c.Result = inspection.ResultID(r.PathValue("id"))
 	fields := map[string]func(string) error{"operator": textField(&c.Operator), "client": textField(&c.Client)}
 	if err := readQuery(r.URL.RawQuery, fields); err != nil {
 		return c, err
 	}
-	if err := errors.Join(validID(c.Result), inspection.ValidName("client", c.Client)); err != nil {
+	if err := errors.Join(validateID(c.Result), inspection.ValidName("client", c.Client)); err != nil {
 		return c, err
 	}
-	if c.Operator, err = namedOperator(r.Context(), c.Operator); err != nil {
+	if c.Operator, err = requireOperator(r.Context(), c.Operator); err != nil {
 		return c, err
 	}
 	return c, checkVisible(r.Context(), s.Results, c.Result)
 }
 
-// namedOperator is operatorOf for a call that needs a name.
-func namedOperator(ctx context.Context, stated string) (string, error) {
-	by, err := operatorOf(ctx, stated)
+// requireOperator is resolveOperator for a call that needs a name.
+func requireOperator(ctx context.Context, stated string) (string, error) {
+	by, err := resolveOperator(ctx, stated)
 	switch {
 	case err != nil:
 		return "", err
@@ -117,7 +117,7 @@ func namedOperator(ctx context.Context, stated string) (string, error) {
 }
 
 func (s *QueueService) handleClaim(r *http.Request) (*assayv1.ClaimResponse, error) {
-	c, err := s.claimOf(r)
+	c, err := s.parseClaim(r)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +134,7 @@ func (s *QueueService) handleClaim(r *http.Request) (*assayv1.ClaimResponse, err
 }
 
 func (s *QueueService) handleReleaseClaim(r *http.Request) (*assayv1.ClaimResponse, error) {
-	c, err := s.claimOf(r)
+	c, err := s.parseClaim(r)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (s *QueueService) handleBulk(
 	body *assayv1.BulkDecisionRequest,
 ) (*assayv1.BulkDecisionResponse, error) {
 	ctx := r.Context()
-	by, err := namedOperator(ctx, body.GetOperator())
+	by, err := requireOperator(ctx, body.GetOperator())
 	if err == nil {
 		err = checkBulk(access.Caller(ctx), body)
 	}
@@ -181,7 +181,7 @@ func (s *QueueService) handleBulk(
 		Operator: by,
 		Comment:  body.GetComment(),
 	}
-	overruleHolds := access.Caller(ctx).Role.May(access.Manage) && strings.TrimSpace(d.Comment) != ""
+	overruleHolds := access.Caller(ctx).Role.Grants(access.Manage) && strings.TrimSpace(d.Comment) != ""
 	out, err := s.Queue.DisposeBulk(ctx, d, targets, overruleHolds)
 	out.Skipped = append(out.Skipped, hidden...)
 	return fromBulkOutcome(out), err
@@ -195,7 +195,7 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	}
 	unseen := 0
 	for _, t := range body.GetResults() {
-		if err := validID(inspection.ResultID(t.GetId())); err != nil {
+		if err := validateID(inspection.ResultID(t.GetId())); err != nil {
 			return err
 		}
 		if t.GetRevision() == 0 {
@@ -212,7 +212,7 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	switch {
 	case unseen == 0 || body.GetKind() != assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD:
 		return nil
-	case !who.Role.May(access.Manage):
+	case !who.Role.Grants(access.Manage):
 		return fmt.Errorf(
 			"%w: %d of these images were not shown: look at them first, or ask an engineer",
 			inspection.ErrForbidden,
@@ -232,7 +232,7 @@ func (s *QueueService) handleWithdrawBulk(r *http.Request) (*assayv1.BulkDecisio
 	var by string
 	err := readQuery(r.URL.RawQuery, map[string]func(string) error{"operator": textField(&by)})
 	if err == nil {
-		by, err = namedOperator(r.Context(), by)
+		by, err = requireOperator(r.Context(), by)
 	}
 	if err != nil {
 		return nil, err

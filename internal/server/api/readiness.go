@@ -49,11 +49,11 @@ func NewReadiness(
 
 // Status returns the node's status, which is not ready while the server drains.
 func (r *Readiness) Status(ctx context.Context) inspection.NodeStatus {
-	return r.statusFor(ctx, r.node.Status(ctx))
+	return r.adjustForCaller(ctx, r.node.Status(ctx))
 }
 
-// statusFor adds what the server knows to the node's status, and hides what the caller may not see.
-func (r *Readiness) statusFor(ctx context.Context, st inspection.NodeStatus) inspection.NodeStatus {
+// adjustForCaller adds what the server knows to the node's status, and hides what the caller may not see.
+func (r *Readiness) adjustForCaller(ctx context.Context, st inspection.NodeStatus) inspection.NodeStatus {
 	if r.drain.Draining() {
 		st.Ready = false
 		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")
@@ -66,15 +66,17 @@ func (r *Readiness) statusFor(ctx context.Context, st inspection.NodeStatus) ins
 	return st
 }
 
-// sharedStatus is status for probes and watches. It is computed once per PollInterval for all of them.
-func (r *Readiness) sharedStatus(ctx context.Context) inspection.NodeStatus {
+// cachedStatus is status for probes and watches. It is computed once per PollInterval for all of them.
+func (r *Readiness) cachedStatus(ctx context.Context) inspection.NodeStatus {
 	st, _ := r.nodeStatus.Get(ctx, func(ctx context.Context) (inspection.NodeStatus, error) {
 		return r.node.Status(ctx), nil
 	}) // the zero status of a cancelled call is not ready
-	return r.statusFor(ctx, st)
+	return r.adjustForCaller(ctx, st)
 }
 
-func (r *Readiness) ready(ctx context.Context) bool { return r.sharedStatus(ctx).Ready }
+func (r *Readiness) isReady(ctx context.Context) bool {
+	return r.cachedStatus(ctx).Ready
+}
 
 type readyzBody struct {
 	Ready    bool     `json:"ready"`
@@ -86,17 +88,17 @@ type readyzBody struct {
 	Stations []*assayv1.StationStatus `json:"stoppedStations,omitempty"`
 }
 
-func (r *Readiness) readyz(ctx context.Context) readyzBody {
+func (r *Readiness) readyzReport(ctx context.Context) readyzBody {
 	var st inspection.NodeStatus
-	if access.Caller(ctx).Role.May(access.Observe) {
+	if access.Caller(ctx).Role.Grants(access.Observe) {
 		st = r.Status(ctx)
 	} else {
-		st.Ready = r.ready(ctx)
+		st.Ready = r.isReady(ctx)
 	}
-	return r.readyzOf(ctx, st)
+	return r.newReadyzBody(ctx, st)
 }
 
-func (r *Readiness) readyzOf(ctx context.Context, st inspection.NodeStatus) readyzBody {
+func (r *Readiness) newReadyzBody(ctx context.Context, st inspection.NodeStatus) readyzBody {
 	return readyzBody{
 		Ready:    st.Ready,
 		Reasons:  orEmpty(st.Reasons),

@@ -37,7 +37,7 @@ func (m ReadinessCollector) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	number := map[bool]float64{true: 1}
-	to <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, number[m.Readiness.ready(ctx)])
+	to <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, number[m.Readiness.isReady(ctx)])
 	for _, r := range m.Catalog.Recipes() {
 		to <- prometheus.MustNewConstMetric(recipeReadyDesc, prometheus.GaugeValue, number[r.Ready], r.Recipe.Name)
 		to <- prometheus.MustNewConstMetric(budgetDesc, prometheus.GaugeValue, r.Recipe.Budget.Seconds(), r.Recipe.Name)

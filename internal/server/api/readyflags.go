@@ -41,11 +41,11 @@ func (r *Readiness) readyFlagsVersion() uint64 {
 // readyFlags returns the stations in use that the caller may see.
 func (r *Readiness) readyFlags(ctx context.Context) (stations []*assayv1.StationStatus) {
 	who := access.Caller(ctx)
-	if !who.Role.May(access.Observe) {
+	if !who.Role.Grants(access.Observe) {
 		return nil
 	}
 	for _, st := range r.stations() {
-		if who.Sees(st.Line) {
+		if who.CanAccessLine(st.Line) {
 			stations = append(stations, &assayv1.StationStatus{
 				Line:    st.Line,
 				Station: st.Station,

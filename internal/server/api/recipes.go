@@ -43,8 +43,8 @@ type RecipeService struct {
 // Register adds the service and its REST routes.
 func (s *RecipeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterRecipeServiceServer(server, s)
-	s.routeRecipes(mux)
-	s.Viewer.route(mux, "GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.referenceSource)
+	s.registerRoutes(mux)
+	s.Viewer.registerRoutes(mux, "GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.referenceSource)
 }
 
 // ListRecipes implements assayv1.RecipeServiceServer.
@@ -64,15 +64,18 @@ func (s *RecipeService) GetRecipe(
 	ctx context.Context,
 	r *assayv1.GetRecipeRequest,
 ) (*assayv1.GetRecipeResponse, error) {
-	resp, err := s.recipe(ctx, r)
+	resp, err := s.getRecipe(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "GetRecipe", err)
 	}
 	return resp, nil
 }
 
-// recipe serves gRPC and HTTP.
-func (s *RecipeService) recipe(ctx context.Context, r *assayv1.GetRecipeRequest) (*assayv1.GetRecipeResponse, error) {
+// getRecipe serves gRPC and HTTP.
+func (s *RecipeService) getRecipe(
+	ctx context.Context,
+	r *assayv1.GetRecipeRequest,
+) (*assayv1.GetRecipeResponse, error) {
 	if err := validateRevision(r.GetName(), int(r.GetRevision())); err != nil {
 		return nil, err
 	}
@@ -142,17 +145,20 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	return out
 }
 
-// routeRecipes adds the REST endpoints of RecipeService, and the templates.
-func (s *RecipeService) routeRecipes(mux transport.Router) {
+// registerRoutes adds the REST endpoints of RecipeService, and the templates.
+func (s *RecipeService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/recipes", func(w http.ResponseWriter, r *http.Request) {
 		resp, _ := s.ListRecipes(r.Context(), &assayv1.ListRecipesRequest{}) // never fails
 		writeMessage(s.Errors, w, r, resp)
 	})
 	mux.HandleFunc("GET /v1/recipes/{name}/revisions/{revision}", func(w http.ResponseWriter, r *http.Request) {
-		revision, err := revisionOf(r)
+		revision, err := parseRevision(r)
 		var resp *assayv1.GetRecipeResponse
 		if err == nil {
-			resp, err = s.recipe(r.Context(), &assayv1.GetRecipeRequest{Name: r.PathValue("name"), Revision: revision})
+			resp, err = s.getRecipe(
+				r.Context(),
+				&assayv1.GetRecipeRequest{Name: r.PathValue("name"), Revision: revision},
+			)
 		}
 		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)
@@ -163,7 +169,7 @@ func (s *RecipeService) routeRecipes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.handleReference)
 }
 
-func revisionOf(r *http.Request) (int32, error) {
+func parseRevision(r *http.Request) (int32, error) {
 	text := r.PathValue("revision")
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
@@ -178,23 +184,23 @@ func revisionOf(r *http.Request) (int32, error) {
 
 // handleReference sends the image that frames were compared with under a recipe revision.
 func (s *RecipeService) handleReference(w http.ResponseWriter, r *http.Request) {
-	t, revision, err := s.template(r)
+	t, revision, err := s.getTemplate(r)
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
-	imageHeader(w.Header(), t.Digest, inspection.ImageInfo{Format: t.Format, SHA256: t.Digest})
+	setImageHeaders(w.Header(), t.Digest, inspection.ImageInfo{Format: t.Format, SHA256: t.Digest})
 	if revision == 0 {
 		w.Header().Set("Cache-Control", "private, no-cache") // the current revision may change
 	}
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(t.Data))
 }
 
-// template returns the image that a request's path names, and the revision of the recipe: 0 is the current one.
-func (s *RecipeService) template(r *http.Request) (inspection.Template, int32, error) {
+// getTemplate returns the image that a request's path names, and the revision of the recipe: 0 is the current one.
+func (s *RecipeService) getTemplate(r *http.Request) (inspection.Template, int32, error) {
 	name := r.PathValue("name")
 	key := r.PathValue("key")
-	revision, err := revisionOf(r)
+	revision, err := parseRevision(r)
 	if err == nil {
 		err = validateRevision(name, int(revision))
 	}
@@ -209,6 +215,6 @@ func (s *RecipeService) template(r *http.Request) (inspection.Template, int32, e
 }
 
 func (s *RecipeService) referenceSource(r *http.Request) (imageSource, error) {
-	t, _, err := s.template(r)
+	t, _, err := s.getTemplate(r)
 	return templateSource(t), err
 }

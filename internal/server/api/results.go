@@ -62,15 +62,18 @@ type ResultService struct {
 // Register adds the service and its REST routes.
 func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterResultServiceServer(server, s)
-	mux.HandleFunc("GET /v1/results", s.handleResults)
-	mux.HandleFunc("GET /v1/results/{id}", s.handleResult)
+	mux.HandleFunc("GET /v1/results", s.handleListResults)
+	mux.HandleFunc("GET /v1/results/{id}", s.handleGetResult)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
-	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s.Errors, "operator and dispositions", s.handleDispose))
-	s.Viewer.route(mux, "GET /v1/results/{id}", s.resultSource)
+	mux.Handle(
+		"POST /v1/results/{id}/dispositions",
+		withBody(s.Errors, "operator and dispositions", s.handleRecordDispositions),
+	)
+	s.Viewer.registerRoutes(mux, "GET /v1/results/{id}", s.resultSource)
 }
 
-func (s *ResultService) handleResults(w http.ResponseWriter, r *http.Request) {
+func (s *ResultService) handleListResults(w http.ResponseWriter, r *http.Request) {
 	req, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
@@ -84,7 +87,7 @@ func (s *ResultService) handleResults(w http.ResponseWriter, r *http.Request) {
 	writeMessage(s.Errors, w, r, resp)
 }
 
-func (s *ResultService) handleResult(w http.ResponseWriter, r *http.Request) {
+func (s *ResultService) handleGetResult(w http.ResponseWriter, r *http.Request) {
 	resp, err := s.getResult(r.Context(), &assayv1.GetResultRequest{Id: r.PathValue("id")})
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
@@ -93,10 +96,10 @@ func (s *ResultService) handleResult(w http.ResponseWriter, r *http.Request) {
 	writeMessage(s.Errors, w, r, resp)
 }
 
-// maxPage is the largest page, maxCursor the longest cursor in bytes.
+// maxPageSize is the largest page, maxCursorBytes the longest cursor in bytes.
 const (
-	maxPage   = 1000
-	maxCursor = 1 << 10
+	maxPageSize    = 1000
+	maxCursorBytes = 1 << 10
 )
 
 // GetResult implements assayv1.ResultServiceServer.
@@ -133,7 +136,7 @@ func (s *ResultService) getResult(
 	case (id == "") == (r.GetKey() == nil):
 		return nil, fmt.Errorf("%w: give either id or key", inspection.ErrInvalid)
 	case id != "":
-		if err := validID(id); err != nil {
+		if err := validateID(id); err != nil {
 			return nil, err
 		}
 	default:
@@ -150,7 +153,7 @@ func (s *ResultService) getResult(
 	}
 	resp := &assayv1.GetResultResponse{Result: fromResult(s.Node, res)}
 	if r.GetWithImage() {
-		if resp.Image, err = imageOf(ctx, s.Images, id); err != nil {
+		if resp.Image, err = readImage(ctx, s.Images, id); err != nil {
 			return nil, fmt.Errorf("image of result %s: %w", id, err)
 		}
 	}
@@ -163,8 +166,8 @@ func fromResult(node string, r inspection.Result) *assayv1.Result {
 	return proto.FromResult(r)
 }
 
-// imageOf reads a result's image, nil where there is none.
-func imageOf(ctx context.Context, images Images, id inspection.ResultID) ([]byte, error) {
+// readImage reads a result's image, nil where there is none.
+func readImage(ctx context.Context, images Images, id inspection.ResultID) ([]byte, error) {
 	content, _, err := images.Open(ctx, id)
 	if errors.Is(err, inspection.ErrNotFound) {
 		return nil, nil
@@ -181,13 +184,13 @@ func (s *ResultService) listResults(
 	ctx context.Context,
 	r *assayv1.ListResultsRequest,
 ) (*assayv1.ListResultsResponse, error) {
-	if n := r.GetPageSize(); n < 0 || n > maxPage {
-		return nil, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, n, maxPage)
+	if n := r.GetPageSize(); n < 0 || n > maxPageSize {
+		return nil, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, n, maxPageSize)
 	}
 	q, err := proto.ToQuery(r)
 	q.CleanNames()
 	if err == nil {
-		err = validQuery(q)
+		err = validateQuery(q)
 	}
 	if err != nil {
 		return nil, err
@@ -212,7 +215,7 @@ func (s *ResultService) WatchResults(
 	q.CleanNames()
 	q.Cursor = r.GetCursor()
 	if err == nil {
-		err = validQuery(q)
+		err = validateQuery(q)
 	}
 	if err != nil {
 		return s.Errors.Status(stream.Context(), "WatchResults", err)
@@ -237,8 +240,8 @@ func (s *ResultService) WatchResults(
 	return nil
 }
 
-// validID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
-func validID(id inspection.ResultID) error {
+// validateID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
+func validateID(id inspection.ResultID) error {
 	if len(id) != 32 || strings.Trim(string(id), "0123456789abcdef") != "" {
 		return fmt.Errorf(
 			"%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
@@ -248,8 +251,8 @@ func validID(id inspection.ResultID) error {
 	return nil
 }
 
-// validQuery bounds what a filter may hold.
-func validQuery(q inspection.Query) error {
+// validateQuery bounds what a filter may hold.
+func validateQuery(q inspection.Query) error {
 	for _, f := range [...]struct{ name, value string }{
 		{"serial", q.Serial},
 		{"run_id", q.RunID},
@@ -270,7 +273,7 @@ func validQuery(q inspection.Query) error {
 		}
 	}
 	switch {
-	case len(q.Cursor) > maxCursor:
+	case len(q.Cursor) > maxCursorBytes:
 		return fmt.Errorf(
 			"%w: the page token or cursor has %d bytes: pass it on unchanged",
 			inspection.ErrInvalid,

@@ -34,34 +34,34 @@ func checkVisible(ctx context.Context, scoped ResultGetter, id inspection.Result
 
 type scopedResults struct{ Results }
 
-func (l scopedResults) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
-	r, err := l.Results.Get(ctx, id)
-	if err == nil && !access.Caller(ctx).Sees(r.Frame.Key.Line) {
+func (s scopedResults) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
+	r, err := s.Results.Get(ctx, id)
+	if err == nil && !access.Caller(ctx).CanAccessLine(r.Frame.Key.Line) {
 		return inspection.Result{}, inspection.ErrNotFound
 	}
 	return r, err
 }
 
-func (l scopedResults) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
+func (s scopedResults) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
 	var err error
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return inspection.Page{}, err
 	}
-	return l.Results.List(ctx, q)
+	return s.Results.List(ctx, q)
 }
 
-func (l scopedResults) Dispose(
+func (s scopedResults) Dispose(
 	ctx context.Context,
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
 ) (inspection.Result, error) {
-	if err := checkVisible(ctx, l, id); err != nil {
+	if err := checkVisible(ctx, s, id); err != nil {
 		return inspection.Result{}, err
 	}
-	return l.Results.Dispose(ctx, id, dispositions...)
+	return s.Results.Dispose(ctx, id, dispositions...)
 }
 
-func (l scopedResults) Watch(
+func (s scopedResults) Watch(
 	ctx context.Context,
 	after string,
 	q inspection.Query,
@@ -71,7 +71,7 @@ func (l scopedResults) Watch(
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return err
 	}
-	return l.Results.Watch(ctx, after, q, send)
+	return s.Results.Watch(ctx, after, q, send)
 }
 
 type scopedImages struct {
@@ -79,43 +79,43 @@ type scopedImages struct {
 	results scopedResults
 }
 
-func (l scopedImages) Open(
+func (s scopedImages) Open(
 	ctx context.Context,
 	id inspection.ResultID,
 ) (io.ReadSeekCloser, inspection.ImageInfo, error) {
-	if err := checkVisible(ctx, l.results, id); err != nil {
+	if err := checkVisible(ctx, s.results, id); err != nil {
 		return nil, inspection.ImageInfo{}, err
 	}
-	return l.Images.Open(ctx, id)
+	return s.Images.Open(ctx, id)
 }
 
 type scopedParts struct{ Parts }
 
-func (l scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
-	p, err := l.Parts.Part(ctx, id)
-	if err == nil && !access.Caller(ctx).Sees(p.Line) {
+func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
+	p, err := s.Parts.Part(ctx, id)
+	if err == nil && !access.Caller(ctx).CanAccessLine(p.Line) {
 		return inspection.Part{}, inspection.ErrNotFound
 	}
 	return p, err
 }
 
 // LatestRun returns ErrForbidden instead: the caller names the line, and "not inspected" would be untrue.
-func (l scopedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
+func (s scopedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	if _, err := allowedLines(ctx, []string{line}); err != nil {
 		return inspection.Part{}, err
 	}
-	return l.Parts.LatestRun(ctx, line, station, serial)
+	return s.Parts.LatestRun(ctx, line, station, serial)
 }
 
-func (l scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
+func (s scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
 	var err error
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return inspection.PartPage{}, err
 	}
-	return l.Parts.ListParts(ctx, q)
+	return s.Parts.ListParts(ctx, q)
 }
 
-func (l scopedParts) PartsAfter(
+func (s scopedParts) PartsAfter(
 	ctx context.Context,
 	c inspection.PartChanges,
 	q inspection.PartQuery,
@@ -124,28 +124,28 @@ func (l scopedParts) PartsAfter(
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
 		return inspection.PartPage{}, err
 	}
-	return l.Parts.PartsAfter(ctx, c, q)
+	return s.Parts.PartsAfter(ctx, c, q)
 }
 
-func (l scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
-	if err := l.visible(ctx, id); err != nil {
+func (s scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
+	if err := s.visible(ctx, id); err != nil {
 		return inspection.Part{}, err
 	}
-	return l.Parts.SetSerial(ctx, id, serial)
+	return s.Parts.SetSerial(ctx, id, serial)
 }
 
-func (l scopedParts) DisposePart(
+func (s scopedParts) DisposePart(
 	ctx context.Context,
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
 ) (inspection.Part, error) {
-	if err := l.visible(ctx, id); err != nil {
+	if err := s.visible(ctx, id); err != nil {
 		return inspection.Part{}, err
 	}
-	return l.Parts.DisposePart(ctx, id, dispositions...)
+	return s.Parts.DisposePart(ctx, id, dispositions...)
 }
 
-func (l scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error) {
+func (s scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error) {
 	if r.Line != "" {
 		lines = []string{r.Line}
 	}
@@ -153,29 +153,29 @@ func (l scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...s
 	if err != nil {
 		return nil, err
 	}
-	return l.Parts.Repair(ctx, r, lines...)
+	return s.Parts.Repair(ctx, r, lines...)
 }
 
-func (l scopedParts) visible(ctx context.Context, id inspection.ResultID) error {
+func (s scopedParts) visible(ctx context.Context, id inspection.ResultID) error {
 	if len(access.Caller(ctx).Lines) == 0 {
 		return nil
 	}
-	_, err := l.Part(ctx, id)
+	_, err := s.Part(ctx, id)
 	return err
 }
 
 // allowedLines intersects the requested lines with the caller's; an empty list means all. An empty intersection is
 // therefore ErrForbidden.
-func allowedLines(ctx context.Context, asked []string) ([]string, error) {
+func allowedLines(ctx context.Context, requested []string) ([]string, error) {
 	who := access.Caller(ctx)
 	switch {
 	case len(who.Lines) == 0:
-		return asked, nil
-	case len(asked) == 0:
+		return requested, nil
+	case len(requested) == 0:
 		return who.Lines, nil
 	}
-	own := slices.DeleteFunc(slices.Clone(asked), func(line string) bool {
-		return !who.Sees(line)
+	own := slices.DeleteFunc(slices.Clone(requested), func(line string) bool {
+		return !who.CanAccessLine(line)
 	})
 	if len(own) == 0 {
 		return nil, fmt.Errorf(
@@ -183,7 +183,7 @@ func allowedLines(ctx context.Context, asked []string) ([]string, error) {
 			inspection.ErrForbidden,
 			who.Name,
 			strings.Join(who.Lines, ", "),
-			strings.Join(asked, ", "),
+			strings.Join(requested, ", "),
 		)
 	}
 	return own, nil

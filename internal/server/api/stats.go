@@ -37,7 +37,7 @@ func (s *StatsService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
 }
 
 func (s *StatsService) handleStats(w http.ResponseWriter, r *http.Request) {
-	report, err := s.report(r.Context(), r.URL.RawQuery)
+	report, err := s.buildReport(r.Context(), r.URL.RawQuery)
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
 		return
@@ -45,7 +45,7 @@ func (s *StatsService) handleStats(w http.ResponseWriter, r *http.Request) {
 	transport.WriteJSON(w, http.StatusOK, report)
 }
 
-func (s *StatsService) report(ctx context.Context, rawQuery string) (stats.Report, error) {
+func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.Report, error) {
 	if s.Statistics == nil {
 		return stats.Report{}, fmt.Errorf("%w: this node keeps no statistics", inspection.ErrNotFound)
 	}

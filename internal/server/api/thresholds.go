@@ -35,7 +35,7 @@ type ThresholdService struct {
 // Register adds the service and its REST routes.
 func (s *ThresholdService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterThresholdServiceServer(server, s)
-	s.routeThresholds(mux)
+	s.registerRoutes(mux)
 }
 
 // GetScores implements assayv1.ThresholdServiceServer.
@@ -43,7 +43,7 @@ func (s *ThresholdService) GetScores(
 	ctx context.Context,
 	r *assayv1.GetScoresRequest,
 ) (*assayv1.GetScoresResponse, error) {
-	resp, err := s.scores(ctx, r)
+	resp, err := s.getScores(ctx, r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "GetScores", err)
 	}
@@ -75,7 +75,7 @@ func (s *ThresholdService) ApplyThresholds(
 	return &assayv1.ApplyThresholdsResponse{}, nil
 }
 
-func (s *ThresholdService) scores(
+func (s *ThresholdService) getScores(
 	ctx context.Context,
 	r *assayv1.GetScoresRequest,
 ) (*assayv1.GetScoresResponse, error) {
@@ -99,7 +99,7 @@ func (s *ThresholdService) saveThresholds(
 	r *assayv1.SaveThresholdsRequest,
 ) (*assayv1.SaveThresholdsResponse, error) {
 	c := proto.ToThresholdChange(r)
-	c.By = author(ctx, c.By)
+	c.By = auditName(ctx, c.By)
 	c.At = time.Now()
 	if err := errors.Join(inspection.ValidName("recipe", c.Recipe), validateAuthor(c.By, c.Reason)); err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (s *ThresholdService) saveThresholds(
 	}, nil
 }
 
-func (s *ThresholdService) routeThresholds(mux transport.Router) {
+func (s *ThresholdService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/recipes/{name}/scores", s.handleScores)
 	mux.Handle(
 		"POST /v1/recipes/{name}/thresholds",
@@ -144,7 +144,7 @@ func (s *ThresholdService) handleScores(w http.ResponseWriter, r *http.Request) 
 	)
 	var resp *assayv1.GetScoresResponse
 	if err == nil {
-		resp, err = s.scores(r.Context(), req)
+		resp, err = s.getScores(r.Context(), req)
 	}
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)

@@ -8,8 +8,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// units answers the interlock for each unit that the part's recipe names.
-func (s *PartService) units(
+// checkUnits answers the interlock for each unit that the part's recipe names.
+func (s *PartService) checkUnits(
 	ctx context.Context,
 	p *inspection.Part,
 	terms inspection.InterlockTerms,

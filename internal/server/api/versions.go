@@ -64,7 +64,7 @@ func (s *ModelService) push(
 			)
 		}
 	}()
-	if err := receive(stream, up); err != nil {
+	if err := receiveFiles(stream, up); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	ref, existed, err := up.Commit()
@@ -88,8 +88,8 @@ func (s *ModelService) push(
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
 }
 
-// receive reads the files of an upload until the stream ends.
-func receive(
+// receiveFiles reads the files of an upload until the stream ends.
+func receiveFiles(
 	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
 	up inspection.ModelUpload,
 ) error {
@@ -132,7 +132,7 @@ func (s *ModelService) activate(
 	r *assayv1.ActivateModelRequest,
 	from string,
 ) (*assayv1.ActivateModelResponse, error) {
-	by := author(ctx, r.GetBy())
+	by := auditName(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (s *ModelService) rollback(
 	r *assayv1.RollbackModelRequest,
 	from string,
 ) (*assayv1.RollbackModelResponse, error) {
-	by := author(ctx, r.GetBy())
+	by := auditName(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
@@ -211,15 +211,15 @@ func (s *ModelService) ListActivations(
 	ctx context.Context,
 	r *assayv1.ListActivationsRequest,
 ) (*assayv1.ListActivationsResponse, error) {
-	resp, err := s.activations(r)
+	resp, err := s.listActivations(r)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ListActivations", err)
 	}
 	return resp, nil
 }
 
-// activations pages by position, counted from the oldest entry, so that new entries do not shift a page.
-func (s *ModelService) activations(r *assayv1.ListActivationsRequest) (*assayv1.ListActivationsResponse, error) {
+// listActivations pages by position, counted from the oldest entry, so that new entries do not shift a page.
+func (s *ModelService) listActivations(r *assayv1.ListActivationsRequest) (*assayv1.ListActivationsResponse, error) {
 	size, before, err := parsePage(r)
 	if err != nil {
 		return nil, err
@@ -262,8 +262,8 @@ func validateVersion(name, version string) error {
 	return validateName(name, version)
 }
 
-// routeVersions adds the REST endpoints of ModelService, except the upload and the profile.
-func (s *ModelService) routeVersions(mux transport.Router) {
+// registerRoutes adds the REST endpoints of ModelService, except the upload and the profile.
+func (s *ModelService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, r *http.Request) {
 		resp, _ := s.ListModels(r.Context(), &assayv1.ListModelsRequest{}) // never fails
 		writeMessage(s.Errors, w, r, resp)
@@ -280,7 +280,7 @@ func (s *ModelService) routeVersions(mux transport.Router) {
 			if err != nil {
 				return nil, err
 			}
-			return s.activations(req)
+			return s.listActivations(req)
 		}),
 	)
 	mux.HandleFunc("POST /v1/models/{name}/activate", s.handleActivate)

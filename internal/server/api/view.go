@@ -38,10 +38,10 @@ type imageSource struct {
 // cropFunc maps an image's size to the requested box, in image pixels, and the output size.
 type cropFunc func(full image.Point) (box image.Rectangle, size image.Point, err error)
 
-// route adds the crops of the image at a path: a box, or Deep Zoom tiles.
-func (v *Viewer) route(mux transport.Router, path string, find func(*http.Request) (imageSource, error)) {
-	mux.HandleFunc(path+"/view", v.handleView(find, boxOf))
-	mux.HandleFunc(path+"/tiles/{level}/{place}", v.handleView(find, tileOf))
+// registerRoutes adds the crops of the image at a path: a box, or Deep Zoom tiles.
+func (v *Viewer) registerRoutes(mux transport.Router, path string, find func(*http.Request) (imageSource, error)) {
+	mux.HandleFunc(path+"/view", v.handleView(find, parseBoxCrop))
+	mux.HandleFunc(path+"/tiles/{level}/{place}", v.handleView(find, parseTileCrop))
 }
 
 func (v *Viewer) handleView(
@@ -49,14 +49,14 @@ func (v *Viewer) handleView(
 	read func(*http.Request) (cropFunc, error),
 ) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		wanted, err := read(r)
+		crop, err := read(r)
 		var from imageSource
 		if err == nil {
 			from, err = find(r)
 		}
 		var jpeg []byte
 		if err == nil {
-			jpeg, err = v.view(r.Context(), from, wanted)
+			jpeg, err = v.render(r.Context(), from, crop)
 		}
 		if err != nil {
 			v.errs.WriteHTTP(w, r, err)
@@ -71,8 +71,8 @@ func (v *Viewer) handleView(
 	}
 }
 
-// boxOf parses width and box=x1,y1,x2,y2 in px. The box defaults to the whole image and is clipped to it.
-func boxOf(r *http.Request) (cropFunc, error) {
+// parseBoxCrop parses width and box=x1,y1,x2,y2 in px. The box defaults to the whole image and is clipped to it.
+func parseBoxCrop(r *http.Request) (cropFunc, error) {
 	q := r.URL.Query()
 	width := maxViewSize
 	if text := q.Get("width"); text != "" {
@@ -126,9 +126,9 @@ func fitWithin(size image.Point, width int) image.Point {
 	return image.Pt(side(size.X), side(size.Y))
 }
 
-// tileOf reads a tile's level, column and row. The highest level has the image's own pixels, each lower one half as
-// many a side, and level 0 is one pixel.
-func tileOf(r *http.Request) (cropFunc, error) {
+// parseTileCrop reads a tile's level, column and row. The highest level has the image's own pixels, each lower one half
+// as many a side, and level 0 is one pixel.
+func parseTileCrop(r *http.Request) (cropFunc, error) {
 	level, err := strconv.Atoi(r.PathValue("level"))
 	x, y, _ := strings.Cut(r.PathValue("place"), "_")
 	column, errX := strconv.Atoi(x)
@@ -142,14 +142,14 @@ func tileOf(r *http.Request) (cropFunc, error) {
 		)
 	}
 	return func(full image.Point) (image.Rectangle, image.Point, error) {
-		down := bits.Len(uint(max(full.X, full.Y)-1)) - level // halvings
-		if down >= 0 {
-			side := tileSize << down
+		shift := bits.Len(uint(max(full.X, full.Y)-1)) - level // halvings
+		if shift >= 0 {
+			side := tileSize << shift
 			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).
 				Intersect(image.Rectangle{Max: full})
 			if !box.Empty() {
-				up := 1<<down - 1
-				return box, image.Pt((box.Dx()+up)>>down, (box.Dy()+up)>>down), nil
+				up := 1<<shift - 1
+				return box, image.Pt((box.Dx()+up)>>shift, (box.Dy()+up)>>shift), nil
 			}
 		}
 		return image.Rectangle{}, image.Point{}, fmt.Errorf(
@@ -199,14 +199,14 @@ func NewViewer(maxPixels int64, closing <-chan struct{}, errs *apierror.Reporter
 	}
 }
 
-// view returns a part of an image as JPEG. ErrOverloaded where too many wait.
-func (v *Viewer) view(ctx context.Context, from imageSource, wanted cropFunc) ([]byte, error) {
+// render returns a part of an image as JPEG. ErrOverloaded where too many wait.
+func (v *Viewer) render(ctx context.Context, from imageSource, crop cropFunc) ([]byte, error) {
 	v.start.Do(func() {
 		v.running.Go(v.run)
 	}) // most nodes of a line never show anything
 	reply := make(chan viewResult, 1)
 	select {
-	case v.jobs <- viewJob{ctx, from, wanted, reply}:
+	case v.jobs <- viewJob{ctx, from, crop, reply}:
 	default:
 		return nil, fmt.Errorf("%w: %d views are queued: try again", inspection.ErrOverloaded, maxQueuedViews)
 	}
@@ -230,8 +230,8 @@ func (v *Viewer) run() {
 	if err := imaging.LowerThreadPriority(); err != nil {
 		v.log.Warn("cannot lower the priority of the image viewer's thread", "err", err)
 	}
-	worker, missing := imaging.NewWorker(v.limits)
-	if missing == nil {
+	worker, workerErr := imaging.NewWorker(v.limits)
+	if workerErr == nil {
 		defer worker.Close()
 	}
 	var held imageCache
@@ -247,7 +247,7 @@ func (v *Viewer) run() {
 		case j := <-v.jobs:
 			got := viewResult{err: j.ctx.Err()} // skip requests that the browser has cancelled
 			if got.err == nil {
-				got.err = missing
+				got.err = workerErr
 			}
 			if got.err == nil {
 				got.err = inspection.Guard(func() error {
@@ -269,8 +269,8 @@ type cachedImage struct {
 	image *imaging.Image
 }
 
-func (s *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
-	p, err := s.get(worker, j)
+func (c *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
+	p, err := c.get(worker, j)
 	if err != nil {
 		return viewResult{err: err}
 	}
@@ -282,11 +282,11 @@ func (s *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
 	return viewResult{jpeg, err}
 }
 
-func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, error) {
-	for i, d := range *s {
+func (c *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, error) {
+	for i, d := range *c {
 		if d.key == j.from.key {
-			copy((*s)[1:i+1], (*s)[:i])
-			(*s)[0] = d
+			copy((*c)[1:i+1], (*c)[:i])
+			(*c)[0] = d
 			return d.image, nil
 		}
 	}
@@ -299,19 +299,19 @@ func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, err
 		p.Close()
 		return nil, fmt.Errorf("show image: %w", err)
 	}
-	*s = append(imageCache{{j.from.key, p}}, *s...)
-	s.evict(2, cacheBytes)
+	*c = append(imageCache{{j.from.key, p}}, *c...)
+	c.evict(2, cacheBytes)
 	return p, nil
 }
 
 // evict frees the least recently used images until they fit in most bytes, but always keeps the first few.
-func (s *imageCache) evict(few, most int) {
-	for i, d := range *s {
-		if most -= len(d.image.Bytes()); i >= few && most < 0 {
-			for _, d := range (*s)[i:] {
+func (c *imageCache) evict(minImages, maxBytes int) {
+	for i, d := range *c {
+		if maxBytes -= len(d.image.Bytes()); i >= minImages && maxBytes < 0 {
+			for _, d := range (*c)[i:] {
 				d.image.Close()
 			}
-			*s = (*s)[:i]
+			*c = (*c)[:i]
 			return
 		}
 	}

@@ -33,11 +33,11 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 		}
 		return s
 	}
-	for _, c := range []struct{ few, most, want int }{{0, 0, 0}, {2, 0, 2}, {2, 300, 3}, {2, 1000, 4}} {
+	for _, c := range []struct{ minImages, maxBytes, want int }{{0, 0, 0}, {2, 0, 2}, {2, 300, 3}, {2, 1000, 4}} {
 		s := fill()
-		s.evict(c.few, c.most)
+		s.evict(c.minImages, c.maxBytes)
 		if len(s) != c.want {
-			t.Errorf("drop(%d, %d) left %d images, want %d", c.few, c.most, len(s), c.want)
+			t.Errorf("drop(%d, %d) left %d images, want %d", c.minImages, c.maxBytes, len(s), c.want)
 		}
 		s.evict(0, 0)
 	}

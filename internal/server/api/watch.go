@@ -20,34 +20,34 @@ import (
 
 const (
 	// WatchInterval is the time between two reads of an event stream, so that it costs the same at any frame rate.
-	WatchInterval  = 250 * time.Millisecond
-	statusEvery    = time.Second
-	heartbeatEvery = 3 * time.Second
-	watchStall     = 30 * time.Second // a client that reads nothing for this long is dropped, and can resume
+	WatchInterval     = 250 * time.Millisecond
+	statusInterval    = time.Second
+	heartbeatInterval = 3 * time.Second
+	watchWriteTimeout = 30 * time.Second // a client that reads nothing for this long is dropped, and can resume
 )
 
-// resultStream is one answer to GET /v1/results/watch: server-sent events.
-type resultStream struct {
+// eventStream is one answer to GET /v1/results/watch: server-sent events.
+type eventStream struct {
 	svc        *QueueService
 	w          http.ResponseWriter
 	query      inspection.Query
 	cursor     string
 	withStatus bool
 
-	begun            bool // the header is written
-	counted          bool // no result has changed since the last count
-	mayHaveLeft      bool // a result may have left the filter since the last heartbeat
-	open, held       int
-	claims           []inspection.Claim
-	statusAt, beatAt time.Time
-	flags            uint64 // the version of the stations' ready flags in the last heartbeat
+	headerSent            bool // the header is written
+	countsFresh           bool // no result has changed since the last count
+	countsMayBeStale      bool // a result may have left the filter since the last heartbeat
+	open, held            int
+	claims                []inspection.Claim
+	statusAt, heartbeatAt time.Time
+	flagsVersion          uint64 // the version of the stations' ready flags in the last heartbeat
 }
 
 // handleWatch streams until the client leaves, its credential ends, or the node shuts down.
 func (s *QueueService) handleWatch(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := s.Drain.Context(r.Context())
 	defer cancel()
-	stream := &resultStream{svc: s, w: w}
+	stream := &eventStream{svc: s, w: w}
 	err := stream.parse(r)
 	if err == nil {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's is for requests that end
@@ -56,14 +56,14 @@ func (s *QueueService) handleWatch(w http.ResponseWriter, r *http.Request) {
 	if s.Drain.Draining() {
 		err = inspection.ErrClosed
 	}
-	if !stream.begun {
+	if !stream.headerSent {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
 	s.Log.DebugContext(ctx, "a watch has ended", "error", err) // a fault that lasts is the answer to the reconnect
 }
 
-func (e *resultStream) parse(r *http.Request) (err error) {
+func (e *eventStream) parse(r *http.Request) (err error) {
 	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
 	fields := queryFields(req)
 	delete(fields, "page_size")
@@ -82,21 +82,21 @@ func (e *resultStream) parse(r *http.Request) (err error) {
 	if e.query.Lines, err = allowedLines(r.Context(), nil); err != nil {
 		return err
 	}
-	return validQuery(e.query)
+	return validateQuery(e.query)
 }
 
-func (e *resultStream) run(ctx context.Context) error {
+func (e *eventStream) run(ctx context.Context) error {
 	for {
 		changed := e.svc.Queue.Changed() // before reading, so that no commit falls in between
 		// A result that no longer has the verdict asked for is in no event.
-		e.mayHaveLeft = len(e.query.Verdicts) > 0
+		e.countsMayBeStale = len(e.query.Verdicts) > 0
 		next, more, err := e.svc.Queue.Changes(
 			ctx,
 			e.cursor,
 			e.query,
 			func(r inspection.Result, cursor string) error {
 				e.cursor = cursor
-				e.counted = false
+				e.countsFresh = false
 				return e.sendMessage("result", fromResult(e.svc.Node, r))
 			},
 		)
@@ -104,7 +104,7 @@ func (e *resultStream) run(ctx context.Context) error {
 			return err
 		}
 		e.cursor = next
-		if err := e.sendDue(ctx); err != nil {
+		if err := e.sendPeriodic(ctx); err != nil {
 			return err
 		}
 		if more {
@@ -117,13 +117,13 @@ func (e *resultStream) run(ctx context.Context) error {
 }
 
 // awaitChange sends the periodic events until there was a commit and it is this stream's turn to read it.
-func (e *resultStream) awaitChange(ctx context.Context, changed <-chan struct{}) error {
+func (e *eventStream) awaitChange(ctx context.Context, changed <-chan struct{}) error {
 	earliest := time.Now().Add(WatchInterval)
-	var turn <-chan time.Time
+	var readTimer <-chan time.Time
 	for {
-		due := time.Until(e.beatAt.Add(heartbeatEvery))
+		due := time.Until(e.heartbeatAt.Add(heartbeatInterval))
 		if e.withStatus {
-			due = min(due, time.Until(e.statusAt.Add(statusEvery)))
+			due = min(due, time.Until(e.statusAt.Add(statusInterval)))
 		}
 		select {
 		case <-changed:
@@ -132,11 +132,11 @@ func (e *resultStream) awaitChange(ctx context.Context, changed <-chan struct{})
 			if q := quota.FromContext(ctx); q != nil {
 				wait = max(wait, q.ReserveRead())
 			}
-			turn = time.After(wait)
-		case <-turn:
+			readTimer = time.After(wait)
+		case <-readTimer:
 			return nil
 		case <-time.After(due):
-			if err := e.sendDue(ctx); err != nil {
+			if err := e.sendPeriodic(ctx); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -145,22 +145,23 @@ func (e *resultStream) awaitChange(ctx context.Context, changed <-chan struct{})
 	}
 }
 
-// sendDue sends the periodic events and flushes. The first heartbeat gives a new client a cursor to resume from.
-func (e *resultStream) sendDue(ctx context.Context) error {
-	if flags := e.svc.Readiness.readyFlagsVersion(); flags != e.flags || time.Since(e.beatAt) >= heartbeatEvery {
-		e.flags = flags
-		e.beatAt = time.Now()
-		data, err := json.Marshal(e.svc.Readiness.readyzOf(ctx, e.svc.Readiness.sharedStatus(ctx)))
+// sendPeriodic sends the periodic events and flushes. The first heartbeat gives a new client a cursor to resume from.
+func (e *eventStream) sendPeriodic(ctx context.Context) error {
+	if flags := e.svc.Readiness.readyFlagsVersion(); flags != e.flagsVersion ||
+		time.Since(e.heartbeatAt) >= heartbeatInterval {
+		e.flagsVersion = flags
+		e.heartbeatAt = time.Now()
+		data, err := json.Marshal(e.svc.Readiness.newReadyzBody(ctx, e.svc.Readiness.cachedStatus(ctx)))
 		if err == nil {
 			err = e.send("health", data)
 		}
 		if err != nil {
 			return err
 		}
-		e.counted = e.counted && !e.mayHaveLeft
-		e.mayHaveLeft = false
+		e.countsFresh = e.countsFresh && !e.countsMayBeStale
+		e.countsMayBeStale = false
 	}
-	if e.withStatus && time.Since(e.statusAt) >= statusEvery {
+	if e.withStatus && time.Since(e.statusAt) >= statusInterval {
 		e.statusAt = time.Now()
 		if err := e.sendStatus(ctx); err != nil {
 			return err
@@ -170,16 +171,16 @@ func (e *resultStream) sendDue(ctx context.Context) error {
 }
 
 // sendStatus sends the counts and claims if they may have changed.
-func (e *resultStream) sendStatus(ctx context.Context) error {
+func (e *eventStream) sendStatus(ctx context.Context) error {
 	claims, err := e.readClaims(ctx)
 	same := slices.EqualFunc(claims, e.claims, func(a, b inspection.Claim) bool {
 		a.Left = b.Left
 		return a == b
 	})
-	if err != nil || same && e.counted {
+	if err != nil || same && e.countsFresh {
 		return err
 	}
-	if !e.counted {
+	if !e.countsFresh {
 		for count, held := range map[*int]bool{&e.open: false, &e.held: true} {
 			q := e.query
 			q.Open = !held
@@ -194,7 +195,7 @@ func (e *resultStream) sendStatus(ctx context.Context) error {
 		}
 	}
 	e.claims = claims
-	e.counted = true
+	e.countsFresh = true
 	status := &assayv1.QueueStatus{Open: int32(e.open), Held: int32(e.held)}
 	for _, c := range claims {
 		status.Claims = append(status.Claims, fromClaim(c))
@@ -203,7 +204,7 @@ func (e *resultStream) sendStatus(ctx context.Context) error {
 }
 
 // readClaims shares one read among the streams of a credential, which all see the same lines.
-func (e *resultStream) readClaims(ctx context.Context) ([]inspection.Claim, error) {
+func (e *eventStream) readClaims(ctx context.Context) ([]inspection.Claim, error) {
 	read := func(ctx context.Context) ([]inspection.Claim, error) {
 		return e.svc.Queue.Claims(ctx, e.query.Lines)
 	}
@@ -213,7 +214,7 @@ func (e *resultStream) readClaims(ctx context.Context) ([]inspection.Claim, erro
 	return read(ctx)
 }
 
-func (e *resultStream) sendMessage(event string, m pb.Message) error {
+func (e *eventStream) sendMessage(event string, m pb.Message) error {
 	data, err := protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(m)
 	if err != nil {
 		return err
@@ -222,13 +223,13 @@ func (e *resultStream) sendMessage(event string, m pb.Message) error {
 }
 
 // send writes one event. data is JSON on one line.
-func (e *resultStream) send(event string, data []byte) error {
-	if !e.begun {
-		e.begun = true
+func (e *eventStream) send(event string, data []byte) error {
+	if !e.headerSent {
+		e.headerSent = true
 		e.w.Header().Set("Content-Type", "text/event-stream")
 		e.w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 	}
-	if err := http.NewResponseController(e.w).SetWriteDeadline(time.Now().Add(watchStall)); err != nil {
+	if err := http.NewResponseController(e.w).SetWriteDeadline(time.Now().Add(watchWriteTimeout)); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(e.w, "id: %s\nevent: %s\ndata: %s\n\n", e.cursor, event, data)

@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestCode(t *testing.T) {
+func TestFromMapsSentinelErrors(t *testing.T) {
 	for _, tc := range []struct {
 		err  error
 		code codes.Code
@@ -50,7 +50,7 @@ func TestCode(t *testing.T) {
 }
 
 // What the operating system says stays inside, whatever it is wrapped in.
-func TestCodeNamesNoPath(t *testing.T) {
+func TestFromHidesPaths(t *testing.T) {
 	system := &fs.PathError{Op: "open", Path: "/var/lib/assay/images/1.jpg", Err: fs.ErrNotExist}
 	for _, o := range mappings {
 		if got := From(

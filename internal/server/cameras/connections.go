@@ -12,8 +12,8 @@ import (
 // Closed connections are remembered for a while: a camera that connects for each image may have left a node whose
 // lease has not run out yet.
 const (
-	closedMemory = time.Minute
-	maxClosed    = 256
+	closedTTL = time.Minute
+	maxClosed = 256
 )
 
 type closedConn struct {
@@ -27,7 +27,7 @@ func (c *Conn) describe() inspection.CameraConn {
 		ID:           c.id,
 		Key:          c.key,
 		Host:         c.sender.host,
-		Since:        c.since,
+		Since:        c.connectedAt,
 		Views:        slices.Sorted(maps.Keys(c.views)),
 		CameraReport: c.currentReport(),
 	}
@@ -38,7 +38,7 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.closed {
-		if c.Closed = true; time.Since(c.at) < closedMemory {
+		if c.Closed = true; time.Since(c.at) < closedTTL {
 			all = append(all, c.CameraConn)
 		}
 	}
@@ -69,7 +69,7 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.remote = remote
-	r.silent = silent
-	r.others = conns
+	r.remoteByView = remote
+	r.remoteWithoutView = silent
+	r.remoteConns = conns
 }

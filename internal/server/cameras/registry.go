@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// conflictMemory is how long two cameras count as in conflict after they were last seen together.
-	conflictMemory = 10 * time.Minute
+	// conflictTTL is how long two cameras count as in conflict after they were last seen together.
+	conflictTTL = 10 * time.Minute
 	// maxTracked bounds the cameras and the views that are remembered. Those in use are never forgotten.
 	maxTracked = 4096
 	// maxViews bounds the views of one connection that are tracked. Further ones count as the empty view.
@@ -26,25 +26,25 @@ const (
 
 // Registry is safe for concurrent use.
 type Registry struct {
-	shared []string
-	now    func() time.Time
+	sharedStations []string
+	now            func() time.Time
 
-	mu      sync.Mutex
-	cameras map[inspection.CameraName]*camera
-	views   map[viewKey]*view
-	lastID  uint64
-	closed  []closedConn
-	remote  map[viewKey][]*Conn
-	silent  map[inspection.CameraName][]*Conn // at other nodes, and without a view so far
-	others  []inspection.CameraConn           // all that are at other nodes
+	mu                sync.Mutex
+	cameras           map[inspection.CameraName]*camera
+	views             map[viewKey]*view
+	lastID            uint64
+	closed            []closedConn
+	remoteByView      map[viewKey][]*Conn
+	remoteWithoutView map[inspection.CameraName][]*Conn // at other nodes, and without a view so far
+	remoteConns       []inspection.CameraConn           // all that are at other nodes
 }
 
 type camera struct {
-	clock wallClock
-	saved *time.Duration // the persisted offset
-	late  time.Duration  // the doubt of its last image
-	conns []*Conn
-	left  time.Time // when its last connection that reported a state was closed
+	clock          clockEstimator
+	savedOffset    *time.Duration // the persisted offset
+	lastDelay      time.Duration  // the doubt of its last image
+	conns          []*Conn
+	disconnectedAt time.Time // when its last connection that reported a state was closed
 }
 
 type viewKey struct{ line, station, view string }
@@ -69,26 +69,26 @@ type view struct {
 // now is the node's wall clock.
 func NewRegistry(shared []string, now func() time.Time) *Registry {
 	return &Registry{
-		shared:  shared,
-		now:     now,
-		cameras: map[inspection.CameraName]*camera{},
-		views:   map[viewKey]*view{},
+		sharedStations: shared,
+		now:            now,
+		cameras:        map[inspection.CameraName]*camera{},
+		views:          map[viewKey]*view{},
 	}
 }
 
 // Conn is one connection of a camera.
 type Conn struct {
-	registry  *Registry
-	id        uint64
-	since     time.Time
-	key       inspection.FrameKey
-	sender    sender
-	camera    *camera
-	views     map[string]*view
-	transit   transit
-	simulates bool
-	report    inspection.CameraReport
-	heard     time.Time // its last message; zero: it does not report its state
+	registry      *Registry
+	id            uint64
+	connectedAt   time.Time
+	key           inspection.FrameKey
+	sender        sender
+	camera        *camera
+	views         map[string]*view
+	transit       minDelayFilter
+	sentSimulated bool
+	report        inspection.CameraReport
+	lastMessageAt time.Time // its last message; zero: it does not report its state
 }
 
 // Connect registers a connection until its Close. sent is of the camera's first message, and may be nil.
@@ -109,28 +109,28 @@ func (r *Registry) Connect(key inspection.FrameKey, host string, sent *inspectio
 		registry: r,
 		key:      key,
 		sender:   sender{key.Camera, host},
-		camera:   r.camera(key.CameraName()),
+		camera:   r.trackCamera(key.CameraName()),
 		views:    map[string]*view{},
 	}
 	r.lastID++
 	c.id = r.lastID
-	c.since = time.Now()
+	c.connectedAt = time.Now()
 	c.camera.conns = append(c.camera.conns, c)
 	if sent != nil {
-		c.transit.delay(sent.Monotonic, time.Now())
+		c.transit.observe(sent.Monotonic, time.Now())
 	}
 	return c
 }
 
-func (r *Registry) camera(name inspection.CameraName) *camera {
+func (r *Registry) trackCamera(name inspection.CameraName) *camera {
 	if r.cameras[name] == nil {
 		r.cameras[name] = &camera{}
 	}
 	return r.cameras[name]
 }
 
-// Duplicate returns the session and host of another client with the same camera name, or empty strings.
-func (c *Conn) Duplicate() (session, host string) {
+// FindDuplicate returns the session and host of another client with the same camera name, or empty strings.
+func (c *Conn) FindDuplicate() (session, host string) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
 	for _, other := range c.camera.conns {
@@ -148,18 +148,18 @@ func (c *Conn) Close() {
 	if r := c.registry; len(c.views) > 0 {
 		r.closed = append(r.closed[max(0, len(r.closed)+1-maxClosed):], closedConn{c.describe(), time.Now()})
 	}
-	if !c.heard.IsZero() && !c.report.Simulated {
-		c.camera.left = time.Now()
+	if !c.lastMessageAt.IsZero() && !c.report.Simulated {
+		c.camera.disconnectedAt = time.Now()
 	}
-	this := func(other *Conn) bool { return other == c }
-	c.camera.conns = slices.DeleteFunc(c.camera.conns, this)
+	isSelf := func(other *Conn) bool { return other == c }
+	c.camera.conns = slices.DeleteFunc(c.camera.conns, isSelf)
 	for _, v := range c.views {
-		v.conns = slices.DeleteFunc(v.conns, this)
+		v.conns = slices.DeleteFunc(v.conns, isSelf)
 	}
 }
 
-// Capture works out when a frame was taken. Call it for each frame in the order of receipt. sent may be nil.
-func (c *Conn) Capture(f *inspection.Frame, sent *inspection.SendTime, received time.Time) inspection.Capture {
+// EstimateCapture works out when a frame was taken. Call it for each frame in the order of receipt. sent may be nil.
+func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, received time.Time) inspection.Capture {
 	r := c.registry
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -169,51 +169,52 @@ func (c *Conn) Capture(f *inspection.Frame, sent *inspection.SendTime, received 
 		Host:     c.sender.host,
 	}
 	if f.Simulated {
-		c.simulates = true
+		c.sentSimulated = true
 		return at
 	}
 	senderNow := r.now().Round(0).Add(-time.Since(received))
 	if sent != nil {
-		at.Doubt = min(c.transit.delay(sent.Monotonic, received), inspection.MaxAge)
+		at.Doubt = min(c.transit.observe(sent.Monotonic, received), inspection.MaxAge)
 		senderNow = sent.Wall
 	}
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
-		c.camera.late = c.camera.clock.doubt(
-			reading{received.Add(-at.Age - at.Doubt), f.CapturedAt},
+		c.camera.lastDelay = c.camera.clock.estimateDelay(
+			clockSample{received.Add(-at.Age - at.Doubt), f.CapturedAt},
 			senderNow.Add(-at.Age),
 		)
-		at.Doubt = min(at.Doubt+c.camera.late, inspection.MaxAge)
+		at.Doubt = min(at.Doubt+c.camera.lastDelay, inspection.MaxAge)
 	case f.Age <= 0 && f.Attempt > 1: // sent again by a client that does not say how long it kept the frame
 		at.Doubt = inspection.MaxAge
 	}
 	return at
 }
 
-// Claim notes that the camera sent an image of a view, and reports whether another camera claims that view too.
-func (c *Conn) Claim(name string) inspection.Conflict {
+// ClaimView notes that the camera sent an image of a view, and reports whether another camera claims that view too.
+func (c *Conn) ClaimView(name string) inspection.Conflict {
 	r := c.registry
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	v, now := c.view(name), time.Now()
+	v := c.trackView(name)
+	now := time.Now()
 	if v.lastSender != c.sender {
 		// Cameras that connect for each image are never there together, but they take turns. A replaced one never
 		// returns.
 		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool {
-			return now.Sub(at) > conflictMemory
+			return now.Sub(at) > conflictTTL
 		})
-		if _, back := v.lastFrame[c.sender]; back {
+		if _, returned := v.lastFrame[c.sender]; returned {
 			v.conflicting = [2]sender{v.lastSender, c.sender}
 			v.conflictAt = now
 		}
 	}
 	v.lastSender = c.sender
 	v.lastFrame[c.sender] = now
-	conflict, _ := r.conflict(v, c.sender, c.key.Session)
+	conflict, _ := r.findConflict(v, c.sender, c.key.Session)
 	return conflict
 }
 
-func (c *Conn) view(name string) *view {
+func (c *Conn) trackView(name string) *view {
 	if c.views[name] == nil && len(c.views) >= maxViews {
 		name = ""
 	}
@@ -237,10 +238,10 @@ func (r *Registry) claimants(v *view, camera string) []*Conn {
 		Station: v.key.station,
 		Camera:  camera,
 	}
-	all := append(append(slices.Clip(v.conns), r.remote[v.key]...), r.silent[name]...)
+	all := append(append(slices.Clip(v.conns), r.remoteByView[v.key]...), r.remoteWithoutView[name]...)
 	if known := r.cameras[name]; known != nil {
 		for _, c := range known.conns {
-			if len(c.views) == 0 && !c.simulates {
+			if len(c.views) == 0 && !c.sentSimulated {
 				all = append(all, c)
 			}
 		}
@@ -248,9 +249,9 @@ func (r *Registry) claimants(v *view, camera string) []*Conn {
 	return all
 }
 
-// conflict compares one session with the others of the view, and names the cameras involved.
-func (r *Registry) conflict(v *view, of sender, session string) (conflict inspection.Conflict, who []string) {
-	if slices.Contains(r.shared, v.key.line+"/"+v.key.station) {
+// findConflict compares one session with the others of the view, and names the cameras involved.
+func (r *Registry) findConflict(v *view, of sender, session string) (conflict inspection.Conflict, who []string) {
+	if slices.Contains(r.sharedStations, v.key.line+"/"+v.key.station) {
 		return inspection.NoConflict, nil
 	}
 	for _, other := range r.claimants(v, of.camera) {
@@ -269,7 +270,7 @@ func (r *Registry) conflict(v *view, of sender, session string) (conflict inspec
 			)
 		}
 	}
-	if conflict == inspection.NoConflict && !v.conflictAt.IsZero() && time.Since(v.conflictAt) <= conflictMemory {
+	if conflict == inspection.NoConflict && !v.conflictAt.IsZero() && time.Since(v.conflictAt) <= conflictTTL {
 		return inspection.ConflictCamera, []string{v.conflicting[0].String(), v.conflicting[1].String()}
 	}
 	return conflict, who
@@ -284,7 +285,7 @@ func (r *Registry) Warnings() (warnings []string) {
 		if len(v.conns) > 0 {
 			one = v.conns[0]
 		}
-		if _, who := r.conflict(v, one.sender, one.key.Session); len(who) > 0 {
+		if _, who := r.findConflict(v, one.sender, one.key.Session); len(who) > 0 {
 			slices.Sort(who)
 			warnings = append(
 				warnings,
@@ -301,12 +302,12 @@ func (r *Registry) Warnings() (warnings []string) {
 		}
 	}
 	for name, c := range r.cameras {
-		if len(c.conns) > 0 && c.late > stepSpan {
+		if len(c.conns) > 0 && c.lastDelay > stepSpan {
 			warnings = append(
 				warnings,
 				fmt.Sprintf("the last image of camera %s is %v older by its captured_at than usual, "+
 					"and replaces no FAIL of that time: see whether the camera uploads old images, "+
-					"or its clock was set", name, c.late.Round(time.Second)),
+					"or its clock was set", name, c.lastDelay.Round(time.Second)),
 			)
 		}
 	}
@@ -320,7 +321,7 @@ func (r *Registry) UnsavedOffsets() map[inspection.CameraName]time.Duration {
 	defer r.mu.Unlock()
 	unsaved := map[inspection.CameraName]time.Duration{}
 	for name, c := range r.cameras {
-		if c.clock.known && (c.saved == nil || (c.clock.offset-*c.saved).Abs() > jitter/2) {
+		if c.clock.known && (c.savedOffset == nil || (c.clock.offset-*c.savedOffset).Abs() > maxJitter/2) {
 			unsaved[name] = c.clock.offset
 		}
 	}
@@ -332,14 +333,14 @@ func (r *Registry) LoadOffsets(offsets map[inspection.CameraName]time.Duration) 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for name, offset := range offsets {
-		c := r.camera(name)
-		if c.clock.base.node.IsZero() {
+		c := r.trackCamera(name)
+		if c.clock.baseline.node.IsZero() {
 			c.clock.known = true
 			c.clock.offset = offset
-		} else if len(c.conns) == 0 && c.saved != nil && *c.saved != offset && offset != c.clock.offset {
+		} else if len(c.conns) == 0 && c.savedOffset != nil && *c.savedOffset != offset && offset != c.clock.offset {
 			// The camera has moved to another node.
-			c.clock = wallClock{known: true, offset: offset}
+			c.clock = clockEstimator{known: true, offset: offset}
 		}
-		c.saved = &offset
+		c.savedOffset = &offset
 	}
 }

@@ -14,7 +14,7 @@ func connect(r *Registry, camera, host, session string) *Conn {
 	return r.Connect(inspection.FrameKey{Line: "l", Station: "s", Camera: camera, Session: session}, host, nil)
 }
 
-func TestDoubtAboutAnImagesAge(t *testing.T) {
+func TestCaptureTimeUncertainty(t *testing.T) {
 	const s, h = time.Second, time.Hour
 	// After a pause an image comes. camera and sender are how far those clocks are off.
 	type image struct{ pause, camera, sender, late, transit, want time.Duration }
@@ -38,7 +38,7 @@ func TestDoubtAboutAnImagesAge(t *testing.T) {
 				<-time.After(im.pause)
 				sent := time.Now().Add(-im.transit)
 				f := inspection.Frame{CapturedAt: sent.Add(im.camera - im.late)}
-				got := c.Capture(
+				got := c.EstimateCapture(
 					&f,
 					&inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)},
 					time.Now(),
@@ -50,17 +50,17 @@ func TestDoubtAboutAnImagesAge(t *testing.T) {
 		})
 	}
 	c := connect(NewRegistry(nil, time.Now), "c", "", "1")
-	if got := c.Capture(&inspection.Frame{Attempt: 2}, nil, time.Now()); got.Doubt != inspection.MaxAge {
+	if got := c.EstimateCapture(&inspection.Frame{Attempt: 2}, nil, time.Now()); got.Doubt != inspection.MaxAge {
 		t.Errorf("sent again without an age: got a doubt of %v, want any age", got.Doubt)
 	}
 }
 
-func TestCamerasThatClaimOneView(t *testing.T) {
+func TestViewClaimConflicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRegistry(nil, time.Now)
 		claim := func(when string, c *Conn, view string, want inspection.Conflict) {
 			t.Helper()
-			got := c.Claim(view)
+			got := c.ClaimView(view)
 			warnings := fmt.Sprint(r.Warnings())
 			if got != want || strings.Contains(warnings, "c at pc1") != (want != inspection.NoConflict) {
 				t.Errorf("%s: got conflict %d and %s, want %d", when, got, warnings, want)
@@ -68,7 +68,7 @@ func TestCamerasThatClaimOneView(t *testing.T) {
 		}
 		a := connect(r, "c", "pc1", "1")
 		connect(r, "other", "pc3", "5")
-		connect(r, "c", "pc3", "6").Capture(&inspection.Frame{Simulated: true}, nil, time.Now())
+		connect(r, "c", "pc3", "6").EstimateCapture(&inspection.Frame{Simulated: true}, nil, time.Now())
 		claim("alone", a, "top", inspection.NoConflict)
 		claim("its own new connection", connect(r, "c", "pc1", "1"), "side", inspection.NoConflict)
 		b := connect(r, "c", "pc2", "2")
@@ -86,7 +86,7 @@ func TestCamerasThatClaimOneView(t *testing.T) {
 		b.Close()
 		a = connect(r, "c", "pc1", "4")
 		claim("they take turns", a, "top", inspection.ConflictCamera)
-		<-time.After(conflictMemory + time.Second)
+		<-time.After(conflictTTL + time.Second)
 		claim("long after", a, "top", inspection.NoConflict)
 	})
 }

@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// maxSilence is how long a client that reports its camera's state may send nothing. It sends at least once a
+	// reportTimeout is how long a client that reports its camera's state may send nothing. It sends at least once a
 	// second.
-	maxSilence = 3 * time.Second
-	// missedFor is how long a station counts as in use after a camera that reported its state has left.
-	missedFor = time.Hour
+	reportTimeout = 3 * time.Second
+	// disconnectedTTL is how long a station counts as in use after a camera that reported its state has left.
+	disconnectedTTL = time.Hour
 )
 
-// Declare takes what a camera says in its first message. reportsState says that it will go on to report its state.
-func (c *Conn) Declare(report inspection.CameraReport, reportsState bool) {
+// SetReport takes what a camera says in its first message. reportsState says that it will go on to report its state.
+func (c *Conn) SetReport(report inspection.CameraReport, reportsState bool) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
 	c.report = report
 	if reportsState {
-		c.heard = time.Now()
+		c.lastMessageAt = time.Now()
 	}
 }
 
@@ -31,15 +31,15 @@ func (c *Conn) SetFault(fault string) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
 	c.report.Fault = fault
-	c.heard = time.Now()
+	c.lastMessageAt = time.Now()
 }
 
-// Heard notes any message of the camera: its next state may be waiting behind large frames.
-func (c *Conn) Heard() {
+// Touch notes any message of the camera: its next state may be waiting behind large frames.
+func (c *Conn) Touch() {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
-	if !c.heard.IsZero() {
-		c.heard = time.Now()
+	if !c.lastMessageAt.IsZero() {
+		c.lastMessageAt = time.Now()
 	}
 }
 
@@ -49,18 +49,18 @@ func (c *Conn) currentReport() inspection.CameraReport {
 	switch {
 	case len(c.views) > 0: // it has sent a real frame, whatever it declared
 		report.Simulated = false
-	case c.simulates: // a trial insists on nothing, but it may be the warm-up of a real camera
+	case c.sentSimulated: // a trial insists on nothing, but it may be the warm-up of a real camera
 		report.Recipe = ""
 	}
-	if !c.heard.IsZero() && time.Since(c.heard) > maxSilence {
+	if !c.lastMessageAt.IsZero() && time.Since(c.lastMessageAt) > reportTimeout {
 		report.Fault = "its client has stopped reporting: check that computer and its network"
 	}
 	return report
 }
 
-// OfStation returns the connected cameras of a station, without simulated ones. Those of another node are known as soon
-// as that node has registered them.
-func (r *Registry) OfStation(line, station string) (cameras inspection.StationCameras) {
+// ListByStation returns the connected cameras of a station, without simulated ones. Those of another node are known as
+// soon as that node has registered them.
+func (r *Registry) ListByStation(line, station string) (cameras inspection.StationCameras) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for name, camera := range r.cameras {
@@ -72,12 +72,12 @@ func (r *Registry) OfStation(line, station string) (cameras inspection.StationCa
 				cameras.Local = append(cameras.Local, conn)
 			}
 		}
-		cameras.Left = cameras.Left || camera.missed()
+		cameras.Left = cameras.Left || camera.recentlyDisconnected()
 	}
 	slices.SortFunc(cameras.Local, func(a, b inspection.CameraConn) int {
 		return cmp.Compare(a.ID, b.ID)
 	})
-	for _, c := range r.others {
+	for _, c := range r.remoteConns {
 		if c.Key.Line == line && c.Key.Station == station && !c.Simulated {
 			cameras.Remote = append(cameras.Remote, c)
 		}
@@ -85,21 +85,21 @@ func (r *Registry) OfStation(line, station string) (cameras inspection.StationCa
 	return cameras
 }
 
-func (c *camera) missed() bool {
-	return !c.left.IsZero() && time.Since(c.left) < missedFor
+func (c *camera) recentlyDisconnected() bool {
+	return !c.disconnectedAt.IsZero() && time.Since(c.disconnectedAt) < disconnectedTTL
 }
 
-// Names returns the cameras that OfStation tells of, in no order and perhaps more than once.
-func (r *Registry) Names() (names []inspection.CameraName) {
+// ListNames returns the cameras that ListByStation tells of, in no order and perhaps more than once.
+func (r *Registry) ListNames() (names []inspection.CameraName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	forParts := func(c *Conn) bool { return !c.currentReport().Simulated }
+	isReal := func(c *Conn) bool { return !c.currentReport().Simulated }
 	for name, camera := range r.cameras {
-		if camera.missed() || slices.ContainsFunc(camera.conns, forParts) {
+		if camera.recentlyDisconnected() || slices.ContainsFunc(camera.conns, isReal) {
 			names = append(names, name)
 		}
 	}
-	for _, c := range r.others {
+	for _, c := range r.remoteConns {
 		if !c.Simulated {
 			names = append(names, c.Key.CameraName())
 		}

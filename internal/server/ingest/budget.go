@@ -45,7 +45,7 @@ func (b *Budget) track(owner quota.Key, image *inspection.Buffer) *inspection.Bu
 	b.add(owner, n)
 	return inspection.NewBuffer(func() {
 		image.Release()
-		b.sub(owner, n)
+		b.release(owner, n)
 	}, image.Bytes())
 }
 
@@ -56,7 +56,7 @@ func (b *Budget) add(owner quota.Key, n int64) {
 	b.byOwner[owner] += n
 }
 
-func (b *Budget) sub(owner quota.Key, n int64) {
+func (b *Budget) release(owner quota.Key, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used -= n
@@ -76,13 +76,13 @@ func (b *Budget) inUse() int64 {
 	return b.used
 }
 
-// over reports whether more is in flight than the limit.
-func (b *Budget) over() bool { return b.inUse() > b.limit }
+// exceeded reports whether more is in flight than the limit.
+func (b *Budget) exceeded() bool { return b.inUse() > b.limit }
 
 // wait returns when an owner may receive another message, or with an error when ctx ends.
 func (b *Budget) wait(ctx context.Context, owner quota.Key) error {
 	for {
-		freed := b.blocked(owner)
+		freed := b.waitChannel(owner)
 		if freed == nil {
 			return nil
 		}
@@ -94,8 +94,8 @@ func (b *Budget) wait(ctx context.Context, owner quota.Key) error {
 	}
 }
 
-// blocked returns nil if an owner need not wait, and else a channel that is closed when that may have changed.
-func (b *Budget) blocked(owner quota.Key) <-chan struct{} {
+// waitChannel returns nil if an owner need not wait, and else a channel that is closed when that may have changed.
+func (b *Budget) waitChannel(owner quota.Key) <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.used <= b.limit || b.byOwner[owner] <= b.limit/int64(len(b.byOwner)) {

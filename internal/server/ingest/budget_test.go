@@ -6,22 +6,22 @@ import (
 	"github.com/assay-vision/assay/internal/server/quota"
 )
 
-func TestImageBytesOfOneCredentialStopNoOther(t *testing.T) {
+func TestBudgetBlocksOnlyOwnersOverTheirShare(t *testing.T) {
 	b := NewBudget(100, nil)
 	greedy := quota.Key{Name: "greedy"}
 	modest := quota.Key{Name: "modest"}
 	b.add(greedy, 100)
-	if b.blocked(greedy) != nil {
+	if b.waitChannel(greedy) != nil {
 		t.Error("a credential that is alone cannot use the whole budget")
 	}
 	b.add(modest, 10)
-	freed := b.blocked(greedy)
-	if freed == nil || b.blocked(modest) != nil {
+	freed := b.waitChannel(greedy)
+	if freed == nil || b.waitChannel(modest) != nil {
 		t.Fatal("over the limit, want only the credential above its share to wait")
 	}
-	b.sub(modest, 10)
+	b.release(modest, 10)
 	<-freed
-	if b.blocked(greedy) != nil {
+	if b.waitChannel(greedy) != nil {
 		t.Error("it still waits at the limit")
 	}
 }

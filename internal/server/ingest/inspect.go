@@ -31,25 +31,25 @@ func (s *InspectionService) Inspect(
 	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse],
 ) error {
 	st := &stream{
-		svc:      s,
-		rpc:      rpc,
-		ctx:      rpc.Context(),
-		out:      make(chan outgoing, s.cfg.Credits),
-		notes:    make(chan struct{}, maxNotes),
-		panicked: make(chan error, 1),
+		svc:         s,
+		rpc:         rpc,
+		ctx:         rpc.Context(),
+		outbox:      make(chan outgoing, s.cfg.Credits),
+		reportSlots: make(chan struct{}, maxStreamReports),
+		panicked:    make(chan error, 1),
 	}
 	ended := make(chan error, 1)
 	s.deps.Drain.Go(func() {
-		ended <- s.deps.Errors.Recover(st.ctx, "Inspect", st.receive)
+		ended <- s.deps.Errors.Recover(st.ctx, "Inspect", st.receiveLoop)
 	})
-	err := st.send(ended)
+	err := st.sendLoop(ended)
 	var who inspection.FrameKey
-	if st.gotHello.Load() { // before that the receiver may still be writing it
+	if st.helloReceived.Load() { // before that the receiver may still be writing it
 		who = st.key
 	}
 	switch c := status.Code(err); c {
 	case codes.InvalidArgument, codes.FailedPrecondition, codes.ResourceExhausted, codes.Internal:
-		s.metrics.protocols.WithLabelValues(c.String()).Inc()
+		s.metrics.protocolErrors.WithLabelValues(c.String()).Inc()
 		s.deps.Log.Warn(
 			"camera stream ended with a protocol error",
 			"line",
@@ -77,9 +77,9 @@ func (s *InspectionService) Inspect(
 	return err
 }
 
-// receive reads until the camera is done (nil), the stream breaks, or the camera breaks the protocol (a status).
-func (st *stream) receive() error {
-	if err := st.hello(); err != nil || st.camera == nil { // nil: closed before Hello
+// receiveLoop reads until the camera is done (nil), the stream breaks, or the camera breaks the protocol (a status).
+func (st *stream) receiveLoop() error {
+	if err := st.receiveHello(); err != nil || st.camera == nil { // nil: closed before Hello
 		return err
 	}
 	st.svc.streams.Add(1)
@@ -90,18 +90,18 @@ func (st *stream) receive() error {
 	for {
 		var up proto.Upstream
 		if err := st.rpc.RecvMsg(&up); err != nil {
-			return receiveError(err)
+			return ignoreEOF(err)
 		}
 		received := time.Now()
-		st.camera.Heard()
+		st.camera.Touch()
 		var err error
 		switch m := up.Msg.GetMessage().(type) {
 		case *assayv1.InspectRequest_Frame:
 			err = st.receiveFrame(m.Frame, up.Image, received)
 		case *assayv1.InspectRequest_Announced:
-			err = st.announced(m.Announced)
+			err = st.receiveAnnounced(m.Announced)
 		case *assayv1.InspectRequest_Dropped:
-			err = st.dropped(m.Dropped)
+			err = st.receiveDropped(m.Dropped)
 		case *assayv1.InspectRequest_State:
 			st.camera.SetFault(sanitizeText(m.State.GetFault()))
 			continue // it holds no bytes, and an idle camera must be heard while others use up the budget
@@ -124,20 +124,20 @@ func (st *stream) receive() error {
 	}
 }
 
-// receiveError is nil when the camera is done. gRPC has already reported other errors to it: RESOURCE_EXHAUSTED for a
+// ignoreEOF is nil when the camera is done. gRPC has already reported other errors to it: RESOURCE_EXHAUSTED for a
 // message over the limit, INTERNAL for one that cannot be read.
-func receiveError(err error) error {
+func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
 	return err
 }
 
-// hello reads the first message and replies with Welcome.
-func (st *stream) hello() error {
+// receiveHello reads the first message and replies with Welcome.
+func (st *stream) receiveHello() error {
 	var up proto.Upstream
 	if err := st.rpc.RecvMsg(&up); err != nil {
-		return receiveError(err)
+		return ignoreEOF(err)
 	}
 	up.Image.Release()
 	h := up.Msg.GetHello()
@@ -167,7 +167,7 @@ func (st *stream) hello() error {
 	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
 		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
 	}
-	st.gotHello.Store(true)
+	st.helloReceived.Store(true)
 	st.svc.deps.Log.Info(
 		"camera stream opened",
 		"line",
@@ -183,8 +183,8 @@ func (st *stream) hello() error {
 	)
 	host, _, _ := net.SplitHostPort(transport.PeerAddress(st.ctx)) // a Unix socket has none
 	st.camera = st.svc.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
-	st.camera.Declare(report, h.GetState() != nil)
-	if session, host := st.camera.Duplicate(); session != "" {
+	st.camera.SetReport(report, h.GetState() != nil)
+	if session, host := st.camera.FindDuplicate(); session != "" {
 		st.svc.deps.Log.Warn(
 			"two clients are connected under one camera's name: give each camera its own, "+
 				"and stop a client that was left behind",
@@ -206,20 +206,22 @@ func (st *stream) hello() error {
 	}
 	lastSent := sentState{
 		peersChanged: st.svc.deps.Cluster.Changed(),
-		peers:        st.peers(),
+		peers:        st.failoverPeers(),
 		recording:    st.svc.deps.Recording(),
 	}
 	if st.recipe == "" {
 		lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
-		lastSent.recipe = st.order().Recipe
+		lastSent.recipe = st.currentOrder().Recipe
 	}
-	st.put(st.welcome(lastSent))
-	st.svc.deps.Drain.Go(func() { st.guard(func() { st.sendUpdates(lastSent) }) })
+	st.enqueue(st.newWelcome(lastSent))
+	st.svc.deps.Drain.Go(func() {
+		st.recoverPanic(func() { st.sendUpdates(lastSent) })
+	})
 	return nil
 }
 
-// welcome returns the node's current limits, recipes and failover addresses.
-func (st *stream) welcome(lastSent sentState) outgoing {
+// newWelcome returns the node's current limits, recipes and failover addresses.
+func (st *stream) newWelcome(lastSent sentState) outgoing {
 	s := st.svc
 	w := &assayv1.Welcome{
 		Node:                s.cfg.Node,
@@ -232,10 +234,10 @@ func (st *stream) welcome(lastSent sentState) outgoing {
 		DatabaseUnreachable: lastSent.recording.DatabaseAway,
 	}
 	for _, r := range s.deps.Catalog.Recipes() {
-		w.Recipes = append(w.Recipes, termsOf(r))
+		w.Recipes = append(w.Recipes, newRecipeSummary(r))
 	}
 	if lastSent.orderChanged != nil {
-		w.Assigned = st.assigned(lastSent.recipe)
+		w.Assigned = st.newAssignment(lastSent.recipe)
 	}
 	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeSummary) int {
 		return cmp.Compare(a.Name, b.Name)
@@ -243,7 +245,7 @@ func (st *stream) welcome(lastSent sentState) outgoing {
 	return outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}}}
 }
 
-func termsOf(r inspection.RecipeStatus) *assayv1.RecipeSummary {
+func newRecipeSummary(r inspection.RecipeStatus) *assayv1.RecipeSummary {
 	return &assayv1.RecipeSummary{
 		Name:     r.Recipe.Name,
 		Recipe:   proto.FromRecipeRef(r.Recipe.Ref()),
@@ -253,9 +255,9 @@ func termsOf(r inspection.RecipeStatus) *assayv1.RecipeSummary {
 	}
 }
 
-// resolve makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,
+// buildJob makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,
 // so that a camera's frames are seen in their order. An error refuses the frame.
-func (st *stream) resolve(
+func (st *stream) buildJob(
 	h *assayv1.FrameHeader,
 	image *inspection.Buffer,
 	received time.Time,
@@ -263,11 +265,11 @@ func (st *stream) resolve(
 	job = inspection.Job{Frame: proto.ToFrame(st.key, h, image), Received: received}
 	f := &job.Frame
 	f.CleanNames()
-	f.Capture = st.camera.Capture(f, proto.ToSendTime(h.GetSent()), received)
+	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
-	order, doubt := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
+	order, orderUncertainty := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
 	if !f.Simulated || f.Recipe == "" { // a trial may use any recipe
-		job.OrderDoubt = doubt
+		job.OrderDoubt = orderUncertainty
 		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
 	}
 	order.Fill(f)
@@ -289,22 +291,22 @@ func (st *stream) resolve(
 		f.View = views[0]
 	}
 	if !f.Simulated {
-		f.Capture.Conflict = st.camera.Claim(f.View)
+		f.Capture.Conflict = st.camera.ClaimView(f.View)
 		// two stations on the default name state no view, and their recipes may name different ones
 		if stated != f.View {
-			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.Claim(stated))
+			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.ClaimView(stated))
 		}
 	}
 	return job, nil
 }
 
 // inspect returns the answer to a job, or a refusal. It returns false if the stream has ended.
-func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer, bool) {
+func (st *stream) inspect(job inspection.Job, rejection error) (inspection.Answer, bool) {
 	f, recipe := &job.Frame, job.Recipe
-	if refused != nil {
-		return st.svc.refusal(f.Key, nil, refused), true
+	if rejection != nil {
+		return st.svc.newRejection(f.Key, nil, rejection), true
 	}
-	f.Image = st.svc.withHeaderSize(f.Image)
+	f.Image = st.svc.fillImageSize(f.Image)
 	if f.Simulated {
 		job.Class = inspection.ClassBulk
 	}
@@ -318,19 +320,23 @@ func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer,
 	answer, err := st.svc.deps.Pipeline.Inspect(st.ctx, job)
 	switch {
 	case err == nil:
-		if sums := st.svc.deps.Statistics; sums != nil {
-			sums.ObserveAnswer(job, answer)
+		if statistics := st.svc.deps.Statistics; statistics != nil {
+			statistics.ObserveAnswer(job, answer)
 		}
 		return answer, true
 	case st.ctx.Err() != nil:
 		return inspection.Answer{}, false
 	}
-	return st.svc.refusal(f.Key, recipe, err), true
+	return st.svc.newRejection(f.Key, recipe, err), true
 }
 
-// refusal is the answer to a frame that was not accepted: nothing was recorded, and the verdict is the recipe's
+// newRejection is the answer to a frame that was not accepted: nothing was recorded, and the verdict is the recipe's
 // fallback where there is a recipe.
-func (s *InspectionService) refusal(key inspection.FrameKey, recipe *inspection.Recipe, err error) inspection.Answer {
+func (s *InspectionService) newRejection(
+	key inspection.FrameKey,
+	recipe *inspection.Recipe,
+	err error,
+) inspection.Answer {
 	o := apierror.From(err)
 	if o.Code == codes.Internal {
 		s.deps.Errors.Log(context.Background(), "frame "+key.String(), err)

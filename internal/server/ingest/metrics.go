@@ -11,13 +11,13 @@ import (
 
 // metrics count what cameras send. Queue and run times are measured in other packages.
 type metrics struct {
-	streams     prometheus.Gauge
-	frames      prometheus.Counter
-	bytes       prometheus.Counter
-	sharedBytes prometheus.Counter
-	answers     *prometheus.CounterVec
-	notes       *prometheus.CounterVec
-	protocols   *prometheus.CounterVec
+	streams        prometheus.Gauge
+	frames         prometheus.Counter
+	bytes          prometheus.Counter
+	sharedBytes    prometheus.Counter
+	answers        *prometheus.CounterVec
+	reports        *prometheus.CounterVec
+	protocolErrors *prometheus.CounterVec
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -43,21 +43,21 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Name: "assay_server_answers_total",
 			Help: "Answers to cameras by verdict, reason and whether the result is on disk.",
 		}, []string{"verdict", "reason", "recorded"}),
-		notes: with.NewCounterVec(prometheus.CounterOpts{
+		reports: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_server_notes_total",
 			Help: "What cameras announced and dropped, by kind and whether it is on disk.",
 		}, []string{"kind", "recorded"}),
-		protocols: with.NewCounterVec(prometheus.CounterOpts{
+		protocolErrors: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_server_protocol_errors_total",
 			Help: "Camera streams that were ended by a protocol error, by gRPC code.",
 		}, []string{"code"}),
 	}
 }
 
-func (m *metrics) answered(a inspection.Answer) {
+func (m *metrics) countAnswer(a inspection.Answer) {
 	m.answers.WithLabelValues(a.Verdict.String(), string(a.Judgement.Reason), strconv.FormatBool(a.Recorded)).Inc()
 }
 
-func (m *metrics) noted(kind string, err error) {
-	m.notes.WithLabelValues(kind, strconv.FormatBool(err == nil)).Inc()
+func (m *metrics) countReport(kind string, err error) {
+	m.reports.WithLabelValues(kind, strconv.FormatBool(err == nil)).Inc()
 }

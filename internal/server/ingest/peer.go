@@ -70,18 +70,18 @@ func (s *PeerService) Register(server grpc.ServiceRegistrar, _ transport.Router)
 
 // Judge reports problems with the frame or this node in the answer. Only protocol errors return a status.
 func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.JudgeResponse]) error {
-	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
+	if peerProtocol := proto.ProtocolOf(rpc.Context()); peerProtocol != inspection.Protocol {
 		return status.Errorf(
 			codes.FailedPrecondition,
 			"the caller has protocol %d and node %s has %d: upgrade the older one",
-			theirs,
+			peerProtocol,
 			s.node,
 			inspection.Protocol,
 		)
 	}
 	var up proto.Upstream
 	if err := rpc.RecvMsg(&up); err != nil {
-		return receiveError(err)
+		return ignoreEOF(err)
 	}
 	received := time.Now()
 	image := s.deps.Budget.track(quota.KeyFromContext(rpc.Context()), up.Image)
@@ -111,7 +111,7 @@ func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 	if image != nil {
 		s.countFrame(err)
 	}
-	answer.Forecast = proto.FromForecast(s.forecast(job))
+	answer.Forecast = proto.FromForecast(s.forecastNext(job))
 	answer.Elapsed = proto.FromDuration(time.Since(received))
 	return rpc.SendAndClose(answer)
 }
@@ -121,7 +121,7 @@ func (s *PeerService) judge(ctx context.Context, job inspection.Job, answer *ass
 	if s.deps.Drain.Draining() {
 		return fmt.Errorf("server: %w", inspection.ErrClosed)
 	}
-	if s.deps.Budget.over() {
+	if s.deps.Budget.exceeded() {
 		return fmt.Errorf("%w: more image bytes are in flight than this node may hold", inspection.ErrOverloaded)
 	}
 	if err := job.Frame.Validate(); err != nil {
@@ -138,8 +138,8 @@ func (s *PeerService) judge(ctx context.Context, job inspection.Job, answer *ass
 	return err
 }
 
-// forecast is the forecast of another frame like this one that comes now.
-func (s *PeerService) forecast(job inspection.Job) inspection.Forecast {
+// forecastNext is the forecast of another frame like this one that comes now.
+func (s *PeerService) forecastNext(job inspection.Job) inspection.Forecast {
 	if job.Recipe == nil {
 		return inspection.Forecast{}
 	}

@@ -48,7 +48,11 @@ type JobOrders interface {
 	Order(line, station string) inspection.JobOrder
 	// OrderAt returns the order in effect when an image was taken, see inspection.OrderAt. It is called for every
 	// frame.
-	OrderAt(line, station string, c inspection.Capture, stated string) (order inspection.JobOrder, doubt string)
+	OrderAt(
+		line, station string,
+		c inspection.Capture,
+		stated string,
+	) (order inspection.JobOrder, orderUncertainty string)
 	// Changed returns a channel that is closed at the next change of any order. Call it before Order.
 	Changed() <-chan struct{}
 }
@@ -105,19 +109,19 @@ type InspectionService struct {
 	streams  atomic.Int64 // open ones that sent Hello
 	inFlight atomic.Int64 // frames without an answer
 
-	noteSlots chan struct{} // semaphore for the Announced and Dropped messages of all streams that are being recorded
-	rangeSlot chan struct{} // the same for a Dropped of several frames
+	reportSlots chan struct{} // semaphore for the Announced and Dropped messages of all streams that are being recorded
+	rangeSlot   chan struct{} // the same for a Dropped of several frames
 }
 
 // NewInspectionService returns a service whose metrics are in reg.
 func NewInspectionService(cfg Config, deps Deps, reg prometheus.Registerer) *InspectionService {
 	return &InspectionService{
-		cfg:       cfg,
-		deps:      deps,
-		metrics:   newMetrics(reg),
-		repeats:   frozen.NewHistory(),
-		noteSlots: make(chan struct{}, maxNodeNotes),
-		rangeSlot: make(chan struct{}, 1),
+		cfg:         cfg,
+		deps:        deps,
+		metrics:     newMetrics(reg),
+		repeats:     frozen.NewHistory(),
+		reportSlots: make(chan struct{}, maxNodeReports),
+		rangeSlot:   make(chan struct{}, 1),
 	}
 }
 

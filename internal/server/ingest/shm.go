@@ -14,7 +14,7 @@ import (
 func (st *stream) receiveFrame(frame *assayv1.Frame, inline *inspection.Buffer, received time.Time) error {
 	switch {
 	case frame.GetShared() == nil:
-		return st.frame(frame.GetHeader(), inline, received)
+		return st.acceptFrame(frame.GetHeader(), inline, received)
 	case inline != nil:
 		inline.Release()
 		return status.Error(codes.InvalidArgument, "a frame has both image and shared: set one")
@@ -24,5 +24,5 @@ func (st *stream) receiveFrame(frame *assayv1.Frame, inline *inspection.Buffer, 
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	st.svc.metrics.sharedBytes.Add(float64(image.Len()))
-	return st.frame(frame.GetHeader(), image, received)
+	return st.acceptFrame(frame.GetHeader(), image, received)
 }

@@ -9,37 +9,38 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// assigned returns the message that announces the recipe of the station's job order.
-func (st *stream) assigned(recipe string) *assayv1.RecipeAssignment {
+// newAssignment returns the message that announces the recipe of the station's job order.
+func (st *stream) newAssignment(recipe string) *assayv1.RecipeAssignment {
 	m := &assayv1.RecipeAssignment{}
 	for _, r := range st.svc.deps.Catalog.Recipes() {
 		if recipe != "" && r.Recipe.Name == recipe {
-			m.Recipe = termsOf(r)
+			m.Recipe = newRecipeSummary(r)
 		}
 	}
 	return m
 }
 
-// order is the job order of the stream's station.
-func (st *stream) order() inspection.JobOrder {
+// currentOrder is the job order of the stream's station.
+func (st *stream) currentOrder() inspection.JobOrder {
 	return st.svc.deps.JobOrders.Order(st.key.Line, st.key.Station)
 }
 
-// station returns the camera's station if it is an armed one, else nil.
-func (st *stream) station() *arming.Station {
+// armedStation returns the camera's station if it is an armed one, else nil.
+func (st *stream) armedStation() *arming.Station {
 	return st.svc.deps.Stations.Station(st.key.Line, st.key.Station)
 }
 
-// peers returns the nodes that the camera may fail over to. No other node knows the requests of an armed station.
-func (st *stream) peers() []string {
-	if st.station() != nil {
+// failoverPeers returns the nodes that the camera may fail over to. No other node knows the requests of an armed
+// station.
+func (st *stream) failoverPeers() []string {
+	if st.armedStation() != nil {
 		return nil
 	}
-	return st.svc.peers()
+	return st.svc.failoverPeers()
 }
 
-// peers returns a camera's failover addresses. They are shuffled to spread the cameras of a failed node.
-func (s *InspectionService) peers() []string {
+// failoverPeers returns a camera's failover addresses. They are shuffled to spread the cameras of a failed node.
+func (s *InspectionService) failoverPeers() []string {
 	var peers []string
 	for _, m := range s.deps.Cluster.Members()[1:] {
 		if m.Verified && !m.Draining {

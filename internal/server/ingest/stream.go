@@ -23,11 +23,11 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxNotes bounds the Announced and Dropped messages of one stream that are being recorded.
-const maxNotes = 64
+// maxStreamReports bounds the Announced and Dropped messages of one stream that are being recorded.
+const maxStreamReports = 64
 
-// maxNodeNotes bounds those of all streams that are at the store. They share its queue with the frames of all lines.
-const maxNodeNotes = 128
+// maxNodeReports bounds those of all streams that are at the store. They share its queue with the frames of all lines.
+const maxNodeReports = 128
 
 // heartbeatInterval is the time between heartbeats. A camera fails over after four silent intervals.
 const heartbeatInterval = time.Second
@@ -38,15 +38,15 @@ type stream struct {
 	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]
 	ctx context.Context // ends with the stream
 
-	key      inspection.FrameKey // of its frames, without Seq; set by Hello
-	recipe   string              // the default for its frames
-	camera   *cameras.Conn       // set by Hello; owned by the receiving goroutine
-	gotHello atomic.Bool         // Hello was accepted
+	key           inspection.FrameKey // of its frames, without Seq; set by Hello
+	recipe        string              // the default for its frames
+	camera        *cameras.Conn       // set by Hello; owned by the receiving goroutine
+	helloReceived atomic.Bool         // Hello was accepted
 
-	out      chan outgoing // to the sender
-	open     atomic.Int64  // frames without an answer
-	notes    chan struct{} // semaphore for Announced and Dropped messages being recorded
-	panicked chan error    // the status after a panic in one of its goroutines
+	outbox      chan outgoing // to the sender
+	unanswered  atomic.Int64  // frames without an answer
+	reportSlots chan struct{} // semaphore for Announced and Dropped messages being recorded
+	panicked    chan error    // the status after a panic in one of its goroutines
 
 	mu      sync.Mutex
 	closing bool           // no more work is accepted
@@ -55,17 +55,17 @@ type stream struct {
 
 // outgoing is a message to the camera; an answer gives a credit back.
 type outgoing struct {
-	msg    *assayv1.InspectResponse
-	answer bool
+	msg           *assayv1.InspectResponse
+	returnsCredit bool
 }
 
-// send writes to the camera until the stream ends, and returns the status to end it with.
-func (st *stream) send(ended <-chan error) error {
+// sendLoop writes to the camera until the stream ends, and returns the status to end it with.
+func (st *stream) sendLoop(ended <-chan error) error {
 	hello := time.NewTimer(st.svc.cfg.HelloTimeout)
 	defer hello.Stop()
 	for {
 		select {
-		case m := <-st.out:
+		case m := <-st.outbox:
 			hello.Stop()
 			if err := st.write(m); err != nil {
 				return cmp.Or(<-ended, err) // the receiver has the more precise error
@@ -85,7 +85,7 @@ func (st *stream) send(ended <-chan error) error {
 			}
 			return cmp.Or(<-ended, st.ctx.Err())
 		case <-hello.C:
-			if !st.gotHello.Load() {
+			if !st.helloReceived.Load() {
 				return status.Errorf(
 					codes.InvalidArgument,
 					"no hello within %v: send it as the first message",
@@ -108,15 +108,15 @@ func (st *stream) finish(end error) error {
 	})
 	for {
 		select {
-		case m := <-st.out:
+		case m := <-st.outbox:
 			if err := st.write(m); err != nil {
 				return err
 			}
 		case <-st.ctx.Done():
 			return status.FromContextError(st.ctx.Err()).Err()
 		case <-idle:
-			for len(st.out) > 0 {
-				if err := st.write(<-st.out); err != nil {
+			for len(st.outbox) > 0 {
+				if err := st.write(<-st.outbox); err != nil {
 					return err
 				}
 			}
@@ -130,8 +130,8 @@ func (st *stream) finish(end error) error {
 
 // write sends one message. An answer's credit is free from here on: the camera may use it as soon as it has the answer.
 func (st *stream) write(m outgoing) error {
-	if m.answer {
-		st.open.Add(-1)
+	if m.returnsCredit {
+		st.unanswered.Add(-1)
 	}
 	return st.rpc.SendMsg(m.msg)
 }
@@ -153,7 +153,7 @@ func (st *stream) sendUpdates(lastSent sentState) {
 	for {
 		select {
 		case <-tick.C:
-			st.put(
+			st.enqueue(
 				outgoing{
 					msg: &assayv1.InspectResponse{
 						Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}},
@@ -162,22 +162,22 @@ func (st *stream) sendUpdates(lastSent sentState) {
 			)
 			if now := st.svc.deps.Recording(); now != lastSent.recording {
 				lastSent.recording = now
-				st.put(st.welcome(lastSent))
+				st.enqueue(st.newWelcome(lastSent))
 			}
 		case <-lastSent.peersChanged:
 			lastSent.peersChanged = st.svc.deps.Cluster.Changed()
-			if peers := st.peers(); !sameSet(peers, lastSent.peers) {
+			if peers := st.failoverPeers(); !sameSet(peers, lastSent.peers) {
 				lastSent.peers = peers
-				st.put(st.welcome(lastSent))
+				st.enqueue(st.newWelcome(lastSent))
 			}
 		case <-lastSent.orderChanged:
 			lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
-			if recipe := st.order().Recipe; recipe != lastSent.recipe {
+			if recipe := st.currentOrder().Recipe; recipe != lastSent.recipe {
 				lastSent.recipe = recipe
-				st.put(
+				st.enqueue(
 					outgoing{
 						msg: &assayv1.InspectResponse{
-							Message: &assayv1.InspectResponse_Assigned{Assigned: st.assigned(recipe)},
+							Message: &assayv1.InspectResponse_Assigned{Assigned: st.newAssignment(recipe)},
 						},
 					},
 				)
@@ -188,16 +188,16 @@ func (st *stream) sendUpdates(lastSent sentState) {
 	}
 }
 
-// put hands a message to the sender, unless the stream is over.
-func (st *stream) put(m outgoing) {
+// enqueue hands a message to the sender, unless the stream is over.
+func (st *stream) enqueue(m outgoing) {
 	select {
-	case st.out <- m:
+	case st.outbox <- m:
 	case <-st.ctx.Done():
 	}
 }
 
-// start runs f in a new goroutine. It returns false if the stream is closing.
-func (st *stream) start(f func()) bool {
+// spawn runs f in a new goroutine. It returns false if the stream is closing.
+func (st *stream) spawn(f func()) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.closing || st.svc.deps.Drain.Draining() { // finish may not have begun yet
@@ -206,15 +206,15 @@ func (st *stream) start(f func()) bool {
 	st.work.Add(1)
 	st.svc.deps.Drain.Go(func() {
 		defer st.work.Done()
-		st.guard(f)
+		st.recoverPanic(f)
 	})
 	return true
 }
 
-// frame accepts one frame. An error ends the stream; problems with the frame itself go into its answer.
-func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
+// acceptFrame accepts one frame. An error ends the stream; problems with the frame itself go into its answer.
+func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
 	s := st.svc
-	if n := st.open.Add(1); n > int64(s.cfg.Credits) {
+	if n := st.unanswered.Add(1); n > int64(s.cfg.Credits) {
 		image.Release()
 		return status.Errorf(
 			codes.FailedPrecondition,
@@ -225,31 +225,31 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 	}
 	size := image.Len()
 	held := s.deps.Budget.track(quota.KeyFromContext(st.ctx), image)
-	job, refused := st.resolve(h, held, received)
+	job, rejection := st.buildJob(h, held, received)
 	var armed arming.Delivery
-	if refused == nil {
-		armed = st.station().Assign(st.ctx, &job)
+	if rejection == nil {
+		armed = st.armedStation().Assign(st.ctx, &job)
 	}
-	taken := st.start(func() {
+	accepted := st.spawn(func() {
 		defer held.Release()
 		defer armed.Done()
 		s.metrics.frames.Inc() // before the answer, so that the metric never lags behind it
 		s.metrics.bytes.Add(float64(size))
 		s.inFlight.Add(1)
 		defer s.inFlight.Add(-1)
-		if answer, ok := st.inspect(job, cmp.Or(refused, armed.Prepare(st.ctx))); ok {
-			s.metrics.answered(answer)
+		if answer, ok := st.inspect(job, cmp.Or(rejection, armed.Prepare(st.ctx))); ok {
+			s.metrics.countAnswer(answer)
 			// Keep the answer small: the line waits for it, and reviewers fetch the heatmap later.
 			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG()
-			st.put(outgoing{
-				answer: true,
+			st.enqueue(outgoing{
+				returnsCredit: true,
 				msg: &assayv1.InspectResponse{
 					Message: &assayv1.InspectResponse_Answer{Answer: proto.FromAnswer(answer)},
 				},
 			})
 		}
 	})
-	if !taken { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
+	if !accepted { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
 		armed.Done()
 		held.Release()
 		return nil
@@ -257,9 +257,9 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 	return nil
 }
 
-// withHeaderSize fills in a missing size from the image header, so that it is recorded even for an unjudged frame.
+// fillImageSize fills in a missing size from the image header, so that it is recorded even for an unjudged frame.
 // Invalid images are left for the engine to report.
-func (s *InspectionService) withHeaderSize(im inspection.Image) inspection.Image {
+func (s *InspectionService) fillImageSize(im inspection.Image) inspection.Image {
 	if im.Width == 0 && im.Height == 0 {
 		if h, err := imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)}); err == nil {
 			im.Width = h.Width
@@ -269,8 +269,8 @@ func (s *InspectionService) withHeaderSize(im inspection.Image) inspection.Image
 	return im
 }
 
-// announced records a fallback verdict that the camera signalled.
-func (st *stream) announced(m *assayv1.Announced) error {
+// receiveAnnounced records a fallback verdict that the camera signalled.
+func (st *stream) receiveAnnounced(m *assayv1.Announced) error {
 	a := proto.ToAnnounced(m)
 	a.Reason = inspection.Reason(sanitizeText(string(a.Reason)))
 	key := st.key
@@ -286,15 +286,15 @@ func (st *stream) announced(m *assayv1.Announced) error {
 			a.Verdict,
 		)
 	}
-	return st.note("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
-		return st.inSlot(st.svc.noteSlots, func(ctx context.Context) error {
+	return st.recordReport("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
+		return st.withSemaphore(st.svc.reportSlots, func(ctx context.Context) error {
 			return st.svc.deps.Pipeline.Announce(ctx, key, a, m.GetSimulated())
 		})
 	})
 }
 
-// dropped records frames that the camera dropped.
-func (st *stream) dropped(m *assayv1.Dropped) error {
+// receiveDropped records frames that the camera dropped.
+func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 	d := proto.ToDrop(st.key, m)
 	d.Serial = inspection.CleanName(d.Serial)
 	d.RunID = inspection.CleanName(d.RunID)
@@ -302,7 +302,7 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 	d.Reason = sanitizeText(d.Reason)
 	d.Detail = inspection.TruncateDetail(d.Detail)
 	if d.Recipe == "" && st.recipe == "" {
-		d.Recipe = st.order().Recipe
+		d.Recipe = st.currentOrder().Recipe
 	}
 	if err := d.Validate(); err != nil {
 		return status.Error(codes.InvalidArgument, "dropped: "+err.Error())
@@ -312,23 +312,23 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 		spec := recipe.PartSpec()
 		d.Part = &spec
 	}
-	armed := st.station().Lose(st.ctx, d)
-	slots := st.svc.noteSlots
+	armed := st.armedStation().Lose(st.ctx, d)
+	slots := st.svc.reportSlots
 	if d.First != d.Last { // its commit may read thousands of results, so no group gets two of them
 		slots = st.svc.rangeSlot
 	}
-	return st.note("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
+	return st.recordReport("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
 		if err := armed.Prepare(st.ctx); err != nil {
 			return err
 		}
-		return st.inSlot(slots, func(ctx context.Context) error {
+		return st.withSemaphore(slots, func(ctx context.Context) error {
 			return st.svc.deps.Pipeline.Drop(ctx, d)
 		})
 	})
 }
 
-// inSlot runs record when a semaphore has room.
-func (st *stream) inSlot(slots chan struct{}, record func(context.Context) error) error {
+// withSemaphore runs record when a semaphore has room.
+func (st *stream) withSemaphore(slots chan struct{}, record func(context.Context) error) error {
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
@@ -338,23 +338,25 @@ func (st *stream) inSlot(slots chan struct{}, record func(context.Context) error
 	}
 }
 
-// note records an Announced or Dropped message asynchronously and acknowledges it. Without an acknowledgement the
-// camera sends it again.
-func (st *stream) note(kind string, recorded *assayv1.Recorded, record func() error) error {
+// recordReport records an Announced or Dropped message asynchronously and acknowledges it. Without an acknowledgement
+// the camera sends it again.
+func (st *stream) recordReport(kind string, recorded *assayv1.Recorded, record func() error) error {
 	select {
-	case st.notes <- struct{}{}:
+	case st.reportSlots <- struct{}{}:
 	case <-st.ctx.Done():
 		return status.FromContextError(st.ctx.Err()).Err()
 	}
-	st.start(func() {
-		defer func() { <-st.notes }()
+	st.spawn(func() {
+		defer func() { <-st.reportSlots }()
 		err := record()
-		st.svc.metrics.noted(kind, err)
+		st.svc.metrics.countReport(kind, err)
 		if err != nil {
 			st.svc.deps.Log.Debug("not recorded", "kind", kind, "camera", st.key.Camera, "err", err)
 			return
 		}
-		st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Recorded{Recorded: recorded}}})
+		st.enqueue(
+			outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Recorded{Recorded: recorded}}},
+		)
 	})
 	return nil
 }
@@ -370,8 +372,8 @@ func sanitizeText(s string) string {
 	}, s)
 }
 
-// guard runs f for a camera's stream. A panic ends the stream, and the camera sends its unanswered frames again.
-func (st *stream) guard(f func()) {
+// recoverPanic runs f for a camera's stream. A panic ends the stream, and the camera sends its unanswered frames again.
+func (st *stream) recoverPanic(f func()) {
 	if err := st.svc.deps.Errors.Recover(st.ctx, "Inspect", func() error {
 		f()
 		return nil

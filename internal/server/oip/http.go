@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// routeInference serves the Open Inference Protocol over REST.
-func (s *Service) routeInference(mux transport.Router) {
+// registerRoutes serves the Open Inference Protocol over REST.
+func (s *Service) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v2", func(w http.ResponseWriter, r *http.Request) {
 		transport.WriteJSON(w, http.StatusOK, s.serverMetadata(r.Context()))
 	})
@@ -21,7 +21,7 @@ func (s *Service) routeInference(mux transport.Router) {
 	})
 	mux.HandleFunc("GET /v2/health/ready", func(w http.ResponseWriter, _ *http.Request) {
 		code := http.StatusServiceUnavailable
-		ready := s.servesAll()
+		ready := s.isReady()
 		if ready {
 			code = http.StatusOK
 		}
@@ -95,7 +95,7 @@ func (s *Service) handleInfer(w http.ResponseWriter, r *http.Request) error {
 	if err := s.Admit(r.Context()); err != nil {
 		return err
 	}
-	release, err := s.chargeInfer(transport.BodySize(r, s.MaxRequestBytes))
+	release, err := s.chargeBytes(transport.BodySize(r, s.MaxRequestBytes))
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 const platform = "onnxruntime_onnx"
 
-func describe(tensors ...inspection.Tensor) (list []*inferencepb.TensorMetadata) {
+func tensorMetadata(tensors ...inspection.Tensor) (list []*inferencepb.TensorMetadata) {
 	for _, t := range tensors {
 		list = append(list, &inferencepb.TensorMetadata{
 			Name:     t.Name,
@@ -28,8 +28,8 @@ func Metadata(s inspection.Signature) *inferencepb.ModelMetadataResponse {
 		Name:     s.Model.Name,
 		Versions: []string{s.Model.Version},
 		Platform: platform,
-		Inputs:   describe(s.Inputs...),
-		Outputs:  describe(s.Outputs...),
+		Inputs:   tensorMetadata(s.Inputs...),
+		Outputs:  tensorMetadata(s.Outputs...),
 	}
 }
 
@@ -40,7 +40,7 @@ func Config(s inspection.Signature) *inferencepb.ModelConfig {
 		Platform:     platform,
 		MaxBatchSize: int32(s.MaxBatch),
 	} //nolint:gosec // small
-	c.Parameters = parameters(s)
+	c.Parameters = ultralyticsParameters(s)
 	dataType := func(t inspection.Tensor) inferencepb.DataType {
 		return inferencepb.DataType(inferencepb.DataType_value["TYPE_"+t.Type])
 	}
@@ -79,13 +79,14 @@ func ConfigJSON(s inspection.Signature) map[string]any {
 		"max_batch_size": s.MaxBatch,
 		"input":          list(s.Inputs),
 		"output":         list(s.Outputs),
-		"parameters":     parameters(s),
+		"parameters":     ultralyticsParameters(s),
 	}
 }
 
-// parameters has the entry that Ultralytics reads from a Triton server (ultralytics/utils/triton.py): the metadata of
-// its exporter, as a Python literal. Without it the client sends 640 x 640 px, and calls the classes class0, class1.
-func parameters(s inspection.Signature) map[string]*inferencepb.ModelParameter {
+// ultralyticsParameters has the entry that Ultralytics reads from a Triton server (ultralytics/utils/triton.py): the
+// metadata of its exporter, as a Python literal. Without it the client sends 640 x 640 px, and calls the classes
+// class0, class1.
+func ultralyticsParameters(s inspection.Signature) map[string]*inferencepb.ModelParameter {
 	names := make([]string, len(s.Classes))
 	for i, class := range s.Classes {
 		names[i] = fmt.Sprintf("%d: %s", i, strconv.QuoteToASCII(class)) // Python has the same escapes

@@ -14,7 +14,7 @@ import (
 	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
 
-var net = inspection.Signature{
+var testSignature = inspection.Signature{
 	MaxBatch: 2,
 	Inputs: []inspection.Tensor{
 		{Name: "a", Type: "UINT8", Shape: []int64{-1, 2}}, {Name: "b", Type: "FP32", Shape: []int64{-1, 1}},
@@ -23,14 +23,14 @@ var net = inspection.Signature{
 }
 
 const (
-	one   = "\x00\x00\x80\x3f"
-	plain = `{"inputs": [{"name": "a", "datatype": "UINT8", "shape": [1, 2], "data": [[7, 255]]},
+	oneAsFP32   = "\x00\x00\x80\x3f"
+	jsonRequest = `{"inputs": [{"name": "a", "datatype": "UINT8", "shape": [1, 2], "data": [[7, 255]]},
 		{"name": "b", "datatype": "FP32", "shape": [1, 1], "data": [1.0]}], "outputs": [{"name": "y"}]}`
 )
 
-var mixed = strings.Replace(plain, `"data": [1.0]`, `"parameters": {"binary_data_size": 4}`, 1)
+var binaryRequest = strings.Replace(jsonRequest, `"data": [1.0]`, `"parameters": {"binary_data_size": 4}`, 1)
 
-func typed() *inferencepb.ModelInferRequest {
+func newGRPCRequest() *inferencepb.ModelInferRequest {
 	return &inferencepb.ModelInferRequest{Inputs: []*inferencepb.InferInputTensor{
 		{
 			Name:     "a",
@@ -47,24 +47,24 @@ func typed() *inferencepb.ModelInferRequest {
 	}}
 }
 
-func TestEveryFormGivesTheSameTensors(t *testing.T) {
+func TestAllEncodingsGiveTheSameTensors(t *testing.T) {
 	check := func(r Request, err error) {
 		t.Helper()
-		if err != nil || !bytes.Equal(r.Inputs[0].Data, []byte{7, 255}) || string(r.Inputs[1].Data) != one {
+		if err != nil || !bytes.Equal(r.Inputs[0].Data, []byte{7, 255}) || string(r.Inputs[1].Data) != oneAsFP32 {
 			t.Errorf("got %+v, %v", r, err)
 		}
 	}
-	check(FromREST([]byte(plain), "", net))
-	check(FromREST([]byte(mixed+one), strconv.Itoa(len(mixed)), net))
-	m := typed()
-	check(FromGRPC(m, net))
+	check(FromREST([]byte(jsonRequest), "", testSignature))
+	check(FromREST([]byte(binaryRequest+oneAsFP32), strconv.Itoa(len(binaryRequest)), testSignature))
+	m := newGRPCRequest()
+	check(FromGRPC(m, testSignature))
 	m.Inputs[0].Contents = nil
 	m.Inputs[1].Contents = nil
-	m.RawInputContents = [][]byte{{7, 255}, []byte(one)}
-	check(FromGRPC(m, net))
+	m.RawInputContents = [][]byte{{7, 255}, []byte(oneAsFP32)}
+	check(FromGRPC(m, testSignature))
 }
 
-func TestWrongRequestsAreRefused(t *testing.T) {
+func TestInvalidRequestsAreRefused(t *testing.T) {
 	for _, c := range [][3]string{
 		{"255", "256", "data of"},
 		{"255", "2.5", "data of"},
@@ -84,25 +84,25 @@ func TestWrongRequestsAreRefused(t *testing.T) {
 		{`"y"}`, `"y"}, {"name": "y"}`, "twice"},
 		{`"y"`, `"y", "parameters": {"classification": 2}`, "not supported"},
 	} {
-		_, err := FromREST([]byte(strings.Replace(plain, c[0], c[1], 1)), "", net)
+		_, err := FromREST([]byte(strings.Replace(jsonRequest, c[0], c[1], 1)), "", testSignature)
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%q: got %v", c, err)
 		}
 	}
-	for _, tail := range []string{"", one[:3], one + "x"} {
-		if _, err := FromREST([]byte(mixed+tail), strconv.Itoa(len(mixed)), net); err == nil {
+	for _, tail := range []string{"", oneAsFP32[:3], oneAsFP32 + "x"} {
+		if _, err := FromREST([]byte(binaryRequest+tail), strconv.Itoa(len(binaryRequest)), testSignature); err == nil {
 			t.Errorf("%d binary bytes were taken for 4", len(tail))
 		}
 	}
-	m := typed()
+	m := newGRPCRequest()
 	m.Inputs[0].Contents.UintContents[0] = 256
-	if _, err := FromGRPC(m, net); err == nil {
+	if _, err := FromGRPC(m, testSignature); err == nil {
 		t.Error("256 was taken as UINT8")
 	}
 }
 
 func TestOnlyTensorDataMayBeLarge(t *testing.T) {
-	m := typed()
+	m := newGRPCRequest()
 	m.RawInputContents = [][]byte{make([]byte, 1<<20)}
 	m.Inputs[1].Contents.Fp32Contents = make([]float32, 1<<20)
 	if wire, _ := proto.Marshal(m); m.CheckWire(wire) != nil {
@@ -115,21 +115,21 @@ func TestOnlyTensorDataMayBeLarge(t *testing.T) {
 }
 
 func FuzzRequests(f *testing.F) {
-	wire, _ := proto.Marshal(typed())
+	wire, _ := proto.Marshal(newGRPCRequest())
 	f.Add(wire, "")
-	f.Add([]byte(plain), "")
-	f.Add([]byte(mixed+one), strconv.Itoa(len(mixed)))
+	f.Add([]byte(jsonRequest), "")
+	f.Add([]byte(binaryRequest+oneAsFP32), strconv.Itoa(len(binaryRequest)))
 	f.Fuzz(func(t *testing.T, body []byte, length string) {
 		check := func(r Request, err error) {
 			short := func(in inspection.Tensor) bool { return len(in.Data) != in.Size() }
 			if !errors.Is(err, inspection.ErrInvalid) &&
-				(err != nil || net.Check(r.Inputs) != nil || slices.ContainsFunc(r.Inputs, short)) {
+				(err != nil || testSignature.Check(r.Inputs) != nil || slices.ContainsFunc(r.Inputs, short)) {
 				t.Errorf("got %+v, %v", r, err)
 			}
 		}
-		check(FromREST(body, length, net))
+		check(FromREST(body, length, testSignature))
 		if m := new(inferencepb.ModelInferRequest); m.CheckWire(body) == nil && proto.Unmarshal(body, m) == nil {
-			check(FromGRPC(m, net))
+			check(FromGRPC(m, testSignature))
 		}
 	})
 }

@@ -14,10 +14,10 @@ import (
 type Request struct {
 	ID      string
 	Inputs  []inspection.Tensor
-	outputs []wantedOutput
+	outputs []requestedOutput
 }
 
-type wantedOutput struct {
+type requestedOutput struct {
 	name   string
 	binary bool // REST only
 }
@@ -39,7 +39,7 @@ func usesExtension(p map[string]*inferencepb.InferParameter) bool {
 func (r *Request) check(s inspection.Signature, binary bool) error {
 	for i, want := range r.outputs {
 		_, known := inspection.FindTensor(s.Outputs, want.name)
-		if !known || slices.ContainsFunc(r.outputs[:i], func(o wantedOutput) bool {
+		if !known || slices.ContainsFunc(r.outputs[:i], func(o requestedOutput) bool {
 			return o.name == want.name
 		}) {
 			return invalid("output %.100q is unknown or named twice: see the model's metadata", want.name)
@@ -47,7 +47,7 @@ func (r *Request) check(s inspection.Signature, binary bool) error {
 	}
 	if len(r.outputs) == 0 {
 		for _, out := range s.Outputs {
-			r.outputs = append(r.outputs, wantedOutput{out.Name, binary})
+			r.outputs = append(r.outputs, requestedOutput{out.Name, binary})
 		}
 	}
 	return s.Check(r.Inputs)
@@ -66,7 +66,7 @@ func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request
 		extended = extended || usesExtension(in.GetParameters())
 	}
 	for _, out := range m.GetOutputs() {
-		r.outputs = append(r.outputs, wantedOutput{name: out.GetName()})
+		r.outputs = append(r.outputs, requestedOutput{name: out.GetName()})
 		extended = extended || usesExtension(out.GetParameters())
 	}
 	if extended {
@@ -81,20 +81,20 @@ func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request
 		contents := m.GetInputs()[i].GetContents()
 		switch {
 		case len(raw) == 0:
-			in.Data = typedContents(*in, contents)
+			in.Data = encodeTypedContents(*in, contents)
 		case len(raw) != len(r.Inputs) || len(contents.GetUintContents())+len(contents.GetFp32Contents()) > 0:
 			return r, invalid("raw_input_contents does not match the inputs: give one for each input, and no contents")
 		default:
 			in.Data = raw[i]
 		}
 		if len(in.Data) != in.Size() {
-			return r, errData(*in)
+			return r, dataError(*in)
 		}
 	}
 	return r, nil
 }
 
-func errData(t inspection.Tensor) error {
+func dataError(t inspection.Tensor) error {
 	return invalid(
 		"the data of input %q is not %s %v: send one value of that type for each element, %d bytes if binary",
 		t.Name,
@@ -104,8 +104,8 @@ func errData(t inspection.Tensor) error {
 	)
 }
 
-// typedContents returns nil unless the values fit t.
-func typedContents(t inspection.Tensor, c *inferencepb.InferTensorContents) (data []byte) {
+// encodeTypedContents returns nil unless the values fit t.
+func encodeTypedContents(t inspection.Tensor, c *inferencepb.InferTensorContents) (data []byte) {
 	floats := c.GetFp32Contents()
 	uints := c.GetUintContents()
 	if t.Type == inspection.TensorFP32 && 4*len(floats) == t.Size() {
@@ -136,7 +136,7 @@ func (r Request) Response(model, version string, outputs []inspection.Tensor) (*
 				want.name,
 			)
 		}
-		m.Outputs = append(m.Outputs, describe(out)...)
+		m.Outputs = append(m.Outputs, tensorMetadata(out)...)
 		m.RawOutputContents = append(m.RawOutputContents, out.Data)
 	}
 	return m, nil

@@ -14,11 +14,11 @@ import (
 // HeaderLength is the HTTP header that gives the length of the JSON before binary tensors.
 const HeaderLength = "Inference-Header-Content-Length"
 
-// shortList decodes a JSON array in bounded memory. What it cuts off is more than any model takes, so the rest is
+// boundedList decodes a JSON array in bounded memory. What it cuts off is more than any model takes, so the rest is
 // refused too.
-type shortList[T any] []T
+type boundedList[T any] []T
 
-func (l *shortList[T]) UnmarshalJSON(text []byte) error {
+func (l *boundedList[T]) UnmarshalJSON(text []byte) error {
 	var items [32]*T
 	err := json.Unmarshal(text, &items)
 	*l = nil
@@ -45,15 +45,15 @@ func (p restParameters) usesExtension() bool {
 
 type restTensor struct {
 	Name, Datatype string
-	Shape          shortList[int64]
+	Shape          boundedList[int64]
 	Parameters     restParameters
-	Data           bodyText
+	Data           rawJSON
 }
 
-// bodyText is a json.RawMessage that points into the body, which json.Unmarshal does not copy.
-type bodyText []byte
+// rawJSON is a json.RawMessage that points into the body, which json.Unmarshal does not copy.
+type rawJSON []byte
 
-func (t *bodyText) UnmarshalJSON(text []byte) error {
+func (t *rawJSON) UnmarshalJSON(text []byte) error {
 	*t = text
 	return nil
 }
@@ -61,7 +61,7 @@ func (t *bodyText) UnmarshalJSON(text []byte) error {
 type restRequest struct {
 	ID              string
 	Parameters      restParameters
-	Inputs, Outputs shortList[restTensor]
+	Inputs, Outputs boundedList[restTensor]
 }
 
 // FromREST reads a request's body. headerLength is the value of HeaderLength, or empty. Binary inputs are not copied.
@@ -83,7 +83,7 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 	if err := json.Unmarshal(body, &m); err != nil {
 		return Request{}, invalid("the body is no inference request (%.200v): send uncompressed JSON with inputs", err)
 	}
-	r, err := m.header(s)
+	r, err := m.parseHeader(s)
 	if err != nil {
 		return r, err
 	}
@@ -97,7 +97,7 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 			rest = rest[*size:]
 		}
 		if len(in.Data) != in.Size() {
-			return r, errData(*in)
+			return r, dataError(*in)
 		}
 	}
 	if len(rest) > 0 {
@@ -106,8 +106,8 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 	return r, nil
 }
 
-// header returns the request without its data.
-func (m restRequest) header(s inspection.Signature) (Request, error) {
+// parseHeader returns the request without its data.
+func (m restRequest) parseHeader(s inspection.Signature) (Request, error) {
 	r := Request{ID: m.ID}
 	extended := m.Parameters.usesExtension()
 	for _, in := range m.Inputs {
@@ -119,7 +119,7 @@ func (m restRequest) header(s inspection.Signature) (Request, error) {
 		extended = extended || in.Parameters.usesExtension()
 	}
 	for _, out := range m.Outputs {
-		want := wantedOutput{out.Name, m.Parameters.AllBinary}
+		want := requestedOutput{out.Name, m.Parameters.AllBinary}
 		if out.Parameters.Binary != nil {
 			want.binary = *out.Parameters.Binary
 		}
@@ -138,10 +138,10 @@ func (m restRequest) header(s inspection.Signature) (Request, error) {
 func parseNumbers(t inspection.Tensor, text []byte) (data []byte) {
 	size := t.Size()
 	data = make([]byte, 0, min(size, 2*len(text))) // a value takes two bytes of text at least, and four of data at most
-	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool {
+	for token := range bytes.FieldsFuncSeq(text, func(r rune) bool {
 		return r <= ' ' || r == ',' || r == '[' || r == ']'
 	}) {
-		v, err := strconv.ParseFloat(string(word), 32)
+		v, err := strconv.ParseFloat(string(token), 32)
 		switch {
 		case err != nil || len(data) == size:
 			return nil

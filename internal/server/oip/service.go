@@ -23,7 +23,7 @@ type Models interface {
 		ctx context.Context,
 		name, version string,
 		in []inspection.Tensor,
-	) (ran string, out []inspection.Tensor, _ error)
+	) (usedVersion string, out []inspection.Tensor, _ error)
 	NotReadyReasons() []string
 }
 
@@ -37,40 +37,40 @@ type Service struct {
 	Drain            *transport.Drain
 	Errors           *apierror.Reporter
 
-	inferCalls atomic.Int64      // see Admit
-	inferBytes quota.ByteCounter // see chargeInfer
+	calls atomic.Int64      // see Admit
+	bytes quota.ByteCounter // see chargeBytes
 }
 
 // Register adds the service and its REST routes.
 func (s *Service) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	inferencepb.RegisterGRPCInferenceServiceServer(server, s)
-	s.routeInference(mux)
+	s.registerRoutes(mux)
 }
 
-// maxInferCalls bounds the memory of tensor requests, apart from that of frames: they must never make a camera wait.
-const maxInferCalls = 64
+// maxCalls bounds the memory of tensor requests, apart from that of frames: they must never make a camera wait.
+const maxCalls = 64
 
 // Admit counts a request until ctx ends. It is called before the message is read.
 func (s *Service) Admit(ctx context.Context) error {
-	if s.inferCalls.Add(1) > maxInferCalls {
-		s.inferCalls.Add(-1)
+	if s.calls.Add(1) > maxCalls {
+		s.calls.Add(-1)
 		return fmt.Errorf(
 			"%w: %d inference requests are under way: lower the concurrency",
 			inspection.ErrOverloaded,
-			maxInferCalls,
+			maxCalls,
 		)
 	}
-	context.AfterFunc(ctx, func() { s.inferCalls.Add(-1) })
+	context.AfterFunc(ctx, func() { s.calls.Add(-1) })
 	return nil
 }
 
-// chargeInfer counts the bytes of a tensor request until release is called.
-func (s *Service) chargeInfer(size int64) (release func(), _ error) {
-	if !s.inferBytes.TryAdd(size, s.MaxInFlightBytes) {
+// chargeBytes counts the bytes of a tensor request until release is called.
+func (s *Service) chargeBytes(size int64) (release func(), _ error) {
+	if !s.bytes.TryAdd(size, s.MaxInFlightBytes) {
 		return nil, fmt.Errorf("%w: tensor requests fill limits.in_flight_bytes: lower the concurrency",
 			inspection.ErrOverloaded)
 	}
-	return func() { s.inferBytes.Add(-size) }, nil
+	return func() { s.bytes.Add(-size) }, nil
 }
 
 func (s *Service) infer(
@@ -78,14 +78,14 @@ func (s *Service) infer(
 	name, version string,
 	r Request,
 ) (*inferencepb.ModelInferResponse, error) {
-	ran, outputs, err := s.Models.Infer(ctx, name, version, r.Inputs)
+	usedVersion, outputs, err := s.Models.Infer(ctx, name, version, r.Inputs)
 	if err != nil {
 		return nil, err
 	}
-	return r.Response(name, ran, outputs)
+	return r.Response(name, usedVersion, outputs)
 }
 
-func (s *Service) servesAll() bool {
+func (s *Service) isReady() bool {
 	return !s.Drain.Draining() && len(s.Models.NotReadyReasons()) == 0
 }
 
@@ -110,7 +110,7 @@ func (s *Service) ServerReady(
 	context.Context,
 	*inferencepb.ServerReadyRequest,
 ) (*inferencepb.ServerReadyResponse, error) {
-	return &inferencepb.ServerReadyResponse{Ready: s.servesAll()}, nil
+	return &inferencepb.ServerReadyResponse{Ready: s.isReady()}, nil
 }
 
 // ServerMetadata implements inferencepb.GRPCInferenceServiceServer.
@@ -166,7 +166,7 @@ func (s *Service) ModelInfer(
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ModelInfer", err)
 	}
-	release, err := s.chargeInfer(int64(pb.Size(m)))
+	release, err := s.chargeBytes(int64(pb.Size(m)))
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ModelInfer", err)
 	}

@@ -125,7 +125,7 @@ func TestImpostor(t *testing.T) {
 			credentials.NewServerTLSFromCert(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}),
 		},
 		"local plain":  {func(*config.Config) {}, insecure.NewCredentials()},
-		"local own CA": {func(*config.Config) {}, credentials.NewTLS(foreign.Server())},
+		"local own CA": {func(*config.Config) {}, credentials.NewTLS(foreign.ServerTLSConfig())},
 		"open gossip":  {func(c *config.Config) { c.Listen.GRPC = "0.0.0.0:0" }, insecure.NewCredentials()},
 	} {
 		t.Run(name, func(t *testing.T) {
