@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // daysLeft forecasts when the disk is down to its reserve. A used-up image budget is no trouble: from then on new
 // images replace old ones, and only the database grows.
-func daysLeft(o store.DiskForecast, margin int64) float64 {
+func daysLeft(o images.DiskForecast, margin int64) float64 {
 	space := float64(o.Space - margin)
 	switch {
 	case space <= 0:

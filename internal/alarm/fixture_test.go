@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -28,7 +29,7 @@ type testNode struct {
 
 	orders  []inspection.JobOrder
 	failing []string
-	disk    store.DiskForecast
+	disk    images.DiskForecast
 
 	clockStep         time.Duration
 	diskFull, loseAck bool
@@ -60,7 +61,7 @@ func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testN
 	must(t, err)
 	t.Cleanup(func() { _ = st.Close() })
 	n := &testNode{Store: st, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
-	n.disk = store.DiskForecast{Space: 100 << 30, BudgetLeft: math.MaxInt64}
+	n.disk = images.DiskForecast{Space: 100 << 30, BudgetLeft: math.MaxInt64}
 	n.restart()
 	return n
 }
@@ -72,7 +73,7 @@ func (n *testNode) restart() {
 	n.m, err = New(n.t.Context(), n.cfg, n, Sources{
 		Orders:    func() []inspection.JobOrder { return n.orders },
 		Failing:   func(context.Context) ([]string, error) { return n.failing, nil },
-		Disk:      func(context.Context) (store.DiskForecast, error) { return n.disk, nil },
+		Disk:      func(context.Context) (images.DiskForecast, error) { return n.disk, nil },
 		Recording: func() bool { return !n.diskFull },
 	}, slog.New(slog.NewTextHandler(n.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})), prometheus.NewRegistry())
 	must(n.t, err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -206,11 +206,11 @@ func TestConsumerFailing(t *testing.T) {
 
 func TestDiskSpace(t *testing.T) {
 	n := open(t, disk)
-	set := func(space, budgetLeft, images, database int64) {
-		n.disk = store.DiskForecast{
+	set := func(space, budgetLeft, imageFiles, database int64) {
+		n.disk = images.DiskForecast{
 			Space:          space << 30,
 			BudgetLeft:     budgetLeft << 30,
-			ImagesPerDay:   images << 30,
+			ImagesPerDay:   imageFiles << 30,
 			DatabasePerDay: database << 30,
 		}
 	}

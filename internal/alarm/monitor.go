@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 const (
@@ -44,10 +45,10 @@ type Store interface {
 
 // Sources are the inputs besides the store. All are required.
 type Sources struct {
-	Orders    func() []inspection.JobOrder                      // the current one of each station
-	Failing   func(context.Context) ([]string, error)           // the consumers that fail now, at any node
-	Disk      func(context.Context) (store.DiskForecast, error) // this node's
-	Recording func() bool                                       // a frame that arrives now reaches the database
+	Orders    func() []inspection.JobOrder                       // the current one of each station
+	Failing   func(context.Context) ([]string, error)            // the consumers that fail now, at any node
+	Disk      func(context.Context) (images.DiskForecast, error) // this node's
+	Recording func() bool                                        // a frame that arrives now reaches the database
 }
 
 // Monitor evaluates the rules and knows the active alarms. Active, Bits and Warnings never wait.

@@ -27,6 +27,7 @@ import (
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/web"
@@ -44,7 +45,7 @@ type Node struct {
 
 	store    *store.Store
 	journal  *store.Journal // nil: the store is the node's own
-	images   *store.Images
+	images   *images.Store
 	runtime  *ort.Runtime
 	engine   *inference.Engine
 	pipeline *pipeline.Coordinator
@@ -129,19 +130,19 @@ func (n *Node) openStore(ctx context.Context) error {
 		return err
 	}
 	c := n.cfg.Images
-	images, err := store.NewImages(ctx, store.ImagesConfig{
+	files, err := images.New(ctx, images.Config{
 		PassDays:   c.PassDays,
 		Days:       c.Days,
 		Budget:     int64(c.Budget),
 		MinFree:    int64(c.MinFree),
 		ResultDays: n.cfg.Retention.Days,
 		Bucket:     c.BucketConfig(),
-	}, st, n.log, n.reg)
+	}, st.ImageIndex(), n.log, n.reg)
 	if err != nil {
 		return err
 	}
-	n.images = images
-	n.onClose(func(context.Context) error { return images.Close() })
+	n.images = files
+	n.onClose(func(context.Context) error { return files.Close() })
 	return nil
 }
 
@@ -203,10 +204,10 @@ func (n *Node) openDesk(context.Context) error {
 }
 
 // imageSink lets the pipeline hand images to the store.
-type imageSink struct{ *store.Images }
+type imageSink struct{ *images.Store }
 
 func (p imageSink) Keep(c pipeline.PendingImage) {
-	p.Images.Keep(store.PendingImage(c))
+	p.Store.Keep(images.Pending(c))
 }
 
 // serverConfig returns the server's configuration, without the admin socket.

@@ -9,11 +9,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 func TestActsKeepTheLatestVersion(t *testing.T) {
 	dir := t.TempDir()
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	act := func(name string, count int) inspection.SharedRecord {
 		return inspection.SharedRecord{
 			Kind:  "key",
@@ -40,7 +41,7 @@ func TestActsKeepTheLatestVersion(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := open(t, dir).SharedRecords(t.Context())
+	got, err := storetest.Open(t, dir).SharedRecords(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,7 @@ func TestDatabaseIsPrivate(t *testing.T) {
 			}
 		}
 	}
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	check("new")
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -69,6 +70,6 @@ func TestDatabaseIsPrivate(t *testing.T) {
 	if err := os.Chmod(database, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	open(t, dir)
+	storetest.Open(t, dir)
 	check("from an earlier version")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 // apply writes one entry.
@@ -241,7 +242,7 @@ func imageRef(it *item, now time.Time) string {
 	if imageState(it.Image) != inspection.ImagePending.String() {
 		return ""
 	}
-	return imagePath(it.id, time.UnixMicro(receivedAt(it.Received, now)), it.Image.Format)
+	return images.Path(it.id, time.UnixMicro(receivedAt(it.Received, now)), it.Image.Format)
 }
 
 // completeStub adds the frame and its judgement to a result that had only a key.
@@ -541,4 +542,10 @@ func (t *tx) count(of tallyScope, v inspection.Verdict, state string, results, b
 	k := tallyKey{tallyScope: of, verdict: v.String(), state: state}
 	d := t.tallies[k]
 	t.tallies[k] = tallySum{d.results + results, d.bytes + bytes}
+}
+
+// evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
+func (r *row) evictedLast() bool {
+	return !r.Frame.Simulated &&
+		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
 }

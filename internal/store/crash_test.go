@@ -19,6 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -37,10 +38,10 @@ func crashChild(dir string) int {
 	if err != nil {
 		return fail(err)
 	}
-	im, err := store.NewImages(
+	im, err := images.New(
 		ctx,
-		store.ImagesConfig{SyncEvery: 2 * time.Millisecond},
-		s,
+		images.Config{SyncEvery: 2 * time.Millisecond},
+		s.ImageIndex(),
 		slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry(),
 	)
@@ -57,7 +58,7 @@ func crashChild(dir string) int {
 		for i := range n {
 			e := storetest.Entry(seq+i, inspection.Fail)
 			e.Image.Size = 3000
-			e.Image.XXH128 = xxh128(picture(seq+i, 3000))
+			e.Image.XXH128 = storetest.XXH128(storetest.ImageBytes(seq+i, 3000))
 			group = append(
 				group,
 				e,
@@ -79,13 +80,13 @@ func crashChild(dir string) int {
 		}
 		for _, e := range group {
 			if e.Frame != nil && os.Getenv("ASSAY_STORE_CRASH_IMAGES") != "off" {
-				im.Keep(store.PendingImage{
+				im.Keep(images.Pending{
 					ID:       e.Key.ID(),
 					Key:      e.Key,
 					Received: e.Received,
 					Verdict:  inspection.Fail,
 					Info:     e.Image,
-					Data:     inspection.NewBuffer(nil, picture(e.Key.Seq, 3000)),
+					Data:     inspection.NewBuffer(nil, storetest.ImageBytes(e.Key.Seq, 3000)),
 				})
 			}
 		}
@@ -154,8 +155,8 @@ func runAndKill(t *testing.T, dir string, first uint64) (groups [][2]uint64) {
 
 func checkAfterCrash(t *testing.T, dir string, acked [][2]uint64) {
 	t.Helper()
-	s := open(t, dir)
-	im := openImages(t, s, store.ImagesConfig{})
+	s := storetest.Open(t, dir)
+	im := storetest.OpenImages(t, s, images.Config{})
 	for _, g := range acked {
 		for seq := g[0]; seq <= g[1]; seq++ {
 			r, err := s.Lookup(t.Context(), storetest.Key(seq))
@@ -177,7 +178,7 @@ func checkAfterCrash(t *testing.T, dir string, acked [][2]uint64) {
 			}
 		}
 	}
-	noKeptWithoutBytes(t, s, im)
+	storetest.CheckKeptImages(t, s, im)
 	if err := im.Close(); err != nil {
 		t.Error(err)
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -58,7 +58,7 @@ func fill(t *testing.T, disk string) string {
 func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 	disk := smallDisk(t, "8m")
 	dir := filepath.Join(disk, "data")
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	seq := uint64(1)
 	recorded := []uint64{}
 	refused := []uint64{}
@@ -119,7 +119,7 @@ func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 // another frame.
 func TestNoYesWhileTheDiskIsFull(t *testing.T) {
 	disk := smallDisk(t, "8m")
-	s := open(t, filepath.Join(disk, "data"))
+	s := storetest.Open(t, filepath.Join(disk, "data"))
 	record(t, s, storetest.Entry(1, inspection.Pass))
 	filler := fill(t, disk)
 	for seq := uint64(2); s.Commit(t.Context(), []inspection.Entry{storetest.Entry(seq, inspection.Fail)}) == nil; seq++ {
@@ -163,34 +163,46 @@ func TestNoYesAtAnyNodeWhileAJournalsDiskIsFull(t *testing.T) {
 func TestImagesOnAFullDisk(t *testing.T) {
 	disk := smallDisk(t, "16m")
 	dir := filepath.Join(disk, "data")
-	s := open(t, dir)
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20})
+	s := storetest.Open(t, dir)
+	im := storetest.OpenImages(
+		t,
+		s,
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20},
+	)
 	const size = 300_000
 	const many = 20
 	for seq := uint64(1); seq <= many; seq++ {
-		im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
-		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
+		im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
+		storetest.WaitUntil(
+			t,
+			"image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
+		)
 	}
-	pending := []store.PendingImage{
-		withImage(t, s, many+1, inspection.Fail, size, nil),
-		withImage(t, s, many+2, inspection.Fail, size, nil),
+	pending := []images.Pending{
+		storetest.CommitWithImage(t, s, many+1, inspection.Fail, size, nil),
+		storetest.CommitWithImage(t, s, many+2, inspection.Fail, size, nil),
 	}
 	filler := fill(t, disk)
 	for _, p := range pending {
 		im.Keep(p)
 	}
 	for _, p := range pending {
-		until(t, "image to be shed", func() bool { return state(t, s, p.Key.Seq) == inspection.ImageShed })
+		storetest.WaitUntil(
+			t,
+			"image to be shed",
+			func() bool { return storetest.ImageState(t, s, p.Key.Seq) == inspection.ImageShed },
+		)
 	}
-	noKeptWithoutBytes(t, s, im)
+	storetest.CheckKeptImages(t, s, im)
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
 	}
 
-	im = openImages(
+	im = storetest.OpenImages(
 		t,
 		s,
-		store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20, MinFree: 2 * size},
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20, MinFree: 2 * size},
 	)
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatalf("make room on a full disk: %v", err)
@@ -215,13 +227,13 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	im.Keep(withImage(t, s, many+3, inspection.Fail, size, nil))
-	until(
+	im.Keep(storetest.CommitWithImage(t, s, many+3, inspection.Fail, size, nil))
+	storetest.WaitUntil(
 		t,
 		"image to be kept when there is space again",
-		func() bool { return state(t, s, many+3) == inspection.ImageKept },
+		func() bool { return storetest.ImageState(t, s, many+3) == inspection.ImageKept },
 	)
-	noKeptWithoutBytes(t, s, im)
+	storetest.CheckKeptImages(t, s, im)
 	for _, err := range []error{im.Close(), s.Close()} {
 		if err != nil {
 			t.Fatal(err)
@@ -260,17 +272,21 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := smallDisk(t, "24m")
 			dir := filepath.Join(disk, "data")
-			s := open(t, dir)
-			cfg := store.ImagesConfig{
+			s := storetest.Open(t, dir)
+			cfg := images.Config{
 				SyncEvery:   time.Millisecond,
 				RetainEvery: time.Hour,
 				Ballast:     ballast,
 				MinFree:     minFree,
 			}
-			im := openImages(t, s, cfg)
+			im := storetest.OpenImages(t, s, cfg)
 			for seq := uint64(1); seq <= many; seq++ {
-				im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
-				until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
+				im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
+				storetest.WaitUntil(
+					t,
+					"image to be kept",
+					func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
+				)
 			}
 			if err := im.Close(); err != nil {
 				t.Fatal(err)
@@ -281,11 +297,15 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 				}
 			}
 			leave(t, disk, c.free)
-			im = openImages(t, s, cfg)
+			im = storetest.OpenImages(t, s, cfg)
 			for seq := uint64(many + 1); ; seq++ {
-				im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
-				until(t, "image to be settled", func() bool { return state(t, s, seq) != inspection.ImagePending })
-				if state(t, s, seq) == inspection.ImageKept {
+				im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
+				storetest.WaitUntil(
+					t,
+					"image to be settled",
+					func() bool { return storetest.ImageState(t, s, seq) != inspection.ImagePending },
+				)
+				if storetest.ImageState(t, s, seq) == inspection.ImageKept {
 					break
 				}
 				if seq == many+5 {
@@ -322,15 +342,19 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	const size, ballast, minFree = 300_000, 1 << 20, 4 << 20
 	disk := smallDisk(t, "24m")
 	dir := filepath.Join(disk, "data")
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	leave(t, disk, minFree+ballast/2)
-	im := openImages(
+	im := storetest.OpenImages(
 		t,
 		s,
-		store.ImagesConfig{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: ballast, MinFree: minFree},
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: ballast, MinFree: minFree},
 	)
-	im.Keep(withImage(t, s, 1, inspection.Fail, size, nil))
-	until(t, "image to be shed", func() bool { return state(t, s, 1) == inspection.ImageShed })
+	im.Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, size, nil))
+	storetest.WaitUntil(
+		t,
+		"image to be shed",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed },
+	)
 	st, err := im.Stats(t.Context())
 	if want := "free 2 MiB on the data disk, or lower images.min_free by as much"; err != nil || st.NotKept != want {
 		t.Fatalf("the status says %q, %v; want %q", st.NotKept, err, want)
@@ -342,8 +366,12 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	im.Keep(withImage(t, s, 2, inspection.Fail, size, nil))
-	until(t, "image to be kept again", func() bool { return state(t, s, 2) == inspection.ImageKept })
+	im.Keep(storetest.CommitWithImage(t, s, 2, inspection.Fail, size, nil))
+	storetest.WaitUntil(
+		t,
+		"image to be kept again",
+		func() bool { return storetest.ImageState(t, s, 2) == inspection.ImageKept },
+	)
 	if st, err = im.Stats(t.Context()); err != nil || st.NotKept != "" {
 		t.Errorf("images are kept again, and the status says %q, %v", st.NotKept, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -61,12 +62,18 @@ func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 
 func TestRetentionRunsOnASharedDatabase(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
-	im, err := NewImages(t.Context(), ImagesConfig{Days: 1}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	im, err := images.New(
+		t.Context(),
+		images.Config{Days: 1},
+		s.ImageIndex(),
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer im.Close()
-	_, err = s.readImages(t.Context(), expired, rankPass, 0, 0, shedBatch)
+	_, err = s.readImages(t.Context(), expired, images.RankPass, 0, 0, 10)
 	if err := errors.Join(err, im.Retain(t.Context())); err != nil {
 		t.Error(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -26,7 +27,7 @@ func importInto(t *testing.T, db postgres.Config, from, to string) *store.Store 
 	t.Helper()
 	_, err := store.Import(t.Context(), store.Config{Dir: to, Node: "a", Shared: db}, from)
 	noError(t, err)
-	s, err := tryShared(t, db, "a", to)
+	s, err := storetest.TryOpenShared(t, db, "a", to)
 	noError(t, err)
 	return s
 }
@@ -35,15 +36,15 @@ func importInto(t *testing.T, db postgres.Config, from, to string) *store.Store 
 func fillEveryTable(t *testing.T) string {
 	ctx := t.Context()
 	lost := t.TempDir()
-	s := open(t, lost)
-	record(t, s, shot(1, "BEFORE", "1", good))
+	s := storetest.Open(t, lost)
+	record(t, s, storetest.RunEntry(1, "BEFORE", "1", good))
 	dir := t.TempDir()
 	noError(t, datadir.Copy(ctx, lost, dir))
-	s = open(t, dir)
+	s = storetest.Open(t, dir)
 	noError(t, s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "checked"}))
 
-	fail := shot(2, "odd\x00\xff", "1", bad)
-	unread := shot(3, "", "2", good)
+	fail := storetest.RunEntry(2, "odd\x00\xff", "1", bad)
+	unread := storetest.RunEntry(3, "", "2", good)
 	gap := inspection.Drop{Key: storetest.Key(0), First: 10, Last: 19, Reason: "buffer_full"}
 	announcement := inspection.Announcement{Verdict: bad, Source: inspection.SourceModel}
 	record(t, s, fail, unread, requestAt("S1", "BEFORE", "1"),
@@ -61,7 +62,7 @@ func fillEveryTable(t *testing.T) string {
 		t.Helper()
 		noError(t, err)
 	}
-	template := inspection.Template{Key: "top", Data: []byte{0, 1}, Digest: sha256Of([]byte{0, 1})}
+	template := inspection.Template{Key: "top", Data: []byte{0, 1}, Digest: storetest.SHA256([]byte{0, 1})}
 	succeeds(s.ImportRecipe(ctx, "board", "digest", []byte("a: 1"), []inspection.Template{template}))
 	succeeds(s.SetSerial(ctx, unread.Key.ID(), "BOUND"))
 	succeeds(s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "S1", Lot: "lot"}))
@@ -152,9 +153,9 @@ func TestImportCopiesEveryTable(t *testing.T) {
 		}
 	})
 
-	s, err := tryShared(t, cfg.Shared, "a", cfg.Dir)
+	s, err := storetest.TryOpenShared(t, cfg.Shared, "a", cfg.Dir)
 	noError(t, err)
-	wantPassage(t, s, false, "BEFORE") // its request is open
+	storetest.WantPassage(t, s, false, "BEFORE") // its request is open
 	if r, err := s.Get(
 		t.Context(),
 		storetest.Key(15).ID(),
@@ -171,31 +172,42 @@ func TestImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T) {
 		cfg := store.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Now().Add(skew) }}
 		old, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 		noError(t, err)
-		early := shot(1, "LATE", "0", good) // taken before the fallback, and delivered after the import
+		early := storetest.RunEntry(1, "LATE", "0", good) // taken before the fallback, and delivered after the import
 		early.Key.Session = "other"
 		early.Frame.Key = early.Key
-		record(t, old, shot(2, "GOOD", "1", good), shot(3, "BAD", "1", bad), shot(4, "LATE", "1", notJudged))
+		record(
+			t,
+			old,
+			storetest.RunEntry(2, "GOOD", "1", good),
+			storetest.RunEntry(3, "BAD", "1", bad),
+			storetest.RunEntry(4, "LATE", "1", notJudged),
+		)
 		noError(t, old.Close())
 
 		s := importInto(t, pgtest.Database(t), cfg.Dir, t.TempDir())
-		wantPassage(t, s, true, "GOOD")
-		wantPassage(t, s, false, "BAD")
+		storetest.WantPassage(t, s, true, "GOOD")
+		storetest.WantPassage(t, s, false, "BAD")
 
 		early.Frame.Capture = inspection.Capture{Received: time.Now(), Age: time.Since(early.Frame.Capture.Received)}
 		record(t, s, early)
-		repair(t, s, "BAD")
-		record(t, s, storetest.TakenNow(shot(5, "BAD", "2", good), s), shot(6, "GOOD", "2", bad))
-		wantPassage(t, s, true, "BAD")
-		wantPassage(t, s, false, "GOOD", "LATE")
+		storetest.Repair(t, s, "BAD")
+		record(
+			t,
+			s,
+			storetest.TakenNow(storetest.RunEntry(5, "BAD", "2", good), s),
+			storetest.RunEntry(6, "GOOD", "2", bad),
+		)
+		storetest.WantPassage(t, s, true, "BAD")
+		storetest.WantPassage(t, s, false, "GOOD", "LATE")
 	}
 }
 
 func TestImportBringsTheImages(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
 		from := t.TempDir()
-		old := open(t, from)
-		im := openImages(t, old, store.ImagesConfig{})
-		im.Keep(withImage(t, old, 1, bad, 1000, nil))
+		old := storetest.Open(t, from)
+		im := storetest.OpenImages(t, old, images.Config{})
+		im.Keep(storetest.CommitWithImage(t, old, 1, bad, 1000, nil))
 		noError(t, errors.Join(im.Close(), old.Close()))
 
 		to := from
@@ -203,17 +215,22 @@ func TestImportBringsTheImages(t *testing.T) {
 			to = t.TempDir()
 		}
 		s := importInto(t, pgtest.Database(t), from, to)
-		if got := state(t, s, 1); got != inspection.ImageKept || len(files(t, from)) != 1 {
-			t.Errorf("in place %v: the image is %s, and the source has %v", inPlace, got, files(t, from))
+		if got := storetest.ImageState(
+			t,
+			s,
+			1,
+		); got != inspection.ImageKept ||
+			len(storetest.ImageFiles(t, from)) != 1 {
+			t.Errorf("in place %v: the image is %s, and the source has %v", inPlace, got, storetest.ImageFiles(t, from))
 		}
-		noKeptWithoutBytes(t, s, openImages(t, s, store.ImagesConfig{}))
+		storetest.CheckKeptImages(t, s, storetest.OpenImages(t, s, images.Config{}))
 	}
 }
 
 func TestImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 	dir := t.TempDir()
-	old := open(t, dir)
-	record(t, old, shot(1, "A", "1", good))
+	old := storetest.Open(t, dir)
+	record(t, old, storetest.RunEntry(1, "A", "1", good))
 	backup := t.TempDir()
 	noError(t, errors.Join(old.Close(), datadir.Copy(t.Context(), dir, backup)))
 	noError(t, importInto(t, pgtest.Database(t), dir, dir).Close()) // dir goes on with another database
@@ -221,7 +238,7 @@ func TestImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 	for _, source := range []string{backup, dir} {
 		s := importInto(t, pgtest.Database(t), source, t.TempDir())
 		wantRefusal(t, s, "A", inspection.RefusalRestored)
-		record(t, s, storetest.TakenNow(shot(2, "A", "2", good), s))
+		record(t, s, storetest.TakenNow(storetest.RunEntry(2, "A", "2", good), s))
 		wantRefusal(t, s, "A", "")
 	}
 }
@@ -229,8 +246,8 @@ func TestImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 func TestImportNeedsAStoppedSourceAndAnEmptyTarget(t *testing.T) {
 	ctx := t.Context()
 	dir := t.TempDir()
-	old := open(t, dir)
-	record(t, old, shot(1, "A", "1", good))
+	old := storetest.Open(t, dir)
+	record(t, old, storetest.RunEntry(1, "A", "1", good))
 	cfg := store.Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
 	if _, err := store.Import(ctx, cfg, dir); !strings.Contains(fmt.Sprint(err), "stop that node") {
 		t.Errorf("from a running node: got %v, want it refused", err)
@@ -249,7 +266,7 @@ func TestImportNeedsAStoppedSourceAndAnEmptyTarget(t *testing.T) {
 	noError(t, err)
 
 	used := pgtest.Database(t)
-	openShared(t, used, "b")
+	storetest.OpenShared(t, used, "b")
 	for _, db := range []postgres.Config{cfg.Shared, used} {
 		cfg.Shared = db
 		if _, err := store.Import(ctx, cfg, dir); !errors.Is(err, inspection.ErrRefused) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -266,10 +267,10 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 }
 
 // appendMarks records what became of pending images. Their results may still be in the journal.
-func (j *Journal) appendMarks(ctx context.Context, marks []mark) error {
+func (j *Journal) appendMarks(ctx context.Context, marks []images.StateChange) error {
 	var r journalRecord
 	for _, m := range marks {
-		r.Marks = append(r.Marks, journalMark{m.id, m.to, m.ref, m.sha256, m.xxh128})
+		r.Marks = append(r.Marks, journalMark{m.ID, m.To, m.Ref, m.SHA256, m.XXH128})
 	}
 	_, err := j.append(ctx, r)
 	return err

@@ -7,6 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 // namesake is one of several cameras that were left on the same name, at station A.
@@ -54,7 +55,7 @@ func (n *journalNode) awaitHeartbeat() {
 	n.t.Helper()
 	for range 3 {
 		before := n.journal.RenewedForTest()
-		until(n.t, "the lease is renewed", func() bool { return n.journal.RenewedForTest() > before })
+		storetest.WaitUntil(n.t, "the lease is renewed", func() bool { return n.journal.RenewedForTest() > before })
 	}
 }
 
@@ -67,8 +68,12 @@ func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 	second := b.connectNamesake("pc2", "two")
 	second.measure(bad)
 	b.awaitHeartbeat()
-	until(t, "both nodes warn", func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 })
-	repair(t, a.store, "SN") // only the conflict keeps the next image from clearing the defect
+	storetest.WaitUntil(
+		t,
+		"both nodes warn",
+		func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 },
+	)
+	storetest.Repair(t, a.store, "SN") // only the conflict keeps the next image from clearing the defect
 	a.awaitHeartbeat()
 	first.measure(good)
 	a.answers("A", "SN", "FAIL")

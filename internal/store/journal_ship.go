@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 const (
@@ -371,13 +372,13 @@ func (t *tx) applyBatch(b batch, items []item) error {
 	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			errs = append(errs, t.mark(mark{
-				id:     m.ID,
-				from:   inspection.ImagePending,
-				to:     m.To,
-				ref:    m.Ref,
-				sha256: m.SHA256,
-				xxh128: m.XXH128,
+			errs = append(errs, t.mark(images.StateChange{
+				ID:     m.ID,
+				From:   inspection.ImagePending,
+				To:     m.To,
+				Ref:    m.Ref,
+				SHA256: m.SHA256,
+				XXH128: m.XXH128,
 			}))
 		}
 		errs = append(errs, t.insertJobOrders(r.Orders...), t.checkReceipt(r.Receipt))

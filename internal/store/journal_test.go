@@ -11,9 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 // twoNodes returns node a with station A, and node b with station B. Each station has a good part SN.
@@ -131,14 +132,14 @@ func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 	t.Parallel()
 	a := startNode(t, pgtest.Database(t), "a")
 	a.connect("A")
-	images := openImages(t, a.store, store.ImagesConfig{})
+	im := storetest.OpenImages(t, a.store, images.Config{})
 	a.link.Cut(true)
 	e := entryAt("A", "SN", bad)
-	data := picture(1, 1000)
+	data := storetest.ImageBytes(1, 1000)
 	e.Image.Size = int64(len(data))
-	e.Image.XXH128 = xxh128(data)
+	e.Image.XXH128 = storetest.XXH128(data)
 	a.commit(e)
-	images.Keep(store.PendingImage{
+	im.Keep(images.Pending{
 		ID:       e.Key.ID(),
 		Key:      e.Key,
 		Received: e.Received,
@@ -146,15 +147,15 @@ func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 		Info:     e.Image,
 		Data:     inspection.NewBuffer(nil, data),
 	})
-	noError(t, images.Close())
+	noError(t, im.Close())
 	a.kill()
 	a.start()
 	r, err := a.store.Get(t.Context(), e.Key.ID())
-	if noError(t, err); r.Image.State != inspection.ImageKept || r.Image.SHA256 != sha256Of(data) {
+	if noError(t, err); r.Image.State != inspection.ImageKept || r.Image.SHA256 != storetest.SHA256(data) {
 		t.Errorf("got image %+v, want it kept", r.Image)
 	}
-	openImages(t, a.store, store.ImagesConfig{}).CheckFilesForTest(t.Context())
-	if got := files(t, a.dir); len(got) != 1 {
+	storetest.OpenImages(t, a.store, images.Config{}).CheckFiles(t.Context(), time.Now().Add(time.Hour))
+	if got := storetest.ImageFiles(t, a.dir); len(got) != 1 {
 		t.Errorf("got files %q, want the image", got)
 	}
 }
@@ -226,7 +227,7 @@ func TestJournalOfANodeThatMissedAChangeover(t *testing.T) {
 	order := func(at *journalNode, recipe string) inspection.JobOrder {
 		o, err := at.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Recipe: recipe})
 		noError(t, err)
-		until(t, "the order is in force", func() bool { return b.store.Now() > o.Since })
+		storetest.WaitUntil(t, "the order is in force", func() bool { return b.store.Now() > o.Since })
 		return o
 	}
 	known := order(b, "board")

@@ -31,7 +31,7 @@ func tryOpen(t *testing.T, cfg store.Config) string {
 
 func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 	busy := t.TempDir()
-	open(t, busy)
+	storetest.Open(t, busy)
 	other := t.TempDir()
 	noFormat := t.TempDir()
 	damaged := t.TempDir()
@@ -41,7 +41,7 @@ func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(noFormat, "assay.db"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := open(t, damaged).Close(); err != nil {
+	if err := storetest.Open(t, damaged).Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(
@@ -75,7 +75,7 @@ func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 
 func TestOpenAgainFindsEverything(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a dir?with#odd%20chars")
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Fail)}); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestOpenAgainFindsEverything(t *testing.T) {
 	if _, err := s.Lookup(t.Context(), storetest.Key(1)); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("look up after close: got %v, want ErrClosed", err)
 	}
-	s = open(t, dir)
+	s = storetest.Open(t, dir)
 	r, err := s.Lookup(t.Context(), storetest.Key(1))
 	if err != nil || r.Revision != 1 {
 		t.Fatalf("after reopening: got revision %d, %v; want 1", r.Revision, err)
@@ -117,7 +117,7 @@ func TestOpenAgainFindsEverything(t *testing.T) {
 }
 
 func TestCloseEndsWatchers(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Pass)}); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestCloseEndsWatchers(t *testing.T) {
 }
 
 func TestCommitWithEndedContextRecordsNothing(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	err := s.Commit(ctx, []inspection.Entry{storetest.Entry(1, inspection.Pass)})
@@ -162,7 +162,7 @@ func withDB(t *testing.T, dir string, fn func(db *sql.DB)) {
 
 func TestDatabaseHoldsTheRulesItself(t *testing.T) {
 	dir := t.TempDir()
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Fail)}); err != nil {
 		t.Fatal(err)
 	}

@@ -3,14 +3,13 @@ package store
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 // The shared database is partitioned by periods of recording. See ADR 0035 and
@@ -196,86 +195,47 @@ func (s *Store) dropDetached(ctx context.Context) error {
 	}
 }
 
-// expireResults begins a partition when a period is over, and drops those that are older than ResultDays.
-func (im *Images) expireResults(ctx context.Context) error {
-	s := im.store
-	ages := im.partitionAges.Load()
-	if ages == nil || im.clockInDoubt.Load() {
-		return nil
-	}
-	if err := s.rotate(ctx, ages.period.revision); err != nil {
+// ExpireResults begins a partition when a period is over, and drops those that are too old.
+func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, clockInDoubt func() bool) error {
+	if err := s.rotate(ctx, ages.Rotate.Revision); err != nil {
 		return fmt.Errorf("begin a partition: %w", err)
 	}
 	// A partition was closed by the time that the next one had begun.
 	bound, err := s.queryInt(ctx, `SELECT next FROM partitions WHERE first > 0 AND cleaned IS NULL AND closed < ?2
-		AND next <= (SELECT max(first) FROM partitions WHERE first <= ?1) ORDER BY next DESC LIMIT 1`, ages.kept.revision, ages.kept.wall)
+		AND next <= (SELECT max(first) FROM partitions WHERE first <= ?1) ORDER BY next DESC LIMIT 1`, ages.Drop.Revision, ages.Drop.Wall)
 	if err != nil {
 		return err
 	}
 	if bound != 0 {
 		held, upTo, err := s.heldResults(ctx, bound)
-		if err != nil || im.clockInDoubt.Load() {
+		if err != nil || clockInDoubt() {
 			return err
 		}
 		if err := s.detach(ctx, bound, held, upTo); err != nil {
 			return fmt.Errorf("detach old partitions, which a backup or a long query delays: %w", err)
 		}
-		im.log.Info("old results are deleted", "days", im.cfg.ResultDays, "below_number", bound)
+		s.log.Info("old results are deleted", "days", ages.Days, "below_number", bound)
 	}
 	if err := s.dropDetached(ctx); err != nil {
 		return fmt.Errorf("drop old partitions: %w", err)
 	}
-	for _, name := range s.names {
-		if err := im.removeExpiredFiles(ctx, name); err != nil {
-			return fmt.Errorf("remove the images of deleted results: %w", err)
-		}
-	}
 	return nil
 }
 
-// retainResults is the goroutine of expireResults. That may take minutes, for which a full disk cannot wait.
-func (im *Images) retainResults(ctx context.Context) {
-	for wait := im.cfg.RetainEvery; ; {
-		if !syncutil.Sleep(ctx, wait) {
-			return
-		}
-		wait = im.cfg.RetainEvery
-		if err := im.expireResults(ctx); err != nil && ctx.Err() == nil {
-			wait *= 15
-			im.log.Error("retention of results failed; retrying", "error", err, "again_in", wait)
-		}
+func (imageIndex) PartitionDays(resultDays int) int {
+	if resultDays == 0 {
+		return defaultPeriodDays
 	}
+	return max(resultDays/partitionsKept, 1)
 }
 
-func (im *Images) removeExpiredFiles(ctx context.Context, node string) error {
-	for s := im.store; ; {
-		refs, err := readAll(
-			ctx,
-			s.nodePool.db,
-			scanValue[string],
-			"SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2",
-			node,
-			shedBatch,
-		)
-		if err != nil || len(refs) == 0 {
-			return err
-		}
-		for _, ref := range refs {
-			if err := im.root.Remove(ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-		list, err := json.Marshal(refs)
-		if err != nil {
-			return err
-		}
-		if _, err := s.nodePool.db.ExecContext(
-			ctx,
-			"DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))",
-			node,
-			string(list),
-		); err != nil {
-			return err
-		}
-	}
+func (s imageIndex) FilesOfDeletedResults(ctx context.Context, node string, limit int) ([]string, error) {
+	const query = "SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2"
+	return readAll(ctx, s.nodePool.db, scanValue[string], query, node, limit)
+}
+
+func (s imageIndex) ForgetFiles(ctx context.Context, node string, refs []string) error {
+	query := "DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))"
+	_, err := s.nodePool.db.ExecContext(ctx, query, node, jsonList(refs))
+	return err
 }

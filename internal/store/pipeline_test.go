@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
@@ -86,11 +87,14 @@ func TestSharedRoundTrips(t *testing.T) {
 	}
 	group := newParts(9, 39)
 	takesTwo("39 frames", func() error { return s.Commit(ctx, group) })
-	var marks []mark
+	var marks []images.StateChange
 	for _, e := range group {
-		marks = append(marks, mark{id: e.Key.ID(), from: inspection.ImagePending, to: inspection.ImageShed})
+		marks = append(
+			marks,
+			images.StateChange{ID: e.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed},
+		)
 	}
-	takesTwo("39 images", func() error { return s.mark(ctx, marks) })
+	takesTwo("39 images", func() error { return s.ImageIndex().ChangeStates(ctx, marks) })
 	gap := inspection.Drop{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
 	takesTwo(
 		"a gap of 100 frames",

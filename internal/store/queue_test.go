@@ -19,12 +19,12 @@ import (
 // onTwoNodes runs a test on one SQLite store, and on two stores that share a database.
 func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *store.Store)) {
 	t.Run("sqlite", func(t *testing.T) {
-		s := open(t, t.TempDir())
+		s := storetest.Open(t, t.TempDir())
 		test(t, s, s)
 	})
 	t.Run("postgres", func(t *testing.T) {
 		db := pgtest.Database(t)
-		test(t, openShared(t, db, "a"), openShared(t, db, "b"))
+		test(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b"))
 	})
 }
 
@@ -111,7 +111,7 @@ func TestQueueGivesAPartToOnePerson(t *testing.T) {
 
 func TestQueueClaimsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := open(t, t.TempDir())
+		s := storetest.Open(t, t.TempDir())
 		record(t, s, storetest.Entry(1, inspection.Fail))
 		for i, step := range []struct {
 			seconds   int

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 func openReaders(t *testing.T, cfg Config) *Store {
@@ -27,7 +28,13 @@ func openReaders(t *testing.T, cfg Config) *Store {
 // and those who ask are told why they wait in vain.
 func TestQueriesHoldUpNoFrame(t *testing.T) {
 	s := openReaders(t, Config{Readers: 2, QueryTime: 50 * time.Millisecond})
-	im, err := NewImages(t.Context(), ImagesConfig{}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	im, err := images.New(
+		t.Context(),
+		images.Config{},
+		s.ImageIndex(),
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}

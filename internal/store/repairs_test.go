@@ -455,7 +455,7 @@ func TestABoundRunIDServesOnePart(t *testing.T) {
 }
 
 func TestGoodIsRefusedForAFrozenImage(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	e := storetest.Entry(1, inspection.Undetermined)
 	e.Judgement.Source = inspection.SourceRule
 	e.Judgement.Reason = inspection.ReasonRepeatedImage

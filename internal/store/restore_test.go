@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -68,14 +69,14 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			backup := t.TempDir()
-			s := open(t, dir)
+			s := storetest.Open(t, dir)
 			measureRun(t, s, 1, "A", inspection.Pass)
 			if c.stopped {
 				noError(t, s.Close())
 			}
 			noError(t, c.backup(t.Context(), dir, backup))
 			if c.stopped {
-				s = open(t, dir)
+				s = storetest.Open(t, dir)
 			}
 			wantRefusal(t, s, "A", "")
 			measureRun(t, s, 2, "A", inspection.Fail)
@@ -90,15 +91,15 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 			if name == "a folder" && datadir.FileID(dir) == "" {
 				noError(t, os.WriteFile(filepath.Join(dir, "RESTORED"), nil, 0o600))
 			}
-			noError(t, open(t, dir).Close())
-			s = open(t, dir)
+			noError(t, storetest.Open(t, dir).Close())
+			s = storetest.Open(t, dir)
 			wantRefusal(t, s, "A", inspection.RefusalRestored)
 			old := storetest.Entry(1000, inspection.Pass) // taken before the restore: a FAIL after it may be lost
 			noError(t, s.Commit(t.Context(), []inspection.Entry{old}))
 			wantRefusal(t, s, old.Frame.Serial, inspection.RefusalRestored)
 			measureRun(t, s, 4, "A", inspection.Pass)
 			noError(t, s.Close())
-			if p := wantRefusal(t, open(t, dir), "A", ""); p.Revision <= lost.Revision {
+			if p := wantRefusal(t, storetest.Open(t, dir), "A", ""); p.Revision <= lost.Revision {
 				t.Errorf("revision %d follows the lost %d: a receiver would drop it", p.Revision, lost.Revision)
 			}
 		})
@@ -107,12 +108,12 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 
 func TestARestartARenameAndAChmodAreNoRestore(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	measureRun(t, s, 1, "A", inspection.Pass)
 	noError(t, s.Close())
 	noError(t, os.Chmod(filepath.Join(dir, "assay.db"), 0o660))
 	noError(t, os.Rename(dir, dir+"2"))
-	s = open(t, dir+"2")
+	s = storetest.Open(t, dir+"2")
 	wantRefusal(t, s, "A", "")
 	err := s.ReleaseParts(t.Context(), inspection.Release{All: true, By: "root", Reason: "in advance"})
 	if w := s.RestoreWarnings(t.Context()); len(w) > 0 || !errors.Is(err, inspection.ErrRefused) {
@@ -124,12 +125,12 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	first := t.TempDir()
 	second := t.TempDir()
 	third := t.TempDir()
-	s := open(t, first)
+	s := storetest.Open(t, first)
 	measureRun(t, s, 1, "A", inspection.Pass)
 	measureRun(t, s, 2, "B", inspection.Pass)
 	measureRun(t, s, 3, "BAD", inspection.Fail)
 	noError(t, datadir.Copy(t.Context(), first, second))
-	s = open(t, second)
+	s = storetest.Open(t, second)
 	for _, r := range []inspection.Release{
 		{All: true, By: "root", Reason: " "},
 		{All: true, Reason: "r"},
@@ -152,13 +153,13 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 		t.Errorf("warnings are %q, then %q; want one, then none", before, after)
 	}
 	noError(t, datadir.Copy(t.Context(), second, third))
-	wantRefusal(t, open(t, third), "A", inspection.RefusalRestored)
+	wantRefusal(t, storetest.Open(t, third), "A", inspection.RefusalRestored)
 }
 
 func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	dir := t.TempDir()
 	backup := t.TempDir()
-	s := open(t, dir)
+	s := storetest.Open(t, dir)
 	poll := func(after, want string) string {
 		t.Helper()
 		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: after}, inspection.PartQuery{})
@@ -177,10 +178,10 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	measureRun(t, s, 2, "B", inspection.Pass)
 	lost := poll(fork, "B")
 	noError(t, s.Close())
-	s = open(t, dir)
+	s = storetest.Open(t, dir)
 	measureRun(t, s, 3, "C", inspection.Pass)
 	unknown := poll(lost, "C") // a restart ends no cursor
-	s = open(t, backup)
+	s = storetest.Open(t, backup)
 	for i, serial := range []string{"X", "Y", "Z"} {
 		measureRun(t, s, uint64(4+i), serial, inspection.Pass)
 	}
@@ -205,19 +206,28 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
 	dir := t.TempDir()
 	backup := t.TempDir()
-	s := open(t, dir)
-	openImages(
+	s := storetest.Open(t, dir)
+	storetest.OpenImages(
 		t,
 		s,
-		store.ImagesConfig{SyncEvery: time.Millisecond},
-	).Keep(withImage(t, s, 1, inspection.Fail, 100, nil))
-	until(t, "the image is kept", func() bool { return state(t, s, 1) == inspection.ImageKept })
+		images.Config{SyncEvery: time.Millisecond},
+	).Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, 100, nil))
+	storetest.WaitUntil(
+		t,
+		"the image is kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
+	)
 	noError(t, datadir.Copy(t.Context(), dir, backup))
 	if info, err := os.Stat(
 		filepath.Join(backup, "assay.db"),
 	); err != nil || info.Mode().Perm() != 0o600 ||
-		len(files(t, backup)) != 1 {
-		t.Errorf("got database %v, %v and images %v; want mode 0600 and one image", info, err, files(t, backup))
+		len(storetest.ImageFiles(t, backup)) != 1 {
+		t.Errorf(
+			"got database %v, %v and images %v; want mode 0600 and one image",
+			info,
+			err,
+			storetest.ImageFiles(t, backup),
+		)
 	}
 	noError(t, os.Truncate(filepath.Join(backup, "assay.db"), 0))
 	inside := filepath.Join(dir, "inside")

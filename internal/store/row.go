@@ -442,3 +442,9 @@ func (r *judgementRow) same(other inspection.Judgement) bool {
 		r.timings == o.timings &&
 		r.heatmap == o.heatmap
 }
+
+// jsonList encodes a list as one argument of a statement.
+func jsonList[T ~string | ~int64](values []T) string {
+	list, _ := json.Marshal(values) // strings and integers never fail
+	return string(list)
+}

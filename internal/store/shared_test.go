@@ -4,37 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
-
-func tryShared(t *testing.T, db postgres.Config, node, dir string) (*store.Store, error) {
-	cfg := store.Config{Dir: dir, Node: node, Shared: db}
-	s, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err == nil {
-		t.Cleanup(func() { noError(t, s.Close()) })
-	}
-	return s, err
-}
-
-// openShared opens a node's store on a shared database. It is closed with the test.
-func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
-	t.Helper()
-	s, err := tryShared(t, db, node, t.TempDir())
-	noError(t, err)
-	return s
-}
 
 func noError(t *testing.T, err error) {
 	t.Helper()
@@ -44,7 +26,7 @@ func noError(t *testing.T, err error) {
 }
 
 func TestSuitePostgres(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) storetest.Store { return openShared(t, pgtest.Database(t), "a") })
+	storetest.Run(t, func(t *testing.T) storetest.Store { return storetest.OpenShared(t, pgtest.Database(t), "a") })
 }
 
 func record(t *testing.T, s *store.Store, entries ...inspection.Entry) {
@@ -61,13 +43,13 @@ func TestSharedWriters(t *testing.T) {
 	var g errgroup.Group
 	for i := range stores {
 		g.Go(func() (err error) {
-			stores[i], err = tryShared(t, db, fmt.Sprint("n", i), t.TempDir())
+			stores[i], err = storetest.TryOpenShared(t, db, fmt.Sprint("n", i), t.TempDir())
 			return err
 		})
 	}
 	noError(t, g.Wait())
 	const frames = (nodes + 1) * rounds
-	watcher := openShared(t, db, "watcher") // writes nothing, so only other nodes can wake it
+	watcher := storetest.OpenShared(t, db, "watcher") // writes nothing, so only other nodes can wake it
 	g.Go(func() error {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 		defer cancel()
@@ -136,7 +118,7 @@ func TestSharedWriters(t *testing.T) {
 	if r, err := watcher.Get(ctx, storetest.Key(1).ID()); err != nil || len(r.Judgements) != nodes {
 		t.Errorf("a frame that all recorded: got %d judgements, %v; want %d", len(r.Judgements), err, nodes)
 	}
-	st, err := openImages(t, watcher, store.ImagesConfig{}).Stats(ctx)
+	st, err := storetest.OpenImages(t, watcher, images.Config{}).Stats(ctx)
 	if err != nil || st.Results[inspection.Pass] != frames-1 || st.Results[inspection.Fail] != 1 {
 		t.Errorf("got tallies %v, %v; want %d PASS and 1 FAIL", st.Results, err, frames-1)
 	}
@@ -155,8 +137,8 @@ func TestSharedWriters(t *testing.T) {
 
 func TestSharedLookupSeesOtherNodes(t *testing.T) {
 	db := pgtest.Database(t)
-	a := openShared(t, db, "a")
-	b := openShared(t, db, "b")
+	a := storetest.OpenShared(t, db, "a")
+	b := storetest.OpenShared(t, db, "b")
 	if _, err := a.Lookup(t.Context(), storetest.Key(1)); !errors.Is(err, inspection.ErrNotFound) {
 		t.Fatalf("got %v, want ErrNotFound", err)
 	}
@@ -167,7 +149,7 @@ func TestSharedLookupSeesOtherNodes(t *testing.T) {
 
 func TestSharedDatabaseRestarts(t *testing.T) {
 	server, db := pgtest.Server(t)
-	s := openShared(t, db, "a")
+	s := storetest.OpenShared(t, db, "a")
 	ctx := t.Context()
 	use := func(seq uint64) (write, read error) {
 		write = s.Commit(ctx, []inspection.Entry{storetest.Entry(seq, inspection.Pass)})
@@ -179,7 +161,7 @@ func TestSharedDatabaseRestarts(t *testing.T) {
 	noError(t, errors.Join(use(2))) // on connections that died unnoticed
 	noError(t, server.Kill())
 	write, read := use(3)
-	_, start := tryShared(t, db, "b", t.TempDir())
+	_, start := storetest.TryOpenShared(t, db, "b", t.TempDir())
 	for _, err := range []error{write, read, start} {
 		if !errors.Is(err, inspection.ErrNotReady) {
 			t.Errorf("without the server: got %v, want ErrNotReady", err)
@@ -192,79 +174,40 @@ func TestSharedDatabaseRestarts(t *testing.T) {
 		t,
 		server.Exec(ctx, "postgres", "INSERT INTO schema_versions (version_id, is_applied) VALUES (9999, true)"),
 	)
-	if _, err := tryShared(t, db, "b", t.TempDir()); !strings.Contains(fmt.Sprint(err), "upgrade this node") {
+	if _, err := storetest.TryOpenShared(
+		t,
+		db,
+		"b",
+		t.TempDir(),
+	); !strings.Contains(
+		fmt.Sprint(err),
+		"upgrade this node",
+	) {
 		t.Errorf("a newer schema: got %v, want it refused", err)
 	}
 }
 
 func TestSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
 	dir := t.TempDir()
-	s, err := tryShared(t, pgtest.Database(t), "a", dir)
+	s, err := storetest.TryOpenShared(t, pgtest.Database(t), "a", dir)
 	noError(t, err)
 	noError(t, s.Close())
-	if _, err := tryShared(t, postgres.Config{}, "a", dir); !strings.Contains(fmt.Sprint(err), "record.url is empty") {
+	if _, err := storetest.TryOpenShared(
+		t,
+		postgres.Config{},
+		"a",
+		dir,
+	); !strings.Contains(
+		fmt.Sprint(err),
+		"record.url is empty",
+	) {
 		t.Errorf("got %v, want it refused", err)
 	}
 }
 
-func TestSharedImagesBelongToTheirNode(t *testing.T) {
-	db := pgtest.Database(t)
-	dir := t.TempDir()
-	ctx := t.Context()
-	start := func(db postgres.Config, node, dir string, cfg store.ImagesConfig) (*store.Store, *store.Images) {
-		s, err := tryShared(t, db, node, dir)
-		noError(t, err)
-		im := openImages(t, s, cfg)
-		im.CheckFilesForTest(ctx)
-		noError(t, im.Retain(ctx))
-		return s, im
-	}
-	holds := func(im *store.Images, seq uint64, images int64) {
-		t.Helper()
-		f, _, err := im.Open(ctx, storetest.Key(seq).ID())
-		noError(t, err)
-		noError(t, f.Close())
-		if st, err := im.Stats(ctx); err != nil || st.Images[inspection.ImageKept].Count != images {
-			t.Errorf("got %v, %v; want %d kept images", st.Images, err, images)
-		}
-	}
-	a, imagesA := start(db, "a", dir, store.ImagesConfig{})
-	imagesA.Keep(withImage(t, a, 1, inspection.Pass, 5000, nil))
-	until(t, "a keeps its image", func() bool { return state(t, a, 1) == inspection.ImageKept })
-	withImage(t, a, 2, inspection.Fail, 100, nil) // a never writes these two
-	withImage(t, a, 3, inspection.Fail, 100, nil)
-
-	b, imagesB := start(db, "b", t.TempDir(), store.ImagesConfig{Budget: 1000})
-	if _, info, err := imagesB.Open(
-		ctx,
-		storetest.Key(1).ID(),
-	); !errors.Is(err, inspection.ErrNotFound) ||
-		info.Node != "a" {
-		t.Errorf("a's image at b: got node %q, %v; want a and ErrNotFound", info.Node, err)
-	}
-	imagesB.Keep(withImage(t, b, 2, inspection.Fail, 101, nil)) // other bytes under the same key
-	imagesB.Keep(withImage(t, b, 3, inspection.Fail, 100, nil))
-	until(
-		t,
-		"b takes over the frame that was sent again",
-		func() bool { return state(t, b, 3) != inspection.ImagePending },
-	)
-	if got := state(t, b, 2); got != inspection.ImagePending {
-		t.Errorf("a's pending image: got %v, want it untouched", got)
-	}
-	holds(imagesA, 1, 1)
-	holds(imagesB, 3, 1)
-
-	noError(t, errors.Join(imagesA.Close(), a.Close()))
-	a, imagesA = start(pgtest.Database(t), "a", dir, store.ImagesConfig{}) // the wrong database must cost no file
-	noError(t, errors.Join(imagesA.Close(), a.Close()))
-	_, imagesA = start(db, "renamed", dir, store.ImagesConfig{})
-	holds(imagesA, 1, 1)
-}
-
 // The first frame finds its run by id. The second finds it by serial, and must not get the state before the first.
 func TestSharedPrefetchDoesNotHideAFail(t *testing.T) {
-	s := openShared(t, pgtest.Database(t), "a")
+	s := storetest.OpenShared(t, pgtest.Database(t), "a")
 	frame := func(seq uint64, run string, v inspection.Verdict) inspection.Entry {
 		e := storetest.Entry(seq, v)
 		e.Frame.Serial = "ONE"

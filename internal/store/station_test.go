@@ -48,7 +48,7 @@ type image struct {
 func emptyStore(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := open(t, dir).Close(); err != nil {
+	if err := storetest.Open(t, dir).Close(); err != nil {
 		t.Fatal(err)
 	}
 	return dir

@@ -185,3 +185,17 @@ func (s *Store) ID() (string, error) { return datadir.ID(s.cfg.Dir) }
 
 // DiskFree returns the free bytes on the disk of the data directory.
 func (s *Store) DiskFree() (int64, error) { return datadir.FreeBytes(s.cfg.Dir) }
+
+// makeSpaceToOpen removes the reserve file on a full disk. SQLite writes when it opens a database, and only a running
+// node can evict images or raise an alarm.
+func (s *Store) makeSpaceToOpen() {
+	const needed = 1 << 20
+	if free, err := datadir.FreeBytes(
+		s.cfg.Dir,
+	); err == nil && free < needed &&
+		os.Remove(filepath.Join(s.cfg.Dir, datadir.ReserveFile)) == nil {
+		s.log.Warn(
+			"the data disk is full: the reserve file was removed so that the database can be opened; free disk space",
+		)
+	}
+}

@@ -1,11 +1,9 @@
 package store_test
 
 import (
-	"log/slog"
 	"os"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
 	"github.com/assay-vision/assay/internal/store"
@@ -19,21 +17,15 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// open opens a store in dir that is closed with the test.
-func open(t *testing.T, dir string) *store.Store {
-	t.Helper()
-	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatalf("open store: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Errorf("close store: %v", err)
-		}
-	})
-	return s
+func TestSuite(t *testing.T) {
+	storetest.Run(t, func(t *testing.T) storetest.Store { return storetest.Open(t, t.TempDir()) })
 }
 
-func TestSuite(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) storetest.Store { return open(t, t.TempDir()) })
+func wantNumber(t *testing.T, s *store.Store, want int64, queries ...string) {
+	t.Helper()
+	for _, query := range queries {
+		if got, err := s.NumberForTest(t.Context(), "SELECT "+query); err != nil || got != want {
+			t.Errorf("%s: got %d, %v; want %d", query, got, err, want)
+		}
+	}
 }

@@ -256,9 +256,9 @@ func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
 	wantRecount(ctx, t, s, "")
 }
 
-func TestSumsMatchRecount(t *testing.T) { sumsMatchRecount(t, open(t, t.TempDir())) }
+func TestSumsMatchRecount(t *testing.T) { sumsMatchRecount(t, storetest.Open(t, t.TempDir())) }
 
 func TestSumsMatchRecountPostgres(t *testing.T) {
 	db := pgtest.Database(t)
-	sumsMatchRecount(t, openShared(t, db, "a"), openShared(t, db, "b"))
+	sumsMatchRecount(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b"))
 }

@@ -50,13 +50,13 @@ func wantShift(t *testing.T, s *store.Store) {
 }
 
 func TestStatisticsOfAShift(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	recordShift(t, s)
 	wantShift(t, s)
 }
 
 func TestReviewedFrameThatJoinsARunIsNoFirstPass(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	unread := storetest.Entry(2, inspection.Fail)
 	unread.Frame.Serial = ""
 	unread.Frame.View = "bottom"
@@ -71,7 +71,7 @@ func TestReviewedFrameThatJoinsARunIsNoFirstPass(t *testing.T) {
 }
 
 func TestSumsFilters(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	recordShift(t, s)
 	step := storetest.Entry(0, inspection.Pass).Received
 	for want, queries := range map[int][]stats.Query{
@@ -94,7 +94,7 @@ func TestSumsFilters(t *testing.T) {
 
 // A class comes from a model's manifest, which does not bound it as a frame's names are.
 func TestSumsTakeLongNames(t *testing.T) {
-	s := openShared(t, pgtest.Database(t), "a")
+	s := storetest.OpenShared(t, pgtest.Database(t), "a")
 	e := storetest.Entry(1, inspection.Fail)
 	d := &e.Judgement.Defects[0]
 	for range 80 {
@@ -105,7 +105,7 @@ func TestSumsTakeLongNames(t *testing.T) {
 }
 
 func TestAnswerTimes(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	job := inspection.Job{Frame: *storetest.Entry(1, inspection.Pass).Frame, Received: time.Now().Add(-time.Second)}
 	job.Deadline = job.Received.Add(time.Hour)
 	for lot := range 250 { // several batches

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 // TestTalliesFollowTheRows: whatever happens to results and images, the sums that statistics read are those of the
@@ -58,12 +59,12 @@ func TestTalliesFollowTheRows(t *testing.T) {
 					inspection.ImageShed,
 					inspection.ImageLost,
 				}
-				err = s.mark(t.Context(), []mark{{
-					id:     key.ID(),
-					ref:    "r",
-					sha256: "s",
-					from:   rapid.SampledFrom(states).Draw(rt, "from"),
-					to:     rapid.SampledFrom(states).Draw(rt, "to"),
+				err = s.ImageIndex().ChangeStates(t.Context(), []images.StateChange{{
+					ID:     key.ID(),
+					Ref:    "r",
+					SHA256: "s",
+					From:   rapid.SampledFrom(states).Draw(rt, "from"),
+					To:     rapid.SampledFrom(states).Draw(rt, "to"),
 				}})
 				e = inspection.Entry{}
 			case 4:

@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"crypto/sha256"

@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"context"
@@ -58,8 +58,8 @@ func (b *ballast) release() bool {
 }
 
 // mark updates image states, and releases the ballast if the disk is too full for that.
-func (im *Images) mark(ctx context.Context, marks []mark) error {
-	err := im.store.mark(ctx, marks)
+func (im *Store) mark(ctx context.Context, marks []StateChange) error {
+	err := im.index.ChangeStates(ctx, marks)
 	if errors.Is(err, inspection.ErrDiskFull) && im.ballast.release() {
 		im.log.Warn(
 			"the data disk is full: the ballast file was removed so that images can be evicted; free disk space",
@@ -67,24 +67,13 @@ func (im *Images) mark(ctx context.Context, marks []mark) error {
 			im.ballast.size,
 		)
 		im.triggerRetention()
-		err = im.store.mark(ctx, marks)
+		err = im.index.ChangeStates(ctx, marks)
 	}
 	return err
 }
 
-// makeSpaceToOpen releases the ballast on a full disk. SQLite writes when it opens a database, and only a running node
-// can evict images or raise an alarm.
-func (s *Store) makeSpaceToOpen() {
-	const needed = 1 << 20
-	if free, err := datadir.FreeBytes(s.cfg.Dir); err == nil && free < needed && newBallast(s.cfg.Dir, 0).release() {
-		s.log.Warn(
-			"the data disk is full: the ballast file was removed so that the database can be opened; free disk space",
-		)
-	}
-}
-
 // restoreBallast makes the ballast again when there is space for it.
-func (im *Images) restoreBallast() {
+func (im *Store) restoreBallast() {
 	if err := im.ballast.allocate(im.dir, im.cfg.MinFree); err != nil {
 		im.log.Warn("the ballast could not be written", "file", im.ballast.path, "error", err)
 	}

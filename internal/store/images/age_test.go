@@ -1,4 +1,4 @@
-package store_test
+package images_test
 
 import (
 	"log/slog"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 const aDay = 24 * time.Hour
@@ -20,7 +22,7 @@ var trueDate = time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 type agingPC struct {
 	t               *testing.T
 	s               *store.Store
-	im              *store.Images
+	im              *images.Store
 	wall, monotonic atomic.Int64
 }
 
@@ -37,11 +39,15 @@ func newAgingPC(t *testing.T, wall time.Time) *agingPC {
 	t.Cleanup(func() { _ = pc.s.Close() })
 	pc.boot(wall)
 	for seq, v := range map[uint64]inspection.Verdict{1: inspection.Fail, 2: inspection.Pass, 3: inspection.Fail} {
-		pc.im.Keep(withImage(t, pc.s, seq, v, 100, func(e *inspection.Entry) {
+		pc.im.Keep(storetest.CommitWithImage(t, pc.s, seq, v, 100, func(e *inspection.Entry) {
 			e.Received = wall
 			e.Frame.Simulated = seq == 3
 		}))
-		until(t, "the image is kept", func() bool { return state(t, pc.s, seq) == inspection.ImageKept })
+		storetest.WaitUntil(
+			t,
+			"the image is kept",
+			func() bool { return storetest.ImageState(t, pc.s, seq) == inspection.ImageKept },
+		)
 	}
 	pc.run(time.Hour)
 	return pc
@@ -55,7 +61,7 @@ func (pc *agingPC) boot(wall time.Time) {
 	}
 	pc.wall.Store(wall.UnixNano())
 	pc.monotonic.Store(0)
-	pc.im = openImages(pc.t, pc.s, store.ImagesConfig{
+	pc.im = storetest.OpenImages(pc.t, pc.s, images.Config{
 		SyncEvery:   time.Millisecond,
 		PassDays:    7,
 		Days:        90,
@@ -76,11 +82,11 @@ func (pc *agingPC) advance(wall, monotonic time.Duration) {
 func (pc *agingPC) run(d time.Duration) { pc.advance(d, d) }
 
 // has checks that the first so many images are kept, and whether the status warns of the clock.
-func (pc *agingPC) has(images uint64, doubt bool) {
+func (pc *agingPC) has(kept uint64, doubt bool) {
 	pc.t.Helper()
 	for seq := uint64(1); seq <= 3; seq++ {
-		if got := state(pc.t, pc.s, seq); (got == inspection.ImageKept) != (seq <= images) {
-			pc.t.Errorf("image %d is %s, want the first %d kept", seq, got, images)
+		if got := storetest.ImageState(pc.t, pc.s, seq); (got == inspection.ImageKept) != (seq <= kept) {
+			pc.t.Errorf("image %d is %s, want the first %d kept", seq, got, kept)
 		}
 	}
 	if w := pc.im.Warnings(); (len(w) > 0) != doubt {
@@ -96,7 +102,7 @@ func TestImagesRetentionByAge(t *testing.T) {
 	pc.has(1, false)
 	pc.run(81 * aDay)
 	pc.has(1, false)
-	noKeptWithoutBytes(t, pc.s, pc.im)
+	storetest.CheckKeptImages(t, pc.s, pc.im)
 	pc.run(2 * aDay)
 	pc.has(0, false)
 }

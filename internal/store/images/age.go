@@ -1,8 +1,7 @@
-package store
+package images
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"time"
@@ -22,12 +21,12 @@ const (
 	firstYear = 2025
 )
 
-// ageClock measures the store's time: monotonic uptime plus plausible downtime. Deletion is irreversible, so an image
+// ageClock measures monotonic uptime plus plausible downtime. Deletion is irreversible, so an image
 // must be old by both this clock and the wall clock. The zero value is not loaded yet.
 type ageClock struct {
 	loaded         bool
-	offset         time.Duration // the store's time minus ImagesConfig.Monotonic
-	elapsed        time.Duration // the store's time at the last tick
+	offset         time.Duration // the age clock minus Config.Monotonic
+	elapsed        time.Duration // the age clock at the last tick
 	wall           time.Time     // the same moment
 	nextCheckpoint time.Duration
 	doubtUntil     time.Duration
@@ -57,28 +56,17 @@ func (c *ageClock) tick(wall time.Time, monotonic time.Duration) (doubt bool) {
 	return elapsed < c.doubtUntil || wall.Year() < firstYear
 }
 
-// advanceClock ticks the store's time and records it when that is due.
-func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
+// advanceClock ticks the age clock and records it when that is due.
+func (im *Store) advanceClock(ctx context.Context, now time.Time) error {
 	c := &im.clock
 	monotonic := im.cfg.Monotonic()
-	node := im.store.cfg.holder()
 	if !c.loaded {
-		var elapsed int64
-		err := im.store.snapshot(ctx, im.store.nodePool, func(q querier) error {
-			rows, err := q.QueryContext(
-				ctx,
-				"SELECT elapsed, wall FROM age_checkpoints WHERE node = ?1 ORDER BY elapsed DESC LIMIT 1",
-				node,
-			)
-			if err != nil {
-				return err
-			}
-			return one(rows, &elapsed, timeColumn{&c.wall})
-		})
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		last, err := im.index.LastCheckpoint(ctx)
+		if err != nil {
 			return err
 		}
-		c.elapsed = time.Duration(elapsed) * time.Microsecond
+		c.elapsed = last.Elapsed
+		c.wall = last.Wall
 		c.resume(now, monotonic)
 	}
 	if doubt := c.tick(now, monotonic); !im.clockInDoubt.Swap(doubt) && doubt {
@@ -87,16 +75,7 @@ func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
 	if c.elapsed < c.nextCheckpoint {
 		return nil
 	}
-	err := im.store.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(
-			`INSERT INTO age_checkpoints (node, elapsed, wall, revision) VALUES (?1, ?2, ?3, (SELECT revision FROM revision_counter))
-			ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`,
-			node,
-			c.elapsed.Microseconds(),
-			now.UnixMicro(),
-		)
-		return err
-	})
+	err := im.index.SaveCheckpoint(ctx, Checkpoint{Elapsed: c.elapsed, Wall: now})
 	if err == nil {
 		c.nextCheckpoint = c.elapsed + checkpointEvery
 	}
@@ -107,7 +86,7 @@ const clockWarning = "the clock is in doubt (not set, stepped by more than a day
 	"so nothing is deleted for its age: check the date; if it is right, this ends within an hour"
 
 // Warnings says when deletion by age is suspended, when operators lose images, and when the bucket fails.
-func (im *Images) Warnings() (warnings []string) {
+func (im *Store) Warnings() (warnings []string) {
 	if im.clockInDoubt.Load() {
 		warnings = append(warnings, clockWarning)
 	}
@@ -121,53 +100,30 @@ func (im *Images) Warnings() (warnings []string) {
 	return warnings
 }
 
-// cutoff is an age limit by both clocks. The zero value selects nothing.
-type cutoff struct {
-	revision int64 // the last one that is old enough by the store's time
-	wall     int64 // microseconds
-}
-
-// partitionAges are the cutoffs for beginning a partition and for dropping one.
-type partitionAges struct{ period, kept cutoff }
-
-func (im *Images) cutoff(ctx context.Context, now time.Time, days int) (c cutoff, err error) {
+// cutoff returns the limit for an age in days. It selects nothing for 0, or while nothing is that old.
+func (im *Store) cutoff(ctx context.Context, now time.Time, days int) (Cutoff, error) {
 	if days == 0 || days > int(im.clock.elapsed/oneDay) {
-		return c, nil
+		return Cutoff{}, nil
 	}
 	age := time.Duration(days) * oneDay
-	c.wall = now.Add(-age).UnixMicro()
-	c.revision, err = im.store.queryInt(
-		ctx,
-		"SELECT revision FROM age_checkpoints WHERE node = ?1 AND elapsed <= ?2 ORDER BY elapsed DESC LIMIT 1",
-		im.store.cfg.holder(),
-		(im.clock.elapsed - age).Microseconds(),
-	)
-	return c, err
+	revision, err := im.index.RevisionAt(ctx, im.clock.elapsed-age)
+	return Cutoff{Revision: revision, Wall: now.Add(-age).UnixMicro()}, err
 }
 
 // publishCutoffs lets the goroutines for the bucket and for partitions know what is old.
-func (im *Images) publishCutoffs(ctx context.Context, now time.Time) error {
-	periodDays := defaultPeriodDays
-	if im.cfg.ResultDays > 0 {
-		periodDays = max(im.cfg.ResultDays/partitionsKept, 1)
-	}
-	objects, err1 := im.cutoff(ctx, now, im.cfg.Days)
-	period, err2 := im.cutoff(ctx, now, periodDays)
-	kept, err3 := im.cutoff(ctx, now, im.cfg.ResultDays)
+func (im *Store) publishCutoffs(ctx context.Context, now time.Time) error {
+	objects, objectsErr := im.cutoff(ctx, now, im.cfg.Days)
+	rotate, rotateErr := im.cutoff(ctx, now, im.index.PartitionDays(im.cfg.ResultDays))
+	drop, dropErr := im.cutoff(ctx, now, im.cfg.ResultDays)
+
 	im.bucketCutoff.Store(&objects)
-	im.partitionAges.Store(&partitionAges{period, kept})
-	return errors.Join(err1, err2, err3)
+	im.resultAges.Store(&ResultAges{Rotate: rotate, Drop: drop, Days: im.cfg.ResultDays})
+	return errors.Join(objectsErr, rotateErr, dropErr)
 }
 
-// expired selects images of rank ?1 that were received before the wall time ?2 and recorded before the store's time ?3.
-// readImages adds the node as ?5.
-const expired = `image_state = 'kept' AND ` + evictionRank + ` = ?1 AND received < ?2
-	AND n <= (SELECT c.revision FROM age_checkpoints c WHERE c.node = ?5 AND c.elapsed <= ?3 ORDER BY c.elapsed DESC LIMIT 1)
-	ORDER BY n LIMIT ?4`
-
 // expire evicts the images that are older than their retention period.
-func (im *Images) expire(ctx context.Context, now time.Time) error {
-	if im.cfg.PassDays == 0 && im.cfg.Days == 0 && !im.store.cfg.shared() {
+func (im *Store) expire(ctx context.Context, now time.Time) error {
+	if im.cfg.PassDays == 0 && im.cfg.Days == 0 && !im.owner.Shared {
 		return nil
 	}
 	if err := im.advanceClock(ctx, now.Round(0)); err != nil {
@@ -180,31 +136,25 @@ func (im *Images) expire(ctx context.Context, now time.Time) error {
 		return fmt.Errorf("read what is old: %w", err)
 	}
 	for rank, days := range [...]int{
-		rankPass:       im.cfg.PassDays,
-		rankBulk:       im.cfg.Days,
-		rankReviewed:   im.cfg.Days,
-		rankUnreviewed: im.cfg.Days,
+		RankPass:       im.cfg.PassDays,
+		RankBulk:       im.cfg.Days,
+		RankReviewed:   im.cfg.Days,
+		RankUnreviewed: im.cfg.Days,
 	} {
 		if days == 0 || days > int(im.clock.elapsed/oneDay) {
 			continue
 		}
 		age := time.Duration(days) * oneDay
+		before := Checkpoint{Elapsed: im.clock.elapsed - age, Wall: now.Add(-age)}
 		for {
-			rows, err := im.store.readImages(
-				ctx,
-				expired,
-				rank,
-				now.Add(-age).UnixMicro(),
-				(im.clock.elapsed - age).Microseconds(),
-				shedBatch,
-			)
+			rows, err := im.index.ExpiredFiles(ctx, Rank(rank), before, shedBatch)
 			if err != nil {
 				return fmt.Errorf("find images older than %d days: %w", days, err)
 			}
 			if len(rows) == 0 {
 				break
 			}
-			if err := im.evict(ctx, rows, "age"); err != nil {
+			if err := im.evict(ctx, rows, causeAge); err != nil {
 				return err
 			}
 		}

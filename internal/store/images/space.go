@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"fmt"
@@ -47,7 +47,7 @@ func (r *spaceState) wanted(limit int64) int64 {
 }
 
 // noSpaceCause says why there is no space for an image of size bytes, empty where there is.
-func (im *Images) noSpaceCause(free, size int64) (cause string) {
+func (im *Store) noSpaceCause(free, size int64) (cause string) {
 	switch {
 	case !im.ballast.isHeld(): // the database needs the remaining space
 		return causeDisk
@@ -58,7 +58,7 @@ func (im *Images) noSpaceCause(free, size int64) (cause string) {
 }
 
 // reserve is what must be free before images are kept: MinFree, and twice the ballast while it is still to be made.
-func (im *Images) reserve() int64 {
+func (im *Store) reserve() int64 {
 	if im.ballast.isHeld() {
 		return im.cfg.MinFree
 	}
@@ -66,7 +66,7 @@ func (im *Images) reserve() int64 {
 }
 
 // notKept says what to do so that images are kept again, empty while they are.
-func (im *Images) notKept(free int64) (remedy string) {
+func (im *Store) notKept(free int64) (remedy string) {
 	im.space.mu.Lock()
 	size := im.space.size
 	refusing := im.space.refusing
@@ -78,7 +78,7 @@ func (im *Images) notKept(free int64) (remedy string) {
 }
 
 // remedy is the next step if there is no space for an image of size bytes.
-func (im *Images) remedy(free, size int64) string {
+func (im *Store) remedy(free, size int64) string {
 	const mib = 1 << 20
 	missing := im.reserve() + size - free
 	mibs := (missing + mib - 1) / mib
@@ -93,7 +93,7 @@ func (im *Images) remedy(free, size int64) string {
 
 // refuse sheds an image for lack of space, triggers retention, and logs the first occurrence. refusing means that the
 // write itself failed.
-func (g *writeGroup) refuse(p PendingImage, cause string, refusing bool) {
+func (g *writeGroup) refuse(p Pending, cause string, refusing bool) {
 	im := g.im
 	g.discard(p, inspection.ImageShed, cause)
 	if im.space.refuse(p.Info.Size, refusing) {

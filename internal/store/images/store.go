@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"context"
@@ -22,8 +22,8 @@ import (
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
-// ImagesConfig configures image storage and retention. The zero value keeps everything until the disk is full.
-type ImagesConfig struct {
+// Config configures image storage and retention. The zero value keeps everything until the disk is full.
+type Config struct {
 	QueueBytes int64         // bytes of images that may wait for the disk; 0 means 64 MiB
 	SyncEvery  time.Duration // how long an image may wait for its group to be synced; 0 means 50 ms
 	PassDays   int           // days to keep images of PASS and of simulated frames; 0 means no limit
@@ -40,7 +40,7 @@ type ImagesConfig struct {
 	Monotonic func() time.Duration // time since any fixed moment, by which images age; nil means the monotonic clock
 }
 
-func (c ImagesConfig) withDefaults() ImagesConfig {
+func (c Config) withDefaults() Config {
 	if c.QueueBytes == 0 {
 		c.QueueBytes = 64 << 20
 	}
@@ -61,7 +61,7 @@ func (c ImagesConfig) withDefaults() ImagesConfig {
 }
 
 // Validate names the field that is wrong.
-func (c ImagesConfig) Validate() error {
+func (c Config) Validate() error {
 	for name, v := range map[string]int64{
 		"queue bytes":        c.QueueBytes,
 		"sync interval":      int64(c.SyncEvery),
@@ -85,8 +85,8 @@ func (c ImagesConfig) Validate() error {
 	return nil
 }
 
-// PendingImage is an image that is to be kept, after its result was recorded with ImagePending.
-type PendingImage struct {
+// Pending is an image that is to be kept, after its result was recorded with ImagePending.
+type Pending struct {
 	ID        inspection.ResultID
 	Key       inspection.FrameKey
 	Received  time.Time // wall clock, as in the result
@@ -97,17 +97,18 @@ type PendingImage struct {
 }
 
 // highPriority reports whether the image displaces PASS and simulated ones when the queue is full.
-func (p PendingImage) highPriority() bool {
+func (p Pending) highPriority() bool {
 	return p.Verdict != inspection.Pass && !p.Simulated
 }
 
-// Images stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
+// Store stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
 // kept in their result rows, with their SHA-256. It is safe for concurrent use.
-type Images struct {
-	cfg     ImagesConfig
-	store   *Store
+type Store struct {
+	cfg     Config
+	index   Index
+	owner   Owner
 	log     *slog.Logger
-	m       *imageMetrics
+	m       *metrics
 	root    *os.Root // the images folder
 	ballast *ballast
 	dir     string
@@ -123,12 +124,12 @@ type Images struct {
 	clock     ageClock      // guarded by retaining
 	space     spaceState
 	growth    growth
-	rates     struct{ images, database growth } // for Outlook
+	rates     struct{ images, database growth } // for Forecast
 
-	clockInDoubt  atomic.Bool
-	evictedOpen   atomic.Pointer[time.Time]     // when an image that awaited review was last evicted for space
-	partitionAges atomic.Pointer[partitionAges] // nil until retention has run
-	bucketCutoff  atomic.Pointer[cutoff]        // nil until retention has run
+	clockInDoubt atomic.Bool
+	evictedOpen  atomic.Pointer[time.Time]  // when an image that awaited review was last evicted for space
+	resultAges   atomic.Pointer[ResultAges] // nil until retention has run
+	bucketCutoff atomic.Pointer[Cutoff]     // nil until retention has run
 
 	bucket      *bucket.Bucket // nil: none
 	bucketFault atomic.Pointer[string]
@@ -142,23 +143,25 @@ type Images struct {
 	wg   sync.WaitGroup
 }
 
-// NewImages opens the image files in the data directory of s. It resolves images that were pending at the last stop to
-// kept or lost, and checks the other files in the background. Close it before s.
-func NewImages(
+// New opens the image files in the data directory of an index. It resolves images that were pending at the last stop to
+// kept or lost, and checks the other files in the background. Close it before the index.
+func New(
 	ctx context.Context,
-	cfg ImagesConfig,
-	s *Store,
+	cfg Config,
+	index Index,
 	log *slog.Logger,
 	reg prometheus.Registerer,
-) (*Images, error) {
+) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	im := &Images{
+	owner := index.Owner()
+	im := &Store{
 		cfg:       cfg.withDefaults(),
-		store:     s,
+		index:     index,
+		owner:     owner,
 		log:       log,
-		dir:       filepath.Join(s.cfg.Dir, datadir.ImagesDir),
+		dir:       filepath.Join(owner.DataDir, datadir.ImagesDir),
 		work:      make(chan struct{}, 1),
 		retainNow: make(chan struct{}, 1),
 		retaining: make(chan struct{}, 1),
@@ -174,20 +177,20 @@ func NewImages(
 	if im.root, err = os.OpenRoot(im.dir); err != nil {
 		return nil, fmt.Errorf("images: open folder: %w", err)
 	}
-	im.ballast = newBallast(s.cfg.Dir, im.cfg.Ballast)
+	im.ballast = newBallast(owner.DataDir, im.cfg.Ballast)
 	started := time.Now()
 	if err := im.reconcilePending(ctx); err != nil {
 		_ = im.root.Close()
 		return nil, fmt.Errorf("images: reconcile: %w", err)
 	}
 	im.restoreBallast()
-	im.m = newImageMetrics(reg, im)
+	im.m = newMetrics(reg, im)
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	im.stop = stop
 	im.wg.Go(im.write)
 	im.wg.Go(func() { im.retain(background) })
-	im.wg.Go(func() { im.checkFiles(background, started) })
-	if s.cfg.shared() {
+	im.wg.Go(func() { im.CheckFiles(background, started) })
+	if owner.Shared {
 		im.wg.Go(func() { im.retainResults(background) })
 	}
 	if im.bucket != nil {
@@ -198,7 +201,7 @@ func NewImages(
 
 // Keep queues an image without blocking, and takes its own reference to the bytes. If the queue is full, PASS and
 // simulated images are shed first, then the new one. After Close it does nothing; the next start reconciles the row.
-func (im *Images) Keep(p PendingImage) {
+func (im *Store) Keep(p Pending) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	if im.closed {
@@ -212,7 +215,7 @@ func (im *Images) Keep(p PendingImage) {
 }
 
 // Close writes what is queued, then stops. It may be called twice.
-func (im *Images) Close() error {
+func (im *Store) Close() error {
 	im.mu.Lock()
 	first := !im.closed
 	im.closed = true
@@ -233,9 +236,9 @@ func (im *Images) Close() error {
 
 // Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are
 // not kept on this node or in the bucket; the ImageInfo then says why, or where they are.
-func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+func (im *Store) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	var content io.ReadSeekCloser
-	info, err := im.kept(ctx, id)
+	info, err := im.readLocalInfo(ctx, id)
 	if err == nil {
 		content, info, err = im.openKept(ctx, id, info)
 	}
@@ -245,31 +248,32 @@ func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeek
 	return content, info, err
 }
 
-// kept returns a result's ImageInfo, with an error unless this node has the file.
-func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
-	r, err := im.store.get(ctx, im.store.queryPool, id)
-	if err != nil {
+// readLocalInfo returns a result's ImageInfo, with an error unless this node has the file.
+func (im *Store) readLocalInfo(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
+	info, err := im.index.Image(ctx, id)
+	switch {
+	case err != nil:
 		return inspection.ImageInfo{}, fmt.Errorf("image of result %s: %w", id, err)
+	case info.Size == 0:
+		return info, fmt.Errorf("image of result %s is none: %w", id, inspection.ErrNotFound)
+	case info.State != inspection.ImageKept:
+		return info, fmt.Errorf("image of result %s is %s: %w", id, info.State, inspection.ErrNotFound)
+	case info.Node != im.owner.Node:
+		return info, fmt.Errorf("image of result %s is on node %s: %w", id, info.Node, inspection.ErrNotFound)
 	}
-	if r.Image.State != inspection.ImageKept {
-		return r.Image, fmt.Errorf("image of result %s is %s: %w", id, r.imageState, inspection.ErrNotFound)
-	}
-	if r.Image.Node != im.store.cfg.holder() {
-		return r.Image, fmt.Errorf("image of result %s is on node %s: %w", id, r.Image.Node, inspection.ErrNotFound)
-	}
-	return r.Image, nil
+	return info, nil
 }
 
 // openKept opens the file of a kept image. If the file is missing it rereads the row, because retention may have
 // evicted it.
-func (im *Images) openKept(
+func (im *Store) openKept(
 	ctx context.Context,
 	id inspection.ResultID,
 	info inspection.ImageInfo,
 ) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	f, err := im.root.Open(info.Ref)
 	if errors.Is(err, fs.ErrNotExist) {
-		if info, err = im.kept(ctx, id); err != nil {
+		if info, err = im.readLocalInfo(ctx, id); err != nil {
 			return nil, info, err
 		}
 		im.log.Error(
@@ -279,10 +283,13 @@ func (im *Images) openKept(
 			"file",
 			info.Ref,
 		)
-		if err := im.mark(ctx, []mark{{id: id, from: inspection.ImageKept, to: inspection.ImageLost}}); err != nil {
+		if err := im.mark(
+			ctx,
+			[]StateChange{{ID: id, From: inspection.ImageKept, To: inspection.ImageLost}},
+		); err != nil {
 			im.log.Warn("an image could not be marked lost", "result", id, "error", err)
 		}
-		if now, err := im.kept(ctx, id); now.Node == bucketHolder {
+		if now, err := im.readLocalInfo(ctx, id); now.Node == BucketNode {
 			return nil, now, err
 		}
 		info.State = inspection.ImageLost
@@ -294,58 +301,7 @@ func (im *Images) openKept(
 	return f, info, nil
 }
 
-// imagePath returns an image's path below the images folder, by UTC day of receipt.
-func imagePath(id inspection.ResultID, received time.Time, format inspection.ImageFormat) string {
+// Path returns an image's path below the images folder, by UTC day of receipt.
+func Path(id inspection.ResultID, received time.Time, format inspection.ImageFormat) string {
 	return path.Join(received.UTC().Format("2006/01/02"), string(id)+"."+format.String())
-}
-
-// queue holds the images that wait to be written, in two priorities.
-type queue struct {
-	high, low []PendingImage
-	bytes     int64
-	shed      []PendingImage // without their bytes: no space for them
-}
-
-// add queues an image, shedding low-priority ones if needed.
-func (q *queue) add(p PendingImage, limit int64) {
-	size := int64(p.Data.Len())
-	space := func() bool { return q.bytes == 0 || q.bytes+size <= limit }
-	for p.highPriority() && !space() && len(q.low) > 0 {
-		q.drop(q.low[0])
-		q.low = q.low[1:]
-	}
-	if !space() {
-		p.Data = nil
-		q.shed = append(q.shed, p)
-		return
-	}
-	p.Data = p.Data.Ref()
-	q.bytes += size
-	if p.highPriority() {
-		q.high = append(q.high, p)
-	} else {
-		q.low = append(q.low, p)
-	}
-}
-
-func (q *queue) drop(p PendingImage) {
-	q.bytes -= int64(p.Data.Len())
-	p.Data.Release()
-	p.Data = nil
-	q.shed = append(q.shed, p)
-}
-
-// take returns the next image and those shed since the last call. The caller subtracts the image from bytes after
-// writing it.
-func (q *queue) take() (p PendingImage, ok bool, shed []PendingImage) {
-	shed = q.shed
-	q.shed = nil
-	for _, from := range []*[]PendingImage{&q.high, &q.low} {
-		if len(*from) > 0 {
-			p = (*from)[0]
-			*from = (*from)[1:]
-			return p, true, shed
-		}
-	}
-	return PendingImage{}, false, shed
 }

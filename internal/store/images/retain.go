@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"context"
@@ -16,25 +16,8 @@ import (
 // shedBatch is how many images are evicted in one transaction.
 const shedBatch = 200
 
-// Eviction ranks, as the database computes them. The lowest is evicted first.
-const (
-	rankPass       = 0 // PASS and simulated
-	rankBulk       = 1 // decided only in bulk
-	rankUnreviewed = 2
-	rankReviewed   = 3 // whatever the verdict: these are training data
-)
-
-// evictionRank must equal the expression of the index results_kept.
-const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE base_rank END)"
-
-// evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
-func (r *row) evictedLast() bool {
-	return !r.Frame.Simulated &&
-		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
-}
-
 // retain is the goroutine that evicts images by age and for space.
-func (im *Images) retain(ctx context.Context) {
+func (im *Store) retain(ctx context.Context) {
 	tick := time.NewTicker(im.cfg.RetainEvery)
 	defer tick.Stop()
 	for {
@@ -56,14 +39,14 @@ func (im *Images) retain(ctx context.Context) {
 
 // Retain evicts expired images, then further ones until Budget is met and there is space for MinFree, the ballast and
 // recently refused images. The order is by rank, and the oldest first in each. It also runs periodically.
-func (im *Images) Retain(ctx context.Context) error {
+func (im *Store) Retain(ctx context.Context) error {
 	select { // concurrent runs would evict twice as much
 	case im.retaining <- struct{}{}:
 		defer func() { <-im.retaining }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	now := im.store.cfg.Now()
+	now := im.index.WallClock()
 	expireErr := im.expire(ctx, now) // fails on a full disk, where space is needed most
 	if err := im.freeSpace(ctx); err != nil {
 		return errors.Join(expireErr, err)
@@ -74,17 +57,14 @@ func (im *Images) Retain(ctx context.Context) error {
 }
 
 // freeSpace evicts images until the budget and the free space are met, or none are left.
-func (im *Images) freeSpace(ctx context.Context) error {
+func (im *Store) freeSpace(ctx context.Context) error {
 	wanted := im.space.wanted(im.cfg.QueueBytes)
 	for {
 		over, cause, err := im.bytesToFree(ctx, wanted)
 		if err != nil || over <= 0 {
 			return err
 		}
-		rows, err := im.store.readImages(
-			ctx,
-			fmt.Sprintf("image_state = 'kept' ORDER BY %s, n LIMIT %d", evictionRank, shedBatch),
-		)
+		rows, err := im.index.EvictableFiles(ctx, shedBatch)
 		if err != nil {
 			return fmt.Errorf("find images to evict: %w", err)
 		}
@@ -93,9 +73,11 @@ func (im *Images) freeSpace(ctx context.Context) error {
 		}
 		enough := 0
 		for sum := int64(0); enough < len(rows) && sum < over; enough++ {
-			sum += rows[enough].size
+			sum += rows[enough].Size
 		}
-		if slices.ContainsFunc(rows[:enough], func(r imageRow) bool { return r.open }) {
+		if slices.ContainsFunc(rows[:enough], func(r File) bool {
+			return r.AwaitsReview
+		}) {
 			im.evictedOpen.Store(new(time.Now()))
 		}
 		if err := im.evict(ctx, rows[:enough], cause); err != nil {
@@ -106,17 +88,17 @@ func (im *Images) freeSpace(ctx context.Context) error {
 
 // bytesToFree returns how many bytes to evict, and the cause. It adds wanted to the reserve; otherwise no new image
 // would ever fit on a disk that is at its reserve.
-func (im *Images) bytesToFree(ctx context.Context, wanted int64) (int64, string, error) {
+func (im *Store) bytesToFree(ctx context.Context, wanted int64) (int64, string, error) {
 	if im.cfg.Budget > 0 {
 		// Images marked from here on may count twice. That only triggers retention early.
 		before := im.keptBytes.Load()
-		sums, err := im.store.sums(ctx)
+		totals, err := im.index.Totals(ctx)
 		if err != nil {
 			return 0, "", err
 		}
-		im.budgetEnd.Store(before + im.cfg.Budget - sums.Images[inspection.ImageKept].Bytes)
-		if over := sums.Images[inspection.ImageKept].Bytes - im.cfg.Budget; over > 0 {
-			return over, "budget", nil
+		im.budgetEnd.Store(before + im.cfg.Budget - totals.Images[inspection.ImageKept].Bytes)
+		if over := totals.Images[inspection.ImageKept].Bytes - im.cfg.Budget; over > 0 {
+			return over, causeBudget, nil
 		}
 	}
 	if reserve := im.reserve(); reserve > 0 {
@@ -133,13 +115,13 @@ func (im *Images) bytesToFree(ctx context.Context, wanted int64) (int64, string,
 
 // evict marks images as shed and then removes their files, so a crash can leave an orphan file but no wrong row. It
 // returns an error if any file cannot be removed, so that the caller stops evicting without gaining space.
-func (im *Images) evict(ctx context.Context, rows []imageRow, cause string) error {
-	marks := make([]mark, len(rows))
+func (im *Store) evict(ctx context.Context, rows []File, cause string) error {
+	marks := make([]StateChange, len(rows))
 	for i, r := range rows {
-		marks[i] = mark{
-			id:   r.id,
-			from: inspection.ImageKept,
-			to:   inspection.ImageShed,
+		marks[i] = StateChange{
+			ID:   r.ID,
+			From: inspection.ImageKept,
+			To:   inspection.ImageShed,
 		}
 	}
 	if err := im.mark(ctx, marks); err != nil {
@@ -149,7 +131,7 @@ func (im *Images) evict(ctx context.Context, rows []imageRow, cause string) erro
 	var left int
 	var first error
 	for _, r := range rows {
-		if err := im.root.Remove(r.ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := im.root.Remove(r.Ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			if left++; first == nil {
 				first = err
 			}

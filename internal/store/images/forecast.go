@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"context"
@@ -20,7 +20,7 @@ type DiskForecast struct {
 }
 
 // Forecast returns the state of the data disk. It also works without the database.
-func (im *Images) Forecast(ctx context.Context) (DiskForecast, error) {
+func (im *Store) Forecast(ctx context.Context) (DiskForecast, error) {
 	free, err := datadir.FreeBytes(im.dir)
 	if err != nil {
 		return DiskForecast{}, fmt.Errorf("images: read free disk space: %w", err)
@@ -31,7 +31,7 @@ func (im *Images) Forecast(ctx context.Context) (DiskForecast, error) {
 		FullDay:    im.rates.images.coversDay(),
 	}
 	if im.cfg.Budget > 0 {
-		st, err := im.store.sums(ctx)
+		st, err := im.index.Totals(ctx)
 		if o.BudgetLeft = max(im.cfg.Budget-st.Images[inspection.ImageKept].Bytes, 0); err != nil {
 			o.BudgetLeft = 0
 			o.Partial = true
@@ -40,10 +40,4 @@ func (im *Images) Forecast(ctx context.Context) (DiskForecast, error) {
 	o.ImagesPerDay, _ = im.rates.images.perDay()
 	o.DatabasePerDay, _ = im.rates.database.perDay()
 	return o, nil
-}
-
-func (g *growth) coversDay() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return len(g.samples) > 0 && g.samples[len(g.samples)-1].at.Sub(g.samples[0].at) > growthSpan*9/10
 }

@@ -1,13 +1,13 @@
-package store
+package images
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +20,7 @@ const reconcileBatch = 500
 
 // reconcilePending is crash recovery. It removes temporary files, and marks each pending image as kept if its file is
 // intact and as lost otherwise. No frames are recorded while it runs.
-func (im *Images) reconcilePending(ctx context.Context) error {
+func (im *Store) reconcilePending(ctx context.Context) error {
 	if err := im.root.RemoveAll(datadir.ImagesTempDir); err != nil {
 		return fmt.Errorf("remove unfinished files: %w", err)
 	}
@@ -29,30 +29,27 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 	}
 	kept, lost := 0, 0
 	for {
-		rows, err := im.store.readImages(
-			ctx,
-			fmt.Sprintf("image_state = 'pending' ORDER BY n LIMIT %d", reconcileBatch),
-		)
+		rows, err := im.index.PendingFiles(ctx, reconcileBatch)
 		if err != nil {
 			return err
 		}
 		if len(rows) == 0 {
 			break
 		}
-		marks := make([]mark, len(rows))
+		marks := make([]StateChange, len(rows))
 		for i, r := range rows {
-			marks[i] = mark{
-				id:   r.id,
-				from: inspection.ImagePending,
-				to:   inspection.ImageLost,
+			marks[i] = StateChange{
+				ID:   r.ID,
+				From: inspection.ImagePending,
+				To:   inspection.ImageLost,
 			}
 			switch sha256, err := im.verifyFile(r); {
 			case err != nil:
-				return fmt.Errorf("read image of result %s: %w", r.id, err)
+				return fmt.Errorf("read image of result %s: %w", r.ID, err)
 			case sha256 != "":
-				marks[i].to = inspection.ImageKept
-				marks[i].ref = r.ref
-				marks[i].sha256 = sha256
+				marks[i].To = inspection.ImageKept
+				marks[i].Ref = r.Ref
+				marks[i].SHA256 = sha256
 				kept++
 			default:
 				lost++
@@ -70,8 +67,8 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 
 // verifyFile checks and syncs an image's file and returns its SHA-256. It returns "" if the file is missing or has
 // other content.
-func (im *Images) verifyFile(r imageRow) (string, error) {
-	f, err := im.root.Open(r.ref)
+func (im *Store) verifyFile(r File) (string, error) {
+	f, err := im.root.Open(r.Ref)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -81,18 +78,18 @@ func (im *Images) verifyFile(r imageRow) (string, error) {
 	defer func() { _ = f.Close() }()
 	sums := newChecksums()
 	n, err := io.Copy(sums, f)
-	if err != nil || n != r.size || sums.xxh128() != r.xxh128 {
+	if err != nil || n != r.Size || sums.xxh128() != r.XXH128 {
 		return "", err
 	}
 	if err := f.Sync(); err != nil {
 		return "", err
 	}
-	return sums.sha256(), im.makeDayDir(path.Dir(r.ref))
+	return sums.sha256(), im.makeDayDir(path.Dir(r.Ref))
 }
 
-// checkFiles compares rows and files once after the start, in the background. A kept image without a file of the right
-// size is marked lost, and orphan files are removed. It does not verify checksums.
-func (im *Images) checkFiles(ctx context.Context, started time.Time) {
+// CheckFiles compares rows and files. A kept image without a file of the right size is marked lost, and orphan files
+// from before started are removed. It does not verify checksums. New runs it once in the background.
+func (im *Store) CheckFiles(ctx context.Context, started time.Time) {
 	lost, err := im.checkKept(ctx)
 	removed := 0
 	if err == nil {
@@ -108,32 +105,26 @@ func (im *Images) checkFiles(ctx context.Context, started time.Time) {
 	im.m.lostAtCheck.Add(float64(lost))
 }
 
-func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
-	for rank := range rankReviewed + 1 {
+func (im *Store) checkKept(ctx context.Context) (lost int, err error) {
+	for rank := range RankReviewed + 1 {
 		var n int64
 		for {
-			rows, err := im.store.readImages(
-				ctx,
-				"image_state = 'kept' AND "+evictionRank+" = ?1 AND n > ?2 ORDER BY n LIMIT ?3",
-				rank,
-				n,
-				reconcileBatch,
-			)
+			rows, err := im.index.KeptFiles(ctx, rank, n, reconcileBatch)
 			if err != nil {
 				return lost, err
 			}
 			if len(rows) == 0 {
 				break
 			}
-			var marks []mark
+			var marks []StateChange
 			for _, r := range rows {
-				if info, err := im.root.Lstat(r.ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				if info, err := im.root.Lstat(r.Ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return lost, err
-				} else if err != nil || info.Size() != r.size {
-					marks = append(marks, mark{
-						id:   r.id,
-						from: inspection.ImageKept,
-						to:   inspection.ImageLost,
+				} else if err != nil || info.Size() != r.Size {
+					marks = append(marks, StateChange{
+						ID:   r.ID,
+						From: inspection.ImageKept,
+						To:   inspection.ImageLost,
 					})
 				}
 			}
@@ -143,14 +134,14 @@ func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
 				}
 				lost += len(marks)
 			}
-			n = rows[len(rows)-1].n
+			n = rows[len(rows)-1].Number
 		}
 	}
 	return lost, nil
 }
 
 // checkOrphans removes files older than this start whose row is neither kept nor pending.
-func (im *Images) checkOrphans(ctx context.Context, started time.Time) (removed int, err error) {
+func (im *Store) checkOrphans(ctx context.Context, started time.Time) (removed int, err error) {
 	var batch []string
 	flush := func() error {
 		n, err := im.removeOrphans(ctx, batch)
@@ -188,7 +179,7 @@ func idOfFile(name string) inspection.ResultID {
 	return inspection.ResultID(id)
 }
 
-func (im *Images) removeOrphans(ctx context.Context, names []string) (removed int, err error) {
+func (im *Store) removeOrphans(ctx context.Context, names []string) (removed int, err error) {
 	if len(names) == 0 {
 		return 0, nil
 	}
@@ -196,11 +187,7 @@ func (im *Images) removeOrphans(ctx context.Context, names []string) (removed in
 	for i, name := range names {
 		ids[i] = idOfFile(name)
 	}
-	list, err := json.Marshal(ids)
-	if err != nil {
-		return 0, err
-	}
-	wanted, err := im.wantedFiles(ctx, names, string(list))
+	wanted, err := im.wantedFiles(ctx, names, ids)
 	if err != nil {
 		return 0, err
 	}
@@ -214,4 +201,63 @@ func (im *Images) removeOrphans(ctx context.Context, names []string) (removed in
 		removed++
 	}
 	return removed, nil
+}
+
+// wantedFiles returns which of the files must stay. ids are their result ids.
+func (im *Store) wantedFiles(ctx context.Context, files []string, ids []inspection.ResultID) (map[string]bool, error) {
+	rows, err := im.index.Files(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	if im.owner.Shared {
+		return im.wantedShared(ctx, files, rows)
+	}
+	wanted := map[string]bool{}
+	for _, r := range rows {
+		wanted[r.Ref] = r.State == inspection.ImageKept.String() && r.Node != BucketNode ||
+			r.State == inspection.ImagePending.String()
+	}
+	return wanted, nil
+}
+
+// wantedShared lets a file go only if its image was shed or is kept in another file. A missing row proves nothing: the
+// database may be a restored one, or the wrong one. Images kept under an earlier name of this node get the new name.
+func (im *Store) wantedShared(ctx context.Context, files []string, rows []File) (map[string]bool, error) {
+	byID := map[inspection.ResultID]File{}
+	for _, r := range rows {
+		byID[r.ID] = r
+	}
+	wanted := map[string]bool{}
+	unknown := 0
+	var renamed []StateChange
+	for _, file := range files {
+		switch r := byID[idOfFile(file)]; r.State {
+		case inspection.ImageShed.String():
+		case inspection.ImagePending.String():
+			wanted[file] = true
+		case inspection.ImageKept.String():
+			wanted[file] = r.Ref == file && slices.Contains(im.owner.Names, r.Node)
+			if wanted[file] && r.Node != im.owner.Node {
+				kept := inspection.ImageKept
+				renamed = append(renamed, StateChange{
+					ID:     r.ID,
+					From:   kept,
+					To:     kept,
+					Ref:    r.Ref,
+					XXH128: r.XXH128,
+				})
+			}
+		default:
+			wanted[file] = true
+			unknown++
+		}
+	}
+	if unknown > 0 {
+		im.log.Warn("the shared database does not list some image files, so retention leaves them: check record.url, "+
+			"or remove them by hand", "files", unknown, "from", files[0], "to", files[len(files)-1])
+	}
+	if len(renamed) == 0 {
+		return wanted, nil
+	}
+	return wanted, im.mark(ctx, renamed)
 }

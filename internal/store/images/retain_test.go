@@ -1,4 +1,4 @@
-package store_test
+package images_test
 
 import (
 	"log/slog"
@@ -8,14 +8,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 	dir := t.TempDir()
-	s := open(t, dir)
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond})
+	s := storetest.Open(t, dir)
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
 	// 1: not reviewed. 2: decided in bulk. 3: a real defect. 4: a false call, so PASS. 5, 6: PASS. 7: simulated FAIL.
 	// Age alone would give them up from 1 to 7.
 	for seq := uint64(1); seq <= 7; seq++ {
@@ -23,11 +23,15 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 		if seq == 5 || seq == 6 {
 			v = inspection.Pass
 		}
-		im.Keep(withImage(t, s, seq, v, 1000, func(e *inspection.Entry) {
+		im.Keep(storetest.CommitWithImage(t, s, seq, v, 1000, func(e *inspection.Entry) {
 			e.Received = e.Received.Add(time.Duration(seq) * time.Hour)
 			e.Frame.Simulated = seq == 7
 		}))
-		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
+		storetest.WaitUntil(
+			t,
+			"image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
+		)
 	}
 	for seq, d := range map[uint64]inspection.Disposition{
 		2: {Kind: inspection.JudgedBad, Bulk: "b"},
@@ -45,10 +49,10 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 	}
 	for step, order := range []uint64{5, 6, 7, 2, 1, 3, 4} {
 		reg := prometheus.NewRegistry()
-		im, err := store.NewImages(
+		im, err := images.New(
 			t.Context(),
-			store.ImagesConfig{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour},
-			s,
+			images.Config{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour},
+			s.ImageIndex(),
 			slog.New(slog.DiscardHandler),
 			reg,
 		)
@@ -58,7 +62,7 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 		if err := im.Retain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := state(t, s, order); got != inspection.ImageShed {
+		if got := storetest.ImageState(t, s, order); got != inspection.ImageShed {
 			t.Errorf("budget for %d: image %d is %s, want it shed now", 6-step, order, got)
 		}
 		if got := im.Warnings(); (len(got) > 0) != (order == 1) {
@@ -78,16 +82,16 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := files(t, dir); len(got) != 0 {
+	if got := storetest.ImageFiles(t, dir); len(got) != 0 {
 		t.Errorf("files are %v, want none", got)
 	}
 }
 
 // The budget holds between two looks of retention too: what passes it has retention look at once.
 func TestImagesBudgetHoldsBetweenRetentionRuns(t *testing.T) {
-	s := open(t, t.TempDir())
+	s := storetest.Open(t, t.TempDir())
 	const size, budget = 100_000, 500_000
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, Budget: budget, RetainEvery: time.Hour})
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond, Budget: budget, RetainEvery: time.Hour})
 	if err := im.Retain(t.Context()); err != nil { // that of the start is over
 		t.Fatal(err)
 	}
@@ -100,17 +104,21 @@ func TestImagesBudgetHoldsBetweenRetentionRuns(t *testing.T) {
 	}
 	for round := range uint64(2) {
 		for seq := 20*round + 1; seq <= 20*round+20; seq++ {
-			im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
-			until(t, "image to be settled", func() bool { return state(t, s, seq) != inspection.ImagePending })
+			im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
+			storetest.WaitUntil(
+				t,
+				"image to be settled",
+				func() bool { return storetest.ImageState(t, s, seq) != inspection.ImagePending },
+			)
 		}
-		until(t, "images to be within their budget", func() bool { return kept() <= budget })
+		storetest.WaitUntil(t, "images to be within their budget", func() bool { return kept() <= budget })
 	}
 	if got := kept(); got < budget-size {
 		t.Errorf("%d bytes are kept of a budget of %d: more was given up than that takes", got, budget)
 	}
 }
 
-// sample returns a gauge's value, by its only label if it has one.
+// sample returns the value of a gauge or counter, by its first label if it has one.
 func sample(t *testing.T, reg *prometheus.Registry, name, label string) float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -120,7 +128,7 @@ func sample(t *testing.T, reg *prometheus.Registry, name, label string) float64 
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			if f.GetName() == name && (len(m.GetLabel()) == 0 || m.GetLabel()[0].GetValue() == label) {
-				return m.GetGauge().GetValue()
+				return m.GetGauge().GetValue() + m.GetCounter().GetValue()
 			}
 		}
 	}
@@ -129,15 +137,28 @@ func sample(t *testing.T, reg *prometheus.Registry, name, label string) float64 
 }
 
 func TestStats(t *testing.T) {
-	s := open(t, t.TempDir())
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond})
+	s := storetest.Open(t, t.TempDir())
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
 	for seq := uint64(1); seq <= 3; seq++ {
-		im.Keep(withImage(t, s, seq, inspection.Fail, 100, func(e *inspection.Entry) { e.Frame.Simulated = seq == 3 }))
-		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
+		im.Keep(
+			storetest.CommitWithImage(
+				t,
+				s,
+				seq,
+				inspection.Fail,
+				100,
+				func(e *inspection.Entry) { e.Frame.Simulated = seq == 3 },
+			),
+		)
+		storetest.WaitUntil(
+			t,
+			"image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
+		)
 	}
-	withImage(t, s, 4, inspection.Pass, 50, nil) // never handed over
+	storetest.CommitWithImage(t, s, 4, inspection.Pass, 50, nil) // never handed over
 	// A simulated frame's image that nobody meant to keep is not among the line's.
-	withImage(t, s, 5, inspection.Pass, 70, func(e *inspection.Entry) {
+	storetest.CommitWithImage(t, s, 5, inspection.Pass, 70, func(e *inspection.Entry) {
 		e.Frame.Simulated = true
 		e.Image.State = inspection.ImageShed
 	})
@@ -156,7 +177,7 @@ func TestStats(t *testing.T) {
 			t.Errorf("%s: got %d results, want %d", v, st.Results[v], want)
 		}
 	}
-	for is, want := range map[inspection.ImageState]store.Amount{
+	for is, want := range map[inspection.ImageState]images.Amount{
 		inspection.ImageKept:    {Count: 3, Bytes: 300},
 		inspection.ImagePending: {Count: 1, Bytes: 50},
 		inspection.ImageShed:    {},

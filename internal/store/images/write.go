@@ -1,4 +1,4 @@
-package store
+package images
 
 import (
 	"context"
@@ -30,21 +30,13 @@ const (
 	causeDisk    = "disk_full"
 	causeFault   = "write_fault"
 	causeDigest  = "digest"
+	causeBudget  = "budget"
+	causeAge     = "age"
 )
-
-// mark is a change of an image's state in its row.
-type mark struct {
-	id       inspection.ResultID
-	from, to inspection.ImageState
-	ref      string
-	size     int64  // of the file, where one was written
-	sha256   string // of the file, where one was written; empty leaves what the row has
-	xxh128   string // of the file; needed to take the image over from another node
-}
 
 // unsyncedFile is a file that waits for its sync.
 type unsyncedFile struct {
-	image  PendingImage
+	image  Pending
 	file   *os.File
 	tmp    string
 	size   int64
@@ -52,7 +44,7 @@ type unsyncedFile struct {
 }
 
 // write is the writer goroutine. It writes files as they arrive, and syncs and marks them in groups.
-func (im *Images) write() {
+func (im *Store) write() {
 	g := writeGroup{im: im}
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
@@ -83,11 +75,11 @@ func (im *Images) write() {
 
 // writeGroup is what is written and marked together.
 type writeGroup struct {
-	im    *Images
+	im    *Store
 	files []unsyncedFile
-	began time.Time // when its first file was written
-	fresh []mark    // of this group
-	marks []mark    // all that wait for the database, the fresh ones after finish
+	began time.Time     // when its first file was written
+	fresh []StateChange // of this group
+	marks []StateChange // all that wait for the database, the fresh ones after finish
 }
 
 // next writes one queued image. It returns false if the queue is empty.
@@ -115,13 +107,13 @@ func (g *writeGroup) next() bool {
 }
 
 // discard records that an image is not kept.
-func (g *writeGroup) discard(p PendingImage, to inspection.ImageState, cause string) {
+func (g *writeGroup) discard(p Pending, to inspection.ImageState, cause string) {
 	g.im.m.discarded.WithLabelValues(to.String(), cause).Inc()
-	g.fresh = append(g.fresh, mark{id: p.ID, from: inspection.ImagePending, to: to})
+	g.fresh = append(g.fresh, StateChange{ID: p.ID, From: inspection.ImagePending, To: to})
 }
 
 // put writes an image's bytes into a temporary file.
-func (g *writeGroup) put(p PendingImage) {
+func (g *writeGroup) put(p Pending) {
 	im := g.im
 	free, err := datadir.FreeBytes(im.dir)
 	if err != nil {
@@ -153,8 +145,8 @@ func (g *writeGroup) put(p PendingImage) {
 }
 
 // failed handles a write error.
-func (g *writeGroup) failed(p PendingImage, err error) {
-	if errors.Is(classify(err), inspection.ErrDiskFull) && !errors.Is(err, fs.ErrPermission) {
+func (g *writeGroup) failed(p Pending, err error) {
+	if errors.Is(datadir.Classify(err), inspection.ErrDiskFull) && !errors.Is(err, fs.ErrPermission) {
 		g.refuse(p, causeDisk, true)
 		return
 	}
@@ -165,7 +157,7 @@ func (g *writeGroup) failed(p PendingImage, err error) {
 var errDigest = errors.New("size or XXH128 differ")
 
 // writeFile writes an image, verifies its size and XXH128, and computes its SHA-256. The caller owns the open file.
-func (im *Images) writeFile(p PendingImage) (_ unsyncedFile, err error) {
+func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 	w := unsyncedFile{image: p, tmp: path.Join(datadir.ImagesTempDir, fmt.Sprintf("%s.%d", p.ID, im.serial.Add(1)))}
 	w.file, err = im.root.OpenFile(w.tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
@@ -202,9 +194,9 @@ func (im *Images) writeFile(p PendingImage) (_ unsyncedFile, err error) {
 
 // finish syncs and renames the group's files, and records the new state of each image.
 func (g *writeGroup) finish() {
-	dirs := map[string][]mark{}
+	dirs := map[string][]StateChange{}
 	for _, w := range g.files {
-		ref := imagePath(w.image.ID, w.image.Received, w.image.Info.Format)
+		ref := Path(w.image.ID, w.image.Received, w.image.Info.Format)
 		if err := g.im.syncAndRename(w, ref); err != nil {
 			_ = g.im.root.Remove(w.tmp)
 			g.failed(w.image, err)
@@ -214,14 +206,14 @@ func (g *writeGroup) finish() {
 			g.im.log.Info("images are kept again")
 		}
 		dir := path.Dir(ref)
-		dirs[dir] = append(dirs[dir], mark{
-			id:     w.image.ID,
-			from:   inspection.ImagePending,
-			to:     inspection.ImageKept,
-			ref:    ref,
-			size:   w.size,
-			sha256: w.sha256,
-			xxh128: w.image.Info.XXH128,
+		dirs[dir] = append(dirs[dir], StateChange{
+			ID:     w.image.ID,
+			From:   inspection.ImagePending,
+			To:     inspection.ImageKept,
+			Ref:    ref,
+			Size:   w.size,
+			SHA256: w.sha256,
+			XXH128: w.image.Info.XXH128,
 		})
 	}
 	for dir, marks := range dirs {
@@ -246,18 +238,14 @@ func (g *writeGroup) finish() {
 	if len(g.marks) == 0 {
 		return
 	}
-	record := g.im.mark
-	if j := g.im.store.w.journal.Load(); j != nil {
-		record = j.appendMarks
-	}
-	if err := record(context.Background(), g.marks); err != nil {
+	if err := g.im.recordWritten(context.Background(), g.marks); err != nil {
 		g.im.log.Warn("images are written and not marked yet", "images", len(g.marks), "error", err)
 		return
 	}
 	for _, m := range g.marks {
-		if m.to == inspection.ImageKept {
+		if m.To == inspection.ImageKept {
 			g.im.m.kept.Inc()
-			g.im.keptBytes.Add(m.size)
+			g.im.keptBytes.Add(m.Size)
 		}
 	}
 	g.marks = g.marks[:0]
@@ -267,7 +255,7 @@ func (g *writeGroup) finish() {
 }
 
 // syncAndRename makes a written file durable under its name. The file is closed in any case.
-func (im *Images) syncAndRename(w unsyncedFile, ref string) error {
+func (im *Store) syncAndRename(w unsyncedFile, ref string) error {
 	err := w.file.Sync()
 	if cerr := w.file.Close(); err == nil {
 		err = cerr
@@ -286,7 +274,7 @@ func (im *Images) syncAndRename(w unsyncedFile, ref string) error {
 }
 
 // makeDayDir creates the folder of a day and syncs its ancestors.
-func (im *Images) makeDayDir(day string) error {
+func (im *Store) makeDayDir(day string) error {
 	if err := im.root.MkdirAll(day, 0o750); err != nil {
 		return err
 	}
@@ -301,9 +289,17 @@ func (im *Images) makeDayDir(day string) error {
 }
 
 // triggerRetention requests a retention run without waiting for it.
-func (im *Images) triggerRetention() {
+func (im *Store) triggerRetention() {
 	select {
 	case im.retainNow <- struct{}{}:
 	default:
 	}
+}
+
+// recordWritten records what became of pending images, through the journal if the node has one.
+func (im *Store) recordWritten(ctx context.Context, marks []StateChange) error {
+	if journaled, err := im.index.JournalStates(ctx, marks); journaled {
+		return err
+	}
+	return im.mark(ctx, marks)
 }

@@ -1,7 +1,8 @@
-package store_test
+package images_test
 
 import (
 	"bytes"
+	"database/sql"
 	"io"
 	"log/slog"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/bucket"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -61,11 +63,14 @@ func (s *s3Server) holds(t *testing.T, want int) {
 type agingNode struct {
 	agingPC
 	dir string
-	cfg store.ImagesConfig
+	db  *sql.DB // only for a shared database
+	cfg images.Config
 }
 
-func newAgingNode(t *testing.T, db postgres.Config, name string, cfg store.ImagesConfig) *agingNode {
+func newAgingNode(t *testing.T, db postgres.Config, name string, cfg images.Config) *agingNode {
 	n := &agingNode{agingPC: agingPC{t: t}, dir: t.TempDir(), cfg: cfg}
+	n.db = postgres.Open(db, 1, time.Minute)
+	t.Cleanup(func() { _ = n.db.Close() })
 	n.wall.Store(trueDate.UnixNano())
 	var err error
 	n.s, err = store.Open(t.Context(), store.Config{Dir: n.dir, Node: name, Shared: db, Now: n.now},
@@ -75,18 +80,22 @@ func newAgingNode(t *testing.T, db postgres.Config, name string, cfg store.Image
 	n.cfg.SyncEvery = time.Millisecond
 	n.cfg.RetainEvery = time.Hour
 	n.cfg.Monotonic = func() time.Duration { return time.Duration(n.monotonic.Load()) }
-	n.im = openImages(t, n.s, n.cfg)
+	n.im = storetest.OpenImages(t, n.s, n.cfg)
 	n.run(0)
 	return n
 }
 
 // keep records a frame with its image.
 func (n *agingNode) keep(seq uint64, serial string, v inspection.Verdict, views ...string) {
-	n.im.Keep(withImage(n.t, n.s, seq, v, 1000, func(e *inspection.Entry) {
+	n.im.Keep(storetest.CommitWithImage(n.t, n.s, seq, v, 1000, func(e *inspection.Entry) {
 		e.Frame.Serial = serial
 		e.Part.Views = views
 	}))
-	until(n.t, "the image is kept", func() bool { return state(n.t, n.s, seq) == inspection.ImageKept })
+	storetest.WaitUntil(
+		n.t,
+		"the image is kept",
+		func() bool { return storetest.ImageState(n.t, n.s, seq) == inspection.ImageKept },
+	)
 }
 
 func (n *agingNode) serves(seq uint64, want bool) {
@@ -97,7 +106,7 @@ func (n *agingNode) serves(seq uint64, want bool) {
 	}
 	if err == nil {
 		defer f.Close()
-		if got, _ := io.ReadAll(f); !bytes.Equal(got, picture(seq, 1000)) {
+		if got, _ := io.ReadAll(f); !bytes.Equal(got, storetest.ImageBytes(seq, 1000)) {
 			n.t.Errorf("image %d has other bytes", seq)
 		}
 	}
@@ -118,7 +127,7 @@ func TestBucketOutlivesTheNode(t *testing.T) {
 	s3 := newS3Server(t)
 	db := pgtest.Database(t)
 	ctx := t.Context()
-	cfg := store.ImagesConfig{Bucket: s3.cfg, Days: 90}
+	cfg := images.Config{Bucket: s3.cfg, Days: 90}
 	s3.down.Store(true)
 	a := newAgingNode(t, db, "a", cfg)
 	b := newAgingNode(t, db, "b", cfg)
@@ -128,19 +137,18 @@ func TestBucketOutlivesTheNode(t *testing.T) {
 	a.keep(4, "ESCAPE", inspection.Pass)
 	a.keep(5, "GOOD", inspection.Pass)
 	a.keep(6, "WAITING", inspection.Pass, "top", "bottom")
-	until(t, "the status warns", func() bool { return len(a.im.Warnings()) > 0 })
+	storetest.WaitUntil(t, "the status warns", func() bool { return len(a.im.Warnings()) > 0 })
 	noError(t, a.im.Close())
 	s3.down.Store(false)
-	a.im = openImages(t, a.s, a.cfg)
+	a.im = storetest.OpenImages(t, a.s, a.cfg)
 	_, err := b.s.Dispose(
 		ctx,
 		storetest.Key(4).ID(),
 		inspection.Disposition{ID: "d", Kind: inspection.JudgedBad, Operator: "ann"},
 	)
 	noError(t, err)
-	until(t, "all is uploaded", func() bool {
-		n, _ := a.s.NumberForTest(ctx, "SELECT count(*) FROM bucket_images WHERE uploaded = 1")
-		return n == 4
+	storetest.WaitUntil(t, "all is uploaded", func() bool {
+		return a.queryNumber("count(*) FROM bucket_images WHERE uploaded = 1") == 4
 	})
 	noError(t, a.im.Close())
 	for seq := uint64(1); seq <= 6; seq++ {
@@ -150,7 +158,10 @@ func TestBucketOutlivesTheNode(t *testing.T) {
 	client, err := bucket.Open(s3.cfg)
 	noError(t, err)
 	defer client.Close()
-	noError(t, client.Put(ctx, b.ref(2), picture(1, 1000), sha256Of(picture(1, 1000))))
+	noError(
+		t,
+		client.Put(ctx, b.ref(2), storetest.ImageBytes(1, 1000), storetest.SHA256(storetest.ImageBytes(1, 1000))),
+	)
 	b.serves(2, false)
 
 	b.run(time.Hour)
@@ -166,13 +177,13 @@ func TestBucketOutlivesTheNode(t *testing.T) {
 func TestBucketOutlivesTheFile(t *testing.T) {
 	s3 := newS3Server(t)
 	s3.down.Store(true)
-	n := newAgingNode(t, postgres.Config{}, "a", store.ImagesConfig{Bucket: s3.cfg, Days: 90})
+	n := newAgingNode(t, postgres.Config{}, "a", images.Config{Bucket: s3.cfg, Days: 90})
 	n.keep(1, "A", inspection.Fail)
 	n.keep(2, "B", inspection.Fail)
 	noError(t, n.im.Close())
-	noError(t, os.WriteFile(filepath.Join(n.dir, "images", n.ref(2)), picture(9, 1000), 0o600))
+	noError(t, os.WriteFile(filepath.Join(n.dir, "images", n.ref(2)), storetest.ImageBytes(9, 1000), 0o600))
 	s3.down.Store(false)
-	n.im = openImages(t, n.s, n.cfg)
+	n.im = storetest.OpenImages(t, n.s, n.cfg)
 	n.run(0)
 	n.syncBucket()
 	s3.holds(t, 1) // not the damaged one
@@ -183,7 +194,7 @@ func TestBucketOutlivesTheFile(t *testing.T) {
 	n.run(91 * aDay)
 	n.syncBucket()
 	s3.holds(t, 0)
-	if got := state(t, n.s, 1); got != inspection.ImageShed {
+	if got := storetest.ImageState(t, n.s, 1); got != inspection.ImageShed {
 		t.Errorf("got %v, want shed", got)
 	}
 }

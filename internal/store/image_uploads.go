@@ -1,0 +1,150 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
+)
+
+// The table bucket_images is both the upload queue and the list of objects. It is filled from the changes of parts, so
+// recording a frame costs nothing more.
+
+func readObjects(ctx context.Context, q querier, terms string, args ...any) ([]images.Object, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (o images.Object, err error) {
+		err = rows.Scan(&o.ID, &o.Name)
+		return o, err
+	}, "SELECT b.id, b.object FROM bucket_images b "+terms, args...)
+}
+
+func (s *Store) objects(ctx context.Context, terms string, args ...any) (objects []images.Object, err error) {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
+		objects, err = readObjects(ctx, q, terms, args...)
+		return err
+	})
+	return objects, err
+}
+
+const uploadedObject = "WHERE b.id = ?1 AND b.uploaded = 1"
+
+const queuedObjects = "INDEXED BY bucket_images_queued CROSS JOIN results r ON r.n = b.result WHERE b.uploaded = 0 AND "
+
+// needsEvidence reports whether a part is called or undecided. One that only waits for its next view is neither.
+func needsEvidence(p inspection.Part) bool {
+	return p.Closed ||
+		slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool {
+			return v.Verdict() != inspection.Pass
+		})
+}
+
+func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err error) {
+	sel, err := newPartSelection(inspection.PartQuery{})
+	if err != nil {
+		return false, err
+	}
+	var after uint64
+	var parts []*partRow
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
+		rows, err := q.QueryContext(ctx, "SELECT revision FROM bucket_cursor WHERE one = 1")
+		if err != nil {
+			return err
+		}
+		if err := one(rows, &after); err != nil {
+			return err
+		}
+		query, args := sel.partChanges("revision", after, limit)
+		parts, err = readParts(ctx, q, query, args...)
+		return err
+	})
+	if err != nil || len(parts) == 0 {
+		return false, err
+	}
+	return len(parts) == limit, s.w.transact(ctx, func(t *tx) error {
+		n, err := t.changed(
+			"UPDATE bucket_cursor SET revision = ?2 WHERE one = 1 AND revision = ?1",
+			after,
+			parts[len(parts)-1].Revision,
+		)
+		if err != nil || n == 0 { // another node was first
+			return err
+		}
+		for _, p := range parts {
+			if !needsEvidence(p.Part) {
+				continue
+			}
+			from, args := p.frames()
+			if _, err := t.exec(
+				`INSERT INTO bucket_images (id, result, received, object) SELECT r.id, r.n, r.received, r.image_ref
+				FROM `+from+" AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING",
+				args...); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (t *tx) forgetObject(id inspection.ResultID) error {
+	if _, err := t.exec("DELETE FROM bucket_images WHERE id = ?1", id); err != nil {
+		return err
+	}
+	r, err := readMarked(t.ctx, t, id)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	if err != nil || r.Image.Node != images.BucketNode {
+		return err
+	}
+	return t.moveImage(r, images.StateChange{To: inspection.ImageShed}, images.BucketNode)
+}
+
+func (s imageIndex) QueuedUploads(ctx context.Context, limit int) ([]images.Object, error) {
+	const own = "r.image_state = 'kept' AND r.image_node = ?1 ORDER BY b.result DESC LIMIT ?2"
+	return s.objects(ctx, queuedObjects+own, s.cfg.holder(), limit)
+}
+
+func (s imageIndex) UploadSource(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
+	return s.readImageInfo(ctx, s.nodePool, id)
+}
+
+func (s imageIndex) ConfirmUpload(ctx context.Context, o images.Object) error {
+	// The row may have expired meanwhile, and no object must stay unlisted.
+	const upsert = `INSERT INTO bucket_images (id, result, received, object, uploaded) VALUES (?1, 0, 0, ?2, 1)
+		ON CONFLICT (id) DO UPDATE SET uploaded = 1`
+	return s.w.transact(ctx, func(t *tx) error {
+		_, err := t.exec(upsert, o.ID, o.Name)
+		return err
+	})
+}
+
+func (s imageIndex) UploadedObject(ctx context.Context, id inspection.ResultID) (string, error) {
+	objects, err := s.objects(ctx, uploadedObject, id)
+	if err != nil || len(objects) == 0 {
+		return "", err
+	}
+	return objects[0].Name, nil
+}
+
+func (s imageIndex) ObsoleteObjects(ctx context.Context, before images.Cutoff, limit int) ([]images.Object, error) {
+	const isOld = "WHERE b.result <= ?1 AND b.received <= ?2 ORDER BY b.result LIMIT ?3"
+	old, err := s.objects(ctx, isOld, before.Revision, before.Wall, limit)
+	if err != nil {
+		return nil, err
+	}
+	withoutFile, err := s.objects(ctx, queuedObjects+"r.image_state IN ('shed', 'lost') LIMIT ?1", limit)
+	return slices.Concat(old, withoutFile), err
+}
+
+func (s imageIndex) ForgetObjects(ctx context.Context, objects []images.Object) error {
+	return s.w.transact(ctx, func(t *tx) error {
+		for _, o := range objects {
+			if err := t.forgetObject(o.ID); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

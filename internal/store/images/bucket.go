@@ -1,0 +1,153 @@
+package images
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/bucket"
+)
+
+const (
+	bucketBatch = 100
+	bucketEvery = time.Second
+	bucketRetry = 10 * time.Second
+)
+
+// followBucket is the goroutine that uploads and deletes objects.
+func (im *Store) followBucket(ctx context.Context) {
+	for wait := bucketEvery; ; {
+		if !syncutil.Sleep(ctx, wait) {
+			return
+		}
+		if wait = bucketEvery; im.syncBucket(ctx) != nil {
+			wait = bucketRetry
+		}
+	}
+}
+
+// syncBucket does all that is due, and keeps a failure for Warnings.
+func (im *Store) syncBucket(ctx context.Context) error {
+	var failed error
+	for _, step := range [...]func(context.Context) (bool, error){im.queueUploads, im.upload, im.deleteObjects} {
+		for more := true; more; {
+			var err error
+			if more, err = step(ctx); err != nil {
+				failed = errors.Join(failed, err)
+				more = false
+			}
+		}
+	}
+	if failed == nil || ctx.Err() != nil {
+		im.bucketFault.Store(nil)
+		return failed
+	}
+	warning := fmt.Sprintf(
+		"images.bucket is behind, and is tried again: %v: check the bucket and its credentials",
+		failed,
+	)
+	if im.bucketFault.Swap(&warning) == nil {
+		im.log.Warn("images.bucket is behind, and is tried again", "error", failed)
+	}
+	return failed
+}
+
+// upload uploads the next of this node's queued images. One that fails does not hold up the others.
+func (im *Store) upload(ctx context.Context) (more bool, err error) {
+	objects, err := im.index.QueuedUploads(ctx, bucketBatch)
+	for _, o := range objects {
+		if failed := im.uploadOne(ctx, o); failed != nil {
+			err = fmt.Errorf("upload %s: %w", o.Name, failed)
+		}
+		if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+	}
+	return len(objects) == bucketBatch, err
+}
+
+func (im *Store) uploadOne(ctx context.Context, o Object) error {
+	info, err := im.index.UploadSource(ctx, o.ID)
+	if err != nil || info.State != inspection.ImageKept {
+		return err
+	}
+	data, err := im.root.ReadFile(info.Ref)
+	if err == nil {
+		err = im.bucket.Put(ctx, o.Name, data, info.SHA256)
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bucket.ErrChecksum) {
+		im.log.Error("an image file is gone or damaged, and is not uploaded", "result", o.ID, "error", err)
+		return im.mark(ctx, []StateChange{{
+			ID:   o.ID,
+			From: inspection.ImageKept,
+			To:   inspection.ImageLost,
+		}})
+	}
+	if err != nil {
+		return err
+	}
+	return im.index.ConfirmUpload(ctx, o)
+}
+
+// deleteObjects deletes the next batch of expired objects. Any node may do so, because the uploader may be gone.
+func (im *Store) deleteObjects(ctx context.Context) (more bool, err error) {
+	var before Cutoff
+	if c := im.bucketCutoff.Load(); c != nil && !im.clockInDoubt.Load() {
+		before = *c
+	}
+	objects, err := im.index.ObsoleteObjects(ctx, before, bucketBatch)
+	if err != nil || len(objects) == 0 {
+		return false, err
+	}
+	for _, o := range objects {
+		if err := im.bucket.Remove(ctx, o.Name); err != nil {
+			return false, fmt.Errorf("delete %s: %w", o.Name, err)
+		}
+	}
+	return true, im.index.ForgetObjects(ctx, objects)
+}
+
+type memoryFile struct{ *bytes.Reader }
+
+func (memoryFile) Close() error { return nil }
+
+// openObject reads a kept image that is not on this node's disk from the bucket. Where the bucket has no good copy, the
+// error wraps notLocal, so that the caller can still ask the holder.
+func (im *Store) openObject(
+	ctx context.Context,
+	id inspection.ResultID,
+	info inspection.ImageInfo,
+	notLocal error,
+) (io.ReadSeekCloser, error) {
+	if info.Node == BucketNode {
+		notLocal = fmt.Errorf(
+			"%w: the image of result %s is only in the bucket: check images.bucket",
+			inspection.ErrNotReady,
+			id,
+		)
+	}
+	if im.bucket == nil {
+		return nil, notLocal
+	}
+	name, err := im.index.UploadedObject(ctx, id)
+	if err != nil || name == "" {
+		return nil, errors.Join(notLocal, err)
+	}
+	data, err := im.bucket.Get(ctx, name, info.Size, info.SHA256)
+	if err != nil {
+		im.log.Warn("an image could not be read from the bucket", "result", id, "error", err)
+		return nil, notLocal
+	}
+	return memoryFile{bytes.NewReader(data)}, nil
+}
+
+// queueUploads queues the images of the next parts that changed, for all nodes.
+func (im *Store) queueUploads(ctx context.Context) (more bool, err error) {
+	return im.index.QueueUploads(ctx, bucketBatch)
+}

@@ -1,0 +1,170 @@
+package images
+
+import (
+	"context"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Index is the database that lists the images. Package store implements it. Its methods concern this node's images
+// unless they say otherwise.
+type Index interface {
+	FileIndex
+	AgeLog
+	UploadQueue
+	ResultRetention
+
+	// Owner describes the node whose images these are.
+	Owner() Owner
+	// WallClock returns the date by the database's clock.
+	WallClock() time.Time
+}
+
+// Owner is the node that has the image files.
+type Owner struct {
+	DataDir string
+	Shared  bool     // its database is shared with other nodes
+	Node    string   // as in inspection.ImageInfo.Node; empty unless Shared
+	Names   []string // all that it has had with this data directory; only if Shared
+}
+
+// FileIndex holds the state of each image.
+type FileIndex interface {
+	// Image returns the image of any node's result, or ErrNotFound.
+	Image(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error)
+	// Files returns the images of any node's results. Unknown ids are left out.
+	Files(ctx context.Context, ids []inspection.ResultID) ([]File, error)
+	// PendingFiles returns the first pending images.
+	PendingFiles(ctx context.Context, limit int) ([]File, error)
+	// KeptFiles returns the first kept images of a rank whose File.Number is above after.
+	KeptFiles(ctx context.Context, rank Rank, after int64, limit int) ([]File, error)
+	// EvictableFiles returns the first kept images in the order of eviction: by rank, then the oldest first.
+	EvictableFiles(ctx context.Context, limit int) ([]File, error)
+	// ExpiredFiles returns the first kept images of a rank that are older than a time by both clocks.
+	ExpiredFiles(ctx context.Context, rank Rank, before Checkpoint, limit int) ([]File, error)
+	// Totals returns the sums over all results.
+	Totals(ctx context.Context) (Totals, error)
+
+	// ChangeStates applies changes in one transaction. One whose image is not in the state From is ignored.
+	ChangeStates(ctx context.Context, changes []StateChange) error
+	// JournalStates appends changes of pending images to the node's journal, where their results may still be. It
+	// returns false if there is no journal.
+	JournalStates(ctx context.Context, changes []StateChange) (journaled bool, err error)
+}
+
+// File is what the Index knows of an image file.
+type File struct {
+	Number       int64 // of its result
+	ID           inspection.ResultID
+	Ref          string // where the file is, or will be while it is pending
+	Size         int64
+	XXH128       string
+	State        string // the name of an inspection.ImageState, or "none" for a frame without bytes
+	Node         string // that has the file
+	AwaitsReview bool
+}
+
+// StateChange is a transition of an image's state.
+type StateChange struct {
+	ID       inspection.ResultID
+	From, To inspection.ImageState
+	Ref      string
+	Size     int64  // of the file, where one was written
+	SHA256   string // of the file, where one was written; empty leaves what the row has
+	XXH128   string // of the file; needed to take the image over from another node
+}
+
+// Rank is the order of eviction. The lowest is evicted first.
+type Rank int
+
+// The ranks, as the database computes them.
+const (
+	RankPass Rank = iota // PASS and simulated
+	RankBulk             // decided only in bulk
+	RankUnreviewed
+	RankReviewed // whatever the verdict: these are training data
+)
+
+// Amount is a number of images and their bytes.
+type Amount struct {
+	Count int64
+	Bytes int64
+}
+
+// Totals are sums over the results. Simulated results count only in Simulated, and their images count unless they
+// were shed. With a shared database, results are those of all nodes and images are this node's.
+type Totals struct {
+	Results   map[inspection.Verdict]int64 // by effective verdict, without simulated ones
+	Simulated int64
+	Images    map[inspection.ImageState]Amount
+}
+
+// AgeLog relates the clock by which images age to the revisions of the database.
+type AgeLog interface {
+	// LastCheckpoint returns the zero value if there is none.
+	LastCheckpoint(ctx context.Context) (Checkpoint, error)
+	// SaveCheckpoint records the last revision at a moment.
+	SaveCheckpoint(ctx context.Context, c Checkpoint) error
+	// RevisionAt returns the revision of the last checkpoint up to elapsed, or 0.
+	RevisionAt(ctx context.Context, elapsed time.Duration) (int64, error)
+}
+
+// Checkpoint is one moment by the age clock and by the wall clock.
+type Checkpoint struct {
+	Elapsed time.Duration
+	Wall    time.Time
+}
+
+// Cutoff is an age limit by both clocks. The zero value selects nothing.
+type Cutoff struct {
+	Revision int64 // the last one that is old enough by the age clock
+	Wall     int64 // microseconds
+}
+
+// BucketNode is the node of an image that is only in the bucket.
+const BucketNode = "(bucket)"
+
+// Object is an image in the bucket, or on its way there.
+type Object struct {
+	ID   inspection.ResultID
+	Name string
+}
+
+// UploadQueue lists the images that belong in the bucket.
+type UploadQueue interface {
+	// QueueUploads queues the images of the next changed parts that need evidence, for all nodes.
+	QueueUploads(ctx context.Context, limit int) (more bool, err error)
+	// QueuedUploads returns queued images whose file is kept, the newest first.
+	QueuedUploads(ctx context.Context, limit int) ([]Object, error)
+	// UploadSource is FileIndex.Image for a background task: it does not wait behind the queries of clients.
+	UploadSource(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error)
+	// ConfirmUpload records that the bucket has an object.
+	ConfirmUpload(ctx context.Context, o Object) error
+	// UploadedObject returns the name of an image in the bucket; empty if it is not there.
+	UploadedObject(ctx context.Context, id inspection.ResultID) (string, error)
+	// ObsoleteObjects returns objects of all nodes that are expired, or whose file went before the upload was
+	// confirmed.
+	ObsoleteObjects(ctx context.Context, before Cutoff, limit int) ([]Object, error)
+	// ForgetObjects records that objects were deleted from the bucket.
+	ForgetObjects(ctx context.Context, objects []Object) error
+}
+
+// ResultRetention deletes old results from a shared database. It goes by the same clock as the images.
+type ResultRetention interface {
+	// PartitionDays returns how many days one partition spans, if results are kept for resultDays.
+	PartitionDays(resultDays int) int
+	// ExpireResults begins and drops partitions. It deletes nothing once clockInDoubt reports true.
+	ExpireResults(ctx context.Context, ages ResultAges, clockInDoubt func() bool) error
+	// FilesOfDeletedResults returns the paths of files that a node has yet to remove.
+	FilesOfDeletedResults(ctx context.Context, node string, limit int) ([]string, error)
+	// ForgetFiles records that such files were removed.
+	ForgetFiles(ctx context.Context, node string, refs []string) error
+}
+
+// ResultAges says which results are old.
+type ResultAges struct {
+	Rotate Cutoff // a partition with an older result is closed
+	Drop   Cutoff // a partition that was closed before is dropped
+	Days   int    // the age of Drop
+}

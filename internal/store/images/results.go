@@ -1,0 +1,59 @@
+package images
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+// retainResults is the goroutine of expireResults. That may take minutes, for which a full disk cannot wait.
+func (im *Store) retainResults(ctx context.Context) {
+	for wait := im.cfg.RetainEvery; ; {
+		if !syncutil.Sleep(ctx, wait) {
+			return
+		}
+		wait = im.cfg.RetainEvery
+		if err := im.expireResults(ctx); err != nil && ctx.Err() == nil {
+			wait *= 15
+			im.log.Error("retention of results failed; retrying", "error", err, "again_in", wait)
+		}
+	}
+}
+
+// expireResults lets the database delete old results, and removes this node's files of them.
+func (im *Store) expireResults(ctx context.Context) error {
+	ages := im.resultAges.Load()
+	if ages == nil || im.clockInDoubt.Load() {
+		return nil
+	}
+	if err := im.index.ExpireResults(ctx, *ages, im.clockInDoubt.Load); err != nil {
+		return err
+	}
+
+	for _, name := range im.owner.Names {
+		if err := im.removeFilesOfDeletedResults(ctx, name); err != nil {
+			return fmt.Errorf("remove the images of deleted results: %w", err)
+		}
+	}
+	return nil
+}
+
+func (im *Store) removeFilesOfDeletedResults(ctx context.Context, node string) error {
+	for {
+		refs, err := im.index.FilesOfDeletedResults(ctx, node, shedBatch)
+		if err != nil || len(refs) == 0 {
+			return err
+		}
+		for _, ref := range refs {
+			if err := im.root.Remove(ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+		if err := im.index.ForgetFiles(ctx, node, refs); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package images
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
+)
+
+// Stats describes the data directory.
+type Stats struct {
+	Totals
+
+	QueueBytes    int64    // waiting to be written
+	DatabaseBytes int64    // database and its write-ahead log
+	FreeBytes     int64    // on the data disk
+	NotKept       string   // what to do so that images are kept again; empty while they are
+	GrowthPerDay  *int64   // bytes, images and database; nil until ten minutes are known
+	DaysLeft      *float64 // until the budget is used or the disk is down to MinFree; nil when unknown or not growing
+}
+
+// databaseBytes is the size of the database's files.
+func (im *Store) databaseBytes() int64 {
+	var n int64
+	for _, name := range [...]string{datadir.DatabaseFile, datadir.DatabaseFile + "-wal"} {
+		if info, err := os.Stat(filepath.Join(im.owner.DataDir, name)); err == nil {
+			n += info.Size()
+		}
+	}
+	return n
+}
+
+// Stats returns the totals. Its cost does not depend on the number of results.
+func (im *Store) Stats(ctx context.Context) (Stats, error) {
+	totals, err := im.index.Totals(ctx)
+	if err != nil {
+		return Stats{}, err
+	}
+	st := Stats{Totals: totals}
+
+	im.mu.Lock()
+	st.QueueBytes = im.queue.bytes
+	im.mu.Unlock()
+	st.DatabaseBytes = im.databaseBytes()
+	if st.FreeBytes, err = datadir.FreeBytes(im.dir); err != nil {
+		return Stats{}, fmt.Errorf("images: read free disk space: %w", err)
+	}
+	st.NotKept = im.notKept(st.FreeBytes)
+	if perDay, ok := im.growth.perDay(); ok {
+		st.GrowthPerDay = &perDay
+		if perDay > 0 {
+			space := st.FreeBytes - im.cfg.MinFree
+			if im.cfg.Budget > 0 {
+				space = min(space, im.cfg.Budget-st.Images[inspection.ImageKept].Bytes)
+			}
+			days := float64(max(space, 0)) / float64(perDay)
+			st.DaysLeft = &days
+		}
+	}
+	return st, nil
+}
+
+// sample adds a growth sample. It counts all bytes written, including those evicted since.
+func (im *Store) sample(now time.Time) {
+	im.growth.add(now, im.keptBytes.Load()+im.databaseBytes())
+	im.rates.images.add(time.Now(), im.keptBytes.Load()) // monotonic: a clock step must not change an alarm
+	im.rates.database.add(time.Now(), im.databaseBytes())
+}

@@ -1,0 +1,262 @@
+package images_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+func TestImagesKeepsBytesAsTheyCame(t *testing.T) {
+	dir := t.TempDir()
+	s := storetest.Open(t, dir)
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
+	freed := make(chan struct{})
+	p := storetest.CommitWithImage(t, s, 1, inspection.Fail, 600_001, nil) // more than are written at a time
+	data := p.Data.Bytes()
+	p.Data = inspection.NewBuffer(func() { close(freed) }, data)
+	if r, err := s.Get(t.Context(), p.ID); err != nil || r.Image.SHA256 != "" {
+		t.Errorf("a pending image has SHA-256 %q, %v; want none yet", r.Image.SHA256, err)
+	}
+	im.Keep(p)
+	im.Keep(p) // the same again does no harm
+	p.Data.Release()
+	storetest.WaitUntil(
+		t,
+		"image to be kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
+	)
+	<-freed
+	f, info, err := im.Open(t.Context(), p.ID)
+	if err != nil {
+		t.Fatalf("open: %v", err)
+	}
+	got, err := io.ReadAll(f)
+	if err != nil || f.Close() != nil || !bytes.Equal(got, data) {
+		t.Errorf("read %d bytes, %v: want the %d that were sent", len(got), err, len(data))
+	}
+	if want := "2026/11/22/" + string(p.ID) + ".jpeg"; info.Ref != want || info.Size != 600_001 {
+		t.Errorf("got %+v, want ref %s and 600_001 bytes", info, want)
+	}
+	if info.SHA256 != storetest.SHA256(got) || info.XXH128 != storetest.XXH128(got) {
+		t.Errorf(
+			"the row says %+v, want the file's checksums %s and %s",
+			info,
+			storetest.SHA256(got),
+			storetest.XXH128(got),
+		)
+	}
+	if err := im.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if got := storetest.ImageFiles(t, dir); len(got) != 1 {
+		t.Errorf("files are %v, want the one image", got)
+	}
+}
+
+func TestImagesWrongBytesAreLost(t *testing.T) {
+	dir := t.TempDir()
+	s := storetest.Open(t, dir)
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
+	for seq, data := range map[uint64][]byte{1: storetest.ImageBytes(99, 500), 2: storetest.ImageBytes(2, 499)} {
+		p := storetest.CommitWithImage(t, s, seq, inspection.Fail, 500, nil)
+		p.Data = inspection.NewBuffer(nil, data)
+		im.Keep(p)
+	}
+	for seq := uint64(1); seq <= 2; seq++ {
+		storetest.WaitUntil(
+			t,
+			"image to be lost",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageLost },
+		)
+		if _, info, err := im.Open(
+			t.Context(),
+			storetest.Key(seq).ID(),
+		); !errors.Is(err, inspection.ErrNotFound) ||
+			info.State != inspection.ImageLost {
+			t.Errorf("open a lost image: got %v, state %s; want ErrNotFound, lost", err, info.State)
+		}
+	}
+	if got := storetest.ImageFiles(t, dir); len(got) != 0 {
+		t.Errorf("files are %v, want none", got)
+	}
+}
+
+func TestImagesBackPressureShedsPassFirst(t *testing.T) {
+	s := storetest.Open(t, t.TempDir())
+	var pictures []images.Pending
+	for seq := uint64(1); seq <= 4; seq++ {
+		pictures = append(pictures, storetest.CommitWithImage(t, s, seq, inspection.Pass, 1000, nil))
+	}
+	for seq := uint64(5); seq <= 8; seq++ {
+		pictures = append(pictures, storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil))
+	}
+	q := images.NewQueueForTest(5000)
+	for _, p := range pictures {
+		q.Add(p)
+	}
+	// Five fit. The four that failed stay, of PASS the newest, and the three before it were shed for them.
+	if got, want := q.Waiting(), []uint64{5, 6, 7, 8, 4}; !slices.Equal(got, want) {
+		t.Errorf("waiting: got %v, want %v", got, want)
+	}
+	if got, want := q.Shed(), []uint64{1, 2, 3}; !slices.Equal(got, want) {
+		t.Errorf("shed: got %v, want %v", got, want)
+	}
+	big := storetest.CommitWithImage(t, s, 9, inspection.Review, 9000, nil)
+	q.Add(big) // PASS goes, and still there is no room
+	if got, want := q.Shed(), []uint64{4, 9}; !slices.Equal(got, want) {
+		t.Errorf("shed: got %v, want %v", got, want)
+	}
+	if got := q.Bytes(); got != 4000 {
+		t.Errorf("got %d bytes on the account, want 4000", got)
+	}
+	full := images.NewQueueForTest(2000)
+	for _, p := range pictures[:3] {
+		full.Add(p) // PASS does not push PASS out
+	}
+	if got := full.Shed(); !slices.Equal(got, []uint64{3}) {
+		t.Errorf("a third PASS where two fit: shed %v, want itself", got)
+	}
+	empty := images.NewQueueForTest(5000)
+	empty.Add(big) // larger than the queue: alone it may pass
+	if got := empty.Waiting(); !slices.Equal(got, []uint64{9}) {
+		t.Errorf("an empty queue takes one image of any size: got %v", got)
+	}
+}
+
+func TestImagesShedOnesAreMarked(t *testing.T) {
+	s := storetest.Open(t, t.TempDir())
+	// there is never that much
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond, MinFree: 1 << 60})
+	p := storetest.CommitWithImage(t, s, 1, inspection.Fail, 1000, nil)
+	im.Keep(p)
+	storetest.WaitUntil(
+		t,
+		"image to be shed",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed },
+	)
+}
+
+// A kept image whose file somebody removed is lost from the first look on, and the row says so; one given up is no
+// loss.
+func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
+	dir := t.TempDir()
+	s := storetest.Open(t, dir)
+	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
+	kept := storetest.CommitWithImage(t, s, 1, inspection.Fail, 1000, nil)
+	im.Keep(kept)
+	storetest.WaitUntil(
+		t,
+		"image to be kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
+	)
+	shed := storetest.CommitWithImage(
+		t,
+		s,
+		2,
+		inspection.Pass,
+		1000,
+		func(e *inspection.Entry) { e.Image.State = inspection.ImageShed },
+	)
+	pending := storetest.CommitWithImage(t, s, 3, inspection.Fail, 1000, nil) // never handed over
+	for _, name := range storetest.ImageFiles(t, dir) {
+		if err := os.Remove(filepath.Join(dir, "images", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for id, want := range map[inspection.ResultID]inspection.ImageState{
+		kept.ID:    inspection.ImageLost,
+		shed.ID:    inspection.ImageShed,
+		pending.ID: inspection.ImagePending,
+	} {
+		for range 2 {
+			_, info, err := im.Open(t.Context(), id)
+			if !errors.Is(err, inspection.ErrNotFound) || info.State != want {
+				t.Errorf("open: got %s, %v; want ErrNotFound and %s", info.State, err, want)
+			}
+			if was := id == kept.ID; was != (info.SHA256 != "") {
+				t.Errorf(
+					"the %s image has SHA-256 %q: want what it was where it was kept, else none",
+					info.State,
+					info.SHA256,
+				)
+			}
+		}
+	}
+	if got := storetest.ImageState(t, s, 1); got != inspection.ImageLost {
+		t.Errorf("the row says %s, want lost: it must not call kept what is gone", got)
+	}
+	if _, _, err := im.Open(t.Context(), storetest.Key(9).ID()); !errors.Is(err, inspection.ErrNotFound) {
+		t.Errorf("open the image of no result: %v, want ErrNotFound", err)
+	}
+}
+
+func TestSharedImagesBelongToTheirNode(t *testing.T) {
+	db := pgtest.Database(t)
+	dir := t.TempDir()
+	ctx := t.Context()
+	start := func(db postgres.Config, node, dir string, cfg images.Config) (*store.Store, *images.Store) {
+		s, err := storetest.TryOpenShared(t, db, node, dir)
+		noError(t, err)
+		im := storetest.OpenImages(t, s, cfg)
+		im.CheckFiles(ctx, time.Now().Add(time.Hour))
+		noError(t, im.Retain(ctx))
+		return s, im
+	}
+	holds := func(im *images.Store, seq uint64, count int64) {
+		t.Helper()
+		f, _, err := im.Open(ctx, storetest.Key(seq).ID())
+		noError(t, err)
+		noError(t, f.Close())
+		if st, err := im.Stats(ctx); err != nil || st.Images[inspection.ImageKept].Count != count {
+			t.Errorf("got %v, %v; want %d kept images", st.Images, err, count)
+		}
+	}
+	a, imagesA := start(db, "a", dir, images.Config{})
+	imagesA.Keep(storetest.CommitWithImage(t, a, 1, inspection.Pass, 5000, nil))
+	storetest.WaitUntil(
+		t,
+		"a keeps its image",
+		func() bool { return storetest.ImageState(t, a, 1) == inspection.ImageKept },
+	)
+	storetest.CommitWithImage(t, a, 2, inspection.Fail, 100, nil) // a never writes these two
+	storetest.CommitWithImage(t, a, 3, inspection.Fail, 100, nil)
+
+	b, imagesB := start(db, "b", t.TempDir(), images.Config{Budget: 1000})
+	if _, info, err := imagesB.Open(
+		ctx,
+		storetest.Key(1).ID(),
+	); !errors.Is(err, inspection.ErrNotFound) ||
+		info.Node != "a" {
+		t.Errorf("a's image at b: got node %q, %v; want a and ErrNotFound", info.Node, err)
+	}
+	imagesB.Keep(storetest.CommitWithImage(t, b, 2, inspection.Fail, 101, nil)) // other bytes under the same key
+	imagesB.Keep(storetest.CommitWithImage(t, b, 3, inspection.Fail, 100, nil))
+	storetest.WaitUntil(
+		t,
+		"b takes over the frame that was sent again",
+		func() bool { return storetest.ImageState(t, b, 3) != inspection.ImagePending },
+	)
+	if got := storetest.ImageState(t, b, 2); got != inspection.ImagePending {
+		t.Errorf("a's pending image: got %v, want it untouched", got)
+	}
+	holds(imagesA, 1, 1)
+	holds(imagesB, 3, 1)
+
+	noError(t, errors.Join(imagesA.Close(), a.Close()))
+	a, imagesA = start(pgtest.Database(t), "a", dir, images.Config{}) // the wrong database must cost no file
+	noError(t, errors.Join(imagesA.Close(), a.Close()))
+	_, imagesA = start(db, "renamed", dir, images.Config{})
+	holds(imagesA, 1, 1)
+}
