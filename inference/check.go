@@ -97,7 +97,7 @@ func checkTiling(t inspection.Tiling, m models.Manifest) (errs []error) {
 				problem, i, in.Width, in.Height, in.Resize))
 		}
 	}
-	if m.UnseenRim() != "" {
+	if m.CropWarning() != "" {
 		errs = append(errs, errors.New("tiling: the model crops its input, so the rim of each tile would not be "+
 			"inspected: remove tiling, or export the model without a crop"))
 	}

@@ -191,7 +191,7 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		Lighting:      s.lighting,
 		Distributions: s.distributions,
 	})
-	if in.model.lighting.Stated() {
+	if in.model.lighting.IsSet() {
 		in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
 	}
 	s.timings.ComputeOutput += time.Since(start)

@@ -105,7 +105,7 @@ func (s *frameTask) decode(t *workerState) error {
 	if s.facts, err = t.imaging.Measure(p); err != nil {
 		return err
 	}
-	if trained := s.in.model.lighting; trained.Stated() {
+	if trained := s.in.model.lighting; trained.IsSet() {
 		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
 	}
 	return nil

@@ -30,7 +30,7 @@ type GoldenInput struct {
 // intra-op parallelism. The error is a *goldenMismatchError, or wraps inspection.ErrInvalid if the set cannot be read.
 func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loadedModel, full bool) error {
 	set := m.Manifest.Golden
-	if len(set.Pictures) == 0 {
+	if len(set.Images) == 0 {
 		return nil
 	}
 	expected, inputs, err := readGoldenSet(m)
@@ -280,7 +280,7 @@ func (e *Engine) runGoldenBatch(
 
 // goldenExpectation is the expected answer for a golden image.
 type goldenExpectation struct {
-	models.GoldenPicture
+	models.GoldenImage
 	heatmap *image.Gray // nil: not compared
 }
 
@@ -290,9 +290,9 @@ func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) 
 		all    []goldenExpectation
 		inputs []GoldenInput
 	)
-	for _, p := range m.Manifest.Golden.Pictures {
+	for _, p := range m.Manifest.Golden.Images {
 		in := GoldenInput{Name: p.Image}
-		x := goldenExpectation{GoldenPicture: p}
+		x := goldenExpectation{GoldenImage: p}
 		var err error
 		if in.Image, err = m.File(p.Image); err != nil {
 			return nil, nil, err

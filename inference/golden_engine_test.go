@@ -125,7 +125,7 @@ output: {decoder: ssd, tensors: {scores: s, boxes: b}}
 labels: [spot]
 batch_sizes: [1, 4]
 golden:
-  pictures:
+  images:
     - {image: golden/a.png, expect: [{class: spot, score: 0.9, box: [2, 2, 6, 6]}]}
     - {image: golden/b.png, expect: [{class: spot, score: 0.9, box: [2, 2, 6, 6]}]}
 `

@@ -20,7 +20,7 @@ func candidate(class string, score float64, box ...float64) inspection.Candidate
 
 func TestGoldenCompareCandidates(t *testing.T) {
 	set := models.Golden{ReportAt: 0.3, Tolerance: models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.9, Heatmap: 0.02}}
-	x := goldenExpectation{GoldenPicture: models.GoldenPicture{
+	x := goldenExpectation{GoldenImage: models.GoldenImage{
 		Image: "golden/a.png",
 		Expect: []models.GoldenCandidate{
 			{Class: "open", Score: 0.97, Box: []float64{10, 10, 20, 20}},
@@ -84,7 +84,7 @@ func TestGoldenCompareMasksAndHeatmaps(t *testing.T) {
 	set := models.Golden{ReportAt: 0.3, Tolerance: models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.8, Heatmap: 0.05}}
 	x := goldenExpectation{
 		heatmap: heat,
-		GoldenPicture: models.GoldenPicture{
+		GoldenImage: models.GoldenImage{
 			Image:   "a.png",
 			Heatmap: models.GoldenHeatmap{File: "h.png", Low: -1, High: 3},
 			Expect: []models.GoldenCandidate{
@@ -143,7 +143,7 @@ func TestGoldenRecordRoundTrip(t *testing.T) {
 	}
 	x := goldenExpectation{
 		heatmap: heat,
-		GoldenPicture: models.GoldenPicture{
+		GoldenImage: models.GoldenImage{
 			Image:   "a.png",
 			Expect:  p.Expect,
 			Heatmap: models.GoldenHeatmap{Low: p.Low, High: p.High},

@@ -227,7 +227,7 @@ func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
 	for name, data := range map[string]string{
 		"model.onnx":      string(graph),
 		"model.int8.onnx": "noise",
-		"model.yaml":      string(models.Without(good.Text(), "golden", "variants")) + "\nvariants: [{name: int8, file: model.int8.onnx}]\n",
+		"model.yaml":      string(models.WithoutSections(good.Text(), "golden", "variants")) + "\nvariants: [{name: int8, file: model.int8.onnx}]\n",
 	} {
 		if err := os.WriteFile(filepath.Join(version, name), []byte(data), 0o600); err != nil {
 			t.Fatal(err)

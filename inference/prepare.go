@@ -201,7 +201,7 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 		"batch_sizes",
 		state.BatchSizes,
 		"golden_images",
-		len(m.Manifest.Golden.Pictures),
+		len(m.Manifest.Golden.Images),
 		"took",
 		time.Since(start),
 	)

@@ -121,7 +121,7 @@ func (s *TensorModel) describeClasses(m models.Manifest) {
 // hasDetectionRows reports whether an output has one row per detection. Other dynamic axes follow from the input size.
 func hasDetectionRows(m models.Manifest) bool {
 	for _, axes := range m.OutputAxes() {
-		if slices.ContainsFunc(axes, func(a models.Axis) bool { return a.Empty }) {
+		if slices.ContainsFunc(axes, func(a models.Axis) bool { return a.MayBeEmpty }) {
 			return true
 		}
 	}

@@ -1,6 +1,5 @@
-// Package models keeps the model repository: folders of graph and manifest, their versions and digests, and the models
-// that ship with the program.
+// Package models implements the model repository: versioned folders of graph and manifest, their digests, uploads and
+// activations, and the models that ship with the program.
 //
-// It reads and checks what a model says of itself. It does not know how a graph is run, what a frame looks like or
-// which recipe asks for a model; package inference does.
+// It parses and validates models. Package inference runs them.
 package models

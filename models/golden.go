@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// Golden names images whose answers are known. A version that gives others on this device does not judge.
+// Golden is a set of images with known answers. A version that answers differently on this device is not loaded.
 type Golden struct {
 	// candidates below are not compared; left out: output.score_floor and tolerance.score together
-	ReportAt  float64         `yaml:"report_at"`
-	Tolerance Tolerance       `yaml:"tolerance"` // what an answer may differ by
-	Pictures  []GoldenPicture `yaml:"pictures"`  // at most 16
+	ReportAt  float64       `yaml:"report_at"`
+	Tolerance Tolerance     `yaml:"tolerance"` // what an answer may differ by
+	Images    []GoldenImage `yaml:"images"`    // at most 16
 }
 
 // Tolerance is what an answer may differ by from the expected one.
@@ -25,8 +25,8 @@ type Tolerance struct {
 	Heatmap float64 `yaml:"heatmap"`  // mean difference of a heatmap's scores; left out: 0.02
 }
 
-// GoldenPicture is an image and everything that the model finds in it.
-type GoldenPicture struct {
+// GoldenImage is an image and all candidates that the model must find in it.
+type GoldenImage struct {
 	Image     string            `yaml:"image"`     // a PNG or JPEG beside the graph, such as golden/a.png; required
 	Reference string            `yaml:"reference"` // its template, where the model compares with one
 	Expect    []GoldenCandidate `yaml:"expect"`    // all candidates from report_at on; required, [] where there is none
@@ -50,9 +50,9 @@ type GoldenHeatmap struct {
 
 // Bounds of a golden set: it is read whenever a version is, and run whenever one is loaded.
 const (
-	maxGoldenPictures = 16
-	// MaxGoldenFile is the most bytes of one of its files.
-	MaxGoldenFile = 8 << 20
+	maxGoldenImages = 16
+	// MaxGoldenFileBytes is the most bytes of one of its files.
+	MaxGoldenFileBytes = 8 << 20
 )
 
 // Files returns the paths of all files of the version, within its folder: the graph, the manifest, the variants, and
@@ -62,7 +62,7 @@ func (m Manifest) Files() []string {
 	for _, v := range m.Variants {
 		names = append(names, v.File)
 	}
-	for _, p := range m.Golden.Pictures {
+	for _, p := range m.Golden.Images {
 		for _, name := range []string{p.Image, p.Reference, p.Heatmap.File} {
 			if name != "" && !slices.Contains(names, name) {
 				names = append(names, name)
@@ -77,15 +77,15 @@ func (m Manifest) Files() []string {
 	return names
 }
 
-func (d *document) validateGolden(m *Manifest) {
+func (d *manifestParser) validateGolden(m *Manifest) {
 	g := &m.Golden
-	if !d.given("golden") {
+	if !d.isSet("golden") {
 		return
 	}
 	d.validateTolerance(&g.Tolerance)
 	least := m.Output.ScoreFloor + g.Tolerance.Score
 	switch {
-	case !d.given("golden.report_at"):
+	case !d.isSet("golden.report_at"):
 		g.ReportAt = least
 	case !(g.ReportAt >= least && g.ReportAt < 1):
 		d.errorf(
@@ -96,21 +96,21 @@ func (d *document) validateGolden(m *Manifest) {
 			least,
 		)
 	}
-	if n := len(g.Pictures); n < 1 || n > maxGoldenPictures {
-		d.errorf("golden.pictures", "%d images: list 1 to %d, or leave golden out", n, maxGoldenPictures)
+	if n := len(g.Images); n < 1 || n > maxGoldenImages {
+		d.errorf("golden.images", "%d images: list 1 to %d, or leave golden out", n, maxGoldenImages)
 	}
-	for i := range g.Pictures {
-		d.validateGoldenPicture(fmt.Sprintf("golden.pictures[%d]", i), m, g.Pictures[i])
+	for i := range g.Images {
+		d.validateGoldenImage(fmt.Sprintf("golden.images[%d]", i), m, g.Images[i])
 	}
 }
 
-func (d *document) validateTolerance(t *Tolerance) {
+func (d *manifestParser) validateTolerance(t *Tolerance) {
 	for _, v := range []struct {
-		field   string
-		value   *float64
-		missing float64
-		ok      func(float64) bool
-		want    string
+		field    string
+		value    *float64
+		fallback float64
+		ok       func(float64) bool
+		want     string
 	}{
 		{"score", &t.Score, 0.02, func(v float64) bool {
 			return v > 0 && v < 0.5
@@ -126,8 +126,8 @@ func (d *document) validateTolerance(t *Tolerance) {
 		}, "above 0"},
 	} {
 		field := "golden.tolerance." + v.field
-		if !d.given(field) {
-			*v.value = v.missing
+		if !d.isSet(field) {
+			*v.value = v.fallback
 		}
 		if !v.ok(*v.value) {
 			d.errorf(field, "%v: want a number %s", *v.value, v.want)
@@ -135,29 +135,29 @@ func (d *document) validateTolerance(t *Tolerance) {
 	}
 }
 
-func (d *document) validateGoldenPicture(field string, m *Manifest, p GoldenPicture) {
-	d.goldenFile(field+".image", p.Image, ".png", ".jpg", ".jpeg")
+func (d *manifestParser) validateGoldenImage(field string, m *Manifest, p GoldenImage) {
+	d.validateGoldenFile(field+".image", p.Image, ".png", ".jpg", ".jpeg")
 	switch {
 	case slices.ContainsFunc(m.Inputs, Input.NeedsReference):
-		d.goldenFile(field+".reference", p.Reference, ".png", ".jpg", ".jpeg")
-	case d.given(field + ".reference"):
+		d.validateGoldenFile(field+".reference", p.Reference, ".png", ".jpg", ".jpeg")
+	case d.isSet(field + ".reference"):
 		d.errorf(field+".reference", "has no effect: no input of the model is filled from a reference: remove it")
 	}
-	if !d.given(field + ".expect") {
+	if !d.isSet(field + ".expect") {
 		d.errorf(field+".expect", "required: list what the model finds, or write [] where it finds nothing")
 	}
 	for i, c := range p.Expect {
 		d.validateGoldenCandidate(fmt.Sprintf("%s.expect[%d]", field, i), m, c)
 	}
-	if h := p.Heatmap; d.given(field + ".heatmap") {
-		d.goldenFile(field+".heatmap.file", h.File, ".png")
+	if h := p.Heatmap; d.isSet(field + ".heatmap") {
+		d.validateGoldenFile(field+".heatmap.file", h.File, ".png")
 		if !(h.High > h.Low) || !finite(h.High) || !finite(h.Low) {
 			d.errorf(field+".heatmap.high", "%v: want a score above low, %v", h.High, h.Low)
 		}
 	}
 }
 
-func (d *document) validateGoldenCandidate(field string, m *Manifest, c GoldenCandidate) {
+func (d *manifestParser) validateGoldenCandidate(field string, m *Manifest, c GoldenCandidate) {
 	if !slices.Contains(m.Labels, c.Class) {
 		d.errorf(field+".class", "%.40q: want one of labels", c.Class)
 	}
@@ -173,20 +173,20 @@ func (d *document) validateGoldenCandidate(field string, m *Manifest, c GoldenCa
 	}
 }
 
-// goldenFile checks the path of a file of the golden set.
-func (d *document) goldenFile(field, name string, endings ...string) {
+// validateGoldenFile checks the path of a file of the golden set.
+func (d *manifestParser) validateGoldenFile(field, name string, extensions ...string) {
 	switch {
 	case name == "":
-		d.errorf(field, "required: name an image beside %s, such as golden/a%s", GraphFile, endings[0])
+		d.errorf(field, "required: name an image beside %s, such as golden/a%s", GraphFile, extensions[0])
 	case !ValidFile(name):
 		d.errorf(
 			field,
 			"%.80q: want a path within the version's folder, at most one folder deep, such as golden/a%s",
 			name,
-			endings[0],
+			extensions[0],
 		)
-	case !slices.Contains(endings, strings.ToLower(path.Ext(name))):
-		d.errorf(field, "%.80q: want a name that ends in %s", name, strings.Join(endings, ", "))
+	case !slices.Contains(extensions, strings.ToLower(path.Ext(name))):
+		d.errorf(field, "%.80q: want a name that ends in %s", name, strings.Join(extensions, ", "))
 	}
 }
 
@@ -213,14 +213,14 @@ func (g Golden) Text() string {
 	t := g.Tolerance
 	fmt.Fprintf(
 		&b,
-		"golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  pictures:\n",
+		"golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  images:\n",
 		g.ReportAt,
 		t.Score,
 		t.BoxPx,
 		t.MaskIoU,
 		t.Heatmap,
 	)
-	for _, p := range g.Pictures {
+	for _, p := range g.Images {
 		fmt.Fprintf(&b, "    - image: %s\n", p.Image)
 		if p.Reference != "" {
 			fmt.Fprintf(&b, "      reference: %s\n", p.Reference)
@@ -257,9 +257,9 @@ func (g Golden) Text() string {
 // quoted writes text as YAML takes it between single quotes, as it is.
 func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// Without returns a manifest's text without some of its sections, such as golden and variants, each of which is taken
-// to end where the next line begins that is neither indented nor empty.
-func Without(text []byte, sections ...string) []byte {
+// WithoutSections removes top-level sections, such as golden and variants, from a manifest's text. A section ends at
+// the next line that is neither indented nor empty.
+func WithoutSections(text []byte, sections ...string) []byte {
 	var out []byte
 	inside := false
 	for line := range bytes.Lines(text) {

@@ -16,12 +16,12 @@ import (
 
 // oneGolden is a golden set of minimal.
 const oneGolden = `golden:
-  pictures:
+  images:
     - image: golden/a.png
       expect: [{class: dent, score: 0.9, box: [1, 2, 30, 40]}]
 `
 
-func TestGoldenFillsInWhatIsLeftOut(t *testing.T) {
+func TestGoldenDefaults(t *testing.T) {
 	m, err := ParseManifest(ManifestFile, []byte(minimal+oneGolden))
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestGoldenFillsInWhatIsLeftOut(t *testing.T) {
 	want := Golden{
 		ReportAt:  0.03,
 		Tolerance: Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.9, Heatmap: 0.02},
-		Pictures: []GoldenPicture{
+		Images: []GoldenImage{
 			{
 				Image:  "golden/a.png",
 				Expect: []GoldenCandidate{{Class: "dent", Score: 0.9, Box: []float64{1, 2, 30, 40}}},
@@ -47,36 +47,36 @@ func TestGoldenFillsInWhatIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestGoldenRefuses(t *testing.T) {
+func TestGoldenErrors(t *testing.T) {
 	pair := strings.Replace(
 		minimal,
 		"    resize: letterbox\n",
 		"    resize: letterbox\n    sources: [frame, reference]\n",
 		1,
 	)
-	picture := func(fields string) string { return "golden: {pictures: [{" + fields + "}]}\n" }
+	withImage := func(fields string) string { return "golden: {images: [{" + fields + "}]}\n" }
 	for _, c := range []struct{ name, manifest, golden, want string }{
-		{"no image", minimal, "golden: {report_at: 0.5}\n", "golden.pictures: 0 images: list 1 to 16"},
-		{"no image", minimal, picture("expect: []"), "golden.pictures[0].image: required"},
-		{"no list", minimal, picture("image: a.png"), "golden.pictures[0].expect: required"},
-		{"up and out", minimal, picture("image: ../a.png, expect: []"), "golden.pictures[0].image: \"../a.png\": " +
+		{"no image", minimal, "golden: {report_at: 0.5}\n", "golden.images: 0 images: list 1 to 16"},
+		{"no image", minimal, withImage("expect: []"), "golden.images[0].image: required"},
+		{"no list", minimal, withImage("image: a.png"), "golden.images[0].expect: required"},
+		{"up and out", minimal, withImage("image: ../a.png, expect: []"), "golden.images[0].image: \"../a.png\": " +
 			"want a path within"},
-		{"absolute", minimal, picture("image: /etc/a.png, expect: []"), "want a path within"},
-		{"two deep", minimal, picture("image: a/b/c.png, expect: []"), "want a path within"},
-		{"hidden", minimal, picture("image: .a.png, expect: []"), "want a path within"},
-		{"a graph", minimal, picture("image: model.onnx, expect: []"), "want a name that ends in .png, .jpg, .jpeg"},
-		{"a class that there is not", minimal, picture("image: a.png, expect: [{class: hole, score: 0.9, box: " +
+		{"absolute", minimal, withImage("image: /etc/a.png, expect: []"), "want a path within"},
+		{"two deep", minimal, withImage("image: a/b/c.png, expect: []"), "want a path within"},
+		{"hidden", minimal, withImage("image: .a.png, expect: []"), "want a path within"},
+		{"a graph", minimal, withImage("image: model.onnx, expect: []"), "want a name that ends in .png, .jpg, .jpeg"},
+		{"a class that there is not", minimal, withImage("image: a.png, expect: [{class: hole, score: 0.9, box: " +
 			"[1,2,3,4]}]"), "expect[0].class: \"hole\": want one of labels"},
-		{"below report_at", minimal, "golden: {report_at: 0.5, pictures: [{image: a.png, expect: [{class: " +
+		{"below report_at", minimal, "golden: {report_at: 0.5, images: [{image: a.png, expect: [{class: " +
 			"dent, score: 0.4, box: [1,2,3,4]}]}]}\n", "expect[0].score: 0.4: want a score from golden.report_at, " +
 			"0.5, to 1"},
-		{"a box inside out", minimal, picture("image: a.png, expect: [{class: dent, score: 0.9, box: [3,2,1,4]}]"), "expect[0].box"},
-		{"three sides", minimal, picture("image: a.png, expect: [{class: dent, score: 0.9, box: [1,2,3]}]"), "expect[0].box"},
-		{"report_at near the floor", minimal, "golden: {report_at: 0.02, pictures: [{image: a.png, expect: []}]}\n", "golden.report_at: 0.02: want at least 0.03"},
-		{"no tolerance", minimal, "golden: {tolerance: {score: 0}, pictures: [{image: a.png, expect: []}]}\n", "golden.tolerance.score: 0: want a number above 0"},
-		{"a template that nobody needs", minimal, picture("image: a.png, reference: b.png, expect: []"), "golden.pictures[0].reference: has no effect"},
-		{"a template that is missing", pair, picture("image: a.png, expect: []"), "golden.pictures[0].reference: required"},
-		{"a flat heatmap", minimal, picture("image: a.png, expect: [], heatmap: {file: h.png, low: 1, high: 1}"), "heatmap.high: 1: want a score above low"},
+		{"a box inside out", minimal, withImage("image: a.png, expect: [{class: dent, score: 0.9, box: [3,2,1,4]}]"), "expect[0].box"},
+		{"three sides", minimal, withImage("image: a.png, expect: [{class: dent, score: 0.9, box: [1,2,3]}]"), "expect[0].box"},
+		{"report_at near the floor", minimal, "golden: {report_at: 0.02, images: [{image: a.png, expect: []}]}\n", "golden.report_at: 0.02: want at least 0.03"},
+		{"no tolerance", minimal, "golden: {tolerance: {score: 0}, images: [{image: a.png, expect: []}]}\n", "golden.tolerance.score: 0: want a number above 0"},
+		{"a template that nobody needs", minimal, withImage("image: a.png, reference: b.png, expect: []"), "golden.images[0].reference: has no effect"},
+		{"a template that is missing", pair, withImage("image: a.png, expect: []"), "golden.images[0].reference: required"},
+		{"a flat heatmap", minimal, withImage("image: a.png, expect: [], heatmap: {file: h.png, low: 1, high: 1}"), "heatmap.high: 1: want a score above low"},
 	} {
 		_, err := ParseManifest(ManifestFile, []byte(c.manifest+c.golden))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
@@ -86,7 +86,7 @@ func TestGoldenRefuses(t *testing.T) {
 }
 
 // A version is known by its golden set too: other expectations are another version.
-func TestTheDigestCoversTheGoldenSet(t *testing.T) {
+func TestDigestCoversGoldenSet(t *testing.T) {
 	fsys := fstest.MapFS{
 		"pair/1/" + GraphFile:    {Data: []byte("g")},
 		"pair/1/" + ManifestFile: {Data: []byte(minimal + oneGolden)},
@@ -109,13 +109,13 @@ func TestTheDigestCoversTheGoldenSet(t *testing.T) {
 	if _, err := m.Graph(); err == nil || !strings.Contains(err.Error(), "changed on disk") {
 		t.Errorf("the image changed: got %v, want an error that says so", err)
 	}
-	fsys["pair/1/golden/a.png"].Data = make([]byte, MaxGoldenFile+1)
+	fsys["pair/1/golden/a.png"].Data = make([]byte, MaxGoldenFileBytes+1)
 	if _, err := open(
 		t,
 		Root{"here", fsys},
 	).Get("pair", ""); err == nil ||
 		!strings.Contains(err.Error(), "more than the 8388608") {
-		t.Errorf("an image of %d bytes: got %v, want a refusal", MaxGoldenFile+1, err)
+		t.Errorf("an image of %d bytes: got %v, want a refusal", MaxGoldenFileBytes+1, err)
 	}
 	delete(fsys, "pair/1/golden/a.png")
 	if _, err := open(t, Root{"here", fsys}).Get("pair", ""); err == nil || !strings.Contains(err.Error(), "a.png") {
@@ -124,7 +124,7 @@ func TestTheDigestCoversTheGoldenSet(t *testing.T) {
 }
 
 // What is written is read again as it was, and can be taken out of the manifest again.
-func TestGoldenTextIsReadAgain(t *testing.T) {
+func TestGoldenTextRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tolerance := rapid.Float64Range(0.001, 0.4)
 		g := Golden{
@@ -136,8 +136,8 @@ func TestGoldenTextIsReadAgain(t *testing.T) {
 			},
 		}
 		g.ReportAt = 0.01 + g.Tolerance.Score
-		for i := range rapid.IntRange(1, maxGoldenPictures).Draw(t, "pictures") {
-			p := GoldenPicture{Image: fmt.Sprintf("golden/%d.png", i), Expect: []GoldenCandidate{}}
+		for i := range rapid.IntRange(1, maxGoldenImages).Draw(t, "images") {
+			p := GoldenImage{Image: fmt.Sprintf("golden/%d.png", i), Expect: []GoldenCandidate{}}
 			if rapid.Bool().Draw(t, "heatmap") {
 				p.Heatmap = GoldenHeatmap{
 					File: fmt.Sprintf("golden/%d-heatmap.png", i),
@@ -155,7 +155,7 @@ func TestGoldenTextIsReadAgain(t *testing.T) {
 					Mask:  rapid.StringMatching(`[0-o]{0,20}`).Draw(t, "rle"),
 				})
 			}
-			g.Pictures = append(g.Pictures, p)
+			g.Images = append(g.Images, p)
 		}
 		manifest := strings.Replace(minimal, "[scratch, dent]", `[scratch, "it's: #1"]`, 1)
 		m, err := ParseManifest(ManifestFile, []byte(manifest+g.Text()))
@@ -166,7 +166,7 @@ func TestGoldenTextIsReadAgain(t *testing.T) {
 			t.Fatalf("got %+v\nwant %+v\n%s", m.Golden, g, g.Text())
 		}
 		rest := "nms:\n  iou: 0.5\n"
-		if got := Without([]byte(manifest+g.Text()+rest), "golden"); !bytes.Equal(got, []byte(manifest+rest)) {
+		if got := WithoutSections([]byte(manifest+g.Text()+rest), "golden"); !bytes.Equal(got, []byte(manifest+rest)) {
 			t.Fatalf("taken out again: got\n%s", got)
 		}
 	})

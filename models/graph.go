@@ -16,33 +16,29 @@ import (
 type TensorInfo struct {
 	Name string
 	Type string // element type as a manifest writes it: float32, uint8, float16, int64 and so on
-	// negative (or 0) where the axis is dynamic or symbolic; nil where nothing is said of the axes, unlike that of a
-	// scalar
+	// Shape is negative or 0 for a dynamic axis. It is nil if the rank is unknown, and empty for a scalar.
 	Shape []int64
 }
 
-// GraphInfo is what a loaded graph says of itself. Inputs are those without which it does not run: an input that only
-// names an initialiser has a value of its own and is left out, as ONNX Runtime does.
+// GraphInfo describes a loaded graph. Like ONNX Runtime, it omits inputs that have an initializer.
 type GraphInfo struct {
-	Inputs       []TensorInfo
-	Outputs      []TensorInfo
-	LargestBatch int  // that the graph answers, whatever its shapes say, as LargestBatch returns it; 0: any
-	OneScale     bool // of all images of a batch, as OneScale returns it
-	// File is what the graph's file says of its operators. nil: they are not compared with the manifest.
+	Inputs              []TensorInfo
+	Outputs             []TensorInfo
+	LargestBatch        int  // see LargestBatch; 0 for no limit
+	DynamicQuantization bool // see UsesDynamicQuantization
+	// File is the parsed graph. If it is nil, the operators are not checked against the manifest.
 	File *onnx.Model
 }
 
-// openBatch reports whether an input takes batches of any size. One that takes a batch of 1 alone is run for each
-// image.
-func (g GraphInfo) openBatch() bool {
+// hasDynamicBatch reports whether an image input has a dynamic batch axis.
+func (g GraphInfo) hasDynamicBatch() bool {
 	return slices.ContainsFunc(g.Inputs, func(t TensorInfo) bool {
 		return len(t.Shape) == 4 && t.Shape[0] < 1
 	})
 }
 
-// LargestBatch returns the most images that a graph answers for together, by its metadata; 0 where they say nothing
-// of that. Ultralytics' exports with nms=True loop over the images, and the loop is unrolled for the batch of the
-// export: in what lies beyond nothing is found, without an error, though the batch of the input is open.
+// LargestBatch returns the batch limit that a graph's metadata imply, or 0. Ultralytics' exports with nms=True unroll
+// a loop over the export's batch size. Later samples silently get no detections, although the batch axis is dynamic.
 func LargestBatch(metadata map[string]string) int {
 	if !strings.Contains(metadata["args"], "'nms': True") {
 		return 0
@@ -54,9 +50,9 @@ func LargestBatch(metadata map[string]string) int {
 	return max(n, 1)
 }
 
-// OneScale reports whether a graph makes the scale of its 8-bit numbers while it runs, as those of ONNX Runtime's
-// quantize_dynamic do. All images of a batch share it: beside a bright part, the scratch on a dark one is lost.
-func OneScale(m *onnx.Model) bool {
+// UsesDynamicQuantization reports whether a graph computes its 8-bit scales at run time, as ONNX Runtime's
+// quantize_dynamic does. All samples of a batch share the scale, so a bright image can hide a scratch in a dark one.
+func UsesDynamicQuantization(m *onnx.Model) bool {
 	return m.Uses("DynamicQuantizeLinear") ||
 		slices.Contains(m.Operators, onnx.Operator{Domain: "com.microsoft", Name: "DynamicQuantizeMatMul"})
 }
@@ -64,7 +60,7 @@ func OneScale(m *onnx.Model) bool {
 // Check compares the manifest with what the loaded graph says. The error wraps inspection.ErrInvalid and lists every
 // disagreement, one per line, with its field and both values.
 func (m Manifest) Check(g GraphInfo) error {
-	var c comparison
+	var c graphCheck
 	for i, in := range m.Inputs {
 		c.input(m, fmt.Sprintf("inputs[%d]", i), in, g)
 	}
@@ -73,7 +69,7 @@ func (m Manifest) Check(g GraphInfo) error {
 	}
 	for _, t := range g.Inputs {
 		if !m.feeds(t.Name) {
-			c.differ(
+			c.errorf(
 				"inputs",
 				"the manifest has no entry for the graph's input %q %v: add one, or one of constants if it is no image",
 				t.Name,
@@ -88,8 +84,8 @@ func (m Manifest) Check(g GraphInfo) error {
 	c.masks(m, g.Outputs)
 	c.operators(m, g.File)
 	for _, size := range m.BatchSizes {
-		if g.LargestBatch > 0 && size > g.LargestBatch && g.openBatch() {
-			c.differ(
+		if g.LargestBatch > 0 && size > g.LargestBatch && g.hasDynamicBatch() {
+			c.errorf(
 				"batch_sizes",
 				"%d: the graph was exported with nms=True for a batch of %d and finds nothing in the images beyond: "+
 					"remove %d, or export with batch=%d",
@@ -100,12 +96,11 @@ func (m Manifest) Check(g GraphInfo) error {
 			)
 		}
 	}
-	if i := slices.IndexFunc(
-		g.Inputs,
-		func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] > 1 },
-	); i >= 0 &&
-		g.OneScale {
-		c.differ(
+	hasFixedBatch := func(t TensorInfo) bool {
+		return len(t.Shape) == 4 && t.Shape[0] > 1
+	}
+	if i := slices.IndexFunc(g.Inputs, hasFixedBatch); i >= 0 && g.DynamicQuantization {
+		c.errorf(
 			"batch_sizes",
 			"the graph's input %q has a fixed batch of %d, and one scale is made for all images of a batch "+
 				"(DynamicQuantizeLinear): what one shows depends on the others: "+
@@ -120,10 +115,10 @@ func (m Manifest) Check(g GraphInfo) error {
 	return nil
 }
 
-// comparison collects disagreements.
-type comparison struct{ errs []error }
+// graphCheck collects the mismatches between a manifest and its graph.
+type graphCheck struct{ errs []error }
 
-func (c *comparison) differ(field, format string, args ...any) {
+func (c *graphCheck) errorf(field, format string, args ...any) {
 	c.errs = append(c.errs, fmt.Errorf("%s: %s", field, fmt.Sprintf(format, args...)))
 }
 
@@ -138,27 +133,27 @@ func (m Manifest) feeds(input string) bool {
 }
 
 // tensor looks up a tensor.
-func (c *comparison) tensor(field, kind, name string, all []TensorInfo) (TensorInfo, bool) {
+func (c *graphCheck) tensor(field, kind, name string, all []TensorInfo) (TensorInfo, bool) {
 	i := slices.IndexFunc(all, func(t TensorInfo) bool { return t.Name == name })
 	if i < 0 {
 		var names []string
 		for _, t := range all {
 			names = append(names, t.Name)
 		}
-		c.differ(field, "the manifest says %q, the graph's %ss are %s", name, kind, strings.Join(names, ", "))
+		c.errorf(field, "the manifest says %q, the graph's %ss are %s", name, kind, strings.Join(names, ", "))
 		return TensorInfo{}, false
 	}
 	return all[i], true
 }
 
 // inputType checks an input's type.
-func (c *comparison) inputType(field string, want TensorType, t TensorInfo) {
+func (c *graphCheck) inputType(field string, want TensorType, t TensorInfo) {
 	if t.Type != string(want) {
-		c.differ(field+".type", "the manifest asks for %s, the graph's input %q is %s", want, t.Name, t.Type)
+		c.errorf(field+".type", "the manifest asks for %s, the graph's input %q is %s", want, t.Name, t.Type)
 	}
 }
 
-func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
+func (c *graphCheck) input(m Manifest, field string, in Input, g GraphInfo) {
 	t, ok := c.tensor(field+".name", "input", in.Name, g.Inputs)
 	if !ok {
 		return
@@ -179,7 +174,7 @@ func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
 	case 3: // one image, and no batch
 		axes, fields = axes[1:], fields[1:]
 	default:
-		c.differ(
+		c.errorf(
 			field+".name",
 			"the manifest asks for 4 axes, or 3 without a batch, the graph's input %q has %d: %v",
 			t.Name,
@@ -188,8 +183,8 @@ func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
 		)
 		return
 	}
-	if o := other.axes()[4-len(axes):]; !fits(axes, t.Shape) && fits(o, t.Shape) {
-		c.differ(
+	if o := other.axes()[4-len(axes):]; !shapesCompatible(axes, t.Shape) && shapesCompatible(o, t.Shape) {
+		c.errorf(
 			field+".layout",
 			"the manifest says %s, the graph's input %q %v is %s",
 			in.Layout,
@@ -204,7 +199,7 @@ func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
 	}
 }
 
-func (c *comparison) constant(m Manifest, field string, k Constant, all []TensorInfo) {
+func (c *graphCheck) constant(m Manifest, field string, k Constant, all []TensorInfo) {
 	t, ok := c.tensor(field+".name", "input", k.Name, all)
 	if !ok {
 		return
@@ -215,7 +210,7 @@ func (c *comparison) constant(m Manifest, field string, k Constant, all []Tensor
 		c.batch(m, t)
 	case 1:
 	default:
-		c.differ(
+		c.errorf(
 			field+".name",
 			"a constant has 1 axis, or 2 with the batch, the graph's input %q has %d: %v: fix its value in the graph",
 			t.Name,
@@ -247,8 +242,8 @@ func (in Input) otherLayout() Input {
 	return in
 }
 
-// fits reports whether no axis of shape contradicts want. Both may leave axes open.
-func fits(want, shape []int64) bool {
+// shapesCompatible reports whether no axis of shape contradicts want. Both may leave axes open.
+func shapesCompatible(want, shape []int64) bool {
 	for i, w := range want {
 		if w > 0 && shape[i] > 0 && w != shape[i] {
 			return false
@@ -257,21 +252,20 @@ func fits(want, shape []int64) bool {
 	return true
 }
 
-// output compares what the graph declares of an output. That it does not say how many axes there are is no
-// disagreement: the output itself will show.
-func (c *comparison) output(m Manifest, role string, axes []Axis, all []TensorInfo) {
+// output checks an output's declared type and shape. An unknown rank passes; the decoder checks the real output.
+func (c *graphCheck) output(m Manifest, role string, axes []Axis, all []TensorInfo) {
 	field := "output.tensors." + role
 	t, ok := c.tensor(field, "output", m.Output.Tensors[role], all)
 	if !ok {
 		return
 	}
-	if !slices.Contains(readable(), TensorType(t.Type)) {
-		c.differ(
+	if !slices.Contains(readableTypes(), TensorType(t.Type)) {
+		c.errorf(
 			field,
 			"the graph's output %q is %s: cast it to one of %s in the graph",
 			t.Name,
 			t.Type,
-			list(readable()),
+			joinNames(readableTypes()),
 		)
 	}
 	if t.Shape == nil {
@@ -279,10 +273,10 @@ func (c *comparison) output(m Manifest, role string, axes []Axis, all []TensorIn
 	}
 	of, ok := AxesOfRank(axes, len(t.Shape))
 	if !ok {
-		c.differ(
+		c.errorf(
 			field,
 			"the manifest asks for %s axes, the graph's output %q has %d: %v",
-			ranks(axes),
+			describeRanks(axes),
 			t.Name,
 			len(t.Shape),
 			t.Shape,
@@ -294,8 +288,8 @@ func (c *comparison) output(m Manifest, role string, axes []Axis, all []TensorIn
 	}
 }
 
-// ranks says how many axes an output may have, as in "1 or 2".
-func ranks(axes []Axis) string {
+// describeRanks says how many axes an output may have, as in "1 or 2".
+func describeRanks(axes []Axis) string {
 	least := slices.DeleteFunc(slices.Clone(axes), func(a Axis) bool {
 		return a.Optional
 	})
@@ -305,9 +299,9 @@ func ranks(axes []Axis) string {
 	return fmt.Sprintf("%d or %d", len(least), len(axes))
 }
 
-// NoAxes is the error for an output that turned out to have no axes when the graph was run, whatever it declares. It
-// wraps inspection.ErrModelOutput.
-func (m Manifest) NoAxes(output string) error {
+// ScalarOutputError returns the error for an output that turned out to be a scalar at run time. It wraps
+// inspection.ErrModelOutput.
+func (m Manifest) ScalarOutputError(output string) error {
 	for role, axes := range m.OutputAxes() {
 		if m.Output.Tensors[role] == output {
 			return fmt.Errorf(
@@ -316,7 +310,7 @@ func (m Manifest) NoAxes(output string) error {
 				inspection.ErrModelOutput,
 				output,
 				m.Output.Decoder,
-				ranks(axes),
+				describeRanks(axes),
 				role,
 			)
 		}
@@ -324,14 +318,14 @@ func (m Manifest) NoAxes(output string) error {
 	return fmt.Errorf("%w: output %q has 0 axes", inspection.ErrModelOutput, output)
 }
 
-// readable are the element types of outputs that can be read. Each value becomes a float32, so whole numbers are exact
-// below 2^24.
-func readable() []TensorType {
+// readableTypes are the element types of outputs that can be read. Each value becomes a float32, so whole numbers are
+// exact below 2^24.
+func readableTypes() []TensorType {
 	return []TensorType{Float32, Float16, Float64, Int64, Int32, Uint8, Bool}
 }
 
-// masks compares the row of an output with what its classes and the prototypes make of it.
-func (c *comparison) masks(m Manifest, all []TensorInfo) {
+// masks checks that an output's row length matches the labels and the prototypes.
+func (c *graphCheck) masks(m Manifest, all []TensorInfo) {
 	if m.Output.Tensors[RolePrototypes] == "" {
 		return
 	}
@@ -354,7 +348,7 @@ func (c *comparison) masks(m Manifest, all []TensorInfo) {
 		row = out.Shape[1]
 	}
 	if n := protos.Shape[1]; row > 0 && n > 0 && row != int64(m.RowSize())+n {
-		c.differ(
+		c.errorf(
 			"labels",
 			"the manifest and %d prototypes make rows of %d numbers, the graph's output %q has %d: %v",
 			n,
@@ -367,9 +361,9 @@ func (c *comparison) masks(m Manifest, all []TensorInfo) {
 }
 
 // axis compares one axis where both sides fix it.
-func (c *comparison) axis(want Axis, kind string, t TensorInfo, i int) {
+func (c *graphCheck) axis(want Axis, kind string, t TensorInfo, i int) {
 	if got := t.Shape[i]; want.Size > 0 && got > 0 && want.Size != got {
-		c.differ(
+		c.errorf(
 			want.Field,
 			"the manifest makes axis %d of the graph's %s %q %d long, the graph %d: %v",
 			i,
@@ -384,12 +378,12 @@ func (c *comparison) axis(want Axis, kind string, t TensorInfo, i int) {
 
 // batch compares a fixed batch of an input with the batch sizes that the manifest asks for. One of 1 is no
 // disagreement: samples are then run one by one.
-func (c *comparison) batch(m Manifest, t TensorInfo) {
+func (c *graphCheck) batch(m Manifest, t TensorInfo) {
 	n := t.Shape[0]
 	if n > 1 && slices.ContainsFunc(m.BatchSizes, func(b int) bool {
 		return int64(b) != n
 	}) {
-		c.differ(
+		c.errorf(
 			"batch_sizes",
 			"the manifest says %v, the graph's input %q has a fixed batch of %d: write [%d]",
 			m.BatchSizes,

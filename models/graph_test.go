@@ -38,7 +38,7 @@ func graph() GraphInfo {
 	}
 }
 
-func TestCheckAcceptsWhatFits(t *testing.T) {
+func TestCheckAcceptsMatchingGraph(t *testing.T) {
 	for name, change := range map[string]func(*GraphInfo){
 		"as it is": func(*GraphInfo) {},
 		"all axes open": func(g *GraphInfo) {
@@ -55,7 +55,10 @@ func TestCheckAcceptsWhatFits(t *testing.T) {
 		"batch of outputs":          func(g *GraphInfo) { g.Outputs[0].Shape[0] = 7 }, // which no declaration decides
 		"batch of an unrolled loop": func(g *GraphInfo) { g.LargestBatch = 2 },
 		"one by one by a loop of one": func(g *GraphInfo) { // its samples run one by one too
-			g.Inputs[0].Shape[0], g.Outputs[0].Shape[0], g.Outputs[2].Shape[0], g.LargestBatch = 1, 1, 1, 1
+			g.Inputs[0].Shape[0] = 1
+			g.Outputs[0].Shape[0] = 1
+			g.Outputs[2].Shape[0] = 1
+			g.LargestBatch = 1
 		},
 		"unknown output":        func(g *GraphInfo) { g.Outputs[0].Shape = nil },
 		"half precision output": func(g *GraphInfo) { g.Outputs[0].Type = "float16" },
@@ -75,7 +78,7 @@ func TestCheckNamesFieldAndBothValues(t *testing.T) {
 		want   []string
 	}{
 		{"input name", func(g *GraphInfo) { g.Inputs[0].Name = "x" }, []string{`inputs[0].name: the manifest says "images", the graph's inputs are x`, `inputs: the manifest has no entry for the graph's input "x"`}},
-		{"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.OneScale = 2, true }, []string{"one scale is made for all images of a batch", "use quantize_static"}},
+		{"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.DynamicQuantization = 2, true }, []string{"one scale is made for all images of a batch", "use quantize_static"}},
 		{"batch beyond a loop", func(g *GraphInfo) { g.LargestBatch = 1 }, []string{"batch_sizes: 2: the graph was " +
 			"exported with nms=True for a batch of 1", "remove 2, or export with batch=2"}},
 		{"input type", func(g *GraphInfo) { g.Inputs[0].Type = "uint8" }, []string{"inputs[0].type: the manifest " +

@@ -15,8 +15,8 @@ type Lighting struct {
 	RedToBlue  []float64 `yaml:"red_to_blue"` // mean of red over mean of blue
 }
 
-// Stated reports whether there is a range to compare with.
-func (l Lighting) Stated() bool { return len(l.Brightness)+len(l.RedToBlue) > 0 }
+// IsSet reports whether there is a range to compare with.
+func (l Lighting) IsSet() bool { return len(l.Brightness)+len(l.RedToBlue) > 0 }
 
 // Include widens the ranges to an image with these means of red, green and blue, 0..255.
 func (l *Lighting) Include(rgb [3]float64) {
@@ -26,7 +26,8 @@ func (l *Lighting) Include(rgb [3]float64) {
 		}
 		return []float64{min(r[0], v), max(r[1], v)}
 	}
-	l.Brightness, l.RedToBlue = widen(l.Brightness, brightness(rgb)), widen(l.RedToBlue, redToBlue(rgb))
+	l.Brightness = widen(l.Brightness, brightness(rgb))
+	l.RedToBlue = widen(l.RedToBlue, redToBlue(rgb))
 }
 
 // Deviation says how an image with these means of red, green and blue, 0..255, differs from the middle of the ranges:
@@ -59,7 +60,7 @@ func brightness(rgb [3]float64) float64 {
 // redToBlue counts a channel as 16 at least: under a red or blue lamp the other one holds only noise.
 func redToBlue(rgb [3]float64) float64 { return max(rgb[0], 16) / max(rgb[2], 16) }
 
-func (d *document) validateLighting(l Lighting) {
+func (d *manifestParser) validateLighting(l Lighting) {
 	check := func(field string, r []float64) {
 		if len(r) > 0 && !(len(r) == 2 && r[0] >= 0 && r[0] <= r[1] && r[1] > 0 && r[1] <= 255) {
 			d.errorf(field, "%v: want [lowest, highest], from 0 to 255, the highest above 0", r)

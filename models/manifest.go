@@ -1,7 +1,7 @@
 package models
 
-// Manifest is a model version's model.yaml: everything about a graph that its file cannot say. Field comments give the
-// YAML key, the effect, and what leaving it out means. ParseManifest makes one, with what is left out filled in.
+// Manifest is a model version's model.yaml: what the graph file cannot say about itself. ParseManifest creates one and
+// applies the defaults.
 type Manifest struct {
 	Task        Task   `yaml:"task"`        // detect, classify, anomaly or segment; required
 	Description string `yaml:"description"` // one line for people
@@ -30,8 +30,8 @@ type Manifest struct {
 // DefaultVariant is the name of GraphFile among the graphs of a version.
 const DefaultVariant = "default"
 
-// Variant is another graph of the same version, such as one in int8: the same inputs and outputs, and answers that the
-// manifest's author vouches for. Which one runs is decided by measuring both where they run.
+// Variant is another graph of the same version, such as an int8 one, with the same inputs and outputs. Profiling
+// decides which one runs.
 type Variant struct {
 	Name string `yaml:"name"` // a-z, 0-9, _ and -; required
 	File string `yaml:"file"` // beside model.onnx, such as model.int8.onnx; required
@@ -238,8 +238,8 @@ type NMS struct {
 	ClassAgnostic bool    `yaml:"class_agnostic"` // across classes too
 }
 
-// MadeFor bounds the images that a model which compares with a template has an opinion on. One that was trained on
-// boards finds no fault in a bottle, whatever is wrong with it.
+// MadeFor describes the domain of a model that compares with a template. A model trained on boards finds no fault in a
+// bottle, so such images must be rejected.
 type MadeFor struct {
 	// grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused;
 	// left out: 0

@@ -27,7 +27,7 @@ output:
 labels: [scratch, dent]
 `
 
-func TestParseManifestFillsInWhatIsLeftOut(t *testing.T) {
+func TestParseManifestDefaults(t *testing.T) {
 	got, err := ParseManifest("m.yaml", []byte(minimal))
 	if err != nil {
 		t.Fatal(err)
@@ -187,8 +187,8 @@ func TestParseManifestReadsScaledDecode(t *testing.T) {
 	}
 }
 
-// TestParseManifestRefuses changes one thing in the minimal manifest and wants the error to name file, line and field.
-func TestParseManifestRefuses(t *testing.T) {
+// TestParseManifestErrors changes one thing in the minimal manifest and wants the error to name file, line and field.
+func TestParseManifestErrors(t *testing.T) {
 	for _, c := range []struct{ name, old, new, want string }{
 		{"unknown field", "labels:", "lables:", "m.yaml:12: lables: unknown field"},
 		{"unknown field below", "    width: 320", "    widht: 320", "m.yaml:5: inputs[0].widht: unknown field"},
@@ -327,7 +327,7 @@ func TestParseManifestRefuses(t *testing.T) {
 	}
 }
 
-func TestParseManifestSaysEverythingAtOnce(t *testing.T) {
+func TestParseManifestReportsAllErrors(t *testing.T) {
 	_, err := ParseManifest("m.yaml", []byte("task: guess\nlabels: [a, a]\nbatch_sizes: [0]\n"))
 	for _, want := range []string{"m.yaml:1: task", "m.yaml:1: inputs", "m.yaml:1: output.decoder", "m.yaml:2: labels[1]", "m.yaml:3: batch_sizes[0]"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -342,7 +342,7 @@ func TestParseManifestSaysEverythingAtOnce(t *testing.T) {
 	}
 }
 
-func TestParseManifestRefusesWhatIsNone(t *testing.T) {
+func TestParseManifestRejectsOtherDocuments(t *testing.T) {
 	for name, data := range map[string]string{
 		"empty":     "",
 		"a comment": "# nothing\n",

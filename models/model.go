@@ -161,13 +161,13 @@ func (m *Model) readFile(name string) ([]byte, error) {
 	if strings.HasSuffix(name, ".onnx") || name == ManifestFile {
 		return m.read(at)
 	}
-	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > MaxGoldenFile {
+	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > MaxGoldenFileBytes {
 		return nil, fmt.Errorf(
 			"%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image",
 			inspection.ErrInvalid,
 			path.Join(m.root.Name, at),
 			info.Size(),
-			MaxGoldenFile,
+			MaxGoldenFileBytes,
 		)
 	}
 	return m.read(at)

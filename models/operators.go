@@ -51,7 +51,7 @@ func (o Output) CheckScoreStep(file *onnx.Model) error {
 }
 
 // operators compares the manifest with how the graph begins and ends.
-func (c *comparison) operators(m Manifest, file *onnx.Model) {
+func (c *graphCheck) operators(m Manifest, file *onnx.Model) {
 	if file == nil {
 		return
 	}
@@ -69,7 +69,7 @@ func (c *comparison) operators(m Manifest, file *onnx.Model) {
 	}
 	if !p.Crop.Empty() {
 		a := CropArea(p, size)
-		c.differ(fieldMapArea, "the graph crops its input, so its map shows only a part of it: write [%g, %g, %g, %g]",
+		c.errorf(fieldMapArea, "the graph crops its input, so its map shows only a part of it: write [%g, %g, %g, %g]",
 			a.X1, a.Y1, a.X2, a.Y2)
 	}
 }
@@ -88,8 +88,9 @@ func CropArea(p onnx.Preprocessing, input image.Point) inspection.Box {
 	}
 }
 
-// UnseenRim says which share of an image of that size lies outside an area, for people. It is "" where none does.
-func UnseenRim(area inspection.Box, size image.Point) string {
+// CropWarning describes the border of an image that is outside area and so not inspected. It returns "" if there is
+// none.
+func CropWarning(area inspection.Box, size image.Point) string {
 	w := float64(size.X)
 	h := float64(size.Y)
 	if area == (inspection.Box{X2: w, Y2: h}) {
@@ -101,12 +102,12 @@ func UnseenRim(area inspection.Box, size image.Point) string {
 		100*area.X1/w, 100*(w-area.X2)/w, 100*area.Y1/h, 100*(h-area.Y2)/h)
 }
 
-// UnseenRim is UnseenRim of the area that the maps of a parsed manifest show.
-func (m Manifest) UnseenRim() string {
+// CropWarning is the function CropWarning for the manifest's map area.
+func (m Manifest) CropWarning() string {
 	if m.Output.MapArea == nil {
 		return ""
 	}
-	return UnseenRim(m.MapArea(), image.Pt(m.Inputs[0].Width, m.Inputs[0].Height))
+	return CropWarning(m.MapArea(), image.Pt(m.Inputs[0].Width, m.Inputs[0].Height))
 }
 
 // skippedResize reports whether the graph begins by resizing an input of a fixed size to the size that the manifest
@@ -118,7 +119,7 @@ func (in Input) skippedResize(file *onnx.Model) (p onnx.Preprocessing, fed onnx.
 	i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool {
 		return t.Name == in.Name && len(t.Shape) == 4
 	})
-	if i < 0 || fits(in.axes(), file.Inputs[i].Shape) {
+	if i < 0 || shapesCompatible(in.axes(), file.Inputs[i].Shape) {
 		return p, fed, false
 	}
 	fed = file.Inputs[i]
@@ -133,9 +134,9 @@ func (in Input) skippedResize(file *onnx.Model) (p onnx.Preprocessing, fed onnx.
 	return p, fed, p.Resized == image.Pt(in.Width, in.Height)
 }
 
-// Adapt returns a graph that takes the tensors which the manifest describes, and the names under which it takes the
-// manifest's image inputs. file is what onnx.Read says of graph, and Check must have passed. A resize that the node
-// does is left out, and a float16 input gets a cast from float32. A graph that needs neither is returned as it is.
+// Adapt edits a graph to take the tensors that the manifest describes, and returns it with the names of its image
+// inputs. It removes a resize that the node does itself, and adds a cast before a float16 input. file is onnx.Read of
+// graph, and Check must have passed.
 func (m Manifest) Adapt(graph []byte, file *onnx.Model) (adapted []byte, inputs []string, err error) {
 	for _, in := range m.Inputs {
 		p, fed, skips := in.skippedResize(file)

@@ -53,8 +53,8 @@ const (
 	ActivationSigmoid = "sigmoid"
 )
 
-// layout says what a decoder asks of a manifest.
-type layout struct {
+// decoderLayout lists the tensors and fields that a decoder needs in a manifest.
+type decoderLayout struct {
 	roles    []string
 	optional []string // roles that may be left out
 	strides  strideRule
@@ -99,52 +99,51 @@ func decoders() []string {
 }
 
 // layoutOf returns what a decoder asks for. Of an unknown one that is nothing.
-func layoutOf(out Output) layout {
+func layoutOf(out Output) decoderLayout {
 	switch out.Decoder {
 	case DecoderPeakGrid:
-		return layout{roles: []string{RoleScores, RoleBoxes}, strides: oneStride}
+		return decoderLayout{roles: []string{RoleScores, RoleBoxes}, strides: oneStride}
 	case DecoderYOLOX:
-		return layout{roles: []string{RoleOutput}, strides: strideForEachLevel}
+		return decoderLayout{roles: []string{RoleOutput}, strides: strideForEachLevel}
 	case DecoderSSD:
-		return layout{
+		return decoderLayout{
 			roles:  []string{RoleScores, RoleBoxes},
 			fields: []string{fieldBoxFormat, fieldBoxUnit, fieldBackground},
 		}
 	case DecoderYOLOv5, DecoderYOLOv8:
-		return layout{roles: []string{RoleOutput}, optional: []string{RolePrototypes}}
+		return decoderLayout{roles: []string{RoleOutput}, optional: []string{RolePrototypes}}
 	case DecoderEnd2End:
-		return layout{
+		return decoderLayout{
 			roles:    []string{RoleOutput},
 			optional: []string{RolePrototypes},
 			fields:   []string{fieldBoxFormat, fieldBoxUnit},
 		}
 	case DecoderRTDETR:
-		return layout{roles: []string{RoleOutput}}
+		return decoderLayout{roles: []string{RoleOutput}}
 	case DecoderRFDETR:
-		return layout{roles: []string{RoleScores, RoleBoxes}, fields: []string{fieldActivation, fieldBackground}}
+		return decoderLayout{roles: []string{RoleScores, RoleBoxes}, fields: []string{fieldActivation, fieldBackground}}
 	case DecoderDetections:
-		return layout{
+		return decoderLayout{
 			roles:    []string{RoleScores, RoleBoxes, RoleLabels},
 			optional: []string{RoleCount},
 			fields:   []string{fieldBoxFormat, fieldBoxUnit, fieldLabelOffset},
 		}
 	case DecoderMMDeploy:
-		return layout{roles: []string{RoleDets, RoleLabels}}
+		return decoderLayout{roles: []string{RoleDets, RoleLabels}}
 	}
-	return evidenceLayout(out)
+	return denseLayout(out)
 }
 
-// Axis is what a manifest says of one axis of an output: its length, -1 where the manifest leaves it open, and the
-// field that the length follows from.
+// Axis is the expected length of one output axis (-1 if dynamic), and the manifest field that determines it.
 type Axis struct {
-	Size     int64
-	Field    string
-	Empty    bool // it may be 0 long, which says that nothing was found
-	Optional bool // the output may come without this axis, and then without every optional one
+	Size       int64
+	Field      string
+	MayBeEmpty bool // length 0 means no detections
+	Optional   bool // optional axes are all present or all absent
 }
 
-// AxesOfRank returns the axes that an output with so many has: all of them, or all but the optional ones. It reports
-// whether there is such an output.
+// AxesOfRank returns the axes of an output of the given rank: all, or all but the optional ones. It reports whether
+// the rank is valid.
 func AxesOfRank(axes []Axis, rank int) ([]Axis, bool) {
 	if rank != len(axes) {
 		axes = slices.DeleteFunc(slices.Clone(axes), func(a Axis) bool {
@@ -183,7 +182,7 @@ func (m Manifest) allAxes() map[string][]Axis {
 	}
 	anchors := func(role string) Axis { return Axis{Size: -1, Field: tensors + role} }
 	found := func(role string) Axis {
-		return Axis{Size: -1, Field: tensors + role, Empty: true}
+		return Axis{Size: -1, Field: tensors + role, MayBeEmpty: true}
 	}
 	switch m.Output.Decoder {
 	case DecoderPeakGrid:
@@ -193,18 +192,18 @@ func (m Manifest) allAxes() map[string][]Axis {
 		}
 		return map[string][]Axis{RoleScores: grid(classes), RoleBoxes: grid(fixed(4, RoleBoxes))}
 	case DecoderYOLOX:
-		return map[string][]Axis{RoleOutput: {batch, {Size: m.anchors(), Field: "output.strides"}, classes.after(5)}}
+		return map[string][]Axis{RoleOutput: {batch, {Size: m.anchors(), Field: "output.strides"}, classes.plus(5)}}
 	case DecoderSSD:
 		open := anchors(RoleScores)
 		return map[string][]Axis{RoleScores: {batch, open, classes}, RoleBoxes: {batch, open, fixed(4, RoleBoxes)}}
 	case DecoderYOLOv5:
 		return map[string][]Axis{
-			RoleOutput:     {batch, anchors(RoleOutput), m.withMask(classes.after(5))},
+			RoleOutput:     {batch, anchors(RoleOutput), m.withMask(classes.plus(5))},
 			RolePrototypes: prototypes(batch),
 		}
 	case DecoderYOLOv8:
 		return map[string][]Axis{
-			RoleOutput:     {batch, m.withMask(classes.after(4)), anchors(RoleOutput)},
+			RoleOutput:     {batch, m.withMask(classes.plus(4)), anchors(RoleOutput)},
 			RolePrototypes: prototypes(batch),
 		}
 	case DecoderEnd2End:
@@ -213,7 +212,7 @@ func (m Manifest) allAxes() map[string][]Axis {
 			RolePrototypes: prototypes(batch),
 		}
 	case DecoderRTDETR:
-		return map[string][]Axis{RoleOutput: {batch, found(RoleOutput), classes.after(4)}}
+		return map[string][]Axis{RoleOutput: {batch, found(RoleOutput), classes.plus(4)}}
 	case DecoderRFDETR:
 		return map[string][]Axis{
 			RoleScores: {batch, found(RoleScores), classes},
@@ -234,11 +233,11 @@ func (m Manifest) allAxes() map[string][]Axis {
 			RoleLabels: {batch, found(RoleLabels)},
 		}
 	}
-	return m.evidenceAxes(batch, classes)
+	return m.denseAxes(batch, classes)
 }
 
-// after is the axis behind n more numbers.
-func (a Axis) after(n int64) Axis {
+// plus returns the axis lengthened by n.
+func (a Axis) plus(n int64) Axis {
 	a.Size += n
 	return a
 }
@@ -283,9 +282,9 @@ func (m Manifest) cells(stride int) (h, w int64) {
 	return int64(m.Inputs[0].Height / stride), int64(m.Inputs[0].Width / stride)
 }
 
-func (d *document) validateOutput(m *Manifest) {
+func (d *manifestParser) validateOutput(m *Manifest) {
 	out := &m.Output
-	if !d.given("output.score_floor") {
+	if !d.isSet("output.score_floor") {
 		out.ScoreFloor = 0.01
 	}
 	if !(out.ScoreFloor > 0 && out.ScoreFloor < 1) {
@@ -302,10 +301,10 @@ func (d *document) validateOutput(m *Manifest) {
 	d.validateTensors(out, l)
 	d.validateStrides(m, l.strides)
 	d.validateLayoutFields(m, l.fields)
-	d.validateEvidence(m, l.fields)
+	d.validateDenseOutput(m, l.fields)
 }
 
-func (d *document) validateTensors(out *Output, l layout) {
+func (d *manifestParser) validateTensors(out *Output, l decoderLayout) {
 	for _, r := range l.roles {
 		if out.Tensors[r] == "" {
 			d.errorf("output.tensors."+r, "required by %s: write the graph's output name", out.Decoder)
@@ -327,12 +326,12 @@ func (d *document) validateTensors(out *Output, l layout) {
 	}
 }
 
-func (d *document) validateStrides(m *Manifest, rule strideRule) {
+func (d *manifestParser) validateStrides(m *Manifest, rule strideRule) {
 	const field = "output.strides"
 	strides := m.Output.Strides
 	switch rule {
 	case noStrides:
-		if d.given(field) {
+		if d.isSet(field) {
 			d.errorf(field, "has no effect with %s: remove it", m.Output.Decoder)
 		}
 		return
@@ -374,21 +373,21 @@ func (d *document) validateStrides(m *Manifest, rule strideRule) {
 }
 
 // validateLayoutFields checks the fields that not every decoder has.
-func (d *document) validateLayoutFields(m *Manifest, fields []string) {
+func (d *manifestParser) validateLayoutFields(m *Manifest, fields []string) {
 	out := &m.Output
 	for _, f := range []struct {
 		name  string
 		check func(name string)
 	}{
 		{fieldBoxFormat, func(f string) {
-			fill(d, f, &out.BoxFormat, BoxXYXY, BoxYXYX, BoxCXCYWH)
+			oneOfOrDefault(d, f, &out.BoxFormat, BoxXYXY, BoxYXYX, BoxCXCYWH)
 		}},
 		{fieldBoxUnit, func(f string) {
 			if out.Decoder == DecoderEnd2End {
-				fill(d, f, &out.BoxUnit, BoxPixel, BoxNormalized)
+				oneOfOrDefault(d, f, &out.BoxUnit, BoxPixel, BoxNormalized)
 				return
 			}
-			fill(d, f, &out.BoxUnit, BoxNormalized, BoxPixel)
+			oneOfOrDefault(d, f, &out.BoxUnit, BoxNormalized, BoxPixel)
 		}},
 		{fieldBackground, func(f string) {
 			if b := out.Background; b != nil && (*b < 0 || *b > len(m.Labels)) {
@@ -407,7 +406,7 @@ func (d *document) validateLayoutFields(m *Manifest, fields []string) {
 		switch {
 		case slices.Contains(fields, f.name):
 			f.check(f.name)
-		case d.given(f.name):
+		case d.isSet(f.name):
 			d.errorf(f.name, "has no effect with %s: remove it", out.Decoder)
 		}
 	}

@@ -17,16 +17,15 @@ import (
 // maxManifest bounds a model.yaml, in bytes. 80 labels take about one thousand.
 const maxManifest = 1 << 20
 
-// Unstated stands in a proposed manifest for a value that a person must state. ParseManifest refuses it wherever it
-// stands without quotes.
-const Unstated = "UNKNOWN"
+// Placeholder marks a value in a proposed manifest that a person must fill in. ParseManifest rejects it unless it is
+// quoted.
+const Placeholder = "UNKNOWN"
 
-// ParseManifest reads and checks a model.yaml and fills in what is left out. file is the name under which errors speak
-// of it. The error wraps inspection.ErrInvalid and lists everything that is wrong, one per line, each with file, line,
-// field and remedy.
+// ParseManifest parses and validates a model.yaml, and applies the defaults. file is its name in errors. The error
+// wraps inspection.ErrInvalid and lists each problem with file, line, field and remedy.
 func ParseManifest(file string, data []byte) (Manifest, error) {
 	var m Manifest
-	d := document{file: file, lines: map[string]int{}}
+	d := manifestParser{file: file, lines: map[string]int{}}
 	if root := d.parse(data); root != nil {
 		d.read(root, reflect.ValueOf(&m).Elem(), "")
 	}
@@ -39,16 +38,16 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 	return m, nil
 }
 
-// document is a manifest while it is read: where each field stands, and all that is wrong so far. A field is named by
-// its path, as in inputs[0].width; the document itself is "".
-type document struct {
+// manifestParser holds the line of each field and the errors so far. A field is named by its path, such as
+// inputs[0].width; the root is "".
+type manifestParser struct {
 	file  string
 	lines map[string]int // the fields that are given
 	errs  []error
 }
 
-// errorf notes that field is wrong at the line where it, or the nearest field around it, stands.
-func (d *document) errorf(field, format string, args ...any) {
+// errorf records an error at the line of a field, or of its nearest enclosing field.
+func (d *manifestParser) errorf(field, format string, args ...any) {
 	line := 1
 	for f := field; f != ""; f = f[:max(strings.LastIndexAny(f, ".["), 0)] {
 		if l, ok := d.lines[f]; ok {
@@ -59,20 +58,20 @@ func (d *document) errorf(field, format string, args ...any) {
 	d.errorAt(line, field, format, args...)
 }
 
-func (d *document) errorAt(line int, field, format string, args ...any) {
+func (d *manifestParser) errorAt(line int, field, format string, args ...any) {
 	if field != "" {
 		field += ": "
 	}
 	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s%s", d.file, line, field, fmt.Sprintf(format, args...)))
 }
 
-func (d *document) given(field string) bool {
+func (d *manifestParser) isSet(field string) bool {
 	_, ok := d.lines[field]
 	return ok
 }
 
 // parse returns the document's top node, or notes why there is none.
-func (d *document) parse(data []byte) *yaml.Node {
+func (d *manifestParser) parse(data []byte) *yaml.Node {
 	if len(data) > maxManifest {
 		d.errorf("", "%d bytes, more than the %d that a manifest may have: is it a manifest?", len(data), maxManifest)
 		return nil
@@ -95,7 +94,7 @@ func (d *document) parse(data []byte) *yaml.Node {
 }
 
 // read fills v from n. What is null counts as left out.
-func (d *document) read(n *yaml.Node, v reflect.Value, field string) {
+func (d *manifestParser) read(n *yaml.Node, v reflect.Value, field string) {
 	if n.Kind == yaml.AliasNode || n.Anchor != "" {
 		d.errorAt(n.Line, field, "anchors (&) and aliases (*) are not read: write the value out")
 		return
@@ -104,9 +103,9 @@ func (d *document) read(n *yaml.Node, v reflect.Value, field string) {
 		return
 	}
 	d.lines[field] = n.Line
-	if n.Kind == yaml.ScalarNode && n.Value == Unstated &&
+	if n.Kind == yaml.ScalarNode && n.Value == Placeholder &&
 		n.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) == 0 {
-		d.errorAt(n.Line, field, "%s: state it; the comment beside it says what it may be", Unstated)
+		d.errorAt(n.Line, field, "%s: state it; the comment beside it says what it may be", Placeholder)
 		return
 	}
 	switch v.Kind() {
@@ -114,9 +113,9 @@ func (d *document) read(n *yaml.Node, v reflect.Value, field string) {
 		d.readStruct(n, v, field)
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
-		d.pairs(n, field, func(key string, value *yaml.Node) {
+		d.forEachPair(n, field, func(key string, value *yaml.Node) {
 			item := reflect.New(v.Type().Elem()).Elem()
-			d.read(value, item, join(field, key))
+			d.read(value, item, joinField(field, key))
 			v.SetMapIndex(reflect.ValueOf(key), item)
 		})
 	case reflect.Slice:
@@ -134,12 +133,12 @@ func (d *document) read(n *yaml.Node, v reflect.Value, field string) {
 	default:
 		fraction := v.Kind() == reflect.Int && n.ShortTag() != "!!int" // yaml would cut it off
 		if n.Kind != yaml.ScalarNode || fraction || n.Decode(v.Addr().Interface()) != nil {
-			d.errorAt(n.Line, field, "want %s, got %s", kindName(v.Kind()), describe(n))
+			d.errorAt(n.Line, field, "want %s, got %s", kindName(v.Kind()), describeNode(n))
 		}
 	}
 }
 
-func (d *document) readStruct(n *yaml.Node, v reflect.Value, field string) {
+func (d *manifestParser) readStruct(n *yaml.Node, v reflect.Value, field string) {
 	fields := map[string]int{}
 	var names []string
 	for i := range v.NumField() {
@@ -147,25 +146,25 @@ func (d *document) readStruct(n *yaml.Node, v reflect.Value, field string) {
 		fields[name] = i
 		names = append(names, name)
 	}
-	d.pairs(n, field, func(key string, value *yaml.Node) {
+	d.forEachPair(n, field, func(key string, value *yaml.Node) {
 		i, ok := fields[key]
 		if !ok {
 			d.errorAt(
 				value.Line,
-				join(field, key),
+				joinField(field, key),
 				"unknown field: remove it, or use one of %s",
 				strings.Join(names, ", "),
 			)
 			return
 		}
-		d.read(value, v.Field(i), join(field, key))
+		d.read(value, v.Field(i), joinField(field, key))
 	})
 }
 
-// pairs calls f for every key of a mapping.
-func (d *document) pairs(n *yaml.Node, field string, f func(key string, value *yaml.Node)) {
+// forEachPair calls f for every key of a mapping.
+func (d *manifestParser) forEachPair(n *yaml.Node, field string, f func(key string, value *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
-		d.errorAt(n.Line, field, "want fields, as in name: value, got %s", describe(n))
+		d.errorAt(n.Line, field, "want fields, as in name: value, got %s", describeNode(n))
 		return
 	}
 	var seen []string
@@ -174,9 +173,9 @@ func (d *document) pairs(n *yaml.Node, field string, f func(key string, value *y
 		value := n.Content[i+1]
 		switch {
 		case key.Kind != yaml.ScalarNode:
-			d.errorAt(key.Line, field, "a field's name must be plain text, got %s", describe(key))
+			d.errorAt(key.Line, field, "a field's name must be plain text, got %s", describeNode(key))
 		case slices.Contains(seen, key.Value):
-			d.errorAt(key.Line, join(field, key.Value), "given twice: remove one")
+			d.errorAt(key.Line, joinField(field, key.Value), "given twice: remove one")
 		default:
 			seen = append(seen, key.Value)
 			f(key.Value, value)
@@ -184,7 +183,7 @@ func (d *document) pairs(n *yaml.Node, field string, f func(key string, value *y
 	}
 }
 
-func join(field, key string) string {
+func joinField(field, key string) string {
 	if field == "" {
 		return key
 	}
@@ -204,7 +203,7 @@ func kindName(k reflect.Kind) string {
 	}
 }
 
-func describe(n *yaml.Node) string {
+func describeNode(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
 		return "fields"

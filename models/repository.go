@@ -41,21 +41,20 @@ type Entry struct {
 	Version string
 	Root    string // name of the root that holds it
 	Active  bool   // it is what Get(Name, "") answers with
-	// of the active one: what else claims to say so, and is not looked at; of the one that was: why it is not any more
+	// Note explains an ignored active file, or why this version is no longer active.
 	Note  string
 	Model *Model // nil where Err is set
 	Err   error
 }
 
-// Repository is the set of model versions found in its roots. Open reads them once; from then on only what is pushed,
-// activated and removed through the repository changes it. Goroutines may share it: whoever reads sees the versions as
-// they were before a change or after it.
+// Repository is the set of model versions in its roots. Open scans them once; later changes must go through the
+// repository. It is safe for concurrent use: readers see copy-on-write snapshots.
 type Repository struct {
 	roots    []Root
 	writable *writable // nil: nothing is pushed, activated or removed
 
-	mu  sync.Mutex // held by whoever changes the repository, over its I/O; readers do not take it
-	now atomic.Pointer[snapshot]
+	mu      sync.Mutex // serializes writers, and is held over their I/O
+	current atomic.Pointer[snapshot]
 }
 
 // Open reads every model version in roots: it checks the manifests and takes the digests, but does not load a graph. A
@@ -77,30 +76,30 @@ func (r *Repository) read() error {
 	}
 	s.sort()
 	for _, name := range s.names() {
-		s.settle(name, r.roots, r.acts())
+		s.resolveActive(name, r.roots, r.log())
 	}
-	r.now.Store(s)
+	r.current.Store(s)
 	return nil
 }
 
-// acts is the record of activations; nil where there is none.
-func (r *Repository) acts() *record {
+// activations returns the activation log, or nil for a read-only repository.
+func (r *Repository) log() *activationLog {
 	if r.writable == nil {
 		return nil
 	}
-	return r.writable.record
+	return r.writable.log
 }
 
 // List returns every version found, good or broken, by name and version.
-func (r *Repository) List() []Entry { return slices.Clone(r.now.Load().entries) }
+func (r *Repository) List() []Entry { return slices.Clone(r.current.Load().entries) }
 
 // Names returns the names of all models, sorted.
-func (r *Repository) Names() []string { return r.now.Load().names() }
+func (r *Repository) Names() []string { return r.current.Load().names() }
 
 // Get returns a model version; the version "" means the active one. The error wraps inspection.ErrUnknownModel and says
 // what there is instead, or what is wrong with the version asked for.
 func (r *Repository) Get(name, version string) (*Model, error) {
-	s := r.now.Load()
+	s := r.current.Load()
 	for _, e := range s.entries {
 		if e.Name != name || version != e.Version && (version != "" || !e.Active) {
 			continue
@@ -113,10 +112,10 @@ func (r *Repository) Get(name, version string) (*Model, error) {
 	if err := s.broken[name]; err != nil && version == "" {
 		return nil, fmt.Errorf("%w: %s: %w", inspection.ErrUnknownModel, name, err)
 	}
-	return nil, s.unknown(name, version, r.roots)
+	return nil, s.unknownModelError(name, version, r.roots)
 }
 
-// snapshot is the repository as it is at one time. It is read-only once it is stored.
+// snapshot is an immutable state of the repository.
 type snapshot struct {
 	entries []Entry          // by name, then version
 	broken  map[string]error // by model name: what is wrong with the model as a whole
@@ -128,7 +127,7 @@ func (s *snapshot) clone() *snapshot {
 
 func (s *snapshot) sort() {
 	slices.SortFunc(s.entries, func(a, b Entry) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), number(a.Version)-number(b.Version))
+		return cmp.Or(strings.Compare(a.Name, b.Name), versionNumber(a.Version)-versionNumber(b.Version))
 	})
 }
 
@@ -164,16 +163,16 @@ func (s *snapshot) scanModel(root Root, name string) error {
 	}
 	for _, d := range dirs {
 		dir := path.Join(name, d.Name())
-		if !isDir(root.FS, dir) || !holdsModel(root.FS, dir) || s.find(name, d.Name()) >= 0 {
+		if !isDir(root.FS, dir) || !isVersionDir(root.FS, dir) || s.find(name, d.Name()) >= 0 {
 			continue
 		}
-		s.entries = append(s.entries, found(root, name, d.Name()))
+		s.entries = append(s.entries, loadEntry(root, name, d.Name()))
 	}
 	return nil
 }
 
-// found is a version that a root holds.
-func found(root Root, name, version string) Entry {
+// loadEntry loads one version from a root. A failure is stored in the entry.
+func loadEntry(root Root, name, version string) Entry {
 	e := Entry{Name: name, Version: version, Root: root.Name}
 	switch {
 	case !validName(name):
@@ -184,7 +183,7 @@ func found(root Root, name, version string) Entry {
 			name,
 			name,
 		)
-	case number(version) < 1:
+	case versionNumber(version) < 1:
 		e.Err = fmt.Errorf(
 			"%w: model folder %s/%s/%s: version %q: use a whole number from 1 on, without leading zeros",
 			inspection.ErrInvalid,
@@ -199,14 +198,13 @@ func found(root Root, name, version string) Entry {
 	return e
 }
 
-// settle marks the active version of name: what was activated last, or where nothing ever was, what the first root with
-// an active file says, else the highest version. A broken version can be the active one: a node must not judge with an
-// older model because the newer one is damaged. Files that came to lie under the number of the one that was activated
-// are not that version: they do not judge until somebody activates them.
-func (s *snapshot) settle(name string, roots []Root, acts *record) {
-	want, from, err := stated(name, roots)
+// resolveActive marks the active version of a model: the last one activated, else the one in the first active file,
+// else the highest. A broken version can be active, so that a node never silently falls back to an older model. If the
+// activated version's digest has changed, no version is active.
+func (s *snapshot) resolveActive(name string, roots []Root, log *activationLog) {
+	want, from, err := readActiveFile(name, roots)
 	note, remedy := "", "write"
-	last, ok := acts.last(name)
+	last, ok := log.last(name)
 	if ok {
 		if from != "" && want != last.To {
 			note = fmt.Sprintf(
@@ -237,18 +235,19 @@ func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	}
 	best := -1
 	for i, e := range s.entries {
-		if e.Name == name && (e.Version == want || from == "" && number(e.Version) > 0) {
+		if e.Name == name && (e.Version == want || from == "" && versionNumber(e.Version) > 0) {
 			best = i // versions ascend
 		}
 	}
 	switch {
 	case best >= 0 && last.Digest != "" && s.entries[best].Model != nil && s.entries[best].Model.Ref.Digest != last.Digest:
-		err := otherFiles(
+		err := digestMismatchError(
 			s.entries[best].Model.Ref,
 			last.Digest,
 			fmt.Sprintf("was activated on %s by %s", last.At.Format(time.RFC3339), last.By),
 		)
-		s.entries[best].Note, s.broken[name] = err.Error(), fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+		s.entries[best].Note = err.Error()
+		s.broken[name] = fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	case best >= 0:
 		s.entries[best].Active = true
 		s.entries[best].Note = note
@@ -264,8 +263,8 @@ func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	}
 }
 
-// resettle marks the active version of name anew.
-func (s *snapshot) resettle(name string, roots []Root, acts *record) {
+// refreshActive marks the active version of name anew.
+func (s *snapshot) refreshActive(name string, roots []Root, log *activationLog) {
 	delete(s.broken, name)
 	for i := range s.entries {
 		if s.entries[i].Name == name {
@@ -274,12 +273,13 @@ func (s *snapshot) resettle(name string, roots []Root, acts *record) {
 		}
 	}
 	if len(s.versions(name)) > 0 {
-		s.settle(name, roots, acts)
+		s.resolveActive(name, roots, log)
 	}
 }
 
-// stated is what the first root with an active file says, and the file; "" where there is none.
-func stated(name string, roots []Root) (version, file string, err error) {
+// readActiveFile returns the version in the first root's active file, and that file's path. Both are "" if there is
+// none.
+func readActiveFile(name string, roots []Root) (version, file string, err error) {
 	for _, root := range roots {
 		b, err := fs.ReadFile(root.FS, path.Join(name, ActiveFile))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -304,8 +304,8 @@ func (s *snapshot) names() []string {
 	return names
 }
 
-// unknown is the error for a version that is not there.
-func (s *snapshot) unknown(name, version string, roots []Root) error {
+// unknownModelError is the error for a version that is not there.
+func (s *snapshot) unknownModelError(name, version string, roots []Root) error {
 	if vs := s.versions(name); len(vs) > 0 {
 		return fmt.Errorf(
 			"%w: %s has no version %q; it has %s",
@@ -372,8 +372,8 @@ func isDir(fsys fs.FS, name string) bool {
 	return err == nil && info.IsDir()
 }
 
-// holdsModel reports whether a folder has either file of a model version.
-func holdsModel(fsys fs.FS, dir string) bool {
+// isVersionDir reports whether a folder has either file of a model version.
+func isVersionDir(fsys fs.FS, dir string) bool {
 	for _, f := range []string{GraphFile, ManifestFile} {
 		if _, err := fs.Stat(fsys, path.Join(dir, f)); err == nil {
 			return true
@@ -392,8 +392,8 @@ func validName(s string) bool {
 	return s != ""
 }
 
-// number returns a version's number, and 0 for what is no version.
-func number(version string) int {
+// versionNumber returns a version's number, and 0 for what is no version.
+func versionNumber(version string) int {
 	n, err := strconv.Atoi(version)
 	if err != nil || n < 1 || strconv.Itoa(n) != version {
 		return 0

@@ -182,7 +182,7 @@ func TestRepositoryFirstRootWins(t *testing.T) {
 	}
 }
 
-func TestGraphNoticesAChange(t *testing.T) {
+func TestGraphDetectsChangedFiles(t *testing.T) {
 	for _, file := range []string{GraphFile, ManifestFile} {
 		dir := t.TempDir()
 		v := filepath.Join(dir, "pair", "1")
@@ -217,7 +217,7 @@ func TestGraphNoticesAChange(t *testing.T) {
 	}
 }
 
-func TestDigestTellsFilesApart(t *testing.T) {
+func TestDigestSeparatesFileBoundaries(t *testing.T) {
 	seen := map[string]string{}
 	for _, pair := range [][2]string{{"ab", "c"}, {"a", "bc"}, {"abc", ""}, {"", "abc"}, {"c", "ab"}, {"amodel.yamlb", "c"}, {"a", "bmodel.yamlc"}} {
 		d := digest([]file{{GraphFile, []byte(pair[0])}, {ManifestFile, []byte(pair[1])}})
@@ -228,7 +228,7 @@ func TestDigestTellsFilesApart(t *testing.T) {
 	}
 }
 
-func TestShippedModelsAreWhole(t *testing.T) {
+func TestShippedModelsLoad(t *testing.T) {
 	r := open(t, Shipped())
 	for _, e := range r.List() {
 		if e.Err != nil {

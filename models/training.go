@@ -75,25 +75,25 @@ func WithTraining(manifest []byte, t Training) ([]byte, error) {
 	if err := doc.Encode(map[string]Training{"training": t}); err != nil {
 		return nil, err
 	}
-	quoteUnstated(&doc)
-	out := bytes.NewBuffer(append(bytes.TrimRight(Without(manifest, "training"), "\n"), "\n\n"...))
+	quotePlaceholders(&doc)
+	out := bytes.NewBuffer(append(bytes.TrimRight(WithoutSections(manifest, "training"), "\n"), "\n\n"...))
 	enc := yaml.NewEncoder(out)
 	enc.SetIndent(2)
 	err := errors.Join(enc.Encode(&doc), enc.Close())
 	return out.Bytes(), err
 }
 
-// quoteUnstated keeps an operator whom the MES calls UNKNOWN from making the manifest invalid.
-func quoteUnstated(n *yaml.Node) {
-	if n.Value == Unstated {
+// quotePlaceholders keeps an operator whom the MES calls UNKNOWN from making the manifest invalid.
+func quotePlaceholders(n *yaml.Node) {
+	if n.Value == Placeholder {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	for _, child := range n.Content {
-		quoteUnstated(child)
+		quotePlaceholders(child)
 	}
 }
 
-func (d *document) validateTraining(t Training) {
+func (d *manifestParser) validateTraining(t Training) {
 	boxes := func(field string, all []Corners) {
 		for _, c := range all {
 			if len(c) != 4 || !(c[0] < c[2] && c[1] < c[3]) {
@@ -156,12 +156,12 @@ func (m *Model) Contents() (map[string][]byte, error) {
 // It sees versions that `assayd teach` wrote after the repository was opened.
 func (r *Repository) HighestVersion(name string) (highest int) {
 	for _, a := range r.History(name) {
-		highest = max(highest, number(a.From), number(a.To))
+		highest = max(highest, versionNumber(a.From), versionNumber(a.To))
 	}
 	for _, root := range r.roots {
 		dirs, _ := fs.ReadDir(root.FS, name) // most roots lack the model
 		for _, d := range dirs {
-			highest = max(highest, number(d.Name()))
+			highest = max(highest, versionNumber(d.Name()))
 		}
 	}
 	return highest

@@ -18,33 +18,32 @@ import (
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// Upload is a version on its way into the repository. It lies in a folder of its own, which nobody looks at, until
-// Commit has found everything right. Close must be called; it leaves nothing of an upload that was not committed. An
-// Upload belongs to one goroutine.
+// Upload stages a new version in a hidden folder until Commit. The caller must call Close, which removes an
+// uncommitted upload. It is not safe for concurrent use.
 type Upload struct {
 	repository    *Repository
 	name, version string
 	root          string // the folder of the upload; the files lie in <root>/<name>/<version>, as in a repository
 	files         []string
-	free          int64 // bytes that may still come
-	file          *incoming
+	remaining     int64 // bytes that may still come
+	file          *incomingFile
 }
 
 // maxFiles is how many files an upload may bring: three for each golden image, the manifest, and a few graphs.
-const maxFiles = 3*maxGoldenPictures + MaxTrainingImages + 16
+const maxFiles = 3*maxGoldenImages + MaxTrainingImages + 16
 
-// incoming is the file that is being received.
-type incoming struct {
-	name string
-	out  *os.File
-	sum  hash.Hash
-	want string // SHA-256, hexadecimal
-	left int64  // bytes that are still to come
+// incomingFile is the file that is being received.
+type incomingFile struct {
+	name      string
+	out       *os.File
+	sum       hash.Hash
+	want      string // SHA-256, hexadecimal
+	remaining int64  // bytes that are still to come
 }
 
-// Begin begins an upload. The error wraps inspection.ErrInvalid (no name or version), ErrRefused (a read-only
+// BeginUpload begins an upload. The error wraps inspection.ErrInvalid (no name or version), ErrRefused (a read-only
 // repository), ErrOverloaded (too many at the same time) or ErrDiskFull.
-func (r *Repository) Begin(name, version string) (*Upload, error) {
+func (r *Repository) BeginUpload(name, version string) (*Upload, error) {
 	switch {
 	case r.writable == nil:
 		return nil, errReadOnly
@@ -54,7 +53,7 @@ func (r *Repository) Begin(name, version string) (*Upload, error) {
 			inspection.ErrInvalid,
 			name,
 		)
-	case number(version) < 1:
+	case versionNumber(version) < 1:
 		return nil, fmt.Errorf(
 			"%w: version %.40q: use a whole number from 1 on, without leading zeros",
 			inspection.ErrInvalid,
@@ -74,14 +73,14 @@ func (r *Repository) Begin(name, version string) (*Upload, error) {
 		repository: r,
 		name:       name,
 		version:    version,
-		free:       r.writable.MaxBytes,
+		remaining:  r.writable.MaxBytes,
 	}
 	var err error
 	if u.root, err = os.MkdirTemp(r.writable.Dir, uploadPrefix); err == nil {
 		err = os.MkdirAll(u.dir(), 0o750)
 	}
 	if err != nil {
-		return nil, errors.Join(unwritable("begin the upload", err), u.Close())
+		return nil, errors.Join(writeError("begin the upload", err), u.Close())
 	}
 	return u, nil
 }
@@ -104,13 +103,13 @@ func (u *Upload) File(name string, size int64, sha string) error {
 		)
 	case slices.Contains(u.files, name):
 		return fmt.Errorf("%w: file %s is sent twice", inspection.ErrInvalid, name)
-	case size < 1 || size > u.free:
+	case size < 1 || size > u.remaining:
 		return fmt.Errorf(
 			"%w: file %s has %d bytes: want 1 to %d, for a version may have %d (models.upload_bytes)",
 			inspection.ErrInvalid,
 			name,
 			size,
-			u.free,
+			u.remaining,
 			u.repository.writable.MaxBytes,
 		)
 	case len(u.files) >= maxFiles:
@@ -123,20 +122,20 @@ func (u *Upload) File(name string, size int64, sha string) error {
 	}
 	at := filepath.Join(u.dir(), filepath.FromSlash(name))
 	if err := os.MkdirAll(filepath.Dir(at), 0o750); err != nil {
-		return unwritable("write "+name, err)
+		return writeError("write "+name, err)
 	}
 	out, err := os.OpenFile(at, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
 	if err != nil {
-		return unwritable("write "+name, err)
+		return writeError("write "+name, err)
 	}
 	u.files = append(u.files, name)
-	u.free = u.free - size
-	u.file = &incoming{
-		name: name,
-		out:  out,
-		sum:  sha256.New(),
-		want: strings.ToLower(sha),
-		left: size,
+	u.remaining = u.remaining - size
+	u.file = &incomingFile{
+		name:      name,
+		out:       out,
+		sum:       sha256.New(),
+		want:      strings.ToLower(sha),
+		remaining: size,
 	}
 	return nil
 }
@@ -147,14 +146,14 @@ func (u *Upload) Write(b []byte) (int, error) {
 	switch {
 	case f == nil:
 		return 0, fmt.Errorf("%w: bytes that belong to no file: name the file first", inspection.ErrInvalid)
-	case int64(len(b)) > f.left:
+	case int64(len(b)) > f.remaining:
 		return 0, fmt.Errorf("%w: file %s: more bytes came than its size says", inspection.ErrInvalid, f.name)
 	}
 	n, err := f.out.Write(b)
 	f.sum.Write(b[:n])
-	f.left -= int64(n)
+	f.remaining -= int64(n)
 	if err != nil {
-		return n, unwritable("write "+f.name, err)
+		return n, writeError("write "+f.name, err)
 	}
 	return n, nil
 }
@@ -173,9 +172,14 @@ func (u *Upload) finish() error {
 	got := hex.EncodeToString(f.sum.Sum(nil))
 	switch {
 	case err != nil:
-		return unwritable("write "+f.name, err)
-	case f.left > 0:
-		return fmt.Errorf("%w: file %s: %d bytes are missing: send it again", inspection.ErrInvalid, f.name, f.left)
+		return writeError("write "+f.name, err)
+	case f.remaining > 0:
+		return fmt.Errorf(
+			"%w: file %s: %d bytes are missing: send it again",
+			inspection.ErrInvalid,
+			f.name,
+			f.remaining,
+		)
 	case got != f.want:
 		return fmt.Errorf(
 			"%w: file %s: SHA-256 is %s, want %.64q: it was damaged on its way: send it again",
@@ -218,7 +222,7 @@ func (u *Upload) check() (*Model, error) {
 	}
 	text, err := os.ReadFile(filepath.Join(u.dir(), ManifestFile))
 	if err != nil {
-		return nil, unwritable("read what was sent", err)
+		return nil, writeError("read what was sent", err)
 	}
 	manifest, err := ParseManifest(ManifestFile, text)
 	if err != nil {
@@ -280,12 +284,13 @@ func (u *Upload) Close() error {
 	return errors.Join(errs...)
 }
 
-// install moves a version that was found right to its place. A model's first push makes a record of what is active,
-// which by default would be the highest version from the next start on.
+// install moves a validated version into the repository. A model's first push pins its active version in the log;
+// otherwise the next start would activate the highest version.
 func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, w := r.now.Load(), r.writable
+	now := r.current.Load()
+	w := r.writable
 	if i := now.find(u.name, u.version); i >= 0 {
 		e := now.entries[i]
 		switch {
@@ -309,7 +314,7 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 			u.version,
 		)
 	}
-	if _, recorded := w.record.last(u.name); !recorded {
+	if _, recorded := w.log.last(u.name); !recorded {
 		keep := inspection.Activation{
 			Model:  u.name,
 			Act:    inspection.ActivationKeep,
@@ -321,16 +326,16 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 		keep.Digest = now.digest(u.name, keep.To)
 		keep.From = keep.To
 		keep.FromDigest = keep.Digest
-		if err := w.record.add(keep); err != nil {
+		if err := w.log.add(keep); err != nil {
 			return false, err
 		}
 	}
-	err = w.place(u)
+	err = w.moveIntoPlace(u)
 	if errors.Is(err, fs.ErrExist) {
-		err = w.laidByHand(u, m)
+		err = w.acceptExisting(u, m)
 	}
 	if err != nil {
-		return false, unwritable("bring the version to its place", err)
+		return false, writeError("bring the version to its place", err)
 	}
 	m.root = w.root
 	next := now.clone()
@@ -341,15 +346,15 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 		Model:   m,
 	})
 	next.sort()
-	next.resettle(u.name, r.roots, w.record)
-	r.now.Store(next)
+	next.refreshActive(u.name, r.roots, w.log)
+	r.current.Store(next)
 	return false, nil
 }
 
-// laidByHand accepts a version that came into the folder of models while the node ran, if it is the one that is pushed:
-// `assay models import` may write there. Other files are never replaced.
-func (w *writable) laidByHand(u *Upload, m *Model) error {
-	there, err := load(w.root, u.name, u.version)
+// acceptExisting accepts a version folder that appeared while the node ran, for example from `assay models import`, if
+// it has the uploaded digest. Other files are never replaced.
+func (w *writable) acceptExisting(u *Upload, m *Model) error {
+	existing, err := load(w.root, u.name, u.version)
 	switch {
 	case err != nil:
 		return fmt.Errorf(
@@ -359,22 +364,22 @@ func (w *writable) laidByHand(u *Upload, m *Model) error {
 			u.version,
 			err,
 		)
-	case there.Ref.Digest != m.Ref.Digest:
+	case existing.Ref.Digest != m.Ref.Digest:
 		return fmt.Errorf(
 			"%w: %s@%s is in the model repository with other files (digest %.12s…, these have %.12s…): "+
 				"give this one a number of its own",
 			inspection.ErrExists,
 			u.name,
 			u.version,
-			there.Ref.Digest,
+			existing.Ref.Digest,
 			m.Ref.Digest,
 		)
 	}
 	return nil
 }
 
-// place renames the folder of an upload, which is on disk, to that of its version, and makes the names durable.
-func (w *writable) place(u *Upload) error {
+// moveIntoPlace renames the folder of an upload, which is on disk, to that of its version, and makes the names durable.
+func (w *writable) moveIntoPlace(u *Upload) error {
 	dirs := []string{u.dir()}
 	for _, name := range u.files {
 		if d := filepath.Dir(filepath.Join(u.dir(), filepath.FromSlash(name))); !slices.Contains(dirs, d) {
@@ -386,15 +391,15 @@ func (w *writable) place(u *Upload) error {
 			return err
 		}
 	}
-	home := filepath.Join(w.Dir, u.name)
-	if err := os.MkdirAll(home, 0o750); err != nil {
+	modelDir := filepath.Join(w.Dir, u.name)
+	if err := os.MkdirAll(modelDir, 0o750); err != nil {
 		return err
 	}
-	at := filepath.Join(home, u.version)
+	at := filepath.Join(modelDir, u.version)
 	if err := os.Rename(u.dir(), at); err != nil {
 		return err
 	}
-	if err := errors.Join(atomicfile.SyncDir(home), atomicfile.SyncDir(w.Dir)); err != nil {
+	if err := errors.Join(atomicfile.SyncDir(modelDir), atomicfile.SyncDir(w.Dir)); err != nil {
 		return errors.Join(err, os.RemoveAll(at))
 	}
 	return nil

@@ -11,15 +11,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Bounds of a manifest. They catch slips of the keyboard; none is a limit of the engine.
+// Limits of a manifest. They catch typing errors, and are not limits of the engine.
 const (
 	maxInputSide = 8192
 	maxBatch     = 64
 	maxConstant  = 1024
 )
 
-// validate fills in what is left out and notes everything that is wrong.
-func (d *document) validate(m *Manifest) {
+// validate applies the defaults and records every error.
+func (d *manifestParser) validate(m *Manifest) {
 	d.validateTask(m)
 	if len(m.Inputs) == 0 {
 		d.errorf("inputs", "required: name at least one image input of the graph")
@@ -61,10 +61,10 @@ func (d *document) validate(m *Manifest) {
 	d.validateGolden(m)
 }
 
-func (d *document) validateMadeFor(m *Manifest) {
+func (d *manifestParser) validateMadeFor(m *Manifest) {
 	f := &m.MadeFor
 	if !slices.ContainsFunc(m.Inputs, Input.NeedsReference) {
-		if d.given("made_for") {
+		if d.isSet("made_for") {
 			d.errorf(
 				"made_for",
 				"has no effect: no input of the model is filled from a reference: "+
@@ -73,13 +73,13 @@ func (d *document) validateMadeFor(m *Manifest) {
 		}
 		return
 	}
-	if !d.given("made_for.max_difference") {
+	if !d.isSet("made_for.max_difference") {
 		f.MaxDifference = 0.5
 	}
 	if !(f.MaxDifference > 0 && f.MaxDifference <= 1) {
 		d.errorf("made_for.max_difference", "%v: want a share above 0, at most 1", f.MaxDifference)
 	}
-	if !d.given("made_for.min_similarity") && f.MaxDifference < 1 {
+	if !d.isSet("made_for.min_similarity") && f.MaxDifference < 1 {
 		f.MinSimilarity = 0.6
 	}
 	if !(f.MinSimilarity >= 0 && f.MinSimilarity <= 1) {
@@ -90,12 +90,12 @@ func (d *document) validateMadeFor(m *Manifest) {
 	}
 }
 
-func (d *document) validateInput(field string, task Task, in *Input) {
+func (d *manifestParser) validateInput(field string, task Task, in *Input) {
 	if in.Name == "" {
 		d.errorf(field+".name", "required: write the graph's input name")
 	}
 	oneOf(d, field+".layout", in.Layout, NCHW, NHWC)
-	fill(d, field+".type", &in.Type, Float32, Uint8)
+	oneOfOrDefault(d, field+".type", &in.Type, Float32, Uint8)
 	for _, side := range []struct {
 		name string
 		px   int
@@ -105,7 +105,7 @@ func (d *document) validateInput(field string, task Task, in *Input) {
 		}
 	}
 	oneOf(d, field+".color", in.Color, Gray, RGB, BGR)
-	if !d.given(field + ".sources") {
+	if !d.isSet(field + ".sources") {
 		in.Sources = []Source{SourceFrame}
 	}
 	if len(in.Sources) == 0 {
@@ -123,8 +123,8 @@ func (d *document) validateInput(field string, task Task, in *Input) {
 	d.validateValues(field, in)
 }
 
-func (d *document) validateDecode(field string, in *Input) {
-	fill(d, field+".decode", &in.Decode, DecodeFull, DecodeScaled)
+func (d *manifestParser) validateDecode(field string, in *Input) {
+	oneOfOrDefault(d, field+".decode", &in.Decode, DecodeFull, DecodeScaled)
 	switch {
 	case in.Decode != DecodeScaled:
 	case in.Resize == ResizeNone:
@@ -138,7 +138,7 @@ func (d *document) validateDecode(field string, in *Input) {
 	}
 }
 
-func (d *document) validateResize(field string, task Task, in *Input) {
+func (d *manifestParser) validateResize(field string, task Task, in *Input) {
 	oneOf(d, field+".resize", in.Resize, Letterbox, Stretch, Crop, ResizeNone)
 	if in.Resize == Crop && task != TaskClassify {
 		d.errorf(
@@ -146,13 +146,13 @@ func (d *document) validateResize(field string, task Task, in *Input) {
 			"crop is for task: classify: elsewhere what lies beyond the middle would be missed: use letterbox or stretch",
 		)
 	}
-	fill(d, field+".interpolation", &in.Interpolation, Antialias, Area, Linear)
-	fill(d, field+".anchor", &in.Anchor, Center, TopLeft)
-	if in.Resize == ResizeNone && d.given(field+".interpolation") {
+	oneOfOrDefault(d, field+".interpolation", &in.Interpolation, Antialias, Area, Linear)
+	oneOfOrDefault(d, field+".anchor", &in.Anchor, Center, TopLeft)
+	if in.Resize == ResizeNone && d.isSet(field+".interpolation") {
 		d.errorf(field+".interpolation", "has no effect with resize: none: remove it")
 	}
 	for _, f := range []string{".anchor", ".pad"} {
-		if in.Resize != Letterbox && d.given(field+f) {
+		if in.Resize != Letterbox && d.isSet(field+f) {
 			d.errorf(field+f, "has no effect without resize: letterbox: remove it")
 		}
 	}
@@ -162,8 +162,8 @@ func (d *document) validateResize(field string, task Task, in *Input) {
 }
 
 // validateValues checks what is done to pixel values and brings mean and std to one value per component.
-func (d *document) validateValues(field string, in *Input) {
-	if !d.given(field + ".scale") {
+func (d *manifestParser) validateValues(field string, in *Input) {
+	if !d.isSet(field + ".scale") {
 		in.Scale = 1
 	}
 	if in.Scale == 0 || !finite(in.Scale) {
@@ -180,7 +180,7 @@ func (d *document) validateValues(field string, in *Input) {
 		return
 	}
 	for _, f := range []string{".scale", ".mean", ".std"} {
-		if d.given(field + f) {
+		if d.isSet(field + f) {
 			d.errorf(field+f, "type: uint8 takes pixels as they are: remove it, or use type: float32")
 		}
 	}
@@ -189,7 +189,7 @@ func (d *document) validateValues(field string, in *Input) {
 	}
 }
 
-func (d *document) validateConstant(i int, m *Manifest) {
+func (d *manifestParser) validateConstant(i int, m *Manifest) {
 	field := fmt.Sprintf("constants[%d]", i)
 	c := m.Constants[i]
 	switch {
@@ -236,9 +236,9 @@ func (t TensorType) bounds() (low, high float64) {
 	}
 }
 
-func (d *document) perComponent(field string, vs []float64, missing float64, n int) []float64 {
-	if !d.given(field) {
-		vs = []float64{missing}
+func (d *manifestParser) perComponent(field string, vs []float64, fallback float64, n int) []float64 {
+	if !d.isSet(field) {
+		vs = []float64{fallback}
 	}
 	for i, v := range vs {
 		if !finite(v) {
@@ -257,7 +257,7 @@ func (d *document) perComponent(field string, vs []float64, missing float64, n i
 // CheckLabels checks class names as ParseManifest does. file is the name under which errors speak of them. The error
 // wraps inspection.ErrInvalid.
 func CheckLabels(file string, labels []string) error {
-	d := document{file: file}
+	d := manifestParser{file: file}
 	d.validateLabels(labels)
 	if len(d.errs) > 0 {
 		return fmt.Errorf("%w: %w", inspection.ErrInvalid, errors.Join(d.errs...))
@@ -265,7 +265,7 @@ func CheckLabels(file string, labels []string) error {
 	return nil
 }
 
-func (d *document) validateLabels(labels []string) {
+func (d *manifestParser) validateLabels(labels []string) {
 	if len(labels) == 0 {
 		d.errorf("labels", "required: name the classes in the order of the graph's class axis")
 	}
@@ -289,8 +289,8 @@ func (d *document) validateLabels(labels []string) {
 	}
 }
 
-func (d *document) validateBatches(m *Manifest) {
-	if !d.given("batch_sizes") {
+func (d *manifestParser) validateBatches(m *Manifest) {
+	if !d.isSet("batch_sizes") {
 		m.BatchSizes = []int{1}
 	}
 	if len(m.BatchSizes) == 0 {
@@ -310,8 +310,8 @@ func (d *document) validateBatches(m *Manifest) {
 	}
 }
 
-func (d *document) validateProviders(m *Manifest) {
-	if !d.given("providers") {
+func (d *manifestParser) validateProviders(m *Manifest) {
+	if !d.isSet("providers") {
 		m.Providers = []Provider{{Name: ProviderCPU}}
 	}
 	if len(m.Providers) == 0 {
@@ -336,8 +336,8 @@ func (d *document) validateProviders(m *Manifest) {
 	}
 }
 
-func (d *document) validateVariants(vs []Variant) {
-	if d.given("variants") && len(vs) == 0 {
+func (d *manifestParser) validateVariants(vs []Variant) {
+	if d.isSet("variants") && len(vs) == 0 {
 		d.errorf("variants", "empty: list the other graphs, or leave it out for none")
 	}
 	names := []string{DefaultVariant}
@@ -373,27 +373,27 @@ func (d *document) validateVariants(vs []Variant) {
 }
 
 // oneOf notes a value that is none of known, and reports whether it is one of them.
-func oneOf[T ~string](d *document, field string, got T, known ...T) bool {
+func oneOf[T ~string](d *manifestParser, field string, got T, known ...T) bool {
 	switch {
 	case slices.Contains(known, got):
 		return true
 	case got == "":
-		d.errorf(field, "required: want one of %s", list(known))
+		d.errorf(field, "required: want one of %s", joinNames(known))
 	default:
-		d.errorf(field, "%.40q: want one of %s", got, list(known))
+		d.errorf(field, "%.40q: want one of %s", got, joinNames(known))
 	}
 	return false
 }
 
-// fill is oneOf for a field that may be left out; the first of known stands in for it.
-func fill[T ~string](d *document, field string, v *T, known ...T) {
-	if !d.given(field) {
+// oneOfOrDefault is oneOf for an optional field, whose default is the first of known.
+func oneOfOrDefault[T ~string](d *manifestParser, field string, v *T, known ...T) {
+	if !d.isSet(field) {
 		*v = known[0]
 	}
 	oneOf(d, field, *v, known...)
 }
 
-func list[T ~string](vs []T) string {
+func joinNames[T ~string](vs []T) string {
 	names := make([]string, len(vs))
 	for i, v := range vs {
 		names[i] = string(v)

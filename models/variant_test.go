@@ -20,7 +20,7 @@ func withInt8() fstest.MapFS {
 	return fsys
 }
 
-func TestAVersionMayHaveSeveralGraphs(t *testing.T) {
+func TestVariantGraph(t *testing.T) {
 	fsys := withInt8()
 	m, err := open(t, Root{"here", fsys}).Get("pair", "")
 	if err != nil {
@@ -51,7 +51,7 @@ func TestAVersionMayHaveSeveralGraphs(t *testing.T) {
 	}
 }
 
-func TestAListedGraphMustBeThere(t *testing.T) {
+func TestMissingVariantBreaksVersion(t *testing.T) {
 	for name, change := range map[string]func(fstest.MapFS){
 		"is missing": func(f fstest.MapFS) { delete(f, "pair/1/model.int8.onnx") },
 		"is empty":   func(f fstest.MapFS) { f["pair/1/model.int8.onnx"].Data = nil },

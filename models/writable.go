@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// Writable says where a repository keeps what is pushed and activated.
-type Writable struct {
+// WritableConfig says where a repository stores uploads and activations.
+type WritableConfig struct {
 	Dir      string // the folder of what is pushed, looked at before all others; made when it is missing
 	Record   string // the file of activations, in a folder that exists
 	MaxBytes int64  // of one version's files together
@@ -24,46 +24,45 @@ type Writable struct {
 
 // writable is the part of a repository that changes.
 type writable struct {
-	Writable
+	WritableConfig
 	root    Root
-	record  *record
-	uploads chan struct{} // a place for each upload under way
+	log     *activationLog
+	uploads chan struct{} // semaphore of the uploads in flight
 }
 
 // maxUploads is how many versions may be uploaded at the same time.
 const maxUploads = 4
 
-// What is in the model repository and is none: hidden, so that no scan takes it for one.
+// Prefixes of temporary folders. They are hidden, so that scans skip them.
 const (
 	uploadPrefix  = ".upload-"
 	removedPrefix = ".removed-"
 )
 
-// OpenWritable is Open for a repository whose first root can be changed, with roots behind it. It removes what uploads
-// and removals left that were cut off.
-func OpenWritable(w Writable, roots ...Root) (*Repository, error) {
+// OpenWritable is Open with a writable first root. It removes the leftovers of interrupted uploads and removals.
+func OpenWritable(w WritableConfig, roots ...Root) (*Repository, error) {
 	if err := os.MkdirAll(w.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("make the model repository: %w", err)
 	}
-	acts, err := openRecord(w.Record)
+	log, err := openActivationLog(w.Record)
 	if err != nil {
 		return nil, err
 	}
 	out := &writable{
-		Writable: w,
-		root:     Dir(w.Dir),
-		record:   acts,
-		uploads:  make(chan struct{}, maxUploads),
+		WritableConfig: w,
+		root:           Dir(w.Dir),
+		log:            log,
+		uploads:        make(chan struct{}, maxUploads),
 	}
-	if err := out.tidy(); err != nil {
+	if err := out.removeLeftovers(); err != nil {
 		return nil, err
 	}
 	r := &Repository{roots: append([]Root{out.root}, roots...), writable: out}
 	return r, r.read()
 }
 
-// tidy removes leftovers. In a folder that is not ours to write there are none of ours.
-func (w *writable) tidy() error {
+// removeLeftovers deletes temporary folders. It ignores a read-only repository.
+func (w *writable) removeLeftovers() error {
 	entries, err := os.ReadDir(w.Dir)
 	if err != nil {
 		return fmt.Errorf("%w: model repository: %w", inspection.ErrInvalid, err)
@@ -72,9 +71,8 @@ func (w *writable) tidy() error {
 		if !strings.HasPrefix(e.Name(), uploadPrefix) && !strings.HasPrefix(e.Name(), removedPrefix) {
 			continue
 		}
-		if err := os.RemoveAll(
-			filepath.Join(w.Dir, e.Name()),
-		); err != nil && !errors.Is(err, fs.ErrPermission) &&
+		err := os.RemoveAll(filepath.Join(w.Dir, e.Name()))
+		if err != nil && !errors.Is(err, fs.ErrPermission) &&
 			!errors.Is(err, syscall.EROFS) {
 			return fmt.Errorf("remove what an upload left: %w", err)
 		}
@@ -84,10 +82,9 @@ func (w *writable) tidy() error {
 
 var errReadOnly = fmt.Errorf("%w: this repository is read-only", inspection.ErrRefused)
 
-// Activate makes a version the active one: first in the record, durably, then for Get. a says which (Model, To), by
-// whom and why; the rest is filled in and returned. A version that somebody activated and that still is active is left
-// as it is, and nothing is recorded: changed is false. The error wraps inspection.ErrUnknownModel, ErrRefused or
-// ErrDiskFull, and nothing has changed then.
+// Activate makes version a.To of a.Model active: durably in the log, then for Get. It returns a with the other fields
+// filled in. If that version is already activated, nothing is recorded and changed is false. On an error nothing
+// changes; it wraps inspection.ErrUnknownModel, ErrRefused or ErrDiskFull.
 func (r *Repository) Activate(a inspection.Activation) (done inspection.Activation, changed bool, err error) {
 	if r.writable == nil {
 		return a, false, errReadOnly
@@ -98,24 +95,24 @@ func (r *Repository) Activate(a inspection.Activation) (done inspection.Activati
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := r.now.Load()
-	last, recorded := r.writable.record.last(a.Model)
+	now := r.current.Load()
+	last, recorded := r.writable.log.last(a.Model)
 	if recorded && last.Act != inspection.ActivationKeep && last.To == a.To && now.active(a.Model) == a.To {
 		return last, false, nil
 	}
 	if now.find(a.Model, a.To) < 0 { // removed in between
-		return a, false, now.unknown(a.Model, a.To, r.roots)
+		return a, false, now.unknownModelError(a.Model, a.To, r.roots)
 	}
 	a.From = now.active(a.Model)
 	a.Digest = m.Ref.Digest
 	a.At = time.Now().UTC()
 	a.FromDigest = now.digest(a.Model, a.From)
-	if err := r.writable.record.add(a); err != nil {
+	if err := r.writable.log.add(a); err != nil {
 		return a, false, err
 	}
 	next := now.clone()
-	next.resettle(a.Model, r.roots, r.writable.record)
-	r.now.Store(next)
+	next.refreshActive(a.Model, r.roots, r.writable.log)
+	r.current.Store(next)
 	return a, true, nil
 }
 
@@ -127,7 +124,7 @@ func (r *Repository) Adopt(history []inspection.Activation) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	own := r.writable.record
+	own := r.writable.log
 	for i, a := range history {
 		last, _ := own.last(a.Model)
 		if last.Same(a) || i < len(history)-1 && slices.ContainsFunc(own.list, a.Same) {
@@ -136,22 +133,22 @@ func (r *Repository) Adopt(history []inspection.Activation) error {
 		if err := own.add(a); err != nil {
 			return err
 		}
-		next := r.now.Load().clone()
-		next.resettle(a.Model, r.roots, own)
-		r.now.Store(next)
+		next := r.current.Load().clone()
+		next.refreshActive(a.Model, r.roots, own)
+		r.current.Store(next)
 	}
 	return nil
 }
 
-// Before returns the version of a model that was active before the present one. The error wraps
-// inspection.ErrUnknownModel, or ErrRefused where none was, or where other files have come to lie under its number.
-func (r *Repository) Before(name string) (string, error) {
-	s := r.now.Load()
+// PreviousVersion returns the version that was active before the current one. The error wraps
+// inspection.ErrUnknownModel, or ErrRefused if there is none or its digest has changed.
+func (r *Repository) PreviousVersion(name string) (string, error) {
+	s := r.current.Load()
 	if len(s.versions(name)) == 0 {
-		return "", s.unknown(name, "", r.roots)
+		return "", s.unknownModelError(name, "", r.roots)
 	}
 	r.mu.Lock()
-	version, digest := r.acts().before(name)
+	version, digest := r.log().previous(name)
 	r.mu.Unlock()
 	if version == "" {
 		return "", fmt.Errorf(
@@ -168,14 +165,14 @@ func (r *Repository) Before(name string) (string, error) {
 		return "", fmt.Errorf(
 			"%w: %w",
 			inspection.ErrRefused,
-			otherFiles(m.Ref, digest, "was active before the present one"),
+			digestMismatchError(m.Ref, digest, "was active before the present one"),
 		)
 	}
 	return version, nil
 }
 
-// otherFiles says that a version is not the one that the record means.
-func otherFiles(now inspection.ModelRef, recorded, what string) error {
+// digestMismatchError reports that a version's files differ from those that were activated.
+func digestMismatchError(now inspection.ModelRef, recorded, what string) error {
 	return fmt.Errorf(
 		"%s@%s with the digest %.12s… %s, and what lies there now has %.12s…: "+
 			"activate %s@%s if that shall judge, or remove it and push the one that was recorded",
@@ -197,7 +194,7 @@ func (r *Repository) History(name string) []inspection.Activation {
 		return nil
 	}
 	var out []inspection.Activation
-	for _, a := range slices.Backward(r.writable.record.list) {
+	for _, a := range slices.Backward(r.writable.log.list) {
 		if name == "" || a.Model == name {
 			out = append(out, a)
 		}
@@ -213,11 +210,12 @@ func (r *Repository) Remove(name, version string) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, w := r.now.Load(), r.writable
+	now := r.current.Load()
+	w := r.writable
 	i := now.find(name, version)
 	switch {
 	case i < 0:
-		return now.unknown(name, version, r.roots)
+		return now.unknownModelError(name, version, r.roots)
 	case now.entries[i].Active && len(now.versions(name)) > 1:
 		return fmt.Errorf(
 			"%w: %s@%s is the active version: activate another one first",
@@ -239,34 +237,37 @@ func (r *Repository) Remove(name, version string) error {
 			return err
 		}
 	}
-	gone, err := os.MkdirTemp(w.Dir, removedPrefix)
+	trashDir, err := os.MkdirTemp(w.Dir, removedPrefix)
 	if err != nil {
-		return unwritable("remove the version", err)
+		return writeError("remove the version", err)
 	}
-	home := filepath.Join(w.Dir, name)
-	if err := os.Rename(filepath.Join(home, version), filepath.Join(gone, version)); err != nil {
-		return errors.Join(unwritable("remove the version", err), os.Remove(gone))
+	modelDir := filepath.Join(w.Dir, name)
+	if err := os.Rename(filepath.Join(modelDir, version), filepath.Join(trashDir, version)); err != nil {
+		return errors.Join(writeError("remove the version", err), os.Remove(trashDir))
 	}
 	next := now.clone()
 	next.entries = slices.Delete(next.entries, i, i+1)
-	for _, root := range r.roots[1:] { // one that it hid
+	for _, root := range r.roots[1:] { // a version that the removed one shadowed
 		if dir := name + "/" + version; next.find(name, version) < 0 && isDir(root.FS, dir) &&
-			holdsModel(root.FS, dir) {
-			next.entries = append(next.entries, found(root, name, version))
+			isVersionDir(root.FS, dir) {
+			next.entries = append(next.entries, loadEntry(root, name, version))
 		}
 	}
 	next.sort()
-	next.resettle(name, r.roots, w.record)
-	r.now.Store(next)
-	_ = os.Remove(home) // where it is empty now
-	if err := errors.Join(atomicfile.SyncDir(home), os.RemoveAll(gone)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return unwritable("remove the version's files", err)
+	next.refreshActive(name, r.roots, w.log)
+	r.current.Store(next)
+	_ = os.Remove(modelDir) // where it is empty now
+	if err := errors.Join(
+		atomicfile.SyncDir(modelDir),
+		os.RemoveAll(trashDir),
+	); err != nil &&
+		!errors.Is(err, fs.ErrNotExist) {
+		return writeError("remove the version's files", err)
 	}
 	return nil
 }
 
-// deactivate records that no version of a model is active any more, puts that into force, and returns it. Repository.mu
-// is held.
+// deactivate records that a model has no active version, and returns the new snapshot. Repository.mu must be held.
 func (r *Repository) deactivate(now *snapshot, name string) (*snapshot, error) {
 	from := now.active(name)
 	a := inspection.Activation{
@@ -278,17 +279,17 @@ func (r *Repository) deactivate(now *snapshot, name string) (*snapshot, error) {
 		By:         "the node",
 		Reason:     fmt.Sprintf("version %s is removed, the only one", from),
 	}
-	if err := r.writable.record.add(a); err != nil {
+	if err := r.writable.log.add(a); err != nil {
 		return nil, err
 	}
 	next := now.clone()
-	next.resettle(name, r.roots, r.writable.record)
-	r.now.Store(next)
+	next.refreshActive(name, r.roots, r.writable.log)
+	r.current.Store(next)
 	return next, nil
 }
 
-// unwritable says what to do about a fault of the disk. Its paths stay inside.
-func unwritable(doing string, err error) error {
+// writeError classifies a file system error and adds the remedy.
+func writeError(doing string, err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%s: %w: %w", doing, inspection.ErrDiskFull, err)

@@ -18,43 +18,43 @@ import (
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
 )
 
-// shelf is a repository that can be changed, over one that cannot.
-type shelf struct {
+// testRepo is a writable repository in front of a read-only root.
+type testRepo struct {
 	*Repository
-	t      *testing.T
-	dir    string
-	record string
-	behind fstest.MapFS
+	t       *testing.T
+	dir     string
+	record  string
+	shipped fstest.MapFS
 }
 
-func newShelf(t *testing.T) *shelf {
+func newTestRepo(t *testing.T) *testRepo {
 	t.Helper()
 	dir := t.TempDir()
-	s := &shelf{
-		t:      t,
-		dir:    filepath.Join(dir, "models"),
-		record: filepath.Join(dir, "activations.jsonl"),
-		behind: fstest.MapFS{},
+	s := &testRepo{
+		t:       t,
+		dir:     filepath.Join(dir, "models"),
+		record:  filepath.Join(dir, "activations.jsonl"),
+		shipped: fstest.MapFS{},
 	}
-	version(s.behind, "pair/1", "graph 1")
+	version(s.shipped, "pair/1", "graph 1")
 	s.reopen()
 	return s
 }
 
 // reopen is a restart.
-func (s *shelf) reopen() {
+func (s *testRepo) reopen() {
 	s.t.Helper()
 	var err error
 	if s.Repository, err = OpenWritable(
-		Writable{Dir: s.dir, Record: s.record, MaxBytes: 1 << 20},
-		Root{"(shipped)", s.behind},
+		WritableConfig{Dir: s.dir, Record: s.record, MaxBytes: 1 << 20},
+		Root{"(shipped)", s.shipped},
 	); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// taken is a graph that a node takes; salt makes it another one.
-func taken(salt string) []byte {
+// validGraph returns a graph that CheckGraph accepts. salt changes its digest.
+func validGraph(salt string) []byte {
 	return append(append(imports("", 17), message(2, []byte(salt))...), graphOf(1, 4)...)
 }
 
@@ -67,17 +67,21 @@ func shaOf(b []byte) string {
 type files map[string][]byte
 
 func goodFiles(salt string) files {
-	return files{GraphFile: taken(salt), ManifestFile: []byte(minimal + oneGolden), "golden/a.png": []byte("picture")}
+	return files{
+		GraphFile:      validGraph(salt),
+		ManifestFile:   []byte(minimal + oneGolden),
+		"golden/a.png": []byte("picture"),
+	}
 }
 
 // push uploads files; change may alter what is said of each.
-func (s *shelf) push(
+func (s *testRepo) push(
 	name, version string,
 	all files,
 	change func(name string, size *int64, sha *string, data *[]byte),
 ) (inspection.ModelRef, bool, error) {
 	s.t.Helper()
-	u, err := s.Begin(name, version)
+	u, err := s.BeginUpload(name, version)
 	if err != nil {
 		return inspection.ModelRef{}, false, err
 	}
@@ -114,7 +118,7 @@ func (s *shelf) push(
 	return u.Commit()
 }
 
-func (s *shelf) mustPush(name, version, salt string) inspection.ModelRef {
+func (s *testRepo) mustPush(name, version, salt string) inspection.ModelRef {
 	s.t.Helper()
 	ref, _, err := s.push(name, version, goodFiles(salt), nil)
 	if err != nil {
@@ -123,7 +127,7 @@ func (s *shelf) mustPush(name, version, salt string) inspection.ModelRef {
 	return ref
 }
 
-func (s *shelf) activate(name, version string) {
+func (s *testRepo) activate(name, version string) {
 	s.t.Helper()
 	if _, _, err := s.Activate(
 		inspection.Activation{Model: name, Act: inspection.ActivationSet, To: version, By: "ann"},
@@ -133,7 +137,7 @@ func (s *shelf) activate(name, version string) {
 }
 
 // active is the version that a recipe without one gets; "" for none.
-func (s *shelf) active(name string) string {
+func (s *testRepo) active(name string) string {
 	m, err := s.Get(name, "")
 	if err != nil {
 		return ""
@@ -142,7 +146,7 @@ func (s *shelf) active(name string) string {
 }
 
 // tree is what is in the model repository.
-func (s *shelf) tree() []string {
+func (s *testRepo) tree() []string {
 	s.t.Helper()
 	var out []string
 	err := filepath.WalkDir(s.dir, func(p string, d os.DirEntry, err error) error {
@@ -157,8 +161,8 @@ func (s *shelf) tree() []string {
 	return out
 }
 
-func TestAPushedVersionIsThereAndNotActive(t *testing.T) {
-	s := newShelf(t)
+func TestPushDoesNotActivate(t *testing.T) {
+	s := newTestRepo(t)
 	ref := s.mustPush("pair", "2", "two")
 	for range 2 {
 		if got := s.active("pair"); got != "1" {
@@ -168,7 +172,7 @@ func TestAPushedVersionIsThereAndNotActive(t *testing.T) {
 		if err != nil || m.Ref != ref {
 			t.Fatalf("got %v, %v; want %v", m, err, ref)
 		}
-		if g, err := m.Graph(); err != nil || string(g) != string(taken("two")) {
+		if g, err := m.Graph(); err != nil || string(g) != string(validGraph("two")) {
 			t.Errorf("graph: got %q, %v", g, err)
 		}
 		s.reopen() // where the highest version would be active by default
@@ -200,8 +204,8 @@ func TestAPushedVersionIsThereAndNotActive(t *testing.T) {
 }
 
 // `assay models import` writes into the folder that a node serves from, and names the push as the next step.
-func TestAVersionThatCameByHandCanBePushed(t *testing.T) {
-	s := newShelf(t)
+func TestPushAcceptsIdenticalExistingFolder(t *testing.T) {
+	s := newTestRepo(t)
 	lay := func(version, salt string) {
 		t.Helper()
 		for name, data := range goodFiles(salt) {
@@ -228,8 +232,8 @@ func TestAVersionThatCameByHandCanBePushed(t *testing.T) {
 	}
 }
 
-func TestABadUploadIsRefusedAndLeavesNothing(t *testing.T) {
-	s := newShelf(t)
+func TestInvalidUploadLeavesNothing(t *testing.T) {
+	s := newTestRepo(t)
 	with := func(name string, data []byte) files {
 		f := goodFiles("x")
 		f[name] = data
@@ -386,9 +390,9 @@ func TestABadUploadIsRefusedAndLeavesNothing(t *testing.T) {
 }
 
 // What a node was killed over is gone at the next start, whether the upload was whole or not.
-func TestAnUploadThatWasCutOffIsGoneAfterAStart(t *testing.T) {
-	s := newShelf(t)
-	u, err := s.Begin("pair", "2")
+func TestInterruptedUploadIsRemovedAtStart(t *testing.T) {
+	s := newTestRepo(t)
+	u, err := s.BeginUpload("pair", "2")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -419,16 +423,16 @@ func TestAnUploadThatWasCutOffIsGoneAfterAStart(t *testing.T) {
 }
 
 func TestUploadsAreBounded(t *testing.T) {
-	s := newShelf(t)
+	s := newTestRepo(t)
 	var open []*Upload
 	for i := range maxUploads {
-		u, err := s.Begin("pair", fmt.Sprint(i+2))
+		u, err := s.BeginUpload("pair", fmt.Sprint(i+2))
 		if err != nil {
 			t.Fatal(err)
 		}
 		open = append(open, u)
 	}
-	if _, err := s.Begin("pair", "99"); !errors.Is(err, inspection.ErrOverloaded) {
+	if _, err := s.BeginUpload("pair", "99"); !errors.Is(err, inspection.ErrOverloaded) {
 		t.Errorf("one too many: got %v, want ErrOverloaded", err)
 	}
 	for _, u := range open {
@@ -439,8 +443,8 @@ func TestUploadsAreBounded(t *testing.T) {
 	s.mustPush("pair", "99", "x")
 }
 
-func TestActivationIsRecordedAndOutlivesAStart(t *testing.T) {
-	s := newShelf(t)
+func TestActivationSurvivesRestart(t *testing.T) {
+	s := newTestRepo(t)
 	two := s.mustPush("pair", "2", "two")
 	a, changed, err := s.Activate(inspection.Activation{
 		Model:  "pair",
@@ -473,9 +477,9 @@ func TestActivationIsRecordedAndOutlivesAStart(t *testing.T) {
 		s.active("pair") != "2" {
 		t.Errorf("a version that there is not: got %v, active %q", err, s.active("pair"))
 	}
-	s.behind["pair/5/"+GraphFile] = &fstest.MapFile{Data: []byte("g")}
-	s.behind["pair/5/"+ManifestFile] = &fstest.MapFile{Data: []byte("task: guess")}
-	s.behind["pair/active"] = &fstest.MapFile{Data: []byte("1")}
+	s.shipped["pair/5/"+GraphFile] = &fstest.MapFile{Data: []byte("g")}
+	s.shipped["pair/5/"+ManifestFile] = &fstest.MapFile{Data: []byte("task: guess")}
+	s.shipped["pair/active"] = &fstest.MapFile{Data: []byte("1")}
 	s.reopen()
 	if _, _, err := s.Activate(
 		inspection.Activation{Model: "pair", To: "5"},
@@ -490,31 +494,31 @@ func TestActivationIsRecordedAndOutlivesAStart(t *testing.T) {
 	}
 }
 
-func TestBeforeIsTheVersionThatWasActiveBefore(t *testing.T) {
-	s := newShelf(t)
+func TestPreviousVersion(t *testing.T) {
+	s := newTestRepo(t)
 	for _, v := range []string{"2", "3"} {
 		s.mustPush("pair", v, v)
 	}
-	if v, err := s.Before("pair"); !errors.Is(err, inspection.ErrRefused) {
+	if v, err := s.PreviousVersion("pair"); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("nothing was activated: got %q, %v; want ErrRefused", v, err)
 	}
 	for _, step := range []struct{ to, before string }{{"2", "1"}, {"3", "2"}, {"2", "3"}, {"1", "2"}} {
 		s.activate("pair", step.to)
 		s.reopen()
-		if v, err := s.Before("pair"); err != nil || v != step.before {
+		if v, err := s.PreviousVersion("pair"); err != nil || v != step.before {
 			t.Errorf("after %s: got %q, %v; want %s", step.to, v, err, step.before)
 		}
 	}
-	if _, err := s.Before("pear"); !errors.Is(err, inspection.ErrUnknownModel) {
+	if _, err := s.PreviousVersion("pear"); !errors.Is(err, inspection.ErrUnknownModel) {
 		t.Errorf("an unknown model: got %v", err)
 	}
 }
 
-// What came to lie under the number of the version that was active before is another version.
-func TestRollbackRefusesOtherFilesOfThatNumber(t *testing.T) {
+// Other files under the previous version's number are not that version.
+func TestPreviousVersionRejectsChangedDigest(t *testing.T) {
 	// false: by a program that did not write down the digest of the version before
 	for _, recorded := range []bool{true, false} {
-		s := newShelf(t)
+		s := newTestRepo(t)
 		one := s.mustPush("det", "1", "one")
 		s.mustPush("det", "2", "two")
 		s.activate("det", "1")
@@ -525,14 +529,14 @@ func TestRollbackRefusesOtherFilesOfThatNumber(t *testing.T) {
 		if err := s.Remove("det", "1"); err != nil {
 			t.Fatal(err)
 		}
-		if v, err := s.Before("det"); !errors.Is(err, inspection.ErrUnknownModel) {
+		if v, err := s.PreviousVersion("det"); !errors.Is(err, inspection.ErrUnknownModel) {
 			t.Errorf("removed: got %q, %v; want ErrUnknownModel", v, err)
 		}
 		other := s.mustPush("det", "1", "other")
 		for range 2 {
-			v, err := s.Before("det")
+			v, err := s.PreviousVersion("det")
 			if !errors.Is(err, inspection.ErrRefused) ||
-				!holdsAll(
+				!containsAll(
 					err.Error(),
 					one.Digest[:12],
 					other.Digest[:12],
@@ -546,14 +550,14 @@ func TestRollbackRefusesOtherFilesOfThatNumber(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.mustPush("det", "1", "one")
-		if v, err := s.Before("det"); err != nil || v != "1" {
+		if v, err := s.PreviousVersion("det"); err != nil || v != "1" {
 			t.Errorf("the recorded files again: got %q, %v; want 1", v, err)
 		}
 	}
 }
 
 // forgetDigests takes the digests of the versions before out of the record.
-func (s *shelf) forgetDigests(t *testing.T) {
+func (s *testRepo) forgetDigests(t *testing.T) {
 	t.Helper()
 	text, err := os.ReadFile(s.record)
 	if err != nil {
@@ -569,18 +573,18 @@ func (s *shelf) forgetDigests(t *testing.T) {
 	s.reopen()
 }
 
-func holdsAll(text string, parts ...string) bool {
+func containsAll(text string, parts ...string) bool {
 	return !slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(text, p) })
 }
 
 // Files that were put under the number of the active version while the node was down do not judge.
-func TestAStartRefusesOtherFilesOfTheActivatedNumber(t *testing.T) {
-	s := newShelf(t)
+func TestChangedDigestDeactivatesVersion(t *testing.T) {
+	s := newTestRepo(t)
 	one := s.mustPush("det", "1", "one")
 	s.mustPush("det", "2", "two")
 	s.activate("det", "1")
 	at := filepath.Join(s.dir, "det", "1", GraphFile)
-	if err := os.WriteFile(at, taken("other"), 0o600); err != nil {
+	if err := os.WriteFile(at, validGraph("other"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s.reopen()
@@ -592,20 +596,26 @@ func TestAStartRefusesOtherFilesOfTheActivatedNumber(t *testing.T) {
 		"det",
 		"",
 	); !errors.Is(err, inspection.ErrUnknownModel) ||
-		!holdsAll(err.Error(), one.Digest[:12], other.Ref.Digest[:12], "by ann", "activate det@1 if that shall judge") {
+		!containsAll(
+			err.Error(),
+			one.Digest[:12],
+			other.Ref.Digest[:12],
+			"by ann",
+			"activate det@1 if that shall judge",
+		) {
 		t.Errorf("got %v, %v; want ErrUnknownModel with both digests and what to do", m, err)
 	}
 	i := slices.IndexFunc(s.List(), func(e Entry) bool { return e.Name == "det" && e.Version == "1" })
 	if e := s.List()[i]; e.Active || !strings.Contains(e.Note, one.Digest[:12]) {
 		t.Errorf("got %+v, want it not active and a note of that", e)
 	}
-	if err := os.WriteFile(at, taken("one"), 0o600); err != nil {
+	if err := os.WriteFile(at, validGraph("one"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if s.reopen(); s.active("det") != "1" {
 		t.Errorf("the recorded files again: %q is active, want 1", s.active("det"))
 	}
-	if err := os.WriteFile(at, taken("other"), 0o600); err != nil {
+	if err := os.WriteFile(at, validGraph("other"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s.reopen()
@@ -615,8 +625,8 @@ func TestAStartRefusesOtherFilesOfTheActivatedNumber(t *testing.T) {
 	}
 }
 
-func TestRemoveTakesOnlyWhatNobodyNeeds(t *testing.T) {
-	s := newShelf(t)
+func TestRemoveRejectsActiveAndShippedVersions(t *testing.T) {
+	s := newTestRepo(t)
 	s.mustPush("pair", "2", "two")
 	s.mustPush("pair", "3", "three")
 	s.activate("pair", "3")
@@ -644,15 +654,15 @@ func TestRemoveTakesOnlyWhatNobodyNeeds(t *testing.T) {
 		s.reopen()
 	}
 	s.mustPush("pair", "2", "another two") // the number is free again
-	if _, err := open(t, Root{"here", s.behind}).Begin("pair", "5"); !errors.Is(err, inspection.ErrRefused) {
+	if _, err := open(t, Root{"here", s.shipped}).BeginUpload("pair", "5"); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a read-only repository: got %v, want ErrRefused", err)
 	}
 }
 
 // The only version can go although it is active. What is pushed under its number later is not active by that, not even
 // the same files.
-func TestRemoveTakesTheOnlyVersion(t *testing.T) {
-	s := newShelf(t)
+func TestRemoveOnlyVersion(t *testing.T) {
+	s := newTestRepo(t)
 	one := s.mustPush("det", "1", "one")
 	s.activate("det", "1")
 	s.mustPush("det", "2", "two")
@@ -691,7 +701,7 @@ func TestRemoveTakesTheOnlyVersion(t *testing.T) {
 		}
 		s.reopen()
 	}
-	if v, err := s.Before("det"); err != nil || v != "1" {
+	if v, err := s.PreviousVersion("det"); err != nil || v != "1" {
 		t.Errorf("before: got %q, %v; want 1", v, err)
 	}
 	if s.activate("det", "1"); s.active("det") != "1" {
@@ -700,13 +710,13 @@ func TestRemoveTakesTheOnlyVersion(t *testing.T) {
 }
 
 // Behind the only version that was pushed lies one that ships: it comes up, and judges only when it is activated.
-func TestRemoveOfTheOnlyVersionUncoversWhatShips(t *testing.T) {
-	s := newShelf(t)
-	version(s.behind, "det/1", "shipped")
+func TestRemoveUncoversShippedVersion(t *testing.T) {
+	s := newTestRepo(t)
+	version(s.shipped, "det/1", "shipped")
 	if err := os.MkdirAll(filepath.Join(s.dir, "det", "1"), 0o750); err != nil {
 		t.Fatal(err)
 	}
-	for name, data := range map[string][]byte{GraphFile: taken("mine"), ManifestFile: []byte(minimal)} {
+	for name, data := range map[string][]byte{GraphFile: validGraph("mine"), ManifestFile: []byte(minimal)} {
 		if err := os.WriteFile(filepath.Join(s.dir, "det", "1", name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -724,9 +734,9 @@ func TestRemoveOfTheOnlyVersionUncoversWhatShips(t *testing.T) {
 	}
 }
 
-// A line that was cut off was never in force; a damaged one is said, for a wrong version could judge otherwise.
-func TestARecordThatWasCutOffIsReadToItsLastWholeLine(t *testing.T) {
-	s := newShelf(t)
+// A torn last line never took effect. A corrupt line is an error, because the wrong version could become active.
+func TestActivationLogToleratesTornWrite(t *testing.T) {
+	s := newTestRepo(t)
 	s.mustPush("pair", "2", "two")
 	s.activate("pair", "2")
 	whole, err := os.ReadFile(s.record)
@@ -763,16 +773,16 @@ func TestARecordThatWasCutOffIsReadToItsLastWholeLine(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := OpenWritable(
-		Writable{Dir: s.dir, Record: s.record, MaxBytes: 1},
+		WritableConfig{Dir: s.dir, Record: s.record, MaxBytes: 1},
 	); !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "activations.jsonl:1") {
 		t.Errorf("a damaged line: got %v, want ErrInvalid that names it", err)
 	}
 }
 
-// Nothing is in force that could not be recorded.
-func TestWhatCannotBeRecordedIsNotInForce(t *testing.T) {
-	s := newShelf(t)
+// An activation takes effect only if it was recorded.
+func TestActivateFailsWithoutLog(t *testing.T) {
+	s := newTestRepo(t)
 	s.mustPush("pair", "2", "two")
 	if err := os.Remove(s.record); err != nil {
 		t.Fatal(err)
@@ -789,8 +799,8 @@ func TestWhatCannotBeRecordedIsNotInForce(t *testing.T) {
 }
 
 // Readers see one version active, whatever is pushed and activated meanwhile.
-func TestReadersAndWritersMeet(t *testing.T) {
-	s := newShelf(t)
+func TestRepositoryConcurrentUse(t *testing.T) {
+	s := newTestRepo(t)
 	s.mustPush("pair", "2", "two")
 	var work sync.WaitGroup
 	stop := make(chan struct{})
@@ -843,14 +853,14 @@ func TestReadersAndWritersMeet(t *testing.T) {
 	}
 }
 
-func TestAVariantThatCannotScoreIsNotTaken(t *testing.T) {
+func TestPushRejectsCoarselyQuantizedVariant(t *testing.T) {
 	const manifest = `task: detect
 inputs: [{name: images, layout: NCHW, width: 64, height: 64, color: rgb, resize: stretch}]
 output: {decoder: yolov8, tensors: {output: output0}}
 labels: [scratch]
 variants: [{name: int8, file: model.int8.onnx}]
 `
-	_, _, err := newShelf(t).push("yolo", "1", files{
+	_, _, err := newTestRepo(t).push("yolo", "1", files{
 		GraphFile:         onnxtest.YOLO(0).File(t),
 		"model.int8.onnx": onnxtest.YOLO(2.86).File(t),
 		ManifestFile:      []byte(manifest),

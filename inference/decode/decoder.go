@@ -205,7 +205,7 @@ func (o Output) fits(axes []models.Axis) bool {
 	empty := false
 	for i, n := range o.Shape {
 		switch {
-		case n == 0 && axes[i].Empty:
+		case n == 0 && axes[i].MayBeEmpty:
 			empty = true
 		case n < 1 || left%n != 0 || axes[i].Size >= 0 && n != axes[i].Size:
 			return false

@@ -23,7 +23,7 @@ func (s *Session) probeBatchSupport(ctx context.Context, info models.GraphInfo, 
 	reason := fmt.Sprintf("the graph's input %q has a fixed batch of 1", name)
 	remedy := "export the graph with an open batch"
 	switch {
-	case info.OneScale: // a probe with two equal images would not reveal this
+	case info.DynamicQuantization: // a probe with two equal images would not reveal this
 		reason = "one scale is made for all images of a batch (DynamicQuantizeLinear), " +
 			"so that what one shows depends on the others"
 		remedy = "use quantize_static"

@@ -53,7 +53,7 @@ func (s *Session) batchInconsistency(two, alone []decode.Output) string {
 			continue
 		}
 		found := slices.IndexFunc(axes[role], func(a models.Axis) bool {
-			return a.Empty
+			return a.MayBeEmpty
 		})
 		parts := [][]float32{two[at].Data[:len(two[at].Data)/2], two[at].Data[len(two[at].Data)/2:]}
 		if alone != nil && (found < 0 || len(alone[at].Data) == len(parts[0])) {

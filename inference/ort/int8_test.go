@@ -67,7 +67,7 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 				defer b.Release()
 				exact := rawSession(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelDisableAll)
 				fast := rawSession(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelEnableAll)
-				for _, p := range e.Model.Manifest.Golden.Pictures {
+				for _, p := range e.Model.Manifest.Golden.Images {
 					fillGrey(t, b, e.Model, p)
 					want := answers(t, b, exact)
 					for name, network := range map[string]*onnx.DynamicAdvancedSession{"as the node runs it": s.singleThread, "by the fast kernels": fast} {
@@ -124,7 +124,7 @@ func rawSession(
 
 // fillGrey fills in a golden image, and its template behind it, as the grey bytes that they are. Of an image twice
 // the input's size it takes every other pixel.
-func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenPicture) {
+func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenImage) {
 	t.Helper()
 	rest := b.slabs[0]
 	for _, name := range []string{p.Image, p.Reference} {

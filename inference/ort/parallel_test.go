@@ -99,7 +99,7 @@ func TestOpenVariant(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := models.Without(good.Text(), "golden", "variants")
+	text := models.WithoutSections(good.Text(), "golden", "variants")
 	repo, err := models.Open(models.Root{
 		Name: "test",
 		FS: fstest.MapFS{

@@ -139,7 +139,7 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.OpenOpt
 	if err != nil {
 		return nil, err
 	}
-	file, err := models.ReadOneFile(graph)
+	file, err := models.ReadSelfContained(graph)
 	if err != nil {
 		return nil, err
 	}

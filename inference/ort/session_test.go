@@ -57,7 +57,7 @@ func withGraph(t testing.TB, m *models.Model, graph []byte) *models.Model {
 		Name: "test",
 		FS: fstest.MapFS{
 			"pcb-pair/1/model.onnx": {Data: graph},
-			"pcb-pair/1/model.yaml": {Data: models.Without(m.Text(), "golden", "variants")},
+			"pcb-pair/1/model.yaml": {Data: models.WithoutSections(m.Text(), "golden", "variants")},
 		},
 	})
 	if err != nil {

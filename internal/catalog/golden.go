@@ -38,7 +38,7 @@ func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
 
 // detectsGoldenDefect reports whether an expected candidate of a golden set reaches a threshold of a recipe.
 func detectsGoldenDefect(r *inspection.Recipe, set models.Golden) bool {
-	for _, p := range set.Pictures {
+	for _, p := range set.Images {
 		for _, k := range p.Expect {
 			if rule, ok := r.Rule(k.Class); ok && !rule.Ignore && k.Score >= min(rule.ReviewAt, rule.RejectAt) {
 				return true

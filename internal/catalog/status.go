@@ -303,7 +303,7 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 			[]string{l.Message},
 			l.RejectedVariants,
 			l.Fallbacks,
-			[]string{l.Aliasing, m.UnseenRim(), e.Note},
+			[]string{l.Aliasing, m.CropWarning(), e.Note},
 		)
 		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool {
 			return text == ""

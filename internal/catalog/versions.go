@@ -49,7 +49,7 @@ func (c *Catalog) withShutdown(ctx context.Context) (context.Context, context.Ca
 
 // BeginUpload implements api.Versions.
 func (c *Catalog) BeginUpload(name, version string) (inspection.ModelUpload, error) {
-	u, err := c.models.Begin(name, version)
+	u, err := c.models.BeginUpload(name, version)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (c *Catalog) Rollback(ctx context.Context, by inspection.Activation) (inspe
 		return inspection.Activation{}, err
 	}
 	defer done()
-	before, err := c.models.Before(by.Model)
+	before, err := c.models.PreviousVersion(by.Model)
 	if err != nil {
 		return inspection.Activation{}, err
 	}

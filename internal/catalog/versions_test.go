@@ -27,7 +27,7 @@ func withVersions(t *testing.T) *fixture {
 	}
 	dir := t.TempDir()
 	repo, err := models.OpenWritable(
-		models.Writable{
+		models.WritableConfig{
 			Dir:      filepath.Join(dir, "models"),
 			Record:   filepath.Join(dir, "activations.jsonl"),
 			MaxBytes: 1 << 20,
@@ -277,7 +277,7 @@ func TestRemoveOnlyVersionUnlessInUse(t *testing.T) {
 			}
 		}
 		repo, err := models.OpenWritable(
-			models.Writable{
+			models.WritableConfig{
 				Dir:      filepath.Join(dir, "models"),
 				Record:   filepath.Join(dir, "activations.jsonl"),
 				MaxBytes: 1 << 20,

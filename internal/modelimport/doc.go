@@ -1,6 +1,6 @@
-// Package modelimport reads a foreign graph and proposes the manifest for it: what the file says is taken over, what is
-// usual for its family is marked as assumed, and what nobody can know from the file is left for a person to state.
+// Package modelimport recognizes the model family of a third-party ONNX graph and proposes a manifest for it.
 //
-// It guesses nothing silently: every value has its standing and its reason, and a proposal with something left to state
-// is no manifest that models.ParseManifest takes. It runs no graph and does not know where models are kept.
+// Each value has a confidence and a reason: known from the file, assumed for the family, or unknown.
+// models.ParseManifest rejects the proposal until a person has filled in the unknown values. The package runs no
+// graph.
 package modelimport

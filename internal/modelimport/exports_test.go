@@ -49,7 +49,7 @@ func TestRawAnomalibScoresNeedANormalization(t *testing.T) {
 	}
 }
 
-func TestTheNodeResizesAsTheExportingLibrary(t *testing.T) {
+func TestProposedResizeMatchesExportingLibrary(t *testing.T) {
 	anomalib := func(side int64) *onnxtest.Graph {
 		g := &onnxtest.Graph{}
 		g.Anomalib(g.Resize(g.Input("input", "float32", -1, 3, side, side), 64), 64)
@@ -86,7 +86,7 @@ func TestTheNodeResizesAsTheExportingLibrary(t *testing.T) {
 	}
 }
 
-func TestACropThatCannotBeTracedIsSuspected(t *testing.T) {
+func TestUntracedCropIsWarnedAbout(t *testing.T) {
 	var g onnxtest.Graph
 	g.Anomalib(g.Op("Unknown", nil, g.Input("input", "float32", -1, 3, 64, 64)), 56)
 	if _, warnings := values(t, &g, Options{}); !strings.Contains(warnings, "If the graph crops") {

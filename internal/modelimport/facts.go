@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// Options is what the person who imports a graph knows and the graph may not say.
+// Options holds what the user knows about a graph and the file may not say.
 type Options struct {
 	Decoder string      // "": as recognised
 	Task    models.Task // "": as recognised
@@ -20,18 +20,18 @@ type Options struct {
 	Height  int
 }
 
-// facts are what the file says, as the rules ask for it.
-type facts struct {
-	model    *onnx.Model
-	options  Options
-	pictures []picture
-	extras   []onnx.Tensor // inputs that are no images
-	outputs  []onnx.Tensor
-	ultra    ultralytics
+// graphFacts holds the properties of a graph that the rules inspect.
+type graphFacts struct {
+	model   *onnx.Model
+	options Options
+	images  []imageInput
+	extras  []onnx.Tensor // inputs that are no images
+	outputs []onnx.Tensor
+	ultra   ultralyticsMetadata
 }
 
-// picture is an input that takes a picture. A side is 0 where nobody says it.
-type picture struct {
+// imageInput is an image input of the graph. An unknown side is 0.
+type imageInput struct {
 	onnx.Tensor
 	batch         int64 // 0 where it is open; 1 where there is no such axis
 	layout        models.Layout
@@ -42,8 +42,8 @@ type picture struct {
 	prepared      onnx.Preprocessing // what the graph first does to an image of w x h px
 }
 
-// ultralytics is what Ultralytics' exporters, and YOLOv5's, write into a graph's metadata.
-type ultralytics struct {
+// ultralyticsMetadata is what Ultralytics' exporters, and YOLOv5's, write into a graph's metadata.
+type ultralyticsMetadata struct {
 	found       bool
 	task        string // "" in YOLOv5's
 	names       []string
@@ -56,55 +56,55 @@ type ultralytics struct {
 	version     string
 }
 
-// pictureChannels are the channels that frame, reference and difference in grey or colour can fill.
-var pictureChannels = []int64{1, 3, 2, 6, 9}
+// imageChannels are the channels that frame, reference and difference in grey or colour can fill.
+var imageChannels = []int64{1, 3, 2, 6, 9}
 
-func gather(m *onnx.Model, o Options) (*facts, error) {
-	f := &facts{
+func gatherFacts(m *onnx.Model, o Options) (*graphFacts, error) {
+	f := &graphFacts{
 		model:   m,
 		options: o,
 		outputs: m.Outputs,
 		ultra:   readUltralytics(m.Metadata),
 	}
 	for _, t := range m.Inputs {
-		if !models.TakesPicture(t) {
+		if !models.IsImageInput(t) {
 			f.extras = append(f.extras, t)
 			continue
 		}
-		p, err := f.picture(t)
+		p, err := f.parseImageInput(t)
 		if err != nil {
 			return nil, err
 		}
-		f.pictures = append(f.pictures, p)
+		f.images = append(f.images, p)
 	}
 	return f, nil
 }
 
-func readUltralytics(meta map[string]string) ultralytics {
-	u := ultralytics{
+func readUltralytics(meta map[string]string) ultralyticsMetadata {
+	u := ultralyticsMetadata{
 		task:        meta["task"],
 		endToEnd:    meta["end2end"],
 		description: meta["description"],
 	}
 	var named bool
-	u.names, named = names(meta["names"])
+	u.names, named = parseNames(meta["names"])
 	u.found = named && (meta["stride"] != "" || u.task != "")
-	u.height, u.width, _ = size(meta["imgsz"])
+	u.height, u.width, _ = parseSize(meta["imgsz"])
 	u.nms = models.LargestBatch(meta) > 0
 	u.head = meta["head"]
 	u.version = meta["version"]
 	return u
 }
 
-// picture finds out an input's layout, channels and size.
-func (f *facts) picture(t onnx.Tensor) (picture, error) {
-	p := picture{Tensor: t, layout: models.NCHW, batch: 1}
+// parseImageInput infers an input's layout, channels and size.
+func (f *graphFacts) parseImageInput(t onnx.Tensor) (imageInput, error) {
+	p := imageInput{Tensor: t, layout: models.NCHW, batch: 1}
 	at := len(t.Shape) - 3 // of the channels in NCHW
 	if at == 1 {
 		p.batch = max(t.Shape[0], 0)
 	}
-	first := slices.Contains(pictureChannels, t.Shape[at])
-	last := slices.Contains(pictureChannels, t.Shape[at+2])
+	first := slices.Contains(imageChannels, t.Shape[at])
+	last := slices.Contains(imageChannels, t.Shape[at+2])
 	c, h := at, at+1
 	switch {
 	case !first && !last && (t.Shape[at] < 1 || t.Shape[at+2] < 1): // as Hugging Face exports
@@ -118,7 +118,7 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 		return p, fmt.Errorf(
 			"%w: input %s: axis %d and axis %d could both be the channels: export it for a larger image",
 			inspection.ErrInvalid,
-			say(t),
+			formatTensor(t),
 			at,
 			at+2,
 		)
@@ -127,7 +127,7 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 			"%w: input %s: no axis has 1, 3, 2, 6 or 9 channels, which frame, reference and difference can fill: "+
 				"export it with the channels fixed",
 			inspection.ErrInvalid,
-			say(t),
+			formatTensor(t),
 		)
 	case !first:
 		p.layout = models.NHWC
@@ -136,21 +136,21 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 	}
 	p.channels = int(t.Shape[c])
 	var err error
-	if p.h, p.height, err = side("height", t, h, f.options.Height, f.ultra.height); err != nil {
+	if p.h, p.height, err = resolveSide("height", t, h, f.options.Height, f.ultra.height); err != nil {
 		return p, err
 	}
-	p.w, p.width, err = side("width", t, h+1, f.options.Width, f.ultra.width)
+	p.w, p.width, err = resolveSide("width", t, h+1, f.options.Width, f.ultra.width)
 	if len(t.Shape) == 4 {
 		p.prepared = f.model.Preprocessing(t.Name, p.layout == models.NHWC, p.size())
 	}
 	return p, err
 }
 
-// size is the input's in px, with 0 for a side that nobody says.
-func (p picture) size() image.Point { return image.Pt(p.w, p.h) }
+// size returns the input's size in px, with 0 for an unknown side.
+func (p imageInput) size() image.Point { return image.Pt(p.w, p.h) }
 
-// side takes an input's side from the graph, else from the options, else from the metadata.
-func side(name string, t onnx.Tensor, axis, option, meta int) (int, field, error) {
+// resolveSide takes an input's side from the graph, else from the options, else from the metadata.
+func resolveSide(name string, t onnx.Tensor, axis, option, meta int) (int, field, error) {
 	fixed := int(t.Shape[axis])
 	switch {
 	case fixed > 0 && option > 0 && option != fixed:
@@ -159,7 +159,7 @@ func side(name string, t onnx.Tensor, axis, option, meta int) (int, field, error
 			inspection.ErrInvalid,
 			name,
 			option,
-			say(t),
+			formatTensor(t),
 			fixed,
 		)
 	case fixed > 0:
@@ -172,12 +172,12 @@ func side(name string, t onnx.Tensor, axis, option, meta int) (int, field, error
 	return 0, unknown(name, "px; the graph leaves it open: the size it was trained with"), nil
 }
 
-// first returns the input whose pixels boxes are in.
-func (f *facts) first() picture { return f.pictures[0] }
+// firstImage returns the input whose pixels boxes are in.
+func (f *graphFacts) firstImage() imageInput { return f.images[0] }
 
 // anchors returns the number of cells of all levels, 0 where the input's size is not known.
-func (f *facts) anchors(strides ...int) int64 {
-	p := f.first()
+func (f *graphFacts) anchors(strides ...int) int64 {
+	p := f.firstImage()
 	n := 0
 	for _, s := range strides {
 		if p.w == 0 || p.h == 0 || p.w%s != 0 || p.h%s != 0 {
@@ -189,7 +189,7 @@ func (f *facts) anchors(strides ...int) int64 {
 }
 
 // output finds an output by name; a name may carry TensorFlow's ":0".
-func (f *facts) output(name string) (onnx.Tensor, bool) {
+func (f *graphFacts) output(name string) (onnx.Tensor, bool) {
 	i := slices.IndexFunc(f.outputs, func(t onnx.Tensor) bool {
 		return strings.TrimSuffix(t.Name, ":0") == name
 	})
@@ -199,8 +199,8 @@ func (f *facts) output(name string) (onnx.Tensor, bool) {
 	return f.outputs[i], true
 }
 
-// named returns the outputs of these names, ok if all are there.
-func (f *facts) named(names ...string) (out []onnx.Tensor, ok bool) {
+// outputsNamed returns the outputs of these names, ok if all are there.
+func (f *graphFacts) outputsNamed(names ...string) (out []onnx.Tensor, ok bool) {
 	for _, n := range names {
 		t, ok := f.output(n)
 		if !ok {
@@ -211,9 +211,8 @@ func (f *facts) named(names ...string) (out []onnx.Tensor, ok bool) {
 	return out, true
 }
 
-// like reports whether a tensor has as many axes as want, and none that differs. 0 stands for any length, on both
-// sides.
-func like(t onnx.Tensor, want ...int64) bool {
+// hasShape reports whether a tensor's shape matches want. 0 matches any length, on either side.
+func hasShape(t onnx.Tensor, want ...int64) bool {
 	if len(t.Shape) != len(want) {
 		return false
 	}
@@ -225,8 +224,8 @@ func like(t onnx.Tensor, want ...int64) bool {
 	return true
 }
 
-// say writes a tensor for people: its name and its shape, ? for an open axis.
-func say(t onnx.Tensor) string {
+// formatTensor formats a tensor's name and shape, with ? for a dynamic axis.
+func formatTensor(t onnx.Tensor) string {
 	axes := make([]string, len(t.Shape))
 	for i, d := range t.Shape {
 		axes[i] = fmt.Sprint(d)
@@ -237,10 +236,10 @@ func say(t onnx.Tensor) string {
 	return fmt.Sprintf("%.60q [%s]", t.Name, strings.Join(axes, ","))
 }
 
-func sayAll(ts []onnx.Tensor) string {
+func formatTensors(ts []onnx.Tensor) string {
 	all := make([]string, len(ts))
 	for i, t := range ts {
-		all[i] = say(t)
+		all[i] = formatTensor(t)
 	}
 	return strings.Join(all, ", ")
 }

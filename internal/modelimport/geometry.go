@@ -9,12 +9,11 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// resizedByNode returns an input, and its pixel values, for a graph that begins with a resize. The input gets the size
-// that the graph resizes to where nobody says another, and where the export has lost the antialiasing of training. The
-// node's filter then does the work, and the graph's resize does nothing.
-func (p picture) resizedByNode(c candidate) (picture, pixels) {
+// resizedByNode handles a graph that starts with a resize. If the input size is dynamic, or the export lost the
+// antialiasing of training, the input gets the resize's target size, so that the node's filter does the work.
+func (p imageInput) resizedByNode(c hypothesis) (imageInput, preprocessing) {
 	to := p.prepared.Resized
-	x := c.pixels
+	x := c.preprocessing
 	var why string
 	switch {
 	case to == (image.Point{}) || to == p.size():
@@ -36,8 +35,8 @@ func (p picture) resizedByNode(c candidate) (picture, pixels) {
 	return p, x
 }
 
-// blindSpots says which pixels of an input the graph never reads.
-func (p picture) blindSpots(c candidate) (warnings []string) {
+// coverageWarnings describes the input pixels that the graph never reads.
+func (p imageInput) coverageWarnings(c hypothesis) (warnings []string) {
 	to := p.prepared.Resized
 	if p.prepared.Linear && (p.w > 2*to.X || p.h > 2*to.Y) {
 		warnings = append(
@@ -48,9 +47,9 @@ func (p picture) blindSpots(c candidate) (warnings []string) {
 		)
 	}
 	if p.prepared.Crop.Empty() {
-		return append(warnings, p.smallMap(c)...)
+		return append(warnings, p.smallMapWarning(c)...)
 	}
-	warnings = append(warnings, models.UnseenRim(models.CropArea(p.prepared, p.prepared.Full), p.prepared.Full))
+	warnings = append(warnings, models.CropWarning(models.CropArea(p.prepared, p.prepared.Full), p.prepared.Full))
 	if !c.hasMap() && c.task != models.TaskClassify && c.task != models.TaskAnomaly {
 		warnings = append(warnings,
 			"boxes are misplaced unless the graph moves them back from its crop: export without it")
@@ -58,9 +57,9 @@ func (p picture) blindSpots(c candidate) (warnings []string) {
 	return warnings
 }
 
-// smallMap warns of a map of anomalib that is smaller than the image, though no crop was found. Its networks scale
-// their maps up to what they see.
-func (p picture) smallMap(c candidate) []string {
+// smallMapWarning warns of a map of anomalib that is smaller than the image, though no crop was found. Its networks
+// scale their maps up to what they see.
+func (p imageInput) smallMapWarning(c hypothesis) []string {
 	if c.family != "anomalib 2" || !c.hasMap() || len(c.tensors[0].Shape) != 4 {
 		return nil
 	}
@@ -74,19 +73,22 @@ func (p picture) smallMap(c candidate) []string {
 }
 
 // hasMap reports whether an output has a value for each pixel.
-func (c candidate) hasMap() bool {
+func (c hypothesis) hasMap() bool {
 	return c.decoder == segmentation || slices.ContainsFunc(c.tensors, func(t tensor) bool {
 		return t.role == roleMap
 	})
 }
 
 // mapFields say where the maps lie in the first input, and in which order their axes are.
-func (p picture) mapFields(c candidate) (fs []field) {
+func (p imageInput) mapFields(c hypothesis) (fs []field) {
 	if !c.hasMap() {
 		return nil
 	}
 	if m := c.tensors[0].Tensor; p.channelsLast(m) {
-		fs = append(fs, assumed("layout", string(models.NHWC), "the classes are the last axis of "+say(m)+", check"))
+		fs = append(
+			fs,
+			assumed("layout", string(models.NHWC), "the classes are the last axis of "+formatTensor(m)+", check"),
+		)
 	}
 	if !p.prepared.Crop.Empty() && p.w > 0 && p.h > 0 {
 		a := models.CropArea(p.prepared, p.size())
@@ -98,7 +100,7 @@ func (p picture) mapFields(c candidate) (fs []field) {
 
 // channelsLast reports whether a map of this input is [N,H,W,C]: its last axis alone is fixed, or it is the shortest
 // and no side of an image like the input.
-func (p picture) channelsLast(m onnx.Tensor) bool {
+func (p imageInput) channelsLast(m onnx.Tensor) bool {
 	if len(m.Shape) != 4 || m.Shape[3] < 1 {
 		return false
 	}
@@ -113,7 +115,7 @@ func (p picture) channelsLast(m onnx.Tensor) bool {
 }
 
 // classAxis returns how many classes a map of four axes has; 0 where that is open.
-func (p picture) classAxis(m onnx.Tensor) int64 {
+func (p imageInput) classAxis(m onnx.Tensor) int64 {
 	if p.channelsLast(m) {
 		return m.Shape[3]
 	}
@@ -121,6 +123,6 @@ func (p picture) classAxis(m onnx.Tensor) int64 {
 }
 
 // isOnePlane reports whether an output may have one value for each pixel.
-func (p picture) isOnePlane(m onnx.Tensor) bool {
+func (p imageInput) isOnePlane(m onnx.Tensor) bool {
 	return len(m.Shape) == 3 || len(m.Shape) == 4 && p.classAxis(m) <= 1
 }

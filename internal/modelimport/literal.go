@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// names reads class names as exporters write them into metadata: a Python or JSON list of texts, or a dict of them by
-// index. ok is false for anything else, a gap in the indices included.
-func names(literal string) (names []string, ok bool) {
+// parseNames reads class names as exporters write them into metadata: a Python or JSON list of texts, or a dict of them
+// by index. ok is false for anything else, a gap in the indices included.
+func parseNames(literal string) (names []string, ok bool) {
 	l := scanner{rest: literal}
 	var byIndex map[int]string
 	switch l.next() {
@@ -41,14 +41,15 @@ func names(literal string) (names []string, ok bool) {
 		}
 		names = append(names, s)
 	}
-	if l.blanks(); len(names) == 0 || l.bad || l.rest != "" {
+	l.skipSpace()
+	if len(names) == 0 || l.bad || l.rest != "" {
 		return nil, false
 	}
 	return names, true
 }
 
-// size reads two whole numbers, as in [640, 480].
-func size(literal string) (first, second int, ok bool) {
+// parseSize reads two whole numbers, as in [640, 480].
+func parseSize(literal string) (first, second int, ok bool) {
 	inner, ok := strings.CutPrefix(strings.TrimSpace(literal), "[")
 	inner, ok2 := strings.CutSuffix(inner, "]")
 	a, b, ok3 := strings.Cut(inner, ",")
@@ -66,11 +67,11 @@ type scanner struct {
 	bad  bool
 }
 
-func (l *scanner) blanks() { l.rest = strings.TrimLeft(l.rest, " \t\r\n") }
+func (l *scanner) skipSpace() { l.rest = strings.TrimLeft(l.rest, " \t\r\n") }
 
 // next takes the next character that is no blank, 0 at the end.
 func (l *scanner) next() byte {
-	l.blanks()
+	l.skipSpace()
 	if l.rest == "" {
 		return 0
 	}
@@ -82,10 +83,10 @@ func (l *scanner) next() byte {
 // closes takes the bracket that ends a collection, or the comma before its item i. A comma may stand before the
 // bracket. What is neither ends the collection too, as bad.
 func (l *scanner) closes(bracket byte, i int) bool {
-	l.blanks()
+	l.skipSpace()
 	if i > 0 && strings.HasPrefix(l.rest, ",") {
 		l.rest = l.rest[1:]
-		l.blanks()
+		l.skipSpace()
 	} else if i > 0 && !strings.HasPrefix(l.rest, string(bracket)) {
 		l.bad = true
 		return true
@@ -99,7 +100,7 @@ func (l *scanner) closes(bracket byte, i int) bool {
 
 // index takes a whole number, bare or as a text.
 func (l *scanner) index() (int, bool) {
-	l.blanks()
+	l.skipSpace()
 	digits := l.rest
 	if digits != "" && (digits[0] == '\'' || digits[0] == '"') {
 		s, ok := l.text()

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestNames(t *testing.T) {
+func TestParseNames(t *testing.T) {
 	for _, c := range []struct {
 		literal string
 		want    []string
@@ -39,15 +39,15 @@ func TestNames(t *testing.T) {
 		{"['\xff']", nil},
 		{"['a', 'b' 'c']", nil},
 	} {
-		got, ok := names(c.literal)
+		got, ok := parseNames(c.literal)
 		if ok != (c.want != nil) || ok && !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, %v; want %q", c.literal, got, ok, c.want)
 		}
 	}
 }
 
-// TestNamesComeBack writes lists and dicts as Python does, for texts without escapes.
-func TestNamesComeBack(t *testing.T) {
+// TestParseNamesRoundTrip writes lists and dicts as Python does, for texts without escapes.
+func TestParseNamesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.StringMatching(`[^\\'"\pC]{0,12}`), 1, 8).Draw(t, "names")
 		var list, dict []string
@@ -57,14 +57,14 @@ func TestNamesComeBack(t *testing.T) {
 		}
 		dict = rapid.Permutation(dict).Draw(t, "order")
 		for _, literal := range []string{"[" + strings.Join(list, ", ") + "]", "{" + strings.Join(dict, ", ") + "}"} {
-			if got, ok := names(literal); !ok || !slices.Equal(got, want) {
+			if got, ok := parseNames(literal); !ok || !slices.Equal(got, want) {
 				t.Fatalf("%s: got %q, %v; want %q", literal, got, ok, want)
 			}
 		}
 	})
 }
 
-func TestSize(t *testing.T) {
+func TestParseSize(t *testing.T) {
 	for literal, want := range map[string][2]int{
 		"[640, 480]": {640, 480},
 		" [1,2] ":    {1, 2},
@@ -74,7 +74,7 @@ func TestSize(t *testing.T) {
 		"[a, b]":     {},
 		"":           {},
 	} {
-		a, b, ok := size(literal)
+		a, b, ok := parseSize(literal)
 		if ok != (want[0] > 0) || ok && (a != want[0] || b != want[1]) {
 			t.Errorf("%q: got %d, %d, %v; want %v", literal, a, b, ok, want)
 		}
@@ -87,7 +87,7 @@ func FuzzNames(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, literal string) {
-		got, ok := names(literal)
+		got, ok := parseNames(literal)
 		if ok == (len(got) == 0) {
 			t.Fatalf("got %q, %v", got, ok)
 		}

@@ -10,23 +10,23 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// Standing is how sure a value is.
-type Standing string
+// Confidence says how certain a proposed value is.
+type Confidence string
 
-// The standings.
+// The confidence levels.
 const (
-	Known   Standing = "known"   // the file says it, or the person who imports
-	Assumed Standing = "assumed" // usual for the family; to be checked
-	Unknown Standing = "UNKNOWN" // to be stated; the manifest is refused until it is
+	Known   Confidence = "known"   // the file says it, or the person who imports
+	Assumed Confidence = "assumed" // usual for the family; to be checked
+	Unknown Confidence = "UNKNOWN" // to be stated; the manifest is refused until it is
 )
 
 // Field is one value of the manifest with its reason.
 type Field struct {
 	Path string `json:"field"` // as errors of ParseManifest name it, such as inputs[0].width
-	// as YAML writes it; models.Unstated where the standing is Unknown, or within it
-	Value    string   `json:"value"`
-	Standing Standing `json:"standing"` // how sure it is
-	Why      string   `json:"why"`      // where it comes from; for what is unknown, what it may be
+	// Value is YAML text. It is or contains models.Placeholder if Confidence is Unknown.
+	Value      string     `json:"value"`
+	Confidence Confidence `json:"confidence"`
+	Why        string     `json:"why"` // where it comes from; for what is unknown, what it may be
 }
 
 type field = Field
@@ -34,38 +34,37 @@ type field = Field
 func known(path, value, why string) field   { return field{path, value, Known, why} }
 func assumed(path, value, why string) field { return field{path, value, Assumed, why} }
 func unknown(path, why string) field {
-	return field{path, models.Unstated, Unknown, why}
+	return field{path, models.Placeholder, Unknown, why}
 }
 
-// Proposal is a manifest as it was made out from a graph.
+// Proposal is a manifest inferred from a graph.
 type Proposal struct {
 	Family  string   `json:"family"`  // what the graph was recognised as; "" for nothing
 	Decoder string   `json:"decoder"` // "" where it is to be stated
-	Reasons []string `json:"reasons"` // why, and what speaks for other readings
+	Reasons []string `json:"reasons"` // evidence for this and for competing hypotheses
 	Fields  []Field  `json:"fields"`  // in the order of the manifest
 	// Warnings name what the model will not see, or may be misunderstood in.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Left returns the fields that are still to be stated.
-func (p *Proposal) Left() []Field { return p.With(Unknown) }
+// UnknownFields returns the fields that a person must fill in.
+func (p *Proposal) UnknownFields() []Field { return p.FieldsWith(Unknown) }
 
-// With returns the fields of a standing.
-func (p *Proposal) With(s Standing) []Field {
+// FieldsWith returns the fields with a given confidence.
+func (p *Proposal) FieldsWith(s Confidence) []Field {
 	return slices.DeleteFunc(slices.Clone(p.Fields), func(f Field) bool {
-		return f.Standing != s
+		return f.Confidence != s
 	})
 }
 
-// Propose makes out the manifest of a graph that models.CheckGraph has taken. The error wraps inspection.ErrInvalid:
-// options that the graph contradicts, or a graph that no decoder can serve however its manifest is written. A graph
-// that is not recognised is no error.
+// Propose infers the manifest of a graph that passed models.CheckGraph. An unrecognized graph is not an error. The
+// error wraps inspection.ErrInvalid if the graph contradicts the options or no decoder can read it.
 func Propose(m *onnx.Model, o Options) (*Proposal, error) {
-	f, err := gather(m, o)
+	f, err := gatherFacts(m, o)
 	if err != nil {
 		return nil, err
 	}
-	if err := f.unserved(); err != nil {
+	if err := f.checkSupported(); err != nil {
 		return nil, err
 	}
 	best, err := f.recognise()
@@ -83,40 +82,40 @@ func Propose(m *onnx.Model, o Options) (*Proposal, error) {
 		}
 		var other *Proposal
 		if other, err = f.proposal(c); err == nil {
-			p.mix(other)
+			p.merge(other)
 		}
 	}
 	return p, err
 }
 
-// Ranks of evidence. Only the highest that speaks counts.
+// Strength of the evidence for a hypothesis. Only the hypotheses of the highest rank count.
 const (
-	byDecoder  = iota // the shapes do not contradict; counts only where the person names the decoder
-	byShape           // the shapes are typical
-	byName            // the names are those of a family
-	byMetadata        // the exporter says so
+	rankRequested = iota // the shapes are compatible; counts only if the user names the decoder
+	rankShape            // the shapes are typical
+	rankName             // the names are those of a family
+	rankMetadata         // the exporter says so
 )
 
-// candidate is one reading of a graph.
-type candidate struct {
+// hypothesis is one possible interpretation of a graph.
+type hypothesis struct {
 	rank    int
 	family  string
 	decoder string
-	because string
+	reason  string
 	task    models.Task
 	tensors []tensor
 	// classes is the length of the class axis, 0 where no output says it.
-	classes    int64
-	background bool   // one of classes may be a background
-	unlabelled string // and then this tells which it is
-	guessed    bool   // the decoder is assumed, whatever speaks for it
-	pixels     pixels
-	output     []field // what the decoder needs besides, without "output."
-	constants  []field
-	iou        field // of the suppression; the zero value: none
-	labels     field // where labels do not come from the file
-	asked      bool  // the decoder is the person's word
-	single     bool  // the batch is 1 whatever the graph declares
+	classes        int64
+	background     bool   // one of classes may be a background
+	backgroundHint string // how to find the background class
+	guessed        bool   // the decoder is marked as assumed at any rank
+	preprocessing  preprocessing
+	output         []field // what the decoder needs besides, without "output."
+	constants      []field
+	iou            field // of the suppression; the zero value: none
+	labels         field // where labels do not come from the file
+	requested      bool  // the user named the decoder
+	singleSample   bool  // the batch is 1 whatever the graph declares
 	// losesAntialiasing: the family trains with antialiasing, and its exporter turns that off in the graph's resize.
 	losesAntialiasing bool
 }
@@ -127,8 +126,8 @@ type tensor struct {
 	onnx.Tensor
 }
 
-// rules read a graph. Each returns the readings for which something speaks.
-var rules = []func(*facts) []candidate{
+// rules each return the hypotheses that a graph supports.
+var rules = []func(*graphFacts) []hypothesis{
 	ultralyticsRule,
 	yoloxRule,
 	yolov6Rule,
@@ -139,37 +138,37 @@ var rules = []func(*facts) []candidate{
 	twoOutputRule,
 	anomalibRule,
 	rowsRule,
-	wholeRule,
+	singleOutputRule,
 }
 
-// recognise returns the readings with the best evidence, one for each decoder.
-func (f *facts) recognise() ([]candidate, error) {
-	var all []candidate
+// recognise returns the hypotheses of the highest rank, one per decoder.
+func (f *graphFacts) recognise() ([]hypothesis, error) {
+	var all []hypothesis
 	for _, rule := range rules {
 		all = append(all, rule(f)...)
 	}
 	o := f.options
-	fit := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool {
+	fit := slices.DeleteFunc(slices.Clone(all), func(c hypothesis) bool {
 		return o.Decoder != "" && c.decoder != o.Decoder || o.Task != "" && c.task != o.Task ||
-			o.Decoder == "" && c.rank == byDecoder
+			o.Decoder == "" && c.rank == rankRequested
 	})
 	if len(fit) == 0 && (o.Decoder != "" || o.Task != "") {
 		return nil, fmt.Errorf(
 			"%w: %s does not fit the graph's outputs %s: %s",
 			inspection.ErrInvalid,
-			asked(o),
-			sayAll(f.outputs),
-			instead(all),
+			describeOptions(o),
+			formatTensors(f.outputs),
+			suggestDecoders(all),
 		)
 	}
 	rank := 0
 	for _, c := range fit {
 		rank = max(rank, c.rank)
 	}
-	var best []candidate
+	var best []hypothesis
 	for _, c := range fit {
-		c.asked = o.Decoder != ""
-		if c.rank == rank && !slices.ContainsFunc(best, func(b candidate) bool {
+		c.requested = o.Decoder != ""
+		if c.rank == rank && !slices.ContainsFunc(best, func(b hypothesis) bool {
 			return b.decoder == c.decoder
 		}) {
 			best = append(best, c)
@@ -178,8 +177,8 @@ func (f *facts) recognise() ([]candidate, error) {
 	return best, nil
 }
 
-// asked names the options that narrow the readings down.
-func asked(o Options) string {
+// describeOptions formats the options that restrict the hypotheses.
+func describeOptions(o Options) string {
 	var parts []string
 	if o.Decoder != "" {
 		parts = append(parts, fmt.Sprintf("--decoder %.40q", o.Decoder))
@@ -190,8 +189,8 @@ func asked(o Options) string {
 	return strings.Join(parts, " with ")
 }
 
-// instead says which decoders would do.
-func instead(all []candidate) string {
+// suggestDecoders says which decoders would do.
+func suggestDecoders(all []hypothesis) string {
 	var ds []string
 	for _, c := range all {
 		if d := c.decoder + " (" + string(c.task) + ")"; !slices.Contains(ds, d) {
@@ -205,20 +204,20 @@ func instead(all []candidate) string {
 	return "what reads them is " + strings.Join(ds, ", ")
 }
 
-// unrecognised is the reading of a graph of which only the inputs are understood.
-func (f *facts) unrecognised() candidate {
-	return candidate{
-		because: "no decoder is known to read the outputs " + sayAll(f.outputs),
-		pixels:  unknownPixels(),
+// unrecognised returns the hypothesis for a graph of which only the inputs are understood.
+func (f *graphFacts) unrecognised() hypothesis {
+	return hypothesis{
+		reason:        "no decoder is known to read the outputs " + formatTensors(f.outputs),
+		preprocessing: unknownPreprocessing(),
 	}
 }
 
-// proposal writes a reading out.
-func (f *facts) proposal(c candidate) (*Proposal, error) {
+// proposal converts a hypothesis to a Proposal.
+func (f *graphFacts) proposal(c hypothesis) (*Proposal, error) {
 	p := &Proposal{
 		Family:  c.family,
 		Decoder: c.decoder,
-		Reasons: []string{c.because},
+		Reasons: []string{c.reason},
 	}
 	labels, n, err := f.labels(c)
 	if err != nil {
@@ -227,12 +226,12 @@ func (f *facts) proposal(c candidate) (*Proposal, error) {
 	if err := c.checkScoreStep(f.model); err != nil {
 		return nil, err
 	}
-	c.settleBackground(n)
-	p.Warnings = c.settleBinary(n)
-	p.Fields = append(p.Fields, f.head(c)...)
-	for i, in := range f.pictures {
+	c.resolveBackground(n)
+	p.Warnings = c.resolveBinary(n)
+	p.Fields = append(p.Fields, f.headerFields(c)...)
+	for i, in := range f.images {
 		in, pixels := in.resizedByNode(c)
-		p.Warnings = append(p.Warnings, in.blindSpots(c)...)
+		p.Warnings = append(p.Warnings, in.coverageWarnings(c)...)
 		if i == 0 {
 			c.output = slices.Concat(c.output, in.mapFields(c))
 		}
@@ -251,12 +250,12 @@ func (f *facts) proposal(c candidate) (*Proposal, error) {
 	return p, nil
 }
 
-func (f *facts) head(c candidate) []field {
+func (f *graphFacts) headerFields(c hypothesis) []field {
 	var fs []field
 	switch {
 	case f.options.Task != "":
 		fs = append(fs, known("task", string(c.task), "from --task"))
-	case f.ultra.found && f.ultra.task != "" && c.rank == byMetadata:
+	case f.ultra.found && f.ultra.task != "" && c.rank == rankMetadata:
 		fs = append(fs, known("task", string(c.task), fmt.Sprintf("from metadata task %.20q", f.ultra.task)))
 	case c.task != "":
 		fs = append(fs, known("task", string(c.task), "follows from the decoder"))
@@ -272,10 +271,10 @@ func (f *facts) head(c candidate) []field {
 }
 
 // outputFields says how the outputs are read.
-func (c candidate) outputFields() []field {
+func (c hypothesis) outputFields() []field {
 	if c.decoder == "" {
 		return []field{
-			unknown("output.decoder", c.because),
+			unknown("output.decoder", c.reason),
 			unknown("output.tensors", "the graph's output for each role of the decoder"),
 		}
 	}
@@ -284,13 +283,13 @@ func (c candidate) outputFields() []field {
 		roles = append(roles, t.role+": "+flowScalar(t.Name))
 	}
 	fs := []field{
-		known("output.decoder", c.decoder, c.because),
-		known("output.tensors", "{"+strings.Join(roles, ", ")+"}", "from the graph's outputs "+c.sayTensors()),
+		known("output.decoder", c.decoder, c.reason),
+		known("output.tensors", "{"+strings.Join(roles, ", ")+"}", "from the graph's outputs "+c.formatTensors()),
 	}
 	switch {
-	case c.asked:
+	case c.requested:
 		fs[0].Why = "from --decoder"
-	case c.rank < byMetadata || c.guessed:
+	case c.rank < rankMetadata || c.guessed:
 		fs[0] = assumed(fs[0].Path, fs[0].Value, fs[0].Why+", check")
 	}
 	for _, fd := range c.output {
@@ -300,16 +299,16 @@ func (c candidate) outputFields() []field {
 	return fs
 }
 
-func (c candidate) sayTensors() string {
+func (c hypothesis) formatTensors() string {
 	var all []onnx.Tensor
 	for _, t := range c.tensors {
 		all = append(all, t.Tensor)
 	}
-	return sayAll(all)
+	return formatTensors(all)
 }
 
 // constants writes the inputs that are no images: those that the family knows, and the others to be stated.
-func (f *facts) constants(c candidate) []field {
+func (f *graphFacts) constants(c hypothesis) []field {
 	var fs []field
 	for _, t := range f.extras {
 		i := slices.IndexFunc(c.constants, func(fd field) bool {
@@ -320,10 +319,10 @@ func (f *facts) constants(c candidate) []field {
 				"{name: %s, type: %s, values: %s}",
 				flowScalar(t.Name),
 				flowScalar(t.Type),
-				models.Unstated,
+				models.Placeholder,
 			),
-			Standing: Unknown,
-			Why:      fmt.Sprintf("what each sample gets at the graph's input %s", say(t)),
+			Confidence: Unknown,
+			Why:        fmt.Sprintf("what each sample gets at the graph's input %s", formatTensor(t)),
 		}
 		if i >= 0 {
 			fd = c.constants[i]
@@ -335,18 +334,18 @@ func (f *facts) constants(c candidate) []field {
 }
 
 // batches proposes the tensor batches.
-func (f *facts) batches(c candidate) field {
+func (f *graphFacts) batches(c hypothesis) field {
 	const path = "batch_sizes"
-	for _, p := range f.pictures {
+	for _, p := range f.images {
 		if p.batch > 0 {
 			return known(
 				path,
 				fmt.Sprintf("[%d]", p.batch),
-				fmt.Sprintf("the batch of the graph's input %s is fixed", say(p.Tensor)),
+				fmt.Sprintf("the batch of the graph's input %s is fixed", formatTensor(p.Tensor)),
 			)
 		}
 	}
-	if c.single {
+	if c.singleSample {
 		return known(path, "[1]", "the number of rows differs from image to image")
 	}
 	if n := models.LargestBatch(f.model.Metadata); n > 0 {
@@ -370,37 +369,36 @@ func (f *facts) batches(c candidate) field {
 	)
 }
 
-// labels finds the class names, and how many there are, and holds them against the graph. The error wraps
-// inspection.ErrInvalid.
-func (f *facts) labels(c candidate) (labels field, n int, err error) {
+// labels returns the class names and their number, checked against the graph. The error wraps inspection.ErrInvalid.
+func (f *graphFacts) labels(c hypothesis) (labels field, n int, err error) {
 	given := f.options.Labels
 	from := "from --labels"
 	if given == nil && f.ultra.found && c.decoder != "" {
 		given = f.ultra.names
 		from = "from metadata names"
 	}
-	misfit := c.misfit(len(given))
+	misfit := c.labelCountProblem(len(given))
 	asked := f.options.Labels != nil
 	faults := models.CheckLabels("--labels", given)
 	switch {
 	case given == nil && c.labels.Path != "":
 		return c.labels, 1, nil
 	case given == nil:
-		return unknown("labels", c.wanted()), 0, nil
+		return unknown("labels", c.labelsHint()), 0, nil
 	case asked && misfit != "":
 		return field{}, 0, fmt.Errorf("%w: labels: %s", inspection.ErrInvalid, misfit)
 	case misfit != "":
-		return unknown("labels", c.wanted()+"; metadata names has "+misfit), 0, nil
+		return unknown("labels", c.labelsHint()+"; metadata names has "+misfit), 0, nil
 	case asked && faults != nil:
 		return field{}, 0, faults
 	case faults != nil:
-		return unknown("labels", c.wanted()+"; metadata names are no labels as they are"), 0, nil
+		return unknown("labels", c.labelsHint()+"; metadata names are no labels as they are"), 0, nil
 	}
 	return known("labels", flowList(given), from), len(given), nil
 }
 
-// settleBackground leaves the background out where every class of the graph has a label.
-func (c *candidate) settleBackground(labels int) {
+// resolveBackground leaves the background out where every class of the graph has a label.
+func (c *hypothesis) resolveBackground(labels int) {
 	if c.classes > 0 && int64(labels) == c.classes {
 		c.output = slices.DeleteFunc(slices.Clone(c.output), func(fd field) bool {
 			return fd.Path == "background"
@@ -409,10 +407,10 @@ func (c *candidate) settleBackground(labels int) {
 }
 
 // oneScore reports whether the graph is a classifier with a single score.
-func (c candidate) oneScore() bool { return c.decoder == classifier && c.classes == 1 }
+func (c hypothesis) oneScore() bool { return c.decoder == classifier && c.classes == 1 }
 
-// settleBinary reads two labels for one score as a binary classifier, and warns of what one label means.
-func (c *candidate) settleBinary(labels int) (warnings []string) {
+// resolveBinary reads two labels for one score as a binary classifier, and warns of what one label means.
+func (c *hypothesis) resolveBinary(labels int) (warnings []string) {
 	switch {
 	case c.oneScore() && labels == 2:
 		c.output = append(slices.Clone(c.output), known("binary", "true", "the one score is that of the second label"))
@@ -425,7 +423,7 @@ func (c *candidate) settleBinary(labels int) (warnings []string) {
 
 // checkScoreStep refuses a quantised graph that cannot give scores. Where a person has yet to say what its numbers
 // are, the node checks that when it loads the model.
-func (c candidate) checkScoreStep(m *onnx.Model) error {
+func (c hypothesis) checkScoreStep(m *onnx.Model) error {
 	for _, fd := range c.output {
 		if fd.Path == "normalization" || fd.Path == "activation" && fd.Value != models.ActivationNone {
 			return nil
@@ -438,14 +436,14 @@ func (c candidate) checkScoreStep(m *onnx.Model) error {
 	return out.CheckScoreStep(m)
 }
 
-// askBackground asks which class means nothing. A guess would hide a kind of defect where it is wrong, and only an
-// image with a known answer tells, so the way to one is named.
-func (c candidate) askBackground() field {
+// backgroundField asks for the background class, and explains how to find it. It is never guessed, because a wrong
+// guess would hide a defect class.
+func (c hypothesis) backgroundField() field {
 	const path = "background"
 	if c.classes == 0 {
 		return unknown(
 			path,
-			"index of the class that means nothing: "+c.unlabelled+"; remove it if every class is a label",
+			"index of the class that means nothing: "+c.backgroundHint+"; remove it if every class is a label",
 		)
 	}
 	names := "class0"
@@ -462,14 +460,14 @@ func (c candidate) askBackground() field {
 				"import again with --force --labels %s, "+
 				"judge an image of a known defect, and see which class that is; remove it if every class is a label",
 			c.classes-1,
-			c.unlabelled,
+			c.backgroundHint,
 			names,
 		),
 	)
 }
 
-// misfit says how a number of labels contradicts the class axis; "" where it does not.
-func (c candidate) misfit(n int) string {
+// labelCountProblem says how a number of labels contradicts the class axis; "" where it does not.
+func (c hypothesis) labelCountProblem(n int) string {
 	want := int(c.classes)
 	switch {
 	case want == 0 || n == want || c.background && n == want-1 || c.oneScore() && n == 2:
@@ -480,8 +478,8 @@ func (c candidate) misfit(n int) string {
 	return fmt.Sprintf("%d for a graph of %d classes: remove %d", n, want, n-want)
 }
 
-// wanted says which labels a person must state.
-func (c candidate) wanted() string {
+// labelsHint says which labels a person must state.
+func (c hypothesis) labelsHint() string {
 	const order = "in the order of the graph's classes, as in [scratch, dent]"
 	if c.oneScore() {
 		return "what a score of 0 means, then what 1 means, as in [defective, good]; two names need output.binary: true"
@@ -498,8 +496,8 @@ func (c candidate) wanted() string {
 	return fmt.Sprintf("%d class names %s", c.classes, order)
 }
 
-// mix makes what two readings differ in unknown.
-func (p *Proposal) mix(other *Proposal) {
+// merge combines two equally likely proposals. Fields in which they differ become unknown.
+func (p *Proposal) merge(other *Proposal) {
 	const either = ": state which with --decoder, or here"
 	a, b := p.label(), other.label()
 	p.Reasons = append(p.Reasons, other.Reasons...)
@@ -515,8 +513,8 @@ func (p *Proposal) mix(other *Proposal) {
 			*fd = unknown(fd.Path, strings.Join(p.Reasons, "; or ")+either)
 		case other.Fields[j].Value != fd.Value:
 			*fd = unknown(fd.Path, fmt.Sprintf("%s for %s, %s for %s", fd.choice(), a, other.Fields[j].choice(), b))
-		case other.Fields[j].Standing == Assumed:
-			fd.Standing = Assumed
+		case other.Fields[j].Confidence == Assumed:
+			fd.Confidence = Assumed
 		}
 	}
 	for j, fd := range other.Fields {
@@ -535,7 +533,7 @@ func (p *Proposal) mix(other *Proposal) {
 	p.Decoder = ""
 }
 
-// label names a reading among several.
+// label names a proposal among several.
 func (p *Proposal) label() string {
 	if p.Decoder == "" {
 		return p.Family
@@ -545,7 +543,7 @@ func (p *Proposal) label() string {
 
 // choice is what a field may hold, for people.
 func (f Field) choice() string {
-	if f.Standing == Unknown {
+	if f.Confidence == Unknown {
 		return f.Why
 	}
 	return f.Value

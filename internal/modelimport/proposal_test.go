@@ -277,7 +277,7 @@ func TestProposals(t *testing.T) {
 				t.Errorf("got decoder %q, want %q", p.Decoder, c.decoder)
 			}
 			var left []string
-			for _, f := range p.Left() {
+			for _, f := range p.UnknownFields() {
 				left = append(left, f.Path)
 			}
 			if !slices.Equal(left, c.left) {
@@ -315,7 +315,7 @@ func TestEveryFixtureIsRead(t *testing.T) {
 	if err != nil || len(files) < 30 {
 		t.Fatalf("got %d fixtures, %v", len(files), err)
 	}
-	rows := map[string]bool{"yolov8-pose": true, "yolo26-depth": true} // TestProposeRefuses
+	rows := map[string]bool{"yolov8-pose": true, "yolo26-depth": true} // TestProposeErrors
 	for _, c := range graphs {
 		rows[c.name] = true
 	}
@@ -337,7 +337,7 @@ func TestCompleteProposalsParse(t *testing.T) {
 				t.Fatalf("%s: got %v, want a manifest that is refused until all is stated", c.name, err)
 			}
 			for _, line := range strings.Split(err.Error(), "\n") {
-				if !strings.Contains(line, models.Unstated+": state it") {
+				if !strings.Contains(line, models.Placeholder+": state it") {
 					t.Errorf("%s: %s: want no fault but what is left to state", c.name, line)
 				}
 			}
@@ -353,7 +353,7 @@ func TestCompleteProposalsParse(t *testing.T) {
 
 // What would hide a kind of defect where it is wrong is asked for, never guessed: no hint says which class is a
 // background in most models. With a label for every class there is none.
-func TestABackgroundIsNeverGuessed(t *testing.T) {
+func TestBackgroundIsNeverGuessed(t *testing.T) {
 	asked := 0
 	for _, c := range graphs {
 		for _, f := range propose(t, c.name, c.options).Fields {
@@ -362,8 +362,8 @@ func TestABackgroundIsNeverGuessed(t *testing.T) {
 			}
 			if f.Path == "output.background" {
 				asked++
-				if f.Standing != Unknown {
-					t.Errorf("%s: the background is %s, %s", c.name, f.Value, f.Standing)
+				if f.Confidence != Unknown {
+					t.Errorf("%s: the background is %s, %s", c.name, f.Value, f.Confidence)
 				}
 			}
 		}
@@ -372,17 +372,17 @@ func TestABackgroundIsNeverGuessed(t *testing.T) {
 		t.Errorf("%d graphs ask for a background, want more", asked)
 	}
 	p := propose(t, "rfdetr", Options{Labels: three})
-	if said := p.Left()[0].Why; !strings.Contains(said, "--labels class0,class1,class2,class3,") ||
+	if said := p.UnknownFields()[0].Why; !strings.Contains(said, "--labels class0,class1,class2,class3,") ||
 		!strings.Contains(said, "RF-DETR up to 1.4") {
 		t.Errorf("got %q, want the way to find out", said)
 	}
 	every := propose(t, "rfdetr", Options{Labels: []string{"class0", "class1", "class2", "class3"}})
-	if left := every.Left(); len(left) > 0 {
+	if left := every.UnknownFields(); len(left) > 0 {
 		t.Errorf("with a name for every class %v is left to state, want a model that can be tried", left)
 	}
 }
 
-func TestProposeRefuses(t *testing.T) {
+func TestProposeErrors(t *testing.T) {
 	for _, c := range []struct {
 		graph   string
 		options Options
@@ -414,19 +414,19 @@ func TestProposeRefuses(t *testing.T) {
 
 // TestEveryFieldHasItsReason: nothing stands in a proposal without saying how sure it is and why.
 func TestEveryFieldHasItsReason(t *testing.T) {
-	standings := map[Standing]int{}
+	standings := map[Confidence]int{}
 	for _, c := range graphs {
 		for _, f := range propose(t, c.name, c.options).Fields {
-			standings[f.Standing]++
+			standings[f.Confidence]++
 			if f.Why == "" || f.Path == "" || f.Value == "" {
 				t.Errorf("%s: got %+v", c.name, f)
 			}
-			if (f.Standing == Unknown) != strings.Contains(f.Value, models.Unstated) {
-				t.Errorf("%s: %s is %q and %s", c.name, f.Path, f.Value, f.Standing)
+			if (f.Confidence == Unknown) != strings.Contains(f.Value, models.Placeholder) {
+				t.Errorf("%s: %s is %q and %s", c.name, f.Path, f.Value, f.Confidence)
 			}
 		}
 	}
-	if got := slices.Sorted(maps.Keys(standings)); !slices.Equal(got, []Standing{Unknown, Assumed, Known}) {
+	if got := slices.Sorted(maps.Keys(standings)); !slices.Equal(got, []Confidence{Unknown, Assumed, Known}) {
 		t.Errorf("got standings %q", got)
 	}
 }
@@ -452,7 +452,18 @@ func TestHostileNamesStayText(t *testing.T) {
 
 // TestHostileLabelsStayText: labels are written into a list.
 func TestHostileLabelsStayText(t *testing.T) {
-	want := []string{"a, b", "c: d", "]", "e # f", models.Unstated, "null", "3", "- g", "{", strings.Repeat("long", 25)}
+	want := []string{
+		"a, b",
+		"c: d",
+		"]",
+		"e # f",
+		models.Placeholder,
+		"null",
+		"3",
+		"- g",
+		"{",
+		strings.Repeat("long", 25),
+	}
 	m := read(t, "peak-grid-gray")
 	m.Outputs[0].Shape[1] = int64(len(want))
 	p, err := Propose(m, Options{Labels: want})
@@ -467,7 +478,7 @@ func TestHostileLabelsStayText(t *testing.T) {
 
 // TestNearMisses: graphs that have a family's names and not its shapes, or the other way round.
 func TestNearMisses(t *testing.T) {
-	picture := onnx.Tensor{Name: "input", Type: "float32", Shape: []int64{1, 3, 64, 64}}
+	input := onnx.Tensor{Name: "input", Type: "float32", Shape: []int64{1, 3, 64, 64}}
 	out := func(name, elem string, shape ...int64) onnx.Tensor {
 		return onnx.Tensor{Name: name, Type: elem, Shape: shape}
 	}
@@ -493,7 +504,7 @@ func TestNearMisses(t *testing.T) {
 		{"open rows", []onnx.Tensor{out("a", "float32", 1, -1, -1), out("b", "float32", 1, -1, -1)}, ""},
 		{"nothing", nil, ""},
 	} {
-		m := &onnx.Model{Inputs: []onnx.Tensor{picture}, Outputs: c.outputs, Metadata: map[string]string{}}
+		m := &onnx.Model{Inputs: []onnx.Tensor{input}, Outputs: c.outputs, Metadata: map[string]string{}}
 		p, err := Propose(m, Options{})
 		if err != nil || p.Decoder != c.decoder || c.name == "open rows" && p.Family != "" {
 			t.Errorf("%s: got %+v, %v; want decoder %q", c.name, p, err, c.decoder)
@@ -530,20 +541,20 @@ func TestMetadataTellsExportsApart(t *testing.T) {
 	}
 }
 
-// TestMixedReadingsAreAsSureAsTheLesser: what one reading assumes is not known because another knows it.
-func TestMixedReadingsAreAsSureAsTheLesser(t *testing.T) {
+// A field that one proposal assumes stays assumed, even if the other knows it.
+func TestMergeKeepsLowerConfidence(t *testing.T) {
 	a := &Proposal{
 		Decoder: "a",
 		Fields:  []Field{known("task", "detect", "w"), assumed("nms.iou", "1", "w"), known("labels", "[x]", "w")},
 	}
-	a.mix(
+	a.merge(
 		&Proposal{
 			Decoder: "b",
 			Fields:  []Field{assumed("task", "detect", "w"), known("nms.iou", "1", "w"), unknown("labels", "w")},
 		},
 	)
-	for i, want := range []Standing{Assumed, Assumed, Unknown} {
-		if got := a.Fields[i]; got.Standing != want {
+	for i, want := range []Confidence{Assumed, Assumed, Unknown} {
+		if got := a.Fields[i]; got.Confidence != want {
 			t.Errorf("got %+v, want %s", got, want)
 		}
 	}
@@ -554,11 +565,11 @@ func TestChannels(t *testing.T) {
 	boxes := onnx.Tensor{Name: "dets", Type: "float32", Shape: []int64{1, 300, 4}}
 	logits := onnx.Tensor{Name: "labels", Type: "float32", Shape: []int64{1, 300, 3}}
 	for channels, want := range map[int64]map[string]string{
-		1: {"color": "gray", "mean": models.Unstated},
-		2: {"color": "gray", "sources": models.Unstated},
+		1: {"color": "gray", "mean": models.Placeholder},
+		2: {"color": "gray", "sources": models.Placeholder},
 		3: {"color": "rgb", "mean": imageNetMean},
-		6: {"color": models.Unstated, "sources": models.Unstated},
-		9: {"color": models.Unstated, "sources": models.Unstated},
+		6: {"color": models.Placeholder, "sources": models.Placeholder},
+		9: {"color": models.Placeholder, "sources": models.Placeholder},
 	} {
 		for _, layout := range []models.Layout{models.NCHW, models.NHWC} {
 			in := onnx.Tensor{Name: "input", Type: "float32", Shape: []int64{1, channels, 64, 48}}
@@ -628,10 +639,10 @@ func FuzzPropose(f *testing.F) {
 			return
 		}
 		_, err = models.ParseManifest("m.yaml", p.Manifest("a graph"))
-		if err == nil && len(p.Left()) > 0 {
+		if err == nil && len(p.UnknownFields()) > 0 {
 			t.Fatalf(
 				"%d fields are left to state, and the manifest is taken:\n%s",
-				len(p.Left()),
+				len(p.UnknownFields()),
 				p.Manifest("a graph"),
 			)
 		}

@@ -15,117 +15,130 @@ const (
 )
 
 // gridRule knows the layout of the models that models/training makes: peaks and boxes on one grid.
-func gridRule(f *facts) []candidate {
-	ts, ok := f.named("scores", "boxes")
-	if !ok || !like(ts[0], 0, 0, 0, 0) || !like(ts[1], 0, 4, ts[0].Shape[2], ts[0].Shape[3]) {
+func gridRule(f *graphFacts) []hypothesis {
+	ts, ok := f.outputsNamed("scores", "boxes")
+	if !ok || !hasShape(ts[0], 0, 0, 0, 0) || !hasShape(ts[1], 0, 4, ts[0].Shape[2], ts[0].Shape[3]) {
 		return nil
 	}
-	c := candidate{
-		rank:    byName,
-		family:  "Assay's own peak grid",
-		decoder: models.DecoderPeakGrid,
-		task:    models.TaskDetect,
-		classes: max(ts[0].Shape[1], 0),
-		because: "the outputs are " + sayAll(ts) + " on one grid",
-		tensors: []tensor{{models.RoleScores, ts[0]}, {models.RoleBoxes, ts[1]}},
-		pixels:  stretched("models that models/training makes", byArea),
-		iou:     suppression,
+	c := hypothesis{
+		rank:          rankName,
+		family:        "Assay's own peak grid",
+		decoder:       models.DecoderPeakGrid,
+		task:          models.TaskDetect,
+		classes:       max(ts[0].Shape[1], 0),
+		reason:        "the outputs are " + formatTensors(ts) + " on one grid",
+		tensors:       []tensor{{models.RoleScores, ts[0]}, {models.RoleBoxes, ts[1]}},
+		preprocessing: stretched("models that models/training makes", filterArea),
+		iou:           defaultNMS,
 	}
-	if f.first().channels == 3 {
-		c.pixels.color = unknown("color", "gray with sources, or rgb or bgr without")
-		c.pixels.sources = unknown("sources", "[frame, reference, difference] with gray; remove it for rgb or bgr")
+	if f.firstImage().channels == 3 {
+		c.preprocessing.color = unknown("color", "gray with sources, or rgb or bgr without")
+		c.preprocessing.sources = unknown(
+			"sources",
+			"[frame, reference, difference] with gray; remove it for rgb or bgr",
+		)
 	}
 	stride := unknown("strides", "px for each cell, as in [4]")
-	if w, cells := f.first().w, int(ts[0].Shape[3]); w > 0 && cells > 0 && w%cells == 0 {
+	if w, cells := f.firstImage().w, int(ts[0].Shape[3]); w > 0 && cells > 0 && w%cells == 0 {
 		stride = known("strides", fmt.Sprintf("[%d]", w/cells), fmt.Sprintf("%d px of input for %d cells", w, cells))
 	}
 	c.output = []field{stride}
-	return []candidate{c}
+	return []hypothesis{c}
 }
 
-// found makes a reading of the decoder detections.
-func found(family, because string, boxes, scores, labels onnx.Tensor, format, unit, offset field) candidate {
-	return candidate{
-		rank:    byName,
+// detectionsHypothesis returns a hypothesis for the decoder "detections".
+func detectionsHypothesis(
+	family, reason string,
+	boxes, scores, labels onnx.Tensor,
+	format, unit, offset field,
+) hypothesis {
+	return hypothesis{
+		rank:    rankName,
 		family:  family,
 		decoder: detections,
-		because: because,
+		reason:  reason,
 		task:    models.TaskDetect,
 		tensors: []tensor{{models.RoleBoxes, boxes}, {models.RoleScores, scores}, {roleLabels, labels}},
 		output:  []field{format, unit, offset},
 	}
 }
 
-func format(v, family string) field { return assumed("box_format", v, usual(family)) }
-func unit(v, family string) field   { return assumed("box_unit", v, usual(family)) }
-func offset(v int, why string) field {
+func boxFormatField(v, family string) field {
+	return assumed("box_format", v, usual(family))
+}
+
+func boxUnitField(v, family string) field {
+	return assumed("box_unit", v, usual(family))
+}
+
+func labelOffsetField(v int, why string) field {
 	return assumed("label_offset", fmt.Sprint(v), why+", check")
 }
 
 // detectionsRule knows graphs that give boxes, scores and classes of what they found, by their names.
-func detectionsRule(f *facts) []candidate {
-	if ts, ok := f.named("detection_boxes", "detection_scores", "detection_classes"); ok {
+func detectionsRule(f *graphFacts) []hypothesis {
+	if ts, ok := f.outputsNamed("detection_boxes", "detection_scores", "detection_classes"); ok {
 		const family = "TensorFlow's Object Detection API"
-		c := found(
+		c := detectionsHypothesis(
 			family,
 			"the outputs have its names",
 			ts[0],
 			ts[1],
 			ts[2],
-			format(models.BoxYXYX, family),
-			unit(models.BoxNormalized, family),
-			offset(1, "its label maps begin with 1"),
+			boxFormatField(models.BoxYXYX, family),
+			boxUnitField(models.BoxNormalized, family),
+			labelOffsetField(1, "its label maps begin with 1"),
 		)
 		if n, ok := f.output("num_detections"); ok {
 			c.tensors = append(c.tensors, tensor{roleCount, n})
 		}
-		c.pixels = stretched(family, byTensorFlow)
-		c.pixels.scale = unknown("scale", "1 for values of 0..255, "+perByte+" (1/255) for 0..1")
-		return []candidate{c}
+		c.preprocessing = stretched(family, filterTensorFlow)
+		c.preprocessing.scale = unknown("scale", "1 for values of 0..255, "+byteScale+" (1/255) for 0..1")
+		return []hypothesis{c}
 	}
-	if ts, ok := f.named("bboxes", "scores", "labels"); ok {
+	if ts, ok := f.outputsNamed("bboxes", "scores", "labels"); ok {
 		const family = "SSD of the ONNX model zoo"
-		c := found(
+		c := detectionsHypothesis(
 			family,
-			"the outputs are "+sayAll(ts),
+			"the outputs are "+formatTensors(ts),
 			ts[0],
 			ts[1],
 			ts[2],
-			format(models.BoxXYXY, family),
-			unit(models.BoxNormalized, family),
-			offset(1, "its class 0 is the background"),
+			boxFormatField(models.BoxXYXY, family),
+			boxUnitField(models.BoxNormalized, family),
+			labelOffsetField(1, "its class 0 is the background"),
 		)
-		c.pixels = stretched(family, byPillow).normalised(family)
-		return []candidate{c}
+		c.preprocessing = stretched(family, filterPillow).normalised(family)
+		return []hypothesis{c}
 	}
-	ts, ok := f.named("boxes", "scores", "labels")
+	ts, ok := f.outputsNamed("boxes", "scores", "labels")
 	if !ok {
 		return nil
 	}
-	return []candidate{boxesScoresLabels(f, ts)}
+	return []hypothesis{boxesScoresLabels(f, ts)}
 }
 
 // boxesScoresLabels tells the families apart whose outputs are called boxes, scores and labels.
-func boxesScoresLabels(f *facts, ts []onnx.Tensor) candidate {
-	because := "the outputs are " + sayAll(ts)
+func boxesScoresLabels(f *graphFacts, ts []onnx.Tensor) hypothesis {
+	reason := "the outputs are " + formatTensors(ts)
 	if i := indexOf(f.extras, "orig_target_sizes"); i >= 0 {
 		const family = "RT-DETR or D-FINE, official export"
-		c := found(
+		c := detectionsHypothesis(
 			family,
-			because+" and an input is orig_target_sizes",
+			reason+" and an input is orig_target_sizes",
 			ts[0],
 			ts[1],
 			ts[2],
-			format(models.BoxXYXY, family),
-			unit(models.BoxPixel, "it, in px of the size given as orig_target_sizes"),
+			boxFormatField(models.BoxXYXY, family),
+			boxUnitField(models.BoxPixel, "it, in px of the size given as orig_target_sizes"),
 			unknown(
 				"label_offset",
 				"0 where the category ids of its training data begin with 0, 1 where they begin with 1: "+
 					"a wrong one gives defects the name of their neighbour",
 			),
 		)
-		c.pixels = stretched(family, byPillow)
-		in := f.first()
+		c.preprocessing = stretched(family, filterPillow)
+		in := f.firstImage()
 		values := fmt.Sprintf("[%d, %d]", in.w, in.h)
 		why := "width and height of the input, in which boxes then are"
 		name := f.extras[i].Name
@@ -136,52 +149,52 @@ func boxesScoresLabels(f *facts, ts []onnx.Tensor) candidate {
 		)
 		if in.w == 0 || in.h == 0 {
 			constant = unknown(name, why)
-			constant.Value = fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, models.Unstated)
+			constant.Value = fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, models.Placeholder)
 		}
 		c.constants = []field{constant}
 		return c
 	}
 	if n, ok := f.output("num_dets"); ok {
 		const family = "MMYOLO"
-		c := found(
+		c := detectionsHypothesis(
 			family,
-			because+" and num_dets",
+			reason+" and num_dets",
 			ts[0],
 			ts[1],
 			ts[2],
-			format(models.BoxXYXY, family),
-			unit(models.BoxPixel, family),
-			offset(0, "its classes begin with 0"),
+			boxFormatField(models.BoxXYXY, family),
+			boxUnitField(models.BoxPixel, family),
+			labelOffsetField(0, "its classes begin with 0"),
 		)
 		c.tensors = append(c.tensors, tensor{roleCount, n})
-		c.pixels = letterboxed(family, byArea)
+		c.preprocessing = letterboxed(family, filterArea)
 		return c
 	}
-	if like(ts[0], 0, 4) {
+	if hasShape(ts[0], 0, 4) {
 		const family = "torchvision"
-		c := found(
+		c := detectionsHypothesis(
 			family,
-			because+" without a batch axis",
+			reason+" without a batch axis",
 			ts[0],
 			ts[1],
 			ts[2],
-			format(models.BoxXYXY, family),
-			unit(models.BoxPixel, family),
-			offset(1, "its class 0 is the background"),
+			boxFormatField(models.BoxXYXY, family),
+			boxUnitField(models.BoxPixel, family),
+			labelOffsetField(1, "its class 0 is the background"),
 		)
-		c.single = true
-		c.pixels = stretched(family, byTorch)
-		c.pixels.scale = assumed("scale", perByte, "values of 0..1: it normalises in the graph, check")
+		c.singleSample = true
+		c.preprocessing = stretched(family, filterTorch)
+		c.preprocessing.scale = assumed("scale", byteScale, "values of 0..1: it normalises in the graph, check")
 		return c
 	}
-	return anyDetector(because, ts[0], ts[1], ts[2])
+	return genericDetector(reason, ts[0], ts[1], ts[2])
 }
 
-// anyDetector is a reading of which nothing is known but what the outputs are.
-func anyDetector(because string, boxes, scores, labels onnx.Tensor) candidate {
-	c := found(
+// genericDetector returns a hypothesis that knows only the roles of the outputs.
+func genericDetector(reason string, boxes, scores, labels onnx.Tensor) hypothesis {
+	c := detectionsHypothesis(
 		"a detector with decoded boxes",
-		because,
+		reason,
 		boxes,
 		scores,
 		labels,
@@ -189,50 +202,54 @@ func anyDetector(because string, boxes, scores, labels onnx.Tensor) candidate {
 		unknown("box_unit", "normalized (0..1) or pixel"),
 		unknown("label_offset", "0, or 1 if the first class is number 1"),
 	)
-	c.pixels = unknownPixels()
+	c.preprocessing = unknownPreprocessing()
 	return c
 }
 
 // superGradientsRule knows what SuperGradients' export makes of YOLO-NAS and its other detectors. A graph that begins
 // with the preprocessing was joined of several, which its names say.
-func superGradientsRule(f *facts) []candidate {
+func superGradientsRule(f *graphFacts) []hypothesis {
 	for _, prefix := range []string{"", "graph2_"} {
-		ts, ok := f.named(prefix+"pred_boxes", prefix+"pred_scores", prefix+"pred_classes", prefix+"num_predictions")
-		if !ok || !like(ts[0], 0, 0, 4) || !like(ts[1], 0, 0) || !like(ts[2], 0, 0) {
+		ts, ok := f.outputsNamed(
+			prefix+"pred_boxes",
+			prefix+"pred_scores",
+			prefix+"pred_classes",
+			prefix+"num_predictions",
+		)
+		if !ok || !hasShape(ts[0], 0, 0, 4) || !hasShape(ts[1], 0, 0) || !hasShape(ts[2], 0, 0) {
 			continue
 		}
 		const family = "YOLO-NAS"
-		c := found(
+		c := detectionsHypothesis(
 			family,
-			"the outputs "+sayAll(ts)+" have the names that SuperGradients gives",
+			"the outputs "+formatTensors(ts)+" have the names that SuperGradients gives",
 			ts[0],
 			ts[1],
 			ts[2],
-			format(models.BoxXYXY, family),
-			unit(models.BoxPixel, family),
-			offset(0, "its classes begin with 0"),
+			boxFormatField(models.BoxXYXY, family),
+			boxUnitField(models.BoxPixel, family),
+			labelOffsetField(0, "its classes begin with 0"),
 		)
 		c.tensors = append(c.tensors, tensor{roleCount, ts[3]})
-		c.pixels = letterboxed(family+" with the weights of COCO", byOpenCV)
-		c.pixels.anchor.Why += "; top-left where training had DetectionPaddedRescale"
-		return []candidate{c}
+		c.preprocessing = letterboxed(family+" with the weights of COCO", filterOpenCV)
+		c.preprocessing.anchor.Why += "; top-left where training had DetectionPaddedRescale"
+		return []hypothesis{c}
 	}
 	return nil
 }
 
-// listRule reads one output of boxes, one of scores and one of classes, whatever they are called, where the person who
-// imports says that they are what was found.
-func listRule(f *facts) []candidate {
+// listRule matches one output each of boxes, scores and classes, under any names, if the user asks for this decoder.
+func listRule(f *graphFacts) []hypothesis {
 	var boxes, scores, labels, counts []onnx.Tensor
 	for _, t := range f.outputs {
 		switch {
-		case isFloat(t) && like(t, 0, 0, 4):
+		case isFloat(t) && hasShape(t, 0, 0, 4):
 			boxes = append(boxes, t)
-		case isFloat(t) && like(t, 0, 0):
+		case isFloat(t) && hasShape(t, 0, 0):
 			scores = append(scores, t)
-		case isInteger(t) && (like(t, 0) || like(t, 0, 1) && t.Shape[1] == 1):
+		case isInteger(t) && (hasShape(t, 0) || hasShape(t, 0, 1) && t.Shape[1] == 1):
 			counts = append(counts, t)
-		case isInteger(t) && like(t, 0, 0):
+		case isInteger(t) && hasShape(t, 0, 0):
 			labels = append(labels, t)
 		default:
 			return nil
@@ -241,12 +258,12 @@ func listRule(f *facts) []candidate {
 	if len(boxes) != 1 || len(scores) != 1 || len(labels) != 1 || len(counts) > 1 {
 		return nil
 	}
-	c := anyDetector("the outputs are "+sayAll(f.outputs), boxes[0], scores[0], labels[0])
-	c.rank = byDecoder
+	c := genericDetector("the outputs are "+formatTensors(f.outputs), boxes[0], scores[0], labels[0])
+	c.rank = rankRequested
 	for _, n := range counts {
 		c.tensors = append(c.tensors, tensor{roleCount, n})
 	}
-	return []candidate{c}
+	return []hypothesis{c}
 }
 
 func indexOf(ts []onnx.Tensor, name string) int {
@@ -259,97 +276,95 @@ func indexOf(ts []onnx.Tensor, name string) int {
 }
 
 // twoOutputRule knows graphs with two outputs: MMDeploy's, RF-DETR's and SSD heads.
-func twoOutputRule(f *facts) []candidate {
-	if ts, ok := f.named("dets", "labels"); ok {
+func twoOutputRule(f *graphFacts) []hypothesis {
+	if ts, ok := f.outputsNamed("dets", "labels"); ok {
 		switch {
-		case like(ts[0], 0, 0, 5) && len(ts[1].Shape) == 2:
-			return []candidate{mmdeployCandidate(ts)}
-		case like(ts[0], 0, 0, 4) && len(ts[1].Shape) == 3:
-			return []candidate{rfdetrCandidate(byName, ts[0], ts[1])}
+		case hasShape(ts[0], 0, 0, 5) && len(ts[1].Shape) == 2:
+			return []hypothesis{mmdeployHypothesis(ts)}
+		case hasShape(ts[0], 0, 0, 4) && len(ts[1].Shape) == 3:
+			return []hypothesis{rfdetrHypothesis(rankName, ts[0], ts[1])}
 		}
 	}
-	if ts, ok := f.named(
-		"scores",
-		"boxes",
-	); ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 &&
-		like(ts[1], 0, 0, 4) {
-		return []candidate{ssdCandidate(f, byName, ts[0], ts[1])}
+	ts, ok := f.outputsNamed("scores", "boxes")
+	if ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 &&
+		hasShape(ts[1], 0, 0, 4) {
+		return []hypothesis{ssdHypothesis(f, rankName, ts[0], ts[1])}
 	}
 	if len(f.outputs) != 2 {
 		return nil
 	}
 	a, b := f.outputs[0], f.outputs[1]
-	if !like(a, 0, 0, 4) {
+	if !hasShape(a, 0, 0, 4) {
 		a, b = b, a
 	}
-	if !like(a, 0, 0, 4) || len(b.Shape) != 3 || a.Shape[2] != 4 || !isFloat(a) || !isFloat(b) {
+	if !hasShape(a, 0, 0, 4) || len(b.Shape) != 3 || a.Shape[2] != 4 || !isFloat(a) || !isFloat(b) {
 		return nil
 	}
-	return []candidate{ssdCandidate(f, byShape, b, a), rfdetrCandidate(byShape, a, b)}
+	return []hypothesis{ssdHypothesis(f, rankShape, b, a), rfdetrHypothesis(rankShape, a, b)}
 }
 
-func mmdeployCandidate(ts []onnx.Tensor) candidate {
-	p := unknownPixels()
-	p.interpolation = byOpenCV.field("MMDeploy")
+func mmdeployHypothesis(ts []onnx.Tensor) hypothesis {
+	p := unknownPreprocessing()
+	p.interpolation = filterOpenCV.field("MMDeploy")
 	const either = "; Faster R-CNN and RetinaNet: rgb, scale 1, mean [123.675, 116.28, 103.53], std [58.395, 57.12, " +
 		"57.375]; RTMDet: bgr and these reversed"
 	p.color.Why = "rgb or bgr, as data_preprocessor of the training configuration says" + either
-	return candidate{
-		rank:    byName,
-		family:  "MMDeploy",
-		decoder: mmdeploy,
-		task:    models.TaskDetect,
-		because: "the outputs are " + sayAll(ts),
-		tensors: []tensor{{roleDets, ts[0]}, {roleLabels, ts[1]}},
-		pixels:  p,
+	return hypothesis{
+		rank:          rankName,
+		family:        "MMDeploy",
+		decoder:       mmdeploy,
+		task:          models.TaskDetect,
+		reason:        "the outputs are " + formatTensors(ts),
+		tensors:       []tensor{{roleDets, ts[0]}, {roleLabels, ts[1]}},
+		preprocessing: p,
 	}
 }
 
-// rfdetrCandidate reads boxes and the logits of their classes.
-func rfdetrCandidate(rank int, boxes, logits onnx.Tensor) candidate {
+// rfdetrHypothesis reads boxes and the logits of their classes.
+func rfdetrHypothesis(rank int, boxes, logits onnx.Tensor) hypothesis {
 	const family = "RF-DETR"
-	c := candidate{
-		rank:       rank,
-		family:     family,
-		decoder:    rfdetr,
-		task:       models.TaskDetect,
-		classes:    max(logits.Shape[2], 0),
-		background: true,
-		unlabelled: "the first where RF-DETR up to 1.4 was trained on category ids from 1, else the last",
-		because:    "the outputs are boxes " + say(boxes) + " and logits " + say(logits),
-		tensors:    []tensor{{models.RoleBoxes, boxes}, {models.RoleScores, logits}},
+	c := hypothesis{
+		rank:           rank,
+		family:         family,
+		decoder:        rfdetr,
+		task:           models.TaskDetect,
+		classes:        max(logits.Shape[2], 0),
+		background:     true,
+		backgroundHint: "the first where RF-DETR up to 1.4 was trained on category ids from 1, else the last",
+		reason:         "the outputs are boxes " + formatTensor(boxes) + " and logits " + formatTensor(logits),
+		tensors:        []tensor{{models.RoleBoxes, boxes}, {models.RoleScores, logits}},
 		output: []field{
 			assumed("activation", "sigmoid", "as RF-DETR's own code does; Frigate takes softmax, check"),
 		},
-		pixels: stretched(family, byPillow).normalised(family),
+		preprocessing: stretched(family, filterPillow).normalised(family),
 	}
-	if rank == byShape {
+	if rank == rankShape {
 		c.output[0] = unknown("activation", "sigmoid for RF-DETR, softmax for DETR")
 	}
-	c.output = append(c.output, c.askBackground())
+	c.output = append(c.output, c.backgroundField())
 	return c
 }
 
-func ssdCandidate(f *facts, rank int, scores, boxes onnx.Tensor) candidate {
-	c := candidate{
-		rank:       rank,
-		family:     "SSD with decoded boxes",
-		decoder:    models.DecoderSSD,
-		task:       models.TaskDetect,
-		classes:    max(scores.Shape[2], 0),
-		background: true,
-		unlabelled: everywhere,
-		because:    "the outputs are scores " + say(scores) + " and boxes " + say(boxes),
-		tensors:    []tensor{{models.RoleScores, scores}, {models.RoleBoxes, boxes}},
+func ssdHypothesis(f *graphFacts, rank int, scores, boxes onnx.Tensor) hypothesis {
+	c := hypothesis{
+		rank:           rank,
+		family:         "SSD with decoded boxes",
+		decoder:        models.DecoderSSD,
+		task:           models.TaskDetect,
+		classes:        max(scores.Shape[2], 0),
+		background:     true,
+		backgroundHint: genericBackgroundHint,
+		reason:         "the outputs are scores " + formatTensor(scores) + " and boxes " + formatTensor(boxes),
+		tensors:        []tensor{{models.RoleScores, scores}, {models.RoleBoxes, boxes}},
 		output: []field{
 			unknown("box_format", "xyxy, yxyx or cxcywh"), unknown("box_unit", "normalized (0..1) or pixel"),
 		},
-		pixels: unknownPixels(),
-		iou:    suppression,
+		preprocessing: unknownPreprocessing(),
+		iou:           defaultNMS,
 	}
-	c.output = append(c.output, c.askBackground())
-	if maker := f.model.Maker(scores.Name); maker != "Softmax" && maker != "Sigmoid" {
-		c.because += "; scores must lie in 0..1, and the graph's last step for them is " + maker
+	c.output = append(c.output, c.backgroundField())
+	if maker := f.model.ProducerOp(scores.Name); maker != "Softmax" && maker != "Sigmoid" {
+		c.reason += "; scores must lie in 0..1, and the graph's last step for them is " + maker
 	}
 	return c
 }

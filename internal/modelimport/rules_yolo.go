@@ -34,25 +34,25 @@ const (
 
 const rolePrototypes = "prototypes"
 
-var suppression = assumed("nms.iou", "0.45", "the overlap that most YOLO code suppresses at, check")
+var defaultNMS = assumed("nms.iou", "0.45", "the overlap that most YOLO code suppresses at, check")
 
-// rows is an output of three axes, with what the rules ask of it.
-type rows struct {
+// rowsOutput is an output of three axes, with what the rules ask of it.
+type rowsOutput struct {
 	onnx.Tensor
-	a, b       int64        // its second and third axis, 0 for an open one
-	prototypes *onnx.Tensor // the output of four axes beside it, nil for none
-	m          int64        // the mask coefficients that each row then has
-	grid       string       // the strides whose cells number a, as YAML; "" for none
-	columns    bool         // there are cells that number b
-	triple     bool         // a is three for each cell: anchors
-	few        bool         // a is no more than an end-to-end export has
+	a, b         int64        // its second and third axis, 0 for an open one
+	prototypes   *onnx.Tensor // the output of four axes beside it, nil for none
+	m            int64        // the mask coefficients that each row then has
+	grid         string       // the strides whose cells number a, as YAML; "" for none
+	columns      bool         // there are cells that number b
+	threeAnchors bool         // a is three for each cell: anchors
+	few          bool         // a is no more than an end-to-end export has
 }
 
-// open reports whether neither axis has a length.
-func (r rows) open() bool { return r.a == 0 && r.b == 0 }
+// isDynamic reports whether neither axis has a length.
+func (r rowsOutput) isDynamic() bool { return r.a == 0 && r.b == 0 }
 
-// rows returns the graph's only output but for prototypes; ok is false for other outputs.
-func (f *facts) rows() (r rows, ok bool) {
+// rowsOutput returns the graph's only output but for prototypes; ok is false for other outputs.
+func (f *graphFacts) rowsOutput() (r rowsOutput, ok bool) {
 	n := len(f.outputs)
 	if n < 1 || n > 2 || len(f.outputs[0].Shape) != 3 || !isFloat(f.outputs[0]) {
 		return r, false
@@ -67,24 +67,25 @@ func (f *facts) rows() (r rows, ok bool) {
 	}
 	r.a = max(r.Shape[1], 0)
 	r.b = max(r.Shape[2], 0)
-	r.grid, r.columns = f.grid(r.a), f.grid(r.b) != ""
-	r.triple = r.a > 0 && (r.a == 3*f.anchors(8, 16, 32) || r.a == 3*f.anchors(8, 16, 32, 64))
-	r.few = r.a <= maxRows && !r.triple
+	r.grid = f.grid(r.a)
+	r.columns = f.grid(r.b) != ""
+	r.threeAnchors = r.a > 0 && (r.a == 3*f.anchors(8, 16, 32) || r.a == 3*f.anchors(8, 16, 32, 64))
+	r.few = r.a <= maxRows && !r.threeAnchors
 	return r, true
 }
 
-// yolo is a reading of a rows output.
-func yolo(rank int, family, decoder, because string, classes int64, r rows) candidate {
-	c := candidate{
-		rank:    rank,
-		family:  family,
-		decoder: decoder,
-		because: because,
-		task:    models.TaskDetect,
-		classes: max(classes, 0),
-		tensors: []tensor{{models.RoleOutput, r.Tensor}},
-		pixels:  letterboxed(family, byOpenCV),
-		iou:     suppression,
+// yolo returns a hypothesis for a YOLO-style output.
+func yolo(rank int, family, decoder, reason string, classes int64, r rowsOutput) hypothesis {
+	c := hypothesis{
+		rank:          rank,
+		family:        family,
+		decoder:       decoder,
+		reason:        reason,
+		task:          models.TaskDetect,
+		classes:       max(classes, 0),
+		tensors:       []tensor{{models.RoleOutput, r.Tensor}},
+		preprocessing: letterboxed(family, filterOpenCV),
+		iou:           defaultNMS,
 	}
 	if r.prototypes != nil {
 		c.tensors = append(c.tensors, tensor{rolePrototypes, *r.prototypes})
@@ -95,13 +96,13 @@ func yolo(rank int, family, decoder, because string, classes int64, r rows) cand
 		c.iou = field{}
 	case rtdetr:
 		c.iou = field{}
-		c.pixels = stretched(family, byOpenCV)
+		c.preprocessing = stretched(family, filterOpenCV)
 	}
 	return c
 }
 
-// unserved refuses what Ultralytics exports and no decoder reads.
-func (f *facts) unserved() error {
+// checkSupported refuses what Ultralytics exports and no decoder reads.
+func (f *graphFacts) checkSupported() error {
 	u := f.ultra
 	switch {
 	case !u.found || f.options.Decoder != "":
@@ -118,18 +119,18 @@ func (f *facts) unserved() error {
 }
 
 // ultralyticsRule reads graphs with Ultralytics' metadata, YOLOv5's included, by the number of names that they list.
-func ultralyticsRule(f *facts) []candidate {
+func ultralyticsRule(f *graphFacts) []hypothesis {
 	u := f.ultra
-	r, ok := f.rows()
+	r, ok := f.rowsOutput()
 	if !u.found || !ok || u.task == "classify" {
 		return nil
 	}
-	meta := fmt.Sprintf("metadata names lists %d classes and the output is %s", len(u.names), say(r.Tensor))
+	meta := fmt.Sprintf("metadata names lists %d classes and the output is %s", len(u.names), formatTensor(r.Tensor))
 	if r.prototypes != nil {
-		meta += " with prototypes " + say(*r.prototypes)
+		meta += " with prototypes " + formatTensor(*r.prototypes)
 	}
-	var cs []candidate
-	for _, reading := range []struct {
+	var cs []hypothesis
+	for _, option := range []struct {
 		fits                    bool
 		family, decoder, layout string
 	}{
@@ -138,9 +139,9 @@ func ultralyticsRule(f *facts) []candidate {
 		{u.isEndToEnd(r), "Ultralytics, end to end", yoloEndToEnd, "[N,K,6]"},
 		{u.isQueries(r), "Ultralytics RT-DETR", rtdetr, "[N,K,4+C]"},
 	} {
-		if reading.fits {
-			c := yolo(byMetadata, reading.family, reading.decoder, meta+", so "+reading.layout, int64(len(u.names)), r)
-			c.guessed = r.open()
+		if option.fits {
+			c := yolo(rankMetadata, option.family, option.decoder, meta+", so "+option.layout, int64(len(u.names)), r)
+			c.guessed = r.isDynamic()
 			cs = append(cs, c)
 		}
 	}
@@ -150,26 +151,24 @@ func ultralyticsRule(f *facts) []candidate {
 	return cs
 }
 
-// fewQueries is a reading as Ultralytics exports RT-DETR from 8.4.48 on: each row has one class instead of scores for
-// all.
-func fewQueries(meta string, r rows) candidate {
+// fewQueries returns the hypothesis of Ultralytics' RT-DETR from 8.4.48 on, which has one class per row.
+func fewQueries(meta string, r rowsOutput) hypothesis {
 	const family = "Ultralytics RT-DETR"
-	c := yolo(byMetadata, family, yoloEndToEnd, meta+", so [N,K,6] with boxes about their middle", 0, r)
-	c.pixels = stretched(family, byOpenCV)
+	c := yolo(rankMetadata, family, yoloEndToEnd, meta+", so [N,K,6] with boxes about their middle", 0, r)
+	c.preprocessing = stretched(family, filterOpenCV)
 	c.output = []field{
-		format(models.BoxCXCYWH, family+" from 8.4.48 on"),
-		unit(models.BoxNormalized, family+" from 8.4.48 on"),
+		boxFormatField(models.BoxCXCYWH, family+" from 8.4.48 on"),
+		boxUnitField(models.BoxNormalized, family+" from 8.4.48 on"),
 	}
 	return c
 }
 
-// says reports what the metadata say of the kind of export, if they do: exporters before end2end only describe the
-// model.
-func (u ultralytics) says() (endToEnd, transformer bool) {
+// exportKind reads the kind of export from the metadata. Older exporters only give a description.
+func (u ultralyticsMetadata) exportKind() (endToEnd, transformer bool) {
 	d := strings.ToLower(u.description)
-	return u.endToEnd == "True" ||
-			u.nms, u.head == headRTDETR || strings.Contains(d, "rtdetr") ||
-			strings.Contains(d, "rt-detr")
+	endToEnd = u.endToEnd == "True" || u.nms
+	transformer = u.head == headRTDETR || strings.Contains(d, "rtdetr") || strings.Contains(d, "rt-detr")
+	return endToEnd, transformer
 }
 
 const headRTDETR = "RTDETRDecoder"
@@ -179,7 +178,7 @@ const headRTDETR = "RTDETRDecoder"
 var lastAllClasses, firstOneClass = []int{8, 4, 45}, []int{8, 4, 48}
 
 // rowsOfRTDETR reports which rows the exporter may write for RT-DETR: with scores for all classes, with one class.
-func (u ultralytics) rowsOfRTDETR() (all, one bool) {
+func (u ultralyticsMetadata) rowsOfRTDETR() (all, one bool) {
 	var v []int
 	for part := range strings.SplitSeq(u.version, ".") {
 		n, err := strconv.Atoi(part)
@@ -191,31 +190,31 @@ func (u ultralytics) rowsOfRTDETR() (all, one bool) {
 	return slices.Compare(v, firstOneClass) < 0, slices.Compare(v, lastAllClasses) > 0
 }
 
-func (u ultralytics) isColumns(r rows) bool {
-	endToEnd, transformer := u.says()
-	return !endToEnd && (r.a == 4+int64(len(u.names))+r.m || r.open() && !transformer && u.task != "")
+func (u ultralyticsMetadata) isColumns(r rowsOutput) bool {
+	endToEnd, transformer := u.exportKind()
+	return !endToEnd && (r.a == 4+int64(len(u.names))+r.m || r.isDynamic() && !transformer && u.task != "")
 }
 
-func (u ultralytics) isAnchors(r rows) bool {
-	endToEnd, _ := u.says()
+func (u ultralyticsMetadata) isAnchors(r rowsOutput) bool {
+	endToEnd, _ := u.exportKind()
 	return !endToEnd && !u.isColumns(r) &&
-		(r.b == 5+int64(len(u.names))+r.m && (r.a == 0 || !r.few) || r.open() && u.task == "")
+		(r.b == 5+int64(len(u.names))+r.m && (r.a == 0 || !r.few) || r.isDynamic() && u.task == "")
 }
 
-func (u ultralytics) isEndToEnd(r rows) bool {
-	endToEnd, transformer := u.says()
+func (u ultralyticsMetadata) isEndToEnd(r rowsOutput) bool {
+	endToEnd, transformer := u.exportKind()
 	return (endToEnd || u.endToEnd != "False" && r.few) && !transformer && r.b == 6+r.m
 }
 
-func (u ultralytics) isQueries(r rows) bool {
-	endToEnd, _ := u.says()
+func (u ultralyticsMetadata) isQueries(r rowsOutput) bool {
+	endToEnd, _ := u.exportKind()
 	all, _ := u.rowsOfRTDETR()
 	return all && !endToEnd && !u.isYOLO() && !u.isColumns(r) && r.few && r.prototypes == nil &&
 		r.b == 4+int64(len(u.names))
 }
 
-func (u ultralytics) isFewQueries(r rows) bool {
-	endToEnd, transformer := u.says()
+func (u ultralyticsMetadata) isFewQueries(r rowsOutput) bool {
+	endToEnd, transformer := u.exportKind()
 	_, one := u.rowsOfRTDETR()
 	return one && !endToEnd && !u.isYOLO() && (transformer || u.endToEnd == "False") && !u.isColumns(r) && r.few &&
 		r.prototypes == nil &&
@@ -223,41 +222,42 @@ func (u ultralytics) isFewQueries(r rows) bool {
 }
 
 // isYOLO reports whether the metadata say that it is no transformer.
-func (u ultralytics) isYOLO() bool {
+func (u ultralyticsMetadata) isYOLO() bool {
 	return u.head != headRTDETR && (u.head != "" || strings.Contains(strings.ToLower(u.description), "yolo"))
 }
 
 // yoloxRule knows YOLOX by its names: input images, output output, and one row for each cell.
-func yoloxRule(f *facts) []candidate {
-	r, ok := f.rows()
-	if !ok || r.prototypes != nil || f.ultra.found || f.first().Name != "images" || r.Name != "output" || r.b < 6 ||
+func yoloxRule(f *graphFacts) []hypothesis {
+	r, ok := f.rowsOutput()
+	if !ok || r.prototypes != nil || f.ultra.found || f.firstImage().Name != "images" || r.Name != "output" ||
+		r.b < 6 ||
 		r.grid == "" {
 		return nil
 	}
 	why := fmt.Sprintf(
 		"the input is images, the output %s has one row for each cell of strides %s",
-		say(r.Tensor),
+		formatTensor(r.Tensor),
 		r.grid,
 	)
 	if f.model.Uses("Exp") {
 		c := yolo(
-			byName,
+			rankName,
 			"YOLOX, decoded",
 			yolov5,
 			why+", and boxes are decoded in the graph, which has an Exp",
 			r.b-5,
 			r,
 		)
-		c.pixels = yoloxPixels()
-		return []candidate{c}
+		c.preprocessing = yoloxPreprocessing()
+		return []hypothesis{c}
 	}
-	return []candidate{rawYOLOX(byName, why+", and no Exp is in the graph, so boxes are not decoded", r)}
+	return []hypothesis{rawYOLOX(rankName, why+", and no Exp is in the graph, so boxes are not decoded", r)}
 }
 
-// rawYOLOX is a reading of rows whose boxes are not decoded.
-func rawYOLOX(rank int, because string, r rows) candidate {
-	c := yolo(rank, "YOLOX, raw", models.DecoderYOLOX, because, r.b-5, r)
-	c.pixels = yoloxPixels()
+// rawYOLOX returns the hypothesis of YOLOX without box decoding.
+func rawYOLOX(rank int, reason string, r rowsOutput) hypothesis {
+	c := yolo(rank, "YOLOX, raw", models.DecoderYOLOX, reason, r.b-5, r)
+	c.preprocessing = yoloxPreprocessing()
 	c.output = []field{unknown("strides", "px of each level, as in [8, 16, 32]")}
 	if r.grid != "" {
 		c.output[0] = known("strides", r.grid, fmt.Sprintf("its cells are the graph's %d rows", r.a))
@@ -265,13 +265,13 @@ func rawYOLOX(rank int, because string, r rows) candidate {
 	return c
 }
 
-// yoloxPixels are BGR as they are, since YOLOX 0.2.
-func yoloxPixels() pixels {
+// yoloxPreprocessing are BGR as they are, since YOLOX 0.2.
+func yoloxPreprocessing() preprocessing {
 	why := usual("YOLOX from 0.2 on")
-	return pixels{
+	return preprocessing{
 		color:         assumed("color", string(models.BGR), why),
 		resize:        assumed("resize", string(models.Letterbox), why),
-		interpolation: byOpenCV.field("YOLOX"),
+		interpolation: filterOpenCV.field("YOLOX"),
 		anchor:        assumed("anchor", string(models.TopLeft), why),
 		pad:           assumed("pad", "114", why),
 		scale:         assumed("scale", "1", "values of 0..255, "+why),
@@ -279,7 +279,7 @@ func yoloxPixels() pixels {
 }
 
 // grid returns the strides whose cells number a, as YAML; "" for none.
-func (f *facts) grid(a int64) string {
+func (f *graphFacts) grid(a int64) string {
 	for _, s := range [][]int{{8, 16, 32}, {8, 16, 32, 64}, {4, 8, 16, 32}} {
 		if n := f.anchors(s...); n > 0 && n == a {
 			return strings.ReplaceAll(fmt.Sprint(s), " ", ", ")
@@ -289,18 +289,19 @@ func (f *facts) grid(a int64) string {
 }
 
 // yolov6Rule knows YOLOv6 by its names: input images, output outputs.
-func yolov6Rule(f *facts) []candidate {
-	r, ok := f.rows()
-	if !ok || r.prototypes != nil || f.ultra.found || f.first().Name != "images" || r.Name != "outputs" || r.b < 6 ||
+func yolov6Rule(f *graphFacts) []hypothesis {
+	r, ok := f.rowsOutput()
+	if !ok || r.prototypes != nil || f.ultra.found || f.firstImage().Name != "images" || r.Name != "outputs" ||
+		r.b < 6 ||
 		r.grid == "" {
 		return nil
 	}
-	return []candidate{
+	return []hypothesis{
 		yolo(
-			byName,
+			rankName,
 			"YOLOv6",
 			yolov5,
-			fmt.Sprintf("the input is images, the output %s has one decoded row for each cell", say(r.Tensor)),
+			fmt.Sprintf("the input is images, the output %s has one decoded row for each cell", formatTensor(r.Tensor)),
 			r.b-5,
 			r,
 		),
@@ -308,38 +309,38 @@ func yolov6Rule(f *facts) []candidate {
 }
 
 // rowsRule reads a rows output by its shape alone.
-func rowsRule(f *facts) []candidate {
-	r, ok := f.rows()
+func rowsRule(f *graphFacts) []hypothesis {
+	r, ok := f.rowsOutput()
 	if !ok {
 		return nil
 	}
 	holds := func(axis, least int64) bool { return axis == 0 || axis >= least }
 	queries := r.few && r.a > 0 && r.grid == "" && !(r.columns && r.a < r.b)
 	alone := r.prototypes == nil
-	var cs []candidate
-	for _, reading := range []struct {
+	var cs []hypothesis
+	for _, option := range []struct {
 		fits, typical           bool
 		family, decoder, layout string
 		classes                 int64
 	}{
 		{holds(r.a, 5+r.m), r.columns, "YOLOv8 or later", yolov8, "[N,4+C,A] with one column for each cell", r.a - 4 - r.m},
-		{holds(r.b, 6+r.m), r.triple || r.grid != "", "YOLOv5, or decoded YOLOX", yolov5, "[N,A,5+C] with decoded rows for each cell", r.b - 5 - r.m},
+		{holds(r.b, 6+r.m), r.threeAnchors || r.grid != "", "YOLOv5, or decoded YOLOX", yolov5, "[N,A,5+C] with decoded rows for each cell", r.b - 5 - r.m},
 		{holds(r.b, 6) && alone, r.grid != "", "YOLOX, raw", models.DecoderYOLOX, "[N,A,5+C] with raw rows for each " +
 			"cell", r.b - 5},
 		{r.b == 6+r.m, queries, "YOLO, end to end", yoloEndToEnd, "[N,K,6]", 0},
 		{holds(r.b, 5) && alone, queries && r.b > 0, "RT-DETR as Ultralytics exports it", rtdetr, "[N,K,4+C]", r.b - 4},
 	} {
-		rank := byDecoder
-		if reading.typical {
-			rank = byShape
+		rank := rankRequested
+		if option.typical {
+			rank = rankShape
 		}
-		because := fmt.Sprintf("the output is %s, as %s", say(r.Tensor), reading.layout)
+		reason := fmt.Sprintf("the output is %s, as %s", formatTensor(r.Tensor), option.layout)
 		switch {
-		case !reading.fits:
-		case reading.decoder == models.DecoderYOLOX:
-			cs = append(cs, rawYOLOX(rank, because, r))
+		case !option.fits:
+		case option.decoder == models.DecoderYOLOX:
+			cs = append(cs, rawYOLOX(rank, reason, r))
 		default:
-			cs = append(cs, yolo(rank, reading.family, reading.decoder, because, reading.classes, r))
+			cs = append(cs, yolo(rank, option.family, option.decoder, reason, option.classes, r))
 		}
 	}
 	return cs

@@ -71,7 +71,7 @@ func (f Field) write(b *strings.Builder, group string) string {
 	return head
 }
 
-func (f Field) reason() string { return string(f.Standing) + ": " + comment(f.Why) }
+func (f Field) reason() string { return string(f.Confidence) + ": " + comment(f.Why) }
 
 // comment makes a text fit for a line of comment.
 func comment(s string) string {
@@ -119,7 +119,7 @@ func flowList(texts []string) string {
 // textNode quotes what another reader could take for something else.
 func textNode(s string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s}
-	if s == models.Unstated || strings.ContainsFunc(s, func(r rune) bool {
+	if s == models.Placeholder || strings.ContainsFunc(s, func(r rune) bool {
 		return !unicode.IsPrint(r)
 	}) {
 		n.Style = yaml.DoubleQuotedStyle
@@ -130,7 +130,7 @@ func textNode(s string) *yaml.Node {
 func write(n *yaml.Node) string {
 	b, err := yaml.Marshal(n)
 	if err != nil {
-		return models.Unstated // not writable: left to a person
+		return models.Placeholder // not writable: left to a person
 	}
 	return strings.TrimSuffix(string(b), "\n")
 }

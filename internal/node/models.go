@@ -23,7 +23,7 @@ const (
 // openModels opens the repository: models.dir, what was pushed into the data directory, and the built-in models.
 func openModels(cfg config.Config) (*models.Repository, error) {
 	own := filepath.Join(cfg.Node.DataDir, pushedModels)
-	w := models.Writable{
+	w := models.WritableConfig{
 		Dir:      cfg.Models.Dir,
 		Record:   filepath.Join(cfg.Node.DataDir, activationsFile),
 		MaxBytes: int64(cfg.Models.UploadBytes),

@@ -53,7 +53,7 @@ func RecordGolden(
 	}
 	defer func() { _ = os.RemoveAll(v.copy) }()
 	set := v.manifest.Golden
-	if len(set.Pictures) == 0 {
+	if len(set.Images) == 0 {
 		set.Tolerance = models.Tolerance{
 			Score:   0.02,
 			BoxPx:   2,
@@ -62,7 +62,7 @@ func RecordGolden(
 		}
 	}
 	set.ReportAt = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score)
-	set.Pictures = nil
+	set.Images = nil
 	answers, err := v.infer(ctx, cfg, set.ReportAt, pictures, log)
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func RecordGolden(
 	v.manifest.Training = models.Training{} // its images stay
 	out := &GoldenSet{Files: map[string][]byte{}, stale: v.manifest.Files()}
 	for i, a := range answers {
-		p := models.GoldenPicture{Image: inference.GoldenFile(pictures[i].Name, pictures[i].Image), Expect: a.Expect}
+		p := models.GoldenImage{Image: inference.GoldenFile(pictures[i].Name, pictures[i].Image), Expect: a.Expect}
 		out.Files[p.Image] = pictures[i].Image
 		if r := pictures[i].Reference; r != nil {
 			p.Reference = inference.GoldenFile(pictures[i].Name+"-reference", r)
@@ -84,7 +84,7 @@ func RecordGolden(
 			}
 			out.Files[p.Heatmap.File] = a.Heatmap
 		}
-		set.Pictures = append(set.Pictures, p)
+		set.Images = append(set.Images, p)
 	}
 	out.Section = set.Text()
 	out.Manifest = slices.Concat([]byte(strings.TrimRight(string(v.text), "\n")+"\n\n"), []byte(out.Section))
@@ -152,7 +152,7 @@ func openFolder(dir string) (versionFolder, error) {
 	if v.manifest, err = models.ParseManifest(filepath.Join(dir, models.ManifestFile), text); err != nil {
 		return v, err
 	}
-	v.text = models.Without(text, "golden")
+	v.text = models.WithoutSections(text, "golden")
 	if v.copy, err = os.MkdirTemp("", "assay-golden-"); err != nil {
 		return v, fmt.Errorf("copy the version: %w", err)
 	}
@@ -164,7 +164,7 @@ func openFolder(dir string) (versionFolder, error) {
 		}
 	}
 	if err == nil {
-		err = os.WriteFile(filepath.Join(to, models.ManifestFile), models.Without(v.text, "training"), 0o600)
+		err = os.WriteFile(filepath.Join(to, models.ManifestFile), models.WithoutSections(v.text, "training"), 0o600)
 	}
 	if err != nil {
 		return v, errors.Join(fmt.Errorf("copy the version: %w", err), os.RemoveAll(v.copy))

@@ -27,7 +27,7 @@ func Dir(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manifest = SmallBatches(models.Without(manifest, "variants"))
+	manifest = SmallBatches(models.WithoutSections(manifest, "variants"))
 	if err := os.WriteFile(filepath.Join(root, version, models.ManifestFile), manifest, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -36,5 +36,5 @@ func Dir(t testing.TB) string {
 
 // SmallBatches returns a manifest's text with the batch sizes 1 and 2.
 func SmallBatches(manifest []byte) []byte {
-	return append(models.Without(manifest, "batch_sizes"), "\nbatch_sizes: [1, 2]\n"...)
+	return append(models.WithoutSections(manifest, "batch_sizes"), "\nbatch_sizes: [1, 2]\n"...)
 }

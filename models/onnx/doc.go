@@ -1,6 +1,5 @@
-// Package onnx reads what an ONNX file says of itself: inputs, outputs, metadata, operators, opsets, and how much of it
-// is weights. It traces how a graph prepares its image and ends its scores. It also extends and edits graphs, and
-// inlines their external data. It runs nothing.
+// Package onnx parses and edits ONNX files without a runtime. It reads inputs, outputs, metadata, operators and
+// opsets, traces a graph's preprocessing and score quantization, extends graphs, and inlines external data.
 //
-// It does not know what a graph is for, nor which graphs a node takes; package models and package proposal do.
+// Packages models and internal/modelimport decide what a graph is for and whether a node accepts it.
 package onnx

@@ -9,26 +9,26 @@ import (
 // returns the encoded fields that take its place: f.raw keeps it.
 func editGraph(file []byte, edit func(f field) ([]byte, error)) ([]byte, error) {
 	var out []byte
-	err := each(file, func(f field) error {
+	err := forEachField(file, func(f field) error {
 		if f.number != modelGraphField {
 			out = append(out, f.raw...)
 			return nil
 		}
 		graph := make([]byte, 0, len(f.body))
-		err := each(f.body, func(f field) error {
+		err := forEachField(f.body, func(f field) error {
 			fields, err := edit(f)
 			graph = append(graph, fields...)
 			return err
 		})
-		out = appendBody(out, modelGraphField, graph)
+		out = appendBytes(out, modelGraphField, graph)
 		return err
 	})
 	return out, err
 }
 
-// texts returns the values of a string field of a message that Read has taken.
-func texts(message []byte, number uint64) (all []string) {
-	_ = each(message, func(f field) error { // Read has found it whole
+// stringFields returns the values of a repeated string field. Read must have validated the message.
+func stringFields(message []byte, number uint64) (all []string) {
+	_ = forEachField(message, func(f field) error { // Read has validated it
 		if f.number == number {
 			all = append(all, string(f.body))
 		}
@@ -37,47 +37,46 @@ func texts(message []byte, number uint64) (all []string) {
 	return all
 }
 
-// lastText returns the value of a string field that is not repeated.
-func lastText(message []byte, number uint64) string {
-	all := append([]string{""}, texts(message, number)...)
+// stringField returns the value of a string field that is not repeated.
+func stringField(message []byte, number uint64) string {
+	all := append([]string{""}, stringFields(message, number)...)
 	return all[len(all)-1]
 }
 
-// withTexts returns a copy of a message that Read has taken, with other values of a string field.
-func withTexts(message []byte, number uint64, values ...string) (out []byte) {
-	_ = each(message, func(f field) error { // Read has found it whole
+// withStringFields returns a copy of a validated message with a string field replaced.
+func withStringFields(message []byte, number uint64, values ...string) (out []byte) {
+	_ = forEachField(message, func(f field) error { // Read has validated it
 		if f.number != number {
 			out = append(out, f.raw...)
 		}
 		return nil
 	})
 	for _, v := range values {
-		out = appendText(out, number, v)
+		out = appendString(out, number, v)
 	}
 	return out
 }
 
-// CastInput returns a copy of a file that Read has taken, in which a float16 input is fed by a new float32 input
-// called from.
+// CastInput returns a copy of a validated file in which a new float32 input named from feeds a float16 input through a
+// Cast.
 func CastInput(file []byte, input Tensor, from string) ([]byte, error) {
-	const float16 = 10 // TensorProto.DataType
 	cast := Node{
 		Op:      "Cast",
 		Inputs:  []string{from},
 		Outputs: []string{input.Name},
 	}
-	cast.Attributes = map[string]any{"to": float16}
+	cast.Attributes = map[string]any{"to": dataTypeFloat16}
 	added := Extension{Nodes: []Node{cast}, Inputs: []Tensor{{Name: from, Type: "float32", Shape: input.Shape}}}
 	return editGraph(file, func(f field) ([]byte, error) {
-		if f.number == graphInputField && lastText(f.body, valueInfoNameField) == input.Name {
-			return added.nodes() // ONNX Runtime sorts the nodes
+		if f.number == graphInputField && stringField(f.body, valueInfoNameField) == input.Name {
+			return added.encode() // ONNX Runtime sorts the nodes
 		}
 		return f.raw, nil
 	})
 }
 
-// SkipResize returns a copy of a file that Read has taken, without the resize that p has found. input takes the place
-// of the image input of its name, and must have the size p.Resized.
+// SkipResize returns a copy of a validated file without the resize that p found. input replaces the image input of the
+// same name, and must have the size p.Resized.
 func SkipResize(file []byte, p Preprocessing, input Tensor) ([]byte, error) {
 	onPath := map[string]*node{}
 	for _, n := range p.upToResized {
@@ -86,16 +85,16 @@ func SkipResize(file []byte, p Preprocessing, input Tensor) ([]byte, error) {
 	return editGraph(file, func(f field) ([]byte, error) {
 		switch f.number {
 		case graphInputField:
-			if lastText(f.body, valueInfoNameField) == input.Name {
-				return Extension{Inputs: []Tensor{input}}.nodes()
+			if stringField(f.body, valueInfoNameField) == input.Name {
+				return Extension{Inputs: []Tensor{input}}.encode()
 			}
 		case graphValueInfoField: // it has the old size
-			if name := lastText(f.body, valueInfoNameField); onPath[name] != nil || name == input.Name {
+			if name := stringField(f.body, valueInfoNameField); onPath[name] != nil || name == input.Name {
 				return nil, nil
 			}
 		case graphNodeField:
-			if n := onPath[lastText(f.body, nodeOutputField)]; n != nil && (n.op == "Resize" || n.op == "Reshape") {
-				return Extension{Nodes: []Node{{Op: "Identity", Inputs: n.inputs[:1], Outputs: n.outputs}}}.nodes()
+			if n := onPath[stringField(f.body, nodeOutputField)]; n != nil && (n.op == "Resize" || n.op == "Reshape") {
+				return Extension{Nodes: []Node{{Op: "Identity", Inputs: n.inputs[:1], Outputs: n.outputs}}}.encode()
 			}
 		}
 		return f.raw, nil
@@ -114,8 +113,8 @@ var int8Weights = map[string][2]int{
 	"QAttention":            {1, 7},
 }
 
-// UnshareWeights returns a file that Read has taken, with a copy of its int8 weights and their zero point for each
-// operator that uses them. The graph computes the same. Where nothing is shared, the answer is the file itself.
+// UnshareWeights gives each operator of a validated file its own copy of shared int8 weights and zero points. The
+// graph computes the same. If nothing is shared, it returns file itself.
 func UnshareWeights(file []byte, m *Model) ([]byte, error) {
 	if !slices.ContainsFunc(m.Operators, func(o Operator) bool {
 		return int8Weights[o.Name] != [2]int{}
@@ -152,8 +151,8 @@ type unsharer struct {
 // collect notes the int8 constants, whether they are initialisers or Constant nodes.
 func (u *unsharer) collect(f field) ([]byte, error) {
 	note := func(name string, tensor []byte) error {
-		return each(tensor, func(f field) error {
-			if f.number == tensorTypeField && elementType(f.value) == "int8" {
+		return forEachField(tensor, func(f field) error {
+			if f.number == tensorDataTypeField && elementType(f.value) == "int8" {
 				u.tensors[name] = tensor
 			}
 			return nil
@@ -161,10 +160,10 @@ func (u *unsharer) collect(f field) ([]byte, error) {
 	}
 	switch {
 	case f.number == graphInitializerField:
-		return nil, note(lastText(f.body, tensorNameField), f.body)
-	case f.number == graphNodeField && lastText(f.body, nodeOpField) == "Constant":
-		value := lastText([]byte(lastText(f.body, nodeAttributeField)), attributeTensorField)
-		return nil, note(lastText(f.body, nodeOutputField), []byte(value))
+		return nil, note(stringField(f.body, tensorNameField), f.body)
+	case f.number == graphNodeField && stringField(f.body, nodeOpTypeField) == "Constant":
+		value := stringField([]byte(stringField(f.body, nodeAttributeField)), attributeTensorField)
+		return nil, note(stringField(f.body, nodeOutputField), []byte(value))
 	}
 	return nil, nil
 }
@@ -175,16 +174,17 @@ func (u *unsharer) edit(f field) ([]byte, error) {
 	}
 	u.added = nil
 	n := u.ownInputs(f.body)
-	if u.copied += len(u.added); u.copied > maxCopied {
+	u.copied += len(u.added)
+	if u.copied > maxCopied {
 		return nil, fmt.Errorf("copies of its shared int8 weights exceed %d bytes: export it in float32", maxCopied)
 	}
-	return appendBody(u.added, graphNodeField, n), nil
+	return appendBytes(u.added, graphNodeField, n), nil
 }
 
 // ownInputs returns a node whose weights no node before it has used.
 func (u *unsharer) ownInputs(n []byte) []byte {
-	op := lastText(n, nodeOpField)
-	inputs := texts(n, nodeInputField)
+	op := stringField(n, nodeOpTypeField)
+	inputs := stringFields(n, nodeInputField)
 	at, quantised := int8Weights[op]
 	hasWeights := quantised && at[0] < len(inputs) && u.tensors[inputs[at[0]]] != nil
 	for i, name := range inputs {
@@ -197,10 +197,10 @@ func (u *unsharer) ownInputs(n []byte) []byte {
 			inputs[i] = u.duplicate(name)
 		}
 	}
-	if output := lastText(n, nodeOutputField); hasWeights && op == "DequantizeLinear" {
+	if output := stringField(n, nodeOutputField); hasWeights && op == "DequantizeLinear" {
 		u.dequantizers[output] = n
 	}
-	return withTexts(n, nodeInputField, inputs...)
+	return withStringFields(n, nodeInputField, inputs...)
 }
 
 // duplicate adds a copy of a constant or of its dequantiser, and returns the copy's name. ONNX Runtime would copy a
@@ -209,17 +209,17 @@ func (u *unsharer) duplicate(name string) string {
 	u.copies++
 	other := fmt.Sprintf("assay/copy%d", u.copies)
 	if tensor := u.tensors[name]; tensor != nil {
-		u.added = appendBody(u.added, graphInitializerField, withTexts(tensor, tensorNameField, other))
+		u.added = appendBytes(u.added, graphInitializerField, withStringFields(tensor, tensorNameField, other))
 		return other
 	}
 	n := u.dequantizers[name]
-	inputs := texts(n, nodeInputField)
+	inputs := stringFields(n, nodeInputField)
 	for i, in := range inputs {
 		if u.tensors[in] != nil {
 			inputs[i] = u.duplicate(in)
 		}
 	}
-	n = withTexts(withTexts(n, nodeInputField, inputs...), nodeOutputField, other)
-	u.added = appendBody(u.added, graphNodeField, withTexts(n, nodeNameField, other))
+	n = withStringFields(withStringFields(n, nodeInputField, inputs...), nodeOutputField, other)
+	u.added = appendBytes(u.added, graphNodeField, withStringFields(n, nodeNameField, other))
 	return other
 }

@@ -8,17 +8,17 @@ import (
 // maxTrace is how many operators in a row an analysis follows. It bounds the depth of recursion.
 const maxTrace = 256
 
-// folder does constant folding on scalars and short lists: shapes, bounds of slices, scales and conditions. Exporters
-// leave them as constants or as a few operators, depending on their version and options.
-type folder struct {
+// constantFolder does constant folding on scalars and short lists: shapes, bounds of slices, scales and conditions.
+// Exporters leave them as constants or as a few operators, depending on their version and options.
+type constantFolder struct {
 	model  *Model
 	shapes map[string][]float64 // of the tensors whose rank is known; NaN for an open axis
 	folded map[string][]float64
 	depth  int
 }
 
-func newFolder(m *Model) *folder {
-	return &folder{
+func newConstantFolder(m *Model) *constantFolder {
+	return &constantFolder{
 		model:  m,
 		shapes: map[string][]float64{},
 		folded: map[string][]float64{},
@@ -27,7 +27,7 @@ func newFolder(m *Model) *folder {
 
 // value returns the elements of a tensor, or nil where they depend on the image. An element that follows from an open
 // axis is NaN.
-func (f *folder) value(name string) []float64 {
+func (f *constantFolder) value(name string) []float64 {
 	if v, ok := f.model.constants[name]; ok {
 		return v
 	}
@@ -35,7 +35,7 @@ func (f *folder) value(name string) []float64 {
 	if v, ok := f.folded[name]; ok || n == nil || f.depth >= maxTrace {
 		return v
 	}
-	f.folded[name] = nil // ends a circle
+	f.folded[name] = nil // breaks cycles
 	f.depth++
 	v := f.fold(n)
 	f.depth--
@@ -45,7 +45,7 @@ func (f *folder) value(name string) []float64 {
 	return f.folded[name]
 }
 
-func (f *folder) fold(n *node) []float64 {
+func (f *constantFolder) fold(n *node) []float64 {
 	switch n.op {
 	case "Constant":
 		for _, v := range n.numbers { // it has one attribute
@@ -53,12 +53,12 @@ func (f *folder) fold(n *node) []float64 {
 		}
 		return nil
 	case "Shape":
-		return part(f.shapes[n.input(0)], first(n.numbers["start"], 0), first(n.numbers["end"], math.Inf(1)))
+		return sliceList(f.shapes[n.input(0)], firstOr(n.numbers["start"], 0), firstOr(n.numbers["end"], math.Inf(1)))
 	case "Identity", "Reshape", "Squeeze", "Unsqueeze":
 		return f.value(n.input(0))
 	case "Cast":
-		if to := elementType(uint64(first(n.numbers["to"], 0))); to == "int32" || to == "int64" {
-			return apply(f.value(n.input(0)), []float64{0}, func(a, _ float64) float64 {
+		if to := elementType(uint64(firstOr(n.numbers["to"], 0))); to == "int32" || to == "int64" {
+			return broadcastOp(f.value(n.input(0)), []float64{0}, func(a, _ float64) float64 {
 				return math.Trunc(a)
 			})
 		}
@@ -70,19 +70,19 @@ func (f *folder) fold(n *node) []float64 {
 		if len(starts) != 1 {
 			return nil
 		}
-		return part(f.value(n.input(0)), starts[0], ends[0])
+		return sliceList(f.value(n.input(0)), starts[0], ends[0])
 	case "Gather":
-		return element(f.value(n.input(0)), f.value(n.input(1)))
+		return gatherElement(f.value(n.input(0)), f.value(n.input(1)))
 	}
 	op := elementwise[n.op]
 	if op == nil || len(n.inputs) == 0 {
 		return nil
 	}
-	return apply(f.value(n.inputs[0]), f.value(n.inputs[len(n.inputs)-1]), op)
+	return broadcastOp(f.value(n.inputs[0]), f.value(n.inputs[len(n.inputs)-1]), op)
 }
 
-// concat takes a piece that does not fold for one open axis: exporters build a shape from a piece for each.
-func (f *folder) concat(names []string) (all []float64) {
+// concat treats each unknown piece as one dynamic axis, because exporters build shapes from one piece per axis.
+func (f *constantFolder) concat(names []string) (all []float64) {
 	if len(names) > maxConstant {
 		return nil
 	}
@@ -101,7 +101,7 @@ func (f *folder) concat(names []string) (all []float64) {
 
 // bounds returns the lists of a Slice, which are as long as each other. They are nil unless they are known and all
 // steps are 1. Before opset 10 they are attributes.
-func (f *folder) bounds(n *node) (starts, ends, axes []float64) {
+func (f *constantFolder) bounds(n *node) (starts, ends, axes []float64) {
 	starts = n.numbers["starts"]
 	ends = n.numbers["ends"]
 	axes = n.numbers["axes"]
@@ -129,22 +129,22 @@ var elementwise = map[string]func(a, b float64) float64{
 	"Sub":   func(a, b float64) float64 { return a - b },
 	"Mul":   func(a, b float64) float64 { return a * b },
 	"Round": func(a, _ float64) float64 { return math.RoundToEven(a) },
-	"IsNaN": func(a, _ float64) float64 { return truth(math.IsNaN(a)) },
-	"Not":   func(a, _ float64) float64 { return truth(a == 0) },
-	"And":   func(a, b float64) float64 { return truth(a != 0 && b != 0) },
-	"Or":    func(a, b float64) float64 { return truth(a != 0 || b != 0) },
-	"Equal": func(a, b float64) float64 { return truth(a == b) },
+	"IsNaN": func(a, _ float64) float64 { return boolToFloat(math.IsNaN(a)) },
+	"Not":   func(a, _ float64) float64 { return boolToFloat(a == 0) },
+	"And":   func(a, b float64) float64 { return boolToFloat(a != 0 && b != 0) },
+	"Or":    func(a, b float64) float64 { return boolToFloat(a != 0 || b != 0) },
+	"Equal": func(a, b float64) float64 { return boolToFloat(a == b) },
 }
 
-func truth(is bool) float64 {
+func boolToFloat(is bool) float64 {
 	if is {
 		return 1
 	}
 	return 0
 }
 
-// apply combines two lists, of which one may be a scalar.
-func apply(a, b []float64, op func(a, b float64) float64) (out []float64) {
+// broadcastOp applies op elementwise, broadcasting a scalar.
+func broadcastOp(a, b []float64, op func(a, b float64) float64) (out []float64) {
 	if len(a) == 0 || len(b) == 0 || len(a) != len(b) && min(len(a), len(b)) > 1 {
 		return nil
 	}
@@ -154,8 +154,8 @@ func apply(a, b []float64, op func(a, b float64) float64) (out []float64) {
 	return out
 }
 
-// part returns list[start:end] as Slice does, or nil where that is unknown or empty.
-func part(list []float64, start, end float64) []float64 {
+// sliceList returns list[start:end] as Slice does, or nil where that is unknown or empty.
+func sliceList(list []float64, start, end float64) []float64 {
 	from := clampIndex(start, float64(len(list)))
 	to := clampIndex(end, float64(len(list)))
 	if !(from < to) {
@@ -164,9 +164,9 @@ func part(list []float64, start, end float64) []float64 {
 	return list[int(from):int(to)]
 }
 
-// element returns the element of a list at one index, or nil.
-func element(list, index []float64) []float64 {
-	rest := part(list, first(index, math.NaN()), math.Inf(1))
+// gatherElement returns the element of a list at one index, or nil.
+func gatherElement(list, index []float64) []float64 {
+	rest := sliceList(list, firstOr(index, math.NaN()), math.Inf(1))
 	if len(index) != 1 || len(rest) == 0 {
 		return nil
 	}
@@ -181,7 +181,7 @@ func clampIndex(i, length float64) float64 {
 	return min(max(i, 0), length)
 }
 
-func first(list []float64, otherwise float64) float64 {
+func firstOr(list []float64, otherwise float64) float64 {
 	if len(list) == 0 {
 		return otherwise
 	}

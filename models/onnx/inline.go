@@ -23,22 +23,30 @@ const (
 	tensorProto
 )
 
-// children lists, by number, the fields of each message that lead to tensors.
-var children = map[message]map[uint64]message{
-	modelProto:    {7: graphProto, 20: trainingProto, 25: functionProto},
-	trainingProto: {1: graphProto, 2: graphProto},
-	functionProto: {7: nodeProto, 11: attributeProto},
-	graphProto:    {1: nodeProto, 5: tensorProto, 15: sparseProto},
-	nodeProto:     {5: attributeProto},
-	attributeProto: {
-		5:  tensorProto,
-		10: tensorProto,
-		6:  graphProto,
-		11: graphProto,
-		22: sparseProto,
-		23: sparseProto,
+// tensorFields lists, by number, the fields of each message that lead to tensors.
+var tensorFields = map[message]map[uint64]message{
+	modelProto: {
+		modelGraphField:        graphProto,
+		modelTrainingInfoField: trainingProto,
+		modelFunctionsField:    functionProto,
 	},
-	sparseProto: {1: tensorProto, 2: tensorProto},
+	trainingProto: {trainingInitializationField: graphProto, trainingAlgorithmField: graphProto},
+	functionProto: {functionNodeField: nodeProto, functionAttributeProtoField: attributeProto},
+	graphProto: {
+		graphNodeField:              nodeProto,
+		graphInitializerField:       tensorProto,
+		graphSparseInitializerField: sparseProto,
+	},
+	nodeProto: {nodeAttributeField: attributeProto},
+	attributeProto: {
+		attributeTensorField:        tensorProto,
+		attributeTensorsField:       tensorProto,
+		attributeGraphField:         graphProto,
+		attributeGraphsField:        graphProto,
+		attributeSparseTensorField:  sparseProto,
+		attributeSparseTensorsField: sparseProto,
+	},
+	sparseProto: {sparseValuesField: tensorProto, sparseIndicesField: tensorProto},
 }
 
 // Inline returns the ONNX file with its external tensors copied in from data. All of them must name one location, for
@@ -48,7 +56,7 @@ func Inline(file []byte, data *io.SectionReader, limit int64) ([]byte, error) {
 	if _, err := Read(file); err != nil { // bounds the depth of the recursion
 		return nil, err
 	}
-	in := inliner{data: data, left: limit}
+	in := inliner{data: data, remaining: limit}
 	out, err := in.message(modelProto, file)
 	if err == nil && in.end < data.Size() {
 		// Exporters write nothing after the last tensor. The weights of another network would load and judge wrongly.
@@ -61,47 +69,49 @@ func Inline(file []byte, data *io.SectionReader, limit int64) ([]byte, error) {
 const sameExport = "copy both files of one export again"
 
 type inliner struct {
-	data     *io.SectionReader
-	left     int64  // bytes that may still be copied
-	end      int64  // of the last tensor in data
-	location string // that the tensors so far named
+	data      *io.SectionReader
+	remaining int64  // bytes that may still be copied
+	end       int64  // of the last tensor in data
+	location  string // that the tensors so far named
 }
 
 func (in *inliner) message(kind message, b []byte) (out []byte, err error) {
 	if kind == tensorProto {
 		return in.tensor(b)
 	}
-	err = each(b, func(f field) error {
-		child, ok := children[kind][f.number]
+	err = forEachField(b, func(f field) error {
+		child, ok := tensorFields[kind][f.number]
 		if !ok || !f.isBody {
 			out = append(out, f.raw...)
 			return nil
 		}
 		body, err := in.message(child, f.body)
-		out = appendBody(out, f.number, body)
+		out = appendBytes(out, f.number, body)
 		return err
 	})
 	return out, err
 }
 
 func (in *inliner) tensor(b []byte) ([]byte, error) {
-	const rawData, externalData, dataLocation = 9, 13, 14
 	var out []byte
 	external := false
 	entries := map[string]string{}
-	err := each(b, func(f field) (err error) {
+	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case externalData:
-			var kv [2]string
-			err = each(f.body, func(f field) error {
-				if f.number == 1 || f.number == 2 {
-					kv[f.number-1] = string(f.body)
+		case tensorExternalDataField:
+			var key, value string
+			err = forEachField(f.body, func(f field) error {
+				switch f.number {
+				case entryKeyField:
+					key = string(f.body)
+				case entryValueField:
+					value = string(f.body)
 				}
 				return nil
 			})
-			entries[kv[0]] = kv[1]
-		case dataLocation:
-			external = f.value != 0
+			entries[key] = value
+		case tensorDataLocationField:
+			external = f.value != dataLocationDefault
 		default:
 			out = append(out, f.raw...)
 		}
@@ -114,7 +124,7 @@ func (in *inliner) tensor(b []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out = binary.AppendUvarint(append(out, rawData<<3|wireBody), uint64(length))
+	out = binary.AppendUvarint(append(out, tensorRawDataField<<3|wireBytes), uint64(length))
 	header := len(out)
 	out = append(out, make([]byte, length)...)
 	if _, err := io.ReadFull(io.NewSectionReader(in.data, offset, length), out[header:]); err != nil {
@@ -141,19 +151,19 @@ func (in *inliner) reserve(entries map[string]string) (offset, length int64, err
 	length = number("length", max(size-offset, 0))
 	switch {
 	case location == "" || offset < 0 || length < 0:
-		return 0, 0, errDamaged
+		return 0, 0, errCorrupt
 	case in.location != "" && location != in.location:
 		return 0, 0, fmt.Errorf("%w: tensors lie in several files, such as %.60q and %.60q: save the graph as one file",
 			inspection.ErrInvalid, in.location, location)
 	case length > size-offset:
 		return 0, 0, fmt.Errorf("%w: the data file has %d bytes, too few for a tensor of %d at offset %d: %s",
 			inspection.ErrInvalid, size, length, offset, sameExport)
-	case length > in.left:
+	case length > in.remaining:
 		return 0, 0, fmt.Errorf("%w: the graph is too large with its weights: export it in int8, or a smaller network",
 			inspection.ErrInvalid)
 	}
 	in.location = location
-	in.left = in.left - length
+	in.remaining = in.remaining - length
 	in.end = max(in.end, offset+length)
 	return offset, length, nil
 }

@@ -24,8 +24,8 @@ func external(location, offset, length string) []byte {
 
 func digits() *io.SectionReader { return io.NewSectionReader(strings.NewReader("0123456789"), 0, 10) }
 
-func TestInlineReplacesExternalTensorsAndNothingElse(t *testing.T) {
-	float := []byte{2<<3 | wire32, 1, 2, 3, 4} // an attribute such as epsilon
+func TestInlineReplacesExternalTensors(t *testing.T) {
+	float := []byte{2<<3 | wireFixed32, 1, 2, 3, 4} // an attribute such as epsilon
 	file := func(a, b, c []byte) []byte {
 		return slices.Concat(
 			opset,
@@ -45,7 +45,7 @@ func TestInlineReplacesExternalTensorsAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestInlineRefuses(t *testing.T) {
+func TestInlineErrors(t *testing.T) {
 	for want, second := range map[string][]byte{
 		"several files": external("e", "5", "5"),
 		"too few":       external("d", "5", "6"),

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Model is what an ONNX file says of itself.
+// Model is a parsed ONNX file, without its weights.
 type Model struct {
 	IR       int64             // version of the file format
 	Producer string            // the program that wrote it, such as pytorch
@@ -54,7 +54,7 @@ func (m *Model) Uses(op string) bool {
 	return slices.Contains(m.Operators, Operator{Name: op})
 }
 
-func sorted(set map[Operator]bool) []Operator {
+func sortedOperators(set map[Operator]bool) []Operator {
 	return slices.SortedFunc(maps.Keys(set), func(a, b Operator) int {
 		return cmp.Or(cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Name, b.Name))
 	})

@@ -6,40 +6,6 @@ import (
 	"slices"
 )
 
-// Field numbers of onnx.proto.
-const (
-	modelGraphField = 7
-
-	graphNodeField        = 1
-	graphInitializerField = 5
-	graphInputField       = 11
-	graphValueInfoField   = 13
-
-	nodeInputField     = 1
-	nodeOutputField    = 2
-	nodeNameField      = 3
-	nodeOpField        = 4
-	nodeAttributeField = 5
-	nodeDomainField    = 7
-
-	attributeNameField   = 1
-	attributeFloatField  = 2
-	attributeIntField    = 3
-	attributeTextField   = 4
-	attributeTensorField = 5
-	attributeFloatsField = 7
-	attributeIntsField   = 8
-
-	tensorTypeField   = 2
-	tensorFloatsField = 4
-	tensorInt32sField = 5
-	tensorInt64sField = 7
-	tensorNameField   = 8
-	tensorRawField    = 9
-
-	valueInfoNameField = 1
-)
-
 // maxConstant is the most values that are kept of a tensor or an attribute. Shapes, scales and conditions have few;
 // weights are not kept.
 const maxConstant = 16
@@ -71,11 +37,11 @@ var keptAttributes = []string{
 func (n *node) readAttribute(b []byte) error {
 	var name, text []byte
 	var values []float64
-	err := each(b, func(f field) error {
+	err := forEachField(b, func(f field) error {
 		switch f.number {
 		case attributeNameField:
 			name = f.body
-		case attributeTextField:
+		case attributeStringField:
 			text = f.body
 		case attributeFloatField, attributeFloatsField:
 			values = appendFloats(values, f)
@@ -104,15 +70,15 @@ func smallTensor(b []byte) []float64 {
 	var kind string
 	var raw []byte
 	var values []float64
-	err := each(b, func(f field) error {
+	err := forEachField(b, func(f field) error {
 		switch f.number {
-		case tensorTypeField:
+		case tensorDataTypeField:
 			kind = elementType(f.value)
-		case tensorRawField:
+		case tensorRawDataField:
 			raw = f.body
-		case tensorFloatsField:
+		case tensorFloatDataField:
 			values = appendFloats(values, f)
-		case tensorInt32sField, tensorInt64sField:
+		case tensorInt32DataField, tensorInt64DataField:
 			values = appendVarints(values, f)
 		}
 		return nil
@@ -130,7 +96,7 @@ func smallTensor(b []byte) []float64 {
 	}
 	if kind == "float16" { // outside raw data, its bits stand in a list of integers
 		for i, v := range values {
-			values[i] = halfFloat(uint16(int64(v) & math.MaxUint16))
+			values[i] = decodeFloat16(uint16(int64(v) & math.MaxUint16))
 		}
 	}
 	for v := range slices.Chunk(raw, size) {
@@ -143,7 +109,7 @@ func smallTensor(b []byte) []float64 {
 func rawValue(kind string, b []byte) float64 {
 	switch kind {
 	case "float16":
-		return halfFloat(binary.LittleEndian.Uint16(b))
+		return decodeFloat16(binary.LittleEndian.Uint16(b))
 	case "float32":
 		return float64(math.Float32frombits(binary.LittleEndian.Uint32(b)))
 	case "float64":
@@ -156,8 +122,8 @@ func rawValue(kind string, b []byte) float64 {
 	return float64(b[0])
 }
 
-// halfFloat decodes an IEEE 754 binary16: a sign, 5 bits of exponent and 10 of fraction.
-func halfFloat(bits uint16) float64 {
+// decodeFloat16 decodes an IEEE 754 binary16: a sign, 5 bits of exponent and 10 of fraction.
+func decodeFloat16(bits uint16) float64 {
 	exponent := int(bits >> 10 & 0x1f)
 	fraction := float64(bits & 0x3ff)
 	v := math.Ldexp(1024+fraction, exponent-25)

@@ -41,10 +41,10 @@ func (m *Model) Preprocessing(input string, channelsLast bool, size image.Point)
 		}
 	}
 	w := imageWalk{
-		constants:    newFolder(m),
+		constants:    newConstantFolder(m),
 		channelsLast: channelsLast,
-		width:        side(size.X),
-		height:       side(size.Y),
+		width:        sideOrNaN(size.X),
+		height:       sideOrNaN(size.Y),
 	}
 	w.Full = size
 	var path []*node
@@ -67,8 +67,8 @@ func (m *Model) Preprocessing(input string, channelsLast bool, size image.Point)
 	return w.Preprocessing
 }
 
-// side returns a length in px, NaN for one that is not known.
-func side(px int) float64 {
+// sideOrNaN returns a length in px, NaN for one that is not known.
+func sideOrNaN(px int) float64 {
 	if px < 1 {
 		return math.NaN()
 	}
@@ -81,7 +81,7 @@ func isSide(v float64) bool { return v >= 1 && v <= math.MaxInt32 }
 // imageWalk is the image on its way through the first operators.
 type imageWalk struct {
 	Preprocessing
-	constants     *folder
+	constants     *constantFolder
 	channelsLast  bool
 	width, height float64 // px; NaN: open
 }
@@ -110,10 +110,12 @@ func (w *imageWalk) step(n *node, name string) bool {
 	case "Add", "Sub", "Mul", "Div":
 		return w.constants.value(n.input(0)) != nil || w.constants.value(n.input(1)) != nil
 	case "Transpose": // as converters from TensorFlow put around their operators
-		toLast := []float64{0, 2, 3, channelAxis}
-		toFirst := []float64{0, 3, 1, 2}
 		w.channelsLast = !w.channelsLast
-		return slices.Equal(n.numbers["perm"], map[bool][]float64{true: toLast, false: toFirst}[w.channelsLast])
+		perm := []float64{0, 3, 1, 2} // NHWC to NCHW
+		if w.channelsLast {
+			perm = []float64{0, 2, 3, 1}
+		}
+		return slices.Equal(n.numbers["perm"], perm)
 	case "Reshape": // torchvision's resize has one before and one behind it that change nothing
 		return n.input(0) == name && w.keepsSides(w.constants.value(n.input(1)))
 	case "Resize":
@@ -142,7 +144,7 @@ func (w *imageWalk) resize(n *node) bool {
 	sizes := w.byAxis(w.constants.value(n.input(3)), n.numbers["axes"])
 	if sizes == nil {
 		scales := w.byAxis(w.constants.value(n.input(min(2, len(n.inputs)-1))), n.numbers["axes"])
-		sizes = apply(scales, w.shape(), func(scale, px float64) float64 {
+		sizes = broadcastOp(scales, w.shape(), func(scale, px float64) float64 {
 			return math.Floor(scale * px)
 		})
 	}
@@ -154,7 +156,7 @@ func (w *imageWalk) resize(n *node) bool {
 	w.height = sizes[y]
 	w.Resized = image.Pt(int(w.width), int(w.height))
 	w.Full = w.Resized
-	w.Linear = n.mode == "linear" && first(n.numbers["antialias"], 0) == 0
+	w.Linear = n.mode == "linear" && firstOr(n.numbers["antialias"], 0) == 0
 	return true
 }
 

@@ -35,18 +35,18 @@ func Read(data []byte) (*Model, error) {
 		return nil, err
 	}
 	if !r.hasGraph || len(r.m.Opsets) == 0 {
-		return nil, errDamaged
+		return nil, errCorrupt
 	}
 	r.m.Inputs = slices.DeleteFunc(r.m.Inputs, func(t Tensor) bool {
 		return r.weights[t.Name]
 	})
 	r.m.Weights = len(r.weights)
-	r.m.Operators, r.m.Functions = sorted(r.operators), sorted(r.functions)
+	r.m.Operators = sortedOperators(r.operators)
+	r.m.Functions = sortedOperators(r.functions)
 	return r.m, nil
 }
 
-// reader reads one file. Its methods take the bytes of a message; field numbers are those of onnx.proto as of ONNX
-// 1.20.
+// reader parses one file. Each method takes the bytes of one onnx.proto message.
 type reader struct {
 	m                    *Model
 	hasGraph             bool
@@ -56,9 +56,10 @@ type reader struct {
 	interned             map[string]string
 }
 
-// item counts what is kept.
-func (r *reader) item() error {
-	if r.items++; r.items > maxItems {
+// countItem counts a retained item against maxItems.
+func (r *reader) countItem() error {
+	r.items++
+	if r.items > maxItems {
 		return fmt.Errorf(
 			"%w: the graph has more than %d nodes, tensors and axes: is it one network?",
 			inspection.ErrInvalid,
@@ -68,8 +69,8 @@ func (r *reader) item() error {
 	return nil
 }
 
-// string copies a text. Names that come again share one copy.
-func (r *reader) string(b []byte) (string, error) {
+// intern copies a string, sharing one copy between equal names.
+func (r *reader) intern(b []byte) (string, error) {
 	if s, ok := r.interned[string(b)]; ok {
 		return s, nil
 	}
@@ -82,7 +83,7 @@ func (r *reader) string(b []byte) (string, error) {
 			maxText,
 		)
 	case !utf8.Valid(b):
-		return "", errDamaged
+		return "", errCorrupt
 	}
 	if r.interned == nil {
 		r.interned = map[string]string{}
@@ -93,27 +94,27 @@ func (r *reader) string(b []byte) (string, error) {
 }
 
 func (r *reader) model(b []byte) error {
-	return each(b, func(f field) (err error) {
+	return forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case 1:
+		case modelIRVersionField:
 			r.m.IR = int64(f.value)
-		case 2:
-			r.m.Producer, err = r.string(f.body)
-		case 7:
+		case modelProducerNameField:
+			r.m.Producer, err = r.intern(f.body)
+		case modelGraphField:
 			r.hasGraph = r.hasGraph || f.isBody
 			err = r.graph(f.body, 0)
-		case 8:
+		case modelOpsetImportField:
 			err = r.opset(f.body)
-		case 14:
+		case modelMetadataPropsField:
 			err = r.metadata(f.body)
-		case 20: // training: an initialisation and an algorithm, both graphs
-			err = each(f.body, func(f field) error {
-				if f.number == 1 || f.number == 2 {
+		case modelTrainingInfoField: // training: an initialisation and an algorithm, both graphs
+			err = forEachField(f.body, func(f field) error {
+				if f.number == trainingInitializationField || f.number == trainingAlgorithmField {
 					return r.graph(f.body, 1)
 				}
 				return nil
 			})
-		case 25:
+		case modelFunctionsField:
 			err = r.function(f.body)
 		}
 		return err
@@ -123,11 +124,11 @@ func (r *reader) model(b []byte) error {
 func (r *reader) opset(b []byte) error {
 	var o Operator
 	var version int64
-	err := each(b, func(f field) (err error) {
+	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case 1:
+		case opsetDomainField:
 			o.Domain, err = r.domain(f.body)
-		case 2:
+		case opsetVersionField:
 			version = int64(f.value)
 		}
 		return err
@@ -136,7 +137,7 @@ func (r *reader) opset(b []byte) error {
 		return err
 	}
 	r.m.Opsets[o.Domain] = max(r.m.Opsets[o.Domain], version)
-	return r.item()
+	return r.countItem()
 }
 
 // domain brings the two names of the standard domain together.
@@ -144,22 +145,25 @@ func (r *reader) domain(b []byte) (string, error) {
 	if string(b) == "ai.onnx" {
 		return "", nil
 	}
-	return r.string(b)
+	return r.intern(b)
 }
 
 func (r *reader) metadata(b []byte) error {
-	var kv [2]string
-	err := each(b, func(f field) (err error) {
-		if f.number == 1 || f.number == 2 {
-			kv[f.number-1], err = r.string(f.body)
+	var key, value string
+	err := forEachField(b, func(f field) (err error) {
+		switch f.number {
+		case entryKeyField:
+			key, err = r.intern(f.body)
+		case entryValueField:
+			value, err = r.intern(f.body)
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	r.m.Metadata[kv[0]] = kv[1]
-	return r.item()
+	r.m.Metadata[key] = value
+	return r.countItem()
 }
 
 // graph reads a graph; that at depth 0 is the main one.
@@ -171,21 +175,21 @@ func (r *reader) graph(b []byte, depth int) error {
 			maxDepth,
 		)
 	}
-	return each(b, func(f field) (err error) {
+	return forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case 1:
+		case graphNodeField:
 			err = r.node(f.body, depth)
-		case 5:
+		case graphInitializerField:
 			err = r.tensor(f.body, depth == 0)
-		case 15:
+		case graphSparseInitializerField:
 			err = r.sparse(f.body, depth == 0)
-		case 11, 12:
+		case graphInputField, graphOutputField:
 			if depth > 0 {
 				return nil
 			}
 			var t Tensor
 			t, err = r.valueInfo(f.body)
-			if f.number == 11 {
+			if f.number == graphInputField {
 				r.m.Inputs = append(r.m.Inputs, t)
 			} else {
 				r.m.Outputs = append(r.m.Outputs, t)
@@ -197,15 +201,15 @@ func (r *reader) graph(b []byte, depth int) error {
 
 func (r *reader) function(b []byte) error {
 	var o Operator
-	err := each(b, func(f field) (err error) {
+	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case 1:
-			o.Name, err = r.string(f.body)
-		case 7:
+		case functionNameField:
+			o.Name, err = r.intern(f.body)
+		case functionNodeField:
 			err = r.node(f.body, 1)
-		case 10:
+		case functionDomainField:
 			o.Domain, err = r.domain(f.body)
-		case 11:
+		case functionAttributeProtoField:
 			err = r.attribute(f.body, 1)
 		}
 		return err
@@ -214,20 +218,20 @@ func (r *reader) function(b []byte) error {
 		return err
 	}
 	r.functions[o] = true
-	return r.item()
+	return r.countItem()
 }
 
 func (r *reader) node(b []byte, depth int) error {
 	var o Operator
 	n := &node{}
-	err := each(b, func(f field) (err error) {
+	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
 		case nodeInputField:
 			n.inputs, err = r.appendName(n.inputs, f.body, depth)
 		case nodeOutputField:
 			n.outputs, err = r.appendName(n.outputs, f.body, depth)
-		case nodeOpField:
-			o.Name, err = r.string(f.body)
+		case nodeOpTypeField:
+			o.Name, err = r.intern(f.body)
 		case nodeAttributeField:
 			if err = r.attribute(f.body, depth); err == nil && depth == 0 {
 				err = n.readAttribute(f.body)
@@ -247,7 +251,7 @@ func (r *reader) node(b []byte, depth int) error {
 			r.m.nodes[name] = n
 		}
 	}
-	return r.item()
+	return r.countItem()
 }
 
 // appendName keeps an input or output of a node of the main graph.
@@ -255,22 +259,22 @@ func (r *reader) appendName(names []string, b []byte, depth int) ([]string, erro
 	if depth > 0 {
 		return nil, nil
 	}
-	name, err := r.string(b)
+	name, err := r.intern(b)
 	if err != nil {
 		return nil, err
 	}
-	return append(names, name), r.item()
+	return append(names, name), r.countItem()
 }
 
 // attribute follows a node's attribute into the graphs and tensors that it holds.
 func (r *reader) attribute(b []byte, depth int) error {
-	return each(b, func(f field) error {
+	return forEachField(b, func(f field) error {
 		switch f.number {
-		case 5, 10:
+		case attributeTensorField, attributeTensorsField:
 			return r.tensor(f.body, false)
-		case 6, 11:
+		case attributeGraphField, attributeGraphsField:
 			return r.graph(f.body, depth+1)
-		case 22, 23:
+		case attributeSparseTensorField, attributeSparseTensorsField:
 			return r.sparse(f.body, false)
 		}
 		return nil
@@ -278,37 +282,39 @@ func (r *reader) attribute(b []byte, depth int) error {
 }
 
 func (r *reader) sparse(b []byte, weight bool) error {
-	return each(b, func(f field) error {
+	return forEachField(b, func(f field) error {
 		switch f.number {
-		case 1: // the values, which bear the name
+		case sparseValuesField: // the values, which bear the name
 			return r.tensor(f.body, weight)
-		case 2:
+		case sparseIndicesField:
 			return r.tensor(f.body, false)
 		}
 		return nil
 	})
 }
 
-// tensor reads where a tensor's data lie; weight: it is an initialiser of the main graph.
+// tensor records a TensorProto's size and whether its data are external. weight marks an initializer of the main
+// graph.
 func (r *reader) tensor(b []byte, weight bool) error {
-	name, elsewhere := "", false
-	err := each(b, func(f field) (err error) {
+	name, isExternal := "", false
+	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case 4, 5, 6, 7, 9, 10, 11:
+		case tensorFloatDataField, tensorInt32DataField, tensorStringDataField, tensorInt64DataField,
+			tensorRawDataField, tensorDoubleDataField, tensorUint64DataField:
 			r.m.WeightBytes += int64(len(f.body))
-		case 8:
-			name, err = r.string(f.body)
-		case 13:
-			elsewhere = true
-		case 14:
-			elsewhere = elsewhere || f.value != 0
+		case tensorNameField:
+			name, err = r.intern(f.body)
+		case tensorExternalDataField:
+			isExternal = true
+		case tensorDataLocationField:
+			isExternal = isExternal || f.value != dataLocationDefault
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if elsewhere && len(r.m.External) < maxExternal {
+	if isExternal && len(r.m.External) < maxExternal {
 		r.m.External = append(r.m.External, name)
 	}
 	if weight {
@@ -317,16 +323,16 @@ func (r *reader) tensor(b []byte, weight bool) error {
 			r.m.constants[name] = values
 		}
 	}
-	return r.item()
+	return r.countItem()
 }
 
 func (r *reader) valueInfo(b []byte) (Tensor, error) {
 	var t Tensor
-	err := each(b, func(f field) (err error) {
+	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
-		case 1:
-			t.Name, err = r.string(f.body)
-		case 2:
+		case valueInfoNameField:
+			t.Name, err = r.intern(f.body)
+		case valueInfoTypeField:
 			err = r.valueType(f.body, &t)
 		}
 		return err
@@ -334,21 +340,21 @@ func (r *reader) valueInfo(b []byte) (Tensor, error) {
 	if err != nil {
 		return Tensor{}, err
 	}
-	return t, r.item()
+	return t, r.countItem()
 }
 
 func (r *reader) valueType(b []byte, t *Tensor) error {
-	return each(b, func(f field) error {
+	return forEachField(b, func(f field) error {
 		switch f.number {
-		case 1:
+		case typeTensorField:
 			return r.tensorType(f.body, t)
-		case 4:
+		case typeSequenceField:
 			t.Type = "sequence"
-		case 5:
+		case typeMapField:
 			t.Type = "map"
-		case 8:
+		case typeSparseTensorField:
 			t.Type = "sparse tensor"
-		case 9:
+		case typeOptionalField:
 			t.Type = "optional"
 		}
 		return nil
@@ -356,16 +362,16 @@ func (r *reader) valueType(b []byte, t *Tensor) error {
 }
 
 func (r *reader) tensorType(b []byte, t *Tensor) error {
-	return each(b, func(f field) error {
+	return forEachField(b, func(f field) error {
 		switch f.number {
-		case 1:
+		case tensorTypeElemTypeField:
 			t.Type = elementType(f.value)
-		case 2:
+		case tensorTypeShapeField:
 			if t.Shape == nil {
 				t.Shape = []int64{}
 			}
-			return each(f.body, func(f field) error {
-				if f.number != 1 {
+			return forEachField(f.body, func(f field) error {
+				if f.number != shapeDimField {
 					return nil
 				}
 				d, err := r.axis(f.body)
@@ -380,8 +386,8 @@ func (r *reader) tensorType(b []byte, t *Tensor) error {
 // axis reads the length of an axis: -1 where the file has a name for it, or nothing.
 func (r *reader) axis(b []byte) (int64, error) {
 	length := int64(-1)
-	err := each(b, func(f field) error {
-		if v := int64(f.value); f.number == 1 && v > 0 {
+	err := forEachField(b, func(f field) error {
+		if v := int64(f.value); f.number == dimValueField && v > 0 {
 			length = v
 		}
 		return nil
@@ -389,28 +395,28 @@ func (r *reader) axis(b []byte) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return length, r.item()
+	return length, r.countItem()
 }
 
 // elementType names an element type as manifests do.
 func elementType(v uint64) string {
 	names := [...]string{
-		1:  "float32",
-		2:  "uint8",
-		3:  "int8",
-		4:  "uint16",
-		5:  "int16",
-		6:  "int32",
-		7:  "int64",
-		8:  "string",
-		9:  "bool",
-		10: "float16",
-		11: "float64",
-		12: "uint32",
-		13: "uint64",
-		14: "complex64",
-		15: "complex128",
-		16: "bfloat16",
+		dataTypeFloat:      "float32",
+		dataTypeUint8:      "uint8",
+		dataTypeInt8:       "int8",
+		dataTypeUint16:     "uint16",
+		dataTypeInt16:      "int16",
+		dataTypeInt32:      "int32",
+		dataTypeInt64:      "int64",
+		dataTypeString:     "string",
+		dataTypeBool:       "bool",
+		dataTypeFloat16:    "float16",
+		dataTypeDouble:     "float64",
+		dataTypeUint32:     "uint32",
+		dataTypeUint64:     "uint64",
+		dataTypeComplex64:  "complex64",
+		dataTypeComplex128: "complex128",
+		dataTypeBFloat16:   "bfloat16",
 	}
 	if v < uint64(len(names)) && names[v] != "" {
 		return names[v]

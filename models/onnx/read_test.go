@@ -20,7 +20,7 @@ func body(number uint64, parts ...[]byte) []byte {
 	for _, p := range parts {
 		all = append(all, p...)
 	}
-	out := binary.AppendUvarint(nil, number<<3|wireBody)
+	out := binary.AppendUvarint(nil, number<<3|wireBytes)
 	return append(binary.AppendUvarint(out, uint64(len(all))), all...)
 }
 
@@ -49,7 +49,7 @@ func nodeOf(op, domain, in, out string, attributes ...[]byte) []byte {
 
 var opset = body(8, num(2, 17))
 
-func TestReadSaysWhatTheFileSays(t *testing.T) {
+func TestReadParsesModel(t *testing.T) {
 	inner := body(6, nodeOf("Inner", "ai.onnx", "", ""), value(11, "not an input", 1))
 	graph := body(7,
 		value(11, "x", 1, text(2, "batch"), num(1, 3), num(1, 0), nil),
@@ -103,14 +103,14 @@ func TestReadSaysWhatTheFileSays(t *testing.T) {
 		t.Error("Uses: want Relu, which a function holds, and not Fn, which is no standard operator")
 	}
 	for output, want := range map[string]string{"y": "Softmax", "h": "Gemm", "a": "", "x": "", "z": "mine.Fn"} {
-		if got := m.Maker(output); got != want {
+		if got := m.ProducerOp(output); got != want {
 			t.Errorf("Maker(%s): got %q, want %q", output, got, want)
 		}
 	}
 }
 
-// TestReadFindsTensorsElsewhere looks in every place that holds tensors.
-func TestReadFindsTensorsElsewhere(t *testing.T) {
+// TestReadFindsExternalData looks in every place that holds tensors.
+func TestReadFindsExternalData(t *testing.T) {
 	for what, tensor := range map[string][]byte{
 		"data_location": append(text(8, "w"), num(14, 1)...),
 		"external_data": append(text(8, "w"), body(13, []byte(nil))...),
@@ -136,7 +136,7 @@ func TestReadFindsTensorsElsewhere(t *testing.T) {
 	}
 }
 
-func TestReadRefuses(t *testing.T) {
+func TestReadRejectsInvalidFiles(t *testing.T) {
 	deep := []byte{}
 	for range maxDepth + 1 {
 		deep = body(1, body(5, body(6, deep)))
@@ -160,8 +160,8 @@ func TestReadRefuses(t *testing.T) {
 	}
 }
 
-// TestReadTakesCutsForDamage cuts a file wherever a field ends or does not: no cut may pass for the whole.
-func TestReadTakesCutsForDamage(t *testing.T) {
+// TestReadDetectsTruncation cuts a file wherever a field ends or does not: no cut may pass for the whole.
+func TestReadDetectsTruncation(t *testing.T) {
 	data := shipped(t)
 	whole, err := Read(data)
 	if err != nil {
@@ -187,7 +187,7 @@ func shipped(t testing.TB) []byte {
 	return data
 }
 
-func TestReadTheShippedModel(t *testing.T) {
+func TestReadShippedModel(t *testing.T) {
 	m, err := Read(shipped(t))
 	if err != nil {
 		t.Fatal(err)
@@ -225,7 +225,7 @@ func FuzzRead(f *testing.F) {
 		}
 		for _, ts := range [][]Tensor{m.Inputs, m.Outputs} {
 			for _, tensor := range ts {
-				m.Maker(tensor.Name)
+				m.ProducerOp(tensor.Name)
 				for _, d := range tensor.Shape {
 					if d != -1 && d < 1 {
 						t.Fatalf("got shape %v", tensor.Shape)

@@ -2,34 +2,33 @@ package onnx
 
 import "slices"
 
-// shapers change the form or the precision of a tensor, and not what its values mean.
-var shapers = []string{
+// reshapeOps change a tensor's shape or precision, but not the meaning of its values.
+var reshapeOps = []string{
 	"Identity", "Reshape", "Flatten", "Squeeze", "Unsqueeze", "Transpose", "Cast", "QuantizeLinear", "DequantizeLinear",
 }
 
-// selectors give some of the values of their first input, or values between them.
-var selectors = []string{
+// selectionOps give some of the values of their first input, or values between them.
+var selectionOps = []string{
 	"Slice", "Split", "Gather", "GatherElements", "GatherND", "TopK", "ReduceMax", "GlobalMaxPool", "MaxPool",
 	"Expand", "Tile", "Pad", "Resize",
 }
 
-// probabilities are the operators whose values lie in 0..1.
-var probabilities = []string{
+// probabilityOps are the operators whose values lie in 0..1.
+var probabilityOps = []string{
 	"Sigmoid", "HardSigmoid", "Softmax", "com.microsoft.QLinearSigmoid", "com.microsoft.QLinearSoftmax",
 }
 
-// Maker returns the standard operator that computes an output's values, such as Softmax. It looks through operators
-// that only change shape or precision, and through a Where whose condition is constant. It is "" where nothing in the
-// main graph makes the output.
-func (m *Model) Maker(output string) string {
-	constants := newFolder(m)
+// ProducerOp returns the operator that computes an output's values, such as Softmax. It looks through reshapeOps and
+// through a Where with a constant condition. It returns "" if no node of the main graph produces the output.
+func (m *Model) ProducerOp(output string) string {
+	constants := newConstantFolder(m)
 	name := output
 	for range maxTrace {
 		n := m.nodes[name]
 		switch {
 		case n == nil:
 			return ""
-		case slices.Contains(shapers, n.op):
+		case slices.Contains(reshapeOps, n.op):
 			name = n.input(0)
 		case n.op != "Where" || len(constants.value(n.input(0))) != 1:
 			return n.op
@@ -45,32 +44,32 @@ func (m *Model) Maker(output string) string {
 // ScoreStep returns the largest quantisation step to which the scores in an output are rounded, or 0 where the file
 // shows none. The output may hold boxes too. A step counts if all its values pass it, or those of a Sigmoid or Softmax.
 func (m *Model) ScoreStep(output string) float64 {
-	t := stepTracer{constants: newFolder(m), seen: map[string]steps{}}
+	t := stepTracer{constants: newConstantFolder(m), seen: map[string]quantSteps{}}
 	s := t.steps(output, 0)
 	return max(s.all, s.scores)
 }
 
-// steps are the largest quantisation steps that the values of a tensor have passed.
-type steps struct {
+// quantSteps are the largest quantisation steps that the values of a tensor have passed.
+type quantSteps struct {
 	all       float64 // every value
 	scores    float64 // the probabilities among them
 	hasScores bool
 }
 
 type stepTracer struct {
-	constants *folder
-	seen      map[string]steps
+	constants *constantFolder
+	seen      map[string]quantSteps
 }
 
-func (t *stepTracer) steps(name string, depth int) steps {
+func (t *stepTracer) steps(name string, depth int) quantSteps {
 	n := t.constants.model.nodes[name]
 	s, seen := t.seen[name]
 	if seen || n == nil || depth > maxTrace {
 		return s
 	}
-	t.seen[name] = s // ends a circle
+	t.seen[name] = s // breaks cycles
 	switch {
-	case slices.Contains(probabilities, n.op):
+	case slices.Contains(probabilityOps, n.op):
 		s.hasScores = true
 	case n.op == "Concat":
 		s = t.joined(n.inputs, depth)
@@ -81,21 +80,21 @@ func (t *stepTracer) steps(name string, depth int) steps {
 		}
 		s = t.joined(tensors, depth)
 	case n.op == "TopK" && name != n.outputs[0]: // indices
-	case slices.Contains(shapers, n.op) || slices.Contains(selectors, n.op):
+	case slices.Contains(reshapeOps, n.op) || slices.Contains(selectionOps, n.op):
 		s = t.steps(n.input(0), depth+1)
 	}
 	if n.op == "QuantizeLinear" || n.op == "DequantizeLinear" {
 		// With a scale for each row, the finest may be that of the scores.
 		if scale := t.constants.value(n.input(1)); len(scale) > 0 {
 			s.all = max(s.all, slices.Min(scale))
-			s.scores = max(s.scores, slices.Min(scale)*truth(s.hasScores))
+			s.scores = max(s.scores, slices.Min(scale)*boolToFloat(s.hasScores))
 		}
 	}
 	t.seen[name] = s
 	return s
 }
 
-func (t *stepTracer) joined(tensors []string, depth int) (s steps) {
+func (t *stepTracer) joined(tensors []string, depth int) (s quantSteps) {
 	for i, name := range tensors {
 		one := t.steps(name, depth+1)
 		if i == 0 || one.all < s.all {

@@ -39,15 +39,21 @@ func TestScoreStep(t *testing.T) {
 }
 
 // anomalib 2.9 normalises only if its minimum is a number, and leaves that choice in the graph.
-func TestMakerFollowsAConstantCondition(t *testing.T) {
+func TestProducerOpFollowsConstantCondition(t *testing.T) {
 	for minimum, want := range map[float32]string{0.1: "Clip", float32(math.NaN()): "Mul"} {
 		var g graph
 		raw := g.Op("Mul", nil, "x", "x")
 		known := g.Op("Not", nil, g.Op("IsNaN", nil, g.Floats(minimum)))
 		g.Output("y", g.Op("Where", nil, g.Op("And", nil, known, known), g.Op("Clip", nil, raw), raw))
 		g.Output("z", g.Op("Where", nil, "x", raw, raw))
-		if m := g.Read(t); m.Maker("y") != want || m.Maker("z") != "Where" {
-			t.Errorf("minimum %v: got %s and %s, want %s and Where", minimum, m.Maker("y"), m.Maker("z"), want)
+		if m := g.Read(t); m.ProducerOp("y") != want || m.ProducerOp("z") != "Where" {
+			t.Errorf(
+				"minimum %v: got %s and %s, want %s and Where",
+				minimum,
+				m.ProducerOp("y"),
+				m.ProducerOp("z"),
+				want,
+			)
 		}
 	}
 }
@@ -119,7 +125,7 @@ func FuzzTrace(f *testing.F) {
 		if err != nil {
 			return
 		}
-		m.Maker("pred_score")
+		m.ProducerOp("pred_score")
 		m.ScoreStep("pred_score")
 		input := onnx.Tensor{Name: "x", Type: "float16", Shape: []int64{1, 3, 32, 32}}
 		if file, err = onnx.UnshareWeights(file, m); err == nil {

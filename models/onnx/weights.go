@@ -12,20 +12,23 @@ import (
 
 // Empty returns an ONNX file of opset 17 whose graph has only a name, for Extend to fill.
 func Empty(name string) []byte {
-	file := appendText(appendNumber(nil, 1, 8), 2, "assay")
-	return appendBody(appendBody(file, 8, appendNumber(nil, 2, 17)), 7, appendText(nil, 2, name))
+	const irVersion, opsetVersion = 8, 17
+	file := appendVarint(nil, modelIRVersionField, irVersion)
+	file = appendString(file, modelProducerNameField, "assay")
+	file = appendBytes(file, modelOpsetImportField, appendVarint(nil, opsetVersionField, opsetVersion))
+	return appendBytes(file, modelGraphField, appendString(nil, graphNameField, name))
 }
 
 // ReadWeights returns the initialisers whose names begin with prefix, by the rest of the name. They must be float32,
 // stored as Extend stores them. The error wraps inspection.ErrInvalid.
 func ReadWeights(file []byte, prefix string) (map[string]Weight, error) {
 	out := map[string]Weight{}
-	err := each(file, func(f field) error {
-		if f.number != 7 { // the graph
+	err := forEachField(file, func(f field) error {
+		if f.number != modelGraphField {
 			return nil
 		}
-		return each(f.body, func(f field) error {
-			if f.number != 5 { // an initialiser
+		return forEachField(f.body, func(f field) error {
+			if f.number != graphInitializerField {
 				return nil
 			}
 			t, err := readRaw(f.body)
@@ -42,16 +45,17 @@ func ReadWeights(file []byte, prefix string) (map[string]Weight, error) {
 // must be float32. The error wraps inspection.ErrInvalid.
 func ReadSafetensors(file []byte) (map[string]Weight, error) {
 	damaged := fmt.Errorf("%w: the safetensors file is damaged: download it again", inspection.ErrInvalid)
-	if len(file) < 8 || binary.LittleEndian.Uint64(file) > uint64(len(file)-8) {
+	const lengthSize = 8 // the file starts with the length of its JSON header
+	if len(file) < lengthSize || binary.LittleEndian.Uint64(file) > uint64(len(file)-lengthSize) {
 		return nil, damaged
 	}
-	end := 8 + binary.LittleEndian.Uint64(file)
+	end := lengthSize + binary.LittleEndian.Uint64(file)
 	var header map[string]struct {
 		Type    string `json:"dtype"`
 		Shape   []int  `json:"shape"`
 		Offsets [2]int `json:"data_offsets"`
 	}
-	if json.Unmarshal(file[8:end], &header) != nil {
+	if json.Unmarshal(file[lengthSize:end], &header) != nil {
 		return nil, damaged
 	}
 	delete(header, "__metadata__")
@@ -61,7 +65,8 @@ func ReadSafetensors(file []byte) (map[string]Weight, error) {
 	for name, t := range header {
 		from := t.Offsets[0]
 		to := t.Offsets[1]
-		if total += to - from; from < 0 || from > to || to > len(data) || total > len(data) {
+		total += to - from
+		if from < 0 || from > to || to > len(data) || total > len(data) {
 			return nil, damaged
 		}
 		w, err := rawTensor{name, t.Type == "F32", t.Shape, data[from:to]}.decode()
@@ -82,15 +87,15 @@ type rawTensor struct {
 }
 
 func readRaw(b []byte) (t rawTensor, err error) {
-	err = each(b, func(f field) error {
+	err = forEachField(b, func(f field) error {
 		switch f.number {
-		case 1:
+		case tensorDimsField:
 			t.shape = append(t.shape, int(min(f.value, math.MaxInt32)))
-		case 2:
-			t.isFloat = f.value == 1
-		case 8:
+		case tensorDataTypeField:
+			t.isFloat = f.value == dataTypeFloat
+		case tensorNameField:
 			t.name = string(f.body)
-		case 9:
+		case tensorRawDataField:
 			t.data = f.body
 		}
 		return nil

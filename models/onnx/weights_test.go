@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestWeightsAreReadAsWritten(t *testing.T) {
+func TestWeightsRoundTrip(t *testing.T) {
 	want := Weight{Name: "net/a", Shape: []int{2, 1}, Floats: []float32{1.5, -2}}
 	file, err := Extend(Empty("g"), Extension{Weights: []Weight{want, {Name: "b", Shape: []int{1}, Ints: []int64{7}}}})
 	if err != nil {

@@ -7,12 +7,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-var errDamaged = fmt.Errorf(
+var errCorrupt = fmt.Errorf(
 	"%w: the file is no ONNX graph, or it is damaged: export or copy it again",
 	inspection.ErrInvalid,
 )
 
-// field is one field of a protobuf message: a number, or a body that lies in the file's bytes.
+// field is one protobuf field: a varint, or length-delimited bytes that alias the file.
 type field struct {
 	number uint64
 	value  uint64
@@ -23,23 +23,23 @@ type field struct {
 
 // Wire types of protobuf.
 const (
-	wireVarint = 0
-	wire64     = 1
-	wireBody   = 2
-	wire32     = 5
+	wireVarint  = 0
+	wireFixed64 = 1
+	wireBytes   = 2
+	wireFixed32 = 5
 )
 
-// each calls f for every field of a message, in order.
-func each(b []byte, f func(field) error) error {
+// forEachField calls f for every field of a message, in order.
+func forEachField(b []byte, f func(field) error) error {
 	for len(b) > 0 {
 		key, n := binary.Uvarint(b)
 		if n <= 0 {
-			return errDamaged
+			return errCorrupt
 		}
 		fd := field{number: key >> 3}
 		rest, ok := fd.read(b[n:], key&7)
 		if !ok {
-			return errDamaged
+			return errCorrupt
 		}
 		fd.raw = b[:len(b)-len(rest)]
 		b = rest
@@ -53,7 +53,7 @@ func each(b []byte, f func(field) error) error {
 // read takes the field's value off b. Numbers of fixed width are passed over: no field that is read has one.
 func (f *field) read(b []byte, wire uint64) (rest []byte, ok bool) {
 	switch wire {
-	case wireVarint, wireBody:
+	case wireVarint, wireBytes:
 		v, n := binary.Uvarint(b)
 		if n <= 0 {
 			return nil, false
@@ -69,9 +69,9 @@ func (f *field) read(b []byte, wire uint64) (rest []byte, ok bool) {
 		f.body = b[:v]
 		f.isBody = true
 		return b[v:], true
-	case wire64:
+	case wireFixed64:
 		return b[min(8, len(b)):], len(b) >= 8
-	case wire32:
+	case wireFixed32:
 		return b[min(4, len(b)):], len(b) >= 4
 	}
 	return nil, false

@@ -20,7 +20,7 @@ type Extension struct {
 	Metadata        map[string]string
 }
 
-// Node is a standard operator at work.
+// Node is one application of a standard operator.
 type Node struct {
 	Op              string
 	Inputs, Outputs []string
@@ -39,22 +39,22 @@ type Weight struct {
 // Extend returns a copy of an ONNX file with further nodes and weights, and with inputs and outputs of its own. The
 // file's version and operator sets stay. It does not check that the names fit together: what loads the graph does.
 func Extend(file []byte, x Extension) ([]byte, error) {
-	graph, err := x.nodes()
+	graph, err := x.encode()
 	if err != nil {
 		return nil, err
 	}
-	first, err := Extension{Nodes: x.First}.nodes()
+	first, err := Extension{Nodes: x.First}.encode()
 	if err != nil {
 		return nil, err
 	}
 	var rest, own []byte
-	err = each(file, func(f field) error {
-		if f.number != 7 {
+	err = forEachField(file, func(f field) error {
+		if f.number != modelGraphField {
 			rest = f.append(rest)
 			return nil
 		}
-		return each(f.body, func(f field) error {
-			if f.number != 11 && f.number != 12 { // its inputs and outputs
+		return forEachField(f.body, func(f field) error {
+			if f.number != graphInputField && f.number != graphOutputField {
 				own = f.append(own)
 			}
 			return nil
@@ -64,91 +64,86 @@ func Extend(file []byte, x Extension) ([]byte, error) {
 		return nil, err
 	}
 	if own == nil {
-		return nil, errDamaged
+		return nil, errCorrupt
 	}
 	for _, key := range slices.Sorted(maps.Keys(x.Metadata)) {
-		rest = appendBody(rest, 14, appendText(appendText(nil, 1, key), 2, x.Metadata[key]))
+		entry := appendString(nil, entryKeyField, key)
+		entry = appendString(entry, entryValueField, x.Metadata[key])
+		rest = appendBytes(rest, modelMetadataPropsField, entry)
 	}
-	return appendBody(rest, 7, slices.Concat(first, own, graph)), nil
+	return appendBytes(rest, modelGraphField, slices.Concat(first, own, graph)), nil
 }
 
-// nodes are the fields that the extension adds to a graph.
-func (x Extension) nodes() (out []byte, err error) {
+// encode returns the GraphProto fields that the extension adds.
+func (x Extension) encode() (out []byte, err error) {
 	for _, n := range x.Nodes {
 		var b []byte
 		for _, name := range n.Inputs {
-			b = appendText(b, 1, name)
+			b = appendString(b, nodeInputField, name)
 		}
 		for _, name := range n.Outputs {
-			b = appendText(b, 2, name)
+			b = appendString(b, nodeOutputField, name)
 		}
-		b = appendText(b, 4, n.Op)
+		b = appendString(b, nodeOpTypeField, n.Op)
 		for _, name := range slices.Sorted(maps.Keys(n.Attributes)) {
 			a, err := attribute(name, n.Attributes[name])
 			if err != nil {
 				return nil, fmt.Errorf("node %s: %w", n.Op, err)
 			}
-			b = appendBody(b, 5, a)
+			b = appendBytes(b, nodeAttributeField, a)
 		}
-		out = appendBody(out, 1, b)
+		out = appendBytes(out, graphNodeField, b)
 	}
 	for _, w := range x.Weights {
-		out = appendBody(out, 5, w.bytes())
+		out = appendBytes(out, graphInitializerField, w.bytes())
 	}
 	for i, t := range slices.Concat(x.Inputs, x.Outputs) {
 		b, err := t.bytes()
 		if err != nil {
 			return nil, err
 		}
-		number := uint64(11)
+		number := uint64(graphInputField)
 		if i >= len(x.Inputs) {
-			number = 12
+			number = graphOutputField
 		}
-		out = appendBody(out, number, b)
+		out = appendBytes(out, number, b)
 	}
 	return out, nil
 }
 
-// Kinds of attributes, as AttributeProto numbers them.
-const (
-	kindFloat = 1
-	kindInt   = 2
-	kindText  = 3
-	kindInts  = 7
-)
-
 func attribute(name string, value any) ([]byte, error) {
-	b := appendText(nil, 1, name)
+	b := appendString(nil, attributeNameField, name)
 	kind := uint64(0)
 	switch v := value.(type) {
 	case float32:
-		b = binary.LittleEndian.AppendUint32(binary.AppendUvarint(b, 2<<3|wire32), math.Float32bits(v))
-		kind = kindFloat
+		b = binary.AppendUvarint(b, attributeFloatField<<3|wireFixed32)
+		b = binary.LittleEndian.AppendUint32(b, math.Float32bits(v))
+		kind = attributeTypeFloat
 	case int:
-		b = appendNumber(b, 3, v)
-		kind = kindInt
+		b = appendVarint(b, attributeIntField, v)
+		kind = attributeTypeInt
 	case string:
-		b = appendText(b, 4, v)
-		kind = kindText
+		b = appendString(b, attributeStringField, v)
+		kind = attributeTypeString
 	case []int:
 		for _, i := range v {
-			b = appendNumber(b, 8, i)
+			b = appendVarint(b, attributeIntsField, i)
 		}
-		kind = kindInts
+		kind = attributeTypeInts
 	default:
 		return nil, fmt.Errorf("%w: attribute %s is a %T", inspection.ErrInvalid, name, value)
 	}
-	return appendNumber(b, 20, int(kind)), nil
+	return appendVarint(b, attributeTypeField, int(kind)), nil
 }
 
 func (w Weight) bytes() []byte {
 	var b, data []byte
 	for _, n := range w.Shape {
-		b = appendNumber(b, 1, n)
+		b = appendVarint(b, tensorDimsField, n)
 	}
-	kind := 1
+	kind := dataTypeFloat
 	if w.Ints != nil {
-		kind = 7
+		kind = dataTypeInt64
 	}
 	for _, v := range w.Ints {
 		data = binary.LittleEndian.AppendUint64(data, uint64(v))
@@ -156,12 +151,14 @@ func (w Weight) bytes() []byte {
 	for _, v := range w.Floats {
 		data = binary.LittleEndian.AppendUint32(data, math.Float32bits(v))
 	}
-	return appendBody(appendText(appendNumber(b, 2, kind), 8, w.Name), 9, data)
+	b = appendVarint(b, tensorDataTypeField, kind)
+	b = appendString(b, tensorNameField, w.Name)
+	return appendBytes(b, tensorRawDataField, data)
 }
 
 func (t Tensor) bytes() ([]byte, error) {
 	kind := uint64(0)
-	for v := range uint64(17) {
+	for v := range uint64(dataTypeBFloat16 + 1) {
 		if elementType(v) == t.Type {
 			kind = v
 		}
@@ -171,32 +168,34 @@ func (t Tensor) bytes() ([]byte, error) {
 	}
 	var axes []byte
 	for i, n := range t.Shape {
-		axis := appendNumber(nil, 1, int(n))
+		axis := appendVarint(nil, dimValueField, int(n))
 		if n < 0 {
-			axis = appendText(nil, 2, fmt.Sprintf("%s_%d", t.Name, i))
+			axis = appendString(nil, dimParamField, fmt.Sprintf("%s_%d", t.Name, i))
 		}
-		axes = appendBody(axes, 1, axis)
+		axes = appendBytes(axes, shapeDimField, axis)
 	}
-	tensor := appendBody(appendNumber(nil, 1, int(kind)), 2, axes)
-	return appendBody(appendText(nil, 1, t.Name), 2, appendBody(nil, 1, tensor)), nil
+	tensor := appendVarint(nil, tensorTypeElemTypeField, int(kind))
+	tensor = appendBytes(tensor, tensorTypeShapeField, axes)
+	info := appendString(nil, valueInfoNameField, t.Name)
+	return appendBytes(info, valueInfoTypeField, appendBytes(nil, typeTensorField, tensor)), nil
 }
 
 // append writes the field as it was read. The messages that are copied have no numbers of fixed width.
 func (f field) append(b []byte) []byte {
 	if f.isBody {
-		return appendBody(b, f.number, f.body)
+		return appendBytes(b, f.number, f.body)
 	}
 	return binary.AppendUvarint(binary.AppendUvarint(b, f.number<<3), f.value)
 }
 
-func appendBody(b []byte, number uint64, body []byte) []byte {
-	return append(binary.AppendUvarint(binary.AppendUvarint(b, number<<3|wireBody), uint64(len(body))), body...)
+func appendBytes(b []byte, number uint64, body []byte) []byte {
+	return append(binary.AppendUvarint(binary.AppendUvarint(b, number<<3|wireBytes), uint64(len(body))), body...)
 }
 
-func appendText(b []byte, number uint64, s string) []byte {
-	return appendBody(b, number, []byte(s))
+func appendString(b []byte, number uint64, s string) []byte {
+	return appendBytes(b, number, []byte(s))
 }
 
-func appendNumber(b []byte, number uint64, v int) []byte {
+func appendVarint(b []byte, number uint64, v int) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, number<<3), uint64(v))
 }

@@ -55,8 +55,8 @@ func TestExtendAddsToAGraph(t *testing.T) {
 		WeightBytes: 4 + 8 + 8,
 		Operators:   []Operator{{Name: "Add"}, {Name: "ReduceMax"}},
 	}
-	if got.Maker("z") != "ReduceMax" || got.Maker("y") != "Add" {
-		t.Errorf("z is made by %q and y by %q, want ReduceMax and Add", got.Maker("z"), got.Maker("y"))
+	if got.ProducerOp("z") != "ReduceMax" || got.ProducerOp("y") != "Add" {
+		t.Errorf("z is made by %q and y by %q, want ReduceMax and Add", got.ProducerOp("z"), got.ProducerOp("y"))
 	}
 	got.nodes = nil
 	got.constants = nil
@@ -65,7 +65,7 @@ func TestExtendAddsToAGraph(t *testing.T) {
 	}
 }
 
-func TestExtendRefuses(t *testing.T) {
+func TestExtendErrors(t *testing.T) {
 	whole := append(body(7, nodeOf("Add", "", "x", "y")), opset...)
 	for name, c := range map[string]struct {
 		file []byte

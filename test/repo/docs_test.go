@@ -137,7 +137,7 @@ func readExample(t *testing.T, b block) error {
 			return err
 		}
 		file, err := models.ParseManifest(b.info[2], []byte(read(t, b.info[2])))
-		if len(m.Golden.Pictures) == 0 { // the guide leaves it out: it is a command's work
+		if len(m.Golden.Images) == 0 { // the guide leaves it out: it is a command's work
 			file.Golden = models.Golden{}
 		}
 		if err == nil && !reflect.DeepEqual(m, file) {

@@ -133,7 +133,7 @@ func finishImport(
 	if err := printImport(a, result); err != nil {
 		return err
 	}
-	switch left := len(result.Left()); {
+	switch left := len(result.UnknownFields()); {
 	case left == 1:
 		return &cli.CheckError{Reason: fmt.Sprintf("1 value must be filled in: edit %s", manifest)}
 	case left > 1:
@@ -297,14 +297,14 @@ func printImport(a *cli.App, result importResult) error {
 		fmt.Fprintf(a.Out, "  %s\n", cli.Sanitize(r))
 	}
 	for _, s := range []struct {
-		standing modelimport.Standing
-		title    string
+		confidence modelimport.Confidence
+		title      string
 	}{
 		{modelimport.Known, "Known from the file, or from you:"},
 		{modelimport.Assumed, "Assumed, check them:"},
 		{modelimport.Unknown, "Unknown, fill them in:"},
 	} {
-		if err := printFields(a, s.title, p.With(s.standing), s.standing, p.Reasons); err != nil {
+		if err := printFields(a, s.title, p.FieldsWith(s.confidence), s.confidence, p.Reasons); err != nil {
 			return err
 		}
 	}
@@ -333,7 +333,7 @@ func printImport(a *cli.App, result importResult) error {
 			a.Out,
 			"  edit %s: it is refused until nothing in it is %s\n",
 			cli.Sanitize(manifest),
-			models.Unstated,
+			models.Placeholder,
 		)
 	}
 	if result.Samples == nil {
@@ -362,7 +362,13 @@ func isBuiltIn(name string) bool {
 }
 
 // printFields lists fields of one certainty, without repeating reasons.
-func printFields(a *cli.App, title string, fields []modelimport.Field, s modelimport.Standing, reasons []string) error {
+func printFields(
+	a *cli.App,
+	title string,
+	fields []modelimport.Field,
+	s modelimport.Confidence,
+	reasons []string,
+) error {
 	if len(fields) == 0 {
 		return nil
 	}

@@ -354,7 +354,7 @@ func goldenImage(file string) ([]byte, error) {
 		}
 		data = encoded.Bytes()
 	}
-	if len(data) > models.MaxGoldenFile {
+	if len(data) > models.MaxGoldenFileBytes {
 		return nil, nil
 	}
 	return data, nil

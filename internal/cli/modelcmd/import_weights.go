@@ -34,7 +34,7 @@ func inlineWeights(file string, graph []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer data.Close()
-	graph, err = onnx.Inline(graph, io.NewSectionReader(data, 0, info.Size()), models.MaxGraph-int64(len(graph)))
+	graph, err = onnx.Inline(graph, io.NewSectionReader(data, 0, info.Size()), models.MaxGraphBytes-int64(len(graph)))
 	if err != nil {
 		return nil, fmt.Errorf("with %s: %w", name, err)
 	}

@@ -31,7 +31,7 @@ func newPlant(t *testing.T) *plant {
 	p := &plant{t: t, onCopy: func() {}}
 	dir := t.TempDir()
 	repo, err := models.OpenWritable(
-		models.Writable{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30},
+		models.WritableConfig{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30},
 	)
 	p.check(err)
 	p.Service = New(Deps{

@@ -53,7 +53,7 @@ func (s *Service) install(name, version string, t worker.Trained, by string) (re
 	if t.Files[models.ManifestFile], err = models.WithTraining(t.Files[models.ManifestFile], t.Training); err != nil {
 		return ref, err
 	}
-	up, err := s.deps.Models.Begin(name, version)
+	up, err := s.deps.Models.BeginUpload(name, version)
 	if err != nil {
 		return ref, err
 	}

@@ -37,7 +37,7 @@ variants:
 golden:
   report_at: 0.3
   tolerance: {score: 0.06, box_px: 3, mask_iou: 0.9, heatmap: 0.02}
-  pictures:
+  images:
     - image: golden/board-1.png
       reference: golden/board-1-reference.png
       expect:

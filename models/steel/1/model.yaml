@@ -36,7 +36,7 @@ variants:
 golden:
   report_at: 0.3
   tolerance: {score: 0.02, box_px: 2, mask_iou: 0.9, heatmap: 0.02}
-  pictures:
+  images:
     - image: golden/texture-1.png
       expect:
         - {class: 'iron sheet ash', score: 0.9682, box: [0, 0, 256, 256]}

@@ -26,7 +26,7 @@ batch_sizes: [1, 2, 4]
 golden:
   report_at: 0.3
   tolerance: {score: 0.02, box_px: 2, mask_iou: 0.9, heatmap: 0.02}
-  pictures:
+  images:
     - image: golden/good.png
       heatmap: {file: golden/good-heatmap.png, low: 0.14673638343811035, high: 0.3989548683166504}
       expect:

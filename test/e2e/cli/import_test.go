@@ -52,7 +52,7 @@ func TestImportLaysOutAVersion(t *testing.T) {
 		" models activate grid@1",
 		"--set models.dir="+dir+" ",
 	)
-	if strings.Contains(out, models.Unstated) {
+	if strings.Contains(out, models.Placeholder) {
 		t.Errorf("got\n%s\nwant nothing left to state", out)
 	}
 	got, err := os.ReadFile(filepath.Join(dir, "grid", "1", models.GraphFile))
@@ -140,7 +140,7 @@ func TestImportLeavesOpenWhatItCannotKnow(t *testing.T) {
 		len(said.Fields) < 10 {
 		t.Errorf("got %+v", said)
 	}
-	contains(t, out, `{"field":"labels","value":"[open, short, spur]","standing":"known","why":"from --labels"}`)
+	contains(t, out, `{"field":"labels","value":"[open, short, spur]","confidence":"known","why":"from --labels"}`)
 }
 
 // TestImportOverwritesNothing imports one graph several times, with a version missing in between.
@@ -197,7 +197,7 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 	}
 	large := filepath.Join(dir, "large.onnx")
 	// a sparse file
-	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraph+1)); err != nil {
+	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraphBytes+1)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

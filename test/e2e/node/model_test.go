@@ -52,7 +52,11 @@ func readFile(t testing.TB, path string) []byte {
 // shipped returns graph and manifest of the model that ships, without its golden set.
 func shipped(t *testing.T) (graph, manifest []byte) {
 	t.Helper()
-	manifest = models.Without(readFile(t, testutil.RepoPath("models/pcb-pair/1/model.yaml")), "golden", "variants")
+	manifest = models.WithoutSections(
+		readFile(t, testutil.RepoPath("models/pcb-pair/1/model.yaml")),
+		"golden",
+		"variants",
+	)
 	return readFile(t, testutil.RepoPath("models/pcb-pair/1/model.onnx")), modeltest.SmallBatches(manifest)
 }
 

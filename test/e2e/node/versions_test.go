@@ -204,7 +204,7 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 	}
 	narrow := shippedFiles(t, "narrow")
 	narrow["model.yaml"] = bytes.Replace(
-		models.Without(narrow["model.yaml"], "golden"),
+		models.WithoutSections(narrow["model.yaml"], "golden"),
 		[]byte("height: 640"),
 		[]byte("height: 320"),
 		1,
@@ -224,7 +224,7 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 		}
 	}
 	fewer["model.yaml"] = bytes.Replace(
-		models.Without(fewer["model.yaml"], "golden"),
+		models.WithoutSections(fewer["model.yaml"], "golden"),
 		[]byte("pin-hole]"),
 		[]byte("pinhole]"),
 		1,

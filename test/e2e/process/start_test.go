@@ -169,7 +169,7 @@ func TestRecipesThatCannotJudgeSayWhy(t *testing.T) {
 	}
 	for path, data := range map[string][]byte{
 		filepath.Join(version, "model.onnx"):       graph[:len(graph)/2],
-		filepath.Join(version, "model.yaml"):       models.Without(manifest, "golden", "variants"),
+		filepath.Join(version, "model.yaml"):       models.WithoutSections(manifest, "golden", "variants"),
 		filepath.Join(s.recipes, "corrupt.yaml"):   ofModel("corrupt", "cut-off"),
 		filepath.Join(s.recipes, "elsewhere.yaml"): ofModel("elsewhere", "no-such-model"),
 	} {

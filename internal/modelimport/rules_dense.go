@@ -22,9 +22,9 @@ var oneLabel = assumed("labels", "[anomaly]", "what is found has one name; recip
 
 // anomalibRule knows anomalib 2's exports by the names of their outputs, and 1's by a map beside an unnamed score, or
 // beside the two maps that EfficientAD makes it of.
-func anomalibRule(f *facts) []candidate {
-	c := candidate{
-		rank:    byName,
+func anomalibRule(f *graphFacts) []hypothesis {
+	c := hypothesis{
+		rank:    rankName,
 		decoder: anomaly,
 		task:    models.TaskAnomaly,
 		classes: 1,
@@ -42,9 +42,9 @@ func anomalibRule(f *facts) []candidate {
 			decides = score.Name
 		}
 		// anomalib's normalisation ends with a clamp to 0..1. Raw scores end in whatever their network does.
-		if maker := f.model.Maker(decides); maker != "Clip" && maker != "Min" {
+		if maker := f.model.ProducerOp(decides); maker != "Clip" && maker != "Min" {
 			c = anomalib1(
-				byName,
+				rankName,
 				"the outputs have anomalib 2's names, and scores are raw: it was exported without having been validated",
 				c.tensors...)
 			c.family = "anomalib 2"
@@ -54,18 +54,19 @@ func anomalibRule(f *facts) []candidate {
 					return t.role == roleLabel || t.role == roleMask
 				},
 			)
-			c.pixels = stretched("anomalib 2, which resizes and normalises in the graph", byPillow)
+			c.preprocessing = stretched("anomalib 2, which resizes and normalises in the graph", filterPillow)
 			c.output[0].Why = "better run engine.test of anomalib, export it again and import that; " +
 				"else {image_threshold: .., pred_scores.min: .., pred_scores.max: .., pixel_threshold: " +
 				".., anomaly_maps.min: .., anomaly_maps.max: ..} of images that you know"
-			return []candidate{c}
+			return []hypothesis{c}
 		}
-		c.family, c.because = "anomalib 2", "the outputs have its names: "+c.sayTensors()
-		c.pixels = stretched("anomalib 2, which resizes and normalises in the graph", byPillow)
-		return []candidate{c}
+		c.family = "anomalib 2"
+		c.reason = "the outputs have its names: " + c.formatTensors()
+		c.preprocessing = stretched("anomalib 2, which resizes and normalises in the graph", filterPillow)
+		return []hypothesis{c}
 	}
 	out, ok := f.output("output")
-	if !ok || !like(out, 0, 1, 0, 0) {
+	if !ok || !hasShape(out, 0, 1, 0, 0) {
 		return nil
 	}
 	others := slices.DeleteFunc(slices.Clone(f.outputs), func(t onnx.Tensor) bool {
@@ -73,23 +74,20 @@ func anomalibRule(f *facts) []candidate {
 	})
 	switch {
 	case len(others) == 1 && isScore(others[0]):
-		return []candidate{
+		return []hypothesis{
 			anomalib1(
-				byName,
-				"the outputs are the map "+say(out)+" and the score "+say(others[0]),
+				rankName,
+				"the outputs are the map "+formatTensor(out)+" and the score "+formatTensor(others[0]),
 				tensor{roleMap, out},
 				tensor{roleScore, others[0]},
 			),
 		}
 	case len(others) == 2 && isFloat(out) && isMapLike(others[0], out) && isMapLike(others[1], out):
-		return []candidate{
+		return []hypothesis{
 			anomalib1(
-				byName,
-				"the outputs are the map "+say(
-					out,
-				)+" and two more, "+sayAll(
-					others,
-				)+", as of EfficientAD, whose student and autoencoder have one each; "+
+				rankName,
+				"the outputs are the map "+formatTensor(out)+" and two more, "+formatTensors(others)+
+					", as of EfficientAD, whose student and autoencoder have one each; "+
 					"which is which the file does not say, and only the first is read",
 				tensor{roleMap, out},
 			),
@@ -101,26 +99,26 @@ func anomalibRule(f *facts) []candidate {
 // isScore reports whether an output may be the score that anomalib 1 leaves without a name.
 func isScore(t onnx.Tensor) bool {
 	_, err := strconv.Atoi(strings.TrimPrefix(t.Name, "onnx::"))
-	return err == nil || like(t, 0) || like(t, 0, 1)
+	return err == nil || hasShape(t, 0) || hasShape(t, 0, 1)
 }
 
 // isMapLike reports whether an output has the form of a map.
-func isMapLike(t, m onnx.Tensor) bool { return isFloat(t) && like(t, m.Shape...) }
+func isMapLike(t, m onnx.Tensor) bool { return isFloat(t) && hasShape(t, m.Shape...) }
 
-// anomalib1 is a reading as anomalib 1, whose scores are raw: metadata.json beside the graph has the thresholds.
-func anomalib1(rank int, because string, ts ...tensor) candidate {
+// anomalib1 returns the hypothesis of anomalib 1, whose raw scores need the thresholds in metadata.json.
+func anomalib1(rank int, reason string, ts ...tensor) hypothesis {
 	const family = "anomalib 1"
-	return candidate{
+	return hypothesis{
 		rank:              rank,
 		family:            family,
 		decoder:           anomaly,
 		task:              models.TaskAnomaly,
 		classes:           1,
 		labels:            oneLabel,
-		because:           because,
+		reason:            reason,
 		tensors:           ts,
 		losesAntialiasing: true,
-		pixels:            stretched(family+", which resizes and normalises in the graph", byPillow),
+		preprocessing:     stretched(family+", which resizes and normalises in the graph", filterPillow),
 		output: []field{
 			unknown(
 				"normalization",
@@ -131,8 +129,8 @@ func anomalib1(rank int, because string, ts ...tensor) candidate {
 	}
 }
 
-// wholeRule reads graphs that answer for the whole image, or for each of its pixels, by their shapes.
-func wholeRule(f *facts) []candidate {
+// singleOutputRule matches classifiers, segmenters and anomaly models with one output, by shape.
+func singleOutputRule(f *graphFacts) []hypothesis {
 	if len(f.outputs) != 1 {
 		return nil
 	}
@@ -140,68 +138,72 @@ func wholeRule(f *facts) []candidate {
 	switch {
 	case isFloat(out) && len(out.Shape) == 1 && len(f.options.Labels) == 2: // a binary classifier, squeezed
 		out.Shape = []int64{out.Shape[0], 1}
-		return scoresOfPicture(f, out)
+		return imageScoreHypotheses(f, out)
 	case isFloat(out) && len(out.Shape) == 1:
-		return []candidate{
-			anomalib1(byShape, "the only output is a score for each image, "+say(out), tensor{roleScore, out}),
+		return []hypothesis{
+			anomalib1(
+				rankShape,
+				"the only output is a score for each image, "+formatTensor(out),
+				tensor{roleScore, out},
+			),
 		}
 	// else rows of what was found
-	case isFloat(out) && len(out.Shape) == 2 && (out.Shape[0] > 0 || f.first().batch == 0):
-		return scoresOfPicture(f, out)
+	case isFloat(out) && len(out.Shape) == 2 && (out.Shape[0] > 0 || f.firstImage().batch == 0):
+		return imageScoreHypotheses(f, out)
 	case isFloat(out) && len(out.Shape) == 4:
-		return scoresOfPixels(f, out)
-	case isInteger(out) && f.first().isOnePlane(out):
-		c := candidate{
-			rank:       byShape,
-			family:     "semantic segmentation",
-			decoder:    segmentation,
-			task:       models.TaskSegment,
-			because:    "the only output is a class for each pixel, " + say(out),
-			tensors:    []tensor{{roleLabels, out}},
-			pixels:     unknownPixels(),
-			background: true,
-			unlabelled: everywhere,
+		return pixelScoreHypotheses(f, out)
+	case isInteger(out) && f.firstImage().isOnePlane(out):
+		c := hypothesis{
+			rank:           rankShape,
+			family:         "semantic segmentation",
+			decoder:        segmentation,
+			task:           models.TaskSegment,
+			reason:         "the only output is a class for each pixel, " + formatTensor(out),
+			tensors:        []tensor{{roleLabels, out}},
+			preprocessing:  unknownPreprocessing(),
+			background:     true,
+			backgroundHint: genericBackgroundHint,
 		}
-		c.output = []field{c.askBackground()}
+		c.output = []field{c.backgroundField()}
 		if u := f.ultra; u.found && u.task == "semantic" {
-			c.rank = byMetadata
+			c.rank = rankMetadata
 			c.family = "Ultralytics semantic segmentation"
-			c.pixels = letterboxed(c.family, byOpenCV)
+			c.preprocessing = letterboxed(c.family, filterOpenCV)
 			c.background = false
 			c.output = nil
 		}
-		return []candidate{c}
+		return []hypothesis{c}
 	}
 	return nil
 }
 
-func scoresOfPicture(f *facts, out onnx.Tensor) []candidate {
-	c := candidate{
-		rank:    byShape,
-		family:  "a classifier",
-		decoder: classifier,
-		task:    models.TaskClassify,
-		classes: max(out.Shape[1], 0),
-		because: "the only output has one row of scores for each image, " + say(out),
-		tensors: []tensor{{models.RoleScores, out}},
-		pixels:  unknownPixels(),
-		output:  []field{f.activation(out)},
+func imageScoreHypotheses(f *graphFacts, out onnx.Tensor) []hypothesis {
+	c := hypothesis{
+		rank:          rankShape,
+		family:        "a classifier",
+		decoder:       classifier,
+		task:          models.TaskClassify,
+		classes:       max(out.Shape[1], 0),
+		reason:        "the only output has one row of scores for each image, " + formatTensor(out),
+		tensors:       []tensor{{models.RoleScores, out}},
+		preprocessing: unknownPreprocessing(),
+		output:        []field{f.activation(out)},
 	}
 	if u := f.ultra; u.found && u.task == "classify" {
-		c.rank = byMetadata
+		c.rank = rankMetadata
 		c.family = "Ultralytics classifier"
-		c.pixels = stretched(c.family, byPillow)
-		if in := f.first(); in.w == in.h { // its classify_transforms stretches an image to an oblong input
-			c.pixels.resize.Value = string(models.Crop)
+		c.preprocessing = stretched(c.family, filterPillow)
+		if in := f.firstImage(); in.w == in.h { // its classify_transforms stretches an image to an oblong input
+			c.preprocessing.resize.Value = string(models.Crop)
 		}
 	}
-	cs := []candidate{c}
+	cs := []hypothesis{c}
 	if out.Shape[1] == 1 && len(f.options.Labels) != 2 {
 		cs = append(
 			cs,
 			anomalib1(
-				byShape,
-				"the only score, "+say(out)+", may say how anomalous the image is",
+				rankShape,
+				"the only score, "+formatTensor(out)+", may say how anomalous the image is",
 				tensor{roleScore, out},
 			),
 		)
@@ -209,23 +211,23 @@ func scoresOfPicture(f *facts, out onnx.Tensor) []candidate {
 	return cs
 }
 
-func scoresOfPixels(f *facts, out onnx.Tensor) []candidate {
-	classes := f.first().classAxis(out)
-	c := candidate{
-		rank:       byShape,
-		family:     "semantic segmentation",
-		decoder:    segmentation,
-		task:       models.TaskSegment,
-		classes:    classes,
-		background: true,
-		unlabelled: everywhere,
-		because:    "the only output has scores for each pixel, " + say(out),
-		tensors:    []tensor{{models.RoleScores, out}},
-		pixels:     unknownPixels(),
-		output:     []field{f.activation(out)},
+func pixelScoreHypotheses(f *graphFacts, out onnx.Tensor) []hypothesis {
+	classes := f.firstImage().classAxis(out)
+	c := hypothesis{
+		rank:           rankShape,
+		family:         "semantic segmentation",
+		decoder:        segmentation,
+		task:           models.TaskSegment,
+		classes:        classes,
+		background:     true,
+		backgroundHint: genericBackgroundHint,
+		reason:         "the only output has scores for each pixel, " + formatTensor(out),
+		tensors:        []tensor{{models.RoleScores, out}},
+		preprocessing:  unknownPreprocessing(),
+		output:         []field{f.activation(out)},
 	}
-	switch maker := f.model.Maker(out.Name); {
-	case slices.Contains(alone, maker):
+	switch maker := f.model.ProducerOp(out.Name); {
+	case slices.Contains(sigmoidOps, maker):
 		c.output = append(
 			c.output,
 			known(
@@ -240,15 +242,15 @@ func scoresOfPixels(f *facts, out onnx.Tensor) []candidate {
 	if classes == 1 {
 		c.background = false
 	} else {
-		c.output = append(c.output, c.askBackground())
+		c.output = append(c.output, c.backgroundField())
 	}
-	cs := []candidate{c}
+	cs := []hypothesis{c}
 	if classes <= 1 {
 		cs = append(
 			cs,
 			anomalib1(
-				byShape,
-				"the only output, "+say(out)+", may be a map of how anomalous each pixel is",
+				rankShape,
+				"the only output, "+formatTensor(out)+", may be a map of how anomalous each pixel is",
 				tensor{roleMap, out},
 			),
 		)
@@ -256,16 +258,16 @@ func scoresOfPixels(f *facts, out onnx.Tensor) []candidate {
 	return cs
 }
 
-// everywhere tells the background of models that name it like any class.
-const everywhere = "the one that is found all over a good image, often the first or the last"
+// genericBackgroundHint tells the user how to recognize the background class.
+const genericBackgroundHint = "the one that is found all over a good image, often the first or the last"
 
-// alone are the operators that make a score of each number by itself.
-var alone = []string{"Sigmoid", "HardSigmoid"}
+// sigmoidOps are the operators that score each class independently.
+var sigmoidOps = []string{"Sigmoid", "HardSigmoid"}
 
 // activation says what is left to do with scores, by what the graph did last.
-func (f *facts) activation(t onnx.Tensor) field {
-	maker := f.model.Maker(t.Name)
-	if maker == "Softmax" || slices.Contains(alone, maker) {
+func (f *graphFacts) activation(t onnx.Tensor) field {
+	maker := f.model.ProducerOp(t.Name)
+	if maker == "Softmax" || slices.Contains(sigmoidOps, maker) {
 		return known("activation", "none", fmt.Sprintf("the graph's last step is %s", maker))
 	}
 	return unknown(

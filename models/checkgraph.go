@@ -12,12 +12,11 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// MaxGraph is the most bytes that a graph may have, 1 GiB. ONNX itself ends at 2 GiB, and a node holds a graph in
-// memory while it checks and loads it.
-const MaxGraph = 1 << 30
+// MaxGraphBytes limits a graph to 1 GiB. ONNX itself allows 2 GiB, but a node holds the graph in memory while it
+// checks and loads it.
+const MaxGraphBytes = 1 << 30
 
-// What ONNX Runtime 1.31 loads: the newest version of the file format, and of each domain that has operators of its
-// own.
+// The newest IR version and opsets that ONNX Runtime 1.31 loads.
 const maxIR = 13
 
 var maxOpset = map[string]int64{"": 26, "ai.onnx.ml": 5, "com.microsoft": 1}
@@ -25,8 +24,9 @@ var maxOpset = map[string]int64{"": 26, "ai.onnx.ml": 5, "com.microsoft": 1}
 //go:embed operators.txt
 var operatorsText string
 
-// standard are the operators of the domains ai.onnx and ai.onnx.ml that ONNX Runtime 1.31 has, by onnx.Operator.String.
-var standard = func() map[string]bool {
+// standardOperators are the operators of the domains ai.onnx and ai.onnx.ml that ONNX Runtime 1.31 has, by
+// onnx.Operator.String.
+var standardOperators = func() map[string]bool {
 	out := map[string]bool{}
 	for line := range strings.Lines(operatorsText) {
 		if strings.HasPrefix(line, "#") {
@@ -39,8 +39,8 @@ var standard = func() map[string]bool {
 	return out
 }()
 
-// contrib are the operators of the domain com.microsoft that ONNX Runtime 1.31 has for the CPU.
-var contrib = strings.Fields(`
+// contribOperators are the operators of the domain com.microsoft that ONNX Runtime 1.31 has for the CPU.
+var contribOperators = strings.Fields(`
 	Attention AttnLSTM BeamSearch BiasGelu BifurcationDetector BranchwiseRMSNorm CDist CausalConvWithState
 	ConvTransposeWithDynamicPads CropAndResize DecoderMaskedMultiHeadAttention DequantizeLinear DynamicQuantizeLSTM
 	DynamicQuantizeMatMul DynamicTimeWarping EmbedLayerNormalization EngramGate ExpandDims FastGelu FusedConv
@@ -54,11 +54,9 @@ var contrib = strings.Fields(`
 	SparseAttention SparseToDenseMatMul Tokenizer TransposeMatMul Trilu UnfoldTensor Unique VarlenNGramHashMapping
 	WhisperBeamSearch WordConvEmbedding`)
 
-// CheckGraph reads the bytes of a model.onnx and refuses a graph that no node takes, whatever its manifest: one above
-// MaxGraph, one that keeps tensors in other files, that needs operators which ONNX Runtime does not have or a newer
-// ONNX Runtime, or that has no image input. Graphs within graphs count. It runs nothing. The error wraps
-// inspection.ErrInvalid and lists everything, one per line, each with its remedy. The answer is what the graph says of
-// itself.
+// CheckGraph parses a model.onnx without running it, and rejects a graph that no node can load: one that is too large,
+// has external data, needs unknown operators or a newer ONNX Runtime, or has no image input. Subgraphs are checked
+// too. The error wraps inspection.ErrInvalid and lists each problem on its own line, with its remedy.
 func CheckGraph(graph []byte) (*onnx.Model, error) {
 	if err := CheckGraphSize(int64(len(graph))); err != nil {
 		return nil, err
@@ -67,29 +65,29 @@ func CheckGraph(graph []byte) (*onnx.Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	errs := append(newerThanRuntime(m), unknownOperators(m), dataElsewhere(m), noPictureInput(m))
+	errs := append(checkVersions(m), checkOperators(m), checkNoExternalData(m), checkImageInput(m))
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	}
 	return m, nil
 }
 
-// CheckGraphSize refuses a graph above MaxGraph bytes, for callers that know the size before they read. The error wraps
-// inspection.ErrInvalid.
+// CheckGraphSize refuses a graph above MaxGraphBytes bytes, for callers that know the size before they read. The error
+// wraps inspection.ErrInvalid.
 func CheckGraphSize(size int64) error {
-	if size > MaxGraph {
+	if size > MaxGraphBytes {
 		return fmt.Errorf(
 			"%w: the graph has %d bytes, more than the %d that a node takes: "+
 				"export it in float16 or int8, or a smaller network",
 			inspection.ErrInvalid,
 			size,
-			MaxGraph,
+			MaxGraphBytes,
 		)
 	}
 	return nil
 }
 
-func newerThanRuntime(m *onnx.Model) []error {
+func checkVersions(m *onnx.Model) []error {
 	var errs []error
 	if m.IR > maxIR {
 		errs = append(
@@ -125,11 +123,11 @@ func domainName(domain string) string {
 	return domain
 }
 
-func unknownOperators(m *onnx.Model) error {
+func checkOperators(m *onnx.Model) error {
 	var names []string
 	for _, o := range m.Operators {
-		if slices.Contains(m.Functions, o) || standard[o.String()] ||
-			o.Domain == "com.microsoft" && slices.Contains(contrib, o.Name) {
+		if slices.Contains(m.Functions, o) || standardOperators[o.String()] ||
+			o.Domain == "com.microsoft" && slices.Contains(contribOperators, o.Name) {
 			continue
 		}
 		names = append(names, fmt.Sprintf("%.60q", o.String()))
@@ -140,25 +138,24 @@ func unknownOperators(m *onnx.Model) error {
 	return fmt.Errorf(
 		"operators that ONNX Runtime does not have: %s: export with standard operators alone, "+
 			"without plug-ins of another runtime",
-		shorten(names),
+		abbreviateList(names),
 	)
 }
 
-// ReadOneFile reads a graph and refuses one that keeps tensors in other files, whose paths the runtime would follow
-// wherever they lead. It is what of CheckGraph a node asks again before it loads. The error wraps
-// inspection.ErrInvalid.
-func ReadOneFile(graph []byte) (*onnx.Model, error) {
+// ReadSelfContained parses a graph and rejects external data, whose paths the runtime would follow anywhere. A node
+// repeats this part of CheckGraph before each load. The error wraps inspection.ErrInvalid.
+func ReadSelfContained(graph []byte) (*onnx.Model, error) {
 	m, err := onnx.Read(graph)
 	if err != nil {
 		return nil, err
 	}
-	if err := dataElsewhere(m); err != nil {
+	if err := checkNoExternalData(m); err != nil {
 		return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	}
 	return m, nil
 }
 
-func dataElsewhere(m *onnx.Model) error {
+func checkNoExternalData(m *onnx.Model) error {
 	if len(m.External) == 0 {
 		return nil
 	}
@@ -168,14 +165,14 @@ func dataElsewhere(m *onnx.Model) error {
 	}
 	return fmt.Errorf(
 		"tensors that lie in other files: %s: save the graph as one file (onnx.save_model without external data)",
-		shorten(names),
+		abbreviateList(names),
 	)
 }
 
-func noPictureInput(m *onnx.Model) error {
+func checkImageInput(m *onnx.Model) error {
 	var names []string
 	for _, t := range m.Inputs {
-		if TakesPicture(t) {
+		if IsImageInput(t) {
 			return nil
 		}
 		names = append(names, fmt.Sprintf("%.60q %s %v", t.Name, t.Type, t.Shape))
@@ -186,34 +183,34 @@ func noPictureInput(m *onnx.Model) error {
 	return fmt.Errorf(
 		"no image input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32, float16 or uint8; "+
 			"the graph's inputs are %s: export the network with its image as input, in float32",
-		shorten(names),
+		abbreviateList(names),
 	)
 }
 
-// TakesPicture reports whether an input can be filled with an image: it has four axes, or three without a
+// IsImageInput reports whether an input can be filled with an image: it has four axes, or three without a
 // batch, and is float32, float16 or uint8.
-func TakesPicture(t onnx.Tensor) bool {
+func IsImageInput(t onnx.Tensor) bool {
 	pixels := slices.Contains([]TensorType{Float32, Float16, Uint8}, TensorType(t.Type))
 	return pixels && (len(t.Shape) == 4 || len(t.Shape) == 3)
 }
 
-// shorten lists at most five names.
-func shorten(names []string) string {
+// abbreviateList lists at most five names.
+func abbreviateList(names []string) string {
 	if more := len(names) - 5; more > 0 {
 		names = append(slices.Clone(names[:5]), fmt.Sprintf("%d more", more))
 	}
 	return strings.Join(names, ", ")
 }
 
-// InfoOf returns what the graph says of itself as Manifest.Check takes it. Shapes that the file leaves out are nil;
-// ONNX Runtime may know more of them once it has loaded the graph.
+// InfoOf converts a parsed graph for Manifest.Check. Undeclared shapes are nil; ONNX Runtime may infer them when it
+// loads the graph.
 func InfoOf(m *onnx.Model) GraphInfo {
 	return GraphInfo{
-		Inputs:       infos(m.Inputs),
-		Outputs:      infos(m.Outputs),
-		LargestBatch: LargestBatch(m.Metadata),
-		OneScale:     OneScale(m),
-		File:         m,
+		Inputs:              infos(m.Inputs),
+		Outputs:             infos(m.Outputs),
+		LargestBatch:        LargestBatch(m.Metadata),
+		DynamicQuantization: UsesDynamicQuantization(m),
+		File:                m,
 	}
 }
 

@@ -6,11 +6,11 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// pixels say how an image becomes a tensor. Fields with an empty path are left out of the manifest.
-type pixels struct{ color, sources, resize, interpolation, anchor, pad, scale, mean, std field }
+// preprocessing holds the manifest fields that turn an image into a tensor. Fields with an empty path are omitted.
+type preprocessing struct{ color, sources, resize, interpolation, anchor, pad, scale, mean, std field }
 
 const (
-	perByte      = "0.00392156862745098" // 1/255
+	byteScale    = "0.00392156862745098" // 1/255
 	imageNetMean = "[0.485, 0.456, 0.406]"
 	imageNetStd  = "[0.229, 0.224, 0.225]"
 )
@@ -21,31 +21,28 @@ type filter struct {
 	by   string
 }
 
-// The filters of training programs. Which family uses which stands in its own code:
-//
-//	byOpenCV     Ultralytics and YOLOv5 (LetterBox), YOLOv6 (load_image), YOLOX (preproc), SuperGradients
-//	             (_rescale_image), mmcv (imresize)
-//	byArea       MMYOLO (YOLOv5KeepRatioResize), and models/training for boards
-//	byPillow     torchvision's Resize of Pillow's images, and of tensors with antialias: Ultralytics' classifiers, RT-
-//	             DETR and D-FINE
-//	             of their authors, RF-DETR, anomalib; Pillow's own: SSD of the ONNX model zoo
-//	byTorch      torchvision's detectors (GeneralizedRCNNTransform), without antialias
-//	byTensorFlow the Object Detection API (resize_image, fixed_shape_resizer)
+// The resize filters of training frameworks, according to their source code:
+//   - filterOpenCV: Ultralytics and YOLOv5 (LetterBox), YOLOv6 (load_image), YOLOX (preproc), SuperGradients
+//     (_rescale_image), mmcv (imresize).
+//   - filterArea: MMYOLO (YOLOv5KeepRatioResize), and models/training for boards.
+//   - filterPillow: Pillow, and torchvision's Resize with antialiasing. Used by Ultralytics' classifiers, the original
+//     RT-DETR and D-FINE, RF-DETR, anomalib, and the ONNX model zoo's SSD.
+//   - filterTorch: torchvision's detectors (GeneralizedRCNNTransform), without antialiasing.
+//   - filterTensorFlow: the Object Detection API (resize_image, fixed_shape_resizer).
 var (
-	byOpenCV     = filter{models.Linear, "as cv2.resize"}
-	byArea       = filter{models.Area, "as cv2.resize with INTER_AREA"}
-	byPillow     = filter{models.Antialias, "as Pillow and torchvision"}
-	byTorch      = filter{models.Linear, "as torch.nn.functional.interpolate"}
-	byTensorFlow = filter{models.Linear, "as tf.image.resize"}
+	filterOpenCV     = filter{models.Linear, "as cv2.resize"}
+	filterArea       = filter{models.Area, "as cv2.resize with INTER_AREA"}
+	filterPillow     = filter{models.Antialias, "as Pillow and torchvision"}
+	filterTorch      = filter{models.Linear, "as torch.nn.functional.interpolate"}
+	filterTensorFlow = filter{models.Linear, "as tf.image.resize"}
 )
 
 // field proposes the filter. One that leaves pixels out says so, for a defect may lie there.
 func (f filter) field(family string) field {
 	why := f.by + ", " + usual(family)
 	if f.name == models.Linear {
-		why = f.by + ", which leaves pixels out of images more than twice as large: antialias does not; " + usual(
-			family,
-		)
+		why = f.by + ", which leaves pixels out of images more than twice as large: antialias does not; " +
+			usual(family)
 	}
 	return assumed("interpolation", string(f.name), why)
 }
@@ -53,39 +50,39 @@ func (f filter) field(family string) field {
 func usual(family string) string { return "usual for " + family + ", check" }
 
 // letterboxed is what most YOLO exports want: the whole image in RGB, 0 to 1, on a grey border.
-func letterboxed(family string, f filter) pixels {
+func letterboxed(family string, f filter) preprocessing {
 	why := usual(family)
-	return pixels{
+	return preprocessing{
 		color:         assumed("color", string(models.RGB), why),
 		resize:        assumed("resize", string(models.Letterbox), why),
 		interpolation: f.field(family),
 		anchor:        assumed("anchor", string(models.Center), why),
 		pad:           assumed("pad", "114", why),
-		scale:         assumed("scale", perByte, "values of 0..1, "+why),
+		scale:         assumed("scale", byteScale, "values of 0..1, "+why),
 	}
 }
 
 // stretched is RGB of 0 to 1, brought to the input's size without a border.
-func stretched(family string, f filter) pixels {
+func stretched(family string, f filter) preprocessing {
 	why := usual(family)
-	return pixels{
+	return preprocessing{
 		color:         assumed("color", string(models.RGB), why),
 		resize:        assumed("resize", string(models.Stretch), why),
 		interpolation: f.field(family),
-		scale:         assumed("scale", perByte, "values of 0..1, "+why),
+		scale:         assumed("scale", byteScale, "values of 0..1, "+why),
 	}
 }
 
 // normalised adds ImageNet's mean and deviation, which apply to values of 0 to 1.
-func (p pixels) normalised(family string) pixels {
+func (p preprocessing) normalised(family string) preprocessing {
 	p.mean = assumed("mean", imageNetMean, "ImageNet's, "+usual(family))
 	p.std = assumed("std", imageNetStd, "ImageNet's, "+usual(family))
 	return p
 }
 
-// unknownPixels leaves everything to be stated.
-func unknownPixels() pixels {
-	return pixels{
+// unknownPreprocessing leaves everything to be stated.
+func unknownPreprocessing() preprocessing {
+	return preprocessing{
 		color: unknown("color", "rgb or bgr, as in training"),
 		resize: unknown(
 			"resize",
@@ -96,16 +93,16 @@ func unknownPixels() pixels {
 			string(models.Antialias),
 			"as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check",
 		),
-		scale: unknown("scale", "1 for values of 0..255, "+perByte+" (1/255) for 0..1"),
+		scale: unknown("scale", "1 for values of 0..255, "+byteScale+" (1/255) for 0..1"),
 		mean:  unknown("mean", "[0] for none, "+imageNetMean+" for ImageNet's after 1/255"),
 		std:   unknown("std", "[1] for none, "+imageNetStd+" for ImageNet's after 1/255"),
 	}
 }
 
 // fields writes one input out.
-func (p picture) fields(x pixels) []field {
+func (p imageInput) fields(x preprocessing) []field {
 	fs := []field{
-		known("name", scalar(p.Name), "from the graph's input "+say(p.Tensor)),
+		known("name", scalar(p.Name), "from the graph's input "+formatTensor(p.Tensor)),
 		known("layout", string(p.layout), fmt.Sprintf("from the %d channels of the graph's input", p.channels)),
 	}
 	if p.openChannels {
@@ -118,7 +115,7 @@ func (p picture) fields(x pixels) []field {
 		x.std = field{}
 	}
 	x = x.forChannels(p.channels)
-	if p.openChannels && x.color.Standing == Unknown {
+	if p.openChannels && x.color.Confidence == Unknown {
 		x.color = unknown("color", "rgb, bgr or gray, as in training")
 	}
 	for _, fd := range []field{p.width, p.height, x.color, x.sources, x.resize, x.interpolation, x.anchor, x.pad, x.scale, x.mean, x.std} {
@@ -129,14 +126,13 @@ func (p picture) fields(x pixels) []field {
 	return fs
 }
 
-// forChannels brings colour and sources together with the number of channels, which three for an image in colour is
-// the usual one.
-func (p pixels) forChannels(n int) pixels {
+// forChannels adapts colour and sources to an input that does not have three channels.
+func (p preprocessing) forChannels(n int) preprocessing {
 	const pair = "the graph compares images: from frame, reference and difference, in the order of its channels"
 	switch n {
 	case 1:
 		p.color = known("color", string(models.Gray), "from the one channel of the graph's input")
-		if p.mean.Standing == Assumed { // one for each colour
+		if p.mean.Confidence == Assumed { // one for each colour
 			p.mean = unknown("mean", "one value, as in training")
 			p.std = unknown("std", "one value, as in training")
 		}
@@ -144,7 +140,7 @@ func (p pixels) forChannels(n int) pixels {
 		p.color = known("color", string(models.Gray), "from the two channels of the graph's input")
 		p.sources = unknown("sources", pair)
 	case 6, 9:
-		if p.color.Standing != Unknown {
+		if p.color.Confidence != Unknown {
 			p.color = unknown("color", "rgb or bgr, as in training")
 		}
 		p.sources = unknown("sources", pair)

@@ -35,7 +35,7 @@ func operator(domain, name string) []byte {
 	return message(1, message(4, []byte(name)), message(7, []byte(domain)))
 }
 
-func TestCheckGraphTakesWhatNodesRun(t *testing.T) {
+func TestCheckGraphAcceptsValidGraphs(t *testing.T) {
 	for name, graph := range map[string][]byte{
 		"float32":                            append(imports("", 25), graphOf(1, 4)...),
 		"without batch":                      append(imports("", 17), graphOf(1, 3)...),
@@ -55,7 +55,7 @@ func TestCheckGraphTakesWhatNodesRun(t *testing.T) {
 	}
 }
 
-func TestCheckGraphRefuses(t *testing.T) {
+func TestCheckGraphRejectsInvalidGraphs(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		graph []byte
@@ -102,13 +102,16 @@ func TestCheckGraphRefuses(t *testing.T) {
 			}
 		}
 	}
-	if err := CheckGraphSize(MaxGraph + 1); !errors.Is(err, inspection.ErrInvalid) || CheckGraphSize(MaxGraph) != nil {
+	if err := CheckGraphSize(
+		MaxGraphBytes + 1,
+	); !errors.Is(err, inspection.ErrInvalid) ||
+		CheckGraphSize(MaxGraphBytes) != nil {
 		t.Errorf("one byte above MaxGraph: got %v, want ErrInvalid; MaxGraph itself: none", err)
 	}
 }
 
-// TestWhatShippedGraphsSay compares the reader with what ONNX Runtime says of the graph that ships.
-func TestWhatShippedGraphsSay(t *testing.T) {
+// TestShippedGraphMatchesManifest compares the reader with what ONNX Runtime says of the graph that ships.
+func TestShippedGraphMatchesManifest(t *testing.T) {
 	data, err := shipped.ReadFile("pcb-pair/1/" + GraphFile)
 	if err != nil {
 		t.Fatal(err)

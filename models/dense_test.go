@@ -9,15 +9,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// evidenceManifest is a manifest of a task with the output fields and labels given.
-func evidenceManifest(task, output, labels string) string {
+// denseManifest is a manifest of a task with the output fields and labels given.
+func denseManifest(task, output, labels string) string {
 	return "task: " + task + "\ninputs:\n  - {name: x, layout: NCHW, width: 64, height: 32, color: gray, resize: " +
 		"stretch}\noutput: " + output + "\nlabels: " + labels + "\n"
 }
 
 const anomalib1 = "image_threshold: 4, pred_scores.min: 1, pred_scores.max: 9"
 
-func TestEvidenceManifestsFillInWhatIsLeftOut(t *testing.T) {
+func TestDenseManifestDefaults(t *testing.T) {
 	zero := 0
 	for _, c := range []struct {
 		task, output, labels string
@@ -39,7 +39,7 @@ func TestEvidenceManifestsFillInWhatIsLeftOut(t *testing.T) {
 			Output{RegionAt: 0.7, MinRegion: 1, Normalization: &Normalization{4, 1, 9, 5, 2, 3}},
 		},
 	} {
-		m, err := ParseManifest("m.yaml", []byte(evidenceManifest(c.task, c.output, c.labels)))
+		m, err := ParseManifest("m.yaml", []byte(denseManifest(c.task, c.output, c.labels)))
 		if err != nil {
 			t.Errorf("%s: %v", c.output, err)
 			continue
@@ -56,7 +56,7 @@ func TestEvidenceManifestsFillInWhatIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestEvidenceManifestsRefuse(t *testing.T) {
+func TestDenseManifestErrors(t *testing.T) {
 	for _, c := range []struct{ task, output, labels, want string }{
 		{"detect", "{decoder: classifier, tensors: {scores: s}, activation: none}", "[a]", "output.decoder: classifier does not suit task: detect: use peak-grid"},
 		{"segment", "{decoder: anomaly, tensors: {score: s}}", "[a]", "use segmentation, yolov5, yolov8, yolo-end2end"},
@@ -93,15 +93,15 @@ func TestEvidenceManifestsRefuse(t *testing.T) {
 		{"anomaly", "{decoder: anomaly, tensors: {map: m}, normalization: {" + anomalib1 + "}}", "[a]", "output.normalization.pixel_threshold: required"},
 		{"detect", "{decoder: ssd, tensors: {scores: s, boxes: b}, region_at: 0.5}", "[a]", "output.region_at: has no effect"},
 	} {
-		_, err := ParseManifest("m.yaml", []byte(evidenceManifest(c.task, c.output, c.labels)))
+		_, err := ParseManifest("m.yaml", []byte(denseManifest(c.task, c.output, c.labels)))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s %s:\ngot  %v\nwant ErrInvalid with %s", c.task, c.output, err, c.want)
 		}
 	}
 }
 
-// TestEvidenceFitsItsGraph holds manifests against what graphs declare: those of anomalib leave axes out or open.
-func TestEvidenceFitsItsGraph(t *testing.T) {
+// TestDenseManifestMatchesGraph holds manifests against what graphs declare: those of anomalib leave axes out or open.
+func TestDenseManifestMatchesGraph(t *testing.T) {
 	input := []TensorInfo{{"x", "float32", []int64{-1, 1, 32, 64}}}
 	anomalib2 := func(score, places []int64) []TensorInfo {
 		return []TensorInfo{
@@ -129,7 +129,7 @@ func TestEvidenceFitsItsGraph(t *testing.T) {
 		{"label map", "segment", "{decoder: segmentation, tensors: {labels: l}}", "[a, b]", []TensorInfo{{"l", "int64", []int64{-1, 8, 16}}}, ""},
 		{"label map with a channel", "segment", "{decoder: segmentation, tensors: {labels: l}}", "[a, b]", []TensorInfo{{"l", "uint8", []int64{-1, 1, 8, 16}}}, ""},
 	} {
-		m, err := ParseManifest("m.yaml", []byte(evidenceManifest(c.task, c.output, c.labels)))
+		m, err := ParseManifest("m.yaml", []byte(denseManifest(c.task, c.output, c.labels)))
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestParseManifestRefusesWhatIsNotStated: a proposal with something left to state is no manifest, whatever kind of
+// TestParseManifestRejectsPlaceholder: a proposal with something left to state is no manifest, whatever kind of
 // value it is.
-func TestParseManifestRefusesWhatIsNotStated(t *testing.T) {
+func TestParseManifestRejectsPlaceholder(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"task: detect", "task: UNKNOWN", "m.yaml:1: task: UNKNOWN: state it"},
 		{"width: 320", "width: UNKNOWN", "m.yaml:5: inputs[0].width: UNKNOWN: state it"},
@@ -29,11 +29,11 @@ func TestParseManifestRefusesWhatIsNotStated(t *testing.T) {
 	}
 }
 
-// TestQuotedUnknownIsAName: a class may be called so.
-func TestQuotedUnknownIsAName(t *testing.T) {
+// TestQuotedPlaceholderIsALabel: a class may be called so.
+func TestQuotedPlaceholderIsALabel(t *testing.T) {
 	for _, quoted := range []string{`"UNKNOWN"`, `'UNKNOWN'`} {
 		got, err := ParseManifest("m.yaml", []byte(strings.Replace(minimal, "scratch, dent", quoted, 1)))
-		if err != nil || !reflect.DeepEqual(got.Labels, []string{Unstated}) {
+		if err != nil || !reflect.DeepEqual(got.Labels, []string{Placeholder}) {
 			t.Errorf("%s: got %q, %v; want the label", quoted, got.Labels, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestReadOneFile(t *testing.T) {
+func TestReadSelfContained(t *testing.T) {
 	rest := append(field(8, []byte{2 << 3, 17}), field(7, nil)...) // what every file has: an opset and a graph
 	elsewhere := map[string][]byte{"data_location": {14 << 3, 1}, "external_data": field(13, []byte("x"))}
 	for what, tensor := range elsewhere {
@@ -25,7 +25,7 @@ func TestReadOneFile(t *testing.T) {
 			"training":              field(20, field(1, field(5, tensor))),
 			"second graph to merge": append(field(7, nil), field(7, field(5, tensor))...),
 		} {
-			if _, err := ReadOneFile(
+			if _, err := ReadSelfContained(
 				append(graph, rest...),
 			); !errors.Is(err, inspection.ErrInvalid) ||
 				!strings.Contains(err.Error(), "lie in other files") {
@@ -37,17 +37,17 @@ func TestReadOneFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ReadOneFile(graph); err != nil {
+	if _, err := ReadSelfContained(graph); err != nil {
 		t.Errorf("the shipped model: %v", err)
 	}
-	if _, err := ReadOneFile(append(field(7, field(5, []byte{14 << 3, 0})), rest...)); err != nil {
+	if _, err := ReadSelfContained(append(field(7, field(5, []byte{14 << 3, 0})), rest...)); err != nil {
 		t.Errorf("a tensor that says it lies here: %v", err)
 	}
 	deep := []byte{}
 	for range 60 {
 		deep = field(1, field(5, field(6, deep)))
 	}
-	if _, err := ReadOneFile(field(7, deep)); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := ReadSelfContained(field(7, deep)); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("graphs deep in each other: got %v, want ErrInvalid", err)
 	}
 }
@@ -61,7 +61,7 @@ func FuzzReadOneFile(f *testing.F) {
 	f.Add(field(7, field(5, []byte{14 << 3, 1})))
 	f.Add([]byte{0xFF, 0xFF, 0xFF})
 	f.Fuzz(func(t *testing.T, graph []byte) {
-		if _, err := ReadOneFile(graph); err != nil && !errors.Is(err, inspection.ErrInvalid) {
+		if _, err := ReadSelfContained(graph); err != nil && !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("got %v, want ErrInvalid or nothing", err)
 		}
 	})

@@ -6,8 +6,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The decoders of models that give no boxes. H and W are open: a map is spread evenly over the whole input, or
-// over Output.MapArea. With Output.Layout NHWC, the class axis of a map is its last.
+// Decoders for dense outputs: class scores and maps instead of boxes. H and W are dynamic. A map covers the whole
+// input, or Output.MapArea. With Output.Layout NHWC, the class axis comes last.
 const (
 	DecoderClassifier = "classifier" // scores [N,C], see Activation
 	// scores [N,C,H,W] (C+1 with a background class), see Activation; or labels [N,H,W] or [N,1,H,W]
@@ -16,7 +16,7 @@ const (
 	DecoderAnomaly = "anomaly"
 )
 
-// The roles of their tensors beyond those that box decoders have.
+// Tensor roles that only dense decoders have.
 const (
 	RoleMap   = "map"
 	RoleScore = "score"
@@ -24,7 +24,7 @@ const (
 	RoleMask  = "mask"  // 0 or 1
 )
 
-// The fields of output that they alone have.
+// Output fields that only dense decoders have.
 const (
 	fieldRegionAt      = "output.region_at"
 	fieldMinRegion     = "output.min_region"
@@ -48,8 +48,8 @@ type Normalization struct {
 	MapsMax        float64 `yaml:"anomaly_maps.max"` //
 }
 
-// evidenceAxes is OutputAxes for the decoders here, with the roles that the manifest leaves out. It is nil for others.
-func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
+// denseAxes is allAxes for the dense decoders. It returns nil for others.
+func (m Manifest) denseAxes(batch, classes Axis) map[string][]Axis {
 	open := func(role string) Axis {
 		return Axis{Size: -1, Field: "output.tensors." + role}
 	}
@@ -62,7 +62,7 @@ func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
 		}
 		return []Axis{batch, channels, open(role), open(role)}
 	}
-	picture := func(role string) []Axis { return planes(role, one(role)) }
+	singlePlane := func(role string) []Axis { return planes(role, one(role)) }
 	number := func(role string) []Axis { return []Axis{batch, one(role)} }
 	switch m.Output.Decoder {
 	case DecoderClassifier:
@@ -71,11 +71,11 @@ func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
 		}
 		return map[string][]Axis{RoleScores: {batch, classes}}
 	case DecoderSegmentation:
-		return map[string][]Axis{RoleScores: planes(RoleScores, classes), RoleLabels: picture(RoleLabels)}
+		return map[string][]Axis{RoleScores: planes(RoleScores, classes), RoleLabels: singlePlane(RoleLabels)}
 	case DecoderAnomaly:
 		return map[string][]Axis{
-			RoleMap:   picture(RoleMap),
-			RoleMask:  picture(RoleMask),
+			RoleMap:   singlePlane(RoleMap),
+			RoleMask:  singlePlane(RoleMask),
 			RoleScore: number(RoleScore),
 			RoleLabel: number(RoleLabel),
 		}
@@ -83,15 +83,14 @@ func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
 	return nil
 }
 
-// evidenceLayout is layoutOf for the decoders here. What has no effect beside the roles that are named is left out of
-// it.
-func evidenceLayout(out Output) layout {
+// denseLayout is layoutOf for the dense decoders. It omits fields that have no effect with the named tensors.
+func denseLayout(out Output) decoderLayout {
 	named := func(role string) bool { return out.Tensors[role] != "" }
 	switch out.Decoder {
 	case DecoderClassifier:
-		return layout{roles: []string{RoleScores}, fields: []string{fieldActivation, fieldBinary}}
+		return decoderLayout{roles: []string{RoleScores}, fields: []string{fieldActivation, fieldBinary}}
 	case DecoderSegmentation:
-		l := layout{
+		l := decoderLayout{
 			optional: []string{RoleScores, RoleLabels},
 			fields:   []string{fieldBackground, fieldMinRegion, fieldLayout, fieldMapArea},
 		}
@@ -100,7 +99,10 @@ func evidenceLayout(out Output) layout {
 		}
 		return l
 	case DecoderAnomaly:
-		l := layout{optional: []string{RoleMap, RoleScore, RoleLabel, RoleMask}, fields: []string{fieldNormalization}}
+		l := decoderLayout{
+			optional: []string{RoleMap, RoleScore, RoleLabel, RoleMask},
+			fields:   []string{fieldNormalization},
+		}
 		if named(RoleMap) || named(RoleMask) {
 			l.fields = append(l.fields, fieldMinRegion, fieldLayout, fieldMapArea)
 		}
@@ -109,7 +111,7 @@ func evidenceLayout(out Output) layout {
 		}
 		return l
 	}
-	return layout{}
+	return decoderLayout{}
 }
 
 // decodersOf returns the decoders that suit a task.
@@ -122,30 +124,30 @@ func decodersOf(t Task) []string {
 	case TaskSegment:
 		return []string{DecoderSegmentation, DecoderYOLOv5, DecoderYOLOv8, DecoderEnd2End}
 	default:
-		return slices.DeleteFunc(decoders(), evidenceDecoder)
+		return slices.DeleteFunc(decoders(), isDenseDecoder)
 	}
 }
 
-// evidenceDecoder reports whether a decoder is one of those here.
-func evidenceDecoder(decoder string) bool {
+// isDenseDecoder reports whether a decoder reads class scores or maps instead of boxes.
+func isDenseDecoder(decoder string) bool {
 	return slices.Contains([]string{DecoderClassifier, DecoderSegmentation, DecoderAnomaly}, decoder)
 }
 
 // validateTask checks that the decoder suits the task.
-func (d *document) validateTask(m *Manifest) {
+func (d *manifestParser) validateTask(m *Manifest) {
 	if !oneOf(d, "task", m.Task, TaskDetect, TaskClassify, TaskAnomaly, TaskSegment) ||
 		!slices.Contains(decoders(), m.Output.Decoder) {
 		return
 	}
-	suit := decodersOf(m.Task)
+	suitable := decodersOf(m.Task)
 	switch {
-	case !slices.Contains(suit, m.Output.Decoder):
+	case !slices.Contains(suitable, m.Output.Decoder):
 		d.errorf(
 			"output.decoder",
 			"%s does not suit task: %s: use %s, or correct the task",
 			m.Output.Decoder,
 			m.Task,
-			list(suit),
+			joinNames(suitable),
 		)
 	case m.Task == TaskSegment && m.Output.Decoder != DecoderSegmentation && m.Output.Tensors[RolePrototypes] == "":
 		d.errorf(
@@ -156,20 +158,20 @@ func (d *document) validateTask(m *Manifest) {
 	}
 }
 
-// validateEvidence checks what only the decoders here ask for, and fills in what is left out. fields are those of
-// output that have an effect.
-func (d *document) validateEvidence(m *Manifest, fields []string) {
+// validateDenseOutput validates the fields of dense decoders and applies their defaults. fields lists those that have
+// an effect.
+func (d *manifestParser) validateDenseOutput(m *Manifest, fields []string) {
 	out := &m.Output
 	own := []string{fieldRegionAt, fieldMinRegion, fieldNormalization, fieldLayout, fieldMapArea, fieldBinary}
 	for _, f := range own {
-		if !slices.Contains(fields, f) && d.given(f) {
+		if !slices.Contains(fields, f) && d.isSet(f) {
 			d.errorf(f, "has no effect with %s and these tensors: remove it", out.Decoder)
 		}
 	}
-	if !evidenceDecoder(out.Decoder) {
+	if !isDenseDecoder(out.Decoder) {
 		return
 	}
-	if d.given("nms") {
+	if d.isSet("nms") {
 		d.errorf("nms", "has no effect with %s: remove it", out.Decoder)
 	}
 	d.validateRoles(m)
@@ -189,7 +191,7 @@ func (d *document) validateEvidence(m *Manifest, fields []string) {
 }
 
 // channels returns the length of the graph's class axis.
-func (d *document) channels(m *Manifest) int {
+func (d *manifestParser) channels(m *Manifest) int {
 	switch {
 	case m.Output.Binary:
 		if len(m.Labels) != 2 {
@@ -204,21 +206,22 @@ func (d *document) channels(m *Manifest) int {
 }
 
 // validateMaps checks the fields of outputs that have a value for each pixel.
-func (d *document) validateMaps(m *Manifest) {
+func (d *manifestParser) validateMaps(m *Manifest) {
 	out := &m.Output
-	if !d.given(fieldMinRegion) {
+	if !d.isSet(fieldMinRegion) {
 		out.MinRegion = 1
 	}
 	if out.MinRegion < 1 {
 		d.errorf(fieldMinRegion, "%d: want 1 px of the map or more", out.MinRegion)
 	}
-	if d.given(fieldLayout) {
+	if d.isSet(fieldLayout) {
 		oneOf(d, fieldLayout, out.Layout, NCHW, NHWC)
 	}
-	if !d.given(fieldMapArea) || len(m.Inputs) == 0 {
+	if !d.isSet(fieldMapArea) || len(m.Inputs) == 0 {
 		return
 	}
-	a, in := out.MapArea, m.Inputs[0]
+	a := out.MapArea
+	in := m.Inputs[0]
 	within := func(from, to float64, px int) bool {
 		return from >= 0 && from < to && to <= float64(px)
 	}
@@ -235,9 +238,8 @@ func (m Manifest) MapArea() inspection.Box {
 	return inspection.Box{X2: float64(m.Inputs[0].Width), Y2: float64(m.Inputs[0].Height)}
 }
 
-// validateRoles checks that the roles that may be left out are not left out all, and the labels that an anomaly model
-// may have.
-func (d *document) validateRoles(m *Manifest) {
+// validateRoles checks that enough optional tensors are named, and that an anomaly model has one label.
+func (d *manifestParser) validateRoles(m *Manifest) {
 	named := func(role string) bool { return m.Output.Tensors[role] != "" }
 	switch m.Output.Decoder {
 	case DecoderSegmentation:
@@ -258,19 +260,18 @@ func (d *document) validateRoles(m *Manifest) {
 	}
 }
 
-// validateRegionAt checks the score from which a pixel belongs to a region. It is 0.5 where nothing else says so: where
-// the strongest class may be as weak as it likes and be the strongest all the same. Of scores that the graph made ready
-// nobody but the manifest knows which.
-func (d *document) validateRegionAt(out *Output, channels int) {
+// validateRegionAt validates the pixel threshold. It defaults to 0.5 if classes are scored independently, and to 0
+// with a softmax. If the graph applies its own activation and has no background, the manifest must state it.
+func (d *manifestParser) validateRegionAt(out *Output, channels int) {
 	half := out.Decoder == DecoderAnomaly || out.Activation == ActivationSigmoid || channels == 1
-	if !half && out.Activation == ActivationNone && out.Background == nil && !d.given(fieldRegionAt) {
+	if !half && out.Activation == ActivationNone && out.Background == nil && !d.isSet(fieldRegionAt) {
 		d.errorf(
 			fieldRegionAt,
 			"required by activation: none without a background: 0.5 where the graph decides each class alone (sigmoid), "+
 				"0 where the classes share one total (softmax), so that every pixel is of its strongest",
 		)
 	}
-	if !d.given(fieldRegionAt) && half {
+	if !d.isSet(fieldRegionAt) && half {
 		out.RegionAt = 0.5
 	}
 	if !(out.RegionAt >= 0 && out.RegionAt <= 1) || half && out.RegionAt == 0 {
@@ -278,16 +279,16 @@ func (d *document) validateRegionAt(out *Output, channels int) {
 	}
 }
 
-func (d *document) validateNormalization(n Normalization, hasMap bool) {
+func (d *manifestParser) validateNormalization(n Normalization, hasMap bool) {
 	type number struct {
 		name  string
 		value float64
 	}
 	check := func(threshold, low, high number) {
 		for _, v := range []number{threshold, low, high} {
-			field := join(fieldNormalization, v.name)
+			field := joinField(fieldNormalization, v.name)
 			switch {
-			case !d.given(field):
+			case !d.isSet(field):
 				d.errorf(field, "required: copy it from metadata.json")
 			case !finite(v.value):
 				d.errorf(field, "%v: want a finite number: export the model again after a validation run", v.value)
@@ -295,7 +296,7 @@ func (d *document) validateNormalization(n Normalization, hasMap bool) {
 		}
 		if high.value <= low.value {
 			d.errorf(
-				join(fieldNormalization, high.name),
+				joinField(fieldNormalization, high.name),
 				"%v is not above %s %v: copy both from metadata.json",
 				high.value,
 				low.name,
@@ -317,7 +318,7 @@ func (d *document) validateNormalization(n Normalization, hasMap bool) {
 		return
 	}
 	for _, name := range []string{"pixel_threshold", "anomaly_maps.min", "anomaly_maps.max"} {
-		if field := join(fieldNormalization, name); d.given(field) {
+		if field := joinField(fieldNormalization, name); d.isSet(field) {
 			d.errorf(field, "has no effect without the role map: remove it")
 		}
 	}

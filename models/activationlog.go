@@ -14,22 +14,21 @@ import (
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// record is the list of all activations, one JSON object a line of a file that only grows. It belongs to Repository.mu;
-// nil is one without entries.
-type record struct {
+// activationLog is the append-only JSON Lines file of all activations. Repository.mu guards it. A nil log is empty.
+type activationLog struct {
 	path string
-	size int64 // bytes of the file that are whole lines; beyond it lies what a write left that never ended
+	size int64 // length of the complete lines; a torn write may follow
 	list []inspection.Activation
 }
 
-// openRecord reads the record, which may not exist yet. What a write left at the end that was cut off was never in
-// force and is passed over. The error wraps inspection.ErrInvalid where the file was damaged.
-func openRecord(path string) (*record, error) {
+// openActivationLog reads the log, which may not exist yet. It ignores a torn last line, which never took effect. The
+// error wraps inspection.ErrInvalid if another line is corrupt.
+func openActivationLog(path string) (*activationLog, error) {
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read the record of activations: %w", err)
 	}
-	r := &record{path: path}
+	r := &activationLog{path: path}
 	for number := 1; ; number++ {
 		line, rest, whole := bytes.Cut(data, []byte("\n"))
 		if !whole {
@@ -50,8 +49,8 @@ func openRecord(path string) (*record, error) {
 	}
 }
 
-// add puts an activation on disk. Without an error it is there to stay.
-func (r *record) add(a inspection.Activation) error {
+// add appends an activation durably.
+func (r *activationLog) add(a inspection.Activation) error {
 	line, err := json.Marshal(a)
 	if err != nil {
 		return err
@@ -60,22 +59,22 @@ func (r *record) add(a inspection.Activation) error {
 	created := r.size == 0
 	f, err := os.OpenFile(r.path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return unwritable("record the activation", err)
+		return writeError("record the activation", err)
 	}
-	err = errors.Join(r.put(f, line), f.Close())
+	err = errors.Join(r.writeLine(f, line), f.Close())
 	if err == nil && created {
 		err = atomicfile.SyncDir(filepath.Dir(r.path))
 	}
 	if err != nil {
-		return unwritable("record the activation", err)
+		return writeError("record the activation", err)
 	}
 	r.list = append(r.list, a)
 	r.size = r.size + int64(len(line))
 	return nil
 }
 
-// put writes a line after the whole ones, and takes it back where it cannot be made durable.
-func (r *record) put(f *os.File, line []byte) error {
+// writeLine writes and syncs a line after the complete ones, and truncates it on failure.
+func (r *activationLog) writeLine(f *os.File, line []byte) error {
 	if err := f.Truncate(r.size); err != nil {
 		return err
 	}
@@ -90,7 +89,7 @@ func (r *record) put(f *os.File, line []byte) error {
 }
 
 // last returns the latest activation of a model.
-func (r *record) last(name string) (inspection.Activation, bool) {
+func (r *activationLog) last(name string) (inspection.Activation, bool) {
 	if r == nil {
 		return inspection.Activation{}, false
 	}
@@ -102,9 +101,8 @@ func (r *record) last(name string) (inspection.Activation, bool) {
 	return inspection.Activation{}, false
 }
 
-// before returns the version that was active before the present one, and the digest that it had then; "" where none
-// was, or where its digest is not known.
-func (r *record) before(name string) (version, digest string) {
+// previous returns the version that was active before the current one, and its digest then. Either is "" if unknown.
+func (r *activationLog) previous(name string) (version, digest string) {
 	last, _ := r.last(name)
 	if r == nil {
 		return "", ""
