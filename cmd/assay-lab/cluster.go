@@ -220,15 +220,15 @@ func sendBoards(
 	}
 	for trigger := 0; ; trigger++ {
 		next := time.After(triggerInterval)
-		shots, err := nextFrames(ctx, source, boardsPerTrigger)
-		if err != nil || len(shots) == 0 {
+		acquisitions, err := nextFrames(ctx, source, boardsPerTrigger)
+		if err != nil || len(acquisitions) == 0 {
 			return frames, err
 		}
 		var tickets []*camera.Ticket
-		for _, shot := range shots {
-			shot.Frame.Budget = demo.FrameTimeout
-			t, err := s.Send(ctx, shot.Frame)
-			shot.Frame.Image.Data.Release()
+		for _, acquisition := range acquisitions {
+			acquisition.Frame.Budget = demo.FrameTimeout
+			t, err := s.Send(ctx, acquisition.Frame)
+			acquisition.Frame.Image.Data.Release()
 			if err != nil {
 				return nil, err
 			}
@@ -281,18 +281,18 @@ func printTrigger(
 }
 
 // nextFrames draws the next n boards, fewer at the end.
-func nextFrames(ctx context.Context, source camera.Source, n int) (shots []camera.Shot, err error) {
-	for len(shots) < n {
-		shot, err := source.Next(ctx)
+func nextFrames(ctx context.Context, source camera.Source, n int) (acquisitions []camera.Shot, err error) {
+	for len(acquisitions) < n {
+		acquisition, err := source.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		if err != nil {
 			return nil, err
 		}
-		shots = append(shots, shot)
+		acquisitions = append(acquisitions, acquisition)
 	}
-	return shots, nil
+	return acquisitions, nil
 }
 
 // findStreamHolder finds the node to which the camera streams.

@@ -111,13 +111,13 @@ func repeatUntil(ctx context.Context, done <-chan struct{}, pause time.Duration,
 func (s *otherStation) inspectUntilPass(ctx context.Context) error {
 	const tries = 10
 	for range tries {
-		shot, err := s.source.Next(ctx)
+		acquisition, err := s.source.Next(ctx)
 		if err != nil {
 			return err
 		}
-		shot.Frame.Budget = demo.FrameTimeout
-		t, err := s.stream.Send(ctx, shot.Frame)
-		shot.Frame.Image.Data.Release()
+		acquisition.Frame.Budget = demo.FrameTimeout
+		t, err := s.stream.Send(ctx, acquisition.Frame)
+		acquisition.Frame.Image.Data.Release()
 		if err != nil {
 			return err
 		}

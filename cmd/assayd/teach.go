@@ -78,21 +78,21 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; the model and the recipe are called so")
-	f.BoolVar(&t.add, "add", false, "add the images to those of the version before")
-	f.BoolVar(&t.recursive, "recursive", false, "take images of sub-folders too")
+	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; also that of the model and the recipe")
+	f.BoolVar(&t.add, "add", false, "add the images to those of the previous version")
+	f.BoolVar(&t.recursive, "recursive", false, "include subfolders")
 	f.StringVar(
 		&t.levels,
 		"levels",
 		"",
 		"sample values of black and white for images of more than 8 bits, such as 0:4095 for a camera of 12 bits",
 	)
-	f.StringVar(&t.models, "models", "my-models", "folder for the model, made when missing")
+	f.StringVar(&t.models, "models", "my-models", "folder for the model, created if missing")
 	f.StringVar(
 		&t.recipes,
 		"recipes",
 		"my-recipes",
-		"folder for the recipe, made when missing; a recipe that is there stays",
+		"folder for the recipe, created if missing; an existing recipe is kept",
 	)
 	f.StringVar(
 		&t.grade,

@@ -81,7 +81,7 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 				return
 			}
 			for {
-				shot, err := folder.Next(ctx)
+				acquisition, err := folder.Next(ctx)
 				if errors.Is(err, io.EOF) {
 					break
 				}
@@ -90,8 +90,8 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 					err = bad.Err // the image is named beside it
 				}
 				p := teach.GoodImage{
-					Name:   filepath.Join(cfg.Dir, shot.Name),
-					Image:  shot.Frame.Image,
+					Name:   filepath.Join(cfg.Dir, acquisition.Name),
+					Image:  acquisition.Frame.Image,
 					Before: g.previous && i == 0,
 				}
 				if !yield(p, err) || ctx.Err() != nil {

@@ -206,18 +206,18 @@ type OverrideSource struct {
 
 // Next implements camera.Source.
 func (s OverrideSource) Next(ctx context.Context) (camera.Shot, error) {
-	shot, err := s.Source.Next(ctx)
+	acquisition, err := s.Source.Next(ctx)
 	if s.Budget > 0 {
-		shot.Frame.Budget = s.Budget
+		acquisition.Frame.Budget = s.Budget
 	}
-	shot.Frame.Simulated = s.Simulated
-	return shot, err
+	acquisition.Frame.Simulated = s.Simulated
+	return acquisition, err
 }
 
 // Settle passes the outcome on to the wrapped source.
-func (s OverrideSource) Settle(shot camera.Shot, recorded bool) error {
+func (s OverrideSource) Settle(acquisition camera.Shot, recorded bool) error {
 	if settler, ok := s.Source.(camera.Settler); ok {
-		return settler.Settle(shot, recorded)
+		return settler.Settle(acquisition, recorded)
 	}
 	return nil
 }

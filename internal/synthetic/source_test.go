@@ -37,11 +37,11 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			shot, err := source.Next(t.Context())
+			acquisition, err := source.Next(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			f := shot.Frame
+			f := acquisition.Frame
 			if f.Serial != board.Serial || f.View != board.View || f.Reference != board.Reference ||
 				f.Image.Format != format {
 				t.Errorf(
@@ -122,8 +122,8 @@ func TestSourceStopsWithItsContext(t *testing.T) {
 	if _, err := source.Next(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("Next with an ended context: %v, want context.Canceled", err)
 	}
-	if shot, err := source.Next(t.Context()); err != nil || shot.Frame.Serial != "TEST-000000" {
-		t.Errorf("then %q, %v; want TEST-000000: the end of a context loses no board", shot.Frame.Serial, err)
+	if acquisition, err := source.Next(t.Context()); err != nil || acquisition.Frame.Serial != "TEST-000000" {
+		t.Errorf("then %q, %v; want TEST-000000: the end of a context loses no board", acquisition.Frame.Serial, err)
 	}
 }
 

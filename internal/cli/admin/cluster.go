@@ -87,7 +87,7 @@ func forgetCommand(a *cli.App) *cobra.Command {
 		Long: "A node that died may have results that the shared database lacks, so earlier parts of its stations\n" +
 			"are IN_DOUBT. Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL\n" +
 			"was only on that node passes by its earlier PASS. Make sure that the node is off, and not just cut\n" +
-			"off. This is for admins.\n\n\n" + cli.ExitStatusHelp,
+			"off. This is for admins.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay cluster forget node-b\n" +
 			"  assay cluster forget line-1/aoi/top",
 		Args: cli.Args(1, 1, "a node or a camera"),

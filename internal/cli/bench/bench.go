@@ -107,14 +107,14 @@ const benchHelp = "Send simulated frames from memory, and report throughput and 
 func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
 	var frames []camera.Shot
 	for len(frames) < n {
-		shot, err := src.Next(ctx)
+		acquisition, err := src.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read images: %w", err)
 		}
-		frames = append(frames, shot)
+		frames = append(frames, acquisition)
 	}
 	if len(frames) == 0 {
 		return nil, errors.New("there is no image to send")
@@ -138,11 +138,11 @@ func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
 	} else if time.Now().After(m.until) {
 		return camera.Shot{}, io.EOF
 	}
-	shot := m.frames[m.next%len(m.frames)]
+	acquisition := m.frames[m.next%len(m.frames)]
 	m.next++
-	shot.Frame.Simulated = true
-	shot.Frame.Image.Data.Ref()
-	return shot, ctx.Err()
+	acquisition.Frame.Simulated = true
+	acquisition.Frame.Image.Data.Ref()
+	return acquisition, ctx.Err()
 }
 
 func runBench(

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"math"
@@ -10,12 +11,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/proto"
@@ -147,7 +151,7 @@ func TestNewPointCountsAnswersWithinBudget(t *testing.T) {
 	}
 }
 
-// fakeNode answers each frame at once. The fallback answers if the frame's budget is below minBudget or its seq is a
+// fakeNode answers each frame in 1 ms. The fallback answers if the frame's budget is below minBudget or its seq is a
 // multiple of rejectEvery, and otherwise the model.
 type fakeNode struct {
 	assayv1.UnimplementedInspectionServiceServer
@@ -156,22 +160,24 @@ type fakeNode struct {
 	budget      time.Duration // of its recipe "hasty"
 }
 
-// serve starts it and returns its address.
-func (n fakeNode) serve(t *testing.T) string {
+// fakeAddr is never dialled: the option from serve connects in memory.
+const fakeAddr = "127.0.0.1:1"
+
+// serve starts the node on an in-memory listener, which works in virtual time, and returns how to dial it.
+func (n fakeNode) serve(t *testing.T) []grpc.DialOption {
 	t.Helper()
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	listener := bufconn.Listen(1 << 20)
 	server := grpc.NewServer(proto.ServerOptions(1<<20, 1<<20)...)
 	assayv1.RegisterInspectionServiceServer(server, n)
+
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) })
 	t.Cleanup(func() {
 		server.Stop()
 		serving.Wait()
 	})
-	return listener.Addr().String()
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }
+	return []grpc.DialOption{grpc.WithContextDialer(dial)}
 }
 
 func (n fakeNode) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]) error {
@@ -207,6 +213,9 @@ func (n fakeNode) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 				Recorded: &assayv1.Recorded{Dropped: []uint64{dropped.GetFirstSeq()}},
 			}
 		case header != nil:
+			if !syncutil.Sleep(rpc.Context(), time.Millisecond) {
+				return nil
+			}
 			j := inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel}
 			if header.GetBudget().AsDuration() < n.minBudget || header.GetSeq()%n.rejectEvery == 0 {
 				j = inspection.Judgement{
@@ -225,8 +234,7 @@ func (n fakeNode) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 	}
 }
 
-// The capacity is what the model judges: frames are given all the time they need, and where a node refuses some all the
-// same the report says so.
+// Frames get the longest budget. If the node still refuses more than 2 %, there is a warning.
 func TestMeasureCapacityCountsOnlyModelAnswers(t *testing.T) {
 	for _, c := range []struct {
 		name          string
@@ -238,39 +246,44 @@ func TestMeasureCapacityCountsOnlyModelAnswers(t *testing.T) {
 		{"one of 10 refused", fakeNode{rejectEvery: 10}, "DEADLINE", ""},
 		{"all refused", fakeNode{rejectEvery: 1}, "", "DEADLINE"},
 	} {
-		client, err := loadgen.Dial(
-			t.Context(),
-			loadgen.Config{Addr: c.node.serve(t), Line: "l", Station: "s", Camera: "c", Streams: 2},
-		)
-		if err != nil {
-			t.Fatal(err)
-		}
-		frame := inspection.Frame{
-			Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("x"))},
-		}
-		rate, warning, err := measureCapacity(
-			t.Context(),
-			client,
-			100*time.Millisecond,
-			loadgen.Options{Frames: []inspection.Frame{frame}},
-		)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) ||
-			err == nil && rate <= 0 {
-			t.Errorf("%s: %v frames/s, %v; want an error with %q", c.name, rate, err, c.want)
-		}
-		if (warning == "") != (c.warning == "") || !strings.Contains(warning, c.warning) {
-			t.Errorf("%s: warning %q, want %q", c.name, warning, c.warning)
-		}
-		if err := client.Close(); err != nil {
-			t.Error(err)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			client, err := loadgen.Dial(t.Context(), loadgen.Config{
+				Addr:        fakeAddr,
+				Line:        "l",
+				Station:     "s",
+				Camera:      "c",
+				Streams:     2,
+				DialOptions: c.node.serve(t),
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			frame := inspection.Frame{
+				Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("x"))},
+			}
+			rate, warning, err := measureCapacity(
+				t.Context(),
+				client,
+				100*time.Millisecond,
+				loadgen.Options{Frames: []inspection.Frame{frame}},
+			)
+			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) ||
+				err == nil && rate <= 0 {
+				t.Errorf("%s: %v frames/s, %v; want an error with %q", c.name, rate, err, c.want)
+			}
+			if (warning == "") != (c.warning == "") || !strings.Contains(warning, c.warning) {
+				t.Errorf("%s: warning %q, want %q", c.name, warning, c.warning)
+			}
+			if err := client.Close(); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
-// Frames that wait for each other in a closed loop have the time for it, whatever the recipe's budget; a budget that
-// was asked for, and the recipe's at a rate, hold.
+// In a closed loop frames queue, so the recipe's budget does not apply. It does with --rate, and --budget always does.
 func TestClosedLoopBenchIgnoresRecipeBudget(t *testing.T) {
-	addr := fakeNode{minBudget: time.Minute, rejectEvery: math.MaxUint64, budget: 30 * time.Millisecond}.serve(t)
+	node := fakeNode{minBudget: time.Minute, rejectEvery: math.MaxUint64, budget: 30 * time.Millisecond}
 	for _, c := range []struct {
 		flags  []string
 		status int
@@ -279,40 +292,43 @@ func TestClosedLoopBenchIgnoresRecipeBudget(t *testing.T) {
 		{[]string{"--budget", "30ms"}, 3},
 		{[]string{"--rate", "40"}, 3},
 	} {
-		args := append([]string{"-r", "hasty", "--boards", "2", "--streams", "8", "--seconds", "0.3"}, c.flags...)
-		var out strings.Builder
-		shared := &cli.App{Out: &out, JSON: true}
-		shared.UseLocalNode(addr)
-		cmd := Command(shared)
-		cmd.SilenceUsage = true
-		cmd.SilenceErrors = true
-		cmd.SetArgs(args)
-		status := 0
-		errs := cmd.ExecuteContext(t.Context())
-		if errors.As(errs, new(*cli.CheckError)) {
-			status = 3
-		} else if errs != nil {
-			t.Fatal(errs)
-		}
-		var r struct{ Summary cli.Summary }
-		if err := json.Unmarshal([]byte(out.String()), &r); err != nil {
-			t.Fatalf("%v: %v in %s", c.flags, err, &out)
-		}
-		judged := 0
-		if c.status == 0 {
-			judged = r.Summary.Frames
-		}
-		if status != c.status || r.Summary.Frames == 0 || r.Summary.Judged != judged {
-			t.Errorf(
-				"%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v",
-				c.flags,
-				status,
-				r.Summary.Judged,
-				r.Summary.Frames,
-				c.status,
-				judged,
-				errs,
-			)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			args := append([]string{"-r", "hasty", "--boards", "2", "--streams", "8", "--seconds", "0.3"}, c.flags...)
+			var out strings.Builder
+			shared := &cli.App{Out: &out, JSON: true}
+			shared.UseLocalNode(fakeAddr)
+			shared.Options = node.serve(t)
+			cmd := Command(shared)
+			cmd.SilenceUsage = true
+			cmd.SilenceErrors = true
+			cmd.SetArgs(args)
+			status := 0
+			errs := cmd.ExecuteContext(t.Context())
+			if errors.As(errs, new(*cli.CheckError)) {
+				status = 3
+			} else if errs != nil {
+				t.Fatal(errs)
+			}
+			var r struct{ Summary cli.Summary }
+			if err := json.Unmarshal([]byte(out.String()), &r); err != nil {
+				t.Fatalf("%v: %v in %s", c.flags, err, &out)
+			}
+			judged := 0
+			if c.status == 0 {
+				judged = r.Summary.Frames
+			}
+			if status != c.status || r.Summary.Frames == 0 || r.Summary.Judged != judged {
+				t.Errorf(
+					"%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v",
+					c.flags,
+					status,
+					r.Summary.Judged,
+					r.Summary.Frames,
+					c.status,
+					judged,
+					errs,
+				)
+			}
+		})
 	}
 }

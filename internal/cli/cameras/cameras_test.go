@@ -30,10 +30,7 @@ func expect(t *testing.T, args []string, patterns ...string) {
 	}
 }
 
-func TestInitListAndShow(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each discovery takes a second")
-	}
+func TestIntegrationInitListAndShow(t *testing.T) {
 	if !gvtest.Isolate(t) {
 		return
 	}

@@ -24,7 +24,7 @@ func TestFreeAddrsAreNotEphemeralAndComeOnce(t *testing.T) {
 	}
 }
 
-func TestANodeThatEndsSaysWhy(t *testing.T) {
+func TestIntegrationWaitReadyReportsTheLogOfANodeThatExited(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "assayd")
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho 'address in use' >&2\nexit 1\n"), 0o700); err != nil {

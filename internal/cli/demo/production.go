@@ -144,9 +144,9 @@ type conveyor struct {
 func (c *conveyor) Next(ctx context.Context) (camera.Shot, error) {
 	Wait(ctx, max(0, time.Until(c.due).Seconds()))
 	c.due = time.Now().Add(productionCycleTime)
-	shot, err := c.Source.Next(ctx)
-	shot.Frame.Lot = fmt.Sprintf("L%03d", 1+c.sent/lotBoards)
-	shot.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), FrameTimeout)
+	acquisition, err := c.Source.Next(ctx)
+	acquisition.Frame.Lot = fmt.Sprintf("L%03d", 1+c.sent/lotBoards)
+	acquisition.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), FrameTimeout)
 	c.sent++
-	return shot, err
+	return acquisition, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/synthetic"
@@ -33,6 +34,7 @@ type Options struct {
 func (o *Options) Register(f *pflag.FlagSet) {
 	f.Float64Var(&o.Stay, "stay", -1,
 		"seconds to keep the node up afterwards (default: until Ctrl-C on a terminal, else 0)")
+	f.Lookup("stay").DefValue = "0" // keeps -1 out of --help
 	f.StringVar(&o.Dir, "dir", "", "folder for the node's recipe and data, kept (default: a temporary one, removed)")
 }
 
@@ -115,8 +117,5 @@ func Wait(ctx context.Context, seconds float64) {
 		<-ctx.Done()
 		return
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Duration(seconds * float64(time.Second))):
-	}
+	syncutil.Sleep(ctx, time.Duration(seconds*float64(time.Second)))
 }

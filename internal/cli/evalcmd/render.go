@@ -36,7 +36,7 @@ func RenderCommand(a *cli.App) *cobra.Command {
 			"  anomaly   FOLDER/images/test/KIND/: good boards and boards with one defect, of one product,\n" +
 			"            with the defects' boxes as masks\n\n" +
 			"The recipe is FOLDER/recipes/rendered-TASK.yaml. The training, test and demo sets are disjoint.\n" +
-			"The same flags give the same pixels everywhere.\n\n\n" + cli.ExitStatusHelp,
+			"The same flags give the same pixels everywhere.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay render my-set --boards 100 && assayd --set recipes.dir=my-set/recipes &\n" +
 			"  assay eval --recipe rendered-detect --report-at 0.05 my-set/images/coco.json",
 		Args: cli.Args(1, 1, "the folder to write"),

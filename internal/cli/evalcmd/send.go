@@ -89,12 +89,12 @@ func sendSet(
 			reference: o.reference,
 			budget:    o.timeout,
 		},
-		func(shot camera.Shot, o camera.Outcome) error {
+		func(acquisition camera.Shot, o camera.Outcome) error {
 			_ = bar.Add(1)
 			sum.Add(o)
 			var image int
 			if _, err := fmt.Sscanf(o.Frame.Serial, "eval-%d", &image); err != nil {
-				return fmt.Errorf("image %s came back with serial %q", shot.Name, o.Frame.Serial)
+				return fmt.Errorf("image %s came back with serial %q", acquisition.Name, o.Frame.Serial)
 			}
 			sent[o.Frame.Key.Seq] = image
 			if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
@@ -102,7 +102,7 @@ func sendSet(
 				fmt.Fprintf(
 					os.Stderr,
 					"assay: %s was not judged by the model: %s %s\n",
-					cli.Sanitize(shot.Name),
+					cli.Sanitize(acquisition.Name),
 					o.Verdict,
 					cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)),
 				)

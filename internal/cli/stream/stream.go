@@ -125,13 +125,13 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 			return err
 		}
 	}
-	err := s.Run(ctx, src, func(shot camera.Shot, o camera.Outcome) error {
+	err := s.Run(ctx, src, func(acquisition camera.Shot, o camera.Outcome) error {
 		_ = bar.Add(1)
 		sum.Add(o)
 		if quiet {
 			return nil
 		}
-		return printOutcome(a, rows, shot, o)
+		return printOutcome(a, rows, acquisition, o)
 	})
 	_ = bar.Finish()
 	interrupted := errors.Is(err, context.Canceled)
@@ -193,9 +193,9 @@ func newOutcomeGrid(a *cli.App) *cli.Grid {
 	)
 }
 
-func printOutcome(a *cli.App, rows *cli.Grid, shot camera.Shot, o camera.Outcome) error {
+func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Shot, o camera.Outcome) error {
 	if a.JSON {
-		return printOutcomeJSON(a, shot, o)
+		return printOutcomeJSON(a, acquisition, o)
 	}
 	var called []string
 	if o.Answer != nil {
@@ -203,7 +203,7 @@ func printOutcome(a *cli.App, rows *cli.Grid, shot camera.Shot, o camera.Outcome
 	}
 	serial := o.Frame.Serial
 	if serial == "" && o.Err != nil {
-		serial = shot.Name
+		serial = acquisition.Name
 	}
 	return rows.PrintRow(
 		cli.OrDash(serial),
@@ -213,9 +213,9 @@ func printOutcome(a *cli.App, rows *cli.Grid, shot camera.Shot, o camera.Outcome
 	)
 }
 
-func printOutcomeJSON(a *cli.App, shot camera.Shot, o camera.Outcome) error {
+func printOutcomeJSON(a *cli.App, acquisition camera.Shot, o camera.Outcome) error {
 	line := map[string]any{
-		"name":       shot.Name,
+		"name":       acquisition.Name,
 		"seq":        o.Frame.Key.Seq,
 		"serial":     o.Frame.Serial,
 		"verdict":    o.Verdict,

@@ -11,9 +11,6 @@ import (
 )
 
 func TestIntegrationServerDiesWithItsParent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs PostgreSQL")
-	}
 	const parentEnv = "ASSAY_TEST_POSTGRES_PARENT"
 	if os.Getenv(parentEnv) != "" {
 		s, err := Start(t.Context(), "fsync=off")
