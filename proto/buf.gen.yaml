@@ -7,3 +7,6 @@ plugins:
   - local: [go, tool, -modfile=../scripts/tools/go.mod, protoc-gen-go-grpc]
     out: .
     opt: paths=source_relative
+inputs:
+  - directory: .
+    exclude_paths: [assay/rest, third_party/google]

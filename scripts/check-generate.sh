@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Generates proto/ into a temporary folder and compares: the committed Go must be what the .proto files say, no file
-# more and none less. The checkout is not touched.
+# Generates into a temporary folder and compares: what is committed must be what the .proto files say, no file more and
+# none less. The checkout is not touched.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -8,9 +8,10 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/committed" "$work/generated"
 
-(cd proto && find . -name '*.pb.go' -exec cp --parents {} "$work/committed" \;)
-scripts/buf.sh generate -o "$work/generated"
+find proto -name '*.pb.go' -exec cp --parents -t "$work/committed" {} +
+cp --parents proto/openapi.yaml web/src/wire.gen.ts "$work/committed"
+scripts/generate.sh "$work/generated"
 if ! (cd "$work" && diff -ruN committed generated); then
-  echo "check-generate: the Go in proto/ is not what the .proto files generate. Run 'make generate' and commit the result." >&2
+  echo "check-generate: a generated file is out of date. Run 'make generate' and commit the result." >&2
   exit 1
 fi

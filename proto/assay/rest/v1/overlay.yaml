@@ -1,0 +1,301 @@
+# What routes.proto cannot say. `make generate` merges it into proto/openapi.yaml as a JSON Merge Patch (RFC 7386): a
+# mapping is merged key by key, and null removes a key.
+
+# Merged into the document.
+document:
+  info:
+    title: Assay
+    version: v1
+    license: { name: Apache-2.0 }
+    description: |
+      The HTTP API of an Assay node. In a cluster, any node answers for all. An MES mostly needs **Parts** and **Jobs**.
+
+      - **Authentication.** Send an API key as `Authorization: Bearer KEY`, or a client certificate.
+        `assay keys create mes --role mes` makes a key. A port that listens on loopback only needs none.
+      - **Paging.** A long list takes `page_size` and `page_token`. Pass a response's `nextPageToken` as `page_token`
+        until it is empty.
+      - **JSON.** Fields are in lowerCamelCase; a request may also use snake_case. 64-bit integers are strings. Times are
+        RFC 3339, and durations are seconds such as `"1.5s"`. An absent object is `null`.
+      - **Errors.** The body has a gRPC status `code` and a `message` that names the remedy. An unknown query parameter or
+        field is refused with 400. Retry after 503.
+      - **Verdicts.** Treat `VERDICT_UNDETERMINED`, and any value that you do not know, as not good.
+
+      Cameras use gRPC, and `/v2` is the Open Inference Protocol. Neither is described here.
+  servers:
+    - url: /
+  security:
+    - apiKey: []
+    - basic: []
+    - session: []
+    - {}
+  components:
+    securitySchemes:
+      apiKey: { type: http, scheme: bearer, description: An API key. }
+      basic: { type: http, scheme: basic, description: "An API key as the password, with any user name." }
+      session: { type: apiKey, in: cookie, name: __Host-assay, description: The session of the review page. }
+    responses:
+      BadRequest:
+        description: A parameter or the body is invalid.
+        content: &error
+          application/json: { schema: { $ref: "#/components/schemas/Error" } }
+      Unauthorized:
+        description: The credential is missing, unknown, expired or revoked.
+        content: *error
+      Forbidden:
+        description: The credential's role or lines do not allow this. A request from another site's page gets plain text.
+        content:
+          <<: *error
+          text/plain: { schema: { type: string } }
+      NotFound:
+        description: There is no such thing. A path that matches no route gets plain text.
+        content:
+          <<: *error
+          text/plain: { schema: { type: string } }
+      MisdirectedRequest:
+        description: The Host header is not one of the node's names.
+        content: *error
+      InternalError:
+        description: A fault in the node. Its log has the details.
+        content: *error
+      Unavailable:
+        description: The node is overloaded or shutting down, or cannot reach its database. Retry, or use another node.
+        content: *error
+      DiskFull:
+        description: The node's disk is full. Nothing was recorded.
+        content: *error
+    schemas:
+      Error:
+        type: object
+        required: [code, message]
+        properties:
+          code: { type: integer, format: int32, description: "The gRPC status code, such as 5 for NOT_FOUND." }
+          message: { type: string, description: "The reason and the remedy, in English." }
+      NewDisposition: { required: [id, kind] }
+      RecordDispositionsRequest: { required: [dispositions] }
+      RecordPartDispositionsRequest:
+        required: [dispositions]
+        example:
+          operator: Li
+          dispositions: [{ id: 7f3a, kind: DISPOSITION_KIND_JUDGED_GOOD, code: FC-7 }]
+      SetSerialRequest: { required: [serial] }
+      RecordRepairRequest:
+        required: [serial]
+        example: { id: 51c2, serial: SN1, by: Wang, code: R-12, note: resoldered C7 }
+      ReleasePartsRequest: { required: [reason] }
+      SetJobRequest:
+        example: { lot: LOT-8, workOrder: W-1, product: pump, recipe: pump-cover, expected: 500, by: mes }
+      BulkDecisionRequest: { required: [kind, results] }
+      BulkTarget: { required: [id, revision] }
+      SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
+      ActivateModelRequest: { required: [version] }
+      ActivateProposalRequest: { required: [version] }
+      LoginRequest: { required: [name, password] }
+      Readiness: { required: [ready, reasons, warnings] }
+      CreateProductForm:
+        required: [name]
+        properties:
+          image: { items: { format: binary } }
+
+# Merged into every parameter of that name.
+parameters:
+  page_size: { schema: { minimum: 0, maximum: 1000 } }
+  simulated: { schema: { enum: [exclude, only, include] } }
+  width: { schema: { minimum: 1, maximum: 4096 } }
+  level: { schema: { minimum: 0 } }
+  revision: { schema: { minimum: 0 } }
+  place: { schema: { pattern: "^[0-9]+_[0-9]+$" } }
+  by: { schema: { enum: [hour, lot, line, station, recipe, class, location] } }
+  period: { schema: { enum: [shift, day, week, last_shift, last_day, last_week] } }
+  table: { schema: { enum: [parts, results, defects, labels] } }
+  format: { schema: { enum: [csv, ndjson, parquet, coco, yolo] } }
+
+# The responses that operations have in common.
+commonResponses:
+  all:
+    "400": { $ref: "#/components/responses/BadRequest" }
+    "401": { $ref: "#/components/responses/Unauthorized" }
+    "403": { $ref: "#/components/responses/Forbidden" }
+    "421": { $ref: "#/components/responses/MisdirectedRequest" }
+    "500": { $ref: "#/components/responses/InternalError" }
+    "503": { $ref: "#/components/responses/Unavailable" }
+  withPathParameter:
+    "404": &notFound { $ref: "#/components/responses/NotFound" }
+  writing:
+    "507": { $ref: "#/components/responses/DiskFull" }
+
+# Merged into the operation with that id.
+operations:
+  checkInterlock:
+    responses:
+      "200": { description: The part may pass. }
+      "409":
+        description: The part may not pass. `refusal` and `detail` say why.
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/CheckInterlockResponse" } }
+  recordDispositions: &dispositions
+    responses:
+      "409":
+        description: An id was used for a different disposition, or a rule refuses this one.
+        content: *error
+      "412":
+        description: The revision is stale, or is needed to overrule another person. Read the current state, and decide again.
+        content: *error
+  recordPartDispositions: *dispositions
+  setSerial:
+    responses:
+      "409": { description: The part has another serial., content: *error }
+  recordRepair:
+    responses:
+      "404": *notFound
+      "409": { description: "The id is that of a different repair, or a rule refuses it.", content: *error }
+  releaseParts:
+    responses:
+      "404": *notFound
+      "409": { description: The node was not restored., content: *error }
+  setJob:
+    responses:
+      "404": *notFound
+      "409":
+        description: A connected camera names another recipe, or the order would keep the previous product's recipe.
+        content: *error
+  watchResults:
+    parameters:
+      - { name: Last-Event-ID, in: header, description: It replaces `cursor`., schema: { type: string } }
+    responses:
+      "200":
+        content:
+          application/json: null
+          text/event-stream: { schema: { type: string } }
+  getImage:
+    responses:
+      "200":
+        headers:
+          X-Image-Width: { description: "Of a raw image, in px.", schema: { type: integer } }
+          X-Image-Height: { description: "Of a raw image, in px.", schema: { type: integer } }
+          X-Image-Stride: { description: "Of a raw image, in bytes.", schema: { type: integer } }
+          X-Image-Pixel-Format: { description: "Of a raw image: its PFNC code, in hexadecimal.", schema: { type: string } }
+        content: &original
+          image/jpeg: &binary { schema: { type: string, format: binary } }
+          image/png: *binary
+          application/octet-stream: *binary
+      "206": &partial { description: The requested range., content: *original }
+      "304": &notModified { description: The image has that ETag. }
+      "410": &discarded { description: The retention policy has deleted the image., content: *error }
+      "416": &badRange { description: The range is outside the image. }
+      "422": &undecodable { description: The image cannot be decoded., content: *error }
+  getImageView: &resultCrop
+    responses:
+      "200": &jpeg { content: { image/jpeg: *binary } }
+      "410": *discarded
+      "422": *undecodable
+  getImageTile: *resultCrop
+  getTypicalImageView: &crop
+    responses:
+      "200": *jpeg
+      "422": *undecodable
+  getReferenceView: *crop
+  getReferenceTile: *crop
+  getReference:
+    responses:
+      "200": { content: *original }
+      "206": *partial
+      "304": *notModified
+      "416": *badRange
+  getHeatmap:
+    responses:
+      "200":
+        headers:
+          X-Heatmap-Area: { description: "The area that it covers, in px: x1 y1 x2 y2.", schema: { type: string } }
+          X-Heatmap-Low: { description: The score of black., schema: { type: number } }
+          X-Heatmap-High: { description: The score of white., schema: { type: number } }
+        content: { image/png: *binary }
+  recordBulkDecision:
+    responses:
+      "409": { description: The id was used for a different decision on a result., content: *error }
+  export:
+    responses:
+      "200":
+        description: The file. Content-Disposition has its name.
+        content:
+          text/csv: *binary
+          application/x-ndjson: *binary
+          application/vnd.apache.parquet: *binary
+          application/zip: *binary
+  saveThresholds:
+    responses:
+      "409": { description: "The recipe, its file or its model has changed, or a confirmed defect would pass.", content: *error }
+  activateModel:
+    responses:
+      "409": { description: The version fails its golden check., content: *error }
+  rollbackModel:
+    responses:
+      "409": { description: "No other version was active before, or it fails its golden check.", content: *error }
+  removeModel:
+    responses:
+      "409": { description: "The version is active, named by a recipe, judging, or was not pushed.", content: *error }
+  createProduct:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/CreateProductForm" } }
+    responses:
+      "200": { description: The outcome of a dry run. }
+      "201":
+        description: The product was created.
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/CreateProductResponse" } }
+      "404": *notFound
+      "409": { description: "The name is in use, a warning was not accepted, or this node cannot teach.", content: *error }
+      "422": *undecodable
+  learn:
+    responses:
+      "409": { description: The model cannot be improved on this node., content: *error }
+  activateProposal:
+    responses:
+      "409": { description: The proposal is out of date., content: *error }
+  logIn:
+    security: []
+  logOut:
+    security: []
+    responses:
+      "200": null
+      "204": { description: The session has ended. }
+      "507": null
+  getReadiness:
+    responses:
+      "200": { description: The node is ready. }
+      "503":
+        $ref: null
+        description: The node is not ready.
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/Readiness" } }
+
+# In a response, a field that holds a message or a time may be null, unless it is listed here.
+neverNull:
+  ActivateModelResponse: [activation]
+  ActivateProposalResponse: [activation]
+  CheckInterlockResponse: [checkedAt]
+  ClassScores: [current]
+  Defect: [box]
+  GetPartResponse: [part]
+  GetRecipeResponse: [recipe]
+  GetResultResponse: [result]
+  GetScoresResponse: [recipe, model]
+  Judgement: [model, recipe, timings]
+  LearnResponse: [report]
+  LearningReport: [added, heldOut, active, candidate]
+  Model: [ref]
+  Part: [firstFrameAt, lastFrameAt]
+  Product: [model, newDecisions]
+  Recipe: [ref, model]
+  RecordDispositionsResponse: [result]
+  RecordPartDispositionsResponse: [part]
+  Repair: [at]
+  Result: [key, effective, frame, image]
+  RollbackModelResponse: [activation]
+  SetJobResponse: [job]
+  SetSerialResponse: [part]
+  StatsFigures: [parts, defects]
+  StatsGroup: [from, to, parts, defects]
+  StatsReport: [from, to, now, total]
+  ThresholdOutcome: [thresholds]
