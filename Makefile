@@ -77,11 +77,11 @@ lint: ## Check the format, and run the linters
 	@scripts/lint.sh
 
 .PHONY: generate
-generate: ## Generate the Go in proto/ from its .proto files
-	@scripts/buf.sh generate
+generate: ## Generate the Go in proto/, openapi.yaml and the page's wire types from the .proto files
+	@scripts/generate.sh
 
 .PHONY: check-generate
-check-generate: ## Fail if the Go in proto/ is not what would be generated
+check-generate: ## Fail if a generated file is out of date
 	@scripts/check-generate.sh
 
 .PHONY: golden
@@ -102,6 +102,10 @@ race: setup ## All tests under the race detector, but the board of 128 Mpx
 .PHONY: fuzz
 fuzz: setup ## Run every fuzz target for FUZZTIME (20s), and the property tests with new cases
 	@scripts/fuzz.sh
+
+.PHONY: test-openapi
+test-openapi: build ## A generated Python client and schemathesis test a node against its OpenAPI description
+	@scripts/test-openapi.sh
 
 .PHONY: test-review
 test-review: setup ## Two browsers clear 200 parts; a shift with a product that has no template

@@ -14,8 +14,8 @@ info:
       until it is empty.
     - **JSON.** Fields are in lowerCamelCase; a request may also use snake_case. 64-bit integers are strings. Times are
       RFC 3339, and durations are seconds such as `"1.5s"`. An absent object is `null`.
-    - **Errors.** The body has a gRPC status `code` and a `message` that names the remedy. An unknown query parameter or
-      field is refused with 400. Retry after 503.
+    - **Errors.** The body has a gRPC status `code` and a `message` that names the remedy. An unknown field or filter is
+      refused with 400. Retry after 503.
     - **Verdicts.** Treat `VERDICT_UNDETERMINED`, and any value that you do not know, as not good.
 
     Cameras use gRPC, and `/v2` is the Open Inference Protocol. Neither is described here.
@@ -5458,9 +5458,6 @@ components:
         now:
           type: string
           format: date-time
-        counting:
-          type: boolean
-          description: The node is still adding up earlier results, so the figures are incomplete.
         total:
           $ref: '#/components/schemas/StatsFigures'
         groups:
@@ -5472,7 +5469,6 @@ components:
         - from
         - to
         - now
-        - counting
         - total
         - groups
     StoppedStation:

@@ -5,7 +5,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 scripts/golangci-lint.sh fmt
-scripts/buf.sh format --write
+scripts/buf.sh format --write --exclude-path third_party/google
 scripts/ruff.sh check --select I --fix --quiet
 scripts/ruff.sh format --quiet
 scripts/web.sh

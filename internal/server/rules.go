@@ -17,6 +17,7 @@ var rules = ruleTable{
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
 		"GET /healthz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
+		"GET /openapi.yaml", "GET /docs/",
 		"POST /v1/login", "POST /v1/logout",
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",

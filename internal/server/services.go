@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/apidocs"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/internal/server/oip"
@@ -235,7 +236,7 @@ func (w *wiring) inferenceService() *oip.Service {
 	}
 }
 
-// routeBuiltins adds the routes that belong to no service: metrics, the page and the profiler.
+// routeBuiltins adds the routes that belong to no service: metrics, the pages and the profiler.
 func (w *wiring) routeBuiltins(mux *router) {
 	readiness := prometheus.NewRegistry()
 	readiness.MustRegister(api.ReadinessCollector{Readiness: w.readiness, Catalog: w.deps.Catalog})
@@ -246,6 +247,8 @@ func (w *wiring) routeBuiltins(mux *router) {
 		}),
 	)
 
+	mux.HandleFunc("GET /openapi.yaml", apidocs.ServeDescription)
+	mux.HandleFunc("GET /docs/", apidocs.ServePage)
 	if w.deps.Page != nil {
 		mux.Handle("GET /", withPagePolicy(w.deps.Page))
 		mux.Handle("GET /v1/", http.NotFoundHandler()) // unknown API paths must not serve the page

@@ -223,7 +223,7 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 	ts.versions.activations = append(ts.versions.activations, make([]inspection.Activation, 1000)...)
 	if resp, err := client.ListActivations(
 		testContext(t),
-		&assayv1.ListActivationsRequest{},
+		&assayv1.ListActivationsRequest{PageSize: 1000},
 	); err != nil || len(resp.GetActivations()) != 1000 ||
 		resp.GetActivations()[0].GetBy() != "ann" {
 		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)

@@ -2381,8 +2381,6 @@ export interface components {
             to: string;
             /** Format: date-time */
             now: string;
-            /** @description The node is still adding up earlier results, so the figures are incomplete. */
-            counting: boolean;
             total: components["schemas"]["StatsFigures"];
             groups: components["schemas"]["StatsGroup"][];
         };

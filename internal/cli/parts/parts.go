@@ -88,7 +88,9 @@ func Command(a *cli.App) *cobra.Command {
 	flags.BoolVar(&watch, "watch", false, "follow changes until interrupted")
 	flags.StringVar(&pageToken, "page-token", "", "continue a list with this token of the previous page")
 	flags.StringVar(&cursor, "cursor", "", "with --watch: resume after this cursor")
-	cmd.MarkFlagsMutuallyExclusive("page-token", "cursor")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		return cli.CheckPosition(watch, pageToken, cursor)
+	}
 	flags.StringVar(&bind, "bind", "", "assign the serial to the part of this result id")
 	cmd.AddCommand(repairCommand(a))
 	return cmd

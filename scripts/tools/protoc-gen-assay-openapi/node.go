@@ -105,7 +105,9 @@ func (n node) remove(key string) {
 
 func (n node) sortKeys() {
 	pairs := slices.Collect(slices.Chunk(n.Content, 2))
-	slices.SortFunc(pairs, func(a, b []*yaml.Node) int { return strings.Compare(a[0].Value, b[0].Value) })
+	slices.SortFunc(pairs, func(a, b []*yaml.Node) int {
+		return strings.Compare(a[0].Value, b[0].Value)
+	})
 	n.Content = slices.Concat(pairs...)
 }
 

@@ -122,7 +122,9 @@ func applyOverlay(operation node, path, verb string, extra overlay) {
 // findField returns the field at a dotted path of JSON names.
 func findField(message *protogen.Message, path string) *protogen.Field {
 	name, rest, nested := strings.Cut(path, ".")
-	i := slices.IndexFunc(message.Fields, func(f *protogen.Field) bool { return f.Desc.JSONName() == name })
+	i := slices.IndexFunc(message.Fields, func(f *protogen.Field) bool {
+		return f.Desc.JSONName() == name
+	})
 	if nested {
 		return findField(message.Fields[i].Message, rest)
 	}
@@ -136,5 +138,7 @@ func isRequired(field *protogen.Field) bool {
 
 // splitWords turns "pageSize" into "page_size", or "ListParts" into "List parts".
 func splitWords(name, separator string) string {
-	return capital.ReplaceAllStringFunc(name, func(letter string) string { return separator + strings.ToLower(letter) })
+	return capital.ReplaceAllStringFunc(name, func(letter string) string {
+		return separator + strings.ToLower(letter)
+	})
 }

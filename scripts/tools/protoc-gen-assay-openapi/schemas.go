@@ -111,7 +111,11 @@ func enumSchema(enum *protogen.Enum) node {
 			description += fmt.Sprintf("\n- `%s`: %s", value.Desc.Name(), comment)
 		}
 	}
-	return toNode(map[string]any{"type": "string", "enum": names, "description": strings.TrimSpace(description)})
+	return toNode(map[string]any{
+		"type":        "string",
+		"enum":        names,
+		"description": strings.TrimSpace(description),
+	})
 }
 
 // wrapReference moves a $ref into allOf, because OpenAPI 3.0 ignores the siblings of a $ref.

@@ -29,7 +29,7 @@ var onlyReads = regexp.MustCompile(
 
 // anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
 var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +
-	`"recipe": "boards", "pageSize": 1000, "limit": 1000, "withImage": true, "units": true}`
+	`"recipe": "boards", "pageSize": 1000, "withImage": true, "units": true}`
 
 // fixedSizeRoutes may write, but take only names and numbers, and change one record.
 var fixedSizeRoutes = []string{

@@ -1,0 +1,127 @@
+package server_test
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
+)
+
+// describedOperation is what the tests read of an operation in the OpenAPI description.
+type describedOperation struct {
+	Parameters []struct{ Name, In string }
+}
+
+var pathParameter = regexp.MustCompile(`\{\w+\}`)
+
+// products can be embedded, which api.Products cannot: it has a method of that name.
+type products = api.Products
+
+// clockOnly is enough of server.Statistics for a request that is refused.
+type clockOnly struct{ server.Statistics }
+
+func (clockOnly) WallClock() time.Time { return time.Now() }
+
+// startDescribedServer starts a server that has every optional route. It returns the operations of the description that
+// the server serves, by method and path. The names of path parameters are left out.
+func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperation) {
+	t.Helper()
+	ts := startServerWith(t, nil, func(deps *server.Deps) {
+		deps.Products = struct{ products }{}
+		deps.Thresholds = struct{ api.Thresholds }{}
+		deps.Queue = struct{ api.Queue }{}
+		deps.Exporter = struct{ api.Exporter }{}
+		deps.Statistics = clockOnly{}
+	})
+	_, text := ts.get(t, "/openapi.yaml")
+	var description struct {
+		Paths map[string]map[string]describedOperation
+	}
+	if err := yaml.Unmarshal([]byte(text), &description); err != nil {
+		t.Fatal(err)
+	}
+
+	operations := map[string]describedOperation{}
+	for path, methods := range description.Paths {
+		for method, operation := range methods {
+			operations[strings.ToUpper(method)+" "+pathParameter.ReplaceAllString(path, "{}")] = operation
+		}
+	}
+	return ts, operations
+}
+
+func TestOpenAPIDescribesExactlyTheRegisteredRoutes(t *testing.T) {
+	ts, described := startDescribedServer(t)
+	for pattern := range ts.Calls() {
+		route := pathParameter.ReplaceAllString(pattern, "{}")
+		if _, ok := described[route]; !ok && strings.Contains(route, " /v1/") {
+			t.Errorf("%s is not described: add it to proto/assay/rest/v1/routes.proto, and run make generate", pattern)
+		}
+		delete(described, route)
+	}
+	for _, route := range slices.Sorted(maps.Keys(described)) {
+		t.Errorf("%s is described, but has no handler", route)
+	}
+}
+
+// A handler that refuses an unknown query parameter lists those that it takes.
+func TestOpenAPIDescribesExactlyTheQueryParameters(t *testing.T) {
+	ts, described := startDescribedServer(t)
+	for route, operation := range described {
+		var want []string
+		for _, parameter := range operation.Parameters {
+			if parameter.In == "query" {
+				want = append(want, parameter.Name)
+			}
+		}
+		if len(want) == 0 || strings.HasSuffix(route, "/view") { // these ignore unknown parameters
+			continue
+		}
+		slices.Sort(want)
+
+		method, path, _ := strings.Cut(strings.ReplaceAll(route, "{}", strings.Repeat("0", 32)), " ")
+		_, body := ts.do(t, method, path+"?unknown=1", "{}")
+		var refusal struct{ Message string }
+		if err := json.Unmarshal([]byte(body), &refusal); err != nil {
+			t.Fatalf("%s: %v in %s", route, err, body)
+		}
+		_, got, _ := strings.Cut(refusal.Message, `unknown parameter "unknown": use `)
+		if got != strings.Join(want, ", ") {
+			t.Errorf("%s: got %q, want it to list the described parameters %q", route, refusal.Message, want)
+		}
+	}
+}
+
+func TestReferencePageLoadsOnlyFromTheNode(t *testing.T) {
+	ts := startServer(t, nil)
+	resp, page := ts.get(t, "/docs/")
+	if policy := resp.Header.Get("Content-Security-Policy"); !strings.Contains(policy, "script-src 'self';") {
+		t.Errorf("got the policy %q, want scripts from the node only", policy)
+	}
+	files := regexp.MustCompile(`(?:src|href)="([^"]+\.(?:js|css))"`).FindAllStringSubmatch(page, -1)
+	if len(files) == 0 {
+		t.Fatalf("got %q, want a page with scripts", page)
+	}
+	for _, file := range files {
+		_, compressed := ts.get(t, "/docs/"+file[1])
+		code, plain := ts.do(t, "GET", "/docs/"+file[1], "", "Accept-Encoding", "identity")
+		if code != http.StatusOK || plain == "" || plain != compressed {
+			t.Errorf(
+				"%s: got %d and %d bytes, want the %d bytes that gzip gives",
+				file[1],
+				code,
+				len(plain),
+				len(compressed),
+			)
+		}
+	}
+}
