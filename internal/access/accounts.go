@@ -37,8 +37,7 @@ const (
 	// sessionIdleTimeout is how long a session lasts after its last call. The page calls every few seconds while it is
 	// open.
 	sessionIdleTimeout = 30 * time.Minute
-	// minPasswordChars and maxPasswordBytes are in characters and bytes. NIST SP 800-63B asks for 8 at least, and for
-	// no rules beside it.
+	// minPasswordChars and maxPasswordBytes are the only rules for a password, as NIST SP 800-63B advises.
 	minPasswordChars = 8
 	maxPasswordBytes = 1000
 	// maxNameDelay caps the backoff after wrong passwords for one name. There is no lockout, because an operator must
@@ -49,6 +48,16 @@ const (
 	maxAddressDelay = time.Second
 	// addressQueueTimeout is how long an attempt waits behind others from its address.
 	addressQueueTimeout = 10 * time.Second
+)
+
+// The argon2id parameters are those of RFC 9106, section 4, for little memory. There is one thread instead of four,
+// because they would take cores from inference.
+const (
+	argonPasses    = 3
+	argonMemoryKiB = 64 << 10
+	argonThreads   = 1
+	saltBytes      = 16
+	hashBytes      = 32
 )
 
 // userTable holds accounts and sessions.
@@ -141,13 +150,12 @@ func (users *userTable) endSession(token string, cause error) {
 	}
 }
 
-// hashPassword computes argon2id with 64 MiB and three passes, as RFC 9106 recommends where memory is short, but by one
-// thread instead of four: they would take cores from a line.
+// hashPassword computes argon2id, one password at a time.
 func (users *userTable) hashPassword(ctx context.Context, password string, salt []byte) ([]byte, error) {
 	select {
 	case users.hashing <- struct{}{}:
 		defer func() { <-users.hashing }()
-		return argon2.IDKey([]byte(password), salt, 3, 64<<10, 1, 32), nil
+		return argon2.IDKey([]byte(password), salt, argonPasses, argonMemoryKiB, argonThreads, hashBytes), nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -184,7 +192,11 @@ func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, p
 			who.Name,
 		)
 	}
-	a := Account{Principal: who, Created: now(), Salt: make([]byte, 16)}
+	a := Account{
+		Principal: who,
+		Created:   now(),
+		Salt:      make([]byte, saltBytes),
+	}
 	_, _ = rand.Read(a.Salt) // never fails
 	var err error
 	if a.Hash, err = users.hashPassword(ctx, password, a.Salt); err != nil {
@@ -265,7 +277,7 @@ func (users *userTable) checkPassword(ctx context.Context, name, password string
 	if !ok || a.Removed || len(password) > maxPasswordBytes {
 		// hash anyway, so that timing does not reveal which accounts exist
 		password = ""
-		salt = make([]byte, 16)
+		salt = make([]byte, saltBytes)
 	}
 	hash, err := users.hashPassword(ctx, password, salt)
 	if err != nil {
@@ -285,7 +297,7 @@ func (users *userTable) startSession(a Account) (string, Principal, error) {
 	s.valid, s.cancel = context.WithCancelCause(context.Background())
 	users.mu.Lock()
 	defer users.mu.Unlock()
-	if now := users.accounts[a.Name]; now.Removed || !now.At.Equal(a.At) {
+	if current := users.accounts[a.Name]; current.Removed || !current.At.Equal(a.At) {
 		return "", Principal{}, errBadLogin // the account changed during the password check
 	}
 	s.idle = time.AfterFunc(sessionIdleTimeout, func() {

@@ -96,7 +96,7 @@ func TestAddAccountRejectsInvalidRequests(t *testing.T) {
 	}
 }
 
-// sessionEndCause waits for the end of a session and returns why.
+// sessionEndCause returns why a session ended, and fails the test if it has not.
 func sessionEndCause(valid context.Context, t *testing.T) error {
 	t.Helper()
 	select {
@@ -109,9 +109,6 @@ func sessionEndCause(valid context.Context, t *testing.T) error {
 }
 
 func TestSessionsEnd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	for how, end := range map[string]func(reg *access.Registry, token string) error{
 		"log out": func(reg *access.Registry, token string) error {
 			reg.LogOut(token)
@@ -141,14 +138,14 @@ func TestSessionsEnd(t *testing.T) {
 	}
 }
 
-// records keeps acts in memory: nothing of a database may run in a bubble of time.
-type records struct{ saved []inspection.SharedRecord }
+// memoryStore keeps records in memory: a database cannot run in a synctest bubble.
+type memoryStore struct{ saved []inspection.SharedRecord }
 
-func (a *records) SharedRecords(context.Context) ([]inspection.SharedRecord, error) {
+func (a *memoryStore) SharedRecords(context.Context) ([]inspection.SharedRecord, error) {
 	return a.saved, nil
 }
 
-func (a *records) SaveSharedRecords(
+func (a *memoryStore) SaveSharedRecords(
 	_ context.Context,
 	more ...inspection.SharedRecord,
 ) ([]inspection.SharedRecord, error) {
@@ -158,11 +155,8 @@ func (a *records) SaveSharedRecords(
 
 // A session lasts while it is used. Wrong passwords make the next try wait, and never lock anybody out.
 func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("hashes many passwords")
-	}
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &records{}, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -257,7 +251,7 @@ func TestInvitationIsUsedOnce(t *testing.T) {
 }
 
 func TestStaleNodeCannotOverwriteKey(t *testing.T) {
-	shared := &records{}
+	shared := &memoryStore{}
 	anna := access.Principal{Name: "anna", Role: access.Viewer}
 	var registries [2]*access.Registry
 	for i := range registries {

@@ -23,11 +23,11 @@ const keyFilePrincipal = "access.admin_key_file"
 func (reg *Registry) WatchKeyFile(ctx context.Context, path string) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	var in *keyEntry
+	var current *keyEntry
 	var lastLogged string
 	for {
 		key, err := readKeyFile(path)
-		in = reg.replaceFileKey(in, key)
+		current = reg.replaceFileKey(current, key)
 		cause := ""
 		if err != nil {
 			cause = err.Error()
@@ -39,7 +39,7 @@ func (reg *Registry) WatchKeyFile(ctx context.Context, path string) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			reg.replaceFileKey(in, "")
+			reg.replaceFileKey(current, "")
 			return
 		}
 	}

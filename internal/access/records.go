@@ -24,7 +24,7 @@ type recordTable struct {
 	records map[string]inspection.SharedRecord // by name
 }
 
-// load applies acts that are already stored.
+// load applies records that are already stored.
 func (r *recordTable) load(records []inspection.SharedRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,7 +36,7 @@ func (r *recordTable) load(records []inspection.SharedRecord) {
 	}
 }
 
-// isNewer reports whether an act is of this kind and supersedes what is known. mu is held.
+// isNewer reports whether a record is of this kind and supersedes what is known. mu is held.
 func (r *recordTable) isNewer(a inspection.SharedRecord) bool {
 	existing, ok := r.records[a.Name]
 	return a.Kind == r.kind && (!ok || a.Supersedes(existing))
@@ -98,7 +98,7 @@ func (r *recordTable) conflictError(name string) error {
 	)
 }
 
-// merge applies acts that other nodes recorded.
+// merge applies records that other nodes recorded.
 func (r *recordTable) merge(records []inspection.SharedRecord) {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()

@@ -17,7 +17,7 @@ import (
 type Store interface {
 	// SharedRecords returns the latest version of each record.
 	SharedRecords(ctx context.Context) ([]inspection.SharedRecord, error)
-	// SaveSharedRecords stores each act that supersedes the stored one, and returns those that it stored.
+	// SaveSharedRecords stores each record that supersedes the stored one, and returns those that it stored.
 	SaveSharedRecords(ctx context.Context, records ...inspection.SharedRecord) ([]inspection.SharedRecord, error)
 }
 

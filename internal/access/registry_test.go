@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -112,33 +113,34 @@ func TestUnknownKeysAreRefused(t *testing.T) {
 }
 
 func TestKeyExpires(t *testing.T) {
-	reg, _ := openRegistry(t, t.TempDir())
-	key := createKey(t, reg, topCamera, time.Now().Add(200*time.Millisecond))
-	if w := reg.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") {
-		t.Errorf("got warnings %q, want one about the key that ends soon", w)
-	}
-	if _, valid, err := reg.IdentifyKey(key); err == nil { // else the machine was slow
-		<-valid.Done()
-		if cause := context.Cause(
-			valid,
-		); !errors.Is(cause, inspection.ErrUnauthenticated) ||
-			!strings.Contains(cause.Error(), "expired") {
-			t.Errorf("calls end with %v, want ErrUnauthenticated that says that the key expired", cause)
+	synctest.Test(t, func(t *testing.T) {
+		reg, err := access.Open(t.Context(), &memoryStore{}, discardLog)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	for time.Now().Before(reg.Keys()[0].Expires) { // timers and clocks may differ by a little
-		time.Sleep(time.Millisecond)
-	}
-	if _, _, err := reg.IdentifyKey(
-		key,
-	); !errors.Is(err, inspection.ErrUnauthenticated) ||
-		!strings.Contains(err.Error(), "expired") {
-		t.Errorf("got %v, want ErrUnauthenticated that says that the key expired", err)
-	}
-	createKey(t, reg, topCamera, time.Now().Add(365*24*time.Hour))
-	if w := reg.Warnings(); len(w) != 0 {
-		t.Errorf("got warnings %q, want none a year before the end", w)
-	}
+		defer reg.Close()
+		key := createKey(t, reg, topCamera, time.Now().Add(time.Hour))
+		if w := reg.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") {
+			t.Errorf("got warnings %q, want one about the key that expires soon", w)
+		}
+		_, valid, err := reg.IdentifyKey(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		<-valid.Done()
+		_, _, afterExpiry := reg.IdentifyKey(key)
+		for what, err := range map[string]error{"an open call": context.Cause(valid), "a new call": afterExpiry} {
+			if !errors.Is(err, inspection.ErrUnauthenticated) || !strings.Contains(err.Error(), "expired") {
+				t.Errorf("%s: got %v, want ErrUnauthenticated that says that the key expired", what, err)
+			}
+		}
+
+		createKey(t, reg, topCamera, time.Now().Add(365*24*time.Hour))
+		if w := reg.Warnings(); len(w) != 0 {
+			t.Errorf("got warnings %q, want none a year before the expiry", w)
+		}
+	})
 }
 
 func TestCreateKeyRejectsInvalidRequests(t *testing.T) {

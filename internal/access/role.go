@@ -72,10 +72,18 @@ func Roles() []Role {
 	return []Role{Infer, Camera, Monitor, Viewer, MES, Reviewer, Engineer, Admin}
 }
 
-// Grants reports whether a role has a right. The zero Role has none but Anybody.
+// Grants reports whether a role has a right. The zero Role has only Public.
 func (r Role) Grants(right Right) bool {
-	return right == Public || right == Authenticated && r != "" || r == Admin && !right.nodesOnly() ||
-		slices.Contains(rights[r], right)
+	switch {
+	case right == Public:
+		return true
+	case right == Authenticated:
+		return r != ""
+	case r == Admin:
+		return !right.nodesOnly()
+	default:
+		return slices.Contains(rights[r], right)
+	}
 }
 
 // nodesOnly reports whether only a node's certificate grants a right: verdicts are taken from nobody else.

@@ -14,6 +14,12 @@ import (
 // failureTTL is how long failed logins count. Each costs a password hash, which bounds how many are remembered.
 const failureTTL = 15 * time.Minute
 
+// The backoff doubles with each failure.
+const (
+	backoffBase  = 100 * time.Millisecond
+	maxDoublings = 10
+)
+
 // throttle admits one login attempt per key at a time, in order of arrival, with exponential backoff after failures.
 type throttle struct {
 	maxDelay time.Duration
@@ -53,7 +59,8 @@ func (t *throttle) run(ctx context.Context, key string, attempt func() error) er
 		q.failures = 0
 	} else if errors.Is(err, inspection.ErrUnauthenticated) {
 		q.failures++
-		q.next = time.Now().Add(min(t.maxDelay, 100*time.Millisecond<<min(q.failures, 10)))
+		backoff := backoffBase << min(q.failures, maxDoublings)
+		q.next = time.Now().Add(min(t.maxDelay, backoff))
 	}
 	return err
 }
@@ -82,7 +89,8 @@ func (t *throttle) join(key string) *loginQueue {
 func (t *throttle) leave(key string, q *loginQueue) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if q.waiters--; q.waiters == 0 && q.failures == 0 {
+	q.waiters--
+	if q.waiters == 0 && q.failures == 0 {
 		delete(t.queues, key)
 	}
 }

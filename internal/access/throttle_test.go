@@ -16,7 +16,7 @@ import (
 // withAccount runs a test in virtual time, in which a hash takes none.
 func withAccount(t *testing.T, test func(t *testing.T, reg *access.Registry)) {
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &records{}, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,9 +29,6 @@ func withAccount(t *testing.T, test func(t *testing.T, reg *access.Registry)) {
 }
 
 func TestLoginBackoffIsEqualForUnknownNames(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	withAccount(t, func(t *testing.T, reg *access.Registry) {
 		for _, name := range []string{"anna", "nobody"} {
 			began := time.Now()
@@ -48,9 +45,6 @@ func TestLoginBackoffIsEqualForUnknownNames(t *testing.T) {
 }
 
 func TestLoginFloodDoesNotBlockOtherAddresses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("hashes many passwords")
-	}
 	withAccount(t, func(t *testing.T, reg *access.Registry) {
 		var flood sync.WaitGroup
 		var refused atomic.Int64

@@ -2,10 +2,12 @@ package server_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -40,7 +42,7 @@ func (noKeys) IdentifyKey(string) (access.Principal, context.Context, error) {
 	return access.Principal{}, nil, inspection.ErrUnauthenticated
 }
 
-// memoryRecords keeps acts in memory.
+// memoryRecords keeps shared records in memory.
 type memoryRecords struct {
 	mu      sync.Mutex
 	records []inspection.SharedRecord
@@ -60,7 +62,7 @@ func (l *memoryRecords) SaveSharedRecords(
 	return acts, nil
 }
 
-// secureServer is a server that asks who calls, with its keys.
+// secureServer is a server that requires TLS and a credential.
 type secureServer struct {
 	*testServer
 	registry *access.Registry
@@ -127,6 +129,25 @@ func (secure *secureServer) createKey(t *testing.T, p access.Principal) string {
 	return key
 }
 
+// addExpiredKey adds a key as another node would send it, because CreateKey refuses an expiry in the past.
+func (secure *secureServer) addExpiredKey(t *testing.T) string {
+	t.Helper()
+	const key = "assay_expired"
+	body, err := json.Marshal(access.Key{
+		Principal: access.Principal{Role: access.Admin},
+		Expires:   time.Unix(1, 0),
+		SHA256:    fmt.Sprintf("%x", sha256.Sum256([]byte(key))),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	secure.registry.Merge([]inspection.SharedRecord{{Kind: "key", Name: "expired", Count: 1, Body: body}})
+	if _, _, err := secure.registry.IdentifyKey(key); err == nil || !strings.Contains(err.Error(), "expired at") {
+		t.Fatalf("got %v, want the key known and expired", err)
+	}
+	return key
+}
+
 func withKey(ctx context.Context, key string) context.Context {
 	if key == "" {
 		return ctx
@@ -134,7 +155,7 @@ func withKey(ctx context.Context, key string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+key)
 }
 
-// probe makes a call with nothing in it, and returns the code that it was refused with: OK where it was let in.
+// probe makes an empty call. It returns the code of the refusal, or OK if the call was authorized.
 func (secure *secureServer) probe(t *testing.T, call, key string) codes.Code {
 	t.Helper()
 	if strings.HasPrefix(call, "/") {
@@ -188,18 +209,7 @@ func TestEveryRouteEnforcesItsRight(t *testing.T) {
 	if err := secure.registry.RevokeKey(t.Context(), "test", "gone"); err != nil {
 		t.Fatal(err)
 	}
-	expired, err := secure.registry.CreateKey(
-		t.Context(),
-		"test",
-		access.Principal{Name: "late", Role: access.Admin},
-		time.Now().Add(200*time.Millisecond),
-	)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for err == nil {
-		_, _, err = secure.registry.IdentifyKey(expired)
-	}
+	expired := secure.addExpiredKey(t)
 	calls := secure.Calls()
 	if len(calls) != server.Rules() {
 		t.Errorf("%d calls, and rules for %d: one is of a call that is gone", len(calls), server.Rules())
@@ -243,14 +253,14 @@ func TestOtherLinesAreHidden(t *testing.T) {
 		if _, err := results.GetResult(ctx, &assayv1.GetResultRequest{Id: string(r.ID)}); status.Code(err) != want {
 			t.Errorf("a result of %s: got %v, want %v", line, err, want)
 		}
-		word := &assayv1.NewDisposition{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD}
+		disposition := &assayv1.NewDisposition{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD}
 		if _, err := results.RecordDispositions(
 			ctx,
-			&assayv1.RecordDispositionsRequest{Id: string(r.ID), Dispositions: []*assayv1.NewDisposition{word}},
+			&assayv1.RecordDispositionsRequest{Id: string(r.ID), Dispositions: []*assayv1.NewDisposition{disposition}},
 		); status.Code(
 			err,
 		) != want {
-			t.Errorf("a word on a result of %s: got %v, want %v", line, err, want)
+			t.Errorf("a disposition on a result of %s: got %v, want %v", line, err, want)
 		}
 		for _, what := range []string{"image", "heatmap", "view"} {
 			req, err := http.NewRequestWithContext(
@@ -348,7 +358,7 @@ with assay_camera.connect(credential=sys.argv[1], line="l", station="s", camera=
 	}
 }
 
-// TestRevokingAKeyEndsItsStream that would go on for months, and tells why.
+// A camera stream would otherwise stay open for months.
 func TestRevokingAKeyEndsItsStream(t *testing.T) {
 	secure := startSecureServer(t)
 	key := secure.createKey(t, access.Principal{Name: "top", Role: access.Camera})
@@ -376,7 +386,7 @@ func TestRevokingAKeyEndsItsStream(t *testing.T) {
 	}
 }
 
-// TestAuditTrailNamesTheKeyHolder, not the name that the request states.
+// The name that the request states is ignored.
 func TestAuditTrailNamesTheKeyHolder(t *testing.T) {
 	secure := startSecureServer(t)
 	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Engineer})
@@ -392,8 +402,7 @@ func TestAuditTrailNamesTheKeyHolder(t *testing.T) {
 
 func TestTLSPortRefusesPlaintext(t *testing.T) {
 	secure := startSecureServer(t)
-	ctx, cancel := context.WithTimeout(testContext(t), 2*time.Second)
-	defer cancel()
+	ctx := testContext(t)
 	if _, err := assayv1.NewNodeServiceClient(secure.conn).GetStatus(ctx, &assayv1.GetStatusRequest{}); err == nil {
 		t.Error("a call in plain text was answered")
 	}

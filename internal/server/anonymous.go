@@ -96,7 +96,7 @@ func (b *anonymousBudget) pickVictim() *meteredConn {
 	if total <= anonymousSlots {
 		return nil
 	}
-	// the first of equals
+	// Of equal hosts, MaxFunc returns the oldest connection.
 	return slices.MaxFunc(b.conns, func(x, y *meteredConn) int {
 		return byHost[x.host] - byHost[y.host]
 	})
@@ -152,14 +152,15 @@ func (c *meteredConn) demote() {
 	})
 }
 
-// beginCall takes a slot until end is called. When no call is open the node holds nothing of what was sent, and the
-// allowance starts anew: a load balancer probes over one connection for months.
+// beginCall takes a slot until end is called. The allowance is reset when no call is open, because a load balancer
+// probes over one connection for months.
 func (c *meteredConn) beginCall() (end func()) {
 	c.budget.charge(func() { c.calls++ })
 	return func() {
 		c.budget.mu.Lock()
 		defer c.budget.mu.Unlock()
-		if c.calls--; c.calls == 0 {
+		c.calls--
+		if c.calls == 0 {
 			c.allowance.Store(anonymousBytes)
 			c.signal()
 		}

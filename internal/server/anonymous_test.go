@@ -75,9 +75,6 @@ func (secure *secureServer) request(t *testing.T, method, url, key, body string)
 }
 
 func TestAnonymousBytesAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real time-outs")
-	}
 	t.Parallel() // it waits for the grace period
 	secure := startSecureServer(t)
 	health := healthgrpc.NewHealthClient(secure.tlsConn)

@@ -104,35 +104,36 @@ type handshaker struct {
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (h handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	v, ok := conn.(taggedConn)
+	tagged, ok := conn.(taggedConn)
 	if !ok {
 		return nil, nil, errors.New("a connection came from an unknown listener")
 	}
-	switch v.kind {
+	switch tagged.kind {
 	case loopbackListener:
-		return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
+		return tagged.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
 	case cameraSocketListener:
-		return v.Conn, connIdentity{Principal: access.Principal{Name: cameraSocketName, Role: access.Camera}}, nil
+		return tagged.Conn, connIdentity{Principal: access.Principal{Name: cameraSocketName, Role: access.Camera}}, nil
 	case controlSocketListener:
-		who, err := identifySocketUser(v.Conn)
-		return v.Conn, connIdentity{Principal: who}, err
+		who, err := identifySocketUser(tagged.Conn)
+		return tagged.Conn, connIdentity{Principal: who}, err
 	case loopbackOrPeerListener:
 		first := make([]byte, 1)
-		if _, err := io.ReadFull(v.Conn, first); err != nil {
+		if _, err := io.ReadFull(tagged.Conn, first); err != nil {
 			return nil, nil, err
 		}
-		if v.Conn = (&peekedConn{v.Conn, first}); first[0] != tlsHandshakeRecord {
-			return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
+		tagged.Conn = &peekedConn{tagged.Conn, first}
+		if first[0] != tlsHandshakeRecord {
+			return tagged.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
 		}
 	case networkListener:
 	}
-	secured, info, err := h.TransportCredentials.ServerHandshake(v.Conn)
+	secured, info, err := h.TransportCredentials.ServerHandshake(tagged.Conn)
 	if err != nil {
 		return nil, nil, err
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
 	who, err := certIdentity(h.certificates, tlsInfo.State)
-	who.conn, _ = v.Conn.(*meteredConn)
+	who.conn, _ = tagged.Conn.(*meteredConn)
 	who.conn.promote(who.valid)
 	return secured, who, err
 }
@@ -161,12 +162,12 @@ func (h handshaker) Clone() credentials.TransportCredentials {
 }
 
 // certIdentity returns the identity in the client certificate, or an anonymous one if there is none.
-func certIdentity(by TLSProvider, state tls.ConnectionState) (connIdentity, error) {
+func certIdentity(source TLSProvider, state tls.ConnectionState) (connIdentity, error) {
 	who, found, err := certs.Identity(state)
 	if err != nil || !found {
 		return connIdentity{}, err
 	}
-	return connIdentity{Principal: who, valid: by.WatchValidity(state)}, nil
+	return connIdentity{Principal: who, valid: source.WatchValidity(state)}, nil
 }
 
 // identifySocketUser returns the user at the other end of control.sock. Permission to open the socket makes them an
@@ -191,9 +192,9 @@ func identifySocketUser(conn net.Conn) (access.Principal, error) {
 
 // identify authenticates a call by its key, or else by its connection. The context ends with the credential, and is nil
 // if that never expires.
-func (a *authenticator) identify(by connIdentity, authorization string) (access.Principal, context.Context, error) {
+func (a *authenticator) identify(source connIdentity, authorization string) (access.Principal, context.Context, error) {
 	if authorization == "" {
-		return by.Principal, by.valid, nil
+		return source.Principal, source.valid, nil
 	}
 	key, ok := access.ParseAuthorization(authorization)
 	if !ok {

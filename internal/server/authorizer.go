@@ -42,24 +42,24 @@ func newAuthorizer(authn *authenticator, errs *apierror.Reporter, reg prometheus
 // admit authorizes a gRPC call from its headers. An interceptor would run only after a unary message was buffered, even
 // for an unauthenticated caller.
 func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
-	right, ok := a.rules[call.FullMethodName]
+	rule, ok := a.rules[call.FullMethodName]
 	if !ok {
 		return ctx, nil // gRPC reports the unknown method
 	}
-	var by connIdentity
+	var source connIdentity
 	if p, ok := peer.FromContext(ctx); ok {
-		by, _ = p.AuthInfo.(connIdentity)
+		source, _ = p.AuthInfo.(connIdentity)
 	}
 	var authorization string
 	if values := call.Header["authorization"]; len(values) > 0 {
 		authorization = values[0]
 	}
-	who, valid, err := a.authn.identify(by, authorization)
+	who, valid, err := a.authn.identify(source, authorization)
 	if err == nil {
-		by.conn.promote(valid)
+		source.conn.promote(valid)
 	}
-	admitted, err := authorize(ctx, right, who, err)
-	if by.Role == access.Local || by.Name == cameraSocketName {
+	admitted, err := authorize(ctx, rule, who, err)
+	if source.Role == access.Local || source.Name == cameraSocketName {
 		err = cmp.Or(checkNotProxied(call.Header), err)
 	}
 	if valid != nil {
@@ -74,8 +74,8 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 			return ctx, apierror.From(err).Status()
 		}
 	}
-	if by.conn.isAnonymous() {
-		context.AfterFunc(ctx, by.conn.beginCall())
+	if source.conn.isAnonymous() {
+		context.AfterFunc(ctx, source.conn.beginCall())
 	}
 	return admitted, nil
 }
@@ -114,8 +114,8 @@ func authorize(ctx context.Context, r rule, who access.Principal, err error) (co
 // cancelWith returns a child of ctx that is also cancelled with valid, with the same cause.
 func cancelWith(ctx, valid context.Context) context.Context {
 	ctx, end := context.WithCancelCause(ctx)
-	forget := context.AfterFunc(valid, func() { end(context.Cause(valid)) })
-	context.AfterFunc(ctx, func() { forget() })
+	stop := context.AfterFunc(valid, func() { end(context.Cause(valid)) })
+	context.AfterFunc(ctx, func() { stop() })
 	return ctx
 }
 

@@ -16,7 +16,7 @@ type Config struct {
 	Socket      string // path of a Unix socket on which gRPC is served too, for cameras on the same host; empty: none
 	Control     string // path of the admin Unix socket; empty: none
 	HTTPAddress string // host:port for probes, metrics, images and results; port 0 takes a free one
-	// allowed HTTP Host names besides localhost and IP addresses
+	// Hosts are the allowed HTTP Host names besides localhost and IP addresses.
 	Hosts      []string
 	Pprof      bool // serve Go's profiles under /debug/pprof/ of the HTTP side
 	AlwaysAuth bool // require credentials on loopback too
@@ -24,7 +24,7 @@ type Config struct {
 	MaxFrameBytes int   // largest message of a camera's stream, in bytes; must be positive
 	MaxPixels     int64 // most pixels of an image, announced to cameras; the engine enforces it; must be positive
 	Credits       int   // frames that one stream may have without an answer; must be positive
-	// limit on image bytes held over all streams, beyond which reading pauses; at least MaxFrameBytes
+	// InFlightBytes limits the image bytes held over all streams. Beyond it reading pauses. At least MaxFrameBytes.
 	InFlightBytes int64
 	MaxStreams    int // streams that one connection may have open; must be positive
 

@@ -48,20 +48,18 @@ func TestConfigValidate(t *testing.T) {
 		"node.plant:7070":  true,
 	} {
 		if got := good.RequiresAuth(address); got != want {
-			t.Errorf("%s asks who calls: got %v, want %v", address, got, want)
+			t.Errorf("%s requires authentication: got %v, want %v", address, got, want)
 		}
 	}
-	closed := good
-	if closed.AlwaysAuth = true; !closed.RequiresAuth("127.0.0.1:0") {
-		t.Error("a closed server lets everybody in on loopback")
+	strict := good
+	strict.AlwaysAuth = true
+	if !strict.RequiresAuth("127.0.0.1:0") {
+		t.Error("AlwaysAuth does not apply to loopback")
 	}
 }
 
 func TestNewNeedsDeps(t *testing.T) {
-	cfg := server.Default()
-	cfg.Node = "n"
-	cfg.GRPCAddress = "127.0.0.1:0"
-	cfg.HTTPAddress = "127.0.0.1:0"
+	cfg := loopbackConfig()
 	if _, err := server.New(
 		cfg,
 		server.Deps{},
@@ -79,10 +77,7 @@ func TestPortInUse(t *testing.T) {
 	defer func() { _ = taken.Close() }()
 	deps := minimalDeps()
 	for _, what := range []string{"grpc", "http"} {
-		cfg := server.Default()
-		cfg.Node = "n"
-		cfg.GRPCAddress = "127.0.0.1:0"
-		cfg.HTTPAddress = "127.0.0.1:0"
+		cfg := loopbackConfig()
 		if what == "grpc" {
 			cfg.GRPCAddress = taken.Addr().String()
 		} else {
@@ -98,10 +93,7 @@ func TestPortInUse(t *testing.T) {
 
 // A server that never served gives its ports back, and Close may be called twice.
 func TestCloseWithoutServe(t *testing.T) {
-	cfg := server.Default()
-	cfg.Node = "n"
-	cfg.GRPCAddress = "127.0.0.1:0"
-	cfg.HTTPAddress = "127.0.0.1:0"
+	cfg := loopbackConfig()
 	srv, err := server.New(cfg, minimalDeps())
 	if err != nil {
 		t.Fatal(err)
@@ -111,12 +103,9 @@ func TestCloseWithoutServe(t *testing.T) {
 			t.Errorf("Close: %v", err)
 		}
 	}
-	for _, address := range []string{srv.GRPCAddr(), srv.HTTPAddr()} {
-		lis, err := net.Listen("tcp", address)
-		if err != nil {
-			t.Errorf("%s is still in use: %v", address, err)
-			continue
+	for _, lis := range srv.Listeners() {
+		if err := lis.Close(); !errors.Is(err, net.ErrClosed) {
+			t.Errorf("%s was still open: closing it returned %v", lis.Addr(), err)
 		}
-		_ = lis.Close()
 	}
 }

@@ -26,7 +26,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		&got,
 	); err != nil || code != 200 ||
 		len(got.GetResult().GetDispositions()) != 3 {
-		t.Fatalf("got %d %s, %v; want the result with three words", code, text, err)
+		t.Fatalf("got %d %s, %v; want the result with three dispositions", code, text, err)
 	}
 	first := got.Result.Dispositions[0]
 	second := got.Result.Dispositions[1]
@@ -58,7 +58,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"two results", path, strings.Replace(one, "{", `{"id":"`+unknownID+`",`, 1), nil, 400, "is part of the path"},
 		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
 		{"too much said", path, `{"operator":"Li","dispositions":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "dispositions holds 257"},
-		{"another word under an id", path, strings.Replace(one, `"id":"a"`, `"id":"known"`, 1), nil, 409, "exists"},
+		{"another disposition under an id", path, strings.Replace(one, `"id":"a"`, `"id":"known"`, 1), nil, 409, "exists"},
 	} {
 		if code, text := ts.do(
 			t,

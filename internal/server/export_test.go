@@ -1,6 +1,9 @@
 package server
 
 import (
+	"net"
+	"net/http"
+
 	"github.com/assay-vision/assay/internal/access"
 )
 
@@ -12,6 +15,14 @@ func (s *Server) Calls() map[string]access.Right {
 		calls[call] = all[call].right
 	}
 	return calls
+}
+
+// Handler returns the HTTP handler with all its middleware.
+func (s *Server) Handler() http.Handler { return s.http.Handler }
+
+// Listeners returns the gRPC and the HTTP listener.
+func (s *Server) Listeners() []net.Listener {
+	return []net.Listener{s.listeners.grpc, s.listeners.http}
 }
 
 // Rules returns how many rules there are.

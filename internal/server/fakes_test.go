@@ -32,8 +32,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakePipeline answers from memory. hook, when set, says what becomes of a job; else frames are recorded as PASS by a
-// model, those without a recipe or with a bad image as UNDETERMINED.
+// fakePipeline answers from memory. hook, if set, answers each job. Otherwise a frame is PASS, or UNDETERMINED without
+// a recipe or with a bad image.
 type fakePipeline struct {
 	hook func(ctx context.Context, job inspection.Job) (inspection.Answer, error)
 	fail func() error // of Announce and Drop
@@ -208,7 +208,7 @@ func (c *fakeCatalog) Template(_ context.Context, name string, revision int, key
 	return inspection.Template{
 		Key:    key,
 		Format: inspection.FormatPNG,
-		Data:   append([]byte{}, cmp.Or(string(c.template), "picture")...),
+		Data:   append([]byte{}, cmp.Or(string(c.template), "image")...),
 		Digest: "abc",
 	}, nil
 }
@@ -390,7 +390,7 @@ func (p fakeImages) Open(_ context.Context, id inspection.ResultID) (io.ReadSeek
 	return nopSeekCloser{bytes.NewReader(stored.data)}, stored.info, nil
 }
 
-// fakeStatus is what the node would say.
+// fakeStatus returns a fixed status.
 type fakeStatus struct{ inspection.NodeStatus }
 
 func (s *fakeStatus) Status(context.Context) inspection.NodeStatus { return s.NodeStatus }
@@ -423,7 +423,7 @@ func (m *fakeCluster) Admission() (inspection.JoinSecrets, error) {
 	return inspection.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Join: []string{"127.0.0.1:7072"}}, nil
 }
 
-// set changes who is there.
+// set replaces the members.
 func (m *fakeCluster) set(all ...inspection.MemberStatus) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -473,10 +473,19 @@ func (l *logBuffer) lines(what string) []string {
 	)
 }
 
-// startServer starts a server on loopback; tweak may change its config. It is closed with the test.
+// startServer starts a server on loopback; configure may change its config. It is closed with the test.
 func startServer(t *testing.T, configure func(*server.Config)) *testServer {
 	t.Helper()
 	return startServerWith(t, configure, nil)
+}
+
+// loopbackConfig is the default configuration on free ports.
+func loopbackConfig() server.Config {
+	cfg := server.Default()
+	cfg.Node = "node-1"
+	cfg.GRPCAddress = "127.0.0.1:0"
+	cfg.HTTPAddress = "127.0.0.1:0"
+	return cfg
 }
 
 // minimalDeps is what a server needs to start, with nothing to do.
@@ -497,7 +506,7 @@ func minimalDeps() server.Deps {
 	}
 }
 
-// startServerWith is open with other dependencies than the fakes, if replace is not nil.
+// startServerWith is startServer with a function that replaces dependencies. It may be nil.
 func startServerWith(t *testing.T, configure func(*server.Config), replace func(*server.Deps)) *testServer {
 	t.Helper()
 	ts := &testServer{
@@ -512,10 +521,7 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 		members:  &fakeCluster{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})},
 		orders:   &fakeJobOrders{changed: make(chan struct{})},
 	}
-	cfg := server.Default()
-	cfg.Node = "node-1"
-	cfg.GRPCAddress = "127.0.0.1:0"
-	cfg.HTTPAddress = "127.0.0.1:0"
+	cfg := loopbackConfig()
 	cfg.PollInterval = time.Millisecond
 	if configure != nil {
 		configure(&cfg)
@@ -661,7 +667,7 @@ func (c *cameraClient) sendFrame(seq uint64, image []byte, change ...func(*assay
 	}
 }
 
-// Recv is the next message that is more than a sign of life.
+// Recv is the next message that is more than a heartbeat.
 func (c *cameraClient) Recv() (*assayv1.InspectResponse, error) {
 	for {
 		if m, err := c.BidiStreamingClient.Recv(); m.GetHeartbeat() == nil {
@@ -697,7 +703,7 @@ func (c *cameraClient) awaitEnd() error {
 	}
 }
 
-// metricValue adds up what a metric says under all the labels given as name=value.
+// metricValue sums the series of a metric that have all the labels given as name=value.
 func metricValue(t *testing.T, ts *testServer, name string, labels ...string) float64 {
 	t.Helper()
 	families, err := ts.reg.Gather()

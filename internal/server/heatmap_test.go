@@ -70,7 +70,7 @@ func TestHTTPHeatmap(t *testing.T) {
 	}
 }
 
-// The camera's answer says that there is a heatmap and leaves its image in the record, also of the desk's.
+// The camera's answer says that there is a heatmap and leaves its image in the record, also of the pipeline's.
 func TestAnswersCarryNoImages(t *testing.T) {
 	ts := startServer(t, nil)
 	kept := newHeatmap()
@@ -86,6 +86,6 @@ func TestAnswersCarryNoImages(t *testing.T) {
 		t.Errorf("got %v, want area and range without an image", got)
 	}
 	if len(kept.PNG) == 0 {
-		t.Error("the desk's own heatmap lost its image")
+		t.Error("the pipeline's own heatmap lost its image")
 	}
 }

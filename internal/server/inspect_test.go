@@ -105,14 +105,14 @@ func TestInspectFrames(t *testing.T) {
 	c.recvAnswer()
 	jobs := ts.pipeline.receivedJobs()
 	if len(jobs) != 3 {
-		t.Fatalf("the desk saw %d jobs, want 3", len(jobs))
+		t.Fatalf("the pipeline saw %d jobs, want 3", len(jobs))
 	}
 	if f := jobs[0].Frame; f.Key != key || f.Recipe != "pcb" || f.Serial != "SN-1" || f.View != "top" ||
 		f.Attempt != 1 {
 		t.Errorf("got frame %+v, want what was sent, with the recipe of Hello", f)
 	}
 	if !bytes.Equal(ts.pipeline.images[0], image) {
-		t.Errorf("the desk saw %d bytes that are not the image", len(ts.pipeline.images[0]))
+		t.Errorf("the pipeline saw %d bytes that are not the image", len(ts.pipeline.images[0]))
 	}
 	for i, want := range []struct {
 		budget time.Duration
@@ -158,7 +158,7 @@ func TestInspectFrameErrors(t *testing.T) {
 	ts.pipeline.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		switch job.Frame.Serial {
 		case "overloaded":
-			return inspection.Answer{}, fmt.Errorf("desk: %w", inspection.ErrOverloaded)
+			return inspection.Answer{}, fmt.Errorf("pipeline: %w", inspection.ErrOverloaded)
 		case "full":
 			return inspection.Answer{}, fmt.Errorf("write /var/lib/assay/db: %w", inspection.ErrDiskFull)
 		case "fault":
@@ -265,7 +265,7 @@ func TestInspectProtocolErrors(t *testing.T) {
 				t.Errorf("got %v, want %v that says %q", err, tc.code, tc.text)
 			}
 			if n := len(ts.pipeline.announced) + len(ts.pipeline.drops) + len(ts.pipeline.receivedJobs()); n != 0 {
-				t.Errorf("the desk was given %d things, want none", n)
+				t.Errorf("the pipeline was given %d things, want none", n)
 			}
 			waitFor(t, "the error is counted", func() bool {
 				return metricValue(t, ts, "assay_server_protocol_errors_total", "code="+tc.code.String()) == 1
@@ -457,7 +457,7 @@ func TestInspectBytesOfAbandonedStream(t *testing.T) {
 	taken := make(chan struct{})
 	kept := make(chan *inspection.Buffer, 1)
 	ts.pipeline.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
-		kept <- job.Frame.Image.Data.Ref() // as the desk does with an accepted job
+		kept <- job.Frame.Image.Data.Ref() // as the pipeline does with an accepted job
 		close(taken)
 		<-ctx.Done()
 		return inspection.Answer{}, ctx.Err()
@@ -474,7 +474,7 @@ func TestInspectBytesOfAbandonedStream(t *testing.T) {
 	_ = ts.conn.Close() // the camera is gone
 	waitFor(t, "the stream is gone", func() bool { return metricValue(t, ts, "assay_server_streams") == 0 })
 	if got := metricValue(t, ts, "assay_server_image_bytes_in_flight"); got != 5000 {
-		t.Errorf("%v bytes in flight while the desk holds the image, want 5000", got)
+		t.Errorf("%v bytes in flight while the pipeline holds the image, want 5000", got)
 	}
 	(<-kept).Release()
 	waitFor(
@@ -507,7 +507,7 @@ func TestInspectHalfClose(t *testing.T) {
 	}
 }
 
-// A camera hears that the node lives while its frame is being judged.
+// Heartbeats continue while a frame is being judged.
 func TestInspectSendsHeartbeats(t *testing.T) {
 	gate := make(chan struct{})
 	ts := startServer(t, nil)
@@ -517,12 +517,12 @@ func TestInspectSendsHeartbeats(t *testing.T) {
 	}
 	c := ts.dial(t, "cam")
 	if c.welcome.GetHeartbeatInterval().AsDuration() <= 0 {
-		t.Error("Welcome promises no sign of life")
+		t.Error("Welcome promises no heartbeat")
 	}
 	c.sendFrame(1, []byte("x"))
 	for range 2 {
 		if m, err := c.BidiStreamingClient.Recv(); err != nil || m.GetHeartbeat() == nil {
-			t.Errorf("got %v and %v, want a sign of life", m, err)
+			t.Errorf("got %v and %v, want a heartbeat", m, err)
 		}
 	}
 	close(gate)
@@ -543,7 +543,7 @@ func TestInspectShutdown(t *testing.T) {
 	idle := ts.dial(t, "idle")
 	c.sendFrame(1, []byte("x"))
 	c.sendFrame(2, []byte("x"))
-	waitFor(t, "both frames are at the desk", func() bool { return len(ts.pipeline.receivedJobs()) == 2 })
+	waitFor(t, "both frames are at the pipeline", func() bool { return len(ts.pipeline.receivedJobs()) == 2 })
 	closed := make(chan error, 1)
 	go func() { closed <- ts.Close(testContext(t)) }()
 	if err := idle.awaitEnd(); status.Code(err) != codes.Unavailable {
@@ -566,11 +566,11 @@ func TestInspectShutdown(t *testing.T) {
 		t.Errorf("Close: got %v, want nil", err)
 	}
 	if n := len(ts.pipeline.receivedJobs()); n != 2 {
-		t.Errorf("the desk was given %d frames, want the 2 from before the drain", n)
+		t.Errorf("the pipeline was given %d frames, want the 2 from before the drain", n)
 	}
 }
 
-// A desk that does not answer does not hold up Close longer than its ctx says.
+// A pipeline that does not answer does not hold up Close longer than its ctx says.
 func TestInspectShutdownAbortsWhenContextEnds(t *testing.T) {
 	ts := startServer(t, nil)
 	ts.pipeline.hook = func(ctx context.Context, _ inspection.Job) (inspection.Answer, error) {
@@ -579,8 +579,8 @@ func TestInspectShutdownAbortsWhenContextEnds(t *testing.T) {
 	}
 	c := ts.dial(t, "cam")
 	c.sendFrame(1, []byte("x"))
-	waitFor(t, "the frame is at the desk", func() bool { return len(ts.pipeline.receivedJobs()) == 1 })
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+	waitFor(t, "the frame is at the pipeline", func() bool { return len(ts.pipeline.receivedJobs()) == 1 })
+	ctx, cancel := context.WithTimeout(context.Background(), 0)
 	defer cancel()
 	if err := ts.Close(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Close: %v", err)
@@ -626,6 +626,6 @@ func TestInspectManyStreams(t *testing.T) {
 	}
 	wg.Wait()
 	if got := len(ts.pipeline.receivedJobs()); got != cameras*frames {
-		t.Errorf("the desk saw %d frames, want %d", got, cameras*frames)
+		t.Errorf("the pipeline saw %d frames, want %d", got, cameras*frames)
 	}
 }

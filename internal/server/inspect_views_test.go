@@ -23,7 +23,9 @@ func TestCamerasWithoutAViewConflictAcrossRecipes(t *testing.T) {
 		for _, recipe := range []string{"cold", "pcb"} {
 			c := ts.dial(t, recipe)
 			c.sendFrame(1, []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
-				if h.Recipe, h.View = recipe, ""; stated {
+				h.Recipe = recipe
+				h.View = ""
+				if stated {
 					h.View = recipe
 				}
 			})

@@ -166,7 +166,7 @@ func TestInterlock(t *testing.T) {
 	}
 	for query, want := range map[string]struct {
 		status int
-		word   string
+		text   string
 	}{
 		"serial=GOOD%2F1&line=l&station=s": {http.StatusOK, ""},
 		// as a scanner sends it
@@ -186,8 +186,8 @@ func TestInterlock(t *testing.T) {
 		"serial=GOOD%2F1&line=l&station=s&recipe=" + strings.Repeat("x", 999): {http.StatusBadRequest, "recipe"},
 	} {
 		resp, body := ts.get(t, "/v1/interlock?"+query)
-		if resp.StatusCode != want.status || !strings.Contains(body, want.word) {
-			t.Errorf("%s: got %d %s, want %d with %s", query, resp.StatusCode, body, want.status, want.word)
+		if resp.StatusCode != want.status || !strings.Contains(body, want.text) {
+			t.Errorf("%s: got %d %s, want %d with %s", query, resp.StatusCode, body, want.status, want.text)
 		}
 		var answer struct{ Allowed bool }
 		if err := json.Unmarshal(
@@ -316,14 +316,14 @@ func TestPartSerialAndDispositionUpdates(t *testing.T) {
 		wantText         string
 	}{
 		{"a serial", serial, `{"serial":"A/1\r\n"}`, nil, 200, `"serial":"A/1"`},
-		{"a word", dispositions, good, nil, 200, partID},
+		{"a disposition", dispositions, good, nil, 200, partID},
 		{"no serial", serial, `{"serial":" "}`, nil, 400, "serial is empty"},
 		{"a serial that is too long", serial, `{"serial":"` + strings.Repeat("x", 999) + `"}`, nil, 400, "serial has 999 bytes"},
 		{"something else", serial, `{"seriel":"A"}`, nil, 400, "not a JSON object with serial"},
 		{"a serial of two parts", serial, `{"serial":"A","id":"` + unknownID + `"}`, nil, 400, "is part of the path"},
 		{"an unknown part", "/v1/parts/" + unknownID + "/serial", `{"serial":"A"}`, nil, 404, "not found"},
-		{"an unknown part's word", "/v1/parts/" + unknownID + "/dispositions", good, nil, 404, "not found"},
-		{"no word", dispositions, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
+		{"an unknown part's disposition", "/v1/parts/" + unknownID + "/dispositions", good, nil, 404, "not found"},
+		{"no disposition", dispositions, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
 		{"another site's page gives a serial", serial, `{"serial":"A"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 		{"another site's page judges", dispositions, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
@@ -338,7 +338,7 @@ func TestPartSerialAndDispositionUpdates(t *testing.T) {
 		}
 	}
 	if w := ts.parts.dispositions; len(w) != 1 || w[0].Code != "FC-7" || w[0].Operator != "Li" {
-		t.Errorf("the record heard %+v, want the one word with its code", w)
+		t.Errorf("the record heard %+v, want the one disposition with its code", w)
 	}
 	ts.parts.rows[0].Serial = "B"
 	client := assayv1.NewPartServiceClient(ts.conn)
@@ -356,6 +356,6 @@ func TestPartSerialAndDispositionUpdates(t *testing.T) {
 	); status.Code(
 		err,
 	) != codes.InvalidArgument {
-		t.Errorf("no words: got %v, want INVALID_ARGUMENT", err)
+		t.Errorf("no dispositions: got %v, want INVALID_ARGUMENT", err)
 	}
 }

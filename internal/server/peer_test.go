@@ -137,7 +137,7 @@ func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
 		t.Errorf("got %v judged and %v refused counted, want 1 and 4", judged, refused)
 	}
 	if n := len(ts.pipeline.receivedJobs()); n > 0 {
-		t.Errorf("the desk got %d frames of another node, want none: they are recorded there", n)
+		t.Errorf("the pipeline got %d frames of another node, want none: they are recorded there", n)
 	}
 	if _, err := ts.judge(
 		t,

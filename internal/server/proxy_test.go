@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"context"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,24 +40,26 @@ func TestForwardedCallsAreNotLocal(t *testing.T) {
 	}
 }
 
-// startNginx runs one server block, in which LISTEN stands for the address that is returned. files lie beside it.
-func startNginx(t *testing.T, block string, files map[string][]byte) string {
+// startNginx runs one server block on a Unix socket, for which LISTEN stands, and makes the HTTP client connect there.
+// files are written beside the configuration.
+func (secure *secureServer) startNginx(t *testing.T, block string, files map[string][]byte) {
 	t.Helper()
 	program, err := exec.LookPath("../../.tools/nginx/usr/sbin/nginx")
 	if err != nil {
 		program = "nginx"
 	}
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
+	dir, err := os.MkdirTemp("", "nginx") // the path of t.TempDir may be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	address := lis.Addr().String()
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	socket := filepath.Join(dir, "sock")
+
 	conf := "daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off;\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		conf += kind + "_temp_path temp;\n"
 	}
-	files["nginx.conf"] = []byte(conf + strings.Replace(block, "LISTEN", address, 1) + "}")
+	files["nginx.conf"] = []byte(conf + strings.Replace(block, "LISTEN", "unix:"+socket, 1) + "}")
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
 			t.Fatal(err)
@@ -63,7 +67,7 @@ func startNginx(t *testing.T, block string, files map[string][]byte) string {
 	}
 	cmd := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
 	cmd.Stderr = t.Output()
-	_ = lis.Close()
+
 	if err := cmd.Start(); err != nil {
 		t.Fatalf("%v: run scripts/setup.sh tests", err)
 	}
@@ -71,16 +75,19 @@ func startNginx(t *testing.T, block string, files map[string][]byte) string {
 	go func() { ended <- cmd.Wait() }()
 	t.Cleanup(func() { <-ended })
 	waitFor(t, "nginx listens", func() bool {
-		conn, err := net.Dial("tcp", address)
+		conn, err := net.Dial("unix", socket)
 		return len(ended) > 0 || err == nil && conn.Close() == nil
 	})
-	return address
+	secure.client.Transport.(*http.Transport).DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
+	}
 }
 
 func TestIntegrationNginxProxyIsNotLocal(t *testing.T) {
 	secure := startSecureServer(t) // for its keys and its client
 	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Access = secure.registry })
-	at := "http://" + startNginx(
+	const at = "http://127.0.0.1"
+	secure.startNginx(
 		t,
 		"server { listen LISTEN; location / { proxy_pass http://"+ts.HTTPAddr()+"; } }",
 		map[string][]byte{},
@@ -113,7 +120,8 @@ func TestIntegrationNginxExampleFromDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := "https://" + startNginx(
+	const at = "https://127.0.0.1"
+	secure.startNginx(
 		t,
 		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", secure.HTTPAddr()).Replace(block),
 		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": secure.certs.TrustAnchors()},

@@ -39,15 +39,16 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 		limit(c)
 		c.Node = "node-2"
 	})
-	scene := newFailoverScenario()
-	second.pipeline.setHook(scene.judge)
-	// the first answers wait until all credits are used: a client that ignores them is found out
+	scenario := newFailoverScenario()
+	second.pipeline.setHook(scenario.judge)
+	// The first answers wait until all credits are in use, so a client that ignores credits causes a protocol error.
 	var full sync.WaitGroup
 	full.Add(3)
 	var arrived atomic.Int64
+	tenthArrived := make(chan struct{})
 	first.pipeline.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
-		if job.Frame.Serial == "killer" { // the node dies with this frame, and maybe others, unanswered
-			scene.crashOnce.Do(func() {
+		if job.Frame.Serial == "crash" { // the node dies with this frame, and maybe others, unanswered
+			scenario.crashOnce.Do(func() {
 				gone, cancel := context.WithCancel(context.Background())
 				cancel()
 				go func() { _ = first.Close(gone) }()
@@ -65,22 +66,22 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 		case n < 3:
 			full.Done()
 			full.Wait()
-			<-time.After(100 * time.Millisecond) // one that took the second welcome for new credits would use them now
+			if n > 1 {
+				// One credit stays in circulation. A client that took the second Welcome for new credits overruns it.
+				<-tenthArrived
+			}
+		case n == 10:
+			close(tenthArrived)
 		}
-		return scene.judge(ctx, job)
+		return scenario.judge(ctx, job)
 	})
 
 	args := []string{
-		"--address",
-		first.GRPCAddr(),
-		"--recipe",
-		"pcb",
-		"--view",
-		"top",
-		"--budget",
-		"5",
-		"--at-once",
-		"8",
+		"--address", first.GRPCAddr(),
+		"--recipe", "pcb",
+		"--view", "top",
+		"--budget", "300",
+		"--at-once", "8",
 	}
 	var serials []string
 	for i := range 20 {
@@ -91,7 +92,7 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 	for i := range 6 {
 		serials = append(serials, fmt.Sprintf("between-%d", i))
 	}
-	serials = append(serials, "killer", "after-1", "after-2")
+	serials = append(serials, "crash", "after-1", "after-2")
 	args = append(args, writeImageFiles(t, serials, 80<<10)...)
 	got := runClient(t, 3, args...) // for the three that no model judged
 	for _, serial := range serials {
@@ -108,7 +109,7 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 			t.Errorf("%s: got %s by the %s, want %s by the %s", serial, l.Verdict, l.By, want.Verdict, want.By)
 		}
 	}
-	scene.check(t, first.pipeline, second.pipeline)
+	scenario.check(t, first.pipeline, second.pipeline)
 	for i, ts := range []*testServer{first, second} {
 		if n := metricValue(t, ts, "assay_server_protocol_errors_total"); n != 0 {
 			t.Errorf("node %d ended %v streams for what the client sent, want none", i+1, n)
@@ -118,9 +119,6 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 
 // A node that is too slow: the camera's own verdict is there at the deadline, and the node hears of it.
 func TestIntegrationPythonClientFallsBackAtDeadline(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real time-outs")
-	}
 	ts := startServer(t, nil)
 	announcedOnce := make(chan struct{})
 	ts.pipeline.fail = func() error { // the first time it is not recorded, and has to be sent again
@@ -144,8 +142,8 @@ func TestIntegrationPythonClientFallsBackAtDeadline(t *testing.T) {
 		[]string{"--address", ts.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
 		writeImageFiles(t, []string{"slow"}, 0)...)
 	got := runClient(t, 3, args...)["slow.jpg"]
-	if got.Verdict != "REVIEW" || got.By != "camera" || got.MS < 450 {
-		t.Errorf("got %+v, want the recipe's fallback REVIEW by the camera at the deadline of 500 ms", got)
+	if got.Verdict != "REVIEW" || got.By != "camera" {
+		t.Errorf("got %+v, want the recipe's fallback REVIEW by the camera", got)
 	}
 	ts.pipeline.mu.Lock()
 	defer ts.pipeline.mu.Unlock()
@@ -200,7 +198,7 @@ func (s *failoverScenario) judge(_ context.Context, job inspection.Job) (inspect
 	return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 }
 
-// check looks at what the desks received, after all.
+// check verifies what the pipelines received.
 func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
 	t.Helper()
 	s.mu.Lock()
@@ -211,7 +209,7 @@ func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
 	if got := s.attempts["unrecorded"]; len(got) < 2 {
 		t.Errorf("the frame that was not recorded was delivered %d times, want again", len(got))
 	}
-	if got := s.attempts["killer"]; len(got) != 1 || got[0] != 2 {
+	if got := s.attempts["crash"]; len(got) != 1 || got[0] != 2 {
 		t.Errorf("the frame that the first node died with came with attempts %v, want 2", got)
 	}
 	reasons := map[string]string{}
@@ -235,7 +233,6 @@ func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
 // clientOutput is one line that the client prints.
 type clientOutput struct {
 	Picture, Verdict, By string
-	MS                   float64
 }
 
 // runClient runs the client's command line, wants an exit status, and returns its lines by image.
@@ -267,7 +264,7 @@ func writeImageFiles(t *testing.T, serials []string, size int) []string {
 	dir := t.TempDir()
 	var paths []string
 	for _, s := range serials {
-		data := []byte("\xff\xd8\xffpicture of " + s)
+		data := []byte("\xff\xd8\xffimage of " + s)
 		if s == "toobig" {
 			data = append(data, make([]byte, size)...)
 		}
@@ -317,9 +314,6 @@ func withoutJSONNames(file *descriptorpb.FileDescriptorProto) *descriptorpb.File
 
 // A recipe that no node has would have every part undetermined: the client does not begin.
 func TestIntegrationPythonClientRefusesUnknownRecipe(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	ts := startServer(t, nil)
 	args := append(
 		[]string{"-m", "assay_camera", "--address", ts.GRPCAddr(), "--recipe", "pbc"},

@@ -12,9 +12,6 @@ import (
 )
 
 func TestIntegrationPythonClientFailsOverOnlyToRecordingNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real time-outs")
-	}
 	var filled atomic.Bool
 	full := startServerWith(t, nil, func(deps *server.Deps) {
 		deps.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }

@@ -8,10 +8,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -87,41 +90,69 @@ func (secure *secureServer) watch(t *testing.T, key string) io.ReadCloser {
 	return resp.Body
 }
 
-func TestIdleEventStreamsReadNothing(t *testing.T) {
-	const streams = 100
-	queue := &countingQueue{}
-	statuses := &countingStatus{}
-	secure := startSecureServerWith(t, func(c *server.Config) { c.PollInterval = time.Hour }, func(deps *server.Deps) {
+// eventRecorder is a response writer that accepts the deadlines of an event stream.
+type eventRecorder struct{ *httptest.ResponseRecorder }
+
+func (eventRecorder) SetWriteDeadline(time.Time) error { return nil }
+
+func TestIdleEventStreamsShareTheirReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		queue := &countingQueue{}
+		statuses := &countingStatus{}
+		deps := minimalDeps()
 		deps.Queue = queue
 		deps.Status = statuses
-	})
-	key := secure.createKey(t, access.Principal{Name: "wall", Role: access.Viewer})
-	began := time.Now()
-	var all []*bufio.Scanner
-	for range streams {
-		all = append(all, bufio.NewScanner(secure.watch(t, key)))
-	}
-	for _, lines := range all {
-		for beats := 0; beats < 2; {
-			if !lines.Scan() {
-				t.Fatalf("an idle stream has no second heartbeat: %v", lines.Err())
-			}
-			if lines.Text() == "event: health" {
-				beats++
-			}
+		deps.Results = noResults{}
+		cfg := loopbackConfig()
+		cfg.PollInterval = time.Hour
+		srv, err := server.New(cfg, deps)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if reads, computed := queue.changes.Load(), statuses.calls.Load(); reads != streams || computed != 1 {
-		t.Errorf("got %d reads of changes and %d of the status, want %d and 1", reads, computed, streams)
-	}
-	if got, most := queue.claims.Load(), 1+time.Since(began).Milliseconds()/250; got > most {
-		t.Errorf("the claims were read %d times, want at most four times a second for all streams: %d", got, most)
-	}
+		defer srv.Close(t.Context())
+
+		// In 3.5 s of virtual time a stream has two heartbeats, and checks the claims four times.
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		const streams = 100
+		var all sync.WaitGroup
+		for range streams {
+			all.Go(func() {
+				w := eventRecorder{httptest.NewRecorder()}
+				r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/results/watch?status=true", nil)
+				srv.Handler().ServeHTTP(w, r)
+				if n := strings.Count(w.Body.String(), "event: health"); n != 2 {
+					t.Errorf("got %d heartbeats, want 2: %s", n, w.Body)
+				}
+			})
+		}
+		all.Wait()
+
+		if got := queue.changes.Load(); got != streams {
+			t.Errorf("the changes were read %d times, want once for each of %d streams", got, streams)
+		}
+		if got := statuses.calls.Load(); got != 1 {
+			t.Errorf("the status was computed %d times, want once", got)
+		}
+		if got := queue.claims.Load(); got != 4 {
+			t.Errorf("the claims were read %d times, want 4 for all streams together", got)
+		}
+	})
+}
+
+// noResults is an empty store that concurrent calls may list.
+type noResults struct{ api.Results }
+
+func (noResults) List(context.Context, inspection.Query) (inspection.Page, error) {
+	return inspection.Page{}, nil
 }
 
 func TestQuotaLimitsOpenCalls(t *testing.T) {
 	secure := startSecureServerWith(t, func(c *server.Config) { c.CredentialStreams = 2 },
-		func(deps *server.Deps) { deps.Queue = &countingQueue{} })
+		func(deps *server.Deps) {
+			deps.Queue = &countingQueue{}
+			deps.Results = noResults{}
+		})
 	greedy := secure.createKey(t, access.Principal{Name: "greedy", Role: access.Admin})
 	other := secure.createKey(t, access.Principal{Name: "other", Role: access.Viewer})
 	first := secure.watch(t, greedy)

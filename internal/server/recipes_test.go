@@ -57,7 +57,7 @@ func TestReferencesOverHTTP(t *testing.T) {
 	for revision, cached := range map[string]string{"3": "private, max-age=31536000, immutable", "0": "private, no-cache"} {
 		path := "/v1/recipes/pcb/revisions/" + revision + "/references/a%2Fb"
 		resp, text := ts.get(t, path)
-		if h := resp.Header; resp.StatusCode != 200 || text != "picture" || h.Get("Content-Type") != "image/png" ||
+		if h := resp.Header; resp.StatusCode != 200 || text != "image" || h.Get("Content-Type") != "image/png" ||
 			h.Get("Cache-Control") != cached {
 			t.Errorf(
 				"revision %s: got %d %q %v, want the image as PNG, cached %q",

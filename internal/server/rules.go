@@ -13,7 +13,7 @@ import (
 // rules gives each call's required right and scope. The server does not start if a call is missing or listed twice.
 var rules = ruleTable{
 	{access.Public, scopeShared}: {
-		// the node's own health; for recipes see healthService
+		// the node's own health; for recipes see api.HealthService
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
 		"GET /healthz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
@@ -166,7 +166,7 @@ type scope uint8
 
 const (
 	scopeNode   scope = iota // it affects or shows all lines, and is refused
-	scopeLine                // its handler confines it to the caller's lines, see scope.go
+	scopeLine                // its handler confines it to the caller's lines, see api/scope.go
 	scopeShared              // node-wide, but only reads what every line needs, such as recipes
 )
 
@@ -196,17 +196,17 @@ func (r rule) check(who access.Principal) error {
 type ruleTable map[rule][]string
 
 // byCall returns the rule of each call.
-func (b ruleTable) byCall() map[string]rule {
-	rights := map[string]rule{}
-	for right, calls := range b {
+func (t ruleTable) byCall() map[string]rule {
+	byCall := map[string]rule{}
+	for rule, calls := range t {
 		for _, call := range calls {
-			if _, twice := rights[call]; twice {
+			if _, duplicate := byCall[call]; duplicate {
 				panic("server: rules has " + call + " twice")
 			}
-			rights[call] = right
+			byCall[call] = rule
 		}
 	}
-	return rights
+	return byCall
 }
 
 // Routes returns every call that a server can answer, sorted: gRPC's by their full name, HTTP's by their pattern.

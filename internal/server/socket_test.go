@@ -15,10 +15,7 @@ import (
 )
 
 func socketServer(path string) (*server.Server, error) {
-	cfg := server.Default()
-	cfg.Node = "n"
-	cfg.GRPCAddress = "127.0.0.1:0"
-	cfg.HTTPAddress = "127.0.0.1:0"
+	cfg := loopbackConfig()
 	cfg.Socket = path
 	return server.New(cfg, minimalDeps())
 }

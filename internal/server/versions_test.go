@@ -19,7 +19,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// fakeVersions remembers what it was asked, and refuses with err.
+// fakeVersions records its calls, and fails with err.
 type fakeVersions struct {
 	mu          sync.Mutex
 	err         error
@@ -238,7 +238,7 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 			_, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{Name: "pair", By: "ann"})
 			return err
 		},
-		"a novel": func() error {
+		"a reason that is too long": func() error {
 			_, err := client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{Name: "pair", By: "ann", Reason: strings.Repeat("x", 1001)})
 			return err
 		},

@@ -17,7 +17,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// newGradient is an image whose colour tells the place: red grows to the right, green downwards.
+// newGradient returns an image whose colour encodes the position: red grows to the right, green downwards.
 func newGradient(w, h int) *image.RGBA {
 	im := image.NewRGBA(image.Rect(0, 0, w, h))
 	for y := range h {
@@ -147,7 +147,7 @@ func TestTilesCoverTheImage(t *testing.T) {
 	}
 }
 
-// What a browser cannot show, and what no model could read, people see all the same.
+// Formats that a browser cannot show are rendered, and so are images that no model could read.
 func TestViewRendersRawAndDamagedImages(t *testing.T) {
 	ts := startServer(t, nil)
 	mosaic := make([]byte, 64*64) // red alone: every second pixel of every second row

@@ -23,7 +23,7 @@ import (
 // notBefore is 1970, because a PC without a clock battery boots with that date.
 var notBefore = time.Unix(0, 0).UTC()
 
-// noExpiry is how X.509 writes that a certificate has no end (RFC 5280, 4.1.2.5).
+// noExpiry is the X.509 notAfter value for a certificate that never expires (RFC 5280, 4.1.2.5).
 var noExpiry = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 
 // earliestPlausible is the lower bound for the current time. With an unset clock, a new certificate would otherwise
@@ -93,8 +93,8 @@ func newAuthority(node string) (*authority, error) {
 	}
 	// Two CAs of one node need two names: programs look for a CA by its name.
 	name := fmt.Sprintf("Assay CA %s %.40s", rand.Text()[:8], node)
-	own := caTemplate(pkix.Name{CommonName: name}, noExpiry)
-	cert, err := sign(own, own, &key.PublicKey, key)
+	template := caTemplate(pkix.Name{CommonName: name}, noExpiry)
+	cert, err := sign(template, template, &key.PublicKey, key)
 	return &authority{key: key, cert: cert}, err
 }
 
@@ -198,9 +198,9 @@ func caTemplate(name pkix.Name, notAfter time.Time) *x509.Certificate {
 func sign(
 	template, parent *x509.Certificate,
 	public *ecdsa.PublicKey,
-	by *ecdsa.PrivateKey,
+	signer *ecdsa.PrivateKey,
 ) (*x509.Certificate, error) {
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, by)
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, signer)
 	if err != nil {
 		return nil, fmt.Errorf(
 			"%w: sign the certificate of %s: %w",

@@ -1,4 +1,4 @@
 package certs
 
-// Poll does what Run does at each of its steps.
+// Poll runs one iteration of Run.
 func (m *Manager) Poll() { m.poll() }

@@ -103,12 +103,12 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 	}
 }
 
-// findTrustAnchors returns the trust anchors of a chain, from the chain itself, more, or the system pool. If there are
-// none, it returns the chain's last certificate and false.
-func findTrustAnchors(chain, more []*x509.Certificate) (found []*x509.Certificate, complete bool) {
+// findTrustAnchors returns the trust anchors of a chain, from the chain itself, extra CAs, or the system pool. If there
+// are none, it returns the chain's last certificate and false.
+func findTrustAnchors(chain, extra []*x509.Certificate) (found []*x509.Certificate, complete bool) {
 	anchors := x509.NewCertPool()
 	intermediate := x509.NewCertPool()
-	for _, c := range slices.Concat(chain, more) {
+	for _, c := range slices.Concat(chain, extra) {
 		if selfSigned(c) {
 			anchors.AddCert(c)
 		} else {

@@ -66,7 +66,7 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 		m.Poll()
 		m.Poll() // a file counts when it was found twice the same
 		if string(m.CertificatePEM()) != string(want) {
-			t.Errorf("%s: another certificate is in force", when)
+			t.Errorf("%s: another certificate is active", when)
 		}
 		if w := strings.Join(m.Warnings(), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
 			t.Errorf("%s: got warnings %q, want %q", when, w, warned)
@@ -141,7 +141,7 @@ func TestRunReloadsAfterSymlinkSwap(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if string(m.CertificatePEM()) != string(want) {
-			t.Error("ten seconds after the folder was swapped, its certificate is not in force")
+			t.Error("ten seconds after the folder was swapped, its certificate is not active")
 		}
 		cancel()
 		<-done
@@ -174,8 +174,8 @@ func TestInvalidExternalFiles(t *testing.T) {
 	}
 }
 
-// A plant's CA seldom signs by its root: what a caller must trust is the root, and tls.crt has what lies between. Its
-// revocation lists count.
+// A plant's CA usually signs with an intermediate. Callers trust the root, and tls.crt holds the chain. Revocation
+// lists apply.
 func TestExternalChainAndRevocationList(t *testing.T) {
 	f := newExternalFiles(t)
 	root := newCA(t, "root", nil)
@@ -195,7 +195,7 @@ func TestExternalChainAndRevocationList(t *testing.T) {
 	m.Poll()
 	f.write("tls.crt", append(cert, intermediate.pem()...))
 	if _, _, err := handshake(t, m.ServerTLSConfig(), clientConfig(t, root.pem(), nil)); err != nil {
-		t.Errorf("half of a file is in force: %v", err)
+		t.Errorf("half of a file is active: %v", err)
 	}
 	m.Poll()
 

@@ -15,8 +15,8 @@ import (
 // hostName is a name as DNS and Windows have it: letters, digits, -, _ and dots.
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*$`)
 
-// localHosts returns this machine's names and addresses together with more, sorted.
-func localHosts(more []string) ([]string, error) {
+// localHosts returns this machine's names and addresses together with extra, sorted.
+func localHosts(extra []string) ([]string, error) {
 	all := []string{"localhost", "127.0.0.1", "::1"}
 	if name, err := os.Hostname(); err == nil && hostName.MatchString(name) {
 		all = append(all, strings.ToLower(name))
@@ -31,7 +31,7 @@ func localHosts(more []string) ([]string, error) {
 			all = append(all, p.Addr().Unmap().String())
 		}
 	}
-	named, err := parseHosts(more)
+	named, err := parseHosts(extra)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 )
 
-// gRPC and HTTP copy the configuration and add to the copy: what is chosen by connection must have it too.
+// gRPC and HTTP add ALPN protocols to a copy of the configuration. The one from GetConfigForClient needs them too.
 func TestTLSConfigWorksWithGRPCAndHTTP(t *testing.T) {
 	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -135,12 +135,9 @@ func serveGreeting(t *testing.T, m *certs.Manager) (address string) {
 	return l.Addr().String()
 }
 
-// runProgram returns what a program printed. It is skipped where the program is not installed.
+// runProgram returns what a program printed.
 func runProgram(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	if _, err := exec.LookPath(name); err != nil {
-		t.Skipf("%s is not installed", name)
-	}
 	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
 	if err != nil {
 		t.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
@@ -162,28 +159,20 @@ func TestIntegrationOpenSSLInterop(t *testing.T) {
 	for name, c := range map[string]credential{"the first CA": first, "the last CA": last} {
 		out := runProgram(
 			t,
-			"openssl",
-			"s_client",
-			"-connect",
-			at,
-			"-verify_ip",
-			"127.0.0.1",
-			"-verify_return_error",
-			"-x509_strict",
-			"-CAfile",
-			c.ca,
-			"-cert",
-			c.cert,
-			"-key",
-			c.key,
-			"-quiet",
-			"-ign_eof",
+			"openssl", "s_client",
+			"-connect", at,
+			"-verify_ip", "127.0.0.1",
+			"-verify_return_error", "-x509_strict",
+			"-CAfile", c.ca,
+			"-cert", c.cert,
+			"-key", c.key,
+			"-quiet", "-ign_eof",
 		)
 		if !strings.Contains(out, "hello top") {
 			t.Errorf("a client of %s: got %s", name, out)
 		}
 	}
-	// Whoever checks a certificate by itself: its purpose, and clocks that stand in 1980 or far ahead.
+	// A verifier checks the purpose too, and its clock may be in 1980 or far ahead.
 	for _, when := range []time.Time{time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2070, 1, 1, 0, 0, 0, 0, time.UTC)} {
 		runProgram(
 			t,
@@ -202,9 +191,6 @@ func TestIntegrationOpenSSLInterop(t *testing.T) {
 }
 
 func TestIntegrationJavaInterop(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a Java compiler")
-	}
 	if out, err := exec.CommandContext(t.Context(), "java", "--list-modules").
 		Output(); err != nil ||
 		!bytes.Contains(out, []byte("jdk.compiler")) {

@@ -25,8 +25,8 @@ type IssuedCertificate struct {
 	Revoked time.Time // zero: not revoked
 }
 
-// recordKind is the kind of acts on certificates. An act is named after the serial number; its body is a record as
-// JSON.
+// recordKind is the kind of records on certificates. A record is named after the serial number; its body is a
+// storedCertificate as JSON.
 const recordKind = "certificate"
 
 // storedCertificate is the stored form of Issued.
@@ -66,21 +66,21 @@ func newEntry(a inspection.SharedRecord) (entry, error) {
 }
 
 // nextEntry returns the next version of a certificate's entry.
-func (m *Manager) nextEntry(before entry, now IssuedCertificate) (entry, error) {
+func (m *Manager) nextEntry(before entry, updated IssuedCertificate) (entry, error) {
 	body, err := json.Marshal(
 		storedCertificate{
-			Name:    principalURIs(now.Principal)[0].String(),
-			Created: now.Created,
-			Expires: now.Expires,
-			Revoked: now.Revoked,
+			Name:    principalURIs(updated.Principal)[0].String(),
+			Created: updated.Created,
+			Expires: updated.Expires,
+			Revoked: updated.Revoked,
 		},
 	)
 	if err != nil {
-		return entry{}, fmt.Errorf("record certificate %s: %w", now.Serial, err)
+		return entry{}, fmt.Errorf("record certificate %s: %w", updated.Serial, err)
 	}
-	return entry{now, inspection.SharedRecord{
+	return entry{updated, inspection.SharedRecord{
 		Kind:  recordKind,
-		Name:  now.Serial,
+		Name:  updated.Serial,
 		Count: before.record.Count + 1,
 		By:    m.cfg.Node,
 		At:    time.Now().UTC().Truncate(time.Microsecond),
@@ -92,11 +92,11 @@ func (m *Manager) nextEntry(before entry, now IssuedCertificate) (entry, error) 
 // lifetime of 0 means 50 years. hosts are server names and addresses, allowed only for a node. A principal may have
 // several certificates, so that it can rotate them.
 func (m *Manager) Issue(
-	name access.Principal,
+	who access.Principal,
 	lifetime time.Duration,
 	hosts ...string,
 ) (certPEM, keyPEM []byte, err error) {
-	if err := name.Validate(); err != nil {
+	if err := who.Validate(); err != nil {
 		return nil, nil, err
 	}
 	if lifetime < 0 {
@@ -108,11 +108,11 @@ func (m *Manager) Issue(
 	if hosts, err = parseHosts(hosts); err != nil {
 		return nil, nil, err
 	}
-	if len(hosts) > 0 && name.Role != access.Node {
+	if len(hosts) > 0 && who.Role != access.Node {
 		return nil, nil, fmt.Errorf(
 			"%w: hosts are for the role node: a %s is not a server",
 			inspection.ErrInvalid,
-			name.Role,
+			who.Role,
 		)
 	}
 	if lifetime == 0 {
@@ -121,7 +121,7 @@ func (m *Manager) Issue(
 	m.changeMu.Lock()
 	defer m.changeMu.Unlock()
 	created := now()
-	key, cert, err := m.ca.issue(name, hosts, created.Add(lifetime))
+	key, cert, err := m.ca.issue(who, hosts, created.Add(lifetime))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -131,7 +131,7 @@ func (m *Manager) Issue(
 	fresh, err := m.nextEntry(
 		entry{},
 		IssuedCertificate{
-			Principal: name,
+			Principal: who,
 			Serial:    formatSerial(cert),
 			Created:   created,
 			Expires:   cert.NotAfter,
@@ -170,7 +170,8 @@ func (m *Manager) Revoke(serialOrName string) error {
 	found := false
 	err := m.updateIssued(func(c *IssuedCertificate) {
 		if strings.EqualFold(c.Serial, serialOrName) || c.Name == serialOrName {
-			if found = true; c.Revoked.IsZero() {
+			found = true
+			if c.Revoked.IsZero() {
 				c.Revoked = now()
 			}
 		}
@@ -196,17 +197,17 @@ func (m *Manager) capExpiry(at time.Time) error {
 	})
 }
 
-// updateIssued applies do to each certificate and saves the changes. The caller holds changing.
+// updateIssued applies do to each certificate and saves the changes. The caller holds changeMu.
 func (m *Manager) updateIssued(do func(*IssuedCertificate)) error {
 	entries := m.entries()
 	changed := false
 	for i, before := range entries {
-		now := before.IssuedCertificate
-		do(&now)
-		if now.Expires.Equal(before.Expires) && now.Revoked.Equal(before.Revoked) {
+		updated := before.IssuedCertificate
+		do(&updated)
+		if updated.Expires.Equal(before.Expires) && updated.Revoked.Equal(before.Revoked) {
 			continue
 		}
-		after, err := m.nextEntry(before, now)
+		after, err := m.nextEntry(before, updated)
 		if err != nil {
 			return err
 		}
@@ -246,7 +247,8 @@ func (m *Manager) Merge(_ context.Context, records []inspection.SharedRecord) er
 		if err != nil {
 			return err
 		}
-		if changed = true; i < 0 {
+		changed = true
+		if i < 0 {
 			entries = append(entries, e)
 		} else {
 			entries[i] = e

@@ -33,7 +33,7 @@ func readIssued(path string) ([]entry, error) {
 	}
 	entries := make([]entry, len(lines))
 	for i, l := range lines {
-		var body bytes.Buffer // undo the indentation: nodes compare acts byte by byte
+		var body bytes.Buffer // undo the indentation: nodes compare records byte by byte
 		if err = json.Compact(&body, l.Body); err != nil {
 			break
 		}
@@ -59,7 +59,7 @@ func readIssued(path string) ([]entry, error) {
 	return entries, nil
 }
 
-// saveIssued writes issued.json. The caller holds changing.
+// saveIssued writes issued.json. The caller holds changeMu.
 func (m *Manager) saveIssued(entries []entry) error {
 	lines := make([]issuedRow, len(entries))
 	for i, e := range entries {

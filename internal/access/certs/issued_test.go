@@ -62,7 +62,7 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 		clientErr == nil {
 		t.Errorf("a certificate of another CA: got %v, %v; want both sides to fail", serverErr, clientErr)
 	}
-	// Who only showed a certificate that nobody verified is nobody.
+	// An unverified certificate gives no identity.
 	lax := m.ServerTLSConfig()
 	lax.GetConfigForClient = nil
 	lax.ClientAuth = tls.RequireAnyClientCert
@@ -239,7 +239,7 @@ func TestMergePropagatesRevocations(t *testing.T) {
 			t.Errorf("%s: another certificate is refused: %v", when, serverErr)
 		}
 		if d := cmp.Diff(k1.SharedRecords(), m.SharedRecords()); d != "" { // they would ask each other for ever
-			t.Errorf("%s: the nodes know different acts (-first +second):\n%s", when, d)
+			t.Errorf("%s: the nodes know different records (-first +second):\n%s", when, d)
 		}
 	}
 }

@@ -52,7 +52,7 @@ type Manager struct {
 	changeMu sync.Mutex // serialises changes until they are durable and active
 	ca       *authority
 	key      *ecdsa.PrivateKey // the node's generated key
-	cert     *x509.Certificate // of key; nil where the plant brings its own
+	cert     *x509.Certificate // of key; nil where the plant brings its external
 	lastRead pemFiles          // the plant's files at the last poll
 	active   pemFiles          // the plant's files in use
 
@@ -156,13 +156,13 @@ func (m *Manager) refresh() error {
 }
 
 // activate builds and publishes a new tlsState.
-func (m *Manager) activate(own pemFiles) error {
-	active, err := m.newTLSState(own)
+func (m *Manager) activate(external pemFiles) error {
+	active, err := m.newTLSState(external)
 	if err != nil {
 		return err
 	}
 	m.state.Store(active)
-	m.active = own
+	m.active = external
 	m.log.Info(
 		"certificate loaded",
 		"names",
@@ -179,7 +179,9 @@ func (m *Manager) activate(own pemFiles) error {
 func (m *Manager) loadNodeCertificate() error {
 	key, certs, err := readPair(m.cfg.nodeFile())
 	if err == nil {
-		if m.key, m.cert = key, certs[0]; !m.needsRenewal() {
+		m.key = key
+		m.cert = certs[0]
+		if !m.needsRenewal() {
 			return nil
 		}
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -201,20 +203,20 @@ func (m *Manager) renewNodeCertificate() error {
 	return nil
 }
 
-// needsRenewal reports whether the node needs another certificate.
+// needsRenewal reports whether the node's certificate is past half of its lifetime, or no longer fits CA and names.
 func (m *Manager) needsRenewal() bool {
-	return now().After(m.cert.NotAfter.Add(-nodeLifetime/2)) || m.cert.CheckSignatureFrom(m.ca.cert) != nil ||
-		!slices.Equal(
-			subjectAltNames(m.cert),
-			m.hosts,
-		) || len(m.cert.URIs) != 1 || m.cert.URIs[0].String() != principalURIs(m.principal())[0].String()
+	due := now().After(m.cert.NotAfter.Add(-nodeLifetime / 2))
+	sameCA := m.cert.CheckSignatureFrom(m.ca.cert) == nil
+	sameHosts := slices.Equal(subjectAltNames(m.cert), m.hosts)
+	samePrincipal := len(m.cert.URIs) == 1 && m.cert.URIs[0].String() == principalURIs(m.principal())[0].String()
+	return due || !sameCA || !sameHosts || !samePrincipal
 }
 
 func (m *Manager) principal() access.Principal {
 	return access.Principal{Name: m.cfg.Node, Role: access.Node}
 }
 
-// subjectAltNames returns a certificate's host names and addresses, sorted like the result of hosts.
+// subjectAltNames returns a certificate's host names and addresses, sorted like the result of localHosts.
 func subjectAltNames(cert *x509.Certificate) []string {
 	all := slices.Clone(cert.DNSNames)
 	for _, ip := range cert.IPAddresses {

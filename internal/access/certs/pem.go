@@ -29,7 +29,7 @@ func encodeCertificates(certs ...*x509.Certificate) (text []byte) {
 	return text
 }
 
-// writePair writes a key with its certificates into one file, so that neither is ever there without the other.
+// writePair writes a key with its certificates into one file, so that both are replaced atomically.
 func writePair(path string, key *ecdsa.PrivateKey, certs []*x509.Certificate) error {
 	certPEM, keyPEM, err := encodePair(key, certs...)
 	if err != nil {

@@ -23,8 +23,8 @@ type tlsState struct {
 }
 
 // newTLSState builds a snapshot from the generated certificates and the plant's files.
-func (m *Manager) newTLSState(own pemFiles) (*tlsState, error) {
-	cas, revoked, err := own.clientCAs()
+func (m *Manager) newTLSState(external pemFiles) (*tlsState, error) {
+	cas, revoked, err := external.clientCAs()
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (m *Manager) newTLSState(own pemFiles) (*tlsState, error) {
 	for _, ca := range append(append(cas, m.ca.cert), m.ca.crossCerts...) {
 		active.clientCAs.AddCert(ca)
 	}
-	if own.cert == "" {
+	if external.cert == "" {
 		active.trust = encodeCertificates(m.ca.cert)
 		active.cert = &tls.Certificate{
 			Certificate: [][]byte{m.cert.Raw},
@@ -50,7 +50,7 @@ func (m *Manager) newTLSState(own pemFiles) (*tlsState, error) {
 			active.cert.Certificate = append(active.cert.Certificate, c.Raw)
 		}
 		active.expiring["the node's certificate"] = m.cert
-	} else if err := active.useExternalCert(own, cas); err != nil {
+	} else if err := active.useExternalCert(external, cas); err != nil {
 		return nil, err
 	}
 	active.server = &tls.Config{
@@ -73,12 +73,12 @@ func (m *Manager) newTLSState(own pemFiles) (*tlsState, error) {
 }
 
 // useExternalCert makes the plant's certificate the one that the node presents.
-func (active *tlsState) useExternalCert(own pemFiles, cas []*x509.Certificate) error {
-	chain, err := own.chain()
+func (active *tlsState) useExternalCert(external pemFiles, cas []*x509.Certificate) error {
+	chain, err := external.chain()
 	if err != nil {
 		return err
 	}
-	if active.cert, err = own.keyPair(); err != nil {
+	if active.cert, err = external.keyPair(); err != nil {
 		return err
 	}
 	anchors, complete := findTrustAnchors(chain, cas)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Nobody is warned of what a program renews, until the program should have.
+// An automatically renewed certificate causes a warning only when its renewal is overdue.
 func TestExpiresSoon(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, tc := range []struct {

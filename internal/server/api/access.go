@@ -55,7 +55,7 @@ type Endpoints struct {
 
 // AccessService manages credentials, and admits invited nodes to the cluster.
 type AccessService struct {
-	assayv1.UnimplementedAccessServiceServer
+	assayv1.UnsafeAccessServiceServer
 	Credentials Credentials
 	Cluster     JoinSecrets
 	Endpoints   Endpoints

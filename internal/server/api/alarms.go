@@ -26,7 +26,7 @@ type Alarms interface {
 
 // AlarmService lists active alarms and their history.
 type AlarmService struct {
-	assayv1.UnimplementedAlarmServiceServer
+	assayv1.UnsafeAlarmServiceServer
 	Alarms Alarms
 	Errors *apierror.Reporter
 }

@@ -11,8 +11,7 @@ import (
 // maxAuditText limits the author and reason in the audit trail, in bytes.
 const maxAuditText = 1000
 
-// auditName returns the name for the audit trail: that of the credential, or the stated one for local callers and
-// peers.
+// auditName returns the credential's name for the audit trail. Local callers and nodes have none, and state one.
 func auditName(ctx context.Context, stated string) string {
 	switch who := access.Caller(ctx); who.Role {
 	case "", access.Local, access.Node:

@@ -35,7 +35,7 @@ type Issuer interface {
 
 // CertificateService manages client certificates and the CA.
 type CertificateService struct {
-	assayv1.UnimplementedCertificateServiceServer
+	assayv1.UnsafeCertificateServiceServer
 	Issuer Issuer // nil: the node has no TLS
 	Errors *apierror.Reporter
 	Log    *slog.Logger

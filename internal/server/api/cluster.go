@@ -38,7 +38,7 @@ type Leases interface {
 
 // ClusterService lists the members of the cluster, and forgets those that are gone.
 type ClusterService struct {
-	assayv1.UnimplementedClusterServiceServer
+	assayv1.UnsafeClusterServiceServer
 	Cluster Cluster
 	Leases  Leases // nil: the interlock waits for no node
 	Errors  *apierror.Reporter

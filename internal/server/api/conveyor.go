@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// waitingTTL ends the report of a program that has died.
+	// waitingTTL expires the report of a program that has stopped.
 	waitingTTL = 15 * time.Second
 	maxWaiting = 1024
 )
@@ -74,7 +74,7 @@ func (w *WaitingBoards) list(who access.Principal) (boards []*assayv1.WaitingBoa
 
 // ConveyorService takes reports of boards that wait on a conveyor.
 type ConveyorService struct {
-	assayv1.UnimplementedConveyorServiceServer
+	assayv1.UnsafeConveyorServiceServer
 	Waiting *WaitingBoards
 	Errors  *apierror.Reporter
 }

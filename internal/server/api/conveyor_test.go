@@ -27,7 +27,7 @@ func TestWaitingBoardsAreScopedAndExpire(t *testing.T) {
 		expect(access.Principal{Role: access.Viewer, Lines: []string{"L1"}}, 1)
 		w.set(&assayv1.WaitingBoard{Line: "L1"})
 		expect(viewer, 1)
-		time.Sleep(waitingTTL)
+		<-time.After(waitingTTL) // virtual time
 		expect(viewer, 0)
 	})
 }

@@ -2,6 +2,9 @@
 // with its REST routes. A service is a struct of its dependencies, which are required unless their comment says what
 // nil means. Its Register method adds it to a server.
 //
+// A service embeds the generated Unsafe interface instead of the Unimplemented struct, so that a missing or misnamed
+// handler does not compile.
+//
 // The services validate requests and confine them to the caller's lines. They do not authenticate or limit calls:
 // package server has done that before.
 package api

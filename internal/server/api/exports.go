@@ -32,7 +32,7 @@ type Exporter interface {
 
 // ExportService streams records as a file.
 type ExportService struct {
-	assayv1.UnimplementedExportServiceServer
+	assayv1.UnsafeExportServiceServer
 	Exporter Exporter
 	Drain    *transport.Drain
 	Errors   *apierror.Reporter
@@ -91,7 +91,7 @@ func (s *ExportService) Export(
 ) error {
 	ctx := stream.Context()
 	sum, err := s.export(ctx, r, func(chunk []byte) error {
-		// Send has no deadline. It returns when this handler has.
+		// Send has no deadline, but it returns once this handler has returned.
 		m := &assayv1.ExportResponse{Message: &assayv1.ExportResponse_Chunk{Chunk: slices.Clone(chunk)}}
 		sent := make(chan error, 1)
 		s.Drain.Go(func() {
@@ -134,9 +134,8 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 			headerSent = true
 		}
 		_ = c.SetWriteDeadline(time.Now().Add(exportWriteTimeout))
-		defer func() {
-			_ = c.SetWriteDeadline(time.Time{})
-		}() // in HTTP/2 it would also run between writes
+		// In HTTP/2 the deadline would also expire between writes.
+		defer func() { _ = c.SetWriteDeadline(time.Time{}) }()
 		if _, err := w.Write(chunk); err != nil || r.Method == http.MethodHead || c.Flush() != nil {
 			return context.Canceled
 		}
@@ -149,7 +148,7 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 		setDownloadHeaders(w.Header(), req)
 	case err != nil && r.Method != http.MethodHead:
 		s.Errors.Log(r.Context(), "GET "+r.URL.Path, err)
-		panic(http.ErrAbortHandler) // the body gets no end, so that the client reports a failure
+		panic(http.ErrAbortHandler) // the body is not terminated, so the client reports a failure
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // TypicalImage returns the most typical good image of a taught model, or ErrNotFound.
 type TypicalImage func(inspection.ModelRef) (inspection.Template, error)
 
-// handleGoodImage names an image to show beside a result whose recipe has no template.
+// handleGoodImage selects a good image to compare with, for a result whose recipe has no reference.
 func (s *QueueService) handleGoodImage(r *http.Request) (*assayv1.GoodImageResponse, error) {
 	res, err := s.resultFromPath(r)
 	if err != nil {

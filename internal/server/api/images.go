@@ -83,7 +83,7 @@ func setImageHeaders(h http.Header, name string, info inspection.ImageInfo) {
 	case inspection.FormatPNG:
 		contentType = "image/png"
 		extension = "png"
-	case inspection.FormatUnknown: // an image that could not be read, kept all the same
+	case inspection.FormatUnknown: // an unreadable image is stored too
 	case inspection.FormatRaw:
 		h.Set("X-Image-Width", strconv.Itoa(info.Width))
 		h.Set("X-Image-Height", strconv.Itoa(info.Height))

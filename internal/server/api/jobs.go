@@ -42,7 +42,7 @@ type StationCameras interface {
 
 // JobService reads and sets the job orders of stations.
 type JobService struct {
-	assayv1.UnimplementedJobServiceServer
+	assayv1.UnsafeJobServiceServer
 	JobOrders JobOrders
 	Catalog   RecipeResolver
 	Cameras   StationCameras

@@ -44,7 +44,7 @@ type Versions interface {
 
 // ModelService lists, profiles, uploads and activates models.
 type ModelService struct {
-	assayv1.UnimplementedModelServiceServer
+	assayv1.UnsafeModelServiceServer
 	Catalog  ModelCatalog
 	Versions Versions
 	Errors   *apierror.Reporter

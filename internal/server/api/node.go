@@ -20,7 +20,7 @@ type CameraLoad interface {
 
 // NodeService reports the node's status.
 type NodeService struct {
-	assayv1.UnimplementedNodeServiceServer
+	assayv1.UnsafeNodeServiceServer
 	Node      string
 	Started   time.Time
 	Readiness *Readiness

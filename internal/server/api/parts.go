@@ -58,7 +58,7 @@ type RecipeRevisions interface {
 
 // PartService queries and updates parts, answers the interlock, and reports on deliveries to the MES.
 type PartService struct {
-	assayv1.UnimplementedPartServiceServer
+	assayv1.UnsafePartServiceServer
 	Parts      Parts        // see ScopeParts
 	Results    ResultGetter // see ScopeResults
 	Catalog    RecipeRevisions

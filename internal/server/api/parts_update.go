@@ -69,7 +69,7 @@ func (s *PartService) recordPartDispositions(
 	}
 	p, err := s.Parts.DisposePart(ctx, id, dispositions...)
 	if err != nil {
-		return nil, err // as above
+		return nil, err // it already names the part
 	}
 	return &assayv1.RecordPartDispositionsResponse{Part: proto.FromPart(p)}, nil
 }

@@ -26,7 +26,7 @@ type Products interface {
 
 // ProductService teaches products, and improves their models from dispositions.
 type ProductService struct {
-	assayv1.UnimplementedProductServiceServer
+	assayv1.UnsafeProductServiceServer
 	Products      Products
 	Jobs          *JobService // assigns a new product to its station
 	MaxImageBytes int64       // of an uploaded image

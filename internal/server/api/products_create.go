@@ -116,7 +116,8 @@ func readProductForm(m *multipart.Form, maxImage int64) (f productForm, err erro
 			})
 		}
 	}
-	if f.station.CleanNames(); f.station.Line+f.station.Station != "" {
+	f.station.CleanNames()
+	if f.station.Line+f.station.Station != "" {
 		err = f.station.Validate()
 	}
 	return f, err

@@ -20,9 +20,8 @@ const timeFormat = time.RFC3339Nano
 // maxQueryBytes bounds a query string in bytes: every parameter at its longest, percent-encoded, fits.
 const maxQueryBytes = 8 << 10
 
-// parseQuery reads the query string of GET /v1/results: the fields of ResultFilter and ListResultsRequest under their
-// own names, verdict as often as there are verdicts to look for, times as RFC 3339, simulated as exclude, only or
-// include. The error is ErrInvalid and names the parameter.
+// parseQuery reads the query string of GET /v1/results. Parameters are named after the fields of ResultFilter and
+// ListResultsRequest. verdict may be repeated, and times are RFC 3339. The error is ErrInvalid and names the parameter.
 func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
 	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
 	return req, readQuery(raw, queryFields(req))

@@ -21,8 +21,8 @@ import (
 // maxBulkResults limits the results in one call of a bulk decision.
 const maxBulkResults = 1000
 
-// Queue is what people who share the review queue need beside Results. store.Store implements it, and documents the
-// errors. The handlers confine each call to the caller's lines.
+// Queue provides claims, bulk decisions and the change feed of the review queue. store.Store implements it, and
+// documents the errors. The handlers confine each call to the caller's lines.
 type Queue interface {
 	Claim(ctx context.Context, c inspection.Claim) (inspection.Claim, inspection.Result, error)
 	ReleaseClaim(ctx context.Context, c inspection.Claim) error

@@ -66,7 +66,7 @@ func (r *Readiness) adjustForCaller(ctx context.Context, st inspection.NodeStatu
 	return st
 }
 
-// cachedStatus is status for probes and watches. It is computed once per PollInterval for all of them.
+// cachedStatus is Status for probes and watches. It is computed once per maxAge for all of them.
 func (r *Readiness) cachedStatus(ctx context.Context) inspection.NodeStatus {
 	st, _ := r.nodeStatus.Get(ctx, func(ctx context.Context) (inspection.NodeStatus, error) {
 		return r.node.Status(ctx), nil

@@ -34,7 +34,7 @@ type RecipeCatalog interface {
 
 // RecipeService serves recipes and their reference images.
 type RecipeService struct {
-	assayv1.UnimplementedRecipeServiceServer
+	assayv1.UnsafeRecipeServiceServer
 	Catalog RecipeCatalog
 	Viewer  *Viewer
 	Errors  *apierror.Reporter

@@ -49,7 +49,7 @@ type Results interface {
 
 // ResultService serves results with their images, and records dispositions.
 type ResultService struct {
-	assayv1.UnimplementedResultServiceServer
+	assayv1.UnsafeResultServiceServer
 	Node      string
 	Results   Results // see ScopeResults
 	Images    Images  // see ScopeImages
@@ -96,10 +96,11 @@ func (s *ResultService) handleGetResult(w http.ResponseWriter, r *http.Request) 
 	writeMessage(s.Errors, w, r, resp)
 }
 
-// maxPageSize is the largest page, maxCursorBytes the longest cursor in bytes.
 const (
 	maxPageSize    = 1000
 	maxCursorBytes = 1 << 10
+	maxVerdicts    = 16 // in one filter
+	resultIDLength = 32 // hexadecimal digits
 )
 
 // GetResult implements assayv1.ResultServiceServer.
@@ -166,7 +167,7 @@ func fromResult(node string, r inspection.Result) *assayv1.Result {
 	return proto.FromResult(r)
 }
 
-// readImage reads a result's image, nil where there is none.
+// readImage reads a result's image. It returns nil if there is none.
 func readImage(ctx context.Context, images Images, id inspection.ResultID) ([]byte, error) {
 	content, _, err := images.Open(ctx, id)
 	if errors.Is(err, inspection.ErrNotFound) {
@@ -242,7 +243,7 @@ func (s *ResultService) WatchResults(
 
 // validateID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
 func validateID(id inspection.ResultID) error {
-	if len(id) != 32 || strings.Trim(string(id), "0123456789abcdef") != "" {
+	if len(id) != resultIDLength || strings.Trim(string(id), "0123456789abcdef") != "" {
 		return fmt.Errorf(
 			"%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
 			inspection.ErrInvalid,
@@ -279,7 +280,7 @@ func validateQuery(q inspection.Query) error {
 			inspection.ErrInvalid,
 			len(q.Cursor),
 		)
-	case len(q.Verdicts) > 16:
+	case len(q.Verdicts) > maxVerdicts:
 		return fmt.Errorf(
 			"%w: verdicts holds %d entries: there are four verdicts",
 			inspection.ErrInvalid,

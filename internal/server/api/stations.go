@@ -23,7 +23,7 @@ type Stations interface {
 
 // StationService arms stations for one part at a time.
 type StationService struct {
-	assayv1.UnimplementedStationServiceServer
+	assayv1.UnsafeStationServiceServer
 	Stations Stations
 	Drain    *transport.Drain
 	Errors   *apierror.Reporter

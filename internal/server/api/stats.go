@@ -54,7 +54,7 @@ func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.
 	if err != nil {
 		return stats.Report{}, err
 	}
-	if q.Line != "" { // refused if foreign: zeros would be untrue
+	if q.Line != "" { // another line is refused, because a report of zeros would mislead
 		q.Lines = []string{q.Line}
 	}
 	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {

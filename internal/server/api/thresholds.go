@@ -26,7 +26,7 @@ type Thresholds interface {
 
 // ThresholdService reports scores and edits the thresholds of recipes.
 type ThresholdService struct {
-	assayv1.UnimplementedThresholdServiceServer
+	assayv1.UnsafeThresholdServiceServer
 	Thresholds Thresholds
 	Drain      *transport.Drain
 	Errors     *apierror.Reporter

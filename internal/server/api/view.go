@@ -88,21 +88,9 @@ func parseBoxCrop(r *http.Request) (cropFunc, error) {
 			return image.Rectangle{Max: full}, fitWithin(full, width), nil
 		}, nil
 	}
-	var at [4]float64
-	numbers := strings.Split(text, ",")
-	for i := range min(len(numbers), len(at)) {
-		var err error
-		if at[i], err = strconv.ParseFloat(numbers[i], 64); err != nil || !(math.Abs(at[i]) < math.MaxInt32) {
-			numbers = nil
-			break
-		}
-	}
-	if len(numbers) != len(at) {
+	box, ok := parseBox(text)
+	if !ok {
 		return nil, fmt.Errorf("%w: box %q: give x1,y1,x2,y2 in pixels of the image", inspection.ErrInvalid, text)
-	}
-	box := image.Rectangle{
-		Min: image.Pt(int(math.Floor(at[0])), int(math.Floor(at[1]))),
-		Max: image.Pt(int(math.Ceil(at[2])), int(math.Ceil(at[3]))),
 	}
 	return func(full image.Point) (image.Rectangle, image.Point, error) {
 		inside := box.Intersect(image.Rectangle{Max: full})
@@ -119,6 +107,25 @@ func parseBoxCrop(r *http.Request) (cropFunc, error) {
 	}, nil
 }
 
+// parseBox reads x1,y1,x2,y2 and rounds outwards to whole pixels.
+func parseBox(text string) (box image.Rectangle, ok bool) {
+	var corners [4]float64
+	fields := strings.Split(text, ",")
+	if len(fields) != len(corners) {
+		return box, false
+	}
+	for i, field := range fields {
+		v, err := strconv.ParseFloat(field, 64)
+		if err != nil || math.IsNaN(v) || math.Abs(v) >= math.MaxInt32 {
+			return box, false
+		}
+		corners[i] = v
+	}
+	box.Min = image.Pt(int(math.Floor(corners[0])), int(math.Floor(corners[1])))
+	box.Max = image.Pt(int(math.Ceil(corners[2])), int(math.Ceil(corners[3])))
+	return box, true
+}
+
 // fitWithin returns a size of the same shape that is no wider than width and no higher than maxViewSize.
 func fitWithin(size image.Point, width int) image.Point {
 	scale := min(1, float64(width)/float64(size.X), maxViewSize/float64(size.Y))
@@ -126,8 +133,8 @@ func fitWithin(size image.Point, width int) image.Point {
 	return image.Pt(side(size.X), side(size.Y))
 }
 
-// parseTileCrop reads a tile's level, column and row. The highest level has the image's own pixels, each lower one half
-// as many a side, and level 0 is one pixel.
+// parseTileCrop reads the level, column and row of a Deep Zoom tile. The highest level has the image's own pixels, each
+// lower one half as many a side, and level 0 is one pixel.
 func parseTileCrop(r *http.Request) (cropFunc, error) {
 	level, err := strconv.Atoi(r.PathValue("level"))
 	x, y, _ := strings.Cut(r.PathValue("place"), "_")
@@ -148,8 +155,8 @@ func parseTileCrop(r *http.Request) (cropFunc, error) {
 			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).
 				Intersect(image.Rectangle{Max: full})
 			if !box.Empty() {
-				up := 1<<shift - 1
-				return box, image.Pt((box.Dx()+up)>>shift, (box.Dy()+up)>>shift), nil
+				roundUp := 1<<shift - 1
+				return box, image.Pt((box.Dx()+roundUp)>>shift, (box.Dy()+roundUp)>>shift), nil
 			}
 		}
 		return image.Rectangle{}, image.Point{}, fmt.Errorf(
@@ -199,11 +206,10 @@ func NewViewer(maxPixels int64, closing <-chan struct{}, errs *apierror.Reporter
 	}
 }
 
-// render returns a part of an image as JPEG. ErrOverloaded where too many wait.
+// render returns a part of an image as JPEG. It returns ErrOverloaded if the queue is full.
 func (v *Viewer) render(ctx context.Context, from imageSource, crop cropFunc) ([]byte, error) {
-	v.start.Do(func() {
-		v.running.Go(v.run)
-	}) // most nodes of a line never show anything
+	// The thread starts on first use, because most nodes never show an image.
+	v.start.Do(func() { v.running.Go(v.run) })
 	reply := make(chan viewResult, 1)
 	select {
 	case v.jobs <- viewJob{ctx, from, crop, reply}:
@@ -234,8 +240,8 @@ func (v *Viewer) run() {
 	if workerErr == nil {
 		defer worker.Close()
 	}
-	var held imageCache
-	defer func() { held.evict(0, 0) }()
+	var cache imageCache
+	defer func() { cache.evict(0, 0) }()
 	idle := time.NewTimer(cacheTTL)
 	defer idle.Stop()
 	for {
@@ -243,7 +249,7 @@ func (v *Viewer) run() {
 		case <-v.closing:
 			return
 		case <-idle.C:
-			held.evict(0, 0)
+			cache.evict(0, 0)
 		case j := <-v.jobs:
 			got := viewResult{err: j.ctx.Err()} // skip requests that the browser has cancelled
 			if got.err == nil {
@@ -251,7 +257,7 @@ func (v *Viewer) run() {
 			}
 			if got.err == nil {
 				got.err = inspection.Guard(func() error {
-					got = held.crop(worker, j)
+					got = cache.crop(worker, j)
 					return got.err
 				})
 			}
@@ -261,7 +267,7 @@ func (v *Viewer) run() {
 	}
 }
 
-// imageCache holds decoded images, most recently used first.
+// imageCache is an LRU cache of decoded images, most recently used first.
 type imageCache []cachedImage
 
 type cachedImage struct {
@@ -304,10 +310,11 @@ func (c *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, err
 	return p, nil
 }
 
-// evict frees the least recently used images until they fit in most bytes, but always keeps the first few.
+// evict frees the least recently used images until they fit in maxBytes, but keeps at least minImages.
 func (c *imageCache) evict(minImages, maxBytes int) {
 	for i, d := range *c {
-		if maxBytes -= len(d.image.Bytes()); i >= minImages && maxBytes < 0 {
+		maxBytes -= len(d.image.Bytes())
+		if i >= minImages && maxBytes < 0 {
 			for _, d := range (*c)[i:] {
 				d.image.Close()
 			}

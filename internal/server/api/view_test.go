@@ -37,7 +37,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 		s := fill()
 		s.evict(c.minImages, c.maxBytes)
 		if len(s) != c.want {
-			t.Errorf("drop(%d, %d) left %d images, want %d", c.minImages, c.maxBytes, len(s), c.want)
+			t.Errorf("evict(%d, %d) left %d images, want %d", c.minImages, c.maxBytes, len(s), c.want)
 		}
 		s.evict(0, 0)
 	}

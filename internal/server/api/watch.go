@@ -34,7 +34,7 @@ type eventStream struct {
 	cursor     string
 	withStatus bool
 
-	headerSent            bool // the header is written
+	headerSent            bool
 	countsFresh           bool // no result has changed since the last count
 	countsMayBeStale      bool // a result may have left the filter since the last heartbeat
 	open, held            int
@@ -50,7 +50,7 @@ func (s *QueueService) handleWatch(w http.ResponseWriter, r *http.Request) {
 	stream := &eventStream{svc: s, w: w}
 	err := stream.parse(r)
 	if err == nil {
-		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's is for requests that end
+		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the read timeout would cancel the stream
 		err = stream.run(ctx)
 	}
 	if s.Drain.Draining() {
@@ -60,7 +60,7 @@ func (s *QueueService) handleWatch(w http.ResponseWriter, r *http.Request) {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
-	s.Log.DebugContext(ctx, "a watch has ended", "error", err) // a fault that lasts is the answer to the reconnect
+	s.Log.DebugContext(ctx, "a watch has ended", "error", err) // a lasting fault is reported at the reconnect
 }
 
 func (e *eventStream) parse(r *http.Request) (err error) {
@@ -181,17 +181,11 @@ func (e *eventStream) sendStatus(ctx context.Context) error {
 		return err
 	}
 	if !e.countsFresh {
-		for count, held := range map[*int]bool{&e.open: false, &e.held: true} {
-			q := e.query
-			q.Open = !held
-			q.Held = held
-			q.Flagged = false
-			q.Limit = 1
-			page, err := e.svc.Results.List(ctx, q)
-			if err != nil {
-				return err
-			}
-			*count = page.Left
+		if e.open, err = e.countResults(ctx, false); err != nil {
+			return err
+		}
+		if e.held, err = e.countResults(ctx, true); err != nil {
+			return err
 		}
 	}
 	e.claims = claims
@@ -201,6 +195,17 @@ func (e *eventStream) sendStatus(ctx context.Context) error {
 		status.Claims = append(status.Claims, fromClaim(c))
 	}
 	return e.sendMessage("status", status)
+}
+
+// countResults counts the held results that match the filter, or else the open ones.
+func (e *eventStream) countResults(ctx context.Context, held bool) (int, error) {
+	q := e.query
+	q.Open = !held
+	q.Held = held
+	q.Flagged = false
+	q.Limit = 1
+	page, err := e.svc.Results.List(ctx, q)
+	return page.Left, err
 }
 
 // readClaims shares one read among the streams of a credential, which all see the same lines.

@@ -34,7 +34,7 @@ func (c *Value[T]) Get(ctx context.Context, compute func(context.Context) (T, er
 	if time.Since(c.at) < c.maxAge {
 		return c.value, nil
 	}
-	// A caller who hangs up must not spoil the value for the others.
+	// One cancelled call must not abort the computation that others wait for.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), computeTimeout)
 	defer cancel()
 	value, err := compute(ctx)

@@ -11,17 +11,20 @@ const (
 	maxJitter = time.Second
 	// driftDivisor bounds how fast two clocks drift apart: 1/2000 is 500 ppm, the most that NTP slews.
 	driftDivisor = 2000
-	// A camera's clock counts as set back when so many images over so long a time are all late by the same amount.
-	// Old images that are uploaded are not: they come faster than they were taken.
-	stepImages, stepSpan = 3, 10 * time.Second
+	// A backward clock step is accepted after stepImages images over stepSpan with the same delay. An upload of old
+	// images does not qualify, because they arrive faster than they were taken.
+	stepImages = 3
+	stepSpan   = 10 * time.Second
 	// The same for a camera whose offset is not known yet.
-	initialImages, initialSpan = 2, 500 * time.Millisecond
-	maxCandidates              = 64
+	initialImages = 2
+	initialSpan   = 500 * time.Millisecond
+	maxCandidates = 64
 	// A camera without a clock gives all images one date, such as 1980-01-01. It is at least this far behind.
 	stoppedClockLag = 365 * 24 * time.Hour
 )
 
-// clockEstimator learns a camera's usual offset, and estimates from it how late an image may be.
+// clockEstimator estimates a camera's clock offset with a minimum-delay filter and step detection. From the offset it
+// derives how late an image may be.
 type clockEstimator struct {
 	known bool
 	// offset is the sender's wall clock minus the camera's. It outlives the process; 0 until it is known.
@@ -36,7 +39,7 @@ type clockEstimator struct {
 // clockSample is one moment by the node's monotonic clock and by the camera's wall clock.
 type clockSample struct{ node, camera time.Time }
 
-// delaySince returns by how much r came later than the earlier reading leads one to expect.
+// delaySince returns how much more delay r has than an earlier sample.
 func (r clockSample) delaySince(earlier clockSample) time.Duration {
 	return clampAge(r.node.Sub(earlier.node)) - clampAge(r.camera.Sub(earlier.camera))
 }
@@ -52,7 +55,7 @@ type stepCandidate struct {
 func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Duration {
 	offset := clampAge(sender.Sub(r.camera))
 	senderDelay := offset - c.offset
-	// such a date carries no information, and would leave the camera in doubt permanently
+	// A stopped clock carries no information, and would make every capture time uncertain.
 	if c.detectStoppedClock(r) && senderDelay > stoppedClockLag {
 		return 0
 	}
@@ -64,10 +67,10 @@ func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Dur
 		}
 		late -= r.node.Sub(c.baseline.node).Abs() / driftDivisor
 	}
-	// Where camera and sender share a clock, it may have been set: their offset stays as it was.
-	shared := senderDelay.Abs() <= maxJitter && (c.baseline.node.IsZero() || late-senderDelay > maxJitter)
+	// If camera and sender share a clock, a step of it leaves their offset unchanged.
+	sharedClock := senderDelay.Abs() <= maxJitter && (c.baseline.node.IsZero() || late-senderDelay > maxJitter)
 	switch {
-	case late <= 0 || shared || late > maxJitter && c.detectStep(r):
+	case late <= 0 || sharedClock || late > maxJitter && c.detectStep(r):
 		c.known = true
 		c.offset = offset
 		c.baseline = r
@@ -80,7 +83,7 @@ func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Dur
 	return clampAge(late)
 }
 
-// hasEnoughSamples reports whether so many images over so long a time show what is usual for the camera.
+// hasEnoughSamples reports whether the count and time span of consistent images suffice to accept a new offset.
 func (c *clockEstimator) hasEnoughSamples(images int, span time.Duration) bool {
 	if c.known {
 		return images >= stepImages && span >= stepSpan
@@ -88,7 +91,7 @@ func (c *clockEstimator) hasEnoughSamples(images int, span time.Duration) bool {
 	return images >= initialImages && span >= initialSpan
 }
 
-// detectStoppedClock notes an image and reports whether the camera keeps stating the same date.
+// detectStoppedClock records an image and reports whether the camera keeps stating the same date.
 func (c *clockEstimator) detectStoppedClock(r clockSample) bool {
 	if !r.camera.Equal(c.repeated.camera) {
 		c.repeated = stepCandidate{clockSample: r}
@@ -97,21 +100,21 @@ func (c *clockEstimator) detectStoppedClock(r clockSample) bool {
 	return c.hasEnoughSamples(c.repeated.images, r.node.Sub(c.repeated.node))
 }
 
-// detectStep notes a late image and reports whether its delay has become the usual one.
+// detectStep records a late image and reports whether its delay has become the usual one.
 func (c *clockEstimator) detectStep(r clockSample) bool {
 	for len(c.candidates) > 0 {
-		k := &c.candidates[len(c.candidates)-1]
-		since := r.node.Sub(k.node)
-		more := r.delaySince(k.clockSample)
-		slack := maxJitter + since.Abs()/driftDivisor
-		if more > slack {
+		last := &c.candidates[len(c.candidates)-1]
+		since := r.node.Sub(last.node)
+		extraDelay := r.delaySince(last.clockSample)
+		tolerance := maxJitter + since.Abs()/driftDivisor
+		if extraDelay > tolerance {
 			break
 		}
-		if more >= -slack {
-			k.images++
-			return c.hasEnoughSamples(k.images, since) && more.Abs() <= since/2
+		if extraDelay >= -tolerance {
+			last.images++
+			return c.hasEnoughSamples(last.images, since) && extraDelay.Abs() <= since/2
 		}
-		c.candidates = c.candidates[:len(c.candidates)-1] // this image was quicker, so that one was just late
+		c.candidates = c.candidates[:len(c.candidates)-1] // this image has less delay, so the candidate was no step
 	}
 	c.candidates = append(c.candidates[max(0, len(c.candidates)+1-maxCandidates):], stepCandidate{r, 1})
 	return false

@@ -38,7 +38,8 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.closed {
-		if c.Closed = true; time.Since(c.at) < closedTTL {
+		c.Closed = true
+		if time.Since(c.at) < closedTTL {
 			all = append(all, c.CameraConn)
 		}
 	}
@@ -53,14 +54,14 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 	return all
 }
 
-// SetRemote takes the open connections of the other nodes: two cameras of one view may be at two nodes.
+// SetRemote stores the open connections of the other nodes, because conflicting cameras may use different nodes.
 func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	remote := map[viewKey][]*Conn{}
-	silent := map[inspection.CameraName][]*Conn{}
+	withoutView := map[inspection.CameraName][]*Conn{}
 	for _, c := range conns {
 		conn := &Conn{key: c.Key, sender: sender{c.Key.Camera, c.Host}}
 		if name := c.Key.CameraName(); len(c.Views) == 0 {
-			silent[name] = append(silent[name], conn)
+			withoutView[name] = append(withoutView[name], conn)
 		}
 		for _, name := range c.Views {
 			key := viewKey{c.Key.Line, c.Key.Station, name}
@@ -70,6 +71,6 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.remoteByView = remote
-	r.remoteWithoutView = silent
+	r.remoteWithoutView = withoutView
 	r.remoteConns = conns
 }

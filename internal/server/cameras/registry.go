@@ -1,5 +1,5 @@
 // Package cameras tracks the cameras that send to a node: how their clocks run, what they report of themselves, and
-// which of them claim the same view. From that it works out when and by whom each image was taken. It sees no image
+// which of them claim the same view. From that it estimates when and by whom each image was taken. It sees no image
 // and no verdict.
 package cameras
 
@@ -42,14 +42,14 @@ type Registry struct {
 type camera struct {
 	clock          clockEstimator
 	savedOffset    *time.Duration // the persisted offset
-	lastDelay      time.Duration  // the doubt of its last image
+	lastDelay      time.Duration  // of its last image
 	conns          []*Conn
 	disconnectedAt time.Time // when its last connection that reported a state was closed
 }
 
 type viewKey struct{ line, station, view string }
 
-// sender is a camera as far as it can be recognised after its restart.
+// sender identifies a camera across its restarts.
 type sender struct{ camera, host string }
 
 func (s sender) String() string {
@@ -61,7 +61,7 @@ type view struct {
 	conns       []*Conn
 	lastSender  sender
 	lastFrame   map[sender]time.Time
-	conflicting [2]sender // that were last seen together
+	conflicting [2]sender // the senders that last conflicted
 	conflictAt  time.Time
 }
 
@@ -158,7 +158,7 @@ func (c *Conn) Close() {
 	}
 }
 
-// EstimateCapture works out when a frame was taken. Call it for each frame in the order of receipt. sent may be nil.
+// EstimateCapture estimates when a frame was taken. Call it for each frame in the order of receipt. sent may be nil.
 func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, received time.Time) inspection.Capture {
 	r := c.registry
 	r.mu.Lock()
@@ -190,7 +190,7 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	return at
 }
 
-// ClaimView notes that the camera sent an image of a view, and reports whether another camera claims that view too.
+// ClaimView records that the camera sent an image of a view, and reports whether another camera claims that view too.
 func (c *Conn) ClaimView(name string) inspection.Conflict {
 	r := c.registry
 	r.mu.Lock()
@@ -198,7 +198,7 @@ func (c *Conn) ClaimView(name string) inspection.Conflict {
 	v := c.trackView(name)
 	now := time.Now()
 	if v.lastSender != c.sender {
-		// Cameras that connect for each image are never there together, but they take turns. A replaced one never
+		// Cameras that connect for each image never overlap, so detect that they alternate. A replaced camera never
 		// returns.
 		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool {
 			return now.Sub(at) > conflictTTL
@@ -250,30 +250,30 @@ func (r *Registry) claimants(v *view, camera string) []*Conn {
 }
 
 // findConflict compares one session with the others of the view, and names the cameras involved.
-func (r *Registry) findConflict(v *view, of sender, session string) (conflict inspection.Conflict, who []string) {
+func (r *Registry) findConflict(v *view, own sender, session string) (conflict inspection.Conflict, senders []string) {
 	if slices.Contains(r.sharedStations, v.key.line+"/"+v.key.station) {
 		return inspection.NoConflict, nil
 	}
-	for _, other := range r.claimants(v, of.camera) {
+	for _, other := range r.claimants(v, own.camera) {
 		switch {
 		// no connection, or the same one
-		case session == "" || other.key.Session == session && other.sender.camera == of.camera:
-		case other.sender != of:
+		case session == "" || other.key.Session == session && other.sender.camera == own.camera:
+		case other.sender != own:
 			conflict = max(conflict, inspection.ConflictCamera)
-			who = append(who, of.String(), other.sender.String())
+			senders = append(senders, own.String(), other.sender.String())
 		default:
 			conflict = inspection.ConflictSession
-			who = append(
-				who,
-				fmt.Sprintf("%s (session %s)", of, session),
-				fmt.Sprintf("%s (session %s)", of, other.key.Session),
+			senders = append(
+				senders,
+				fmt.Sprintf("%s (session %s)", own, session),
+				fmt.Sprintf("%s (session %s)", own, other.key.Session),
 			)
 		}
 	}
 	if conflict == inspection.NoConflict && !v.conflictAt.IsZero() && time.Since(v.conflictAt) <= conflictTTL {
 		return inspection.ConflictCamera, []string{v.conflicting[0].String(), v.conflicting[1].String()}
 	}
-	return conflict, who
+	return conflict, senders
 }
 
 // Warnings names cameras that claim the same view, and cameras whose images come late.
@@ -281,12 +281,12 @@ func (r *Registry) Warnings() (warnings []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for key, v := range r.views {
-		one := &Conn{}
+		first := &Conn{}
 		if len(v.conns) > 0 {
-			one = v.conns[0]
+			first = v.conns[0]
 		}
-		if _, who := r.findConflict(v, one.sender, one.key.Session); len(who) > 0 {
-			slices.Sort(who)
+		if _, senders := r.findConflict(v, first.sender, first.key.Session); len(senders) > 0 {
+			slices.Sort(senders)
 			warnings = append(
 				warnings,
 				fmt.Sprintf(
@@ -296,7 +296,7 @@ func (r *Registry) Warnings() (warnings []string) {
 					key.view,
 					key.line,
 					key.station,
-					strings.Join(slices.Compact(who), ", "),
+					strings.Join(slices.Compact(senders), ", "),
 				),
 			)
 		}

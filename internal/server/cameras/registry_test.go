@@ -44,14 +44,14 @@ func TestCaptureTimeUncertainty(t *testing.T) {
 					time.Now(),
 				)
 				if got.Doubt.Round(s/10) != im.want {
-					t.Errorf("%s, image %d: got a doubt of %v, want %v", name, i+1, got.Doubt, im.want)
+					t.Errorf("%s, image %d: got an uncertainty of %v, want %v", name, i+1, got.Doubt, im.want)
 				}
 			}
 		})
 	}
 	c := connect(NewRegistry(nil, time.Now), "c", "", "1")
 	if got := c.EstimateCapture(&inspection.Frame{Attempt: 2}, nil, time.Now()); got.Doubt != inspection.MaxAge {
-		t.Errorf("sent again without an age: got a doubt of %v, want any age", got.Doubt)
+		t.Errorf("sent again without an age: got an uncertainty of %v, want any age", got.Doubt)
 	}
 }
 
@@ -72,10 +72,10 @@ func TestViewClaimConflicts(t *testing.T) {
 		claim("alone", a, "top", inspection.NoConflict)
 		claim("its own new connection", connect(r, "c", "pc1", "1"), "side", inspection.NoConflict)
 		b := connect(r, "c", "pc2", "2")
-		claim("a namesake that has sent nothing yet", a, "top", inspection.ConflictCamera)
+		claim("a client of the same name that has sent nothing yet", a, "top", inspection.ConflictCamera)
 		claim("another view", b, "bottom", inspection.NoConflict)
 		r.SetRemote([]inspection.CameraConn{{Key: b.key, Host: "pc2"}})
-		claim("such a namesake at another node", a, "top", inspection.ConflictCamera)
+		claim("such a client of the same name at another node", a, "top", inspection.ConflictCamera)
 		r.SetRemote(nil)
 		twin := connect(r, "c", "pc1", "3")
 		claim("the same name and PC", twin, "top", inspection.ConflictSession)

@@ -16,7 +16,8 @@ const (
 	disconnectedTTL = time.Hour
 )
 
-// SetReport takes what a camera says in its first message. reportsState says that it will go on to report its state.
+// SetReport stores the report in a camera's first message. reportsState means that the camera sends its state
+// periodically.
 func (c *Conn) SetReport(report inspection.CameraReport, reportsState bool) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
@@ -26,7 +27,7 @@ func (c *Conn) SetReport(report inspection.CameraReport, reportsState bool) {
 	}
 }
 
-// SetFault takes why the camera cannot take images now. Empty: it can.
+// SetFault stores why the camera cannot take images now. An empty fault means that it can.
 func (c *Conn) SetFault(fault string) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
@@ -34,7 +35,7 @@ func (c *Conn) SetFault(fault string) {
 	c.lastMessageAt = time.Now()
 }
 
-// Touch notes any message of the camera: its next state may be waiting behind large frames.
+// Touch counts any message as a sign of life, because the next state report may be queued behind large frames.
 func (c *Conn) Touch() {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
@@ -49,7 +50,7 @@ func (c *Conn) currentReport() inspection.CameraReport {
 	switch {
 	case len(c.views) > 0: // it has sent a real frame, whatever it declared
 		report.Simulated = false
-	case c.sentSimulated: // a trial insists on nothing, but it may be the warm-up of a real camera
+	case c.sentSimulated: // it may be a real camera that warms up, but its recipe is not binding
 		report.Recipe = ""
 	}
 	if !c.lastMessageAt.IsZero() && time.Since(c.lastMessageAt) > reportTimeout {
@@ -89,7 +90,7 @@ func (c *camera) recentlyDisconnected() bool {
 	return !c.disconnectedAt.IsZero() && time.Since(c.disconnectedAt) < disconnectedTTL
 }
 
-// ListNames returns the cameras that ListByStation tells of, in no order and perhaps more than once.
+// ListNames returns the cameras that ListByStation reports, in no order and perhaps more than once.
 func (r *Registry) ListNames() (names []inspection.CameraName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -26,7 +26,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Inspect serves one camera. The handler's goroutine sends; another one receives and starts one for each frame.
+// Inspect serves one camera. The handler's goroutine sends. A second one receives, and starts a goroutine for each
+// frame.
 func (s *InspectionService) Inspect(
 	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse],
 ) error {
@@ -43,38 +44,24 @@ func (s *InspectionService) Inspect(
 		ended <- s.deps.Errors.Recover(st.ctx, "Inspect", st.receiveLoop)
 	})
 	err := st.sendLoop(ended)
-	var who inspection.FrameKey
-	if st.helloReceived.Load() { // before that the receiver may still be writing it
-		who = st.key
-	}
-	switch c := status.Code(err); c {
-	case codes.InvalidArgument, codes.FailedPrecondition, codes.ResourceExhausted, codes.Internal:
-		s.metrics.protocolErrors.WithLabelValues(c.String()).Inc()
-		s.deps.Log.Warn(
-			"camera stream ended with a protocol error",
-			"line",
-			who.Line,
-			"station",
-			who.Station,
-			"camera",
-			who.Camera,
-			"err",
-			err,
-		)
-	default:
-		s.deps.Log.Info(
-			"camera stream closed",
-			"line",
-			who.Line,
-			"station",
-			who.Station,
-			"camera",
-			who.Camera,
-			"code",
-			c.String(),
-		)
-	}
+	st.logEnd(err)
 	return err
+}
+
+// logEnd logs why the stream ended, and counts protocol errors.
+func (st *stream) logEnd(err error) {
+	var key inspection.FrameKey
+	if st.helloReceived.Load() { // before that the receiver may still be writing it
+		key = st.key
+	}
+	log := st.svc.deps.Log.With("line", key.Line, "station", key.Station, "camera", key.Camera)
+	switch code := status.Code(err); code {
+	case codes.InvalidArgument, codes.FailedPrecondition, codes.ResourceExhausted, codes.Internal:
+		st.svc.metrics.protocolErrors.WithLabelValues(code.String()).Inc()
+		log.Warn("camera stream ended with a protocol error", "err", err)
+	default:
+		log.Info("camera stream closed", "code", code.String())
+	}
 }
 
 // receiveLoop reads until the camera is done (nil), the stream breaks, or the camera breaks the protocol (a status).
@@ -104,7 +91,7 @@ func (st *stream) receiveLoop() error {
 			err = st.receiveDropped(m.Dropped)
 		case *assayv1.InspectRequest_State:
 			st.camera.SetFault(sanitizeText(m.State.GetFault()))
-			continue // it holds no bytes, and an idle camera must be heard while others use up the budget
+			continue // it holds no bytes, and state reports must arrive while others exhaust the budget
 		case *assayv1.InspectRequest_Hello:
 			err = status.Error(
 				codes.InvalidArgument,
@@ -117,15 +104,15 @@ func (st *stream) receiveLoop() error {
 		if err != nil {
 			return err
 		}
-		// Too many bytes are in flight: not reading on closes the HTTP/2 window, and the camera waits.
+		// Backpressure: while this loop does not read, HTTP/2 flow control makes the camera wait.
 		if err := st.svc.deps.Budget.wait(st.ctx, quota.KeyFromContext(st.ctx)); err != nil {
 			return status.FromContextError(err).Err()
 		}
 	}
 }
 
-// ignoreEOF is nil when the camera is done. gRPC has already reported other errors to it: RESOURCE_EXHAUSTED for a
-// message over the limit, INTERNAL for one that cannot be read.
+// ignoreEOF returns nil if the sender closed its side. gRPC has already reported other errors to it: RESOURCE_EXHAUSTED
+// for a message over the limit, INTERNAL for one that cannot be read.
 func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
@@ -144,6 +131,7 @@ func (st *stream) receiveHello() error {
 	if h == nil {
 		return status.Error(codes.InvalidArgument, "the first message is not hello: send it before any frame")
 	}
+
 	st.key = proto.HelloKey(h)
 	st.recipe = inspection.CleanName(h.GetRecipe())
 	st.key.CleanNames()
@@ -167,43 +155,10 @@ func (st *stream) receiveHello() error {
 	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
 		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
 	}
+
 	st.helloReceived.Store(true)
-	st.svc.deps.Log.Info(
-		"camera stream opened",
-		"line",
-		h.Line,
-		"station",
-		h.Station,
-		"camera",
-		h.Camera,
-		"session",
-		h.Session,
-		"client",
-		h.Client,
-	)
-	host, _, _ := net.SplitHostPort(transport.PeerAddress(st.ctx)) // a Unix socket has none
-	st.camera = st.svc.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
-	st.camera.SetReport(report, h.GetState() != nil)
-	if session, host := st.camera.FindDuplicate(); session != "" {
-		st.svc.deps.Log.Warn(
-			"two clients are connected under one camera's name: give each camera its own, "+
-				"and stop a client that was left behind",
-			"line",
-			h.Line,
-			"station",
-			h.Station,
-			"camera",
-			h.Camera,
-			"session",
-			h.Session,
-			"peer",
-			transport.PeerAddress(st.ctx),
-			"other_session",
-			session,
-			"other_peer",
-			host,
-		)
-	}
+	st.registerCamera(h, report)
+
 	lastSent := sentState{
 		peersChanged: st.svc.deps.Cluster.Changed(),
 		peers:        st.failoverPeers(),
@@ -218,6 +173,27 @@ func (st *stream) receiveHello() error {
 		st.recoverPanic(func() { st.sendUpdates(lastSent) })
 	})
 	return nil
+}
+
+// registerCamera adds the connection to the camera registry, and warns of a second client with the same name.
+func (st *stream) registerCamera(h *assayv1.Hello, report inspection.CameraReport) {
+	log := st.svc.deps.Log.With("line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session)
+	log.Info("camera stream opened", "client", h.Client)
+
+	peer := transport.PeerAddress(st.ctx)
+	host, _, _ := net.SplitHostPort(peer) // a Unix socket has none
+	st.camera = st.svc.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
+	st.camera.SetReport(report, h.GetState() != nil)
+
+	if otherSession, otherHost := st.camera.FindDuplicate(); otherSession != "" {
+		log.Warn(
+			"two clients are connected under one camera's name: give each camera its own, "+
+				"and stop a client that was left behind",
+			"peer", peer,
+			"other_session", otherSession,
+			"other_peer", otherHost,
+		)
+	}
 }
 
 // newWelcome returns the node's current limits, recipes and failover addresses.
@@ -267,8 +243,9 @@ func (st *stream) buildJob(
 	f.CleanNames()
 	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
+
 	order, orderUncertainty := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
-	if !f.Simulated || f.Recipe == "" { // a trial may use any recipe
+	if !f.Simulated || f.Recipe == "" { // a simulated frame may use any recipe
 		job.OrderDoubt = orderUncertainty
 		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
 	}
@@ -276,6 +253,7 @@ func (st *stream) buildJob(
 	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
 		return job, err
 	}
+
 	job.Recipe, job.Model, err = st.svc.deps.Catalog.Resolve(f.Recipe)
 	if err != nil && job.Recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
 		return job, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)
@@ -286,13 +264,15 @@ func (st *stream) buildJob(
 	if job.RefusesRepeats() {
 		job.Repeated = st.svc.repeats.Observe(f.Key, frozen.FingerprintOf(f.Image))
 	}
+
 	stated := f.View
 	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
 		f.View = views[0]
 	}
 	if !f.Simulated {
 		f.Capture.Conflict = st.camera.ClaimView(f.View)
-		// two stations on the default name state no view, and their recipes may name different ones
+		// Also claim the empty view: two stations with the default name must conflict, even if their recipes name
+		// different views.
 		if stated != f.View {
 			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.ClaimView(stated))
 		}
@@ -317,6 +297,7 @@ func (st *stream) inspect(job inspection.Job, rejection error) (inspection.Answe
 	if budget > 0 {
 		job.Deadline = job.Received.Add(budget)
 	}
+
 	answer, err := st.svc.deps.Pipeline.Inspect(st.ctx, job)
 	switch {
 	case err == nil:
@@ -330,20 +311,20 @@ func (st *stream) inspect(job inspection.Job, rejection error) (inspection.Answe
 	return st.svc.newRejection(f.Key, recipe, err), true
 }
 
-// newRejection is the answer to a frame that was not accepted: nothing was recorded, and the verdict is the recipe's
-// fallback where there is a recipe.
+// newRejection returns the answer to a frame that was not accepted: nothing was recorded, and the verdict is the
+// recipe's fallback where there is a recipe.
 func (s *InspectionService) newRejection(
 	key inspection.FrameKey,
 	recipe *inspection.Recipe,
 	err error,
 ) inspection.Answer {
-	o := apierror.From(err)
-	if o.Code == codes.Internal {
+	public := apierror.From(err)
+	if public.Code == codes.Internal {
 		s.deps.Errors.Log(context.Background(), "frame "+key.String(), err)
 	}
 	j := inspection.Judgement{
 		Reason: inspection.ReasonFor(err),
-		Detail: o.Message,
+		Detail: public.Message,
 		Recipe: recipe.Ref(),
 		Node:   s.cfg.Node,
 		At:     time.Now().UTC(),

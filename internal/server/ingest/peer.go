@@ -44,7 +44,7 @@ type PeerDeps struct {
 
 // PeerService judges frames for other nodes.
 type PeerService struct {
-	assayv1.UnimplementedPeerServiceServer
+	assayv1.UnsafePeerServiceServer
 	node   string
 	deps   PeerDeps
 	frames *prometheus.CounterVec
@@ -95,12 +95,10 @@ func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 	}
 	job := proto.ToJob(frame, image, received)
 	answer := &assayv1.JudgeResponse{}
+	digests := frame.GetJob()
 	var err error
-	if job.Recipe, job.Model, err = s.deps.Engine.Prepared(
-		frame.GetJob().GetRecipeDigest(),
-		frame.GetJob().GetModelDigest(),
-	); err == nil &&
-		image != nil {
+	job.Recipe, job.Model, err = s.deps.Engine.Prepared(digests.GetRecipeDigest(), digests.GetModelDigest())
+	if err == nil && image != nil { // without an image the caller only asks for a forecast
 		err = s.judge(rpc.Context(), job, answer)
 	}
 	if err != nil {
@@ -138,7 +136,7 @@ func (s *PeerService) judge(ctx context.Context, job inspection.Job, answer *ass
 	return err
 }
 
-// forecastNext is the forecast of another frame like this one that comes now.
+// forecastNext estimates the latency of a frame that arrives now with the same recipe and time budget.
 func (s *PeerService) forecastNext(job inspection.Job) inspection.Forecast {
 	if job.Recipe == nil {
 		return inspection.Forecast{}
@@ -149,7 +147,7 @@ func (s *PeerService) forecastNext(job inspection.Job) inspection.Forecast {
 	return s.deps.Engine.Forecast(job)
 }
 
-// CopyModel takes a version that another node has learned.
+// CopyModel receives a model version that another node has trained.
 func (s *PeerService) CopyModel(
 	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
 ) error {

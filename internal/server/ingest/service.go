@@ -100,7 +100,7 @@ type Deps struct {
 
 // InspectionService serves the streams of cameras.
 type InspectionService struct {
-	assayv1.UnimplementedInspectionServiceServer
+	assayv1.UnsafeInspectionServiceServer
 	cfg     Config
 	deps    Deps
 	metrics *metrics

@@ -20,7 +20,7 @@ func (st *stream) newAssignment(recipe string) *assayv1.RecipeAssignment {
 	return m
 }
 
-// currentOrder is the job order of the stream's station.
+// currentOrder returns the job order of the stream's station.
 func (st *stream) currentOrder() inspection.JobOrder {
 	return st.svc.deps.JobOrders.Order(st.key.Line, st.key.Station)
 }

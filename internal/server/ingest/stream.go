@@ -50,7 +50,7 @@ type stream struct {
 
 	mu      sync.Mutex
 	closing bool           // no more work is accepted
-	work    sync.WaitGroup // accepted frames and notes
+	work    sync.WaitGroup // accepted frames and reports
 }
 
 // outgoing is a message to the camera; an answer gives a credit back.
@@ -153,13 +153,8 @@ func (st *stream) sendUpdates(lastSent sentState) {
 	for {
 		select {
 		case <-tick.C:
-			st.enqueue(
-				outgoing{
-					msg: &assayv1.InspectResponse{
-						Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}},
-					},
-				},
-			)
+			heartbeatMsg := &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}}
+			st.enqueue(outgoing{msg: &assayv1.InspectResponse{Message: heartbeatMsg}})
 			if now := st.svc.deps.Recording(); now != lastSent.recording {
 				lastSent.recording = now
 				st.enqueue(st.newWelcome(lastSent))
@@ -174,13 +169,8 @@ func (st *stream) sendUpdates(lastSent sentState) {
 			lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
 			if recipe := st.currentOrder().Recipe; recipe != lastSent.recipe {
 				lastSent.recipe = recipe
-				st.enqueue(
-					outgoing{
-						msg: &assayv1.InspectResponse{
-							Message: &assayv1.InspectResponse_Assigned{Assigned: st.newAssignment(recipe)},
-						},
-					},
-				)
+				assignedMsg := &assayv1.InspectResponse_Assigned{Assigned: st.newAssignment(recipe)}
+				st.enqueue(outgoing{msg: &assayv1.InspectResponse{Message: assignedMsg}})
 			}
 		case <-st.ctx.Done():
 			return
@@ -252,7 +242,6 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 	if !accepted { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
 		armed.Done()
 		held.Release()
-		return nil
 	}
 	return nil
 }
@@ -307,14 +296,14 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 	if err := d.Validate(); err != nil {
 		return status.Error(codes.InvalidArgument, "dropped: "+err.Error())
 	}
-	// it may have changed or been removed since
+	// The recipe may have changed or been removed since the frames were dropped.
 	if recipe, _, _ := st.svc.deps.Catalog.Resolve(d.Recipe); recipe != nil {
 		spec := recipe.PartSpec()
 		d.Part = &spec
 	}
 	armed := st.armedStation().Lose(st.ctx, d)
 	slots := st.svc.reportSlots
-	if d.First != d.Last { // its commit may read thousands of results, so no group gets two of them
+	if d.First != d.Last { // its commit may read thousands of results, so no group commit gets two of them
 		slots = st.svc.rangeSlot
 	}
 	return st.recordReport("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
@@ -354,9 +343,8 @@ func (st *stream) recordReport(kind string, recorded *assayv1.Recorded, record f
 			st.svc.deps.Log.Debug("not recorded", "kind", kind, "camera", st.key.Camera, "err", err)
 			return
 		}
-		st.enqueue(
-			outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Recorded{Recorded: recorded}}},
-		)
+		recordedMsg := &assayv1.InspectResponse_Recorded{Recorded: recorded}
+		st.enqueue(outgoing{msg: &assayv1.InspectResponse{Message: recordedMsg}})
 	})
 	return nil
 }

@@ -39,8 +39,8 @@ func Config(s inspection.Signature) *inferencepb.ModelConfig {
 		Name:         s.Model.Name,
 		Platform:     platform,
 		MaxBatchSize: int32(s.MaxBatch),
-	} //nolint:gosec // small
-	c.Parameters = ultralyticsParameters(s)
+		Parameters:   ultralyticsParameters(s),
+	}
 	dataType := func(t inspection.Tensor) inferencepb.DataType {
 		return inferencepb.DataType(inferencepb.DataType_value["TYPE_"+t.Type])
 	}

@@ -10,6 +10,9 @@ import (
 	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
 
+// fp32Bytes is the size of one FP32 element.
+const fp32Bytes = 4
+
 // Request is an inference request whose inputs fit the model's signature.
 type Request struct {
 	ID      string
@@ -26,7 +29,7 @@ func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", inspection.ErrInvalid, fmt.Sprintf(format, args...))
 }
 
-// Ignoring one of these would give an answer to another question.
+// errExtension refuses extensions: ignoring one would return a wrong answer silently.
 var errExtension = invalid(
 	"classification, sequences and shared memory are not supported: send and ask for plain tensors",
 )
@@ -35,7 +38,7 @@ func usesExtension(p map[string]*inferencepb.InferParameter) bool {
 	return p["classification"] != nil || p["shared_memory_region"] != nil || p["sequence_id"] != nil
 }
 
-// check holds names and shapes against the signature. A request that names no output gets all.
+// check validates names and shapes against the signature. A request that names no output gets all.
 func (r *Request) check(s inspection.Signature, binary bool) error {
 	for i, want := range r.outputs {
 		_, known := inspection.FindTensor(s.Outputs, want.name)
@@ -108,7 +111,7 @@ func dataError(t inspection.Tensor) error {
 func encodeTypedContents(t inspection.Tensor, c *inferencepb.InferTensorContents) (data []byte) {
 	floats := c.GetFp32Contents()
 	uints := c.GetUintContents()
-	if t.Type == inspection.TensorFP32 && 4*len(floats) == t.Size() {
+	if t.Type == inspection.TensorFP32 && fp32Bytes*len(floats) == t.Size() {
 		data, _ = binary.Append(nil, binary.LittleEndian, floats) // floats cannot fail
 	}
 	if t.Type == inspection.TensorUint8 && len(uints) == t.Size() && slices.Max(uints) <= math.MaxUint8 {

@@ -14,8 +14,8 @@ import (
 // HeaderLength is the HTTP header that gives the length of the JSON before binary tensors.
 const HeaderLength = "Inference-Header-Content-Length"
 
-// boundedList decodes a JSON array in bounded memory. What it cuts off is more than any model takes, so the rest is
-// refused too.
+// boundedList decodes a JSON array in bounded memory. It truncates at more items than any model takes, so a truncated
+// list fails validation.
 type boundedList[T any] []T
 
 func (l *boundedList[T]) UnmarshalJSON(text []byte) error {
@@ -170,7 +170,7 @@ func (r Request) ToREST(m *inferencepb.ModelInferResponse) (header []byte, tenso
 			o["parameters"] = map[string]int{"binary_data_size": len(raw)}
 			tensors = append(tensors, raw)
 		} else {
-			values := make([]float32, len(raw)/4)
+			values := make([]float32, len(raw)/fp32Bytes)
 			_, _ = binary.Decode(raw, binary.LittleEndian, values) // the lengths agree
 			o["data"] = values
 		}

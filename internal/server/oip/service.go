@@ -29,7 +29,7 @@ type Models interface {
 
 // Service is the Open Inference Protocol over gRPC and REST.
 type Service struct {
-	inferencepb.UnimplementedGRPCInferenceServiceServer
+	inferencepb.UnsafeGRPCInferenceServiceServer
 	Models           Models
 	Version          func(context.Context) string // of the node
 	MaxRequestBytes  int64                        // of one REST request
@@ -55,7 +55,7 @@ func (s *Service) Admit(ctx context.Context) error {
 	if s.calls.Add(1) > maxCalls {
 		s.calls.Add(-1)
 		return fmt.Errorf(
-			"%w: %d inference requests are under way: lower the concurrency",
+			"%w: %d inference requests are in flight: lower the concurrency",
 			inspection.ErrOverloaded,
 			maxCalls,
 		)

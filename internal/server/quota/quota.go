@@ -30,7 +30,7 @@ type Key struct {
 	Name  string
 	Lines string
 	// LineCritical marks the calls that a production line waits for. They have a quota of their own, so that leaked
-	// watches keep no camera out.
+	// watches cannot block a camera.
 	LineCritical bool
 }
 
@@ -88,7 +88,8 @@ func (q *Quota) AwaitReceive(ctx context.Context) (done func(), _ error) {
 	return acquire(ctx, q.receiving)
 }
 
-// AwaitWrite implements inspection.Throttle. A credential has one place in the writer's queue, so all take turns.
+// AwaitWrite implements inspection.Throttle. A credential has one place in the writer's queue, so credentials are
+// served round-robin.
 func (q *Quota) AwaitWrite(ctx context.Context) (done func(), _ error) {
 	return acquire(ctx, q.writing)
 }
@@ -102,7 +103,8 @@ func acquire(ctx context.Context, semaphore chan struct{}) (release func(), _ er
 	}
 }
 
-// ReserveRead returns how long a watch must wait before it reads again.
+// ReserveRead returns how long a watch must wait before it reads again. It is a token bucket, computed by virtual
+// scheduling (GCRA).
 func (q *Quota) ReserveRead() time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
