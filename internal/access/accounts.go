@@ -116,10 +116,8 @@ func (users *userTable) applyAccount(record inspection.SharedRecord) {
 	if err := json.Unmarshal(record.Body, &a); err != nil {
 		users.log.Error(
 			"nobody can log in to an account, because its record cannot be read",
-			"account",
-			record.Name,
-			"err",
-			err,
+			"account", record.Name,
+			"err", err,
 		)
 	} else {
 		a.Name = record.Name

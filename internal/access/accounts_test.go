@@ -40,8 +40,8 @@ func TestAccountSurvivesRestartButSessionDoesNot(t *testing.T) {
 	if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("after a restart: got %v", err)
 	}
-	if all := reg.Accounts(); len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil ||
-		all[0].Salt != nil {
+	all := reg.Accounts()
+	if len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil || all[0].Salt != nil {
 		t.Errorf("got %+v, want anna without her secrets", all)
 	}
 }
@@ -81,13 +81,8 @@ func TestAddAccountRejectsInvalidRequests(t *testing.T) {
 		"who has no key":     {access.Principal{Name: "x", Role: access.Local}, password, "reviewer"},
 		"Chinese, too short": {anna, "正确的马", "4 characters"},
 	} {
-		if err := reg.AddAccount(
-			t.Context(),
-			"root",
-			tc.who,
-			tc.password,
-		); !errors.Is(err, inspection.ErrInvalid) ||
-			!strings.Contains(err.Error(), tc.says) {
+		err := reg.AddAccount(t.Context(), "root", tc.who, tc.password)
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), tc.says) {
 			t.Errorf("%s: got %v, want ErrInvalid that says %q", value, err, tc.says)
 		}
 	}
@@ -194,11 +189,8 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 		}
 		time.Sleep(31 * time.Minute)
 		synctest.Wait()
-		if cause := sessionEndCause(
-			valid,
-			t,
-		); !errors.Is(cause, inspection.ErrUnauthenticated) ||
-			!strings.Contains(cause.Error(), "30m") {
+		cause := sessionEndCause(valid, t)
+		if !errors.Is(cause, inspection.ErrUnauthenticated) || !strings.Contains(cause.Error(), "30m") {
 			t.Errorf("after half an hour without a call: got %v, want that it says so", cause)
 		}
 	})
@@ -263,15 +255,8 @@ func TestStaleNodeCannotOverwriteKey(t *testing.T) {
 		registries[i] = reg
 	}
 	key := createKey(t, registries[0], anna, time.Time{})
-	if _, err := registries[1].CreateKey(
-		t.Context(),
-		"admin",
-		anna,
-		time.Time{},
-	); !errors.Is(
-		err,
-		inspection.ErrRefused,
-	) {
+	_, err := registries[1].CreateKey(t.Context(), "admin", anna, time.Time{})
+	if !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got %v, want ErrRefused", err)
 	}
 	if _, _, err := registries[1].IdentifyKey(key); err != nil {

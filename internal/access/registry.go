@@ -178,7 +178,7 @@ func (reg *Registry) CreateKey(ctx context.Context, by string, p Principal, expi
 		)
 	}
 	key := newKey()
-	if err := reg.save(
+	err := reg.save(
 		ctx,
 		by,
 		p.Name,
@@ -188,7 +188,8 @@ func (reg *Registry) CreateKey(ctx context.Context, by string, p Principal, expi
 			Expires:   expires.UTC(),
 			SHA256:    hashSecret(key),
 		},
-	); err != nil {
+	)
+	if err != nil {
 		return "", err
 	}
 	return key, nil

@@ -75,19 +75,15 @@ func TestKeySurvivesRestartUntilRevoked(t *testing.T) {
 	if err := reg.RevokeKey(t.Context(), "ben", "top"); err != nil {
 		t.Fatal(err)
 	}
-	if cause := context.Cause(
-		valid,
-	); !errors.Is(cause, inspection.ErrUnauthenticated) ||
-		!strings.Contains(cause.Error(), "revoked") {
+	cause := context.Cause(valid)
+	if !errors.Is(cause, inspection.ErrUnauthenticated) || !strings.Contains(cause.Error(), "revoked") {
 		t.Errorf("calls by a revoked key end with %v, want ErrUnauthenticated that says why", cause)
 	}
 	done()
 
 	reg, _ = openRegistry(t, dir)
-	if _, _, err := reg.IdentifyKey(
-		key,
-	); !errors.Is(err, inspection.ErrUnauthenticated) ||
-		!strings.Contains(err.Error(), "revoked") {
+	_, _, err = reg.IdentifyKey(key)
+	if !errors.Is(err, inspection.ErrUnauthenticated) || !strings.Contains(err.Error(), "revoked") {
 		t.Errorf("a revoked key: got %v, want ErrUnauthenticated that says so", err)
 	}
 	again := createKey(t, reg, topCamera, time.Time{})
@@ -151,15 +147,39 @@ func TestCreateKeyRejectsInvalidRequests(t *testing.T) {
 		expires time.Time
 		want    error
 	}{
-		"a name that has a key":      {topCamera, time.Time{}, inspection.ErrExists},
-		"no name":                    {access.Principal{Role: access.Viewer}, time.Time{}, inspection.ErrInvalid},
-		"no role":                    {access.Principal{Name: "x"}, time.Time{}, inspection.ErrInvalid},
-		"the role of no credential":  {access.Principal{Name: "x", Role: access.Local}, time.Time{}, inspection.ErrInvalid},
-		"an admin of one line":       {access.Principal{Name: "x", Role: access.Admin, Lines: []string{"L3"}}, time.Time{}, inspection.ErrInvalid},
-		"a line without a name":      {access.Principal{Name: "x", Role: access.Viewer, Lines: []string{""}}, time.Time{}, inspection.ErrInvalid},
-		"a viewer with a camera":     {access.Principal{Name: "x", Role: access.Viewer, Camera: "c"}, time.Time{}, inspection.ErrInvalid},
-		"a control character":        {access.Principal{Name: "x\n", Role: access.Viewer}, time.Time{}, inspection.ErrInvalid},
-		"an end that is in the past": {access.Principal{Name: "x", Role: access.Viewer}, time.Now().Add(-time.Hour), inspection.ErrInvalid},
+		"a name that has a key": {topCamera, time.Time{}, inspection.ErrExists},
+		"no name":               {access.Principal{Role: access.Viewer}, time.Time{}, inspection.ErrInvalid},
+		"no role":               {access.Principal{Name: "x"}, time.Time{}, inspection.ErrInvalid},
+		"the role of no credential": {
+			access.Principal{Name: "x", Role: access.Local},
+			time.Time{},
+			inspection.ErrInvalid,
+		},
+		"an admin of one line": {
+			access.Principal{Name: "x", Role: access.Admin, Lines: []string{"L3"}},
+			time.Time{},
+			inspection.ErrInvalid,
+		},
+		"a line without a name": {
+			access.Principal{Name: "x", Role: access.Viewer, Lines: []string{""}},
+			time.Time{},
+			inspection.ErrInvalid,
+		},
+		"a viewer with a camera": {
+			access.Principal{Name: "x", Role: access.Viewer, Camera: "c"},
+			time.Time{},
+			inspection.ErrInvalid,
+		},
+		"a control character": {
+			access.Principal{Name: "x\n", Role: access.Viewer},
+			time.Time{},
+			inspection.ErrInvalid,
+		},
+		"an end that is in the past": {
+			access.Principal{Name: "x", Role: access.Viewer},
+			time.Now().Add(-time.Hour),
+			inspection.ErrInvalid,
+		},
 	} {
 		if key, err := reg.CreateKey(t.Context(), "anna", tc.p, tc.expires); !errors.Is(err, tc.want) || key != "" {
 			t.Errorf("%s: got key %q, %v; want no key and %v", name, key, err, tc.want)

@@ -34,10 +34,28 @@ func TestRights(t *testing.T) {
 		access.Viewer:   {access.Observe, access.Read, access.Authenticated},
 		access.MES:      {access.Observe, access.Read, access.Repair, access.Assign, access.Authenticated},
 		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Repair, access.Authenticated},
-		access.Engineer: {access.Observe, access.Read, access.Decide, access.Repair, access.Manage, access.Authenticated},
-		access.Node:     {access.Observe, access.Read, access.Peer, access.Authenticated},
-		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Repair, access.Assign, access.Manage, access.RunModels, access.Authenticated},
-		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer }),
+		access.Engineer: {
+			access.Observe,
+			access.Read,
+			access.Decide,
+			access.Repair,
+			access.Manage,
+			access.Authenticated,
+		},
+		access.Node: {access.Observe, access.Read, access.Peer, access.Authenticated},
+		access.Local: {
+			access.Maintain,
+			access.Inspect,
+			access.Observe,
+			access.Read,
+			access.Decide,
+			access.Repair,
+			access.Assign,
+			access.Manage,
+			access.RunModels,
+			access.Authenticated,
+		},
+		access.Admin: slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer }),
 	} {
 		refused := inspection.ErrForbidden
 		if role == "" {
@@ -48,10 +66,8 @@ func TestRights(t *testing.T) {
 			if role.Grants(right) != want {
 				t.Errorf("role %q, right %d: got %v, want %v", role, right, !want, want)
 			}
-			if err := (access.Principal{Name: "x", Role: role}).Check(
-				right,
-			); want != (err == nil) ||
-				!want && !errors.Is(err, refused) {
+			err := (access.Principal{Name: "x", Role: role}).Check(right)
+			if want != (err == nil) || !want && !errors.Is(err, refused) {
 				t.Errorf("role %q, right %d: Check says %v, want %v", role, right, err, refused)
 			}
 		}

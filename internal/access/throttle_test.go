@@ -50,28 +50,16 @@ func TestLoginFloodDoesNotBlockOtherAddresses(t *testing.T) {
 		var refused atomic.Int64
 		for range 50 {
 			flood.Go(func() {
-				if _, _, err := reg.LogIn(
-					t.Context(),
-					"10.0.0.66",
-					"anna",
-					"wrong horse",
-				); errors.Is(
-					err,
-					inspection.ErrOverloaded,
-				) {
+				_, _, err := reg.LogIn(t.Context(), "10.0.0.66", "anna", "wrong horse")
+				if errors.Is(err, inspection.ErrOverloaded) {
 					refused.Add(1)
 				}
 			})
 		}
 		time.Sleep(8 * time.Second) // until the backoff is at its longest
 		began := time.Now()
-		if _, _, err := reg.LogIn(
-			t.Context(),
-			"10.0.0.1",
-			"anna",
-			password,
-		); err != nil ||
-			time.Since(began) > 10*time.Second {
+		_, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password)
+		if err != nil || time.Since(began) > 10*time.Second {
 			t.Errorf("the right password: got %v after %v, want a session within two backoffs", err, time.Since(began))
 		}
 		flood.Wait()

@@ -111,9 +111,10 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	config := &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13}
 	secure.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
 	t.Cleanup(secure.client.CloseIdleConnections)
-	if secure.tlsConn, err = proto.Connect(
+	secure.tlsConn, err = proto.Connect(
 		secure.GRPCAddr(),
-		append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...); err != nil {
+		append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = secure.tlsConn.Close() })
@@ -222,7 +223,12 @@ func TestEveryRouteEnforcesItsRight(t *testing.T) {
 		if right == access.Public {
 			refused = codes.OK
 		}
-		for what, key := range map[string]string{"no key": "", "a revoked key": revoked, "an expired key": expired, "an unknown key": "assay_x"} {
+		for what, key := range map[string]string{
+			"no key":         "",
+			"a revoked key":  revoked,
+			"an expired key": expired,
+			"an unknown key": "assay_x",
+		} {
 			if got := secure.probe(t, call, key); got != refused {
 				t.Errorf("%s with %s: got %v, want %v", call, what, got, refused)
 			}
@@ -254,12 +260,11 @@ func TestOtherLinesAreHidden(t *testing.T) {
 			t.Errorf("a result of %s: got %v, want %v", line, err, want)
 		}
 		disposition := &assayv1.NewDisposition{Id: "w", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD}
-		if _, err := results.RecordDispositions(
-			ctx,
-			&assayv1.RecordDispositionsRequest{Id: string(r.ID), Dispositions: []*assayv1.NewDisposition{disposition}},
-		); status.Code(
-			err,
-		) != want {
+		_, err := results.RecordDispositions(ctx, &assayv1.RecordDispositionsRequest{
+			Id:           string(r.ID),
+			Dispositions: []*assayv1.NewDisposition{disposition},
+		})
+		if status.Code(err) != want {
 			t.Errorf("a disposition on a result of %s: got %v, want %v", line, err, want)
 		}
 		for _, what := range []string{"image", "heatmap", "view"} {
@@ -283,7 +288,7 @@ func TestOtherLinesAreHidden(t *testing.T) {
 				t.Errorf("%s of a result of L4: got %d %s, want 404", what, resp.StatusCode, text)
 			}
 		}
-		_, err := parts.CheckInterlock(ctx, &assayv1.CheckInterlockRequest{Serial: "SN1", Line: line, Station: "s"})
+		_, err = parts.CheckInterlock(ctx, &assayv1.CheckInterlockRequest{Serial: "SN1", Line: line, Station: "s"})
 		if denied := status.Code(err) == codes.PermissionDenied; denied != (line == "L4") {
 			t.Errorf("the interlock of %s: got %v", line, err)
 		}
@@ -294,12 +299,11 @@ func TestOtherLinesAreHidden(t *testing.T) {
 	if got := secure.results.lastQuery.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
-	if _, err := results.ListResults(
+	_, err := results.ListResults(
 		ctx,
 		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Lines: []string{"L4"}}},
-	); status.Code(
-		err,
-	) != codes.PermissionDenied {
+	)
+	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("results of L4: got %v, want PermissionDenied", err)
 	}
 }
@@ -317,9 +321,10 @@ func TestCameraMustMatchItsKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		hello := &assayv1.Hello{Line: tc.line, Station: "s", Camera: tc.camera, Session: "1"}
-		if err := stream.SendMsg(
+		err = stream.SendMsg(
 			&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}},
-		); err != nil {
+		)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := stream.Recv(); status.Code(err) != tc.want {
@@ -351,9 +356,8 @@ import sys, assay_camera
 with assay_camera.connect(credential=sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
     print(camera.inspect(b"\xff\xd8\xff", budget=300))
 `
-	if out, err := pythontest.Command(t.Context(), t, "-c", script, file).
-		CombinedOutput(); err != nil ||
-		string(out) != "PASS\n" {
+	out, err := pythontest.Command(t.Context(), t, "-c", script, file).CombinedOutput()
+	if err != nil || string(out) != "PASS\n" {
 		t.Errorf("got %v and %s, want PASS", err, out)
 	}
 }
@@ -422,11 +426,8 @@ func TestNetworkListenerNeedsCertificates(t *testing.T) {
 	cfg.Node = "n"
 	cfg.GRPCAddress = "0.0.0.0:0"
 	cfg.HTTPAddress = "127.0.0.1:0"
-	if _, err := server.New(
-		cfg,
-		minimalDeps(),
-	); !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "Certificates") {
+	_, err := server.New(cfg, minimalDeps())
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "Certificates") {
 		t.Errorf("got %v, want ErrInvalid that names the certificates", err)
 	}
 }

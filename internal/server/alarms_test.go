@@ -27,7 +27,12 @@ func (a fakeAlarms) AlarmHistory(_ context.Context, q inspection.AlarmQuery) ([]
 func TestLineCredentialsSeeOnlyTheirAlarms(t *testing.T) {
 	secure := startSecureServer(t)
 	key := secure.createKey(t, access.Principal{Name: "mes", Role: access.MES, Lines: []string{"L9"}})
-	for path, own := range map[string]bool{"": true, "/events": true, "?line=L3": false, "/events?line=L3&page_token=7&page_size=5": false} {
+	for path, own := range map[string]bool{
+		"":         true,
+		"/events":  true,
+		"?line=L3": false,
+		"/events?line=L3&page_token=7&page_size=5": false,
+	} {
 		_, body := secure.request(t, "GET", "https://"+secure.HTTPAddr()+"/v1/alarms"+path, key, "")
 		if strings.Contains(body, "L3") || strings.Contains(body, "L9") != own ||
 			!strings.Contains(body, "disk_space") {

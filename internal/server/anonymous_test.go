@@ -81,10 +81,11 @@ func TestAnonymousBytesAreBounded(t *testing.T) {
 	ctx := testContext(t)
 	padding := strings.Repeat("x", server.AnonymousBytes/8)
 	for range 32 { // a probe may send any amount over time
-		if _, err := health.Check(
+		_, err := health.Check(
 			metadata.AppendToOutgoingContext(ctx, "padding", padding),
 			&healthgrpc.HealthCheckRequest{},
-		); err != nil {
+		)
+		if err != nil {
 			t.Fatal(err)
 		}
 		secure.request(t, "GET", "https://"+secure.HTTPAddr()+"/healthz?"+padding, "", "")
@@ -95,12 +96,8 @@ func TestAnonymousBytesAreBounded(t *testing.T) {
 	if n := metricValue(t, secure.testServer, evictions); n != 0 {
 		t.Fatalf("%v connections of probes and key holders were closed", n)
 	}
-	if _, err := health.Check(
-		ctx,
-		&healthgrpc.HealthCheckRequest{Service: large},
-	); status.Code(
-		err,
-	) != codes.Unavailable {
+	_, err := health.Check(ctx, &healthgrpc.HealthCheckRequest{Service: large})
+	if status.Code(err) != codes.Unavailable {
 		t.Errorf("a large message without a key: got %v, want the connection closed", err)
 	}
 }

@@ -51,17 +51,16 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 		return conn
 	}
 	ben := connect()
-	if _, err := assayv1.NewResultServiceClient(ben).
-		ListResults(testContext(t), &assayv1.ListResultsRequest{}); err != nil {
+	_, err = assayv1.NewResultServiceClient(ben).ListResults(testContext(t), &assayv1.ListResultsRequest{})
+	if err != nil {
 		t.Errorf("a viewer lists results: %v", err)
 	}
 	if got := secure.results.lastQuery.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
-	if _, err := assayv1.NewCertificateServiceClient(ben).
-		ListCertificates(testContext(t), &assayv1.ListCertificatesRequest{}); status.Code(
-		err,
-	) != codes.PermissionDenied {
+	_, err = assayv1.NewCertificateServiceClient(ben).
+		ListCertificates(testContext(t), &assayv1.ListCertificatesRequest{})
+	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("a viewer lists certificates: got %v, want PermissionDenied", err)
 	}
 	watch, err := assayv1.NewResultServiceClient(ben).WatchResults(testContext(t), &assayv1.WatchResultsRequest{})
@@ -78,16 +77,16 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	if status.Code(err) != codes.Unauthenticated {
 		t.Errorf("a stream of a revoked certificate ends with %v, want Unauthenticated", err)
 	}
-	if _, err := assayv1.NewResultServiceClient(connect()).
-		ListResults(testContext(t), &assayv1.ListResultsRequest{}); err == nil {
+	_, err = assayv1.NewResultServiceClient(connect()).ListResults(testContext(t), &assayv1.ListResultsRequest{})
+	if err == nil {
 		t.Error("a revoked certificate is let in")
 	}
 	listed, err := admin.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if all := listed.GetIssued(); len(all) != 1 || all[0].GetName() != "ben" || all[0].GetRevoked() == nil ||
-		listed.GetCa() != made.GetCa() ||
+	all := listed.GetIssued()
+	if len(all) != 1 || all[0].GetName() != "ben" || all[0].GetRevoked() == nil || listed.GetCa() != made.GetCa() ||
 		listed.GetNode() == "" {
 		t.Errorf("got %v, want the revoked certificate of ben, the CA and the node's own", listed)
 	}
@@ -130,11 +129,8 @@ func TestCertificateServiceRejectsInvalidRequests(t *testing.T) {
 	if string(secure.certs.TrustAnchors()) != before {
 		t.Error("the CA was replaced")
 	}
-	if _, err := c.ReplaceCA(
-		ctx,
-		&assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)},
-	); err != nil ||
-		string(secure.certs.TrustAnchors()) == before {
+	_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(time.Hour)})
+	if err != nil || string(secure.certs.TrustAnchors()) == before {
 		t.Errorf("replace the CA: got %v, want a new one", err)
 	}
 }

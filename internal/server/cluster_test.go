@@ -61,11 +61,9 @@ func TestListMembers(t *testing.T) {
 	}
 	a := resp.Members[0]
 	b := resp.Members[1]
-	if l := a.Load; a.Name != "node-1" || a.Grpc != "a:1" || a.Http != "a:2" || a.Version != "v" || l.Waiting != 1 ||
-		l.InFlight != 2 ||
-		l.Threads != 3 ||
-		l.Wait.AsDuration() != 4*time.Second ||
-		a.LoadAge == nil {
+	l := a.Load
+	if a.Name != "node-1" || a.Grpc != "a:1" || a.Http != "a:2" || a.Version != "v" || l.Waiting != 1 ||
+		l.InFlight != 2 || l.Threads != 3 || l.Wait.AsDuration() != 4*time.Second || a.LoadAge == nil {
 		t.Errorf("got %v", a)
 	}
 	if !b.Draining || b.Load != nil || b.LoadAge != nil {

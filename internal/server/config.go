@@ -91,7 +91,10 @@ func (c Config) Validate() error {
 			)
 		}
 	}
-	for _, a := range [...]struct{ name, address string }{{"GRPCAddress", c.GRPCAddress}, {"HTTPAddress", c.HTTPAddress}} {
+	for _, a := range [...]struct{ name, address string }{
+		{"GRPCAddress", c.GRPCAddress},
+		{"HTTPAddress", c.HTTPAddress},
+	} {
 		if _, _, err := net.SplitHostPort(a.address); err != nil {
 			return invalid("%s %q is not host:port, such as 127.0.0.1:7070", a.name, a.address)
 		}

@@ -60,11 +60,8 @@ func TestConfigValidate(t *testing.T) {
 
 func TestNewNeedsDeps(t *testing.T) {
 	cfg := loopbackConfig()
-	if _, err := server.New(
-		cfg,
-		server.Deps{},
-	); !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "Deps.Pipeline") {
+	_, err := server.New(cfg, server.Deps{})
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "Deps.Pipeline") {
 		t.Errorf("got %v, want ErrInvalid that names what is missing", err)
 	}
 }

@@ -21,11 +21,8 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"id": "b", "kind": "DISPOSITION_KIND_ESCAPE", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
 		{"id": "c", "kind": "DISPOSITION_KIND_WITHDRAWN", "withdrawnId": "a"}]}`)
 	var got assayv1.RecordDispositionsResponse
-	if err := protojson.Unmarshal(
-		[]byte(text),
-		&got,
-	); err != nil || code != 200 ||
-		len(got.GetResult().GetDispositions()) != 3 {
+	err := protojson.Unmarshal([]byte(text), &got)
+	if err != nil || code != 200 || len(got.GetResult().GetDispositions()) != 3 {
 		t.Fatalf("got %d %s, %v; want the result with three dispositions", code, text, err)
 	}
 	first := got.Result.Dispositions[0]
@@ -54,24 +51,44 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"an unknown result", "/v1/results/" + unknownID + "/dispositions", one, nil, 404, "not found"},
 		{"no id", "/v1/results/x/dispositions", one, nil, 400, "32 hexadecimal digits"},
 		{"no JSON", path, "judged_good", nil, 400, "not a JSON object with operator and dispositions"},
-		{"a time of the client's", path, strings.Replace(one, `"kind"`, `"at":"2026-01-01T00:00:00Z","kind"`, 1), nil, 400, "at"},
+		{
+			"a time of the client's",
+			path,
+			strings.Replace(one, `"kind"`, `"at":"2026-01-01T00:00:00Z","kind"`, 1),
+			nil,
+			400,
+			"at",
+		},
 		{"two results", path, strings.Replace(one, "{", `{"id":"`+unknownID+`",`, 1), nil, 400, "is part of the path"},
 		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
-		{"too much said", path, `{"operator":"Li","dispositions":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "dispositions holds 257"},
-		{"another disposition under an id", path, strings.Replace(one, `"id":"a"`, `"id":"known"`, 1), nil, 409, "exists"},
+		{
+			"too much said",
+			path,
+			`{"operator":"Li","dispositions":[{}` + strings.Repeat(",{}", 256) + `]}`,
+			nil,
+			400,
+			"dispositions holds 257",
+		},
+		{
+			"another disposition under an id",
+			path,
+			strings.Replace(one, `"id":"a"`, `"id":"known"`, 1),
+			nil,
+			409,
+			"exists",
+		},
 	} {
-		if code, text := ts.do(
-			t,
-			"POST",
-			c.path,
-			c.body,
-			c.headers...); code != c.want ||
-			!strings.Contains(text, c.wantText) {
+		code, text := ts.do(t, "POST", c.path, c.body, c.headers...)
+		if code != c.want || !strings.Contains(text, c.wantText) {
 			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.wantText)
 		}
 	}
-	_, err := assayv1.NewResultServiceClient(ts.conn).
-		RecordDispositions(testContext(t), &assayv1.RecordDispositionsRequest{Id: unknownID, Operator: "Li", Dispositions: []*assayv1.NewDisposition{{Id: "a"}}})
+	_, err = assayv1.NewResultServiceClient(ts.conn).
+		RecordDispositions(testContext(t), &assayv1.RecordDispositionsRequest{
+			Id:           unknownID,
+			Operator:     "Li",
+			Dispositions: []*assayv1.NewDisposition{{Id: "a"}},
+		})
 	if status.Code(err) != codes.NotFound {
 		t.Errorf("over gRPC, an unknown result: got %v, want NOT_FOUND", err)
 	}
@@ -82,18 +99,12 @@ func TestOpenFilterOverHTTP(t *testing.T) {
 	ts.results.rows = newResults(3)
 	_, text := ts.get(t, "/v1/results?open=true&page_size=1")
 	var page assayv1.ListResultsResponse
-	if err := protojson.Unmarshal(
-		[]byte(text),
-		&page,
-	); err != nil || page.TotalSize != 3 || len(page.Results) != 1 ||
-		!ts.results.lastQuery.Open {
+	err := protojson.Unmarshal([]byte(text), &page)
+	if err != nil || page.TotalSize != 3 || len(page.Results) != 1 || !ts.results.lastQuery.Open {
 		t.Errorf("got %s, %v; want one result and 3 left", text, err)
 	}
-	if resp, text := ts.get(
-		t,
-		"/v1/results?open=maybe",
-	); resp.StatusCode != 400 ||
-		!strings.Contains(text, "true or false") {
+	resp, text := ts.get(t, "/v1/results?open=maybe")
+	if resp.StatusCode != 400 || !strings.Contains(text, "true or false") {
 		t.Errorf("got %d %s, want 400", resp.StatusCode, text)
 	}
 }

@@ -49,16 +49,8 @@ func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
 		}
 	}
 	key = secure.createKey(t, access.Principal{Name: "eve", Role: access.Engineer})
-	if _, body := secure.request(
-		t,
-		"POST",
-		base+"recipes/r/thresholds",
-		key,
-		`{"by":"anna","thresholds":{}}`,
-	); !strings.Contains(
-		body,
-		`"eve"`,
-	) {
+	_, body := secure.request(t, "POST", base+"recipes/r/thresholds", key, `{"by":"anna","thresholds":{}}`)
+	if !strings.Contains(body, `"eve"`) {
 		t.Errorf("got %s, want the change under the credential's name", body)
 	}
 }

@@ -52,7 +52,8 @@ func TestHTTPHeatmap(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := got.Result.Judgements[1]
-	if m := j.Defects[0].Mask; m.GetWidth() != 4 || m.GetHeight() != 3 || m.GetCounts() != mask.Counts ||
+	m := j.Defects[0].Mask
+	if m.GetWidth() != 4 || m.GetHeight() != 3 || m.GetCounts() != mask.Counts ||
 		!bytes.Equal(j.Heatmap.GetPng(), newHeatmap().PNG) {
 		t.Errorf("got %s, want mask and heatmap in the result's JSON", body)
 	}
@@ -81,8 +82,8 @@ func TestAnswersCarryNoImages(t *testing.T) {
 	}
 	c := ts.dial(t, "cam")
 	c.sendFrame(1, []byte("x"), unchangedHeader)
-	if got := c.recvAnswer().Judgement.Heatmap; got.GetHigh() != 17 || got.GetArea().GetX2() != 640 ||
-		len(got.GetPng()) != 0 {
+	got := c.recvAnswer().Judgement.Heatmap
+	if got.GetHigh() != 17 || got.GetArea().GetX2() != 640 || len(got.GetPng()) != 0 {
 		t.Errorf("got %v, want area and range without an image", got)
 	}
 	if len(kept.PNG) == 0 {

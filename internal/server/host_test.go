@@ -77,26 +77,22 @@ func TestOnlyKnownHostsAreServed(t *testing.T) {
 			)
 		}
 	}
-	const act = `{"version":"2","by":"ann"}`
-	if got, _ := ts.requestWithHost(
-		t,
-		"POST",
-		"/v1/models/pair/activate",
-		"evil.example",
-		act,
-	); got != 421 ||
-		len(ts.versions.activations) != 0 {
-		t.Errorf("activate for a foreign host: got %d and acts %v, want 421 and none", got, ts.versions.activations)
+	const body = `{"version":"2","by":"ann"}`
+	got, _ := ts.requestWithHost(t, "POST", "/v1/models/pair/activate", "evil.example", body)
+	if got != 421 || len(ts.versions.activations) != 0 {
+		t.Errorf(
+			"activate for a foreign host: got %d and activations %v, want 421 and none",
+			got,
+			ts.versions.activations,
+		)
 	}
-	if got, _ := ts.requestWithHost(
-		t,
-		"POST",
-		"/v1/models/pair/activate",
-		"node1.plant",
-		act,
-	); got != 200 ||
-		len(ts.versions.activations) != 1 {
-		t.Errorf("activate for the node's own name: got %d and acts %v, want 200 and one", got, ts.versions.activations)
+	got, _ = ts.requestWithHost(t, "POST", "/v1/models/pair/activate", "node1.plant", body)
+	if got != 200 || len(ts.versions.activations) != 1 {
+		t.Errorf(
+			"activate for the node's own name: got %d and activations %v, want 200 and one",
+			got,
+			ts.versions.activations,
+		)
 	}
 }
 
@@ -105,8 +101,8 @@ func TestConfigRejectsInvalidHostNames(t *testing.T) {
 	c.Node = "n"
 	for _, name := range []string{"", "node1:7071", "http://node1", "node1/", "*", "node 1"} {
 		c.Hosts = []string{"node1", name}
-		if err := c.Validate(); !errors.Is(err, inspection.ErrInvalid) ||
-			!strings.Contains(err.Error(), "listen.hosts") {
+		err := c.Validate()
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "listen.hosts") {
 			t.Errorf("%q: got %v, want ErrInvalid that names listen.hosts", name, err)
 		}
 	}

@@ -56,22 +56,19 @@ func TestProbes(t *testing.T) {
 	}
 	ts.status.Warnings = []string{"model pcb-pair: cuda is missing, it runs on cpu"}
 	resp, body := ts.get(t, "/readyz")
-	if want := `{"ready":true,"reasons":[],"warnings":["model pcb-pair: cuda is missing, it runs on cpu"]}` + "\n"; resp.StatusCode != 200 ||
-		body != want {
+	want := `{"ready":true,"reasons":[],"warnings":["model pcb-pair: cuda is missing, it runs on cpu"]}` + "\n"
+	if resp.StatusCode != 200 || body != want {
 		t.Errorf("readyz: got %d %s, want 200 %s", resp.StatusCode, body, want)
 	}
 	ts.status.NodeStatus = inspection.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
 	resp, body = ts.get(t, "/readyz")
-	if want := `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"; resp.StatusCode != 503 ||
-		body != want {
+	want = `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"
+	if resp.StatusCode != 503 || body != want {
 		t.Errorf("readyz: got %d %s, want 503 %s", resp.StatusCode, body, want)
 	}
 	ts.dial(t, "cam")
-	if resp, body := ts.get(
-		t,
-		"/metrics",
-	); resp.StatusCode != 200 ||
-		!strings.Contains(body, "assay_server_streams 1\n") {
+	resp, body = ts.get(t, "/metrics")
+	if resp.StatusCode != 200 || !strings.Contains(body, "assay_server_streams 1\n") {
 		t.Errorf("metrics: got %d and %d bytes, want 200 and one stream", resp.StatusCode, len(body))
 	}
 	if resp, _ := ts.get(t, "/nothing"); resp.StatusCode != 404 {
@@ -85,11 +82,8 @@ func TestHTTPResults(t *testing.T) {
 	ts.results.rows[1].Effective = inspection.Effect{}
 	resp, body := ts.get(t, "/v1/results/"+string(ts.results.rows[1].ID))
 	var one assayv1.GetResultResponse
-	if err := protojson.Unmarshal(
-		[]byte(body),
-		&one,
-	); err != nil || resp.StatusCode != 200 ||
-		one.Result.Frame.Serial != "SN-2" {
+	err := protojson.Unmarshal([]byte(body), &one)
+	if err != nil || resp.StatusCode != 200 || one.Result.Frame.Serial != "SN-2" {
 		t.Errorf("got %d %s (%v), want the result of SN-2", resp.StatusCode, body, err)
 	}
 	if !strings.Contains(strings.ReplaceAll(body, " ", ""), `"verdict":"VERDICT_UNDETERMINED"`) {
@@ -108,11 +102,8 @@ func TestHTTPResults(t *testing.T) {
 	}
 	resp, body = ts.get(t, "/v1/results?"+query.Encode())
 	var page assayv1.ListResultsResponse
-	if err := protojson.Unmarshal(
-		[]byte(body),
-		&page,
-	); err != nil || resp.StatusCode != 200 || len(page.Results) != 2 ||
-		page.NextPageToken != "2" {
+	err = protojson.Unmarshal([]byte(body), &page)
+	if err != nil || resp.StatusCode != 200 || len(page.Results) != 2 || page.NextPageToken != "2" {
 		t.Errorf("got %d %s (%v), want a page of 2", resp.StatusCode, body, err)
 	}
 	q := ts.results.lastQuery
@@ -231,7 +222,12 @@ func TestPprofIsServedOnlyIfEnabled(t *testing.T) {
 		t.Errorf("by default: got %d, want 404", resp.StatusCode)
 	}
 	ts := startServer(t, func(c *server.Config) { c.Pprof = true })
-	for _, path := range []string{"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/profile?seconds=1", "/debug/pprof/trace?seconds=0.01"} {
+	for _, path := range []string{
+		"/debug/pprof/",
+		"/debug/pprof/heap",
+		"/debug/pprof/profile?seconds=1",
+		"/debug/pprof/trace?seconds=0.01",
+	} {
 		if resp, body := ts.get(t, path); resp.StatusCode != http.StatusOK || body == "" {
 			t.Errorf("%s: got %d with %d bytes, want 200 with some", path, resp.StatusCode, len(body))
 		}

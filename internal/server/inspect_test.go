@@ -59,7 +59,14 @@ func TestInspectWarnsOfTwoClientsUnderOneName(t *testing.T) {
 	if len(lines) != 1 {
 		t.Fatalf("got warnings %q, want one", lines)
 	}
-	for _, want := range []string{"level=WARN", "camera=cam", "session=01J0000000000000000000000C", "other_session=01J0000000000000000000000A", " peer=127.0.0.1:", "other_peer=127.0.0.1"} {
+	for _, want := range []string{
+		"level=WARN",
+		"camera=cam",
+		"session=01J0000000000000000000000C",
+		"other_session=01J0000000000000000000000A",
+		" peer=127.0.0.1:",
+		"other_peer=127.0.0.1",
+	} {
 		if !strings.Contains(lines[0], want) {
 			t.Errorf("the warning %q does not say %s", lines[0], want)
 		}
@@ -107,8 +114,8 @@ func TestInspectFrames(t *testing.T) {
 	if len(jobs) != 3 {
 		t.Fatalf("the pipeline saw %d jobs, want 3", len(jobs))
 	}
-	if f := jobs[0].Frame; f.Key != key || f.Recipe != "pcb" || f.Serial != "SN-1" || f.View != "top" ||
-		f.Attempt != 1 {
+	f := jobs[0].Frame
+	if f.Key != key || f.Recipe != "pcb" || f.Serial != "SN-1" || f.View != "top" || f.Attempt != 1 {
 		t.Errorf("got frame %+v, want what was sent, with the recipe of Hello", f)
 	}
 	if !bytes.Equal(ts.pipeline.images[0], image) {
@@ -183,16 +190,72 @@ func TestInspectFrameErrors(t *testing.T) {
 		detail   string
 		recorded bool
 	}{
-		{"unknown recipe", "x", func(h *assayv1.FrameHeader) { h.Recipe = "nope" }, 0, inspection.ReasonUnknownRecipe, "", true},
+		{
+			"unknown recipe",
+			"x",
+			func(h *assayv1.FrameHeader) { h.Recipe = "nope" },
+			0,
+			inspection.ReasonUnknownRecipe,
+			"",
+			true,
+		},
 		{"no image", "", unchangedHeader, 0, inspection.ReasonImage, "", true},
 		{"bad format", "x", func(h *assayv1.FrameHeader) { h.Format = 77 }, 0, inspection.ReasonImage, "", true},
-		{"cold model", "x", func(h *assayv1.FrameHeader) { h.Recipe = "cold" }, assayv1.Verdict_VERDICT_PASS, "", "", true},
+		{
+			"cold model",
+			"x",
+			func(h *assayv1.FrameHeader) { h.Recipe = "cold" },
+			assayv1.Verdict_VERDICT_PASS,
+			"",
+			"",
+			true,
+		},
 		{"bad serial", "x", serial("a\u2028b"), 0, inspection.ReasonInvalid, "serial", false},
-		{"long lot", "x", func(h *assayv1.FrameHeader) { h.Lot = strings.Repeat("x", 300) }, 0, inspection.ReasonInvalid, "lot has 300 bytes", false},
-		{"no seq", "x", func(h *assayv1.FrameHeader) { h.Seq = 0 }, 0, inspection.ReasonInvalid, "number frames from 1", false},
-		{"overloaded", "x", serial("overloaded"), assayv1.Verdict_VERDICT_REVIEW, inspection.ReasonOverloaded, "overloaded", false},
-		{"disk full", "x", serial("full"), assayv1.Verdict_VERDICT_REVIEW, inspection.ReasonNotRecorded, "disk is full", false},
-		{"fault", "x", serial("fault"), assayv1.Verdict_VERDICT_REVIEW, inspection.ReasonInternal, "see its log", false},
+		{
+			"long lot",
+			"x",
+			func(h *assayv1.FrameHeader) { h.Lot = strings.Repeat("x", 300) },
+			0,
+			inspection.ReasonInvalid,
+			"lot has 300 bytes",
+			false,
+		},
+		{
+			"no seq",
+			"x",
+			func(h *assayv1.FrameHeader) { h.Seq = 0 },
+			0,
+			inspection.ReasonInvalid,
+			"number frames from 1",
+			false,
+		},
+		{
+			"overloaded",
+			"x",
+			serial("overloaded"),
+			assayv1.Verdict_VERDICT_REVIEW,
+			inspection.ReasonOverloaded,
+			"overloaded",
+			false,
+		},
+		{
+			"disk full",
+			"x",
+			serial("full"),
+			assayv1.Verdict_VERDICT_REVIEW,
+			inspection.ReasonNotRecorded,
+			"disk is full",
+			false,
+		},
+		{
+			"fault",
+			"x",
+			serial("fault"),
+			assayv1.Verdict_VERDICT_REVIEW,
+			inspection.ReasonInternal,
+			"see its log",
+			false,
+		},
 		{"the next one", "x", unchangedHeader, assayv1.Verdict_VERDICT_PASS, "", "", true},
 	} {
 		seq := uint64(i + 1)
@@ -239,18 +302,66 @@ func TestInspectProtocolErrors(t *testing.T) {
 		code codes.Code
 		text string
 	}{
-		{"no hello", []*assayv1.InspectRequest{announced(&assayv1.Announced{Seq: 1})}, codes.InvalidArgument, "not hello"},
-		{"no line", []*assayv1.InspectRequest{helloMsg(func(h *assayv1.Hello) { h.Line = "" })}, codes.InvalidArgument, "line is empty"},
-		{"no session", []*assayv1.InspectRequest{helloMsg(func(h *assayv1.Hello) { h.Session = "" })}, codes.InvalidArgument, "session is empty"},
-		{"bad recipe", []*assayv1.InspectRequest{helloMsg(func(h *assayv1.Hello) { h.Recipe = "a\u2028b" })}, codes.InvalidArgument, "recipe"},
+		{
+			"no hello",
+			[]*assayv1.InspectRequest{announced(&assayv1.Announced{Seq: 1})},
+			codes.InvalidArgument,
+			"not hello",
+		},
+		{
+			"no line",
+			[]*assayv1.InspectRequest{helloMsg(func(h *assayv1.Hello) { h.Line = "" })},
+			codes.InvalidArgument,
+			"line is empty",
+		},
+		{
+			"no session",
+			[]*assayv1.InspectRequest{helloMsg(func(h *assayv1.Hello) { h.Session = "" })},
+			codes.InvalidArgument,
+			"session is empty",
+		},
+		{
+			"bad recipe",
+			[]*assayv1.InspectRequest{helloMsg(func(h *assayv1.Hello) { h.Recipe = "a\u2028b" })},
+			codes.InvalidArgument,
+			"recipe",
+		},
 		{"hello twice", []*assayv1.InspectRequest{good, good}, codes.InvalidArgument, "second time"},
 		{"nothing", []*assayv1.InspectRequest{good, {}}, codes.InvalidArgument, "no message"},
-		{"announced nothing", []*assayv1.InspectRequest{good, announced(&assayv1.Announced{})}, codes.InvalidArgument, "announced.seq"},
-		{"announced PASS", []*assayv1.InspectRequest{good, announced(&assayv1.Announced{Seq: 1, Verdict: assayv1.Verdict_VERDICT_PASS})}, codes.InvalidArgument, "announced.verdict"},
-		{"dropped backwards", []*assayv1.InspectRequest{good, dropped(&assayv1.Dropped{FirstSeq: 5, LastSeq: 4})}, codes.InvalidArgument, "last_seq must not be less"},
-		{"too many dropped", []*assayv1.InspectRequest{good, dropped(&assayv1.Dropped{FirstSeq: 1, LastSeq: inspection.MaxDrop + 1})}, codes.InvalidArgument, "split it"},
+		{
+			"announced nothing",
+			[]*assayv1.InspectRequest{good, announced(&assayv1.Announced{})},
+			codes.InvalidArgument,
+			"announced.seq",
+		},
+		{
+			"announced PASS",
+			[]*assayv1.InspectRequest{
+				good,
+				announced(&assayv1.Announced{Seq: 1, Verdict: assayv1.Verdict_VERDICT_PASS}),
+			},
+			codes.InvalidArgument,
+			"announced.verdict",
+		},
+		{
+			"dropped backwards",
+			[]*assayv1.InspectRequest{good, dropped(&assayv1.Dropped{FirstSeq: 5, LastSeq: 4})},
+			codes.InvalidArgument,
+			"last_seq must not be less",
+		},
+		{
+			"too many dropped",
+			[]*assayv1.InspectRequest{good, dropped(&assayv1.Dropped{FirstSeq: 1, LastSeq: inspection.MaxDrop + 1})},
+			codes.InvalidArgument,
+			"split it",
+		},
 		{"too large", []*assayv1.InspectRequest{good, big}, codes.ResourceExhausted, "larger than max"},
-		{"unreadable", []*assayv1.InspectRequest{good, {Message: &assayv1.InspectRequest_Hello{Hello: bad}}}, codes.Internal, "unmarshal"},
+		{
+			"unreadable",
+			[]*assayv1.InspectRequest{good, {Message: &assayv1.InspectRequest_Hello{Hello: bad}}},
+			codes.Internal,
+			"unmarshal",
+		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			ts := startServer(t, func(c *server.Config) { c.MaxFrameBytes = 64 << 10 })
@@ -277,9 +388,8 @@ func TestInspectProtocolErrors(t *testing.T) {
 
 func TestInspectHelloTimeout(t *testing.T) {
 	ts := startServer(t, func(c *server.Config) { c.HelloTimeout = 20 * time.Millisecond })
-	if err := ts.dialWithoutHello(t).
-		awaitEnd(); status.Code(err) != codes.InvalidArgument ||
-		!strings.Contains(err.Error(), "no hello within 20ms") {
+	err := ts.dialWithoutHello(t).awaitEnd()
+	if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "no hello within 20ms") {
 		t.Errorf("got %v, want INVALID_ARGUMENT for a stream without Hello", err)
 	}
 }
@@ -329,7 +439,8 @@ func TestInspectCredits(t *testing.T) {
 	for seq := uint64(1); seq <= 3; seq++ {
 		c.sendFrame(seq, []byte("x"))
 	}
-	if err := c.awaitEnd(); status.Code(err) != codes.FailedPrecondition ||
+	err := c.awaitEnd()
+	if status.Code(err) != codes.FailedPrecondition ||
 		!strings.Contains(err.Error(), "frame 3 was sent without a credit") {
 		t.Errorf("got %v, want FAILED_PRECONDITION for frame 3", err)
 	}
@@ -387,18 +498,13 @@ func TestInspectRecordsAnnouncedAndDropped(t *testing.T) {
 	if len(as) != 1 || as[0].Verdict != inspection.Fail || as[0].Source != inspection.SourceCamera {
 		t.Fatalf("got announcements %+v, want one FAIL of the camera", as)
 	}
-	if err := inspection.ValidName(
-		"reason",
-		string(as[0].Reason),
-	); err != nil ||
-		!strings.HasPrefix(string(as[0].Reason), "no answer") {
+	err := inspection.ValidName("reason", string(as[0].Reason))
+	if err != nil || !strings.HasPrefix(string(as[0].Reason), "no answer") {
 		t.Errorf("got reason %q (%v), want it cut and on one line", as[0].Reason, err)
 	}
 	key.Seq = 0
-	if want := (inspection.Drop{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true}); len(
-		ts.pipeline.drops,
-	) != 1 ||
-		!reflect.DeepEqual(ts.pipeline.drops[0], want) {
+	want := (inspection.Drop{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true})
+	if len(ts.pipeline.drops) != 1 || !reflect.DeepEqual(ts.pipeline.drops[0], want) {
 		t.Errorf("got drops %+v, want %+v", ts.pipeline.drops, want)
 	}
 }

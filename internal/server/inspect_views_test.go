@@ -18,7 +18,10 @@ func (c viewPerRecipe) Resolve(name string) (*inspection.Recipe, inspection.Mode
 }
 
 func TestCamerasWithoutAViewConflictAcrossRecipes(t *testing.T) {
-	for stated, want := range map[bool]inspection.Conflict{false: inspection.ConflictCamera, true: inspection.NoConflict} {
+	for stated, want := range map[bool]inspection.Conflict{
+		false: inspection.ConflictCamera,
+		true:  inspection.NoConflict,
+	} {
 		ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Catalog = viewPerRecipe{deps.Catalog} })
 		for _, recipe := range []string{"cold", "pcb"} {
 			c := ts.dial(t, recipe)

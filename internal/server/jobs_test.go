@@ -76,13 +76,8 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		{"fewer than none", path, `{"expected":-1,"by":"mes"}`, nil, 400, "expected is -1"},
 		{"a page of somebody else", path, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
-		if code, text := ts.do(
-			t,
-			"PUT",
-			c.path,
-			c.body,
-			c.headers...); code != c.want ||
-			!strings.Contains(strings.ReplaceAll(text, `": `, `":`), c.wantText) {
+		code, text := ts.do(t, "PUT", c.path, c.body, c.headers...)
+		if code != c.want || !strings.Contains(strings.ReplaceAll(text, `": `, `":`), c.wantText) {
 			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.wantText)
 		}
 	}
@@ -91,10 +86,8 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		t.Fatalf("the record has %+v, want the one good order with its peer", ts.orders.all)
 	}
 	client := assayv1.NewJobServiceClient(ts.conn)
-	if _, err := client.SetJob(
-		testContext(t),
-		&assayv1.SetJobRequest{Line: "l1", Station: "s1", Lot: "L9", By: "mes"},
-	); err != nil {
+	_, err := client.SetJob(testContext(t), &assayv1.SetJobRequest{Line: "l1", Station: "s1", Lot: "L9", By: "mes"})
+	if err != nil {
 		t.Fatal(err)
 	}
 	resp, err := client.GetJob(testContext(t), &assayv1.GetJobRequest{Line: "l1", Station: "s1"})
@@ -102,12 +95,8 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		resp.GetEarlier()[0].GetLot() != "L8" {
 		t.Errorf("got %v, %v; want L9, and L8 before it", resp, err)
 	}
-	if _, err := client.GetJob(
-		testContext(t),
-		&assayv1.GetJobRequest{Line: "l1"},
-	); status.Code(
-		err,
-	) != codes.InvalidArgument {
+	_, err = client.GetJob(testContext(t), &assayv1.GetJobRequest{Line: "l1"})
+	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("no station: got %v, want INVALID_ARGUMENT", err)
 	}
 }
@@ -128,7 +117,8 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	h := newHello("cam")
 	h.Recipe = ""
 	c := ts.dialWithHello(t, h)
-	if a := c.welcome.GetAssigned(); a.GetRecipe().GetName() != "pcb" || a.GetRecipe().GetBudget().GetSeconds() != 2 ||
+	a := c.welcome.GetAssigned()
+	if a.GetRecipe().GetName() != "pcb" || a.GetRecipe().GetBudget().GetSeconds() != 2 ||
 		a.GetRecipe().GetFallback() != assayv1.Verdict_VERDICT_REVIEW {
 		t.Fatalf("got %v, want the terms of pcb", a)
 	}
@@ -152,9 +142,10 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 		t.Errorf("got %v, want that there is none", a)
 	}
 	c.sendFrame(4, []byte("x"))
-	if a := c.recvAnswer(); a.GetRecorded() || a.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED ||
-		!strings.Contains(a.GetJudgement().GetDetail(), "job order") {
-		t.Errorf("got %v, want a frame without any recipe refused", a)
+	answer := c.recvAnswer()
+	if answer.GetRecorded() || answer.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED ||
+		!strings.Contains(answer.GetJudgement().GetDetail(), "job order") {
+		t.Errorf("got %v, want a frame without any recipe refused", answer)
 	}
 	var got []string
 	for _, job := range ts.pipeline.receivedJobs() {

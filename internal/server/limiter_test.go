@@ -43,11 +43,12 @@ func TestQuotaLimitsConcurrentReceives(t *testing.T) {
 			all.Go(func() {
 				request := &chargedRequest{errs: l.errs}
 				defer request.release()
-				if err := request.receive(ctx, &assayv1.GetResultRequest{}, func(any) error {
+				err := request.receive(ctx, &assayv1.GetResultRequest{}, func(any) error {
 					reading.Add(1)
 					<-arrived
 					return nil
-				}); err != nil {
+				})
+				if err != nil {
 					t.Error(err)
 				}
 			})

@@ -22,18 +22,28 @@ func TestPageHasItsOwnContentSecurityPolicy(t *testing.T) {
 		if text != "page of "+path || strings.Contains(policy, "sandbox") || strings.Contains(policy, "unsafe") {
 			t.Errorf("%s: got %q under %q, want the page, no sandbox and nothing inline", path, text, policy)
 		}
-		for _, want := range []string{"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'", "frame-ancestors 'none'"} {
+		for _, want := range []string{
+			"default-src 'none'",
+			"script-src 'self'",
+			"style-src 'self'",
+			"img-src 'self'",
+			"connect-src 'self'",
+			"frame-ancestors 'none'",
+		} {
 			if !strings.Contains(policy, want) {
 				t.Errorf("%s: got %q, want it to hold %q", path, policy, want)
 			}
 		}
 	}
-	for path, want := range map[string]int{"/v1/results": 200, "/v1/nothing": 404, "/healthz": 200, "/v1/results/" + unknownID + "/image": 404} {
+	for path, want := range map[string]int{
+		"/v1/results":                         200,
+		"/v1/nothing":                         404,
+		"/healthz":                            200,
+		"/v1/results/" + unknownID + "/image": 404,
+	} {
 		resp, text := ts.get(t, path)
-		if policy := resp.Header.Get(
-			"Content-Security-Policy",
-		); resp.StatusCode != want || !strings.Contains(policy, "sandbox") ||
-			strings.Contains(text, "page of") {
+		policy := resp.Header.Get("Content-Security-Policy")
+		if resp.StatusCode != want || !strings.Contains(policy, "sandbox") || strings.Contains(text, "page of") {
 			t.Errorf(
 				"%s: got %d %q under %q, want %d of the API, in the sandbox",
 				path,

@@ -121,8 +121,8 @@ func TestDeliveries(t *testing.T) {
 	if err != nil || len(resp.GetDeliveries()) != 1 {
 		t.Fatalf("got %v, %v", resp, err)
 	}
-	if m := resp.GetDeliveries()[0]; m.GetBacklog() != 7 || m.GetFailingSince().GetSeconds() != 5 ||
-		m.GetLatestRefused()[0].GetId() != partID {
+	m := resp.GetDeliveries()[0]
+	if m.GetBacklog() != 7 || m.GetFailingSince().GetSeconds() != 5 || m.GetLatestRefused()[0].GetId() != partID {
 		t.Errorf("got %v", m)
 	}
 	for want, req := range map[codes.Code]*assayv1.ReplayRequest{
@@ -190,11 +190,8 @@ func TestInterlock(t *testing.T) {
 			t.Errorf("%s: got %d %s, want %d with %s", query, resp.StatusCode, body, want.status, want.text)
 		}
 		var answer struct{ Allowed bool }
-		if err := json.Unmarshal(
-			[]byte(body),
-			&answer,
-		); err != nil ||
-			answer.Allowed != (want.status == http.StatusOK) {
+		err := json.Unmarshal([]byte(body), &answer)
+		if err != nil || answer.Allowed != (want.status == http.StatusOK) {
 			t.Errorf("%s: got %s, %v; want yes only with 200", query, body, err)
 		}
 	}
@@ -207,18 +204,16 @@ func TestInterlock(t *testing.T) {
 		t.Errorf("by gRPC: got %v, %v; want a no that names run 2", resp, err)
 	}
 	ts.parts.err = inspection.ErrNotReady
-	if resp, body := ts.get(
-		t,
-		"/v1/interlock?serial=GOOD%2F1&line=l&station=s",
-	); resp.StatusCode != http.StatusServiceUnavailable {
-		t.Errorf("without the record: got %d %s, want 503", resp.StatusCode, body)
+	failed, body := ts.get(t, "/v1/interlock?serial=GOOD%2F1&line=l&station=s")
+	if failed.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("without the record: got %d %s, want 503", failed.StatusCode, body)
 	}
-	if _, err := client.CheckInterlock(
-		testContext(t),
-		&assayv1.CheckInterlockRequest{Serial: "GOOD/1", Line: "l", Station: "s"},
-	); status.Code(
-		err,
-	) != codes.Unavailable {
+	_, err = client.CheckInterlock(testContext(t), &assayv1.CheckInterlockRequest{
+		Serial:  "GOOD/1",
+		Line:    "l",
+		Station: "s",
+	})
+	if status.Code(err) != codes.Unavailable {
 		t.Errorf("without the record, by gRPC: got %v, want UNAVAILABLE", err)
 	}
 }
@@ -235,20 +230,23 @@ func TestPartsAreListed(t *testing.T) {
 	if resp.StatusCode != http.StatusOK {
 		t.Fatalf("got %d %s", resp.StatusCode, body)
 	}
-	for _, want := range []string{`"serial":"A"`, `"verdict":"VERDICT_UNDETERMINED"`, `"missingViews":["bottom"]`, `"resultIds":["` + partID + `"]`, `"nextPageToken":"more"`} {
+	for _, want := range []string{
+		`"serial":"A"`,
+		`"verdict":"VERDICT_UNDETERMINED"`,
+		`"missingViews":["bottom"]`,
+		`"resultIds":["` + partID + `"]`,
+		`"nextPageToken":"more"`,
+	} {
 		if !strings.Contains(strings.ReplaceAll(body, " ", ""), want) {
 			t.Errorf("got %s, want %s in it", body, want)
 		}
 	}
-	if q := ts.parts.query; q.Serial != "A" || q.Lot != "L7" || q.Limit != 5 || len(q.Verdicts) != 2 ||
-		q.From.IsZero() {
+	q := ts.parts.query
+	if q.Serial != "A" || q.Lot != "L7" || q.Limit != 5 || len(q.Verdicts) != 2 || q.From.IsZero() {
 		t.Errorf("the store was asked for %+v", q)
 	}
-	if resp, body := ts.get(
-		t,
-		"/v1/parts/"+partID,
-	); resp.StatusCode != http.StatusOK ||
-		!strings.Contains(body, partID) {
+	resp, body = ts.get(t, "/v1/parts/"+partID)
+	if resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) {
 		t.Errorf("by id: got %d %s", resp.StatusCode, body)
 	}
 	for path, want := range map[string]int{
@@ -271,11 +269,8 @@ func TestPartsAreListed(t *testing.T) {
 func TestPartChangesLongPoll(t *testing.T) {
 	ts := startServer(t, nil)
 	ts.parts.rows = []inspection.Part{newPart("A", inspection.Pass)}
-	if resp, body := ts.get(
-		t,
-		"/v1/parts/changes?cursor=0&wait=30s&station=s",
-	); resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) ||
-		!strings.Contains(body, `"cursor"`) {
+	resp, body := ts.get(t, "/v1/parts/changes?cursor=0&wait=30s&station=s")
+	if resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) || !strings.Contains(body, `"cursor"`) {
 		t.Errorf("got %d %s, want the part and a cursor", resp.StatusCode, body)
 	}
 	if ts.parts.lastChanges != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) ||
@@ -283,11 +278,8 @@ func TestPartChangesLongPoll(t *testing.T) {
 		ts.parts.query.Cursor != "" {
 		t.Errorf("the store was asked for %+v, %+v", ts.parts.lastChanges, ts.parts.query)
 	}
-	if resp, body := ts.get(
-		t,
-		"/v1/parts/changes?cursor=1&wait=1ms",
-	); resp.StatusCode != http.StatusOK ||
-		strings.Contains(body, partID) {
+	resp, body = ts.get(t, "/v1/parts/changes?cursor=1&wait=1ms")
+	if resp.StatusCode != http.StatusOK || strings.Contains(body, partID) {
 		t.Errorf("got %d %s, want no part", resp.StatusCode, body)
 	}
 	stream, err := assayv1.NewPartServiceClient(ts.conn).
@@ -318,22 +310,31 @@ func TestPartSerialAndDispositionUpdates(t *testing.T) {
 		{"a serial", serial, `{"serial":"A/1\r\n"}`, nil, 200, `"serial":"A/1"`},
 		{"a disposition", dispositions, good, nil, 200, partID},
 		{"no serial", serial, `{"serial":" "}`, nil, 400, "serial is empty"},
-		{"a serial that is too long", serial, `{"serial":"` + strings.Repeat("x", 999) + `"}`, nil, 400, "serial has 999 bytes"},
+		{
+			"a serial that is too long",
+			serial,
+			`{"serial":"` + strings.Repeat("x", 999) + `"}`,
+			nil,
+			400,
+			"serial has 999 bytes",
+		},
 		{"something else", serial, `{"seriel":"A"}`, nil, 400, "not a JSON object with serial"},
 		{"a serial of two parts", serial, `{"serial":"A","id":"` + unknownID + `"}`, nil, 400, "is part of the path"},
 		{"an unknown part", "/v1/parts/" + unknownID + "/serial", `{"serial":"A"}`, nil, 404, "not found"},
 		{"an unknown part's disposition", "/v1/parts/" + unknownID + "/dispositions", good, nil, 404, "not found"},
 		{"no disposition", dispositions, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
-		{"another site's page gives a serial", serial, `{"serial":"A"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
+		{
+			"another site's page gives a serial",
+			serial,
+			`{"serial":"A"}`,
+			[]string{"Sec-Fetch-Site", "cross-site"},
+			403,
+			"",
+		},
 		{"another site's page judges", dispositions, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {
-		if code, text := ts.do(
-			t,
-			"POST",
-			c.path,
-			c.body,
-			c.headers...); code != c.want ||
-			!strings.Contains(strings.ReplaceAll(text, `": "`, `":"`), c.wantText) {
+		code, text := ts.do(t, "POST", c.path, c.body, c.headers...)
+		if code != c.want || !strings.Contains(strings.ReplaceAll(text, `": "`, `":"`), c.wantText) {
 			t.Errorf("%s: got %d %s, want %d that says %q", c.what, code, text, c.want, c.wantText)
 		}
 	}
@@ -342,20 +343,12 @@ func TestPartSerialAndDispositionUpdates(t *testing.T) {
 	}
 	ts.parts.rows[0].Serial = "B"
 	client := assayv1.NewPartServiceClient(ts.conn)
-	if _, err := client.SetSerial(
-		testContext(t),
-		&assayv1.SetSerialRequest{Id: partID, Serial: "A"},
-	); status.Code(
-		err,
-	) != codes.AlreadyExists {
+	_, err := client.SetSerial(testContext(t), &assayv1.SetSerialRequest{Id: partID, Serial: "A"})
+	if status.Code(err) != codes.AlreadyExists {
 		t.Errorf("a part with another serial: got %v, want ALREADY_EXISTS", err)
 	}
-	if _, err := client.RecordPartDispositions(
-		testContext(t),
-		&assayv1.RecordPartDispositionsRequest{Id: partID},
-	); status.Code(
-		err,
-	) != codes.InvalidArgument {
+	_, err = client.RecordPartDispositions(testContext(t), &assayv1.RecordPartDispositionsRequest{Id: partID})
+	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("no dispositions: got %v, want INVALID_ARGUMENT", err)
 	}
 }

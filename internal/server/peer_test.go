@@ -83,7 +83,14 @@ func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
 		{"a recipe that is not ready here", "other", "jpeg", nil, 0, inspection.ReasonModelNotReady},
 		{"too late", "r", "jpeg", judged(0, fmt.Errorf("x: %w", inspection.ErrDeadline)), 0, inspection.ReasonDeadline},
 		{"a fault", "r", "jpeg", judged(0, errors.New("secret")), 0, inspection.ReasonInternal},
-		{"a panic", "r", "jpeg", func(inspection.Job) (inspection.Judgement, error) { panic("bug") }, 0, inspection.ReasonInternal},
+		{
+			"a panic",
+			"r",
+			"jpeg",
+			func(inspection.Job) (inspection.Judgement, error) { panic("bug") },
+			0,
+			inspection.ReasonInternal,
+		},
 		{"a question", "r", "", nil, 0, ""},
 	} {
 		ts.peer.inspect = c.inspect
@@ -107,11 +114,9 @@ func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		if v, reason := proto.ToJudgement(
-			answer.GetJudgement(),
-		).Verdict, answer.GetRefusal().
-			GetReason(); v != c.verdict ||
-			reason != string(c.reason) {
+		v := proto.ToJudgement(answer.GetJudgement()).Verdict
+		reason := answer.GetRefusal().GetReason()
+		if v != c.verdict || reason != string(c.reason) {
 			t.Errorf("%s: got %v and refusal %v, want %v and %q", c.name, v, answer.GetRefusal(), c.verdict, c.reason)
 		}
 		if f := proto.ToForecast(answer.GetForecast()); c.recipe == "r" && f.Wait != 5*time.Hour {
@@ -122,30 +127,20 @@ func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
 		got.Recipe.Name != "here" {
 		t.Errorf("the engine got %+v, want the frame with the recipe that is ready here", got)
 	}
-	if judged, refused := metricValue(
-		t,
-		ts,
-		"assay_server_peer_frames_total",
-		"outcome=judged",
-	), metricValue(
-		t,
-		ts,
-		"assay_server_peer_frames_total",
-		"outcome=refused",
-	); judged != 1 ||
-		refused != 4 {
-		t.Errorf("got %v judged and %v refused counted, want 1 and 4", judged, refused)
+	nJudged := metricValue(t, ts, "assay_server_peer_frames_total", "outcome=judged")
+	nRefused := metricValue(t, ts, "assay_server_peer_frames_total", "outcome=refused")
+	if nJudged != 1 || nRefused != 4 {
+		t.Errorf("got %v judged and %v refused counted, want 1 and 4", nJudged, nRefused)
 	}
 	if n := len(ts.pipeline.receivedJobs()); n > 0 {
 		t.Errorf("the pipeline got %d frames of another node, want none: they are recorded there", n)
 	}
-	if _, err := ts.judge(
+	_, err := ts.judge(
 		t,
 		&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
 		"jpeg",
-	); status.Code(
-		err,
-	) != codes.InvalidArgument {
+	)
+	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a frame without a job: got %v, want INVALID_ARGUMENT", err)
 	}
 }

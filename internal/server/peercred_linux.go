@@ -19,11 +19,12 @@ func peerUID(conn net.Conn) (uint32, error) {
 	}
 	var cred *unix.Ucred
 	var credErr error
-	if err := raw.Control(
+	err = raw.Control(
 		func(fd uintptr) {
 			cred, credErr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
 		},
-	); err != nil {
+	)
+	if err != nil {
 		return 0, err
 	}
 	if credErr != nil {

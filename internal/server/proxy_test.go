@@ -22,13 +22,8 @@ import (
 func TestForwardedCallsAreNotLocal(t *testing.T) {
 	ts := startServer(t, nil)
 	for _, header := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP", "Via"} {
-		if resp, body := ts.get(
-			t,
-			"/v1/results",
-			header,
-			"x",
-		); resp.StatusCode != 403 ||
-			!strings.Contains(body, "access.require") {
+		resp, body := ts.get(t, "/v1/results", header, "x")
+		if resp.StatusCode != 403 || !strings.Contains(body, "access.require") {
 			t.Errorf("%s: got %d %s, want 403 with the remedy", header, resp.StatusCode, body)
 		}
 		ctx := metadata.AppendToOutgoingContext(testContext(t), header, "x")
@@ -92,17 +87,14 @@ func TestIntegrationNginxProxyIsNotLocal(t *testing.T) {
 		"server { listen LISTEN; location / { proxy_pass http://"+ts.HTTPAddr()+"; } }",
 		map[string][]byte{},
 	)
-	if resp, body := secure.request(
-		t,
-		"GET",
-		at+"/v1/results",
-		"",
-		"",
-	); resp.StatusCode != 403 ||
-		!strings.Contains(body, "access.require") {
+	resp, body := secure.request(t, "GET", at+"/v1/results", "", "")
+	if resp.StatusCode != 403 || !strings.Contains(body, "access.require") {
 		t.Errorf("got %d %s, want 403 with the remedy", resp.StatusCode, body)
 	}
-	for key, want := range map[string]int{"unknown": 401, secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
+	for key, want := range map[string]int{
+		"unknown": 401,
+		secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200,
+	} {
 		if resp, body := secure.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
 			t.Errorf("HTTP/1.0 with a key: got %d %s, want %d", resp.StatusCode, body, want)
 		}
@@ -126,7 +118,10 @@ func TestIntegrationNginxExampleFromDocs(t *testing.T) {
 		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", secure.HTTPAddr()).Replace(block),
 		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": secure.certs.TrustAnchors()},
 	)
-	for key, want := range map[string]int{"": 401, secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200} {
+	for key, want := range map[string]int{
+		"": 401,
+		secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200,
+	} {
 		if resp, body := secure.request(t, "GET", at+"/v1/results", key, ""); resp.StatusCode != want {
 			t.Errorf("got %d %s, want %d", resp.StatusCode, body, want)
 		}

@@ -40,8 +40,8 @@ camera.close(300)
 		t.Fatalf("got %d frames, want three and one repeat", len(jobs))
 	}
 	for i, want := range wants {
-		if got := jobs[i].Frame.Capture; got.Age <= 0 || got.Age.Round(time.Hour) != want.Age ||
-			got.Doubt.Round(time.Hour) != want.Doubt {
+		got := jobs[i].Frame.Capture
+		if got.Age <= 0 || got.Age.Round(time.Hour) != want.Age || got.Doubt.Round(time.Hour) != want.Doubt {
 			t.Errorf(
 				"%s: got age %v and doubt %v, want about %v and %v",
 				jobs[i].Frame.Serial,

@@ -224,8 +224,8 @@ func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
 		t.Errorf("got drops %v, want the invalid and the too large frame", reasons)
 	}
 	invalid := s.serials["invalid"].Seq
-	if r := reasons[fmt.Sprint(invalid, "-", invalid)]; !strings.HasPrefix(r, "INVALID: ") ||
-		!strings.Contains(r, "breaks a rule") {
+	r := reasons[fmt.Sprint(invalid, "-", invalid)]
+	if !strings.HasPrefix(r, "INVALID: ") || !strings.Contains(r, "breaks a rule") {
 		t.Errorf("got reason %q for the invalid frame, want what its answer said", r)
 	}
 }
@@ -283,8 +283,9 @@ func TestIntegrationPythonClientMatchesProtoFiles(t *testing.T) {
 		"types_pb2":      assayv1.File_assay_v1_types_proto,
 		"inspection_pb2": assayv1.File_assay_v1_inspection_proto,
 	} {
-		out, err := pythontest.Command(t.Context(), t, "-c", "import sys; from assay_camera._proto import "+module+" as m; sys.stdout.buffer.write(m.DESCRIPTOR.serialized_pb)").
-			Output()
+		script := "import sys; from assay_camera._proto import " + module + " as m; " +
+			"sys.stdout.buffer.write(m.DESCRIPTOR.serialized_pb)"
+		out, err := pythontest.Command(t.Context(), t, "-c", script).Output()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -357,9 +358,9 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 		"no_grpc_proxy=",
 	)
 	out, err := cmd.CombinedOutput()
-	if want := "PASS True PASS\nan array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"; err != nil ||
-		string(out) != want {
-		t.Fatalf("got %v and\n%s\nwant\n%s", err, out, want)
+	wantOutput := "PASS True PASS\nan array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"
+	if err != nil || string(out) != wantOutput {
+		t.Fatalf("got %v and\n%s\nwant\n%s", err, out, wantOutput)
 	}
 	var got []inspection.Image
 	for _, job := range ts.pipeline.receivedJobs() {

@@ -123,10 +123,8 @@ func TestQueueCalls(t *testing.T) {
 		{"li", "GET /v1/results/watch?page_size=1", "", 400, "unknown parameter"},
 	} {
 		status, answer := r.request(t, c.who, c.call, c.body, "")
-		if text, err := io.ReadAll(
-			answer,
-		); err != nil || status != c.status ||
-			!strings.Contains(string(text), c.wantText) {
+		text, err := io.ReadAll(answer)
+		if err != nil || status != c.status || !strings.Contains(string(text), c.wantText) {
 			t.Errorf(
 				"%s by %s %s: got %d %.200s, %v; want %d with %s",
 				c.call,
@@ -199,11 +197,13 @@ func TestQueueBulkGoodRespectsHolds(t *testing.T) {
 		res := r.record(t, uint64(i+1), inspection.Review)
 		for by := range strings.FieldsSeq(c.holders) {
 			var err error
-			if res, err = r.store.Dispose(
-				t.Context(),
-				res.ID,
-				inspection.Disposition{ID: by, Kind: inspection.Inconclusive, Operator: by, Revision: res.Revision},
-			); err != nil {
+			res, err = r.store.Dispose(t.Context(), res.ID, inspection.Disposition{
+				ID:       by,
+				Kind:     inspection.Inconclusive,
+				Operator: by,
+				Revision: res.Revision,
+			})
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -219,10 +219,8 @@ func TestQueueBulkGoodRespectsHolds(t *testing.T) {
 			),
 			"",
 		)
-		if text, err := io.ReadAll(
-			answer,
-		); err != nil ||
-			!strings.Contains(string(text), fmt.Sprint(`"recorded":`, c.recorded)) {
+		text, err := io.ReadAll(answer)
+		if err != nil || !strings.Contains(string(text), fmt.Sprint(`"recorded":`, c.recorded)) {
 			t.Errorf("%+v: got %s, %v", c, text, err)
 		}
 	}

@@ -11,11 +11,8 @@ import (
 func TestRecipesOverHTTP(t *testing.T) {
 	ts := startServer(t, nil)
 	var list assayv1.ListRecipesResponse
-	if _, text := ts.get(
-		t,
-		"/v1/recipes",
-	); protojson.Unmarshal([]byte(text), &list) != nil || len(list.Recipes) != 2 ||
-		len(list.Problems) != 1 {
+	_, text := ts.get(t, "/v1/recipes")
+	if protojson.Unmarshal([]byte(text), &list) != nil || len(list.Recipes) != 2 || len(list.Problems) != 1 {
 		t.Errorf("got %s, want two recipes and a problem", text)
 	}
 	for _, revision := range []string{"3", "0"} {
@@ -54,10 +51,14 @@ func TestRecipesOverHTTP(t *testing.T) {
 
 func TestReferencesOverHTTP(t *testing.T) {
 	ts := startServer(t, nil)
-	for revision, cached := range map[string]string{"3": "private, max-age=31536000, immutable", "0": "private, no-cache"} {
+	for revision, cached := range map[string]string{
+		"3": "private, max-age=31536000, immutable",
+		"0": "private, no-cache",
+	} {
 		path := "/v1/recipes/pcb/revisions/" + revision + "/references/a%2Fb"
 		resp, text := ts.get(t, path)
-		if h := resp.Header; resp.StatusCode != 200 || text != "image" || h.Get("Content-Type") != "image/png" ||
+		h := resp.Header
+		if resp.StatusCode != 200 || text != "image" || h.Get("Content-Type") != "image/png" ||
 			h.Get("Cache-Control") != cached {
 			t.Errorf(
 				"revision %s: got %d %q %v, want the image as PNG, cached %q",

@@ -44,14 +44,9 @@ func TestPanicEndsOnlyItsCall(t *testing.T) {
 	if resp, body := ts.get(t, "/v1/results"); resp.StatusCode != 500 {
 		t.Errorf("HTTP: got %d %s, want 500", resp.StatusCode, body)
 	}
-	if counted, logged := metricValue(
-		t,
-		ts,
-		"assay_server_panics_total",
-	), len(
-		ts.log.lines("stack="),
-	); counted != 5 ||
-		logged != 5 {
+	counted := metricValue(t, ts, "assay_server_panics_total")
+	logged := len(ts.log.lines("stack="))
+	if counted != 5 || logged != 5 {
 		t.Errorf("%v panics are counted and %d logged, want 5", counted, logged)
 	}
 	for range 2 { // the viewer's one thread survives

@@ -66,18 +66,12 @@ func TestGetResult(t *testing.T) {
 		}
 	}
 	ts.images[want.ID] = storedImage{data: []byte("pixels")}
-	if resp, err := client.GetResult(
-		ctx,
-		&assayv1.GetResultRequest{Id: string(want.ID), WithImage: true},
-	); err != nil ||
-		string(resp.Image) != "pixels" {
+	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: string(want.ID), WithImage: true})
+	if err != nil || string(resp.Image) != "pixels" {
 		t.Errorf("with its image: got %q, %v", resp.GetImage(), err)
 	}
-	if resp, err := client.GetResult(
-		ctx,
-		&assayv1.GetResultRequest{Id: string(ts.results.rows[0].ID), WithImage: true},
-	); err != nil ||
-		len(resp.Image) != 0 {
+	resp, err = client.GetResult(ctx, &assayv1.GetResultRequest{Id: string(ts.results.rows[0].ID), WithImage: true})
+	if err != nil || len(resp.Image) != 0 {
 		t.Errorf("with an image that is not there: got %q, %v", resp.GetImage(), err)
 	}
 	get := func(req *assayv1.GetResultRequest) error {
@@ -148,13 +142,22 @@ func TestListResults(t *testing.T) {
 		req  *assayv1.ListResultsRequest
 		text string
 	}{
-		"page of -1":      {&assayv1.ListResultsRequest{PageSize: -1}, "page_size is -1"},
-		"page of 1001":    {&assayv1.ListResultsRequest{PageSize: 1001}, "page_size is 1001"},
-		"foreign cursor":  {&assayv1.ListResultsRequest{PageToken: "zzz"}, "page_token"},
-		"long cursor":     {&assayv1.ListResultsRequest{PageToken: strings.Repeat("9", 5000)}, "cursor has 5000 bytes"},
-		"long serial":     {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: strings.Repeat("x", 300)}}, "serial has 300 bytes"},
-		"unknown verdict": {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Verdicts: []assayv1.Verdict{9}}}, "verdicts holds 9"},
-		"many verdicts":   {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Verdicts: make([]assayv1.Verdict, 99)}}, "verdicts holds 99 entries"},
+		"page of -1":     {&assayv1.ListResultsRequest{PageSize: -1}, "page_size is -1"},
+		"page of 1001":   {&assayv1.ListResultsRequest{PageSize: 1001}, "page_size is 1001"},
+		"foreign cursor": {&assayv1.ListResultsRequest{PageToken: "zzz"}, "page_token"},
+		"long cursor":    {&assayv1.ListResultsRequest{PageToken: strings.Repeat("9", 5000)}, "cursor has 5000 bytes"},
+		"long serial": {
+			&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: strings.Repeat("x", 300)}},
+			"serial has 300 bytes",
+		},
+		"unknown verdict": {
+			&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Verdicts: []assayv1.Verdict{9}}},
+			"verdicts holds 9",
+		},
+		"many verdicts": {
+			&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Verdicts: make([]assayv1.Verdict, 99)}},
+			"verdicts holds 99 entries",
+		},
 		"no time at all": {&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{
 			From: timestamppb.New(time.Unix(5, 0)),
 			To:   timestamppb.New(time.Unix(5, 0)),
@@ -341,11 +344,8 @@ func TestHealth(t *testing.T) {
 		"recipe/pcb":  healthgrpc.HealthCheckResponse_SERVING,
 		"recipe/cold": healthgrpc.HealthCheckResponse_NOT_SERVING,
 	} {
-		if got, err := client.Check(
-			ctx,
-			&healthgrpc.HealthCheckRequest{Service: service},
-		); err != nil ||
-			got.Status != want {
+		got, err := client.Check(ctx, &healthgrpc.HealthCheckRequest{Service: service})
+		if err != nil || got.Status != want {
 			t.Errorf("%q: got %v, %v; want %v", service, got.GetStatus(), err, want)
 		}
 	}
@@ -383,9 +383,10 @@ func TestReflection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := stream.Send(
+	err = stream.Send(
 		&reflectiongrpc.ServerReflectionRequest{MessageRequest: &reflectiongrpc.ServerReflectionRequest_ListServices{}},
-	); err != nil {
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
 	resp, err := stream.Recv()
@@ -396,7 +397,13 @@ func TestReflection(t *testing.T) {
 	for _, s := range resp.GetListServicesResponse().GetService() {
 		names = append(names, s.Name)
 	}
-	for _, want := range []string{"InspectionService", "ResultService", "ModelService", "RecipeService", "NodeService"} {
+	for _, want := range []string{
+		"InspectionService",
+		"ResultService",
+		"ModelService",
+		"RecipeService",
+		"NodeService",
+	} {
 		if !slices.Contains(names, "assay.v1."+want) {
 			t.Errorf("got services %v, want assay.v1.%s among them", names, want)
 		}

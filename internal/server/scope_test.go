@@ -28,16 +28,8 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 				t.Errorf("%s as %s of L9: got %v, want %v", call, role, got, want)
 			}
 		}
-		if _, body := secure.request(
-			t,
-			"GET",
-			"https://"+secure.HTTPAddr()+"/readyz",
-			key,
-			"",
-		); strings.Contains(
-			body,
-			"L3",
-		) {
+		_, body := secure.request(t, "GET", "https://"+secure.HTTPAddr()+"/readyz", key, "")
+		if strings.Contains(body, "L3") {
 			t.Errorf("%s of L9 reads %s", role, body)
 		}
 	}
@@ -46,12 +38,13 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 // The cache may hold images of another user's lines.
 func TestLoginClearsCachedImages(t *testing.T) {
 	secure := startSecureServer(t)
-	if err := secure.registry.AddAccount(
+	err := secure.registry.AddAccount(
 		t.Context(),
 		"test",
 		access.Principal{Name: "anna", Role: access.Viewer},
 		"correct horse",
-	); err != nil {
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
 	resp, _ := secure.request(

@@ -34,10 +34,11 @@ func TestScannedSerialsAreNormalisedEverywhere(t *testing.T) {
 		t.Errorf("the drop's serial is %q, want %q", got, kept)
 	}
 	client := assayv1.NewResultServiceClient(ts.conn)
-	if _, err := client.ListResults(
+	_, err := client.ListResults(
 		testContext(t),
 		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: scanned}},
-	); err != nil {
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if got := ts.results.lastQuery.Serial; got != kept {

@@ -45,8 +45,9 @@ func TestSocketServesBesideTheAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := healthgrpc.NewHealthClient(conn).
-			Check(t.Context(), &healthgrpc.HealthCheckRequest{}, grpc.WaitForReady(true)); err != nil {
+		_, err = healthgrpc.NewHealthClient(conn).
+			Check(t.Context(), &healthgrpc.HealthCheckRequest{}, grpc.WaitForReady(true))
+		if err != nil {
 			t.Errorf("%s: %v", target, err)
 		}
 		_ = conn.Close()

@@ -115,12 +115,31 @@ func TestPushModelForwardsFiles(t *testing.T) {
 		want     codes.Code
 		uploads  int
 	}{
-		{"whole", []*assayv1.PushModelRequest{pushHeader("pair", "2"), pushFile("model.yaml", 2), pushChunk("a"), pushChunk("b"), pushFile("model.onnx", 1), pushChunk("c")}, nil, codes.OK, 1},
+		{
+			"whole",
+			[]*assayv1.PushModelRequest{
+				pushHeader("pair", "2"),
+				pushFile("model.yaml", 2),
+				pushChunk("a"),
+				pushChunk("b"),
+				pushFile("model.onnx", 1),
+				pushChunk("c"),
+			},
+			nil,
+			codes.OK,
+			1,
+		},
 		{"refused", []*assayv1.PushModelRequest{pushHeader("pair", "2")}, inspection.ErrExists, codes.AlreadyExists, 1},
 		{"nothing", nil, nil, codes.InvalidArgument, 0},
 		{"no header", []*assayv1.PushModelRequest{pushChunk("a")}, nil, codes.InvalidArgument, 0},
 		{"no version", []*assayv1.PushModelRequest{pushHeader("pair", "")}, nil, codes.InvalidArgument, 0},
-		{"two headers", []*assayv1.PushModelRequest{pushHeader("pair", "2"), pushHeader("pair", "3")}, nil, codes.InvalidArgument, 1},
+		{
+			"two headers",
+			[]*assayv1.PushModelRequest{pushHeader("pair", "2"), pushHeader("pair", "3")},
+			nil,
+			codes.InvalidArgument,
+			1,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ts := startServer(t, nil)
@@ -151,11 +170,8 @@ func TestPushModelForwardsFiles(t *testing.T) {
 				return
 			}
 			u := ts.versions.uploads[0]
-			if got := strings.Join(
-				u.files,
-				"|",
-			); got != "model.yaml 2 aa|model.onnx 1 aa" || u.String() != "abc" || u.name != "pair" ||
-				u.version != "2" {
+			got := strings.Join(u.files, "|")
+			if got != "model.yaml 2 aa|model.onnx 1 aa" || u.String() != "abc" || u.name != "pair" || u.version != "2" {
 				t.Errorf("got %s@%s with files %s and bytes %q", u.name, u.version, got, u.String())
 			}
 			if resp.GetModel().GetDigest() != "abc" || !resp.GetExisted() {
@@ -196,24 +212,31 @@ func TestInterruptedUploadIsClosed(t *testing.T) {
 func TestActivationsCarryAuthorAndReason(t *testing.T) {
 	ts := startServer(t, nil)
 	client := assayv1.NewModelServiceClient(ts.conn)
-	if resp, err := client.ActivateModel(
-		testContext(t),
-		&assayv1.ActivateModelRequest{Name: "pair", Version: "2", By: "ann", Reason: "new lot"},
-	); err != nil || !resp.GetChanged() ||
-		resp.GetActivation().GetFrom() != "1" {
-		t.Fatalf("got %v, %v", resp, err)
+	activated, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{
+		Name:    "pair",
+		Version: "2",
+		By:      "ann",
+		Reason:  "new lot",
+	})
+	if err != nil || !activated.GetChanged() || activated.GetActivation().GetFrom() != "1" {
+		t.Fatalf("got %v, %v", activated, err)
 	}
-	if _, err := client.RollbackModel(
-		testContext(t),
-		&assayv1.RollbackModelRequest{Name: "pair", By: "bob", Reason: "worse"},
-	); err != nil {
+	_, err = client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{
+		Name:   "pair",
+		By:     "bob",
+		Reason: "worse",
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []inspection.Activation{{Model: "pair", To: "2", By: "ann", Reason: "new lot"}, {Model: "pair", To: "1", By: "bob", Reason: "worse"}} {
+	for i, want := range []inspection.Activation{
+		{Model: "pair", To: "2", By: "ann", Reason: "new lot"},
+		{Model: "pair", To: "1", By: "bob", Reason: "worse"},
+	} {
 		got := ts.versions.activations[i]
 		if got.Model != want.Model || got.To != want.To || got.By != want.By || got.Reason != want.Reason ||
 			!strings.HasPrefix(got.Peer, "127.0.0.1:") {
-			t.Errorf("act %d: got %+v, want %+v from this machine", i, got, want)
+			t.Errorf("activation %d: got %+v, want %+v from this machine", i, got, want)
 		}
 	}
 	resp, err := client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{Name: "pair"})
@@ -221,11 +244,8 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 		t.Errorf("got %v, %v", resp, err)
 	}
 	ts.versions.activations = append(ts.versions.activations, make([]inspection.Activation, 1000)...)
-	if resp, err := client.ListActivations(
-		testContext(t),
-		&assayv1.ListActivationsRequest{PageSize: 1000},
-	); err != nil || len(resp.GetActivations()) != 1000 ||
-		resp.GetActivations()[0].GetBy() != "ann" {
+	resp, err = client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{PageSize: 1000})
+	if err != nil || len(resp.GetActivations()) != 1000 || resp.GetActivations()[0].GetBy() != "ann" {
 		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)
 	}
 	ts.versions.activations = ts.versions.activations[:2]
@@ -239,7 +259,11 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 			return err
 		},
 		"a reason that is too long": func() error {
-			_, err := client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{Name: "pair", By: "ann", Reason: strings.Repeat("x", 1001)})
+			_, err := client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{
+				Name:   "pair",
+				By:     "ann",
+				Reason: strings.Repeat("x", 1001),
+			})
 			return err
 		},
 		"remove all of them": func() error {
@@ -290,38 +314,21 @@ func TestVersionsOverHTTP(t *testing.T) {
 		Changed    bool
 		Activation struct{ From, To, By, Reason string }
 	}
-	if err := json.Unmarshal(
-		[]byte(text),
-		&got,
-	); err != nil || code != 200 || !got.Changed || got.Activation.To != "2" || got.Activation.By != "ann" ||
+	err := json.Unmarshal([]byte(text), &got)
+	if err != nil || code != 200 || !got.Changed || got.Activation.To != "2" || got.Activation.By != "ann" ||
 		got.Activation.Reason != "new lot" {
 		t.Errorf("activate: got %d %s", code, text)
 	}
-	if code, text := ts.do(
-		t,
-		"POST",
-		"/v1/models/pair/rollback",
-		`{"by":"ann"}`,
-	); code != 200 ||
-		!strings.Contains(text, `"action":"ACTIVATION_ACTION_ROLLBACK"`) {
+	code, text = ts.do(t, "POST", "/v1/models/pair/rollback", `{"by":"ann"}`)
+	if code != 200 || !strings.Contains(text, `"action":"ACTIVATION_ACTION_ROLLBACK"`) {
 		t.Errorf("rollback: got %d %s", code, text)
 	}
-	if code, text := ts.do(
-		t,
-		"DELETE",
-		"/v1/models/pair/versions/1",
-		"",
-	); code != 200 ||
-		ts.versions.removed[0] != "pair@1" {
+	code, text = ts.do(t, "DELETE", "/v1/models/pair/versions/1", "")
+	if code != 200 || ts.versions.removed[0] != "pair@1" {
 		t.Errorf("remove: got %d %s", code, text)
 	}
-	if code, text := ts.do(
-		t,
-		"GET",
-		"/v1/activations?name=pair",
-		"",
-	); code != 200 ||
-		strings.Count(text, `"name":"pair"`) != 2 {
+	code, text = ts.do(t, "GET", "/v1/activations?name=pair", "")
+	if code != 200 || strings.Count(text, `"name":"pair"`) != 2 {
 		t.Errorf("history: got %d %s", code, text)
 	}
 	if code, text := ts.do(t, "GET", "/v1/models", ""); code != 200 || !strings.Contains(text, `"models":[`) {
@@ -335,20 +342,21 @@ func TestVersionsOverHTTP(t *testing.T) {
 		{"no JSON", "/v1/models/pair/activate", "version=2", nil, 400},
 		{"a field that there is not", "/v1/models/pair/activate", `{"version":"2","by":"ann","force":true}`, nil, 400},
 		{"a rollback to a version", "/v1/models/pair/rollback", `{"version":"2","by":"ann"}`, nil, 400},
-		{"a page of somebody else", "/v1/models/pair/activate", `{"version":"2","by":"ann"}`, []string{"Sec-Fetch-Site", "cross-site"}, 403},
+		{
+			"a page of somebody else",
+			"/v1/models/pair/activate",
+			`{"version":"2","by":"ann"}`,
+			[]string{"Sec-Fetch-Site", "cross-site"},
+			403,
+		},
 	} {
 		if code, text := ts.do(t, "POST", c.path, c.body, c.headers...); code != c.want {
 			t.Errorf("%s: got %d %s, want %d", c.what, code, text, c.want)
 		}
 	}
 	ts.versions.err = fmt.Errorf("%w: golden/a.png: open score 0.9, want 0.97 +- 0.02", inspection.ErrGolden)
-	if code, text := ts.do(
-		t,
-		"POST",
-		"/v1/models/pair/activate",
-		`{"version":"3","by":"ann"}`,
-	); code != 409 ||
-		!strings.Contains(text, "want 0.97 +- 0.02") {
+	code, text = ts.do(t, "POST", "/v1/models/pair/activate", `{"version":"3","by":"ann"}`)
+	if code != 409 || !strings.Contains(text, "want 0.97 +- 0.02") {
 		t.Errorf("a failing golden set: got %d %s, want 409 that says by how much", code, text)
 	}
 }

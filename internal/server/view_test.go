@@ -175,18 +175,33 @@ func TestViewRendersRawAndDamagedImages(t *testing.T) {
 		storedImage
 		red, green int // at 60, 4
 	}{
-		"a Bayer mosaic":     {storedImage{data: mosaic, info: raw}, 200, 0},
-		"16 bits":            {storedImage{data: encodePNG(t, deep), info: inspection.ImageInfo{Format: inspection.FormatPNG}}, 243, 243},
-		"a JPEG cut short":   {storedImage{data: whole.Bytes()[:whole.Len()*3/4], info: inspection.ImageInfo{Format: inspection.FormatJPEG}}, 239, 16},
-		"a wrong size given": {storedImage{data: encodePNG(t, newGradient(64, 64)), info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 99, Height: 99}}, 239, 16},
+		"a Bayer mosaic": {storedImage{data: mosaic, info: raw}, 200, 0},
+		"16 bits": {
+			storedImage{data: encodePNG(t, deep), info: inspection.ImageInfo{Format: inspection.FormatPNG}},
+			243,
+			243,
+		},
+		"a JPEG cut short": {
+			storedImage{
+				data: whole.Bytes()[:whole.Len()*3/4],
+				info: inspection.ImageInfo{Format: inspection.FormatJPEG},
+			},
+			239,
+			16,
+		},
+		"a wrong size given": {
+			storedImage{
+				data: encodePNG(t, newGradient(64, 64)),
+				info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 99, Height: 99},
+			},
+			239,
+			16,
+		},
 	} {
 		id := fmt.Sprintf("%032x", len(ts.images)+1)
 		ts.images[inspection.ResultID(id)] = c.storedImage
-		if im := ts.getJPEG(
-			t,
-			"/v1/results/"+id+"/view",
-		); im.Bounds().Size() != image.Pt(64, 64) ||
-			!near(im, 60, 4, c.red, c.green) {
+		im := ts.getJPEG(t, "/v1/results/"+id+"/view")
+		if im.Bounds().Size() != image.Pt(64, 64) || !near(im, 60, 4, c.red, c.green) {
 			t.Errorf(
 				"%s: got %v, colour %v; want 64 x 64 px, %d %d",
 				name,
@@ -210,11 +225,8 @@ func TestViewRendersReferenceImages(t *testing.T) {
 	ts := startServer(t, nil)
 	ts.catalog.template = encodePNG(t, newGradient(100, 50))
 	at := "/v1/recipes/pcb/revisions/3/references/" + url.PathEscape("a/b")
-	if im := ts.getJPEG(
-		t,
-		at+"/view?box=50,25,60,30",
-	); im.Bounds().Size() != image.Pt(10, 5) ||
-		!near(im, 1, 1, 130, 130) {
+	im := ts.getJPEG(t, at+"/view?box=50,25,60,30")
+	if im.Bounds().Size() != image.Pt(10, 5) || !near(im, 1, 1, 130, 130) {
 		t.Errorf("got %v, colour %v; want the middle of the template", im.Bounds().Size(), im.At(1, 1))
 	}
 	if im := ts.getJPEG(t, at+"/tiles/7/0_0"); im.Bounds().Size() != image.Pt(100, 50) {

@@ -19,10 +19,11 @@ func formatSerial(cert *x509.Certificate) string {
 // verifyClient returns ErrUnauthenticated unless a client's certificate chain is currently valid.
 func (m *Manager) verifyClient(chain []*x509.Certificate) error {
 	active := m.state.Load()
-	if err := active.verify(
-		chain,
-		x509.VerifyOptions{Roots: active.clientCAs, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}},
-	); err != nil {
+	err := active.verify(chain, x509.VerifyOptions{
+		Roots:     active.clientCAs,
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	})
+	if err != nil {
 		return err
 	}
 	for _, c := range m.ListIssued() {

@@ -71,12 +71,12 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 		if w := strings.Join(m.Warnings(), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
 			t.Errorf("%s: got warnings %q, want %q", when, w, warned)
 		}
-		if _, serverErr, clientErr := handshake(
+		_, serverErr, clientErr := handshake(
 			t,
 			m.ServerTLSConfig(),
 			clientConfig(t, plant.TrustAnchors(), issue(t, plant, access.Principal{Name: "top", Role: access.Camera})),
-		); serverErr != nil ||
-			clientErr != nil {
+		)
+		if serverErr != nil || clientErr != nil {
 			t.Errorf("%s: %v, %v", when, serverErr, clientErr)
 		}
 	}
@@ -153,22 +153,34 @@ func TestInvalidExternalFiles(t *testing.T) {
 	cert, key := issueNodePEM(t, plant)
 	_, otherKey := issueNodePEM(t, plant)
 	for name, tc := range map[string]struct{ cert, key, ca, want string }{
-		"a key of another certificate": {string(cert), string(otherKey), string(plant.TrustAnchors()), "does not match"},
+		"a key of another certificate": {
+			string(cert),
+			string(otherKey),
+			string(plant.TrustAnchors()),
+			"does not match",
+		},
 		"a key with a password": {string(cert), "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAA==\n" +
 			"-----END ENCRYPTED PRIVATE KEY-----\n", string(plant.TrustAnchors()), "openssl pkey"},
-		"the CA's certificate first": {string(plant.TrustAnchors()) + string(cert), string(key), string(plant.TrustAnchors()), "the first certificate must be the node's"},
-		"no CA":                      {string(cert), string(key), " ", "no certificate"},
-		"CAs in one line":            {string(cert), string(key), strings.TrimSpace(string(plant.TrustAnchors())) + string(plant.TrustAnchors()), "line of its own"},
+		"the CA's certificate first": {
+			string(plant.TrustAnchors()) + string(cert),
+			string(key),
+			string(plant.TrustAnchors()),
+			"the first certificate must be the node's",
+		},
+		"no CA": {string(cert), string(key), " ", "no certificate"},
+		"CAs in one line": {
+			string(cert),
+			string(key),
+			strings.TrimSpace(string(plant.TrustAnchors())) + string(plant.TrustAnchors()),
+			"line of its own",
+		},
 	} {
 		f := newExternalFiles(t)
 		f.write("tls.crt", []byte(tc.cert))
 		f.write("tls.key", []byte(tc.key))
 		f.write("ca.crt", []byte(tc.ca))
-		if _, err := certs.Open(
-			f.config,
-			slog.New(slog.DiscardHandler),
-		); err == nil ||
-			!strings.Contains(err.Error(), tc.want) {
+		_, err := certs.Open(f.config, slog.New(slog.DiscardHandler))
+		if err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want an error with %q", name, err, tc.want)
 		}
 	}
@@ -212,12 +224,8 @@ func TestExternalChainAndRevocationList(t *testing.T) {
 	f.write("ca.crt", append(append(root.pem(), intermediate.pem()...), intermediate.revoke(t, 8)...))
 	m.Poll()
 	m.Poll()
-	if _, serverErr, _ := handshake(
-		t,
-		m.ServerTLSConfig(),
-		clientConfig(t, root.pem(), &camera),
-	); serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") ||
-		valid.Err() == nil {
+	_, serverErr, _ = handshake(t, m.ServerTLSConfig(), clientConfig(t, root.pem(), &camera))
+	if serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") || valid.Err() == nil {
 		t.Errorf("a camera that the plant's CA revoked: got %v, its calls end with %v", serverErr, valid.Err())
 	}
 
@@ -231,11 +239,8 @@ func TestExternalChainAndRevocationList(t *testing.T) {
 	f.write("ca.crt", intermediate.pem())
 	m.Poll()
 	m.Poll()
-	if w := strings.Join(
-		m.Warnings(),
-		"\n",
-	); !strings.Contains(w, "does not lead") ||
-		string(m.TrustAnchors()) != string(intermediate.pem()) {
+	w := strings.Join(m.Warnings(), "\n")
+	if !strings.Contains(w, "does not lead") || string(m.TrustAnchors()) != string(intermediate.pem()) {
 		t.Errorf("without the root: got warnings %q, want one; and callers must trust the CA below it", w)
 	}
 }
@@ -249,7 +254,12 @@ func TestPEMFilesFromWindows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string][]byte{"tls.crt": cert, "tls.key": key, "ca.crt": plant.TrustAnchors(), "ca.pem": ca} {
+	for name, text := range map[string][]byte{
+		"tls.crt": cert,
+		"tls.key": key,
+		"ca.crt":  plant.TrustAnchors(),
+		"ca.pem":  ca,
+	} {
 		f.write(name, windows(text))
 	}
 	for _, cfg := range []certs.Config{f.config, {Dir: f.dir}} {

@@ -173,7 +173,10 @@ func TestIntegrationOpenSSLInterop(t *testing.T) {
 		}
 	}
 	// A verifier checks the purpose too, and its clock may be in 1980 or far ahead.
-	for _, when := range []time.Time{time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2070, 1, 1, 0, 0, 0, 0, time.UTC)} {
+	for _, when := range []time.Time{
+		time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC),
+		time.Date(2070, 1, 1, 0, 0, 0, 0, time.UTC),
+	} {
 		runProgram(
 			t,
 			"openssl",
@@ -191,9 +194,8 @@ func TestIntegrationOpenSSLInterop(t *testing.T) {
 }
 
 func TestIntegrationJavaInterop(t *testing.T) {
-	if out, err := exec.CommandContext(t.Context(), "java", "--list-modules").
-		Output(); err != nil ||
-		!bytes.Contains(out, []byte("jdk.compiler")) {
+	modules, err := exec.CommandContext(t.Context(), "java", "--list-modules").Output()
+	if err != nil || !bytes.Contains(modules, []byte("jdk.compiler")) {
 		t.Skip("no JDK is installed")
 	}
 	m := openManager(t, certs.Config{Dir: t.TempDir()})

@@ -37,14 +37,15 @@ func readIssued(path string) ([]entry, error) {
 		if err = json.Compact(&body, l.Body); err != nil {
 			break
 		}
-		if entries[i], err = newEntry(inspection.SharedRecord{
+		entries[i], err = newEntry(inspection.SharedRecord{
 			Kind:  recordKind,
 			Name:  l.Serial,
 			Count: l.Count,
 			By:    l.By,
 			At:    l.At,
 			Body:  body.Bytes(),
-		}); err != nil {
+		})
+		if err != nil {
 			break
 		}
 	}

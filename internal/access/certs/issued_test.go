@@ -54,12 +54,12 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	other := openManager(t, certs.Config{Dir: t.TempDir()})
 	admin := access.Principal{Name: "anna", Role: access.Admin}
-	if _, serverErr, clientErr := handshake(
+	_, serverErr, clientErr := handshake(
 		t,
 		m.ServerTLSConfig(),
 		clientConfig(t, m.TrustAnchors(), issue(t, other, admin)),
-	); serverErr == nil ||
-		clientErr == nil {
+	)
+	if serverErr == nil || clientErr == nil {
 		t.Errorf("a certificate of another CA: got %v, %v; want both sides to fail", serverErr, clientErr)
 	}
 	// An unverified certificate gives no identity.
@@ -77,12 +77,8 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 
 func TestNodesAuthenticateMutually(t *testing.T) {
 	m := openManager(t, certs.Config{Dir: t.TempDir()})
-	if _, serverErr, clientErr := handshake(
-		t,
-		m.ServerTLSConfig(),
-		m.ClientTLSConfig("n1", "127.0.0.1"),
-	); serverErr != nil ||
-		clientErr != nil {
+	_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(), m.ClientTLSConfig("n1", "127.0.0.1"))
+	if serverErr != nil || clientErr != nil {
 		t.Errorf("a node calls itself: %v, %v", serverErr, clientErr)
 	}
 	serve := func(own *tls.Certificate) *tls.Config { return &tls.Config{Certificates: []tls.Certificate{*own}} }
@@ -111,10 +107,8 @@ func TestNodesAuthenticateMutually(t *testing.T) {
 			call[0].ServerTLSConfig(),
 			call[1].ClientTLSConfig("n1", "127.0.0.1"),
 		)
-		if who, found, err := certs.Identity(
-			state,
-		); serverErr != nil || clientErr != nil || err != nil || !found ||
-			who.Role != access.Node {
+		who, found, err := certs.Identity(state)
+		if serverErr != nil || clientErr != nil || err != nil || !found || who.Role != access.Node {
 			t.Errorf("got %+v, %v, %v, %v; want a node that knows a node", who, serverErr, clientErr, err)
 		}
 	}
@@ -146,40 +140,31 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 	if err := m.Revoke(strings.ToUpper(m.ListIssued()[0].Serial)); err != nil {
 		t.Fatal(err)
 	}
-	if cause := context.Cause(
-		valid,
-	); !errors.Is(cause, inspection.ErrUnauthenticated) ||
-		!strings.Contains(cause.Error(), "revoked") {
+	cause := context.Cause(valid)
+	if !errors.Is(cause, inspection.ErrUnauthenticated) || !strings.Contains(cause.Error(), "revoked") {
 		t.Errorf("the calls of a revoked certificate end with %v, want ErrUnauthenticated that says why", cause)
 	}
 	if m.WatchValidity(state).Err() == nil {
 		t.Error("a call that begins on an old connection is let in after its certificate was revoked")
 	}
-	for when, m := range map[string]*certs.Manager{"at once": m, "after a restart": openManager(t, certs.Config{Dir: dir})} {
-		if _, serverErr, _ := handshake(
-			t,
-			m.ServerTLSConfig(),
-			client,
-		); serverErr == nil ||
-			!strings.Contains(serverErr.Error(), "revoked") {
+	for when, m := range map[string]*certs.Manager{
+		"at once":         m,
+		"after a restart": openManager(t, certs.Config{Dir: dir}),
+	} {
+		_, serverErr, _ := handshake(t, m.ServerTLSConfig(), client)
+		if serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") {
 			t.Errorf("%s: got %v, want an error that says that it was revoked", when, serverErr)
 		}
-		if _, serverErr, _ := handshake(
-			t,
-			m.ServerTLSConfig(),
-			clientConfig(t, m.TrustAnchors(), second),
-		); serverErr != nil {
+		_, serverErr, _ = handshake(t, m.ServerTLSConfig(), clientConfig(t, m.TrustAnchors(), second))
+		if serverErr != nil {
 			t.Errorf("%s, the second certificate of the same name: %v", when, serverErr)
 		}
 	}
 	if err := m.Revoke("top"); err != nil {
 		t.Fatal(err)
 	}
-	if _, serverErr, _ := handshake(
-		t,
-		m.ServerTLSConfig(),
-		clientConfig(t, m.TrustAnchors(), second),
-	); serverErr == nil {
+	_, serverErr, _ := handshake(t, m.ServerTLSConfig(), clientConfig(t, m.TrustAnchors(), second))
+	if serverErr == nil {
 		t.Error("after all certificates of the name were revoked, one is let in")
 	}
 	if err := m.Revoke("nobody"); !errors.Is(err, inspection.ErrNotFound) {
@@ -211,10 +196,8 @@ func TestMergePropagatesRevocations(t *testing.T) {
 	if err := k1.Revoke("top"); err != nil {
 		t.Fatal(err)
 	}
-	if err := k2.Merge(
-		t.Context(),
-		append(k1.SharedRecords(), inspection.SharedRecord{Kind: "key", Name: "top", Count: 9}),
-	); err != nil {
+	err = k2.Merge(t.Context(), append(k1.SharedRecords(), inspection.SharedRecord{Kind: "key", Name: "top", Count: 9}))
+	if err != nil {
 		t.Fatal(err)
 	}
 	if valid.Err() == nil {
@@ -223,19 +206,16 @@ func TestMergePropagatesRevocations(t *testing.T) {
 	if err := k2.Merge(t.Context(), old); err != nil { // what is older changes nothing
 		t.Fatal(err)
 	}
-	for when, m := range map[string]*certs.Manager{"at once": k2, "after a restart": openManager(t, certs.Config{Dir: dir, Node: "n2"})} {
-		if _, serverErr, _ := handshake(
-			t,
-			m.ServerTLSConfig(),
-			clientConfig(t, k1.TrustAnchors(), top),
-		); serverErr == nil {
+	for when, m := range map[string]*certs.Manager{
+		"at once":         k2,
+		"after a restart": openManager(t, certs.Config{Dir: dir, Node: "n2"}),
+	} {
+		_, serverErr, _ := handshake(t, m.ServerTLSConfig(), clientConfig(t, k1.TrustAnchors(), top))
+		if serverErr == nil {
 			t.Errorf("%s: a certificate that another node revoked is let in", when)
 		}
-		if _, serverErr, _ := handshake(
-			t,
-			m.ServerTLSConfig(),
-			clientConfig(t, k1.TrustAnchors(), side),
-		); serverErr != nil {
+		_, serverErr, _ = handshake(t, m.ServerTLSConfig(), clientConfig(t, k1.TrustAnchors(), side))
+		if serverErr != nil {
 			t.Errorf("%s: another certificate is refused: %v", when, serverErr)
 		}
 		if d := cmp.Diff(k1.SharedRecords(), m.SharedRecords()); d != "" { // they would ask each other for ever
@@ -275,11 +255,8 @@ func TestExpiringCertificateCausesWarning(t *testing.T) {
 		if m.Poll(); !errors.Is(context.Cause(valid), inspection.ErrUnauthenticated) {
 			t.Errorf("calls by an expired certificate end with %v, want ErrUnauthenticated", context.Cause(valid))
 		}
-		if _, serverErr, _ := handshake(
-			t,
-			m.ServerTLSConfig(),
-			clientConfig(t, m.TrustAnchors(), &pair),
-		); serverErr == nil {
+		_, serverErr, _ := handshake(t, m.ServerTLSConfig(), clientConfig(t, m.TrustAnchors(), &pair))
+		if serverErr == nil {
 			t.Error("an expired certificate is let in")
 		}
 		issue(t, m, top)

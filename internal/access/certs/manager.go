@@ -52,7 +52,7 @@ type Manager struct {
 	changeMu sync.Mutex // serialises changes until they are durable and active
 	ca       *authority
 	key      *ecdsa.PrivateKey // the node's generated key
-	cert     *x509.Certificate // of key; nil where the plant brings its external
+	cert     *x509.Certificate // of key; nil where the plant brings its own
 	lastRead pemFiles          // the plant's files at the last poll
 	active   pemFiles          // the plant's files in use
 
@@ -165,12 +165,9 @@ func (m *Manager) activate(external pemFiles) error {
 	m.active = external
 	m.log.Info(
 		"certificate loaded",
-		"names",
-		subjectAltNames(active.cert.Leaf),
-		"ends",
-		active.cert.Leaf.NotAfter,
-		"issuer",
-		active.cert.Leaf.Issuer.CommonName,
+		"names", subjectAltNames(active.cert.Leaf),
+		"ends", active.cert.Leaf.NotAfter,
+		"issuer", active.cert.Leaf.Issuer.CommonName,
 	)
 	return nil
 }

@@ -95,11 +95,12 @@ func TestCertificatesSurviveRestart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "node.pem"), []byte("torn"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := handshake(
+	_, _, err = handshake(
 		t,
 		openManager(t, certs.Config{Dir: dir}).ServerTLSConfig(),
 		clientConfig(t, m.TrustAnchors(), nil),
-	); err != nil {
+	)
+	if err != nil {
 		t.Errorf("with a damaged certificate of the node: got %v, want a new one", err)
 	}
 	for _, file := range []string{"ca.pem", "issued.json"} { // nothing may take their place in silence
@@ -110,11 +111,8 @@ func TestCertificatesSurviveRestart(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, file), kept[:len(kept)/2], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := certs.Open(
-			certs.Config{Dir: dir, Node: "n1"},
-			slog.New(slog.DiscardHandler),
-		); err == nil ||
-			!strings.Contains(err.Error(), "backup") {
+		_, err = certs.Open(certs.Config{Dir: dir, Node: "n1"}, slog.New(slog.DiscardHandler))
+		if err == nil || !strings.Contains(err.Error(), "backup") {
 			t.Errorf("with half of %s: got %v, want an error with the way out", file, err)
 		}
 		if err := os.WriteFile(filepath.Join(dir, file), kept, 0o600); err != nil {
@@ -139,11 +137,8 @@ func TestNodeCertificateRenewsAtHalfLifetime(t *testing.T) {
 		}
 		time.Sleep(2 * time.Hour)
 		m.Poll()
-		if renewed := servedCertificate(
-			t,
-			m,
-		); renewed.Equal(first) ||
-			time.Until(renewed.NotAfter) < 2*year-time.Minute {
+		renewed := servedCertificate(t, m)
+		if renewed.Equal(first) || time.Until(renewed.NotAfter) < 2*year-time.Minute {
 			t.Errorf("after half of its life the certificate ends at %s, want two years from now", renewed.NotAfter)
 		}
 		if w := m.Warnings(); len(w) != 0 {
@@ -165,11 +160,8 @@ func TestReplacedCAIsTrustedDuringOverlap(t *testing.T) {
 	check := func(when string, in ...bool) {
 		t.Helper()
 		for i, c := range all {
-			if _, serverErr, clientErr := handshake(
-				t,
-				m.ServerTLSConfig(),
-				clientConfig(t, c.trust, nil),
-			); (clientErr == nil) != in[i] {
+			_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(), clientConfig(t, c.trust, nil))
+			if (clientErr == nil) != in[i] {
 				t.Errorf(
 					"%s, credential %d without a certificate: got %v, %v; want in: %v",
 					when,

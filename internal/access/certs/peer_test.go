@@ -34,14 +34,12 @@ func TestClientVerifiesNodeName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := handshake(
+		_, _, err = handshake(
 			t,
 			&tls.Config{Certificates: []tls.Certificate{cert}},
 			m.ClientTLSConfig("n2", "127.0.0.1"),
-		); !errors.Is(
-			err,
-			want,
-		) {
+		)
+		if !errors.Is(err, want) {
 			t.Errorf("%s called as n2: got %v, want %v", uri, err, want)
 		}
 	}
@@ -63,12 +61,8 @@ func TestSharedCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, m := range nodes {
-		if _, serverErr, clientErr := handshake(
-			t,
-			m.ServerTLSConfig(),
-			nodes[0].ClientTLSConfig("n", "127.0.0.1"),
-		); serverErr != nil ||
-			clientErr != nil {
+		_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(), nodes[0].ClientTLSConfig("n", "127.0.0.1"))
+		if serverErr != nil || clientErr != nil {
 			t.Errorf("nodes that started together: got %v and %v", serverErr, clientErr)
 		}
 	}

@@ -226,10 +226,8 @@ func (s *AccessService) JoinCluster(
 	_ *assayv1.JoinClusterRequest,
 ) (*assayv1.JoinClusterResponse, error) {
 	a, err := s.Cluster.Admission()
-	if who := access.Caller(
-		ctx,
-	); err == nil && who.Role == access.Invited &&
-		!s.Credentials.RedeemInvitation(who.Name) {
+	who := access.Caller(ctx)
+	if err == nil && who.Role == access.Invited && !s.Credentials.RedeemInvitation(who.Name) {
 		err = fmt.Errorf("%w: the invitation was used: ask for another one", inspection.ErrUnauthenticated)
 	}
 	if err != nil {

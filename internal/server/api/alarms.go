@@ -102,10 +102,11 @@ func (s *AlarmService) listAlarmEvents(
 func (s *AlarmService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
 		var line, station string
-		if err := readQuery(
-			r.URL.RawQuery,
-			map[string]func(string) error{"line": textField(&line), "station": textField(&station)},
-		); err != nil {
+		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+			"line":    textField(&line),
+			"station": textField(&station),
+		})
+		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)
 			return
 		}

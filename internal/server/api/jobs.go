@@ -137,22 +137,14 @@ func (s *JobService) setJob(
 	s.Log.InfoContext(
 		ctx,
 		"a station has a new job order",
-		"line",
-		o.Line,
-		"station",
-		o.Station,
-		"lot",
-		o.Lot,
-		"work_order",
-		o.WorkOrder,
-		"product",
-		o.Product,
-		"recipe",
-		o.Recipe,
-		"by",
-		o.By,
-		"peer",
-		o.Peer,
+		"line", o.Line,
+		"station", o.Station,
+		"lot", o.Lot,
+		"work_order", o.WorkOrder,
+		"product", o.Product,
+		"recipe", o.Recipe,
+		"by", o.By,
+		"peer", o.Peer,
 	)
 	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
 }
@@ -199,10 +191,11 @@ func (s *JobService) registerRoutes(mux transport.Router) {
 						inspection.ErrInvalid,
 					)
 				}
-				if err := readQuery(
-					r.URL.RawQuery,
-					map[string]func(string) error{"line": textField(&body.Line), "station": textField(&body.Station)},
-				); err != nil {
+				err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+					"line":    textField(&body.Line),
+					"station": textField(&body.Station),
+				})
+				if err != nil {
 					return nil, err
 				}
 				return s.setJob(r.Context(), body, r.RemoteAddr)

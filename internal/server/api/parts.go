@@ -234,7 +234,11 @@ func (s *PartService) checkInterlock(
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range [...]struct{ name, value string }{{"serial", q.Serial}, {"line", q.Line}, {"station", q.Station}} {
+	for _, f := range [...]struct{ name, value string }{
+		{"serial", q.Serial},
+		{"line", q.Line},
+		{"station", q.Station},
+	} {
 		if f.value == "" {
 			return nil, fmt.Errorf(
 				"%w: %s is empty: name the part and the station that it leaves",

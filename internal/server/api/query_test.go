@@ -53,8 +53,18 @@ func formatQuery(req *assayv1.ListResultsRequest) string {
 
 func FuzzQuery(f *testing.F) {
 	for _, s := range []string{
-		"", "serial=SN-1&verdict=FAIL&verdict=REVIEW", "from=2026-01-31T08:00:00Z&to=2026-02-01T00:00:00.5%2B02:00", "page_size=10&page_token=abc&ascending=1&open=true",
-		"simulated=only", "verdict=VERDICT_PASS", "serial=%ff", "x=%zz", "a;b", "page_size=99999999999", "from=0000-01-01T00:00:00Z", "lot=a&lot=b",
+		"",
+		"serial=SN-1&verdict=FAIL&verdict=REVIEW",
+		"from=2026-01-31T08:00:00Z&to=2026-02-01T00:00:00.5%2B02:00",
+		"page_size=10&page_token=abc&ascending=1&open=true",
+		"simulated=only",
+		"verdict=VERDICT_PASS",
+		"serial=%ff",
+		"x=%zz",
+		"a;b",
+		"page_size=99999999999",
+		"from=0000-01-01T00:00:00Z",
+		"lot=a&lot=b",
 	} {
 		f.Add(s)
 	}

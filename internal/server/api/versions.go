@@ -59,8 +59,7 @@ func (s *ModelService) push(
 			s.Log.WarnContext(
 				stream.Context(),
 				"cannot clean up an upload; the next start removes it",
-				"error",
-				cerr,
+				"error", cerr,
 			)
 		}
 	}()
@@ -74,16 +73,11 @@ func (s *ModelService) push(
 	s.Log.InfoContext(
 		stream.Context(),
 		"model version is pushed",
-		"model",
-		ref.Name,
-		"version",
-		ref.Version,
-		"digest",
-		ref.Digest,
-		"existed",
-		existed,
-		"peer",
-		transport.PeerAddress(stream.Context()),
+		"model", ref.Name,
+		"version", ref.Version,
+		"digest", ref.Digest,
+		"existed", existed,
+		"peer", transport.PeerAddress(stream.Context()),
 	)
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
 }

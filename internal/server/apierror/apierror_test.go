@@ -53,10 +53,8 @@ func TestFromMapsSentinelErrors(t *testing.T) {
 func TestFromHidesPaths(t *testing.T) {
 	system := &fs.PathError{Op: "open", Path: "/var/lib/assay/images/1.jpg", Err: fs.ErrNotExist}
 	for _, o := range mappings {
-		if got := From(
-			fmt.Errorf("%w: %w", o.err, system),
-		); strings.Contains(got.Message, "/") ||
-			got.Message == "" {
+		got := From(fmt.Errorf("%w: %w", o.err, system))
+		if strings.Contains(got.Message, "/") || got.Message == "" {
 			t.Errorf("%v: the client is told %q", o.err, got.Message)
 		}
 	}

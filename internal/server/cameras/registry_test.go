@@ -19,17 +19,35 @@ func TestCaptureTimeUncertainty(t *testing.T) {
 	// After a pause an image comes. camera and sender are how far those clocks are off.
 	type image struct{ pause, camera, sender, late, transit, want time.Duration }
 	for name, images := range map[string][]image{
-		"late by a camera that is ahead": {{camera: h}, {pause: s, camera: h, late: 9 * s, want: 9 * s}, {pause: s, camera: h}},
-		"the sender's PC is set back":    {{camera: h, sender: h}, {pause: s}, {pause: s, late: 9 * s, want: 9 * s}},
-		"the sender's PC is set ahead":   {{}, {pause: 20 * s, camera: h, sender: h, late: 9 * s, want: 9 * s}, {pause: s, camera: h, sender: h}},
-		"only the sender is set":         {{}, {pause: s, sender: h}, {pause: s, sender: -h, late: 9 * s, want: 9 * s}},
-		"only the camera is set back":    {{}, {pause: s, camera: -h, want: h}, {pause: 6 * s, camera: -h, want: h}, {pause: 6 * s, camera: -h}},
+		"late by a camera that is ahead": {
+			{camera: h},
+			{pause: s, camera: h, late: 9 * s, want: 9 * s},
+			{pause: s, camera: h},
+		},
+		"the sender's PC is set back": {{camera: h, sender: h}, {pause: s}, {pause: s, late: 9 * s, want: 9 * s}},
+		"the sender's PC is set ahead": {
+			{},
+			{pause: 20 * s, camera: h, sender: h, late: 9 * s, want: 9 * s},
+			{pause: s, camera: h, sender: h},
+		},
+		"only the sender is set": {{}, {pause: s, sender: h}, {pause: s, sender: -h, late: 9 * s, want: 9 * s}},
+		"only the camera is set back": {
+			{},
+			{pause: s, camera: -h, want: h},
+			{pause: 6 * s, camera: -h, want: h},
+			{pause: 6 * s, camera: -h},
+		},
 		"a card is uploaded in order": {
 			{}, {pause: 6 * s, late: 90 * s, want: 90 * s}, {pause: 6 * s, late: 80 * s, want: 80 * s}, {pause: 6 * s, late: 70 * s, want: 70 * s},
 		},
-		"one old image again and again": {{}, {pause: 9 * s, late: 9 * s, want: 9 * s}, {pause: 9 * s, late: 18 * s, want: 18 * s}, {pause: 9 * s, late: 27 * s, want: 27 * s}},
-		"held up in the network":        {{}, {pause: 9 * s, transit: 4 * s, want: 4 * s}, {pause: s}},
-		"a clock that drifts":           {{}, {pause: 10 * h, camera: -3 * s}, {pause: 10 * h, camera: -6 * s}},
+		"one old image again and again": {
+			{},
+			{pause: 9 * s, late: 9 * s, want: 9 * s},
+			{pause: 9 * s, late: 18 * s, want: 18 * s},
+			{pause: 9 * s, late: 27 * s, want: 27 * s},
+		},
+		"held up in the network": {{}, {pause: 9 * s, transit: 4 * s, want: 4 * s}, {pause: s}},
+		"a clock that drifts":    {{}, {pause: 10 * h, camera: -3 * s}, {pause: 10 * h, camera: -6 * s}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := connect(NewRegistry(nil, time.Now), "c", "", "1")

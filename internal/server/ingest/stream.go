@@ -362,10 +362,11 @@ func sanitizeText(s string) string {
 
 // recoverPanic runs f for a camera's stream. A panic ends the stream, and the camera sends its unanswered frames again.
 func (st *stream) recoverPanic(f func()) {
-	if err := st.svc.deps.Errors.Recover(st.ctx, "Inspect", func() error {
+	err := st.svc.deps.Errors.Recover(st.ctx, "Inspect", func() error {
 		f()
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		select {
 		case st.panicked <- err:
 		default: // an earlier panic ends it
