@@ -123,12 +123,12 @@ test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection
 
 .PHONY: test-callers
 test-callers: setup ## Call each route at its maximum beside a line with a budget of 1 s; needs an idle machine
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./test/e2e/node
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run LargestRequests ./test/acceptance
 
 .PHONY: test-brokers
 test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ (from conda-forge); 2 minutes
 	@scripts/setup.sh brokers
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./internal/delivery ./test/e2e/process
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./internal/delivery ./test/acceptance
 
 .PHONY: test-package
 test-package: package ## Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root
@@ -142,7 +142,7 @@ test-containers: build ## Lint the Dockerfile and the Helm chart, and read the c
 test-dashboard: setup ## Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
 	@scripts/setup.sh dashboard
 	@. scripts/env.sh; PATH=$$PATH:$$PWD/.tools/prometheus/usr/bin \
-	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./test/e2e/process
+	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./test/acceptance
 
 .PHONY: test-clients
 test-clients: setup ## Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
-mapfile -t packages < <(grep -rlE --include='*_test.go' '^//go:build .*\bacceptance\b' camera cmd | xargs dirname | sort -u | sed 's|^|./|')
+mapfile -t packages < <(grep -rlE --include='*_test.go' '^//go:build .*\bacceptance\b' clients internal test | xargs dirname | sort -u | sed 's|^|./|')
 run() { go test -tags "${GOFLAGS##*-tags=},acceptance" -vet=off -count=1 -timeout=60m "$@"; }
 
 # Compile first: the compiler would take the processor from cameras that already run.
@@ -19,7 +19,7 @@ fi
 station='^TestAcceptanceStation$'
 mkdir -p build
 set -m # its own process group, to end with this script
-run -v -run "$station" ./cmd/assay >build/station.log 2>&1 &
+run -v -run "$station" ./test/acceptance >build/station.log 2>&1 &
 group=$!
 set +m
 trap 'kill -- "-$group" 2>/dev/null || true' EXIT

@@ -17,4 +17,4 @@ ASSAY_PERF_LIBRARIES=$perf/debian13/usr/lib/x86_64-linux-gnu
 ASSAY_PERF_ANALYZER=$(find "$perf/wheel" -type f -name perf_analyzer -size +1M)
 
 export ASSAY_TRITON_PYTHON ASSAY_KSERVE_PYTHON ASSAY_PERF_LIBRARIES ASSAY_PERF_ANALYZER
-go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run "TestClients.*${CLIENTS:-}" ./test/e2e/process
+go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run "TestClients.*${CLIENTS:-}" ./test/acceptance

@@ -13,4 +13,4 @@ environment() { # NAME REQUIREMENTS...
 }
 environment oldest protobuf==4.25.0 grpcio==1.60.0
 environment newest mypy opencv-python-headless pypylon
-ASSAY_PYTHONS=$work go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Wheel ./test/e2e/process
+ASSAY_PYTHONS=$work go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Wheel ./test/acceptance

@@ -299,6 +299,14 @@ func (n *Node) GRPCAddr() string { return n.server.GRPCAddr() }
 // HTTPAddr returns the address of probes, metrics and images.
 func (n *Node) HTTPAddr() string { return n.server.HTTPAddr() }
 
+// ClusterAddr returns the gossip address, or "" for a standalone node.
+func (n *Node) ClusterAddr() string {
+	if n.members == nil {
+		return ""
+	}
+	return n.members.Addr()
+}
+
 // Run reads the recipes, then serves until ctx ends or a listener fails; it loads their models and follows their files
 // meanwhile. It is called once, and has returned before Close is called.
 func (n *Node) Run(ctx context.Context) error {
@@ -306,19 +314,9 @@ func (n *Node) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer stop()
-	n.log.Info(
-		"node is up",
-		"node",
-		n.cfg.Name(),
-		"version",
-		n.version,
-		"grpc",
-		n.GRPCAddr(),
-		"http",
-		n.HTTPAddr(),
-		"data",
-		n.cfg.Node.DataDir,
-	)
+	// Programs that start a node on port 0 read its addresses from this entry.
+	n.log.Info("node is up", "node", n.cfg.Name(), "version", n.version,
+		"grpc", n.GRPCAddr(), "http", n.HTTPAddr(), "cluster", n.ClusterAddr(), "data", n.cfg.Node.DataDir)
 	work.Go(func() { n.catalog.Run(ctx, n.cfg.Recipes.ScanEvery) })
 	work.Go(func() {
 		n.everySecond(ctx, "parts that stay incomplete cannot be closed", n.closeParts)

@@ -1,8 +1,10 @@
 package testutil
 
 import (
+	"os"
 	"path/filepath"
 	"runtime"
+	"testing"
 )
 
 // RepoPath returns the absolute path of a file or folder of the repository, wherever the test runs.
@@ -10,4 +12,39 @@ func RepoPath(elem ...string) string {
 	_, thisFile, _, _ := runtime.Caller(0)
 	root := filepath.Join(filepath.Dir(thisFile), "..", "..")
 	return filepath.Join(root, filepath.Join(elem...))
+}
+
+// ReadFile returns a file's content.
+func ReadFile(t testing.TB, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	NoError(t, err)
+	return data
+}
+
+// WriteFile writes a file, makes the folders above it, and returns its path.
+func WriteFile[T string | []byte](t testing.TB, path string, content T) string {
+	t.Helper()
+	NoError(t, os.MkdirAll(filepath.Dir(path), 0o750))
+	NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+// TempFile writes a file that is removed with the test, and returns its path.
+func TempFile[T string | []byte](t testing.TB, name string, content T) string {
+	t.Helper()
+	return WriteFile(t, filepath.Join(t.TempDir(), name), content)
+}
+
+// ShortTempDir is t.TempDir without the test's name in it: the path of a Unix socket has at most 107 bytes.
+func ShortTempDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "assay") //nolint:usetesting // see above
+	NoError(t, err)
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
 }

@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"io"
 	"net"
-	"net/http"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strings"
@@ -14,25 +12,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/internal/cli/childnode"
-	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// patience is how long something may take that must happen: no test measures by it.
-const patience = 10 * time.Minute
-
-// blind is a model repository whose pcb-pair loads on every processor and finds nothing.
-func blind(t *testing.T) string {
+// blindModels is a model repository whose pcb-pair loads on every processor and finds nothing.
+func blindModels(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.Abs("testdata/blind")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	return dir
 }
 
 // However the demo ends, its node ends too: a closed terminal, a kill, or a reader that has seen enough.
-func TestTheDemoTakesItsNodeAlong(t *testing.T) {
+func TestDemoStopsItsNodeWhenItEnds(t *testing.T) {
+	t.Parallel()
 	// Under nohup this signal is ignored, here and in every child. The demo is to have it as from a terminal.
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
@@ -48,46 +41,38 @@ func TestTheDemoTakesItsNodeAlong(t *testing.T) {
 		{"a closed pipe", func(_ *os.Process, out io.Closer) error { return out.Close() }, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			temp, err := os.MkdirTemp(t.TempDir(), "")
-			if err != nil {
-				t.Fatal(err)
-			}
-			cmd := exec.Command(filepath.Join(bin, "assay"), "demo", "--boards", "200", "--stay", "3600")
-			cmd.Env = append(os.Environ(), "TMPDIR="+temp, "ASSAYD_MODELS__DIR="+blind(t))
-			cmd.Stderr = t.Output()
-			out, err := cmd.StdoutPipe()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			defer func() { _ = cmd.Process.Kill() }()
+			temp := t.TempDir()
+			cmd := testutil.Command(t, "assay", "demo", "--boards", "200", "--stay", "3600")
+			cmd.Env = append(cmd.Env, "TMPDIR="+temp, "ASSAYD_MODELS__DIR="+blindModels(t))
+			out, pipe, err := os.Pipe()
+			testutil.NoError(t, err, out.SetReadDeadline(time.Now().Add(testutil.Timeout)))
+			defer out.Close()
+			cmd.Stdout = pipe
+			demo := testutil.StartProcess(t, cmd)
+			testutil.NoError(t, pipe.Close())
+
 			lines := bufio.NewReader(out)
 			first, err := lines.ReadString('\n')
 			_, addr, _ := strings.Cut(first, "A node is up at ")
 			addr, _, _ = strings.Cut(addr, ": ")
-			if err != nil || !answers(addr) {
+			if err != nil || !isListening(addr) {
 				t.Fatalf("the demo says %q, %v; want a node that is up", first, err)
 			}
 			// Writing to a node that was killed gives this signal too: it is no reason to end.
-			if err := cmd.Process.Signal(syscall.SIGPIPE); err != nil {
-				t.Fatal(err)
-			}
+			demo.Signal(syscall.SIGPIPE)
 			for range 10 {
 				if _, err := lines.ReadString('\n'); err != nil {
 					t.Fatalf("the demo ended with a connection: %v", err)
 				}
 			}
-			if err := c.end(cmd.Process, out); err != nil {
-				t.Fatal(err)
-			}
+			testutil.NoError(t, c.end(cmd.Process, out))
 			if c.name != "a closed pipe" {
 				go func() { _, _ = io.Copy(io.Discard, out) }()
 			}
-			until(t, "the node has ended", func() bool { return !answers(addr) })
-			if _ = cmd.Wait(); !c.cleanly {
-				until(t, "the node has let go of its data", func() bool { return os.RemoveAll(temp) == nil })
+			testutil.WaitFor(t, "the node has ended", func() bool { return !isListening(addr) })
+			demo.Wait()
+			if !c.cleanly {
+				testutil.WaitFor(t, "the node has let go of its data", func() bool { return os.RemoveAll(temp) == nil })
 				return
 			}
 			if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
@@ -97,7 +82,7 @@ func TestTheDemoTakesItsNodeAlong(t *testing.T) {
 	}
 }
 
-func answers(addr string) bool {
+func isListening(addr string) bool {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		return false
@@ -106,69 +91,33 @@ func answers(addr string) bool {
 	return true
 }
 
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !is(); {
-		if time.Now().After(end) {
-			t.Fatalf("waited %v in vain until %s", patience, what)
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-t.Context().Done():
-			t.Fatal("the test ended")
-		}
-	}
-}
-
 // Every command that calls an unready node reports the same reason.
 func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
-	dir := t.TempDir()
+	t.Parallel()
 	damaged := t.TempDir()
-	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
-	if err != nil {
-		t.Fatal(err)
+	testutil.NoError(t, os.CopyFS(damaged, os.DirFS(blindModels(t))))
+	testutil.NoError(t, os.Truncate(filepath.Join(damaged, "pcb-pair", "2", "model.onnx"), 100))
+	n := testutil.NewDemoNode(t, "models.dir="+damaged).Start()
+	testutil.WaitFor(t, "the node has tried the model", func() bool { return !n.Recipe("demo-board").GetLoading() })
+
+	_, errs, status := testutil.AssayWithEnv(t, []string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + damaged}, "demo")
+	if status == 0 {
+		t.Error("the demo succeeds without its model")
 	}
-	if err := series.WriteRecipe(filepath.Join(dir, "recipes"), "demo-board", 2*time.Second); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(damaged, os.DirFS(blind(t))); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(filepath.Join(damaged, "pcb-pair", "2", "model.onnx"), 100); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("ASSAYD_MODELS__DIR", damaged)
-	n, err := childnode.Launch(filepath.Join(bin, "assayd"), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(n.Stop)
-	err = n.WaitReady(t.Context(), func(what string) { t.Log(what) })
-	if err == nil {
-		t.Fatal("the node is ready without its model")
-	}
-	told := map[string]string{"demo": err.Error()}
-	_, errs, status := assay(t, nil, "--addr", n.GRPC, "status")
-	if told["status"] = errs; status != 3 {
+	reason, _, _ := strings.Cut(errs[strings.LastIndex(errs, "assay: "):], "\n") // the node's log follows
+	messages := map[string]string{"demo": reason}
+	_, errs, status = n.Assay("status")
+	if messages["status"] = errs; status != 3 {
 		t.Errorf("status: exit status %d, want 3", status)
 	}
-	_, errs, status = assay(t, nil, "--addr", n.GRPC, "stream", "-r", "demo-board", "--boards", "1")
-	if told["stream"] = errs; status != 1 {
+	_, errs, status = n.Assay("stream", "-r", "demo-board", "--boards", "1")
+	if messages["stream"] = errs; status != 1 {
 		t.Errorf("stream: exit status %d, want 1", status)
 	}
 	for _, page := range []string{"/readyz", "/v1/models"} {
-		resp, err := http.Get("http://" + n.HTTP + page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if err != nil {
-			t.Fatal(err)
-		}
-		told[page] = string(body)
+		_, messages[page] = n.Get(page)
 	}
-	for who, text := range told {
+	for who, text := range messages {
 		if !strings.Contains(text, "pcb-pair@2") || !strings.Contains(text, "damaged") ||
 			strings.Count(text, "not ready") > 1 {
 			t.Errorf("%s says %q, want that pcb-pair@2 is damaged, and not twice that it is not ready", who, text)
@@ -177,15 +126,35 @@ func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
 }
 
 // What is learned from good images alone holds back defective parts, and the whole way there works as it is typed.
-func TestTheDemoTeaches(t *testing.T) {
+func TestDemoTeachImprovesTheModel(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "demo")
-	out, errs, status := assay(t, nil, "demo", "--teach", "--stay", "0", "--dir", dir)
-	if status != 0 {
-		t.Fatalf("exit status %d, want 0:\n%s\n%s", status, out, errs)
-	}
-	contains(t, out, "Version 2 is active", "12 of 12    12 of 12")
+	out := testutil.MustAssay(t, "demo", "--teach", "--stay", "0", "--dir", dir)
+	testutil.WantText(t, out, "Version 2 is active", "12 of 12    12 of 12")
 	drawn, err := os.ReadDir(filepath.Join(dir, "called-covers"))
 	if err != nil || len(drawn) < 12 {
 		t.Errorf("%d covers are drawn, %v; want the 12 defective ones at least", len(drawn), err)
 	}
+}
+
+func TestDemoShowsVerdictsAndAccuracy(t *testing.T) {
+	t.Parallel()
+	out, errs, status := testutil.AssayWithEnv(t, []string{"DEMO_SECONDS=0"}, "demo", "--boards", "12")
+	if status != 0 {
+		t.Fatalf("exit status %d\n%s%s", status, out, errs)
+	}
+	testutil.WantText(t, out, "DEMO-000000", "DEMO-000011", "FAIL", "PASS", "12 judged by the model", "defects found",
+		"Where to look next")
+}
+
+func TestDemoFailsWithAModelThatFindsNothing(t *testing.T) {
+	t.Parallel()
+
+	out, errs, status := testutil.AssayWithEnv(t, []string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + blindModels(t)},
+		"demo", "--boards", "6")
+	if status != 3 {
+		t.Errorf("exit status %d, want 3", status)
+	}
+	testutil.WantText(t, out, "6 judged by the model", " 0 of ")
+	testutil.WantText(t, errs, "want at least 80 %")
 }

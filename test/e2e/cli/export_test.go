@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -25,9 +26,7 @@ func recordForExport(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	for i, v := range []inspection.Verdict{inspection.Fail, inspection.Review, inspection.Pass, inspection.Undetermined} {
 		e := storetest.Entry(uint64(i+1), v)
 		e.Frame.Serial = []string{"007", "=1+1", "板-3", ""}[i]
@@ -36,21 +35,19 @@ func recordForExport(t *testing.T) string {
 		e.Received = e.Received.Add(time.Duration(i) * time.Microsecond)
 		err = errors.Join(err, s.Commit(t.Context(), []inspection.Entry{e}))
 	}
-	_, refused := s.Dispose(
-		t.Context(),
-		storetest.Key(1).ID(),
-		inspection.Disposition{ID: "d", Kind: inspection.FalseCall, DefectID: 1, Operator: "李娜"},
-	)
-	if err := errors.Join(err, refused, s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	_, refused := s.Dispose(t.Context(), storetest.Key(1).ID(),
+		inspection.Disposition{ID: "d", Kind: inspection.FalseCall, DefectID: 1, Operator: "李娜"})
+	testutil.NoError(t, errors.Join(err, refused, s.Close()))
 	return dir
 }
 
 func TestExportIsReadByPandasAndDuckDB(t *testing.T) {
+	t.Parallel()
 	const readers = "pandas==3.1.2 pyarrow==27.0.0 duckdb==2.0.1"
-	t.Setenv("TZ", "Asia/Shanghai") // for the node and the readers
-	n := node(t, "node.data_dir="+recordForExport(t))
+	const zone = "TZ=Asia/Shanghai"
+	n := testutil.NewChildNode(t, "node.data_dir="+recordForExport(t)).UseTinyModel("tiny")
+	n.Env = []string{zone}
+	n.Start()
 	dir := t.TempDir()
 	for file, args := range map[string][]string{
 		"parts.parquet":   {"parts", "--format", "parquet"},
@@ -60,19 +57,13 @@ func TestExportIsReadByPandasAndDuckDB(t *testing.T) {
 		"defects.parquet": {"defects"},
 		"none.parquet":    {"parts", "--lot", "none"},
 	} {
-		if out, errs, status := assay(
-			t,
-			nil,
-			append([]string{"--addr", n.GRPC, "export", "--out", filepath.Join(dir, file)}, args...)...); status != 0 {
-			t.Fatalf("%s: exit status %d\n%s%s", file, status, out, errs)
-		}
+		n.MustAssay(append([]string{"export", "--out", filepath.Join(dir, file)}, args...)...)
 	}
-	out, err := pythontest.CommandWith(t.Context(), t, readers, "testdata/read_export.py", dir).CombinedOutput()
-	if t.Logf("%s", out); err != nil {
-		t.Error(err)
-	}
-	listed, _, _ := assay(t, nil, "--addr", n.GRPC, "results")
-	contains(t, listed, "SCORE", "0.875")
+	read := pythontest.CommandWith(t.Context(), t, readers, "testdata/read_export.py", dir)
+	read.Env = append(read.Env, zone)
+	t.Log(testutil.MustRun(t, read))
+	listed, _, _ := n.Assay("results")
+	testutil.WantText(t, listed, "SCORE", "0.875")
 }
 
 // halfExport ends without an error and without a summary.
@@ -84,18 +75,17 @@ func (halfExport) Export(_ *assayv1.ExportRequest, stream grpc.ServerStreamingSe
 	return stream.Send(&assayv1.ExportResponse{Message: &assayv1.ExportResponse_Chunk{Chunk: []byte("part_id\n")}})
 }
 
-func TestExportThatBrokeOffLeavesTheOldFile(t *testing.T) {
+func TestInterruptedExportKeepsTheOldFile(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "parts.csv")
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err := errors.Join(err, os.WriteFile(file, []byte("old"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, errors.Join(err, os.WriteFile(file, []byte("old"), 0o600)))
 	srv := grpc.NewServer()
 	assayv1.RegisterExportServiceServer(srv, halfExport{})
 	go func() { _ = srv.Serve(lis) }()
 	defer srv.Stop()
-	_, errs, status := assay(t, nil, "--addr", lis.Addr().String(), "export", "parts", "--out", file)
-	contains(t, errs, "was not written", "without its summary")
+	_, errs, status := testutil.Assay(t, "--addr", lis.Addr().String(), "export", "parts", "--out", file)
+	testutil.WantText(t, errs, "was not written", "without its summary")
 	text, _ := os.ReadFile(file)
 	if files, _ := os.ReadDir(filepath.Dir(file)); status != 1 || string(text) != "old" || len(files) != 1 {
 		t.Errorf("exit status %d, content %q, files %v", status, text, files)

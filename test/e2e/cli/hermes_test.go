@@ -1,73 +1,37 @@
 package cli_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
-	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/line/hermes"
 	"github.com/assay-vision/assay/internal/sim/hermessim"
 	"github.com/assay-vision/assay/internal/synthetic"
-	"github.com/assay-vision/assay/models/modeltest"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
-func TestDemoLineDivertsTheBadBoards(t *testing.T) {
-	out, errs, status := runProgram(
-		t,
-		"assay-lab",
-		[]string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + modeltest.Dir(t)},
-		"hermes",
-	)
-	if status != 0 {
-		t.Fatalf("exit status %d\n%s%s", status, out, errs)
-	}
-	contains(
-		t,
-		out,
-		"WAITING: board SN-3",
-		"Good magazine:   SN-1, SN-3, SN-5, SN-2\n",
-		"Reject magazine: SN-4, SN-6\n",
-	)
-}
-
 // A panel of two boards passes, comes again with a defect, blocks the line, and outlasts a kill of the machine.
-func TestHermesMachineWithARealNode(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	ok := func(errs ...error) {
-		t.Helper()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
-		}
-	}
-	until := func(is func() bool) {
-		t.Helper()
-		for !is() {
-			<-time.After(100 * time.Millisecond)
-			ok(ctx.Err())
-		}
-	}
+func TestHermesMachineRoutesPanelsByVerdict(t *testing.T) {
+	t.Parallel()
+	ctx := testutil.Context(t)
 	dir := t.TempDir()
 	recipes := t.TempDir()
 	boards := synthetic.DefaultSeries(synthetic.SetDemo)
 	boards.Products = 1
 	boards.Schedule = []synthetic.Flaws{3: {Defects: 3}, 4: {Defects: 3}, 7: {}}
 	series, err := synthetic.NewSeries(boards)
-	ok(err)
+	testutil.NoError(t, err)
 	state := filepath.Join(dir, "state")
 	belt := filepath.Join(dir, "belt")
-	ok(
+	testutil.NoError(
+		t,
 		series.WriteTemplates(filepath.Join(recipes, "templates")),
 		os.WriteFile(belt, []byte("#!/bin/sh\necho $1 >>\"$0.log\"\n"), 0o700),
 		os.WriteFile(
@@ -78,81 +42,54 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 			0o600,
 		),
 	)
-	n := node(t, "recipes.dir="+recipes, "arming.stations=l/s")
+	n := testutil.StartDemoNode(t, "recipes.dir="+recipes, "arming.stations=l/s")
 
 	var client cli.App
-	client.UseLocalNode(n.GRPC)
+	client.UseLocalNode(n.GRPCAddr())
 	stream, err := client.OpenStream(ctx, cli.CameraFlags{
 		Line:           "l",
 		Station:        "s",
 		Camera:         "c",
 		Recipe:         "panel",
-		ConnectTimeout: patience,
+		ConnectTimeout: testutil.Timeout,
 	}, nil)
-	ok(err)
+	testutil.NoError(t, err)
 	defer cli.CloseStream(ctx, stream, 0)
 	triggers := make(chan struct{}, 16)
 	agent := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { triggers <- struct{}{} }))
 	defer agent.Close()
 	up, err := hermessim.Listen(ctx, "127.0.0.1:0")
-	ok(err)
+	testutil.NoError(t, err)
 	defer up.Close()
 	images := 0
 	feed := func(panel hermes.Message) {
-		ok(up.Deliver(ctx, panel))
-		until(func() bool { return len(triggers) > 0 })
-		<-triggers
+		testutil.NoError(t, up.Deliver(ctx, panel))
+		testutil.Receive(t, "the camera is triggered", triggers)
 		for _, view := range []string{"left", "right"} {
 			b, err := series.Board(images)
-			ok(err)
+			testutil.NoError(t, err)
 			data, err := b.JPEG(95)
-			ok(err)
+			testutil.NoError(t, err)
 			image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
 			_, err = stream.Send(ctx, inspection.Frame{View: view, Reference: b.Reference, Image: image})
-			ok(err)
+			testutil.NoError(t, err)
 			images++
 		}
 	}
 
-	addr, err := childnode.FreeAddrs(1)
-	ok(err)
-	down := hermessim.NewDownstream(addr[0])
+	addr := testutil.PrivateAddr(t) // the machine comes back on it
+	down := hermessim.NewDownstream(addr)
 	start := func() (kill func()) {
-		cmd := exec.Command(
-			filepath.Join(bin, "assay"),
-			"--addr",
-			n.GRPC,
-			"hermes",
-			"machine",
-			"--line",
-			"l",
-			"--station",
-			"s",
-			"--upstream",
-			up.Addr(),
-			"--listen",
-			addr[0],
-			"--allow",
-			"127.0.0.1",
-			"--state",
-			state,
-			"--conveyor",
-			belt,
-			"--trigger",
-			agent.URL,
-			"--resume",
-			"1h",
-		)
-		cmd.Stdout = t.Output()
-		cmd.Stderr = t.Output()
-		ok(cmd.Start())
+		cmd := n.AssayCommand("hermes", "machine", "--line", "l", "--station", "s", "--upstream", up.Addr(), "--listen",
+			addr, "--allow", "127.0.0.1", "--state", state, "--conveyor", belt, "--trigger", agent.URL, "--resume",
+			"1h")
+		machine := testutil.StartProcess(t, cmd)
 		kill = func() {
-			cmd.Process.Kill()
-			cmd.Wait()
+			machine.Kill()
 			down.Close()
 		}
 		t.Cleanup(kill)
-		until(func() bool {
+		testutil.WaitFor(t, "the machine accepts the downstream connection", func() bool {
 			down.Close()
 			return down.Ready(ctx, hermes.Good) == nil
 		})
@@ -161,13 +98,13 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	take := func(serial string, q hermes.Quality, left, right int) {
 		t.Helper()
 		got, err := down.Take(ctx, hermes.Any)
-		ok(err, down.Ready(ctx, hermes.Good))
-		contains(t, got.String(), serial, fmt.Sprintf(`FailedBoard="%d"`, q), `Length="160.000"`,
+		testutil.NoError(t, err, down.Ready(ctx, hermes.Good))
+		testutil.WantText(t, got.String(), serial, fmt.Sprintf(`FailedBoard="%d"`, q), `Length="160.000"`,
 			fmt.Sprintf(`<SubBoards><SB Pos="1" St="%d"/><SB Pos="2" St="%d"/></SubBoards>`, left, right))
 	}
 	blocks := func(serial string) {
-		until(func() bool {
-			out, _, _ := assay(t, nil, "--addr", n.GRPC, "status")
+		testutil.WaitFor(t, "board "+serial+" blocks the line", func() bool {
+			out, _, _ := n.Assay("status")
 			return strings.Contains(out, "WAITING: board "+serial) && strings.Contains(out, "good boards only")
 		})
 	}
@@ -185,14 +122,12 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	unlabelled := hermessim.Board("")
 	feed(unlabelled)
 	blocks(unlabelled.BoardID())
-	out, errs, _ := assay(t, nil, "hermes", "remove", state)
-	contains(t, out+errs, unlabelled.BoardID()+" is removed")
+	out, errs, _ := testutil.Assay(t, "hermes", "remove", state)
+	testutil.WantText(t, out+errs, unlabelled.BoardID()+" is removed")
 
-	if _, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "repair", "P-1", "--by", "Li"); status != 0 {
-		t.Fatal(errs)
-	}
+	n.MustAssay("parts", "repair", "P-1", "--by", "Li")
 	feed(panel)
 	take("P-1", hermes.Good, 1, 1)
 	moves, _ := os.ReadFile(belt + ".log")
-	contains(t, strings.Join(strings.Fields(string(moves)), " "), "in out in out in in out")
+	testutil.WantText(t, strings.Join(strings.Fields(string(moves)), " "), "in out in out in in out")
 }

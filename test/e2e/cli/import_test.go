@@ -14,44 +14,22 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// fixture is a graph of internal/modelimport.
-func fixture(t *testing.T, name string) string {
+// onnxFixture is a graph of internal/modelimport.
+func onnxFixture(t *testing.T, name string) string {
 	t.Helper()
 	file, err := filepath.Abs(testutil.RepoPath("internal", "modelimport", "testdata", name+".onnx"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	return file
 }
 
-func TestImportLaysOutAVersion(t *testing.T) {
+func TestImportWritesAModelVersion(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	file := fixture(t, "peak-grid-gray")
-	out, errs, status := assay(
-		t,
-		nil,
-		"models",
-		"import",
-		file,
-		"--out",
-		dir,
-		"--name",
-		"grid",
-		"--labels",
-		"open, short,spur",
-	)
-	if status != 0 {
-		t.Fatalf("exit status %d\n%s%s", status, out, errs)
-	}
-	contains(
-		t,
-		out,
-		filepath.Join(dir, "grid", "1")+": Assay's own peak grid",
-		"Assumed, check them:",
-		" models push "+filepath.Join(dir, "grid", "1"),
-		" models activate grid@1",
-		"--set models.dir="+dir+" ",
-	)
+	file := onnxFixture(t, "peak-grid-gray")
+	out := testutil.MustAssay(t, "models", "import", file, "--out", dir, "--name", "grid", "--labels",
+		"open, short,spur")
+	testutil.WantText(t, out, filepath.Join(dir, "grid", "1")+": Assay's own peak grid", "Assumed, check them:",
+		" models push "+filepath.Join(dir, "grid", "1"), " models activate grid@1", "--set models.dir="+dir+" ")
 	if strings.Contains(out, models.Placeholder) {
 		t.Errorf("got\n%s\nwant nothing left to state", out)
 	}
@@ -61,9 +39,7 @@ func TestImportLaysOutAVersion(t *testing.T) {
 		t.Errorf("the graph is not the one that was imported: %v", err)
 	}
 	repo, err := models.Open(models.Dir(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	m, err := repo.Get("grid", "1")
 	if err != nil || !slices.Equal(m.Manifest.Labels, []string{"open", "short", "spur"}) {
 		t.Errorf("got %+v, %v; want a version that a node takes", m, err)
@@ -73,85 +49,65 @@ func TestImportLaysOutAVersion(t *testing.T) {
 	}
 }
 
-func TestImportWarnsOfTheNameOfAModelThatShips(t *testing.T) {
+func TestImportWarnsOfABuiltInModelName(t *testing.T) {
+	t.Parallel()
 	for name, warned := range map[string]bool{"steel": true, "steel-2": false} {
-		out, errs, status := assay(
-			t,
-			nil,
-			"models",
-			"import",
-			fixture(t, "peak-grid-gray"),
-			"--out",
-			t.TempDir(),
-			"--name",
-			name,
-			"--labels",
-			"open,short,spur",
-		)
+		out, errs, status := testutil.Assay(t, "models", "import", onnxFixture(t, "peak-grid-gray"), "--out",
+			t.TempDir(), "--name", name, "--labels", "open,short,spur")
 		if status != 0 || strings.Contains(out, "WARNING: a built-in model is called steel too") != warned {
 			t.Errorf("%s: exit status %d, %s%s\nwant a warning: %v", name, status, out, errs, warned)
 		}
 	}
 }
 
-func TestImportLeavesOpenWhatItCannotKnow(t *testing.T) {
+func TestImportMarksUnknownManifestFields(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	out, errs, status := assay(t, nil, "models", "import", fixture(t, "peak-grid"), "--out", dir)
+	out, errs, status := testutil.Assay(t, "models", "import", onnxFixture(t, "peak-grid"), "--out", dir)
 	if status != 3 {
 		t.Errorf("exit status %d, want 3", status)
 	}
-	contains(t, out, "Unknown, fill them in:", "inputs[0].sources", "it is refused until nothing in it is UNKNOWN")
-	contains(t, errs, "3 values must be filled in: edit "+filepath.Join(dir, "peak-grid", "1", models.ManifestFile))
+	testutil.WantText(t, out, "Unknown, fill them in:", "inputs[0].sources",
+		"it is refused until nothing in it is UNKNOWN")
+	testutil.WantText(t, errs,
+		"3 values must be filled in: edit "+filepath.Join(dir, "peak-grid", "1", models.ManifestFile))
 	repo, err := models.Open(models.Dir(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	if _, err := repo.Get("peak-grid", "1"); err == nil || !strings.Contains(err.Error(), "labels: UNKNOWN: state it") {
 		t.Errorf("got %v, want a version that no node takes", err)
 	}
 
 	labels := filepath.Join(dir, "labels.txt")
-	if err := os.WriteFile(labels, []byte("open\r\nshort\n\nspur \n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	out, errs, status = assay(
-		t,
-		nil,
-		"--json",
-		"models",
-		"import",
-		fixture(t, "peak-grid"),
-		"--out",
-		dir,
-		"--labels-file",
-		labels,
-		"--force",
-	)
-	var said struct {
+	testutil.WriteFile(t, labels, "open\r\nshort\n\nspur \n")
+	out, errs, status = testutil.Assay(t, "--json", "models", "import", onnxFixture(t, "peak-grid"), "--out", dir,
+		"--labels-file", labels, "--force")
+	var printed struct {
 		Dir      string
 		Decoder  string
 		Complete bool
-		Fields   []struct{ Field, Value, Standing, Why string }
+		Fields   []struct{ Field, Value, Confidence, Why string }
 	}
-	if err := json.Unmarshal([]byte(out), &said); err != nil || status != 3 {
+	if err := json.Unmarshal([]byte(out), &printed); err != nil || status != 3 {
 		t.Fatalf("exit status %d, %v in %s%s", status, err, out, errs)
 	}
-	if said.Dir != filepath.Join(dir, "peak-grid", "2") || said.Decoder != models.DecoderPeakGrid || said.Complete ||
-		len(said.Fields) < 10 {
-		t.Errorf("got %+v", said)
+	if printed.Dir != filepath.Join(dir, "peak-grid", "2") || printed.Decoder != models.DecoderPeakGrid ||
+		printed.Complete ||
+		len(printed.Fields) < 10 {
+		t.Errorf("got %+v", printed)
 	}
-	contains(t, out, `{"field":"labels","value":"[open, short, spur]","confidence":"known","why":"from --labels"}`)
+	testutil.WantText(t, out,
+		`{"field":"labels","value":"[open, short, spur]","confidence":"known","why":"from --labels"}`)
 }
 
 // TestImportOverwritesNothing imports one graph several times, with a version missing in between.
 func TestImportOverwritesNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	importIt := func(name string, more ...string) (errs string, status int) {
-		_, errs, status = assay(
+		_, errs, status = testutil.Assay(
 			t,
-			nil,
 			append(
-				[]string{"models", "import", fixture(t, name), "--out", dir, "--name", "m", "--labels", "a,b,c"},
+				[]string{"models", "import", onnxFixture(t, name), "--out", dir, "--name", "m", "--labels", "a,b,c"},
 				more...)...)
 		return errs, status
 	}
@@ -159,14 +115,12 @@ func TestImportOverwritesNothing(t *testing.T) {
 		t.Fatal(errs)
 	}
 	edited := filepath.Join(dir, "m", "1", models.ManifestFile)
-	if err := os.WriteFile(edited, []byte("# mine\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testutil.WriteFile(t, edited, "# mine\n")
 	errs, status := importIt("peak-grid-gray")
 	if status != 1 {
 		t.Errorf("the same graph again: exit status %d, want 1", status)
 	}
-	contains(t, errs, "the graph is "+filepath.Join(dir, "m", "1")+" already", "--force")
+	testutil.WantText(t, errs, "the graph is "+filepath.Join(dir, "m", "1")+" already", "--force")
 	if err := os.Mkdir(filepath.Join(dir, "m", "7"), 0o750); err != nil { // taken, if empty
 		t.Fatal(err)
 	}
@@ -190,16 +144,13 @@ func TestImportOverwritesNothing(t *testing.T) {
 }
 
 func TestImportErrorsNameTheRemedy(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	damaged := filepath.Join(dir, "damaged.onnx")
-	if err := os.WriteFile(damaged, []byte("PK\x03\x04"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testutil.WriteFile(t, damaged, "PK\x03\x04")
 	large := filepath.Join(dir, "large.onnx")
 	// a sparse file
-	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraphBytes+1)); err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraphBytes+1)))
 	for _, c := range []struct {
 		args   []string
 		status int
@@ -217,25 +168,18 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 		{[]string{large}, 1, []string{"large.onnx", "1073741825 bytes"}},
 		{[]string{dir, "--name", "x"}, 1, []string{"it is a folder"}},
 		{[]string{filepath.Join(dir, "no.onnx")}, 1, []string{"no.onnx"}},
-		{[]string{fixture(t, "yolov8-pose")}, 1, []string{"yolov8-pose.onnx", "export a detect"}},
-		{[]string{fixture(t, "yolov8"), "--labels", "a"}, 1, []string{"labels: 1 for a graph of 3 classes: add 2"}},
-		{[]string{fixture(t, "yolov8"), "--decoder", "guess"}, 1, []string{`--decoder "guess" does not fit`}},
-		{[]string{fixture(t, "yolov8"), "--out", damaged}, 1, []string{"--out"}},
+		{[]string{onnxFixture(t, "yolov8-pose")}, 1, []string{"yolov8-pose.onnx", "export a detect"}},
+		{[]string{onnxFixture(t, "yolov8"), "--labels", "a"}, 1, []string{"labels: 1 for a graph of 3 classes: add 2"}},
+		{[]string{onnxFixture(t, "yolov8"), "--decoder", "guess"}, 1, []string{`--decoder "guess" does not fit`}},
+		{[]string{onnxFixture(t, "yolov8"), "--out", damaged}, 1, []string{"--out"}},
 	} {
-		out, errs, status := assay(
-			t,
-			nil,
+		out, errs, status := testutil.Assay(t,
 			append([]string{"models", "import", "--out", filepath.Join(dir, "out")}, c.args...)...)
 		if status != c.status || out != "" {
-			t.Errorf(
-				"assay models import %v: exit status %d and %q, want %d and nothing",
-				c.args,
-				status,
-				out,
-				c.status,
-			)
+			t.Errorf("assay models import %v: exit status %d and %q, want %d and nothing",
+				c.args, status, out, c.status)
 		}
-		contains(t, errs, c.wants...)
+		testutil.WantText(t, errs, c.wants...)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "out")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want nothing written", err)
@@ -243,52 +187,33 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 }
 
 // The README's next command after the import, typed as it stands, finds the model.
-func TestReadmesNextCommandFindsTheImport(t *testing.T) {
-	readme, err := os.ReadFile(testutil.RepoPath("README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestReadmeCommandFindsTheImportedModel(t *testing.T) {
+	t.Parallel()
+	readme := testutil.ReadFile(t, testutil.RepoPath("README.md"))
 	_, rest, ok := strings.Cut(string(readme), "`bin/assay models import scratch-net.onnx`")
 	_, rest, ok2 := strings.Cut(rest, "\n    bin/assayd --set models.dir=")
 	if !ok || !ok2 {
 		t.Fatal("the README no longer shows the import and then a node on it")
 	}
-	graph, err := os.ReadFile(fixture(t, "yolov8"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Chdir(t.TempDir())
-	if err := os.WriteFile("scratch-net.onnx", graph, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	out, errs, status := assay(t, nil, "models", "import", "scratch-net.onnx")
-	if status != 0 {
-		t.Fatalf("exit status %d\n%s", status, errs)
-	}
+	graph := testutil.ReadFile(t, onnxFixture(t, "yolov8"))
+	cmd := testutil.Command(t, "assay", "models", "import", "scratch-net.onnx")
+	cmd.Dir = t.TempDir()
+	testutil.WriteFile(t, filepath.Join(cmd.Dir, "scratch-net.onnx"), graph)
+	out := testutil.MustRun(t, cmd)
 	dir := strings.Fields(rest)[0]
-	contains(t, out, "assayd --set models.dir="+dir+" --set recipes.dir=my-recipes\n")
-	repo, err := models.Open(models.Dir(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.WantText(t, out, "assayd --set models.dir="+dir+" --set recipes.dir=my-recipes\n")
+	repo, err := models.Open(models.Dir(filepath.Join(cmd.Dir, dir)))
+	testutil.NoError(t, err)
 	if _, err := repo.Get("scratch-net", ""); err != nil {
 		t.Errorf("a node with models.dir=%s: %v", dir, err)
 	}
 }
 
-func TestImportMergesPyTorchsDataFile(t *testing.T) {
+func TestImportMergesPyTorchExternalData(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	out, errs, _ := assay(
-		t,
-		nil,
-		"models",
-		"import",
-		testutil.RepoPath("internal/cli/modelcmd/testdata/pytorch/t.onnx"),
-		"--out",
-		dir,
-		"--labels",
-		"a,b,c",
-	)
+	out, errs, _ := testutil.Assay(t, "models", "import",
+		testutil.RepoPath("internal/cli/modelcmd/testdata/pytorch/t.onnx"), "--out", dir, "--labels", "a,b,c")
 	graph, err := os.ReadFile(filepath.Join(dir, "t", "1", models.GraphFile))
 	weights, err2 := os.ReadFile(testutil.RepoPath("internal/cli/modelcmd/testdata/pytorch/t.onnx.data"))
 	if err := errors.Join(err, err2); err != nil {

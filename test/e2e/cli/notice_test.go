@@ -1,9 +1,7 @@
 package cli_test
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,14 +11,12 @@ import (
 )
 
 // NOTICE names every module that is in the programs, and no other. A name covers the modules below it, such as its /v2.
-func TestNoticeNamesTheModulesOfThePrograms(t *testing.T) {
-	notice, err := os.ReadFile(testutil.RepoPath("NOTICE"))
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestNoticeListsTheLinkedModules(t *testing.T) {
+	t.Parallel()
+	notice := testutil.ReadFile(t, testutil.RepoPath("NOTICE"))
 	_, section, _ := strings.Cut(string(notice), "Go modules compiled into the programs")
 	named := submatches(`\s([a-z.]+\.[a-z]+/[\w./-]*\w)`, section)
-	out, err := exec.CommandContext(t.Context(), "go", "version", "-m", filepath.Join(bin, "assay"), filepath.Join(bin, "assayd")).
+	out, err := exec.Command("go", "version", "-m", testutil.Program(t, "assay"), testutil.Program(t, "assayd")).
 		Output()
 	linked := submatches(`\tdep\t(\S+)`, string(out))
 	if err != nil || len(linked) == 0 {

@@ -2,30 +2,25 @@ package cli_test
 
 import (
 	"net"
-	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
 // A plant's PC often has the office's proxy in its environment: what goes to a node must not go there.
-func TestNoCommandAsksTheProxyOfTheEnvironment(t *testing.T) {
-	n := node(t)
-	series, _ := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
+func TestCommandsIgnoreTheEnvironmentsProxy(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartDemoNode(t, "listen.grpc=127.0.0.1:0")
+	series := testutil.Series(t, synthetic.SetDemo)
 	board, err := series.Board(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	data, _ := board.JPEG(95)
-	pictures := t.TempDir()
-	if err := os.WriteFile(filepath.Join(pictures, "p.jpg"), data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	_, port, err := net.SplitHostPort(n.GRPC)
-	if err != nil {
-		t.Fatal(err)
-	}
+	imageDir := t.TempDir()
+	testutil.WriteFile(t, filepath.Join(imageDir, "p.jpg"), data)
+	_, port, err := net.SplitHostPort(n.GRPCAddr())
+	testutil.NoError(t, err)
 	addr := "0.0.0.0:" + port // this host, and unlike 127.0.0.1 no address that libraries spare the proxy by themselves
 	proxy := "http://127.0.0.1:1"
 	env := []string{
@@ -41,16 +36,13 @@ func TestNoCommandAsksTheProxyOfTheEnvironment(t *testing.T) {
 		{"status"},
 		{"models"},
 		{"results"},
-		{"stream", "-r", "demo-board", "--reference", board.Reference, "--budget", "1m", pictures},
+		{"stream", "-r", "demo-board", "--reference", board.Reference, "--budget", "1m", imageDir},
 		{"bench", "-r", "demo-board", "--boards", "1", "--seconds", "0.1", "--budget", "1m"},
 	} {
 		t.Run(args[0], func(t *testing.T) {
 			// 3: it ran to its end
-			if _, errs, status := assay(
-				t,
-				env,
-				append([]string{"--addr", addr}, args...)...); status != 0 &&
-				status != 3 {
+			_, errs, status := testutil.AssayWithEnv(t, env, append([]string{"--addr", addr}, args...)...)
+			if status != 0 && status != 3 {
 				t.Errorf("exit status %d\n%s", status, errs)
 			}
 		})

@@ -2,8 +2,6 @@ package cli_test
 
 import (
 	"log/slog"
-	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,28 +9,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
 func TestBackupRestoreRelease(t *testing.T) {
+	t.Parallel()
 	old := t.TempDir()
 	backup := t.TempDir()
-	data := t.TempDir()
+	data := testutil.ShortTempDir(t)
 	s, err := store.Open(t.Context(), store.Config{Dir: old}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	defer s.Close()
-	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Pass)}); err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Pass)}))
 	for _, step := range [][2]string{{"backup", old}, {"restore", data}} {
-		if out, err := exec.Command(filepath.Join(bin, "assayd"), step[0], backup, "--set", "node.data_dir="+step[1]).
-			CombinedOutput(); err != nil {
-			t.Fatalf("assayd %s: %v\n%s", step[0], err, out)
-		}
+		testutil.MustRun(t, testutil.Command(t, "assayd", step[0], backup, "--set", "node.data_dir="+step[1]))
 	}
-	n := node(t, "node.data_dir="+data)
-	interlock := []string{"--addr", n.GRPC, "interlock", "SN0001", "--line", "L1", "--station", "S1"}
+	n := testutil.StartDemoNode(t, "node.data_dir="+data)
+	interlock := []string{"--addr", n.GRPCAddr(), "interlock", "SN0001", "--line", "L1", "--station", "S1"}
 	for _, c := range []struct {
 		args   []string
 		status int
@@ -40,17 +33,17 @@ func TestBackupRestoreRelease(t *testing.T) {
 	}{
 		{[]string{"release", "SN0001"}, 2, "--reason"},
 		{[]string{"release", "--reason", "checked"}, 2, "--all"},
-		{[]string{"--addr", n.GRPC, "release", "--all", "--reason", "checked"}, 1, "admin"},
+		{[]string{"--addr", n.GRPCAddr(), "release", "--all", "--reason", "checked"}, 1, "admin"},
 		{interlock, 3, "RESTORED"},
 		{[]string{"release", "SN0001", "--reason", "checked"}, 0, "Released SN0001"},
 		{interlock, 0, "may pass"},
 	} {
-		out, errs, status := assay(t, []string{"ASSAYD_NODE__DATA_DIR=" + data}, c.args...)
+		out, errs, status := testutil.AssayWithEnv(t, []string{"ASSAYD_NODE__DATA_DIR=" + data}, c.args...)
 		if status != c.status {
 			t.Errorf("assay %q: exit status %d, want %d", c.args, status, c.status)
 		}
-		contains(t, out+errs, c.says)
+		testutil.WantText(t, out+errs, c.says)
 	}
-	out, _, _ := assay(t, nil, "--addr", n.GRPC, "status")
-	contains(t, out, "the store was restored")
+	out, _, _ := n.Assay("status")
+	testutil.WantText(t, out, "the store was restored")
 }

@@ -2,22 +2,19 @@ package cli_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
-func TestANodeJudgesAgainstAGerberTemplate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a node")
-	}
+func TestGerberTemplateServesAsReference(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testutil.WriteFile(t, path, text)
 		return path
 	}
 	gerber := func(name, body string) string { // coordinates in hundredths of a mm
@@ -27,33 +24,20 @@ func TestANodeJudgesAgainstAGerberTemplate(t *testing.T) {
 	outline := gerber("edge.gbr", "X0Y0D02* X1333D01* Y1333D01* X0D01* Y0D01*")
 	tracks := ""
 	for y := 100; y < 1300; y += 160 {
-		tracks += fmt.Sprintf(
-			"D10* X150Y%[1]dD02* X1180D01* X300Y%[2]dD02* X1000D01* D11* X150Y%[1]dD03* X1180D03* ",
-			y,
-			y+80,
-		)
+		tracks += fmt.Sprintf("D10* X150Y%[1]dD02* X1180D01* X300Y%[2]dD02* X1000D01* D11* X150Y%[1]dD03* X1180D03* ",
+			y, y+80)
 	}
 	render := func(name, body string) string {
 		out := filepath.Join(dir, name+".png")
-		stdout, stderr, _ := assay(
-			t,
-			nil,
-			"template",
-			gerber("layer.gbr", body),
-			"--outline",
-			outline,
-			"--scale",
-			"48",
-			"--out",
-			out,
-		)
-		contains(t, stdout+stderr, "640x640 px")
+		stdout, stderr, _ := testutil.Assay(t, "template", gerber("layer.gbr", body), "--outline", outline, "--scale",
+			"48", "--out", out)
+		testutil.WantText(t, stdout+stderr, "640x640 px")
 		return out
 	}
 	render("recipes/templates/top", tracks)
 	write("recipes/board.yaml", "name: board\nmodel: pcb-pair\nreference: {folder: templates}\nbudget: 60s\n"+
 		"classes: {\"*\": {reject_at: 0.49}}\n")
-	n := node(t, "recipes.dir="+filepath.Join(dir, "recipes"))
+	n := testutil.StartDemoNode(t, "recipes.dir="+filepath.Join(dir, "recipes"))
 	for i, c := range []struct{ change, want string }{
 		{"", `"verdict":"PASS"`},
 		{"%LPC*% D12* X600Y390D02* Y450D01*", `"open"`},
@@ -61,7 +45,8 @@ func TestANodeJudgesAgainstAGerberTemplate(t *testing.T) {
 		{"%TF.FilePolarity,Negative*%", `"REFERENCE"`},
 	} {
 		frame := render(fmt.Sprint("frame", i), tracks+c.change)
-		stdout, stderr, _ := assay(t, nil, "stream", "--addr", n.GRPC, "--json", "-r", "board", "--view", "top", frame)
-		contains(t, stdout+stderr, c.want)
+		stdout, stderr, _ := testutil.Assay(t, "stream", "--addr", n.GRPCAddr(), "--json", "-r", "board", "--view",
+			"top", frame)
+		testutil.WantText(t, stdout+stderr, c.want)
 	}
 }

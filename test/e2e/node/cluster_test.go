@@ -1,78 +1,52 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
-	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// freeAddress is host:port on which nothing listens.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	addrs, err := childnode.FreeAddrs(1)
-	if err != nil {
-		t.Fatal(err)
+// joinCluster configures a node that is not started as a member of a cluster, which it finds through the seeds.
+func joinCluster(n *testutil.Node, name string, db postgres.Config, seeds ...*testutil.Node) *testutil.Node {
+	n.Config.Node.Name = name
+	n.UseDatabase(db)
+	n.ListenCluster()
+	for _, seed := range seeds {
+		n.Config.Cluster.Join = append(n.Config.Cluster.Join, seed.ClusterAddr())
 	}
-	return addrs[0]
+	return n
 }
 
-// databases has the database of each running test's cluster.
-var databases sync.Map
-
-// inCluster names a node of the test's cluster, and the one address at which it looks for the others.
-func inCluster(t *testing.T, name, join string) func(*config.Config) {
-	t.Helper()
-	db, ok := databases.Load(t)
-	if !ok {
-		db = recordIn(pgtest.Database(t))
-		databases.Store(t, db)
-		t.Cleanup(func() { databases.Delete(t) })
-	}
-	return func(c *config.Config) {
-		c.Record, _ = db.(config.Record)
-		c.Node.Name = name
-		c.Listen.Cluster = "127.0.0.1:0"
-		c.Cluster.Join = []string{join}
-	}
-}
-
-func members(t *testing.T, n *nodetest.Node) []*assayv1.Member {
+func members(t *testing.T, n *testutil.Node) []*assayv1.Member {
 	t.Helper()
 	resp, err := assayv1.NewClusterServiceClient(n.Conn()).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	return resp.GetMembers()
 }
 
 // waitMembers waits until a node knows these others, and what they have to do.
-func waitMembers(t *testing.T, n *nodetest.Node, want ...string) []*assayv1.Member {
+func waitMembers(t *testing.T, n *testutil.Node, want ...string) []*assayv1.Member {
 	t.Helper()
 	var got []*assayv1.Member
-	nodetest.Until(t, fmt.Sprintf("%s and %q are the members", n.Config.Node.Name, want), func() error {
+	testutil.Eventually(t, fmt.Sprintf("%s and %q are the members", n.Config.Node.Name, want), func() error {
 		got = members(t, n)
 		var names []string
 		for _, m := range got[1:] {
@@ -88,48 +62,36 @@ func waitMembers(t *testing.T, n *nodetest.Node, want ...string) []*assayv1.Memb
 	return got
 }
 
-func TestNodesKnowEachOther(t *testing.T) {
-	seed := freeAddress(t)
-	a := nodetest.Start(t, func(c *config.Config) {
-		inCluster(t, "a", seed)(c)
-		c.Listen.Cluster = seed
-	})
-	b := nodetest.Start(t, inCluster(t, "b", seed))
-	if got := waitMembers(
-		t,
-		a,
-		"b",
-	); got[0].GetGrpc() != a.GRPCAddr() || got[1].GetGrpc() != b.GRPCAddr() || got[1].GetHttp() != b.HTTPAddr() ||
+func TestClusterMembersDiscoverEachOther(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := joinCluster(testutil.NewNode(t), "a", db).Start()
+	b := joinCluster(testutil.NewNode(t), "b", db, a).Start()
+	got := waitMembers(t, a, "b")
+	if got[0].GetGrpc() != a.GRPCAddr() || got[1].GetGrpc() != b.GRPCAddr() || got[1].GetHttp() != b.HTTPAddr() ||
 		got[1].GetVersion() != "test" {
 		t.Errorf("got %v, want a and b with their addresses", got)
 	}
 	waitMembers(t, b, "a")
-	if _, _, metrics := a.Get(
-		"/metrics",
-		nil,
-	); !strings.Contains(string(metrics), "assay_cluster_members 1") ||
-		!strings.Contains(string(metrics), `assay_cluster_member_info{member="b",version=`) {
+	metrics := a.Metrics()
+	if !strings.Contains(metrics, "assay_cluster_members 1") ||
+		!strings.Contains(metrics, `assay_cluster_member_info{member="b",version=`) {
 		t.Error("/metrics does not say that there is one other node")
 	}
 
 	// A third one of a name that runs already does not start. Its data directory says that it is another node.
-	taken := nodetest.Prepare(t, inCluster(t, "b", seed))
-	if n, err := node.New(
-		t.Context(),
-		taken.Config,
-		"test",
-		slog.New(slog.DiscardHandler),
-	); err == nil ||
-		!strings.Contains(err.Error(), "node.name") {
+	taken := joinCluster(testutil.NewNode(t), "b", db, a)
+	started, err := node.New(t.Context(), taken.Config, "test", slog.New(slog.DiscardHandler))
+	if err == nil || !strings.Contains(err.Error(), "node.name") {
 		t.Errorf("a second node called b: got %v, want an error that says what to set", err)
-		if n != nil {
-			_ = n.Close(context.Background())
+		if started != nil {
+			_ = started.Close(context.Background())
 		}
 	}
 
 	b.Stop() // and says so
 	waitMembers(t, a)
-	b.Config.Listen.GRPC = "127.0.0.1:0"
+	b.Config.Listen.GRPC = testutil.LoopbackHost(t) + ":0"
 	b.Start()
 	if got := waitMembers(t, a, "b"); got[1].GetGrpc() != b.GRPCAddr() {
 		t.Errorf("got %v, want b on its new port", got[1])
@@ -137,31 +99,29 @@ func TestNodesKnowEachOther(t *testing.T) {
 }
 
 // A job order that one node was given holds at all, and at one that was away as soon as it takes frames again.
-func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
-	seed := freeAddress(t)
-	a := nodetest.Start(t, func(c *config.Config) {
-		inCluster(t, "a", seed)(c)
-		c.Listen.Cluster = seed
-	})
-	b := nodetest.Start(t, inCluster(t, "b", seed))
+func TestJobOrderAppliesToAllNodes(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := joinCluster(testutil.NewNode(t), "a", db).Start()
+	b := joinCluster(testutil.NewNode(t), "b", db, a).Start()
 	waitMembers(t, a, "b")
 	waitMembers(t, b, "a")
-	set := func(at *nodetest.Node, lot string) {
+	set := func(at *testutil.Node, lot string) {
 		t.Helper()
-		resp, err := assayv1.NewJobServiceClient(at.Conn()).
-			SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: lot, By: "mes"})
+		resp, err := assayv1.NewJobServiceClient(at.Conn()).SetJob(t.Context(),
+			&assayv1.SetJobRequest{Line: "l", Station: "s", Lot: lot, By: "mes"})
 		if err != nil {
 			t.Fatalf("got %v, %v", resp, err)
 		}
 	}
-	hold := func(at *nodetest.Node, lot string) {
+	hold := func(at *testutil.Node, lot string) {
 		t.Helper()
-		resp, err := assayv1.NewJobServiceClient(at.Conn()).
-			GetJob(t.Context(), &assayv1.GetJobRequest{Line: "l", Station: "s"})
+		resp, err := assayv1.NewJobServiceClient(at.Conn()).GetJob(t.Context(),
+			&assayv1.GetJobRequest{Line: "l", Station: "s"})
 		if err != nil || resp.GetJob().GetLot() != lot {
 			t.Errorf("got %v, %v; want lot %s", resp, err, lot)
 		}
-		nodetest.Until(t, "a frame gets lot "+lot, func() error {
+		testutil.Eventually(t, "a frame gets lot "+lot, func() error {
 			frame := inspection.Frame{Recipe: "none", Budget: time.Minute} // it is recorded all the same
 			if got := recordFrame(t, at, frame).GetFrame().GetLot(); got != lot {
 				return fmt.Errorf("got %q", got)
@@ -186,49 +146,40 @@ func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 	hold(b, "L4")
 }
 
-// together is a cluster of nodes that judge boards.
-func together(t *testing.T, names ...string) []*testNode {
+// startPair starts a cluster of two nodes that judge boards, each with one inference thread.
+func startPair(t *testing.T) (a, b *testutil.Node) {
 	t.Helper()
-	seed := freeAddress(t)
-	var all []*testNode
-	for i, name := range names {
-		h := prepare(t, func(c *config.Config) {
-			inCluster(t, name, seed)(c)
-			if i == 0 {
-				c.Listen.Cluster = seed
-			}
-			c.Inference.Threads = 1
-		})
-		h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards))
-		h.Start()
-		h.WaitReady()
-		all = append(all, h)
+	db := pgtest.Database(t)
+	start := func(name string, seeds ...*testutil.Node) *testutil.Node {
+		n := testutil.NewNode(t, func(c *config.Config) { c.Inference.Threads = 1 })
+		n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+		return joinCluster(n, name, db, seeds...).Start()
 	}
-	for i, h := range all {
-		others := slices.Delete(slices.Clone(names), i, i+1)
-		waitMembers(t, h.Node, others...)
-	}
-	return all
+	a = start("a")
+	b = start("b", a)
+	waitMembers(t, a.WaitReady(), "b")
+	waitMembers(t, b.WaitReady(), "a")
+	return a, b
 }
 
-func TestAnotherNodeJudgesAndHomeRecords(t *testing.T) {
-	nodes := together(t, "a", "b")
-	a, b := nodes[0], nodes[1]
-	s := a.camera("cam-1", nil)
+func TestForwardedFrameIsRecordedByTheReceivingNode(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	s := a.NewCamera("cam-1")
 	var forwarded inspection.Judgement
-	nodetest.Until(t, "b judges frames of a", func() error {
+	testutil.Eventually(t, "b judges frames of a", func() error {
 		var burst []inspection.Frame // rendered first: that may take longer than judging, and then no frame would wait
 		for i := range 6 {
-			burst = append(burst, a.board(i, inspection.FormatPNG))
+			burst = append(burst, a.Board(i, inspection.FormatPNG))
 		}
 		var tickets []*camera.Ticket
 		for _, frame := range burst {
-			tickets = append(tickets, a.send(s, frame))
+			tickets = append(tickets, a.Send(s, frame))
 		}
 		for _, ticket := range tickets {
-			o := a.settled(ticket)
+			o := a.WaitAnswer(ticket)
 			if o.Answer.Judgement.Node == "b" {
-				forwarded = a.get(o.Answer.ID).Primary()
+				forwarded = a.Result(o.Answer.ID).Primary()
 			}
 		}
 		if forwarded.Node == "" {
@@ -236,16 +187,16 @@ func TestAnotherNodeJudgesAndHomeRecords(t *testing.T) {
 		}
 		return nil
 	})
-	if want := a.recipe(boards).
-		GetRef(); forwarded.Recipe != proto.ToRecipeRef(want) ||
-		b.recipe(boards).GetRef().GetRevision() != want.GetRevision() {
+	want := a.Recipe(testutil.Boards).GetRef()
+	if forwarded.Recipe != proto.ToRecipeRef(want) ||
+		b.Recipe(testutil.Boards).GetRef().GetRevision() != want.GetRevision() {
 		t.Errorf("judged by %+v, want a's %v", forwarded.Recipe, want)
 	}
 	if forwarded.Timings.Forward <= 0 || forwarded.Timings.ComputeInfer <= 0 ||
 		forwarded.Source != inspection.SourceModel {
 		t.Errorf("got %+v, want b's work and the way to it", forwarded)
 	}
-	for _, r := range b.list(inspection.Query{Simulated: inspection.SimulatedInclude}) {
+	for _, r := range b.ListResults(inspection.Query{Simulated: inspection.SimulatedInclude}) {
 		if r.Node != "a" {
 			t.Errorf("result %s was recorded by %q, want a", r.ID, r.Node)
 		}
@@ -253,17 +204,17 @@ func TestAnotherNodeJudgesAndHomeRecords(t *testing.T) {
 }
 
 // A camera that lost its node's answer sends the frame to another one, and both have it.
-func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
-	nodes := together(t, "a", "b")
-	a, b := nodes[0], nodes[1]
-	frame := a.board(a.good(), inspection.FormatPNG)
-	first := a.raw("cam-1", "01JD0000000000000000000000").deliver(frame, 1, 1)
-	second := b.raw("cam-1", "01JD0000000000000000000000").deliver(frame, 1, 2)
+func TestFrameSentToTwoNodesHasOneResult(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	frame := a.GoodBoard(inspection.FormatPNG)
+	first := newRawCamera(a, "cam-1", "01JD0000000000000000000000").deliver(frame, 1, 1)
+	second := newRawCamera(b, "cam-1", "01JD0000000000000000000000").deliver(frame, 1, 2)
 	if first.ID != second.ID || !first.Recorded || !second.Recorded {
 		t.Fatalf("got %+v and %+v, want both recorded under one id", first, second)
 	}
-	for _, n := range nodes {
-		if all := n.list(inspection.Query{}); len(all) != 1 || all[0].ID != first.ID {
+	for _, n := range []*testutil.Node{a, b} {
+		if all := n.ListResults(inspection.Query{}); len(all) != 1 || all[0].ID != first.ID {
 			t.Errorf("%s lists %+v, want the frame once", n.Config.Name(), all)
 		}
 	}
@@ -271,23 +222,20 @@ func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
 
 // What a browser gets of a result is the same at every node: the bytes, a part of them, and by what it knows that
 // nothing changed.
-func TestImagesAreTheSameAtEveryNode(t *testing.T) {
-	seed := freeAddress(t)
-	a := evidenceNode(
-		t,
-		"anomaly",
-		"output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
-		inCluster(t, "a", seed),
-		func(c *config.Config) { c.Listen.Cluster = seed },
-	)
-	b := nodetest.Start(t, inCluster(t, "b", seed))
+func TestImagesAreServedAlikeByEveryNode(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	const output = "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]"
+	a := joinCluster(evidenceNode(t, "anomaly", output), "a", db).Start().WaitReady()
+	b := joinCluster(testutil.NewNode(t), "b", db, a).Start()
 	waitMembers(t, b, "a")
-	at := "/v1/results/" + string(a.judge(a.camera("cam-1", nil), dark(t, true)).Answer.ID)
+	at := "/v1/results/" + string(a.Judge(a.NewCamera("cam-1"), darkFrame(t, true)).Answer.ID)
 	var tag string
-	nodetest.Until(t, "the image is kept", func() error {
-		status, header, _ := a.Get(at+"/image", nil)
-		if tag = header.Get("ETag"); status != 200 || tag == "" {
-			return fmt.Errorf("status %d, ETag %q", status, tag)
+	testutil.Eventually(t, "the image is kept", func() error {
+		resp := a.GetWithHeader(at+"/image", nil)
+		tag = resp.Header.Get("ETag")
+		if resp.Status != http.StatusOK || tag == "" {
+			return fmt.Errorf("status %d, ETag %q", resp.Status, tag)
 		}
 		return nil
 	})
@@ -302,119 +250,72 @@ func TestImagesAreTheSameAtEveryNode(t *testing.T) {
 		{"/heatmap", nil, 200},
 		{"/view?width=64", nil, 200},
 	} {
-		status, header, body := b.Get(at+ask.path, ask.header)
-		_, own, same := a.Get(at+ask.path, ask.header)
-		header.Del("Date")
-		own.Del("Date")
-		if status != ask.want || !bytes.Equal(body, same) || !reflect.DeepEqual(header, own) {
-			t.Errorf(
-				"%s with %v: got %d, %d bytes and %v; want %d, %d bytes and %v",
-				ask.path,
-				ask.header,
-				status,
-				len(body),
-				header,
-				ask.want,
-				len(same),
-				own,
-			)
+		remote := b.GetWithHeader(at+ask.path, ask.header)
+		local := a.GetWithHeader(at+ask.path, ask.header)
+		remote.Header.Del("Date")
+		local.Header.Del("Date")
+		if remote.Status != ask.want || !reflect.DeepEqual(remote, local) {
+			t.Errorf("%s with %v: got %d, %d bytes and %v; want %d, %d bytes and %v",
+				ask.path, ask.header, remote.Status, len(remote.Body), remote.Header, ask.want, len(local.Body),
+				local.Header)
 		}
 	}
 	a.Stop()
-	if status, _, body := b.Get(
-		at+"/image",
-		nil,
-	); status != 503 ||
-		!strings.Contains(string(body), "the image is on node a") {
+	status, body := b.Get(at + "/image")
+	if status != 503 || !strings.Contains(body, "the image is on node a") {
 		t.Errorf("the image of a node that is away: got %d %s, want 503 and its name", status, body)
 	}
-	if status, _, body := b.Get(at, nil); status != 200 {
+	if status, body := b.Get(at); status != 200 {
 		t.Errorf("the result of a node that is away: got %d %s", status, body)
 	}
 }
 
-func TestANodeWithoutClusterIsAlone(t *testing.T) {
-	n := nodetest.Start(t, nil)
+func TestStandaloneNodeListsOnlyItself(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t).Start()
 	if got := members(t, n); len(got) != 1 || got[0].GetGrpc() != n.GRPCAddr() || got[0].GetLoad().GetThreads() == 0 {
 		t.Errorf("got %v, want the node itself with its load", got)
 	}
-	if _, err := os.Stat(filepath.Join(n.Config.Node.DataDir, "ID")); err == nil {
+	if _, err := os.Stat(n.DataPath("ID")); err == nil {
 		t.Error("it has made an ID for its store, which nobody asks for")
 	}
 }
 
-func TestClusterConfiguration(t *testing.T) {
-	key := filepath.Join(t.TempDir(), "cluster.key")
-	if err := os.WriteFile(key, []byte("no key"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for name, tc := range map[string]struct {
-		set  []string
-		want []string // empty: it is fine
-	}{
-		"all on this machine": {[]string{"cluster.join=127.0.0.1:7072, localhost:7073"}, nil},
-		"no key":              {[]string{"cluster.join=10.0.0.5:7072,10.0.0.6:7072", "listen.grpc=10.0.0.5:7070"}, []string{"cluster.key_file", "openssl rand"}},
-		"with a key":          {[]string{"cluster.join=10.0.0.5:7072", "listen.grpc=10.0.0.5:7070", "cluster.key_file=" + key}, nil},
-		"out of reach":        {[]string{"cluster.join=10.0.0.6:7072", "cluster.key_file=" + key}, []string{"listen.grpc", "cannot be reached"}},
-		"found by others":     {[]string{"listen.cluster=0.0.0.0:7072"}, []string{"cluster.key_file", "listen.grpc"}},
-		"no port":             {[]string{"cluster.join=10.0.0.5"}, []string{"cluster.join", "host:port"}},
-	} {
-		_, err := config.Load("", nil, append(tc.set, "record.url=postgres://assay@localhost/assay"))
-		if (err == nil) != (tc.want == nil) {
-			t.Errorf("%s: got %v", name, err)
-		}
-		for _, w := range tc.want {
-			if err != nil && !strings.Contains(err.Error(), w) {
-				t.Errorf("%s: got %v, want it to say %q", name, err, w)
-			}
-		}
-	}
-	cfg := nodetest.Prepare(t, inCluster(t, "a", freeAddress(t))).Config
-	cfg.Cluster.KeyFile = key
-	if _, err := node.New(
-		t.Context(),
-		cfg,
-		"test",
-		slog.New(slog.DiscardHandler),
-	); err == nil ||
-		!strings.Contains(err.Error(), "cluster.key_file") {
-		t.Errorf("a file without a key: got %v", err)
-	}
+func TestNodeRefusesInvalidClusterKeyFile(t *testing.T) {
+	t.Parallel()
+	cfg := joinCluster(testutil.NewNode(t), "a", pgtest.Database(t)).Config
+	cfg.Cluster.KeyFile = testutil.TempFile(t, "cluster.key", "no key")
+	_, err := node.New(t.Context(), cfg, "test", slog.New(slog.DiscardHandler))
+	testutil.WantText(t, fmt.Sprint(err), "cluster.key_file")
 }
 
 // DHCP, or another network card. The old address stays in the other node's cluster.join.
-func TestANodeRejoinsUnderAnotherAddress(t *testing.T) {
-	seed := freeAddress(t)
-	old := strings.Replace(freeAddress(t), "127.0.0.1", "127.0.0.2", 1)
-	a := nodetest.Start(t, func(c *config.Config) {
-		inCluster(t, "a", old)(c)
-		c.Listen.Cluster = seed
-	})
-	b := open(t, func(c *config.Config) {
-		inCluster(t, "b", seed)(c)
-		c.Listen.Cluster = old
-		c.Listen.GRPC = "127.0.0.2:0"
-	})
+func TestNodeRejoinsUnderAnotherAddress(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	b := joinCluster(testutil.NewNode(t), "b", db)
+	b.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+	b.Start().WaitReady()
+	a := joinCluster(testutil.NewNode(t), "a", db, b).Start()
 	waitMembers(t, a, "b")
-	good := b.board(b.good(), inspection.FormatPNG)
-	cam := b.camera("cam-1", nil)
+	good := b.GoodBoard(inspection.FormatPNG)
+	cam := b.NewCamera("cam-1")
 	good.Serial = "SN-1"
-	b.judge(cam, good)
-	noError(t, cam.Close(b.ctx()))
+	b.Judge(cam, good)
+	testutil.NoError(t, cam.Close(b.Context()))
 	b.Restart(func(c *config.Config) {
-		c.Listen.Cluster = "127.0.0.3:0"
-		c.Listen.GRPC = "127.0.0.3:0"
+		elsewhere := testutil.LoopbackHost(t) + ":0"
+		c.Listen.Cluster = elsewhere
+		c.Listen.GRPC = elsewhere
+		c.Cluster.Join = []string{a.ClusterAddr()}
 	})
-	waitMembers(t, b.Node, "a")
-	nodetest.Until(t, "b is back, and its good part passes at both nodes", func() error {
+	waitMembers(t, b, "a")
+	testutil.Eventually(t, "b is back, and its good part passes at both nodes", func() error {
 		if got := members(t, a); len(got) != 2 || got[1].GetGrpc() != b.GRPCAddr() {
 			return fmt.Errorf("the members are %v", got)
 		}
-		for _, n := range []*nodetest.Node{a, b.Node} {
-			if status, _, body := n.Get(
-				"/v1/interlock?line=line-1&station=aoi&serial=SN-1",
-				nil,
-			); status != http.StatusOK {
+		for _, n := range []*testutil.Node{a, b} {
+			if status, body := n.Get("/v1/interlock?line=line-1&station=aoi&serial=SN-1"); status != http.StatusOK {
 				return fmt.Errorf("%d %s", status, body)
 			}
 		}

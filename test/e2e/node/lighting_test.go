@@ -1,5 +1,3 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
@@ -14,15 +12,14 @@ import (
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
 // litCover draws a good cover, with red, green and blue multiplied by gain.
 func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 	t.Helper()
 	p, err := parts.Draw(number, parts.Good)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	pix := make([]byte, 3*parts.Side*parts.Side)
 	for i := range pix {
 		pix[i] = uint8(min(float64(p.Pix[i/3*4+i%3])*gain[i%3], 255))
@@ -37,7 +34,8 @@ func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 	}
 }
 
-func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
+func TestLightingDriftWarnsAndRefusesNothing(t *testing.T) {
+	t.Parallel()
 	l, err := teach.Train(
 		t.Context(),
 		node.TeachConfig(config.Default()),
@@ -50,21 +48,16 @@ func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
 		}},
 		slog.New(slog.DiscardHandler),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	dir := t.TempDir()
 	err = os.CopyFS(dir, fstest.MapFS{"cover/1/model.onnx": {Data: l.Graph}, "cover/1/model.yaml": {Data: l.Manifest}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := prepare(t, func(c *config.Config) { c.Models.Dir = dir })
-	h.WriteRecipe("boards.yaml", "name: boards\nmodel: cover\nclasses: {anomaly: {review_at: 0.9}}\nbudget: 60s\n")
-	h.Start()
-	h.WaitReady()
-	c := h.camera("cam", nil)
+	testutil.NoError(t, err)
+	n := testutil.NewNode(t, func(c *config.Config) { c.Models.Dir = dir })
+	n.WriteRecipe("boards.yaml", "name: boards\nmodel: cover\nclasses: {anomaly: {review_at: 0.9}}\nbudget: 60s\n")
+	n.Start().WaitReady()
+	c := n.NewCamera("cam")
 	show := func(want string, gain ...float64) {
-		j := h.judge(c, inspection.Frame{Recipe: boards, Image: litCover(t, 3, gain...)}).Answer.Judgement
+		j := n.Judge(c, inspection.Frame{Recipe: testutil.Boards, Image: litCover(t, 3, gain...)}).Answer.Judgement
 		if j.Verdict != inspection.Pass || (want == "") != (j.Detail == "") || !strings.Contains(j.Detail, want) {
 			t.Errorf("gain %v: got %v, %q; want PASS, %q", gain, j.Verdict, j.Detail, want)
 		}
@@ -72,13 +65,13 @@ func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
 	show("", 0.98, 0.98, 0.98)
 	show("brighter", 1.15, 1.15, 1.15)
 	show("warmer", 1.08, 1, 0.88)
-	if got := h.status().GetWarnings(); mentions(got, "lighting") {
+	if got := n.Status().GetWarnings(); testutil.AnyContains(got, "lighting") {
 		t.Errorf("got %q after two frames, want no warning yet", got)
 	}
 	for range 6 {
 		show("darker", 0.85, 0.85, 0.85)
 	}
-	if got := h.status().GetWarnings(); !mentions(got, "lighting differs", "/cam", "darker") {
+	if got := n.Status().GetWarnings(); !testutil.AnyContains(got, "lighting differs", "/cam", "darker") {
 		t.Errorf("got %q, want a warning that names the camera", got)
 	}
 }

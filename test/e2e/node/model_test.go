@@ -1,5 +1,3 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
@@ -7,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -17,71 +14,55 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/modeltest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// writeModel puts version 1 of a model into a new repository and returns its directory.
-func writeModel(t *testing.T, name string, graph, manifest []byte) string {
+// writeModel puts version 1 of a model into a repository.
+func writeModel(t *testing.T, repository, name string, graph, manifest []byte) {
 	t.Helper()
-	root := t.TempDir()
-	dir := filepath.Join(root, name, "1")
-	if err := os.MkdirAll(dir, 0o750); err != nil {
-		t.Fatal(err)
-	}
-	for file, data := range map[string][]byte{"model.onnx": graph, "model.yaml": manifest} {
-		if err := os.WriteFile(filepath.Join(dir, file), data, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return root
+	testutil.WriteFile(t, filepath.Join(repository, name, "1", "model.onnx"), graph)
+	testutil.WriteFile(t, filepath.Join(repository, name, "1", "model.yaml"), manifest)
 }
 
-func readFile(t testing.TB, path string) []byte {
+// newRepository returns the directory of a repository with version 1 of one model.
+func newRepository(t *testing.T, name string, graph, manifest []byte) string {
 	t.Helper()
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+	dir := t.TempDir()
+	writeModel(t, dir, name, graph, manifest)
+	return dir
 }
 
-// shipped returns graph and manifest of the model that ships, without its golden set.
-func shipped(t *testing.T) (graph, manifest []byte) {
+// shippedModel returns graph and manifest of the built-in model, without its golden set.
+func shippedModel(t *testing.T) (graph, manifest []byte) {
 	t.Helper()
-	manifest = models.WithoutSections(
-		readFile(t, testutil.RepoPath("models/pcb-pair/1/model.yaml")),
-		"golden",
-		"variants",
-	)
-	return readFile(t, testutil.RepoPath("models/pcb-pair/1/model.onnx")), modeltest.SmallBatches(manifest)
+	manifest = models.WithoutSections(testutil.ReadFile(t, testutil.RepoPath("models/pcb-pair/1/model.yaml")), "golden",
+		"variants")
+	return testutil.ReadFile(t, testutil.RepoPath("models/pcb-pair/1/model.onnx")), modeltest.SmallBatches(manifest)
 }
 
-// model asks how a model stands.
-func (h *testNode) model(name string) *assayv1.Model {
-	h.t.Helper()
-	resp, err := assayv1.NewModelServiceClient(h.Conn()).ListModels(h.ctx(), &assayv1.ListModelsRequest{})
-	if err != nil {
-		h.t.Fatal(err)
-	}
+// activeModel asks how a model stands.
+func activeModel(n *testutil.Node, name string) *assayv1.Model {
+	n.T.Helper()
+	resp, err := n.Models().ListModels(n.Context(), &assayv1.ListModelsRequest{})
+	testutil.NoError(n.T, err)
 	for _, m := range resp.GetModels() {
 		if m.GetRef().GetName() == name && m.GetActive() {
 			return m
 		}
 	}
-	h.t.Fatalf("there is no model %s among %v", name, resp.GetModels())
+	n.T.Fatalf("there is no model %s among %v", name, resp.GetModels())
 	return nil
 }
 
-// settle waits until the node has done what it can for its recipes.
-func (h *testNode) settle() nodetest.Readiness {
-	h.t.Helper()
-	var r nodetest.Readiness
-	nodetest.Until(h.t, "no recipe is on its way", func() error {
-		if r = h.Readiness(); mentions(r.Reasons, "being") || mentions(r.Warnings, "being") {
+// waitRecipesLoaded waits until the node has done what it can for its recipes.
+func waitRecipesLoaded(n *testutil.Node) testutil.Readiness {
+	n.T.Helper()
+	var r testutil.Readiness
+	testutil.Eventually(n.T, "no recipe is loading", func() error {
+		if r = n.Readiness(); testutil.AnyContains(r.Reasons, "being") || testutil.AnyContains(r.Warnings, "being") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
@@ -89,84 +70,75 @@ func (h *testNode) settle() nodetest.Readiness {
 	return r
 }
 
-// boardsOn is a node whose recipe boards names a model of its own repository.
-func boardsOn(t *testing.T, dir, model string, change func(*config.Config)) *testNode {
+// startWithModel is a node whose recipe boards names a model of its own repository.
+func startWithModel(t *testing.T, dir, model string, change func(*config.Config)) *testutil.Node {
 	t.Helper()
-	h := prepare(t, func(c *config.Config) {
+	n := testutil.NewNode(t, func(c *config.Config) {
 		c.Models.Dir = dir
 		if change != nil {
 			change(c)
 		}
 	})
-	h.WriteRecipe("boards.yaml", strings.Replace(nodetest.BoardRecipe(boards), "pcb-pair", model, 1))
-	h.Start()
-	return h
+	n.WriteRecipe("boards.yaml", strings.Replace(testutil.BoardRecipe(testutil.Boards), "pcb-pair", model, 1))
+	n.Start()
+	return n
 }
 
-func TestAMissingExecutionProviderFallsBackAndSaysSo(t *testing.T) {
-	graph, manifest := shipped(t)
-	dir := writeModel(t, "pcb-gpu", graph, append(manifest, "\nproviders: [{name: cuda, device: \"3\"}]\n"...))
-	h := boardsOn(t, dir, "pcb-gpu", nil)
-	h.WaitReady()
+func TestMissingExecutionProviderFallsBackWithAWarning(t *testing.T) {
+	t.Parallel()
+	graph, manifest := shippedModel(t)
+	dir := newRepository(t, "pcb-gpu", graph, append(manifest, "\nproviders: [{name: cuda, device: \"3\"}]\n"...))
+	n := startWithModel(t, dir, "pcb-gpu", nil)
+	n.WaitReady()
 	says := []string{"pcb-gpu@1", "runs on cpu", "cuda:3"}
-	if w := h.Readiness().Warnings; !mentions(w, says...) {
+	if w := n.Readiness().Warnings; !testutil.AnyContains(w, says...) {
 		t.Errorf("/readyz warns of %q, want %q", w, says)
 	}
-	if s := h.status(); !s.GetReady() || !mentions(s.GetWarnings(), says...) {
+	if s := n.Status(); !s.GetReady() || !testutil.AnyContains(s.GetWarnings(), says...) {
 		t.Errorf("status warns of %q, want %q", s.GetWarnings(), says)
 	}
-	_, _, metrics := h.Get("/metrics", nil)
-	if want := `assay_provider_fallback{model="pcb-gpu",provider="cuda:3",version="1"} 1`; !strings.Contains(
-		string(metrics),
-		want,
-	) {
+	metrics := n.Metrics()
+	want := `assay_provider_fallback{model="pcb-gpu",provider="cuda:3",version="1"} 1`
+	if !strings.Contains(metrics, want) {
 		t.Errorf("/metrics does not say %s", want)
 	}
-	if m := h.model(
-		"pcb-gpu",
-	); m.GetState() != assayv1.ModelState_MODEL_STATE_READY || m.GetProvider() != "cpu" || fmt.Sprint(m.GetProvidersWanted()) != "[cuda:3]" ||
-		!holds(m.GetMessage(), "cuda:3") {
-		t.Errorf(
-			"the model is %v on %q, wanted %v, says %q",
-			m.GetState(),
-			m.GetProvider(),
-			m.GetProvidersWanted(),
-			m.GetMessage(),
-		)
+	m := activeModel(n, "pcb-gpu")
+	if m.GetState() != assayv1.ModelState_MODEL_STATE_READY || m.GetProvider() != "cpu" ||
+		fmt.Sprint(m.GetProvidersWanted()) != "[cuda:3]" ||
+		!testutil.ContainsAll(m.GetMessage(), "cuda:3") {
+		t.Errorf("the model is %v on %q, wanted %v, says %q",
+			m.GetState(), m.GetProvider(), m.GetProvidersWanted(), m.GetMessage())
 	}
-	if !holds(h.Log(), "level=WARN", "cuda") {
+	if !testutil.ContainsAll(n.Log(), "level=WARN", "cuda") {
 		t.Error("the log does not warn of cuda")
 	}
-	if o := h.judge(
-		h.camera("cam-1", nil),
-		h.board(h.bad(), inspection.FormatPNG),
-	); o.Verdict != inspection.Fail ||
-		o.Source != inspection.SourceModel {
+	o := n.Judge(n.NewCamera("cam-1"), n.BadBoard(inspection.FormatPNG))
+	if o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
 		t.Errorf("a frame is %v by %v, want FAIL by the model", o.Verdict, o.Source)
 	}
 }
 
-func TestAMissingExecutionProviderIsRefusedByConfig(t *testing.T) {
-	graph, manifest := shipped(t)
-	dir := writeModel(t, "pcb-gpu", graph, append(manifest, "\nproviders: [{name: cuda}, {name: cpu}]\n"...))
-	h := boardsOn(t, dir, "pcb-gpu", func(c *config.Config) { c.Models.OnMissingProvider = "refuse" })
-	if r := h.settle(); r.Ready || !mentions(r.Reasons, boards, "pcb-gpu@1", "cuda:0") {
+func TestMissingExecutionProviderIsRefusedByConfig(t *testing.T) {
+	t.Parallel()
+	graph, manifest := shippedModel(t)
+	dir := newRepository(t, "pcb-gpu", graph, append(manifest, "\nproviders: [{name: cuda}, {name: cpu}]\n"...))
+	n := startWithModel(t, dir, "pcb-gpu", func(c *config.Config) { c.Models.OnMissingProvider = "refuse" })
+	if r := waitRecipesLoaded(n); r.Ready || !testutil.AnyContains(r.Reasons, testutil.Boards, "pcb-gpu@1", "cuda:0") {
 		t.Errorf("/readyz says %+v, want not ready for want of cuda", r)
 	}
-	if r := h.recipe(boards); r.GetReady() || !holds(r.GetMessage(), "cuda:0") {
+	if r := n.Recipe(testutil.Boards); r.GetReady() || !testutil.ContainsAll(r.GetMessage(), "cuda:0") {
 		t.Errorf("the recipe is ready=%v and says %q, want not ready for want of cuda", r.GetReady(), r.GetMessage())
 	}
-	if m := h.model(
-		"pcb-gpu",
-	); m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED ||
-		!holds(m.GetMessage(), "cuda:0") {
+	m := activeModel(n, "pcb-gpu")
+	if m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED || !testutil.ContainsAll(m.GetMessage(), "cuda:0") {
 		t.Errorf("the model is %v and says %q, want failed for want of cuda", m.GetState(), m.GetMessage())
 	}
 }
 
 // A model that cannot be used takes nothing down but the recipes that name it, and its message tells what to correct.
-func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
-	graph, manifest := shipped(t)
+func TestBrokenModelsAreReportedAndTheNodeStaysReady(t *testing.T) {
+	t.Parallel()
+	graph, manifest := shippedModel(t)
 	flipped := bytes.Clone(graph)
 	for i := range 64 {
 		flipped[i*len(flipped)/64] ^= 0xff
@@ -177,7 +149,7 @@ func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
 		}
 		return bytes.Replace(manifest, []byte(old), []byte(with), 1)
 	}
-	for _, c := range []struct {
+	cases := []struct {
 		name            string
 		graph, manifest []byte
 		says            []string
@@ -186,54 +158,59 @@ func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
 		{"half a file", graph[:len(graph)/2], manifest, []string{"model pcb-own@1"}},
 		{"an empty file", nil, manifest, []string{"pcb-own"}},
 		{"another width", graph, replaced("width: 640", "width: 320"), []string{"inputs[0].width", "320", "640"}},
-		{"another input", graph, replaced("name: images", "name: pictures"), []string{"inputs[0].name", "pictures", "images"}},
+		{
+			"another input",
+			graph,
+			replaced("name: images", "name: pictures"),
+			[]string{"inputs[0].name", "pictures", "images"},
+		},
 		{"a label too few", graph, replaced(", pin-hole]", "]"), []string{"labels", "5", "6"}},
-		{"an output that is not there", graph, replaced("boxes: boxes", "boxes: rectangles"), []string{"output.tensors", "rectangles", "boxes"}},
+		{
+			"an output that is not there",
+			graph,
+			replaced("boxes: boxes", "boxes: rectangles"),
+			[]string{"output.tensors", "rectangles", "boxes"},
+		},
 		{"no manifest to be read", graph, []byte("task: detec\n"), []string{"model.yaml", "task"}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			dir := modeltest.Dir(t)
-			if err := os.CopyFS(dir, os.DirFS(writeModel(t, "pcb-own", c.graph, c.manifest))); err != nil {
-				t.Fatal(err)
-			}
-			h := boardsOn(t, dir, "pcb-own", nil)
-			h.WriteRecipe("sound.yaml", nodetest.BoardRecipe("sound"))
-			nodetest.Until(t, "the other recipe is ready", func() error { return h.sound() })
-			// The node ends its start a moment after the last recipe has come into force.
-			nodetest.Until(t, "the node is ready", func() error {
-				if r := h.Readiness(); !r.Ready {
-					return fmt.Errorf("%+v", r)
-				}
-				return nil
-			})
-			if r := h.settle(); !r.Ready || !mentions(r.Warnings, append(c.says, boards)...) {
-				t.Errorf("/readyz says %+v, want ready for the other recipe, and a warning with %q", r, c.says)
-			}
-			if m := h.model(
-				"pcb-own",
-			); m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED ||
-				!holds(m.GetMessage(), c.says...) {
-				t.Errorf("the model is %v and says %q, want failed and %q", m.GetState(), m.GetMessage(), c.says)
-			}
-			s := h.camera("cam-1", nil)
-			f := h.board(h.bad(), inspection.FormatPNG)
-			if o := h.judge(s, f); o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady {
-				t.Errorf("a frame is %v, %q; want the fallback REVIEW, MODEL_NOT_READY", o.Verdict, o.Reason)
-			}
-			f.Recipe = "sound"
-			if o := h.judge(s, f); o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
-				t.Errorf("a frame of the other recipe is %v by %v, want FAIL by the model", o.Verdict, o.Source)
-			}
-		})
 	}
-}
 
-func (h *testNode) sound() error {
-	resp, err := assayv1.NewRecipeServiceClient(h.Conn()).GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: "sound"})
-	if err == nil && !resp.GetRecipe().GetReady() {
-		err = errors.New(resp.GetRecipe().GetMessage())
+	// One node has all the broken models, each with a recipe of the same name, beside a recipe that works.
+	n := testutil.NewNode(t)
+	nameOf := func(i int) string { return fmt.Sprint("broken-", i) }
+	for i, c := range cases {
+		writeModel(t, n.Config.Models.Dir, nameOf(i), c.graph, c.manifest)
+		n.WriteRecipe(nameOf(i)+".yaml", strings.Replace(testutil.BoardRecipe(nameOf(i)), "pcb-pair", nameOf(i), 1))
 	}
-	return err
+	n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+	n.Start().WaitRecipeReady(testutil.Boards)
+	n.WaitHTTPOK("/readyz")
+	readiness := waitRecipesLoaded(n)
+	stream := n.NewCamera("cam-1")
+
+	for i, c := range cases {
+		name := nameOf(i)
+		says := make([]string, len(c.says))
+		for k, text := range c.says {
+			says[k] = strings.Replace(text, "pcb-own", name, 1)
+		}
+		if !readiness.Ready || !testutil.AnyContains(readiness.Warnings, append(says, `"`+name+`"`)...) {
+			t.Errorf("%s: /readyz says %+v, want ready and a warning with %q", c.name, readiness, says)
+		}
+		m := activeModel(n, name)
+		if m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED || !testutil.ContainsAll(m.GetMessage(), says...) {
+			t.Errorf("%s: the model is %v and says %q, want failed and %q", c.name, m.GetState(), m.GetMessage(), says)
+		}
+		f := n.BadBoard(inspection.FormatPNG)
+		f.Recipe = name
+		if o := n.Judge(stream, f); o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady {
+			t.Errorf("%s: a frame is %v, %q; want the fallback REVIEW, MODEL_NOT_READY", c.name, o.Verdict, o.Reason)
+		}
+		f.Recipe = testutil.Boards
+		if o := n.Judge(stream, f); o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
+			t.Errorf("%s: a frame of the working recipe is %v by %v, want FAIL by the model",
+				c.name, o.Verdict, o.Source)
+		}
+	}
 }
 
 // reference is one file of inference's testdata/reference; the README there says what the fields are.
@@ -253,37 +230,31 @@ type reference struct {
 // Models that nobody here wrote are served by a manifest and a recipe alone. What comes back over the wire and out of
 // the record is what ONNX Runtime finds in Python; the tolerances are those of inference's own comparison, which says
 // why.
-func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
+func TestThirdPartyModelsMatchTheirReferenceOutput(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ model, recipe string }{{"yolox-nano", "packing-table"}, {"ultraface", "no-faces"}} {
 		t.Run(c.model, func(t *testing.T) {
 			here := testutil.RepoPath("inference/testdata/reference")
 			var ref reference
-			if err := json.Unmarshal(readFile(t, filepath.Join(here, c.model+".json")), &ref); err != nil {
-				t.Fatal(err)
-			}
-			h := foreign(t, c.model, ref)
-			s := h.camera("cam-1", nil)
+			testutil.NoError(t, json.Unmarshal(testutil.ReadFile(t, filepath.Join(here, c.model+".json")), &ref))
+			n := startWithExampleModel(t, c.model, ref)
+			s := n.NewCamera("cam-1")
 			compared := 0
 			for _, p := range ref.Pictures {
-				data := readFile(t, filepath.Join(here, p.Path))
+				data := testutil.ReadFile(t, filepath.Join(here, p.Path))
 				f := inspection.Frame{
 					Serial: p.Path,
 					Recipe: c.recipe,
 					Image:  inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
 				}
-				o := h.judge(s, f)
+				o := n.Judge(s, f)
 				if o.Source != inspection.SourceModel {
-					t.Errorf("%s: %v by %v, %q; want the model's word", p.Path, o.Verdict, o.Source, o.Reason)
+					t.Errorf("%s: %v by %v, %q; want the model's verdict", p.Path, o.Verdict, o.Source, o.Reason)
 				}
-				j := h.get(o.Answer.ID).Judgements[0]
+				j := n.Result(o.Answer.ID).Judgements[0]
 				if len(j.Defects) != len(o.Answer.Judgement.Defects) || j.Model.Name != c.model {
-					t.Errorf(
-						"%s: recorded %d candidates of %s, the camera was told %d",
-						p.Path,
-						len(j.Defects),
-						j.Model.Name,
-						len(o.Answer.Judgement.Defects),
-					)
+					t.Errorf("%s: recorded %d candidates of %s, the camera was told %d",
+						p.Path, len(j.Defects), j.Model.Name, len(o.Answer.Judgement.Defects))
 				}
 				for _, want := range p.Candidates {
 					if want.Score < 0.1+0.05 { // the recipe's report_at, and what a score may differ
@@ -291,21 +262,10 @@ func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
 					}
 					compared++
 					box := inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]}
-					if got, far := nearest(
-						j.Defects,
-						want.Class,
-						box,
-					); math.Abs(got.Score-want.Score) > 0.02 ||
-						far > 1.5 {
-						t.Errorf(
-							"%s: want %s %.4f at %v, the nearest is %.4f at %v",
-							p.Path,
-							want.Class,
-							want.Score,
-							want.Box,
-							got.Score,
-							got.Box,
-						)
+					got, far := nearest(j.Defects, want.Class, box)
+					if math.Abs(got.Score-want.Score) > 0.02 || far > 1.5 {
+						t.Errorf("%s: want %s %.4f at %v, the nearest is %.4f at %v",
+							p.Path, want.Class, want.Score, want.Box, got.Score, got.Box)
 					}
 				}
 			}
@@ -316,8 +276,9 @@ func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
 	}
 }
 
-// foreign is a node with one of the example models beside its recipe, as docs/models.md says to lay them out.
-func foreign(t *testing.T, model string, ref reference) *testNode {
+// startWithExampleModel is a node with one of the example models beside its recipe, as docs/models.md says to lay them
+// out.
+func startWithExampleModel(t *testing.T, model string, ref reference) *testutil.Node {
 	t.Helper()
 	root := os.Getenv("INSPECTION_DATA")
 	if root == "" {
@@ -331,17 +292,21 @@ func foreign(t *testing.T, model string, ref reference) *testNode {
 		t.Fatalf("%s is another graph than the reference was computed with", ref.Graph.Path)
 	}
 	example := filepath.Join(testutil.RepoPath("models/examples"), model)
-	h := prepare(t, func(c *config.Config) {
-		c.Models.Dir = writeModel(t, model, graph, readFile(t, filepath.Join(example, "1", "model.yaml")))
+	n := testutil.NewNode(t, func(c *config.Config) {
+		c.Models.Dir = newRepository(t, model, graph, testutil.ReadFile(t, filepath.Join(example, "1", "model.yaml")))
 	})
 	// A minute instead of half a second: this is about what is found, not about how fast a shared machine is.
-	h.WriteRecipe(
+	n.WriteRecipe(
 		model+".yaml",
-		strings.Replace(string(readFile(t, filepath.Join(example, "recipe.yaml"))), "budget: 500ms", "budget: 60s", 1),
+		strings.Replace(
+			string(testutil.ReadFile(t, filepath.Join(example, "recipe.yaml"))),
+			"budget: 500ms",
+			"budget: 60s",
+			1,
+		),
 	)
-	h.Start()
-	h.WaitReady()
-	return h
+	n.Start().WaitReady()
+	return n
 }
 
 func nearest(ds []inspection.Defect, class string, b inspection.Box) (best inspection.Defect, far float64) {

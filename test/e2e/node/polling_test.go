@@ -1,5 +1,3 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
@@ -14,46 +12,37 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// withParts starts a node that has recorded the good parts SN0001 and following.
-func withParts(t *testing.T, parts uint64) *nodetest.Node {
+// startWithParts starts a node that has recorded the good parts SN0001 and following.
+func startWithParts(t *testing.T, parts uint64) *testutil.Node {
 	t.Helper()
-	n := nodetest.Prepare(t, nil)
-	s, err := store.Open(
-		t.Context(),
-		store.Config{Dir: n.Config.Node.DataDir},
-		slog.New(slog.DiscardHandler),
-		prometheus.NewRegistry(),
-	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := testutil.NewNode(t)
+	s, err := store.Open(t.Context(), store.Config{Dir: n.Config.Node.DataDir}, slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry())
+	testutil.NoError(t, err)
 	var entries []inspection.Entry
 	for i := range parts {
 		entries = append(entries, storetest.Entry(i+1, inspection.Pass))
 	}
-	if err := s.Commit(t.Context(), entries); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, s.Commit(t.Context(), entries))
+	testutil.NoError(t, s.Close())
 	n.Start()
 	return n
 }
 
 // The loop of docs/mes.md, beside a client that hangs up at every moment of a request.
-func TestAPollingMESGetsAllPartsWhileClientsHangUp(t *testing.T) {
+func TestPollingGetsAllPartsWhileClientsDisconnect(t *testing.T) {
+	t.Parallel()
 	const parts, pageSize = 400, 10
 	const whole = "/v1/parts/changes?cursor=0&wait=30s&page_size=1000"
-	n := withParts(t, parts)
-	n.Get("/healthz", nil)
+	n := startWithParts(t, parts)
+	n.Get("/healthz")
 	began := time.Now()
-	n.Get(whole, nil)
+	n.Get(whole)
 	step := time.Since(began) / parts
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	seen := map[string]bool{}
@@ -69,8 +58,8 @@ func TestAPollingMESGetsAllPartsWhileClientsHangUp(t *testing.T) {
 			Parts  []struct{ Serial string }
 			Cursor string
 		}
-		code, _, body := n.Get("/v1/parts/changes?wait=30s&page_size=10&cursor="+cursor, nil)
-		if err := json.Unmarshal(body, &page); err != nil || code != http.StatusOK {
+		code, body := n.Get("/v1/parts/changes?wait=30s&page_size=10&cursor=" + cursor)
+		if err := json.Unmarshal([]byte(body), &page); err != nil || code != http.StatusOK {
 			t.Fatalf("got %d %s, %v", code, body, err)
 		}
 		for _, p := range page.Parts {

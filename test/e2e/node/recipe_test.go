@@ -1,5 +1,3 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
@@ -18,24 +16,24 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node/nodetest"
+	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// edited is the boards' recipe with a threshold of its own: another revision that judges alike.
-func edited(rejectAt string) string {
-	return strings.Replace(nodetest.BoardRecipe(boards), "reject_at: 0.49", "reject_at: "+rejectAt, 1)
+// editedRecipe is the boards' recipe with a threshold of its own: another revision that judges alike.
+func editedRecipe(rejectAt string) string {
+	return strings.Replace(testutil.BoardRecipe(testutil.Boards), "reject_at: 0.49", "reject_at: "+rejectAt, 1)
 }
 
-// broken is the boards' recipe with a fault in line 4.
-var broken = strings.Replace(nodetest.BoardRecipe(boards), "report_at: 0.05", "report_at: 5", 1)
+// invalidRecipe is the boards' recipe with a fault in line 4.
+var invalidRecipe = strings.Replace(testutil.BoardRecipe(testutil.Boards), "report_at: 0.05", "report_at: 5", 1)
 
-// inForce waits until a revision is in force.
-func (h *testNode) inForce(revision int32) *assayv1.Recipe {
-	h.t.Helper()
+// waitRevisionActive waits until a revision is active.
+func waitRevisionActive(n *testutil.Node, revision int32) *assayv1.Recipe {
+	n.T.Helper()
 	var r *assayv1.Recipe
-	nodetest.Until(h.t, fmt.Sprintf("revision %d is in force", revision), func() error {
-		if r = h.recipe(boards); r.GetRef().GetRevision() != revision || !r.GetReady() {
+	testutil.Eventually(n.T, fmt.Sprintf("revision %d is active", revision), func() error {
+		if r = n.Recipe(testutil.Boards); r.GetRef().GetRevision() != revision || !r.GetReady() {
 			return fmt.Errorf("revision %d, ready %v, %q", r.GetRef().GetRevision(), r.GetReady(), r.GetMessage())
 		}
 		return nil
@@ -45,17 +43,18 @@ func (h *testNode) inForce(revision int32) *assayv1.Recipe {
 
 // A recipe is edited five times while frames come without a pause. Every frame is judged by the model under one of the
 // revisions: at no moment is there none.
-func TestARecipeIsSwitchedUnderARunningStream(t *testing.T) {
-	h := open(t, nil)
-	s := h.camera("cam-1", nil)
-	ctx, stop := context.WithCancel(h.ctx())
+func TestRecipeReloadsUnderARunningStream(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t)
+	s := n.NewCamera("cam-1")
+	ctx, stop := context.WithCancel(n.Context())
 	defer stop()
-	f := h.board(h.bad(), inspection.FormatJPEG)
+	f := n.BadBoard(inspection.FormatJPEG)
 	var tickets []*camera.Ticket
 	sent := make(chan error, 1)
 	go func() {
 		for ctx.Err() == nil {
-			ticket, err := s.Send(h.ctx(), f)
+			ticket, err := s.Send(n.Context(), f)
 			if err == nil {
 				tickets = append(tickets, ticket)
 				_, err = ticket.Verdict(ctx)
@@ -67,97 +66,101 @@ func TestARecipeIsSwitchedUnderARunningStream(t *testing.T) {
 		}
 		sent <- nil
 	}()
-	digests := map[int]string{1: h.recipe(boards).GetRef().GetDigest()}
+	digests := map[int]string{1: n.Recipe(testutil.Boards).GetRef().GetDigest()}
 	for i := range 5 {
-		h.WriteRecipe("boards.yaml", edited(fmt.Sprintf("0.4%d", i)))
-		digests[i+2] = h.inForce(int32(i + 2)).GetRef().GetDigest()
+		n.WriteRecipe("boards.yaml", editedRecipe(fmt.Sprintf("0.4%d", i)))
+		digests[i+2] = waitRevisionActive(n, int32(i+2)).GetRef().GetDigest()
 	}
-	last := h.judge(h.camera("cam-2", nil), f)
+	last := n.Judge(n.NewCamera("cam-2"), f)
 	stop()
-	if err := <-sent; err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, <-sent)
 	count := map[int]int{}
 	for _, ticket := range tickets {
-		o := h.settled(ticket)
-		j := h.get(o.Answer.ID).Judgements[0]
+		o := n.WaitAnswer(ticket)
+		j := n.Result(o.Answer.ID).Judgements[0]
 		count[j.Recipe.Revision]++
 		if o.Source != inspection.SourceModel || o.Verdict != inspection.Fail {
 			t.Errorf("frame %d: %v by %v, %q; want FAIL by the model", o.Frame.Key.Seq, o.Verdict, o.Source, o.Reason)
 		}
 		if j.Recipe.Digest == "" || j.Recipe.Digest != digests[j.Recipe.Revision] {
-			t.Errorf(
-				"frame %d: revision %d with digest %s, want %s",
-				o.Frame.Key.Seq,
-				j.Recipe.Revision,
-				j.Recipe.Digest,
-				digests[j.Recipe.Revision],
-			)
+			t.Errorf("frame %d: revision %d with digest %s, want %s",
+				o.Frame.Key.Seq, j.Recipe.Revision, j.Recipe.Digest, digests[j.Recipe.Revision])
 		}
 	}
 	if r := last.Answer.Judgement.Recipe; r.Revision != 6 || r.Digest != digests[6] {
 		t.Errorf("a frame after the last edit was judged under revision %d, want 6", r.Revision)
 	}
 	if len(count) < 3 {
-		t.Errorf(
-			"%d frames were judged under the revisions %v: the stream did not see the switches",
-			len(tickets),
-			count,
-		)
+		t.Errorf("%d frames were judged under the revisions %v: the stream did not see the switches",
+			len(tickets), count)
 	}
-	if got := len(h.list(inspection.Query{Camera: "cam-1", Limit: 1000})); got != len(tickets) {
+	if got := len(n.ListResults(inspection.Query{Camera: "cam-1", Limit: 1000})); got != len(tickets) {
 		t.Errorf("%d results of %d frames", got, len(tickets))
 	}
 }
 
-func TestABrokenEditKeepsTheRevisionBeforeAndSaysSo(t *testing.T) {
+func TestInvalidRecipeEditKeepsThePreviousRevision(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, text string
 		says       []string
 		taken      bool // it was imported, but its model cannot judge for it
 	}{
-		{"a number out of range", broken, []string{"boards.yaml:4:", "report_at", "out of range"}, false},
+		{"a number out of range", invalidRecipe, []string{"boards.yaml:4:", "report_at", "out of range"}, false},
 		{"no YAML", "name: [", []string{"boards.yaml:"}, false},
-		{"a template that is none", strings.Replace(nodetest.BoardRecipe(boards), "folder: templates", "folder: nowhere", 1), []string{"boards.yaml", "reference.folder"}, false},
-		{"a label that the model has not", strings.Replace(nodetest.BoardRecipe(boards), `"*":`, `scratch: {reject_at: 0.5}`+"\n"+`  "*":`, 1), []string{"revision 2 cannot judge", "classes.scratch", "revision 1 stays active"}, true},
-		{"a model that is not there", strings.Replace(nodetest.BoardRecipe(boards), "pcb-pair", "pcb-triple", 1), []string{"revision 2 cannot judge", "pcb-triple", "pcb-pair"}, true},
+		{
+			"a template that is none",
+			strings.Replace(testutil.BoardRecipe(testutil.Boards), "folder: templates", "folder: nowhere", 1),
+			[]string{"boards.yaml", "reference.folder"},
+			false,
+		},
+		{
+			"a label that the model has not",
+			strings.Replace(testutil.BoardRecipe(testutil.Boards), `"*":`, `scratch: {reject_at: 0.5}`+"\n"+`  "*":`,
+				1),
+			[]string{"revision 2 cannot judge", "classes.scratch", "revision 1 stays active"},
+			true,
+		},
+		{
+			"a model that is not there",
+			strings.Replace(testutil.BoardRecipe(testutil.Boards), "pcb-pair", "pcb-triple", 1),
+			[]string{"revision 2 cannot judge", "pcb-triple", "pcb-pair"},
+			true,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := open(t, nil)
-			h.WriteRecipe("boards.yaml", c.text)
-			nodetest.Until(t, "the recipe says what is wrong", func() error {
-				if r := h.recipe(boards); !holds(r.GetMessage(), c.says...) {
+			n := testutil.StartNode(t)
+			n.WriteRecipe("boards.yaml", c.text)
+			testutil.Eventually(t, "the recipe says what is wrong", func() error {
+				if r := n.Recipe(testutil.Boards); !testutil.ContainsAll(r.GetMessage(), c.says...) {
 					return errors.New(r.GetMessage())
 				}
 				return nil
 			})
-			r := h.recipe(boards)
+			r := n.Recipe(testutil.Boards)
 			if r.GetRef().GetRevision() != 1 || !r.GetReady() {
-				t.Errorf("revision %d is in force, ready %v; want 1, ready", r.GetRef().GetRevision(), r.GetReady())
+				t.Errorf("revision %d is active, ready %v; want 1, ready", r.GetRef().GetRevision(), r.GetReady())
 			}
-			if ready := h.Readiness(); !ready.Ready || !mentions(ready.Warnings, c.says...) {
+			if ready := n.Readiness(); !ready.Ready || !testutil.AnyContains(ready.Warnings, c.says...) {
 				t.Errorf("/readyz says %+v, want ready with a warning", ready)
 			}
-			if s := h.status(); !s.GetReady() || !mentions(s.GetWarnings(), c.says...) {
+			if s := n.Status(); !s.GetReady() || !testutil.AnyContains(s.GetWarnings(), c.says...) {
 				t.Errorf("status warns of %q, want the fault", s.GetWarnings())
 			}
-			o := h.judge(h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG))
+			o := n.Judge(n.NewCamera("cam-1"), n.BadBoard(inspection.FormatPNG))
 			if o.Verdict != inspection.Fail || o.Answer.Judgement.Recipe.Revision != 1 {
-				t.Errorf(
-					"a frame is %v under revision %d, want FAIL under 1",
-					o.Verdict,
-					o.Answer.Judgement.Recipe.Revision,
-				)
+				t.Errorf("a frame is %v under revision %d, want FAIL under 1",
+					o.Verdict, o.Answer.Judgement.Recipe.Revision)
 			}
-			h.WriteRecipe("boards.yaml", edited("0.48"))
+			n.WriteRecipe("boards.yaml", editedRecipe("0.48"))
 			next := int32(2)
 			if c.taken {
 				next = 3
 			}
-			if r := h.inForce(next); r.GetMessage() != "" {
+			if r := waitRevisionActive(n, next); r.GetMessage() != "" {
 				t.Errorf("corrected, it still says %q", r.GetMessage())
 			}
-			if w := h.Readiness().Warnings; len(w) != 0 {
+			if w := n.Readiness().Warnings; len(w) != 0 {
 				t.Errorf("corrected, /readyz still warns of %q", w)
 			}
 		})
@@ -165,151 +168,136 @@ func TestABrokenEditKeepsTheRevisionBeforeAndSaysSo(t *testing.T) {
 }
 
 // A node that starts beside a broken file judges by the store's revision, with the templates that it had.
-func TestABrokenFileKeepsTheRevisionBeforeAcrossARestart(t *testing.T) {
-	h := open(t, nil)
-	h.WriteRecipe("boards.yaml", edited("0.48"))
-	before := h.inForce(2)
-	h.Restart(func(c *config.Config) {
-		h.WriteRecipe("boards.yaml", broken)
-		if err := os.RemoveAll(filepath.Join(c.Recipes.Dir, "templates")); err != nil {
-			t.Fatal(err)
-		}
+func TestInvalidRecipeKeepsThePreviousRevisionAcrossARestart(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t)
+	n.WriteRecipe("boards.yaml", editedRecipe("0.48"))
+	before := waitRevisionActive(n, 2)
+	n.Restart(func(c *config.Config) {
+		n.WriteRecipe("boards.yaml", invalidRecipe)
+		testutil.NoError(t, os.RemoveAll(filepath.Join(c.Recipes.Dir, "templates")))
 	})
-	h.WaitReady()
-	r := h.recipe(boards)
+	n.WaitReady()
+	r := n.Recipe(testutil.Boards)
 	if r.GetRef().GetRevision() != 2 || r.GetRef().GetDigest() != before.GetRef().GetDigest() ||
 		!r.GetImported().AsTime().Equal(before.GetImported().AsTime()) {
-		t.Errorf(
-			"in force is %v of %v, want %v of %v",
-			r.GetRef(),
-			r.GetImported().AsTime(),
-			before.GetRef(),
-			before.GetImported().AsTime(),
-		)
+		t.Errorf("active is %v of %v, want %v of %v",
+			r.GetRef(), r.GetImported().AsTime(), before.GetRef(), before.GetImported().AsTime())
 	}
 	says := []string{"restored from the store", "boards.yaml", "report_at", "out of range"}
-	if !holds(r.GetMessage(), says...) {
+	if !testutil.ContainsAll(r.GetMessage(), says...) {
 		t.Errorf("the recipe says %q, want %q", r.GetMessage(), says)
 	}
-	if w := h.Readiness().Warnings; !mentions(w, append(says, boards)...) {
+	if w := n.Readiness().Warnings; !testutil.AnyContains(w, append(says, testutil.Boards)...) {
 		t.Errorf("/readyz warns of %q, want %q", w, says)
 	}
-	o := h.judge(h.camera("cam-1", nil), h.board(h.bad(), inspection.FormatPNG))
-	if got := h.get(o.Answer.ID).Judgements[0].Recipe; o.Verdict != inspection.Fail || got.Revision != 2 ||
-		got.Digest != before.GetRef().GetDigest() {
+	o := n.Judge(n.NewCamera("cam-1"), n.BadBoard(inspection.FormatPNG))
+	got := n.Result(o.Answer.ID).Judgements[0].Recipe
+	if o.Verdict != inspection.Fail || got.Revision != 2 || got.Digest != before.GetRef().GetDigest() {
 		t.Errorf("a frame is %v under %+v, want FAIL under %v", o.Verdict, got, before.GetRef())
 	}
-	h.WriteTemplates(h.series)
-	h.WriteRecipe("boards.yaml", edited("0.47"))
-	if r := h.inForce(3); r.GetMessage() != "" || len(h.Readiness().Warnings) != 0 {
-		t.Errorf("corrected, it still says %q and warns of %q", r.GetMessage(), h.Readiness().Warnings)
+	n.WriteTemplates()
+	n.WriteRecipe("boards.yaml", editedRecipe("0.47"))
+	if r := waitRevisionActive(n, 3); r.GetMessage() != "" || len(n.Readiness().Warnings) != 0 {
+		t.Errorf("corrected, it still says %q and warns of %q", r.GetMessage(), n.Readiness().Warnings)
 	}
-	o = h.judge(h.camera("cam-2", nil), h.board(h.bad(), inspection.FormatPNG))
+	o = n.Judge(n.NewCamera("cam-2"), n.BadBoard(inspection.FormatPNG))
 	if got := o.Answer.Judgement.Recipe; o.Verdict != inspection.Fail || got.Revision != 3 {
 		t.Errorf("a frame is %v under revision %d, want FAIL under 3", o.Verdict, got.Revision)
 	}
 }
 
 // Only a fault brings a recipe back: one whose file was taken away is gone when the node is started again.
-func TestARemovedRecipeIsGoneAfterARestart(t *testing.T) {
-	h := open(t, nil)
-	h.WriteRecipe("other.yaml", strings.Replace(nodetest.BoardRecipe("other"), "0.49", "0.5", 1))
-	nodetest.Until(t, "other is in force", func() error {
-		if _, err := assayv1.NewRecipeServiceClient(h.Conn()).
-			GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: "other"}); err != nil {
-			return err
-		}
-		return nil
-	})
-	h.WaitReady()
-	h.remove("boards.yaml")
-	nodetest.Until(t, "the removal is seen", func() error {
-		if m := h.recipe(boards).GetMessage(); !holds(m, "removed") {
+func TestRemovedRecipeIsGoneAfterARestart(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t)
+	n.WriteRecipe("other.yaml", strings.Replace(testutil.BoardRecipe("other"), "0.49", "0.5", 1))
+	n.WaitRecipeReady("other")
+	removeRecipe(n, "boards.yaml")
+	testutil.Eventually(t, "the removal is seen", func() error {
+		if m := n.Recipe(testutil.Boards).GetMessage(); !testutil.ContainsAll(m, "removed") {
 			return errors.New(m)
 		}
 		return nil
 	})
-	h.inForce(1)
-	h.Restart(nil)
-	h.WaitReady()
-	_, err := assayv1.NewRecipeServiceClient(h.Conn()).GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: boards})
-	if status.Code(err) != codes.NotFound || !holds(err.Error(), `"other"`) {
+	waitRevisionActive(n, 1)
+	n.Restart().WaitReady()
+	_, err := assayv1.NewRecipeServiceClient(n.Conn()).GetRecipe(n.Context(),
+		&assayv1.GetRecipeRequest{Name: testutil.Boards})
+	if status.Code(err) != codes.NotFound || !testutil.ContainsAll(err.Error(), `"other"`) {
 		t.Errorf("the removed recipe: %v, want NOT_FOUND with what there is", err)
 	}
-	h.Restart(func(*config.Config) { h.WriteRecipe("third.yaml", "name: third\n") })
-	h.WaitReady()
-	if r := h.inForce(1); !holds(r.GetMessage(), "restored", "third.yaml") { // it may have been this one's
+	n.Restart(func(*config.Config) { n.WriteRecipe("third.yaml", "name: third\n") })
+	n.WaitReady()
+	// it may have been this one's
+	if r := waitRevisionActive(n, 1); !testutil.ContainsAll(r.GetMessage(), "restored", "third.yaml") {
 		t.Errorf("beside a faulty file: %q, want it restored because of third.yaml", r.GetMessage())
 	}
-	h.remove("third.yaml")
-	nodetest.Until(t, "it says what becomes of it", func() error {
-		if m := h.recipe(boards).GetMessage(); !holds(m, "no file states it", "until the node is restarted") {
+	removeRecipe(n, "third.yaml")
+	testutil.Eventually(t, "it says what becomes of it", func() error {
+		m := n.Recipe(testutil.Boards).GetMessage()
+		if !testutil.ContainsAll(m, "no file states it", "until the node is restarted") {
 			return errors.New(m)
 		}
 		return nil
 	})
 }
 
-func (h *testNode) remove(file string) {
-	h.t.Helper()
-	if err := os.Remove(filepath.Join(h.Config.Recipes.Dir, file)); err != nil {
-		h.t.Fatal(err)
-	}
+func removeRecipe(n *testutil.Node, file string) {
+	n.T.Helper()
+	testutil.NoError(n.T, os.Remove(filepath.Join(n.Config.Recipes.Dir, file)))
 }
 
 // A node without a recipe is alive and says what it needs; each recipe has a health of its own.
 func TestHealthIsPerRecipe(t *testing.T) {
-	h := prepare(t, nil)
-	h.Start()
-	nodetest.Until(t, "the node has looked for recipes", func() error {
-		if r := h.Readiness(); r.Ready || !mentions(r.Reasons, "no recipe", "recipes.dir") {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.Start()
+	testutil.Eventually(t, "the node has looked for recipes", func() error {
+		if r := n.Readiness(); r.Ready || !testutil.AnyContains(r.Reasons, "no recipe", "recipes.dir") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
 	})
-	if code, _, body := h.Get("/healthz", nil); code != 200 || string(body) != "ok\n" {
+	if code, body := n.Get("/healthz"); code != 200 || body != "ok\n" {
 		t.Errorf("/healthz: %d %q", code, body)
 	}
-	h.wantHealth("", "NOT_SERVING")
-	h.wantHealth("recipe/boards", "NotFound")
-	h.WriteRecipe("boards.yaml", strings.Replace(nodetest.BoardRecipe(boards), "pcb-pair", "pcb-triple", 1))
-	h.wantHealth("recipe/boards", "NOT_SERVING")
-	nodetest.Until(t, "/readyz says why", func() error {
-		if r := h.Readiness(); r.Ready || !mentions(r.Reasons, boards, "unknown model", "pcb-triple") {
+	waitHealth(n, "", "NOT_SERVING")
+	waitHealth(n, "recipe/boards", "NotFound")
+	n.WriteRecipe("boards.yaml", strings.Replace(testutil.BoardRecipe(testutil.Boards), "pcb-pair", "pcb-triple", 1))
+	waitHealth(n, "recipe/boards", "NOT_SERVING")
+	testutil.Eventually(t, "/readyz says why", func() error {
+		r := n.Readiness()
+		if r.Ready || !testutil.AnyContains(r.Reasons, testutil.Boards, "unknown model", "pcb-triple") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
 	})
-	f := h.board(h.bad(), inspection.FormatPNG)
-	if o := h.judge(
-		h.camera("cam-1", nil),
-		f,
-	); o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady ||
+	f := n.BadBoard(inspection.FormatPNG)
+	o := n.Judge(n.NewCamera("cam-1"), f)
+	if o.Verdict != inspection.Review || o.Reason != inspection.ReasonModelNotReady ||
 		o.Source != inspection.SourceFallback {
-		t.Errorf(
-			"a frame of a recipe without its model: %v, %q by %v; want its fallback REVIEW, MODEL_NOT_READY",
-			o.Verdict,
-			o.Reason,
-			o.Source,
-		)
+		t.Errorf("a frame of a recipe without its model: %v, %q by %v; want its fallback REVIEW, MODEL_NOT_READY",
+			o.Verdict, o.Reason, o.Source)
 	}
-	h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards))
-	h.wantHealth("recipe/boards", "SERVING")
-	h.wantHealth("", "SERVING")
-	h.WriteRecipe("other.yaml", strings.Replace(nodetest.BoardRecipe("other"), "pcb-pair", "pcb-triple", 1))
-	h.wantHealth("recipe/other", "NOT_SERVING")
-	h.wantHealth("recipe/boards", "SERVING")
-	h.wantHealth("", "SERVING")
-	if r := h.settle(); !r.Ready || !mentions(r.Warnings, `"other"`, "unknown model", "pcb-triple") {
+	n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+	waitHealth(n, "recipe/boards", "SERVING")
+	waitHealth(n, "", "SERVING")
+	n.WriteRecipe("other.yaml", strings.Replace(testutil.BoardRecipe("other"), "pcb-pair", "pcb-triple", 1))
+	waitHealth(n, "recipe/other", "NOT_SERVING")
+	waitHealth(n, "recipe/boards", "SERVING")
+	waitHealth(n, "", "SERVING")
+	r := waitRecipesLoaded(n)
+	if !r.Ready || !testutil.AnyContains(r.Warnings, `"other"`, "unknown model", "pcb-triple") {
 		t.Errorf("beside a recipe that judges /readyz says %+v, want ready, and a warning that names the other one", r)
 	}
 }
 
-func (h *testNode) wantHealth(service, want string) {
-	h.t.Helper()
-	nodetest.Until(h.t, fmt.Sprintf("health of %q is %s", service, want), func() error {
-		resp, err := healthgrpc.NewHealthClient(h.Conn()).
-			Check(h.ctx(), &healthgrpc.HealthCheckRequest{Service: service})
+func waitHealth(n *testutil.Node, service, want string) {
+	n.T.Helper()
+	testutil.Eventually(n.T, fmt.Sprintf("health of %q is %s", service, want), func() error {
+		resp, err := healthgrpc.NewHealthClient(n.Conn()).Check(n.Context(),
+			&healthgrpc.HealthCheckRequest{Service: service})
 		got := resp.GetStatus().String()
 		if err != nil {
 			got = status.Code(err).String()

@@ -3,7 +3,6 @@ package node_test
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,42 +13,20 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node/nodetest"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
 // Slots are reused, and the node restarts with frames in flight. Each result must be of its own frame's pixels.
 func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
-	dir, err := os.MkdirTemp("", "shm") //nolint:usetesting // a socket's path must be short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	socket := filepath.Join(dir, "node")
-	series := nodetest.Series(t)
-	n := nodetest.Prepare(t, func(c *config.Config) { c.Listen.Socket = socket })
-	n.WriteTemplates(series)
-	n.WriteRecipe("board.yaml", nodetest.BoardRecipe("board"))
-	n.Start()
-	n.WaitReady()
-
-	cfg := camera.DefaultStream()
-	cfg.Addrs = []string{"unix://" + socket}
-	cfg.Line = "l"
-	cfg.Station = "s"
-	cfg.Camera = "c"
-	cfg.Recipe = "board"
-	cfg.Budget = time.Minute
-	cfg.ReadyWait = time.Minute
-	cfg.BackoffMax = cfg.BackoffMin
-	stream, err := camera.NewStream(cfg, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = stream.Close(t.Context()) }()
-	board, err := series.Board(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Parallel()
+	socket := filepath.Join(testutil.ShortTempDir(t), "node")
+	n := testutil.StartNode(t, func(c *config.Config) { c.Listen.Socket = socket })
+	stream := n.ConnectCamera("c", func(c *camera.StreamConfig) {
+		c.Addrs = []string{"unix://" + socket}
+		c.Budget = testutil.LongBudget
+		c.ReadyWait = time.Minute
+	})
+	board := testutil.RenderBoard(t, n.Series, 0)
 	var rgb []byte
 	for _, v := range board.Test.Pix {
 		rgb = append(rgb, v, v, v)
@@ -59,7 +36,7 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 	for i := range byte(24) {
 		pixels := bytes.Clone(rgb)
 		pixels[0] = i
-		ticket, err := stream.Send(t.Context(), inspection.Frame{
+		ticket, err := stream.Send(testutil.Context(t), inspection.Frame{
 			View:      board.View,
 			Reference: board.Reference,
 			Image: inspection.Image{
@@ -71,38 +48,25 @@ func TestLargeImagesGoThroughSharedMemory(t *testing.T) {
 				Data:        inspection.NewBuffer(nil, pixels),
 			},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testutil.NoError(t, err)
 		digests[ticket] = fmt.Sprintf("%x", xxh3.Hash128(pixels).Bytes())
 		switch i {
 		case 0:
-			_, _ = ticket.Settled(t.Context()) // checked below
+			_, _ = ticket.Settled(testutil.Context(t)) // checked below
 		case 4:
-			n.Restart(func(*config.Config) {})
+			n.Restart()
 		}
 	}
 	for ticket, digest := range digests {
-		o, err := ticket.Settled(t.Context())
+		o, err := ticket.Settled(testutil.Context(t))
 		if err != nil || !o.Recorded {
 			t.Fatalf("got %+v, %v; want a recorded frame", o, err)
 		}
-		if _, _, body := n.Get(
-			fmt.Sprintf("/v1/results/%s", o.Answer.ID),
-			nil,
-		); !strings.Contains(
-			string(body),
-			digest,
-		) {
+		if _, body := n.Get(fmt.Sprintf("/v1/results/%s", o.Answer.ID)); !strings.Contains(body, digest) {
 			t.Errorf("frame %d: got %s, want the digest %s", o.Frame.Key.Seq, body, digest)
 		}
 	}
-	const metric = "\nassay_server_image_bytes_shared_total "
-	if _, _, body := n.Get(
-		"/metrics",
-		nil,
-	); !bytes.Contains(body, []byte(metric)) ||
-		bytes.Contains(body, []byte(metric+"0\n")) {
+	if n.Metric("assay_server_image_bytes_shared_total") == 0 {
 		t.Error("no image came through shared memory after the restart")
 	}
 }

@@ -1,5 +1,3 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
@@ -13,24 +11,24 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/node/nodetest"
+	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// order gives line-1/aoi a job order.
-func (h *testNode) order(r *assayv1.SetJobRequest) (*assayv1.JobOrder, error) {
+// setJobOrder gives line-1/aoi a job order.
+func setJobOrder(n *testutil.Node, r *assayv1.SetJobRequest) (*assayv1.JobOrder, error) {
 	r.Line = "line-1"
 	r.Station = "aoi"
 	r.By = "mes"
-	resp, err := assayv1.NewJobServiceClient(h.Conn()).SetJob(h.ctx(), r)
+	resp, err := assayv1.NewJobServiceClient(n.Conn()).SetJob(n.Context(), r)
 	return resp.GetJob(), err
 }
 
-// awaitStation waits until the only station in use is ready, or is not for a reason with these words.
-func (h *testNode) awaitStation(reason string) {
-	h.t.Helper()
-	nodetest.Until(h.t, "the station's reason is "+reason, func() error {
-		all := h.status().GetStations()
+// waitStation waits until the only station in use is ready, or is not for a reason with these words.
+func waitStation(n *testutil.Node, reason string) {
+	n.T.Helper()
+	testutil.Eventually(n.T, "the station's reason is "+reason, func() error {
+		all := n.Status().GetStations()
 		if len(all) != 1 || all[0].GetReady() != (reason == "") || !strings.Contains(all[0].GetReason(), reason) {
 			return fmt.Errorf("got %v", all)
 		}
@@ -39,41 +37,37 @@ func (h *testNode) awaitStation(reason string) {
 }
 
 func TestJobOrdersBindCameras(t *testing.T) {
-	h := prepare(t, nil)
+	t.Parallel()
+	n := testutil.NewNode(t)
 	for _, name := range []string{"a", "b"} {
-		h.WriteRecipe(name+".yaml", nodetest.BoardRecipe(name))
+		n.WriteRecipe(name+".yaml", testutil.BoardRecipe(name))
 	}
-	h.Start()
-	h.WaitReady()
+	n.Start().WaitReady()
 	connect := func(name, recipe string) *camera.Stream {
-		s := h.camera(name, func(c *camera.StreamConfig) { c.Recipe = recipe })
-		if err := s.Connect(h.ctx()); err != nil {
-			t.Fatal(err)
-		}
+		s := n.NewCamera(name, func(c *camera.StreamConfig) { c.Recipe = recipe })
+		testutil.NoError(t, s.Connect(n.Context()))
 		return s
 	}
 	judge := func(s *camera.Stream, recipe string, simulated bool) inspection.Judgement {
-		f := h.board(h.good(), inspection.FormatJPEG)
+		f := n.GoodBoard(inspection.FormatJPEG)
 		f.Recipe = recipe
 		f.Simulated = simulated
-		return h.judge(s, f).Answer.Judgement
+		return n.Judge(s, f).Answer.Judgement
 	}
 
 	fixed := connect("fixed", "a")
-	_, err := h.order(&assayv1.SetJobRequest{Recipe: "b"})
+	_, err := setJobOrder(n, &assayv1.SetJobRequest{Recipe: "b"})
 	if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "camera fixed") {
 		t.Fatalf("an order that a camera will not follow: got %v, want it refused with the camera's name", err)
 	}
-	if err := fixed.Close(h.ctx()); err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, fixed.Close(n.Context()))
 	following := connect("following", "")
-	if _, err := h.order(&assayv1.SetJobRequest{Lot: "1", Product: "B", Recipe: "b"}); err != nil {
+	if _, err := setJobOrder(n, &assayv1.SetJobRequest{Lot: "1", Product: "B", Recipe: "b"}); err != nil {
 		t.Fatal(err)
 	}
 
 	fixed = connect("fixed", "a")
-	h.awaitStation(`camera fixed names recipe "a"`)
+	waitStation(n, `camera fixed names recipe "a"`)
 	for what, j := range map[string]inspection.Judgement{
 		"camera": judge(fixed, "", false),
 		"frame":  judge(following, "a", false),
@@ -86,7 +80,7 @@ func TestJobOrdersBindCameras(t *testing.T) {
 		t.Errorf("a simulated frame: got %v %s, want PASS", j.Verdict, j.Detail)
 	}
 
-	job, err := h.order(&assayv1.SetJobRequest{Lot: "2"})
+	job, err := setJobOrder(n, &assayv1.SetJobRequest{Lot: "2"})
 	if err != nil || job.GetRecipe() != "b" || !job.GetRecipeKept() {
 		t.Fatalf("a lot alone: got %v, %v; want recipe b kept", job, err)
 	}
@@ -95,51 +89,46 @@ func TestJobOrdersBindCameras(t *testing.T) {
 		"b": judge(following, "", false),
 	} {
 		if j.Verdict != inspection.Pass || j.Recipe.Name != recipe {
-			t.Errorf(
-				"under a lot alone: got %v by %q (%s), want PASS by %s",
-				j.Verdict,
-				j.Recipe.Name,
-				j.Detail,
-				recipe,
-			)
+			t.Errorf("under a lot alone: got %v by %q (%s), want PASS by %s",
+				j.Verdict, j.Recipe.Name, j.Detail, recipe)
 		}
 	}
-	if warnings := h.status().GetWarnings(); !mentions(warnings, "aoi/fixed", `said "b"`) {
+	if warnings := n.Status().GetWarnings(); !testutil.AnyContains(warnings, "aoi/fixed", `said "b"`) {
 		t.Errorf("got %q, want a warning of the camera that differs", warnings)
 	}
 
-	if _, err := h.order(&assayv1.SetJobRequest{Lot: "3", Product: "C"}); status.Code(err) != codes.FailedPrecondition {
+	_, err = setJobOrder(n, &assayv1.SetJobRequest{Lot: "3", Product: "C"})
+	if status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("another product without a recipe: got %v, want it refused", err)
 	}
 	for _, r := range []*assayv1.SetJobRequest{{}, {Lot: "3", Product: "C"}} {
-		if job, err := h.order(r); err != nil || job.GetRecipe() != "" {
+		if job, err := setJobOrder(n, r); err != nil || job.GetRecipe() != "" {
 			t.Errorf("from an empty order on: got %v, %v; want no recipe", job, err)
 		}
 	}
 }
 
-func TestACameraCountsAtEveryNode(t *testing.T) {
-	nodes := together(t, "a", "b")
-	a, b := nodes[0], nodes[1]
+func TestCameraStateIsKnownToEveryNode(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
 	var fault atomic.Value
 	fault.Store("")
-	s := a.camera("cam-1", func(c *camera.StreamConfig) {
+	s := a.NewCamera("cam-1", func(c *camera.StreamConfig) {
 		c.Recipe = "its-own"
 		c.Fault = func() string { return fmt.Sprint(fault.Load()) }
 	})
-	f := a.board(0, inspection.FormatJPEG)
+	f := a.Board(0, inspection.FormatJPEG)
 	f.Recipe = ""
-	a.judge(s, f)
+	a.Judge(s, f)
 	fault.Store("away: unplugged")
-	b.awaitStation("camera cam-1: away: unplugged")
-	if _, err := b.order(&assayv1.SetJobRequest{Recipe: boards}); status.Code(err) != codes.FailedPrecondition {
+	waitStation(b, "camera cam-1: away: unplugged")
+	_, err := setJobOrder(b, &assayv1.SetJobRequest{Recipe: testutil.Boards})
+	if status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("an order that a camera at another node will not follow: got %v, want it refused", err)
 	}
-	if err := s.Close(a.ctx()); err != nil {
-		t.Fatal(err)
-	}
-	nodetest.Until(t, "the order is taken once the camera has left", func() error {
-		_, err := b.order(&assayv1.SetJobRequest{Recipe: boards})
+	testutil.NoError(t, s.Close(a.Context()))
+	testutil.Eventually(t, "the order is taken once the camera has left", func() error {
+		_, err := setJobOrder(b, &assayv1.SetJobRequest{Recipe: testutil.Boards})
 		return err
 	})
 }

@@ -1,47 +1,31 @@
-//go:build gocv_specific_modules
-
 package node_test
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node/nodetest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/models/modeltest"
+	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func TestThresholdsAreSavedOnAllNodes(t *testing.T) {
+	t.Parallel()
 	db := pgtest.Database(t)
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	start := func(name string, seeds ...*testutil.Node) *testutil.Node {
+		n := joinCluster(testutil.NewNode(t), name, db, seeds...)
+		n.WriteRecipe(name+".yaml", testutil.BoardRecipe("board"))
+		return n.Start()
 	}
-	seed := lis.Addr().String()
-	_ = lis.Close()
-	join := func(name, listen string) *nodetest.Node {
-		n := nodetest.Start(t, func(c *config.Config) {
-			c.Record = config.Record{URL: db.URL, PasswordFile: db.PasswordFile}
-			c.Node.Name = name
-			c.Listen.Cluster = listen
-			c.Cluster.Join = []string{seed}
-			c.Models.Dir = modeltest.Dir(t)
-		})
-		n.WriteTemplates(nodetest.Series(t))
-		n.WriteRecipe(name+".yaml", nodetest.BoardRecipe("board"))
-		n.WaitReady()
-		return n
-	}
-	a := join("a", seed)
-	b := join("b", "127.0.0.1:0")
-	digestOf := func(n *nodetest.Node, revision int32) (digest string) {
-		nodetest.Until(t, "the revision is in force", func() error {
-			r, err := assayv1.NewThresholdServiceClient(n.Conn()).
-				GetScores(t.Context(), &assayv1.GetScoresRequest{Recipe: "board"})
+	a := start("a")
+	b := start("b", a)
+	a.WaitReady()
+	b.WaitReady()
+	digestOf := func(n *testutil.Node, revision int32) (digest string) {
+		testutil.Eventually(t, "the revision is active", func() error {
+			r, err := assayv1.NewThresholdServiceClient(n.Conn()).GetScores(t.Context(),
+				&assayv1.GetScoresRequest{Recipe: "board"})
 			if digest = r.GetRecipe().GetDigest(); err == nil && r.GetRecipe().GetRevision() != revision {
 				err = fmt.Errorf("got %v", r)
 			}
@@ -61,9 +45,9 @@ func TestThresholdsAreSavedOnAllNodes(t *testing.T) {
 			DryRun:     true,
 			Thresholds: &assayv1.Thresholds{ReviewAt: 0.3, RejectAt: reject},
 		}
-		nodetest.Until(t, "the dry run", func() error {
+		testutil.Eventually(t, "the dry run", func() error {
 			got, err := client.SaveThresholds(t.Context(), req)
-			if said, _, _ := strings.Cut(strings.Join(got.GetProblems(), ""), " now"); err == nil && said != problem {
+			if text, _, _ := strings.Cut(strings.Join(got.GetProblems(), ""), " now"); err == nil && text != problem {
 				err = fmt.Errorf("got %v", got)
 			}
 			return err

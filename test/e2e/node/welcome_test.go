@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -13,26 +12,18 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // A camera that waits for the node while it starts is greeted when the recipes are known, however long that takes.
-func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
-	dir := t.TempDir()
-	cfg := config.Default()
-	cfg.Node.DataDir = filepath.Join(dir, "data")
-	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
-	cfg.Listen.GRPC = "127.0.0.1:0"
-	cfg.Listen.HTTP = "127.0.0.1:0"
-	if err := os.Mkdir(cfg.Recipes.Dir, 0o750); err != nil {
-		t.Fatal(err)
-	}
+func TestFirstWelcomeListsTheRecipes(t *testing.T) {
+	t.Parallel()
+	prepared := testutil.NewNode(t)
+	cfg := prepared.Config
 	text := "name: x\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: 1s\n"
-	if err := os.WriteFile(filepath.Join(cfg.Recipes.Dir, "x.yaml"), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	prepared.WriteRecipe("x.yaml", text)
 	// The first scan is paused where it logs the recipe's file, before the catalog knows the recipe.
 	scanning := make(chan struct{})
 	resume := make(chan struct{})
@@ -49,18 +40,14 @@ func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
 		}}),
 	)
 	n, err := node.New(t.Context(), cfg, "test", log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- errors.Join(n.Run(ctx), n.Close(context.Background())) }()
-	<-scanning
+	testutil.Receive(t, "the recipes are being read", scanning)
 
 	conn, err := grpc.NewClient(n.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.NoError(t, err)
 	defer conn.Close()
 	type greeting struct {
 		welcome *assayv1.Welcome
@@ -93,13 +80,13 @@ func TestTheFirstWelcomeKnowsTheRecipes(t *testing.T) {
 		close(resume)
 	case <-time.After(200 * time.Millisecond): // only a node that greets too early is that quick
 		close(resume)
-		g := <-greeted
+		g := testutil.Receive(t, "the node greets", greeted)
 		if g.err != nil || len(g.welcome.GetRecipes()) != 1 || g.welcome.GetRecipes()[0].GetName() != "x" {
 			t.Errorf("the welcome is %v, %v; want one with recipe x", g.welcome, g.err)
 		}
 	}
 	stop()
-	if err := <-ended; err != nil {
+	if err := testutil.Receive(t, "the node has stopped", ended); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,14 +1,11 @@
-//go:build gocv_specific_modules
-
 package process_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -17,156 +14,107 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// openToNetwork lets a site's node listen on all addresses. Tests then call it through control.sock.
-func openToNetwork(t *testing.T, s *site) {
+// onAllAddresses opens a node to the network, so that its port needs a credential.
+const onAllAddresses = "listen.grpc=0.0.0.0:0"
+
+// writeCredential writes a credential file, and returns its path.
+func writeCredential(t *testing.T, c *proto.Credential) string {
 	t.Helper()
-	_, port, err := net.SplitHostPort(s.grpc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.set = append(s.set, "listen.grpc=0.0.0.0:"+port)
-	s.grpc = "unix:" + filepath.Join(s.data, "control.sock")
-}
-
-// credential makes a key through control.sock, and the file that its holder gets.
-func (s *site) credential(key *assayv1.Key) string {
-	s.t.Helper()
-	resp, err := assayv1.NewAccessServiceClient(s.dial()).CreateKey(s.t.Context(), &assayv1.CreateKeyRequest{Key: key})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return s.file(
-		key.GetName()+".assay",
-		proto.Credential{Name: key.GetName(), Addresses: resp.GetAddresses(), Key: resp.GetKey(), CA: resp.GetCa()},
-	)
-}
-
-// file writes a credential, and returns its path.
-func (s *site) file(name string, c proto.Credential) string {
-	s.t.Helper()
 	text, err := json.Marshal(c)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	path := filepath.Join(s.t.TempDir(), name)
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		s.t.Fatal(err)
-	}
-	return path
+	testutil.NoError(t, err)
+	return testutil.TempFile(t, "credential", text)
 }
 
-// as reads a credential as its holder's program does.
-func (s *site) as(path string) (address string, options []grpc.DialOption) {
-	s.t.Helper()
-	c, err := proto.ReadCredential(path)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if options, err = c.DialOptions(); err != nil {
-		s.t.Fatal(err)
-	}
-	return c.Addresses[0], options
+// cameraCredential creates a camera's key, and reads it from a file as the camera's program does.
+func cameraCredential(t *testing.T, n *testutil.Node, name string) *proto.Credential {
+	t.Helper()
+	created := n.CreateKey(&assayv1.Key{Name: name, Role: "camera", Lines: []string{"line-1"}})
+	c, err := proto.ReadCredential(writeCredential(t, created))
+	testutil.NoError(t, err)
+	return c
 }
 
-// TestANetworkNeedsACredential: who can open control.sock makes a key, and with it a camera on another machine has its
-// frames judged. Without it nobody is answered, and when it is revoked the camera keeps its frames.
-func TestANetworkNeedsACredential(t *testing.T) {
-	s := newSite(t, "", generous)
-	openToNetwork(t, s)
-	node := s.start().ready()
-	if info, err := os.Stat(filepath.Join(s.data, "control.sock")); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("control.sock: %v, %v: want it to be for its owner alone", info.Mode(), err)
+// withCredential makes a camera connect as the credential says.
+func withCredential(t *testing.T, c *proto.Credential) func(*camera.StreamConfig) {
+	t.Helper()
+	options, err := c.DialOptions()
+	testutil.NoError(t, err)
+	return func(cfg *camera.StreamConfig) {
+		cfg.Addrs = c.Addresses[:1]
+		cfg.DialOptions = options
+	}
+}
+
+// dialAs connects to the first address of a credential.
+func dialAs(t *testing.T, c *proto.Credential) *grpc.ClientConn {
+	t.Helper()
+	options, err := c.DialOptions()
+	testutil.NoError(t, err)
+	conn, err := proto.Connect(c.Addresses[0], options...)
+	testutil.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// An admin creates a key through control.sock, and with it a camera on the network has its frames judged. When the key
+// is revoked, the camera keeps its frames.
+func TestNetworkAccessNeedsACredential(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartChildNode(t, onAllAddresses)
+	if info, err := os.Stat(n.DataPath("control.sock")); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("control.sock: got %v, %v; want mode 0600", info, err)
 	}
 
-	remote := *s
-	var options []grpc.DialOption
-	remote.grpc, options = s.as(s.credential(&assayv1.Key{Name: "top", Role: "camera", Lines: []string{"line-1"}}))
-	stream := remote.connectAs("cam-1", options)
-	src := newParts(t, 2)
-	for _, o := range remote.settled(remote.send(stream, src, 1)) {
-		if o.FellBack || !o.Recorded || o.Verdict == inspection.Undetermined {
-			t.Errorf("a frame with a credential: got %+v, want a recorded verdict of the model", o)
-		}
+	credential := cameraCredential(t, n, "top")
+	stream := n.ConnectCamera("cam-1", withCredential(t, credential))
+	src := testutil.NewPartSource(t, 2)
+	if o := src.Judge(stream, 1)[0]; o.FellBack || !o.Recorded || o.Verdict == inspection.Undetermined {
+		t.Errorf("a frame with a credential: got %+v, want a recorded verdict of the model", o)
 	}
-	conn, err := proto.Connect(remote.grpc, options...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	if _, err := assayv1.NewResultServiceClient(conn).
-		ListResults(t.Context(), &assayv1.ListResultsRequest{}); status.Code(
-		err,
-	) != codes.PermissionDenied {
+	_, err := assayv1.NewResultServiceClient(dialAs(t, credential)).ListResults(n.Context(),
+		&assayv1.ListResultsRequest{})
+	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("a camera reads results: got %v, want PermissionDenied", err)
 	}
 
-	if _, err := assayv1.NewAccessServiceClient(s.dial()).
-		RevokeKey(t.Context(), &assayv1.RevokeKeyRequest{Name: "top"}); err != nil {
-		t.Fatal(err)
-	}
-	late := remote.send(stream, src, 1)
-	cfg := camera.DefaultStream()
-	cfg.Addrs = []string{remote.grpc}
-	cfg.Line = "line-1"
-	cfg.Station = "aoi"
-	cfg.Camera = "cam-1"
-	cfg.DialOptions = options
+	_, err = assayv1.NewAccessServiceClient(n.Conn()).RevokeKey(n.Context(), &assayv1.RevokeKeyRequest{Name: "top"})
+	testutil.NoError(t, err)
+	late := src.Send(stream, 1)[0]
+	cfg := n.CameraConfig("cam-1")
+	withCredential(t, credential)(&cfg)
 	again, err := camera.NewStream(cfg, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := again.Connect(t.Context()); err == nil || !strings.Contains(err.Error(), "revoked") {
-		t.Errorf("a camera whose key was revoked connects: got %v, want an error that says so", err)
-	}
-	remote.closeStream(again)
-	ended, cancel := contextThatEnded()
-	defer cancel()
-	if o, err := late[0].Settled(ended); err == nil {
+	testutil.NoError(t, err)
+	testutil.WantText(t, fmt.Sprint(again.Connect(n.Context())), "revoked")
+	testutil.CloseCamera(t, again)
+	if o, err := late.Settled(testutil.CanceledContext()); err == nil {
 		t.Errorf("a frame of a camera whose key was revoked is settled: %+v", o)
 	}
-	node.terminate()
+	n.Stop()
 }
 
-// TestAdminKeyFileCountsWhileItIsThere, also when it comes after the start.
-func TestAdminKeyFileCountsWhileItIsThere(t *testing.T) {
-	s := newSite(t, "", generous)
-	openToNetwork(t, s)
+// The file may also appear after the start.
+func TestAdminKeyIsValidWhileItsFileExists(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "admin.key")
-	s.set = append(s.set, "access.admin_key_file="+file)
-	s.start().ready()
-	c := proto.Credential{Key: "q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83vASNFZ4k="}
-	resp, err := assayv1.NewAccessServiceClient(s.dial()).
-		CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "x", Role: "viewer"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.CA = resp.GetCa()
-	options, err := c.DialOptions()
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := proto.Connect(resp.GetAddresses()[0], options...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	lists := func() bool {
-		_, err := assayv1.NewAccessServiceClient(conn).ListKeys(t.Context(), &assayv1.ListKeysRequest{})
+	n := testutil.NewChildNode(t, onAllAddresses, "access.admin_key_file="+file).Start()
+
+	admin := n.CreateKey(&assayv1.Key{Name: "x", Role: "viewer"}) // for the address and the CA
+	admin.Key = "q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83vASNFZ4k="
+	client := assayv1.NewAccessServiceClient(dialAs(t, admin))
+	accepted := func() bool {
+		_, err := client.ListKeys(n.Context(), &assayv1.ListKeysRequest{})
 		return err == nil
 	}
-	if lists() {
-		t.Error("the key counts before the file is there")
+	if accepted() {
+		t.Error("the key is accepted before the file exists")
 	}
-	if err := os.WriteFile(file, []byte(c.Key+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s.until("the key counts", lists)
-	if err := os.Remove(file); err != nil {
-		t.Fatal(err)
-	}
-	s.until("the key counts no longer", func() bool { return !lists() })
+	testutil.WriteFile(t, file, admin.Key+"\n")
+	testutil.WaitFor(t, "the key is accepted", accepted)
+	testutil.NoError(t, os.Remove(file))
+	testutil.WaitFor(t, "the key is refused", func() bool { return !accepted() })
 }

@@ -1,5 +1,3 @@
-//go:build gocv_specific_modules
-
 package process_test
 
 import (
@@ -7,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +14,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -46,26 +44,27 @@ func (a *alarmReceiver) has(events []alarmEvent) bool {
 	return slices.Equal(a.events, events)
 }
 
-// waitForAlarms waits until the status has exactly these kinds.
-func (s *site) waitForAlarms(kinds ...inspection.AlarmKind) {
-	s.t.Helper()
-	conn := s.dial()
-	s.until(fmt.Sprint("the alarms are ", kinds), func() bool {
+// waitAlarms waits until the status has exactly these kinds.
+func waitAlarms(n *testutil.Node, kinds ...inspection.AlarmKind) {
+	n.T.Helper()
+	testutil.Eventually(n.T, fmt.Sprint("the alarms are ", kinds), func() error {
 		var got []inspection.AlarmKind
-		status := s.status(conn)
-		for _, a := range status.GetAlarms() {
+		for _, a := range n.Status().GetAlarms() {
 			got = append(got, inspection.AlarmKind(a.GetKind()))
 		}
 		slices.Sort(got)
-		return status != nil && slices.Equal(slices.Compact(got), slices.Sorted(slices.Values(kinds)))
+		if !slices.Equal(slices.Compact(got), slices.Sorted(slices.Values(kinds))) {
+			return fmt.Errorf("they are %v", got)
+		}
+		return nil
 	})
 }
 
 // alarmHistory returns all events in order. Each condition must have been raised once and cleared once.
-func (s *site) alarmHistory() []alarmEvent {
+func alarmHistory(n *testutil.Node) []alarmEvent {
 	var history struct{ Events []alarmEvent }
-	if _, body := s.get("/v1/alarms/events"); json.Unmarshal([]byte(body), &history) != nil {
-		s.t.Fatalf("got %s, want events", body)
+	if _, body := n.Get("/v1/alarms/events"); json.Unmarshal([]byte(body), &history) != nil {
+		n.T.Fatalf("got %s, want events", body)
 	}
 	slices.Reverse(history.Events)
 	states := map[string]string{}
@@ -76,85 +75,70 @@ func (s *site) alarmHistory() []alarmEvent {
 	}
 	for condition, got := range states {
 		if got != "raised cleared " {
-			s.t.Errorf("%s: got %q, want it raised once and cleared once", condition, got)
+			n.T.Errorf("%s: got %q, want it raised once and cleared once", condition, got)
 		}
 	}
 	if len(kinds) != len(inspection.AlarmKinds()) {
-		s.t.Errorf("got %v, want every kind", kinds)
+		n.T.Errorf("got %v, want every kind", kinds)
 	}
 	return history.Events
 }
 
-func TestAllAlarmsOutlastAKillAndAFullDisk(t *testing.T) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	disk := smallDisk(t, "400m")
-	secret := filepath.Join(t.TempDir(), "secret")
+func TestAlarmsSurviveAKillAndAFullDisk(t *testing.T) {
+	t.Parallel()
+	disk := testutil.MountSmallDisk(t, "400m")
+	secret := testutil.TempFile(t, "secret", strings.Repeat("abcd", 8))
 	mes := &alarmReceiver{}
-	must(os.WriteFile(secret, []byte(strings.Repeat("abcd", 8)), 0o600))
+
 	receiver := httptest.NewServer(mes)
 	defer receiver.Close()
-	s := newSite(t, filepath.Join(disk, "data"), generous)
-	s.set = []string{
+	n := testutil.NewChildNode(t, "node.data_dir="+filepath.Join(disk.Dir, "data"))
+	n.Set(
 		"images.min_free=1MiB",
 		"alarms.clear_after=0",
 		fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q, alarms: true}]", receiver.URL, secret),
-		"alarms.rules=[{kind: consecutive_defects, count: 1}, {kind: repeated_location, count: 1, of: 2}, {kind: " +
-			"late_answers, count: 1, of: 2}, " +
-			"{kind: no_frames, for: 500ms}, {kind: frozen_camera, count: 1}, {kind: disk_space, days: " +
+		"alarms.rules=[{kind: consecutive_defects, count: 1}, {kind: repeated_location, count: 1, of: 2}, {kind: "+
+			"late_answers, count: 1, of: 2}, "+
+			"{kind: no_frames, for: 500ms}, {kind: frozen_camera, count: 1}, {kind: disk_space, days: "+
 			"0.001}, {kind: consumer_failing, for: 500ms}]",
-	}
-	node := s.start().ready()
+	)
+	n.Start().WaitReady()
 	setLot := func(lot string) {
-		_, err := assayv1.NewJobServiceClient(s.dial()).
-			SetJob(t.Context(), &assayv1.SetJobRequest{Line: "line-1", Station: "aoi", Lot: lot, By: "mes"})
-		must(err)
+		_, err := assayv1.NewJobServiceClient(n.Conn()).SetJob(t.Context(),
+			&assayv1.SetJobRequest{Line: "line-1", Station: "aoi", Lot: lot, By: "mes"})
+		testutil.NoError(t, err)
 	}
-	stream := s.connect()
-	bad := &parts{n: 2}
-	good := &parts{next: 2, n: 4}
-	for i, all := 0, newParts(t, 0); len(bad.shots) < 1 || len(good.shots) < 2; i++ {
-		board, err := series(t).Board(i)
-		if must(err); len(board.Defects) == 0 {
-			good.shots = append(good.shots, all.shots[i])
-		} else {
-			bad.shots = all.shots[i : i+1]
-		}
+	stream := n.ConnectCamera("cam-1")
+	judge := func(f inspection.Frame, serial string, budget time.Duration) {
+		f.Serial = serial
+		f.Budget = budget
+		testutil.WaitSettled(t, n.Send(stream, f))
 	}
-
-	s.settled(s.send(stream, bad, 1))
-	bad.budget = time.Microsecond
-	s.settled(s.send(stream, bad, 1)) // the same image, and late
+	judge(n.BadBoard(inspection.FormatJPEG), "BAD-1", 0)
+	judge(n.BadBoard(inspection.FormatJPEG), "BAD-2", time.Microsecond) // the same image, and late
 	setLot("LOT-7")
-	s.waitForAlarms(
+	waitAlarms(
+		n,
 		slices.DeleteFunc(
 			inspection.AlarmKinds(),
 			func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace },
 		)...)
-	node.kill()
-	full := newFiller(t, disk)
-	full.fill()
-	s.start().ready()
-	s.waitForAlarms(inspection.AlarmKinds()...)
-	if _, metrics := s.get(
-		"/metrics",
-	); !strings.Contains(
-		metrics,
-		`assay_alarms_active{kind="no_frames",line="line-1",station="aoi"} 1`,
-	) {
+	n.Kill()
+	disk.Fill()
+	n.Start().WaitReady()
+	waitAlarms(n, inspection.AlarmKinds()...)
+	metrics := n.Metrics()
+	if !strings.Contains(metrics, `assay_alarms_active{kind="no_frames",line="line-1",station="aoi"} 1`) {
 		t.Error("the metrics lack the alarm no_frames")
 	}
 
-	must(full.f.Truncate(0))
+	disk.Free()
 	mes.up.Store(true)
 	setLot("")
-	s.settled(s.send(stream, good, 2))
-	s.waitForAlarms()
-	history := s.alarmHistory()
-	s.until("the webhook has every event, in order", func() bool { return mes.has(history) })
-	s.closeStream(stream)
+	judge(n.GoodBoard(inspection.FormatJPEG), "GOOD-1", 0)
+	judge(n.GoodBoard(inspection.FormatPNG), "GOOD-2", 0)
+	waitAlarms(n)
+	history := alarmHistory(n)
+	testutil.WaitFor(t, "the webhook has every event, in order", func() bool { return mes.has(history) })
+	testutil.CloseCamera(t, stream)
 }

@@ -1,0 +1,71 @@
+package testutil
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/capture/agent"
+	"github.com/assay-vision/assay/internal/capture/livepage"
+)
+
+// CameraAgent is `assay cameras run` with its folder.
+type CameraAgent struct {
+	*Process // nil before Start
+
+	Dir         string
+	ConfigFile  string
+	MetricsAddr string
+
+	t        testing.TB
+	pageAddr string
+}
+
+// NewCameraAgent writes an agent's configuration, to which it adds the addresses. These are fixed, because other
+// commands read them from the same file.
+func NewCameraAgent(t testing.TB, cameras string) *CameraAgent {
+	t.Helper()
+	a := &CameraAgent{
+		t:           t,
+		Dir:         t.TempDir(),
+		pageAddr:    PrivateAddr(t),
+		MetricsAddr: PrivateAddr(t),
+	}
+	text := fmt.Appendf(nil, "%s\nlisten: %s\nmetrics_listen: %s\n", cameras, a.pageAddr, a.MetricsAddr)
+	a.ConfigFile = a.WriteFile("cameras.yaml", text)
+	return a
+}
+
+// WriteFile writes a file into the agent's folder, and returns its path.
+func (a *CameraAgent) WriteFile(name string, data []byte) string {
+	a.t.Helper()
+	return WriteFile(a.t, filepath.Join(a.Dir, name), data)
+}
+
+// Start starts the agent. It must end cleanly when the test ends.
+func (a *CameraAgent) Start() {
+	a.t.Helper()
+	a.Process = StartProcess(a.t, Command(a.t, "assay", "cameras", "run", "-c", a.ConfigFile))
+	a.t.Cleanup(a.Terminate)
+}
+
+// WaitCamera returns a camera's status once it meets the condition.
+func (a *CameraAgent) WaitCamera(
+	name, what string,
+	condition func(agent.CameraStatus) bool,
+) (found agent.CameraStatus) {
+	a.t.Helper()
+	a.Eventually("camera "+name+" "+what, func() error {
+		state, err := livepage.FetchStatus(Context(a.t), a.pageAddr)
+		if err != nil {
+			return err
+		}
+		for _, found = range state.Cameras {
+			if found.Name == name && condition(found) {
+				return nil
+			}
+		}
+		return fmt.Errorf("the status is %+v", state)
+	})
+	return found
+}

@@ -1,0 +1,180 @@
+package testutil
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/models"
+)
+
+// Boards is the name of the recipe that judges rendered boards.
+const Boards = "boards"
+
+// BoardRecipe returns the text of a recipe for rendered boards and the built-in model, with the templates of
+// WriteTemplates. It has no image limits and keeps every image.
+func BoardRecipe(name string) string {
+	return `name: ` + name + `
+model: pcb-pair
+reference: {folder: templates, align: translation, max_shift_px: 6}
+report_at: 0.05
+budget: ` + LongBudget.String() + `
+fallback: REVIEW
+classes:
+  "*": {review_at: 0.3, reject_at: 0.49}
+keep: {pass: all}
+`
+}
+
+// fixtures holds a func() (T, error) for each key of cached.
+var fixtures sync.Map
+
+// cached computes a fixture once for all tests of the process. Callers must not change it.
+func cached[T any](t testing.TB, key string, compute func() (T, error)) T {
+	t.Helper()
+	once, _ := fixtures.LoadOrStore(key, sync.OnceValues(compute))
+	value, err := once.(func() (T, error))()
+	NoError(t, err)
+	return value
+}
+
+// Series returns the default line of boards of a set.
+func Series(t testing.TB, set synthetic.Set) *synthetic.Series {
+	t.Helper()
+	return cached(t, fmt.Sprint("series ", set), func() (*synthetic.Series, error) {
+		return synthetic.NewSeries(synthetic.DefaultSeries(set))
+	})
+}
+
+// WriteTemplates puts the templates of the node's series into the folder that BoardRecipe names.
+func (n *Node) WriteTemplates() {
+	n.T.Helper()
+	n.writeRendered("templates", func(dir string) error {
+		return n.Series.WriteTemplates(filepath.Join(dir, "templates"))
+	})
+}
+
+func (n *Node) writeGeneratedRecipe(name string) {
+	n.T.Helper()
+	n.writeRendered("recipe "+name, func(dir string) error {
+		return n.Series.WriteRecipe(dir, name, LongBudget)
+	})
+}
+
+// writeRendered puts the files that render makes into the recipe directory. It calls render once for each series.
+func (n *Node) writeRendered(key string, render func(dir string) error) {
+	n.T.Helper()
+	files := cached(n.T, fmt.Sprintf("%s of %v", key, *n.Series), func() (map[string][]byte, error) {
+		dir := n.T.TempDir()
+		if err := render(dir); err != nil {
+			return nil, err
+		}
+		files := map[string][]byte{}
+		return files, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+			if err == nil && !entry.IsDir() {
+				files[name], err = os.ReadFile(filepath.Join(dir, name))
+			}
+			return err
+		})
+	})
+	for name, data := range files {
+		WriteFile(n.T, filepath.Join(n.Config.Recipes.Dir, name), data)
+	}
+}
+
+// RenderBoard returns board i of a series, with its planted defects. Callers must not change its pixels.
+func RenderBoard(t testing.TB, series *synthetic.Series, i int) synthetic.Board {
+	t.Helper()
+	return cached(t, fmt.Sprintf("board %d of %v", i, *series), func() (synthetic.Board, error) {
+		return series.Board(i)
+	})
+}
+
+// BoardFrame returns board i of a series as a camera would send it, in JPEG or PNG.
+func BoardFrame(t testing.TB, series *synthetic.Series, i int, format inspection.ImageFormat) inspection.Frame {
+	t.Helper()
+	board := RenderBoard(t, series, i)
+	data := cached(t, fmt.Sprintf("%v %d of %v", format, i, *series), func() ([]byte, error) {
+		if format == inspection.FormatPNG {
+			return synthetic.PNG(board.Test)
+		}
+		return board.JPEG(95)
+	})
+	return inspection.Frame{
+		Serial:    board.Serial,
+		View:      board.View,
+		Reference: board.Reference,
+		Image:     inspection.Image{Format: format, Data: inspection.NewBuffer(nil, bytes.Clone(data))},
+	}
+}
+
+// Board returns a frame of board i of the node's series.
+func (n *Node) Board(i int, format inspection.ImageFormat) inspection.Frame {
+	n.T.Helper()
+	return BoardFrame(n.T, n.Series, i, format)
+}
+
+// GoodBoard returns a frame of the first board without defects.
+func (n *Node) GoodBoard(format inspection.ImageFormat) inspection.Frame {
+	n.T.Helper()
+	return n.firstBoard(format, func(defects int) bool { return defects == 0 })
+}
+
+// BadBoard returns a frame of the first board with more than three defects.
+func (n *Node) BadBoard(format inspection.ImageFormat) inspection.Frame {
+	n.T.Helper()
+	return n.firstBoard(format, func(defects int) bool { return defects > 3 })
+}
+
+func (n *Node) firstBoard(format inspection.ImageFormat, matches func(defects int) bool) inspection.Frame {
+	n.T.Helper()
+	for i := range 100 {
+		if matches(len(RenderBoard(n.T, n.Series, i).Defects)) {
+			return n.Board(i, format)
+		}
+	}
+	n.T.Fatal("the series has no such board")
+	return inspection.Frame{}
+}
+
+// ImageBytes returns the encoded image of a frame.
+func ImageBytes(f inspection.Frame) []byte { return f.Image.Data.Bytes() }
+
+// WithImage returns the frame with other image bytes.
+func WithImage(f inspection.Frame, data []byte) inspection.Frame {
+	f.Image.Data = inspection.NewBuffer(nil, data)
+	return f
+}
+
+// UseTinyModel replaces the node's recipes by one whose model takes images of any size and almost no CPU.
+func (n *Node) UseTinyModel(recipe string) *Node {
+	n.T.Helper()
+	NoError(n.T, os.CopyFS(filepath.Join(n.Config.Models.Dir, "tiny"), os.DirFS(RepoPath("benchmarks/models/tiny"))))
+	n.Config.Recipes.Dir = n.T.TempDir()
+	n.WriteRecipe(recipe+".yaml", "name: "+recipe+`
+model: tiny
+budget: 60s
+fallback: REVIEW
+keep: {pass: all}
+classes:
+  "*": {review_at: 0.5, reject_at: 0.9}
+`)
+	return n
+}
+
+// ProfileAtStart makes the node profile the board model when it loads it. Profiling ends when all rounds are done,
+// which is soon with batches of one. Its time limit is long enough for a busy machine.
+func (n *Node) ProfileAtStart() *Node {
+	n.T.Helper()
+	path := filepath.Join(n.Config.Models.Dir, "pcb-pair", "1", models.ManifestFile)
+	manifest := models.WithoutSections(ReadFile(n.T, path), "batch_sizes")
+	WriteFile(n.T, path, append(manifest, "\nbatch_sizes: [1]\n"...))
+	n.Config.Inference.Measure = Timeout
+	return n
+}

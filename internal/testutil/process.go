@@ -1,0 +1,175 @@
+package testutil
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Buffer is output that is read while it is written.
+type Buffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *Buffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *Buffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+// Process is a child process that ends with the test at the latest.
+type Process struct {
+	Stdout, Stderr Buffer // empty where the command had a writer of its own
+
+	t      testing.TB
+	cmd    *exec.Cmd
+	exited chan struct{}
+}
+
+// StartProcess starts a command. Its standard error is logged if the test fails.
+func StartProcess(t testing.TB, cmd *exec.Cmd) *Process {
+	t.Helper()
+	p := start(t, cmd)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("standard error of %s:\n%s", p, &p.Stderr)
+		}
+	})
+	return p
+}
+
+func start(t testing.TB, cmd *exec.Cmd) *Process {
+	t.Helper()
+	p := &Process{t: t, cmd: cmd, exited: make(chan struct{})}
+	if cmd.Stdout == nil {
+		cmd.Stdout = &p.Stdout
+	}
+	if cmd.Stderr == nil {
+		cmd.Stderr = &p.Stderr
+	}
+	cmd.SysProcAttr = childAttributes()
+	cmd.WaitDelay = Timeout // for a grandchild that keeps the output open
+
+	started := make(chan error, 1)
+	go func() {
+		// The parent-death signal is sent when the starting thread exits, so keep that thread.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		defer close(p.exited)
+		err := cmd.Start()
+		started <- err
+		if err == nil {
+			_ = cmd.Wait() // the exit status is in cmd.ProcessState
+		}
+	}()
+	NoError(t, <-started)
+	t.Cleanup(p.Kill)
+	return p
+}
+
+// Run runs a command to its end.
+func Run(t testing.TB, cmd *exec.Cmd) (stdout, stderr string, status int) {
+	t.Helper()
+	p := start(t, cmd)
+	status = p.Wait()
+	return p.Stdout.String(), p.Stderr.String(), status
+}
+
+// MustRun runs a command that must succeed, and returns its standard output.
+func MustRun(t testing.TB, cmd *exec.Cmd) string {
+	t.Helper()
+	stdout, stderr, status := Run(t, cmd)
+	if status != 0 {
+		t.Fatalf("%s: exit status %d\n%s%s", cmd, status, stdout, stderr)
+	}
+	return stdout
+}
+
+// String returns the command line.
+func (p *Process) String() string { return p.cmd.String() }
+
+// PID returns the process ID.
+func (p *Process) PID() int { return p.cmd.Process.Pid }
+
+// Signal sends a signal.
+func (p *Process) Signal(signal os.Signal) {
+	p.t.Helper()
+	NoError(p.t, p.cmd.Process.Signal(signal))
+}
+
+// Kill sends SIGKILL and waits for the exit. It does nothing to a process that has exited.
+func (p *Process) Kill() {
+	_ = p.cmd.Process.Kill()
+	<-p.exited
+}
+
+// Terminate sends SIGTERM, and requires the exit status 0.
+func (p *Process) Terminate() {
+	p.t.Helper()
+	p.Signal(syscall.SIGTERM)
+	if status := p.Wait(); status != 0 {
+		p.t.Fatalf("%s: exit status %d after SIGTERM, want 0", p, status)
+	}
+}
+
+// Wait waits for the exit and returns its status, which is -1 after a fatal signal. A process may run for longer than
+// Timeout as long as it reports progress on its standard output.
+func (p *Process) Wait() int {
+	p.t.Helper()
+	for printed := 0; ; {
+		select {
+		case <-p.exited:
+			return p.cmd.ProcessState.ExitCode()
+		case <-time.After(Timeout):
+		}
+		stdout := p.Stdout.String()
+		if len(stdout) == printed {
+			p.t.Fatalf("timed out waiting until %s exits: no output for %v\n%s%s", p, Timeout, stdout, &p.Stderr)
+		}
+		printed = len(stdout)
+	}
+}
+
+// Eventually is the package's Eventually, but ends the test at once if the process exits first.
+func (p *Process) Eventually(what string, check func() error) {
+	p.t.Helper()
+	Eventually(p.t, what, func() error {
+		p.t.Helper()
+		select {
+		case <-p.exited:
+			if err := check(); err != nil {
+				p.t.Fatalf("%s ended (%v) before %s: %v\n%s", p, p.cmd.ProcessState, what, err, &p.Stdout)
+			}
+			return nil
+		default:
+			return check()
+		}
+	})
+}
+
+// WaitOutput waits until the standard output or error matches a pattern, and returns the submatches.
+func (p *Process) WaitOutput(pattern string) (match []string) {
+	p.t.Helper()
+	expression := regexp.MustCompile(pattern)
+	p.Eventually("it prints "+pattern, func() error {
+		if match = expression.FindStringSubmatch(p.Stdout.String() + p.Stderr.String()); match == nil {
+			return errors.New("no match")
+		}
+		return nil
+	})
+	return match
+}

@@ -1,0 +1,233 @@
+package routetest
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// routeCall is one request to a route.
+type routeCall struct {
+	route   string
+	id      string // for the placeholder of an HTTP path
+	query   string
+	body    string // JSON; for gRPC one message a line
+	refusal string // part of the error; empty: it must succeed
+}
+
+// onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
+var onlyReads = regexp.MustCompile(
+	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/CheckInterlock$`)
+
+// anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
+var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +
+	`"recipe": "boards", "pageSize": 1000, "withImage": true, "units": true}`
+
+// fixedSizeRoutes may write, but take only names and numbers, and change one record.
+var fixedSizeRoutes = []string{
+	"/assay.v1.AccessService/CreateAccount", "/assay.v1.AccessService/RemoveAccount",
+	"/assay.v1.AccessService/CreateKey", "/assay.v1.AccessService/RevokeKey",
+	"/assay.v1.AccessService/Invite", "/assay.v1.AccessService/JoinCluster", "/assay.v1.ClusterService/Forget",
+	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
+	"/assay.v1.CertificateService/ReplaceCA",
+	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Replay",
+	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
+	"/assay.v1.JobService/SetJob", "PUT /v1/job",
+	"/assay.v1.ModelService/ActivateModel", "POST /v1/models/{name}/activate",
+	"/assay.v1.ModelService/RollbackModel", "POST /v1/models/{name}/rollback",
+	"/assay.v1.ModelService/RemoveModel", "DELETE /v1/models/{name}/versions/{version}",
+	"/assay.v1.ProductService/ActivateProposal", "POST /v1/products/{name}/activate",
+	"/assay.v1.ThresholdService/SaveThresholds", "POST /v1/recipes/{name}/thresholds",
+	"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
+	"POST /v1/login", "POST /v1/logout", "POST /v2/",
+	// These compute for long, but outside any transaction. They have tests of their own.
+	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
+	"POST /v1/products",
+	// Only other nodes may call these.
+	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel", "/assay.v1.ThresholdService/ApplyThresholds",
+}
+
+// The seq of the first frame of each group of seededRecords.
+const (
+	singleParts  = 1    // 1,000 parts of one frame
+	widePart     = 1001 // a part of inspection.MaxDispositions frames
+	unnamedParts = 2001 // two parts of 1,000 frames without a serial
+)
+
+// largestMessage is limits.frame_bytes of the node.
+const largestMessage = 4 << 20
+
+func seededID(seq int) string { return string(storetest.Key(uint64(seq)).ID()) }
+
+// seededRecords are results that await review. The revision of each of singleParts is its seq.
+func seededRecords() (entries []inspection.Entry) {
+	add := func(first, count int, change func(*inspection.Frame)) {
+		for seq := first; seq < first+count; seq++ {
+			e := storetest.Entry(uint64(seq), inspection.Review)
+			e.Received = time.Now()
+			e.Image.XXH128 = fmt.Sprintf("%032x", seq)
+			e.Image.State = inspection.ImageShed
+			e.Frame.Recipe = testutil.Boards
+			e.Judgement.Recipe = inspection.RecipeRef{Name: testutil.Boards}
+			change(e.Frame)
+			entries = append(entries, e)
+		}
+	}
+	add(singleParts, 1000, func(*inspection.Frame) {})
+	add(widePart, inspection.MaxDispositions, func(f *inspection.Frame) {
+		f.Serial = "wide"
+	})
+	add(unnamedParts, 2000, func(f *inspection.Frame) {
+		f.Serial = ""
+		f.RunID = fmt.Sprint("roll-", (f.Key.Seq-unnamedParts)/1000)
+	})
+	return entries
+}
+
+// repeated joins the texts for 1 to n.
+func repeated(n int, separator string, text func(i int) string) string {
+	texts := make([]string, n)
+	for i := range texts {
+		texts[i] = text(i + 1)
+	}
+	return strings.Join(texts, separator)
+}
+
+func zerosBase64(n int) string {
+	return base64.StdEncoding.EncodeToString(make([]byte, n))
+}
+
+// largestCalls are the requests at the documented limits, and for writes also those just beyond, in their order.
+func largestCalls() []routeCall {
+	const page = "?page_size=1000"
+	const arm = `{"line": "L1", "station": "armed", "serial": "A", "timeout": "86400s"}`
+	return append(append(largestDecisions(), largestUploads()...), []routeCall{
+		{route: "GET /v1/results", query: page},
+		{route: "GET /v1/parts", query: page},
+		{route: "GET /v1/parts/changes", query: page + "&cursor=0"},
+		{route: "GET /v1/results/watch", query: "?cursor=0&status=true"},
+		{route: "GET /v1/alarms/events", query: "?page_size=1000"},
+		{route: "GET /v1/recipes/{name}/scores", query: "?last=10000"},
+		{route: "GET /v1/export/{table}", id: "results"},
+		{route: "/assay.v1.ExportService/Export", body: `{"table": "parts", "format": "parquet"}`},
+		{route: "/assay.v1.ThresholdService/GetScores", body: `{"recipe": "boards", "last": 10000}`},
+		{route: "/assay.v1.ResultService/WatchResults", body: `{"cursor": "0"}`},
+		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
+		{route: "/assay.v1.StationService/Arm", body: arm},
+	}...)
+}
+
+func largestDecisions() []routeCall {
+	comment := strings.Repeat("c", inspection.MaxComment)
+	wide := seededID(widePart)
+	dispositions := func(n int, prefix string) string {
+		return `"dispositions": [` + repeated(n, ",", func(i int) string {
+			return fmt.Sprintf(`{"id": "%s-%d", "kind": "DISPOSITION_KIND_JUDGED_BAD", "comment": %q}`,
+				prefix, i, comment)
+		}) + `]}`
+	}
+	bulk := func(n int) string {
+		return `{"kind": "DISPOSITION_KIND_JUDGED_BAD", "results": [` + repeated(n, ",", func(i int) string {
+			return fmt.Sprintf(`{"id": %q, "revision": %d, "shown": true}`, seededID(i), i)
+		}) + `]}`
+	}
+	release := func(n int) string {
+		serials := repeated(n, ",", func(i int) string {
+			return fmt.Sprintf(`"SN%04d"`, i)
+		})
+		return `{"reason": "test", "serials": [` + serials + `]}`
+	}
+	of := func(seq int) string { return `{"id": "` + seededID(seq) + `", ` }
+	const most = inspection.MaxDispositions
+	return []routeCall{
+		{route: "POST /v1/bulk-decisions/{id}", body: bulk(1000)},
+		{
+			route:   "POST /v1/bulk-decisions/{id}",
+			body:    bulk(1001),
+			refusal: "give 1 to 1000",
+		},
+		{route: "DELETE /v1/bulk-decisions/{id}"},
+		{route: "POST /v1/results/{id}/dispositions", body: "{" + dispositions(most, "a")},
+		{
+			route:   "POST /v1/results/{id}/dispositions",
+			body:    "{" + dispositions(most+1, "b"),
+			refusal: "give 1 to 256",
+		},
+		{route: "/assay.v1.ResultService/RecordDispositions", body: of(1) + dispositions(most, "c")},
+		{
+			route: "POST /v1/parts/{id}/dispositions",
+			id:    wide,
+			body:  "{" + dispositions(1, "d"),
+		},
+		{
+			route:   "POST /v1/parts/{id}/dispositions",
+			id:      wide,
+			body:    "{" + dispositions(2, "e"),
+			refusal: "the limit is 256",
+		},
+		{route: "/assay.v1.PartService/RecordPartDispositions", body: of(widePart) + dispositions(1, "f")},
+		{
+			route: "POST /v1/parts/{id}/serial",
+			id:    seededID(unnamedParts),
+			body:  `{"serial": "roll-a"}`,
+		},
+		{route: "/assay.v1.PartService/SetSerial", body: of(unnamedParts+1000) + `"serial": "roll-b"}`},
+		{route: "POST /v1/releases", body: release(1000)},
+		{
+			route:   "POST /v1/releases",
+			body:    release(1001),
+			refusal: "1000",
+		},
+		{route: "/assay.v1.PartService/ReleaseParts", body: release(1000)},
+	}
+}
+
+func largestUploads() []routeCall {
+	const sample = 2 * 640 * 640 // bytes of pcb-pair's input
+	const batch = 2              // its largest
+	const chunk = 3 << 20
+	hello := func(name string) string {
+		return `{"hello": {"line": "L9", "station": "s", "camera": "` + name +
+			`", "session": "s", "recipe": "boards"}}` + "\n"
+	}
+	gaps := repeated(6, "\n", func(i int) string {
+		return fmt.Sprintf(`{"dropped": {"firstSeq": %d, "lastSeq": %d}}`,
+			(i-1)*inspection.MaxDrop+1, i*inspection.MaxDrop)
+	})
+	frame := `{"frame": {"header": {"seq": 1, "format": "IMAGE_FORMAT_PNG"}, "image": "` +
+		zerosBase64(largestMessage-100) + `"}}`
+	model := fmt.Sprintf(`{"header": {"name": "m", "version": "1"}}
+		{"file": {"name": "model.onnx", "size": %d, "sha256": "%x"}}
+		{"chunk": %q}`, chunk, sha256.Sum256(make([]byte, chunk)), zerosBase64(chunk))
+	input := `"inputs": [{"name": "images", "datatype": "UINT8", "shape": [%d, 2, 640, 640]`
+	asJSON := fmt.Sprintf(`{`+input+`, "data": [%s0]}]}`, batch, strings.Repeat("0,", batch*sample-1))
+	raw := fmt.Sprintf(`{"modelName": "pcb-pair", `+input+`}], "rawInputContents": [%q]}`,
+		batch, zerosBase64(batch*sample))
+	return []routeCall{
+		{route: "/assay.v1.InspectionService/Inspect", body: hello("lossy") + gaps},
+		{route: "/assay.v1.InspectionService/Inspect", body: hello("large") + frame},
+		{
+			route:   "/assay.v1.ModelService/PushModel",
+			body:    model,
+			refusal: "model.yaml",
+		}, // once all of it has arrived
+		{route: "/inference.GRPCInferenceService/ModelInfer", body: raw},
+		{
+			route: "POST /v2/models/{name}/infer",
+			id:    "pcb-pair",
+			body:  asJSON,
+		},
+		{
+			route: "POST /v2/models/{name}/versions/{version}/infer",
+			id:    "pcb-pair",
+			body:  asJSON,
+		},
+	}
+}

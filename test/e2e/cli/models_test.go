@@ -1,0 +1,99 @@
+package cli_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// shippedVersion is a copy of the built-in model, as version 2.
+func shippedVersion(t *testing.T) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "pcb-pair", "2")
+	testutil.NoError(t, os.CopyFS(dir, os.DirFS(testutil.RepoPath("models/pcb-pair/1"))))
+	return dir
+}
+
+// A version's life by the programs: its golden set is recorded, it is pushed, judges, is rolled back and removed.
+func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
+	t.Parallel()
+	dir := shippedVersion(t)
+	testutil.MustRun(t, testutil.Command(t, "assayd", "golden", dir, "--rendered", "1", "--write"))
+	manifest := testutil.ReadFile(t, filepath.Join(dir, "model.yaml"))
+	text := string(manifest)
+	if strings.Count(text, "golden:") != 1 || strings.Count(text, "- image: golden/board-1.png") != 1 ||
+		strings.Contains(text, "board-2") ||
+		!strings.Contains(text, "{class:") {
+		t.Errorf("the manifest has this golden set:\n%s", text)
+	}
+	if left, err := filepath.Glob(filepath.Join(dir, "golden", "*")); err != nil || len(left) != 2 {
+		t.Errorf("golden/ holds %q, want the one image and its template", left)
+	}
+	n := testutil.StartDemoNode(t)
+	for _, step := range []struct {
+		args   []string
+		status int
+		says   []string
+	}{
+		{[]string{"activate", "pcb-pair@2"}, 1, []string{`no version "2"`, "version 1 stays active"}},
+		{[]string{"push", dir}, 0, []string{"pcb-pair@2 pushed: digest ", "assay models activate pcb-pair@2"}},
+		{[]string{"push", dir}, 0, []string{"pcb-pair@2 was there already"}},
+		{
+			[]string{"push", testutil.RepoPath("models/pcb-pair/1"), "--name", "pcb-pair@2"},
+			1,
+			[]string{"exists already", "a number of its own"},
+		},
+		{[]string{"push", testutil.RepoPath("models")}, 1, []string{"not a model version folder"}},
+		{
+			[]string{"rollback", "pcb-pair"},
+			1,
+			[]string{"assay: roll back model pcb-pair: ", "no version of pcb-pair was active before"},
+		},
+		{
+			[]string{"activate", "pcb-pair@2", "--by", "ann", "--reason", "new lot"},
+			0,
+			[]string{"version 2 is active, 1 was before"},
+		},
+		{[]string{"activate", "pcb-pair@2"}, 0, []string{"is active already"}},
+		{[]string{"rm", "pcb-pair@2"}, 1, []string{"is the active version"}},
+		{[]string{"rollback", "pcb-pair", "--by", "bob"}, 0, []string{"version 1 is active, 2 was before"}},
+		{[]string{"history", "pcb-pair"}, 0, []string{"rollback", "bob", "activate", "ann", "new lot", "keep"}},
+		{[]string{"history", "nobody"}, 0, []string{"Nothing was activated yet."}},
+		{[]string{"activate", "pcb-pair"}, 2, []string{"write name@version"}},
+	} {
+		out, errs, status := n.Assay(append([]string{"models"}, step.args...)...)
+		if status != step.status {
+			t.Errorf("%v: exit status %d, want %d\n%s%s", step.args, status, step.status, out, errs)
+		}
+		testutil.WantText(t, out+errs, step.says...)
+	}
+}
+
+func TestModelsRecipesAndStatusDescribeTheNode(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewDemoNode(t).ProfileAtStart().Start().WaitReady()
+
+	for _, c := range []struct {
+		args  []string
+		wants []string
+	}{
+		{[]string{"models"}, []string{"pcb-pair@1", "ready", "cpu"}},
+		{[]string{"models", "pcb-pair"}, []string{"decoder: peak-grid"}},
+		{
+			[]string{"models", "profile", "pcb-pair@1", "--measure"},
+			[]string{"IMAGES/S", "default", "throughput", "pcb-pair@1 on cpu", "measured now"},
+		},
+		{
+			[]string{"models", "profile", "pcb-pair", "--json"},
+			[]string{`"points":[{`, `"throughput":{`, `"variant":"default"`},
+		},
+		{[]string{"recipes"}, []string{"demo-board", "pcb-pair -> 1"}},
+		{[]string{"recipes", "demo-board"}, []string{"report_at: 0.05"}},
+		{[]string{"status"}, []string{"ready", "yes", "onnxruntime 1.", "days left"}},
+	} {
+		testutil.WantText(t, n.MustAssay(c.args...), c.wants...)
+	}
+}

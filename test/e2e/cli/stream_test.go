@@ -1,0 +1,140 @@
+package cli_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"image"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/image/bmp"
+
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// startHurriedNode starts a node whose recipe has a budget of 1 ms, and returns the reference of its first board.
+func startHurriedNode(t *testing.T) (n *testutil.Node, reference string) {
+	t.Helper()
+	n = testutil.NewDemoNode(t)
+	testutil.NoError(t, n.Series.WriteRecipe(n.Config.Recipes.Dir, "demo-board", time.Millisecond))
+	return n.Start().WaitReady(), testutil.RenderBoard(t, n.Series, 0).Reference
+}
+
+// A folder is judged as long as that takes, whole, and what cannot be read is named.
+func TestStreamReportsEveryFileOfAFolder(t *testing.T) {
+	t.Parallel()
+	n, reference := startHurriedNode(t)
+	dir := boardFolder(t, 2)
+	board, err := os.Open(filepath.Join(dir, "B-0.jpg"))
+	testutil.NoError(t, err)
+	defer board.Close()
+	img, _, err := image.Decode(board)
+	testutil.NoError(t, err)
+	var pixels bytes.Buffer
+	testutil.NoError(t, bmp.Encode(&pixels, img))
+	testutil.WriteFile(t, filepath.Join(dir, "C-0.bmp"), pixels.Bytes())
+	flags := []string{"--addr", n.GRPCAddr(), "stream", "-r", "demo-board", "--reference", reference, "--view", "top"}
+
+	out, errs, status := testutil.Assay(t, append(flags, dir)...)
+	if status == 1 || status == 2 {
+		t.Errorf("exit status %d\n%s", status, errs)
+	}
+	testutil.WantText(t, out, "C-0", "3 frames")
+	if strings.Contains(out, "DEADLINE") || strings.Contains(out, "fallback") {
+		t.Errorf("the recipe's budget of 1 ms decided, and nobody asked for a deadline:\n%s", out)
+	}
+	out, _, _ = testutil.Assay(t,
+		append(flags, "--budget", "1ms", filepath.Join(dir, "C-0.bmp"), filepath.Join(dir, "B-1.jpg"))...)
+	testutil.WantText(t, out, "2 frames", "fallback")
+
+	testutil.WriteFile(t, filepath.Join(dir, "D-0.webp"), []byte("RIFF....WEBPVP8 "))
+	testutil.WriteFile(t, filepath.Join(dir, "D-1.webp"), []byte("RIFF....WEBPVP8 "))
+	jpeg := testutil.ReadFile(t, filepath.Join(dir, "B-1.jpg"))
+	// the node finds these: its reason is one, though they are two frames
+	for _, name := range []string{"E-0.jpg", "E-1.jpg"} {
+		testutil.WriteFile(t, filepath.Join(dir, name), jpeg[:len(jpeg)/2])
+	}
+	testutil.WriteFile(t, filepath.Join(dir, "notes.txt"), []byte("of a person"))
+	out, errs, status = testutil.AssayWithEnv(t, []string{"COLUMNS=80"}, append(flags, dir)...)
+	if status != 3 {
+		t.Errorf("with images that cannot be read: exit status %d, want 3", status)
+	}
+	testutil.WantText(t, out, "7 frames", "Not judged by the model, 2: IMAGE: JPEG", "WebP is not read: ",
+		"Not judged by the model, 2: SOURCE_GAP", "(D-0.webp, D-1.webp)")
+	testutil.WantText(t, errs, "not sent (not an image): notes.txt")
+	if row, _, _ := strings.Cut(out[strings.Index(out, "D-0"):], "\n"); !strings.Contains(row, "WebP is not read") {
+		t.Errorf("a row of 80 characters does not reach the reason: %q", row)
+	}
+}
+
+// Frames without a recipe would be gaps in the record for ever.
+func TestStreamWithoutARecipeWritesNothing(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartDemoNode(t)
+	for _, command := range []string{"stream", "bench"} {
+		_, errs, status := n.Assay(command, boardFolder(t, 1))
+		if status != 2 {
+			t.Errorf("%s: exit status %d, want 2", command, status)
+		}
+		testutil.WantText(t, errs, "--recipe", "demo-board")
+	}
+	out, _, _ := n.Assay("results", "--simulated", "include")
+	testutil.WantText(t, out, "No result matches")
+}
+
+func TestStreamShowsAndRecordsEveryImage(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartDemoNode(t)
+	dir := t.TempDir()
+	series := testutil.Series(t, synthetic.SetTest)
+	demo := testutil.Series(t, synthetic.SetDemo)
+	csv := "file,serial,view,reference,lot\n"
+	for i := range 5 {
+		board, err := demo.Board(i)
+		testutil.NoError(t, err)
+		data, _ := board.JPEG(95)
+		name := fmt.Sprintf("p%d.jpg", i)
+		csv += fmt.Sprintf("%s,S-%d,top,%s,LOT-7\n", name, i, board.Reference)
+		testutil.WriteFile(t, filepath.Join(dir, name), data)
+	}
+	testutil.WriteFile(t, filepath.Join(dir, "frames.csv"), csv)
+
+	out := n.MustAssay("stream", "-r", "demo-board", dir)
+	testutil.WantText(t, out, "S-0", "S-4", "5 frames", "5 judged by the model")
+
+	rows := n.MustAssay("--json", "results", "--lot", "LOT-7", "--ascending")
+	lines := strings.Split(strings.TrimSpace(rows), "\n")
+	if len(lines) != 5 {
+		t.Fatalf("%d results of the lot, want 5:\n%s", len(lines), rows)
+	}
+	var first struct {
+		ID    string `json:"id"`
+		Frame struct {
+			Serial string `json:"serial"`
+		} `json:"frame"`
+	}
+	if err := json.Unmarshal([]byte(lines[0]), &first); err != nil || first.ID == "" {
+		t.Fatalf("%v in %s", err, lines[0])
+	}
+	one := n.MustAssay("results", first.ID)
+	testutil.WantText(t, one, first.ID, first.Frame.Serial, "pcb-pair@1", "demo-board revision 1", "LOT-7",
+		"image: 640x640 px")
+
+	// A template of another product: the board is judged, and everything differs. A template that is not there: not
+	// judged.
+	wrong, _ := series.Board(0)
+	data, _ := wrong.JPEG(95)
+	other := t.TempDir()
+	testutil.WriteFile(t, filepath.Join(other, "x.jpg"), data)
+	out, errs, status := n.Assay("stream", "-r", "demo-board", "--reference", "nobody", other)
+	if status != 3 {
+		t.Errorf("unknown reference: exit status %d, want 3", status)
+	}
+	testutil.WantText(t, out, "UNDETERMINED", "REFERENCE")
+	testutil.WantText(t, errs, "0 of 1 frames were judged by the model")
+}

@@ -1,0 +1,90 @@
+package node_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// A frame whose time is over is answered by the recipe's fallback at once; a judgement that began and came too late is
+// added to the result as evidence, and hardens it.
+func TestMissedDeadlineFallsBackAndRecordsTheLateJudgement(t *testing.T) {
+	t.Parallel()
+	n := startWithLargeBoards(t)
+	f := n.Board(0, inspection.FormatPNG)
+	c := newRawCamera(n, "cam-1", session)
+	answers := []inspection.Answer{c.deliverExpired(f, 1)}
+	// how long a frame takes here, nobody knows: much more than the shortest of these
+	for seq := uint64(2); seq < 10; seq++ {
+		f.Budget = time.Duration(10*(seq-1)) * time.Millisecond
+		answers = append(answers, c.deliver(f, seq, 1))
+	}
+	c.close()
+	for i, a := range answers {
+		late := a.Effect.Reason == inspection.ReasonDeadline || !a.Recorded
+		if i < 2 && !late || late && (a.Verdict != inspection.Review || a.Effect.Source != inspection.SourceFallback) {
+			t.Errorf("frame %d: %v, %q by %v, recorded %v; want the fallback REVIEW, DEADLINE",
+				i+1, a.Verdict, a.Effect.Reason, a.Effect.Source, a.Recorded)
+		}
+	}
+	var r inspection.Result
+	testutil.Eventually(t, "late evidence is there", func() error {
+		for _, r = range n.ListResults(inspection.Query{Session: session}) {
+			if len(r.Judgements) > 1 {
+				return nil
+			}
+		}
+		return errors.New("every result has one judgement")
+	})
+	first := r.Judgements[0]
+	second := r.Judgements[1]
+	if first.Source != inspection.SourceFallback || first.Reason != inspection.ReasonDeadline ||
+		first.Role != inspection.RolePrimary {
+		t.Errorf("the first judgement: %v by %v, %q as %v; want the primary fallback, DEADLINE",
+			first.Verdict, first.Source, first.Reason, first.Role)
+	}
+	if second.Source != inspection.SourceModel || second.Role != inspection.RoleLate ||
+		second.Verdict != inspection.Fail {
+		t.Errorf("the second judgement: %v by %v as %v; want the model's FAIL, late",
+			second.Verdict, second.Source, second.Role)
+	}
+	if r.Effective.Verdict != inspection.Fail || r.Effective.Source != inspection.SourceModel {
+		t.Errorf("effective is %+v, want the model's FAIL: late evidence hardens", r.Effective)
+	}
+}
+
+// deliverExpired delivers a frame of which the camera says that no time is left.
+func (c *rawCamera) deliverExpired(f inspection.Frame, seq uint64) inspection.Answer {
+	c.t.Helper()
+	return c.deliverWith(f, seq, 1, func(header *assayv1.FrameHeader) { header.Budget = durationpb.New(0) })
+}
+
+// startWithLargeBoards is a node whose camera has so many pixels that judging one frame takes a while: boards of 4096 x
+// 4096, one
+// product, every one with defects, of which the faintest candidate fails the frame.
+func startWithLargeBoards(t *testing.T) *testutil.Node {
+	t.Helper()
+	n := testutil.NewNode(t)
+	cfg := synthetic.DefaultSeries(synthetic.SetTest)
+	cfg.Products = 1
+	cfg.GoodPercent = 0
+	cfg.Spec.Width = 4096
+	cfg.Spec.Height = 4096
+	cfg.Spec.Defects = 40
+	series, err := synthetic.NewSeries(cfg)
+	testutil.NoError(t, err)
+	n.Series = series
+	n.WriteTemplates()
+	n.WriteRecipe("boards.yaml",
+		strings.Replace(testutil.BoardRecipe(testutil.Boards), "review_at: 0.3, reject_at: 0.49", "reject_at: 0.05", 1))
+	n.Start().WaitReady()
+	return n
+}

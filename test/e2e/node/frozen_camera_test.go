@@ -1,0 +1,61 @@
+package node_test
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// Frames that are in flight together are compared in the camera's order, whichever is judged first.
+func TestOnlyTheFirstOfABurstOfEqualImagesPasses(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards)+"image: {refuse_repeated: true}\n")
+	n.Start().WaitReady()
+	s := n.NewCamera("cam-1")
+	const burst = 4
+	var tickets []*camera.Ticket
+	for i := range burst + 1 {
+		frame := n.GoodBoard(inspection.FormatPNG)
+		frame.Simulated = i == burst
+		ticket, err := s.Send(testutil.Context(t), frame)
+		testutil.NoError(t, err)
+		tickets = append(tickets, ticket)
+	}
+	for i, ticket := range tickets {
+		o, err := ticket.Settled(testutil.Context(t))
+		want := inspection.ReasonRepeatedImage
+		if i == 0 || i == burst { // evaluations may reuse an image
+			want = inspection.ReasonNone
+		}
+		if err != nil || o.Reason != want {
+			t.Errorf("frame %d: got %v %s, %v; want the reason %q", i+1, o.Verdict, o.Reason, err, want)
+		}
+	}
+}
+
+// A camera that was frozen before its node was started again lets no part pass by the image of an earlier one.
+func TestFrozenCameraIsDetectedAfterARestart(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards)+"image: {refuse_repeated: true}\n")
+	n.Start().WaitReady()
+	good := n.GoodBoard(inspection.FormatPNG)
+	if o := n.Judge(n.NewCamera("cam-1"), good); o.Verdict != inspection.Pass {
+		t.Fatalf("got %v, want a good board to pass", o.Verdict)
+	}
+	n.Stop()
+	n.Start()
+	s := n.NewCamera("cam-1")
+	o := n.Judge(s, n.GoodBoard(inspection.FormatPNG))
+	if o.Verdict != inspection.Undetermined || o.Reason != inspection.ReasonRepeatedImage {
+		t.Errorf("the same image after a restart: got %v %s, want UNDETERMINED %s",
+			o.Verdict, o.Reason, inspection.ReasonRepeatedImage)
+	}
+	n.Judge(s, n.BadBoard(inspection.FormatPNG))
+	if o := n.Judge(s, n.GoodBoard(inspection.FormatPNG)); o.Verdict != inspection.Pass {
+		t.Errorf("the image again, after another one: got %v %s, want PASS", o.Verdict, o.Reason)
+	}
+}

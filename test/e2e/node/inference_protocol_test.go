@@ -1,0 +1,111 @@
+package node_test
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// postThenRead sends the whole body before it reads the answer, as Python's clients do and Go's does not.
+func postThenRead(addr, path string, body []byte) (code int, _ error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	_, err = fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", path, addr, len(body),
+		body)
+	if err != nil {
+		return 0, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return 0, err
+	}
+	return response.StatusCode, response.Body.Close()
+}
+
+// `make test-clients` compares the numbers with ONNX Runtime's own, through the real clients.
+func TestServedModelsRunOnTensors(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t, func(c *config.Config) {
+		c.Models.Serve = []string{"pcb-pair"}
+		// bytes that are not given back would soon show
+		c.Limits.FrameBytes = 2 << 20
+		c.Limits.InFlightBytes = 2 << 20
+	})
+	n.Start()
+	client := inferencepb.NewGRPCInferenceServiceClient(n.Conn())
+	infer := func(samples ...[]byte) (*inferencepb.ModelInferResponse, error) {
+		return client.ModelInfer(t.Context(), &inferencepb.ModelInferRequest{
+			ModelName:        "pcb-pair",
+			RawInputContents: [][]byte{slices.Concat(samples...)},
+			Inputs: []*inferencepb.InferInputTensor{
+				{Name: "images", Datatype: "UINT8", Shape: []int64{int64(len(samples)), 2, 640, 640}},
+			},
+		})
+	}
+	black := make([]byte, 2*640*640)
+	white := bytes.Repeat([]byte{255}, 2*640*640)
+	serves := func(version string) func() error {
+		return func() error {
+			if r, err := infer(black); r.GetModelVersion() != version {
+				return fmt.Errorf("version %q: %w", r.GetModelVersion(), err)
+			}
+			return nil
+		}
+	}
+	testutil.Eventually(t, "the model is served", serves("1"))
+	output := func(samples ...[]byte) []byte {
+		r, err := infer(samples...)
+		testutil.NoError(t, err)
+		return r.GetRawOutputContents()[0]
+	}
+	b, w := output(black), output(white)
+	if bytes.Equal(b, w) || !bytes.Equal(output(white, black), slices.Concat(w, b)) {
+		t.Error("a batch does not give the outputs of its samples, in their order")
+	}
+	code, body := n.Get("/v2/models/steel")
+	if code != http.StatusNotFound || !strings.HasPrefix(body, `{"error":`) || !strings.Contains(body, "models.serve") {
+		t.Errorf("a model that is not served: %d %s", code, body)
+	}
+
+	var open []grpc.ClientStream
+	for range 70 { // calls whose message never comes
+		call, err := n.Conn().NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true},
+			inferencepb.GRPCInferenceService_ModelInfer_FullMethodName)
+		testutil.NoError(t, err)
+		open = append(open, call)
+	}
+	if _, err := infer(black); status.Code(err) != codes.ResourceExhausted {
+		t.Errorf("beyond the limit of calls: %v", err)
+	}
+	code, err := postThenRead(n.HTTPAddr(), "/v2/models/pcb-pair/infer", make([]byte, 32<<20))
+	if code != http.StatusServiceUnavailable {
+		t.Errorf("beyond the limit of calls, by REST: %d, %v", code, err)
+	}
+	for _, call := range open {
+		_ = call.CloseSend()
+	}
+
+	mustPush(n, "2", "two")
+	activate := &assayv1.ActivateModelRequest{Name: "pcb-pair", Version: "2", Reason: "test", By: "test"}
+	if _, err := n.Models().ActivateModel(t.Context(), activate); err != nil {
+		t.Fatal(err)
+	}
+	testutil.Eventually(t, "the active version is served", serves("2"))
+}

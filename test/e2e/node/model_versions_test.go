@@ -1,0 +1,423 @@
+package node_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/modeltest"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// shippedFiles are the files of the built-in model, its golden set included. note makes it another version.
+func shippedFiles(t testing.TB, note string) map[string][]byte {
+	t.Helper()
+	dir := testutil.RepoPath("models/pcb-pair/1")
+	manifest := testutil.ReadFile(t, filepath.Join(dir, "model.yaml"))
+	m, err := models.ParseManifest("model.yaml", manifest)
+	testutil.NoError(t, err)
+	out := map[string][]byte{}
+	for _, name := range m.Files() {
+		out[name] = testutil.ReadFile(t, filepath.Join(dir, filepath.FromSlash(name)))
+	}
+	out["model.yaml"] = append(modeltest.SmallBatches(manifest), "# "+note+"\n"...)
+	return out
+}
+
+// push uploads a version of the built-in model.
+func push(n *testutil.Node, version string, files map[string][]byte) (*assayv1.PushModelResponse, error) {
+	n.T.Helper()
+	stream, err := n.Models().PushModel(n.Context())
+	testutil.NoError(n.T, err)
+	send := func(m *assayv1.PushModelRequest) {
+		if err == nil {
+			err = stream.Send(m)
+		}
+	}
+	send(&assayv1.PushModelRequest{
+		Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: "pcb-pair", Version: version}},
+	})
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		data := files[name]
+		sum := sha256.Sum256(data)
+		send(&assayv1.PushModelRequest{
+			Message: &assayv1.PushModelRequest_File{
+				File: &assayv1.PushFile{Name: name, Size: int64(len(data)), Sha256: hex.EncodeToString(sum[:])},
+			},
+		})
+		for chunk := range slices.Chunk(data, 1<<20) {
+			send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk}})
+		}
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		n.T.Fatal(err)
+	}
+	return stream.CloseAndRecv()
+}
+
+func mustPush(n *testutil.Node, version, note string) *assayv1.ModelRef {
+	n.T.Helper()
+	resp, err := push(n, version, shippedFiles(n.T, note))
+	testutil.NoError(n.T, err)
+	return resp.GetModel()
+}
+
+func activate(n *testutil.Node, version string) (*assayv1.ActivateModelResponse, error) {
+	return n.Models().ActivateModel(n.Context(),
+		&assayv1.ActivateModelRequest{Name: "pcb-pair", Version: version, By: "ann", Reason: "a test"})
+}
+
+func mustActivate(n *testutil.Node, version string) {
+	n.T.Helper()
+	if _, err := activate(n, version); err != nil {
+		n.T.Fatal(err)
+	}
+}
+
+func activations(n *testutil.Node) []*assayv1.Activation {
+	n.T.Helper()
+	resp, err := n.Models().ListActivations(n.Context(), &assayv1.ListActivationsRequest{Name: "pcb-pair"})
+	testutil.NoError(n.T, err)
+	return resp.GetActivations()
+}
+
+// judgingVersion is the version that a frame is judged by now.
+func judgingVersion(n *testutil.Node, s *camera.Stream) string {
+	n.T.Helper()
+	o := n.Judge(s, n.BadBoard(inspection.FormatPNG))
+	if o.Source != inspection.SourceModel {
+		n.T.Errorf("a frame is %v by %v, %q; want the model's verdict", o.Verdict, o.Source, o.Reason)
+	}
+	return n.Result(o.Answer.ID).Judgements[0].Model.Version
+}
+
+// withoutModelsDir is the default: the shipped model judges, and pushed versions go into the data directory.
+func withoutModelsDir(c *config.Config) { c.Models.Dir = "" }
+
+func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t, withoutModelsDir)
+	s := n.NewCamera("cam-1")
+	two := mustPush(n, "2", "two")
+	if got := judgingVersion(n, s); got != "1" {
+		t.Errorf("after the push version %s judges, want 1: a push activates nothing", got)
+	}
+	resp, err := activate(n, "2")
+	a := resp.GetActivation()
+	if err != nil || !resp.GetChanged() || a.GetFrom() != "1" || a.GetTo() != "2" || a.GetDigest() != two.GetDigest() {
+		t.Fatalf("activate: got %v, %v", resp, err)
+	}
+	if got := judgingVersion(n, s); got != "2" {
+		t.Errorf("after its activation version %s judges, want 2", got)
+	}
+	s.Close(n.Context())
+	n.Restart().WaitReady()
+	s = n.NewCamera("cam-2")
+	if got := judgingVersion(n, s); got != "2" {
+		t.Errorf("after a restart version %s judges, want 2", got)
+	}
+	_, err = n.Models().RollbackModel(n.Context(),
+		&assayv1.RollbackModelRequest{Name: "pcb-pair", By: "bob", Reason: "worse"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := judgingVersion(n, s); got != "1" {
+		t.Errorf("after the rollback version %s judges, want 1", got)
+	}
+	var history []string
+	for _, a := range activations(n) {
+		history = append(
+			history,
+			fmt.Sprintf(
+				"%s %s>%s %s %s",
+				proto.EnumName(a.GetAction()),
+				a.GetFrom(),
+				a.GetTo(),
+				a.GetBy(),
+				a.GetReason(),
+			),
+		)
+	}
+	want := []string{
+		"rollback 2>1 bob worse",
+		"activate 1>2 ann a test",
+		"keep 1>1 the node version 2 is pushed, which activates nothing",
+	}
+	if !slices.Equal(history, want) {
+		t.Errorf("the record says %q, want %q", history, want)
+	}
+	if a := activations(n)[0]; !strings.HasPrefix(a.GetPeer(), "127.0.0.1:") || a.GetTime().AsTime().IsZero() {
+		t.Errorf("the record says from %q at %v", a.GetPeer(), a.GetTime())
+	}
+}
+
+// Whatever is wrong with a version, the one before goes on judging, and nothing is recorded.
+func TestFailedActivationChangesNothing(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t, withoutModelsDir)
+	s := n.NewCamera("cam-1")
+	off := shippedFiles(t, "off")
+	text := string(off["model.yaml"])
+	at := strings.Index(text, "{class:")
+	// 0.8929 becomes 0.58929
+	off["model.yaml"] = []byte(text[:at] + strings.Replace(text[at:], "score: 0.", "score: 0.5", 1))
+	if _, err := push(n, "2", off); err != nil {
+		t.Fatal(err)
+	}
+	narrow := shippedFiles(t, "narrow")
+	narrow["model.yaml"] = bytes.Replace(models.WithoutSections(narrow["model.yaml"], "golden"), []byte("height: 640"),
+		[]byte("height: 320"), 1)
+	for name := range narrow {
+		if strings.HasPrefix(name, "golden/") {
+			delete(narrow, name)
+		}
+	}
+	if _, err := push(n, "3", narrow); err != nil {
+		t.Fatal(err)
+	}
+	fewer := shippedFiles(t, "another class")
+	for name := range fewer {
+		if strings.HasPrefix(name, "golden/") {
+			delete(fewer, name)
+		}
+	}
+	fewer["model.yaml"] = bytes.Replace(models.WithoutSections(fewer["model.yaml"], "golden"), []byte("pin-hole]"),
+		[]byte("pinhole]"), 1)
+	if _, err := push(n, "4", fewer); err != nil {
+		t.Fatal(err)
+	}
+	strict := testutil.BoardRecipe("strict")
+	var rules []string
+	for _, class := range []string{"open", "short", "mousebite", "spur", "copper", "pin-hole"} {
+		rules = append(rules, "  "+class+": {review_at: 0.3, reject_at: 0.49}")
+	}
+	n.WriteRecipe("strict.yaml",
+		strings.Replace(strict, "  \"*\": {review_at: 0.3, reject_at: 0.49}", strings.Join(rules, "\n"), 1))
+	n.WaitRecipeReady("strict")
+	before := len(activations(n))
+	for _, c := range []struct {
+		version string
+		code    codes.Code
+		says    []string
+	}{
+		{"2", codes.FailedPrecondition, []string{"golden/board-1.png", "want 0.5", "+- 0.0", "version 1 stays active"}},
+		{"3", codes.InvalidArgument, []string{"inputs[0].height", "version 1 stays active"}},
+		{"4", codes.InvalidArgument, []string{"recipe strict", "pinhole", "version 1 stays active"}},
+		{"9", codes.NotFound, []string{`no version "9"`, "version 1 stays active"}},
+	} {
+		_, err := activate(n, c.version)
+		if status.Code(err) != c.code || !testutil.ContainsAll(err.Error(), c.says...) {
+			t.Errorf("version %s: got %v, want %v with %q", c.version, err, c.code, c.says)
+		}
+		if got := judgingVersion(n, s); got != "1" {
+			t.Errorf("after that version %s judges, want 1", got)
+		}
+	}
+	if r := n.Readiness(); !r.Ready || len(activations(n)) != before {
+		t.Errorf("ready %v for %q, %d new lines in the record; want ready and none",
+			r.Ready, r.Reasons, len(activations(n))-before)
+	}
+	resp, err := n.Models().GetModel(n.Context(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"})
+	m := resp.GetModel()
+	if err != nil || m.GetState() != assayv1.ModelState_MODEL_STATE_FAILED ||
+		!strings.Contains(m.GetMessage(), "golden/board-1.png") {
+		t.Errorf("version 2 is %v and says %q (%v), want failed, and by how much", m.GetState(), m.GetMessage(), err)
+	}
+}
+
+// A graph that is damaged on the node's disk after it was pushed does not come active.
+func TestGraphDamagedOnDiskIsNotActivated(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t, withoutModelsDir)
+	s := n.NewCamera("cam-1")
+	mustPush(n, "2", "two")
+	at := n.DataPath("models", "pcb-pair", "2", "model.onnx")
+	graph := testutil.ReadFile(t, at)
+	graph[len(graph)/2] ^= 0xff
+	testutil.WriteFile(t, at, graph)
+	_, err := activate(n, "2")
+	if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "changed on disk") {
+		t.Errorf("got %v, want INVALID_ARGUMENT that says so", err)
+	}
+	if got := judgingVersion(n, s); got != "1" {
+		t.Errorf("version %s judges, want 1", got)
+	}
+}
+
+func TestRemoveRefusesVersionsInUse(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t)
+	for _, v := range []string{"2", "3", "4"} {
+		mustPush(n, v, v)
+	}
+	n.WriteRecipe("third.yaml", strings.Replace(testutil.BoardRecipe("third"), "pcb-pair", "pcb-pair@3", 1))
+	n.WaitRecipeReady("third")
+	mustActivate(n, "2")
+	mustActivate(n, "4") // 2 lingers
+	remove := func(version string) error {
+		_, err := n.Models().RemoveModel(n.Context(), &assayv1.RemoveModelRequest{Name: "pcb-pair", Version: version})
+		return err
+	}
+	refusals := map[string]string{
+		"4": "is the active version",
+		"3": `recipe "third" names`,
+		"2": "frames may be in flight",
+	}
+	for version, says := range refusals {
+		err := remove(version)
+		if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), says) {
+			t.Errorf("remove version %s: got %v, want FAILED_PRECONDITION that says %q", version, err, says)
+		}
+	}
+	if err := remove("9"); status.Code(err) != codes.NotFound {
+		t.Errorf("remove a version that there is not: got %v, want NOT_FOUND", err)
+	}
+	n.Restart().WaitReady()
+	if err := remove("2"); err != nil {
+		t.Errorf("remove version 2, which nobody needs after a restart: %v", err)
+	}
+	_, err := n.Models().GetModel(n.Context(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"})
+	if status.Code(err) != codes.NotFound {
+		t.Errorf("after its removal: got %v, want NOT_FOUND", err)
+	}
+}
+
+// Activations that meet are done one after another: the record has no gap, and what it says last judges.
+func TestConcurrentActivationsAreSerialized(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t)
+	for _, v := range []string{"2", "3"} {
+		mustPush(n, v, v)
+	}
+	client := n.Models()
+	ctx := n.Context()
+	var work sync.WaitGroup
+	for i := range 5 {
+		work.Go(func() {
+			_, err := client.ActivateModel(ctx,
+				&assayv1.ActivateModelRequest{Name: "pcb-pair", Version: fmt.Sprint(1 + i%3), By: fmt.Sprint(i)})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	work.Wait()
+	all := activations(n)
+	for i := range all[:len(all)-1] {
+		if all[i].GetFrom() != all[i+1].GetTo() {
+			t.Errorf("line %d comes from %s, and %s was active", i, all[i].GetFrom(), all[i+1].GetTo())
+		}
+	}
+	if got := judgingVersion(n, n.NewCamera("cam-1")); got != all[0].GetTo() {
+		t.Errorf("version %s judges, the record says %s", got, all[0].GetTo())
+	}
+}
+
+// streamWhile streams boards from two cameras while act is called again and again, and returns the outcomes.
+func streamWhile(n *testutil.Node, frames int, act func(i int)) map[inspection.ResultID]camera.Outcome {
+	const cameras = 2
+	var (
+		work sync.WaitGroup
+		mu   sync.Mutex
+	)
+	frame := n.BadBoard(inspection.FormatJPEG)
+	outcomes := map[inspection.ResultID]camera.Outcome{}
+	for c := range cameras {
+		s := n.NewCamera(fmt.Sprintf("cam-%d", c))
+		work.Go(func() {
+			for i := range frames {
+				f := frame
+				f.Serial = fmt.Sprintf("%d-%d", c, i)
+				f.Image.Data = inspection.NewBuffer(nil, testutil.ImageBytes(frame))
+				ctx, cancel := context.WithTimeout(context.Background(), testutil.Timeout)
+				ticket, err := s.Send(ctx, f)
+				var o camera.Outcome
+				if err == nil {
+					o, err = ticket.Settled(ctx)
+				}
+				cancel()
+				if err != nil || o.Answer == nil || !o.Recorded {
+					n.T.Errorf("frame %s: %+v, %v; want a recorded answer", f.Serial, o, err)
+					return
+				}
+				mu.Lock()
+				outcomes[o.Answer.ID] = o
+				mu.Unlock()
+			}
+		})
+	}
+	streamed := make(chan struct{})
+	go func() {
+		work.Wait()
+		close(streamed)
+	}()
+	for i := 0; ; i++ {
+		select {
+		case <-streamed:
+			return outcomes
+		default:
+			act(i)
+		}
+	}
+}
+
+// Versions are switched back and forth under load: every frame gets one effective result, by a version that was active.
+func TestVersionSwitchLosesNoFrame(t *testing.T) {
+	t.Parallel()
+	const frames = 40 // of each camera
+	n := testutil.StartNode(t)
+	two := mustPush(n, "2", "two")
+	outcomes := streamWhile(n, frames, func(i int) {
+		if _, err := activate(n, fmt.Sprint(2-i%2)); err != nil {
+			t.Error(err)
+		}
+	})
+	if len(outcomes) != 2*frames {
+		t.Errorf("%d frames got a result of their own, want %d", len(outcomes), 2*frames)
+	}
+	digests := map[string]int{}
+	for _, r := range n.ListResults(inspection.Query{Limit: 100}) {
+		sentFrame, ok := outcomes[r.ID]
+		if !ok {
+			t.Errorf("a result %s that no camera was told", r.ID)
+			continue
+		}
+		if r.Effective.Reason == inspection.ReasonModelNotReady {
+			t.Errorf("result %s is %v for %q", r.ID, r.Effective.Verdict, r.Effective.Reason)
+		}
+		if sentFrame.Verdict != r.Effective.Verdict {
+			t.Errorf("result %s is %v, the camera was told %v", r.ID, r.Effective.Verdict, sentFrame.Verdict)
+		}
+		for _, j := range r.Judgements {
+			if j.Source == inspection.SourceModel {
+				digests[j.Model.Digest]++
+			}
+		}
+		delete(outcomes, r.ID)
+	}
+	if len(outcomes) > 0 {
+		t.Errorf("%d frames have no result", len(outcomes))
+	}
+	if digests[two.GetDigest()] == 0 || len(digests) != 2 {
+		t.Errorf("judged by %v, want both versions", digests)
+	}
+}

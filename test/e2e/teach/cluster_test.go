@@ -1,0 +1,51 @@
+package teach_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+func TestClusterSharesALearnedVersion(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	member := func(name string, join ...string) line {
+		l := newLine(t, func(c *config.Config) { c.Node.Name = name })
+		l.UseDatabase(db)
+		l.ListenCluster(join...)
+		return l.start()
+	}
+	a := member("a")
+	recipe := a.teach()
+	b := member("b", a.ClusterAddr()) // it was off when version 1 was activated
+	check(os.WriteFile(b.recipeFile(), recipe, 0o600))
+	b.WaitReady()
+
+	for i := range 3 {
+		b.decide(100+i, parts.Stamped, "judged_good")
+	}
+	a.learn("better")
+	check(a.activate("2"))
+	number := 200
+	testutil.Eventually(t, "b judges by version 2", func() error {
+		number++
+		got := b.inspect(number, parts.Stamped)
+		if got.Judgement.Model.Version != "2" || got.Judgement.Source != inspection.SourceModel {
+			return fmt.Errorf("%+v", got.Judgement)
+		}
+		return nil
+	})
+
+	b.decide(300, parts.MissingPlate, "judged_bad")
+	b.decide(301, parts.Stamped, "judged_good")
+	b.decide(302, parts.Stamped, "judged_good")
+	b.Stop()
+	_, err := a.client().Learn(t.Context(), learnCover)
+	wantError(t, err, "the image is on node b")
+}

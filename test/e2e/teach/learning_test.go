@@ -1,0 +1,242 @@
+package teach_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/image/draw"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func (l line) recipeFile() string { return filepath.Join(l.Config.Recipes.Dir, "cover.yaml") }
+
+// teach creates the product with a threshold that lies well between good covers and all others, and returns its recipe.
+func (l line) teach() []byte {
+	text := strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1)
+	l.Restart(func(*config.Config) { check(os.WriteFile(l.recipeFile(), []byte(text), 0o600)) })
+	l.WaitReady()
+	return []byte(text)
+}
+
+func (l line) training(version string) models.Training {
+	text := must(os.ReadFile(filepath.Join(l.Config.Node.DataDir, "models", "cover", version, models.ManifestFile)))
+	return must(models.ParseManifest("", text)).Training
+}
+
+func TestProposalFollowsTheDispositions(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	l.teach()
+	learned := l.decide(100, parts.Stamped, "judged_good")
+	l.learn("too_few")
+	l.decide(101, parts.Stamped, "judged_good")
+	l.decide(102, parts.Stamped, "judged_good")
+	l.decide(103, parts.MissingPlate, "judged_bad")
+	l.learn("better")
+	tr := l.training("2")
+	if tr.By != "eve" || len(tr.Images) != 10 || string(tr.Images[8].Result) != learned ||
+		!slices.Equal(tr.Images[8].Operators, []string{"anna"}) {
+		t.Errorf("got %+v, want two more images with their origin", tr)
+	}
+	l.Restart()
+	l.WaitReady()
+	if p := l.product(); p.GetModel().GetVersion() != "1" || p.GetProposal().GetVersion() != "2" {
+		t.Fatalf("after a restart: got %v, want 1 active and 2 proposed", p)
+	}
+
+	// Somebody takes a stamp for a defect after the proposal was made.
+	contrary := l.decide(104, parts.Stamped, "judged_bad")
+	wantError(t, l.activate("2"), contrary)
+	if r := l.learn("loses_defects"); !slices.Equal(r.GetLost(), []string{contrary}) || r.GetVersion() != "" {
+		t.Errorf("got %v, want no version because of %s", r, contrary)
+	}
+	l.withdraw(contrary, "first")
+	l.withdraw(learned, "first")
+	wantError(t, l.activate("2"), "withdrawn")
+	l.withdraw(learned, "not first")
+	check(l.activate("2"))
+	if a := l.inspect(105, parts.Stamped); a.Verdict != inspection.Pass {
+		t.Errorf("the next stamped cover: got %+v, want PASS", a.Judgement)
+	}
+	wantError(t, l.activate("2"), "not the proposal")
+	l.learn("too_few")
+
+	l.withdraw(learned, "not not first")
+	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
+	l.learn("corrected")
+	if slices.ContainsFunc(
+		l.training("3").Images,
+		func(im models.TrainingImage) bool { return string(im.Result) == learned },
+	) {
+		t.Error("version 3 still has the image whose decision was withdrawn")
+	}
+	check(l.activate("3"))
+	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(105))
+}
+
+// waitForWarning waits until one warning of the node's status has all the texts.
+func (l line) waitForWarning(texts ...string) {
+	l.t.Helper()
+	testutil.Eventually(l.t, "the status warns", func() error {
+		warnings := l.Readiness().Warnings
+		for _, warning := range warnings {
+			if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(warning, text) }) {
+				l.t.Log(warning)
+				return nil
+			}
+		}
+		return fmt.Errorf("got %q, want %q", warnings, texts)
+	})
+}
+
+func TestTaughtRecipeRefusesFrozenAndBlurredImages(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	l.teach()
+	var blurred bytes.Buffer
+	cover := must(parts.Draw(101, parts.Good))
+	small := image.NewNRGBA(image.Rectangle{Max: cover.Rect.Max.Div(8)})
+	draw.BiLinear.Scale(small, small.Rect, cover, cover.Rect, draw.Src, nil)
+	draw.BiLinear.Scale(cover, cover.Rect, small, small.Rect, draw.Src, nil)
+	check(jpeg.Encode(&blurred, cover, &jpeg.Options{Quality: 92}))
+	good := must(parts.JPEG(100, parts.Good))
+	stamped := slices.Concat(good[:2], []byte("\xff\xfe\x00\x0709:30"), good[2:]) // a comment
+	for _, c := range []struct {
+		name  string
+		image []byte
+		want  inspection.Reason
+	}{
+		{"a good cover", good, inspection.ReasonNone},
+		{"the same bytes", good, inspection.ReasonRepeatedImage},
+		{"the same with a time stamp", stamped, inspection.ReasonRepeatedImage},
+		{"out of focus", blurred.Bytes(), inspection.ReasonImageLimits},
+		{"the next good cover", must(parts.JPEG(102, parts.Good)), inspection.ReasonNone},
+	} {
+		a := l.send(c.name, c.image)
+		if a.Judgement.Reason != c.want || (a.Verdict == inspection.Pass) != (c.want == "") {
+			t.Errorf("%s: got %s %s (%s), want the reason %q",
+				c.name, a.Verdict, a.Judgement.Reason, a.Judgement.Detail, c.want)
+		}
+	}
+}
+
+func TestRegionsThatHideThePartNeedAnOverride(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	covers := goodCovers(3)
+	_, err := l.create(covers, "ignore=0,0,480,240", "ignore=0,240,480,480", "accept_hidden=true")
+	wantError(t, err, "cover the whole image")
+	const aroundThePart = "ignore=75,75,405,405" // less than half of the area
+	_, err = l.create(covers, aroundThePart, "accept_warnings=true")
+	wantError(t, err, "set accept_hidden")
+	made := must(l.create(covers, aroundThePart, "accept_warnings=true", "accept_hidden=true"))
+	if made.GetHiddenShare() <= 0.5 {
+		t.Errorf("the answer says that %g is hidden, want more than half", made.GetHiddenShare())
+	}
+}
+
+func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	lit := func(number int, gain float64) []byte {
+		im := must(parts.Draw(number, parts.Good))
+		for i := range im.Pix {
+			if i%4 != 3 {
+				im.Pix[i] = uint8(float64(im.Pix[i]) * gain)
+			}
+		}
+		var b bytes.Buffer
+		check(jpeg.Encode(&b, im, &jpeg.Options{Quality: 92}))
+		return b.Bytes()
+	}
+	files := append(goodCovers(8), must(parts.JPEG(50, parts.Absent)), lit(7, 0.99), lit(51, 0.75), []byte("no image"))
+	_, err := l.create(files)
+	doubts := []string{": 7.jpg [same_part]", "8.jpg [outlier", "9.jpg [same_part]", "other_light], 11.jpg [unusable]"}
+	for _, want := range doubts {
+		wantError(t, err, want)
+	}
+	for field, want := range map[string]string{
+		"name=pcb-pair":    "another name",
+		"name=../x":        "a-z",
+		"dryrun=true":      "dry_run",
+		"ignore=5,5,1,9":   "whole px",
+		"ignore=0,0,481,9": "outside",
+		"line=l":           "name both",
+		"grade=fine":       "make fine",
+		"size=64":          "128 to 640",
+	} {
+		_, err := l.create(files[:3], field)
+		wantError(t, err, want)
+	}
+	left := must(filepath.Glob(l.DataPath("models", "*")))
+	if len(left) > 0 || len(must(os.ReadDir(l.Config.Recipes.Dir))) > 0 {
+		t.Errorf("refused requests left %v, or a recipe", left)
+	}
+}
+
+func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	jobs := assayv1.NewJobServiceClient(l.Conn())
+	must(jobs.SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: "7", By: "mes"}))
+	// around the stamp
+	recipe := must(l.create(goodCovers(8), "ignore=208,120,272,184", "line=l", "station=s")).GetRecipe()
+	score := func(kind parts.Defect) float64 { return l.inspect(100, kind).Judgement.Defects[0].Score }
+	if plain, stamped := score(parts.Good), score(parts.Stamped); math.Abs(plain-stamped) > 0.01 {
+		t.Errorf("a cover scores %v, and %v with a stamp in the region", plain, stamped)
+	}
+	if a := l.inspect(101, parts.MissingBolt); a.Verdict != inspection.Review {
+		t.Errorf("a defect outside the region: got %+v", a.Judgement)
+	}
+
+	_, err := l.create(goodCovers(3))
+	wantError(t, err, "another name")
+	other := must(l.create(goodCovers(3), "name=other", "line=l", "station=s"))
+	job := must(jobs.GetJob(t.Context(), &assayv1.GetJobRequest{Line: "l", Station: "s"})).GetJob()
+	if job.GetRecipe() != "cover" || job.GetLot() != "7" || len(other.GetNotes()) != 1 {
+		t.Errorf("got %v and %q, want the first product with the lot, and a note for the second", job, other.GetNotes())
+	}
+
+	check(os.WriteFile(l.recipeFile(), []byte(strings.ReplaceAll(recipe, "272", "250")), 0o600))
+	testutil.Eventually(t, "a recipe that claims to inspect the region is refused", func() error {
+		if !strings.Contains(l.Log(), "taught to ignore") {
+			return errors.New("not in the log")
+		}
+		return nil
+	})
+}
+
+func TestGradeFineLearnsDrawnDefects(t *testing.T) {
+	t.Parallel()
+	l := startLine(t, func(c *config.Config) {
+		c.Models.Dir = t.TempDir()
+		check(os.WriteFile(filepath.Join(c.Models.Dir, teach.BackboneFile), taughttest.Backbone(t), 0o600))
+	})
+	must(l.create(goodCovers(4), "grade=fine", "ignore=0,0,40,40"))
+	for i := range 3 {
+		plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
+		l.dispose(string(l.inspect(100+i, parts.MissingPlate).ID),
+			&assayv1.NewDisposition{Id: "drawn", Kind: assayv1.DispositionKind_DISPOSITION_KIND_ESCAPE, Box: plate})
+	}
+	r := l.learn("not_better") // version 1 finds these too
+	if r.GetAdded().GetDefective() != 2 || r.GetHeldOut().GetDefective() != 1 || r.GetCandidate().GetFound() != 3 {
+		t.Errorf("got %v, want two defects learned, one held out, and all found", r)
+	}
+}

@@ -1,0 +1,67 @@
+package teach_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// workerPID returns the training process that this one started, or 0.
+func workerPID() int {
+	for _, dir := range must(filepath.Glob("/proc/[0-9]*")) {
+		args, _ := os.ReadFile(dir + "/cmdline")
+		status, _ := os.ReadFile(dir + "/status")
+		if strings.Contains(string(args), worker.Argument) &&
+			strings.Contains(string(status), fmt.Sprintf("PPid:\t%d\n", os.Getpid())) {
+			return must(strconv.Atoi(filepath.Base(dir)))
+		}
+	}
+	return 0
+}
+
+func TestWorkerHasTheLowestPriorityAndMayDie(t *testing.T) {
+	// Not parallel: workerPID must find only its worker.
+	task := worker.TrainTask{New: []worker.Example{{Key: "a"}}}
+	_, err := worker.Runner{}.Train(t.Context(), task, func(context.Context, string) (inspection.Image, error) {
+		pid := workerPID()
+		for _, thread := range must(os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))) {
+			nice := 20 - must(syscall.Getpriority(syscall.PRIO_PROCESS, must(strconv.Atoi(thread.Name()))))
+			if nice != 19 {
+				t.Errorf("a thread has nice %d, want 19", nice)
+			}
+		}
+		return inspection.Image{}, syscall.Kill(pid, syscall.SIGKILL)
+	})
+	wantError(t, err, "ended early")
+}
+
+func TestShutdownAbortsTraining(t *testing.T) {
+	// Not parallel: workerPID must find only its worker.
+	l := startLine(t)
+	ended := make(chan error, 1)
+	go func() {
+		_, err := l.create(goodCovers(8))
+		ended <- err
+	}()
+	testutil.Eventually(t, "training has begun", func() error {
+		if pid := workerPID(); pid != 0 {
+			return syscall.Kill(pid, syscall.SIGSTOP)
+		}
+		return errors.New("no worker")
+	})
+	l.Stop()
+	wantError(t, testutil.Receive(t, "the request has ended", ended), "shutting down")
+	if l.Start(); workerPID() != 0 || l.product() != nil {
+		t.Error("a worker or a product is left")
+	}
+}
