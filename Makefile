@@ -109,7 +109,7 @@ test-openapi: build ## A generated Python client and schemathesis test a node ag
 
 .PHONY: test-review
 test-review: setup ## Two browsers clear 200 parts; a shift with a product that has no template
-	@scripts/web.sh e2e people plant
+	@scripts/web.sh e2e operators plant
 
 .PHONY: test-cameras
 test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Station); needs root, over 10 minutes

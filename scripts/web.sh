@@ -2,11 +2,11 @@
 # Builds the operator's page, web/, into web/dist, from where it goes into the binary. Quick when nothing has
 # changed.
 #
-#     web.sh             build
-#     web.sh test        build, then the tests of the page's own rules
-#     web.sh e2e [NAME]  build it and bin/, then try the page of a demo's node in Chromium, or the file NAME of
-#                        web/e2e alone and at full size
-#     web.sh pictures    the same, to make the pictures of docs/review.md
+#     web.sh                build
+#     web.sh test           build, type-check the browser tests, then run the page's unit tests
+#     web.sh e2e            build the page and bin/, then run the browser tests
+#     web.sh e2e NAME...    the same for the files of web/e2e that match, at full size; Playwright's flags may follow
+#     web.sh screenshots    take the screenshots of docs/ again
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -34,18 +34,31 @@ if [ ! -f web/dist/index.html ] || [ "$(cat build/web.stamp 2>/dev/null)" != "$s
   echo "web: built web/dist"
 fi
 
+browser_tests() { # arguments of "playwright test"
+  scripts/build.sh # the tests open the page that is in the binary
+  (cd web && E2E_FULL=${1:+1} npm run --silent e2e -- "$@")
+}
+
+screenshots() {
+  # Without such a font Chinese is a row of boxes.
+  if [ -z "$(fc-list :lang=zh)" ]; then
+    echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2
+    exit 1
+  fi
+  E2E_SCREENSHOTS=build/screenshots browser_tests screenshots cameras plant stats teach.spec thresholds
+  local file
+  for file in docs/{cameras,learn,review}/*.png; do
+    cp "build/screenshots/$(basename "$file")" "$file"
+  done
+}
+
 case "${1:-}" in
   "") ;;
-  test) (cd web && npm run --silent test) ;;
-  e2e)
-    scripts/build.sh # the page that is tried is the one in the binary
-    (cd web && REVIEW_FULL=${2:-} npm run --silent e2e -- "${@:2}") ;;
-  pictures)
-    # Without such a font Chinese is a row of boxes.
-    [ -n "$(fc-list :lang=zh)" ] || { echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2; exit 1; }
-    scripts/build.sh
-    (cd web && REVIEW_PICTURES=../docs/review npm run --silent e2e -- pictures stats)
-    (cd web && REVIEW_FULL=1 REVIEW_SCREENSHOTS=../build/screenshots npm run --silent e2e -- plant)
-    cp build/screenshots/{heatmap-en,held-zh,grid-en,bulk-zh,tablet-en,phone-zh}.png docs/review/ ;;
-  *) echo "usage: web.sh [test|e2e [NAME]|pictures]" >&2; exit 2 ;;
+  test) (cd web && node_modules/.bin/tsc -p e2e && npm run --silent test) ;;
+  e2e) browser_tests "${@:2}" ;;
+  screenshots) screenshots ;;
+  *)
+    echo "usage: web.sh [test | e2e [NAME...] | screenshots]" >&2
+    exit 2
+    ;;
 esac

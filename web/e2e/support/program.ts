@@ -1,0 +1,65 @@
+// Runs the programs of bin/.
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
+import { join } from 'node:path'
+import { expect } from '@playwright/test'
+import { binDir } from './environment.ts'
+
+type LogRecord = Record<string, string>
+
+const running = new Set<ChildProcessWithoutNullStreams>()
+process.on('exit', () => running.forEach((child) => child.kill('SIGKILL')))
+
+/** A child process and its output so far. */
+export class Program {
+  stdout = ''
+  stderr = ''
+  /** The exit status, or null after a signal. */
+  readonly exited: Promise<number | null>
+  private readonly child: ChildProcessWithoutNullStreams
+
+  constructor(name: 'assay' | 'assayd', args: string[], cwd: string, input = '') {
+    // Linux shares the CPU between sessions first. In ours, a busy process would starve a node's
+    // low-priority inference threads, so each child gets its own.
+    this.child = spawn(join(binDir, name), args, { cwd, detached: true })
+    running.add(this.child)
+    this.child.stdout.setEncoding('utf8').on('data', (text: string) => (this.stdout += text))
+    this.child.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text))
+    this.child.on('error', (error) => (this.stderr += `${error.message}: run scripts/build.sh`))
+    this.child.stdin.end(input || undefined)
+    this.exited = new Promise((resolve) => {
+      this.child.on('close', (status) => {
+        running.delete(this.child)
+        resolve(status)
+      })
+    })
+  }
+
+  /** Waits for the program to end with the given status, and returns its standard output. */
+  async output(status = 0): Promise<string> {
+    const actual = await this.exited
+    expect(actual, `${this.child.spawnargs.join(' ')}\n${this.stderr}`).toBe(status)
+    return this.stdout
+  }
+
+  /** Waits for the first JSON line that has the given field, and returns that line. */
+  async waitForRecord(field: string): Promise<LogRecord> {
+    const find = () => this.records().find((record) => field in record)
+    await expect
+      .poll(() => Boolean(find()) || !running.has(this.child), { intervals: [20] })
+      .toBe(true)
+
+    const record = find()
+    if (!record) throw new Error(`${this.child.spawnfile} ended early:\n${this.stderr}`)
+    return record
+  }
+
+  async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    this.child.kill(signal)
+    await this.exited
+  }
+
+  private records(): LogRecord[] {
+    const completeLines = [this.stdout, this.stderr].flatMap((s) => s.split('\n').slice(0, -1))
+    return completeLines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line))
+  }
+}

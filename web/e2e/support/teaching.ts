@@ -1,0 +1,60 @@
+// Helpers for the Products tab.
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { expect } from '@playwright/test'
+import type { Result } from './api.ts'
+import type { ReviewPage } from './review-page.ts'
+
+/** The files of a folder, by name. */
+export function filesIn(...path: string[]): string[] {
+  const names = readdirSync(join(...path)).sort()
+  return names.map((name) => join(...path, name))
+}
+
+/** Drops JPEG or PNG files on the form of a new product. */
+export async function dropImages({ page }: ReviewPage, paths: string[]): Promise<void> {
+  const files = paths.map((path) => ({
+    name: basename(path),
+    type: path.endsWith('.png') ? 'image/png' : 'image/jpeg',
+    base64: readFileSync(path, 'base64'),
+  }))
+  const dataTransfer = await page.evaluateHandle((dropped) => {
+    const transfer = new DataTransfer()
+    for (const { name, type, base64 } of dropped) {
+      const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
+      transfer.items.add(new File([bytes], name, { type }))
+    }
+    return transfer
+  }, files)
+
+  await page.getByText('Drop JPEG or PNG images here').dispatchEvent('drop', { dataTransfer })
+  await expect(page.getByText(`${paths.length} of ${paths.length} chosen`)).toBeVisible()
+}
+
+/** Presses a button, and fails at once if the node refuses the request. */
+export async function submit(review: ReviewPage, button: string | RegExp): Promise<void> {
+  const answered = review.page.waitForResponse(
+    (response) => response.request().method() === 'POST' && response.url().includes('/products'),
+  )
+  await review.button(button).click()
+  const response = await answered
+  expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
+}
+
+/** Decides every defect in the queue: real on the defective parts, a false call on the others. */
+export async function clearQueue(
+  review: ReviewPage,
+  listResults: (query: string) => Promise<Result[]>,
+  isDefective: (serial: string) => boolean,
+): Promise<void> {
+  const dispositionCount = async (serial: string) =>
+    (await listResults(`serial=${serial}`))[0].dispositions.length
+
+  while ((await listResults('open=true')).length > 0) {
+    await review.waitUntilDecidable()
+    const serial = await review.currentSerial()
+    const before = await dispositionCount(serial)
+    await review.press(isDefective(serial) ? 'KeyD' : 'KeyF')
+    await expect.poll(() => dispositionCount(serial)).toBeGreaterThan(before)
+  }
+}

@@ -1,0 +1,87 @@
+// Teaching with real images and logins. It is slow, so it runs only by name: scripts/web.sh e2e teach.
+import { readFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import type { Result } from './support/api.ts'
+import { dataDir, fineModelsDir } from './support/environment.ts'
+import { expect, test } from './support/fixtures.ts'
+import { clearQueue, dropImages, filesIn, submit } from './support/teaching.ts'
+
+test.skip(!dataDir, 'set INSPECTION_DATA to the folder with teach/solar_mono')
+
+test.use({
+  nodeSetup: {
+    settings: { 'access.require': 'always', ...(fineModelsDir && { 'models.dir': fineModelsDir }) },
+  },
+  operator: '',
+  viewport: { width: 1440, height: 900 },
+})
+
+/** Every nth image, starting at an offset. Neighbouring images are cells of one solar module. */
+function cells(kind: string, offset: number, nth: number): string[] {
+  return filesIn(dataDir!, 'teach/solar_mono', kind).filter((_, index) => index % nth === offset)
+}
+
+const serialOf = (file: string) => basename(file, '.png')
+
+test("an engineer teaches from photos, and a reviewer's false calls are learned", async ({
+  node,
+  page,
+  review: engineer,
+  newReviewPage,
+}) => {
+  const listResults = async (query: string): Promise<Result[]> =>
+    (await (await page.request.get(`${node.url}v1/results?${query}`)).json()).results
+
+  /** Returns the files that the model calls. They go one by one: the order decides which are held out. */
+  const calledAmong = async (files: string[]) => {
+    const called: string[] = []
+    for (const file of files) {
+      await node.stream([file], { recipe: 'cell' })
+      const [result] = await listResults(`serial=${serialOf(file)}`)
+      const { verdict } = result.judgements[0]
+      expect(verdict).toMatch(/PASS|REVIEW/)
+      if (verdict !== 'VERDICT_PASS') called.push(file)
+    }
+    return called
+  }
+
+  await node.addUser('eve', '--role=engineer')
+  await node.addUser('anna', '--role=reviewer')
+  await engineer.open(node)
+  await engineer.logIn('eve')
+  await page.getByRole('link', { name: 'Products' }).click()
+  await page.getByLabel('Product name').fill('cell')
+  await page.getByLabel('Grade').selectOption(fineModelsDir ? 'fine' : 'standard')
+  // Only cells of the first modules are taught, so later modules give false calls.
+  await dropImages(engineer, cells('train/good', 0, 2).slice(0, 20))
+  await submit(engineer, 'Check images')
+  await submit(engineer, /^Create (product|despite warnings)$/)
+  await expect(engineer.section('Least like the others')).toBeVisible()
+
+  const defective = await calledAmong(cells('test/defect', 0, 25))
+  const falseCalls = await calledAmong(cells('train/good', 1, 2).slice(20))
+  expect(defective.length).toBeGreaterThan(1)
+  expect(falseCalls.length).toBeGreaterThan(1)
+
+  const reviewer = await newReviewPage('')
+  await reviewer.open(node)
+  await reviewer.logIn('anna')
+  await expect(reviewer.userButton).toBeVisible()
+  const learnUrl = `${node.url}v1/products/cell/learn`
+  expect((await reviewer.page.request.post(learnUrl, { data: {} })).status()).toBe(403)
+  await clearQueue(reviewer, listResults, (serial) => defective.map(serialOf).includes(serial))
+  await reviewer.page.close()
+
+  await submit(engineer, 'Learn from today’s decisions')
+  await expect(page.getByText('The new version is better')).toBeVisible()
+  // These were neither learned nor compared on.
+  const newFalseCalls = await calledAmong(cells('train/good', 0, 2).slice(20))
+  await engineer.screenshot('photos')
+  await submit(engineer, 'Activate version 2')
+  expect((await calledAmong(newFalseCalls)).length).toBeLessThan(newFalseCalls.length)
+  expect(await calledAmong(defective)).toEqual(defective)
+
+  const manifest = readFileSync(node.path('data/models/cell/2/model.yaml'), 'utf8')
+  expect(manifest).toMatch(/by: eve.*operators: \[anna\]/s)
+  expect(manifest.includes('grade fine')).toBe(Boolean(fineModelsDir))
+})

@@ -1,0 +1,168 @@
+// An engineer teaches a product on the page, and it learns from false calls.
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import type { ResultList } from './support/api.ts'
+import { audit, axeViolations } from './support/audit.ts'
+import { expect, test } from './support/fixtures.ts'
+import { notJudged, type AssayNode } from './support/node.ts'
+import type { ReviewPage } from './support/review-page.ts'
+import { clearQueue, dropImages, filesIn, submit } from './support/teaching.ts'
+
+test.use({
+  nodeSetup: {
+    async prepare(node) {
+      await node.cli(['render', '--covers', 'covers'])
+    },
+  },
+  viewport: { width: 1440, height: 900 },
+})
+
+const covers = (node: AssayNode, kind: string) => filesIn(node.path('covers', kind))
+
+/** Sends images before the product exists, so that nothing judges them. */
+async function sendUnjudged(node: AssayNode, files: string[]): Promise<void> {
+  const camera = { line: 'L1', station: 'covers', camera: 'top' }
+  await node.stream(files, { ...camera, recipe: 'new', 'new-product': true }, notJudged)
+}
+
+/** Sends images under the station's job order, and returns their verdicts. */
+async function inspect(node: AssayNode, files: string[]): Promise<string[]> {
+  await node.stream(files, { line: 'L1', station: 'covers', camera: 'top' })
+  const results = await Promise.all(files.map((file) => node.result(basename(file, '.jpg'))))
+  return results.map((result) => result.judgements[0].verdict.replace('VERDICT_', ''))
+}
+
+async function fillProductForm({ page }: ReviewPage, name: string): Promise<void> {
+  await page.getByLabel('Product name').fill(name)
+  await page.getByLabel('Grade').selectOption('fast')
+  await page.getByLabel('Station and camera').selectOption('L1 / covers / top')
+}
+
+/** Drags a region to ignore to the image's top left corner, from a point in shares of its width. */
+async function ignoreCorner(review: ReviewPage, shareX: number, shareY: number): Promise<void> {
+  const image = review.section('Regions to ignore').getByRole('img')
+  await image.scrollIntoViewIfNeeded()
+  const { x, y, width } = (await image.boundingBox())!
+  await review.drag({ x: x + shareX * width, y: y + shareY * width }, { x: x + 4, y: y + 4 })
+}
+
+test('a product is taught from dropped images, learns a false call, and passes the next such part', async ({
+  node,
+  page,
+  review,
+}) => {
+  const stamped = covers(node, 'stamped')
+  const defective = covers(node, 'defective')
+  const latestVerdicts = review.section('Latest verdicts').getByRole('listitem')
+
+  await test.step('teach', async () => {
+    await sendUnjudged(node, covers(node, 'empty'))
+    await review.open(node)
+    await review.press('KeyS')
+    await page.getByRole('link', { name: 'Products' }).click()
+    await fillProductForm(review, 'Pump cover')
+    await dropImages(review, [...covers(node, 'good'), ...covers(node, 'empty')])
+    await ignoreCorner(review, 0.25, 0.15)
+
+    await submit(review, 'Check images')
+    await expect(page.getByText('Images with warnings: 1.')).toBeVisible()
+    const warned = page.getByRole('listitem').filter({ hasText: 'empty fixture' })
+    await expect(warned).toContainText('cover-400.jpg')
+    expect(readdirSync(node.path('recipes'))).toEqual([])
+    await audit(review, 'new-product', axeViolations)
+
+    await submit(review, 'Create despite warnings')
+    await expect(review.section('Least like the others')).toBeVisible()
+    expect(readFileSync(node.path('recipes/pump-cover.yaml'), 'utf8')).toMatch(
+      /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
+    )
+  })
+
+  await test.step('inspect and review', async () => {
+    // One by one: the order in which frames are recorded decides which one is held out.
+    for (const file of [...stamped.slice(0, 4), ...defective.slice(0, 2)]) {
+      expect(await inspect(node, [file])).toEqual(['REVIEW'])
+    }
+    await inspect(node, covers(node, 'more-good'))
+    await expect(latestVerdicts.filter({ hasText: 'Pass' }).first()).toBeVisible()
+
+    const waiting = await node.openCount()
+    const reviewTab = page.getByRole('banner').getByRole('link', { name: 'Review' })
+    await expect(reviewTab).toHaveText(`Review${waiting}`)
+    await page.keyboard.press('Shift+KeyD') // decides nothing on this tab
+    await review.flushKeys()
+    expect(await node.openCount()).toBe(waiting)
+
+    await reviewTab.click()
+    const isDefective = (serial: string) => serial.startsWith('cover-3')
+    await clearQueue(review, (query) => node.results(query), isDefective)
+  })
+
+  await test.step('learn', async () => {
+    await page.getByRole('link', { name: 'Products' }).click()
+    await submit(review, 'Learn from today’s decisions')
+    await expect(page.getByText('The new version is better')).toBeVisible()
+    // The stamp is new to the model.
+    await expect(page.getByAltText('An outlier that was learned as good')).not.toHaveCount(0)
+    const found = page.getByRole('row', { name: 'All confirmed defects found' })
+    await expect(found.getByRole('cell')).toHaveText(['2 of 2', '2 of 2'])
+
+    expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
+    await expect(latestVerdicts.filter({ hasText: 'cover-204' }).locator('img')).toBeVisible()
+    await audit(review, 'proposal', axeViolations)
+  })
+
+  await test.step('activate', async () => {
+    await submit(review, 'Activate version 2')
+    await expect(page.getByText('Version 2 is active.')).toBeVisible()
+    // stamped[4] was neither learned nor compared on. stamped[5] would be called without its stamp too.
+    // It goes last: twice in a row, it would be taken for a frozen camera.
+    const verdicts = await inspect(node, [...defective.slice(2), stamped[4]])
+    expect(verdicts).toEqual(['REVIEW', 'REVIEW', 'PASS'])
+
+    const scores = (await node.result('cover-204')).judgements[0].defects.map((d) => d.score)
+    expect(Math.max(...scores), 'too near the threshold to pass on every CPU').toBeLessThan(0.48)
+    const manifest = readFileSync(node.path('data/models/pump-cover/2/model.yaml'), 'utf8')
+    expect(manifest).toContain('operators: [Li Na]')
+  })
+})
+
+test('a product is taught from the next 20 frames of a camera', async ({ node, page, review }) => {
+  const good = covers(node, 'good')
+  const captureButton = review.button('Take the camera’s next 20 frames')
+  await sendUnjudged(node, covers(node, 'empty'))
+  await review.open(node, { hash: 'products+' })
+  await fillProductForm(review, 'lid')
+  await captureButton.click()
+  await expect(review.button('Stop (0 of 20)')).toBeVisible()
+
+  // One frame is recorded later than those that follow it.
+  let lateSerial = 'cover-003'
+  await page.route(/\/v1\/results\?.*camera=/, async (route) => {
+    const list: ResultList = await (await route.fetch()).json()
+    const results = list.results.filter((result) => result.frame.serial !== lateSerial)
+    await route.fulfill({ json: { ...list, results } })
+  })
+  await sendUnjudged(node, good.slice(0, 10))
+  await expect(review.button('Stop (9 of 20)')).toBeVisible()
+  lateSerial = ''
+  await expect(review.button('Stop (10 of 20)')).toBeVisible()
+  await sendUnjudged(node, [...good.slice(10), covers(node, 'more-good')[0]])
+  await expect(captureButton).toBeVisible()
+
+  const lateFrame = page.getByRole('group', { name: 'cover-003' })
+  await lateFrame.getByRole('button', { name: 'Leave out' }).click()
+  await expect(page.getByText('19 of 20 chosen')).toBeVisible()
+
+  // A region over most of the part needs consent.
+  await ignoreCorner(review, 0.8, 0.8)
+  await submit(review, 'Check images')
+  await expect(page.getByText('The regions hide most of the part.')).toBeVisible()
+  await expect(review.button('Create product')).toBeDisabled()
+  await audit(review, 'hidden-part', axeViolations)
+  await page.getByLabel('I accept that no defect is found there').check()
+  await submit(review, 'Create product')
+
+  expect(readdirSync(node.path('data/models/lid/1/good'))).toHaveLength(19)
+  expect(readFileSync(node.path('data/models/lid/1/model.yaml'), 'utf8')).toContain('width: 256')
+})

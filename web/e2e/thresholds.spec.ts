@@ -1,0 +1,151 @@
+// An engineer changes thresholds and exports records.
+import { appendFileSync, chmodSync, readFileSync } from 'node:fs'
+import type { Locator, Page } from '@playwright/test'
+import { allFaults, audit } from './support/audit.ts'
+import { decideByTruth, inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
+import { expect, test } from './support/fixtures.ts'
+import type { AssayNode } from './support/node.ts'
+
+test.use({
+  nodeSetup: {
+    prepare: (node) => renderBoards(node, 24),
+    async populate(node) {
+      const boards = readBoards(node)
+      await inspectBoards(node, boards)
+      for (const [index, board] of boards.entries()) {
+        if (index % 6 === 5) continue // some stay undecided
+        await decideByTruth(node, await node.result(board.serial), board)
+      }
+    },
+  },
+  viewport: { width: 1440, height: 900 },
+})
+
+const save = 'Save as a new revision'
+const recipeFile = (node: AssayNode) => node.path('recipes', `${recipe}.yaml`)
+const reviewSlider = (page: Page) => page.getByRole('slider', { name: 'Review at' })
+const rejectSlider = (page: Page) => page.getByRole('slider', { name: 'Reject at' })
+const valueOf = async (slider: Locator) => Number(await slider.getAttribute('aria-valuenow'))
+const commentsIn = (file: string) => readFileSync(file, 'utf8').match(/#.*/g) ?? []
+
+/** Reads a figure from the forecast's column "New". */
+function forecast(page: Page, figure: string): Promise<string> {
+  const has = page.getByRole('rowheader', { name: figure, exact: true })
+  return page.getByRole('row').filter({ has }).getByRole('cell').last().innerText()
+}
+
+test.beforeEach(async ({ node, page, review }) => {
+  await review.open(node, { hash: `thresholds/${recipe}?class=short` })
+  await expect(reviewSlider(page)).toBeVisible()
+})
+
+test('sliders move by pointer and keyboard, and a saved revision does what was forecast', async ({
+  node,
+  page,
+  review,
+}) => {
+  const oldComments = commentsIn(recipeFile(node))
+  const reviewAt = reviewSlider(page)
+  const rejectAt = rejectSlider(page)
+  const oldReviewAt = await valueOf(reviewAt)
+  const oldRejectAt = await valueOf(rejectAt)
+
+  const axis = (await rejectAt.locator('..').boundingBox())!
+  const handle = (await rejectAt.getByText('Reject at').boundingBox())!
+  const from = { x: handle.x + 9, y: handle.y + 9 }
+  await review.drag(from, { x: from.x + 0.2 * axis.width, y: from.y - 200 })
+  await expect.poll(() => valueOf(rejectAt)).toBeCloseTo(oldRejectAt + 0.2, 6)
+  for (const key of ['PageUp', 'ArrowLeft', 'Shift+ArrowRight']) await reviewAt.press(key)
+  await expect.poll(() => valueOf(reviewAt)).toBeCloseTo(oldReviewAt + 0.1 - 0.01 + 0.001, 6)
+
+  await expect(review.button(save)).toBeDisabled()
+  await page.getByLabel('Reason for the change').fill('Operators check weak shorts')
+  const expectedRow = [
+    'current',
+    await valueOf(reviewAt),
+    await valueOf(rejectAt),
+    await forecast(page, 'Passed'),
+    await forecast(page, 'Called for review'),
+    await forecast(page, 'Rejected'),
+    0, // unknown
+    await forecast(page, 'Defective, missed'),
+  ]
+  await review.button(save).click()
+  await expect(page.getByText('Saved on demo.')).toBeVisible()
+
+  await expect.poll(() => node.cli(['thresholds', recipe])).toContain('revision 2')
+  const report = await node.cli(['thresholds', recipe, '--class=short'])
+  expect(report).toMatch(new RegExp(expectedRow.join(' +')))
+  expect(report).toMatch(/^proposed +0\.\d.*Li Na set short to .*: Operators check weak shorts/ms)
+  // Saving keeps the file's comments, and adds one.
+  expect(commentsIn(recipeFile(node)).slice(0, -1)).toEqual(oldComments)
+})
+
+test('the editor and the export dialog are accessible in both languages and themes', async ({
+  page,
+  review,
+}) => {
+  await page.getByLabel('Reject automatically').uncheck()
+  await review.button('Use the proposal').click()
+  await expect(rejectSlider(page)).toBeVisible()
+  await audit(review, 'thresholds')
+
+  await review.button('Export').click()
+  await expect(review.dialog).toBeVisible()
+  await audit(review, 'export')
+})
+
+test('missing defects needs consent, a read-only recipe shows the change, and a manual edit stays', async ({
+  node,
+  page,
+  review,
+}) => {
+  const file = recipeFile(node)
+  const main = page.getByRole('main')
+  await page.setViewportSize({ width: 820, height: 1100 })
+  await page.getByLabel('Reject automatically').uncheck()
+  await reviewSlider(page).press('End')
+  await page.getByLabel('Reason for the change').fill('trial')
+  await expect(review.button(save)).toBeDisabled()
+  await page.getByLabel(/^I accept: Defect.* missed/).check()
+
+  chmodSync(file, 0o444)
+  await review.button(save).click()
+  await expect(main.getByRole('alert')).toHaveText(/^Nothing was saved.*review_at: 1\b.*Li Na/s)
+  expect(await main.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0)
+  await review.screenshot('thresholds-read-only')
+  expect(await allFaults(page)).toEqual([])
+
+  chmodSync(file, 0o644)
+  appendFileSync(file, '# by hand\n')
+  await review.button(save).click()
+  await expect(page.getByText(/refused: .*reload/)).toBeVisible()
+  expect(readFileSync(file, 'utf8')).toMatch(/# by hand\n$/)
+})
+
+test('the page downloads what the command writes, and training data', async ({
+  node,
+  page,
+  review,
+}) => {
+  const download = async (content: string) => {
+    await review.button('Export').click()
+    await review.dialog.getByLabel('Content').selectOption({ label: content })
+    const started = page.waitForEvent('download')
+    await review.button('Download').click()
+    return readFileSync(await (await started).path(), 'utf8')
+  }
+
+  const fromCli = await node.cli(['export', 'defects', `--recipe=${recipe}`, '--out=-'])
+  expect(await download('Defects')).toBe(fromCli)
+
+  const archive = await download('Training data')
+  const hasImagesAndLabels = /images\/\w{32}\.jpg.*"bbox".*"name":"short"/s.test(archive)
+  expect(hasImagesAndLabels).toBe(true)
+
+  await review.button('Export').click()
+  await review.dialog.getByLabel('From (local time)').fill('2026-01-01T08:00')
+  await review.dialog.getByLabel('Before (local time)').fill('2026-01-01T08:00')
+  await review.button('Download').click()
+  await expect(review.dialog.getByRole('alert')).toContainText('is not before')
+})

@@ -1,0 +1,316 @@
+// Every view of the review page, in both languages and themes, shows the state and the next step,
+// and passes the accessibility and layout checks. The tests mock the node's responses.
+import type { Page } from '@playwright/test'
+import { Kind, type Result } from './support/api.ts'
+import { allFaults } from './support/audit.ts'
+import { expect, test } from './support/fixtures.ts'
+import { disposition, mockHeatmaps, mockJson, mockNotReady, mockResults } from './support/mocks.ts'
+import type { ReviewPage } from './support/review-page.ts'
+
+test.describe.configure({ mode: 'parallel' })
+test.use({ shareNode: true })
+
+interface View {
+  name: string
+  /** Sets up the node's responses. It may change the open results, which are copies. */
+  mock?(page: Page, results: Result[]): Promise<unknown>
+  /** What the operator does on the open page. */
+  act?(review: ReviewPage, results: Result[]): Promise<unknown>
+  /** Texts that the view must show, each in English and Chinese. */
+  texts: [en: string, zh: string][]
+}
+
+const pressing =
+  (...keys: string[]) =>
+  (review: ReviewPage) =>
+    review.press(...keys)
+
+function mockImages(state: string, format = 'IMAGE_FORMAT_PNG') {
+  return (page: Page, results: Result[]) => {
+    for (const { image } of results) Object.assign(image, { state, format })
+    return mockResults(page, results)
+  }
+}
+
+function mockEscapeByAnna(page: Page, results: Result[]): Promise<void> {
+  const escape = disposition({ kind: Kind.escape, operator: 'Anna', comment: 'under the clamp' })
+  for (const result of results) result.dispositions = [escape]
+  return mockResults(page, results)
+}
+
+const members = {
+  members: [
+    {
+      name: 'node-2',
+      version: '1',
+      draining: false,
+      load: { waiting: 3, inFlight: 4, threads: 2, wait: '0.012s' },
+    },
+    { name: 'node-3', version: '1', draining: true, load: null },
+  ],
+  warnings: [],
+  differences: ['recipe a is not on node-3: bring its files there'],
+}
+
+const views: View[] = [
+  {
+    name: 'a board',
+    texts: [
+      ['False call', '误报'],
+      ['Real defect', '真缺陷'],
+    ],
+  },
+  {
+    name: 'the whole board with difference and light',
+    act: pressing('Digit0', 'KeyX', 'KeyL'),
+    texts: [['Brightness', '亮度']],
+  },
+  {
+    name: 'the list of keys',
+    act: pressing('?'),
+    texts: [['Undo, as often as you like', '撤销，可多次']],
+  },
+  {
+    name: 'a note',
+    act: pressing('KeyN'),
+    texts: [['Enter keeps it, Esc leaves.', '回车保留，Esc 离开。']],
+  },
+  {
+    name: 'the nodes',
+    mock: (page) => mockJson(page, '**/v1/members', members),
+    async act(review) {
+      await review.connectionButton.click()
+      await review.dialog.getByText('Details for engineers').click()
+    },
+    texts: [
+      ['Frames that wait', '等待的帧'],
+      ['node-2', 'node-2'],
+      ['12 ms', '12 ms'],
+      ['bring its files there', 'bring its files there'],
+    ],
+  },
+  {
+    name: 'the login dialog',
+    mock: (page) => mockJson(page, '**/v1/me', { code: 16, message: 'no valid credential' }, 401),
+    texts: [['This node requires a login.', '此节点需要知道您是谁。']],
+  },
+  {
+    name: 'the logout dialog',
+    mock: (page) => mockJson(page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: ['L3'] }),
+    act: (review) => review.userButton.click(),
+    texts: [['You are logged in for L3.', '您已登录，产线：L3。']],
+  },
+  {
+    name: "the dialog for the operator's name",
+    act: (review) => review.userButton.click(),
+    texts: [['Your name or badge is recorded', '您的姓名或工号会随每次判定一起记录。']],
+  },
+  {
+    name: 'a key without effect',
+    act: pressing('KeyH'),
+    texts: [['No heatmap was made for this board.', '此板没有热图。']],
+  },
+  {
+    name: 'a missed defect',
+    act: (review) => review.drawMissedDefect(),
+    texts: [
+      ['What was missed?', '漏检的是什么？'],
+      ['Something else', '其他'],
+    ],
+  },
+  {
+    name: 'the same place on the last boards',
+    mock(page, results) {
+      const { reference } = results[0].frame
+      for (const { frame } of results) Object.assign(frame, { serial: 'again', reference })
+      return mockResults(page, results)
+    },
+    texts: [
+      ['The same place on the last parts', '最近各件的同一位置'],
+      ['This serial before, and its other views', '此序列号的先前结果和其他视图'],
+    ],
+  },
+  {
+    name: 'masks and a heatmap',
+    mock(page, results) {
+      for (const { image, judgements } of results) {
+        const mask = { width: image.width, height: image.height, counts: '0?' }
+        for (const defect of judgements[0].defects) Object.assign(defect, { mask })
+      }
+      return mockHeatmaps(page, results)
+    },
+    async act(review) {
+      await review.press('Digit0', 'KeyH', 'KeyL')
+      await expect(review.page.getByTestId('mask').first()).toBeAttached()
+      await expect(review.page.getByTestId('heatmap')).toBeVisible()
+    },
+    texts: [['Heatmap', '热图']],
+  },
+  {
+    name: 'an empty queue',
+    mock: (page) => mockResults(page, []),
+    texts: [
+      ['Nothing to decide', '没有待判定的工件'],
+      ['New ones appear here by themselves.', '新到的工件会自动出现在这里。'],
+    ],
+  },
+  {
+    name: 'a board without defects',
+    mock(page, results) {
+      for (const result of results) Object.assign(result, { judgements: [], announced: [] })
+      return mockResults(page, results)
+    },
+    act: pressing('KeyF'),
+    texts: [
+      ['No defect is called in this image.', '此图像没有报出缺陷。'],
+      ['judge the whole part, or press S to hold it.', '请对此工件作整体判定，或按 S 扣留。'],
+    ],
+  },
+  {
+    name: 'an image that is being written',
+    mock: mockImages('IMAGE_STATE_PENDING'),
+    texts: [
+      ['The image is still being written', '图像正在写入'],
+      ['It appears here by itself.', '写完后会自动显示。'],
+    ],
+  },
+  {
+    name: 'an image that was deleted',
+    mock: mockImages('IMAGE_STATE_SHED'),
+    texts: [
+      ['The image was deleted', '图像已按规则删除'],
+      ['Look at the board itself, then judge it as a whole.', '请查看实物，然后对此板作整体判定。'],
+    ],
+  },
+  {
+    name: 'an image that is lost',
+    mock: mockImages('IMAGE_STATE_LOST'),
+    texts: [
+      ['The image is lost', '图像丢失'],
+      ['Look at the board itself, and notify the administrator.', '请查看实物，并通知节点负责人。'],
+    ],
+  },
+  {
+    name: 'an image that the node must convert for browsers',
+    mock: mockImages('IMAGE_STATE_KEPT', 'IMAGE_FORMAT_RAW'),
+    async act(review, [first]) {
+      const converted = review.imagePane.locator(`img[src="/v1/results/${first.id}/view"]`)
+      await expect(converted).toBeVisible()
+      await review.expectImageDrawn()
+    },
+    texts: [],
+  },
+  {
+    name: 'an image that fails to load',
+    mock: (page) => page.route('**/image', (route) => route.abort()),
+    texts: [
+      ['The image cannot be shown', '图像无法显示'],
+      ['It is fetched again automatically.', '将自动重新获取。'],
+    ],
+  },
+  {
+    name: 'a node that is not ready',
+    mock: (page) => mockNotReady(page, ['draining']),
+    act: ({ page }) => page.getByRole('alert').getByText('Details for engineers').click(),
+    texts: [
+      ['The node does not judge at present.', '节点目前不在判定。'],
+      ['Parts that are here can be decided.', '已在这里的工件仍可判定。'],
+      ['draining', 'draining'],
+    ],
+  },
+  {
+    name: 'an unreachable node with an unsent decision',
+    async act(review) {
+      await review.waitUntilDecidable()
+      await review.page.context().setOffline(true)
+      await review.press('KeyF')
+    },
+    texts: [
+      ['What you say is kept and sent when it is back.', '您的判定已保留，节点恢复后会自动发送。'],
+      ['1 on the way', '1 次发送中'],
+    ],
+  },
+  {
+    name: 'a decision that the node refuses',
+    mock: (page) => mockJson(page, '**/dispositions', { message: 'no such defect' }, 400),
+    act: pressing('KeyF'),
+    texts: [
+      ['One decision could not be recorded:', '1 次判定未能记录：'],
+      ['no such defect', 'no such defect'],
+      ['Send again', '重新发送'],
+    ],
+  },
+  {
+    name: 'a conflict: overruling',
+    mock: mockEscapeByAnna,
+    act: pressing('Shift+KeyF'),
+    texts: [
+      ['Overrule another person?', '要推翻他人的判定吗？'],
+      ['Keep theirs', '保留原判定'],
+    ],
+  },
+  {
+    name: 'a conflict: a stale decision',
+    async mock(page, results) {
+      await mockEscapeByAnna(page, results)
+      await mockJson(page, '**/dispositions', { message: 'stale' }, 412)
+    },
+    act: pressing('KeyF'),
+    texts: [
+      ['This board has changed', '此板的状态已变化'],
+      ['Your decision was made on an older state', '您的判定基于较早的状态，未被记录。'],
+    ],
+  },
+  {
+    name: 'a conflict: unsent decisions at a logout',
+    mock: (page) => mockJson(page, '**/v1/me', { name: 'Wang', role: 'reviewer', lines: [] }),
+    async act(review) {
+      await review.press('KeyF')
+      await expect(review.footer).toContainText('1 on the way')
+      await mockJson(review.page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: [] })
+      await review.page.reload()
+      await review.press('KeyF')
+      await review.userButton.click()
+    },
+    texts: [
+      ['Decisions not recorded yet: 1.', '您有 1 次判定尚未记录。'],
+      ['Decisions by Wang not recorded yet: 1.', 'Wang 有 1 次判定尚未记录'],
+    ],
+  },
+  {
+    name: 'the grid',
+    async act(review) {
+      await review.button('Grid').click()
+      await review.button(/^Select shown/).click()
+      await review.button('Good').click()
+    },
+    texts: [['This sets the verdict of each part', '此操作决定每件的结论']],
+  },
+  {
+    name: 'new boards behind a proxy that blocks the event stream',
+    mock: (page) => page.route('**/v1/results/watch?*', (route) => route.abort()),
+    act({ page }, results) {
+      const added = results.slice(0, 2).map((result) => ({ ...result, id: `${result.id}x` }))
+      return mockResults(page, [...results, ...added])
+    },
+    texts: [['2 new', '新到 2 件']],
+  },
+]
+
+for (const view of views) {
+  test(view.name, async ({ node, page, review }) => {
+    const results = await node.openResults()
+    await review.blockDecisions()
+    await view.mock?.(page, results)
+    await review.open(node)
+    await expect(review.serial.or(page.getByText('Nothing to decide'))).toBeAttached()
+    await view.act?.(review, results)
+
+    for (const [index, language] of ['en', 'zh'].entries()) {
+      if (language === 'zh') await review.toggleLanguageAndTheme()
+      for (const text of view.texts) await expect(page.getByText(text[index]).first()).toBeVisible()
+      await review.screenshot(`${view.name.replace(/\W+/g, '-')}-${language}`)
+      expect.soft(await allFaults(page), language).toEqual([])
+    }
+  })
+}
