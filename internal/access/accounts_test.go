@@ -109,7 +109,9 @@ func TestSessionsEnd(t *testing.T) {
 			reg.LogOut(token)
 			return nil
 		},
-		"the account removed": func(reg *access.Registry, _ string) error { return reg.RemoveAccount(t.Context(), "root", "anna") },
+		"the account removed": func(reg *access.Registry, _ string) error {
+			return reg.RemoveAccount(t.Context(), "root", "anna")
+		},
 	} {
 		reg, _ := openRegistry(t, t.TempDir())
 		if err := reg.AddAccount(t.Context(), "root", anna, password); err != nil {

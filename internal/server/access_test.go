@@ -54,12 +54,12 @@ func (l *memoryRecords) SharedRecords(context.Context) ([]inspection.SharedRecor
 
 func (l *memoryRecords) SaveSharedRecords(
 	_ context.Context,
-	acts ...inspection.SharedRecord,
+	records ...inspection.SharedRecord,
 ) ([]inspection.SharedRecord, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.records = append(l.records, acts...)
-	return acts, nil
+	l.records = append(l.records, records...)
+	return records, nil
 }
 
 // secureServer is a server that requires TLS and a credential.

@@ -17,8 +17,10 @@ func TestDispositionsOverHTTP(t *testing.T) {
 	ts.results.rows = newResults(1)
 	path := "/v1/results/" + string(ts.results.rows[0].ID) + "/dispositions"
 	code, text := ts.do(t, "POST", path, `{"operator": "Li Wei\n", "dispositions": [
-		{"id": "a", "kind": "DISPOSITION_KIND_FALSE_CALL", "judgement": 1, "defect_id": 2, "comment": "dust", "revision": "7"},
-		{"id": "b", "kind": "DISPOSITION_KIND_ESCAPE", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
+		{"id": "a", "kind": "DISPOSITION_KIND_FALSE_CALL", "judgement": 1, "defect_id": 2,
+			"comment": "dust", "revision": "7"},
+		{"id": "b", "kind": "DISPOSITION_KIND_ESCAPE", "class": "open", "code": "E7",
+			"box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
 		{"id": "c", "kind": "DISPOSITION_KIND_WITHDRAWN", "withdrawnId": "a"}]}`)
 	var got assayv1.RecordDispositionsResponse
 	err := protojson.Unmarshal([]byte(text), &got)

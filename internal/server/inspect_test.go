@@ -124,7 +124,11 @@ func TestInspectFrames(t *testing.T) {
 	for i, want := range []struct {
 		budget time.Duration
 		class  inspection.Class
-	}{{2 * time.Second, inspection.ClassLine}, {100 * time.Millisecond, inspection.ClassBulk}, {time.Nanosecond, inspection.ClassLine}} {
+	}{
+		{2 * time.Second, inspection.ClassLine},
+		{100 * time.Millisecond, inspection.ClassBulk},
+		{time.Nanosecond, inspection.ClassLine},
+	} {
 		j := jobs[i]
 		if got := j.Deadline.Sub(j.Received); got != want.budget || j.Class != want.class {
 			t.Errorf(

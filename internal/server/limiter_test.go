@@ -110,7 +110,8 @@ func TestQuotaSerialisesWrites(t *testing.T) {
 		done()
 		if _, next := await("greedy"); second == nil || other != nil || next != nil {
 			t.Errorf(
-				"got %v for a second write, %v for another credential, %v after the first; want only the second to wait",
+				"got %v for a second write, %v for another credential, %v after the first; "+
+					"want only the second to wait",
 				second,
 				other,
 				next,

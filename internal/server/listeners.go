@@ -155,7 +155,8 @@ func listen(what, address string) (net.Listener, error) {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("listen for %s on %s: the port is in use: is another node running? "+
-			"Stop it (`ss -ltnp` shows which program has the port), or give another port in listen.%s", what, address, what)
+			"Stop it (`ss -ltnp` shows which program has the port), or give another port in listen.%s",
+			what, address, what)
 	case err != nil:
 		return nil, fmt.Errorf("listen for %s: %w", what, err)
 	}

@@ -170,19 +170,21 @@ func TestInterlock(t *testing.T) {
 	}{
 		"serial=GOOD%2F1&line=l&station=s": {http.StatusOK, ""},
 		// as a scanner sends it
-		"serial=GOOD%2F1%0D%0A&line=l&station=s":                              {http.StatusOK, ""},
-		"serial=GOOD%2F1&line=l&station=s&recipe=pcb":                         {http.StatusOK, ""},
-		"serial=GOOD%2F1&line=l&station=s&recipe=other":                       {http.StatusConflict, "RECIPE"},
-		"serial=GOOD%2F1&line=l&station=s&since=2026-01-01T00:00:00Z":         {http.StatusConflict, "OLD"},
-		"serial=GOOD%2F1&line=l&station=elsewhere":                            {http.StatusConflict, "NOT_INSPECTED"},
-		"serial=BAD&line=l&station=s":                                         {http.StatusConflict, "VERDICT"},
-		"serial=HALF&line=l&station=s":                                        {http.StatusConflict, "INCOMPLETE"},
-		"serial=NOBODY&line=l&station=s":                                      {http.StatusConflict, "NOT_INSPECTED"},
-		"serial=GOOD%2F1&line=l":                                              {http.StatusBadRequest, "station is empty"},
-		"serial=&line=l&station=s":                                            {http.StatusBadRequest, "serial is empty"},
-		"serial=GOOD%2F1&line=l&station=s&recipy=other":                       {http.StatusBadRequest, "recipy"},
-		"serial=GOOD%2F1&line=l&station=s&since=yesterday":                    {http.StatusBadRequest, "since"},
-		"serial=GOOD%2F1&serial=BAD&line=l&station=s":                         {http.StatusBadRequest, "2 times"},
+		"serial=GOOD%2F1%0D%0A&line=l&station=s":                      {http.StatusOK, ""},
+		"serial=GOOD%2F1&line=l&station=s&recipe=pcb":                 {http.StatusOK, ""},
+		"serial=GOOD%2F1&line=l&station=s&recipe=other":               {http.StatusConflict, "RECIPE"},
+		"serial=GOOD%2F1&line=l&station=s&since=2026-01-01T00:00:00Z": {http.StatusConflict, "OLD"},
+		"serial=GOOD%2F1&line=l&station=elsewhere":                    {http.StatusConflict, "NOT_INSPECTED"},
+		"serial=BAD&line=l&station=s":                                 {http.StatusConflict, "VERDICT"},
+		"serial=HALF&line=l&station=s":                                {http.StatusConflict, "INCOMPLETE"},
+		"serial=NOBODY&line=l&station=s":                              {http.StatusConflict, "NOT_INSPECTED"},
+
+		"serial=GOOD%2F1&line=l":                           {http.StatusBadRequest, "station is empty"},
+		"serial=&line=l&station=s":                         {http.StatusBadRequest, "serial is empty"},
+		"serial=GOOD%2F1&line=l&station=s&recipy=other":    {http.StatusBadRequest, "recipy"},
+		"serial=GOOD%2F1&line=l&station=s&since=yesterday": {http.StatusBadRequest, "since"},
+		"serial=GOOD%2F1&serial=BAD&line=l&station=s":      {http.StatusBadRequest, "2 times"},
+
 		"serial=GOOD%2F1&line=l&station=s&recipe=" + strings.Repeat("x", 999): {http.StatusBadRequest, "recipe"},
 	} {
 		resp, body := ts.get(t, "/v1/interlock?"+query)

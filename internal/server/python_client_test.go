@@ -199,7 +199,7 @@ func (s *failoverScenario) judge(_ context.Context, job inspection.Job) (inspect
 }
 
 // check verifies what the pipelines received.
-func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
+func (s *failoverScenario) check(t *testing.T, pipelines ...*fakePipeline) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,7 +213,7 @@ func (s *failoverScenario) check(t *testing.T, desks ...*fakePipeline) {
 		t.Errorf("the frame that the first node died with came with attempts %v, want 2", got)
 	}
 	reasons := map[string]string{}
-	for _, d := range desks {
+	for _, d := range pipelines {
 		d.mu.Lock()
 		for _, drop := range d.drops {
 			reasons[fmt.Sprint(drop.First, "-", drop.Last)] = drop.Reason + ": " + drop.Detail
@@ -358,7 +358,8 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 		"no_grpc_proxy=",
 	)
 	out, err := cmd.CombinedOutput()
-	wantOutput := "PASS True PASS\nan array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"
+	wantOutput := "PASS True PASS\n" +
+		"an array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"
 	if err != nil || string(out) != wantOutput {
 		t.Fatalf("got %v and\n%s\nwant\n%s", err, out, wantOutput)
 	}
@@ -404,7 +405,8 @@ func TestIntegrationPythonClientSendsLateFramesLast(t *testing.T) {
 import sys, threading, time, assay_camera
 with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
     def begin(serial):
-        threading.Thread(target=camera.inspect, args=[b"\xff\xd8\xff"], kwargs={"serial": serial, "budget": 300}).start()
+        options = {"serial": serial, "budget": 300}
+        threading.Thread(target=camera.inspect, args=[b"\xff\xd8\xff"], kwargs=options).start()
     def until(ready):
         while not ready(): time.sleep(0.01)
     begin("first")

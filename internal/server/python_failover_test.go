@@ -14,7 +14,9 @@ import (
 func TestIntegrationPythonClientFailsOverOnlyToRecordingNode(t *testing.T) {
 	var filled atomic.Bool
 	full := startServerWith(t, nil, func(deps *server.Deps) {
-		deps.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }
+		deps.Recording = func() inspection.RecordingStatus {
+			return inspection.RecordingStatus{DiskFailing: filled.Load()}
+		}
 		deps.Pipeline = &fakePipeline{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 			filled.Store(true)
 			a := newAnswer(job, inspection.Review, inspection.ReasonNotRecorded)
@@ -38,7 +40,8 @@ camera.close(120)
 	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.pipeline.receivedJobs()) != 0 ||
 		len(healthy.pipeline.receivedJobs()) != 1 {
 		t.Errorf(
-			"got %v, %d frames at the node without a database and %d at the healthy one; want the fallback, 0 and 1:\n%s",
+			"got %v, %d frames at the node without a database and %d at the healthy one; "+
+				"want the fallback, 0 and 1:\n%s",
 			err,
 			len(away.pipeline.receivedJobs()),
 			len(healthy.pipeline.receivedJobs()),

@@ -193,7 +193,13 @@ func TestQueueBulkGoodRespectsHolds(t *testing.T) {
 	for i, c := range []struct {
 		holders, who, comment string
 		recorded              int
-	}{{"li", "li", "", 1}, {"li", "anna", "dust", 0}, {"li anna", "anna", "", 0}, {"li", "eva", " ", 0}, {"li", "eva", "dust", 1}} {
+	}{
+		{"li", "li", "", 1},
+		{"li", "anna", "dust", 0},
+		{"li anna", "anna", "", 0},
+		{"li", "eva", " ", 0},
+		{"li", "eva", "dust", 1},
+	} {
 		res := r.record(t, uint64(i+1), inspection.Review)
 		for by := range strings.FieldsSeq(c.holders) {
 			var err error

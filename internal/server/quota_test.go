@@ -222,7 +222,9 @@ func post(t *testing.T, ts *testServer, path string, size int, sendBody bool) (n
 func TestBodiesAreChargedBeforeTheyAreRead(t *testing.T) {
 	const budget = 64 << 10
 	for path, limit := range map[string]func(*server.Config){
-		"/v1/results/" + strings.Repeat("a", 32) + "/dispositions": func(c *server.Config) { c.CredentialBytes = budget },
+		"/v1/results/" + strings.Repeat("a", 32) + "/dispositions": func(c *server.Config) {
+			c.CredentialBytes = budget
+		},
 		"/v2/models/m/infer": func(c *server.Config) {
 			c.MaxFrameBytes = budget
 			c.InFlightBytes = budget

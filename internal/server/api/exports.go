@@ -155,7 +155,8 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 	if !r.ProtoAtLeast(1, 1) {
 		return nil, fmt.Errorf(
-			"%w: in HTTP/1.0 an export that broke off would look complete: use HTTP/1.1 (nginx: proxy_http_version 1.1)",
+			"%w: in HTTP/1.0 a truncated export would look complete: "+
+				"use HTTP/1.1 (nginx: proxy_http_version 1.1)",
 			inspection.ErrInvalid,
 		)
 	}

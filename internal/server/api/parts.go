@@ -290,7 +290,10 @@ func (s *PartService) registerRoutes(mux transport.Router) {
 		withBody(
 			s.Errors,
 			"operator and dispositions",
-			func(r *http.Request, body *assayv1.RecordPartDispositionsRequest) (*assayv1.RecordPartDispositionsResponse, error) {
+			func(
+				r *http.Request,
+				body *assayv1.RecordPartDispositionsRequest,
+			) (*assayv1.RecordPartDispositionsResponse, error) {
 				return s.recordPartDispositions(r.Context(), body)
 			},
 		),

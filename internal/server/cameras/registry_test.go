@@ -38,7 +38,10 @@ func TestCaptureTimeUncertainty(t *testing.T) {
 			{pause: 6 * s, camera: -h},
 		},
 		"a card is uploaded in order": {
-			{}, {pause: 6 * s, late: 90 * s, want: 90 * s}, {pause: 6 * s, late: 80 * s, want: 80 * s}, {pause: 6 * s, late: 70 * s, want: 70 * s},
+			{},
+			{pause: 6 * s, late: 90 * s, want: 90 * s},
+			{pause: 6 * s, late: 80 * s, want: 80 * s},
+			{pause: 6 * s, late: 70 * s, want: 70 * s},
 		},
 		"one old image again and again": {
 			{},

@@ -355,7 +355,8 @@ func checkSegments(f *inspection.Frame, recipe *inspection.Recipe) error {
 	for i := uint32(1); recipe != nil && i <= f.Segments; i++ {
 		if !slices.Contains(recipe.Views, fmt.Sprint(prefix, i)) {
 			return fmt.Errorf("%w: the image is cut into %d views, and recipe %s does not require all: "+
-				"list %s1 to %s%d in its views", inspection.ErrInvalid, f.Segments, recipe.Name, prefix, prefix, f.Segments)
+				"list %s1 to %s%d in its views",
+				inspection.ErrInvalid, f.Segments, recipe.Name, prefix, prefix, f.Segments)
 		}
 	}
 	return nil
