@@ -4,9 +4,8 @@
 # each table stay in build/eval.
 #
 # The sets are looked for in $INSPECTION_DATA, else ../shared/data. For one that is absent, rendered data are judged
-# instead. Models are those in build/models (as models/training writes them), then those that ship; a table whose model
-# is in neither is left out, which is said and is no failure. A table that could be made and was not is: the exit status
-# is 1 then.
+# instead. The anomaly model is taught first. The others are those in build/models (as models/training writes them),
+# then those that ship. If a table cannot be made, the exit status is 1.
 #
 #   INSPECTION_DATA=DIR   folder of the sets: deeppcb, x_sdd, magnetic_tile
 #   EVAL_BOARDS=200       boards to render for a set that is absent
@@ -19,15 +18,12 @@ data=${INSPECTION_DATA:-../shared/data}
 boards=${EVAL_BOARDS:-200}
 only=${EVAL_ONLY:-}
 out=build/eval
-texture_renderer=models/training/train_tile.py # --data rendered --write-set DIR: textures with masks, for texture-anomaly
-wait_ready=120                                 # seconds until the node must be ready
+wait_ready=120 # seconds until the node must be ready
 node='' temp='' addr=''
-made=() left=() failed=()
+made=() failed=()
 
 say() { printf 'eval: %s\n' "$*"; }
 die() { say "$*" >&2; exit 1; }
-
-has_model() { compgen -G "build/models/$1/[0-9]*/model.onnx" >/dev/null || compgen -G "models/$1/[0-9]*/model.onnx" >/dev/null; }
 
 wanted() { [ -z "$only" ] || [[ ",$only," == *",$1,"* ]]; }
 
@@ -41,12 +37,6 @@ take() {
   shift 2
   cp -r "$out/$set/recipes/." "$out/recipes/" || return 1
   job[$task]=$(printf '%s\n' "$@")
-}
-
-# leave_out TASK WHY
-leave_out() {
-  say "$1: $2"
-  left+=("$1")
 }
 
 # render TASK: rendered boards, which the shipped pcb-pair judges.
@@ -74,10 +64,6 @@ prepare_classify() {
     take classify rendered-classify -r rendered-classify --reference test-p00 "$out/rendered-classify/images"
     return
   fi
-  if ! has_model steel; then
-    leave_out classify "there is no model steel, neither in build/models nor in models: train it with models/training/train_steel.py, and lay it into build/models/steel/1. The table is left out."
-    return
-  fi
   note[classify]="steel strip: X-SDD, a fifth of train.txt. A model that was trained on all of it has SEEN these pictures"
   if [ -e "$data/x_sdd/test.txt" ]; then
     split='test'
@@ -87,54 +73,45 @@ prepare_classify() {
   take classify x-sdd -r x-sdd "$out/x-sdd/images"
 }
 
-# textures writes rendered textures and the recipe that judges them; false where there is nothing to render or judge
-# them with.
-textures() {
-  local python
-  has_model texture-anomaly && [ -e "$texture_renderer" ] || return 1
-  for python in python3 /usr/bin/python3 none; do # Debian's own has PyTorch where another stands before it
-    "$python" -c 'import torch, cv2' 2>/dev/null && break
-  done
-  [ "$python" != none ] && "$python" "$texture_renderer" --data rendered --write-set "$out/textures/images" || return 1
-  mkdir -p "$out/textures/recipes"
-  cat >"$out/textures/recipes/textures.yaml" <<-'RECIPE'
-	# Written by scripts/eval.sh: rendered textures, whatever differs from normal ones.
-	name: textures
-	model: texture-anomaly
+# teach_anomaly NAME IMAGE...: teaches the model NAME, and writes its recipe. The recipe that teaching writes is not
+# used: its image limits would refuse some test images, and the table is about the model's scores.
+teach_anomaly() {
+  "$out/bin/assayd" teach --name "$1" --models "$out/models" --recipes "$out/$1/taught-recipes" "${@:2}" >"$out/teach.log" ||
+    return 1
+  mkdir -p "$out/$1/recipes"
+  cat >"$out/$1/recipes/$1.yaml" <<-RECIPE
+	name: $1
+	model: $1
 	report_at: 0.01
 	max_candidates: 300
 	budget: 10s
 	fallback: REVIEW
 	classes:
-	  "*": {review_at: 0.4, reject_at: 0.5}
+	  anomaly: {review_at: 0.5}
 	RECIPE
 }
 
 prepare_anomaly() {
-  local why=''
-  if [ ! -e "$data/magnetic_tile/test.txt" ]; then
-    why="$data/magnetic_tile is absent"
-  elif ! has_model magnetic-tile; then
-    why="no model magnetic-tile is in build/models, and none may ship, for its data have no licence (models/training/magnetic-tile.md says how to train it)"
-  else
-    note[anomaly]="magnetic tiles: test.txt"
-    models/training/magnetic_tile.py --data "$data/magnetic_tile" --split test --out "$out/magnetic-tile" || return 1
-    take anomaly magnetic-tile -r magnetic-tile "$out/magnetic-tile/images"
+  local tiles=$data/magnetic_tile covers=$out/covers good
+  if [ ! -e "$tiles/test.txt" ]; then
+    note[anomaly]="$tiles is absent: a few rendered pump covers instead, judged by a model taught from 20 others"
+    "$out/bin/assay" render --covers "$covers" >/dev/null || return 1
+    teach_anomaly covers "$covers/good" || return 1
+    mkdir "$covers/test" && mv "$covers"/{more-good,defective,empty} "$covers/test" || return 1
+    take anomaly covers -r covers --normal more-good "$covers/test"
     return
   fi
-  if textures; then
-    note[anomaly]="$why: rendered textures instead, judged by texture-anomaly"
-    take anomaly textures -r textures "$out/textures/images"
-    return
-  fi
-  note[anomaly]="$why, and no textures can be rendered and judged ($texture_renderer with PyTorch and OpenCV, model texture-anomaly): $boards rendered boards with one defect or none instead, judged by pcb-pair, which gives no heatmap"
-  render anomaly || return 1
-  take anomaly rendered-anomaly -r rendered-anomaly --report-at 0.05 --reference test-p00 "$out/rendered-anomaly/images"
+  note[anomaly]="magnetic tiles: test.txt, judged by a model taught from 20 good tiles, spread evenly over train.txt"
+  models/training/magnetic_tile.py --data "$tiles" --split test --out "$out/magnetic-tile" || return 1
+  mapfile -t good < <(awk -v dir="$tiles" '{ sub(/\r$/, ""); file[NR] = $0 }
+    END { for (i = 0; i < 20; i++) print dir "/" file[1 + int(i * NR / 20)] }' "$tiles/train.txt")
+  teach_anomaly magnetic-tile "${good[@]}" || return 1
+  take anomaly magnetic-tile -r magnetic-tile "$out/magnetic-tile/images"
 }
 
 start_node() {
   local options=(--set node.name=eval --set "node.data_dir=$temp" --set "recipes.dir=$out/recipes" --set listen.grpc=127.0.0.1:0 --set listen.http=127.0.0.1:0)
-  [ ! -d build/models ] || options+=(--set models.dir=build/models)
+  options+=(--set "models.dir=$out/models")
   "$out/bin/assayd" "${options[@]}" 2>"$out/node.log" &
   node=$!
   say "a node starts, loads its models and measures them (its log: $out/node.log)"
@@ -164,7 +141,8 @@ done
 say "building"
 # What an earlier run wrote is written anew: the converters fill empty folders only.
 rm -rf "$out"
-mkdir -p "$out/bin" "$out/recipes"
+mkdir -p "$out/bin" "$out/recipes" "$out/models"
+[ ! -d build/models ] || cp -r build/models/. "$out/models"
 go build -o "$out/bin/" ./cmd/...
 trap stop EXIT
 trap 'exit 130' INT TERM
@@ -189,5 +167,5 @@ for task in "${tasks[@]}"; do
 done
 
 printf '\n'
-say "made: ${made[*]:-none}; left out: ${left[*]:-none}; failed: ${failed[*]:-none}. JSON and PNG of each are in $out."
+say "made: ${made[*]:-none}; failed: ${failed[*]:-none}. JSON and PNG of each are in $out."
 [ ${#failed[@]} -eq 0 ]

@@ -4,9 +4,8 @@ from pathlib import Path
 from typing import Annotated
 
 import bentoml
-from bentoml.validators import ContentType
-
 import steel
+from bentoml.validators import ContentType
 
 Jpeg = Annotated[Path, ContentType("image/jpeg")]
 

@@ -3,9 +3,8 @@
 from typing import Annotated
 
 import litserve
-from fastapi import Body
-
 import steel
+from fastapi import Body
 
 
 class Steel(litserve.LitAPI):

@@ -1,8 +1,7 @@
 """mosec, as its guide has it: a worker class, with dynamic batches where max_batch_size is above 1."""
 
-from mosec import Server, Worker
-
 import steel
+from mosec import Server, Worker
 
 
 class Steel(Worker):

@@ -1,11 +1,10 @@
 """pytriton, as its guide has it: a function bound to Triton, once for each core, with Triton's own dynamic batches."""
 
 import numpy as np
+import steel
 from pytriton.decorators import batch
 from pytriton.model_config import DynamicBatcher, ModelConfig, Tensor
 from pytriton.triton import Triton, TritonConfig
-
-import steel
 
 
 def instance():

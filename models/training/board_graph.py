@@ -5,7 +5,6 @@ import sys
 
 import torch
 import torch.nn as nn
-
 from onnxfile import convolutions
 
 

@@ -14,7 +14,6 @@ import pathlib
 
 import numpy as np
 import torch
-
 from onnxfile import FLOAT, Graph
 
 # repeats, kernel, stride, expansion, channels out:

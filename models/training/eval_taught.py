@@ -15,7 +15,6 @@ import sys
 import tempfile
 
 import numpy as np
-
 from taught_node import ASSAYD, ROOT, node, teach
 
 GOOD, DEFECTS = 20, 10

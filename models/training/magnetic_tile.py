@@ -7,7 +7,6 @@ writes into --out:
     images/test/good/NAME.jpg                the normal tiles (MT_Free)
     images/test/KIND/NAME.jpg                those with a defect of a kind (MT_Blowhole, MT_Break, ...), as they are
     images/ground_truth/KIND/NAME_mask.png   the defects' masks, as they are: above grey 127 is the defect
-    recipes/magnetic-tile.yaml               a recipe for the model magnetic-tile
 
 Standard library only. The set has no licence file: use it for tests and research, and do not commit what this writes.
 """
@@ -20,18 +19,6 @@ from collections import defaultdict
 
 NORMAL = "MT_Free"
 
-RECIPE = """\
-# Written by models/training/magnetic_tile.py: magnetic tiles, whatever differs from normal ones.
-name: magnetic-tile
-model: {model}
-report_at: {report_at}
-max_candidates: 300
-budget: {budget}
-fallback: REVIEW
-classes:
-  "*": {{review_at: {review_at}, reject_at: {reject_at}}}
-"""
-
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -40,18 +27,6 @@ def main() -> None:
     )
     p.add_argument("--split", default="test", help="train (normal tiles alone) or test (default: test)")
     p.add_argument("--out", type=pathlib.Path, required=True, help="folder to write; it must not hold anything yet")
-    p.add_argument("--model", default="magnetic-tile", help="the recipe's model (default: magnetic-tile)")
-    p.add_argument("--budget", default="10s", help="the recipe's budget (default: 10s, enough for any machine)")
-    p.add_argument(
-        "--report-at",
-        type=float,
-        default=0.01,
-        help="the recipe's report_at (default: 0.01, so that every score counts)",
-    )
-    p.add_argument(
-        "--reject-at", type=float, default=0.5, help="the recipe's reject_at (default: 0.5, the threshold of training)"
-    )
-    p.add_argument("--review-at", type=float, default=0.4, help="the recipe's review_at (default: 0.4)")
     args = p.parse_args()
 
     split = args.data / f"{args.split}.txt"
@@ -74,20 +49,8 @@ def main() -> None:
             truth.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(mask, truth / f"{source.stem}_mask.png")
         counts[kind] += 1
-    (args.out / "recipes").mkdir(parents=True)
-    (args.out / "recipes" / "magnetic-tile.yaml").write_text(
-        RECIPE.format(
-            model=args.model,
-            budget=args.budget,
-            report_at=args.report_at,
-            review_at=args.review_at,
-            reject_at=args.reject_at,
-        )
-    )
-    print(
-        f"{args.out}: {sum(counts.values())} pictures and a recipe; "
-        + ", ".join(f"{n} {kind}" for kind, n in sorted(counts.items()))
-    )
+    kinds = ", ".join(f"{n} {kind}" for kind, n in sorted(counts.items()))
+    print(f"{args.out}: {sum(counts.values())} images; {kinds}")
 
 
 if __name__ == "__main__":

@@ -12,7 +12,6 @@ import tempfile
 import time
 
 import numpy as np
-
 from taught_node import ROOT, node, run, teach
 
 ROUNDS, FRAMES, RATE = 5, 25, 8

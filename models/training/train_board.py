@@ -29,7 +29,6 @@ import numpy as np
 import torch
 import torch.nn as nn
 import torch.nn.functional as F
-
 from board_graph import load, normalise
 from processor import has_bfloat16
 

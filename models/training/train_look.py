@@ -25,7 +25,6 @@ import numpy as np
 import torch
 import torch.nn as nn
 import torch.nn.functional as F
-
 import train_board as board
 from board_graph import load, mean_of, normalise
 from processor import has_bfloat16

@@ -31,11 +31,10 @@ import sys
 import time
 
 import numpy as np
+import onnxfile
 import torch
 import torch.nn as nn
 import torch.nn.functional as F
-
-import onnxfile
 
 CLASSES = [
     "finishing roll printing",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+
 from ._proto import inspection_pb2 as pb
 from ._proto import types_pb2 as types
 

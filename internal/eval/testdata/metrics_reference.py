@@ -12,7 +12,6 @@ scipy's 8-connected labels, exact over all different scores.
 
 import base64
 import contextlib
-import io
 import json
 import random
 import struct

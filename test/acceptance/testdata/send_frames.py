@@ -4,10 +4,9 @@ import concurrent.futures
 import sys
 import time
 
+import assay_camera
 import google.protobuf
 import numpy as np
-
-import assay_camera
 
 print("protobuf", google.protobuf.__version__, file=sys.stderr)
 camera = assay_camera.connect(
