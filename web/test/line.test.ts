@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { dateAndClock, percent, rate } from '../src/line/figures.ts'
+import { dateAndClock, percent, rate } from '../src/line/format.ts'
 
 test('a share is never rounded to none or to all', () => {
   expect([null, 0, 0.0001, 0.9721, 0.9999, 1].map(percent)).toEqual([

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { toBoard } from '../src/board.ts'
+import { toBoard } from '../src/state/item.ts'
 import { entryOf, rowsOf, selectAll, tileKey, wasShown } from '../src/grid/selection.ts'
-import { colourise } from '../src/heat.ts'
-import { matches, queryOf, scopeOf } from '../src/lists.ts'
-import { apiFilter, href, parseRoute } from '../src/route.ts'
-import { textsFor } from '../src/text.ts'
-import { result } from './make.ts'
+import { colourise } from '../src/viewer/colormap.ts'
+import { matches, queryOf, scopeOf } from '../src/state/lists.ts'
+import { apiFilter, href, parseRoute } from '../src/app/route.ts'
+import { textsFor } from '../src/i18n/en.ts'
+import { result } from './fixtures.ts'
 
 test('any serial survives a link, and an unescaped plus stays one', () => {
   for (const serial of ['A+B c', '50%&x=#?/', '板 7'])

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { path } from '../src/mask.ts'
+import { path } from '../src/viewer/mask.ts'
 import type { Mask } from '../src/wire.ts'
 
 const cases = JSON.parse(

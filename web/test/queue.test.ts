@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { toBoard, type Board } from '../src/board.ts'
-import { accept, append, empty, nextOpen, put, refresh, type Queue } from '../src/queue.ts'
-import { result } from './make.ts'
+import { toBoard, type Board } from '../src/state/item.ts'
+import { accept, append, empty, nextOpen, put, refresh, type Queue } from '../src/state/queue.ts'
+import { result } from './fixtures.ts'
 
 const board = (id: string, second: number) => toBoard(result(id, second))
 const ids = (list: Board[]) => list.map((b) => b.id).join('')

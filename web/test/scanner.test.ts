@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { ScanFilter } from '../src/scanner.ts'
+import { ScanFilter } from '../src/keyboard/scanner.ts'
 
 beforeEach(() => {
   vi.useFakeTimers()

@@ -1,4 +1,4 @@
-import { apiFilter, type Filter } from '../route.ts'
+import { apiFilter, type Filter } from '../app/route.ts'
 
 /** The filters of a list that the export of a table does not take over. */
 export function ignoredFilters(f: Filter, table: string) {

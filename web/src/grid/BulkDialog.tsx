@@ -1,9 +1,9 @@
 import { useState } from 'react'
-import { useStation } from '../context.ts'
-import { Dialog } from '../dialogs.tsx'
-import type { BulkKind } from '../node.ts'
-import { newID } from '../outbox.ts'
-import { useRequest } from '../products/hooks.ts'
+import { useStation } from '../app/context.ts'
+import { Dialog } from '../ui/Dialog.tsx'
+import type { BulkKind } from '../api/client.ts'
+import { newID } from '../state/outbox.ts'
+import { useRequest } from '../ui/hooks.ts'
 import { wasShown, type Selection } from './selection.ts'
 
 interface Props {

@@ -1,7 +1,7 @@
 // What the grid lays out and selects.
-import { toBoard, type Board } from '../board.ts'
-import { matches, queryOf, type Scope } from '../lists.ts'
-import type { Node } from '../node.ts'
+import { toBoard, type Board } from '../state/item.ts'
+import { matches, queryOf, type Scope } from '../state/lists.ts'
+import type { Node } from '../api/client.ts'
 
 /** A card shows at most so many defects. A part with more never counts as shown. */
 export const mostTiles = 24

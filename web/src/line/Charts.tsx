@@ -1,7 +1,7 @@
 import type { CSSProperties, ReactNode } from 'react'
-import type { Params } from '../route.ts'
+import type { Params } from '../app/route.ts'
 import type { Group, LineData } from './api.ts'
-import { allParts, clock, dateAndClock, images, percent, undecided } from './figures.ts'
+import { allParts, clock, dateAndClock, images, percent, undecided } from './format.ts'
 import { useText } from './text.ts'
 
 /** A week's hours fit. */

@@ -1,7 +1,7 @@
 import { useState } from 'react'
-import { viewURL } from '../node.ts'
+import { viewURL } from '../api/client.ts'
 import type { Group, LineData } from './api.ts'
-import { byImage, count, images } from './figures.ts'
+import { byImage, count, images } from './format.ts'
 import { useClassName, useText } from './text.ts'
 
 /** Each outcome with the decision filter that lists it. */

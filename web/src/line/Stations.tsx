@@ -1,11 +1,11 @@
-import type { Verdict } from '../board.ts'
-import { useStation } from '../context.ts'
-import { Mark } from '../icons.tsx'
-import { viewURL } from '../node.ts'
-import { href } from '../route.ts'
-import { age } from '../text.ts'
+import type { Verdict } from '../state/item.ts'
+import { useStation } from '../app/context.ts'
+import { Mark } from '../ui/badges.tsx'
+import { viewURL } from '../api/client.ts'
+import { href } from '../app/route.ts'
+import { age } from '../i18n/en.ts'
 import type { LineData, StationState } from './api.ts'
-import { count, images, isOver, percent, rate } from './figures.ts'
+import { count, images, isOver, percent, rate } from './format.ts'
 import { useText } from './text.ts'
 
 /** From this share of the budget on, the answer time is a warning. */

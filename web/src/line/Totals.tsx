@@ -1,6 +1,6 @@
-import { href, type Params } from '../route.ts'
+import { href, type Params } from '../app/route.ts'
 import type { Figures, LineData } from './api.ts'
-import { allParts, count, images, percent, undecided } from './figures.ts'
+import { allParts, count, images, percent, undecided } from './format.ts'
 import { useText } from './text.ts'
 
 interface Total {

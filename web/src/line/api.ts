@@ -1,6 +1,6 @@
 // What the line view reads from the node. Names and meaning: docs/statistics.md.
-import { ask } from '../node.ts'
-import type { Params } from '../route.ts'
+import { ask } from '../api/client.ts'
+import type { Params } from '../app/route.ts'
 import type { Box, ListResults, Recipe, Result } from '../wire.ts'
 
 export interface Outcomes {

@@ -1,6 +1,6 @@
 // The texts of the line view. The type makes a missing translation a build error.
-import { useStation } from '../context.ts'
-import { label } from '../text.ts'
+import { useStation } from '../app/context.ts'
+import { label } from '../i18n/en.ts'
 import type { NamedRecipe } from './api.ts'
 
 const en = {

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react'
 import { api, type Place } from './api.ts'
-import { useText } from './hooks.ts'
+import { useText } from '../ui/hooks.ts'
 import { fromFrame, type Sample } from './samples.ts'
 
 export interface Camera extends Place {

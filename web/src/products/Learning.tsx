@@ -1,9 +1,9 @@
 import { useState } from 'react'
-import { Mark } from '../icons.tsx'
-import { viewURL } from '../node.ts'
+import { Mark } from '../ui/badges.tsx'
+import { viewURL } from '../api/client.ts'
 import type { LearningReport, Product, VersionScore } from '../wire.ts'
 import { api } from './api.ts'
-import { useRequest, useText } from './hooks.ts'
+import { useRequest, useText } from '../ui/hooks.ts'
 
 export function Learning({
   product,

@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'react'
 import type { ScreenedImage } from '../wire.ts'
-import { useText } from './hooks.ts'
+import { useText } from '../ui/hooks.ts'
 import type { Sample } from './samples.ts'
 
 /** A training image, under its heatmap once it has been screened. */

@@ -1,7 +1,7 @@
 import { X } from 'lucide-react'
 import { useState, type PointerEvent } from 'react'
 import type { Box } from '../wire.ts'
-import { useText } from './hooks.ts'
+import { useText } from '../ui/hooks.ts'
 import { Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
 

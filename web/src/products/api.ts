@@ -1,5 +1,5 @@
 // The node's API for taught products. Names and meaning: proto/assay/v1/products.proto.
-import { ask } from '../node.ts'
+import { ask } from '../api/client.ts'
 import type {
   Box,
   CreatedProduct,

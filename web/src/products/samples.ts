@@ -1,5 +1,5 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
-import { viewURL } from '../node.ts'
+import { viewURL } from '../api/client.ts'
 import type { Result } from '../wire.ts'
 import type { ImageSource } from './api.ts'
 

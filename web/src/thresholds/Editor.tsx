@@ -1,8 +1,8 @@
 import { useMemo, useState, type FormEvent } from 'react'
-import { useRequest } from '../products/hooks.ts'
+import { useRequest } from '../ui/hooks.ts'
 import { api, type Report, type Saved } from './api.ts'
-import { Chart } from './Chart.tsx'
-import { Figures, risks } from './Figures.tsx'
+import { Chart } from './ScoreChart.tsx'
+import { Figures, risks } from './OutcomeTable.tsx'
 import { asYAML, never, outcome, reaches, same, type Thresholds } from './outcome.ts'
 import { useText } from './text.ts'
 

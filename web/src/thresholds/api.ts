@@ -1,5 +1,5 @@
 // The node's API for thresholds. Names and meaning: proto/assay/v1/thresholds.proto.
-import { ask } from '../node.ts'
+import { ask } from '../api/client.ts'
 import type { ClassRule } from '../wire.ts'
 import type { ScoredPart, Thresholds } from './outcome.ts'
 

@@ -1,5 +1,5 @@
 // The texts of the Thresholds tab. The type makes a missing translation a build error.
-import { useStation } from '../context.ts'
+import { useStation } from '../app/context.ts'
 
 const en = {
   title: 'Thresholds',

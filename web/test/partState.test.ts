@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest'
+import { partState } from '../src/details/partState.ts'
+import type { Part, StandingFinding } from '../src/wire.ts'
+
+/** A run whose frames have the ids "top 1" and "bottom 1" for the number 1. */
+const run = (number: number, more: Partial<Part> = {}): Part => ({
+  id: `top ${number}`,
+  run: number,
+  replaced: false,
+  views: ['top', 'bottom'].map((view) => ({ view, resultIds: [`${view} ${number}`] })),
+  standing: [],
+  repairs: [],
+  ...more,
+})
+
+const called: StandingFinding = {
+  partId: 'top 1',
+  run: 1,
+  view: 'bottom',
+  kind: 'FINDING_KIND_CALLED',
+  repaired: false,
+}
+const held = { ...called, view: 'top', kind: 'FINDING_KIND_HELD' }
+const repaired = { ...called, repaired: true }
+const retested = (...standing: StandingFinding[]) => [
+  run(2, { standing }),
+  run(1, { replaced: true }),
+]
+
+test('every other frame of the part leads to the frame with the defect', () => {
+  const links = ['top 2', 'top 1', 'bottom 1'].map(
+    (id) => partState(id, retested(called))?.elsewhere?.resultId,
+  )
+  expect(links).toEqual(['bottom 1', 'bottom 1', undefined])
+})
+
+test.each([
+  ['nothing', [], { repairable: false, awaitsRun: false, elsewhere: undefined }],
+  ['a defect', [called], { repairable: true, awaitsRun: false }],
+  ['a repaired defect', [repaired], { repairable: true, awaitsRun: true }],
+  ['a hold', [{ ...held, repaired: true }], { repairable: false, awaitsRun: false }],
+  [
+    'a repaired defect and a hold',
+    [repaired, held],
+    { awaitsRun: false, elsewhere: { finding: held } },
+  ],
+])('the next step where %s stands', (_, standing, want) => {
+  expect(partState('top 2', retested(...standing))).toMatchObject(want)
+})
+
+test("an earlier part on a carrier is not offered the repair of the carrier's last part", () => {
+  expect(
+    partState('top 1', [run(2, { carrier: true, standing: [called] }), run(1, { carrier: true })]),
+  ).toBeUndefined()
+})
