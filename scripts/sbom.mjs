@@ -45,10 +45,11 @@ if (name === 'assayd') {
   for (const [path, entry] of Object.entries(
     JSON.parse(readFileSync('web/package-lock.json')).packages,
   )) {
-    if (path && !entry.dev)
+    if (path && !entry.dev) {
       add('npm', path.split('node_modules/').pop(), entry.version, {
         licenseDeclared: entry.license,
       })
+    }
   }
   const embedded = run(
     'go',

@@ -1,11 +1,10 @@
 import { createRoot } from 'react-dom/client'
+import { apiClient } from './api/client.ts'
 import { App } from './app/App.tsx'
-import { node } from './api/client.ts'
-import { Station } from './state/store.ts'
+import { ReviewStore } from './state/store.ts'
 import './style.css'
 import './grid/style.css'
 import './products/style.css'
 
-createRoot(document.getElementById('page')!).render(
-  <App station={new Station(node, localStorage, sessionStorage)} />,
-)
+const store = new ReviewStore(apiClient, localStorage, sessionStorage)
+createRoot(document.getElementById('page')!).render(<App store={store} />)

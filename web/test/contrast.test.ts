@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 
-/** Relative luminance, as WCAG has it. */
+/** Relative luminance, as WCAG defines it. */
 function luminance(colour: string): number {
   const [r, g, b] = [1, 3, 5]
     .map((at) => parseInt(colour.slice(at, at + 2), 16) / 255)
@@ -17,13 +17,17 @@ test.each([
   ['black', '#000000'],
   ['white', '#ffffff'],
   ['copper', '#b87333'],
-])('the marks of chosen and drawn defects are seen on %s', (_, ground) => {
+])('the outlines of selected and missed defects are visible on %s', (_, background) => {
   const style = readFileSync(new URL('../src/style.css', import.meta.url), 'utf8')
-  const stroke = (mark: string) =>
-    new RegExp(`\\.marks \\.${mark} \\{ stroke: (#\\w{6})`).exec(style)![1]
-  // Each is a line on a wider one: where the ground hides one of them, the other must stand out.
-  for (const mark of ['box\\.chosen', 'box\\.missed'])
+  const stroke = (selector: string) =>
+    new RegExp(`\\.overlay \\.${selector} \\{\\s+stroke: (#\\w{6})`).exec(style)![1]
+  // Each outline lies on a halo. If the background hides one of the two, the other must stand out.
+  for (const selector of ['box\\.selected', 'box\\.missed']) {
     expect(
-      Math.max(contrast(stroke(mark), ground), contrast(stroke('under\\.chosen'), ground)),
+      Math.max(
+        contrast(stroke(selector), background),
+        contrast(stroke('halo\\.selected'), background),
+      ),
     ).toBeGreaterThan(4.5)
+  }
 })

@@ -1,7 +1,7 @@
 // Results as a node writes them, for tests.
 import type { Defect, Result } from '../src/wire.ts'
 
-export const defect = (id: number, more: Partial<Defect> = {}): Defect => ({
+export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => ({
   id,
   class: 'short',
   code: '',
@@ -14,12 +14,12 @@ export const defect = (id: number, more: Partial<Defect> = {}): Defect => ({
   called: true,
   verdict: 'VERDICT_FAIL',
   mask: null,
-  ...more,
+  ...overrides,
 })
 
 export const judgement = (
   defects: Defect[],
-  more: Partial<Result['judgements'][0]> = {},
+  overrides: Partial<Result['judgements'][0]> = {},
 ): Result['judgements'][0] => ({
   role: 'ROLE_PRIMARY',
   verdict: 'VERDICT_FAIL',
@@ -32,15 +32,15 @@ export const judgement = (
   recipe: { name: 'r', revision: 1 },
   heatmap: null,
   at: null,
-  ...more,
+  ...overrides,
 })
 
-/** A board with so many defects that came at a second of the day. */
+/** A failed result with a number of called defects, received at a second of the day. */
 export const result = (
   id: string,
   second: number,
-  calls = 1,
-  more: Partial<Result> = {},
+  defectCount = 1,
+  overrides: Partial<Result> = {},
 ): Result => ({
   id,
   key: { line: 'l', station: 's', camera: 'c' },
@@ -55,10 +55,10 @@ export const result = (
     budget: null,
   },
   image: { format: 'IMAGE_FORMAT_PNG', width: 100, height: 100, state: 'IMAGE_STATE_KEPT' },
-  judgements: [judgement(Array.from({ length: calls }, (_, i) => defect(i + 1)))],
+  judgements: [judgement(Array.from({ length: defectCount }, (_, i) => defect(i + 1)))],
   announced: [{ verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT', at: null }],
   dispositions: [],
   revision: '1',
   received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(),
-  ...more,
+  ...overrides,
 })

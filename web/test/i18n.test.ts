@@ -1,83 +1,62 @@
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { age, label, texts } from '../src/i18n/en.ts'
-import { around, cut, kept, scaleBar, under, whole, zoomed } from '../src/viewer/geometry.ts'
+import { formatAge, pickLabel, textsFor } from '../src/i18n/index.ts'
 
-test('both languages say everything', () => {
-  expect(Object.keys(texts.zh).sort()).toEqual(Object.keys(texts.en).sort())
-  for (const t of [texts.en, texts.zh])
-    for (const [key, value] of Object.entries(t)) expect(value, key).not.toBe('')
+/** Every text by its dotted key. A function is called with the same arguments in each language. */
+function render(texts: object, prefix = ''): Record<string, string> {
+  const entries = Object.entries(texts).flatMap(([name, value]): [string, string][] => {
+    const key = prefix + name
+    if (typeof value === 'object') return Object.entries(render(value, `${key}.`))
+    if (typeof value !== 'function') return [[key, value]]
+    if (key === 'standingFinding') return [[key, value({ kind: '', run: '<0>', view: '<1>' })]]
+    // A one-element array prints as its element, and also serves the texts that take a list.
+    return [[key, value(['<0>'], ['<1>'], ['<2>'])]]
+  })
+  return Object.fromEntries(entries)
+}
+
+const english = render(textsFor('en'))
+const chinese = render(textsFor('zh'))
+
+test('both languages have the same keys, at every depth, and no empty text', () => {
+  expect(Object.keys(english)).toContain('thresholds.figure.missed')
+  expect(Object.keys(chinese).sort()).toEqual(Object.keys(english).sort())
+  const empty = [...Object.entries(english), ...Object.entries(chinese)].filter(([, text]) => !text)
+  expect(empty).toEqual([])
 })
 
-test("a class is called what the recipe calls it, else by the model's label", () => {
+// The type checker accepts a function that ignores its parameters.
+test('a translation shows the same arguments as the English text', () => {
+  const argumentsIn = (texts: Record<string, string>) =>
+    Object.fromEntries(
+      Object.entries(texts).map(([key, text]) => [key, new Set(text.match(/<\d>/g))]),
+    )
+  expect(argumentsIn(english).repairOf).toEqual(new Set(['<0>']))
+  expect(argumentsIn(chinese)).toEqual(argumentsIn(english))
+})
+
+test('only a recipe calls a part a board', () => {
+  // A Hermes line carries only boards, and 模板 means template.
+  const texts = [
+    ...Object.entries(english),
+    ...Object.entries(render(textsFor('zh', { en: 'board' }))),
+  ]
+  const offending = texts.filter(
+    ([key, text]) => !key.startsWith('waitingBoard.') && /board|(?<!模)板/i.test(text),
+  )
+  expect(offending).toEqual([])
+  expect(textsFor('en', { en: 'lid' }).judged_good).toBe('Whole lid good')
+  expect(textsFor('zh', { 'zh-CN': '板' }).thisPart).toBe('当前板')
+})
+
+test("a class has the recipe's label in the language, else the English one, else the model's name", () => {
   const labels = { en: 'Short circuit', 'zh-CN': '短路' }
-  expect([
-    label(labels, 'zh', 'short'),
-    label(labels, 'en', 'short'),
-    label({ en: 'Spur' }, 'zh', 'spur'),
-    label(undefined, 'zh', 'spur'),
-  ]).toEqual(['短路', 'Short circuit', 'Spur', 'spur'])
+  expect(pickLabel(labels, 'zh', 'short')).toBe('短路')
+  expect(pickLabel(labels, 'en', 'short')).toBe('Short circuit')
+  expect(pickLabel({ en: 'Spur' }, 'zh', 'spur')).toBe('Spur')
+  expect(pickLabel(undefined, 'zh', 'spur')).toBe('spur')
 })
 
-test('a wait is told in its largest unit', () =>
-  expect([0, 59_000, 61_000, 7_300_000, 2e8].map((ms) => age(ms, texts.en))).toEqual([
-    '0 s',
-    '59 s',
-    '1 min',
-    '2 h',
-    '2 d',
-  ]))
-
-test('every field that the page reads is in the .proto files', () => {
-  const proto = ['types', 'results', 'parts', 'review', 'recipes', 'members', 'products']
-    .map((f) => readFileSync(new URL(`../../proto/assay/v1/${f}.proto`, import.meta.url), 'utf8'))
-    .join('')
-  const named = new Set(
-    [...proto.matchAll(/ (\w+) = \d+;/g)].map((m) =>
-      m[1].replace(/_(\w)/g, (_, c: string) => c.toUpperCase()),
-    ),
-  )
-  const wire = readFileSync(new URL('../src/wire.ts', import.meta.url), 'utf8').replace(
-    /\/\/.*|\/\*.*?\*\//g,
-    '',
-  )
-  const read = [...wire.matchAll(/(\w+): /g)].map((m) => m[1])
-  expect(read.length).toBeGreaterThan(50)
-  expect(read.filter((f) => !named.has(f))).toEqual([])
+test('an age is given in its largest unit', () => {
+  const ages = [0, 59_000, 61_000, 7_300_000, 2e8].map((ms) => formatAge(ms, textsFor('en')))
+  expect(ages).toEqual(['0 s', '59 s', '1 min', '2 h', '2 d'])
 })
-
-test('the point under the cursor stays there while zooming', () => {
-  const picture = { width: 1000, height: 1000 },
-    pane = { width: 200, height: 200 }
-  const before = { x: 500, y: 500, zoom: 2 },
-    after = zoomed(before, 3, 150, 60, picture, pane)
-  const at = (v: typeof before) => Object.values(under(v, 150, 60, picture, pane))
-  expect(after.zoom).toBe(6)
-  expect(at(before)).toEqual([525, 480])
-  at(after).forEach((v, i) => expect(v).toBeCloseTo(at(before)[i]))
-})
-
-test('a defect lies in the middle of the pane, a small picture too, and a crop in the picture', () => {
-  const picture = { width: 640, height: 480 },
-    pane = { width: 300, height: 300 },
-    corner = { x1: 0, y1: 0, x2: 20, y2: 10 }
-  expect(whole(picture, pane).zoom).toBeCloseTo(300 / 640)
-  expect(around(corner, picture, pane)).toMatchObject({ x: 10, y: 5 })
-  expect(kept({ x: 9999, y: 0, zoom: 0.2 }, picture, pane)).toMatchObject({ x: 320, y: 240 })
-  expect(cut(corner, picture)).toEqual({ x1: 0, y1: 0, x2: 44, y2: 44 })
-})
-
-test('a scale bar has a round length and fits', () =>
-  expect(
-    [
-      [48, 1],
-      [48, 5],
-      [48, 0.04],
-      [10, 1],
-    ].map(([px, zoom]) => scaleBar(px, zoom)),
-  ).toEqual([
-    { mm: 2, width: 96 },
-    { mm: 0.5, width: 120 },
-    { mm: 50, width: 96 },
-    { mm: 10, width: 100 },
-  ]))

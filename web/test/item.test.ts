@@ -1,10 +1,20 @@
 import { expect, test } from 'vitest'
-import { said, standing, toBoard, type Kind, type Word } from '../src/state/item.ts'
+import {
+  activeDispositions,
+  summarizeDecisions,
+  toReviewItem,
+  type Disposition,
+  type DispositionKind,
+} from '../src/state/item.ts'
 import { defect, judgement, result } from './fixtures.ts'
 
-let n = 0
-const word = (kind: Kind, defectId = 0, more: Partial<Word> = {}): Word => ({
-  id: `w${n++}`,
+let nextID = 0
+const disposition = (
+  kind: DispositionKind,
+  defectId = 0,
+  more: Partial<Disposition> = {},
+): Disposition => ({
+  id: `w${nextID++}`,
   kind,
   judgement: 0,
   defectId,
@@ -16,79 +26,92 @@ const word = (kind: Kind, defectId = 0, more: Partial<Word> = {}): Word => ({
   ...more,
 })
 
-test('a word that was taken back was never said, and stands again when that is taken back', () => {
-  const a = word('real', 1),
-    b = word('withdrawn', 0, { of: a.id }),
-    c = word('withdrawn', 0, { of: b.id })
-  expect(standing([a])).toEqual([a])
-  expect(standing([a, b])).toEqual([])
-  expect(standing([a, b, c])).toEqual([a])
+test('a withdrawn disposition is inactive until its withdrawal is withdrawn', () => {
+  const a = disposition('real', 1)
+  const b = disposition('withdrawn', 0, { of: a.id })
+  const c = disposition('withdrawn', 0, { of: b.id })
+  expect(activeDispositions([a])).toEqual([a])
+  expect(activeDispositions([a, b])).toEqual([])
+  expect(activeDispositions([a, b, c])).toEqual([a])
 })
 
-test('a board is open until each defect has its word', () => {
-  const b = toBoard(result('a', 0, 2))
-  const first = word('false_call', 1),
-    second = word('false_call', 2)
-  expect(said(b, []).open).toBe(true)
-  expect(said(b, [first]).open).toBe(true)
-  expect(said(b, [first, second]).open).toBe(false)
-  expect(said(b, [first, second, word('withdrawn', 0, { of: first.id })])).toMatchObject({
+test('an item is open until each defect has a disposition', () => {
+  const item = toReviewItem(result('a', 0, 2))
+  const first = disposition('false_call', 1)
+  const second = disposition('false_call', 2)
+  expect(summarizeDecisions(item, []).open).toBe(true)
+  expect(summarizeDecisions(item, [first]).open).toBe(true)
+  expect(summarizeDecisions(item, [first, second]).open).toBe(false)
+  expect(
+    summarizeDecisions(item, [first, second, disposition('withdrawn', 0, { of: first.id })]),
+  ).toMatchObject({
     open: true,
-    calls: [undefined, second],
+    defects: [undefined, second],
   })
 })
 
-test('a word on the whole board decides it', () => {
-  const b = toBoard(result('a', 0, 7))
-  for (const kind of ['judged_good', 'judged_bad', 'inconclusive'] as const)
-    expect(said(b, [word(kind)]).open).toBe(false)
+test('a disposition on the whole item decides it', () => {
+  const item = toReviewItem(result('a', 0, 7))
+  for (const kind of ['judged_good', 'judged_bad', 'inconclusive'] as const) {
+    expect(summarizeDecisions(item, [disposition(kind)]).open).toBe(false)
+  }
 })
 
-test('a defect that a second judgement finds again is one defect, and needs a word in both', () => {
+test('a defect that a second judgement finds again is merged, and needs a disposition in both', () => {
   const again = judgement([defect(5, { box: { x1: 11, y1: 0, x2: 19, y2: 8 }, score: 0.95 })], {
     role: 'ROLE_DUPLICATE',
   })
   const shadow = judgement([defect(1), defect(2)], { role: 'ROLE_SHADOW' })
-  const b = toBoard(result('a', 0, 1, { judgements: [judgement([defect(1)]), shadow, again] }))
-  expect(b.calls).toHaveLength(1)
-  expect(b.calls[0]).toMatchObject({
+  const item = toReviewItem(
+    result('a', 0, 1, { judgements: [judgement([defect(1)]), shadow, again] }),
+  )
+  expect(item.defects).toHaveLength(1)
+  expect(item.defects[0]).toMatchObject({
     score: 0.95,
-    members: [
+    refs: [
       { judgement: 0, defectId: 1 },
       { judgement: 2, defectId: 5 },
     ],
   })
-  expect(said(b, [word('false_call', 1)]).open).toBe(true)
-  expect(said(b, [word('false_call', 1), word('false_call', 5, { judgement: 2 })]).open).toBe(false)
+  expect(summarizeDecisions(item, [disposition('false_call', 1)]).open).toBe(true)
+  expect(
+    summarizeDecisions(item, [
+      disposition('false_call', 1),
+      disposition('false_call', 5, { judgement: 2 }),
+    ]).open,
+  ).toBe(false)
 })
 
-test('where more than defects speaks against a board, false calls alone do not pass it', () => {
+test('false calls alone do not pass an item that failed for another reason too', () => {
   const late = {
     verdict: 'VERDICT_UNDETERMINED',
     source: 'SOURCE_FALLBACK',
     reason: 'DEADLINE',
     at: null,
   }
-  const b = toBoard(result('a', 0, 1, { announced: [late] }))
-  expect(said(b, [word('false_call', 1)]).open).toBe(true)
-  expect(said(b, [word('real', 1)]).open).toBe(false)
+  const item = toReviewItem(result('a', 0, 1, { announced: [late] }))
+  expect(summarizeDecisions(item, [disposition('false_call', 1)]).open).toBe(true)
+  expect(summarizeDecisions(item, [disposition('real', 1)]).open).toBe(false)
 })
 
-test("the node's verdict rules once it has all words", () => {
-  const w = word('false_call', 1)
-  const dispositions = [{ ...w, operator: 'o', at: null }]
-  const open = toBoard(
+test("the node's verdict counts once all dispositions are recorded", () => {
+  const falseCall = disposition('false_call', 1)
+  const dispositions = [{ ...falseCall, operator: 'o', at: null }]
+  const open = toReviewItem(
     result('a', 0, 1, {
       dispositions,
       effective: { verdict: 'VERDICT_UNDETERMINED', source: 'SOURCE_RULE', reason: '' },
     }),
   )
-  const closed = toBoard(
+  const closed = toReviewItem(
     result('a', 0, 1, {
       dispositions,
       effective: { verdict: 'VERDICT_PASS', source: 'SOURCE_OPERATOR', reason: '' },
     }),
   )
-  expect([said(open, []).open, said(closed, []).open]).toEqual([true, false])
-  expect(said(closed, [w]).open).toBe(false) // its answer came, and the word is still kept here
+  expect([summarizeDecisions(open, []).open, summarizeDecisions(closed, []).open]).toEqual([
+    true,
+    false,
+  ])
+  expect(summarizeDecisions(closed, [falseCall]).open).toBe(false) // it is recorded, and still in the outbox
 })

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { dateAndClock, percent, rate } from '../src/line/format.ts'
+import { formatDateAndClock, formatPercent, partsPerMinute } from '../src/line/format.ts'
 
 test('a share is never rounded to none or to all', () => {
-  expect([null, 0, 0.0001, 0.9721, 0.9999, 1].map(percent)).toEqual([
+  expect([null, 0, 0.0001, 0.9721, 0.9999, 1].map(formatPercent)).toEqual([
     '–',
     '0.0 %',
     '< 0.1 %',
@@ -15,11 +15,11 @@ test('a share is never rounded to none or to all', () => {
 test('the rate falls while a station stands still', () => {
   const parts = ['2026-12-25T08:00:02Z', '2026-12-25T08:00:01Z', '2026-12-25T08:00:00Z']
   expect([
-    rate(parts, parts[0]),
-    rate(parts, '2026-12-25T13:40:00+05:30'),
-    rate([], parts[0]),
+    partsPerMinute(parts, parts[0]),
+    partsPerMinute(parts, '2026-12-25T13:40:00+05:30'),
+    partsPerMinute([], parts[0]),
   ]).toEqual([60, 0.2, 0])
 })
 
 test("times stay in the plant's zone", () =>
-  expect(dateAndClock('2026-12-25T00:15:00+05:45')).toBe('2026-12-25 00:15'))
+  expect(formatDateAndClock('2026-12-25T00:15:00+05:45')).toBe('2026-12-25 00:15'))

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { path } from '../src/viewer/mask.ts'
+import { maskToPath } from '../src/viewer/mask.ts'
 import type { Mask } from '../src/wire.ts'
 
 const cases = JSON.parse(
@@ -10,10 +10,11 @@ const cases = JSON.parse(
 test.each(cases)(
   'a mask is drawn as pycocotools reads it: $name',
   ({ width, height, counts, rows }) => {
-    const mask: Mask = { width, height, counts },
-      drawn = Array.from({ length: height }, () => Array.from({ length: width }, () => '.'))
-    for (const [, x, y, h] of path(mask).matchAll(/M(\d+) (\d+)h1v(\d+)h-1z/g))
+    const mask: Mask = { width, height, counts }
+    const drawn = Array.from({ length: height }, () => Array.from({ length: width }, () => '.'))
+    for (const [, x, y, h] of maskToPath(mask).matchAll(/M(\d+) (\d+)h1v(\d+)h-1z/g)) {
       for (let i = 0; i < Number(h); i++) drawn[Number(y) + i][Number(x)] = '#'
+    }
     expect(drawn.map((r) => r.join(''))).toEqual(rows)
   },
 )

@@ -29,20 +29,20 @@ const retested = (...standing: StandingFinding[]) => [
 
 test('every other frame of the part leads to the frame with the defect', () => {
   const links = ['top 2', 'top 1', 'bottom 1'].map(
-    (id) => partState(id, retested(called))?.elsewhere?.resultId,
+    (id) => partState(id, retested(called))?.otherFinding?.resultId,
   )
   expect(links).toEqual(['bottom 1', 'bottom 1', undefined])
 })
 
 test.each([
-  ['nothing', [], { repairable: false, awaitsRun: false, elsewhere: undefined }],
+  ['nothing', [], { repairable: false, awaitsRun: false, otherFinding: undefined }],
   ['a defect', [called], { repairable: true, awaitsRun: false }],
   ['a repaired defect', [repaired], { repairable: true, awaitsRun: true }],
   ['a hold', [{ ...held, repaired: true }], { repairable: false, awaitsRun: false }],
   [
     'a repaired defect and a hold',
     [repaired, held],
-    { awaitsRun: false, elsewhere: { finding: held } },
+    { awaitsRun: false, otherFinding: { finding: held } },
   ],
 ])('the next step where %s stands', (_, standing, want) => {
   expect(partState('top 2', retested(...standing))).toMatchObject(want)

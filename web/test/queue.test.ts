@@ -1,58 +1,75 @@
 import { expect, test } from 'vitest'
-import { toBoard, type Board } from '../src/state/item.ts'
-import { accept, append, empty, nextOpen, put, refresh, type Queue } from '../src/state/queue.ts'
+import { toReviewItem, type ReviewItem } from '../src/state/item.ts'
+import {
+  acceptArrivals,
+  appendPage,
+  emptyQueue,
+  findNext,
+  mergeFirstPage,
+  upsert,
+  type Queue,
+} from '../src/state/queue.ts'
 import { result } from './fixtures.ts'
 
-const board = (id: string, second: number) => toBoard(result(id, second))
-const ids = (list: Board[]) => list.map((b) => b.id).join('')
-const all = () => true
-const of = (...boards: Board[]): Queue => ({ ...empty, boards })
+const item = (id: string, second: number) => toReviewItem(result(id, second))
+const ids = (list: ReviewItem[]) => list.map((b) => b.id).join('')
+const keepAll = () => true
+const queueOf = (...items: ReviewItem[]): Queue => ({ ...emptyQueue, items })
 
-test('oldest first, whatever the order in which they come', () => {
+test('items are sorted oldest first', () => {
   expect(
-    ids(refresh(empty, { boards: [board('b', 2), board('a', 1)], more: false }, all).boards),
+    ids(
+      mergeFirstPage(emptyQueue, { items: [item('b', 2), item('a', 1)], hasMore: false }, keepAll)
+        .items,
+    ),
   ).toBe('ab')
 })
 
-test('what arrives waits until it is asked for, then lies where its age puts it', () => {
-  const q = refresh(
-    of(board('b', 2)),
-    { boards: [board('a', 1), board('b', 2), board('c', 3)], more: false },
-    all,
+test('arrivals wait until they are accepted, and are then sorted in', () => {
+  const queue = mergeFirstPage(
+    queueOf(item('b', 2)),
+    { items: [item('a', 1), item('b', 2), item('c', 3)], hasMore: false },
+    keepAll,
   )
-  expect([ids(q.boards), ids(q.arrived)]).toEqual(['b', 'ac'])
-  expect([ids(accept(q).boards), ids(accept(q).arrived)]).toEqual(['abc', ''])
+  expect([ids(queue.items), ids(queue.arrivals)]).toEqual(['b', 'ac'])
+  expect([ids(acceptArrivals(queue).items), ids(acceptArrivals(queue).arrivals)]).toEqual([
+    'abc',
+    '',
+  ])
 })
 
-test('what the node no longer lists is dropped, and an empty list takes what arrives at once', () => {
+test('a reloaded page drops what it lacks, and an empty list accepts arrivals at once', () => {
   expect(
-    ids(refresh(of(board('a', 1)), { boards: [board('b', 2)], more: false }, () => false).boards),
+    ids(
+      mergeFirstPage(queueOf(item('a', 1)), { items: [item('b', 2)], hasMore: false }, () => false)
+        .items,
+    ),
   ).toBe('b')
 })
 
-test('a page that brings what has arrived lists it once', () => {
-  const q = append(
-    { ...of(board('a', 1)), arrived: [board('b', 2)] },
-    { boards: [board('a', 1), board('b', 2)], more: false },
+test('a later page takes an item out of the arrivals', () => {
+  const queue = appendPage(
+    { ...queueOf(item('a', 1)), arrivals: [item('b', 2)] },
+    { items: [item('a', 1), item('b', 2)], hasMore: false },
   )
-  expect([ids(q.boards), ids(q.arrived)]).toEqual(['ab', ''])
+  expect([ids(queue.items), ids(queue.arrivals)]).toEqual(['ab', ''])
 })
 
 test('a later page brings back a result whose decision was undone unnoticed', () => {
-  const undone = toBoard(result('b', 2, 1, { revision: '3' }))
+  const undone = toReviewItem(result('b', 2, 1, { revision: '3' }))
   expect(
-    append(of(board('a', 1), board('b', 2)), { boards: [undone], more: false }).boards[1],
+    appendPage(queueOf(item('a', 1), item('b', 2)), { items: [undone], hasMore: false }).items[1],
   ).toBe(undone)
 })
 
-test('a newer state takes the place of the older', () => {
-  expect(ids(put(of(board('a', 1), board('b', 2)), board('a', 1)).boards)).toBe('ab')
-  expect(ids(put(of(board('b', 2)), board('a', 1)).boards)).toBe('ab')
+test('upsert replaces an item or inserts it in order', () => {
+  expect(ids(upsert(queueOf(item('a', 1), item('b', 2)), item('a', 1)).items)).toBe('ab')
+  expect(ids(upsert(queueOf(item('b', 2)), item('a', 1)).items)).toBe('ab')
 })
 
-test('after the last board comes the first that is still open', () => {
-  const q = of(board('a', 1), board('b', 2), board('c', 3))
-  expect(nextOpen(q, 'a', (b) => b.id !== 'b')?.id).toBe('c')
-  expect(nextOpen(q, 'c', (b) => b.id !== 'a')?.id).toBe('b')
-  expect(nextOpen(q, 'c', (b) => b.id === 'c')).toBeUndefined()
+test('findNext wraps around', () => {
+  const queue = queueOf(item('a', 1), item('b', 2), item('c', 3))
+  expect(findNext(queue, 'a', (b) => b.id !== 'b')?.id).toBe('c')
+  expect(findNext(queue, 'c', (b) => b.id !== 'a')?.id).toBe('b')
+  expect(findNext(queue, 'c', (b) => b.id === 'c')).toBeUndefined()
 })

@@ -26,16 +26,16 @@ test.each([
 ])('%s', (_, keys, gap, want) => {
   for (const busy of [false, true]) {
     // a busy page gets all events at once, before any timer
-    const got: string[] = [],
-      filter = new ScanFilter({
-        scan: (code) => got.push(`scan ${code}`),
-        ignored: () => got.push('ignored'),
-      })
+    const got: string[] = []
+    const filter = new ScanFilter({
+      onScan: (code) => got.push(`scan ${code}`),
+      onIgnored: () => got.push('ignored'),
+    })
     for (const [i, character] of [...keys].entries()) {
       const action = /[PC]/.test(character) ? undefined : () => got.push(character)
-      if (character !== '\n')
+      if (character !== '\n') {
         filter.press({ character, at: i * gap, action, guarded: /[fd]/i.test(character) })
-      else if (!filter.terminate(i * gap)) got.push('Enter')
+      } else if (!filter.terminate(i * gap)) got.push('Enter')
       if (!busy) vi.advanceTimersByTime(gap)
     }
     vi.runAllTimers()

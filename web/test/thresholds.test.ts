@@ -1,15 +1,20 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { moved, outcome, type ScoredPart, type Thresholds } from '../src/thresholds/outcome.ts'
+import {
+  moveThreshold,
+  simulate,
+  type ScoredPart,
+  type Thresholds,
+} from '../src/thresholds/outcome.ts'
 
 const { parts, outcomes } = JSON.parse(
-  readFileSync('../thresholds/testdata/outcomes.json', 'utf8'),
+  readFileSync('../internal/thresholds/testdata/outcomes.json', 'utf8'),
 ) as { parts: ScoredPart[]; outcomes: Thresholds[] }
 
 test.each(outcomes)(
   'the page counts as the node does at $reviewAt and $rejectAt',
   ({ reviewAt, rejectAt, ...want }) => {
-    const got = Object.entries(outcome(parts, outcomes[0], { reviewAt, rejectAt }))
+    const got = Object.entries(simulate(parts, outcomes[0], { reviewAt, rejectAt }))
     expect(Object.fromEntries(got.map(([name, behind]) => [name, behind.length]))).toMatchObject(
       want,
     )
@@ -18,8 +23,8 @@ test.each(outcomes)(
 
 test('a threshold stops at report_at, at the other one, and at 1', () => {
   const t = { reviewAt: 0.3, rejectAt: 0.6 }
-  expect([-1, 0.1 + 0.2, 0.9].map((to) => moved('reviewAt', t, 0.1, to).reviewAt)).toEqual([
+  expect([-1, 0.1 + 0.2, 0.9].map((to) => moveThreshold('reviewAt', t, 0.1, to).reviewAt)).toEqual([
     0.1, 0.3, 0.6,
   ])
-  expect([0, 2].map((to) => moved('rejectAt', t, 0.1, to).rejectAt)).toEqual([0.3, 1])
+  expect([0, 2].map((to) => moveThreshold('rejectAt', t, 0.1, to).rejectAt)).toEqual([0.3, 1])
 })

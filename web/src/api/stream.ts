@@ -1,77 +1,88 @@
-// The node's event stream, GET /v1/results/watch, kept open. All times are milliseconds.
-import type { Ready } from './client.ts'
+// The node's event stream, GET /v1/results/watch, with reconnection. All times are milliseconds.
 import type { QueueStatus, Result } from '../wire.ts'
+import type { Readiness } from './client.ts'
 
-export interface Listener {
+export interface StreamListener {
   /** resumed: no change was missed since the last connection. */
   opened(resumed: boolean): void
-  /** Called after each attempt to reconnect that fails. */
+  /** Called after each failed attempt to reconnect. */
   lost(): void
-  result(r: Result): void
-  status(s: QueueStatus): void
-  health(r: Ready): void
+  result(result: Result): void
+  status(status: QueueStatus): void
+  health(readiness: Readiness): void
 }
 
 /** The node sends an event every three seconds. A pulled cable causes no error, only silence. */
-const silence = 15_000
-const firstRetry = 300,
-  laterRetry = 3000
-/** After a longer gap a new list is cheaper than all the changes. */
-const longestGap = 10 * 60_000
+const idleTimeout = 15_000
+const firstRetryDelay = 300
+const laterRetryDelay = 3000
+/** After a longer gap, loading the list again is cheaper than replaying the changes. */
+const maxResumeGap = 10 * 60_000
 
-/** Returns the function that ends it. */
-export function watch(filter: URLSearchParams, on: Listener): () => void {
-  let source: EventSource | undefined,
-    timer: ReturnType<typeof setTimeout>,
-    cursor = '',
-    heardAt = 0,
-    failures = 0
-  const close = () => {
+/** Returns the function that closes the stream. */
+export function watchResults(filter: URLSearchParams, listener: StreamListener): () => void {
+  let source: EventSource | undefined
+  let timer: ReturnType<typeof setTimeout>
+  let cursor = ''
+  let lastEventAt = 0
+  let failures = 0
+
+  function disconnect(): void {
     source?.close()
     clearTimeout(timer)
   }
-  const expectEvent = () => {
+
+  function resetIdleTimer(): void {
     clearTimeout(timer)
-    timer = setTimeout(fail, silence)
+    timer = setTimeout(reconnectLater, idleTimeout)
   }
 
-  function fail(): void {
-    close()
-    if (failures++) on.lost()
-    timer = setTimeout(connect, failures > 1 ? laterRetry : firstRetry)
+  function reconnectLater(): void {
+    disconnect()
+    failures++
+    if (failures > 1) listener.lost()
+    timer = setTimeout(connect, failures > 1 ? laterRetryDelay : firstRetryDelay)
   }
 
   function connect(): void {
-    close()
+    disconnect()
     // A browser has six HTTP/1.1 connections to a node for all its tabs, and each link from an MES opens a tab.
     if (document.hidden) return
-    if (Date.now() - heardAt > longestGap) cursor = ''
-    const stream = (source = new EventSource(
-      `/v1/results/watch?${new URLSearchParams([...filter, ['flagged', 'true'], ['status', 'true'], ['cursor', cursor]])}`,
-    ))
-    expectEvent()
-    stream.onopen = () => on.opened(cursor !== '')
+    if (Date.now() - lastEventAt > maxResumeGap) cursor = ''
+
+    const query = new URLSearchParams([
+      ...filter,
+      ['flagged', 'true'],
+      ['status', 'true'],
+      ['cursor', cursor],
+    ])
+    const stream = new EventSource(`/v1/results/watch?${query}`)
+    source = stream
+    resetIdleTimer()
+    stream.onopen = () => listener.opened(cursor !== '')
     stream.onerror = () => {
-      if (stream.readyState === EventSource.CLOSED) cursor = '' // refused, as a cursor is after a restore
-      fail()
+      // The node refused the request, as it does with a cursor from before a restore.
+      if (stream.readyState === EventSource.CLOSED) cursor = ''
+      reconnectLater()
     }
     for (const name of ['result', 'status', 'health'] as const) {
-      stream.addEventListener(name, (e) => {
-        cursor = e.lastEventId
-        heardAt = Date.now()
+      stream.addEventListener(name, (event) => {
+        cursor = event.lastEventId
+        lastEventAt = Date.now()
         if (name === 'status') failures = 0
-        expectEvent()
-        on[name](JSON.parse(e.data as string) as never)
+        resetIdleTimer()
+        listener[name](JSON.parse(event.data as string) as never)
       })
     }
   }
 
-  const ended = new AbortController()
-  for (const event of ['visibilitychange', 'online', 'offline'])
-    addEventListener(event, connect, { signal: ended.signal })
+  const closed = new AbortController()
+  for (const name of ['visibilitychange', 'online', 'offline']) {
+    addEventListener(name, connect, { signal: closed.signal })
+  }
   connect()
   return () => {
-    ended.abort()
-    close()
+    closed.abort()
+    disconnect()
   }
 }

@@ -7,121 +7,131 @@ import {
   useSyncExternalStore,
   type MouseEvent,
 } from 'react'
+import { canChangeRecipes, hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
+import { LoginDialog, LogoutDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
+import { useIdentity } from '../auth/useIdentity.ts'
+import { pickLabel, textsFor } from '../i18n/index.ts'
+import { ProductsView } from '../products/ProductsView.tsx'
+import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
+import { ReviewView } from '../review/ReviewView.tsx'
+import { listNames, scopeOf } from '../state/lists.ts'
+import type { ReviewStore } from '../state/store.ts'
 import { Banner } from './Banner.tsx'
-import { OverruleDialog, StaleDialog } from '../review/ConflictDialogs.tsx'
-import { StationContext, type Shared } from './context.ts'
-import { LoginDialog, LogoutDialog, Nodes, WhoDialog } from '../ui/Dialog.tsx'
-import { lists, scopeOf } from '../state/lists.ts'
-import { isEngineer, mayDecide } from '../api/client.ts'
-import { Products } from '../products/ProductsView.tsx'
-import { Review } from '../review/ReviewView.tsx'
+import { AppContext, type AppContextValue } from './context.ts'
+import { NodesDialog } from './NodesDialog.tsx'
 import { useRoute } from './route.ts'
-import { operator, setOperator, useSettings } from './settings.ts'
-import type { Station } from '../state/store.ts'
-import { label, textsFor } from '../i18n/en.ts'
+import { loadOperator, saveOperator, useSettings } from './settings.ts'
 import { TopBar } from './TopBar.tsx'
-import { useMe } from '../auth/useIdentity.ts'
 import { actions, views, type Action } from './views.ts'
 
-const StillProducts = memo(Products)
+const MemoProductsView = memo(ProductsView)
 
-/** After a click, keys go to the page: Space presses no button, and F is not typed into the search field. */
-function keepKeys(e: MouseEvent): void {
-  if (!(e.target as Element).closest('button, summary, .tab, a.tool')) return
-  e.preventDefault()
+/** A click leaves the focus with the page, so that Space presses no button and F is not typed into the search field. */
+function keepFocusOnPage(event: MouseEvent): void {
+  if (!(event.target as Element).closest('button, summary, .tab, a.tool-button')) return
+  event.preventDefault()
   document.querySelector<HTMLElement>('[role=search] :focus')?.blur()
 }
 
-export function App({ station }: { station: Station }) {
-  const s = useSyncExternalStore(station.subscribe, station.snapshot)
+export function App({ store }: { store: ReviewStore }) {
+  const snapshot = useSyncExternalStore(store.subscribe, store.getSnapshot)
   const settings = useSettings()
-  const [me, setMe] = useMe()
-  const [name, setName] = useState(operator)
-  // The author is the name that this tab shows, whatever another tab stores. A typed name ends with its shift.
-  const who = me ? me.name || (operator() && name) : ''
-  useLayoutEffect(() => station.setAuthor(who), [station, who]) // a name on the screen is the one that decides
-  const route = useRoute(),
-    mayTeach = isEngineer(me) && !me?.lines.length
-  const offered = <T extends Pick<Action, 'allowed'>>(all: T[]) =>
-    all.filter((v) => me && (v.allowed?.(me) ?? true))
-  const view = offered(views).find((v) => v.name === route.view),
-    [action, setAction] = useState<Action>()
-  const products = mayTeach && route.view.startsWith('products'),
-    listed = lists.some((l) => l === route.view)
-  const reviewing = listed || (me !== undefined && !products && !view)
-  const [dialog, setDialog] = useState<'' | 'nodes' | 'who'>('')
+  const route = useRoute()
+  const [identity, setIdentity] = useIdentity()
+  const [typedName, setTypedName] = useState(loadOperator)
+  const [action, setAction] = useState<Action>()
+  const [dialog, setDialog] = useState<'nodes' | 'operator'>()
 
-  // The list stays as it is behind the other views.
-  const scope = listed ? scopeOf(route) : s.scope
-  useEffect(() => station.start(scope), [station, JSON.stringify(scope)])
-
-  const { language } = settings,
-    noun = station.recipeOf(s.current)?.noun
-  const t = useMemo(() => textsFor(language, noun), [language, noun])
-  const shared = useMemo<Shared>(
-    () => ({
-      station,
-      s,
-      t,
-      language,
-      engineer: isEngineer(me),
-      mayDecide: mayDecide(me),
-      who,
-      name: (b, c) => label(station.recipeOf(b)?.classes[c]?.labels, language, c),
-    }),
-    [station, s, t, language, me, who],
+  // The operator is the name that this tab shows, whatever another tab stores. A typed name expires with its shift.
+  const operator = identity ? identity.name || (loadOperator() && typedName) : ''
+  // A layout effect, so that no key can come between showing a name and deciding under it.
+  useLayoutEffect(
+    () => store.dispatch({ type: 'operatorChanged', name: operator }),
+    [store, operator],
   )
 
-  const stale = s.stale.at(0),
-    staleBoard = stale && s.queue.boards.find((b) => b.id === stale.board)
-  const close = () => setDialog('')
+  const canTeach = canChangeRecipes(identity)
+  const view = identity ? views.find(({ name }) => name === route.view) : undefined
+  const showsProducts = canTeach && route.view.startsWith('products')
+  const showsList = listNames.some((name) => name === route.view)
+  const showsReview = showsList || (identity !== undefined && !showsProducts && !view)
+  const activeTab = showsProducts ? 'products' : (view?.name ?? 'queue')
+  const productsRoute = showsProducts
+    ? [route.view, route.path].filter(Boolean).join('/')
+    : undefined
+
+  // The list stays open behind the other views.
+  const scope = showsList ? scopeOf(route) : snapshot.scope
+  useEffect(() => {
+    store.dispatch({ type: 'listOpened', scope })
+    return () => store.dispatch({ type: 'listClosed' })
+  }, [store, JSON.stringify(scope)])
+
+  const { language } = settings
+  const noun = store.recipeOf(snapshot.current)?.noun
+  const t = useMemo(() => textsFor(language, noun), [language, noun])
+  const context = useMemo<AppContextValue>(
+    () => ({
+      store,
+      snapshot,
+      t,
+      language,
+      isEngineer: hasEngineerRole(identity),
+      canDecide: hasReviewerRole(identity),
+      operator,
+      classLabel: (item, name) =>
+        pickLabel(store.recipeOf(item)?.classes[name]?.labels, language, name),
+    }),
+    [store, snapshot, t, language, identity, operator],
+  )
+
+  const closeDialog = () => setDialog(undefined)
+  const asksForName = identity && !identity.name && (dialog === 'operator' || !operator)
+  const closeOperatorDialog = (name: string) => {
+    if (name) {
+      saveOperator(name)
+      setTypedName(name)
+      store.clearNotice()
+    }
+    closeDialog()
+  }
+
   return (
-    <StationContext value={shared}>
-      <div className="page" onMouseDown={keepKeys}>
+    <AppContext value={context}>
+      {/* oxlint-disable-next-line jsx-a11y/no-static-element-interactions -- it only keeps the focus where it is */}
+      <div className="page" onMouseDown={keepFocusOnPage}>
         <TopBar
-          who={who}
           settings={settings}
-          mayTeach={mayTeach}
-          at={view?.name ?? (products ? 'products' : 'queue')}
-          views={offered(views)}
-          actions={offered(actions)}
+          canTeach={canTeach}
+          activeTab={activeTab}
+          views={identity ? views : []}
+          actions={identity ? actions : []}
           onAction={setAction}
-          onWho={() => setDialog('who')}
-          onNodes={() => setDialog('nodes')}
+          onOperatorClick={() => setDialog('operator')}
+          onStatusClick={() => setDialog('nodes')}
         />
-        <Banner teaching={products} />
-        {reviewing && <Review />}
-        {mayTeach && (
-          <StillProducts
-            route={products ? route.view + (route.path && `/${route.path}`) : undefined}
-            who={who}
-          />
+        <Banner teaching={showsProducts} />
+        {showsReview && <ReviewView />}
+        {canTeach && <MemoProductsView route={productsRoute} operator={operator} />}
+        {view && identity && (
+          <view.Component route={route} identity={identity} operator={operator} />
         )}
-        {view && me && <view.Component route={route} me={me} who={who} />}
       </div>
-      {action && me && (
-        <action.Component route={route} me={me} who={who} onClose={() => setAction(undefined)} />
-      )}
-      {dialog === 'nodes' && <Nodes onClose={close} />}
-      {s.overruling && <OverruleDialog {...s.overruling} />}
-      {staleBoard && !s.overruling && (
-        <StaleDialog key={stale.id} saying={stale} board={staleBoard} />
-      )}
-      {me === null && <LoginDialog onDone={setMe} />}
-      {me && !me.name && (dialog === 'who' || !who) && (
-        <WhoDialog
-          was={who}
-          onClose={(name) => {
-            if (name) {
-              setOperator(name)
-              setName(name)
-              station.tell(undefined)
-            }
-            close()
-          }}
+      {action && identity && (
+        <action.Component
+          route={route}
+          identity={identity}
+          operator={operator}
+          onClose={() => setAction(undefined)}
         />
       )}
-      {me?.name && dialog === 'who' && <LogoutDialog me={me} onClose={close} />}
-    </StationContext>
+      {dialog === 'nodes' && <NodesDialog onClose={closeDialog} />}
+      <ConflictDialogs />
+      {identity === null && <LoginDialog onLoggedIn={setIdentity} />}
+      {asksForName && <OperatorDialog onClose={closeOperatorDialog} />}
+      {identity?.name && dialog === 'operator' && (
+        <LogoutDialog identity={identity} onClose={closeDialog} />
+      )}
+    </AppContext>
   )
 }

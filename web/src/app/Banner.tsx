@@ -1,63 +1,81 @@
-import { Advice } from '../ui/EngineerDetails.tsx'
-import { useStation } from './context.ts'
+import { formatTime } from '../i18n/index.ts'
+import { EngineerDetails } from '../ui/EngineerDetails.tsx'
+import { useApp } from './context.ts'
 import { StoppedStations } from './StoppedStations.tsx'
 import { WaitingBoards } from './WaitingBoards.tsx'
 
-/** What is wrong and what to do about it: a node that is away or does not judge, others whose boards are not here, words that it refused. */
+/** Everything that is wrong at present, and what to do about it. */
 export function Banner({ teaching }: { teaching: boolean }) {
-  const { t, s, station, language } = useStation()
-  const lines = []
-  if (s.awaySince) {
-    const since = new Date(s.awaySince).toLocaleTimeString(language === 'zh' ? 'zh-CN' : 'en-GB')
-    lines.push(
-      <p key="away">
-        <b>{t.awayLong(since)}</b> {t.awayNext}{' '}
-        <button className="plain" onClick={() => station.retry()}>
-          {t.tryAgain}
-        </button>
-      </p>,
-    )
-  } else if (s.ready && !s.ready.ready && !teaching) {
-    // no node judges before its first product
-    lines.push(
-      <div key="ready">
-        <b>{t.notReadyLong}</b> {t.notReadyNext}
-        <Advice lines={s.ready.reasons} />
-      </div>,
-    )
-  }
-  for (const who of new Set(s.ofOthers.map((o) => o.operator))) {
-    lines.push(
-      <p key={`of ${who}`}>
-        {t.ofOther(s.ofOthers.filter((o) => o.operator === who).length, who)}
-      </p>,
-    )
-  }
-  if (s.refused.length) {
-    lines.push(
-      <div key="refused">
-        <b>{t.refused(s.refused.length)}</b>
-        <ul>
-          {s.refused.map((r) => (
-            <li key={r.id}>
-              {t[r.words[0].kind]}: {r.refused}{' '}
-              <button className="plain" onClick={() => station.drop(r.id)}>
-                {t.drop}
-              </button>
-            </li>
-          ))}
-        </ul>
-        <button className="plain" onClick={() => station.retry()}>
-          {t.again}
-        </button>
-      </div>,
-    )
-  }
   return (
     <div className="banner" role="alert">
-      {lines}
+      <NodeProblem teaching={teaching} />
+      <OthersDecisions />
+      <RefusedDecisions />
       <StoppedStations />
       <WaitingBoards />
+    </div>
+  )
+}
+
+function NodeProblem({ teaching }: { teaching: boolean }) {
+  const { t, snapshot, store, language } = useApp()
+  const { unreachableSince, readiness } = snapshot
+  if (unreachableSince) {
+    return (
+      <p>
+        <b>{t.unreachableSince(formatTime(unreachableSince, language))}</b> {t.unreachableHint}{' '}
+        <button
+          className="button-secondary"
+          onClick={() => store.dispatch({ type: 'retryPressed' })}
+        >
+          {t.tryAgain}
+        </button>
+      </p>
+    )
+  }
+
+  // No node is ready before its first product is taught.
+  if (!readiness || readiness.ready || teaching) return null
+  return (
+    <div>
+      <b>{t.nodeNotReady}</b> {t.nodeNotReadyHint}
+      <EngineerDetails messages={readiness.reasons} />
+    </div>
+  )
+}
+
+function OthersDecisions() {
+  const { t, snapshot } = useApp()
+  const operators = snapshot.othersDecisions.map((decision) => decision.operator)
+  const countOf = (operator: string) => operators.filter((name) => name === operator).length
+  return [...new Set(operators)].map((operator) => (
+    <p key={operator}>{t.unsentByOther(countOf(operator), operator)}</p>
+  ))
+}
+
+function RefusedDecisions() {
+  const { t, snapshot, store } = useApp()
+  const refused = snapshot.refusedDecisions
+  if (refused.length === 0) return null
+  return (
+    <div>
+      <b>{t.refused(refused.length)}</b>
+      <ul>
+        {refused.map(({ id, dispositions, refusal }) => (
+          <li key={id}>
+            {t[dispositions[0].kind]}: {refusal}{' '}
+            <button
+              className="button-secondary"
+              onClick={() => store.dispatch({ type: 'decisionDiscarded', decisionID: id })}
+            >
+              {t.discard}
+            </button>
+          </li>
+        ))}
+      </ul>
+      <button className="button-secondary" onClick={() => store.dispatch({ type: 'retryPressed' })}>
+        {t.sendAgain}
+      </button>
     </div>
   )
 }

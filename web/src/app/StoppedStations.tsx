@@ -1,36 +1,16 @@
-import { Advice } from '../ui/EngineerDetails.tsx'
-import { useStation } from './context.ts'
+import { EngineerDetails } from '../ui/EngineerDetails.tsx'
+import { useApp } from './context.ts'
 
-const en = {
-  notReady: (at: string) => `Station ${at} is not ready.`,
-  why: {
-    CAMERA: 'A camera gives no images. Check its power and its cable, or notify an engineer.',
-    RECIPE: 'Its recipe cannot be used. Notify an engineer.',
-    NODE: 'Results cannot be recorded. Notify an engineer.',
-  } as Record<string, string | undefined>,
-}
-
-const zh: typeof en = {
-  notReady: (at) => `工位 ${at} 未就绪。`,
-  why: {
-    CAMERA: '有相机无法提供图像。请检查其电源和线缆，或通知工程师。',
-    RECIPE: '其配方无法使用。请通知工程师。',
-    NODE: '无法记录结果。请通知工程师。',
-  },
-}
-
-/** The stations at which no part can pass now. While the node does not judge, its own banner says why. */
+/** The stations at which no part can pass now. If the node itself is not ready, its own banner says why. */
 export function StoppedStations() {
-  const { s, language } = useStation()
-  const t = language === 'zh' ? zh : en
-  if (s.awaySince || !s.ready?.ready) return null
-  return s.ready.stoppedStations?.map((stopped) => {
-    const at = `${stopped.line}/${stopped.station}`
-    return (
-      <div key={at}>
-        <b>{t.notReady(at)}</b> {t.why[stopped.cause]}
-        <Advice lines={[stopped.reason]} />
-      </div>
-    )
-  })
+  const { snapshot, t } = useApp()
+  if (snapshot.unreachableSince || !snapshot.readiness?.ready) return null
+
+  const causes: Record<string, string | undefined> = t.stoppedStation.causes
+  return snapshot.readiness.stoppedStations?.map(({ line, station, cause, reason }) => (
+    <div key={`${line}/${station}`}>
+      <b>{t.stoppedStation.title(`${line}/${station}`)}</b> {causes[cause]}
+      <EngineerDetails messages={[reason]} />
+    </div>
+  ))
 }

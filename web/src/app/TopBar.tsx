@@ -1,102 +1,111 @@
 import { Moon, Sun } from 'lucide-react'
-import { useStation } from './context.ts'
-import { Logo } from '../ui/badges.tsx'
 import { isFiltered, paramsOf } from '../state/lists.ts'
-import { useText } from '../ui/hooks.ts'
+import type { Snapshot } from '../state/state.ts'
+import { Logo } from '../ui/Logo.tsx'
+import { useApp } from './context.ts'
 import { href } from './route.ts'
-import type { useSettings } from './settings.ts'
+import type { Settings } from './settings.ts'
 import type { Action, View } from './views.ts'
 
 interface Props {
-  who: string
-  settings: ReturnType<typeof useSettings>
-  mayTeach: boolean
-  at: string
+  settings: Settings
+  canTeach: boolean
+  activeTab: string
   views: View[]
   actions: Action[]
-  onAction(a: Action): void
-  onWho(): void
-  onNodes(): void
+  onAction(action: Action): void
+  onOperatorClick(): void
+  onStatusClick(): void
 }
 
-export function TopBar({
-  who,
-  settings,
-  mayTeach,
-  at,
-  views,
-  actions,
-  onAction,
-  onWho,
-  onNodes,
-}: Props) {
-  const { t, s } = useStation(),
-    p = useText()
-  const state = s.awaySince ? 'away' : s.ready && !s.ready.ready ? 'notReady' : 'live'
+export function TopBar(props: Props) {
+  const { settings, canTeach, activeTab, views, actions } = props
+  const { t, snapshot, operator } = useApp()
+  const { scope } = snapshot
+  const status = nodeStatus(snapshot)
+  const reviewLink = scope.list === 'results' ? '#' : href(scope.list, paramsOf(scope))
   return (
-    <header className="top">
+    <header className="top-bar">
       <span className="brand">
         <Logo />
         <span>Assay</span>
       </span>
-      <a
-        className="tab"
-        href={s.scope.list === 'results' ? '#' : href(s.scope.list, paramsOf(s.scope))}
-        aria-current={at === 'queue'}
-      >
+      <a className="tab" href={reviewLink} aria-current={activeTab === 'queue'}>
         {t.title}
-        {!isFiltered(s.scope) && <span className="count">{s.left}</span>}
+        {!isFiltered(scope) && <span className="count">{snapshot.openCount}</span>}
       </a>
-      {views.map((v) => (
-        <a key={v.name} className="tab" href={`#${v.name}`} aria-current={at === v.name}>
-          {v.title[settings.language]}
+      {views.map((view) => (
+        <a
+          key={view.name}
+          className="tab"
+          href={`#${view.name}`}
+          aria-current={activeTab === view.name}
+        >
+          {view.title(t)}
         </a>
       ))}
-      {mayTeach && (
-        <a className="tab" href="#products" aria-current={at === 'products'}>
-          {p.products}
+      {canTeach && (
+        <a className="tab" href="#products" aria-current={activeTab === 'products'}>
+          {t.products.title}
         </a>
       )}
       <span className="grow" />
-      <button key={t[state]} className={`live ${state}`} title={t.nodes} onClick={onNodes}>
+      <button
+        key={t[status]}
+        className={`node-status ${status}`}
+        title={t.nodes}
+        onClick={props.onStatusClick}
+      >
         <i />
-        {t[state]}
+        {t[status]}
       </button>
-      {actions.map((a) => (
+      {actions.map((action) => (
         <button
-          key={a.name}
-          className="tool"
-          aria-label={a.title[settings.language]}
-          title={a.title[settings.language]}
-          onClick={() => onAction(a)}
+          key={action.name}
+          className="tool-button"
+          aria-label={action.title(t)}
+          title={action.title(t)}
+          onClick={() => props.onAction(action)}
         >
-          <a.Icon size={17} />
+          <action.Icon size={17} />
         </button>
       ))}
-      <button className="tool" onClick={settings.turnLanguage}>
+      <button className="tool-button" onClick={settings.toggleLanguage}>
         {t.language}
       </button>
-      <button className="tool" aria-label={t.theme} title={t.theme} onClick={settings.turnTheme}>
+      <button
+        className="tool-button"
+        aria-label={t.theme}
+        title={t.theme}
+        onClick={settings.toggleTheme}
+      >
         {settings.theme === 'dark' ? <Sun size={17} /> : <Moon size={17} />}
       </button>
-      {who && (
-        <button className="me" title={t.change} onClick={onWho}>
-          <b aria-hidden="true">{initials(who)}</b>
-          <span>{who}</span>
+      {operator && (
+        <button
+          className="operator-button"
+          title={t.changeOperator}
+          onClick={props.onOperatorClick}
+        >
+          <b aria-hidden="true">{initials(operator)}</b>
+          <span>{operator}</span>
         </button>
       )}
     </header>
   )
 }
 
-/** Two letters of a Latin name, the first of a Chinese one. */
+function nodeStatus({ unreachableSince, readiness }: Snapshot) {
+  if (unreachableSince) return 'unreachable'
+  return readiness && !readiness.ready ? 'notReady' : 'live'
+}
+
+/** Two letters of a Latin name, or the first character of a Chinese one. */
 function initials(name: string): string {
-  const words = name.trim().split(/\s+/)
-  return /^[\p{Script=Han}]/u.test(name)
-    ? [...name][0]
-    : words
-        .slice(0, 2)
-        .map((w) => [...w][0])
-        .join('')
-        .toUpperCase()
+  if (/^\p{Script=Han}/u.test(name)) return [...name][0]
+  const words = name.trim().split(/\s+/).slice(0, 2)
+  return words
+    .map((word) => [...word][0])
+    .join('')
+    .toUpperCase()
 }

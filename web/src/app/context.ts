@@ -1,27 +1,27 @@
 import { createContext, useContext } from 'react'
-import type { Board } from '../state/item.ts'
-import type { Snapshot } from '../state/snapshot.ts'
-import type { Station } from '../state/store.ts'
-import type { Language, Text } from '../i18n/en.ts'
+import type { Language, Texts } from '../i18n/index.ts'
+import type { ReviewItem } from '../state/item.ts'
+import type { Snapshot } from '../state/state.ts'
+import type { ReviewStore } from '../state/store.ts'
 
-/** What every part of the page reads. */
-export interface Shared {
-  station: Station
-  s: Snapshot
-  t: Text
+/** What every component may read. */
+export interface AppContextValue {
+  store: ReviewStore
+  snapshot: Snapshot
+  t: Texts
   language: Language
-  engineer: boolean
-  mayDecide: boolean
-  /** The operator's name; empty until it is known. */
-  who: string
-  /** What people call a class of this board's model. */
-  name(b: Board, className: string): string
+  isEngineer: boolean
+  canDecide: boolean
+  /** The operator's name. Empty until it is known. */
+  operator: string
+  /** The display name of a defect class, from the item's recipe. */
+  classLabel(item: ReviewItem, className: string): string
 }
 
-export const StationContext = createContext<Shared | null>(null)
+export const AppContext = createContext<AppContextValue | null>(null)
 
-export function useStation(): Shared {
-  const shared = useContext(StationContext)
-  if (!shared) throw new Error('used outside the station')
-  return shared
+export function useApp(): AppContextValue {
+  const value = useContext(AppContext)
+  if (!value) throw new Error('useApp is called outside App')
+  return value
 }

@@ -32,12 +32,12 @@ export function parseRoute(fragment: string): Route {
   // A plus sign stays one: serials and time zones contain it, and an MES may not escape it.
   return {
     view: view || 'queue',
-    path: decoded(path),
+    path: safeDecode(path),
     params: Object.fromEntries(new URLSearchParams(query.replaceAll('+', '%2B'))),
   }
 }
 
-function decoded(text: string): string {
+function safeDecode(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
@@ -54,7 +54,7 @@ export function href(view: string, params: Params = {}): string {
 }
 
 /** Opens a view. With replace, the Back button skips the present one. */
-export function go(view: string, params: Params = {}, replace = false): void {
+export function navigate(view: string, params: Params = {}, replace = false): void {
   if (replace) location.replace(href(view, params))
   else location.hash = href(view, params)
 }
@@ -72,27 +72,29 @@ export function useRoute(): Route {
 export const filterOf = (params: Params): Filter =>
   Object.fromEntries(filterNames.flatMap((name) => (params[name] ? [[name, params[name]]] : [])))
 
-/** Local midnight, so many days after a day. A malformed day is returned as it is, for the node to refuse. */
-function midnight(day: string, later: number): string {
+/** Local midnight, a number of days after a day. A malformed day is returned as it is, for the node to refuse. */
+function midnight(day: string, days: number): string {
   const at = new Date(`${day}T00:00:00`)
-  at.setDate(at.getDate() + later)
+  at.setDate(at.getDate() + days)
   return Number.isNaN(at.getTime()) ? day : at.toISOString()
 }
 
-/** A filter as parameters of GET /v1/results, without what only the page can check: see matches in lists.ts. */
-export function apiFilter(f: Filter): URLSearchParams {
-  const named = {
-    serial: f.serial,
-    line: f.line,
-    station: f.station,
-    recipe: f.recipe,
-    lot: f.lot,
-    defect_class: f.decision === 'escape' ? '' : f.class, // no model called a missed defect
-    from: f.from || (f.day && midnight(f.day, 0)),
-    to: f.to || (f.day && midnight(f.day, 1)),
+/** A filter as parameters of GET /v1/results. matchesLocalFilter applies the criteria that the node cannot. */
+export function toApiFilter(filter: Filter): URLSearchParams {
+  const params = {
+    serial: filter.serial,
+    line: filter.line,
+    station: filter.station,
+    recipe: filter.recipe,
+    lot: filter.lot,
+    defect_class: filter.decision === 'escape' ? '' : filter.class, // no model called a missed defect
+    from: filter.from || (filter.day && midnight(filter.day, 0)),
+    to: filter.to || (filter.day && midnight(filter.day, 1)),
   }
-  const verdicts = f.verdict?.split(',').map((v) => ['verdict', v]) ?? []
+  const verdicts = filter.verdict?.split(',').map((v) => ['verdict', v]) ?? []
   return new URLSearchParams(
-    [...Object.entries(named), ...verdicts].filter((p): p is [string, string] => !!p[1]),
+    [...Object.entries(params), ...verdicts].filter(
+      (param): param is [string, string] => !!param[1],
+    ),
   )
 }

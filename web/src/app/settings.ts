@@ -1,63 +1,71 @@
-// What one browser remembers of its user.
+// The preferences that one browser remembers.
 import { useEffect, useState } from 'react'
-import type { Language } from '../i18n/en.ts'
+import { languageTag, type Language } from '../i18n/index.ts'
 
-/** Who decides is asked once a shift. Milliseconds. */
-const shift = 10 * 3600_000
+type Theme = 'dark' | 'light'
 
-const kept = (key: string): string | null => {
+/** A typed name is asked for once a shift. Milliseconds. */
+const shiftLength = 10 * 3600_000
+
+function load(key: string): string | null {
   try {
     return localStorage.getItem(key)
   } catch {
     return null
   }
 }
-const keep = (key: string, value: string) => {
+
+function save(key: string, value: string): void {
   try {
     localStorage.setItem(key, value)
   } catch {
-    /* asked again next time */
+    // The storage is full or forbidden, so the page asks again next time.
   }
 }
 
-export function operator(): string {
-  const [at, ...name] = (kept('assay.operator') ?? '').split(' ')
-  return Date.now() - Number(at) < shift ? name.join(' ') : ''
+/** The name that was typed in this shift, or "". */
+export function loadOperator(): string {
+  const [savedAt, ...name] = (load('assay.operator') ?? '').split(' ')
+  return Date.now() - Number(savedAt) < shiftLength ? name.join(' ') : ''
 }
-export const setOperator = (name: string) => keep('assay.operator', `${Date.now()} ${name}`)
 
-type Theme = 'dark' | 'light'
+export const saveOperator = (name: string) => save('assay.operator', `${Date.now()} ${name}`)
+
+const urlParam = (name: string) => new URLSearchParams(location.search).get(name)
+
+function initialLanguage(): Language {
+  const wanted = urlParam('lang') ?? load('assay.language') ?? navigator.language
+  return wanted.toLowerCase().startsWith('zh') ? 'zh' : 'en'
+}
+
+function initialTheme(): Theme {
+  const wanted = urlParam('theme') ?? load('assay.theme')
+  if (wanted === 'light' || wanted === 'dark') return wanted
+  return matchMedia('(prefers-color-scheme: light)').matches ? 'light' : 'dark'
+}
 
 export function useSettings() {
-  const asked = new URLSearchParams(location.search)
-  const [language, setLanguage] = useState<Language>(() => {
-    const wanted = asked.get('lang') ?? kept('assay.language') ?? navigator.language
-    return wanted.toLowerCase().startsWith('zh') ? 'zh' : 'en'
-  })
-  const [theme, setTheme] = useState<Theme>(() => {
-    const wanted = asked.get('theme') ?? kept('assay.theme')
-    return wanted === 'light' || wanted === 'dark'
-      ? wanted
-      : matchMedia('(prefers-color-scheme: light)').matches
-        ? 'light'
-        : 'dark'
-  })
+  const [language, setLanguage] = useState(initialLanguage)
+  const [theme, setTheme] = useState(initialTheme)
   useEffect(() => {
-    document.documentElement.lang = language === 'zh' ? 'zh-CN' : 'en'
+    document.documentElement.lang = languageTag(language)
     document.documentElement.dataset.theme = theme
   }, [language, theme])
+
   return {
     language,
     theme,
-    turnLanguage() {
-      const l = language === 'en' ? 'zh' : 'en'
-      keep('assay.language', l)
-      setLanguage(l)
+    toggleLanguage() {
+      const next = language === 'en' ? 'zh' : 'en'
+      save('assay.language', next)
+      setLanguage(next)
     },
-    turnTheme() {
-      const l = theme === 'dark' ? 'light' : 'dark'
-      keep('assay.theme', l)
-      setTheme(l)
+    toggleTheme() {
+      const next = theme === 'dark' ? 'light' : 'dark'
+      save('assay.theme', next)
+      setTheme(next)
     },
   }
 }
+
+export type Settings = ReturnType<typeof useSettings>

@@ -1,39 +1,41 @@
 import { useEffect, useState } from 'react'
-import { loginWanted, user, userInDoubt, type Me } from '../api/client.ts'
+import { identityChangedEvent, loginRequiredEvent } from '../api/http.ts'
+import { fetchIdentity, type Identity } from './api.ts'
+
+const retryDelay = 2000 // milliseconds
 
 /** The user's identity: undefined until the node has answered, null if a login is needed. */
-export function useMe(): [Me | null | undefined, (me: Me) => void] {
-  const [me, setMe] = useState<Me | null>()
+export function useIdentity(): [Identity | null | undefined, (identity: Identity) => void] {
+  const [identity, setIdentity] = useState<Identity | null>()
   useEffect(() => {
-    let timer: ReturnType<typeof setTimeout>,
-      over = false
-    const askLater = () => {
+    const unmounted = new AbortController()
+    let timer: ReturnType<typeof setTimeout>
+
+    async function load(): Promise<void> {
       clearTimeout(timer)
-      timer = setTimeout(() => void ask(), 2000)
+      const loaded = await fetchIdentity().catch(() => undefined)
+      if (unmounted.signal.aborted) return
+      if (loaded) setIdentity(loaded)
+      else loadLater() // the node is unreachable, or the user is about to log in
     }
-    const stranger = () => {
-      setMe(null)
-      askLater()
-    } // the refused request may be older than the login
-    const ask = async () => {
-      const got = await user.me().catch(() => undefined)
-      if (over) return
-      if (got) setMe(got)
-      else askLater() // it is away, or the user logs in meanwhile
-    }
-    addEventListener(loginWanted, stranger)
-    const again = () => {
+
+    function loadLater(): void {
       clearTimeout(timer)
-      void ask()
+      timer = setTimeout(() => void load(), retryDelay)
     }
-    addEventListener(userInDoubt, again)
-    void ask()
+
+    function onLoginRequired(): void {
+      setIdentity(null)
+      loadLater() // the refused request may be older than the login
+    }
+
+    addEventListener(loginRequiredEvent, onLoginRequired, { signal: unmounted.signal })
+    addEventListener(identityChangedEvent, () => void load(), { signal: unmounted.signal })
+    void load()
     return () => {
-      over = true
+      unmounted.abort()
       clearTimeout(timer)
-      removeEventListener(loginWanted, stranger)
-      removeEventListener(userInDoubt, again)
     }
   }, [])
-  return [me, setMe]
+  return [identity, setIdentity]
 }

@@ -1,59 +1,60 @@
 import { useEffect, useState } from 'react'
-import { toBoard, type Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Mark } from '../ui/badges.tsx'
-import { before, ofSerial } from '../api/client.ts'
-import { places } from './locations.ts'
-import { Crop } from '../review/QueueList.tsx'
+import { useApp } from '../app/context.ts'
+import { formatTime } from '../i18n/index.ts'
+import { toReviewItem, type ReviewItem } from '../state/item.ts'
+import { VerdictBadge } from '../ui/badges.tsx'
+import { Thumbnail } from '../ui/Thumbnail.tsx'
 import type { Box, Result } from '../wire.ts'
+import { listPreviousResults, listSameSerial } from './api.ts'
+import { findSameLocations, type Location } from './locations.ts'
 
-/** Who decides at once needs no other boards, and the node is spared them. Milliseconds. */
-const hesitates = 400
+/** An operator who decides at once needs no comparison, and the node is spared the requests. Milliseconds. */
+const debounceDelay = 400
 
-/** The same place on the last boards, and what else is known of this serial. */
-export function Places({ board, box }: { board: Board; box?: Box }) {
-  const { t } = useStation()
-  const [found, setFound] = useState<{ of: string; last: Result[]; own: Result[] }>()
+interface Props {
+  item: ReviewItem
+  box?: Box
+}
+
+function useRelatedResults({ id, result }: ReviewItem) {
+  const [loaded, setLoaded] = useState<{ id: string; previous: Result[]; sameSerial: Result[] }>()
   useEffect(() => {
-    const gone = new AbortController()
-    const wait = setTimeout(() => {
-      Promise.all([before(board.result, gone.signal), ofSerial(board.result, gone.signal)]).then(
-        ([last, own]) => setFound({ of: board.id, last, own }),
+    const abort = new AbortController()
+    const timer = setTimeout(() => {
+      Promise.all([
+        listPreviousResults(result, abort.signal),
+        listSameSerial(result, abort.signal),
+      ]).then(
+        ([previous, sameSerial]) => setLoaded({ id, previous, sameSerial }),
         () => {
-          /* the banner tells when the node is away */
+          // The banner reports an unreachable node.
         },
       )
-    }, hesitates)
+    }, debounceDelay)
     return () => {
-      clearTimeout(wait)
-      gone.abort()
+      clearTimeout(timer)
+      abort.abort()
     }
-  }, [board.id])
-  if (found?.of !== board.id) return null
-  const last = box ? places(board.result, box, found.last) : []
-  const again = last.filter((p) => p.called).length
+  }, [id])
+  return loaded?.id === id ? loaded : undefined
+}
+
+/** The same location on the previous parts, and the other results of this serial. */
+export function Comparisons({ item, box }: Props) {
+  const { t } = useApp()
+  const related = useRelatedResults(item)
+  if (!related) return null
+
+  const locations = box ? findSameLocations(item.result, box, related.previous) : []
   return (
     <>
-      {last.length > 0 && (
+      {locations.length > 0 && <SameLocations locations={locations} />}
+      {related.sameSerial.length > 0 && (
         <section>
-          <h2>{t.samePlace}</h2>
-          <p className={again > 1 ? 'again' : ''}>{t.calledThere(again, last.length)}</p>
-          <ul className="places">
-            {last.map((p) => (
-              <li key={p.board.id} title={p.board.result.frame?.serial}>
-                <Crop board={p.board} box={p.box} />
-                <Mark verdict={p.called ? 'FAIL' : 'PASS'}>{p.called ? t.calledToo : t.clean}</Mark>
-              </li>
-            ))}
-          </ul>
-        </section>
-      )}
-      {found.own.length > 0 && (
-        <section>
-          <h2>{t.ofSerial}</h2>
-          <ul className="places">
-            {found.own.map((r) => (
-              <Own key={r.id} result={r} board={board} box={box} />
+          <h2>{t.sameSerial}</h2>
+          <ul className="comparisons">
+            {related.sameSerial.map((other) => (
+              <SameSerialResult key={other.id} other={other} item={item} box={box} />
             ))}
           </ul>
         </section>
@@ -62,21 +63,41 @@ export function Places({ board, box }: { board: Board; box?: Box }) {
   )
 }
 
-/** An earlier run shows the place, another view all that it has. */
-function Own({ result, board, box }: { result: Result; board: Board; box?: Box }) {
-  const { language } = useStation()
-  const [same] = box ? places(board.result, box, [result]) : []
-  const other = same?.board ?? toBoard(result)
-  const at = new Date(result.received ?? '').toLocaleTimeString(
-    language === 'zh' ? 'zh-CN' : 'en-GB',
-    { hour: '2-digit', minute: '2-digit' },
+function SameLocations({ locations }: { locations: Location[] }) {
+  const { t } = useApp()
+  const calledCount = locations.filter((location) => location.called).length
+  return (
+    <section>
+      <h2>{t.sameLocation}</h2>
+      <p className={calledCount > 1 ? 'recurring' : ''}>
+        {t.calledAtLocation(calledCount, locations.length)}
+      </p>
+      <ul className="comparisons">
+        {locations.map(({ item, box, called }) => (
+          <li key={item.id} title={item.result.frame?.serial}>
+            <Thumbnail item={item} box={box} />
+            <VerdictBadge verdict={called ? 'FAIL' : 'PASS'}>
+              {called ? t.calledToo : t.clean}
+            </VerdictBadge>
+          </li>
+        ))}
+      </ul>
+    </section>
   )
+}
+
+/** An earlier run shows the same location. Another view shows its whole image. */
+function SameSerialResult({ other, item, box }: Props & { other: Result }) {
+  const { language } = useApp()
+  const location = box && findSameLocations(item.result, box, [other]).at(0)
+  const otherItem = location?.item ?? toReviewItem(other)
+  const time = formatTime(other.received ?? '', language, { hour: '2-digit', minute: '2-digit' })
   return (
     <li>
-      <Crop board={other} box={same?.box} />
-      <Mark verdict={other.verdict} />
-      <span className="dim">
-        {result.frame?.view} {at}
+      <Thumbnail item={otherItem} box={location?.box} />
+      <VerdictBadge verdict={otherItem.verdict} />
+      <span className="muted">
+        {other.frame?.view} {time}
       </span>
     </li>
   )

@@ -1,193 +1,190 @@
 import { Link } from 'lucide-react'
-import { Advice } from '../ui/EngineerDetails.tsx'
-import {
-  authorOf,
-  isOfCall,
-  standing,
-  verdictOf,
-  type Board,
-  type Call,
-  type Word,
-} from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Places } from './Comparisons.tsx'
-import { Mark, Said } from '../ui/badges.tsx'
-import { Repairs } from './Repairs.tsx'
+import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { causeOf, localTime } from '../i18n/en.ts'
+import { formatDateTime, type Texts } from '../i18n/index.ts'
+import {
+  activeDispositions,
+  operatorOf,
+  parseVerdict,
+  type CalledDefect,
+  type ReviewItem,
+} from '../state/item.ts'
+import { VerdictBadge } from '../ui/badges.tsx'
+import { EngineerDetails } from '../ui/EngineerDetails.tsx'
+import type { ClassRule, Result } from '../wire.ts'
+import { Comparisons } from './Comparisons.tsx'
+import { DispositionList } from './DispositionList.tsx'
+import { explainVerdict } from './explanation.ts'
+import { Repairs } from './Repairs.tsx'
 
-/** Why the board is here: the chosen defect against the recipe, what the line was told, and what people said. */
-export function Why({ board, call }: { board: Board; call: number }) {
-  const { t, s, station, language } = useStation()
-  const { result } = board,
-    c = board.calls[call],
-    { frame, key } = result
-  const judged = result.judgements.find((j) => j.model?.name) ?? result.judgements[0]
-  const lighting = judged?.detail?.includes('lighting differs: ') // as inspection.LightingNote
-  const told = result.announced[0]
-  const out = told?.at ?? judged?.at
-  const { open, calls, whole } = station.said(board),
-    other = station.waits(board) && s.others.get(board.id)
+/** Mirrors inspection.LightingNote. */
+const lightingNote = 'lighting differs: '
+
+/** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
+export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
+  const { t, store } = useApp()
+  const defect = item.defects.at(defectIndex)
+  const claimant = store.claimantOf(item)
+  const { open, defects, whole } = store.decisionsOf(item)
+  const needsWholeDecision = open && defects.length > 0 && !defects.includes(undefined)
   return (
-    <aside className="why" tabIndex={0} aria-label={t.why(t[board.verdict])}>
-      {other && (
-        <p className="hint" role="status">
-          {t.claimedBy(other)}
-        </p>
-      )}
-      {result.superseded && (
-        <p className="hint" role="status">
-          {t.supersededLong}
-        </p>
-      )}
+    // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
+    <aside className="details-panel" tabIndex={0} aria-label={t.verdictReason(t[item.verdict])}>
+      {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
+      {item.result.superseded && <StatusHint>{t.supersededHint}</StatusHint>}
       {whole?.kind === 'inconclusive' && (
-        <p className="hint">{t.heldBy(authorOf(board, whole) ?? '…', whole.comment)}</p>
+        <p className="hint">{t.heldBy(operatorOf(item, whole) ?? '…', whole.comment)}</p>
       )}
-      {c ? (
-        <Defect board={board} call={c} />
-      ) : (
-        <div>
-          <Mark verdict={board.verdict}>{board.verdict === 'PASS' ? t.goodImage : undefined}</Mark>
-          <h1>{frame?.serial || t.noSerial}</h1>
-          <p>{t.noDefects}</p>
-        </div>
-      )}
-      {board.frozen && <p className="hint">{t.frozen}</p>}
-      <Repairs key={board.id} board={board} />
-      {open && calls.length > 0 && !calls.includes(undefined) && (
-        <p className="hint" role="status">
-          {t.stillOpen}
-        </p>
-      )}
-      <section>
-        <List
-          rows={[
-            [t.serial, frame?.serial],
-            [t.lot, frame?.lot],
-            [t.order, frame?.workOrder],
-            [t.view, frame?.view],
-            [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],
-            [t.time, result.received && localTime(result.received, language)],
-          ]}
-        />
-        <a className="tool" href={href('results', { serial: frame?.serial, id: board.id })}>
-          <Link size={15} />
-          <span>{t.link}</span>
-        </a>
-      </section>
-      <section>
-        <h2>{t.why(t[told ? verdictOf(told.verdict) : board.verdict])}</h2>
-        <p>
-          {board.calls.length
-            ? t.called(
-                board.calls.filter((x) => x.verdict === 'FAIL').length,
-                board.calls.filter((x) => x.verdict !== 'FAIL').length,
-              )
-            : causeOf(result, t)}
-        </p>
-        {lighting && <p className="hint">{t.lighting}</p>}
-        <List
-          rows={[
-            [t.recipe, judged?.recipe && `${judged.recipe.name}, ${judged.recipe.revision}`],
-            [t.model, judged?.model?.name && `${judged.model.name}@${judged.model.version}`],
-            [
-              t.verdictAfter,
-              out &&
-                result.received &&
-                duration(Date.parse(out) - Date.parse(result.received)) +
-                  (frame?.budget ? ` ${t.of} ${duration(1000 * parseFloat(frame.budget))}` : ''),
-            ],
-          ]}
-        />
-        <Advice lines={[judged?.detail]} />
-      </section>
-      <Places board={board} box={c?.box} />
-      <Words board={board} words={standing(board.words)} />
+      {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
+      {item.frozen && <p className="hint">{t.frozen}</p>}
+      <Repairs key={item.id} item={item} />
+      {needsWholeDecision && <StatusHint>{t.stillOpen}</StatusHint>}
+      <PartSection result={item.result} />
+      <VerdictSection item={item} />
+      <Comparisons item={item} box={defect?.box} />
+      <DispositionList item={item} dispositions={activeDispositions(item.dispositions)} />
     </aside>
   )
 }
 
-/** Recorded decisions, each with its author. */
-export function Words({ board, words }: { board: Board; words: Word[] }) {
-  const { t, name } = useStation()
+function StatusHint({ children }: { children: string }) {
   return (
-    words.length > 0 && (
-      <section>
-        <h2>{t.words}</h2>
-        <ul className="words">
-          {words.map((w) => {
-            const about = isOfCall(w.kind)
-              ? board.calls.find((x) =>
-                  x.members.some((m) => m.judgement === w.judgement && m.defectId === w.defectId),
-                )?.class
-              : w.class
-            return (
-              <li key={w.id}>
-                <Said kind={w.kind} />
-                {about && <span>{name(board, about)}</span>}
-                <span className="dim">{authorOf(board, w)}</span>
-                {w.bulk && <span className="dim">{t.inBulk}</span>}
-                {w.comment && <q>{w.comment}</q>}
-              </li>
-            )
-          })}
-        </ul>
-      </section>
-    )
+    <p className="hint" role="status">
+      {children}
+    </p>
   )
 }
 
-const duration = (ms: number) =>
-  ms < 10_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 1000)} s`
-
-function Defect({ board, call: c }: { board: Board; call: Call }) {
-  const { t, station, name } = useStation()
-  const rule = station.ruleOf(board, c.class),
-    fails = rule && rule.rejectAt <= 1 // above 1: people alone fail it
-  const mm = c.mm && `${(c.mm.x2 - c.mm.x1).toFixed(2)} × ${(c.mm.y2 - c.mm.y1).toFixed(2)} mm`
+function ResultSummary({ item }: { item: ReviewItem }) {
+  const { t } = useApp()
   return (
     <div>
-      <Mark verdict={c.verdict} />
-      <h1>{name(board, c.class)}</h1>
-      <div className="big" role="img" aria-label={`${t.score} ${c.score.toFixed(2)}`}>
-        <b>{`${t.score} ${c.score.toFixed(2)}`}</b>
-        {rule && (
-          <span className="track">
-            <i className="look" style={{ left: `${rule.reviewAt * 100}%` }} />
-            {fails && <i className="fail" style={{ left: `${rule.rejectAt * 100}%` }} />}
-            <u style={{ left: `${c.score * 100}%` }} />
-          </span>
-        )}
-        {rule && (
-          <span className="dim">{`${t.reviewAt(rule.reviewAt.toFixed(2))} · ${fails ? t.rejectAt(rule.rejectAt.toFixed(2)) : t.neverFails}`}</span>
-        )}
+      <VerdictBadge verdict={item.verdict}>
+        {item.verdict === 'PASS' ? t.goodImage : undefined}
+      </VerdictBadge>
+      <h1>{item.result.frame?.serial || t.noSerial}</h1>
+      <p>{t.noDefects}</p>
+    </div>
+  )
+}
+
+function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefect }) {
+  const { t, store, classLabel } = useApp()
+  const rule = store.ruleOf(item, defect.class)
+  const score = `${t.score} ${defect.score.toFixed(2)}`
+  return (
+    <div>
+      <VerdictBadge verdict={defect.verdict} />
+      <h1>{classLabel(item, defect.class)}</h1>
+      <div className="score-gauge" role="img" aria-label={score}>
+        <b>{score}</b>
+        {rule && <ThresholdTrack rule={rule} score={defect.score} />}
       </div>
-      <List
+      <DefinitionList
         rows={[
-          [
-            t.size,
-            mm ?? `${Math.round(c.box.x2 - c.box.x1)} × ${Math.round(c.box.y2 - c.box.y1)} px`,
-          ],
-          [t.code, c.code],
-          [t.severity, c.severity ? t.of5(c.severity) : ''],
-          [t.region, [c.region, c.unit].filter(Boolean).join(', ')],
+          [t.size, formatSize(defect)],
+          [t.code, defect.code],
+          [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
+          [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],
         ]}
       />
     </div>
   )
 }
 
-function List({ rows }: { rows: [string, string | null | undefined | false][] }) {
+function ThresholdTrack({ rule, score }: { rule: ClassRule; score: number }) {
+  const { t } = useApp()
+  const canReject = rule.rejectAt <= 1 // above 1, only a person can fail it
+  const rejection = canReject ? t.rejectAt(rule.rejectAt.toFixed(2)) : t.neverFails
+  return (
+    <>
+      <span className="track">
+        <i className="review" style={{ left: `${rule.reviewAt * 100}%` }} />
+        {canReject && <i className="fail" style={{ left: `${rule.rejectAt * 100}%` }} />}
+        <u style={{ left: `${score * 100}%` }} />
+      </span>
+      <span className="muted">{`${t.reviewAt(rule.reviewAt.toFixed(2))} · ${rejection}`}</span>
+    </>
+  )
+}
+
+function PartSection({ result: { id, frame, key, received } }: { result: Result }) {
+  const { t, language } = useApp()
+  return (
+    <section>
+      <DefinitionList
+        rows={[
+          [t.serial, frame?.serial],
+          [t.lot, frame?.lot],
+          [t.workOrder, frame?.workOrder],
+          [t.view, frame?.view],
+          [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],
+          [t.time, received && formatDateTime(received, language)],
+        ]}
+      />
+      <a className="tool-button" href={href('results', { serial: frame?.serial, id })}>
+        <Link size={15} />
+        <span>{t.link}</span>
+      </a>
+    </section>
+  )
+}
+
+function VerdictSection({ item }: { item: ReviewItem }) {
+  const { t } = useApp()
+  const { result } = item
+  const judgement = result.judgements.find((j) => j.model?.name) ?? result.judgements.at(0)
+  const { recipe, model, detail } = judgement ?? {}
+  const announced = result.announced.at(0)
+  const verdict = announced ? parseVerdict(announced.verdict) : item.verdict
+  return (
+    <section>
+      <h2>{t.verdictReason(t[verdict])}</h2>
+      <p>{explainVerdict(item, t)}</p>
+      {detail?.includes(lightingNote) && <p className="hint">{t.lightingDiffers}</p>}
+      <DefinitionList
+        rows={[
+          [t.recipe, recipe && `${recipe.name}, ${recipe.revision}`],
+          [t.model, model?.name && `${model.name}@${model.version}`],
+          [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
+        ]}
+      />
+      <EngineerDetails messages={[detail]} />
+    </section>
+  )
+}
+
+/** Rows without a value are left out. */
+function DefinitionList({ rows }: { rows: [string, string | null | undefined][] }) {
+  const filled = rows.filter(([, value]) => value)
   return (
     <dl>
-      {rows
-        .filter(([, value]) => value)
-        .map(([term, value]) => (
-          <div key={term}>
-            <dt>{term}</dt>
-            <dd title={value || ''}>{value}</dd>
-          </div>
-        ))}
+      {filled.map(([term, value]) => (
+        <div key={term}>
+          <dt>{term}</dt>
+          <dd title={value ?? ''}>{value}</dd>
+        </div>
+      ))}
     </dl>
   )
 }
+
+function formatSize({ box, boxMm }: CalledDefect): string {
+  if (boxMm) return `${(boxMm.x2 - boxMm.x1).toFixed(2)} × ${(boxMm.y2 - boxMm.y1).toFixed(2)} mm`
+  return `${Math.round(box.x2 - box.x1)} × ${Math.round(box.y2 - box.y1)} px`
+}
+
+/** The time from the frame's arrival to its verdict, and the frame's budget. */
+function formatLatency(
+  { received, frame }: Result,
+  verdictAt: string | null | undefined,
+  t: Texts,
+) {
+  if (!verdictAt || !received) return
+  const latency = formatDuration(Date.parse(verdictAt) - Date.parse(received))
+  if (!frame?.budget) return latency
+  return `${latency} ${t.outOf} ${formatDuration(1000 * parseFloat(frame.budget))}`
+}
+
+const formatDuration = (ms: number) =>
+  ms < 10_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 1000)} s`

@@ -1,19 +1,25 @@
 // What stands against the open frame's part, its repairs, and the form that records one.
 import { useEffect, useState, type FormEvent, type KeyboardEvent } from 'react'
-import type { Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Dialog } from '../ui/Dialog.tsx'
-import { recordRepair, Refused, runsOf } from '../api/client.ts'
-import { newID } from '../state/outbox.ts'
-import { partState, type PartState } from './partState.ts'
+import { RefusedError } from '../api/http.ts'
+import { randomID } from '../api/id.ts'
+import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { localTime } from '../i18n/en.ts'
+import { formatDateTime } from '../i18n/index.ts'
+import type { ReviewItem } from '../state/item.ts'
+import { Dialog } from '../ui/Dialog.tsx'
+import { maxCommentLength } from '../ui/TextPrompt.tsx'
+import { listRuns, recordRepair } from './api.ts'
+import { partState, type PartState } from './partState.ts'
 
 /** Milliseconds. The event stream reports neither repairs nor changes of the part's other frames. */
 const pollInterval = 5000
 
 /** Keeps the state of a frame's part current. */
-function usePartState({ result }: Board): { state?: PartState; failed?: boolean; reload(): void } {
+function usePartState({ result }: ReviewItem): {
+  state?: PartState
+  failed?: boolean
+  reload(): void
+} {
   const [loaded, setLoaded] = useState<{ state?: PartState; failed?: boolean }>({})
   const [reloads, setReloads] = useState(0)
   useEffect(() => {
@@ -21,7 +27,7 @@ function usePartState({ result }: Board): { state?: PartState; failed?: boolean;
     const abort = new AbortController()
     let timer: ReturnType<typeof setTimeout>
     const load = async () => {
-      const runs = await runsOf(result, abort.signal).catch(() => undefined)
+      const runs = await listRuns(result, abort.signal).catch(() => undefined)
       if (abort.signal.aborted) return
       setLoaded((last) =>
         runs ? { state: partState(result.id, runs) } : { ...last, failed: true },
@@ -37,26 +43,27 @@ function usePartState({ result }: Board): { state?: PartState; failed?: boolean;
   return { ...loaded, reload: () => setReloads((n) => n + 1) }
 }
 
-/** Needs the board's id as its key, so that neither the state nor an open form passes to another part. */
-export function Repairs({ board }: { board: Board }) {
-  const { t, s, station, language, mayDecide, who } = useStation()
-  const { state, failed, reload } = usePartState(board)
+/** Needs the item's id as its key, so that neither the state nor an open form passes to another part. */
+export function Repairs({ item }: { item: ReviewItem }) {
+  const { t, snapshot, store, language, canDecide, operator } = useApp()
+  const { state, failed, reload } = usePartState(item)
   const [recording, setRecording] = useState(false)
-  const { elsewhere, awaitsRun, repairs = [] } = state ?? {}
-  const offered = mayDecide && state?.repairable
+  const { otherFinding, awaitsRun, repairs = [] } = state ?? {}
+  const canRecord = canDecide && state?.repairable
   const close = () => {
     setRecording(false)
     reload() // also after an error: the node may have recorded the repair, and its answer was lost
   }
   return (
     <>
-      {failed && !s.awaySince && <p className="hint">{t.partUnknown}</p>}
-      {elsewhere && (
+      {failed && !snapshot.unreachableSince && <p className="hint">{t.partUnknown}</p>}
+      {otherFinding && (
         <a
           className="hint standing"
-          href={href('results', { serial: board.result.frame?.serial, id: elsewhere.resultId })}
+          href={href('results', { serial: item.result.frame?.serial, id: otherFinding.resultId })}
         >
-          <span>{t.standing(elsewhere.finding)}</span> <u>{t.openRun(elsewhere.finding.run)}</u>
+          <span>{t.standingFinding(otherFinding.finding)}</span>{' '}
+          <u>{t.openRun(otherFinding.finding.run)}</u>
         </a>
       )}
       {awaitsRun && (
@@ -67,61 +74,66 @@ export function Repairs({ board }: { board: Board }) {
       {repairs.length > 0 && (
         <section>
           <h2>{t.repairs}</h2>
-          <ul className="words repairs">
+          <ul className="record-list repairs">
             {repairs.map((repair) => (
               <li key={repair.id}>
                 {repair.code && <b>{repair.code}</b>}
-                <span className="dim">{`${repair.by}, ${localTime(repair.at, language)}`}</span>
+                <span className="muted">{`${repair.by}, ${formatDateTime(repair.at, language)}`}</span>
                 {repair.note && <q>{repair.note}</q>}
               </li>
             ))}
           </ul>
         </section>
       )}
-      {offered && (
+      {canRecord && (
         <button
-          className="plain repair"
-          onClick={() => (who ? setRecording(true) : station.tell('name'))}
+          className="button-secondary repair"
+          onClick={() => (operator ? setRecording(true) : store.showNotice('operatorRequired'))}
         >
           {awaitsRun ? t.recordAnother : t.recordRepair}
         </button>
       )}
-      {recording && <RepairDialog board={board} onClose={close} />}
+      {recording && <RepairDialog item={item} onClose={close} />}
     </>
   )
 }
 
 /** A barcode reader ends with Enter, and a scan must record nothing. */
-function ignoreEnter(e: KeyboardEvent): void {
-  if (e.key === 'Enter') e.preventDefault()
+function ignoreEnter(event: KeyboardEvent): void {
+  if (event.key === 'Enter') event.preventDefault()
 }
 
 /** A repair does not wait in the outbox: the node dates it at receipt, so the operator must know that it is there. */
-function RepairDialog({ board: { result }, onClose }: { board: Board; onClose(): void }) {
-  const { t, s, who } = useStation()
-  const [id] = useState(newID) // the same for each attempt
+function RepairDialog({ item: { result }, onClose }: { item: ReviewItem; onClose(): void }) {
+  const { t, snapshot, operator } = useApp()
+  const [id] = useState(randomID) // the same for each attempt
   const [code, setCode] = useState('')
   const [note, setNote] = useState('')
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState('')
-  const submit = async (e: FormEvent) => {
-    e.preventDefault()
+  const submit = async (event: FormEvent) => {
+    event.preventDefault()
     setBusy(true)
     setError('')
     try {
-      await recordRepair(result, { id, by: who, code: code.trim(), note: note.trim() })
+      await recordRepair(result, { id, by: operator, code: code.trim(), note: note.trim() })
       onClose()
     } catch (cause) {
-      setError(cause instanceof Refused ? t.repairRefused(cause.message) : t.repairUnconfirmed)
+      setError(cause instanceof RefusedError ? t.repairRefused(cause.message) : t.repairUnconfirmed)
       setBusy(false)
     }
   }
-  // The node takes 1000 bytes of a note; a Chinese character has three.
-  // A rejection that is still on its way must arrive first, or the repair would not cover it.
+
+  // A rejection that is still unsent must arrive first, or the repair would not cover it.
   return (
-    <Dialog title={t.repairOf(result.frame?.serial ?? '')} onClose={onClose} className="small" firm>
-      <p className="dim">{t.repairMeans(who)}</p>
-      <form className="repair" onSubmit={(e) => void submit(e)}>
+    <Dialog
+      title={t.repairOf(result.frame?.serial ?? '')}
+      onClose={onClose}
+      className="small"
+      persistent
+    >
+      <p className="muted">{t.repairHint(operator)}</p>
+      <form className="repair" onSubmit={(event) => void submit(event)}>
         <label>
           {t.repairCode}
           <input
@@ -129,29 +141,29 @@ function RepairDialog({ board: { result }, onClose }: { board: Board; onClose():
             maxLength={40}
             autoFocus
             onKeyDown={ignoreEnter}
-            onChange={(e) => setCode(e.target.value)}
+            onChange={(event) => setCode(event.target.value)}
           />
         </label>
         <label>
           {t.note}
           <input
             value={note}
-            maxLength={330}
+            maxLength={maxCommentLength}
             onKeyDown={ignoreEnter}
-            onChange={(e) => setNote(e.target.value)}
+            onChange={(event) => setNote(event.target.value)}
           />
         </label>
-        {s.waiting > 0 && <p className="hint">{t.ahead}</p>}
+        {snapshot.unsentCount > 0 && <p className="hint">{t.outboxFull}</p>}
         {error && (
           <p className="hint" role="alert">
             {error}
           </p>
         )}
         <div className="choices">
-          <button type="button" className="plain" onClick={onClose}>
+          <button type="button" className="button-secondary" onClick={onClose}>
             {t.cancel}
           </button>
-          <button className="go" disabled={busy || s.waiting > 0}>
+          <button className="button-primary" disabled={busy || snapshot.unsentCount > 0}>
             {t.record}
           </button>
         </div>

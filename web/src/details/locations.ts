@@ -1,42 +1,47 @@
-// The same place on other boards: a defect that comes back there is the line's fault and not the board's. Pure
-// functions.
-import { overlap, toBoard, type Board } from '../state/item.ts'
+// The same location on other parts. A defect that recurs there points to the line, not to the part. Pure functions.
+import { intersectionOverUnion, toReviewItem, type ReviewItem } from '../state/item.ts'
 import type { Box, Result } from '../wire.ts'
 
-export interface Place {
-  board: Board
-  /** Where the place lies on that board's picture. */
+export interface Location {
+  item: ReviewItem
+  /** The location in that item's image. */
   box: Box
-  /** Something is called there as well. */
+  /** A defect is called there too. */
   called: boolean
 }
 
-const shift = (r: Result) => {
-  const facts = r.judgements.find((j) => j.facts?.aligned)?.facts
+const maxLocations = 6
+/** A called defect is at a location above this intersection over union. */
+const sameLocationIoU = 0.1
+
+function alignmentShift(result: Result) {
+  const facts = result.judgements.find((j) => j.facts?.aligned)?.facts
   return { x: facts?.shiftX ?? 0, y: facts?.shiftY ?? 0 }
 }
 
-/** Whether a result shows what r shows: the same side of the same product in the same size. */
-const alike = (r: Result, other: Result) =>
-  r.id !== other.id &&
-  r.frame?.view === other.frame?.view &&
-  r.frame?.reference === other.frame?.reference &&
-  r.frame?.recipe === other.frame?.recipe &&
-  r.image?.width === other.image?.width &&
-  r.image?.height === other.image?.height
+/** Whether two different results show the same view of the same product, at the same size. */
+const isComparable = (a: Result, b: Result) =>
+  a.id !== b.id &&
+  a.frame?.view === b.frame?.view &&
+  a.frame?.reference === b.frame?.reference &&
+  a.frame?.recipe === b.frame?.recipe &&
+  a.image?.width === b.image?.width &&
+  a.image?.height === b.image?.height
 
-/** The place of a box on the first six of the results that show the same, each board having lain a little differently under the camera. */
-export function places(r: Result, box: Box, others: Result[]): Place[] {
-  const here = shift(r)
-  return others
-    .filter((o) => alike(r, o))
-    .slice(0, 6)
-    .map((o) => {
-      const there = shift(o),
-        x = there.x - here.x,
-        y = there.y - here.y
-      const moved = { x1: box.x1 + x, y1: box.y1 + y, x2: box.x2 + x, y2: box.y2 + y },
-        board = toBoard(o)
-      return { board, box: moved, called: board.calls.some((c) => overlap(c.box, moved) > 0.1) }
-    })
+/** Maps a box of a result onto the first comparable results, correcting for each part's alignment shift. */
+export function findSameLocations(result: Result, box: Box, others: Result[]): Location[] {
+  const from = alignmentShift(result)
+  const comparable = others.filter((other) => isComparable(result, other)).slice(0, maxLocations)
+  return comparable.map((other) => {
+    const to = alignmentShift(other)
+    const dx = to.x - from.x
+    const dy = to.y - from.y
+    const shifted = { x1: box.x1 + dx, y1: box.y1 + dy, x2: box.x2 + dx, y2: box.y2 + dy }
+
+    const item = toReviewItem(other)
+    const called = item.defects.some(
+      (defect) => intersectionOverUnion(defect.box, shifted) > sameLocationIoU,
+    )
+    return { item, box: shifted, called }
+  })
 }

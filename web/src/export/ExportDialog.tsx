@@ -1,21 +1,20 @@
 import { useState, type FormEvent } from 'react'
-import { useStation } from '../app/context.ts'
-import { Dialog } from '../ui/Dialog.tsx'
-import { ask } from '../api/client.ts'
-import { useRequest } from '../ui/hooks.ts'
-import { apiFilter } from '../app/route.ts'
+import { fetchJSON } from '../api/http.ts'
+import { useApp } from '../app/context.ts'
+import { toApiFilter } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
+import { Dialog } from '../ui/Dialog.tsx'
+import { useRequest } from '../ui/hooks.ts'
 import { ignoredFilters } from './filters.ts'
 import './style.css'
-import { exportTexts } from './text.ts'
 
-const tableFormats = ['CSV', 'NDJSON', 'Parquet'],
-  labelFormats = ['COCO', 'YOLO']
-const names = ['line', 'station', 'recipe', 'lot', 'serial', 'defect_class'] as const,
-  times = ['from', 'to'] as const
+const tableFormats = ['CSV', 'NDJSON', 'Parquet']
+const labelFormats = ['COCO', 'YOLO']
+const textFields = ['line', 'station', 'recipe', 'lot', 'serial', 'defect_class'] as const
+const timeFields = ['from', 'to'] as const
 
 /** A time as an input of type datetime-local takes it. */
-function localTime(text: string | null): string {
+function toInputTime(text: string | null): string {
   const at = new Date(text ?? '')
   return Number.isNaN(at.getTime())
     ? ''
@@ -24,36 +23,37 @@ function localTime(text: string | null): string {
 
 /** The browser downloads the file itself: it streams to disk, and marks a download that broke off as failed. */
 async function download(url: string): Promise<void> {
-  if (!(await fetch(url, { method: 'HEAD' })).ok) await ask(url) // throws the node's reason
+  if (!(await fetch(url, { method: 'HEAD' })).ok) await fetchJSON(url) // throws the node's reason
   Object.assign(document.createElement('a'), { href: url, download: '' }).click()
 }
 
 /** Begins with the filters of the view behind it. Only those that it shows apply. */
 export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }) {
-  const x = exportTexts[useStation().language],
-    [table, setTable] = useState('parts'),
-    { busy, error, run } = useRequest()
-  const behind = route.view === 'thresholds' ? { recipe: route.path } : route.params
-  const filter = apiFilter(behind),
-    ignored = ignoredFilters(behind, table)
-  const submit = (e: FormEvent<HTMLFormElement>) => {
-    e.preventDefault()
+  const { t } = useApp()
+  const [table, setTable] = useState('parts')
+  const { busy, error, run } = useRequest()
+  const viewFilter = route.view === 'thresholds' ? { recipe: route.path } : route.params
+  const filter = toApiFilter(viewFilter)
+  const ignored = ignoredFilters(viewFilter, table)
+  const submit = (event: FormEvent<HTMLFormElement>) => {
+    event.preventDefault()
     const query = new URLSearchParams(
-      [...new FormData(e.currentTarget)]
+      [...new FormData(event.currentTarget)]
         .map(([name, value]) => [name, `${value}`.trim()])
         .filter(([, value]) => value),
     )
-    for (const name of times)
+    for (const name of timeFields) {
       if (query.has(name)) query.set(name, new Date(query.get(name)!).toISOString())
+    }
     run(() => download(`/v1/export/${table}?${query}`).then(onClose))
   }
   return (
-    <Dialog title={x.title} onClose={onClose} className="export" firm>
+    <Dialog title={t.export.title} onClose={onClose} className="export" persistent>
       <form onSubmit={submit}>
         <label>
-          {x.content}
-          <select value={table} onChange={(e) => setTable(e.target.value)}>
-            {Object.entries(x.tables).map(([value, title]) => (
+          {t.export.content}
+          <select value={table} onChange={(event) => setTable(event.target.value)}>
+            {Object.entries(t.export.tables).map(([value, title]) => (
               <option key={value} value={value}>
                 {title}
               </option>
@@ -61,29 +61,29 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
           </select>
         </label>
         <label>
-          {x.format}
+          {t.export.format}
           <select name="format">
-            {(table === 'labels' ? labelFormats : tableFormats).map((f) => (
-              <option key={f} value={f.toLowerCase()}>
-                {f}
+            {(table === 'labels' ? labelFormats : tableFormats).map((format) => (
+              <option key={format} value={format.toLowerCase()}>
+                {format}
               </option>
             ))}
           </select>
         </label>
-        {times.map((name) => (
+        {timeFields.map((name) => (
           <label key={name}>
-            {x[name]}
+            {t.export[name]}
             <input
               name={name}
               type="datetime-local"
               step="1"
-              defaultValue={localTime(filter.get(name))}
+              defaultValue={toInputTime(filter.get(name))}
             />
           </label>
         ))}
-        {names.map((name) => (
+        {textFields.map((name) => (
           <label key={name} hidden={name === 'defect_class' && table === 'parts'}>
-            {x[name]}
+            {t.export[name]}
             <input
               name={name}
               defaultValue={filter.get(name) ?? ''}
@@ -91,17 +91,17 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
             />
           </label>
         ))}
-        <p className="dim">{table === 'labels' ? x.aboutLabels : x.aboutTables}</p>
+        <p className="muted">{table === 'labels' ? t.export.aboutLabels : t.export.aboutTables}</p>
         {ignored.length > 0 && (
-          <p className="hint">{x.ignored(ignored.map((name) => x.filters[name]))}</p>
+          <p className="hint">{t.export.ignored(ignored.map((name) => t.export.filters[name]))}</p>
         )}
         {error && <p role="alert">{error}</p>}
         <div>
-          <button type="button" className="plain" onClick={onClose}>
-            {x.cancel}
+          <button type="button" className="button-secondary" onClick={onClose}>
+            {t.export.cancel}
           </button>
-          <button className="go" disabled={busy}>
-            {x.download}
+          <button className="button-primary" disabled={busy}>
+            {t.export.download}
           </button>
         </div>
       </form>

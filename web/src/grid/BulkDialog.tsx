@@ -1,9 +1,10 @@
 import { useState } from 'react'
-import { useStation } from '../app/context.ts'
-import { Dialog } from '../ui/Dialog.tsx'
 import type { BulkKind } from '../api/client.ts'
-import { newID } from '../state/outbox.ts'
+import { randomID } from '../api/id.ts'
+import { useApp } from '../app/context.ts'
+import { Dialog } from '../ui/Dialog.tsx'
 import { useRequest } from '../ui/hooks.ts'
+import { maxCommentLength } from '../ui/TextPrompt.tsx'
 import { wasShown, type Selection } from './selection.ts'
 
 interface Props {
@@ -14,12 +15,12 @@ interface Props {
   onDone(): void
 }
 
-/** Confirms a bulk decision. It is no form, so that the Enter of a barcode reader confirms nothing. */
+/** Confirms a bulk decision. It is not a form, so that the Enter of a barcode reader confirms nothing. */
 export function BulkDialog({ kind, selection, seen, onClose, onDone }: Props) {
-  const { t, s, station, engineer } = useStation(),
-    { busy, error, run } = useRequest()
-  const [id] = useState(newID),
-    [comment, setComment] = useState('')
+  const { t, snapshot, store, isEngineer } = useApp()
+  const { busy, error, run } = useRequest()
+  const [id] = useState(randomID)
+  const [comment, setComment] = useState('')
   const [results] = useState(() =>
     [...selection].map((entry) => ({
       id: entry[0],
@@ -27,12 +28,13 @@ export function BulkDialog({ kind, selection, seen, onClose, onDone }: Props) {
       shown: wasShown(seen, entry),
     })),
   )
-  const unseen = kind === 'judged_good' ? results.filter((r) => !r.shown).length : 0,
-    refused = unseen > 0 && !engineer
+  const unseen = kind === 'judged_good' ? results.filter((target) => !target.shown).length : 0
+  const refused = unseen > 0 && !isEngineer
+  const unseenHint = refused ? t.notShownOperator : t.notShownEngineer
   const label = unseen ? t.reason : t.note
   const record = () =>
     run(async () => {
-      await station.decideBulk(id, kind, comment.trim(), results)
+      await store.decideBulk(id, kind, comment.trim(), results)
       onDone()
     })
   return (
@@ -40,37 +42,35 @@ export function BulkDialog({ kind, selection, seen, onClose, onDone }: Props) {
       title={t.bulkTitle(t.bulk[kind], results.length)}
       onClose={onClose}
       className="small"
-      firm
+      persistent
     >
-      <p className="dim">{t.bulkMeans}</p>
-      {unseen > 0 && (
-        <p className="hint">{`${t.notShown(unseen)} ${refused ? t.notShownOperator : t.notShownEngineer}`}</p>
-      )}
+      <p className="muted">{t.bulkHint}</p>
+      {unseen > 0 && <p className="hint">{`${t.notShown(unseen)} ${unseenHint}`}</p>}
       {!refused && (
         <input
           aria-label={label}
           placeholder={label}
           value={comment}
-          maxLength={330}
+          maxLength={maxCommentLength}
           disabled={busy || !!error}
-          onChange={(e) => setComment(e.target.value)}
+          onChange={(event) => setComment(event.target.value)}
         />
       )}
       {busy && (
         <progress
           aria-label={t.record}
           max={results.length}
-          value={s.bulk.recorded + s.bulk.skipped}
+          value={snapshot.bulkProgress.recorded + snapshot.bulkProgress.skipped}
         />
       )}
       {error && <p role="alert">{`${t.bulkFailed} (${error})`}</p>}
       <div className="choices">
-        <button className="plain" disabled={busy} onClick={onClose}>
+        <button className="button-secondary" disabled={busy} onClick={onClose}>
           {error ? t.close : t.cancel}
         </button>
         {!refused && (
           <button
-            className="go"
+            className="button-primary"
             disabled={busy || (unseen > 0 && !comment.trim())}
             onClick={record}
           >

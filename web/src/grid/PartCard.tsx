@@ -1,15 +1,17 @@
 import { Check, Maximize2 } from 'lucide-react'
 import { useEffect, useRef, useState } from 'react'
-import type { Board, Call } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Crop, State } from '../review/QueueList.tsx'
-import { go, href } from '../app/route.ts'
-import { dwell } from '../state/display.ts'
+import { useApp } from '../app/context.ts'
+import { href, navigate } from '../app/route.ts'
+import { ItemStatus } from '../review/QueueList.tsx'
+import { minViewingTime } from '../state/display.ts'
+import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { findOpenDialog } from '../ui/Dialog.tsx'
+import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { usePendingImage } from '../viewer/useImage.ts'
-import { mostTiles, tileKey } from './selection.ts'
+import { maxTiles, tileKey } from './selection.ts'
 
 interface Props {
-  board: Board
+  item: ReviewItem
   span: number
   selected: boolean
   /** Absent: it cannot be selected, and a click opens it. */
@@ -18,43 +20,42 @@ interface Props {
 }
 
 /** One result with all its defects: a bulk decision is about whole parts. */
-export function Card({ board, span, selected, onToggle, onSeen }: Props) {
-  const {
-    t,
-    s: { scope },
-    station,
-  } = useStation()
-  usePendingImage(board)
-  const serial = board.result.frame?.serial || t.noSerial,
-    note = station.said(board).whole?.comment,
-    single = { ...scope.filter, id: board.id }
-  const calls = board.calls.length ? board.calls.slice(0, mostTiles) : [undefined]
+export function PartCard({ item, span, selected, onToggle, onSeen }: Props) {
+  const { t, snapshot, store } = useApp()
+  const { scope } = snapshot
+  usePendingImage(item)
+  const serial = item.result.frame?.serial || t.noSerial
+  const note = store.decisionsOf(item).whole?.comment
+  const singleViewParams = { ...scope.filter, id: item.id }
+  const isDone = scope.list !== 'results' && !store.needsReview(item)
+  const defects = item.defects.length ? item.defects.slice(0, maxTiles) : [undefined]
   return (
-    <div
-      className={scope.list === 'results' || station.waits(board) ? 'partcard' : 'partcard done'}
-      style={{ gridColumn: `span ${span}` }}
-    >
+    <div className={isDone ? 'part-card done' : 'part-card'} style={{ gridColumn: `span ${span}` }}>
       <button
         aria-label={serial}
         aria-pressed={onToggle && selected}
         style={{ gridTemplateColumns: `repeat(${span}, minmax(0, 1fr))` }}
-        onClick={(e) => (onToggle ? onToggle(e.shiftKey) : go(scope.list, single))}
+        onClick={(event) =>
+          onToggle ? onToggle(event.shiftKey) : navigate(scope.list, singleViewParams)
+        }
       >
-        {calls.map((c, i) => {
-          const key = tileKey(board.id, board.result.revision, i)
-          return <Tile key={key} board={board} call={c} onSeen={() => onSeen(key)} />
+        {defects.map((defect, i) => {
+          const key = tileKey(item.id, item.result.revision, i)
+          return <Tile key={key} item={item} defect={defect} onSeen={() => onSeen(key)} />
         })}
-        {onToggle && <i className="picked">{selected && <Check size={16} strokeWidth={3} />}</i>}
+        {onToggle && (
+          <i className="selection-mark">{selected && <Check size={16} strokeWidth={3} />}</i>
+        )}
       </button>
-      <a href={href(scope.list, single)} title={t.openPart}>
-        <span className="s serial">
+      <a href={href(scope.list, singleViewParams)} title={t.openPart}>
+        <span className="item-title serial">
           <span>
             <bdi>{serial}</bdi>
           </span>
-          {board.calls.length > mostTiles && <b>{`+${board.calls.length - mostTiles}`}</b>}
+          {item.defects.length > maxTiles && <b>{`+${item.defects.length - maxTiles}`}</b>}
         </span>
-        <span className="l">
-          <State board={board} />
+        <span className="item-row">
+          <ItemStatus item={item} />
           <Maximize2 className="end" size={14} />
         </span>
         {note && <q>{note}</q>}
@@ -63,40 +64,48 @@ export function Card({ board, span, selected, onToggle, onSeen }: Props) {
   )
 }
 
-function Tile({ board, call, onSeen }: { board: Board; call?: Call; onSeen(): void }) {
-  const { t, name } = useStation(),
-    element = useRef<HTMLSpanElement>(null),
-    [loaded, setLoaded] = useState(false)
+function Tile({
+  item,
+  defect,
+  onSeen,
+}: {
+  item: ReviewItem
+  defect?: CalledDefect
+  onSeen(): void
+}) {
+  const { t, classLabel } = useApp()
+  const element = useRef<HTMLSpanElement>(null)
+  const [loaded, setLoaded] = useState(false)
   useEffect(() => {
     if (!loaded) return
     let timer: ReturnType<typeof setTimeout>
     // Neither a hidden tab nor the cards behind a dialog count.
-    const look = () => {
+    const startTimer = () => {
       timer = setTimeout(
-        () => (document.hidden || document.querySelector('dialog:modal') ? look() : onSeen()),
-        dwell,
+        () => (document.hidden || findOpenDialog() ? startTimer() : onSeen()),
+        minViewingTime,
       )
     }
-    const threshold = 0.8,
-      watch = new IntersectionObserver(
-        (changes) => {
-          clearTimeout(timer)
-          if (changes.at(-1)!.intersectionRatio >= threshold) look()
-        },
-        { threshold },
-      )
-    watch.observe(element.current!)
+    const threshold = 0.8
+    const observer = new IntersectionObserver(
+      (changes) => {
+        clearTimeout(timer)
+        if (changes.at(-1)!.intersectionRatio >= threshold) startTimer()
+      },
+      { threshold },
+    )
+    observer.observe(element.current!)
     return () => {
-      watch.disconnect()
+      observer.disconnect()
       clearTimeout(timer)
     }
   }, [loaded])
   return (
     <span ref={element}>
-      <Crop board={board} box={call?.box} width={256} onLoad={() => setLoaded(true)} />
-      <span className="l">
-        <span>{call ? name(board, call.class) : t.whole}</span>
-        <span className="end">{call?.score.toFixed(2)}</span>
+      <Thumbnail item={item} box={defect?.box} width={256} onLoad={() => setLoaded(true)} />
+      <span className="item-row">
+        <span>{defect ? classLabel(item, defect.class) : t.wholeImage}</span>
+        <span className="end">{defect?.score.toFixed(2)}</span>
       </span>
     </span>
   )

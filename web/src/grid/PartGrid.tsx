@@ -1,90 +1,96 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'react'
 import { VList, type VListHandle } from 'virtua'
-import type { Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Empty } from '../review/EmptyState.tsx'
-import { Notice } from '../review/DecisionBar.tsx'
-import { node, type BulkKind } from '../api/client.ts'
+import { apiClient, type BulkKind } from '../api/client.ts'
+import { useApp } from '../app/context.ts'
+import { NoticeLine } from '../review/DecisionBar.tsx'
+import { EmptyState } from '../review/EmptyState.tsx'
+import { lastVisibleIndex, ListFooter } from '../review/QueueList.tsx'
+import type { ReviewItem } from '../state/item.ts'
 import { useRequest } from '../ui/hooks.ts'
-import { ListEnd } from '../review/QueueList.tsx'
 import { BulkDialog } from './BulkDialog.tsx'
-import { Card } from './PartCard.tsx'
-import { entryOf, rowsOf, selectAll, spanOf, wasShown, type Selection } from './selection.ts'
+import { PartCard } from './PartCard.tsx'
+import {
+  columnSpan,
+  packRows,
+  selectAll,
+  toSelectionEntry,
+  wasShown,
+  type Selection,
+} from './selection.ts'
 
 const tileWidth = 150 // CSS pixels, at least
 
 /** A list as a grid of defects. Cards that others decide stay in their place, so that nothing moves under a finger. */
-export function Grid() {
-  const { s, t, station, mayDecide } = useStation(),
-    { boards } = s.queue
-  const element = useRef<HTMLDivElement>(null),
-    list = useRef<VListHandle>(null),
-    anchor = useRef('')
-  const [columns, setColumns] = useState(1),
-    [selection, setSelection] = useState<Selection>(new Map()),
-    [seen, setSeen] = useState(new Set<string>())
+export function PartGrid() {
+  const { snapshot, t, store, canDecide } = useApp()
+  const { items } = snapshot.queue
+  const element = useRef<HTMLDivElement>(null)
+  const list = useRef<VListHandle>(null)
+  const anchor = useRef('')
+  const [columns, setColumns] = useState(1)
+  const [selection, setSelection] = useState<Selection>(new Map())
+  const [seen, setSeen] = useState(new Set<string>())
   useLayoutEffect(() => {
-    const watch = new ResizeObserver(([e]) =>
-      setColumns(Math.max(1, Math.floor(e.contentRect.width / tileWidth))),
+    const observer = new ResizeObserver(([entry]) =>
+      setColumns(Math.max(1, Math.floor(entry.contentRect.width / tileWidth))),
     )
-    watch.observe(element.current!)
-    return () => watch.disconnect()
+    observer.observe(element.current!)
+    return () => observer.disconnect()
   }, [])
-  const rows = useMemo(() => rowsOf(boards, columns), [boards, columns]),
-    deciding = mayDecide && s.scope.list !== 'results'
-  const toggle = (b: Board, range: boolean) => {
-    const to = boards.indexOf(b),
-      from = range ? boards.findIndex((x) => x.id === anchor.current) : -1,
-      next = new Map(selection)
-    for (const x of from < 0 ? [b] : boards.slice(Math.min(from, to), Math.max(from, to) + 1)) {
-      if (selection.has(b.id)) next.delete(x.id)
-      else if (station.waits(x)) next.set(...entryOf(x))
+  const rows = useMemo(() => packRows(items, columns), [items, columns])
+  const canSelect = canDecide && snapshot.scope.list !== 'results'
+  const toggle = (item: ReviewItem, range: boolean) => {
+    const to = items.indexOf(item)
+    const from = range ? items.findIndex((other) => other.id === anchor.current) : -1
+    const next = new Map(selection)
+    const affected = from < 0 ? [item] : items.slice(Math.min(from, to), Math.max(from, to) + 1)
+    for (const other of affected) {
+      if (selection.has(item.id)) next.delete(other.id)
+      else if (store.needsReview(other)) next.set(...toSelectionEntry(other))
     }
-    anchor.current = b.id
+    anchor.current = item.id
     setSelection(next)
   }
-  const scrolled = () => {
-    const row =
-      list.current &&
-      rows[list.current.findItemIndex(list.current.scrollOffset + list.current.viewportSize)]
-    if (row) void station.reached(boards.indexOf(row[0]))
+  const markSeen = (tile: string) =>
+    setSeen((all) => (all.has(tile) ? all : new Set(all).add(tile)))
+  const onScroll = () => {
+    const row = list.current && rows[lastVisibleIndex(list.current)]
+    if (row) store.dispatch({ type: 'listScrolled', index: items.indexOf(row[0]) })
   }
   return (
-    <div className="partgrid" ref={element}>
-      {boards.length ? (
+    <div className="part-grid" ref={element}>
+      {items.length ? (
         <>
-          <h1 className="unseen">{t.grid}</h1>
-          <VList ref={list} data={rows} className="partrows" onScroll={scrolled}>
+          <h1 className="visually-hidden">{t.grid}</h1>
+          <VList ref={list} data={rows} className="part-rows" onScroll={onScroll}>
             {(row) => (
               <div
                 key={row[0].id}
-                className="partrow"
+                className="part-row"
                 style={{ gridTemplateColumns: `repeat(${columns}, minmax(0, 1fr))` }}
               >
-                {row.map((b) => (
-                  <Card
-                    key={b.id}
-                    board={b}
-                    span={spanOf(b, columns)}
-                    selected={selection.has(b.id)}
-                    onToggle={deciding ? (range) => toggle(b, range) : undefined}
-                    onSeen={(tile) =>
-                      setSeen((all) => (all.has(tile) ? all : new Set(all).add(tile)))
-                    }
+                {row.map((item) => (
+                  <PartCard
+                    key={item.id}
+                    item={item}
+                    span={columnSpan(item, columns)}
+                    selected={selection.has(item.id)}
+                    onToggle={canSelect ? (range) => toggle(item, range) : undefined}
+                    onSeen={markSeen}
                   />
                 ))}
               </div>
             )}
           </VList>
-          <ListEnd />
+          <ListFooter />
         </>
       ) : (
-        <Empty />
+        <EmptyState />
       )}
-      {deciding ? (
+      {canSelect ? (
         <BulkBar selection={selection} seen={seen} onSelect={setSelection} />
       ) : (
-        <Notice />
+        <NoticeLine />
       )}
     </div>
   )
@@ -97,52 +103,60 @@ function BulkBar({
 }: {
   selection: Selection
   seen: Set<string>
-  onSelect(s: Selection): void
+  onSelect(selection: Selection): void
 }) {
-  const { s, t, station } = useStation(),
-    { busy, error, run } = useRequest(),
-    [kind, setKind] = useState<BulkKind>()
-  const shown = s.queue.boards
-    .filter((b) => station.waits(b) && !s.others.has(b.id))
-    .map(entryOf)
+  const { snapshot, t, store } = useApp()
+  const { busy, error, run } = useRequest()
+  const [kind, setKind] = useState<BulkKind>()
+  const shown = snapshot.queue.items
+    .filter((item) => store.needsReview(item) && !snapshot.claimedByOthers.has(item.id))
+    .map(toSelectionEntry)
     .filter((entry) => wasShown(seen, entry))
-  const decide = (k: BulkKind, style: string) => (
+  const decisionButton = (option: BulkKind, tone: string) => (
     <button
-      className={`key ${style}`}
+      className={`key-button ${tone}`}
       disabled={!selection.size || busy}
-      onClick={() => setKind(k)}
+      onClick={() => setKind(option)}
     >
-      {t.bulk[k]}
+      {t.bulk[option]}
     </button>
   )
   return (
-    <div className="keys bulk" role="toolbar" aria-label={t.keysDecide}>
-      <button className="plain" disabled={!shown.length} onClick={() => onSelect(new Map(shown))}>
+    <div className="decision-bar bulk" role="toolbar" aria-label={t.keysDecide}>
+      <button
+        className="button-secondary"
+        disabled={!shown.length}
+        onClick={() => onSelect(new Map(shown))}
+      >
         {t.selectShown(shown.length)}
       </button>
       <button
-        className="plain"
-        disabled={busy || !s.queue.boards.length}
-        onClick={() => run(async () => onSelect(await selectAll(node, s.scope)))}
+        className="button-secondary"
+        disabled={busy || !snapshot.queue.items.length}
+        onClick={() => run(async () => onSelect(await selectAll(apiClient, snapshot.scope)))}
       >
         {t.selectAll}
       </button>
-      <button className="plain" disabled={!selection.size} onClick={() => onSelect(new Map())}>
+      <button
+        className="button-secondary"
+        disabled={!selection.size}
+        onClick={() => onSelect(new Map())}
+      >
         {t.selectNone}
       </button>
       <b className="grow" role="status">
         {busy ? t.loading : error || t.selected(selection.size)}
       </b>
       <span className="choices">
-        {decide('judged_good', 'f')}
-        {decide('judged_bad', 'd')}
-        {decide('inconclusive', 's')}
-        <button className="key q" onClick={(e) => void station.undo(e.timeStamp)}>
+        {decisionButton('judged_good', 'good')}
+        {decisionButton('judged_bad', 'bad')}
+        {decisionButton('inconclusive', 'hold')}
+        <button className="key-button minor" onClick={(event) => store.undo(event.timeStamp)}>
           <kbd>U</kbd>
           {t.undo}
         </button>
       </span>
-      <Notice />
+      <NoticeLine />
       {kind && (
         <BulkDialog
           kind={kind}

@@ -1,56 +1,74 @@
 // What the grid lays out and selects.
-import { toBoard, type Board } from '../state/item.ts'
-import { matches, queryOf, type Scope } from '../state/lists.ts'
-import type { Node } from '../api/client.ts'
+import type { ApiClient } from '../api/client.ts'
+import { toReviewItem, type ReviewItem } from '../state/item.ts'
+import { matchesLocalFilter, queryOf, type Scope } from '../state/lists.ts'
 
-/** A card shows at most so many defects. A part with more never counts as shown. */
-export const mostTiles = 24
+/** A card shows at most this many defects. A part with more never counts as shown. */
+export const maxTiles = 24
 
 /** By result id: the state that was selected. The node skips a result that has changed since. */
-export type Selection = Map<string, { revision: string; calls: number; explained: boolean }>
+export type Selection = Map<
+  string,
+  { revision: string; defects: number; explainedByDefects: boolean }
+>
 
-export const entryOf = (b: Board) =>
-  [b.id, { revision: b.result.revision, calls: b.calls.length, explained: b.explained }] as const
+export const toSelectionEntry = (item: ReviewItem) =>
+  [
+    item.id,
+    {
+      revision: item.result.revision,
+      defects: item.defects.length,
+      explainedByDefects: item.explainedByDefects,
+    },
+  ] as const
 
-export const tileKey = (id: string, revision: string, call: number) => `${id} ${revision} ${call}`
+export const tileKey = (id: string, revision: string, defect: number) =>
+  `${id} ${revision} ${defect}`
 
 /**
- * Whether all that speaks against a result was on the screen. A thumbnail of a whole part shows too little to pass it,
+ * Whether everything that counts against a result was on the screen. A thumbnail of a whole part shows too little to pass it,
  * and no tile says that the image was refused or may be another part's.
  */
 export const wasShown = (
   seen: Set<string>,
-  [id, { revision, calls, explained }]: ReturnType<typeof entryOf>,
+  [id, { revision, defects, explainedByDefects }]: ReturnType<typeof toSelectionEntry>,
 ) =>
-  explained &&
-  calls > 0 &&
-  Array.from({ length: calls }).every((_, i) => seen.has(tileKey(id, revision, i)))
+  explainedByDefects &&
+  defects > 0 &&
+  Array.from({ length: defects }).every((_, i) => seen.has(tileKey(id, revision, i)))
 
 /** The columns that a card takes: one for each defect. */
-export const spanOf = (b: Board, columns: number) => Math.max(1, Math.min(b.calls.length, columns))
+export const columnSpan = (item: ReviewItem, columns: number) =>
+  Math.max(1, Math.min(item.defects.length, columns))
 
-export function rowsOf(boards: Board[], columns: number): Board[][] {
-  const rows: Board[][] = []
-  let free = 0
-  for (const b of boards) {
-    if (spanOf(b, columns) > free) {
+/** Next-fit packing: a card that does not fit starts a new row. */
+export function packRows(items: ReviewItem[], columns: number): ReviewItem[][] {
+  const rows: ReviewItem[][] = []
+  let freeColumns = 0
+  for (const item of items) {
+    if (columnSpan(item, columns) > freeColumns) {
       rows.push([])
-      free = columns
+      freeColumns = columns
     }
-    rows.at(-1)!.push(b)
-    free -= spanOf(b, columns)
+    rows.at(-1)!.push(item)
+    freeColumns -= columnSpan(item, columns)
   }
   return rows
 }
 
 /** Every result of a list, on all its pages. What arrives afterwards is not selected. */
-export async function selectAll(node: Pick<Node, 'list'>, scope: Scope): Promise<Selection> {
+export async function selectAll(
+  apiClient: Pick<ApiClient, 'listResults'>,
+  scope: Scope,
+): Promise<Selection> {
   const all: Selection = new Map()
-  let cursor = ''
+  let pageToken = ''
   do {
-    const page = await node.list(queryOf(scope), 1000, cursor)
-    for (const b of page.results.map(toBoard)) if (matches(b, scope.filter)) all.set(...entryOf(b))
-    cursor = page.nextPageToken
-  } while (cursor)
+    const page = await apiClient.listResults(queryOf(scope), 1000, pageToken)
+    for (const item of page.results.map(toReviewItem)) {
+      if (matchesLocalFilter(item, scope.filter)) all.set(...toSelectionEntry(item))
+    }
+    pageToken = page.nextPageToken
+  } while (pageToken)
   return all
 }

@@ -1,22 +1,33 @@
-// Which key asks for what. Letters go by their place on the keyboard, so they lie under the same fingers in every
-// layout.
+// Maps keys to commands. Letters go by their physical position, so they are the same in every keyboard layout.
+
+/** Commands that record something or open a dialog. No character of a barcode may run one. */
+const guardedCommands = [
+  'false_call',
+  'real',
+  'inconclusive',
+  'judged_good',
+  'judged_bad',
+  'undo',
+  'drawMissed',
+  'note',
+  'help',
+] as const
+
+/** The commands without an argument. */
+export type PlainCommand =
+  | (typeof guardedCommands)[number]
+  | 'flicker'
+  | 'difference'
+  | 'boxes'
+  | 'heatmap'
+  | 'fit'
+  | 'actualSize'
+  | 'adjustments'
+
 export type Command =
-  | {
-      do:
-        | 'false_call'
-        | 'real'
-        | 'inconclusive'
-        | 'judged_good'
-        | 'judged_bad'
-        | 'undo'
-        | 'note'
-        | 'escape'
-    }
-  | { do: 'call'; number: number }
-  | { do: 'step'; by: 1 | -1 }
-  | { do: 'board'; by: 1 | -1 }
-  | { do: 'reference' | 'difference' | 'boxes' | 'heatmap' | 'whole' | 'pixels' | 'light' | 'help' }
-  | { do: 'zoom'; by: 1 | -1 }
+  | { type: PlainCommand }
+  | { type: 'selectDefect'; number: number }
+  | { type: 'stepDefect' | 'stepItem' | 'zoom'; by: 1 | -1 }
 
 export type Key = Pick<
   KeyboardEvent,
@@ -31,72 +42,68 @@ export type Key = Pick<
   | 'keyCode'
 >
 
-const plain: Record<string, Command> = {
-  KeyF: { do: 'false_call' },
-  KeyD: { do: 'real' },
-  KeyS: { do: 'inconclusive' },
-  KeyU: { do: 'undo' },
-  KeyN: { do: 'note' },
-  KeyE: { do: 'escape' },
-  ArrowLeft: { do: 'step', by: -1 },
-  ArrowRight: { do: 'step', by: 1 },
-  ArrowUp: { do: 'board', by: -1 },
-  ArrowDown: { do: 'board', by: 1 },
-  Space: { do: 'reference' },
-  KeyX: { do: 'difference' },
-  KeyB: { do: 'boxes' },
-  KeyH: { do: 'heatmap' },
-  Digit0: { do: 'whole' },
-  Numpad0: { do: 'whole' },
-  KeyZ: { do: 'pixels' },
-  KeyL: { do: 'light' },
-}
-const shifted: Record<string, Command> = { KeyF: { do: 'judged_good' }, KeyD: { do: 'judged_bad' } }
+/** The keyCode of a key that an input method editor is processing. */
+export const imeKeyCode = 229
 
-/** These may go on while the key is held. Every other one happens once: a key that is held decides nothing. */
-const repeats = new Set(['step', 'board', 'zoom'])
-
-/** The command of a key, or nothing: where the key means nothing here, or belongs to an input method that composes. */
-export function command(e: Key): Command | undefined {
-  if (e.isComposing || e.keyCode === 229 || e.ctrlKey || e.altKey || e.metaKey) return
-  const c = named(e)
-  return c && e.repeat && !repeats.has(c.do) ? undefined : c
+const unshiftedKeys: Record<string, Command> = {
+  KeyF: { type: 'false_call' },
+  KeyD: { type: 'real' },
+  KeyS: { type: 'inconclusive' },
+  KeyU: { type: 'undo' },
+  KeyN: { type: 'note' },
+  KeyE: { type: 'drawMissed' },
+  ArrowLeft: { type: 'stepDefect', by: -1 },
+  ArrowRight: { type: 'stepDefect', by: 1 },
+  ArrowUp: { type: 'stepItem', by: -1 },
+  ArrowDown: { type: 'stepItem', by: 1 },
+  Space: { type: 'flicker' },
+  KeyX: { type: 'difference' },
+  KeyB: { type: 'boxes' },
+  KeyH: { type: 'heatmap' },
+  Digit0: { type: 'fit' },
+  Numpad0: { type: 'fit' },
+  KeyZ: { type: 'actualSize' },
+  KeyL: { type: 'adjustments' },
 }
 
-function named(e: Key): Command | undefined {
-  // These lie at another place in every layout, some of them behind Shift.
-  if (e.key === '?') return { do: 'help' }
-  if (e.key === '+' || e.code === 'Equal' || e.code === 'NumpadAdd') return { do: 'zoom', by: 1 }
-  if (e.key === '-' || e.code === 'Minus' || e.code === 'NumpadSubtract')
-    return { do: 'zoom', by: -1 }
-  if (e.shiftKey) return shifted[e.code]
-  const digit = /^(?:Digit|Numpad)([1-9])$/.exec(e.code)
-  return digit ? { do: 'call', number: Number(digit[1]) } : plain[e.code]
+const shiftedKeys: Record<string, Command> = {
+  KeyF: { type: 'judged_good' },
+  KeyD: { type: 'judged_bad' },
 }
 
-const guarded = new Set([
-  'false_call',
-  'real',
-  'inconclusive',
-  'judged_good',
-  'judged_bad',
-  'undo',
-  'escape',
-  'note',
-  'help',
-])
+/** Only these repeat while a key is held, so a held key decides nothing. */
+const repeatableCommands = new Set<Command['type']>(['stepDefect', 'stepItem', 'zoom'])
 
-/** Whether a command records something or opens a dialog: no character of a barcode may do that. */
-export const isGuarded = (c: Command) => guarded.has(c.do)
+/** The command of a key. Browser shortcuts and the keys of an input method have none. */
+export function commandFor(key: Key): Command | undefined {
+  if (key.isComposing || key.keyCode === imeKeyCode || key.ctrlKey || key.altKey || key.metaKey) {
+    return
+  }
+  const command = lookUp(key)
+  return command && key.repeat && !repeatableCommands.has(command.type) ? undefined : command
+}
+
+function lookUp({ key, code, shiftKey }: Key): Command | undefined {
+  // These characters have another position in every layout, and some need Shift.
+  if (key === '?') return { type: 'help' }
+  if (key === '+' || code === 'Equal' || code === 'NumpadAdd') return { type: 'zoom', by: 1 }
+  if (key === '-' || code === 'Minus' || code === 'NumpadSubtract') return { type: 'zoom', by: -1 }
+  if (shiftKey) return shiftedKeys[code]
+
+  const digit = /^(?:Digit|Numpad)([1-9])$/.exec(code)
+  return digit ? { type: 'selectDefect', number: Number(digit[1]) } : unshiftedKeys[code]
+}
+
+export const isGuarded = (command: Command) => guardedCommands.some((type) => type === command.type)
 
 type Target = { tagName?: string; isContentEditable?: boolean } | null
 
-export const isField = (target: Target) =>
+export const isFormField = (target: Target) =>
   !!target?.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target?.tagName ?? '')
 
-/** Whether a key pressed there is the page's: not one that writes into a field, or presses the button that has the focus. */
-export function isOurs(target: Target, code: string): boolean {
-  const tag = target?.tagName ?? ''
-  if (isField(target)) return false
-  return !(/^(BUTTON|A|SUMMARY)$/.test(tag) && (code === 'Space' || code === 'Enter'))
+/** Whether a key may be a shortcut: it neither types into a field nor presses the focused button. */
+export function allowsShortcut(target: Target, code: string): boolean {
+  const isButton = /^(BUTTON|A|SUMMARY)$/.test(target?.tagName ?? '')
+  const pressesButton = isButton && (code === 'Space' || code === 'Enter')
+  return !isFormField(target) && !pressesButton
 }

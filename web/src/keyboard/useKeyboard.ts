@@ -1,68 +1,78 @@
-import { useEffect, useRef } from 'react'
-import { command, isField, isGuarded, isOurs, type Command } from './commands.ts'
+import { useEffect } from 'react'
+import { findOpenDialog } from '../ui/Dialog.tsx'
+import { useLatest } from '../ui/hooks.ts'
+import { allowsShortcut, commandFor, isFormField, isGuarded, type Command } from './commands.ts'
 import { ScanFilter } from './scanner.ts'
-import type { Station } from '../state/store.ts'
 
 interface Handlers {
-  /** at: when the key was pressed, on the clock of performance.now. */
-  obey(c: Command, at: number): void
-  cancel(): void
-  scan(code: string): void
-  /** Space is no longer held. */
-  release(): void
+  /** at: when the key was pressed, by performance.now(). */
+  onCommand(command: Command, at: number): void
+  onScan(code: string): void
+  onEscape(): void
+  onSpaceReleased(): void
+  /** Several keys came too fast to be meant, and were no barcode. */
+  onKeysIgnored(): void
 }
 
-const openDialog = () => document.querySelector('dialog:modal')
-
-/** Leads every key outside a text field through the scan filter, in dialogs too. */
-export function useKeys(station: Station, handlers: Handlers): void {
-  const latest = useRef(handlers)
-  latest.current = handlers
+/** Passes every key outside a form field through the scan filter, in dialogs too. */
+export function useKeyboard(handlers: Handlers): void {
+  const latest = useLatest(handlers)
   useEffect(() => {
     const filter = new ScanFilter({
-      scan(code) {
-        if (!openDialog()) latest.current.scan(code)
+      onScan(code) {
+        if (!findOpenDialog()) latest.current.onScan(code)
       },
-      ignored: () => station.tell('tooFast'),
+      onIgnored: () => latest.current.onKeysIgnored(),
     })
-    const down = (e: KeyboardEvent) => {
-      const target = e.target as HTMLElement,
-        dialog = openDialog()
-      if (isField(target)) return
-      if (e.key === 'Enter' || e.key === 'Tab') {
-        if (filter.terminate(e.timeStamp) || (e.repeat && e.key === 'Enter')) e.preventDefault()
+
+    function onKeyDown(event: KeyboardEvent): void {
+      const target = event.target as HTMLElement
+      if (isFormField(target)) return
+      if (event.key === 'Enter' || event.key === 'Tab') {
+        const endsCode = filter.terminate(event.timeStamp)
+        if (endsCode || (event.repeat && event.key === 'Enter')) event.preventDefault()
         return
       }
-      if (e.code === 'Escape') latest.current.cancel()
-      const c = command(e),
-        ours = !dialog && isOurs(target, e.code)
-      if (ours && (c || e.code === 'Space')) e.preventDefault() // also while Space is held: the page must not scroll
-      const action =
-        c &&
-        (() => {
-          if (ours && !openDialog()) latest.current.obey(c, e.timeStamp)
-          else if (c.do === 'call')
-            dialog?.querySelector<HTMLElement>(`[data-number="${c.number}"]`)?.click()
+      if (event.code === 'Escape') latest.current.onEscape()
+
+      const dialog = findOpenDialog()
+      const command = commandFor(event)
+      const isShortcut = !dialog && allowsShortcut(target, event.code)
+      // A held Space has no command, but must not scroll the page.
+      if (isShortcut && (command || event.code === 'Space')) event.preventDefault()
+
+      const run = (chosen: Command) => {
+        if (isShortcut && !findOpenDialog()) latest.current.onCommand(chosen, event.timeStamp)
+        else if (chosen.type === 'selectDefect') {
+          dialog?.querySelector<HTMLElement>(`[data-number="${chosen.number}"]`)?.click()
+        }
+      }
+      const action = command && (() => run(command))
+      const guarded = !!command && (!!dialog || isGuarded(command))
+      const isCharacter = event.key.length === 1 && !event.ctrlKey && !event.metaKey
+      if (!event.repeat && (guarded || isCharacter)) {
+        const isInCode = filter.press({
+          character: event.key,
+          at: event.timeStamp,
+          action,
+          guarded,
         })
-      const guarded = !!c && (!!dialog || isGuarded(c))
-      if (!e.repeat && (guarded || (e.key.length === 1 && !e.ctrlKey && !e.metaKey))) {
-        if (filter.press({ character: e.key, at: e.timeStamp, action, guarded })) e.preventDefault()
+        if (isInCode) event.preventDefault()
       } else if (action) {
-        filter.flush() // a decision that is held back belongs to the board that an arrow key leaves
+        filter.flush() // a delayed decision belongs to the item that an arrow key is about to leave
         action()
       }
     }
-    const release = () => latest.current.release()
-    const up = (e: KeyboardEvent) => {
-      if (e.code === 'Space') release()
+
+    function onKeyUp(event: KeyboardEvent): void {
+      if (event.code === 'Space') latest.current.onSpaceReleased()
     }
-    addEventListener('keydown', down)
-    addEventListener('keyup', up)
-    addEventListener('blur', release)
-    return () => {
-      removeEventListener('keydown', down)
-      removeEventListener('keyup', up)
-      removeEventListener('blur', release)
-    }
-  }, [station])
+
+    const unmounted = new AbortController()
+    const { signal } = unmounted
+    addEventListener('keydown', onKeyDown, { signal })
+    addEventListener('keyup', onKeyUp, { signal })
+    addEventListener('blur', () => latest.current.onSpaceReleased(), { signal })
+    return () => unmounted.abort()
+  }, [latest])
 }

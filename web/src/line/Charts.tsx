@@ -1,19 +1,26 @@
 import type { CSSProperties, ReactNode } from 'react'
+import { useApp } from '../app/context.ts'
 import type { Params } from '../app/route.ts'
 import type { Group, LineData } from './api.ts'
-import { allParts, clock, dateAndClock, images, percent, undecided } from './format.ts'
-import { useText } from './text.ts'
+import {
+  formatClock,
+  formatDateAndClock,
+  formatPercent,
+  imagesLink,
+  partCount,
+  undecided,
+} from './format.ts'
 
 /** A week's hours fit. */
 const maxSamples = 170
 
 /** An axis of shares with round ticks. */
-function axis(values: number[]) {
-  const least = Math.min(...values),
-    most = Math.max(...values)
-  const step = [1, 2, 5, 10, 20, 50, 100, 200].find((s) => 4 * s >= 1000 * (most - least)) ?? 250 // per mille
-  const low = Math.min(Math.floor((1000 * least) / step) * step, 1000 - step),
-    high = Math.max(Math.ceil((1000 * most) / step) * step, low + step)
+function shareAxis(values: number[]) {
+  const min = Math.min(...values)
+  const max = Math.max(...values)
+  const step = [1, 2, 5, 10, 20, 50, 100, 200].find((s) => 4 * s >= 1000 * (max - min)) ?? 250 // per mille
+  const low = Math.min(Math.floor((1000 * min) / step) * step, 1000 - step)
+  const high = Math.max(Math.ceil((1000 * max) / step) * step, low + step)
   const y = (share: number) => (100 * (1000 * share - low)) / (high - low)
   return {
     y,
@@ -29,12 +36,12 @@ function axis(values: number[]) {
 interface PlotProps {
   data: LineData
   samples: Group[]
-  scale: ReturnType<typeof axis>
+  scale: ReturnType<typeof shareAxis>
   centre: number
   filter?: Params
   maxLabels: number
-  describe(g: Group): string
-  draw(g: Group): ReactNode
+  describe(group: Group): string
+  draw(group: Group): ReactNode
   children?: ReactNode
 }
 
@@ -50,67 +57,72 @@ function Plot({
   draw,
   children,
 }: PlotProps) {
-  const l = useText(),
-    byLot = data.by === 'lot',
-    every = Math.ceil(samples.length / maxLabels)
-  if (!samples.length) return <p className="dim">{l.nothing}</p>
-  const name = (g: Group) =>
-    byLot ? (g.lot ?? l.noLot) : data.period === 'week' ? g.from.slice(5, 10) : clock(g.from)
+  const { t } = useApp()
+  const byLot = data.by === 'lot'
+  const every = Math.ceil(samples.length / maxLabels)
+  if (!samples.length) return <p className="muted">{t.statistics.noParts}</p>
+  const name = (group: Group) => {
+    if (byLot) return group.lot ?? t.statistics.noLot
+    return data.period === 'week' ? group.from.slice(5, 10) : formatClock(group.from)
+  }
   return (
-    <div className="ln-plot">
+    <div className="line-plot">
       {scale.ticks.map((v) => (
-        <span key={v} className="ln-tick" style={scale.at(v)}>
+        <span key={v} className="line-tick" style={scale.at(v)}>
           <span>{`${+(100 * v).toFixed(1)} %`}</span>
         </span>
       ))}
-      {samples.map((g, i) => {
-        const title = `${byLot ? name(g) : dateAndClock(g.from)}: ${describe(g)}`
+      {samples.map((group, i) => {
+        const title = `${byLot ? name(group) : formatDateAndClock(group.from)}: ${describe(group)}`
         return (
           <a
-            key={g.from + g.lot}
-            href={images(data, { ...filter, from: g.from, to: g.to, lot: g.lot })}
+            key={group.from + group.lot}
+            href={imagesLink(data, { ...filter, from: group.from, to: group.to, lot: group.lot })}
             title={title}
             aria-label={title}
           >
-            {draw(g)}
+            {draw(group)}
             {i % every === 0 && (
-              <span className="ln-label" style={{ maxWidth: `${100 * every}%` }}>
-                {name(g)}
+              <span className="line-label" style={{ maxWidth: `${100 * every}%` }}>
+                {name(group)}
               </span>
             )}
           </a>
         )
       })}
-      <span className="ln-tick ln-centre" style={scale.at(centre)} />
+      <span className="line-tick line-centre" style={scale.at(centre)} />
       {children}
     </div>
   )
 }
 
 export function YieldChart({ data }: { data: LineData }) {
-  const l = useText(),
-    overall = data.samples.total.firstPassYield,
-    centre = overall ?? 1
-  const samples = data.samples.groups.filter((g) => g.firstPassYield !== null).slice(-maxSamples)
-  const scale = axis([centre, 1, ...samples.map((g) => g.firstPassYield!)])
+  const { t } = useApp()
+  const overall = data.samples.total.firstPassYield
+  const centre = overall ?? 1
+  const samples = data.samples.groups
+    .filter((group) => group.firstPassYield !== null)
+    .slice(-maxSamples)
+  const describe = ({ firstPassYield, yieldAfterReview, parts }: Group) =>
+    `${formatPercent(firstPassYield)} (${t.statistics.outOf(parts.firstPass, parts.firstRuns)}), ` +
+    `${t.statistics.afterReview} ${formatPercent(yieldAfterReview)}`
+  const scale = shareAxis([centre, 1, ...samples.map((group) => group.firstPassYield!)])
   return (
-    <section className="ln-card">
-      <div className="ln-row">
-        <h2>{l.firstPass}</h2>
-        <span>{l.overall(percent(overall))}</span>
+    <section className="line-card">
+      <div className="line-row">
+        <h2>{t.statistics.firstPass}</h2>
+        <span>{t.statistics.overall(formatPercent(overall))}</span>
       </div>
       <Plot
         {...{ data, samples, scale, centre }}
         maxLabels={6}
-        describe={(g) =>
-          `${percent(g.firstPassYield)} (${l.some(g.parts.firstPass, g.parts.firstRuns)}), ${l.afterReview} ${percent(g.yieldAfterReview)}`
-        }
+        describe={describe}
         draw={({ firstPassYield: v }) => (
           <i
-            className={`ln-bar ${v! < centre ? 'ln-real' : 'ln-fine'}`}
+            className={`line-bar ${v! < centre ? 'line-real' : 'line-good'}`}
             style={scale.between(v!, centre)}
           >
-            {samples.length <= 10 && <span>{percent(v).replace(' %', '')}</span>}
+            {samples.length <= 10 && <span>{formatPercent(v).replace(' %', '')}</span>}
           </i>
         )}
       />
@@ -119,61 +131,75 @@ export function YieldChart({ data }: { data: LineData }) {
 }
 
 export function ControlChart({ data }: { data: LineData }) {
-  const l = useText(),
-    { failedShare } = data.samples.total,
-    centre = failedShare ?? 0
-  const all = data.samples.groups.filter((g) => g.limits),
-    samples = all.slice(-maxSamples)
-  const atWorst = (g: Group) => (g.parts.fail + undecided(g)) / allParts(g)
-  const scale = axis([0, ...samples.flatMap((g) => [atWorst(g), g.limits!.upper])])
-  const describe = (g: Group) =>
-    `${percent(g.failedShare)} (${l.some(g.parts.fail, allParts(g))}), ${undecided(g)} ${l.undecided}, ` +
-    `${g.limits!.beyond ? l.beyond : l.limits} ${percent(g.limits!.lower)} – ${percent(g.limits!.upper)}`
+  const { t } = useApp()
+  const { failedShare } = data.samples.total
+  const centre = failedShare ?? 0
+  const all = data.samples.groups.filter((group) => group.limits)
+  const samples = all.slice(-maxSamples)
+  const worstCaseShare = (group: Group) => (group.parts.fail + undecided(group)) / partCount(group)
+  const scale = shareAxis([
+    0,
+    ...samples.flatMap((group) => [worstCaseShare(group), group.limits!.upper]),
+  ])
+  const describe = (group: Group) => {
+    const { lower, upper, beyond } = group.limits!
+    const failed = t.statistics.outOf(group.parts.fail, partCount(group))
+    return [
+      `${formatPercent(group.failedShare)} (${failed})`,
+      `${undecided(group)} ${t.statistics.undecided}`,
+      `${beyond ? t.statistics.beyond : t.statistics.limits} ${formatPercent(lower)} – ${formatPercent(upper)}`,
+    ].join(', ')
+  }
   return (
-    <section className="ln-card ln-control">
-      <div className="ln-row">
-        <h2>{l.control}</h2>
+    <section className="line-card line-control">
+      <div className="line-row">
+        <h2>{t.statistics.control}</h2>
         <span>
-          {l.centre(percent(failedShare)) +
-            (all.length > maxSamples ? ` · ${l.lastSamples(maxSamples)}` : '')}
+          {t.statistics.centre(formatPercent(failedShare)) +
+            (all.length > maxSamples ? ` · ${t.statistics.lastSamples(maxSamples)}` : '')}
         </span>
       </div>
       <Plot
         {...{ data, samples, scale, centre, describe }}
         maxLabels={12}
         filter={{ verdict: 'FAIL' }}
-        draw={(g) => (
+        draw={(group) => (
           <>
-            <i className="ln-limits" style={scale.between(g.limits!.lower, g.limits!.upper)} />
             <i
-              className="ln-whisker ln-undecided"
-              style={scale.between(g.failedShare!, atWorst(g))}
+              className="line-limits"
+              style={scale.between(group.limits!.lower, group.limits!.upper)}
             />
             <i
-              className={`ln-point ${g.limits!.beyond ? 'ln-beyond' : 'ln-fine'}`}
-              style={scale.at(g.failedShare!)}
+              className="line-whisker line-undecided"
+              style={scale.between(group.failedShare!, worstCaseShare(group))}
+            />
+            <i
+              className={`line-point ${group.limits!.beyond ? 'line-beyond' : 'line-good'}`}
+              style={scale.at(group.failedShare!)}
             />
           </>
         )}
       >
         <svg viewBox={`0 0 ${samples.length} 100`} preserveAspectRatio="none" aria-hidden="true">
           <polyline
-            points={samples.map((g, i) => `${i + 0.5},${100 - scale.y(g.failedShare!)}`).join(' ')}
+            points={samples
+              .map((group, i) => `${i + 0.5},${100 - scale.y(group.failedShare!)}`)
+              .join(' ')}
           />
         </svg>
       </Plot>
-      <ul className="ln-legend">
+      <ul className="line-legend">
         <li>
-          <i className="ln-limits" />
-          <span>{l.limits}</span>
+          <i className="line-limits" />
+          <span>{t.statistics.limits}</span>
         </li>
         <li>
-          <i className="ln-beyond" />
-          <span>{`${l.beyond}: ${samples.filter((g) => g.limits!.beyond).length}`}</span>
+          <i className="line-beyond" />
+          <span>{`${t.statistics.beyond}: ${samples.filter((group) => group.limits!.beyond).length}`}</span>
         </li>
         <li>
-          <i className="ln-undecided" />
-          <span>{l.ifFailed}</span>
+          <i className="line-undecided" />
+          <span>{t.statistics.ifFailed}</span>
         </li>
       </ul>
     </section>

@@ -1,8 +1,9 @@
 import { useState } from 'react'
-import { viewURL } from '../api/client.ts'
+import { previewURL, templateURL } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
 import type { Group, LineData } from './api.ts'
-import { byImage, count, images } from './format.ts'
-import { useClassName, useText } from './text.ts'
+import { formatCount, groupByImage, imagesLink } from './format.ts'
+import { useClassLabel } from './useClassLabel.ts'
 
 /** Each outcome with the decision filter that lists it. */
 const outcomes = [
@@ -12,57 +13,62 @@ const outcomes = [
   ['missed', 'escape'],
 ] as const
 
-const allDefects = (g: Group) => g.called + g.defects.missed
+const defectCount = (group: Group) => group.called + group.defects.missed
 
 export function Pareto({ data }: { data: LineData }) {
-  const l = useText(),
-    name = useClassName(data.recipes),
-    most = Math.max(...data.classes.map(allDefects))
+  const { t } = useApp()
+  const name = useClassLabel(data.recipes)
+  const max = Math.max(...data.classes.map(defectCount))
   return (
-    <section className="ln-card">
-      <h2>{l.pareto}</h2>
+    <section className="line-card">
+      <h2>{t.statistics.pareto}</h2>
       {!data.classes.length ? (
-        <p className="dim">{l.noDefects}</p>
+        <p className="muted">{t.statistics.noDefects}</p>
       ) : (
-        <table className="ln-pareto">
+        <table className="line-pareto">
           <thead>
             <tr>
               <td />
               <td />
-              {outcomes.map(([o]) => (
-                <th key={o} scope="col">
-                  <i className={`ln-${o}`} />
-                  <span>{l[o]}</span>
+              {outcomes.map(([outcome]) => (
+                <th key={outcome} scope="col">
+                  <i className={`line-${outcome}`} />
+                  <span>{t.statistics[outcome]}</span>
                 </th>
               ))}
             </tr>
           </thead>
           <tbody>
-            {data.classes.map((g) => (
-              <tr key={`${g.class} ${g.code}`}>
+            {data.classes.map((group) => (
+              <tr key={`${group.class} ${group.code}`}>
                 <th scope="row">
                   <a
-                    href={images(data, { class: g.class, decision: g.called ? '' : 'escape' })}
-                  >{`${name(g.class)} ${g.code ?? ''}`}</a>
+                    href={imagesLink(data, {
+                      class: group.class,
+                      decision: group.called ? '' : 'escape',
+                    })}
+                  >{`${name(group.class)} ${group.code ?? ''}`}</a>
                 </th>
                 <td>
                   <div>
                     {outcomes.map(
-                      ([o]) =>
-                        g.defects[o] > 0 && (
+                      ([outcome]) =>
+                        group.defects[outcome] > 0 && (
                           <i
-                            key={o}
-                            className={`ln-${o}`}
-                            style={{ width: `${(100 * g.defects[o]) / most}%` }}
+                            key={outcome}
+                            className={`line-${outcome}`}
+                            style={{ width: `${(100 * group.defects[outcome]) / max}%` }}
                           />
                         ),
                     )}
                   </div>
                 </td>
-                {outcomes.map(([o, decision]) => (
-                  <td key={o}>
-                    {g.defects[o] ? (
-                      <a href={images(data, { class: g.class, decision })}>{count(g.defects[o])}</a>
+                {outcomes.map(([outcome, decision]) => (
+                  <td key={outcome}>
+                    {group.defects[outcome] ? (
+                      <a href={imagesLink(data, { class: group.class, decision })}>
+                        {formatCount(group.defects[outcome])}
+                      </a>
                     ) : (
                       '0'
                     )}
@@ -77,72 +83,78 @@ export function Pareto({ data }: { data: LineData }) {
   )
 }
 
-/** The template that a location lies on, else a recent image of the same kind. */
-function background(data: LineData, g: Group): string | undefined {
-  const key = g.reference ?? g.view ?? '',
-    recipe = data.recipes.find((r) => r.ref.name === g.recipe),
-    path = encodeURIComponent
-  if (recipe?.references.includes(key))
-    return `/v1/recipes/${path(recipe.ref.name)}/revisions/${recipe.ref.revision}/references/${path(key)}/view?width=512`
-  const like = data.stations
-    .find((s) => s.name === g.station)
+/** The template that a location is on, else a recent image of the same kind. */
+function backgroundURL(data: LineData, group: Group): string | undefined {
+  const key = group.reference ?? group.view ?? ''
+  const recipe = data.recipes.find((r) => r.ref.name === group.recipe)
+
+  if (recipe?.references.includes(key)) return `${templateURL(recipe.ref, key)}/view?width=512`
+  const similar = data.stations
+    .find((s) => s.name === group.station)
     ?.frames.find(
       ({ frame, image }) =>
         image?.state === 'IMAGE_STATE_KEPT' &&
-        frame?.recipe === g.recipe &&
-        frame?.view === (g.view ?? ''),
+        frame?.recipe === group.recipe &&
+        frame?.view === (group.view ?? ''),
     )
-  return like && viewURL(like.id, 512)
+  return similar && previewURL(similar.id, 512)
 }
 
 export function DefectMap({ data }: { data: LineData }) {
-  const l = useText(),
-    name = useClassName(data.recipes),
-    [chosen, choose] = useState('')
-  const all = byImage(data.locations)
-  if (!all.length)
+  const { t } = useApp()
+  const name = useClassLabel(data.recipes)
+  const [chosen, choose] = useState('')
+  const all = groupByImage(data.locations)
+  if (!all.length) {
     return (
-      <section className="ln-card">
-        <h2>{l.map}</h2>
-        <p className="dim">{l.noDefects}</p>
+      <section className="line-card">
+        <h2>{t.statistics.map}</h2>
+        <p className="muted">{t.statistics.noDefects}</p>
       </section>
     )
-  const [shown, groups] = all.find(([image]) => image === chosen) ?? all[0],
-    src = background(data, groups[0])
-  const spots = groups.map((g) => {
-    const { x1, y1, x2, y2 } = g.area!,
-      { station, recipe, view, reference } = g,
-      area = [x1, y1, x2, y2].join()
+  }
+  const [shown, groups] = all.find(([image]) => image === chosen) ?? all[0]
+  const src = backgroundURL(data, groups[0])
+  const spots = groups.map((group) => {
+    const { x1, y1, x2, y2 } = group.area!
+    const { station, recipe, view, reference } = group
+    const area = [x1, y1, x2, y2].join()
     return {
-      title: `${count(allDefects(g))} × ${name(g.class)}`,
+      title: `${formatCount(defectCount(group))} × ${name(group.class)}`,
       detail:
         `x ${Math.round(50 * (x1 + x2))} %, y ${Math.round(50 * (y1 + y2))} % · ` +
         outcomes
-          .filter(([o]) => g.defects[o])
-          .map(([o]) => `${count(g.defects[o])} ${l[o]}`)
+          .filter(([outcome]) => group.defects[outcome])
+          .map(([outcome]) => `${formatCount(group.defects[outcome])} ${t.statistics[outcome]}`)
           .join(', '),
-      link: images(data, {
+      link: imagesLink(data, {
         station,
         recipe,
         view,
         reference,
-        class: g.class,
+        class: group.class,
         area,
-        decision: g.called ? '' : 'escape',
+        decision: group.called ? '' : 'escape',
       }),
-      outcome: (['real', 'missed', 'undecided'] as const).find((o) => g.defects[o]) ?? 'falseCalls',
+      outcome:
+        (['real', 'missed', 'undecided'] as const).find((outcome) => group.defects[outcome]) ??
+        'falseCalls',
       style: {
         left: `${50 * (x1 + x2)}%`,
         top: `${50 * (y1 + y2)}%`,
-        width: 8 + 16 * Math.sqrt(allDefects(g) / Math.max(5, allDefects(groups[0]))),
+        width: 8 + 16 * Math.sqrt(defectCount(group) / Math.max(5, defectCount(groups[0]))),
       },
     }
   })
   return (
-    <section className="ln-card">
-      <div className="ln-row">
-        <h2>{l.map}</h2>
-        <select aria-label={l.image} value={shown} onChange={(e) => choose(e.target.value)}>
+    <section className="line-card">
+      <div className="line-row">
+        <h2>{t.statistics.map}</h2>
+        <select
+          aria-label={t.statistics.image}
+          value={shown}
+          onChange={(event) => choose(event.target.value)}
+        >
           {all
             .map(([image]) => image)
             .sort()
@@ -153,13 +165,13 @@ export function DefectMap({ data }: { data: LineData }) {
             ))}
         </select>
       </div>
-      <div className="ln-map">
+      <div className="line-map">
         <div>
           {src && <img alt="" src={src} />}
           {spots.map((s) => (
             <a
               key={s.link}
-              className={`ln-${s.outcome}`}
+              className={`line-${s.outcome}`}
               style={s.style}
               href={s.link}
               title={`${s.title}: ${s.detail}`}
@@ -171,7 +183,7 @@ export function DefectMap({ data }: { data: LineData }) {
             <li key={s.link}>
               <a href={s.link}>
                 <b>{s.title}</b>
-                <small className="dim">{s.detail}</small>
+                <small className="muted">{s.detail}</small>
               </a>
             </li>
           ))}

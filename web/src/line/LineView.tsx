@@ -1,42 +1,44 @@
 import { ChevronLeft, ChevronRight, Printer } from 'lucide-react'
-import { useStation } from '../app/context.ts'
-import { usePolled } from '../ui/hooks.ts'
-import { go, href, type Params } from '../app/route.ts'
+import { useApp } from '../app/context.ts'
+import { href, navigate, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
+import { usePolled } from '../ui/hooks.ts'
 import { loadLine, periods, type LineData } from './api.ts'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
-import { dateAndClock, isOver } from './format.ts'
+import { formatDateAndClock, isOver } from './format.ts'
 import { Stations } from './Stations.tsx'
-import { useText } from './text.ts'
 import { Totals } from './Totals.tsx'
 import './style.css'
 
 /** The pause between two refreshes, longer where one costs more. Milliseconds. */
-const refresh = (period?: string) => (period === 'week' ? 60_000 : period === 'day' ? 15_000 : 5000)
+const pollInterval = (period?: string) => {
+  if (period === 'week') return 60_000
+  return period === 'day' ? 15_000 : 5000
+}
 
 /** The shift leader's tab. Its parameters are line, station, period, at and by. */
-export function Line({ route: { params }, who }: ViewProps) {
-  const l = useText(),
-    { t } = useStation()
+export function LineView({ route: { params }, operator }: ViewProps) {
+  const { t } = useApp()
   const { value: data, error } = usePolled(
     () => loadLine(params),
-    refresh(params.period),
-    href(who, params),
+    pollInterval(params.period),
+    href(operator, params),
   )
+  const placeholder = error ? t.statistics.line : t.loading
   return (
-    <main className="ln">
-      {data ? <Heading data={data} /> : <h1>{error ? l.line : t.loading}</h1>}
+    <main className="line-view">
+      {data ? <Heading data={data} /> : <h1>{placeholder}</h1>}
       {error && (
-        <p className="ln-note" role="alert">
-          {l.stale(error)}
+        <p className="line-note" role="alert">
+          {t.statistics.stale(error)}
         </p>
       )}
       {data && (
         <>
           <Stations data={data} />
           <Totals data={data} />
-          <div className="ln-cards">
+          <div className="line-cards">
             <YieldChart data={data} />
             <Pareto data={data} />
             <DefectMap data={data} />
@@ -49,24 +51,27 @@ export function Line({ route: { params }, who }: ViewProps) {
 }
 
 function Heading({ data }: { data: LineData }) {
-  const l = useText(),
-    { line, station } = data.filter,
-    { from, to, now } = data.samples
-  const show = (change: Params) => go('line', { ...data.params, line, ...change })
+  const { t } = useApp()
+  const { line, station } = data.filter
+  const { from, to, now } = data.samples
+  const update = (change: Params) => navigate('line', { ...data.params, line, ...change })
   // Noon of the next week's last day is that day with any daylight saving.
   const next = Date.parse(to) + (data.period === 'week' ? 6.5 * 86400_000 : 0)
+  const range = `${formatDateAndClock(from)} – ${formatDateAndClock(to)}`
+  const zone = `UTC${to.slice(19).replace('Z', '')}`
+  const stationNames = new Set([...data.stations.map(({ name }) => name), station])
   return (
-    <div className="ln-head">
+    <div className="line-head">
       <div className="grow">
-        <h1>{[`${l.line} ${line ?? ''}`, station].filter(Boolean).join(' · ')}</h1>
-        <p className="dim">{`${dateAndClock(from)} – ${dateAndClock(to)} (UTC${to.slice(19).replace('Z', '')}) · ${l.asOf(dateAndClock(now))}`}</p>
+        <h1>{[`${t.statistics.line} ${line ?? ''}`, station].filter(Boolean).join(' · ')}</h1>
+        <p className="muted">{`${range} (${zone}) · ${t.statistics.asOf(formatDateAndClock(now))}`}</p>
       </div>
       {data.lines.length > 1 && (
         <select
-          className="plain"
-          aria-label={l.line}
+          className="button-secondary"
+          aria-label={t.statistics.line}
           value={line}
-          onChange={(e) => show({ line: e.target.value, station: '' })}
+          onChange={(event) => update({ line: event.target.value, station: '' })}
         >
           {data.lines.map((name) => (
             <option key={name} value={name}>
@@ -76,13 +81,13 @@ function Heading({ data }: { data: LineData }) {
         </select>
       )}
       <select
-        className="plain"
-        aria-label={l.station}
+        className="button-secondary"
+        aria-label={t.statistics.station}
         value={station ?? ''}
-        onChange={(e) => show({ station: e.target.value })}
+        onChange={(event) => update({ station: event.target.value })}
       >
-        <option value="">{l.allStations}</option>
-        {[...new Set([...data.stations.map((s) => s.name), station])].map(
+        <option value="">{t.statistics.allStations}</option>
+        {[...stationNames].map(
           (name) =>
             name && (
               <option key={name} value={name}>
@@ -91,50 +96,50 @@ function Heading({ data }: { data: LineData }) {
             ),
         )}
       </select>
-      <span className="ln-choice">
+      <span className="line-choice">
         {(['hour', 'lot'] as const).map((by) => (
           <button
             key={by}
-            className="tool"
+            className="tool-button"
             aria-pressed={by === data.by}
-            onClick={() => show({ by })}
+            onClick={() => update({ by })}
           >
-            {l.by[by]}
+            {t.statistics.by[by]}
           </button>
         ))}
       </span>
-      <span className="ln-choice">
+      <span className="line-choice">
         <button
-          className="tool"
-          aria-label={l.earlier}
-          title={l.earlier}
-          onClick={() => show({ at: new Date(Date.parse(from) - 1000).toISOString() })}
+          className="tool-button"
+          aria-label={t.statistics.earlier}
+          title={t.statistics.earlier}
+          onClick={() => update({ at: new Date(Date.parse(from) - 1000).toISOString() })}
         >
           <ChevronLeft size={17} />
         </button>
         {periods.map((period) => (
           <button
             key={period}
-            className="tool"
+            className="tool-button"
             aria-pressed={period === data.period}
-            onClick={() => show({ period, at: '' })}
+            onClick={() => update({ period, at: '' })}
           >
-            {l.period[period]}
+            {t.statistics.period[period]}
           </button>
         ))}
         <button
-          className="tool"
-          aria-label={l.later}
-          title={l.later}
+          className="tool-button"
+          aria-label={t.statistics.later}
+          title={t.statistics.later}
           disabled={!isOver(data.samples)}
-          onClick={() => show({ at: new Date(next).toISOString() })}
+          onClick={() => update({ at: new Date(next).toISOString() })}
         >
           <ChevronRight size={17} />
         </button>
       </span>
-      <button className="tool" onClick={() => print()}>
+      <button className="tool-button" onClick={() => print()}>
         <Printer size={17} />
-        <span>{l.print}</span>
+        <span>{t.statistics.print}</span>
       </button>
     </div>
   )

@@ -1,24 +1,36 @@
-import type { Verdict } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Mark } from '../ui/badges.tsx'
-import { viewURL } from '../api/client.ts'
+import { previewURL } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { age } from '../i18n/en.ts'
-import type { LineData, StationState } from './api.ts'
-import { count, images, isOver, percent, rate } from './format.ts'
-import { useText } from './text.ts'
+import { formatAge, type Texts } from '../i18n/index.ts'
+import { parseVerdict } from '../state/item.ts'
+import { VerdictBadge } from '../ui/badges.tsx'
+import type { Figures, LineData, StationState } from './api.ts'
+import { formatCount, formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
 
 /** From this share of the budget on, the answer time is a warning. */
-const tight = 0.85
+const budgetWarningShare = 0.85
 
 export function Stations({ data }: { data: LineData }) {
   return (
-    <ul className="ln-stations" aria-label={useText().stations}>
+    <ul className="line-stations" aria-label={useApp().t.statistics.stations}>
       {data.stations.map((s) => (
         <StationCard key={s.name} data={data} station={s} />
       ))}
     </ul>
   )
+}
+
+function meterClass(answers: Figures['answers'], budgetShare: number): string {
+  // The count of late answers is exact, whereas p99 is rounded up.
+  if (answers && answers.late > answers.count / 100) return 'line-real'
+  return budgetShare > budgetWarningShare ? 'line-undecided' : 'line-good'
+}
+
+function formatAnswerTime(answers: Figures['answers'], t: Texts): string {
+  if (!answers) return '–'
+  const p99 = `≤ ${formatCount(Math.ceil(answers.p99Ms))}`
+  if (!answers.budgetMs || !answers.p99Ms) return `${p99} ms`
+  return t.statistics.ofBudget(p99, formatCount(Math.round(answers.budgetMs)))
 }
 
 function StationCard({
@@ -28,62 +40,52 @@ function StationCard({
   data: LineData
   station: StationState
 }) {
-  const l = useText(),
-    { t } = useStation(),
-    { now, to } = data.samples
+  const { t } = useApp()
+  const { now, to } = data.samples
   // Recipes keep few PASS images, so the last image may be older than the last frame. A pending one is about to be
   // kept.
   const last = frames.find((r) => r.image?.state !== 'IMAGE_STATE_PENDING') ?? frames.at(0)
-  const kept = frames.find((r) => r.image?.state === 'IMAGE_STATE_KEPT'),
-    shown = kept ?? last
-  const answers = figures?.answers,
-    used = answers?.budgetMs ? answers.p99Ms / answers.budgetMs : 0
-  const overBudget = !!answers && answers.late > answers.count / 100 // exact, whereas p99 is rounded up
-  const p99 = `≤ ${count(Math.ceil(answers?.p99Ms ?? 0))}`,
-    perMinute = rate(parts, isOver(data.samples) ? to : now)
+  const kept = frames.find((r) => r.image?.state === 'IMAGE_STATE_KEPT')
+  const shown = kept ?? last
+  const answers = figures?.answers
+  const budgetShare = answers?.budgetMs ? answers.p99Ms / answers.budgetMs : 0
+
+  const perMinute = partsPerMinute(parts, isOver(data.samples) ? to : now)
+  const rate = t.statistics.rate(perMinute.toFixed(perMinute < 10 ? 1 : 0))
+  const summary = figures
+    ? `${rate} · ${t.statistics.failed(formatPercent(figures.failedShare))}`
+    : t.statistics.noParts
+  const lastFrameAge =
+    frames[0]?.received && formatAge(Date.parse(now) - Date.parse(frames[0].received), t)
   return (
-    <li className="ln-card">
+    <li className="line-card">
       <a
-        className="ln-frame"
+        className="line-frame"
         href={href('results', { line: data.filter.line, station: name, id: shown?.id })}
       >
         {kept ? (
-          <img alt={`${name}: ${l.lastFrame}`} src={viewURL(kept.id, 256)} />
+          <img alt={`${name}: ${t.statistics.lastFrame}`} src={previewURL(kept.id, 256)} />
         ) : (
-          <span className="dim">{l.noImage}</span>
+          <span className="muted">{t.statistics.noImage}</span>
         )}
-        {shown !== last && <small>{l.earlierImage}</small>}
-        {shown?.effective && (
-          <Mark verdict={shown.effective.verdict.replace('VERDICT_', '') as Verdict} />
-        )}
+        {shown !== last && <small>{t.statistics.earlierImage}</small>}
+        {shown?.effective && <VerdictBadge verdict={parseVerdict(shown.effective.verdict)} />}
       </a>
-      <a className="ln-facts" href={images(data, { station: name, verdict: 'FAIL' })}>
-        <div className="ln-row">
+      <a className="line-facts" href={imagesLink(data, { station: name, verdict: 'FAIL' })}>
+        <div className="line-row">
           <h2>{name}</h2>
-          <span>
-            {frames[0]?.received && l.ago(age(Date.parse(now) - Date.parse(frames[0].received), t))}
-          </span>
+          <span>{lastFrameAge && t.statistics.ago(lastFrameAge)}</span>
         </div>
-        <p className="grow">
-          {figures
-            ? `${l.rate(perMinute.toFixed(perMinute < 10 ? 1 : 0))} · ${l.failed(percent(figures.failedShare))}`
-            : l.nothing}
-        </p>
-        <div className="ln-meter">
+        <p className="grow">{summary}</p>
+        <div className="line-meter">
           <i
-            className={overBudget ? 'ln-real' : used > tight ? 'ln-undecided' : 'ln-fine'}
-            style={{ width: `${Math.min(100, 100 * used)}%` }}
+            className={meterClass(answers, budgetShare)}
+            style={{ width: `${Math.min(100, 100 * budgetShare)}%` }}
           />
         </div>
-        <div className="ln-row">
-          <span>{l.p99}</span>
-          <span>
-            {!answers
-              ? '–'
-              : used
-                ? l.ofBudget(p99, count(Math.round(answers.budgetMs)))
-                : `${p99} ms`}
-          </span>
+        <div className="line-row">
+          <span>{t.statistics.p99}</span>
+          <span>{formatAnswerTime(answers, t)}</span>
         </div>
       </a>
     </li>

@@ -1,93 +1,98 @@
+import { useApp } from '../app/context.ts'
 import { href, type Params } from '../app/route.ts'
 import type { Figures, LineData } from './api.ts'
-import { allParts, count, images, percent, undecided } from './format.ts'
-import { useText } from './text.ts'
+import { formatCount, formatPercent, imagesLink, partCount, undecided } from './format.ts'
 
 interface Total {
   title: string
   detail: string
   /** Selects its images. Without one it leads to the queue. */
   filter?: Params
-  of(f: Figures): number | null
+  value(figures: Figures): number | null
   /** It is a share, and better when it moves this way. Counts of a running and a whole shift do not compare. */
   better?: 1 | -1
 }
 
 /** This period beside the one before. */
 export function Totals({ data }: { data: LineData }) {
-  const l = useText(),
-    now = data.samples.total,
-    notPassed = { verdict: 'FAIL,REVIEW,UNDETERMINED' }
-  const retested = now.parts.retested ? l.retested(count(now.parts.retested)) : ''
+  const { t } = useApp()
+  const now = data.samples.total
+  const notPassed = { verdict: 'FAIL,REVIEW,UNDETERMINED' }
+  const retested = now.parts.retested ? t.statistics.retested(formatCount(now.parts.retested)) : ''
   const totals: Total[] = [
     {
-      title: l.parts,
-      of: allParts,
-      detail: l.failedParts(count(now.parts.fail)) + retested,
+      title: t.statistics.parts,
+      value: partCount,
+      detail: t.statistics.failedParts(formatCount(now.parts.fail)) + retested,
       filter: {},
     },
     {
-      title: l.firstPass,
-      of: (f) => f.firstPassYield,
+      title: t.statistics.firstPass,
+      value: (figures) => figures.firstPassYield,
       better: 1,
-      detail: l.ofFirstRuns(count(now.parts.firstRuns)),
+      detail: t.statistics.ofFirstRuns(formatCount(now.parts.firstRuns)),
       filter: {},
     },
     {
-      title: l.afterReview,
-      of: (f) => f.yieldAfterReview,
+      title: t.statistics.afterReview,
+      value: (figures) => figures.yieldAfterReview,
       better: 1,
-      detail: l.notGood,
+      detail: t.statistics.afterReviewHint,
       filter: notPassed,
     },
-    { title: l.waiting, of: (f) => data.waiting[f === now ? 0 : 1], detail: l.waitingFrames },
     {
-      title: l.undecidedParts,
-      of: undecided,
-      detail: l.neither,
+      title: t.statistics.waiting,
+      value: (figures) => data.waiting[figures === now ? 0 : 1],
+      detail: t.statistics.waitingFrames,
+    },
+    {
+      title: t.statistics.undecidedParts,
+      value: undecided,
+      detail: t.statistics.undecidedHint,
       filter: { verdict: 'REVIEW,UNDETERMINED' },
     },
     {
-      title: l.falseCallShare,
-      of: (f) => f.falseCallShare,
+      title: t.statistics.falseCallShare,
+      value: (figures) => figures.falseCallShare,
       better: -1,
-      detail: l.ofDecided(count(now.defects.real + now.defects.falseCalls)),
+      detail: t.statistics.ofDecided(formatCount(now.defects.real + now.defects.falseCalls)),
       filter: { decision: 'false_call' },
     },
     {
-      title: l.missedDefects,
-      of: (f) => f.defects.missed,
-      detail: l.escaped(count(now.parts.escaped)),
+      title: t.statistics.missedDefects,
+      value: (figures) => figures.defects.missed,
+      detail: t.statistics.escaped(formatCount(now.parts.escaped)),
       filter: { decision: 'escape' },
     },
     {
-      title: l.late,
-      of: (f) => f.answers?.late ?? null,
-      detail: l.ofFrames(count(now.answers?.count ?? 0)),
+      title: t.statistics.late,
+      value: (figures) => figures.answers?.late ?? null,
+      detail: t.statistics.ofFrames(formatCount(now.answers?.count ?? 0)),
       filter: notPassed,
     },
   ]
   return (
-    <div className="ln-card ln-totals">
-      {totals.map(({ title, of, better, detail, filter }) => {
-        const value = of(now),
-          before = of(data.previous.total),
-          write = (n: number | null) => (better || n === null ? percent(n) : count(n))
+    <div className="line-card line-totals">
+      {totals.map(({ title, value: valueOf, better, detail, filter }) => {
+        const value = valueOf(now)
+        const before = valueOf(data.previous.total)
+        const format = (n: number | null) =>
+          better || n === null ? formatPercent(n) : formatCount(n)
         const points =
           better && value !== null && before !== null ? Math.round(1000 * (value - before)) / 10 : 0
         return (
-          <a key={title} href={filter ? images(data, filter) : href('queue', data.filter)}>
+          <a key={title} href={filter ? imagesLink(data, filter) : href('queue', data.filter)}>
             <p>{title}</p>
             <p>
-              <b>{write(value)}</b>
+              <b>{format(value)}</b>
               {points !== 0 && (
-                <small className={points * better! > 0 ? 'v pass' : 'v fail'}>
+                <small className={points * better! > 0 ? 'badge pass' : 'badge fail'}>
                   {(points > 0 ? '+' : '−') + Math.abs(points).toFixed(1)}
                 </small>
               )}
             </p>
             <p>{detail}</p>
-            <p>{`${l.previous[data.period]} ${write(before)}`}</p>
+            <p>{`${t.statistics.previous[data.period]} ${format(before)}`}</p>
           </a>
         )
       })}

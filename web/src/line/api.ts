@@ -1,5 +1,5 @@
 // What the line view reads from the node. Names and meaning: docs/statistics.md.
-import { ask } from '../api/client.ts'
+import { fetchJSON, toQuery } from '../api/http.ts'
 import type { Params } from '../app/route.ts'
 import type { Box, ListResults, Recipe, Result } from '../wire.ts'
 
@@ -84,10 +84,7 @@ export interface LineData {
   recipes: NamedRecipe[]
 }
 
-const get = <T>(path: string, params: Params = {}) =>
-  ask<T>(
-    `/v1/${path}?${new URLSearchParams(Object.entries(params).filter((p): p is [string, string] => !!p[1]))}`,
-  )
+const get = <T>(path: string, params: Params = {}) => fetchJSON<T>(`/v1/${path}?${toQuery(params)}`)
 const stats = (params: Params) => get<Report>('stats', params)
 const distinct = (names: (string | undefined)[]) =>
   [...new Set(names)]
@@ -110,7 +107,7 @@ async function loadStation(
   ])
   return {
     name,
-    figures: groups.find((g) => g.line === line && g.station === name),
+    figures: groups.find((group) => group.line === line && group.station === name),
     frames: results,
     parts: parts.map((p) => p.first),
   }
@@ -120,8 +117,8 @@ async function loadStation(
 async function loadSamples(filter: Params, by?: string): Promise<Pick<LineData, 'by' | 'samples'>> {
   const load = async (by: LineData['by']) => ({ by, samples: await stats({ ...filter, by }) })
   if (by === 'hour' || by === 'lot') return load(by)
-  const hours = await load('hour'),
-    n = hours.samples.groups.length
+  const hours = await load('hour')
+  const n = hours.samples.groups.length
   const lots = n < 3 && (await load('lot'))
   return lots && lots.samples.groups.length > n ? lots : hours
 }
@@ -131,12 +128,12 @@ export async function loadLine(params: Params): Promise<LineData> {
   // The first answer fixes the period, so that a change of shift cannot fall between two requests.
   const { from, to, groups } = await stats({ by: 'station', period, at: params.at })
   const before = { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
-  // A station that has fallen silent must not vanish.
-  const earlier = await stats({ ...before, by: 'station' }),
-    known = [...groups, ...earlier.groups]
-  const line = params.line || known[0]?.line,
-    where = { line, station: params.station },
-    filter = { ...where, from, to }
+  // A station that has stopped sending is still listed.
+  const earlier = await stats({ ...before, by: 'station' })
+  const known = [...groups, ...earlier.groups]
+  const line = params.line || known[0]?.line
+  const where = { line, station: params.station }
+  const filter = { ...where, from, to }
   const [samples, previous, classes, locations, { recipes }, stations, ...open] = await Promise.all(
     [
       loadSamples(filter, params.by),
@@ -145,17 +142,17 @@ export async function loadLine(params: Params): Promise<LineData> {
       stats({ ...filter, by: 'location' }),
       get<{ recipes: NamedRecipe[] }>('recipes'),
       Promise.all(
-        distinct(known.filter((g) => g.line === line).map((g) => g.station)).map((name) =>
-          loadStation(line!, name, to, groups),
+        distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
+          (name) => loadStation(line!, name, to, groups),
         ),
       ),
-      ...[filter, { ...where, from: earlier.from, to: from }].map((f) =>
-        get<ListResults>('results', { ...f, open: 'true', page_size: '1' }),
+      ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
+        get<ListResults>('results', { ...figures, open: 'true', page_size: '1' }),
       ),
     ],
   )
-  const lines = distinct([line, ...known.map((g) => g.line)]),
-    waiting = open.map((o) => o.left)
+  const lines = distinct([line, ...known.map((group) => group.line)])
+  const waiting = open.map((outcome) => outcome.left)
   return {
     params,
     period,

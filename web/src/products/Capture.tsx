@@ -1,13 +1,13 @@
 import { useEffect, useState } from 'react'
-import { api, type Place } from './api.ts'
-import { useText } from '../ui/hooks.ts'
-import { fromFrame, type Sample } from './samples.ts'
+import { useApp } from '../app/context.ts'
+import { api, type StationKey } from './api.ts'
+import { sampleFromFrame, type Sample } from './samples.ts'
 
-export interface Camera extends Place {
+export interface Camera extends StationKey {
   camera: string
 }
 
-const wanted = 20
+const framesToCapture = 20
 
 /** Collects the frames that a camera sends from now on. */
 export function Capture({
@@ -16,24 +16,24 @@ export function Capture({
   onProblem,
 }: {
   camera?: Camera
-  onSample(s: Sample): void
+  onSample(sample: Sample): void
   onProblem(text: string): void
 }) {
-  const p = useText()
-  const [running, setRunning] = useState(false),
-    [taken, setTaken] = useState<number>()
+  const { t } = useApp()
+  const [running, setRunning] = useState(false)
+  const [captured, setCaptured] = useState<number>()
   useEffect(() => {
     if (!running || !camera) return
-    let over = false
+    let cancelled = false
     const collect = async () => {
       // "Now" is the camera's latest frame: the browser's clock may differ from the node's.
-      const [last] = await api.results({ ...camera, page_size: '1' }),
-        seen = new Set([last?.id])
-      let from = last?.received,
-        count = 0,
-        missing = 0
-      setTaken(0)
-      while (!over && count < wanted) {
+      const [last] = await api.results({ ...camera, page_size: '1' })
+      const seen = new Set([last?.id])
+      let from = last?.received
+      let count = 0
+      let missing = 0
+      setCaptured(0)
+      while (!cancelled && count < framesToCapture) {
         await new Promise((done) => setTimeout(done, 500))
         for (const r of await api.results({
           ...camera,
@@ -42,32 +42,34 @@ export function Capture({
           ...(from ? { from } : {}),
         })) {
           if (seen.has(r.id)) continue
-          if (count === wanted || r.image?.state === 'IMAGE_STATE_PENDING') break
-          const sample = await fromFrame(r).catch(() => undefined)
-          if (over) return
+          if (count === framesToCapture || r.image?.state === 'IMAGE_STATE_PENDING') break
+          const sample = await sampleFromFrame(r).catch(() => undefined)
+          if (cancelled) return
           seen.add(r.id)
           // Frames are recorded in any order, so the list starts early. Only frames without an image could fill it.
           if (!sample) from = r.received
           if (sample) {
             onSample(sample)
-            setTaken(++count)
-          } else onProblem(p.notKept(++missing))
+            setCaptured(++count)
+          } else onProblem(t.products.notKept(++missing))
         }
       }
     }
     void collect()
-      .catch((e: Error) => onProblem(e.message))
+      .catch((error: Error) => onProblem(error.message))
       .finally(() => {
-        if (!over) setRunning(false)
+        if (!cancelled) setRunning(false)
       })
     return () => {
-      over = true
-      setTaken(undefined)
+      cancelled = true
+      setCaptured(undefined)
     }
   }, [running])
   return (
-    <button className="plain" disabled={!camera} onClick={() => setRunning(!running)}>
-      {running && taken !== undefined ? p.stop(taken, wanted) : p.capture(wanted)}
+    <button className="button-secondary" disabled={!camera} onClick={() => setRunning(!running)}>
+      {running && captured !== undefined
+        ? t.products.stop(captured, framesToCapture)
+        : t.products.capture(framesToCapture)}
     </button>
   )
 }

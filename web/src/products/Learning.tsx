@@ -1,78 +1,84 @@
 import { useState } from 'react'
-import { Mark } from '../ui/badges.tsx'
-import { viewURL } from '../api/client.ts'
+import { previewURL } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
+import type { Verdict } from '../state/item.ts'
+import { VerdictBadge } from '../ui/badges.tsx'
+import { useRequest } from '../ui/hooks.ts'
 import type { LearningReport, Product, VersionScore } from '../wire.ts'
 import { api } from './api.ts'
-import { useRequest, useText } from '../ui/hooks.ts'
 
 export function Learning({
   product,
-  who,
+  operator,
   onChanged,
 }: {
   product: Product
-  who: string
+  operator: string
   onChanged(): void
 }) {
-  const p = useText(),
-    request = useRequest(),
-    { name, version } = product.model
-  const [own, setOwn] = useState<LearningReport>(),
-    [activated, setActivated] = useState('')
-  const report = own?.base === version ? own : product.proposal
+  const { t } = useApp()
+  const request = useRequest()
+  const { name, version } = product.model
+  const [ownReport, setOwnReport] = useState<LearningReport>()
+  const [activated, setActivated] = useState('')
+  const report = ownReport?.base === version ? ownReport : product.proposal
   const learn = () =>
     request.run(async () => {
       setActivated('')
-      setOwn(await api.learn(name, who))
+      setOwnReport(await api.learn(name, operator))
       onChanged()
     })
-  const activate = (v: string) =>
+  const activate = (candidate: string) =>
     request.run(async () => {
-      await api.activate(name, v, who)
-      setActivated(v)
+      await api.activate(name, candidate, operator)
+      setActivated(candidate)
       onChanged()
     })
   return (
     <section className="card learning">
-      <h2>{p.learning}</h2>
+      <h2>{t.products.learning}</h2>
       <div className="choices">
-        <p>{p.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
+        <p>{t.products.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
         <button
-          className={report?.version ? 'plain' : 'go'}
+          className={report?.version ? 'button-secondary' : 'button-primary'}
           disabled={request.busy}
           onClick={learn}
         >
-          {p.learn}
+          {t.products.learn}
         </button>
       </div>
-      {product.retracted > 0 && <p className="hint">{p.retractedNow(product.retracted)}</p>}
+      {product.retracted > 0 && (
+        <p className="hint">{t.products.retractedNow(product.retracted)}</p>
+      )}
       <p role="status">
         {request.busy ? (
-          p.working
-        ) : activated === version ? (
-          <Mark verdict="PASS">{p.activated(version)}</Mark>
+          t.products.working
         ) : (
-          report && (
-            <Mark verdict={report.version ? 'PASS' : report.lost.length ? 'FAIL' : 'REVIEW'}>
-              {p.outcome[report.outcome]}
-            </Mark>
-          )
+          <LearningStatus report={report} activated={activated === version ? version : undefined} />
         )}
       </p>
       {report && (
         <>
-          {report.outcome === 'too_few' ? <p>{p.tooFew}</p> : <Comparison r={report} />}
-          {report.disputed + report.unusable + report.retracted > 0 && (
-            <p className="dim">{p.unused(report.disputed, report.unusable, report.retracted)}</p>
+          {report.outcome === 'too_few' ? (
+            <p>{t.products.tooFew}</p>
+          ) : (
+            <Comparison report={report} />
           )}
-          {report.version && !report.candidate.found && <p className="hint">{p.noDefects}</p>}
+          {report.disputed + report.unusable + report.retracted > 0 && (
+            <p className="muted">
+              {t.products.unused(report.disputed, report.unusable, report.retracted)}
+            </p>
+          )}
+          {report.version && !report.candidate.found && (
+            <p className="hint">{t.products.noDefects}</p>
+          )}
           {report.version && (
             <button
-              className="go"
+              className="button-primary"
               disabled={request.busy || activated === report.version}
               onClick={() => activate(report.version)}
             >
-              {p.activate(report.version)}
+              {t.products.activate(report.version)}
             </button>
           )}
         </>
@@ -84,49 +90,77 @@ export function Learning({
   )
 }
 
-function Comparison({ r }: { r: LearningReport }) {
-  const p = useText(),
-    of = (all: number) => (n: number) => (all ? p.of(n, all) : '–')
+function LearningStatus({
+  report,
+  activated,
+}: {
+  report?: LearningReport | null
+  activated?: string
+}) {
+  const { t } = useApp()
+  if (activated !== undefined) {
+    return <VerdictBadge verdict="PASS">{t.products.activated(activated)}</VerdictBadge>
+  }
+  return (
+    report && (
+      <VerdictBadge verdict={verdictOf(report)}>{t.products.outcome[report.outcome]}</VerdictBadge>
+    )
+  )
+}
+
+function verdictOf(report: LearningReport): Verdict {
+  if (report.version) return 'PASS'
+  return report.lost.length > 0 ? 'FAIL' : 'REVIEW'
+}
+
+function trendClass(gain: number): string {
+  if (gain === 0) return ''
+  return gain > 0 ? 'better' : 'worse'
+}
+
+function Comparison({ report }: { report: LearningReport }) {
+  const { t } = useApp()
+  const outOf = (all: number) => (n: number) => (all ? t.products.outOf(n, all) : '–')
   const rows: [keyof VersionScore, (n: number) => string][] = [
-    ['falseCalls', of(r.heldOut.good)],
-    ['missed', of(r.heldOut.defective)],
-    ['found', of(r.confirmed)],
-    ['passedCalled', of(r.passed)],
-    ['callRate', (rate) => (r.passed ? `${Math.round(100 * rate)} %` : '–')],
+    ['falseCalls', outOf(report.heldOut.good)],
+    ['missed', outOf(report.heldOut.defective)],
+    ['found', outOf(report.confirmed)],
+    ['passedCalled', outOf(report.passed)],
+    ['callRate', (rate) => (report.passed ? `${Math.round(100 * rate)} %` : '–')],
   ]
   return (
     <>
       <table>
         <thead>
           <tr>
-            <th>{p.measure}</th>
-            <th>{p.active(r.base)}</th>
-            <th>{r.version ? p.version(r.version) : p.candidate}</th>
+            <th>{t.products.measure}</th>
+            <th>{t.products.active(report.base)}</th>
+            <th>{report.version ? t.products.version(report.version) : t.products.candidate}</th>
           </tr>
         </thead>
         <tbody>
           {rows.map(([key, show]) => {
-            const gain = (r.active[key] - r.candidate[key]) * (key === 'found' ? -1 : 1)
+            const gain = (report.active[key] - report.candidate[key]) * (key === 'found' ? -1 : 1)
             return (
               <tr key={key}>
-                <th scope="row">{p[key]}</th>
-                <td>{show(r.active[key])}</td>
-                <td className={gain > 0 ? 'better' : gain < 0 ? 'worse' : ''}>
-                  {show(r.candidate[key])}
-                </td>
+                <th scope="row">{t.products[key]}</th>
+                <td>{show(report.active[key])}</td>
+                <td className={trendClass(gain)}>{show(report.candidate[key])}</td>
               </tr>
             )
           })}
         </tbody>
       </table>
-      {r.lost.length > 0 && <Frames ids={r.lost.slice(0, 8)} alt={p.lost} />}
-      {r.outliers.length > 0 && (
+      {report.lost.length > 0 && <Frames ids={report.lost.slice(0, 8)} alt={t.products.lost} />}
+      {report.outliers.length > 0 && (
         <>
-          <p className="hint">{p.outliers(r.outliers.length)}</p>
-          <Frames ids={r.outliers} alt={p.outlier} />
+          <p className="hint">{t.products.outliers(report.outliers.length)}</p>
+          <Frames ids={report.outliers} alt={t.products.outlier} />
         </>
       )}
-      <p className="dim">{p.added(r.added.good, r.added.defective, r.operators.join(', '))}</p>
+      <p className="muted">
+        {t.products.added(report.added.good, report.added.defective, report.operators.join(', '))}
+      </p>
     </>
   )
 }
@@ -136,7 +170,7 @@ function Frames({ ids, alt }: { ids: string[]; alt: string }) {
     <ul className="tiles">
       {ids.map((id) => (
         <li key={id}>
-          <img src={viewURL(id, 320)} alt={alt} title={id} loading="lazy" />
+          <img src={previewURL(id, 320)} alt={alt} title={id} loading="lazy" />
         </li>
       ))}
     </ul>

@@ -1,12 +1,13 @@
 import { ImagePlus } from 'lucide-react'
 import { useRef, useState } from 'react'
+import { useApp } from '../app/context.ts'
+import { usePolled, useRequest } from '../ui/hooks.ts'
 import type { Box, ScreenedImage } from '../wire.ts'
 import { api } from './api.ts'
 import { Capture, type Camera } from './Capture.tsx'
-import { usePolled, useRequest, useText } from '../ui/hooks.ts'
 import { Caption, Preview } from './Preview.tsx'
-import { Regions } from './Regions.tsx'
-import { fromFile, type Sample } from './samples.ts'
+import { IgnoreRegions } from './IgnoreRegions.tsx'
+import { sampleFromFile, type Sample } from './samples.ts'
 
 /** What this tab knows of a product that it has just created. */
 export interface Created {
@@ -23,15 +24,15 @@ function useCameras(shown: boolean): Map<string, Camera> {
   usePolled(
     async () => {
       if (!shown) return
-      for (const { key } of (
-        await Promise.all([api.results({}), api.results({ verdict: 'UNDETERMINED' })])
-      ).flat()) {
-        if (key)
+      const lists = await Promise.all([api.results({}), api.results({ verdict: 'UNDETERMINED' })])
+      for (const { key } of lists.flat()) {
+        if (key) {
           known.set(`${key.line} / ${key.station} / ${key.camera}`, {
             line: key.line,
             station: key.station,
             camera: key.camera,
           })
+        }
       }
     },
     3000,
@@ -42,50 +43,50 @@ function useCameras(shown: boolean): Map<string, Camera> {
 
 export function NewProduct({
   shown,
-  who,
+  operator,
   refusal,
   onCreated,
 }: {
   shown: boolean
-  who: string
+  operator: string
   refusal: string
-  onCreated(c: Created): void
+  onCreated(created: Created): void
 }) {
-  const p = useText(),
-    request = useRequest(),
-    cameras = useCameras(shown),
-    picker = useRef<HTMLInputElement>(null)
-  const [name, setName] = useState(''),
-    [cameraLabel, setCameraLabel] = useState(''),
-    [problem, setProblem] = useState('')
-  const [samples, setSamples] = useState<Sample[]>([]),
-    [ignore, setIgnore] = useState<Box[]>([]),
-    [grade, setGrade] = useState('standard')
+  const { t } = useApp()
+  const request = useRequest()
+  const cameras = useCameras(shown)
+  const picker = useRef<HTMLInputElement>(null)
+  const [name, setName] = useState('')
+  const [cameraLabel, setCameraLabel] = useState('')
+  const [problem, setProblem] = useState('')
+  const [samples, setSamples] = useState<Sample[]>([])
+  const [ignore, setIgnore] = useState<Box[]>([])
+  const [grade, setGrade] = useState('standard')
   const [check, setCheck] = useState<{
-    of: string
+    selection: string
     byId: Map<number, ScreenedImage>
     hidden: number
   }>()
   const [acceptedSelection, setAcceptedSelection] = useState('')
 
   const camera = cameras.get(cameraLabel)
-  const chosen = samples
-    .filter((s) => s.good)
+  const selected = samples
+    .filter((sample) => sample.good)
     .sort((a, b) => Number(b.source instanceof File) - Number(a.source instanceof File))
-  const selection = JSON.stringify([chosen.map((s) => s.id), ignore, grade]),
-    checked = check?.of === selection
-  const warnings = (s: Sample) => check?.byId.get(s.id)?.warnings.length ?? 0,
-    warned = chosen.filter(warnings).length
+  const selection = JSON.stringify([selected.map((sample) => sample.id), ignore, grade])
+  const checked = check?.selection === selection
+  const warnings = (sample: Sample) => check?.byId.get(sample.id)?.warnings.length ?? 0
+  const warned = selected.filter(warnings).length
   const hidden = checked ? check.hidden : 0
   const acceptHidden = hidden > 0 && acceptedSelection === selection
   const mustAccept = hidden > 0 && !acceptHidden
-  const complete = validName.test(name) && chosen.length >= 3
+  const complete = validName.test(name) && selected.length >= 3
 
-  const add = (s: Sample) => setSamples((all) => [...all, s])
+  const add = (sample: Sample) => setSamples((all) => [...all, sample])
   const addFiles = async (files: File[]) => {
     const failed: string[] = []
-    for (const file of files) await fromFile(file).then(add, () => failed.push(file.name))
-    setProblem(failed.length ? p.unreadable(failed.join(', ')) : '')
+    for (const file of files) await sampleFromFile(file).then(add, () => failed.push(file.name))
+    setProblem(failed.length ? t.products.unreadable(failed.join(', ')) : '')
   }
   const submit = () =>
     request.run(async () => {
@@ -94,103 +95,123 @@ export function NewProduct({
         name,
         grade,
         place,
-        images: chosen.map((s) => s.source),
+        images: selected.map((sample) => sample.source),
         ignore,
         acceptHidden,
-        by: who,
+        by: operator,
       }
-      const made = await api.create(draft, checked ? 'accept_warnings' : 'dry_run')
-      if (checked)
+      const response = await api.create(draft, checked ? 'accept_warnings' : 'dry_run')
+      if (checked) {
         onCreated({
-          ...made,
+          ...response,
           name,
-          images: chosen.map((sample, i) => ({ sample, screened: made.images[i] })),
+          images: selected.map((sample, i) => ({ sample, screened: response.images[i] })),
         })
-      else
+      } else {
         setCheck({
-          of: selection,
-          byId: new Map(chosen.map((s, i) => [s.id, made.images[i]])),
-          hidden: made.hidden,
+          selection,
+          byId: new Map(selected.map((sample, i) => [sample.id, response.images[i]])),
+          hidden: response.hidden,
         })
+      }
     })
+
+  const statusText = () => {
+    if (request.busy) return t.products.working
+    if (!complete) return t.products.incomplete
+    if (!checked) return ''
+    if (mustAccept) return t.products.hidesMost
+    return warned ? t.products.warned(warned) : t.products.noWarnings
+  }
+  const submitLabel = () => {
+    if (!checked) return t.products.check
+    return warned ? t.products.createAnyway : t.products.create
+  }
 
   return (
     <div
       className="draft"
       hidden={!shown}
-      onDragOver={(e) => e.preventDefault()}
-      onDrop={(e) => {
-        e.preventDefault()
-        if (!request.busy) void addFiles([...e.dataTransfer.files])
+      onDragOver={(event) => event.preventDefault()}
+      onDrop={(event) => {
+        event.preventDefault()
+        if (!request.busy) void addFiles([...event.dataTransfer.files])
       }}
     >
       <div className="sheet">
         <div>
-          <h1>{p.newProduct}</h1>
-          <p className="dim">{p.intro}</p>
+          <h1>{t.products.newProduct}</h1>
+          <p className="muted">{t.products.intro}</p>
         </div>
         {refusal && <p className="hint">{refusal}</p>}
         <div className="columns" inert={request.busy}>
           <div className="side">
             <section className="card">
               <label>
-                <b>{p.name}</b>
+                <b>{t.products.name}</b>
                 <input
                   value={name}
                   maxLength={64}
                   aria-invalid={!!name && !validName.test(name)}
-                  onChange={(e) => setName(e.target.value.toLowerCase().replaceAll(' ', '-'))}
+                  onChange={(event) =>
+                    setName(event.target.value.toLowerCase().replaceAll(' ', '-'))
+                  }
                 />
-                <span className="dim">{p.nameRule}</span>
+                <span className="muted">{t.products.nameRule}</span>
               </label>
               <label>
-                <b>{p.station}</b>
-                <select value={cameraLabel} onChange={(e) => setCameraLabel(e.target.value)}>
-                  <option value="">{p.noStation}</option>
-                  {[...cameras.keys()].sort().map((c) => (
-                    <option key={c}>{c}</option>
+                <b>{t.products.station}</b>
+                <select
+                  value={cameraLabel}
+                  onChange={(event) => setCameraLabel(event.target.value)}
+                >
+                  <option value="">{t.products.noStation}</option>
+                  {[...cameras.keys()].sort().map((label) => (
+                    <option key={label}>{label}</option>
                   ))}
                 </select>
-                <span className="dim">{p.stationRule}</span>
+                <span className="muted">{t.products.stationRule}</span>
               </label>
               <label>
-                <b>{p.grade}</b>
-                <select value={grade} onChange={(e) => setGrade(e.target.value)}>
-                  <option value="standard">{p.standard}</option>
-                  <option value="fast">{p.fast}</option>
-                  <option value="fine">{p.fine}</option>
+                <b>{t.products.grade}</b>
+                <select value={grade} onChange={(event) => setGrade(event.target.value)}>
+                  <option value="standard">{t.products.standard}</option>
+                  <option value="fast">{t.products.fast}</option>
+                  <option value="fine">{t.products.fine}</option>
                 </select>
               </label>
             </section>
-            {chosen[0] && (
+            {selected[0] && (
               <section className="card">
-                <h2>{p.regions}</h2>
-                <p className="dim">{p.regionsHow}</p>
+                <h2>{t.products.regions}</h2>
+                <p className="muted">{t.products.regionsHint}</p>
                 {hidden > 0 && (
-                  <label className="check hint">
+                  <label className="checkbox hint">
                     <input
                       type="checkbox"
                       checked={acceptHidden}
-                      onChange={(e) => setAcceptedSelection(e.target.checked ? selection : '')}
+                      onChange={(event) =>
+                        setAcceptedSelection(event.target.checked ? selection : '')
+                      }
                     />
-                    {p.acceptHidden(Math.round(100 * hidden))}
+                    {t.products.acceptHidden(Math.round(100 * hidden))}
                   </label>
                 )}
-                <Regions sample={chosen[0]} boxes={ignore} onChange={setIgnore} />
+                <IgnoreRegions sample={selected[0]} boxes={ignore} onChange={setIgnore} />
               </section>
             )}
           </div>
           <section className="card">
             <h2>
               {samples.length
-                ? `${p.images}: ${p.chosen(chosen.length, samples.length)}`
-                : p.images}
+                ? `${t.products.images}: ${t.products.chosen(selected.length, samples.length)}`
+                : t.products.images}
             </h2>
-            <div className="drop">
+            <div className="drop-zone">
               <ImagePlus size={22} />
-              <span className="grow">{p.drop}</span>
-              <button className="plain" onClick={() => picker.current!.click()}>
-                {p.choose}
+              <span className="grow">{t.products.drop}</span>
+              <button className="button-secondary" onClick={() => picker.current!.click()}>
+                {t.products.choose}
               </button>
               <Capture key={cameraLabel} camera={camera} onSample={add} onProblem={setProblem} />
               <input
@@ -199,9 +220,9 @@ export function NewProduct({
                 accept="image/jpeg,image/png"
                 multiple
                 hidden
-                onChange={(e) => {
-                  void addFiles([...e.target.files!])
-                  e.target.value = ''
+                onChange={(event) => {
+                  void addFiles([...event.target.files!])
+                  event.target.value = ''
                 }}
               />
             </div>
@@ -210,17 +231,21 @@ export function NewProduct({
                 {problem}
               </p>
             )}
-            {chosen.length > 0 && chosen.length < 20 && <p className="dim">{p.few}</p>}
+            {selected.length > 0 && selected.length < 20 && (
+              <p className="muted">{t.products.fewImages}</p>
+            )}
             <ul className="tiles">
               {samples
                 .toSorted((a, b) => warnings(b) - warnings(a))
-                .map((s) => (
+                .map((sample) => (
                   <Tile
-                    key={s.id}
-                    sample={s}
-                    screened={check?.byId.get(s.id)}
+                    key={sample.id}
+                    sample={sample}
+                    screened={check?.byId.get(sample.id)}
                     onChoose={(good) =>
-                      setSamples((all) => all.map((o) => (o === s ? { ...s, good } : o)))
+                      setSamples((all) =>
+                        all.map((other) => (other === sample ? { ...sample, good } : other)),
+                      )
                     }
                   />
                 ))}
@@ -233,24 +258,14 @@ export function NewProduct({
           {request.error}
         </p>
         <p className="grow" role="status">
-          {request.busy
-            ? p.working
-            : !complete
-              ? p.needs
-              : !checked
-                ? ''
-                : mustAccept
-                  ? p.hidesMost
-                  : warned
-                    ? p.warned(warned)
-                    : p.allAlike}
+          {statusText()}
         </p>
         <button
-          className="go"
+          className="button-primary"
           disabled={!complete || request.busy || !!refusal || mustAccept}
           onClick={submit}
         >
-          {!checked ? p.check : warned ? p.createAnyway : p.create}
+          {submitLabel()}
         </button>
       </div>
     </div>
@@ -266,24 +281,24 @@ function Tile({
   screened?: ScreenedImage
   onChoose(good: boolean): void
 }) {
-  const p = useText(),
-    refused = screened?.learned === false,
-    good = sample.good && !refused
+  const { t } = useApp()
+  const refused = screened?.learned === false
+  const good = sample.good && !refused
   return (
-    <li className={`${good ? '' : 'out'} ${screened?.warnings.length ? 'warned' : ''}`}>
+    <li className={`${good ? '' : 'excluded'} ${screened?.warnings.length ? 'warned' : ''}`}>
       <Preview sample={sample} screened={screened} />
       <Caption sample={sample} screened={screened} />
-      <div className="either" role="group" aria-label={sample.name}>
+      <div className="toggle-group" role="group" aria-label={sample.name}>
         <button
-          className="tool"
+          className="tool-button"
           aria-pressed={good}
           disabled={refused}
           onClick={() => onChoose(true)}
         >
-          {p.good}
+          {t.products.good}
         </button>
-        <button className="tool" aria-pressed={!good} onClick={() => onChoose(false)}>
-          {p.leaveOut}
+        <button className="tool-button" aria-pressed={!good} onClick={() => onChoose(false)}>
+          {t.products.leaveOut}
         </button>
       </div>
     </li>

@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'react'
+import { useApp } from '../app/context.ts'
 import type { ScreenedImage } from '../wire.ts'
-import { useText } from '../ui/hooks.ts'
 import type { Sample } from './samples.ts'
 
 /** A training image, under its heatmap once it has been screened. */
@@ -15,8 +15,9 @@ export function Preview({
   useEffect(() => {
     const context = ref.current!.getContext('2d')!
     context.drawImage(preview, 0, 0)
-    if (screened?.heatWidth)
+    if (screened?.heatWidth) {
       context.drawImage(heatLayer(screened), 0, 0, preview.width, preview.height)
+    }
   }, [preview, screened])
   return (
     <canvas ref={ref} width={preview.width} height={preview.height} role="img" aria-label={name} />
@@ -25,8 +26,8 @@ export function Preview({
 
 /** Red from a score of 0.4 on, strongest at 0.7. */
 function heatLayer({ heat, heatWidth }: ScreenedImage): OffscreenCanvas {
-  const pixels = new ImageData(heatWidth, heat.length / heatWidth),
-    layer = new OffscreenCanvas(pixels.width, pixels.height)
+  const pixels = new ImageData(heatWidth, heat.length / heatWidth)
+  const layer = new OffscreenCanvas(pixels.width, pixels.height)
   heat.forEach((score, i) =>
     pixels.data.set([255, 40, 20, 110 * Math.min((score - 0.4) / 0.3, 1)], 4 * i),
   )
@@ -35,16 +36,16 @@ function heatLayer({ heat, heatWidth }: ScreenedImage): OffscreenCanvas {
 }
 
 export function Caption({ sample, screened }: { sample: Sample; screened?: ScreenedImage }) {
-  const p = useText()
+  const { t } = useApp()
   return (
     <>
       <span className="caption">
         <span title={sample.name}>{sample.name}</span>
         {!!screened?.heatWidth && <b>{screened.score.toFixed(2)}</b>}
       </span>
-      {screened?.warnings.map((w) => (
-        <span key={w} className="warning" title={screened.detail}>
-          {p.warning[w]}
+      {screened?.warnings.map((warning) => (
+        <span key={warning} className="warning" title={screened.detail}>
+          {t.products.warning[warning]}
         </span>
       ))}
     </>

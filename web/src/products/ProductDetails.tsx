@@ -1,9 +1,10 @@
-import type { Verdict } from '../state/item.ts'
-import { Mark } from '../ui/badges.tsx'
-import { viewURL } from '../api/client.ts'
+import { previewURL } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
+import { parseVerdict } from '../state/item.ts'
+import { VerdictBadge } from '../ui/badges.tsx'
+import { usePolled } from '../ui/hooks.ts'
 import type { Product } from '../wire.ts'
 import { api } from './api.ts'
-import { usePolled, useText } from '../ui/hooks.ts'
 import { Learning } from './Learning.tsx'
 import type { Created } from './NewProduct.tsx'
 import { Caption, Preview } from './Preview.tsx'
@@ -12,16 +13,16 @@ interface Props {
   shown: boolean
   product: Product
   created?: Created
-  who: string
+  operator: string
   onChanged(): void
 }
 
-export function ProductView({ shown, product, created, who, onChanged }: Props) {
-  const p = useText()
+export function ProductDetails({ shown, product, created, operator, onChanged }: Props) {
+  const { t } = useApp()
   const facts = [
-    [p.activeVersion, product.model.version],
-    [p.trainingImages, product.images],
-    [p.recipes, product.recipes.join(', ')],
+    [t.products.activeVersion, product.model.version],
+    [t.products.trainingImages, product.images],
+    [t.products.recipes, product.recipes.join(', ')],
   ]
   return (
     <div className="sheet">
@@ -34,7 +35,7 @@ export function ProductView({ shown, product, created, who, onChanged }: Props) 
       <div className="columns">
         <div className="main">
           <section className="card">
-            <h2>{p.model}</h2>
+            <h2>{t.products.model}</h2>
             <dl>
               {facts.map(([term, value]) => (
                 <div key={term}>
@@ -44,11 +45,11 @@ export function ProductView({ shown, product, created, who, onChanged }: Props) 
               ))}
             </dl>
           </section>
-          <Learning product={product} who={who} onChanged={onChanged} />
+          <Learning product={product} operator={operator} onChanged={onChanged} />
         </div>
         {created && (
           <section className="card unlike">
-            <h2>{p.unlike}</h2>
+            <h2>{t.products.leastTypical}</h2>
             <ul className="tiles">
               {created.images
                 .toSorted((a, b) => b.screened.score - a.screened.score)
@@ -57,44 +58,46 @@ export function ProductView({ shown, product, created, who, onChanged }: Props) 
                   <li key={image.sample.id}>
                     <Preview {...image} />
                     <Caption {...image} />
-                    {!image.screened.learned && <span className="dim">{p.leftOut}</span>}
+                    {!image.screened.learned && <span className="muted">{t.products.leftOut}</span>}
                   </li>
                 ))}
             </ul>
-            <p className="dim">{p.unlikeHow}</p>
+            <p className="muted">{t.products.leastTypicalHint}</p>
           </section>
         )}
-        {shown && <Verdicts recipe={product.recipes[0]} />}
+        {shown && <LatestVerdicts recipe={product.recipes[0]} />}
       </div>
     </div>
   )
 }
 
 /** What the model said of the latest frames, whatever operators decided afterwards. */
-function Verdicts({ recipe }: { recipe: string }) {
-  const p = useText(),
-    { value: results } = usePolled(() => api.results({ recipe, page_size: '6' }), 1000, recipe)
+function LatestVerdicts({ recipe }: { recipe: string }) {
+  const { t } = useApp()
+  const { value: results } = usePolled(() => api.results({ recipe, page_size: '6' }), 1000, recipe)
   return (
     <section className="card verdicts">
-      <h2>{p.live}</h2>
-      {results?.length === 0 && <p className="dim">{p.noFrames(recipe)}</p>}
+      <h2>{t.products.latestVerdicts}</h2>
+      {results?.length === 0 && <p className="muted">{t.products.noFrames(recipe)}</p>}
       <ul className="tiles">
         {results?.map((r) => {
-          const j = r.judgements.at(0)
+          const judgement = r.judgements.at(0)
           return (
-            <li key={r.id} title={j?.detail}>
+            <li key={r.id} title={judgement?.detail}>
               {r.image?.state === 'IMAGE_STATE_KEPT' ? (
-                <img src={viewURL(r.id, 320)} alt="" />
+                <img src={previewURL(r.id, 320)} alt="" />
               ) : (
                 <i />
               )}
               <span className="caption">
                 <span>{r.frame?.serial}</span>
-                <b>{j?.defects[0]?.score.toFixed(2)}</b>
+                <b>{judgement?.defects[0]?.score.toFixed(2)}</b>
               </span>
               <span className="caption">
-                <Mark verdict={(j?.verdict.replace('VERDICT_', '') ?? 'UNDETERMINED') as Verdict} />
-                <span className="dim">{j?.model?.version && `v${j.model.version}`}</span>
+                <VerdictBadge verdict={parseVerdict(judgement?.verdict ?? '')} />
+                <span className="muted">
+                  {judgement?.model?.version && `v${judgement.model.version}`}
+                </span>
               </span>
             </li>
           )

@@ -1,50 +1,52 @@
 import { Plus } from 'lucide-react'
 import { useState } from 'react'
-import { useStation } from '../app/context.ts'
+import { useApp } from '../app/context.ts'
+import { usePolled } from '../ui/hooks.ts'
 import type { ListProducts } from '../wire.ts'
 import { api } from './api.ts'
-import { usePolled, useText } from '../ui/hooks.ts'
 import { NewProduct, type Created } from './NewProduct.tsx'
-import { ProductView } from './ProductDetails.tsx'
+import { ProductDetails } from './ProductDetails.tsx'
 
 /** The engineer's tab. It stays mounted while hidden, so that a draft or a running request outlasts a look at the queue. */
-export function Products({ route, who }: { route?: string; who: string }) {
-  const p = useText(),
-    { t } = useStation(),
-    shown = route !== undefined
-  const [changes, setChanges] = useState(0),
-    [created, setCreated] = useState<Created>()
-  const [list, setList] = useState<ListProducts>(),
-    [selected, setSelected] = useState('products')
+export function ProductsView({ route, operator }: { route?: string; operator: string }) {
+  const { t } = useApp()
+  const shown = route !== undefined
+  const [changes, setChanges] = useState(0)
+  const [created, setCreated] = useState<Created>()
+  const [list, setList] = useState<ListProducts>()
+  const [selected, setSelected] = useState('products')
   if (shown && route !== selected) setSelected(route)
   const { error } = usePolled(
     async () => {
       if (shown) setList(await api.list())
     },
     30_000,
-    `${shown} ${changes} ${who}`,
+    `${shown} ${changes} ${operator}`,
   )
   const changed = () => setChanges((n) => n + 1)
-  const name = selected.split('/')[1],
-    drafting = selected === 'products+' || (!name && list?.products.length === 0)
-  const product = drafting ? undefined : list?.products.find((o) => !name || o.model.name === name)
+  const name = selected.split('/')[1]
+  const drafting = selected === 'products+' || (!name && list?.products.length === 0)
+  const product = drafting
+    ? undefined
+    : list?.products.find((other) => !name || other.model.name === name)
   return (
     <main className="products" hidden={!shown}>
-      <nav aria-label={p.products}>
-        <a className="plain" href="#products+" aria-current={drafting}>
+      <nav aria-label={t.products.title}>
+        <a className="button-secondary" href="#products+" aria-current={drafting}>
           <Plus size={17} />
-          {p.newProduct}
+          {t.products.newProduct}
         </a>
-        {list?.products.map((o) => (
+        {list?.products.map((other) => (
           <a
-            key={o.model.name}
-            className="item"
-            href={`#products/${o.model.name}`}
-            aria-current={o === product}
+            key={other.model.name}
+            className="list-item"
+            href={`#products/${other.model.name}`}
+            aria-current={other === product}
           >
-            <b>{o.model.name}</b>
-            <span className="l">
-              {p.version(o.model.version) + (o.proposal ? ` · ${p.proposalWaits}` : '')}
+            <b>{other.model.name}</b>
+            <span className="item-row">
+              {t.products.version(other.model.version) +
+                (other.proposal ? ` · ${t.products.proposalWaits}` : '')}
             </span>
           </a>
         ))}
@@ -56,28 +58,28 @@ export function Products({ route, who }: { route?: string; who: string }) {
         <NewProduct
           key={`after ${created?.name}`}
           shown={shown && drafting}
-          who={who}
+          operator={operator}
           refusal={list.cannotCreate}
-          onCreated={(c) => {
-            setCreated(c)
+          onCreated={(created) => {
+            setCreated(created)
             changed()
-            location.hash = `products/${c.name}`
+            location.hash = `products/${created.name}`
           }}
         />
       )}
       {product && (
-        <ProductView
+        <ProductDetails
           key={product.model.name}
           shown={shown}
           product={product}
-          who={who}
+          operator={operator}
           onChanged={changed}
           created={created?.name === product.model.name ? created : undefined}
         />
       )}
       {shown && !product && !(list && drafting) && (
-        <div className="idle">
-          <h1>{list ? p.notInForce(name) : t.loading}</h1>
+        <div className="empty-state">
+          <h1>{list ? t.products.notActiveYet(name) : t.loading}</h1>
         </div>
       )}
     </main>

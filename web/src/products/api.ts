@@ -1,5 +1,5 @@
 // The node's API for taught products. Names and meaning: proto/assay/v1/products.proto.
-import { ask } from '../api/client.ts'
+import { fetchJSON } from '../api/http.ts'
 import type {
   Box,
   CreatedProduct,
@@ -12,7 +12,7 @@ import type {
 /** Training has the lowest priority, so it may take long on a busy node. Milliseconds. */
 const trainingTimeout = 3600_000
 
-export interface Place {
+export interface StationKey {
   line: string
   station: string
 }
@@ -23,7 +23,7 @@ export type ImageSource = File | string
 export interface Draft {
   name: string
   grade: string
-  place?: Place
+  place?: StationKey
   images: ImageSource[]
   ignore: Box[]
   acceptHidden: boolean
@@ -31,32 +31,36 @@ export interface Draft {
 }
 
 const post = <T>(url: string, body: BodyInit) =>
-  ask<T>(url, { method: 'POST', body }, trainingTimeout)
+  fetchJSON<T>(url, { method: 'POST', body }, trainingTimeout)
 
 export const api = {
-  list: () => ask<ListProducts>('/v1/products'),
+  list: () => fetchJSON<ListProducts>('/v1/products'),
   learn: async (name: string, by: string) =>
     (await post<{ report: LearningReport }>(`/v1/products/${name}/learn`, JSON.stringify({ by })))
       .report,
   activate: (name: string, version: string, by: string) =>
     post(`/v1/products/${name}/activate`, JSON.stringify({ version, by })),
   /** The response lists files before frames. */
-  create(d: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreatedProduct> {
-    const form = new FormData(),
-      grade: Record<string, string> = d.grade === 'fast' ? { size: '256' } : { grade: d.grade }
+  create(draft: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreatedProduct> {
+    const form = new FormData()
+    const grade: Record<string, string> =
+      draft.grade === 'fast' ? { size: '256' } : { grade: draft.grade }
     for (const [key, value] of Object.entries({
-      name: d.name,
+      name: draft.name,
       ...grade,
-      by: d.by,
-      ...d.place,
+      by: draft.by,
+      ...draft.place,
       [mode]: 'true',
-    }))
+    })) {
       form.append(key, value)
-    if (d.acceptHidden) form.append('accept_hidden', 'true')
-    for (const b of d.ignore) form.append('ignore', [b.x1, b.y1, b.x2, b.y2].join())
-    for (const image of d.images) form.append(typeof image === 'string' ? 'result' : 'image', image)
+    }
+    if (draft.acceptHidden) form.append('accept_hidden', 'true')
+    for (const box of draft.ignore) form.append('ignore', [box.x1, box.y1, box.x2, box.y2].join())
+    for (const image of draft.images) {
+      form.append(typeof image === 'string' ? 'result' : 'image', image)
+    }
     return post('/v1/products', form)
   },
   results: async (filter: Record<string, string>): Promise<Result[]> =>
-    (await ask<ListResults>(`/v1/results?${new URLSearchParams(filter)}`)).results,
+    (await fetchJSON<ListResults>(`/v1/results?${new URLSearchParams(filter)}`)).results,
 }

@@ -1,5 +1,5 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
-import { viewURL } from '../api/client.ts'
+import { previewURL } from '../api/images.ts'
 import type { Result } from '../wire.ts'
 import type { ImageSource } from './api.ts'
 
@@ -17,10 +17,10 @@ export interface Sample {
 const previewWidth = 480
 let count = 0
 
-export async function fromFile(file: File): Promise<Sample> {
+export async function sampleFromFile(file: File): Promise<Sample> {
   if (!/^image\/(jpeg|png)$/.test(file.type)) throw new Error(file.type)
-  const whole = await createImageBitmap(file),
-    { width, height } = whole
+  const whole = await createImageBitmap(file)
+  const { width, height } = whole
   const preview = await createImageBitmap(whole, {
     resizeWidth: Math.min(width, previewWidth),
     resizeQuality: 'medium',
@@ -29,13 +29,15 @@ export async function fromFile(file: File): Promise<Sample> {
   return { id: ++count, name: file.name, source: file, preview, width, height, good: true }
 }
 
-export async function fromFrame(r: Result): Promise<Sample> {
+export async function sampleFromFrame(r: Result): Promise<Sample> {
   // The record of a frame that no model has seen may lack its size.
   const response = await fetch(
-    r.image?.width ? viewURL(r.id, previewWidth) : `/v1/results/${r.id}/image`,
+    r.image?.width ? previewURL(r.id, previewWidth) : `/v1/results/${r.id}/image`,
   )
   const blob = await response.blob()
-  const sample = await fromFile(new File([blob], r.frame?.serial || r.id, { type: blob.type }))
+  const sample = await sampleFromFile(
+    new File([blob], r.frame?.serial || r.id, { type: blob.type }),
+  )
   return {
     ...sample,
     source: r.id,

@@ -1,21 +1,34 @@
-// What the page asks when two people decide about one board.
-import { standing, type Board, type Word } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
+// What the page asks when two people decide on one result.
+import { useApp } from '../app/context.ts'
+import { DispositionList } from '../details/DispositionList.tsx'
+import { activeDispositions, type Disposition, type ReviewItem } from '../state/item.ts'
+import { findItem } from '../state/queue.ts'
+import type { OverrulePrompt, PendingDecision } from '../state/state.ts'
+import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { Dialog } from '../ui/Dialog.tsx'
-import { Mark, Said } from '../ui/badges.tsx'
-import type { Saying } from '../state/outbox.ts'
-import type { Overruling } from '../state/snapshot.ts'
-import { Words } from '../details/DetailsPanel.tsx'
 
-/** The board changed between a decision and its arrival at the node. */
-export function StaleDialog({ saying, board }: { saying: Saying; board: Board }) {
-  const { t, station } = useStation()
-  const again = () => station.lookAgain(saying)
+export function ConflictDialogs() {
+  const { overrulePrompt, staleDecisions, queue } = useApp().snapshot
+  if (overrulePrompt) return <OverruleDialog prompt={overrulePrompt} />
+
+  const stale = staleDecisions.at(0)
+  const item = stale && findItem(queue, stale.resultID)
+  return item && <StaleDialog key={stale.id} decision={stale} item={item} />
+}
+
+/** The result changed between a decision and its arrival at the node. */
+function StaleDialog({ decision, item }: { decision: PendingDecision; item: ReviewItem }) {
+  const { t, store } = useApp()
+  const dismiss = () => store.dispatch({ type: 'staleDecisionDismissed', decision })
   return (
-    <Dialog title={t.stale} onClose={again} className="small" firm>
-      <Comparison board={board} theirs={standing(board.words)} mine={saying.words[0]} />
-      <p>{t.staleNext}</p>
-      <button className="go" onClick={again}>
+    <Dialog title={t.stale} onClose={dismiss} className="small" persistent>
+      <Conflict
+        item={item}
+        theirs={activeDispositions(item.dispositions)}
+        mine={decision.dispositions[0]}
+      />
+      <p>{t.staleHint}</p>
+      <button className="button-primary" onClick={dismiss}>
         {t.lookAgain}
       </button>
     </Dialog>
@@ -23,16 +36,17 @@ export function StaleDialog({ saying, board }: { saying: Saying; board: Board })
 }
 
 /** The first button has the focus, so that Enter overrules nobody. */
-export function OverruleDialog({ board, theirs, words }: Overruling) {
-  const { t, station } = useStation()
+function OverruleDialog({ prompt }: { prompt: OverrulePrompt }) {
+  const { t, store } = useApp()
+  const answer = (confirmed: boolean) => store.dispatch({ type: 'overruleAnswered', confirmed })
   return (
-    <Dialog title={t.overrule} onClose={() => station.overrule(false)} className="small" firm>
-      <Comparison board={board} theirs={theirs} mine={words[0]} />
+    <Dialog title={t.overrule} onClose={() => answer(false)} className="small" persistent>
+      <Conflict item={prompt.item} theirs={prompt.theirs} mine={prompt.mine[0]} />
       <div className="choices">
-        <button className="go" onClick={() => station.overrule(false)}>
+        <button className="button-primary" onClick={() => answer(false)}>
           {t.keepTheirs}
         </button>
-        <button className="plain" onClick={() => station.overrule(true)}>
+        <button className="button-secondary" onClick={() => answer(true)}>
           {t.recordMine}
         </button>
       </div>
@@ -40,18 +54,26 @@ export function OverruleDialog({ board, theirs, words }: Overruling) {
   )
 }
 
-function Comparison({ board, theirs, mine }: { board: Board; theirs: Word[]; mine: Word }) {
-  const { t } = useStation()
+function Conflict({
+  item,
+  theirs,
+  mine,
+}: {
+  item: ReviewItem
+  theirs: Disposition[]
+  mine: Disposition
+}) {
+  const { t } = useApp()
   return (
     <>
       <p className="choices">
-        <b>{board.result.frame?.serial || t.noSerial}</b>
-        <Mark verdict={board.verdict} />
+        <b>{item.result.frame?.serial || t.noSerial}</b>
+        <VerdictBadge verdict={item.verdict} />
       </p>
-      <Words board={board} words={theirs} />
+      <DispositionList item={item} dispositions={theirs} />
       <section>
-        <h2>{t.yours}</h2>
-        <Said kind={mine.kind} />
+        <h2>{t.yourDecision}</h2>
+        <DispositionBadge kind={mine.kind} />
       </section>
     </>
   )

@@ -1,60 +1,118 @@
-import { useStation } from '../app/context.ts'
-import type { Command } from '../keyboard/commands.ts'
+import type { MouseEvent } from 'react'
+import { useApp } from '../app/context.ts'
+import type { Texts } from '../i18n/index.ts'
+import type { Command, PlainCommand } from '../keyboard/commands.ts'
+import type { Snapshot } from '../state/state.ts'
 
-/** The words as buttons, each with its key. */
-export function Footer({ obey }: { obey(c: Command, at: number): void }) {
-  const { t, s, mayDecide } = useStation()
-  const off = !s.current || !mayDecide
-  const big = (c: Command, cls: string, key: string, name: string, small: string) => (
-    <button className={`key ${cls}`} disabled={off} onClick={(e) => obey(c, e.timeStamp)}>
-      <kbd>{key}</kbd>
-      <span>
-        {name}
-        <small>{small}</small>
-      </span>
-    </button>
-  )
-  const small = (c: Command, key: string, name: string, disabled = false) => (
-    <button
-      className="key q"
-      title={name}
-      disabled={disabled}
-      onClick={(e) => obey(c, e.timeStamp)}
-    >
-      <kbd>{key}</kbd>
-      <span className="w">{name}</span>
-    </button>
-  )
+interface ButtonProps {
+  shortcut: string
+  label: string
+  disabled?: boolean
+  onClick(event: MouseEvent): void
+}
+
+/** The decisions as buttons, each with its key. */
+export function DecisionBar({ onCommand }: { onCommand(command: Command, at: number): void }) {
+  const { t, snapshot, canDecide } = useApp()
+  const { current, display, unsentCount } = snapshot
+  const disabled = !current || !canDecide
+  const run = (type: PlainCommand) => (event: MouseEvent) => onCommand({ type }, event.timeStamp)
   return (
-    <footer className="keys" data-picture={s.sight?.picture} data-since={s.sight?.since}>
-      {big({ do: 'false_call' }, 'f', 'F', t.false_call, t.thisDefect)}
-      {big({ do: 'real' }, 'd', 'D', t.real, t.thisDefect)}
-      {big({ do: 'inconclusive' }, 's', 'S', t.inconclusive, t.hold)}
-      {small({ do: 'judged_good' }, '⇧F', t.judged_good, off || s.current?.frozen)}
-      {small({ do: 'judged_bad' }, '⇧D', t.judged_bad, off)}
-      <span className="grow dim">{s.waiting ? t.sending(s.waiting) : ''}</span>
-      <Notice />
-      {small({ do: 'escape' }, 'E', t.escape, off)}
-      {small({ do: 'note' }, 'N', t.note, off)}
-      {small({ do: 'undo' }, 'U', t.undo)}
-      {small({ do: 'help' }, '?', t.help)}
+    <footer className="decision-bar" data-picture={display?.status} data-since={display?.since}>
+      <MajorButton
+        tone="good"
+        shortcut="F"
+        label={t.false_call}
+        hint={t.thisDefect}
+        disabled={disabled}
+        onClick={run('false_call')}
+      />
+      <MajorButton
+        tone="bad"
+        shortcut="D"
+        label={t.real}
+        hint={t.thisDefect}
+        disabled={disabled}
+        onClick={run('real')}
+      />
+      <MajorButton
+        tone="hold"
+        shortcut="S"
+        label={t.inconclusive}
+        hint={t.holdPart}
+        disabled={disabled}
+        onClick={run('inconclusive')}
+      />
+      <MinorButton
+        shortcut="⇧F"
+        label={t.judged_good}
+        disabled={disabled || current.frozen}
+        onClick={run('judged_good')}
+      />
+      <MinorButton
+        shortcut="⇧D"
+        label={t.judged_bad}
+        disabled={disabled}
+        onClick={run('judged_bad')}
+      />
+      <span className="grow muted">{unsentCount ? t.sending(unsentCount) : ''}</span>
+      <NoticeLine />
+      <MinorButton shortcut="E" label={t.escape} disabled={disabled} onClick={run('drawMissed')} />
+      <MinorButton shortcut="N" label={t.note} disabled={disabled} onClick={run('note')} />
+      <MinorButton shortcut="U" label={t.undo} onClick={run('undo')} />
+      <MinorButton shortcut="?" label={t.help} onClick={run('help')} />
     </footer>
   )
 }
 
-/** What became of the last key, or the note for the next decision. */
-export function Notice() {
-  const {
-    t,
-    s: { notice, note, scanned, bulk },
-  } = useStation()
-  const text =
-    notice === 'bulkDone' || notice === 'bulkUndone'
-      ? t[notice](bulk.recorded, bulk.skipped)
-      : notice && t[notice === 'name' ? 'name_' : notice]
+function MajorButton({
+  tone,
+  shortcut,
+  label,
+  hint,
+  ...button
+}: ButtonProps & { tone: string; hint: string }) {
+  return (
+    <button className={`key-button ${tone}`} {...button}>
+      <kbd>{shortcut}</kbd>
+      <span>
+        {label}
+        <small>{hint}</small>
+      </span>
+    </button>
+  )
+}
+
+function MinorButton({ shortcut, label, ...button }: ButtonProps) {
+  return (
+    <button className="key-button minor" title={label} {...button}>
+      <kbd>{shortcut}</kbd>
+      <span className="key-name">{label}</span>
+    </button>
+  )
+}
+
+/** What became of the last key, or else the note for the next decision. */
+export function NoticeLine() {
+  const { t, snapshot } = useApp()
   return (
     <span className="notice" role="status">
-      {typeof text === 'function' ? text(scanned) : (text ?? (note && `${t.note}: ${note}`))}
+      {noticeText(snapshot, t)}
     </span>
   )
+}
+
+function noticeText({ notice, note, scanned, bulkProgress }: Snapshot, t: Texts): string {
+  switch (notice) {
+    case undefined:
+      return note && `${t.note}: ${note}`
+    case 'bulkDone':
+    case 'bulkUndone':
+      return t[notice](bulkProgress.recorded, bulkProgress.skipped)
+    case 'unknownSerial':
+    case 'scanFailed':
+      return t[notice](scanned)
+    default:
+      return t[notice]
+  }
 }

@@ -1,63 +1,83 @@
-import type { Board, Call } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Said } from '../ui/badges.tsx'
-import { Crop } from './QueueList.tsx'
+import { useApp } from '../app/context.ts'
+import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { DispositionBadge } from '../ui/badges.tsx'
+import { Thumbnail } from '../ui/Thumbnail.tsx'
 
-/** The defects of the board as a strip of crops. */
-export function Strip({ board, call }: { board: Board; call: number }) {
-  const { station, t, name } = useStation()
-  const { calls } = station.said(board)
-  if (!board.calls.length)
+/** The called defects of an item, as a row of thumbnails. */
+export function DefectStrip({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
+  const { t } = useApp()
+  if (item.defects.length === 0) {
     return (
-      <div className="strip">
-        <p className="dim">{t.noDefects}</p>
+      <div className="defect-strip">
+        <p className="muted">{t.noDefects}</p>
       </div>
     )
+  }
   return (
-    <div className="strip" role="group" aria-label={t.defects}>
-      {board.calls.map((c, i) => (
-        <button
-          key={i}
-          className="def"
-          data-class={c.class}
-          aria-current={i === call}
-          aria-label={`${t.defect(i + 1)}: ${name(board, c.class)}`}
-          ref={(el) => {
-            if (i === call) el?.scrollIntoView?.({ block: 'nearest', inline: 'nearest' })
-          }}
-          onClick={() => station.chooseCall(i)}
-        >
-          <span className="n">{i + 1}</span>
-          <Crop board={board} box={c.box} />
-          <span>
-            <span className="c">{name(board, c.class)}</span>
-            <span className="d">
-              {calls[i] ? (
-                <Said kind={calls[i].kind} />
-              ) : (
-                <>
-                  <Meter board={board} call={c} />
-                  <span>{c.score.toFixed(2)}</span>
-                </>
-              )}
-            </span>
-          </span>
-        </button>
+    <div className="defect-strip" role="group" aria-label={t.defects}>
+      {item.defects.map((_, index) => (
+        <DefectCard key={index} item={item} index={index} isSelected={index === defectIndex} />
       ))}
     </div>
   )
 }
 
-/** The score, and from where on the recipe has somebody look, or fails the board. */
-function Meter({ board, call: c }: { board: Board; call: Call }) {
-  const rule = useStation().station.ruleOf(board, c.class)
+function DefectCard({
+  item,
+  index,
+  isSelected,
+}: {
+  item: ReviewItem
+  index: number
+  isSelected: boolean
+}) {
+  const { store, t, classLabel } = useApp()
+  const defect = item.defects[index]
+  const disposition = store.decisionsOf(item).defects[index]
+  const label = classLabel(item, defect.class)
+  const revealIfSelected = (element: HTMLElement | null) => {
+    if (isSelected) element?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+  }
   return (
-    <span className={`meter on-${c.verdict}`}>
-      <i style={{ width: `${c.score * 100}%` }} />
-      {rule &&
-        [rule.reviewAt, rule.rejectAt]
-          .filter((at) => at <= 1)
-          .map((at, i) => <u key={i} style={{ left: `${at * 100}%` }} />)}
-    </span>
+    <button
+      ref={revealIfSelected}
+      className="defect-card"
+      data-class={defect.class}
+      aria-current={isSelected}
+      aria-label={`${t.defect(index + 1)}: ${label}`}
+      onClick={() => store.dispatch({ type: 'defectSelected', index })}
+    >
+      <span className="defect-number">{index + 1}</span>
+      <Thumbnail item={item} box={defect.box} />
+      <span>
+        <span className="defect-class">{label}</span>
+        <span className="defect-status">
+          {disposition ? (
+            <DispositionBadge kind={disposition.kind} />
+          ) : (
+            <ScoreMeter item={item} defect={defect} />
+          )}
+        </span>
+      </span>
+    </button>
+  )
+}
+
+/** The score against the recipe's review and reject thresholds. */
+function ScoreMeter({ item, defect }: { item: ReviewItem; defect: CalledDefect }) {
+  const rule = useApp().store.ruleOf(item, defect.class)
+  const thresholds = rule
+    ? [rule.reviewAt, rule.rejectAt].filter((threshold) => threshold <= 1)
+    : []
+  return (
+    <>
+      <span className={`meter verdict-${defect.verdict}`}>
+        <i style={{ width: `${defect.score * 100}%` }} />
+        {thresholds.map((threshold, i) => (
+          <u key={i} style={{ left: `${threshold * 100}%` }} />
+        ))}
+      </span>
+      <span>{defect.score.toFixed(2)}</span>
+    </>
   )
 }

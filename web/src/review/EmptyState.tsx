@@ -1,43 +1,50 @@
-import { useStation } from '../app/context.ts'
-import { isFiltered, paramsOf } from '../state/lists.ts'
+import { useApp, type AppContextValue } from '../app/context.ts'
 import { href } from '../app/route.ts'
+import { isFiltered, paramsOf } from '../state/lists.ts'
 
 /** Why no result is on the screen, and what to do next. */
-export function Empty() {
-  const { s, t, station } = useStation(),
-    { scope } = s
-  const busy = [
-    ...new Set(s.queue.boards.flatMap((b) => (station.waits(b) && s.others.get(b.id)) || [])),
-  ]
-  const [title, next] = s.error
-    ? [t.badLink, s.error]
-    : busy.length
-      ? [t.allTaken, t.allTakenNext(busy.join(', '))]
-      : isFiltered(scope) || scope.list === 'results'
-        ? [t.noMatch, s.queue.more ? t.noMatchYet : t.noMatchNext]
-        : scope.list === 'held'
-          ? [t.noneHeld, t.noneHeldNext]
-          : [t.idle, t.idleNext]
-  if (s.loading && !s.error)
+export function EmptyState() {
+  const app = useApp()
+  const { snapshot, t, store } = app
+  const { scope, error } = snapshot
+  if (snapshot.loading && !error) {
     return (
-      <div className="idle" role="status">
+      <div className="empty-state" role="status">
         <p>{t.loading}</p>
       </div>
     )
+  }
+
+  const { title, hint } = explainEmptyList(app)
+  const canSearchAll = isFiltered(scope) && scope.list !== 'results' && !error
   return (
-    <div className="idle" role="status">
+    <div className="empty-state" role="status">
       <h1>{title}</h1>
-      <p>{next}</p>
-      {s.queue.more && (
-        <button className="plain" onClick={() => void station.reached(Infinity)}>
+      <p>{hint}</p>
+      {snapshot.queue.hasMore && (
+        <button className="button-secondary" onClick={() => store.loadMore()}>
           {t.loadMore}
         </button>
       )}
-      {isFiltered(scope) && scope.list !== 'results' && !s.error && (
-        <a className="tool plain" href={href('results', paramsOf(scope))}>
+      {canSearchAll && (
+        <a className="tool-button button-secondary" href={href('results', paramsOf(scope))}>
           {t.searchAll}
         </a>
       )}
     </div>
   )
+}
+
+function explainEmptyList({ snapshot: { scope, queue, error }, store, t }: AppContextValue) {
+  if (error) return { title: t.badLink, hint: error }
+
+  const claimants = new Set(queue.items.flatMap((item) => store.claimantOf(item) || []))
+  if (claimants.size > 0) {
+    return { title: t.allClaimed, hint: t.allClaimedHint([...claimants].join(', ')) }
+  }
+  if (isFiltered(scope) || scope.list === 'results') {
+    return { title: t.noMatch, hint: queue.hasMore ? t.noMatchYet : t.noMatchHint }
+  }
+  if (scope.list === 'held') return { title: t.noneHeld, hint: t.noneHeldHint }
+  return { title: t.idle, hint: t.idleHint }
 }

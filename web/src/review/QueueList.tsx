@@ -1,171 +1,161 @@
 import { ArrowDown, Eye } from 'lucide-react'
 import { useEffect, useRef } from 'react'
 import { VList, type VListHandle } from 'virtua'
-import type { Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { Mark, Said } from '../ui/badges.tsx'
-import { isNarrowed } from '../state/lists.ts'
-import { viewURL } from '../api/client.ts'
-import { age } from '../i18n/en.ts'
-import { useFailure, usePendingImage } from '../viewer/useImage.ts'
-import { cut } from '../viewer/geometry.ts'
-import type { Box } from '../wire.ts'
+import { useApp } from '../app/context.ts'
+import { formatAge } from '../i18n/index.ts'
+import type { Decisions, ReviewItem } from '../state/item.ts'
+import { hasLocalFilter } from '../state/lists.ts'
+import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
+import { Thumbnail } from '../ui/Thumbnail.tsx'
+import { usePendingImage } from '../viewer/useImage.ts'
 
-export function Queue() {
-  const { station, s, t } = useStation()
+export const lastVisibleIndex = (list: VListHandle) =>
+  list.findItemIndex(list.scrollOffset + list.viewportSize)
+
+export function QueueList() {
+  const { store, snapshot, t } = useApp()
+  const { queue, current, scope } = snapshot
   const list = useRef<VListHandle>(null)
-  const at = s.queue.boards.findIndex((b) => b.id === s.current?.id)
+
+  const currentIndex = queue.items.findIndex((item) => item.id === current?.id)
   useEffect(() => {
-    if (at >= 0) list.current?.scrollToIndex(at, { align: 'nearest' })
-  }, [at])
-  const browsing = s.scope.list === 'results',
-    left = s.scope.list === 'held' ? s.held : s.left
+    if (currentIndex >= 0) list.current?.scrollToIndex(currentIndex, { align: 'nearest' })
+  }, [currentIndex])
+
+  const onScroll = () => {
+    if (list.current) {
+      store.dispatch({ type: 'listScrolled', index: lastVisibleIndex(list.current) })
+    }
+  }
+  const isBrowsing = scope.list === 'results'
   return (
-    <nav className="queue" aria-label={browsing ? t.newestFirst : t.queue}>
-      {browsing ? (
-        <div className="qhead">
-          <strong>{`${s.queue.boards.length}${s.queue.more ? '+' : ''}`}</strong>
-          <span>{t.newestFirst}</span>
-        </div>
-      ) : (
-        <div className="qhead">
-          <strong data-testid="left">{left}</strong>
-          <span>{t.left}</span>
-          <span className="grow" />
-          <span className="dim">{t.decided(s.decided)}</span>
-          <div className="bar">
-            <i style={{ width: `${(100 * s.decided) / Math.max(1, s.decided + left)}%` }} />
-          </div>
-        </div>
-      )}
-      <VList
-        ref={list}
-        data={s.queue.boards}
-        className="qlist"
-        onScroll={() => {
-          if (list.current)
-            void station.reached(
-              list.current.findItemIndex(list.current.scrollOffset + list.current.viewportSize),
-            )
-        }}
-      >
-        {(b) => <Item key={b.id} board={b} current={b.id === s.current?.id} />}
+    <nav className="queue" aria-label={isBrowsing ? t.newestFirst : t.queue}>
+      {isBrowsing ? <ResultsHeader /> : <ProgressHeader />}
+      <VList ref={list} data={queue.items} className="queue-list" onScroll={onScroll}>
+        {(item) => <QueueEntry key={item.id} item={item} isCurrent={item.id === current?.id} />}
       </VList>
-      <ListEnd />
+      <ListFooter />
     </nav>
   )
 }
 
-/** Offers what has arrived, and the next page of a list that may be too short to scroll. */
-export function ListEnd() {
-  const {
-    station,
-    s: {
-      queue: { arrived, more },
-      scope,
-    },
-    t,
-  } = useStation()
-  if (arrived.length)
-    return (
-      <button className="newpill" onClick={() => station.accept()}>
-        <ArrowDown size={15} />
-        <span>{t.arrived(arrived.length)}</span>
-      </button>
-    )
+function ResultsHeader() {
+  const { snapshot, t } = useApp()
+  const { items, hasMore } = snapshot.queue
   return (
-    more &&
-    isNarrowed(scope.filter) && (
-      <button className="tool" onClick={() => void station.reached(Infinity)}>
-        {t.loadMore}
-      </button>
-    )
+    <div className="queue-header">
+      <strong>{`${items.length}${hasMore ? '+' : ''}`}</strong>
+      <span>{t.newestFirst}</span>
+    </div>
   )
 }
 
-function Item({ board, current }: { board: Board; current: boolean }) {
-  const { station, s, t, name } = useStation()
-  usePendingImage(board)
-  const { whole, calls } = station.said(board),
-    done = s.scope.list !== 'results' && !station.waits(board)
-  const first =
-    board.calls.find((c) => c.class === s.scope.filter.class) ??
-    board.calls[Math.max(0, calls.indexOf(undefined))]
-  const serial = board.result.frame?.serial || t.noSerial
+function ProgressHeader() {
+  const { snapshot, t } = useApp()
+  const { scope, decidedCount } = snapshot
+  const remaining = scope.list === 'held' ? snapshot.heldCount : snapshot.openCount
+  const percentDone = (100 * decidedCount) / Math.max(1, decidedCount + remaining)
   return (
-    <button
-      className={done ? 'item done' : 'item'}
-      aria-current={current}
-      title={serial}
-      onClick={() => station.choose(board.id)}
-    >
-      <Crop board={board} box={first?.box} />
-      <span>
-        <span className="s serial">
-          <span>
-            <bdi>{serial}</bdi>
-          </span>
-        </span>
-        {first && (
-          <span className="l">
-            <span>{name(board, first.class)}</span>
-            {board.calls.length > 1 && <b>{`+${board.calls.length - 1}`}</b>}
-          </span>
-        )}
-        <span className="l">
-          <State board={board} />
-          <span className="end">{done ? '' : age(s.now - board.received, t)}</span>
-        </span>
-      </span>
-      {whole?.kind === 'inconclusive' && whole.comment && <q>{whole.comment}</q>}
+    <div className="queue-header">
+      <strong data-testid="left">{remaining}</strong>
+      <span>{t.remaining}</span>
+      <span className="grow" />
+      <span className="muted">{t.decided(decidedCount)}</span>
+      <div className="progress-bar">
+        <i style={{ width: `${percentDone}%` }} />
+      </div>
+    </div>
+  )
+}
+
+/** Offers the new arrivals, or else the next page of a list that may be too short to scroll. */
+export function ListFooter() {
+  const { store, snapshot, t } = useApp()
+  const { arrivals, hasMore } = snapshot.queue
+  if (arrivals.length > 0) {
+    return (
+      <button className="new-arrivals" onClick={() => store.dispatch({ type: 'arrivalsAccepted' })}>
+        <ArrowDown size={15} />
+        <span>{t.arrived(arrivals.length)}</span>
+      </button>
+    )
+  }
+
+  if (!hasMore || !hasLocalFilter(snapshot.scope.filter)) return null
+  return (
+    <button className="tool-button" onClick={() => store.loadMore()}>
+      {t.loadMore}
     </button>
   )
 }
 
-/** Who else is at a result, else its decision, else its verdict. */
-export function State({ board }: { board: Board }) {
-  const { station, s, t } = useStation()
-  const { whole, calls, open } = station.said(board),
-    other = station.waits(board) && s.others.get(board.id)
-  const word =
-    whole ?? (open ? undefined : (calls.findLast((w) => w?.kind === 'real') ?? calls.at(-1)))
-  if (other)
-    return (
-      <span key={other} className="v taken" title={t.claimedBy(other)}>
-        <Eye />
-        {other}
+function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean }) {
+  const { store, snapshot, t, classLabel } = useApp()
+  const { list, filter } = snapshot.scope
+  usePendingImage(item)
+
+  const decisions = store.decisionsOf(item)
+  const isDone = list !== 'results' && !store.needsReview(item)
+  const firstUndecided = item.defects.at(Math.max(0, decisions.defects.indexOf(undefined)))
+  const shownDefect = item.defects.find((defect) => defect.class === filter.class) ?? firstUndecided
+  const serial = item.result.frame?.serial || t.noSerial
+  const holdNote = decisions.whole?.kind === 'inconclusive' && decisions.whole.comment
+  return (
+    <button
+      className={isDone ? 'list-item done' : 'list-item'}
+      aria-current={isCurrent}
+      title={serial}
+      onClick={() => store.dispatch({ type: 'itemSelected', id: item.id })}
+    >
+      <Thumbnail item={item} box={shownDefect?.box} />
+      <span>
+        <span className="item-title serial">
+          <span>
+            <bdi>{serial}</bdi>
+          </span>
+        </span>
+        {shownDefect && (
+          <span className="item-row">
+            <span>{classLabel(item, shownDefect.class)}</span>
+            {item.defects.length > 1 && <b>{`+${item.defects.length - 1}`}</b>}
+          </span>
+        )}
+        <span className="item-row">
+          <ItemStatus item={item} />
+          <span className="end">{isDone ? '' : formatAge(snapshot.now - item.received, t)}</span>
+        </span>
       </span>
-    )
-  if (board.result.superseded) return <Mark verdict={board.verdict}>{t.superseded}</Mark>
-  return word ? <Said kind={word.kind} /> : <Mark verdict={board.verdict} />
+      {holdNote && <q>{holdNote}</q>}
+    </button>
+  )
 }
 
-/** The image around a box; all of it without one, or where no square holds the box. width is in device pixels. */
-export function Crop({
-  board,
-  box,
-  width = 112,
-  onLoad,
-}: {
-  board: Board
-  box?: Box
-  width?: number
-  onLoad?(): void
-}) {
-  const { image } = board.result,
-    [failed, setFailed] = useFailure()
-  if (image?.state !== 'IMAGE_STATE_KEPT' || failed) return <span className="crop" />
-  const fits =
-    box && Math.max(box.x2 - box.x1, box.y2 - box.y1) < Math.min(image.width, image.height)
-  // A browser asks for few things at once: the part itself goes first.
-  return (
-    <img
-      className="crop"
-      alt=""
-      fetchPriority="low"
-      src={viewURL(board.id, width, fits ? cut(box, image) : undefined)}
-      onLoad={onLoad}
-      onError={() => setFailed(true)}
-    />
+/** Who else has claimed an item, or else its decision, or else its verdict. */
+export function ItemStatus({ item }: { item: ReviewItem }) {
+  const { store, t } = useApp()
+  const claimant = store.claimantOf(item)
+  if (claimant) {
+    return (
+      <span key={claimant} className="badge claimed" title={t.claimedBy(claimant)}>
+        <Eye />
+        {claimant}
+      </span>
+    )
+  }
+
+  if (item.result.superseded) {
+    return <VerdictBadge verdict={item.verdict}>{t.superseded}</VerdictBadge>
+  }
+  const disposition = decisiveDisposition(store.decisionsOf(item))
+  return disposition ? (
+    <DispositionBadge kind={disposition.kind} />
+  ) : (
+    <VerdictBadge verdict={item.verdict} />
   )
+}
+
+/** The one disposition that stands for a decided item. */
+function decisiveDisposition({ whole, defects, open }: Decisions) {
+  if (whole || open) return whole
+  return defects.findLast((disposition) => disposition?.kind === 'real') ?? defects.at(-1)
 }

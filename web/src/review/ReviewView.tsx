@@ -1,186 +1,207 @@
 import { memo, useEffect, useLayoutEffect, useState } from 'react'
-import { useStation } from '../app/context.ts'
-import { Help, MissedDialog, NoteDialog } from '../ui/Dialog.tsx'
-import { Empty } from './EmptyState.tsx'
-import { Finder } from './FilterBar.tsx'
-import { Footer } from './DecisionBar.tsx'
-import { Grid } from '../grid/PartGrid.tsx'
+import { imageOf, previewURL } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
+import { navigate } from '../app/route.ts'
+import { DetailsPanel } from '../details/DetailsPanel.tsx'
+import { PartGrid } from '../grid/PartGrid.tsx'
 import { isGuarded, type Command } from '../keyboard/commands.ts'
-import { pictureOf, viewURL } from '../api/client.ts'
-import { Queue } from './QueueList.tsx'
-import { nextOpen } from '../state/queue.ts'
-import { go } from '../app/route.ts'
-import { Stage, type Layers } from '../viewer/ImageViewer.tsx'
-import { Strip } from './DefectStrip.tsx'
-import { Tools } from '../viewer/ViewerToolbar.tsx'
-import { useKeys } from '../keyboard/useKeyboard.ts'
-import { useLook } from '../viewer/useViewport.ts'
+import { useKeyboard } from '../keyboard/useKeyboard.ts'
+import type { ReviewItem } from '../state/item.ts'
+import { findNext } from '../state/queue.ts'
+import { ImageViewer } from '../viewer/ImageViewer.tsx'
+import { defaultLayers } from '../viewer/layers.ts'
 import { useReference } from '../viewer/useReference.ts'
-import { Why } from '../details/DetailsPanel.tsx'
+import { useViewport } from '../viewer/useViewport.ts'
+import { ViewerToolbar } from '../viewer/ViewerToolbar.tsx'
 import type { Box } from '../wire.ts'
+import { DecisionBar } from './DecisionBar.tsx'
+import { DefectStrip } from './DefectStrip.tsx'
+import { EmptyState } from './EmptyState.tsx'
+import { FilterBar } from './FilterBar.tsx'
+import { QueueList } from './QueueList.tsx'
+import { HelpDialog, MissedDefectDialog, NoteDialog } from './ReviewDialogs.tsx'
 
-// These do not follow the view, which changes with each frame while an image is moved.
-const StillQueue = memo(Queue),
-  StillStrip = memo(Strip),
-  StillWhy = memo(Why)
+// These do not depend on the viewport, which changes with each frame while an image is dragged.
+const MemoQueueList = memo(QueueList)
+const MemoDefectStrip = memo(DefectStrip)
+const MemoDetailsPanel = memo(DetailsPanel)
 
-const asTaken: Layers = {
-  boxes: true,
-  heatmap: false,
-  difference: false,
-  reference: false,
-  light: { brightness: 1, contrast: 1, invert: false, heat: 0.55 },
-}
+const zoomStep = 1.4
 
 /** A list of results, one at a time or as a grid. Keys decide only while it is mounted. */
-export function Review() {
-  const { station, s, mayDecide } = useStation(),
-    current = s.scope.grid ? undefined : s.current
-  const [dialog, setDialog] = useState<'' | 'help' | 'note' | 'light'>('')
-  const [layers, setLayers] = useState(asTaken)
-  const [drawing, setDrawing] = useState(false) // the box of a missed defect
-  const [missed, setMissed] = useState<{ on: string; box: Box }>()
-  const look = useLook(current, s.call),
-    reference = useReference(current)
-  useAttendance(mayDecide && !s.scope.grid)
+export function ReviewView() {
+  const { store, snapshot, canDecide } = useApp()
+  const { scope, defectIndex } = snapshot
+  const item = scope.grid ? undefined : snapshot.current
+  const [popup, setPopup] = useState<'help' | 'note' | 'adjustments'>()
+  const [layers, setLayers] = useState(defaultLayers)
+  const [isDrawing, setIsDrawing] = useState(false)
+  const [drawn, setDrawn] = useState<{ itemID: string; box: Box }>()
+  const viewport = useViewport(item, defectIndex)
+  const reference = useReference(item)
+  useAttendance(canDecide && !scope.grid)
   usePrefetch()
+  useEffect(() => setIsDrawing(false), [item?.id])
 
-  const hasHeatmap = !!current?.result.judgements.some((j) => j.heatmap),
-    hasReference = !!reference?.source
-  const obey = (c: Command, at = performance.now()) => {
-    const turn = (layer: 'boxes' | 'heatmap' | 'difference') =>
-      setLayers((l) => ({ ...l, [layer]: !l[layer] }))
-    if (s.scope.grid && c.do !== 'undo' && c.do !== 'help') return
-    if (!mayDecide && isGuarded(c) && c.do !== 'help') return station.tell('readOnly')
-    switch (c.do) {
+  const hasHeatmap = !!item?.result.judgements.some((j) => j.heatmap)
+  const toggleLayer = (name: 'boxes' | 'heatmap' | 'difference') =>
+    setLayers((old) => ({ ...old, [name]: !old[name] }))
+  const setFlicker = (flicker: boolean) =>
+    setLayers((old) => (old.flicker === flicker ? old : { ...old, flicker }))
+
+  const stopDrawing = () => {
+    setIsDrawing(false)
+    store.clearNotice()
+  }
+  const toggleDrawing = () => {
+    if (item?.result.image?.state !== 'IMAGE_STATE_KEPT') return store.showNotice('noImageToDrawOn')
+    if (isDrawing) return stopDrawing()
+    setIsDrawing(true)
+    store.showNotice('drawMissedDefect')
+  }
+
+  const runCommand = (command: Command, at = performance.now()) => {
+    if (scope.grid && command.type !== 'undo' && command.type !== 'help') return
+    if (!canDecide && isGuarded(command) && command.type !== 'help') {
+      return store.showNotice('readOnly')
+    }
+    switch (command.type) {
       case 'undo':
-        return void station.undo(at)
-      case 'escape':
-        if (s.current?.result.image?.state !== 'IMAGE_STATE_KEPT') return station.tell('noPicture')
-        station.tell(drawing ? undefined : 'draw')
-        return setDrawing(!drawing)
+        return store.undo(at)
+      case 'drawMissed':
+        return toggleDrawing()
       case 'note':
       case 'help':
-        return setDialog(c.do)
-      case 'light':
-        return setDialog((d) => (d === 'light' ? '' : 'light'))
-      case 'call':
-        return station.chooseCall(c.number - 1)
-      case 'step':
-        return station.step(c.by)
-      case 'board':
-        return station.board(c.by)
+        return setPopup(command.type)
+      case 'adjustments':
+        return setPopup((open) => (open === 'adjustments' ? undefined : 'adjustments'))
+      case 'selectDefect':
+        return store.dispatch({ type: 'defectSelected', index: command.number - 1 })
+      case 'stepDefect':
+        return store.dispatch({ type: 'defectStepped', by: command.by })
+      case 'stepItem':
+        return store.dispatch({ type: 'itemStepped', by: command.by })
       case 'zoom':
-        return look.zoom(c.by > 0 ? 1.4 : 1 / 1.4)
-      case 'whole':
-        return look.whole()
-      case 'pixels':
-        return look.pixels()
-      case 'reference':
-        return hasReference
-          ? setLayers((l) => ({ ...l, reference: true }))
-          : station.tell('noReference')
+        return viewport.zoomBy(command.by > 0 ? zoomStep : 1 / zoomStep)
+      case 'fit':
+        return viewport.toggleFit()
+      case 'actualSize':
+        return viewport.showActualSize()
+      case 'flicker':
+        return reference?.source ? setFlicker(true) : store.showNotice('noReference')
       case 'difference':
-        return hasReference ? turn(c.do) : station.tell('noReference')
+        return reference?.source ? toggleLayer('difference') : store.showNotice('noReference')
       case 'heatmap':
-        return hasHeatmap ? turn(c.do) : station.tell('noHeatmap')
+        return hasHeatmap ? toggleLayer('heatmap') : store.showNotice('noHeatmap')
       case 'boxes':
-        return turn(c.do)
+        return toggleLayer('boxes')
       default:
-        return station.say(c.do, at)
+        return store.decide(command.type, at)
     }
   }
-  const release = () => setLayers((l) => (l.reference ? { ...l, reference: false } : l))
-  const scan = (serial: string) =>
-    void station.open(serial).then((found) => {
-      if (found) go('results', { serial })
-    })
-  useKeys(station, {
-    obey,
-    release,
-    scan,
-    cancel() {
-      setDrawing(false)
-      station.tell(undefined)
-    },
-  })
-  useEffect(() => setDrawing(false), [current?.id])
 
+  const searchSerial = async (serial: string) => {
+    if (await store.openSerial(serial)) navigate('results', { serial })
+  }
+  const endFlicker = () => setFlicker(false)
+  useKeyboard({
+    onCommand: runCommand,
+    onScan: searchSerial,
+    onEscape: stopDrawing,
+    onSpaceReleased: endFlicker,
+    onKeysIgnored: () => store.showNotice('tooFast'),
+  })
+
+  const closePopup = () => setPopup(undefined)
+  const onBoxDrawn = (box: Box) => {
+    stopDrawing()
+    setDrawn(item && { itemID: item.id, box })
+  }
   return (
     <>
-      <main className={s.scope.grid ? 'desk' : 'desk single'}>
-        <Finder onSerial={scan} />
-        {s.scope.grid ? <Grid key={JSON.stringify(s.scope)} /> : <StillQueue />}
-        {current ? (
+      <main className={scope.grid ? 'review-layout' : 'review-layout single'}>
+        <FilterBar onSearch={searchSerial} />
+        {scope.grid ? <PartGrid key={JSON.stringify(scope)} /> : <MemoQueueList />}
+        {item && (
           <>
-            <div className="middle">
-              <Tools
-                look={look}
+            <div className="viewer-column">
+              <ViewerToolbar
+                viewport={viewport}
                 layers={layers}
-                setLayers={setLayers}
-                obey={obey}
-                release={release}
-                light={dialog === 'light'}
+                showsAdjustments={popup === 'adjustments'}
                 hasHeatmap={hasHeatmap}
                 hasReference={!!reference}
+                onLayersChange={setLayers}
+                onCommand={runCommand}
+                onFlickerEnd={endFlicker}
               />
-              <Stage
-                board={current}
+              <ImageViewer
+                item={item}
                 reference={reference}
-                call={s.call}
-                look={look}
+                defectIndex={defectIndex}
+                viewport={viewport}
                 layers={layers}
-                drawing={drawing}
-                onDrawn={(box) => {
-                  setDrawing(false)
-                  station.tell(undefined)
-                  setMissed({ on: current.id, box })
-                }}
+                isDrawing={isDrawing}
+                onBoxDrawn={onBoxDrawn}
               />
-              <StillStrip board={current} call={s.call} />
+              <MemoDefectStrip item={item} defectIndex={defectIndex} />
             </div>
-            <StillWhy board={current} call={s.call} />
+            <MemoDetailsPanel item={item} defectIndex={defectIndex} />
           </>
-        ) : (
-          !s.scope.grid && <Empty />
         )}
+        {!item && !scope.grid && <EmptyState />}
       </main>
-      {!s.scope.grid && <Footer obey={obey} />}
-      {dialog === 'help' && <Help onClose={() => setDialog('')} />}
-      {dialog === 'note' && <NoteDialog onClose={() => setDialog('')} />}
-      {missed && current?.id === missed.on && (
-        <MissedDialog board={current} box={missed.box} onClose={() => setMissed(undefined)} />
+      {!scope.grid && <DecisionBar onCommand={runCommand} />}
+      {popup === 'help' && <HelpDialog onClose={closePopup} />}
+      {popup === 'note' && <NoteDialog onClose={closePopup} />}
+      {drawn && item?.id === drawn.itemID && (
+        <MissedDefectDialog item={item} box={drawn.box} onClose={() => setDrawn(undefined)} />
       )}
     </>
   )
 }
 
-/** A hidden tab, a locked screen and another view keep no part from the others. */
-function useAttendance(deciding: boolean): void {
-  const { station } = useStation()
+/** Reports whether somebody is reviewing here. A hidden tab, a locked screen or another view claims no part. */
+function useAttendance(isDeciding: boolean): void {
+  const { store } = useApp()
+  // A layout effect, so that the claim is requested before the keys look ready.
   useLayoutEffect(() => {
-    // the claim is asked for before the keys look ready
-    const changed = () => station.attend(deciding && !document.hidden)
-    changed()
-    addEventListener('visibilitychange', changed)
+    const report = () =>
+      store.dispatch({ type: 'attendanceChanged', attended: isDeciding && !document.hidden })
+    report()
+    addEventListener('visibilitychange', report)
     return () => {
-      removeEventListener('visibilitychange', changed)
-      station.attend(false)
+      removeEventListener('visibilitychange', report)
+      store.dispatch({ type: 'attendanceChanged', attended: false })
     }
-  }, [deciding])
-  useEffect(() => () => station.shown(station.snapshot().scene, 'loading', performance.now()), []) // it must be seen anew
+  }, [store, isDeciding])
+
+  // After a visit to another view, the image must be seen again before a key counts.
+  useEffect(() => {
+    return () => {
+      const { sceneID } = store.getSnapshot()
+      store.dispatch({
+        type: 'imageDisplayed',
+        sceneID,
+        display: { status: 'loading', since: performance.now() },
+      })
+    }
+  }, [store])
 }
 
-/** Fetches the next two images while this one is looked at. Of a large one the node has then at least begun. */
+/** Fetches the images of the next two items. For a tiled image, that makes the node decode it ahead of time. */
 function usePrefetch(): void {
-  const { station, s } = useStation()
-  const after = (id: string) =>
-    nextOpen(s.queue, id, (b) => b.id !== s.current?.id && station.waits(b) && !s.others.has(b.id))
-  const next = s.current && after(s.current.id),
-    second = next && after(next.id)
+  const { store, snapshot } = useApp()
+  const { queue, current, claimedByOthers } = snapshot
+  const isUpcoming = (item: ReviewItem) =>
+    item.id !== current?.id && store.needsReview(item) && !claimedByOthers.has(item.id)
+  const next = current && findNext(queue, current.id, isUpcoming)
+  const afterNext = next && findNext(queue, next.id, isUpcoming)
   useEffect(() => {
-    for (const b of [next, second])
-      if (b?.result.image?.state === 'IMAGE_STATE_KEPT')
-        new Image().src = pictureOf(b.result).tiles ? viewURL(b.id, 512) : pictureOf(b.result).url
-  }, [next?.id, second?.id])
+    for (const item of [next, afterNext]) {
+      if (item?.result.image?.state !== 'IMAGE_STATE_KEPT') continue
+      const source = imageOf(item.result)
+      new Image().src = source.tilesURL ? previewURL(item.id, 512) : source.url
+    }
+  }, [next?.id, afterNext?.id])
 }

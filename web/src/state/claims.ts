@@ -1,82 +1,92 @@
-// This screen's claims, and what it knows of other people's. All times are milliseconds.
-import type { Node } from '../api/client.ts'
-import { newID } from './outbox.ts'
-import type { Claim, ClaimAnswer } from '../wire.ts'
+// Claims are advisory leases that keep two people from reviewing the same part. All times are milliseconds.
+import type { ClaimAnswer } from '../wire.ts'
+import type { Reply, Transition } from './events.ts'
+import { needsReview, pendingDispositions, selectedItem } from './selectors.ts'
 
 /** A claim lasts a minute, so one renewal may fail. */
-export const renewEvery = 20_000
-/** The stream may take this long to list a claim that was in our way. */
-const streamLag = 3000
+export const claimRenewalInterval = 20_000
+/** The stream may take this long to list the claim that denied ours. */
+const maxStreamLag = 3000
 
-interface Own {
-  operator: string
-  answered: boolean
-  timer: ReturnType<typeof setInterval>
+const timerName = (id: string) => `claim ${id}`
+
+/** Claims the selected item if somebody is reviewing it. Releases other claims once their decisions are recorded. */
+export function syncClaims(tx: Transition): void {
+  const { state, effects } = tx
+  const { claims, operator } = state
+  const item = selectedItem(state)
+  const isReviewed =
+    state.attended && item && (state.selection.automatic || needsReview(state, item))
+  const wantedID = isReviewed ? item.id : ''
+
+  const own = new Map(claims.own)
+  for (const [id, claim] of claims.own) {
+    const isNeeded = id === wantedID || pendingDispositions(state, id).length > 0
+    if (claim.operator === operator && isNeeded) continue
+    own.delete(id)
+    effects.push({ type: 'clearTimer', name: timerName(id) })
+    effects.push({ type: 'release', id, operator: claim.operator, clientID: claims.clientID })
+  }
+  claims.own = own
+
+  if (!wantedID || !operator || own.has(wantedID)) return
+  own.set(wantedID, { token: ++state.lastToken, operator, answered: false })
+  requestClaim(tx, wantedID)
 }
 
-export class Claims {
-  private readonly client: string
-  private readonly own = new Map<string, Own>()
-  private readonly denied = new Map<string, { by: Claim; at: number }>()
-  /** The last request on each result. A release must not overtake its claim. */
-  private readonly requests = new Map<string, Promise<unknown>>()
+/** Requests or renews a claim, and schedules the next renewal. */
+export function requestClaim({ state: { claims }, effects }: Transition, id: string): void {
+  const claim = claims.own.get(id)
+  if (!claim) return
+  effects.push({
+    type: 'claim',
+    id,
+    token: claim.token,
+    operator: claim.operator,
+    clientID: claims.clientID,
+  })
+  effects.push({
+    type: 'setTimer',
+    name: timerName(id),
+    delay: claimRenewalInterval,
+    event: { type: 'claimRenewalDue', id },
+  })
+}
 
-  /** answered gets no answer where the request failed: claims never keep anybody from working. */
-  constructor(
-    private readonly node: Node,
-    session: Storage,
-    private readonly answered: (id: string, first: boolean, answer?: ClaimAnswer) => void,
-  ) {
-    this.client = session.getItem('assay.client') ?? newID()
-    session.setItem('assay.client', this.client) // a reload finds its own claim
+/** Notes the answer to a claim. A failed request counts as an answer: claims never keep anybody from working. */
+export function noteClaimAnswer(
+  { state: { claims }, clock }: Transition,
+  id: string,
+  token: number,
+  reply: Reply<ClaimAnswer>,
+): 'first' | 'renewal' | 'obsolete' {
+  const denied = new Map(claims.denied)
+  if (reply.ok && !reply.value.granted) {
+    denied.set(id, { by: reply.value.claim, at: clock.monotonic })
+  } else denied.delete(id)
+  claims.denied = denied
+
+  const claim = claims.own.get(id)
+  if (claim?.token !== token) return 'obsolete'
+  claims.own = new Map(claims.own).set(id, { ...claim, answered: true })
+  return claim.answered ? 'renewal' : 'first'
+}
+
+/** Returns who else has claimed each result, and forgets the denials that the stream has not confirmed in time. */
+export function resolveOthersClaims({ state, clock }: Transition): Map<string, string> {
+  const { claims, operator } = state
+  const others = new Map<string, string>()
+  for (const claim of state.feed.status.claims) {
+    // After a reload the claims can arrive before the operator's name. Until then this tab's claims count as its own.
+    const isOwn = claim.client === claims.clientID && (!operator || claim.operator === operator)
+    if (!isOwn) others.set(claim.resultId, claim.operator)
   }
 
-  /** Claims one result, or none with "". It releases the others, but none whose decision is still on its way. */
-  hold(id: string, operator: string, sending: (id: string) => boolean): void {
-    for (const [held, own] of this.own) {
-      if (own.operator === operator && (held === id || sending(held))) continue
-      clearInterval(own.timer)
-      this.own.delete(held)
-      this.inTurn(held, () => this.node.release(held, own.operator, this.client))
-    }
-    if (!id || !operator || this.own.has(id)) return
-    const renew = () => this.inTurn(id, () => this.request(id, own))
-    const own: Own = { operator, answered: false, timer: setInterval(renew, renewEvery) }
-    this.own.set(id, own)
-    renew()
+  const denied = new Map(claims.denied)
+  for (const [id, { by, at }] of claims.denied) {
+    if (others.has(by.resultId) || clock.monotonic - at < maxStreamLag) others.set(id, by.operator)
+    else denied.delete(id)
   }
-
-  private async request(id: string, own: Own): Promise<void> {
-    const answer = await this.node.claim(id, own.operator, this.client).catch(() => undefined)
-    if (answer && !answer.granted) this.denied.set(id, { by: answer.claim, at: performance.now() })
-    else this.denied.delete(id)
-    const first = !own.answered
-    own.answered = true
-    if (this.own.get(id) === own) this.answered(id, first, answer)
-  }
-
-  private inTurn(id: string, request: () => Promise<unknown>): void {
-    const done = (this.requests.get(id)?.then(request) ?? request())
-      .catch(() => {
-        /* it expires by itself */
-      })
-      .then(() => {
-        if (this.requests.get(id) === done) this.requests.delete(id)
-      })
-    this.requests.set(id, done)
-  }
-
-  awaitsAnswer = (id: string) => this.own.get(id)?.answered === false
-
-  /** Who else is at a result, by its id, given the claims that the stream lists. */
-  others(listed: Claim[], operator: string): Map<string, string> {
-    // After a reload the claims can come before the operator's name. This screen's claims are its own until then.
-    const isOwn = (c: Claim) => c.client === this.client && (!operator || c.operator === operator)
-    const others = new Map(listed.filter((c) => !isOwn(c)).map((c) => [c.resultId, c.operator]))
-    for (const [id, { by, at }] of this.denied) {
-      if (others.has(by.resultId) || performance.now() - at < streamLag) others.set(id, by.operator)
-      else this.denied.delete(id)
-    }
-    return others
-  }
+  claims.denied = denied
+  return others
 }

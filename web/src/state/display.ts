@@ -1,29 +1,29 @@
-// Whether the operator can have seen what a key would decide.
-import type { Kind } from './item.ts'
+// Whether the operator can have seen the image that a key decides on.
+import type { DispositionKind } from './item.ts'
 
 /**
- * Milliseconds for which a picture must have been on the screen. A person needs about a quarter of a second to react to
- * anything at all, so an earlier key or tap was meant for the picture before, or is a bounce.
+ * Milliseconds for which an image must have been on the screen. Human reaction time is about 250 ms, so an earlier key
+ * or tap was meant for the previous image, or is a bounce.
  */
-export const dwell = 300
+export const minViewingTime = 300
 
-/** missing: the page says why there is none, and asks to look at the part itself. */
-export type PictureState = 'loading' | 'drawn' | 'missing'
+/** missing: the page explains why there is no image, and asks to look at the part itself. */
+export type ImageStatus = 'loading' | 'drawn' | 'missing'
 
-/** What is on the screen, and since when on the clock of performance.now. */
-export interface Sight {
-  picture: PictureState
+export interface Display {
+  status: ImageStatus
+  /** When the status began, by performance.now(). */
   since: number
 }
 
-/** Why a decision made at a time does not count; nothing where it does. */
-export function unseen(
-  sight: Sight | undefined,
-  kind: Kind,
+/** Why a decision made at a time does not count, or undefined if it does. */
+export function checkImageSeen(
+  display: Display | undefined,
+  kind: DispositionKind,
   at: number,
-): 'tooSoon' | 'notDrawn' | undefined {
-  if (!sight || at - sight.since < dwell) return 'tooSoon'
-  if (sight.picture === 'drawn' || kind === 'judged_bad' || kind === 'inconclusive') return
-  if (sight.picture === 'loading') return 'tooSoon'
-  return kind === 'judged_good' ? undefined : 'notDrawn'
+): 'tooSoon' | 'imageMissing' | undefined {
+  if (!display || at - display.since < minViewingTime) return 'tooSoon'
+  if (display.status === 'drawn' || kind === 'judged_bad' || kind === 'inconclusive') return
+  if (display.status === 'loading') return 'tooSoon'
+  return kind === 'judged_good' ? undefined : 'imageMissing'
 }

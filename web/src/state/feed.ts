@@ -1,232 +1,269 @@
-// One list of results, kept current by the node's event stream.
-import { toBoard, type Board } from './item.ts'
-import { matches, queryOf, type Scope } from './lists.ts'
-import { Refused, Stranger, type Node, type Ready } from '../api/client.ts'
-import * as queues from './queue.ts'
-import { apiFilter } from '../app/route.ts'
-import type { QueueStatus, Result } from '../wire.ts'
+// Loads a list page by page, and merges the node's event stream into it.
+import type { Readiness } from '../api/client.ts'
+import { toApiFilter } from '../app/route.ts'
+import type { ListResults, QueueStatus, Result } from '../wire.ts'
+import type { Failure, Reply, Transition } from './events.ts'
+import { toReviewItem, type ReviewItem } from './item.ts'
+import { matchesLocalFilter, queryOf, type Scope } from './lists.ts'
+import {
+  acceptArrivals,
+  appendPage,
+  comparator,
+  emptyQueue,
+  findItem,
+  mergeFirstPage,
+  upsert,
+  type Page,
+} from './queue.ts'
+import { needsReview, staleDecisions } from './selectors.ts'
+import type { Feed, PageLoad, State } from './state.ts'
 
-const pageSize = 200
-/** Pages that one search for a rare decision reads before the person has to ask for more. */
-const mostPages = 10
-/** Further arrivals are left to be fetched in their turn, so that an unattended page does not grow without end. */
-const mostArrived = 1000
-/** Events within so many milliseconds are drawn together: a bulk decision makes thousands. */
-const drawEvery = 40
-/** The grid renders every visible card each time. */
-const drawGridEvery = 250
+/** How many pages one load reads in search of a match before the person has to ask for more. */
+const maxPagesPerLoad = 10
+/** Further arrivals are left to later pages, so that an unattended tab does not grow without limit. */
+const maxArrivals = 1000
+/** The next page is fetched within this many items of the end. */
+const prefetchDistance = 50
+/** Stream events within this many milliseconds are drawn together: a bulk decision causes thousands. */
+const redrawDelay = 40
+/** Longer, because the grid renders every visible card. */
+const gridRedrawDelay = 250
 
-interface Owner {
-  waits(b: Board): boolean
-  /** The id of the result on the screen. */
-  current(): string
-  changed(): void
+export function createFeed(token: number, scope: Scope): Feed {
+  return {
+    token,
+    scope,
+    queue: { ...emptyQueue, newestFirst: scope.list === 'results' },
+    status: { open: 0, held: 0, claims: [] },
+    loading: true,
+    lastLoadFailed: false,
+    nextPageToken: '',
+    connectionCount: 0,
+    epoch: 0,
+    redrawScheduled: false,
+  }
 }
 
-export class Feed {
-  queue: queues.Queue
-  loading = true
-  status: QueueStatus = { open: 0, held: 0, claims: [] }
-  ready?: Ready
-  /** The node has not answered since then; milliseconds since 1970. */
-  awaySince?: number
-  /** Why the node refuses the filter. */
-  error?: string
-  /** Grows whenever the node is back, so that failed images are fetched again. */
-  connection = 0
+/** Starts the feed of another scope. Responses to the previous feed are ignored from now on. */
+export function replaceFeed(tx: Transition, scope: Scope): void {
+  const { state } = tx
+  const { readiness, unreachableSince, status, queue } = state.feed
+  state.feed = { ...createFeed(++state.lastToken, scope), readiness, unreachableSince, status }
 
-  /** The last request for a page failed. */
-  failed = false
-
-  private cursor = ''
-  /** The last result of the last page. */
-  private edge?: Board
-  /** Changes that came while a page was on its way, which may be older than they are. */
-  private overtaking?: Result[]
-  /** States whose revision compares with those that come now. A restored database counts anew. */
-  private comparable = new WeakSet<Board>()
-  private timer?: ReturnType<typeof setTimeout>
-
-  constructor(
-    private readonly node: Node,
-    readonly scope: Scope,
-    private readonly owner: Owner,
-  ) {
-    this.queue = { ...queues.empty, newestFirst: scope.list === 'results' }
+  // The dialog about a stale decision needs its item.
+  for (const decision of staleDecisions(state)) {
+    const item = findItem(queue, decision.resultID)
+    if (item) putResult(state, item.result)
   }
+  startFeed(tx)
+}
 
-  /** Returns the function that stops it. */
-  start(): () => void {
-    void this.refresh()
-    // Without the verdict, which a decision changes: the stream would not say that the result has left.
-    const { verdict, ...lasting } = this.scope.filter
-    return this.node.watch(apiFilter(lasting), {
-      opened: (resumed) => {
-        this.connection++
-        this.awaySince = undefined
-        if (!resumed) this.comparable = new WeakSet()
-        if (!resumed || this.loading || this.failed) void this.refresh()
-        this.changedSoon()
-      },
-      lost: () => {
-        this.status = { ...this.status, claims: [] }
-        if (!this.overtaking) void this.refresh() // else a slow list would never come, and a silent node never count as away
-      },
-      result: (r) => {
-        this.take(r)
-        this.changedSoon()
-      },
-      status: (status) => {
-        this.status = verdict ? { ...this.status, claims: status.claims } : status
-        this.changedSoon()
-      },
-      health: (ready) => {
-        this.ready = ready
-        if (this.awaySince && !this.overtaking) void this.refresh()
-        this.changedSoon()
-      },
-    })
+export function startFeed(tx: Transition): void {
+  loadFirstPage(tx)
+  // A decision changes the verdict. Filtered by it, the stream would not report that a result has left the list.
+  const filter = toApiFilter({ ...tx.state.feed.scope.filter, verdict: undefined })
+  tx.effects.push({ type: 'openStream', filter: filter.toString() })
+}
+
+/** Returns the newer of a result and its known state. Responses and stream events overtake each other. */
+function newerState(feed: Feed, result: Result): ReviewItem {
+  const known =
+    findItem(feed.queue, result.id) ?? feed.queue.arrivals.find((item) => item.id === result.id)
+  if (known?.epoch === feed.epoch && BigInt(known.result.revision) > BigInt(result.revision)) {
+    return known
   }
+  return { ...toReviewItem(result), epoch: feed.epoch }
+}
 
-  private changedSoon(): void {
-    this.timer ??= setTimeout(
-      () => {
-        this.timer = undefined
-        this.owner.changed()
-      },
-      this.scope.grid ? drawGridEvery : drawEvery,
-    )
-  }
+/** Lists a result, whether or not it matches the scope. */
+export function putResult({ feed }: State, result: Result): void {
+  feed.queue = upsert(feed.queue, newerState(feed, result))
+}
 
-  find = (id: string) => this.queue.boards.find((b) => b.id === id)
+/** Updates a result if it is listed. */
+export function updateResult(state: State, result: Result): void {
+  if (findItem(state.feed.queue, result.id)) putResult(state, result)
+}
 
-  /** Answers and events overtake each other: the higher revision wins. */
-  private newest(r: Result): Board {
-    const known = this.find(r.id) ?? this.queue.arrived.find((b) => b.id === r.id)
-    if (known && this.comparable.has(known) && BigInt(known.result.revision) > BigInt(r.revision))
-      return known
-    const b = toBoard(r)
-    this.comparable.add(b)
-    return b
-  }
+/** A node that refuses a request, or that wants a login, is still reachable. */
+export function noteFailure({ state, clock }: Transition, failure: Failure): void {
+  if (failure.kind === 'unreachable') state.feed.unreachableSince ??= clock.wall
+}
 
-  /** Lists a result whether or not it belongs here. */
-  put(r: Result): void {
-    this.queue = queues.put(this.queue, this.newest(r))
-  }
+/** Asks for a result again. The stream does not report when an image is written or deleted. */
+export function reloadResult({ state, effects }: Transition, id: string): void {
+  effects.push({ type: 'reloadResult', token: state.feed.token, id })
+}
 
-  /** Takes the newer state of a result if it is listed. */
-  update(r: Result): void {
-    if (this.find(r.id)) this.put(r)
-  }
+export function onResultReloaded(tx: Transition, token: number, reply: Reply<Result>): void {
+  if (token !== tx.state.feed.token) return
+  if (reply.ok) updateResult(tx.state, reply.value)
+  else noteFailure(tx, reply.failure)
+  scheduleRedraw(tx)
+}
 
-  private take(r: Result): void {
-    this.overtaking?.push(r)
-    if (this.find(r.id)) return this.put(r)
-    const b = this.newest(r),
-      { list, filter } = this.scope,
-      arrived = this.queue.arrived.filter((x) => x.id !== r.id)
-    const belongs =
-      (list === 'results' ? !!filter.serial : this.owner.waits(b)) &&
-      matches(b, filter) &&
-      (filter.verdict?.toUpperCase().includes(b.verdict) ?? true)
-    const onLaterPage = this.queue.more && !!this.edge && queues.order(this.queue)(this.edge, b) < 0
-    if (belongs && !onLaterPage) arrived.push(b)
-    const full = arrived.length >= mostArrived && !this.queue.more
-    if (full) this.edge = b
-    this.queue = { ...this.queue, arrived, more: this.queue.more || full }
-  }
+export function onReadinessLoaded(tx: Transition, token: number, reply: Reply<Readiness>): void {
+  // The request for the first page reports a failure.
+  if (token !== tx.state.feed.token || !reply.ok) return
+  tx.state.feed.readiness = reply.value
+  scheduleRedraw(tx)
+}
 
-  /** Reads the first page anew, after changes may have been missed. */
-  async refresh(): Promise<void> {
-    this.node.ready().then(
-      (ready) => {
-        this.ready = ready
-        this.changedSoon()
-      },
-      () => {
-        /* the list says that it is away */
-      },
-    )
-    await this.load(
-      '',
-      () => true,
-      (page) => {
-        const listed = new Set(page.boards.map((b) => b.id)),
-          current = this.owner.current()
-        this.queue = queues.refresh(
-          this.queue,
-          page,
-          (b) => b.id === current || !this.owner.waits(b),
-        )
-        if (current && !listed.has(current)) this.reload(current)
-      },
-    )
-  }
+/** Loads the list again, after changes may have been missed. It supersedes a load in flight. */
+export function loadFirstPage(tx: Transition): void {
+  tx.effects.push({ type: 'loadReadiness', token: tx.state.feed.token })
+  startLoad(tx, 'first', '')
+}
 
-  /** Reads the next page. */
-  async more(): Promise<void> {
-    const isNews = (b: Board) => this.find(b.id)?.result.revision !== b.result.revision
-    if (this.queue.more && !this.overtaking)
-      await this.load(this.cursor, isNews, (page) => {
-        this.queue = queues.append(this.queue, page)
-      })
-  }
+export function loadNextPage(tx: Transition): void {
+  const { feed } = tx.state
+  if (feed.queue.hasMore && !feed.load) startLoad(tx, 'next', feed.nextPageToken)
+}
 
-  /** Reads pages until one has a wanted result. A later call cancels an earlier one. */
-  private async load(
-    cursor: string,
-    wanted: (b: Board) => boolean,
-    apply: (page: queues.Page) => void,
-  ): Promise<void> {
-    const overtaking: Result[] = (this.overtaking = [])
-    this.failed = false
-    try {
-      for (let pages = 1; ; pages++) {
-        const list = await this.node.list(queryOf(this.scope), pageSize, cursor)
-        if (this.overtaking !== overtaking) return
-        const all = list.results.map((r) => this.newest(r)),
-          boards = all.filter((b) => matches(b, this.scope.filter))
-        cursor = list.nextPageToken
-        if (cursor && pages < mostPages && !boards.some(wanted)) continue
-        if (this.awaySince) this.connection++
-        if (this.scope.list !== 'results')
-          this.status = {
-            ...this.status,
-            [this.scope.list === 'held' ? 'held' : 'open']: list.left,
-          }
-        this.cursor = cursor
-        this.edge = all.at(-1)
-        this.awaySince = this.error = undefined
-        apply({ boards, more: cursor !== '' })
-        if (this.loading) this.queue = queues.accept(this.queue)
-        this.loading = false
-        break
-      }
-    } catch (e) {
-      if (this.overtaking !== overtaking) return
-      if (e instanceof Refused) this.error = e.message
-      this.failed = true
-      this.missed(e)
+export function loadNextPageIfNear(tx: Transition, index: number): void {
+  if (index >= tx.state.feed.queue.items.length - prefetchDistance) loadNextPage(tx)
+}
+
+function startLoad(tx: Transition, kind: PageLoad['kind'], pageToken: string): void {
+  tx.state.feed.lastLoadFailed = false
+  requestPage(
+    tx,
+    { token: ++tx.state.lastToken, kind, pagesRead: 0, concurrentEvents: [] },
+    pageToken,
+  )
+}
+
+function requestPage({ state, effects }: Transition, load: PageLoad, pageToken: string): void {
+  state.feed.load = { ...load, pagesRead: load.pagesRead + 1 }
+  effects.push({
+    type: 'loadPage',
+    token: load.token,
+    query: queryOf(state.feed.scope).toString(),
+    pageToken,
+  })
+}
+
+/** Returns whether the response has ended the load in flight. */
+export function onPageLoaded(tx: Transition, token: number, reply: Reply<ListResults>): boolean {
+  const { feed } = tx.state
+  const { load } = feed
+  if (load?.token !== token) return false
+
+  if (reply.ok) {
+    if (!mergePage(tx, load, reply.value)) {
+      requestPage(tx, load, reply.value.nextPageToken)
+      return false
     }
-    this.overtaking = undefined
-    for (const r of overtaking) this.take(r)
-    this.owner.changed()
+  } else {
+    if (reply.failure.kind === 'refused') feed.error = reply.failure.message
+    feed.lastLoadFailed = true
+    noteFailure(tx, reply.failure)
   }
 
-  /** Asks again for a result. The stream does not say when an image is written or deleted. */
-  reload(id: string): void {
-    void this.node
-      .result(id)
-      .then(
-        (r) => this.update(r),
-        (e: unknown) => this.missed(e),
-      )
-      .then(() => this.changedSoon())
-  }
+  feed.load = undefined
+  for (const result of load.concurrentEvents) mergeStreamed(tx.state, result)
+  return true
+}
 
-  /** A node that refuses, or that wants a login, has answered. */
-  missed(why: unknown): void {
-    if (!(why instanceof Stranger || why instanceof Refused)) this.awaySince ??= Date.now()
+/** Returns false, and changes nothing, if the page has nothing to show and the load should read on. */
+function mergePage(tx: Transition, load: PageLoad, response: ListResults): boolean {
+  const { feed } = tx.state
+  const fetched = response.results.map((result) => newerState(feed, result))
+  const page = {
+    items: fetched.filter((item) => matchesLocalFilter(item, feed.scope.filter)),
+    hasMore: response.nextPageToken !== '',
   }
+  const isUseful = (item: ReviewItem) =>
+    load.kind === 'first' || findItem(feed.queue, item.id)?.result.revision !== item.result.revision
+  if (page.hasMore && load.pagesRead < maxPagesPerLoad && !page.items.some(isUseful)) return false
+
+  if (feed.unreachableSince) feed.connectionCount++
+  feed.unreachableSince = undefined
+  feed.error = undefined
+  feed.nextPageToken = response.nextPageToken
+  feed.lastFetched = fetched.at(-1)
+  if (feed.scope.list === 'queue') feed.status = { ...feed.status, open: response.left }
+  if (feed.scope.list === 'held') feed.status = { ...feed.status, held: response.left }
+
+  if (load.kind === 'first') replaceFirstPage(tx, page)
+  else feed.queue = appendPage(feed.queue, page)
+  if (feed.loading) feed.queue = acceptArrivals(feed.queue)
+  feed.loading = false
+  return true
+}
+
+function replaceFirstPage(tx: Transition, page: Page): void {
+  const { state } = tx
+  const selectedID = state.selection.id
+  const keep = (item: ReviewItem) => item.id === selectedID || !needsReview(state, item)
+  state.feed.queue = mergeFirstPage(state.feed.queue, page, keep)
+  if (selectedID && !page.items.some((item) => item.id === selectedID)) reloadResult(tx, selectedID)
+}
+
+export function onStreamOpened(tx: Transition, resumed: boolean): void {
+  const { feed } = tx.state
+  feed.connectionCount++
+  feed.unreachableSince = undefined
+  if (!resumed) feed.epoch++
+  if (!resumed || feed.loading || feed.lastLoadFailed) loadFirstPage(tx)
+  scheduleRedraw(tx)
+}
+
+export function onStreamLost(tx: Transition): void {
+  const { feed } = tx.state
+  feed.status = { ...feed.status, claims: [] }
+  // A load in flight is left to finish. Else a slow list would never arrive, and a silent node never time out.
+  if (!feed.load) loadFirstPage(tx)
+}
+
+export function onResultStreamed(tx: Transition, result: Result): void {
+  const { feed } = tx.state
+  if (feed.load) {
+    feed.load = { ...feed.load, concurrentEvents: [...feed.load.concurrentEvents, result] }
+  }
+  mergeStreamed(tx.state, result)
+  scheduleRedraw(tx)
+}
+
+export function onStatusStreamed(tx: Transition, status: QueueStatus): void {
+  const { feed } = tx.state
+  // The stream's counts ignore a verdict filter: see startFeed.
+  feed.status = feed.scope.filter.verdict ? { ...feed.status, claims: status.claims } : status
+  scheduleRedraw(tx)
+}
+
+export function onReadinessStreamed(tx: Transition, readiness: Readiness): void {
+  const { feed } = tx.state
+  feed.readiness = readiness
+  if (feed.unreachableSince && !feed.load) loadFirstPage(tx)
+  scheduleRedraw(tx)
+}
+
+function mergeStreamed(state: State, result: Result): void {
+  const { feed } = state
+  const { queue, lastFetched } = feed
+  if (findItem(queue, result.id)) return putResult(state, result)
+
+  const item = newerState(feed, result)
+  const arrivals = queue.arrivals.filter((other) => other.id !== result.id)
+  const isOnLaterPage = queue.hasMore && !!lastFetched && comparator(queue)(lastFetched, item) < 0
+  if (belongsToScope(state, item) && !isOnLaterPage) arrivals.push(item)
+
+  const isFull = arrivals.length >= maxArrivals && !queue.hasMore
+  if (isFull) feed.lastFetched = item
+  feed.queue = { ...queue, arrivals, hasMore: queue.hasMore || isFull }
+}
+
+function belongsToScope(state: State, item: ReviewItem): boolean {
+  const { list, filter } = state.feed.scope
+  const belongsToList = list === 'results' ? !!filter.serial : needsReview(state, item)
+  const matchesVerdict = filter.verdict?.toUpperCase().includes(item.verdict) ?? true
+  return belongsToList && matchesVerdict && matchesLocalFilter(item, filter)
+}
+
+function scheduleRedraw({ state: { feed }, effects }: Transition): void {
+  if (feed.redrawScheduled) return
+  feed.redrawScheduled = true
+  const delay = feed.scope.grid ? gridRedrawDelay : redrawDelay
+  effects.push({ type: 'setTimer', name: 'redraw', delay, event: { type: 'redrawDue' } })
 }

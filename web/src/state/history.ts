@@ -1,44 +1,26 @@
-// The decisions of this tab, for undo. They outlast a reload.
+// The undo stack of this tab. It survives a reload.
+import type { Transition } from './events.ts'
+import type { UndoStep } from './state.ts'
 
-/** Where the operator was at a decision: undo leads back there. A bulk decision has its id as saying, and no place. */
-export interface Step {
-  saying: string
-  author: string
-  board: string
-  call: number
-  words: string[]
-  bulk?: boolean
+const maxSteps = 500
+
+/** Adds a step. It replaces one with the same id: a bulk decision may be repeated. */
+export function pushStep(tx: Transition, step: UndoStep): void {
+  setSteps(tx, [...stepsExcept(tx, step.decisionID), step])
 }
 
-const key = 'assay.steps',
-  mostSteps = 500
+export function removeStep(tx: Transition, decisionID: string): void {
+  setSteps(tx, stepsExcept(tx, decisionID))
+}
 
-export class History {
-  private steps: Step[]
-  decided: number
+const stepsExcept = ({ state }: Transition, decisionID: string) =>
+  state.history.steps.filter((step) => step.decisionID !== decisionID)
 
-  constructor(private readonly session: Storage) {
-    const kept = JSON.parse(session.getItem(key) ?? '{}') as { history?: Step[]; decided?: number }
-    this.steps = kept.history ?? []
-    this.decided = kept.decided ?? 0
+function setSteps({ state, effects }: Transition, steps: UndoStep[]): void {
+  const added = steps.length - state.history.steps.length
+  state.history = {
+    steps: steps.slice(-maxSteps),
+    decidedCount: state.history.decidedCount + added,
   }
-
-  last = (author: string) => this.steps.findLast((s) => s.author === author)
-
-  add(step: Step): void {
-    this.save([...this.without(step.saying), step])
-  }
-  remove(saying: string): void {
-    this.save(this.without(saying))
-  }
-
-  private without(saying: string): Step[] {
-    return this.steps.filter((s) => s.saying !== saying)
-  }
-
-  private save(steps: Step[]): void {
-    this.decided += steps.length - this.steps.length
-    this.steps = steps.slice(-mostSteps)
-    this.session.setItem(key, JSON.stringify({ history: this.steps, decided: this.decided }))
-  }
+  effects.push({ type: 'storeHistory', history: state.history })
 }

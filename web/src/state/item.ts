@@ -1,228 +1,261 @@
-// What the page knows of one board: what was called on it, and what people said of that. Pure functions.
+// A result as the review page sees it: its called defects and the dispositions on them. Pure functions.
 import type * as wire from '../wire.ts'
 
 export type Verdict = 'PASS' | 'FAIL' | 'REVIEW' | 'UNDETERMINED'
-export type Kind =
+export type DispositionKind =
   'real' | 'false_call' | 'escape' | 'withdrawn' | 'inconclusive' | 'judged_good' | 'judged_bad'
 
-/** A word on a board. Its fields are those of Word in results.proto. */
-export interface Word {
-  id: string
-  kind: Kind
+/** Identifies a defect within one judgement of a result. */
+export interface DefectRef {
   judgement: number
   defectId: number
+}
+
+/** A person's decision on a defect or on a whole result. The fields are those of NewDisposition in results.proto. */
+export interface Disposition extends DefectRef {
+  id: string
+  kind: DispositionKind
   comment: string
+  /** For a withdrawal: the id of the withdrawn disposition. */
   of: string
-  /** Of an escape: what it is and where. */
+  /** Class, code and box describe a missed defect. */
   class: string
   code: string
   box: wire.Box | null
-  /** Of a recorded one: the id of its bulk decision. */
+  /** The id of the bulk decision that recorded it. */
   bulk?: string
 }
 
-/** A called defect. A late or second judgement of the board finds the same defect again: then it has several members. */
-export interface Call {
-  members: { judgement: number; defectId: number }[]
+export interface CalledDefect {
+  /** More than one if a late or second judgement found the same defect again. */
+  refs: DefectRef[]
   class: string
   code: string
   severity: number
   score: number
   box: wire.Box
   mask?: wire.Mask
-  mm?: wire.Box
+  boxMm?: wire.Box
   region: string
   unit: string
   verdict: Verdict
 }
 
-export interface Board {
+export interface ReviewItem {
   id: string
-  calls: Call[]
-  /** As the node has them, in the order of recording. */
-  words: Word[]
+  /** Highest score first. */
+  defects: CalledDefect[]
+  /** In the order in which the node recorded them. */
+  dispositions: Disposition[]
   verdict: Verdict
-  /** True where the verdict is a person's. */
-  decided: boolean
-  /** True where nothing but called defects speaks against the board: with all of them false calls it passes. */
-  explained: boolean
-  /** The camera repeated an earlier image, so the node refuses "good". As inspection.Result.Frozen has it. */
+  decidedByOperator: boolean
+  /** Only called defects count against the result, so it passes if all of them are false calls. */
+  explainedByDefects: boolean
+  /** The camera repeated an earlier image, so the node refuses "good". Mirrors inspection.Result.Frozen. */
   frozen: boolean
+  /** Milliseconds since 1970. */
   received: number
   result: wire.Result
+  /** The feed's epoch when this state arrived. See Feed.epoch. */
+  epoch?: number
 }
 
-export const verdictOf = (name: string): Verdict => {
-  const v = name.replace('VERDICT_', '')
-  return v === 'PASS' || v === 'FAIL' || v === 'REVIEW' ? v : 'UNDETERMINED'
-}
-
-export function toBoard(r: wire.Result): Board {
-  const spoke = r.judgements.filter((j) => j.role !== 'ROLE_SHADOW')
-  return {
-    id: r.id,
-    calls: callsOf(r),
-    words: r.dispositions.map((d) => ({
-      id: d.id,
-      kind: d.kind as Kind,
-      judgement: d.judgement,
-      defectId: d.defectId,
-      comment: d.comment,
-      of: d.of,
-      class: d.class,
-      code: d.code,
-      box: d.box,
-      bulk: d.bulk,
-    })),
-    verdict: verdictOf(r.effective?.verdict ?? ''),
-    decided: r.effective?.source === 'SOURCE_OPERATOR',
-    explained:
-      spoke.length > 0 &&
-      r.announced.every((a) => a.source === 'SOURCE_MODEL') &&
-      spoke.every(
-        (j) =>
-          j.source === 'SOURCE_MODEL' &&
-          (verdictOf(j.verdict) === 'PASS' ||
-            (verdictOf(j.verdict) !== 'UNDETERMINED' && j.defects.some((d) => d.called))),
-      ),
-    frozen: r.judgements.some((j) => j.reason === 'REPEATED_IMAGE' || j.facts?.repeated),
-    received: Date.parse(r.received ?? ''),
-    result: r,
-  }
-}
-
-function callsOf(r: wire.Result): Call[] {
-  const calls: Call[] = []
-  r.judgements.forEach((j, judgement) => {
-    if (j.role === 'ROLE_SHADOW') return
-    for (const d of j.defects) {
-      if (!d.called || !d.box) continue
-      const member = { judgement, defectId: d.id }
-      const same = calls.find(
-        (c) =>
-          c.class === d.class &&
-          c.members.every((m) => m.judgement !== judgement) &&
-          overlap(c.box, d.box!) > 0.5,
-      )
-      if (same) {
-        same.members.push(member)
-        if (d.score > same.score)
-          Object.assign(same, { score: d.score, verdict: verdictOf(d.verdict) })
-      } else {
-        calls.push({
-          members: [member],
-          class: d.class,
-          code: d.code,
-          severity: d.severity,
-          score: d.score,
-          box: d.box,
-          mask: d.mask ?? undefined,
-          mm: d.boxMm ?? undefined,
-          region: d.region,
-          unit: d.unit,
-          verdict: verdictOf(d.verdict),
-        })
-      }
-    }
-  })
-  return calls.sort((a, b) => b.score - a.score)
-}
-
-/** Intersection over union. */
-export function overlap(a: wire.Box, b: wire.Box): number {
-  const w = Math.min(a.x2, b.x2) - Math.max(a.x1, b.x1),
-    h = Math.min(a.y2, b.y2) - Math.max(a.y1, b.y1)
-  if (w <= 0 || h <= 0) return 0
-  const area = (x: wire.Box) => (x.x2 - x.x1) * (x.y2 - x.y1)
-  return (w * h) / (area(a) + area(b) - w * h)
-}
-
-/** The words that count: without those that were taken back, and without the withdrawals. As inspection.Standing has it. */
-export function standing(words: Word[]): Word[] {
-  const gone = new Set<number>()
-  for (let i = words.length - 1; i >= 0; i--) {
-    if (words[i].kind !== 'withdrawn') continue
-    if (!gone.has(i)) {
-      const at = words.findIndex((w, n) => n < i && w.id === words[i].of)
-      if (at >= 0) gone.add(at)
-    }
-    gone.add(i)
-  }
-  return words.filter((_, i) => !gone.has(i))
-}
-
-/** What was said of a board, by the node's words and those on their way to it. */
-export interface Said {
-  /** The ruling word on the whole board. */
-  whole?: Word
-  /** Of each call, in the order of Board.calls. */
-  calls: (Word | undefined)[]
-  /** Defects that nobody called and a person drew. */
-  missed: Word[]
+/** The active dispositions of an item, by what they apply to. */
+export interface Decisions {
+  /** The latest disposition on the whole result. */
+  whole?: Disposition
+  /** The latest disposition on each defect, in the order of ReviewItem.defects. */
+  defects: (Disposition | undefined)[]
+  /** Defects that no model called and a person drew. */
+  missed: Disposition[]
   /** A person has still to decide. */
   open: boolean
 }
 
-export function said(b: Board, sending: Word[]): Said {
-  const known = new Set(b.words.map((w) => w.id))
-  const onTheWay = sending.filter((w) => !known.has(w.id))
-  const stand = standing([...b.words, ...onTheWay])
-  const whole = stand.findLast(
-    (w) => w.kind === 'judged_good' || w.kind === 'judged_bad' || w.kind === 'inconclusive',
-  )
-  const calls = b.calls.map((c) => {
-    const words = c.members.map((m) =>
-      stand.findLast(
-        (w) =>
-          (w.kind === 'real' || w.kind === 'false_call') &&
-          w.judgement === m.judgement &&
-          w.defectId === m.defectId,
-      ),
-    )
-    return words.includes(undefined) ? undefined : words[0]
-  })
-  const missed = stand.filter((w) => w.kind === 'escape')
-  // Until the node has all words its verdict is guessed from them.
-  const settled =
-    onTheWay.length === 0
-      ? b.verdict === 'PASS' || b.decided
-      : calls.some((w) => w?.kind === 'real') || missed.length > 0 || b.explained
+/** Boxes from two judgements are one defect above this intersection over union. */
+const sameDefectIoU = 0.5
+
+export function parseVerdict(name: string): Verdict {
+  const verdict = name.replace('VERDICT_', '')
+  return verdict === 'PASS' || verdict === 'FAIL' || verdict === 'REVIEW' ? verdict : 'UNDETERMINED'
+}
+
+export function toReviewItem(result: wire.Result): ReviewItem {
   return {
-    whole,
-    calls,
-    missed,
-    open: !whole && !b.result.superseded && (calls.includes(undefined) || !settled),
+    id: result.id,
+    defects: mergeCalledDefects(result),
+    dispositions: result.dispositions.map(toDisposition),
+    verdict: parseVerdict(result.effective?.verdict ?? ''),
+    decidedByOperator: result.effective?.source === 'SOURCE_OPERATOR',
+    explainedByDefects: isExplainedByDefects(result),
+    frozen: result.judgements.some((j) => j.reason === 'REPEATED_IMAGE' || j.facts?.repeated),
+    received: Date.parse(result.received ?? ''),
+    result,
   }
 }
 
-export const authorOf = (b: Board, w: Word) =>
-  b.result.dispositions.find((d) => d.id === w.id)?.operator
-
-export const isOfCall = (kind: Kind) => kind === 'real' || kind === 'false_call'
-
-/** Other people's decisions that new ones by an author would overrule. */
-export function overruled(b: Board, author: string, words: Word[]): Word[] {
-  const contradicts = (mine: Word, theirs: Word) => {
-    if (mine.kind === theirs.kind) return false
-    if (isOfCall(mine.kind) && isOfCall(theirs.kind))
-      return mine.judgement === theirs.judgement && mine.defectId === theirs.defectId
-    const kinds = [mine.kind, theirs.kind]
-    if (kinds.includes('false_call')) return mine.kind === 'judged_bad' && b.verdict === 'PASS'
-    return (
-      kinds.includes('judged_good') ||
-      (mine.kind === 'inconclusive' && theirs.kind === 'judged_bad')
-    )
+function toDisposition(recorded: wire.Disposition): Disposition {
+  return {
+    id: recorded.id,
+    kind: recorded.kind as DispositionKind,
+    judgement: recorded.judgement,
+    defectId: recorded.defectId,
+    comment: recorded.comment,
+    of: recorded.of,
+    class: recorded.class,
+    code: recorded.code,
+    box: recorded.box,
+    bulk: recorded.bulk,
   }
-  return standing(b.words).filter(
-    (theirs) => authorOf(b, theirs) !== author && words.some((mine) => contradicts(mine, theirs)),
+}
+
+function isExplainedByDefects(result: wire.Result): boolean {
+  const isExplained = (judgement: wire.Judgement) => {
+    const verdict = parseVerdict(judgement.verdict)
+    if (judgement.source !== 'SOURCE_MODEL' || verdict === 'UNDETERMINED') return false
+    return verdict === 'PASS' || judgement.defects.some((defect) => defect.called)
+  }
+  const judgements = result.judgements.filter((j) => j.role !== 'ROLE_SHADOW')
+  const announcedByModel = result.announced.every((a) => a.source === 'SOURCE_MODEL')
+  return judgements.length > 0 && announcedByModel && judgements.every(isExplained)
+}
+
+/** Matches the called defects of all judgements greedily, by class and intersection over union. */
+function mergeCalledDefects(result: wire.Result): CalledDefect[] {
+  const merged: CalledDefect[] = []
+  for (const [index, judgement] of result.judgements.entries()) {
+    if (judgement.role === 'ROLE_SHADOW') continue
+    for (const defect of judgement.defects) {
+      const { box } = defect
+      if (!defect.called || !box) continue
+
+      const ref = { judgement: index, defectId: defect.id }
+      const match = merged.find(
+        (other) =>
+          other.class === defect.class &&
+          other.refs.every((r) => r.judgement !== index) &&
+          intersectionOverUnion(other.box, box) > sameDefectIoU,
+      )
+      if (!match) {
+        merged.push(toCalledDefect(defect, box, ref))
+        continue
+      }
+      match.refs.push(ref)
+      if (defect.score > match.score) {
+        match.score = defect.score
+        match.verdict = parseVerdict(defect.verdict)
+      }
+    }
+  }
+  return merged.sort((a, b) => b.score - a.score)
+}
+
+function toCalledDefect(defect: wire.Defect, box: wire.Box, ref: DefectRef): CalledDefect {
+  return {
+    refs: [ref],
+    class: defect.class,
+    code: defect.code,
+    severity: defect.severity,
+    score: defect.score,
+    box,
+    mask: defect.mask ?? undefined,
+    boxMm: defect.boxMm ?? undefined,
+    region: defect.region,
+    unit: defect.unit,
+    verdict: parseVerdict(defect.verdict),
+  }
+}
+
+export function intersectionOverUnion(a: wire.Box, b: wire.Box): number {
+  const width = Math.min(a.x2, b.x2) - Math.max(a.x1, b.x1)
+  const height = Math.min(a.y2, b.y2) - Math.max(a.y1, b.y1)
+  if (width <= 0 || height <= 0) return 0
+
+  const area = (box: wire.Box) => (box.x2 - box.x1) * (box.y2 - box.y1)
+  const intersection = width * height
+  return intersection / (area(a) + area(b) - intersection)
+}
+
+export const appliesToDefect = (kind: DispositionKind) => kind === 'real' || kind === 'false_call'
+
+const appliesToWhole = (kind: DispositionKind) =>
+  kind === 'judged_good' || kind === 'judged_bad' || kind === 'inconclusive'
+
+const isSameDefect = (a: DefectRef, b: DefectRef) =>
+  a.judgement === b.judgement && a.defectId === b.defectId
+
+/** The index in item.defects of the defect that ref names, or -1. */
+export const indexOfDefect = (item: ReviewItem, ref: DefectRef) =>
+  item.defects.findIndex((defect) => defect.refs.some((r) => isSameDefect(r, ref)))
+
+/** Removes withdrawals and what they withdraw. A withdrawal can be withdrawn too. Mirrors inspection.Standing. */
+export function activeDispositions(all: Disposition[]): Disposition[] {
+  const removed = new Set<number>()
+  for (let i = all.length - 1; i >= 0; i--) {
+    if (all[i].kind !== 'withdrawn') continue
+    if (!removed.has(i)) {
+      const target = all.findIndex((d, index) => index < i && d.id === all[i].of)
+      if (target >= 0) removed.add(target)
+    }
+    removed.add(i)
+  }
+  return all.filter((_, index) => !removed.has(index))
+}
+
+/** Combines the recorded dispositions of an item with those that are still pending. */
+export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): Decisions {
+  const recordedIDs = new Set(item.dispositions.map((d) => d.id))
+  const unrecorded = pending.filter((d) => !recordedIDs.has(d.id))
+  const active = activeDispositions([...item.dispositions, ...unrecorded])
+
+  const whole = active.findLast((d) => appliesToWhole(d.kind))
+  const missed = active.filter((d) => d.kind === 'escape')
+  const defects = item.defects.map((defect) => {
+    const perRef = defect.refs.map((ref) =>
+      active.findLast((d) => appliesToDefect(d.kind) && isSameDefect(d, ref)),
+    )
+    return perRef.includes(undefined) ? undefined : perRef[0]
+  })
+
+  // Until the node has recorded every disposition, its verdict is predicted from them.
+  const hasRealDefect = defects.some((d) => d?.kind === 'real') || missed.length > 0
+  const verdictIsFinal =
+    unrecorded.length === 0
+      ? item.verdict === 'PASS' || item.decidedByOperator
+      : hasRealDefect || item.explainedByDefects
+  const open = !whole && !item.result.superseded && (defects.includes(undefined) || !verdictIsFinal)
+  return { whole, defects, missed, open }
+}
+
+export const operatorOf = (item: ReviewItem, disposition: Disposition) =>
+  item.result.dispositions.find((d) => d.id === disposition.id)?.operator
+
+/** The active dispositions of other people that an operator's new ones would overrule. */
+export function findOverruled(
+  item: ReviewItem,
+  operator: string,
+  added: Disposition[],
+): Disposition[] {
+  const contradicts = (mine: Disposition, theirs: Disposition) => {
+    if (mine.kind === theirs.kind) return false
+    if (appliesToDefect(mine.kind) && appliesToDefect(theirs.kind)) {
+      return isSameDefect(mine, theirs)
+    }
+
+    const kinds = [mine.kind, theirs.kind]
+    if (kinds.includes('false_call')) return mine.kind === 'judged_bad' && item.verdict === 'PASS'
+    if (kinds.includes('judged_good')) return true
+    return mine.kind === 'inconclusive' && theirs.kind === 'judged_bad'
+  }
+  return activeDispositions(item.dispositions).filter(
+    (theirs) =>
+      operatorOf(item, theirs) !== operator && added.some((mine) => contradicts(mine, theirs)),
   )
 }
 
-/** Names a state of a result, with dispositions that are still on their way and so have no revision yet. */
-export const stateOf = (r: wire.Result, sending: Word[] = []) =>
-  JSON.stringify([
-    r.frame?.serial,
-    r.judgements.length,
-    r.announced.length,
-    ...new Set([...r.dispositions, ...sending].map((w) => w.id)),
-  ])
+/** Identifies a state of a result. Unlike a revision, it can include dispositions that are still pending. */
+export function fingerprint(result: wire.Result, pending: Disposition[] = []): string {
+  const dispositionIDs = new Set([...result.dispositions, ...pending].map((d) => d.id))
+  const { frame, judgements, announced } = result
+  return JSON.stringify([frame?.serial, judgements.length, announced.length, ...dispositionIDs])
+}

@@ -1,21 +1,32 @@
 // The three lists of results, and which results belong in each. Pure functions.
-import { said, type Board, type Said, type Word } from './item.ts'
-import { apiFilter, filterOf, type Filter, type Route } from '../app/route.ts'
+import { filterOf, toApiFilter, type Filter, type Route } from '../app/route.ts'
 import type { Box } from '../wire.ts'
+import { summarizeDecisions, type Decisions, type Disposition, type ReviewItem } from './item.ts'
 
-export const lists = ['queue', 'held', 'results'] as const
-export type List = (typeof lists)[number]
+export const listNames = ['queue', 'held', 'results'] as const
+export type ListName = (typeof listNames)[number]
 
-/** What the review view shows. id is the result to open first. */
+export const decisionFilters = ['undecided', 'real', 'false_call', 'escape', 'any'] as const
+export type DecisionFilter = (typeof decisionFilters)[number]
+
+/** What the review view shows. */
 export interface Scope {
-  list: List
+  list: ListName
   filter: Filter
   grid?: boolean
+  /** The result to open first. */
   id?: string
 }
 
+/** A called or missed defect with its decision. */
+interface Finding {
+  class: string
+  box: Box | null
+  decision: string
+}
+
 export const scopeOf = ({ view, params }: Route): Scope => ({
-  list: lists.find((l) => l === view) ?? 'queue',
+  list: listNames.find((name) => name === view) ?? 'queue',
   filter: filterOf(params),
   grid: params.layout === 'grid',
   id: params.id,
@@ -25,58 +36,71 @@ export const paramsOf = ({ filter, grid }: Scope) => ({ ...filter, layout: grid 
 
 export const isFiltered = (scope: Scope) => Object.keys(scope.filter).length > 0
 
-export const decisions = ['undecided', 'real', 'false_call', 'escape', 'any'] as const
-
-/** The parameters of GET /v1/results. matches narrows its answer. */
+/** The parameters of GET /v1/results. Its answer must still pass matchesLocalFilter. */
 export function queryOf({ list, filter }: Scope): URLSearchParams {
-  const query = apiFilter(filter)
-  if (list !== 'results')
-    for (const name of [list === 'held' ? 'held' : 'open', 'ascending']) query.set(name, 'true')
-  if (filter.decision || filter.area)
-    query.set((filter.decision ?? 'undecided') === 'undecided' ? 'flagged' : 'decided', 'true')
+  const query = toApiFilter(filter)
+  if (list !== 'results') {
+    query.set(list === 'held' ? 'held' : 'open', 'true')
+    query.set('ascending', 'true')
+  }
+  if (filter.decision || filter.area) {
+    const undecided = (filter.decision ?? 'undecided') === 'undecided'
+    query.set(undecided ? 'flagged' : 'decided', 'true')
+  }
   return query
 }
 
-/** Whether a result is work to do in a list. */
-export const waitsIn = (list: List, s: Said) =>
-  list === 'held' ? s.whole?.kind === 'inconclusive' : s.open
+/** Whether an item with these decisions is work to do in a list. */
+export const needsReviewIn = (list: ListName, decisions: Decisions) =>
+  list === 'held' ? decisions.whole?.kind === 'inconclusive' : decisions.open
 
-/** Whether the node's list may hold results that the filter excludes. */
-export const isNarrowed = (f: Filter) => !!(f.decision || f.area || f.view || f.reference)
+/** Whether a filter has criteria that the node cannot apply. */
+export const hasLocalFilter = (filter: Filter) =>
+  !!(filter.decision || filter.area || filter.view || filter.reference)
 
-/** Checks what the node cannot. One defect must have the class, area and decision; a bulk decision decides none. */
-export function matches(b: Board, f: Filter): boolean {
-  const { frame, image } = b.result,
-    decision = f.decision === 'any' ? undefined : f.decision
-  if ((f.view && f.view !== frame?.view) || (f.reference && f.reference !== frame?.reference))
-    return false
-  if (!decision && !f.area) return true
-  const inArea = ({ x1, y1, x2, y2 }: Box, [left, top, right, bottom]: number[]) => {
-    const x = (x1 + x2) / 2 / (image?.width ?? 0),
-      y = (y1 + y2) / 2 / (image?.height ?? 0)
-    return x >= left && x < right && y >= top && y < bottom
-  }
-  return findingsOf(b).some(
-    (d) =>
-      (decision ? d.decision === decision : d.decision !== 'escape') &&
-      (!f.class || d.class === f.class) &&
-      (!f.area || (d.box && inArea(d.box, f.area.split(',').map(Number)))),
+/** Applies the criteria that the node cannot. Class, area and decision must match on the same defect. */
+export function matchesLocalFilter(item: ReviewItem, filter: Filter): boolean {
+  const { frame } = item.result
+  if (filter.view && filter.view !== frame?.view) return false
+  if (filter.reference && filter.reference !== frame?.reference) return false
+
+  const decision = filter.decision === 'any' ? undefined : filter.decision
+  if (!decision && !filter.area) return true
+  return findingsOf(item).some(
+    (finding) =>
+      (decision ? finding.decision === decision : finding.decision !== 'escape') &&
+      (!filter.class || finding.class === filter.class) &&
+      (!filter.area || (finding.box && isCenteredIn(item, finding.box, filter.area))),
   )
 }
 
-/** The called and missed defects of a result with their decisions, as the statistics count them. */
-function findingsOf(b: Board): { class: string; box: Box | null; decision: string }[] {
-  const { whole, calls, missed } = said({ ...b, words: b.words.filter((w) => !w.bulk) }, [])
-  const counts = (w?: Word) =>
-    w && (whole?.kind !== 'judged_good' || b.words.indexOf(w) > b.words.indexOf(whole))
-  const implied =
-    whole?.kind === 'judged_good'
-      ? 'false_call'
-      : whole?.kind === 'judged_bad'
-        ? 'real'
-        : 'undecided'
-  return [
-    ...b.calls.map((c, i) => ({ ...c, decision: counts(calls[i]) ? calls[i]!.kind : implied })),
-    ...missed.filter(counts).map((w) => ({ ...w, decision: 'escape' })),
-  ]
+/** area is "left,top,right,bottom", in fractions of the image. */
+function isCenteredIn(item: ReviewItem, box: Box, area: string): boolean {
+  const { image } = item.result
+  const [left, top, right, bottom] = area.split(',').map(Number)
+  const x = (box.x1 + box.x2) / 2 / (image?.width ?? 0)
+  const y = (box.y1 + box.y2) / 2 / (image?.height ?? 0)
+  return x >= left && x < right && y >= top && y < bottom
+}
+
+/** The defects of an item as the statistics count them: a bulk decision decides no defect. */
+function findingsOf(item: ReviewItem): Finding[] {
+  const dispositions = item.dispositions.filter((d) => !d.bulk)
+  const { whole, defects, missed } = summarizeDecisions({ ...item, dispositions }, [])
+
+  // "Whole part good" overrides every earlier disposition.
+  const overriddenUpTo = whole?.kind === 'judged_good' ? dispositions.indexOf(whole) : -1
+  const counts = (d: Disposition) => dispositions.indexOf(d) > overriddenUpTo
+
+  const called = item.defects.map((defect, index) => {
+    const own = defects[index]
+    return { ...defect, decision: own && counts(own) ? own.kind : impliedDecision(whole) }
+  })
+  return [...called, ...missed.filter(counts).map((d) => ({ ...d, decision: 'escape' }))]
+}
+
+/** What a disposition on the whole result says about a defect that has none of its own. */
+function impliedDecision(whole?: Disposition): DecisionFilter {
+  if (whole?.kind === 'judged_good') return 'false_call'
+  return whole?.kind === 'judged_bad' ? 'real' : 'undecided'
 }

@@ -1,73 +1,83 @@
-// The queue: which boards wait, in which order, and where the operator is. Pure functions.
-import type { Board } from './item.ts'
+// The ordered list of review items. Pure functions.
+import type { ReviewItem } from './item.ts'
 
 export interface Queue {
-  /** Oldest first, for parts wait in that order. Boards that were decided here stay until the page is loaded again. */
-  boards: Board[]
-  /** Came, and waits until the operator asks for it: nothing moves while they look. */
-  arrived: Board[]
-  /** The node has more boards than were fetched. */
-  more: boolean
+  /** Oldest first, unless newestFirst is set. Decided items stay until the list is loaded again. */
+  items: ReviewItem[]
+  /** New items. They join the list when the operator asks, so that nothing moves on the screen. */
+  arrivals: ReviewItem[]
+  /** The node has more results than were fetched. */
+  hasMore: boolean
   newestFirst?: boolean
 }
 
-export const empty: Queue = { boards: [], arrived: [], more: false }
-
-export const order = (q: Queue) => (a: Board, b: Board) =>
-  (a.received - b.received || (a.id < b.id ? -1 : 1)) * (q.newestFirst ? -1 : 1)
-
 export interface Page {
-  boards: Board[]
-  more: boolean
+  items: ReviewItem[]
+  hasMore: boolean
 }
+
+export const emptyQueue: Queue = { items: [], arrivals: [], hasMore: false }
+
+export const comparator = (queue: Queue) => (a: ReviewItem, b: ReviewItem) => {
+  const byAge = a.received - b.received || (a.id < b.id ? -1 : 1)
+  return queue.newestFirst ? -byAge : byAge
+}
+
+export const findItem = (queue: Queue, id: string) => queue.items.find((item) => item.id === id)
 
 /**
- * Takes in the first page of a list. Known results get their newest state, and new ones wait in arrived unless the list
- * is empty. Of those that the page lacks, only those stay that keep accepts: the others may have changed.
+ * Merges a reloaded first page. Listed items are updated, and new ones become arrivals unless the list is empty.
+ * An item that the page lacks may have changed, so it stays only if keep accepts it.
  */
-export function refresh(q: Queue, page: Page, keep: (b: Board) => boolean): Queue {
-  const fresh = new Map(page.boards.map((b) => [b.id, b]))
-  const boards = q.boards.flatMap((b) => fresh.get(b.id) ?? (keep(b) ? b : []))
-  const known = new Set(boards.map((b) => b.id))
-  const next = {
-    ...q,
-    boards,
-    arrived: page.boards.filter((b) => !known.has(b.id)),
-    more: page.more,
-  }
-  return boards.length ? next : accept(next)
+export function mergeFirstPage(
+  queue: Queue,
+  page: Page,
+  keep: (item: ReviewItem) => boolean,
+): Queue {
+  const fresh = new Map(page.items.map((item) => [item.id, item]))
+  const items = queue.items.flatMap((item) => fresh.get(item.id) ?? (keep(item) ? item : []))
+  const listed = new Set(items.map((item) => item.id))
+  const arrivals = page.items.filter((item) => !listed.has(item.id))
+
+  const merged = { ...queue, items, arrivals, hasMore: page.hasMore }
+  return items.length > 0 ? merged : acceptArrivals(merged)
 }
 
-/** Puts what has arrived where it belongs by age. */
-export const accept = (q: Queue): Queue => ({ ...q, boards: merged(q, q.arrived), arrived: [] })
+export function acceptArrivals(queue: Queue): Queue {
+  return { ...queue, items: insertSorted(queue, queue.arrivals), arrivals: [] }
+}
 
-/** Adds a later page. Known results take its state: a decision may have been undone while no events came. */
-export function append(q: Queue, page: Page): Queue {
-  const fresh = new Map(page.boards.map((b) => [b.id, b]))
+/** Adds a later page. Listed items take its state: a decision may have been undone while the stream was down. */
+export function appendPage(queue: Queue, page: Page): Queue {
+  const fresh = new Map(page.items.map((item) => [item.id, item]))
   return {
-    ...q,
-    boards: merged(q, page.boards).map((b) => fresh.get(b.id) ?? b),
-    arrived: q.arrived.filter((a) => !fresh.has(a.id)),
-    more: page.more,
+    ...queue,
+    items: insertSorted(queue, page.items).map((item) => fresh.get(item.id) ?? item),
+    arrivals: queue.arrivals.filter((item) => !fresh.has(item.id)),
+    hasMore: page.hasMore,
   }
 }
 
-/** Puts one board in, or its newer state in the place of the older. */
-export const put = (q: Queue, b: Board): Queue => ({
-  ...q,
-  boards: q.boards.some((x) => x.id === b.id)
-    ? q.boards.map((x) => (x.id === b.id ? b : x))
-    : merged(q, [b]),
-  arrived: q.arrived.filter((x) => x.id !== b.id),
-})
-
-function merged(q: Queue, more: Board[]): Board[] {
-  const known = new Set(q.boards.map((b) => b.id))
-  return [...q.boards, ...more.filter((b) => !known.has(b.id))].sort(order(q))
+/** Inserts an item, or replaces the one with its id. */
+export function upsert(queue: Queue, item: ReviewItem): Queue {
+  const items = findItem(queue, item.id)
+    ? queue.items.map((other) => (other.id === item.id ? item : other))
+    : insertSorted(queue, [item])
+  return { ...queue, items, arrivals: queue.arrivals.filter((other) => other.id !== item.id) }
 }
 
-/** The next open board after the one with this id, from the top where none follows. */
-export function nextOpen(q: Queue, id: string, isOpen: (b: Board) => boolean): Board | undefined {
-  const at = q.boards.findIndex((b) => b.id === id)
-  return q.boards.slice(at + 1).find(isOpen) ?? q.boards.find((b) => b.id !== id && isOpen(b))
+function insertSorted(queue: Queue, added: ReviewItem[]): ReviewItem[] {
+  const listed = new Set(queue.items.map((item) => item.id))
+  return [...queue.items, ...added.filter((item) => !listed.has(item.id))].sort(comparator(queue))
+}
+
+/** The first matching item after the one with this id. The search wraps around. */
+export function findNext(
+  queue: Queue,
+  id: string,
+  matches: (item: ReviewItem) => boolean,
+): ReviewItem | undefined {
+  const index = queue.items.findIndex((item) => item.id === id)
+  const later = queue.items.slice(index + 1).find(matches)
+  return later ?? queue.items.find((item) => item.id !== id && matches(item))
 }

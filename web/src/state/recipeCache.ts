@@ -1,39 +1,42 @@
-// The recipe revisions of listed results, each fetched once.
-import type { Board } from './item.ts'
-import { Refused, type Node } from '../api/client.ts'
+// Fetches each recipe revision once, on first use. Revisions never change, so the order of responses does not matter.
+import type { ApiClient } from '../api/client.ts'
+import { RefusedError } from '../api/http.ts'
 import type { Recipe } from '../wire.ts'
+import type { ReviewItem } from './item.ts'
 
-const none: Recipe = { references: [], classes: {}, pxPerMm: {} }
-const retryAfter = 3000 // milliseconds
+const emptyRecipe: Recipe = { references: [], classes: {}, pxPerMm: {} }
+const retryDelay = 3000 // milliseconds
 
-export class Recipes {
-  private readonly known = new Map<string, Recipe | undefined>()
+export class RecipeCache {
+  private readonly recipes = new Map<string, Recipe | undefined>()
 
   constructor(
-    private readonly node: Node,
-    private readonly changed: () => void,
+    private readonly api: ApiClient,
+    private readonly onChange: () => void,
   ) {}
 
-  /** The recipe that judged a result: undefined while it is on its way, and an empty one where the node has none. */
-  of(b: Board): Recipe | undefined {
-    const ref = b.result.judgements.find((j) => j.recipe?.name)?.recipe
-    if (!ref) return none
-    const key = `${ref.name}/${ref.revision}`,
-      keep = (r: Recipe) => {
-        this.known.set(key, r)
-        this.changed()
+  /** The recipe that judged an item: undefined while it is loading, and an empty one if the node has none. */
+  get(item: ReviewItem): Recipe | undefined {
+    const ref = item.result.judgements.find((j) => j.recipe?.name)?.recipe
+    if (!ref) return emptyRecipe
+
+    const key = `${ref.name}/${ref.revision}`
+    if (!this.recipes.has(key)) void this.load(key, ref.name, ref.revision)
+    return this.recipes.get(key)
+  }
+
+  private async load(key: string, name: string, revision: number): Promise<void> {
+    this.recipes.set(key, undefined)
+    try {
+      this.recipes.set(key, await this.api.getRecipe(name, revision))
+    } catch (error) {
+      if (error instanceof RefusedError) {
+        this.recipes.set(key, emptyRecipe)
+      } else {
+        await new Promise((resolve) => setTimeout(resolve, retryDelay))
+        this.recipes.delete(key)
       }
-    if (!this.known.has(key)) {
-      this.known.set(key, undefined)
-      this.node.recipe(ref.name, ref.revision).then(keep, (e: unknown) => {
-        if (e instanceof Refused) keep(none)
-        else
-          setTimeout(() => {
-            this.known.delete(key)
-            this.changed()
-          }, retryAfter)
-      })
     }
-    return this.known.get(key)
+    this.onChange()
   }
 }

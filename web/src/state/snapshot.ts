@@ -1,72 +1,81 @@
-// What components read of the station.
-import type { Board, Word } from './item.ts'
-import type { Scope } from './lists.ts'
-import type { Ready } from '../api/client.ts'
-import type { Saying } from './outbox.ts'
-import type { Queue } from './queue.ts'
-import type { Sight } from './display.ts'
+// Derives what components render from the state.
+import { resolveOthersClaims, syncClaims } from './claims.ts'
+import type { Transition } from './events.ts'
+import type { ListName } from './lists.ts'
+import {
+  isRefused,
+  needsReview,
+  ownDecisions,
+  selectedItem,
+  staleDecisions,
+  unsentDecisions,
+} from './selectors.ts'
+import type { State } from './state.ts'
 
-/** A decision that waits for its author's confirmation, with the board as it was shown. */
-export interface Overruling {
-  board: Board
-  words: Word[]
-  theirs: Word[]
+/** Puts the state on the screen: it brings the scene, the claims and the snapshot up to date. */
+export function publish(tx: Transition): void {
+  const { state, clock } = tx
+  updateScene(state)
+  syncClaims(tx)
+
+  const { feed, selection, operator } = state
+  const othersDecisions = state.outbox.decisions.filter(
+    (decision) => decision.operator !== operator,
+  )
+  state.snapshot = {
+    scope: feed.scope,
+    queue: feed.queue,
+    current: selectedItem(state),
+    defectIndex: selection.defectIndex,
+    openCount: countList(state, 'queue', feed.status.open),
+    heldCount: countList(state, 'held', feed.status.held),
+    claimedByOthers: resolveOthersClaims(tx),
+    bulkProgress: state.bulk.progress,
+    connectionCount: feed.connectionCount,
+    error: feed.error ?? selection.link?.error,
+    loading: feed.loading || !!selection.link,
+    unreachableSince: feed.unreachableSince,
+    readiness: feed.readiness,
+    notice: state.notice,
+    note: state.note,
+    scanned: state.scanned,
+    sceneID: state.scene.id,
+    display: awaitsClaim(state) ? undefined : state.scene.display,
+    overrulePrompt: state.overrulePrompt,
+    staleDecisions: staleDecisions(state),
+    refusedDecisions: ownDecisions(state).filter(isRefused),
+    othersDecisions: operator ? othersDecisions : [],
+    unsentCount: unsentDecisions(state).length,
+    decidedCount: state.history.decidedCount,
+    now: clock.wall,
+  }
 }
 
-export type Notice =
-  | 'ahead'
-  | 'noCall'
-  | 'nothingToUndo'
-  | 'name'
-  | 'noHeatmap'
-  | 'noReference'
-  | 'noPicture'
-  | 'draw'
-  | 'frozen'
-  | 'tooSoon'
-  | 'tooFast'
-  | 'notDrawn'
-  | 'unknownSerial'
-  | 'scanFailed'
-  | 'readOnly'
-  | 'bulkDone'
-  | 'bulkUndoing'
-  | 'bulkUndone'
-  | 'undoFailed'
-  | 'undoSingle'
+/** Starts a new scene, and so a new viewing time, whenever the operator has something else to look at. */
+function updateScene(state: State): void {
+  const item = selectedItem(state)
+  const key = [
+    item?.id,
+    state.selection.defectIndex,
+    item?.result.judgements.length,
+    state.history.decidedCount,
+    !state.overrulePrompt,
+  ].join()
+  if (key !== state.scene.key) state.scene = { id: state.scene.id + 1, key }
+}
 
-export interface Snapshot {
-  scope: Scope
-  queue: Queue
-  current?: Board
-  call: number
-  /** Results of the filter that await review, and that are held. */
-  left: number
-  held: number
-  /** Who else is at a result, by its id. */
-  others: Map<string, string>
-  /** Of the last bulk decision, or its undo. */
-  bulk: { recorded: number; skipped: number }
-  /** See Feed. */
-  connection: number
-  error?: string
-  loading: boolean
-  /** The node does not answer since then; milliseconds since 1970. */
-  awaySince?: number
-  ready?: Ready
-  notice?: Notice
-  note: string
-  /** The last code that a barcode reader gave. */
-  scanned: string
-  /** Grows whenever the operator has something else to look at. */
-  scene: number
-  sight?: Sight
-  overruling?: Overruling
-  stale: Saying[]
-  /** Unsent decisions of people who are not logged in. */
-  ofOthers: Saying[]
-  refused: Saying[]
-  waiting: number
-  decided: number
-  now: number
+/** Until its claim is answered, an item that the page chose may be somebody else's. */
+function awaitsClaim({ selection, feed, claims }: State): boolean {
+  return (
+    selection.automatic &&
+    !feed.unreachableSince &&
+    claims.own.get(selection.id)?.answered === false
+  )
+}
+
+/** A list that is fully loaded is counted here, so that the count includes unsent decisions. */
+function countList(state: State, list: ListName, countOnNode: number): number {
+  const { scope, queue, loading } = state.feed
+  if (scope.list !== list || queue.hasMore || loading) return countOnNode
+  return queue.items.filter((item) => needsReview(state, item)).length + queue.arrivals.length
 }

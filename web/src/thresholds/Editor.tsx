@@ -1,104 +1,129 @@
 import { useMemo, useState, type FormEvent } from 'react'
+import { useApp } from '../app/context.ts'
 import { useRequest } from '../ui/hooks.ts'
 import { api, type Report, type Saved } from './api.ts'
-import { Chart } from './ScoreChart.tsx'
-import { Figures, risks } from './OutcomeTable.tsx'
-import { asYAML, never, outcome, reaches, same, type Thresholds } from './outcome.ts'
-import { useText } from './text.ts'
+import {
+  equalThresholds,
+  neverReject,
+  reaches,
+  simulate,
+  toYAML,
+  type Thresholds,
+} from './outcome.ts'
+import { OutcomeTable, risks } from './OutcomeTable.tsx'
+import { ScoreChart } from './ScoreChart.tsx'
 
 interface Props {
   report: Report
-  lowest: number
-  who: string
-  maySave: boolean
+  reportAt: number
+  operator: string
+  canSave: boolean
   onSaved(s: Saved): void
 }
 
 /** The draft of one class. It belongs to one revision and model version: key it by both. */
-export function Editor({ report, lowest, who, maySave, onSaved }: Props) {
-  const x = useText(),
-    [
-      {
-        parts,
-        current: { thresholds: now },
-        proposal,
-        weakestConfirmed,
-        class: name,
-      },
-    ] = report.classes
-  const [draft, setDraft] = useState(now),
-    [reason, setReason] = useState(''),
-    [accepted, setAccepted] = useState<Thresholds>()
+export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) {
+  const { t } = useApp()
+  const [
+    {
+      parts,
+      current: { thresholds: current },
+      proposal,
+      weakestConfirmed,
+      class: name,
+    },
+  ] = report.classes
+  const [draft, setDraft] = useState(current)
+  const [reason, setReason] = useState('')
+  const [accepted, setAccepted] = useState<Thresholds>()
   const { busy, error, run } = useRequest()
-  const before = useMemo(() => outcome(parts, now, now), [parts, now]),
-    after = useMemo(() => outcome(parts, now, draft), [parts, now, draft])
-  const worse = risks.flatMap((r) =>
+  const before = useMemo(() => simulate(parts, current, current), [parts, current])
+  const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
+  const regressions = risks.flatMap((r) =>
     after[r].length > before[r].length
-      ? [`${x.figure[r]} +${after[r].length - before[r].length}`]
+      ? [`${t.thresholds.figure[r]} +${after[r].length - before[r].length}`]
       : [],
   )
-  if (after.pass.length < before.pass.length)
-    worse.push(`${x.figure.pass} −${before.pass.length - after.pass.length}`)
+  if (after.pass.length < before.pass.length) {
+    regressions.push(`${t.thresholds.figure.pass} −${before.pass.length - after.pass.length}`)
+  }
   const missesConfirmed = !!weakestConfirmed && !reaches(weakestConfirmed.score, draft.reviewAt)
-  if (missesConfirmed) worse.push(x.confirmedPasses(weakestConfirmed.score.toFixed(2)))
+  if (missesConfirmed) {
+    regressions.push(t.thresholds.confirmedPasses(weakestConfirmed.score.toFixed(2)))
+  }
   const ready =
-    !busy && !same(draft, now) && reason.trim() !== '' && (worse.length === 0 || accepted === draft)
-  const save = (e: FormEvent) => {
-    e.preventDefault()
+    !busy &&
+    !equalThresholds(draft, current) &&
+    reason.trim() !== '' &&
+    (regressions.length === 0 || accepted === draft)
+  const save = (event: FormEvent) => {
+    event.preventDefault()
     run(async () =>
-      onSaved(await api.save(report, draft, who, reason, missesConfirmed && accepted === draft)),
+      onSaved(
+        await api.save(report, draft, operator, reason, missesConfirmed && accepted === draft),
+      ),
     )
   }
   return (
     <div className="editor">
       <div>
-        <section aria-label={x.scores}>
-          <h2>{x.scores}</h2>
-          <Chart parts={parts} now={now} draft={draft} lowest={lowest} onChange={setDraft} />
-          <p className="dim">
-            {x.howTo} {x.floor(lowest)}
+        <section aria-label={t.thresholds.scores}>
+          <h2>{t.thresholds.scores}</h2>
+          <ScoreChart
+            parts={parts}
+            current={current}
+            draft={draft}
+            reportAt={reportAt}
+            onChange={setDraft}
+          />
+          <p className="muted">
+            {t.thresholds.chartHint} {t.thresholds.floor(reportAt)}
           </p>
           <div className="controls">
-            <label className="check">
+            <label className="checkbox">
               <input
                 type="checkbox"
-                checked={draft.rejectAt !== never}
-                onChange={(e) =>
+                checked={draft.rejectAt !== neverReject}
+                onChange={(event) =>
                   setDraft({
                     ...draft,
-                    rejectAt: e.target.checked
-                      ? Math.max(Math.min(now.rejectAt, 1), draft.reviewAt)
-                      : never,
+                    rejectAt: event.target.checked
+                      ? Math.max(Math.min(current.rejectAt, 1), draft.reviewAt)
+                      : neverReject,
                   })
                 }
               />
-              {x.reject}
+              {t.thresholds.reject}
             </label>
             <span className="grow" />
-            <button className="plain" disabled={same(draft, now)} onClick={() => setDraft(now)}>
-              {x.reset}
+            <button
+              className="button-secondary"
+              disabled={equalThresholds(draft, current)}
+              onClick={() => setDraft(current)}
+            >
+              {t.thresholds.reset}
             </button>
             <button
-              className="plain"
-              disabled={!proposal || same(draft, proposal.thresholds)}
+              className="button-secondary"
+              disabled={!proposal || equalThresholds(draft, proposal.thresholds)}
               onClick={() => setDraft(proposal!.thresholds)}
             >
-              {x.useProposal}
+              {t.thresholds.useProposal}
             </button>
           </div>
-          <p className="dim">
+          <p className="muted">
             {proposal ? (
               <>
-                {x.proposal} <code>{asYAML(proposal.thresholds)}</code>
+                {t.thresholds.proposal} <code>{toYAML(proposal.thresholds)}</code>
               </>
             ) : (
-              x.noProposal
+              t.thresholds.noProposal
             )}
           </p>
         </section>
         {report.history.length > 0 && (
-          <section aria-label={x.history}>
-            <h2>{x.history}</h2>
+          <section aria-label={t.thresholds.history}>
+            <h2>{t.thresholds.history}</h2>
             <ul>
               {report.history.slice(0, 10).map((change, i) => (
                 <li key={i} lang="en">
@@ -110,24 +135,28 @@ export function Editor({ report, lowest, who, maySave, onSaved }: Props) {
         )}
       </div>
       <div>
-        <section aria-label={x.wouldHave(parts.length)}>
-          <h2>{x.wouldHave(parts.length)}</h2>
-          <Figures now={before} draft={after} />
+        <section aria-label={t.thresholds.wouldHave(parts.length)}>
+          <h2>{t.thresholds.wouldHave(parts.length)}</h2>
+          <OutcomeTable current={before} draft={after} />
         </section>
-        {maySave ? (
+        {canSave ? (
           <form onSubmit={save}>
             <label>
-              {x.reason}
-              <input value={reason} maxLength={160} onChange={(e) => setReason(e.target.value)} />
+              {t.thresholds.reason}
+              <input
+                value={reason}
+                maxLength={160}
+                onChange={(event) => setReason(event.target.value)}
+              />
             </label>
-            {worse.length > 0 && (
-              <label className="check worse">
+            {regressions.length > 0 && (
+              <label className="checkbox worse">
                 <input
                   type="checkbox"
                   checked={accepted === draft}
-                  onChange={(e) => setAccepted(e.target.checked ? draft : undefined)}
+                  onChange={(event) => setAccepted(event.target.checked ? draft : undefined)}
                 />
-                {x.accept(worse)}
+                {t.thresholds.accept(regressions)}
               </label>
             )}
             {error && (
@@ -135,14 +164,14 @@ export function Editor({ report, lowest, who, maySave, onSaved }: Props) {
                 {error}
               </p>
             )}
-            <button className="go" disabled={!ready}>
-              {busy ? x.saving : x.save}
+            <button className="button-primary" disabled={!ready}>
+              {busy ? t.thresholds.saving : t.thresholds.save}
             </button>
           </form>
         ) : (
           <section>
-            <p>{x.mayNot(name)}</p>
-            <pre>{asYAML(draft)}</pre>
+            <p>{t.thresholds.cannotSave(name)}</p>
+            <pre>{toYAML(draft)}</pre>
           </section>
         )}
       </div>

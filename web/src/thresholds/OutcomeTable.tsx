@@ -1,68 +1,65 @@
+import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { plotted, type Outcome } from './outcome.ts'
-import { useText } from './text.ts'
+import { plottedScore, type Outcome } from './outcome.ts'
 
 /** The figures that must not grow unnoticed. */
 export const risks = ['missed', 'onlyByOthers', 'falseRejects', 'undecidedReleased'] as const
 
 /** These figures have a row only where they are not zero. */
-const rare = ['unknown', 'onlyByOthers']
+const optionalRows = ['unknown', 'onlyByOthers']
 
-const listed = 8
+const maxListed = 8
 
-export function Figures({ now, draft }: { now: Outcome; draft: Outcome }) {
-  const x = useText()
+export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outcome }) {
+  const { t } = useApp()
   const trend = (name: keyof Outcome) => {
-    const more = (draft[name].length - now[name].length) * (name === 'saved' ? -1 : 1)
-    return more === 0 || ['pass', 'review', 'fail'].includes(name)
-      ? undefined
-      : more > 0
-        ? 'worse'
-        : 'better'
+    const more = (draft[name].length - current[name].length) * (name === 'saved' ? -1 : 1)
+    if (more === 0 || ['pass', 'review', 'fail'].includes(name)) return undefined
+    return more > 0 ? 'worse' : 'better'
   }
   return (
     <>
       <table>
         <thead>
           <tr>
-            <th scope="col">{x.parts}</th>
-            <th scope="col">{x.current}</th>
-            <th scope="col">{x.draft}</th>
+            <th scope="col">{t.thresholds.parts}</th>
+            <th scope="col">{t.thresholds.current}</th>
+            <th scope="col">{t.thresholds.draft}</th>
           </tr>
         </thead>
         <tbody>
           {(Object.keys(draft) as (keyof Outcome)[]).map(
             (name) =>
-              (!rare.includes(name) || now[name].length + draft[name].length > 0) && (
+              (!optionalRows.includes(name) || current[name].length + draft[name].length > 0) && (
                 <tr key={name} data-figure={name}>
-                  <th scope="row">{x.figure[name]}</th>
-                  <td>{now[name].length}</td>
+                  <th scope="row">{t.thresholds.figure[name]}</th>
+                  <td>{current[name].length}</td>
                   <td className={trend(name)}>{draft[name].length}</td>
                 </tr>
               ),
           )}
         </tbody>
       </table>
-      <p className="dim">{x.onlyKnown}</p>
+      <p className="muted">{t.thresholds.onlyKnown}</p>
       {risks.map(
         (name) =>
           draft[name].length > 0 && (
             <details key={name}>
               <summary>
-                {x.figure[name]} ({draft[name].length})
+                {t.thresholds.figure[name]} ({draft[name].length})
               </summary>
-              {draft[name].slice(0, listed).map((p) => (
+              {draft[name].slice(0, maxListed).map((part) => (
                 <a
-                  key={p.id}
-                  href={href('results', { serial: p.serial, id: p.id })}
+                  key={part.id}
+                  href={href('results', { serial: part.serial, id: part.id })}
                   target="_blank"
                 >
-                  {p.serial || p.id.slice(0, 8)}
-                  <span>{plotted(p) < 0 ? '–' : plotted(p).toFixed(3)}</span>
+                  {part.serial || part.id.slice(0, 8)}
+                  <span>{plottedScore(part) < 0 ? '–' : plottedScore(part).toFixed(3)}</span>
                 </a>
               ))}
-              {draft[name].length > listed && (
-                <p className="dim">{x.more(draft[name].length - listed)}</p>
+              {draft[name].length > maxListed && (
+                <p className="muted">{t.thresholds.more(draft[name].length - maxListed)}</p>
               )}
             </details>
           ),

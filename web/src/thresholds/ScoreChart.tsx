@@ -1,73 +1,84 @@
 import { memo, useRef, type KeyboardEvent, type PointerEvent } from 'react'
+import { useApp } from '../app/context.ts'
 import {
-  moved,
-  never,
-  plotted,
-  rangeOf,
+  allowedRange,
+  moveThreshold,
+  neverReject,
+  plottedScore,
   truths,
   type ScoredPart,
   type Thresholds,
 } from './outcome.ts'
-import { useText } from './text.ts'
 
 const bins = 100
 const percent = (score: number) => `${Math.min(score, 1) * 100}%`
 
 interface Props {
   draft: Thresholds
-  lowest: number
+  reportAt: number
   onChange(t: Thresholds): void
 }
 
 /** One histogram for each operator decision, on a common score axis, under the two thresholds. */
-export function Chart({ parts, now, ...props }: Props & { parts: ScoredPart[]; now: Thresholds }) {
-  const { draft } = props,
-    x = useText()
+export function ScoreChart({
+  parts,
+  current,
+  ...props
+}: Props & { parts: ScoredPart[]; current: Thresholds }) {
+  const { draft } = props
+  const { t } = useApp()
   return (
     <div className="score-chart">
-      <Lanes parts={parts} />
+      <Histograms parts={parts} />
       <div className="score-axis">
-        <i className="unrecorded" style={{ width: percent(props.lowest) }} />
+        <i className="unrecorded" style={{ width: percent(props.reportAt) }} />
         <i
           className="zone reviewAt"
           style={{ left: percent(draft.reviewAt), right: percent(1 - Math.min(draft.rejectAt, 1)) }}
         />
         <i className="zone rejectAt" style={{ left: percent(draft.rejectAt), right: 0 }} />
-        {[now.reviewAt, now.rejectAt].map(
-          (at, i) => at !== never && <i key={i} className="was" style={{ left: percent(at) }} />,
+        {[current.reviewAt, current.rejectAt].map(
+          (at, i) =>
+            at !== neverReject && (
+              <i key={i} className="current-threshold" style={{ left: percent(at) }} />
+            ),
         )}
         {[0, 0.2, 0.4, 0.6, 0.8, 1].map((at) => (
           <span key={at} className="score-tick" style={{ left: percent(at) }}>
             {at}
           </span>
         ))}
-        <Line which="reviewAt" label={x.reviewAt} {...props} />
-        {draft.rejectAt !== never && <Line which="rejectAt" label={x.rejectAt} {...props} />}
+        <ThresholdSlider threshold="reviewAt" label={t.thresholds.reviewAt} {...props} />
+        {draft.rejectAt !== neverReject && (
+          <ThresholdSlider threshold="rejectAt" label={t.thresholds.rejectAt} {...props} />
+        )}
       </div>
     </div>
   )
 }
 
-const Lanes = memo(({ parts }: { parts: ScoredPart[] }) => {
-  const x = useText()
+const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
+  const { t } = useApp()
   return truths.map((truth) => {
-    const all = parts.filter((p) => p.truth === truth),
-      scores = all.map(plotted).filter((s) => s >= 0),
-      counts = new Array<number>(bins).fill(0)
+    const all = parts.filter((part) => part.truth === truth)
+    const scores = all.map(plottedScore).filter((s) => s >= 0)
+    const counts = new Array<number>(bins).fill(0)
     for (const s of scores) counts[Math.min(Math.floor(s * bins + 1e-6), bins - 1)]++
-    const top = Math.max(...counts, 4),
-      range = scores.length
-        ? `${Math.min(...scores).toFixed(3)} – ${Math.max(...scores).toFixed(3)}`
-        : ''
+    const top = Math.max(...counts, 4)
+    const range = scores.length
+      ? `${Math.min(...scores).toFixed(3)} – ${Math.max(...scores).toFixed(3)}`
+      : ''
     return (
       (all.length > 0 || truth !== 'other_defect') && (
         <div key={truth} className="score-lane" data-truth={truth}>
           <p>
             <b>
-              {x.truth[truth]} · {all.length}
+              {t.thresholds.truth[truth]} · {all.length}
             </b>
             <span>{range}</span>
-            {all.length > scores.length && <span>{x.noScore(all.length - scores.length)}</span>}
+            {all.length > scores.length && (
+              <span>{t.thresholds.noScore(all.length - scores.length)}</span>
+            )}
           </p>
           <svg viewBox={`0 0 ${bins} 100`} preserveAspectRatio="none" aria-hidden>
             {counts.map((n, i) => {
@@ -98,35 +109,49 @@ const steps: Record<string, number> = {
   End: 10,
 }
 
-function Line({
-  which,
+function ThresholdSlider({
+  threshold,
   label,
   draft,
-  lowest,
+  reportAt,
   onChange,
-}: Props & { which: keyof Thresholds; label: string }) {
-  const value = draft[which],
-    [min, max] = rangeOf(which, draft, lowest),
-    grabbed = useRef({ x: 0, value })
-  const grab = (e: PointerEvent) => {
-    grabbed.current = { x: e.clientX, value }
-    e.currentTarget.setPointerCapture(e.pointerId)
+}: Props & { threshold: keyof Thresholds; label: string }) {
+  const value = draft[threshold]
+  const [min, max] = allowedRange(threshold, draft, reportAt)
+  const grabbed = useRef({ x: 0, value })
+  const grab = (event: PointerEvent) => {
+    grabbed.current = { x: event.clientX, value }
+    event.currentTarget.setPointerCapture(event.pointerId)
   }
-  const drag = (e: PointerEvent) => {
-    if (!e.currentTarget.hasPointerCapture(e.pointerId)) return
-    const by = (e.clientX - grabbed.current.x) / e.currentTarget.parentElement!.clientWidth
-    onChange(moved(which, draft, lowest, grabbed.current.value + Math.round(by * bins) / bins))
+  const drag = (event: PointerEvent) => {
+    if (!event.currentTarget.hasPointerCapture(event.pointerId)) return
+    const by = (event.clientX - grabbed.current.x) / event.currentTarget.parentElement!.clientWidth
+    onChange(
+      moveThreshold(
+        threshold,
+        draft,
+        reportAt,
+        grabbed.current.value + Math.round(by * bins) / bins,
+      ),
+    )
   }
-  const key = (e: KeyboardEvent) => {
-    if (!(e.key in steps) || e.altKey || e.ctrlKey || e.metaKey) return
-    e.preventDefault()
-    onChange(moved(which, draft, lowest, value + steps[e.key] / (e.shiftKey ? 10 : 1)))
+  const key = (event: KeyboardEvent) => {
+    if (!(event.key in steps) || event.altKey || event.ctrlKey || event.metaKey) return
+    event.preventDefault()
+    onChange(
+      moveThreshold(
+        threshold,
+        draft,
+        reportAt,
+        value + steps[event.key] / (event.shiftKey ? 10 : 1),
+      ),
+    )
   }
   return (
     <div
       role="slider"
       tabIndex={0}
-      className={which}
+      className={threshold}
       style={{ left: percent(value) }}
       aria-label={label}
       aria-valuenow={value}

@@ -1,40 +1,40 @@
 import { useEffect, useState } from 'react'
-import { useStation } from '../app/context.ts'
-import { usePolled } from '../ui/hooks.ts'
-import { go } from '../app/route.ts'
+import { useApp } from '../app/context.ts'
+import { navigate } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
+import { canChangeRecipes } from '../auth/api.ts'
+import { languageTag } from '../i18n/index.ts'
+import { usePolled } from '../ui/hooks.ts'
 import { api, type ListedRecipe, type Report, type Saved } from './api.ts'
 import { Editor } from './Editor.tsx'
 import './style.css'
-import { useText } from './text.ts'
 
 /** The view at "#thresholds/RECIPE?class=NAME&last=N". */
-export function ThresholdsView({ route, me, who }: ViewProps) {
-  const x = useText(),
-    { language, t } = useStation(),
-    [loads, setLoads] = useState(0),
-    reload = () => setLoads((n) => n + 1)
-  const { value: recipes, error } = usePolled(api.recipes, 30_000, `${loads} ${who}`)
+export function ThresholdsView({ route, identity, operator }: ViewProps) {
+  const { t, language } = useApp()
+  const [reloadCount, setReloadCount] = useState(0)
+  const reload = () => setReloadCount((n) => n + 1)
+  const { value: recipes, error } = usePolled(api.recipes, 30_000, `${reloadCount} ${operator}`)
   const recipe = recipes?.find((r) => !route.path || r.ref.name === route.path)
   const classes = Object.entries(recipe?.classes ?? {})
     .filter(([, rule]) => !rule.ignore)
     .map(([key]) => key)
     .sort()
-  const name = route.params.class ?? classes[0],
-    last = route.params.last ?? '1000'
+  const name = route.params.class ?? classes[0]
+  const last = route.params.last ?? '1000'
   const open = (to = '', params = {}) =>
-    go(`thresholds/${encodeURIComponent(to)}`, { last: route.params.last, ...params })
+    navigate(`thresholds/${encodeURIComponent(to)}`, { last: route.params.last, ...params })
   const title = (key: string) =>
     key === '*'
-      ? x.wildcard
-      : (recipe?.classes[key].labels[language === 'zh' ? 'zh-CN' : 'en'] ?? key)
+      ? t.thresholds.wildcard
+      : (recipe?.classes[key].labels[languageTag(language)] ?? key)
   return (
     <main className="thresholds">
       <div className="controls">
-        <h1 className="grow">{x.title}</h1>
+        <h1 className="grow">{t.thresholds.title}</h1>
         <label>
-          {x.recipe}
-          <select value={recipe?.ref.name ?? ''} onChange={(e) => open(e.target.value)}>
+          {t.thresholds.recipe}
+          <select value={recipe?.ref.name ?? ''} onChange={(event) => open(event.target.value)}>
             {!recipe && <option />}
             {recipes?.map((r) => (
               <option key={r.ref.name}>{r.ref.name}</option>
@@ -42,8 +42,11 @@ export function ThresholdsView({ route, me, who }: ViewProps) {
           </select>
         </label>
         <label>
-          {x.class}
-          <select value={name} onChange={(e) => open(recipe?.ref.name, { class: e.target.value })}>
+          {t.thresholds.class}
+          <select
+            value={name}
+            onChange={(event) => open(recipe?.ref.name, { class: event.target.value })}
+          >
             {!classes.includes(name) && <option>{name}</option>}
             {classes.map((key) => (
               <option key={key} value={key}>
@@ -53,18 +56,18 @@ export function ThresholdsView({ route, me, who }: ViewProps) {
           </select>
         </label>
         <label>
-          {x.last}
+          {t.thresholds.last}
           <select
             value={last}
-            onChange={(e) => open(recipe?.ref.name, { class: name, last: e.target.value })}
+            onChange={(event) => open(recipe?.ref.name, { class: name, last: event.target.value })}
           >
             {[...new Set(['100', '1000', '10000', last])].map((n) => (
               <option key={n}>{n}</option>
             ))}
           </select>
         </label>
-        <button className="plain" onClick={reload}>
-          {x.reload}
+        <button className="button-secondary" onClick={reload}>
+          {t.thresholds.reload}
         </button>
       </div>
       {error && (
@@ -75,11 +78,11 @@ export function ThresholdsView({ route, me, who }: ViewProps) {
       {recipe && name ? (
         <Scores
           key={`${recipe.ref.name}/${name}`}
-          {...{ recipe, name, last, loads, reload, who }}
-          maySave={['engineer', 'admin', 'local'].includes(me.role) && !me.lines?.length}
+          {...{ recipe, name, last, reloadCount, reload, operator }}
+          canSave={canChangeRecipes(identity)}
         />
       ) : (
-        <p className="dim">{recipes ? x.noRecipe : t.loading}</p>
+        <p className="muted">{recipes ? t.thresholds.noRecipe : t.loading}</p>
       )}
     </main>
   )
@@ -89,33 +92,32 @@ interface Props {
   recipe: ListedRecipe
   name: string
   last: string
-  loads: number
+  reloadCount: number
   reload(): void
-  who: string
-  maySave: boolean
+  operator: string
+  canSave: boolean
 }
 
 /** Loads on request only: figures must not change while somebody weighs them. */
-function Scores({ recipe, name, last, loads, reload, who, maySave }: Props) {
-  const x = useText(),
-    { t } = useStation()
-  const [{ report, error }, setState] = useState<{ report?: Report; error?: string }>({}),
-    [saved, setSaved] = useState<Saved>()
+function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: Props) {
+  const { t } = useApp()
+  const [{ report, error }, setState] = useState<{ report?: Report; error?: string }>({})
+  const [saved, setSaved] = useState<Saved>()
   useEffect(() => {
-    let over = false
+    let cancelled = false
     void api
       .scores(recipe.ref.name, name, last)
       .then(
         (report) => ({ report }),
-        (e: Error) => ({ error: e.message }),
+        (error: Error) => ({ error: error.message }),
       )
-      .then((next) => over || setState(next))
+      .then((next) => cancelled || setState(next))
     return () => {
-      over = true
+      cancelled = true
     }
-  }, [recipe.ref.name, name, last, loads, who])
+  }, [recipe.ref.name, name, last, reloadCount, operator])
   const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((why) =>
-    report?.[why] ? [x[why](report[why])] : [],
+    report?.[why] ? [t.thresholds[why](report[why])] : [],
   )
   return (
     <>
@@ -125,15 +127,15 @@ function Scores({ recipe, name, last, loads, reload, who, maySave }: Props) {
         </p>
       )}
       {!error && (
-        <p className="dim">
+        <p className="muted">
           {report
-            ? x.basis(
+            ? t.thresholds.basis(
                 report.recipe.revision,
                 `${report.model.name}@${report.model.version}`,
                 report.parts,
               )
             : t.loading}
-          {leftOut.length > 0 && <b> {x.leftOut(leftOut)}</b>}
+          {leftOut.length > 0 && <b> {t.thresholds.leftOut(leftOut)}</b>}
         </p>
       )}
       {saved && <SaveResult saved={saved} />}
@@ -141,9 +143,9 @@ function Scores({ recipe, name, last, loads, reload, who, maySave }: Props) {
         <Editor
           key={report.recipe.digest + report.model.digest}
           report={report}
-          lowest={recipe.reportAt}
-          who={who}
-          maySave={maySave}
+          reportAt={recipe.reportAt}
+          operator={operator}
+          canSave={canSave}
           onSaved={(s) => {
             setSaved(s)
             if (s.written.length) reload()
@@ -155,26 +157,29 @@ function Scores({ recipe, name, last, loads, reload, who, maySave }: Props) {
 }
 
 function SaveResult({ saved }: { saved: Saved }) {
-  const x = useText(),
-    complete = saved.revision > 0 && saved.problems.length === 0
+  const { t } = useApp()
+  const complete = saved.revision > 0 && saved.problems.length === 0
   useEffect(() => {
     document.querySelector('.thresholds')?.scrollTo(0, 0)
   }, [saved])
+  const activation = saved.revision
+    ? t.thresholds.active(saved.revision)
+    : t.thresholds.notActiveYet
+  const summary =
+    saved.written.length > 0
+      ? `${t.thresholds.savedOn(saved.written)} ${activation}`
+      : t.thresholds.notSaved
   return (
     <section role="alert">
-      <p className={complete ? 'better' : 'worse'}>
-        {saved.written.length === 0
-          ? x.notSaved
-          : `${x.savedOn(saved.written)} ${saved.revision ? x.inForce(saved.revision) : x.notInForce}`}
-      </p>
-      {saved.problems.map((p) => (
-        <p key={p} lang="en">
-          {p}
+      <p className={complete ? 'better' : 'worse'}>{summary}</p>
+      {saved.problems.map((problem) => (
+        <p key={problem} lang="en">
+          {problem}
         </p>
       ))}
       {saved.problems.length > 0 && (
         <>
-          <p>{x.byHand(saved.file)}</p>
+          <p>{t.thresholds.byHand(saved.file)}</p>
           <pre>{saved.lines}</pre>
         </>
       )}

@@ -1,5 +1,5 @@
 // The node's API for thresholds. Names and meaning: proto/assay/v1/thresholds.proto.
-import { ask } from '../api/client.ts'
+import { fetchJSON } from '../api/http.ts'
 import type { ClassRule } from '../wire.ts'
 import type { ScoredPart, Thresholds } from './outcome.ts'
 
@@ -40,28 +40,34 @@ export interface Saved {
   revision: number
 }
 
-/** A save waits for other nodes, and until the revision is in force. Milliseconds. */
+/** A save waits for other nodes, and until the revision is active. Milliseconds. */
 const timeout = 300_000
 
 const url = (recipe: string) => `/v1/recipes/${encodeURIComponent(recipe)}`
 
 export const api = {
-  recipes: async () => (await ask<{ recipes: ListedRecipe[] }>('/v1/recipes')).recipes,
+  recipes: async () => (await fetchJSON<{ recipes: ListedRecipe[] }>('/v1/recipes')).recipes,
   scores: (recipe: string, name: string, last: string) =>
-    ask<Report>(
+    fetchJSON<Report>(
       `${url(recipe)}/scores?${new URLSearchParams({ class: name, last })}`,
       undefined,
       timeout,
     ),
-  save: (seen: Report, thresholds: Thresholds, by: string, reason: string, acceptMissed: boolean) =>
-    ask<Saved>(
-      `${url(seen.recipe.name)}/thresholds`,
+  save: (
+    report: Report,
+    thresholds: Thresholds,
+    by: string,
+    reason: string,
+    acceptMissed: boolean,
+  ) =>
+    fetchJSON<Saved>(
+      `${url(report.recipe.name)}/thresholds`,
       {
         method: 'POST',
         body: JSON.stringify({
-          digest: seen.recipe.digest,
-          modelDigest: seen.model.digest,
-          class: seen.classes[0].class,
+          digest: report.recipe.digest,
+          modelDigest: report.model.digest,
+          class: report.classes[0].class,
           thresholds,
           by,
           reason,

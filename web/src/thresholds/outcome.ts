@@ -1,5 +1,5 @@
-// What thresholds would have done. thresholds/propose.go does the same, and thresholds/testdata/outcomes.json tests
-// both.
+// What thresholds would have done. internal/thresholds/propose.go does the same, and its
+// testdata/outcomes.json tests both.
 export interface Thresholds {
   reviewAt: number
   rejectAt: number
@@ -21,42 +21,50 @@ export interface ScoredPart {
 }
 
 /** The reject_at that no score reaches. */
-export const never = 2
+export const neverReject = 2
 
 /** The node compares in float32, as models compute. */
 export const reaches = (score: number, threshold: number) =>
   Math.fround(score) >= Math.fround(threshold)
 
-function verdict(p: ScoredPart, t: Thresholds): 'pass' | 'review' | 'fail' {
+function verdict(part: ScoredPart, thresholds: Thresholds): 'pass' | 'review' | 'fail' {
   if (
-    reaches(p.score, t.rejectAt) ||
-    reaches(p.countScore, t.reviewAt) ||
-    p.others.endsWith('FAIL')
-  )
+    reaches(part.score, thresholds.rejectAt) ||
+    reaches(part.countScore, thresholds.reviewAt) ||
+    part.others.endsWith('FAIL')
+  ) {
     return 'fail'
-  return reaches(p.score, t.reviewAt) || !p.others.endsWith('PASS') ? 'review' : 'pass'
+  }
+  return reaches(part.score, thresholds.reviewAt) || !part.others.endsWith('PASS')
+    ? 'review'
+    : 'pass'
 }
 
 /** The parts behind each figure. */
-export function outcome(parts: ScoredPart[], now: Thresholds, to: Thresholds) {
+export function simulate(parts: ScoredPart[], current: Thresholds, to: Thresholds) {
   const [uncalled, review, fail] = ['pass', 'review', 'fail'].map((v) =>
-    parts.filter((p) => verdict(p, to) === v),
+    parts.filter((part) => verdict(part, to) === v),
   )
-  const pass = uncalled.filter((p) => to.reviewAt >= p.floor),
-    released = pass.filter((p) => verdict(p, now) !== 'pass')
-  const good = (p: ScoredPart) => p.truth === 'good',
-    undecided = (p: ScoredPart) => p.truth === 'undecided'
+  const pass = uncalled.filter((part) => to.reviewAt >= part.floor)
+  const released = pass.filter((part) => verdict(part, current) !== 'pass')
+  const good = (part: ScoredPart) => part.truth === 'good'
+  const undecided = (part: ScoredPart) => part.truth === 'undecided'
   return {
     pass,
     review,
     fail,
-    unknown: uncalled.filter((p) => to.reviewAt < p.floor),
+    unknown: uncalled.filter((part) => to.reviewAt < part.floor),
     missed: parts.filter(
-      (p) => !good(p) && !undecided(p) && !p.foundByOthers && !reaches(p.defectScore, to.reviewAt),
+      (part) =>
+        !good(part) &&
+        !undecided(part) &&
+        !part.foundByOthers &&
+        !reaches(part.defectScore, to.reviewAt),
     ),
     // Such a part is caught by luck: the next one may have this defect alone.
     onlyByOthers: parts.filter(
-      (p) => p.truth === 'defective' && p.foundByOthers && !reaches(p.defectScore, to.reviewAt),
+      (part) =>
+        part.truth === 'defective' && part.foundByOthers && !reaches(part.defectScore, to.reviewAt),
     ),
     falseCalls: [...review, ...fail].filter(good),
     falseRejects: fail.filter(good),
@@ -65,28 +73,33 @@ export function outcome(parts: ScoredPart[], now: Thresholds, to: Thresholds) {
   }
 }
 
-export type Outcome = ReturnType<typeof outcome>
+export type Outcome = ReturnType<typeof simulate>
 
-/** Where a part stands on the axis: a defective one at its defect, not at a false call beside it. */
-export const plotted = (p: ScoredPart) => (p.truth === 'defective' ? p.defectScore : p.score)
+/** A defective part is plotted at the score of its defect, not at that of a false call beside it. */
+export const plottedScore = (part: ScoredPart) =>
+  part.truth === 'defective' ? part.defectScore : part.score
 
-/** The values that a threshold may take. lowest is the recipe's report_at. */
-export const rangeOf = (which: keyof Thresholds, t: Thresholds, lowest: number) =>
-  which === 'reviewAt' ? [lowest, Math.min(t.rejectAt, 1)] : [t.reviewAt, 1]
+/** The values that a threshold may take. reportAt is the recipe's report_at. */
+export const allowedRange = (
+  threshold: keyof Thresholds,
+  thresholds: Thresholds,
+  reportAt: number,
+) =>
+  threshold === 'reviewAt' ? [reportAt, Math.min(thresholds.rejectAt, 1)] : [thresholds.reviewAt, 1]
 
 /** Moves one threshold. It stops at the other, so that nothing changes unnoticed. */
-export function moved(
-  which: keyof Thresholds,
-  t: Thresholds,
-  lowest: number,
+export function moveThreshold(
+  threshold: keyof Thresholds,
+  thresholds: Thresholds,
+  reportAt: number,
   to: number,
 ): Thresholds {
-  const [min, max] = rangeOf(which, t, lowest)
-  return { ...t, [which]: Math.min(Math.max(Math.round(to * 1000) / 1000, min), max) }
+  const [min, max] = allowedRange(threshold, thresholds, reportAt)
+  return { ...thresholds, [threshold]: Math.min(Math.max(Math.round(to * 1000) / 1000, min), max) }
 }
 
-export const same = (a: Thresholds, b: Thresholds) =>
+export const equalThresholds = (a: Thresholds, b: Thresholds) =>
   a.reviewAt === b.reviewAt && a.rejectAt === b.rejectAt
 
-export const asYAML = (t: Thresholds) =>
-  `review_at: ${t.reviewAt}${t.rejectAt === never ? '' : `, reject_at: ${t.rejectAt}`}`
+export const toYAML = (thresholds: Thresholds) =>
+  `review_at: ${thresholds.reviewAt}${thresholds.rejectAt === neverReject ? '' : `, reject_at: ${thresholds.rejectAt}`}`

@@ -1,19 +1,17 @@
-import { useStation } from '../app/context.ts'
+import { useApp } from '../app/context.ts'
 
-/** The node's own messages, with remedies for engineers. They are folded: an operator at the node's own PC has every right. */
-export function Advice({ lines }: { lines: (string | undefined)[] }) {
-  const { t, engineer } = useStation()
+/** The node's own messages. They are collapsed, because an operator at the node's own PC has the engineer's role too. */
+export function EngineerDetails({ messages }: { messages: (string | undefined)[] }) {
+  const { t, isEngineer } = useApp()
+  if (!isEngineer || !messages.some(Boolean)) return null
   return (
-    engineer &&
-    lines.some(Boolean) && (
-      <details className="advice">
-        <summary>{t.forEngineers}</summary>
-        {lines.map((line, i) => (
-          <p key={i} lang="en">
-            {line}
-          </p>
-        ))}
-      </details>
-    )
+    <details className="engineer-details">
+      <summary>{t.forEngineers}</summary>
+      {messages.map((message, i) => (
+        <p key={i} lang="en">
+          {message}
+        </p>
+      ))}
+    </details>
   )
 }

@@ -1,46 +1,49 @@
-import { useEffect, useState } from 'react'
-import { useStation } from '../app/context.ts'
-import { productTexts } from '../products/text.ts'
+import { useEffect, useRef, useState, type RefObject } from 'react'
 
-export const useText = () => productTexts[useStation().language]
+/** A ref to the value of the latest render, for listeners that are registered once. */
+export function useLatest<T>(value: T): RefObject<T> {
+  const ref = useRef(value)
+  ref.current = value
+  return ref
+}
 
-/** Calls load now, after each pause (milliseconds), and when key changes. A failure keeps the last value. */
+/** Calls load now, after each interval (milliseconds), and when key changes. A failure keeps the last value. */
 export function usePolled<T>(
   load: () => Promise<T>,
-  pause: number,
+  interval: number,
   key: unknown,
 ): { value?: T; error?: string } {
   const [state, setState] = useState<{ value?: T; error?: string }>({})
   useEffect(() => {
-    let timer: ReturnType<typeof setTimeout>,
-      over = false
+    let timer: ReturnType<typeof setTimeout>
+    let cancelled = false
     const poll = async () => {
       const next = await load().then(
         (value) => ({ value, error: undefined }),
-        (e: Error) => ({ error: e.message }),
+        (error: Error) => ({ error: error.message }),
       )
-      if (over) return
+      if (cancelled) return
       setState((last) => ({ ...last, ...next }))
-      timer = setTimeout(() => void poll(), pause)
+      timer = setTimeout(() => void poll(), interval)
     }
     void poll()
     return () => {
-      over = true
+      cancelled = true
       clearTimeout(timer)
     }
-  }, [key, pause])
+  }, [key, interval])
   return state
 }
 
 /** One request at a time, with its error. */
 export function useRequest() {
-  const [busy, setBusy] = useState(false),
-    [error, setError] = useState('')
+  const [busy, setBusy] = useState(false)
+  const [error, setError] = useState('')
   const run = (request: () => Promise<void>) => {
     setBusy(true)
     setError('')
     void request()
-      .catch((e: Error) => setError(e.message))
+      .catch((error: Error) => setError(error.message))
       .finally(() => setBusy(false))
   }
   return { busy, error, run }

@@ -1,53 +1,54 @@
 import { useEffect, useRef } from 'react'
-import type { Board } from '../state/item.ts'
-import { colourise } from './colormap.ts'
-import { heatmapURL } from '../api/client.ts'
-import { useFailure } from './useImage.ts'
-import type { Look } from './useViewport.ts'
+import { heatmapURL } from '../api/images.ts'
+import type { ReviewItem } from '../state/item.ts'
+import { applyColormap } from './colormap.ts'
+import { imageToPane } from './geometry.ts'
+import { useImageFailure } from './useImage.ts'
+import type { Viewport } from './useViewport.ts'
 
+function drawInColor(canvas: HTMLCanvasElement | null, gray: HTMLImageElement): void {
+  const context = canvas?.getContext('2d')
+  if (!canvas || !context) return
+  canvas.width = gray.width
+  canvas.height = gray.height
+  context.drawImage(gray, 0, 0)
+
+  const pixels = context.getImageData(0, 0, gray.width, gray.height)
+  applyColormap(pixels.data)
+  context.putImageData(pixels, 0, 0)
+}
+
+/** Needs the item's id as its key. */
 export function Heatmap({
-  board,
-  look: { view, size },
+  item,
+  viewport,
   opacity,
 }: {
-  board: Board
-  look: Look
+  item: ReviewItem
+  viewport: Viewport
   opacity: number
 }) {
-  const canvas = useRef<HTMLCanvasElement>(null),
-    [failed, setFailed] = useFailure()
-  const area = board.result.judgements.find((j) => j.heatmap)?.heatmap?.area
+  const canvas = useRef<HTMLCanvasElement>(null)
+  const [failed, setFailed] = useImageFailure()
+  const area = item.result.judgements.find((j) => j.heatmap)?.heatmap?.area
+  const hasHeatmap = !!area
   useEffect(() => {
-    if (!area || failed) return
-    const grey = Object.assign(new Image(), { src: heatmapURL(board.id) })
-    grey.decode().then(
-      () => {
-        const { width, height } = grey,
-          context =
-            canvas.current && Object.assign(canvas.current, { width, height }).getContext('2d')
-        if (!context) return
-        context.drawImage(grey, 0, 0)
-        const pixels = context.getImageData(0, 0, width, height)
-        colourise(pixels.data)
-        context.putImageData(pixels, 0, 0)
-      },
+    if (!hasHeatmap || failed) return
+    const gray = new Image()
+    gray.src = heatmapURL(item.id)
+    gray.decode().then(
+      () => drawInColor(canvas.current, gray),
       () => setFailed(true),
     )
-  }, [!area, failed])
-  if (!area) return
-  const x = size.width / 2 + (area.x1 - view.x) * view.zoom,
-    y = size.height / 2 + (area.y1 - view.y) * view.zoom
-  return (
-    <canvas
-      ref={canvas}
-      className="heatmap"
-      data-testid="heatmap"
-      style={{
-        opacity,
-        width: area.x2 - area.x1,
-        height: area.y2 - area.y1,
-        transform: `translate(${x}px,${y}px) scale(${view.zoom})`,
-      }}
-    />
-  )
+  }, [hasHeatmap, failed])
+  if (!area) return null
+
+  const { x, y } = imageToPane(viewport.transform, area, viewport.paneSize)
+  const style = {
+    opacity,
+    width: area.x2 - area.x1,
+    height: area.y2 - area.y1,
+    transform: `translate(${x}px,${y}px) scale(${viewport.transform.zoom})`,
+  }
+  return <canvas ref={canvas} className="heatmap" data-testid="heatmap" style={style} />
 }

@@ -1,104 +1,98 @@
 import OpenSeadragon from 'openseadragon'
-import { useEffect, useRef } from 'react'
-import type { Source } from '../api/client.ts'
-import type { Look } from './useViewport.ts'
+import { useEffect, useRef, type SyntheticEvent } from 'react'
+import type { ImageSource } from '../api/images.ts'
+import { useLatest } from '../ui/hooks.ts'
+import type { Point, Size } from './geometry.ts'
+import type { Viewport } from './useViewport.ts'
 
-// OpenSeadragon writes a style into the page, which our policy forbids, unless it finds one of this name. It is for a
-// focus that nothing here gets. Of no namespace, the element styles nothing.
-document.head.append(document.createElementNS(null, 'style'))
-document.head.lastElementChild!.setAttribute('data-openseadragon-mobile-css', '')
+// OpenSeadragon inserts a style element, which the content security policy forbids, unless it finds one with this
+// attribute. It only styles a focus that no image gets here. Without a namespace, this element has no effect.
+const styleMarker = document.createElementNS(null, 'style')
+styleMarker.setAttribute('data-openseadragon-mobile-css', '')
+document.head.append(styleMarker)
 
-interface PictureProps {
-  source: Source
-  look: Look
-  /** By how many pixels the picture is moved to lie over the board's. */
-  shift?: { x: number; y: number }
-  /** Loaded and not shown. */
+const noShift: Point = { x: 0, y: 0 }
+
+interface Props {
+  source: ImageSource
+  viewport: Viewport
+  /** Image pixels by which it is moved to align with the part's image. */
+  shift?: Point
+  /** It is loaded, but not shown. */
   hidden?: boolean
   className?: string
   onError?(): void
-  /** Whether all of it that is in view has come. */
+  /** Reports whether its visible area is completely loaded. */
   onDrawn?(drawn: boolean): void
-  onSize?(size: { width: number; height: number }): void
+  onSize?(size: Size): void
 }
 
-/** A picture of any size where the look has it. The look decides, so that all pictures and marks move together. */
-export const Picture = (props: PictureProps) =>
-  props.source.tiles ? <Tiled {...props} /> : <Whole {...props} />
+/** An image of any size. The viewport positions it, so that all images and overlays move together. */
+export function ImageLayer(props: Props) {
+  return props.source.tilesURL ? <TiledImage {...props} /> : <PlainImage {...props} />
+}
 
-/** A picture that the browser can hold: it draws one that was fetched ahead at once. */
-function Whole({
-  source,
-  look: { view },
-  shift = { x: 0, y: 0 },
-  hidden,
-  className = '',
-  onError,
-  onSize,
-  onDrawn,
-}: PictureProps) {
+/** Above 1:1, an image pixel is drawn as a square. */
+const isMagnified = ({ transform }: Viewport) => transform.zoom * devicePixelRatio > 1
+
+const containerProps = ({ source, hidden, className = '' }: Props) => ({
+  className: `image-layer ${className}`,
+  style: { visibility: hidden ? ('hidden' as const) : undefined },
+  'data-source': source.url,
+})
+
+/** An img element, which draws a prefetched image at once. */
+function PlainImage(props: Props) {
+  const { source, viewport, shift = noShift } = props
+  const { x, y, zoom } = viewport.transform
+  const onLoad = ({ currentTarget }: SyntheticEvent<HTMLImageElement>) => {
+    props.onSize?.({ width: currentTarget.naturalWidth, height: currentTarget.naturalHeight })
+    props.onDrawn?.(true)
+  }
   return (
-    <div
-      className={`pic ${className}`}
-      style={{ visibility: hidden ? 'hidden' : undefined }}
-      data-source={source.url}
-    >
+    <div {...containerProps(props)}>
       <img
         alt=""
         draggable={false}
         src={source.url}
         decoding="sync"
         fetchPriority="high"
-        onError={onError}
-        onLoad={(e) => {
-          onSize?.({ width: e.currentTarget.naturalWidth, height: e.currentTarget.naturalHeight })
-          onDrawn?.(true)
-        }}
+        onError={props.onError}
+        onLoad={onLoad}
         style={{
           ...(source.stretched && source.size),
-          transform: `scale(${view.zoom}) translate(${shift.x - view.x}px,${shift.y - view.y}px)`,
-          imageRendering: view.zoom * devicePixelRatio > 1 ? 'pixelated' : 'auto', // closer than that, a pixel is a square
+          transform: `scale(${zoom}) translate(${shift.x - x}px,${shift.y - y}px)`,
+          imageRendering: isMagnified(viewport) ? 'pixelated' : 'auto',
         }}
       />
     </div>
   )
 }
 
-/** A picture that comes in tiles, as far as they are seen. */
-function Tiled(props: PictureProps) {
-  const { source, look, hidden = false, className = '' } = props
-  const element = useRef<HTMLDivElement>(null),
-    viewer = useRef<OpenSeadragon.Viewer>(null),
-    latest = useRef(props)
-  latest.current = props
+function applyViewport(
+  viewer: OpenSeadragon.Viewer | null,
+  { viewport, shift = noShift, hidden }: Props,
+): void {
+  if (!viewer?.isOpen() || hidden) return
+  viewer.drawer.setImageSmoothingEnabled(!isMagnified(viewport))
 
-  const place = () => {
-    const {
-        look: { view, picture },
-        shift = { x: 0, y: 0 },
-        hidden,
-      } = latest.current,
-      v = viewer.current
-    if (!v?.isOpen() || hidden) return
-    v.drawer.setImageSmoothingEnabled(view.zoom * devicePixelRatio <= 1) // closer than that, a pixel is a square
-    // Its unit is the picture's width.
-    v.viewport.zoomTo(
-      (view.zoom * picture.width) / v.viewport.getContainerSize().x,
-      undefined,
-      true,
-    )
-    v.viewport.panTo(
-      new OpenSeadragon.Point(
-        (view.x - shift.x) / picture.width,
-        (view.y - shift.y) / picture.width,
-      ),
-      true,
-    )
-  }
+  // OpenSeadragon measures in image widths.
+  const { x, y, zoom } = viewport.transform
+  const { width } = viewport.imageSize
+  viewer.viewport.zoomTo((zoom * width) / viewer.viewport.getContainerSize().x, undefined, true)
+  viewer.viewport.panTo(new OpenSeadragon.Point((x - shift.x) / width, (y - shift.y) / width), true)
+}
+
+/** A deep-zoom image, which loads only the visible tiles. */
+function TiledImage(props: Props) {
+  const { source, viewport, shift, hidden } = props
+  const container = useRef<HTMLDivElement>(null)
+  const viewerRef = useRef<OpenSeadragon.Viewer>(null)
+  const latest = useLatest(props)
 
   useEffect(() => {
-    const v = (viewer.current = OpenSeadragon({
-      element: element.current!,
+    const viewer = OpenSeadragon({
+      element: container.current!,
       drawer: 'canvas',
       showNavigationControl: false,
       mouseNavEnabled: false,
@@ -108,37 +102,36 @@ function Tiled(props: PictureProps) {
       minPixelRatio: 0.9,
       crossOriginPolicy: false,
       timeout: 120_000, // the node's own limit: it makes tiles at low priority, which can take over 30 s under load
-    }))
-    const failed = () => latest.current.onError?.()
-    v.addHandler('open', () => {
-      const { x, y } = v.world.getItemAt(0).getContentSize()
-      latest.current.onSize?.({ width: x, height: y })
-      v.world
-        .getItemAt(0)
-        .addHandler('fully-loaded-change', (e) => latest.current.onDrawn?.(e.fullyLoaded))
-      place()
     })
-    v.addHandler('resize', place)
-    v.addHandler('open-failed', failed)
-    v.addHandler('tile-load-failed', failed)
-    v.open({
+    viewerRef.current = viewer
+
+    viewer.addHandler('open', () => {
+      const image = viewer.world.getItemAt(0)
+      const { x: width, y: height } = image.getContentSize()
+      latest.current.onSize?.({ width, height })
+      image.addHandler('fully-loaded-change', (event) =>
+        latest.current.onDrawn?.(event.fullyLoaded),
+      )
+      applyViewport(viewer, latest.current)
+    })
+    viewer.addHandler('resize', () => applyViewport(viewer, latest.current))
+    viewer.addHandler('open-failed', () => latest.current.onError?.())
+    viewer.addHandler('tile-load-failed', () => latest.current.onError?.())
+    viewer.open({
       tileSource: {
         ...source.size,
         tileSize: 512,
         tileOverlap: 0,
-        getTileUrl: (level: number, x: number, y: number) => `${source.tiles}/${level}/${x}_${y}`,
+        getTileUrl: (level: number, x: number, y: number) =>
+          `${source.tilesURL}/${level}/${x}_${y}`,
       },
     })
-    return () => v.destroy()
+    return () => viewer.destroy()
   }, [source.url])
 
-  useEffect(place, [look.view, look.picture.width, props.shift?.x, props.shift?.y, hidden])
-  return (
-    <div
-      ref={element}
-      className={`pic ${className}`}
-      style={{ visibility: hidden ? 'hidden' : undefined }}
-      data-source={source.url}
-    />
+  useEffect(
+    () => applyViewport(viewerRef.current, latest.current),
+    [latest, viewport.transform, viewport.imageSize.width, shift?.x, shift?.y, hidden],
   )
+  return <div ref={container} {...containerProps(props)} />
 }

@@ -1,80 +1,74 @@
 import type { MouseEvent } from 'react'
-import type { Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { pictureOf, type Source } from '../api/client.ts'
-import { useFailure } from './useImage.ts'
-import type { Look } from './useViewport.ts'
-import { scaleBar, whole } from './geometry.ts'
+import { imageOf, type ImageSource } from '../api/images.ts'
+import { useApp } from '../app/context.ts'
+import type { ReviewItem } from '../state/item.ts'
+import { centerOf, fitImage } from './geometry.ts'
+import { useImageFailure } from './useImage.ts'
+import type { Viewport } from './useViewport.ts'
 
-/** How long a millimetre is here, where the recipe knows. */
-export function ScaleBar({ board, look }: { board: Board; look: Look }) {
-  const { station } = useStation()
-  const scales = station.recipeOf(board)?.pxPerMm ?? {},
-    pxPerMm = scales[board.result.frame?.view ?? ''] ?? scales['*']
-  if (!pxPerMm) return null
-  const { mm, width } = scaleBar(pxPerMm, look.view.zoom)
-  return (
-    <span key={mm} className="scale">
-      {mm} mm
-      <i style={{ width }} />
-    </span>
-  )
+/** CSS pixels. */
+const maxSide = 150
+
+interface Props {
+  item: ReviewItem
+  /** Preferred as the background: it is the same for all parts, so the browser has it already. */
+  template?: ImageSource
+  defectIndex: number
+  viewport: Viewport
 }
 
-/** The whole board, small: all its defects, and which part of it is in view. A click looks there. */
-export function Minimap({
-  board,
-  template,
-  call,
-  look: { view, size, picture, centre },
-}: {
-  board: Board
-  template?: Source
-  call: number
-  look: Look
-}) {
-  const { t } = useStation(),
-    [failed, setFailed] = useFailure()
-  if (
-    picture.width <= 1 ||
-    board.result.image?.state !== 'IMAGE_STATE_KEPT' ||
-    view.zoom < 1.1 * whole(picture, size).zoom
-  )
-    return null
-  const scale = Math.min(150, size.width / 3) / Math.max(picture.width, picture.height) // CSS pixels of the map for one of the picture
-  const go = (e: MouseEvent<HTMLButtonElement>) => {
-    const at = e.currentTarget.getBoundingClientRect()
-    centre((e.clientX - at.left) / scale, (e.clientY - at.top) / scale)
+/** The whole image, with all its defects and the visible area. A click pans there. */
+export function Minimap({ item, template, defectIndex, viewport }: Props) {
+  const { transform, paneSize, imageSize } = viewport
+  const { t } = useApp()
+  const [failed, setFailed] = useImageFailure()
+  const hasImage = imageSize.width > 1 && item.result.image?.state === 'IMAGE_STATE_KEPT'
+  const showsWholeImage = transform.zoom < 1.1 * fitImage(imageSize, paneSize).zoom
+  if (!hasImage || showsWholeImage) return null
+
+  const scale = Math.min(maxSide, paneSize.width / 3) / Math.max(imageSize.width, imageSize.height)
+  const panTo = (event: MouseEvent<HTMLButtonElement>) => {
+    const { left, top } = event.currentTarget.getBoundingClientRect()
+    viewport.centerOn({ x: (event.clientX - left) / scale, y: (event.clientY - top) / scale })
   }
-  const w = size.width / view.zoom,
-    h = size.height / view.zoom
+  const background = template ?? imageOf(item.result)
+  const width = paneSize.width / transform.zoom
+  const height = paneSize.height / transform.zoom
   return (
     <button
-      className="map"
-      aria-label={t.map}
-      onClick={go}
-      style={{ width: picture.width * scale, height: picture.height * scale }}
+      className="minimap"
+      aria-label={t.minimap}
+      onClick={panTo}
+      style={{ width: imageSize.width * scale, height: imageSize.height * scale }}
     >
-      {/* The reference's is the same for all boards, and here at once. */}
       {!failed && (
         <img
           alt=""
           draggable={false}
-          src={(template ?? pictureOf(board.result)).map}
+          src={background.thumbnailURL}
           onError={() => setFailed(true)}
         />
       )}
-      <svg viewBox={`0 0 ${picture.width} ${picture.height}`} aria-hidden="true">
-        {board.calls.map((c, i) => (
-          <circle
-            key={i}
-            cx={(c.box.x1 + c.box.x2) / 2}
-            cy={(c.box.y1 + c.box.y2) / 2}
-            r={(i === call ? 5 : 3) / scale}
-            className={`on-${c.verdict}`}
-          />
-        ))}
-        <rect x={view.x - w / 2} y={view.y - h / 2} width={w} height={h} />
+      <svg viewBox={`0 0 ${imageSize.width} ${imageSize.height}`} aria-hidden="true">
+        {item.defects.map((defect, index) => {
+          const { x, y } = centerOf(defect.box)
+          const radius = index === defectIndex ? 5 : 3
+          return (
+            <circle
+              key={index}
+              cx={x}
+              cy={y}
+              r={radius / scale}
+              className={`verdict-${defect.verdict}`}
+            />
+          )
+        })}
+        <rect
+          x={transform.x - width / 2}
+          y={transform.y - height / 2}
+          width={width}
+          height={height}
+        />
       </svg>
     </button>
   )

@@ -1,128 +1,164 @@
 import type { Dispatch, SetStateAction } from 'react'
-import { useStation } from '../app/context.ts'
-import type { Command } from '../keyboard/commands.ts'
-import type { Layers } from './ImageViewer.tsx'
-import type { Look } from './useViewport.ts'
+import { useApp } from '../app/context.ts'
+import type { Command, PlainCommand } from '../keyboard/commands.ts'
+import { isAdjusted, noAdjustments, type Adjustments, type Layers } from './layers.ts'
+import type { Viewport } from './useViewport.ts'
 
-interface ToolsProps {
-  look: Look
+interface Props {
+  viewport: Viewport
   layers: Layers
-  setLayers: Dispatch<SetStateAction<Layers>>
-  obey(c: Command): void
-  release(): void
-  light: boolean
+  showsAdjustments: boolean
   hasHeatmap: boolean
   hasReference: boolean
+  onLayersChange: Dispatch<SetStateAction<Layers>>
+  onCommand(command: Command): void
+  onFlickerEnd(): void
 }
 
-export function Tools({
-  look,
-  layers,
-  setLayers,
-  obey,
-  release,
-  light,
-  hasHeatmap,
-  hasReference,
-}: ToolsProps) {
-  const { t } = useStation()
-  const tool = (c: Command, name: string, key: string, pressed?: boolean, disabled = false) => (
-    <button className="tool" aria-pressed={pressed} disabled={disabled} onClick={() => obey(c)}>
-      {name} <kbd>{key}</kbd>
-    </button>
-  )
+export function ViewerToolbar(props: Props) {
+  const {
+    viewport,
+    layers,
+    showsAdjustments,
+    hasHeatmap,
+    hasReference,
+    onLayersChange,
+    onCommand,
+    onFlickerEnd,
+  } = props
+  const { t } = useApp()
+  const run = (type: PlainCommand) => () => onCommand({ type })
+  const adjust = (change: Partial<Adjustments>) =>
+    onLayersChange((old) => ({ ...old, adjustments: { ...old.adjustments, ...change } }))
+  const zoomPercent = Math.round(viewport.transform.zoom * devicePixelRatio * 100)
   return (
     <div
-      className="tools"
+      className="viewer-toolbar"
       role="toolbar"
-      aria-label={t.keysSee}
-      onPointerUp={(e) => (e.target as HTMLElement).blur()}
+      aria-label={t.keysView}
+      onPointerUp={(event) => (event.target as HTMLElement).blur()}
     >
-      {tool({ do: 'boxes' }, t.boxes, 'B', layers.boxes)}
-      {hasHeatmap && tool({ do: 'heatmap' }, t.heatmap, 'H', layers.heatmap)}
+      <ToolButton label={t.boxes} shortcut="B" pressed={layers.boxes} onClick={run('boxes')} />
+      {hasHeatmap && (
+        <ToolButton
+          label={t.heatmap}
+          shortcut="H"
+          pressed={layers.heatmap}
+          onClick={run('heatmap')}
+        />
+      )}
       {hasHeatmap && layers.heatmap && (
         <input
           type="range"
-          aria-label={t.strength}
-          title={t.strength}
+          aria-label={t.heatmapOpacity}
+          title={t.heatmapOpacity}
           min="0.1"
           max="1"
           step="0.05"
-          value={layers.light.heat}
-          onChange={(e) =>
-            setLayers({ ...layers, light: { ...layers.light, heat: Number(e.target.value) } })
+          value={layers.heatmapOpacity}
+          onChange={(event) =>
+            onLayersChange({ ...layers, heatmapOpacity: Number(event.target.value) })
           }
         />
       )}
       <i className="gap" />
       <button
-        className="tool"
+        className="tool-button"
         disabled={!hasReference}
-        aria-pressed={layers.reference}
-        onPointerDown={() => obey({ do: 'reference' })}
-        onPointerUp={release}
-        onPointerLeave={release}
-        onContextMenu={(e) => e.preventDefault()}
+        aria-pressed={layers.flicker}
+        onPointerDown={run('flicker')}
+        onPointerUp={onFlickerEnd}
+        onPointerLeave={onFlickerEnd}
+        onContextMenu={(event) => event.preventDefault()}
       >
-        {t.blink} <kbd>{t.space}</kbd>
+        {t.flicker} <kbd>{t.space}</kbd>
       </button>
-      {tool({ do: 'difference' }, t.difference, 'X', layers.difference, !hasReference)}
+      <ToolButton
+        label={t.difference}
+        shortcut="X"
+        pressed={layers.difference}
+        disabled={!hasReference}
+        onClick={run('difference')}
+      />
       <i className="gap" />
-      {tool(
-        { do: 'light' },
-        t.light,
-        'L',
-        light ||
-          layers.light.brightness !== 1 ||
-          layers.light.contrast !== 1 ||
-          layers.light.invert,
-      )}
-      <span className="zooms">
-        <button className="tool" aria-label={t.wider} onClick={() => obey({ do: 'zoom', by: -1 })}>
+      <ToolButton
+        label={t.light}
+        shortcut="L"
+        pressed={showsAdjustments || isAdjusted(layers.adjustments)}
+        onClick={run('adjustments')}
+      />
+      <span className="zoom-controls">
+        <button
+          className="tool-button"
+          aria-label={t.zoomOut}
+          onClick={() => onCommand({ type: 'zoom', by: -1 })}
+        >
           −
         </button>
-        <button className="tool" aria-label={t.closer} onClick={() => obey({ do: 'zoom', by: 1 })}>
+        <button
+          className="tool-button"
+          aria-label={t.zoomIn}
+          onClick={() => onCommand({ type: 'zoom', by: 1 })}
+        >
           +
         </button>
-        {tool({ do: 'whole' }, t.whole, '0')}
-        {tool({ do: 'pixels' }, t.pixels, 'Z')}
-        <span className="dim percent">{`${Math.round(look.view.zoom * devicePixelRatio * 100)} %`}</span>
+        <ToolButton label={t.wholeImage} shortcut="0" onClick={run('fit')} />
+        <ToolButton label={t.actualSize} shortcut="Z" onClick={run('actualSize')} />
+        <span className="muted zoom-percent">{`${zoomPercent} %`}</span>
       </span>
-      {light && <LightBox layers={layers} setLayers={setLayers} />}
+      {showsAdjustments && <AdjustmentsPanel adjustments={layers.adjustments} onChange={adjust} />}
     </div>
   )
 }
 
-function LightBox({ layers, setLayers }: Pick<ToolsProps, 'layers' | 'setLayers'>) {
-  const { t } = useStation()
-  const set = (light: Partial<Layers['light']>) =>
-    setLayers((l) => ({ ...l, light: { ...l.light, ...light } }))
-  const slider = (what: 'brightness' | 'contrast') => (
-    <label>
-      {t[what]}
-      <input
-        type="range"
-        min="0.2"
-        max="3"
-        step="0.1"
-        value={layers.light[what]}
-        onChange={(e) => set({ [what]: Number(e.target.value) })}
-      />
-    </label>
-  )
+interface ToolButtonProps {
+  label: string
+  shortcut: string
+  pressed?: boolean
+  disabled?: boolean
+  onClick(): void
+}
+
+function ToolButton({ label, shortcut, pressed, ...button }: ToolButtonProps) {
   return (
-    <div className="lightbox" role="group" aria-label={t.light}>
-      {slider('brightness')}
-      {slider('contrast')}
-      <label className="check">
+    <button className="tool-button" aria-pressed={pressed} {...button}>
+      {label} <kbd>{shortcut}</kbd>
+    </button>
+  )
+}
+
+function AdjustmentsPanel({
+  adjustments,
+  onChange,
+}: {
+  adjustments: Adjustments
+  onChange(change: Partial<Adjustments>): void
+}) {
+  const { t } = useApp()
+  return (
+    <div className="adjustments" role="group" aria-label={t.light}>
+      {(['brightness', 'contrast'] as const).map((name) => (
+        <label key={name}>
+          {t[name]}
+          <input
+            type="range"
+            min="0.2"
+            max="3"
+            step="0.1"
+            value={adjustments[name]}
+            onChange={(event) => onChange({ [name]: Number(event.target.value) })}
+          />
+        </label>
+      ))}
+      <label className="checkbox">
         <input
           type="checkbox"
-          checked={layers.light.invert}
-          onChange={(e) => set({ invert: e.target.checked })}
+          checked={adjustments.invert}
+          onChange={(event) => onChange({ invert: event.target.checked })}
         />
         {t.invert}
       </label>
-      <button className="plain" onClick={() => set({ brightness: 1, contrast: 1, invert: false })}>
+      <button className="button-secondary" onClick={() => onChange(noAdjustments)}>
         {t.reset}
       </button>
     </div>

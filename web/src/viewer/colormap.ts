@@ -7,14 +7,21 @@ const stops = [
   [255, 150, 0],
 ]
 
-/** Turns grey RGBA pixels into colours in place. The lowest scores stay clear. */
-export function colourise(pixels: Uint8ClampedArray): void {
+/** Heat up to this value is transparent. The opacity then rises linearly over the ramp. */
+const transparentUpTo = 0.2
+const opacityRamp = 0.5
+
+/** Turns gray RGBA pixels into colours in place, by linear interpolation between the stops. */
+export function applyColormap(pixels: Uint8ClampedArray): void {
   for (let i = 0; i < pixels.length; i += 4) {
-    const heat = pixels[i] / 255,
-      at = heat * (stops.length - 1),
-      low = Math.min(Math.floor(at), stops.length - 2)
-    for (let c = 0; c < 3; c++)
-      pixels[i + c] = stops[low][c] + (stops[low + 1][c] - stops[low][c]) * (at - low)
-    pixels[i + 3] = (255 * (heat - 0.2)) / 0.5
+    const heat = pixels[i] / 255
+    const position = heat * (stops.length - 1)
+    const index = Math.min(Math.floor(position), stops.length - 2)
+    const from = stops[index]
+    const to = stops[index + 1]
+    for (let channel = 0; channel < 3; channel++) {
+      pixels[i + channel] = from[channel] + (to[channel] - from[channel]) * (position - index)
+    }
+    pixels[i + 3] = (255 * (heat - transparentUpTo)) / opacityRamp
   }
 }

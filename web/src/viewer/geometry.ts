@@ -1,91 +1,128 @@
-// Where the two pictures lie in their panes: one zoom for both. Pure functions; sizes in CSS pixels, places in picture
-// pixels.
+// Pan and zoom. Pure functions. A pane is measured in CSS pixels, and an image in its own pixels.
 import type { Box } from '../wire.ts'
 
 export interface Size {
   width: number
   height: number
 }
-/** The picture's point in the middle of the pane, and how many CSS pixels one of its pixels takes. */
-export interface View {
+
+export interface Point {
   x: number
   y: number
+}
+
+/** The image point at the centre of the pane, and the CSS pixels per image pixel. */
+export interface Transform extends Point {
   zoom: number
 }
 
-/** How the zoom is chosen when the next defect comes: so that the defect fills a part of the pane, the whole board, or as it was. */
-export type Mode = 'defect' | 'whole' | 'kept'
+const maxZoom = 64
+const maxAutomaticZoom = 16
+/** A pane shows this multiple of a defect's longer side, and a thumbnail that one. */
+const paneContext = 2.7
+const thumbnailContext = 2.2
+/** CSS pixels. */
+const maxScaleBarWidth = 120
 
-export const whole = (picture: Size, pane: Size): View => ({
-  x: picture.width / 2,
-  y: picture.height / 2,
-  zoom: Math.min(pane.width / picture.width, pane.height / picture.height) || 1,
+const clamp = (value: number, min: number, max: number) => Math.min(max, Math.max(min, value))
+
+export const centerOf = (box: Box): Point => ({
+  x: (box.x1 + box.x2) / 2,
+  y: (box.y1 + box.y2) / 2,
 })
 
-/** A defect in the middle, with enough around it to tell where it is. */
-export function around(box: Box, picture: Size, pane: Size): View {
-  const side = Math.max(box.x2 - box.x1, box.y2 - box.y1, 8)
-  const zoom = Math.max(
-    whole(picture, pane).zoom,
-    Math.min(16, Math.min(pane.width, pane.height) / (side * 2.7)),
+const longerSide = (box: Box) => Math.max(box.x2 - box.x1, box.y2 - box.y1)
+
+export const boxBetween = (a: Point, b: Point): Box => ({
+  x1: Math.min(a.x, b.x),
+  y1: Math.min(a.y, b.y),
+  x2: Math.max(a.x, b.x),
+  y2: Math.max(a.y, b.y),
+})
+
+export const fitImage = (image: Size, pane: Size): Transform => ({
+  x: image.width / 2,
+  y: image.height / 2,
+  zoom: Math.min(pane.width / image.width, pane.height / image.height) || 1,
+})
+
+/** Centres a defect, with enough context to tell where it is. */
+export function fitDefect(box: Box, image: Size, pane: Size): Transform {
+  const side = Math.max(longerSide(box), 8)
+  const closest = Math.min(
+    maxAutomaticZoom,
+    Math.min(pane.width, pane.height) / (side * paneContext),
   )
-  return kept({ x: (box.x1 + box.x2) / 2, y: (box.y1 + box.y2) / 2, zoom }, picture, pane)
+  const zoom = Math.max(fitImage(image, pane).zoom, closest)
+  return constrain({ ...centerOf(box), zoom }, image, pane)
 }
 
-/** Keeps a point of the picture in the middle of the pane, so that a defect at its edge lies there too; a smaller picture lies in the middle. */
-export function kept(v: View, picture: Size, pane: Size): View {
-  const zoom = Math.min(64, Math.max(whole(picture, pane).zoom / 2, v.zoom))
-  const hold = (at: number, size: number, room: number) =>
-    room / zoom >= size ? size / 2 : Math.min(size, Math.max(0, at))
+/** Limits the zoom, and keeps the pane's centre on the image. An image that is smaller than the pane is centred. */
+export function constrain(transform: Transform, image: Size, pane: Size): Transform {
+  const zoom = clamp(transform.zoom, fitImage(image, pane).zoom / 2, maxZoom)
+  const constrainAxis = (position: number, imageSide: number, paneSide: number) =>
+    paneSide / zoom >= imageSide ? imageSide / 2 : clamp(position, 0, imageSide)
   return {
-    x: hold(v.x, picture.width, pane.width),
-    y: hold(v.y, picture.height, pane.height),
+    x: constrainAxis(transform.x, image.width, pane.width),
+    y: constrainAxis(transform.y, image.height, pane.height),
     zoom,
   }
 }
 
-/** Zooms so that the picture's point under (px, py) of the pane stays there. */
-export function zoomed(
-  v: View,
+/** Zooms so that the image point under a point of the pane stays there. */
+export function zoomAt(
+  transform: Transform,
   factor: number,
-  px: number,
-  py: number,
-  picture: Size,
+  anchor: Point,
+  image: Size,
   pane: Size,
-): View {
-  const dx = px - pane.width / 2,
-    dy = py - pane.height / 2
-  const zoom = kept({ ...v, zoom: v.zoom * factor }, picture, pane).zoom
-  return kept(
-    { x: v.x + dx / v.zoom - dx / zoom, y: v.y + dy / v.zoom - dy / zoom, zoom },
-    picture,
-    pane,
-  )
+): Transform {
+  const dx = anchor.x - pane.width / 2
+  const dy = anchor.y - pane.height / 2
+  const { zoom } = constrain({ ...transform, zoom: transform.zoom * factor }, image, pane)
+  const x = transform.x + dx / transform.zoom - dx / zoom
+  const y = transform.y + dy / transform.zoom - dy / zoom
+  return constrain({ x, y, zoom }, image, pane)
 }
 
-/** The picture's point under (px, py) of the pane; at its edge where that lies outside. */
-export const under = (v: View, px: number, py: number, picture: Size, pane: Size) => ({
-  x: Math.min(picture.width, Math.max(0, v.x + (px - pane.width / 2) / v.zoom)),
-  y: Math.min(picture.height, Math.max(0, v.y + (py - pane.height / 2) / v.zoom)),
+/** The image point under a point of the pane, clamped to the image. */
+export const paneToImage = (
+  transform: Transform,
+  point: Point,
+  image: Size,
+  pane: Size,
+): Point => ({
+  x: clamp(transform.x + (point.x - pane.width / 2) / transform.zoom, 0, image.width),
+  y: clamp(transform.y + (point.y - pane.height / 2) / transform.zoom, 0, image.height),
 })
 
-/** The longest bar of 1, 2 or 5 mm, or tenths or tens of them, that is at most 120 CSS pixels long. */
+/** The rectangle that a box of the image covers in the pane, grown by a margin. */
+export const imageToPane = (
+  transform: Transform,
+  box: Box,
+  pane: Size,
+  margin = 0,
+): Point & Size => ({
+  x: (box.x1 - transform.x) * transform.zoom + pane.width / 2 - margin,
+  y: (box.y1 - transform.y) * transform.zoom + pane.height / 2 - margin,
+  width: (box.x2 - box.x1) * transform.zoom + 2 * margin,
+  height: (box.y2 - box.y1) * transform.zoom + 2 * margin,
+})
+
+/** The longest scale bar that fits, with a length from the 1-2-5 series. */
 export function scaleBar(pxPerMm: number, zoom: number): { mm: number; width: number } {
-  const most = 120 / (pxPerMm * zoom),
-    unit = 10 ** Math.floor(Math.log10(most))
-  const mm = Number(((most >= 5 * unit ? 5 : most >= 2 * unit ? 2 : 1) * unit).toPrecision(1))
+  const maxMm = maxScaleBarWidth / (pxPerMm * zoom)
+  const decade = 10 ** Math.floor(Math.log10(maxMm))
+  const step = [5, 2].find((multiple) => maxMm >= multiple * decade) ?? 1
+  const mm = Number((step * decade).toPrecision(1))
   return { mm, width: mm * pxPerMm * zoom }
 }
 
-/** A square cut of the picture around a box. */
-export function cut(box: Box, picture: Size, room = 2.2): Box {
-  const side = Math.min(
-    Math.max(box.x2 - box.x1, box.y2 - box.y1, 16) * room,
-    Math.min(picture.width, picture.height),
-  )
-  const at = (a: number, b: number, size: number) =>
-    Math.min(size - side, Math.max(0, (a + b) / 2 - side / 2))
-  const x1 = at(box.x1, box.x2, picture.width),
-    y1 = at(box.y1, box.y2, picture.height)
+/** A square crop around a box, within the image. */
+export function squareAround(box: Box, image: Size): Box {
+  const side = Math.min(Math.max(longerSide(box), 16) * thumbnailContext, image.width, image.height)
+  const center = centerOf(box)
+  const x1 = clamp(center.x - side / 2, 0, image.width - side)
+  const y1 = clamp(center.y - side / 2, 0, image.height - side)
   return { x1, y1, x2: x1 + side, y2: y1 + side }
 }

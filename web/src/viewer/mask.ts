@@ -1,41 +1,53 @@
-// COCO's compressed run lengths, as the node sends a defect's mask, and what SVG draws of them.
+// Decodes a defect's mask from COCO's compressed run-length encoding (RLE) into an SVG path.
 import type { Mask } from '../wire.ts'
 
-/** The lengths of the runs: off, on, off and so on, column by column. */
-export function runs(counts: string): number[] {
+// Each character holds five bits of a number, lowest first, as in LEB128.
+const firstCharacter = '0'.charCodeAt(0)
+const bitsPerCharacter = 5
+const valueBits = 0x1f
+const signBit = 0x10
+const continuationBit = 0x20
+
+/** The lengths of the runs: off, on, off and so on, in column-major order. */
+function decodeRuns(counts: string): number[] {
   const lengths: number[] = []
-  for (let i = 0; i < counts.length;) {
-    let n = 0,
-      bits = 0,
-      c: number
+  let i = 0
+  while (i < counts.length) {
+    let value = 0
+    let shift = 0
+    let code: number
     do {
-      c = counts.charCodeAt(i++) - 48
-      n |= (c & 31) << bits
-      bits += 5
-    } while (c & 32 && i < counts.length)
-    if (c & 16 && bits < 32) n |= -1 << bits // the last five bits carry the sign
-    lengths.push(lengths.length > 2 ? n + lengths.at(-2)! : n) // from the fourth on, the difference to the one before the last
+      code = counts.charCodeAt(i++) - firstCharacter
+      value |= (code & valueBits) << shift
+      shift += bitsPerCharacter
+    } while (code & continuationBit && i < counts.length)
+    if (code & signBit && shift < 32) value |= -1 << shift
+
+    // From the fourth run on, a value is the difference from the previous run of the same kind.
+    lengths.push(lengths.length > 2 ? value + lengths.at(-2)! : value)
   }
   return lengths
 }
 
-const drawn = new WeakMap<Mask, string>()
+const cache = new WeakMap<Mask, string>()
 
-/** The mask as a path in pixels of the picture: one strip for each run within a column. */
-export function path(mask: Mask): string {
-  let d = drawn.get(mask)
-  if (d !== undefined) return d
-  d = ''
-  let at = 0
-  runs(mask.counts).forEach((length, i) => {
-    for (const end = at + length; at < end;) {
-      const x = Math.floor(at / mask.height),
-        y = at % mask.height,
-        part = Math.min(end - at, mask.height - y)
-      if (i % 2) d += `M${x} ${y}h1v${part}h-1z`
-      at += part
+/** A path in image pixels, with one rectangle for each run within a column. */
+export function maskToPath(mask: Mask): string {
+  const cached = cache.get(mask)
+  if (cached !== undefined) return cached
+
+  let path = ''
+  let offset = 0
+  for (const [index, length] of decodeRuns(mask.counts).entries()) {
+    const end = offset + length
+    while (offset < end) {
+      const x = Math.floor(offset / mask.height)
+      const y = offset % mask.height
+      const height = Math.min(end - offset, mask.height - y)
+      if (index % 2 === 1) path += `M${x} ${y}h1v${height}h-1z`
+      offset += height
     }
-  })
-  drawn.set(mask, d)
-  return d
+  }
+  cache.set(mask, path)
+  return path
 }

@@ -1,32 +1,37 @@
 // Images that are not there at the first attempt. All times are milliseconds.
 import { useEffect, useState } from 'react'
-import type { Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
+import { useApp } from '../app/context.ts'
+import type { ReviewItem } from '../state/item.ts'
 
-/** In a cluster the image may be on a node that comes back while this page's stream never broke. */
-const retryAfter = 10_000
-const pendingEvery = 700
+/** In a cluster the image may be on another node, which can come back without this page noticing. */
+const retryDelay = 10_000
+const pendingPollInterval = 700
 
-/** Whether an image has failed. That ends when the node is back, and after a while, so that it is fetched again. */
-export function useFailure(): [boolean, (failed: boolean) => void] {
-  const { connection } = useStation().s
-  // A failure of an older connection is rendered too. Only that removes the broken image, which never loads by itself.
-  const [failedOn, setFailedOn] = useState<number>(),
-    failed = failedOn !== undefined
+/** Whether an image has failed to load. The flag clears after a reconnection or a delay, so that it is tried again. */
+export function useImageFailure(): [boolean, (failed: boolean) => void] {
+  const { connectionCount } = useApp().snapshot
+  // A failure from before the reconnection is rendered too. Only that replaces the broken element, which never reloads.
+  const [failedAtConnection, setFailedAtConnection] = useState<number>()
   useEffect(() => {
-    if (!failed) return
-    const timer = setTimeout(() => setFailedOn(undefined), failedOn === connection ? retryAfter : 0)
+    if (failedAtConnection === undefined) return
+    const delay = failedAtConnection === connectionCount ? retryDelay : 0
+    const timer = setTimeout(() => setFailedAtConnection(undefined), delay)
     return () => clearTimeout(timer)
-  }, [failedOn, connection])
-  return [failed, (has) => setFailedOn(has ? connection : undefined)]
+  }, [failedAtConnection, connectionCount])
+
+  const setFailed = (failed: boolean) => setFailedAtConnection(failed ? connectionCount : undefined)
+  return [failedAtConnection !== undefined, setFailed]
 }
 
-/** Asks for a result on the screen until its image is written. */
-export function usePendingImage(board: Board): void {
-  const { station, s } = useStation()
+/** Polls a visible result until its image is written. */
+export function usePendingImage(item: ReviewItem): void {
+  const { store, snapshot } = useApp()
   useEffect(() => {
-    if (board.result.image?.state !== 'IMAGE_STATE_PENDING') return
-    const timer = setTimeout(() => station.reload(board.id), pendingEvery)
+    if (item.result.image?.state !== 'IMAGE_STATE_PENDING') return
+    const timer = setTimeout(
+      () => store.dispatch({ type: 'reloadRequested', id: item.id }),
+      pendingPollInterval,
+    )
     return () => clearTimeout(timer)
-  }, [board, s.connection])
+  }, [store, item, snapshot.connectionCount])
 }

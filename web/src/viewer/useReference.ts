@@ -1,52 +1,60 @@
 import { useEffect, useState } from 'react'
-import type { Board } from '../state/item.ts'
-import { useStation } from '../app/context.ts'
-import { goodImageOf, pictureOf, Refused, templateOf, typicalOf, type Source } from '../api/client.ts'
-import { useFailure } from './useImage.ts'
+import { RefusedError } from '../api/http.ts'
+import {
+  fetchGoodImage,
+  imageOf,
+  templateOf,
+  typicalImageOf,
+  type ImageSource,
+} from '../api/images.ts'
+import { useApp } from '../app/context.ts'
+import type { ReviewItem } from '../state/item.ts'
+import type { GoodImage } from '../wire.ts'
+import { useImageFailure } from './useImage.ts'
 
-/** What a part is compared with. Only a template is aligned with it. Without a source it is still on its way. */
+/** The image that a part is compared with. */
 export interface Reference {
+  /** reference is the recipe's template, the only kind that is aligned with the part. */
   kind: 'reference' | 'lastGood' | 'typical'
-  source?: Source
+  /** Undefined while it is loading. */
+  source?: ImageSource
   serial?: string
 }
 
+function toReference(item: ReviewItem, { result, typical }: GoodImage): Reference | undefined {
+  if (result) return { kind: 'lastGood', source: imageOf(result), serial: result.frame?.serial }
+  return typical ? { kind: 'typical', source: typicalImageOf(item.result) } : undefined
+}
+
 /** The recipe's template, else the last good part, else the model's most typical image, else nothing. */
-export function useReference(board: Board | undefined): Reference | undefined {
-  const recipe = useStation().station.recipeOf(board)
-  const [found, setFound] = useState<{ of: string; reference?: Reference }>({
-    of: '',
+export function useReference(item: ReviewItem | undefined): Reference | undefined {
+  const recipe = useApp().store.recipeOf(item)
+  const [loaded, setLoaded] = useState<{ itemID: string; reference?: Reference }>({
+    itemID: '',
     reference: { kind: 'reference' },
   })
-  const [failed, setFailed] = useFailure(),
-    untemplated = recipe?.references.length === 0
+  const [failed, setFailed] = useImageFailure()
+  const lacksTemplate = recipe?.references.length === 0
+
   useEffect(() => {
-    if (!board || !untemplated || failed) return
-    const gone = new AbortController()
-    goodImageOf(board.id, gone.signal).then(
-      ({ result, typical }) =>
-        setFound({
-          of: board.id,
-          reference: result
-            ? { kind: 'lastGood', source: pictureOf(result), serial: result.frame?.serial }
-            : typical
-              ? { kind: 'typical', source: typicalOf(board.result) }
-              : undefined,
-        }),
-      (e: unknown) => {
-        if (gone.signal.aborted) return
-        setFound({ of: board.id })
-        setFailed(!(e instanceof Refused))
+    if (!item || !lacksTemplate || failed) return
+    const abort = new AbortController()
+    fetchGoodImage(item.id, abort.signal).then(
+      (good) => setLoaded({ itemID: item.id, reference: toReference(item, good) }),
+      (error: unknown) => {
+        if (abort.signal.aborted) return
+        setLoaded({ itemID: item.id })
+        setFailed(!(error instanceof RefusedError))
       },
     )
-    return () => gone.abort()
-  }, [board?.id, untemplated, failed])
-  if (board && recipe && !untemplated) {
-    const source = templateOf(board.result, recipe.references)
+    return () => abort.abort()
+  }, [item?.id, lacksTemplate, failed])
+
+  if (item && recipe && !lacksTemplate) {
+    const source = templateOf(item.result, recipe.references)
     return source && { kind: 'reference', source }
   }
-  // Until the answer comes, the panes stay as they are, but show no image of another product.
-  return found.of === board?.id
-    ? found.reference
-    : found.reference && { kind: found.reference.kind }
+  if (loaded.itemID === item?.id) return loaded.reference
+  // Until the answer arrives the panes keep their layout, but show no image of another product.
+  return loaded.reference && { kind: loaded.reference.kind }
 }

@@ -1,89 +1,103 @@
 import { useLayoutEffect, useRef, useState, type RefObject } from 'react'
-import type { Board } from '../state/item.ts'
-import { around, kept, whole, zoomed, type Mode, type Size, type View } from './geometry.ts'
+import type { ReviewItem } from '../state/item.ts'
+import {
+  centerOf,
+  constrain,
+  fitDefect,
+  fitImage,
+  zoomAt,
+  type Point,
+  type Size,
+  type Transform,
+} from './geometry.ts'
 
-/** How the operator looks at the pictures: one view for both panes. It follows the chosen defect and keeps its zoom. */
-export interface Look {
-  pane: RefObject<HTMLDivElement | null>
-  size: Size
-  picture: Size
-  view: View
-  /** Picture pixels to CSS pixels, as a factor. */
-  zoom(factor: number, px?: number, py?: number): void
-  pan(dx: number, dy: number): void
-  /** Puts a point of the picture into the middle. */
-  centre(x: number, y: number): void
-  /** Says how large the picture is, where its result does not. */
-  measured(size: Size): void
-  /** The whole board; asked again, back to the defect. */
-  whole(): void
-  pixels(): void
+/** The pan and zoom that both panes share. It follows the selected defect. */
+export interface Viewport {
+  paneRef: RefObject<HTMLDivElement | null>
+  paneSize: Size
+  imageSize: Size
+  transform: Transform
+  /** Zooms around a point of the pane, by default its centre. */
+  zoomBy(factor: number, anchor?: Point): void
+  /** Moves the image by CSS pixels. */
+  panBy(dx: number, dy: number): void
+  centerOn(point: Point): void
+  /** Gives the size of an image whose result does not record it. */
+  setMeasuredSize(size: Size): void
+  /** Switches between the whole image and the selected defect. */
+  toggleFit(): void
+  showActualSize(): void
 }
 
-export function useLook(board: Board | undefined, call: number): Look {
-  const pane = useRef<HTMLDivElement>(null)
-  const [size, setSize] = useState<Size>({ width: 1, height: 1 })
-  const [mode, setMode] = useState<Mode>('defect')
-  const [view, setView] = useState<View>({ x: 0, y: 0, zoom: 1 })
-  const [measured, setMeasured] = useState({ of: '', width: 1, height: 1 })
-  const image = board?.result.image
-  const picture =
-    image?.width && image.height
-      ? { width: image.width, height: image.height }
-      : measured.of === board?.id
-        ? measured
-        : { width: 1, height: 1 }
-  const box = board?.calls[call]?.box
-  const shown = board !== undefined
+/** How the zoom is chosen for the next defect. manual keeps the operator's zoom. */
+type ZoomMode = 'defect' | 'image' | 'manual'
 
+const unknownSize: Size = { width: 1, height: 1 }
+
+export function useViewport(item: ReviewItem | undefined, defectIndex: number): Viewport {
+  const paneRef = useRef<HTMLDivElement>(null)
+  const [paneSize, setPaneSize] = useState(unknownSize)
+  const [mode, setMode] = useState<ZoomMode>('defect')
+  const [transform, setTransform] = useState<Transform>({ x: 0, y: 0, zoom: 1 })
+  const [measured, setMeasured] = useState({ itemID: '', size: unknownSize })
+
+  const { width, height } = item?.result.image ?? {}
+  const measuredSize = measured.itemID === item?.id ? measured.size : unknownSize
+  const imageSize = width && height ? { width, height } : measuredSize
+  const box = item?.defects[defectIndex]?.box
+  const update = (change: (old: Transform) => Partial<Transform>) =>
+    setTransform((old) => constrain({ ...old, ...change(old) }, imageSize, paneSize))
+
+  const hasPane = item !== undefined
   useLayoutEffect(() => {
-    if (!pane.current) return
-    const watch = new ResizeObserver(([e]) =>
-      setSize({ width: e.contentRect.width || 1, height: e.contentRect.height || 1 }),
+    if (!paneRef.current) return
+    const observer = new ResizeObserver(([{ contentRect }]) =>
+      setPaneSize({ width: contentRect.width || 1, height: contentRect.height || 1 }),
     )
-    watch.observe(pane.current)
-    return () => watch.disconnect()
-  }, [shown])
+    observer.observe(paneRef.current)
+    return () => observer.disconnect()
+  }, [hasPane])
 
-  // The board's newer states have the same picture and the same boxes: they move nothing.
-  const place = [board?.id, call, size.width, size.height, picture.width].join()
-  const seen = useRef(place)
+  // A newer revision of an item has the same image and the same boxes, so it moves nothing.
+  const subject = [item?.id, defectIndex, paneSize.width, paneSize.height, imageSize.width].join()
+  const lastSubject = useRef(subject)
   useLayoutEffect(() => {
-    const moved = seen.current !== place
-    seen.current = place
-    if (mode === 'kept') {
-      // What the operator chose by hand stands until there is another defect to look at.
-      if (moved)
-        setView((v) =>
-          kept(
-            box ? { x: (box.x1 + box.x2) / 2, y: (box.y1 + box.y2) / 2, zoom: v.zoom } : v,
-            picture,
-            size,
-          ),
-        )
-    } else setView(mode === 'defect' && box ? around(box, picture, size) : whole(picture, size))
-  }, [place, mode])
+    const subjectChanged = lastSubject.current !== subject
+    lastSubject.current = subject
+    if (mode === 'manual') {
+      if (subjectChanged) update(() => (box ? centerOf(box) : {}))
+    } else if (mode === 'defect' && box) {
+      setTransform(fitDefect(box, imageSize, paneSize))
+    } else {
+      setTransform(fitImage(imageSize, paneSize))
+    }
+  }, [subject, mode])
 
   return {
-    pane,
-    size,
-    picture,
-    view,
-    zoom(factor, px = size.width / 2, py = size.height / 2) {
-      setMode('kept')
-      setView((v) => zoomed(v, factor, px, py, picture, size))
+    paneRef,
+    paneSize,
+    imageSize,
+    transform,
+    zoomBy(factor, anchor = { x: paneSize.width / 2, y: paneSize.height / 2 }) {
+      setMode('manual')
+      setTransform((old) => zoomAt(old, factor, anchor, imageSize, paneSize))
     },
-    pan: (dx, dy) =>
-      setView((v) => kept({ ...v, x: v.x - dx / v.zoom, y: v.y - dy / v.zoom }, picture, size)),
-    centre(x, y) {
-      setMode('kept')
-      setView((v) => kept({ ...v, x, y }, picture, size))
+    panBy(dx, dy) {
+      update(({ x, y, zoom }) => ({ x: x - dx / zoom, y: y - dy / zoom }))
     },
-    measured: ({ width, height }) => setMeasured({ of: board?.id ?? '', width, height }),
-    whole: () => setMode((m) => (m === 'whole' ? 'defect' : 'whole')),
-    pixels() {
-      setMode('kept')
-      setView((v) => kept({ ...v, zoom: 1 / devicePixelRatio }, picture, size))
+    centerOn(point) {
+      setMode('manual')
+      update(() => point)
+    },
+    setMeasuredSize(size) {
+      setMeasured({ itemID: item?.id ?? '', size })
+    },
+    toggleFit() {
+      setMode((old) => (old === 'image' ? 'defect' : 'image'))
+    },
+    showActualSize() {
+      setMode('manual')
+      update(() => ({ zoom: 1 / devicePixelRatio }))
     },
   }
 }

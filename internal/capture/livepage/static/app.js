@@ -30,16 +30,22 @@ function draw() {
   )
 }
 
+function tabClass({ problem, node_problem, state }) {
+  if (!online) return ''
+  return problem || node_problem ? 'trouble' : state
+}
+
 function drawTabs() {
   const tabs = $('tabs')
-  if (tabs.children.length !== status.cameras.length)
+  if (tabs.children.length !== status.cameras.length) {
     tabs.replaceChildren(...status.cameras.map(() => element('a')))
+  }
   status.cameras.forEach((c, i) => {
     const tab = Object.assign(tabs.children[i], {
       href: link(c),
       title: text[c.state],
       ariaCurrent: c === camera ? 'page' : null,
-      className: !online ? '' : c.problem || c.node_problem ? 'trouble' : c.state,
+      className: tabClass(c),
     })
     if (tab.textContent !== c.name) tab.textContent = c.name
   })
@@ -79,8 +85,9 @@ function drawVerdicts() {
     return row
   })
   if (!rows.length) rows.push(element('li', { textContent: text.noVerdict }))
-  if (rows.map((row) => row.textContent).join('') !== $('verdicts').textContent)
+  if (rows.map((row) => row.textContent).join('') !== $('verdicts').textContent) {
     $('verdicts').replaceChildren(...rows)
+  }
   show(
     'recipe',
     join(
@@ -124,8 +131,9 @@ async function act(action, method, query = '') {
 }
 
 document.documentElement.lang = language
-for (const node of document.querySelectorAll('[data-text]'))
+for (const node of document.querySelectorAll('[data-text]')) {
   node.textContent = text[node.dataset.text]
+}
 $('trigger').onclick = () => act('trigger', 'POST')
 $('save').onsubmit = (event) => {
   event.preventDefault()

@@ -32,10 +32,13 @@ export function watch(next, online) {
   show('empty', failure || (streaming ? text.waiting : text.noImage))
   const age = Math.floor((performance.now() - arrived) / 1000)
   const live = streaming && age < 2
-  show('age', live ? text.live : age < 120 ? text.seconds(age) : text.minutes(Math.floor(age / 60)))
+  show('age', live ? text.live : formatAge(age))
   $('age').classList.toggle('old', !live)
   $('age').hidden = !frame
 }
+
+const formatAge = (seconds) =>
+  seconds < 120 ? text.seconds(seconds) : text.minutes(Math.floor(seconds / 60))
 
 export const imageSize = () => frame && `${frame.width} × ${frame.height} px`
 
@@ -176,8 +179,11 @@ $('sheet').onpointerdown = (event) => {
 }
 $('sheet').onpointermove = (event) => {
   if (!drag || !frame || !event.isPrimary) return
-  if (Math.hypot(event.clientX - drag.start.clientX, event.clientY - drag.start.clientY) < tapSlack)
+  if (
+    Math.hypot(event.clientX - drag.start.clientX, event.clientY - drag.start.clientY) < tapSlack
+  ) {
     return
+  }
   const to = pixelAt(event)
   drag.box = [
     ...to.map((n, i) => Math.min(n, drag.from[i])),

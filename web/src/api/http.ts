@@ -1,0 +1,67 @@
+// JSON requests to the node, and their errors.
+
+/** The node understood the request and refuses it for good. Every other error may be temporary. */
+export class RefusedError extends Error {
+  constructor(
+    message: string,
+    readonly status: number,
+  ) {
+    super(message)
+  }
+}
+
+/** The node requires a login. */
+export class UnauthenticatedError extends Error {}
+
+export const unauthorizedStatus = 401
+const forbiddenStatus = 403
+const requestTimeoutStatus = 408
+const tooManyRequestsStatus = 429
+/** Precondition Failed: a decision was made on a revision that has changed since. */
+export const staleStatus = 412
+
+/** A window event: the node requires a login. */
+export const loginRequiredEvent = 'assay:login'
+/** A window event: somebody else may have logged in, in another tab. */
+export const identityChangedEvent = 'assay:user'
+
+/** A node that takes longer counts as unreachable. Milliseconds. */
+export const defaultTimeout = 30_000
+
+export async function fetchJSON<T>(
+  url: string,
+  init?: RequestInit,
+  timeout = defaultTimeout,
+): Promise<T> {
+  const deadline = AbortSignal.timeout(timeout)
+  const signal = init?.signal ? AbortSignal.any([deadline, init.signal]) : deadline
+  const response = await fetch(url, { ...init, signal })
+  if (response.ok) return (await response.json()) as T
+
+  const { status } = response
+  const body = (await response.json().catch(() => ({}))) as { message?: string }
+  const message = body.message ?? `HTTP ${status}`
+  if (status === unauthorizedStatus) {
+    dispatchEvent(new Event(loginRequiredEvent))
+    throw new UnauthenticatedError(message) // not a refusal, so the caller tries again after the login
+  }
+  if (status === forbiddenStatus && init?.method === 'POST') {
+    dispatchEvent(new Event(identityChangedEvent))
+  }
+
+  const isClientError = status >= 400 && status < 500
+  const isTemporary = status === requestTimeoutStatus || status === tooManyRequestsStatus
+  throw isClientError && !isTemporary ? new RefusedError(message, status) : new Error(message)
+}
+
+/** Builds a query string from the parameters that are not empty. */
+export function toQuery(params: Record<string, string | undefined | null>): URLSearchParams {
+  return new URLSearchParams(
+    Object.entries(params).flatMap(([name, value]) => (value ? [[name, value]] : [])),
+  )
+}
+
+export const resultURL = (id: string) => `/v1/results/${encodeURIComponent(id)}`
+
+export const recipeRevisionURL = (name: string, revision: number) =>
+  `/v1/recipes/${encodeURIComponent(name)}/revisions/${revision}`

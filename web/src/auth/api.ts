@@ -1,0 +1,42 @@
+// Who uses this browser, and what they may do.
+import { defaultTimeout, fetchJSON, unauthorizedStatus } from '../api/http.ts'
+
+/** The body of GET /v1/me. A user without a name is at the node's own machine, and types a name. */
+export interface Identity {
+  name: string
+  role: string
+  lines: string[]
+}
+
+// The node enforces the roles. The page only hides what would be refused.
+export const hasEngineerRole = (identity?: Identity | null) =>
+  ['engineer', 'admin', 'local'].includes(identity?.role ?? '')
+
+export const hasReviewerRole = (identity?: Identity | null) =>
+  identity?.role === 'reviewer' || hasEngineerRole(identity)
+
+/** Products and recipes are shared by all lines, so changing them needs an engineer for all lines. */
+export const canChangeRecipes = (identity?: Identity | null) =>
+  hasEngineerRole(identity) && !identity?.lines?.length
+
+export const fetchIdentity = () => fetchJSON<Identity>('/v1/me')
+
+/** Returns undefined if the name or the password is wrong. */
+export async function logIn(name: string, password: string): Promise<Identity | undefined> {
+  const response = await fetch('/v1/login', {
+    method: 'POST',
+    body: JSON.stringify({ name, password }),
+    signal: AbortSignal.timeout(defaultTimeout),
+  })
+  if (response.status === unauthorizedStatus) return
+  if (!response.ok) throw new Error(`HTTP ${response.status}`)
+  return (await response.json()) as Identity
+}
+
+export async function logOut(): Promise<void> {
+  const response = await fetch('/v1/logout', {
+    method: 'POST',
+    signal: AbortSignal.timeout(defaultTimeout),
+  })
+  if (!response.ok) throw new Error(`HTTP ${response.status}`)
+}

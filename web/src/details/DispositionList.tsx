@@ -1,0 +1,46 @@
+import { useApp } from '../app/context.ts'
+import {
+  appliesToDefect,
+  indexOfDefect,
+  operatorOf,
+  type Disposition,
+  type ReviewItem,
+} from '../state/item.ts'
+import { DispositionBadge } from '../ui/badges.tsx'
+
+/** The class of the defect that a disposition is about, if any. */
+function classOf(item: ReviewItem, disposition: Disposition): string | undefined {
+  if (!appliesToDefect(disposition.kind)) return disposition.class
+  return item.defects[indexOfDefect(item, disposition)]?.class
+}
+
+/** Recorded dispositions, each with its operator. */
+export function DispositionList({
+  item,
+  dispositions,
+}: {
+  item: ReviewItem
+  dispositions: Disposition[]
+}) {
+  const { t, classLabel } = useApp()
+  if (dispositions.length === 0) return null
+  return (
+    <section>
+      <h2>{t.dispositions}</h2>
+      <ul className="record-list">
+        {dispositions.map((disposition) => {
+          const className = classOf(item, disposition)
+          return (
+            <li key={disposition.id}>
+              <DispositionBadge kind={disposition.kind} />
+              {className && <span>{classLabel(item, className)}</span>}
+              <span className="muted">{operatorOf(item, disposition)}</span>
+              {disposition.bulk && <span className="muted">{t.inBulk}</span>}
+              {disposition.comment && <q>{disposition.comment}</q>}
+            </li>
+          )
+        })}
+      </ul>
+    </section>
+  )
+}

@@ -1,0 +1,48 @@
+// The requests of the details panel.
+import { fetchJSON, toQuery } from '../api/http.ts'
+import type { ListResults, Part, Repair, Result } from '../wire.ts'
+
+async function listResults(
+  filter: Parameters<typeof toQuery>[0],
+  signal: AbortSignal,
+): Promise<Result[]> {
+  const { results } = await fetchJSON<ListResults>(`/v1/results?${toQuery(filter)}`, { signal })
+  return results
+}
+
+/** The earlier results of the same camera, newest first: enough to find some of the same product. */
+export function listPreviousResults(
+  { key, frame, received }: Result,
+  signal: AbortSignal,
+): Promise<Result[]> {
+  const camera = { line: key?.line, station: key?.station, camera: key?.camera }
+  return listResults({ ...camera, recipe: frame?.recipe, to: received, page_size: '30' }, signal)
+}
+
+/** Up to six other results of the same serial, newest first: earlier runs and other views. */
+export async function listSameSerial(result: Result, signal: AbortSignal): Promise<Result[]> {
+  if (!result.frame?.serial) return []
+  const results = await listResults({ serial: result.frame.serial, page_size: '7' }, signal)
+  return results.filter((other) => other.id !== result.id).slice(0, 6)
+}
+
+const partKey = ({ frame, key }: Result) => ({
+  serial: frame?.serial ?? '',
+  line: key?.line ?? '',
+  station: key?.station ?? '',
+})
+
+/** The last runs of a result's serial at its station, newest first. The result must have a serial. */
+export async function listRuns(result: Result, signal: AbortSignal): Promise<Part[]> {
+  const query = new URLSearchParams({ ...partKey(result), page_size: '50' })
+  const { parts } = await fetchJSON<{ parts: Part[] }>(`/v1/parts?${query}`, { signal })
+  return parts
+}
+
+/** Records a repair of a result's part at its station. It may be repeated under the same id. */
+export async function recordRepair(result: Result, repair: Omit<Repair, 'at'>): Promise<void> {
+  await fetchJSON('/v1/repairs', {
+    method: 'POST',
+    body: JSON.stringify({ ...partKey(result), ...repair }),
+  })
+}

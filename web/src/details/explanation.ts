@@ -1,0 +1,37 @@
+// Explains a verdict to an operator.
+import type { Texts } from '../i18n/index.ts'
+import type { ReviewItem } from '../state/item.ts'
+
+/** By inspection.Reason. */
+const causes: Record<string, keyof Texts['causes'] | 'late'> = {
+  IMAGE_LIMITS: 'quality',
+  REPEATED_IMAGE: 'frozen',
+  ALIGNMENT: 'position',
+  IMAGE: 'image',
+  IMAGE_TOO_LARGE: 'image',
+  SOURCE_GAP: 'image',
+  REFERENCE: 'setup',
+  UNKNOWN_CLASS: 'setup',
+  UNKNOWN_RECIPE: 'setup',
+  CHANGEOVER: 'setup',
+  MODEL_NOT_READY: 'setup',
+  DEADLINE: 'late',
+  OVERLOADED: 'late',
+}
+
+export function explainVerdict({ defects, result }: ReviewItem, t: Texts): string {
+  if (defects.length > 0) {
+    const failing = defects.filter((defect) => defect.verdict === 'FAIL').length
+    return t.calledDefects(failing, defects.length - failing)
+  }
+
+  const evidence = [
+    ...result.judgements.filter((j) => j.role !== 'ROLE_SHADOW'),
+    ...result.announced,
+  ]
+  const objection = evidence.find(({ verdict }) => verdict !== 'VERDICT_PASS')
+  if (evidence.length > 0 && !objection) return t.causes.none
+
+  const cause = causes[objection?.reason ?? ''] ?? 'other'
+  return `${cause === 'late' ? t.notJudgedInTime : t.causes[cause]} ${t.checkPart}`
+}

@@ -1,0 +1,47 @@
+// Chooses the texts of a language, and formats values in it.
+import { en, type Texts } from './en.ts'
+import { zh } from './zh.ts'
+
+export type { Texts }
+export type Language = 'en' | 'zh'
+
+export const languageTag = (language: Language) => (language === 'zh' ? 'zh-CN' : 'en')
+
+const localeOf = (language: Language) => (language === 'zh' ? 'zh-CN' : 'en-GB')
+
+/** The texts with a recipe's noun for a part. A noun in another language is not used: it would be inside a sentence. */
+export function textsFor(language: Language, nouns: Record<string, string> = {}): Texts {
+  const noun = Object.entries(nouns).find(([tag]) => tag.toLowerCase().startsWith(language))?.[1]
+  return language === 'zh' ? zh(noun || '工件') : en(noun || 'part')
+}
+
+/** The label in this language, else the English one, else the fallback. */
+export function pickLabel(
+  labels: Record<string, string> | undefined,
+  language: Language,
+  fallback: string,
+): string {
+  const findTag = (prefix: string) =>
+    Object.keys(labels ?? {}).find((tag) => tag.toLowerCase().startsWith(prefix))
+  const tag = findTag(language) ?? findTag('en')
+  return (tag && labels?.[tag]) || fallback
+}
+
+/** An RFC 3339 time, in the browser's time zone. */
+export const formatDateTime = (at: string, language: Language) =>
+  new Date(at).toLocaleString(localeOf(language), { dateStyle: 'medium', timeStyle: 'short' })
+
+export const formatTime = (
+  at: string | number,
+  language: Language,
+  options?: Intl.DateTimeFormatOptions,
+) => new Date(at).toLocaleTimeString(localeOf(language), options)
+
+/** A duration in the largest unit that fits. */
+export function formatAge(milliseconds: number, t: Texts): string {
+  const seconds = Math.max(0, Math.round(milliseconds / 1000))
+  if (seconds < 60) return t.seconds(seconds)
+  if (seconds < 3600) return t.minutes(Math.floor(seconds / 60))
+  if (seconds < 86400) return t.hours(Math.floor(seconds / 3600))
+  return t.days(Math.floor(seconds / 86400))
+}

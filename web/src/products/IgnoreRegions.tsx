@@ -1,0 +1,101 @@
+import { X } from 'lucide-react'
+import { useState, type PointerEvent } from 'react'
+import { useApp } from '../app/context.ts'
+import type { Box } from '../wire.ts'
+import { Preview } from './Preview.tsx'
+import type { Sample } from './samples.ts'
+
+const normalizeBox = (box: Box): Box => ({
+  x1: Math.min(box.x1, box.x2),
+  y1: Math.min(box.y1, box.y2),
+  x2: Math.max(box.x1, box.x2),
+  y2: Math.max(box.y1, box.y2),
+})
+
+/** Rectangles in px of the frame: drawn with a pointer, or typed. */
+export function IgnoreRegions({
+  sample,
+  boxes,
+  onChange,
+}: {
+  sample: Sample
+  boxes: Box[]
+  onChange(boxes: Box[]): void
+}) {
+  const { t } = useApp()
+  const { width, height } = sample
+  const [drag, setDrag] = useState<Box>()
+  const at = (event: PointerEvent) => {
+    const r = event.currentTarget.getBoundingClientRect()
+    const scale = (share: number, side: number) =>
+      Math.round(Math.min(Math.max(share, 0), 1) * side)
+    return {
+      x2: scale((event.clientX - r.left) / r.width, width),
+      y2: scale((event.clientY - r.top) / r.height, height),
+    }
+  }
+  const begin = (event: PointerEvent) => {
+    event.currentTarget.setPointerCapture(event.pointerId)
+    const to = at(event)
+    setDrag({ x1: to.x2, y1: to.y2, ...to })
+  }
+  const end = (event: PointerEvent) => {
+    const box = drag && normalizeBox({ ...drag, ...at(event) })
+    if (box && box.x2 - box.x1 > width / 100 && box.y2 - box.y1 > height / 100) {
+      onChange([...boxes, box])
+    } // not a tap
+    setDrag(undefined)
+  }
+  return (
+    <>
+      <div className="regions">
+        <Preview sample={sample} />
+        <svg
+          viewBox={`0 0 ${width} ${height}`}
+          preserveAspectRatio="none"
+          aria-hidden="true"
+          onPointerDown={begin}
+          onPointerUp={end}
+          onPointerMove={(event) => drag && setDrag({ ...drag, ...at(event) })}
+          onPointerCancel={() => setDrag(undefined)}
+        >
+          {[...boxes, ...(drag ? [drag] : [])].map(normalizeBox).map((box, i) => (
+            <rect key={i} x={box.x1} y={box.y1} width={box.x2 - box.x1} height={box.y2 - box.y1} />
+          ))}
+        </svg>
+      </div>
+      {boxes.map((box, i) => (
+        <div key={i} className="edges" role="group" aria-label={t.products.region(i + 1)}>
+          {(['x1', 'y1', 'x2', 'y2'] as const).map((edge) => (
+            <label key={edge}>
+              <span className="muted">{t.products.edge[edge]}</span>
+              <input
+                type="number"
+                min={0}
+                max={edge[0] === 'x' ? width : height}
+                value={box[edge]}
+                onChange={(event) =>
+                  onChange(boxes.with(i, { ...box, [edge]: Number(event.target.value) }))
+                }
+              />
+            </label>
+          ))}
+          <button
+            className="tool-button"
+            aria-label={t.products.remove}
+            title={t.products.remove}
+            onClick={() => onChange(boxes.toSpliced(i, 1))}
+          >
+            <X size={17} />
+          </button>
+        </div>
+      ))}
+      <button
+        className="button-secondary"
+        onClick={() => onChange([...boxes, { x1: 0, y1: 0, x2: width >> 3, y2: height >> 3 }])}
+      >
+        {t.products.addRegion}
+      </button>
+    </>
+  )
+}

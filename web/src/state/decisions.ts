@@ -1,0 +1,212 @@
+// Deciding and undoing. A decision applies to the snapshot, which is what the operator saw, and never to the feed.
+import type { Result } from '../wire.ts'
+import { startBulkUndo } from './bulk.ts'
+import { checkImageSeen, minViewingTime } from './display.ts'
+import type { MissedDefect, Reply, ReviewEvent, Transition } from './events.ts'
+import { noteFailure, putResult } from './feed.ts'
+import { pushStep, removeStep } from './history.ts'
+import {
+  appliesToDefect,
+  findOverruled,
+  fingerprint,
+  indexOfDefect,
+  type Disposition,
+  type DispositionKind,
+  type ReviewItem,
+} from './item.ts'
+import { enqueue, maxUnsent, removeDecision } from './outbox.ts'
+import { findItem } from './queue.ts'
+import { advance, selectDefect, selectItem } from './selection.ts'
+import {
+  decisionsOf,
+  isRefused,
+  needsReview,
+  ownDecisions,
+  pendingDispositions,
+  selectedItem,
+  staleDecisions,
+  unsentDecisions,
+} from './selectors.ts'
+import type { Notice, PendingDecision, State, UndoStep } from './state.ts'
+
+const blankDisposition = {
+  judgement: 0,
+  defectId: 0,
+  comment: '',
+  of: '',
+  class: '',
+  code: '',
+  box: null,
+}
+
+export function onDecisionMade(
+  tx: Transition,
+  { decisionID, kind, at, missed }: Extract<ReviewEvent, { type: 'decisionMade' }>,
+): void {
+  const { state } = tx
+  const item = state.snapshot.current
+  if (!item) return
+
+  const objection = checkDecision(state, item, kind, at, missed)
+  if (objection) {
+    state.notice = objection
+    return
+  }
+
+  const targets = appliesToDefect(kind) ? item.defects[state.selection.defectIndex].refs : [{}]
+  const mine = targets.map((target, i) => ({
+    ...blankDisposition,
+    ...target,
+    ...missed,
+    id: `${decisionID}-${i}`,
+    kind,
+    comment: state.note,
+  }))
+  const theirs = findOverruled(item, state.operator, mine)
+  if (theirs.length === 0) return commitDecision(tx, decisionID, item, mine)
+  state.overrulePrompt = { decisionID, item, mine, theirs }
+  state.notice = undefined
+}
+
+/** Why a decision does not count, or undefined if it does. */
+function checkDecision(
+  state: State,
+  item: ReviewItem,
+  kind: DispositionKind,
+  at: number,
+  missed?: MissedDefect,
+): Notice | undefined {
+  if (kind === 'judged_good' && item.frozen) return 'frozen'
+  if (appliesToDefect(kind) && !item.defects[state.selection.defectIndex]) return 'noCalledDefect'
+  // Who has drawn a missed defect has seen the image.
+  return missed ? undefined : checkImageSeen(state.snapshot.display, kind, at)
+}
+
+export function onOverruleAnswered(tx: Transition, confirmed: boolean): void {
+  const prompt = tx.state.overrulePrompt
+  tx.state.overrulePrompt = undefined
+  if (confirmed && prompt) commitDecision(tx, prompt.decisionID, prompt.item, prompt.mine)
+}
+
+/** Puts a decision into the outbox and the undo history, and goes on to what is undecided next. */
+function commitDecision(
+  tx: Transition,
+  decisionID: string,
+  item: ReviewItem,
+  dispositions: Disposition[],
+): void {
+  const { state } = tx
+  const { defectIndex } = state.selection
+  const accepted = submit(tx, {
+    id: decisionID,
+    resultID: item.id,
+    dispositions,
+    revision: item.result.revision,
+    fingerprint: fingerprint(item.result, pendingDispositions(state, item.id)),
+  })
+  if (!accepted) return
+
+  state.note = ''
+  const dispositionIDs = dispositions.map((d) => d.id)
+  pushStep(tx, {
+    decisionID,
+    operator: state.operator,
+    resultID: item.id,
+    defectIndex,
+    dispositionIDs,
+  })
+
+  const { kind } = dispositions[0]
+  if (kind === 'inconclusive' || !needsReview(state, item)) return advance(tx, item.id)
+  // Reporting a missed defect does not decide the selected one.
+  const start = kind === 'escape' ? defectIndex : defectIndex + 1
+  selectItem(tx, item.id, { defectIndex: nextUndecidedDefect(state, item, start) ?? defectIndex })
+}
+
+/** The index of the first undecided defect from start on. The search wraps around. */
+function nextUndecidedDefect(state: State, item: ReviewItem, start: number): number | undefined {
+  const decided = decisionsOf(state, item).defects
+  return decided.map((_, i) => (start + i) % decided.length).find((index) => !decided[index])
+}
+
+/** Returns whether the outbox has accepted the decision. If not, a notice says why. */
+function submit(tx: Transition, decision: Omit<PendingDecision, 'order' | 'operator'>): boolean {
+  const { state } = tx
+  if (!state.operator) {
+    state.notice = 'operatorRequired'
+    return false
+  }
+  if (unsentDecisions(state).length >= maxUnsent) {
+    state.notice = 'outboxFull'
+    return false
+  }
+  state.notice = undefined
+  enqueue(tx, { ...decision, operator: state.operator })
+  return true
+}
+
+/** Gives up a decision that the node has not recorded. */
+export function discardDecision(tx: Transition, decisionID: string): void {
+  removeStep(tx, decisionID)
+  removeDecision(tx, decisionID)
+}
+
+/** Discards the stale decisions on an item, and shows it as it is now, at the defect that was meant. */
+export function onStaleDecisionDismissed(
+  tx: Transition,
+  { resultID, dispositions }: PendingDecision,
+): void {
+  for (const decision of staleDecisions(tx.state)) {
+    if (decision.resultID === resultID) discardDecision(tx, decision.id)
+  }
+  tx.state.note = dispositions[0].comment
+  selectItem(tx, resultID)
+  const item = selectedItem(tx.state)
+  if (item) selectDefect(tx, indexOfDefect(item, dispositions[0]))
+}
+
+export function onUndoPressed(tx: Transition, decisionID: string, at: number): void {
+  const { state } = tx
+  // A bouncing key or a double tap undoes one decision.
+  if (at - state.lastUndoAt < minViewingTime) {
+    state.notice = 'tooFast'
+    return
+  }
+  state.lastUndoAt = at
+
+  const step = state.history.steps.findLast((s) => s.operator === state.operator)
+  if (!step) state.notice = 'nothingToUndo'
+  else if (step.bulk) startBulkUndo(tx, step.decisionID)
+  else if (state.feed.scope.grid) {
+    state.notice = 'undoSingle'
+  } // a grid would not show which result it was
+  else undoStep(tx, step, decisionID)
+}
+
+/** Withdraws a decision and returns to where it was made, even if that item is no longer listed. */
+function undoStep(tx: Transition, step: UndoStep, withdrawalID: string): void {
+  const { state } = tx
+  const wasRefused = ownDecisions(state).some((d) => d.id === step.decisionID && isRefused(d))
+  if (wasRefused) {
+    removeDecision(tx, step.decisionID)
+  } else {
+    const dispositions = step.dispositionIDs.map((of, i) => ({
+      ...blankDisposition,
+      id: `${withdrawalID}-${i}`,
+      kind: 'withdrawn' as const,
+      of,
+    }))
+    if (!submit(tx, { id: withdrawalID, resultID: step.resultID, dispositions })) return
+  }
+  removeStep(tx, step.decisionID)
+
+  if (findItem(state.feed.queue, step.resultID)) {
+    selectItem(tx, step.resultID, { defectIndex: step.defectIndex })
+  } else tx.effects.push({ type: 'loadUndoneResult', step })
+}
+
+export function onUndoneResultLoaded(tx: Transition, step: UndoStep, reply: Reply<Result>): void {
+  if (reply.ok) putResult(tx.state, reply.value)
+  else noteFailure(tx, reply.failure)
+  selectItem(tx, step.resultID, { defectIndex: step.defectIndex })
+}
