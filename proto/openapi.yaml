@@ -2758,6 +2758,10 @@ components:
           description: For the audit trail.
       required:
         - version
+      example:
+        version: "1"
+        by: eve
+        reason: ECO-112
     ActivateModelResponse:
       type: object
       properties:
@@ -3003,6 +3007,12 @@ components:
       required:
         - kind
         - results
+      example:
+        kind: DISPOSITION_KIND_JUDGED_BAD
+        results:
+          - id: 208f21b5ff2d93c47320dc96cf64a647
+            revision: "17"
+            shown: true
     BulkDecisionResponse:
       type: object
       properties:
@@ -4841,6 +4851,13 @@ components:
           description: 1 to 256 dispositions, oldest first.
       required:
         - dispositions
+      example:
+        dispositions:
+          - id: 7d0c
+            kind: DISPOSITION_KIND_FALSE_CALL
+            judgement: 0
+            defectId: 1
+            comment: dust
     RecordDispositionsResponse:
       type: object
       properties:
@@ -4864,9 +4881,8 @@ components:
       required:
         - dispositions
       example:
-        operator: Li
         dispositions:
-          - id: 7f3a
+          - id: 9b41
             kind: DISPOSITION_KIND_JUDGED_GOOD
             code: FC-7
     RecordPartDispositionsResponse:

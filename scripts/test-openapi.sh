@@ -40,14 +40,15 @@ address() { sed -nE "/msg=\"node is up\"/s/.* $1=(\S+).*/\1/p" "$work/node.log";
 url=http://$(address http)
 await curl -fsS "$url/readyz"
 
-# The status is 3 if a board fails, which some must.
-bin/assay --addr "$(address grpc)" stream --recipe rendered-detect --reference test-p00 --budget 5m \
-  "$work"/set/images/*.jpg >/dev/null || [ $? = 3 ]
-bin/assay --data "$work/data" keys create tester --role admin --out "$work/tester.assay" >/dev/null
+bin/assay --addr "$(address grpc)" stream --recipe rendered-detect --reference test-p00 \
+  --line line-1 --station station-1 "$work"/set/images/*.jpg >/dev/null
+bin/assay --addr "unix:$work/data/control.sock" keys create tester --role admin \
+  --out "$work/tester.assay" >/dev/null 2>&1
 key=$("$python" -c 'import json, sys; print(json.load(sys.stdin)["key"])' <"$work/tester.assay")
 
 echo "== A generated client"
-openapi-python-client generate --url "$url/openapi.yaml" --meta none --fail-on-warning --output-path "$work/assay_client"
+openapi-python-client generate --url "$url/openapi.yaml" --config test/openapi/python-client.yaml \
+  --meta none --fail-on-warning --output-path "$work/assay_client"
 PYTHONPATH=$work "$python" test/openapi/mes_client.py "$url" "$key" "$boards" | tee "$work/client.log"
 RESULT_ID=$(tail -n 1 "$work/client.log")
 export RESULT_ID

@@ -924,6 +924,13 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /**
+         * @example {
+         *       "version": "1",
+         *       "by": "eve",
+         *       "reason": "ECO-112"
+         *     }
+         */
         ActivateModelRequest: {
             version: string;
             /** @description The requester's name, for the audit trail. */
@@ -1053,7 +1060,19 @@ export interface components {
             /** Format: double */
             y2: number;
         };
-        /** @description The body of POST /v1/bulk-decisions/{id}. */
+        /**
+         * @description The body of POST /v1/bulk-decisions/{id}.
+         * @example {
+         *       "kind": "DISPOSITION_KIND_JUDGED_BAD",
+         *       "results": [
+         *         {
+         *           "id": "208f21b5ff2d93c47320dc96cf64a647",
+         *           "revision": "17",
+         *           "shown": true
+         *         }
+         *       ]
+         *     }
+         */
         BulkDecisionRequest: {
             /** @description As in RecordDispositionsRequest. */
             operator?: string;
@@ -2020,6 +2039,19 @@ export interface components {
             /** @description SHA-256 over YAML and template images, hexadecimal. */
             digest: string;
         };
+        /**
+         * @example {
+         *       "dispositions": [
+         *         {
+         *           "id": "7d0c",
+         *           "kind": "DISPOSITION_KIND_FALSE_CALL",
+         *           "judgement": 0,
+         *           "defectId": 1,
+         *           "comment": "dust"
+         *         }
+         *       ]
+         *     }
+         */
         RecordDispositionsRequest: {
             /** @description The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise). */
             operator?: string;
@@ -2032,10 +2064,9 @@ export interface components {
         };
         /**
          * @example {
-         *       "operator": "Li",
          *       "dispositions": [
          *         {
-         *           "id": "7f3a",
+         *           "id": "9b41",
          *           "kind": "DISPOSITION_KIND_JUDGED_GOOD",
          *           "code": "FC-7"
          *         }

@@ -71,12 +71,14 @@ document:
           code: { type: integer, format: int32, description: "The gRPC status code, such as 5 for NOT_FOUND." }
           message: { type: string, description: "The reason and the remedy, in English." }
       NewDisposition: { required: [id, kind] }
-      RecordDispositionsRequest: { required: [dispositions] }
+      RecordDispositionsRequest:
+        required: [dispositions]
+        example:
+          dispositions: [{ id: 7d0c, kind: DISPOSITION_KIND_FALSE_CALL, judgement: 0, defectId: 1, comment: dust }]
       RecordPartDispositionsRequest:
         required: [dispositions]
         example:
-          operator: Li
-          dispositions: [{ id: 7f3a, kind: DISPOSITION_KIND_JUDGED_GOOD, code: FC-7 }]
+          dispositions: [{ id: 9b41, kind: DISPOSITION_KIND_JUDGED_GOOD, code: FC-7 }]
       SetSerialRequest: { required: [serial] }
       RecordRepairRequest:
         required: [serial]
@@ -84,10 +86,14 @@ document:
       ReleasePartsRequest: { required: [reason] }
       SetJobRequest:
         example: { lot: LOT-8, workOrder: W-1, product: pump, recipe: pump-cover, expected: 500, by: mes }
-      BulkDecisionRequest: { required: [kind, results] }
+      BulkDecisionRequest:
+        required: [kind, results]
+        example:
+          kind: DISPOSITION_KIND_JUDGED_BAD
+          results: [{ id: 208f21b5ff2d93c47320dc96cf64a647, revision: "17", shown: true }]
       BulkTarget: { required: [id, revision] }
       SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
-      ActivateModelRequest: { required: [version] }
+      ActivateModelRequest: { required: [version], example: { version: "1", by: eve, reason: ECO-112 } }
       ActivateProposalRequest: { required: [version] }
       LoginRequest: { required: [name, password] }
       Readiness: { required: [ready, reasons, warnings] }
